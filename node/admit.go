@@ -19,6 +19,9 @@ func (s *service) admit(req wire.Request) string {
 	case wire.SendRequest:
 		return s.admitSend(req.Resource().Name)
 	case *queue.AcceptCommand:
+		if s.machine.SkipsImported(req) {
+			return "the shard lacks earlier messages of this import: run the import again"
+		}
 		if id := s.nodeWithoutSpace(); id != 0 && req.HasDeliveries() { // rejected deliveries stay in their outbox
 			return fmt.Sprintf(noSpaceText, id)
 		}

@@ -75,7 +75,7 @@ func (s *service) dispatchCall(c *Call) {
 	switch {
 	case listsAllShards(c.Request):
 		s.listAllShards(c)
-	case namesOtherQueues(c.Request):
+	case namesOtherQueues(c.Request) && !queue.IsImport(c.Request): // an import may restore the other queue later
 		s.checkOtherQueues(c)
 	default:
 		s.route(c)

@@ -150,7 +150,8 @@ func (r *Replica) applyRecovery(change *raftpb.ConfChangeV2) error {
 	return nil
 }
 
-// awaitingImport returns the error for a request whose queue may be missing because the shard was restarted empty.
+// awaitingImport returns the error for a request to a shard that was restarted empty.
 func (r *Replica) awaitingImport() Result {
-	return unavailable(fmt.Sprintf("shard %d has lost all its replicas and waits for the import of a backup. Run sqsd recover", r.cfg.Shard))
+	return unavailable(fmt.Sprintf("shard %d has lost all its replicas and waits for the import of a backup. "+
+		"Run sqsd import --shard %[1]d FILE, or give its data up with sqsd recover --no-backup", r.cfg.Shard))
 }

@@ -62,9 +62,10 @@ func (r *Replica) QueuesToMove() int {
 func (r *Replica) SplitDone() int { return int(r.machine.SplitDone()) }
 
 // hasMoved reports whether a request must be redirected to a later shard. A queue never moves back, so any replica can decide this. The
-// retry of a send that this shard applied is not redirected, because only this shard can deduplicate it.
+// retry of a send that this shard applied is not redirected, because only this shard can deduplicate it. Nor does a shard that waits
+// for an import redirect: it may have lost the queue before it had moved it.
 func (s *service) hasMoved(req wire.Request) bool {
-	if s.machine.Place(req) != queue.Migrated {
+	if s.machine.Place(req) != queue.Migrated || s.machine.NeedsImport(req) {
 		return false
 	}
 	response, _ := s.machine.OriginalResponse(req)

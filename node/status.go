@@ -36,8 +36,9 @@ type Status struct {
 	Copying bool // a split is copying one of the queues
 	// Diverged means that a quorum of the voters agrees on a different state checksum. The replica does not lead or serve backups.
 	Diverged bool
-	// AwaitsImport means that the shard was restarted empty. Until it is resumed, it does not report any queue as nonexistent.
+	// AwaitsImport means that the shard was restarted empty. Until it is resumed, it serves only an import.
 	AwaitsImport bool
+	Epoch        uint32 // identifies the latest recovery; 0 if there was none
 	// Topics is the number of topics in the shard, and FanOut counts their messages. PendingDeliveries is the number of unsettled deliveries.
 	// DeliveryStall is the longest time for which an outbox with a backlog has made no progress; only the leader knows it.
 	Topics            int
@@ -86,7 +87,7 @@ func (r *Replica) BasicStatus() Status {
 		Time:    r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
 		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
 		Asleep: r.lead.quiesced, Copying: r.machine.Copying() != "", Diverged: r.checksums.diverged, Failed: r.failed,
-		Crowded: r.elapsed() < r.snapshots.rejectUntil, AwaitsImport: r.machine.AwaitsImport(),
+		Crowded: r.elapsed() < r.snapshots.rejectUntil, AwaitsImport: r.machine.AwaitsImport(), Epoch: r.machine.Epoch(),
 		Members: r.members, Removed: r.changes.toldRemoved,
 	}
 }

@@ -73,7 +73,7 @@ func (all *imports) requests() (ops []model.Operation) {
 		case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.TagQueueRequest,
 			*wire.CreateTopicRequest, *wire.SetTopicAttributesRequest, *wire.TagTopicRequest, *wire.SubscribeRequest:
 			_, redirected := c.Response.(*model.Redirect)
-			began, isImport := restoringSince, restoringSince > 0 && c.Request.By().Identity == ""
+			began, isImport := restoringSince, queue.IsImport(c.Request)
 			if i := all.jobOf(c.Request.Resource().Name); i != nil {
 				began, isImport = int64(i.began), true
 			}
@@ -137,7 +137,7 @@ func (i *importJob) checkCounts(got backup.Restored, err error) {
 		wrong = "earlier attempts had restored some of the new messages"
 	case i.attempts == 1 && got.Skipped > 0:
 		wrong = "there was no earlier attempt"
-	case err == nil && (got.Queues != queues || got.Messages+got.Skipped != messages):
+	case err == nil && (got.Queues != queues || got.Messages+got.Skipped+got.Expired != messages):
 		wrong = "the counts differ from the backup's"
 	case err == nil && got.Messages > 0 && got.Skipped > 0:
 		i.world.probe(probeImportResumed)

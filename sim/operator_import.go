@@ -138,9 +138,9 @@ func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Resto
 		if i.successes == 0 {
 			in.pause, in.mayEnd = i.step.Duration/uploadPieces, i.meetsSplit
 		}
-		got, err := at.daemon.Import(ctx, in, selection, func(req wire.Request) wire.Request { return req })
-		sum.Queues, sum.Messages = sum.Queues+got.Queues, sum.Messages+got.Messages
-		sum.Skipped, sum.Orphaned = sum.Skipped+got.Skipped, sum.Orphaned+got.Orphaned
+		got, err := at.daemon.Import(ctx, in, selection, nil)
+		sum.Queues += got.Queues
+		sum.Add(got.Counts)
 		if err != nil {
 			return sum, err
 		}

@@ -101,14 +101,14 @@ func TestWrongCountsOfAnImportAreAViolation(t *testing.T) {
 		got                 backup.Restored
 		right               bool
 	}{
-		{1, 0, backup.Restored{Queues: 1, Messages: 3}, true},
-		{2, 0, backup.Restored{Queues: 1, Messages: 1, Skipped: 2}, true},
-		{2, 1, backup.Restored{Queues: 1, Skipped: 3}, true},
-		{1, 0, backup.Restored{Queues: 1, Messages: 2}, false},
-		{1, 0, backup.Restored{Messages: 3}, false},
-		{1, 0, backup.Restored{Queues: 1, Messages: 2, Skipped: 1}, false},
-		{1, 0, backup.Restored{Queues: 1, Messages: 3, Orphaned: 1}, false},
-		{2, 1, backup.Restored{Queues: 1, Messages: 1, Skipped: 2}, false},
+		{1, 0, backup.Restored{Queues: 1, Counts: backup.Counts{Messages: 3}}, true},
+		{2, 0, backup.Restored{Queues: 1, Counts: backup.Counts{Messages: 1, Skipped: 2}}, true},
+		{2, 1, backup.Restored{Queues: 1, Counts: backup.Counts{Skipped: 3}}, true},
+		{1, 0, backup.Restored{Queues: 1, Counts: backup.Counts{Messages: 2}}, false},
+		{1, 0, backup.Restored{Counts: backup.Counts{Messages: 3}}, false},
+		{1, 0, backup.Restored{Queues: 1, Counts: backup.Counts{Messages: 2, Skipped: 1}}, false},
+		{1, 0, backup.Restored{Queues: 1, Counts: backup.Counts{Messages: 3, Orphaned: 1}}, false},
+		{2, 1, backup.Restored{Queues: 1, Counts: backup.Counts{Messages: 1, Skipped: 2}}, false},
 	} {
 		i := &importJob{world: w, attempts: c.attempts, successes: c.successes}
 		i.content = model.Backup{Queues: make([]model.BackupQueue, 1), Messages: make([]model.BackupMessage, 3)}

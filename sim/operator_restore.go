@@ -6,17 +6,17 @@ import (
 
 	"sqsd/node/backup"
 	"sqsd/sim/internal/event"
-	"sqsd/wire"
 )
 
 // restore imports the backup into the shards that were restarted empty, or resumes them without one.
 func (d *disaster) restore(ctx context.Context, at *process) (err error) {
 	shards, count := d.importing, at.daemon.Host.Shards()
-	if d.backup == nil {
+	var got backup.Restored
+	if d.backup != nil {
+		got, err = at.daemon.Import(ctx, bytes.NewReader(d.backup), backup.Selection{Shards: shards}, nil)
+	}
+	if err == nil && (d.backup == nil || len(got.Problems) > 0) {
 		err = at.daemon.Recovery.Resume(ctx, shards)
-	} else {
-		_, err = at.daemon.Import(ctx, bytes.NewReader(d.backup), backup.Selection{Shards: shards},
-			func(r wire.Request) wire.Request { return r })
 	}
 	if err == nil {
 		content, _ := readBackup(d.backup) // there may be none

@@ -142,8 +142,12 @@ func (s *Spec) undelivered() *model.Violation {
 // pendingCopies returns the copies that a backup lists although they have not arrived, in publishing order. A copy that its queue has
 // rejected, or whose queue is not in the backup, belongs to its dead-letter queue.
 func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
-	has := func(name string) bool {
-		return slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == name })
+	has := func(name string) bool { // a partial backup keeps the copies for a queue that may be in a missing shard
+		mayHold := func(shard uint32) bool {
+			return s.config.Sharding.Owner(name, max(int(shard)+1, s.config.Sharding.Initial)) == shard
+		}
+		return name != "" && slices.ContainsFunc(a.Missing, mayHold) ||
+			slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == name })
 	}
 	for to, h := range s.deliveries { // order: sorted below
 		for number := h.settled; number < len(h.copies); number++ {

@@ -13,8 +13,14 @@
 //	{"end":     {"queues": 1, "messages": 1, "sha256": "…"}}                        the checksum covers all earlier lines
 //
 // Format 1 has no topic, subscription, send and missing records. It is written whenever it suffices, because release 0.2.0 reads no other.
+// Format 3 adds the header's origin, the source of a message in transfer, and the sequence numbers and deduplication IDs of FIFO topics. It
+// is written from data format 5 on, when the cluster can no longer return to a release that cannot read it.
 //
 // A backup without its end record is incomplete and is rejected. Package queue defines the fields of queues and messages.
 //
-// [Write] creates a backup from the state machines of all shards, [Read] reads and verifies one, and [Restore] imports one into a cluster.
+// [Write] creates a backup from the state machines of all shards, [Read] reads and verifies one, and [Restore] imports one into a cluster:
+//
+//   - restore.go has its steps and decides which shards resume; restore_cluster.go has its requests, and restore_report.go its result.
+//   - restore_queue.go and restore_topic.go restore definitions.
+//   - restore_message.go sends messages, and restore_stream.go numbers them, so that each arrives once.
 package backup

@@ -5,14 +5,17 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/queue"
 	"sqsd/node/task"
 )
 
-// These are the oldest and newest versions of the backup file format.
+// These are the versions of the backup file format.
 const (
-	firstFormat  = 1
-	newestFormat = 2
+	firstFormat    = 1
+	topicsFormat   = 2
+	extendedFormat = 3
+	newestFormat   = extendedFormat
 )
 
 // Header is the first record of a backup.
@@ -21,15 +24,25 @@ type Header struct {
 	ID     string    `json:"id"` // random; lets a cluster recognize messages that it has already imported
 	Made   time.Time `json:"made"`
 	// Account and Region are the values in the ARNs that queue attributes may contain.
-	Account string `json:"account"`
-	Region  string `json:"region"`
+	Account    string `json:"account"`
+	Region     string `json:"region"`
+	Origin     `json:",inline"`
+	QueuesOnly bool `json:"queuesOnly,omitzero"` // from format 3
+}
+
+// Origin describes the cluster that a backup is from. It is zero before format 3.
+type Origin struct {
+	Cluster cluster.ID `json:"cluster,omitzero"` // zero for a single-node server
+	Shards  int        `json:"shards,omitzero"`
 }
 
 // NewHeader returns the header for a new backup.
 func NewHeader(rt task.Runtime, account, region string) Header {
 	var id [16]byte
 	_, _ = rt.Read(id[:]) // cannot fail
-	return Header{firstFormat, hex.EncodeToString(id[:]), rt.Now().UTC().Truncate(time.Second), account, region}
+	return Header{
+		Format: firstFormat, ID: hex.EncodeToString(id[:]), Made: rt.Now().UTC().Truncate(time.Second), Account: account, Region: region,
+	}
 }
 
 // Lost counts the messages of a queue that could not be read.
@@ -38,10 +51,11 @@ type Lost struct {
 	Messages int    `json:"messages"`
 }
 
-// MissingShard is a shard that was unavailable, or waited for an import, during a partial backup.
+// MissingShard is a shard that was unavailable, or waited for an import, during a partial backup or an export.
 type MissingShard struct {
 	Shard  node.ShardID `json:"shard"`
-	Queues []string     `json:"queues"` // queue names last known to a surviving replica; null if none is reachable
+	Queues []string     `json:"queues"`           // queue names last known to a surviving replica; null if none is reachable
+	Topics []string     `json:"topics,omitempty"` // likewise, from format 3
 }
 
 // Summary is the last record of a backup.

@@ -29,6 +29,7 @@ type Visitor struct {
 	Message func(*queue.BackupMessage) error
 	Send    func(*queue.BackupSend) error
 	Missing func(MissingShard)
+	Lost    func(Lost)
 
 	Topic        func(*queue.BackupTopic) error
 	Subscription func(*queue.BackupSubscription) error
@@ -161,7 +162,9 @@ func (v *Visitor) visit(l *line, counted *Summary) error {
 			v.Missing(*l.Missing)
 		}
 	case l.Lost != nil:
-		counted.Lost += l.Lost.Messages
+		if counted.Lost += l.Lost.Messages; v.Lost != nil {
+			v.Lost(*l.Lost)
+		}
 	}
 	return nil
 }
@@ -184,7 +187,7 @@ func check(a *queue.BackupMessage) error {
 // checkSend rejects a deduplication ID that SendMessage would not have accepted.
 func checkSend(s *queue.BackupSend) error {
 	return check(&queue.BackupMessage{
-		Queue: s.Queue, ID: s.MessageID, Group: cmp.Or(s.Group, "any"), DeduplicationID: s.DeduplicationID, Body: "any",
+		Queue: "any.fifo", ID: s.MessageID, Group: cmp.Or(s.Group, "any"), DeduplicationID: s.DeduplicationID, Body: "any",
 	})
 }
 

@@ -92,9 +92,9 @@ func noEOF(err error) error {
 }
 
 // Send streams the content of the given shards to the node that writes the backup. in carries that node's reply, which is empty for a
-// backup without messages. sends corresponds to [Options.Sends].
-func Send(out io.Writer, in io.Reader, all []*queue.Machine, sends bool) error {
-	w, p := &writer{sends: sends}, &local{all: all}
+// backup without messages. Of the options, only Sends and Extended apply.
+func Send(out io.Writer, in io.Reader, all []*queue.Machine, o Options) error {
+	w, p := &writer{sends: o.Sends, extended: o.Extended}, &local{all: all}
 	w.out.Reset(out)
 	end := func(s section) {
 		w.line(line{Part: &s})

@@ -1,22 +1,66 @@
 package backup
 
 import (
-	"cmp"
 	"fmt"
 
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
-// hasTopic reports whether a topic is selected. A selection of queues by name has no topics.
-func (r *restorer) hasTopic(name string) bool { return r.has(wire.Topic(name).Key()) }
-
-// restoreTopic creates a topic, or gives an existing one the backup's attributes and tags.
-func (r *restorer) restoreTopic(t *queue.BackupTopic) error {
-	if !r.hasTopic(t.Name) {
-		return nil
+// collectTopic notes a topic if it is selected. A selection of queues by name has no topics.
+func (r *restorer) collectTopic(t *queue.BackupTopic) error {
+	switch {
+	case !r.selects(wire.Topic(t.Name).Key()):
+	case !r.supports(&wire.CreateTopicRequest{Name: t.Name}):
+		return fmt.Errorf("topic %s needs format 4: finish the upgrade of all nodes, or select queues with --queue", t.Name)
+	default:
+		r.topics = append(r.topics, t)
 	}
-	r.topics++
+	return nil
+}
+
+func (r *restorer) collectSubscription(s *queue.BackupSubscription) error {
+	switch last := len(r.topics) - 1; {
+	case !r.selects(wire.Topic(s.Topic).Key()):
+	case last < 0 || r.topics[last].Name != s.Topic:
+		return fmt.Errorf("subscription %s does not follow its topic %s", s.ID, s.Topic)
+	default:
+		r.topics[last].Subscriptions = append(r.topics[last].Subscriptions, *s)
+	}
+	return nil
+}
+
+// subscription is a subscription to restore.
+type subscription struct {
+	queue.BackupSubscription
+	absent []string // the queues that it names and that will not exist
+}
+
+func (r *restorer) defineTopics() error {
+	if err := forEach(r.Runtime, r.topics, r.defineTopic); err != nil {
+		return err
+	}
+	r.report.Topics = len(r.topics)
+	var all []*subscription
+	for _, t := range r.topics {
+		for _, s := range t.Subscriptions {
+			all = append(all, &subscription{BackupSubscription: s})
+		}
+		if cmd := t.Sequence(); cmd != nil && !r.supports(cmd) {
+			r.warn("topic %s restarts its sequence numbers: keeping them needs format 5", t.Name)
+		}
+	}
+	err := forEach(r.Runtime, all, r.subscribe)
+	for _, s := range all {
+		for _, name := range s.absent {
+			r.warn("a subscription of topic %s names queue %s, which does not exist: create it, or its copies are dropped", s.Topic, name)
+		}
+	}
+	return err
+}
+
+// defineTopic creates a topic, or gives an existing one the backup's attributes and tags.
+func (r *restorer) defineTopic(t *queue.BackupTopic) (err error) {
 	create, ref := &wire.CreateTopicRequest{Name: t.Name}, wire.TopicRef{Name: t.Name}
 	if wire.IsFIFO(t.Name) {
 		create.Attributes = wire.Pairs{{Name: wire.AttrFIFOTopic, Value: "true"}}
@@ -26,34 +70,31 @@ func (r *restorer) restoreTopic(t *queue.BackupTopic) error {
 		requests = append(requests, &wire.SetTopicAttributesRequest{TopicRef: ref, Attribute: a})
 	}
 	for _, req := range requests {
-		if err := r.callTopic(req); err != nil {
+		if err := r.change(req); err != nil {
 			return err
 		}
 	}
-	return nil
+	if cmd := t.Sequence(); cmd != nil && r.supports(cmd) && !r.selection.DryRun {
+		_, err = r.call(cmd)
+	}
+	return err
 }
 
-// collectSubscription buffers a subscription for creation. The subscription keeps its ID, so that its ARN stays valid.
-func (r *restorer) collectSubscription(s *queue.BackupSubscription) error {
-	if !r.hasTopic(s.Topic) {
-		return nil
+// subscribe creates a subscription. It keeps its ID, so that its ARN stays valid.
+func (r *restorer) subscribe(s *subscription) error {
+	for _, arn := range []string{s.Endpoint, wire.DeadLetterARN(s.Attributes)} {
+		if _, _, name, _ := wire.ParseARN(arn); name != "" {
+			if attributes, err := r.eventualAttributes(name); err != nil {
+				return err
+			} else if attributes == nil {
+				s.absent = append(s.absent, name)
+			}
+		}
 	}
-	r.subscriptions = append(r.subscriptions, &wire.SubscribeRequest{
+	return r.change(&wire.SubscribeRequest{
 		TopicRef: wire.TopicRef{Name: s.Topic}, ID: s.ID, Protocol: "sqs", Endpoint: r.arns.Replace(s.Endpoint),
 		SubscriptionChange: wire.SubscriptionChange{Attributes: r.withClusterARNs(s.Attributes)},
 	})
-	if len(r.subscriptions) < queuesAtOnce {
-		return nil
-	}
-	return r.subscribeCollected()
-}
-
-func (r *restorer) subscribeCollected() error {
-	some := r.subscriptions
-	if r.subscriptions = nil; len(some) == 0 {
-		return nil
-	}
-	return cmp.Or(concurrently(r.Runtime, some, r.callTopic)...)
 }
 
 // withClusterARNs rewrites the ARNs in attributes. A filter policy describes messages, which are not rewritten, so it stays as it is.
@@ -65,15 +106,4 @@ func (r *restorer) withClusterARNs(attributes wire.Pairs) (all wire.Pairs) {
 		all = append(all, a)
 	}
 	return all
-}
-
-func (r *restorer) callTopic(req wire.Request) error {
-	err := wire.Validate(req)
-	if err == nil {
-		_, err = r.Do(r.ctx, req)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", req.Resource(), err)
-	}
-	return nil
 }

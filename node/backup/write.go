@@ -17,11 +17,12 @@ import (
 
 // writer writes the records of a backup. It stops at the first error.
 type writer struct {
-	out   bufio.Writer
-	sum   hash.Hash
-	end   Summary
-	sends bool // see Options.Sends
-	err   error
+	out      bufio.Writer
+	sum      hash.Hash
+	end      Summary
+	sends    bool // see Options.Sends
+	extended bool // see Options.Extended
+	err      error
 
 	record line // reused for each record, because an argument would escape to the heap
 }
@@ -31,6 +32,9 @@ type Options struct {
 	QueuesOnly bool
 	// Sends includes the deduplication IDs of FIFO queues.
 	Sends bool
+	// Extended writes format 3, with Origin in its header.
+	Extended bool
+	Origin   Origin
 	// Missing lists the shards that no part covers.
 	Missing []MissingShard
 	// RejectEmptied fails the backup if a shard that is not in Missing waits for an import.
@@ -41,9 +45,12 @@ type Options struct {
 
 // Write writes a backup from parts that together cover all shards at one barrier, except the missing ones.
 func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
-	w := &writer{sum: sha256.New(), sends: o.Sends && !o.QueuesOnly}
+	w := &writer{sum: sha256.New(), sends: o.Sends && !o.QueuesOnly, extended: o.Extended}
 	if o.Sends || len(o.Missing) > 0 { // a cluster that has topics also saves deduplication IDs
-		h.Format = newestFormat
+		h.Format = topicsFormat
+	}
+	if o.Extended {
+		h.Format, h.Origin, h.QueuesOnly = extendedFormat, o.Origin, o.QueuesOnly
 	}
 	w.out.Reset(io.MultiWriter(out, w.sum))
 	w.line(line{Archive: &h})
@@ -70,7 +77,9 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 		}
 	}
 	for _, m := range o.Missing {
-		w.end.Missing++
+		if w.end.Missing++; !w.extended {
+			m.Topics = nil
+		}
 		w.line(line{Missing: &m})
 	}
 	for _, l := range o.Lost {
@@ -103,7 +112,9 @@ func (w *writer) line(l line) {
 }
 
 func (w *writer) message(a *queue.BackupMessage) (more bool) {
-	w.end.Messages++
+	if w.end.Messages++; !w.extended {
+		a.From = ""
+	}
 	w.line(line{Message: a})
 	return w.err == nil
 }
@@ -157,6 +168,9 @@ func (p *local) queues(w *writer) (arrivals []queue.ShardSummary) {
 			w.line(record)
 		})
 		m.BackupTopics(func(t *queue.BackupTopic) {
+			if !w.extended {
+				t.Published = 0
+			}
 			w.line(line{Topic: t})
 			for i := range t.Subscriptions {
 				w.line(line{Subscription: &t.Subscriptions[i]})
@@ -178,6 +192,9 @@ func (p *local) messages(w *writer, otherShards []queue.ShardSummary) {
 		w.fail(err)
 	}
 	for i, m := range p.all {
+		if w.sends && w.extended {
+			p.archive.TopicSends(m, w.send)
+		}
 		for _, name := range p.names[i] {
 			if w.sends {
 				p.archive.Sends(m, name, w.send)

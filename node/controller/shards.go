@@ -27,8 +27,15 @@ func (r *Registry) AddShard(now *ClusterView, first int) bool {
 // HasLeader reports whether a shard's leader has responded.
 func (s *ClusterView) HasLeader(shard node.ShardID) bool { return s.Shards[shard].byLeader() }
 
+// AwaitsImport reports whether a shard waits for an import. Splits neither begin nor settle meanwhile, so that requests for the lost queues
+// keep passing that shard, and an import can tell which queues may have survived in another.
+func (s *ClusterView) AwaitsImport() bool {
+	return slices.ContainsFunc(s.Shards, func(v ShardView) bool { return v.AwaitsImport })
+}
+
 // SplitIsDone reports whether an added shard has a leader, and its parent is among the settled shards and has no queue left for it.
 func (s *ClusterView) SplitIsDone(shard, first, settled int) bool {
 	parent := node.ParentOf(node.ShardID(shard), first)
-	return shard < len(s.Shards) && int(parent) < settled && s.HasLeader(node.ShardID(shard)) && s.Shards[parent].SplitDone > shard
+	return shard < len(s.Shards) && int(parent) < settled && s.HasLeader(node.ShardID(shard)) && s.Shards[parent].SplitDone > shard &&
+		!s.AwaitsImport()
 }

@@ -23,6 +23,8 @@ type ShardView struct {
 	SplitDone int         `json:"-"` // see node.Replica.SplitDone
 	Barrier   uint64      `json:"-"` // the latest backup barrier
 	Reporter  node.NodeID `json:"-"` // the node that reported it; 0 if none did
+
+	AwaitsImport bool `json:"-"`
 }
 
 // ShardViewOf builds a node's view from its replica's status and size in bytes.
@@ -30,6 +32,7 @@ func ShardViewOf(s node.Status, size uint64, by node.NodeID) ShardView {
 	return ShardView{
 		Shard: s.Shard, Leader: s.Leader, Applied: s.Applied, Voters: s.Members.Voters, Learners: s.Members.Learners,
 		Removed: s.Members.Removed, Moves: s.Moves(), Size: size, Diverged: s.Diverged, Format: s.Format, Reporter: by,
+		AwaitsImport: s.AwaitsImport,
 	}
 }
 

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"sqsd/node/gather"
 	"sqsd/node/host"
 	"sqsd/node/queue"
+	"sqsd/node/task"
 	"sqsd/wire"
 )
 
@@ -38,49 +40,70 @@ func (d *Daemon) Backup(ctx context.Context, out io.Writer, r BackupRequest) (ba
 	}
 	ns, takesSends := d.namespace(totals)
 	r.Sends = r.Sends && takesSends
+	// A shard reaches a format only once all nodes support it.
+	r.Extended = r.Extended && slices.ContainsFunc(totals, func(t host.Total) bool { return t.Format >= codec.FormatExtendedBackups })
 	err = d.Gather.AtBarrier(ctx, r.Scope, func(at gather.Snapshot) error {
 		barrier = at.Barrier
 		o := backup.Options{QueuesOnly: r.QueuesOnly, Sends: r.Sends, Missing: d.addMissing(ctx, emptied, at.Missing), RejectEmptied: true}
+		o.Extended, o.Origin = r.Extended, d.origin()
 		_, err := backup.Write(out, backup.NewHeader(d.rt, ns.Account, ns.Region), at.Parts, o)
 		return err
 	})
 	return barrier, err
 }
 
-// addMissing adds unavailable shards to a list, and names their queues as far as their reachable replicas know them.
+// addMissing adds unavailable shards to a list, and names their queues and topics as far as their reachable replicas know them.
 func (d *Daemon) addMissing(ctx context.Context, all []backup.MissingShard, shards []node.ShardID) []backup.MissingShard {
 	if len(shards) == 0 {
 		return all
 	}
 	names := d.Gather.QueueNames(ctx)
+	known, _ := d.Gather.Topics(ctx) // a shard without a reachable replica reports none
+	topics := map[node.ShardID][]string{}
+	for _, t := range known {
+		shard := node.ShardOf(wire.Topic(t.Name).Key(), d.Host.InitialShards())
+		topics[shard] = append(topics[shard], t.Name)
+	}
 	for _, shard := range shards {
 		if !slices.ContainsFunc(all, func(m backup.MissingShard) bool { return m.Shard == shard }) {
-			all = append(all, backup.MissingShard{Shard: shard, Queues: names[shard]})
+			all = append(all, backup.MissingShard{Shard: shard, Queues: names[shard], Topics: topics[shard]})
 		}
 	}
 	return all
 }
 
-// Import restores a backup into the cluster; see [backup.Restore]. encrypt encrypts a send if encryption at rest is on.
-func (d *Daemon) Import(
-	ctx context.Context, in io.Reader, s backup.Selection, encrypt func(wire.Request) wire.Request,
-) (backup.Restored, error) {
-	totals, _ := d.Gather.Totals(ctx) // any reachable shard will do
-	ns, takesSends := d.namespace(totals)
-	if !takesSends { // a local replica may not have applied the format upgrade yet
-		totals, _ = d.Gather.LeaderTotals(ctx)
-		ns, takesSends = d.namespace(totals)
-	}
-	resume := func(ctx context.Context, shards []node.ShardID) error {
-		return d.Recovery.Resume(ctx, slices.DeleteFunc(slices.Clone(shards), func(shard node.ShardID) bool {
-			// Such a shard was never recovered, and does not know the command.
-			return slices.ContainsFunc(totals, func(t host.Total) bool { return t.Shard == shard && t.Format < codec.FormatRecovery })
-		}))
-	}
+// Import restores a backup into the cluster; see [backup.Restore]. keys may be nil.
+func (d *Daemon) Import(ctx context.Context, in io.Reader, s backup.Selection, keys backup.Keys) (backup.Restored, error) {
 	return backup.Restore(ctx, backup.Cluster{
-		Runtime: d.rt, Shards: d.Host.InitialShards(), Account: ns.Account, Region: ns.Region, TakesSends: takesSends,
-		Do: d.Host.Do, DoWithRetry: d.Host.DoWithRetry, Encrypt: encrypt, Resume: resume, AllShards: d.Host.Shards(),
+		Runtime: d.rt, ID: d.origin().Cluster, Shards: d.Host.InitialShards(), Settled: d.Host.Settled(), Account: d.cfg.Account,
+		Region: d.cfg.Region, MaxQueueBytes: d.Host.MaxQueueBytes(), Keys: keys, Survey: d.surveyShards, Execute: d.Host.Execute,
+		DoIn: d.Host.DoIn,
 	}, s, in)
+}
+
+func (d *Daemon) origin() backup.Origin {
+	return backup.Origin{Cluster: d.Peers.Cluster(), Shards: d.Host.Shards()}
+}
+
+// surveyShards implements [backup.Cluster.Survey].
+func (d *Daemon) surveyShards(ctx context.Context) (all []node.Status, _ error) {
+	shards, reading := d.Host.ShardIDs(), task.NewGroup(d.rt)
+	indexes, errs := make([]uint64, len(shards)), make([]*wire.Error, len(shards))
+	for i, shard := range shards {
+		reading.Go(func() { indexes[i], errs[i] = d.Host.ReadIndex(ctx, shard) })
+	}
+	reading.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
+	}
+	totals, _ := d.Gather.LeaderTotals(ctx) // the loop finds a shard that did not respond
+	for i, shard := range shards {
+		if i >= len(totals) || totals[i].Shard != shard || totals[i].Applied < indexes[i] {
+			return nil, wire.Errorf(wire.ServiceUnavailable, "The leader of shard %d did not respond. Run sqsd status.", shard)
+		}
+		all = append(all, totals[i].Status)
+	}
+	return all, nil
 }
 
 // namespace returns the account and region that the shards use, or this node's settings before format 4. It also reports whether all

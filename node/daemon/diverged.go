@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/backup"
+	"sqsd/node/codec"
 	"sqsd/node/host"
 	"sqsd/node/store"
 	"sqsd/node/task"
@@ -46,6 +47,12 @@ func (d *Daemon) export(ctx context.Context, s node.Status, out io.Writer) error
 	fits := u.Space == node.SpaceOK && u.Free >= u.Reserve+2*d.disk.StateSizeOf(store.StateRange(s.Shard))
 	parts := []backup.Part{backup.Local(machines, func(error) {})} // the other shards are missing
 	header := backup.NewHeader(d.rt, s.Namespace.Account, s.Namespace.Region)
-	_, err = backup.Write(out, header, parts, backup.Options{QueuesOnly: !fits, Sends: true})
+	o := backup.Options{QueuesOnly: !fits, Sends: true, Extended: s.Format >= codec.FormatExtendedBackups, Origin: d.origin()}
+	for _, shard := range d.Host.ShardIDs() {
+		if shard != s.Shard {
+			o.Missing = append(o.Missing, backup.MissingShard{Shard: shard})
+		}
+	}
+	_, err = backup.Write(out, header, parts, o)
 	return err
 }

@@ -37,8 +37,8 @@ const barrierReached = "reached"
 
 // Scope is what a snapshot must contain.
 type Scope struct {
-	Partial bool // it may leave out shards without a leader
-	Sends   bool // see backup.Options
+	Partial         bool // it may leave out shards without a leader
+	Sends, Extended bool // see backup.Options
 }
 
 // Snapshot is the state of the shards at one barrier.
@@ -100,7 +100,7 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 	delete(at, s.self)
 	var others []*remotePart
 	for _, id := range slices.Sorted(maps.Keys(at)) {
-		p, err := s.viewAt(ctx, id, number, at[id], scope.Sends)
+		p, err := s.viewAt(ctx, id, number, at[id], scope)
 		if err != nil {
 			return err
 		}
@@ -146,9 +146,12 @@ type remotePart struct {
 }
 
 // viewAt requests the state of some shards at a barrier from another node. When it returns, that node is waiting for the barrier.
-func (s *Gatherer) viewAt(ctx context.Context, id node.NodeID, number uint64, shards []node.ShardID, sends bool) (*remotePart, error) {
+func (s *Gatherer) viewAt(ctx context.Context, id node.NodeID, number uint64, shards []node.ShardID, scope Scope) (*remotePart, error) {
 	query := url.Values{"number": {strconv.FormatUint(number, 10)}}
-	if sends {
+	if scope.Extended {
+		query.Set("extended", "true")
+	}
+	if scope.Sends {
 		query.Set("sends", "true")
 	}
 	for _, shard := range shards {
@@ -217,7 +220,7 @@ func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Re
 	}
 	fmt.Fprintln(w, barrierReached)
 	defer view.ReportCorruption(all)
-	return backup.Send(flushed{w}, body, all, query.Has("sends"))
+	return backup.Send(flushed{w}, body, all, backup.Options{Sends: query.Has("sends"), Extended: query.Has("extended")})
 }
 
 // flushed flushes after every write.

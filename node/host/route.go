@@ -63,6 +63,12 @@ func (h *Host) Settle(shards int) {
 	}
 }
 
+// Settled returns the number of shards whose splits are complete.
+func (h *Host) Settled() int { return h.settled.Load().shards }
+
+// MaxQueueBytes returns the size limit of a queue without the tag, or 0.
+func (h *Host) MaxQueueBytes() uint64 { return h.cfg.Replica.MaxQueueBytes }
+
 func (s *settlement) forRetries(rt task.Runtime) int {
 	if rt.Elapsed() < s.until {
 		return s.before

@@ -50,6 +50,9 @@ func (r *Reconciler) GrowShards(ctx context.Context, wanted int) error {
 // addShard takes the next step towards the target shard count, and reports whether it added a shard. Shards are added one at a time: the
 // nodes open the new shard, and once it has a leader, its parent starts moving queues to it.
 func (r *Reconciler) addShard(ctx context.Context, rec *controller.Registry, now *controller.ClusterView) (changed bool, err error) {
+	if now.AwaitsImport() {
+		return false, nil
+	}
 	if has := r.cfg.Shards + len(rec.AddedShards); len(rec.AddedShards) > 0 && r.opened < has {
 		if shard := node.ShardID(has - 1); int(shard) >= len(now.Shards) || !now.HasLeader(shard) {
 			return false, nil

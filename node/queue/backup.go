@@ -33,6 +33,8 @@ type BackupMessage struct {
 	System          wire.MessageAttributes `json:"systemAttributes,omitempty"`
 	Body            string                 `json:"body,omitzero"`
 	Sealed          []byte                 `json:"sealed,omitempty"` // replaces Body if it is encrypted; see wire.EncryptedHeader
+	// From is set for a message in transfer: the wire.Resource.Key of the queue or topic whose shard held it.
+	From string `json:"from,omitempty"`
 }
 
 // BackupQueues calls f with every queue, in name order.
@@ -95,6 +97,7 @@ type Backup struct {
 	moving     []transferKey            // transfers that their target queue will accept
 	deliveries []pendingDelivery
 	others     []ShardSummary // summaries of all shards in the backup
+	missing    []uint32       // the shards that it lacks
 }
 
 // transferKey identifies an outbox entry.
@@ -137,7 +140,9 @@ func (m *Machine) Summary() ShardSummary {
 		a.Queues = append(a.Queues, s.name)
 	}
 	for _, b := range m.inboxes {
-		a.From = append(a.From, InboxSummary{b.from, b.first, b.outcomes})
+		if !Route(b.from).IsImport() {
+			a.From = append(a.From, InboxSummary{b.from, b.first, b.outcomes})
+		}
 	}
 	return a
 }
@@ -150,10 +155,15 @@ func (a *Backup) has(queueName string) bool {
 	})
 }
 
-// hasMigrated reports whether the new shard has fully ingested a frozen queue. If so, the new shard's backup lists the messages.
+// hasMigrated reports whether a later shard has taken over a queue, and so lists its messages. In an export, this shard's copy may be from
+// before the split.
 func (a *Backup) hasMigrated(m *Machine, q *queue) bool {
-	return m.isFrozen(q) && slices.ContainsFunc(a.others, func(o ShardSummary) bool {
-		return o.Shard == m.config.next(q.name) && o.Ingested >= m.split.migration
+	return slices.ContainsFunc(a.others, func(o ShardSummary) bool {
+		if o.Shard <= m.config.Shard || !m.config.mayHold(o.Shard, q.name) {
+			return false
+		}
+		_, has := slices.BinarySearch(o.Queues, q.name)
+		return has && !o.AwaitsImport || m.isFrozen(q) && o.Shard == m.config.next(q.name) && o.Ingested >= m.split.migration
 	})
 }
 
@@ -177,6 +187,9 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 		others = append(others, m.Summary())
 	}
 	for _, o := range others {
+		if o.Missing {
+			a.missing = append(a.missing, o.Shard)
+		}
 		if int(o.Shards) > len(others) {
 			err = fmt.Errorf("%w: the cluster has %d shards, but only %d were read", ErrBarrierMismatch, o.Shards, len(others))
 		}
@@ -286,6 +299,7 @@ func (a *Backup) InTransfer(f func(*BackupMessage)) {
 			return
 		}
 		got := o.record.toBackup(o.Target, o.first, o.receives, key.from.now)
+		got.From = o.Source
 		switch o.Reason {
 		case DeadLetter:
 			got.DeadLetterOf = o.Source

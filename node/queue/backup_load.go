@@ -109,6 +109,16 @@ func (m *Machine) queueToBackUp(name string) *queue {
 	return &d.loaded
 }
 
+// topicToBackUp returns a topic with its counters and deduplication IDs.
+func (m *Machine) topicToBackUp(stored *storedQueue) *queue {
+	t, ok := m.find(wire.ResourceOf(stored.name))
+	if !ok {
+		t = &queue{}
+		m.loadStored(t, stored)
+	}
+	return t
+}
+
 // loadStored overwrites q with a stored queue.
 func (m *Machine) loadStored(q *queue, stored *storedQueue) {
 	q.reset(stored.id, catalog{name: stored.name}, settings{})

@@ -13,6 +13,17 @@ type BackupTopic struct {
 	Attributes    wire.Pairs           `json:"attributes,omitempty"`
 	Tags          wire.Pairs           `json:"tags,omitempty"`
 	Subscriptions []BackupSubscription `json:"-"` // each is a record of its own, so that lines stay short
+	// Published is the ordinal of a FIFO topic's latest message, which determines its sequence number.
+	Published uint64 `json:"published,omitzero"`
+}
+
+// Sequence returns the command that makes the topic continue its sequence numbers, or nil if it has used none.
+func (t *BackupTopic) Sequence() *RememberCommand {
+	if t.Published == 0 {
+		return nil
+	}
+	expired := rememberedSend{acceptedSend: acceptedSend{ordinal: t.Published}}
+	return &RememberCommand{QueueName: wire.Topic(t.Name).Key(), sends: []rememberedSend{expired}}
 }
 
 // BackupSubscription is a subscription in a backup.
@@ -30,6 +41,7 @@ func (m *Machine) BackupTopics(f func(*BackupTopic)) {
 		var c catalog
 		m.check(m.coder.Read(stored.catalog, &c))
 		t := BackupTopic{Name: wire.ResourceOf(c.name).Name, Attributes: c.attributes, Tags: c.tags}
+		t.Published = m.topicToBackUp(&stored).next - 1
 		for _, s := range m.storedSubscriptions(c.keyspace) {
 			t.Subscriptions = append(t.Subscriptions, BackupSubscription{t.Name, s.id, s.endpoint, s.Attributes})
 		}
@@ -47,12 +59,18 @@ type pendingDelivery struct {
 // addDelivery assigns a delivery that has not arrived to its queue or, if that will not accept it, to its dead-letter queue.
 func (a *Backup) addDelivery(key transferKey, o *outboxEntry, outcome Outcome) {
 	target := o.Target
-	if outcome == Rejected || !a.has(target) {
+	if outcome == Rejected || !a.mayExist(key.from, target) {
 		target = o.deadLetterQueue
 	}
-	if a.has(target) {
+	if a.mayExist(key.from, target) {
 		a.deliveries = append(a.deliveries, pendingDelivery{key, o.serial, target})
 	}
+}
+
+// mayExist reports whether a queue is in the backup, or may be in a shard that the backup lacks.
+func (a *Backup) mayExist(m *Machine, queueName string) bool {
+	mayHold := func(shard uint32) bool { return m.config.mayHold(shard, queueName) }
+	return a.has(queueName) || queueName != "" && slices.ContainsFunc(a.missing, mayHold)
 }
 
 // pendingDeliveries calls f with the deliveries in publishing order. It must sort them, because a forwarded delivery is in a different
@@ -64,7 +82,9 @@ func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
 			r := o.deliveredTo(d.queue)
 			// Give each copy a distinct message ID.
 			r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:]))
-			f(r.toBackup(d.queue, 0, 0, d.from.now))
+			got := r.toBackup(d.queue, 0, 0, d.from.now)
+			got.From = wire.Topic(o.Source).Key()
+			f(got)
 		}
 	}
 }

@@ -202,6 +202,9 @@ func MinFormat(req wire.Request) byte {
 	if accept, ok := req.(*AcceptCommand); ok && accept.HasDeliveries() {
 		return byte(codec.FormatTopics)
 	}
+	if _, ok := req.(*RememberCommand); ok && req.Resource().Kind == wire.TopicKind {
+		return byte(codec.FormatExtendedBackups)
+	}
 	if c := commandOf(req); c != nil {
 		return byte(c.since)
 	}

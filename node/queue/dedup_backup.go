@@ -7,9 +7,9 @@ import (
 	"sqsd/wire"
 )
 
-// BackupSend is a deduplication ID in a backup: a recent send to a FIFO queue, whose message may be gone.
+// BackupSend is a deduplication ID in a backup: a recent send to a FIFO queue or topic, whose message may be gone.
 type BackupSend struct {
-	Queue           string    `json:"queue"`
+	Queue           string    `json:"queue"` // a wire.Resource.Key
 	DeduplicationID string    `json:"deduplicationId"`
 	Group           string    `json:"group,omitempty"` // only if the queue deduplicated per message group
 	Sent            wire.Time `json:"sent"`
@@ -19,8 +19,21 @@ type BackupSend struct {
 
 // Sends calls f with every send that a queue still deduplicates, oldest first, until f returns false.
 func (a *Backup) Sends(m *Machine, name string, f func(*BackupSend) (more bool)) {
-	q := m.queueToBackUp(name)
-	if q == nil || q.dedupRecords.count == 0 || a.hasMigrated(m, q) {
+	if q := m.queueToBackUp(name); q != nil && q.dedupRecords.count > 0 && !a.hasMigrated(m, q) {
+		m.eachSend(q, f)
+	}
+}
+
+// TopicSends is like Sends, for all topics of a shard.
+func (a *Backup) TopicSends(m *Machine, f func(*BackupSend) (more bool)) {
+	_, topics := m.storedCatalog()
+	for i := range topics {
+		m.eachSend(m.topicToBackUp(&topics[i]), f)
+	}
+}
+
+func (m *Machine) eachSend(q *queue, f func(*BackupSend) (more bool)) {
+	if m.err != nil || q.dedupRecords.count == 0 {
 		return
 	}
 	prefix := new(dedupRecord).prefix
@@ -32,7 +45,7 @@ func (a *Backup) Sends(m *Machine, name string, f func(*BackupSend) (more bool))
 			return true, err
 		}
 		s := m.priorSend(q, e.group, e.id)
-		return m.err == nil && f(&BackupSend{name, e.id, e.group, s.at, s.id.String(), s.ordinal}), nil
+		return m.err == nil && f(&BackupSend{q.name, e.id, e.group, s.at, s.id.String(), s.ordinal}), nil
 	})
 }
 
@@ -40,10 +53,10 @@ func (a *Backup) Sends(m *Machine, name string, f func(*BackupSend) (more bool))
 const MaxRemembered = 500
 
 // RememberCommand restores deduplication IDs from a backup. It skips those that have expired or that the queue already has, so it is
-// idempotent.
+// idempotent. A topic's sequence numbers continue after those of the sends, even of expired ones.
 type RememberCommand struct {
 	wire.Caller
-	QueueName string
+	QueueName string // a wire.Resource.Key
 	sends     []rememberedSend
 }
 
@@ -56,7 +69,7 @@ type rememberedSend struct {
 func (*RememberCommand) Action() string { return "Remember" }
 
 // Resource implements wire.Request.
-func (c *RememberCommand) Resource() wire.Resource { return wire.Queue(c.QueueName) }
+func (c *RememberCommand) Resource() wire.Resource { return wire.ResourceOf(c.QueueName) }
 
 // Len returns the number of sends in the command.
 func (c *RememberCommand) Len() int { return len(c.sends) }
@@ -95,6 +108,9 @@ func layoutRemember(c *codec.Coder, r *RememberCommand) {
 
 func (m *Machine) rememberSends(q *queue, cmd *RememberCommand) Result {
 	for _, s := range cmd.sends {
+		if q.isTopic() {
+			q.next = max(q.next, s.ordinal+1)
+		}
 		if s.at = min(s.at, m.now); !q.isFIFO || s.at+dedupInterval <= m.now {
 			continue
 		}

@@ -1,8 +1,6 @@
 package queue
 
 import (
-	"slices"
-
 	"sqsd/node/codec"
 	"sqsd/wire"
 )
@@ -96,21 +94,36 @@ func (m *Machine) resume(*ResumeCommand) Result {
 // AwaitsImport reports whether the shard was restarted empty, and has not been resumed since.
 func (m *Machine) AwaitsImport() bool { return m.recovery.awaitsImport }
 
-// NeedsImport reports whether the result of a request would say that a queue does not exist, although an import may still restore it.
+// Epoch identifies the shard's latest recovery. It is 0 if there was none.
+func (m *Machine) Epoch() uint32 { return m.recovery.epoch }
+
+// Importer is the caller of an import's requests. No client can sign as it, because a slash ends the access key in a signature.
+var Importer = wire.Caller{Identity: "/import"}
+
+// IsImport reports whether a request is part of an import.
+func IsImport(req wire.Request) bool {
+	if accept, ok := req.(*AcceptCommand); ok {
+		return accept.Source().IsImport()
+	}
+	return req.By().Identity == Importer.Identity
+}
+
+// NeedsImport reports whether a request must wait until the shard is resumed. Until then only an import may use its queues and topics.
 func (m *Machine) NeedsImport(req wire.Request) bool {
-	if !m.recovery.awaitsImport {
+	if !m.recovery.awaitsImport || IsImport(req) {
 		return false
 	}
-	isMissing := func(r wire.Resource) bool {
-		_, exists := m.find(r)
-		return r.Name != "" && !exists && m.place(r.Key()) == Here
-	}
 	switch req := req.(type) {
-	case *wire.ListQueuesRequest, *wire.ListTopicsRequest, *wire.ListSubscriptionsRequest:
+	case *wire.ListQueuesRequest, *wire.ListTopicsRequest, *wire.ListSubscriptionsRequest, *AcceptCommand:
 		return true
-	case *AcceptCommand:
-		return slices.ContainsFunc(req.Transfers, func(t Transfer) bool { return isMissing(wire.Queue(t.Target)) })
+	case *SplitCommand: // it would move half-restored queues to a shard that serves
+		return req.Migrate && req.Shards > m.split.migrateBelow
 	}
-	c := commandOf(req)
-	return c != nil && c.queue != nil && isMissing(req.Resource())
+	return req.Resource().Name != ""
+}
+
+// SkipsImported reports whether an import continues behind messages that the shard does not have, because a recovery has discarded them.
+func (m *Machine) SkipsImported(cmd *AcceptCommand) bool {
+	box := m.inboxFrom(cmd.From)
+	return cmd.Source().IsImport() && cmd.First > box.next()
 }

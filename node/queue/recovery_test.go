@@ -170,9 +170,14 @@ func TestRecoveryKeepsRecreatedQueue(t *testing.T) {
 func TestRecoveryAwaitsImportUntilResumed(t *testing.T) {
 	s := newTestShard(t, 0, &RecoverCommand{Epoch: 3, Empty: true}, &wire.CreateQueueRequest{QueueName: "a"})
 	waiting := []wire.Request{
-		&wire.GetQueueURLRequest{QueueName: "b"}, &wire.ListQueuesRequest{}, &AcceptCommand{Transfers: []Transfer{{Target: "b"}}},
+		&wire.GetQueueURLRequest{QueueName: "b"}, &wire.ListQueuesRequest{}, &AcceptCommand{Transfers: []Transfer{{Target: "a"}}},
+		sendOne, &wire.CreateQueueRequest{QueueName: "b"}, &wire.CreateTopicRequest{Name: "t"}, &SplitCommand{Shards: 2, Migrate: true},
 	}
-	for _, req := range append([]wire.Request{sendOne, &wire.CreateQueueRequest{QueueName: "b"}}, waiting...) {
+	served := []wire.Request{
+		&wire.CreateQueueRequest{Caller: Importer, QueueName: "b"}, &AcceptCommand{From: uint32(ImportRoute(1))}, &PutUsersCommand{},
+		&IngestCommand{}, &BarrierCommand{}, &ResumeCommand{},
+	}
+	for _, req := range append(served, waiting...) {
 		if got, want := s.NeedsImport(req), slices.Contains(waiting, req); got != want {
 			t.Errorf("%s needs the import: %t, want %t", req.Action(), got, want)
 		}

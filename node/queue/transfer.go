@@ -49,6 +49,9 @@ func (m *Transfer) Size() int { return len(m.record.body) + 256 }
 // Body returns the message's body as it is stored.
 func (m *Transfer) Body() string { return m.record.body }
 
+// Sent returns the time from which the message's retention period runs.
+func (m *Transfer) Sent() wire.Time { return m.record.sent }
+
 // MessageID returns the ID that the message had in its source queue.
 func (m *Transfer) MessageID() string { return m.record.id.String() }
 

@@ -50,13 +50,16 @@ func (n *Node) recordBackup(w http.ResponseWriter, _ *http.Request) {
 }
 
 // serveBackup streams a backup of all queues and, unless the request has only=queues, all messages. It aborts the connection if the
-// backup fails midway. Deduplication IDs need sends=true, because clients of release 0.2.0 reject those records.
+// backup fails midway. Deduplication IDs need sends=true, because clients of release 0.2.0 reject those records. Likewise,
+// backup format 3 needs extended=true.
 func serveBackup(n Node) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		out := newIdleTimeoutStream(w, r)
 		_, err := n.Backup(r.Context(), out, daemon.BackupRequest{
 			QueuesOnly: r.FormValue("only") == "queues",
-			Scope:      gather.Scope{Partial: r.FormValue("partial") == "true", Sends: r.FormValue("sends") == "true"},
+			Scope: gather.Scope{
+				Partial: r.FormValue("partial") == "true", Sends: r.FormValue("sends") == "true", Extended: r.FormValue("extended") == "true",
+			},
 		})
 		n.Audit.Operator(r, "Backup", err)
 		switch {
@@ -72,7 +75,8 @@ func serveBackup(n Node) http.HandlerFunc {
 }
 
 // restore imports the backup in the request body, or the selected queues or shards of it, and responds with a summary.
-func restore(n Node) http.HandlerFunc {
+// A dry run has its own route, because an older node would ignore a parameter.
+func restore(n Node, dryRun bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		shards, err := n.selectedShards(r)
 		if err != nil {
@@ -83,10 +87,12 @@ func restore(n Node) http.HandlerFunc {
 		var done backup.Restored
 		lines, err := backupfile.Unpack(s)
 		if asked := r.URL.Query(); err == nil {
-			selection := backup.Selection{Queues: asked["queue"], Shards: shards, Again: asked.Get("again")}
-			done, err = n.Import(r.Context(), lines, selection, n.EncryptionKeys.Encrypt)
+			selection := backup.Selection{Queues: asked["queue"], Shards: shards, Again: asked.Get("again"), DryRun: dryRun}
+			done, err = n.Import(r.Context(), lines, selection, n.EncryptionKeys)
 		}
-		n.Audit.Operator(r, "Import", err)
+		if !dryRun {
+			n.Audit.Operator(r, "Import", err)
+		}
 		s.conn.SetWriteDeadline(time.Now().Add(streamIdleTimeout))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusUnprocessableEntity)

@@ -126,7 +126,8 @@ func (o *Server) Open(n Node) {
 	all := o.all
 	n.HandleMessages(all)
 	all.Handle("GET /archive", n.trusted(serveBackup(n)))
-	all.Handle("POST /archive", n.trusted(restore(n)))
+	all.Handle("POST /archive", n.trusted(restore(n, false)))
+	all.Handle("POST /archive/plan", n.trusted(restore(n, true)))
 	all.Handle("POST /archive/stored", n.trusted(http.HandlerFunc(n.recordBackup)))
 	all.Handle("GET /access", n.trusted(jsonHandler(n.explain)))
 	all.Handle("GET /debug/pprof/", n.trusted(profiles()))

@@ -21,7 +21,7 @@ type ShardStatus struct {
 	Learners []node.NodeID `json:"learners,omitempty"`
 	Queues   int           `json:"queues"`
 	Bytes    uint64        `json:"bytes"`
-	// AwaitsImport means that a recovery has restarted the shard empty. Requests for queues that it lacks fail with 503.
+	// AwaitsImport means that a recovery has restarted the shard empty. Requests for its queues and topics fail with 503.
 	AwaitsImport bool `json:"awaitsImport,omitzero"`
 }
 

@@ -2,14 +2,12 @@ package cli
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,13 +15,9 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/cmd/sqsd/internal/datadir/repair"
-	"sqsd/node"
 	"sqsd/node/backup"
-	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -42,12 +36,12 @@ out; the file and the summary name them and their queues.`,
 		Example: "  sqsd backup sqsd.jsonl.gz\n  sqsd backup - | zstd > sqsd.jsonl.zst\n  sqsd backup --keep 48 /mnt/backups",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			query := url.Values{"sends": {"true"}, "partial": {strconv.FormatBool(partial)}}
+			query := url.Values{"sends": {"true"}, "extended": {"true"}, "partial": {strconv.FormatBool(partial)}}
 			if queuesOnly {
 				query.Set("only", "queues")
 			}
 			var got backup.Summary
-			var missing missingShards
+			var missing omissions
 			out, shown := newOutput(cmd, args[0]), newProgress(cmd.ErrOrStderr(), "backed up")
 			err := writeBackup(out, func(w io.Writer) error {
 				resp, err := s.admin.request(cmd.Context(), http.MethodGet, "/archive?"+query.Encode(), nil)
@@ -55,7 +49,7 @@ out; the file and the summary name them and their queues.`,
 					return err
 				}
 				defer resp.Body.Close()
-				got, err = backupfile.Read(io.TeeReader(resp.Body, io.MultiWriter(w, shown)), backup.Visitor{Missing: missing.add})
+				got, err = backupfile.Read(io.TeeReader(resp.Body, io.MultiWriter(w, shown)), missing.visitor())
 				return err
 			})
 			shown.end()
@@ -64,7 +58,7 @@ out; the file and the summary name them and their queues.`,
 			}
 			fmt.Fprintf(out.summary, "wrote %d queues and %d messages to %s\n", got.Queues, got.Messages, out)
 			missing.print(out.summary)
-			if !queuesOnly && len(missing) == 0 {
+			if !queuesOnly && len(missing.Shards) == 0 {
 				s.confirmBackup(cmd)
 			}
 			return nil
@@ -84,25 +78,49 @@ func (s *session) confirmBackup(cmd *cobra.Command) {
 	}
 }
 
-// missingShards are the shards that a partial backup leaves out.
-type missingShards []backup.MissingShard
+// omissions are what a backup lacks.
+type omissions struct {
+	QueuesOnly bool                  `json:"queuesOnly,omitzero"`
+	Shards     []backup.MissingShard `json:"missing,omitempty"`
+	Unreadable []backup.Lost         `json:"unreadable,omitempty"`
+}
 
-func (all *missingShards) add(m backup.MissingShard) { *all = append(*all, m) }
+// visitor returns a visitor that collects the omissions.
+func (o *omissions) visitor() backup.Visitor {
+	return backup.Visitor{
+		Header:  func(h backup.Header) error { o.QueuesOnly = h.QueuesOnly; return nil },
+		Missing: func(m backup.MissingShard) { o.Shards = append(o.Shards, m) },
+		Lost:    func(l backup.Lost) { o.Unreadable = append(o.Unreadable, l) },
+	}
+}
 
-func (all missingShards) print(w io.Writer) {
-	const mostNames = 10
-	for _, m := range all {
+func (o *omissions) print(w io.Writer) {
+	if o.QueuesOnly {
+		fmt.Fprintln(w, "the backup has only queue definitions, and omits all messages")
+	}
+	for _, m := range o.Shards {
 		what := "its queues are unknown"
-		switch n := len(m.Queues); {
-		case n > mostNames:
-			what = fmt.Sprintf("queues %q and %d more", m.Queues[:mostNames], n-mostNames)
-		case n > 0:
-			what = fmt.Sprintf("queues %q", m.Queues)
-		case m.Queues != nil:
+		if len(m.Queues) > 0 {
+			what = "queues " + someNames(m.Queues)
+		} else if m.Queues != nil {
 			what = "it had no queues"
+		}
+		if len(m.Topics) > 0 {
+			what += "; topics " + someNames(m.Topics)
 		}
 		fmt.Fprintf(w, "the backup is partial: shard %d is missing (%s)\n", m.Shard, what)
 	}
+	for _, l := range o.Unreadable {
+		fmt.Fprintf(w, "the backup is partial: %q was corrupt, and lacks at least %d messages\n", l.Queue, l.Messages)
+	}
+}
+
+func someNames(names []string) string {
+	const limit = 10
+	if len(names) > limit {
+		return fmt.Sprintf("%q and %d more", names[:limit], len(names)-limit)
+	}
+	return fmt.Sprintf("%q", names)
 }
 
 // writeBackup calls write to fill out, and compresses the data if the file name ends in .gz.
@@ -119,143 +137,12 @@ func writeBackup(out output, write func(io.Writer) error) error {
 	})
 }
 
-// importFile is the command "sqsd import".
-func (s *session) importFile() *cobra.Command {
-	var choice backup.Selection
-	var shards []string
-	cmd := &cobra.Command{
-		Use: "import FILE", Short: "Restore queues and messages from a backup or an export",
-		Long: `Verifies FILE, then restores its queues and messages into a cluster of any size. Messages keep their IDs and are
-visible immediately unless they are delayed; old receipt handles are invalid. Existing queues get the attributes and
-tags from the file.
-
-The command is idempotent, so it is safe to retry after any failure: it skips messages restored by an earlier import of
-the same file and the same selection. It does not detect messages that reached the cluster in another way: if the
-queues still hold the messages in the backup, those messages are duplicated.
-
-After sqsd recover has restarted shards empty, --shard restores their queues and ends their wait for an import.
-
-` + inputHelp + ` A stream is first copied to a temporary file in $TMPDIR.`,
-		Example: `  sqsd import sqsd.jsonl.gz
-  sqsd import --queue jobs --queue jobs-failed sqsd.jsonl.gz
-  sqsd import --shard 3 --shard 7 sqsd.jsonl.gz
-  zstd -dc sqsd.jsonl.zst | sqsd import -`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if cmd.Flags().Changed("shard") {
-				if choice.Shards, err = s.importableShards(cmd, shards); err != nil {
-					return err
-				}
-			}
-			if choice.Again == randomLabel {
-				choice.Again = rand.Text()[:8]
-			}
-			name := inputName(args[0])
-			return readInput(cmd, args[0], func(in io.Reader) error {
-				return readTwice(in,
-					func(in io.Reader) error { return verifyImport(name, in, choice, cmd.ErrOrStderr()) },
-					func(in io.Reader) error { return s.restore(cmd, name, in, choice) })
-			})
-		},
-	}
-	flags := cmd.Flags()
-	flags.StringArrayVar(&choice.Queues, "queue", nil, "restore only the queue with this `name`, and its messages (repeatable)")
-	flags.StringSliceVar(&shards, "shard", nil, "restore only the queues that belong to the shard with this `ID` (repeatable)")
-	flags.StringVar(&choice.Again, "again", "", "also restore messages that were imported before; to resume such an import, pass its `label`")
-	flags.Lookup("again").NoOptDefVal = randomLabel
-	s.admin.addFlags(flags)
-	return interruptible(cmd)
-}
-
-// randomLabel is the value of a bare --again. It is replaced with a label that no earlier import has used.
-const randomLabel = "new"
-
-// importableShards parses the values of --shard, and checks that those shards can accept an import.
-func (s *session) importableShards(cmd *cobra.Command, values []string) (shards []node.ShardID, err error) {
-	var now admin.Status
-	switch err := s.admin.getJSON(cmd.Context(), "/status", &now); {
-	case err != nil:
-		return nil, err
-	case len(now.ShardList) == 0: // it would ignore the selection and restore everything
-		return nil, errors.New("the server is too old for --shard: upgrade it, or select queues with --queue")
-	case len(values) == 0:
-		values = []string{""}
-	}
-	for _, text := range values {
-		id, err := strconv.Atoi(strings.TrimSpace(text))
-		if err != nil || id < 0 || id >= len(now.ShardList) {
-			return nil, fmt.Errorf("invalid --shard %q: the cluster has shards 0 to %d", text, len(now.ShardList)-1)
-		}
-		shards = append(shards, node.ShardID(id))
-	}
-	if down := now.WithoutQuorum(); len(down) > 0 {
-		return nil, fmt.Errorf("shard %d has no quorum: start its nodes or run sqsd recover, and then import", down[0].ID)
-	}
-	return shards, nil
-}
-
-// verifyImport checks that a backup is intact and contains the selected queues and shards. It warns if the backup is partial.
-func verifyImport(name string, in io.Reader, choice backup.Selection, warnings io.Writer) error {
-	missing := slices.Clone(choice.Queues)
-	var shards missingShards
-	if _, err := backupfile.Read(in, backup.Visitor{Missing: shards.add, Queue: func(q *queue.BackupQueue) error {
-		missing = slices.DeleteFunc(missing, func(name string) bool { return name == q.Name })
-		return nil
-	}}); err != nil {
-		return fmt.Errorf("%s: %w; nothing was imported", name, err)
-	}
-	if shards.print(warnings); len(missing) > 0 {
-		return fmt.Errorf("%s has no queue %s; nothing was imported", name, strings.Join(missing, ", "))
-	}
-	for _, m := range shards {
-		if slices.Contains(choice.Shards, m.Shard) {
-			return fmt.Errorf("%s lacks shard %d: use a backup from before the shard was lost; nothing was imported", name, m.Shard)
-		}
-	}
-	return nil
-}
-
-// restore uploads a backup to a node, which restores the selected queues.
-func (s *session) restore(cmd *cobra.Command, name string, in io.Reader, choice backup.Selection) error {
-	shown, query := newProgress(cmd.ErrOrStderr(), "uploaded"), shardQuery(choice.Shards)
-	query["queue"], query["again"] = choice.Queues, []string{choice.Again}
-	var got backup.Restored
-	resp, err := s.admin.change(cmd.Context(), "/archive?"+query.Encode(), io.TeeReader(in, shown),
-		"retry the import, which is idempotent")
-	err = read(resp, err, &got)
-	shown.end()
-	if err != nil && choice.Again != "" {
-		return fmt.Errorf("%w; resume this import with --again=%s", err, choice.Again)
-	}
-	if err != nil {
-		return err
-	}
-	w := cmd.OutOrStdout()
-	fmt.Fprintf(w, "restored %d queues and %d new messages from %s\n", got.Queues, got.Messages, name)
-	if got.Topics > 0 {
-		fmt.Fprintf(w, "restored %d topics with their subscriptions\n", got.Topics)
-	}
-	if got.Skipped > 0 {
-		fmt.Fprintf(w, "%d messages were skipped: an earlier import of this file restored them; use --again to restore them again\n", got.Skipped)
-	}
-	if got.Forgotten > 0 {
-		fmt.Fprintf(w, "%d deduplication IDs were not restored: that needs format 4 on all shards\n", got.Forgotten)
-	}
-	for _, policy := range got.Unlinked {
-		fmt.Fprintf(w, "a policy was not restored: %s\n", text.Escape(policy))
-	}
-	if got.Orphaned > 0 {
-		return fmt.Errorf("%d messages were not restored: their queues were deleted during the import", got.Orphaned)
-	}
-	return nil
-}
-
 // check is the command "sqsd check".
 func (s *session) check() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "check DIR|FILE", Short: "Verify a backup, or the data directory of a stopped server",
 		Long: `Reads the whole data directory of a stopped server without modifying it, and reports any corruption, the affected
-queues and what to do next. For a backup or an export, verifies that the file is complete and matches its checksum.
+queues and what to do next. For a backup or an export, verifies the checksum and names what the file lacks.
 The exit code is 1 if anything is corrupt.
 
 ` + inputHelp,
@@ -286,13 +173,21 @@ The exit code is 1 if anything is corrupt.
 }
 
 func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
-	var missing missingShards
-	got, err := backupfile.Read(in, backup.Visitor{Missing: missing.add})
+	var missing omissions
+	got, err := backupfile.Read(in, missing.visitor())
 	if err != nil {
 		return err
 	}
-	return s.print(cmd, got, func(w io.Writer) {
-		fmt.Fprintf(w, "intact: %d queues and %d messages\n", got.Queues, got.Messages)
+	verdict := "intact"
+	if len(missing.Shards) > 0 || len(missing.Unreadable) > 0 {
+		verdict = "partial, with a valid checksum"
+	}
+	result := struct {
+		backup.Summary `json:",inline"`
+		Omissions      omissions `json:",inline"`
+	}{got, missing}
+	return s.print(cmd, result, func(w io.Writer) {
+		fmt.Fprintf(w, "%s: %d queues and %d messages\n", verdict, got.Queues, got.Messages)
 		missing.print(w)
 	})
 }

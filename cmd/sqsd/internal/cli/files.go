@@ -60,8 +60,8 @@ func readInput(cmd *cobra.Command, name string, read func(io.Reader) error) erro
 	return read(in)
 }
 
-// readTwice passes the contents of in to first, which must consume them, and then to second. A stream is spooled to a temporary file.
-func readTwice(in io.Reader, first, second func(io.Reader) error) error {
+// readRepeatedly passes the contents of in to each of the passes in turn. A stream is spooled to a temporary file.
+func readRepeatedly(in io.Reader, passes ...func(io.Reader) error) error {
 	file, start, err := position(in)
 	if err != nil {
 		if file, err = os.CreateTemp("", "sqsd-import-*"); err != nil {
@@ -75,7 +75,7 @@ func readTwice(in io.Reader, first, second func(io.Reader) error) error {
 			return fmt.Errorf("cannot buffer the input in %s (set TMPDIR to use another directory): %w", os.TempDir(), err)
 		}
 	}
-	for _, read := range []func(io.Reader) error{first, second} {
+	for _, read := range passes {
 		if _, err := file.Seek(start, io.SeekStart); err != nil {
 			return err
 		}

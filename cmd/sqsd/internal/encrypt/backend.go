@@ -45,6 +45,13 @@ func (k *Keys) Encrypt(req wire.Request) wire.Request {
 	return send.MapMessages(func(m *wire.NewMessage) { r.encrypt(m, fifo) })
 }
 
+// Verify returns an error unless the keys decrypt an encrypted body.
+func (k *Keys) Verify(body string) error {
+	_, rest, _ := wire.ParseEncryptedHeader(body)
+	_, err := k.ring.Load().content(body, rest)
+	return err
+}
+
 // decrypt handles a receive response. It omits a message that cannot be decrypted, and in a FIFO queue the later messages of its group.
 // They become visible again after their visibility timeout, as if the consumer had failed. It returns an error if no message remains.
 func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, fifo bool) (failed *wire.Error) {

@@ -46,7 +46,7 @@ const (
 		"has a set-aside directory, upgrade it or copy that directory first."
 	QuarantineNote = "Surviving nodes have quarantined data, which may hold messages that the cluster lacks. A recovery keeps that data, " +
 		"but does not use it. To save it as a backup for sqsd import, run:"
-	ImportNote = "Until then, requests for their missing queues fail with 503, and so does ListQueues."
+	ImportNote = "Until then, requests for their queues and topics fail with 503, and so does ListQueues."
 )
 
 // MinorityWarning returns the warning for a plan that declares most nodes lost, or "".

@@ -1,0 +1,256 @@
+package cli
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/cmd/sqsd/internal/backupfile"
+	"sqsd/node"
+	"sqsd/node/backup"
+	"sqsd/node/queue"
+)
+
+// importCommand is a run of "sqsd import".
+type importCommand struct {
+	*session
+	cmd     *cobra.Command
+	name    string // of the file
+	choice  backup.Selection
+	force   bool
+	lacks   omissions
+	planned bool // the node supports dry runs, and reports what its queues hold
+}
+
+// importFile is the command "sqsd import".
+func (s *session) importFile() *cobra.Command {
+	i := &importCommand{session: s}
+	choice := &i.choice
+	var shards []string
+	cmd := &cobra.Command{
+		Use: "import FILE", Short: "Restore queues and messages from a backup or an export",
+		Long: `Verifies FILE, then restores its queues and messages into a cluster of any size. Messages keep their IDs and are
+visible immediately unless they are delayed; old receipt handles are invalid. Existing queues get the attributes and
+tags from the file.
+
+It first checks the file against the cluster, and imports nothing if it finds a problem, such as a missing encryption
+key. --dry-run prints that plan.
+
+The command is idempotent, so it is safe to retry after any failure, also with other flags: it skips messages restored
+by an earlier import of the same file. It does not detect messages that reached the cluster in another way: if the
+queues still hold the messages in the backup, those messages are duplicated.
+
+After sqsd recover has restarted shards empty, --shard restores only those. They serve again once all their data is back.
+
+` + inputHelp + ` A stream is first copied to a temporary file in $TMPDIR.`,
+		Example: `  sqsd import sqsd.jsonl.gz
+  sqsd import --dry-run sqsd.jsonl.gz
+  sqsd import --queue jobs --queue jobs-failed sqsd.jsonl.gz
+  sqsd import --shard 3 --shard 7 sqsd.jsonl.gz
+  zstd -dc sqsd.jsonl.zst | sqsd import -`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if cmd.Flags().Changed("shard") {
+				if choice.Shards, err = s.importableShards(cmd, shards); err != nil {
+					return err
+				}
+			}
+			if choice.Again == randomLabel {
+				choice.Again = rand.Text()[:8]
+			}
+			i.cmd, i.name = cmd, inputName(args[0])
+			return readInput(cmd, args[0], func(in io.Reader) error { return readRepeatedly(in, i.verify, i.plan, i.restore) })
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringArrayVar(&choice.Queues, "queue", nil, "restore only the queue with this `name`, and its messages (repeatable)")
+	flags.StringSliceVar(&shards, "shard", nil, "restore only the queues that belong to the shard with this `ID` (repeatable)")
+	flags.StringVar(&choice.Again, "again", "", "also restore messages that were imported before; to resume such an import, pass its `label`")
+	flags.Lookup("again").NoOptDefVal = randomLabel
+	flags.BoolVar(&choice.DryRun, "dry-run", false, "print what the import would do, and change nothing")
+	flags.BoolVar(&i.force, "force", false, "import despite problems; a shard that the file lacks keeps waiting")
+	s.admin.addFlags(flags)
+	return interruptible(cmd)
+}
+
+// randomLabel is the value of a bare --again. It is replaced with a label that no earlier import has used.
+const randomLabel = "new"
+
+// importableShards parses the values of --shard, and checks that those shards can accept an import.
+func (s *session) importableShards(cmd *cobra.Command, values []string) (shards []node.ShardID, err error) {
+	var now admin.Status
+	switch err := s.admin.getJSON(cmd.Context(), "/status", &now); {
+	case err != nil:
+		return nil, err
+	case len(now.ShardList) == 0: // it would ignore the selection and restore everything
+		return nil, errors.New("the server is too old for --shard: upgrade it, or select queues with --queue")
+	case len(values) == 0:
+		values = []string{""}
+	}
+	for _, text := range values {
+		id, err := strconv.Atoi(strings.TrimSpace(text))
+		if err != nil || id < 0 || id >= len(now.ShardList) {
+			return nil, fmt.Errorf("invalid --shard %q: the cluster has shards 0 to %d", text, len(now.ShardList)-1)
+		}
+		shards = append(shards, node.ShardID(id))
+	}
+	if down := now.WithoutQuorum(); len(down) > 0 {
+		return nil, fmt.Errorf("shard %d has no quorum: start its nodes or run sqsd recover, and then import", down[0].ID)
+	}
+	return shards, nil
+}
+
+// verify checks that a backup is intact and contains the selected queues. It warns if the backup is partial.
+func (i *importCommand) verify(in io.Reader) error {
+	absent, v := slices.Clone(i.choice.Queues), i.lacks.visitor()
+	found := func(queue string) error {
+		absent = slices.DeleteFunc(absent, func(name string) bool { return name == queue })
+		return nil
+	}
+	v.Queue = func(q *queue.BackupQueue) error { return found(q.Name) }
+	v.Message = func(m *queue.BackupMessage) error { return found(m.Queue) }
+	if _, err := backupfile.Read(in, v); err != nil {
+		return fmt.Errorf("%s: %w; nothing was imported", i.name, err)
+	}
+	if i.lacks.print(i.cmd.ErrOrStderr()); len(absent) > 0 {
+		return fmt.Errorf("%s has no queue %s; nothing was imported", i.name, strings.Join(absent, ", "))
+	}
+	return nil
+}
+
+func (i *importCommand) query() string {
+	query := shardQuery(i.choice.Shards)
+	query["queue"], query["again"] = i.choice.Queues, []string{i.choice.Again}
+	return query.Encode()
+}
+
+// plan has the node check the backup against the cluster.
+func (i *importCommand) plan(in io.Reader) error {
+	// An older node would close the connection during the upload, so try the route with an empty, invalid request first.
+	if resp, err := i.admin.request(i.cmd.Context(), http.MethodPost, "/archive/plan?shard=", nil); err == nil {
+		resp.Body.Close()
+	} else if r, ok := errors.AsType[rejection](err); ok && r.status == http.StatusNotFound {
+		return i.skipPlan()
+	}
+	var plan backup.Restored
+	shown := newProgress(i.cmd.ErrOrStderr(), "checked")
+	resp, err := i.admin.request(i.cmd.Context(), http.MethodPost, "/archive/plan?"+i.query(), io.TeeReader(in, shown))
+	err = read(resp, err, &plan)
+	if shown.end(); err != nil {
+		return fmt.Errorf("%s; nothing was imported", strings.TrimSuffix(err.Error(), "."))
+	}
+	if i.planned = true; i.choice.DryRun {
+		i.printResult(&plan)
+	}
+	if i.printNotes(i.cmd.ErrOrStderr(), "problem", plan.Problems); len(plan.Problems) > 0 && !i.force {
+		return errors.New("nothing was imported: solve these problems, avoid them with --queue or --shard, or accept them with --force")
+	}
+	return nil
+}
+
+// skipPlan checks what it can for a node of release 0.3.0 or earlier.
+func (i *importCommand) skipPlan() error {
+	if i.choice.DryRun {
+		return errors.New("the server is too old for --dry-run: upgrade it")
+	}
+	for _, m := range i.lacks.Shards {
+		if slices.Contains(i.choice.Shards, m.Shard) {
+			return fmt.Errorf("%s lacks shard %d: use a backup from before the shard was lost; nothing was imported", i.name, m.Shard)
+		}
+	}
+	return nil
+}
+
+// restore uploads a backup to a node, which restores the selected queues.
+func (i *importCommand) restore(in io.Reader) error {
+	if i.choice.DryRun {
+		return nil
+	}
+	var got backup.Restored
+	shown := newProgress(i.cmd.ErrOrStderr(), "uploaded")
+	resp, err := i.admin.change(i.cmd.Context(), "/archive?"+i.query(), io.TeeReader(in, shown), "retry the import, which is idempotent")
+	err = read(resp, err, &got)
+	shown.end()
+	if err != nil && i.choice.Again != "" {
+		return fmt.Errorf("%w; resume this import with --again=%s", err, i.choice.Again)
+	}
+	if err != nil {
+		return err
+	}
+	if i.printResult(&got); got.Orphaned > 0 {
+		return fmt.Errorf("%d messages were not restored: their queues were deleted during the import", got.Orphaned)
+	}
+	return nil
+}
+
+// printResult prints what an import did, or what it would do.
+func (i *importCommand) printResult(got *backup.Restored) {
+	w := i.cmd.OutOrStdout()
+	tense := func(done, planned string) string {
+		if i.choice.DryRun {
+			return planned
+		}
+		return done
+	}
+	restored, were := tense("restored", "would restore"), tense("were", "would be")
+	fmt.Fprintf(w, "%s %d queues and %d new messages from %s\n", restored, got.Queues, got.Messages, i.name)
+	if got.Topics > 0 {
+		fmt.Fprintf(w, "%s %d topics with their subscriptions\n", restored, got.Topics)
+	}
+	if got.Skipped > 0 {
+		fmt.Fprintf(w, "%d messages %s skipped: an earlier import of this file handled them; use --again to restore them again\n",
+			got.Skipped, were)
+	}
+	if got.Expired > 0 {
+		fmt.Fprintf(w, "%d expired messages %s left out: they are older than their queue's MessageRetentionPeriod\n", got.Expired, were)
+	}
+	if got.Forgotten > 0 {
+		fmt.Fprintf(w, "%d deduplication IDs %s restored: that needs format 4, and for topics format 5\n", got.Forgotten,
+			tense("were not", "would not be"))
+	}
+	if i.planned {
+		fmt.Fprintf(w, "these queues %s %d messages\n", tense("now hold", "would hold"), got.Stored)
+	}
+	if i.choice.DryRun && len(got.ByQueue) > 0 {
+		table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(table, "QUEUE\tNEW\tSKIPPED\tEXPIRED\tTOTAL AFTER")
+		for _, q := range got.ByQueue {
+			fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\n", text.Escape(q.Queue), q.Messages, q.Skipped, q.Expired, q.Stored)
+		}
+		table.Flush()
+	}
+	for _, policy := range got.Unlinked {
+		fmt.Fprintf(w, "a policy %s restored: %s\n", tense("was not", "would not be"), text.Escape(policy))
+	}
+	i.printNotes(w, "warning", got.Warnings)
+	if len(got.Resumed) > 0 {
+		fmt.Fprintf(w, "%s %s\n", tense("resumed", "would resume"), doctor.Named("shard", got.Resumed))
+	}
+	if len(got.Waiting) > 0 {
+		fmt.Fprintf(w, "still waiting for an import: %s; run %s, or give up the rest with sqsd recover --no-backup\n",
+			doctor.Named("shard", got.Waiting), doctor.ImportCommand(got.Waiting))
+	}
+}
+
+// printNotes prints problems or warnings. There may be one for each queue, so only a dry run prints them all.
+func (i *importCommand) printNotes(w io.Writer, kind string, notes []string) {
+	const limit = 20
+	for n, note := range notes {
+		if n == limit && !i.choice.DryRun {
+			fmt.Fprintf(w, "and %d more\n", len(notes)-n)
+			return
+		}
+		fmt.Fprintf(w, "%s: %s\n", kind, text.Escape(note))
+	}
+}

@@ -1,0 +1,133 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/queue"
+	"sqsd/node/task"
+	"sqsd/wire"
+)
+
+// Cluster is the target of a restore.
+type Cluster struct {
+	Runtime         task.Runtime
+	ID              cluster.ID
+	Shards          int    // initial number of shards
+	Settled         int    // number of shards whose splits are complete
+	Account, Region string // this node's settings, which apply before format 4
+	MaxQueueBytes   uint64 // the default size limit, or 0
+	Keys            Keys   // may be nil
+	// Survey returns the status of every shard, in order. It reflects all commands that completed before the call.
+	Survey func(context.Context) ([]node.Status, error)
+	// Execute executes a request in the shard of its queue or topic, and DoIn in a given shard.
+	Execute func(context.Context, wire.Request) node.Result
+	DoIn    func(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
+}
+
+// Keys are a node's encryption keys.
+type Keys interface {
+	// Encrypt encrypts a send request if encryption at rest is on.
+	Encrypt(wire.Request) wire.Request
+	// Verify returns an error unless the keys decrypt an encrypted body.
+	Verify(body string) error
+}
+
+func (r *restorer) survey() (shards []node.Status, err error) {
+	err = r.retry(func() (err error) {
+		shards, err = r.Survey(r.ctx)
+		return err
+	})
+	return shards, err
+}
+
+func (r *restorer) namespace() (ns queue.Namespace) {
+	for _, s := range r.shards {
+		ns = cmp.Or(ns, s.Namespace)
+	}
+	return cmp.Or(ns, queue.Namespace{Account: r.Account, Region: r.Region})
+}
+
+func (r *restorer) waits(shard node.ShardID) bool { return r.shards[shard].AwaitsImport }
+
+// route returns the shards that a client's request for a queue or topic may pass. There are several during a split.
+func (r *restorer) route(key string) (shards []node.ShardID) {
+	first := node.OwnerOf(key, r.Shards, r.Settled)
+	for shard := first; shard < node.ShardID(len(r.shards)); shard = node.NextShard(key, r.Shards, shard) {
+		shards = append(shards, shard)
+	}
+	return shards
+}
+
+// mayWait reports whether a waiting shard is on the route of a queue or topic.
+func (r *restorer) mayWait(key string) bool { return slices.ContainsFunc(r.route(key), r.waits) }
+
+// supports reports whether the cluster's format has a request. A shard that a split adds is upgraded before it accepts queues.
+func (r *restorer) supports(req wire.Request) bool {
+	return r.shards[node.ShardOf(req.Resource().Key(), r.Shards)].Format >= node.Format(queue.MinFormat(req))
+}
+
+// call executes an idempotent request, even in a waiting shard.
+func (r *restorer) call(req wire.Request) (res node.Result, err error) {
+	*req.By() = queue.Importer
+	err = r.retry(func() error {
+		if res = r.Execute(r.ctx, req); res.Err != nil {
+			return fmt.Errorf("%s: %w", req.Resource(), res.Err)
+		}
+		return nil
+	})
+	return res, err
+}
+
+// change validates a request and, except in a dry run, executes it.
+func (r *restorer) change(req wire.Request) (err error) {
+	if invalid := wire.ValidateStored(req); invalid != nil {
+		return fmt.Errorf("%s: %w", req.Resource(), invalid)
+	}
+	if !r.selection.DryRun {
+		_, err = r.call(req)
+	}
+	return err
+}
+
+// retryTimeout lets an import outlast a failover.
+const retryTimeout, retryPause = 15 * time.Second, 100 * time.Millisecond
+
+// retry repeats an attempt while it finds a shard unavailable.
+func (r *restorer) retry(attempt func() error) error {
+	for until := r.Runtime.Elapsed() + retryTimeout; ; {
+		err := attempt()
+		if !hasCode(err, wire.ServiceUnavailable) || r.Runtime.Elapsed() > until || task.Sleep(r.ctx, r.Runtime, retryPause) != nil {
+			return err
+		}
+	}
+}
+
+func hasCode(err error, code wire.Code) bool {
+	rejection, ok := errors.AsType[*wire.Error](err)
+	return ok && rejection.Code == code
+}
+
+// queuesAtOnce is how many queues a restore works on concurrently, so that their commands share log entries and syncs.
+const queuesAtOnce = 64
+
+// forEach calls f for the items, several at a time, until a call fails.
+func forEach[T any](rt task.Runtime, all []T, f func(T) error) error {
+	for some := range slices.Chunk(all, queuesAtOnce) {
+		errs, group := make([]error, len(some)), task.NewGroup(rt)
+		for i := range some {
+			group.Go(func() { errs[i] = f(some[i]) })
+		}
+		group.Wait()
+		if err := cmp.Or(errs...); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,159 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+const (
+	// maxTransfers and maxBytes bound a batch. A larger message is sent alone.
+	maxTransfers = 100
+	maxBytes     = 256 << 10
+	// windowBytes bounds the messages that are read while the previous ones are being sent.
+	windowBytes = 1 << 20
+)
+
+// window holds the next messages to send. Queues proceed concurrently, and each queue's batches in order.
+type window struct {
+	queues  []*target
+	batches map[*target][]*batch
+	bytes   int
+}
+
+// batch is consecutive messages of a stream.
+type batch struct {
+	stream    *stream
+	first     uint64
+	transfers []queue.Transfer
+	bytes     int
+}
+
+func (w *window) add(q *target, s *stream, t queue.Transfer) {
+	all := w.batches[q]
+	if w.batches == nil {
+		w.batches = map[*target][]*batch{}
+	}
+	if len(all) == 0 {
+		w.queues = append(w.queues, q)
+	}
+	if n := len(all) - 1; n < 0 || all[n].stream != s || len(all[n].transfers) == maxTransfers || all[n].bytes >= maxBytes {
+		all = append(all, &batch{stream: s, first: s.length})
+		w.batches[q] = all
+	}
+	b := all[len(all)-1]
+	b.transfers, b.bytes, w.bytes = append(b.transfers, t), b.bytes+t.Size(), w.bytes+t.Size()
+	s.length++
+}
+
+// add restores a message if its queue is selected, or if it was on its way out of a selected shard.
+func (r *restorer) add(a *queue.BackupMessage) error {
+	if err := cmp.Or(r.define(), r.flushSends()); err != nil {
+		return err
+	}
+	q := r.target(a.Queue)
+	s := r.stream(q, a.From)
+	switch {
+	case q.selected:
+	case a.From == "" || len(r.selection.Queues) > 0 || !r.selects(a.From):
+		return nil
+	case r.mayWait(q.Name): // the queue's older messages must come first
+		q.deferred++
+		return nil
+	}
+	if !q.located {
+		if err := r.defineQueues([]*target{q}); err != nil {
+			return err
+		}
+	}
+	if q.survived || !q.selected && !q.current.exists() {
+		s.length++
+		return nil
+	}
+	t, err := r.transfer(q, a)
+	if err != nil {
+		return err
+	}
+	if q.waits && s.length == begun {
+		route := r.route(q.Name)
+		r.touched[route[slices.IndexFunc(route, r.waits)]] = true
+	}
+	if r.window.add(q, s, t); r.window.bytes >= windowBytes {
+		r.flush()
+	}
+	return context.Cause(r.ctx)
+}
+
+// transfer returns the transfer that restores a message, or a filler if an earlier release has restored it.
+func (r *restorer) transfer(q *target, a *queue.BackupMessage) (queue.Transfer, error) {
+	if imported := &r.legacy[node.ShardOf(q.Name, r.Shards)]; *imported > 0 {
+		if *imported--; !q.waits {
+			return filler, nil
+		}
+	}
+	switch {
+	case r.Keys == nil:
+	case a.Sealed == nil:
+		o := &r.Keys.Encrypt(sendRequest(a)).(*wire.SendMessageRequest).NewMessage
+		a.Body, a.Attributes, a.DeduplicationID = o.MessageBody, o.MessageAttributes, o.MessageDeduplicationID
+	case q.unreadable == nil:
+		q.unreadable = r.Keys.Verify(string(a.Sealed))
+	}
+	return a.Transfer()
+}
+
+// flush starts to send the window, once the previous one has arrived. A failure aborts the restore.
+func (r *restorer) flush() {
+	w, stored := r.window, map[*target]*stream{}
+	for _, q := range w.queues {
+		stored[q] = q.streams[0] // the reader goes on appending to q.streams
+	}
+	r.window = window{}
+	if r.sending.Wait(); r.ctx.Err() != nil {
+		return
+	}
+	r.sending.Go(func() {
+		if err := forEach(r.Runtime, w.queues, func(q *target) error {
+			err := r.open(q, stored[q]) // even if it is empty: it tells a later import whose messages the queue holds
+			for _, b := range w.batches[q] {
+				if err == nil {
+					err = r.send(q, b)
+				}
+			}
+			return err
+		}); err != nil {
+			r.abort(err)
+		}
+	})
+}
+
+// send restores a batch, and counts the outcomes.
+func (r *restorer) send(q *target, b *batch) error {
+	s, got := b.stream, &queue.AcceptResponse{}
+	err := r.open(q, s)
+	if err == nil && !r.selection.DryRun && b.first+uint64(len(b.transfers)) > s.next {
+		got, err = r.accept(&queue.AcceptCommand{From: s.session, To: uint32(s.shard), First: b.first, Transfers: b.transfers})
+	}
+	if err != nil {
+		return err
+	}
+	expired := wire.Time(r.Runtime.Now().Add(-q.retention()).UnixMilli())
+	for i := range b.transfers {
+		switch t, at := &b.transfers[i], b.first+uint64(i); {
+		case t.Target == "" || at < max(s.next, got.First):
+			q.counts.Skipped++
+		case !r.selection.DryRun && got.Outcomes[at-got.First] == queue.Rejected:
+			q.counts.Orphaned++
+		case t.Sent() <= expired:
+			q.counts.Expired++
+		default:
+			q.counts.Messages++
+			q.bytes += uint64(len(t.Body()))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,232 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/node/task"
+	"sqsd/wire"
+)
+
+// target is a queue that a backup names, and what the import knows of it.
+type target struct {
+	queue.BackupQueue
+	selected bool
+	listed   bool      // the backup defines it; a partial one may have only messages on their way to it
+	streams  []*stream // the first has the messages that the queue stored
+
+	located  bool // the next fields are set
+	current  queueState
+	waits    bool // clients cannot reach it until a shard is resumed
+	survived bool // a split has kept it out of the shard that was lost
+	mixed    bool // it waits, and holds messages that are not from this backup
+
+	counts     Counts
+	bytes      uint64 // of the new messages
+	deferred   int    // messages from a selected shard that are left for the import of its own
+	unreadable error  // why a message cannot be decrypted
+	unlinked   error  // why the redrive policy is omitted
+}
+
+// queueState is a queue as the cluster has it.
+type queueState struct {
+	shard      node.ShardID // serves the name
+	attributes wire.Pairs   // nil if the queue does not exist
+}
+
+func (s queueState) exists() bool { return s.attributes != nil }
+
+func (s queueState) messages() int {
+	return number(s.attributes, wire.AttrMessages) + number(s.attributes, wire.AttrMessagesDelayed) +
+		number(s.attributes, wire.AttrMessagesNotVisible)
+}
+
+func number(attributes wire.Pairs, name string) int {
+	text, _ := attributes.Get(name)
+	n, _ := strconv.Atoi(text)
+	return n
+}
+
+var defaultRetention = number(wire.DefaultAttributes(false), wire.AttrMessageRetentionPeriod)
+
+// retention returns the queue's retention period after the import.
+func (q *target) retention() time.Duration {
+	seconds := number(q.current.attributes, wire.AttrMessageRetentionPeriod)
+	if q.selected {
+		seconds = cmp.Or(number(q.Attributes, wire.AttrMessageRetentionPeriod), seconds)
+	}
+	return time.Duration(cmp.Or(seconds, defaultRetention)) * time.Second
+}
+
+func (r *restorer) target(name string) *target {
+	q := r.byName[name]
+	if q == nil {
+		q = &target{BackupQueue: queue.BackupQueue{Name: name}, selected: r.selects(name)}
+		r.stream(q, "")
+		r.byName[name], r.queues = q, append(r.queues, q)
+	}
+	return q
+}
+
+// collectQueue notes a definition. A queue that a split is moving appears twice in a backup, and the later record wins.
+func (r *restorer) collectQueue(b *queue.BackupQueue) error {
+	q := r.target(b.Name)
+	q.listed, q.Attributes, q.Tags = true, r.withClusterARNs(b.Attributes), b.Tags
+	return nil
+}
+
+func (r *restorer) readQueue(name string) (queueState, error) {
+	res, err := r.call(&wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: name}})
+	s := queueState{shard: res.At.Shard}
+	if err == nil {
+		s.attributes = res.Response.(*wire.GetQueueAttributesResponse).Attributes
+	} else if hasCode(err, wire.QueueDoesNotExist) {
+		err = nil
+	}
+	return s, err
+}
+
+// locate finds out what the cluster has of a queue. Splits pause while a shard waits, so a queue that waits stays where it is.
+func (r *restorer) locate(q *target) (err error) {
+	if q.current, err = r.readQueue(q.Name); err != nil {
+		return err
+	}
+	route := r.route(q.Name)
+	q.located = true
+	q.waits = slices.ContainsFunc(route, func(shard node.ShardID) bool { return shard <= q.current.shard && r.waits(shard) })
+	if !q.waits {
+		q.survived = q.current.exists() && r.mayWait(q.Name)
+	} else if q.current.messages() > 0 {
+		next, err := r.fill(r.session(q.streams[0], ""), q.current.shard, probed)
+		if err != nil || next >= begun {
+			return err
+		}
+		q.survived = q.current.shard != route[0]
+		q.mixed = !q.survived
+	}
+	return nil
+}
+
+func (r *restorer) defineQueues(all []*target) error {
+	if err := forEach(r.Runtime, all, r.locate); err != nil {
+		return err
+	}
+	return forEach(r.Runtime, all, r.defineQueue)
+}
+
+// defineQueue creates a queue, or gives an existing one the backup's attributes and tags.
+func (r *restorer) defineQueue(q *target) error {
+	if !q.selected || q.survived || !q.listed && q.current.exists() {
+		return nil
+	}
+	attributes, ref := slices.Clone(q.Attributes), wire.QueueRef{QueueURL: q.Name, Name: q.Name}
+	if !q.listed && wire.IsFIFO(q.Name) {
+		attributes = wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}
+	}
+	if err := r.checkRedrive(q); hasCode(err, wire.InvalidParameterValue) {
+		q.unlinked, attributes = err, attributes.Without(wire.AttrRedrivePolicy)
+	} else if err != nil {
+		return err
+	}
+	err := r.change(&wire.CreateQueueRequest{QueueName: q.Name, Attributes: attributes, Tags: q.Tags})
+	if !hasCode(err, wire.QueueNameExists) {
+		return err
+	}
+	err = r.change(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: attributes.Without(wire.AttrFIFOQueue)})
+	if err == nil && len(q.Tags) > 0 {
+		err = r.change(&wire.TagQueueRequest{QueueRef: ref, Tags: q.Tags})
+	}
+	return err
+}
+
+// checkRedrive validates a queue's redrive policy. The shards cannot, because the dead-letter queue may be restored later.
+func (r *restorer) checkRedrive(q *target) error {
+	text, _ := q.Attributes.Get(wire.AttrRedrivePolicy)
+	if text == "" {
+		return nil
+	}
+	policy, invalid := wire.ParseRedrivePolicy(text)
+	if invalid == nil {
+		_, _, name, _ := wire.ParseARN(policy.TargetARN)
+		attributes, err := r.eventualAttributes(name)
+		if err != nil {
+			return err
+		}
+		invalid = queue.CheckRedriveTarget(policy, r.namespace().ARN(q.Name), attributes)
+	}
+	if invalid != nil {
+		return fmt.Errorf("queue %s: %w", q.Name, invalid)
+	}
+	return nil
+}
+
+// eventualAttributes returns what is known of a queue's attributes once no shard waits, or nil if the queue will not exist.
+func (r *restorer) eventualAttributes(name string) (wire.Pairs, error) {
+	switch q := r.byName[name]; {
+	case q != nil && q.selected:
+		return append(wire.Pairs{}, q.Attributes...), nil
+	case r.mayWait(name):
+		return wire.Pairs{}, nil
+	}
+	s, err := r.readQueue(name)
+	return s.attributes, err
+}
+
+// forwardPause is how long a queue's first shard gets to forward another batch of messages.
+const forwardPause = 250 * time.Millisecond
+
+// finishQueue completes a queue's streams, and counts the messages that the queue holds.
+func (r *restorer) finishQueue(q *target) error {
+	expected := q.current.messages() + q.counts.Messages
+	if q.counts.Stored = expected; !q.located || r.selection.DryRun {
+		return nil
+	}
+	if err := r.markRestored(q); err != nil {
+		return err
+	}
+	for before := -1; q.counts.Messages > 0; before = q.counts.Stored {
+		now, err := r.readQueue(q.Name)
+		if q.counts.Stored = now.messages(); err != nil || q.counts.Stored >= expected || q.counts.Stored <= before ||
+			now.shard == q.streams[0].shard {
+			return err
+		}
+		_ = task.Sleep(r.ctx, r.Runtime, forwardPause) // the next read reports a cancellation
+	}
+	return nil
+}
+
+// remember restores a deduplication ID of a queue or topic.
+func (r *restorer) remember(s *queue.BackupSend) error {
+	if err := r.define(); err != nil {
+		return err
+	}
+	if q := r.byName[s.Queue]; !r.selects(s.Queue) || q != nil && q.survived {
+		return nil
+	}
+	if r.sends == nil || r.sends.QueueName != s.Queue || r.sends.Len() == queue.MaxRemembered {
+		if err := r.flushSends(); err != nil {
+			return err
+		}
+		r.sends = &queue.RememberCommand{QueueName: s.Queue}
+	}
+	return r.sends.Add(s)
+}
+
+func (r *restorer) flushSends() error {
+	cmd := r.sends
+	switch r.sends = nil; {
+	case cmd == nil:
+	case !r.supports(cmd):
+		r.report.Forgotten += cmd.Len()
+	case !r.selection.DryRun:
+		if _, err := r.call(cmd); !hasCode(err, wire.QueueDoesNotExist) { // the messages of a deleted queue count as orphaned
+			return err
+		}
+	}
+	return nil
+}

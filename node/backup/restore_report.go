@@ -1,0 +1,106 @@
+package backup
+
+import (
+	"fmt"
+	"slices"
+
+	"sqsd/node"
+	"sqsd/wire"
+)
+
+// Restored is the result of a restore, or what a dry run expects. It is part of the admin API.
+type Restored struct {
+	Queues int `json:"queues"`
+	Topics int `json:"topics,omitzero"`
+	Counts `json:",inline"`
+	// ByQueue has the counts of the queues for which the backup has messages.
+	ByQueue []QueueCounts `json:"byQueue,omitempty"`
+	// Forgotten counts deduplication IDs that the cluster's format cannot restore.
+	Forgotten int `json:"forgottenSends,omitzero"`
+	// Unlinked lists the redrive policies that were not restored, with the reasons.
+	Unlinked []string `json:"unlinked,omitempty"`
+	// Problems are reasons not to run the import. Warnings are results that the operator may not expect.
+	Problems []string `json:"problems,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+	// Resumed are the shards whose wait the import has ended, and Waiting those that still wait.
+	Resumed []node.ShardID `json:"resumed,omitempty"`
+	Waiting []node.ShardID `json:"waiting,omitempty"`
+}
+
+// Counts says what became of the messages of a backup.
+type Counts struct {
+	Messages int `json:"messages"`          // newly imported
+	Skipped  int `json:"skipped,omitzero"`  // handled by an earlier import of the backup
+	Expired  int `json:"expired,omitzero"`  // older than their queue's retention period, by the importing node's clock
+	Orphaned int `json:"homeless,omitzero"` // their queue was deleted during the restore
+	// Stored is the number of messages in the queues afterwards, from any source.
+	Stored int `json:"stored"`
+}
+
+// Add adds other counts.
+func (c *Counts) Add(o Counts) {
+	*c = Counts{c.Messages + o.Messages, c.Skipped + o.Skipped, c.Expired + o.Expired, c.Orphaned + o.Orphaned, c.Stored + o.Stored}
+}
+
+// QueueCounts are the counts of one queue.
+type QueueCounts struct {
+	Queue  string `json:"queue"`
+	Counts `json:",inline"`
+}
+
+func (r *restorer) warn(format string, args ...any) {
+	r.report.Warnings = append(r.report.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (r *restorer) problem(format string, args ...any) {
+	r.report.Problems = append(r.report.Problems, fmt.Sprintf(format, args...))
+}
+
+// tally completes the report.
+func (r *restorer) tally() {
+	report := &r.report
+	for _, q := range r.queues {
+		if q.located && q.selected && !q.survived {
+			report.Queues++
+		}
+		if report.Add(q.counts); q.counts != (Counts{Stored: q.counts.Stored}) {
+			report.ByQueue = append(report.ByQueue, QueueCounts{q.Name, q.counts})
+		}
+		r.reviewQueue(q)
+	}
+	for _, s := range r.shards {
+		if s.AwaitsImport && !slices.Contains(report.Resumed, s.Shard) {
+			report.Waiting = append(report.Waiting, s.Shard)
+		}
+	}
+}
+
+// reviewQueue reports what may make a queue's messages unusable or unexpected.
+func (r *restorer) reviewQueue(q *target) {
+	if q.unlinked != nil {
+		r.report.Unlinked = append(r.report.Unlinked, q.unlinked.Error())
+	}
+	if q.unreadable != nil {
+		r.problem("queue %s: a message cannot be decrypted: %v", q.Name, q.unreadable)
+	}
+	switch held := q.current.messages(); {
+	case q.survived:
+		r.warn("queue %s is left as it is: a split was moving it, so it survived in another shard", q.Name)
+	case q.deferred > 0:
+		r.warn("queue %s still waits: import its shard from this file too, which has %d messages on their way to it", q.Name, q.deferred)
+	case q.counts.Messages == 0:
+	case q.mixed:
+		r.problem("queue %s waits with %d messages that are not from this backup, so messages may be duplicated and out of order: "+
+			"finish the import of the other file", q.Name, held)
+	case !q.selected:
+		r.warn("queue %s gets %d messages that were on their way from another shard, and may have arrived before", q.Name, q.counts.Messages)
+	case !q.listed && !q.current.exists():
+		r.warn("queue %s gets default attributes: the backup has only messages that were on their way to it", q.Name)
+	case held > 0 && q.counts.Skipped == 0 && !q.waits:
+		r.warn("queue %s already held %d messages: restored messages follow them, and may duplicate them", q.Name, held)
+	}
+	tag, _ := q.Tags.Get(wire.SizeLimitTag)
+	if limit, _ := wire.SizeLimit(tag, r.MaxQueueBytes); limit > 0 && q.bytes >= limit {
+		r.warn("queue %s gets %d bytes, and rejects sends until it is below its size limit of %d", q.Name, q.bytes, limit)
+	}
+}

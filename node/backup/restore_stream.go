@@ -1,0 +1,137 @@
+package backup
+
+import (
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/node/task"
+)
+
+// stream is the messages of a backup that have the same queue and source. They arrive as transfers, numbered without gaps, so a shard skips
+// those that it has. A selection takes a stream whole or not at all, so the numbers do not depend on it.
+type stream struct {
+	source string // see queue.BackupMessage.From
+	index  uint32 // among the streams of the backup
+	length uint64 // the number of the next message that is read
+
+	session uint32       // the source route of its transfers; 0 until the stream is open
+	shard   node.ShardID // stores its progress
+	next    uint64       // earlier imports have sent the transfers before this number
+}
+
+// A filler is a transfer without a message. Each stream starts with two, which take its progress to these values.
+const (
+	probed = 1 // an import or a dry run has read the progress
+	begun  = 2 // an import sends the stream to this shard
+)
+
+var filler = queue.Transfer{Reason: queue.Restored}
+
+func (r *restorer) stream(q *target, source string) *stream {
+	if i := slices.IndexFunc(q.streams, func(s *stream) bool { return s.source == source }); i >= 0 {
+		return q.streams[i]
+	}
+	s := &stream{source: source, index: r.streams, length: begun}
+	q.streams, r.streams = append(q.streams, s), r.streams+1
+	return s
+}
+
+// session returns the source route of a stream's transfers. Those of one backup are consecutive, so they cannot collide.
+func (r *restorer) session(s *stream, again string) uint32 {
+	id := fnv.New32a()
+	fmt.Fprintf(id, "%q %q", r.header.ID, again)
+	return uint32(queue.ImportRoute(id.Sum32() + s.index))
+}
+
+// open chooses the shard for a stream, and reads its progress there.
+//
+// A stream normally goes to its queue's first shard, which forwards it, so that a split cannot separate it from its progress. A queue that
+// waits gets it directly, because all messages must have arrived before it serves. No client can have removed any, so Again does not apply.
+func (r *restorer) open(q *target, s *stream) (err error) {
+	if s.session != 0 {
+		return nil
+	}
+	if s.session, s.shard = r.session(s, r.selection.Again), q.current.shard; q.waits {
+		s.session = r.session(s, "")
+	}
+	for ; !q.waits && int(s.shard) >= r.Shards; s.shard = node.ParentOf(s.shard, r.Shards) { // it may have waited during an earlier import
+		if s.next, err = r.fill(s.session, s.shard, probed); err != nil || s.next >= begun {
+			return err
+		}
+	}
+	until := uint64(begun)
+	if r.selection.DryRun {
+		until = probed
+	}
+	s.next, err = r.fill(s.session, s.shard, until)
+	return err
+}
+
+// markRestored completes the sessions that the same command would use once no shard waits, so that repeating it then duplicates nothing.
+func (r *restorer) markRestored(q *target) error {
+	for _, s := range q.streams {
+		if s.length > begun && (q.survived || q.waits && r.selection.Again != "") {
+			if _, err := r.fill(r.session(s, r.selection.Again), node.ShardOf(q.Name, r.Shards), s.length); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readLegacyProgress reads how many of the selected messages release 0.3.0 or an earlier one has imported, by initial shard. Those releases
+// used one session for each selection.
+func (r *restorer) readLegacyProgress() error {
+	if r.legacy = make([]uint64, r.Shards); r.header.Format >= extendedFormat {
+		return nil
+	}
+	id := fnv.New32a()
+	fmt.Fprintf(id, "%s %s %q", r.header.ID, r.selection.Again, slices.Compact(slices.Sorted(slices.Values(r.selection.Queues))))
+	if shards := r.selection.Shards; len(shards) > 0 {
+		fmt.Fprintf(id, " %d of %d", slices.Compact(slices.Sorted(slices.Values(shards))), len(r.shards))
+	}
+	session := uint32(queue.ImportRoute(id.Sum32()))
+	return forEach(r.Runtime, r.shards[:r.Shards], func(s node.Status) error {
+		next, err := r.fill(session, s.Shard, probed)
+		r.legacy[s.Shard] = next - probed
+		return err
+	})
+}
+
+// fill sends fillers until a session's progress has reached a number, and returns the progress.
+func (r *restorer) fill(session uint32, shard node.ShardID, until uint64) (next uint64, err error) {
+	for next < until {
+		fillers := slices.Repeat([]queue.Transfer{filler}, int(min(until-next, maxTransfers)))
+		got, err := r.accept(&queue.AcceptCommand{From: session, To: uint32(shard), First: next, Transfers: fillers})
+		if err != nil {
+			return 0, err
+		}
+		next = got.First + uint64(len(got.Outcomes))
+	}
+	return next, nil
+}
+
+// cutoverPause is the delay before resending messages whose queue is frozen for a split's cutover.
+const cutoverPause = 10 * time.Millisecond
+
+// accept submits transfers until their shard has accepted or rejected all of them.
+func (r *restorer) accept(cmd *queue.AcceptCommand) (got *queue.AcceptResponse, err error) {
+	for ; err == nil; err = task.Sleep(r.ctx, r.Runtime, cutoverPause) {
+		err = r.retry(func() error {
+			resp, failed := r.DoIn(r.ctx, node.ShardID(cmd.To), cmd)
+			if failed != nil {
+				return fmt.Errorf("shard %d: %w", cmd.To, failed)
+			}
+			got = resp.(*queue.AcceptResponse)
+			return nil
+		})
+		if err != nil || got.First+uint64(len(got.Outcomes)) >= cmd.First+uint64(len(cmd.Transfers)) {
+			break
+		}
+	}
+	return got, err
+}
