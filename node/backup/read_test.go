@@ -47,7 +47,7 @@ func TestFormat2StaysReadable(t *testing.T) {
 		queue.BackupSend{
 			Queue: "q.fifo", DeduplicationID: "d", Group: "g", Sent: 1767225600000, MessageID: "00000000-0000-4000-8000-000000000001", Ordinal: 7,
 		},
-		MissingShard{3, []string{"mail"}}, MissingShard{5, nil},
+		MissingShard{Shard: 3, Queues: []string{"mail"}}, MissingShard{Shard: 5, Queues: nil},
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("read %+v, %v, want %+v", got, err, want)

@@ -223,6 +223,9 @@ func (m *Machine) Flush() {
 // committed.
 func (m *Machine) Err() error { return m.err }
 
+// Format returns the format of the latest entry since the machine was opened, or 0.
+func (m *Machine) Format() codec.Format { return m.format }
+
 // Now returns the replicated time.
 func (m *Machine) Now() wire.Time { return m.now }
 

@@ -1,6 +1,7 @@
 package salvage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -118,6 +119,31 @@ func HasLeft(cfg node.Config, log, state disk.Reader) bool {
 	members, err := store.NewReadOnlyState(state, cfg.Shard, meta.Generation).LoadMembers(meta.Voters, cfg.Format)
 	// Only an older member ID proves a removal. A newer one comes from a recovery that no checkpoint includes yet.
 	return err == nil && max(meta.Member, node.MemberID(cfg.Node)) < members.ID(cfg.Node)
+}
+
+// SavedFormat returns a shard's format at its last checkpoint, or 0 if that is unreadable.
+func SavedFormat(cfg node.Config, log, state disk.Reader) codec.Format {
+	meta, err := store.ReadLogMeta(log, cfg.Shard, cfg.Format)
+	if err != nil {
+		return 0
+	}
+	applied, err := store.NewReadOnlyState(state, cfg.Shard, meta.Generation).LoadApplied(cfg.Format)
+	if err != nil {
+		return 0
+	}
+	return applied.Format
+}
+
+// CompareCopies orders two copies of a shard, the one to export last. A recovery supersedes what the lost nodes held, even if their clock
+// ran on, unless it restarted the shard empty and no import has completed.
+func CompareCopies(a, b *queue.Machine) int {
+	rank := func(m *queue.Machine) int64 {
+		if m.AwaitsImport() {
+			return -1
+		}
+		return int64(m.Epoch())
+	}
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Now(), b.Now()))
 }
 
 // skippedEntries returns the indexes, greater than after, of entries that were skipped because too much work was due. A skipped entry is

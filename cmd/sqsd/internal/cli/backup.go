@@ -220,6 +220,9 @@ the directories of several nodes. The newest copy of each shard is used. The com
 			if len(got.Stale) > 0 {
 				fmt.Fprintf(w, "shards %v come from removed replicas and may be stale: add the data directories of other nodes\n", got.Stale)
 			}
+			if len(got.Superseded) > 0 {
+				fmt.Fprintf(w, "shards %v also have copies from before a recovery: to read those, export their directories alone\n", got.Superseded)
+			}
 			if !got.Until.IsZero() {
 				fmt.Fprintf(w, "changes after %s may be missing\n", got.Until.Format(time.RFC3339))
 			}

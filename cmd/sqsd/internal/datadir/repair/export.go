@@ -15,6 +15,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/cluster"
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"
@@ -29,14 +30,17 @@ type ExportResult struct {
 	backup.Summary
 	// Until is the time after which changes may be missing. It is zero if the export is complete.
 	Until time.Time `json:"until,omitzero"`
-	// Missing are the shards of which none of the nodes has a replica.
+	// Missing are the shards of which none of the nodes has a replica, or only one that waits for an import.
 	Missing []node.ShardID `json:"missing,omitempty"`
 	// Stale are the shards whose newest copy is on a node that had been removed from them.
 	Stale []node.ShardID `json:"stale,omitempty"`
+	// Superseded are the shards of which a copy from before a recovery was ignored.
+	Superseded []node.ShardID `json:"superseded,omitempty"`
 	// Corruption describes the data that could not be read.
 	Corruption []string `json:"damage,omitempty"`
 
-	lost []backup.Lost
+	lost   []backup.Lost
+	format codec.Format // the newest of any shard
 }
 
 // stopped is a node that does not run.
@@ -70,13 +74,15 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	var all []*queue.Machine
 	var stored queue.Namespace
 	cfg := node.Config{Shards: nodes[0].Shards, Format: node.NewestFormat, Account: account, Region: region}
-	for cfg.Shard = range countShards(cfg, nodes) {
+	shards := countShards(cfg, nodes)
+	for ; cfg.Shard < shards; cfg.Shard++ {
 		m, err := got.read(cfg, nodes)
 		if err != nil {
 			return nil, err
 		}
 		if m != nil {
 			all, stored = append(all, m), cmp.Or(stored, m.Namespace())
+			shards = max(shards, node.ShardID(m.Summary().Shards)) // these nodes may hold none of the shards that splits have added
 		}
 	}
 	if len(all) == 0 {
@@ -89,7 +95,14 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	var err error
 	parts := []backup.Part{backup.Local(all, uneven)}
 	header := backup.NewHeader(goroutine.Runtime{}, cmp.Or(stored.Account, account), cmp.Or(stored.Region, region))
-	got.Summary, err = backup.Write(out, header, parts, backup.Options{Lost: got.lost, Sends: !stored.IsZero()})
+	o := backup.Options{
+		Lost: got.lost, Sends: !stored.IsZero(), Extended: got.format >= codec.FormatExtendedBackups,
+		Origin: backup.Origin{Cluster: nodes[0].Cluster, Shards: int(shards)},
+	}
+	for _, shard := range got.Missing {
+		o.Missing = append(o.Missing, backup.MissingShard{Shard: shard})
+	}
+	got.Summary, err = backup.Write(out, header, parts, o)
 	return got, err
 }
 
@@ -110,6 +123,7 @@ func (e *ExportResult) read(cfg node.Config, nodes []stopped) (*queue.Machine, e
 	var hit []queue.Corruption
 	var corruption error
 	var isStale bool
+	var epochs []uint32
 	for _, n := range nodes {
 		cfg.Node = n.Node
 		if !salvage.HasData(cfg, n.log, n.state) {
@@ -123,15 +137,19 @@ func (e *ExportResult) read(cfg node.Config, nodes []stopped) (*queue.Machine, e
 		if m == nil {
 			return nil, fmt.Errorf("%s: shard %d: %w", n.path, cfg.Shard, err)
 		}
+		epochs, e.format = append(epochs, m.Epoch()), max(e.format, m.Format(), salvage.SavedFormat(cfg, n.log, n.state))
 		isIntact, bestIsIntact := len(lost) == 0 && err == nil, len(hit) == 0 && corruption == nil
 		winsTie := isIntact && !bestIsIntact || isIntact == bestIsIntact && isStale
-		if best == nil || m.Now() > best.Now() || m.Now() == best.Now() && winsTie {
+		if best == nil || salvage.CompareCopies(m, best) > 0 || salvage.CompareCopies(m, best) == 0 && winsTie {
 			best, hit, corruption, isStale = m, lost, err, hasLeft
 		}
 	}
-	if best == nil {
+	if best == nil || best.AwaitsImport() {
 		e.Missing = append(e.Missing, cfg.Shard)
-		return nil, nil
+		return best, nil
+	}
+	if slices.Min(epochs) < best.Epoch() {
+		e.Superseded = append(e.Superseded, cfg.Shard)
 	}
 	if isStale {
 		e.Stale = append(e.Stale, cfg.Shard)
