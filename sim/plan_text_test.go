@@ -10,8 +10,9 @@ import (
 // golden are plans with every kind of line, as released versions wrote them. They must always be read, and be written back the same
 // except for the respelled keywords.
 var golden = []string{
-	"testdata/all.plan", "testdata/astray.plan", "testdata/upgrade.plan", "testdata/members.plan", "testdata/machines.plan", "testdata/clocks.plan",
+	"testdata/all.plan", "testdata/astray.plan", "testdata/upgrade.plan", "testdata/members.plan", "testdata/clocks.plan",
 	"testdata/admin.plan", "testdata/recovery.plan", "testdata/topics.plan", "testdata/stutter.plan",
+	"testdata/machines.plan",
 }
 
 var respelled = strings.NewReplacer(

@@ -12,6 +12,7 @@ import (
 
 	"sqsd/cmd/internal/system"
 	"sqsd/node"
+	"sqsd/node/peers"
 )
 
 const (
@@ -66,7 +67,7 @@ func (s *sender) run(ctx context.Context) {
 		s.failure.Store(&err)
 		if has := isExpired(err); !silent || has && !expired {
 			s.logger.Log(ctx, level(err), "peer is unreachable", "address", address, "error", err)
-			silent, expired = true, has
+			silent, expired = !errors.Is(err, peers.ErrBootstrapping), has
 		}
 		select {
 		case <-time.After(backoff/2 + rand.N(backoff)):
