@@ -194,6 +194,14 @@ func (d directory) Quarantines() (latest string, all []string) {
 	return "set-aside", []string{"set-aside"}
 }
 
+// Kept implements daemon.KeptLister.
+func (d directory) Kept(withLatest bool) (names []string) {
+	if withLatest {
+		_, names = d.Quarantines()
+	}
+	return names
+}
+
 func (d directory) DropQuarantine() error {
 	d.quarantined = false
 	d.world.on.QuarantineDeleted.Publish(d.id)

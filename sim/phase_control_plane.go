@@ -19,8 +19,15 @@ const (
 	probeJoinsInOutage   node.Probe = "operator: node joined and left beside a lost shard"
 )
 
-// checkControlPlane runs at the end of an outage of at most two nodes, of five or more. The healthy nodes must repair every group that has
-// a quorum, whichever have lost theirs. In some runs a node then joins and leaves.
+// registryHasQuorum reports whether some nodes are a quorum of the group that stores the node registry.
+func registryHasQuorum(w *World, nodes []*process) bool {
+	m := w.seen.Members.Of[w.seen.Registry.Latest.Home()]
+	voters := slices.DeleteFunc(slices.Clone(nodes), func(p *process) bool { return !m.IsVoter(p.marker.Node) })
+	return len(voters) >= check.Quorum(len(m.Voters))
+}
+
+// checkControlPlane runs at the end of an outage that leaves the node registry a quorum, as the loss of two nodes of five or more must. The
+// healthy nodes must repair every group that has a quorum, whichever have lost theirs. In some runs a node then joins and leaves.
 func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 	o, anyLost := w.operator, false
 	healthyVoters := func(m node.Members) int {
@@ -41,7 +48,7 @@ func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 		w.probe(probeRepairsInOutage)
 	}
 	spare := o.spare()
-	if spare == 0 || !r.Chance(60) {
+	if spare == 0 || len(healthy) < w.plan.cluster.placement.replicas || !r.Chance(60) {
 		return
 	}
 	p := w.machine(spare)

@@ -17,9 +17,9 @@ import (
 // In some runs the faults of a random quorum, the core, end first. The other nodes stay down, paused, partitioned or out of space until
 // the heal phase. The core must elect leaders within recovery, and apply on all its nodes what any of them had applied within catchingUp.
 //
-// In some runs an outage follows the heal phase: any one or two nodes fail for longer than every timeout, so that some shards may lose
-// their quorum. The queues of all other shards must stay available, at each remaining node and through the load balancer. With five nodes
-// or more, those shards must also be repaired, and nodes must be able to join and leave.
+// In some runs an outage follows the heal phase: up to three nodes fail for longer than every timeout, so that some shards may lose
+// their quorum. The queues of all other shards must stay available, at each remaining node and through the load balancer. While the node
+// registry has a quorum, those shards must also be repaired, and nodes must be able to join and leave.
 
 // drawCore draws a majority in some of the runs with several nodes.
 func drawCore(r engine.Random, nodes int) []node.NodeID {
@@ -134,7 +134,7 @@ func (p *Plan) drawOutage(r engine.Random) {
 	switch {
 	case p.faultFree || p.cluster.nodes < 3 || p.Profile == Corruption:
 	case p.Profile == Placement:
-		p.outage = oneOf(r, 1, 2, 2, 2, 3)
+		p.outage = oneOf(r, 1, 2, 2, 2, 3, 3)
 	case len(p.core) == 0 && r.Chance(25):
 		p.outage = r.Between(1, 2)
 	}
@@ -152,6 +152,8 @@ func outagePhase(w *World) {
 	failing := nodes[:min(w.plan.outage, len(nodes)-1)]
 	w.faults.keepOut(func(i int) bool { return !slices.Contains(failing, w.processes[i]) })
 	end := w.Now() + outageLasts
+	w.verdicts.surveyWithin(time.Millisecond)
+	w.After(outageLasts-2*time.Second, func() { w.verdicts.surveyWithin(time.Second) })
 	for i, name := range w.plan.work.queues {
 		c := newClient(w, len(w.clients.all)+len(w.plan.queues())+i)
 		c.probe(name, nodes[len(failing):], end)
@@ -169,8 +171,8 @@ func outagePhase(w *World) {
 	w.Until(end, nil)
 	w.Until(end+recoveryTime, func() bool { return w.clients.open == 0 })
 	isFull := func(p *process) bool { return p.disk.Space() != node.SpaceOK } // such a node keeps its replicas
-	if p := w.plan.cluster.placement; p.replicas > 0 && p.replaceAfter < recoveryTime && len(nodes) >= 5 && len(failing) <= 2 &&
-		!slices.ContainsFunc(failing, isFull) {
+	if p := w.plan.cluster.placement; p.replicas > 0 && p.replaceAfter < recoveryTime && !slices.ContainsFunc(failing, isFull) &&
+		(len(nodes) >= 5 && len(failing) <= 2 || registryHasQuorum(w, nodes[len(failing):])) {
 		checkControlPlane(w, r, nodes[len(failing):])
 	}
 	w.phase("heal")

@@ -18,6 +18,8 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	p := drawWithoutLoad(seed, profile)
 	p.drawLoad(engine.NewRandom(seed, "load"))
 	p.drawStutter(engine.NewRandom(seed, "stutter"))
+	// A survey spreads the node registry, which could hide a bug in its distribution, so some runs have none.
+	p.surveys = oneOf(engine.NewRandom(seed, "surveys"), 0, 4, 4)
 	return p
 }
 

@@ -81,6 +81,7 @@ type World struct {
 	backups  *backups
 	imports  *imports
 	disaster *disaster
+	verdicts *verdicts
 
 	// What is known of it.
 	seen       *check.Record
@@ -155,7 +156,7 @@ func newWorld(plan Plan, options Options) *World {
 	w.causes, w.balancer, w.network = newCauses(w), newBalancer(w), newNetwork(w, plan.link, nodes)
 	w.clients, w.faults, w.operator, w.keys = newClients(w), newFaults(w), newOperator(w), newKeyRotation(w)
 	w.splits, w.backups, w.imports, w.disaster = newSplits(w), newBackups(w), newImports(w), newDisaster(w)
-	w.activities, w.bootstraps = newActivities(w), &bootstraps{world: w}
+	w.activities, w.bootstraps, w.verdicts = newActivities(w), &bootstraps{world: w}, newVerdicts(w)
 	countProbes(w)
 	startChecks(w)
 	for i := range nodes {
@@ -175,6 +176,7 @@ func (w *World) run() *model.Violation {
 		startReadings(w)
 		checkSlowNodes(w)
 		w.keys.start()
+		w.verdicts.start()
 		w.Until(w.plan.Chaos, w.faults.shouldEndEarly)
 		w.healAndCheck()
 	})
@@ -251,6 +253,7 @@ func (w *World) healAndCheck() {
 
 	convergePhase(w)
 	restPhase(w)
+	w.verdicts.finish()
 }
 
 func (w *World) phase(name string) {

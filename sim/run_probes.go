@@ -81,6 +81,7 @@ const (
 
 var operatorProbes = []node.Probe{
 	probeKeyDenied, probeKeyDeniedLater, probeChangeImpossible, probeLateRequest, probeShardAdded, probeStaleCutover, probeJoinsInOutage,
+	probeHealthy, probeUnhealthy, probeSafe, probeUnsafe,
 	probeRepairsInOutage,
 	probeServerRetry, probeMarkedDown,
 	probeBackupComplete, probePartialBackup, probeDivergedSaved,

@@ -1,0 +1,215 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/controller"
+	"sqsd/node/health"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+)
+
+// This file derives "What healthy means" (docs/operations.md) from the machines, the committed logs and the fault record. It takes only
+// the names of the problems from package health.
+
+const (
+	// calmTime is how long after a fault or a change a verdict may still be negative: two rounds of the controller, and a reconnection.
+	calmTime = 7 * time.Second
+	// factsEvery is how often the facts are sampled during a survey.
+	factsEvery = 10 * time.Millisecond
+	// recentDrop is how long a dropped copy must be reported.
+	recentDrop = time.Hour
+)
+
+// healthHistory follows the committed state of the groups.
+type healthHistory struct {
+	world     *World
+	changedAt time.Duration // of the latest change of a membership, a format or the registry
+	groups    [groupIDs]struct {
+		format       node.Format
+		awaitsImport bool
+		dropped      uint64
+		droppedAt    time.Time // in queue time
+	}
+}
+
+func newHealthHistory(w *World) *healthHistory {
+	h := &healthHistory{world: w}
+	w.on.MembersChanged.Subscribe(func(event.Members) { h.changedAt = w.Now() })
+	w.on.RegistryChanged.Subscribe(func(*controller.Registry) { h.changedAt = w.Now() })
+	w.on.RolledBack.Subscribe(func(e event.Rollback) { h.groups[e.Shard].droppedAt = time.Time{} })
+	w.on.GroupAdvanced.Subscribe(func(e event.Progress) {
+		g, s := &h.groups[e.Shard], e.Status
+		if s.FanOut.Dropped > g.dropped && g.format >= codec.FormatDropTime {
+			g.droppedAt = time.UnixMilli(int64(s.Time))
+		}
+		if s.Format != g.format {
+			h.changedAt = w.Now()
+		}
+		g.format, g.awaitsImport, g.dropped = s.Format, s.AwaitsImport, s.FanOut.Dropped
+	})
+	return h
+}
+
+// defect is a reason why the cluster is not healthy.
+type defect struct {
+	kind health.Kind
+	text string
+	// voter does not count toward the quorum of group because of it. It is 0 if the defect costs no vote.
+	voter node.NodeID
+	group int
+}
+
+// healthFacts is what was true during one survey.
+type healthFacts struct {
+	*healthHistory
+	from          time.Duration
+	committed     [groupIDs]uint64 // when the survey began
+	lasting, ever []defect         // at all samples, and at any
+	stopped       bool
+}
+
+// watch samples the facts until they are stopped.
+func (h *healthHistory) watch() *healthFacts {
+	f := &healthFacts{healthHistory: h, from: h.world.Now(), committed: h.world.seen.Members.Applied}
+	f.lasting = f.defects()
+	f.ever = slices.Clone(f.lasting)
+	var again func()
+	again = func() {
+		if !f.stopped {
+			f.sample()
+			h.world.After(factsEvery, again)
+		}
+	}
+	h.world.After(factsEvery, again)
+	return f
+}
+
+func (f *healthFacts) stop() { f.stopped = true }
+
+func (f *healthFacts) sample() {
+	now := f.defects()
+	f.lasting = slices.DeleteFunc(f.lasting, func(d defect) bool { return !slices.Contains(now, d) })
+	f.ever = append(f.ever, slices.DeleteFunc(now, func(d defect) bool { return slices.Contains(f.ever, d) })...)
+}
+
+func (f *healthFacts) defects() (all []defect) {
+	w, registry := f.world, f.world.seen.Registry.Latest
+	see := func(is bool, kind health.Kind, format string, subject any) {
+		if is {
+			all = append(all, defect{kind: kind, text: fmt.Sprintf(format, subject)})
+		}
+	}
+	wanted := w.plan.cluster.placement.replicas
+	if wanted == 0 && len(registry.Lost()) > 0 {
+		wanted = 2 // at least; how many more depends on the removals before the recovery
+	}
+	for _, g := range w.groups() {
+		m, state, name := w.seen.Members.Of[g], &f.groups[g], model.Shard(g)
+		see(len(m.Voters) < wanted, health.TooFewNodes, "%v has too few replicas", name)
+		see(len(m.Learners) > 0, health.Rebalancing, "%v has a learner", name)
+		see(state.awaitsImport, health.AwaitsImport, "%v waits for an import", name)
+		see(state.format < node.NewestFormat && g != controlGroup, health.Upgrading, "%v is in an older format", name)
+		see(f.isRecent(state.droppedAt), health.DroppedCopies, "%v has dropped a copy", name)
+		for _, id := range m.Voters {
+			if kind, text := f.voterDefect(id, g); text != "" {
+				all = append(all, defect{kind, fmt.Sprintf("voter %d of %v %s", id, name, text), id, g})
+			}
+		}
+	}
+	see(registry.Shards > max(registry.Settled, w.plan.cluster.first()), health.Splitting, "a split to %d shards is pending", registry.Shards)
+	for _, n := range registry.Nodes {
+		see(n.State == controller.Leaving, health.Leaving, "node %d is leaving", n.ID)
+		see(n.State == controller.Active && !n.Started, health.Joining, "node %d has joined but not started", n.ID)
+		if n.State == controller.Removed || !n.Started {
+			continue
+		}
+		if see(!w.isCurrent(n.ID), health.Unreachable, "node %d is gone but not removed", n.ID); w.isCurrent(n.ID) {
+			p := w.byNode(n.ID)
+			see(p.quarantined && p.marker.KeepQuarantine, health.KeepsData, "node %d keeps quarantined data", n.ID)
+			see(p.quarantined && !p.marker.KeepQuarantine, health.Rejoining, "node %d has quarantined data", n.ID)
+			see(p.status(0).Drained, health.Drained, "node %d is drained", n.ID)
+		}
+	}
+	return all
+}
+
+// isRecent reports whether a drop is recent by the clocks of all machines.
+func (f *healthFacts) isRecent(drop time.Time) bool {
+	isLater := func(p *process) bool {
+		return time.UnixMilli(int64(p.hardware.wall())).Sub(drop) > recentDrop-time.Minute
+	}
+	return !slices.ContainsFunc(f.world.cluster(), isLater)
+}
+
+// voterDefect returns why a voter cannot acknowledge a send, or "".
+func (f *healthFacts) voterDefect(id node.NodeID, group int) (health.Kind, string) {
+	switch p := f.world.byNode(id); {
+	case !f.world.isCurrent(id):
+		return health.Unreachable, "is gone"
+	case !p.open || p.paused:
+		return health.Unreachable, fmt.Sprint("has been silent since ", model.TrueTime(p.silentSince))
+	case p.disk.Space() != node.SpaceOK:
+		return health.LowDisk, "is low on disk space"
+	case p.closed && len(f.world.seen.Members.Of[group].Voters) > 1:
+		return health.Stopping, "is shutting down"
+	case max(p.status(group).Last, p.status(group).Applied) < f.committed[group]:
+		return health.Lagging, "lacks committed entries"
+	}
+	return "", ""
+}
+
+func (f *healthFacts) cannotVote(id node.NodeID, group int) bool {
+	return slices.ContainsFunc(f.lasting, func(d defect) bool { return d.voter == id && d.group == group })
+}
+
+// accountsFor reports whether a cluster at rest has reason to report a kind of problem.
+func (f *healthFacts) accountsFor(kind health.Kind) bool {
+	w := f.world
+	switch {
+	case kind == health.DroppedCopies:
+		return slices.ContainsFunc(w.groups(), func(g int) bool { return f.groups[g].dropped > 0 })
+	case kind == health.TooFewNodes && len(w.seen.Registry.Latest.Lost()) > 0 && len(w.cluster()) < 3:
+		return true
+	}
+	return slices.ContainsFunc(f.ever, func(d defect) bool { return d.kind == kind })
+}
+
+// isCalm reports whether nothing has happened recently that a verdict could report.
+func (f *healthFacts) isCalm() bool {
+	w := f.world
+	return f.isSettled() && misplacement(w) == "" &&
+		!w.plan.cluster.placement.large && // growing queues may start a rebalance at any time
+		!slices.ContainsFunc(w.cluster(), func(p *process) bool { return !f.isUndisturbed(p) }) &&
+		!slices.ContainsFunc(w.groups(), func(g int) bool { return !f.hasSteadyLeader(g) })
+}
+
+// isSettled reports whether no change of the cluster is recent or in progress.
+func (f *healthFacts) isSettled() bool {
+	w := f.world
+	changes := func(d defect) bool {
+		return d.kind == health.Rebalancing || d.kind == health.Leaving || d.kind == health.Splitting
+	}
+	hasSurplus := func(g int) bool { return len(w.seen.Members.Of[g].Voters) > w.plan.votersOf(g, len(w.cluster())) }
+	return f.changedAt < f.from-calmTime && w.operator.isIdle() && !w.disaster.running && !slices.ContainsFunc(f.ever, changes) &&
+		!slices.ContainsFunc(w.groups(), hasSurplus) && (w.faults.divergence == nil || w.faults.divergence.over)
+}
+
+// isUndisturbed reports whether a machine and its links have had no recent fault.
+func (f *healthFacts) isUndisturbed(p *process) bool {
+	f.world.causes.update()
+	return !slices.ContainsFunc(f.world.causes.all, func(c *cause) bool { return (c.at == p || c.peer == p) && c.to >= f.from-calmTime })
+}
+
+// hasSteadyLeader reports whether one undisturbed machine has led a group during the whole survey, and no frame was lost.
+func (f *healthFacts) hasSteadyLeader(group int) bool {
+	record := &f.world.causes.shards[group]
+	return record.lastNoise < f.from-time.Second && slices.ContainsFunc(record.leaders, func(l leadership) bool {
+		return l.from < f.from && l.to == engine.Forever && f.isUndisturbed(l.at)
+	})
+}
