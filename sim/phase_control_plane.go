@@ -22,23 +22,24 @@ const (
 // registryHasQuorum reports whether some nodes are a quorum of the group that stores the node registry.
 func registryHasQuorum(w *World, nodes []*process) bool {
 	m := w.seen.Members.Of[w.seen.Registry.Latest.Home()]
-	voters := slices.DeleteFunc(slices.Clone(nodes), func(p *process) bool { return !m.IsVoter(p.marker.Node) })
-	return len(voters) >= check.Quorum(len(m.Voters))
+	return countVoters(m, nodes) >= check.Quorum(len(m.Voters))
+}
+
+func countVoters(m node.Members, among []*process) int {
+	return len(slices.DeleteFunc(slices.Clone(among), func(p *process) bool { return !m.IsVoter(p.marker.Node) }))
 }
 
 // checkControlPlane runs at the end of an outage that leaves the node registry a quorum, as the loss of two nodes of five or more must. The
 // healthy nodes must repair every group that has a quorum, whichever have lost theirs. In some runs a node then joins and leaves.
 func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 	o, anyLost := w.operator, false
-	healthyVoters := func(m node.Members) int {
-		return len(slices.DeleteFunc(slices.Clone(m.Voters), func(id node.NodeID) bool { return !slices.Contains(healthy, w.byNode(id)) }))
-	}
-	isLost := func(m node.Members) bool { return healthyVoters(m) < check.Quorum(len(m.Voters)) }
+	isLost := func(m node.Members) bool { return countVoters(m, healthy) < check.Quorum(len(m.Voters)) }
+	full := slices.DeleteFunc(w.cluster(), func(p *process) bool { return p.disk.Space() == node.SpaceOK }) // they keep their replicas
 	o.awaitEnd(func() string {
 		for _, shard := range w.groups() {
 			m, want := w.seen.Members.Of[shard], w.plan.votersOf(shard, len(healthy))
-			up := healthyVoters(m)
-			if anyLost = anyLost || isLost(m); !isLost(m) && up < want {
+			up := countVoters(m, healthy)
+			if anyLost = anyLost || isLost(m); !isLost(m) && up+countVoters(m, full) < want {
 				return fmt.Sprintf("%v has a quorum during the outage, but only %d healthy voters of %v", model.Shard(shard), up, m.Voters)
 			}
 		}
@@ -48,7 +49,7 @@ func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 		w.probe(probeRepairsInOutage)
 	}
 	spare := o.spare()
-	if spare == 0 || len(healthy) < w.plan.cluster.placement.replicas || !r.Chance(60) {
+	if spare == 0 || len(full) > 0 || len(healthy) < w.plan.cluster.placement.replicas || !r.Chance(60) {
 		return
 	}
 	p := w.machine(spare)

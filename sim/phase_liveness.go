@@ -170,8 +170,7 @@ func outagePhase(w *World) {
 	}
 	w.Until(end, nil)
 	w.Until(end+recoveryTime, func() bool { return w.clients.open == 0 })
-	isFull := func(p *process) bool { return p.disk.Space() != node.SpaceOK } // such a node keeps its replicas
-	if p := w.plan.cluster.placement; p.replicas > 0 && p.replaceAfter < recoveryTime && !slices.ContainsFunc(failing, isFull) &&
+	if p := w.plan.cluster.placement; p.replicas > 0 && p.replaceAfter < recoveryTime &&
 		(len(nodes) >= 5 && len(failing) <= 2 || registryHasQuorum(w, nodes[len(failing):])) {
 		checkControlPlane(w, r, nodes[len(failing):])
 	}

@@ -7,6 +7,7 @@ package controller
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"sqsd/node"
@@ -48,7 +49,7 @@ func NextChange(r *Registry, now *ClusterView, unreachable func(node.NodeID) tim
 	learning := 0
 	for _, v := range now.Shards {
 		for _, id := range v.Learners {
-			if unreachable(id) == 0 && !v.IsLost(now.Down) {
+			if unreachable(id) == 0 && !v.IsLost(now.Down) && !slices.Contains(now.LowDisk, id) {
 				learning++
 			}
 		}
@@ -76,6 +77,7 @@ func (r *Registry) cluster(now *ClusterView, unreachable func(node.NodeID) time.
 	c := placement.Cluster{Replicas: r.ReplicationFactor(), ReplaceAfter: replaceAfter}
 	for _, n := range r.Nodes {
 		is := placement.Node{ID: n.ID, Zone: n.Zone, Leaving: n.State == Leaving, Removed: n.State == Removed, Unreachable: unreachable(n.ID)}
+		is.LowDisk = slices.Contains(now.LowDisk, n.ID)
 		succeeded := is.Unreachable > 0 && r.hasSuccessor(n)
 		if succeeded {
 			is.Unreachable = max(is.Unreachable, replaceAfter)

@@ -56,6 +56,7 @@ type ClusterView struct {
 	Nodes   map[node.NodeID]*Self       // the nodes that responded
 	Formats map[node.NodeID]node.Format // the newest that each of them supports; 0 if it did not say
 	Down    []node.NodeID               // the nodes that no responder has reached for longer than a restart takes
+	LowDisk []node.NodeID               // the nodes that report low disk space
 }
 
 // NewClusterView returns an empty view of a cluster with the given number of shards.

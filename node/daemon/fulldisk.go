@@ -67,6 +67,8 @@ func (d *Daemon) lacksSnapshotSpace() bool {
 	return err == nil && (d.disk.Usage().Space == node.SpaceFull || slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }))
 }
 
+func (d *Daemon) isLowOnDisk() bool { return d.disk.Usage().Space != node.SpaceOK }
+
 // DiskUsage describes a node's disk. Sizes are in bytes.
 type DiskUsage struct {
 	Space                node.Space
@@ -111,8 +113,9 @@ type Report struct {
 
 // Report returns this node's report.
 func (d *Daemon) Report() Report {
-	r := Report{LowDisk: d.disk.Usage().Space != node.SpaceOK, OtherClusters: d.Peers.OtherClusters(), SlowNodes: d.Fitness.SlowNodes()}
-	r.Report = d.healthReport()
+	r := Report{
+		Report: d.healthReport(), LowDisk: d.isLowOnDisk(), OtherClusters: d.Peers.OtherClusters(), SlowNodes: d.Fitness.SlowNodes(),
+	}
 	if totals, err := d.Host.TotalsWhere(host.IsMember); err == nil {
 		r.Messages = new(int)
 		for _, t := range totals {

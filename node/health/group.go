@@ -22,6 +22,7 @@ type group struct {
 // findGroups sorts the nodes' replicas into groups.
 func (s *Survey) findGroups(targets map[node.ShardID]uint64) {
 	s.view = controller.NewClusterView(s.initialShards + len(s.registry.AddedShards))
+	s.view.LowDisk = filter(s.responders(), func(id node.NodeID) bool { return s.nodes[id].LowDisk })
 	byID := map[node.ShardID]*group{}
 	add := func(id node.ShardID, voters int) {
 		g := &group{replicas: map[node.NodeID]controller.ShardView{}, wanted: min(voters, s.registry.ActiveNodes())}

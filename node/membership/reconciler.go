@@ -39,6 +39,8 @@ type Config struct {
 	Members func(context.Context) []controller.ShardView
 	// Missing returns the bootstrap members that a new node must connect to before it takes part in raft.
 	Missing func() []node.NodeID
+	// LowDisk reports whether this node is low on disk space. It may be nil.
+	LowDisk func() bool
 	// Lost returns the nodes that a recovery has fenced, even if it has not updated the registry yet. It may be nil.
 	Lost     func() []node.NodeID
 	Replicas Replicas

@@ -63,6 +63,8 @@ type response struct {
 	Self  *controller.Self `json:"self,omitzero"`
 	// Format is the newest format that the responder of a look supports. Release 0.2.0 omits it.
 	Format node.Format `json:"format,omitzero"`
+	// LowDisk means that the responder of a look is low on disk space. Release 0.3.0 omits it.
+	LowDisk bool `json:"lowDisk,omitzero"`
 	// Reaches lists the nodes that the responder of a look can reach, and Record is its registry if that is newer than the request's.
 	Reaches []node.NodeID        `json:"reaches,omitempty"`
 	Record  *controller.Registry `json:"record,omitzero"`

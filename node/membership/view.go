@@ -43,6 +43,9 @@ func (r *Reconciler) observeNodes(ctx context.Context, view *controller.ClusterV
 	looks := r.lookAround(ctx)
 	for _, id := range slices.Sorted(maps.Keys(looks)) {
 		a := looks[id]
+		if a.LowDisk {
+			view.LowDisk = append(view.LowDisk, id)
+		}
 		if view.Nodes[id], view.Formats[id] = a.Self, a.Format; a.Control != nil {
 			a.Control.Reporter = id
 			view.Observe(*a.Control)
@@ -98,7 +101,7 @@ func (r *Reconciler) lookHere(q request, all []node.Status) response {
 	r.hear(q.Record)
 	a := response{
 		State: done, Self: &controller.Self{Address: r.cfg.Address, Zone: r.cfg.Zone, Replicas: r.cfg.ReplicationFactor},
-		Reaches: r.reached().IDs(), Format: r.cfg.Format,
+		Reaches: r.reached().IDs(), Format: r.cfg.Format, LowDisk: r.cfg.LowDisk != nil && r.cfg.LowDisk(),
 	}
 	if rec := r.known(); rec.Version > 0 && (q.Record == nil || rec.Supersedes(q.Record)) {
 		a.Record = rec

@@ -33,6 +33,7 @@ type Node struct {
 	Leaving     bool          // its replicas must move to other nodes
 	Removed     bool          // it was removed permanently
 	Unreachable time.Duration // how long it has been unreachable; 0 if it is reachable
+	LowDisk     bool          // a copy to it may never complete
 }
 
 // Shard is where a shard lives.
@@ -212,8 +213,10 @@ func (v *view) repair(s Shard) (Change, bool) {
 			return Change{Kind: node.RemoveMember, Node: m.ID, Keep: len(voters) - 1}, true
 		}
 	}
-	if members := slices.Concat(voters, learners); count(members, v.holds) < v.Replicas {
-		if m := v.newcomer(members, s); m != nil {
+	members := slices.Concat(voters, learners)
+	held, stuck := count(members, v.holds), count(learners, func(m *member) bool { return m.LowDisk })
+	if held-stuck < v.Replicas { // a stuck learner stays: its removal could free just enough space to have it chosen again
+		if m := v.newcomer(members, s); m != nil && (held < v.Replicas || !m.LowDisk) {
 			return Change{Kind: node.AddMember, Node: m.ID}, true
 		}
 	}
@@ -280,7 +283,7 @@ func (v *view) newcomer(members []*member, s Shard) *member {
 	}
 	stay := slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return !v.holds(m) })
 	return slices.MinFunc(all, func(a, b *member) int {
-		return cmp.Or(neighbours(stay, a)-neighbours(stay, b), v.load(a, s)-v.load(b, s), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(before(!a.LowDisk, !b.LowDisk), neighbours(stay, a)-neighbours(stay, b), v.load(a, s)-v.load(b, s), cmp.Compare(a.ID, b.ID))
 	})
 }
 
@@ -302,7 +305,7 @@ func (v *view) move() (best Change, found bool) {
 			balance := v.load(from, s) - v.load(to, s)
 			*to = had
 			spread := neighbours(with, from) - neighbours(voters, to)
-			if from == to || from.moving || to.moving || spread < 0 || spread == 0 && balance < 1 {
+			if from == to || to.LowDisk || from.moving || to.moving || spread < 0 || spread == 0 && balance < 1 {
 				continue
 			}
 			leads := v.leader(i, voters).leads - v.leader(i, without(with, from)).leads

@@ -450,3 +450,15 @@ func TestWhatComesFirst(t *testing.T) {
 }
 
 func ids(all ...node.NodeID) []node.NodeID { return all }
+
+func TestARepairAvoidsANodeWithoutDiskSpace(t *testing.T) {
+	for _, learners := range [][]node.NodeID{nil, {3}} {
+		c := Cluster{
+			Replicas: 3, Nodes: []Node{{ID: 1}, {ID: 2}, {ID: 3, LowDisk: true}, {ID: 4}},
+			Shards: []Shard{{Voters: []node.NodeID{1, 2}, Learners: learners}},
+		}
+		if got, _ := c.Next(); got != (Change{Kind: node.AddMember, Node: 4}) {
+			t.Errorf("with learners %v: got %+v, want node 4 added", learners, got)
+		}
+	}
+}

@@ -40,8 +40,8 @@ func (v *view) wait(s Shard) Wait {
 	if !v.canChange(s) {
 		return Wait{For: Quorum}
 	}
-	if i := slices.IndexFunc(v.all(s.Learners), (*member).live); i >= 0 {
-		return Wait{For: Copy, Node: s.Learners[i]}
+	if learners := slices.DeleteFunc(v.all(s.Learners), func(m *member) bool { return !m.live() }); len(learners) > 0 {
+		return Wait{For: Copy, Node: slices.MinFunc(learners, func(a, b *member) int { return before(!a.LowDisk, !b.LowDisk) }).ID}
 	}
 	if _, found := v.repair(s); found {
 		return Wait{For: Turn}
