@@ -17,6 +17,8 @@ const (
 	minStall = 200 * time.Millisecond
 	// The manual's times, in ticks.
 	yieldTicks, probationTicks = 100, 60
+	// runningTicks is the longest time between two stalls that counts as repeated.
+	runningTicks = 34
 	// yieldStalls is how many stalls a node may lead for, besides yieldTicks.
 	yieldStalls = 6
 
@@ -55,8 +57,8 @@ func checkYielded(w *World, p *process) {
 func (c *causes) mustHaveYielded(p *process, from, to time.Duration) bool {
 	s, plan := &p.stutter, &c.world.plan
 	due := s.from + yieldTicks*plan.cluster.tick + yieldStalls*s.period()
-	if s.shared || s.running < minStall || s.stalled < s.running || due > min(from, s.to) ||
-		to > s.to-s.period()+probationTicks*plan.cluster.tick {
+	if s.shared || s.running < minStall || s.running > min(s.stalled, runningTicks*plan.cluster.tick) ||
+		due > min(from, s.to) || to > s.to-s.period()+probationTicks*plan.cluster.tick {
 		return false
 	}
 	return plan.cluster.nodes >= 3 && plan.isSteady() && plan.link.Loss == 0 && !plan.hasUnevenLinks() &&

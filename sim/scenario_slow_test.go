@@ -123,6 +123,17 @@ func TestSlowNodeLeadsIfAllOthersAreDrained(t *testing.T) {
 	}
 }
 
+func TestStallDoesNotCountTowardProbation(t *testing.T) {
+	s := newBalancedScenario(t, 3)
+	p := s.processes[0]
+	stalls(200, 400)(s, p)
+	s.Until(s.Now()+61*time.Second, nil)
+	p.pause(20 * time.Second)
+	if s.Until(s.Now()+28*time.Second, func() bool { return !p.daemon.Fitness.IsSlow(1) }) {
+		t.Errorf("the probation ended at %v", s.Now())
+	}
+}
+
 func TestCrashingLeaderWaitsLongerEachTime(t *testing.T) {
 	s := newBalancedScenario(t, 3)
 	for _, want := range []time.Duration{0, 9 * time.Second, 19 * time.Second, 38 * time.Second} {

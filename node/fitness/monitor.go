@@ -44,7 +44,7 @@ type Monitor struct {
 	rounds    [reportedRounds]readings // the current one first
 	samples   [resources]int           // of the current round
 	bad       uint32                   // one bit for each of the last windowRounds
-	slow      bool
+	running   time.Duration            // the clock of the probation; it advances by rounds, so that a stall does not count as healthy time
 	cause     Resource
 	probation probation
 	peers     map[topology.NodeID]*peer
@@ -109,11 +109,11 @@ func (m *Monitor) endRound(length time.Duration) {
 	for r := range resources {
 		m.rounds[0][r].load = uint64(float64(m.load[r].Swap(0)) / length.Seconds())
 	}
-	was := m.slow
+	was := m.isSlow()
 	m.evaluate(m.cfg.Elapsed(), length)
 	copy(m.rounds[1:], m.rounds[:])
 	m.rounds[0], m.samples = readings{}, [resources]int{}
-	slow, cause, probation := m.slow, m.cause, m.probation.length()
+	slow, cause, probation := m.isSlow(), m.cause, m.probation.length()
 	m.mu.Unlock()
 	switch {
 	case slow && !was:
@@ -130,15 +130,17 @@ func (m *Monitor) evaluate(now, length time.Duration) {
 	for r := range resources {
 		own[r].delay = m.rounds[1][r].delay
 	}
+	m.running += roundTicks * m.cfg.Tick
 	m.bad <<= 1
 	if cause, found := m.slowResource(&own, now-length-roundTicks*m.cfg.Tick); found {
 		if m.bad |= 1; bits.OnesCount32(m.bad) >= badRounds {
 			m.cause = cause
-			m.probation.impose(now)
+			m.probation.impose(m.running)
 		}
 	}
-	m.slow = m.probation.covers(now)
 }
+
+func (m *Monitor) isSlow() bool { return m.probation.covers(m.running) }
 
 // slowResource finds a resource that lags behind most of the peers that have reported on it since the given time.
 func (m *Monitor) slowResource(own *readings, since time.Duration) (Resource, bool) {
@@ -177,7 +179,7 @@ func (m *Monitor) ReportFor(id topology.NodeID) *Report {
 		return nil
 	}
 	p.told = now
-	return &Report{Slow: m.slow, Cause: m.cause, worst: m.worst()}
+	return &Report{Slow: m.isSlow(), Cause: m.cause, worst: m.worst()}
 }
 
 // NoteReport records a peer's report.
@@ -223,7 +225,7 @@ func (m *Monitor) IsUnstable(id topology.NodeID) bool {
 func (m *Monitor) IsSlow(id topology.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return id == m.cfg.Self && m.slow || m.reportsSlow(m.peers[id])
+	return id == m.cfg.Self && m.isSlow() || m.reportsSlow(m.peers[id])
 }
 
 // reportsSlow lets a report outlast the peer's stalls, but not its removal.
@@ -236,7 +238,7 @@ func (m *Monitor) SlowNodes() map[topology.NodeID]string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	all := map[topology.NodeID]string{}
-	if m.slow {
+	if m.isSlow() {
 		all[m.cfg.Self] = m.cause.String()
 	}
 	for id, p := range m.peers { // order: fills a map
