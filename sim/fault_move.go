@@ -26,8 +26,8 @@ var faultMoveAll = &faultKind{
 	},
 }
 
-// moveAll restarts all nodes at new addresses. The --peers of a bootstrap member has only other bootstrap members, so a node that has joined
-// must find them through its --join.
+// moveAll restarts all nodes at new addresses. The --peers of a bootstrap member has only other bootstrap members, so a node that has
+// joined must find them through its --join.
 func (w *World) moveAll() {
 	all := w.cluster()
 	for _, p := range all {

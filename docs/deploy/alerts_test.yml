@@ -94,3 +94,12 @@ tests:
       - expr: count(ALERTS{alertstate="firing", alertname="SqsdBackupOverdue"})
         eval_time: 27h10m
         exp_samples: [{labels: "{}", value: 1}]
+  # Only node b meets another cluster.
+  - interval: 1m
+    input_series:
+      - {series: 'sqsd_other_clusters{instance="a"}', values: 0x5}
+      - {series: 'sqsd_other_clusters{instance="b"}', values: 1x5}
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing", alertname="SqsdTwoClusters"})
+        eval_time: 5m
+        exp_samples: [{labels: "{}", value: 1}]

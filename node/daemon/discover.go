@@ -57,8 +57,8 @@ func (d *Daemon) connectedAddresses() (connected []string, all bool) {
 	return connected, len(connected) == len(known)
 }
 
-// probeSeed reports whether a node of this cluster is at a seed. An address that the settings no longer name may have passed to an unrelated
-// cluster, which neither side should report.
+// probeSeed reports whether a node of this cluster is at a seed. An address that the settings no longer name may have passed to an
+// unrelated cluster, which neither side should report.
 func (d *Daemon) probeSeed(ctx context.Context, s *seed) (ours bool) {
 	if !s.configured {
 		if reply, err := d.cfg.Probe(ctx, s.address, peers.Anonymous()); err != nil || !reply.Cluster.SameSettings(d.Peers.Cluster()) {

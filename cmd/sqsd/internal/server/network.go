@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/go-json-experiment/json"
+
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/node"
@@ -56,7 +58,8 @@ func (v *Server) probe(ctx context.Context, address string, h peers.Hello) (peer
 }
 
 func (v *Server) answerProbes(reply func(peers.Hello) peers.Hello) (stop func()) {
-	return transport.AnswerProbes(v.peerPort.(*net.TCPListener), v.peerTLS, reply)
+	notYet, _ := json.Marshal(membership.JoinResponse{Reason: "the node at this address has no cluster yet"}) // cannot fail
+	return transport.AnswerProbes(v.peerPort.(*net.TCPListener), v.peerTLS, notYet, reply)
 }
 
 // newTransport connects the node to its peers.

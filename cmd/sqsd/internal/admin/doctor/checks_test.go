@@ -11,6 +11,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node"
 	"sqsd/node/health"
+	"sqsd/node/peers"
 	"sqsd/node/queue"
 )
 
@@ -105,6 +106,11 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		},
 		"shards were restarted empty and wait for an import, so their queues are unavailable": func(f *Facts, _ *admin.Report, q *admin.Queue) {
 			f.ShardList[3].AwaitsImport, q.DeadLetterQueue = true, "not-imported-yet"
+		},
+		"another cluster is running at an address of this one, so clients may see two sets of queues": func(
+			_ *Facts, r *admin.Report, _ *admin.Queue,
+		) {
+			r.OtherClusters = []peers.OtherCluster{{Address: "a:1"}}
 		},
 		"a node dropped corrupt messages at startup": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Dropped = 1 },
 		"a node's clock is skewed":                   func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = 0.2 },

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bufio"
 	"context"
 	"net"
 	"sync"
@@ -35,9 +36,9 @@ func exchangeHellos(conn net.Conn, h peers.Hello) (peers.Hello, error) {
 // maxProbeAnswers limits the connections that AnswerProbes serves at once.
 const maxProbeAnswers = 64
 
-// AnswerProbes serves the listener of a node that has no [Transport] yet, so that dialers do not take the node for a hung one. It replies to
-// hellos, and closes every connection. stop leaves the listener open.
-func AnswerProbes(listener *net.TCPListener, as *certs.Pair, reply func(peers.Hello) peers.Hello) (stop func()) {
+// AnswerProbes serves the listener of a node that has no [Transport] yet, so that dialers do not take the node for a hung one. It replies
+// to hellos, responds to every request with notYet, and closes each connection. stop leaves the listener open.
+func AnswerProbes(listener *net.TCPListener, as *certs.Pair, notYet []byte, reply func(peers.Hello) peers.Hello) (stop func()) {
 	var accepting sync.WaitGroup
 	accepting.Go(func() {
 		secured, slots := as.Listen(listener), make(chan struct{}, maxProbeAnswers)
@@ -46,10 +47,7 @@ func AnswerProbes(listener *net.TCPListener, as *certs.Pair, reply func(peers.He
 			go func() {
 				defer func() { <-slots }()
 				defer conn.Close()
-				conn.SetDeadline(time.Now().Add(handshakeTimeout))
-				if h, err := readHello(conn); err == nil {
-					conn.Write(encodeHello(reply(h))) // the dialer retries after an error
-				}
+				answerProbe(conn, notYet, reply)
 			}()
 		}
 	})
@@ -57,5 +55,20 @@ func AnswerProbes(listener *net.TCPListener, as *certs.Pair, reply func(peers.He
 		listener.SetDeadline(time.Now()) // interrupts Accept
 		accepting.Wait()
 		listener.SetDeadline(time.Time{})
+	}
+}
+
+// answerProbe ignores errors, which the dialer logs before it retries.
+func answerProbe(conn net.Conn, notYet []byte, reply func(peers.Hello) peers.Hello) {
+	conn.SetDeadline(time.Now().Add(handshakeTimeout))
+	switch o, _ := readOpening(conn); o {
+	case peerOpening:
+		if h, err := readHelloBody(conn); err == nil {
+			conn.Write(encodeHello(reply(h)))
+		}
+	case askOpening:
+		if _, err := readFrame(bufio.NewReader(conn), maxQuestionBytes); err == nil {
+			conn.Write(appendFrame(askOpening.encode(), Frame{Body: notYet}))
+		}
 	}
 }
