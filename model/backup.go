@@ -14,6 +14,8 @@ type Backup struct {
 	// Sends are the deduplication IDs, if HasSends says that the backup includes them.
 	Sends    []BackupSend
 	HasSends bool
+	// HasTopicSends says the same of FIFO topics. Each also has a send without a deduplication ID, with its latest sequence number.
+	HasTopicSends bool
 	// Missing are the shards that a partial backup leaves out.
 	Missing []uint32
 }
@@ -24,6 +26,7 @@ type BackupSend struct {
 	Group                  string // empty if the queue was the scope
 	Sent                   wire.Time
 	MessageID              string
+	Sequence               string // only for a topic, whose key is in Queue
 }
 
 // BackupQueue is a queue in a backup.

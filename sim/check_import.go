@@ -135,6 +135,8 @@ func (i *importJob) checkCounts(got backup.Restored, err error) {
 		wrong = "no queue was deleted"
 	case i.reported > messages || i.successes > 0 && got.Messages > 0:
 		wrong = "earlier attempts had restored some of the new messages"
+	case i.reported > messages-i.expired:
+		wrong = "some of the new messages had expired"
 	case i.attempts == 1 && got.Skipped > 0:
 		wrong = "there was no earlier attempt"
 	case err == nil && (got.Queues != queues || got.Messages+got.Skipped+got.Expired != messages):

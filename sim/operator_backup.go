@@ -17,6 +17,7 @@ import (
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
 )
 
 // A backup must contain everything that the queues held at its barrier, and exactly one copy of each message in transfer between shards.
@@ -93,7 +94,7 @@ func (b *backups) run(p *process, partial bool) {
 	since, lost, before := w.Now(), w.faults.nodesWithLoss(), slices.Clone(w.seen.Log.Terms[:w.plan.cluster.shards])
 	b.running++
 	w.operator.runAt(p, "backup", time.Minute, func(ctx context.Context, at *process) (err error) {
-		barrier, err = at.daemon.Backup(ctx, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: partial, Sends: true}})
+		barrier, err = at.daemon.Backup(ctx, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: partial, Sends: true, Extended: true}})
 		if partial {
 			b.checkPartialFailure(at, since, err)
 		} else if w.faults.nodesWithLoss() == 0 {
@@ -181,7 +182,7 @@ func (p *Plan) withAllShards(barrier []model.Position) []model.Position {
 func readBackup(file []byte) (a model.Backup, err error) {
 	_, err = backup.Read(bytes.NewReader(file), backup.Visitor{
 		Header: func(h backup.Header) error {
-			a.HasSends = h.Format > 1
+			a.HasSends, a.HasTopicSends = h.Format > 1, h.Format > 2
 			return nil
 		},
 		Missing: func(m backup.MissingShard) { a.Missing = append(a.Missing, uint32(m.Shard)) },
@@ -195,6 +196,9 @@ func readBackup(file []byte) (a model.Backup, err error) {
 		},
 		Topic: func(t *queue.BackupTopic) error {
 			a.Topics = append(a.Topics, model.BackupTopic{Name: t.Name, Attributes: t.Attributes, Tags: t.Tags})
+			if t.Published > 0 {
+				a.Sends = append(a.Sends, inspect.ModelSend(&queue.BackupSend{Queue: wire.Topic(t.Name).Key(), Ordinal: t.Published}))
+			}
 			return nil
 		},
 		Subscription: func(s *queue.BackupSubscription) error {

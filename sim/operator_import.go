@@ -79,12 +79,13 @@ func drawImport(r engine.Random, at node.NodeID) FaultEvent {
 
 // imports are the import steps of a run.
 type imports struct {
-	world *World
-	jobs  []*importJob
+	world    *World
+	jobs     []*importJob
+	restores *restores
 }
 
 func newImports(w *World) *imports {
-	all := &imports{world: w}
+	all := &imports{world: w, restores: newRestores(w)}
 	w.on.Committed.Subscribe(func(e event.Command) { all.countProbes(e.Commit) })
 	w.on.reporting.Subscribe(func(r *Report) { r.History.Operations = append(r.History.Operations, all.requests()...) })
 	return all
@@ -98,6 +99,7 @@ type importJob struct {
 	file    []byte
 	content model.Backup
 	began   time.Duration
+	expired int // messages that had expired long before
 
 	running   bool
 	attempts  int
@@ -270,7 +272,7 @@ func (i *importJob) copyBackup(original []byte) {
 			})
 		},
 		Send: func(s *queue.BackupSend) error {
-			if isImported(s.Queue) {
+			if isImported(s.Queue) || wire.ResourceOf(s.Queue).Kind == wire.TopicKind {
 				return nil
 			}
 			s.Queue = i.rename(s.Queue)
@@ -323,6 +325,9 @@ func (i *importJob) copyQueue(q queue.BackupQueue) queue.BackupQueue {
 func (i *importJob) copyMessage(m queue.BackupMessage, number int, retention wire.Time) queue.BackupMessage {
 	if i.step.Delay > 0 {
 		m.Sent, m.FirstSent = i.world.machine(i.step.Node).hardware.wall()+wire.Time(i.step.Delay.Milliseconds())-retention, 0
+	}
+	if number%9 == 8 {
+		m.Sent, m.FirstSent, i.expired = m.Sent-retention-wire.Time((365*24*time.Hour).Milliseconds()), 0, i.expired+1
 	}
 	number += slices.Index(i.world.imports.jobs, i) * mostImported
 	m.Queue, m.ID = i.rename(m.Queue), fmt.Sprintf("00000000-0000-4000-8000-%012d", number)

@@ -1,27 +1,110 @@
 package sim
 
 import (
-	"bytes"
+	"cmp"
 	"context"
+	"errors"
+	"slices"
+	"time"
 
+	"sqsd/model"
+	"sqsd/node"
 	"sqsd/node/backup"
+	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
 
-// restore imports the backup into the shards that were restarted empty, or resumes them without one.
-func (d *disaster) restore(ctx context.Context, at *process) (err error) {
-	shards, count := d.importing, at.daemon.Host.Shards()
-	var got backup.Restored
-	if d.backup != nil {
-		got, err = at.daemon.Import(ctx, bytes.NewReader(d.backup), backup.Selection{Shards: shards}, nil)
+// The operator restores the shards that a recovery has restarted empty. Its first attempts are interrupted or have other flags, and each
+// may run at another node. It repeats the command that succeeds. check_restore.go has the checks.
+
+const mostDetours = 3 // in a run
+
+// restore takes the next step towards resuming the shards that wait.
+func (d *disaster) restore(ctx context.Context, at *process) error {
+	r, whole := d.world.imports.restores, backup.Selection{Shards: d.importing}
+	if d.backup == nil {
+		return d.giveUp(ctx, at)
 	}
-	if err == nil && (d.backup == nil || len(got.Problems) > 0) {
-		err = at.daemon.Recovery.Resume(ctx, shards)
+	plan, err := r.run(ctx, at, d.backup, backup.Selection{Shards: d.importing, DryRun: true})
+	switch {
+	case err != nil:
+		return err
+	case len(plan.Problems) > 0:
+		return d.giveUp(ctx, at)
+	case r.detours < mostDetours && len(r.waiting()) > 0 && r.random.Chance(65):
+		r.detours++
+		return cmp.Or(r.detour(ctx, at, d.backup), errors.New("the restore may be incomplete"))
 	}
-	if err == nil {
-		content, _ := readBackup(d.backup) // there may be none
-		d.world.on.ShardsImported.Publish(event.Import{Backup: content, Shards: shards, ShardCount: count})
-		d.importing = nil
+	if _, err := r.run(ctx, at, d.backup, whole); err != nil {
+		return err
 	}
+	again, err := r.run(ctx, at, d.backup, whole)
+	if err != nil {
+		return err
+	}
+	if again.Messages > 0 {
+		engine.Violate(model.AtMostOnce, "", "repeating a successful import of shards %v restored %d more messages", d.importing, again.Messages)
+	}
+	content, _ := readBackup(d.backup) // it has been checked
+	d.world.on.ShardsImported.Publish(event.Import{Backup: content})
+	d.importing = nil
+	return nil
+}
+
+// giveUp resumes the shards without their data.
+func (d *disaster) giveUp(ctx context.Context, at *process) error {
+	r := d.world.imports.restores
+	r.givenUp = append(r.givenUp, d.importing...)
+	if err := at.daemon.Recovery.Resume(ctx, d.importing); err != nil {
+		return err
+	}
+	at.acknowledge("sqsd recover --no-backup", func(*process) string { return r.stillWaits(d.importing) })
+	d.importing = nil
+	return nil
+}
+
+// detour runs an import that selects only a part of what waits, is interrupted, or both.
+func (r *restores) detour(ctx context.Context, at *process, file []byte) error {
+	w, s := r.world, backup.Selection{Shards: r.waiting(), Again: oneOf(r.random, "", "", "again")}
+	switch content, _ := readBackup(file); {
+	case r.random.Chance(30):
+		s.Shards = []node.ShardID{oneOf(r.random, s.Shards...)}
+	case r.random.Chance(30) && len(content.Queues) > 0:
+		s.Queues = []string{oneOf(r.random, content.Queues...).Name}
+	}
+	switch delay := r.random.Spread(restoreUpload); r.random.Between(0, 3) {
+	case 0:
+		file = file[:r.random.Between(0, len(file)-2)]
+	case 1:
+		interrupted, cancel := at.tasks.WithTimeout(ctx, delay, nil)
+		defer cancel()
+		ctx = interrupted
+	case 2:
+		if victims := append(w.having(int(s.Shards[0])), at); w.plan.Script == nil && !w.faults.stopped {
+			random := w.faults.triggers.random // a scripted replay has this fault in its plan, and must draw everything else alike
+			w.faults.injectAfter(delay, FaultEvent{Kind: faultCrash, Node: oneOf(random, victims...).id, Duration: random.Spread(time.Second)})
+		}
+	}
+	_, err := r.run(ctx, at, file, s)
 	return err
+}
+
+// restoreUpload is how long a backup takes to reach the node.
+const restoreUpload = 80 * time.Millisecond
+
+// run runs an import, and checks what it reports.
+func (r *restores) run(ctx context.Context, at *process, file []byte, s backup.Selection) (backup.Restored, error) {
+	before := r.waiting()
+	in := &upload{ctx: ctx, at: at, rest: file, piece: len(file)/uploadPieces + 1, pause: restoreUpload / uploadPieces}
+	got, err := at.daemon.Import(ctx, in, s, nil)
+	if err != nil || s.DryRun {
+		return got, err
+	}
+	at.acknowledge("sqsd import", func(*process) string {
+		isOpen := func(shard node.ShardID) bool {
+			return slices.Contains(got.Waiting, shard) && (len(s.Queues) > 0 || len(got.Problems) > 0 || !slices.Contains(s.Shards, shard))
+		}
+		return r.stillWaits(slices.DeleteFunc(before, isOpen))
+	})
+	return got, nil
 }

@@ -22,6 +22,9 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 		}
 		s := g.Spec(uint32(shard))
 		s.advance(max(s.now, at.Time))
+		if a.HasTopicSends {
+			s.addPublishes(sends)
+		}
 		for _, q := range s.withLeaving() {
 			queues = append(queues, model.BackupQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags})
 			if q == s.split.leaving && s.hasArrived() {

@@ -32,6 +32,21 @@ func (g *cluster) checkTopics(a *model.Backup) *model.Violation {
 	return nil
 }
 
+// addPublishes adds the messages that FIFO topics still deduplicate, and their latest sequence numbers.
+func (s *Spec) addPublishes(sends map[model.BackupSend]*message) {
+	for _, t := range s.topics { // order: the result is a map
+		if t.lastSequence != "" {
+			sends[model.BackupSend{Queue: t.key(), Sequence: t.lastSequence}] = &message{}
+		}
+		for key, p := range t.published { // order: likewise
+			if s.now < p.Published+DedupWindow {
+				send := model.BackupSend{Queue: t.key(), DeduplicationID: key.id, Group: key.group, Sent: p.Published, Sequence: p.SequenceNumber}
+				sends[send] = &message{id: p.MessageID}
+			}
+		}
+	}
+}
+
 // nextCopies finds a shard's pending copies in a backup, which must list those of each queue in publishing order.
 func (c *backupCheck) nextCopies(s *Spec) {
 	type listed struct {

@@ -51,6 +51,9 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 
 // restoreSends adds the deduplication IDs that a FIFO queue does not have. Their sequence numbers are those of the queue in the backup.
 func (s *Spec) restoreSends(req *model.Remember) {
+	if r := wire.ResourceOf(req.QueueName); r.Kind == wire.TopicKind && s.topics[r.Name] != nil {
+		s.restorePublishes(s.topics[r.Name], req.Sends)
+	}
 	q := s.queue(req.QueueName)
 	if q == nil || q.fifo == nil {
 		return
@@ -60,6 +63,18 @@ func (s *Spec) restoreSends(req *model.Remember) {
 		key := dedupKey{b.Group != "", b.Group, b.DeduplicationID}
 		if old := q.fifo.sends[key]; old == nil || s.now >= old.sentAt+DedupWindow {
 			q.fifo.sends[key] = &message{queue: original, id: b.MessageID, dedupID: b.DeduplicationID, sentAt: min(b.Sent, s.now)}
+		}
+	}
+}
+
+// restorePublishes adds the deduplication IDs that a FIFO topic does not have. Its sequence numbers continue after theirs.
+func (s *Spec) restorePublishes(t *topicState, sends []model.BackupSend) {
+	for _, b := range sends {
+		t.lastSequence = max(t.lastSequence, b.Sequence)
+		key := dedupKey{b.Group != "", b.Group, b.DeduplicationID}
+		if old := t.published[key]; old == nil || s.now >= old.Published+DedupWindow {
+			n := wire.Notification{MessageID: b.MessageID, SequenceNumber: b.Sequence, Published: min(b.Sent, s.now)}
+			t.published[key] = &publication{Notification: n}
 		}
 	}
 }

@@ -53,3 +53,21 @@ func TestFormat2StaysReadable(t *testing.T) {
 		t.Errorf("read %+v, %v, want %+v", got, err, want)
 	}
 }
+
+func TestFormat3StaysReadable(t *testing.T) {
+	file, err := os.ReadFile("testdata/format3.jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []any
+	_, err = Read(bytes.NewReader(file), Visitor{
+		Header:  func(h Header) error { got = append(got, h.Cluster[0], h.Shards); return nil },
+		Topic:   func(t *queue.BackupTopic) error { got = append(got, t.Published); return nil },
+		Send:    func(s *queue.BackupSend) error { got = append(got, s.Queue); return nil },
+		Message: func(m *queue.BackupMessage) error { got = append(got, m.From); return nil },
+		Missing: func(m MissingShard) { got = append(got, m.Topics) },
+	})
+	if want := "[1 8 7 ~t.fifo ~t.fifo [news]]"; err != nil || fmt.Sprint(got) != want {
+		t.Errorf("read %v, %v, want %s", got, err, want)
+	}
+}

@@ -153,9 +153,7 @@ type Rollback struct {
 
 // Import is the successful import of a backup into shards that a recovery has restarted empty.
 type Import struct {
-	Backup     model.Backup // empty if the operator had none
-	Shards     []node.ShardID
-	ShardCount int // in the cluster
+	Backup model.Backup
 }
 
 // Request is a client's operation at a machine.

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"cmp"
+	"fmt"
 
 	"sqsd/model"
 	"sqsd/node"
@@ -72,7 +73,11 @@ func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.Backup
 
 // ModelSend translates a deduplication ID of a backup for package model.
 func ModelSend(s *queue.BackupSend) model.BackupSend {
-	return model.BackupSend{Queue: s.Queue, DeduplicationID: s.DeduplicationID, Group: s.Group, Sent: s.Sent, MessageID: s.MessageID}
+	send := model.BackupSend{Queue: s.Queue, DeduplicationID: s.DeduplicationID, Group: s.Group, Sent: s.Sent, MessageID: s.MessageID}
+	if wire.ResourceOf(s.Queue).Kind == wire.TopicKind {
+		send.Sequence = fmt.Sprintf("1%019d", s.Ordinal)
+	}
+	return send
 }
 
 // ModelResponse translates a result for package model.

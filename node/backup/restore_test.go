@@ -1,0 +1,217 @@
+package backup
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+var (
+	jobs, failed, news = nameIn(0, "jobs%d"), nameIn(1, "failed%d"), nameIn(0, "~news%d.fifo")
+
+	whole          = Options{Sends: true, Extended: true}
+	first, allLost = []node.ShardID{0}, []node.ShardID{0, 1}
+)
+
+// linkedShards returns a cluster with a queue and a topic in shard 0, whose dead-letter queue and subscriber is in shard 1.
+func linkedShards(t *testing.T) *testCluster {
+	c, arn := newTestCluster(t, 2), wire.QueueARN("r", wire.DefaultAccount, failed)
+	c.fill(failed, 3)
+	c.fill(jobs, 110, wire.Pair{Name: wire.AttrRedrivePolicy, Value: fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":3}`, arn)})
+	c.do(&wire.CreateTopicRequest{Name: news, Attributes: wire.Pairs{{Name: wire.AttrFIFOTopic, Value: "true"}}})
+	c.do(&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: news}, Protocol: "sqs", Endpoint: arn})
+	return c
+}
+
+func (c *testCluster) publish(id string) wire.SendMessageResponse {
+	var e wire.PublishEntry
+	e.NewMessage = wire.NewMessage{MessageBody: id, MessageGroupID: "g", MessageDeduplicationID: id}
+	return c.do(&wire.PublishRequest{TopicRef: wire.TopicRef{Name: news}, Entries: []wire.PublishEntry{e}}).(*wire.PublishResponse).Messages[0]
+}
+
+func wantNote(t *testing.T, notes []string, text string) {
+	t.Helper()
+	if !strings.Contains(strings.Join(notes, "\n"), text) {
+		t.Errorf("got %q, want a note with %q", notes, text)
+	}
+}
+
+func TestShardResumesOnlyWithAllItsData(t *testing.T) {
+	source := linkedShards(t)
+	file, want := source.backup(whole, 0, 1), []string{source.content(0), source.content(1)}
+	for _, s := range []Selection{{}, {Shards: first}, {Queues: []string{jobs}}, {Shards: allLost, Again: "x"}} {
+		for failing, err := 1, errIncomplete; err != nil; failing++ {
+			c := newTestCluster(t, 2, allLost...)
+			check := func(mayWait bool) {
+				for _, shard := range allLost {
+					if waits := c.machines[shard].AwaitsImport(); waits && !mayWait || !waits && c.content(shard) != want[shard] {
+						t.Fatalf("%+v, failing at call %d: shard %d waits: %t, and has %.900s", s, failing, shard, waits, c.content(shard))
+					}
+				}
+			}
+			c.fails = func(call int) bool { return call == failing }
+			_, err = c.tryRestore(file, s)
+			check(true)
+			c.fails = nil
+			c.restore(file, Selection{Shards: first, Again: s.Again})
+			c.restore(file, Selection{Shards: allLost})
+			check(false)
+		}
+	}
+}
+
+func TestRecoveryDuringAnImportFailsIt(t *testing.T) {
+	source := linkedShards(t)
+	file := source.backup(whole, 0, 1)
+	for at, struck := 1, true; struck; at++ {
+		c := newTestCluster(t, 2, allLost...)
+		c.fails = func(call int) bool {
+			if call == at && c.machines[0].AwaitsImport() {
+				c.lose(0)
+			}
+			return false
+		}
+		_, err := c.tryRestore(file, Selection{Shards: first})
+		if struck = c.machines[0].Epoch() > 1; struck != (err != nil) {
+			t.Fatalf("recovery at call %d: %t, error %v", at, struck, err)
+		}
+		c.fails = nil
+		if c.restore(file, Selection{Shards: first}); c.content(0) != source.content(0) {
+			t.Fatalf("recovery at call %d: the next import left %.900s", at, c.content(0))
+		}
+	}
+}
+
+func TestBackupThatLacksAShardDoesNotResumeIt(t *testing.T) {
+	source := linkedShards(t)
+	for reason, file := range map[string][]byte{
+		"partial":                source.backup(Options{Extended: true, Missing: []MissingShard{{Shard: 0}}}, 1),
+		"only queue definitions": source.backup(Options{Extended: true, QueuesOnly: true}, 0, 1),
+		"no messages":            source.backup(Options{QueuesOnly: true}, 0, 1),
+		"another cluster":        source.backup(Options{Extended: true, Origin: Origin{Cluster: cluster.ID{1}}}, 0, 1),
+	} {
+		c := newTestCluster(t, 2, 0)
+		wantNote(t, c.restore(file, Selection{Shards: first}).Problems, reason)
+		if got := c.restore(file, Selection{}); !c.machines[0].AwaitsImport() || !slices.Equal(got.Waiting, first) {
+			t.Errorf("%s: the shard does not wait: %+v", reason, got)
+		}
+	}
+}
+
+func TestSecondBackupForAHalfRestoredQueueIsAProblem(t *testing.T) {
+	source, c := linkedShards(t), newTestCluster(t, 2, 0)
+	c.restore(source.backup(whole, 0, 1), Selection{Queues: []string{jobs}})
+	wantNote(t, c.restore(source.backup(whole, 0, 1), Selection{DryRun: true}).Problems, "not from this backup")
+}
+
+func TestDryRunPredictsTheImport(t *testing.T) {
+	source, c := linkedShards(t), newTestCluster(t, 2, 0)
+	file := source.backup(whole, 0, 1)
+	c.restore(file, Selection{Queues: []string{failed}})
+	before, plan := c.content(0, 1), c.restore(file, Selection{DryRun: true})
+	if c.content(0, 1) != before || !c.machines[0].AwaitsImport() {
+		t.Error("the dry run changed the cluster")
+	}
+	if got := c.restore(file, Selection{}); !reflect.DeepEqual(got, plan) || got.Counts != (Counts{Messages: 110, Skipped: 3, Stored: 113}) {
+		t.Errorf("planned %+v, got %+v", plan, got)
+	}
+}
+
+func TestExpiredMessagesAreNotNew(t *testing.T) {
+	source := newTestCluster(t, 2)
+	source.now = source.now.Add(-time.Hour)
+	source.fill(jobs, 5, wire.Pair{Name: wire.AttrMessageRetentionPeriod, Value: "60"})
+	if got := newTestCluster(t, 2).restore(source.backup(whole, 0, 1), Selection{}); got.Counts != (Counts{Expired: 5}) {
+		t.Errorf("got %+v", got)
+	}
+}
+
+type otherKeys struct{ Keys }
+
+func (otherKeys) Verify(string) error { return errors.New("unknown key") }
+
+func TestMissingKeyIsAProblem(t *testing.T) {
+	c, body := newTestCluster(t, 2), string(wire.EncryptedHeader{}.Append(nil))+"secret"
+	c.fill(jobs, 0)
+	c.do(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: jobs}, NewMessage: wire.NewMessage{MessageBody: body}})
+	c.keys = otherKeys{}
+	wantNote(t, c.restore(c.backup(whole, 0, 1), Selection{DryRun: true}).Problems, "unknown key")
+}
+
+func TestPartialBackupKeepsPendingCopies(t *testing.T) {
+	source, c := linkedShards(t), newTestCluster(t, 2)
+	source.publish("pending")
+	got := c.restore(source.backup(Options{Missing: []MissingShard{{Shard: 1}}}, 0), Selection{})
+	if wantNote(t, got.Warnings, "default attributes"); !strings.Contains(c.content(1), "pending") {
+		t.Errorf("the subscriber has %s", c.content(1))
+	}
+}
+
+func TestPendingCopiesOfALostTopicFollowOlderMessages(t *testing.T) {
+	for _, lost := range [][]node.ShardID{first, allLost} {
+		c := linkedShards(t)
+		c.publish("pending")
+		file, older := c.backup(whole, 0, 1), c.content(1)
+		for _, shard := range lost {
+			c.lose(shard)
+		}
+		for _, shard := range append(lost, 0) {
+			c.restore(file, Selection{Shards: []node.ShardID{shard}})
+		}
+		if rest, ok := strings.CutPrefix(c.content(1), older); !ok || strings.Count(rest, `"pending"`) != 1 {
+			t.Errorf("shards %v lost: the subscriber has %s", lost, rest)
+		}
+	}
+}
+
+func TestFIFOTopicContinuesAfterARestore(t *testing.T) {
+	source, c := linkedShards(t), newTestCluster(t, 2)
+	original := source.publish("a")
+	c.restore(source.backup(whole, 0, 1), Selection{})
+	if next, duplicate := c.publish("b"), c.publish("a"); duplicate != original || next.SequenceNumber <= original.SequenceNumber {
+		t.Errorf("after %+v: the next message is %+v, and a duplicate %+v", original, next, duplicate)
+	}
+}
+
+// splitShards returns a cluster before a split, and one in which the split has moved one of two queues to shard 2.
+func splitShards(t *testing.T) (before, during *testCluster) {
+	before, during = newTestCluster(t, 2), newTestCluster(t, 3)
+	before.fill(nameIn(2, "moved%d"), 5)
+	before.fill(nameIn(2, "staying%d"), 7)
+	during.fill(nameIn(2, "staying%d"), 7)
+	during.apply(0, &queue.SplitCommand{Shards: 3, Migrate: true})
+	during.fill(nameIn(2, "moved%d"), 5)
+	return before, during
+}
+
+func TestImportSkipsQueuesThatSurvivedASplit(t *testing.T) {
+	for lost, want := range map[node.ShardID]int{0: 7, 2: 5} {
+		before, c := splitShards(t)
+		c.open(lost)
+		c.apply(lost, &queue.SplitCommand{Shards: 3, Migrate: true})
+		c.apply(lost, &queue.RecoverCommand{Empty: true})
+		file, s := before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}}
+		got, again := c.restore(file, s), c.restore(file, Selection{})
+		if got.Messages != want || got.Stored != 12 || len(got.Waiting) > 0 || again.Messages > 0 {
+			t.Errorf("shard %d lost: got %+v and then %+v, want %d new messages", lost, got, again, want)
+		}
+	}
+}
+
+func TestExportSkipsTheStaleCopyOfAMovedQueue(t *testing.T) {
+	before, c := splitShards(t)
+	c.machines[0] = before.machines[0]
+	if got, err := Read(bytes.NewReader(c.backup(whole, 0, 1, 2)), Visitor{}); err != nil || got.Messages != 12 {
+		t.Errorf("got %+v, %v, want 12 messages", got, err)
+	}
+}

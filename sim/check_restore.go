@@ -1,0 +1,126 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/wire"
+)
+
+// A shard that a recovery has restarted empty must take nothing but an import until it resumes. Unless the operator gives its data up, it
+// must by then have its queues, topics and subscriptions of the backup, and each queue's messages once and in order. Together these keep
+// FIFO order across a restore. The check follows the shard's log, and trusts nothing that the import reports.
+
+// restores are the waits for an import in a run.
+type restores struct {
+	world   *World
+	random  engine.Random
+	detours int
+	waits   map[node.ShardID]*shardRestore
+	givenUp []node.ShardID
+}
+
+// shardRestore is what a waiting shard has received.
+type shardRestore struct {
+	since    time.Duration
+	created  map[string]bool     // the keys of queues and topics, and the IDs of subscriptions
+	messages map[string][]string // IDs by queue
+	next     map[uint32]uint64   // by session: the number of the next new transfer
+}
+
+func newRestores(w *World) *restores {
+	r := &restores{world: w, random: engine.NewRandom(w.plan.environment(), "restores"), waits: map[node.ShardID]*shardRestore{}}
+	w.on.Committed.Subscribe(r.follow)
+	return r
+}
+
+func (r *restores) waiting() []node.ShardID { return slices.Sorted(maps.Keys(r.waits)) }
+
+// stillWaits names one of the shards that waits, or returns "".
+func (r *restores) stillWaits(shards []node.ShardID) string {
+	for _, shard := range shards {
+		if r.waits[shard] != nil {
+			return fmt.Sprintf("%v still waits for an import", model.Shard(shard))
+		}
+	}
+	return ""
+}
+
+func (r *restores) follow(e event.Command) {
+	if cmd, ok := e.Request.(*queue.RecoverCommand); ok && cmd.Empty {
+		r.waits[e.Shard] = &shardRestore{r.world.Now(), map[string]bool{}, map[string][]string{}, map[uint32]uint64{}}
+	}
+	s := r.waits[e.Shard]
+	if s == nil {
+		return
+	}
+	key := e.Request.Resource().Key()
+	isClient := key != "" && e.Request.By().Identity != queue.Importer.Identity
+	switch cmd := e.Request.(type) {
+	case *queue.AcceptCommand:
+		isClient = !e.Commit.Request.(*model.Accept).IsImport()
+		s.accept(cmd, e.Result.Response.(*queue.AcceptResponse))
+	case *wire.CreateQueueRequest, *wire.CreateTopicRequest:
+		s.created[key] = true
+	case *wire.SubscribeRequest:
+		s.created[cmd.ID] = true
+	case *queue.ResumeCommand:
+		if !slices.Contains(r.givenUp, e.Shard) {
+			r.checkComplete(e.Shard, s)
+		}
+		r.givenUp = slices.DeleteFunc(r.givenUp, func(shard node.ShardID) bool { return shard == e.Shard })
+		delete(r.waits, e.Shard)
+	}
+	if isClient {
+		engine.Violate(model.Durable, key, "%v executed %s while it waited for an import", model.Shard(e.Shard), e.Request.Action())
+	}
+}
+
+func (s *shardRestore) accept(cmd *queue.AcceptCommand, got *queue.AcceptResponse) {
+	end := got.First + uint64(len(got.Outcomes))
+	for i, t := range cmd.Transfers {
+		if n := cmd.First + uint64(i); n >= s.next[cmd.From] && n < end && got.Outcomes[n-got.First] == queue.Accepted {
+			s.messages[t.Target] = append(s.messages[t.Target], t.MessageID())
+		}
+	}
+	s.next[cmd.From] = max(s.next[cmd.From], end)
+}
+
+// checkComplete compares a shard that resumes with the backup. It skips the queues of an unfinished split, which may have survived.
+func (r *restores) checkComplete(shard node.ShardID, s *shardRestore) {
+	w := r.world
+	file, _ := readBackup(w.disaster.backup)
+	require := func(name, what string) {
+		if !s.created[name] {
+			engine.Violate(model.Durable, "", "%v resumed before the import had restored %s %s", model.Shard(shard), what, name)
+		}
+	}
+	for _, t := range file.Topics {
+		if key := wire.Topic(t.Name).Key(); w.plan.sharding().First(key) == uint32(shard) {
+			require(key, "topic")
+			for _, b := range t.Subscriptions {
+				require(b.ID, "subscription")
+			}
+		}
+	}
+	want := map[string][]string{}
+	for _, m := range file.Messages {
+		want[m.Queue] = append(want[m.Queue], m.ID)
+	}
+	for _, q := range file.Queues {
+		if w.plan.sharding().Owner(q.Name, w.shards()) != uint32(shard) || w.splits.settled[shard] > s.since {
+			continue
+		}
+		if require(q.Name, "queue"); !slices.Equal(s.messages[q.Name], want[q.Name]) {
+			engine.Violate(model.Durable, q.Name, "%v resumed with %d restored messages, which are not the backup's %d in their order",
+				model.Shard(shard), len(s.messages[q.Name]), len(want[q.Name]))
+		}
+	}
+}
