@@ -80,10 +80,8 @@ func (r *restores) detour(ctx context.Context, at *process, file []byte) error {
 		defer cancel()
 		ctx = interrupted
 	case 2:
-		if victims := append(w.having(int(s.Shards[0])), at); w.plan.Script == nil && !w.faults.stopped {
-			random := w.faults.triggers.random // a scripted replay has this fault in its plan, and must draw everything else alike
-			w.faults.injectAfter(delay, FaultEvent{Kind: faultCrash, Node: oneOf(random, victims...).id, Duration: random.Spread(time.Second)})
-		}
+		victim := oneOf(r.random, append(w.having(int(s.Shards[0])), at)...)
+		w.After(delay, func() { w.on.recoveryStep.Publish(victim) }) // it may crash
 	}
 	_, err := r.run(ctx, at, file, s)
 	return err

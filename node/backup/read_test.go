@@ -71,3 +71,20 @@ func TestFormat3StaysReadable(t *testing.T) {
 		t.Errorf("read %v, %v, want %s", got, err, want)
 	}
 }
+
+func FuzzRead(f *testing.F) {
+	for _, name := range []string{"testdata/format2.jsonl", "testdata/format3.jsonl"} {
+		file, err := os.ReadFile(name)
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(file)
+	}
+	f.Fuzz(func(t *testing.T, file []byte) {
+		messages := 0
+		got, err := Read(bytes.NewReader(file), Visitor{Message: func(*queue.BackupMessage) error { messages++; return nil }})
+		if err == nil && got.Messages != messages {
+			t.Errorf("visited %d of %d messages", messages, got.Messages)
+		}
+	})
+}

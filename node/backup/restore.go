@@ -66,9 +66,6 @@ type restorer struct {
 }
 
 func (r *restorer) run(in io.Reader) (err error) {
-	if r.shards, err = r.survey(); err != nil {
-		return err
-	}
 	r.end, err = Read(in, Visitor{
 		Header: r.begin, Queue: r.collectQueue, Topic: r.collectTopic, Subscription: r.collectSubscription, Send: r.remember, Message: r.add,
 		Missing: func(m MissingShard) { r.missing = append(r.missing, m) },
@@ -88,6 +85,9 @@ func (r *restorer) run(in io.Reader) (err error) {
 }
 
 func (r *restorer) begin(h Header) error {
+	if err := r.survey(dataFormats[h.Format]); err != nil {
+		return err
+	}
 	ns := r.namespace()
 	r.header = h
 	r.arns = strings.NewReplacer(wire.QueueARN(h.Region, h.Account, ""), ns.ARN(""),
@@ -155,7 +155,8 @@ func (r *restorer) completeShards() (complete []node.ShardID) {
 		isNamed := slices.Contains(r.selection.Shards, s.Shard)
 		switch lack := r.lackOf(s.Shard); {
 		case lack != "" && (isNamed || r.touched[s.Shard]):
-			r.problem("the backup lacks shard %d, because %s: use a complete backup from before the shard was lost", s.Shard, lack)
+			r.problem("the backup lacks shard %d, because %s: use a complete backup from before the shard was lost, "+
+				"or import with --force and then run sqsd recover --no-backup", s.Shard, lack)
 		case lack != "", !s.AwaitsImport, len(r.selection.Queues) > 0:
 		case isNamed, len(r.selection.Shards) == 0 && r.header.Format >= extendedFormat: // an older backup may be from any cluster
 			complete = append(complete, s.Shard)

@@ -10,6 +10,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/node/task"
 	"sqsd/wire"
@@ -39,12 +40,27 @@ type Keys interface {
 	Verify(body string) error
 }
 
-func (r *restorer) survey() (shards []node.Status, err error) {
-	err = r.retry(func() (err error) {
-		shards, err = r.Survey(r.ctx)
-		return err
-	})
-	return shards, err
+// dataFormats are the data formats that can restore everything in each backup format.
+var dataFormats = [...]codec.Format{topicsFormat: codec.FormatTopics, extendedFormat: codec.FormatExtendedBackups}
+
+// upgradeWait is how long a shard that has just been created or recovered gets to upgrade its format.
+const upgradeWait = 2 * time.Second
+
+// survey reads the status of the shards, if possible once they have a format.
+func (r *restorer) survey(format codec.Format) error {
+	isOlder := func(s node.Status) bool { return s.Format < format }
+	for until := r.Runtime.Elapsed() + upgradeWait; ; {
+		err := r.retry(func() (err error) {
+			r.shards, err = r.Survey(r.ctx)
+			return err
+		})
+		if err != nil || !slices.ContainsFunc(r.shards[:r.Shards], isOlder) || r.Runtime.Elapsed() > until {
+			return err
+		}
+		if err := task.Sleep(r.ctx, r.Runtime, retryPause); err != nil {
+			return err
+		}
+	}
 }
 
 func (r *restorer) namespace() (ns queue.Namespace) {

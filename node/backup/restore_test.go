@@ -28,7 +28,7 @@ func linkedShards(t *testing.T) *testCluster {
 	c, arn := newTestCluster(t, 2), wire.QueueARN("r", wire.DefaultAccount, failed)
 	c.fill(failed, 3)
 	c.fill(jobs, 110, wire.Pair{Name: wire.AttrRedrivePolicy, Value: fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":3}`, arn)})
-	c.do(&wire.CreateTopicRequest{Name: news, Attributes: wire.Pairs{{Name: wire.AttrFIFOTopic, Value: "true"}}})
+	c.do(&wire.CreateTopicRequest{Name: news})
 	c.do(&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: news}, Protocol: "sqs", Endpoint: arn})
 	return c
 }
