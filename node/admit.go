@@ -20,7 +20,7 @@ func (s *service) admit(req wire.Request) string {
 		return s.admitSend(req.Resource().Name)
 	case *queue.AcceptCommand:
 		if s.machine.SkipsImported(req) {
-			return "the shard lacks earlier messages of this import: run the import again"
+			return "the shard lacks an earlier part of this import: run the import again"
 		}
 		if id := s.nodeWithoutSpace(); id != 0 && req.HasDeliveries() { // rejected deliveries stay in their outbox
 			return fmt.Sprintf(noSpaceText, id)

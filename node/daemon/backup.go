@@ -39,9 +39,9 @@ func (d *Daemon) Backup(ctx context.Context, out io.Writer, r BackupRequest) (ba
 			emptied[0].Shard)
 	}
 	ns, takesSends := d.namespace(totals)
-	r.Sends = r.Sends && takesSends
 	// A shard reaches a format only once all nodes support it.
 	r.Extended = r.Extended && slices.ContainsFunc(totals, func(t host.Total) bool { return t.Format >= codec.FormatExtendedBackups })
+	r.Sends = r.Extended || r.Sends && takesSends
 	err = d.Gather.AtBarrier(ctx, r.Scope, func(at gather.Snapshot) error {
 		barrier = at.Barrier
 		o := backup.Options{QueuesOnly: r.QueuesOnly, Sends: r.Sends, Missing: d.addMissing(ctx, emptied, at.Missing), RejectEmptied: true}

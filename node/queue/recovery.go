@@ -1,6 +1,8 @@
 package queue
 
 import (
+	"slices"
+
 	"sqsd/node/codec"
 	"sqsd/wire"
 )
@@ -122,8 +124,13 @@ func (m *Machine) NeedsImport(req wire.Request) bool {
 	return req.Resource().Name != ""
 }
 
-// SkipsImported reports whether an import continues behind messages that the shard does not have, because a recovery has discarded them.
+// SkipsImported reports whether an import builds on messages or queues that a recovery has discarded. Accepting the command would record
+// progress for messages that the shard does not have.
 func (m *Machine) SkipsImported(cmd *AcceptCommand) bool {
+	if !cmd.Source().IsImport() {
+		return false
+	}
 	box := m.inboxFrom(cmd.From)
-	return cmd.Source().IsImport() && cmd.First > box.next()
+	lacksQueue := func(t Transfer) bool { return t.Target != "" && m.place(t.Target) == Here && m.targetQueue(&t) == nil }
+	return cmd.First > box.next() || m.recovery.awaitsImport && slices.ContainsFunc(cmd.Transfers, lacksQueue)
 }
