@@ -184,7 +184,7 @@ func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
 	}
 	result := struct {
 		backup.Summary `json:",inline"`
-		Omissions      omissions `json:",inline"`
+		Omissions      omissions `json:"omits,omitzero"`
 	}{got, missing}
 	return s.print(cmd, result, func(w io.Writer) {
 		fmt.Fprintf(w, "%s: %d queues and %d messages\n", verdict, got.Queues, got.Messages)
