@@ -14,8 +14,6 @@ type Report struct {
 	Violations []*model.Violation
 	// Partitions counts the messages and queue names that were searched, and Unknown the searches that ran out of steps.
 	Partitions, Unknown int
-	// Forked counts the other partitions, which only the specification can check after a recovery.
-	Forked int
 	// Offending are the illegal partitions.
 	Offending []*linearize.Partition
 }
@@ -38,15 +36,11 @@ func Run(h *model.History) *Report {
 // checkClients runs the checkers that use only what clients observed.
 func (r *Report) checkClients(e *era) {
 	for _, v := range invariants.Check(&e.History) {
-		if !e.forked[v.Queue] {
+		if !e.forked[v.Queue] { // a subscription may still name one
 			r.Violations = append(r.Violations, v)
 		}
 	}
 	for _, p := range linearize.Check(&e.History, linearize.DefaultSteps()) {
-		if e.forked[p.Queue] {
-			r.Forked++
-			continue
-		}
 		r.Partitions++
 		switch p.Verdict {
 		case linearize.Illegal:

@@ -13,7 +13,7 @@ import (
 // era is a history without rollbacks.
 type era struct {
 	model.History
-	// forked are the queues that only the specification can check; see forkedQueues.
+	// forked are the queues that the history leaves out, because only the specification can check them.
 	forked map[string]bool
 }
 
@@ -41,13 +41,15 @@ func newEra(h *model.History, log []model.Commit, end int64) era {
 	if end != model.Never {
 		e.DrainedAt = 0
 	}
-	e.Commits = slices.DeleteFunc(slices.Clone(log), func(c model.Commit) bool { return undone.discard(&c.At) })
 	e.forked, e.Operations = forkedQueues(h.Config.Sharding, log, undone), nil
+	e.Commits = slices.DeleteFunc(slices.Clone(log), func(c model.Commit) bool {
+		return undone.discard(&c.At) || e.forked[c.Request.Resource().Key()]
+	})
 	if len(undone) > 0 {
 		e.RecoveredAt = undone[len(undone)-1].At
 	}
 	for _, o := range h.Operations {
-		if o.Call > end {
+		if o.Call > end || e.forked[o.Request.Resource().Key()] {
 			continue
 		}
 		if o.Return > end || o.At != nil && undone.discard(o.At) || o.Call <= e.RecoveredAt && readsOtherShards(&o) {
