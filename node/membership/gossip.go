@@ -32,15 +32,20 @@ type gossip struct {
 
 // Gossip exchanges the node registry and connection states with peers when necessary, until ctx ends.
 func (r *Reconciler) Gossip(ctx context.Context) {
+	var asked []node.NodeID // in the latest round
+	var next time.Duration
 	for period := learnPause; task.Pause(ctx, r.rt, period); {
-		if r.IsInformed() {
-			period = gossipEvery
-			if len(r.reached()) == len(r.cfg.Network.Known()) {
-				r.gossip.worse.Store(0)
-				continue
-			}
+		reached := r.reached().IDs()
+		isComplete := len(reached) == len(r.cfg.Network.Known())
+		// The last round follows the end of a partition: the other side may have added shards that this node must route to.
+		if !r.IsInformed() || !slices.Equal(reached, asked) && isComplete || !isComplete && r.rt.Elapsed() >= next {
+			r.gossipOnce(ctx)
+			asked, next = reached, r.rt.Elapsed()+gossipEvery
 		}
-		r.gossipOnce(ctx)
+		if period = learnPause; isComplete && r.IsInformed() {
+			r.gossip.worse.Store(0)
+			period = gossipEvery
+		}
 	}
 }
 
