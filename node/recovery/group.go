@@ -58,11 +58,11 @@ func (g group) latestMembers() []node.MemberID {
 	})
 }
 
-// nextTerm returns a term for a recovery. The lost nodes may have reached terms that no survivor has seen, so each epoch begins far above
-// the terms of the one before.
-func (g group) nextTerm(epoch uint32) uint64 {
+// nextTerm returns a term for a recovery. The lost nodes may have reached terms that no survivor has seen, so the term jumps with each
+// fenced node.
+func (g group) nextTerm(fenced int) uint64 {
 	latest := slices.MaxFunc(g, func(a, b replica) int { return cmp.Compare(a.Term, b.Term) }).Term
-	return max(latest+1, uint64(epoch)*termsPerEpoch)
+	return max(latest+1, uint64(fenced)*termsPerEpoch)
 }
 
 // FencedBefore returns how many nodes had been fenced at the latest recovery before a shard's term, or 0 if there was none.

@@ -147,11 +147,10 @@ func (s *survey) checkFenced() error {
 
 // recoverGroup has the best replica of a group continue it.
 func (c *Coordinator) recoverGroup(ctx context.Context, s *survey, g group) error {
-	// Each recovery of a group follows the loss of further nodes, so their number identifies it.
-	best, epoch := g.best(), uint32(len(s.fenced))
+	best := g.best()
 	rec := node.Recovery{
-		From: best.End, Term: g.nextTerm(epoch), Members: g.latestMembers(), Namespace: s.namespace, Users: s.users,
-		Epoch: epoch, Empty: g.isEmpty() && g.id() != node.ControlShard,
+		From: best.End, Term: g.nextTerm(len(s.fenced)), Members: g.latestMembers(), Namespace: s.namespace, Users: s.users,
+		Epoch: s.epoch(), Empty: g.isEmpty() && g.id() != node.ControlShard,
 	}
 	if g.id() == 0 && s.registry.Version == 0 {
 		document, _ := json.Marshal(s.latestRegistry()) // cannot fail
@@ -174,6 +173,16 @@ func (c *Coordinator) recoverGroup(ctx context.Context, s *survey, g group) erro
 	}
 	_, err := c.ask(ctx, best.node(), workTimeout, request{Recover: &recoverRequest{g.id(), rec}})
 	return err
+}
+
+// epoch returns a number that grows from one recovery of a group to the next, even if no survivor remembers the earlier one. A group loses
+// its quorum again only if another node is fenced, or quarantines its replicas and rejoins under a higher ID.
+func (s *survey) epoch() uint32 {
+	ids := union(s.survivors, s.fenced)
+	for _, n := range s.registry.Nodes {
+		ids = append(ids, n.ID)
+	}
+	return uint32(len(s.fenced)) + uint32(slices.Max(ids))
 }
 
 // latestRegistry returns a copy of the surveyed registry, or a first version. A controller that created that would take the other survivors
