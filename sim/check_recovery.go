@@ -18,8 +18,14 @@ import (
 
 func checkRecoveries(w *World) {
 	w.on.Recovering.Subscribe(func(r event.Replica) { checkRecovery(w, w.machine(r.Machine), r.Shard) })
+	wasSoleVoter := map[event.Replica]bool{} // it is a quorum by itself, and leads before it meets a survivor
+	w.on.MembersChanged.Subscribe(func(e event.Members) {
+		if len(e.After.Voters) == 1 {
+			wasSoleVoter[w.machineOf(e.After.Voters[0]).replica(int(e.Shard))] = true
+		}
+	})
 	w.on.LeaderChanged.Subscribe(func(e event.Progress) {
-		if e.Status.Leading && w.machine(e.Machine).isFenced() {
+		if e.Status.Leading && w.machine(e.Machine).isFenced() && !wasSoleVoter[e.Replica] {
 			engine.Violate(model.Linearizable, "", "node %d leads %v, although a recovery has declared it lost", e.Machine, model.Shard(e.Shard))
 		}
 	})
@@ -31,10 +37,10 @@ func checkRecovery(w *World, survivor *process, shard node.ShardID) {
 	forgetUnknownGroups(w)
 	log := survivor.durableLog(shard)
 	for _, p := range w.cluster() {
-		if other := p.durableLog(shard); !p.isFenced() && compareLogs(other, log) > 0 {
+		if !p.isAbandoned() && compareLogs(p.durableLog(shard), log) > 0 {
 			engine.Violate(model.Durable, "",
 				"%v was recovered from node %d, whose log ends at entry %d, although node %d has a later one up to entry %d",
-				model.Shard(shard), survivor.id, log.Last(), p.id, other.Last())
+				model.Shard(shard), survivor.id, log.Last(), p.id, p.durableLog(shard).Last())
 		}
 	}
 	kept, committed := log.Last(), w.seen.Log.Terms[shard]
@@ -51,7 +57,7 @@ func forgetUnknownGroups(w *World) {
 	for _, group := range w.plan.groups() {
 		shard := node.ShardID(group)
 		isKnown := func(p *process) bool {
-			return !p.isFenced() && (p.member(group) != nil || shardstore.HasShard(p.disk.Log.Durable, shard))
+			return !p.isAbandoned() && (p.member(group) != nil || shardstore.HasShard(p.disk.Log.Durable, shard))
 		}
 		if w.seen.Members.Applied[shard] > 0 && !slices.ContainsFunc(w.cluster(), isKnown) {
 			w.on.RolledBack.Publish(event.Rollback{Shard: shard, Kept: 1, Forgotten: true})
@@ -62,7 +68,7 @@ func forgetUnknownGroups(w *World) {
 // checkQuorumIsLost checks that the voters of a shard cannot have a quorum.
 func checkQuorumIsLost(w *World, shard node.ShardID) {
 	voters := w.seen.Members.Of[shard].Voters
-	isLost := func(id node.NodeID) bool { return !w.isCurrent(id) || w.byNode(id).isFenced() }
+	isLost := func(id node.NodeID) bool { return !w.isCurrent(id) || w.byNode(id).isAbandoned() }
 	if left := slices.DeleteFunc(slices.Clone(voters), isLost); len(left) >= check.Quorum(len(voters)) {
 		engine.Violate(model.Durable, "", "%v was recovered, although its voters %v of %v are not lost", model.Shard(shard), left, voters)
 	}

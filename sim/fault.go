@@ -79,6 +79,7 @@ var faultKinds = []*faultKind{
 	faultAllLow, faultWipe,
 	faultImport, faultSlowTasks, faultStallStreams, faultResetStreams,
 	faultDiverge, faultDisaster, faultStaleRemovals,
+	faultComeBack,
 	faultStutter, faultAllStutter,
 	faultRebuild, faultMoveAll,
 }

@@ -1,40 +1,40 @@
 package sim
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/disk"
 	"sqsd/node/identity"
 	"sqsd/node/queue"
-	"sqsd/node/recovery"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/simdisk"
 )
 
 // Fault model of disasters: in the recovery profile several nodes are lost at once, often while a survivor lags, so that shards lose their
 // quorum and acknowledged writes. The operator runs sqsd recover until it has nothing left to do, while other faults continue and crashes
-// aim at the recovery itself. A shard without a survivor gets the latest backup. One lost node may return at any time. The others return
-// once the cluster has healed, or are removed.
+// aim at the recovery itself. A shard without a survivor gets the latest backup. One node's state may be corrupt instead, so
+// that it quarantines what may be the last copy. One lost node may return at any time. The others return after the recovery, or are removed.
+// fault_disaster_aftermath.go has what else follows.
 //
 // Lost nodes that return together while they reach no survivor are not simulated: they can form a quorum, as docs/guarantees.md says.
 
 var faultDisaster = &faultKind{
 	name: "disaster", about: "the node and some others are lost at once, and the operator recovers the shards that lose their quorum",
-	fields: []string{"with", "lasting", "for"}, secondary: true, betweenNodes: true, disconnects: true,
-	check: func(e *FaultEvent, p *Plan) error {
-		if p.Profile != Recovery || len(e.Side)+1 >= p.cluster.nodes || slices.ContainsFunc(append(e.Side, e.Node), p.joins) {
-			return errors.New("want the recovery profile, and the loss of some but not all bootstrap members")
+	fields: []string{"with", "corrupt", "lasting", "for"}, secondary: true, betweenNodes: true, disconnects: true,
+	check: func(_ *FaultEvent, p *Plan) error {
+		if p.Profile != Recovery {
+			return errors.New("want the recovery profile")
 		}
 		return nil
 	},
 	inject: func(f *faults, e FaultEvent) {
 		w := f.world
-		if len(w.disaster.lost) > 0 || !w.allAdmitted() {
+		if !w.disaster.isPossible(append([]node.NodeID{e.Node}, e.Side...)) {
 			return
 		}
 		f.happens(e)
@@ -45,6 +45,8 @@ var faultDisaster = &faultKind{
 // disaster is the loss of nodes in a run, and the operator's response.
 type disaster struct {
 	world      *World
+	strikes    int           // how many disasters there have been
+	struckAt   time.Duration // the latest one
 	lost       []*process
 	ids        []node.NodeID // of the lost nodes
 	lasting    bool          // they do not return after the faults
@@ -60,7 +62,7 @@ type disaster struct {
 func newDisaster(w *World) *disaster {
 	d := &disaster{world: w, restorable: restorable{}}
 	w.on.Recovering.Subscribe(func(event.Replica) {
-		for _, p := range d.lost {
+		for _, p := range w.processes {
 			if slices.Contains(d.confirmed, p.marker.Node) {
 				d.condemn(p)
 			}
@@ -70,6 +72,7 @@ func newDisaster(w *World) *disaster {
 		w.causes.add(cause{what: "a recovery", kind: ofShard, shard: int(e.Shard), from: w.Now(), to: w.Now()})
 	})
 	w.on.Committed.Subscribe(d.noteWait)
+	countAftermath(w)
 	return d
 }
 
@@ -94,19 +97,52 @@ func (d *disaster) noteWait(e event.Command) {
 	}
 }
 
+// isPossible reports whether some machines can be lost now. A voter must survive whose address all nodes know.
+func (d *disaster) isPossible(victims []node.NodeID) bool {
+	w := d.world
+	isIntact := func(p *process) bool { return w.isCurrent(p.marker.Node) && (p.loss == nil || p.loss.rejoined) }
+	survives := func(p *process) bool {
+		return isIntact(p) && !w.plan.joins(p.id) && !slices.Contains(victims, p.id) && (d.strikes == 0 || slices.Contains(w.voters(), p.marker.Node))
+	}
+	return d.strikes < 2 && !d.running && w.allAdmitted() && slices.ContainsFunc(w.operator.staying(), survives) &&
+		!slices.ContainsFunc(victims, func(machine node.NodeID) bool { return !isIntact(w.machine(machine)) })
+}
+
 func (d *disaster) strike(e FaultEvent) {
 	w := d.world
-	d.lasting, d.backup = e.Persistent, w.backups.latest
+	d.strikes, d.struckAt, d.lasting, d.backup = d.strikes+1, w.Now(), e.Persistent, w.backups.latest
 	d.restorable.add(d.backup)
-	for _, machine := range append([]node.NodeID{e.Node}, e.Side...) {
-		p := w.machine(machine)
-		d.lost, d.ids = append(d.lost, p), append(d.ids, p.marker.Node)
-		p.retire("lost in a disaster")
+	if w.seen.Log.WasRecovered() {
+		w.probe(probeSecondDisaster)
+		if slices.ContainsFunc(w.seen.Members.Of[:w.shards()], func(m node.Members) bool { return len(m.Voters) < 3 }) {
+			w.probe(probeUnrepairedDisaster)
+		}
 	}
-	if e.Duration > 0 {
-		w.After(e.Duration, d.lost[0].comeBack)
+	for i, machine := range append([]node.NodeID{e.Node}, e.Side...) {
+		p := w.machine(machine)
+		if d.ids = append(d.ids, p.marker.Node); !slices.Contains(d.lost, p) {
+			d.lost = append(d.lost, p)
+		}
+		if i > 0 || !e.State || !p.corruptState() {
+			p.retire("lost in a disaster")
+		}
+	}
+	if e.Duration > 0 && d.strikes == 1 {
+		w.After(e.Duration, func() { faultComeBack.inject(w.faults, FaultEvent{Kind: faultComeBack, Node: e.Node}) })
 	}
 	d.respond()
+}
+
+// corruptState makes the whole state store of a running node unreadable, and reports whether that was possible.
+func (p *process) corruptState() bool {
+	corruption := simdisk.NewCorruption(p.disk.State.Visible, 0, 1000)
+	if !p.open || corruption == nil {
+		return false
+	}
+	p.world.probe(probeCorruptInDisaster)
+	corruption.Lasting, p.disk.State.Corruption, p.loss = true, corruption, &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
+	p.takeOut()
+	return true
 }
 
 func (p *process) comeBack() {
@@ -114,50 +150,6 @@ func (p *process) comeBack() {
 		p.retired = false
 		p.start()
 	}
-}
-
-// respond runs sqsd recover at any node until it finds nothing to do.
-func (d *disaster) respond() {
-	w := d.world
-	d.running = true
-	w.operator.try("recover", time.Minute, d.recover, func(err error) {
-		if d.running = err != nil; d.running {
-			w.After(w.operator.random.Duration(100*time.Millisecond, time.Second), d.respond)
-		} else if w.splits.wanted > w.plan.cluster.first() && w.seen.Log.WasRecovered() {
-			w.splits.request(oneOf(w.operator.random, w.cluster()...)) // the recovery may have undone the request
-		}
-	})
-}
-
-var errAgain = errors.New("the operator looks at the plan again")
-
-// recover follows the plan, unless that names a node which the operator knows is not lost.
-func (d *disaster) recover(ctx context.Context, at *process) error {
-	plan, err := at.daemon.Recovery.Plan(ctx)
-	if err != nil {
-		return err
-	}
-	if slices.ContainsFunc(plan.Lost, func(id node.NodeID) bool { return !slices.Contains(d.ids, id) }) {
-		return fmt.Errorf("the plan declares nodes %v lost", plan.Lost)
-	}
-	if !plan.IsNeeded() && len(plan.Import) == 0 && len(d.importing) == 0 {
-		return nil
-	}
-	if plan.IsNeeded() {
-		d.declared, d.confirmed = append(d.declared, plan.Lost...), plan.Lost
-		d.world.on.RecoveryConfirmed.Publish(plan)
-		progress := func(string) { d.world.on.recoveryStep.Publish(at) }
-		err = at.daemon.Recovery.Recover(ctx, recovery.Confirmation{Lost: plan.Lost, Shards: plan.ShardIDs(), Empty: true}, progress)
-	}
-	for _, shard := range plan.Import {
-		if !slices.Contains(d.importing, shard) {
-			d.importing = append(d.importing, shard)
-		}
-	}
-	if err == nil && len(d.importing) > 0 {
-		err = d.restore(ctx, at)
-	}
-	return cmp.Or(err, errAgain)
 }
 
 // recoveryContinues may crash a node that takes part in a recovery.
@@ -172,7 +164,7 @@ func (d *disaster) isDeclared(id node.NodeID) bool { return slices.Contains(d.de
 
 // condemn notes that a declared node must stop and rejoin, if it has not yet.
 func (d *disaster) condemn(p *process) {
-	if p.loss == nil && d.isDeclared(p.marker.Node) {
+	if (p.loss == nil || p.loss.rejoined) && d.isDeclared(p.marker.Node) {
 		p.loss = &dataLoss{expected: identity.ErrDeclaredLost}
 	}
 }
@@ -182,10 +174,13 @@ func (p *process) isFenced() bool {
 	return p.hasLostData() && p.loss.expected == identity.ErrDeclaredLost
 }
 
+// isAbandoned reports whether a machine's data will never serve again, because it is fenced or corrupt.
+func (p *process) isAbandoned() bool { return p.isFenced() || p.isRejoining() || p.staged != nil }
+
 // finish runs once the faults have ended. It waits for the recovery, and then for the lost nodes to be removed or to rejoin.
 func (d *disaster) finish() {
 	w, o := d.world, d.world.operator
-	if len(d.lost) == 0 {
+	if d.strikes == 0 {
 		return
 	}
 	awaitRecovery := func() {
@@ -207,7 +202,7 @@ func (d *disaster) finish() {
 		}
 	}
 	o.awaitEnd(func() string {
-		if i := slices.IndexFunc(w.cluster(), func(p *process) bool { return p.isFenced() || !p.open }); i >= 0 {
+		if i := slices.IndexFunc(w.cluster(), func(p *process) bool { return p.isFenced() || !p.open && slices.Contains(d.lost, p) }); i >= 0 {
 			return fmt.Sprintf("node %d has not rejoined since it was declared lost", w.cluster()[i].id)
 		}
 		return ""

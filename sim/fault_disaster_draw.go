@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
 	"sqsd/node"
@@ -9,14 +8,21 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
+// twoDisasters is the length of a chaos phase that has a second disaster.
+const twoDisasters = 28 * time.Second
+
 // drawDisaster turns a plan into one of the recovery profile.
 func (p *Plan) drawDisaster(r engine.Random) {
 	c := &p.cluster
 	if c.nodes = oneOf(r, 3, 3, 4, 5, 5, 6); c.nodes > 3 && (c.nodes != 5 || r.Chance(40)) {
 		c.placement = placementPlan{replicas: 3, zones: oneOf(r, 0, 3), replaceAfter: oneOf(r, 3*time.Second, 10*time.Minute)}
 	}
-	p.core, p.idle, p.solo, p.recreate, p.quiet, p.keys = nil, idlePlan{}, soloPlan{}, recreatePlan{}, 0, 0
-	p.Chaos, p.faults.every = r.Duration(16*time.Second, 22*time.Second), oneOf(r, time.Second, 4*time.Second)
+	p.core, p.idle, p.solo, c.spares = nil, idlePlan{}, soloPlan{}, oneOf(r, 0, 1, 2)
+	p.Chaos, p.faults.every = r.Duration(18*time.Second, 22*time.Second), oneOf(r, time.Second, 4*time.Second)
+	if r.Chance(40) {
+		p.Chaos = twoDisasters
+	}
+	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.Chaos))
 	p.backups = oneOf(r, 0, 2*time.Second, 2*time.Second)
 	for i, k := range faultKinds {
 		if k.needsConnectivity || k.rare || k == faultOtherRegion || k == faultOtherAccount { // a misconfigured node cannot rejoin
@@ -33,14 +39,22 @@ func (f *faults) awaitDisaster() {
 	if w.plan.Profile != Recovery {
 		return
 	}
-	at := r.Duration(4*time.Second, 9*time.Second)
+	w.on.recovered.Subscribe(func(struct{}) { f.drawAftermath() })
+	at := r.Duration(3*time.Second, 7*time.Second)
 	if w.plan.cluster.later > 0 && r.Chance(85) {
-		at, f.waiting[oneOf(r, onCopy, onCutover)] = w.plan.Chaos*3/4, true
+		at, f.waiting[oneOf(r, onCopy, onCutover)] = 9*time.Second, true
 	}
 	f.at(at, func() {
 		f.waiting[onCopy], f.waiting[onCutover] = false, false
-		f.aimDisaster(int(w.plan.sharding().Owner(oneOf(r, w.plan.work.queues...), w.shards())), r.Chance(85))
+		if w.disaster.strikes == 0 {
+			f.aimDisaster(w.busyShard(r), r.Chance(85))
+		}
 	})
+}
+
+// busyShard draws a shard that has one of the run's queues.
+func (w *World) busyShard(r engine.Random) int {
+	return int(w.plan.sharding().Owner(oneOf(r, w.plan.work.queues...), w.shards()))
 }
 
 // seeCopy is called when a shard begins to copy a queue. The disaster may hit that shard or the new one.
@@ -53,21 +67,24 @@ func (f *faults) seeCopy(from node.ShardID, queue string) {
 // aimDisaster loses a majority of a shard's voters, or all of them. If lags is set, one of the others misses the latest entries before.
 func (f *faults) aimDisaster(shard int, lags bool) {
 	w, r := f.world, f.triggers.random
-	voters := slices.Clone(w.seen.Members.Of[shard].Voters)
-	if len(w.disaster.lost) > 0 || len(voters) < 3 {
+	var voters []node.NodeID
+	for _, p := range w.having(shard) {
+		voters = append(voters, p.id)
+	}
+	if w.disaster.running || len(voters) == 0 {
 		return
 	}
 	r.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
-	victims, lag := check.Quorum(len(voters)), time.Duration(0)
+	victims, lag := len(voters)-check.Quorum(len(voters))+1, time.Duration(0)
 	switch {
-	case len(voters) == 3 && w.plan.cluster.nodes > 3 && r.Chance(30):
+	case len(voters) == 3 && len(w.cluster()) > 3 && r.Chance(30):
 		victims = 3
-	case lags:
-		lag = r.Duration(0, 5*time.Second)
+	case lags && victims < len(voters):
+		lag = r.Duration(0, 4*time.Second)
 		f.injectAfter(0, FaultEvent{Kind: faultIsolate, Node: voters[victims], Duration: lag + time.Millisecond})
 	}
 	e := FaultEvent{Kind: faultDisaster, Node: voters[0], Side: voters[1:victims], Persistent: r.Chance(25)}
-	if r.Chance(25) {
+	if e.State = r.Chance(10) || victims == len(voters) && r.Chance(50); !e.State && r.Chance(25) {
 		e.Duration = r.Duration(4*time.Second, 8*time.Second)
 	}
 	f.injectAfter(lag, e)

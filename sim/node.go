@@ -63,6 +63,9 @@ type process struct {
 	startedAt time.Duration // when the latest boot was
 	ledAt     time.Duration // when it was last seen to lead a shard
 
+	undrains    int           // commands in progress that undrain it
+	undrainedAt time.Duration // when the latest one ended
+
 	joined   bool            // it is in the cluster or about to be
 	retired  bool            // it is out of the cluster for good
 	restored []time.Duration // by shard: when it last installed a snapshot; 0 if it never has

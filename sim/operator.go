@@ -47,7 +47,7 @@ func (o *operator) staying() []*process {
 // keepsTooFew reports whether the operator has asked for fewer nodes than the replication factor. A removal that the controller has
 // already requested may follow an undrain.
 func (o *operator) keepsTooFew() bool {
-	return len(o.staying()) < o.world.plan.cluster.placement.replicas || o.world.Now() < o.tooFewUntil
+	return len(slices.DeleteFunc(o.staying(), (*process).isFenced)) < o.world.plan.cluster.placement.replicas || o.world.Now() < o.tooFewUntil
 }
 
 // spare is a node that can still be added; 0 if there is none.
@@ -89,7 +89,7 @@ func (o *operator) isPossible(t memberTask) bool {
 	if t.add != 0 && w.machine(t.add).joined {
 		return false
 	}
-	staying := slices.DeleteFunc(o.staying(), func(p *process) bool { return !p.admitted })
+	staying := slices.DeleteFunc(o.staying(), func(p *process) bool { return !p.admitted || p.isFenced() })
 	fewest := max(cmp.Or(c.fewest, min(3, c.nodes)), c.placement.replicas)
 	for _, id := range []node.NodeID{t.remove, t.lost, t.back, t.restart} {
 		if id == 0 {
@@ -177,7 +177,12 @@ func (o *operator) join(p *process) {
 	done := o.job(0)
 	p.joined = true
 	p.start()
-	o.await(func() bool { return p.retired || o.world.balancer.isUp(p) }, done)
+	o.await(func() bool { return p.retired || o.world.balancer.isUp(p) }, func() {
+		if !p.retired {
+			p.acknowledge("the join", unlessJoined)
+		}
+		done()
+	})
 }
 
 // wipe starts a node on an empty disk. The operator removes its old ID only after the cluster has replaced its replicas, unless it has
@@ -195,7 +200,7 @@ func (o *operator) wipe(p *process) {
 		return p.admitted && (p.address() != address || !slices.ContainsFunc(w.seen.Members.Of[:], has))
 	}, func() {
 		o.insist("remove", func(ctx context.Context, at *process) error {
-			return at.daemon.Members.Change(ctx, "remove", old, func(string) {})
+			return o.change(ctx, at, "remove", old)
 		}, done)
 	})
 }
@@ -208,7 +213,7 @@ func (o *operator) remove(machine node.NodeID, delay time.Duration) {
 	remove = func() {
 		o.insist("remove", func(ctx context.Context, at *process) error {
 			id = p.ids[len(p.ids)-1]
-			return at.daemon.Members.Change(ctx, "remove", id, func(string) {})
+			return o.change(ctx, at, "remove", id)
 		}, func() {
 			w.on.NodeRemoved.Publish(id)
 			w.After(o.random.Duration(0, time.Second), func() {
@@ -240,7 +245,7 @@ func (o *operator) retire(p *process, then func()) {
 func (o *operator) empty(p *process) {
 	done := o.job(p.id)
 	o.try("empty", o.random.Spread(5*time.Second), func(ctx context.Context, at *process) error {
-		return at.daemon.Members.Change(ctx, "empty", p.marker.Node, func(string) {})
+		return o.change(ctx, at, "empty", p.marker.Node)
 	}, func(error) { o.undrain(p, done) })
 }
 
@@ -248,10 +253,11 @@ func (o *operator) empty(p *process) {
 func (o *operator) drain(p *process, lasts time.Duration) {
 	boot := p.boot
 	o.try("drain", lasts, func(ctx context.Context, at *process) error {
-		return at.daemon.Members.Change(ctx, "drain", p.marker.Node, func(string) {})
+		return o.change(ctx, at, "drain", p.marker.Node)
 	}, func(error) {})
 	o.world.After(lasts, func() {
 		if p.open && p.boot == boot {
+			p.undrainedAt = o.world.Now()
 			p.daemon.Host.Drain(false) // the command would also undo an emptying
 		}
 	})
@@ -262,7 +268,7 @@ func (o *operator) undrain(p *process, then func()) {
 		if p.retired {
 			return nil
 		}
-		return at.daemon.Members.Change(ctx, "undrain", p.marker.Node, func(string) {})
+		return o.change(ctx, at, "undrain", p.marker.Node)
 	}, then)
 }
 

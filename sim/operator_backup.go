@@ -120,6 +120,7 @@ type viewOf struct {
 func (b *backups) check(by *process, barrier uint64, file []byte, began time.Duration, before [][]uint64) {
 	w := b.world
 	w.probe(probeBackupComplete)
+	w.on.acknowledged.Publish("sqsd backup")
 	w.Trace.Hash(engine.KindBackup, 0, barrier)
 	a, err := readBackup(file)
 	a.Name = fmt.Sprintf("backup %d", barrier)

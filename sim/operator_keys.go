@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,7 +30,10 @@ type keyRotation struct {
 	documents map[uint64]string
 }
 
-type keyPut struct{ version, entry uint64 }
+type keyPut struct {
+	version, entry uint64
+	isUndone       bool // by a recovery that has not restored the users yet
+}
 
 const keyPrefix = "key-"
 
@@ -68,6 +72,7 @@ func newKeyRotation(w *World) *keyRotation {
 		}
 	})
 	w.on.Committed.Subscribe(func(e event.Command) { l.checkApplied(e.At, e.Request) })
+	w.on.RolledBack.Subscribe(l.rollBack)
 	return l
 }
 
@@ -96,6 +101,7 @@ func (l *keyRotation) create(by string) adminCommand {
 		if l.world.clients.stopped {
 			return nil
 		}
+		shards := at.daemon.Host.Shards()
 		behind, err := at.users.Change(ctx, func(now queue.Users) (queue.Users, *wire.Error) {
 			if now.Version >= next.Version && now != next {
 				return now, exists
@@ -107,14 +113,37 @@ func (l *keyRotation) create(by string) adminCommand {
 			return nil
 		case err != nil:
 			return err
-		case l.documents[next.Version] != next.Document:
-			engine.Violate(model.Durable, "", "node %d acknowledged %q, but the user database has %q", at.id, next.Document,
-				l.documents[next.Version])
 		case len(behind) > 0:
 			return fmt.Errorf("shards %v are behind", behind)
 		}
+		at.acknowledge("sqsd key create", func(*process) string { return l.unlessEnforced(next, shards) })
 		l.valid = max(l.valid, next.Version)
 		return nil
+	}
+}
+
+// unlessEnforced is the postcondition of a change: the shards that its node knew have it.
+func (l *keyRotation) unlessEnforced(u queue.Users, shards int) string {
+	if l.documents[u.Version] != u.Document {
+		return fmt.Sprintf("the user database has %q instead of %q", l.documents[u.Version], u.Document)
+	}
+	for shard, put := range l.applied[:shards] {
+		if put.version < u.Version && !put.isUndone {
+			return fmt.Sprintf("%v has version %d of the user database instead of %d", model.Shard(shard), put.version, u.Version)
+		}
+	}
+	return ""
+}
+
+// rollBack forgets the changes that no survivor of a disaster has seen. The recovered shard must have all others.
+func (l *keyRotation) rollBack(e event.Rollback) {
+	seen := uint64(0)
+	for _, p := range l.world.sound() {
+		seen = max(seen, p.users.Latest().Version)
+	}
+	l.valid, l.applied[e.Shard] = min(l.valid, seen), keyPut{isUndone: true}
+	if e.Shard == 0 {
+		maps.DeleteFunc(l.documents, func(version uint64, _ string) bool { return version > seen })
 	}
 }
 
@@ -167,7 +196,7 @@ func isBarred(r node.Result) bool { return r.Err != nil && r.Err.Code == wire.Un
 // checkResponse checks that a request was served or denied correctly. valid is the access key that all shards accepted when the
 // request arrived.
 func (l *keyRotation) checkResponse(p *process, req wire.Request, valid uint64, r node.Result) {
-	key := keyOf(req)
+	key, valid := keyOf(req), min(valid, l.valid) // a recovery may have undone the revocation since
 	switch {
 	case key == 0:
 	case r.Err == nil && key < valid && r.At.Read && wire.IsSend(req):
@@ -206,9 +235,13 @@ const (
 func (l *keyRotation) checkApplied(at node.Position, cmd wire.Request) {
 	last := &l.applied[at.Shard]
 	if put, ok := cmd.(*queue.PutUsersCommand); ok && put.Version > last.version {
-		if *last = (keyPut{put.Version, at.Index}); at.Shard == 0 {
+		if *last = (keyPut{version: put.Version, entry: at.Index}); at.Shard == 0 {
 			l.documents[put.Version] = put.Document
 		}
+	}
+	if _, recovers := cmd.(*queue.RecoverCommand); recovers && at.Shard != node.ControlShard && last.version < l.valid {
+		engine.Violate(model.Durable, "", "%v was recovered with version %d of the user database, although a survivor has version %d",
+			model.Shard(at.Shard), last.version, l.valid)
 	}
 	if key := keyOf(cmd); key != 0 && key < last.version && at.Index > last.entry {
 		engine.Violate(model.Linearizable, "", "%s with access key %d was executed in entry %d of %v, but the key was revoked in entry %d",

@@ -99,7 +99,7 @@ func (s *splits) request(p *process) {
 	w, since := s.world, s.world.Now()
 	w.operator.runAt(p, "shards", commandTimeout, func(ctx context.Context, at *process) error {
 		wanted := s.wanted
-		err := at.daemon.Members.GrowShards(ctx, wanted)
+		err := s.grow(wanted)(ctx, at)
 		if wanted == s.wanted { // else a later request may have overtaken it
 			w.on.commandEnded.Publish(commandOutcome{name: "sqsd shards", at: at, since: since, possible: w.seen.Registry.Since, err: err})
 		}
@@ -111,6 +111,18 @@ func (s *splits) request(p *process) {
 	})
 }
 
+// grow returns the command that sets the target shard count.
+func (s *splits) grow(wanted int) adminCommand {
+	run := func(ctx context.Context, at *process) error { return at.daemon.Members.GrowShards(ctx, wanted) }
+	return ensure("sqsd shards", run, func(*process) string {
+		r := s.world.seen.Registry.Latest
+		if target := max(r.Shards, s.world.plan.cluster.first()+len(r.AddedShards)); target < wanted {
+			return fmt.Sprintf("the node registry aims at %d shards instead of %d", target, wanted)
+		}
+		return ""
+	})
+}
+
 // splitSteps draws the steps that ask for the later shards, at once or one after another.
 func (p *Plan) splitSteps() (steps []FaultEvent) {
 	r := engine.NewRandom(p.environment(), "splits")
@@ -118,6 +130,9 @@ func (p *Plan) splitSteps() (steps []FaultEvent) {
 	for count := p.cluster.first(); count < p.cluster.shards; {
 		at, count = min(at+r.Spread(p.Chaos/8), p.Chaos*9/10), r.Between(count+1, p.cluster.shards)
 		steps = append(steps, FaultEvent{At: at, Kind: faultAddShards, Node: oneOf(r, p.nodes()...), Count: count})
+	}
+	if p.Profile == Recovery && len(steps) > 0 && (len(steps) > 1 || r.Chance(25)) {
+		return steps[:len(steps)-1] // the last one follows the recovery
 	}
 	return steps
 }
@@ -214,7 +229,7 @@ func (s *splits) finish() {
 			model.Shard(slices.Index(s.settled, engine.Forever)),
 			within)
 	}
-	if w.plan.cluster.later > 0 { // the command is idempotent, and every node must accept it
+	if s.wanted > w.plan.cluster.first() { // the command is idempotent, and every node must accept it
 		for _, p := range w.cluster() {
 			s.request(p)
 		}

@@ -103,6 +103,7 @@ type events struct {
 	acknowledged  event.Feed[string] // an admin command has succeeded
 	taskBegan     event.Feed[memberTask]
 	recoveryStep  event.Feed[*process] // the coordinator of a recovery reports progress
+	recovered     event.Feed[struct{}] // sqsd recover has nothing left to do
 	injected      event.Feed[FaultEvent]
 	activityBegan event.Feed[shardActivity]
 

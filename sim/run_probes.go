@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"maps"
 	"slices"
 
 	"sqsd/model"
@@ -109,7 +110,7 @@ func faultProbes() []node.Probe {
 	for _, k := range faultKinds {
 		probes = append(probes, k.probe())
 	}
-	return probes
+	return append(probes, slices.Sorted(maps.Keys(aftermathProbes))...)
 }
 
 // probe counts a hit of a coverage probe.

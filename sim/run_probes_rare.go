@@ -75,6 +75,7 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	probeDivergedSaved:                   {Default: 150, Moves: 150, Placement: 100},
 	node.ProbeQueueSizeLimit:             {Default: 60, Moves: 60},
 	node.ProbeSplitSendThrottled:         {Default: 300},
+	faultComeBack.probe():                {Recovery: 10},
 	faultDisaster.probe():                {Recovery: 2},
 	node.ProbeShardRecovered:             {Recovery: 3},
 	lossProbes[identity.ErrDeclaredLost]: {Recovery: 5},
@@ -104,6 +105,9 @@ func Rarity(probe string, profile Profile) int {
 	}
 	if runs, isOverlap := overlapRarity(probe, profile); isOverlap {
 		return runs
+	}
+	if runs, follows := aftermathProbes[node.Probe(probe)]; follows {
+		return map[Profile]int{Recovery: runs}[profile]
 	}
 	if runs, rare := rareProbes[node.Probe(probe)]; rare {
 		return runs[profile]

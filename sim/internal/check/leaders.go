@@ -33,7 +33,7 @@ func checkLeaders(env *env) *Leaders {
 		}
 	})
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
-		if e.Forgotten { // the group may be created again, and then reuses its terms
+		if e.Forgotten || e.Kept == 0 { // no replica is left that remembers a term, so the group may use it again
 			maps.DeleteFunc(l.terms, func(t term, _ node.NodeID) bool { return t.shard == e.Shard })
 		}
 	})

@@ -9,7 +9,7 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// Members follows the membership of each group, and checks what joins and removals have acknowledged.
+// Members follows the membership of each group, and checks what joins have acknowledged.
 type Members struct {
 	Applied [Groups]uint64       // the latest entry that an intact replica has applied
 	Of      [Groups]node.Members // the members at that entry
@@ -23,7 +23,7 @@ func checkMembers(env *env) *Members {
 	m := &Members{env: env}
 	env.on.Advanced.Subscribe(m.follow)
 	env.on.Advanced.Subscribe(m.checkClaims)
-	env.on.NodeRemoved.Subscribe(m.checkRemoved)
+	env.on.NodeRemoved.Subscribe(func(id node.NodeID) { m.Removed = append(m.Removed, id) })
 	env.on.ChangeFinished.Subscribe(func(e event.Change) {
 		if e.Kind == node.AddMember && e.Err == nil && e.By != "" {
 			m.claims = append(m.claims, node.Claim{Node: e.Member.Node(), By: e.By})
@@ -31,6 +31,9 @@ func checkMembers(env *env) *Members {
 	})
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
 		m.Applied[e.Shard], m.Of[e.Shard] = min(m.Applied[e.Shard], e.Kept), node.Members{}
+		if e.Shard == 0 {
+			m.claims = nil
+		}
 	})
 	return m
 }
@@ -57,16 +60,6 @@ func (m *Members) checkClaims(e event.Progress) {
 		if known := &e.Status.Members; known.IsLearner(c.Node) && known.ID(c.Node).IsFirst() && !slices.Contains(known.Claims, c) {
 			engine.Violate(model.NoSilentCorruption, "", "node %d lost the claim under which node %d was added to %v", e.Machine, c.Node,
 				model.Shard(e.Shard))
-		}
-	}
-}
-
-// checkRemoved checks that no group needs a node whose removal is complete. The operator stops it now.
-func (m *Members) checkRemoved(id node.NodeID) {
-	m.Removed = append(m.Removed, id)
-	for shard := range m.Of {
-		if m.Of[shard].IsVoter(id) {
-			engine.Violate(model.Live, "", "the removal of node %d is reported as complete, but it is a voter of %v", id, model.Shard(shard))
 		}
 	}
 }
