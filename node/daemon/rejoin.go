@@ -62,6 +62,9 @@ func (d *Daemon) HasPeers() bool { return d.cfg.Address != "" && len(d.others())
 // Rejoin obtains a new node ID and stages an empty data directory for it, which the next start uses. The caller must have closed the
 // node's connections, or at least begun to.
 func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
+	if d.Peers != nil && !identity.IsFenced(reason) && isSoleSurvivor(d.Marker.Node, d.Peers.Known(), d.Peers.Lost()) {
+		return fmt.Errorf("%w\n%w", reason, ErrSoleSurvivor)
+	}
 	d.cfg.Logger.Error("local data is unusable; rejoining the cluster as a new member", "reason", reason)
 	d.health.open.Store(false) // restarting the process would not help, so it stays live
 	d.Stop()
@@ -90,6 +93,13 @@ func (m Marker) clusterToRejoin(reason error) cluster.ID {
 		return cluster.ID{}
 	}
 	return m.Cluster
+}
+
+// ErrSoleSurvivor means that no cluster is left to rejoin. The node's data is the only copy, and stays in place.
+var ErrSoleSurvivor = errors.New("this node cannot rejoin, because a recovery has declared all its peers lost")
+
+func isSoleSurvivor(self node.NodeID, known cluster.Peers, lost []node.NodeID) bool {
+	return len(lost) > 0 && !slices.ContainsFunc(known.IDs(), func(id node.NodeID) bool { return id != self && !slices.Contains(lost, id) })
 }
 
 // reasonToKeep returns why a rejoining node must keep its old data whatever the state of the shards, or "". old is zero if the marker was

@@ -76,7 +76,11 @@ func (v *Server) rejoin(ctx context.Context, reason error) error {
 		go v.peers.Close()
 		go v.stopReplicas()
 	}
-	return cmp.Or(v.daemon.Rejoin(ctx, reason), ErrRestart)
+	err := v.daemon.Rejoin(ctx, reason)
+	if errors.Is(err, daemon.ErrSoleSurvivor) {
+		return v.advise(err)
+	}
+	return cmp.Or(err, ErrRestart)
 }
 
 // explain adds to a startup error what it means for the data directory.
