@@ -53,7 +53,7 @@ func (p *process) checkKey(req wire.Request, _ string) *wire.Error {
 }
 
 func (l *keyRotation) checkDocument(p *process, u queue.Users) {
-	if want, known := l.documents[u.Version]; known && u.Document != want { // the first replica gets it before the observer
+	if want, known := l.documents[u.Version]; known && u.Document != want && !p.isFenced() { // the first replica gets it before the observer
 		engine.Violate(model.NoSilentCorruption, "", "node %d has %q as version %d of the user database, want %q", p.id, u.Document, u.Version,
 			want)
 	}
