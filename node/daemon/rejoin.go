@@ -66,6 +66,9 @@ func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
 		return fmt.Errorf("%w\n%w", reason, ErrSoleSurvivor)
 	}
 	d.cfg.Logger.Error("local data is unusable; rejoining the cluster as a new member", "reason", reason)
+	if d.Peers == nil && !identity.IsFenced(reason) { // the record of lost peers is unreadable too
+		d.cfg.Logger.Warn("the rejoin needs a running cluster; if no other node is left, stop this one and save its data with sqsd export")
+	}
 	d.health.open.Store(false) // restarting the process would not help, so it stays live
 	d.Stop()
 	m, err := d.join(ctx, d.stored.get().clusterToRejoin(reason))

@@ -119,6 +119,11 @@ func TestExportAfterRecoveryAndCrash(t *testing.T) {
 	send(t, nodes[0].client(), url, "last copy")
 	nodes[0].end(t, os.Kill)
 	wantExported(t, m.Dirs[0], "last copy")
+
+	t.Run("a corrupt sole survivor advises an export", func(t *testing.T) {
+		corruptState(t, m.Dirs[0])
+		startChild(t, m.BootstrapArgs(1, 3)...).waitLog(t, "sqsd export")
+	})
 }
 
 func TestExportWithoutShardsFails(t *testing.T) {
