@@ -174,8 +174,8 @@ func (p *process) isFenced() bool {
 	return p.hasLostData() && p.loss.expected == identity.ErrDeclaredLost
 }
 
-// isAbandoned reports whether a machine's data will never serve again, because it is fenced or corrupt.
-func (p *process) isAbandoned() bool { return p.isFenced() || p.isRejoining() || p.staged != nil }
+// isAbandoned reports whether a machine's data will never serve again, because it is fenced, gone or corrupt.
+func (p *process) isAbandoned() bool { return p.hasLostData() || p.isRejoining() || p.staged != nil }
 
 // finish runs once the faults have ended. It waits for the recovery, and then for the lost nodes to be removed or to rejoin.
 func (d *disaster) finish() {
@@ -202,7 +202,7 @@ func (d *disaster) finish() {
 		}
 	}
 	o.awaitEnd(func() string {
-		if i := slices.IndexFunc(w.cluster(), func(p *process) bool { return p.isFenced() || !p.open && slices.Contains(d.lost, p) }); i >= 0 {
+		if i := slices.IndexFunc(w.cluster(), func(p *process) bool { return p.hasLostData() || !p.open && slices.Contains(d.lost, p) }); i >= 0 {
 			return fmt.Sprintf("node %d has not rejoined since it was declared lost", w.cluster()[i].id)
 		}
 		return ""

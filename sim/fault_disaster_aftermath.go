@@ -14,13 +14,16 @@ import (
 // adds, drains and removes nodes and adds shards. In a long run a second disaster follows, often before the first one is repaired.
 
 var faultComeBack = &faultKind{
-	name: "come back", about: "the node returns after a disaster",
-	secondary: true, betweenNodes: true,
+	name: "come back", about: "the node returns after a disaster, with its old disk or rebuilt with an empty one",
+	fields: []string{"rebuilt"}, secondary: true, betweenNodes: true,
 	inject: func(f *faults, e FaultEvent) {
 		// Two fenced nodes could form a quorum of their own.
 		w, p := f.world, f.victim(e)
 		if p.retired && w.disaster.strikes == 1 && slices.Contains(w.disaster.lost, p) && !slices.ContainsFunc(w.cluster(), (*process).isFenced) {
-			f.happens(e)
+			if f.happens(e); e.State && p.isFenced() {
+				w.probe(probeRebuiltAfterDisaster)
+				p.rebuild()
+			}
 			p.comeBack()
 		}
 	},
@@ -34,7 +37,8 @@ func (f *faults) drawAftermath() {
 	}
 	for i, p := range w.disaster.lost {
 		if !w.disaster.lasting && r.Chance(70) {
-			f.injectAfter(time.Duration(i)*time.Second+r.Spread(200*time.Millisecond), FaultEvent{Kind: faultComeBack, Node: p.id})
+			delay := time.Duration(i)*time.Second + r.Spread(200*time.Millisecond)
+			f.injectAfter(delay, FaultEvent{Kind: faultComeBack, Node: p.id, State: r.Chance(40)})
 		}
 	}
 	for _, kind := range []*faultKind{faultJoin, faultJoin, faultRemove, faultRejoin, faultDrain, faultAddShards, faultBackup} {
@@ -63,14 +67,15 @@ func (f *faults) aimSecondDisaster() {
 }
 
 const (
-	probeSecondDisaster     node.Probe = "after a recovery: second disaster"
-	probeUnrepairedDisaster node.Probe = "after a recovery: second disaster before the repair"
-	probeCorruptInDisaster  node.Probe = "recovery: a replica was quarantined"
+	probeSecondDisaster       node.Probe = "after a recovery: second disaster"
+	probeUnrepairedDisaster   node.Probe = "after a recovery: second disaster before the repair"
+	probeRebuiltAfterDisaster node.Probe = "after a recovery: machine rebuilt"
+	probeCorruptInDisaster    node.Probe = "recovery: a replica was quarantined"
 )
 
 // aftermathProbes gives the number of runs in which each probe is reached at least once.
 var aftermathProbes = map[node.Probe]int{
-	probeSecondDisaster: 20, probeUnrepairedDisaster: 40, probeCorruptInDisaster: 60,
+	probeSecondDisaster: 20, probeUnrepairedDisaster: 40, probeCorruptInDisaster: 60, probeRebuiltAfterDisaster: 20,
 	afterRecovery("PurgeQueue"): 20, afterRecovery("DeleteQueue"): 20, afterRecovery("expiry"): 100, afterRecovery("migration"): 40,
 	afterRecovery("sqsd backup"): 10, afterRecovery("sqsd key create"): 20, afterRecovery("sqsd shards"): 20,
 	afterRecovery("the join"): 20, afterRecovery("sqsd members remove"): 20, afterRecovery("sqsd members drain"): 40,

@@ -47,7 +47,7 @@ func (o *operator) staying() []*process {
 // keepsTooFew reports whether the operator has asked for fewer nodes than the replication factor. A removal that the controller has
 // already requested may follow an undrain.
 func (o *operator) keepsTooFew() bool {
-	return len(slices.DeleteFunc(o.staying(), (*process).isFenced)) < o.world.plan.cluster.placement.replicas || o.world.Now() < o.tooFewUntil
+	return len(slices.DeleteFunc(o.staying(), (*process).hasLostData)) < o.world.plan.cluster.placement.replicas || o.world.Now() < o.tooFewUntil
 }
 
 // spare is a node that can still be added; 0 if there is none.
@@ -89,7 +89,7 @@ func (o *operator) isPossible(t memberTask) bool {
 	if t.add != 0 && w.machine(t.add).joined {
 		return false
 	}
-	staying := slices.DeleteFunc(o.staying(), func(p *process) bool { return !p.admitted || p.isFenced() })
+	staying := slices.DeleteFunc(o.staying(), func(p *process) bool { return !p.admitted || p.hasLostData() })
 	fewest := max(cmp.Or(c.fewest, min(3, c.nodes)), c.placement.replicas)
 	for _, id := range []node.NodeID{t.remove, t.lost, t.back, t.restart} {
 		if id == 0 {
