@@ -81,9 +81,12 @@ func (r *Reconciler) ReachesLeader(shards []node.Status) bool {
 	return slices.ContainsFunc(shards, func(s node.Status) bool { return s.Leader != 0 && r.cfg.Network.Reaches(s.Leader) })
 }
 
-// ReachesMajority reports whether this node and its reachable peers form a majority of the cluster.
+// ReachesMajority reports whether this node and its reachable peers form a majority of the cluster. Nodes that a recovery has
+// declared lost do not count, although their addresses stay known until all groups have removed them.
 func (r *Reconciler) ReachesMajority() bool {
-	return len(r.reached()) >= topology.Quorum(len(r.cfg.Network.Known()))
+	lost := r.known().Lost()
+	nodes := slices.DeleteFunc(r.cfg.Network.Known().IDs(), func(id node.NodeID) bool { return slices.Contains(lost, id) })
+	return len(r.reached()) >= topology.Quorum(len(nodes))
 }
 
 // lostAfter is how long a quorum must be unreachable before its shard counts as lost rather than starting.
