@@ -75,7 +75,7 @@
 //	node_*.go      a machine: what package daemon is given, tasks as coroutines, the clock, and the events of its replicas
 //	net_*.go       frames, handshakes, streams and refused connections
 //	client_*.go    random requests, their path to a node and back, SDK retries, bursts and the load balancer
-//	operator_*.go  admin commands: membership, splits, access keys, backups and imports
+//	operator_*.go  admin commands and their postconditions: membership, splits, access keys, backups, imports, recovery
 //	fault_*.go     the injector and the fault kinds; each file begins with its fault model
 //	check_*.go     the checks that read machines or clients, among them availability with its fault record
 //	phase_*.go     the phases after the chaos, which wait for the cluster to reach a state

@@ -49,6 +49,8 @@ func (r *Registry) check(e event.Command) {
 		engine.Violate(model.NoSilentCorruption, "", "cannot read the node registry: %v", err)
 	}
 	switch {
+	case r.log.WasRecovered() && r.env.IsRecovering() && e.Shard == 0 && r.records[node.ControlShard] > 0:
+		return // the recovered shard 0 has an old copy, which the control group's supersedes
 	case r.log.WasRecovered() && r.env.IsRecovering(): // the recovery may roll it back
 		r.Latest = &controller.Registry{}
 	case r.HasControlGroup() != (e.Shard == node.ControlShard):
