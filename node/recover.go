@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -115,8 +116,14 @@ func (r *Replica) recoveryEntries(rec *Recovery, members Members) ([]*raftpb.Ent
 		return nil, err
 	}
 
+	var tail []*raftpb.Entry
+	if r.applied.Index < r.log.Last() {
+		if tail, err = r.log.Read(r.applied.Index+1, r.log.Last()+1, math.MaxUint64); err != nil {
+			return nil, err
+		}
+	}
 	commands := []wire.Request{
-		&queue.SplitCommand{Shards: uint32(rec.Gives), Migrate: true}, &queue.PutUsersCommand{Users: rec.Users},
+		&queue.SplitCommand{Shards: uint32(rec.Gives), Migrate: true}, &queue.PutUsersCommand{Users: outrank(rec.Users, tail)},
 		&queue.PutNodesCommand{Nodes: rec.Nodes}, &queue.RecoverCommand{Epoch: rec.Epoch, Empty: rec.Empty, Moved: rec.Moved},
 	}
 	header.Proposer, header.Stamp.Namespace, header.Count = 0, queue.Namespace{}, len(commands)
@@ -125,6 +132,25 @@ func (r *Replica) recoveryEntries(rec *Recovery, members Members) ([]*raftpb.Ent
 		reconcile = codec.AppendBytes(reconcile, queue.AppendCommand(nil, cmd))
 	}
 	return []*raftpb.Entry{{Data: upgrade}, {Type: raftpb.EntryConfChangeV2.Enum(), Data: change}, {Data: reconcile}}, nil
+}
+
+// outrank returns the user database under a version that replaces any rival in the unapplied entries. A deposed leader may have proposed
+// another document under the same version. The recovery commits that, and nodes would then disagree on the users until their next change.
+func outrank(users queue.Users, unapplied []*raftpb.Entry) queue.Users {
+	for _, e := range unapplied {
+		if store.EntryFormat(e) == 0 {
+			continue
+		}
+		_, commands, _ := store.ReadEntry(e.GetData(), NewestFormat) // an unreadable entry stops the replica when it is applied
+		for _, raw := range commands {
+			cmd, _ := queue.DecodeCommand(raw)
+			if put, ok := cmd.(*queue.PutUsersCommand); ok && put.Version == users.Version && put.Users != users {
+				users.Version++
+				return users
+			}
+		}
+	}
+	return users
 }
 
 // isRecovery reports whether a membership change was written by Recover.

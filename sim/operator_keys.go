@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -30,9 +31,10 @@ type keyRotation struct {
 	documents map[uint64]string
 }
 
+// keyPut is a command that has advanced a shard's version.
 type keyPut struct {
 	version, entry uint64
-	isUndone       bool // by a recovery that has not restored the users yet
+	before         *keyPut
 }
 
 const keyPrefix = "key-"
@@ -53,7 +55,10 @@ func (p *process) checkKey(req wire.Request, _ string) *wire.Error {
 }
 
 func (l *keyRotation) checkDocument(p *process, u queue.Users) {
-	if want, known := l.documents[u.Version]; known && u.Document != want && !p.isFenced() { // the first replica gets it before the observer
+	if p.isFenced() || p.world.disaster.running && p.world.advancing == p.replica(0) { // a recovery commits a rival before it replaces it
+		return
+	}
+	if want, known := l.documents[u.Version]; known && u.Document != want { // the first replica gets it before the observer
 		engine.Violate(model.NoSilentCorruption, "", "node %d has %q as version %d of the user database, want %q", p.id, u.Document, u.Version,
 			want)
 	}
@@ -128,7 +133,7 @@ func (l *keyRotation) unlessEnforced(u queue.Users, shards int) string {
 		return fmt.Sprintf("the user database has %q instead of %q", l.documents[u.Version], u.Document)
 	}
 	for shard, put := range l.applied[:shards] {
-		if put.version < u.Version && !put.isUndone {
+		if put.version < u.Version && !l.world.disaster.running { // else a recovery may be between its rollback and its commands
 			return fmt.Sprintf("%v has version %d of the user database instead of %d", model.Shard(shard), put.version, u.Version)
 		}
 	}
@@ -141,9 +146,11 @@ func (l *keyRotation) rollBack(e event.Rollback) {
 	for _, p := range l.world.sound() {
 		seen = max(seen, p.users.Latest().Version)
 	}
-	l.valid, l.applied[e.Shard] = min(l.valid, seen), keyPut{isUndone: true}
+	for l.valid = min(l.valid, seen); l.applied[e.Shard].entry > e.Kept; {
+		l.applied[e.Shard] = *l.applied[e.Shard].before
+	}
 	if e.Shard == 0 {
-		maps.DeleteFunc(l.documents, func(version uint64, _ string) bool { return version > seen })
+		maps.DeleteFunc(l.documents, func(version uint64, _ string) bool { return version > max(seen, l.applied[0].version) })
 	}
 }
 
@@ -235,8 +242,8 @@ const (
 func (l *keyRotation) checkApplied(at node.Position, cmd wire.Request) {
 	last := &l.applied[at.Shard]
 	if put, ok := cmd.(*queue.PutUsersCommand); ok && put.Version > last.version {
-		if *last = (keyPut{version: put.Version, entry: at.Index}); at.Shard == 0 {
-			l.documents[put.Version] = put.Document
+		if *last = (keyPut{put.Version, at.Index, new(*last)}); at.Shard == 0 {
+			l.documents[put.Version], l.latest = cmp.Or(l.documents[put.Version], put.Document), max(l.latest, put.Version)
 		}
 	}
 	if _, recovers := cmd.(*queue.RecoverCommand); recovers && at.Shard != node.ControlShard && last.version < l.valid {
