@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"slices"
 
 	"sqsd/node"
 	"sqsd/node/controller"
@@ -32,7 +33,9 @@ func (s *Survey) findGroups(targets map[node.ShardID]uint64) {
 		s.view.Shards[id].Shard = node.ShardID(id)
 		add(node.ShardID(id), s.registry.ReplicationFactor())
 	}
-	if s.registry.Home() == node.ControlShard {
+	// An interrupted recovery can leave a control group that no registry names.
+	hasControl := func(id node.NodeID) bool { return s.nodes[id].Control != nil }
+	if s.registry.Home() == node.ControlShard || slices.ContainsFunc(s.responders(), hasControl) {
 		s.view.Control = &controller.ShardView{Shard: node.ControlShard}
 		add(node.ControlShard, controller.ControlVoters)
 	}
