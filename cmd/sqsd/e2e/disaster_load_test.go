@@ -12,10 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"sqsd/node"
+	"sqsd/wire"
 )
 
 const (
@@ -30,15 +32,20 @@ type auditedQueue struct {
 	shard  node.ShardID
 	client *sqs.Client // its own, because an SDK client stops retrying after many failures
 
+	topic     *string // if set, the worker publishes instead of sending
+	topics    *sns.Client
+	sendShard node.ShardID // of the topic, or else of the queue
+
 	lastSend atomic.Pointer[time.Time] // when the latest acknowledged send began
 
 	// The worker owns the remaining fields until it has ended.
 	calls      int
 	failures   []failedCall
 	acked      map[string]time.Time // by body
+	order      []string             // the bodies, in the order of their acknowledged deletes
 	ids        map[string]string    // of the received messages, by body
 	deleted    map[string]time.Time // when the delete was acknowledged, by message ID
-	copies     int                  // messages that a retried send has stored twice
+	copies     int                  // messages that a retried send or a recovered topic has stored twice
 	redelivery []time.Time          // for each message that was received after its delete: when that was acknowledged
 }
 
@@ -47,17 +54,35 @@ type failedCall struct {
 	err   error
 }
 
-// startAudited starts the workers of some queues. The returned function has them drain their queues, and waits for that.
-func startAudited(t *testing.T, proxy *haproxy, count, shards int) (queues []*auditedQueue, drain func()) {
+func newAuditedQueue(t *testing.T, proxy *haproxy, format string, shard int) *auditedQueue {
 	t.Helper()
+	q := &auditedQueue{
+		name: nameInShard(format, queueKey, shard, disasterShards), shard: node.ShardID(shard), sendShard: node.ShardID(shard),
+		client: proxy.client(), acked: map[string]time.Time{}, ids: map[string]string{}, deleted: map[string]time.Time{},
+	}
+	create := &sqs.CreateQueueInput{QueueName: &q.name}
+	if wire.IsFIFO(q.name) {
+		create.Attributes = map[string]string{"FifoQueue": "true"}
+	}
+	_, err := q.client.CreateQueue(t.Context(), create)
+	must(t, err)
+	return q
+}
+
+// startAudited starts three workers per shard: on a standard queue, a FIFO queue, and a subscriber of a FIFO topic in the next shard. The
+// returned function has them drain their queues, and waits for that.
+func startAudited(t *testing.T, proxy *haproxy) (queues []*auditedQueue, drain func()) {
+	t.Helper()
+	for shard := range disasterShards {
+		q := newAuditedQueue(t, proxy, "copies-%d.fifo", shard)
+		q.topics, q.sendShard = proxy.topics("any"), (q.shard+1)%disasterShards
+		q.topic = createTopic(t, q.topics, nameInShard("topic-%d.fifo", topicKey, int(q.sendShard), disasterShards))
+		subscribe(t, q.topics, q.topic, q.name, rawDelivery)
+		queues = append(queues, newAuditedQueue(t, proxy, "queue-%d", shard), newAuditedQueue(t, proxy, "queue-%d.fifo", shard), q)
+	}
 	sending, stop := context.WithCancel(t.Context())
 	var workers sync.WaitGroup
-	for i := range count {
-		q := &auditedQueue{name: fmt.Sprint("queue-", i), client: proxy.client()}
-		q.shard, q.acked, q.ids, q.deleted = node.ShardOf(q.name, shards), map[string]time.Time{}, map[string]string{}, map[string]time.Time{}
-		_, err := q.client.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &q.name})
-		must(t, err)
-		queues = append(queues, q)
+	for _, q := range queues {
 		workers.Go(func() { q.work(t.Context(), sending) })
 	}
 	t.Cleanup(workers.Wait)
@@ -71,7 +96,7 @@ func (q *auditedQueue) work(ctx, sending context.Context) {
 	pace := time.NewTicker(auditedPause)
 	defer pace.Stop()
 	for n := 0; sending.Err() == nil; n++ {
-		q.send(ctx, fmt.Sprint("message ", n))
+		q.send(ctx, fmt.Sprint("message-", n))
 		if len(q.acked) > auditedBacklog {
 			q.consume(ctx, 1)
 		}
@@ -93,8 +118,18 @@ func (q *auditedQueue) call(do func() error) bool {
 
 func (q *auditedQueue) send(ctx context.Context, body string) {
 	began := time.Now()
-	if q.call(func() error {
-		_, err := q.client.SendMessage(ctx, &sqs.SendMessageInput{QueueUrl: &q.name, MessageBody: &body})
+	var group, id *string
+	if wire.IsFIFO(q.name) {
+		group, id = new("all"), &body
+	}
+	if q.call(func() (err error) {
+		if q.topic != nil {
+			_, err = q.topics.Publish(ctx, &sns.PublishInput{TopicArn: q.topic, Message: &body, MessageGroupId: group, MessageDeduplicationId: id},
+				func(o *sns.Options) { o.RetryMaxAttempts = 3 })
+			return err
+		}
+		_, err = q.client.SendMessage(ctx,
+			&sqs.SendMessageInput{QueueUrl: &q.name, MessageBody: &body, MessageGroupId: group, MessageDeduplicationId: id})
 		return err
 	}) {
 		q.acked[body] = time.Now()
@@ -127,7 +162,7 @@ func (q *auditedQueue) consume(ctx context.Context, limit int32) {
 		gone, err := q.client.DeleteMessageBatch(ctx, &sqs.DeleteMessageBatchInput{QueueUrl: &q.name, Entries: entries})
 		if err == nil && len(gone.Failed) == 0 && time.Since(began) < auditedVisibility { // a later delete need not take effect
 			for _, m := range got.Messages {
-				q.deleted[*m.MessageId] = time.Now()
+				q.deleted[*m.MessageId], q.order = time.Now(), append(q.order, *m.Body)
 			}
 		}
 		return err
@@ -157,27 +192,55 @@ func waitSends(t *testing.T, queues []*auditedQueue, after time.Time) {
 	}
 }
 
-// auditMessages checks that the only losses and redeliveries are in the shards of keptUntil, and concern requests after their times.
-func auditMessages(t *testing.T, queues []*auditedQueue, keptUntil map[node.ShardID]time.Time) (lost int) {
+// mayUndo reports whether the recovery may have undone a request that a shard acknowledged at a time.
+func (d *disaster) mayUndo(shard node.ShardID, at time.Time) bool {
+	const responseTime = 4 * time.Second // a Publish waits up to three seconds for its copies
+	until, recovered := d.keptUntil[shard]
+	return recovered && !at.Before(until) && at.Before(d.lostAt.Add(responseTime))
+}
+
+// auditMessages accounts for every acknowledged send and delete, and returns the number of lost messages.
+func (d *disaster) auditMessages(t *testing.T) (lost int) {
 	t.Helper()
 	var acked, redelivered, copies int
-	for _, q := range queues {
-		until, recovered := keptUntil[q.shard]
+	for _, q := range d.queues {
 		for body, at := range q.acked {
 			if q.ids[body] != "" {
 				continue
 			}
-			if lost++; !recovered || at.Before(until) {
-				t.Errorf("%s: %q was acknowledged at %v and is lost, but shard %d keeps everything until %v", q.name, body, at, q.shard, until)
+			if lost++; !d.mayUndo(q.shard, at) && !d.mayUndo(q.sendShard, at) {
+				t.Errorf("%s in shard %d: %s was acknowledged at %v and is lost", q.name, q.shard, body, at)
 			}
 		}
 		for _, at := range q.redelivery {
-			if !recovered || at.Before(until) {
-				t.Errorf("%s: a message that was deleted at %v came back, but shard %d keeps everything until %v", q.name, at, q.shard, until)
+			if !d.mayUndo(q.shard, at) {
+				t.Errorf("%s in shard %d: a message that was deleted at %v came back", q.name, q.shard, at)
 			}
+		}
+		if wire.IsFIFO(q.name) {
+			q.auditOrder(t)
 		}
 		acked, redelivered, copies = acked+len(q.acked), redelivered+len(q.redelivery), copies+q.copies
 	}
+	if t.Failed() {
+		t.Logf("the nodes were lost at %v, and the shards keep everything until %v", d.lostAt, d.keptUntil)
+	}
 	t.Logf("messages: %d acknowledged, %d lost, %d received after their delete, %d stored twice", acked, lost, redelivered, copies)
 	return lost
+}
+
+// auditOrder checks that the worker first consumed the acknowledged messages in the order in which it had sent them.
+func (q *auditedQueue) auditOrder(t *testing.T) {
+	t.Helper()
+	seen, last := map[string]bool{}, ""
+	for _, body := range q.order {
+		at, acked := q.acked[body]
+		if !acked || seen[body] {
+			continue
+		}
+		if at.Before(q.acked[last]) {
+			t.Errorf("%s in shard %d: %s overtook %s", q.name, q.shard, last, body)
+		}
+		seen[body], last = true, body
+	}
 }

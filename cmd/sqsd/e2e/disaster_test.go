@@ -3,7 +3,9 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,7 +25,6 @@ import (
 
 const (
 	disasterShards = 16
-	disasterQueues = 32
 	// recoverLimit is how long after the start of sqsd recover all queues must serve again.
 	recoverLimit = 60 * time.Second
 )
@@ -40,6 +41,7 @@ type disaster struct {
 	drain  func()
 
 	lost      []node.NodeID
+	lostAt    time.Time
 	survivor  *child
 	keptUntil map[node.ShardID]time.Time // for the recovered shards
 }
@@ -54,10 +56,13 @@ func startDisaster(t *testing.T) *disaster {
 		d.waitPlaced(t, 1, disasterShards, []int{1, 2, 3, 4, 5, 6}[:id]...)
 	}
 	d.proxy = startHAProxy(t, d.Clients)
-	d.queues, d.drain = startAudited(t, d.proxy, disasterQueues, disasterShards)
+	d.queues, d.drain = startAudited(t, d.proxy)
 	waitSends(t, d.queues, time.Now().Add(2*auditedBacklog*auditedPause))
 	d.nodes[0].wantOutput(t, "status --wait 1m", exitOK)
 	d.shards = d.nodes[0].shardList(t, "--list")
+	// Tests lose the first queue's shard. Rebuilt bootstrap members are the hard case, because they could form a second cluster.
+	voters := func(q *auditedQueue) []node.NodeID { return slices.Sorted(slices.Values(d.shards[q.shard].Voters)) }
+	slices.SortStableFunc(d.queues, func(a, b *auditedQueue) int { return slices.Compare(voters(a), voters(b)) })
 	return d
 }
 
@@ -74,7 +79,7 @@ func (d *disaster) lose(t *testing.T, ids ...node.NodeID) {
 			d.survivor = c
 		}
 	}
-	d.lost = ids
+	d.lost, d.lostAt = ids, time.Now()
 }
 
 // surviving returns the voters that are not lost.
@@ -126,8 +131,8 @@ func (d *disaster) recover(t *testing.T) (admin.RecoveryPlan, time.Time) {
 	return plan, began
 }
 
-// finish waits until the cluster is whole, and accounts for all messages. It returns the number of lost ones.
-func (d *disaster) finish(t *testing.T, recoveryBegan time.Time) (lost int) {
+// waitRepaired waits until all queues serve, and all shards have three replicas.
+func (d *disaster) waitRepaired(t *testing.T, recoveryBegan time.Time) {
 	t.Helper()
 	waitSends(t, d.queues, recoveryBegan)
 	t.Logf("all queues served again %v after the start of the recovery", elapsed(recoveryBegan))
@@ -137,13 +142,18 @@ func (d *disaster) finish(t *testing.T, recoveryBegan time.Time) (lost int) {
 	d.waitShards(t, anyShard, isReplicated)
 	t.Logf("all shards had three replicas after %v", elapsed(recoveryBegan))
 	d.survivor.wantOutput(t, "status --wait 1m", exitOK)
+}
+
+// finish ends the load and accounts for all messages. It returns the number of lost ones.
+func (d *disaster) finish(t *testing.T) (lost int) {
+	t.Helper()
 	d.drain()
 	for _, q := range d.queues {
 		if i := slices.IndexFunc(q.failures, func(f failedCall) bool { return isMissingQueue(f.err) }); i >= 0 {
 			t.Errorf("%s: %v", q.name, q.failures[i].err)
 		}
 	}
-	return auditMessages(t, d.queues, d.keptUntil)
+	return d.auditMessages(t)
 }
 
 func elapsed(since time.Time) time.Duration { return time.Since(since).Round(10 * time.Millisecond) }
@@ -162,10 +172,11 @@ func (d *disaster) loseTwo(t *testing.T, ids []node.NodeID) {
 	d.waitShards(t, d.keptQuorum, isReplicated)
 	t.Logf("%d of them had lost a replica, and had three again after %v, with %v", len(weakened), elapsed(killed), disasterSettings[2:4])
 	_, began := d.recover(t)
-	d.finish(t, began)
+	d.waitRepaired(t, began)
+	d.finish(t)
 	var calls, during, after int
 	for _, q := range d.queues {
-		if !d.keptQuorum(q.shard) {
+		if !d.keptQuorum(q.shard) || !d.keptQuorum(q.sendShard) {
 			continue
 		}
 		calls += q.calls
@@ -208,7 +219,8 @@ func TestDisasterWithASurvivorThatLags(t *testing.T) {
 	d.lose(t, voters[1:]...)
 	d.survivor = startChild(t, d.nodes[lagging-1].args...)
 	d.waitShards(t, d.keptQuorum, hasLeader)
-	if _, began := d.recover(t); d.finish(t, began) == 0 {
+	_, began := d.recover(t)
+	if d.waitRepaired(t, began); d.finish(t) == 0 {
 		t.Error("no message is lost, so the survivor did not lag")
 	}
 }
@@ -221,26 +233,87 @@ func (d *disaster) loseShard(t *testing.T) (plan admin.RecoveryPlan, began time.
 	d.survivor.recoveryPlan(t)
 	d.survivor.wantOutput(t, fmt.Sprintf("recover --lost %s --yes", doctor.List(d.lost, ",")), exitFailed, "add --empty")
 	plan, began = d.recover(t)
+	d.wantWaiting(t)
+	return plan, began
+}
+
+// wantWaiting checks that the first queue's shard waits for its import.
+func (d *disaster) wantWaiting(t *testing.T) {
+	t.Helper()
+	q := d.queues[0]
 	d.survivor.wantOutput(t, "status", exitUnhealthy, "wait for an import", fmt.Sprint("shard ", q.shard), "sqsd import --shard")
 	_, err := d.survivor.client().GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: &q.name})
 	if err == nil || !strings.Contains(err.Error(), "StatusCode: 503") || !strings.Contains(err.Error(), "waits for the import") {
 		t.Errorf("before the import: %v", err)
 	}
-	return plan, began
 }
 
-func TestDisasterWithoutASurvivorAndWithABackup(t *testing.T) {
+// interruptImport uploads a backup up to the first queue's last message, as a client does that loses its connection.
+func (d *disaster) interruptImport(t *testing.T, file string, shards []node.ShardID) {
+	t.Helper()
+	data, err := os.ReadFile(file)
+	must(t, err)
+	at, end := d.survivor.atSocket(), bytes.LastIndex(data, fmt.Appendf(nil, "%q", d.queues[0].name))
+	resp, err := at.http.Post(at.endpoint+"/archive?shard="+doctor.List(shards, "&shard="), "", bytes.NewReader(data[:end]))
+	must(t, err)
+	if said := body(t, resp); resp.StatusCode == http.StatusOK {
+		t.Fatalf("the interrupted import succeeded: %s", said)
+	}
+}
+
+// rebuild starts the lost machines at once, with empty disks and their old settings.
+func (d *disaster) rebuild(t *testing.T) {
+	t.Helper()
+	for _, id := range d.lost {
+		must(t, os.RemoveAll(d.Dirs[id-1]))
+		d.nodes[id-1] = launch(t, d.nodes[id-1].args...)
+	}
+	for _, id := range d.lost {
+		if !d.nodes[id-1].waitServing(t) {
+			t.Fatalf("the rebuilt node %d has exited:\n%s", id, d.nodes[id-1].stderr)
+		}
+	}
+}
+
+// waitSilentDoctors waits until every node finds the cluster healthy.
+func (d *disaster) waitSilentDoctors(t *testing.T) {
+	t.Helper()
+	var last string
+	defer func() { t.Logf("sqsd doctor: %s", last) }()
+	for _, c := range d.nodes {
+		eventually(t, func() bool {
+			last, _ = c.tryUsers(t, "doctor")
+			return strings.Contains(last, "no problems found")
+		})
+	}
+}
+
+// TestDisasterRunbook follows "Disaster recovery" in docs/recovery.md to its end.
+func TestDisasterRunbook(t *testing.T) {
 	d := startDisaster(t)
-	file, backedUp := filepath.Join(shortDir(t), "backup.jsonl.gz"), time.Now()
+	file, backedUp := filepath.Join(shortDir(t), "backup.jsonl"), time.Now()
 	d.nodes[0].wantOutput(t, "backup "+file, exitOK)
 	waitSends(t, d.queues, time.Now().Add(time.Second))
 	plan, began := d.loseShard(t)
-	command := strings.NewReplacer("sqsd ", "", "BACKUP", file).Replace(doctor.ImportCommand(plan.Import))
-	t.Log(strings.TrimSpace(d.survivor.wantOutput(t, command, exitOK)))
 	for _, shard := range plan.Import {
 		d.keptUntil[shard] = backedUp
 	}
-	d.finish(t, began)
+
+	d.interruptImport(t, file, plan.Import)
+	d.wantWaiting(t)
+	command := strings.NewReplacer("sqsd ", "", "BACKUP", file).Replace(doctor.ImportCommand(plan.Import))
+	d.survivor.wantOutput(t, command+" --dry-run", exitOK)
+	d.wantWaiting(t)
+	t.Log(strings.TrimSpace(d.survivor.wantOutput(t, command, exitOK)))
+	d.survivor.wantOutput(t, command, exitOK, " 0 new messages")
+	d.waitRepaired(t, began)
+
+	d.rebuild(t)
+	members := slices.DeleteFunc([]int{1, 2, 3, 4, 5, 6, 7, 8, 9}, func(id int) bool { return slices.Contains(d.lost, node.NodeID(id)) })
+	d.waitPlaced(t, members[0], disasterShards, members...)
+	d.waitSilentDoctors(t)
+	t.Logf("nodes %v were rebuilt, and the cluster was healthy %v after the start of the recovery", d.lost, elapsed(began))
+	d.finish(t)
 }
 
 func TestDisasterWithoutASurvivorOrABackup(t *testing.T) {
