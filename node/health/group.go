@@ -43,9 +43,10 @@ func (s *Survey) findGroups(targets map[node.ShardID]uint64) {
 		for _, t := range s.nodes[id].Shards {
 			if g := byID[t.Shard]; g != nil {
 				g.replicas[id] = controller.ShardViewOf(t.Status, t.Bytes, id)
-				g.awaitsImport = g.awaitsImport || t.AwaitsImport && (t.Leader == id || t.Leader == 0)
 				g.droppedAt = max(g.droppedAt, t.DroppedAt)
-				s.view.Observe(g.replicas[id])
+				if s.view.Observe(g.replicas[id]); s.view.Shards[t.Shard].Reporter == id {
+					g.awaitsImport = t.AwaitsImport
+				}
 			}
 		}
 		if g, v := byID[node.ControlShard], s.nodes[id].Control; g != nil && v != nil {

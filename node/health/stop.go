@@ -88,7 +88,7 @@ func (s *Survey) mayBeMember(g *group, id node.NodeID) bool {
 	return hasReplica || slices.Contains(s.votersOf(g), id) || g.Members().IsLearner(id) || !s.responds(id) || s.nodes[id].Partial
 }
 
-// fault returns why a member would not count toward a group's quorum, or "". A learner may lag, because it votes only once it has caught up.
+// fault returns why a member would not count toward a group's quorum, or "". A learner may lag: it votes only once it has caught up.
 func (s *Survey) fault(g *group, id node.NodeID) string {
 	switch n := s.nodes[id]; {
 	case n == nil:

@@ -23,7 +23,7 @@ type Report struct {
 	// Release 0.3.0 omits the remaining fields.
 	Stopping  bool          `json:"stopping,omitzero"`
 	Crowded   bool          `json:"noSpaceForSnapshot,omitzero"` // see node.Status
-	Rejoining bool          `json:"rejoining,omitzero"`          // it is about to give up its data, or has not decided yet whether to delete it
+	Rejoining bool          `json:"rejoining,omitzero"`          // it is about to give up its data, or has yet to delete or keep it
 	Fenced    []node.NodeID `json:"fenced,omitempty"`            // the nodes that it knows to be declared lost
 	// ReplaceAfter and Downtimes, both in seconds, decide when this node would replace its unreachable peers as the controller.
 	ReplaceAfter float64                 `json:"replaceAfterSeconds,omitzero"`

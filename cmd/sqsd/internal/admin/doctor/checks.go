@@ -115,7 +115,7 @@ var checks = []check{
 		problems(health.TooFewNodes)},
 	{"the control group is under-replicated",
 		"start, replace or remove the nodes that are down", false, controlGroupWith(health.UnderReplicated)},
-	{RepairWaits, "start the nodes that are down; if they are lost, add others with sqsd --join and run sqsd members remove", false,
+	{RepairWaits, "it continues automatically; sqsd --join adds a spare node, and sqsd members remove gives up a lost one now", false,
 		problems(health.RepairWaits)},
 	{"replicas have not caught up with their leaders", "if it persists, check the disks, network and logs of these nodes", false,
 		problems(health.Lagging)},
