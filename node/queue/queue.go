@@ -190,7 +190,7 @@ func (q countsRecord) Code(c *codec.Coder) {
 		c.Uint(&q.delayTo)
 	}
 	if format >= codec.FormatQueueSizes {
-		if q.sizes.code(c); len(q.sizes) == 0 && format == codec.FormatQueueSizes {
+		if q.sizes.code(c); len(q.sizes) == 0 && format < codec.FormatCatchUp {
 			c.Fail(codec.ErrNumber)
 		}
 	}
