@@ -89,6 +89,8 @@ func drawWithoutLoad(seed uint64, profile Profile) Plan {
 	}
 	if p.drawTopics(engine.NewRandom(seed, "topics")); profile != Recovery {
 		p.drawChanges(seed)
+	} else {
+		p.drawSizes(engine.NewRandom(seed, "sizes"))
 	}
 	p.extraSteps = append(p.extraSteps, p.machineSteps()...)
 	return p
