@@ -2,7 +2,6 @@ package health
 
 import (
 	"cmp"
-	"slices"
 
 	"sqsd/node"
 	"sqsd/node/controller"
@@ -22,7 +21,14 @@ type group struct {
 
 // findGroups sorts the nodes' replicas into groups.
 func (s *Survey) findGroups(targets map[node.ShardID]uint64) {
-	s.view = controller.NewClusterView(s.initialShards + len(s.registry.AddedShards))
+	shards, hasControl := s.initialShards+len(s.registry.AddedShards), s.registry.Home() == node.ControlShard
+	for _, id := range s.responders() { // the only registry that names a group may be on nodes that are lost
+		for _, t := range s.nodes[id].Shards {
+			shards = max(shards, int(t.Shard)+1)
+		}
+		hasControl = hasControl || s.nodes[id].Control != nil
+	}
+	s.view = controller.NewClusterView(shards)
 	s.view.LowDisk = filter(s.responders(), func(id node.NodeID) bool { return s.nodes[id].LowDisk })
 	byID := map[node.ShardID]*group{}
 	add := func(id node.ShardID, voters int) {
@@ -33,9 +39,7 @@ func (s *Survey) findGroups(targets map[node.ShardID]uint64) {
 		s.view.Shards[id].Shard = node.ShardID(id)
 		add(node.ShardID(id), s.registry.ReplicationFactor())
 	}
-	// An interrupted recovery can leave a control group that no registry names.
-	hasControl := func(id node.NodeID) bool { return s.nodes[id].Control != nil }
-	if s.registry.Home() == node.ControlShard || slices.ContainsFunc(s.responders(), hasControl) {
+	if hasControl {
 		s.view.Control = &controller.ShardView{Shard: node.ControlShard}
 		add(node.ControlShard, controller.ControlVoters)
 	}
@@ -90,7 +94,7 @@ func (s *Survey) lacksQuorum(g *group) bool { return !topology.HasQuorum(s.voter
 
 // votersOf returns a group's voters. Those of a new shard are known from the registry before any of them has opened its replica.
 func (s *Survey) votersOf(g *group) []node.NodeID {
-	if len(g.Voters) == 0 && s.isSplitTarget(g) {
+	if len(g.Voters) == 0 && s.isSplitTarget(g) && int(g.Shard) < s.initialShards+len(s.registry.AddedShards) {
 		return s.registry.AddedShards[int(g.Shard)-s.initialShards]
 	}
 	return g.Voters
