@@ -49,8 +49,9 @@ func (s *readings) read(p *process, shard int) {
 	}
 	sum, queues := replica.Total()
 	r := model.Reading{
-		Node: uint64(p.id), At: s.world.seen.Log.Position(node.Position{Shard: status.Shard, Index: status.Applied, Read: true, Time: status.Time}),
-		Sum: figures(&sum.Status), Tasks: replica.MoveTasks(), FanOut: model.FanOutCounts(status.FanOut),
+		Node: uint64(p.id),
+		At:   s.world.seen.Log.Position(node.Position{Shard: status.Shard, Index: status.Applied, Read: true, Time: status.Time}),
+		Sum:  figures(&sum.Status), Tasks: replica.MoveTasks(), FanOut: model.FanOutCounts(status.FanOut),
 	}
 	for _, q := range replica.Queues("", math.MaxInt) {
 		r.Queues = append(r.Queues, model.QueueReading{

@@ -18,8 +18,8 @@ import (
 // Fault model of disasters: in the recovery profile several nodes are lost at once, often while a survivor lags, so that shards lose their
 // quorum and acknowledged writes. The operator runs sqsd recover until it has nothing left to do, while other faults continue and crashes
 // aim at the recovery itself. A shard without a survivor gets the latest backup. One node's state may be corrupt instead, so
-// that it quarantines what may be the last copy. One lost node may return at any time. The others return after the recovery, or are removed.
-// fault_disaster_aftermath.go has what else follows.
+// that it quarantines what may be the last copy. One lost node may return at any time. The others return after the recovery, or are
+// removed. fault_disaster_aftermath.go has what else follows.
 //
 // Lost nodes that return together while they reach no survivor are not simulated: they can form a quorum, as docs/guarantees.md says.
 
@@ -102,7 +102,8 @@ func (d *disaster) isPossible(victims []node.NodeID) bool {
 	w := d.world
 	isIntact := func(p *process) bool { return w.isCurrent(p.marker.Node) && (p.loss == nil || p.loss.rejoined) }
 	survives := func(p *process) bool {
-		return isIntact(p) && !w.plan.joins(p.id) && !slices.Contains(victims, p.id) && (d.strikes == 0 || slices.Contains(w.voters(), p.marker.Node))
+		return isIntact(p) && !w.plan.joins(p.id) && !slices.Contains(victims, p.id) &&
+			(d.strikes == 0 || slices.Contains(w.voters(), p.marker.Node))
 	}
 	return d.strikes < 2 && !d.running && w.allAdmitted() && slices.ContainsFunc(w.operator.staying(), survives) &&
 		!slices.ContainsFunc(victims, func(machine node.NodeID) bool { return !isIntact(w.machine(machine)) })

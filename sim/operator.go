@@ -47,7 +47,8 @@ func (o *operator) staying() []*process {
 // keepsTooFew reports whether the operator has asked for fewer nodes than the replication factor. A removal that the controller has
 // already requested may follow an undrain.
 func (o *operator) keepsTooFew() bool {
-	return len(slices.DeleteFunc(o.staying(), (*process).hasLostData)) < o.world.plan.cluster.placement.replicas || o.world.Now() < o.tooFewUntil
+	return len(slices.DeleteFunc(o.staying(), (*process).hasLostData)) < o.world.plan.cluster.placement.replicas ||
+		o.world.Now() < o.tooFewUntil
 }
 
 // spare is a node that can still be added; 0 if there is none.

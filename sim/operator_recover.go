@@ -93,7 +93,8 @@ func (w *World) unlessRecovered(plan *recovery.Plan, survivors []node.NodeID) st
 			return fmt.Sprintf("the node registry does not list node %d as lost", id)
 		}
 		for _, p := range w.sound() {
-			if slices.Contains(survivors, p.marker.Node) && !slices.Contains(plan.Lost, p.marker.Node) && !slices.Contains(p.daemon.Peers.Lost(), id) {
+			if slices.Contains(survivors, p.marker.Node) && !slices.Contains(plan.Lost, p.marker.Node) &&
+				!slices.Contains(p.daemon.Peers.Lost(), id) {
 				return fmt.Sprintf("node %d has not fenced node %d", p.id, id)
 			}
 		}
