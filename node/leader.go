@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 )
 
@@ -149,6 +150,37 @@ func (r *Replica) transferLeadershipTo(to NodeID) {
 	r.raft.TransferLeader(uint64(r.members.ID(to)))
 }
 
+// receiveTimeoutNow campaigns at the leader's request, or declines. Raft has no response for that, and the leader would propose nothing for
+// an election timeout. The replica therefore sends a heartbeat response with Reject set, which releases up to 0.3.0 take for a plain one.
+func (r *Replica) receiveTimeoutNow(m *raftpb.Message) {
+	switch {
+	case !r.clock.mayCampaign(r):
+		r.probe(ProbeLeadershipDeclinedClock)
+	case r.shutdown.requested:
+		r.probe(ProbeLeadershipDeclinedShutdown)
+	case !r.checksums.diverged:
+		r.step(m) // raft declines too, for example until a membership change is applied
+	}
+	if r.raft.BasicStatus().GetTerm() == m.GetTerm() { // a campaign would have begun the next term
+		r.wake()
+		r.sendRaft(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: m.To, To: m.From, Term: m.Term, Reject: new(true)})
+	}
+}
+
+// receiveDecline ends a leadership transfer that its target has declined. That voter gets no other offer for an election timeout, because
+// each transfer postpones raft's quorum check.
+func (r *Replica) receiveDecline(m *raftpb.Message) {
+	if s := r.raft.BasicStatus(); s.GetTerm() != m.GetTerm() || s.LeadTransferee != m.GetFrom() {
+		return
+	}
+	r.peer(MemberID(m.GetFrom()).Node()).eligibleAt = r.clock.ticks + uint64(r.cfg.ElectionTicks)
+	if !r.mustNotLead() {
+		r.raft.TransferLeader(uint64(r.member)) // aborts the transfer
+	} else if to := r.successor(); to != 0 { // new entries would keep the followers from electing another leader
+		r.transferLeadershipTo(to)
+	}
+}
+
 // Drain sets whether this node avoids leadership. A drained node still leads if no other voter can. Drain may be called between Advances.
 func (r *Replica) Drain(drained bool) { r.drained = drained }
 
@@ -191,9 +223,9 @@ func (r *Replica) successor() (found NodeID) {
 	return found
 }
 
-// canLead reports whether a voter is live, has nearly caught up, and has a clock within MaxSkew of the median.
+// canLead reports whether a voter is live, has nearly caught up, has a clock within MaxSkew of the median, and has not just declined.
 func (r *Replica) canLead(p NodeID) bool {
-	return r.caughtUp(p) && r.clockNear(p) && !r.env.Clocks.Clock(p).exited
+	return r.caughtUp(p) && r.clockNear(p) && !r.env.Clocks.Clock(p).exited && r.clock.ticks >= r.peer(p).eligibleAt
 }
 
 // caughtUp reports whether a member is live and has nearly the whole log. It does not use raft's RecentActive, which is not maintained

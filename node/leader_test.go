@@ -119,3 +119,41 @@ func TestElectionTieAvoidsSplitVote(t *testing.T) {
 		t.Errorf("node 2 has term %d and leads: %t; want it to lead term %d", s.Term, s.Leading, term+1)
 	}
 }
+
+func TestLeaderServesAfterDeclinedTransfer(t *testing.T) {
+	for reason, prepare := range map[string]func(*Replica){
+		"shutdown":     func(r *Replica) { r.PrepareStop(func() {}) },
+		"clock":        func(r *Replica) { r.env.Clock = fastClock{r.env.Clock} },
+		"divergence":   func(r *Replica) { r.checksums.diverged = true },
+		"own pre-vote": func(r *Replica) { _ = r.raft.Campaign() },
+	} {
+		t.Run(reason, func(t *testing.T) {
+			w := newWorld(t, 3)
+			leader := w.leader()
+			prepare(w.replicas[1])
+			leader.transferLeadershipTo(2)
+			w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
+			if w.leader() != leader {
+				t.Error("node 2 has accepted")
+			}
+		})
+	}
+}
+
+func TestDepartingLeaderTriesNextVoterAfterDecline(t *testing.T) {
+	for reason, depart := range map[string]func(*Replica){
+		"shutdown":   func(r *Replica) { r.PrepareStop(func() {}) },
+		"divergence": func(r *Replica) { r.checksums.diverged = true },
+	} {
+		t.Run(reason, func(t *testing.T) {
+			w := newWorld(t, 3)
+			leader := w.leader()
+			w.replicas[1].PrepareStop(func() {})
+			depart(leader)
+			leader.transferLeadershipTo(2)
+			if w.run(2 * leader.cfg.Tick); !w.replicas[2].Status().Leading {
+				t.Error("node 3 does not lead")
+			}
+		})
+	}
+}

@@ -27,7 +27,7 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 		r.probe(ProbeDuplicateAppendSuppressed)
 		return
 	}
-	if m.GetType() == raftpb.MsgHeartbeatResp && (r.ignoresLeader() || r.isRemoved()) {
+	if m.GetType() == raftpb.MsgHeartbeatResp && !m.GetReject() && (r.ignoresLeader() || r.isRemoved()) {
 		return // a response would make the leader resend entries or the removal notice
 	}
 	if m.GetType() == raftpb.MsgPreVote {
@@ -101,8 +101,7 @@ func decodeRaft(body []byte) (l incarnations, m *raftpb.Message, err error) {
 	return l, m, proto.Unmarshal(rest, m)
 }
 
-// receiveRaft validates a peer's raft message and steps it. Snapshots arrive through receiveChunk instead. The replica declines a
-// leadership transfer if its clock is unverified or skewed, its node is shutting down, or it has diverged.
+// receiveRaft validates a peer's raft message and steps it. Snapshots arrive through receiveChunk instead.
 func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	l, m, err := decodeRaft(body)
 	if err != nil {
@@ -128,14 +127,6 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		return fmt.Errorf("raft message of type %v", m.GetType())
 	case r.members.IsEmpty() && (m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote):
 		return fmt.Errorf("vote requested before this node has joined the shard")
-	case m.GetType() == raftpb.MsgTimeoutNow && !r.clock.mayCampaign(r):
-		r.probe(ProbeLeadershipDeclinedClock)
-		return nil
-	case m.GetType() == raftpb.MsgTimeoutNow && r.shutdown.requested:
-		r.probe(ProbeLeadershipDeclinedShutdown)
-		return nil
-	case m.GetType() == raftpb.MsgTimeoutNow && r.checksums.diverged:
-		return nil
 	case !r.incarnationsMatch(from, l.from, l.to):
 		r.probe(ProbeStaleIncarnationMessage)
 		return nil
@@ -160,7 +151,14 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		_ = r.raft.Campaign() // the rival may have ignored the first pre-vote, while it still had a leader
 		return nil
 	}
-	r.step(m)
+	switch {
+	case m.GetType() == raftpb.MsgTimeoutNow:
+		r.receiveTimeoutNow(m)
+	case m.GetType() == raftpb.MsgHeartbeatResp && m.GetReject():
+		r.receiveDecline(m)
+	default:
+		r.step(m)
+	}
 	r.noteIncoming(m)
 	return nil
 }
@@ -198,6 +196,7 @@ type peerState struct {
 	member      MemberID      // the peer's highest known member id
 	acked       peerAck       // what the peer has acknowledged under that member id
 	pinged      uint64        // the tick of the last ping that requested the peer's startState
+	eligibleAt  uint64        // the tick from which the peer may be offered leadership again, after it has declined
 	lastAppend  sentAppend
 	full        bool // the peer's latest heartbeat response reported a full disk
 }
