@@ -146,3 +146,18 @@ func TestCrashingLeaderWaitsLongerEachTime(t *testing.T) {
 		s.Until(s.Now()+time.Second, nil)
 	}
 }
+
+// Round trips to a stalling node are long only for its peers, so they must not conclude that their own network is slow.
+func TestStallingPeersDoNotMakeANodeSlow(t *testing.T) {
+	for _, nodes := range []int{2, 3} {
+		for i, slow := range []slowness{stalls(800, 1000), stalls(3000, 6000), stalls(200, 400), stalls(80, 100)} {
+			s := newBalancedScenario(t, nodes)
+			for _, p := range s.processes[1:] {
+				slow(s, p)
+			}
+			if healthy := s.processes[0].daemon.Fitness; s.Until(s.Now()+time.Minute, func() bool { return healthy.IsSlow(1) }) {
+				t.Errorf("%d nodes, pattern %d: the slow nodes are %v", nodes, i, healthy.SlowNodes())
+			}
+		}
+	}
+}

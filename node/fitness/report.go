@@ -42,10 +42,14 @@ type reading struct {
 type readings [resources]reading
 
 // lagsBehind reports whether a resource is much slower than a peer's, and load does not explain that. A busy process delays every
-// measurement.
+// measurement, and a peer's stalls delay the round trips to it.
 func (own *readings) lagsBehind(peer *readings, r Resource) bool {
 	busier := func(r Resource) bool { return own[r].load > max(thresholds[r].light, peer[r].load+peer[r].load/4) }
-	return own[r].delay > slowFactor*peer[r].delay+thresholds[r].margin && !busier(r) && !busier(Process)
+	usual := peer[r].delay
+	if r == Network {
+		usual = max(usual, peer[Process].delay)
+	}
+	return own[r].delay > slowFactor*usual+thresholds[r].margin && !busier(r) && !busier(Process)
 }
 
 // Report is what a node tells its peers about itself.
