@@ -20,6 +20,9 @@ import (
 type Search struct {
 	// Listen is the minimum, in which a cluster that knows this node's address can contact it.
 	Listen time.Duration
+	// Alone replaces Listen for a sole bootstrap member, whose cluster has no other member to contact. It outlasts the pause between two
+	// dials, up to 1.5 s, because a peer does not probe if it runs a release up to 0.3.0 or learned the address after it joined.
+	Alone time.Duration
 	// Absent applies if --join has further addresses. Their nodes may be restarting, and a load balancer may choose a new node at first.
 	Absent time.Duration
 	// Silent applies while one of those addresses neither replies nor refuses the connection.
@@ -28,7 +31,7 @@ type Search struct {
 
 // DefaultSearch returns the limits of the server.
 func DefaultSearch() Search {
-	return Search{Listen: discoverEvery + 200*time.Millisecond, Absent: 3 * time.Second, Silent: 15 * time.Second}
+	return Search{Listen: discoverEvery + 200*time.Millisecond, Alone: 2 * time.Second, Absent: 3 * time.Second, Silent: 15 * time.Second}
 }
 
 const (
@@ -95,6 +98,7 @@ func (d *Daemon) runBootstrap(ctx context.Context) {
 
 // search returns when this node has found an existing cluster, or has looked for long enough.
 func (d *Daemon) search(ctx context.Context) {
+	d.cfg.Logger.Info("this node has no data; looking for an existing cluster")
 	ctx, end := d.rt.WithCancel(ctx)
 	defer end(nil)
 	d.rt.Go(func() {
@@ -105,7 +109,11 @@ func (d *Daemon) search(ctx context.Context) {
 				probing.Go(func() { d.searchAt(ctx, address) })
 			}
 		}
-		_ = task.Sleep(ctx, d.rt, d.cfg.Search.Listen)
+		listen := d.cfg.Search.Listen
+		if len(d.Marker.BootstrapMembers) == 1 {
+			listen = d.cfg.Search.Alone
+		}
+		_ = task.Sleep(ctx, d.rt, listen)
 		probing.Wait()
 	})
 	for ctx.Err() == nil && d.Peers.Existing() == nil {

@@ -99,6 +99,9 @@ func New(cfg Config) *Daemon {
 			return peers.Hello{}, errors.ErrUnsupported
 		}
 	}
+	if cfg.CPUTime == nil {
+		cfg.CPUTime = func() time.Duration { return 0 }
+	}
 	if cfg.AnswerProbes == nil {
 		cfg.AnswerProbes = func(func(peers.Hello) peers.Hello) func() { return func() {} }
 	}
@@ -108,7 +111,8 @@ func New(cfg Config) *Daemon {
 	return d
 }
 
-// OpenPeers starts the node's next incarnation, and waits until that is durable. A sole bootstrap member also looks for its cluster.
+// OpenPeers starts the node's next incarnation, and waits until that is durable. A sole bootstrap member also looks for its cluster;
+// [Daemon.Stop] cancels that.
 func (d *Daemon) OpenPeers(disk Disk) (err error) {
 	d.disk = disk
 	d.Peers, err = peers.Open(context.Background(), peers.Config{
@@ -116,7 +120,7 @@ func (d *Daemon) OpenPeers(disk Disk) (err error) {
 			Node: d.Marker.Node, Peers: d.Marker.BootstrapMembers, Join: d.Marker.Joined(), Address: d.cfg.Address, Fail: d.cfg.Fail,
 		},
 		Cluster: d.Marker.Cluster, Hints: d.cfg.Peers, Recorded: d.Marker.Peers, Runtime: d.rt, Log: disk.Log,
-		Provisional: d.Marker.Provisional, OnOtherCluster: d.logOtherCluster,
+		Provisional: d.Marker.Provisional || d.Marker.Existing != nil, OnOtherCluster: d.logOtherCluster,
 	})
 	if err != nil {
 		return err

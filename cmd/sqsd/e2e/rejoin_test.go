@@ -96,7 +96,7 @@ func TestANodeAloneBecomesTheFirstOneOfACluster(t *testing.T) {
 	}
 }
 
-// A cluster grew from node 1, which loses its disk and is started as it was at first. It finds the others, and rejoins.
+// A cluster grew from node 1, which loses its disk and is started as it was at first. The others find it, and it rejoins.
 func TestARebuiltSoleBootstrapMemberRejoins(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
@@ -106,7 +106,7 @@ func TestARebuiltSoleBootstrapMemberRejoins(t *testing.T) {
 	m.waitMembers(t, 3, 1, 1, 2, 3) // who leads may know it alone at first
 	first.end(t, os.Kill)
 	must(t, os.RemoveAll(m.Dirs[0]))
-	startChild(t, m.BootstrapArgs(1, 1, "--shards", "1", "--join", m.Peers[1])...)
+	startChild(t, m.BootstrapArgs(1, 1, "--shards", "1")...)
 	m.waitMembers(t, 3, 1, 2, 3, 4)
 	waitGone(t, filepath.Join(m.Dirs[0], "set-aside"))
 	others[0].end(t, os.Kill)

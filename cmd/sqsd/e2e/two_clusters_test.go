@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"net"
 	"os"
 	"strings"
 	"testing"
@@ -29,5 +30,17 @@ func TestTwoClustersReportEachOther(t *testing.T) {
 	}
 	if got := bodies(receive(t, second.client(), url, 1)); got != "kept" {
 		t.Errorf("the second cluster delivers %q", got)
+	}
+}
+
+func TestSignalDuringSearchBootstrapsNothing(t *testing.T) {
+	skipIfShort(t)
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer silent.Close()
+	n := launch(t, newMembership(t, 1).BootstrapArgs(1, 1, "--join", silent.Addr().String())...)
+	n.waitLog(t, "looking for an existing cluster")
+	if n.wantStop(t); n.says("bootstrapping a new one") {
+		t.Error(n.stderr)
 	}
 }

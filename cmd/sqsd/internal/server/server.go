@@ -174,7 +174,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	if err != nil {
 		return v.explain(err)
 	}
-	if err := v.useStores(v.openReplicas); err != nil {
+	if err := v.useStores(func() error { return v.openReplicas(ctx) }); err != nil {
 		v.disk.Close() // may fail for the same reason
 		return v.explain(err)
 	}
@@ -182,9 +182,14 @@ func (v *Server) openData(ctx context.Context) (err error) {
 }
 
 // openReplicas opens the replicas and what connects them with those of other nodes.
-func (v *Server) openReplicas() error {
+func (v *Server) openReplicas(ctx context.Context) error {
 	d := v.daemon
-	if err := d.OpenPeers(storage{v.disk, v.space}); err != nil {
+	detach := context.AfterFunc(ctx, d.Stop)
+	err := d.OpenPeers(storage{v.disk, v.space})
+	if !detach() {
+		return ctx.Err()
+	}
+	if err != nil {
 		return err
 	}
 	v.peers = v.newTransport()
