@@ -60,6 +60,7 @@ type restorer struct {
 
 	sends   *queue.RememberCommand // buffered deduplication IDs of one queue or topic, or nil
 	streams uint32                 // the number of streams so far
+	known   bool                   // an import of the backup has begun
 	legacy  []uint64               // see readLegacyProgress
 	window  window
 	sending *task.Group // sends the previous window
@@ -95,6 +96,9 @@ func (r *restorer) begin(h Header) error {
 	if h.Account != ns.Account || h.Region != ns.Region {
 		r.warn("the backup is from account %s in %s: queue and topic ARNs in attributes change to %s in %s, but principals and messages do not",
 			h.Account, h.Region, ns.Account, ns.Region)
+	}
+	if err := r.announce(); err != nil {
+		return err
 	}
 	return r.readLegacyProgress()
 }
@@ -168,7 +172,11 @@ func (r *restorer) completeShards() (complete []node.ShardID) {
 // lackOf returns why the backup does not have the data of a shard, or "".
 func (r *restorer) lackOf(shard node.ShardID) string {
 	h, source := &r.header, shard
-	isMissing := func(m MissingShard) bool { return m.Shard == source }
+	lacksQueue := func(name string) bool { // a split may have moved it here since
+		q := r.byName[name]
+		return (q == nil || !q.listed) && node.OwnerOf(name, r.Shards, len(r.shards)) == shard
+	}
+	isMissing := func(m MissingShard) bool { return m.Shard == source || slices.ContainsFunc(m.Queues, lacksQueue) }
 	for int(source) >= max(h.Shards, r.Shards) && !slices.ContainsFunc(r.missing, isMissing) { // a later split may have added the shard
 		source = node.ParentOf(source, r.Shards)
 	}

@@ -84,6 +84,19 @@ func (r *restorer) route(key string) (shards []node.ShardID) {
 // mayWait reports whether a waiting shard is on the route of a queue or topic.
 func (r *restorer) mayWait(key string) bool { return slices.ContainsFunc(r.route(key), r.waits) }
 
+// wasRecovered reports whether a recovery may have lost the messages that were leaving a queue or topic.
+func (r *restorer) wasRecovered(key string) bool {
+	return slices.ContainsFunc(r.route(key), func(shard node.ShardID) bool { return r.shards[shard].Epoch > 0 })
+}
+
+// lineage returns a shard and those that it was split from, ending with an initial one.
+func (r *restorer) lineage(shard node.ShardID) (shards []node.ShardID) {
+	for ; int(shard) >= r.Shards; shard = node.ParentOf(shard, r.Shards) {
+		shards = append(shards, shard)
+	}
+	return append(shards, shard)
+}
+
 // supports reports whether the cluster's format has a request. A shard that a split adds is upgraded before it accepts queues.
 func (r *restorer) supports(req wire.Request) bool {
 	return r.shards[node.ShardOf(req.Resource().Key(), r.Shards)].Format >= node.Format(queue.MinFormat(req))

@@ -24,6 +24,7 @@ type testCluster struct {
 	now      time.Time
 	keys     Keys
 	calls    int
+	accepts  int
 	fails    func(call int) bool // the response to a call is lost; may be nil
 }
 
@@ -72,6 +73,9 @@ func (c *testCluster) doIn(_ context.Context, shard node.ShardID, req wire.Reque
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	res := c.apply(shard, req)
+	if _, ok := req.(*queue.AcceptCommand); ok {
+		c.accepts++
+	}
 	if c.calls++; c.fails != nil && c.fails(c.calls) {
 		return nil, wire.Errorf(wire.InternalFailure, "The response is lost.")
 	}

@@ -70,7 +70,7 @@ func (r *restorer) add(a *queue.BackupMessage) error {
 			return err
 		}
 	}
-	if q.survived || !q.selected && !q.current.exists() {
+	if q.survived && (a.From == "" || !r.wasRecovered(a.From)) || !q.selected && !q.current.exists() {
 		s.length++
 		return nil
 	}
@@ -117,8 +117,10 @@ func (r *restorer) flush() {
 		return
 	}
 	r.sending.Go(func() {
-		if err := forEach(r.Runtime, w.queues, func(q *target) error {
-			err := r.open(q, stored[q]) // even if it is empty: it tells a later import whose messages the queue holds
+		if err := forEach(r.Runtime, w.queues, func(q *target) (err error) {
+			if q.waits && !q.survived {
+				err = r.open(q, stored[q]) // even if it is empty: it tells a later import whose messages the queue holds
+			}
 			for _, b := range w.batches[q] {
 				if err == nil {
 					err = r.send(q, b)

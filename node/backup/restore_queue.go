@@ -33,6 +33,9 @@ type target struct {
 	unlinked   error  // why the redrive policy is omitted
 }
 
+// isRestored reports whether the queue gets its definition and its stored messages. Others get at most messages that were on their way.
+func (q *target) isRestored() bool { return q.selected && !q.survived }
+
 // queueState is a queue as the cluster has it.
 type queueState struct {
 	shard      node.ShardID // serves the name
@@ -57,7 +60,7 @@ var defaultRetention = number(wire.DefaultAttributes(false), wire.AttrMessageRet
 // retention returns the queue's retention period after the import.
 func (q *target) retention() time.Duration {
 	seconds := number(q.current.attributes, wire.AttrMessageRetentionPeriod)
-	if q.selected {
+	if q.isRestored() {
 		seconds = cmp.Or(number(q.Attributes, wire.AttrMessageRetentionPeriod), seconds)
 	}
 	return time.Duration(cmp.Or(seconds, defaultRetention)) * time.Second
@@ -99,17 +102,29 @@ func (r *restorer) locate(q *target) (err error) {
 	route := r.route(q.Name)
 	q.located = true
 	q.waits = slices.ContainsFunc(route, func(shard node.ShardID) bool { return shard <= q.current.shard && r.waits(shard) })
-	if !q.waits {
+	switch hasMoved := q.current.shard != route[0]; {
+	case !q.waits:
 		q.survived = q.current.exists() && r.mayWait(q.Name)
-	} else if q.current.messages() > 0 {
-		next, err := r.fill(r.session(q.streams[0], ""), q.current.shard, probed)
-		if err != nil || next >= begun {
-			return err
-		}
-		q.survived = q.current.shard != route[0]
-		q.mixed = !q.survived
+	case q.current.messages() > 0:
+		return r.identifyMessages(q, hasMoved)
+	case hasMoved:
+		_, err = r.start(r.claimSession(q), q.current.shard)
 	}
-	return nil
+	return err
+}
+
+// identifyMessages finds out whether the messages in a waiting queue are from this backup, are from another, or have survived.
+func (r *restorer) identifyMessages(q *target, hasMoved bool) error {
+	next, err := r.fill(r.session(q.streams[0], ""), q.current.shard, probed)
+	if err != nil || next >= begun {
+		return err
+	}
+	if hasMoved {
+		next, err = r.fill(r.claimSession(q), q.current.shard, probed)
+		q.survived = next < begun
+	}
+	q.mixed = !q.survived
+	return err
 }
 
 func (r *restorer) defineQueues(all []*target) error {
@@ -121,7 +136,7 @@ func (r *restorer) defineQueues(all []*target) error {
 
 // defineQueue creates a queue, or gives an existing one the backup's attributes and tags.
 func (r *restorer) defineQueue(q *target) error {
-	if !q.selected || q.survived || !q.listed && q.current.exists() {
+	if !q.isRestored() || !q.listed && q.current.exists() {
 		return nil
 	}
 	attributes, ref := slices.Clone(q.Attributes), wire.QueueRef{QueueURL: q.Name, Name: q.Name}
@@ -192,7 +207,7 @@ func (r *restorer) finishQueue(q *target) error {
 	for before := -1; q.counts.Messages > 0; before = q.counts.Stored {
 		now, err := r.readQueue(q.Name)
 		if q.counts.Stored = now.messages(); err != nil || q.counts.Stored >= expected || q.counts.Stored <= before ||
-			now.shard == q.streams[0].shard {
+			!slices.ContainsFunc(q.streams, func(s *stream) bool { return s.session != 0 && s.shard != now.shard }) {
 			return err
 		}
 		_ = task.Sleep(r.ctx, r.Runtime, forwardPause) // the next read reports a cancellation

@@ -60,7 +60,7 @@ func (r *restorer) problem(format string, args ...any) {
 func (r *restorer) tally() {
 	report := &r.report
 	for _, q := range r.queues {
-		if q.located && q.selected && !q.survived {
+		if q.located && q.isRestored() {
 			report.Queues++
 		}
 		if report.Add(q.counts); q.counts != (Counts{Stored: q.counts.Stored}) {
@@ -85,7 +85,7 @@ func (r *restorer) reviewQueue(q *target) {
 	}
 	switch held := q.current.messages(); {
 	case q.survived:
-		r.warn("queue %s is left as it is: a split was moving it, so it survived in another shard", q.Name)
+		r.warn("queue %s keeps its messages and attributes: a split was moving it, so it survived in another shard", q.Name)
 	case q.deferred > 0:
 		r.warn("queue %s still waits: import its shard from this file too, which has %d messages on their way to it", q.Name, q.deferred)
 	case q.counts.Messages == 0:

@@ -15,7 +15,7 @@ import (
 // those that it has. A selection takes a stream whole or not at all, so the numbers do not depend on it.
 type stream struct {
 	source string // see queue.BackupMessage.From
-	index  uint32 // among the streams of the backup
+	index  uint32 // among the streams of the backup, from 1
 	length uint64 // the number of the next message that is read
 
 	session uint32       // the source route of its transfers; 0 until the stream is open
@@ -35,8 +35,9 @@ func (r *restorer) stream(q *target, source string) *stream {
 	if i := slices.IndexFunc(q.streams, func(s *stream) bool { return s.source == source }); i >= 0 {
 		return q.streams[i]
 	}
+	r.streams++
 	s := &stream{source: source, index: r.streams, length: begun}
-	q.streams, r.streams = append(q.streams, s), r.streams+1
+	q.streams = append(q.streams, s)
 	return s
 }
 
@@ -49,26 +50,62 @@ func (r *restorer) session(s *stream, again string) uint32 {
 
 // open chooses the shard for a stream, and reads its progress there.
 //
-// A stream normally goes to its queue's first shard, which forwards it, so that a split cannot separate it from its progress. A queue that
-// waits gets it directly, because all messages must have arrived before it serves. No client can have removed any, so Again does not apply.
+// A stream normally goes to its queue's first shard, which forwards it, so that a split cannot separate it from its progress. It goes
+// directly if its queue or its source waits, because it must have arrived before they serve. No client can have removed a message from a
+// queue that waits, so Again does not apply to it.
 func (r *restorer) open(q *target, s *stream) (err error) {
 	if s.session != 0 {
 		return nil
 	}
 	if s.session, s.shard = r.session(s, r.selection.Again), q.current.shard; q.waits {
 		s.session = r.session(s, "")
+	} else if q.isRestored() {
+		s.shard = node.ShardOf(q.Name, r.Shards)
 	}
-	for ; !q.waits && int(s.shard) >= r.Shards; s.shard = node.ParentOf(s.shard, r.Shards) { // it may have waited during an earlier import
-		if s.next, err = r.fill(s.session, s.shard, probed); err != nil || s.next >= begun {
+	if r.selection.DryRun && !r.known {
+		return nil
+	}
+	for _, at := range r.lineage(q.current.shard) {
+		if q.waits || at == s.shard {
+			continue
+		}
+		if next, err := r.fill(s.session, at, probed); err != nil || next >= begun { // an earlier import has chosen differently
+			s.shard, s.next = at, next
 			return err
 		}
 	}
-	until := uint64(begun)
-	if r.selection.DryRun {
-		until = probed
-	}
-	s.next, err = r.fill(s.session, s.shard, until)
+	s.next, err = r.start(s.session, s.shard)
 	return err
+}
+
+// start begins a session, except in a dry run, and returns its progress.
+func (r *restorer) start(session uint32, shard node.ShardID) (next uint64, err error) {
+	if r.selection.DryRun {
+		return r.fill(session, shard, probed)
+	}
+	return r.fill(session, shard, begun)
+}
+
+// announce starts a session that stands for the whole backup. Shards keep every session that they are asked about, so a dry run asks about
+// the streams only if an import has begun this one.
+func (r *restorer) announce() error {
+	session, progress := r.session(&stream{}, ""), make([]uint64, r.Shards)
+	err := forEach(r.Runtime, r.shards[:r.Shards], func(s node.Status) (err error) {
+		progress[s.Shard], err = r.start(session, s.Shard)
+		return err
+	})
+	r.known = slices.Max(progress) >= begun
+	return err
+}
+
+// claimSession returns the session that an import of any backup begins when it finds a waiting queue empty during a split. Later imports
+// can then tell its messages from those of a queue that has survived.
+func (r *restorer) claimSession(q *target) uint32 {
+	id := fnv.New32a()
+	for _, shard := range r.route(q.Name) {
+		fmt.Fprintf(id, "%q %d", q.Name, r.shards[shard].Epoch)
+	}
+	return uint32(queue.ImportRoute(id.Sum32()))
 }
 
 // markRestored completes the sessions that the same command would use once no shard waits, so that repeating it then duplicates nothing.

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"reflect"
@@ -12,7 +11,6 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/cluster"
-	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -127,6 +125,17 @@ func TestDryRunPredictsTheImport(t *testing.T) {
 	}
 }
 
+// A shard keeps each session forever, and operators may check every scheduled backup.
+func TestDryRunOpensNoSessionForEachQueue(t *testing.T) {
+	source, c := newTestCluster(t, 2), newTestCluster(t, 2)
+	for i := range 20 {
+		source.fill(fmt.Sprint("queue", i), 1)
+	}
+	if c.restore(source.backup(whole, 0, 1), Selection{DryRun: true}); c.accepts > initialShards {
+		t.Errorf("it logged %d commands", c.accepts)
+	}
+}
+
 func TestExpiredMessagesAreNotNew(t *testing.T) {
 	source := newTestCluster(t, 2)
 	source.now = source.now.Add(-time.Hour)
@@ -180,38 +189,5 @@ func TestFIFOTopicContinuesAfterARestore(t *testing.T) {
 	c.restore(source.backup(whole, 0, 1), Selection{})
 	if next, duplicate := c.publish("b"), c.publish("a"); duplicate != original || next.SequenceNumber <= original.SequenceNumber {
 		t.Errorf("after %+v: the next message is %+v, and a duplicate %+v", original, next, duplicate)
-	}
-}
-
-// splitShards returns a cluster before a split, and one in which the split has moved one of two queues to shard 2.
-func splitShards(t *testing.T) (before, during *testCluster) {
-	before, during = newTestCluster(t, 2), newTestCluster(t, 3)
-	before.fill(nameIn(2, "moved%d"), 5)
-	before.fill(nameIn(2, "staying%d"), 7)
-	during.fill(nameIn(2, "staying%d"), 7)
-	during.apply(0, &queue.SplitCommand{Shards: 3, Migrate: true})
-	during.fill(nameIn(2, "moved%d"), 5)
-	return before, during
-}
-
-func TestImportSkipsQueuesThatSurvivedASplit(t *testing.T) {
-	for lost, want := range map[node.ShardID]int{0: 7, 2: 5} {
-		before, c := splitShards(t)
-		c.open(lost)
-		c.apply(lost, &queue.SplitCommand{Shards: 3, Migrate: true})
-		c.apply(lost, &queue.RecoverCommand{Empty: true})
-		file, s := before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}}
-		got, again := c.restore(file, s), c.restore(file, Selection{})
-		if got.Messages != want || got.Stored != 12 || len(got.Waiting) > 0 || again.Messages > 0 {
-			t.Errorf("shard %d lost: got %+v and then %+v, want %d new messages", lost, got, again, want)
-		}
-	}
-}
-
-func TestExportSkipsTheStaleCopyOfAMovedQueue(t *testing.T) {
-	before, c := splitShards(t)
-	c.machines[0] = before.machines[0]
-	if got, err := Read(bytes.NewReader(c.backup(whole, 0, 1, 2)), Visitor{}); err != nil || got.Messages != 12 {
-		t.Errorf("got %+v, %v, want 12 messages", got, err)
 	}
 }

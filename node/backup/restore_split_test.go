@@ -1,0 +1,99 @@
+package backup
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+var moved, staying = nameIn(2, "moved%d"), nameIn(2, "staying%d")
+
+// splitShards returns a cluster before a split, and one in which the split has moved one of two queues to shard 2.
+func splitShards(t *testing.T) (before, during *testCluster) {
+	before, during = newTestCluster(t, 2), newTestCluster(t, 3)
+	before.fill(moved, 5)
+	before.fill(staying, 7)
+	during.fill(staying, 7)
+	during.apply(0, &queue.SplitCommand{Shards: 3, Migrate: true})
+	during.fill(moved, 5)
+	return before, during
+}
+
+// loseDuringSplit restarts a shard of splitShards empty.
+func (c *testCluster) loseDuringSplit(shard node.ShardID) {
+	c.open(shard)
+	c.apply(shard, &queue.SplitCommand{Shards: 3, Migrate: true})
+	c.apply(shard, &queue.RecoverCommand{Empty: true})
+}
+
+func TestImportSkipsQueuesThatSurvivedASplit(t *testing.T) {
+	for lost, want := range map[node.ShardID]int{0: 7, 2: 5} {
+		before, c := splitShards(t)
+		c.loseDuringSplit(lost)
+		file, s := before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}}
+		got, again := c.restore(file, s), c.restore(file, Selection{})
+		if got.Messages != want || got.Stored != 12 || len(got.Waiting) > 0 || again.Messages > 0 {
+			t.Errorf("shard %d lost: got %+v and then %+v, want %d new messages", lost, got, again, want)
+		}
+	}
+}
+
+func TestExportSkipsTheStaleCopyOfAMovedQueue(t *testing.T) {
+	before, c := splitShards(t)
+	c.machines[0] = before.machines[0]
+	if got, err := Read(bytes.NewReader(c.backup(whole, 0, 1, 2)), Visitor{}); err != nil || got.Messages != 12 {
+		t.Errorf("got %+v, %v, want 12 messages", got, err)
+	}
+}
+
+// The queue has survived in shard 2. Shard 0 is its parent, and shard 1 has no part in the split.
+func TestPendingCopyReachesAMovedQueueBeforeItsTopicResumes(t *testing.T) {
+	for _, lost := range allLost {
+		before, _ := splitShards(t)
+		topic := wire.TopicRef{Name: nameIn(lost, "~topic%d")}
+		before.do(&wire.CreateTopicRequest{Name: topic.Name})
+		before.do(&wire.SubscribeRequest{TopicRef: topic, Protocol: "sqs", Endpoint: wire.QueueARN("r", wire.DefaultAccount, moved)})
+		var e wire.PublishEntry
+		e.MessageBody = "pending"
+		before.do(&wire.PublishRequest{TopicRef: topic, Entries: []wire.PublishEntry{e}})
+		file, s := before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}}
+		for failing, err := 1, errIncomplete; err != nil; failing++ {
+			_, c := splitShards(t)
+			c.loseDuringSplit(lost)
+			c.calls, c.fails = 0, func(call int) bool { return call == failing }
+			_, err = c.tryRestore(file, s)
+			c.fails = nil
+			c.restore(file, s)
+			got := c.content(2)
+			if strings.Count(got, "pending") != 1 || strings.Count(got, `"queue":"`+moved) != 6 || c.machines[0].Transfers() > 0 {
+				t.Fatalf("shard %d lost, failing at call %d: shard 2 has %.1500s", lost, failing, got)
+			}
+		}
+	}
+}
+
+func TestHalfRestoredQueueIsNotASurvivorOfASplit(t *testing.T) {
+	for lost, name := range map[node.ShardID]string{0: staying, 2: moved} {
+		before, c := splitShards(t)
+		c.loseDuringSplit(lost)
+		c.restore(before.backup(whole, 0, 1), Selection{Queues: []string{name}})
+		plan := c.restore(before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}, DryRun: true})
+		wantNote(t, plan.Problems, name+" waits with")
+	}
+}
+
+func TestBackupLacksTheShardToWhichAMissingQueueHasMoved(t *testing.T) {
+	_, c := splitShards(t)
+	file := c.backup(Options{Extended: true, Origin: Origin{Shards: 3}, Missing: []MissingShard{{Shard: 0, Queues: []string{staying}}}}, 1, 2)
+	c.apply(0, &wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: staying}})
+	c.loseDuringSplit(2)
+	got := c.restore(file, Selection{Shards: []node.ShardID{2}})
+	if wantNote(t, got.Problems, "partial"); !slices.Contains(got.Waiting, 2) {
+		t.Errorf("the shard does not wait: %+v", got)
+	}
+}
