@@ -195,7 +195,7 @@ groups:
           runbook: docs/operations.md#alerts
 
       - alert: SqsdBackupOverdue
-        expr: time() - max(max_over_time(sqsd_last_backup_timestamp_seconds[1d])) > 24 * 3600
+        expr: time() - max by (job) (max_over_time(sqsd_last_backup_timestamp_seconds[1d])) > 24 * 3600
         for: 2h
         labels: {severity: warning}
         annotations:

@@ -83,11 +83,12 @@ tests:
           - {labels: '{alertname="SqsdNobodyReceives"}', value: 1}
           - {labels: '{alertname="SqsdQueuesWithoutMetrics"}', value: 1}
           - {labels: '{alertname="SqsdOverloaded"}', value: 2}
-  # Node a never makes a backup. Node b makes one after an hour, and is lost soon after.
+  # Node a never makes a backup. Node b makes one after an hour, and is lost soon after. Another cluster keeps making them.
   - interval: 1h
     input_series:
       - {series: 'sqsd_last_backup_timestamp_seconds{instance="a"}', values: 0x28}
       - {series: 'sqsd_last_backup_timestamp_seconds{instance="b"}', values: 0 3600}
+      - {series: 'sqsd_last_backup_timestamp_seconds{instance="c", job="other"}', values: 0+3600x28}
     promql_expr_test:
       - expr: count(ALERTS{alertstate="firing", alertname="SqsdBackupOverdue"})
         eval_time: 26h30m

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -47,7 +48,9 @@ func rotating(cmd *cobra.Command) *cobra.Command {
 func deleteBackups(w io.Writer, dir string, files []os.DirEntry) error {
 	for _, file := range files {
 		name := filepath.Join(dir, file.Name())
-		if err := os.Remove(name); err != nil {
+		if err := os.Remove(name); errors.Is(err, os.ErrNotExist) { // another node may share the directory
+			continue
+		} else if err != nil {
 			return fmt.Errorf("the backup is complete, but an older one cannot be deleted: %w", err)
 		}
 		fmt.Fprintln(w, "deleted", name)
