@@ -9,7 +9,9 @@ import (
 
 func TestBackupKeepsTheNewestFiles(t *testing.T) {
 	p, dir := start(t, "--data-dir", shortDir(t)), shortDir(t)
-	for _, name := range []string{"notes.txt", "sqsd-20200101T000000Z.jsonl.gz", "sqsd-20200102T000000Z.jsonl.gz"} {
+	for _, name := range []string{
+		"notes.txt", "sqsd-20200101T000000Z.jsonl.gz", "sqsd-20200102T000000Z.jsonl.gz", "sqsd-29990101T000000Z.jsonl.gz",
+	} {
 		must(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
 	p.waitReady(t)
@@ -17,7 +19,7 @@ func TestBackupKeepsTheNewestFiles(t *testing.T) {
 	p.stop(t)
 	p.wantOutput(t, "backup --keep 1 "+dir, exitFailed) // must delete nothing
 	files, err := os.ReadDir(dir)
-	if err != nil || len(files) != 3 || files[0].Name() != "notes.txt" || files[1].Name() != "sqsd-20200102T000000Z.jsonl.gz" {
+	if err != nil || len(files) != 4 || files[0].Name() != "notes.txt" || files[1].Name() != "sqsd-20200102T000000Z.jsonl.gz" {
 		t.Fatalf("the directory has %v: %v", files, err)
 	}
 	doNow(t, "check", filepath.Join(dir, files[2].Name()))

@@ -38,7 +38,7 @@ func rotating(cmd *cobra.Command) *cobra.Command {
 		}
 		older = slices.DeleteFunc(older, func(e os.DirEntry) bool {
 			_, err := time.Parse(rotatedName, e.Name())
-			return err != nil || e.Name() == name
+			return err != nil || e.Name() >= name // a file from a wrong clock must not displace newer ones
 		})
 		return deleteBackups(cmd.OutOrStdout(), dir, older[:max(0, len(older)+1-*keep)])
 	}
