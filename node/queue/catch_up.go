@@ -8,8 +8,8 @@ import (
 // After an outage, a topic's copies arrive faster than any consumer expects. A size limit must drop neither those late copies nor the
 // ones that follow while the consumer works them off. Late copies therefore bypass the limit, and do not count against later copies.
 
-// lateAfter is the age at which an arriving copy is late. Until then its Publish waits for it, which paces the publisher.
-const lateAfter = second
+// lateAfter is the age at which an arriving copy is late. It is well above the latency and the clock skew of a healthy cluster.
+const lateAfter = second / 4
 
 // catchUp tracks the late copies of a queue.
 type catchUp struct {

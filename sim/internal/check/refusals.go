@@ -48,7 +48,7 @@ func (r *refusals) noteCommitted(e event.Command) {
 func (r *refusals) check(t *queue.Transfer, at wire.Time) {
 	published, known := r.published[t.MessageID()]
 	age := time.Duration(at-published) * time.Millisecond
-	isLate := known && age >= time.Second
+	isLate := known && age >= 250*time.Millisecond
 	wasFull := r.sizes.WasAtLimit(t.Target, time.Duration(at-r.env.Epoch)*time.Millisecond-r.env.ClockError())
 	switch {
 	case t.IsRefused() && !wasFull:
