@@ -122,7 +122,7 @@ func TestExportAfterRecoveryAndCrash(t *testing.T) {
 
 	t.Run("a corrupt sole survivor advises an export", func(t *testing.T) {
 		corruptState(t, m.Dirs[0])
-		startChild(t, m.BootstrapArgs(1, 3)...).waitLog(t, "sqsd export")
+		launch(t, m.BootstrapArgs(1, 3)...).waitLog(t, "sqsd export")
 	})
 }
 
