@@ -79,8 +79,10 @@ func (d *Daemon) ready() error {
 		}
 	}
 	isElecting := func(s node.Status) bool { return host.IsMember(s) && s.Leader == 0 && !d.Members.IsLost(s) }
-	// The only voter of the registry's home has the latest version, and may have no peer left to ask.
-	isInformed := d.Members.IsInformed() || home.Leading && home.Members.IsOnly(d.Marker.Node)
+	// The only voter of the registry's home has the latest version, and may have no peer left to ask. That of another shard stops waiting
+	// for its peers, because no other node can serve the shard.
+	leadsAlone := func(s node.Status) bool { return s.Leading && s.Members.IsOnly(d.Marker.Node) }
+	isInformed := d.Members.IsInformed() || leadsAlone(*home) || d.rt.Elapsed() > informTimeout && slices.ContainsFunc(all, leadsAlone)
 	switch {
 	case d.Members.HasLeft(all): // it still forwards requests until it is stopped
 		return errRemoved
@@ -103,6 +105,8 @@ func (d *Daemon) ready() error {
 }
 
 const (
+	// informTimeout is how long after its start the only voter of a shard waits for a peer's node registry.
+	informTimeout = 3 * time.Second
 	// noticeTimeout is how long load balancers have to notice a shutdown: three health checks at five-second intervals.
 	noticeTimeout = 15 * time.Second
 	// transferTimeout limits leadership transfer at shutdown, which takes a few round trips and syncs.
