@@ -78,7 +78,7 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) r
 		return response{State: done}
 	case q.Desired == stay:
 		return response{State: done, Text: fmt.Sprintf("node %d will receive its share of the replicas", q.Node)}
-	case rec.Is(q.Node, controller.Removed):
+	case rec.Is(q.Node, controller.Removed) && q.Desired != empty: // a replaced node may still be a voter
 		return response{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
 	}
 	r.hear(rec) // so that the view includes the newest shards
