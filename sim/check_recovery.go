@@ -33,7 +33,7 @@ func checkRecoveries(w *World) {
 
 // checkRecovery compares the logs on the simulated disks, and publishes which committed entries the recovery discards.
 func checkRecovery(w *World, survivor *process, shard node.ShardID) {
-	checkQuorumIsLost(w, shard)
+	checkQuorumIsLost(w, survivor, shard)
 	forgetUnknownGroups(w)
 	log := survivor.durableLog(shard)
 	for _, p := range w.cluster() {
@@ -66,8 +66,11 @@ func forgetUnknownGroups(w *World) {
 }
 
 // checkQuorumIsLost checks that the voters of a shard cannot have a quorum.
-func checkQuorumIsLost(w *World, shard node.ShardID) {
+func checkQuorumIsLost(w *World, survivor *process, shard node.ShardID) {
 	voters := w.seen.Members.Of[shard].Voters
+	if known := survivor.status(int(shard)).Members.Voters; len(known) > len(voters) {
+		voters = known // it does not know that a removal is committed, and needs the larger quorum to find out
+	}
 	isLost := func(id node.NodeID) bool { return !w.isCurrent(id) || w.byNode(id).isAbandoned() }
 	if left := slices.DeleteFunc(slices.Clone(voters), isLost); len(left) >= check.Quorum(len(voters)) {
 		engine.Violate(model.Durable, "", "%v was recovered, although its voters %v of %v are not lost", model.Shard(shard), left, voters)
