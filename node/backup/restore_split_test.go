@@ -89,7 +89,8 @@ func TestHalfRestoredQueueIsNotASurvivorOfASplit(t *testing.T) {
 
 func TestBackupLacksTheShardToWhichAMissingQueueHasMoved(t *testing.T) {
 	_, c := splitShards(t)
-	file := c.backup(Options{Extended: true, Origin: Origin{Shards: 3}, Missing: []MissingShard{{Shard: 0, Queues: []string{staying}}}}, 1, 2)
+	missing := []MissingShard{{Shard: 0, Queues: []string{staying}}}
+	file := c.backup(Options{Extended: true, Origin: Origin{Shards: 3}, Missing: missing}, 1, 2)
 	c.apply(0, &wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: staying}})
 	c.loseDuringSplit(2)
 	got := c.restore(file, Selection{Shards: []node.ShardID{2}})
