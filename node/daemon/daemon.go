@@ -47,6 +47,8 @@ type Config struct {
 	// AnswerProbes replies to hellos until stop is called. The node uses it while it waits for other nodes before it has a [Network].
 	AnswerProbes func(reply func(peers.Hello) peers.Hello) (stop func())
 	Logger       *slog.Logger
+	// OnJoinWait, if set, is called within Claim and Rejoin with the reason why the node has no ID yet.
+	OnJoinWait func(why string)
 	// Fail reports a fatal error, possibly more than once. It must not block.
 	Fail func(error)
 }
@@ -101,6 +103,9 @@ func New(cfg Config) *Daemon {
 	}
 	if cfg.CPUTime == nil {
 		cfg.CPUTime = func() time.Duration { return 0 }
+	}
+	if cfg.OnJoinWait == nil {
+		cfg.OnJoinWait = func(string) {}
 	}
 	if cfg.AnswerProbes == nil {
 		cfg.AnswerProbes = func(func(peers.Hello) peers.Hello) func() { return func() {} }

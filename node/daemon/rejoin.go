@@ -70,6 +70,7 @@ func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
 		d.cfg.Logger.Warn("the rejoin needs a running cluster; if no other node is left, stop this one and save its data with sqsd export")
 	}
 	d.health.open.Store(false) // restarting the process would not help, so it stays live
+	d.cfg.OnJoinWait("it cannot continue with its data, and has requested a new ID")
 	d.Stop()
 	m, err := d.join(ctx, d.stored.get().clusterToRejoin(reason))
 	if err != nil {
@@ -130,7 +131,7 @@ func (d *Daemon) join(ctx context.Context, of cluster.ID) (Marker, error) {
 			former = append(former, id)
 		}
 	}
-	got, err := membership.Join(ctx, d.rt, d.cfg.Ask, others, membership.JoinRequest{
+	got, err := membership.Join(ctx, d.rt, membership.ExplainJoin(d.cfg.Ask, d.cfg.OnJoinWait), others, membership.JoinRequest{
 		Address: d.cfg.Address, Cluster: of, Account: d.cfg.Account, Region: d.cfg.Region, Shards: d.cfg.Shards, FormerIDs: former,
 	}, d.cfg.Logger)
 	former = slices.DeleteFunc(former, func(id node.NodeID) bool { return id == got.Node }) // --id may name an ID that was unused

@@ -64,7 +64,7 @@ func TestTheVerdictNamesExactlyWhatIsWrong(t *testing.T) {
 	for want, change := range map[string]func(*cluster){
 		"":               func(c *cluster) { c.replica(1).DroppedAt = ago(2 * RecentDrop) },
 		"dropped-copies": func(c *cluster) { c.replica(1).DroppedAt = ago(time.Minute) },
-		"unreachable":    func(c *cluster) { c.kill(4) },
+		"unreachable":    func(c *cluster) { c.kill(4); c.Node(4).Replicated = false },
 		"disconnected":   func(c *cluster) { c.nodes[2].Reaches = ids{1, 2, 4} },
 		"unverified":     func(c *cluster) { c.nodes[2] = &Node{Partial: true} },
 		"lagging":        func(c *cluster) { c.replica(3).Applied-- },
@@ -97,19 +97,21 @@ func TestTheVerdictNamesExactlyWhatIsWrong(t *testing.T) {
 
 func TestARepairSaysWhatItWaitsFor(t *testing.T) {
 	for want, change := range map[string]func(*cluster){
-		"node 3 is replaced in 9m0s":  func(*cluster) {},
-		"no spare node":               func(c *cluster) { c.kill(4) },
-		"a quorum to copy from":       func(c *cluster) { c.kill(2) },
-		"changes ahead of it":         func(c *cluster) { c.nodes[1].ReplaceAfter = 5 },
-		"to node 4 is in progress":    func(c *cluster) { c.place(ids{1, 2, 3}, 4) },
-		"needs free disk space":       func(c *cluster) { c.place(ids{1, 2, 3}, 4); c.nodes[4].LowDisk = true },
-		"quorum in the control group": func(c *cluster) { c.Control = ids{3} },
-		"are up and support format 3": func(c *cluster) { c.Registry = controller.Registry{} },
+		"grace-period: node 3 is replaced in 9m0s": func(*cluster) {},
+		"spare-node: no spare node":                func(c *cluster) { c.kill(4) },
+		"quorum: a quorum to copy from":            func(c *cluster) { c.kill(2) },
+		"progress: changes ahead of it":            func(c *cluster) { c.nodes[1].ReplaceAfter = 5 },
+		"progress: to node 4 is in progress":       func(c *cluster) { c.place(ids{1, 2, 3}, 4) },
+		"disk-space: needs free disk space":        func(c *cluster) { c.place(ids{1, 2, 3}, 4); c.nodes[4].LowDisk = true },
+		"quorum: in the control group":             func(c *cluster) { c.Control = ids{3} },
+		"registry: are up and support format 3":    func(c *cluster) { c.Registry = controller.Registry{} },
 	} {
 		c := newCluster()
 		change(c)
 		c.kill(3)
-		if got := c.survey().Verdict().Of(RepairWaits); len(got) != 1 || !strings.Contains(got[0].Detail, want) {
+		reason, detail, _ := strings.Cut(want, ": ")
+		got := c.survey().Verdict().Of(RepairWaits)
+		if len(got) != 1 || got[0].WaitsFor != Wait(reason) || !strings.Contains(got[0].Detail, detail) {
 			t.Errorf("got %+v, want %q", got, want)
 		}
 	}

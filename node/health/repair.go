@@ -11,6 +11,25 @@ import (
 	"sqsd/node/controller/placement"
 )
 
+// Wait classifies what a repair waits for. Each class has a different remedy.
+type Wait string
+
+// The reasons for which a repair waits.
+const (
+	ForQuorum      Wait = "quorum" // of the group itself, or of the one that stores the registry
+	ForRegistry    Wait = "registry"
+	ForSpareNode   Wait = "spare-node"
+	ForGracePeriod Wait = "grace-period"
+	ForTarget      Wait = "target" // the node that receives the copy does not respond
+	ForDiskSpace   Wait = "disk-space"
+	ForProgress    Wait = "progress"  // of the copy, or of the changes ahead of it
+	ForDetection   Wait = "detection" // the controller has not noticed a failure
+)
+
+func waitFor(reason Wait, format string, args ...any) Problem {
+	return Problem{Kind: RepairWaits, WaitsFor: reason, Detail: fmt.Sprintf(format, args...)}
+}
+
 func (s *Survey) checkReplication(v *Verdict) {
 	downtime, replaceAfter := s.controllerTimers()
 	waits := controller.RepairWaits(s.registry, s.view, downtime, replaceAfter)
@@ -25,12 +44,12 @@ func (s *Survey) checkReplication(v *Verdict) {
 			v.addGroup(g, NoReplica, "")
 		case g.Leader == 0:
 			v.addGroup(g, NoQuorum, "", down...)
-			v.addGroup(g, RepairWaits, needsQuorum)
+			v.merge(g, needsQuorum)
 		case len(g.Voters)-len(down) < g.wanted:
 			v.addGroup(g, UnderReplicated, fmt.Sprintf("%d of %d replicas", len(g.Voters)-len(down), g.wanted), down...)
-			v.addGroup(g, RepairWaits, s.explain(g, waits[i]))
+			v.merge(g, s.explain(g, waits[i]))
 		case len(g.Learners) > 0:
-			v.addGroup(g, Rebalancing, s.describeCopy(g, g.Learners[0]))
+			v.addGroup(g, Rebalancing, s.describeCopy(g, g.Learners[0]).Detail)
 		case len(g.Voters) > g.wanted, hasNext && next.Shard == g.Shard:
 			v.addGroup(g, Rebalancing, "")
 		}
@@ -53,42 +72,43 @@ func (s *Survey) controllerTimers() (downtime func(node.NodeID) time.Duration, r
 	return func(id node.NodeID) time.Duration { return seconds(r.Downtimes[id]) }, seconds(r.ReplaceAfter)
 }
 
-const needsQuorum = "repair needs a leader and a quorum to copy from"
+var needsQuorum = waitFor(ForQuorum, "repair needs a leader and a quorum to copy from")
 
 // explain says what the repair of a group waits for.
-func (s *Survey) explain(g *group, w placement.Wait) string {
+func (s *Survey) explain(g *group, w placement.Wait) Problem {
 	switch home := s.group(s.registry.Home()); {
 	case s.registry.Version == 0:
-		return "repair needs the node registry, which the cluster creates once all nodes are up and support format 3"
+		return waitFor(ForRegistry, "repair needs the node registry, which the cluster creates once all nodes are up and support format 3")
 	case home != g && (home.Leader == 0 || s.lacksQuorum(home)):
-		return fmt.Sprintf("repair needs a leader and a quorum in %s, which stores the node registry", home.Shard.Name())
+		return waitFor(ForQuorum, "repair needs a leader and a quorum in %s, which stores the node registry", home.Shard.Name())
 	}
 	switch w.For {
 	case placement.Quorum:
 		return needsQuorum
 	case placement.SpareNode:
-		return "there is no spare node: every node that is up and stays already has a replica"
+		return waitFor(ForSpareNode, "there is no spare node: every node that is up and stays already has a replica")
 	case placement.GracePeriod:
 		_, period := s.controllerTimers()
-		return fmt.Sprintf("node %d is replaced in %v unless it returns (--replace-after %v)", w.Node, w.Left.Round(time.Second), period)
+		return waitFor(ForGracePeriod, "node %d is replaced in %v unless it returns (--replace-after %v)",
+			w.Node, w.Left.Round(time.Second), period)
 	case placement.Copy:
 		return s.describeCopy(g, w.Node)
 	case placement.Turn:
-		return "the repair starts as soon as the changes ahead of it are complete"
+		return waitFor(ForProgress, "the repair starts as soon as the changes ahead of it are complete")
 	}
-	return "the controller is still connected to all voters"
+	return waitFor(ForDetection, "the controller is still connected to all voters")
 }
 
-func (s *Survey) describeCopy(g *group, to node.NodeID) string {
+func (s *Survey) describeCopy(g *group, to node.NodeID) Problem {
 	switch n := s.nodes[to]; {
 	case n == nil:
-		return fmt.Sprintf("the copy to node %d waits for that node", to)
+		return waitFor(ForTarget, "the copy to node %d waits for that node", to)
 	case n.LowDisk || n.Crowded:
-		return fmt.Sprintf("the copy to node %d needs free disk space there", to)
+		return waitFor(ForDiskSpace, "the copy to node %d needs free disk space there", to)
 	}
 	copied := 0.0
 	if i := slices.IndexFunc(g.Moves, func(m node.ReplicaMove) bool { return m.To == to }); i >= 0 {
 		copied = g.Moves[i].Copied
 	}
-	return fmt.Sprintf("a copy to node %d is in progress (%.0f %%)", to, 100*copied)
+	return waitFor(ForProgress, "a copy to node %d is in progress (%.0f %%)", to, 100*copied)
 }

@@ -23,6 +23,8 @@ type Problem struct {
 	Shards []node.ShardID `json:"shards,omitempty"` // may include the control group
 	Nodes  []node.NodeID  `json:"nodes,omitempty"`
 	Detail string         `json:"detail,omitempty"`
+	// WaitsFor is set if the kind is RepairWaits.
+	WaitsFor Wait `json:"waitsFor,omitempty"`
 }
 
 // Kind classifies a problem.
@@ -98,13 +100,18 @@ func (v *Verdict) addIf(found bool, kind Kind, detail string, nodes ...node.Node
 
 // addGroup adds a group's problem, or merges it with the same problem of other groups.
 func (v *Verdict) addGroup(g *group, kind Kind, detail string, nodes ...node.NodeID) {
+	v.merge(g, Problem{Kind: kind, Nodes: nodes, Detail: detail})
+}
+
+func (v *Verdict) merge(g *group, next Problem) {
 	for i, p := range v.Problems {
-		if p.Kind == kind && p.Detail == detail && slices.Equal(p.Nodes, nodes) {
+		if p.Kind == next.Kind && p.Detail == next.Detail && slices.Equal(p.Nodes, next.Nodes) {
 			v.Problems[i].Shards = append(p.Shards, g.Shard)
 			return
 		}
 	}
-	v.Problems = append(v.Problems, Problem{kind, []node.ShardID{g.Shard}, nodes, detail})
+	next.Shards = []node.ShardID{g.Shard}
+	v.Problems = append(v.Problems, next)
 }
 
 func (s *Survey) checkConnections(v *Verdict) {
@@ -149,7 +156,7 @@ func (s *Survey) checkRegistry(v *Verdict) {
 			v.addIf(true, Leaving, fmt.Sprintf("replicas left: %d", s.view.ReplicaCount(n.ID)), n.ID)
 		case !n.Started && !s.responds(n.ID):
 			v.addIf(true, Joining, "it has an ID, but has not started at "+n.Address, n.ID)
-		default:
+		case s.responds(n.ID): // else it is unreachable, and waiting would not help
 			v.addIf(!n.Replicated, Joining, "it waits for its replicas", n.ID)
 		}
 	}

@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -90,4 +93,37 @@ func askAt(ctx context.Context, ask Ask, address string, a JoinRequest) (got Joi
 		return JoinResponse{}, err.Error()
 	}
 	return got, got.Reason
+}
+
+// ExplainJoin wraps the Ask of a [Join]. After each failed request, it reports what the join waits for.
+func ExplainJoin(ask Ask, report func(why string)) Ask {
+	declined, silent := map[string]string{}, map[string]string{} // the latest failure, by address
+	return func(ctx context.Context, address string, request []byte) ([]byte, error) {
+		response, err := ask(ctx, address, request)
+		delete(declined, address)
+		delete(silent, address)
+		var got JoinResponse
+		switch {
+		case err != nil:
+			silent[address] = err.Error()
+		case json.Unmarshal(response, &got) == nil && got.Reason != "" && !got.Rejected:
+			declined[address] = got.Reason
+		default:
+			return response, nil
+		}
+		if len(declined) > 0 {
+			report("the cluster responds but cannot admit it, usually because it has no quorum " + listFailures(declined))
+		} else {
+			report("no member has responded " + listFailures(silent))
+		}
+		return response, err
+	}
+}
+
+func listFailures(byAddress map[string]string) string {
+	var all []string
+	for _, address := range slices.Sorted(maps.Keys(byAddress)) {
+		all = append(all, fmt.Sprintf("%s: %q", address, byAddress[address]))
+	}
+	return "(" + strings.Join(all, ", ") + ")"
 }

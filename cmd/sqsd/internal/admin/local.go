@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node/cluster"
 )
 
@@ -57,7 +58,7 @@ func isLocal(r *http.Request) bool {
 
 // Socket returns the path of the admin socket in a data directory. The socket serves the whole admin API without credentials, and only
 // the node's OS user and root can open it.
-func Socket(dir string) string { return filepath.Join(dir, "admin.sock") }
+func Socket(dir string) string { return filepath.Join(dir, datadir.SocketName) }
 
 // ListenAtSocket creates the admin socket, replacing a stale one.
 func ListenAtSocket(dir string) (net.Listener, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/node"
+	"sqsd/node/peers"
 	"sqsd/node/recovery"
 )
 
@@ -19,6 +20,8 @@ type RecoveryPlan struct {
 	recovery.Plan `json:",inline"`
 	// Nodes describes the lost nodes, in the order of Lost.
 	Nodes []LostNode `json:"nodes"`
+	// OtherClusters are the clusters that this node meets at the addresses of its own.
+	OtherClusters []peers.OtherCluster `json:"otherClusters,omitempty"`
 }
 
 // LostNode identifies a node that a recovery declares lost. Its address and zone are empty if they are unknown.
@@ -35,7 +38,7 @@ func (n *Node) PlanRecovery(r *http.Request) (*RecoveryPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, addresses, registry := &RecoveryPlan{Plan: *plan}, n.Peers.Known(), n.Members.Registry()
+	p, addresses, registry := &RecoveryPlan{Plan: *plan, OtherClusters: n.Peers.OtherClusters()}, n.Peers.Known(), n.Members.Registry()
 	for _, id := range plan.Lost {
 		lost := LostNode{ID: id, Address: addresses[id], UnreachableSince: n.Members.UnreachableSince(id)}
 		if known := registry.Node(id); known != nil {

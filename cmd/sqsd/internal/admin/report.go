@@ -50,6 +50,23 @@ type Report struct {
 	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
 	// Overload is nil if the node has not been overloaded since it started, or does not report it.
 	Overload *Overload `json:"overload,omitzero"`
+	// DecryptFailure is nil if no receive has failed to decrypt a message with the node's current keys.
+	DecryptFailure *DecryptFailure `json:"decryptFailure,omitzero"`
+}
+
+// DecryptFailure describes the latest message that a node could not decrypt.
+type DecryptFailure struct {
+	Age    float64 `json:"ageSeconds"`
+	Queue  string  `json:"queue"`
+	Reason string  `json:"reason"`
+}
+
+func (n *Node) decryptFailure() *DecryptFailure {
+	f := n.EncryptionKeys.LatestFailure()
+	if f == nil {
+		return nil
+	}
+	return &DecryptFailure{time.Since(f.At).Seconds(), f.Queue, f.Reason}
 }
 
 // report builds this node's report.
@@ -66,6 +83,7 @@ func (o *Server) report(all []node.Status) Report {
 		BinaryFormat:       node.NewestFormat,
 		Signed:             !o.node.Unsigned,
 		Overload:           overloadOf(o.node.Flow.Stats()),
+		DecryptFailure:     o.node.decryptFailure(),
 		Files:              system.MaxFiles(),
 		PolicyFaults:       strings.Join(o.node.Users.PolicyWarnings(), "; "),
 	}

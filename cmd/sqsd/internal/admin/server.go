@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -71,6 +72,7 @@ type Node struct {
 type Server struct {
 	node     Node
 	gate     *startup.Gate
+	joinWait atomic.Pointer[JoinWait]
 	started  time.Time
 	registry *prometheus.Registry
 	syncs    prometheus.Histogram
@@ -101,7 +103,7 @@ func New(health Health, gate *startup.Gate, logger *slog.Logger) *Server {
 	o.registerHealth(health)
 	o.all.Handle("/", o.shared)
 	all := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { o.route(o.all, w, r) })
-	o.http.Handler = http.NewCrossOriginProtection().Handler(all) // prevents cross-site request forgery
+	o.http.Handler = http.NewCrossOriginProtection().Handler(o.unlessJoining(all)) // prevents cross-site request forgery
 	dropped := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsd_messages_set_aside",
 		Help: "Unreadable messages dropped by the repair of a corrupt state store at startup. A queue with an unknown loss counts as 1.",

@@ -165,7 +165,7 @@ func (c *adminClient) request(ctx context.Context, method, path string, body io.
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("the admin socket requires the node's OS user or root: run the command as that user or with sudo: %w", err)
 	case err != nil && c.dataDir != "":
-		return nil, fmt.Errorf("no node is running on %s, or it is still starting or waiting to join: %w", c.dataDir, err)
+		return nil, fmt.Errorf("no node is running on %s, or it is still starting: %w", c.dataDir, err)
 	case err != nil:
 		return nil, fmt.Errorf("cannot reach the admin endpoint at %s: specify the node's --admin-listen address with --admin, "+
 			"or its data directory with --data-dir: %w", c.url, err)
@@ -173,6 +173,9 @@ func (c *adminClient) request(ctx context.Context, method, path string, body io.
 	if resp.StatusCode != http.StatusOK {
 		defer resp.Body.Close()
 		text, _ := io.ReadAll(resp.Body)
+		if wait, ok := admin.ParseJoinWait(string(text)); ok {
+			return nil, wait
+		}
 		err := errors.New(strings.TrimSpace(string(text)))
 		if resp.StatusCode >= http.StatusInternalServerError {
 			return nil, unknownOutcome{err}

@@ -81,6 +81,9 @@ func (r *recoverCommand) run() error {
 	if err := r.print(r.cmd, plan, func(w io.Writer) { printPlan(w, &plan); printQuarantined(w, &plan.Plan) }); err != nil {
 		return err
 	}
+	if warning := doctor.OtherClusterWarning(plan.OtherClusters); warning != "" {
+		fmt.Fprintf(r.messages(), "\n%s\n", wrap("WARNING: "+warning, ""))
+	}
 	if warning := doctor.MinorityWarning(&plan.Plan); warning != "" { // last, so that a long plan does not scroll it away
 		fmt.Fprintf(r.messages(), "\nDANGER: THIS NODE MAY BE ISOLATED.\n%s\n", wrap(warning, ""))
 	}

@@ -20,6 +20,9 @@ import (
 	"sqsd/node/disk/pebbledisk"
 )
 
+// SocketName is the name of the admin socket. A node that waits to join has it before it has a marker.
+const SocketName = "admin.sock"
+
 const lockName = "LOCK"
 
 // Claim is the identity that a node's settings specify.
@@ -150,7 +153,7 @@ func (d *Dir) checkEmpty() error {
 	}
 	for _, e := range entries {
 		switch e.Name() {
-		case lockName, markerName + ".new", nextName + ".new", "lost+found":
+		case lockName, SocketName, markerName + ".new", nextName + ".new", "lost+found":
 		default:
 			return fmt.Errorf("data directory %q contains %q but no %s, so it does not belong to sqsd: choose another --data-dir",
 				d.path, e.Name(), markerName)

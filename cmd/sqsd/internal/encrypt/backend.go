@@ -3,6 +3,8 @@ package encrypt
 import (
 	"context"
 	"slices"
+	"strings"
+	"time"
 
 	"sqsd/wire"
 )
@@ -18,7 +20,7 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	resp, err := b.Backend.Do(ctx, b.Keys.Encrypt(req))
 	switch got := resp.(type) {
 	case *wire.ReceiveMessageResponse:
-		if err := b.Keys.decrypt(got, wire.IsFIFO(req.Resource().Name)); err != nil {
+		if err := b.Keys.decrypt(got, req.Resource().Name); err != nil {
 			return nil, err
 		}
 	case *wire.PeekResponse:
@@ -54,8 +56,8 @@ func (k *Keys) Verify(body string) error {
 
 // decrypt handles a receive response. It omits a message that cannot be decrypted, and in a FIFO queue the later messages of its group.
 // They become visible again after their visibility timeout, as if the consumer had failed. It returns an error if no message remains.
-func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, fifo bool) (failed *wire.Error) {
-	r, kept := k.ring.Load(), got.Messages[:0]
+func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, queue string) (failed *wire.Error) {
+	r, kept, fifo := k.ring.Load(), got.Messages[:0], wire.IsFIFO(queue)
 	var held []string
 	for _, m := range got.Messages {
 		group, _ := m.Attributes.Get("MessageGroupId")
@@ -64,6 +66,7 @@ func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, fifo bool) (failed *wir
 		}
 		if err := r.decrypt(&m); err != nil {
 			k.failed.Add("reason", err.Text)
+			k.latest.Store(&Failure{At: time.Now(), Queue: strings.Clone(queue), Reason: err.Text, ring: r})
 			failed, held = err, append(held, group)
 			continue
 		}
@@ -73,4 +76,19 @@ func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, fifo bool) (failed *wir
 		return nil
 	}
 	return failed
+}
+
+// Failure describes a message that a receive could not decrypt.
+type Failure struct {
+	At            time.Time
+	Queue, Reason string
+	ring          *ring
+}
+
+// LatestFailure returns the latest failure since the key file last changed, or nil.
+func (k *Keys) LatestFailure() *Failure {
+	if f := k.latest.Load(); f != nil && f.ring == k.ring.Load() {
+		return f
+	}
+	return nil
 }

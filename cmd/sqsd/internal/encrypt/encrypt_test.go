@@ -209,3 +209,18 @@ func BenchmarkSealAndOpen(b *testing.B) {
 		}
 	}
 }
+
+func TestAFailureToDecryptIsReportedUntilTheKeysChange(t *testing.T) {
+	k := keysOf(t, "a")
+	good, bad := k.send("q", "good", ""), keysOf(t, "b").send("q", "bad", "")
+	if _, err := k.receive("q", in("", bad.MessageBody), in("", good.MessageBody)); err != nil {
+		t.Fatal(err)
+	}
+	if f := k.LatestFailure(); f == nil || f.Queue != "q" || !strings.Contains(f.Reason, "encrypted with key") {
+		t.Errorf("got %+v", f)
+	}
+	k.ring.Store(keysOf(t, "ba").ring.Load())
+	if f := k.LatestFailure(); f != nil {
+		t.Errorf("with new keys: got %+v", f)
+	}
+}

@@ -25,6 +25,7 @@ import (
 type Keys struct {
 	ring   atomic.Pointer[ring]
 	failed *limit.LoggedCounter
+	latest atomic.Pointer[Failure]
 }
 
 // Open loads a key file, and reloads it on changes until ctx ends. With an empty name, nothing is encrypted, and encrypted messages cannot

@@ -19,6 +19,12 @@ func (v *Server) serveEndpoints() {
 	}
 }
 
+// reportJoinWait lets admin commands explain a join, which may wait until an operator acts.
+func (v *Server) reportJoinWait(why string) {
+	v.admin.SetJoinWait(why)
+	v.socketOnce.Do(v.openSocket)
+}
+
 // abortStart handles a failure to open the node. Waiting requests fail at once, because this process will never execute them. Health checks
 // are served until it returns, which can take long if the node rejoins.
 func (v *Server) abortStart(ctx context.Context, err error) error {
@@ -32,6 +38,9 @@ func (v *Server) abortStart(ctx context.Context, err error) error {
 	v.admin.Shutdown()
 	<-v.served // each endpoint closes its port before it reports
 	if v.adminPort != nil {
+		<-v.served
+	}
+	if v.socket != nil {
 		<-v.served
 	}
 	if v.dir != nil {

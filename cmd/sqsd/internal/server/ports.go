@@ -122,13 +122,15 @@ func (v *Server) openAdminPort(wait time.Duration) error {
 	return nil
 }
 
-// openSocket creates the admin socket in the data directory. The server also runs without it.
+// openSocket creates and serves the admin socket in the data directory. The server also runs without it.
 func (v *Server) openSocket() {
 	var err error
 	if v.socket, err = admin.ListenAtSocket(v.cfg.DataDir); err != nil {
 		v.logger.Warn("cannot create the admin socket in the data directory (its path is limited to about 100 bytes); sqsd members will not "+
 			"work with this server, nor will sqsd user if requests must be signed", "error", err)
+		return
 	}
+	go func() { v.served <- v.admin.Serve(v.socket) }()
 }
 
 // closePorts closes the ports that are open.

@@ -89,9 +89,6 @@ func (v *Server) Serve(ctx context.Context) error {
 		v.makeQueues(watching)
 		v.sqsGate.Open()
 	}()
-	if v.socket != nil {
-		go func() { v.served <- v.admin.Serve(v.socket) }()
-	}
 	select {
 	case err := <-v.failed:
 		return v.handleFailure(ctx, err)

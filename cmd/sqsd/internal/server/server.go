@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"sync"
 	"time"
 
 	"sqsd/cmd/internal/system"
@@ -91,6 +92,7 @@ type Server struct {
 	adminPort  net.Listener // nil if there is none
 	peerPort   net.Listener // nil on a single-node server
 	socket     net.Listener // admin socket in the data directory; nil if it cannot be created
+	socketOnce sync.Once
 	endpoint   *api.Endpoint
 	admin      *admin.Server
 	sqsGate    *startup.Gate
@@ -126,7 +128,7 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 		Address: cfg.Address, Node: cfg.Node, Shards: cfg.Shards, Peers: cfg.Peers, Join: cfg.Join, Search: daemon.DefaultSearch(),
 		Account: cfg.SQS.Account, Region: cfg.SQS.Region, Zone: cfg.Zone, ReplicationFactor: cfg.Replicas, ReplaceAfter: cfg.ReplaceAfter,
 		MoveRate: cfg.MoveRate, Runtime: goroutine.Runtime{}, Ask: v.ask, Probe: v.probe, AnswerProbes: v.answerProbes, Logger: logger,
-		CPUTime: system.CPUTime, Fail: func(err error) { v.fail(v.explainRejection(err)) },
+		CPUTime: system.CPUTime, OnJoinWait: v.reportJoinWait, Fail: func(err error) { v.fail(v.explainRejection(err)) },
 	})
 	var err error
 	if v.queues.file, err = readQueues(&cfg, logger); err != nil {
@@ -145,7 +147,7 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 		v.daemon.Members.ForgetRemoved()
 		v.peers.Start(limit.Listen(v.peerPort, ownConnections, logger))
 	}
-	v.openSocket()
+	v.socketOnce.Do(v.openSocket)
 	return v, nil
 }
 
@@ -157,6 +159,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	if err := v.daemon.Claim(ctx, directory{v.dir, v.cfg.Claim}); err != nil {
 		return err
 	}
+	v.admin.SetJoinWait("")
 	if v.space, err = datadir.OpenSpace(v.cfg.DataDir, v.logger); err != nil {
 		return err
 	}

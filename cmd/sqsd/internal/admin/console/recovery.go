@@ -58,7 +58,7 @@ type recoveryPage struct {
 	Command                                        string
 	Nothing, ControlGroupPlan, Warning, ImportNote string
 	LostDataWarning, QuarantineNote                string
-	MinorityWarning                                string
+	MinorityWarning, OtherClusterWarning           string
 	ExportCommands                                 []string
 }
 
@@ -77,7 +77,7 @@ func showRecovery(v *visit) page {
 	r := &recoveryPage{
 		RecoveryPlan: plan, Command: doctor.RecoverCommand(&plan.Plan), Nothing: doctor.NothingToRecover,
 		ControlGroupPlan: doctor.ControlGroupPlan, Warning: doctor.SplitBrainWarning, ImportNote: doctor.ImportNote,
-		MinorityWarning: doctor.MinorityWarning(&plan.Plan),
+		MinorityWarning: doctor.MinorityWarning(&plan.Plan), OtherClusterWarning: doctor.OtherClusterWarning(plan.OtherClusters),
 		LostDataWarning: doctor.LostDataWarning, QuarantineNote: doctor.QuarantineNote, ExportCommands: doctor.ExportCommands(&plan.Plan),
 	}
 	all, _ := v.watch.all(v.Context())

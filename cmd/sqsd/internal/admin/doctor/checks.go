@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,14 +34,22 @@ const (
 	renewal = 30 * 24 * time.Hour
 	// recentOverload is how long an overload is reported after it has ended.
 	recentOverload = 10 * time.Minute
+	// recentDecryptFailure is how long a failure to decrypt a message is reported.
+	recentDecryptFailure = 10 * time.Minute
 	// LongWait is the message age above which a queue is checked for active consumers.
 	LongWait = 10 * time.Minute
 )
 
 // checks are ordered by priority: a problem may be the cause of those after it.
 var checks = []check{
-	{"cluster status is unavailable", "start the node, or query another node", true, func(f *Facts) []string {
-		if f.Err == nil {
+	{admin.WaitsToJoin, admin.JoinAdvice, true, func(f *Facts) []string {
+		if wait, ok := errors.AsType[admin.JoinWait](f.Err); ok {
+			return []string{wait.Why}
+		}
+		return nil
+	}},
+	{"cluster status is unavailable", "check the node and its log, or query another node", true, func(f *Facts) []string {
+		if _, joining := errors.AsType[admin.JoinWait](f.Err); f.Err == nil || joining {
 			return nil
 		}
 		return []string{f.Err.Error()}
@@ -55,13 +64,7 @@ var checks = []check{
 	{"another cluster is running at an address of this one, so clients may see two sets of queues",
 		"back up the unwanted cluster, stop all its nodes and restart them on empty data directories, or correct --peers and --join: " +
 			"see \"Two clusters\" in docs/recovery.md", true,
-		nodes(func(r *admin.Report) string {
-			var found []string
-			for _, other := range r.OtherClusters {
-				found = append(found, fmt.Sprintf("cluster %v at %q", other.Cluster, other.Address))
-			}
-			return strings.Join(found, ", ")
-		})},
+		nodes(func(r *admin.Report) string { return nameClusters(r.OtherClusters) })},
 	{"a certificate has expired, so peers and clients reject it", certs.RenewalAdvice, true, func(f *Facts) (found []string) {
 		for _, n := range f.Nodes {
 			end := n.CertificateExpired
@@ -75,7 +78,7 @@ var checks = []check{
 		return found
 	}},
 	{InMinority, "run sqsd status on the other machines before you change anything", true, problems(health.Minority)},
-	{NodesUnreachable, "restart them, or replace lost nodes: see sqsd members", true, unreachable},
+	{NodesUnreachable, "restart them, or replace lost nodes once the shards have a quorum: see sqsd members", true, unreachable},
 	{"nodes cannot reach each other", "check the network and the firewalls between them", false, problems(health.Disconnected)},
 	{"a recovery is not complete", "if sqsd recover is no longer running, run it again", true, problems(health.Recovering)},
 	{ShardsUnreachable, quorumAdvice, true, shardsWith(health.NoReplica)},
@@ -108,6 +111,9 @@ var checks = []check{
 		nodes(func(r *admin.Report) string { return when(skew(r) > maxSkew, "%+.3f s", r.ClockAhead) })},
 	{"a node stalls or is much slower than its peers, so it avoids leadership",
 		"repair or replace it, and send clients to other nodes: see \"Slow nodes\" in docs/operations.md", true, slowNodes},
+	{"receives have recently failed to decrypt messages",
+		"add the missing key to the --encryption-keys file on all nodes; if it is lost, or the messages are corrupt, " +
+			"delete them: see \"Encryption at rest\" in docs/security.md", false, undecryptable},
 	{"shards are under-replicated",
 		"start or replace the nodes that are down, and check with sqsd safe-to-stop before you stop another",
 		false, shardsWith(health.UnderReplicated)},
@@ -115,8 +121,14 @@ var checks = []check{
 		problems(health.TooFewNodes)},
 	{"the control group is under-replicated",
 		"start, replace or remove the nodes that are down", false, controlGroupWith(health.UnderReplicated)},
-	{RepairWaits, "it continues automatically; sqsd --join adds a spare node, and sqsd members remove gives up a lost one now", false,
-		problems(health.RepairWaits)},
+	repairWaits(health.ForQuorum, "it cannot continue without a quorum: "+quorumAdvice),
+	repairWaits(health.ForRegistry, "start the nodes that are down, upgrade any that run 0.1.0, and remove any --max-format below 3"),
+	repairWaits(health.ForSpareNode, "start the nodes that are down, or add a node with sqsd --join"),
+	repairWaits(health.ForGracePeriod, "start the node, or wait; if it is permanently lost, sqsd members remove replaces it now"),
+	repairWaits(health.ForTarget, "start the node that receives the copy; if it is permanently lost, run sqsd members remove"),
+	repairWaits(health.ForDiskSpace, freeSpaceAdvice),
+	repairWaits(health.ForProgress, "it continues automatically: sqsd members shows the progress"),
+	repairWaits(health.ForDetection, "if it persists, check the network and the load of the nodes that do not respond to this one"),
 	{"replicas have not caught up with their leaders", "if it persists, check the disks, network and logs of these nodes", false,
 		problems(health.Lagging)},
 	{"a node has not reported its replicas", "it is overloaded or runs release 0.1.0: try again, or upgrade it", false,
@@ -265,6 +277,17 @@ func overloaded(f *Facts) []string {
 		return fmt.Sprintf("%v ago", seconds(o.Age).Round(time.Second)) +
 			when(len(o.Heaviest) > 0 && !f.HideNames, ", mostly by %s", strings.Join(o.Heaviest, ", ")) +
 			when(o.Rejections > 0, " (%d rejected since startup)", o.Rejections)
+	})(f)
+}
+
+// undecryptable finds the nodes that have recently failed to decrypt a message.
+func undecryptable(f *Facts) []string {
+	return nodes(func(r *admin.Report) string {
+		d := r.DecryptFailure
+		if d == nil || seconds(d.Age) > recentDecryptFailure {
+			return ""
+		}
+		return fmt.Sprintf("%v ago", seconds(d.Age).Round(time.Second)) + when(!f.HideNames, " in queue %s (%s)", d.Queue, d.Reason)
 	})(f)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -143,6 +144,11 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"a node was recently overloaded, so requests waited or were rejected": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.Overload = &admin.Overload{}
 		},
+		admin.WaitsToJoin: func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Err = admin.JoinWait{Why: "no quorum"} },
+		RepairWaits:       func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Health = waitingFor(health.ForQuorum) },
+		"receives have recently failed to decrypt messages": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
+			r.DecryptFailure = &admin.DecryptFailure{}
+		},
 		"a dead-letter queue has messages": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.QueueList[1].Visible = 1
 		},
@@ -152,7 +158,7 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		},
 	}
 	for problem, kind := range map[string]health.Kind{
-		InMinority: health.Minority, RepairWaits: health.RepairWaits,
+		InMinority:                                                      health.Minority,
 		"nodes cannot reach each other":                                 health.Disconnected,
 		"a recovery is not complete":                                    health.Recovering,
 		"shards are electing a leader":                                  health.Electing,
@@ -247,5 +253,48 @@ func TestARecentOverloadNamesItsCausesToThoseWhoMaySeeThem(t *testing.T) {
 		if got := overloaded(f); !slices.Equal(got, []string{want}) {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func waitingFor(reason health.Wait) *health.Verdict {
+	return &health.Verdict{Problems: []health.Problem{{Kind: health.RepairWaits, WaitsFor: reason}}}
+}
+
+func TestTheAdviceFitsWhatARepairWaitsFor(t *testing.T) {
+	remedies := map[health.Wait]string{
+		health.ForQuorum: "sqsd recover", health.ForRegistry: "--max-format", health.ForSpareNode: "--join",
+		health.ForGracePeriod: "members remove", health.ForTarget: "members remove", health.ForDiskSpace: "enlarge the disk",
+		health.ForProgress: "automatically", health.ForDetection: "network", "of-a-later-release": "server's version",
+	}
+	for reason, want := range remedies {
+		f := well()
+		f.Health = waitingFor(reason)
+		found := Examine(f)
+		for _, remedy := range remedies {
+			if len(found) != 1 || strings.Contains(found[0].Advice, remedy) != (remedy == want) {
+				t.Fatalf("%s: found %v, want only the remedy %q", reason, found, want)
+			}
+		}
+	}
+}
+
+func TestARecentDecryptFailureNamesItsQueueToThoseWhoMaySeeIt(t *testing.T) {
+	f := well()
+	f.Nodes[1].Report.DecryptFailure = &admin.DecryptFailure{Age: 601}
+	f.Nodes[2].Report.DecryptFailure = &admin.DecryptFailure{Age: 5, Queue: "jobs", Reason: "no key"}
+	for hide, want := range map[bool]string{false: "node 3: 5s ago in queue jobs (no key)", true: "node 3: 5s ago"} {
+		f.HideNames = hide
+		if got := undecryptable(f); !slices.Equal(got, []string{want}) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestARecoveryPlanNamesAnotherCluster(t *testing.T) {
+	if got := OtherClusterWarning([]peers.OtherCluster{{Address: "b:1"}}); !strings.Contains(got, `at "b:1"`) {
+		t.Errorf("got %q", got)
+	}
+	if got := OtherClusterWarning(nil); got != "" {
+		t.Errorf("without another cluster: got %q", got)
 	}
 }

@@ -17,7 +17,7 @@ type Facts struct {
 	HideNames bool            // the reader may not see the queues and topics that the nodes' reports name
 
 	verdict         *health.Verdict
-	presented       map[health.Kind]bool
+	presented       map[subject]bool
 	exists, targets map[string]bool // all queues, and the dead-letter queues
 	complete        bool            // QueueList has all queues
 }
@@ -32,7 +32,7 @@ type Finding struct {
 
 // Examine runs all checks.
 func Examine(f *Facts) []Finding {
-	if f.verdict, f.presented = f.Health, map[health.Kind]bool{}; f.verdict == nil {
+	if f.verdict, f.presented = f.Health, map[subject]bool{}; f.verdict == nil {
 		f.verdict = olderVerdict(&f.Status)
 	}
 	f.exists, f.targets = map[string]bool{}, map[string]bool{}

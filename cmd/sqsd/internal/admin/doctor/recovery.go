@@ -10,6 +10,7 @@ import (
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
 	"sqsd/node/health"
+	"sqsd/node/peers"
 	"sqsd/node/recovery"
 )
 
@@ -56,8 +57,27 @@ func MinorityWarning(p *recovery.Plan) string {
 	}
 	return fmt.Sprintf("This plan declares the MAJORITY of the cluster lost (%d of %d nodes), and keeps only %s. A node that is isolated by "+
 		"a network partition sees exactly this, while the others keep serving. A recovery would then split the cluster, and discard what "+
-		"they have acknowledged since. Run sqsd status on the machines of %s first: if any of them responds, repair the network instead.",
+		"they have acknowledged since. Run sqsd members on the machines of %s first: if any of them shows the same cluster ID as this "+
+		"node, repair the network instead. A machine that waits to join, or belongs to another cluster, no longer runs the lost node.",
 		len(p.Lost), len(p.Lost)+len(p.Survivors), Named("node", p.Survivors), Named("node", p.Lost))
+}
+
+// OtherClusterWarning returns the warning for a plan while other clusters run at the addresses of this one, or "".
+func OtherClusterWarning(others []peers.OtherCluster) string {
+	if len(others) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Another cluster is running at an address of this one: %s. Its nodes respond, but cannot restore a quorum here, and "+
+		"a recovery neither stops them nor merges their messages. Decide which cluster to keep, and back up the other one before you "+
+		"empty its nodes: see \"Two clusters\" in docs/recovery.md.", nameClusters(others))
+}
+
+func nameClusters(others []peers.OtherCluster) string {
+	var names []string
+	for _, other := range others {
+		names = append(names, fmt.Sprintf("cluster %v at %q", other.Cluster, other.Address))
+	}
+	return strings.Join(names, ", ")
 }
 
 // Source says from which replica a shard continues.

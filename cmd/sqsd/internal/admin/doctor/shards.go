@@ -30,7 +30,7 @@ func (f *Facts) describeShards(ids []node.ShardID) (found []string) {
 // shardsWith returns a check that lists the shards with a kind of problem.
 func shardsWith(kind health.Kind) func(*Facts) []string {
 	return func(f *Facts) []string {
-		f.presented[kind] = true
+		f.presented[subject{kind: kind}] = true
 		return f.describeShards(admin.WithoutControlGroup(f.verdict.Shards(kind)))
 	}
 }

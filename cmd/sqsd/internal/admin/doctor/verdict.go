@@ -13,10 +13,16 @@ import (
 
 // This file presents the problems of the server's health verdict. It decides nothing.
 
+// subject identifies the problems that one check presents.
+type subject struct {
+	kind     health.Kind
+	waitsFor health.Wait
+}
+
 // present returns a check that describes each problem of a kind. It omits empty descriptions.
 func present(kind health.Kind, describe func(*Facts, health.Problem) string) func(*Facts) []string {
 	return func(f *Facts) (found []string) {
-		f.presented[kind] = true
+		f.presented[subject{kind: kind}] = true
 		for _, p := range f.verdict.Of(kind) {
 			if text := describe(f, p); text != "" {
 				found = append(found, text)
@@ -29,6 +35,19 @@ func present(kind health.Kind, describe func(*Facts, health.Problem) string) fun
 // problems returns a check that lists the problems of a kind.
 func problems(kind health.Kind) func(*Facts) []string { return present(kind, describe) }
 
+// repairWaits returns the check for the repairs that wait for one reason.
+func repairWaits(reason health.Wait, advice string) check {
+	return check{RepairWaits, advice, false, func(f *Facts) (found []string) {
+		f.presented[subject{health.RepairWaits, reason}] = true
+		for _, p := range f.verdict.Of(health.RepairWaits) {
+			if p.WaitsFor == reason {
+				found = append(found, describe(f, p))
+			}
+		}
+		return found
+	}}
+}
+
 func describe(_ *Facts, p health.Problem) string {
 	parts := []string{NameGroups(p.Shards), when(len(p.Nodes) > 0, "%s", Named("node", p.Nodes)), p.Detail}
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ": ")
@@ -37,7 +56,7 @@ func describe(_ *Facts, p health.Problem) string {
 // otherProblems lists the problems that no earlier check has presented, which come from a newer server.
 func otherProblems(f *Facts) (found []string) {
 	for _, p := range f.verdict.Problems {
-		if !f.presented[p.Kind] {
+		if !f.presented[subject{p.Kind, p.WaitsFor}] {
 			found = append(found, fmt.Sprintf("%s (%s)", p.Kind, describe(f, p)))
 		}
 	}
