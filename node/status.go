@@ -169,6 +169,9 @@ func (r *Replica) Topics(after string, limit int) []queue.TopicStatus {
 	return r.machine.TopicStatuses(after, limit)
 }
 
+// BlockedNames returns when the names of recently deleted queues become available.
+func (r *Replica) BlockedNames() map[string]wire.Time { return r.machine.BlockedNames() }
+
 // MoveTasks returns the most recent move tasks whose source queue is in this shard.
 func (r *Replica) MoveTasks() []wire.MoveTaskResult { return r.machine.MoveTasks() }
 

@@ -21,6 +21,7 @@
 // [Write] creates a backup from the state machines of all shards, [Read] reads and verifies one, and [Restore] imports one into a cluster:
 //
 //   - restore.go has its steps and decides which shards resume; restore_cluster.go has its requests, and restore_report.go its result.
-//   - restore_queue.go and restore_topic.go restore definitions.
+//   - restore_queue.go and restore_topic.go restore definitions, and restore_subscriber.go adds the queues that surviving topics need.
+//   - restore_replace.go discards an unfinished import.
 //   - restore_message.go sends messages, and restore_stream.go numbers them, so that each arrives once.
 package backup

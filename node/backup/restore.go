@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/node/task"
 	"sqsd/wire"
@@ -20,6 +21,8 @@ type Selection struct {
 	Shards []node.ShardID // if not empty, only queues in these shards are restored
 	Again  string         // arbitrary token; messages are imported once per token
 	DryRun bool           // report what a restore would do, and change no queue or topic
+	// Replace first discards what unfinished imports have restored in Shards. It has no effect on a shard that serves.
+	Replace bool
 }
 
 // Restore imports the queues, topics and messages of a backup into a cluster. Existing queues get the backup's attributes and tags. Its
@@ -44,7 +47,8 @@ type restorer struct {
 	selection Selection
 	ctx       context.Context
 	abort     context.CancelCauseFunc
-	shards    []node.Status // as of the start, indexed by ID
+	shards    []node.Status        // as of the start, indexed by ID
+	blocked   map[string]wire.Time // see Cluster.BlockedNames
 	report    Restored
 
 	header  Header
@@ -86,9 +90,19 @@ func (r *restorer) run(in io.Reader) (err error) {
 }
 
 func (r *restorer) begin(h Header) error {
-	if err := r.survey(dataFormats[h.Format]); err != nil {
+	format := dataFormats[h.Format]
+	if r.selection.Replace {
+		format = max(format, codec.FormatImportReset)
+	}
+	if err := r.survey(format); err != nil {
 		return err
 	}
+	if r.selection.Replace {
+		if err := r.replace(); err != nil {
+			return err
+		}
+	}
+	r.blocked = r.BlockedNames(r.ctx)
 	ns := r.namespace()
 	r.header = h
 	r.arns = strings.NewReplacer(wire.QueueARN(h.Region, h.Account, ""), ns.ARN(""),
@@ -127,6 +141,12 @@ func (r *restorer) define() error {
 // resume ends the wait of the shards that the import has restored in full.
 func (r *restorer) resume() error {
 	complete := r.completeShards()
+	if err := r.defineSubscribers(complete); err != nil {
+		return err
+	}
+	if err := forEach(r.Runtime, complete, r.checkNotReplaced); err != nil {
+		return err
+	}
 	err := r.retry(func() error {
 		now, err := r.Survey(r.ctx)
 		if err != nil {

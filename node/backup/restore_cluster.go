@@ -27,6 +27,12 @@ type Cluster struct {
 	Keys            Keys   // may be nil
 	// Survey returns the status of every shard, in order. It reflects all commands that completed before the call.
 	Survey func(context.Context) ([]node.Status, error)
+	// Topics returns the topics of all shards, or an error.
+	Topics func(context.Context) ([]queue.TopicStatus, error)
+	// BlockedNames returns when the names of deleted queues become available, as far as that is known.
+	BlockedNames func(context.Context) map[string]wire.Time
+	// AuthorizeDelivery is that of [node.Config], and may be nil.
+	AuthorizeDelivery func(topic, queue, policy string) bool
 	// Execute executes a request in the shard of its queue or topic, and DoIn in a given shard.
 	Execute func(context.Context, wire.Request) node.Result
 	DoIn    func(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
@@ -112,6 +118,18 @@ func (r *restorer) call(req wire.Request) (res node.Result, err error) {
 		return nil
 	})
 	return res, err
+}
+
+// callIn executes an idempotent command in a shard.
+func (r *restorer) callIn(shard node.ShardID, cmd wire.Request) (resp wire.Response, err error) {
+	err = r.retry(func() error {
+		var failed *wire.Error
+		if resp, failed = r.DoIn(r.ctx, shard, cmd); failed != nil {
+			return fmt.Errorf("shard %d: %w", shard, failed)
+		}
+		return nil
+	})
+	return resp, err
 }
 
 // change validates a request and, except in a dry run, executes it.

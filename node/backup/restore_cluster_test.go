@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"testing"
 	"time"
@@ -18,14 +19,15 @@ import (
 
 // testCluster is unreplicated state machines, two of them initial shards. Nothing drives their transfers, so copies stay pending.
 type testCluster struct {
-	t        *testing.T
-	mu       sync.Mutex
-	machines []*queue.Machine
-	now      time.Time
-	keys     Keys
-	calls    int
-	accepts  int
-	fails    func(call int) bool // the response to a call is lost; may be nil
+	t         *testing.T
+	mu        sync.Mutex
+	machines  []*queue.Machine
+	now       time.Time
+	keys      Keys
+	authorize func(topic, queue, policy string) bool
+	calls     int
+	accepts   int
+	fails     func(call int) bool // the response to a call is lost; may be nil
 }
 
 const initialShards = 2
@@ -135,11 +137,30 @@ func (c *testCluster) content(shards ...node.ShardID) string {
 	return string(file[bytes.IndexByte(file, '\n'):bytes.LastIndex(file, []byte(`{"end"`))])
 }
 
-func (c *testCluster) tryRestore(file []byte, s Selection) (Restored, error) {
-	return Restore(c.t.Context(), Cluster{
+func (c *testCluster) topics(context.Context) (all []queue.TopicStatus, _ error) {
+	for _, m := range c.machines {
+		all = append(all, m.TopicStatuses("", 100)...)
+	}
+	return all, nil
+}
+
+func (c *testCluster) blockedNames(context.Context) map[string]wire.Time {
+	all := map[string]wire.Time{}
+	for _, m := range c.machines {
+		maps.Copy(all, m.BlockedNames())
+	}
+	return all
+}
+
+func (c *testCluster) cluster() Cluster {
+	return Cluster{
 		Runtime: goroutine.Runtime{}, Shards: initialShards, Settled: initialShards, Account: wire.DefaultAccount, Region: "r", Keys: c.keys,
-		Survey: c.survey, Execute: c.execute, DoIn: c.doIn,
-	}, s, bytes.NewReader(file))
+		Survey: c.survey, Execute: c.execute, DoIn: c.doIn, Topics: c.topics, BlockedNames: c.blockedNames, AuthorizeDelivery: c.authorize,
+	}
+}
+
+func (c *testCluster) tryRestore(file []byte, s Selection) (Restored, error) {
+	return Restore(c.t.Context(), c.cluster(), s, bytes.NewReader(file))
 }
 
 func (c *testCluster) restore(file []byte, s Selection) Restored {

@@ -86,7 +86,7 @@ func (r *restorer) collectQueue(b *queue.BackupQueue) error {
 func (r *restorer) readQueue(name string) (queueState, error) {
 	res, err := r.call(&wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: name}})
 	s := queueState{shard: res.At.Shard}
-	if err == nil {
+	if err == nil && !r.assumesEmpty(s.shard) {
 		s.attributes = res.Response.(*wire.GetQueueAttributesResponse).Attributes
 	} else if hasCode(err, wire.QueueDoesNotExist) {
 		err = nil
@@ -131,7 +131,32 @@ func (r *restorer) defineQueues(all []*target) error {
 	if err := forEach(r.Runtime, all, r.locate); err != nil {
 		return err
 	}
+	if err := r.checkNames(all); err != nil {
+		return err
+	}
 	return forEach(r.Runtime, all, r.defineQueue)
+}
+
+// checkNames fails if some of the queues cannot be created yet. It names the one with the longest wait.
+func (r *restorer) checkNames(all []*target) (err error) {
+	now := wire.Time(r.Runtime.Now().UnixMilli())
+	latest := now
+	for _, q := range all {
+		if until := r.blocked[q.Name]; until > latest && q.isRestored() && !q.current.exists() {
+			latest = until
+			err = fmt.Errorf("queue %s was deleted recently, and cannot be created yet: retry in %d s, or select other queues with --queue",
+				q.Name, (until-now)/1000+1)
+		}
+	}
+	return err
+}
+
+// impliedAttributes returns the attributes that a queue's name requires.
+func impliedAttributes(name string) wire.Pairs {
+	if wire.IsFIFO(name) {
+		return wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}
+	}
+	return nil
 }
 
 // defineQueue creates a queue, or gives an existing one the backup's attributes and tags.
@@ -140,8 +165,8 @@ func (r *restorer) defineQueue(q *target) error {
 		return nil
 	}
 	attributes, ref := slices.Clone(q.Attributes), wire.QueueRef{QueueURL: q.Name, Name: q.Name}
-	if !q.listed && wire.IsFIFO(q.Name) {
-		attributes = wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}
+	if !q.listed {
+		attributes = impliedAttributes(q.Name)
 	}
 	if err := r.checkRedrive(q); hasCode(err, wire.InvalidParameterValue) {
 		q.unlinked, attributes = err, attributes.Without(wire.AttrRedrivePolicy)

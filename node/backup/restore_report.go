@@ -19,6 +19,10 @@ type Restored struct {
 	Forgotten int `json:"forgottenSends,omitzero"`
 	// Unlinked lists the redrive policies that were not restored, with the reasons.
 	Unlinked []string `json:"unlinked,omitempty"`
+	// Subscribers are the queues that the backup lacks, and that were created for the copies of surviving topics.
+	Subscribers []Subscriber `json:"subscribers,omitempty"`
+	// Replaced are the shards whose unfinished imports were discarded.
+	Replaced []node.ShardID `json:"replaced,omitempty"`
 	// Problems are reasons not to run the import. Warnings are results that the operator may not expect.
 	Problems []string `json:"problems,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
@@ -90,8 +94,12 @@ func (r *restorer) reviewQueue(q *target) {
 		r.warn("queue %s still waits: import its shard from this file too, which has %d messages on their way to it", q.Name, q.deferred)
 	case q.counts.Messages == 0:
 	case q.mixed:
-		r.problem("queue %s waits with %d messages that are not from this backup, so messages may be duplicated and out of order: "+
-			"finish the import of the other file", q.Name, held)
+		advice := "finish the import of the other file"
+		if shard := q.current.shard; int(shard) < r.Settled {
+			advice += fmt.Sprintf(", or discard it with --shard %d --replace", shard)
+		}
+		r.problem("queue %s waits with %d messages that are not from this backup, so messages may be duplicated and out of order: %s",
+			q.Name, held, advice)
 	case !q.selected:
 		r.warn("queue %s gets %d messages that were on their way from another shard, and may have arrived before", q.Name, q.counts.Messages)
 	case !q.listed && !q.current.exists():

@@ -9,6 +9,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/node/task"
+	"sqsd/wire"
 )
 
 // stream is the messages of a backup that have the same queue and source. They arrive as transfers, numbered without gaps, so a shard skips
@@ -80,18 +81,26 @@ func (r *restorer) open(q *target, s *stream) (err error) {
 
 // start begins a session, except in a dry run, and returns its progress.
 func (r *restorer) start(session uint32, shard node.ShardID) (next uint64, err error) {
-	if r.selection.DryRun {
+	switch {
+	case r.assumesEmpty(shard):
+		return probed, nil
+	case r.selection.DryRun:
 		return r.fill(session, shard, probed)
 	}
 	return r.fill(session, shard, begun)
 }
 
-// announce starts a session that stands for the whole backup. Shards keep every session that they are asked about, so a dry run asks about
-// the streams only if an import has begun this one.
+// backupSession returns the session that stands for the whole backup.
+func (r *restorer) backupSession() uint32 { return r.session(&stream{}, "") }
+
+// announce starts the backup's session in the initial and the waiting shards. Shards keep every session that they are asked about, so a dry
+// run asks about the streams only if an import has begun this one.
 func (r *restorer) announce() error {
-	session, progress := r.session(&stream{}, ""), make([]uint64, r.Shards)
-	err := forEach(r.Runtime, r.shards[:r.Shards], func(s node.Status) (err error) {
-		progress[s.Shard], err = r.start(session, s.Shard)
+	progress := make([]uint64, len(r.shards))
+	err := forEach(r.Runtime, r.shards, func(s node.Status) (err error) {
+		if int(s.Shard) < r.Shards || s.AwaitsImport {
+			progress[s.Shard], err = r.start(r.backupSession(), s.Shard)
+		}
 		return err
 	})
 	r.known = slices.Max(progress) >= begun
@@ -158,14 +167,9 @@ const cutoverPause = 10 * time.Millisecond
 // accept submits transfers until their shard has accepted or rejected all of them.
 func (r *restorer) accept(cmd *queue.AcceptCommand) (got *queue.AcceptResponse, err error) {
 	for ; err == nil; err = task.Sleep(r.ctx, r.Runtime, cutoverPause) {
-		err = r.retry(func() error {
-			resp, failed := r.DoIn(r.ctx, node.ShardID(cmd.To), cmd)
-			if failed != nil {
-				return fmt.Errorf("shard %d: %w", cmd.To, failed)
-			}
-			got = resp.(*queue.AcceptResponse)
-			return nil
-		})
+		var resp wire.Response
+		resp, err = r.callIn(node.ShardID(cmd.To), cmd)
+		got, _ = resp.(*queue.AcceptResponse)
 		if err != nil || got.First+uint64(len(got.Outcomes)) >= cmd.First+uint64(len(cmd.Transfers)) {
 			break
 		}

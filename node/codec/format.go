@@ -106,6 +106,8 @@ const (
 	FormatDropTime = Format5
 	// FormatExtendedBackups allows backup format 3, and lets an import restore the sequence numbers and deduplication IDs of FIFO topics.
 	FormatExtendedBackups = Format5
+	// FormatImportReset lets a waiting shard discard an unfinished import.
+	FormatImportReset = Format5
 	// FormatCatchUp tracks the copies from topics that reach a queue late, so that they do not count against its size limit.
 	FormatCatchUp = Format5
 	// FormatFitnessReports lets nodes exchange their delays, so that a slow node can tell that it is slower than its peers.

@@ -77,8 +77,28 @@ func (d *Daemon) Import(ctx context.Context, in io.Reader, s backup.Selection, k
 	return backup.Restore(ctx, backup.Cluster{
 		Runtime: d.rt, ID: d.origin().Cluster, Shards: d.Host.InitialShards(), Settled: d.Host.Settled(), Account: d.cfg.Account,
 		Region: d.cfg.Region, MaxQueueBytes: d.Host.MaxQueueBytes(), Keys: keys, Survey: d.surveyShards, Execute: d.Host.Execute,
-		DoIn: d.Host.DoIn,
+		DoIn: d.Host.DoIn, Topics: d.Gather.LeaderTopics, BlockedNames: d.Gather.BlockedNames, AuthorizeDelivery: d.Host.AuthorizeDelivery,
 	}, s, in)
+}
+
+// MissingSubscribers returns the subscribers that belong to some shards and do not exist. Topics drop their copies once the shards resume.
+func (d *Daemon) MissingSubscribers(ctx context.Context, shards []node.ShardID) (missing []backup.Subscriber, err error) {
+	topics, err := d.Gather.LeaderTopics(ctx)
+	names, exists := d.Gather.QueueNames(ctx), map[string]bool{}
+	for _, shard := range d.Host.ShardIDs() {
+		for _, name := range names[shard] {
+			exists[name] = true
+		}
+	}
+	for _, s := range backup.Subscribers(topics) {
+		belongs := func(count int) bool {
+			return slices.Contains(shards, node.OwnerOf(s.Queue, d.Host.InitialShards(), count))
+		}
+		if !exists[s.Queue] && (belongs(d.Host.Settled()) || belongs(d.Host.Shards())) {
+			missing = append(missing, s)
+		}
+	}
+	return missing, err
 }
 
 func (d *Daemon) origin() backup.Origin {

@@ -69,6 +69,8 @@ func (s *Gatherer) Serve(ctx context.Context, target string, body io.Reader, w R
 		return oldest.serve(s, body, w)
 	case moveTasks.path:
 		return moveTasks.serve(s, body, w)
+	case blockedNames.path:
+		return blockedNames.serve(s, body, w)
 	case topics.path:
 		return topics.serve(s, body, w)
 	case barrierPath:

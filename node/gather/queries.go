@@ -3,6 +3,7 @@ package gather
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 
 	"sqsd/node"
@@ -13,7 +14,10 @@ import (
 	"sqsd/wire"
 )
 
-type tasks = []wire.MoveTaskResult
+type (
+	tasks     = []wire.MoveTaskResult
+	nameTimes = map[string]wire.Time
+)
 
 var (
 	totals = query[host.Total]{"/totals", func(h *host.Host, shards []node.ShardID, _ *arguments) ([]host.Total, error) {
@@ -22,12 +26,15 @@ var (
 	queues = query[[]node.QueueStatus]{"/queues", func(h *host.Host, shards []node.ShardID, a *arguments) ([][]node.QueueStatus, error) {
 		return h.Queues(shards, a.Most, a.Aged)
 	}}
-	oldest = query[map[string]wire.Time]{"/oldest", func(h *host.Host, shards []node.ShardID, a *arguments) ([]map[string]wire.Time, error) {
+	oldest = query[nameTimes]{"/oldest", func(h *host.Host, shards []node.ShardID, a *arguments) ([]nameTimes, error) {
 		return h.Oldest(shards, a.Names)
 	}}
 	moveTasks = query[tasks]{"/tasks", func(h *host.Host, shards []node.ShardID, _ *arguments) ([]tasks, error) { return h.MoveTasks(shards) }}
 	topics    = query[[]queue.TopicStatus]{"/topics", func(h *host.Host, shards []node.ShardID, _ *arguments) ([][]queue.TopicStatus, error) {
 		return h.Topics(shards)
+	}}
+	blockedNames = query[nameTimes]{"/blocked", func(h *host.Host, shards []node.ShardID, _ *arguments) ([]nameTimes, error) {
+		return host.Inspect(h, shards, (*node.Replica).BlockedNames)
 	}}
 )
 
@@ -137,10 +144,30 @@ func (s *Gatherer) MoveTasks(ctx context.Context) (all []wire.MoveTaskResult, er
 
 // Topics returns the cluster's topics, sorted by name.
 func (s *Gatherer) Topics(ctx context.Context) ([]queue.TopicStatus, error) {
-	results, err := topics.ask(ctx, s, arguments{}, anyMember)
+	return s.topicsFrom(ctx, anyMember)
+}
+
+// LeaderTopics is like Topics, but prefers each shard's leader to a local replica, which may lag.
+func (s *Gatherer) LeaderTopics(ctx context.Context) ([]queue.TopicStatus, error) {
+	return s.topicsFrom(ctx, leaders)
+}
+
+func (s *Gatherer) topicsFrom(ctx context.Context, from source) ([]queue.TopicStatus, error) {
+	results, err := topics.ask(ctx, s, arguments{}, from)
 	var byShard [][]queue.TopicStatus
 	for _, a := range results {
 		byShard = append(byShard, a.Is)
 	}
 	return host.MergeTopics(byShard), err
+}
+
+// BlockedNames returns when the names of recently deleted queues become available. It omits the shards that do not respond, such as those
+// whose nodes run release 0.3.0.
+func (s *Gatherer) BlockedNames(ctx context.Context) map[string]wire.Time {
+	results, _ := blockedNames.ask(ctx, s, arguments{}, leaders)
+	all := map[string]wire.Time{}
+	for _, a := range results {
+		maps.Copy(all, a.Is)
+	}
+	return all
 }

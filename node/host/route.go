@@ -69,6 +69,12 @@ func (h *Host) Settled() int { return h.settled.Load().shards }
 // MaxQueueBytes returns the size limit of a queue without the tag, or 0.
 func (h *Host) MaxQueueBytes() uint64 { return h.cfg.Replica.MaxQueueBytes }
 
+// AuthorizeDelivery reports whether this node lets a topic deliver to a queue with a policy.
+func (h *Host) AuthorizeDelivery(topic, queueName, policy string) bool {
+	allows := h.cfg.Replica.AuthorizeDelivery
+	return allows == nil || allows(topic, queueName, policy)
+}
+
 func (s *settlement) forRetries(rt task.Runtime) int {
 	if rt.Elapsed() < s.until {
 		return s.before

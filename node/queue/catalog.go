@@ -148,6 +148,17 @@ func (m *Machine) isBlocked(t tombstone) bool {
 	return m.now-t.at < wire.Time(m.limits.DeletedQueueWindow)
 }
 
+// BlockedNames returns when the names of recently deleted queues become available.
+func (m *Machine) BlockedNames() map[string]wire.Time {
+	all := map[string]wire.Time{}
+	for _, t := range m.tombstones {
+		if m.isBlocked(t) && m.deletedNames[t.name] == t {
+			all[t.name] = t.at + wire.Time(m.limits.DeletedQueueWindow)
+		}
+	}
+	return all
+}
+
 // pruneTombstones deletes up to two expired tombstones. Each queue deletion calls it and adds only one, so tombstones do not accumulate.
 func (m *Machine) pruneTombstones() {
 	for range 2 {

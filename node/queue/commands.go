@@ -95,6 +95,7 @@ var commands = [...]command{
 	onTopic(59, layoutGetSubscription, (*Machine).getSubscriptionAttributes, wire.NoSuchSubscription).reading(),
 	onTopic(60, layoutSetSubscription, (*Machine).setSubscriptionAttributes, wire.NoSuchSubscription),
 	onTopic(61, layoutPublish, (*Machine).publish, wire.NoSuchTopic).growing().pipelined(),
+	onShard(62, codec.FormatImportReset, func(*codec.Coder, *ResetImportCommand) {}, (*Machine).resetImport),
 }
 
 var (

@@ -262,6 +262,7 @@ func goldenCommands() []wire.Request {
 		}},
 		&RecoverCommand{Epoch: 300, Empty: true, Moved: []string{"orders"}},
 		&ResumeCommand{},
+		&ResetImportCommand{},
 		&wire.DiscardRequest{QueueRef: ref, Messages: []wire.MessageRef{{Position: 300, ID: messageID{1}.String()}}},
 	}, goldenTopicCommands()...)
 }

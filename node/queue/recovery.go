@@ -93,6 +93,46 @@ func (m *Machine) resume(*ResumeCommand) Result {
 	return done()
 }
 
+// ResetImportCommand discards what imports have restored in a waiting shard: all their progress, and up to maxReset queues and topics. The
+// response is a [wire.Page] of the deleted ones, so the shard is empty once the page is.
+type ResetImportCommand struct{ wire.Caller }
+
+const maxReset = 100
+
+// Action names the command in traces.
+func (*ResetImportCommand) Action() string { return "ResetImport" }
+
+// Resource implements wire.Request.
+func (*ResetImportCommand) Resource() wire.Resource { return wire.Resource{} }
+
+func (m *Machine) resetImport(*ResetImportCommand) Result {
+	switch {
+	case !m.recovery.awaitsImport:
+		return rejected(wire.Errorf(wire.InvalidParameterValue, "The shard no longer waits for an import, so it keeps its queues."))
+	case m.split.ingested > 0 || m.split.keyspace != 0:
+		return rejected(wire.Errorf(wire.InvalidParameterValue, "The shard takes part in a split, and may have the last copy of a queue."))
+	}
+	first, _ := slices.BinarySearchFunc(m.inboxes, uint32(ImportRoute(0)), compareInbox)
+	for _, box := range m.inboxes[first:] {
+		m.store.Delete(shardKey(m.key[:0], classInbox, box.from))
+	}
+	m.inboxes = append([]inbox(nil), m.inboxes[:first]...) // an empty list must be nil, to equal its loaded form
+	var restored []*queue
+	collect := func(_ string, q *queue) bool {
+		restored = append(restored, q)
+		return len(restored) < maxReset
+	}
+	if m.names.Ascend("", collect); len(restored) < maxReset {
+		m.topics.Ascend("", collect)
+	}
+	deleted := &wire.Page{}
+	for _, q := range restored {
+		deleted.Keys = append(deleted.Keys, q.name)
+		m.removeQueue(q)
+	}
+	return Result{Response: deleted}
+}
+
 // AwaitsImport reports whether the shard was restarted empty, and has not been resumed since.
 func (m *Machine) AwaitsImport() bool { return m.recovery.awaitsImport }
 

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -184,5 +185,26 @@ func TestRecoveryAwaitsImportUntilResumed(t *testing.T) {
 	}
 	if s.do(&ResumeCommand{}); slices.ContainsFunc(waiting, s.NeedsImport) {
 		t.Error("a request still needs the import after the shard was resumed")
+	}
+}
+
+func TestResetImportKeepsAQueueThatASplitHasMoved(t *testing.T) {
+	child := newTestShard(t, 1, &RecoverCommand{Empty: true})
+	migrate(newTestShard(t, 0, beginSplit...), child)
+	if res := child.doInFormat(codec.FormatImportReset, &ResetImportCommand{}); res.Err == nil || child.names.Len() != 1 {
+		t.Errorf("got %+v and %d queues, want an error and the moved queue", res, child.names.Len())
+	}
+}
+
+func TestResetImportDeletesInBoundedSteps(t *testing.T) {
+	s := newTestShard(t, 0, &RecoverCommand{Empty: true}, &wire.CreateTopicRequest{Name: "t"},
+		&AcceptCommand{From: uint32(ImportRoute(1)), Transfers: []Transfer{{Reason: Restored}}})
+	for i := range maxReset {
+		s.do(&wire.CreateQueueRequest{QueueName: fmt.Sprint("q", i)})
+	}
+	for _, want := range []int{1, 0} {
+		if s.doInFormat(codec.FormatImportReset, &ResetImportCommand{}); s.names.Len()+s.topics.Len() != want || len(s.inboxes) > 0 {
+			t.Errorf("got %d queues, %d topics and %d sessions, want %d in all", s.names.Len(), s.topics.Len(), len(s.inboxes), want)
+		}
 	}
 }

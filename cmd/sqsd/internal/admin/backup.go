@@ -87,7 +87,9 @@ func restore(n Node, dryRun bool) http.HandlerFunc {
 		var done backup.Restored
 		lines, err := backupfile.Unpack(s)
 		if asked := r.URL.Query(); err == nil {
-			selection := backup.Selection{Queues: asked["queue"], Shards: shards, Again: asked.Get("again"), DryRun: dryRun}
+			selection := backup.Selection{
+				Queues: asked["queue"], Shards: shards, Again: asked.Get("again"), DryRun: dryRun, Replace: asked.Get("replace") == "true",
+			}
 			done, err = n.Import(r.Context(), lines, selection, n.EncryptionKeys)
 		}
 		if !dryRun {

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/node"
+	"sqsd/node/backup"
 	"sqsd/node/peers"
 	"sqsd/node/recovery"
 )
@@ -22,6 +23,10 @@ type RecoveryPlan struct {
 	Nodes []LostNode `json:"nodes"`
 	// OtherClusters are the clusters that this node meets at the addresses of its own.
 	OtherClusters []peers.OtherCluster `json:"otherClusters,omitempty"`
+	// Subscribers are the missing queues of the waiting shards to which topics deliver. The list may be incomplete if some topics are
+	// unreachable; SubscribersError then says why.
+	Subscribers      []backup.Subscriber `json:"subscribers,omitempty"`
+	SubscribersError string              `json:"subscribersError,omitempty"`
 }
 
 // LostNode identifies a node that a recovery declares lost. Its address and zone are empty if they are unknown.
@@ -45,6 +50,11 @@ func (n *Node) PlanRecovery(r *http.Request) (*RecoveryPlan, error) {
 			lost.Zone = known.Zone
 		}
 		p.Nodes = append(p.Nodes, lost)
+	}
+	if !plan.IsNeeded() && len(plan.Import) > 0 {
+		if p.Subscribers, err = n.MissingSubscribers(r.Context(), plan.Import); err != nil {
+			p.SubscribersError = err.Error()
+		}
 	}
 	return p, nil
 }

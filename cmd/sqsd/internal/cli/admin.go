@@ -132,6 +132,8 @@ type rejection struct {
 	status int
 }
 
+var errInterrupted = errors.New("interrupted")
+
 // change sends a POST request to the admin API. If the outcome is unknown, the error says so and ends with the advice in shown.
 func (c *adminClient) change(ctx context.Context, path string, body io.Reader, shown string) (*http.Response, error) {
 	resp, err := c.request(ctx, http.MethodPost, path, body)
@@ -157,8 +159,12 @@ func (c *adminClient) request(ctx context.Context, method, path string, body io.
 		return nil, err
 	}
 	resp, err := c.http.Do(req)
-	switch {
-	case err != nil && method != http.MethodGet && sent.Load():
+	switch interrupted, mayChange := errors.Is(ctx.Err(), context.Canceled), method != http.MethodGet && sent.Load(); {
+	case err != nil && interrupted && mayChange:
+		return nil, unknownOutcome{errInterrupted}
+	case err != nil && interrupted:
+		return nil, errInterrupted
+	case err != nil && mayChange:
 		return nil, unknownOutcome{fmt.Errorf("no response from the node: %w", err)}
 	case isUnknownCA(err):
 		return nil, errUnknownCA

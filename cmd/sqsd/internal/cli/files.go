@@ -105,7 +105,7 @@ func interruptible(cmd *cobra.Command) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		done := make(chan error, 2)
 		stop := context.AfterFunc(cmd.Context(), func() {
-			time.AfterFunc(cleanupTime, func() { done <- errors.New("interrupted") })
+			time.AfterFunc(cleanupTime, func() { done <- errInterrupted })
 		})
 		defer stop()
 		go func() { done <- run(cmd, args) }()

@@ -52,6 +52,7 @@ by an earlier import of the same file. It does not detect messages that reached 
 queues still hold the messages in the backup, those messages are duplicated.
 
 After sqsd recover has restarted shards empty, --shard restores only those. They serve again once all their data is back.
+If you began with the wrong file, add --replace.
 
 ` + inputHelp + ` A stream is first copied to a temporary file in $TMPDIR.`,
 		Example: `  sqsd import sqsd.jsonl.gz
@@ -79,6 +80,7 @@ After sqsd recover has restarted shards empty, --shard restores only those. They
 	flags.StringVar(&choice.Again, "again", "", "also restore messages that were imported before; to resume such an import, pass its `label`")
 	flags.Lookup("again").NoOptDefVal = randomLabel
 	flags.BoolVar(&choice.DryRun, "dry-run", false, "print what the import would do, and change nothing")
+	flags.BoolVar(&choice.Replace, "replace", false, "with --shard: first discard the unfinished import of a waiting shard")
 	flags.BoolVar(&i.force, "force", false, "import despite problems; a shard that the file lacks keeps waiting")
 	s.admin.addFlags(flags)
 	return interruptible(cmd)
@@ -132,6 +134,7 @@ func (i *importCommand) verify(in io.Reader) error {
 func (i *importCommand) query() string {
 	query := shardQuery(i.choice.Shards)
 	query["queue"], query["again"] = i.choice.Queues, []string{i.choice.Again}
+	query.Set("replace", strconv.FormatBool(i.choice.Replace))
 	return query.Encode()
 }
 
@@ -161,8 +164,8 @@ func (i *importCommand) plan(in io.Reader) error {
 
 // skipPlan checks what it can for a node of release 0.3.0 or earlier.
 func (i *importCommand) skipPlan() error {
-	if i.choice.DryRun {
-		return errors.New("the server is too old for --dry-run: upgrade it")
+	if i.choice.DryRun || i.choice.Replace {
+		return errors.New("the server is too old for --dry-run and --replace: upgrade it")
 	}
 	for _, m := range i.lacks.Shards {
 		if slices.Contains(i.choice.Shards, m.Shard) {
@@ -204,13 +207,15 @@ func (i *importCommand) printResult(got *backup.Restored) {
 		return done
 	}
 	restored, were := tense("restored", "would restore"), tense("were", "would be")
+	if len(got.Replaced) > 0 {
+		fmt.Fprintf(w, "%s what earlier imports restored in %s\n", tense("discarded", "would discard"), doctor.Named("shard", got.Replaced))
+	}
 	fmt.Fprintf(w, "%s %d queues and %d new messages from %s\n", restored, got.Queues, got.Messages, i.name)
 	if got.Topics > 0 {
 		fmt.Fprintf(w, "%s %d topics with their subscriptions\n", restored, got.Topics)
 	}
 	if got.Skipped > 0 {
-		fmt.Fprintf(w, "%d messages %s skipped: an earlier import of this file handled them; use --again to restore them again\n",
-			got.Skipped, were)
+		fmt.Fprintf(w, "%d messages %s skipped: an earlier import of this file handled them%s\n", got.Skipped, were, i.againAdvice(got))
 	}
 	if got.Expired > 0 {
 		fmt.Fprintf(w, "%d expired messages %s left out: they are older than their queue's MessageRetentionPeriod\n", got.Expired, were)
@@ -233,6 +238,10 @@ func (i *importCommand) printResult(got *backup.Restored) {
 	for _, policy := range got.Unlinked {
 		fmt.Fprintf(w, "a policy %s restored: %s\n", tense("was not", "would not be"), text.Escape(policy))
 	}
+	for _, s := range got.Subscribers {
+		fmt.Fprintf(w, "%s queue %s, which the file lacks, with default attributes and a policy that allows its topics\n",
+			tense("created", "would create"), describeSubscriber(s))
+	}
 	i.printNotes(w, "warning", got.Warnings)
 	if len(got.Resumed) > 0 {
 		fmt.Fprintf(w, "%s %s\n", tense("resumed", "would resume"), doctor.Named("shard", got.Resumed))
@@ -241,6 +250,17 @@ func (i *importCommand) printResult(got *backup.Restored) {
 		fmt.Fprintf(w, "still waiting for an import: %s; run %s, or give up the rest with sqsd recover --no-backup\n",
 			doctor.Named("shard", got.Waiting), doctor.ImportCommand(got.Waiting))
 	}
+}
+
+// againAdvice says how to restore skipped messages, where that can help. A waiting shard still has them.
+func (i *importCommand) againAdvice(got *backup.Restored) string {
+	switch waited, again := len(got.Resumed)+len(got.Waiting) > 0, i.choice.Again != ""; {
+	case waited && again:
+		return "; --again does not apply to a waiting shard, which still has them"
+	case waited, again:
+		return ""
+	}
+	return "; use --again to restore them again"
 }
 
 // printNotes prints problems or warnings. There may be one for each queue, so only a dry run prints them all.

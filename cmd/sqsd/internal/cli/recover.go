@@ -18,6 +18,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/node"
+	"sqsd/node/backup"
 	"sqsd/node/cluster"
 	"sqsd/node/recovery"
 )
@@ -76,7 +77,7 @@ func (r *recoverCommand) run() error {
 		return err
 	}
 	if r.noBackup {
-		return r.resume(&plan.Plan)
+		return r.resume(&plan)
 	}
 	if err := r.print(r.cmd, plan, func(w io.Writer) { printPlan(w, &plan); printQuarantined(w, &plan.Plan) }); err != nil {
 		return err
@@ -103,6 +104,7 @@ func (r *recoverCommand) run() error {
 		fmt.Fprintf(r.messages(), "\nNext, restore the queues of %s from a backup, or continue without them:\n\n  %s\n  %s\n\n%s\n",
 			doctor.Named("shard", plan.Import), r.forNode(doctor.ImportCommand(plan.Import)), r.forNode("sqsd recover --no-backup"),
 			doctor.ImportNote)
+		printSubscribers(r.messages(), &plan, "--no-backup would give up")
 	}
 	return nil
 }
@@ -170,7 +172,7 @@ Replace the lost nodes with sqsd --join, and check the result with %s.
 }
 
 // resume ends the wait for an import.
-func (r *recoverCommand) resume(plan *recovery.Plan) error {
+func (r *recoverCommand) resume(plan *admin.RecoveryPlan) error {
 	if plan.IsNeeded() {
 		return errors.New("nothing was changed, because a recovery must come first: run sqsd recover")
 	}
@@ -185,9 +187,27 @@ func (r *recoverCommand) resume(plan *recovery.Plan) error {
 			doctor.Named("shard", plan.Import))
 	}
 	result := struct {
-		Resumed []node.ShardID `json:"resumed"`
-	}{plan.Import}
-	return r.print(r.cmd, result, func(w io.Writer) { fmt.Fprintln(w, summary) })
+		Resumed     []node.ShardID      `json:"resumed"`
+		Subscribers []backup.Subscriber `json:"subscribers,omitempty"`
+	}{plan.Import, plan.Subscribers}
+	return r.print(r.cmd, result, func(w io.Writer) { fmt.Fprintln(w, summary); printSubscribers(w, plan, "This gives up") })
+}
+
+// printSubscribers names the copies that are lost if the waiting shards resume without an import.
+func printSubscribers(w io.Writer, plan *admin.RecoveryPlan, givesUp string) {
+	if len(plan.Subscribers) > 0 {
+		fmt.Fprintf(w, "\n%s the copies that topics hold for these missing queues, unless a dead-letter queue takes them:\n", givesUp)
+	}
+	for _, s := range plan.Subscribers {
+		fmt.Fprintf(w, "  %s\n", describeSubscriber(s))
+	}
+	if plan.SubscribersError != "" {
+		fmt.Fprintf(w, "\nSome topics are unreachable, and may hold copies for missing queues: %s\n", text.Escape(plan.SubscribersError))
+	}
+}
+
+func describeSubscriber(s backup.Subscriber) string {
+	return text.Escape(fmt.Sprintf("%s (subscribed to %s)", s.Queue, strings.Join(s.Topics, ", ")))
 }
 
 // shardQuery returns the parameters that select shards in the admin API.

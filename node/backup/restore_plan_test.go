@@ -1,0 +1,121 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+var second = []node.ShardID{1}
+
+func TestImportCreatesSubscribersThatTheBackupLacks(t *testing.T) {
+	c, late := linkedShards(t), nameIn(1, "late%d.fifo")
+	file, arn := c.backup(whole, 0, 1), wire.QueueARN("r", wire.DefaultAccount, late)
+	c.do(&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: news}, Protocol: "sqs", Endpoint: arn})
+	c.lose(1)
+	for _, dryRun := range []bool{true, false} {
+		got := c.restore(file, Selection{Shards: second, DryRun: dryRun})
+		if want := []Subscriber{{late, []string{news}}}; !reflect.DeepEqual(got.Subscribers, want) {
+			t.Errorf("dry run %t: got %+v, want %+v", dryRun, got.Subscribers, want)
+		}
+		if policy := c.machines[1].Policy(wire.Queue(late)); strings.Contains(policy, news) == dryRun {
+			t.Errorf("dry run %t: the queue has the policy %q", dryRun, policy)
+		}
+	}
+}
+
+func TestShardWaitsWhileSubscriptionsAreUnknown(t *testing.T) {
+	c := linkedShards(t)
+	file := c.backup(whole, 0, 1)
+	c.lose(1)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	target := c.cluster()
+	target.Topics = func(context.Context) ([]queue.TopicStatus, error) { interrupt(); return nil, errIncomplete }
+	if _, err := Restore(ctx, target, Selection{Shards: second}, bytes.NewReader(file)); err == nil || !c.machines[1].AwaitsImport() {
+		t.Errorf("got %v, want an error and a waiting shard", err)
+	}
+}
+
+func TestPolicyThatDeniesWaitingCopiesIsAProblem(t *testing.T) {
+	c := linkedShards(t)
+	file := c.backup(whole, 0, 1)
+	c.lose(1)
+	c.authorize = func(topic, _, policy string) bool { return strings.Contains(policy, topic) }
+	wantNote(t, c.restore(file, Selection{Shards: second, DryRun: true}).Problems, "does not allow topic "+news)
+}
+
+func TestRecentlyDeletedQueueStopsTheImportBeforeAnyChange(t *testing.T) {
+	file, c := linkedShards(t).backup(whole, 0, 1), newTestCluster(t, 2)
+	c.fill(jobs, 0)
+	c.do(&wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: jobs}})
+	for _, dryRun := range []bool{true, false} {
+		_, err := c.tryRestore(file, Selection{DryRun: dryRun})
+		if wantNote(t, []string{fmt.Sprint(err)}, jobs+" was deleted recently"); strings.Contains(c.content(1), failed) {
+			t.Errorf("dry run %t: it created a queue", dryRun)
+		}
+	}
+	c.restore(file, Selection{Queues: []string{failed}})
+}
+
+func TestReplaceLeavesOnlyTheLastBackup(t *testing.T) {
+	source, extra := linkedShards(t), nameIn(0, "extra%d")
+	right, want := source.backup(whole, 0, 1), source.content(0)
+	source.fill(extra, 2)
+	wrong, replace := source.backup(whole, 0, 1), Selection{Shards: first, Replace: true}
+	for failing, err := 1, errIncomplete; err != nil; failing++ {
+		c := newTestCluster(t, 2, allLost...)
+		c.restore(right, Selection{Queues: []string{jobs}})
+		c.restore(wrong, Selection{Queues: []string{jobs, extra}})
+		before, plan := c.content(0), c.restore(right, Selection{Shards: first, Replace: true, DryRun: true})
+		if plan.Counts != (Counts{Messages: 110, Stored: 110}) || len(plan.Problems) > 0 || c.content(0) != before {
+			t.Fatalf("the dry run changed the shard, or has a wrong plan: %+v", plan)
+		}
+		c.calls, c.fails = 0, func(call int) bool { return call == failing }
+		_, err = c.tryRestore(right, replace)
+		c.fails = nil
+		if c.restore(right, replace); c.content(0) != want || c.machines[0].AwaitsImport() {
+			t.Fatalf("failing at call %d: the shard waits, or has %.900s", failing, c.content(0))
+		}
+	}
+}
+
+func TestReplacedImportDoesNotResumeItsShard(t *testing.T) {
+	file, c := linkedShards(t).backup(whole, 0, 1), newTestCluster(t, 2, 0)
+	target := c.cluster()
+	target.Topics = func(context.Context) ([]queue.TopicStatus, error) {
+		c.apply(0, &queue.ResetImportCommand{})
+		return nil, nil
+	}
+	if _, err := Restore(t.Context(), target, Selection{}, bytes.NewReader(file)); err == nil || !c.machines[0].AwaitsImport() {
+		t.Errorf("got %v, want an error and a waiting shard", err)
+	}
+}
+
+func TestResetSparesAShardThatServes(t *testing.T) {
+	c := linkedShards(t)
+	if before := c.content(0); c.apply(0, &queue.ResetImportCommand{}).Err == nil || c.content(0) != before {
+		t.Errorf("the shard has accepted the command, and has %.900s", c.content(0))
+	}
+}
+
+func TestReplaceKeepsQueuesThatSurvivedASplit(t *testing.T) {
+	for lost, survivor := range map[node.ShardID]string{0: moved, 2: staying} {
+		before, c := splitShards(t)
+		c.loseDuringSplit(lost)
+		c.do(&wire.SendMessageRequest{
+			QueueRef: wire.QueueRef{Caller: queue.Importer, Name: survivor}, NewMessage: wire.NewMessage{MessageBody: "last copy"},
+		})
+		_, err := c.tryRestore(before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}, Replace: true})
+		if isNewShard := lost == 2; (err != nil) != isNewShard || !strings.Contains(c.content(0, 2), "last copy") {
+			t.Errorf("shard %d lost: got %v, and the shards have %.900s", lost, err, c.content(0, 2))
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// replace discards what earlier imports have restored in the selected shards that still wait.
+func (r *restorer) replace() error {
+	if len(r.selection.Shards) == 0 || len(r.selection.Queues) > 0 {
+		return errors.New("--replace restarts the import of whole shards: use it with --shard, and without --queue")
+	}
+	for _, s := range r.shards {
+		switch {
+		case !s.AwaitsImport || !slices.Contains(r.selection.Shards, s.Shard):
+		case int(s.Shard) >= r.Settled:
+			return fmt.Errorf("--replace cannot empty shard %d: an unfinished split may have moved the last copy of a queue there", s.Shard)
+		case s.Format < codec.FormatImportReset:
+			return fmt.Errorf("--replace needs format %d, but shard %d has format %d: finish the upgrade of all nodes",
+				codec.FormatImportReset, s.Shard, s.Format)
+		default:
+			r.report.Replaced = append(r.report.Replaced, s.Shard)
+		}
+	}
+	if r.selection.DryRun {
+		return nil
+	}
+	return forEach(r.Runtime, r.report.Replaced, r.reset)
+}
+
+func (r *restorer) reset(shard node.ShardID) error {
+	for {
+		resp, err := r.callIn(shard, &queue.ResetImportCommand{})
+		if err != nil || len(resp.(*wire.Page).Keys) == 0 {
+			return err
+		}
+	}
+}
+
+// assumesEmpty reports whether a dry run must ignore a shard's content, because the import would discard it.
+func (r *restorer) assumesEmpty(shard node.ShardID) bool {
+	return r.selection.DryRun && slices.Contains(r.report.Replaced, shard)
+}
+
+// checkNotReplaced fails if the import of another backup has emptied a shard since this one was announced.
+func (r *restorer) checkNotReplaced(shard node.ShardID) error {
+	if r.selection.DryRun {
+		return nil
+	}
+	next, err := r.fill(r.backupSession(), shard, probed)
+	if err == nil && next < begun {
+		return fmt.Errorf("shard %d was emptied during the import, by a recovery or by --replace: import the right file again", shard)
+	}
+	return err
+}

@@ -1,0 +1,116 @@
+package backup
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// A surviving topic holds its copies for a waiting shard, and delivers them as soon as the shard resumes. Its subscriptions may be newer
+// than the backup, and no client can create their queues in time, so the import does.
+
+// Subscriber is a queue to which topics deliver, directly or as a subscription's dead-letter queue.
+type Subscriber struct {
+	Queue  string   `json:"queue"`
+	Topics []string `json:"topics"`
+}
+
+// Subscribers returns the subscribers of some topics, sorted by name.
+func Subscribers(topics []queue.TopicStatus) (all []Subscriber) {
+	byQueue := map[string][]string{}
+	for _, t := range topics {
+		for _, s := range t.Subscriptions {
+			byQueue[s.Queue] = append(byQueue[s.Queue], t.Name)
+			if s.DeadLetterQueue != "" {
+				byQueue[s.DeadLetterQueue] = append(byQueue[s.DeadLetterQueue], t.Name)
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byQueue)) {
+		all = append(all, Subscriber{name, slices.Compact(byQueue[name])})
+	}
+	return all
+}
+
+// subscriber is a subscriber in a shard that is about to resume.
+type subscriber struct {
+	Subscriber
+	created bool
+	denied  []string // the topics that its policy does not allow
+}
+
+// defineSubscribers prepares some shards for the copies that wait for them.
+func (r *restorer) defineSubscribers(resuming []node.ShardID) error {
+	if len(resuming) == 0 {
+		return nil
+	}
+	var topics []queue.TopicStatus
+	if err := r.retry(func() (err error) {
+		if topics, err = r.Topics(r.ctx); err != nil {
+			return wire.Errorf(wire.ServiceUnavailable, "No shard can resume until all subscriptions are known: %v. Run sqsd status.", err)
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	topics = slices.DeleteFunc(topics, func(t queue.TopicStatus) bool { return r.mayWait(wire.Topic(t.Name).Key()) }) // they hold no copies
+	var all []*subscriber
+	for _, s := range Subscribers(topics) {
+		if slices.ContainsFunc(r.route(s.Queue), func(shard node.ShardID) bool { return slices.Contains(resuming, shard) }) {
+			all = append(all, &subscriber{Subscriber: s})
+		}
+	}
+	err := forEach(r.Runtime, all, r.defineSubscriber)
+	for _, s := range all {
+		if s.created {
+			r.report.Subscribers = append(r.report.Subscribers, s.Subscriber)
+		}
+		for _, topic := range s.denied {
+			r.problem("the restored policy of queue %s does not allow topic %s, so the queue rejects the copies that wait for it: "+
+				"run the nodes with --access log until you have imported the file and corrected the policy", s.Queue, topic)
+		}
+	}
+	return err
+}
+
+// defineSubscriber creates a subscriber that the backup lacks. It never widens the policy of one that the backup has.
+func (r *restorer) defineSubscriber(s *subscriber) error {
+	if q := r.byName[s.Queue]; q != nil && q.isRestored() {
+		policy, _ := q.Attributes.Get(wire.AttrPolicy)
+		for _, topic := range s.Topics {
+			if r.AuthorizeDelivery != nil && !r.AuthorizeDelivery(topic, s.Queue, policy) {
+				s.denied = append(s.denied, topic)
+			}
+		}
+		return nil
+	}
+	current, err := r.readQueue(s.Queue)
+	if err != nil || current.exists() {
+		return err
+	}
+	attributes := impliedAttributes(s.Queue).With(wire.AttrPolicy, r.deliveryPolicy(s.Queue, s.Topics))
+	err = r.change(&wire.CreateQueueRequest{QueueName: s.Queue, Attributes: attributes})
+	if s.created = err == nil; hasCode(err, wire.QueueDeletedRecently) { // a client has deleted it in the surviving shard of a split
+		return nil
+	}
+	return err
+}
+
+// deliveryPolicy returns a queue policy that allows some topics, or all of the account if their names do not fit.
+func (r *restorer) deliveryPolicy(name string, topics []string) string {
+	ns, arns := r.namespace(), make([]string, len(topics))
+	for i, topic := range topics {
+		arns[i] = fmt.Sprintf("%q", wire.TopicARN(ns.Region, ns.Account, topic))
+	}
+	policy := fmt.Sprintf(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},`+
+		`"Action":"sqs:SendMessage","Resource":%q,"Condition":{"ArnLike":{"aws:SourceArn":[%s]}}}]}`, ns.ARN(name), strings.Join(arns, ","))
+	if len(policy) > wire.MaxPolicyBytes && len(topics) > 1 {
+		return r.deliveryPolicy(name, []string{"*"})
+	}
+	return policy
+}
