@@ -183,7 +183,8 @@ func (p *Plan) withAllShards(barrier []model.Position) []model.Position {
 func readBackup(file []byte) (a model.Backup, err error) {
 	_, err = backup.Read(bytes.NewReader(file), backup.Visitor{
 		Header: func(h backup.Header) error {
-			a.HasSends, a.HasTopicSends = h.Format > 1, h.Format > 2
+			const sendsFormat, topicSendsFormat = 2, 3 // of the file
+			a.HasSends, a.HasTopicSends = h.Format >= sendsFormat, h.Format >= topicSendsFormat
 			return nil
 		},
 		Missing: func(m backup.MissingShard) { a.Missing = append(a.Missing, uint32(m.Shard)) },

@@ -87,17 +87,18 @@ func drawWithoutLoad(seed uint64, profile Profile) Plan {
 	} else if r.Chance(20) && profile != Corruption {
 		p.makeFaultFree(r)
 	}
-	if p.drawTopics(engine.NewRandom(seed, "topics")); profile != Recovery {
-		p.drawChanges(seed)
-	} else {
-		p.drawSizes(engine.NewRandom(seed, "sizes"))
-	}
+	p.drawTopics(engine.NewRandom(seed, "topics"))
+	p.drawChanges(seed)
 	p.extraSteps = append(p.extraSteps, p.machineSteps()...)
 	return p
 }
 
 // drawChanges decides what changes about the nodes: their binaries, shards, members and addresses.
 func (p *Plan) drawChanges(seed uint64) {
+	if p.Profile == Recovery { // drawDisaster has decided the rest
+		p.drawSizes(engine.NewRandom(seed, "sizes"))
+		return
+	}
 	if p.Profile == Placement {
 		p.drawPlacement(engine.NewRandom(seed, "placement"))
 	}

@@ -26,6 +26,7 @@ func manualCommands(t *testing.T, source string) (all [][]string) {
 		for i, block := range strings.Split(string(text), "\n```") {
 			for line := range strings.Lines(block) {
 				line, _, _ = strings.Cut(strings.TrimSpace(line), "  #")
+				line, _, _ = strings.Cut(line, " && ")
 				call := program.FindString(line)
 				if i%2 == 0 || call == "" || strings.HasPrefix(block, "toml") {
 					continue
@@ -72,7 +73,7 @@ func followManual(t *testing.T, source string) {
 			continue
 		}
 		selects := slices.Contains(words, "--find") || slices.Contains(words, "--id") || slices.Contains(words, "--follow")
-		if words[0] == "members" || words[0] == "recover" || selects { // they need a cluster, or particular messages
+		if selects || slices.Contains([]string{"members", "recover", "safe-to-stop"}, words[0]) { // they need particular messages, or a cluster
 			command, rest, err := cli.Root().Find(words)
 			if err == nil {
 				err = command.ParseFlags(rest)
