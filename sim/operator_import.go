@@ -140,7 +140,7 @@ func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Resto
 		if i.successes == 0 {
 			in.pause, in.mayEnd = i.step.Duration/uploadPieces, i.meetsSplit
 		}
-		got, err := at.daemon.Import(ctx, in, selection, nil)
+		got, err := at.daemon.Restore(ctx, in, selection, nil)
 		sum.Queues += got.Queues
 		sum.Add(got.Counts)
 		if err != nil {

@@ -94,7 +94,7 @@ const restoreUpload = 80 * time.Millisecond
 func (r *restores) run(ctx context.Context, at *process, file []byte, s backup.Selection) (backup.Restored, error) {
 	before := r.waiting()
 	in := &upload{ctx: ctx, at: at, rest: file, piece: len(file)/uploadPieces + 1, pause: restoreUpload / uploadPieces}
-	got, err := at.daemon.Import(ctx, in, s, nil)
+	got, err := at.daemon.Restore(ctx, in, s, nil)
 	if err != nil || s.DryRun {
 		return got, err
 	}

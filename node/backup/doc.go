@@ -24,4 +24,5 @@
 //   - restore_queue.go and restore_topic.go restore definitions, and restore_subscriber.go adds the queues that surviving topics need.
 //   - restore_replace.go discards an unfinished import.
 //   - restore_message.go sends messages, and restore_stream.go numbers them, so that each arrives once.
+//   - compat.go adapts the Go API of release 0.3.0.
 package backup

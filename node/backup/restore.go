@@ -31,6 +31,9 @@ type Selection struct {
 // Restore can be retried after any failure, at any node and with any selection: each message is imported once. It reads the backup in one
 // pass, so it reports a problem only after it has acted. A dry run finds the same problems beforehand.
 func Restore(ctx context.Context, c Cluster, selection Selection, in io.Reader) (Restored, error) {
+	if c.Survey == nil {
+		c.adapt(selection)
+	}
 	ctx, cancel := c.Runtime.WithCancel(ctx)
 	defer cancel(nil)
 	r := &restorer{

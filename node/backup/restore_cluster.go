@@ -36,6 +36,14 @@ type Cluster struct {
 	// Execute executes a request in the shard of its queue or topic, and DoIn in a given shard.
 	Execute func(context.Context, wire.Request) node.Result
 	DoIn    func(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
+
+	// Programs written against release 0.3.0 set these fields instead of Settled and those after MaxQueueBytes; see compat.go.
+	AllShards   int
+	TakesSends  bool
+	Do          func(context.Context, wire.Request) (wire.Response, *wire.Error)
+	DoWithRetry func(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
+	Encrypt     func(wire.Request) wire.Request
+	Resume      func(context.Context, []node.ShardID) error
 }
 
 // Keys are a node's encryption keys.

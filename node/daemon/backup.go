@@ -72,8 +72,15 @@ func (d *Daemon) addMissing(ctx context.Context, all []backup.MissingShard, shar
 	return all
 }
 
-// Import restores a backup into the cluster; see [backup.Restore]. keys may be nil.
-func (d *Daemon) Import(ctx context.Context, in io.Reader, s backup.Selection, keys backup.Keys) (backup.Restored, error) {
+// Import is [Daemon.Restore] without the verification of encrypted messages.
+func (d *Daemon) Import(
+	ctx context.Context, in io.Reader, s backup.Selection, encrypt func(wire.Request) wire.Request,
+) (backup.Restored, error) {
+	return d.Restore(ctx, in, s, backup.EncryptFunc(encrypt))
+}
+
+// Restore imports a backup into the cluster; see [backup.Restore]. keys may be nil.
+func (d *Daemon) Restore(ctx context.Context, in io.Reader, s backup.Selection, keys backup.Keys) (backup.Restored, error) {
 	return backup.Restore(ctx, backup.Cluster{
 		Runtime: d.rt, ID: d.origin().Cluster, Shards: d.Host.InitialShards(), Settled: d.Host.Settled(), Account: d.cfg.Account,
 		Region: d.cfg.Region, MaxQueueBytes: d.Host.MaxQueueBytes(), Keys: keys, Survey: d.surveyShards, Execute: d.Host.Execute,

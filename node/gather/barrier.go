@@ -220,7 +220,7 @@ func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Re
 	}
 	fmt.Fprintln(w, barrierReached)
 	defer view.ReportCorruption(all)
-	return backup.Send(flushed{w}, body, all, backup.Options{Sends: query.Has("sends"), Extended: query.Has("extended")})
+	return backup.SendPart(flushed{w}, body, all, backup.Options{Sends: query.Has("sends"), Extended: query.Has("extended")})
 }
 
 // flushed flushes after every write.

@@ -90,7 +90,7 @@ func restore(n Node, dryRun bool) http.HandlerFunc {
 			selection := backup.Selection{
 				Queues: asked["queue"], Shards: shards, Again: asked.Get("again"), DryRun: dryRun, Replace: asked.Get("replace") == "true",
 			}
-			done, err = n.Import(r.Context(), lines, selection, n.EncryptionKeys)
+			done, err = n.Restore(r.Context(), lines, selection, n.EncryptionKeys)
 		}
 		if !dryRun {
 			n.Audit.Operator(r, "Import", err)
