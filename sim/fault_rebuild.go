@@ -153,7 +153,7 @@ func (f *faults) injectAfterHealing() {
 	for _, inject := range f.afterHealing {
 		inject()
 		f.healedAt = f.world.Now()
+		f.world.operator.finish() // a new node is not ready until all replicas are copied
 		f.world.balancer.awaitReady()
-		f.world.operator.finish()
 	}
 }
