@@ -37,6 +37,7 @@ type Node struct {
 	// StateVersion is the registry version that last set State explicitly, or 0.
 	StateVersion uint64 `json:"wanted,omitzero"`
 	// Replicated is set once all shards have been fully replicated since the node started. Until then, losing another node may stop a shard.
+	// A recovery sets it for all survivors.
 	Replicated bool `json:"settled,omitzero"`
 	// Lost is set if a recovery has declared the node permanently lost. All nodes then reject it.
 	Lost bool `json:"lost,omitzero"`
