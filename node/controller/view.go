@@ -18,6 +18,8 @@ type ShardView struct {
 	Moves    []node.ReplicaMove `json:"moves,omitempty"`
 	Size     uint64             `json:"size,omitzero"` // about, in bytes
 	Diverged bool               `json:"diverged,omitzero"`
+	// TakingOver is set by a new leader until it has applied all that its predecessors committed.
+	TakingOver bool `json:"takingOver,omitzero"`
 
 	Format    node.Format `json:"-"`
 	SplitDone int         `json:"-"` // see node.Replica.SplitDone
@@ -32,7 +34,7 @@ func ShardViewOf(s node.Status, size uint64, by node.NodeID) ShardView {
 	return ShardView{
 		Shard: s.Shard, Leader: s.Leader, Applied: s.Applied, Voters: s.Members.Voters, Learners: s.Members.Learners,
 		Removed: s.Members.Removed, Moves: s.Moves(), Size: size, Diverged: s.Diverged, Format: s.Format, Reporter: by,
-		AwaitsImport: s.AwaitsImport,
+		AwaitsImport: s.AwaitsImport, TakingOver: s.Leader == by && !s.Leading,
 	}
 }
 

@@ -68,6 +68,11 @@ func (d *Daemon) healthReport() health.Report {
 		Crowded: slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }),
 		Kept:    d.Kept(), Fenced: d.Peers.Lost(), ReplaceAfter: d.cfg.ReplaceAfter.Seconds(), Downtimes: map[node.NodeID]float64{},
 	}
+	for _, s := range all {
+		if s.Leader == 0 && !s.Removed && (s.Members.Has(s.Member) || s.Applied < s.Last) {
+			r.Leaderless = append(r.Leaderless, s.Shard)
+		}
+	}
 	for _, n := range d.Members.Registry().Nodes {
 		if down := d.Members.Downtime(n.ID); down > 0 && n.State != controller.Removed {
 			r.Downtimes[n.ID] = down.Seconds()

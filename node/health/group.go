@@ -14,7 +14,7 @@ type group struct {
 	controller.ShardView // the most reliable one; it has no voters if no replica responded
 	replicas             map[node.NodeID]controller.ShardView
 	wanted               int    // how many voters it should have
-	target               uint64 // the index that it had applied when the survey began
+	target               uint64 // the index that it had applied when the survey first found its leader
 	awaitsImport         bool
 	droppedAt            wire.Time
 }
@@ -62,7 +62,9 @@ func (s *Survey) findGroups(targets map[node.ShardID]uint64) {
 		g := s.groups[i]
 		g.ShardView, g.wanted = v, cmp.Or(g.wanted, len(v.Voters)) // without a registry, every node is a voter
 		g.target = cmp.Or(targets[g.Shard], g.latest())
-		targets[g.Shard] = g.target
+		if g.isLed() { // only a leader knows what is committed
+			targets[g.Shard] = g.target
+		}
 	}
 }
 
@@ -78,7 +80,7 @@ func (g *group) latest() (index uint64) {
 // survey began.
 func (g *group) isCaughtUp(id node.NodeID) bool {
 	r := g.replicas[id]
-	return r.Leader != 0 && r.Leader == g.Leader && r.Applied >= g.target && !r.Diverged
+	return r.Leader != 0 && r.Leader == g.Leader && r.Applied >= g.target && !r.Diverged && !r.TakingOver
 }
 
 // isLed reports whether the group's leader has responded, and knows the current membership.

@@ -37,7 +37,7 @@ func newCluster() *cluster {
 func (c *cluster) place(voters ids, learners ...node.NodeID) {
 	for _, id := range slices.Concat(voters, learners) {
 		m := node.Members{Voters: voters, Learners: learners}
-		c.nodes[id].Shards = []host.Total{{Status: node.Status{Leader: 1, Applied: 10, Format: node.NewestFormat, Members: m}}}
+		c.nodes[id].Shards = []host.Total{{Status: node.Status{Leader: 1, Leading: id == 1, Applied: 10, Format: node.NewestFormat, Members: m}}}
 	}
 }
 
@@ -138,6 +138,8 @@ func TestStoppingNeedsAQuorumOfSoundVoters(t *testing.T) {
 		{ids{1}, "cannot reach each other", func(c *cluster) { c.nodes[2].Reaches = ids{1, 2, 4} }},
 		{ids{1, 4}, "membership change", func(c *cluster) { c.place(ids{1, 2, 3}, 4) }},
 		{ids{1}, "membership change", func(c *cluster) { c.Node(3).State, c.Node(4).State = controller.Leaving, controller.Removed }},
+		{ids{3}, "no leader", func(c *cluster) { c.replica(1).Leading = false }},
+		{ids{4}, "no leader", func(c *cluster) { c.kill(2, 3); c.replica(1).Leader, c.nodes[4].Leaderless = 0, []node.ShardID{0} }},
 		{ids{2}, "no leader", func(c *cluster) { c.AddedShards = []ids{{1, 2, 3}} }},
 		{ids{4}, "the only voting replica", func(c *cluster) {
 			c.Control = ids{4}

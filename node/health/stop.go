@@ -85,7 +85,8 @@ func (s *Survey) mayBeMember(g *group, id node.NodeID) bool {
 		return g.Members().IsMember(id)
 	}
 	_, hasReplica := g.replicas[id]
-	return hasReplica || slices.Contains(s.votersOf(g), id) || g.Members().IsLearner(id) || !s.responds(id) || s.nodes[id].Partial
+	return hasReplica || slices.Contains(s.votersOf(g), id) || g.Members().IsLearner(id) || !s.responds(id) || s.nodes[id].Partial ||
+		slices.Contains(s.nodes[id].Leaderless, g.Shard)
 }
 
 // fault returns why a member would not count toward a group's quorum, or "". A learner may lag: it votes only once it has caught up.

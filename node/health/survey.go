@@ -25,6 +25,9 @@ type Report struct {
 	Crowded   bool          `json:"noSpaceForSnapshot,omitzero"` // see node.Status
 	Rejoining bool          `json:"rejoining,omitzero"`          // it is about to give up its data, or has yet to delete or keep it
 	Fenced    []node.NodeID `json:"fenced,omitempty"`            // the nodes that it knows to be declared lost
+	// Leaderless lists the groups of which it has a log, but follows no leader. Node.Shards omits a replica that is still replaying the
+	// entry that made it a member.
+	Leaderless []node.ShardID `json:"leaderless,omitempty"`
 	// ReplaceAfter and Downtimes, both in seconds, decide when this node would replace its unreachable peers as the controller.
 	ReplaceAfter float64                 `json:"replaceAfterSeconds,omitzero"`
 	Downtimes    map[node.NodeID]float64 `json:"peerDowntimeSeconds,omitempty"`
