@@ -16,6 +16,7 @@ import (
 type Registry struct {
 	Latest *controller.Registry // the latest committed version; never nil
 	Since  time.Duration        // when the first version was committed, or engine.Forever
+	Moved  bool                 // some version has named a control group, even if a recovery has undone it
 
 	env     *env
 	log     *Log
@@ -70,5 +71,6 @@ func (r *Registry) check(e event.Command) {
 		}
 	}
 	r.Latest, r.Since = now, min(r.Since, r.env.Now())
+	r.Moved = r.Moved || r.HasControlGroup()
 	r.env.on.RegistryChanged.Publish(now)
 }
