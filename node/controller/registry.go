@@ -149,8 +149,8 @@ type JoinRequest struct {
 	Wanted    node.NodeID   // the only new id that it accepts; 0 for any
 }
 
-// Register assigns a new node an id that was never used, or the same id again if the request is a retry. known are the members of the
-// registry's home, which may predate the registry. The id is 0 if the cluster already has most nodes. A new id that the request
+// Register assigns a new node an id that was never used, or the same id again if the request is a retry. known are ids that have been
+// used, but that the registry may lack. The id is 0 if the cluster already has most nodes. A new id that the request
 // does not accept is returned, but not registered.
 func (r *Registry) Register(a JoinRequest, known []node.NodeID, most int) (number node.NodeID, changed bool) {
 	highest, others := slices.Max(known), 0
@@ -201,7 +201,9 @@ func (r *Registry) Reconcile(now *ClusterView, claims []node.Claim) (changed boo
 	if now.Complete() {
 		for _, v := range now.Shards {
 			for _, m := range v.Removed {
-				enter(m.Node(), Removed)
+				if len(now.Fenced) == 0 { // a recovery removes the survivors from a shard too, and enters all nodes itself
+					enter(m.Node(), Removed)
+				}
 			}
 		}
 	}

@@ -157,3 +157,13 @@ func TestTheLearnersOfLostShardsDelayNoRepair(t *testing.T) {
 		t.Errorf("the next change is %+v", next)
 	}
 }
+
+func TestASurvivorThatTheRegistryLacksIsNotTakenForRemoved(t *testing.T) {
+	recovered := ShardView{Leader: 1, Reporter: 1, Voters: []node.NodeID{1}, Removed: []node.MemberID{2, 3}}
+	var r Registry
+	r.Reconcile(&ClusterView{Shards: []ShardView{recovered}, Fenced: []node.NodeID{2}}, nil)
+	r.RecordRecovery([]node.NodeID{1, 3}, []node.NodeID{2})
+	if !r.Is(2, Removed) || !r.Is(3, Active) {
+		t.Errorf("the nodes are %+v, want node 2 removed and node 3 active", r.Nodes)
+	}
+}

@@ -59,6 +59,7 @@ type ClusterView struct {
 	Formats map[node.NodeID]node.Format // the newest that each of them supports; 0 if it did not say
 	Down    []node.NodeID               // the nodes that no responder has reached for longer than a restart takes
 	LowDisk []node.NodeID               // the nodes that report low disk space
+	Fenced  []node.NodeID               // the nodes that a recovery has fenced, which the registry may not list yet
 }
 
 // NewClusterView returns an empty view of a cluster with the given number of shards.

@@ -107,7 +107,7 @@ func (r *Reconciler) rejectJoin(q request) (a response, final bool) {
 		return response{State: rejected, Text: "the join request names no node"}, true
 	}
 	// Releases before 0.3.0 omit Wanted. They cannot serve a recovered shard, and delete their old data as soon as they have rejoined.
-	if q.For.Wanted == 0 && r.cfg.Lost != nil && len(r.cfg.Lost()) > 0 {
+	if q.For.Wanted == 0 && len(r.cfg.Lost()) > 0 {
 		return response{State: rejected, Text: "the cluster was recovered with sqsd recover, and this release would delete data that the " +
 			"cluster may lack: upgrade sqsd on this node, and start it again with the same data directory"}, true
 	}

@@ -22,3 +22,12 @@ func TestJoinRejectsOldReleaseAfterRecovery(t *testing.T) {
 		}
 	})
 }
+
+func TestAJoiningNodeDoesNotAddItselfToAnAddedShard(t *testing.T) {
+	w := newWorld(t, 1, 1)
+	r := w.reconcilers[1]
+	r.cfg.Shards = 1
+	if got := r.reconcileHere(t.Context(), request{Shard: 1, Desired: vote, Node: 4}); got.State != done || w.changes > 0 {
+		t.Errorf("got %+v after %d membership changes, want done after none", got, w.changes)
+	}
+}

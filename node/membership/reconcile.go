@@ -82,7 +82,8 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) response {
 			return a
 		}
 	}
-	if q.Shard == node.ControlShard || controller.HasRegistry(s) {
+	// An added shard starts in an old format, but only a cluster with a registry has one. A joining node must not bypass the controller.
+	if q.Shard == node.ControlShard || controller.HasRegistry(s) || q.Desired == vote && int(q.Shard) >= r.cfg.Shards {
 		if a, handled := r.reconcileInRegistry(ctx, q, s.Members); handled {
 			return a
 		}

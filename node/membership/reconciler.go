@@ -115,6 +115,9 @@ func New(cfg Config) *Reconciler {
 	if cfg.CurrentCluster == nil {
 		cfg.CurrentCluster = func() cluster.ID { return cfg.Cluster }
 	}
+	if cfg.Lost == nil {
+		cfg.Lost = func() []node.NodeID { return nil }
+	}
 	return &Reconciler{cfg: cfg, rt: cfg.Runtime, asks: map[uint64]*task.Mailbox[response]{}, registry: &controller.Registry{}}
 }
 

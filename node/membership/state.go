@@ -77,6 +77,8 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) r
 	case q.Desired == stay && !wasLeaving:
 		return response{State: done}
 	case q.Desired == stay:
+		r.hear(rec)
+		r.lookAround(ctx) // otherwise a recovery of the registry's home could resume the emptying
 		return response{State: done, Text: fmt.Sprintf("node %d will receive its share of the replicas", q.Node)}
 	case rec.Is(q.Node, controller.Removed) && q.Desired != empty: // a replaced node may still be a voter
 		return response{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
@@ -113,10 +115,14 @@ func awaited(rec *controller.Registry) string {
 // register assigns an ID to a new node.
 func (r *Reconciler) register(ctx context.Context, q request, m node.Members) response {
 	var id node.NodeID
+	used := m.Known()
+	if lost := r.cfg.Lost(); len(lost) > 0 { // the recovery may have rolled the registry back, and not have completed it yet
+		used = slices.Concat(used, lost, r.cfg.Network.Known().IDs())
+	}
 	rec, err := r.updateRegistry(ctx, func(rec *controller.Registry) (changed bool) {
 		if rec.Version > 0 {
 			a := controller.JoinRequest{Address: q.For.Address, FormerIDs: q.For.FormerIDs, Wanted: q.For.Wanted}
-			id, changed = rec.Register(a, m.Known(), cluster.MaxNodes)
+			id, changed = rec.Register(a, used, cluster.MaxNodes)
 		}
 		return changed
 	})

@@ -32,6 +32,7 @@ func (r *Reconciler) collectView(ctx context.Context) *controller.ClusterView {
 		}
 	}
 	view.Down = r.down(members)
+	view.Fenced = r.cfg.Lost()
 	return view
 }
 

@@ -152,10 +152,7 @@ func (c *Coordinator) recoverGroup(ctx context.Context, s *survey, g group) erro
 		From: best.End, Term: g.nextTerm(len(s.fenced)), Members: g.latestMembers(), Namespace: s.namespace, Users: s.users,
 		Epoch: s.epoch(), Empty: g.isEmpty() && g.id() != node.ControlShard,
 	}
-	if g.id() == 0 && s.registry.Version == 0 {
-		document, _ := json.Marshal(s.latestRegistry()) // cannot fail
-		rec.Nodes = queue.Nodes{Version: 1, Document: string(document)}
-	}
+	rec.Nodes = s.initialRegistry(g)
 	heirs := c.heirs(s, g.id())
 	for _, heir := range heirs {
 		if node.ParentOf(heir.id(), c.cfg.Host.InitialShards()) == g.id() {
@@ -183,6 +180,15 @@ func (s *survey) epoch() uint32 {
 		ids = append(ids, n.ID)
 	}
 	return uint32(len(s.fenced)) + uint32(slices.Max(ids))
+}
+
+// initialRegistry returns the registry for a shard 0 that has none. A restarted node looks there, even if only to learn that it has moved.
+func (s *survey) initialRegistry(g group) queue.Nodes {
+	if g.id() != 0 || s.registry.Version > 0 && !g.isEmpty() {
+		return queue.Nodes{}
+	}
+	document, _ := json.Marshal(s.latestRegistry()) // cannot fail
+	return queue.Nodes{Version: 1, Document: string(document)}
 }
 
 // latestRegistry returns a copy of the surveyed registry, or a first version. A controller that created that would take the other survivors
