@@ -32,6 +32,7 @@ var ErrBarrierPassed = errors.New("the shard is already past this backup barrier
 
 type awaitedView struct {
 	barrier uint64
+	epoch   uint32 // the shard's latest recovery when the view was requested
 	done    func(*View, error)
 }
 
@@ -42,7 +43,7 @@ func (r *Replica) ViewAt(barrier uint64, done func(*View, error)) {
 		done(nil, ErrBarrierPassed)
 		return
 	}
-	r.views = append(r.views, awaitedView{barrier, done})
+	r.views = append(r.views, awaitedView{barrier, r.machine.Epoch(), done})
 }
 
 // Barrier returns the number of the latest backup barrier that the replica has passed.
@@ -61,6 +62,10 @@ func (r *Replica) takeViews(e *raftpb.Entry) bool {
 		return false
 	}
 	r.eachView(h.Stamp.Barrier, func(v awaitedView) {
+		if v.epoch != r.machine.Epoch() {
+			v.done(nil, errRecovered)
+			return
+		}
 		if r.env.Observer != nil {
 			r.env.Observer.Viewed(r.position(), v.barrier)
 		}
@@ -72,6 +77,10 @@ func (r *Replica) takeViews(e *raftpb.Entry) bool {
 	})
 	return true
 }
+
+// errRecovered makes a backup start again. A recovery reconciles a shard with what the others have done since they passed the barrier: it
+// may drop a queue that has moved, and that their views do not have yet.
+var errRecovered = errors.New("the shard was recovered during the backup")
 
 var errDiverged = errors.New("the replica has diverged from the others")
 
