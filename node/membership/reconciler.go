@@ -108,6 +108,7 @@ type Reconciler struct {
 	asks     map[uint64]*task.Mailbox[response] // requests in flight, by id
 	registry *controller.Registry               // see known
 	opened   int                                // shards to which queues may go, as enabled by this controller
+	opening  openProgress
 }
 
 // New returns a reconciler.

@@ -75,6 +75,12 @@ func (r *Reconciler) addShard(ctx context.Context, rec *controller.Registry, now
 	return changed && err == nil, err
 }
 
+// openProgress is where openShards resumes. With many shards or slow links, one timeout is too short for all of them.
+type openProgress struct {
+	shards int // the shard count that is being announced
+	next   node.ShardID
+}
+
 // openShards copies the users to the newest shards, and then lets queues move there. All reachable nodes know these shards by now, so they
 // replicate later user changes to them. A shard rejects this until it has upgraded its format, which needs all its bootstrap members.
 func (r *Reconciler) openShards(ctx context.Context, has int) error {
@@ -93,7 +99,11 @@ func (r *Reconciler) openShards(ctx context.Context, has int) error {
 	}
 	execute(0, &queue.SplitCommand{Shards: uint32(has)})
 	users := execute(0, &queue.GetUsersCommand{})
-	for shard := node.ShardID(r.cfg.Shards); int(shard) < has && failed == nil; shard++ {
+	if r.opening.shards != has {
+		r.opening = openProgress{shards: has, next: node.ShardID(r.cfg.Shards)}
+	}
+	for shard := r.opening.next; int(shard) < has && failed == nil; shard++ {
+		r.opening.next = shard
 		execute(shard, &queue.SplitCommand{Shards: uint32(has)})
 		execute(shard, &queue.PutUsersCommand{Users: *users.(*queue.Users)})
 		execute(node.ParentOf(shard, r.cfg.Shards), &queue.SplitCommand{Shards: uint32(shard) + 1, Migrate: true})
