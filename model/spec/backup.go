@@ -21,6 +21,7 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 			continue
 		}
 		s := g.Spec(uint32(shard))
+		s.learnOutcomes()
 		s.advance(max(s.now, at.Time))
 		if a.HasTopicSends {
 			s.addPublishes(sends)

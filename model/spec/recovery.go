@@ -33,9 +33,13 @@ func (s *Spec) rollBack(req *model.Rollback, kept *Spec) {
 	if *s = *kept; s.split.leaving != nil {
 		s.split.leaving = clone(s.split.frozen) // the new shard may have changed the original
 	}
-	// The survivor's log may end with a Settle that only the recovery commits.
+	s.learnOutcomes() // the survivor's log may end with a Settle that only the recovery commits
+}
+
+// learnOutcomes updates a shard between its rollback and its next epoch, while targets report outcomes to its discarded state.
+func (s *Spec) learnOutcomes() {
 	for _, h := range s.handovers() {
-		h.outcomes = slices.Clone(g.sender(s.shard, s.base).handover(h.route).outcomes)
+		h.outcomes = slices.Clone(s.shards.sender(s.shard, s.base).handover(h.route).outcomes)
 	}
 }
 
