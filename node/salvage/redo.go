@@ -42,12 +42,12 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	machine.Apply(cmd, false)
 }
 
-// neededQueues returns the queues that a command creates, sends to, or delivers a topic's messages to.
+// neededQueues returns the queues that a command creates, sends to, imports into, or delivers a topic's messages to.
 func neededQueues(cmd wire.Request) (names []string) {
 	_, isCreate := cmd.(*wire.CreateQueueRequest)
-	if accept, ok := cmd.(*queue.AcceptCommand); ok && accept.HasDeliveries() {
+	if accept, ok := cmd.(*queue.AcceptCommand); ok {
 		for i := range accept.Transfers {
-			if t := &accept.Transfers[i]; t.Target != "" && !t.IsRefused() {
+			if t := &accept.Transfers[i]; t.Target != "" && (t.Reason == queue.Restored || t.Reason == queue.Delivery && !t.IsRefused()) {
 				names = append(names, t.Target)
 			}
 		}
