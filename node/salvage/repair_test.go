@@ -544,3 +544,19 @@ func TestRepairAppliesReproposalOnce(t *testing.T) {
 		t.Errorf("received %q", got)
 	}
 }
+
+func TestRepairKeepsImportIntoLostQueue(t *testing.T) {
+	const name = "was-empty"
+	imported, err := (&queue.BackupMessage{Queue: name, ID: "00000000-0000-4000-8000-000000000001", Sent: 1_000_000, Body: "m"}).Transfer()
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := repairAfter(t, func(w *workload) {
+		w.create(name)
+	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workload) {
+		do(t, w.r, &queue.AcceptCommand{From: 1 << 31, Transfers: []queue.Transfer{imported}})
+	})
+	if got := w.receive(name, true); !slices.Equal(got, []string{"m"}) {
+		t.Errorf("received %q, want the message that the log holds", got)
+	}
+}
