@@ -10,6 +10,9 @@ import (
 // ProbeQuarantineDeleted is hit when a node deletes quarantined data that the cluster does not need.
 const ProbeQuarantineDeleted node.Probe = "data loss: quarantined data deleted"
 
+// initialIndex is the applied index of a replica that has just been bootstrapped. No entry has that index.
+const initialIndex = 1
+
 // dataCopy describes the data of a machine, in use or in quarantine.
 type dataCopy struct {
 	applied [Groups]uint64
@@ -25,7 +28,7 @@ func checkQuarantine(env *env) {
 	env.on.Wiped.Subscribe(func(machine node.NodeID) { inUse[machine-1] = dataCopy{} })
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
 		for i := range copies {
-			if c := &copies[i]; c.applied[e.Shard] > e.Kept {
+			if c := &copies[i]; c.applied[e.Shard] > max(e.Kept, initialIndex) {
 				c.lastOf = append(c.lastOf, model.Shard(e.Shard))
 			}
 		}

@@ -20,6 +20,12 @@ func TestQuarantineDeletion(t *testing.T) {
 			r.RolledBack.Publish(event.Rollback{Kept: kept})
 		}
 	}
+	rebuildAndApply := func(index uint64) func(*testRun) {
+		return func(r *testRun) {
+			r.Wiped.Publish(1)
+			r.Advanced.Publish(event.Progress{Replica: replica(1), Status: &node.Status{Applied: index}})
+		}
+	}
 	deleteAfter := func(steps ...func(*testRun)) func(*testRun) {
 		return func(r *testRun) {
 			r.Advanced.Publish(event.Progress{Replica: replica(1), Status: &node.Status{Applied: 9}})
@@ -33,4 +39,6 @@ func TestQuarantineDeletion(t *testing.T) {
 	expect(t, "a recovery keeps all entries", "", deleteAfter(quarantine, recoverAt(9)))
 	expect(t, "a later recovery discards one", model.Durable, deleteAfter(quarantine, recoverAt(8)))
 	expect(t, "an earlier recovery discards one", model.Durable, deleteAfter(recoverAt(8), quarantine))
+	expect(t, "an empty restart, and no entry", "", deleteAfter(rebuildAndApply(1), recoverAt(0), quarantine))
+	expect(t, "an empty restart, and one entry", model.Durable, deleteAfter(rebuildAndApply(2), recoverAt(0), quarantine))
 }
