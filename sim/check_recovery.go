@@ -71,7 +71,10 @@ func checkQuorumIsLost(w *World, survivor *process, shard node.ShardID) {
 	if known := survivor.status(int(shard)).Members.Voters; len(known) > len(voters) {
 		voters = known // it does not know that a removal is committed, and needs the larger quorum to find out
 	}
-	isLost := func(id node.NodeID) bool { return !w.isCurrent(id) || w.byNode(id).isAbandoned() }
+	hasLeft := func(id node.NodeID) bool { // a removed voter can vote only until it deletes its replica
+		return !w.seen.Members.Of[shard].IsVoter(id) && w.byNode(id).durableLog(shard).Last() == 0
+	}
+	isLost := func(id node.NodeID) bool { return !w.isCurrent(id) || w.byNode(id).isAbandoned() || hasLeft(id) }
 	if left := slices.DeleteFunc(slices.Clone(voters), isLost); len(left) >= check.Quorum(len(voters)) {
 		engine.Violate(model.Durable, "", "%v was recovered, although its voters %v of %v are not lost", model.Shard(shard), left, voters)
 	}
