@@ -66,7 +66,9 @@ func (c *Coordinator) Recover(ctx context.Context, confirmed Confirmation, repor
 	if !c.plan(s).IsNeeded() {
 		return ErrNotNeeded
 	}
-	lost := union(s.fenced, s.absent)
+	// A confirmed node is no longer absent if it has been removed since the plan, but the recovery still abandons its data.
+	known := slices.DeleteFunc(slices.Clone(confirmed.Lost), func(id node.NodeID) bool { return s.registry.Node(id) == nil })
+	lost := union(s.fenced, union(s.absent, known))
 	if err := c.fence(ctx, lost); err != nil {
 		return fmt.Errorf("cannot fence the lost nodes: %w", err)
 	}
