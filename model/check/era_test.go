@@ -80,3 +80,18 @@ func TestOnlyHalfKeptTransfersForkQueues(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoredTopicForksOnlyItsSubscribers(t *testing.T) {
+	subscribe := func(topic, queue string) model.Commit {
+		req := &wire.SubscribeRequest{Endpoint: wire.QueueARN(DefaultConfig.Region, DefaultConfig.Account, queue)}
+		req.Name = topic
+		return model.Commit{Request: req}
+	}
+	restored := wire.Topic("t.fifo").Key()
+	log := []model.Commit{
+		subscribe("t.fifo", "a"), subscribe("u.fifo", "a"), subscribe("u.fifo", "b"), {Request: &model.Remember{QueueName: restored}},
+	}
+	if got, want := forkedQueues(model.Sharding{}, log, nil), (map[string]bool{restored: true, "a": true}); !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

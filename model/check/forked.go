@@ -34,6 +34,7 @@ func forkedQueues(sharding model.Sharding, log []model.Commit, undone rollbacks)
 			}
 		}
 	}
+	forkSubscribers(forked, log)
 	delete(forked, "")
 	for links, spreads := linksIn(log), true; spreads; {
 		spreads = false
@@ -44,6 +45,15 @@ func forkedQueues(sharding model.Sharding, log []model.Commit, undone rollbacks)
 		}
 	}
 	return forked
+}
+
+// forkSubscribers adds the subscribers of forked topics. An era omits the publishes to such a topic, so it cannot explain their copies.
+func forkSubscribers(forked map[string]bool, log []model.Commit) {
+	for _, c := range log {
+		if r, ok := c.Request.(*wire.SubscribeRequest); ok && c.Err == nil && forked[r.Resource().Key()] {
+			forked[spec.QueueOf(r.Endpoint)] = true
+		}
+	}
 }
 
 type transfer struct {
