@@ -198,7 +198,8 @@ func (s *index) movedTo(queue string, got *wire.Message) *seenMessage {
 		}
 	}
 	for _, m := range s.withBody[got.Body] {
-		if !m.acked && m.id == "" && s.mayMove(m.queue, queue, false) {
+		// A send to this queue is no evidence of a move, even if redrive policies form a cycle.
+		if !m.acked && m.id == "" && m.queue != queue && s.mayMove(m.queue, queue, false) {
 			m.id = got.MessageID
 			s.addID(m)
 			return s.arrive(&seenMessage{queue: queue, id: m.id, movedFrom: m, content: m.content, contents: m.contents})

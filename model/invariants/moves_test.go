@@ -40,3 +40,13 @@ func TestMessagesThatATaskMoved(t *testing.T) {
 			Completed(3, 3.1, Receive(d).Moved("b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).GotWith("m1#1", asC)))},
 	})
 }
+
+// A retried send is stored twice, in a queue to which both redrive policies and a task may return messages.
+func TestSecondCopyOfASendIsNotADeadLetter(t *testing.T) {
+	runCases(t, []Case{{Name: "it has never been received before", Calls: []Timed{
+		Completed(0, 0.1, Created("q")), Completed(0.2, 0.3, Created("d", Redrive("q", "1")...)),
+		Lost(0.4, Create("q", Redrive("d", "1")...)), Lost(0.5, task("q", "d")),
+		Lost(1, Send("q", "a")), Completed(2, 2.1, Send("q", "a").Sent("m1")),
+		Completed(3, 3.1, Receive("q").Moved("a", "n1#1")),
+	}}})
+}
