@@ -28,7 +28,7 @@ func startChecks(w *World) {
 func (p *Plan) checkConfig() check.Config {
 	c := &p.cluster
 	return check.Config{
-		Config: p.modelConfig(), Epoch: Epoch, Machines: c.nodes + c.spares, Queues: p.queues(), OldFormat: p.oldFormat(),
+		Config: p.modelConfig(), Epoch: Epoch, Machines: c.nodes + c.spares, OldFormat: p.oldFormat(),
 		CallTimeout: c.callTimeout, Failover: p.failover(), MaxEntryBytes: c.maxEntry,
 		SmallQueueBytes: c.smallQueue, MaxDeliveries: c.maxDeliveries, MaxSubscribers: mostSubscribers,
 	}

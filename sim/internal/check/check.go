@@ -31,7 +31,6 @@ type Config struct {
 	model.Config
 	Epoch     wire.Time   // the wall time at the start of the run
 	Machines  int         // including spares
-	Queues    []string    // the queues that clients use
 	OldFormat node.Format // the newest format that an old binary supports
 
 	CallTimeout     time.Duration

@@ -48,9 +48,14 @@ func (s *Sizes) check(e event.Response) {
 
 func (s *Sizes) follow(e event.Progress) {
 	shard, queues := int(e.Shard), e.State.Queues("", math.MaxInt)
-	for _, name := range s.env.Queues {
+	for i := range queues { // not only the plan's: an import creates missing subscribers
+		if name := queues[i].Name; s.history[name] == nil {
+			s.history[name] = []sizeAt{}
+		}
+	}
+	for name, all := range s.history { // order: each queue by itself
 		now, last := sizeAt{from: s.env.Now(), shard: shard}, sizeAt{shard: -1}
-		if all := s.history[name]; len(all) > 0 {
+		if len(all) > 0 {
 			last = all[len(all)-1]
 		}
 		i := slices.IndexFunc(queues, func(q node.QueueStatus) bool { return q.Name == name })
