@@ -176,7 +176,8 @@ func (s *service) stalledTargets() (shards []ShardID) {
 }
 
 // stillAwaited drops the positions that are settled or whose outboxes match skip, and all of them on a non-leader. Settled deliveries may
-// have been forwarded, so follow replaces them by positions in the backlogs of the shards that were split from their target.
+// have been forwarded, so follow replaces them by positions in the backlogs of the shards that descend from their target. Its children
+// are not enough: the first copy of a Publish can be several shards ahead when the last one is settled.
 func (s *service) stillAwaited(
 	pending []queue.OutboxPosition, skip func(*outboxProgress) bool, follow func(queue.Backlog) queue.OutboxPosition,
 ) []queue.OutboxPosition {
@@ -187,7 +188,7 @@ func (s *service) stillAwaited(
 		shard := queue.TargetShard(pending[i].To)
 		if s.machine.Settled(pending[i]) {
 			for b := range s.machine.Backlogs() {
-				if int(b.Shard) >= s.cfg.Shards && ParentOf(ShardID(b.Shard), s.cfg.Shards) == ShardID(shard) {
+				if descendsFrom(ShardID(b.Shard), ShardID(shard), s.cfg.Shards) {
 					pending = append(pending, follow(b))
 				}
 			}

@@ -34,6 +34,31 @@ func TestPublishWaitsForDelivery(t *testing.T) {
 	}
 }
 
+func TestPublishWaitsForCopyThatIsTwoSplitsAhead(t *testing.T) {
+	w, name := newTopicWorld(t, func(*Config) {}), "a"
+	for OwnerOf(name, 1, 4) != 3 { // its chain is 0, 1, 3
+		name = string(name[0] + 1)
+	}
+	w.do(w.leader(), &wire.CreateTopicRequest{Name: "far"})
+	req := publishNews()
+	req.Name, req.Entries = "far", append(req.Entries, req.Entries...)
+	w.do(w.leader(), &wire.SubscribeRequest{TopicRef: req.TopicRef, Endpoint: "arn:aws:sqs:us-east-1:000000000000:" + name})
+	w.lose = isCrossShard
+	c := submit(w.leader(), req)
+	w.settle()
+	settle := func(shard uint32, number uint64, outcome queue.Outcome) {
+		w.do(w.leader(), &queue.SettleCommand{To: queue.Backlog{Shard: shard}.End().To, First: number, Outcomes: []queue.Outcome{outcome}})
+	}
+	settle(0, 0, queue.Forwarded)
+	settle(1, 0, queue.Forwarded)
+	if settle(0, 1, queue.Accepted); c.ended {
+		t.Fatal("the response did not wait for the delivery to shard 3")
+	}
+	if settle(3, 0, queue.Accepted); !c.ended || c.res.Err != nil {
+		t.Errorf("ended %t with %v, want success", c.ended, c.res.Err)
+	}
+}
+
 func TestPublishWaitsOnceForStalledOutbox(t *testing.T) {
 	w := newTopicWorld(t, func(*Config) {})
 	w.lose = isCrossShard

@@ -61,6 +61,16 @@ func ParentOf(shard ShardID, first int) ShardID {
 	return shard - base
 }
 
+// descendsFrom reports whether one or more splits lead from ancestor to shard.
+func descendsFrom(shard, ancestor ShardID, first int) bool {
+	for int(shard) >= first {
+		if shard = ParentOf(shard, first); shard == ancestor {
+			return true
+		}
+	}
+	return false
+}
+
 // isAdded reports whether a split has added the replica's shard.
 func (c *Config) isAdded() bool { return int(c.Shard) >= c.Shards && c.Shard != ControlShard }
 
