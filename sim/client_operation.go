@@ -39,6 +39,7 @@ type operation struct {
 	unavailable     *wire.Error   // the ServiceUnavailable that has reached the client; the call may still take effect
 	abandoned       bool          // its replica has given it up, and has to release what it receives
 	endedByShutdown bool          // the node was stopping, and returned no messages
+	outsideCluster  bool          // a fenced sole voter executed it
 }
 
 // hops are the times that request, answer and hang-up travel.
@@ -105,6 +106,7 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 		w.clients.history, op.Request, op.abandoned = append(w.clients.history, &first), req, false
 	}
 	op.result = b.daemon.Host.Execute(ctx, req)
+	op.outsideCluster = op.result.At != (node.Position{}) && b.isFencedSoleVoter(op.result.At.Shard)
 	if ctx.Err() == nil && op.result.Err != nil && op.result.Err.Code == wire.ServiceUnavailable {
 		op.abandoned = true
 	}
@@ -160,6 +162,8 @@ func (op *operation) respond(result node.Result) {
 		// The manual says that such a request had no effect.
 		op.barred = isRejection(result.Err) ||
 			strings.Contains(result.Err.Text, "low on disk space") || strings.Contains(result.Err.Text, fullOutboxText)
+	case op.outsideCluster: // docs/guarantees.md: what such a node acknowledges is not in the cluster
+		op.lost = true
 	default:
 		op.Unknown = false
 		op.Return = int64(w.Now())

@@ -175,6 +175,11 @@ func (p *process) isFenced() bool {
 	return p.hasLostData() && p.loss.expected == identity.ErrDeclaredLost
 }
 
+// isFencedSoleVoter reports whether a fenced machine is a quorum of its abandoned copy of a shard, and can therefore still serve it.
+func (p *process) isFencedSoleVoter(shard node.ShardID) bool {
+	return p.isFenced() && slices.Equal(p.status(int(shard)).Members.Voters, []node.NodeID{p.marker.Node})
+}
+
 // isAbandoned reports whether a machine's data will never serve again, because it is fenced, gone or corrupt.
 func (p *process) isAbandoned() bool { return p.hasLostData() || p.isRejoining() || p.staged != nil }
 
