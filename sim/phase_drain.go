@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
@@ -29,7 +30,7 @@ func drainPhase(w *World) {
 	}
 	convergePhase(w) // while there is something in the queues
 	var drainers []*drainer
-	for i, name := range w.plan.queues() {
+	for i, name := range w.queuesToDrain() {
 		d := &drainer{client: newClient(w, len(w.clients.all)+i), queue: name}
 		drainers = append(drainers, d)
 		d.stopMoves()
@@ -45,6 +46,20 @@ func drainPhase(w *World) {
 	awaitEmpty(w, drainers)
 	drainedAt := w.Now()
 	w.on.reporting.Subscribe(func(r *Report) { r.History.DrainedAt = int64(drainedAt) })
+}
+
+// queuesToDrain returns the queues of the plan, and those that an import has created because a subscription names them.
+func (w *World) queuesToDrain() []string {
+	names := slices.Clone(w.plan.queues())
+	for shard := range w.shards() {
+		for _, c := range w.seen.Log.Commands[shard] {
+			create, ok := c.Request.(*wire.CreateQueueRequest)
+			if ok && create.By().Identity == queue.Importer.Identity && !slices.Contains(names, create.QueueName) {
+				names = append(names, create.QueueName)
+			}
+		}
+	}
+	return names
 }
 
 // awaitDeliveries waits while the backlog of the topics shrinks. With a small max-entry, each copy takes a round trip of its own.
