@@ -49,12 +49,13 @@ func drainPhase(w *World) {
 }
 
 // queuesToDrain returns the queues of the plan, and those that an import has created because a subscription names them.
+// Backups check the renamed copies that the operator imports, whose messages no client has sent.
 func (w *World) queuesToDrain() []string {
 	names := slices.Clone(w.plan.queues())
 	for shard := range w.shards() {
 		for _, c := range w.seen.Log.Commands[shard] {
 			create, ok := c.Request.(*wire.CreateQueueRequest)
-			if ok && create.By().Identity == queue.Importer.Identity && !slices.Contains(names, create.QueueName) {
+			if ok && queue.IsImport(create) && !strings.HasPrefix(create.QueueName, importPrefix) && !slices.Contains(names, create.QueueName) {
 				names = append(names, create.QueueName)
 			}
 		}

@@ -22,9 +22,9 @@ func newBalancedScenario(t *testing.T, nodes int) *scenario {
 // slowness slows a machine down for a minute.
 type slowness func(*scenario, *process)
 
-func stalls(stalled, period time.Duration) slowness {
+func stalls(stalledMillis, periodMillis int) slowness {
 	return func(s *scenario, p *process) {
-		times := []time.Duration{stalled * time.Millisecond, (period - stalled) * time.Millisecond}
+		times := []time.Duration{time.Duration(stalledMillis) * time.Millisecond, time.Duration(periodMillis-stalledMillis) * time.Millisecond}
 		s.faults.inject(FaultEvent{Kind: faultStutter, Node: p.id, Times: times, Duration: time.Minute})
 	}
 }
