@@ -362,6 +362,9 @@ func (l *Log) Term(i uint64) (uint64, error) {
 		return l.cache[i-start].GetTerm(), nil
 	}
 	entries, err := l.Read(i, i+1, 0)
+	if errors.Is(err, errLogGap) && (l.restarting || i > l.written) { // a write in flight has deleted the entry
+		return 0, raft.ErrUnavailable
+	}
 	if err != nil {
 		l.fail(err)
 		return 0, raft.ErrUnavailable

@@ -212,3 +212,29 @@ func TestLogReadsEvictedEntries(t *testing.T) {
 		t.Errorf("past the last index: got %v, want ErrUnavailable", err)
 	}
 }
+
+// A delayed pre-vote makes a replica look up the term of any entry, even while a write is deleting it.
+func TestTermOfAnEntryThatIsBeingDeleted(t *testing.T) {
+	for name, write := range map[string]func(*Log, *disk.Batch){
+		"conflict": func(l *Log, b *disk.Batch) { l.Append(b, entriesOf(3, 2, 2)) },
+		"snapshot": func(l *Log, b *disk.Batch) { l.Restart(b, 2, &raftpb.SnapshotMetadata{Index: new(uint64(9))}) },
+	} {
+		s := openTestStore(t, pebbledisk.Log)
+		l, _, err := OpenLog(0, s, 0, anyFormat)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.Attach(nil, 0, nil, func(err error) { t.Errorf("%s: %v", name, err) })
+		var b disk.Batch
+		l.Create(&b, []uint64{1})
+		l.Append(&b, entriesOf(2, 2, 5))
+		l.Appended(entriesOf(2, 2, 5))
+		write(l, &b)
+		if err := s.Commit(&b); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := l.Term(4); !errors.Is(err, raft.ErrUnavailable) {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
