@@ -25,6 +25,21 @@ func registryHasQuorum(w *World, nodes []*process) bool {
 	return countVoters(m, nodes) >= check.Quorum(len(m.Voters))
 }
 
+// crashHalf crashes the first half of the nodes, after rotating them until the rest have the registry's quorum. Repairs must then continue
+// without a majority of the nodes, which random faults rarely demand.
+func crashHalf(w *World, nodes []*process) {
+	half := len(nodes) / 2
+	for i := 0; i < len(nodes) && !registryHasQuorum(w, nodes[half:]); i++ {
+		copy(nodes, slices.Concat(nodes[1:], nodes[:1]))
+	}
+	for _, p := range nodes[:half] {
+		if p.staysFaulty = true; p.alive {
+			w.record(Event{Kind: EventFault, Node: p.id, Text: faultCrash.name, Until: w.Now() + outageLasts})
+			p.crash("it stays down")
+		}
+	}
+}
+
 func countVoters(m node.Members, among []*process) int {
 	return len(slices.DeleteFunc(slices.Clone(among), func(p *process) bool { return !m.IsVoter(p.marker.Node) }))
 }

@@ -150,6 +150,9 @@ func outagePhase(w *World) {
 	r, nodes := engine.NewRandom(w.plan.environment(), "outage"), w.cluster()
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	failing := nodes[:min(w.plan.outage, len(nodes)-1)]
+	if 2*len(failing) == len(nodes) && len(nodes) > 4 {
+		crashHalf(w, nodes)
+	}
 	w.faults.keepOut(func(i int) bool { return !slices.Contains(failing, w.processes[i]) })
 	end := w.Now() + outageLasts
 	w.verdicts.surveyWithin(time.Millisecond)
