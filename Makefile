@@ -91,7 +91,7 @@ overload: ## three nodes under 100 times the clients that saturate them; OVERLOA
 spread: ## six nodes rebalance 64 shards while nodes lose their data, fail and are emptied; needs an idle machine
 	go test -tags interop -count=1 -v -run 'TestSixNodes|TestClientsSeeNothingOfShards' -timeout 20m ./cmd/sqsd/e2e
 
-disaster: ## six nodes behind HAProxy lose two or three permanently, and sqsd recover restores their shards; needs an idle machine
+disaster: ## six nodes behind HAProxy lose two or three permanently, and the runbook restores the cluster; needs an idle machine
 	go test -tags interop -count=1 -v -run TestDisaster -timeout 20m ./cmd/sqsd/e2e
 
 tour: ## a new user's first steps: a server, a message in each language, and a three-node failover
