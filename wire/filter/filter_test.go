@@ -54,6 +54,20 @@ func TestMatches(t *testing.T) {
 	}
 }
 
+func TestMismatchNamesTheKeysThatStopAMessage(t *testing.T) {
+	p := mustParse(t, `{"k":[1],"$or":[{"a":{"b":[1],"c":[1]}},{"d":[1]},{"d":[2]}]}`)
+	for body, want := range map[string]string{
+		`{"k":1,"d":2}`:       "",
+		`{"k":2,"d":2}`:       "k",
+		`{"k":1,"a":{"b":1}}`: "a.c d",
+		`not JSON`:            "a.b a.c d k",
+	} {
+		if got := strings.Join(NewInput(PathsOf(p), Decode(body)).Mismatch(t.Context(), p), " "); got != want {
+			t.Errorf("%s: got %q, want %q", body, got, want)
+		}
+	}
+}
+
 func list(n int) string { return "[" + strings.Repeat("1,", n-1) + "1]" }
 
 func TestParseErrorsNameTheCause(t *testing.T) {
@@ -95,7 +109,7 @@ func FuzzPolicy(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, policy, body string) {
 		p, err := Parse(policy)
-		if err != nil {
+		if err != nil || p.IsEmpty() {
 			return
 		}
 		if first := p.Matches(Decode(body)); first != p.Matches(Decode(body)) || p.Matches(nil) {

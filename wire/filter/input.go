@@ -67,21 +67,46 @@ func collect(value any, paths []string, fields []*field, offset int) {
 
 // Matches is like [Policy.Matches], for a policy whose paths the input has. If ctx is canceled, it returns early with an arbitrary result.
 func (in *Input) Matches(ctx context.Context, p *Policy) bool {
-	if in.fields == nil {
-		return false
-	}
-	for _, c := range p.conditions {
-		i, _ := slices.BinarySearch(in.paths, c.path)
-		if f := in.fields[i]; f == nil && !c.absent || f != nil && !f.matchesAny(ctx, c.matches) {
+	for i := range p.conditions {
+		if !in.satisfies(ctx, &p.conditions[i]) {
 			return false
+		}
+	}
+	return !slices.ContainsFunc(p.choices, func(choice []*Policy) bool { return !in.matchesOne(ctx, choice) })
+}
+
+// Mismatch returns the keys of the policy that stop the message, as sorted, dotted paths. If no alternative of "$or" matches, it includes
+// the keys that stop each. The result is empty if and only if the policy matches.
+func (in *Input) Mismatch(ctx context.Context, p *Policy) (keys []string) {
+	for _, c := range p.conditions {
+		if !in.satisfies(ctx, &c) {
+			keys = append(keys, c.path)
 		}
 	}
 	for _, choice := range p.choices {
-		if !slices.ContainsFunc(choice, func(branch *Policy) bool { return in.Matches(ctx, branch) }) {
-			return false
+		if !in.matchesOne(ctx, choice) {
+			for _, branch := range choice {
+				keys = append(keys, in.Mismatch(ctx, branch)...)
+			}
 		}
 	}
-	return true
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+func (in *Input) matchesOne(ctx context.Context, choice []*Policy) bool {
+	return slices.ContainsFunc(choice, func(branch *Policy) bool { return in.Matches(ctx, branch) })
+}
+
+func (in *Input) satisfies(ctx context.Context, c *condition) bool {
+	if in.fields == nil {
+		return false
+	}
+	i, _ := slices.BinarySearch(in.paths, c.path)
+	if f := in.fields[i]; f != nil {
+		return f.matchesAny(ctx, c.matches)
+	}
+	return c.absent
 }
 
 // field holds the leaves at one path.
