@@ -59,6 +59,7 @@
 //	node/flow        the memory budget and admission control
 //	node/fitness     detection of slow and unstable nodes
 //	node/fanout      filter policies and envelopes of topics
+//	node/iam         access policies
 //	node/store       the raft log, the state, and their records on disk
 //	node/disk        the key-value store interface, with Pebble and in-memory implementations
 //	node/identity    detection of lost and rolled-back disks

@@ -52,8 +52,8 @@ var choices = map[string][]ref{
 		"wire TestKMSKeyConflictsWithManagedSSE",
 	},
 	"51": {
-		script("permissions"), "wire TestPolicyIsStoredVerbatim", "cmd/sqsd/internal/auth/iam TestDecisionsAreThoseThatAWSDocuments",
-		"cmd/sqsd/internal/auth/iam TestWhatIsNotUnderstoodIsRefused", "cmd/sqsd/e2e TestAQueuesPolicyIsInForceAtEveryNodeFromTheAnswerOn",
+		script("permissions"), "wire TestPolicyIsStoredVerbatim", "node/iam TestDecisionsAreThoseThatAWSDocuments",
+		"node/iam TestWhatIsNotUnderstoodIsRefused", "cmd/sqsd/e2e TestAQueuesPolicyIsInForceAtEveryNodeFromTheAnswerOn",
 	},
 	"52": {
 		"wire TestPageTokenFormat", "wire/httpapi TestListQueuesPagination",

@@ -21,8 +21,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsd/cmd/sqsd/internal/auth"
-	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/node/iam"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 	"sqsd/wire/sigv4"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth/audit"
-	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/node/iam"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -197,7 +197,7 @@ func (a *Authorizer) PolicyOf(ctx context.Context, r wire.Resource) (string, *wi
 
 // AllowsDelivery reports whether a queue with a policy accepts messages from a topic.
 func (a *Authorizer) AllowsDelivery(topic, queue, policy string) bool {
-	return a.cfg.Mode != Enforce || a.cfg.Unsigned || a.cfg.Policies.AllowsDelivery(topic, queue, policy)
+	return a.cfg.Mode != Enforce || a.cfg.Unsigned || a.cfg.Policies.AllowsDelivery(topic, queue, policy, time.Now())
 }
 
 // Decide evaluates one permission of a caller against the identity policies and the policy of its queue or topic.

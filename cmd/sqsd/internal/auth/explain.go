@@ -3,7 +3,7 @@ package auth
 import (
 	"context"
 
-	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/node/iam"
 	"sqsd/wire"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/node/iam"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )

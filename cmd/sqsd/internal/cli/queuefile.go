@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/node/iam"
 	"sqsd/wire"
 )
 

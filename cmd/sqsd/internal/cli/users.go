@@ -16,8 +16,8 @@ import (
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/auth"
-	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/node/iam"
 	"sqsd/wire"
 )
 

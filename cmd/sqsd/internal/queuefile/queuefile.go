@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
+	"sqsd/node/iam"
 	"sqsd/wire"
 )
 

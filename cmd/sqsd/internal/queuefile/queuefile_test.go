@@ -10,7 +10,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/node/iam"
 	"sqsd/wire"
 )
 

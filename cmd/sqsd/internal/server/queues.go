@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth"
-	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/node/fanout"
+	"sqsd/node/iam"
 	"sqsd/wire"
 )
 

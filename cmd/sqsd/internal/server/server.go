@@ -21,7 +21,6 @@ import (
 	"sqsd/cmd/sqsd/internal/api/startup"
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/auth/audit"
-	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
@@ -36,6 +35,7 @@ import (
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/fanout"
 	"sqsd/node/flow"
+	"sqsd/node/iam"
 	"sqsd/node/task/goroutine"
 	"sqsd/wire/httpapi"
 )
@@ -253,7 +253,7 @@ func (v *Server) replicaConfig() node.Config {
 	c.Format, c.Flow = v.cfg.MaxFormat, v.flow
 	c.Authorize = auth.LeaderCheck(v.policies, v.users)
 	if v.cfg.Access == auth.Enforce && v.cfg.Signed() {
-		c.AuthorizeDelivery = v.policies.AllowsDelivery
+		c.AuthorizeDelivery = v.policies.DeliveryAuthorizer(time.Now)
 	}
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()

@@ -20,11 +20,11 @@ import (
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/auth/audit"
-	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/testserver"
+	"sqsd/node/iam"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )

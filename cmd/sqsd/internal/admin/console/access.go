@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/node/iam"
 	"sqsd/node/queue"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/node/iam"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )

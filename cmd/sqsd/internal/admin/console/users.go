@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth"
-	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/node"
+	"sqsd/node/iam"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )

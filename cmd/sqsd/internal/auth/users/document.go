@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/node/iam"
 )
 
 // Document is the user database, sorted by name.

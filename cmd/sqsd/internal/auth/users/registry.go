@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/node/iam"
 	"sqsd/node/queue"
 	"sqsd/node/task/goroutine"
 	userdb "sqsd/node/users"

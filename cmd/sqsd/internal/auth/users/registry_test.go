@@ -7,8 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/node"
+	"sqsd/node/iam"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )

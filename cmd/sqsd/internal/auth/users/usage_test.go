@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/node/iam"
 )
 
 // A key may only be called unused if no node can have been called with it.

@@ -2,6 +2,7 @@ package iam
 
 import (
 	"testing"
+	"time"
 
 	"sqsd/wire"
 )
@@ -51,7 +52,8 @@ func TestAQueuePolicyMustAllowADelivery(t *testing.T) {
 		`"Principal":{"AWS":"111122223333"}`:                     {false, false},
 	} {
 		c, policy := NewCache(topicAccount), `{"Statement":{"Effect":"Allow","Action":"sqs:SendMessage",`+elements+`}}`
-		if got := [2]bool{c.AllowsDelivery("news", "jobs", policy), c.AllowsDelivery("other", "jobs", policy)}; got != want {
+		allows := c.DeliveryAuthorizer(time.Now)
+		if got := [2]bool{allows("news", "jobs", policy), allows("other", "jobs", policy)}; got != want {
 			t.Errorf("%s: got %v, want %v", elements, got, want)
 		}
 	}

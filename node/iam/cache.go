@@ -39,7 +39,12 @@ func (c *Cache) Policy(text string) *Policy {
 }
 
 // AllowsDelivery reports whether a queue's policy lets a topic deliver to it.
-func (c *Cache) AllowsDelivery(topic, queue, policy string) bool {
+func (c *Cache) AllowsDelivery(topic, queue, policy string, now time.Time) bool {
 	by := &wire.Access{Secure: true, SourceARN: wire.TopicARN(c.Region, c.ID, topic)}
-	return c.Policy(policy).Evaluate(&Request{Permission{"SendMessage", queue}, by, time.Now()}).Effect == Allow
+	return c.Policy(policy).Evaluate(&Request{Permission{"SendMessage", queue}, by, now}).Effect == Allow
+}
+
+// DeliveryAuthorizer binds AllowsDelivery to a clock, for node.Config.AuthorizeDelivery.
+func (c *Cache) DeliveryAuthorizer(now func() time.Time) func(topic, queue, policy string) bool {
+	return func(topic, queue, policy string) bool { return c.AllowsDelivery(topic, queue, policy, now()) }
 }

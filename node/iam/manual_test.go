@@ -7,7 +7,7 @@ import (
 )
 
 func TestThePageOnSecurityIsRight(t *testing.T) {
-	page, err := os.ReadFile("../../../../../docs/security.md")
+	page, err := os.ReadFile("../../docs/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}
