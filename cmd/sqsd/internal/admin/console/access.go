@@ -60,23 +60,24 @@ func (c caller) may(req wire.Request) bool {
 	return c.Rights >= ReadWrite || c.Rights >= ReadOnly && queue.IsRead(req)
 }
 
-// rights say whether the caller may do something to a queue, so that pages show what they may do.
-type rights func(action, queueName string) bool
+// rights reports whether the caller may perform an action on the queue or topic with a name, so that pages offer only what is allowed.
+type rights func(action, name string) bool
 
-// rightsFor are the caller's rights. They are exact for the queue that has the policy; for others, the caller's own policies count.
-func (v *visit) rightsFor(queueName, policy string) rights {
+// rightsFor returns the caller's rights on resources of one kind. They are exact for the resource that has the policy; for others, only
+// the caller's own policies count.
+func (v *visit) rightsFor(owner wire.Resource, policy string) rights {
 	return func(action, name string) bool {
-		if req, _ := wire.NewRequest(action); !v.caller.may(req) {
+		if a, _ := wire.LookUpAction(owner.Kind, action); !v.caller.may(a.NewRequest()) {
 			return false
 		}
 		if !v.cfg.Authorizer.Restricts(&v.caller.Caller) {
 			return true
 		}
 		text := ""
-		if name == queueName {
+		if name == owner.Name {
 			text = policy
 		}
-		for _, need := range iam.PermissionsFor(action, wire.Queue(name)) {
+		for _, need := range iam.PermissionsFor(action, wire.Resource{Kind: owner.Kind, Name: name}) {
 			if !v.cfg.Authorizer.Decide(&v.caller.Caller, need, text).Allowed() {
 				return false
 			}
@@ -88,10 +89,10 @@ func (v *visit) rightsFor(queueName, policy string) rights {
 // rightsOn reads the policy of a queue, if any policy counts for the caller.
 func (v *visit) rightsOn(queueName string) (rights, *wire.Error) {
 	if !v.cfg.Authorizer.Restricts(&v.caller.Caller) {
-		return v.rightsFor("", ""), nil
+		return v.rightsFor(wire.Queue(queueName), ""), nil
 	}
 	ctx, cancel := context.WithTimeout(v.Context(), lookTime)
 	defer cancel()
 	policy, err := v.cfg.Authorizer.PolicyOf(ctx, wire.Queue(queueName))
-	return v.rightsFor(queueName, policy), inTime(ctx, err)
+	return v.rightsFor(wire.Queue(queueName), policy), inTime(ctx, err)
 }

@@ -55,7 +55,7 @@ const maxPages, maxPreviews = 8, 2
 
 // New returns a console that serves the paths under /console/.
 func New(cfg Config) *Console {
-	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup), watch: &watch{catalog: cfg.Catalog},
+	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup), watch: newWatch(cfg.Catalog),
 		checkup: &checkup{status: cfg.Status}, pages: make(admin.Slots, maxPages), previews: make(admin.Slots, maxPreviews)}
 	mux := http.NewServeMux()
 	mux.Handle("GET /console/static/", http.StripPrefix("/console/", http.FileServerFS(files)))
@@ -87,7 +87,7 @@ func New(cfg Config) *Console {
 	return c
 }
 
-// Watch samples the queues for the charts until ctx ends.
+// Watch samples the queues and topics for the charts until ctx ends.
 func (c *Console) Watch(ctx context.Context) { c.watch.run(ctx) }
 
 // ServeHTTP implements [http.Handler].
@@ -160,7 +160,7 @@ func goTo(w http.ResponseWriter, address string) {
 
 const readOnlyText = "This console is read-only."
 
-// do authorizes and executes an API request for the caller. Every queue operation of the console goes through it.
+// do authorizes and executes an API request for the caller. Every operation of the console goes through it.
 func (v *visit) do(req wire.Request) (wire.Response, *wire.Error) {
 	if !v.caller.may(req) {
 		return nil, wire.Errorf(wire.AccessDenied, readOnlyText)
@@ -195,7 +195,7 @@ func (v *visit) look(req wire.Request) (wire.Response, *wire.Error) {
 // inTime is an error of the backend in words for people if it took too long.
 func inTime(ctx context.Context, err *wire.Error) *wire.Error {
 	if err != nil && ctx.Err() != nil {
-		return wire.Errorf(wire.ServiceUnavailable, "This queue's shard currently has no leader, or is overloaded.")
+		return wire.Errorf(wire.ServiceUnavailable, "The shard currently has no leader, or is overloaded.")
 	}
 	return err
 }

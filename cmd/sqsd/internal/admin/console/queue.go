@@ -30,7 +30,7 @@ func (h *queueHead) IsDeadLetterQueue() bool { return len(h.Sources) > 0 }
 // head finds the queue that a request names. A queue that was not there when the shards were asked is asked for.
 func (v *visit) head(tab string) (*queueHead, *wire.Error) {
 	name := v.FormValue("name")
-	all, _ := v.watch.all(v.Context())
+	all, _ := v.watch.queues.get(v.Context())
 	rights, err := v.rightsOn(name)
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func showQueue(v *visit) page {
 	if err != nil {
 		return noQueue(err)
 	}
-	q := &queuePage{queueHead: *h, Charts: queueCharts(v.watch.trend(h.Name), &h.QueueStatus), Messages: v.messages(h)}
+	q := &queuePage{queueHead: *h, Charts: queueCharts(v.watch.trend(wire.Queue(h.Name)), &h.QueueStatus), Messages: v.messages(h)}
 	q.Oldest = v.watch.oldest([]*node.QueueStatus{&h.QueueStatus})[0]
 	if q.Oldest != 0 && q.Retention != 0 {
 		q.Expires = v.timeUntil(q.Oldest + q.Retention)
@@ -88,25 +88,12 @@ func showQueue(v *visit) page {
 // queueCharts show what a queue held and what happened in it. The latest sample may be some seconds old, so what it holds now takes its
 // place.
 func queueCharts(samples []sample, now *node.QueueStatus) []chart {
-	states := []values{{name: "visible"}, {name: "in flight"}, {name: "delayed"}}
-	events := []values{{name: "sent"}, {name: "received"}, {name: "deleted"}}
-	for i, s := range samples {
-		if i == len(samples)-1 {
-			s.visible, s.inFlight, s.delayed = uint32(now.Visible), uint32(now.InFlight), uint32(now.Delayed)
-		}
-		for n, held := range []uint32{s.visible, s.inFlight, s.delayed} {
-			states[n].of = append(states[n].of, float64(held))
-		}
-		if i == 0 {
-			continue
-		}
-		before := samples[i-1]
-		for n, r := range []float64{rate(before.sent, s.sent, 1), rate(before.received, s.received, 1), rate(before.deleted, s.deleted, 1)} {
-			events[n].of = append(events[n].of, r)
-		}
+	rates := newChart("Messages per second", rateText,
+		queueSent.rates("sent", samples), queueReceived.rates("received", samples), queueDeleted.rates("deleted", samples))
+	if len(samples) > 0 {
+		samples[len(samples)-1].of = queueCounts(now)
 	}
-	return []chart{
-		newChart("Messages", func(n float64) string { return count(int(n)) }, states...),
-		newChart("Messages per second", rateText, events...),
-	}
+	states := newChart("Messages", func(n float64) string { return count(int(n)) },
+		queueVisible.levels("visible", samples), queueInFlight.levels("in flight", samples), queueDelayed.levels("delayed", samples))
+	return []chart{states, rates}
 }

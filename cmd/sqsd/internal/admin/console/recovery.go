@@ -80,7 +80,7 @@ func showRecovery(v *visit) page {
 		MinorityWarning: doctor.MinorityWarning(&plan.Plan), OtherClusterWarning: doctor.OtherClusterWarning(plan.OtherClusters),
 		LostDataWarning: doctor.LostDataWarning, QuarantineNote: doctor.QuarantineNote, ExportCommands: doctor.ExportCommands(&plan.Plan),
 	}
-	all, _ := v.watch.all(v.Context())
+	all, _ := v.watch.queues.get(v.Context())
 	for _, s := range plan.Shards {
 		r.Steps = append(r.Steps, v.recoveryStep(s, all))
 	}

@@ -37,7 +37,7 @@ func (v *visit) visibleTopics(matches func(name string) bool) []queue.TopicStatu
 }
 
 func (v *visit) describe(topics []queue.TopicStatus) []admin.Topic {
-	queues, err := v.watch.all(v.Context())
+	queues, err := v.watch.queues.get(v.Context())
 	cluster, _ := v.checkup.look(v.Context())
 	return v.cfg.DescribeTopics(topics, queues, err == nil && len(queues) < maxQueues && len(cluster.Unknown) == 0)
 }

@@ -4,30 +4,55 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/queue"
 )
 
 const (
-	// sampleEvery is how often a sample is taken of every queue, and trendSamples how many are kept: the last ten minutes.
+	// sampleEvery is how often a sample is taken, and trendSamples how many are kept: the last ten minutes.
 	sampleEvery  = 5 * time.Second
 	trendSamples = 120
 	// rateSamples is over how many samples a rate of now is taken.
 	rateSamples = 3
 )
 
-// sample is what a queue held at a moment, and the lowest bits of what had happened in it.
+// series identifies one of the counts of a queue or topic.
+type series int
+
+const (
+	queueVisible series = iota
+	queueInFlight
+	queueDelayed
+	queueSent
+	queueReceived
+	queueDeleted
+)
+
+const (
+	topicPublished series = iota
+	topicDelivered
+	topicFiltered
+	topicDeadLettered
+	topicDropped
+)
+
+// counts holds the lowest bits of each series.
+type counts [max(queueDeleted, topicDropped) + 1]uint32
+
+func queueCounts(s *node.QueueStatus) counts {
+	return counts{uint32(s.Visible), uint32(s.InFlight), uint32(s.Delayed), uint32(s.Sent), uint32(s.Received), uint32(s.Deleted)}
+}
+
+func topicCounts(f queue.FanOut) counts {
+	return counts{uint32(f.Published), uint32(f.Delivered), uint32(f.Filtered), uint32(f.DeadLettered), uint32(f.Dropped)}
+}
+
+// sample is the counts of a queue or topic at one moment.
 type sample struct {
-	at                         uint32 // number of the sample, from 1 on
-	visible, inFlight, delayed uint32
-	sent, received, deleted    uint32
+	at uint32 // number of the sample, from 1 on
+	of counts
 }
 
-func sampleOf(at uint32, s *node.QueueStatus) sample {
-	return sample{
-		at, uint32(s.Visible), uint32(s.InFlight), uint32(s.Delayed), uint32(s.Sent), uint32(s.Received), uint32(s.Deleted),
-	}
-}
-
-// trend is the latest samples of one queue. Those that are like the one before are left out, so queues that rest take little memory.
+// trend is the latest samples of a queue or topic. It omits repeated samples, so idle resources take little memory.
 type trend []sample
 
 func (t *trend) add(s sample) {
@@ -59,15 +84,32 @@ func (t trend) all(now uint32) (all []sample) {
 	return all
 }
 
-// ratesOf are how many messages are sent and deleted a second at the end of some samples.
-func ratesOf(all []sample) (sent, deleted float64) {
-	span := min(len(all)-1, rateSamples)
-	if span <= 0 {
-		return 0, 0
+// levels returns a chart's line for a gauge.
+func (s series) levels(name string, all []sample) values {
+	v := values{name: name}
+	for _, each := range all {
+		v.of = append(v.of, float64(each.of[s]))
 	}
-	to := all[len(all)-1]
-	from := all[len(all)-1-span]
-	return rate(from.sent, to.sent, span), rate(from.deleted, to.deleted, span)
+	return v
+}
+
+// rates returns a chart's line for a counter.
+func (s series) rates(name string, all []sample) values {
+	v := values{name: name}
+	for i := 1; i < len(all); i++ {
+		v.of = append(v.of, rate(all[i-1].of[s], all[i].of[s], 1))
+	}
+	return v
+}
+
+// latestRate returns a counter's increase per second at the end of some samples.
+func (s series) latestRate(all []sample) float64 {
+	last := len(all) - 1
+	span := min(last, rateSamples)
+	if span <= 0 {
+		return 0
+	}
+	return rate(all[last-span].of[s], all[last].of[s], span)
 }
 
 // rate is what was counted between two samples, a second. A queue that was made anew counts from 0 again.

@@ -1,35 +1,51 @@
 package console
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"sync"
-	"time"
 
 	"sqsd/node"
-	"sqsd/node/gather"
+	"sqsd/node/queue"
 	"sqsd/node/task"
 	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
 
-// maxQueues bounds the queues that are listed, and maxTrends those that have trends.
+// maxQueues bounds the queues that are listed, and maxTrends the queues and the topics that have trends.
 const (
 	maxQueues = 100_000
 	maxTrends = 10_000
 )
 
-// watch knows what all queues hold, and what they held in the last minutes.
+// watch tracks the counts of all queues and topics, now and in the last minutes.
 type watch struct {
 	catalog Catalog
-	sampled map[node.ShardID]uint64 // the shards' applied indexes at the latest complete sample; only run uses it
+	queues  listing[node.QueueStatus]  // sorted by name
+	topics  listing[queue.TopicStatus] // sorted by name
+	sampled map[node.ShardID]uint64    // the shards' applied indexes at the latest complete sample; only run uses it
 
 	mu     sync.Mutex
-	asked  time.Time          // when the shards were asked for the queues; zero after a change that was made here
-	queues []node.QueueStatus // in order of name; never changed, but replaced
-	now    uint32             // number of the latest sample
-	trends map[string]trend
+	now    uint32 // number of the latest sample
+	trends map[wire.Resource]trend
+}
+
+func newWatch(catalog Catalog) *watch {
+	w := &watch{catalog: catalog}
+	w.queues.fetch = func(ctx context.Context) ([]node.QueueStatus, int, error) {
+		all, err := catalog.Queues(ctx, maxQueues, false)
+		return all, len(all), err
+	}
+	w.topics.fetch = func(ctx context.Context) ([]queue.TopicStatus, int, error) {
+		all, err := catalog.Topics(ctx)
+		items := len(all)
+		for i := range all {
+			items += len(all[i].Subscriptions)
+		}
+		return all, items, err
+	}
+	return w
 }
 
 // run takes samples until ctx ends.
@@ -40,18 +56,18 @@ func (w *watch) run(ctx context.Context) {
 	}
 }
 
-// sample adds the queues' current counts to their trends. A trend omits repeated samples, so the queues are not read unless a shard has
-// applied an entry since the previous sample.
+// sample adds the current counts to the trends. A trend omits repeated samples, so nothing is listed unless a shard has applied an entry
+// since the previous sample.
 func (w *watch) sample(ctx context.Context) {
 	totals, err := w.catalog.Totals(ctx)
-	applied := map[node.ShardID]uint64{}
+	applied, hasTopics := map[node.ShardID]uint64{}, false
 	for _, t := range totals {
-		applied[t.Shard] = t.Applied
+		applied[t.Shard], hasTopics = t.Applied, hasTopics || t.Topics > 0
 	}
 	changed := err != nil || !maps.Equal(applied, w.sampled)
-	var queues []node.QueueStatus
+	var current map[wire.Resource]counts
 	if changed {
-		if queues, err = w.catalog.Queues(ctx, maxTrends, false); err != nil {
+		if current, err = w.measure(ctx, hasTopics); err != nil {
 			applied = nil
 		}
 	}
@@ -61,57 +77,41 @@ func (w *watch) sample(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.now++; changed {
-		w.record(queues)
+		w.record(current)
 	}
 }
 
-// record extends the trends of some queues, and drops all others.
-func (w *watch) record(queues []node.QueueStatus) {
-	kept := make(map[string]trend, len(queues))
+func (w *watch) measure(ctx context.Context, hasTopics bool) (map[wire.Resource]counts, error) {
+	queues, err := w.catalog.Queues(ctx, maxTrends, false)
+	current := make(map[wire.Resource]counts, len(queues))
 	for i := range queues {
-		q := &queues[i]
-		t := w.trends[q.Name]
-		t.add(sampleOf(w.now, q))
-		kept[q.Name] = t
+		current[wire.Queue(queues[i].Name)] = queueCounts(&queues[i])
+	}
+	if !hasTopics {
+		return current, err
+	}
+	topics, topicsErr := w.catalog.Topics(ctx)
+	for _, t := range topics[:min(len(topics), maxTrends)] {
+		current[wire.Topic(t.Name)] = topicCounts(t.FanOut)
+	}
+	return current, cmp.Or(err, topicsErr)
+}
+
+// record extends the trends of some resources, and drops all others.
+func (w *watch) record(current map[wire.Resource]counts) {
+	kept := make(map[wire.Resource]trend, len(current))
+	for r, c := range current {
+		t := w.trends[r]
+		t.add(sample{w.now, c})
+		kept[r] = t
 	}
 	w.trends = kept
 }
 
-// look asks the shards. If some are missing, it has the queues of the others.
-func (w *watch) look(ctx context.Context) error {
-	now := time.Now()
-	queues, err := w.catalog.Queues(ctx, maxQueues, false)
-	if err == nil || isPartial(err) {
-		w.queues, w.asked = queues, now
-	}
-	return err
-}
-
-// isPartial reports whether err only means that some shards are missing from the result.
-func isPartial(err error) bool {
-	_, is := errors.AsType[*gather.PartialError](err)
-	return is
-}
-
-// restPerQueue is how long the shards are left alone after an answer, for each queue in it. That is a hundred times what a queue takes.
-// So open pages do not cost more the more queues there are, and with few of them the answer is of now.
-const restPerQueue = 200 * time.Microsecond
-
-// all are the queues in order of name. They must not be changed.
-func (w *watch) all(ctx context.Context) (queues []node.QueueStatus, err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if time.Since(w.asked) > time.Duration(len(w.queues))*restPerQueue {
-		err = w.look(context.WithoutCancel(ctx)) // the answer is for others, too
-	}
-	return w.queues, err
-}
-
-// changed lets the next answer be of now.
+// changed makes the next page reflect a change that was made in this console.
 func (w *watch) changed() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.asked = time.Time{}
+	w.queues.invalidate()
+	w.topics.invalidate()
 }
 
 // oldest is when the oldest message of each queue was sent; 0 if there is none, or if that cannot be learned.
@@ -124,9 +124,9 @@ func (w *watch) oldest(queues []*node.QueueStatus) []wire.Time {
 	return sent
 }
 
-// trend has the samples of a queue that there are.
-func (w *watch) trend(queueName string) []sample {
+// trend returns the samples of a queue or topic.
+func (w *watch) trend(r wire.Resource) []sample {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.trends[queueName].all(w.now)
+	return w.trends[r].all(w.now)
 }

@@ -1,0 +1,49 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"sqsd/node/gather"
+)
+
+// restPerItem is how long a listing stays valid for each queue, topic or subscription in it: about a hundred times the cost of fetching
+// the item. Open pages therefore put a bounded load on the shards, and a short listing is always current.
+const restPerItem = 200 * time.Microsecond
+
+// listing caches the result of a query over all shards.
+type listing[T any] struct {
+	fetch func(context.Context) (all []T, items int, err error)
+
+	mu      sync.Mutex
+	expires time.Time
+	all     []T
+	err     error
+}
+
+// get returns the listing, which callers must not modify. With an error it is incomplete or stale.
+func (l *listing[T]) get(ctx context.Context) ([]T, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now := time.Now(); now.After(l.expires) {
+		all, items, err := l.fetch(context.WithoutCancel(ctx)) // other requests share the result
+		if l.err = err; err == nil || isPartial(err) {
+			l.all, l.expires = all, now.Add(time.Duration(items)*restPerItem)
+		}
+	}
+	return l.all, l.err
+}
+
+func (l *listing[T]) invalidate() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.expires = time.Time{}
+}
+
+// isPartial reports whether err only means that some shards are missing from the result.
+func isPartial(err error) bool {
+	_, is := errors.AsType[*gather.PartialError](err)
+	return is
+}
