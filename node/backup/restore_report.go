@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/node"
+	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -91,21 +92,23 @@ func (r *restorer) reviewQueue(q *target) {
 	case q.survived:
 		r.warn("queue %s keeps its messages and attributes: a split was moving it, so it survived in another shard", q.Name)
 	case q.deferred > 0:
-		r.warn("queue %s still waits: import its shard from this file too, which has %d messages on their way to it", q.Name, q.deferred)
+		r.warn("queue %s still waits: import its shard from this file too, which has %s on the way to it", q.Name,
+			plural.Count(q.deferred, "message"))
 	case q.counts.Messages == 0:
 	case q.mixed:
 		advice := "finish the import of the other file"
 		if shard := q.current.shard; int(shard) < r.Settled {
 			advice += fmt.Sprintf(", or discard it with --shard %d --replace", shard)
 		}
-		r.problem("queue %s waits with %d messages that are not from this backup, so messages may be duplicated and out of order: %s",
-			q.Name, held, advice)
+		r.problem("queue %s waits with %s not from this backup, so messages may be duplicated and out of order: %s",
+			q.Name, plural.Count(held, "message"), advice)
 	case !q.selected:
-		r.warn("queue %s gets %d messages that were on their way from another shard, and may have arrived before", q.Name, q.counts.Messages)
+		r.warn("queue %s gets %s in transfer from another shard, which may have arrived before", q.Name,
+			plural.Count(q.counts.Messages, "message"))
 	case !q.listed && !q.current.exists():
 		r.warn("queue %s gets default attributes: the backup has only messages that were on their way to it", q.Name)
 	case held > 0 && q.counts.Skipped == 0 && !q.waits:
-		r.warn("queue %s already held %d messages: restored messages follow them, and may duplicate them", q.Name, held)
+		r.warn("queue %s already held %s: restored messages follow, and may be duplicates", q.Name, plural.Count(held, "message"))
 	}
 	tag, _ := q.Tags.Get(wire.SizeLimitTag)
 	if limit, _ := wire.SizeLimit(tag, r.MaxQueueBytes); limit > 0 && q.bytes >= limit {

@@ -11,6 +11,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/controller"
 	"sqsd/node/host"
+	"sqsd/node/plural"
 	"sqsd/node/task"
 )
 
@@ -135,7 +136,8 @@ func (r *Reconciler) changeHere(q request, all []node.Status) response {
 	case q.Desired == undrain:
 		return response{State: done, Text: fmt.Sprintf("node %d can lead shards again", q.Node)}
 	case leads > 0:
-		return response{State: waits, Text: fmt.Sprintf("node %d still leads %d shards; transferring leadership", q.Node, leads)}
+		return response{State: waits, Text: fmt.Sprintf("node %d still leads %s; transferring leadership", q.Node,
+			plural.Count(leads, "shard"))}
 	}
 	return response{State: done, Text: fmt.Sprintf("node %d is drained", q.Node)}
 }

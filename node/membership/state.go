@@ -8,6 +8,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/controller"
+	"sqsd/node/plural"
 )
 
 // With a node registry, only the controller changes shard membership. The leader of the registry's home writes a requested node state
@@ -87,7 +88,7 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) r
 	now := r.collectView(ctx)
 	switch has := now.ReplicaCount(q.Node); {
 	case has > 0:
-		return response{State: waits, Text: fmt.Sprintf("node %d still has %d replicas%s", q.Node, has, awaited(rec))}
+		return response{State: waits, Text: fmt.Sprintf("node %d still has %s%s", q.Node, plural.Count(has, "replica"), awaited(rec))}
 	case !now.Covers(q.Node):
 		return response{State: waits, Text: "some shards have no leader"}
 	case q.Desired == empty:

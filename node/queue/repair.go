@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -49,9 +50,9 @@ func (d Corruption) String() string {
 	case d.Queue == "" && d.Lost == Unknown:
 		return "entire queues may have been lost"
 	case d.Queue == "":
-		return fmt.Sprintf("%d messages were lost in transfer to another queue", d.Lost)
+		return fmt.Sprintf("%s %s lost in transfer to another queue", plural.Count(d.Lost, "message"), plural.Pick(d.Lost, "was", "were"))
 	case d.Subscriptions > 0:
-		return fmt.Sprintf("%d subscriptions of this topic were lost", d.Subscriptions)
+		return fmt.Sprintf("%s of this topic %s lost", plural.Count(d.Subscriptions, "subscription"), plural.Pick(d.Subscriptions, "was", "were"))
 	case d.Lost == Unknown && wire.ResourceOf(d.Queue).Kind == wire.TopicKind:
 		return "subscriptions of this topic may have been lost"
 	case d.Lost == Unknown:
@@ -59,7 +60,7 @@ func (d Corruption) String() string {
 	case d.Lost == 0:
 		return "no messages were lost"
 	}
-	return fmt.Sprintf("%d messages were lost", d.Lost)
+	return fmt.Sprintf("%s %s lost", plural.Count(d.Lost, "message"), plural.Pick(d.Lost, "was", "were"))
 }
 
 // repair is a machine whose store is being repaired.

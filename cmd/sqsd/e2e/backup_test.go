@@ -252,7 +252,7 @@ func TestAQueueComesBackWithoutItsDeadLetterQueue(t *testing.T) {
 	}
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
 	said, code := p.archiveCommand(t, "import", file)
-	if code != exitOK || !strings.Contains(said, "1 new messages") || !strings.Contains(said, "not restored: queue jobs: ") {
+	if code != exitOK || !strings.Contains(said, "1 new message ") || !strings.Contains(said, "not restored: queue jobs: ") {
 		t.Errorf("exit code %d: %s", code, said)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli"
+	"sqsd/node/plural"
 )
 
 // runCLI runs a command of this version, and returns its combined output and exit code.
@@ -101,9 +102,9 @@ func (p *process) archiveCommand(t *testing.T, command, file string, flags ...st
 // wantImport imports a file, which must bring in some new messages and skip others.
 func (p *process) wantImport(t *testing.T, file string, queues, added, skipped int, flags ...string) {
 	t.Helper()
-	want := fmt.Sprintf("restored %d queues and %d new messages from %s\n", queues, added, file)
+	want := fmt.Sprintf("restored %s and %s from %s\n", plural.Count(queues, "queue"), plural.Count(added, "new message"), file)
 	if skipped > 0 {
-		want += fmt.Sprintf("%d messages were skipped", skipped)
+		want += plural.Count(skipped, "message") + plural.Pick(skipped, " was", " were") + " skipped"
 	}
 	said, code := p.archiveCommand(t, "import", file, flags...)
 	if code != exitOK || !strings.HasPrefix(said, want) || strings.Contains(said, "skipped") != (skipped > 0) {

@@ -106,7 +106,7 @@ func TestAnImportByShardRestoresOnlyItsQueues(t *testing.T) {
 	}
 	t.Chdir(t.TempDir())
 	from.wantOutput(t, "backup all.jsonl", exitOK)
-	to.wantOutput(t, "import --shard 1 all.jsonl", exitOK, "restored 1 queues and 1 new messages")
+	to.wantOutput(t, "import --shard 1 all.jsonl", exitOK, "restored 1 queue and 1 new message ")
 	if got := bodies(receive(t, to.client(), new("b"), 10)); got != "for b" {
 		t.Errorf("received %q", got)
 	}

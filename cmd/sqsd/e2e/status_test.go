@@ -29,7 +29,7 @@ func TestAnyNodeTellsHowTheClusterIs(t *testing.T) {
 		}
 	}
 	ask(exitOK, []string{"queues 2, messages: 1 visible", "shards 4, 0 without a leader", "\n1 ", "\n2 ", "\n3 "}, "status", "--wait", "10s")
-	ask(1, []string{"a dead-letter queue has messages: dead: 1 messages", "sqsd queue redrive"}, "doctor")
+	ask(1, []string{"a dead-letter queue has messages: dead: 1 message", "sqsd queue redrive"}, "doctor")
 	ask(exitOK, []string{"It is safe to stop node 3."}, "safe-to-stop", "3", "--wait", "10s")
 	ask(10, []string{`"safe": false`}, "safe-to-stop", "2", "3", "-o", "json")
 	nodes[2].stop(t)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/node/plural"
 )
 
 func TestTheLossOfTwoNodesStopsOnlyTheShardsThatTheyShare(t *testing.T) {
@@ -48,7 +49,8 @@ func TestTheLossOfTwoNodesStopsOnlyTheShardsThatTheyShare(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "backup.jsonl")
 		said, code := survivor.archiveCommand(t, "backup", file, "--partial")
 		for _, want := range []string{
-			fmt.Sprintf("wrote %d queues and %[1]d messages", saved), fmt.Sprintf("shard %d is missing", stopped.ID), `"` + name + `"`,
+			fmt.Sprintf("wrote %s and %s", plural.Count(saved, "queue"), plural.Count(saved, "message")),
+			fmt.Sprintf("shard %d is missing", stopped.ID), `"` + name + `"`,
 		} {
 			if code != exitOK || !strings.Contains(said, want) {
 				t.Errorf("exit code %d and %q, want %q", code, said, want)

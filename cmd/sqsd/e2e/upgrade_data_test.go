@@ -83,7 +83,7 @@ func (p *process) importWhole(t *testing.T, file string) {
 		if code != exitOK {
 			t.Fatal(said)
 		}
-		return !strings.Contains(said, "deduplication IDs were not restored")
+		return !strings.Contains(said, "not restored: that needs format")
 	})
 }
 

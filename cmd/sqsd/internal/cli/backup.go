@@ -18,6 +18,7 @@ import (
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/cmd/sqsd/internal/datadir/repair"
 	"sqsd/node/backup"
+	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -56,7 +57,7 @@ out; the file and the summary name them and their queues.`,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(out.summary, "wrote %d queues and %d messages to %s\n", got.Queues, got.Messages, out)
+			fmt.Fprintf(out.summary, "wrote %s and %s to %s\n", plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "message"), out)
 			missing.print(out.summary)
 			if !queuesOnly && len(missing.Shards) == 0 {
 				s.confirmBackup(cmd)
@@ -111,7 +112,7 @@ func (o *omissions) print(w io.Writer) {
 		fmt.Fprintf(w, "the backup is partial: shard %d is missing (%s)\n", m.Shard, what)
 	}
 	for _, l := range o.Unreadable {
-		fmt.Fprintf(w, "the backup is partial: %q was corrupt, and lacks at least %d messages\n", l.Queue, l.Messages)
+		fmt.Fprintf(w, "the backup is partial: %q was corrupt, and lacks at least %s\n", l.Queue, plural.Count(l.Messages, "message"))
 	}
 }
 
@@ -187,7 +188,7 @@ func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
 		Omissions      omissions `json:"omits,omitzero"`
 	}{got, missing}
 	return s.print(cmd, result, func(w io.Writer) {
-		fmt.Fprintf(w, "%s: %d queues and %d messages\n", verdict, got.Queues, got.Messages)
+		fmt.Fprintf(w, "%s: %s and %s\n", verdict, plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "message"))
 		missing.print(w)
 	})
 }
@@ -213,7 +214,7 @@ the directories of several nodes. The newest copy of each shard is used. The com
 				return err
 			}
 			w := out.summary
-			fmt.Fprintf(w, "wrote %d queues and %d messages to %s\n", got.Queues, got.Messages, out)
+			fmt.Fprintf(w, "wrote %s and %s to %s\n", plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "message"), out)
 			if len(got.Missing) > 0 {
 				fmt.Fprintf(w, "shards %v are missing: add the data directories of other nodes\n", got.Missing)
 			}

@@ -12,6 +12,7 @@ import (
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/node/plural"
 )
 
 // exitStatus is the error of a command that has already printed its findings and only needs to set the exit code.
@@ -42,7 +43,7 @@ func (s *session) doctor() *cobra.Command {
 			found := doctor.Examine(f)
 			return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
 				if len(found) == 0 {
-					fmt.Fprintf(w, "no problems found in %d nodes and %d queues\n", len(f.Nodes), len(f.QueueList))
+					fmt.Fprintf(w, "no problems found in %s and %s\n", plural.Count(len(f.Nodes), "node"), plural.Count(len(f.QueueList), "queue"))
 				}
 			})
 		},

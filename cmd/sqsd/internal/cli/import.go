@@ -19,6 +19,7 @@ import (
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/node"
 	"sqsd/node/backup"
+	"sqsd/node/plural"
 	"sqsd/node/queue"
 )
 
@@ -192,7 +193,7 @@ func (i *importCommand) restore(in io.Reader) error {
 		return err
 	}
 	if i.printResult(&got); got.Orphaned > 0 {
-		return fmt.Errorf("%d messages were not restored: their queues were deleted during the import", got.Orphaned)
+		return fmt.Errorf("%s could not be restored, because queues were deleted during the import", plural.Count(got.Orphaned, "message"))
 	}
 	return nil
 }
@@ -206,26 +207,29 @@ func (i *importCommand) printResult(got *backup.Restored) {
 		}
 		return done
 	}
-	restored, were := tense("restored", "would restore"), tense("were", "would be")
+	restored := tense("restored", "would restore")
+	were := func(n int) string { return tense(plural.Pick(n, "was", "were"), "would be") }
 	if len(got.Replaced) > 0 {
 		fmt.Fprintf(w, "%s what earlier imports restored in %s\n", tense("discarded", "would discard"), doctor.Named("shard", got.Replaced))
 	}
-	fmt.Fprintf(w, "%s %d queues and %d new messages from %s\n", restored, got.Queues, got.Messages, i.name)
+	fmt.Fprintf(w, "%s %s and %s from %s\n", restored, plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "new message"), i.name)
 	if got.Topics > 0 {
-		fmt.Fprintf(w, "%s %d topics with their subscriptions\n", restored, got.Topics)
+		fmt.Fprintf(w, "%s %s with %s subscriptions\n", restored, plural.Count(got.Topics, "topic"), plural.Pick(got.Topics, "its", "their"))
 	}
 	if got.Skipped > 0 {
-		fmt.Fprintf(w, "%d messages %s skipped: an earlier import of this file handled them%s\n", got.Skipped, were, i.againAdvice(got))
+		fmt.Fprintf(w, "%s %s skipped: an earlier import of this file handled %s%s\n", plural.Count(got.Skipped, "message"), were(got.Skipped),
+			plural.Pick(got.Skipped, "it", "them"), i.againAdvice(got))
 	}
 	if got.Expired > 0 {
-		fmt.Fprintf(w, "%d expired messages %s left out: they are older than their queue's MessageRetentionPeriod\n", got.Expired, were)
+		fmt.Fprintf(w, "%s %s left out: older than the queue's MessageRetentionPeriod\n", plural.Count(got.Expired, "expired message"),
+			were(got.Expired))
 	}
 	if got.Forgotten > 0 {
-		fmt.Fprintf(w, "%d deduplication IDs %s restored: that needs format 4, and for topics format 5\n", got.Forgotten,
-			tense("were not", "would not be"))
+		fmt.Fprintf(w, "%s %s restored: that needs format 4, and for topics format 5\n", plural.Count(got.Forgotten, "deduplication ID"),
+			tense(plural.Pick(got.Forgotten, "was", "were")+" not", "would not be"))
 	}
 	if i.planned {
-		fmt.Fprintf(w, "these queues %s %d messages\n", tense("now hold", "would hold"), got.Stored)
+		fmt.Fprintf(w, "these queues %s %s\n", tense("now hold", "would hold"), plural.Count(got.Stored, "message"))
 	}
 	if i.choice.DryRun && len(got.ByQueue) > 0 {
 		table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)

@@ -17,6 +17,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/membership"
+	"sqsd/node/plural"
 	"sqsd/node/topology"
 )
 
@@ -129,7 +130,7 @@ func follow(ctx context.Context, w io.Writer, body io.Reader) error {
 // printMembers shows what a node knows of its cluster.
 func printMembers(w io.Writer, now *membership.ClusterStatus) {
 	if now.Cluster == (cluster.ID{}) {
-		fmt.Fprintf(w, "node %d is a single-node server with %d shards\n", now.Node, now.Shards)
+		fmt.Fprintf(w, "node %d is a single-node server with %s\n", now.Node, plural.Count(now.Shards, "shard"))
 		return
 	}
 	fmt.Fprintf(w, "cluster %s\nshards  %d\n", now.Cluster, now.Shards)
@@ -168,10 +169,10 @@ func printMembers(w io.Writer, now *membership.ClusterStatus) {
 		fmt.Fprintf(w, "\nthis node (%d) is new and stays inactive until it has contacted nodes %v\n", now.Node, now.Missing)
 	}
 	if now.Waiting > 0 {
-		fmt.Fprintf(w, "\nthis node (%d) is joining and is waiting for %d shards\n", now.Node, now.Waiting)
+		fmt.Fprintf(w, "\nthis node (%d) is joining and is waiting for %s\n", now.Node, plural.Count(now.Waiting, "shard"))
 	}
 	if now.Removed > 0 {
-		fmt.Fprintf(w, "\nthis node (%d) was removed from %d shards, so its view of them may be stale\n", now.Node, now.Removed)
+		fmt.Fprintf(w, "\nthis node (%d) was removed from %s, so its view may be stale\n", now.Node, plural.Count(now.Removed, "shard"))
 	}
 }
 

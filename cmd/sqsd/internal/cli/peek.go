@@ -16,6 +16,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/triage"
 	"sqsd/cmd/sqsd/internal/testserver/timeline"
+	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -163,7 +164,8 @@ func (s *session) printMessage(w io.Writer, m *triage.Message, now time.Time) {
 	sent, _ := m.Message.Attributes.Get("SentTimestamp")
 	at, _ := strconv.ParseInt(sent, 10, 64)
 	received, _ := m.Message.Attributes.Get("ApproximateReceiveCount")
-	fmt.Fprintf(w, "%d  %s, received %s times, sent %s ago, id %s\n", m.Position, state, received,
+	times, _ := strconv.Atoi(received)
+	fmt.Fprintf(w, "%d  %s, received %s, sent %s ago, id %s\n", m.Position, state, plural.Count(times, "time"),
 		now.Sub(time.UnixMilli(at)).Round(time.Second), m.Message.MessageID)
 	// These notes are indented less than anything that the sender wrote, so a message cannot forge them.
 	if m.Excerpt.Match != "" {

@@ -231,7 +231,7 @@ func (s *session) addRedrivePolicy(cmd *cobra.Command, queue string, d deadLette
 }
 
 func (s *session) delete() *cobra.Command {
-	return s.irreversible("delete QUEUE", "Delete a queue and all its messages", "The queue and its %d messages will be deleted permanently.",
+	return s.irreversible("delete QUEUE", "Delete a queue and all its messages", "The queue and its %s will be deleted permanently.",
 		func(ctx context.Context, name *string) error {
 			_, err := s.sqs.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: name})
 			return err
@@ -239,7 +239,7 @@ func (s *session) delete() *cobra.Command {
 }
 
 func (s *session) purge() *cobra.Command {
-	return s.irreversible("purge QUEUE", "Delete all messages in a queue", "%d messages will be deleted permanently.",
+	return s.irreversible("purge QUEUE", "Delete all messages in a queue", "%s will be deleted permanently.",
 		func(ctx context.Context, name *string) error {
 			_, err := s.sqs.PurgeQueue(ctx, &sqs.PurgeQueueInput{QueueUrl: name})
 			return err
@@ -254,7 +254,7 @@ func (s *session) irreversible(use, short, loss string, act func(ctx context.Con
 		RunE: func(cmd *cobra.Command, args []string) error {
 			h, err := s.queueCounts(cmd.Context(), args[0])
 			if err == nil && !yes {
-				err = confirm(cmd, args[0], fmt.Sprintf(loss, h.Visible+h.InFlight+h.Delayed))
+				err = confirm(cmd, args[0], fmt.Sprintf(loss, messageCount(h.Visible+h.InFlight+h.Delayed)))
 			}
 			if err != nil {
 				return err

@@ -14,6 +14,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/triage"
+	"sqsd/node/plural"
 )
 
 // filterFlags are the flags that select messages.
@@ -121,12 +122,7 @@ func printSelection(w io.Writer, plan *triage.Plan) {
 	}
 }
 
-func messageCount(n int) string {
-	if n == 1 {
-		return "1 message"
-	}
-	return fmt.Sprintf("%d messages", n)
-}
+func messageCount(n int) string { return plural.Count(n, "message") }
 
 // postSelection sends a confirmed selection to a route of a queue.
 func (s *session) postSelection(cmd *cobra.Command, queue, route string, selection admin.Selection, result any) error {

@@ -14,6 +14,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/node"
+	"sqsd/node/plural"
 )
 
 // shards is the command "sqsd shards".
@@ -73,7 +74,7 @@ type shardsNow struct {
 }
 
 func (n shardsNow) String() string {
-	text := fmt.Sprintf("%d shards", n.Shards)
+	text := plural.Count(n.Shards, "shard")
 	if n.Target > 0 {
 		text += fmt.Sprintf(", growing to %d", n.Target)
 	}
@@ -81,7 +82,7 @@ func (n shardsNow) String() string {
 		text += ", waiting because " + doctor.AreDown(n.WaitsFor)
 	}
 	if n.ToMove > 0 {
-		text += fmt.Sprintf(", %d queues left to move to new shards", n.ToMove)
+		text += fmt.Sprintf(", %s left to move to new shards", plural.Count(n.ToMove, "queue"))
 	}
 	if n.Splitting && n.ToMove == 0 && n.Target == 0 {
 		text += ", splitting"

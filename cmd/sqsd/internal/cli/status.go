@@ -15,6 +15,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/node/plural"
 )
 
 // status is the command "sqsd status".
@@ -85,7 +86,7 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 		fmt.Fprintf(w, ", %d waiting for an import", n)
 	}
 	if now.ToMove > 0 {
-		fmt.Fprintf(w, ", %d queues left to move to new shards%s", now.ToMove, splitBytes(now.BytesToMove, now.BytesCopied))
+		fmt.Fprintf(w, ", %s left to move to new shards%s", plural.Count(now.ToMove, "queue"), splitBytes(now.BytesToMove, now.BytesCopied))
 	}
 	if g := now.ControlGroup; g != nil {
 		fmt.Fprintf(w, "\ncontrol group %s", g.State)

@@ -18,6 +18,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/node/iam"
+	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -170,7 +171,7 @@ anyone who can read it can act as these users. The command also works on a node 
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(out.summary, "wrote %d users and their secret keys to %s: store it securely\n", len(now.All), out)
+			fmt.Fprintf(out.summary, "wrote %s and their secret keys to %s: store it securely\n", plural.Count(len(now.All), "user"), out)
 			if len(now.StaleShards) > 0 {
 				fmt.Fprintln(cmd.ErrOrStderr(), "Warning: this node could not reach the other nodes, so recent changes may be missing.")
 			}
@@ -195,7 +196,7 @@ func (s *session) importUsers() *cobra.Command {
 			if err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All}); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "the cluster now has all %d users from %s\n", len(saved.All), name)
+			fmt.Fprintf(cmd.OutOrStdout(), "the cluster now has the %s from %s\n", plural.Count(len(saved.All), "user"), name)
 			return nil
 		},
 	})

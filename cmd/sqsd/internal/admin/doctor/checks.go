@@ -11,6 +11,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/node/health"
+	"sqsd/node/plural"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -239,11 +240,11 @@ var checks = []check{
 	{"a dead-letter queue has messages",
 		"inspect them with sqsd queue peek, then run sqsd queue redrive or sqsd queue purge", false,
 		queues(func(f *Facts, q *admin.Queue) string {
-			return when(f.targets[q.Name] && q.Visible > 0, "%d messages", q.Visible)
+			return when(f.targets[q.Name] && q.Visible > 0, "%s", plural.Count(q.Visible, "message"))
 		})},
 	{"a queue has a backlog and no active consumers", "start consumers", false,
 		queues(func(f *Facts, q *admin.Queue) string {
-			return when(f.Idle[q.Name] && !f.targets[q.Name], "%d messages, the oldest is %v old", q.Visible, age(q))
+			return when(f.Idle[q.Name] && !f.targets[q.Name], "%s, the oldest is %v old", plural.Count(q.Visible, "message"), age(q))
 		})},
 	{"messages are past half their retention period and may expire", "start more consumers, or raise MessageRetentionPeriod", false,
 		queues(func(_ *Facts, q *admin.Queue) string {

@@ -10,6 +10,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/health"
 	"sqsd/node/membership"
+	"sqsd/node/plural"
 	"sqsd/node/topology"
 )
 
@@ -85,7 +86,7 @@ func zonesWithQuorums(f *Facts) (found []string) {
 			}
 		}
 		if stopped > 0 && len(nodes) > 1 {
-			found = append(found, fmt.Sprintf("zone %s: %d of %d shards", zone, stopped, f.Shards))
+			found = append(found, fmt.Sprintf("zone %s: %d of %s", zone, stopped, plural.Count(f.Shards, "shard")))
 		}
 	}
 	return found
