@@ -139,12 +139,13 @@ func (s *service) route(c *Call) {
 	}
 }
 
-// encode encodes a request for the shard's leader. Format 1 cannot carry an SDK's attempt, so the caller must know the leader, and with it
+// encode encodes a request for the shard's leader. Older formats cannot carry every field, so the caller must know the leader, and with it
 // the shard's format.
 func (s *service) encode(req wire.Request) []byte {
 	if s.shardFormat() < codec.FormatSendAttempts && s.upgradeTerm != s.lead.term {
 		req.By().Attempt = wire.Attempt{}
 	}
+	queue.Downgrade(req, s.shardFormat())
 	s.encodeBuf = queue.AppendCommand(s.encodeBuf[:0], req)
 	return bytes.Clone(s.encodeBuf)
 }

@@ -226,25 +226,31 @@ func (s *service) checkRedrive(c *Call, source, text string) {
 	})
 }
 
-// checkMoveTask checks that a move task's source is the dead-letter queue of some queue, and that its destination can take
-// the messages.
+// checkMoveTask checks that a move task's source is a dead-letter queue, and that its destination can take the messages.
 func (s *service) checkMoveTask(c *Call, req *wire.StartMessageMoveTaskRequest) {
 	s.readAttributes(c, req.Source, func(_ wire.Pairs, err *wire.Error) {
 		if err != nil {
 			c.respond(s, Result{Err: wire.MissingARN(err, "SourceArn", req.SourceARN)})
 			return
 		}
-		sources := &wire.ListDeadLetterSourceQueuesRequest{
-			QueueRef: wire.QueueRef{Name: req.Source}, MaxResults: wire.Int(1),
-		}
-		s.gather(c, sources, func(responses []wire.Response) {
-			if names, _, _ := mergePages(responses, sources.MaxResults); len(names) == 0 {
-				c.respond(s, Result{Err: wire.BadValue("SourceArn", req.SourceARN,
-					"It is not the dead-letter queue of any queue.")})
-				return
-			}
+		s.checkSources(c, req, false)
+	})
+}
+
+// checkSources looks for a queue, and then for a subscription, that uses a move task's source as its dead-letter queue.
+func (s *service) checkSources(c *Call, req *wire.StartMessageMoveTaskRequest, subscribers bool) {
+	sources := &wire.ListDeadLetterSourceQueuesRequest{
+		QueueRef: wire.QueueRef{Name: req.Source}, MaxResults: wire.Int(1), Subscribers: subscribers,
+	}
+	s.gather(c, sources, func(responses []wire.Response) {
+		switch names, _, _ := mergePages(responses, sources.MaxResults); {
+		case len(names) > 0:
 			s.checkDestination(c, req)
-		})
+		case !subscribers:
+			s.checkSources(c, req, true)
+		default:
+			c.respond(s, Result{Err: wire.NoDeadLetterQueue(req.SourceARN)})
+		}
 	})
 }
 

@@ -212,6 +212,7 @@ func (s *service) admitDeliveries(c *pending) {
 		return s.cfg.AuthorizeDelivery == nil || s.cfg.AuthorizeDelivery(topic, queueName, s.machine.Policy(wire.Queue(queueName)))
 	})
 	s.machine.RefuseExcess(accept, s.cfg.MaxQueueBytes, s.now())
+	queue.Downgrade(accept, s.applied.Format)
 	c.raw = queue.AppendCommand(make([]byte, 0, len(c.raw)), accept)
 }
 
@@ -222,10 +223,9 @@ func (s *service) warnOfDrops(cmd *queue.AcceptCommand, resp *queue.AcceptRespon
 		return
 	}
 	for i, outcome := range resp.Outcomes[:min(len(resp.Outcomes), len(cmd.Transfers))] {
-		if v := &cmd.Transfers[i]; outcome == queue.Rejected && v.Drops() {
+		if v := &cmd.Transfers[i]; outcome.IsRejected() && v.Drops() {
 			t.warnedAt = s.elapsed()
-			s.env.Host.Warnf(s.cfg.Shard, "dropped a message from topic %s: queue %s does not exist, denies the topic in its policy, is at "+
-				"its size limit, or has a lower MaximumMessageSize", v.Source, v.Target)
+			s.env.Host.Warnf(s.cfg.Shard, "dropped a message from topic %s: queue %s %v; run sqsd doctor", v.Source, v.Target, outcome.Cause())
 			return
 		}
 	}

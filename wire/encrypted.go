@@ -4,7 +4,7 @@ import "encoding/binary"
 
 // EncryptedHeader is the plaintext prefix of an encrypted body. It carries the metadata that the state machine needs without decrypting.
 type EncryptedHeader struct {
-	Size      int    // [MessageSize] of the plaintext message
+	Size      int    // [ContentSize] of the plaintext message
 	ContentID string // content-based deduplication ID; empty if the message cannot need one
 }
 

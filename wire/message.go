@@ -24,6 +24,12 @@ func MessageSize(m *NewMessage) int {
 	return plainSize(m)
 }
 
+// ContentSize is like [MessageSize], but leaves out the subject of a published message, which counts towards no MaximumMessageSize.
+func ContentSize(m *NewMessage) int {
+	attributes, _ := m.MessageAttributes.cut(subjectAttribute)
+	return MessageSize(&NewMessage{MessageBody: m.MessageBody, MessageAttributes: attributes})
+}
+
 // plainSize is like MessageSize but ignores any encryption header. Use it before the body is validated, when a client could have forged
 // the header.
 func plainSize(m *NewMessage) int {

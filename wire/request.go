@@ -210,6 +210,8 @@ type ListDeadLetterSourceQueuesRequest struct {
 	NextToken  string `json:",omitempty"`
 	// After is the last name of the previous page, decoded from NextToken by validation.
 	After string `json:"-"`
+	// Subscribers lists instead the queues whose subscription to a topic has this dead-letter queue. Clients cannot set it.
+	Subscribers bool `json:"-"`
 }
 
 // TagQueueRequest adds tags to a queue and overwrites those with the same key.
@@ -256,6 +258,9 @@ type StartMessageMoveTaskRequest struct {
 	// Source and Destination are the queue names in the ARNs, filled in by validation.
 	Source      string `json:"-"`
 	Destination string `json:"-"`
+	// Permitted lists, in name order, the queues to which a task without a destination may return messages. If it is empty, all are
+	// permitted. Only the authorizer sets it.
+	Permitted []string `json:"-"`
 }
 
 // CancelMessageMoveTaskRequest stops a move task. Messages that it has already moved are not moved back.

@@ -1,10 +1,8 @@
 package backup
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"sqsd/node"
 	"sqsd/node/queue"
@@ -105,10 +103,9 @@ func (r *restorer) defineSubscriber(s *subscriber) error {
 func (r *restorer) deliveryPolicy(name string, topics []string) string {
 	ns, arns := r.namespace(), make([]string, len(topics))
 	for i, topic := range topics {
-		arns[i] = fmt.Sprintf("%q", wire.TopicARN(ns.Region, ns.Account, topic))
+		arns[i] = wire.TopicARN(ns.Region, ns.Account, topic)
 	}
-	policy := fmt.Sprintf(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},`+
-		`"Action":"sqs:SendMessage","Resource":%q,"Condition":{"ArnLike":{"aws:SourceArn":[%s]}}}]}`, ns.ARN(name), strings.Join(arns, ","))
+	policy, _ := wire.GrantTopics("", ns.ARN(name), arns) // only an existing policy can be invalid
 	if len(policy) > wire.MaxPolicyBytes && len(topics) > 1 {
 		return r.deliveryPolicy(name, []string{"*"})
 	}

@@ -112,6 +112,11 @@ const (
 	FormatCatchUp = Format5
 	// FormatFitnessReports lets nodes exchange their delays, so that a slow node can tell that it is slower than its peers.
 	FormatFitnessReports = Format5
+	// FormatRefusals records why a queue refuses a topic's copy, counts copies per subscription, and gives a subscription's dead letter its
+	// queue as the source. A subject no longer counts towards a queue's MaximumMessageSize.
+	FormatRefusals = Format5
+	// FormatPermittedSources limits a move task without a destination to the queues to which its caller may send.
+	FormatPermittedSources = Format5
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

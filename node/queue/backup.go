@@ -305,6 +305,9 @@ func (a *Backup) InTransfer(f func(*BackupMessage)) {
 			got.DeadLetterOf = o.Source
 		case Redrive:
 			got.Receives, got.FirstReceived, got.DeadLetterOf = 0, 0, ""
+			if wire.IsFIFO(o.Source) && !wire.IsFIFO(o.Target) { // see sendAsNew
+				got.Group, got.DeduplicationID = "", ""
+			}
 		}
 		f(got)
 	}

@@ -59,7 +59,7 @@ type pendingDelivery struct {
 // addDelivery assigns a delivery that has not arrived to its queue or, if that will not accept it, to its dead-letter queue.
 func (a *Backup) addDelivery(key transferKey, o *outboxEntry, outcome Outcome) {
 	target := o.Target
-	if outcome == Rejected || !a.mayExist(key.from, target) {
+	if outcome.IsRejected() || !a.mayExist(key.from, target) {
 		target = o.deadLetterQueue
 	}
 	if a.mayExist(key.from, target) {
@@ -79,6 +79,9 @@ func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
 	slices.SortStableFunc(a.deliveries, func(a, b pendingDelivery) int { return cmp.Compare(a.serial, b.serial) })
 	for _, d := range a.deliveries {
 		if o, ok := d.from.outboxEntry(d.to, d.number); ok {
+			if d.queue != o.Target {
+				o.record.source = o.Target
+			}
 			r := o.deliveredTo(d.queue)
 			// Give each copy a distinct message ID.
 			r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:]))

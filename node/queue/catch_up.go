@@ -44,12 +44,12 @@ func (m *Machine) RefuseExcess(c *AcceptCommand, defaultLimit uint64, now wire.T
 	for i := range c.Transfers {
 		v := &c.Transfers[i]
 		q, ok := m.names.Get(v.Target)
-		if !ok || v.Reason != Delivery || q.catchUp.isLate(v, max(now, m.now)) {
+		if !ok || v.Reason != Delivery || v.IsRefused() || q.catchUp.isLate(v, max(now, m.now)) {
 			continue
 		}
 		tag, _ := q.tags.Get(wire.SizeLimitTag)
 		if limit, _ := wire.SizeLimit(tag, defaultLimit); limit > 0 && q.bytes() >= limit+q.catchUp.bytes {
-			v.denied = true
+			v.refusal = Full
 		}
 	}
 }

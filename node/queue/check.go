@@ -136,7 +136,8 @@ func (c *queueCheck) checkCounts() error {
 		!slices.Equal(c.sizes, o.sizes) || c.queue.due != o.due || c.seen != o.seen || !reflect.DeepEqual(c.tasks, o.tasks) {
 		return fmt.Errorf("counters differ: memory has %+v %+v, due at %d, the store has %+v", c.catalog, c.counts, c.queue.due, o)
 	}
-	if !slices.EqualFunc(c.subscriptions, c.other.subscriptions, func(a, b *subscription) bool { return reflect.DeepEqual(a, b) }) {
+	if !slices.EqualFunc(c.subscriptions, c.other.subscriptions, func(a, b *subscription) bool { return reflect.DeepEqual(a, b) }) ||
+		!slices.Equal(c.copies, c.other.copies) {
 		return errors.New("the subscriptions differ between memory and the store")
 	}
 	c.keys += len(c.subscriptions)

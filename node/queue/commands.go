@@ -212,6 +212,26 @@ func MinFormat(req wire.Request) byte {
 	return 0
 }
 
+// Downgrade removes the optional parts of a request that a shard in the given format cannot log.
+func Downgrade(req wire.Request, format codec.Format) {
+	switch req := req.(type) {
+	case *AcceptCommand:
+		for i := range req.Transfers {
+			if v := &req.Transfers[i]; v.refusal == Full && format < codec.FormatRefusals {
+				v.refusal = Denied
+			}
+		}
+	case *SettleCommand:
+		if format < codec.FormatRefusals {
+			req.Outcomes = withoutCauses(req.Outcomes)
+		}
+	case *wire.StartMessageMoveTaskRequest:
+		if format < codec.FormatPermittedSources {
+			req.Permitted = nil
+		}
+	}
+}
+
 // AppendCommand appends the encoding of a request or an internal command to dst. It omits the fields that only the front end needs: the
 // queue URL, page tokens, the account of GetQueueUrl and the requested attribute names. It panics on an unknown type.
 func AppendCommand(dst []byte, req wire.Request) []byte {

@@ -9,11 +9,14 @@ type Event struct {
 	Queue    string
 	Position uint64 // the message's ordinal; 0 for Cleared
 
-	ID, Body string    // for Stored
+	ID, Body string    // for Stored; for Published and Undelivered, ID is the one that Publish returned
 	Handle   string    // for Received
 	Until    wire.Time // for Received and VisibilityChanged: the end of the visibility timeout
-	Topic    string    // for Published
-	Target   string    // for DeadLettered and Redriven: the queue in which the message is stored next
+	Topic    string    // for Published and Undelivered
+	// Target is, for DeadLettered and Redriven, the queue in which the message is stored next. For Published and Undelivered in a
+	// subscription's dead-letter queue, it is the subscribed queue.
+	Target string
+	Cause  Cause // for Undelivered
 }
 
 // EventKind is the type of an [Event].
@@ -31,9 +34,10 @@ const (
 	DeadLettered
 	Redriven
 	RetentionExpired
-	Cleared   // the queue was purged or deleted
-	Published // follows Stored if the message comes from a topic
-	Released  // the latest receive was undone, because its response did not reach the client
+	Cleared     // the queue was purged or deleted
+	Published   // follows Stored if the message comes from a topic
+	Released    // the latest receive was undone, because its response did not reach the client
+	Undelivered // a queue, which may not exist, did not get its copy of a published message; the position is 0
 )
 
 // emit reports an event, by default at the current time.
@@ -53,6 +57,20 @@ func (m *Machine) emit(q *queue, ordinal uint64, e Event) {
 func (m *Machine) emitStored(q *queue, ordinal uint64, r *message) {
 	if m.config.OnEvent != nil {
 		m.emit(q, ordinal, Event{Kind: Stored, ID: r.id.String(), Body: r.body})
+	}
+}
+
+func (m *Machine) emitPublished(q *queue, ordinal uint64, v *Transfer) {
+	if m.config.OnEvent != nil {
+		m.emit(q, ordinal, Event{Kind: Published, Topic: v.Source, ID: v.MessageID(), Target: v.record.source})
+	}
+}
+
+func (m *Machine) emitUndelivered(v *Transfer, why Cause) {
+	if m.config.OnEvent != nil {
+		m.config.OnEvent(Event{
+			Kind: Undelivered, At: m.now, Queue: v.Target, Topic: v.Source, ID: v.MessageID(), Target: v.record.source, Cause: why,
+		})
 	}
 }
 

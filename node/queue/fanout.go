@@ -21,14 +21,14 @@ type delivery struct {
 	// recordAhead lets an outbox store a message once for all recipients. If it is nonzero, the entry that many positions ahead holds the
 	// record. Entries are settled in order, so the holder is deleted last.
 	recordAhead uint32
-	denied      bool // the target shard's leader denied access; see AcceptCommand.Judge
+	refusal     Cause // the decision of the target shard's leader: NoCause, Denied or Full
 }
 
 func (d *delivery) code(c *codec.Coder) {
 	c.String(&d.deadLetterQueue)
 	c.String(&d.notification)
 	c.Uint32(&d.recordAhead)
-	c.Bool(&d.denied)
+	d.refusal.code(c, Full)
 }
 
 // Backlog is the pending deliveries to one shard, numbered in [First, Next).
@@ -110,13 +110,18 @@ func attributeBytes(r *message) int {
 func (c *AcceptCommand) Judge(allows func(topic, queue string) bool) {
 	for i := range c.Transfers {
 		if t := &c.Transfers[i]; t.Reason == Delivery {
-			t.denied = !allows(t.Source, t.Target)
+			if t.refusal = NoCause; !allows(t.Source, t.Target) {
+				t.refusal = Denied
+			}
 		}
 	}
 }
 
 // IsRefused reports whether a transfer is a delivery that the target shard's leader has denied.
-func (v *Transfer) IsRefused() bool { return v.denied }
+func (v *Transfer) IsRefused() bool { return v.refusal != NoCause }
+
+// Refusal returns why the leader has denied a delivery. Before codec.FormatRefusals, [Denied] also stands for [Full].
+func (v *Transfer) Refusal() Cause { return v.refusal }
 
 // Drops reports whether a transfer is a delivery that is lost if it is rejected.
 func (v *Transfer) Drops() bool { return v.Reason == Delivery && v.deadLetterQueue == "" }
@@ -136,11 +141,11 @@ func (v *Transfer) deliveredTo(queueName string) message {
 // acceptDelivery stores a delivery as a new message. A FIFO queue does not deduplicate it again: after an outage, messages that were
 // published far apart arrive together.
 func (m *Machine) acceptDelivery(q *queue, v *Transfer) Outcome {
+	if why := m.refusalOf(q, v); why != NoCause {
+		return m.refuse(why)
+	}
 	r := v.deliveredTo(q.name)
 	size := wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes})
-	if v.denied || size > q.maximumSize {
-		return Rejected
-	}
 	r.id, r.header = m.newMessageID(), header{group: strings.Clone(r.group), sent: m.now, due: m.now}
 	if !q.isFIFO {
 		r.due += wire.Time(q.delay) * second
@@ -150,7 +155,7 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer) Outcome {
 	ordinal := q.next
 	m.insert(q, &r, nil)
 	m.countLate(q, v, uint64(size))
-	m.emit(q, ordinal, Event{Kind: Published, Topic: v.Source})
+	m.emitPublished(q, ordinal, v)
 	m.touch(q)
 	return Accepted
 }
@@ -159,10 +164,13 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer) Outcome {
 // queue's next shard, or redirected to the dead-letter queue.
 func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outcome Outcome) {
 	t, _ := m.topics.Get(o.Source)
+	if outcome != Forwarded {
+		m.countCopy(t, &o.Transfer, outcome.Cause())
+	}
 	switch {
 	case outcome == Accepted:
 		m.countFanOut(t, FanOut{Delivered: 1})
-	case outcome == Rejected && o.deadLetterQueue == "", !m.loadRecord(o, to, number):
+	case outcome.IsRejected() && o.deadLetterQueue == "", !m.loadRecord(o, to, number):
 		m.countFanOut(t, FanOut{Dropped: 1})
 	case outcome == Forwarded:
 		m.probe(ProbeDeliveryForwarded)
@@ -170,6 +178,9 @@ func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outco
 	default:
 		m.probe(ProbeDeliveryDeadLettered)
 		m.countFanOut(t, FanOut{DeadLettered: 1})
+		if m.format >= codec.FormatRefusals {
+			o.record.source = o.Target // where a redrive moves it
+		}
 		o.Target, o.deadLetterQueue = o.deadLetterQueue, ""
 		m.appendToOutbox(o, m.config.firstShard(o.Target)|deliveryLane)
 	}

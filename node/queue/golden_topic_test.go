@@ -8,7 +8,7 @@ import (
 var goldenChange = wire.SubscriptionChange{Attributes: wire.Pairs{{Name: "FilterPolicy", Value: "{}"}}, NestedFilter: true}
 
 func goldenDelivery() Transfer {
-	return Transfer{Source: "news", Target: "to", Reason: Delivery, record: goldenMessage(), delivery: delivery{"dead", "1 arn", 300, true}}
+	return Transfer{Source: "news", Target: "to", Reason: Delivery, record: goldenMessage(), delivery: delivery{"dead", "1 arn", 300, Denied}}
 }
 
 func goldenTopicRecords() []codec.Record {

@@ -102,15 +102,15 @@ func (m *Machine) acceptTransfer(move *Transfer) Outcome {
 	q := m.targetQueue(move)
 	if q == nil {
 		m.probe(ProbeMoveRejected)
-		return Rejected
 	}
-	r := move.record
-	switch move.Reason {
-	case Delivery:
+	switch r := move.record; {
+	case move.Reason == Delivery:
 		return m.acceptDelivery(q, move)
-	case Redrive:
+	case q == nil:
+		return Rejected
+	case move.Reason == Redrive:
 		m.sendAsNew(q, &r)
-	case Restored:
+	case move.Reason == Restored:
 		m.restore(q, move)
 	default:
 		r.source = move.Source

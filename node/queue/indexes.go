@@ -14,6 +14,7 @@ type indexes struct {
 	withTasks     btree.Map[string, *queue] // queues that have had move tasks, by name
 	toMigrate     btree.Map[string, *queue] // queues that a split has yet to migrate, by name
 	subscriptions btree.Set[string]         // wire.SubscriptionKey of every subscription
+	subscribers   btree.Map[string, int]    // the number of subscriptions with a dead-letter queue, by sourceKey
 	sum           tally                     // the sum of queue.tallied over all queues
 }
 
@@ -50,7 +51,29 @@ func (m *Machine) unindex(q *queue) {
 	m.indexes.toMigrate.Delete(q.name)
 	m.indexes.sum.subtract(&q.tallied)
 	for _, s := range q.subscriptions {
-		m.indexes.subscriptions.Delete(q.listingKey(s))
+		m.unindexSubscription(q, s)
+	}
+}
+
+func (m *Machine) indexSubscription(t *queue, s *subscription) {
+	if t.subscribers == nil {
+		t.subscribers = map[string]string{}
+	}
+	t.subscribers[s.queue] = s.id
+	m.indexes.subscriptions.Insert(t.listingKey(s))
+	m.indexes.countSubscriber(s, 1)
+}
+
+func (m *Machine) unindexSubscription(t *queue, s *subscription) {
+	delete(t.subscribers, s.queue)
+	m.indexes.subscriptions.Delete(t.listingKey(s))
+	m.indexes.countSubscriber(s, -1)
+}
+
+func (x *indexes) countSubscriber(s *subscription, change int) {
+	key := sourceKey(s.deadLetterQueue, s.queue)
+	if n, _ := x.subscribers.Delete(key); n+change > 0 && s.deadLetterQueue != "" {
+		x.subscribers.Set(key, n+change)
 	}
 }
 
@@ -86,7 +109,8 @@ func (x *indexes) compare(rebuilt *indexes) error {
 		return fmt.Errorf("the sum over all queues differs: memory has %+v, the store has %+v", x.sum, rebuilt.sum)
 	}
 	if !slices.Equal(x.sources.Keys(), rebuilt.sources.Keys()) || !slices.Equal(x.withTasks.Keys(), rebuilt.withTasks.Keys()) ||
-		!slices.Equal(x.toMigrate.Keys(), rebuilt.toMigrate.Keys()) || !slices.Equal(x.subscriptions.Keys(), rebuilt.subscriptions.Keys()) {
+		!slices.Equal(x.toMigrate.Keys(), rebuilt.toMigrate.Keys()) || !slices.Equal(x.subscriptions.Keys(), rebuilt.subscriptions.Keys()) ||
+		!slices.Equal(x.subscribers.Keys(), rebuilt.subscribers.Keys()) {
 		return errors.New("an index of queues differs between memory and the store")
 	}
 	return nil

@@ -150,8 +150,16 @@ func layoutRemovePermission(c *codec.Coder, r *wire.RemovePermissionRequest) {
 	c.String(&r.Label)
 }
 
+// layoutListSources asks for subscribers with a name that no queue can have, so an older binary responds with an empty list.
 func layoutListSources(c *codec.Coder, r *wire.ListDeadLetterSourceQueuesRequest) {
-	c.String(&r.Name)
+	key := r.Name
+	if r.Subscribers {
+		key = wire.Topic(r.Name).Key()
+	}
+	if c.String(&key); c.Reading() {
+		resource := wire.ResourceOf(key)
+		r.Name, r.Subscribers = resource.Name, resource.Kind == wire.TopicKind
+	}
 	c.OptInt(&r.MaxResults)
 	c.String(&r.After)
 }
@@ -207,6 +215,7 @@ func layoutStartTask(c *codec.Coder, r *wire.StartMessageMoveTaskRequest) {
 	c.String(&r.Destination)
 	c.OptInt(&r.MaxNumberOfMessagesPerSecond)
 	codec.List(c, &r.Positions, 1, wire.MaxMovePositions, (*codec.Coder).Uint)
+	layoutPermitted(c, &r.Permitted)
 }
 
 // layoutCancelTask omits the task handle, which the decoder rebuilds from its parts.

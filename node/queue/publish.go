@@ -36,7 +36,7 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 			m.rememberID(req.Attempt, r.id)
 		}
 		if n.MessageID = r.id.String(); isNew {
-			shards = m.fanOut(t, m.recipients(t, e), &r, n, shards)
+			shards = m.fanOut(t, m.recipients(t, e, r.id), &r, n, shards)
 		}
 		resp.Messages = append(resp.Messages, wire.SendMessageResponse{MessageID: n.MessageID, SequenceNumber: n.SequenceNumber})
 	}
@@ -93,9 +93,13 @@ func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry) (seque
 }
 
 // recipients returns the subscriptions that get a message, and counts the others.
-func (m *Machine) recipients(t *queue, e *wire.PublishEntry) []*subscription {
+func (m *Machine) recipients(t *queue, e *wire.PublishEntry, id messageID) []*subscription {
 	counters, recipients, filters := FanOut{Published: 1}, make([]*subscription, 0, len(t.subscriptions)), uint32(0)
-	for _, s := range t.subscriptions {
+	skip := func(i int, why Cause) {
+		v := Transfer{Source: t.resource().Name, Target: t.subscriptions[i].queue, record: message{id: id}}
+		m.countCopyAt(t, i, &v, why)
+	}
+	for i, s := range t.subscriptions {
 		excluded := false
 		if s.filter.Policy != "" {
 			_, excluded = slices.BinarySearch(e.Excluded, filters)
@@ -104,8 +108,10 @@ func (m *Machine) recipients(t *queue, e *wire.PublishEntry) []*subscription {
 		switch {
 		case excluded:
 			counters.Filtered++
+			skip(i, Filtered)
 		case s.raw && e.EnvelopeOnly:
 			counters.Dropped++
+			skip(i, TooManyAttributes)
 		default:
 			recipients = append(recipients, s)
 		}

@@ -30,7 +30,10 @@ type queue struct {
 	catchUp      catchUp
 	tasks        []*task // the latest move tasks from this queue, oldest first
 
-	subscriptions []*subscription // a topic's subscriptions, sorted by ID
+	subscriptions []*subscription   // a topic's subscriptions, sorted by ID
+	subscribers   map[string]string // their IDs, by queue
+	// copies has the counts of each subscription, in the same order. It is empty until the first copy is counted.
+	copies []Copies
 	// oldestFrom is a lower bound on the ordinals of all messages. It speeds up reads and is not replicated.
 	oldestFrom uint64
 
@@ -196,13 +199,18 @@ func (q countsRecord) Code(c *codec.Coder) {
 	}
 	if format >= codec.FormatLargestMessage {
 		q.sizes.codeBounds(c)
-		if q.catchUp.code(c); !q.hasFormat5Fields() {
+		if q.catchUp.code(c); q.isTopic() {
+			codec.List(c, &q.copies, minCopiesBytes, wire.MaxSubscriptions, layoutCopies)
+		}
+		if !q.hasFormat5Fields() || uint64(len(q.copies)) != q.subscribed {
 			c.Fail(codec.ErrNumber)
 		}
 	}
 }
 
-func (q countsRecord) hasFormat5Fields() bool { return q.sizes.hasBounds() || q.catchUp != catchUp{} }
+func (q countsRecord) hasFormat5Fields() bool {
+	return q.sizes.hasBounds() || q.catchUp != catchUp{} || len(q.copies) > 0
+}
 
 // codeSet codes the size of a set and the position of its first element.
 func codeSet[E any, P element[E]](c *codec.Coder, s *set[E, P]) {

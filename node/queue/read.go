@@ -46,7 +46,11 @@ func (m *Machine) listQueues(req *wire.ListQueuesRequest) Result {
 // listSources returns up to MaxResults queues of this shard that use the given dead-letter queue, which may be on another shard.
 func (m *Machine) listSources(req *wire.ListDeadLetterSourceQueuesRequest) Result {
 	p := page{prefix: sourceKey(req.Name, ""), after: sourceKey(req.Name, req.After), size: req.MaxResults}
-	m.indexes.sources.Ascend(p.start(), p.add)
+	if req.Subscribers {
+		m.indexes.subscribers.Ascend(p.start(), func(key string, _ int) bool { return p.add(key) })
+	} else {
+		m.indexes.sources.Ascend(p.start(), p.add)
+	}
 	names, next := p.keys, strings.TrimPrefix(p.next, p.prefix)
 	for i, key := range names {
 		names[i] = key[len(p.prefix):]

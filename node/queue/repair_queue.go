@@ -16,7 +16,7 @@ func (r *repair) rebuild(q *queue) {
 	}
 	q.counts = counts{next: old.next, turnCount: old.turnCount, fanOut: old.fanOut, Statistics: old.Statistics}
 	r.newKeyspace(q)
-	q.purgedTransfers = old.purgedTransfers
+	q.purgedTransfers, q.copies = old.purgedTransfers, nil
 	r.restoreDedupRecords(old, q)
 	for _, s := range r.storedSubscriptions(old.keyspace) {
 		r.put(subscriptionKey(nil, q.keyspace, s.id), s)

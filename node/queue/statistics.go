@@ -58,6 +58,8 @@ type Status struct {
 	EmptyReceives uint64
 	// Next is the position of the next message; 0 in a sum.
 	Next uint64
+	// MaximumSize is the MaximumMessageSize. It is 0 in a sum, and from release 0.3.0.
+	MaximumSize int
 	Statistics
 }
 
@@ -76,7 +78,7 @@ func (m *Machine) Statuses(after string, f func(Status) (more bool)) {
 			return true
 		}
 		s := q.status()
-		s.Next = q.next
+		s.Next, s.MaximumSize = q.next, q.maximumSize
 		return f(s)
 	})
 }

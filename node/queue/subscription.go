@@ -67,7 +67,7 @@ func (m *Machine) loadSubscriptions(t *queue) {
 		m.failInvariant("%s counts %d subscriptions, but the store has %d", t.resource(), t.subscribed, len(t.subscriptions))
 	}
 	for _, s := range t.subscriptions {
-		m.indexes.subscriptions.Insert(t.listingKey(s))
+		m.indexSubscription(t, s)
 	}
 }
 
@@ -135,24 +135,33 @@ func (m *Machine) putSubscription(t *queue, old, s *subscription) *wire.Error {
 	if err := wire.CheckSubscription(t.resource().Name, s.endpoint, s.SubscriptionChange); err != nil {
 		return err
 	}
+	counted, hasCounts := Copies{}, len(t.copies) > 0
 	if old != nil {
-		m.removeSubscription(t, old.id)
+		counted = m.removeSubscription(t, old.id)
 	}
 	i, _ := t.findSubscription(s.id)
+	if hasCounts {
+		t.copies = slices.Insert(t.copies, i, counted)
+	}
 	t.subscriptions = slices.Insert(t.subscriptions, i, s)
 	t.subscribed++
-	m.indexes.subscriptions.Insert(t.listingKey(s))
+	m.indexSubscription(t, s)
 	m.put(subscriptionKey(m.key[:0], t.keyspace, s.id), s)
 	return nil
 }
 
-func (m *Machine) removeSubscription(t *queue, id string) {
+func (m *Machine) removeSubscription(t *queue, id string) (counted Copies) {
 	if i, found := t.findSubscription(id); found {
-		m.indexes.subscriptions.Delete(t.listingKey(t.subscriptions[i]))
+		m.unindexSubscription(t, t.subscriptions[i])
+		if len(t.copies) > 0 {
+			counted = t.copies[i]
+			t.copies = slices.Delete(t.copies, i, i+1)
+		}
 		t.subscriptions = slices.Delete(t.subscriptions, i, i+1)
 		t.subscribed--
 		m.store.Delete(subscriptionKey(m.key[:0], t.keyspace, id))
 	}
+	return counted
 }
 
 func (m *Machine) unsubscribe(t *queue, req *wire.UnsubscribeRequest) Result {

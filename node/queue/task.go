@@ -2,6 +2,7 @@ package queue
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"sqsd/node/codec"
@@ -22,6 +23,7 @@ type task struct {
 	toMove uint64 // number of messages to move, as known at the start
 	// positions restricts the task to these sorted ordinals. If it is empty, the task moves all messages. It is cleared when the task ends.
 	positions []uint64
+	permitted []string // see wire.StartMessageMoveTaskRequest; also cleared when the task ends
 	taskProgress
 
 	changed bool // whether taskProgress is dirty
@@ -66,11 +68,13 @@ const (
 	noFailure taskFailure = iota
 	failedNoSource
 	failedNoDestination
+	failedNotPermitted
 )
 
 var taskFailureNames = [...]string{
 	failedNoSource:      "CouldNotDetermineMessageSource",
 	failedNoDestination: "AWS.SimpleQueueService.NonExistentQueue",
+	failedNotPermitted:  "AccessDenied",
 }
 
 // maxTasks is the number of tasks that a queue keeps, which is the most that ListMessageMoveTasks returns.
@@ -95,7 +99,7 @@ func (t *task) rateLimit() (count int, interval wire.Time) {
 
 // Code implements codec.Record. It omits taskProgress, which is a separate record.
 func (t *task) Code(c *codec.Coder) {
-	c.Format(1)
+	isRestricted := c.Extension(codec.FormatPermittedSources, len(t.permitted) > 0)
 	c.Fixed(t.id[:])
 	c.String(&t.sourceARN)
 	c.String(&t.destination)
@@ -104,6 +108,18 @@ func (t *task) Code(c *codec.Coder) {
 	c.Uint(&t.end)
 	c.Uint(&t.toMove)
 	codec.List(c, &t.positions, 1, wire.MaxMovePositions, (*codec.Coder).Uint)
+	if layoutPermitted(c, &t.permitted); isRestricted != (len(t.permitted) > 0) {
+		c.Fail(codec.ErrNumber)
+	}
+}
+
+func layoutPermitted(c *codec.Coder, queues *[]string) {
+	codec.TrailingList(c, queues, 1, math.MaxInt, (*codec.Coder).String)
+}
+
+func (t *task) permits(queueName string) bool {
+	_, found := slices.BinarySearch(t.permitted, queueName)
+	return found || len(t.permitted) == 0
 }
 
 // Code implements codec.Record.
@@ -158,7 +174,7 @@ func (m *Machine) saveTasks(q *queue) {
 }
 
 func (m *Machine) endTask(q *queue, t *task, s taskStatus) {
-	t.status, t.positions, t.changed = s, nil, true
+	t.status, t.positions, t.permitted, t.changed = s, nil, nil, true
 	m.put(taskKey(m.key[:0], classTask, q.id, t.number), t)
 	m.markIdle(q)
 }
@@ -214,7 +230,7 @@ func (m *Machine) startMoveTask(q *queue, req *wire.StartMessageMoveTaskRequest)
 	t := &task{
 		id: m.newMessageID(), sourceARN: req.SourceARN, destination: req.DestinationARN,
 		rate: req.MaxNumberOfMessagesPerSecond, started: m.now, end: q.next,
-		toMove: q.visible, positions: req.Positions,
+		toMove: q.visible, positions: req.Positions, permitted: req.Permitted,
 	}
 	switch {
 	case len(t.positions) > 0:

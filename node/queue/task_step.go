@@ -125,6 +125,9 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 	case to == "":
 		m.failTask(q, t, failedNoSource)
 		return 0
+	case !t.permits(to):
+		m.failTask(q, t, failedNotPermitted)
+		return 0
 	case local && target == nil:
 		m.failTask(q, t, failedNoDestination)
 		return 0
@@ -187,6 +190,8 @@ func (m *Machine) sendAsNew(q *queue, r *message) {
 	r.id, r.sent, r.firstSent, r.due, r.source = m.newMessageID(), m.now, 0, m.now, ""
 	if q.isFIFO {
 		r.dedup = r.id.String()
+	} else if r.dedup != "" { // a standard subscriber of a FIFO topic may have a FIFO dead-letter queue
+		r.group, r.dedup = "", ""
 	}
 	m.insert(q, r, nil)
 	m.markChanged(q)

@@ -51,6 +51,7 @@ type TopicStatus struct {
 	Name, Policy  string
 	Subscriptions []SubscriptionStatus // sorted by ID
 	FanOut
+	MaximumSize int // the MaximumMessageSize; release 0.3.0 omits it
 }
 
 // SubscriptionStatus describes a subscription to operators.
@@ -61,6 +62,9 @@ type SubscriptionStatus struct {
 	// FilterPolicy is truncated to maxShownFilter bytes. It may quote messages, so the admin API, which needs no credentials, omits it.
 	FilterPolicy string `json:"-"`
 	FiltersBody  bool   `json:"-"`
+	// Release 0.3.0 omits the following fields.
+	ID string `json:"id,omitempty"`
+	Copies
 }
 
 const maxShownFilter = 1024
@@ -69,15 +73,24 @@ const maxShownFilter = 1024
 func (m *Machine) TopicStatuses(after string, limit int) (all []TopicStatus) {
 	m.topics.Ascend(after, func(name string, t *queue) bool {
 		if name != after {
-			status := TopicStatus{Name: name, FanOut: t.fanOut}
-			status.Policy, _ = t.attributes.Get(wire.AttrPolicy)
-			for _, s := range t.subscriptions {
-				status.Subscriptions = append(status.Subscriptions,
-					SubscriptionStatus{s.queue, s.deadLetterQueue, s.raw, wire.Truncate(s.filter.Policy, maxShownFilter), s.filter.OnBody})
-			}
-			all = append(all, status)
+			all = append(all, t.topicStatus())
 		}
 		return len(all) < limit
 	})
 	return all
+}
+
+func (t *queue) topicStatus() TopicStatus {
+	status := TopicStatus{Name: t.resource().Name, FanOut: t.fanOut, MaximumSize: t.maximumSize}
+	status.Policy, _ = t.attributes.Get(wire.AttrPolicy)
+	for _, s := range t.subscriptions {
+		status.Subscriptions = append(status.Subscriptions, SubscriptionStatus{
+			ID: s.id, Queue: s.queue, DeadLetterQueue: s.deadLetterQueue, Raw: s.raw,
+			FilterPolicy: wire.Truncate(s.filter.Policy, maxShownFilter), FiltersBody: s.filter.OnBody,
+		})
+	}
+	for i, counted := range t.copies {
+		status.Subscriptions[i].Copies = counted
+	}
+	return status
 }

@@ -78,6 +78,7 @@ const (
 	// Accepted means that the target queue has stored the message, or expired it on arrival.
 	Accepted Outcome = 1
 	// Rejected means that the target queue does not exist, does not allow dead letters from the source queue, or rejects a delivery.
+	// From codec.FormatRefusals, the outcome of a rejected delivery states its cause instead: see [Outcome.IsRejected].
 	Rejected Outcome = 2
 	// Forwarded means that the target queue has migrated to a later shard, where the message must be sent next.
 	Forwarded Outcome = 3
@@ -85,7 +86,7 @@ const (
 
 func codeOutcomes(c *codec.Coder, outcomes *[]Outcome) {
 	codec.List(c, outcomes, 1, maxTransfers, func(c *codec.Coder, o *Outcome) {
-		if c.Byte((*byte)(o)); *o < Accepted || *o > Forwarded {
+		if c.Byte((*byte)(o)); *o < Accepted || *o > lastOutcome {
 			c.Fail(codec.ErrNumber)
 		}
 	})

@@ -118,50 +118,26 @@ func (a *Authorizer) checkPermissions(ctx context.Context, req wire.Request, nee
 	if err := a.cfg.Users.Confirm(ctx, by.Identity); err != nil {
 		return err
 	}
-	permit := func(needs []iam.Permission) *wire.Error {
-		for _, need := range needs {
-			policy, err := a.PolicyOf(ctx, need.Resource())
-			if err != nil {
-				return err
-			}
-			if d := a.Decide(by, need, policy); !d.Allowed() {
-				return a.cfg.Policies.AccessDenied(a.user(by.Identity).ARN, need, d)
-			}
+	for _, need := range needs {
+		if err := a.permit(ctx, by, need); err != nil {
+			return err
 		}
-		return nil
 	}
-	if err := permit(needs); err != nil {
-		return err
+	if start, ok := req.(*wire.StartMessageMoveTaskRequest); ok && start.Destination == "" { // last, because this queries every shard
+		return a.permitReturns(ctx, start)
 	}
-	returns, err := a.redrivePermissions(ctx, req) // last, because this queries every shard
+	return nil
+}
+
+func (a *Authorizer) permit(ctx context.Context, by *wire.Caller, need iam.Permission) *wire.Error {
+	policy, err := a.PolicyOf(ctx, need.Resource())
 	if err != nil {
 		return err
 	}
-	return permit(returns)
-}
-
-// redrivePermissions lists the permissions that a move task without a destination needs: SendMessage on every source queue of its
-// dead-letter queue.
-func (a *Authorizer) redrivePermissions(ctx context.Context, req wire.Request) (needs []iam.Permission, err *wire.Error) {
-	start, ok := req.(*wire.StartMessageMoveTaskRequest)
-	if !ok || start.Destination != "" {
-		return nil, nil
+	if d := a.Decide(by, need, policy); !d.Allowed() {
+		return a.cfg.Policies.AccessDenied(a.user(by.Identity).ARN, need, d)
 	}
-	for after := ""; ; {
-		resp, err := a.cfg.Backend.Do(ctx, &wire.ListDeadLetterSourceQueuesRequest{
-			QueueRef: wire.QueueRef{Name: start.Source}, MaxResults: wire.Int(wire.MaxListResults), After: after,
-		})
-		if err != nil {
-			return nil, wire.MissingARN(err, "SourceArn", start.SourceARN)
-		}
-		page := resp.(*wire.ListDeadLetterSourceQueuesResponse)
-		for _, name := range page.QueueURLs {
-			needs = append(needs, iam.Permission{Action: "SendMessage", Name: name})
-		}
-		if after = page.NextToken; after == "" {
-			return needs, nil
-		}
-	}
+	return nil
 }
 
 // Restricts reports whether a policy can deny the caller's requests.

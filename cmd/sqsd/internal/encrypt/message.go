@@ -38,7 +38,7 @@ func (k *key) cipher(salt string) cipher.AEAD {
 
 // encrypt encrypts a message in place.
 func (r *ring) encrypt(o *wire.NewMessage, fifo bool) {
-	k, head := r.activeKey(), wire.EncryptedHeader{Size: wire.MessageSize(o)}
+	k, head := r.activeKey(), wire.EncryptedHeader{Size: wire.ContentSize(o)}
 	if id := o.MessageDeduplicationID; fifo && (id == "" || id == contentID(o.MessageBody)) {
 		head.ContentID = r.contentID(o.MessageBody)
 		if id != "" { // a bare hash would tell who can guess the body that it is right

@@ -1,0 +1,57 @@
+package auth
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"sqsd/node/iam"
+	"sqsd/wire"
+)
+
+// permitReturns authorizes a move task without a destination. The caller needs SendMessage on every queue that uses the dead-letter queue.
+//
+// Anyone who owns a topic can subscribe any queue, collect the refused copies, and unsubscribe. A message's source therefore proves
+// nothing, and the task is limited to the queues that were checked here. A subscribed queue that denies the caller is only left out, so
+// that a foreign subscription cannot prevent a task.
+func (a *Authorizer) permitReturns(ctx context.Context, start *wire.StartMessageMoveTaskRequest) (denied *wire.Error) {
+	var permitted []string
+	for _, subscribers := range []bool{false, true} {
+		names, err := a.sourcesOf(ctx, start.Source, subscribers)
+		if err != nil {
+			return wire.MissingARN(err, "SourceArn", start.SourceARN)
+		}
+		for _, name := range names {
+			switch err := a.permit(ctx, start.By(), iam.Permission{Action: "SendMessage", Name: name}); {
+			case err == nil:
+				permitted = append(permitted, name)
+			case subscribers && err.Code == wire.AccessDenied:
+				denied = err
+			default:
+				return err
+			}
+		}
+	}
+	if len(permitted) == 0 {
+		return cmp.Or(denied, wire.NoDeadLetterQueue(start.SourceARN))
+	}
+	if slices.Sort(permitted); a.Restricts(start.By()) {
+		start.Permitted = slices.Compact(permitted)
+	}
+	return nil
+}
+
+func (a *Authorizer) sourcesOf(ctx context.Context, deadLetterQueue string, subscribers bool) (names []string, _ *wire.Error) {
+	for after := ""; ; {
+		resp, err := a.cfg.Backend.Do(ctx, &wire.ListDeadLetterSourceQueuesRequest{
+			QueueRef: wire.QueueRef{Name: deadLetterQueue}, MaxResults: wire.Int(wire.MaxListResults), After: after, Subscribers: subscribers,
+		})
+		if err != nil {
+			return nil, err
+		}
+		page := resp.(*wire.ListDeadLetterSourceQueuesResponse)
+		if names, after = append(names, page.QueueURLs...), page.NextToken; after == "" {
+			return names, nil
+		}
+	}
+}
