@@ -150,7 +150,7 @@ func (o *Server) Open(n Node) {
 	all.Handle("GET /corruption", corruption)
 	all.Handle("GET /damage", corruption) // its older name
 	all.Handle("GET /queues", limitListing(jsonHandler(o.queues)))
-	all.Handle("GET /topics", limitListing(jsonHandler(n.listTopics)))
+	n.HandleTopics(all, n.Gather)
 	all.Handle("GET /status", jsonHandler(func(r *http.Request) (Status, error) { return o.Status(r.Context()) }))
 	all.Handle("GET /safe-to-stop", jsonHandler(n.safeToStop))
 	all.Handle("GET /metrics/queues", limitListing(promhttp.HandlerFor(queues, promhttp.HandlerOpts{})))

@@ -1,41 +1,24 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"math"
 	"net/http"
 	"slices"
 	"strings"
 
+	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node"
 	"sqsd/node/gather"
 	"sqsd/node/queue"
 )
 
-// Topic is a topic in the body of /topics.
-type Topic struct {
-	Name          string         `json:"name"`
-	Subscriptions []Subscription `json:"subscriptions"`
-	queue.FanOut
-}
-
-// Subscription is a subscription of a [Topic].
-type Subscription struct {
-	queue.SubscriptionStatus
-	// Fault explains why the queue refuses every message, and DeadLetterFault why the dead-letter queue does.
-	Fault           string `json:"fault,omitempty"`
-	DeadLetterFault string `json:"deadLetterFault,omitempty"`
-}
-
-// Refusing counts the subscriptions whose queue refuses every message.
-func (t Topic) Refusing() (n int) {
-	for _, s := range t.Subscriptions {
-		if s.Fault != "" {
-			n++
-		}
-	}
-	return n
-}
+// Topic and Subscription make up the body of /topics.
+type (
+	Topic        = delivery.Topic
+	Subscription = delivery.Subscription
+)
 
 // Backlog is the messages of a shard's topics that have not reached their queues yet.
 type Backlog struct {
@@ -53,36 +36,40 @@ func (s *Status) addTopics(shard *node.Status) {
 	}
 }
 
-// listTopics lists the topics with their counters and subscriptions. It handles unreachable shards as /queues does.
-func (n *Node) listTopics(r *http.Request) ([]Topic, error) {
-	all, err := n.Gather.Topics(r.Context())
-	if _, some := errors.AsType[*gather.PartialError](err); err != nil && (!some || r.FormValue("partial") != "true") {
-		return nil, err
-	}
-	queues, err := n.Gather.Queues(r.Context(), math.MaxInt, false)
-	return n.DescribeTopics(all, queues, err == nil), nil
+// Catalog lists the topics and queues of all shards, sorted by name.
+type Catalog interface {
+	Topics(context.Context) ([]queue.TopicStatus, error)
+	Queues(ctx context.Context, limit int, withAge bool) ([]node.QueueStatus, error)
+}
+
+// HandleTopics registers the route that lists the topics, or the named one, with their counters and subscriptions. It handles unreachable
+// shards as /queues does.
+func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
+	mux.Handle("GET /topics", limitListing(jsonHandler(func(r *http.Request) ([]Topic, error) {
+		all, err := catalog.Topics(r.Context())
+		name := r.FormValue("name")
+		if all = slices.DeleteFunc(all, func(t queue.TopicStatus) bool { return name != "" && t.Name != name }); name != "" && len(all) > 0 {
+			err = nil
+		}
+		if _, some := errors.AsType[*gather.PartialError](err); err != nil && (!some || r.FormValue("partial") != "true") {
+			return nil, err
+		}
+		queues, err := catalog.Queues(r.Context(), math.MaxInt, false)
+		return n.DescribeTopics(all, queues, err == nil), nil
+	})))
 }
 
 // DescribeTopics compares the subscriptions of topics with the cluster's queues, which are sorted by name. It reports a queue as missing
 // only if that list is complete.
 func (n *Node) DescribeTopics(topics []queue.TopicStatus, queues []node.QueueStatus, isComplete bool) []Topic {
-	fault := func(topic, name string) string {
-		i, exists := FindQueue(queues, name)
-		switch {
-		case !exists && name != "" && isComplete:
-			return "does not exist"
-		case exists && !n.Authorizer.AllowsDelivery(topic, name, queues[i].Policy):
-			return "has no policy that allows the topic"
-		}
-		return ""
-	}
-	list := make([]Topic, len(topics))
+	rules, list := n.Authorizer.DeliveryRules(n.MaxQueueBytes), make([]Topic, len(topics))
 	for i, t := range topics {
-		list[i] = Topic{Name: t.Name, FanOut: t.FanOut}
-		for _, s := range t.Subscriptions {
-			list[i].Subscriptions = append(list[i].Subscriptions, Subscription{s, fault(t.Name, s.Queue), fault(t.Name, s.DeadLetterQueue)})
-		}
-		slices.SortFunc(list[i].Subscriptions, func(a, b Subscription) int { return strings.Compare(a.Queue, b.Queue) })
+		list[i] = rules.Describe(t, func(name string) (*queue.Status, bool) {
+			if i, exists := FindQueue(queues, name); exists {
+				return &queues[i].Status, false
+			}
+			return nil, isComplete
+		})
 	}
 	return list
 }

@@ -71,6 +71,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	v.openAdmin()
 	control, mounted := v.queues.Control(), http.StripPrefix(strings.TrimSuffix(testserver.ControlPath, "/"), v.admin)
 	control.Handle(testserver.ControlPath+"queues/", mounted)
+	control.Handle(testserver.ControlPath+"topics", mounted)
 	control.Handle(testserver.ControlPath+"console", mounted)
 	v.endpoint = api.New(api.Config{
 		SQS: cfg.SQS, TrustForwarded: cfg.TrustForwarded, WebOrigins: cfg.WebOrigins, MaxConnections: cfg.MaxConnections, Certificate: tls,
@@ -118,6 +119,7 @@ func (v *TestServer) openAdmin() {
 		http.Error(w, fmt.Sprintf("a server in test mode does not serve %q", r.URL.Path), http.StatusNotFound)
 	})
 	n.HandleMessages(mux)
+	n.HandleTopics(mux, v.queues)
 	if v.cfg.Console != console.None {
 		v.console = console.New(console.Config{Node: n, Catalog: v.queues, Rights: v.cfg.Console, Logger: v.logger})
 		admin.MountConsole(mux, v.console)

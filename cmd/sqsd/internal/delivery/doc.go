@@ -1,0 +1,8 @@
+// Package delivery explains to people why a queue does not get a topic's messages, and lets a topic deliver to a queue. Doctor, the
+// console, the CLI and queue files all use it, so they name the same causes and remedies. The shards make the actual decisions.
+//
+//	topic.go    describes a topic's subscriptions and predicts their refusals
+//	problem.go  the wording of causes and remedies
+//	dry_run.go  predicts the outcome of one message
+//	grant.go    edits the policies of subscribed queues
+package delivery

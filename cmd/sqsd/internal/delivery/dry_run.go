@@ -1,0 +1,122 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"sqsd/node/queue"
+	"sqsd/wire"
+	"sqsd/wire/filter"
+)
+
+// Outcome is what becomes of a copy.
+type Outcome string
+
+// The outcomes.
+const (
+	Delivered    Outcome = "delivered"
+	Filtered     Outcome = "filtered"
+	DeadLettered Outcome = "dead-lettered"
+	Dropped      Outcome = "dropped"
+)
+
+// Verdict is what would become of one subscription's copy of a message.
+type Verdict struct {
+	Queue           string  `json:"queue"`
+	Outcome         Outcome `json:"outcome"`
+	DeadLetterQueue string  `json:"deadLetterQueue,omitempty"` // set if it would get the copy
+	// FilterKeys are the keys of the filter policy that stop the message.
+	FilterKeys []string `json:"filterKeys,omitempty"`
+	// Reasons lists what stops the copy, and what would under --access enforce.
+	Reasons []Problem `json:"reasons,omitempty"`
+}
+
+// DryRun predicts the outcome of a validated request with one message, for each subscription. The subscriptions must have their whole
+// filter policies. DryRun does not know whether the caller may publish, or whether a FIFO topic would deduplicate the message.
+func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest) ([]Verdict, error) {
+	if err := req.CheckSize(cmp.Or(t.MaximumSize, wire.MaxMessageBytes)); err != nil {
+		return nil, err
+	}
+	policies, parsed := make([]*filter.Policy, len(t.Subscriptions)), []*filter.Policy(nil)
+	for i, s := range t.Subscriptions {
+		if s.FilterPolicy != "" {
+			p, err := filter.Parse(s.FilterPolicy)
+			if err != nil {
+				return nil, fmt.Errorf("cannot evaluate the filter policy of queue %s: %w", s.Queue, err)
+			}
+			policies[i], parsed = p, append(parsed, p)
+		}
+	}
+	e, paths := &req.Entries[0], filter.PathsOf(parsed...)
+	values := map[bool]any{false: e.FilterInput(false), true: e.FilterInput(true)} // by whether the scope is the body
+	inputs := map[bool]*filter.Input{false: filter.NewInput(paths, values[false]), true: filter.NewInput(paths, values[true])}
+	verdicts := make([]Verdict, len(t.Subscriptions))
+	for i := range t.Subscriptions {
+		s, v := &t.Subscriptions[i], &verdicts[i]
+		if v.Queue = s.Queue; policies[i] != nil {
+			v.FilterKeys = inputs[s.FiltersBody].Mismatch(ctx, policies[i])
+		}
+		switch {
+		case len(v.FilterKeys) > 0:
+			v.Outcome, v.Reasons = Filtered, []Problem{mismatch(v.FilterKeys, s.FiltersBody, values)}
+		case s.Raw && e.EnvelopeOnly:
+			v.Outcome, v.Reasons = Dropped, []Problem{route{t, s, false}.problem(queue.TooManyAttributes, Always, 0)}
+		case v.offer(s, e, false):
+			v.Outcome = Delivered
+		case s.DeadLetterQueue != "" && v.offer(s, e, true):
+			v.Outcome, v.DeadLetterQueue = DeadLettered, s.DeadLetterQueue
+		default:
+			v.Outcome = Dropped
+		}
+	}
+	return verdicts, ctx.Err()
+}
+
+// offer reports whether a subscription's queue or dead-letter queue accepts a message, and adds the problems that concern the message.
+func (v *Verdict) offer(s *Subscription, e *wire.PublishEntry, deadLetter bool) (accepted bool) {
+	size, accepted := uint64(wire.ContentSize(&e.NewMessage)), true
+	for _, p := range s.Problems {
+		if p.DeadLetter != deadLetter || p.When == IfFull || p.When == IfLarge && size <= p.Limit {
+			continue
+		}
+		if p.When == IfLarge {
+			p.Text += fmt.Sprintf(", and this one has %d", size)
+		}
+		v.Reasons, accepted = append(v.Reasons, p), accepted && p.When == IfEnforced
+	}
+	return accepted
+}
+
+// mismatch explains the keys of a filter policy that stop a message, and recognizes the usual mistakes.
+func mismatch(keys []string, onBody bool, values map[bool]any) Problem {
+	p := Problem{Cause: queue.Filtered, When: Always, Remedy: "change the message or the filter policy"}
+	scopes := map[bool]string{false: "attribute", true: "body key"}
+	object, isObject := values[onBody].(map[string]any)
+	if !isObject {
+		p.Text = "the filter policy applies to the body, which is not a JSON object"
+		return p
+	}
+	other, _ := values[!onBody].(map[string]any)
+	var clauses []string
+	for _, key := range keys {
+		value, found := object[key]
+		_, inOther := other[key]
+		clause := fmt.Sprintf("%s %q", scopes[onBody], wire.Clip(key))
+		if text, isString := value.(string); isString {
+			clause += fmt.Sprintf(" (the string %q)", wire.Clip(text))
+			if _, err := strconv.ParseFloat(text, 64); err == nil {
+				p.Remedy = "publish a number as a Number, if the filter policy expects one"
+			}
+		} else if !found && (!onBody || !strings.Contains(key, ".")) {
+			if clause += " (missing)"; inOther {
+				p.Remedy = fmt.Sprintf("change the FilterPolicyScope, if the filter means the %s %q", scopes[!onBody], wire.Clip(key))
+			}
+		}
+		clauses = append(clauses, clause)
+	}
+	p.Text = "the filter policy does not match " + strings.Join(clauses, " and ")
+	return p
+}

@@ -1,0 +1,133 @@
+package delivery
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sqsd/node/iam"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// Topic is a topic in the body of the admin API's /topics.
+type Topic struct {
+	Name          string         `json:"name"`
+	MaximumSize   int            `json:"maximumMessageSize,omitzero"` // 0 if it is unknown
+	Subscriptions []Subscription `json:"subscriptions"`               // sorted by queue
+	queue.FanOut
+}
+
+// Subscription is a subscription of a [Topic].
+type Subscription struct {
+	queue.SubscriptionStatus
+	// Problems lists what will make the queue or the dead-letter queue refuse copies.
+	Problems []Problem `json:"problems,omitempty"`
+	// Refusals explains the latest refusal by the queue, and the latest drop if that had another cause.
+	Refusals []Problem `json:"refusals,omitempty"`
+	// Fault explains why the queue refuses every message, and DeadLetterFault why the dead-letter queue does. Programs written for release
+	// 0.3.0 read them in place of Problems.
+	Fault           string `json:"fault,omitempty"`
+	DeadLetterFault string `json:"deadLetterFault,omitempty"`
+}
+
+// Refusing counts the subscriptions whose queue refuses every message.
+func (t Topic) Refusing() (n int) {
+	for _, s := range t.Subscriptions {
+		if s.Fault != "" {
+			n++
+		}
+	}
+	return n
+}
+
+// Enforcement is whether a server applies queue policies to deliveries.
+type Enforcement int
+
+// The levels of enforcement.
+const (
+	Unenforced Enforcement = iota
+	Possible               // the server runs with --access log, or its mode is unknown
+	Enforced
+)
+
+// Rules are the server's settings that affect deliveries.
+type Rules struct {
+	Policies      *iam.Cache
+	Enforcement   Enforcement
+	MaxQueueBytes uint64 // the default size limit
+}
+
+// Lookup finds a queue. If it returns nil, isMissing tells a queue that does not exist from one that cannot be read.
+type Lookup func(name string) (q *queue.Status, isMissing bool)
+
+// QueueOf returns the result of a [Lookup] for a queue of which only the attributes and tags are known.
+func QueueOf(attributes, tags map[string]string) *queue.Status {
+	size, _ := strconv.Atoi(attributes[wire.AttrMaximumMessageSize])
+	return &queue.Status{Policy: attributes[wire.AttrPolicy], MaximumSize: size, SizeLimit: tags[wire.SizeLimitTag]}
+}
+
+// Describe compares the subscriptions of a topic with their queues.
+func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
+	t := Topic{Name: status.Name, MaximumSize: status.MaximumSize, FanOut: status.FanOut}
+	for _, each := range status.Subscriptions {
+		s := Subscription{SubscriptionStatus: each}
+		direct := route{&t, &s, false}
+		s.Problems = r.problems(direct, find)
+		s.Fault = faultOf(s.Problems)
+		if s.DeadLetterQueue != "" {
+			more := r.problems(route{&t, &s, true}, find)
+			s.Problems, s.DeadLetterFault = append(s.Problems, more...), faultOf(more)
+		}
+		if s.Refusal != queue.NoCause {
+			s.Refusals = append(s.Refusals, direct.problem(s.Refusal, Past, 0))
+		}
+		if s.DropCause != queue.NoCause && (s.DropCause != s.Refusal || s.DroppedAsDeadLetter) {
+			s.Refusals = append(s.Refusals, route{&t, &s, s.DroppedAsDeadLetter}.problem(s.DropCause, Past, 0))
+		}
+		t.Subscriptions = append(t.Subscriptions, s)
+	}
+	slices.SortFunc(t.Subscriptions, func(a, b Subscription) int { return strings.Compare(a.Queue, b.Queue) })
+	return t
+}
+
+// problems lists the problems of one queue, in the order in which its shard checks them.
+func (r Rules) problems(to route, find Lookup) (all []Problem) {
+	q, isMissing := find(to.queue())
+	if q == nil {
+		if isMissing {
+			all = append(all, to.problem(queue.NoQueue, Always, 0))
+		}
+		return all
+	}
+	switch {
+	case r.Enforcement == Unenforced || allows(r.Policies, to.topic.Name, to.queue(), q.Policy):
+	case r.Enforcement == Enforced:
+		all = append(all, to.problem(queue.Denied, Always, 0))
+	default:
+		all = append(all, to.problem(queue.Denied, IfEnforced, 0))
+	}
+	if q.MaximumSize > 0 && q.MaximumSize < to.topic.MaximumSize {
+		all = append(all, to.problem(queue.TooLarge, IfLarge, uint64(q.MaximumSize)))
+	}
+	switch limit, _ := wire.SizeLimit(q.SizeLimit, r.MaxQueueBytes); {
+	case limit == 0:
+	case q.Bytes >= limit:
+		all = append(all, to.problem(queue.Full, Always, limit))
+	case to.DeadLetterQueue == "":
+		all = append(all, to.problem(queue.Full, IfFull, limit))
+	}
+	return all
+}
+
+func allows(policies *iam.Cache, topic, queueName, policy string) bool {
+	return policies.AllowsDelivery(topic, queueName, policy, time.Now())
+}
+
+func faultOf(problems []Problem) string {
+	if i := slices.IndexFunc(problems, func(p Problem) bool { return p.When == Always }); i >= 0 {
+		return problems[i].Cause.String()
+	}
+	return ""
+}
