@@ -28,6 +28,9 @@ type TestMode interface {
 	Timelines(queue string) []timeline.Timeline
 }
 
+// NotInTestMode starts the response to a route that test mode lacks.
+const NotInTestMode = "a server in test mode does not serve"
+
 // Peeked is a page of a queue's messages.
 type Peeked struct {
 	wire.PeekResponse
@@ -41,6 +44,9 @@ type Peeked struct {
 // peek lists the messages of a queue without receiving them.
 func (n *Node) peek(r *http.Request) (_ *Peeked, err error) {
 	name := r.PathValue("name")
+	if account := r.FormValue("account"); account != "" && account != n.SQS.Account {
+		return nil, wire.Errorf(wire.QueueDoesNotExist, "%s: this server has the account %s, not %q.", wire.AbsentQueue, n.SQS.Account, account)
+	}
 	req := &wire.PeekRequest{QueueRef: wire.QueueRef{QueueURL: name, Name: name}}
 	if after := r.FormValue("after"); after != "" {
 		if req.After, err = strconv.ParseUint(after, 10, 63); err != nil {

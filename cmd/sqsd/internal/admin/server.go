@@ -29,6 +29,7 @@ import (
 	"sqsd/node/flow"
 	"sqsd/node/membership"
 	"sqsd/node/queue"
+	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
 
@@ -103,13 +104,25 @@ func New(health Health, gate *startup.Gate, logger *slog.Logger) *Server {
 	o.registerHealth(health)
 	o.all.Handle("/", o.shared)
 	all := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { o.route(o.all, w, r) })
-	o.http.Handler = http.NewCrossOriginProtection().Handler(o.unlessJoining(all)) // prevents cross-site request forgery
+	o.http.Handler = http.NewCrossOriginProtection().Handler(RejectAPIRequests(o.unlessJoining(all))) // prevents cross-site request forgery
 	dropped := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsd_messages_set_aside",
 		Help: "Unreadable messages dropped by the repair of a corrupt state store at startup. A queue with an unknown loss counts as 1.",
 	}, func() float64 { return float64(o.DroppedMessages()) })
 	o.registry.MustRegister(o.syncs, dropped, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return o
+}
+
+// RejectAPIRequests tells SQS and SNS clients, in their own protocol, that they use the wrong port.
+func RejectAPIRequests(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost && r.URL.Path == "/" || r.Header.Get("X-Amz-Target") != "" || r.URL.Query().Has("Action") {
+			httpapi.Reject(w, r, wire.Errorf(wire.InvalidAddress,
+				"This is the admin endpoint of sqsd. Send SQS and SNS requests to its --listen address, by default port 9324."))
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // LogSynced records the latency of one log sync.

@@ -24,12 +24,15 @@ func (e *Endpoint) cors(next http.Handler) http.Handler {
 				return
 			}
 		case !isSigned && (isFromPage(r) || r.Method == http.MethodGet && !e.cfg.Trusts(r)):
-			http.Error(w, "requests from web pages are denied: enable authentication or add the origin to --web-origins", http.StatusForbidden)
+			http.Error(w, WebPagesDenied, http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
+
+// WebPagesDenied is the response to a request that a web page may have sent without permission.
+const WebPagesDenied = "requests from web pages are denied: enable authentication or add the origin to --web-origins"
 
 // allowOrigin sets the CORS response headers, including those of a preflight request.
 func allowOrigin(answer http.Header, r *http.Request, origin string) {

@@ -158,6 +158,8 @@ func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 			operations.ServeHTTP(w, ready)
 		case reads && (path == "/metrics" || strings.HasPrefix(path, "/health/")):
 			operations.ServeHTTP(w, r)
+		case reads && seeksConsole(r):
+			e.pointToConsole(w)
 		case !e.cfg.Gate.Admit(w, r):
 		case strings.HasPrefix(path, peekPath):
 			peek.ServeHTTP(w, r)
@@ -165,6 +167,20 @@ func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 			sqs.ServeHTTP(w, r)
 		}
 	})
+}
+
+// seeksConsole reports whether a GET request looks for the console at the wrong port.
+func seeksConsole(r *http.Request) bool {
+	path := strings.TrimSuffix(r.URL.Path, "/")
+	return r.URL.RawQuery == "" && (path == "/console" || path == "" && strings.HasPrefix(r.Header.Get("Accept"), "text/html"))
+}
+
+func (e *Endpoint) pointToConsole(w http.ResponseWriter) {
+	where := "the admin endpoint (--admin-listen, by default port 9320)"
+	if e.cfg.Console != nil {
+		where = e.cfg.ControlPath + "console/"
+	}
+	http.Error(w, "This is the SQS endpoint of sqsd. The console is at "+where+".", http.StatusBadRequest)
 }
 
 // byPrefix routes the paths that start with prefix to below, and all others to rest.

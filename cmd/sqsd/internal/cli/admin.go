@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/api"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/testserver"
@@ -48,7 +49,7 @@ func (c *adminClient) addFlags(flags *pflag.FlagSet) {
 }
 
 // connect creates the HTTP client. It prefers the admin socket of a local node, because only the socket serves every route.
-func (c *adminClient) connect() (*http.Client, error) {
+func (c *adminClient) connect(ctx context.Context) (*http.Client, error) {
 	own, err := value.Path(cmp.Or(c.dataDir, os.Getenv(dataVariable)))
 	if err != nil {
 		return nil, fmt.Errorf("the data directory %w", err)
@@ -62,7 +63,7 @@ func (c *adminClient) connect() (*http.Client, error) {
 		return c.reach(&c.url)
 	case dirs[0] == "":
 		if err := c.checkEndpoint(); err != nil {
-			return c.reachTestServer(err)
+			return c.reachTestServer(ctx, err)
 		}
 	}
 	c.url = c.defaultURL
@@ -93,20 +94,31 @@ func (c *adminClient) checkEndpoint() error {
 		"or its --admin-listen address with --admin or %s", endpoint, config.AdminVariable)
 }
 
-// reachTestServer connects to a local server in test mode, which serves the admin API on its SQS endpoint. For any other server it returns
-// the given error.
-func (c *adminClient) reachTestServer(otherwise error) (*http.Client, error) {
-	u, err := url.Parse(withScheme(c.sqsEndpoint()))
-	if err != nil || !cluster.IsLoopback(u.Hostname()) {
+// reachTestServer connects to a local server in test mode. For any other server it returns the given error.
+func (c *adminClient) reachTestServer(ctx context.Context, otherwise error) (*http.Client, error) {
+	endpoint, client := withScheme(c.sqsEndpoint()), &http.Client{}
+	if u, err := url.Parse(endpoint); err != nil || !cluster.IsLoopback(u.Hostname()) || !c.selectTestServer(ctx, client, u) {
 		return nil, otherwise
 	}
-	control := u.Scheme + "://" + u.Host + testserver.ControlPath
-	resp, err := (&http.Client{Timeout: 10 * time.Second}).Head(control + "report")
+	return client, nil
+}
+
+// selectTestServer reports whether an SQS endpoint belongs to a server in test mode, which also serves the admin API there. If so, later
+// requests go to it.
+func (c *adminClient) selectTestServer(ctx context.Context, client *http.Client, endpoint *url.URL) bool {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	control := endpoint.Scheme + "://" + endpoint.Host + testserver.ControlPath
+	req, err := http.NewRequestWithContext(ctx, http.MethodHead, control+"report", nil)
+	if err != nil || c.url == control {
+		return false
+	}
+	resp, err := client.Do(req)
 	if err != nil || resp.Body.Close() != nil || resp.StatusCode != http.StatusOK {
-		return nil, otherwise
+		return false
 	}
 	c.url = control
-	return c.reach(&c.url)
+	return true
 }
 
 // getJSON sends a GET request to the admin API and decodes the response.
@@ -132,6 +144,9 @@ type rejection struct {
 	status int
 }
 
+// Unwrap returns the reason.
+func (r rejection) Unwrap() error { return r.error }
+
 var errInterrupted = errors.New("interrupted")
 
 // change sends a POST request to the admin API. If the outcome is unknown, the error says so and ends with the advice in shown.
@@ -146,7 +161,7 @@ func (c *adminClient) change(ctx context.Context, path string, body io.Reader, s
 // request sends a request to the admin API. Any status but 200 is an error. The caller must close the response body.
 func (c *adminClient) request(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
 	if c.http == nil {
-		client, err := c.connect()
+		client, err := c.connect(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -176,17 +191,39 @@ func (c *adminClient) request(ctx context.Context, method, path string, body io.
 		return nil, fmt.Errorf("cannot reach the admin endpoint at %s: specify the node's --admin-listen address with --admin, "+
 			"or its data directory with --data-dir: %w", c.url, err)
 	}
-	if resp.StatusCode != http.StatusOK {
-		defer resp.Body.Close()
-		text, _ := io.ReadAll(resp.Body)
-		if wait, ok := admin.ParseJoinWait(string(text)); ok {
-			return nil, wait
-		}
-		err := errors.New(strings.TrimSpace(string(text)))
-		if resp.StatusCode >= http.StatusInternalServerError {
-			return nil, unknownOutcome{err}
-		}
-		return nil, rejection{err, resp.StatusCode}
+	if resp.StatusCode == http.StatusOK {
+		return resp, nil
 	}
-	return resp, nil
+	switch err = c.failure(resp); {
+	case !errors.Is(err, errSQSEndpoint) || !c.selectTestServer(ctx, c.http, req.URL):
+		return nil, err
+	case body == nil:
+		return c.request(ctx, method, path, nil)
+	}
+	return nil, errTestMode // the commands that test mode supports start with a GET
+}
+
+var (
+	errSQSEndpoint = errors.New("is the SQS endpoint, not the admin endpoint")
+	errTestMode    = errors.New("the server runs in test mode (--test), which has only queues and topics: this command needs a regular server")
+)
+
+// failure closes a response whose status is not 200, and returns its error.
+func (c *adminClient) failure(resp *http.Response) error {
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(resp.Body)
+	if wait, ok := admin.ParseJoinWait(string(body)); ok {
+		return wait
+	}
+	reason := cmp.Or(strings.TrimSpace(string(body)), resp.Status)
+	switch {
+	case isAPIResponse(resp) || reason == api.WebPagesDenied:
+		return rejection{fmt.Errorf("%s %w: set --admin to the node's --admin-listen address (by default %s), or use --data-dir",
+			c.url, errSQSEndpoint, c.defaultURL), resp.StatusCode}
+	case strings.HasPrefix(reason, admin.NotInTestMode), strings.HasSuffix(c.url, testserver.ControlPath) && reason == "404 page not found":
+		return errTestMode
+	case resp.StatusCode >= http.StatusInternalServerError:
+		return unknownOutcome{errors.New(reason)}
+	}
+	return rejection{errors.New(reason), resp.StatusCode}
 }

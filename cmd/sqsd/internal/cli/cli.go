@@ -15,6 +15,7 @@ import (
 
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/testserver/timeline"
+	"sqsd/wire"
 )
 
 // session holds the clients and the output format of a command.
@@ -26,6 +27,8 @@ type session struct {
 	sqs     *sqs.Client // nil for all but "sqsd queue" and "sqsd topic"
 	keyless bool        // no credentials were found
 
+	references map[wire.Resource]reference // the queues and topics that were given by URL or ARN
+
 	// What peeks have learned from a server in test mode.
 	clockLead time.Duration
 	timelines map[string]timeline.Timeline // by message ID
@@ -33,7 +36,7 @@ type session struct {
 
 // subcommands returns all subcommands. admin is the default address of the admin endpoint.
 func subcommands(admin string) []*cobra.Command {
-	s := &session{}
+	s := &session{references: map[wire.Resource]reference{}}
 	s.admin = adminClient{target: &s.target, defaultURL: "http://" + admin}
 	return []*cobra.Command{
 		s.queue(), s.topic(), s.user(), s.key(), s.access(), s.members(), s.shards(),
@@ -50,7 +53,6 @@ func (s *session) addFlags(flags *pflag.FlagSet) {
 
 // group makes a command that only has subcommands.
 func group(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command {
-	cmd.Args = cobra.NoArgs
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	cmd.AddCommand(commands...)
 	return cmd

@@ -21,6 +21,7 @@ import (
 	"sqsd/node/backup"
 	"sqsd/node/plural"
 	"sqsd/node/queue"
+	"sqsd/wire"
 )
 
 // importCommand is a run of "sqsd import".
@@ -76,7 +77,11 @@ If you began with the wrong file, add --replace.
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&choice.Queues, "queue", nil, "restore only the queue with this `name`, and its messages (repeatable)")
+	flags.Func("queue", "restore only this `queue` and its messages (repeatable)", func(given string) error {
+		name, err := s.resolve(wire.QueueKind, given)
+		choice.Queues = append(choice.Queues, name)
+		return err
+	})
 	flags.StringSliceVar(&shards, "shard", nil, "restore only the queues that belong to the shard with this `ID` (repeatable)")
 	flags.StringVar(&choice.Again, "again", "", "also restore messages that were imported before; to resume such an import, pass its `label`")
 	flags.Lookup("again").NoOptDefVal = randomLabel

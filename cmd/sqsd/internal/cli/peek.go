@@ -35,7 +35,7 @@ base64 is decoded and control characters are escaped; --output json has the exac
 --follow shows new messages until interrupted, or with --after all messages after that position. It can miss a message
 that a consumer deletes at once.`,
 		Example: "  sqsd queue peek jobs-dlq --find 'order 4711'\n  sqsd queue peek jobs-dlq --follow",
-		Args:    cobra.ExactArgs(1), ValidArgsFunction: s.names,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			filter, err := flags.parse(cmd)
 			if err != nil {
@@ -80,7 +80,8 @@ func (s *session) peeker(cmd *cobra.Command, queue string) triage.Peek {
 	return func(after uint64, limit int32) (*wire.PeekResponse, error) {
 		// Every release understands "most".
 		page := &admin.Peeked{}
-		err := s.admin.getJSON(cmd.Context(), fmt.Sprintf("%s/messages?after=%d&most=%d", queuePath(queue), after, limit), page)
+		query := fmt.Sprintf("after=%d&most=%d&account=%s", after, limit, s.references[wire.Queue(queue)].account)
+		err := s.admin.getJSON(cmd.Context(), queuePath(queue)+"/messages?"+query, page)
 		if page.Now != 0 {
 			s.clockLead = time.Until(time.UnixMilli(int64(page.Now)))
 			maps.Copy(s.timelines, page.Timelines)

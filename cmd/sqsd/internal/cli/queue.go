@@ -2,8 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -11,12 +9,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
-	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/internal/text"
-	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
 
@@ -43,9 +38,14 @@ func (s *session) clientGroup(root *cobra.Command, commands ...*cobra.Command) *
 
 The server is --endpoint, or else AWS_ENDPOINT_URL_SQS, or else ` + defaultEndpoint + `. Credentials, profile and
 region come from the same environment variables and files as for the AWS CLI. A server without authentication needs
-no credentials.`
+no credentials.
+
+Give a queue by its name, URL or ARN, and a topic by its name or ARN. The host in a URL does not select the server.`
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkText(cmd, args); err != nil {
+			return err
+		}
+		if err := s.resolveArguments(cmd, args); err != nil {
 			return err
 		}
 		return s.open(cmd.Context())
@@ -53,7 +53,8 @@ no credentials.`
 	group(root, commands...)
 	for _, c := range root.Commands() {
 		run := c.RunE
-		c.RunE = func(cmd *cobra.Command, args []string) error { return s.explain(run(cmd, args)) }
+		c.RunE = func(cmd *cobra.Command, args []string) error { return nameFlag(cmd, s.explain(run(cmd, args))) }
+		c.ValidArgsFunction = s.completeName
 	}
 	root.PersistentFlags().StringVar(&s.endpoint, "endpoint", "", "`URL` of the SQS endpoint")
 	s.addFlags(root.PersistentFlags())
@@ -91,48 +92,6 @@ func (s *session) open(ctx context.Context) error {
 	return err
 }
 
-// explain says what an error of an SQS call means, without the words of the SDK around it. Other errors stay as they are.
-func (s *session) explain(err error) error {
-	var call *smithy.OperationError
-	if !errors.As(err, &call) {
-		return err
-	}
-	var rejected smithy.APIError
-	switch {
-	case isMissing(err):
-		return errors.New("the queue does not exist; run sqsd queue list to see the existing queues")
-	case hasCode(err, wire.NotFound.Query()):
-		return errNoTopic
-	case errors.As(err, &rejected) && s.keyless && rejected.ErrorCode() == wire.UnrecognizedClient.Query():
-		return errors.New("the server requires signed requests, but no credentials were found: set AWS_PROFILE, or " +
-			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-	case errors.As(err, &rejected):
-		return fmt.Errorf("%s: %s", rejected.ErrorCode(), text.Escape(rejected.ErrorMessage()))
-	case isUnknownCA(err):
-		return errUnknownCA
-	}
-	if i := strings.LastIndex(err.Error(), "dial tcp"); i >= 0 {
-		return fmt.Errorf("cannot connect to the server at %s: %s", s.endpoint, err.Error()[i:])
-	}
-	return err
-}
-
-func isMissing(err error) bool {
-	var missing *types.QueueDoesNotExist
-	return errors.As(err, &missing)
-}
-
-// names completes the name of a queue.
-func (s *session) names(cmd *cobra.Command, args []string, begin string) (all []string, _ cobra.ShellCompDirective) {
-	if len(args) > 0 || s.open(cmd.Context()) != nil {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	if page, err := s.sqs.ListQueues(cmd.Context(), &sqs.ListQueuesInput{QueueNamePrefix: &begin}); err == nil {
-		all = namesOf(page.QueueUrls)
-	}
-	return all, cobra.ShellCompDirectiveNoFileComp
-}
-
 func namesOf(urls []string) (names []string) {
 	for _, url := range urls {
 		names = append(names, url[strings.LastIndexByte(url, '/')+1:])
@@ -143,7 +102,7 @@ func namesOf(urls []string) (names []string) {
 // attributes are all of a queue, with its counters.
 func (s *session) attributes(ctx context.Context, name string) (map[string]string, error) {
 	got, err := s.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
-		QueueUrl: &name, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
+		QueueUrl: s.queueURL(name), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
 	})
 	if err != nil {
 		return nil, err

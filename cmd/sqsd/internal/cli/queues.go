@@ -100,18 +100,18 @@ func printCounts(w io.Writer, queues []messageCounts, heading bool) {
 func (s *session) show() *cobra.Command {
 	return &cobra.Command{
 		Use: "show QUEUE", Short: "Show a queue's attributes, message counts and tags",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: s.names,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			attributes, err := s.attributes(cmd.Context(), name)
 			if err != nil {
 				return err
 			}
-			tags, err := s.sqs.ListQueueTags(cmd.Context(), &sqs.ListQueueTagsInput{QueueUrl: &name})
+			tags, err := s.sqs.ListQueueTags(cmd.Context(), &sqs.ListQueueTagsInput{QueueUrl: s.queueURL(name)})
 			if err != nil {
 				return err
 			}
-			sources, err := s.sqs.ListDeadLetterSourceQueues(cmd.Context(), &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: &name})
+			sources, err := s.sqs.ListDeadLetterSourceQueues(cmd.Context(), &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: s.queueURL(name)})
 			if err != nil {
 				return err
 			}
@@ -154,7 +154,7 @@ func (s *session) create() *cobra.Command {
 	flags := cmd.Flags()
 	flags.Var(queueAttributes{attributes}, "set", "queue attributes, such as DelaySeconds=5 or MessageRetentionPeriod=7d")
 	flags.Var(tags, "tag", "queue tags, such as team=billing")
-	dead.addFlags(flags)
+	dead.addFlags(s, flags)
 	return cmd
 }
 
@@ -163,7 +163,7 @@ func (s *session) set() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "set QUEUE [ATTRIBUTE=VALUE]...", Short: "Set attributes of a queue, leaving the others unchanged",
 		Example: "  sqsd queue set jobs VisibilityTimeout=60 DelaySeconds=5\n  sqsd queue set jobs --dead-letter-queue jobs-failed",
-		Args:    cobra.MinimumNArgs(1), ValidArgsFunction: s.names,
+		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			attributes := map[string]string{}
 			for _, arg := range args[1:] {
@@ -180,11 +180,11 @@ func (s *session) set() *cobra.Command {
 			if err := s.addRedrivePolicy(cmd, args[0], dead, attributes); err != nil {
 				return err
 			}
-			_, err := s.sqs.SetQueueAttributes(cmd.Context(), &sqs.SetQueueAttributesInput{QueueUrl: &args[0], Attributes: attributes})
+			_, err := s.sqs.SetQueueAttributes(cmd.Context(), &sqs.SetQueueAttributesInput{QueueUrl: s.queueURL(args[0]), Attributes: attributes})
 			return err
 		},
 	}
-	dead.addFlags(cmd.Flags())
+	dead.addFlags(s, cmd.Flags())
 	return cmd
 }
 
@@ -205,8 +205,8 @@ type deadLetters struct {
 	maxReceives int
 }
 
-func (d *deadLetters) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&d.queue, "dead-letter-queue", "", "`name` of the dead-letter queue, which is created if it does not exist")
+func (d *deadLetters) addFlags(s *session, flags *pflag.FlagSet) {
+	s.nameVar(flags, wire.QueueKind, &d.queue, "dead-letter-queue", "dead-letter `queue`, which is created if it does not exist")
 	olderName(flags, "dead-letters", "dead-letter-queue")
 	flags.IntVar(&d.maxReceives, "max-receives", 5, "number of receives after which a message moves to the dead-letter queue")
 }
@@ -219,38 +219,44 @@ func (s *session) addRedrivePolicy(cmd *cobra.Command, queue string, d deadLette
 	if wire.IsFIFO(queue) != wire.IsFIFO(d.queue) {
 		return fmt.Errorf("%s and %s must be of the same type: either both names end in .fifo or neither does", queue, d.queue)
 	}
-	target, err := s.attributes(cmd.Context(), d.queue)
-	if isMissing(err) {
-		if _, err = s.createQueue(cmd.Context(), d.queue, map[string]string{}, nil); err == nil {
-			fmt.Fprintf(cmd.ErrOrStderr(), "created dead-letter queue %s\n", d.queue)
-			target, err = s.attributes(cmd.Context(), d.queue)
+	arn, err := s.ensureDeadLetterQueue(cmd, d.queue)
+	attributes["RedrivePolicy"] = fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":%d}`, arn, d.maxReceives)
+	return err
+}
+
+// ensureDeadLetterQueue creates a queue unless it exists, and returns its ARN.
+func (s *session) ensureDeadLetterQueue(cmd *cobra.Command, name string) (arn string, _ error) {
+	attributes, err := s.attributes(cmd.Context(), name)
+	if isMissing(err) && !isForeign(err) {
+		if _, err = s.createQueue(cmd.Context(), name, map[string]string{}, nil); err == nil {
+			fmt.Fprintf(cmd.ErrOrStderr(), "created dead-letter queue %s\n", name)
+			attributes, err = s.attributes(cmd.Context(), name)
 		}
 	}
-	attributes["RedrivePolicy"] = fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":%d}`, target["QueueArn"], d.maxReceives)
-	return err
+	return attributes[wire.AttrQueueARN], err
 }
 
 func (s *session) delete() *cobra.Command {
 	return s.irreversible("delete QUEUE", "Delete a queue and all its messages", "The queue and its %s will be deleted permanently.",
-		func(ctx context.Context, name *string) error {
-			_, err := s.sqs.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: name})
+		func(ctx context.Context, url *string) error {
+			_, err := s.sqs.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: url})
 			return err
 		})
 }
 
 func (s *session) purge() *cobra.Command {
 	return s.irreversible("purge QUEUE", "Delete all messages in a queue", "%s will be deleted permanently.",
-		func(ctx context.Context, name *string) error {
-			_, err := s.sqs.PurgeQueue(ctx, &sqs.PurgeQueueInput{QueueUrl: name})
+		func(ctx context.Context, url *string) error {
+			_, err := s.sqs.PurgeQueue(ctx, &sqs.PurgeQueueInput{QueueUrl: url})
 			return err
 		})
 }
 
 // irreversible is a command that deletes messages: it asks first, and says how many.
-func (s *session) irreversible(use, short, loss string, act func(ctx context.Context, name *string) error) *cobra.Command {
+func (s *session) irreversible(use, short, loss string, act func(ctx context.Context, url *string) error) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
-		Use: use, Short: short, Args: cobra.ExactArgs(1), ValidArgsFunction: s.names,
+		Use: use, Short: short, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			h, err := s.queueCounts(cmd.Context(), args[0])
 			if err == nil && !yes {
@@ -259,7 +265,7 @@ func (s *session) irreversible(use, short, loss string, act func(ctx context.Con
 			if err != nil {
 				return err
 			}
-			return act(cmd.Context(), &args[0])
+			return act(cmd.Context(), s.queueURL(args[0]))
 		},
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")

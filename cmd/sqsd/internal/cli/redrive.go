@@ -31,7 +31,7 @@ visible again.
 With --find or --id it lists the messages that match, asks for confirmation, and moves exactly those. Messages that
 arrive after the preview are not affected. The preview also lists matches that cannot move, with the reason.`,
 		Example: "  sqsd queue redrive jobs-dlq\n  sqsd queue redrive jobs-dlq --find 'order 4711' --dry-run",
-		Args:    cobra.ExactArgs(1), ValidArgsFunction: s.names,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			filter, err := o.filter.parse(cmd)
 			if err != nil {
@@ -50,7 +50,7 @@ arrive after the preview are not affected. The preview also lists matches that c
 			return s.followTask(cmd, in.SourceArn, 0)
 		},
 	}
-	cmd.Flags().StringVar(&o.to, "to", "", "move the messages to this `queue` instead of their source queues")
+	s.nameVar(cmd.Flags(), wire.QueueKind, &o.to, "to", "move the messages to this `queue` instead of their source queues")
 	cmd.Flags().Int32Var(&o.rate, "rate", 0, "maximum number of messages per second (default: no limit)")
 	o.filter.add(cmd.Flags())
 	o.approval.add(cmd.Flags())
@@ -67,7 +67,7 @@ func (s *session) moveTaskInput(cmd *cobra.Command, queue string, o *redriveOpti
 	if o.to != "" {
 		target, err := s.attributes(cmd.Context(), o.to)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("--to %s: %w", o.to, s.explain(err))
 		}
 		in.DestinationArn = aws.String(target["QueueArn"])
 	}

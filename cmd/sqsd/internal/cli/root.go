@@ -109,7 +109,6 @@ Flags override environment variables, which override the file.`,
 		Version:       versionLine(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		Args:          rejectCommand,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return serve(cmd, s) },
 	}
 	root.SetFlagErrorFunc(explainFlag)
@@ -118,6 +117,7 @@ Flags override environment variables, which override the file.`,
 	root.Flags().SetNormalizeFunc(s.Flags.GetNormalizeFunc())
 	root.Flags().AddFlagSet(s.Flags)
 	root.AddCommand(subcommands(server.DefaultAdminListen)...)
+	explainArguments(root)
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate(), s))
 	return root
 }

@@ -143,7 +143,7 @@ func (s *session) deleteMessages() *cobra.Command {
 after the preview are not affected.`,
 		Example: "  sqsd queue delete-messages jobs-dlq --find kind=test --dry-run\n" +
 			"  sqsd queue delete-messages jobs --id 0f8fad5b-d9cb-469f-a165-70867728950e",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: s.names,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			filter, err := flags.parse(cmd)
 			if err != nil {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -18,15 +17,16 @@ import (
 // messageFlags are the flags that describe a message to a queue or topic.
 type messageFlags struct {
 	group, dedup string
-	attributes   pairs
+	attributes   messageAttributes
 }
 
 // addTo registers the flags. kind is "queues" or "topics".
 func (m *messageFlags) addTo(cmd *cobra.Command, kind string) {
-	m.attributes = pairs{}
+	m.attributes = messageAttributes{}
 	cmd.Flags().StringVar(&m.group, "group", "", "message group `ID` (required for FIFO "+kind+")")
 	cmd.Flags().StringVar(&m.dedup, "deduplication-id", "", "message deduplication `ID` (FIFO "+kind+" only)")
-	cmd.Flags().Var(m.attributes, "attribute", "message attributes of type String")
+	cmd.Flags().Var(m.attributes, "attribute",
+		`message attributes, such as kind=order, price:Number=5, key:Binary=aGk= or 'tags:String.Array=["a","b"]'`)
 }
 
 // bodyOf returns the second argument, or else standard input.
@@ -59,17 +59,19 @@ func (s *session) send() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "send QUEUE [BODY]", Short: "Send a message; without BODY, read it from standard input",
 		Example: "  sqsd queue send jobs '{\"id\": 7}'\n  sqsd queue send orders.fifo --group customer-3 < order.json",
-		Args:    cobra.RangeArgs(1, 2), ValidArgsFunction: s.names,
+		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			in := &sqs.SendMessageInput{
-				QueueUrl: &args[0], DelaySeconds: delay, MessageGroupId: optional(m.group), MessageDeduplicationId: optional(m.dedup),
+				QueueUrl: s.queueURL(args[0]), DelaySeconds: delay, MessageGroupId: optional(m.group), MessageDeduplicationId: optional(m.dedup),
 				MessageAttributes: map[string]types.MessageAttributeValue{},
 			}
 			if in.MessageBody, err = bodyOf(cmd, args); err != nil {
 				return err
 			}
-			for name, value := range m.attributes {
-				in.MessageAttributes[name] = types.MessageAttributeValue{DataType: aws.String("String"), StringValue: &value}
+			for name, a := range m.attributes {
+				in.MessageAttributes[name] = types.MessageAttributeValue{
+					DataType: &a.DataType, StringValue: optional(a.StringValue), BinaryValue: a.BinaryValue,
+				}
 			}
 			sent, err := s.sqs.SendMessage(cmd.Context(), in)
 			if err != nil {
@@ -101,8 +103,10 @@ func (s *session) publish() *cobra.Command {
 			if in.Message, err = bodyOf(cmd, args); err != nil {
 				return err
 			}
-			for name, value := range m.attributes {
-				in.MessageAttributes[name] = snstypes.MessageAttributeValue{DataType: aws.String("String"), StringValue: &value}
+			for name, a := range m.attributes {
+				in.MessageAttributes[name] = snstypes.MessageAttributeValue{
+					DataType: &a.DataType, StringValue: optional(a.StringValue), BinaryValue: a.BinaryValue,
+				}
 			}
 			published, err := s.topics().Publish(cmd.Context(), in)
 			if err != nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path"
 	"strconv"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/node"
 	"sqsd/node/plural"
+	"sqsd/wire"
 )
 
 // shards is the command "sqsd shards".
@@ -58,7 +58,7 @@ The command only reports progress: the split continues if the command is interru
 	}
 	s.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&list, "list", false, "list each shard's state and nodes")
-	cmd.Flags().StringVar(&queue, "queue", "", "list only the shard of the queue with this `name`")
+	s.nameVar(cmd.Flags(), wire.QueueKind, &queue, "queue", "list only the shard of this `queue`")
 	return cmd
 }
 
@@ -137,7 +137,7 @@ func (s *session) listShards(cmd *cobra.Command, queue string) error {
 		return errors.New("the server is too old to list its shards: upgrade it, or open the console's Cluster page")
 	}
 	if queue != "" {
-		shards = []admin.ShardStatus{now.ShardOf(path.Base(queue))} // a queue URL ends with the name
+		shards = []admin.ShardStatus{now.ShardOf(queue)}
 	}
 	nodes := func(ids []node.NodeID) string { return cmp.Or(doctor.List(ids, ","), "-") }
 	return s.print(cmd, shards, func(w io.Writer) {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
-	"github.com/aws/smithy-go"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
@@ -34,11 +32,6 @@ func (s *session) topics() *sns.Client {
 	return sns.New(sns.Options{BaseEndpoint: o.BaseEndpoint, Region: o.Region, Credentials: o.Credentials, HTTPClient: o.HTTPClient})
 }
 
-func hasCode(err error, codes ...string) bool {
-	rejected, ok := errors.AsType[smithy.APIError](err)
-	return ok && slices.Contains(codes, rejected.ErrorCode())
-}
-
 // topicARNs lists the topics whose names have a prefix.
 func (s *session) topicARNs(ctx context.Context, prefix string) (arns []string, _ error) {
 	for pages := sns.NewListTopicsPaginator(s.topics(), &sns.ListTopicsInput{}); pages.HasMorePages(); {
@@ -54,26 +47,6 @@ func (s *session) topicARNs(ctx context.Context, prefix string) (arns []string, 
 	}
 	return arns, nil
 }
-
-// topicARN returns the ARN of a topic that is given by name or by ARN. A name needs the permission to list topics.
-func (s *session) topicARN(ctx context.Context, topic string) (*string, error) {
-	if _, _, _, isARN := wire.ParseTopicARN(topic); isARN {
-		return &topic, nil
-	}
-	page, err := s.topics().ListTopics(ctx, &sns.ListTopicsInput{})
-	switch {
-	case hasCode(err, "AuthorizationError"):
-		return nil, errors.New("you may not list topics, so give the topic's ARN in place of its name")
-	case err != nil:
-		return nil, err
-	case len(page.Topics) == 0:
-		return nil, errNoTopic
-	}
-	region, account, _, _ := wire.ParseTopicARN(aws.ToString(page.Topics[0].TopicArn))
-	return new(wire.TopicARN(region, account, topic)), nil
-}
-
-var errNoTopic = errors.New("the topic does not exist; run sqsd topic list to see the existing topics")
 
 // subscriptionARNs returns the ARNs of a topic's subscriptions, by queue name.
 func subscriptionARNs(ctx context.Context, client *sns.Client, topic *string) (map[string]*string, error) {

@@ -116,7 +116,7 @@ func (v *TestServer) openAdmin() {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /health/", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("ready\n")) })
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		http.Error(w, fmt.Sprintf("a server in test mode does not serve %q", r.URL.Path), http.StatusNotFound)
+		http.Error(w, fmt.Sprintf("%s %q", admin.NotInTestMode, r.URL.Path), http.StatusNotFound)
 	})
 	n.HandleMessages(mux)
 	n.HandleTopics(mux, v.queues)
@@ -124,7 +124,7 @@ func (v *TestServer) openAdmin() {
 		v.console = console.New(console.Config{Node: n, Catalog: v.queues, Rights: v.cfg.Console, Logger: v.logger})
 		admin.MountConsole(mux, v.console)
 	}
-	v.admin = http.NewCrossOriginProtection().Handler(mux)
+	v.admin = http.NewCrossOriginProtection().Handler(admin.RejectAPIRequests(mux))
 }
 
 // Announce prints the server's endpoint and how to advance its clock.

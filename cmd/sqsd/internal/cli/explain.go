@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/wire"
+)
+
+var (
+	errNoQueue = errors.New("the queue does not exist; run sqsd queue list to see the existing queues")
+	errNoTopic = errors.New("the topic does not exist; run sqsd topic list to see the existing topics")
+)
+
+// explain says what an error of an SQS or SNS call means, without the words of the SDK around it. Other errors stay as they are.
+func (s *session) explain(err error) error {
+	call, ok := errors.AsType[*smithy.OperationError](err)
+	if !ok {
+		return err
+	}
+	endpoint := s.endpoint
+	if call.Service() == sns.ServiceID {
+		endpoint = aws.ToString(s.topics().Options().BaseEndpoint)
+	}
+	const advice = "check that --endpoint is the server's --listen address (by default port " + defaultPort + "), not its admin or peer port"
+	rejected, isRejected := errors.AsType[smithy.APIError](err)
+	response, _ := errors.AsType[*smithyhttp.ResponseError](err)
+	unsent, _ := errors.AsType[*url.Error](err)
+	switch {
+	case isMissing(err) && !isForeign(err):
+		return errNoQueue
+	case hasCode(err, wire.NotFound.Query()) && rejected.ErrorMessage() == wire.NoSuchTopic().Text:
+		return errNoTopic
+	case s.keyless && hasCode(err, wire.UnrecognizedClient.Query()):
+		return errors.New("the server requires signed requests, but no credentials were found: set AWS_PROFILE, or " +
+			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	case isRejected && rejected.ErrorCode() != "UnknownError": // the SDK's code for a response without one
+		return fmt.Errorf("%s: %s", rejected.ErrorCode(), text.Escape(rejected.ErrorMessage()))
+	case isUnknownCA(err):
+		return errUnknownCA
+	case errors.Is(err, context.Canceled):
+		return errInterrupted
+	case unsent != nil && strings.Contains(unsent.Error(), "dial tcp"):
+		return fmt.Errorf("cannot connect to the server at %s: %v", endpoint, unsent.Err)
+	case unsent != nil:
+		return fmt.Errorf("no response from %s (%v): %s", endpoint, unsent.Err, advice)
+	case response != nil && !isAPIResponse(response.Response.Response):
+		return fmt.Errorf("%s did not respond like an %s endpoint (HTTP status %d): %s", endpoint, call.Service(), response.HTTPStatusCode(),
+			advice)
+	}
+	return err
+}
+
+// isAPIResponse reports whether a response comes from the SQS or SNS API.
+func isAPIResponse(resp *http.Response) bool { return resp.Header.Get("X-Amzn-Requestid") != "" }
+
+// parameterFlags maps words in the API's errors to the flag that corrects them. The first row whose flag a command has applies.
+var parameterFlags = []struct{ words, flag string }{
+	{"MessageGroupId", "group"}, {"MessageDeduplicationId", "deduplication-id"}, {"DelaySeconds", "delay"}, {"Subject", "subject"},
+	{"Message attribute", "attribute"}, {"maxReceiveCount must", "max-receives"}, {"RedrivePolicy", "dead-letter-queue"},
+	{"Filter policy scope", "filter-scope"}, {"FilterPolicy", "filter"}, {"DestinationArn", "to"}, {"MaxNumberOfMessagesPerSecond", "rate"},
+	{"is the admin endpoint", "endpoint"},
+}
+
+// nameFlag adds to an error about a parameter of the API the flag that sets it.
+func nameFlag(cmd *cobra.Command, err error) error {
+	for _, p := range parameterFlags {
+		if f := cmd.Flag(p.flag); err != nil && f != nil && strings.Contains(err.Error(), p.words) {
+			value, usage := pflag.UnquoteUsage(f)
+			return fmt.Errorf("%w\nsee --%s %s: %s", err, f.Name, value, usage)
+		}
+	}
+	return err
+}
+
+func hasCode(err error, codes ...string) bool {
+	rejected, ok := errors.AsType[smithy.APIError](err)
+	return ok && slices.Contains(codes, rejected.ErrorCode())
+}
+
+func isMissing(err error) bool {
+	_, missing := errors.AsType[*types.QueueDoesNotExist](err)
+	return missing
+}
+
+// isForeign reports whether a queue is missing because its URL cannot belong to the server.
+func isForeign(err error) bool { return isMissing(err) && exampleURL.MatchString(err.Error()) }
