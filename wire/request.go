@@ -258,8 +258,8 @@ type StartMessageMoveTaskRequest struct {
 	// Source and Destination are the queue names in the ARNs, filled in by validation.
 	Source      string `json:"-"`
 	Destination string `json:"-"`
-	// Permitted lists, in name order, the queues to which a task without a destination may return messages. If it is empty, all are
-	// permitted. Only the authorizer sets it.
+	// Permitted lists, in name order, the queues to which a task without a destination may return messages that have no sender, such as
+	// those from topics. If it is empty, all are permitted. Only the authorizer sets it.
 	Permitted []string `json:"-"`
 }
 

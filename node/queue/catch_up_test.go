@@ -37,7 +37,7 @@ func (s limitedSubscriber) wantRefused(want int) {
 		cmd := s.shards[0].NextTransfers(1|deliveryLane, 1)
 		s.shards[1].RefuseExcess(cmd, 300, s.now)
 		got := s.apply(1, cmd).(*AcceptResponse)
-		if s.apply(0, &SettleCommand{To: cmd.To, First: got.First, Outcomes: got.Outcomes}); got.Outcomes[0] == Rejected {
+		if s.apply(0, &SettleCommand{To: cmd.To, First: got.First, Outcomes: got.Outcomes}); got.Outcomes[0].IsRejected() {
 			refused++
 		}
 	}

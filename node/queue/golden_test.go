@@ -143,7 +143,8 @@ func goldenRecords() []codec.Record {
 		&Stamp{Time: goldenSent, Seed: [16]byte{1, 15: 2}, Limits: implicitLimits},
 		&Namespace{"123456789012", "eu-west-1"},
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
-	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}, &outboxes{fanOut: FanOut{Dropped: 1}, droppedAt: goldenSent}})
+	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}, &outboxes{fanOut: FanOut{Dropped: 1}, droppedAt: goldenSent}},
+		goldenRefusalRecords())
 }
 
 // blank returns an empty record of r's type to decode into.

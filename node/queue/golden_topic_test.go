@@ -21,6 +21,12 @@ func goldenTopicRecords() []codec.Record {
 	}
 }
 
+func goldenRefusalRecords() []codec.Record {
+	topic := newQueue(1, catalog{name: "~news"}, settings{})
+	topic.subscribed, topic.copies = 2, []Copies{{Delivered: 300}, {1, 2, 3, 4, goldenSent, Denied, goldenSent + 1, NoQueue, true}}
+	return []codec.Record{countsRecord{topic}, &task{sourceARN: "arn:dead", permitted: []string{"a", "b"}}}
+}
+
 func goldenTopicCommands() []wire.Request {
 	topic, pairs := wire.TopicRef{Caller: wire.Caller{Identity: "AIDA"}, Name: "news"}, wire.Pairs{{Name: "k", Value: "v"}}
 	subscription, page := wire.SubscriptionRef{TopicRef: topic, ID: "id"}, wire.PageRequest{After: "n", Size: wire.Int(100)}
@@ -47,6 +53,9 @@ func goldenTopicCommands() []wire.Request {
 			Size:       5, EnvelopeOnly: true, Excluded: []uint32{0, 199},
 		}}},
 		&AcceptCommand{From: 3 | deliveryLane, To: deliveryLane, Barrier: 5, First: 12, Transfers: []Transfer{goldenDelivery()}},
+		&SettleCommand{To: deliveryLane, Outcomes: []Outcome{Forwarded + Outcome(Denied), lastOutcome}},
+		&wire.ListDeadLetterSourceQueuesRequest{QueueRef: wire.QueueRef{Name: "dead"}, Subscribers: true},
+		&wire.StartMessageMoveTaskRequest{SourceARN: "arn:dead", Source: "dead", Permitted: []string{"a", "b"}},
 	}
 }
 

@@ -125,7 +125,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 	case to == "":
 		m.failTask(q, t, failedNoSource)
 		return 0
-	case !t.permits(to):
+	case r.sender == "" && !t.permits(to): // a message with a sender is no topic's copy, so its source has once accepted it
 		m.failTask(q, t, failedNotPermitted)
 		return 0
 	case local && target == nil:

@@ -1,0 +1,49 @@
+package delivery
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+func TestDryRunNamesWhatStopsEachCopy(t *testing.T) {
+	const open = `{"Statement":{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage"}}`
+	queues := map[string]*queue.Status{
+		"open": {Policy: open}, "closed": {}, "small": {Policy: open, MaximumSize: 14}, "fits": {Policy: open, MaximumSize: 15},
+		"full": {Policy: open, SizeLimit: "10", Bytes: 10}, "limited": {Policy: open, SizeLimit: "10", Bytes: 9},
+	}
+	req := &wire.PublishRequest{Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{
+		MessageBody: `{"b":1}`, MessageAttributes: wire.MessageAttributes{{Name: "n", DataType: "String", StringValue: "5"}},
+	}}}}
+	type subscription = queue.SubscriptionStatus
+	for _, c := range []struct {
+		subscription
+		mode   Enforcement
+		want   Outcome
+		reason string
+	}{
+		{subscription{Queue: "fits"}, Enforced, Delivered, "[]"},
+		{subscription{Queue: "limited"}, Enforced, Delivered, "[]"},
+		{subscription{Queue: "closed"}, Unenforced, Delivered, "[]"},
+		{subscription{Queue: "closed"}, Possible, Delivered, "--access enforce"},
+		{subscription{Queue: "closed"}, Enforced, Dropped, "sqsd topic subscribe news closed"},
+		{subscription{Queue: "small"}, Enforced, Dropped, "14 bytes, and this one has 15"},
+		{subscription{Queue: "full", DeadLetterQueue: "open"}, Enforced, DeadLettered, "size limit of 10 bytes"},
+		{subscription{Queue: "gone", DeadLetterQueue: "closed"}, Enforced, Dropped, "dead-letter queue closed has no policy"},
+		{subscription{Queue: "gone", FilterPolicy: `{"n":[5]}`}, Enforced, Filtered, `attribute "n" (the string "5")`},
+		{subscription{Queue: "open", FilterPolicy: `{"b":[1]}`}, Enforced, Filtered, "FilterPolicyScope"},
+		{subscription{Queue: "open", FilterPolicy: `{"b":[1]}`, FiltersBody: true}, Enforced, Delivered, "[]"},
+	} {
+		status := queue.TopicStatus{Name: "news", MaximumSize: 100, Subscriptions: []subscription{c.subscription}}
+		topic := Rules{Policies: testPolicies, Enforcement: c.mode}.Describe(status, func(name string) (*queue.Status, bool) {
+			return queues[name], true
+		})
+		got, err := topic.DryRun(t.Context(), req)
+		if err != nil || got[0].Outcome != c.want || !strings.Contains(fmt.Sprint(got[0].Reasons), c.reason) {
+			t.Errorf("%+v: got %+v, %v", c, got, err)
+		}
+	}
+}

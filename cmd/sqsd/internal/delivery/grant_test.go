@@ -1,0 +1,50 @@
+package delivery
+
+import (
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"sqsd/node/iam"
+	"sqsd/wire"
+)
+
+var (
+	testPolicies = iam.NewCache(iam.Account{ID: wire.DefaultAccount, Region: "us-east-1"})
+	mailARN      = wire.QueueARN("us-east-1", wire.DefaultAccount, "mail")
+)
+
+func arnOf(topic string) string { return wire.TopicARN("us-east-1", wire.DefaultAccount, topic) }
+
+func TestGrantAndRevokeAffectOnlyTheirTopic(t *testing.T) {
+	const own = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"sqs:ReceiveMessage"}]}`
+	topics := []string{"a", "ab", "a.fifo"}
+	rapid.Check(t, func(t *rapid.T) {
+		original := rapid.SampledFrom([]string{"", own}).Draw(t, "policy")
+		policy, granted := original, map[string]bool{}
+		for _, topic := range rapid.SliceOf(rapid.SampledFrom(topics)).Draw(t, "topics") {
+			if granted[topic] = rapid.Bool().Draw(t, "grant"); granted[topic] {
+				policy, _ = Grant(policy, mailARN, arnOf(topic))
+			} else {
+				policy = Revoke(policy, mailARN, arnOf(topic))
+			}
+		}
+		for _, topic := range topics {
+			if got := allows(testPolicies, topic, "mail", policy); got != granted[topic] {
+				t.Fatalf("%s allows %s: %t", policy, topic, got)
+			}
+			policy = Revoke(policy, mailARN, arnOf(topic))
+		}
+		if policy != original {
+			t.Fatalf("got %s, want %s", policy, original)
+		}
+	})
+}
+
+func TestGrantReportsADeny(t *testing.T) {
+	const deny = `{"Statement":{"Effect":"Deny","Principal":"*","Action":"sqs:*"}}`
+	if got, err := Grant(deny, mailARN, arnOf("a")); got != deny || err == nil || !strings.Contains(err.Error(), "denies topic a") {
+		t.Errorf("got %s, %v", got, err)
+	}
+}
