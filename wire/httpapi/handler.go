@@ -106,9 +106,8 @@ type call struct {
 
 // Reject responds to a request with an error in the request's protocol, without reading its body.
 func Reject(w http.ResponseWriter, r *http.Request, err *wire.Error) {
-	h := &Handler{}
-	protocol := h.codecOf(r)
-	out := responder{w, unlimited{}, protocol, h.config.requestID()}
+	protocol := new(Handler).codecOf(r)
+	out := responder{w, unlimited{}, protocol, randomUUID()}
 	w.Header()["Content-Type"] = protocol.contentType()
 	_ = out.writeError(err) // it fails only if the client has left
 }
