@@ -82,3 +82,15 @@ resources: {Resources: {Q: {Type: AWS::SQS::Queue, Properties: {QueueName: !Sub 
 	p.wantSaid(t, nil, "apply", file, "--stack-name", "two", "--stage", "qa", "--param", "a=3", "--param", "b=4")
 	p.wantSaid(t, []string{"one-ci-12 ", "two-qa-34 "}, "list")
 }
+
+func TestListedSubscriptionsDeliverUnderEnforcement(t *testing.T) {
+	p, _ := startTeam(t, "--queues", writeQueues(t, `
+- {name: small, attributes: {MaximumMessageSize: 1KiB}}
+- {topic: news, subscriptions: [mail, {queue: small, deadLetters: failed}, {queue: closed, grant: false}]}
+`))
+	publish(t, p.topics("admin"), new("arn:aws:sns:us-east-1:000000000000:news"), strings.Repeat("m", 2000))
+	for queue, want := range map[string]int{"mail": 1, "failed": 1, "small": 0, "closed": 0} {
+		wantCounters(t, p.member("admin"), &queue, want, 0)
+	}
+	wantParts(t, p.stderr.String(), "topic news: queue closed has no policy", "topic news: queue small refuses messages above")
+}

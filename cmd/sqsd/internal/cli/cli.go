@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -28,6 +29,9 @@ type session struct {
 	keyless bool        // no credentials were found
 
 	references map[wire.Resource]reference // the queues and topics that were given by URL or ARN
+
+	sns         *sns.Client
+	snsEndpoint string
 
 	// What peeks have learned from a server in test mode.
 	clockLead time.Duration

@@ -69,6 +69,7 @@ func (s *session) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	hasEndpointFlag := s.endpoint != ""
 	s.sqs = sqs.NewFromConfig(settings, func(o *sqs.Options) {
 		if s.endpoint != "" {
 			o.BaseEndpoint = &s.endpoint
@@ -89,7 +90,10 @@ func (s *session) open(ctx context.Context) error {
 			})
 		}
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	return s.openSNS(settings, hasEndpointFlag)
 }
 
 func namesOf(urls []string) (names []string) {

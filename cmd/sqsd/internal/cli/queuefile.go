@@ -3,17 +3,18 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"regexp"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/cmd/sqsd/internal/queuefile/provision"
 	"sqsd/node/iam"
 	"sqsd/wire"
 )
@@ -23,10 +24,11 @@ func (s *session) apply() *cobra.Command {
 	var accountID string
 	var options queuefile.Options
 	cmd := &cobra.Command{
-		Use: "apply FILE", Short: "Create or update queues to match a queue file",
-		Long: `Creates the queues that FILE declares, and updates existing queues that differ from it. Attributes and tags that the
-file does not mention are left unchanged, and no queue is deleted. FILE is a queue list as written by sqsd queue export,
-a CloudFormation, SAM or CDK template, a Serverless Framework file, or an ElasticMQ configuration.`,
+		Use: "apply FILE", Short: "Create or update queues and topics to match a queue file",
+		Long: `Creates the queues, topics and subscriptions that FILE declares, and updates those that differ from it. Attributes and
+tags that the file does not mention are left unchanged, and nothing is deleted. FILE is a queue list as written by
+sqsd queue export, a CloudFormation, SAM or CDK template, a Serverless Framework file, or an ElasticMQ
+configuration.`,
 		Example: "  sqsd queue apply queues.yaml --dry-run\n  sqsd queue apply template.yaml --stack-name shop --param Env=test\n" +
 			"  sqsd queue apply serverless.yml --stage local",
 		Args: cobra.ExactArgs(1),
@@ -50,23 +52,17 @@ a CloudFormation, SAM or CDK template, a Serverless Framework file, or an Elasti
 			for _, warning := range file.Warnings {
 				fmt.Fprintln(cmd.ErrOrStderr(), text.Escape(warning))
 			}
-			for _, q := range file.Queues {
-				if !fromQueue && !dryRun {
-					err = s.confirmDeadLetterARN(cmd.Context(), q)
-				}
-				if err == nil {
-					err = s.applyQueue(cmd, q, dryRun)
-				}
-				if err != nil {
-					return fmt.Errorf("%s: %w", q.QueueName, s.explain(err))
-				}
-			}
-			return s.applyTopics(cmd, account, file.Topics, dryRun)
+			server := s.apiServer(account, !fromQueue)
+			return provision.Apply(cmd.Context(), file, server, applyReport{s, cmd}, provision.Options{
+				DryRun: dryRun, AllSubscriptions: server.allSubscriptions,
+				Rules: delivery.Rules{Policies: iam.NewCache(account), Enforcement: delivery.Possible},
+			})
 		},
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&dryRun, "dry-run", false, "show the changes without applying them")
 	flags.Func("param", "`NAME=VALUE` of a template parameter; repeat it, or separate pairs with commas", options.Params.Set)
+	flags.Func("import-value", "`NAME=VALUE` of an Fn::ImportValue or another value from AWS; repeatable like --param", options.Imports.Set)
 	flags.StringVar(&options.StackName, "stack-name", "", "`name` of the CloudFormation stack (default: from the file)")
 	flags.StringVar(&options.Stage, "stage", "", "Serverless Framework `stage` (default: provider.stage, or dev)")
 	flags.StringVar(&accountID, "account", "", "account `ID`, for a server other than sqsd that has no queues yet")
@@ -99,63 +95,38 @@ func (s *session) account(ctx context.Context) (account iam.Account, fromQueue b
 	return account, false, nil
 }
 
-// confirmDeadLetterARN replaces the assumed ARN of a queue's dead-letter queue with the real one. That queue has been applied before q.
-func (s *session) confirmDeadLetterARN(ctx context.Context, q *wire.CreateQueueRequest) error {
-	text, _ := q.Attributes.Get(wire.AttrRedrivePolicy)
-	policy, none := wire.ParseRedrivePolicy(text)
-	if none != nil {
-		return nil
-	}
-	_, _, name, _ := wire.ParseARN(policy.TargetARN)
-	found, err := s.sqs.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &name})
-	if err != nil {
-		return err
-	}
-	attributes, err := s.attributes(ctx, *found.QueueUrl)
-	if err != nil {
-		return err
-	}
-	policy.TargetARN = attributes[wire.AttrQueueARN]
-	q.Attributes = q.Attributes.With(wire.AttrRedrivePolicy, policy.String())
-	return nil
+// applyReport implements [provision.Reporter].
+type applyReport struct {
+	*session
+	cmd *cobra.Command
 }
 
-// applyQueue creates a queue, or updates an existing queue to match its definition.
-func (s *session) applyQueue(cmd *cobra.Command, q *wire.CreateQueueRequest, dryRun bool) error {
-	ctx, out := cmd.Context(), cmd.OutOrStdout()
-	found, err := s.sqs.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &q.QueueName}) // other servers know queues by their URL alone
-	if isMissing(err) {
-		fmt.Fprintf(out, "%s: new\n", q.QueueName)
-		if dryRun {
-			return nil
-		}
-		_, err = s.createQueue(ctx, q.QueueName, mapOf(q.Attributes), mapOf(q.Tags))
-		return err
-	}
-	if err != nil {
-		return err
-	}
-	attributes, tags, err := s.settings(ctx, found.QueueUrl)
-	if err != nil {
-		return err
-	}
-	set, tag := map[string]string{}, map[string]string{}
-	for _, d := range queuefile.Compare(q, attributes, tags) {
-		fmt.Fprintln(out, text.Escape(d.String()))
-		if d.IsTag {
-			tag[d.Name] = d.Wanted
-		} else {
-			set[d.Name] = d.Wanted
-		}
-	}
-	if len(set) > 0 && !dryRun {
-		_, err = s.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: found.QueueUrl, Attributes: set})
-	}
-	if len(tag) > 0 && !dryRun && err == nil {
-		_, err = s.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: found.QueueUrl, Tags: tag})
-	}
-	return err
+func labelOf(id queuefile.ID) string { return strings.TrimPrefix(id.String(), "queue ") }
+
+func (r applyReport) line(id queuefile.ID, change string) {
+	fmt.Fprintf(r.cmd.OutOrStdout(), "%s: %s\n", labelOf(id), text.Escape(change))
 }
+
+func (r applyReport) Created(id queuefile.ID)        { r.line(id, "new") }
+func (r applyReport) Differs(d provision.Difference) { r.line(d.Of, d.String()) }
+func (r applyReport) Warn(text string)               { warn(r.cmd, text) }
+
+func (r applyReport) Granted(queue string, topics []string) {
+	for _, topic := range topics {
+		r.line(queuefile.ID{Queue: queue}, "new permission for topic "+topic+" to send")
+	}
+}
+
+// Failed skips topics if the server has none or the caller no permission, so that a template with topics still serves for its queues.
+func (r applyReport) Failed(d *queuefile.Definition, err error) error {
+	if d.External || !d.IsQueue() && hasCode(err, "InvalidAction", "AuthorizationError", "SignatureDoesNotMatch") {
+		fmt.Fprintf(r.cmd.ErrOrStderr(), "skipping %s: %v\n", d.ID, r.explain(err))
+		return nil
+	}
+	return fmt.Errorf("%s: %w", labelOf(d.ID), r.explain(err))
+}
+
+func lastPart(arn string) string { return arn[strings.LastIndexByte(arn, ':')+1:] }
 
 // settings are the attributes and tags of a queue.
 func (s *session) settings(ctx context.Context, url *string) (attributes, tags wire.Pairs, err error) {
@@ -183,43 +154,6 @@ func mapOf(all wire.Pairs) map[string]string {
 		m[p.Name] = p.Value
 	}
 	return m
-}
-
-func (s *session) exportQueues() *cobra.Command {
-	return &cobra.Command{
-		Use: "export [PREFIX]", Short: "Print queue and topic definitions, without messages, for sqsd queue apply or sqsd --queues",
-		Example: "  sqsd queue export > queues.yaml",
-		Args:    cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			list := []any{}
-			pages := sqs.NewListQueuesPaginator(s.sqs, &sqs.ListQueuesInput{
-				QueueNamePrefix: aws.String(first(args)), MaxResults: aws.Int32(perPage),
-			})
-			for pages.HasMorePages() {
-				page, err := pages.NextPage(cmd.Context())
-				if err != nil {
-					return err
-				}
-				for i, name := range namesOf(page.QueueUrls) {
-					attributes, tags, err := s.settings(cmd.Context(), &page.QueueUrls[i])
-					if isMissing(err) { // it was deleted meanwhile
-						continue
-					}
-					if err != nil {
-						return err
-					}
-					list = append(list, queuefile.NewEntry(name, attributes, tags))
-				}
-			}
-			topics, err := s.exportTopics(cmd, first(args))
-			if list = append(list, topics...); err != nil {
-				return err
-			}
-			var failed error
-			err = s.print(cmd, list, func(w io.Writer) { failed = queuefile.Write(w, list) })
-			return errors.Join(failed, err)
-		},
-	}
 }
 
 func first(args []string) string {

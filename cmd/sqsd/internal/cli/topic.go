@@ -26,11 +26,8 @@ func (s *session) topic() *cobra.Command {
 	}, s.listTopics(), s.showTopic(), s.publish())
 }
 
-// topics returns an SNS client with the endpoint and credentials of the SQS client.
-func (s *session) topics() *sns.Client {
-	o := s.sqs.Options()
-	return sns.New(sns.Options{BaseEndpoint: o.BaseEndpoint, Region: o.Region, Credentials: o.Credentials, HTTPClient: o.HTTPClient})
-}
+// topics returns the SNS client.
+func (s *session) topics() *sns.Client { return s.sns }
 
 // topicARNs lists the topics whose names have a prefix.
 func (s *session) topicARNs(ctx context.Context, prefix string) (arns []string, _ error) {
@@ -50,18 +47,8 @@ func (s *session) topicARNs(ctx context.Context, prefix string) (arns []string, 
 
 // subscriptionARNs returns the ARNs of a topic's subscriptions, by queue name.
 func subscriptionARNs(ctx context.Context, client *sns.Client, topic *string) (map[string]*string, error) {
-	arns := map[string]*string{}
-	pages := sns.NewListSubscriptionsByTopicPaginator(client, &sns.ListSubscriptionsByTopicInput{TopicArn: topic})
-	for pages.HasMorePages() {
-		page, err := pages.NextPage(ctx)
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range page.Subscriptions {
-			arns[lastPart(aws.ToString(s.Endpoint))] = s.SubscriptionArn
-		}
-	}
-	return arns, nil
+	arns, _, err := listSubscriptions(ctx, client, topic)
+	return arns, err
 }
 
 func topicTags(ctx context.Context, client *sns.Client, topic *string) (map[string]string, error) {

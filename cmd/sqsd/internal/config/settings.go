@@ -133,6 +133,8 @@ func (s *Settings) addSQSSettings() {
 			"ElasticMQ configuration")
 	s.QueuesOptions.FlagPrefix = "queues-"
 	s.add("queues-param", s.QueuesOptions.Params.Set, "", "`NAME=VALUE` of a parameter in --queues; repeat it, or separate pairs with commas")
+	s.add("queues-import-value", s.QueuesOptions.Imports.Set, "",
+		"`NAME=VALUE` of an Fn::ImportValue or another value that --queues takes from AWS; repeat it, or separate pairs with commas")
 	s.add("queues-stack-name", anyText(&s.QueuesOptions.StackName), "", "`name` of the stack in --queues (default: from the file)")
 	s.add("queues-stage", anyText(&s.QueuesOptions.Stage), "", "Serverless Framework `stage` in --queues (default: provider.stage, or dev)")
 	s.addSwitch("auto-create-queues", &s.SQS.AutoCreateQueues,

@@ -1,20 +1,22 @@
-// Package queuefile reads queue files, which declare the queues and topics that a server should have, and compares them with existing ones.
+// Package queuefile reads queue files, which declare the queues and topics that a server should have. Package provision applies them.
 //
 // A reader for the file's syntax (YAML and JSON in package tree, package hocon) builds a value tree. An interpreter for the file's format
-// turns that tree into CreateQueue requests.
+// turns that tree into definitions.
 //
 // An invalid file or one that exceeds a limit is rejected whole. A value that cannot be resolved outside AWS, such as a reference to
 // another resource, skips the queue or attribute that depends on it, with a warning.
 //
-//	queuefile.go  Read, its options, and the choice of a format
-//	foreign.go    recognizes files that declare queues in an unsupported format
-//	queues.go     collects, validates and orders the queues
-//	topics.go     collects and validates topics and subscriptions, and reads those of a list
-//	list.go       sqsd's own queue list
-//	template_*.go the resources of a CloudFormation template
-//	intrinsic.go  CloudFormation's intrinsic functions
-//	service.go    a Serverless Framework configuration
-//	elasticmq.go  an ElasticMQ configuration
-//	compare.go    compares a declared queue with an existing one
-//	write.go      writes a queue list
+//	queuefile.go   Read, its options, and the choice of a format
+//	definition.go  a queue, topic or subscription, as a file declares it or a server has it
+//	described.go   a topic as SNS describes it
+//	foreign.go     recognizes files that declare queues in an unsupported format
+//	ignored.go     warns about whatever no interpreter has read
+//	imports.go     the values that a file takes from AWS
+//	queues.go      collects, validates and orders the queues
+//	topics.go      collects and validates topics and subscriptions, and reads those of a list
+//	list.go        sqsd's own queue list
+//	template*.go   the resources of a CloudFormation or SAM template
+//	intrinsic.go   CloudFormation's intrinsic functions
+//	service*.go    a Serverless Framework configuration
+//	elasticmq.go   an ElasticMQ configuration
 package queuefile

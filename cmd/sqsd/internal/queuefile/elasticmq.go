@@ -145,7 +145,7 @@ func (r *reader) readQueueSetting(q *queue, key tree.Key, v *tree.Value) error {
 		if err := v.Expect(tree.Map, key.Name); err != nil {
 			return err
 		}
-		return q.setTags(v)
+		return readTags(v, "queue "+q.name, q.tag)
 	case "copyTo", "moveTo":
 		if v.Kind() != tree.Scalar || v.Text() != "" { // the persisted file has both, empty
 			key.Warnf("skipping %s of queue %s: SQS has no equivalent", key.Name, q.name)
@@ -182,6 +182,7 @@ func (r *reader) readDeadLettersQueue(q *queue, v *tree.Value) error {
 	if err := cmp.Or(name.Expect(tree.Scalar, "name"), receives.Expect(tree.Scalar, "maxReceiveCount")); err != nil {
 		return err
 	}
+	warnAboutUnread(v, "the deadLettersQueue of "+q.name)
 	target := name.Text()
 	if wire.IsFIFO(q.name) && !wire.IsFIFO(target) {
 		target += ".fifo"

@@ -105,7 +105,7 @@ func (t *template) integer(v *tree.Value) *tree.Value {
 func (t *template) interpolated(v *tree.Value) *tree.Value {
 	switch text := v.Text(); {
 	case strings.Contains(text, "{{resolve:"):
-		return v.Unresolvedf("the dynamic reference in %q is stored in AWS", text)
+		return t.resolveDynamic(v)
 	case t.inService && strings.Contains(text, "#{AWS::"): // the syntax of the plugin serverless-pseudo-parameters
 		return t.substitute(v.NewString(strings.ReplaceAll(text, "#{", "${")), nil, nil)
 	case !t.inService && serviceVariable.MatchString(text):
@@ -191,6 +191,9 @@ func boolean(at tree.Pos, b bool) *tree.Value { return at.NewBare(strconv.Format
 
 // call evaluates a function. It evaluates only the arguments that it needs: the branch that Fn::If does not take may be unresolved.
 func (t *template) call(at tree.Pos, name string, argument *tree.Value, l *loop) *tree.Value {
+	if name == "Sub" && strings.Contains(argument.Text(), "{{resolve:") { // the reference's name may have variables
+		return t.resolveDynamic(t.substitute(argument, nil, l))
+	}
 	args := t.eval(argument, l).Resolve()
 	if args.Kind() == tree.Unresolved {
 		return args
@@ -204,7 +207,9 @@ func (t *template) call(at tree.Pos, name string, argument *tree.Value, l *loop)
 		return t.substitute(args, nil, l)
 	case name == "GetAtt" && args.Kind() == tree.Scalar:
 		return t.getAtt(at, args.Text())
-	case name == "ImportValue", name == "Transform", name == "GetAZs", name == "Cidr":
+	case name == "ImportValue" && args.Kind() == tree.Scalar:
+		return t.imported(at, args.Text(), "Fn::ImportValue needs another stack")
+	case name == "Transform", name == "GetAZs", name == "Cidr":
 		return at.Unresolvedf("Fn::%s needs AWS", name)
 	case first.Kind() == tree.Unresolved && name != "And" && name != "Or":
 		return first
@@ -371,7 +376,7 @@ func (t *template) attributeOf(at tree.Pos, id, attribute string) *tree.Value {
 	case kind.Err() != nil:
 		return kind
 	case kind.Text() != queueType && kind.Text() != topicType:
-		return at.Unresolvedf("%s is not a queue, so it does not exist here", id)
+		return t.imported(at, strings.TrimSuffix(id+"."+attribute, "."), id+" is not a queue or topic, so it does not exist here")
 	}
 	if name := resource.Get("Condition"); name.IsSet() {
 		if holds := t.condition(at, name); holds.Err() != nil {

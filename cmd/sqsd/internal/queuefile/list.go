@@ -17,12 +17,12 @@ func (r *reader) readList(list *tree.Value) error {
 	if len(r.file.Duplicates) > 0 {
 		return r.file.Duplicates[0]
 	}
-	var subscribed []*queue
+	var subscribed []tree.Key
 	for _, item := range list.Items() {
 		if item.Kind() != tree.Map {
 			return cmp.Or(item.Err(), item.Errorf(`expected a queue, such as "name: jobs", with a space after the colon`))
 		}
-		var named []*queue
+		var named []tree.Key
 		var err error
 		if item.Peek("topic") != nil {
 			named, err = r.readListTopic(item)
@@ -34,10 +34,7 @@ func (r *reader) readList(list *tree.Value) error {
 		}
 	}
 	for _, q := range subscribed {
-		if r.byName[q.name] != nil {
-			continue
-		}
-		if err := r.add(q); err != nil {
+		if err := r.imply(q.Pos, q.Name); err != nil {
 			return err
 		}
 	}

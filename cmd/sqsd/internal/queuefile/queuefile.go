@@ -11,14 +11,15 @@ import (
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
 	"sqsd/node/iam"
-	"sqsd/wire"
 )
 
 // File is a parsed queue file.
 type File struct {
-	// Queues are validated. A dead-letter queue precedes its source queues.
-	Queues []*wire.CreateQueueRequest
-	Topics []*Topic
+	Account iam.Account
+	// Queues, Topics and Subscriptions are validated. A dead-letter queue precedes its source queues, unless they form a cycle.
+	Queues, Topics, Subscriptions []*Definition
+	// Grants lists, by queue name, the topics that the queue's policy must allow.
+	Grants map[string][]string
 	// Warnings describe what was skipped or assumed, with file names and line numbers.
 	Warnings []string
 	// UsesAccount reports that the account ID affects more than the ARNs of dead-letter queues.
@@ -28,9 +29,10 @@ type File struct {
 // Options are the inputs that a deployment tool would supply to a template.
 type Options struct {
 	Params    Params
+	Imports   Imports
 	StackName string
 	Stage     string
-	// FlagPrefix precedes "param", "stack-name" and "stage" in the flags that messages suggest.
+	// FlagPrefix precedes the names of the flags that messages suggest.
 	FlagPrefix string
 }
 
@@ -40,8 +42,10 @@ type Params map[string]string
 var paramStart = regexp.MustCompile(`(?:^|[,\s]+)([\w.-]+)=`)
 
 // Set adds NAME=VALUE pairs that are separated by commas or spaces. A value may contain both, as a CommaDelimitedList does.
-func (p *Params) Set(text string) error {
-	starts := paramStart.FindAllStringSubmatchIndex(text, -1)
+func (p *Params) Set(text string) error { return p.add(paramStart, text) }
+
+func (p *Params) add(name *regexp.Regexp, text string) error {
+	starts := name.FindAllStringSubmatchIndex(text, -1)
 	if len(starts) == 0 || starts[0][0] != 0 || strings.HasPrefix(text, "ParameterKey=") {
 		return errors.New("must have the form NAME=VALUE")
 	}
@@ -64,6 +68,11 @@ func Read(name string, account iam.Account, options Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	return Parse(name, content, account, options)
+}
+
+// Parse is like [Read], given the file's content.
+func Parse(name, content string, account iam.Account, options Options) (*File, error) {
 	r := &reader{Options: options, account: account, lookupEnv: os.LookupEnv}
 	return r.read(name, content)
 }
@@ -74,12 +83,15 @@ type reader struct {
 	account   iam.Account
 	lookupEnv func(name string) (string, bool)
 
-	file         *tree.File
-	queues       []*queue
-	byName       map[string]*queue
-	topics       []*Topic
-	topicsByName map[string]*Topic
-	usesAccount  bool
+	file                  *tree.File
+	queues                []*queue
+	byName                map[string]*queue
+	topics, subscriptions []*Definition
+	defined               map[ID]*Definition // nil for a topic that is skipped
+	subscribers           map[string]int     // by topic name
+	grants                map[string][]string
+	usedImports           map[string]bool
+	usesAccount           bool
 }
 
 func (r *reader) read(name, content string) (_ *File, err error) {
@@ -88,7 +100,8 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 	if r.file, err = loader.Main(name, content); err != nil {
 		return nil, err
 	}
-	r.byName, r.topicsByName = map[string]*queue{}, map[string]*Topic{}
+	r.byName, r.defined, r.subscribers = map[string]*queue{}, map[ID]*Definition{}, map[string]int{}
+	r.grants, r.usedImports = map[string][]string{}, map[string]bool{}
 	if err := r.interpret(); err != nil {
 		return nil, err
 	}
@@ -99,7 +112,11 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 	if len(ordered)+len(r.topics) == 0 {
 		r.file.At(1).Warnf("found no queue to create")
 	}
-	return &File{Queues: ordered, Topics: r.topics, Warnings: loader.Warnings, UsesAccount: r.usesAccount}, nil
+	r.warnAboutUnusedImports()
+	return &File{
+		Account: r.account, Queues: ordered, Topics: r.topics, Subscriptions: r.subscriptions, Grants: r.grants,
+		Warnings: loader.Warnings, UsesAccount: r.usesAccount,
+	}, nil
 }
 
 // hoconStart matches lines that only an ElasticMQ configuration has. A container or a chart may mount one under any name.

@@ -32,7 +32,10 @@ func describe(file *File, err error) string {
 	}
 	var out strings.Builder
 	for _, q := range file.Queues {
-		fmt.Fprintln(&out, q.QueueName)
+		fmt.Fprintln(&out, q.Queue)
+		if topics := file.Grants[q.Queue]; topics != nil {
+			fmt.Fprintln(&out, "  allows", topics)
+		}
 		for _, p := range q.Attributes {
 			fmt.Fprintf(&out, "  %s: %s\n", p.Name, p.Value)
 		}
@@ -41,9 +44,11 @@ func describe(file *File, err error) string {
 		}
 	}
 	for _, t := range file.Topics {
-		fmt.Fprintln(&out, "topic", t.Name, t.Attributes, t.Tags)
-		for _, s := range t.Subscriptions {
-			fmt.Fprintln(&out, " ", s.Endpoint, s.Attributes)
+		fmt.Fprintln(&out, "topic", t.Topic, t.Attributes, t.Tags)
+		for _, s := range file.Subscriptions {
+			if s.Topic == t.Topic {
+				fmt.Fprintln(&out, " ", s.Queue, s.Attributes)
+			}
 		}
 	}
 	for _, warning := range file.Warnings {
@@ -65,7 +70,7 @@ func writeFile(t *testing.T, name, content string) {
 // TestFormats runs the scripts in testdata, each in an empty directory. Run it with -rewrite to regenerate their output.
 //
 //	write NAME                                                        saves the input as a file
-//	read NAME [stage=S] [stack=S] [param=(N=V, …)] [env=(N=V, …)]   reads the input as a queue file, or else the saved file
+//	read NAME [stage=S] [stack=S] [param|import|env=(N=V, …)]       reads the input as a queue file, or else the saved file
 func TestFormats(t *testing.T) {
 	datadriven.Walk(t, "testdata/formats", func(t *testing.T, path string) {
 		dir := t.TempDir()
@@ -81,7 +86,7 @@ func TestFormats(t *testing.T) {
 			var env Params
 			d.MaybeScanArgs(t, "stage", &options.Stage)
 			d.MaybeScanArgs(t, "stack", &options.StackName)
-			for key, into := range map[string]*Params{"param": &options.Params, "env": &env} {
+			for key, into := range map[string]interface{ Set(string) error }{"param": &options.Params, "import": &options.Imports, "env": &env} {
 				if arg, ok := d.Arg(key); ok {
 					if err := into.Set(strings.Join(arg.Vals, ",")); err != nil {
 						t.Fatal(err)
@@ -198,8 +203,8 @@ func FuzzRead(f *testing.F) {
 			return
 		}
 		for _, q := range file.Queues {
-			if err := wire.Validate(q); err != nil {
-				t.Errorf("queue %q is invalid: %v", q.QueueName, err)
+			if err := wire.Validate(&wire.CreateQueueRequest{QueueName: q.Queue, Attributes: q.Attributes, Tags: q.Tags}); err != nil {
+				t.Errorf("queue %q is invalid: %v", q.Queue, err)
 			}
 		}
 	})

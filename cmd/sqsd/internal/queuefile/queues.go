@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
 
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
 	"sqsd/wire"
@@ -20,8 +23,8 @@ type queue struct {
 	attributes, tags map[string]string
 	origins          []tree.Key // where the attributes are set
 
-	request          *wire.CreateQueueRequest // set by add
-	visiting, placed bool                     // used by order
+	definition       *Definition // set by add
+	visiting, placed bool        // used by order
 }
 
 func newQueue(at tree.Pos, name string) *queue {
@@ -79,10 +82,19 @@ func (q *queue) set(name string, v *tree.Value) error {
 
 // tag sets a tag. It stops at the limit, so that a file with very many tags is rejected early.
 func (q *queue) tag(key, value string) error {
-	if q.tags[key] = value; len(q.tags) > wire.MaxTags {
+	if q.tags[composed(key)] = composed(value); len(q.tags) > wire.MaxTags {
 		return q.Errorf("queue %q has more than %d tags", q.name, wire.MaxTags)
 	}
 	return nil
+}
+
+// composed joins letters with their combining accents, which macOS may write separately and which tags cannot contain. It leaves other
+// text alone, because normalization also changes some valid letters.
+func composed(text string) string {
+	if strings.ContainsFunc(text, unicode.IsMark) {
+		return norm.NFC.String(text)
+	}
+	return text
 }
 
 // redriveTo sets the queue's dead-letter queue. at is where the file names it.
@@ -115,8 +127,8 @@ func (r *reader) add(q *queue) error {
 	case fifo == "false":
 		delete(q.attributes, wire.AttrFIFOQueue)
 	}
-	q.request = &wire.CreateQueueRequest{QueueName: q.name, Attributes: pairsOf(q.attributes), Tags: pairsOf(q.tags)}
-	if err := wire.Validate(q.request); err != nil {
+	request := &wire.CreateQueueRequest{QueueName: q.name, Attributes: pairsOf(q.attributes), Tags: pairsOf(q.tags)}
+	if err := wire.Validate(request); err != nil {
 		at := q.Pos
 		if i := slices.IndexFunc(q.origins, func(k tree.Key) bool { return strings.Contains(err.Text, " "+k.Name) }); i >= 0 {
 			at = q.origins[i].Pos
@@ -124,9 +136,18 @@ func (r *reader) add(q *queue) error {
 		return at.Errorf("queue %q: %v", q.name, err.Text)
 	}
 	q.attributes, q.tags, q.origins = nil, nil, nil
-	r.byName[q.name] = q
+	q.definition = &Definition{ID: ID{Queue: q.name}, Attributes: request.Attributes, Tags: request.Tags}
+	r.byName[q.name], r.defined[q.definition.ID] = q, q.definition
 	r.queues = append(r.queues, q)
 	return nil
+}
+
+// imply adds a queue that the file names, unless the file declares it. Call it after all declarations have been read.
+func (r *reader) imply(at tree.Pos, name string) error {
+	if r.byName[name] != nil {
+		return nil
+	}
+	return r.add(newQueue(at, name))
 }
 
 func pairsOf(m map[string]string) (pairs wire.Pairs) {
@@ -137,31 +158,33 @@ func pairsOf(m map[string]string) (pairs wire.Pairs) {
 }
 
 // order returns the queues, each after its dead-letter queue. It adds the dead-letter queues that the file names but does not declare.
-func (r *reader) order() (ordered []*wire.CreateQueueRequest, _ error) {
+func (r *reader) order() (ordered []*Definition, _ error) {
 	var place func(q *queue) error
 	place = func(q *queue) error {
 		if q.placed {
 			return nil
 		}
 		if q.visiting {
-			return q.Errorf("the dead-letter queues of %s form a cycle", q.name)
+			q.Warnf("the dead-letter queues of %s form a cycle, so a failing message keeps returning to it", q.name)
+			return nil
 		}
 		q.visiting = true
-		if target := r.localizeARNs(q.request); target != "" {
+		if target := r.localizeARNs(q.definition); target != "" {
 			if wire.IsFIFO(target) != wire.IsFIFO(q.name) {
 				return q.Errorf("%s cannot use %s as its dead-letter queue: either both or neither must be FIFO queues, whose names end "+
 					"in .fifo", q.name, target)
 			}
-			if r.byName[target] == nil {
-				if err := r.add(newQueue(q.Pos, target)); err != nil {
-					return err
-				}
+			if err := r.imply(q.Pos, target); err != nil {
+				return err
 			}
 			if err := place(r.byName[target]); err != nil {
 				return err
 			}
+			if !r.byName[target].definition.AllowsSource(r.arn(q.name)) {
+				q.Warnf("%s uses the dead-letter queue %s, although its RedriveAllowPolicy excludes %[1]s", q.name, target)
+			}
 		}
-		q.placed, ordered = true, append(ordered, q.request)
+		q.placed, ordered = true, append(ordered, q.definition)
 		return nil
 	}
 	for _, q := range r.queues {
@@ -176,7 +199,7 @@ var arnPrefix = regexp.MustCompile(`arn:[\w-]+:sqs:[\w-]+:\d+:`)
 
 // localizeARNs moves the ARNs in a validated queue's redrive policies to the server's account and region, because dead-lettering cannot
 // leave either. It returns the name of the dead-letter queue, or "".
-func (r *reader) localizeARNs(q *wire.CreateQueueRequest) (target string) {
+func (r *reader) localizeARNs(q *Definition) (target string) {
 	for i, p := range q.Attributes {
 		switch {
 		case p.Value == "":

@@ -2,7 +2,6 @@ package queuefile
 
 import (
 	"cmp"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -18,9 +17,6 @@ func isService(root *tree.Value) bool {
 		root.Peek("service").Kind() == tree.Scalar || cmp.Or(resources.Index(0), resources).Peek("Resources") != nil
 }
 
-// queuePlugins matches the names of plugins that generate or edit queue resources.
-var queuePlugins = regexp.MustCompile(`sqs|queue|dead-letter|dlq|additional-stacks|ifelse`)
-
 // readService reads the CloudFormation resources and the Lift constructs of a Serverless Framework configuration.
 func (r *reader) readService(root *tree.Value) error {
 	r.file.WarnDuplicates()
@@ -29,6 +25,7 @@ func (r *reader) readService(root *tree.Value) error {
 	}
 	service := serverless.Load(r.file, root, serverless.Inputs{
 		Stage: r.Stage, Params: r.Params, LookupEnv: r.lookupEnv, Region: r.account.Region, AccountID: r.accountID, FlagPrefix: r.FlagPrefix,
+		Import: r.imported,
 	})
 	t := &template{reader: r, inService: true, stackName: service.StackName(), stackParameters: map[string]*tree.Value{}}
 	for _, p := range root.Get("provider", "stackParameters").Items() {
@@ -37,28 +34,33 @@ func (r *reader) readService(root *tree.Value) error {
 	if r.StackName != "" {
 		t.stackName = root.NewString(r.StackName)
 	}
-	err := t.readServiceResources(root)
-	if err == nil {
-		err = t.readConstructs(root)
+	merged, err := mergeResources(root)
+	if err != nil {
+		return cmp.Or(service.Err(), err)
 	}
-	plugins := root.Get("plugins")
-	for _, plugin := range append(plugins.Items(), plugins.Peek("modules").Items()...) {
-		if name := plugin.Text(); queuePlugins.MatchString(name) && !strings.Contains(name, "offline") {
-			plugin.Warnf("the plugin %s is not run, although it may add or change queues", name)
+	t.load(merged)
+	var queueEvents []*tree.Value
+	service.Leniently(func() { queueEvents = t.expandEvents(root) })
+	if err := cmp.Or(t.readResources(merged), t.readConstructs(root), service.Err()); err != nil {
+		return cmp.Or(service.Err(), err)
+	}
+	service.Leniently(func() {
+		for _, event := range queueEvents {
+			tree.Warn(t.readQueueEvent(event), "the queue of an sqs event")
 		}
+		t.link()
+	})
+	warnAboutMisplaced(root, "resources", "custom")
+	if tags := root.Get("provider").Peek("stackTags"); tags != nil {
+		tags.Warnf("ignoring stackTags: queues and topics get only their own Tags")
 	}
-	return cmp.Or(service.Err(), err)
+	return nil
 }
 
-// readServiceResources reads resources, which is a template or a list of templates to merge.
-func (t *template) readServiceResources(root *tree.Value) error {
-	resources := root.Get("resources")
-	fragments := []*tree.Value{resources}
-	if resources.Kind() == tree.List {
-		fragments = resources.Items()
-	}
+// mergeResources returns the template in resources, which may be a list of templates to merge.
+func mergeResources(root *tree.Value) (*tree.Value, error) {
 	var templates, sections []*tree.Value
-	for _, fragment := range fragments {
+	for _, fragment := range oneOrMore(root.Get("resources")) {
 		if !fragment.IsSet() {
 			continue
 		}
@@ -71,7 +73,7 @@ func (t *template) readServiceResources(root *tree.Value) error {
 		if err == nil {
 			templates = append(templates, fragment)
 		} else if err := tree.Skip(err, "these resources"); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	merged := tree.MergeMaps(root.Pos, templates...)
@@ -80,8 +82,7 @@ func (t *template) readServiceResources(root *tree.Value) error {
 	}
 	// Merging the sections in one step keeps the cost linear in the number of fragments.
 	merged.Set(tree.Key{Pos: root.Pos, Name: "Resources"}, tree.MergeMaps(root.Pos, sections...))
-	t.load(merged)
-	return t.readResources(merged)
+	return merged, nil
 }
 
 // readConstructs reads the queue constructs of the Lift plugin, which the framework's own SQS examples use.
@@ -137,5 +138,6 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 			v.Warnf("ignoring %s of construct %s", name, id)
 		}
 	}
+	warnAboutUnread(construct, "construct "+id, "worker", "batchSize", "maxConcurrency", "encryptionKey")
 	return cmp.Or(err, t.redriveTo(q, construct.Pos, dlq.name, maxRetries), t.add(dlq), t.add(q))
 }

@@ -24,6 +24,8 @@ type template struct {
 	stackParameters map[string]*tree.Value
 	// The sections, with their functions evaluated on demand.
 	parameters, mappings, conditions, resources *tree.Value
+	// links read what refers to queues and topics, once all of those are known.
+	links []func()
 }
 
 func (r *reader) readTemplate(root *tree.Value) error {
@@ -36,7 +38,9 @@ func (r *reader) readTemplate(root *tree.Value) error {
 	if err := t.checkParams(root); err != nil {
 		return err
 	}
-	return t.readResources(root)
+	err := t.readResources(root)
+	t.link()
+	return err
 }
 
 var notInStackName = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
@@ -87,98 +91,69 @@ func (t *template) checkParams(root *tree.Value) error {
 	return nil
 }
 
-// readResources reads queues, topics, subscriptions and policies, and warns about other resources that would create queues.
+// readResources reads queues and topics, and leaves subscriptions and policies to [template.link].
 func (t *template) readResources(root *tree.Value) error {
-	t.warnAboutSections(root)
-	if !t.resources.IsSet() {
-		return nil
+	warnAboutMacros(root.Get("Transform"))
+	if globals := root.Get("Globals", "Function"); generatesDestination(globals) {
+		globals.Warnf("skipping Globals: %s", undeclaredDestination)
 	}
-	if err := t.resources.Expect(tree.Map, "Resources"); err != nil {
-		return tree.Skip(err, "all resources")
+	if t.resources.IsSet() && t.resources.Kind() != tree.Map {
+		return tree.Skip(t.resources.Expect(tree.Map, "Resources"), "all resources")
 	}
-	var links []func() error // of the resources that refer to queues and topics
 	for id, resource := range t.resources.Fields() {
-		var err error
-		link := func(what string, read func(tree.Key, *tree.Value) error) {
-			links = append(links, func() error { return tree.Skip(read(id, resource), what+" "+id.Name) })
-		}
-		switch kind := resource.Get("Type"); {
-		case kind.Err() != nil:
-			err = kind.Err()
-		case kind.Text() == queueType:
-			err = t.readQueue(id, resource)
-		case kind.Text() == queueType+"Policy", kind.Text() == "AWS::SQS::QueueInlinePolicy":
-			link("policy", t.readPolicy)
-		case kind.Text() == topicType:
-			err = t.readTopic(id, resource)
-		case kind.Text() == topicType+"Policy", kind.Text() == topicType+"InlinePolicy":
-			link("policy", t.readTopicPolicy)
-		case kind.Text() == subscriptionType:
-			link("subscription", t.readSubscriptionResource)
-		default:
-			t.warnAboutResource(id, resource)
-		}
-		if err := tree.Skip(err, "resource "+id.Name); err != nil {
+		t.expandSAM(id, resource)
+	}
+	for id, resource := range t.resources.Fields() {
+		if err := tree.Skip(t.readResource(id, resource), "resource "+id.Name); err != nil {
 			return err
 		}
 	}
-	for _, link := range links {
-		if err := link(); err != nil {
-			return err
-		}
-	}
+	warnAboutMisplaced(root, "Metadata", "extensions")
 	return nil
 }
 
-func (t *template) warnAboutSections(root *tree.Value) {
-	for key, section := range root.Entries() {
-		if !section.IsDeferred() && section.Peek("Type").Text() == queueType {
-			key.Warnf("skipping queue %s, which is outside Resources: check its indentation", key.Name)
+// readResource passes a resource to the interpreter for its type. Only an invalid queue rejects the file: the other resources often use
+// features that sqsd lacks, or have placeholders for resources that do not exist here.
+func (t *template) readResource(id tree.Key, resource *tree.Value) error {
+	run := func(read func(tree.Key, *tree.Value) error) error {
+		created, err := t.isCreated(resource)
+		if created {
+			if err = read(id, resource); err == nil {
+				warnAboutUnread(resource, id.Name, resourceAttributes...)
+			}
 		}
+		return err
 	}
-	transform := root.Get("Transform")
-	for _, v := range append(transform.Items(), transform) {
-		name := cmp.Or(v.Text(), v.Peek("Name").Text())
-		if name != "" && (!strings.HasPrefix(name, "AWS::") || name == "AWS::Include") {
-			v.Warnf("the macro %s is not run: any queues that it adds are missing", name)
-		}
-	}
-}
-
-// warnAboutResource warns about a resource that is not a queue, if ignoring it makes a difference to queues.
-func (t *template) warnAboutResource(id tree.Key, resource *tree.Value) {
-	var reason string
-	switch kind := resource.Get("Type").Text(); {
-	case kind == "AWS::CloudFormation::Stack", kind == "AWS::Serverless::Application", kind == "AWS::CloudFormation::StackSet",
-		strings.HasSuffix(kind, "::MODULE"):
-		reason = "the queues of a nested stack or module are not created; run sqsd queue apply on its template"
-	case strings.HasPrefix(kind, "AWS::Serverless::") && generatesQueue(resource.Get("Properties")):
-		reason = "the queue that SAM generates for it is not created; declare that queue as a resource"
-	case strings.Contains(strings.ToUpper(kind), "SQS"):
-		reason = "its type is not " + queueType
-	case kind == "" && (!t.inService || resource.Get("Properties", "QueueName") != nil): // a service may override a generated resource
-		reason = "it has no Type; check its indentation"
+	kind := resource.Get("Type")
+	switch kind.Text() {
+	case queueType:
+		return tree.Skip(run(t.readQueue), "queue "+id.Name)
+	case topicType:
+		tree.Warn(run(t.readTopic), "topic "+id.Name)
+	case subscriptionType:
+		t.links = append(t.links, func() { tree.Warn(run(t.readSubscriptionResource), "subscription "+id.Name) })
+	case queueType + "Policy", queueType + "InlinePolicy", topicType + "Policy", topicType + "InlinePolicy":
+		t.links = append(t.links, func() { tree.Warn(run(t.readPolicy), "policy "+id.Name) })
 	default:
-		return
+		if kind.Err() == nil {
+			t.warnAboutResource(id, resource)
+		}
 	}
-	if created, err := t.isCreated(resource); created || err != nil {
-		id.Warnf("skipping resource %s: %s", id.Name, reason)
+	return kind.Err()
+}
+
+func (t *template) link() {
+	for _, read := range t.links {
+		read()
 	}
 }
 
-// generatesQueue reports whether SAM adds a queue for the properties of a function or state machine.
-func generatesQueue(properties *tree.Value) bool {
-	isImplicit := func(target *tree.Value, arn string) bool {
-		return target.Get("Type").Text() == "SQS" && target.Peek(arn) == nil
+// oneOrMore returns the items of a list, or any other value as the only item.
+func oneOrMore(v *tree.Value) []*tree.Value {
+	if v.IsSet() && v.Kind() != tree.List {
+		return []*tree.Value{v}
 	}
-	for _, event := range properties.Get("Events").Fields() {
-		event = event.Get("Properties")
-		if event.Get("SqsSubscription").Text() == "true" || isImplicit(event.Get("DeadLetterConfig"), "Arn") {
-			return true
-		}
-	}
-	destinations := properties.Get("EventInvokeConfig", "DestinationConfig")
-	return isImplicit(destinations.Get("OnSuccess"), "Destination") || isImplicit(destinations.Get("OnFailure"), "Destination")
+	return v.Items()
 }
 
 // isCreated evaluates the condition of a resource.
@@ -215,38 +190,33 @@ func resourceName(at tree.Pos, id string, resource *tree.Value, nameProperty, fi
 	return at.NewString(id + suffix)
 }
 
-var resourceAttributes = []string{
-	"Type", "Properties", "Condition", "DependsOn", "Metadata", "DeletionPolicy", "UpdateReplacePolicy", "CreationPolicy", "UpdatePolicy",
-	"Description", "Version", "Connectors",
+// eachProperty is like [eachField], but warns about the properties without a value instead of visiting them.
+func (t *template) eachProperty(properties *tree.Value, what string, visit func(name string, v *tree.Value) error) error {
+	return eachField(properties, "Properties", func(name string, v *tree.Value) error {
+		if v.IsSet() {
+			return visit(name, v)
+		}
+		if !t.inService { // the framework removes null properties, so that a variable can fall back to null
+			v.Warnf("ignoring %s of %s, which has no value", name, what)
+		}
+		return nil
+	})
 }
 
 func (t *template) readQueue(id tree.Key, resource *tree.Value) error {
-	if created, err := t.isCreated(resource); !created {
-		return err
-	}
 	name := t.queueName(id.Pos, id.Name, resource)
 	if err := name.Expect(tree.Scalar, "QueueName"); err != nil {
-		return tree.Skip(err, "queue "+id.Name)
+		return err
 	}
-	for key := range resource.Entries() {
-		if !slices.Contains(resourceAttributes, key.Name) {
-			key.Warnf("ignoring %s of %s: the settings of a queue belong under Properties", key.Name, id.Name)
-		}
-	}
-	q := newQueue(id.Pos, name.Text())
-	err := eachField(resource.Get("Properties"), "Properties", func(property string, v *tree.Value) error {
-		switch {
-		case !v.IsSet():
-			if !t.inService { // the framework removes null properties, so that a variable can fall back to null
-				v.Warnf("ignoring %s of queue %s, which has no value", property, q.name)
-			}
+	q, what := newQueue(id.Pos, name.Text()), "queue "+name.Text()
+	err := t.eachProperty(resource.Get("Properties"), what, func(property string, v *tree.Value) error {
+		switch property {
+		case "QueueName":
 			return nil
-		case property == "QueueName":
-			return nil
-		case property == "Tags":
-			return tree.Skip(q.setTags(v), "the tags of queue "+q.name)
+		case "Tags":
+			return tree.Skip(readTags(v, what, q.tag), "the tags of "+what)
 		}
-		return tree.Skip(q.set(property, t.integer(v)), property+" of queue "+q.name)
+		return tree.Skip(q.set(property, t.integer(v)), property+" of "+what)
 	})
 	if err != nil {
 		return err
@@ -254,67 +224,28 @@ func (t *template) readQueue(id tree.Key, resource *tree.Value) error {
 	return t.add(q)
 }
 
-// setTags reads a list of {Key: …, Value: …}, or the mapping that SAM's resources use.
-func (q *queue) setTags(tags *tree.Value) error {
+// readTags reads a list of {Key: …, Value: …}, or the mapping that SAM's resources use. It continues after an invalid item.
+func readTags(tags *tree.Value, what string, add func(key, value string) error) (invalid error) {
 	set := func(key string, v *tree.Value) error {
 		if v.IsSet() && v.Kind() != tree.Scalar {
-			return tree.Skip(v.Expect(tree.Scalar, "tag "+key), "tag "+key+" of queue "+q.name)
+			return tree.Skip(v.Expect(tree.Scalar, "tag "+key), "tag "+key+" of "+what)
 		}
-		return q.tag(key, v.Text())
+		return add(key, v.Text())
 	}
 	if tags.Kind() == tree.Map {
+		if tags.Len() == 2 && tags.Peek("Key") != nil && tags.Peek("Value") != nil {
+			tags.Warnf(`%s gets two tags, named Key and Value: write "- Key:" for one tag`, what)
+		}
 		return eachField(tags, "Tags", set)
 	}
 	for _, tag := range tags.Items() {
-		key := tag.Get("Key")
-		if key == nil {
-			return tag.Errorf("a tag needs Key and Value")
+		var err error
+		if key, value := tag.Get("Key"), tag.Get("Value"); key == nil {
+			err = tag.Errorf("a tag needs Key and Value")
+		} else if err = key.Expect(tree.Scalar, "Key"); err == nil {
+			err = set(key.Text(), value)
 		}
-		err := key.Expect(tree.Scalar, "Key")
-		if err == nil {
-			err = set(key.Text(), tag.Get("Value"))
-		}
-		if err := tree.Skip(err, "a tag of queue "+q.name); err != nil {
-			return err
-		}
+		invalid = cmp.Or(invalid, tree.Skip(err, "a tag of "+what))
 	}
-	return tags.Expect(tree.List, "Tags")
-}
-
-// readPolicy attaches a policy resource to its queues. A policy that SQS would reject is skipped: it often has placeholders for resources
-// that do not exist here.
-func (t *template) readPolicy(id tree.Key, resource *tree.Value) error {
-	if created, err := t.isCreated(resource); !created {
-		return err
-	}
-	document := resource.Get("Properties", "PolicyDocument")
-	urls := cmp.Or(resource.Get("Properties", "Queues"), resource.Get("Properties", "Queue"))
-	if !document.IsSet() || !urls.IsSet() {
-		return id.Unresolvedf("it needs Queues and PolicyDocument").Err()
-	}
-	text, err := textOf(document, "PolicyDocument")
-	if err != nil {
-		return err
-	}
-	set := &wire.SetQueueAttributesRequest{Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: text}}}
-	if err := wire.Validate(set); err != nil {
-		return document.Unresolvedf("%s", err.Text).Err()
-	}
-	targets := []*tree.Value{urls}
-	if urls.Kind() == tree.List {
-		targets = urls.Items()
-	}
-	for _, url := range targets {
-		text := url.Text()
-		q := t.byName[text[strings.LastIndexByte(text, '/')+1:]]
-		if q == nil {
-			url.Warnf("skipping a queue of policy %s: %s", id.Name, cmp.Or(url.Reason(), text+" is not the URL of a queue in this file"))
-			continue
-		}
-		if _, replaces := q.request.Attributes.Get(wire.AttrPolicy); replaces {
-			id.Warnf("policy %s replaces an earlier policy of queue %s", id.Name, q.name)
-		}
-		q.request.Attributes = q.request.Attributes.With(wire.AttrPolicy, set.Attributes[0].Value)
-	}
-	return nil
+	return cmp.Or(invalid, tags.Expect(tree.List, "Tags"))
 }

@@ -2,22 +2,17 @@ package queuefile
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
 	"sqsd/wire"
 )
 
-// A template may use features of SNS that sqsd lacks, so an invalid topic or subscription is skipped, and does not reject the file.
-
 const (
 	topicType        = "AWS::SNS::Topic"
 	subscriptionType = "AWS::SNS::Subscription"
 )
-
-func skipAt(at tree.Pos) invalidFunc {
-	return func(format string, args ...any) error { return at.Unresolvedf(format, args...).Err() }
-}
 
 func (t *template) topicName(at tree.Pos, id string, resource *tree.Value) *tree.Value {
 	return resourceName(at, id, resource, "TopicName", wire.AttrFIFOTopic)
@@ -34,111 +29,97 @@ func (t *template) topicAttribute(at tree.Pos, id, attribute string, resource *t
 	return at.Join([]*tree.Value{at.NewString(prefix), t.topicName(at, id, resource)}, "")
 }
 
+// readTopic reads a topic. A property or tag that sqsd would reject skips only itself.
 func (t *template) readTopic(id tree.Key, resource *tree.Value) error {
-	if created, err := t.isCreated(resource); !created {
-		return err
-	}
 	name, attributes, tags := t.topicName(id.Pos, id.Name, resource), settings{}, settings{}
 	if err := name.Expect(tree.Scalar, "TopicName"); err != nil {
 		return err
 	}
-	err := eachField(resource.Get("Properties"), "Properties", func(property string, v *tree.Value) error {
-		switch {
-		case !v.IsSet(), property == "TopicName", property == "Subscription", property == "DeliveryStatusLogging":
-		case property == "Tags":
-			for _, tag := range v.Items() {
-				if key, value := tag.Get("Key"), tag.Get("Value"); key.Kind() == tree.Scalar && value.Kind() == tree.Scalar {
-					tags[key.Text()] = value.Text()
-				} else {
-					tag.Warnf("skipping a tag of topic %s: %s", name.Text(), cmp.Or(value.Reason(), "it needs Key and Value"))
+	topic := ID{Topic: name.Text()}
+	what := topic.String()
+	err := t.eachProperty(resource.Get("Properties"), what, func(property string, v *tree.Value) error {
+		switch property {
+		case "TopicName", "Subscription":
+		case "DeliveryStatusLogging":
+			v.Warnf("skipping %s of %s: sqsd does not log to CloudWatch", property, what)
+		case "Tags":
+			tree.Warn(readTags(v, what, func(key, value string) error {
+				if err := checkTag(wire.Pair{Name: composed(key), Value: composed(value)}); err != nil {
+					v.Warnf("skipping tag %s of %s: %s", key, what, err.Text)
+					return nil
 				}
-			}
-		case v.Err() != nil:
-			return tree.Skip(v.Err(), property+" of topic "+name.Text())
+				return tags.setText(key, v.NewString(value))
+			}), "tags of "+what)
 		default:
-			return attributes.set(property, v)
+			err := attributes.set(property, v)
+			if _, invalid := topic.Canonical(property, attributes[property]); invalid != nil && property != wire.AttrFIFOTopic {
+				err = cmp.Or(err, v.Errorf("%s", invalid.Text))
+			}
+			if tree.Warn(err, property+" of "+what); err != nil {
+				delete(attributes, property)
+			}
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	topic, err := t.addTopic(name.Text(), attributes, tags, skipAt(id.Pos))
-	inline := resource.Get("Properties", "Subscription")
-	for _, s := range inline.Items() {
-		if err == nil {
-			err = tree.Skip(t.readSubscription(s.Pos, topic, s), "a subscription of topic "+name.Text())
-		}
+	if err := t.addTopic(id.Pos, topic.Topic, attributes, tags); err != nil {
+		return err
 	}
-	return cmp.Or(err, tree.Skip(inline.Err(), "the subscriptions of topic "+name.Text()))
-}
-
-// topicOf returns the topic of this file that has an ARN.
-func (t *template) topicOf(at tree.Pos, arn *tree.Value) (*Topic, error) {
-	text := arn.Text()
-	if topic := t.topicsByName[text[strings.LastIndexByte(text, ':')+1:]]; topic != nil {
-		return topic, nil
+	for _, s := range oneOrMore(resource.Get("Properties", "Subscription")) {
+		t.links = append(t.links, func() { tree.Warn(t.readProtocol(s.Pos, name, s), "a subscription of "+what) })
 	}
-	return nil, cmp.Or(arn.Err(), skipAt(at)("%q is not the ARN of a topic in this file", text))
+	return nil
 }
 
 func (t *template) readSubscriptionResource(id tree.Key, resource *tree.Value) error {
-	if created, err := t.isCreated(resource); !created {
-		return err
-	}
-	topic, err := t.topicOf(id.Pos, resource.Get("Properties", "TopicArn"))
-	if err != nil {
-		return err
-	}
-	return t.readSubscription(id.Pos, topic, resource.Get("Properties"))
+	return t.readProtocol(id.Pos, resource.Get("Properties", "TopicArn"), resource.Get("Properties"))
 }
 
-// readSubscription skips the whole subscription if a property is unresolved: without its filter, for example, it would get other messages.
-func (t *template) readSubscription(at tree.Pos, topic *Topic, properties *tree.Value) error {
-	protocol, endpoint, attributes := properties.Get("Protocol"), properties.Get("Endpoint"), settings{}
-	if !strings.EqualFold(protocol.Text(), "sqs") {
-		return cmp.Or(protocol.Err(), skipAt(at)("its protocol is %q, and sqsd delivers only to queues", protocol.Text()))
+// readProtocol reads a subscription if its protocol is sqs.
+func (t *template) readProtocol(at tree.Pos, topic, properties *tree.Value) error {
+	switch protocol := properties.Get("Protocol"); {
+	case !protocol.IsSet():
+		return at.Errorf("it has no Protocol; check its indentation")
+	case !strings.EqualFold(protocol.Text(), "sqs"):
+		return cmp.Or(protocol.Err(), at.Errorf("its protocol is %q, and %s", protocol.Text(), onlyQueues))
 	}
-	_, _, queueName, ok := wire.ParseARN(endpoint.Text())
-	if !ok {
-		return cmp.Or(endpoint.Err(), skipAt(at)("its Endpoint must be the ARN of a queue"))
-	}
-	for key, v := range properties.Fields() {
-		if name := key.Name; v.IsSet() && name != "TopicArn" && name != "Protocol" && name != "Endpoint" && name != "Region" {
-			if err := attributes.set(name, v); err != nil {
-				return err
-			}
-		}
-	}
-	return t.subscribe(topic, queueName, attributes, skipAt(at))
+	_, err := t.readSubscription(at, topic, properties.Get("Endpoint"), properties, "TopicArn", "Protocol", "Endpoint")
+	return err
 }
 
-func (t *template) readTopicPolicy(id tree.Key, resource *tree.Value) error {
-	if created, err := t.isCreated(resource); !created {
-		return err
+// readSubscription takes all properties as attributes, except those that the caller has read. It fails if one is unresolved or unknown:
+// without its filter, for example, the queue would get other messages.
+func (t *template) readSubscription(at tree.Pos, topicARN, queueARN, properties *tree.Value, read ...string) (*Definition, error) {
+	topic, noTopic := t.nameIn(at, wire.TopicKind, topicARN)
+	queue, noQueue := t.nameIn(at, wire.QueueKind, queueARN)
+	if err := cmp.Or(noTopic, noQueue); err != nil {
+		return nil, err
 	}
-	document, arns := resource.Get("Properties", "PolicyDocument"), resource.Get("Properties", "Topics").Items()
-	if one := resource.Get("Properties", "TopicArn"); one.IsSet() {
-		arns = append(arns, one)
+	id, attributes := ID{Topic: topic, Queue: queue}, settings{}
+	if !strings.HasPrefix(queueARN.Text(), "arn:") {
+		return nil, at.Errorf("its endpoint must be the ARN of a queue, as GetAtt returns it, not %q", queueARN.Text())
 	}
-	if !document.IsSet() || len(arns) == 0 {
-		return skipAt(id.Pos)("it needs Topics and PolicyDocument")
-	}
-	text, err := textOf(document, "PolicyDocument")
+	err := t.eachProperty(properties, "the "+id.String(), func(name string, v *tree.Value) error {
+		switch {
+		case name == "Region", slices.Contains(read, name):
+		case name == "ReplayPolicy", name == "SubscriptionRoleArn":
+			v.Warnf("skipping %s of the %s: sqsd does not support this feature", name, id)
+		default:
+			return attributes.set(name, v)
+		}
+		return nil
+	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := wire.Validate(&wire.SetTopicAttributesRequest{Attribute: wire.Pair{Name: wire.AttrPolicy, Value: text}}); err != nil {
-		return skipAt(id.Pos)("%s", err.Text)
+	s, err := t.subscribe(at, id, attributes)
+	if err != nil {
+		return nil, err
 	}
-	for _, arn := range arns {
-		topic, err := t.topicOf(arn.Pos, arn)
-		if err == nil {
-			topic.Attributes = topic.Attributes.With(wire.AttrPolicy, text)
-		}
-		if err := tree.Skip(err, "a topic of policy "+id.Name); err != nil {
-			return err
-		}
+	for _, name := range s.Targets() {
+		tree.Warn(t.refer(at, wire.Queue(name)), "queue "+name)
 	}
-	return nil
+	return s, t.refer(at, wire.Topic(topic))
 }

@@ -8,12 +8,6 @@ import (
 	"sqsd/wire"
 )
 
-// Topic is a validated topic with its subscriptions.
-type Topic struct {
-	*wire.CreateTopicRequest
-	Subscriptions []*wire.SubscribeRequest
-}
-
 // settings are the attributes or tags of a topic or subscription, as an interpreter collects them.
 type settings map[string]string
 
@@ -35,63 +29,73 @@ func (s settings) setText(name string, v *tree.Value) (err error) {
 	return err
 }
 
-// invalidFunc reports a setting that SNS would reject: as an error in a list, and as a value to skip in a template.
-type invalidFunc func(format string, args ...any) error
-
-// addTopic validates a topic and adds it to the result.
-func (r *reader) addTopic(name string, attributes, tags settings, invalid invalidFunc) (*Topic, error) {
-	if wire.IsFIFO(name) {
-		attributes[wire.AttrFIFOTopic] = "true"
+// setWithUnits sets an attribute of a topic in a list, where a size may have a unit.
+func (s settings) setWithUnits(name string, v *tree.Value) error {
+	if bytes, err := wire.ParseSize(v.Text()); err == nil && name == wire.AttrMaximumMessageSize {
+		v = v.NewBare(strconv.FormatInt(bytes, 10))
 	}
-	t := &Topic{CreateTopicRequest: &wire.CreateTopicRequest{Name: name, Attributes: pairsOf(attributes), Tags: pairsOf(tags)}}
-	switch err := wire.Validate(t.CreateTopicRequest); {
-	case err != nil:
-		return nil, invalid("topic %q: %s", name, err.Text)
-	case r.topicsByName[name] != nil:
-		return nil, invalid("topic %s is already declared", name)
-	case len(r.topics) == maxQueues:
-		return nil, invalid("the file declares more than %d topics", maxQueues)
-	}
-	r.topics, r.topicsByName[name] = append(r.topics, t), t
-	return t, nil
+	return s.set(name, v)
 }
 
-// subscribe validates a subscription and adds it to its topic.
-func (r *reader) subscribe(t *Topic, queueName string, attributes settings, invalid invalidFunc) error {
-	if policy, given := attributes[wire.AttrRedrivePolicy]; given {
-		attributes[wire.AttrRedrivePolicy] = arnPrefix.ReplaceAllLiteralString(policy, r.arn(""))
-	}
-	s := &wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: t.Name}, Protocol: "sqs", Endpoint: r.arn(queueName)}
-	s.Attributes, r.usesAccount = pairsOf(attributes), true
-	err := wire.Validate(s)
-	if err == nil {
-		effective := wire.SubscriptionChange{Attributes: wire.SetAttributes(nil, s.Attributes...), NestedFilter: s.NestedFilter}
-		err = wire.CheckSubscription(t.Name, s.Endpoint, effective)
-	}
-	switch {
-	case err != nil:
-		return invalid("subscription of %q to topic %s: %s", queueName, t.Name, err.Text)
-	case len(t.Subscriptions) == wire.MaxSubscriptions:
-		return invalid("topic %s has more than %d subscriptions", t.Name, wire.MaxSubscriptions)
-	}
-	for _, other := range t.Subscriptions {
-		if other.Endpoint == s.Endpoint {
-			return invalid("queue %s already subscribes to topic %s", queueName, t.Name)
+// addTopic validates a topic and adds it to the result.
+func (r *reader) addTopic(at tree.Pos, name string, attributes, tags settings) error {
+	if wire.IsFIFO(name) {
+		if attributes[wire.AttrFIFOTopic] == "false" {
+			at.Warnf("ignoring FifoTopic: false, because the suffix .fifo makes %s a FIFO topic", name)
 		}
+		attributes[wire.AttrFIFOTopic] = "true"
 	}
-	t.Subscriptions = append(t.Subscriptions, s)
+	id, request := ID{Topic: name}, &wire.CreateTopicRequest{Name: name, Attributes: pairsOf(attributes)}
+	for _, tag := range pairsOf(tags) {
+		request.Tags = request.Tags.With(composed(tag.Name), composed(tag.Value))
+	}
+	switch err := wire.Validate(request); {
+	case r.defined[id] != nil:
+		return at.Errorf("topic %s is already declared", name)
+	case err != nil:
+		r.defined[id] = nil
+		return at.Errorf("topic %q: %s", name, err.Text)
+	case len(r.topics) == maxQueues:
+		return at.Errorf("the file declares more than %d topics", maxQueues)
+	}
+	r.defined[id] = &Definition{ID: id, Attributes: request.Attributes, Tags: request.Tags}
+	r.topics = append(r.topics, r.defined[id])
 	return nil
 }
 
+// subscribe validates a subscription and adds it to the result.
+func (r *reader) subscribe(at tree.Pos, id ID, attributes settings) (*Definition, error) {
+	if policy, given := attributes[wire.AttrRedrivePolicy]; given {
+		attributes[wire.AttrRedrivePolicy] = arnPrefix.ReplaceAllLiteralString(policy, r.arn(""))
+	}
+	s := &Definition{ID: id, Attributes: pairsOf(attributes)}
+	request, err := s.SubscribeRequest(r.account)
+	switch {
+	case err != nil:
+		return nil, at.Errorf("subscription of %q to topic %s: %s", id.Queue, id.Topic, err.Text)
+	case r.subscribers[id.Topic] == wire.MaxSubscriptions:
+		return nil, at.Errorf("topic %s has more than %d subscriptions", id.Topic, wire.MaxSubscriptions)
+	case r.defined[id] != nil:
+		return nil, at.Errorf("queue %s already subscribes to topic %s", id.Queue, id.Topic)
+	}
+	s.Attributes = request.Attributes
+	r.subscribers[id.Topic]++
+	r.subscriptions, r.defined[id], r.usesAccount = append(r.subscriptions, s), s, true
+	return s, nil
+}
+
+// grant lets a topic send to a queue.
+func (r *reader) grant(topic, queue string) { r.grants[queue] = append(r.grants[queue], topic) }
+
 // readListTopic reads a topic in a queue list. It returns the queues that the topic names.
-func (r *reader) readListTopic(item *tree.Value) (named []*queue, err error) {
+func (r *reader) readListTopic(item *tree.Value) (named []tree.Key, err error) {
 	attributes, tags := settings{}, settings{}
 	for key, v := range item.Fields() {
 		switch key.Name {
 		case "topic":
 			err = v.Expect(tree.Scalar, key.Name)
 		case "attributes":
-			err = eachField(v, key.Name, attributes.set)
+			err = eachField(v, key.Name, attributes.setWithUnits)
 		case "tags":
 			err = eachField(v, key.Name, tags.setText)
 		case "subscriptions":
@@ -105,44 +109,51 @@ func (r *reader) readListTopic(item *tree.Value) (named []*queue, err error) {
 			return nil, err
 		}
 	}
-	t, err := r.addTopic(item.Get("topic").Text(), attributes, tags, item.Errorf)
-	if err != nil {
+	topic := item.Get("topic").Text()
+	if err := r.addTopic(item.Pos, topic, attributes, tags); err != nil {
 		return nil, err
 	}
-	for _, s := range item.Get("subscriptions").Items() {
-		name, dead := cmp.Or(s.Text(), s.Get("queue").Text()), s.Get("deadLetters").Text()
-		if err := r.readListSubscription(t, s, name, dead); err != nil {
+	for _, entry := range item.Get("subscriptions").Items() {
+		s, granted, err := r.readListSubscription(topic, entry)
+		if err != nil {
 			return nil, err
 		}
-		if named = append(named, newQueue(s.Pos, name)); dead != "" {
-			named = append(named, newQueue(s.Pos, dead))
+		for _, name := range s.Targets() {
+			if named = append(named, tree.Key{Pos: entry.Pos, Name: name}); granted {
+				r.grant(topic, name)
+			}
 		}
 	}
 	return named, nil
 }
 
-func (r *reader) readListSubscription(t *Topic, item *tree.Value, queueName, deadLetters string) (err error) {
-	attributes := settings{}
+func (r *reader) readListSubscription(topic string, item *tree.Value) (s *Definition, granted bool, err error) {
+	queueName, deadLetters := cmp.Or(item.Text(), item.Get("queue").Text()), item.Get("deadLetters").Text()
+	attributes, granted := settings{}, true
 	for key, v := range item.Fields() {
 		switch key.Name {
 		case "queue", "deadLetters":
 			err = v.Expect(tree.Scalar, key.Name)
 		case "attributes":
 			err = eachField(v, key.Name, attributes.set)
+		case "grant":
+			granted, err = boolOf(v, key.Name)
+			err = cmp.Or(err, v.Expect(tree.Scalar, key.Name))
 		default:
-			err = key.Errorf("unknown key %q of a subscription: use queue, attributes or deadLetters", key.Name)
+			err = key.Errorf("unknown key %q of a subscription: use queue, attributes, deadLetters or grant", key.Name)
 		}
 		if err != nil {
-			return err
+			return nil, false, err
 		}
 	}
 	switch _, hasPolicy := attributes[wire.AttrRedrivePolicy]; {
 	case !wire.IsQueueName(queueName) || deadLetters != "" && !wire.IsQueueName(deadLetters):
-		return item.Errorf(`a subscription needs valid queue names, as in "queue: jobs"`)
+		return nil, false, item.Errorf(`a subscription needs valid queue names, as in "queue: jobs"`)
 	case deadLetters != "" && hasPolicy:
-		return item.Errorf("deadLetters conflicts with the RedrivePolicy attribute: remove one of them")
+		return nil, false, item.Errorf("deadLetters conflicts with the RedrivePolicy attribute: remove one of them")
 	case deadLetters != "":
 		attributes[wire.AttrRedrivePolicy] = `{"deadLetterTargetArn":"` + r.arn(deadLetters) + `"}`
 	}
-	return r.subscribe(t, queueName, attributes, item.Errorf)
+	s, err = r.subscribe(item.Pos, ID{Topic: topic, Queue: queueName}, attributes)
+	return s, granted, err
 }

@@ -7,20 +7,26 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/cmd/sqsd/internal/queuefile/provision"
 	"sqsd/node/fanout"
 	"sqsd/node/iam"
 	"sqsd/wire"
 )
 
-// queueFileLoader creates the missing queues and topics from the queue file. It leaves existing ones unchanged, because they may have been
+// queueFileLoader creates the missing queues and topics from the queue file. It only adds grants to existing ones, which may have been
 // changed on purpose. All nodes of a cluster may run it concurrently.
 type queueFileLoader struct {
 	file    *queuefile.File
 	backend wire.Backend
 	logger  *slog.Logger
+	rules   delivery.Rules
+
 	// waiting is set once the wait has been logged.
-	waiting bool
+	waiting         bool
+	newQueues       map[string]bool
+	subscriptionIDs map[string]map[string]string // by topic and queue
 }
 
 const (
@@ -66,6 +72,7 @@ func warnOfPolicy(logger *slog.Logger, account iam.Account, r wire.Resource, att
 // makeQueues makes the queues of --queues before clients are served, unless that takes long. It goes on until ctx ends.
 func (v *Server) makeQueues(ctx context.Context) {
 	v.queues.backend, v.queues.logger = &fanout.Backend{Next: v.daemon.Host}, v.logger
+	v.queues.rules = v.authorizer.DeliveryRules(v.cfg.MaxQueueBytes)
 	made := make(chan struct{})
 	go func() {
 		v.queues.makeAll(ctx)
@@ -77,88 +84,52 @@ func (v *Server) makeQueues(ctx context.Context) {
 	}
 }
 
-// makeAll returns when all queues are there, or ctx has ended.
+// makeAll returns when everything in the file exists, or ctx has ended.
 func (f *queueFileLoader) makeAll(ctx context.Context) {
-	missing := 0
-	for _, q := range f.file.Queues {
-		f.retry(ctx, slog.String("queue", q.QueueName), func() *wire.Error {
-			isNew, err := f.ensure(ctx, q)
-			if isNew {
-				missing++
-			}
-			return err
-		})
-	}
-	if missing > 0 {
-		f.logger.Info("created missing queues from the queue file", "queues", missing)
-	}
-	for _, t := range f.file.Topics {
-		f.declare(ctx, new(*t.CreateTopicRequest))
-		for _, s := range t.Subscriptions {
-			f.declare(ctx, new(*s))
-		}
+	f.subscriptionIDs, f.newQueues = map[string]map[string]string{}, map[string]bool{}
+	err := provision.Apply(ctx, f.file, f, f, provision.Options{KeepExisting: true, Rules: f.rules})
+	if err == nil && len(f.newQueues) > 0 {
+		f.logger.Info("created missing queues from the queue file", "queues", len(f.newQueues))
 	}
 }
 
-// retry calls attempt until it succeeds or ctx ends.
-func (f *queueFileLoader) retry(ctx context.Context, what slog.Attr, attempt func() *wire.Error) {
-	for ctx.Err() == nil {
-		err := attempt()
-		if err == nil {
-			return
-		}
-		if !f.waiting {
-			f.waiting = true
-			f.logger.Info("cannot create the queues from the queue file yet; retrying", what, "reason", err)
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(againAfter):
-		}
+// about returns a logger that names a queue, a topic, or both for a subscription.
+func (f *queueFileLoader) about(id queuefile.ID) *slog.Logger {
+	logger := f.logger
+	if id.Topic != "" {
+		logger = logger.With("topic", id.Topic)
+	}
+	if id.Queue != "" {
+		logger = logger.With("queue", id.Queue)
+	}
+	return logger
+}
+
+// Created implements [provision.Reporter], as do the methods below.
+func (f *queueFileLoader) Created(id queuefile.ID) {
+	if id.IsQueue() {
+		f.newQueues[id.Queue] = true
 	}
 }
 
-// declare creates a topic or subscription. The request is idempotent, and fails if an existing one differs.
-func (f *queueFileLoader) declare(ctx context.Context, req wire.Request) {
-	topic := slog.String("topic", req.Resource().Name)
-	f.retry(ctx, topic, func() *wire.Error {
-		_, err := f.backend.Do(ctx, req)
-		if err != nil && err.Code.SenderFault() {
-			f.logger.Warn("cannot apply a topic from the queue file: if it differs, run sqsd queue apply", topic, "error", err.Text)
-			return nil
-		}
-		return err
-	})
+func (f *queueFileLoader) Differs(d provision.Difference) {
+	f.about(d.Of).Warn("a setting differs from the queue file and is left unchanged: run sqsd queue apply to update it",
+		"setting", d.What(), "actual", d.Is, "wanted", d.Wanted)
 }
 
-// ensure creates a queue, or compares an existing one with the file. It returns only transient errors.
-func (f *queueFileLoader) ensure(ctx context.Context, q *wire.CreateQueueRequest) (isNew bool, _ *wire.Error) {
-	ref := wire.QueueRef{QueueURL: q.QueueName, Name: q.QueueName}
-	resp, err := f.backend.Do(ctx, &wire.GetQueueAttributesRequest{QueueRef: ref})
-	if err != nil && err.Code == wire.QueueDoesNotExist {
-		create := *q
-		_, err = f.backend.Do(ctx, &create)
-		isNew = err == nil
-	} else if err == nil {
-		var tags wire.Response
-		if tags, err = f.backend.Do(ctx, &wire.ListQueueTagsRequest{QueueRef: ref}); err == nil {
-			f.compare(q, resp.(*wire.GetQueueAttributesResponse).Attributes, tags.(*wire.ListQueueTagsResponse).Tags)
-		}
+func (f *queueFileLoader) Granted(queue string, topics []string) {
+	if !f.newQueues[queue] {
+		f.logger.Info("allowed the queue file's topics to send to an existing queue", "queue", queue, "topics", topics)
 	}
-	if err == nil {
-		return isNew, nil
-	}
-	switch err.Code {
-	case wire.ServiceUnavailable, wire.QueueDeletedRecently, wire.QueueDoesNotExist, wire.QueueNameExists: // another node may be at it
-		return false, err
-	}
-	f.logger.Error("cannot create a queue from the queue file", "queue", q.QueueName, "error", err.Text)
-	return false, nil
 }
 
-func (f *queueFileLoader) compare(q *wire.CreateQueueRequest, attributes, tags wire.Pairs) {
-	for _, d := range queuefile.Compare(q, attributes, tags) {
-		f.logger.Warn("queue differs from the queue file and is left unchanged: run sqsd queue apply to update it",
-			"queue", d.Queue, "setting", d.What(), "actual", d.Is, "wanted", d.Wanted)
+func (f *queueFileLoader) Warn(text string) { f.logger.Warn("queue file warning", "reason", text) }
+
+func (f *queueFileLoader) Failed(d *queuefile.Definition, err error) error {
+	level := slog.LevelWarn // a cluster has no topics until its format is upgraded
+	if d.IsQueue() {
+		level = slog.LevelError
 	}
+	f.about(d.ID).Log(context.Background(), level, "cannot apply an entry of the queue file", "error", err)
+	return nil
 }

@@ -17,6 +17,8 @@ type Inputs struct {
 	LookupEnv func(name string) (string, bool)
 	Region    string
 	AccountID func() string
+	// Import returns the value of a variable whose source is not available, or an unresolved value with the reason.
+	Import func(at tree.Pos, name, reason string) *tree.Value
 	// FlagPrefix precedes "stage" and "param" in the flags that warnings suggest.
 	FlagPrefix string
 }
@@ -25,11 +27,12 @@ type Inputs struct {
 type Service struct {
 	Root *tree.Value
 
-	in    Inputs
-	file  *tree.File
-	stage *tree.Value
-	files map[string]*tree.Value // by the path in file()
-	err   error
+	in      Inputs
+	file    *tree.File
+	stage   *tree.Value
+	files   map[string]*tree.Value // by the path in file()
+	err     error
+	lenient bool
 }
 
 const defaultStage = "dev"
@@ -47,6 +50,13 @@ func Load(file *tree.File, root *tree.Value, in Inputs) *Service {
 
 // Err returns the first error in an included file that has been needed so far.
 func (s *Service) Err() error { return s.err }
+
+// Leniently calls read. An invalid file that read includes is an unresolved value, and does not count for [Service.Err].
+func (s *Service) Leniently(read func()) {
+	s.lenient = true
+	read()
+	s.lenient = false
+}
 
 // StackName returns the name of the service's CloudFormation stack.
 func (s *Service) StackName() *tree.Value {
@@ -102,7 +112,7 @@ func (s *Service) lookup(at tree.Pos, ref reference) *tree.Value {
 		}
 		return at.Unresolvedf("strToBool takes true, false, 1 or 0, not %q", ref.argument)
 	}
-	return at.Unresolvedf("${%s:%s} needs AWS or a plugin", ref.source, ref.address)
+	return s.in.Import(at, ref.source+":"+ref.address, "the source "+ref.source+" needs AWS or a plugin")
 }
 
 // descend follows an address of keys and list indexes, separated by dots.
@@ -174,7 +184,10 @@ func (s *Service) include(at tree.Pos, path string) *tree.Value {
 	} else {
 		v = at.Unresolvedf("%s %v", path, err)
 		if !errors.Is(err, tree.ErrNotIncluded) {
-			s.err = cmp.Or(s.err, err)
+			v = at.Unresolvedf("%v", err)
+			if !s.lenient {
+				s.err = cmp.Or(s.err, err)
+			}
 		}
 	}
 	s.files[path] = v

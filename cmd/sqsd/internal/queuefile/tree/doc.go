@@ -7,6 +7,7 @@
 // takes bounded time and memory without any accounting of its own.
 //
 //	value.go   values and their accessors
+//	unread.go  finds the entries that no interpreter has read
 //	pos.go     positions, errors and warnings
 //	budget.go  the limits
 //	loader.go  reads the queue file, and decides which files it may include

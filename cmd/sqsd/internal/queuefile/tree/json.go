@@ -94,7 +94,10 @@ func (v *Value) JSON() (string, error) {
 		return "", err
 	}
 	encoded, err := json.Marshal(plain, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
-	return string(encoded), err
+	if err != nil {
+		return "", v.Errorf("%v", err)
+	}
+	return string(encoded), nil
 }
 
 func (v *Value) plain() (_ any, err error) {

@@ -46,8 +46,15 @@ func Skip(err error, what string) error {
 	if !ok || !e.unresolved {
 		return err
 	}
-	e.at.Warnf("skipping %s: %s", what, e.text)
+	Warn(err, what)
 	return nil
+}
+
+// Warn records a warning that what is skipped because of err, which is nil or an [Error].
+func Warn(err error, what string) {
+	if e, ok := errors.AsType[*Error](err); ok {
+		e.at.Warnf("skipping %s: %s", what, e.text)
+	}
 }
 
 // maxQuoted is the number of bytes of one string that a message shows.

@@ -32,13 +32,14 @@ func (k Kind) String() string {
 // Value is a node of the tree. Its methods accept nil, and compute a deferred value first. Aliases and references share values.
 type Value struct {
 	Pos
-	kind    Kind
-	bare    bool   // a scalar that was written without quotes
-	text    string // a scalar's text, the reason why a value is unresolved, or the YAML tag that a mapping stands for
-	entries []entry
-	index   map[string]int // by key; only in large mappings
-	compute func() *Value
-	result  *Value
+	kind     Kind
+	bare     bool   // a scalar that was written without quotes
+	searched bool   // a mapping in which a key has been looked up
+	text     string // a scalar's text, the reason why a value is unresolved, or the YAML tag that a mapping stands for
+	entries  []entry
+	index    map[string]int // by key; only in large mappings
+	compute  func() *Value
+	result   *Value
 }
 
 // Key is the key of a mapping's entry.
@@ -50,6 +51,7 @@ type Key struct {
 type entry struct {
 	Key
 	value *Value
+	read  bool // see [Value.Walk]
 }
 
 func (p Pos) newValue(kind Kind, text string) *Value {
@@ -189,7 +191,9 @@ func (v *Value) Get(path ...string) *Value {
 // Peek returns the value of a key without computing that value.
 func (v *Value) Peek(name string) *Value {
 	if v = v.Resolve(); v.Kind() == Map {
+		v.searched = true
 		if i := v.find(name); i >= 0 {
+			v.entries[i].read = true
 			return v.entries[i].value
 		}
 	}
@@ -213,10 +217,10 @@ const maxUnindexed = 16
 func (v *Value) Set(key Key, value *Value) {
 	key.chargeNode()
 	if i := v.find(key.Name); i >= 0 {
-		v.entries[i] = entry{key, value}
+		v.entries[i] = entry{Key: key, value: value}
 		return
 	}
-	v.entries = append(v.entries, entry{key, value})
+	v.entries = append(v.entries, entry{Key: key, value: value})
 	if v.index == nil && len(v.entries) > maxUnindexed {
 		v.index = make(map[string]int, cap(v.entries))
 	}
@@ -267,6 +271,9 @@ func (v *Value) Fields() iter.Seq2[Key, *Value] {
 	return func(yield func(Key, *Value) bool) {
 		if v.Kind() != Map {
 			return
+		}
+		for i := range v.Len() {
+			v.Resolve().entries[i].read = true
 		}
 		for key, value := range v.Entries() {
 			if value = value.Resolve(); value != nil && !yield(key, value) {

@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
+)
+
+func TestApplyPredictsRefusals(t *testing.T) {
+	s := startFileServer(t)
+	const subscribed = "- {topic: orders, subscriptions: [{queue: mail, deadLetters: failed}]}"
+	if _, warnings := s.apply(t, subscribed); warnings != "" {
+		t.Errorf("a working subscription causes %s", warnings)
+	}
+	for file, want := range map[string]string{
+		"- {name: mail, attributes: {MaximumMessageSize: 1KiB}}":                      "topic orders: queue mail refuses messages above",
+		"- {name: failed, attributes: {Policy: ''}}":                                  "topic orders: dead-letter queue failed has no policy",
+		"- {topic: news, subscriptions: [{queue: mail, grant: false}]}":               "topic news: queue mail has no policy",
+		"[{name: q, tags: {'sqsd:max-bytes': 1MiB}}, {topic: t, subscriptions: [q]}]": "topic t: queue q drops copies once",
+
+		"Resources: {T: {Type: AWS::SNS::Topic, Properties: {Subscription: [{Protocol: sqs, Endpoint: '" +
+			localQueue + "mail'}]}}}": "topic T: queue mail has no policy",
+	} {
+		if _, warnings := s.apply(t, file, "--dry-run"); !strings.Contains(warnings, want) {
+			t.Errorf("%s: got %q, want %q", file, warnings, want)
+		}
+	}
+}
+
+func TestStacksApplyInEitherOrder(t *testing.T) {
+	const (
+		owner    = "- {topic: orders, attributes: {DisplayName: Orders}}"
+		consumer = "Resources: {Mail: {Type: AWS::SQS::Queue}, Link: {Type: AWS::SNS::Subscription, Properties: " +
+			"{TopicArn: !ImportValue 'shop:orders', Protocol: sqs, Endpoint: !GetAtt Mail.Arn}}}"
+	)
+	s := startFileServer(t)
+	for _, files := range [][]string{{owner, consumer}, {consumer, owner}} {
+		s.build(nil)
+		for _, file := range files {
+			s.apply(t, file, "--import-value", "shop:orders="+localTopic+"orders")
+		}
+		if state := s.state(); state["topic orders"]["DisplayName"] != "Orders" || state[stateKey("orders", "Mail")] == nil {
+			t.Errorf("got %v", state)
+		}
+	}
+}
+
+func TestSNSEndpointPrecedence(t *testing.T) {
+	general := startFileServer(t).endpoint
+	for _, c := range []struct{ flag, sqs, sns, want string }{
+		{"", "", "", general},
+		{"", "http://127.0.0.1:1", "", "http://127.0.0.1:1"},
+		{"", "http://127.0.0.1:1", "http://127.0.0.1:2", "http://127.0.0.1:2"},
+		{"127.0.0.1:3", "http://127.0.0.1:1", "http://127.0.0.1:2", "http://127.0.0.1:3"},
+	} {
+		t.Setenv("AWS_ENDPOINT_URL_SQS", c.sqs)
+		t.Setenv("AWS_ENDPOINT_URL_SNS", c.sns)
+		s := &session{target: target{endpoint: c.flag}}
+		if err := s.open(t.Context()); err != nil || s.snsEndpoint != c.want { // open sends no request
+			t.Errorf("%+v: got %s, %v", c, s.snsEndpoint, err)
+		}
+	}
+	if got := snsEndpointBeside("https://sqs.eu-west-1.amazonaws.com"); got != "https://sns.eu-west-1.amazonaws.com" {
+		t.Errorf("got %s for AWS", got)
+	}
+}
+
+func TestForeignSubscriptionsAreExplained(t *testing.T) {
+	for _, c := range []struct{ protocol, endpoint, arn, want string }{
+		{"sqs", localQueue + "q", localTopic + "t:1", ""},
+		{"sqs", localQueue + "q", "PendingConfirmation", "is not confirmed"},
+		{"sqs", "arn:aws:sqs:us-east-1:111111111111:q", localTopic + "t:1", "another account"},
+		{"https", "https://user:secret@example.org/token", localTopic + "t:1", "https://example.org has the protocol https"},
+	} {
+		got := whyForeign(localTopic+"t", snstypes.Subscription{Protocol: &c.protocol, Endpoint: &c.endpoint, SubscriptionArn: &c.arn})
+		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package queuefile
+
+import (
+	"slices"
+
+	"sqsd/node/iam"
+	"sqsd/wire"
+)
+
+// ID names a queue, a topic or, with both fields set, the queue's subscription to the topic.
+type ID struct{ Topic, Queue string }
+
+func idOf(r wire.Resource) ID {
+	if r.Kind == wire.TopicKind {
+		return ID{Topic: r.Name}
+	}
+	return ID{Queue: r.Name}
+}
+
+// IsQueue reports whether id names a queue.
+func (id ID) IsQueue() bool { return id.Topic == "" }
+
+// IsTopic reports whether id names a topic.
+func (id ID) IsTopic() bool { return id.Queue == "" }
+
+// Resource returns the queue or topic that requests for id address.
+func (id ID) Resource() wire.Resource {
+	if id.IsQueue() {
+		return wire.Queue(id.Queue)
+	}
+	return wire.Topic(id.Topic)
+}
+
+func (id ID) String() string {
+	if id.IsQueue() || id.IsTopic() {
+		return id.Resource().String()
+	}
+	return "subscription of " + id.Queue + " to " + id.Topic
+}
+
+// Canonical returns an attribute's value as sqsd would store it, or the reason why sqsd would reject it.
+func (id ID) Canonical(name, value string) (string, *wire.Error) {
+	var err *wire.Error
+	one := wire.Pairs{{Name: name, Value: value}}
+	switch {
+	case id.IsQueue():
+		err = wire.ValidateContent(&wire.SetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: id.Queue}, Attributes: one})
+	case id.IsTopic():
+		set := &wire.SetTopicAttributesRequest{TopicRef: wire.TopicRef{Name: id.Topic}, Attribute: one[0]}
+		err = wire.ValidateContent(set)
+		one[0] = set.Attribute
+	default:
+		err = wire.ValidateContent(&wire.SetSubscriptionAttributesRequest{SubscriptionChange: wire.SubscriptionChange{Attributes: one}})
+	}
+	return one[0].Value, err
+}
+
+func checkTag(tag wire.Pair) *wire.Error {
+	return wire.Validate(&wire.TagQueueRequest{Tags: wire.Pairs{tag}})
+}
+
+// Definition holds the settings of a queue, topic or subscription, in a file or on a server.
+type Definition struct {
+	ID
+	Attributes, Tags wire.Pairs
+	// External is set for a queue or topic of another stack, which a template only refers to.
+	External bool
+}
+
+// Get returns the value of an attribute, or "".
+func (d *Definition) Get(name string) string {
+	value, _ := d.Attributes.Get(name)
+	return value
+}
+
+// DeadLetterQueue returns the name of a queue's or subscription's dead-letter queue, or "".
+func (d *Definition) DeadLetterQueue() string { return lastPart(wire.DeadLetterARN(d.Attributes)) }
+
+// Targets returns the queues to which a subscription sends.
+func (d *Definition) Targets() []string {
+	if dead := d.DeadLetterQueue(); dead != "" {
+		return []string{d.Queue, dead}
+	}
+	return []string{d.Queue}
+}
+
+// AllowsSource reports whether the queue with an ARN may choose d as its dead-letter queue.
+func (d *Definition) AllowsSource(arn string) bool {
+	policy, _ := wire.ParseRedriveAllowPolicy(d.Get(wire.AttrRedriveAllowPolicy)) // the attribute has been validated
+	return policy.Allows(arn)
+}
+
+// SubscribeRequest validates a subscription and returns the request that creates it.
+func (d *Definition) SubscribeRequest(account iam.Account) (*wire.SubscribeRequest, *wire.Error) {
+	s := &wire.SubscribeRequest{Protocol: "sqs", Endpoint: wire.QueueARN(account.Region, account.ID, d.Queue)}
+	s.Name, s.Attributes = d.Topic, slices.Clone(d.Attributes)
+	if err := wire.Validate(s); err != nil {
+		return nil, err
+	}
+	effective := wire.SubscriptionChange{Attributes: wire.SetAttributes(nil, s.Attributes...), NestedFilter: s.NestedFilter}
+	return s, wire.CheckSubscription(d.Topic, s.Endpoint, effective)
+}

@@ -1,0 +1,50 @@
+package queuefile
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+
+	"sqsd/cmd/sqsd/internal/queuefile/tree"
+)
+
+// Imports holds the values that a file takes from AWS, such as the exports of other stacks, by name. It is a repeatable flag.
+type Imports map[string]string
+
+var importStart = regexp.MustCompile(`(?:^|[,\s]+)([\w.:/~-]+)=`)
+
+// Set is like [Params.Set]. A name may also contain colons and slashes.
+func (i *Imports) Set(text string) error { return (*Params)(i).add(importStart, text) }
+
+// imported returns the value that the options give for a name. why explains that the file alone does not determine it.
+func (r *reader) imported(at tree.Pos, name, why string) *tree.Value {
+	if text, ok := r.Imports[name]; ok {
+		r.usedImports[name] = true
+		return at.NewString(text)
+	}
+	return at.Unresolvedf("%s: pass --%simport-value %s=VALUE", why, r.FlagPrefix, name)
+}
+
+var dynamicReference = regexp.MustCompile(`\{\{resolve:(.*?)(?:\}\}|$)`)
+
+// resolveDynamic replaces the dynamic references in a string. Any other value is returned unchanged.
+func (r *reader) resolveDynamic(v *tree.Value) *tree.Value {
+	var parts []*tree.Value
+	text, end := v.Text(), 0
+	for _, m := range dynamicReference.FindAllStringSubmatchIndex(text, -1) {
+		parts = append(parts, v.NewString(text[end:m[0]]), r.imported(v.Pos, text[m[2]:m[3]], "a dynamic reference is stored in AWS"))
+		end = m[1]
+	}
+	if parts == nil {
+		return v
+	}
+	return v.Join(append(parts, v.NewString(text[end:])), "")
+}
+
+func (r *reader) warnAboutUnusedImports() {
+	for _, name := range slices.Sorted(maps.Keys(r.Imports)) {
+		if !r.usedImports[name] {
+			r.file.At(1).Warnf("ignoring --%simport-value %s: no queue, topic or subscription imports that name", r.FlagPrefix, name)
+		}
+	}
+}

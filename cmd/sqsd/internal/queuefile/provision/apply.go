@@ -1,0 +1,184 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/wire"
+)
+
+// Server reads and writes queues, topics and subscriptions.
+type Server interface {
+	// Get returns nil if there is no such thing.
+	Get(ctx context.Context, id queuefile.ID, withTags bool) (*queuefile.Definition, error)
+	Create(ctx context.Context, d *queuefile.Definition) error
+	// Update sets attributes and tags: those of a queue at once, and the others in order.
+	Update(ctx context.Context, change *queuefile.Definition) error
+}
+
+// Reporter tells the user what [Apply] does, or would do.
+type Reporter interface {
+	Created(id queuefile.ID)
+	Differs(d Difference)
+	Granted(queue string, topics []string)
+	Warn(text string)
+	// Failed returns nil to skip the definition, or the error that ends Apply.
+	Failed(d *queuefile.Definition, err error) error
+}
+
+// Options modify [Apply].
+type Options struct {
+	DryRun bool
+	// KeepExisting reports differences without updating them. Grants are still added.
+	KeepExisting bool
+	Rules        delivery.Rules
+	// AllSubscriptions lists those of the server, which an update may affect. KeepExisting does not need it.
+	AllSubscriptions func(context.Context) []queuefile.ID
+}
+
+type applier struct {
+	Options
+	file   *queuefile.File
+	server Server
+	report Reporter
+
+	state    map[queuefile.ID]*queuefile.Definition // what the server has, or would have after a dry run
+	skipped  map[queuefile.ID]bool
+	updated  map[queuefile.ID]bool   // in a way that may make subscriptions refuse copies
+	liftable map[string]bool         // queues whose RedriveAllowPolicy the file controls
+	redrives []*queuefile.Definition // changes that wait for their dead-letter queues
+}
+
+// Apply makes a server match a file, which it does not modify. It deletes nothing, and is idempotent.
+func Apply(ctx context.Context, file *queuefile.File, server Server, report Reporter, options Options) error {
+	a := &applier{
+		Options: options, file: file, server: server, report: report, state: map[queuefile.ID]*queuefile.Definition{},
+		skipped: map[queuefile.ID]bool{}, updated: map[queuefile.ID]bool{}, liftable: map[string]bool{},
+	}
+	var failed error
+	each := func(all []*queuefile.Definition, step func(context.Context, *queuefile.Definition) error) {
+		for _, d := range all {
+			if failed != nil || a.skipped[queuefile.ID{Topic: d.Topic}] {
+				continue
+			}
+			if err := step(ctx, d); ctx.Err() != nil {
+				failed = ctx.Err()
+			} else if err != nil {
+				a.skipped[d.ID], failed = !d.External, report.Failed(d, err) // a caller may subscribe to a topic that it cannot read
+			}
+		}
+	}
+	each(file.Queues, a.ensure)
+	each(a.redrives, a.setRedrive)
+	each(file.Topics, a.ensure)
+	each(file.Queues, a.grant) // before the subscriptions, so that no copy is refused in between
+	each(file.Subscriptions, a.ensure)
+	if failed == nil {
+		a.predictRefusals(ctx)
+	}
+	return failed
+}
+
+// ensure creates or updates a queue, topic or subscription.
+func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) error {
+	current, err := a.server.Get(ctx, declared.ID, declared.IsQueue() || len(declared.Tags) > 0)
+	if err != nil {
+		return err
+	}
+	wanted := a.withGrants(declared, current)
+	if wanted.Get(wire.AttrRedriveAllowPolicy) != "" {
+		a.liftable[wanted.Queue] = current == nil || !a.KeepExisting
+	}
+	if current == nil {
+		return a.create(ctx, wanted)
+	}
+	a.state[current.ID] = current
+	differences, change := Compare(current, wanted)
+	for _, d := range differences {
+		a.report.Differs(d)
+	}
+	if a.KeepExisting || len(differences) == 0 {
+		return nil
+	}
+	if slices.ContainsFunc(differences, Difference.affectsDelivery) {
+		a.updated[current.ID] = true
+	}
+	if err := a.postponeRedrive(change); err != nil {
+		return err
+	}
+	return a.update(ctx, change)
+}
+
+func (a *applier) create(ctx context.Context, d *queuefile.Definition) error {
+	err := a.postponeRedrive(d)
+	if err == nil && !a.DryRun {
+		err = a.server.Create(ctx, d)
+	}
+	if err != nil {
+		return err
+	}
+	a.state[d.ID] = d
+	if a.report.Created(d.ID); d.External {
+		a.report.Warn(fmt.Sprintf("%s is neither declared nor on the server, so it gets default settings: apply its own stack to set them", d.ID))
+	}
+	return nil
+}
+
+func (a *applier) update(ctx context.Context, change *queuefile.Definition) error {
+	if !a.DryRun {
+		if err := a.server.Update(ctx, change); err != nil {
+			return err
+		}
+	}
+	d := a.state[change.ID]
+	d.Attributes = wire.SetAttributes(d.Attributes, change.Attributes...)
+	d.Tags, _ = wire.MergeTags(d.Tags, change.Tags) // the server checks the limit
+	return nil
+}
+
+func setting(id queuefile.ID, name, value string) *queuefile.Definition {
+	return &queuefile.Definition{ID: id, Attributes: wire.Pairs{{Name: name, Value: value}}}
+}
+
+// postponeRedrive takes the redrive policy out of a queue's change if the server would reject it now.
+func (a *applier) postponeRedrive(change *queuefile.Definition) error {
+	name := change.DeadLetterQueue()
+	if !change.IsQueue() || name == "" {
+		return nil
+	}
+	switch target := a.state[queuefile.ID{Queue: name}]; {
+	case target == nil || name == change.Queue: // a cycle
+	case target.AllowsSource(a.queueARN(change.Queue)):
+		return nil
+	case !a.liftable[name]:
+		return fmt.Errorf("the RedriveAllowPolicy of its dead-letter queue %s excludes it: declare and apply one that allows it", name)
+	}
+	a.redrives = append(a.redrives, setting(change.ID, wire.AttrRedrivePolicy, change.Get(wire.AttrRedrivePolicy)))
+	change.Attributes = change.Attributes.Without(wire.AttrRedrivePolicy)
+	return nil
+}
+
+// setRedrive sets a postponed redrive policy. A RedriveAllowPolicy restricts only new sources, so a server, and thus its export, can have a
+// source that it excludes. That state is reached by lifting the policy for a moment.
+func (a *applier) setRedrive(ctx context.Context, change *queuefile.Definition) error {
+	target := a.state[queuefile.ID{Queue: change.DeadLetterQueue()}]
+	switch {
+	case a.skipped[change.ID]:
+		return nil
+	case target == nil || !a.liftable[target.Queue] || target.AllowsSource(a.queueARN(change.Queue)):
+		return a.update(ctx, change)
+	}
+	restore := setting(target.ID, wire.AttrRedriveAllowPolicy, target.Get(wire.AttrRedriveAllowPolicy))
+	if err := a.update(ctx, setting(target.ID, wire.AttrRedriveAllowPolicy, "")); err != nil {
+		return err
+	}
+	return errors.Join(a.update(ctx, change), a.update(ctx, restore))
+}
+
+func (a *applier) queueARN(name string) string {
+	return wire.QueueARN(a.file.Account.Region, a.file.Account.ID, name)
+}

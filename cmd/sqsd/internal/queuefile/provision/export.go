@@ -1,0 +1,181 @@
+package provision
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/node/iam"
+	"sqsd/wire"
+	"sqsd/wire/filter"
+)
+
+// derivedAttributes are reported by SQS and SNS, and are not settings. The same holds for those that start with Approximate.
+var derivedAttributes = []string{
+	wire.AttrCreatedTimestamp, wire.AttrLastModifiedTimestamp, wire.AttrQueueARN, wire.AttrFIFOQueue, wire.AttrFIFOTopic, wire.AttrEndpoint,
+	"BeginningArchiveTime", "ConfirmationWasAuthenticated", "EffectiveDeliveryPolicy", "Owner", "PendingConfirmation", "Protocol",
+	"ReplayStatus", "SubscriptionArn", "SubscriptionPrincipal", "SubscriptionsConfirmed", "SubscriptionsDeleted", "SubscriptionsPending",
+	"TopicArn",
+}
+
+// portable returns the attributes and tags that sqsd accepts and that are not at their default. It explains the others to warn.
+func portable(d *queuefile.Definition, warn func(string)) *queuefile.Definition {
+	kept := &queuefile.Definition{ID: d.ID}
+	var defaults wire.Pairs
+	if d.IsQueue() {
+		defaults = wire.DefaultAttributes(true) // some servers report the FIFO defaults for every queue
+	}
+	for _, p := range d.Attributes {
+		if p.Value == "" || slices.Contains(defaults, p) || slices.Contains(derivedAttributes, p.Name) ||
+			strings.HasPrefix(p.Name, "Approximate") || p.Name == wire.AttrPolicy && hasDefaultPolicy(d) {
+			continue
+		}
+		if value, err := d.Canonical(p.Name, p.Value); err != nil {
+			warn(fmt.Sprintf("omitting %s of %s: %s", p.Name, d.ID, err.Text))
+		} else if value != "" {
+			kept.Attributes = append(kept.Attributes, wire.Pair{Name: p.Name, Value: value})
+		}
+	}
+	for _, tag := range d.Tags {
+		tags := kept.Tags.With(tag.Name, tag.Value)
+		if err := wire.Validate(&wire.TagQueueRequest{Tags: tags}); err != nil {
+			warn(fmt.Sprintf("omitting tag %s of %s: %s", tag.Name, d.ID, err.Text))
+		} else {
+			kept.Tags = tags
+		}
+	}
+	return kept
+}
+
+type exporter struct {
+	server   Server
+	account  iam.Account
+	warn     func(string)
+	queues   []*queuefile.Definition
+	topics   []*entry
+	policies map[string]string   // of the queues that have been read, by name
+	grants   map[string][]string // the topic ARNs that the list will allow, by queue name
+}
+
+// Export returns the queue list for some queues, followed by topics, each followed by its subscriptions. It calls warn for whatever the
+// list does not reproduce.
+func Export(ctx context.Context, server Server, account iam.Account, ids []queuefile.ID, warn func(string)) (List, error) {
+	e := &exporter{server: server, account: account, warn: warn, policies: map[string]string{}, grants: map[string][]string{}}
+	for _, id := range ids {
+		d, err := server.Get(ctx, id, true)
+		switch {
+		case err != nil:
+			return nil, fmt.Errorf("%s: %w", id, err)
+		case d == nil: // it was deleted meanwhile
+		case id.IsQueue():
+			e.addQueue(d)
+		case id.IsTopic():
+			e.topics = append(e.topics, newEntry(e.settings(d)))
+		case len(e.topics) > 0 && e.topics[len(e.topics)-1].Topic == id.Topic:
+			e.addSubscription(ctx, e.topics[len(e.topics)-1], d)
+		}
+	}
+	list := List{}
+	for _, q := range e.queues {
+		if dead := q.DeadLetterQueue(); dead != "" {
+			e.policyOfTarget(ctx, q.ID, dead)
+		}
+		// Leaving out what the subscriptions imply keeps the list free of ARNs, and valid for any account.
+		implied, _ := wire.GrantTopics("", e.queueARN(q.Queue), e.grants[q.Queue])
+		if wire.SamePolicyText(implied, q.Get(wire.AttrPolicy)) {
+			q.Attributes = q.Attributes.Without(wire.AttrPolicy)
+		}
+		list = append(list, newEntry(q))
+	}
+	return append(list, e.topics...), nil
+}
+
+func (e *exporter) queueARN(name string) string {
+	return wire.QueueARN(e.account.Region, e.account.ID, name)
+}
+
+func (e *exporter) settings(d *queuefile.Definition) *queuefile.Definition {
+	d = portable(d, e.warn)
+	if policy := d.Get(wire.AttrPolicy); policy != "" {
+		if _, err := e.account.QueuePolicy(policy); err != nil { // omitting it could drop a Deny
+			e.warn(fmt.Sprintf("edit the Policy of %s before you apply it to a server that evaluates policies: %v", d.ID, err))
+		}
+	}
+	return d
+}
+
+func (e *exporter) addQueue(q *queuefile.Definition) {
+	if !wire.IsQueueName(q.Queue) {
+		e.warn(fmt.Sprintf("omitting queue %q: SQS does not allow that name", q.Queue))
+		return
+	}
+	if q.Get(wire.AttrFIFOQueue) == "true" && !wire.IsFIFO(q.Queue) {
+		e.warn(fmt.Sprintf("omitting FifoQueue of %s: the name of a FIFO queue must end in .fifo", q.ID))
+	}
+	e.policies[q.Queue] = q.Get(wire.AttrPolicy)
+	q = e.settings(q)
+	omit := func(name, reason string) {
+		e.warn(fmt.Sprintf("omitting %s of %s: %s", name, q.ID, reason))
+		q.Attributes = q.Attributes.Without(name)
+	}
+	if dead := q.DeadLetterQueue(); dead != "" && wire.IsFIFO(dead) != wire.IsFIFO(q.Queue) {
+		omit(wire.AttrRedrivePolicy, "its dead-letter queue "+dead+" is of another type")
+	}
+	if err := wire.CheckAttributes(q.Attributes); err != nil {
+		omit(wire.AttrFIFOThroughputLimit, err.Text)
+	}
+	e.queues = append(e.queues, q)
+}
+
+// policyOfTarget returns the policy of a queue that source sends to, and warns once if the list does not declare that queue.
+func (e *exporter) policyOfTarget(ctx context.Context, source queuefile.ID, name string) string {
+	if _, known := e.policies[name]; !known {
+		reason := "is not exported"
+		e.policies[name] = ""
+		if q, err := e.server.Get(ctx, queuefile.ID{Queue: name}, false); q != nil {
+			e.policies[name] = q.Get(wire.AttrPolicy)
+		} else if err == nil {
+			reason = "does not exist"
+		}
+		e.warn(fmt.Sprintf("%s uses queue %s, which %s: where it is missing, the list creates it with default settings", source, name, reason))
+	}
+	return e.policies[name]
+}
+
+func (e *exporter) addSubscription(ctx context.Context, topic *entry, s *queuefile.Definition) {
+	var err error
+	if text := s.Get(wire.AttrFilterPolicy); text != "" { // without its filter, the queue would get other messages
+		var p *filter.Policy
+		if p, err = filter.Parse(text); err == nil {
+			err = p.CheckComplexity()
+		}
+	}
+	if err == nil {
+		s = portable(s, e.warn)
+		if _, invalid := s.SubscribeRequest(e.account); invalid != nil {
+			err = invalid
+		} else if len(topic.Subscriptions) == wire.MaxSubscriptions {
+			err = fmt.Errorf("a topic can have %d subscriptions", wire.MaxSubscriptions)
+		}
+	}
+	if err != nil {
+		e.warn(fmt.Sprintf("omitting the %s, which sqsd would reject: %v", s.ID, err))
+		return
+	}
+	item, topicARN := newEntry(s), wire.TopicARN(e.account.Region, e.account.ID, s.Topic)
+	topic.Subscriptions = append(topic.Subscriptions, item)
+	for _, name := range s.Targets() {
+		policy := e.policyOfTarget(ctx, s.ID, name)
+		if wider, err := delivery.Grant(policy, e.queueARN(name), topicARN); err != nil || wider != policy {
+			item.Grant = new(false) // applying the list must not widen access
+		}
+	}
+	if item.Grant == nil {
+		for _, name := range s.Targets() {
+			e.grants[name] = append(e.grants[name], topicARN)
+		}
+	}
+}

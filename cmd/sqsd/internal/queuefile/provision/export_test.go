@@ -1,0 +1,53 @@
+package provision
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/node/iam"
+	"sqsd/wire"
+)
+
+// foreignServer has settings that sqsd rejects. The property tests in package cli cover sqsd itself.
+type foreignServer struct {
+	Server
+	all []*queuefile.Definition
+}
+
+func (s foreignServer) Get(_ context.Context, id queuefile.ID, _ bool) (*queuefile.Definition, error) {
+	if i := slices.IndexFunc(s.all, func(d *queuefile.Definition) bool { return d.ID == id }); i >= 0 {
+		return s.all[i], nil
+	}
+	return nil, nil
+}
+
+func TestExportNamesWhatItOmits(t *testing.T) {
+	server := foreignServer{all: []*queuefile.Definition{
+		{ID: queuefile.ID{Queue: "a"}, Tags: wire.Pairs{{Name: "aws:cloudformation:stack-name", Value: "shop"}}},
+		{ID: queuefile.ID{Queue: "not.valid"}},
+		setting(queuefile.ID{Queue: "b.fifo"}, "RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:r:1:a","maxReceiveCount":1}`),
+		setting(queuefile.ID{Topic: "t.fifo"}, "ArchivePolicy", `{"MessageRetentionPeriod":1}`),
+		setting(queuefile.ID{Topic: "t.fifo", Queue: "a"}, "FilterPolicy", `{"k":[{"unknown":1}]}`),
+		setting(queuefile.ID{Topic: "t.fifo", Queue: "gone"}, "Owner", "1"),
+	}}
+	var ids []queuefile.ID
+	for _, d := range server.all {
+		ids = append(ids, d.ID)
+	}
+	var warnings []string
+	list, err := Export(t.Context(), server, iam.Account{ID: "1", Region: "r"}, ids, func(text string) { warnings = append(warnings, text) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "- name: a\n- name: b.fifo\n- topic: t.fifo\n  subscriptions:\n    - queue: gone\n      grant: false\n"
+	if got, err := list.YAML(); got != want || err != nil {
+		t.Errorf("got\n%s%v", got, err)
+	}
+	named := []string{"tag aws:cloudformation", "not.valid", "RedrivePolicy", "ArchivePolicy", "subscription of a", "does not exist"}
+	if !slices.EqualFunc(warnings, named, strings.Contains) {
+		t.Errorf("got %q, want warnings about %q", warnings, named)
+	}
+}
