@@ -28,6 +28,9 @@ func LookUpAction(kind Kind, name string) (a Action, found bool) {
 // Actions returns the sorted names of all SQS operations.
 func Actions() []string { return slices.Sorted(maps.Keys(actions)) }
 
+// TopicActions returns the sorted names of all SNS operations.
+func TopicActions() []string { return slices.Sorted(maps.Keys(topicActions)) }
+
 // NewRequest returns an empty request for an SQS operation, such as "SendMessage", or for the admin-only [PeekRequest]. It reports false
 // if the name is unknown.
 func NewRequest(name string) (req Request, ok bool) {

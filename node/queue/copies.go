@@ -78,6 +78,6 @@ func (m *Machine) countCopyAt(t *queue, i int, v *Transfer, why Cause) {
 		t.copies = make([]Copies, len(t.subscriptions))
 	}
 	if t.copies[i].add(v, why, m.now); why != NoCause {
-		m.emitUndelivered(v, why)
+		m.emitUndelivered(v, why, t.subscriptions[i].filter)
 	}
 }

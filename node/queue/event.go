@@ -9,14 +9,16 @@ type Event struct {
 	Queue    string
 	Position uint64 // the message's ordinal; 0 for Cleared
 
-	ID, Body string    // for Stored; for Published and Undelivered, ID is the one that Publish returned
+	ID, Body string    // Body is for Stored and Acknowledged; in an event with a Topic, ID is the one that Publish returned
 	Handle   string    // for Received
 	Until    wire.Time // for Received and VisibilityChanged: the end of the visibility timeout
-	Topic    string    // for Published and Undelivered
+	Topic    string    // for Acknowledged, Published and Undelivered
 	// Target is, for DeadLettered and Redriven, the queue in which the message is stored next. For Published and Undelivered in a
 	// subscription's dead-letter queue, it is the subscribed queue.
 	Target string
-	Cause  Cause // for Undelivered
+	Cause  Cause                   // for Undelivered
+	Filter wire.Filter             // for Undelivered: the subscription's
+	System *wire.MessageAttributes // for Published: the copy's system attributes; a pointer, so that events are comparable
 }
 
 // EventKind is the type of an [Event].
@@ -34,10 +36,11 @@ const (
 	DeadLettered
 	Redriven
 	RetentionExpired
-	Cleared     // the queue was purged or deleted
-	Published   // follows Stored if the message comes from a topic
-	Released    // the latest receive was undone, because its response did not reach the client
-	Undelivered // a queue, which may not exist, did not get its copy of a published message; the position is 0
+	Cleared      // the queue was purged or deleted
+	Published    // follows Stored if the message comes from a topic
+	Released     // the latest receive was undone, because its response did not reach the client
+	Undelivered  // a queue, which may not exist, did not get its copy of a published message; the position is 0
+	Acknowledged // a topic accepted a message, or a duplicate of the one with this ID; precedes the events of its copies
 )
 
 // emit reports an event, by default at the current time.
@@ -60,16 +63,23 @@ func (m *Machine) emitStored(q *queue, ordinal uint64, r *message) {
 	}
 }
 
-func (m *Machine) emitPublished(q *queue, ordinal uint64, v *Transfer) {
+func (m *Machine) emitAcknowledged(t *queue, r *message) {
 	if m.config.OnEvent != nil {
-		m.emit(q, ordinal, Event{Kind: Published, Topic: v.Source, ID: v.MessageID(), Target: v.record.source})
+		m.emit(t, 0, Event{Kind: Acknowledged, Topic: t.resource().Name, ID: r.id.String(), Body: r.body})
 	}
 }
 
-func (m *Machine) emitUndelivered(v *Transfer, why Cause) {
+func (m *Machine) emitPublished(q *queue, ordinal uint64, v *Transfer) {
+	if m.config.OnEvent != nil {
+		system := v.deliveredTo(q.name).system
+		m.emit(q, ordinal, Event{Kind: Published, Topic: v.Source, ID: v.MessageID(), Target: v.record.source, System: &system})
+	}
+}
+
+func (m *Machine) emitUndelivered(v *Transfer, why Cause, filter wire.Filter) {
 	if m.config.OnEvent != nil {
 		m.config.OnEvent(Event{
-			Kind: Undelivered, At: m.now, Queue: v.Target, Topic: v.Source, ID: v.MessageID(), Target: v.record.source, Cause: why,
+			Kind: Undelivered, At: m.now, Queue: v.Target, Topic: v.Source, ID: v.MessageID(), Target: v.record.source, Cause: why, Filter: filter,
 		})
 	}
 }

@@ -35,6 +35,7 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 			r.id, n.SignatureVersion = m.newMessageID(), cmp.Or(version, "1")
 			m.rememberID(req.Attempt, r.id)
 		}
+		m.emitAcknowledged(t, &r)
 		if n.MessageID = r.id.String(); isNew {
 			shards = m.fanOut(t, m.recipients(t, e, r.id), &r, n, shards)
 		}

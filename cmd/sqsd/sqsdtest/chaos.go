@@ -28,7 +28,7 @@ type Rates struct {
 	Throttled float64
 	// Lagging makes GetQueueAttributes return the message counts from an earlier request.
 	Lagging float64
-	// Resent stores a message that is sent to a standard queue a second time, under a new message ID.
+	// Resent stores a message to a standard queue or topic a second time, under a new message ID.
 	Resent float64
 }
 

@@ -1,4 +1,4 @@
-// Package sqsdtest runs an Amazon SQS-compatible server inside a Go test.
+// Package sqsdtest runs an Amazon SQS- and SNS-compatible server inside a Go test.
 //
 // Each test gets its own server, so tests can run in parallel. The server starts within milliseconds, keeps its queues in memory and stops
 // when the test ends. A test advances the server's clock instead of sleeping until a visibility timeout expires:
@@ -74,12 +74,22 @@ func Start(t testing.TB, options ...Option) *Server {
 	t.Cleanup(func() {
 		t.Helper()
 		disconnect()
-		if report := s.Report(); report != "" && t.Failed() {
-			t.Log(report)
-		}
+		s.logFaults()
 		queues.Stop()
 	})
 	return s
+}
+
+// logFaults logs the report of a failed test, and only the unfired faults of any other.
+func (s *Server) logFaults() {
+	s.t.Helper()
+	if !s.t.Failed() {
+		for _, line := range s.UnfiredFaults() {
+			s.t.Log("sqsd: " + line)
+		}
+	} else if report := s.Report(); report != "" {
+		s.t.Log(report)
+	}
 }
 
 // serve makes handler reachable, and returns the function that ends that.
@@ -165,20 +175,20 @@ func (s *Server) Purge() {
 	s.must(s.queues.Purge(context.Background()))
 }
 
-// Reset returns the server to its initial state: no queues, faults or timelines, and the real time. Waiting long polls return empty.
+// Reset returns the server to its initial state: no queues, topics, faults or timelines, and the real time. Long polls return empty.
 func (s *Server) Reset() {
 	s.t.Helper()
 	s.must(s.queues.Reset(context.Background(), false))
 }
 
-// ResetMessages is like [Server.Reset], but keeps the queues with their attributes and tags.
+// ResetMessages is like [Server.Reset], but keeps the queues, topics and subscriptions with their attributes and tags.
 func (s *Server) ResetMessages() {
 	s.t.Helper()
 	s.must(s.queues.Reset(context.Background(), true))
 }
 
 // Messages returns all messages in a queue in the order they were sent, including in-flight and delayed messages. It does not change their
-// state. queue is the queue's URL or name.
+// state. queue is the queue's name, URL or ARN.
 func (s *Server) Messages(queue string) []Message {
 	s.t.Helper()
 	seen, err := s.queues.Messages(context.Background(), queue)

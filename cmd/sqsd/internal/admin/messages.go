@@ -25,7 +25,7 @@ func (n *Node) HandleMessages(mux *http.ServeMux) {
 type TestMode interface {
 	Now() wire.Time // tests advance this clock
 	Timeline(messageID string) (_ timeline.Timeline, found bool)
-	Timelines(queue string) []timeline.Timeline
+	History() []timeline.Timeline
 }
 
 // NotInTestMode starts the response to a route that test mode lacks.

@@ -35,19 +35,19 @@ var routes = []route{
 	{"POST", "forward", nil, advance}, // its older name
 	{"POST", "purge", nil, func(s *Server, r *http.Request) (any, error) { return nil, s.Purge(r.Context()) }},
 	{"POST", "reset", []string{"keep"}, reset},
+	{"POST", "isolate", []string{}, func(s *Server, r *http.Request) (any, error) { return s.Isolate(r.Context()) }},
+	{"POST", "restore", []string{"id"}, restore},
 	{"GET", "messages", nil, messages},
-	{"GET", "timelines", []string{"queue", "message"}, timelines},
+	{"GET", "timelines", []string{"queue", "topic", "message"}, timelines},
 	{"GET", "report", []string{"all"}, report},
+	{"GET", "unfired", []string{}, func(s *Server, _ *http.Request) (any, error) { return s.Faults().Unfired(), nil }},
 	{"POST", "chaos", append([]string{"seed", "by"}, chaos.Names()...), startOrStopChaos},
-	{"POST", "fail", []string{"action", "queue", "count", "error"}, aimAtCalls(func(in *chaos.Injector, c chaos.Calls, r *http.Request) error {
-		return in.Fail(c, cmp.Or(r.FormValue("error"), "unavailable"))
-	})},
-	{"POST", "lose", []string{"action", "queue", "count"}, aimAtCalls(func(in *chaos.Injector, c chaos.Calls, _ *http.Request) error {
-		return in.Lose(c)
-	})},
-	{"POST", "store-twice", []string{"queue", "count"}, aimAtCalls(func(in *chaos.Injector, c chaos.Calls, _ *http.Request) error {
-		return in.StoreTwice(c.Queue, c.Count)
-	})},
+	{"POST", "fail", []string{"action", "queue", "topic", "count", "error"}, func(s *Server, r *http.Request) (any, error) {
+		name := cmp.Or(r.FormValue("error"), "unavailable")
+		return aimAtCalls(func(in *chaos.Injector, c chaos.Calls) error { return in.Fail(c, name) })(s, r)
+	}},
+	{"POST", "lose", []string{"action", "queue", "topic", "count"}, aimAtCalls((*chaos.Injector).Lose)},
+	{"POST", "store-twice", []string{"queue", "topic", "count"}, aimAtCalls((*chaos.Injector).StoreTwice)},
 	{"POST", "deliver-twice", []string{"message"}, func(s *Server, r *http.Request) (any, error) {
 		return nil, s.Faults().DeliverTwice(r.Context(), r.FormValue("message"))
 	}},
@@ -83,7 +83,7 @@ func (route *route) check(r *http.Request) error {
 	r.FormValue("") // adds the values of a multipart form
 	for _, name := range slices.Sorted(maps.Keys(r.Form)) {
 		if !slices.Contains(route.parameters, name) {
-			return fmt.Errorf("unknown parameter %q: %s takes %s", name, route.name, strings.Join(route.parameters, ", "))
+			return fmt.Errorf("unknown parameter %q: %s takes %s", name, route.name, cmp.Or(strings.Join(route.parameters, ", "), "none"))
 		}
 		if len(r.Form[name]) > 1 {
 			return fmt.Errorf("the parameter %s is given more than once", name)
@@ -126,6 +126,14 @@ func reset(s *Server, r *http.Request) (any, error) {
 	return nil, s.Reset(r.Context(), keep == "queues")
 }
 
+func restore(s *Server, r *http.Request) (any, error) {
+	id, err := strconv.ParseInt(r.FormValue("id"), 10, 64)
+	if err != nil {
+		return nil, fmt.Errorf("id is %q: pass the number that isolate returned", r.FormValue("id"))
+	}
+	return nil, s.Restore(r.Context(), id)
+}
+
 // shownMessage is a message with the field names of SQS.
 type shownMessage struct {
 	MessageID         string `json:"MessageId"`
@@ -151,8 +159,29 @@ func messages(s *Server, r *http.Request) (any, error) {
 }
 
 func timelines(s *Server, r *http.Request) (any, error) {
+	of, err := selector(r)
+	if err != nil {
+		return nil, err
+	}
 	id := r.FormValue("message")
-	return slices.DeleteFunc(s.Timelines(r.FormValue("queue")), func(t timeline.Timeline) bool { return id != "" && t.MessageID != id }), nil
+	if id == "" {
+		return s.Timelines(of), nil
+	}
+	if t, found := s.Timeline(id); found && of.Matches(t.Resource()) {
+		return []timeline.Timeline{t}, nil
+	}
+	return []timeline.Timeline{}, nil
+}
+
+// selector parses the parameters queue and topic. queue may also name a topic.
+func selector(r *http.Request) (chaos.Selector, error) {
+	switch queue, topic := r.FormValue("queue"), r.FormValue("topic"); {
+	case topic == "":
+		return chaos.Select(queue), nil
+	case queue == "":
+		return chaos.Select(topic).Or(wire.TopicKind), nil
+	}
+	return chaos.Selector{}, errors.New("queue and topic are both given: pass only one")
 }
 
 func report(s *Server, r *http.Request) (any, error) {
@@ -186,12 +215,16 @@ func startOrStopChaos(s *Server, r *http.Request) (any, error) {
 }
 
 // aimAtCalls parses the parameters that select calls.
-func aimAtCalls(aim func(*chaos.Injector, chaos.Calls, *http.Request) error) func(*Server, *http.Request) (any, error) {
+func aimAtCalls(aim func(*chaos.Injector, chaos.Calls) error) func(*Server, *http.Request) (any, error) {
 	return func(s *Server, r *http.Request) (any, error) {
 		count, err := strconv.Atoi(cmp.Or(r.FormValue("count"), "1"))
 		if err != nil {
 			return nil, errors.New("count must be a positive integer")
 		}
-		return nil, aim(s.Faults(), chaos.Calls{Action: r.FormValue("action"), Queue: QueueName(r.FormValue("queue")), Count: count}, r)
+		to, err := selector(r)
+		if err != nil {
+			return nil, err
+		}
+		return nil, aim(s.Faults(), chaos.Calls{Action: r.FormValue("action"), To: to, Count: count})
 	}
 }

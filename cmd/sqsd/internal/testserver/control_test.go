@@ -38,7 +38,9 @@ func TestAWrongParameterIsRejectedWithItsCause(t *testing.T) {
 		"POST reset?keep=all": "keep=queues", "POST fail?action=Send": "SendMessageBatch", "POST lose": "unknown action",
 		"POST fail?action=SendMessage&count=0": "at least 1", "POST fail?action=SendMessage&error=500": "throttled",
 		"POST store-twice?queue=q.fifo": "FIFO", "POST deliver-twice?message=x": "no message has", "GET report?all=x": "true or false",
-		"POST expire?message=" + w.Timelines("")[0].MessageID: "not in flight",
+		"POST restore?id=9": "isolate returned", "POST restore": "isolate returned", "POST store-twice?queue=q&topic=t": "only one",
+		"GET messages?queue=arn:aws:sns:us-east-1:000000000000:q": "stores no messages", "POST store-twice?topic=t.fifo": "FIFO topic",
+		"POST expire?message=" + w.History()[0].MessageID: "not in flight",
 	} {
 		if status, body := w.control(call, ""); status != http.StatusBadRequest || !strings.Contains(body, says) {
 			t.Errorf("%s: %d %s, want %q", call, status, body, says)
@@ -63,7 +65,7 @@ func TestTheReportNamesThePlanAndTheAimedFaults(t *testing.T) {
 	w.Do(t.Context(), &wire.ListQueuesRequest{})
 	w.send("q", wire.NewMessage{MessageBody: "b"})
 	w.send("q", wire.NewMessage{MessageBody: "c"})
-	all := w.Timelines("q")
+	all := w.History()
 	original, copied := all[1].MessageID, all[2].MessageID
 	w.mustControl("POST deliver-twice?message=" + copied)
 	w.mustControl("POST chaos")
@@ -73,6 +75,7 @@ func TestTheReportNamesThePlanAndTheAimedFaults(t *testing.T) {
   q TWO "b": [resent: copy of ONE], [twice: will be delivered again]
   q (not stored) "a\n\x1b": [throttled: SendMessage rejected]
   other faults: ListQueues lost (1)
+sqsd: deliver twice for message TWO never fired: no consumer received the duplicate
 `)
 	if report := pauses.ReplaceAllString(w.mustControl("GET report"), ""); report != want {
 		t.Errorf("the report is\n%swant\n%s", report, want)

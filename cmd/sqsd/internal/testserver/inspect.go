@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"sqsd/cmd/sqsd/internal/testserver/timeline"
 	"sqsd/node"
 	"sqsd/node/host"
 	"sqsd/node/queue"
@@ -71,4 +72,9 @@ func (s *Server) MoveTasks(context.Context) (all []wire.MoveTaskResult, _ error)
 func (s *Server) Topics(context.Context) (all []queue.TopicStatus, _ error) {
 	s.inspect(func(r *node.Replica) { all = r.Topics("", math.MaxInt) })
 	return all, nil
+}
+
+// History returns the timelines of all sent and published messages, oldest first.
+func (s *Server) History() []timeline.Timeline {
+	return s.current.Load().fireTimers().timelines.History()
 }

@@ -2,6 +2,7 @@ package testserver
 
 import (
 	"context"
+	"math"
 	"sync"
 
 	"sqsd/cmd/sqsd/internal/testserver/chaos"
@@ -72,18 +73,15 @@ func (in *instance) fireTimers() *instance {
 	return in
 }
 
-// queueNames returns the names of all queues.
-func (in *instance) queueNames(ctx context.Context) (names []string, _ error) {
-	list := &wire.ListQueuesRequest{MaxResults: wire.Int(wire.MaxListResults)}
-	for {
-		resp, err := in.Do(ctx, list)
-		if err != nil {
-			return nil, err
+// Resources implements chaos.Node.
+func (in *instance) Resources() (all []wire.Resource) {
+	in.engine.enter(func() {
+		for _, q := range in.engine.replica.Queues("", math.MaxInt) {
+			all = append(all, wire.Queue(q.Name))
 		}
-		page := resp.(*wire.ListQueuesResponse)
-		if names = append(names, page.QueueURLs...); page.NextToken == "" {
-			return names, nil
+		for _, t := range in.engine.replica.Topics("", math.MaxInt) {
+			all = append(all, wire.Topic(t.Name))
 		}
-		list.After = names[len(names)-1]
-	}
+	})
+	return all
 }

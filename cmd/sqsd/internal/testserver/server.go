@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"path"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +27,9 @@ type Config struct {
 type Server struct {
 	cfg     Config
 	current atomic.Pointer[instance]
+
+	isolations    sync.Map // by ID: the *catalog at the start of each test that has not ended
+	lastIsolation atomic.Int64
 }
 
 // Start starts a server.
@@ -52,12 +55,24 @@ func (s *Server) Stop() { s.current.Load().stop() }
 // Reset returns the server to its initial state, including its clock. Waiting long polls return empty. With keepQueues, the existing
 // queues are created again with their attributes and tags, and so are the topics with their subscriptions.
 func (s *Server) Reset(ctx context.Context, keepQueues bool) error {
+	if !keepQueues {
+		return s.replace(ctx, nil)
+	}
+	kept, err := s.current.Load().catalog()
+	if err != nil {
+		return err
+	}
+	return s.replace(ctx, kept)
+}
+
+// replace starts a new instance with the resources in kept or, if that is nil, the configured ones.
+func (s *Server) replace(ctx context.Context, kept *catalog) error {
 	fresh, err := startInstance(s.cfg)
 	if err != nil {
 		return err
 	}
-	if keepQueues {
-		if err := copyResources(ctx, s.current.Load(), fresh); err != nil {
+	if kept != nil {
+		if err := kept.createIn(ctx, fresh); err != nil {
 			fresh.stop()
 			return err
 		}
@@ -88,26 +103,25 @@ func (s *Server) Advance(d time.Duration) error {
 // Purge removes all messages of all queues.
 func (s *Server) Purge(ctx context.Context) error {
 	in := s.current.Load()
-	names, err := in.queueNames(ctx)
-	for _, name := range names {
-		if _, err := in.Do(ctx, &wire.PurgeQueueRequest{QueueRef: wire.QueueRef{Name: name}}); err != nil && err.Code != wire.QueueDoesNotExist {
+	for _, r := range in.Resources() {
+		if r.Kind != wire.QueueKind {
+			continue
+		}
+		_, err := in.Do(ctx, &wire.PurgeQueueRequest{QueueRef: wire.QueueRef{Name: r.Name}})
+		if err != nil && err.Code != wire.QueueDoesNotExist {
 			return err
 		}
 	}
-	return err
+	return nil
 }
 
-// QueueName returns the name of a queue that is given by name or by URL.
-func QueueName(queue string) string {
-	if queue == "" {
-		return ""
-	}
-	return path.Base(queue)
-}
-
-// Messages returns a queue's messages in all states, in the order they were sent. queue is a URL or a name.
+// Messages returns a queue's messages in all states, in the order they were sent. queue is a name, URL or ARN.
 func (s *Server) Messages(ctx context.Context, queue string) (all []wire.PeekedMessage, err error) {
-	peek := &wire.PeekRequest{QueueRef: wire.QueueRef{Name: QueueName(queue)}, MaxResults: wire.Int(wire.MaxPeekResults)}
+	of := chaos.Select(queue)
+	if of.Kind == wire.TopicKind {
+		return nil, fmt.Errorf("topic %s stores no messages: list those of a subscribed queue, or the topic's timelines", of.Name)
+	}
+	peek := &wire.PeekRequest{QueueRef: wire.QueueRef{Name: of.Name}, MaxResults: wire.Int(wire.MaxPeekResults)}
 	for in := s.current.Load(); ; {
 		resp, err := in.Do(ctx, peek)
 		if err != nil {
@@ -122,10 +136,15 @@ func (s *Server) Messages(ctx context.Context, queue string) (all []wire.PeekedM
 	}
 }
 
-// Timelines returns the timelines of the messages that were sent to a queue, oldest first. queue is a URL, a name, or empty for all queues.
-func (s *Server) Timelines(queue string) []timeline.Timeline {
-	all := s.current.Load().fireTimers().timelines.Timelines()
-	return slices.DeleteFunc(all, func(t timeline.Timeline) bool { return queue != "" && t.Queue != QueueName(queue) })
+// Timelines returns the timelines of the messages that were sent to a queue or published to a topic, oldest first. A selector without a
+// kind prefers queues, so the zero value selects all queues.
+func (s *Server) Timelines(of chaos.Selector) []timeline.Timeline {
+	in := s.current.Load().fireTimers()
+	found := in.timelines.Timelines(of.Or(wire.QueueKind).Matches)
+	if len(found) > 0 || of.Name == "" || slices.Contains(in.Resources(), wire.Queue(of.Name)) {
+		return found
+	}
+	return in.timelines.Timelines(of.Matches)
 }
 
 // Timeline returns the timeline of one message.

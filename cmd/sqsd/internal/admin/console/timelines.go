@@ -26,7 +26,7 @@ type timelinesPage struct {
 }
 
 func showTimelines(v *visit) page {
-	all := v.cfg.Test.Timelines("")
+	all := v.cfg.Test.History()
 	slices.Reverse(all)
 	return page{template: "timelines", title: "Timelines", data: timelinesPage{all[:min(len(all), maxTimelines)], len(all)}}
 }

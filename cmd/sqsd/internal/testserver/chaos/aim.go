@@ -13,7 +13,7 @@ import (
 // Calls selects the next calls that an aimed fault hits.
 type Calls struct {
 	Action string
-	Queue  string // or topic; empty for any
+	To     Selector
 	Count  int
 }
 
@@ -22,6 +22,7 @@ type aim struct {
 	Calls
 	effect effect
 	name   string // of the fault
+	fired  bool   // at least once
 }
 
 type effect int
@@ -40,23 +41,41 @@ func (in *Injector) Fail(calls Calls, name string) error {
 	if name != unavailable.name && name != throttled.name {
 		return fmt.Errorf("unknown error %q: the errors are %s and %s", name, unavailable.name, throttled.name)
 	}
-	return in.addAim(aim{calls, failCall, name})
+	return in.addAim(aim{Calls: calls, effect: failCall, name: name})
 }
 
 // Lose executes the next calls, and responds with an internal error. Calls that fail anyway and empty receives do not count.
-func (in *Injector) Lose(calls Calls) error { return in.addAim(aim{calls, loseResponse, lost.name}) }
+func (in *Injector) Lose(calls Calls) error {
+	return in.addAim(aim{Calls: calls, effect: loseResponse, name: lost.name})
+}
 
-// StoreTwice stores each of the next count messages a second time, under a new message ID. queue is a standard queue, or empty for any.
-func (in *Injector) StoreTwice(queue string, count int) error {
-	if wire.IsFIFO(queue) {
-		return fmt.Errorf("queue %q is a FIFO queue, which never stores a send twice", queue)
+// StoreTwice stores each of the next messages to a standard queue or topic a second time, under a new message ID. calls has no action.
+// A name that both a queue and a topic have selects the queue.
+func (in *Injector) StoreTwice(calls Calls) error {
+	if slices.Contains(in.node.Resources(), wire.Queue(calls.To.Name)) {
+		calls.To = calls.To.Or(wire.QueueKind)
 	}
-	return in.addAim(aim{Calls{Queue: queue, Count: count}, storeTwice, resent.name})
+	if wire.IsFIFO(calls.To.Name) {
+		return fmt.Errorf("%q is a FIFO %s, which never stores a send twice", calls.To.Name, calls.To.noun())
+	}
+	return in.addAim(aim{Calls: calls, effect: storeTwice, name: resent.name})
+}
+
+func isAction(kind wire.Kind, name string) bool {
+	_, found := wire.LookUpAction(kind, name)
+	return found
 }
 
 func (in *Injector) addAim(a aim) error {
-	if actions := append(wire.Actions(), "Publish", "PublishBatch"); a.effect != storeTwice && !slices.Contains(actions, a.Action) {
-		return fmt.Errorf("unknown action %q: the actions are %s", a.Action, strings.Join(actions, ", "))
+	switch {
+	case a.effect == storeTwice:
+	case isAction(wire.QueueKind, a.Action): // also if SNS has an action of this name
+		a.To = a.To.Or(wire.QueueKind)
+	case isAction(wire.TopicKind, a.Action):
+		a.To = a.To.Or(wire.TopicKind)
+	default:
+		return fmt.Errorf("unknown action %q: the actions are %s, and for topics %s", a.Action,
+			strings.Join(wire.Actions(), ", "), strings.Join(wire.TopicActions(), ", "))
 	}
 	if a.Count < 1 {
 		return fmt.Errorf("the count is %d: it must be at least 1", a.Count)
@@ -68,7 +87,7 @@ func (in *Injector) addAim(a aim) error {
 }
 
 func (a *aim) matches(e effect, at place) bool {
-	return a.effect == e && (a.Action == "" || a.Action == at.action) && (a.Queue == "" || a.Queue == at.queue)
+	return a.effect == e && (a.Action == "" || a.Action == at.action) && a.To.Matches(at.resource())
 }
 
 // takeAim uses up one count of the oldest matching aim, and returns that aim or nil.
@@ -80,6 +99,7 @@ func (in *Injector) takeAim(e effect, at place) *aim {
 		return nil
 	}
 	a := in.aims[i]
+	a.fired = true
 	if a.Count--; a.Count == 0 {
 		in.aims = slices.Delete(in.aims, i, i+1)
 	}
@@ -87,14 +107,14 @@ func (in *Injector) takeAim(e effect, at place) *aim {
 }
 
 func (in *Injector) failIfAimed(req wire.Request) *wire.Error {
-	at := place{req.Resource().Name, req.Action()}
+	at := placeOf(req)
 	a := in.takeAim(failCall, at)
 	if a == nil {
 		return nil
 	}
 	messages := in.handledBy(req)
 	for _, body := range bodiesOf(req) {
-		messages = append(messages, in.timelines.Unsent(at.queue, body))
+		messages = append(messages, in.timelines.Unsent(at.resource(), body))
 	}
 	in.recordAimedCall(messages, a.name, at, at.action+" rejected")
 	return rejectionOf(a.name)
@@ -103,7 +123,7 @@ func (in *Injector) failIfAimed(req wire.Request) *wire.Error {
 // loseIfAimed calls do, and replaces its response if that is aimed at. It decides afterwards, so that it also hits a long poll that was
 // already waiting.
 func (in *Injector) loseIfAimed(req wire.Request, do func() (wire.Response, *wire.Error)) (wire.Response, *wire.Error) {
-	at, messages := place{req.Resource().Name, req.Action()}, in.handledBy(req)
+	at, messages := placeOf(req), in.handledBy(req)
 	in.mu.Lock()
 	if slices.ContainsFunc(in.aims, func(a *aim) bool { return a.matches(loseResponse, at) }) {
 		req.By().Attempt = wire.Attempt{} // sqsd would recognize the SDK's retry of a send, but SQS stores it again
@@ -120,49 +140,60 @@ func (in *Injector) loseIfAimed(req wire.Request, do func() (wire.Response, *wir
 	return nil, errLost()
 }
 
-// DeliverTwice makes a message of a standard queue be delivered once more than it otherwise would.
+// DeliverTwice makes a message of a standard queue be delivered once more than it otherwise would. For a published message, it affects
+// every copy in a standard queue.
 func (in *Injector) DeliverTwice(ctx context.Context, id string) error {
-	m, state, err := in.find(id)
+	messages, err := in.find(id, func(s timeline.State) bool { return !wire.IsFIFO(s.Queue) },
+		"is in a FIFO queue, which never delivers a message twice: expire its visibility timeout instead")
 	if err != nil {
 		return err
 	}
-	if wire.IsFIFO(state.Queue) {
-		return fmt.Errorf("message %s is in a FIFO queue, which never delivers a message twice: expire its visibility timeout instead", id)
+	for _, m := range messages {
+		state := in.timelines.State(m)
+		in.recordAimed(m, twice.name, place{queue: state.Queue, action: "ReceiveMessage"}, twiceDetail)
+		if state.InFlight {
+			in.owe(m, 1)
+			in.release(ctx, state.Handle)
+		} else {
+			in.owe(m, 2)
+		}
 	}
-	in.recordAimed(m, twice.name, place{state.Queue, "ReceiveMessage"}, twiceDetail)
-	if !state.InFlight {
-		in.owe(m, 2)
-		return nil
-	}
-	in.owe(m, 1)
-	in.release(ctx, state.Handle)
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.duplicated[id] = messages
 	return nil
 }
 
-// Expire ends the visibility timeout of a message that is in flight.
+// Expire ends the visibility timeout of a message that is in flight, or of every such copy of a published message.
 func (in *Injector) Expire(ctx context.Context, id string) error {
-	m, state, err := in.find(id)
-	if err != nil {
-		return err
+	messages, err := in.find(id, func(s timeline.State) bool { return s.InFlight },
+		"is not in flight, so it has no visibility timeout to expire")
+	for _, m := range messages {
+		state := in.timelines.State(m)
+		in.recordAimed(m, expired, place{queue: state.Queue, action: "ReceiveMessage"}, "visibility timeout cut short")
+		in.release(ctx, state.Handle)
 	}
-	if !state.InFlight {
-		return fmt.Errorf("message %s is not in flight, so it has no visibility timeout to expire", id)
-	}
-	in.recordAimed(m, expired, place{state.Queue, "ReceiveMessage"}, "visibility timeout cut short")
-	in.release(ctx, state.Handle)
-	return nil
+	return err
 }
 
-func (in *Injector) find(id string) (*timeline.Message, timeline.State, error) {
-	m := in.timelines.ByID(id)
-	state := in.timelines.State(m)
-	if state.Queue != "" {
-		return m, state, nil
+// find returns the stored messages that an ID stands for and that suit a fault. unsuited completes the error if none does.
+func (in *Injector) find(id string, suits func(timeline.State) bool, unsuited string) ([]*timeline.Message, error) {
+	t, found := in.timelines.Timeline(id)
+	if !found {
+		return nil, fmt.Errorf("no message has the MessageId %q", id)
 	}
-	if t, found := in.timelines.Timeline(id); found {
-		return nil, state, fmt.Errorf("message %s is no longer in a queue: %s", id, t.Summary())
+	messages := slices.DeleteFunc(in.timelines.InQueues(id), func(m *timeline.Message) bool { return in.timelines.State(m).Queue == "" })
+	switch {
+	case len(messages) > 0:
+	case t.Topic != "":
+		return nil, fmt.Errorf("no queue holds a copy of message %s: %v", id, &t)
+	default:
+		return nil, fmt.Errorf("message %s is no longer in a queue: %s", id, t.Summary())
 	}
-	return nil, state, fmt.Errorf("no message has the MessageId %q", id)
+	if messages = slices.DeleteFunc(messages, func(m *timeline.Message) bool { return !suits(in.timelines.State(m)) }); len(messages) == 0 {
+		return nil, fmt.Errorf("message %s %s", id, unsuited)
+	}
+	return messages, nil
 }
 
 func (in *Injector) recordAimed(m *timeline.Message, name string, at place, detail string) {
@@ -209,6 +240,10 @@ func bodiesOf(req wire.Request) (bodies []string) {
 		for _, e := range r.Entries {
 			bodies = append(bodies, e.MessageBody)
 		}
+	case *wire.PublishRequest:
+		for _, e := range r.Entries {
+			bodies = append(bodies, e.MessageBody)
+		}
 	}
 	return bodies
 }
@@ -225,6 +260,12 @@ func idsIn(resp wire.Response) (ids []string) {
 	case *wire.ReceiveMessageResponse:
 		for _, m := range r.Messages {
 			ids = append(ids, m.MessageID)
+		}
+	case *wire.PublishResponse:
+		for _, m := range r.Messages {
+			if m.MessageID != "" {
+				ids = append(ids, m.MessageID)
+			}
 		}
 	}
 	return ids

@@ -9,9 +9,16 @@ import (
 	"sqsd/wire"
 )
 
+// Node is the backend behind an [Injector].
+type Node interface {
+	wire.Backend
+	// Resources returns all queues and topics.
+	Resources() []wire.Resource
+}
+
 // Injector is a wire.Backend that injects faults into the requests to another backend. It injects none until it is told to.
 type Injector struct {
-	node      wire.Backend
+	node      Node
 	timelines *timeline.Recorder
 	logger    *slog.Logger
 
@@ -22,6 +29,10 @@ type Injector struct {
 	owed       map[*timeline.Message]int // deliveries that must happen before a message can be deleted
 	held       map[string][]wire.Message // by queue: received messages that a later receive returns
 	callFaults map[string]int            // faults that concern no single message, by action and name
+
+	// For Unfired:
+	succeeded  map[place]bool                 // where calls have succeeded
+	duplicated map[string][]*timeline.Message // what DeliverTwice was aimed at, by its argument
 }
 
 // run is the state of one plan.
@@ -36,17 +47,28 @@ type run struct {
 }
 
 // place is where calls are counted.
-type place struct{ queue, action string }
+type place struct {
+	kind   wire.Kind
+	queue  string // or topic
+	action string
+}
+
+func placeOf(req wire.Request) place {
+	return place{req.Resource().Kind, req.Resource().Name, req.Action()}
+}
+
+func (p place) resource() wire.Resource { return wire.Resource{Kind: p.kind, Name: p.queue} }
 
 func newRun(plan Plan) *run {
 	return &run{plan, map[place]int{}, map[string]wire.Pairs{}, map[string]bool{}, map[*timeline.Message]call{}}
 }
 
 // New wraps node, whose events timelines must receive.
-func New(node wire.Backend, timelines *timeline.Recorder, logger *slog.Logger) *Injector {
+func New(node Node, timelines *timeline.Recorder, logger *slog.Logger) *Injector {
 	return &Injector{
 		node: node, timelines: timelines, logger: logger, run: newRun(Plan{}),
 		owed: map[*timeline.Message]int{}, held: map[string][]wire.Message{}, callFaults: map[string]int{},
+		succeeded: map[place]bool{}, duplicated: map[string][]*timeline.Message{},
 	}
 }
 
@@ -67,18 +89,20 @@ func (in *Injector) Stop() {
 
 // Do implements wire.Backend.
 func (in *Injector) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
-	if _, isPublish := req.(*wire.PublishRequest); req.Resource().Kind == wire.TopicKind && !isPublish {
-		// Some of these actions share a name with an SQS action.
-		return in.node.Do(ctx, req)
-	}
 	if err := in.failIfAimed(req); err != nil {
 		return nil, err
 	}
 	resp, err := in.loseIfAimed(req, func() (wire.Response, *wire.Error) { return in.begin(req).do(ctx, req) })
-	if got, ok := resp.(*wire.ReceiveMessageResponse); ok && err == nil {
+	if err != nil {
+		return nil, err
+	}
+	in.mu.Lock()
+	in.succeeded[placeOf(req)] = true
+	in.mu.Unlock()
+	if got, ok := resp.(*wire.ReceiveMessageResponse); ok {
 		in.countDeliveries(ctx, got.Messages)
 	}
-	return resp, err
+	return resp, nil
 }
 
 func (c call) do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {

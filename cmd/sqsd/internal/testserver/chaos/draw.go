@@ -21,7 +21,7 @@ type call struct {
 func (in *Injector) begin(req wire.Request) call {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	at := place{req.Resource().Name, req.Action()}
+	at := placeOf(req)
 	in.run.calls[at]++
 	return call{in, in.run, at, in.run.calls[at]}
 }
@@ -30,7 +30,7 @@ func (in *Injector) begin(req wire.Request) call {
 type target struct {
 	entry   int                      // the index in a batch
 	key     timeline.Key             // zero if message-based schemes spare the message
-	message func() *timeline.Message // nil for the whole call and for an entry of a PublishBatch; returns nil if the message is unknown
+	message func() *timeline.Message // nil for the whole call; returns nil if the message is unknown
 }
 
 var wholeCall = target{}
@@ -44,9 +44,10 @@ func (in *Injector) stored(m *timeline.Message, entry int) target {
 	return target{entry, in.timelines.State(m).Key, func() *timeline.Message { return m }}
 }
 
-// unsent is the target of a send. It gets a timeline only if a fault hits it.
-func (in *Injector) unsent(queue, body string, entry int) target {
-	return target{entry, in.timelines.NextKey(queue, body, entry), func() *timeline.Message { return in.timelines.Unsent(queue, body) }}
+// unsent is the target of a send or a publish. It gets a timeline only if a fault hits it.
+func (c call) unsent(body string, entry int) target {
+	to := c.resource()
+	return target{entry, c.timelines.NextKey(to, body, entry), func() *timeline.Message { return c.timelines.Unsent(to, body) }}
 }
 
 // draws reports whether the seed assigns a fault to a target.
@@ -62,8 +63,6 @@ func (c call) draws(k kind, t target) bool {
 		return false
 	case c.plan.By == ByCall:
 		text = fmt.Appendf(nil, "%d %s %s %d %s %d", c.plan.Seed, c.queue, c.action, c.number, k.name, t.entry)
-	case t.message == nil && t.entry > 0:
-		text = fmt.Appendf(nil, "%d call %s %d %s %d", c.plan.Seed, c.action, c.number, k.name, t.entry)
 	case t.message == nil:
 		text = fmt.Appendf(nil, "%d call %s %d %s", c.plan.Seed, c.action, c.number, k.name)
 	case t.key == timeline.Key{}:

@@ -50,7 +50,7 @@ var (
 	// GetQueueAttributes has the counts of the time when it was called before. They "may not achieve consistency until at least 1 minute after
 	// the producers stop sending messages" (API Reference, GetQueueAttributes).
 	lagging = kind{"lagging", func(r *Rates) *float64 { return &r.Lagging }, 0.3, false}
-	// On a standard queue a send is stored twice, under two message IDs. A producer "might introduce duplicates" if it "sends a message,
+	// A standard queue or topic stores a send twice, under two message IDs. A producer "might introduce duplicates" if it "sends a message,
 	// does not receive a response, and then resends the same message" (Amazon SQS FAQs), which every SDK does on its own.
 	resent = kind{"resent", func(r *Rates) *float64 { return &r.Resent }, 0.05, false}
 )

@@ -8,60 +8,103 @@ import (
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/testserver/timeline"
+	"sqsd/node/plural"
 )
 
-// shortReport is the number of timelines in a short report, which leaves room on one screen for the test's own output.
-const shortReport = 9
+// A short report leaves room on one screen for the test's own output.
+const (
+	shortReport = 9 // lines of timelines
+	shortCopies = 4 // copies of one published message
+)
 
-// bySuspicion orders the faults by how often they expose a bug.
+// bySuspicion orders the faults by how often they expose a bug. After them come the reasons why a published message missed a queue.
 var bySuspicion = []string{
 	expired, resent.name, twice.name, undeleted.name, lost.name, partial.name, unavailable.name, throttled.name, reordered.name,
+	string(timeline.Refused), noSubscribers, string(timeline.Deduplicated), string(timeline.Filtered),
 }
 
-// Report explains a failed test: it names the seed, and has one line for each message that a fault touched. Unless all is set, it has
-// only the most suspicious messages. It is empty if no plan was started and no fault was injected.
-func (in *Injector) Report(all bool) string {
-	timelines := in.timelines.Timelines()
-	total := len(timelines)
-	touched := slices.DeleteFunc(timelines, func(t timeline.Timeline) bool { return suspicion(&t) == len(bySuspicion) })
-	slices.SortStableFunc(touched, func(a, b timeline.Timeline) int { return cmp.Compare(suspicion(&a), suspicion(&b)) })
-	in.mu.Lock()
-	plan, callFaults := in.seeded, maps.Clone(in.callFaults)
-	in.mu.Unlock()
-	if plan == nil && len(touched) == 0 && len(callFaults) == 0 {
-		return ""
-	}
+const noSubscribers = "no subscriptions"
 
+// Report explains a failed test. It has the aimed faults that never fired, the seed, and the timelines of the messages that a fault touched
+// or that missed a subscriber. Unless all is set, it has only the most suspicious messages. It is empty if there is none of these.
+func (in *Injector) Report(all bool) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "sqsd: faults touched %d of %d messages", len(touched), total)
-	if plan != nil {
-		fmt.Fprintf(&b, " (seed %v)", plan)
-	}
-	b.WriteString("\n")
-	omitted := map[string]int{}
-	for i := range touched {
-		if t := &touched[i]; all || i < shortReport {
-			fmt.Fprintf(&b, "  %v\n", t)
-		} else {
-			omitted[bySuspicion[suspicion(t)]]++
-		}
-	}
-	if len(omitted) > 0 {
-		fmt.Fprintf(&b, "  and %d more: %s\n", len(touched)-shortReport, tally(omitted))
-	}
-	if len(callFaults) > 0 {
-		fmt.Fprintf(&b, "  other faults: %s\n", tally(callFaults))
+	in.reportMessages(&b, all)
+	for _, line := range in.Unfired() {
+		fmt.Fprintf(&b, "sqsd: %s\n", line)
 	}
 	return b.String()
 }
 
-// suspicion returns the lowest index in bySuspicion of a timeline's faults, or the length of that list if it has none.
+func (in *Injector) reportMessages(b *strings.Builder, all bool) {
+	timelines := in.timelines.History()
+	total := len(timelines)
+	suspects := slices.DeleteFunc(timelines, func(t timeline.Timeline) bool { return suspicion(&t) == len(bySuspicion) })
+	sortBySuspicion(suspects)
+	in.mu.Lock()
+	plan, callFaults := in.seeded, maps.Clone(in.callFaults)
+	in.mu.Unlock()
+	if plan == nil && len(suspects) == 0 && len(callFaults) == 0 {
+		return
+	}
+
+	touched := 0
+	for touched < len(suspects) && suspicion(&suspects[touched]) < slices.Index(bySuspicion, string(timeline.Refused)) {
+		touched++
+	}
+	fmt.Fprintf(b, "sqsd: faults touched %d of %s", touched, plural.Count(total, "message"))
+	if plan != nil {
+		fmt.Fprintf(b, " (seed %v)", plan)
+	}
+	if missed := len(suspects) - touched; missed > 0 {
+		fmt.Fprintf(b, "; %s missed a queue", plural.Count(missed, "published message"))
+	}
+	b.WriteString("\n")
+	for _, line := range describe(suspects, all) {
+		fmt.Fprintf(b, "  %s\n", line)
+	}
+	if len(callFaults) > 0 {
+		fmt.Fprintf(b, "  other faults: %s\n", tally(callFaults))
+	}
+}
+
+// describe returns the lines of all timelines, or of those that fit into a short report.
+func describe(timelines []timeline.Timeline, all bool) (lines []string) {
+	for i, t := range timelines {
+		sortBySuspicion(t.Copies)
+		own := strings.Split(t.String(), "\n")
+		if more := len(t.Copies) - shortCopies; !all && more > 1 {
+			own = append(own[:1+shortCopies], fmt.Sprintf("  and %d more copies", more))
+		}
+		if !all && len(lines)+len(own) > shortReport {
+			omitted := map[string]int{}
+			for _, t := range timelines[i:] {
+				omitted[bySuspicion[suspicion(&t)]]++
+			}
+			return append(lines, fmt.Sprintf("and %d more: %s", len(timelines)-i, tally(omitted)))
+		}
+		lines = append(lines, own...)
+	}
+	return lines
+}
+
+func sortBySuspicion(timelines []timeline.Timeline) {
+	slices.SortStableFunc(timelines, func(a, b timeline.Timeline) int { return cmp.Compare(suspicion(&a), suspicion(&b)) })
+}
+
+// suspicion returns the lowest index in bySuspicion that applies to a timeline or its copies, or the length of that list if none does.
 func suspicion(t *timeline.Timeline) int {
 	lowest := len(bySuspicion)
+	if t.HasNoSubscribers() {
+		lowest = slices.Index(bySuspicion, noSubscribers)
+	}
 	for _, e := range t.Events {
-		if i := slices.Index(bySuspicion, e.Fault); i >= 0 {
+		if i := slices.Index(bySuspicion, cmp.Or(e.Fault, string(e.Kind))); i >= 0 {
 			lowest = min(lowest, i)
 		}
+	}
+	for i := range t.Copies {
+		lowest = min(lowest, suspicion(&t.Copies[i]))
 	}
 	return lowest
 }

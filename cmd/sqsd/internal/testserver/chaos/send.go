@@ -9,12 +9,12 @@ import (
 )
 
 func (c call) send(ctx context.Context, req *wire.SendMessageRequest) (wire.Response, *wire.Error) {
-	if err := c.rejection(c.unsent(c.queue, req.MessageBody, 0)); err != nil {
+	if err := c.rejection(c.unsent(req.MessageBody, 0)); err != nil {
 		return nil, err
 	}
 	resp, err := c.node.Do(ctx, req)
 	if err == nil {
-		c.storeAgain(ctx, &req.QueueRef, &req.NewMessage, resp.(*wire.SendMessageResponse).MessageID, 0)
+		c.resend(ctx, new(*req), resp.(*wire.SendMessageResponse).MessageID, 0)
 	}
 	return resp, err
 }
@@ -29,7 +29,7 @@ func (c call) sendBatch(ctx context.Context, req *wire.SendMessageBatchRequest) 
 	rest.Entries = nil
 	var failed []wire.BatchResultError
 	for i, e := range req.Entries {
-		fails := c.failEntry(&e.Err, c.unsent(c.queue, e.MessageBody, i))
+		fails := c.failEntry(&e.Err, c.unsent(e.MessageBody, i))
 		if !wire.IsFIFO(c.queue) || !fails && !failedGroups[e.MessageGroupID] {
 			rest.Entries = append(rest.Entries, e)
 			continue
@@ -45,48 +45,25 @@ func (c call) sendBatch(ctx context.Context, req *wire.SendMessageBatchRequest) 
 	result.Failed = append(result.Failed, failed...)
 	for _, sent := range result.Successful {
 		i := slices.IndexFunc(req.Entries, func(e wire.SendMessageBatchEntry) bool { return e.ID == sent.ID })
-		c.storeAgain(ctx, &req.QueueRef, &req.Entries[i].NewMessage, sent.MessageID, i)
+		c.resend(ctx, &wire.SendMessageRequest{QueueRef: req.QueueRef, NewMessage: req.Entries[i].NewMessage}, sent.MessageID, i)
 	}
 	return result, nil
 }
 
-// storeAgain injects the fault resent into a message that was just stored under an ID, if that is aimed or drawn.
-func (c call) storeAgain(ctx context.Context, queue *wire.QueueRef, content *wire.NewMessage, id string, entry int) {
-	original := c.timelines.ByID(id)
-	if wire.IsFIFO(c.queue) || original == nil {
-		return
-	}
-	t := c.stored(original, entry)
-	aimed := c.takeAim(storeTwice, c.place) != nil
-	if !aimed && !c.draws(resent, t) {
-		return
-	}
-	again := &wire.SendMessageRequest{QueueRef: *queue, NewMessage: *content}
-	again.Attempt = wire.Attempt{} // or the node would recognize a retry
-	copied := c.timelines.Copy(c.queue, content.MessageBody, fault(resent.name, "copy of "+timeline.ShortID(id)), func() {
-		c.node.Do(context.WithoutCancel(ctx), again)
-	})
-	copyID := c.timelines.State(copied).ID
-	if copyID == "" { // the queue was deleted
-		return
-	}
-	if detail := "stored again as " + timeline.ShortID(copyID); aimed {
-		c.recordAimed(original, resent.name, c.place, detail)
-	} else {
-		c.record(resent, t, detail)
-	}
-}
-
-// publish injects faults into a Publish. They concern the call, because a message has a timeline only once a queue has it.
 func (c call) publish(ctx context.Context, req *wire.PublishRequest) (wire.Response, *wire.Error) {
-	if err := c.rejection(wholeCall); err != nil {
+	t := wholeCall
+	if !req.Batch {
+		t = c.unsent(req.Entries[0].MessageBody, 0)
+	}
+	if err := c.rejection(t); err != nil {
 		return nil, err
 	}
 	rest, failedGroups := *req, map[string]bool{}
 	rest.Entries = nil
 	var kept []int
 	for i, e := range req.Entries {
-		if req.Batch && c.inject(partial, target{entry: i}, "") || wire.IsFIFO(c.queue) && failedGroups[e.MessageGroupID] {
+		var err *wire.Error
+		if req.Batch && c.failEntry(&err, c.unsent(e.MessageBody, i)) || wire.IsFIFO(c.queue) && failedGroups[e.MessageGroupID] {
 			failedGroups[e.MessageGroupID] = true // as in sendBatch
 			continue
 		}
@@ -97,8 +74,57 @@ func (c call) publish(ctx context.Context, req *wire.PublishRequest) (wire.Respo
 		return nil, err
 	}
 	all := make([]wire.SendMessageResponse, len(req.Entries))
-	for i, m := range resp.(*wire.PublishResponse).Messages {
-		all[kept[i]] = m
+	for n, m := range resp.(*wire.PublishResponse).Messages {
+		i := kept[n]
+		all[i] = m
+		if !c.resend(ctx, &wire.PublishRequest{TopicRef: req.TopicRef, Entries: req.Entries[i : i+1]}, m.MessageID, i) {
+			c.resendCopies(ctx, req.Entries[i].NewMessage, m.MessageID)
+		}
 	}
 	return &wire.PublishResponse{Messages: all}, nil
+}
+
+// resend injects the fault resent into the message that just got an ID, if that is aimed or drawn, and reports whether it did. again sends
+// or publishes only that message.
+func (c call) resend(ctx context.Context, again wire.Request, id string, entry int) bool {
+	original := c.timelines.ByID(id)
+	if wire.IsFIFO(c.queue) || original == nil {
+		return false
+	}
+	t := c.stored(original, entry)
+	aimed := c.takeAim(storeTwice, c.place) != nil
+	if !aimed && !c.draws(resent, t) {
+		return false
+	}
+	again.By().Attempt = wire.Attempt{} // or the node would recognize a retry
+	duplicate := c.timelines.Resend(c.resource(), bodiesOf(again)[0], fault(resent.name, "copy of "+timeline.ShortID(id)), func() {
+		c.node.Do(context.WithoutCancel(ctx), again)
+	})
+	newID := c.timelines.State(duplicate).ID
+	if newID == "" { // the queue or topic was deleted
+		return false
+	}
+	if detail := "stored again as " + timeline.ShortID(newID); aimed {
+		c.recordAimed(original, resent.name, c.place, detail)
+	} else {
+		c.record(resent, t, detail)
+	}
+	return true
+}
+
+// resendCopies duplicates the copies of a published message whose queues are aimed at. A duplicate has the same envelope, as when SNS
+// repeats a delivery.
+func (c call) resendCopies(ctx context.Context, content wire.NewMessage, publishedID string) {
+	if wire.IsFIFO(c.queue) {
+		t, _ := c.timelines.Timeline(publishedID)
+		if slices.ContainsFunc(t.Events, func(e timeline.Event) bool { return e.Kind == timeline.Deduplicated }) {
+			return // the copies are those of an earlier call
+		}
+		content.MessageGroupID, content.MessageDeduplicationID = "", "" // a standard queue gets neither
+	}
+	c.run, c.kind = newRun(Plan{}), wire.QueueKind // the seed has had its turn with the published message
+	for _, m := range c.timelines.InQueues(publishedID) {
+		c.queue, content.MessageSystemAttributes = c.timelines.Delivery(m)
+		c.resend(ctx, &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: c.queue}, NewMessage: content}, c.timelines.State(m).ID, 0)
+	}
 }

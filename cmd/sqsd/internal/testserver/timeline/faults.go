@@ -1,6 +1,10 @@
 package timeline
 
-import "slices"
+import (
+	"slices"
+
+	"sqsd/wire"
+)
 
 // This file has the recorder's methods for fault injection.
 
@@ -29,43 +33,43 @@ func (r *Recorder) State(m *Message) State {
 }
 
 // NextKey returns the key that a message would get if it were sent now, as the given entry of a batch.
-func (r *Recorder) NextKey(queueName, body string, entry int) Key {
+func (r *Recorder) NextKey(to wire.Resource, body string, entry int) Key {
 	sum := hash(body)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	q := r.queue(queueName)
+	q := r.log(to)
 	return Key{sum, q.bodies[sum] + 1, q.sends + 1 + entry}
 }
 
-// Unsent returns the message of a send that is about to fail. The next message with that body in the queue continues its timeline.
-func (r *Recorder) Unsent(queueName, body string) *Message {
+// Unsent returns the message of a send that is about to fail. The next message with that body and destination continues its timeline.
+func (r *Recorder) Unsent(to wire.Resource, body string) *Message {
 	sum := hash(body)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	q := r.queue(queueName)
+	q := r.log(to)
 	if q.unsent[sum] == nil {
-		q.unsent[sum] = r.begin(queueName, body)
+		q.unsent[sum] = r.begin(to, body)
 	}
 	return q.unsent[sum]
 }
 
-// Copy calls store, which must send body to the queue once more, and returns the new message. That message does not count as a client's
+// Resend calls store, which must send or publish body once more, and returns the new message. That message does not count as a client's
 // send, so it does not shift the keys of later ones. Its timeline starts with first.
-func (r *Recorder) Copy(queueName, body string, first Event, store func()) *Message {
+func (r *Recorder) Resend(to wire.Resource, body string, first Event, store func()) *Message {
 	sum := hash(body)
 	first.Time = r.now()
 	r.mu.Lock()
-	q, m := r.queue(queueName), r.begin(queueName, body)
+	q, m := r.log(to), r.begin(to, body)
 	m.add(first)
-	q.copies[sum] = append(q.copies[sum], m)
+	q.resent[sum] = append(q.resent[sum], m)
 	r.mu.Unlock()
 
 	store()
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if q.copies[sum] = slices.DeleteFunc(q.copies[sum], func(c *Message) bool { return c == m }); len(q.copies[sum]) == 0 {
-		delete(q.copies, sum)
+	if q.resent[sum] = slices.DeleteFunc(q.resent[sum], func(c *Message) bool { return c == m }); len(q.resent[sum]) == 0 {
+		delete(q.resent, sum)
 	}
 	return m
 }

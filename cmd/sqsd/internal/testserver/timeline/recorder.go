@@ -20,7 +20,7 @@ type Recorder struct {
 	now func() wire.Time // takes the replica's lock, under which Apply runs, so it is never called under mu
 
 	mu       sync.Mutex
-	queues   map[string]*queueLog
+	logs     map[wire.Resource]*resourceLog
 	byID     map[string]*Message
 	byHandle map[string]*Message // the latest receipt handle of each stored message
 	ended    []*Message          // oldest first
@@ -28,13 +28,13 @@ type Recorder struct {
 	moving   *Message            // has left its queue, and is the subject of the next event
 }
 
-// queueLog is what a recorder knows about one queue, since it was created or purged.
-type queueLog struct {
+// resourceLog is what a recorder knows about one queue or topic, since it was created or purged.
+type resourceLog struct {
 	stored map[uint64]*Message   // by position
 	sends  int                   // messages that clients have stored
 	bodies map[uint64]int        // the same, by body hash
 	unsent map[uint64]*Message   // by body hash: messages whose sends have all failed so far
-	copies map[uint64][]*Message // by body hash: copies that are about to be stored
+	resent map[uint64][]*Message // by body hash: duplicates that are about to be stored
 }
 
 // Message is a message that has a timeline. Its fields belong to the recorder: read them with [Recorder.State].
@@ -43,6 +43,11 @@ type Message struct {
 	state  State
 	number int  // in order of creation
 	muted  bool // visibility changes are not the client's
+	holds  int  // its own and one per copy, so that a published message is kept as long as any copy
+
+	copies    []*Message             // of a published message
+	published *Message               // of a copy
+	system    wire.MessageAttributes // of a copy
 }
 
 // State is what fault injection needs to know about a message.
@@ -56,25 +61,25 @@ type State struct {
 }
 
 // Key identifies a message across runs of a test, in which message IDs and queue names differ. It is zero for a message that no
-// client sent: a copy or a redriven message.
+// client sent: a duplicate or a redriven message.
 type Key struct {
 	Body       uint64 // a hash
-	Occurrence int    // among the messages with this body in the queue, from 1
-	Order      int    // among all messages in the queue, from 1
+	Occurrence int    // among the messages with this body in the queue or topic, from 1
+	Order      int    // among all messages in the queue or topic, from 1
 }
 
 // NewRecorder returns an empty recorder that timestamps faults with now.
 func NewRecorder(now func() wire.Time) *Recorder {
-	return &Recorder{now: now, queues: map[string]*queueLog{}, byID: map[string]*Message{}, byHandle: map[string]*Message{}}
+	return &Recorder{now: now, logs: map[wire.Resource]*resourceLog{}, byID: map[string]*Message{}, byHandle: map[string]*Message{}}
 }
 
-func (r *Recorder) queue(name string) *queueLog {
-	if r.queues[name] == nil {
-		r.queues[name] = &queueLog{
-			stored: map[uint64]*Message{}, bodies: map[uint64]int{}, unsent: map[uint64]*Message{}, copies: map[uint64][]*Message{},
+func (r *Recorder) log(of wire.Resource) *resourceLog {
+	if r.logs[of] == nil {
+		r.logs[of] = &resourceLog{
+			stored: map[uint64]*Message{}, bodies: map[uint64]int{}, unsent: map[uint64]*Message{}, resent: map[uint64][]*Message{},
 		}
 	}
-	return r.queues[name]
+	return r.logs[of]
 }
 
 func hash(body string) uint64 {
@@ -82,20 +87,28 @@ func hash(body string) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-func (r *Recorder) begin(queueName, body string) *Message {
+func (r *Recorder) begin(to wire.Resource, body string) *Message {
 	r.begun++
-	return &Message{Timeline: Timeline{Queue: queueName, Body: truncate(body, maxBody)}, number: r.begun}
+	m := &Message{Timeline: Timeline{Queue: to.Name, Body: truncate(body, maxBody)}, number: r.begun, holds: 1}
+	if to.Kind == wire.TopicKind {
+		m.Queue, m.Topic = "", to.Name
+	}
+	return m
 }
 
 // Apply records an event of the state machine. It implements [queue.Config.OnEvent].
 func (r *Recorder) Apply(e queue.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	q, moved := r.queue(e.Queue), r.moving
+	q, moved := r.log(wire.ResourceOf(e.Queue)), r.moving
 	r.moving = nil
 	switch m := q.stored[e.Position]; {
 	case e.Kind == queue.Stored:
 		r.store(q, &e, moved)
+	case e.Kind == queue.Acknowledged:
+		r.publish(&e)
+	case e.Kind == queue.Undelivered:
+		r.withhold(&e)
 	case e.Kind == queue.Cleared:
 		r.clear(q, &e)
 	case m != nil:
@@ -107,36 +120,45 @@ func (r *Recorder) Apply(e queue.Event) {
 }
 
 // store starts or continues the timeline of a message that enters a queue. moved is the message that has just left another queue, or nil.
-func (r *Recorder) store(q *queueLog, e *queue.Event, moved *Message) {
+func (r *Recorder) store(q *resourceLog, e *queue.Event, moved *Message) {
 	var m *Message
-	switch body := hash(e.Body); {
+	switch {
 	case moved != nil && moved.MessageID == e.ID:
 		m = moved
 	case moved != nil:
 		moved.Events[len(moved.Events)-1].Detail += " as " + ShortID(e.ID)
 		r.end(moved)
-		m = r.begin(e.Queue, e.Body)
+		m = r.begin(wire.Queue(e.Queue), e.Body)
 		m.add(Event{Time: e.At, Kind: Sent, Detail: "by the redrive of " + ShortID(moved.MessageID)})
-	case len(q.copies[body]) > 0:
-		m, q.copies[body] = q.copies[body][0], q.copies[body][1:]
 	default:
-		if m = q.unsent[body]; m == nil {
-			m = r.begin(e.Queue, e.Body)
-		}
-		delete(q.unsent, body)
-		q.sends++
-		q.bodies[body]++
-		m.state.Key = Key{body, q.bodies[body], q.sends}
-		m.add(Event{Time: e.At, Kind: Sent})
+		m = r.accept(wire.Queue(e.Queue), e, Sent)
 	}
 	m.MessageID, m.state.ID, m.state.Queue = e.ID, e.ID, e.Queue
 	q.stored[e.Position], r.byID[e.ID] = m, m
 }
 
-func (r *Recorder) change(q *queueLog, m *Message, e *queue.Event) {
+// accept returns the timeline of a message that was sent or published. A fault may have started it already.
+func (r *Recorder) accept(to wire.Resource, e *queue.Event, kind Kind) (m *Message) {
+	q, body := r.log(to), hash(e.Body)
+	if len(q.resent[body]) > 0 {
+		m, q.resent[body] = q.resent[body][0], q.resent[body][1:]
+		return m
+	}
+	if m = q.unsent[body]; m == nil {
+		m = r.begin(to, e.Body)
+	}
+	delete(q.unsent, body)
+	q.sends++
+	q.bodies[body]++
+	m.state.Key = Key{body, q.bodies[body], q.sends}
+	m.add(Event{Time: e.At, Kind: kind})
+	return m
+}
+
+func (r *Recorder) change(q *resourceLog, m *Message, e *queue.Event) {
 	switch e.Kind {
 	case queue.Published:
-		m.Events[len(m.Events)-1].Detail = "by topic " + e.Topic
+		r.deliver(q, m, e)
 	case queue.Received:
 		delete(r.byHandle, m.state.Handle)
 		r.byHandle[e.Handle] = m
@@ -168,18 +190,18 @@ func (r *Recorder) change(q *queueLog, m *Message, e *queue.Event) {
 	}
 }
 
-func (r *Recorder) clear(q *queueLog, e *queue.Event) {
+func (r *Recorder) clear(q *resourceLog, e *queue.Event) {
 	for _, position := range slices.Sorted(maps.Keys(q.stored)) {
 		r.end(r.remove(q, position, Event{Time: e.At, Kind: Purged}))
 	}
 	for _, m := range q.unsent {
 		r.end(m)
 	}
-	delete(r.queues, e.Queue)
+	delete(r.logs, wire.ResourceOf(e.Queue))
 }
 
 // remove takes a message out of its queue.
-func (r *Recorder) remove(q *queueLog, position uint64, why Event) *Message {
+func (r *Recorder) remove(q *resourceLog, position uint64, why Event) *Message {
 	m := q.stored[position]
 	delete(q.stored, position)
 	delete(r.byHandle, m.state.Handle)
@@ -191,19 +213,44 @@ func (r *Recorder) remove(q *queueLog, position uint64, why Event) *Message {
 // end keeps the timeline of a message that is gone, and forgets the oldest such timeline if there are too many.
 func (r *Recorder) end(m *Message) {
 	if r.ended = append(r.ended, m); len(r.ended) > maxEnded {
-		delete(r.byID, r.ended[0].MessageID)
+		r.forget(r.ended[0])
 		r.ended = r.ended[1:]
 	}
 }
 
-// Timelines returns copies of all timelines, oldest first.
-func (r *Recorder) Timelines() []Timeline {
+// forget releases one hold on a timeline.
+func (r *Recorder) forget(m *Message) {
+	if m.holds--; m.holds <= 0 {
+		delete(r.byID, m.MessageID)
+	}
+	if m.published != nil {
+		r.forget(m.published)
+	}
+}
+
+// Timelines returns the timelines of the selected queues and topics, oldest first. A queue's include the copies that it has stored.
+func (r *Recorder) Timelines(selects func(wire.Resource) bool) []Timeline {
+	return r.list(func(m *Message) bool { return selects(m.Resource()) })
+}
+
+// History returns all timelines, oldest first. Copies appear only within their published message.
+func (r *Recorder) History() []Timeline {
+	return r.list(func(m *Message) bool { return m.published == nil })
+}
+
+func (r *Recorder) list(keep func(*Message) bool) []Timeline {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	messages := slices.Clone(r.ended)
-	for _, q := range r.queues {
-		messages = slices.AppendSeq(slices.AppendSeq(messages, maps.Values(q.stored)), maps.Values(q.unsent))
+	messages := slices.Collect(maps.Values(r.byID))
+	for _, m := range r.ended {
+		if m.MessageID == "" && m.published == nil {
+			messages = append(messages, m)
+		}
 	}
+	for _, q := range r.logs {
+		messages = slices.AppendSeq(messages, maps.Values(q.unsent))
+	}
+	messages = slices.DeleteFunc(messages, func(m *Message) bool { return !keep(m) })
 	slices.SortFunc(messages, func(a, b *Message) int { return cmp.Compare(a.number, b.number) })
 	all := make([]Timeline, len(messages))
 	for i, m := range messages {
@@ -225,5 +272,9 @@ func (r *Recorder) Timeline(messageID string) (_ Timeline, found bool) {
 func (m *Message) clone() Timeline {
 	t := m.Timeline
 	t.Events = slices.Clone(t.Events)
+	for _, c := range m.copies {
+		t.Copies = append(t.Copies, c.clone())
+	}
+	slices.SortStableFunc(t.Copies, func(a, b Timeline) int { return cmp.Compare(a.Queue, b.Queue) })
 	return t
 }

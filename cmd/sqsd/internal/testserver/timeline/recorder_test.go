@@ -19,7 +19,7 @@ func TestOnlyTheLatestEndedTimelinesAreKept(t *testing.T) {
 			r.Apply(queue.Event{Kind: queue.Deleted, Queue: "q", Position: i})
 		}
 	}
-	if all := r.Timelines(); len(all) != maxEnded+1 || all[0].MessageID != "0" || all[1].MessageID != "2" || r.ByID("1") != nil {
+	if all := r.History(); len(all) != maxEnded+1 || all[0].MessageID != "0" || all[1].MessageID != "2" || r.ByID("1") != nil {
 		t.Errorf("%d timelines start with %v", len(all), all[:2])
 	}
 }
@@ -50,5 +50,24 @@ func TestReleaseUndoesReceive(t *testing.T) {
 	got, _ := r.Timeline("id")
 	if after := r.State(r.ByID("id")); after != before || got.Summary() != "sent, received, released (response not delivered)" {
 		t.Errorf("%v: the state is %+v, want %+v", &got, after, before)
+	}
+}
+
+func TestAPublishedMessageIsKeptAsLongAsItsCopy(t *testing.T) {
+	r := newRecorder()
+	publish := func(prefix string, n int) {
+		for i := range n {
+			r.Apply(queue.Event{Kind: queue.Acknowledged, Topic: "t", ID: fmt.Sprint(prefix, i)})
+		}
+	}
+	publish("a", 1)
+	r.Apply(queue.Event{Kind: queue.Stored, Queue: "q", ID: "copy"})
+	r.Apply(queue.Event{Kind: queue.Published, Queue: "q", Topic: "t", ID: "a0", System: &wire.MessageAttributes{}})
+	if publish("b", maxEnded); len(r.InQueues("a0")) != 1 {
+		t.Error("the message was forgotten while its copy was stored")
+	}
+	r.Apply(queue.Event{Kind: queue.Deleted, Queue: "q"})
+	if publish("c", maxEnded); len(r.History()) != maxEnded {
+		t.Errorf("%d timelines are kept, want %d", len(r.History()), maxEnded)
 	}
 }

@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,11 +12,22 @@ import (
 
 // Timeline is the history of one message. It continues in a dead-letter queue. A redrive starts a new one, with a new message ID.
 type Timeline struct {
-	MessageID string `json:"MessageId"` // empty if every send has failed
-	Queue     string // the queue that the message was sent to
+	MessageID string `json:"MessageId"` // empty if it was never stored
+	Queue     string // the queue that the message was sent to; empty if it was published
+	Topic     string `json:",omitzero"` // the topic that it was published to
 	Body      string // truncated to maxBody bytes
 	Events    []Event
 	Omitted   int `json:",omitzero"` // events dropped from the middle of a long timeline
+	// Copies has what became of a published message for each subscription, and in their dead-letter queues, sorted by queue.
+	Copies []Timeline `json:",omitzero"`
+}
+
+// Resource returns the queue or topic that the message was addressed to.
+func (t *Timeline) Resource() wire.Resource {
+	if t.Topic != "" {
+		return wire.Topic(t.Topic)
+	}
+	return wire.Queue(t.Queue)
 }
 
 // Event is one step in a timeline.
@@ -43,6 +55,12 @@ const (
 	DeleteIgnored     Kind = "delete ignored"
 	Purged            Kind = "purged"
 	RetentionExpired  Kind = "retention expired"
+
+	Published    Kind = "published"
+	Deduplicated Kind = "deduplicated"
+	Filtered     Kind = "filtered"
+	Refused      Kind = "refused"
+	Dropped      Kind = "dropped"
 )
 
 // Limits of a timeline. Without maxEvents, a message that is received in a loop would fill the memory.
@@ -90,20 +108,36 @@ func (t *Timeline) Summary() string {
 		}
 		steps = append(steps, step)
 	}
+	if t.HasNoSubscribers() {
+		steps = append(steps, "the topic had no subscriptions")
+	}
 	return strings.Join(steps, ", ")
 }
 
-// String returns the message and its events in one line.
+// HasNoSubscribers reports whether the message was published to a topic without subscriptions.
+func (t *Timeline) HasNoSubscribers() bool {
+	return t.Topic != "" && t.MessageID != "" && len(t.Copies) == 0
+}
+
+// String returns the message and its events in one line, followed by an indented line for each copy.
 func (t *Timeline) String() string {
 	const shownBody = 40
-	body, id := truncate(t.Body, shownBody), ShortID(t.MessageID)
-	if len(body) < len(t.Body) {
-		body += "…"
+	lines := []string{fmt.Sprintf("%s %q: %s", t.label(), abbreviate(t.Body, shownBody), t.Summary())}
+	for _, c := range t.Copies {
+		lines = append(lines, "  "+c.label()+": "+c.Summary())
 	}
-	if id == "" {
-		id = "(not stored)"
+	return strings.Join(lines, "\n")
+}
+
+func (t *Timeline) label() string {
+	return cmp.Or(t.Queue, "topic "+t.Topic) + " " + cmp.Or(ShortID(t.MessageID), "(not stored)")
+}
+
+func abbreviate(text string, bytes int) string {
+	if len(text) <= bytes {
+		return text
 	}
-	return fmt.Sprintf("%s %s %q: %s", t.Queue, id, body, t.Summary())
+	return truncate(text, bytes) + "…"
 }
 
 // ShortID abbreviates a message ID.

@@ -1,0 +1,93 @@
+package timeline
+
+import (
+	"slices"
+
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// This file records published messages. Each has a timeline of its own, and one for every subscription's copy.
+
+// maxShownPolicy limits the filter policy in an event, in bytes.
+const maxShownPolicy = 120
+
+// publish records a message that a topic has acknowledged.
+func (r *Recorder) publish(e *queue.Event) {
+	if original := r.byID[e.ID]; original != nil {
+		original.add(Event{Time: e.At, Kind: Deduplicated})
+		return
+	}
+	m := r.accept(wire.Topic(e.Topic), e, Published)
+	m.MessageID, m.state.ID, r.byID[e.ID] = e.ID, e.ID, m
+	r.end(m) // a topic stores nothing
+}
+
+// deliver links a message that a queue has just stored to the published message of which it is a copy.
+func (r *Recorder) deliver(q *resourceLog, m *Message, e *queue.Event) {
+	m.Events[len(m.Events)-1].Detail, m.system = "by topic "+e.Topic, *e.System
+	published := r.byID[e.ID]
+	if published == nil {
+		return
+	}
+	if published.state.Key == (Key{}) && m.state.Key != (Key{}) { // a fault published it; see Recorder.Resend
+		q.sends--
+		q.bodies[m.state.Key.Body]--
+		m.state.Key = Key{}
+	}
+	if i := slices.IndexFunc(published.copies, func(c *Message) bool { return c.Queue == e.Target }); i >= 0 {
+		events := published.copies[i].Events
+		events[len(events)-1] = Event{Time: e.At, Kind: DeadLettered, Detail: "to " + e.Queue}
+	}
+	published.adopt(m)
+}
+
+// withhold records a copy that its queue did not get. A refused copy counts as dropped until it reaches a dead-letter queue.
+func (r *Recorder) withhold(e *queue.Event) {
+	published := r.byID[e.ID]
+	if published == nil {
+		return
+	}
+	m := &Message{Timeline: Timeline{Queue: e.Queue, Body: published.Body}}
+	if e.Cause == queue.Filtered {
+		m.add(Event{Time: e.At, Kind: Filtered, Detail: mismatch(e.Filter)})
+	} else {
+		m.add(Event{Time: e.At, Kind: Refused, Detail: "(the queue " + e.Cause.String() + ")"})
+		m.add(Event{Time: e.At, Kind: Dropped})
+	}
+	published.adopt(m)
+	r.end(m)
+}
+
+func mismatch(f wire.Filter) string {
+	if f.OnBody {
+		return "(the body does not match " + abbreviate(f.Policy, maxShownPolicy) + ")"
+	}
+	return "(the attributes do not match " + abbreviate(f.Policy, maxShownPolicy) + ")"
+}
+
+func (m *Message) adopt(c *Message) {
+	c.published, m.copies = m, append(m.copies, c)
+	m.holds++
+}
+
+// InQueues returns the messages that queues have stored under an ID: that message, or the copies of a published one.
+func (r *Recorder) InQueues(id string) []*Message {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch m := r.byID[id]; {
+	case m == nil:
+		return nil
+	case m.Topic == "":
+		return []*Message{m}
+	default:
+		return slices.DeleteFunc(slices.Clone(m.copies), func(c *Message) bool { return c.MessageID == "" })
+	}
+}
+
+// Delivery returns the queue that got a copy, and the copy's system attributes, from which its envelope is built.
+func (r *Recorder) Delivery(c *Message) (queueName string, system wire.MessageAttributes) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return c.Queue, c.system
+}
