@@ -105,6 +105,16 @@ test_wheel() (
 	expect_unused ../venv/bin/sqsd
 )
 
+# test_old_pytest checks the plugin under the oldest pytest that runs on Python 3.10, because it is loaded into unrelated projects too.
+test_old_pytest() (
+	install_python venv-old --no-compile release/*.whl pytest==6.2.5 pluggy==0.13.1
+	mkdir py-old
+	cd py-old
+	cp "$here/python/tests/test_reports.py" .
+	# This version's assertion rewriting uses parts of Python that were removed later.
+	PYTEST_ADDOPTS=--assert=plain without_go ../venv-old/bin/pytest -q -p pytester
+)
+
 test_git_url() (
 	install_python venv-git "git+file://$root@$(git -C "$root" rev-parse HEAD)#subdirectory=cmd/sqsd/packages/python"
 	expect_licenses venv-git/bin/sqsd venv-git/lib/*/site-packages/sqsd-*.dist-info/extra_metadata
@@ -184,6 +194,7 @@ wait $!
 step "install and test"
 test_git_url &
 test_wheel
+test_old_pytest
 test_npm
 wait $!
 go run -C "$root" ./jepsen/harness/sources >releases

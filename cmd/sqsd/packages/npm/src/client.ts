@@ -34,6 +34,10 @@ export interface Timeline {
   /** The first 1,024 bytes of the body. */
   Body: string;
   Events: TimelineEvent[];
+  /** The topic of a published message, whose Queue is empty. */
+  Topic?: string;
+  /** What became of a published message for each subscription, sorted by queue. A filtered or refused copy has an empty MessageId. */
+  Copies?: Timeline[];
 }
 
 /** One step in the life of a message. */
@@ -58,13 +62,14 @@ export interface ChaosOptions extends Partial<Record<Fault, number>> {
 
 /** Selects the calls that an aimed fault affects. */
 export interface Target {
-  /** The default is any queue. */
+  /** The default is any queue or topic. */
   queue?: string;
+  topic?: string;
   /** The default is 1. SDKs retry, and each attempt counts as a call. */
   count?: number;
 }
 
-/** Controls a test server. In all methods, `queue` is a queue's name or URL. */
+/** Controls a test server. In all methods, `queue` and `topic` are a name, URL or ARN. */
 export class Sqsd {
   constructor(
     /** The endpoint, http://127.0.0.1:PORT. */
@@ -108,21 +113,18 @@ export class Sqsd {
     return this.post("reset");
   }
 
-  /** Like reset, but keeps the existing queues, empty. */
+  /** Like reset, but keeps the topics and the queues, empty. */
   resetMessages(): Promise<void> {
     return this.post("reset", { keep: "queues" });
   }
 
-  /** Isolates one test: it starts with empty queues and no faults. The returned function deletes the queues that the test created. */
+  /**
+   * Isolates one test: it starts with empty queues and no faults. The returned function deletes the queues that the test created, and
+   * returns topics and subscriptions to their earlier state.
+   */
   async isolate(): Promise<() => Promise<void>> {
-    await this.resetMessages();
-    const existing = new Set(await this.queueUrls());
-    return async () => {
-      await this.resetMessages();
-      for (const QueueUrl of await this.queueUrls()) {
-        if (!existing.has(QueueUrl)) await this.sqs("DeleteQueue", { QueueUrl });
-      }
-    };
+    const id = await this.control("POST", "isolate");
+    return () => this.post("restore", { id });
   }
 
   /** Returns a queue's messages in send order, including delayed and in-flight ones, without changing them. */
@@ -140,7 +142,7 @@ export class Sqsd {
     return this.post("chaos");
   }
 
-  /** Rejects the next calls of an action, such as "SendMessage". The default error is "unavailable", a 503. */
+  /** Rejects the next calls of an action, such as "SendMessage" or "Publish". The default error is "unavailable", a 503. */
   failNext(action: string, options: Target & { error?: "unavailable" | "throttled" } = {}): Promise<void> {
     return this.post("fail", { action, ...options });
   }
@@ -150,27 +152,27 @@ export class Sqsd {
     return this.post("lose", { action, ...target });
   }
 
-  /** Stores the next messages sent to a standard queue twice, the second time under a new MessageId. */
+  /** Stores the next messages to a standard queue or topic twice, the second time under a new MessageId. */
   storeNextSendTwice(target: Target = {}): Promise<void> {
     return this.post("store-twice", target);
   }
 
-  /** Delivers a message in a standard queue once more, even if its consumer deletes it. */
+  /** Delivers a message in a standard queue, or each such copy of a published one, once more, even if its consumer deletes it. */
   deliverTwice(messageId: string): Promise<void> {
     return this.post("deliver-twice", { message: messageId });
   }
 
-  /** Expires the visibility timeout of an in-flight message now. */
+  /** Expires the visibility timeout of an in-flight message, or of each such copy of a published one, now. */
   expireVisibility(messageId: string): Promise<void> {
     return this.post("expire", { message: messageId });
   }
 
-  /** Returns the history of every message, or of those sent to one queue, in send order. */
-  async timelines(queue?: string): Promise<Timeline[]> {
-    return JSON.parse(await this.control("GET", "timelines", { queue }));
+  /** Returns the history of the messages of all queues, of one queue or of one topic, in send order. */
+  async timelines(of?: string | { topic: string }): Promise<Timeline[]> {
+    return JSON.parse(await this.control("GET", "timelines", typeof of === "string" ? { queue: of } : of));
   }
 
-  /** Returns the history of one message. */
+  /** Returns the history of one message, by the ID that a send, a receive or a Publish returned. */
   async timeline(messageId: string): Promise<Timeline> {
     const found: Timeline[] = JSON.parse(await this.control("GET", "timelines", { message: messageId }));
     const timeline = found.find(({ MessageId }) => MessageId === messageId);
@@ -178,18 +180,14 @@ export class Sqsd {
     return timeline;
   }
 
-  /** Returns the seed and the timelines of the messages that faults touched, or "" if no faults were requested. */
+  /** Describes each aimed fault that has not fired, with the likely reason, such as a misspelt name. */
+  async unfiredFaults(): Promise<string[]> {
+    return JSON.parse(await this.control("GET", "unfired"));
+  }
+
+  /** Returns the unfired faults, the seed, and the timelines of the messages that faults touched or that missed a subscriber. */
   async report(): Promise<string> {
     return (await this.control("GET", "report")).trimEnd();
-  }
-
-  private async queueUrls(): Promise<string[]> {
-    return JSON.parse(await this.sqs("ListQueues", {})).QueueUrls ?? [];
-  }
-
-  private sqs(action: string, parameters: object): Promise<string> {
-    const headers = { "Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": `AmazonSQS.${action}` };
-    return send("POST", this.url, headers, JSON.stringify(parameters));
   }
 
   private async post(route: string, parameters?: object): Promise<void> {
@@ -203,17 +201,17 @@ export class Sqsd {
 }
 
 // Tests often mock fetch, jsdom lacks it, and fake timers stall it, so this uses node:http.
-async function send(method: string, url: string, headers: Record<string, string> = {}, body = ""): Promise<string> {
+async function send(method: string, url: string): Promise<string> {
   const [status, text] = await new Promise<[number, string]>((resolve, reject) => {
     const fail = (cause: Error) => reject(new Error(`sqsd: cannot reach ${url}: ${cause.message}`, { cause }));
-    const call = request(url, { method, headers, agent: false }, (response) => {
+    const call = request(url, { method, agent: false }, (response) => {
       let text = "";
       response.setEncoding("utf8").on("data", (chunk) => {
         text += chunk;
       });
       response.on("error", fail).on("end", () => resolve([response.statusCode ?? 0, text]));
     });
-    call.on("error", fail).end(body);
+    call.on("error", fail).end();
   });
   // Thrown outside the callback, the error has the test's line in its stack.
   if (status >= 400) throw new Error(`sqsd: ${text.trim()}`);

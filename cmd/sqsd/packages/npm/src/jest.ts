@@ -13,9 +13,12 @@ const session = new Session(sqsd);
 const stateKey = Object.getOwnPropertySymbols(globalThis).find(({ description }) => description === "JEST_STATE_SYMBOL");
 const state = (): Circus.State | undefined => stateKey && Reflect.get(globalThis, stateKey);
 
-const end = async () => attach(await session.end(Boolean(state()?.currentlyRunningTest?.errors.length)));
+async function end(): Promise<void> {
+  const test = state()?.currentlyRunningTest;
+  attach(await session.end(test?.name ?? "test", Boolean(test?.errors.length)));
+}
 
-beforeAll(() => sqsd.reset()); // deletes the previous file's queues
+beforeAll(() => sqsd.reset()); // deletes the previous file's queues and topics
 beforeAll(session.applyOverrides);
 beforeEach(() => session.begin());
 afterEach(end);

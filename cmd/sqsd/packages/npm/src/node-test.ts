@@ -15,7 +15,7 @@ function addEndHook(context: object): void {
   const test = context as TestContext & { passed: boolean };
   const end = async () => {
     if (lastHook.get(test) !== end) return;
-    const report = await session.end(!test.passed);
+    const report = await session.end(test.name, !test.passed);
     for (const line of report.split("\n")) if (line) test.diagnostic(line);
   };
   lastHook.set(test, end);

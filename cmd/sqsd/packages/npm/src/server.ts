@@ -13,7 +13,7 @@ export interface Options {
   region?: string;
   /** The 12-digit account ID in queue URLs and ARNs. The default is 000000000000. */
   account?: string;
-  /** A queue file whose queues the server creates. */
+  /** A queue file whose queues and topics the server creates. */
   queues?: string;
 }
 

@@ -45,11 +45,16 @@ export class Session {
     await this.isolation;
   }
 
-  /** Returns the report of injected faults if the test failed, and otherwise "". */
-  async end(failed: boolean): Promise<string> {
+  /** Returns the report of injected faults if the test failed, and otherwise prints its unfired faults and returns "". */
+  async end(name: string, failed: boolean): Promise<string> {
     const report = failed ? await this.sqsd.report() : "";
     if (this.running > 0 && --this.running === 0) {
-      this.cleanup = this.isolation?.then((restore) => restore());
+      this.cleanup = this.isolation?.then(async (restore) => {
+        const unfired = failed ? [] : await this.sqsd.unfiredFaults();
+        // Some projects fail a test that writes to the console.
+        for (const line of unfired) process.stderr.write(`sqsd: ${name}: ${line}\n`);
+        await restore();
+      });
       await this.cleanup;
     }
     return report;

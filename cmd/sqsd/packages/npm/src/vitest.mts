@@ -19,6 +19,6 @@ const session = new Session(sqsd);
 beforeAll(session.applyOverrides);
 beforeEach(async ({ task, onTestFinished }) => {
   // Unlike afterEach, this also runs for a test that skips itself.
-  onTestFinished(async () => attach(await session.end(task.result?.state === "fail")));
+  onTestFinished(async () => attach(await session.end(task.name, task.result?.state === "fail")));
   await session.begin();
 });

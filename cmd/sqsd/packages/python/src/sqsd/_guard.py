@@ -1,5 +1,7 @@
 """Stops botocore and aiobotocore clients that the environment did not redirect."""
 
+from __future__ import annotations
+
 import sys
 from collections.abc import Callable
 from importlib import import_module

@@ -3,6 +3,8 @@
 The variables stay set throughout, because they are all that keeps a subprocess from calling AWS.
 """
 
+from __future__ import annotations
+
 import os
 from copy import copy
 from importlib import import_module

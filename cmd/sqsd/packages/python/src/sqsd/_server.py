@@ -6,7 +6,7 @@ import json
 import os
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from http.client import HTTPConnection, HTTPException
 from typing import Any, Literal
@@ -69,12 +69,16 @@ class Timeline:
     body: str
     """The first 1,024 bytes of the body."""
     events: list[Event]
+    topic: str | None = None
+    """The topic of a published message, whose queue is empty."""
+    copies: list[Timeline] = field(default_factory=list)
+    """What became of a published message for each subscription, sorted by queue. A filtered or refused copy has an empty id."""
 
 
 class Sqsd:
     """An in-memory server in a subprocess. It runs until stop() is called or this process exits.
 
-    ``queues`` is a queue file whose queues the server creates. In all methods, ``queue`` is a queue's name or URL.
+    ``queues`` is a queue file whose queues and topics the server creates. In all methods, ``queue`` and ``topic`` are a name, URL or ARN.
     """
 
     def __init__(self, *, region: str = "us-east-1", account: str | None = None, queues: str | os.PathLike[str] | None = None) -> None:
@@ -124,20 +128,20 @@ class Sqsd:
         self._control("POST", "reset")
 
     def reset_messages(self) -> None:
-        """Like reset(), but keeps the existing queues, empty."""
+        """Like reset(), but keeps the topics and the queues, empty."""
         self._control("POST", "reset", keep="queues")
 
     @contextmanager
     def isolated(self) -> Iterator[None]:
-        """Isolates one test: it starts with empty queues and no faults, and the queues that it creates are deleted afterwards."""
-        self.reset_messages()
-        existing = self._queue_urls()
+        """Isolates one test: it starts with empty queues and no faults.
+
+        Afterwards the queues that it created are deleted, and topics and subscriptions return to their earlier state.
+        """
+        isolation = self._control("POST", "isolate")
         try:
             yield
         finally:
-            self.reset_messages()
-            for url in self._queue_urls() - existing:
-                self._sqs("DeleteQueue", QueueUrl=url)
+            self._control("POST", "restore", id=isolation)
 
     def messages(self, queue: str) -> list[Message]:
         """Returns a queue's messages in send order, including delayed and in-flight ones, without changing them."""
@@ -155,58 +159,58 @@ class Sqsd:
         self._control("POST", "chaos")
 
     def fail_next(
-        self, action: str, *, queue: str | None = None, count: int = 1, error: Literal["unavailable", "throttled"] = "unavailable"
+        self,
+        action: str,
+        *,
+        queue: str | None = None,
+        topic: str | None = None,
+        count: int = 1,
+        error: Literal["unavailable", "throttled"] = "unavailable",
     ) -> None:
-        """Rejects the next calls of an action, such as "SendMessage". SDKs retry, and each attempt counts as a call."""
-        self._control("POST", "fail", action=action, queue=queue, count=count, error=error)
+        """Rejects the next calls of an action, such as "SendMessage" or "Publish". SDKs retry, and each attempt counts as a call."""
+        self._control("POST", "fail", action=action, queue=queue, topic=topic, count=count, error=error)
 
-    def lose_next_response(self, action: str, *, queue: str | None = None, count: int = 1) -> None:
+    def lose_next_response(self, action: str, *, queue: str | None = None, topic: str | None = None, count: int = 1) -> None:
         """Executes the next calls of an action, but responds with an error."""
-        self._control("POST", "lose", action=action, queue=queue, count=count)
+        self._control("POST", "lose", action=action, queue=queue, topic=topic, count=count)
 
-    def store_next_send_twice(self, *, queue: str | None = None, count: int = 1) -> None:
-        """Stores the next messages sent to a standard queue twice, the second time under a new MessageId."""
-        self._control("POST", "store-twice", queue=queue, count=count)
+    def store_next_send_twice(self, *, queue: str | None = None, topic: str | None = None, count: int = 1) -> None:
+        """Stores the next messages to a standard queue or topic twice, the second time under a new MessageId."""
+        self._control("POST", "store-twice", queue=queue, topic=topic, count=count)
 
     def deliver_twice(self, message_id: str) -> None:
-        """Delivers a message in a standard queue once more, even if its consumer deletes it."""
+        """Delivers a message in a standard queue, or each such copy of a published one, once more, even if its consumer deletes it."""
         self._control("POST", "deliver-twice", message=message_id)
 
     def expire_visibility(self, message_id: str) -> None:
-        """Expires the visibility timeout of an in-flight message now."""
+        """Expires the visibility timeout of an in-flight message, or of each such copy of a published one, now."""
         self._control("POST", "expire", message=message_id)
 
-    def timelines(self, queue: str | None = None) -> list[Timeline]:
-        """Returns the history of every message, or of those sent to one queue, in send order."""
-        return [_timeline(found) for found in json.loads(self._control("GET", "timelines", queue=queue))]
+    def timelines(self, queue: str | None = None, *, topic: str | None = None) -> list[Timeline]:
+        """Returns the history of the messages of all queues, of one queue or of one topic, in send order."""
+        return [_timeline(found) for found in json.loads(self._control("GET", "timelines", queue=queue, topic=topic))]
 
     def timeline(self, message_id: str) -> Timeline:
-        """Returns the history of one message."""
+        """Returns the history of one message, by the ID that a send, a receive or a Publish returned."""
         found = json.loads(self._control("GET", "timelines", message=message_id))
         if not found:
             raise SqsdError(f"no message has the ID {message_id!r}")
         return _timeline(found[0])
 
+    def unfired_faults(self) -> list[str]:
+        """Describes each aimed fault that has not fired, with the likely reason, such as a misspelt name."""
+        return list(json.loads(self._control("GET", "unfired")))
+
     def report(self) -> str:
-        """Returns the seed and the timelines of the messages that faults touched, or "" if no faults were requested."""
+        """Returns the unfired faults, the seed, and the timelines of the messages that faults touched or that missed a subscriber."""
         return self._control("GET", "report").rstrip()
-
-    def _queue_urls(self) -> set[str]:
-        return set(self._sqs("ListQueues").get("QueueUrls", []))
-
-    def _sqs(self, action: str, **parameters: str) -> Any:
-        headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"AmazonSQS.{action}"}
-        return json.loads(self._request("POST", "/", json.dumps(parameters), headers) or "{}")
 
     def _control(self, method: str, route: str, /, **parameters: object) -> str:
         query = urlencode({name: value for name, value in parameters.items() if value is not None})
-        return self._request(method, f"/_sqsd/{route}?{query}", None, {})
-
-    def _request(self, method: str, path: str, body: str | None, headers: dict[str, str]) -> str:
         # Unlike urllib, http.client ignores proxy settings.
         try:
             with closing(HTTPConnection(urlsplit(self.url).netloc, timeout=_TIMEOUT_SECONDS)) as connection:
-                connection.request(method, path, body, headers)
+                connection.request(method, f"/_sqsd/{route}?{query}")
                 response = connection.getresponse()
                 text = response.read().decode()
         except (OSError, HTTPException) as error:
@@ -232,4 +236,5 @@ def _notification(found: Any) -> Notification:
 
 def _timeline(found: Any) -> Timeline:
     events = [Event(_time(event["Time"]), event["Kind"], event.get("Fault"), event.get("Detail")) for event in found["Events"]]
-    return Timeline(found["MessageId"], found["Queue"], found["Body"], events)
+    copies = [_timeline(copy) for copy in found.get("Copies", [])]
+    return Timeline(found["MessageId"], found["Queue"], found["Body"], events, found.get("Topic"), copies)

@@ -1,11 +1,17 @@
 """The pytest plugin. Each pytest process, and so each xdist worker, has at most one server.
 
 pytest loads this module in every project that shares the environment, so it does nothing until a project opts in or a test asks for it.
+For the same reason it must load under old versions of pytest and pluggy.
 """
+
+from __future__ import annotations
 
 import os
 import sys
 from collections.abc import Generator, Iterable, Iterator
+from itertools import chain
+from typing import Any
+from weakref import WeakKeyDictionary
 
 import pytest
 
@@ -14,8 +20,10 @@ from sqsd._endpoints import is_loopback, sqs_endpoint
 from sqsd._guard import guard
 from sqsd._overrides import Overrides
 
-_SERVER = pytest.StashKey[Sqsd]()
-_OVERRIDES = pytest.StashKey[Overrides]()
+# pytest.Stash needs pytest 7.
+_SERVERS: WeakKeyDictionary[pytest.Config | pytest.Item, Sqsd] = WeakKeyDictionary()
+_OVERRIDES: WeakKeyDictionary[pytest.Config, Overrides] = WeakKeyDictionary()
+_UNFIRED: WeakKeyDictionary[pytest.Item, list[str]] = WeakKeyDictionary()
 
 # These would select the developer's own credentials, or be sent along with the dummy ones.
 _CREDENTIAL_VARIABLES = ("AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN", "AWS_CREDENTIAL_EXPIRATION")
@@ -25,7 +33,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("sqsd", "point AWS SDKs at sqsd for the whole session, before test modules are imported", type="bool", default=False)
     parser.addini("sqsd_region", "region of sqsd and its clients", default="us-east-1")
     parser.addini("sqsd_account", "account ID in sqsd's queue URLs and ARNs")
-    parser.addini("sqsd_queues", "queue file whose queues sqsd creates, relative to the root directory")
+    parser.addini("sqsd_queues", "queue file whose queues and topics sqsd creates, relative to the root directory")
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -34,7 +42,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
         patch = pytest.MonkeyPatch()
         early_config.add_cleanup(patch.undo)
         try:
-            early_config.stash[_OVERRIDES] = _set_environment(patch, _server(early_config))
+            _OVERRIDES[early_config] = _set_environment(patch, _server(early_config))
         except SqsdError as error:
             raise pytest.UsageError(error) from None
         guard(patch, lambda _, url: is_loopback(url), "Create it without an endpoint, or with one on loopback.")
@@ -51,17 +59,29 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         metafunc.parametrize("sqsd_seed", _seeds(marker), ids="seed{}".format)
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    report = yield
-    if report.failed and (server := item.stash.get(_SERVER, None)):
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    outcome = yield
+    if outcome.excinfo or item not in _SERVERS:
+        return
+    report = outcome.get_result()
+    if report.failed:
         try:
-            text = server.report()
+            text = _SERVERS[item].report()
         except SqsdError as error:  # an exception in this hook would abort the session
             text = str(error)
         if text:
             report.sections.append(("Injected faults", text))
-    return report
+    if unfired := _UNFIRED.pop(item, None):
+        report.sqsd_unfired = unfired  # xdist sends a report's attributes to the controller
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    # A warning would fail the tests of projects that turn warnings into errors.
+    reports = chain.from_iterable(terminalreporter.stats.values())
+    if lines := [f"{report.nodeid}: {line}" for report in reports for line in getattr(report, "sqsd_unfired", [])]:
+        terminalreporter.section("sqsd: aimed faults that never fired", yellow=True)
+        terminalreporter.line("\n".join(lines))
 
 
 @pytest.fixture
@@ -69,7 +89,7 @@ def sqsd(request: pytest.FixtureRequest, sqsd_seed: int | None) -> Iterator[Sqsd
     """An SQS and SNS server with empty queues. AWS SDKs find it through the environment."""
     server = _server(request.config)
     with pytest.MonkeyPatch.context() as patch, server.isolated():
-        if overrides := request.config.stash.get(_OVERRIDES, None):
+        if overrides := _OVERRIDES.get(request.config):
             overrides.export(patch)
         else:
             _reject_earlier_clients(patch, server)
@@ -77,8 +97,9 @@ def sqsd(request: pytest.FixtureRequest, sqsd_seed: int | None) -> Iterator[Sqsd
         if sqsd_seed is not None:
             marker = request.node.get_closest_marker("sqsd_chaos")
             server.chaos(sqsd_seed, **{name: value for name, value in marker.kwargs.items() if name != "seeds"})
-        request.node.stash[_SERVER] = server
+        _SERVERS[request.node] = server
         yield server
+        _UNFIRED[request.node] = server.unfired_faults()
 
 
 @pytest.fixture
@@ -95,14 +116,14 @@ def _sqsd_first(request: pytest.FixtureRequest, sqsd_seed: int | None) -> None:
 
 
 def _server(config: pytest.Config) -> Sqsd:
-    if _SERVER not in config.stash:
+    if config not in _SERVERS:
         queues = config.getini("sqsd_queues")
         server = Sqsd(
             region=config.getini("sqsd_region"), account=config.getini("sqsd_account"), queues=config.rootpath / queues if queues else None
         )
         config.add_cleanup(server.stop)
-        config.stash[_SERVER] = server
-    return config.stash[_SERVER]
+        _SERVERS[config] = server
+    return _SERVERS[config]
 
 
 def _seeds(marker: pytest.Mark) -> list[int]:
