@@ -71,7 +71,7 @@ func (p topic) wantReport(want string) {
 
 func TestTheReportShowsWhatBecameOfEachCopy(t *testing.T) {
 	withTopic(t, "news", func(p topic) {
-		p.subscribe("audit", "FilterPolicy", `{"kind":["big"]}`)
+		p.subscribe("audit", "FilterPolicy", "{\n  \"kind\": [\"big\"]\n}")
 		p.subscribe("gone", "RedrivePolicy", `{"deadLetterTargetArn":"`+p.addDeadLetterQueue()+`"}`)
 		p.publish("a")
 		p.check(nil, p.delete(p.take()))

@@ -2,6 +2,10 @@ package timeline
 
 import (
 	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -59,11 +63,20 @@ func (r *Recorder) withhold(e *queue.Event) {
 	r.end(m)
 }
 
+// mismatch describes a filter in one line that is safe to print.
 func mismatch(f wire.Filter) string {
+	policy := jsontext.Value(f.Policy)
+	policy.Compact() // it was validated
+	shown := strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return unicode.ReplacementChar
+	}, abbreviate(string(policy), maxShownPolicy))
 	if f.OnBody {
-		return "(the body does not match " + abbreviate(f.Policy, maxShownPolicy) + ")"
+		return "(the body does not match " + shown + ")"
 	}
-	return "(the attributes do not match " + abbreviate(f.Policy, maxShownPolicy) + ")"
+	return "(the attributes do not match " + shown + ")"
 }
 
 func (m *Message) adopt(c *Message) {
