@@ -37,7 +37,7 @@ func (s *session) exportQueues() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			list, err := provision.Export(ctx, server, server.account, append(queues, topics...), omit)
+			list, err := provision.Export(ctx, permitted{server, omit}, server.account, append(queues, topics...), omit)
 			if err != nil {
 				return err
 			}
@@ -51,6 +51,21 @@ func (s *session) exportQueues() *cobra.Command {
 			return s.print(cmd, list, func(w io.Writer) { fmt.Fprint(w, content) })
 		},
 	}
+}
+
+// permitted hides the topics and subscriptions that the caller may list but not read.
+type permitted struct {
+	*apiServer
+	omit func(string)
+}
+
+func (p permitted) Get(ctx context.Context, id queuefile.ID, withTags bool) (*queuefile.Definition, error) {
+	d, err := p.apiServer.Get(ctx, id, withTags)
+	if hasCode(err, "AuthorizationError") {
+		p.omit(fmt.Sprintf("omitting %s: %v", id, p.explain(err)))
+		return nil, nil
+	}
+	return d, p.explain(err)
 }
 
 func (a *apiServer) queueIDs(ctx context.Context, prefix string) (ids []queuefile.ID, _ error) {
@@ -84,7 +99,9 @@ func (a *apiServer) topicIDs(ctx context.Context, prefix string, omit func(strin
 			continue
 		}
 		queues, others, err := listSubscriptions(ctx, a.sns, &arn)
-		if err != nil && !hasCode(err, wire.NotFound.Query()) { // otherwise it was deleted meanwhile
+		if hasCode(err, "AuthorizationError") {
+			omit(fmt.Sprintf("omitting the subscriptions to topic %s: %v", topic, a.explain(err)))
+		} else if err != nil && !hasCode(err, wire.NotFound.Query()) { // otherwise it was deleted meanwhile
 			return nil, err
 		}
 		for _, other := range others {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
@@ -60,7 +61,9 @@ func (a *apiServer) getQueue(ctx context.Context, d *queuefile.Definition) (err 
 		if err != nil {
 			return err
 		}
-		a.handles[d.ID] = found.QueueUrl
+		if a.handles[d.ID] = found.QueueUrl; found.QueueUrl == nil {
+			return errors.New("the server's response to GetQueueUrl has no URL")
+		}
 	}
 	d.Attributes, d.Tags, err = a.settings(ctx, a.handles[d.ID])
 	return err

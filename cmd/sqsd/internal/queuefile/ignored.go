@@ -9,18 +9,35 @@ import (
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
 )
 
-// warnAboutUnread names the keys of a declaration, at any depth, that its interpreter did not read. The harmless ones do not affect queues
-// or topics.
+// warnAboutUnread names the keys of a declaration, at any depth, that its interpreter did not read. harmless lists the top-level keys that do
+// not affect queues or topics.
 func warnAboutUnread(declaration *tree.Value, what string, harmless ...string) {
+	skipped := map[tree.Key]bool{}
+	for key := range declaration.Entries() {
+		skipped[key] = slices.Contains(harmless, key.Name)
+	}
 	declaration.Walk(func(key tree.Key, _ *tree.Value, unread bool) bool {
-		if slices.Contains(harmless, key.Name) {
+		if skipped[key] {
 			return false
 		}
 		if unread {
-			key.Warnf("ignoring %s of %s: sqsd reads no such key here; check its spelling and indentation", key.Name, what)
+			warnAboutKey(key, what)
 		}
 		return !unread
 	})
+}
+
+func warnAboutKey(key tree.Key, what string) {
+	key.Warnf("ignoring %s of %s: sqsd reads no such key here; check its spelling and indentation", key.Name, what)
+}
+
+// warnAboutMembers names the unknown keys of an attribute that the server takes as JSON, and in which it would overlook them.
+func warnAboutMembers(v *tree.Value, attribute string, known ...string) {
+	for key := range v.Fields() {
+		if !slices.Contains(known, key.Name) {
+			warnAboutKey(key, attribute)
+		}
+	}
 }
 
 // resourceAttributes are the keys that every resource may have.
@@ -46,8 +63,8 @@ func isMessagingResource(v *tree.Value) bool {
 	return plain
 }
 
-// warnAboutMisplaced names the SQS and SNS resources of a document that are not entries of its Resources. It skips the given sections.
-func warnAboutMisplaced(root *tree.Value, skipped ...string) {
+// warnAboutMisplaced names the SQS and SNS resources and the SAM events that are out of place. It skips the given sections.
+func (t *template) warnAboutMisplaced(root *tree.Value, skipped ...string) {
 	placed := map[tree.Key]bool{}
 	for id := range root.Get("Resources").Entries() {
 		placed[id] = true
@@ -56,7 +73,10 @@ func warnAboutMisplaced(root *tree.Value, skipped ...string) {
 		if !placed[key] && isMessagingResource(v) {
 			key.Warnf("skipping resource %s, which is not directly under Resources: check its indentation", key.Name)
 		}
-		return !slices.Contains(skipped, key.Name) && !strings.HasPrefix(key.Name, forEachPrefix)
+		if !t.events[key] && v.Literal("Type") == "SNS" && v.Peek("Properties") != nil {
+			key.Warnf("skipping event %s, which is not directly under the Events in a function's Properties: check its indentation", key.Name)
+		}
+		return !slices.Contains(skipped, key.Name) && !strings.HasPrefix(key.Name, "Fn::")
 	})
 }
 

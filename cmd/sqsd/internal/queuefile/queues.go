@@ -67,6 +67,12 @@ func textOf(v *tree.Value, name string) (string, error) {
 
 // set sets an SQS attribute.
 func (q *queue) set(name string, v *tree.Value) error {
+	switch name {
+	case wire.AttrRedrivePolicy:
+		warnAboutMembers(v, name, "deadLetterTargetArn", "maxReceiveCount")
+	case wire.AttrRedriveAllowPolicy:
+		warnAboutMembers(v, name, "redrivePermission", "sourceQueueArns")
+	}
 	text, err := textOf(v, name)
 	if err == nil && (name == wire.AttrFIFOQueue || name == wire.AttrContentBasedDedup || name == wire.AttrManagedSSE) {
 		var b bool

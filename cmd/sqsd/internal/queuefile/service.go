@@ -50,7 +50,7 @@ func (r *reader) readService(root *tree.Value) error {
 		}
 		t.link()
 	})
-	warnAboutMisplaced(root, "resources", "custom")
+	t.warnAboutMisplaced(root, "resources", "custom")
 	if tags := root.Get("provider").Peek("stackTags"); tags != nil {
 		tags.Warnf("ignoring stackTags: queues and topics get only their own Tags")
 	}

@@ -18,6 +18,8 @@ func readPlugins(root *tree.Value) (autoCreate bool) {
 	for _, plugin := range append(plugins.Items(), plugins.Peek("modules").Items()...) {
 		if name := plugin.Text(); messagingPlugin.MatchString(name) && !strings.Contains(name, "offline") {
 			plugin.Warnf("the plugin %s is not run, although it may add or change queues or topics", name)
+		} else if messagingPlugin.MatchString(name) {
+			tree.Warn(root.Get("custom").Err(), "the settings of "+name)
 		}
 	}
 	for plugin, settings := range root.Get("custom").Entries() {

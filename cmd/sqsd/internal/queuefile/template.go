@@ -26,6 +26,8 @@ type template struct {
 	parameters, mappings, conditions, resources *tree.Value
 	// links read what refers to queues and topics, once all of those are known.
 	links []func()
+	// events are those of SAM functions that have been read.
+	events map[tree.Key]bool
 }
 
 func (r *reader) readTemplate(root *tree.Value) error {
@@ -62,6 +64,7 @@ func (r *reader) stackNameOfFile(at tree.Pos) *tree.Value {
 }
 
 func (t *template) load(root *tree.Value) {
+	t.events = map[tree.Key]bool{}
 	t.parameters, t.mappings = t.eval(root.Get("Parameters"), nil), t.eval(root.Get("Mappings"), nil)
 	t.conditions, t.resources = t.eval(root.Get("Conditions"), nil), t.eval(root.Get("Resources"), nil)
 }
@@ -108,7 +111,7 @@ func (t *template) readResources(root *tree.Value) error {
 			return err
 		}
 	}
-	warnAboutMisplaced(root, "Metadata", "extensions")
+	t.warnAboutMisplaced(root, "Metadata", "extensions")
 	return nil
 }
 

@@ -42,6 +42,7 @@ func (t *template) expandSAM(id tree.Key, resource *tree.Value) {
 		events := resource.Get("Properties", "Events")
 		tree.Warn(events.Err(), "the events of "+id.Name)
 		for name, event := range events.Fields() {
+			t.events[name] = true
 			err := event.Get("Type").Err()
 			if event.Get("Type").Text() == "SNS" || event.Get("Properties").Peek("SqsSubscription") != nil {
 				err = t.expandSNSEvent(id, name, resource, event)
@@ -76,7 +77,8 @@ func (t *template) expandSNSEvent(function, name tree.Key, resource, event *tree
 		s, err := t.readSubscription(name.Pos, properties.Get("Topic"), endpoint, properties, "Topic", "SqsSubscription")
 		if tree.Warn(err, what); err == nil {
 			t.grant(s.Topic, s.Queue)
-			warnAboutUnread(event, what, "QueueUrl", "QueuePolicyLogicalId", "BatchSize", "Enabled")
+			warnAboutUnread(event, what, "Properties")
+			warnAboutUnread(via, what, "QueueUrl", "QueuePolicyLogicalId", "BatchSize", "Enabled")
 		}
 	})
 	return nil

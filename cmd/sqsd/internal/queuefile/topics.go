@@ -18,6 +18,9 @@ func (s settings) set(name string, v *tree.Value) (err error) {
 		s[name] = strconv.FormatBool(b)
 		return err
 	}
+	if name == wire.AttrRedrivePolicy {
+		warnAboutMembers(v, name, "deadLetterTargetArn")
+	}
 	return s.setText(name, v)
 }
 

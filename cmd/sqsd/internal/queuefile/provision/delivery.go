@@ -46,6 +46,13 @@ func (a *applier) grant(ctx context.Context, q *queuefile.Definition) error {
 		return nil
 	}
 	policy, added, err := a.granted(q.Queue, current.Get(wire.AttrPolicy))
+	if _, declared := q.Attributes.Get(wire.AttrPolicy); len(added) > 0 && !declared && !a.DryRun {
+		// SQS has no conditional update. A large file takes a while, so read again to keep the statements that others have added since.
+		if latest, failed := a.server.Get(ctx, q.ID, false); latest != nil && failed == nil {
+			current.Attributes = latest.Attributes
+			policy, added, err = a.granted(q.Queue, current.Get(wire.AttrPolicy))
+		}
+	}
 	if err != nil {
 		a.report.Warn(err.Error())
 	}
