@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"sqsd/cmd/internal/spelling"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/node/plural"
 )
@@ -153,7 +154,8 @@ func suggestCommand(parent *cobra.Command, args []string) string {
 			meant = below
 		}
 	}
-	return cmp.Or(didYouMean(meant), config.DidYouMean(parent.CommandPath()+" ", word, known), didYouMean(commandsCalled(parent.Root(), word)))
+	return cmp.Or(didYouMean(meant), spelling.DidYouMean(parent.CommandPath()+" ", word, known),
+		didYouMean(commandsCalled(parent.Root(), word)))
 }
 
 // commandsCalled returns the nearest commands below parent that have a word as their name or synonym.
@@ -212,7 +214,7 @@ func suggestFlag(cmd *cobra.Command, name string) string {
 	case len(name) == 1: // every short name resembles it
 		return ""
 	}
-	return config.DidYouMean("--", name, config.Names(cmd.Flags()))
+	return spelling.DidYouMean("--", name, config.Names(cmd.Flags()))
 }
 
 func seeHelp(cmd *cobra.Command, err error) error {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"sqsd/cmd/internal/spelling"
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/config/value"
 )
@@ -120,7 +121,7 @@ func (s *Settings) setLine(name, text string) error {
 	f := s.Flags.Lookup(name)
 	switch {
 	case f == nil:
-		return fmt.Errorf("unknown setting %q%s: write each line as \"name value\"", name, DidYouMean("", name, Names(s.Flags)))
+		return fmt.Errorf("unknown setting %q%s: write each line as \"name value\"", name, spelling.DidYouMean("", name, Names(s.Flags)))
 	case value.Unquote(text) != "":
 		return s.Flags.Set(name, text)
 	case f.NoOptDefVal == "":
@@ -184,6 +185,6 @@ func (s *Settings) WarnUnknownVariables(logger *slog.Logger, environment []strin
 		if !ours || slices.Contains(known, name) || name == AdminVariable || serviceVariable.MatchString(entry) {
 			continue
 		}
-		logger.Warn("ignoring unknown environment variable"+DidYouMean("", name, current), "variable", name)
+		logger.Warn("ignoring unknown environment variable"+spelling.DidYouMean("", name, current), "variable", name)
 	}
 }

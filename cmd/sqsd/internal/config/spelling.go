@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
@@ -24,18 +23,4 @@ func LongFlags(flags *pflag.FlagSet, args []string) []string {
 		}
 	}
 	return args
-}
-
-// DidYouMean returns a parenthesized suggestion of the names that resemble wrong, each preceded by prefix, or "" if none does. It uses
-// cobra's similarity rules.
-func DidYouMean(prefix, wrong string, names []string) string {
-	all := cobra.Command{SuggestionsMinimumDistance: 2}
-	for _, name := range names {
-		all.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
-	}
-	near := all.SuggestionsFor(wrong)
-	if len(near) == 0 {
-		return ""
-	}
-	return " (did you mean " + prefix + strings.Join(near, " or "+prefix) + "?)"
 }

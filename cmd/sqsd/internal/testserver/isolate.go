@@ -8,7 +8,7 @@ import (
 	"sqsd/node/queue"
 )
 
-// Isolate starts a test: it resets the server, but keeps its queues and topics. It returns the ID for [Server.Restore]. Isolations can nest.
+// Isolate starts a test: it resets the server but keeps its queues and topics. It returns the ID for [Server.Restore]. Isolations can nest.
 func (s *Server) Isolate(ctx context.Context) (id int64, _ error) {
 	before, err := s.current.Load().catalog()
 	if err != nil {
