@@ -149,12 +149,24 @@ func (s *service) extendRecalledPeek(c *Call) {
 	}
 }
 
-// mayAwaitRoom reports whether a large Publish that has timed out may still be waiting at a healthy leader. Its wait for room starts only
-// after it has crossed a busy link, so it needs that much longer than a send.
+// mayAwaitRoom reports whether a call that has timed out may still be in progress at a healthy leader. The wait for room can take half of
+// the timeout. A large Publish has crossed a busy link before it, and a large response must cross one after it.
 func (s *service) mayAwaitRoom(f *sentCall, now time.Duration) bool {
-	publish, ok := f.call.Request.(*wire.PublishRequest)
-	return ok && s.cfg.Flow != nil && flow.SendBytes(publish) > s.cfg.Flow.SmallBody() &&
-		!f.isOverdue(now) && s.isHealthy(f.to) && now < f.call.deadline+s.cfg.CallTimeout/2
+	if s.cfg.Flow == nil || f.isOverdue(now) || !s.isHealthy(f.to) || now >= f.call.deadline+s.cfg.CallTimeout/2 {
+		return false
+	}
+	messages := 0
+	switch req := f.call.Request.(type) {
+	case *wire.PublishRequest:
+		return flow.SendBytes(req) > s.cfg.Flow.SmallBody()
+	case *wire.ReceiveMessageRequest:
+		messages = int(req.MaxNumberOfMessages.Or(1))
+	case *wire.PeekRequest:
+		messages = int(req.MaxResults.Or(wire.MaxPeekResults))
+	}
+	// A replica that lags, or is outside the shard, does not know the sizes.
+	id, _ := s.machine.Lookup(f.call.Request.Resource().Name)
+	return f.call.foundNoRoom || s.expectedBytes(id, messages) > s.cfg.Flow.SmallBody()
 }
 
 // retryForRoom reports whether a call has found no room at the leader, and will be routed again. A call thus waits longer than one timeout,
@@ -176,6 +188,7 @@ func (s *service) retryForRoom(c *Call, res Result) bool {
 		return false
 	}
 	c.deadline = max(c.deadline, s.elapsed()+s.cfg.CallTimeout)
+	c.foundNoRoom = true
 	s.park(c)
 	return true
 }
