@@ -56,7 +56,21 @@ type Transfer struct {
 type Outcomes struct {
 	First    uint64
 	Accepted []bool
+	Causes   []Cause `json:",omitempty"` // parallel to Accepted; empty if no rejection has a known cause
 }
+
+// Cause is why a queue refused a topic's copy, as the admin API names it. It is empty for a copy that was not refused.
+type Cause string
+
+// The causes. If several apply, the first one counts.
+const (
+	TooManyAttributes Cause = "attributes"
+	MissingQueue      Cause = "missing-queue"
+	DeniedByPolicy    Cause = "policy"
+	MessageTooLarge   Cause = "message-size"
+	QueueFull         Cause = "size-limit"
+	UnknownCause      Cause = "unknown" // before format 5
+)
 
 // Settle is the internal command that completes transfers on their source shard. A rejected message returns to its queue. Settle is
 // idempotent.
@@ -65,7 +79,8 @@ type Settle struct {
 	To         uint32
 	First      uint64
 	Accepted   []bool
-	Deliveries bool `json:",omitzero"` // as in [Accept]
+	Deliveries bool    `json:",omitzero"`  // as in [Accept]
+	Causes     []Cause `json:",omitempty"` // as in [Outcomes]
 }
 
 func (*Settle) Action() string { return "Settle" }

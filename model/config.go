@@ -14,6 +14,8 @@ type Config struct {
 	MaxInFlight int
 	// MaxQueueBytes is the size at which a queue refuses new messages; 0 means no limit.
 	MaxQueueBytes int
+	// EnforcesPolicies means that a queue accepts a topic's copies only if its policy allows the topic.
+	EnforcesPolicies bool `json:",omitzero"`
 	// DueBatch limits the messages that a queue expires or delays in one step. The default and the maximum are 256.
 	DueBatch int
 }

@@ -10,6 +10,24 @@ type Reading struct {
 	Queues []QueueReading
 	Tasks  []wire.MoveTaskResult // the latest of each queue, in order of the queues' names
 	FanOut FanOutCounts
+	// Subscriptions are sorted by topic and ID.
+	Subscriptions []SubscriptionReading `json:",omitempty"`
+}
+
+// SubscriptionReading is the statistics of one subscription.
+type SubscriptionReading struct {
+	Topic, ID, Queue string
+	CopyCounts
+}
+
+// CopyCounts counts each of a subscription's copies once, by its final outcome. It also describes the latest copy that the subscribed
+// queue refused, and the latest that was dropped.
+type CopyCounts struct {
+	Delivered, Filtered, DeadLettered, Dropped uint64
+
+	RefusedAt, DroppedAt wire.Time
+	Refusal, DropCause   Cause
+	DroppedAsDeadLetter  bool
 }
 
 // FanOutCounts counts the messages of a shard's topics, and what has happened to their copies.

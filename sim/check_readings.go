@@ -8,6 +8,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/inspect"
 )
 
 // readings samples what an operator sees at all nodes: the statistics of queues, their sums, and the move tasks. The specification
@@ -52,6 +53,7 @@ func (s *readings) read(p *process, shard int) {
 		Node: uint64(p.id),
 		At:   s.world.seen.Log.Position(node.Position{Shard: status.Shard, Index: status.Applied, Read: true, Time: status.Time}),
 		Sum:  figures(&sum.Status), Tasks: replica.MoveTasks(), FanOut: model.FanOutCounts(status.FanOut),
+		Subscriptions: inspect.ModelSubscriptions(replica.Topics("", math.MaxInt)),
 	}
 	for _, q := range replica.Queues("", math.MaxInt) {
 		r.Queues = append(r.Queues, model.QueueReading{

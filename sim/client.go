@@ -352,7 +352,10 @@ func (c *client) remember(op *operation) {
 		if op.Err == nil && r.Name != c.world.plan.load.topic {
 			all.answers[op.ID] = op.Response
 			all.subscriptions = appendBounded(all.subscriptions, wire.SubscriptionRef{TopicRef: r.TopicRef, ID: subscriptionReference(op.ID)}, 10)
+			all.rememberDeadLetterQueue(r.Attributes)
 		}
+	case *wire.SetSubscriptionAttributesRequest:
+		all.rememberDeadLetterQueue(r.Attributes)
 	case *wire.DeleteMessageRequest, *wire.DeleteMessageBatchRequest:
 		// Most clients do not delete twice.
 		if gone := inspect.DeletedHandles(r); c.random.Chance(80) {

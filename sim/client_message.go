@@ -53,11 +53,13 @@ func (c *client) fifoMessage() wire.NewMessage {
 }
 
 // plainMessage draws body and attributes.
-func (c *client) plainMessage() wire.NewMessage {
+func (c *client) plainMessage() wire.NewMessage { return c.sized(c.content()) }
+
+func (c *client) content() wire.NewMessage {
 	c.sent++
 	body := fmt.Sprintf("m-%d-%d", c.id, c.sent)
-	if c.random.Chance(5) && !c.world.plan.hasLoad() { // at the scale of a run with load, such a message would be load too
-		// Sizes around the smallest limit that a queue may set.
+	if c.random.Chance(5) && !c.world.plan.hasLoad() && !c.world.plan.work.sameSize {
+		// Sizes around the smallest limit that a queue may set. At the scale of a run with load, such a message would be load too.
 		body = fmt.Sprintf("%s-%0*d", body, 1000+c.random.IntN(30), 0)
 	}
 	out := wire.NewMessage{MessageBody: body}

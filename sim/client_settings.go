@@ -52,9 +52,9 @@ func (c *client) withDedup(pairs wire.Pairs) wire.Pairs {
 	return pairs
 }
 
-// creation adds what a FIFO queue needs when it is created.
+// creation adds what a queue needs when it is created.
 func (c *client) creation(queue string, pairs wire.Pairs) wire.Pairs {
-	if !wire.IsFIFO(queue) {
+	if pairs = c.withPolicy(queue, pairs); !wire.IsFIFO(queue) {
 		return pairs
 	}
 	pairs = pairs.With(wire.AttrFIFOQueue, "true")
@@ -184,6 +184,8 @@ func (c *client) taskFrom(source string) *wire.StartMessageMoveTaskRequest {
 	}
 	if c.random.Chance(50) && to != source && wire.IsFIFO(to) == wire.IsFIFO(source) {
 		r.DestinationARN, r.Destination = arnOf(to), to
+	} else if c.world.plan.cluster.enforces && c.random.Chance(25) { // as the authorizer does for a restricted caller
+		r.Permitted = []string{to}
 	}
 	if c.random.Chance(50) {
 		r.MaxNumberOfMessagesPerSecond = wire.Int(oneOf[int32](c.random, 1, 3, 20, wire.MaxMoveRate))

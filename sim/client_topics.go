@@ -13,6 +13,7 @@ type topicPlan struct {
 	names   []string // empty if the run has no topics
 	share   int      // percent of the requests
 	weights []int    // by topicAction
+	refuses bool     // see client_refusals.go
 }
 
 // topicAction numbers what a client can do with a topic.
@@ -27,6 +28,8 @@ const (
 	actSetTopic
 	actDeleteTopic
 	actInspectTopic
+	actRestrict
+	actRedrive
 )
 
 // mostSubscribers bounds the subscriptions of a topic: one for each queue of a run, and a few for queues that never exist.
@@ -49,6 +52,7 @@ func (p *Plan) drawTopics(r engine.Random) {
 	t.weights = []int{
 		actPublish: 120, actPublishBatch: oneOf(r, 0, 10, 30), actSubscribe: 20, actChangeSubscription: oneOf(r, 0, 5, 20),
 		actUnsubscribe: oneOf(r, 0, 2, 6), actSetTopic: oneOf(r, 0, 5), actDeleteTopic: oneOf(r, 0, 0, 1), actInspectTopic: 10,
+		actRestrict: 0, actRedrive: 0,
 	}
 	p.work.topics, p.cluster.maxDeliveries = t, oneOf(r, 0, 0, 20, 200)
 }
@@ -57,7 +61,7 @@ func topicRef(name string) wire.TopicRef {
 	return wire.TopicRef{TopicARN: wire.TopicARN(region, account, name), Name: name}
 }
 
-// topicRequest draws an SNS request. It returns nil if that needs a subscription, and the client knows none.
+// topicRequest draws a request for a topic or a subscriber. It returns nil if that needs a subscription, and the client knows none.
 func (c *client) topicRequest() wire.Request {
 	plan := &c.world.plan.work.topics
 	ref := topicRef(oneOf(c.random, plan.names...))
@@ -68,6 +72,10 @@ func (c *client) topicRequest() wire.Request {
 		return c.publish(ref, c.random.Between(2, c.world.plan.work.batch))
 	case actSubscribe:
 		return c.subscribe(ref)
+	case actRestrict:
+		return c.restrict()
+	case actRedrive:
+		return c.startTask(c.queueName())
 	case actSetTopic:
 		return c.changeTopic(ref)
 	case actDeleteTopic:
@@ -135,7 +143,7 @@ func (c *client) publish(ref wire.TopicRef, messages int) wire.Request {
 
 // publishedMessage draws a message with a unique body. One for a FIFO topic may have the deduplication ID of a recent one.
 func (c *client) publishedMessage(fifo bool) wire.NewMessage {
-	m, work := c.plainMessage(), &c.world.plan.work
+	m, work := c.content(), &c.world.plan.work
 	if c.random.Chance(70) {
 		color := wire.MessageAttribute{Name: "shade", DataType: "String", StringValue: oneOf(c.random, "red", "green", "grey")}
 		m.MessageAttributes = append(m.MessageAttributes, color)
@@ -153,7 +161,7 @@ func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 	} else if fifo && c.random.Chance(90) {
 		m.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent)
 	}
-	return m
+	return c.sized(c.withSubject(m))
 }
 
 // subscriber draws a queue to which a topic can deliver. It may not exist.
@@ -169,6 +177,9 @@ func (c *client) subscribe(ref wire.TopicRef) wire.Request {
 	for range oneOf(c.random, 0, 0, 1, 2) {
 		a := c.subscriptionAttribute(ref.Name)
 		r.Attributes = r.Attributes.With(a.Name, a.Value)
+	}
+	if c.world.plan.work.topics.refuses && c.random.Chance(60) {
+		r.Attributes = r.Attributes.With(wire.AttrRedrivePolicy, c.subscriptionRedrive(ref.Name))
 	}
 	return r
 }
@@ -187,7 +198,11 @@ func (c *client) subscriptionAttribute(topic string) wire.Pair {
 	case n < 80:
 		return wire.Pair{Name: wire.AttrRawDelivery, Value: oneOf(c.random, "true", "true", "false")}
 	}
-	return wire.Pair{Name: wire.AttrRedrivePolicy, Value: `{"deadLetterTargetArn":"` + arnOf(c.subscriber(topic)) + `"}`}
+	return wire.Pair{Name: wire.AttrRedrivePolicy, Value: c.subscriptionRedrive(topic)}
+}
+
+func (c *client) subscriptionRedrive(topic string) string {
+	return `{"deadLetterTargetArn":"` + arnOf(c.subscriber(topic)) + `"}`
 }
 
 // withSubscription draws a request for a subscription that some client has made.

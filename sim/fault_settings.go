@@ -11,7 +11,8 @@ import (
 
 // Fault model of settings: one node restarts with another region or account, and again with the right one after a while. No result may
 // change. The manual makes that promise for shards in format 4 that have a member with the right values, so the fault spares clusters
-// that upgrade or change their members, and it always hits the same node.
+// that upgrade or change their members, and it always hits the same node. It also spares those that enforce policies, which a node
+// evaluates with its own values.
 
 const (
 	otherAccount = "111111111111"
@@ -52,7 +53,7 @@ func misconfiguration(name, flag string, change func(*nodeSettings)) *faultKind 
 func (f *faults) mayMisconfigure(p *process) bool {
 	w := f.world
 	c := &w.plan.cluster
-	return (f.misconfigured == nil || f.misconfigured == p) && c.nodes > 1 && c.spares == 0 && c.placement.replicas != 1 &&
+	return (f.misconfigured == nil || f.misconfigured == p) && c.nodes > 1 && c.spares == 0 && c.placement.replicas != 1 && !c.enforces &&
 		!slices.ContainsFunc(w.processes, (*process).isOld) && !p.needsOldEntries() &&
 		!slices.ContainsFunc(w.seen.Formats.UpgradedAt[:c.first()], func(at time.Duration) bool { return at > w.Now() })
 }

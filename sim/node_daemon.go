@@ -15,6 +15,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/fanout"
 	"sqsd/node/flow"
+	"sqsd/node/iam"
 	"sqsd/node/identity"
 	"sqsd/node/queue"
 	"sqsd/node/retry"
@@ -71,6 +72,10 @@ func (p *process) openDaemon() error {
 		Budget: w.plan.cluster.budget, CallTimeout: replica.CallTimeout, Runtime: &p.tasks, Logger: slog.New(logHandler{p}),
 	})
 	replica.Format, replica.Authorize, replica.Flow = p.settings.format, p.checkKey, p.flow
+	if w.plan.cluster.enforces {
+		policies := iam.NewCache(iam.Account{ID: p.settings.account, Region: p.settings.region})
+		replica.AuthorizeDelivery = policies.DeliveryAuthorizer(func() time.Time { return time.UnixMilli(int64(p.hardware.wall())) })
+	}
 	if err := d.Open(replica, &loops{p, node.ClockTable{}}, p.transport, p.users); err != nil {
 		return err
 	}

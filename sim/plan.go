@@ -53,6 +53,7 @@ type clusterPlan struct {
 	later                int           // of the shards: they are added during the run
 	maxQueue, smallQueue int           // node.Config.MaxQueueBytes and SmallQueueBytes
 	maxDeliveries        int           // node.Config.MaxPendingDeliveries; 0 for the default
+	enforces             bool          // queue policies decide deliveries, as with --access enforce
 	slowSplit            time.Duration // how long each chunk of a moving queue takes to reach the new shard
 	slowTransfer         time.Duration // of the messages that a parent shard transfers during a split; 0 if the split does not wait for one
 	spares               int           // nodes that may be added
@@ -117,6 +118,7 @@ type workPlan struct {
 	redriven  int  // percent of settings with a redrive policy
 	foreign   int  // percent of deletes and changes that may use another client's delivery
 	targeted  bool // see client_targeted.go
+	sameSize  bool // all messages have uniformSize, which makes the sizes of queues exact
 	weights   []int
 	topics    topicPlan
 }
@@ -217,6 +219,7 @@ func (p *Plan) modelConfig() model.Config {
 	return model.Config{
 		Account: account, Region: region, DeletedQueueWindow: l.DeletedQueueWindow, PurgeWindow: l.PurgeWindow,
 		MaxInFlight: l.MaxInFlight, DueBatch: l.DueBatch, Sharding: p.sharding(), MaxQueueBytes: p.cluster.maxQueue,
+		EnforcesPolicies: p.cluster.enforces,
 	}
 }
 

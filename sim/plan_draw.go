@@ -17,6 +17,7 @@ import (
 func NewPlan(seed uint64, profile Profile) Plan {
 	p := drawWithoutLoad(seed, profile)
 	p.drawLoad(engine.NewRandom(seed, "load"))
+	p.drawRefusals(engine.NewRandom(seed, "refusals"))
 	p.drawStutter(engine.NewRandom(seed, "stutter"))
 	// A survey spreads the node registry, which could hide a bug in its distribution, so some runs have none.
 	p.surveys = oneOf(engine.NewRandom(seed, "surveys"), 0, 4, 4)

@@ -3,10 +3,13 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
 
+	"sqsd/model/spec"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
@@ -67,6 +70,12 @@ func validateRequest(req wire.Request) error {
 		r.NextToken = ""
 	case *wire.ListDeadLetterSourceQueuesRequest:
 		r.NextToken = ""
+	case *wire.PublishRequest:
+		for i := range r.Entries {
+			if err := takeSubject(&r.Entries[i]); err != nil {
+				return err
+			}
+		}
 	case *wire.CancelMessageMoveTaskRequest:
 		if _, ok := parseReference(r.TaskHandle); ok {
 			return nil
@@ -75,6 +84,27 @@ func validateRequest(req wire.Request) error {
 	if err := wire.Validate(req); err != nil {
 		return err
 	}
+	return nil
+}
+
+// takeSubject turns the attribute that stands for a subject in a script into the parameter, which only a form can set.
+func takeSubject(e *wire.PublishEntry) *wire.Error {
+	i := slices.IndexFunc(e.MessageAttributes, func(a wire.MessageAttribute) bool { return a.Name == spec.SubjectAttribute })
+	if i < 0 {
+		return nil
+	}
+	form, err := wire.ParseForm("Subject=" + url.QueryEscape(e.MessageAttributes[i].StringValue))
+	if err != nil {
+		return err
+	}
+	var decoded wire.PublishRequest
+	if err := form.Decode(&decoded); err != nil {
+		return err
+	}
+	id, message := e.ID, e.NewMessage
+	message.MessageAttributes = slices.Delete(message.MessageAttributes, i, i+1)
+	*e = decoded.Entries[0]
+	e.ID, e.NewMessage = id, message
 	return nil
 }
 

@@ -58,6 +58,7 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.cluster.maxQueue = 0 },
 	func(p *Plan) { p.cluster.smallQueue = 0 },
 	func(p *Plan) { p.cluster.maxDeliveries = 0 },
+	func(p *Plan) { p.cluster.enforces = false },
 	func(p *Plan) { p.keys = 0 },
 	func(p *Plan) { p.work.balanced = 0 },
 	func(p *Plan) { p.cluster.limits.DeletedQueueWindow = 0 },

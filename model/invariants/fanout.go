@@ -10,7 +10,8 @@ import (
 )
 
 // checkFanOut checks G13: each queue that was subscribed throughout a Publish gets one copy, in publishing order, and no other queue gets
-// any. Copies are told apart by queue and body, so it skips the queues that redrive policies and move tasks make ambiguous.
+// any. Copies are told apart by queue and body. Where redrive policies and move tasks make that ambiguous, it checks only that a copy is
+// in a queue that it can have reached.
 func checkFanOut(s *index) (vs []*model.Violation) {
 	for _, p := range s.publishes {
 		if v := cmp.Or(s.extraCopy(p), s.missingCopy(p)); v != nil {
@@ -37,8 +38,27 @@ func (b *subscriber) accepts(p *published, by int64) (some, all bool) {
 	return some, all
 }
 
+// allows reports whether some, and whether all, of the policies that a queue may have had allow a topic.
+func (s *index) allows(queue, topic string) (some, all bool) {
+	q := s.byQueue[queue]
+	if q == nil || len(q.creates) == 0 || s.h.RecoveredAt != 0 { // an import may have created it
+		return true, !s.h.Config.EnforcesPolicies
+	}
+	all = true
+	for _, policy := range q.policies {
+		allows := spec.AllowsTopic(&s.h.Config, policy, queue, topic)
+		if some, all = some || allows, all && allows; some && !all {
+			break
+		}
+	}
+	return some, all
+}
+
 // ways is how many subscriptions may have given a queue a copy of a message.
 func (s *index) ways(p *published, queue string) (n int) {
+	if some, _ := s.allows(queue, p.topic); !some {
+		return 0
+	}
 	by := p.publish.End()
 	if p.times() > 1 {
 		by = model.Never
@@ -59,12 +79,12 @@ func (p *published) copiesIn(queue string) []*seenMessage {
 
 func (s *index) extraCopy(p *published) *model.Violation {
 	for _, m := range p.copies {
-		if s.isTarget(m.queue) {
+		if slices.ContainsFunc(s.queues, func(q *queueIndex) bool { return s.mayMove(q.name, m.queue, true) && s.ways(p, q.name) > 0 }) {
 			continue
 		}
 		switch n, most := len(p.copiesIn(m.queue)), s.ways(p, m.queue)*p.times(); {
 		case most == 0:
-			return violated(model.FanOut, m.queue, m.id, "delivered from topic %s, but no subscription accepted it", p.topic)
+			return violated(model.FanOut, m.queue, m.id, "delivered from topic %s, but no subscription or no policy of the queue accepted it", p.topic)
 		case n > most:
 			return violated(model.FanOut, m.queue, m.id, "the queue got %d copies of %.40q from topic %s, want at most %d", n,
 				p.content.MessageBody, p.topic, most)
@@ -78,7 +98,7 @@ func (s *index) missingCopy(p *published) *model.Violation {
 		return nil
 	}
 	for _, b := range s.subscribers {
-		if b.topic != p.topic || len(p.copiesIn(b.queue)) > 0 || !existsFor(b.subscribes, b.removals, &p.publish) || !s.keepsCopy(b.queue, p) {
+		if b.topic != p.topic || len(p.copiesIn(b.queue)) > 0 || !existsFor(b.subscribes, b.removals, &p.publish) || !s.isLost(p, b) {
 			continue
 		}
 		if _, all := b.accepts(p, p.publish.Return); all {
@@ -97,13 +117,32 @@ func (s *index) mayBeDuplicate(p *published) bool {
 	})
 }
 
-// keepsCopy reports whether a queue certainly accepted a copy, and kept it until a client received it or the queue was drained.
-func (s *index) keepsCopy(queue string, p *published) bool {
+// isLost reports whether a subscription's queue or dead-letter queue certainly accepted a copy, and no queue that the copy can have
+// reached from there has delivered it or may have discarded it.
+func (s *index) isLost(p *published, b *subscriber) bool {
+	first := []string{b.queue}
+	if !s.takesCopy(b.queue, p) {
+		mayRefuse := func(queue string) bool { return !s.takesCopy(queue, p) }
+		if slices.Contains(b.values(wire.AttrRedrivePolicy, model.Never), "") || slices.ContainsFunc(b.deadLetterQueues, mayRefuse) {
+			return false
+		}
+		first = append(first, b.deadLetterQueues...)
+	}
+	return !slices.ContainsFunc(s.queues, func(q *queueIndex) bool {
+		leadsHere := func(from string) bool { return from == q.name || s.mayMove(from, q.name, true) }
+		mayExpire := p.publish.Call+q.retention.least-s.h.Tolerance <= s.h.DrainedAt
+		return (len(p.copiesIn(q.name)) > 0 || mayExpire || q.mayForget(p.publish.Call, model.Never)) && slices.ContainsFunc(first, leadsHere)
+	})
+}
+
+// takesCopy reports whether a queue had no reason to refuse a copy, unless it was deleted after the Publish.
+func (s *index) takesCopy(queue string, p *published) bool {
 	q := s.byQueue[queue]
-	return q != nil && q.existsFor(&p.publish) && !q.mayForget(p.publish.Call, model.Never) &&
-		s.h.Config.MaxQueueBytes == 0 && wire.MessageSize(p.content) <= wire.MinMaximumMessageSize &&
-		p.publish.Call+q.retention.least-s.h.Tolerance > s.h.DrainedAt &&
-		!slices.ContainsFunc(s.routes, func(r route) bool { return r.from == queue })
+	if q == nil || !q.existsFor(&p.publish) || s.h.Config.MaxQueueBytes > 0 || wire.MessageSize(p.content) > wire.MinMaximumMessageSize {
+		return false
+	}
+	_, all := s.allows(queue, p.topic)
+	return all
 }
 
 // copiesOutOfOrder checks that a queue first delivers the copies in each message group in publishing order.

@@ -38,7 +38,7 @@ func (s *index) addPolicy(o *model.Operation, queue string, attributes wire.Pair
 }
 
 // mayMove says that messages of a queue may have come to another one, with the same id or, if tasks is true, with any. A task
-// without a destination returns messages to the queues from which redrive policies took them.
+// without a destination returns messages to the queues whose dead letters they are.
 func (s *index) mayMove(from, to string, tasks bool) bool {
 	seen := []string{from}
 	for i := 0; i < len(seen); i++ {
@@ -83,6 +83,11 @@ func (s *index) ends(r route) []string {
 	for _, back := range s.routes {
 		if back.to == r.from && back.receives > 0 {
 			all = append(all, back.from)
+		}
+	}
+	for _, b := range s.subscribers {
+		if b.mayDeadLetter(r.from) {
+			all = append(all, b.queue)
 		}
 	}
 	return all

@@ -24,6 +24,7 @@ type queueIndex struct {
 	// What the attributes may have been at any time, in ns.
 	visibility, delay, retention, wait bounds
 	scopes                             scopes
+	policies                           []string // "" stands for none
 }
 
 // scopes says which deduplication scopes a FIFO queue may have had.
@@ -70,6 +71,10 @@ func (s *index) addToQueue(o *model.Operation) {
 	switch o.Request.(type) {
 	case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.DeleteQueueRequest:
 		q.changes = append(q.changes, o)
+		_, creates := o.Request.(*wire.CreateQueueRequest)
+		if policy, sets := attributeIn(o.Request, wire.AttrPolicy); (sets || creates) && !slices.Contains(q.policies, policy) {
+			q.policies = append(q.policies, policy)
+		}
 	}
 	switch r := o.Request.(type) {
 	case *wire.CreateQueueRequest:

@@ -31,6 +31,8 @@ type subscriber struct {
 	subscribes   []*model.Operation // that were not rejected, like the others
 	changes      []*model.Operation
 	removals     []*model.Operation // Unsubscribe and DeleteTopic
+
+	deadLetterQueues []string
 }
 
 func (s *index) addPublish(o *model.Operation) {
@@ -66,7 +68,8 @@ func (s *index) addSubscribe(o *model.Operation) {
 		i, s.subscribers = len(s.subscribers), append(s.subscribers, &subscriber{topic: req.Name, queue: queue})
 	}
 	b := s.subscribers[i]
-	b.subscribes, b.changes = append(b.subscribes, o), append(b.changes, o)
+	b.subscribes = append(b.subscribes, o)
+	b.addChange(o, req.Attributes)
 	if resp, ok := o.Response.(*wire.SubscribeResponse); ok {
 		b.ids = append(b.ids, resp.ID)
 	}
@@ -87,7 +90,7 @@ func (s *index) addSubscriptionChange(o *model.Operation) {
 			}
 		case *wire.SetSubscriptionAttributesRequest:
 			if slices.Contains(b.ids, req.ID) {
-				b.changes = append(b.changes, o)
+				b.addChange(o, req.Attributes)
 			}
 		}
 	}
@@ -111,11 +114,17 @@ func (b *subscriber) values(attribute string, by int64) (all []string) {
 	return all
 }
 
+// addChange records a request that may have set attributes of the subscription.
+func (b *subscriber) addChange(o *model.Operation, attributes wire.Pairs) {
+	b.changes = append(b.changes, o)
+	if name := spec.QueueOf(wire.DeadLetterARN(attributes)); name != "" && !b.mayDeadLetter(name) {
+		b.deadLetterQueues = append(b.deadLetterQueues, name)
+	}
+}
+
 // mayDeadLetter reports whether a queue may have been the subscription's dead-letter queue.
 func (b *subscriber) mayDeadLetter(queue string) bool {
-	return slices.ContainsFunc(b.values(wire.AttrRedrivePolicy, model.Never), func(policy string) bool {
-		return spec.QueueOf(wire.DeadLetterARN(wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: policy}})) == queue
-	})
+	return slices.Contains(b.deadLetterQueues, queue)
 }
 
 // isRecipient reports whether a topic may have delivered to a queue.

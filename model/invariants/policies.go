@@ -35,7 +35,8 @@ func checkTaskSources(s *index) (vs []*model.Violation) {
 			continue
 		}
 		names := func(q *queueIndex) bool { return q.mayHaveTarget(r.Source, o) }
-		if !slices.ContainsFunc(s.queues, names) {
+		uses := func(b *subscriber) bool { return b.mayDeadLetter(r.Source) }
+		if !slices.ContainsFunc(s.queues, names) && !slices.ContainsFunc(s.subscribers, uses) {
 			vs = append(vs, violated(model.Linearizable, r.Source, "", "a move task was started, but the queue is not a dead-letter queue").
 				By(o.ID))
 		}

@@ -58,7 +58,7 @@ func (c *backupCheck) nextCopies(s *Spec) {
 		content, dedupID := pending.contentIn(pending.queue)
 		want := model.BackupState{
 			Queue: pending.queue, Sent: pending.Published, Group: content.MessageGroupID, DeduplicationID: dedupID, Sender: s.config.Account,
-			Body: content.MessageBody,
+			Body: content.MessageBody, DeadLetterOf: pending.refusedBy,
 		}
 		i := slices.IndexFunc(c.left, func(got model.BackupMessage) bool {
 			got.ID = ""

@@ -15,6 +15,8 @@ type topicCopy struct {
 	serial                 int // in publishing order
 	queue, deadLetterQueue string
 	subscriptionID         string // empty for a raw delivery
+	refusedBy              string // the subscribed queue, if the copy is a dead letter that can be redriven
+	format                 byte   // of the entry that put it into its outbox
 }
 
 // deliveryOutbox is the copies from the topics of one shard to another shard, or to itself.
@@ -32,6 +34,7 @@ func (s *Spec) deliveriesTo(shard uint32) *deliveryOutbox {
 
 func (s *Spec) sendCopy(c topicCopy, shard uint32) {
 	h := s.deliveriesTo(shard)
+	c.format = s.format
 	h.copies = append(h.copies, &c)
 }
 
@@ -43,7 +46,8 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 		return v
 	}
 	for _, got := range unseen {
-		c := h.copies[s.arrived(&h.handover)]
+		number := s.arrived(&h.handover)
+		c := h.copies[number]
 		if got.Source != c.topic || got.Target != c.queue || got.MessageID != c.MessageID {
 			return violated(model.FanOut, got.Target, got.MessageID,
 				"arrived from topic %s on %v, where message %s of topic %s for queue %s is next",
@@ -54,8 +58,14 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 		}
 		if s.isRedirected(c.queue) {
 			s.decide(&h.handover, forwarded)
-		} else {
-			s.decide(&h.handover, outcomeOf(!got.Refused && s.storeCopy(c)))
+			continue
+		}
+		why := s.refusal(c, h.copies[inEpoch(req.First):number], got.Refused)
+		if v := s.checkRefusal(c, h.base+uint64(number), why, a); v != nil {
+			return v
+		}
+		if s.decide(&h.handover, outcome(s.reported(why))); why == "" {
+			s.storeCopy(c)
 		}
 	}
 	return s.checkOutcomes(&h.handover, a, model.FanOut)
@@ -74,12 +84,9 @@ func (c *topicCopy) contentIn(queue string) (content wire.NewMessage, dedupID st
 	return content, dedupID
 }
 
-// storeCopy adds a copy to its queue as a new message, and reports whether the queue accepts it. A FIFO queue does not deduplicate it.
-func (s *Spec) storeCopy(c *topicCopy) bool {
+// storeCopy adds a copy to its queue as a new message. A FIFO queue does not deduplicate it.
+func (s *Spec) storeCopy(c *topicCopy) {
 	q, size := s.queue(c.queue), wire.MessageSize(c.content)
-	if q == nil || size > q.number(wire.AttrMaximumMessageSize) {
-		return false
-	}
 	content, dedupID := c.contentIn(q.name)
 	m := &message{
 		queue: q, id: s.unseenID(), content: &content, dedupID: dedupID, sender: s.config.Account, sentAt: s.now, visibleAt: s.now, fate: stored,
@@ -89,10 +96,13 @@ func (s *Spec) storeCopy(c *topicCopy) bool {
 	} else {
 		m.sequenceFloor = q.fifo.last
 	}
+	if c.refusedBy != "" {
+		m.source = s.arn(c.refusedBy)
+	}
 	q.happened.Sent++
 	q.happened.SentBytes += uint64(size)
 	s.append(m)
-	return true
+	s.countLate(q, c)
 }
 
 // settleDeliveries sends each copy that was not accepted on to its queue's next shard or to its dead-letter queue, or drops it.
@@ -111,15 +121,13 @@ func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
 	for ; h.settled < end; h.settled++ {
 		switch c := *h.copies[h.settled]; {
 		case h.outcomes[h.settled] == taken:
-			s.fanOutCounts.Delivered++
+			s.countAccepted(&c)
 		case h.outcomes[h.settled] == forwarded:
 			s.sendCopy(c, s.config.Sharding.Next(c.queue, req.To))
-		case c.deadLetterQueue == "":
-			s.fanOutCounts.Dropped++
+		case c.format < formatRefusalCauses && causeAt(req.Causes, h.settled-first) == model.UnknownCause:
+			s.refuse(c, model.UnknownCause) // the Settle may have been encoded before the upgrade
 		default:
-			s.fanOutCounts.DeadLettered++
-			c.queue, c.deadLetterQueue = c.deadLetterQueue, ""
-			s.sendCopy(c, s.config.Sharding.First(c.queue))
+			s.refuse(c, model.Cause(h.outcomes[h.settled]))
 		}
 	}
 	if len(req.Accepted) > 0 {
@@ -153,7 +161,7 @@ func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 		for number := h.settled; number < len(h.copies); number++ {
 			c, hasOutcome := *h.copies[number], number < s.shards.Spec(to).arrived(&h.handover) && !slices.Contains(a.Missing, to)
 			if hasOutcome && h.outcomes[number] != forwarded || !has(c.queue) {
-				c.queue = c.deadLetterQueue
+				c.refusedBy, c.queue = c.queue, c.deadLetterQueue
 			}
 			if has(c.queue) && !(hasOutcome && h.outcomes[number] == taken) {
 				all = append(all, c)

@@ -39,6 +39,9 @@
 //	filter.go      filter policies
 //	publish.go     publishing, and deduplication in FIFO topics
 //	delivery.go    the copies of published messages on their way to queues
+//	refusal.go     which copies a queue refuses, and how their subscriptions count them
+//	policy.go      whether a queue's policy allows a topic
+//	size.go        size limits and late copies
 //	split.go       shard splits
 //	reading.go     statistics read through the admin API
 //	backup_*.go    the contents of a backup

@@ -41,10 +41,11 @@ func filterInput(onBody bool, m *wire.NewMessage) map[string]any {
 		return values
 	}
 	for _, a := range m.MessageAttributes {
-		switch a.DataType {
-		case "String":
+		switch {
+		case a.Name == SubjectAttribute:
+		case a.DataType == "String":
 			values[a.Name] = a.StringValue
-		case "Number":
+		case a.DataType == "Number":
 			values[a.Name], _ = strconv.ParseFloat(a.StringValue, 64)
 		}
 	}

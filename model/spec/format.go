@@ -18,4 +18,9 @@ const (
 	formatGroupedExpiryLimit = 3 // a step expires fewer messages if they have a message group
 
 	formatUncountedRelease = 5 // a release undoes its receive, even after the visibility timeout
+	formatCatchUp          = 5 // the copies behind a late one are late too, and none of them counts toward a size limit
+	formatRefusalCauses    = 5 // refusals have causes, and subscriptions count their copies
+	formatUncountedSubject = 5 // a copy's subject does not count toward MaximumMessageSize
+	formatCopyRedrive      = 5 // a subscription's dead letter has the subscribed queue as its source
+	formatAllSizesKnown    = 5 // a queue tracks the size of every new message
 )

@@ -20,13 +20,13 @@ type handover struct {
 	outcomes []outcome // the latest that the target has reported for each transfer
 }
 
-// outcome is what the target shard has done with a transfer.
-type outcome byte
+// outcome is what the target shard has done with a transfer. That of a refused copy is its cause.
+type outcome model.Cause
 
 const (
-	rejected  outcome = iota
-	taken             // its queue has it
-	forwarded         // its queue has migrated, and the source must send it on
+	rejected          = outcome(model.UnknownCause)
+	taken     outcome = ""          // its queue has it
+	forwarded outcome = "forwarded" // its queue has migrated, and the source must send it on
 )
 
 func outcomeOf(isTaken bool) outcome {

@@ -119,8 +119,9 @@ func (s *Spec) fanOut(t *topicState, p *publication, envelopeOnly bool) {
 		switch {
 		case !Matches(b.filter(), p.content):
 			s.fanOutCounts.Filtered++
+			s.countsOf(c).Filtered++
 		case isRaw && envelopeOnly:
-			s.fanOutCounts.Dropped++
+			s.refuse(*c, model.TooManyAttributes)
 		default:
 			s.copies++
 			s.sendCopy(*c, s.config.Sharding.First(c.queue))

@@ -37,6 +37,9 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 		v.Guarantee = model.FanOut
 		return v
 	}
+	if v := s.checkSubscriptions(r); v != nil {
+		return v.At(&r.At)
+	}
 	if len(r.Queues) != len(s.queues) {
 		return wrong("", "the number of queues", len(r.Queues), len(s.queues))
 	}

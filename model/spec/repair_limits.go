@@ -108,15 +108,31 @@ func moveLinks(log []model.Commit) (links [][2]string) {
 			links = append(links, [2]string{queue, target})
 		}
 	}
+	queueOf, subscribers := map[string]string{}, map[string][]string{} // by subscription ID, and by dead-letter queue
+	addSubscriber := func(id string, attributes wire.Pairs) {
+		target := QueueOf(wire.DeadLetterARN(attributes))
+		subscribers[target] = append(subscribers[target], queueOf[id])
+	}
 	for _, c := range log {
 		switch req := c.Request.(type) {
+		case *wire.SubscribeRequest:
+			if got, ok := c.Response.(*wire.SubscribeResponse); ok {
+				queueOf[got.ID] = QueueOf(req.Endpoint)
+				addSubscriber(got.ID, req.Attributes)
+			}
+		case *wire.SetSubscriptionAttributesRequest:
+			addSubscriber(req.ID, req.Attributes)
 		case *wire.CreateQueueRequest:
 			addPolicy(req.QueueName, req.Attributes)
 		case *wire.SetQueueAttributesRequest:
 			addPolicy(req.Name, req.Attributes)
 		case *wire.StartMessageMoveTaskRequest:
-			if req.Destination != "" { // otherwise the messages return along a redrive policy
-				links = append(links, [2]string{req.Source, req.Destination})
+			targets := []string{req.Destination}
+			if req.Destination == "" { // other messages return along a queue's redrive policy
+				targets = subscribers[req.Source]
+			}
+			for _, target := range targets {
+				links = append(links, [2]string{req.Source, target})
 			}
 		}
 	}

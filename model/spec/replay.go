@@ -247,7 +247,9 @@ func (r *shardReplay) unfinished() *model.Violation {
 
 // commit takes one command. One that was rejected as ServiceUnavailable has no effect.
 func (s *Spec) commit(c *model.Commit) *model.Violation {
-	s.format = c.Format
+	if s.format = c.Format; c.At.Sub == 0 {
+		s.viewSizes()
+	}
 	if c.Err != nil && c.Err.Code == wire.ServiceUnavailable {
 		return s.step(c.At.Time, &model.Tick{}, reply{})
 	}

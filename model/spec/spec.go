@@ -226,7 +226,7 @@ func (s *Spec) append(m *message) {
 		return
 	}
 	m.queue.positions++
-	m.queue.largest = max(m.queue.largest, uint64(wire.MessageSize(m.content)))
+	s.grow(m)
 	m.position = m.queue.positions
 	m.queue.messages = append(m.queue.messages, m)
 	m.queue.oldest = min(m.queue.oldest, m.sentAt)

@@ -161,6 +161,9 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 		return violated(model.AtomicMoves, q.name, "", "migrated from %v, but it already exists on %v", model.Shard(from.shard),
 			model.Shard(s.shard))
 	}
+	if s.format < formatCatchUp { // the parent has upgraded first
+		q.late = backlog{}
+	}
 	s.numbered++
 	q.serial = s.numbered
 	i, _ := s.index(q.name)

@@ -17,12 +17,12 @@ type queueState struct {
 	purgedAt   wire.Time
 	tags       wire.Pairs
 	messages   []*message  // what is stored, in send order
-	largest    uint64      // size of the largest message so far
 	positions  uint64      // how many were given to messages
 	fifo       *fifoState  // nil for standard queues
 	tasks      []*moveTask // the last ones from this queue, the newest at the end
 	happened   model.Statistics
 	stepping
+	sizing
 	handlesName bool // its handles tell whose they are: it was created since the second format
 
 	// lastTurn says when each group was served last, by the number of the turn. Only groups with something to receive are in it,
@@ -65,7 +65,7 @@ type message struct {
 	delayed           bool   // its delay in a FIFO queue is not over
 	moved             bool   // it came from another queue
 	returned          bool   // another shard rejected it, or a release undid its delivery
-	source            string // ARN of the queue that a redrive policy moved it from
+	source            string // ARN of the queue whose dead letter it is
 	deliverFirst      bool   // its dead-letter queue rejected it, so it is delivered once more
 	sequenceFloor     string // the greatest sequence number when it was sent
 	// oldHandleUse is what was last tried with an old handle, to explain what is wrong afterwards.

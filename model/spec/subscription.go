@@ -12,6 +12,7 @@ import (
 type subscription struct {
 	id, endpoint string
 	wire.SubscriptionChange
+	counts model.CopyCounts
 }
 
 func (b *subscription) attribute(name string) string {
@@ -33,6 +34,16 @@ func (t *topicState) sorted() (all []*subscription) {
 	return all
 }
 
+// subscriptionOf returns a queue's subscription, or nil.
+func (t *topicState) subscriptionOf(queue string) *subscription {
+	for _, b := range t.subscriptions { // order: a queue has at most one
+		if QueueOf(b.endpoint) == queue {
+			return b
+		}
+	}
+	return nil
+}
+
 func (t *topicState) subscriptionKeys() (keys []string) {
 	for _, b := range t.sorted() {
 		keys = append(keys, wire.SubscriptionKey(t.name, b.id, b.endpoint))
@@ -42,13 +53,8 @@ func (t *topicState) subscriptionKeys() (keys []string) {
 
 // subscribe adds a subscription, or finds the queue's. A request of an import names the ID, and replaces the queue's subscription.
 func (t *topicState) subscribe(req *wire.SubscribeRequest, a reply) *model.Violation {
-	var old *subscription
-	for _, b := range t.sorted() {
-		if QueueOf(b.endpoint) == QueueOf(req.Endpoint) {
-			old = b
-		}
-	}
-	b := &subscription{req.ID, req.Endpoint, req.SubscriptionChange}
+	old := t.subscriptionOf(QueueOf(req.Endpoint))
+	b := &subscription{id: req.ID, endpoint: req.Endpoint, SubscriptionChange: req.SubscriptionChange}
 	b.Attributes = wire.SetAttributes(nil, req.Attributes...)
 	if old != nil && req.ID == "" {
 		if b = old; !wire.Agrees(old.Attributes, req.Attributes) {
@@ -66,6 +72,7 @@ func (t *topicState) subscribe(req *wire.SubscribeRequest, a reply) *model.Viola
 		return violated(model.Linearizable, t.key(), "", "Subscribe returned the ID %q, which is not that of the subscription of %s", got.ID,
 			req.Endpoint)
 	case old != nil:
+		b.counts = old.counts
 		delete(t.subscriptions, old.id)
 	}
 	b.id, t.subscriptions[got.ID] = got.ID, b

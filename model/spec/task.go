@@ -22,6 +22,7 @@ const (
 const (
 	noDestination = "AWS.SimpleQueueService.NonExistentQueue"
 	noSource      = "CouldNotDetermineMessageSource"
+	notPermitted  = "AccessDenied"
 )
 
 // moveTask moves messages out of a queue. They become new messages, whose ids are not known until they are received.
@@ -147,6 +148,8 @@ func (s *Spec) redrive(m *message, t *moveTask) {
 	switch {
 	case target == "":
 		s.failTask(t, noSource)
+	case len(t.request.Permitted) > 0 && !slices.Contains(t.request.Permitted, target) && m.sender == s.config.Account: // not sent by a user
+		s.failTask(t, notPermitted)
 	case local && s.queue(target) == nil:
 		s.failTask(t, noDestination)
 	case local && t.pending > 0 && s.split.told: // earlier ones may be on their way to this queue, by the shard that it has come from
@@ -170,6 +173,9 @@ func (s *Spec) addRedriven(q *queueState, from *message) {
 		moved: true}
 	if q.fifo != nil {
 		m.sequenceFloor = q.fifo.last
+	} else if from.queue.fifo != nil { // a standard subscriber of a FIFO topic gets no groups
+		content := *from.content
+		content.MessageGroupID, m.content = "", &content
 	}
 	s.append(m)
 }

@@ -233,6 +233,7 @@ func (s *Spec) returnMessage(p *outboxEntry) {
 	}
 	m.fate, m.current, m.visibleAt, m.returned, m.deliverFirst = stored, nil, s.now, true, p.deliverFirst
 	i, _ := slices.BinarySearchFunc(m.queue.messages, m, func(a, b *message) int { return cmp.Compare(a.position, b.position) })
+	s.grow(m)
 	m.queue.messages = slices.Insert(m.queue.messages, i, m)
 	m.queue.oldest = min(m.queue.oldest, m.sentAt)
 	s.noteWaiting(m.queue)

@@ -23,7 +23,8 @@ const Groups = int(node.ControlShard) + 1
 // Probes lists the coverage probes of this package.
 var Probes = []node.Probe{
 	ProbeRefusedCopy, ProbeLostWrites, ProbeLostArrival, ProbeLostMigration, ProbeRecoveredEmpty, ProbeRecoveredParent, ProbeRecoveredGroup,
-	ProbeQuarantineDeleted, ProbeLateCopy,
+	ProbeQuarantineDeleted, ProbeLateCopy, ProbeAllowedCopy, ProbeDeniedCopy, ProbeLargeCopy, ProbeRefusedForwarded, ProbeRefusedInFormat4,
+	ProbeRefusedTwice, ProbeJudgedAgain,
 }
 
 // Config has the settings of a run that the checks depend on.
@@ -85,7 +86,7 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	r.Formats = checkFormats(env, r.Registry)
 	r.Moves = checkMoves(env, r.Leaders)
 	r.FanOut = checkFanOut(env, r.Log, r.Leaders)
-	checkRefusals(env, r.Sizes)
+	checkRefusals(env, r.Sizes, r.FanOut)
 	checkCommitIndex(env, r.Log)
 	checkHardState(env)
 	checkEntryWork(env, r.Log)

@@ -8,57 +8,82 @@ import (
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
-	"sqsd/wire"
 )
 
-// The probes for copies that find their queue at the size limit.
+// The probes for what queues do with copies.
 const (
-	ProbeRefusedCopy node.Probe = "publish: copy refused by its queue's size limit"
-	ProbeLateCopy    node.Probe = "publish: late copy exceeds its queue's size limit"
+	ProbeRefusedCopy      node.Probe = "publish: copy refused by its queue's size limit"
+	ProbeLateCopy         node.Probe = "publish: late copy exceeds its queue's size limit"
+	ProbeAllowedCopy      node.Probe = "publish: copy allowed by its queue's policy"
+	ProbeDeniedCopy       node.Probe = "publish: copy refused by its queue's policy"
+	ProbeLargeCopy        node.Probe = "publish: copy refused by its queue's MaximumMessageSize"
+	ProbeRefusedForwarded node.Probe = "publish: leader refuses a copy that was forwarded after a split"
+	ProbeRefusedInFormat4 node.Probe = "publish: leader refuses a copy in format 4"
+	ProbeRefusedTwice     node.Probe = "publish: dead-letter queue refuses a copy"
+	ProbeJudgedAgain      node.Probe = "publish: leader judges a resent copy differently"
 )
 
-// refusals checks that a leader refuses a topic's copy only if its queue is at the size limit and the copy is not late (docs/topics.md).
+// refusals checks that a size limit refuses a copy only if replicas have reported its queue as full. The specification checks each
+// decision in both directions, but has only bounds on the size of a queue whose messages differ in size.
 type refusals struct {
-	env       *env
-	sizes     *Sizes
-	published map[string]wire.Time // by message ID
+	env   *env
+	sizes *Sizes
+	// refused has the leader's first decision on each copy, and redirected the IDs of the messages that have a dead letter.
+	refused    map[numberedCopy]bool
+	redirected map[string]bool
+	fanOut     *FanOut
 }
 
-func checkRefusals(env *env, sizes *Sizes) {
-	r := &refusals{env, sizes, map[string]wire.Time{}}
+type numberedCopy struct {
+	route
+	number uint64
+}
+
+func checkRefusals(env *env, sizes *Sizes, fanOut *FanOut) {
+	r := &refusals{env, sizes, map[numberedCopy]bool{}, map[string]bool{}, fanOut}
 	env.on.Committed.Subscribe(r.noteCommitted)
 }
 
 func (r *refusals) noteCommitted(e event.Command) {
-	if got, ok := e.Commit.Response.(*wire.PublishResponse); ok {
-		for _, m := range got.Messages {
-			if _, isDuplicate := r.published[m.MessageID]; !isDuplicate {
-				r.published[m.MessageID] = e.Commit.At.Time
-			}
-		}
+	accept, _ := e.Request.(*queue.AcceptCommand)
+	got, ok := e.Result.Response.(*queue.AcceptResponse)
+	if !ok || !accept.HasDeliveries() || got.First != accept.First {
+		return
 	}
-	if accept, ok := e.Request.(*queue.AcceptCommand); ok && accept.HasDeliveries() {
-		for i := range accept.Transfers {
-			r.check(&accept.Transfers[i], e.Commit.At.Time)
+	for i := range min(len(accept.Transfers), len(got.Outcomes)) {
+		t, id := &accept.Transfers[i], numberedCopy{route{accept.From, accept.To}, accept.First + uint64(i)}
+		if first, isResent := r.refused[id]; isResent {
+			r.probeIf(first != t.IsRefused(), ProbeJudgedAgain)
+		} else if got.Outcomes[i] != queue.Forwarded {
+			r.refused[id] = t.IsRefused()
+			r.check(t, got.Outcomes[i].Cause(), e.Commit.At)
 		}
 	}
 }
 
-// check checks a copy in an entry that was proposed at a time.
-func (r *refusals) check(t *queue.Transfer, at wire.Time) {
-	published, known := r.published[t.MessageID()]
-	age := time.Duration(at-published) * time.Millisecond
-	isLate := known && age >= 250*time.Millisecond
-	wasFull := r.sizes.WasAtLimit(t.Target, time.Duration(at-r.env.Epoch)*time.Millisecond-r.env.ClockError())
-	switch {
-	case t.IsRefused() && !wasFull:
+func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) {
+	wasFull := r.sizes.WasAtLimit(t.Target, time.Duration(at.Time-r.env.Epoch)*time.Millisecond-r.env.ClockError())
+	if !wasFull && (why == queue.Full || t.IsRefused() && !r.env.EnforcesPolicies) {
 		engine.Violate(model.FanOut, t.Target, "the leader refused a message from topic %s, although the queue was below its size limit",
 			t.Source)
-	case t.IsRefused() && isLate:
-		engine.Violate(model.FanOut, t.Target, "the size limit refused a message from topic %s that sqsd had delayed by %v", t.Source, age)
-	case t.IsRefused():
-		r.env.Probe(ProbeRefusedCopy)
-	case isLate && wasFull:
-		r.env.Probe(ProbeLateCopy)
+	}
+	isAccepted := why == queue.NoCause
+	isDeadLetter := t.Drops() && r.redirected[t.MessageID()] && r.fanOut.isDeadLetterTarget(t.Source, t.Target)
+	if !isAccepted && !t.Drops() {
+		r.redirected[t.MessageID()] = true
+	}
+	r.probeIf(why == queue.Full, ProbeRefusedCopy)
+	r.probeIf(why == queue.Denied, ProbeDeniedCopy)
+	r.probeIf(why == queue.TooLarge, ProbeLargeCopy)
+	r.probeIf(isAccepted && wasFull && at.Time-t.Sent() >= 250, ProbeLateCopy)
+	r.probeIf(isAccepted && r.env.EnforcesPolicies, ProbeAllowedCopy)
+	r.probeIf(!isAccepted && isDeadLetter, ProbeRefusedTwice)
+	r.probeIf(t.IsRefused() && why == queue.UnknownCause, ProbeRefusedInFormat4)
+	r.probeIf(t.IsRefused() && at.Shard != r.env.Sharding.First(t.Target), ProbeRefusedForwarded)
+}
+
+func (r *refusals) probeIf(isReached bool, p node.Probe) {
+	if isReached {
+		r.env.Probe(p)
 	}
 }

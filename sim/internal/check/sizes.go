@@ -23,7 +23,8 @@ type Sizes struct {
 type sizeAt struct {
 	from  time.Duration
 	bytes int
-	shard int // the shard that reported it
+	full  bool // it is at its limit
+	shard int  // the shard that reported it
 }
 
 func checkSizes(env *env) *Sizes {
@@ -36,13 +37,13 @@ func checkSizes(env *env) *Sizes {
 }
 
 func (s *Sizes) check(e event.Response) {
-	resource, limit := e.Op.Request.Resource(), s.env.MaxQueueBytes
-	if !wire.IsSend(e.Op.Request) || resource.Kind != wire.QueueKind || e.Result.Err != nil || limit == 0 {
+	resource := e.Op.Request.Resource()
+	if !wire.IsSend(e.Op.Request) || resource.Kind != wire.QueueKind || e.Result.Err != nil {
 		return
 	}
-	if least, _ := s.Range(resource.Key(), e.Since()); least >= limit {
+	if sizes := s.since(resource.Key(), e.Since()); !slices.ContainsFunc(sizes, func(size sizeAt) bool { return !size.full }) {
 		engine.Violate(model.NoSilentCorruption, resource.Key(),
-			"operation %d was accepted although the queue held at least %d bytes, and its limit is %d", model.OperationID(e.Op.ID), least, limit)
+			"operation %d was accepted although the queue was at its size limit, with %d bytes", model.OperationID(e.Op.ID), sizes[0].bytes)
 	}
 }
 
@@ -60,27 +61,36 @@ func (s *Sizes) follow(e event.Progress) {
 		}
 		i := slices.IndexFunc(queues, func(q node.QueueStatus) bool { return q.Name == name })
 		if i >= 0 {
-			now.bytes = int(queues[i].Bytes)
+			limit, _ := wire.SizeLimit(queues[i].SizeLimit, uint64(s.env.MaxQueueBytes))
+			now.bytes, now.full = int(queues[i].Bytes), limit > 0 && queues[i].Bytes >= limit
 		}
-		if (i >= 0 || last.shard == shard) && (now.bytes != last.bytes || shard != last.shard) {
+		if (i >= 0 || last.shard == shard) && (now.bytes != last.bytes || now.full != last.full || shard != last.shard) {
 			s.history[name] = append(s.history[name], now)
 		}
 	}
 }
 
+// since returns the sizes that a leader may have seen in a queue since an instant.
+func (s *Sizes) since(queue string, since time.Duration) []sizeAt {
+	all := s.history[queue]
+	for i, size := range slices.Backward(all) {
+		if size.from < since-s.env.Failover {
+			return all[i:]
+		}
+	}
+	return append([]sizeAt{{}}, all...)
+}
+
 // Range returns the least and the most that a leader may have seen in a queue since an instant.
 func (s *Sizes) Range(queue string, since time.Duration) (least, most int) {
 	least = math.MaxInt
-	for _, size := range slices.Backward(s.history[queue]) {
-		if least, most = min(least, size.bytes), max(most, size.bytes); size.from < since-s.env.Failover {
-			return least, most
-		}
+	for _, size := range s.since(queue, since) {
+		least, most = min(least, size.bytes), max(most, size.bytes)
 	}
-	return 0, most
+	return least, most
 }
 
 // WasAtLimit reports whether a leader may have seen a queue at its size limit since an instant.
 func (s *Sizes) WasAtLimit(queue string, since time.Duration) bool {
-	_, most := s.Range(queue, since)
-	return s.env.MaxQueueBytes > 0 && most >= s.env.MaxQueueBytes
+	return slices.ContainsFunc(s.since(queue, since), func(size sizeAt) bool { return size.full })
 }

@@ -32,13 +32,14 @@ func JSON(v any) string {
 	return string(b)
 }
 
-// WithPositions adds the positions of messages to the JSON of a request. Scripts have them, and clients of the API do not.
+// WithPositions adds a move task's positions and permitted queues to its JSON. Scripts have them, and clients of the API do not.
 func WithPositions(req any) any {
 	if r, ok := req.(*wire.StartMessageMoveTaskRequest); ok {
 		return &struct {
 			*wire.StartMessageMoveTaskRequest
-			Places *[]uint64 `json:",omitempty"`
-		}{r, &r.Positions}
+			Places    *[]uint64 `json:",omitempty"`
+			Permitted *[]string `json:",omitempty"`
+		}{r, &r.Positions, &r.Permitted}
 	}
 	return req
 }

@@ -3,6 +3,7 @@ package inspect
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"sqsd/model"
 	"sqsd/node"
@@ -66,7 +67,7 @@ func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.Backup
 		return &model.Cutover{Number: c.Number}
 	case *queue.SettleCommand:
 		to := queue.TargetShard(c.To)
-		return &model.Settle{To: to, First: c.First, Accepted: accepted(c.Outcomes), Deliveries: to != c.To}
+		return &model.Settle{To: to, First: c.First, Accepted: accepted(c.Outcomes), Deliveries: to != c.To, Causes: causes(c.Outcomes)}
 	}
 	return cmd
 }
@@ -84,7 +85,7 @@ func ModelSend(s *queue.BackupSend) model.BackupSend {
 func ModelResponse(resp wire.Response) wire.Response {
 	switch r := resp.(type) {
 	case *queue.AcceptResponse:
-		return &model.Outcomes{First: r.First, Accepted: accepted(r.Outcomes)}
+		return &model.Outcomes{First: r.First, Accepted: accepted(r.Outcomes), Causes: causes(r.Outcomes)}
 	case *queue.Users, *queue.Nodes:
 		return wire.Empty{}
 	case *queue.IngestResponse:
@@ -101,4 +102,32 @@ func accepted(outcomes []queue.Outcome) []bool {
 		list = append(list, o == queue.Accepted)
 	}
 	return list
+}
+
+func causes(outcomes []queue.Outcome) (list []model.Cause) {
+	if slices.ContainsFunc(outcomes, func(o queue.Outcome) bool { return o.IsRejected() && o != queue.Rejected }) {
+		for _, o := range outcomes {
+			list = append(list, modelCause(o.Cause()))
+		}
+	}
+	return list
+}
+
+func modelCause(c queue.Cause) model.Cause {
+	name, _ := c.MarshalText()
+	return model.Cause(name)
+}
+
+// ModelSubscriptions translates the statistics of some topics' subscriptions for package model.
+func ModelSubscriptions(topics []queue.TopicStatus) (all []model.SubscriptionReading) {
+	for _, t := range topics {
+		for _, s := range t.Subscriptions {
+			all = append(all, model.SubscriptionReading{Topic: t.Name, ID: s.ID, Queue: s.Queue, CopyCounts: model.CopyCounts{
+				Delivered: s.Delivered, Filtered: s.Filtered, DeadLettered: s.DeadLettered, Dropped: s.Dropped,
+				RefusedAt: s.RefusedAt, Refusal: modelCause(s.Refusal),
+				DroppedAt: s.DroppedAt, DropCause: modelCause(s.DropCause), DroppedAsDeadLetter: s.DroppedAsDeadLetter,
+			}})
+		}
+	}
+	return all
 }

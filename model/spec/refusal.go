@@ -1,0 +1,140 @@
+package spec
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// SubjectAttribute is the message attribute in which a validated Publish carries its subject.
+const SubjectAttribute = "AWS.Subject"
+
+// refusal returns why a queue refuses a copy at this position of the log, or "". The leader's decision counts only where a size limit
+// allows both outcomes (size.go).
+func (s *Spec) refusal(c *topicCopy, ahead []*topicCopy, leaderRefuses bool) model.Cause {
+	q := s.queue(c.queue)
+	switch {
+	case q == nil:
+		return model.MissingQueue
+	case !AllowsTopic(&s.config, q.attribute(wire.AttrPolicy), q.name, c.topic):
+		return model.DeniedByPolicy
+	case s.copySize(c) > q.number(wire.AttrMaximumMessageSize):
+		return model.MessageTooLarge
+	}
+	if may, must := s.isFullFor(q, c, ahead); must || may && leaderRefuses {
+		return model.QueueFull
+	}
+	return ""
+}
+
+// copySize returns what counts toward a queue's MaximumMessageSize. An envelope does not.
+func (s *Spec) copySize(c *topicCopy) int {
+	size := len(c.content.MessageBody)
+	for _, a := range c.content.MessageAttributes {
+		if a.Name != SubjectAttribute || s.format < formatUncountedSubject {
+			size += len(a.Name) + len(a.DataType) + len(a.StringValue) + len(a.BinaryValue)
+		}
+	}
+	return size
+}
+
+// reported returns a cause as the shard's format reports it.
+func (s *Spec) reported(why model.Cause) model.Cause {
+	if why != "" && s.format < formatRefusalCauses {
+		return model.UnknownCause
+	}
+	return why
+}
+
+// causeAt returns the cause of a rejection in a command or response.
+func causeAt(causes []model.Cause, i int) model.Cause {
+	if len(causes) == 0 {
+		return model.UnknownCause
+	}
+	return causes[i]
+}
+
+// checkRefusal checks the outcome of the copy with a number. checkOutcomes reports a response that lacks it.
+func (s *Spec) checkRefusal(c *topicCopy, number uint64, want model.Cause, a reply) *model.Violation {
+	response, ok := a.response.(*model.Outcomes)
+	if !ok || number-response.First >= uint64(len(response.Accepted)) {
+		return nil
+	}
+	var got model.Cause
+	if i := int(number - response.First); !response.Accepted[i] {
+		got = cmp.Or(causeAt(response.Causes, i), model.UnknownCause)
+	}
+	if got == s.reported(want) {
+		return nil
+	}
+	verdict := func(why model.Cause) string {
+		if why == "" {
+			return "accepted"
+		}
+		return fmt.Sprintf("refused (%s)", why)
+	}
+	return violated(model.FanOut, c.queue, c.MessageID, "the copy from topic %s was %s, want %s: it has %d bytes and is %d ms old", c.topic,
+		verdict(got), verdict(want), s.copySize(c), int(s.now-c.Published))
+}
+
+// countsOf returns the counters of the subscription that a copy's queue has now. If nothing counts the copy, they are a throwaway.
+func (s *Spec) countsOf(c *topicCopy) *model.CopyCounts {
+	if t := s.topics[c.topic]; t != nil && s.format >= formatRefusalCauses {
+		if b := t.subscriptionOf(cmp.Or(c.refusedBy, c.queue)); b != nil {
+			return &b.counts
+		}
+	}
+	return &model.CopyCounts{}
+}
+
+func (s *Spec) countAccepted(c *topicCopy) {
+	if s.fanOutCounts.Delivered++; c.refusedBy == "" {
+		s.countsOf(c).Delivered++
+	} else {
+		s.countsOf(c).DeadLettered++
+	}
+}
+
+// refuse sends a refused copy to its dead-letter queue, or drops it.
+func (s *Spec) refuse(c topicCopy, why model.Cause) {
+	n := s.countsOf(&c)
+	if c.refusedBy == "" {
+		n.RefusedAt, n.Refusal = s.now, why
+	}
+	if c.deadLetterQueue == "" || why == model.TooManyAttributes {
+		s.fanOutCounts.Dropped++
+		n.Dropped++
+		n.DroppedAt, n.DropCause, n.DroppedAsDeadLetter = s.now, why, c.refusedBy != ""
+		return
+	}
+	s.fanOutCounts.DeadLettered++
+	if s.format >= formatCopyRedrive {
+		c.refusedBy = c.queue
+	}
+	c.queue, c.deadLetterQueue = c.deadLetterQueue, ""
+	s.sendCopy(c, s.config.Sharding.First(c.queue))
+}
+
+// checkSubscriptions checks the counts that an operator sees.
+func (s *Spec) checkSubscriptions(r *model.Reading) *model.Violation {
+	var all []model.SubscriptionReading
+	for _, name := range slices.Sorted(maps.Keys(s.topics)) {
+		for _, b := range s.topics[name].sorted() {
+			all = append(all, model.SubscriptionReading{Topic: name, ID: b.id, Queue: QueueOf(b.endpoint), CopyCounts: b.counts})
+		}
+	}
+	if len(r.Subscriptions) != len(all) {
+		return violated(model.FanOut, "", "", "node %d reports %d subscriptions, want %d", r.Node, len(r.Subscriptions), len(all))
+	}
+	for i, b := range all {
+		if what, got, want := firstOther(r.Subscriptions[i], b); what != "" {
+			return violated(model.FanOut, b.Queue, "", "node %d reports that %s of the subscription to topic %s is %q, want %q", r.Node, what,
+				b.Topic, fmt.Sprint(got), fmt.Sprint(want))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,99 @@
+package spec
+
+import (
+	"cmp"
+
+	"sqsd/wire"
+)
+
+// The manual leaves two things open about a size limit. A queue's size is an estimate, in which each message counts as an average of some
+// of the queue's messages. And a leader does not count the entries that are still in flight. The specification therefore computes bounds,
+// which coincide if all messages have the same size and the last few entries have not crossed the limit.
+
+const (
+	lateAfter       wire.Time = 250 // the age at which a copy is overdue
+	entriesInFlight           = 3   // at most, including the one that a leader proposes
+)
+
+// byteRange bounds an estimated size.
+type byteRange struct{ least, most uint64 }
+
+// backlog is the late copies of a queue.
+type backlog struct {
+	until wire.Time // when an overdue copy last arrived; those that were published by then have waited behind it
+	bytes byteRange // deletes reduce the rest of the queue first
+}
+
+// sizeView is a queue between two log entries.
+type sizeView struct {
+	bytes byteRange
+	late  backlog
+}
+
+// sizing is what decides whether a queue is at its size limit.
+type sizing struct {
+	smallest, largest uint64 // of the messages so far
+	mayUndercount     bool   // an older format may have counted some messages as empty
+	late              backlog
+	views             []sizeView // before the latest entries; the leader saw one of them when it proposed the current entry
+}
+
+func (q *queueState) bytes() byteRange {
+	n := uint64(len(q.messages))
+	if q.mayUndercount {
+		return byteRange{0, n * q.largest}
+	}
+	return byteRange{n * q.smallest, n * q.largest}
+}
+
+// grow precedes the addition of a message to its queue.
+func (s *Spec) grow(m *message) {
+	q, size := m.queue, uint64(wire.MessageSize(m.content))
+	now := q.bytes()
+	q.late.bytes = byteRange{min(q.late.bytes.least, now.least), min(q.late.bytes.most, now.most)}
+	q.smallest, q.largest = min(cmp.Or(q.smallest, size), size), max(q.largest, size)
+	q.mayUndercount = q.mayUndercount && len(q.messages) > 0 || s.format < formatAllSizesKnown && q.happened.Sent == 0
+}
+
+// viewSizes precedes each log entry.
+func (s *Spec) viewSizes() {
+	for _, q := range s.queues {
+		q.views = append(q.views[max(0, len(q.views)+1-entriesInFlight):], sizeView{q.bytes(), q.late})
+	}
+}
+
+func (s *Spec) isOverdue(c *topicCopy) bool { return s.now-c.Published >= lateAfter }
+
+// isFullFor reports whether a queue's size limit may refuse a copy, and whether it must. ahead has the earlier copies of the same command.
+func (s *Spec) isFullFor(q *queueState, c *topicCopy, ahead []*topicCopy) (may, must bool) {
+	tag, _ := q.tags.Get(wire.SizeLimitTag)
+	limit, _ := wire.SizeLimit(tag, uint64(s.config.MaxQueueBytes))
+	if limit == 0 || s.isOverdue(c) {
+		return false, false
+	}
+	for _, other := range ahead {
+		if other.queue == c.queue && s.isOverdue(other) {
+			return false, false
+		}
+	}
+	must = true
+	for _, v := range q.views {
+		isOnTime := c.Published > v.late.until
+		may = may || isOnTime && v.bytes.most >= limit+v.late.bytes.least
+		must = must && isOnTime && v.bytes.least >= limit+v.late.bytes.most
+	}
+	return may, may && must
+}
+
+// countLate follows the addition of a copy to its queue.
+func (s *Spec) countLate(q *queueState, c *topicCopy) {
+	if s.format < formatCatchUp {
+		return
+	}
+	if s.isOverdue(c) {
+		q.late.until = s.now
+	}
+	if size := uint64(wire.MessageSize(c.content)); c.Published <= q.late.until {
+		q.late.bytes = byteRange{q.late.bytes.least + size, q.late.bytes.most + size}
+	}
+}

@@ -1,0 +1,119 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"sqsd/model/spec"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// In some runs with topics, clients keep changing what makes a queue refuse copies: its policy, its size limit and its MaximumMessageSize.
+// Their subscriptions have dead-letter queues, which they redrive.
+
+// uniformSize divides most size limits, so that queues reach them exactly.
+const uniformSize = 200
+
+func (p *Plan) drawRefusals(r engine.Random) {
+	t, c := &p.work.topics, &p.cluster
+	if len(t.names) == 0 || c.maxQueue == 0 && r.Chance(40) {
+		return
+	}
+	t.refuses, c.enforces = true, r.Chance(60)
+	t.weights[actRestrict], t.weights[actRedrive] = oneOf(r, 5, 20, 50), oneOf(r, 0, 10, 10)
+	if p.hasLoad() {
+		return
+	}
+	if c.maxQueue == 0 && !p.faultFree && r.Chance(30) {
+		c.maxQueue = oneOf(r, 600, 3000)
+	}
+	p.work.sameSize = c.maxQueue > 0 && r.Chance(80)
+}
+
+// restrict draws a change of what a queue refuses.
+func (c *client) restrict() wire.Request {
+	name, cluster := c.queueName(), &c.world.plan.cluster
+	ref := wire.QueueRef{QueueURL: name, Name: name}
+	if cluster.maxQueue > 0 && c.random.Chance(30) {
+		limit := wire.Pair{Name: wire.SizeLimitTag, Value: oneOf(c.random, "0", "400", "2000", "4KiB", "invalid")}
+		tag := &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{limit}}
+		return oneOf[wire.Request](c.random, tag, tag, &wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{limit.Name}})
+	}
+	change := wire.Pair{Name: wire.AttrMaximumMessageSize, Value: oneOf(c.random, "1024", "1024", "4096")}
+	if c.random.Chance(70) { // it must have no effect unless policies are enforced
+		change = wire.Pair{Name: wire.AttrPolicy, Value: c.queuePolicy(name)}
+	}
+	return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{change}}
+}
+
+const allowTopics = `{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"}`
+
+func policyOf(statements ...string) string {
+	return `{"Version":"2012-10-17","Statement":[` + strings.Join(statements, ",") + `]}`
+}
+
+// queuePolicy draws a policy that allows all topics, some or none.
+func (c *client) queuePolicy(queue string) string {
+	allow, deny := c.statement("Allow", queue), c.statement("Deny", queue)
+	return oneOf(c.random, "", policyOf(allowTopics), policyOf(allowTopics), policyOf(allow), policyOf(allow), policyOf(allow),
+		policyOf(allowTopics, deny), policyOf(deny, allowTopics))
+}
+
+// statement draws a statement, each of whose elements mostly covers a delivery to the queue.
+func (c *client) statement(effect, queue string) string {
+	mostly := func(other string, covering ...string) string {
+		if c.random.Chance(10) {
+			return other
+		}
+		return oneOf(c.random, covering...)
+	}
+	topic := topicRef(oneOf(c.random, c.world.plan.work.topics.names...)).TopicARN
+	return fmt.Sprintf(`{"Effect":%q,"Principal":%s,"Action":%q,"Resource":%q,"Condition":%s}`, effect,
+		mostly(`{"Service":"s3.amazonaws.com"}`, `{"Service":"sns.amazonaws.com"}`, `"*"`),
+		mostly("sqs:ReceiveMessage", "sqs:SendMessage", "sqs:*"),
+		mostly(arnOf("another"), arnOf(queue), "*"),
+		mostly(`{"ArnNotEquals":{"aws:SourceArn":"`+topic+`"}}`, `{"ArnEquals":{"aws:SourceArn":"`+topic+`"}}`,
+			`{"ArnLike":{"aws:SourceArn":"arn:aws:sns:*:*:t0*"}}`, `{"StringLike":{"aws:SourceAccount":"`+mostly(otherAccount, account)+`"}}`))
+}
+
+// withPolicy lets most new queues accept copies, and all those of a burst.
+func (c *client) withPolicy(queue string, attributes wire.Pairs) wire.Pairs {
+	if plan := &c.world.plan; plan.cluster.enforces && (plan.load.has(queue) || c.random.Chance(85)) {
+		return attributes.With(wire.AttrPolicy, policyOf(allowTopics))
+	}
+	return attributes
+}
+
+// withSubject gives some published messages a subject, and some a size at which it must not matter to the least MaximumMessageSize.
+func (c *client) withSubject(m wire.NewMessage) wire.NewMessage {
+	if plan := &c.world.plan; plan.work.topics.refuses && !plan.work.sameSize && !plan.hasLoad() && c.random.Chance(10) {
+		m = paddedTo(wire.MinMaximumMessageSize+c.random.Between(-1, 1), m)
+	}
+	if c.random.Chance(30) {
+		subject := wire.MessageAttribute{Name: spec.SubjectAttribute, DataType: "String", StringValue: "news"}
+		m.MessageAttributes = slices.Insert(m.MessageAttributes, 0, subject)
+	}
+	return m
+}
+
+// sized pads a message to uniformSize if the run calls for that.
+func (c *client) sized(m wire.NewMessage) wire.NewMessage {
+	if c.world.plan.work.sameSize {
+		return paddedTo(uniformSize, m)
+	}
+	return m
+}
+
+func paddedTo(size int, m wire.NewMessage) wire.NewMessage {
+	m.MessageBody += strings.Repeat("-", max(0, size-wire.MessageSize(&m)))
+	return m
+}
+
+// rememberDeadLetterQueue lets clients redrive the dead-letter queue in a subscription's attributes.
+func (c *clients) rememberDeadLetterQueue(attributes wire.Pairs) {
+	if name := spec.QueueOf(wire.DeadLetterARN(attributes)); slices.Contains(c.world.plan.work.queues, name) {
+		c.deadLetterQueues = appendBounded(c.deadLetterQueues, name, 5)
+	}
+}
