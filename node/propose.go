@@ -144,9 +144,7 @@ func (s *service) propose() bool {
 		n++
 	}
 	n += s.overtake(p.waiting[n:])
-	for i := range n {
-		s.admitDeliveries(&p.waiting[i])
-	}
+	n = admissiblePrefix(p.waiting[:n])
 	n = proposablePrefix(p.inFlight, p.waiting[:n])
 	if n == 0 || !s.proposeEntry(s.applied.Format, queue.Namespace{}, p.waiting[:n:n]) {
 		return false
@@ -222,8 +220,9 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 		return false
 	}
 	size := 128
-	for _, c := range commands {
-		size += len(c.raw) + binary.MaxVarintLen32
+	for i := range commands {
+		s.admitDeliveries(&commands[i], header.Stamp.Time)
+		size += len(commands[i].raw) + binary.MaxVarintLen32
 	}
 	data := codec.Append(make([]byte, 0, size), &header)
 	for _, c := range commands {

@@ -201,17 +201,36 @@ func (s *service) stillAwaited(
 	return pending
 }
 
+// deliveries returns the command if it carries a topic's copies, and otherwise nil.
+func (c pending) deliveries() *queue.AcceptCommand {
+	if accept, ok := c.q.base().req.(*queue.AcceptCommand); ok && accept.HasDeliveries() {
+		return accept
+	}
+	return nil
+}
+
+// admissiblePrefix returns how many leading commands can share an entry. The leader admits deliveries by the applied state, so they must
+// not follow a command that may create their queue, or change its policy or size limit.
+func admissiblePrefix(commands []pending) int {
+	for i, c := range commands {
+		if c.deliveries() != nil && slices.ContainsFunc(commands[:i], pending.stallsPipeline) {
+			return i
+		}
+	}
+	return len(commands)
+}
+
 // admitDeliveries marks the deliveries in an AcceptCommand that a queue's policy or size limit rejects, so that all replicas apply the
 // leader's decision. The encoded length does not change, which keeps proposer.bytes correct.
-func (s *service) admitDeliveries(c *pending) {
-	accept, ok := c.q.base().req.(*queue.AcceptCommand)
-	if !ok || !accept.HasDeliveries() {
+func (s *service) admitDeliveries(c *pending, now wire.Time) {
+	accept := c.deliveries()
+	if accept == nil {
 		return
 	}
 	accept.Judge(func(topic, queueName string) bool {
 		return s.cfg.AuthorizeDelivery == nil || s.cfg.AuthorizeDelivery(topic, queueName, s.machine.Policy(wire.Queue(queueName)))
 	})
-	s.machine.RefuseExcess(accept, s.cfg.MaxQueueBytes, s.now())
+	s.machine.RefuseExcess(accept, s.cfg.MaxQueueBytes, now)
 	queue.Downgrade(accept, s.applied.Format)
 	c.raw = queue.AppendCommand(make([]byte, 0, len(c.raw)), accept)
 }

@@ -25,26 +25,33 @@ func (u *catchUp) code(c *codec.Coder) {
 	c.Uint(&u.bytes)
 }
 
-func (u *catchUp) isLate(v *Transfer, now wire.Time) bool {
-	return v.record.sent <= max(u.until, now-lateAfter)
-}
+func (v *Transfer) isOverdue(now wire.Time) bool { return v.record.sent <= now-lateAfter }
+
+func (u *catchUp) isLate(v *Transfer, now wire.Time) bool { return v.isOverdue(now) || v.record.sent <= u.until }
 
 // countLate accounts for a copy of the given size that a queue has just stored.
 func (m *Machine) countLate(q *queue, v *Transfer, size uint64) {
 	if m.format < codec.FormatCatchUp || !q.catchUp.isLate(v, m.now) {
 		return
 	}
-	if q.catchUp.bytes += size; v.record.sent <= m.now-lateAfter {
+	if q.catchUp.bytes += size; v.isOverdue(m.now) {
 		q.catchUp.until = m.now
 	}
 }
 
 // RefuseExcess follows [AcceptCommand.Judge], and also denies the deliveries that exceed their queue's size limit at the given time.
 func (m *Machine) RefuseExcess(c *AcceptCommand, defaultLimit uint64, now wire.Time) {
+	behind := map[*queue]bool{} // catchUp.until does not cover the overdue copies of this command yet
 	for i := range c.Transfers {
 		v := &c.Transfers[i]
 		q, ok := m.names.Get(v.Target)
-		if !ok || v.Reason != Delivery || v.IsRefused() || q.catchUp.isLate(v, max(now, m.now)) {
+		if !ok || v.Reason != Delivery {
+			continue
+		}
+		if v.isOverdue(now) {
+			behind[q] = true
+		}
+		if v.IsRefused() || behind[q] || q.catchUp.isLate(v, now) {
 			continue
 		}
 		tag, _ := q.tags.Get(wire.SizeLimitTag)

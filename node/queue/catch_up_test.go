@@ -77,3 +77,16 @@ func TestConsumedLateCopiesLeaveNoAllowance(t *testing.T) {
 	s.publish(10)
 	s.wantRefused(7)
 }
+
+func TestCopyBehindALateOneOfTheSameBatchIsLate(t *testing.T) {
+	s := newCaughtUpSubscriber(t)
+	s.publish(4)
+	s.wantRefused(1)
+	for range 5 {
+		s.publish(1)
+	}
+	cmd := s.shards[0].NextTransfers(1|deliveryLane, 1<<20)
+	if s.shards[1].RefuseExcess(cmd, 300, s.now); cmd.Transfers[4].IsRefused() {
+		t.Error("the full queue refused the last copy of the backlog")
+	}
+}
