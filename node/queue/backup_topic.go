@@ -54,16 +54,17 @@ type pendingDelivery struct {
 	transferKey
 	serial uint64
 	queue  string
+	source string // the subscribed queue, if the message is its dead letter
 }
 
 // addDelivery assigns a delivery that has not arrived to its queue or, if that will not accept it, to its dead-letter queue.
 func (a *Backup) addDelivery(key transferKey, o *outboxEntry, outcome Outcome) {
-	target := o.Target
+	target, source := o.Target, o.record.source
 	if outcome.IsRejected() || !a.mayExist(key.from, target) {
-		target = o.deadLetterQueue
+		target, source = o.deadLetterQueue, o.Target
 	}
 	if a.mayExist(key.from, target) {
-		a.deliveries = append(a.deliveries, pendingDelivery{key, o.serial, target})
+		a.deliveries = append(a.deliveries, pendingDelivery{key, o.serial, target, source})
 	}
 }
 
@@ -79,9 +80,7 @@ func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
 	slices.SortStableFunc(a.deliveries, func(a, b pendingDelivery) int { return cmp.Compare(a.serial, b.serial) })
 	for _, d := range a.deliveries {
 		if o, ok := d.from.outboxEntry(d.to, d.number); ok {
-			if d.queue != o.Target {
-				o.record.source = o.Target
-			}
+			o.record.source = d.source
 			r := o.deliveredTo(d.queue)
 			// Give each copy a distinct message ID.
 			r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:]))
