@@ -49,15 +49,19 @@ func checkPreferredLeaders(w *World) {
 	for _, p := range w.cluster() {
 		p.daemon.Host.Drain(false) // a request may have come after the operator had given it up
 	}
+	// A probation doubles with each relapse, up to five minutes, so it can last as long as the faults did.
+	timeout := catchingUp
+	if !w.plan.faultFree {
+		timeout = max(timeout, min(w.plan.Chaos, 5*time.Minute))
+	}
 	for _, g := range w.groups() {
 		settled := func() bool {
 			p := preferredLeader(w, g)
 			return p.leads(g) || hasWrongClock(w, p, g) || isRemote(w, p) && p.daemon.Fitness.IsSlow(p.marker.Node)
 		}
-		if !w.Until(w.Now()+catchingUp, settled) {
+		if !w.Until(w.Now()+timeout, settled) {
 			engine.Violate(model.Live, "", "%v is not led by its preferred node %d, %v after all faults ended",
-				model.Shard(g), preferredLeader(w, g).id,
-				catchingUp)
+				model.Shard(g), preferredLeader(w, g).id, timeout)
 		}
 	}
 }
