@@ -7,6 +7,7 @@ import (
 
 	"sqsd/model"
 	. "sqsd/model/internal/modeltest"
+	"sqsd/model/invariants"
 	"sqsd/wire"
 )
 
@@ -69,4 +70,29 @@ func TestOnlyCopiesThatALostReceiveCanTakeMayBeOvertaken(t *testing.T) {
 		swapped("receive too late", model.FanOut, 4, Lost(10.5, Receive("q"))),
 		swapped("published after the receive took effect", model.FanOut, 20, Lost(5, Receive("q"))),
 	})
+}
+
+func TestRefusedCopyIsDeadLetteredAndRedriven(t *testing.T) {
+	const allow = `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage"}]}`
+	redrive := Completed(5, 5.1, Exchange{Req: &wire.StartMessageMoveTaskRequest{Source: "dead"}}.Task("1"))
+	for _, c := range []struct {
+		name, deadPolicy string // queue q has no policy
+		calls            []Timed
+		violates         model.Guarantee
+	}{
+		{"dropped", "", nil, ""},
+		{"delivered despite the policy", "", consumeCopy(10, "a"), model.FanOut},
+		{"not dead-lettered", allow, nil, model.FanOut},
+		{"redriven", allow, slices.Concat([]Timed{redrive}, consumeCopy(10, "a"), consumeCopy(11, "b")), ""},
+		{"lost in the redrive", allow, append(consumeCopy(10, "a"), redrive), model.FanOut},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			run := fanOutCase(c.name, "", c.violates)
+			run.Calls[2].Req.(*wire.SubscribeRequest).Attributes = Pairs(wire.AttrRedrivePolicy, `{"deadLetterTargetArn":"`+ARN("dead")+`"}`)
+			run.Calls = append(append(run.Calls, Completed(0, 0.1, Created("dead", wire.AttrPolicy, c.deadPolicy))), c.calls...)
+			h := run.History()
+			h.Config.EnforcesPolicies = true
+			WantViolation(t, invariants.Check(h), c.violates)
+		})
+	}
 }
