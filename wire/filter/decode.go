@@ -30,8 +30,9 @@ func Decode(text string) (value any) {
 	return value
 }
 
-// Equal reports whether two policies are the same JSON value. Unlike canonical JSON, it distinguishes large integers.
-func Equal(a, b string) bool { return reflect.DeepEqual(Decode(a), Decode(b)) }
+// Equal reports whether two policies are the same JSON value. Unlike canonical JSON, it distinguishes large integers. The state machine
+// calls it, so a change of its results needs a new data format.
+func Equal(a, b string) bool { return a == b || reflect.DeepEqual(Decode(a), Decode(b)) }
 
 // decodeValue reads the next value. previous is the value of an earlier member with the same name, or nil.
 func decodeValue(dec *jsontext.Decoder, previous any) (any, error) {

@@ -1,7 +1,8 @@
 // Package filter parses and evaluates the filter policies of SNS subscriptions.
 //
 // A policy is a JSON object. Every key must match, and a key matches if any member of its list does. A nested object addresses a nested
-// value, and "$or" lists alternative policies. docs/topics.md describes the operators.
+// value, and "$or" lists alternative policies. docs/topics.md describes the operators, and the differences from AWS's event-ruler
+// library, which "make ruler" verifies.
 //
 // An [Input] evaluates many policies against one message. It traverses the message once, and indexes the values that many operators test.
 package filter
@@ -30,7 +31,7 @@ var errTooComplex = fmt.Errorf("the filter policy is too complex: it can have at
 
 // Policy is a parsed filter policy. It is safe for concurrent use.
 type Policy struct {
-	conditions []condition
+	conditions []*condition
 	choices    [][]*Policy // the lists of "$or"; one policy of each must match
 
 	keys, combinations int
@@ -75,7 +76,7 @@ func (p *Policy) IsEmpty() bool { return p.keys == 0 }
 func (p *Policy) IsNested() bool { return p.nested }
 
 // allConditions returns the conditions of the policy and of its alternatives.
-func (p *Policy) allConditions() []condition {
+func (p *Policy) allConditions() []*condition {
 	all := slices.Clone(p.conditions)
 	for _, branch := range slices.Concat(p.choices...) {
 		all = append(all, branch.allConditions()...)
@@ -145,7 +146,7 @@ func (p *Policy) addCondition(path string, list []any, depth int) error {
 	if err := p.count(1, len(list)*depth); err != nil {
 		return err
 	}
-	c := condition{path: path}
+	c := &condition{path: path}
 	for _, member := range list {
 		if object, _ := member.(map[string]any); len(object) == 1 && object["exists"] == false {
 			c.absent = true
@@ -173,9 +174,6 @@ func (p *Policy) count(keys, combinations int) error {
 }
 
 // Matches reports whether the policy accepts a value from [Decode]. Only a non-empty object can match.
-//
-// Conditions are independent, so two keys below an array may match in different elements. AWS's event-ruler library has both this mode and
-// one that requires a single element. Which one SNS uses is unknown, and the wrong guess must not discard messages.
 func (p *Policy) Matches(value any) bool {
 	return NewInput(PathsOf(p), value).Matches(context.Background(), p)
 }

@@ -2,7 +2,6 @@ package filter
 
 import (
 	"index/suffixarray"
-	"math/bits"
 	"net/netip"
 	"slices"
 	"strings"
@@ -10,30 +9,30 @@ import (
 	"unicode"
 )
 
-// index holds the distinct leaves of a field, so that a matcher need not scan them. A text's ID is its position in texts.
+// index holds the distinct values of a field, so that a matcher need not scan its leaves. The values have consecutive IDs: first the texts,
+// then the numbers, then the rest.
 type index struct {
-	set   map[any]bool // by setKey
-	texts []string
+	ids     map[any]int // by setKey
+	texts   []string
+	numbers []decimal // ascending, so that a range has consecutive IDs
 
 	// Each of these is built when an operator first needs it.
-	numbers    func() []decimal
-	addresses  func() []netip.Addr
+	addresses  func() []address
 	folded     func() map[string][]int
 	substrings func() *substrings
 
 	results     map[patternKey]bitset // because subscriptions often share patterns
 	resultWords int
+	scratch     bitmap
 }
 
 // maxResultWords limits the cached results to this many words per text.
 const maxResultWords = 8
 
-// bitset is a sparse set of IDs: its nonzero words, in ascending order.
-type bitset []word
-
-type word struct {
-	position int
-	bits     uint64
+// address is a text that is an IP address.
+type address struct {
+	netip.Addr
+	id int
 }
 
 func setKey(leaf any) any {
@@ -44,29 +43,40 @@ func setKey(leaf any) any {
 }
 
 func newIndex(leaves []any) *index {
-	x, numbers := &index{set: map[any]bool{}, results: map[patternKey]bitset{}}, []decimal{}
+	x := &index{ids: map[any]int{}, results: map[patternKey]bitset{}}
+	var rest []any
 	for _, leaf := range leaves {
-		if key := setKey(leaf); !x.set[key] {
-			switch x.set[key] = true; key := key.(type) {
-			case string:
-				x.texts = append(x.texts, key)
-			case decimal:
-				numbers = append(numbers, key)
-			}
+		key := setKey(leaf)
+		if _, known := x.ids[key]; known {
+			continue
+		}
+		switch x.ids[key] = len(x.texts); key := key.(type) { // the ID is final only for a text
+		case string:
+			x.texts = append(x.texts, key)
+		case decimal:
+			x.numbers = append(x.numbers, key)
+		default:
+			rest = append(rest, key)
 		}
 	}
-	x.numbers = sync.OnceValue(func() []decimal { return slices.SortedFunc(slices.Values(numbers), decimal.compare) })
+	slices.SortFunc(x.numbers, decimal.compare)
+	for i, n := range x.numbers {
+		x.ids[n] = len(x.texts) + i
+	}
+	for i, value := range rest {
+		x.ids[value] = len(x.texts) + len(x.numbers) + i
+	}
 	x.addresses, x.folded, x.substrings = sync.OnceValue(x.sortAddresses), sync.OnceValue(x.groupByFold), sync.OnceValue(x.indexSubstrings)
 	return x
 }
 
-func (x *index) sortAddresses() (all []netip.Addr) {
-	for _, text := range x.texts {
-		if address, err := netip.ParseAddr(text); err == nil && address.Zone() == "" { // no range contains an address with a zone
-			all = append(all, address)
+func (x *index) sortAddresses() (all []address) {
+	for id, text := range x.texts {
+		if a, err := netip.ParseAddr(text); err == nil && a.Zone() == "" { // no range contains an address with a zone
+			all = append(all, address{a, id})
 		}
 	}
-	slices.SortFunc(all, netip.Addr.Compare)
+	slices.SortFunc(all, func(a, b address) int { return a.Compare(b.Addr) })
 	return all
 }
 
@@ -118,16 +128,12 @@ func (x *index) matching(p *pattern) bitset {
 	return set
 }
 
-// coveredBy reports whether each text matches one of the patterns.
-func (x *index) coveredBy(patterns []*pattern) bool {
-	covered, left := make([]uint64, len(x.texts)/64+1), len(x.texts)
-	for i := 0; i < len(patterns) && left > 0; i++ {
-		for _, w := range x.matching(patterns[i]) {
-			left -= bits.OnesCount64(w.bits &^ covered[w.position])
-			covered[w.position] |= w.bits
-		}
+// blank returns an empty set of IDs, which is valid until the next call.
+func (x *index) blank() bitmap {
+	if clear(x.scratch); x.scratch == nil {
+		x.scratch = newBitmap(len(x.ids))
 	}
-	return left == 0
+	return x.scratch
 }
 
 // substrings is a suffix array of the texts. Each lies between two boundaries, so that a search can be anchored at either end.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -15,40 +16,84 @@ import (
 
 type object = map[string]any
 
-// flatten lists the leaves of a value by path. With naiveMatches it is an evaluator that shares no code with the package.
-func flatten(value any, path string, leaves map[string][]any) {
+// position maps the arrays around a leaf to the elements that contain it.
+type position map[*any]int
+
+func (p position) conflicts(q position) bool {
+	for array, i := range p {
+		if j, shared := q[array]; shared && i != j {
+			return true
+		}
+	}
+	return false
+}
+
+func (p position) and(q position) position {
+	both := maps.Clone(p)
+	maps.Copy(both, q)
+	return both
+}
+
+type naiveLeaf struct {
+	value any
+	at    position
+}
+
+// flatten lists the leaves of a value by path, each at the position of its object. With naiveMatches it is a backtracking evaluator that
+// shares no code with the package.
+func flatten(value any, path string, at, objectAt position, leaves map[string][]naiveLeaf) {
 	switch value := value.(type) {
 	case object:
 		for key, child := range value {
-			flatten(child, path+"."+key, leaves)
+			flatten(child, path+"."+key, at, at, leaves)
 		}
 	case []any:
-		for _, element := range value {
-			flatten(element, path, leaves)
+		for i, element := range value {
+			flatten(element, path, at.and(position{&value[0]: i}), objectAt, leaves)
 		}
 	default:
-		leaves[path] = append(leaves[path], value)
+		leaves[path] = append(leaves[path], naiveLeaf{value, objectAt})
 	}
 }
 
-func naiveMatches(policy any, path string, leaves map[string][]any) bool {
-	if list, isList := policy.([]any); isList {
-		return slices.ContainsFunc(list, func(member any) bool {
-			if parent, isChoice := strings.CutSuffix(path, ".$or"); isChoice {
-				return naiveMatches(member, parent, leaves)
+type naiveKey struct {
+	path string
+	part any
+}
+
+// naiveMatches expands the objects and choices among some parts of a policy, and then selects a leaf for each list.
+func naiveMatches(keys []naiveKey, leaves map[string][]naiveLeaf) bool {
+	for i, k := range keys {
+		rest := slices.Concat(keys[:i], keys[i+1:])
+		if parent, isChoice := strings.CutSuffix(k.path, ".$or"); isChoice {
+			return slices.ContainsFunc(k.part.([]any), func(branch any) bool {
+				return naiveMatches(append(rest, naiveKey{parent, branch}), leaves)
+			})
+		}
+		if members, isObject := k.part.(object); isObject {
+			for name, child := range members {
+				rest = append(rest, naiveKey{k.path + "." + name, child})
 			}
-			if o, _ := member.(object); o["exists"] == false {
-				return len(leaves[path]) == 0
-			}
-			return slices.ContainsFunc(leaves[path], func(leaf any) bool { return naiveAccepts("", member, leaf) })
-		})
-	}
-	for key, child := range policy.(object) {
-		if !naiveMatches(child, path+"."+key, leaves) {
-			return false
+			return naiveMatches(rest, leaves)
 		}
 	}
-	return true
+	byPath := slices.SortedFunc(slices.Values(keys), func(a, b naiveKey) int { return strings.Compare(a.path, b.path) })
+	return naiveSelects(byPath, position{}, leaves)
+}
+
+func naiveSelects(keys []naiveKey, at position, leaves map[string][]naiveLeaf) bool {
+	if len(keys) == 0 {
+		return true
+	}
+	visible := slices.DeleteFunc(slices.Clone(leaves[keys[0].path]), func(l naiveLeaf) bool { return at.conflicts(l.at) })
+	return slices.ContainsFunc(keys[0].part.([]any), func(member any) bool {
+		if o, _ := member.(object); o["exists"] == false {
+			return len(visible) == 0 && naiveSelects(keys[1:], at, leaves)
+		}
+		matching := slices.DeleteFunc(slices.Clone(visible), func(l naiveLeaf) bool { return !naiveAccepts("", member, l.value) })
+		matching = slices.CompactFunc(matching, func(a, b naiveLeaf) bool { return maps.Equal(a.at, b.at) })
+		return slices.ContainsFunc(matching, func(l naiveLeaf) bool { return naiveSelects(keys[1:], at.and(l.at), leaves) })
+	})
 }
 
 func naiveAccepts(operator string, operand, leaf any) bool {
@@ -119,9 +164,29 @@ func TestInputAgreesWithNaiveEvaluator(t *testing.T) {
 	policy := rapid.OneOf(objectOf("a", listOf(member, 1, 1), 1), flat, objectOf(keys, flat, 1), objectOf(`\$or`, listOf(flat, 2, 3), 1))
 	values := rapid.OneOf(leaf, listOf(leaf, 0, 30), listOf(text, 1, 5), listOf(text, 200, 300))
 	body := objectOf(keys, rapid.OneOf(values, listOf(rapid.OneOf(values, objectOf(keys, values, 3)), 0, 3)), 4)
+	compareWithNaive(t, policy, body)
+}
+
+func TestKeysBelowArraysAgreeWithNaiveEvaluator(t *testing.T) {
+	leaf := oneOf(0.0, 1.0, "a", "::1", true)
+	list := listOf(rapid.OneOf(leaf, objectOf("exists", oneOf(true, false), 1), oneOf(object{"numeric": []any{">=", 0.0}},
+		object{"anything-but": 1.0}, object{"prefix": "a"}, object{"anything-but": object{"prefix": "a"}})), 1, 2)
+	const paths = `r\.([az]|[mn]\.[ab])`
+	policy := rapid.OneOf(objectOf(paths, list, 5), objectOf(`\$or`, listOf(objectOf(paths, list, 3), 2, 3), 1))
+	inner := listOf(objectOf("a|b", leaf, 2), 1, 3)
+	flat := objectOf(`a|z|m\.a`, leaf, 3)
+	element := rapid.Custom(func(t *rapid.T) any {
+		e := flat.Draw(t, "leaves").(object)
+		maps.Copy(e, rapid.OneOf(flat, objectOf("m|n", inner, 2)).Draw(t, "arrays").(object))
+		return e
+	})
+	compareWithNaive(t, policy, objectOf(`r(\.m)?`, rapid.OneOf(listOf(element, 2, 6), listOf(element, 30, 40)), 2))
+}
+
+func compareWithNaive(t *testing.T, policy, body generator) {
 	rapid.Check(t, func(r *rapid.T) {
-		value, sources, leaves := body.Draw(r, "body"), rapid.SliceOfN(policy, 60, 60).Draw(r, "policies"), map[string][]any{}
-		flatten(value, "", leaves)
+		value, sources, leaves := body.Draw(r, "body"), rapid.SliceOfN(policy, 60, 60).Draw(r, "policies"), map[string][]naiveLeaf{}
+		flatten(value, "", position{}, nil, leaves)
 		var policies []*Policy
 		for _, source := range sources {
 			encoded, _ := json.Marshal(source)
@@ -130,11 +195,11 @@ func TestInputAgreesWithNaiveEvaluator(t *testing.T) {
 		indexed := NewInput(PathsOf(policies...), value)
 		for _, f := range indexed.fields {
 			if f != nil {
-				f.index = newIndex(f.leaves)
+				f.index, f.cost = newIndex(f.leaves), maxSmallCost+1
 			}
 		}
 		for i, p := range policies {
-			scan, search, want := p.Matches(value), indexed.Matches(t.Context(), p), naiveMatches(sources[i], "", leaves)
+			scan, search, want := p.Matches(value), indexed.Mismatch(t.Context(), p) == nil, naiveMatches([]naiveKey{{"", sources[i]}}, leaves)
 			if scan != want || search != want {
 				r.Fatalf("%v: scan = %t, index = %t, want %t", sources[i], scan, search, want)
 			}
@@ -154,12 +219,12 @@ func series(template string, first, n int) string {
 // countingMatcher accepts nothing, and counts its calls.
 type countingMatcher struct{ calls int }
 
-func (m *countingMatcher) accepts(any) bool   { m.calls++; return false }
-func (m *countingMatcher) search(*index) bool { m.calls++; return false }
+func (m *countingMatcher) accepts(any) bool            { m.calls++; return false }
+func (m *countingMatcher) search(*index, visitor) bool { m.calls++; return false }
 
 func TestManyOperatorsDoNotEachScanALargeField(t *testing.T) {
 	const n = 5000
-	m, f := &countingMatcher{}, new(field).with(Decode("["+series("#", 0, n)+"]"))
+	m, f := &countingMatcher{}, new(field).with(Decode("["+series("#", 0, n)+"]"), 0)
 	if f.matchesAny(t.Context(), slices.Repeat([]matcher{m}, n)); m.calls > 50*n {
 		t.Errorf("%d operators on as many leaves took %d calls", n, m.calls)
 	}
@@ -168,7 +233,7 @@ func TestManyOperatorsDoNotEachScanALargeField(t *testing.T) {
 func TestCancellationStopsSearches(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	m, f := &countingMatcher{}, &field{index: newIndex(nil)}
+	m, f := &countingMatcher{}, &field{index: newIndex(nil), cost: maxSmallCost + 1}
 	if f.matchesAny(ctx, []matcher{m}); m.calls > 0 {
 		t.Error("a search ran after the cancellation")
 	}
@@ -200,13 +265,17 @@ func BenchmarkTopic(b *testing.B) {
 		{"but-prefix", list, `{"anything-but":{"prefix":["v#","v"]}}`, `"v#"`},
 		{"but-wildcard", list, `{"anything-but":{"wildcard":["*#*","v*"]}}`, `"v#"`},
 		{"or-nested", `{"$or":[%s]}`, `{"k.#":[1]}`, `{"#":2}`},
+		{"elements-list", `{"k.a":[%s],"k.b":[1]}`, `#`, `{"a":#},{"b":1}`},
+		{"elements-overlapping", `{"k.a":[%s],"k.b":[1]}`, `{"anything-but":#}`, `{"a":#},{"b":1}`},
+		{"elements-or-rare", `{"$or":[%s]}`, `{"k.a":[#],"k.b":[#]}`, `{"a":#},{"b":#}`},
+		{"elements-or-frequent", `{"$or":[%s]}`, `{"k.a":[{"anything-but":#}],"k.b":[1]}`, `{"a":#},{"b":1}`},
 	} {
 		var policies []*Policy
 		for i := range 200 {
 			policies = append(policies, mustParse(b, fmt.Sprintf(c.policy, series(c.member, i*150, 150))))
 		}
 		paths := PathsOf(policies...)
-		for _, values := range []int{1, 25_000, 100_000} {
+		for _, values := range []int{1, 10_000, 100_000} {
 			body := fmt.Sprintf(list, series(c.value, 0, values))
 			b.Run(fmt.Sprintf("%s/%d", c.name, values), func(b *testing.B) {
 				for b.Loop() {

@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"math/bits"
 	"net/netip"
 	"slices"
 	"sort"
@@ -11,34 +12,41 @@ import (
 type matcher interface {
 	// accepts tests a leaf: a string, a result of [Number], a bool or nil.
 	accepts(leaf any) bool
-	// search reports whether the matcher accepts any leaf of an index.
-	search(x *index) bool
+	// search visits the IDs of the values that the matcher accepts, and reports whether the visitor stopped it.
+	search(x *index, visit visitor) bool
 }
 
 // literal is a string, a bool or nil.
 type literal struct{ value any }
 
 func (l literal) accepts(leaf any) bool { return leaf == l.value }
-func (l literal) search(x *index) bool  { return x.set[l.value] }
+
+func (l literal) search(x *index, visit visitor) bool {
+	id, found := x.ids[l.value]
+	return found && visit(wordOf(id))
+}
 
 type exists struct{}
 
 func (exists) accepts(leaf any) bool { return leaf != nil && leaf != "" }
-func (exists) search(x *index) bool  { return excludedValues{nil: true, "": true}.search(x) }
+
+func (exists) search(x *index, visit visitor) bool {
+	return excludedValues{nil: true, "": true}.search(x, visit)
+}
 
 // excludedValues is anything-but with values. Its keys come from setKey.
 type excludedValues map[any]bool
 
 func (e excludedValues) accepts(leaf any) bool { return !e[setKey(leaf)] }
 
-func (e excludedValues) search(x *index) bool {
-	others := len(x.set)
-	for key := range e { // order: the count does not depend on it
-		if x.set[key] {
-			others--
+func (e excludedValues) search(x *index, visit visitor) bool {
+	excluded := x.blank()
+	for key := range e { // order: the set does not depend on it
+		if id, found := x.ids[key]; found {
+			excluded.add(id)
 		}
 	}
-	return others > 0
+	return visit.span(0, len(x.ids), excluded)
 }
 
 // pattern is a string operator.
@@ -57,7 +65,7 @@ func (p *pattern) accepts(leaf any) bool {
 func (p *pattern) acceptsText(text string) bool {
 	last := len(p.parts) - 1
 	if last == 0 {
-		return text == p.operand || p.operator == ignoreCase && strings.EqualFold(text, p.operand)
+		return text == p.parts[0] || p.operator == ignoreCase && strings.EqualFold(text, p.operand)
 	}
 	rest, ok := strings.CutPrefix(text, p.parts[0])
 	if ok {
@@ -69,7 +77,9 @@ func (p *pattern) acceptsText(text string) bool {
 	return ok
 }
 
-func (p *pattern) search(x *index) bool { return x.matching(p) != nil }
+func (p *pattern) search(x *index, visit visitor) bool {
+	return slices.ContainsFunc(x.matching(p), visit)
+}
 
 // excludedPatterns is anything-but with a string operator.
 type excludedPatterns []*pattern
@@ -78,7 +88,19 @@ func (e excludedPatterns) accepts(leaf any) bool {
 	return !slices.ContainsFunc(e, func(p *pattern) bool { return p.accepts(leaf) })
 }
 
-func (e excludedPatterns) search(x *index) bool { return len(x.texts) < len(x.set) || !x.coveredBy(e) }
+func (e excludedPatterns) search(x *index, visit visitor) bool {
+	if visit.span(len(x.texts), len(x.ids), nil) {
+		return true
+	}
+	excluded, left := x.blank(), len(x.texts)
+	for i := 0; i < len(e) && left > 0; i++ {
+		for _, w := range x.matching(e[i]) {
+			left -= bits.OnesCount64(w.bits &^ excluded[w.position])
+			excluded[w.position] |= w.bits
+		}
+	}
+	return left > 0 && visit.span(0, len(x.texts), excluded)
+}
 
 // numericRange is one comparison, or a lower bound followed by an upper one.
 type numericRange []comparison
@@ -103,11 +125,11 @@ func (r numericRange) contains(n decimal) bool {
 	return true
 }
 
-// search tests the least number that is not below the range.
-func (r numericRange) search(x *index) bool {
-	numbers, least := x.numbers(), slices.Index(r[0].accepts[:], true)-1
-	i := sort.Search(len(numbers), func(i int) bool { return numbers[i].compare(r[0].operand.decimal) >= least })
-	return i < len(numbers) && r.contains(numbers[i])
+func (r numericRange) search(x *index, visit visitor) bool {
+	least := slices.Index(r[0].accepts[:], true) - 1
+	from := sort.Search(len(x.numbers), func(i int) bool { return x.numbers[i].compare(r[0].operand.decimal) >= least })
+	count := sort.Search(len(x.numbers)-from, func(i int) bool { return !r.contains(x.numbers[from+i]) })
+	return visit.span(len(x.texts)+from, len(x.texts)+from+count, nil)
 }
 
 // addressRange is cidr. Its prefix is masked.
@@ -119,8 +141,12 @@ func (r addressRange) accepts(leaf any) bool {
 	return err == nil && r.Contains(address)
 }
 
-func (r addressRange) search(x *index) bool {
-	addresses := x.addresses()
-	i, _ := slices.BinarySearchFunc(addresses, r.Addr(), netip.Addr.Compare)
-	return i < len(addresses) && r.Contains(addresses[i])
+func (r addressRange) search(x *index, visit visitor) bool {
+	all := x.addresses()
+	for i, _ := slices.BinarySearchFunc(all, r.Addr(), address.Compare); i < len(all) && r.Contains(all[i].Addr); i++ {
+		if visit(wordOf(all[i].id)) {
+			return true
+		}
+	}
+	return false
 }

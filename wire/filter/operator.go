@@ -13,11 +13,18 @@ import (
 var stringOperators = map[string]func(operand string) []string{
 	"prefix":   func(s string) []string { return []string{s, ""} },
 	"suffix":   func(s string) []string { return []string{"", s} },
-	wildcard:   func(s string) []string { return strings.Split(s, "*") },
+	wildcard:   splitWildcard,
 	ignoreCase: func(s string) []string { return []string{s} },
 }
 
 const wildcard, ignoreCase = "wildcard", "equals-ignore-case"
+
+// splitWildcard splits a pattern at its asterisks. A backslash escapes an asterisk or a backslash, and is otherwise literal.
+func splitWildcard(operand string) []string {
+	return strings.Split(wildcardSyntax.Replace(operand), boundary)
+}
+
+var wildcardSyntax = strings.NewReplacer(`\\`, `\`, `\*`, `*`, `*`, boundary)
 
 func isOperator(name string) bool {
 	return stringOperators[name] != nil || slices.Contains([]string{"anything-but", "numeric", "exists", "cidr"}, name)
@@ -36,6 +43,10 @@ func parseMatcher(member any) (matcher, error) {
 		return parseOperator(name, operand)
 	case float64, number:
 		return parseNumeric([]any{"=", member})
+	case string:
+		if a, err := netip.ParseAddr(member); err == nil && a.Is6() && a.Zone() == "" { // it matches in any notation, as in event-ruler
+			return addressRange{netip.PrefixFrom(a, a.BitLen())}, nil
+		}
 	}
 	return literal{member}, nil
 }
