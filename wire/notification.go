@@ -67,13 +67,22 @@ func (m *Message) Unwrap() {
 // placeholderSignature is "unsigned" in base64. See docs/topics.md for why envelopes are not signed.
 const placeholderSignature = "dW5zaWduZWQ="
 
+// envelope has the white space of AWS, because some consumers recognize a notification by searching its text.
 func (n *Notification) envelope(subject, body string, attributes MessageAttributes) string {
 	region, _, _, _ := ParseTopicARN(n.TopicARN)
 	host := "https://sns." + region + ".amazonaws.com/"
 	b := append(make([]byte, 0, len(body)+1024), '{')
+	line := func(indent, name string) {
+		if b[len(b)-1] != '{' {
+			b = append(b, ',')
+		}
+		b = append(append(b, '\n'), indent...)
+		b = append(appendJSONString(b, name), " : "...)
+	}
 	member := func(name, value string) {
 		if value != "" {
-			b = appendJSONMember(b, name, value)
+			line("  ", name)
+			b = appendJSONString(b, value)
 		}
 	}
 	member("Type", "Notification")
@@ -89,18 +98,19 @@ func (n *Notification) envelope(subject, body string, attributes MessageAttribut
 		member("SigningCertURL", host+"SimpleNotificationService-00000000000000000000000000000000.pem")
 	}
 	member("UnsubscribeURL", host+"?Action=Unsubscribe&SubscriptionArn="+n.TopicARN+":"+n.SubscriptionID)
-	if len(attributes) == 0 {
-		return string(append(b, '}'))
+	if len(attributes) > 0 {
+		line("  ", "MessageAttributes")
+		b = append(b, '{')
+		for i := range attributes {
+			a := &attributes[i]
+			line("    ", a.Name)
+			b = appendJSONMember(append(b, '{'), "Type", a.DataType)
+			b = appendJSONMember(b, "Value", a.StringValue+base64.StdEncoding.EncodeToString(a.BinaryValue)) // one of them is empty
+			b = append(b, '}')
+		}
+		b = append(b, "\n  }"...)
 	}
-	b = append(appendJSONName(b, "MessageAttributes"), '{')
-	for i := range attributes {
-		a := &attributes[i]
-		b = append(appendJSONName(b, a.Name), '{')
-		member("Type", a.DataType)
-		member("Value", a.StringValue+base64.StdEncoding.EncodeToString(a.BinaryValue)) // one of them is empty
-		b = append(b, '}')
-	}
-	return string(append(b, "}}"...))
+	return string(append(b, "\n}"...))
 }
 
 // checkDelivered validates and removes the attributes that only a topic delivery may have, so that the rest of the message can be

@@ -9,15 +9,25 @@ import (
 const storedNotification = "1 arn:aws:sns:eu-west-1:000000000000:news sub id 1700000000123  2"
 
 func TestUnwrapBuildsEnvelope(t *testing.T) {
-	attributes := MessageAttributes{{Name: "b", DataType: "Binary", BinaryValue: []byte{255}}}.with(subjectAttribute, "news")
+	attributes := MessageAttributes{{Name: "b", DataType: "Binary", BinaryValue: []byte{255}}}.with(subjectAttribute, "news").with("c", "v")
 	m := Message{Body: `"hi"`, Attributes: Pairs{{notificationAttribute, storedNotification}}, MessageAttributes: attributes}
 	m.Unwrap()
-	const want = `{"Type":"Notification","MessageId":"id","TopicArn":"arn:aws:sns:eu-west-1:000000000000:news","Subject":"news",` +
-		`"Message":"\"hi\"","Timestamp":"2023-11-14T22:13:20.123Z","SignatureVersion":"2","Signature":"dW5zaWduZWQ=",` +
-		`"SigningCertURL":"https://sns.eu-west-1.amazonaws.com/SimpleNotificationService-00000000000000000000000000000000.pem",` +
-		`"UnsubscribeURL":"https://sns.eu-west-1.amazonaws.com/?Action=Unsubscribe&` +
-		`SubscriptionArn=arn:aws:sns:eu-west-1:000000000000:news:sub",` +
-		`"MessageAttributes":{"b":{"Type":"Binary","Value":"/w=="}}}`
+	const want = `{
+  "Type" : "Notification",
+  "MessageId" : "id",
+  "TopicArn" : "arn:aws:sns:eu-west-1:000000000000:news",
+  "Subject" : "news",
+  "Message" : "\"hi\"",
+  "Timestamp" : "2023-11-14T22:13:20.123Z",
+  "SignatureVersion" : "2",
+  "Signature" : "dW5zaWduZWQ=",
+  "SigningCertURL" : "https://sns.eu-west-1.amazonaws.com/SimpleNotificationService-00000000000000000000000000000000.pem",
+  "UnsubscribeURL" : "https://sns.eu-west-1.amazonaws.com/?Action=Unsubscribe&SubscriptionArn=arn:aws:sns:eu-west-1:000000000000:news:sub",
+  "MessageAttributes" : {
+    "b" : {"Type":"Binary","Value":"/w=="},
+    "c" : {"Type":"String","Value":"v"}
+  }
+}`
 	if m.Body != want || len(m.Attributes)+len(m.MessageAttributes) > 0 {
 		t.Errorf("got %+v, want only the body %s", m, want)
 	}

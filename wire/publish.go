@@ -65,8 +65,10 @@ func (r *PublishRequest) readForm(f *Form) {
 	parts := []*Form{f}
 	if r.TopicARN = f.Get("TopicArn"); r.Batch {
 		parts = f.at("PublishBatchRequestEntries").list("member", MaxBatchEntries+1)
-	} else if r.TopicARN == "" {
-		r.TopicARN = f.Get("TargetArn")
+	} else if target := f.Get("TargetArn"); r.TopicARN == "" {
+		r.TopicARN = target
+	} else if target != "" && target != r.TopicARN {
+		f.fail(Invalid("TopicArn", "Both TopicArn and TargetArn specified. Use only one or the other."))
 	}
 	if f.Get("PhoneNumber") != "" {
 		f.fail(Invalid("PhoneNumber", "sqsd does not support SMS."))

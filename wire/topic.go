@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"context"
 	"strings"
 	"unicode/utf8"
 )
@@ -14,7 +15,7 @@ const (
 	MaxTopicFilterBytes     = 1 << 20 // total size of a topic's filter policies (sqsd)
 	MaxTopicPolicyBytes     = 30 << 10
 	DefaultTopicMessageSize = 256 << 10
-	MaxSubjectLength        = 99
+	MaxSubjectLength        = 100
 	// MaxPublishAttributes leaves room for the subject, which is stored as an attribute (sqsd).
 	MaxPublishAttributes = MaxPairs - 1
 	// TopicPageSize is the length of a page of topics or subscriptions.
@@ -165,8 +166,32 @@ func NoSuchTopic() *Error { return Errorf(NotFound, "Topic does not exist") }
 // NoSuchTaggedTopic is the variant of [NoSuchTopic] that the tagging actions return.
 func NoSuchTaggedTopic() *Error { return Errorf(ResourceNotFound, "Resource does not exist") }
 
+// CheckTopicExists returns the error for a request whose topic or subscription is missing, which takes precedence over invalid content. It
+// looks the resource up as the request's caller, and returns nil if that is denied or fails.
+func CheckTopicExists(ctx context.Context, b Backend, req Request) *Error {
+	ref := TopicRef{Caller: *req.By(), Name: req.Resource().Name}
+	var lookup Request
+	switch req := req.(type) {
+	case *SetSubscriptionAttributesRequest:
+		lookup = &GetSubscriptionAttributesRequest{SubscriptionRef{ref, req.ID}}
+	case *TagTopicRequest, *UntagTopicRequest:
+		lookup = &ListTopicTagsRequest{ref}
+	case TopicRequest:
+		lookup = &GetTopicAttributesRequest{ref}
+	default:
+		return nil
+	}
+	if _, err := b.Do(ctx, lookup); err != nil && (err.Code == NotFound || err.Code == ResourceNotFound) {
+		return err
+	}
+	return nil
+}
+
 func (r *CreateTopicRequest) readForm(f *Form) {
 	r.Name, r.Attributes, r.Tags = f.Get("Name"), f.entries("Attributes"), f.topicTags()
+	if policy := f.Get(dataProtectionPolicy); policy != "" { // SDKs send it as a parameter
+		r.Attributes = r.Attributes.With(dataProtectionPolicy, policy)
+	}
 }
 
 func (r *CreateTopicRequest) required() *Error { return nil }

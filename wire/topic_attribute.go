@@ -77,6 +77,8 @@ func unsupported(value string) (string, string) {
 	return "", "sqsd does not support this feature."
 }
 
+const dataProtectionPolicy = "DataProtectionPolicy"
+
 var optionalFlag = byDefault("false", enum("true", "false"))
 
 var topicAttributes = map[string]attributeRule{
@@ -90,7 +92,7 @@ var topicAttributes = map[string]attributeRule{
 	"KmsMasterKeyId":        textUpTo(MaxKMSKeyIDLength),
 	"TracingConfig":         enum("PassThrough", "Active"),
 	"ArchivePolicy":         unsupported,
-	"DataProtectionPolicy":  unsupported,
+	dataProtectionPolicy:    unsupported,
 }
 
 // feedbackAttribute matches the settings of delivery status logging, which are stored and have no effect.

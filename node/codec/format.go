@@ -106,6 +106,8 @@ const (
 	FormatDropTime = Format5
 	// FormatExtendedBackups allows backup format 3, and lets an import restore the sequence numbers and deduplication IDs of FIFO topics.
 	FormatExtendedBackups = Format5
+	// FormatExactFilters makes a repeated Subscribe distinguish filter policies whose numbers differ beyond the precision of a float64.
+	FormatExactFilters = Format5
 	// FormatImportReset lets a waiting shard discard an unfinished import.
 	FormatImportReset = Format5
 	// FormatCatchUp tracks the copies from topics that reach a queue late, so that they do not count against its size limit.

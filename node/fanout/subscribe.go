@@ -1,6 +1,7 @@
 package fanout
 
 import (
+	"cmp"
 	"context"
 
 	"sqsd/wire"
@@ -34,7 +35,11 @@ func (b *Backend) checkNewFilter(ctx context.Context, req wire.Request) *wire.Er
 	if err != nil && err.Code != wire.NotFound || filter.Equal(stored, text) {
 		return err
 	}
-	return wire.Invalid("Attributes", "%s: %v.", wire.AttrFilterPolicy, invalid)
+	rejection := wire.Invalid("Attributes", "%s: %v.", wire.AttrFilterPolicy, invalid)
+	if err != nil { // the caller may not be allowed to know
+		return cmp.Or(wire.CheckTopicExists(ctx, b.Next, req), rejection)
+	}
+	return rejection
 }
 
 // storedFilter returns the filter policy of the subscription with an ID or, if that is empty, with an endpoint.

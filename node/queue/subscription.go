@@ -8,6 +8,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/wire"
+	"sqsd/wire/filter"
 )
 
 // subscription connects a topic to a queue, which need not exist. A topic has at most one for each queue.
@@ -104,12 +105,18 @@ func (m *Machine) subscribe(t *queue, req *wire.SubscribeRequest) Result {
 		if err := m.putSubscription(t, old, s); err != nil {
 			return rejected(err)
 		}
-	case wire.Agrees(old.Attributes, req.Attributes):
+	case m.agrees(old, req.Attributes):
 		s = old
 	default:
 		return rejected(wire.Invalid("Attributes", "Subscription already exists with different attributes"))
 	}
 	return Result{Response: &wire.SubscribeResponse{ID: s.id}}
+}
+
+// agrees reports whether a subscription already has the given attributes.
+func (m *Machine) agrees(s *subscription, given wire.Pairs) bool {
+	policy, hasPolicy := given.Get(wire.AttrFilterPolicy)
+	return wire.Agrees(s.Attributes, given) && (!hasPolicy || m.format < codec.FormatExactFilters || filter.Equal(s.filter.Policy, policy))
 }
 
 // newSubscriptionID depends only on the command's position, so a repair's replay assigns the IDs that later commands name.

@@ -95,15 +95,10 @@ func inheritTraceHeader(r *http.Request, m *wire.NewMessage) {
 	}
 }
 
-// exists reports whether the queue or topic of a request exists. It assumes so if the lookup is denied or fails.
+// exists reports whether the queue of a request exists. It assumes so if the lookup is denied or fails.
 func (h *Handler) exists(ctx context.Context, req wire.Request) bool {
-	r := req.Resource()
-	var lookup wire.Request = &wire.GetQueueURLRequest{Caller: *req.By(), QueueName: r.Name}
-	if r.Kind == wire.TopicKind {
-		lookup = &wire.GetTopicAttributesRequest{TopicRef: wire.TopicRef{Caller: *req.By(), Name: r.Name}}
-	}
-	_, err := h.backend.Do(ctx, lookup)
-	return err == nil || err.Code != wire.QueueDoesNotExist && err.Code != wire.NotFound
+	_, err := h.backend.Do(ctx, &wire.GetQueueURLRequest{Caller: *req.By(), QueueName: req.Resource().Name})
+	return err == nil || err.Code != wire.QueueDoesNotExist
 }
 
 // keepsPolicy reports whether a request sets the policy that its queue already has. Applications redeclare their queues at every startup,

@@ -17,11 +17,11 @@ const (
 	startBytes = 1 << 10
 )
 
-// readBody reads a request body. The caller releases the buffer with putBuffer.
+// readBody reads a request body. The caller releases the buffer with putBuffer. After an error it holds what was read.
 func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, flow Flow, accessKey string) (*bytes.Buffer, *wire.Error) {
 	limit := h.config.maxBodyBytes
 	if r.ContentLength > limit {
-		return nil, bodyTooLong(limit)
+		return new(bytes.Buffer), bodyTooLong(limit)
 	}
 	in := http.MaxBytesReader(w, r.Body, limit)
 	size, ahead := int(r.ContentLength), startBytes
@@ -37,11 +37,11 @@ func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, flow Flow, ac
 	}
 	if err := flow.Admit(r, Upload{Bytes: size, Resource: h.guessResource(r, start.Bytes()), AccessKey: accessKey}); err != nil {
 		_, _ = io.Copy(io.Discard, in) // most clients read no response until they have sent the body
-		return nil, err
+		return start, err
 	}
 	body, err := readRest(start.Bytes(), progressReader{in, flow}, max(int(r.ContentLength), ahead))
 	if err != nil {
-		return nil, err
+		return body, err
 	}
 	return body, flow.Received(body.Len())
 }

@@ -51,8 +51,7 @@ func (h *Handler) guessResource(r *http.Request, start []byte) wire.Resource {
 	if jsontext.Value(start).Kind() == '{' {
 		queueURL = findQueueURL(start)
 	} else {
-		complete := start[:bytes.LastIndexByte(start, '&')+1]
-		form, _ := url.ParseQuery(string(complete) + r.URL.RawQuery) // the decoder reports malformed parameters
+		form := partialForm(r, start)
 		if _, _, name, ok := wire.ParseTopicARN(cmp.Or(form.Get("TopicArn"), form.Get("TargetArn"))); ok {
 			return wire.Topic(name)
 		}
@@ -62,6 +61,15 @@ func (h *Handler) guessResource(r *http.Request, start []byte) wire.Resource {
 		return wire.Queue(name)
 	}
 	return wire.Resource{}
+}
+
+// partialForm returns the parameters in a request's URL, and the complete ones in the start of its body.
+func partialForm(r *http.Request, start []byte) url.Values {
+	if int64(len(start)) != r.ContentLength {
+		start = start[:bytes.LastIndexByte(start, '&')+1]
+	}
+	form, _ := url.ParseQuery(string(start) + "&" + r.URL.RawQuery) // the decoder reports malformed parameters
+	return form
 }
 
 // findQueueURL returns the member QueueUrl of a truncated JSON object, or "". Text in a message cannot match, since its quotes are escaped.

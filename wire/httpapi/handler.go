@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -85,6 +86,9 @@ type codec interface {
 	contentType() []string
 	// decode extracts the action and its parameters from r and its body.
 	decode(r *http.Request, body []byte) (call, *wire.Error)
+	// guessService replaces decode for a request that is rejected earlier, so that the error has the form that the client expects. start is
+	// the part of the body that was read.
+	guessService(r *http.Request, start []byte)
 	// appendResponse appends the body of a successful response to the named action.
 	appendResponse(b []byte, name string, resp wire.Response, requestID string) ([]byte, error)
 	// appendText appends text as appendResponse escapes it within a string value.
@@ -139,6 +143,15 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	written = err == nil
 }
 
+// Reject responds with an error in the protocol of a request that no handler will serve.
+func Reject(w http.ResponseWriter, r *http.Request, e *wire.Error) {
+	id, protocol := randomUUID(), new(Handler).codecOf(r)
+	start, _ := io.ReadAll(io.LimitReader(r.Body, startBytes))
+	protocol.guessService(r, start)
+	w.Header()["X-Amzn-Requestid"], w.Header()["Content-Type"] = []string{id}, protocol.contentType()
+	_ = responder{w, unlimited{}, protocol, id}.writeError(e)
+}
+
 // codecOf detects a request's protocol (sqs-semantics 1.1). It is JSON if the target or content type indicates so, and Query otherwise. A
 // Query client that accepts JSON gets JSON responses. An "AmazonSQS." target overrides a form content type, because curl sends that type
 // by default.
@@ -188,12 +201,14 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protoc
 	if verifier != nil {
 		claim, c.caller.Identity, err = verifier.ReadClaim(r)
 		if err != nil && !(h.config.Policies && err.Code == wire.AccessDenied) { // AccessDenied means unsigned, which a policy may allow
+			protocol.guessService(r, nil)
 			c.authFailed = true
 			return c, err
 		}
 	}
 	body, err := h.readBody(w, r, flow, c.caller.Identity)
 	if err != nil {
+		protocol.guessService(r, body.Bytes())
 		return call{}, err
 	}
 	defer func() { putBuffer(body, body.Bytes()) }()
@@ -203,6 +218,7 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protoc
 	}
 	if claim != nil {
 		if err := verifier.Verify(r, claim, &payload); err != nil {
+			protocol.guessService(r, body.Bytes())
 			c.authFailed = true
 			return c, err
 		}

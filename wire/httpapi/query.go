@@ -31,6 +31,7 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 	}
 	f, err := wire.ParseForm(texts...)
 	if err != nil {
+		c.guessService(r, body)
 		return call{}, err
 	}
 	name := f.Get("Action")

@@ -22,6 +22,13 @@ func isSNS(name, version string) bool {
 	return version == snsVersion || version == "" && inSNS && !inSQS
 }
 
+func (jsonCodec) guessService(*http.Request, []byte) {}
+
+func (c *queryCodec) guessService(r *http.Request, start []byte) {
+	form := partialForm(r, start[:min(len(start), startBytes)])
+	c.sns = sigv4.Service(r) == "sns" || isSNS(form.Get("Action"), form.Get("Version")) || form.Has("TopicArn")
+}
+
 // decodeSNS decodes the parameters of an SNS request.
 func decodeSNS(r *http.Request, name string, f *wire.Form) (call, *wire.Error) {
 	row, known := wire.LookUpAction(wire.TopicKind, name)
@@ -46,11 +53,8 @@ func (h *Handler) admitSNS(r *http.Request, req wire.Request) *wire.Error {
 			return err
 		}
 	}
-	if err := wire.ValidateContent(req); err != nil {
-		if _, isPublish := req.(*wire.PublishRequest); isPublish && !h.exists(r.Context(), req) { // AWS reports a missing topic first
-			return wire.NoSuchTopic()
-		}
-		return err
+	if err := cmp.Or(wire.ValidateContent(req), h.checkTargets(req)); err != nil {
+		return cmp.Or(wire.CheckTopicExists(r.Context(), h.backend, req), err)
 	}
 	toServerRegion := func(a *wire.Pair) {
 		if a.Name == wire.AttrPolicy {
@@ -68,6 +72,13 @@ func (h *Handler) admitSNS(r *http.Request, req wire.Request) *wire.Error {
 		}
 	case *wire.SetTopicAttributesRequest:
 		toServerRegion(&req.Attribute)
+	}
+	return nil
+}
+
+// checkTargets checks the queues that a subscription would deliver to.
+func (h *Handler) checkTargets(req wire.Request) *wire.Error {
+	switch req := req.(type) {
 	case *wire.SubscribeRequest:
 		return cmp.Or(h.checkTarget(req.Endpoint), h.checkTarget(wire.DeadLetterARN(req.Attributes)))
 	case *wire.SetSubscriptionAttributesRequest:

@@ -22,7 +22,7 @@ const (
 func callSNS(t testing.TB, form string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader("Version=2010-03-31&Action="+form))
 	w, backend := httptest.NewRecorder(), backendFunc(func(req wire.Request) (wire.Response, *wire.Error) {
-		if _, isLookup := req.(*wire.GetTopicAttributesRequest); isLookup {
+		if strings.HasPrefix(req.Action(), "Get") && req.Resource().Name == "news" {
 			return &wire.PairsResponse{}, nil
 		}
 		return nil, wire.NoSuchTopic()
@@ -33,6 +33,10 @@ func callSNS(t testing.TB, form string) *httptest.ResponseRecorder {
 
 var snsErrorCases = []struct{ form, code, text string }{
 	{"Publish" + newsTopic + "&Message=m", "NotFound", "Topic does not exist"},
+	{"Publish" + newsTopic + "&Message=m&Subject=" + strings.Repeat("é", 100), "NotFound", "Topic does not exist"},
+	{"Publish" + newsTopic + "&Message=m&Subject=" + strings.Repeat("s", 101), "InvalidParameter", "1 to 100 characters"},
+	{"Publish" + newsTopic + "&Message=m&TargetArn=other", "InvalidParameter", "Both TopicArn and TargetArn"},
+	{`CreateTopic&Name=a&DataProtectionPolicy={"Name":"p"}`, "InvalidParameter", "DataProtectionPolicy"},
 	{"ConfirmSubscription", "InvalidAction", "does not support the Amazon SNS action ConfirmSubscription"},
 	{"CreateTopic&Name=a+b", "InvalidParameter", "Topic Name"},
 	{"CreateTopic&Name=a.fifo", "InvalidParameter", "FifoTopic must be true"},
@@ -61,6 +65,47 @@ func TestSNSErrorsNameTheirCause(t *testing.T) {
 	for _, c := range snsErrorCases {
 		if got := callSNS(t, c.form).Body.String(); !strings.Contains(got, "<Code>"+c.code+"</Code>") || !strings.Contains(got, c.text) {
 			t.Errorf("%s: got %s, want %s with %q", c.form, got, c.code, c.text)
+		}
+	}
+}
+
+func TestMissingTopicPrecedesInvalidContent(t *testing.T) {
+	for _, form := range []string{
+		"Publish" + newsTopic, "Subscribe" + newsTopic, "SetTopicAttributes" + newsTopic, "AddPermission" + newsTopic,
+		"RemovePermission" + newsTopic, "ListSubscriptionsByTopic&NextToken=x" + newsTopic, "SetSubscriptionAttributes" + newsSubscription,
+		strings.Replace(subscribeJobs, "0:jobs", "1:jobs", 1),
+	} {
+		present, missing := callSNS(t, form).Code, callSNS(t, strings.Replace(form, "news", "gone", 1)).Code
+		if present != http.StatusBadRequest || missing != http.StatusNotFound {
+			t.Errorf("%s: got %d, and %d for a missing topic", form, present, missing)
+		}
+	}
+}
+
+type overloadedFlow struct{ unlimited }
+
+func (overloadedFlow) Admit(*http.Request, Upload) *wire.Error {
+	return wire.Errorf(wire.RequestThrottled, "Overloaded.")
+}
+
+func TestEarlyRejectionUsesTheRequestsService(t *testing.T) {
+	overloaded := newTestHandler(t, nil, Config{Flow: func(*http.Request) Flow { return overloadedFlow{} }})
+	starting := func(w http.ResponseWriter, r *http.Request) {
+		Reject(w, r, wire.Errorf(wire.ServiceUnavailable, "Starting."))
+	}
+	large := "Message=" + strings.Repeat("m", smallBody)
+	for _, c := range []struct{ form, authorization, want string }{
+		{"Action=Publish&" + large, "", snsNamespace},
+		{"Message=%zz&Action=Publish", "", snsNamespace},
+		{large + "&Action=Publish", "AWS4-HMAC-SHA256 Credential=key/20260101/us-east-1/sns/aws4_request", snsNamespace},
+		{"Action=SendMessage&" + large, "", xmlNamespace},
+	} {
+		for _, serve := range []http.HandlerFunc{overloaded.ServeHTTP, starting} {
+			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", strings.NewReader(c.form))
+			r.Header.Set("Authorization", c.authorization)
+			if serve(w, r); !strings.Contains(w.Body.String(), `<ErrorResponse xmlns="`+c.want) {
+				t.Errorf("%.30s: got %s, want an error in %s", c.form, w.Body, c.want)
+			}
 		}
 	}
 }

@@ -204,6 +204,20 @@ func (s *signature) signs(match func(name string) bool) bool {
 
 // Region returns the region in a request's credential scope, without verifying the signature. It is empty if there is no valid one.
 func Region(r *http.Request) string {
+	region, _ := claimedScope(r)
+	if len(region) > wire.MaxRegionLength || !wire.IsWord(region) {
+		return ""
+	}
+	return region
+}
+
+// Service returns the service in a request's credential scope, without verifying the signature.
+func Service(r *http.Request) string {
+	_, service := claimedScope(r)
+	return service
+}
+
+func claimedScope(r *http.Request) (region, service string) {
 	_, credential, _ := strings.Cut(r.Header.Get("Authorization"), "Credential=")
 	credential, _, _ = strings.Cut(credential, ",")
 	if credential == "" && strings.Contains(r.URL.RawQuery, "X-Amz-Credential") {
@@ -211,11 +225,7 @@ func Region(r *http.Request) string {
 	}
 	part := strings.Split(strings.TrimSpace(credential), "/") // key, date, region, service, terminator
 	if len(part) < 5 {
-		return ""
+		return "", ""
 	}
-	region := part[len(part)-3]
-	if len(region) > wire.MaxRegionLength || !wire.IsWord(region) {
-		return ""
-	}
-	return region
+	return part[len(part)-3], part[len(part)-2]
 }

@@ -36,6 +36,11 @@ func (g *Gate) IsOpen() bool { return g == nil || g.open.Load() }
 
 // Admit waits until the gate is open, and then returns true. If it does not open in time, Admit responds with 503, which clients retry.
 func (g *Gate) Admit(w http.ResponseWriter, r *http.Request) bool {
+	return g.AdmitOr(w, r, func(why string) { http.Error(w, why, http.StatusServiceUnavailable) })
+}
+
+// AdmitOr is like [Gate.Admit], but reject writes the response.
+func (g *Gate) AdmitOr(w http.ResponseWriter, r *http.Request, reject func(why string)) bool {
 	if g.IsOpen() {
 		return true
 	}
@@ -48,6 +53,6 @@ func (g *Gate) Admit(w http.ResponseWriter, r *http.Request) bool {
 		return true
 	}
 	w.Header().Set("Connection", "close") // the body is unread, and the process may be about to restart
-	http.Error(w, "this node has not finished starting; the request was not executed", http.StatusServiceUnavailable)
+	reject("this node has not finished starting; the request was not executed")
 	return false
 }

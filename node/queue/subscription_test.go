@@ -1,0 +1,28 @@
+package queue
+
+import (
+	"testing"
+
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
+
+func TestRepeatedSubscribeDistinguishesLargeIntegers(t *testing.T) {
+	for format, want := range map[codec.Format]bool{codec.FormatTopics: false, codec.FormatExactFilters: true} {
+		m, err := Open(newMemoryStore(), new(fanOutCluster).config(0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: byte(format)})
+		m.Apply(&wire.CreateTopicRequest{Name: fanOutTopic.Name}, true)
+		rejects := func(policy string) bool {
+			return m.Apply(subscriptionOf("own", wire.Pair{Name: wire.AttrFilterPolicy, Value: policy}), true).Err != nil
+		}
+		if rejects(`{"id":[1234567890123456789]}`) || rejects(`{"id": [1234567890123456789.0]}`) {
+			t.Errorf("format %d rejects the same policy", format)
+		}
+		if got := rejects(`{"id":[1234567890123456790]}`); got != want {
+			t.Errorf("format %d rejects another ID: %t, want %t", format, got, want)
+		}
+	}
+}
