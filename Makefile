@@ -12,6 +12,8 @@ FUZZ_TIME     ?= 10s
 BENCH         ?=
 OVERLOAD      ?=
 MUTANT_SEEDS  ?= 2000
+RULER_PAIRS   ?= 100000
+RULER_SEED    ?= 1
 JEPSEN_TIME   ?= 60m
 JEPSEN_SEED   ?= 0
 JEPSEN_BUG    ?=
@@ -27,7 +29,7 @@ CONCURRENT_PACKAGES = $(shell go list -f '{{.ImportPath}} {{.Imports}} {{.TestIm
 export RAPID_SEED ?= 1
 
 .PHONY: run help test test-long test-all race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
-.PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long
+.PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler
 
 run: ## start a single-node server
 	go run ./cmd/sqsd
@@ -69,6 +71,9 @@ interop: ## AWS SDKs, the AWS CLI and libraries against a real server; installs 
 watermill: ## Watermill's Pub/Sub test suite on topics
 	go vet -C cmd/sqsd/interop/watermill .
 	go test -tags interop -count=1 -v -run TestWatermillSuite ./cmd/sqsd/interop -watermill
+
+ruler: ## compare filter policies with AWS's event-ruler on RULER_PAIRS generated pairs of policy and message; needs Java and Maven
+	go test -tags interop -count=1 -v ./cmd/sqsd/interop/ruler -pairs $(RULER_PAIRS) -seed $(RULER_SEED)
 
 packages: ## lint, build, install and test the Python wheel and the npm package; needs git, Python and npm
 	cmd/sqsd/packages/check.sh
