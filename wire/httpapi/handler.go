@@ -108,14 +108,6 @@ type call struct {
 	began      time.Time // time at which decoding finished; zero if it failed
 }
 
-// Reject responds to a request with an error in the request's protocol, without reading its body.
-func Reject(w http.ResponseWriter, r *http.Request, err *wire.Error) {
-	protocol := new(Handler).codecOf(r)
-	out := responder{w, unlimited{}, protocol, randomUUID()}
-	w.Header()["Content-Type"] = protocol.contentType()
-	_ = out.writeError(err) // it fails only if the client has left
-}
-
 // ServeHTTP implements [http.Handler].
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id, protocol, header := h.config.requestID(), h.codecOf(r), w.Header()
