@@ -37,6 +37,9 @@ type PublishEntry struct {
 	emptySubject       bool
 }
 
+// SetSubject sets the subject of an entry that has not been validated yet. An empty one means none.
+func (e *PublishEntry) SetSubject(text string) { e.subject = text }
+
 // PublishResponse acknowledges all entries, in order. It has no digests. Only fault injection fails single entries, which then have no
 // MessageID.
 type PublishResponse struct{ Messages []SendMessageResponse }

@@ -162,7 +162,7 @@ func (o *Server) Open(n Node) {
 	corruption := jsonHandler(func(*http.Request) ([]queue.Corruption, error) { return o.corrupt, nil })
 	all.Handle("GET /corruption", corruption)
 	all.Handle("GET /damage", corruption) // its older name
-	all.Handle("GET /queues", limitListing(jsonHandler(o.queues)))
+	n.HandleQueues(all, n.Gather)
 	n.HandleTopics(all, n.Gather)
 	all.Handle("GET /status", jsonHandler(func(r *http.Request) (Status, error) { return o.Status(r.Context()) }))
 	all.Handle("GET /safe-to-stop", jsonHandler(n.safeToStop))

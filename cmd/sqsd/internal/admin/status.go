@@ -205,24 +205,32 @@ func (n *NodeStatus) explain(failure error) {
 	}
 }
 
+// HandleQueues registers the route that lists the queues.
+func (n *Node) HandleQueues(mux *http.ServeMux, catalog Catalog) {
+	mux.Handle("GET /queues", limitListing(jsonHandler(func(r *http.Request) ([]Queue, error) { return n.queues(r, catalog) })))
+}
+
 // queues lists the queues with their message counts. It fails if a shard has no reachable replica, unless the request has partial=true.
-func (o *Server) queues(r *http.Request) ([]Queue, error) {
+func (n *Node) queues(r *http.Request, catalog Catalog) ([]Queue, error) {
 	limit, err := strconv.Atoi(cmp.Or(r.FormValue("limit"), strconv.Itoa(MaxQueues)))
 	if err != nil || limit < 1 {
 		return nil, wire.Errorf(wire.InvalidParameterValue, "limit is %q, but must be a positive integer", r.FormValue("limit"))
 	}
-	all, err := o.node.Gather.Queues(r.Context(), limit, true)
+	all, err := catalog.Queues(r.Context(), limit, true)
 	if _, some := errors.AsType[*gather.PartialError](err); some && r.FormValue("partial") == "true" {
 		err = nil
 	}
 	list, now := []Queue{}, time.Now()
+	if n.Test != nil {
+		now = time.UnixMilli(int64(n.Test.Now()))
+	}
 	for _, q := range all {
-		limit, fault := wire.SizeLimit(q.SizeLimit, o.node.MaxQueueBytes)
+		limit, fault := wire.SizeLimit(q.SizeLimit, n.MaxQueueBytes)
 		list = append(list, Queue{
 			Bytes: q.Bytes, MaxBytes: limit, LimitFault: fault,
 			Name: q.Name, Shard: q.Shard, Visible: q.Visible, InFlight: q.InFlight, Delayed: q.Delayed, Received: q.Received,
 			Age: ageOf(&q, now).Seconds(), Retention: (time.Duration(q.Retention) * time.Millisecond).Seconds(),
-			DeadLetterQueue: q.DeadLetterQueue, PolicyFault: o.node.Authorizer.PolicyWarning(q.Name, q.Policy),
+			DeadLetterQueue: q.DeadLetterQueue, PolicyFault: n.Authorizer.PolicyWarning(q.Name, q.Policy),
 		})
 	}
 	return list, err

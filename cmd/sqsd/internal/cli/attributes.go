@@ -56,15 +56,10 @@ func parseAttribute(key, value string) (a wire.MessageAttribute, err error) {
 func (m messageAttributes) String() string {
 	all := pairs{}
 	for name, a := range m {
-		all[name+":"+a.DataType] = valueText(a)
+		all[name+":"+a.DataType] = cmp.Or(a.StringValue, base64.StdEncoding.EncodeToString(a.BinaryValue))
 	}
 	return all.String()
 }
 
 // Type shows in the help.
 func (m messageAttributes) Type() string { return "name[:type]=value" }
-
-// valueText returns an attribute's value as the flag takes it.
-func valueText(a wire.MessageAttribute) string {
-	return cmp.Or(a.StringValue, base64.StdEncoding.EncodeToString(a.BinaryValue))
-}

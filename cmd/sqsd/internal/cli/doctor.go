@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/node/health"
 	"sqsd/node/plural"
 )
 
@@ -34,6 +37,9 @@ func (s *session) doctor() *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f := s.clusterFacts(cmd)
+			if errors.Is(f.Err, errTestMode) {
+				return s.examineTestServer(cmd)
+			}
 			if f.Err == nil {
 				// Release 0.2.0 lists no queues while shards are unreachable, which is a finding of its own.
 				if err := errors.Join(s.lookIntoQueues(cmd, f), s.listAllTopics(cmd, f)); len(f.Unknown) == 0 {
@@ -51,6 +57,35 @@ func (s *session) doctor() *cobra.Command {
 	s.addFlags(cmd.Flags())
 	return cmd
 }
+
+// testServerFacts returns what a server in test mode has: queues and topics, but no nodes or shards.
+func (s *session) testServerFacts(ctx context.Context) (*doctor.Facts, error) {
+	f := &doctor.Facts{Status: admin.Status{Health: &health.Verdict{Healthy: true}}}
+	err := s.admin.getJSON(ctx, fmt.Sprint("/queues?limit=", math.MaxInt32), &f.QueueList)
+	if err == nil {
+		err = s.admin.getJSON(ctx, "/topics", &f.TopicList)
+	}
+	f.Queues, f.Topics = len(f.QueueList), len(f.TopicList)
+	for _, q := range f.QueueList {
+		f.Visible, f.InFlight, f.Delayed = f.Visible+q.Visible, f.InFlight+q.InFlight, f.Delayed+q.Delayed
+	}
+	return f, err
+}
+
+func (s *session) examineTestServer(cmd *cobra.Command) error {
+	f, err := s.testServerFacts(cmd.Context())
+	if err != nil {
+		return err
+	}
+	found := doctor.Examine(f)
+	return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
+		if fmt.Fprintln(w, testModeNote); len(found) == 0 {
+			fmt.Fprintf(w, "no problems found in %s and %s\n", plural.Count(f.Queues, "queue"), plural.Count(f.Topics, "topic"))
+		}
+	})
+}
+
+const testModeNote = "the server runs in test mode (--test), so it has no nodes, shards or disks to check"
 
 // watchTime is how long queues are watched in which messages have waited for long.
 const watchTime = 2 * time.Second

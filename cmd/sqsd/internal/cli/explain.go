@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/aws/smithy-go"
@@ -34,7 +33,7 @@ func (s *session) explain(err error) error {
 	}
 	endpoint := s.endpoint
 	if call.Service() == sns.ServiceID {
-		endpoint = aws.ToString(s.topics().Options().BaseEndpoint)
+		endpoint = s.snsEndpoint
 	}
 	const advice = "check that --endpoint is the server's --listen address (by default port " + defaultPort + "), not its admin or peer port"
 	rejected, isRejected := errors.AsType[smithy.APIError](err)

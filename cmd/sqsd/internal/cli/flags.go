@@ -97,11 +97,11 @@ func (p pairs) String() string {
 // Type shows in the help.
 func (p pairs) Type() string { return "name=value" }
 
-// queueAttributes is a flag of attributes of a queue. What counts seconds may have another unit, and so may what counts bytes.
-type queueAttributes struct{ pairs }
+// resourceAttributes is a flag of attributes of a queue or topic. Durations and sizes may have units.
+type resourceAttributes struct{ pairs }
 
 // Set is part of [pflag.Value].
-func (q queueAttributes) Set(text string) error {
+func (q resourceAttributes) Set(text string) error {
 	given := pairs{}
 	if err := given.Set(text); err != nil {
 		return err
@@ -115,6 +115,21 @@ func (q queueAttributes) Set(text string) error {
 	}
 	maps.Copy(q.pairs, given)
 	return nil
+}
+
+// parseAssignments parses attributes that are given as arguments, like example.
+func parseAssignments(args []string, example string) (attributes map[string]string, err error) {
+	attributes = map[string]string{}
+	for _, arg := range args {
+		name, text, ok := strings.Cut(arg, "=")
+		if !ok {
+			return nil, fmt.Errorf("%q must have the form ATTRIBUTE=VALUE, such as %s", arg, example)
+		}
+		if attributes[name], err = value.NormalizeAttribute(name, text); err != nil {
+			return nil, fmt.Errorf("%s %w", arg, err)
+		}
+	}
+	return attributes, nil
 }
 
 // checkText rejects arguments and flag values that are not valid UTF-8, which SQS requires.

@@ -29,7 +29,7 @@ func TestPairsAreCutAtTheirFirstEqualsSign(t *testing.T) {
 }
 
 func TestAttributesOfQueuesMayHaveUnits(t *testing.T) {
-	got := queueAttributes{pairs{}}
+	got := resourceAttributes{pairs{}}
 	if err := got.Set("MessageRetentionPeriod=7d,DelaySeconds=5,MaximumMessageSize=256KiB"); err != nil {
 		t.Fatal(err)
 	}

@@ -36,9 +36,9 @@ func (s *session) queue() *cobra.Command {
 func (s *session) clientGroup(root *cobra.Command, commands ...*cobra.Command) *cobra.Command {
 	root.Long += `
 
-The server is --endpoint, or else AWS_ENDPOINT_URL_SQS, or else ` + defaultEndpoint + `. Credentials, profile and
-region come from the same environment variables and files as for the AWS CLI. A server without authentication needs
-no credentials.
+The server is --endpoint, or else AWS_ENDPOINT_URL_SQS, or else ` + defaultEndpoint + `. For topics,
+AWS_ENDPOINT_URL_SNS takes precedence over that variable. Credentials, profile and region come from the same
+environment variables and files as for the AWS CLI. A server without authentication needs no credentials.
 
 Give a queue by its name, URL or ARN, and a topic by its name or ARN. The host in a URL does not select the server.`
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
@@ -48,7 +48,7 @@ Give a queue by its name, URL or ARN, and a topic by its name or ARN. The host i
 		if err := s.resolveArguments(cmd, args); err != nil {
 			return err
 		}
-		return s.open(cmd.Context())
+		return s.open(cmd)
 	}
 	group(root, commands...)
 	for _, c := range root.Commands() {
@@ -61,8 +61,9 @@ Give a queue by its name, URL or ARN, and a topic by its name or ARN. The host i
 	return root
 }
 
-// open makes the client.
-func (s *session) open(ctx context.Context) error {
+// open makes the clients.
+func (s *session) open(cmd *cobra.Command) error {
+	ctx := cmd.Context()
 	// Without this the SDK looks for keys at the metadata service of a cloud, which takes seconds where there is none.
 	settings, err := config.LoadDefaultConfig(ctx, config.WithDefaultRegion(defaultRegion),
 		config.WithEC2IMDSClientEnableState(imds.ClientDisabled))
@@ -70,7 +71,9 @@ func (s *session) open(ctx context.Context) error {
 		return err
 	}
 	hasEndpointFlag := s.endpoint != ""
+	var isChosen bool // the endpoint of SQS is no default
 	s.sqs = sqs.NewFromConfig(settings, func(o *sqs.Options) {
+		isChosen = hasEndpointFlag || aws.ToString(o.BaseEndpoint) != aws.ToString(settings.BaseEndpoint)
 		if s.endpoint != "" {
 			o.BaseEndpoint = &s.endpoint
 		} else if o.BaseEndpoint == nil {
@@ -93,7 +96,12 @@ func (s *session) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.openSNS(settings, hasEndpointFlag)
+	err = s.openSNS(settings, hasEndpointFlag)
+	if err == nil && cmd.Parent().Name() == "topic" && !isChosen && s.snsEndpoint != snsEndpointBeside(s.endpoint) {
+		s.endpoint = s.snsEndpoint // a topic's queues are on its own server
+		return s.open(cmd)
+	}
+	return err
 }
 
 func namesOf(urls []string) (names []string) {

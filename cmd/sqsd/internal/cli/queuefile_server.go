@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -174,16 +173,9 @@ func (a *apiServer) updateQueue(ctx context.Context, url *string, attributes, ta
 }
 
 func (a *apiServer) allSubscriptions(ctx context.Context) (all []queuefile.ID) {
-	for pages := sns.NewListSubscriptionsPaginator(a.sns, &sns.ListSubscriptionsInput{}); pages.HasMorePages(); {
-		page, err := pages.NextPage(ctx)
-		if err != nil {
-			break // the server may lack topics, or the caller the permission
-		}
-		for _, s := range page.Subscriptions {
-			if topic := aws.ToString(s.TopicArn); whyForeign(topic, s) == "" {
-				all = append(all, queuefile.ID{Topic: lastPart(topic), Queue: lastPart(*s.Endpoint)})
-			}
-		}
+	links, _ := a.listLinks(ctx) // the server may lack topics, or the caller the permission
+	for _, l := range links {
+		all = append(all, queuefile.ID{Topic: l.Topic, Queue: l.Queue})
 	}
 	return all
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
-	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/wire"
 )
 
@@ -99,7 +98,7 @@ func printCounts(w io.Writer, queues []messageCounts, heading bool) {
 
 func (s *session) show() *cobra.Command {
 	return &cobra.Command{
-		Use: "show QUEUE", Short: "Show a queue's attributes, message counts and tags",
+		Use: "show QUEUE", Short: "Show a queue's attributes, message counts, tags and topics",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
@@ -115,19 +114,22 @@ func (s *session) show() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			links, _ := s.linksTo(cmd.Context(), name)
 			queue := struct {
 				Name       string            `json:"name"`
 				Attributes map[string]string `json:"attributes"`
 				Tags       map[string]string `json:"tags"`
 				// Sources are the queues whose dead letters come here.
-				Sources []string `json:"deadLetterSources"`
-			}{name, attributes, tags.Tags, namesOf(sources.QueueUrls)}
+				Sources       []string    `json:"deadLetterSources"`
+				Subscriptions []topicLink `json:"subscriptions"`
+			}{name, attributes, tags.Tags, namesOf(sources.QueueUrls), links}
 			return s.print(cmd, queue, func(w io.Writer) {
 				printSorted(w, "", queue.Attributes)
 				printSorted(w, "tag ", queue.Tags)
 				for _, source := range queue.Sources {
 					fmt.Fprintf(w, "dead-letter queue for\t%s\n", source)
 				}
+				printLinks(w, name, links)
 			})
 		},
 	}
@@ -148,11 +150,12 @@ func (s *session) create() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			s.warnOfRefusalsBy(cmd, args[0]) // subscriptions outlive their queue, but its policy does not
 			return s.print(cmd, map[string]string{"url": url}, func(w io.Writer) { fmt.Fprintln(w, url) })
 		},
 	}
 	flags := cmd.Flags()
-	flags.Var(queueAttributes{attributes}, "set", "queue attributes, such as DelaySeconds=5 or MessageRetentionPeriod=7d")
+	flags.Var(resourceAttributes{attributes}, "set", "queue attributes, such as DelaySeconds=5 or MessageRetentionPeriod=7d")
 	flags.Var(tags, "tag", "queue tags, such as team=billing")
 	dead.addFlags(s, flags)
 	return cmd
@@ -165,22 +168,17 @@ func (s *session) set() *cobra.Command {
 		Example: "  sqsd queue set jobs VisibilityTimeout=60 DelaySeconds=5\n  sqsd queue set jobs --dead-letter-queue jobs-failed",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			attributes := map[string]string{}
-			for _, arg := range args[1:] {
-				name, text, ok := strings.Cut(arg, "=")
-				if !ok {
-					return fmt.Errorf("%q must have the form ATTRIBUTE=VALUE, such as VisibilityTimeout=60", arg)
-				}
-				plain, err := value.NormalizeAttribute(name, text)
-				if err != nil {
-					return fmt.Errorf("%s %w", arg, err)
-				}
-				attributes[name] = plain
+			attributes, err := parseAssignments(args[1:], "VisibilityTimeout=60")
+			if err != nil {
+				return err
 			}
 			if err := s.addRedrivePolicy(cmd, args[0], dead, attributes); err != nil {
 				return err
 			}
-			_, err := s.sqs.SetQueueAttributes(cmd.Context(), &sqs.SetQueueAttributesInput{QueueUrl: s.queueURL(args[0]), Attributes: attributes})
+			_, err = s.sqs.SetQueueAttributes(cmd.Context(), &sqs.SetQueueAttributesInput{QueueUrl: s.queueURL(args[0]), Attributes: attributes})
+			if _, setsPolicy := attributes[wire.AttrPolicy]; err == nil && (setsPolicy || attributes[wire.AttrMaximumMessageSize] != "") {
+				s.warnOfRefusalsBy(cmd, args[0])
+			}
 			return err
 		},
 	}
@@ -238,7 +236,7 @@ func (s *session) ensureDeadLetterQueue(cmd *cobra.Command, name string) (arn st
 
 func (s *session) delete() *cobra.Command {
 	return s.irreversible("delete QUEUE", "Delete a queue and all its messages", "The queue and its %s will be deleted permanently.",
-		func(ctx context.Context, url *string) error {
+		s.warnOfOrphans, func(ctx context.Context, url *string) error {
 			_, err := s.sqs.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: url})
 			return err
 		})
@@ -246,19 +244,24 @@ func (s *session) delete() *cobra.Command {
 
 func (s *session) purge() *cobra.Command {
 	return s.irreversible("purge QUEUE", "Delete all messages in a queue", "%s will be deleted permanently.",
-		func(ctx context.Context, url *string) error {
+		nil, func(ctx context.Context, url *string) error {
 			_, err := s.sqs.PurgeQueue(ctx, &sqs.PurgeQueueInput{QueueUrl: url})
 			return err
 		})
 }
 
-// irreversible is a command that deletes messages: it asks first, and says how many.
-func (s *session) irreversible(use, short, loss string, act func(ctx context.Context, url *string) error) *cobra.Command {
+// irreversible is a command that deletes messages: it asks first, and says how many. warnOf, unless nil, names other consequences.
+func (s *session) irreversible(
+	use, short, loss string, warnOf func(cmd *cobra.Command, queue string), act func(ctx context.Context, url *string) error,
+) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use: use, Short: short, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			h, err := s.queueCounts(cmd.Context(), args[0])
+			if err == nil && warnOf != nil {
+				warnOf(cmd, args[0])
+			}
 			if err == nil && !yes {
 				err = confirm(cmd, args[0], fmt.Sprintf(loss, messageCount(h.Visible+h.InFlight+h.Delayed)))
 			}

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -26,7 +28,7 @@ func (s *session) redrive() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "redrive QUEUE", Short: "Move messages from a dead-letter queue back to their source queues",
 		Long: `Moves all messages of a dead-letter queue back to their source queues, including those in flight once they are
-visible again.
+visible again. The dead letters of a subscription go to its queue, not to the topic.
 
 With --find or --id it lists the messages that match, asks for confirmation, and moves exactly those. Messages that
 arrive after the preview are not affected. The preview also lists matches that cannot move, with the reason.`,
@@ -87,9 +89,8 @@ func (s *session) redriveSelected(cmd *cobra.Command, f triage.Filter, o *redriv
 	if rejected := wire.Validate(req); rejected != nil {
 		return errors.New(rejected.Text)
 	}
-	sources, err := s.sqs.ListDeadLetterSourceQueues(cmd.Context(), &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: &req.Source})
-	if err == nil && len(sources.QueueUrls) == 0 {
-		return fmt.Errorf("%s is not the dead-letter queue of any queue, so it cannot be redriven", req.Source)
+	if !s.mayBeDeadLetterQueue(cmd.Context(), req.Source) {
+		return fmt.Errorf("%s is not the dead-letter queue of any queue or subscription, so it cannot be redriven", req.Source)
 	}
 	plan, err := s.peeker(cmd, req.Source).PlanRedrive(f, wire.IsFIFO(req.Source), req.Destination)
 	if err != nil {
@@ -106,6 +107,23 @@ func (s *session) redriveSelected(cmd *cobra.Command, f triage.Filter, o *redriv
 		return err
 	}
 	return s.followTask(cmd, in.SourceArn, len(plan.Selected))
+}
+
+// mayBeDeadLetterQueue is false only if the queue is known to have no sources.
+func (s *session) mayBeDeadLetterQueue(ctx context.Context, queue string) bool {
+	sources, err := s.sqs.ListDeadLetterSourceQueues(ctx, &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: s.queueURL(queue)})
+	if err != nil || len(sources.QueueUrls) > 0 {
+		return true
+	}
+	links, err := s.linksTo(ctx, queue)
+	return err != nil || slices.ContainsFunc(links, func(l topicLink) bool { return l.DeadLetterQueue == queue })
+}
+
+// taskRemedies continues the error for each FailureReason of a move task.
+var taskRemedies = map[string]string{
+	"CouldNotDetermineMessageSource": "; a message has no source queue, so name a destination with --to",
+	wire.QueueDoesNotExist.Query():   "; create the source queue that sqsd queue peek shows, or name another destination with --to",
+	"AccessDenied":                   "; you may not send to a message's source queue, so name a destination with --to",
 }
 
 // followTask shows the progress of a queue's newest move task until it ends. An interrupt stops the output, not the task. selected is
@@ -136,7 +154,8 @@ func (s *session) followTask(cmd *cobra.Command, source *string, selected int) e
 			return nil
 		default:
 			fmt.Fprintln(out)
-			return fmt.Errorf("the move task ended with status %s: %s", status, aws.ToString(task.FailureReason))
+			reason := aws.ToString(task.FailureReason)
+			return fmt.Errorf("the move task ended with status %s: %s%s", status, reason, taskRemedies[reason])
 		}
 		if !pause(cmd.Context(), pollInterval) {
 			fmt.Fprintln(out, "; the move task continues in the background")

@@ -81,13 +81,16 @@ func (s *session) resolve(kind wire.Kind, given string) (name string, _ error) {
 // placeholder returns the word that stands for an argument in a command's usage line.
 func placeholder(cmd *cobra.Command, index int) string {
 	if words := strings.Fields(cmd.Use)[1:]; index < len(words) {
-		return strings.Trim(words[index], "[]")
+		return strings.Trim(words[index], "[]()")
 	}
 	return ""
 }
 
 // resolveArguments replaces the arguments that the usage line calls QUEUE, TOPIC or PREFIX with names.
 func (s *session) resolveArguments(cmd *cobra.Command, args []string) (err error) {
+	if len(args) == 1 && strings.Contains(cmd.Use, "SUBSCRIPTION-ARN") {
+		return nil
+	}
 	for i := 0; i < len(args) && err == nil; i++ {
 		switch placeholder(cmd, i) {
 		case "QUEUE":
@@ -108,7 +111,7 @@ func (s *session) completeName(cmd *cobra.Command, args []string, prefix string)
 	switch word := placeholder(cmd, len(args)); {
 	case word == "FILE":
 		return nil, cobra.ShellCompDirectiveDefault
-	case s.open(cmd.Context()) != nil:
+	case s.open(cmd) != nil:
 	case word == "QUEUE":
 		if page, err := s.sqs.ListQueues(cmd.Context(), &sqs.ListQueuesInput{QueueNamePrefix: &prefix}); err == nil {
 			names = namesOf(page.QueueUrls)
@@ -144,7 +147,7 @@ func (s *session) topicARN(ctx context.Context, name string) (*string, error) {
 	if ref, given := s.references[wire.Topic(name)]; given {
 		return &ref.arn, nil
 	}
-	page, err := s.topics().ListTopics(ctx, &sns.ListTopicsInput{})
+	page, err := s.sns.ListTopics(ctx, &sns.ListTopicsInput{})
 	switch {
 	case hasCode(err, "AuthorizationError"):
 		return nil, errors.New("you may not list topics, so give the topic's ARN in place of its name")

@@ -88,10 +88,17 @@ func (s *session) send() *cobra.Command {
 func (s *session) publish() *cobra.Command {
 	var m messageFlags
 	var subject string
+	var dryRun bool
 	cmd := &cobra.Command{
 		Use: "publish TOPIC [MESSAGE]", Short: "Publish a message; without MESSAGE, read it from standard input",
-		Example: "  sqsd topic publish orders '{\"id\": 7}' --attribute kind=created",
-		Args:    cobra.RangeArgs(1, 2),
+		Long: `Publishes a message; without MESSAGE, it reads standard input.
+
+--dry-run publishes nothing. It shows for each subscription whether its queue would get the message, and otherwise the
+filter key, policy or limit that stops it. It needs the permission to read the subscriptions, and does not check the
+permission to publish: see sqsd access test.`,
+		Example: "  sqsd topic publish orders '{\"id\": 7}' --attribute kind=created\n" +
+			"  sqsd topic publish orders --attribute total:Number=250 --dry-run < order.json",
+		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			in := &sns.PublishInput{
 				Subject: optional(subject), MessageGroupId: optional(m.group), MessageDeduplicationId: optional(m.dedup),
@@ -103,12 +110,15 @@ func (s *session) publish() *cobra.Command {
 			if in.Message, err = bodyOf(cmd, args); err != nil {
 				return err
 			}
+			if dryRun {
+				return s.predictPublish(cmd, in, m.attributes)
+			}
 			for name, a := range m.attributes {
 				in.MessageAttributes[name] = snstypes.MessageAttributeValue{
 					DataType: &a.DataType, StringValue: optional(a.StringValue), BinaryValue: a.BinaryValue,
 				}
 			}
-			published, err := s.topics().Publish(cmd.Context(), in)
+			published, err := s.sns.Publish(cmd.Context(), in)
 			if err != nil {
 				return err
 			}
@@ -117,5 +127,6 @@ func (s *session) publish() *cobra.Command {
 	}
 	m.addTo(cmd, "topics")
 	cmd.Flags().StringVar(&subject, "subject", "", "subject `text` in the envelope")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show which queues would get the message, and why the others would not")
 	return cmd
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -25,14 +26,20 @@ func (s *session) status() *cobra.Command {
 		Use: "status", Short: "Show cluster status; exit code 10 if there is a problem",
 		Example: "  sqsd status --watch\n  sqsd status --wait 30s && echo healthy",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			ctx, cancel := context.WithTimeout(cmd.Context(), wait)
 			defer cancel()
 			f := s.clusterFacts(cmd)
 			found := doctor.Urgent(doctor.Examine(f))
-			for len(found) > 0 && pause(ctx, pollInterval) {
+			for len(found) > 0 && !errors.Is(f.Err, errTestMode) && pause(ctx, pollInterval) {
 				f = s.clusterFacts(cmd)
 				found = doctor.Urgent(doctor.Examine(f))
+			}
+			if errors.Is(f.Err, errTestMode) {
+				if f, err = s.testServerFacts(cmd.Context()); err != nil {
+					return err
+				}
+				found = nil
 			}
 			if len(f.Leaderless) > 0 && s.listAllQueues(cmd, f) == nil { // to name the unavailable queues
 				found = doctor.Urgent(doctor.Examine(f))
@@ -71,10 +78,14 @@ func (s *session) clusterFacts(cmd *cobra.Command) *doctor.Facts {
 
 // printStatus fits on one screen.
 func printStatus(w io.Writer, now *admin.Status, at time.Time) {
-	if len(now.Nodes) == 0 {
+	if len(now.Nodes) == 0 && now.Health == nil {
 		return
 	}
 	fmt.Fprintf(w, "queues %d, messages: %d visible, %d in flight, %d delayed\n", now.Queues, now.Visible, now.InFlight, now.Delayed)
+	if len(now.Nodes) == 0 {
+		fmt.Fprintln(w, testModeNote)
+		return
+	}
 	fmt.Fprintf(w, "shards %d, %d without a leader", now.Shards, len(now.Leaderless))
 	if len(now.Unknown) > 0 {
 		fmt.Fprintf(w, ", %d unreachable (their queues are not counted)", len(now.Unknown))

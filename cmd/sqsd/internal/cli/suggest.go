@@ -59,7 +59,7 @@ var commandAdvice = map[string]string{
 
 // flagSynonyms lists what other tools call a flag. The first row whose flag a command has applies.
 var flagSynonyms = []struct{ flag, example, synonyms string }{
-	{"listen", "HOST:PORT", "port p host bind address addr http-port endpoint endpoint-url"},
+	{"listen", "HOST:PORT", "port p host bind address addr http-port"},
 	{"endpoint", "", "endpoint-url url server host port address addr"},
 	{"admin", "", "endpoint endpoint-url url server host port address addr admin-url admin-listen"},
 	{"admin-listen", "HOST:PORT", "admin-port ui-port console-port"},
@@ -211,6 +211,8 @@ func suggestFlag(cmd *cobra.Command, name string) string {
 		return ": give the value as an argument: " + cmd.UseLine()
 	case isClient && clientFlagAdvice[name] != "":
 		return ": " + clientFlagAdvice[name]
+	case !cmd.HasParent() && strings.HasPrefix(name, "endpoint"):
+		return " (did you mean --listen, or --endpoint with sqsd queue or sqsd topic?)"
 	case len(name) == 1: // every short name resembles it
 		return ""
 	}

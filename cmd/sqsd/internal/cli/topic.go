@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/wire"
 )
 
@@ -21,17 +20,14 @@ import (
 func (s *session) topic() *cobra.Command {
 	return s.clientGroup(&cobra.Command{
 		Use:   "topic",
-		Short: "List and inspect topics, and publish to them",
-		Long:  "Lists and inspects topics, and publishes to them. To create or change topics, use sqsd queue apply.",
-	}, s.listTopics(), s.showTopic(), s.publish())
+		Short: "Manage topics and subscriptions, and publish messages",
+		Long:  "Manages topics and their subscriptions, and publishes messages.",
+	}, s.listTopics(), s.showTopic(), s.createTopic(), s.setTopic(), s.deleteTopic(), s.subscribe(), s.unsubscribe(), s.publish())
 }
-
-// topics returns the SNS client.
-func (s *session) topics() *sns.Client { return s.sns }
 
 // topicARNs lists the topics whose names have a prefix.
 func (s *session) topicARNs(ctx context.Context, prefix string) (arns []string, _ error) {
-	for pages := sns.NewListTopicsPaginator(s.topics(), &sns.ListTopicsInput{}); pages.HasMorePages(); {
+	for pages := sns.NewListTopicsPaginator(s.sns, &sns.ListTopicsInput{}); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
 			return nil, err
@@ -63,28 +59,6 @@ func topicTags(ctx context.Context, client *sns.Client, topic *string) (map[stri
 	return tags, nil
 }
 
-func (s *session) describeTopic(ctx context.Context, arn *string) (*queuefile.DescribedTopic, error) {
-	client := s.topics()
-	got, err := client.GetTopicAttributes(ctx, &sns.GetTopicAttributesInput{TopicArn: arn})
-	if err != nil {
-		return nil, err
-	}
-	t := &queuefile.DescribedTopic{Name: lastPart(*arn), Attributes: got.Attributes, Subscriptions: map[string]map[string]string{}}
-	if t.Tags, err = topicTags(ctx, client, arn); err != nil {
-		return nil, err
-	}
-	arns, err := subscriptionARNs(ctx, client, arn)
-	for queue, arn := range arns {
-		got, err := client.GetSubscriptionAttributes(ctx, &sns.GetSubscriptionAttributesInput{SubscriptionArn: arn})
-		if err == nil {
-			t.Subscriptions[queue] = got.Attributes
-		} else if !hasCode(err, wire.NotFound.Query()) { // otherwise it has ended meanwhile
-			return nil, err
-		}
-	}
-	return t, err
-}
-
 func (s *session) listTopics() *cobra.Command {
 	type row struct {
 		Name          string   `json:"name"`
@@ -100,7 +74,7 @@ func (s *session) listTopics() *cobra.Command {
 			}
 			var rows []row
 			for _, arn := range arns {
-				queues, err := subscriptionARNs(cmd.Context(), s.topics(), &arn)
+				queues, err := subscriptionARNs(cmd.Context(), s.sns, &arn)
 				if err == nil {
 					rows = append(rows, row{lastPart(arn), arn, slices.Sorted(maps.Keys(queues))})
 				} else if !hasCode(err, wire.NotFound.Query()) { // otherwise it was deleted meanwhile
@@ -116,30 +90,6 @@ func (s *session) listTopics() *cobra.Command {
 						queues = append(queues[:shownQueues:shownQueues], "…")
 					}
 					fmt.Fprintf(w, "%s\t%d\t%s\n", r.Name, len(r.Subscriptions), strings.Join(queues, ", "))
-				}
-			})
-		},
-	}
-}
-
-func (s *session) showTopic() *cobra.Command {
-	return &cobra.Command{
-		Use: "show TOPIC", Short: "Show a topic's attributes, tags and subscriptions", Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			arn, err := s.topicARN(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			t, err := s.describeTopic(cmd.Context(), arn)
-			if err != nil {
-				return err
-			}
-			return s.print(cmd, t, func(w io.Writer) {
-				printSorted(w, "", t.Attributes)
-				printSorted(w, "tag ", t.Tags)
-				for _, queue := range slices.Sorted(maps.Keys(t.Subscriptions)) {
-					fmt.Fprintf(w, "subscription %s\t%s\n", queue, t.Subscriptions[queue]["SubscriptionArn"])
-					printSorted(w, "  ", queuefile.SubscriptionSettings(t.Subscriptions[queue]))
 				}
 			})
 		},

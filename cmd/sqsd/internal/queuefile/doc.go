@@ -8,7 +8,6 @@
 //
 //	queuefile.go   Read, its options, and the choice of a format
 //	definition.go  a queue, topic or subscription, as a file declares it or a server has it
-//	described.go   a topic as SNS describes it
 //	foreign.go     recognizes files that declare queues in an unsupported format
 //	ignored.go     warns about whatever no interpreter has read
 //	imports.go     the values that a file takes from AWS

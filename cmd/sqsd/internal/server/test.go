@@ -70,6 +70,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	}
 	v.openAdmin()
 	control, mounted := v.queues.Control(), http.StripPrefix(strings.TrimSuffix(testserver.ControlPath, "/"), v.admin)
+	control.Handle(testserver.ControlPath+"queues", mounted)
 	control.Handle(testserver.ControlPath+"queues/", mounted)
 	control.Handle(testserver.ControlPath+"topics", mounted)
 	control.Handle(testserver.ControlPath+"console", mounted)
@@ -119,6 +120,7 @@ func (v *TestServer) openAdmin() {
 		http.Error(w, fmt.Sprintf("%s %q", admin.NotInTestMode, r.URL.Path), http.StatusNotFound)
 	})
 	n.HandleMessages(mux)
+	n.HandleQueues(mux, v.queues)
 	n.HandleTopics(mux, v.queues)
 	if v.cfg.Console != console.None {
 		v.console = console.New(console.Config{Node: n, Catalog: v.queues, Rights: v.cfg.Console, Logger: v.logger})

@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+)
+
+// parseOnly keeps the commands of a tree from running.
+func parseOnly(cmd *cobra.Command) *cobra.Command {
+	cmd.PersistentPreRunE, cmd.RunE = nil, func(*cobra.Command, []string) error { return nil }
+	for _, sub := range cmd.Commands() {
+		parseOnly(sub)
+	}
+	return cmd
+}
+
+func TestHabitsFromOtherToolsGetASuggestion(t *testing.T) {
+	for typed, want := range map[string]string{
+		"serve --port 1":                   "without a command",
+		"--port 1":                         "did you mean --listen HOST:PORT?",
+		"sqs list-queues":                  "did you mean sqsd queue list?",
+		"sns publish --message m":          "did you mean sqsd topic publish?",
+		"create-topic t":                   "did you mean sqsd topic create?",
+		"queue ls":                         "did you mean sqsd queue list?",
+		"queue lsit":                       "did you mean sqsd queue list?",
+		"queue receive --queue-url q":      "did you mean sqsd queue peek?",
+		"queue subscribe t q":              "did you mean sqsd topic subscribe?",
+		"topic rm t":                       "did you mean sqsd topic delete?",
+		"user create u":                    "did you mean sqsd user add?",
+		"members list":                     "run sqsd members to list",
+		"--endpoint-url u queue list":      "did you mean --endpoint?",
+		"--endpoint-url u sqs list-queues": "--endpoint with sqsd queue or sqsd topic?",
+		"doctor --endpoint u":              "did you mean --admin?",
+		"queue list --json":                "did you mean --output json?",
+		"queue list -endpoint u":           "did you mean --endpoint?",
+		"queue list --region r":            "set AWS_REGION",
+		"queue delete q -f":                "did you mean --yes?",
+		"queue send q --message-body m":    "as an argument: sqsd queue send QUEUE [BODY]",
+		"topic subscribe t":                "got 1 argument, but the usage is: sqsd topic subscribe TOPIC QUEUE",
+	} {
+		root := parseOnly(Root())
+		root.SetArgs(strings.Fields(typed))
+		if err := root.Execute(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("sqsd %s: got %v, want %q", typed, err, want)
+		}
+	}
+}
+
+func TestSuggestedFlagsExist(t *testing.T) {
+	root := Root()
+	for _, row := range flagSynonyms {
+		if !treeHasFlag(root, row.flag) {
+			t.Errorf("flagSynonyms: no command has --%s", row.flag)
+		}
+	}
+	for _, row := range parameterFlags {
+		if !treeHasFlag(root, row.flag) {
+			t.Errorf("parameterFlags: no command has --%s", row.flag)
+		}
+	}
+}
