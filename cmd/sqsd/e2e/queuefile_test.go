@@ -19,9 +19,11 @@ func writeQueues(t *testing.T, content string) (file string) {
 
 func TestNodesThatStartTogetherMakeTheQueuesOfAFile(t *testing.T) {
 	skipIfShort(t)
-	file := writeQueues(t, "- {name: jobs, deadLetters: failed, attributes: {VisibilityTimeout: 60}, tags: {team: shop}}\n- name: more.fifo\n")
+	file := writeQueues(t, "- {name: jobs, deadLetters: failed, attributes: {VisibilityTimeout: 60}, tags: {team: shop}}\n"+
+		"- name: more.fifo\n- {topic: news, subscriptions: [jobs]}\n")
 	for _, p := range startCluster(t, "--queues", file) {
 		p.wantSaid(t, []string{"failed ", "jobs ", "more.fifo "}, "list") // a client that comes at once waits for them
+		p.wantSaid(t, []string{"SqsdSubscriptions"}, "show", "jobs")
 	}
 }
 

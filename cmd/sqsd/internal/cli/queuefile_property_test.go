@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"flag"
 	"maps"
 	"slices"
 	"strings"
@@ -142,9 +143,18 @@ func drawListFor(t *rapid.T, state serverState) ([]listItem, string) {
 	return list, string(succeeded(json.Marshal(list, json.Deterministic(true))))
 }
 
+// checkFewer is [rapid.Check] with a lower default for -rapid.checks, because each case makes hundreds of requests.
+func checkFewer(t *testing.T, property func(*rapid.T)) {
+	if checks := flag.Lookup("rapid.checks").Value; checks.String() == "100" {
+		checks.Set("40")
+		defer checks.Set("100")
+	}
+	rapid.Check(t, property)
+}
+
 func TestApplyGetsFromAnyStateToAnyFile(t *testing.T) {
 	s := startFileServer(t)
-	rapid.Check(t, func(t *rapid.T) {
+	checkFewer(t, func(t *rapid.T) {
 		s.build(drawList(t))
 		before := s.state()
 		list, file := drawListFor(t, before)
@@ -224,7 +234,7 @@ func checkGrants(t *rapid.T, queue, base, policy string, topics []string) {
 
 func TestExportAndApplyReproduceAServer(t *testing.T) {
 	s := startFileServer(t)
-	rapid.Check(t, func(t *rapid.T) {
+	checkFewer(t, func(t *rapid.T) {
 		if s.build(drawList(t)); rapid.Bool().Draw(t, "with grants") {
 			_, file := drawListFor(t, s.state())
 			s.apply(t, file)
