@@ -9,8 +9,8 @@ import (
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
 )
 
-// warnAboutUnread names the keys of a declaration, at any depth, that its interpreter did not read. harmless lists the top-level keys that do
-// not affect queues or topics.
+// warnAboutUnread names the keys of a declaration, at any depth, that its interpreter did not read. harmless lists the top-level keys that
+// do not affect queues or topics.
 func warnAboutUnread(declaration *tree.Value, what string, harmless ...string) {
 	skipped := map[tree.Key]bool{}
 	for key := range declaration.Entries() {

@@ -50,7 +50,9 @@ func newQueryClient(t *testing.T) queryClient {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	loader := &queueFileLoader{backend: v.daemon.Host, logger: logger} // retries until the node serves topics
-	loader.declare(ctx, &wire.CreateTopicRequest{Name: "t"})
+	if _, err := loader.do(ctx, &wire.CreateTopicRequest{Name: "t"}); err != nil {
+		t.Fatal(err)
+	}
 	handler, err := httpapi.NewHandler(v.daemon.Host, cfg.SQS)
 	if err != nil {
 		t.Fatal(err)
