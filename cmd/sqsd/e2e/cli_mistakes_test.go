@@ -26,6 +26,7 @@ func TestCommandsTakeAURLOrARNOfTheirOwnAccountAndKind(t *testing.T) {
 		run(fmt.Sprintf(line, wire.TopicARN("us-east-1", wire.DefaultAccount, "jobs")), 1, "is a topic, but a queue is required")
 	}
 	run("topic show "+forms(wire.DefaultAccount)[0], 1, "is a queue, but a topic is required")
+	run("topic show "+wire.TopicARN("eu-west-1", wire.DefaultAccount, "news"), 0, "DisplayName News")
 	run("queue show arn:aws:sqs:jobs", 1, "is not the name, URL or ARN of a queue")
 }
 

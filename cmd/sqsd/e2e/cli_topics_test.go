@@ -95,7 +95,7 @@ func TestTheCLIRedrivesSelectedDeadLettersOfASubscription(t *testing.T) {
 	run := startWithTopics(t).terminal(t, "any")
 	run("queue delete jobs --yes", 0, "will be sent to dead")
 	run("topic publish news hello --attribute kind=x", 0)
-	run("queue create jobs", 0)
+	run("queue create jobs --set MaximumMessageSize=1KiB", 0, "Warning: topic news: queue jobs refuses")
 	run("queue redrive dead --find hello --yes", 0, "move to jobs", "1 of 1 moved")
 	run("queue peek jobs", 0, "hello")
 }

@@ -54,6 +54,13 @@ func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
 		if _, some := errors.AsType[*gather.PartialError](err); err != nil && (!some || r.FormValue("partial") != "true") {
 			return nil, err
 		}
+		if target := r.FormValue("queue"); target != "" {
+			sendsToIt := func(s queue.SubscriptionStatus) bool { return Subscription{SubscriptionStatus: s}.SendsTo(target) }
+			all = slices.DeleteFunc(all, func(t queue.TopicStatus) bool { return !slices.ContainsFunc(t.Subscriptions, sendsToIt) })
+		}
+		if len(all) == 0 { // saves the listing of all queues
+			return nil, nil
+		}
 		queues, err := catalog.Queues(r.Context(), math.MaxInt, false)
 		return n.DescribeTopics(all, queues, err == nil), nil
 	})))

@@ -29,6 +29,8 @@ type session struct {
 	keyless bool        // no credentials were found
 
 	references map[wire.Resource]reference // the queues and topics that were given by URL or ARN
+	forTopics  bool                        // the command belongs to "sqsd topic"
+	region     string                      // of the topic's ARN, if given: SNS rejects a request that is signed for another
 
 	sns         *sns.Client
 	snsEndpoint string

@@ -82,14 +82,14 @@ func (s *session) subscriptionsOf(ctx context.Context, topic *string) ([]subscri
 	return s.readSubscriptions(ctx, slices.Collect(maps.Values(arns))...)
 }
 
-// reportedTopics returns the admin API's view of a topic, or of all if name is empty. It returns none if that API is unavailable.
-func (s *session) reportedTopics(ctx context.Context, name string) (all []delivery.Topic) {
+// reportedTopics returns the admin API's view of the topics that a parameter selects. Release 0.3.0 returns all.
+func (s *session) reportedTopics(ctx context.Context, parameter, name string) (all []delivery.Topic, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, adviceTimeout)
 	defer cancel()
-	if s.admin.getJSON(ctx, "/topics?partial=true&name="+url.QueryEscape(name), &all) != nil {
-		return nil
+	if err := s.admin.getJSON(ctx, "/topics?partial=true&"+parameter+"="+url.QueryEscape(name), &all); err != nil {
+		return nil, err
 	}
-	return all
+	return all, nil
 }
 
 // deliveries describes some subscriptions of a topic. Only the admin API knows their counts, the access mode and the sizes of queues;
@@ -99,7 +99,8 @@ func (s *session) deliveries(ctx context.Context, topic *string, subscriptions [
 	for _, a := range subscriptions {
 		byID[lastPart(a.arn())] = a.status()
 	}
-	for _, t := range s.reportedTopics(ctx, lastPart(*topic)) {
+	topics, _ := s.reportedTopics(ctx, "name", lastPart(*topic))
+	for _, t := range topics {
 		var selected []delivery.Subscription
 		for _, reported := range t.Subscriptions {
 			if own, found := byID[reported.ID]; found {
@@ -143,8 +144,12 @@ func (s *session) inferDeliveries(ctx context.Context, topic *string, subscripti
 func (s *session) warnOfRefusals(cmd *cobra.Command, topic *string, subscriptions ...subscription) {
 	t, _ := s.deliveries(cmd.Context(), topic, subscriptions)
 	for _, each := range t.Subscriptions {
-		for _, p := range each.Problems {
-			warn(cmd, fmt.Sprintf("topic %s: %v", t.Name, p))
-		}
+		warnOfProblems(cmd, t.Name, each.Problems)
+	}
+}
+
+func warnOfProblems(cmd *cobra.Command, topic string, problems []delivery.Problem) {
+	for _, p := range problems {
+		warn(cmd, fmt.Sprintf("topic %s: %v", topic, p))
 	}
 }

@@ -79,8 +79,8 @@ var parameterFlags = []struct{ words, flag string }{
 func nameFlag(cmd *cobra.Command, err error) error {
 	for _, p := range parameterFlags {
 		if f := cmd.Flag(p.flag); err != nil && f != nil && strings.Contains(err.Error(), p.words) {
-			value, usage := pflag.UnquoteUsage(f)
-			return fmt.Errorf("%w\nsee --%s %s: %s", err, f.Name, value, usage)
+			_, usage := pflag.UnquoteUsage(f)
+			return fmt.Errorf("%w\nsee --%s: %s", err, f.Name, usage)
 		}
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"github.com/spf13/cobra"
 
+	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
 
@@ -45,10 +46,7 @@ Give a queue by its name, URL or ARN, and a topic by its name or ARN. The host i
 		if err := checkText(cmd, args); err != nil {
 			return err
 		}
-		if err := s.resolveArguments(cmd, args); err != nil {
-			return err
-		}
-		return s.open(cmd)
+		return s.openFor(cmd, args)
 	}
 	group(root, commands...)
 	for _, c := range root.Commands() {
@@ -61,11 +59,25 @@ Give a queue by its name, URL or ARN, and a topic by its name or ARN. The host i
 	return root
 }
 
+// openFor makes the clients for a command, and replaces the URLs and ARNs among its arguments with names.
+func (s *session) openFor(cmd *cobra.Command, args []string) error {
+	if s.forTopics = cmd.Parent().Name() == "topic"; s.forTopics {
+		arn := first(args)
+		if topic, ok := topicOfSubscription(arn); ok {
+			arn = topic
+		}
+		s.region, _, _, _ = wire.ParseTopicARN(arn)
+	}
+	if err := s.resolveArguments(cmd, args); err != nil {
+		return err
+	}
+	return s.open(cmd.Context())
+}
+
 // open makes the clients.
-func (s *session) open(cmd *cobra.Command) error {
-	ctx := cmd.Context()
+func (s *session) open(ctx context.Context) error {
 	// Without this the SDK looks for keys at the metadata service of a cloud, which takes seconds where there is none.
-	settings, err := config.LoadDefaultConfig(ctx, config.WithDefaultRegion(defaultRegion),
+	settings, err := config.LoadDefaultConfig(ctx, config.WithRegion(s.region), config.WithDefaultRegion(defaultRegion),
 		config.WithEC2IMDSClientEnableState(imds.ClientDisabled))
 	if err != nil {
 		return err
@@ -97,9 +109,9 @@ func (s *session) open(cmd *cobra.Command) error {
 		return err
 	}
 	err = s.openSNS(settings, hasEndpointFlag)
-	if err == nil && cmd.Parent().Name() == "topic" && !isChosen && s.snsEndpoint != snsEndpointBeside(s.endpoint) {
+	if err == nil && s.forTopics && !isChosen && s.snsEndpoint != snsEndpointBeside(s.endpoint) {
 		s.endpoint = s.snsEndpoint // a topic's queues are on its own server
-		return s.open(cmd)
+		return s.open(ctx)
 	}
 	return err
 }

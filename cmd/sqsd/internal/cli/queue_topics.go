@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/delivery"
 )
 
 // topicLink is a subscription that sends copies to some queue, as its subscriber or its dead-letter queue.
@@ -19,19 +20,35 @@ type topicLink struct {
 	Topic           string `json:"topic"`
 	Queue           string `json:"queue"`
 	DeadLetterQueue string `json:"deadLetterQueue,omitempty"`
-	arn             string
+
+	arn      string             // if SNS has listed the subscription
+	problems []delivery.Problem // if the admin API has
 }
 
-// linksTo finds the subscriptions that send copies to a queue. With an error, as when the server lacks topics or the caller the permission,
-// it returns those that it has found.
+// reportedLinks asks the admin API for the subscriptions that send copies to a queue.
+func (s *session) reportedLinks(ctx context.Context, queue string) (links []topicLink, _ error) {
+	topics, err := s.reportedTopics(ctx, "queue", queue)
+	for _, t := range topics {
+		for _, each := range t.Subscriptions {
+			if each.SendsTo(queue) {
+				links = append(links, topicLink{Topic: t.Name, Queue: each.Queue, DeadLetterQueue: each.DeadLetterQueue, problems: each.Problems})
+			}
+		}
+	}
+	return links, err
+}
+
+// linksTo is like reportedLinks, but falls back on SNS, which takes permissions and a request for each subscription. With an error it
+// returns the subscriptions that it has found.
 func (s *session) linksTo(ctx context.Context, queue string) ([]topicLink, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*adviceTimeout)
+	if links, err := s.reportedLinks(ctx, queue); err == nil {
+		return links, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, adviceTimeout)
 	defer cancel()
 	links, err := s.listLinks(ctx)
-	if len(links) > 0 {
-		err = errors.Join(err, s.addDeadLetterQueues(ctx, links))
-	} else if hasCode(err, "AuthorizationError") {
-		links = slices.Collect(maps.Values(s.reportedLinks(ctx)))
+	if err == nil {
+		err = s.addDeadLetterQueues(ctx, links)
 	}
 	links = slices.DeleteFunc(links, func(l topicLink) bool { return l.Queue != queue && l.DeadLetterQueue != queue })
 	slices.SortFunc(links, func(a, b topicLink) int { return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Queue, b.Queue)) })
@@ -54,32 +71,17 @@ func (s *session) listLinks(ctx context.Context) (all []topicLink, _ error) {
 	return all, nil
 }
 
-// reportedLinks returns the subscriptions that the admin API lists, by ID and without their ARNs.
-func (s *session) reportedLinks(ctx context.Context) map[string]topicLink {
-	byID := map[string]topicLink{}
-	for _, t := range s.reportedTopics(ctx, "") {
-		for _, each := range t.Subscriptions {
-			byID[each.ID] = topicLink{Topic: t.Name, Queue: each.Queue, DeadLetterQueue: each.DeadLetterQueue}
-		}
-	}
-	return byID
-}
-
-// addDeadLetterQueues prefers the admin API, because SNS needs a request for each subscription.
 func (s *session) addDeadLetterQueues(ctx context.Context, links []topicLink) error {
-	byID := s.reportedLinks(ctx)
-	var unreported []*string
-	for _, l := range links {
-		if _, found := byID[lastPart(l.arn)]; !found {
-			unreported = append(unreported, &l.arn)
-		}
+	arns, byARN := make([]*string, len(links)), map[string]subscription{}
+	for i := range links {
+		arns[i] = &links[i].arn
 	}
-	rest, err := s.readSubscriptions(ctx, unreported...)
-	for _, a := range rest {
-		byID[lastPart(a.arn())] = topicLink{DeadLetterQueue: a.deadLetterQueue()}
+	found, err := s.readSubscriptions(ctx, arns...)
+	for _, a := range found {
+		byARN[a.arn()] = a
 	}
 	for i := range links {
-		links[i].DeadLetterQueue = byID[lastPart(links[i].arn)].DeadLetterQueue
+		links[i].DeadLetterQueue = byARN[links[i].arn].deadLetterQueue()
 	}
 	return err
 }
@@ -96,7 +98,10 @@ func printLinks(w io.Writer, queue string, links []topicLink) {
 
 // warnOfOrphans names the subscriptions that the deletion of a queue leaves without it.
 func (s *session) warnOfOrphans(cmd *cobra.Command, queue string) {
-	links, _ := s.linksTo(cmd.Context(), queue)
+	links, err := s.linksTo(cmd.Context(), queue)
+	if errors.Is(err, context.DeadlineExceeded) {
+		warn(cmd, "the search for the queue's topics timed out: pass --admin or --data-dir for a faster one")
+	}
 	for _, l := range links {
 		fate := "dropped"
 		if l.DeadLetterQueue != "" {
@@ -112,10 +117,10 @@ func (s *session) warnOfOrphans(cmd *cobra.Command, queue string) {
 	}
 }
 
-// warnOfRefusalsBy warns if a new or changed queue will refuse the copies of its topics.
-func (s *session) warnOfRefusalsBy(cmd *cobra.Command, queue string) {
-	links, _ := s.linksTo(cmd.Context(), queue)
+// checkLinks warns of whatever will make some subscriptions refuse copies.
+func (s *session) checkLinks(cmd *cobra.Command, links []topicLink) {
 	for _, l := range links {
+		warnOfProblems(cmd, l.Topic, l.problems)
 		if topic, ok := topicOfSubscription(l.arn); ok {
 			found, _ := s.readSubscriptions(cmd.Context(), &l.arn)
 			s.warnOfRefusals(cmd, &topic, found...)

@@ -150,7 +150,8 @@ func (s *session) create() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			s.warnOfRefusalsBy(cmd, args[0]) // subscriptions outlive their queue, but its policy does not
+			links, _ := s.reportedLinks(cmd.Context(), args[0]) // subscriptions outlive their queue, but its policy does not
+			s.checkLinks(cmd, links)
 			return s.print(cmd, map[string]string{"url": url}, func(w io.Writer) { fmt.Fprintln(w, url) })
 		},
 	}
@@ -177,7 +178,8 @@ func (s *session) set() *cobra.Command {
 			}
 			_, err = s.sqs.SetQueueAttributes(cmd.Context(), &sqs.SetQueueAttributesInput{QueueUrl: s.queueURL(args[0]), Attributes: attributes})
 			if _, setsPolicy := attributes[wire.AttrPolicy]; err == nil && (setsPolicy || attributes[wire.AttrMaximumMessageSize] != "") {
-				s.warnOfRefusalsBy(cmd, args[0])
+				links, _ := s.linksTo(cmd.Context(), args[0])
+				s.checkLinks(cmd, links)
 			}
 			return err
 		},

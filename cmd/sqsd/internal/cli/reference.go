@@ -111,7 +111,7 @@ func (s *session) completeName(cmd *cobra.Command, args []string, prefix string)
 	switch word := placeholder(cmd, len(args)); {
 	case word == "FILE":
 		return nil, cobra.ShellCompDirectiveDefault
-	case s.open(cmd) != nil:
+	case s.openFor(cmd, args) != nil:
 	case word == "QUEUE":
 		if page, err := s.sqs.ListQueues(cmd.Context(), &sqs.ListQueuesInput{QueueNamePrefix: &prefix}); err == nil {
 			names = namesOf(page.QueueUrls)

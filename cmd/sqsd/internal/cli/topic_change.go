@@ -85,8 +85,13 @@ func (s *session) deleteTopic() *cobra.Command {
 				return err
 			}
 			subscriptions, err := s.subscriptionsOf(cmd.Context(), topic)
+			loss := plural.Count(len(subscriptions), "subscription")
+			if hasCode(err, "AuthorizationError") {
+				warn(cmd, "you may not read the topic's subscriptions, so the policies of their queues will still allow it")
+				loss, err = "subscriptions", nil
+			}
 			if err == nil && !yes {
-				err = confirm(cmd, args[0], "The topic and its "+plural.Count(len(subscriptions), "subscription")+" will be deleted permanently.")
+				err = confirm(cmd, args[0], "The topic and its "+loss+" will be deleted permanently.")
 			}
 			if err != nil {
 				return err

@@ -90,7 +90,7 @@ func (t *shownTopic) write(w io.Writer) {
 	if t.Complete {
 		printCopies(w, &t.Delivery)
 	} else {
-		fmt.Fprintln(w, "\nMessage counts need the admin endpoint: pass --admin or --data-dir.")
+		fmt.Fprintln(w, "\nMessage counts need the admin endpoint of sqsd 0.4.0 or later: pass --admin or --data-dir.")
 	}
 	for _, each := range t.Delivery.Subscriptions {
 		printProblems(w, &each)

@@ -32,6 +32,9 @@ type Subscription struct {
 	DeadLetterFault string `json:"deadLetterFault,omitempty"`
 }
 
+// SendsTo reports whether a queue is the subscriber or the dead-letter queue.
+func (s Subscription) SendsTo(name string) bool { return s.Queue == name || s.DeadLetterQueue == name }
+
 // Refusing counts the subscriptions whose queue refuses every message.
 func (t Topic) Refusing() (n int) {
 	for _, s := range t.Subscriptions {
