@@ -14,8 +14,8 @@
 //	queues.go      collects, validates and orders the queues
 //	topics.go      collects and validates topics and subscriptions, and reads those of a list
 //	list.go        sqsd's own queue list
-//	template*.go   the resources of a CloudFormation or SAM template
+//	template_*.go  the resources of a CloudFormation or SAM template
 //	intrinsic.go   CloudFormation's intrinsic functions
-//	service*.go    a Serverless Framework configuration
+//	service_*.go   a Serverless Framework configuration
 //	elasticmq.go   an ElasticMQ configuration
 package queuefile
