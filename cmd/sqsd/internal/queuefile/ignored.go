@@ -28,7 +28,7 @@ func warnAboutUnread(declaration *tree.Value, what string, harmless ...string) {
 }
 
 func warnAboutKey(key tree.Key, what string) {
-	key.Warnf("ignoring %s of %s: sqsd reads no such key here; check its spelling and indentation", key.Name, what)
+	key.Warnf("ignoring %s of %s: the key has no meaning here; check its spelling and indentation", key.Name, what)
 }
 
 // warnAboutMembers names the unknown keys of an attribute that the server takes as JSON, and in which it would overlook them.
