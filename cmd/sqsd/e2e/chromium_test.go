@@ -5,6 +5,7 @@ package e2e
 import (
 	"bufio"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,8 +19,9 @@ import (
 
 // tab is a page in Chromium, which must be installed. It is driven by the DevTools protocol.
 type tab struct {
-	conn *websocket.Conn
-	last int // number of the latest command
+	conn  *websocket.Conn
+	last  int // number of the latest command
+	loads int // pages loaded, once Page.enable has been sent
 }
 
 var debuggerPattern = regexp.MustCompile(`ws://(\S+?)/`)
@@ -83,12 +85,15 @@ func (b *tab) do(t *testing.T, method string, params object, result any) {
 	for {
 		var answer struct {
 			ID     int
+			Method string
 			Result json.RawMessage
 			Error  *struct{ Message string }
 		}
 		must(t, websocket.JSON.Receive(b.conn, &answer))
 		switch {
-		case answer.ID != b.last: // an event
+		case answer.Method == loadEvent:
+			b.loads++
+		case answer.ID != b.last: // another event
 		case answer.Error != nil:
 			t.Fatalf("%s: %s", method, answer.Error.Message)
 		default:
@@ -121,6 +126,34 @@ func (b *tab) open(t *testing.T, url string) {
 	t.Helper()
 	b.do(t, "Page.navigate", object{"url": url}, nil)
 	b.run(t, `new Promise(done => document.readyState === "complete" ? done() : addEventListener("load", () => done()))`, nil)
+}
+
+const loadEvent = "Page.loadEventFired"
+
+// navigate runs an action and waits for the page to which it leads. It also works while scripts are disabled.
+func (b *tab) navigate(t *testing.T, action func()) {
+	t.Helper()
+	b.do(t, "Page.enable", nil, nil)
+	before := b.loads
+	action()
+	for event := (struct{ Method string }{}); b.loads == before && event.Method != loadEvent; {
+		must(t, websocket.JSON.Receive(b.conn, &event))
+	}
+}
+
+// click fills in form fields by name, clicks the link or button with a label, and wants a text on the next page.
+func (b *tab) click(t *testing.T, label string, fields object, want string) {
+	t.Helper()
+	for name, value := range fields {
+		b.run(t, fmt.Sprintf(`document.getElementsByName(%q)[0].value = %q`, name, value), nil)
+	}
+	b.navigate(t, func() {
+		b.run(t, fmt.Sprintf(`[...document.querySelectorAll("main :is(a, button)")].find(e => e.textContent === %q).click()`, label), nil)
+	})
+	var text string
+	if b.run(t, `document.body.innerText`, &text); !strings.Contains(text, want) {
+		t.Fatalf("after %q, want %q in\n%s", label, want, text)
+	}
 }
 
 // picture is the whole page as a PNG.

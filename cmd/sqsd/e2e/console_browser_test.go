@@ -36,13 +36,19 @@ var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 // inspect looks at a page in all ways: it must fit, and axe must find nothing serious.
 func (b *tab) inspect(t *testing.T, console, path, axe string) {
 	t.Helper()
+	b.inspectAs(t, cmp.Or(path, "queues"), axe, func() { b.open(t, console+"/console/"+path) })
+}
+
+// inspectAs is like inspect for the page that show leads to.
+func (b *tab) inspectAs(t *testing.T, title, axe string, show func()) {
+	t.Helper()
 	for _, l := range looks {
 		b.do(t, "Emulation.setEmulatedMedia", object{"features": []object{{"name": "prefers-color-scheme", "value": l.scheme}}}, nil)
 		b.do(t, "Emulation.setDeviceMetricsOverride",
 			object{"width": l.width, "height": 800, "deviceScaleFactor": 1, "mobile": l.width < 700}, nil)
-		b.open(t, console+"/console/"+path)
+		show()
 		b.run(t, `document.querySelector("details")?.setAttribute("open", "")`, nil)
-		name := strings.Trim(notInNames.ReplaceAllString(cmp.Or(path, "queues"), "-"), "-") + "-" + l.name
+		name := strings.Trim(notInNames.ReplaceAllString(title, "-"), "-") + "-" + l.name
 		must(t, os.WriteFile(filepath.Join(pictures, name+".png"), b.picture(t), 0o644))
 		var found []string
 		b.run(t, axe+`;axe.run().then(r => r.violations.filter(v => v.impact !== "minor").map(v =>
@@ -168,4 +174,45 @@ func TestTheLossOfAQuorumIsReadableInEveryBrowser(t *testing.T) {
 		g.visits(s)
 		b.inspect(t, nodes[0].admin(t).endpoint, s.path, script)
 	}
+}
+
+func TestTheTopicPagesAreReadableInEveryBrowser(t *testing.T) {
+	p, g := startFurnishedTopics(t)
+	must(t, os.MkdirAll(pictures, 0o755))
+	script, b := installScript(t, axe, "axe-core/axe.min.js"), openTab(t)
+	for _, s := range topicTour {
+		g.visits(s)
+		b.inspectAs(t, s.path, script, func() { b.open(t, g.console+s.path) })
+	}
+	b.inspectAs(t, "dry run", script, func() {
+		b.open(t, g.console+"publish?name=news")
+		b.click(t, "Dry run", object{"body": longStory, "attribute": "kind", "attribute-value": "sport"}, "1 dead-lettered")
+	})
+	b.open(t, g.console+"topic?name=news")
+	p.runClient(t, exitOK, "topic", "publish", "news", "more")
+	b.run(t, becomes(`document.querySelector("#s-missing .dropped").textContent === "2"`), nil)
+}
+
+func TestATopicIsManagedInABrowserWithoutJavaScript(t *testing.T) {
+	p := start(t, "--test")
+	createQueue(t, p.client(), "mail")
+	b := openTab(t)
+	b.do(t, "Emulation.setScriptExecutionDisabled", object{"value": true}, nil)
+	b.navigate(t, func() { b.do(t, "Page.navigate", object{"url": p.testGuest(t).console + "topics"}, nil) })
+	b.click(t, "Create topic", nil, "Name")
+	b.click(t, "Create topic", object{"name": "orders"}, "The topic was created.")
+	b.click(t, "Subscribe a queue", nil, "Filter policy")
+	b.click(t, "Subscribe queue", object{"queue": "mail", "FilterPolicy": `{"total": [7]}`}, "The queue was subscribed.")
+	b.click(t, "Save subscription", object{"RawMessageDelivery": "true"}, "The changes were saved.")
+	b.click(t, "Publish", nil, "Subject")
+	b.click(t, "More attributes", object{"attribute": "total", "attribute-value": "7"}, "Subject")
+	b.click(t, "Dry run", object{"body": "paid"}, "1 filtered")
+	b.click(t, "Dry run", object{"attribute-kind": "Number"}, "1 delivered")
+	b.click(t, "Publish message", nil, "The message was published.")
+	b.click(t, "mail", nil, "paid")
+	b.click(t, "orders", nil, "raw")
+	b.click(t, "Edit", nil, "Subscription of queue mail")
+	b.click(t, "Unsubscribe", nil, "The queue was unsubscribed.")
+	b.click(t, "Delete", nil, "The topic has no subscriptions.")
+	b.click(t, "Delete topic", object{"typed": "orders"}, "There are no topics yet.")
 }

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,8 +44,6 @@ var tour = []sight{
 	{"redrive?name=" + longName, "no move tasks yet"},
 	{"discard?name=jobs&find=bold", "Delete 1 message permanently"},
 	{"moves", "1 of 1"},
-	{"topics", "(1 failing)"},
-	{"topic?name=news", "does not exist"},
 	{"cluster", "Nodes, as seen by node 1"},
 	{"leave?node=3", "Remove node 3"},
 	{"users", "shop"},
@@ -55,7 +54,7 @@ var tour = []sight{
 func furnish(t *testing.T, p *process) {
 	t.Helper()
 	furnishQueues(t, p)
-	subscribe(t, p.topics("any"), createTopic(t, p.topics("any"), "news"), "missing", map[string]string{"FilterPolicy": `{"kind":["x"]}`})
+	furnishTopics(t, p)
 }
 
 // furnishQueues makes some queues with messages in some states, in which they stay.
@@ -138,7 +137,7 @@ func TestLookingAtTheConsoleChangesNothing(t *testing.T) {
 		return table
 	}
 	before := shards()
-	for _, s := range tour {
+	for _, s := range slices.Concat(tour, topicTour) {
 		g.visits(s)
 	}
 	if after := shards(); after != before {

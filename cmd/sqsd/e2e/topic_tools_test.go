@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -81,20 +80,6 @@ func TestAccessTestExplainsATopicPolicy(t *testing.T) {
 	wantParts(t, p.users(t, "access test --key operator --topic news --action PublishBatch"), "allowed:",
 		"of the topic policy allows sns:Publish")
 	wantParts(t, p.users(t, "access test --key operator --action ListTopics"), "denied: no policy allows sns:ListTopics")
-}
-
-func TestTheConsoleShowsATopicOnlyToThoseWhoMayReadIt(t *testing.T) {
-	p, _ := startTeam(t)
-	createTopic(t, p.topics("admin"), "news")
-	logIn := func(name string) *guest {
-		g := p.guest(t)
-		g.sees("login", url.Values{"key": {name}, "secret": {name}}, http.StatusOK, "Log out")
-		return g
-	}
-	logIn("admin").sees("publish?name=news", url.Values{"body": {"m"}}, http.StatusOK, "<dt>Published</dt><dd>1</dd>")
-	operator := logIn("operator")
-	operator.misses("topics", "news")
-	operator.sees("publish?name=news", url.Values{"body": {"m"}}, http.StatusNotFound, "permission")
 }
 
 func TestAnAimedFaultHitsAPublish(t *testing.T) {

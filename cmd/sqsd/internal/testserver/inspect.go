@@ -78,3 +78,6 @@ func (s *Server) Topics(context.Context) (all []queue.TopicStatus, _ error) {
 func (s *Server) History() []timeline.Timeline {
 	return s.current.Load().fireTimers().timelines.History()
 }
+
+// LeaderTopics is the same as Topics, because the only replica leads.
+func (s *Server) LeaderTopics(ctx context.Context) ([]queue.TopicStatus, error) { return s.Topics(ctx) }

@@ -96,3 +96,9 @@ func (v *visit) rightsOn(queueName string) (rights, *wire.Error) {
 	policy, err := v.cfg.Authorizer.PolicyOf(ctx, wire.Queue(queueName))
 	return v.rightsFor(wire.Queue(queueName), policy), inTime(ctx, err)
 }
+
+// maySeeTopic reports whether the caller may see a topic and its subscriptions.
+func (v *visit) maySeeTopic(t *queue.TopicStatus) bool {
+	may := v.rightsFor(wire.Topic(t.Name), t.Policy)
+	return may("GetTopicAttributes", t.Name) && may("ListSubscriptionsByTopic", t.Name)
+}

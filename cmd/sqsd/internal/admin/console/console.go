@@ -32,6 +32,7 @@ type Catalog interface {
 	Oldest(ctx context.Context, names []string) ([]wire.Time, error)
 	MoveTasks(ctx context.Context) ([]wire.MoveTaskResult, error)
 	Topics(ctx context.Context) ([]queue.TopicStatus, error)
+	LeaderTopics(ctx context.Context) ([]queue.TopicStatus, error)
 }
 
 // Console is the HTTP handler of the web console.
@@ -64,12 +65,14 @@ func New(cfg Config) *Console {
 	mux.HandleFunc("POST /console/logout", c.logout)
 	for path, render := range map[string]func(*visit) page{
 		"{$}": queues, "queue": showQueue, "message": showMessage, "settings": settings, "redrive": redrive, "moves": moves,
-		"topics": showTopics, "topic": showTopic,
+		"topics": showTopics, "topic": onTopic("topic", showTopic), "subscription": onTopic("topic", showSubscription),
+		"publish": onTopic("publish", publish),
 	} {
 		mux.Handle("/console/"+path, c.serve(ReadOnly, render))
 	}
 	for path, render := range map[string]func(*visit) page{
-		"create": create, "send": send, "remove": remove, "discard": discard, "publish": publish,
+		"create": create, "send": send, "remove": remove, "discard": discard,
+		"create-topic": createTopic, "delete-topic": onTopic("delete", deleteTopic), "subscribe": onTopic("subscribe", subscribe),
 	} {
 		mux.Handle("/console/"+path, c.serve(ReadWrite, render))
 	}

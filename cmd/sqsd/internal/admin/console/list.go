@@ -61,6 +61,7 @@ type row struct {
 	DeadLetters   int  // messages in its dead-letter queue
 	Unavailable   bool // its shard has no leader
 	Sources       int  // queues whose dead letters come here
+	TopicSources  int  // subscriptions whose dead letters come here
 }
 
 // queueList is the page of all queues.
@@ -75,6 +76,8 @@ type queueList struct {
 	MayCreate                  bool
 	Outage                     *outage
 	Import                     []node.ShardID // that wait for an import
+	Drops                      []drop
+	MoreDrops                  int
 }
 
 // queues lists the queues that match, one page of them.
@@ -82,9 +85,7 @@ func queues(v *visit) page {
 	l := &queueList{Sort: v.FormValue("sort"), Columns: columns}
 	p := page{template: "queues", title: "Queues", data: l}
 	all, err := v.watch.queues.get(v.Context())
-	if err != nil {
-		p.problem = "This list may be incomplete or stale: " + err.Error() + "."
-	}
+	p.problem = incomplete(err)
 	now, _ := v.checkup.look(v.Context())
 	l.ToMove, l.BytesToMove, l.BytesCopied = now.ToMove, now.BytesToMove, now.BytesCopied
 	l.MayCreate = v.rightsFor(wire.Queue(""), "")("CreateQueue", "")
@@ -99,6 +100,12 @@ func queues(v *visit) page {
 	if l.Import = now.AwaitingImport(); l.Import != nil {
 		p.covers = append([]string{doctor.ShardsAwaitImport}, p.covers...)
 	}
+	p.warns = p.covers == nil // warnings would distract from an outage
+	topics, _ := v.topics()
+	if drops := v.drops(topics); drops != nil {
+		l.Drops, l.MoreDrops = drops[:min(len(drops), maxDrops)], max(0, len(drops)-maxDrops)
+		p.covers = append([]string{doctor.DroppedCopies}, p.covers...)
+	}
 	var matching []*node.QueueStatus
 	matching, l.pager = search(v, all, func(q *node.QueueStatus) string { return q.Name })
 	for _, q := range matching {
@@ -109,17 +116,31 @@ func queues(v *visit) page {
 	for i := range all {
 		sources[all[i].DeadLetterQueue]++
 	}
+	topicSources := map[string]int{}
+	for _, t := range topics {
+		for _, s := range t.Subscriptions {
+			topicSources[s.DeadLetterQueue]++
+		}
+	}
 	shown := matching[l.First:l.Last]
 	oldest := v.watch.oldest(shown)
 	for i, q := range shown {
 		trend := v.watch.trend(wire.Queue(q.Name))
 		sent, deleted := queueSent.latestRate(trend), queueDeleted.latestRate(trend)
 		l.Rows = append(l.Rows, row{
-			QueueStatus: q, Oldest: oldest[i], Sent: sent, Deleted: deleted, Trend: backlogPath(trend),
+			QueueStatus: q, Oldest: oldest[i], Sent: sent, Deleted: deleted, Trend: backlogPath(trend), TopicSources: topicSources[q.Name],
 			DeadLetters: messagesIn(all, q.DeadLetterQueue), Sources: sources[q.Name], Unavailable: slices.Contains(now.Leaderless, q.Shard),
 		})
 	}
 	return p
+}
+
+// incomplete explains the error of a listing, if it has one.
+func incomplete(err error) string {
+	if err == nil {
+		return ""
+	}
+	return "This list may be incomplete or stale: " + err.Error() + "."
 }
 
 // maySee reports whether the caller may see a queue in a list.

@@ -28,6 +28,8 @@ type message struct {
 	Received int
 	Sent     wire.Time
 	From     string // the queue that it came from as a dead letter
+	Topic    string // the topic that its envelope names
+	TopicARN string
 	Group    string
 	Handle   string // by which it can be released and deleted; empty before its first receive
 	Facts    []fact // what else is known of it
@@ -53,8 +55,9 @@ func (c *Console) newMessage(m *triage.Message) message {
 		shown.Encoded = m.Payload()
 	}
 	if n := m.Notification; n != nil {
-		shown.Envelope = m.Message.Body
-		shown.Facts = []fact{{Name: "Topic", Value: n.TopicARN}, {Name: "Published ID", Value: n.MessageID}}
+		shown.Envelope, shown.TopicARN = m.Message.Body, n.TopicARN
+		_, _, shown.Topic, _ = wire.ParseTopicARN(n.TopicARN)
+		shown.Facts = []fact{{Name: "Published ID", Value: n.MessageID}}
 		if n.Subject != "" {
 			shown.Facts = append(shown.Facts, fact{Name: "Subject", Value: n.Subject})
 		}
@@ -163,7 +166,7 @@ func (h *queueHead) Acts(m message) acts {
 	to := cmp.Or(m.From, h.Name)
 	return acts{to, h.Name, m.Place, m.ID, m.Handle, m.State == wire.InFlight.String(),
 		h.rights("SendMessage", to), h.May("ChangeMessageVisibility"), h.May("DeleteMessage"),
-		h.IsDeadLetterQueue() && h.May("StartMessageMoveTask")}
+		h.IsDeadLetterQueue && h.May("StartMessageMoveTask")}
 }
 
 // act releases or deletes a message as its consumer would. If somebody has received it since, that has no effect.

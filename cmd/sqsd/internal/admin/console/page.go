@@ -3,6 +3,7 @@ package console
 import (
 	"bytes"
 	"embed"
+	"errors"
 	"html/template"
 	"io/fs"
 	"net/http"
@@ -37,6 +38,7 @@ type page struct {
 	data            any
 	next            string   // relative
 	covers          []string // problems that the page presents itself, in place of the doctor's findings
+	warns           bool     // the page also shows the findings that are not urgent
 }
 
 // failed is a page that has nothing but a problem.
@@ -52,6 +54,16 @@ func (p page) withError(err *wire.Error) page {
 	return p
 }
 
+// asAPIError returns the first API error in err, or else treats err as the rejection of a form.
+func asAPIError(err error) *wire.Error {
+	if rejected, ok := errors.AsType[*wire.Error](err); ok {
+		return rejected
+	}
+	return wire.Errorf(wire.InvalidParameterValue, "%s.", sentence(err.Error()))
+}
+
+const grantsRemain = "grants-remain"
+
 // notices are what a page says first after something was done. They are named in the address, so that nobody can make up others.
 var notices = map[string]string{
 	"created":          "The queue was created.",
@@ -60,6 +72,11 @@ var notices = map[string]string{
 	"saved":            "The changes were saved.",
 	"sent":             "The message was sent.",
 	"published":        "The message was published.",
+	"topic-created":    "The topic was created.",
+	"topic-deleted":    "The topic was deleted.",
+	"subscribed":       "The queue was subscribed.",
+	"unsubscribed":     "The queue was unsubscribed.",
+	grantsRemain:       "A queue's access policy could not be updated, and may still allow the topic.",
 	"released":         "The message is visible again.",
 	"dropped":          "The message was deleted.",
 	"discarded":        "The selected messages were deleted.",
@@ -70,25 +87,30 @@ var notices = map[string]string{
 
 // view is what the frame of a page shows.
 type view struct {
-	Title, Problem, Notice string
-	Template               string
-	Node                   node.NodeID
-	IsTest                 bool
-	Caller                 caller
-	Trouble                []doctor.Finding // now
-	Later                  []doctor.Finding // what will make trouble; the first page has it
-	Data                   any
+	Title, Problem string
+	Notices        []string
+	Template       string
+	Node           node.NodeID
+	IsTest         bool
+	Caller         caller
+	Trouble        []doctor.Finding // now
+	Later          []doctor.Finding // what will make trouble; the first page has it
+	Data           any
 }
 
 func (c *Console) write(w http.ResponseWriter, v *visit, p page) {
 	shown := view{
-		Title: p.title, Problem: p.problem, Notice: notices[v.URL.Query().Get("done")], Template: p.template, Node: c.cfg.ID,
+		Title: p.title, Problem: p.problem, Template: p.template, Node: c.cfg.ID,
 		IsTest: c.cfg.Test != nil, Caller: v.caller, Data: p.data,
 	}
+	for _, name := range v.URL.Query()["done"] {
+		if notice, known := notices[name]; known {
+			shown.Notices = append(shown.Notices, notice)
+		}
+	}
 	if v.caller.Rights >= ReadOnly && c.cfg.Test == nil {
-		found := v.findings()
-		shown.Trouble = slices.DeleteFunc(doctor.Urgent(found), func(f doctor.Finding) bool { return slices.Contains(p.covers, f.Problem) })
-		if p.template == "queues" && p.covers == nil { // they would distract from an outage
+		found := slices.DeleteFunc(v.findings(), func(f doctor.Finding) bool { return slices.Contains(p.covers, f.Problem) })
+		if shown.Trouble = doctor.Urgent(found); p.warns {
 			shown.Later = slices.DeleteFunc(slices.Clone(found), func(f doctor.Finding) bool { return f.Urgent })
 		}
 	}

@@ -16,6 +16,10 @@ type queueHead struct {
 	Sources []string // queues whose dead letters come here
 	Tab     string   // which page of the queue it is
 	rights  rights   // of whoever looks at it
+
+	Subscriptions     []topicLink // of this queue
+	TopicSources      []topicLink // subscriptions whose dead letters come here
+	IsDeadLetterQueue bool        // also if the caller may not see the source
 }
 
 // May says whether whoever looks at the queue may do something to it.
@@ -23,9 +27,6 @@ func (h *queueHead) May(action string) bool { return h.rights(action, h.Name) }
 
 // Messages is how many there are, in all states.
 func (h *queueHead) Messages() int { return h.Visible + h.InFlight + h.Delayed }
-
-// IsDeadLetterQueue says whether messages may go back from here.
-func (h *queueHead) IsDeadLetterQueue() bool { return len(h.Sources) > 0 }
 
 // head finds the queue that a request names. A queue that was not there when the shards were asked is asked for.
 func (v *visit) head(tab string) (*queueHead, *wire.Error) {
@@ -50,6 +51,8 @@ func (v *visit) head(tab string) (*queueHead, *wire.Error) {
 			h.Sources = append(h.Sources, all[i].Name)
 		}
 	}
+	h.IsDeadLetterQueue = len(h.Sources) > 0
+	v.linkTopics(h)
 	return h, nil
 }
 

@@ -24,13 +24,22 @@ type messageForm struct {
 	Body, Delay, Group, Dedup string
 	CRLF                      bool   // lines of the body end as on Windows, which a browser cannot tell
 	Given                     []fact // attributes; binary ones as base64
+	ForTopic                  bool
 }
 
 // spareRows is how many empty rows a form has for more.
 const spareRows = 2
 
 // Rows are the attributes with empty ones to fill in.
-func (s *messageForm) Rows() []fact { return withSpare(s.Given, wire.MaxMessageAttributes) }
+func (s *messageForm) Rows() []fact { return withSpare(s.Given, s.MaxAttributes()) }
+
+// MaxAttributes returns how many attributes the message can have.
+func (s *messageForm) MaxAttributes() int {
+	if s.ForTopic {
+		return wire.MaxPublishAttributes
+	}
+	return wire.MaxMessageAttributes
+}
 
 func withSpare(rows []fact, most int) []fact {
 	return append(rows[:len(rows):len(rows)], make([]fact, max(0, min(spareRows, most-len(rows))))...)
@@ -46,7 +55,9 @@ func send(v *visit) page {
 	if v.Method != http.MethodPost {
 		return p.withError(v.sendAgain(s))
 	}
-	s.read(v.Request)
+	if isComplete := s.read(v.Request); !isComplete {
+		return p
+	}
 	m, err := s.message()
 	if err == nil {
 		_, err = v.do(&wire.SendMessageRequest{QueueRef: ref(s.Name), NewMessage: *m})
@@ -85,14 +96,19 @@ func (v *visit) sendAgain(s *sendPage) *wire.Error {
 	return nil
 }
 
-// read takes what was filled in.
-func (s *messageForm) read(r *http.Request) {
+// read takes what was filled in. It returns false if the user only asks for more rows.
+func (s *messageForm) read(r *http.Request) (isComplete bool) {
 	s.Delay, s.Group, s.Dedup = r.PostFormValue("delay"), r.PostFormValue("group"), r.PostFormValue("dedup")
 	s.Body, s.CRLF = r.PostFormValue("body"), r.PostFormValue("crlf") != ""
 	if !s.CRLF {
 		s.Body = plainLines(s.Body)
 	}
 	s.Given = rowsOf(r, "attribute")
+	if r.PostForm.Has("more") { // the empty rows stay, so that each click adds some
+		s.Given = append(s.Given, make([]fact, max(0, min(len(r.PostForm["attribute"]), s.MaxAttributes())-len(s.Given)))...)
+		return false
+	}
+	return true
 }
 
 // plainLines undoes what browsers do to the ends of lines.
@@ -124,7 +140,7 @@ func (s *messageForm) message() (*wire.NewMessage, *wire.Error) {
 		return nil, err
 	}
 	for _, row := range s.Given {
-		a := wire.MessageAttribute{Name: row.Name, DataType: row.Kind, StringValue: row.Value}
+		a := wire.MessageAttribute{Name: row.Name, DataType: cmp.Or(row.Kind, "String"), StringValue: row.Value}
 		if a.IsBinary() {
 			bytes, err := base64.StdEncoding.DecodeString(strings.TrimSpace(row.Value))
 			if err != nil {

@@ -7,20 +7,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
-
 	"sqsd/wire"
 )
 
-// setting is an attribute of a queue that can be changed, with its rule.
-type setting struct {
-	Attribute, Title, Rule string
-	Choices                []string
-	IsJSON                 bool
-	fifo                   bool // only FIFO queues have it
-}
-
-var allSettings = []setting{
+var queueSettings = []setting{
 	{Attribute: wire.AttrVisibilityTimeout, Title: "Visibility timeout",
 		Rule: fmt.Sprintf("Seconds that a received message stays hidden, 0 to %d. Set it higher than the time to process a message.",
 			wire.MaxVisibilityTimeout)},
@@ -50,8 +40,7 @@ var allSettings = []setting{
 // settingsPage are the forms of a queue's attributes and tags, as they were filled in.
 type settingsPage struct {
 	queueHead
-	Values      map[string]string // by attribute
-	Before      map[string]string // as the form began. Only what differs is set, so what others change meanwhile stays
+	attributeForm
 	DeadLetters redriveFields
 	DeadBefore  redriveFields
 	Tags        []fact
@@ -61,16 +50,6 @@ type settingsPage struct {
 
 // redriveFields are a redrive policy as it is filled in.
 type redriveFields struct{ Queue, Receives string }
-
-// Settings are those that the queue has.
-func (s *settingsPage) Settings() (all []setting) {
-	for _, a := range allSettings {
-		if s.FIFO || !a.fifo {
-			all = append(all, a)
-		}
-	}
-	return all
-}
 
 // Rows are the tags with empty ones to fill in.
 func (s *settingsPage) Rows() []fact { return withSpare(s.Tags, wire.MaxTags) }
@@ -104,15 +83,8 @@ func (v *visit) readSettings(s *settingsPage) *wire.Error {
 		return err
 	}
 	attributes := resp.(*wire.GetQueueAttributesResponse).Attributes
-	s.Values = map[string]string{}
-	for _, a := range s.Settings() {
-		value, _ := attributes.Get(a.Attribute)
-		if text := jsontext.Value(value); a.IsJSON && text.Indent(jsontext.WithIndent("  ")) == nil {
-			value = string(text)
-		}
-		s.Values[a.Attribute] = value
-	}
-	s.Before = s.Values
+	applicable := slices.DeleteFunc(slices.Clone(queueSettings), func(a setting) bool { return a.fifo && !s.FIFO })
+	s.attributeForm = newAttributeForm(applicable, attributes)
 	s.DeadLetters = redriveOf(attributes)
 	s.DeadBefore = s.DeadLetters
 	s.ARN, _ = attributes.Get(wire.AttrQueueARN)
@@ -129,15 +101,7 @@ func (v *visit) readSettings(s *settingsPage) *wire.Error {
 
 // saveAttributes sets those that were changed in the form.
 func (v *visit) saveAttributes(s *settingsPage) *wire.Error {
-	req := &wire.SetQueueAttributesRequest{QueueRef: ref(s.Name)}
-	s.Values, s.Before = map[string]string{}, map[string]string{}
-	for _, a := range s.Settings() {
-		now, before := plainLines(v.PostFormValue(a.Attribute)), plainLines(v.PostFormValue("was-"+a.Attribute))
-		s.Values[a.Attribute], s.Before[a.Attribute] = now, before
-		if now != before {
-			req.Attributes = req.Attributes.With(a.Attribute, strings.TrimSpace(now))
-		}
-	}
+	req := &wire.SetQueueAttributesRequest{QueueRef: ref(s.Name), Attributes: s.read(v.Request)}
 	s.DeadLetters = redriveFields{v.PostFormValue("dead-letters"), v.PostFormValue("receives")}
 	s.DeadBefore = redriveFields{v.PostFormValue("was-dead-letters"), v.PostFormValue("was-receives")}
 	if s.DeadLetters != s.DeadBefore {

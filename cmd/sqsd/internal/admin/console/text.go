@@ -18,10 +18,13 @@ import (
 // words are the functions of the templates: how figures are written for people.
 var words = template.FuncMap{
 	"count": count[int], "places": count[uint64], "total": count[uint64], "moved": count[int64], "plural": plural, "rate": rateText,
-	"span": span, "since": since, "until": until, "works": works,
+	"span": span, "since": since, "until": until, "works": works, "rows": textRows,
 	"sentence": sentence, "size": size[int], "space": size[uint64], "moment": moment, "clock": clock, "percent": percent,
 	"shards": func(ids []node.ShardID) string { return doctor.Named("shard", ids) }, "importCommand": doctor.ImportCommand,
 }
+
+// textRows returns the height of a text area for a text.
+func textRows(text string) int { return min(max(strings.Count(text, "\n")+1, 3), 20) }
 
 // percent writes a part of 1.
 func percent(part float64) string { return fmt.Sprintf("%.0f %%", 100*part) }

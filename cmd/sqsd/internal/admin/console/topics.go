@@ -1,100 +1,147 @@
 package console
 
 import (
-	"crypto/rand"
+	"cmp"
 	"net/http"
 	"slices"
-	"strings"
 
 	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/node/iam"
+	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/node/health"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
-// maxTopicRows bounds the list of topics. A search finds the others.
-const maxTopicRows = 500
+// topics returns the topics that the caller may see, sorted by name. A change and the page that confirms it read from the leaders: a
+// stale list could revoke a grant that a new subscription needs, or lack the topic that was just created.
+func (v *visit) topics() ([]queue.TopicStatus, error) {
+	list := v.watch.topics.get
+	if v.Method == http.MethodPost || v.Form.Has("done") {
+		list = v.cfg.Catalog.LeaderTopics
+	}
+	all, err := list(v.Context())
+	return slices.DeleteFunc(slices.Clone(all), func(t queue.TopicStatus) bool { return !v.maySeeTopic(&t) }), err
+}
+
+// inspector compares subscriptions with the queues that the caller may see.
+type inspector struct {
+	rules delivery.Rules
+	find  delivery.Lookup
+}
+
+func (v *visit) inspector() inspector {
+	queues, err := v.watch.queues.get(v.Context())
+	cluster, _ := v.checkup.look(v.Context())
+	isComplete := err == nil && len(queues) < maxQueues && len(cluster.Unknown) == 0 && len(cluster.AwaitingImport()) == 0
+	return inspector{v.cfg.Authorizer.DeliveryRules(v.cfg.MaxQueueBytes), func(name string) (*queue.Status, bool) {
+		i, exists := admin.FindQueue(queues, name)
+		if exists && v.maySee(&queues[i]) {
+			return &queues[i].Status, false
+		}
+		return nil, !exists && isComplete && v.rightsFor(wire.Queue(name), "")("GetQueueAttributes", name)
+	}}
+}
+
+func (in inspector) describe(t queue.TopicStatus) delivery.Topic {
+	return in.rules.Describe(t, in.find)
+}
+
+// Unchecked reports whether a queue's problems are unknown, because the caller may not see it or its shard is unreachable.
+func (in inspector) Unchecked(name string) bool {
+	q, isMissing := in.find(name)
+	return q == nil && !isMissing
+}
+
+// Refusals explains a subscription's latest refusals. One whose cause has been removed since has no remedy.
+func (in inspector) Refusals(s *delivery.Subscription) []delivery.Problem {
+	all := slices.Clone(s.Refusals)
+	for i, past := range all {
+		name := s.Queue
+		if past.DeadLetter {
+			name = s.DeadLetterQueue
+		}
+		persists := slices.ContainsFunc(s.Problems, func(p delivery.Problem) bool {
+			return p.Cause == past.Cause && p.DeadLetter == past.DeadLetter
+		})
+		isSetup := past.Cause == queue.NoQueue || past.Cause == queue.Denied || past.Cause == queue.TooLarge
+		if isSetup && !persists && name != "" && !in.Unchecked(name) {
+			all[i].Remedy = ""
+		}
+	}
+	return all
+}
 
 // topicList is the page that lists the topics.
 type topicList struct {
-	Find    string
-	Matches int
-	Rows    []admin.Topic
+	pager
+	Rows      []topicRow
+	MayCreate bool
 }
 
-// mayOnTopic reports whether policies allow the caller an action on a topic.
-func (v *visit) mayOnTopic(action string, t *queue.TopicStatus) bool {
-	need := iam.PermissionsFor(action, wire.Topic(t.Name))[0]
-	return !v.cfg.Authorizer.Restricts(&v.caller.Caller) || v.cfg.Authorizer.Decide(&v.caller.Caller, need, t.Policy).Allowed()
-}
-
-// visibleTopics returns the matching topics that the caller may inspect.
-func (v *visit) visibleTopics(matches func(name string) bool) []queue.TopicStatus {
-	all, _ := v.cfg.Catalog.Topics(v.Context()) // the frame names unreachable shards
-	return slices.DeleteFunc(all, func(t queue.TopicStatus) bool {
-		return !matches(t.Name) || !v.mayOnTopic("GetTopicAttributes", &t) || !v.mayOnTopic("ListSubscriptionsByTopic", &t)
-	})
-}
-
-func (v *visit) describe(topics []queue.TopicStatus) []admin.Topic {
-	queues, err := v.watch.queues.get(v.Context())
-	cluster, _ := v.checkup.look(v.Context())
-	return v.cfg.DescribeTopics(topics, queues, err == nil && len(queues) < maxQueues && len(cluster.Unknown) == 0)
+type topicRow struct {
+	delivery.Topic
+	Rate float64 // messages published per second
 }
 
 func showTopics(v *visit) page {
-	find := strings.TrimSpace(v.FormValue("find"))
-	all := v.visibleTopics(func(name string) bool { return strings.Contains(strings.ToLower(name), strings.ToLower(find)) })
-	list := &topicList{find, len(all), v.describe(all[:min(len(all), maxTopicRows)])}
-	return page{template: "topics", title: "Topics", data: list}
+	all, err := v.topics()
+	matches, pages := search(v, all, func(t *queue.TopicStatus) string { return t.Name })
+	l, in := &topicList{pager: pages, MayCreate: v.rightsFor(wire.Topic(""), "")("CreateTopic", "")}, v.inspector()
+	for _, t := range matches[l.First:l.Last] {
+		l.Rows = append(l.Rows, topicRow{in.describe(*t), topicPublished.latestRate(v.watch.trend(wire.Topic(t.Name)))})
+	}
+	return page{template: "topics", title: "Topics", problem: incomplete(err), data: l}
 }
 
-// topicPage is a topic, with the form that publishes to it.
-type topicPage struct {
-	admin.Topic
-	messageForm
-	FIFO                      bool
-	MayPublish, MaySeeFilters bool
+// topicLink leads from a queue to a subscription that uses it.
+type topicLink struct{ Topic, Queue string }
+
+// linkTopics finds the subscriptions that use a queue.
+func (v *visit) linkTopics(h *queueHead) {
+	all, _ := v.watch.topics.get(v.Context()) // the frame names unreachable shards
+	for i, t := range all {
+		for _, s := range t.Subscriptions {
+			if s.Queue == h.Name && v.maySeeTopic(&all[i]) {
+				h.Subscriptions = append(h.Subscriptions, topicLink{t.Name, s.Queue})
+			}
+			if s.DeadLetterQueue == h.Name {
+				if h.IsDeadLetterQueue = true; v.maySeeTopic(&all[i]) {
+					h.TopicSources = append(h.TopicSources, topicLink{t.Name, s.Queue})
+				}
+			}
+		}
+	}
 }
 
-// findTopic returns the topic that a request names, or nil.
-func (v *visit) findTopic() *topicPage {
-	found := v.visibleTopics(func(name string) bool { return name == v.FormValue("name") })
-	if len(found) == 0 {
-		return nil
-	}
-	t := &topicPage{
-		Topic: v.describe(found)[0], FIFO: wire.IsFIFO(found[0].Name),
-		MayPublish:    v.caller.Rights >= ReadWrite && v.mayOnTopic("Publish", &found[0]),
-		MaySeeFilters: v.mayOnTopic("GetSubscriptionAttributes", &found[0]),
-	}
-	if t.FIFO {
-		t.Dedup = rand.Text() // so that the message is no duplicate
-	}
-	return t
+// maxDrops limits the subscriptions that the first page names.
+const maxDrops = 5
+
+// drop is a subscription that has dropped copies.
+type drop struct {
+	topicLink
+	queue.Copies
+	Causes []delivery.Problem
 }
 
-var noTopic = failed(http.StatusNotFound, "The topic does not exist, its shard is unreachable, or you do not have permission to view it.")
-
-func showTopic(v *visit) page {
-	t := v.findTopic()
-	if t == nil {
-		return noTopic
+// drops returns the subscriptions that have dropped a copy recently or would drop the next one too, latest first.
+func (v *visit) drops(topics []queue.TopicStatus) (all []drop) {
+	in := v.inspector()
+	for _, t := range topics {
+		if t.Dropped == 0 {
+			continue
+		}
+		for _, s := range in.describe(t).Subscriptions {
+			d := drop{topicLink: topicLink{t.Name, s.Queue}, Copies: s.Copies}
+			if s.Fault != "" && (s.DeadLetterQueue == "" || s.DeadLetterFault != "") { // this needs no counts, which format 4 lacks
+				d.Causes = slices.DeleteFunc(s.Problems, func(p delivery.Problem) bool { return p.When != delivery.Always })
+			} else if s.DroppedAt != 0 && -v.timeUntil(s.DroppedAt) < health.RecentDrop {
+				d.Causes = in.Refusals(&s)
+			}
+			if d.Causes != nil {
+				all = append(all, d)
+			}
+		}
 	}
-	return page{template: "topic", title: t.Name, data: t}
-}
-
-func publish(v *visit) page {
-	p := showTopic(v)
-	t, found := p.data.(*topicPage)
-	if !found || v.Method != http.MethodPost {
-		return p
-	}
-	t.read(v.Request)
-	m, err := t.message()
-	if err == nil {
-		_, err = v.do(&wire.PublishRequest{TopicRef: wire.TopicRef{Name: t.Name}, Entries: []wire.PublishEntry{{NewMessage: *m}}})
-	}
-	p.next = "topic?name=" + t.Name + "&done=published"
-	return p.withError(err)
+	slices.SortStableFunc(all, func(a, b drop) int { return cmp.Compare(b.DroppedAt, a.DroppedAt) })
+	return all
 }

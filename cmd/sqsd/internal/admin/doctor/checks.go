@@ -164,7 +164,7 @@ var checks = []check{
 	{"a node dropped corrupt messages at startup",
 		"restore them from a backup, if you have one: the node's log and GET /corruption list the affected queues", false,
 		problems(health.DroppedMessages)},
-	{"topics have dropped copies of messages within the last hour",
+	{DroppedCopies,
 		"check that the subscribed queues exist, allow the topic and have room, and give the subscriptions a dead-letter queue", false,
 		droppedCopies},
 	{"a node keeps corrupt or diverged data for inspection",

@@ -30,6 +30,9 @@ type Finding struct {
 	Urgent  bool     `json:"-"` // it affects service now
 }
 
+// DroppedCopies is the problem that the console replaces by an explanation for each subscription.
+const DroppedCopies = "topics have dropped copies of messages within the last hour"
+
 // Examine runs all checks.
 func Examine(f *Facts) []Finding {
 	if f.verdict, f.presented = f.Health, map[subject]bool{}; f.verdict == nil {

@@ -1,0 +1,52 @@
+package console
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"sqsd/wire"
+)
+
+// setting is the form field for an attribute of a queue, topic or subscription. By default it takes a number.
+type setting struct {
+	Attribute, Title, Rule string
+	Choices                []string // the first is the default
+	IsJSON, IsName         bool
+	fifo                   bool // only FIFO queues have it
+}
+
+// attributeForm is the part of a form that edits attributes.
+type attributeForm struct {
+	Settings []setting
+	Values   map[string]string // by attribute
+	Before   map[string]string // as the form began. Only what differs is set, which preserves concurrent changes
+}
+
+func newAttributeForm(settings []setting, current wire.Pairs) attributeForm {
+	values := map[string]string{}
+	for _, s := range settings {
+		value, found := current.Get(s.Attribute)
+		if text := jsontext.Value(value); s.IsJSON && text.Indent(jsontext.WithIndent("  ")) == nil {
+			value = string(text)
+		} else if !found && s.Choices != nil {
+			value = s.Choices[0]
+		}
+		values[s.Attribute] = value
+	}
+	return attributeForm{settings, values, values}
+}
+
+// read takes the submitted fields, and returns the attributes that the user has changed.
+func (f *attributeForm) read(r *http.Request) (changed wire.Pairs) {
+	f.Values, f.Before = map[string]string{}, map[string]string{}
+	for _, s := range f.Settings {
+		now, before := plainLines(r.PostFormValue(s.Attribute)), plainLines(r.PostFormValue("was-"+s.Attribute))
+		f.Values[s.Attribute], f.Before[s.Attribute] = now, before
+		if now != before {
+			changed = changed.With(s.Attribute, strings.TrimSpace(now))
+		}
+	}
+	return changed
+}

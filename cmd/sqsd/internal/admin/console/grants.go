@@ -1,0 +1,85 @@
+package console
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/wire"
+)
+
+// queuePolicies is a [delivery.PolicyStore] whose requests are authorized and audited as the caller's.
+type queuePolicies struct{ v *visit }
+
+// Policy implements [delivery.PolicyStore].
+func (p queuePolicies) Policy(_ context.Context, name string) (policy string, exists bool, _ error) {
+	resp, err := p.v.do(&wire.GetQueueAttributesRequest{QueueRef: ref(name)})
+	if err == nil {
+		policy, _ = resp.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrPolicy)
+	} else if err.Code != wire.QueueDoesNotExist {
+		return "", false, err
+	}
+	return policy, err == nil, nil
+}
+
+// SetPolicy implements [delivery.PolicyStore].
+func (p queuePolicies) SetPolicy(_ context.Context, name, policy string) error {
+	req := &wire.SetQueueAttributesRequest{QueueRef: ref(name), Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: policy}}}
+	if _, err := p.v.do(req); err != nil {
+		return err
+	}
+	return nil
+}
+
+// doWithGrants lets a topic deliver to some queues and then executes a request, so that no copy is dropped in between. It takes the new
+// grants back if the request certainly had no effect.
+func (v *visit) doWithGrants(h *topicHead, req wire.Request, queues []string) (err *wire.Error) {
+	granted, failure := delivery.Allow(v.Context(), queuePolicies{v}, h.ARN, queues...)
+	if failure != nil {
+		err = wire.Errorf(asAPIError(failure).Code,
+			"Nothing was saved, because a queue policy cannot be updated. To save without it, clear “Allow the topic”. %s",
+			sentence(asAPIError(failure).Text))
+	} else {
+		_, err = v.do(req)
+	}
+	if failure != nil || err != nil && err.Code.Status() < http.StatusInternalServerError {
+		if _, failure := delivery.Disallow(v.Context(), queuePolicies{v}, h.ARN, granted...); failure != nil {
+			return wire.Errorf(err.Code, "%s %s", err.Text, notices[grantsRemain])
+		}
+	}
+	return err
+}
+
+// revokeUnused takes back a topic's grants on those of some queues that it no longer uses. If that fails, it returns a parameter that
+// makes the next page say so.
+func (v *visit) revokeUnused(h *topicHead, queues ...string) (notice string) {
+	used := map[string]bool{}
+	topics, err := v.cfg.Catalog.LeaderTopics(v.Context())
+	for _, t := range topics {
+		if t.Name == h.Name {
+			err = nil // other shards do not matter
+			for _, s := range t.Subscriptions {
+				used[s.Queue], used[s.DeadLetterQueue] = true, true
+			}
+		}
+	}
+	if err == nil {
+		_, err = delivery.Disallow(v.Context(), queuePolicies{v}, h.ARN, slices.DeleteFunc(queues, func(q string) bool { return used[q] })...)
+	}
+	if err != nil {
+		return "&done=" + grantsRemain
+	}
+	return ""
+}
+
+// queuesOf returns the distinct queues and dead-letter queues of some subscriptions.
+func queuesOf(subscriptions ...delivery.Subscription) (all []string) {
+	for _, s := range subscriptions {
+		if all = append(all, s.Queue); s.DeadLetterQueue != "" {
+			all = append(all, s.DeadLetterQueue)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}

@@ -1,0 +1,178 @@
+package console
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/wire"
+)
+
+// deadLetterField holds the name of the queue in a subscription's RedrivePolicy.
+const deadLetterField = "dead-letters"
+
+var subscriptionSettings = []setting{
+	{Attribute: wire.AttrFilterPolicy, Title: "Filter policy", IsJSON: true,
+		Rule: `Optional. The queue gets only the messages that match, such as {"kind": ["paid"], "total": [{"numeric": [">", 100]}]}.`},
+	{Attribute: wire.AttrFilterPolicyScope, Title: "Filter policy scope", Choices: []string{"MessageAttributes", "MessageBody"},
+		Rule: "The filter policy matches a message's attributes, or a body that is a JSON object."},
+	{Attribute: wire.AttrRawDelivery, Title: "Raw message delivery", Choices: []string{"false", "true"},
+		Rule: "Delivers the message and its attributes as they were published, without the JSON envelope of SNS."},
+	{Attribute: deadLetterField, Title: "Dead-letter queue", IsName: true,
+		Rule: "Optional. The name of an existing queue for the copies that the subscribed queue refuses. Without one, they are dropped."},
+}
+
+// subscriptionPage is the form for a new or an existing subscription.
+type subscriptionPage struct {
+	*topicHead
+	attributeForm
+	Queue    string
+	Grant    bool                   // the queues' policies are to allow the topic
+	Existing *delivery.Subscription // nil for a new one
+}
+
+func (v *visit) subscriptionPage(h *topicHead) (*subscriptionPage, page) {
+	f := &subscriptionPage{
+		topicHead: h, attributeForm: newAttributeForm(subscriptionSettings, nil), Queue: strings.TrimSpace(v.FormValue("queue")),
+		Grant: v.Method != http.MethodPost || v.PostForm.Has("grant"),
+	}
+	return f, page{template: "subscription", title: h.Name, data: f}
+}
+
+func (h *topicHead) subscriptionOf(queueName string) *delivery.Subscription {
+	if i := slices.IndexFunc(h.Subscriptions, func(s delivery.Subscription) bool { return s.Queue == queueName }); i >= 0 {
+		return &h.Subscriptions[i]
+	}
+	return nil
+}
+
+func (f *subscriptionPage) address() string {
+	return "subscription?name=" + f.Name + "&queue=" + f.Queue
+}
+
+// grants returns the queues whose policies are to allow the topic.
+func (f *subscriptionPage) grants() []string {
+	if !f.Grant {
+		return nil
+	}
+	return []string{f.Queue, strings.TrimSpace(f.Values[deadLetterField])}
+}
+
+func subscribe(v *visit, h *topicHead) page {
+	f, p := v.subscriptionPage(h)
+	if v.Method != http.MethodPost {
+		return p
+	}
+	change, err := v.subscriptionChange(f)
+	if err == nil {
+		err = v.checkQueue("Queue", f.Queue)
+	}
+	if err == nil && h.subscriptionOf(f.Queue) != nil {
+		err = wire.Errorf(wire.InvalidParameterValue, "Queue %s is subscribed already. Edit its subscription on the topic's page.", f.Queue)
+	}
+	if err == nil {
+		req := &wire.SubscribeRequest{TopicRef: h.ref(), Protocol: "sqs", Endpoint: v.arn(f.Queue), SubscriptionChange: change}
+		err = v.doWithGrants(h, req, f.grants())
+	}
+	p.next = f.address() + "&done=subscribed"
+	return p.withError(err)
+}
+
+// showSubscription shows a subscription, and edits or deletes it.
+func showSubscription(v *visit, h *topicHead) page {
+	f, p := v.subscriptionPage(h)
+	if f.Existing = h.subscriptionOf(f.Queue); f.Existing == nil {
+		return failed(http.StatusNotFound, "The subscription does not exist. It may have been deleted.")
+	}
+	if err := v.readSubscription(f); err != nil {
+		return failed(err.Code.Status(), err.Text)
+	}
+	if v.Method != http.MethodPost {
+		return p
+	}
+	var err *wire.Error
+	if target := h.subscriptionRef(f.Existing); v.PostForm.Has("unsubscribe") {
+		p.next = "topic?done=unsubscribed&name=" + h.Name
+		_, err = v.do(&wire.UnsubscribeRequest{SubscriptionRef: target})
+	} else {
+		// One request sets all attributes, so no message meets the new filter policy with the old scope.
+		req := &wire.SetSubscriptionAttributesRequest{SubscriptionRef: target}
+		if req.SubscriptionChange, err = v.subscriptionChange(f); err == nil {
+			err = v.doWithGrants(h, req, f.grants())
+		}
+		p.next = f.address() + "&done=saved"
+	}
+	if err == nil {
+		p.next += v.revokeUnused(h, queuesOf(*f.Existing)...)
+	}
+	return p.withError(err)
+}
+
+// readSubscription fills the form with the current attributes, if the caller may read them.
+func (v *visit) readSubscription(f *subscriptionPage) *wire.Error {
+	if err := v.identifySubscriptions(f.topicHead); err != nil || !f.May("GetSubscriptionAttributes") {
+		return err
+	}
+	attributes, err := v.subscriptionAttributes(f.topicHead, f.Existing)
+	_, _, deadLetterQueue, _ := wire.ParseARN(wire.DeadLetterARN(attributes))
+	f.attributeForm = newAttributeForm(subscriptionSettings, attributes.With(deadLetterField, deadLetterQueue))
+	return err
+}
+
+// subscriptionChange returns the attributes that the user has changed in the form.
+func (v *visit) subscriptionChange(f *subscriptionPage) (c wire.SubscriptionChange, err *wire.Error) {
+	c.Attributes = f.read(v.Request)
+	if name, changed := c.Attributes.Get(deadLetterField); changed {
+		policy := ""
+		if name != "" {
+			policy, err = `{"deadLetterTargetArn":"`+v.arn(name)+`"}`, v.checkQueue("Dead-letter queue", name)
+		}
+		c.Attributes = c.Attributes.Without(deadLetterField).With(wire.AttrRedrivePolicy, policy)
+	}
+	return c, err
+}
+
+// checkQueue rejects a mistyped queue name. The API would accept it, and drop every copy.
+func (v *visit) checkQueue(field, name string) *wire.Error {
+	if !wire.IsQueueName(name) {
+		return wire.BadValue(field, name, "It must be a queue name.")
+	}
+	if _, err := v.do(&wire.GetQueueURLRequest{QueueName: name}); err != nil && err.Code == wire.QueueDoesNotExist {
+		return wire.BadValue(field, name, "The queue does not exist. Create it first.")
+	}
+	return nil // subscribing needs no permission on the queue
+}
+
+func (h *topicHead) subscriptionRef(s *delivery.Subscription) wire.SubscriptionRef {
+	return wire.SubscriptionRef{TopicRef: h.ref(), ID: s.ID}
+}
+
+func (v *visit) subscriptionAttributes(h *topicHead, s *delivery.Subscription) (wire.Pairs, *wire.Error) {
+	resp, err := v.do(&wire.GetSubscriptionAttributesRequest{SubscriptionRef: h.subscriptionRef(s)})
+	if err != nil {
+		return nil, err
+	}
+	return resp.(*wire.PairsResponse).Pairs, nil
+}
+
+// identifySubscriptions adds the IDs that a node of release 0.3.0 omits from a topic's status.
+func (v *visit) identifySubscriptions(h *topicHead) *wire.Error {
+	var next wire.PageRequest
+	for more := len(h.Subscriptions) > 0 && h.Subscriptions[0].ID == ""; more; more = next.After != "" {
+		resp, err := v.do(&wire.ListSubscriptionsByTopicRequest{TopicRef: h.ref(), PageRequest: next})
+		if err != nil {
+			return err
+		}
+		listed := resp.(*wire.Page)
+		for _, key := range listed.Keys {
+			_, id, endpoint := wire.ParseSubscriptionKey(key)
+			_, _, name, _ := wire.ParseARN(endpoint)
+			if s := h.subscriptionOf(name); s != nil {
+				s.ID = id
+			}
+		}
+		next.After = listed.Next
+	}
+	return nil
+}
