@@ -44,7 +44,7 @@ var kinds = []struct {
 	{"number beyond float64", sqsdAccepts, like(`"(numeric|anything-but)":[^}]*` + inexact)},
 	{"range of one address", sqsdAccepts, like(`"cidr":"[\d.]+/32"`)},
 	{"mixed anything-but", sqsdAccepts, like(`"anything-but":\["a",1\]`)},
-	{"$or as operator and as key", sqsdAccepts, like(`"\$or":\[\{.*"\$or":\["a"|"\$or":\["a".*"\$or":\[\{`)},
+	{"operator's name as a key", sqsdAccepts, like(`"\$or":(\["a"\]|.*":\{"(anything-but|numeric)")`)},
 	{"lenient wildcard", sqsdAccepts, like(`"wildcard":"[^"]*(\*\*|\\\\[a"])`)},
 
 	{"empty message", rulerMatches, like(`"exists":false.* \{\}$`)},
@@ -56,16 +56,49 @@ var kinds = []struct {
 	{"IPv4 in another notation", oneMatches, oneKey(`"(10\.0\.0\.01|::ffff:a00:1)"`)},
 	{"0.0.0.0/0 beyond IPv4", rulerMatches, oneKey(`"0.0.0.0/0".* .*":(\d|"[^"]*::)`)},
 	{"repeated key in a message", oneMatches, func(p pair) bool { return repeatsKey(p.message) }},
+	{"dotted key beside an array", sqsdMatches, func(p pair) bool { return hasDottedKeyBesideArray(p.message) }},
 	{"repeated path in a policy", rulerMatches, func(p pair) bool { return hasDuplicate(paths(p.policy, "")) }},
 }
 
-func classify(p pair, difference string) string {
+func classify(p pair, difference string, ruler func(pair) string) string {
 	for _, k := range kinds {
 		if strings.HasSuffix(difference, k.difference) && k.test(p) {
 			return k.name
 		}
 	}
+	matchesAlone := func(policy value) bool { return ruler(pair{policy, p.message, p.onBody}) == match }
+	if strings.HasSuffix(difference, oneMatches) && slices.ContainsFunc(split(p.policy), matchesAlone) == (difference == sqsdMatches) {
+		return "event-ruler contradicts itself"
+	}
 	return ""
+}
+
+// split returns the policies without alternatives whose union is the given one.
+func split(policy value) []value {
+	all := []value{object()}
+	for _, v := range policy.children {
+		var options []value
+		if v.text == "{}" {
+			for _, nested := range split(v) {
+				options = append(options, object(nested.as(v.key)))
+			}
+		}
+		for _, member := range v.children {
+			if v.key == "$or" {
+				options = append(options, split(member)...)
+			} else if v.text == "[]" {
+				options = append(options, object(array(member).as(v.key)))
+			}
+		}
+		var product []value
+		for _, p := range all {
+			for _, option := range options {
+				product = append(product, object(slices.Concat(p.children, option.children)...))
+			}
+		}
+		all = product
+	}
+	return all
 }
 
 // like matches the policy, a space and the message.
@@ -102,6 +135,13 @@ func paths(policy value, prefix string) (all []string) {
 		}
 	}
 	return all
+}
+
+func hasDottedKeyBesideArray(v value) bool {
+	return slices.ContainsFunc(v.children, func(a value) bool {
+		extends := func(b value) bool { return strings.HasPrefix(b.key, a.key+".") }
+		return strings.Contains(a.String(), "},{") && slices.ContainsFunc(v.children, extends) || hasDottedKeyBesideArray(a)
+	})
 }
 
 func repeatsKey(v value) bool {

@@ -117,7 +117,7 @@ func TestFiltersAgreeWithEventRuler(t *testing.T) {
 			verdict := q.evaluate()
 			return (verdict == ours || theirs == invalid) && differenceOf(verdict, ruler(q)) == difference
 		})
-		name := classify(p, difference)
+		name := classify(p, difference, ruler)
 		if name == "" {
 			if name = "unclassified"; counts["differ: "+name] < 50 {
 				t.Errorf("pair %d: %s: %s", i, difference, p)
