@@ -16,7 +16,7 @@ import (
 
 // topicTour lists the pages that show what furnishTopics has prepared.
 var topicTour = []sight{
-	{"?drops", "<b>Queue missing does not exist.</b> Run sqsd queue create missing"},
+	{"?drops", "<b>Queue missing does not exist.</b> Run <code>sqsd queue create missing</code>"},
 	{"topics", "(1 failing)"},
 	{"create-topic", "Create topic"},
 	{"topic?name=news", ":000000000000:news</code>"},
@@ -113,6 +113,14 @@ func TestTheFirstPageShowsADropUntilItIsCorrectedAndOld(t *testing.T) {
 	g.misses("", "dropped")
 }
 
+func TestTheFirstPageExplainsTheDropOfALargeMessage(t *testing.T) {
+	_, g := startFurnishedTopics(t)
+	g.submits("subscription?name=news&queue=pager", "was-dead-letters=refused", "saved")
+	g.misses("", "MaximumMessageSize")
+	g.submits("publish?name=news", "body="+longStory, "published")
+	g.shows("", "MaximumMessageSize of 1024 bytes.</b> Run <code>sqsd queue set pager")
+}
+
 func TestTheConsoleRedrivesTheDeadLettersOfASubscription(t *testing.T) {
 	p, g := startFurnishedTopics(t)
 	g.submits("settings?name=pager", "MaximumMessageSize=262144", "saved")
@@ -148,6 +156,7 @@ func TestTheTopicFormsExplainARejectionAndKeepTheInput(t *testing.T) {
 		{"subscribe?name=news", `grant&queue=q&FilterPolicy={"a":{"b":[1]}}`, "nested filter policy", "}}</textarea>"},
 		{"subscription?name=news&queue=mail", "grant&dead-letters=q&FilterPolicy=</textarea>", "FilterPolicy:", "&gt;</textarea>"},
 		{"publish?name=" + longName, "dry-run&body=kept", "MessageGroupId", "kept</textarea>"},
+		{"publish?name=" + longName, "dry-run&body=m&group=g", "MessageDeduplicationId", `value="g"`},
 		{"delete-topic?name=news", "typed=new", "type the topic name: news", `value="new"`},
 	} {
 		wantParts(t, g.sees(c.path, formOf(t, c.form), http.StatusBadRequest, c.why), c.kept)

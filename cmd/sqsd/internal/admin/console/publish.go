@@ -63,6 +63,15 @@ func (v *visit) dryRun(f *publishPage, req *wire.PublishRequest) *wire.Error {
 	if err := wire.Validate(req); err != nil {
 		return err
 	}
+	if f.FIFO && f.Dedup == "" {
+		resp, err := v.do(&wire.GetTopicAttributesRequest{TopicRef: f.ref()})
+		if err != nil {
+			return err
+		}
+		if byContent, _ := resp.(*wire.PairsResponse).Pairs.Get(wire.AttrContentBasedDedup); byContent != "true" {
+			return wire.Invalid("MessageDeduplicationId", "A FIFO topic without ContentBasedDeduplication requires one.")
+		}
+	}
 	if err := v.previews.Acquire(v.Context()); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html/template"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -18,9 +19,17 @@ import (
 // words are the functions of the templates: how figures are written for people.
 var words = template.FuncMap{
 	"count": count[int], "places": count[uint64], "total": count[uint64], "moved": count[int64], "plural": plural, "rate": rateText,
-	"span": span, "since": since, "until": until, "works": works, "rows": textRows,
+	"span": span, "since": since, "until": until, "works": works, "rows": textRows, "commands": markCommands,
 	"sentence": sentence, "size": size[int], "space": size[uint64], "moment": moment, "clock": clock, "percent": percent,
 	"shards": func(ids []node.ShardID) string { return doctor.Named("shard", ids) }, "importCommand": doctor.ImportCommand,
+}
+
+// command matches a command in a remedy, where it ends with its clause.
+var command = regexp.MustCompile(`sqsd (queue|topic) [^,]+`)
+
+// markCommands escapes a remedy and sets its commands in code type.
+func markCommands(remedy string) template.HTML {
+	return template.HTML(command.ReplaceAllString(template.HTMLEscapeString(remedy), "<code>$0</code>"))
 }
 
 // textRows returns the height of a text area for a text.

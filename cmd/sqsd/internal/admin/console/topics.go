@@ -52,23 +52,25 @@ func (in inspector) Unchecked(name string) bool {
 	return q == nil && !isMissing
 }
 
-// Refusals explains a subscription's latest refusals. One whose cause has been removed since has no remedy.
-func (in inspector) Refusals(s *delivery.Subscription) []delivery.Problem {
-	all := slices.Clone(s.Refusals)
+// PastCauses returns the causes of a subscription's latest refusals that are not among its current problems. One that has been corrected
+// has no remedy.
+func (in inspector) PastCauses(s *delivery.Subscription) []delivery.Problem {
+	all := slices.DeleteFunc(slices.Clone(s.Refusals), func(p delivery.Problem) bool { return hasCause(s.Problems, p) })
 	for i, past := range all {
 		name := s.Queue
 		if past.DeadLetter {
 			name = s.DeadLetterQueue
 		}
-		persists := slices.ContainsFunc(s.Problems, func(p delivery.Problem) bool {
-			return p.Cause == past.Cause && p.DeadLetter == past.DeadLetter
-		})
 		isSetup := past.Cause == queue.NoQueue || past.Cause == queue.Denied || past.Cause == queue.TooLarge
-		if isSetup && !persists && name != "" && !in.Unchecked(name) {
+		if isSetup && name != "" && !in.Unchecked(name) {
 			all[i].Remedy = ""
 		}
 	}
 	return all
+}
+
+func hasCause(all []delivery.Problem, p delivery.Problem) bool {
+	return slices.ContainsFunc(all, func(q delivery.Problem) bool { return q.Cause == p.Cause && q.DeadLetter == p.DeadLetter })
 }
 
 // topicList is the page that lists the topics.
@@ -135,9 +137,10 @@ func (v *visit) drops(topics []queue.TopicStatus) (all []drop) {
 			if s.Fault != "" && (s.DeadLetterQueue == "" || s.DeadLetterFault != "") { // this needs no counts, which format 4 lacks
 				d.Causes = slices.DeleteFunc(s.Problems, func(p delivery.Problem) bool { return p.When != delivery.Always })
 			} else if s.DroppedAt != 0 && -v.timeUntil(s.DroppedAt) < health.RecentDrop {
-				d.Causes = in.Refusals(&s)
+				current := slices.DeleteFunc(slices.Clone(s.Problems), func(p delivery.Problem) bool { return !hasCause(s.Refusals, p) })
+				d.Causes = append(current, in.PastCauses(&s)...)
 			}
-			if d.Causes != nil {
+			if len(d.Causes) > 0 {
 				all = append(all, d)
 			}
 		}
