@@ -112,7 +112,7 @@ test_old_pytest() (
 	cd py-old
 	cp "$here/python/tests/test_reports.py" .
 	# This version's assertion rewriting uses parts of Python that were removed later.
-	PYTEST_ADDOPTS=--assert=plain without_go ../venv-old/bin/pytest -q -p pytester
+	without_go ../venv-old/bin/pytest -q -p pytester --assert=plain
 )
 
 test_git_url() (
