@@ -113,7 +113,8 @@
 //	requests        catalog.go, attributes.go, send.go, receive.go, visibility.go, handle.go, read.go
 //	retries         attempt.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
 //	moves           deadletter.go, task.go, task_step.go, transfer.go, route.go, outbox.go, inbox.go
-//	topics          topic.go, subscription.go, publish.go, fanout.go, refusal.go, copies.go, topic_status.go, topic_layouts.go, backup_topic.go
+//	topics          topic.go, subscription.go, publish.go, topic_status.go, topic_layouts.go, backup_topic.go
+//	deliveries      fanout.go, refusal.go, copies.go
 //	shard splits    split.go, split_source.go, split_target.go
 //	administration  statistics.go, peek.go, discard.go, backup.go, backup_load.go, barrier.go, users.go, nodes.go, namespace.go
 //	storage         store.go, set.go, heap.go, read_ahead.go, load.go, indexes.go
