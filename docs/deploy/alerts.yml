@@ -43,7 +43,7 @@ groups:
             > max by (shard) (max_over_time(sqsd_shard_deliveries_total{outcome="dropped"}[1m] offset 5m))
         labels: {severity: warning}
         annotations:
-          summary: "Topics in shard {{ $labels.shard }} dropped messages that a queue refused"
+          summary: "Topics in shard {{ $labels.shard }} dropped messages that a queue refused; sqsd doctor names the cause"
           runbook: docs/operations.md#alerts
 
       - alert: SqsdDeliveriesStalled
@@ -178,6 +178,17 @@ groups:
           summary: "Queue {{ $labels.queue }} moved messages to its dead-letter queue"
           runbook: docs/operations.md#alerts
 
+      - alert: SqsdDeliveriesDeadLettered
+        expr: |
+          max by (topic) (sqsd_topic_deliveries_total{outcome="dead_lettered"}) > (
+            max by (topic) (max_over_time(sqsd_topic_deliveries_total{outcome="dead_lettered"}[1m] offset 5m))
+            or 0 * max by (topic) (sqsd_topic_deliveries_total)
+          ) and on () up{job="sqsd-queues"} offset 5m == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "Topic {{ $labels.topic }} sent refused messages to a subscription's dead-letter queue; sqsd doctor names the cause"
+          runbook: docs/operations.md#alerts
+
       - alert: SqsdInFlightLimit
         expr: sum by (queue) (sqsd_queue_messages{state="in_flight"}) > 100000
         for: 15s
@@ -187,11 +198,11 @@ groups:
           runbook: docs/operations.md#alerts
 
       - alert: SqsdQueuesWithoutMetrics
-        expr: sqsd_queues_left_out > 0
+        expr: sqsd_queues_left_out > 0 or sqsd_topics_left_out > 0
         for: 15m
         labels: {severity: info}
         annotations:
-          summary: "{{ $value }} queues on {{ $labels.instance }} have no metrics; raise --metrics-queues"
+          summary: "{{ $value }} queues or topics on {{ $labels.instance }} have no metrics; raise --metrics-queues"
           runbook: docs/operations.md#alerts
 
       - alert: SqsdBackupOverdue

@@ -104,3 +104,15 @@ tests:
       - expr: count(ALERTS{alertstate="firing", alertname="SqsdTwoClusters"})
         eval_time: 5m
         exp_samples: [{labels: "{}", value: 1}]
+  # Only the topics "news" and "new" get further dead letters.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="sqsd-queues"}', values: 1x12}
+      - {series: 'sqsd_topic_deliveries_total{topic="news", outcome="dead_lettered"}', values: 5x9 6x2}
+      - {series: 'sqsd_topic_deliveries_total{topic="new", outcome="dead_lettered"}', values: _x10 1x2}
+      - {series: 'sqsd_topic_deliveries_total{topic="quiet", outcome="dead_lettered"}', values: 5x12}
+      - {series: 'sqsd_topic_deliveries_total{topic="quiet", outcome="delivered"}', values: 5+9x12}
+    promql_expr_test:
+      - expr: count by (topic) (ALERTS{alertstate="firing", alertname="SqsdDeliveriesDeadLettered"})
+        eval_time: 11m
+        exp_samples: [{labels: '{topic="news"}', value: 1}, {labels: '{topic="new"}', value: 1}]

@@ -53,6 +53,10 @@ if find helm kubernetes-helm; then
 	for flag in --account=123456789012 --move-rate=67108864 --console=off --web-origins=a,b; do
 		check "chart renders $flag as written" sh -c "$render -f $work/values.yaml | grep -e '$flag\"'"
 	done
+	for params in '{Env: prod, Sizes: [1, 67108864], Unset: null}' '[Env=prod, {Sizes: "1,67108864"}]'; do
+		echo "settings: {queues-param: $params}" >"$work/values.yaml"
+		check "chart renders $params" sh -c "$render -f $work/values.yaml | grep -e '--queues-param=Env=prod,Sizes=1,67108864\"'"
+	done
 	echo 'settings: {account: 000000000123}' >"$work/values.yaml"
 	check "chart rejects an account that YAML reads as octal" sh -c "! $render -f $work/values.yaml"
 	for values in openAccess=true,insecurePeers=true,more=2,sealSecret=seal,storage.class=fast,settings.log-format=json \

@@ -1,5 +1,5 @@
 # Three nodes: docker compose -f docs/deploy/compose-cluster.yaml up
-# SQS endpoints: http://127.0.0.1:9324, :9325 and :9326. Console: http://127.0.0.1:9320.
+# SQS and SNS endpoints: http://127.0.0.1:9324, :9325 and :9326. Console: http://127.0.0.1:9320.
 name: sqsd-cluster
 x-node: &node
   build: ../..

@@ -1,5 +1,5 @@
 # Single-node server: docker compose -f docs/deploy/compose.yaml up
-# SQS endpoint: http://127.0.0.1:9324. Console: http://127.0.0.1:9320.
+# SQS and SNS endpoint: http://127.0.0.1:9324. Console: http://127.0.0.1:9320.
 name: sqsd
 services:
   sqsd:

@@ -49,13 +49,17 @@ export CGO_ENABLED=0
 
 wanted() { [[ ,$kinds, == *,$1,* ]]; }
 
+step() { echo "package.sh: [${SECONDS}s] $*" >&2; }
+
 build() { # directory
+	step "compiling sqsd for $(go env GOOS)/$(go env GOARCH), which takes minutes without a build cache"
 	GOFLAGS="-trimpath -buildvcs=true $(go env GOFLAGS)" go build -o "$1/" ./cmd/sqsd
 }
 
 # These functions package $binary, which is built for $os and $arch, and $licenses, which is in the same directory.
 
 package_archive() {
+	step "packaging the archive"
 	local dir=${binary%/*}
 	cp LICENSE README.md CHANGELOG.md "$dir"
 	[ "$os" = windows ] || cp docs/deploy/sqsd.service docs/deploy/sqsd-backup.* docs/deploy/sqsd.conf "$dir"
@@ -63,16 +67,19 @@ package_archive() {
 }
 
 package_linux() { # deb or rpm
+	step "packaging the $1"
 	ARCH=$arch PROGRAM=$binary LICENSES=$licenses COMPLETION=$work/completion \
 		go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 package -f docs/deploy/nfpm.yaml -p "$1" -t "$out"
 }
 
 package_wheel() {
+	step "packaging the wheel"
 	SQSD_WHEEL_BINARY=$binary SQSD_WHEEL_VERSION=$VERSION SQSD_WHEEL_PLATFORM=$os/$arch PYTHONDONTWRITEBYTECODE=1 \
 		python3 -m pip wheel --quiet --no-deps --wheel-dir "$out" ./cmd/sqsd/packages/python
 }
 
 package_npm() (
+	step "packaging for npm"
 	cp -r "$work/npm" "$work/npm-$os-$arch"
 	cd "$work/npm-$os-$arch"
 	mkdir bin
@@ -84,6 +91,7 @@ package_npm() (
 
 # compile_npm prepares what the npm packages of all platforms share. "make packages" checks the types, so this needs only the compiler.
 compile_npm() (
+	step "compiling the npm package"
 	mkdir "$work/npm"
 	cp -r LICENSE cmd/sqsd/packages/npm/{package.json,tsconfig.json,src} "$work/npm"
 	cd "$work/npm"
@@ -106,6 +114,7 @@ for platform in ${platforms:-$all_platforms}; do
 	mkdir "${binary%/*}"
 	if [ "$platform" = "$host" ]; then cp "$work/sqsd" "$binary"; else GOOS=$os GOARCH=$arch build "${binary%/*}"; fi
 	licenses=${binary%/*}/THIRD_PARTY_LICENSES
+	step "collecting the licenses for $platform"
 	go run ./cmd/internal/licenses "$binary" >"$licenses"
 	for kind in ${kinds//,/ }; do
 		case $kind in
@@ -116,11 +125,13 @@ for platform in ${platforms:-$all_platforms}; do
 done
 
 if wanted chart; then
+	step "packaging the chart"
 	cp -r docs/deploy/chart "$work"
 	sed -E "s/^(version|appVersion): .*/\1: $VERSION/" docs/deploy/chart/Chart.yaml >"$work/chart/Chart.yaml"
 	tar -C "$work" --transform "s/^chart/sqsd/" --owner=0 --group=0 -czf "$out/sqsd-chart-$VERSION.tgz" chart
 fi
 if wanted sbom; then
+	step "writing the SBOM"
 	go run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 \
 		app -json -licenses -main cmd/sqsd -output "$out/sqsd-$VERSION.cdx.json" .
 fi

@@ -156,15 +156,44 @@ func TestHAProxyReplaysOnlySendsThatNodesRecognize(t *testing.T) {
 		url := createQueue(t, p.client(), queue)
 		r := h.request(t, "JSON", "SendMessage", fmt.Sprintf(`{"QueueUrl":%q,"MessageBody":%q}`, queue, c.body))
 		r.Header.Set(c.idHeader, c.id)
-		resp, err := h.http.Do(r) // without a replay, HAProxy responds with 502 or closes the connection
-		if err == nil {
-			resp.Body.Close()
-		}
-		acknowledged := err == nil && resp.StatusCode == http.StatusOK
+		acknowledged := h.acknowledges(r)
 		if stored := p.stored(t, url); stored != "1" || acknowledged != c.replayed {
 			t.Errorf("%s: acknowledged: %v; %s messages are stored", queue, acknowledged, stored)
 		}
 	}
+}
+
+func TestHAProxyReplaysOnlyPublishesThatNodesRecognize(t *testing.T) {
+	p := start(t, "--test")
+	h := startHAProxy(t, []string{loseFirstResponses(t, p)})
+	const single = "Action=Publish&Message=a"
+	for name, c := range map[string]struct{ id, query, form string }{
+		"single":     {"1", "", single},
+		"batch":      {"1", "", "Action=PublishBatch&PublishBatchRequestEntries.member.1.Id=a&PublishBatchRequestEntries.member.1.Message=a"},
+		"url":        {"1", "Action=Publish", "Message=a"},
+		"unlabelled": {"", "", single},
+		"lookalike":  {"", "", single + ";Action=ListTopics"},
+	} {
+		url, topic := createQueue(t, p.client(), name), createTopic(t, p.topics("any"), name)
+		subscribe(t, p.topics("any"), topic, name, nil)
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, h.endpoint+"/?"+c.query, strings.NewReader(c.form+"&TopicArn="+*topic))
+		must(t, err)
+		r.Header = http.Header{"Content-Type": {"application/x-www-form-urlencoded"}, "Amz-Sdk-Invocation-Id": {c.id}}
+		acknowledged := h.acknowledges(r)
+		if stored := p.stored(t, url); stored != "1" || acknowledged != (c.id != "") {
+			t.Errorf("%s: acknowledged: %v; %s messages are stored", name, acknowledged, stored)
+		}
+	}
+}
+
+// acknowledges reports whether a request succeeds. Without a replay, HAProxy responds with 502 or closes the connection.
+func (h *haproxy) acknowledges(r *http.Request) bool {
+	resp, err := h.http.Do(r)
+	if err != nil {
+		return false
+	}
+	resp.Body.Close()
+	return resp.StatusCode == http.StatusOK
 }
 
 func TestHAProxyRetriesA503UnlessItIsAnOverloadRejection(t *testing.T) {

@@ -81,6 +81,7 @@ func (p *process) metrics(t *testing.T) (names []string) {
 func TestDashboardAndAlertsNameMetricsAndPagesThatExist(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
 	createQueue(t, p.client(), "q")
+	createTopic(t, p.topics("any"), "news")
 	shown := p.metrics(t)
 	var anchors []string
 	for _, page := range []string{"operations.md", "reference.md"} {

@@ -29,7 +29,7 @@ encryptionSecret: ""
 # The older name of encryptionSecret. Its key is `seal.keys`.
 sealSecret: ""
 
-# Queues to create at startup: a Secret whose key `queues.yaml` is the file for --queues. See docs/queue-files.md.
+# Queues and topics to create at startup: a Secret whose key `queues.yaml` is the file for --queues. See docs/queue-files.md.
 queuesSecret: ""
 
 storage:
@@ -51,6 +51,7 @@ resources:
   limits: {memory: 1Gi}
 
 # Other settings from `sqsd --help`, without the leading dashes. Quote a value that starts with 0, or YAML reads it as octal.
+# Lists and maps work too, as in `web-origins: [a, b]` and `queues-param: {Env: prod}`.
 settings: {}
 
 service:

@@ -37,6 +37,7 @@ var (
 		[]string{"shard"}, nil)
 	deliveriesStalled = prometheus.NewDesc("sqsd_shard_deliveries_stalled_seconds",
 		"Longest time for which a subscriber's shard has accepted no pending copy.", []string{"shard"}, nil)
+	topicsLeftOut      = newDesc("sqsd_topics_left_out", "Topics in shards led by this node whose metrics are omitted; see --metrics-queues.")
 	topicSubscriptions = prometheus.NewDesc("sqsd_topic_subscriptions", "Number of subscriptions.", []string{"topic"}, nil)
 )
 
@@ -65,6 +66,7 @@ func (c topicCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	byShard, _ := c.host.Topics(led) // none if the node is stopping
 	all := host.MergeTopics(byShard)
+	out <- prometheus.MustNewConstMetric(topicsLeftOut, prometheus.GaugeValue, float64(max(0, len(all)-c.limit)))
 	for _, t := range all[:min(len(all), c.limit)] {
 		topicFanOut.report(out, t.Name, t.FanOut)
 		out <- prometheus.MustNewConstMetric(topicSubscriptions, prometheus.GaugeValue, float64(len(t.Subscriptions)), t.Name)

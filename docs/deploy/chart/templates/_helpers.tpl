@@ -1,9 +1,27 @@
 {{/* Renders a value as it was written. Helm reads every number in a values file as a float, and prints large ones with an exponent. */}}
 {{- define "sqsd.text" -}}
 {{- if kindIs "float64" . }}{{ toJson . }}
-{{- else if kindIs "slice" . }}{{ join "," . }}
+{{- else if or (kindIs "slice" .) (kindIs "map" .) }}{{ include "sqsd.items" . }}
 {{- else }}{{ . }}
 {{- end }}
+{{- end }}
+
+{{/* Renders a list as a,b and a map as a=1,b=2, without null values. */}}
+{{- define "sqsd.items" -}}
+{{- $items := list }}
+{{- range $key, $value := . }}
+{{- if not (kindIs "invalid" $value) }}
+{{- $text := include "sqsd.text" $value }}
+{{- if kindIs "map" $ }}
+{{- if or (kindIs "map" $value) (regexMatch `[,\s][\w.:-]+=` $text) }}
+{{- fail (printf "The value of %s is %q, which sqsd would misread: it must not contain further NAME=VALUE pairs." $key $text) }}
+{{- end }}
+{{- $text = printf "%s=%s" $key $text }}
+{{- end }}
+{{- $items = append $items $text }}
+{{- end }}
+{{- end }}
+{{- join "," $items }}
 {{- end }}
 
 {{/* Renders the flag for an entry of settings. The argument is a list of its name and its value. */}}

@@ -103,7 +103,8 @@ spec:
             - --queues=/etc/sqsd/queues/queues.yaml
             {{- end }}
             {{- range $name, $value := .Values.settings }}
-            {{- if not (kindIs "invalid" $value) }}
+            {{- /* Null, an empty list and an empty map keep the default. */}}
+            {{- if or (kindIs "string" $value) (include "sqsd.items" (list $value)) }}
             - {{ include "sqsd.flag" (list $name $value) }}
             {{- end }}
             {{- end }}
