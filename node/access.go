@@ -23,6 +23,21 @@ func (s *service) authorize(q *request) *wire.Error {
 	return s.cfg.Authorize(q.req, s.machine.Policy(q.req.Resource()))
 }
 
+// authorizeDelivery reports whether the applied state lets a topic deliver a copy to a queue.
+func (s *service) authorizeDelivery(topic, queueName string) bool {
+	if s.cfg.AuthorizeDelivery == nil {
+		return true
+	}
+	policy := s.machine.Policy(wire.Queue(queueName))
+	if s.cfg.AuthorizeDelivery(topic, queueName, policy) {
+		return true
+	}
+	if _, exists := s.machine.Lookup(queueName); exists && s.cfg.OnDeniedDelivery != nil {
+		s.cfg.OnDeniedDelivery(topic, queueName, policy)
+	}
+	return s.cfg.AcceptDenied
+}
+
 // codeAccess encodes or decodes the caller of a forwarded call. The log omits the caller, because a command is authorized before it is
 // proposed.
 func codeAccess(c *codec.Coder, by **wire.Access) {

@@ -115,6 +115,10 @@ type Config struct {
 	Authorize func(req wire.Request, policy string) *wire.Error
 	// AuthorizeDelivery reports whether a queue with a policy accepts messages from a topic. If it is nil, every queue does.
 	AuthorizeDelivery func(topic, queue, policy string) bool
+	// OnDeniedDelivery is called on the leader for each copy that AuthorizeDelivery denies, if its queue exists. It must not block, and may be
+	// nil. With AcceptDenied, the queue accepts such a copy nevertheless.
+	OnDeniedDelivery func(topic, queue, policy string)
+	AcceptDenied     bool
 	// Limits are stamped on the entries that this replica proposes.
 	Limits queue.Limits
 	// Format is the newest format that this node reads and writes. Newer data is rejected.

@@ -227,9 +227,7 @@ func (s *service) admitDeliveries(c *pending, now wire.Time) {
 	if accept == nil {
 		return
 	}
-	accept.Judge(func(topic, queueName string) bool {
-		return s.cfg.AuthorizeDelivery == nil || s.cfg.AuthorizeDelivery(topic, queueName, s.machine.Policy(wire.Queue(queueName)))
-	})
+	accept.Judge(s.authorizeDelivery)
 	s.machine.RefuseExcess(accept, s.cfg.MaxQueueBytes, now)
 	queue.Downgrade(accept, s.applied.Format)
 	c.raw = queue.AppendCommand(make([]byte, 0, len(c.raw)), accept)

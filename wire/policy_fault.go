@@ -4,15 +4,20 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 )
 
-// LintQueuePolicy reports the first mistake in a queue policy that validation has accepted, or nil.
-func LintQueuePolicy(text string) error {
+// LintQueuePolicy is [LintPolicy] for a queue.
+func LintQueuePolicy(text string) error { return LintPolicy(QueueKind, text) }
+
+// LintPolicy reports the first mistake in a queue or topic policy that validation has accepted, or nil.
+func LintPolicy(kind Kind, text string) error {
 	p, err := ReadPolicy(text)
 	if err != nil {
 		return err
@@ -23,6 +28,11 @@ func LintQueuePolicy(text string) error {
 			return fmt.Errorf("statement %d must have either Principal or NotPrincipal", i+1)
 		case (len(s.Action) == 0) == (len(s.NotAction) == 0):
 			return fmt.Errorf("statement %d must have either Action or NotAction", i+1)
+		}
+		for _, action := range lower(s.Action) { // validation has checked those of a queue
+			if kind == TopicKind && !strings.HasPrefix(string(action), "sns:") && (action != "*" || s.Effect != "Deny") {
+				return fmt.Errorf("statement %d: the action %q has no effect on a topic: it must be sns:* or an SNS action", i+1, Clip(string(action)))
+			}
 		}
 	}
 	return p.Lint()
@@ -44,6 +54,11 @@ func (s *PolicyStatement) Lint() error {
 	if err := s.checkPrincipals(isPossiblePrincipal); err != nil {
 		return err
 	}
+	for _, action := range slices.Concat(s.Action, s.NotAction) {
+		if err := lintAction(string(action)); err != nil {
+			return err
+		}
+	}
 	for _, resource := range slices.Concat(s.Resource, s.NotResource) {
 		if !isResource(string(resource)) {
 			return fmt.Errorf("invalid resource %q: it must be * or an ARN such as arn:aws:sqs:us-east-1:000000000000:jobs", Clip(string(resource)))
@@ -63,6 +78,30 @@ func (s *PolicyStatement) Lint() error {
 	}
 	return nil
 }
+
+// lintAction reports an action with stray spaces, or one that SNS does not have. Parsers reject an unknown action of SQS.
+func lintAction(action string) error {
+	pattern, ofSNS := strings.CutPrefix(strings.ToLower(action), "sns:")
+	matches := func(name string) bool {
+		found, _ := path.Match(pattern, strings.ToLower(name)) // a malformed pattern matches nothing
+		return found && !strings.ContainsAny(pattern, `[\`)    // policies have only * and ?
+	}
+	switch {
+	case strings.ContainsFunc(action, unicode.IsSpace):
+		return fmt.Errorf("the action %q has an extra space", Clip(action))
+	case ofSNS && !slices.ContainsFunc(snsPermissions, matches):
+		return fmt.Errorf("the action %q matches no SNS permission, such as sns:Subscribe or sns:Publish, which covers batches", Clip(action))
+	}
+	return nil
+}
+
+// snsPermissions includes the actions that only AWS serves, and Receive, which is in the default policy of old topics.
+var snsPermissions = append(TopicPermissionNames(), strings.Fields(`
+	CheckIfPhoneNumberIsOptedOut ConfirmSubscription CreatePlatformApplication CreatePlatformEndpoint CreateSMSSandboxPhoneNumber
+	DeleteEndpoint DeletePlatformApplication DeleteSMSSandboxPhoneNumber GetDataProtectionPolicy GetEndpointAttributes
+	GetPlatformApplicationAttributes GetSMSAttributes GetSMSSandboxAccountStatus ListEndpointsByPlatformApplication ListOriginationNumbers
+	ListPhoneNumbersOptedOut ListPlatformApplications ListSMSSandboxPhoneNumbers OptInPhoneNumber PutDataProtectionPolicy Receive
+	SetEndpointAttributes SetPlatformApplicationAttributes SetSMSAttributes VerifySMSSandboxPhoneNumber`)...)
 
 var principalKinds = []string{"AWS", "CanonicalUser", "Federated", "Service"}
 
@@ -116,8 +155,8 @@ var arnParts = [...]*regexp.Regexp{
 	regexp.MustCompile(`^([0-9]{12}|[0-9]*[*?][0-9*?]*|\$\{.*\})$`),
 }
 
-// isResource reports whether text is a plausible Resource element. It checks the region, account and name only for SQS, because other
-// services have their own rules. It does not check the number of ARN fields.
+// isResource reports whether text is a plausible Resource element. It checks the region, account and name only for queues and
+// topics, because other resources have their own rules. It does not check the number of ARN fields.
 func isResource(text string) bool {
 	part := strings.SplitN(text, ":", 6)
 	if text == "*" {
@@ -126,23 +165,30 @@ func isResource(text string) bool {
 	if part[0] != "arn" || hasSpaceAround(text) {
 		return false
 	}
+	isOurs := len(part) > 2 && (part[2] == "sqs" || part[2] == "sns" && !mobileResource.MatchString(text))
 	for i, p := range part[1:min(len(part), 5)] {
-		if isOther := i > 1 && part[2] != "sqs"; !isOther && !arnParts[i].MatchString(p) {
+		if (i < 2 || isOurs) && !arnParts[i].MatchString(p) {
 			return false
 		}
 	}
-	return len(part) < 6 || part[2] != "sqs" || queuePattern.MatchString(part[5])
+	return len(part) < 6 || !isOurs || namePattern.MatchString(part[5])
 }
 
-// queuePattern matches a queue name in a policy, where it may contain wildcards and variables.
-var queuePattern = regexp.MustCompile(`^([A-Za-z0-9_.*?-]|\$\{[^}]*\})+$`)
+// mobileResource matches the ARNs of SNS that are not those of topics.
+var mobileResource = regexp.MustCompile(`:(app|endpoint)/`)
+
+// namePattern matches a queue or topic name in a policy, where it may contain wildcards and variables.
+var namePattern = regexp.MustCompile(`^([A-Za-z0-9_.*?-]|\$\{[^}]*\})+$`)
 
 // operatorPattern matches the operators listed in "IAM JSON policy elements: Condition operators".
 var operatorPattern = regexp.MustCompile(`^(Null|(ForAllValues:|ForAnyValue:)?(String(Not)?(Equals|EqualsIgnoreCase|Like)|` +
 	`(Numeric|Date)((Not)?Equals|(Less|Greater)Than(Equals)?)|Bool|BinaryEquals|(Not)?IpAddress|Arn(Not)?(Equals|Like))(IfExists)?)$`)
 
 // accountKey matches the condition keys whose values are account IDs.
-var accountKey = regexp.MustCompile(`(?i)^aws:(principal|source|resource)account$`)
+var accountKey = regexp.MustCompile(`(?i)^aws:((principal|source|resource)account|sourceowner)$`)
+
+// nameKey matches the condition keys whose values have no spaces.
+var nameKey = regexp.MustCompile(`(?i)^(aws:username|aws:sourcearn|sns:endpoint|sns:protocol)$`)
 
 func lintCondition(operator, key, value string) error {
 	switch {
@@ -154,8 +200,15 @@ func lintCondition(operator, key, value string) error {
 			err = fmt.Errorf("%s would be %s; %w", value, at.UTC().Format("January 2006"), errInvalidTime)
 		}
 		return err
-	case (strings.Contains(operator, "Arn") || strings.EqualFold(key, "aws:username")) && hasSpaceAround(value):
+	case (strings.Contains(operator, "Arn") || nameKey.MatchString(key)) && hasSpaceAround(value):
 		return fmt.Errorf("%q has an extra space", Clip(value))
+	case strings.EqualFold(key, "sns:Protocol") && operator != "Null" && !strings.ContainsAny(value, "*?$"):
+		if strings.Contains(operator, "IgnoreCase") {
+			value = strings.ToLower(value)
+		}
+		if value != "sqs" && !slices.Contains(otherProtocols, value) {
+			return fmt.Errorf("%q is not a protocol in lower case, such as sqs", Clip(value))
+		}
 	case accountKey.MatchString(key) && operator != "Null" && !strings.ContainsAny(value, "*?$") && !IsAccount(value):
 		return fmt.Errorf("%q is not an account ID: it must have twelve digits, including leading zeros", Clip(value))
 	case strings.EqualFold(key, "aws:PrincipalArn") && operator != "Null" && !strings.ContainsAny(value, "*?$") && !isPrincipalName(value):

@@ -39,7 +39,18 @@ type SubscribeResponse struct{ ID string }
 type SubscriptionRef struct {
 	TopicRef
 	ID string
+	// Queue is the subscribed queue, if the node that received the request has looked it up for the audit log. It stays on that node.
+	Queue string `json:"-"`
 }
+
+// SubscriptionRequest is a request about an existing subscription.
+type SubscriptionRequest interface {
+	Request
+	Subscription() *SubscriptionRef
+}
+
+// Subscription implements [SubscriptionRequest].
+func (r *SubscriptionRef) Subscription() *SubscriptionRef { return r }
 
 // UnsubscribeRequest deletes a subscription. It succeeds if the subscription does not exist.
 type UnsubscribeRequest struct{ SubscriptionRef }

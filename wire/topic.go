@@ -173,7 +173,7 @@ func CheckTopicExists(ctx context.Context, b Backend, req Request) *Error {
 	var lookup Request
 	switch req := req.(type) {
 	case *SetSubscriptionAttributesRequest:
-		lookup = &GetSubscriptionAttributesRequest{SubscriptionRef{ref, req.ID}}
+		lookup = &GetSubscriptionAttributesRequest{SubscriptionRef{TopicRef: ref, ID: req.ID}}
 	case *TagTopicRequest, *UntagTopicRequest:
 		lookup = &ListTopicTagsRequest{ref}
 	case TopicRequest:

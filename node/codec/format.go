@@ -119,6 +119,8 @@ const (
 	FormatRefusals = Format5
 	// FormatPermittedSources limits a move task without a destination to the queues to which its caller may send.
 	FormatPermittedSources = Format5
+	// FormatPolicyExtensions lets access policies use set operators and the condition keys of SNS.
+	FormatPolicyExtensions = Format5
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

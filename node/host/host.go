@@ -66,7 +66,7 @@ func Open(running context.Context, cfg Config) (*Host, error) {
 	h.polling, h.endPolls = h.rt.WithCancel(running)
 	h.settled.Store(&settlement{shards: cfg.Replica.Shards, before: cfg.Replica.Shards})
 	h.cfg.Replica.Settled = func() int { return h.settled.Load().shards }
-	h.cfg.Replica.ClusterFormat = func() node.Format { return node.Format(h.format.Load()) }
+	h.cfg.Replica.ClusterFormat = h.ClusterFormat
 	h.cfg.Replica.Post = cfg.Loops.Run
 	if cfg.MoveRate > 0 {
 		h.cfg.Replica.Throttle = (&rateLimiter{rate: cfg.MoveRate, now: h.rt.Elapsed}).spend
@@ -138,6 +138,9 @@ func (h *Host) add(shard node.ShardID, bootstrap []node.NodeID) error {
 	})
 	return nil
 }
+
+// ClusterFormat returns the newest format that all nodes are known to support.
+func (h *Host) ClusterFormat() node.Format { return node.Format(h.format.Load()) }
 
 // SetClusterFormat lets the shards upgrade to a format that all nodes support.
 func (h *Host) SetClusterFormat(f node.Format) { h.format.Store(uint32(f)) }

@@ -72,7 +72,7 @@ func (h *Host) MaxQueueBytes() uint64 { return h.cfg.Replica.MaxQueueBytes }
 // AuthorizeDelivery reports whether this node lets a topic deliver to a queue with a policy.
 func (h *Host) AuthorizeDelivery(topic, queueName, policy string) bool {
 	allows := h.cfg.Replica.AuthorizeDelivery
-	return allows == nil || allows(topic, queueName, policy)
+	return allows == nil || h.cfg.Replica.AcceptDenied || allows(topic, queueName, policy)
 }
 
 func (s *settlement) forRetries(rt task.Runtime) int {

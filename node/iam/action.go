@@ -21,7 +21,14 @@ var topicPermissions = func() (all []string) {
 }()
 
 // Permission is the permission to perform an action on the queue or topic with a name. Name is empty for a listing.
-type Permission struct{ Action, Name string }
+type Permission struct {
+	Action, Name string
+	// Endpoint is the ARN of the queue that a Subscribe names, or [AnyEndpoint]. It is empty for other actions.
+	Endpoint string
+}
+
+// AnyEndpoint asks whether a caller may be able to subscribe some queue: conditions on the endpoint are decided in the caller's favor.
+const AnyEndpoint = "*"
 
 // Resource returns the queue or topic.
 func (p Permission) Resource() wire.Resource {
@@ -42,11 +49,14 @@ func (p Permission) QualifiedAction() string {
 // PermissionOf returns the main permission of a request. A batch needs the permission of the single action, a peek needs
 // ReceiveMessage, and a discard DeleteMessage.
 func PermissionOf(req wire.Request) Permission {
-	switch req.(type) {
+	switch req := req.(type) {
+	case *wire.SubscribeRequest:
+		region, account, queue, _ := wire.ParseARN(req.Endpoint) // any partition names the same queue, and must not evade a Deny
+		return Permission{Action: sns + req.Action(), Name: req.Name, Endpoint: wire.QueueARN(region, account, queue)}
 	case *wire.PeekRequest:
-		return Permission{"ReceiveMessage", req.Resource().Name}
+		return Permission{Action: "ReceiveMessage", Name: req.Resource().Name}
 	case *wire.DiscardRequest:
-		return Permission{"DeleteMessage", req.Resource().Name}
+		return Permission{Action: "DeleteMessage", Name: req.Resource().Name}
 	}
 	return mainPermission(req.Action(), req.Resource())
 }
@@ -55,15 +65,20 @@ func mainPermission(action string, on wire.Resource) Permission {
 	if action = strings.TrimSuffix(action, "Batch"); on.Kind == wire.TopicKind {
 		action = sns + action
 	}
-	return Permission{action, on.Name}
+	return Permission{Action: action, Name: on.Name}
 }
 
 // PermissionsFor returns all permissions that an action needs. A move task needs several on its source ("Amazon SQS API permissions:
 // Actions and resource reference").
 func PermissionsFor(action string, on wire.Resource) []Permission {
 	all := []Permission{mainPermission(action, on)}
-	if queue := on.Name; strings.Contains(action, "MessageMoveTask") {
-		all = append(all, Permission{"ReceiveMessage", queue}, Permission{"DeleteMessage", queue}, Permission{"GetQueueAttributes", queue})
+	switch {
+	case action == "Subscribe":
+		all[0].Endpoint = AnyEndpoint
+	case strings.Contains(action, "MessageMoveTask"):
+		for _, also := range []string{"ReceiveMessage", "DeleteMessage", "GetQueueAttributes"} {
+			all = append(all, Permission{Action: also, Name: on.Name})
+		}
 	}
 	return all
 }
@@ -75,14 +90,14 @@ func PrecheckedPermissions(req wire.Request) []Permission {
 	switch req := req.(type) {
 	case *wire.CreateQueueRequest:
 		if len(req.Tags) > 0 {
-			return append(permissionsOf(req), Permission{"TagQueue", req.QueueName})
+			return append(permissionsOf(req), Permission{Action: "TagQueue", Name: req.QueueName})
 		}
 		if redrives(req.Attributes) {
 			return permissionsOf(req)
 		}
 	case *wire.CreateTopicRequest:
 		if len(req.Tags) > 0 {
-			return []Permission{PermissionOf(req), {sns + "TagResource", req.Name}}
+			return []Permission{PermissionOf(req), {Action: sns + "TagResource", Name: req.Name}}
 		}
 	case *wire.SetQueueAttributesRequest:
 		if redrives(req.Attributes) {
@@ -90,7 +105,7 @@ func PrecheckedPermissions(req wire.Request) []Permission {
 		}
 	case *wire.StartMessageMoveTaskRequest:
 		if req.Destination != "" {
-			return append(permissionsOf(req), Permission{"SendMessage", req.Destination})
+			return append(permissionsOf(req), Permission{Action: "SendMessage", Name: req.Destination})
 		}
 		return permissionsOf(req)
 	case *wire.ListDeadLetterSourceQueuesRequest, *wire.ListMessageMoveTasksRequest, *wire.CancelMessageMoveTaskRequest:

@@ -1,6 +1,7 @@
 package iam
 
 import (
+	"fmt"
 	"sync"
 	"time"
 
@@ -38,10 +39,28 @@ func (c *Cache) Policy(text string) *Policy {
 	return p
 }
 
+// Warning explains why the policy of a queue or topic does not have its apparent effect, or returns nil.
+func (c *Cache) Warning(r wire.Resource, policy string) error {
+	switch p := c.Policy(policy); {
+	case p.Warning != nil:
+		return p.Warning
+	case p.Misses(r):
+		return fmt.Errorf("no statement has the Resource %s, so the policy never applies", c.ARN(r))
+	case r.Kind == wire.TopicKind && policy != "":
+		return wire.LintPolicy(r.Kind, policy)
+	}
+	return nil
+}
+
 // AllowsDelivery reports whether a queue's policy lets a topic deliver to it.
 func (c *Cache) AllowsDelivery(topic, queue, policy string, now time.Time) bool {
+	return c.DecideDelivery(topic, queue, policy, now).Effect == Allow
+}
+
+// DecideDelivery evaluates a queue's policy for a delivery from a topic.
+func (c *Cache) DecideDelivery(topic, queue, policy string, now time.Time) Finding {
 	by := &wire.Access{Secure: true, SourceARN: wire.TopicARN(c.Region, c.ID, topic)}
-	return c.Policy(policy).Evaluate(&Request{Permission{"SendMessage", queue}, by, now}).Effect == Allow
+	return c.Policy(policy).Evaluate(&Request{Permission{Action: "SendMessage", Name: queue}, by, now})
 }
 
 // DeliveryAuthorizer binds AllowsDelivery to a clock, for node.Config.AuthorizeDelivery.

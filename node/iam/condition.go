@@ -20,10 +20,13 @@ type condition struct {
 
 type test func(value) bool
 
-func (k *condition) holds(c *Request) bool {
+func (k *condition) holds(c *Request, effect Effect) bool {
 	v, present := k.key(*c)
 	if !present {
 		return k.ifAbsent
+	}
+	if v.unknown {
+		return effect == Allow
 	}
 	return slices.ContainsFunc(k.tests, func(t test) bool { return t(v) }) != k.not
 }
@@ -34,6 +37,7 @@ type value struct {
 	flag    bool
 	address netip.Addr
 	time    time.Time
+	unknown bool // see AnyEndpoint
 }
 
 type kind string
@@ -52,7 +56,7 @@ type key struct {
 }
 
 // keys are those that are known, in small letters: their case does not matter. Only a topic's delivery has a source
-// account and ARN.
+// account and ARN, and only a Subscribe has an endpoint and a protocol.
 var keys = map[string]key{
 	"aws:currenttime": {date, now},
 	"aws:epochtime":   {date, now},
@@ -70,6 +74,10 @@ var keys = map[string]key{
 		_, name, _ := strings.Cut(arn, "/")
 		return name
 	})},
+	"sns:endpoint": {text, func(c Request) (value, bool) {
+		return value{text: c.Endpoint, unknown: c.Endpoint == AnyEndpoint}, c.Endpoint != ""
+	}},
+	"sns:protocol": {text, func(c Request) (value, bool) { return value{text: "sqs"}, c.Endpoint != "" }},
 }
 
 func now(c Request) (value, bool) { return value{time: c.Time}, true }
@@ -104,16 +112,19 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 		return condition{key: key.of, not: present, ifAbsent: !present}, nil
 	}
 	name, ifExists := strings.CutSuffix(operatorName, "IfExists")
+	name, forAll := strings.CutPrefix(name, "ForAllValues:")
+	name, forAny := strings.CutPrefix(name, "ForAnyValue:")
 	o, known := operators[name]
 	switch {
-	case !known:
+	case !known || forAll && forAny:
 		return k, fmt.Errorf("the condition operator %s is not supported", operatorName)
 	case o.kind != key.kind:
 		return k, fmt.Errorf("%s compares %s, but %s is %s", operatorName, o.kind, keyName, key.kind)
 	case len(wants) == 0:
 		return k, fmt.Errorf("the condition %s has no value for %s", operatorName, keyName)
 	}
-	k = condition{key: key.of, not: o.not, ifAbsent: o.not || ifExists}
+	// Every key has at most one value, so a set operator decides only the result for an absent key.
+	k = condition{key: key.of, not: o.not, ifAbsent: ifExists || forAll || o.not && !forAny}
 	for _, want := range wants {
 		t, err := o.test(want)
 		if err != nil {
@@ -122,4 +133,9 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 		k.tests = append(k.tests, t)
 	}
 	return k, nil
+}
+
+// isExtension reports whether a condition needs codec.FormatPolicyExtensions.
+func isExtension(operatorName, keyName string) bool {
+	return strings.Contains(operatorName, ":") || strings.HasPrefix(strings.ToLower(keyName), sns)
 }

@@ -39,7 +39,7 @@ func policy(t *testing.T, statements string, read func(string) (*Policy, error))
 func call(t *testing.T, line string) (c *Request, want Effect) {
 	t.Helper()
 	words := strings.Fields(line)
-	c = &Request{Permission: Permission{words[1], words[2]}, By: &wire.Access{Address: netip.MustParseAddr("203.0.113.7")},
+	c = &Request{Permission: Permission{Action: words[1], Name: words[2]}, By: &wire.Access{Address: netip.MustParseAddr("203.0.113.7")},
 		Time: time.Date(2026, 6, 15, 12, 0, 0, 0, time.UTC)}
 	if words[0] != "anyone" {
 		c.By.Principal = home.UserARN(words[0])

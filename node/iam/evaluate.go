@@ -59,13 +59,23 @@ func Decide(identity, resource Finding) Decision {
 // Policy is a parsed policy.
 type Policy struct {
 	statements []statement
-	// Warning reports an element that can never match, or is nil. Only new policies are rejected for it.
+	// Warning reports an element that can never match, or is nil.
 	Warning error
 }
 
-// Covers reports whether any statement covers the queue.
-func (p *Policy) Covers(queue string) bool {
-	return slices.ContainsFunc(p.statements, func(s statement) bool { return s.resources.cover(wire.Queue(queue)) })
+// Misses reports whether the policy has statements, but none that covers the resource.
+func (p *Policy) Misses(r wire.Resource) bool {
+	return len(p.statements) > 0 && !slices.ContainsFunc(p.statements, func(s statement) bool { return s.resources.cover(r) })
+}
+
+// Extension names a condition that nodes without codec.FormatPolicyExtensions cannot parse, or returns "".
+func (p *Policy) Extension() string {
+	for i := range p.statements {
+		if name := p.statements[i].extension; name != "" {
+			return name
+		}
+	}
+	return ""
 }
 
 // Evaluate returns the strongest effect among the statements that apply to a request.
@@ -86,12 +96,13 @@ type statement struct {
 	actions    []string
 	resources  resources
 	conditions []condition
+	extension  string // see Policy.Extension
 }
 
 func (s *statement) appliesTo(c *Request) bool {
 	return slices.Contains(s.actions, c.Action) && s.resources.cover(c.Resource()) &&
 		(s.principals == nil || s.principals.cover(c, s.effect)) &&
-		!slices.ContainsFunc(s.conditions, func(k condition) bool { return !k.holds(c) })
+		!slices.ContainsFunc(s.conditions, func(k condition) bool { return !k.holds(c, s.effect) })
 }
 
 // resources are the queues and topics that Resource lists, or that NotResource leaves out.

@@ -21,6 +21,17 @@ const userARN = "arn:aws:iam::"
 // UserARN is the ARN of a user.
 func (a Account) UserARN(name string) string { return userARN + a.ID + ":user/" + name }
 
+// ARN returns the ARN of a queue or topic.
+func (a Account) ARN(r wire.Resource) string {
+	if r.Kind == wire.TopicKind {
+		return wire.TopicARN(a.Region, a.ID, r.Name)
+	}
+	return wire.QueueARN(a.Region, a.ID, r.Name)
+}
+
+// TopicService is the principal that delivers the messages of topics.
+const TopicService = "sns.amazonaws.com"
+
 // QueuePolicy reads a resource-based policy. A statement of it that names no resource is about the queue that has it.
 func (a Account) QueuePolicy(text string) (*Policy, error) { return a.parse(text, true) }
 
@@ -80,6 +91,9 @@ func (a Account) statement(c *wire.PolicyStatement, ofQueue bool) (s statement, 
 				return s, err
 			}
 			s.conditions = append(s.conditions, k)
+			if isExtension(operator, key) {
+				s.extension = operator + " of " + key
+			}
 		}
 	}
 	return s, nil
@@ -189,7 +203,9 @@ func (a Account) principals(c *wire.PolicyStatement) (*principals, error) {
 	if len(*listed) == 0 {
 		return nil, errors.New("the list of principals is empty")
 	}
-	p.topics = slices.Contains((*listed)["Service"], "sns.amazonaws.com")
+	p.topics = slices.ContainsFunc(plain((*listed)["Service"]), func(service string) bool {
+		return service == TopicService || service == "sns."+a.Region+".amazonaws.com" // the form for opt-in regions
+	})
 	for _, name := range (*listed)["AWS"] {
 		switch {
 		case name == "*":

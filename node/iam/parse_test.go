@@ -40,7 +40,7 @@ func TestWhatIsNotUnderstoodIsRefused(t *testing.T) {
 		{of(`{"Effect":"Allow","Principal":"*","Action":"*","Resource":"arn:aws:sqs"}`), "must have all six parts of an ARN"},
 		{of(denyIf(`"StringEquals":{"aws:SourceVpce":"vpce-1"}`)), "the condition key aws:SourceVpce is not supported"},
 		{of(denyIf(`"NumericEquals":{"aws:EpochTime":1}`)), "the condition operator NumericEquals is not supported"},
-		{of(denyIf(`"ForAnyValue:StringEquals":{"aws:username":"a"}`)), "the condition operator ForAnyValue:StringEquals is not supported"},
+		{of(denyIf(`"ForAnyValues:StringEquals":{"aws:username":"a"}`)), "the condition operator ForAnyValues:StringEquals is not supported"},
 		{of(denyIf(`"NullIfExists":{"aws:username":"true"}`)), "the condition operator NullIfExists is not supported"},
 		{of(denyIf(`"Null":{"aws:username":"no"}`)), "the value of Null must be true or false"},
 		{of(denyIf(`"StringEquals":{"aws:SourceIp":"10.0.0.1"}`)), "StringEquals compares a string, but aws:SourceIp is an IP address"},
@@ -67,7 +67,7 @@ func TestWhatIsNotUnderstoodIsRefused(t *testing.T) {
 
 func TestAPolicyThatWasSetWithoutBeingUnderstoodDeniesEverything(t *testing.T) {
 	p := NewCache(home).Policy(`{"Statement":{"Effect":"Deny","Principal":"*","Action":"sqs:*","Condition":{"New":{"aws:new":"1"}}}}`)
-	got := p.Evaluate(&Request{Permission: Permission{"SendMessage", "jobs"}, By: &wire.Access{}})
+	got := p.Evaluate(&Request{Permission: Permission{Action: "SendMessage", Name: "jobs"}, By: &wire.Access{}})
 	if got.Effect != Deny || !strings.Contains(got.Statement, "the condition key aws:new is not supported") {
 		t.Errorf("got %+v", got)
 	}
@@ -87,7 +87,7 @@ var drawnCall = rapid.Custom(func(t *rapid.T) *Request {
 	caller := rapid.SampledFrom([]string{"", home.UserARN("web"), home.UserARN("ops")}).Draw(t, "caller")
 	by := &wire.Access{Principal: caller, Secure: rapid.Bool().Draw(t, "secure")}
 	action := rapid.SampledFrom([]string{"SendMessage", "GetQueueUrl", "PurgeQueue"}).Draw(t, "action")
-	return &Request{Permission{action, rapid.SampledFrom([]string{"jobs", "other"}).Draw(t, "queue")}, by, time.Unix(0, 0)}
+	return &Request{Permission{Action: action, Name: rapid.SampledFrom([]string{"jobs", "other"}).Draw(t, "queue")}, by, time.Unix(0, 0)}
 })
 
 func find(t *rapid.T, statements []string, c *Request) Effect {
@@ -129,7 +129,7 @@ func FuzzQueuePolicy(f *testing.F) {
 			return
 		}
 		for _, principal := range []string{"", home.UserARN(queue)} {
-			c := &Request{Permission{"SendMessage", queue}, &wire.Access{Principal: principal}, time.Unix(0, 0)}
+			c := &Request{Permission{Action: "SendMessage", Name: queue}, &wire.Access{Principal: principal}, time.Unix(0, 0)}
 			found := p.Evaluate(c)
 			if again := p.Evaluate(c); again != found || (found.Effect == ImplicitDeny) != (found.Statement == "") {
 				t.Errorf("found %+v, then %+v", found, again)
@@ -144,7 +144,7 @@ func TestAStoredPolicyThatNamesWhatCannotExistStaysInForceAndSaysSo(t *testing.T
 	if p.Warning == nil || !strings.Contains(p.Warning.Error(), "users/web") {
 		t.Errorf("its fault is %v", p.Warning)
 	}
-	if got := p.Evaluate(&Request{Permission: Permission{"SendMessage", "jobs"}, By: &wire.Access{}}); got.Effect != Deny {
+	if got := p.Evaluate(&Request{Permission: Permission{Action: "SendMessage", Name: "jobs"}, By: &wire.Access{}}); got.Effect != Deny {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -15,7 +15,7 @@ const (
 // unsupportedStatements lack their Effect and their braces.
 var unsupportedStatements = []string{
 	`"Principal":"*","Action":"sqs:*","Condition":{"StringEquals":{"aws:PrincipalOrgID":"o-1"}}`,
-	`"Sid":"Deny","Principal":"*","Action":"sqs:*","Condition":{"ForAnyValue:StringEquals":{"aws:username":["effect","deny"]}}`,
+	`"Sid":"Deny","Principal":"*","Action":"sqs:*","Condition":{"ForAnyValue:StringEquals":{"aws:TagKeys":["effect","deny"]}}`,
 	`"Principal":"*","Action":"sqs:*","Conditions":{"a":1e999}`,
 	`"Principal":"*","Action":"sqs:*","Resource":"jobs"`,
 	`"Principal":"*","Action":"sqs:*","Resource":{"Ref":"Jobs"}`,
@@ -30,7 +30,7 @@ func checkStored(t *testing.T, text string, want ...Effect) {
 	t.Helper()
 	p := NewCache(home).Policy(text)
 	for i, action := range []string{"SendMessage", "ReceiveMessage", "PurgeQueue"} {
-		got := p.Evaluate(&Request{Permission: Permission{action, "jobs"}, By: &wire.Access{Principal: home.UserARN("web")}})
+		got := p.Evaluate(&Request{Permission: Permission{Action: action, Name: "jobs"}, By: &wire.Access{Principal: home.UserARN("web")}})
 		if got.Effect != want[i] {
 			t.Errorf("%s: %s gets %+v, want effect %d", text, action, got, want[i])
 		}

@@ -102,10 +102,7 @@ func (u *User) Evaluate(c *Request) (found Finding) {
 
 // AccessDenied returns the AccessDenied error for a decision, in the wording of AWS ("Troubleshooting access denied error messages").
 func (a Account) AccessDenied(caller string, n Permission, d Decision) *wire.Error {
-	action, arn := n.QualifiedAction(), wire.QueueARN(a.Region, a.ID, n.Name)
-	if n.Resource().Kind == wire.TopicKind {
-		arn = wire.TopicARN(a.Region, a.ID, n.Name)
-	}
+	action, arn := n.QualifiedAction(), a.ARN(n.Resource())
 	why := "because no identity-based policy allows the " + action + " action"
 	switch {
 	case d.Effect == Deny && d.Kind == IdentityBased:

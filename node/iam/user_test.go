@@ -26,7 +26,7 @@ func TestReadyMadePoliciesPermitWhatTheirNamesSay(t *testing.T) {
 		}
 		var may []string
 		for _, action := range every {
-			if u.Evaluate(&Request{Permission: Permission{action, "jobs"}, By: &wire.Access{}}).Effect == Allow {
+			if u.Evaluate(&Request{Permission: Permission{Action: action, Name: "jobs"}, By: &wire.Access{}}).Effect == Allow {
 				may = append(may, action)
 			}
 		}
@@ -56,7 +56,7 @@ func TestSeveralPoliciesOfAUserCountTogether(t *testing.T) {
 		"SendMessage": {Allow, "1 of producer"}, "ReceiveMessage": {Allow, "1 of consumer"},
 		"DeleteMessage": {Deny, "no of file.json"}, "PurgeQueue": {},
 	} {
-		if got := u.Evaluate(&Request{Permission: Permission{action, "jobs"}, By: &wire.Access{}}); got != want {
+		if got := u.Evaluate(&Request{Permission: Permission{Action: action, Name: "jobs"}, By: &wire.Access{}}); got != want {
 			t.Errorf("%s: %+v", action, got)
 		}
 	}
@@ -122,7 +122,8 @@ func TestRefusalsSayWhyInTheWordsOfAWS(t *testing.T) {
 		"User: anonymous is not authorized to perform: " + queue +
 			"because no resource-based policy allows the sqs:SendMessage action": {"", Decision{}},
 	} {
-		if got := home.AccessDenied(c.caller, Permission{"SendMessage", "jobs"}, c.Decision); got.Text != want || got.Code != wire.AccessDenied {
+		got := home.AccessDenied(c.caller, Permission{Action: "SendMessage", Name: "jobs"}, c.Decision)
+		if got.Text != want || got.Code != wire.AccessDenied {
 			t.Errorf("got %s\nwant %s", got.Text, want)
 		}
 	}

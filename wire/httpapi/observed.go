@@ -16,6 +16,8 @@ type Observed struct {
 	Action string
 	// At most one of Queue and Topic is set.
 	Queue, Topic string
+	// Subscriber is the queue of the subscription that the request is about, if it is known.
+	Subscriber string
 	// Changes lists the names of the attributes that the request sets.
 	Changes []string
 	// Err is the request's error, or nil.
@@ -58,6 +60,9 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 	} else {
 		o.Queue = wire.Truncate(resource.Name, maxObserved)
 	}
+	if req, ok := c.req.(wire.SubscriptionRequest); ok {
+		o.Subscriber = req.Subscription().Queue
+	}
 	var set wire.Pairs
 	switch req := c.req.(type) {
 	case *wire.CreateQueueRequest:
@@ -69,6 +74,7 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 	case *wire.SetTopicAttributesRequest:
 		set = wire.Pairs{req.Attribute}
 	case *wire.SubscribeRequest:
+		_, _, o.Subscriber, _ = wire.ParseARN(req.Endpoint)
 		set = req.Attributes
 	case *wire.SetSubscriptionAttributesRequest:
 		set = req.Attributes

@@ -39,6 +39,8 @@ var (
 	diverged      = newDesc("sqsd_diverged_replicas", "Diverged replicas whose files are still in the data directory.")
 	lastBackup    = newDesc("sqsd_last_backup_timestamp_seconds", "When a complete backup through this node was last stored; 0 if never.")
 	tlsExpires    = newDesc("sqsd_certificate_expires_seconds", "Time until this node's earliest certificate expiry; +Inf if it has none.")
+	wouldBeDenied = prometheus.NewDesc("sqsd_would_be_denied_total", "Requests and deliveries that succeeded only because --access is log.",
+		[]string{"kind"}, nil)
 	eventsWaiting = newDesc("sqsd_loop_events_waiting", "Events queued for the event loops.")
 	inboxDropped  = newDesc("sqsd_loop_frames_dropped_total", "Frames dropped because an event loop's inbox was full.")
 	peerQueue     = newDesc("sqsd_peer_queue_bytes", "Bytes queued for sending to peers.")
@@ -74,6 +76,9 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(peerQueue, float64(frames.QueuedBytes))
 	counter(peerDropped, frames.Dropped)
 	counter(peerRequests, frames.DroppedRequests)
+	for kind, n := range map[string]uint64{"request": c.Audit.UnenforcedRequests.Load(), "delivery": c.Audit.UnenforcedDeliveries.Load()} {
+		out <- prometheus.MustNewConstMetric(wouldBeDenied, prometheus.CounterValue, float64(n), kind)
+	}
 	gauge(diskFree, float64(c.Space.Free()))
 	gauge(diskReserve, float64(c.Space.Reserve()))
 	short := 0.0

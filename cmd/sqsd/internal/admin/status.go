@@ -230,7 +230,7 @@ func (n *Node) queues(r *http.Request, catalog Catalog) ([]Queue, error) {
 			Bytes: q.Bytes, MaxBytes: limit, LimitFault: fault,
 			Name: q.Name, Shard: q.Shard, Visible: q.Visible, InFlight: q.InFlight, Delayed: q.Delayed, Received: q.Received,
 			Age: ageOf(&q, now).Seconds(), Retention: (time.Duration(q.Retention) * time.Millisecond).Seconds(),
-			DeadLetterQueue: q.DeadLetterQueue, PolicyFault: n.Authorizer.PolicyWarning(q.Name, q.Policy),
+			DeadLetterQueue: q.DeadLetterQueue, PolicyFault: n.Authorizer.PolicyWarning(wire.Queue(q.Name), q.Policy),
 		})
 	}
 	return list, err

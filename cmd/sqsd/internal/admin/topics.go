@@ -12,6 +12,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/gather"
 	"sqsd/node/queue"
+	"sqsd/wire"
 )
 
 // Topic and Subscription make up the body of /topics.
@@ -77,6 +78,7 @@ func (n *Node) DescribeTopics(topics []queue.TopicStatus, queues []node.QueueSta
 			}
 			return nil, isComplete
 		})
+		list[i].PolicyFault = n.Authorizer.PolicyWarning(wire.Topic(t.Name), t.Policy)
 	}
 	return list
 }

@@ -67,17 +67,7 @@ func (n *Node) explain(r *http.Request) (found auth.Explanation, err error) {
 			return found, wire.Errorf(wire.InvalidParameterValue, "invalid from %q: must be an IP address", from)
 		}
 	}
-	action, resource := r.FormValue("action"), wire.Queue(r.FormValue("queue"))
-	_, known := wire.NewRequest(action)
-	if topic := r.FormValue("topic"); topic != "" || !known && resource.Name == "" { // a listing of topics names none
-		resource = wire.Topic(topic)
-		_, known = wire.LookUpAction(wire.TopicKind, action)
-	}
-	if !known {
-		return found, wire.Errorf(wire.InvalidParameterValue,
-			"unknown action %q: must be an SQS action for a queue, such as SendMessage, or an SNS action for a topic, such as Publish", action)
-	}
-	found, rejected := n.Authorizer.Explain(r.Context(), by, action, resource)
+	found, rejected := n.Authorizer.Explain(r.Context(), by, r.FormValue("action"), r.FormValue("queue"), r.FormValue("topic"))
 	if rejected != nil {
 		return found, rejected
 	}

@@ -3,7 +3,6 @@ package auth
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth/audit"
@@ -61,12 +60,15 @@ func (a *Authorizer) lookup(accessKey string) (iam.User, *wire.Error) {
 
 // Do implements wire.Backend.
 func (a *Authorizer) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	if err := a.nameSubscriber(ctx, req); err != nil {
+		return nil, err
+	}
 	by := req.By()
 	if by.Access == nil || a.cfg.Mode == Off {
 		by.Access = nil
 		return a.cfg.Backend.Do(ctx, req)
 	}
-	if err := a.checkPolicy(req); err != nil {
+	if err := a.checkPolicy(ctx, req); err != nil {
 		return nil, err
 	}
 	switch user, invalid := a.lookup(by.Identity); {
@@ -220,20 +222,14 @@ func LeaderCheck(policies *iam.Cache, known *users.Registry) func(req wire.Reque
 	}
 }
 
-// PolicyWarning explains why a queue policy does not have its apparent effect, or returns "". In mode [Off] a policy may contain elements
-// that only AWS supports.
-func (a *Authorizer) PolicyWarning(queue, policy string) string {
-	if policy == "" {
-		return ""
-	}
+// PolicyWarning explains why the policy of a queue or topic does not have its apparent effect, or returns "". In mode [Off] a policy may
+// contain elements that only AWS supports.
+func (a *Authorizer) PolicyWarning(r wire.Resource, policy string) string {
 	var warning error
-	if a.cfg.Mode == Off {
-		warning = wire.LintQueuePolicy(policy)
-	} else if p := a.cfg.Policies.Policy(policy); p.Warning != nil || p.Covers(queue) {
-		warning = p.Warning
-	} else {
-		warning = fmt.Errorf("no statement has the Resource %s, so the policy never applies",
-			wire.QueueARN(a.cfg.Policies.Region, a.cfg.Policies.ID, queue))
+	if a.cfg.Mode != Off {
+		warning = a.cfg.Policies.Warning(r, policy)
+	} else if policy != "" {
+		warning = wire.LintPolicy(r.Kind, policy)
 	}
 	if warning == nil {
 		return ""
@@ -242,7 +238,7 @@ func (a *Authorizer) PolicyWarning(queue, policy string) string {
 }
 
 // checkPolicy rejects a new policy of a queue or topic that sqsd cannot evaluate.
-func (a *Authorizer) checkPolicy(req wire.Request) *wire.Error {
+func (a *Authorizer) checkPolicy(ctx context.Context, req wire.Request) *wire.Error {
 	var attributes wire.Pairs
 	switch req := req.(type) {
 	case *wire.CreateQueueRequest:
@@ -258,7 +254,11 @@ func (a *Authorizer) checkPolicy(req wire.Request) *wire.Error {
 	if text == "" {
 		return nil
 	}
-	if _, err := a.cfg.Policies.QueuePolicy(text); err != nil && req.Resource().Kind == wire.TopicKind {
+	p, err := a.cfg.Policies.QueuePolicy(text)
+	if err == nil {
+		err = a.cfg.Users.CheckSupported(ctx, p)
+	}
+	if err != nil && req.Resource().Kind == wire.TopicKind {
 		return wire.Invalid(wire.AttrPolicy, "%v.", err)
 	} else if err != nil {
 		return wire.Errorf(wire.InvalidAttributeValue, "Invalid value for the parameter Policy. %v.", err)

@@ -48,7 +48,8 @@ func TestAPolicyThatCoversOnlyOtherQueuesIsAcceptedWithAWarning(t *testing.T) {
 		if _, err := g.Do(t.Context(), req); err != nil {
 			t.Errorf("%s: %v", policy, err)
 		}
-		if got := g.PolicyWarning("jobs", policy); strings.Contains(got, "Resource arn:aws:sqs:us-east-1:000000000000:jobs") != warns {
+		got := g.PolicyWarning(wire.Queue("jobs"), policy)
+		if strings.Contains(got, "Resource arn:aws:sqs:us-east-1:000000000000:jobs") != warns {
 			t.Errorf("%s: the warning is %q", policy, got)
 		}
 	}

@@ -2,6 +2,8 @@ package auth
 
 import (
 	"context"
+	"strings"
+	"time"
 
 	"sqsd/node/iam"
 	"sqsd/wire"
@@ -15,8 +17,33 @@ type Explanation struct {
 	Access Mode
 }
 
-// Explain evaluates every permission that an action needs. It explains the first denied one, or else the action's own.
-func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action string, on wire.Resource) (Explanation, *wire.Error) {
+// Explain decides an action, which may have its service's prefix, on a queue or a topic. With both, Subscribe is about subscribing that
+// queue, and SendMessage about the topic's deliveries to it.
+func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action, queue, topic string) (Explanation, *wire.Error) {
+	action = strings.TrimPrefix(strings.TrimPrefix(action, "sqs:"), "sns:")
+	_, ofQueue := wire.NewRequest(action)
+	_, ofTopic := wire.LookUpAction(wire.TopicKind, action)
+	switch {
+	case ofQueue && topic == "":
+		return a.explain(ctx, by, iam.PermissionsFor(action, wire.Queue(queue)))
+	case ofTopic && queue == "":
+		return a.explain(ctx, by, iam.PermissionsFor(action, wire.Topic(topic)))
+	case queue == "" || topic == "":
+		return Explanation{}, wire.Errorf(wire.InvalidParameterValue,
+			"unknown action %q: must be an SQS action for a queue, such as SendMessage, or an SNS action for a topic, such as Publish", action)
+	case action == "Subscribe":
+		return a.explain(ctx, by, []iam.Permission{{Action: "sns:Subscribe", Name: topic, Endpoint: a.cfg.Policies.ARN(wire.Queue(queue))}})
+	case action == "SendMessage" && by.Identity == "":
+		policy, err := a.PolicyOf(ctx, wire.Queue(queue))
+		found := a.cfg.Policies.DecideDelivery(topic, queue, policy, time.Now())
+		return Explanation{found.Effect == iam.Allow, deliveryReason(found), a.cfg.Mode}, err
+	}
+	return Explanation{}, wire.Errorf(wire.InvalidParameterValue,
+		"cannot test %q on both a queue and a topic: use Subscribe, or SendMessage without a key for the topic's deliveries", action)
+}
+
+// explain evaluates some permissions on one resource. It explains the first denied one, or else the first.
+func (a *Authorizer) explain(ctx context.Context, by *wire.Caller, needs []iam.Permission) (Explanation, *wire.Error) {
 	e := Explanation{Access: a.cfg.Mode}
 	user := a.user(by.Identity)
 	switch {
@@ -26,11 +53,11 @@ func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action string
 	case user.ARN == "" && by.Identity != "":
 		return e, wire.Errorf(wire.UnrecognizedClient, "The access key %s is unknown, revoked or expired, or its user is disabled.", by.Identity)
 	}
-	policy, err := a.PolicyOf(ctx, on)
+	policy, err := a.PolicyOf(ctx, needs[0].Resource())
 	if err != nil {
 		return e, err
 	}
-	for i, need := range iam.PermissionsFor(action, on) {
+	for i, need := range needs {
 		d := a.Decide(by, need, policy)
 		if i == 0 || !d.Allowed() {
 			e.Allowed, e.Reason = d.Allowed(), reason(need, d)
@@ -38,6 +65,9 @@ func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action string
 		if !d.Allowed() {
 			break
 		}
+	}
+	if e.Allowed && needs[0].Endpoint == iam.AnyEndpoint {
+		e.Reason += "; name a queue to evaluate any conditions on sns:Endpoint"
 	}
 	return e, nil
 }

@@ -133,15 +133,26 @@ func (s *session) report(cmd *cobra.Command, all any, found []doctor.Finding, co
 	err := s.print(cmd, all, func(w io.Writer) {
 		write(w)
 		for _, f := range found {
-			fmt.Fprintf(w, "\n%s: %s", f.Problem, text.Escape(strings.Join(f.Shown(), "; ")))
-			if more := f.More(); more > 0 {
-				fmt.Fprintf(w, "; and %d more", more)
-			}
-			fmt.Fprintf(w, "\n  %s\n", f.Advice)
+			printFinding(w, f)
 		}
 	})
 	if err != nil || len(found) == 0 {
 		return err
 	}
 	return code
+}
+
+// printFinding lists a finding's locations in one line, or in a line each if they have several clauses.
+func printFinding(w io.Writer, f doctor.Finding) {
+	first, separator := " ", "; "
+	var places []string
+	for _, place := range f.Shown() {
+		if places = append(places, text.Escape(place)); len(f.Where) > 1 && strings.Contains(place, "; ") {
+			first, separator = "\n    ", "\n    "
+		}
+	}
+	if more := f.More(); more > 0 {
+		places = append(places, fmt.Sprintf("and %d more", more))
+	}
+	fmt.Fprintf(w, "\n%s:%s%s\n  %s\n", f.Problem, first, strings.Join(places, separator), f.Advice)
 }

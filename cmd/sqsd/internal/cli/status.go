@@ -41,7 +41,8 @@ func (s *session) status() *cobra.Command {
 				}
 				found = nil
 			}
-			if len(f.Leaderless) > 0 && s.listAllQueues(cmd, f) == nil { // to name the unavailable queues
+			if len(f.Leaderless) > 0 && s.listAllQueues(cmd, f) == nil { // to name the unavailable queues and topics
+				_ = s.listAllTopics(cmd, f) // their shards are reported in any case
 				found = doctor.Urgent(doctor.Examine(f))
 			}
 			all := struct {

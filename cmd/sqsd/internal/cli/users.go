@@ -227,10 +227,11 @@ func (s *session) testAccess() *cobra.Command {
 	var key, action, queue, topic, from string
 	var tls bool
 	cmd := &cobra.Command{
-		Use:   "test --action ACTION (--queue NAME | --topic NAME) [--key KEY]",
+		Use:   "test --action ACTION [--queue NAME] [--topic NAME] [--key KEY]",
 		Short: "Show which policy statement allows or denies an action",
 		Long: `Evaluates the user's policies and the queue's or topic's access policy for a request, without executing it.
-Without --key, the request is treated as unsigned.`,
+Without --key, the request is treated as unsigned. With both --topic and --queue, the action Subscribe tests
+subscribing that queue, and SendMessage tests the topic's deliveries to it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			query := url.Values{
@@ -260,6 +261,5 @@ Without --key, the request is treated as unsigned.`,
 	flags.StringVar(&from, "from", "", "source IP `address` of the request")
 	flags.BoolVar(&tls, "tls", false, "treat the request as sent over TLS")
 	cmd.MarkFlagRequired("action")
-	cmd.MarkFlagsMutuallyExclusive("queue", "topic")
 	return cmd
 }

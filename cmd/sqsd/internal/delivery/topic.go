@@ -17,6 +17,8 @@ type Topic struct {
 	MaximumSize   int            `json:"maximumMessageSize,omitzero"` // 0 if it is unknown
 	Subscriptions []Subscription `json:"subscriptions"`               // sorted by queue
 	queue.FanOut
+	// PolicyFault explains why the topic's access policy does not work as written. Only a server sets it.
+	PolicyFault string `json:"policyFault,omitempty"`
 }
 
 // Subscription is a subscription of a [Topic].

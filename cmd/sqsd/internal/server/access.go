@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/node"
 )
 
 // accessText is logged at startup, so that operators do not assume that policies are enforced when they are not.
@@ -16,6 +17,16 @@ var accessText = map[auth.Mode]string{
 
 // Signed reports whether requests must be signed.
 func (c *Config) Signed() bool { return c.Credentials != "" || c.Access != auth.Off }
+
+// clusterFormat returns the newest format that all nodes support. The shards of a new cluster know it seconds before the node registry.
+func (v *Server) clusterFormat() node.Format {
+	format := v.daemon.Host.ClusterFormat()
+	shards, _ := v.daemon.Host.Status() // none if the node is stopping
+	for _, s := range shards {
+		format = max(format, s.Format)
+	}
+	return format
+}
 
 // compareAccess warns if this node accepts unsigned requests and a peer does not. It polls until a peer has responded.
 func (v *Server) compareAccess(ctx context.Context) {

@@ -63,7 +63,7 @@ func readQueues(cfg *Config, logger *slog.Logger) (*queuefile.File, error) {
 // release accepted must still start the node.
 func warnOfPolicy(logger *slog.Logger, account iam.Account, r wire.Resource, attributes wire.Pairs) {
 	if text, _ := attributes.Get(wire.AttrPolicy); text != "" {
-		if warning := account.StoredPolicy(text).Warning; warning != nil {
+		if warning := iam.NewCache(account).Warning(r, text); warning != nil {
 			logger.Warn("a policy in the queue file does not work as written", r.Kind.String(), r.Name, "reason", warning)
 		}
 	}

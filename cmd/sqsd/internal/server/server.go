@@ -206,7 +206,7 @@ func (v *Server) openReplicas(ctx context.Context) error {
 	if err := d.Open(v.replicaConfig(), loops, network{v.peers}, v.users.Database()); err != nil {
 		return err
 	}
-	v.loops = loops
+	v.loops, v.users.ClusterFormat = loops, v.clusterFormat
 	loops.Start()
 	v.authorizer = auth.New(auth.Config{
 		Mode: v.cfg.Access, Policies: v.policies, Users: v.users, Unsigned: !v.cfg.Signed(),
@@ -252,8 +252,9 @@ func (v *Server) replicaConfig() node.Config {
 	c := node.DefaultConfig()
 	c.Format, c.Flow = v.cfg.MaxFormat, v.flow
 	c.Authorize = auth.LeaderCheck(v.policies, v.users)
-	if v.cfg.Access == auth.Enforce && v.cfg.Signed() {
+	if v.cfg.Access != auth.Off {
 		c.AuthorizeDelivery = v.policies.DeliveryAuthorizer(time.Now)
+		c.OnDeniedDelivery, c.AcceptDenied = auth.DeliveryAuditor(v.cfg.Access, v.policies, v.audit), v.cfg.Access == auth.Log
 	}
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()

@@ -13,7 +13,7 @@
 {{- if not (kindIs "invalid" $value) }}
 {{- $text := include "sqsd.text" $value }}
 {{- if kindIs "map" $ }}
-{{- if or (kindIs "map" $value) (regexMatch `[,\s][\w.:-]+=` $text) }}
+{{- if or (kindIs "map" $value) (regexMatch `[,\s][\w.:/~-]+=` $text) }}
 {{- fail (printf "The value of %s is %q, which sqsd would misread: it must not contain further NAME=VALUE pairs." $key $text) }}
 {{- end }}
 {{- $text = printf "%s=%s" $key $text }}

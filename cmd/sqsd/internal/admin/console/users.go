@@ -23,9 +23,9 @@ type usersPage struct {
 	Made *users.Key // a key that was just made: its secret is shown this once
 	For  string     // whose it is
 
-	Actions            []string
-	Key, Action, Queue string            // of a question
-	Decision           *auth.Explanation // to it
+	Actions, TopicActions     []string
+	Key, Action, Queue, Topic string            // of a question
+	Decision                  *auth.Explanation // to it
 }
 
 // userRow is one user.
@@ -42,7 +42,8 @@ type policyRow struct {
 
 func showUsers(v *visit) page {
 	u := &usersPage{
-		Unsigned: v.cfg.Unsigned, Actions: wire.Actions(), Key: v.FormValue("key"), Action: v.FormValue("action"), Queue: v.FormValue("queue"),
+		Unsigned: v.cfg.Unsigned, Actions: wire.Actions(), TopicActions: wire.TopicPermissionNames(),
+		Key: v.FormValue("key"), Action: v.FormValue("action"), Queue: v.FormValue("queue"), Topic: v.FormValue("topic"),
 	}
 	p := page{template: "users", title: "Users", data: u}
 	if v.Method == http.MethodPost {
@@ -63,7 +64,7 @@ func showUsers(v *visit) page {
 	}
 	if u.Action != "" && v.Method != http.MethodPost {
 		by := &wire.Caller{Identity: u.Key, Access: httpapi.NewAccess(v.Request)}
-		answer, err := v.cfg.Authorizer.Explain(v.Context(), by, u.Action, wire.Queue(u.Queue))
+		answer, err := v.cfg.Authorizer.Explain(v.Context(), by, u.Action, u.Queue, u.Topic)
 		if u.Decision = &answer; err != nil {
 			u.Decision = nil
 			p = p.withError(err)

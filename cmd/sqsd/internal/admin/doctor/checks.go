@@ -10,6 +10,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node/health"
 	"sqsd/node/plural"
 	"sqsd/node/queue"
@@ -219,8 +220,9 @@ var checks = []check{
 		})},
 	{"a user policy does not work as written", "correct the reported element with sqsd user policy, or in the policy file", false,
 		nodes(func(r *admin.Report) string { return r.PolicyFaults })},
-	{"a queue's access policy does not work as written", "correct the reported element and set the policy again", false,
+	{"a queue's access policy does not work as written", policyAdvice, false,
 		queues(func(_ *Facts, q *admin.Queue) string { return q.PolicyFault })},
+	{"a topic's access policy does not work as written", policyAdvice, false, topics(func(t *admin.Topic) string { return t.PolicyFault })},
 	{"a queue rejects sends because it has reached its size limit",
 		"add consumers, or raise the limit with the queue's tag " + wire.SizeLimitTag, true,
 		queues(func(_ *Facts, q *admin.Queue) string {
@@ -228,7 +230,10 @@ var checks = []check{
 		})},
 	{"messages from topics are not reaching their queues",
 		"restore the shards that are unavailable or low on disk space: the messages then arrive", true, stalledDeliveries},
-	{"a queue refuses every message of a topic", "create the queue, allow the topic in its policy, or unsubscribe it", false, refusingQueues},
+	{"a queue refuses every message of a topic", refusalAdvice, false, refusals(delivery.Always)},
+	{"a queue will refuse every message of a topic once policies are enforced", refusalAdvice, false, refusals(delivery.IfEnforced)},
+	{"a queue refuses the largest messages of a topic", refusalAdvice, false, refusals(delivery.IfLarge)},
+	{"a subscribed queue has a size limit, and its subscription has no dead-letter queue", refusalAdvice, false, refusals(delivery.IfFull)},
 	{"a queue's size limit is invalid, and therefore ignored", "correct the queue's tag " + wire.SizeLimitTag, false,
 		queues(func(_ *Facts, q *admin.Queue) string { return q.LimitFault })},
 	{"a dead-letter queue does not exist",
@@ -238,10 +243,7 @@ var checks = []check{
 			return when(missing, "its redrive policy targets %s", q.DeadLetterQueue)
 		})},
 	{"a dead-letter queue has messages",
-		"inspect them with sqsd queue peek, then run sqsd queue redrive or sqsd queue purge", false,
-		queues(func(f *Facts, q *admin.Queue) string {
-			return when(f.targets[q.Name] && q.Visible > 0, "%s", plural.Count(q.Visible, "message"))
-		})},
+		"inspect them with sqsd queue peek, then run sqsd queue redrive or sqsd queue purge", false, deadLetters},
 	{"a queue has a backlog and no active consumers", "start consumers", false,
 		queues(func(f *Facts, q *admin.Queue) string {
 			return when(f.Idle[q.Name] && !f.targets[q.Name], "%s, the oldest is %v old", plural.Count(q.Visible, "message"), age(q))
@@ -252,6 +254,12 @@ var checks = []check{
 		})},
 	{"the server reports other problems", "run the sqsd doctor of the server's version for advice", false, otherProblems},
 }
+
+// policyAdvice is the advice for a faulty policy of a queue or topic.
+const policyAdvice = "correct the reported element and set the policy again"
+
+// refusalAdvice is the advice for subscriptions that refuse copies. Each is listed with its own remedy.
+const refusalAdvice = "correct each subscription: publishers get no error, and a refused copy is lost unless a dead-letter queue accepts it"
 
 // returnAdvice is the advice for the queues and topics of shards without a leader.
 const returnAdvice = "they return with their shards; sqsd shards --list shows the nodes of each"

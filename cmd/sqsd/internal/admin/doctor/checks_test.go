@@ -10,6 +10,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node"
 	"sqsd/node/health"
 	"sqsd/node/peers"
@@ -178,6 +179,18 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 	} {
 		spoil[problem] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Health = &health.Verdict{Problems: []health.Problem{{Kind: kind, Nodes: []node.NodeID{1}}}}
+		}
+	}
+	spoil["a topic's access policy does not work as written"] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+		f.TopicList[0].PolicyFault = "x"
+	}
+	for problem, condition := range map[string]delivery.When{
+		"a queue will refuse every message of a topic once policies are enforced":            delivery.IfEnforced,
+		"a queue refuses the largest messages of a topic":                                    delivery.IfLarge,
+		"a subscribed queue has a size limit, and its subscription has no dead-letter queue": delivery.IfFull,
+	} {
+		spoil[problem] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.TopicList[0].Subscriptions[0].Problems = []delivery.Problem{{When: condition}}
 		}
 	}
 	causes := map[string]string{ // of problems that never occur alone

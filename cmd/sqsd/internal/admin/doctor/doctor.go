@@ -42,6 +42,11 @@ func Examine(f *Facts) []Finding {
 	for _, q := range f.QueueList {
 		f.exists[q.Name], f.targets[q.DeadLetterQueue] = true, true
 	}
+	for _, t := range f.TopicList {
+		for _, s := range t.Subscriptions {
+			f.targets[s.DeadLetterQueue] = true
+		}
+	}
 	f.complete = len(f.QueueList) == f.Queues && len(f.Unknown) == 0 && len(f.AwaitingImport()) == 0
 	found := []Finding{}
 	for _, c := range checks {

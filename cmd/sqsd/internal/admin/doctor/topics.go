@@ -3,10 +3,14 @@ package doctor
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node"
 	"sqsd/node/health"
+	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -36,24 +40,96 @@ func (f *Facts) shardOfTopic(name string) node.ShardID {
 	return node.ShardOf(wire.Topic(name).Key(), max(1, f.InitialShards))
 }
 
-var droppedCopies = present(health.DroppedCopies, func(f *Facts, p health.Problem) string {
-	for _, t := range f.TopicList {
-		p.Detail += when(t.Dropped > 0 && slices.Contains(p.Shards, f.shardOfTopic(t.Name)), ", topic %s (%d in total)", t.Name, t.Dropped)
-	}
-	return describe(f, p)
-})
+// droppedCopies names the subscriptions with recent drops. It names only the shard and its topics if no subscription accounts for a drop,
+// as before format 5 or after an Unsubscribe.
+func droppedCopies(f *Facts) []string {
+	explained := map[node.ShardID]bool{}
+	found := subscriptions(f, func(t *admin.Topic, s *admin.Subscription) []string {
+		if len(s.Refusals) == 0 || time.Since(time.UnixMilli(int64(s.DroppedAt))) >= health.RecentDrop {
+			return nil
+		}
+		explained[f.shardOfTopic(t.Name)] = true
+		return []string{fmt.Sprintf("%s for %s in total, most recently because %v",
+			plural.Count(s.Dropped, "copy"), s.Queue, s.Refusals[len(s.Refusals)-1])}
+	})
+	return append(found, present(health.DroppedCopies, func(f *Facts, p health.Problem) string {
+		rest := slices.DeleteFunc(slices.Clone(p.Shards), func(id node.ShardID) bool { return explained[id] })
+		if len(rest) == 0 && len(explained) > 0 {
+			return ""
+		}
+		p.Shards = rest
+		suspects := topics(func(t *admin.Topic) string {
+			return when(t.Dropped > 0 && slices.Contains(rest, f.shardOfTopic(t.Name)), "%d in total", t.Dropped)
+		})(f)
+		return describe(f, p) + firstOf(suspects)
+	})(f)...)
+}
 
-func refusingQueues(f *Facts) (found []string) {
-	if len(f.AwaitingImport()) > 0 { // the import may restore the queues
-		return nil
+// refusals returns the check for the subscriptions whose queue or dead-letter queue refuses copies under a condition.
+func refusals(condition delivery.When) func(*Facts) []string {
+	return func(f *Facts) []string {
+		if len(f.AwaitingImport()) > 0 { // the import may restore the queues
+			return nil
+		}
+		return subscriptions(f, func(_ *admin.Topic, s *admin.Subscription) (found []string) {
+			if len(s.Problems) == 0 && condition == delivery.Always { // release 0.3.0 reports only faults
+				return []string{
+					when(s.Fault != "", "queue %s %s", s.Queue, s.Fault),
+					when(s.DeadLetterFault != "", "dead-letter queue %s %s", s.DeadLetterQueue, s.DeadLetterFault),
+				}
+			}
+			for _, p := range s.Problems {
+				found = append(found, when(p.When == condition, "%v", p))
+			}
+			return found
+		})
 	}
+}
+
+// deadLetters finds the dead-letter queues of queues and subscriptions that have messages.
+func deadLetters(f *Facts) []string {
+	causes := map[string][]string{} // by dead-letter queue
 	for _, t := range f.TopicList {
 		for _, s := range t.Subscriptions {
-			if s.Fault != "" {
-				found = append(found, fmt.Sprintf("topic %s: queue %s %s", t.Name, s.Queue, s.Fault))
+			if s.DeadLettered > 0 && len(s.Refusals) > 0 {
+				causes[s.DeadLetterQueue] = append(causes[s.DeadLetterQueue], fmt.Sprintf("topic %s: %s", t.Name, s.Refusals[0].Text))
 			}
-			if s.DeadLetterFault != "" {
-				found = append(found, fmt.Sprintf("topic %s: dead-letter queue %s %s", t.Name, s.DeadLetterQueue, s.DeadLetterFault))
+		}
+	}
+	return queues(func(f *Facts, q *admin.Queue) string {
+		return when(f.targets[q.Name] && q.Visible > 0, "%s%s", plural.Count(q.Visible, "message"), firstOf(causes[q.Name]))
+	})(f)
+}
+
+// firstOf abbreviates a list to a parenthesis.
+func firstOf(all []string) string {
+	const shown = 3
+	if len(all) > shown {
+		all = append(all[:shown:shown], fmt.Sprintf("and %d more", len(all)-shown))
+	}
+	return when(len(all) > 0, " (%s)", strings.Join(all, ", "))
+}
+
+// topics is like queues, for topics.
+func topics(wrong func(*admin.Topic) string) func(*Facts) []string {
+	return func(f *Facts) (found []string) {
+		for i := range f.TopicList {
+			if text := wrong(&f.TopicList[i]); text != "" {
+				found = append(found, "topic "+f.TopicList[i].Name+": "+text)
+			}
+		}
+		return found
+	}
+}
+
+// subscriptions collects the texts that a function returns for each subscription, except empty ones.
+func subscriptions(f *Facts, wrong func(*admin.Topic, *admin.Subscription) []string) (found []string) {
+	for _, t := range f.TopicList {
+		for i := range t.Subscriptions {
+			for _, text := range wrong(&t, &t.Subscriptions[i]) {
+				if text != "" {
+					found = append(found, "topic "+t.Name+": "+text)
+				}
 			}
 		}
 	}

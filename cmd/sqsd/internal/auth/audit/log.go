@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sqsd/wire"
@@ -14,8 +15,12 @@ import (
 
 // Log is the audit log. It is safe for concurrent use.
 type Log struct {
+	// UnenforcedRequests and UnenforcedDeliveries count the denials that had no effect because policies are not enforced.
+	UnenforcedRequests, UnenforcedDeliveries atomic.Uint64
+
 	logger   *slog.Logger
-	mu       sync.Mutex
+	mu       sync.Mutex        // never held while logging, because event loops take it
+	denied   map[route]*int    // denied deliveries since the route's last line
 	rejected map[rejection]int // rejected requests that are not logged yet
 }
 
@@ -26,7 +31,9 @@ type rejection struct {
 }
 
 // New returns an audit log that writes to logger.
-func New(logger *slog.Logger) *Log { return &Log{logger: logger, rejected: map[rejection]int{}} }
+func New(logger *slog.Logger) *Log {
+	return &Log{logger: logger, denied: map[route]*int{}, rejected: map[rejection]int{}}
+}
 
 // Request records an API request.
 func (l *Log) Request(r *http.Request, a *httpapi.Observed) {
@@ -44,15 +51,22 @@ func (l *Log) Request(r *http.Request, a *httpapi.Observed) {
 }
 
 func resource(a *httpapi.Observed) slog.Attr {
-	if a.Topic != "" {
+	switch {
+	case a.Subscriber != "":
+		return slog.Group("", "topic", a.Topic, "queue", a.Subscriber)
+	case a.Topic != "":
 		return slog.String("topic", a.Topic)
 	}
 	return slog.String("queue", a.Queue)
 }
 
+// wouldBeDenied is the outcome of a denial that is not enforced.
+const wouldBeDenied = "WouldBeDenied"
+
 // Unenforced records a request that policies deny but that was executed because they are not enforced.
 func (l *Log) Unenforced(remote netip.Addr, a *httpapi.Observed) {
-	l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, []any{"outcome", "WouldBeDenied", "caller", a.Caller, "remote", remote,
+	l.UnenforcedRequests.Add(1)
+	l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, []any{"outcome", wouldBeDenied, "caller", a.Caller, "remote", remote,
 		"action", a.Action, resource(a), "reason", a.Err.Text})
 }
 
@@ -78,8 +92,9 @@ func (l *Log) reject(why rejection, line []any) {
 	}
 	time.AfterFunc(rejectionInterval, func() {
 		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.logger.Info("audit", append(line, "callers", l.rejected[why])...)
+		count := l.rejected[why]
 		delete(l.rejected, why)
+		l.mu.Unlock()
+		l.logger.Info("audit", append(line, "callers", count)...)
 	})
 }

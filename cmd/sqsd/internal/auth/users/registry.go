@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsd/node/codec"
 	"sqsd/node/iam"
 	"sqsd/node/queue"
 	"sqsd/node/task/goroutine"
@@ -17,6 +18,9 @@ import (
 
 // Registry is a node's view of all users. It is safe for concurrent use.
 type Registry struct {
+	// ClusterFormat returns the newest format that all nodes support. It is nil if there is no cluster.
+	ClusterFormat func() codec.Format
+
 	account iam.Account
 	logger  *slog.Logger
 	db      *userdb.Database

@@ -1,0 +1,47 @@
+package users
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/node/codec"
+	"sqsd/node/iam"
+)
+
+// formatWait covers the time that a node needs after its start to learn the cluster's format.
+const formatWait = 3 * time.Second
+
+// CheckSupported rejects a new policy that some node may be unable to parse. That node would deny every request and drop every delivery.
+func (r *Registry) CheckSupported(ctx context.Context, p *iam.Policy) error {
+	if p.Extension() == "" || r.ClusterFormat == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, formatWait)
+	defer cancel()
+	for r.ClusterFormat() < codec.FormatPolicyExtensions {
+		select {
+		case <-time.After(formatWait / 100):
+		case <-ctx.Done():
+			return fmt.Errorf("the condition %s needs data format %d: upgrade all nodes, and remove any --max-format",
+				p.Extension(), codec.FormatPolicyExtensions)
+		}
+	}
+	return nil
+}
+
+func (r *Registry) checkChangeSupported(ctx context.Context, c *Change) error {
+	all := slices.Clone(c.Policies)
+	for _, u := range c.Users {
+		all = append(all, u.Policies...)
+	}
+	for _, policy := range all {
+		if p, err := r.account.UserPolicy(policy.Text); err == nil { // a built-in policy has no text
+			if err := r.CheckSupported(ctx, p); err != nil {
+				return fmt.Errorf("policy %s: %w", policy.Name, err)
+			}
+		}
+	}
+	return nil
+}
