@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
 func TestDeniedDeliveriesAreReportedInBothModes(t *testing.T) {
@@ -14,7 +15,9 @@ func TestDeniedDeliveriesAreReportedInBothModes(t *testing.T) {
 		subscribe(t, p.topics("admin"), topic, "q", rawDelivery)
 		subscribe(t, p.topics("admin"), topic, "missing", nil)
 		publish(t, p.topics("admin"), topic, "m")
-		if got := bodies(receive(t, p.member("admin"), queue, 10)); got != want.bodies {
+		out, err := p.member("admin").ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue})
+		must(t, err)
+		if got := bodies(out.Messages); got != want.bodies {
 			t.Errorf("--access %s: received %q", mode, got)
 		}
 		said, _ := p.tryUsers(t, "doctor")
