@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"sqsd/model/spec"
+	"sqsd/node/codec"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
@@ -18,15 +19,18 @@ const uniformSize = 200
 
 func (p *Plan) drawRefusals(r engine.Random) {
 	t, c := &p.work.topics, &p.cluster
-	if len(t.names) == 0 || c.maxQueue == 0 && r.Chance(40) {
+	if len(t.names) == 0 || c.maxQueue == 0 && r.Chance(20) {
 		return
 	}
 	t.refuses, c.enforces = true, r.Chance(60)
-	t.weights[actRestrict], t.weights[actRedrive] = oneOf(r, 5, 20, 50), oneOf(r, 0, 10, 10)
+	t.weights[actRestrict], t.weights[actRedrive] = oneOf(r, 5, 30, 80), oneOf(r, 0, 20, 20)
+	if len(c.old) > 0 && r.Chance(70) { // an older format has no copies until the upgrade
+		c.oldFormat = max(c.oldFormat, codec.FormatTopics)
+	}
 	if p.hasLoad() {
 		return
 	}
-	if c.maxQueue == 0 && !p.faultFree && r.Chance(30) {
+	if c.maxQueue == 0 && !p.faultFree && r.Chance(45) {
 		c.maxQueue = oneOf(r, 600, 3000)
 	}
 	p.work.sameSize = c.maxQueue > 0 && r.Chance(80)
@@ -88,10 +92,10 @@ func (c *client) withPolicy(queue string, attributes wire.Pairs) wire.Pairs {
 
 // withSubject gives some published messages a subject, and some a size at which it must not matter to the least MaximumMessageSize.
 func (c *client) withSubject(m wire.NewMessage) wire.NewMessage {
-	if plan := &c.world.plan; plan.work.topics.refuses && !plan.work.sameSize && !plan.hasLoad() && c.random.Chance(10) {
+	if plan := &c.world.plan; plan.work.topics.refuses && !plan.work.sameSize && !plan.hasLoad() && c.random.Chance(15) {
 		m = paddedTo(wire.MinMaximumMessageSize+c.random.Between(-1, 1), m)
 	}
-	if c.random.Chance(30) {
+	if c.random.Chance(50) {
 		subject := wire.MessageAttribute{Name: spec.SubjectAttribute, DataType: "String", StringValue: "news"}
 		m.MessageAttributes = slices.Insert(m.MessageAttributes, 0, subject)
 	}

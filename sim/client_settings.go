@@ -184,7 +184,7 @@ func (c *client) taskFrom(source string) *wire.StartMessageMoveTaskRequest {
 	}
 	if c.random.Chance(50) && to != source && wire.IsFIFO(to) == wire.IsFIFO(source) {
 		r.DestinationARN, r.Destination = arnOf(to), to
-	} else if c.world.plan.cluster.enforces && c.random.Chance(25) { // as the authorizer does for a restricted caller
+	} else if c.world.plan.work.topics.refuses && c.random.Chance(25) { // as the authorizer does for a restricted caller
 		r.Permitted = []string{to}
 	}
 	if c.random.Chance(50) {

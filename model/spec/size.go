@@ -32,18 +32,26 @@ type sizeView struct {
 
 // sizing is what decides whether a queue is at its size limit.
 type sizing struct {
-	smallest, largest uint64 // of the messages so far
-	mayUndercount     bool   // an older format may have counted some messages as empty
+	smallest, largest uint64    // of the messages so far
+	mayUndercount     bool      // an older format may have counted some messages as empty
+	grown             byteRange // the size after the latest addition
+	grownTo           uint64    // the number of messages then; 0 in an older format
 	late              backlog
 	views             []sizeView // before the latest entries; the leader saw one of them when it proposed the current entry
 }
 
 func (q *queueState) bytes() byteRange {
 	n := uint64(len(q.messages))
+	b := byteRange{n * q.smallest, n * q.largest}
 	if q.mayUndercount {
-		return byteRange{0, n * q.largest}
+		return byteRange{0, b.most}
 	}
-	return byteRange{n * q.smallest, n * q.largest}
+	if q.grownTo >= n {
+		removed := q.grownTo - n
+		b.least = max(b.least, q.grown.least-min(q.grown.least, removed*q.largest))
+		b.most = min(b.most, q.grown.most-removed*q.smallest)
+	}
+	return b
 }
 
 // grow precedes the addition of a message to its queue.
@@ -53,6 +61,9 @@ func (s *Spec) grow(m *message) {
 	q.late.bytes = byteRange{min(q.late.bytes.least, now.least), min(q.late.bytes.most, now.most)}
 	q.smallest, q.largest = min(cmp.Or(q.smallest, size), size), max(q.largest, size)
 	q.mayUndercount = q.mayUndercount && len(q.messages) > 0 || s.format < formatAllSizesKnown && q.happened.Sent == 0
+	if q.grown, q.grownTo = (byteRange{now.least + size, now.most + size}), 0; s.format >= formatAllSizesKnown {
+		q.grownTo = uint64(len(q.messages)) + 1
+	}
 }
 
 // viewSizes precedes each log entry.
