@@ -130,6 +130,9 @@ func (c *client) afterPeek(op *operation) wire.Request {
 	if !ok || !slices.Contains(c.world.clients.deadLetterQueues, name) {
 		return nil
 	}
+	if c.world.plan.work.topics.refuses && c.random.Chance(70) {
+		return c.returnDeadLetters(name, seen)
+	}
 	r := c.taskFrom(name)
 	for i := range seen.Messages {
 		if c.random.Chance(50) {

@@ -121,3 +121,30 @@ func (c *clients) rememberDeadLetterQueue(attributes wire.Pairs) {
 		c.deadLetterQueues = appendBounded(c.deadLetterQueues, name, 5)
 	}
 }
+
+// returnDeadLetters selects the peeked messages that can return to their source, or returns nil. A task for the whole queue would mostly
+// fail early, at a message that was sent there directly.
+func (c *client) returnDeadLetters(queue string, seen *wire.PeekResponse) wire.Request {
+	r := &wire.StartMessageMoveTaskRequest{SourceARN: arnOf(queue), Source: queue}
+	for _, m := range seen.Messages {
+		if source, _ := m.Message.Attributes.Get("DeadLetterQueueSourceArn"); slices.Contains(c.world.plan.work.queues, spec.QueueOf(source)) {
+			r.Positions = append(r.Positions, m.Position)
+		}
+	}
+	if r.Positions == nil {
+		return nil
+	}
+	if c.random.Chance(30) { // as the authorizer does for a restricted caller
+		r.Permitted = []string{c.queueName()}
+	}
+	return r
+}
+
+// deadLetterQueueFor draws the dead-letter queue of a new subscription. For a FIFO topic it prefers a FIFO queue, whatever the subscriber.
+func (c *client) deadLetterQueueFor(topic, subscriber string) string {
+	name := c.subscriber(topic)
+	for tries := 0; tries < 4 && (name == subscriber || wire.IsFIFO(name) != wire.IsFIFO(topic)); tries++ {
+		name = c.subscriber(topic)
+	}
+	return name
+}

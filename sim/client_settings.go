@@ -184,8 +184,6 @@ func (c *client) taskFrom(source string) *wire.StartMessageMoveTaskRequest {
 	}
 	if c.random.Chance(50) && to != source && wire.IsFIFO(to) == wire.IsFIFO(source) {
 		r.DestinationARN, r.Destination = arnOf(to), to
-	} else if c.world.plan.work.topics.refuses && c.random.Chance(25) { // as the authorizer does for a restricted caller
-		r.Permitted = []string{to}
 	}
 	if c.random.Chance(50) {
 		r.MaxNumberOfMessagesPerSecond = wire.Int(oneOf[int32](c.random, 1, 3, 20, wire.MaxMoveRate))

@@ -173,13 +173,14 @@ func (c *client) subscriber(topic string) string {
 }
 
 func (c *client) subscribe(ref wire.TopicRef) wire.Request {
-	r := &wire.SubscribeRequest{TopicRef: ref, Protocol: "sqs", Endpoint: arnOf(c.subscriber(ref.Name))}
+	queue := c.subscriber(ref.Name)
+	r := &wire.SubscribeRequest{TopicRef: ref, Protocol: "sqs", Endpoint: arnOf(queue)}
 	for range oneOf(c.random, 0, 0, 1, 2) {
 		a := c.subscriptionAttribute(ref.Name)
 		r.Attributes = r.Attributes.With(a.Name, a.Value)
 	}
 	if c.world.plan.work.topics.refuses && c.random.Chance(60) {
-		r.Attributes = r.Attributes.With(wire.AttrRedrivePolicy, c.subscriptionRedrive(ref.Name))
+		r.Attributes = r.Attributes.With(wire.AttrRedrivePolicy, subscriptionRedrive(c.deadLetterQueueFor(ref.Name, queue)))
 	}
 	return r
 }
@@ -198,11 +199,11 @@ func (c *client) subscriptionAttribute(topic string) wire.Pair {
 	case n < 80:
 		return wire.Pair{Name: wire.AttrRawDelivery, Value: oneOf(c.random, "true", "true", "false")}
 	}
-	return wire.Pair{Name: wire.AttrRedrivePolicy, Value: c.subscriptionRedrive(topic)}
+	return wire.Pair{Name: wire.AttrRedrivePolicy, Value: subscriptionRedrive(c.subscriber(topic))}
 }
 
-func (c *client) subscriptionRedrive(topic string) string {
-	return `{"deadLetterTargetArn":"` + arnOf(c.subscriber(topic)) + `"}`
+func subscriptionRedrive(deadLetterQueue string) string {
+	return `{"deadLetterTargetArn":"` + arnOf(deadLetterQueue) + `"}`
 }
 
 // withSubscription draws a request for a subscription that some client has made.

@@ -71,6 +71,9 @@ func (s *Spec) checkRefusal(c *topicCopy, number uint64, want model.Cause, a rep
 	if got == s.reported(want) {
 		return nil
 	}
+	if got != "" {
+		want = s.reported(want)
+	}
 	verdict := func(why model.Cause) string {
 		if why == "" {
 			return "accepted"
