@@ -46,7 +46,7 @@ func (q *queueState) bytes() byteRange {
 	if q.mayUndercount {
 		return byteRange{0, b.most}
 	}
-	if q.grownTo >= n {
+	if 0 < n && n <= q.grownTo {
 		removed := q.grownTo - n
 		b.least = max(b.least, q.grown.least-min(q.grown.least, removed*q.largest))
 		b.most = min(b.most, q.grown.most-removed*q.smallest)
