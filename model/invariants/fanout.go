@@ -84,7 +84,8 @@ func (s *index) extraCopy(p *published) *model.Violation {
 		}
 		switch n, most := len(p.copiesIn(m.queue)), s.ways(p, m.queue)*p.times(); {
 		case most == 0:
-			return violated(model.FanOut, m.queue, m.id, "delivered from topic %s, but no subscription or no policy of the queue accepted it", p.topic)
+			return violated(model.FanOut, m.queue, m.id, "delivered from topic %s, but no subscription accepted it, or the queue denies it",
+				p.topic)
 		case n > most:
 			return violated(model.FanOut, m.queue, m.id, "the queue got %d copies of %.40q from topic %s, want at most %d", n,
 				p.content.MessageBody, p.topic, most)

@@ -27,7 +27,9 @@ func (u *catchUp) code(c *codec.Coder) {
 
 func (v *Transfer) isOverdue(now wire.Time) bool { return v.record.sent <= now-lateAfter }
 
-func (u *catchUp) isLate(v *Transfer, now wire.Time) bool { return v.isOverdue(now) || v.record.sent <= u.until }
+func (u *catchUp) isLate(v *Transfer, now wire.Time) bool {
+	return v.isOverdue(now) || v.record.sent <= u.until
+}
 
 // countLate accounts for a copy of the given size that a queue has just stored.
 func (m *Machine) countLate(q *queue, v *Transfer, size uint64) {
