@@ -218,16 +218,6 @@ func (c *Coder) Rest(v *string) {
 	*v = c.take(len(c.in))
 }
 
-// TrailingList is [List] for the last field of a record that older formats lack. An empty list takes no bytes.
-func TrailingList[S ~[]E, E any](c *Coder, list *S, minSize, maxLen int, element func(*Coder, *E)) {
-	if c.reading && c.in == "" || !c.reading && len(*list) == 0 {
-		return
-	}
-	if List(c, list, minSize, maxLen, element); len(*list) == 0 {
-		c.Fail(ErrNumber)
-	}
-}
-
 // List codes a length-prefixed list of at most maxLen elements. minSize is the smallest encoded size of an element; it lets the decoder
 // reject an impossible length before allocating. An empty list decodes as nil.
 func List[S ~[]E, E any](c *Coder, list *S, minSize, maxLen int, element func(*Coder, *E)) {

@@ -212,10 +212,18 @@ func layoutStartTask(c *codec.Coder, r *wire.StartMessageMoveTaskRequest) {
 	c.String(&r.SourceARN)
 	c.String(&r.Source)
 	c.String(&r.DestinationARN)
-	c.String(&r.Destination)
+	const listFollows = "*" // no queue has this name
+	destination := r.Destination
+	if len(r.Permitted) > 0 {
+		destination = listFollows
+	}
+	if c.String(&destination); destination == listFollows {
+		layoutPermitted(c, &r.Permitted)
+	} else if c.Reading() {
+		r.Destination = destination
+	}
 	c.OptInt(&r.MaxNumberOfMessagesPerSecond)
 	codec.List(c, &r.Positions, 1, wire.MaxMovePositions, (*codec.Coder).Uint)
-	layoutPermitted(c, &r.Permitted)
 }
 
 // layoutCancelTask omits the task handle, which the decoder rebuilds from its parts.

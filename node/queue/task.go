@@ -108,13 +108,15 @@ func (t *task) Code(c *codec.Coder) {
 	c.Uint(&t.end)
 	c.Uint(&t.toMove)
 	codec.List(c, &t.positions, 1, wire.MaxMovePositions, (*codec.Coder).Uint)
-	if layoutPermitted(c, &t.permitted); isRestricted != (len(t.permitted) > 0) {
-		c.Fail(codec.ErrNumber)
+	if isRestricted {
+		layoutPermitted(c, &t.permitted)
 	}
 }
 
 func layoutPermitted(c *codec.Coder, queues *[]string) {
-	codec.TrailingList(c, queues, 1, math.MaxInt, (*codec.Coder).String)
+	if codec.Strings(c, queues, math.MaxInt); len(*queues) == 0 {
+		c.Fail(codec.ErrNumber)
+	}
 }
 
 func (t *task) permits(queueName string) bool {
