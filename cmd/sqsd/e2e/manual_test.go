@@ -58,6 +58,7 @@ func followManual(t *testing.T, source string) {
 	p := start(t, "--data-dir", shortDir(t), "--shards", "2")
 	createTopic(t, p.topics("any"), "orders") // the manual creates it with the AWS CLI
 	t.Setenv("AWS_ENDPOINT_URL_SQS", p.endpoint)
+	t.Setenv("AWS_ENDPOINT_URL_SNS", p.endpoint)
 	t.Chdir(t.TempDir())
 	must(t, os.WriteFile("reports.json", []byte(`{"Statement":{"Effect":"Allow","Action":"sqs:ReceiveMessage","Resource":"*"}}`), 0o600))
 	for _, words := range all {
@@ -72,8 +73,7 @@ func followManual(t *testing.T, source string) {
 			}
 			continue
 		}
-		selects := slices.Contains(words, "--find") || slices.Contains(words, "--id") || slices.Contains(words, "--follow")
-		if selects || slices.Contains([]string{"members", "recover", "safe-to-stop"}, words[0]) { // they need particular messages, or a cluster
+		if needsMoreThanTheServer(words) {
 			command, rest, err := cli.Root().Find(words)
 			if err == nil {
 				err = command.ParseFlags(rest)
@@ -98,6 +98,15 @@ func followManual(t *testing.T, source string) {
 			must(t, os.WriteFile(file, []byte(out.String()), 0o600))
 		}
 	}
+}
+
+// needsMoreThanTheServer reports whether a command may only be parsed: it names another server, or needs particular messages, a template
+// or a cluster.
+func needsMoreThanTheServer(words []string) bool {
+	return slices.Contains([]string{"members", "recover", "safe-to-stop"}, words[0]) || slices.ContainsFunc(words, func(word string) bool {
+		flag, _, _ := strings.Cut(word, "=")
+		return slices.Contains([]string{"--endpoint", "--admin", "--find", "--id", "--follow", "--import-value"}, flag)
+	})
 }
 
 // redirected takes "> file" out of a command.

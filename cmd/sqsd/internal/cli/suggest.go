@@ -201,6 +201,9 @@ func explainFlag(cmd *cobra.Command, err error) error {
 }
 
 func suggestFlag(cmd *cobra.Command, name string) string {
+	if cmd.Flag(name) != nil { // it was given with one dash
+		return " (did you mean --" + name + "?)"
+	}
 	for _, row := range flagSynonyms {
 		if cmd.Flag(row.flag) != nil && hasWord(row.synonyms, name) {
 			return fmt.Sprintf(" (did you mean --%s?)", strings.TrimSpace(row.flag+" "+row.example))

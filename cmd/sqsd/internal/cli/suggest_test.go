@@ -24,7 +24,7 @@ func TestHabitsFromOtherToolsGetASuggestion(t *testing.T) {
 		"sns publish --message m":          "did you mean sqsd topic publish?",
 		"create-topic t":                   "did you mean sqsd topic create?",
 		"queue ls":                         "did you mean sqsd queue list?",
-		"queue lsit":                       "did you mean sqsd queue list?",
+		"queue redirve":                    "did you mean sqsd queue redrive?",
 		"queue receive --queue-url q":      "did you mean sqsd queue peek?",
 		"queue subscribe t q":              "did you mean sqsd topic subscribe?",
 		"topic rm t":                       "did you mean sqsd topic delete?",

@@ -20,7 +20,8 @@ const longStall = 15 * time.Second
 func stalledDeliveries(f *Facts) (found []string) {
 	for _, b := range f.Backlogs {
 		if stalled := seconds(b.Stalled); stalled >= longStall {
-			found = append(found, fmt.Sprintf("%d copies from shard %d have waited %v", b.Copies, b.Shard, stalled.Round(time.Second))+
+			found = append(found, fmt.Sprintf("%s from shard %d %s waited %v", plural.Count(b.Copies, "copy"), b.Shard,
+				plural.Pick(b.Copies, "has", "have"), stalled.Round(time.Second))+
 				when(len(b.StalledBy) > 0, " for %s", Named("shard", b.StalledBy)))
 		}
 	}
