@@ -73,6 +73,7 @@ func followManual(t *testing.T, source string) {
 			}
 			continue
 		}
+		words, file := redirected(words)
 		if needsMoreThanTheServer(words) {
 			command, rest, err := cli.Root().Find(words)
 			if err == nil {
@@ -90,7 +91,6 @@ func followManual(t *testing.T, source string) {
 			words = append(words, "--data-dir", p.dir)
 		}
 		var out strings.Builder
-		words, file := redirected(words)
 		if code := cli.Run(t.Context(), words, &out, &out); code != exitOK && words[0] != "doctor" {
 			t.Errorf("sqsd %s: exit code %d: %s", said, code, &out)
 		}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
-	"github.com/spf13/cobra"
 	"pgregory.net/rapid"
 
 	"sqsd/cmd/sqsd/internal/queuefile"
@@ -58,14 +57,7 @@ func startFileServer(t *testing.T) *fileServer {
 		t.Setenv("AWS_"+name, value)
 	}
 	s := &fileServer{&session{}, t.Context(), filepath.Join(dir, "queues.yaml")}
-	return succeeded(s, s.open(commandOf(t)))
-}
-
-func commandOf(t *testing.T) *cobra.Command {
-	cmd := &cobra.Command{}
-	group(&cobra.Command{Use: "queue"}, cmd)
-	cmd.SetContext(t.Context())
-	return cmd
+	return succeeded(s, s.open(t.Context()))
 }
 
 // run runs a subcommand of sqsd queue, which must succeed.

@@ -57,7 +57,7 @@ func TestSNSEndpointPrecedence(t *testing.T) {
 		t.Setenv("AWS_ENDPOINT_URL_SQS", c.sqs)
 		t.Setenv("AWS_ENDPOINT_URL_SNS", c.sns)
 		s := &session{target: target{endpoint: c.flag}}
-		if err := s.open(commandOf(t)); err != nil || s.snsEndpoint != c.want { // open sends no request
+		if err := s.open(t.Context()); err != nil || s.snsEndpoint != c.want { // open sends no request
 			t.Errorf("%+v: got %s, %v", c, s.snsEndpoint, err)
 		}
 	}
