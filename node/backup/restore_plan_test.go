@@ -52,6 +52,29 @@ func TestPolicyThatDeniesWaitingCopiesIsAProblem(t *testing.T) {
 	wantNote(t, c.restore(file, Selection{Shards: second, DryRun: true}).Problems, "does not allow topic "+news)
 }
 
+func TestImportKeepsOrReportsTheGrantsOfNewerSubscriptions(t *testing.T) {
+	name := nameIn(1, "late%d.fifo")
+	arn := wire.QueueARN("r", wire.DefaultAccount, name)
+	older, _ := wire.GrantTopics("", arn, []string{wire.TopicARN("r", wire.DefaultAccount, "older")})
+	granted, _ := wire.GrantTopics("", arn, []string{wire.TopicARN("r", wire.DefaultAccount, news)})
+	for _, policy := range []string{granted, strings.Replace(granted, "Sqsd", "Own", 1)} {
+		c := linkedShards(t)
+		c.authorize = func(topic, _, policy string) bool { return strings.Contains(policy, topic) }
+		c.do(&wire.CreateQueueRequest{QueueName: name, Attributes: impliedAttributes(name).With(wire.AttrPolicy, older)})
+		file := c.backup(whole, 0, 1)
+		c.do(&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: news}, Protocol: "sqs", Endpoint: arn})
+		c.do(&wire.SetQueueAttributesRequest{
+			QueueRef: wire.QueueRef{QueueURL: name, Name: name}, Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: policy}},
+		})
+		warnings := c.restore(file, Selection{}).Warnings
+		if policy != granted {
+			wantNote(t, warnings, "does not allow topic "+news)
+		} else if got := wire.GrantedTopics(c.machines[1].Policy(wire.Queue(name))); len(got) != 2 {
+			t.Errorf("the queue allows %q, want both topics", got)
+		}
+	}
+}
+
 func TestRecentlyDeletedQueueStopsTheImportBeforeAnyChange(t *testing.T) {
 	file, c := linkedShards(t).backup(whole, 0, 1), newTestCluster(t, 2)
 	c.fill(jobs, 0)

@@ -134,6 +134,7 @@ func (r *restorer) defineQueues(all []*target) error {
 	if err := r.checkNames(all); err != nil {
 		return err
 	}
+	r.protectSubscriptions(all)
 	return forEach(r.Runtime, all, r.defineQueue)
 }
 

@@ -35,6 +35,63 @@ func Subscribers(topics []queue.TopicStatus) (all []Subscriber) {
 	return all
 }
 
+// protectSubscriptions handles the existing queues whose settings the backup replaces, since their subscriptions may be newer. It keeps
+// the grants that sqsd has written, and warns of the copies that a queue will refuse nevertheless.
+func (r *restorer) protectSubscriptions(all []*target) {
+	changed := map[string]*target{}
+	for _, q := range all {
+		if !q.isRestored() || !q.current.exists() {
+			continue
+		}
+		if r.keepGrants(q); q.changes(wire.AttrPolicy) || q.changes(wire.AttrMaximumMessageSize) {
+			changed[q.Name] = q
+		}
+	}
+	if len(changed) == 0 {
+		return
+	}
+	topics, err := r.Topics(r.ctx)
+	if err != nil {
+		r.warn("some subscriptions were not compared with the restored queues (%v): run sqsd doctor afterwards", err)
+	}
+	for _, t := range topics {
+		for _, s := range Subscribers([]queue.TopicStatus{t}) {
+			if q := changed[s.Queue]; q != nil {
+				r.warnOfRefusals(&t, q)
+			}
+		}
+	}
+}
+
+// changes reports whether the backup gives an existing queue another value for an attribute.
+func (q *target) changes(attribute string) bool {
+	current, _ := q.current.attributes.Get(attribute)
+	restored, found := q.Attributes.Get(attribute)
+	return found && restored != current
+}
+
+func (r *restorer) keepGrants(q *target) {
+	current, _ := q.current.attributes.Get(wire.AttrPolicy)
+	restored, _ := q.Attributes.Get(wire.AttrPolicy)
+	if granted := wire.GrantedTopics(current); len(granted) > 0 && q.changes(wire.AttrPolicy) {
+		merged, err := wire.GrantTopics(restored, r.namespace().ARN(q.Name), append(granted, wire.GrantedTopics(restored)...))
+		if err == nil && wire.IsStoredPolicy(merged) {
+			q.Attributes = q.Attributes.With(wire.AttrPolicy, merged)
+		}
+	}
+}
+
+func (r *restorer) warnOfRefusals(t *queue.TopicStatus, q *target) {
+	policy, _ := q.Attributes.Get(wire.AttrPolicy)
+	if q.changes(wire.AttrPolicy) && r.AuthorizeDelivery != nil && !r.AuthorizeDelivery(t.Name, q.Name, policy) {
+		r.warn("the restored policy of queue %s does not allow topic %s, so the queue refuses its copies: run sqsd topic show %[2]s",
+			q.Name, t.Name)
+	}
+	if size := number(q.Attributes, wire.AttrMaximumMessageSize); q.changes(wire.AttrMaximumMessageSize) && size < t.MaximumSize {
+		r.warn("with its restored MaximumMessageSize, queue %s refuses copies from topic %s above %d bytes", q.Name, t.Name, size)
+	}
+}
+
 // subscriber is a subscriber in a shard that is about to resume.
 type subscriber struct {
 	Subscriber
