@@ -49,3 +49,20 @@ func GrantTopics(policyText, queueARN string, topicARNs []string) (string, *Erro
 	}
 	return p.text(), nil
 }
+
+// LocalizeGrant moves the ARNs in a statement of [GrantTopics] to a region, and leaves any other statement unchanged. A grant is about a
+// server's own queue and topics, so it must outlast a change of the region, which often comes with authentication.
+func (s *PolicyStatement) LocalizeGrant(region string) {
+	if s.Sid != topicGrantLabel {
+		return
+	}
+	for _, arns := range [][]PolicyWord{s.Resource, s.Condition["ArnEquals"]["aws:SourceArn"]} {
+		for i, arn := range arns {
+			if _, account, name, ok := ParseARN(string(arn)); ok {
+				arns[i] = PolicyWord(QueueARN(region, account, name))
+			} else if _, account, name, ok := ParseTopicARN(string(arn)); ok {
+				arns[i] = PolicyWord(TopicARN(region, account, name))
+			}
+		}
+	}
+}

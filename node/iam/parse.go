@@ -71,6 +71,9 @@ func (a Account) statement(c *wire.PolicyStatement, ofQueue bool) (s statement, 
 	if s.actions, err = actions(c); err != nil {
 		return s, err
 	}
+	if ofQueue {
+		c.LocalizeGrant(a.Region)
+	}
 	if s.resources, err = a.resources(c, ofQueue); err != nil {
 		return s, err
 	}

@@ -112,9 +112,11 @@ func (h *Handler) keepsPolicy(ctx context.Context, req wire.Request) bool {
 		attributes = req.Attributes
 	}
 	text, _ := attributes.Get(wire.AttrPolicy)
-	if !wire.IsStoredPolicy(text) {
-		return false
-	}
+	return wire.IsStoredPolicy(text) && h.hasPolicy(ctx, req, text)
+}
+
+// hasPolicy reports whether the queue of a request exists and has the given policy.
+func (h *Handler) hasPolicy(ctx context.Context, req wire.Request, text string) bool {
 	resp, err := h.backend.Do(ctx, &wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Caller: *req.By(), Name: req.Resource().Name}})
 	if err != nil {
 		return false

@@ -50,8 +50,18 @@ func (h *Handler) toServerRegion(r *http.Request, req wire.Request) {
 	if region := h.regionOf(r); region != "" {
 		for _, text := range texts {
 			*text = h.rewriteRegion(*text, region, h.config.Region)
+			if moved := h.rewriteTopics(*text, region, h.config.Region); moved != *text && !h.recreates(r, req, *text) {
+				*text = moved
+			}
 		}
 	}
+}
+
+// recreates reports whether a request creates a queue that exists with a policy. Releases up to 0.3.0 stored the topics in a queue's policy
+// with the caller's region, and a repeated CreateQueue must still match them.
+func (h *Handler) recreates(r *http.Request, req wire.Request, policy string) bool {
+	_, creates := req.(*wire.CreateQueueRequest)
+	return creates && h.hasPolicy(r.Context(), req, policy)
 }
 
 // rewriteRegion rewrites the queue ARNs in a text from one region to another.
@@ -71,7 +81,8 @@ func namesQueues(attribute string) bool {
 // toCallerRegion rewrites the ARNs in a text from the server's region to the caller's.
 func (v *view) toCallerRegion(text string) string {
 	if region := v.handler.regionOf(v.request); region != "" {
-		return v.handler.rewriteRegion(text, v.handler.config.Region, region)
+		h := v.handler
+		return h.rewriteTopics(h.rewriteRegion(text, h.config.Region, region), h.config.Region, region)
 	}
 	return text
 }

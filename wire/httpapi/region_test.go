@@ -66,3 +66,25 @@ func TestRedriveAllowRejectsOtherRegion(t *testing.T) {
 		}
 	}
 }
+
+func TestTopicsInAQueuePolicyUseCallerRegionWithAuthOff(t *testing.T) {
+	policyIn := func(region string) string {
+		policy, _ := wire.GrantTopics("", "*", []string{wire.TopicARN(region, wire.DefaultAccount, "news")})
+		return policy
+	}
+	for _, stored := range []string{"us-east-1", "eu-west-1"} { // release 0.3.0 stored the caller's region
+		existing := wire.Pairs{{Name: wire.AttrPolicy, Value: policyIn(stored)}}
+		backend := &fakeBackend{response: &wire.GetQueueAttributesResponse{Attributes: existing}}
+		h := newTestHandler(t, backend, Config{Region: "us-east-1"})
+		r := jsonCall("CreateQueue", "")
+		r.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=x/20261224/eu-west-1/sqs/aws4_request, SignedHeaders=host, Signature=0")
+		create := &wire.CreateQueueRequest{QueueName: "q", Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: policyIn("eu-west-1")}}}
+		if h.toServerRegion(r, create); create.Attributes[0].Value != policyIn(stored) {
+			t.Errorf("a repeated CreateQueue has %v, want the region %s", create.Attributes, stored)
+		}
+		got := postFromRegion("eu-west-1", h, "GetQueueAttributes", `{"QueueUrl":"q","AttributeNames":["All"]}`)
+		if !strings.Contains(got, "sns:eu-west-1") {
+			t.Errorf("the caller got %s", got)
+		}
+	}
+}

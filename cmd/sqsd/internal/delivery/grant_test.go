@@ -48,3 +48,14 @@ func TestGrantReportsADeny(t *testing.T) {
 		t.Errorf("got %s, %v", got, err)
 	}
 }
+
+func TestOnlyAGrantOutlastsAChangeOfTheRegion(t *testing.T) {
+	policy, _ := Grant("", mailARN, arnOf("a"))
+	moved := iam.NewCache(iam.Account{ID: wire.DefaultAccount, Region: "eu-west-1"})
+	if !allows(moved, "a", "mail", policy) || allows(moved, "b", "mail", policy) || allows(moved, "a", "other", policy) {
+		t.Errorf("%s does not allow exactly topic a on queue mail", policy)
+	}
+	if own := strings.Replace(policy, "SqsdSubscriptions", "Own", 1); allows(moved, "a", "mail", own) {
+		t.Errorf("%s applies in another region", own)
+	}
+}
