@@ -1,13 +1,11 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"net/url"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sns"
@@ -120,8 +118,7 @@ func (s *session) inferDeliveries(ctx context.Context, topic *string, subscripti
 	region, account, name, _ := wire.ParseTopicARN(*topic)
 	status := queue.TopicStatus{Name: name, Subscriptions: subscriptions}
 	if attributes, err := s.topicAttributes(ctx, topic); err == nil {
-		size, _ := strconv.Atoi(attributes[wire.AttrMaximumMessageSize])
-		status.MaximumSize = cmp.Or(size, wire.DefaultTopicMessageSize)
+		status.MaximumSize = delivery.TopicSize(pairsOf(attributes))
 	}
 	rules := delivery.Rules{Policies: iam.NewCache(iam.Account{ID: account, Region: region}), Enforcement: delivery.Possible}
 	if s.keyless { // the server has accepted made-up credentials
@@ -136,7 +133,7 @@ func (s *session) inferDeliveries(ctx context.Context, topic *string, subscripti
 		if tagged, err := s.sqs.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: s.queueURL(name)}); err == nil {
 			tags = tagged.Tags
 		}
-		return delivery.QueueOf(attributes, tags), false
+		return delivery.QueueOf(pairsOf(attributes), pairsOf(tags)), false
 	})
 }
 

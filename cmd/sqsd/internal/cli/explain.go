@@ -91,6 +91,12 @@ func hasCode(err error, codes ...string) bool {
 	return ok && slices.Contains(codes, rejected.ErrorCode())
 }
 
+// isClientFault reports whether the server has responded that a request is at fault.
+func isClientFault(err error) bool {
+	response, ok := errors.AsType[*smithyhttp.ResponseError](err)
+	return ok && response.HTTPStatusCode()/100 == 4
+}
+
 func isMissing(err error) bool {
 	_, missing := errors.AsType[*types.QueueDoesNotExist](err)
 	return missing

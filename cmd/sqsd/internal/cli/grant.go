@@ -4,16 +4,20 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/node/iam"
 	"sqsd/wire"
 )
 
 // queuePolicies implements [delivery.PolicyStore] with the SQS API.
 type queuePolicies struct{ *session }
+
+func (s *session) policyEditor() delivery.Editor { return delivery.Editor{Store: queuePolicies{s}} }
 
 // Policy reads a queue's policy.
 func (p queuePolicies) Policy(ctx context.Context, queue string) (policy string, exists bool, _ error) {
@@ -34,12 +38,12 @@ func (p queuePolicies) SetPolicy(ctx context.Context, queue, policy string) erro
 // grant lets a topic send to some queues, and returns those whose policies it has changed. A failure is a warning, because the server may
 // not enforce policies.
 func (s *session) grant(cmd *cobra.Command, topic *string, queues []string) (granted []string) {
-	for _, name := range queues {
-		if changed, err := delivery.Allow(cmd.Context(), queuePolicies{s}, *topic, name); err != nil {
-			warn(cmd, fmt.Sprintf("cannot allow the topic in the policy of queue %s, which --access enforce requires: %v", name, err))
-		} else if len(changed) > 0 {
-			fmt.Fprintf(cmd.ErrOrStderr(), "allowed topic %s in the policy of queue %s\n", lastPart(*topic), name)
-			granted = append(granted, name)
+	for _, e := range s.policyEditor().Allow(cmd.Context(), *topic, queues...) {
+		if e.Err != nil {
+			warn(cmd, fmt.Sprintf("cannot allow the topic in the policy of queue %s, which --access enforce requires: %v", e.Queue, e.Err))
+		} else {
+			fmt.Fprintf(cmd.ErrOrStderr(), "allowed topic %s in the policy of queue %s\n", lastPart(*topic), e.Queue)
+			granted = append(granted, e.Queue)
 		}
 	}
 	return granted
@@ -47,11 +51,35 @@ func (s *session) grant(cmd *cobra.Command, topic *string, queues []string) (gra
 
 // revoke undoes [session.grant].
 func (s *session) revoke(cmd *cobra.Command, topic *string, queues []string) {
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(queues))) {
-		if changed, err := delivery.Disallow(cmd.Context(), queuePolicies{s}, *topic, name); err != nil {
-			warn(cmd, fmt.Sprintf("the policy of queue %s may still allow the topic: %v", name, err))
-		} else if len(changed) > 0 {
-			fmt.Fprintf(cmd.ErrOrStderr(), "removed topic %s from the policy of queue %s\n", lastPart(*topic), name)
+	var revoked []string
+	for _, e := range s.policyEditor().Disallow(cmd.Context(), *topic, slices.Compact(slices.Sorted(slices.Values(queues)))...) {
+		if e.Err != nil {
+			warn(cmd, fmt.Sprintf("the policy of queue %s may still allow the topic: %v", e.Queue, e.Err))
+		} else {
+			fmt.Fprintf(cmd.ErrOrStderr(), "removed topic %s from the policy of queue %s\n", lastPart(*topic), e.Queue)
+			revoked = append(revoked, e.Queue)
+		}
+	}
+	s.warnOfLostGrants(cmd, topic, revoked)
+}
+
+// warnOfLostGrants warns of the subscribed topics that some rewritten policies do not allow. Every command does so last, so if one
+// overwrites the grant of another, one of the two reports it.
+func (s *session) warnOfLostGrants(cmd *cobra.Command, topic *string, queues []string) {
+	if len(queues) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), adviceTimeout)
+	defer cancel()
+	links, _ := s.listLinks(ctx) // the caller may lack the permission
+	region, account, _, _ := wire.ParseTopicARN(*topic)
+	policies := iam.NewCache(iam.Account{ID: account, Region: region})
+	for _, queue := range queues {
+		policy, exists, err := queuePolicies{s}.Policy(ctx, queue)
+		for _, l := range links {
+			if err == nil && exists && l.Queue == queue && !policies.AllowsDelivery(l.Topic, queue, policy, time.Now()) {
+				warnOfProblems(cmd, l.Topic, []delivery.Problem{delivery.MissingGrant(l.Topic, queue)})
+			}
 		}
 	}
 }

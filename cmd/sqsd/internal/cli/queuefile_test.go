@@ -79,3 +79,16 @@ func TestForeignSubscriptionsAreExplained(t *testing.T) {
 		}
 	}
 }
+
+func TestAGrantReportsTheTopicsThatThePolicyLacks(t *testing.T) {
+	const want = "topic lost: queue mail has no policy"
+	s := startFileServer(t)
+	s.apply(t, "[{topic: a}, {topic: lost, subscriptions: [{queue: mail, grant: false}]}]")
+	var out strings.Builder
+	if Run(s.ctx, []string{"topic", "subscribe", "a", "mail"}, &out, &out); !strings.Contains(out.String(), want) {
+		t.Errorf("subscribe printed %s", &out)
+	}
+	if _, warnings := s.apply(t, "- {topic: b, subscriptions: [mail]}"); !strings.Contains(warnings, want) {
+		t.Errorf("apply printed %s", warnings)
+	}
+}

@@ -143,7 +143,7 @@ func (s *session) putSubscription(cmd *cobra.Command, topic *string, queue strin
 	if err != nil {
 		if current == nil && hasCode(err, "AuthorizationError") { // such a caller may be unable to list the subscriptions
 			s.revoke(cmd, topic, granted)
-		} else {
+		} else if isClientFault(err) { // otherwise the request may still take effect
 			s.revokeUnused(cmd, topic, granted)
 		}
 		return nil, err
@@ -153,6 +153,7 @@ func (s *session) putSubscription(cmd *cobra.Command, topic *string, queue strin
 	}
 	wanted["SubscriptionArn"] = *arn
 	s.warnOfRefusals(cmd, topic, wanted)
+	s.warnOfLostGrants(cmd, topic, granted)
 	return arn, nil
 }
 

@@ -4,5 +4,6 @@
 //	topic.go    describes a topic's subscriptions and predicts their refusals
 //	problem.go  the wording of causes and remedies
 //	dry_run.go  predicts the outcome of one message
-//	grant.go    edits the policies of subscribed queues
+//	grant.go    adds a topic to the text of a queue policy, and removes it
+//	editor.go   writes queue policies in spite of concurrent writers
 package delivery

@@ -1,8 +1,6 @@
 package delivery
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -42,45 +40,4 @@ func Revoke(policy, queueARN, topicARN string) string {
 		policy, _ = wire.GrantTopics(policy, queueARN, rest) // GrantedTopics has parsed the policy
 	}
 	return policy
-}
-
-// PolicyStore reads and writes the Policy attribute of queues, with the caller's permissions.
-type PolicyStore interface {
-	Policy(ctx context.Context, queue string) (policy string, exists bool, _ error)
-	SetPolicy(ctx context.Context, queue, policy string) error
-}
-
-// Allow applies [Grant] to some queues, and returns those that it has changed. It skips missing queues and empty names.
-func Allow(ctx context.Context, store PolicyStore, topicARN string, queues ...string) (changed []string, _ error) {
-	return edit(ctx, store, topicARN, queues, Grant)
-}
-
-// Disallow is like [Allow] for [Revoke].
-func Disallow(ctx context.Context, store PolicyStore, topicARN string, queues ...string) (changed []string, _ error) {
-	return edit(ctx, store, topicARN, queues, func(policy, queueARN, topicARN string) (string, error) {
-		return Revoke(policy, queueARN, topicARN), nil
-	})
-}
-
-func edit(
-	ctx context.Context, store PolicyStore, topicARN string, queues []string, change func(policy, queueARN, topicARN string) (string, error),
-) (changed []string, failed error) {
-	region, account, _, _ := wire.ParseTopicARN(topicARN)
-	for _, name := range queues {
-		if name == "" {
-			continue
-		}
-		before, exists, err := store.Policy(ctx, name)
-		after := before
-		if err == nil && exists {
-			after, err = change(before, wire.QueueARN(region, account, name), topicARN)
-		}
-		if after != before {
-			if err = store.SetPolicy(ctx, name, after); err == nil {
-				changed = append(changed, name)
-			}
-		}
-		failed = errors.Join(failed, err)
-	}
-	return changed, failed
 }

@@ -33,6 +33,12 @@ const (
 	Past       When = "past"        // it has happened, and may be resolved
 )
 
+// MissingGrant returns the problem of a subscribed queue whose policy does not allow the topic, on a server whose mode is unknown.
+func MissingGrant(topic, queueName string) Problem {
+	s := &Subscription{SubscriptionStatus: queue.SubscriptionStatus{Queue: queueName}}
+	return route{&Topic{Name: topic}, s, false}.problem(queue.Denied, IfEnforced, 0)
+}
+
 // route is the way from a topic to a subscription's queue, or to its dead-letter queue.
 type route struct {
 	topic *Topic

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,9 +69,22 @@ type Rules struct {
 type Lookup func(name string) (q *queue.Status, isMissing bool)
 
 // QueueOf returns the result of a [Lookup] for a queue of which only the attributes and tags are known.
-func QueueOf(attributes, tags map[string]string) *queue.Status {
-	size, _ := strconv.Atoi(attributes[wire.AttrMaximumMessageSize])
-	return &queue.Status{Policy: attributes[wire.AttrPolicy], MaximumSize: size, SizeLimit: tags[wire.SizeLimitTag]}
+func QueueOf(attributes, tags wire.Pairs) *queue.Status {
+	q := &queue.Status{MaximumSize: maximumSizeIn(attributes)}
+	q.Policy, _ = attributes.Get(wire.AttrPolicy)
+	q.SizeLimit, _ = tags.Get(wire.SizeLimitTag)
+	return q
+}
+
+// TopicSize returns the MaximumMessageSize of a topic with the given attributes.
+func TopicSize(attributes wire.Pairs) int {
+	return cmp.Or(maximumSizeIn(attributes), wire.DefaultTopicMessageSize)
+}
+
+func maximumSizeIn(attributes wire.Pairs) int {
+	text, _ := attributes.Get(wire.AttrMaximumMessageSize)
+	size, _ := strconv.Atoi(text)
+	return size
 }
 
 // Describe compares the subscriptions of a topic with their queues.

@@ -22,6 +22,8 @@ type queueFileLoader struct {
 	backend wire.Backend
 	logger  *slog.Logger
 	rules   delivery.Rules
+	// isShared is set if other nodes may change the queues meanwhile.
+	isShared bool
 
 	// waiting is set once the wait has been logged.
 	waiting         bool
@@ -72,7 +74,7 @@ func warnOfPolicy(logger *slog.Logger, account iam.Account, r wire.Resource, att
 // makeQueues makes the queues of --queues before clients are served, unless that takes long. It goes on until ctx ends.
 func (v *Server) makeQueues(ctx context.Context) {
 	v.queues.backend, v.queues.logger = &fanout.Backend{Next: v.daemon.Host}, v.logger
-	v.queues.rules = v.authorizer.DeliveryRules(v.cfg.MaxQueueBytes)
+	v.queues.rules, v.queues.isShared = v.authorizer.DeliveryRules(v.cfg.MaxQueueBytes), true
 	made := make(chan struct{})
 	go func() {
 		v.queues.makeAll(ctx)
@@ -87,7 +89,7 @@ func (v *Server) makeQueues(ctx context.Context) {
 // makeAll returns when everything in the file exists, or ctx has ended.
 func (f *queueFileLoader) makeAll(ctx context.Context) {
 	f.subscriptionIDs, f.newQueues = map[string]map[string]string{}, map[string]bool{}
-	err := provision.Apply(ctx, f.file, f, f, provision.Options{KeepExisting: true, Rules: f.rules})
+	err := provision.Apply(ctx, f.file, f, f, provision.Options{KeepExisting: true, Exclusive: !f.isShared, Rules: f.rules})
 	if err == nil && len(f.newQueues) > 0 {
 		f.logger.Info("created missing queues from the queue file", "queues", len(f.newQueues))
 	}

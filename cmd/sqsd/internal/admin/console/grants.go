@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -32,10 +33,22 @@ func (p queuePolicies) SetPolicy(_ context.Context, name, policy string) error {
 	return nil
 }
 
+func (v *visit) policyEditor() delivery.Editor { return delivery.Editor{Store: queuePolicies{v}} }
+
+// editedQueues returns the queues whose policies have changed, and the first failure.
+func editedQueues(edits []delivery.Edit) (changed []string, failure error) {
+	for _, e := range edits {
+		if failure = cmp.Or(failure, e.Err); e.Err == nil {
+			changed = append(changed, e.Queue)
+		}
+	}
+	return changed, failure
+}
+
 // doWithGrants lets a topic deliver to some queues and then executes a request, so that no copy is dropped in between. It takes the new
 // grants back if the request certainly had no effect.
 func (v *visit) doWithGrants(h *topicHead, req wire.Request, queues []string) (err *wire.Error) {
-	granted, failure := delivery.Allow(v.Context(), queuePolicies{v}, h.ARN, queues...)
+	granted, failure := editedQueues(v.policyEditor().Allow(v.Context(), h.ARN, queues...))
 	if failure != nil {
 		err = wire.Errorf(asAPIError(failure).Code,
 			"Nothing was saved, because a queue policy cannot be updated. To save without it, clear “Allow the topic”. %s",
@@ -44,7 +57,7 @@ func (v *visit) doWithGrants(h *topicHead, req wire.Request, queues []string) (e
 		_, err = v.do(req)
 	}
 	if failure != nil || err != nil && err.Code.Status() < http.StatusInternalServerError {
-		if _, failure := delivery.Disallow(v.Context(), queuePolicies{v}, h.ARN, granted...); failure != nil {
+		if _, failure := editedQueues(v.policyEditor().Disallow(v.Context(), h.ARN, granted...)); failure != nil {
 			return wire.Errorf(err.Code, "%s %s", err.Text, notices[grantsRemain])
 		}
 	}
@@ -65,7 +78,8 @@ func (v *visit) revokeUnused(h *topicHead, queues ...string) (notice string) {
 		}
 	}
 	if err == nil {
-		_, err = delivery.Disallow(v.Context(), queuePolicies{v}, h.ARN, slices.DeleteFunc(queues, func(q string) bool { return used[q] })...)
+		unused := slices.DeleteFunc(queues, func(q string) bool { return used[q] })
+		_, err = editedQueues(v.policyEditor().Disallow(v.Context(), h.ARN, unused...))
 	}
 	if err != nil {
 		return "&done=" + grantsRemain

@@ -35,8 +35,10 @@ type Options struct {
 	DryRun bool
 	// KeepExisting reports differences without updating them. Grants are still added.
 	KeepExisting bool
-	Rules        delivery.Rules
-	// AllSubscriptions lists those of the server, which an update may affect. KeepExisting does not need it.
+	// Exclusive is set if no other client can change the server meanwhile.
+	Exclusive bool
+	Rules     delivery.Rules
+	// AllSubscriptions lists those of the server, which an update may affect. It may be nil.
 	AllSubscriptions func(context.Context) []queuefile.ID
 }
 
@@ -75,7 +77,9 @@ func Apply(ctx context.Context, file *queuefile.File, server Server, report Repo
 	each(file.Queues, a.ensure)
 	each(a.redrives, a.setRedrive)
 	each(file.Topics, a.ensure)
-	each(file.Queues, a.grant) // before the subscriptions, so that no copy is refused in between
+	if failed == nil {
+		a.grant(ctx) // before the subscriptions, so that no copy is refused in between
+	}
 	each(file.Subscriptions, a.ensure)
 	if failed == nil {
 		a.predictRefusals(ctx)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/queuefile"
@@ -39,32 +38,51 @@ func (a *applier) withGrants(declared, current *queuefile.Definition) *queuefile
 	return &wanted
 }
 
-// grant adds the missing grants to a queue's policy. A failure is a warning, because the server may not enforce policies.
-func (a *applier) grant(ctx context.Context, q *queuefile.Definition) error {
-	current := a.state[q.ID]
-	if current == nil {
-		return nil
-	}
-	policy, added, err := a.granted(q.Queue, current.Get(wire.AttrPolicy))
-	if _, declared := q.Attributes.Get(wire.AttrPolicy); len(added) > 0 && !declared && !a.DryRun {
-		// SQS has no conditional update. A large file takes a while, so read again to keep the statements that others have added since.
-		if latest, failed := a.server.Get(ctx, q.ID, false); latest != nil && failed == nil {
-			current.Attributes = latest.Attributes
-			policy, added, err = a.granted(q.Queue, current.Get(wire.AttrPolicy))
+// grant adds the missing grants to the queues' policies. A failure is a warning, because the server may not enforce policies.
+func (a *applier) grant(ctx context.Context) {
+	var queues []string
+	missing := map[string][]string{}
+	for _, q := range a.file.Queues {
+		if current := a.state[q.ID]; current != nil {
+			_, added, obstacle := a.granted(q.Queue, current.Get(wire.AttrPolicy))
+			if obstacle != nil {
+				a.report.Warn(obstacle.Error())
+			}
+			if len(added) > 0 {
+				queues, missing[q.Queue] = append(queues, q.Queue), added
+			}
 		}
 	}
-	if err != nil {
-		a.report.Warn(err.Error())
+	editor := delivery.Editor{Store: a, Exclusive: a.DryRun || a.Exclusive}
+	edits := editor.Apply(ctx, queues, func(queue, policy string) (string, error) {
+		policy, _, _ = a.granted(queue, policy) // an obstacle must not stop the other topics
+		return policy, nil
+	})
+	for _, e := range edits {
+		if e.Err != nil {
+			a.report.Warn(fmt.Sprintf("cannot allow topic %s in the policy of queue %s: %v", missing[e.Queue][0], e.Queue, e.Err))
+		} else {
+			a.report.Granted(e.Queue, missing[e.Queue])
+			a.updated[queuefile.ID{Queue: e.Queue}] = true // the write may have replaced a concurrent grant
+		}
 	}
-	if len(added) == 0 {
-		return nil
+}
+
+// Policy implements [delivery.PolicyStore], as does SetPolicy.
+func (a *applier) Policy(ctx context.Context, queue string) (policy string, exists bool, _ error) {
+	known := a.state[queuefile.ID{Queue: queue}]
+	if !a.DryRun {
+		latest, err := a.server.Get(ctx, known.ID, false)
+		if latest == nil || err != nil {
+			return "", false, err
+		}
+		known.Attributes = latest.Attributes
 	}
-	if err := a.update(ctx, setting(q.ID, wire.AttrPolicy, policy)); err != nil {
-		a.report.Warn(fmt.Sprintf("cannot allow topic %s in the policy of queue %s: %v", added[0], q.Queue, err))
-	} else {
-		a.report.Granted(q.Queue, added)
-	}
-	return nil
+	return known.Get(wire.AttrPolicy), true, nil
+}
+
+func (a *applier) SetPolicy(ctx context.Context, queue, policy string) error {
+	return a.update(ctx, setting(queuefile.ID{Queue: queue}, wire.AttrPolicy, policy))
 }
 
 // lookup returns the state of something that the file need not declare. It returns nil for what is missing or cannot be read.
@@ -87,7 +105,7 @@ func (a *applier) affectedSubscriptions(ctx context.Context) (all []*queuefile.D
 			all = append(all, s)
 		}
 	}
-	if len(a.updated) == 0 {
+	if len(a.updated) == 0 || a.AllSubscriptions == nil {
 		return all
 	}
 	isUpdated := func(name string) bool { return a.updated[queuefile.ID{Queue: name}] }
@@ -103,30 +121,27 @@ func (a *applier) affectedSubscriptions(ctx context.Context) (all []*queuefile.D
 }
 
 func (a *applier) predictRefusals(ctx context.Context) {
+	affected := a.affectedSubscriptions(ctx)
+	for _, q := range a.file.Queues {
+		if a.updated[q.ID] && len(a.file.Grants[q.Queue]) > 0 {
+			_, _, _ = a.Policy(ctx, q.Queue) // refreshes the state, because a concurrent writer may have replaced a grant
+		}
+	}
 	find := func(name string) (*queue.Status, bool) {
 		q, isMissing := a.lookup(ctx, queuefile.ID{Queue: name})
 		if q == nil {
 			return nil, isMissing
 		}
-		return delivery.QueueOf(mapOf(q.Attributes), mapOf(q.Tags)), false
+		return delivery.QueueOf(q.Attributes, q.Tags), false
 	}
-	for _, s := range a.affectedSubscriptions(ctx) {
-		status := queue.TopicStatus{Name: s.Topic}
+	for _, s := range affected {
+		status := queue.TopicStatus{Name: s.Topic, MaximumSize: wire.DefaultTopicMessageSize}
 		if topic, _ := a.lookup(ctx, queuefile.ID{Topic: s.Topic}); topic != nil {
-			status.MaximumSize, _ = strconv.Atoi(topic.Get(wire.AttrMaximumMessageSize))
+			status.MaximumSize = delivery.TopicSize(topic.Attributes)
 		}
-		status.MaximumSize = cmp.Or(status.MaximumSize, wire.DefaultTopicMessageSize)
 		status.Subscriptions = []queue.SubscriptionStatus{{Queue: s.Queue, DeadLetterQueue: s.DeadLetterQueue()}}
 		for _, problem := range a.Rules.Describe(status, find).Subscriptions[0].Problems {
 			a.report.Warn(fmt.Sprintf("topic %s: %v", s.Topic, problem))
 		}
 	}
-}
-
-func mapOf(pairs wire.Pairs) map[string]string {
-	m := map[string]string{}
-	for _, p := range pairs {
-		m[p.Name] = p.Value
-	}
-	return m
 }

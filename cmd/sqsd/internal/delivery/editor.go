@@ -1,0 +1,111 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"sqsd/wire"
+)
+
+// PolicyStore reads and writes the Policy attribute of queues, with the caller's permissions.
+type PolicyStore interface {
+	Policy(ctx context.Context, queue string) (policy string, exists bool, _ error)
+	SetPolicy(ctx context.Context, queue, policy string) error
+}
+
+// Editor changes queue policies. SQS has no conditional write, so a concurrent editor can overwrite a change with a policy that it read
+// earlier. An Editor therefore waits for such writes, and repeats its change until the policy stays the same. A much slower editor can
+// still overwrite it, so callers check the queue's other subscriptions afterwards.
+type Editor struct {
+	Store PolicyStore
+	// Exclusive skips the wait, for a store without other writers.
+	Exclusive bool
+}
+
+// Edit is the result for a queue whose policy was changed, or could not be.
+type Edit struct {
+	Queue string
+	Err   error
+}
+
+const (
+	minPause, maxPause = 50 * time.Millisecond, 2 * time.Second
+	maxRounds          = 30
+)
+
+var errContended = errors.New("other clients keep changing the policy: try again")
+
+// Allow applies [Grant] to some queues.
+func (e Editor) Allow(ctx context.Context, topicARN string, queues ...string) []Edit {
+	return e.Apply(ctx, queues, func(queue, policy string) (string, error) {
+		return Grant(policy, queueBeside(topicARN, queue), topicARN)
+	})
+}
+
+// Disallow applies [Revoke] to some queues.
+func (e Editor) Disallow(ctx context.Context, topicARN string, queues ...string) []Edit {
+	return e.Apply(ctx, queues, func(queue, policy string) (string, error) {
+		return Revoke(policy, queueBeside(topicARN, queue), topicARN), nil
+	})
+}
+
+func queueBeside(topicARN, queue string) string {
+	region, account, _, _ := wire.ParseTopicARN(topicARN)
+	return wire.QueueARN(region, account, queue)
+}
+
+// Change returns a queue's new policy. It must be idempotent.
+type Change func(queue, policy string) (string, error)
+
+// Apply changes the policies of some queues. It skips missing queues and empty names.
+func (e Editor) Apply(ctx context.Context, queues []string, change Change) (edits []Edit) {
+	seen, results := map[string]string{}, map[string]error{}
+	for round, pending := 1, slices.Clone(queues); len(pending) > 0; round++ {
+		var slowest time.Duration
+		pending = slices.DeleteFunc(pending, func(queue string) (isDone bool) {
+			start := time.Now()
+			policy, wrote, err := e.step(ctx, queue, change)
+			slowest = max(slowest, time.Since(start))
+			isStable := !wrote && (round == 1 || policy == seen[queue] || wire.SamePolicyText(policy, seen[queue]))
+			if seen[queue] = policy; err == nil && !isStable && round == maxRounds {
+				err = errContended
+			}
+			if wrote || err != nil {
+				results[queue] = err
+			}
+			return isStable || err != nil || e.Exclusive
+		})
+		if len(pending) > 0 {
+			pause := min(minPause+3*slowest, maxPause)
+			select {
+			case <-ctx.Done(): // the next read reports it
+			case <-time.After(pause + rand.N(pause/2)): // the jitter separates editors that have collided
+			}
+		}
+	}
+	for _, queue := range queues {
+		if err, found := results[queue]; found {
+			edits = append(edits, Edit{queue, err})
+			delete(results, queue)
+		}
+	}
+	return edits
+}
+
+// step reads, changes and writes one policy.
+func (e Editor) step(ctx context.Context, queue string, change Change) (policy string, wrote bool, _ error) {
+	if queue == "" {
+		return "", false, nil
+	}
+	before, exists, err := e.Store.Policy(ctx, queue)
+	if err != nil || !exists {
+		return "", false, err
+	}
+	if policy, err = change(queue, before); err != nil || policy == before {
+		return before, false, err
+	}
+	return policy, true, e.Store.SetPolicy(ctx, queue, policy)
+}
