@@ -187,7 +187,7 @@ func (r *reader) order() (ordered []*Definition, _ error) {
 				return err
 			}
 			if !r.byName[target].definition.AllowsSource(r.arn(q.name)) {
-				q.Warnf("%s uses the dead-letter queue %s, although its RedriveAllowPolicy excludes %[1]s", q.name, target)
+				q.Warnf("the RedriveAllowPolicy of %[2]s excludes its source %[1]s, so failing messages stay in %[1]s", q.name, target)
 			}
 		}
 		q.placed, ordered = true, append(ordered, q.definition)

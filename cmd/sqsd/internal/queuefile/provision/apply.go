@@ -1,10 +1,12 @@
 package provision
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/queuefile"
@@ -159,28 +161,60 @@ func (a *applier) postponeRedrive(change *queuefile.Definition) error {
 	case target.AllowsSource(a.queueARN(change.Queue)):
 		return nil
 	case !a.liftable[name]:
-		return fmt.Errorf("the RedriveAllowPolicy of its dead-letter queue %s excludes it: declare and apply one that allows it", name)
+		return a.errExcluded(target, change.Queue)
 	}
 	a.redrives = append(a.redrives, setting(change.ID, wire.AttrRedrivePolicy, change.Get(wire.AttrRedrivePolicy)))
 	change.Attributes = change.Attributes.Without(wire.AttrRedrivePolicy)
 	return nil
 }
 
-// setRedrive sets a postponed redrive policy. A RedriveAllowPolicy restricts only new sources, so a server, and thus its export, can have a
-// source that it excludes. That state is reached by lifting the policy for a moment.
+// restoreTimeout bounds the request that an interrupted [Apply] still makes.
+const restoreTimeout = 10 * time.Second
+
+// setRedrive sets a postponed redrive policy. A RedriveAllowPolicy can be narrowed later, so a server, and thus its export, can have a
+// source that it excludes. That state is reached by admitting the one source for a moment.
 func (a *applier) setRedrive(ctx context.Context, change *queuefile.Definition) error {
 	target := a.state[queuefile.ID{Queue: change.DeadLetterQueue()}]
 	switch {
 	case a.skipped[change.ID]:
 		return nil
-	case target == nil || !a.liftable[target.Queue] || target.AllowsSource(a.queueARN(change.Queue)):
+	case target == nil || target.AllowsSource(a.queueARN(change.Queue)):
 		return a.update(ctx, change)
+	case !a.liftable[target.Queue]:
+		return a.errExcluded(target, change.Queue)
 	}
 	restore := setting(target.ID, wire.AttrRedriveAllowPolicy, target.Get(wire.AttrRedriveAllowPolicy))
-	if err := a.update(ctx, setting(target.ID, wire.AttrRedriveAllowPolicy, "")); err != nil {
-		return err
+	sources := a.sourcesWith(target, change.Queue)
+	err := a.update(ctx, setting(target.ID, wire.AttrRedriveAllowPolicy, allowing(sources[:min(len(sources), wire.MaxSourceQueueARNs)])))
+	if err == nil {
+		err = a.update(ctx, change)
 	}
-	return errors.Join(a.update(ctx, change), a.update(ctx, restore))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
+	defer cancel()
+	failed := a.update(ctx, restore) // also after an error, whose request may have taken effect
+	if failed != nil {
+		a.report.Warn(fmt.Sprintf("the RedriveAllowPolicy of %s may still allow %s: apply the file again", target.ID, change.Queue))
+	}
+	return cmp.Or(err, failed)
+}
+
+// sourcesWith returns the ARN of a source, followed by those that a dead-letter queue allows.
+func (a *applier) sourcesWith(target *queuefile.Definition, source string) []string {
+	policy, _ := wire.ParseRedriveAllowPolicy(target.Get(wire.AttrRedriveAllowPolicy)) // the attribute has been validated
+	return append([]string{a.queueARN(source)}, policy.Sources...)
+}
+
+// allowing returns the narrowest RedriveAllowPolicy that allows some queue ARNs.
+func allowing(sources []string) string {
+	if len(sources) > wire.MaxSourceQueueARNs {
+		return `{"redrivePermission":"allowAll"}`
+	}
+	return `{"redrivePermission":"byQueue","sourceQueueArns":["` + strings.Join(sources, `","`) + `"]}`
+}
+
+func (a *applier) errExcluded(target *queuefile.Definition, source string) error {
+	return fmt.Errorf("its dead-letter queue %s has a RedriveAllowPolicy on the server that excludes it; apply a file that declares "+
+		"another, or run sqsd queue set %[1]s 'RedriveAllowPolicy=%s'", target.Queue, allowing(a.sourcesWith(target, source)))
 }
 
 func (a *applier) queueARN(name string) string {
