@@ -166,7 +166,11 @@ func (r *Replica) Queues(after string, limit int) (all []QueueStatus) {
 
 // Topics returns the status of up to limit topics whose names sort after the given one.
 func (r *Replica) Topics(after string, limit int) []queue.TopicStatus {
-	return r.machine.TopicStatuses(after, limit)
+	all := r.machine.TopicStatuses(after, limit)
+	for i := range all {
+		all[i].Format = r.applied.Format
+	}
+	return all
 }
 
 // BlockedNames returns when the names of recently deleted queues become available.

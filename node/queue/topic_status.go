@@ -51,7 +51,8 @@ type TopicStatus struct {
 	Name, Policy  string
 	Subscriptions []SubscriptionStatus // sorted by ID
 	FanOut
-	MaximumSize int // the MaximumMessageSize; release 0.3.0 omits it
+	MaximumSize int          // the MaximumMessageSize; release 0.3.0 omits it
+	Format      codec.Format // of the topic's shard, which its replica fills in; release 0.3.0 omits it
 }
 
 // SubscriptionStatus describes a subscription to operators.

@@ -289,3 +289,20 @@ func TestPoliciesLimitTheTopicPages(t *testing.T) {
 	g.shows("subscription?name=news&queue=dead", "was not checked")
 	g.misses("topic?name=news", "Queue dead has")
 }
+
+func TestFormat4HasNoCountsPerSubscriptionAndCountsTheSubject(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--max-format", "4")
+	furnishTopics(t, p)
+	g, admin := p.guest(t), "--admin="+p.admin(t).endpoint
+	g.submits("publish?name=news", "dry-run&subject=Long&body="+longStory[:1024], "<b>1 dead-lettered</b>")
+	g.submits("publish?name=news", "subject=Long&body="+longStory[:1024], "<dt>Dead-lettered</dt><dd>2<")
+	g.shows("subscription?name=news&queue=pager&done=saved", "need data format 5")
+	wantParts(t, p.runClient(t, exitOK, "topic", "show", "news", admin), "need data format 5")
+}
+
+func TestATopicShowsTheFaultOfItsPolicy(t *testing.T) {
+	p, g := startFurnishedTopics(t)
+	p.runClient(t, exitOK, "topic", "set", "news", `Policy={"Statement":{"Effect":"Allow","Principal":"*","Action":"sns:Pubilsh"}}`)
+	g.shows("topic?name=news", "does not work as written")
+	wantParts(t, p.runClient(t, exitOK, "topic", "show", "news"), "does not work as written")
+}

@@ -98,9 +98,11 @@ func (s *session) deliveries(ctx context.Context, topic *string, subscriptions [
 		byID[lastPart(a.arn())] = a.status()
 	}
 	topics, _ := s.reportedTopics(ctx, "name", lastPart(*topic))
+	isOld := false
 	for _, t := range topics {
 		var selected []delivery.Subscription
 		for _, reported := range t.Subscriptions {
+			isOld = isOld || reported.ID == "" // release 0.3.0
 			if own, found := byID[reported.ID]; found {
 				reported.FilterPolicy, reported.FiltersBody = own.FilterPolicy, own.FiltersBody // the admin API omits them
 				selected = append(selected, reported)
@@ -110,7 +112,9 @@ func (s *session) deliveries(ctx context.Context, topic *string, subscriptions [
 			return t, true
 		}
 	}
-	return s.inferDeliveries(ctx, topic, slices.Collect(maps.Values(byID))), false
+	inferred := s.inferDeliveries(ctx, topic, slices.Collect(maps.Values(byID)))
+	inferred.OldFormat = isOld
+	return inferred, false
 }
 
 // inferDeliveries describes subscriptions from the attributes and tags that the caller may read.

@@ -24,7 +24,8 @@ type prediction struct {
 	Verdicts []delivery.Verdict `json:"subscriptions"`
 	Complete bool               `json:"complete"` // the admin API was available
 
-	topic delivery.Topic // its subscriptions are in the order of the verdicts
+	topic      delivery.Topic // its subscriptions are in the order of the verdicts
+	hasSubject bool
 }
 
 // predictPublish prints what each subscription would do with a message. It fails if the server would reject the message.
@@ -38,14 +39,18 @@ func (s *session) predictPublish(cmd *cobra.Command, in *sns.PublishInput, attri
 	if rejected != nil {
 		return errors.New(rejected.Text)
 	}
-	if wire.IsFIFO(req.Name) && in.MessageDeduplicationId == nil {
-		if topic, err := s.topicAttributes(ctx, in.TopicArn); err == nil && topic[wire.AttrContentBasedDedup] != "true" {
-			return errors.New("a FIFO topic without ContentBasedDeduplication requires a MessageDeduplicationId")
+	read := func(r wire.Resource) wire.Pairs {
+		var attributes map[string]string
+		if r.Kind == wire.TopicKind {
+			attributes, _ = s.topicAttributes(ctx, in.TopicArn)
+		} else {
+			attributes, _ = s.attributes(ctx, r.Name)
 		}
+		return pairsOf(attributes)
 	}
-	var p prediction
+	p := prediction{hasSubject: aws.ToString(in.Subject) != ""}
 	p.topic, p.Complete = s.deliveries(ctx, in.TopicArn, subscriptions)
-	if p.Verdicts, err = p.topic.DryRun(ctx, req); err != nil {
+	if p.Verdicts, err = p.topic.DryRun(ctx, req, read); err != nil {
 		return err
 	}
 	return s.print(cmd, p, p.write)
@@ -83,6 +88,9 @@ func (p *prediction) write(w io.Writer) {
 	fmt.Fprintf(w, "\n%d of %s would get the message. Nothing was published.\n", delivered, plural.Count(len(p.Verdicts), "subscribed queue"))
 	if wire.IsFIFO(p.topic.Name) {
 		fmt.Fprintln(w, "Not checked: whether the topic would discard it as a duplicate of a message from the last five minutes.")
+	}
+	if !p.Complete && !p.topic.OldFormat && p.hasSubject {
+		fmt.Fprintln(w, "Not checked: the subject, which counts towards a queue's MaximumMessageSize before data format 5.")
 	}
 	if !p.Complete {
 		fmt.Fprintln(w, "Not checked: full queues, and queues that you may not read. Pass --admin or --data-dir for a complete result.")

@@ -24,7 +24,7 @@ type shownTopic struct {
 	Subscriptions map[string]subscription `json:"subscriptions"` // by queue
 	// Others are the subscriptions of another server that sqsd could not have, such as those of functions.
 	Others []string `json:"otherSubscriptions,omitempty"`
-	// Delivery has the problems of the subscriptions, and their counts if Complete is set.
+	// Delivery has the problems of the subscriptions, and their counts if Complete is set and its format is not old.
 	Delivery delivery.Topic `json:"delivery"`
 	Complete bool           `json:"complete"`
 }
@@ -92,6 +92,9 @@ func (t *shownTopic) write(w io.Writer) {
 	} else {
 		fmt.Fprintln(w, "\nMessage counts need the admin endpoint of sqsd 0.4.0 or later: pass --admin or --data-dir.")
 	}
+	if fault := t.Delivery.PolicyFault; fault != "" {
+		fmt.Fprintf(w, "\nProblem: the access policy does not work as written: %s\n", text.Escape(fault))
+	}
 	for _, each := range t.Delivery.Subscriptions {
 		printProblems(w, &each)
 	}
@@ -101,6 +104,11 @@ func printCopies(w io.Writer, t *delivery.Topic) {
 	fmt.Fprintf(w, "\n%s published\n", plural.Count(t.Published, "message"))
 	if len(t.Subscriptions) == 0 {
 		fmt.Fprintln(w, noSubscribers(t.Name))
+		return
+	}
+	if t.OldFormat {
+		fmt.Fprintf(w, "Copies: %d delivered, %d filtered, %d dead-lettered, %d dropped. Counts per subscription need data format 5.\n",
+			t.Delivered, t.Filtered, t.DeadLettered, t.Dropped)
 		return
 	}
 	fmt.Fprintln(w, "\nQUEUE\tDELIVERED\tFILTERED\tDEAD-LETTERED\tDROPPED")

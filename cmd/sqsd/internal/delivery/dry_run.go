@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -34,10 +35,13 @@ type Verdict struct {
 	Reasons []Problem `json:"reasons,omitempty"`
 }
 
+// Attributes reads the attributes of a queue or topic with the caller's permissions. It returns nil if that fails.
+type Attributes func(wire.Resource) wire.Pairs
+
 // DryRun predicts the outcome of a validated request with one message, for each subscription. The subscriptions must have their whole
 // filter policies. DryRun does not know whether the caller may publish, or whether a FIFO topic would deduplicate the message.
-func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest) ([]Verdict, error) {
-	if err := req.CheckSize(cmp.Or(t.MaximumSize, wire.MaxMessageBytes)); err != nil {
+func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attributes) ([]Verdict, error) {
+	if err := t.checkPublish(req, read); err != nil {
 		return nil, err
 	}
 	policies, parsed := make([]*filter.Policy, len(t.Subscriptions)), []*filter.Policy(nil)
@@ -64,9 +68,9 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest) ([]Verdict
 			v.Outcome, v.Reasons = Filtered, []Problem{mismatch(v.FilterKeys, s.FiltersBody, values)}
 		case s.Raw && e.EnvelopeOnly:
 			v.Outcome, v.Reasons = Dropped, []Problem{route{t, s, false}.problem(queue.TooManyAttributes, Always, 0)}
-		case v.offer(s, e, false):
+		case v.offer(route{t, s, false}, e, read):
 			v.Outcome = Delivered
-		case s.DeadLetterQueue != "" && v.offer(s, e, true):
+		case s.DeadLetterQueue != "" && v.offer(route{t, s, true}, e, read):
 			v.Outcome, v.DeadLetterQueue = DeadLettered, s.DeadLetterQueue
 		default:
 			v.Outcome = Dropped
@@ -75,11 +79,34 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest) ([]Verdict
 	return verdicts, ctx.Err()
 }
 
+// checkPublish returns the error with which the topic's shard would reject a request.
+func (t *Topic) checkPublish(req *wire.PublishRequest, read Attributes) *wire.Error {
+	limit, lacksID := t.MaximumSize, wire.IsFIFO(t.Name) && req.Entries[0].MessageDeduplicationID == ""
+	if limit == 0 || lacksID {
+		if attributes := read(wire.Topic(t.Name)); attributes != nil {
+			if byContent, _ := attributes.Get(wire.AttrContentBasedDedup); lacksID && byContent != "true" {
+				return wire.Invalid("MessageDeduplicationId", "A FIFO topic without ContentBasedDeduplication requires one.")
+			}
+			limit = TopicSize(attributes)
+		}
+	}
+	return req.CheckSize(cmp.Or(limit, wire.MaxMessageBytes))
+}
+
 // offer reports whether a subscription's queue or dead-letter queue accepts a message, and adds the problems that concern the message.
-func (v *Verdict) offer(s *Subscription, e *wire.PublishEntry, deadLetter bool) (accepted bool) {
-	size, accepted := uint64(wire.ContentSize(&e.NewMessage)), true
-	for _, p := range s.Problems {
-		if p.DeadLetter != deadLetter || p.When == IfFull || p.When == IfLarge && size <= p.Limit {
+func (v *Verdict) offer(to route, e *wire.PublishEntry, read Attributes) (accepted bool) {
+	size, problems, accepted := uint64(wire.ContentSize(&e.NewMessage)), to.Problems, true
+	if to.topic.OldFormat {
+		size = uint64(wire.MessageSize(&e.NewMessage))
+	}
+	if to.topic.OldFormat && size > wire.MinMaximumMessageSize { // nodes of release 0.3.0 do not report the limits
+		if limit := maximumSizeIn(read(wire.Queue(to.queue()))); limit > 0 {
+			problems = slices.DeleteFunc(slices.Clone(problems), func(p Problem) bool { return p.When == IfLarge })
+			problems = append(problems, to.problem(queue.TooLarge, IfLarge, uint64(limit)))
+		}
+	}
+	for _, p := range problems {
+		if p.DeadLetter != to.deadLetter || p.When == IfFull || p.When == IfLarge && size <= p.Limit {
 			continue
 		}
 		if p.When == IfLarge {

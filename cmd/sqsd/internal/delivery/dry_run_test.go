@@ -41,8 +41,28 @@ func TestDryRunNamesWhatStopsEachCopy(t *testing.T) {
 		topic := Rules{Policies: testPolicies, Enforcement: c.mode}.Describe(status, func(name string) (*queue.Status, bool) {
 			return queues[name], true
 		})
-		got, err := topic.DryRun(t.Context(), req)
+		got, err := topic.DryRun(t.Context(), req, nil)
 		if err != nil || got[0].Outcome != c.want || !strings.Contains(fmt.Sprint(got[0].Reasons), c.reason) {
+			t.Errorf("%+v: got %+v, %v", c, got, err)
+		}
+	}
+}
+
+func TestDryRunReadsTheLimitsThatOldNodesOmit(t *testing.T) {
+	status := queue.TopicStatus{Name: "news", Subscriptions: []queue.SubscriptionStatus{{Queue: "small"}}}
+	topic := Rules{}.Describe(status, func(string) (*queue.Status, bool) { return &queue.Status{}, false })
+	read := func(wire.Resource) wire.Pairs { return wire.Pairs{{Name: wire.AttrMaximumMessageSize, Value: "1024"}} }
+	for _, c := range []struct {
+		size    int
+		subject string
+		want    Outcome // empty if the topic rejects the message
+	}{{1024, "", Delivered}, {1024, "counts", Dropped}, {1025, "", ""}} {
+		req := &wire.PublishRequest{Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: strings.Repeat("x", c.size)}}}}
+		req.Entries[0].SetSubject(c.subject)
+		if err := wire.ValidateContent(req); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := topic.DryRun(t.Context(), req, read); (err != nil) != (c.want == "") || err == nil && got[0].Outcome != c.want {
 			t.Errorf("%+v: got %+v, %v", c, got, err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/node/codec"
 	"sqsd/node/iam"
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -18,6 +19,8 @@ type Topic struct {
 	MaximumSize   int            `json:"maximumMessageSize,omitzero"` // 0 if it is unknown
 	Subscriptions []Subscription `json:"subscriptions"`               // sorted by queue
 	queue.FanOut
+	// OldFormat is set before codec.FormatRefusals. Subscriptions then have no counts, and a subject counts towards the size of a copy.
+	OldFormat bool `json:"oldFormat,omitzero"`
 	// PolicyFault explains why the topic's access policy does not work as written. Only a server sets it.
 	PolicyFault string `json:"policyFault,omitempty"`
 }
@@ -89,7 +92,7 @@ func maximumSizeIn(attributes wire.Pairs) int {
 
 // Describe compares the subscriptions of a topic with their queues.
 func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
-	t := Topic{Name: status.Name, MaximumSize: status.MaximumSize, FanOut: status.FanOut}
+	t := Topic{Name: status.Name, MaximumSize: status.MaximumSize, FanOut: status.FanOut, OldFormat: status.Format < codec.FormatRefusals}
 	for _, each := range status.Subscriptions {
 		s := Subscription{SubscriptionStatus: each}
 		direct := route{&t, &s, false}

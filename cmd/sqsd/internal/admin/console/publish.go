@@ -63,15 +63,6 @@ func (v *visit) dryRun(f *publishPage, req *wire.PublishRequest) *wire.Error {
 	if err := wire.Validate(req); err != nil {
 		return err
 	}
-	if f.FIFO && f.Dedup == "" {
-		resp, err := v.do(&wire.GetTopicAttributesRequest{TopicRef: f.ref()})
-		if err != nil {
-			return err
-		}
-		if byContent, _ := resp.(*wire.PairsResponse).Pairs.Get(wire.AttrContentBasedDedup); byContent != "true" {
-			return wire.Invalid("MessageDeduplicationId", "A FIFO topic without ContentBasedDeduplication requires one.")
-		}
-	}
 	if err := v.previews.Acquire(v.Context()); err != nil {
 		return err
 	}
@@ -81,7 +72,7 @@ func (v *visit) dryRun(f *publishPage, req *wire.PublishRequest) *wire.Error {
 	}
 	ctx, cancel := context.WithTimeout(v.Context(), planTime)
 	defer cancel()
-	verdicts, err := f.DryRun(ctx, req)
+	verdicts, err := f.DryRun(ctx, req, v.attributesOf)
 	if err != nil {
 		return asAPIError(err)
 	}
@@ -90,6 +81,19 @@ func (v *visit) dryRun(f *publishPage, req *wire.PublishRequest) *wire.Error {
 		if same := slices.DeleteFunc(slices.Clone(verdicts), func(v delivery.Verdict) bool { return v.Outcome != name }); len(same) > 0 {
 			f.Outcomes = append(f.Outcomes, outcome{name, same})
 		}
+	}
+	return nil
+}
+
+// attributesOf implements [delivery.Attributes].
+func (v *visit) attributesOf(r wire.Resource) wire.Pairs {
+	if r.Kind == wire.TopicKind {
+		topic := wire.TopicRef{TopicARN: wire.TopicARN(v.cfg.SQS.Region, v.cfg.SQS.Account, r.Name), Name: r.Name}
+		if resp, err := v.do(&wire.GetTopicAttributesRequest{TopicRef: topic}); err == nil {
+			return append(wire.Pairs{}, resp.(*wire.PairsResponse).Pairs...) // not nil, even if all are at their defaults
+		}
+	} else if resp, err := v.do(&wire.GetQueueAttributesRequest{QueueRef: ref(r.Name)}); err == nil {
+		return resp.(*wire.GetQueueAttributesResponse).Attributes
 	}
 	return nil
 }

@@ -36,10 +36,14 @@ func onTopic(tab string, render func(*visit, *topicHead) page) func(*visit) page
 			return failed(http.StatusNotFound, "The topic does not exist, its shard is unreachable, or you do not have permission to view it.")
 		}
 		in := v.inspector()
-		return render(v, &topicHead{
+		h := &topicHead{
 			Topic: in.describe(all[i]), inspector: in, ARN: wire.TopicARN(v.cfg.SQS.Region, v.cfg.SQS.Account, name),
 			FIFO: wire.IsFIFO(name), Tab: tab, rights: v.rightsFor(wire.Topic(name), all[i].Policy),
-		})
+		}
+		if h.May("GetTopicAttributes") { // the fault quotes the policy
+			h.PolicyFault = v.cfg.Authorizer.PolicyWarning(wire.Topic(name), all[i].Policy)
+		}
+		return render(v, h)
 	}
 }
 
