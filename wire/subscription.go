@@ -216,6 +216,11 @@ func subscriptionRedrivePolicy(value string) (canonical, why string) {
 	return value, ""
 }
 
+// DeadLetterPolicy returns the RedrivePolicy of a subscription whose dead-letter queue has the given ARN.
+func DeadLetterPolicy(queueARN string) string {
+	return string(appendJSONMember([]byte("{"), "deadLetterTargetArn", queueARN)) + "}"
+}
+
 // DeadLetterARN returns the ARN of the dead-letter queue in a subscription's attributes, or "".
 func DeadLetterARN(attributes Pairs) string {
 	var policy struct {

@@ -220,7 +220,7 @@ func (s *session) addRedrivePolicy(cmd *cobra.Command, queue string, d deadLette
 		return fmt.Errorf("%s and %s must be of the same type: either both names end in .fifo or neither does", queue, d.queue)
 	}
 	arn, err := s.ensureDeadLetterQueue(cmd, d.queue)
-	attributes["RedrivePolicy"] = fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":%d}`, arn, d.maxReceives)
+	attributes["RedrivePolicy"] = wire.RedrivePolicy{TargetARN: arn, MaxReceiveCount: d.maxReceives}.String()
 	return err
 }
 

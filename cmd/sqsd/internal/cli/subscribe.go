@@ -79,7 +79,7 @@ func (f *subscriptionFlags) request(flags *pflag.FlagSet, topicARN, queue string
 	}
 	var redrive string
 	if f.deadLetterQueue != "" {
-		redrive = fmt.Sprintf(`{"deadLetterTargetArn":%q}`, wire.QueueARN(region, account, f.deadLetterQueue))
+		redrive = wire.DeadLetterPolicy(wire.QueueARN(region, account, f.deadLetterQueue))
 	}
 	set("filter", wire.AttrFilterPolicy, f.filter)
 	set("filter-scope", wire.AttrFilterPolicyScope, f.scope)

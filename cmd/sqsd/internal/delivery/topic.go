@@ -153,3 +153,23 @@ func faultOf(problems []Problem) string {
 	}
 	return ""
 }
+
+// SubscriptionIDs lists the IDs of a topic's subscriptions by queue name. do sends a request to a node's backend.
+func SubscriptionIDs[E comparable](topic wire.TopicRef, do func(wire.Request) (wire.Response, E)) (ids map[string]string, none E) {
+	ids = map[string]string{}
+	for next := (wire.PageRequest{Size: wire.Int(wire.TopicPageSize)}); ; {
+		resp, err := do(&wire.ListSubscriptionsByTopicRequest{TopicRef: topic, PageRequest: next})
+		if err != none {
+			return nil, err
+		}
+		page := resp.(*wire.Page)
+		for _, key := range page.Keys {
+			_, id, endpoint := wire.ParseSubscriptionKey(key)
+			_, _, name, _ := wire.ParseARN(endpoint)
+			ids[name] = id
+		}
+		if next.After = page.Next; page.Next == "" {
+			return ids, none
+		}
+	}
+}

@@ -155,7 +155,7 @@ func (r *reader) readListSubscription(topic string, item *tree.Value) (s *Defini
 	case deadLetters != "" && hasPolicy:
 		return nil, false, item.Errorf("deadLetters conflicts with the RedrivePolicy attribute: remove one of them")
 	case deadLetters != "":
-		attributes[wire.AttrRedrivePolicy] = `{"deadLetterTargetArn":"` + r.arn(deadLetters) + `"}`
+		attributes[wire.AttrRedrivePolicy] = wire.DeadLetterPolicy(r.arn(deadLetters))
 	}
 	s, err = r.subscribe(item.Pos, ID{Topic: topic, Queue: queueName}, attributes)
 	return s, granted, err

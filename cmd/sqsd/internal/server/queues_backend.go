@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/wire"
 )
@@ -77,24 +78,12 @@ func (f *queueFileLoader) Get(ctx context.Context, id queuefile.ID, withTags boo
 }
 
 // listSubscriptions fills in the subscriptionIDs of a topic, once.
-func (f *queueFileLoader) listSubscriptions(ctx context.Context, topic wire.TopicRef) error {
-	ids := map[string]string{}
-	for next := (wire.PageRequest{Size: wire.Int(wire.TopicPageSize)}); f.subscriptionIDs[topic.Name] == nil; {
-		resp, err := f.do(ctx, &wire.ListSubscriptionsByTopicRequest{TopicRef: topic, PageRequest: next})
-		if err != nil {
-			return err
-		}
-		page := resp.(*wire.Page)
-		for _, key := range page.Keys {
-			_, id, endpoint := wire.ParseSubscriptionKey(key)
-			_, _, name, _ := wire.ParseARN(endpoint)
-			ids[name] = id
-		}
-		if next.After = page.Next; page.Next == "" {
-			f.subscriptionIDs[topic.Name] = ids
-		}
+func (f *queueFileLoader) listSubscriptions(ctx context.Context, topic wire.TopicRef) (err error) {
+	if f.subscriptionIDs[topic.Name] == nil {
+		do := func(req wire.Request) (wire.Response, error) { return f.do(ctx, req) }
+		f.subscriptionIDs[topic.Name], err = delivery.SubscriptionIDs(topic, do)
 	}
-	return nil
+	return err
 }
 
 func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) error {

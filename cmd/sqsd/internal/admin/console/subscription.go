@@ -126,7 +126,7 @@ func (v *visit) subscriptionChange(f *subscriptionPage) (c wire.SubscriptionChan
 	if name, changed := c.Attributes.Get(deadLetterField); changed {
 		policy := ""
 		if name != "" {
-			policy, err = `{"deadLetterTargetArn":"`+v.arn(name)+`"}`, v.checkQueue("Dead-letter queue", name)
+			policy, err = wire.DeadLetterPolicy(v.arn(name)), v.checkQueue("Dead-letter queue", name)
 		}
 		c.Attributes = c.Attributes.Without(deadLetterField).With(wire.AttrRedrivePolicy, policy)
 	}
@@ -158,21 +158,12 @@ func (v *visit) subscriptionAttributes(h *topicHead, s *delivery.Subscription) (
 
 // identifySubscriptions adds the IDs that a node of release 0.3.0 omits from a topic's status.
 func (v *visit) identifySubscriptions(h *topicHead) *wire.Error {
-	var next wire.PageRequest
-	for more := len(h.Subscriptions) > 0 && h.Subscriptions[0].ID == ""; more; more = next.After != "" {
-		resp, err := v.do(&wire.ListSubscriptionsByTopicRequest{TopicRef: h.ref(), PageRequest: next})
-		if err != nil {
-			return err
-		}
-		listed := resp.(*wire.Page)
-		for _, key := range listed.Keys {
-			_, id, endpoint := wire.ParseSubscriptionKey(key)
-			_, _, name, _ := wire.ParseARN(endpoint)
-			if s := h.subscriptionOf(name); s != nil {
-				s.ID = id
-			}
-		}
-		next.After = listed.Next
+	if len(h.Subscriptions) == 0 || h.Subscriptions[0].ID != "" {
+		return nil
 	}
-	return nil
+	ids, err := delivery.SubscriptionIDs(h.ref(), v.do)
+	for i := range h.Subscriptions {
+		h.Subscriptions[i].ID = ids[h.Subscriptions[i].Queue]
+	}
+	return err
 }
