@@ -162,14 +162,10 @@ func (a *apiServer) Update(ctx context.Context, change *queuefile.Definition) (e
 }
 
 func (a *apiServer) updateQueue(ctx context.Context, url *string, attributes, tags map[string]string) error {
-	err := a.confirmDeadLetterARN(ctx, attributes)
-	if len(attributes) > 0 && err == nil {
-		_, err = a.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: url, Attributes: attributes})
+	if err := a.confirmDeadLetterARN(ctx, attributes); err != nil {
+		return err
 	}
-	if len(tags) > 0 && err == nil {
-		_, err = a.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: url, Tags: tags})
-	}
-	return err
+	return a.setQueue(ctx, url, attributes, tags)
 }
 
 func (a *apiServer) allSubscriptions(ctx context.Context) (all []queuefile.ID) {

@@ -92,3 +92,12 @@ func TestAGrantReportsTheTopicsThatThePolicyLacks(t *testing.T) {
 		t.Errorf("apply printed %s", warnings)
 	}
 }
+
+func TestTheRemedyForASizeLimitIsACommand(t *testing.T) {
+	s := startFileServer(t)
+	s.apply(t, "- {topic: news, subscriptions: [mail]}")
+	_, warnings := s.run(t, "set", "mail", "--tag", "sqsd:max-bytes=1KiB")
+	if !strings.Contains(warnings, "1024 bytes; raise the limit with sqsd queue set mail --tag sqsd:max-bytes=SIZE") {
+		t.Errorf("got %q", warnings)
+	}
+}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -163,9 +164,10 @@ func (s *session) create() *cobra.Command {
 }
 
 func (s *session) set() *cobra.Command {
+	tags := pairs{}
 	var dead deadLetters
 	cmd := &cobra.Command{
-		Use: "set QUEUE [ATTRIBUTE=VALUE]...", Short: "Set attributes of a queue, leaving the others unchanged",
+		Use: "set QUEUE [ATTRIBUTE=VALUE]...", Short: "Set attributes and tags of a queue, leaving the others unchanged",
 		Example: "  sqsd queue set jobs VisibilityTimeout=60 DelaySeconds=5\n  sqsd queue set jobs --dead-letter-queue jobs-failed",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -176,16 +178,31 @@ func (s *session) set() *cobra.Command {
 			if err := s.addRedrivePolicy(cmd, args[0], dead, attributes); err != nil {
 				return err
 			}
-			_, err = s.sqs.SetQueueAttributes(cmd.Context(), &sqs.SetQueueAttributesInput{QueueUrl: s.queueURL(args[0]), Attributes: attributes})
-			if _, setsPolicy := attributes[wire.AttrPolicy]; err == nil && (setsPolicy || attributes[wire.AttrMaximumMessageSize] != "") {
+			if len(attributes)+len(tags) == 0 {
+				return errors.New("nothing to set: give ATTRIBUTE=VALUE, --tag or --dead-letter-queue")
+			}
+			err = s.setQueue(cmd.Context(), s.queueURL(args[0]), attributes, tags)
+			_, setsPolicy := attributes[wire.AttrPolicy]
+			if err == nil && (setsPolicy || attributes[wire.AttrMaximumMessageSize] != "" || tags[wire.SizeLimitTag] != "") {
 				links, _ := s.linksTo(cmd.Context(), args[0])
 				s.checkLinks(cmd, links)
 			}
 			return err
 		},
 	}
+	cmd.Flags().Var(tags, "tag", "queue tags, such as team=billing or "+wire.SizeLimitTag+"=1GiB")
 	dead.addFlags(s, cmd.Flags())
 	return cmd
+}
+
+func (s *session) setQueue(ctx context.Context, url *string, attributes, tags map[string]string) (err error) {
+	if len(attributes) > 0 {
+		_, err = s.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: url, Attributes: attributes})
+	}
+	if len(tags) > 0 && err == nil {
+		_, err = s.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: url, Tags: tags})
+	}
+	return err
 }
 
 func (s *session) createQueue(ctx context.Context, name string, attributes, tags map[string]string) (url string, err error) {

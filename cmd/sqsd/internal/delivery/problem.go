@@ -93,6 +93,7 @@ func (p *Problem) predicate() string {
 
 func (r route) remedy(cause queue.Cause) string {
 	subscribe := fmt.Sprintf("sqsd topic subscribe %s %s", r.topic.Name, r.Queue)
+	raise := fmt.Sprintf("raise the limit with sqsd queue set %s --tag %s=SIZE", r.queue(), wire.SizeLimitTag)
 	keep := "keep refused copies with " + subscribe + " --dead-letter-queue NAME"
 	switch {
 	case cause == queue.NoQueue && r.deadLetter:
@@ -106,9 +107,9 @@ func (r route) remedy(cause queue.Cause) string {
 	case cause == queue.TooManyAttributes:
 		return "publish fewer attributes, or switch to envelopes with " + subscribe + " --raw=false"
 	case cause == queue.Full && r.DeadLetterQueue != "":
-		return "consume its messages, or raise its tag " + wire.SizeLimitTag
+		return "consume its messages, or " + raise
 	case cause == queue.Full:
-		return "raise its tag " + wire.SizeLimitTag + ", or " + keep
+		return raise + ", or " + keep
 	}
 	return keep
 }

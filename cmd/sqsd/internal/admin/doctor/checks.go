@@ -224,7 +224,7 @@ var checks = []check{
 		queues(func(_ *Facts, q *admin.Queue) string { return q.PolicyFault })},
 	{"a topic's access policy does not work as written", policyAdvice, false, topics(func(t *admin.Topic) string { return t.PolicyFault })},
 	{"a queue rejects sends because it has reached its size limit",
-		"add consumers, or raise the limit with the queue's tag " + wire.SizeLimitTag, true,
+		"add consumers, or raise the limit with sqsd queue set QUEUE --tag " + wire.SizeLimitTag + "=SIZE", true,
 		queues(func(_ *Facts, q *admin.Queue) string {
 			return when(q.MaxBytes > 0 && q.Bytes >= q.MaxBytes, "%s", Size(q.Bytes))
 		})},
