@@ -187,6 +187,9 @@ func (c *backupCheck) next(s *Spec, m *message, want model.BackupMessage) {
 	if m.moved && m.queue.fifo != nil {
 		want.DeduplicationID = m.id
 	}
+	if want.DeduplicationID != "" && !wire.IsFIFO(want.Queue) { // a standard subscriber's dead letter from a FIFO queue
+		want.Group, want.DeduplicationID = "", ""
+	}
 	if what, a, b := firstOther(got.BackupState, want.BackupState); what != "" {
 		c.violation = violated(model.AtomicMoves, want.Queue, m.id, "%s contains a message whose %s is %s, want %s", c.backup.Name, what,
 			fmt.Sprint(a), fmt.Sprint(b))

@@ -219,11 +219,12 @@ func (s *Spec) checkContent(m *message, got *wire.Message) *model.Violation {
 	if !slices.EqualFunc(got.MessageAttributes, m.content.MessageAttributes, SameAttribute) {
 		return violated(model.NoSilentCorruption, m.queue.name, m.id, "the message attributes differ from those that were sent")
 	}
-	if m.queue.fifo != nil {
-		number, _ := got.Attributes.Get("SequenceNumber")
+	if number, _ := got.Attributes.Get("SequenceNumber"); m.queue.fifo != nil {
 		if v := s.learnSequence(m, number); v != nil {
 			return v
 		}
+	} else if m.dedupID != "" {
+		m.sequence = number
 	}
 	return checkSystemAttributes(m, got.Attributes)
 }

@@ -60,7 +60,7 @@ type message struct {
 	current   *delivery // the last one
 	fate      fate
 	fateAt    wire.Time
-	// dedupID and sequence are empty in standard queues.
+	// dedupID and sequence are empty in standard queues, except after a redrive from a FIFO queue before formatCopyRedrive.
 	dedupID, sequence string
 	delayed           bool   // its delay in a FIFO queue is not over
 	moved             bool   // it came from another queue

@@ -173,7 +173,9 @@ func (s *Spec) addRedriven(q *queueState, from *message) {
 		moved: true}
 	if q.fifo != nil {
 		m.sequenceFloor = q.fifo.last
-	} else if from.queue.fifo != nil { // a standard subscriber of a FIFO topic gets no groups
+	} else if s.format < formatCopyRedrive {
+		m.dedupID = from.dedupID
+	} else if from.dedupID != "" { // a standard subscriber of a FIFO topic gets no groups
 		content := *from.content
 		content.MessageGroupID, m.content = "", &content
 	}

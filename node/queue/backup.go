@@ -55,6 +55,9 @@ func (r *message) toBackup(queueName string, first wire.Time, receives uint32, n
 	if _, _, encrypted := wire.ParseEncryptedHeader(r.body); encrypted {
 		a.Body, a.Sealed = "", []byte(r.body)
 	}
+	if r.dedup != "" && !wire.IsFIFO(queueName) { // redriven from a FIFO queue: see sendAsNew
+		a.Group, a.DeduplicationID = "", ""
+	}
 	if r.due > now {
 		a.Due = r.due
 	}
@@ -305,9 +308,6 @@ func (a *Backup) InTransfer(f func(*BackupMessage)) {
 			got.DeadLetterOf = o.Source
 		case Redrive:
 			got.Receives, got.FirstReceived, got.DeadLetterOf = 0, 0, ""
-			if wire.IsFIFO(o.Source) && !wire.IsFIFO(o.Target) { // see sendAsNew
-				got.Group, got.DeduplicationID = "", ""
-			}
 		}
 		f(got)
 	}

@@ -110,3 +110,23 @@ func TestOlderFormatLogsNoCausesOrPermittedQueues(t *testing.T) {
 		t.Errorf("got %+v, %+v and %+v", accept, settle, start)
 	}
 }
+
+// An import can bring such a dead letter to a shard that still has replicas of release 0.3.0.
+func TestRedriveToStandardQueueKeepsTheResultOfFormat4(t *testing.T) {
+	for format, wantGroup := range map[codec.Format]string{codec.Format4: "g", codec.Format5: ""} {
+		c := newFanOutCluster(t)
+		m := c.shards[0]
+		m.Begin(Stamp{Time: c.now, Limits: DefaultLimits(), Format: byte(format)})
+		letter := message{header: header{group: "g"}, dedup: "d", body: "m"}
+		m.Apply(&AcceptCommand{From: 1, Transfers: []Transfer{{Source: "dead.fifo", Target: "own", Reason: Redrive, record: letter}}}, true)
+		m.Flush()
+		q, _ := m.names.Get("own")
+		got := m.readMessage(q, q.next-1)
+		if got.body != "m" || got.group != wantGroup {
+			t.Errorf("format %d: stored %+v, want the group %q", format, got, wantGroup)
+		}
+		if saved := got.toBackup("own", 0, 0, c.now); saved.Group != "" || saved.DeduplicationID != "" {
+			t.Errorf("format %d: the backup has %+v, which a standard queue cannot import", format, saved)
+		}
+	}
+}

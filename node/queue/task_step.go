@@ -190,7 +190,7 @@ func (m *Machine) sendAsNew(q *queue, r *message) {
 	r.id, r.sent, r.firstSent, r.due, r.source = m.newMessageID(), m.now, 0, m.now, ""
 	if q.isFIFO {
 		r.dedup = r.id.String()
-	} else if r.dedup != "" { // a standard subscriber of a FIFO topic may have a FIFO dead-letter queue
+	} else if r.dedup != "" && m.format >= codec.FormatRefusals { // a standard subscriber may have a FIFO dead-letter queue
 		r.group, r.dedup = "", ""
 	}
 	m.insert(q, r, nil)
