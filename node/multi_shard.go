@@ -249,7 +249,7 @@ func (s *service) checkSources(c *Call, req *wire.StartMessageMoveTaskRequest, s
 		case !subscribers:
 			s.checkSources(c, req, true)
 		default:
-			c.respond(s, Result{Err: wire.NoDeadLetterQueue(req.SourceARN)})
+			c.respond(s, Result{Err: wire.NotDeadLetterQueue(req.SourceARN)})
 		}
 	})
 }

@@ -3,7 +3,6 @@ package sim
 import (
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -72,9 +71,7 @@ func validateRequest(req wire.Request) error {
 		r.NextToken = ""
 	case *wire.PublishRequest:
 		for i := range r.Entries {
-			if err := takeSubject(&r.Entries[i]); err != nil {
-				return err
-			}
+			takeSubject(&r.Entries[i])
 		}
 	case *wire.CancelMessageMoveTaskRequest:
 		if _, ok := parseReference(r.TaskHandle); ok {
@@ -87,25 +84,12 @@ func validateRequest(req wire.Request) error {
 	return nil
 }
 
-// takeSubject turns the attribute that stands for a subject in a script into the parameter, which only a form can set.
-func takeSubject(e *wire.PublishEntry) *wire.Error {
-	i := slices.IndexFunc(e.MessageAttributes, func(a wire.MessageAttribute) bool { return a.Name == spec.SubjectAttribute })
-	if i < 0 {
-		return nil
+// takeSubject turns the attribute that stands for a subject in a script into the parameter.
+func takeSubject(e *wire.PublishEntry) {
+	if i := slices.IndexFunc(e.MessageAttributes, func(a wire.MessageAttribute) bool { return a.Name == spec.SubjectAttribute }); i >= 0 {
+		e.SetSubject(e.MessageAttributes[i].StringValue)
+		e.MessageAttributes = slices.Delete(e.MessageAttributes, i, i+1)
 	}
-	form, err := wire.ParseForm("Subject=" + url.QueryEscape(e.MessageAttributes[i].StringValue))
-	if err != nil {
-		return err
-	}
-	var decoded wire.PublishRequest
-	if err := form.Decode(&decoded); err != nil {
-		return err
-	}
-	id, message := e.ID, e.NewMessage
-	message.MessageAttributes = slices.Delete(message.MessageAttributes, i, i+1)
-	*e = decoded.Entries[0]
-	e.ID, e.NewMessage = id, message
-	return nil
 }
 
 // completeRequest fills in what the front end adds to a request.

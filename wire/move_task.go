@@ -119,7 +119,7 @@ func (r *StartMessageMoveTaskRequest) ARNs() []string {
 func (r *CancelMessageMoveTaskRequest) ARNs() []string { return []string{r.Task.SourceARN} }
 func (r *ListMessageMoveTasksRequest) ARNs() []string  { return []string{r.SourceARN} }
 
-// NoDeadLetterQueue returns the error for a move task whose source is no dead-letter queue.
-func NoDeadLetterQueue(sourceARN string) *Error {
-	return BadValue("SourceArn", sourceARN, "It is not the dead-letter queue of any queue.")
+// NotDeadLetterQueue returns the error for a move task whose source is not a dead-letter queue.
+func NotDeadLetterQueue(sourceARN string) *Error {
+	return BadValue("SourceArn", sourceARN, "It is not the dead-letter queue of any queue or subscription.")
 }

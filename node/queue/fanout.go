@@ -120,9 +120,6 @@ func (c *AcceptCommand) Judge(allows func(topic, queue string) bool) {
 // IsRefused reports whether a transfer is a delivery that the target shard's leader has denied.
 func (v *Transfer) IsRefused() bool { return v.refusal != NoCause }
 
-// Refusal returns why the leader has denied a delivery. Before codec.FormatRefusals, [Denied] also stands for [Full].
-func (v *Transfer) Refusal() Cause { return v.refusal }
-
 // Drops reports whether a transfer is a delivery that is lost if it is rejected.
 func (v *Transfer) Drops() bool { return v.Reason == Delivery && v.deadLetterQueue == "" }
 

@@ -15,12 +15,6 @@ import (
 	"sqsd/wire"
 )
 
-// Topic and Subscription make up the body of /topics.
-type (
-	Topic        = delivery.Topic
-	Subscription = delivery.Subscription
-)
-
 // Backlog is the messages of a shard's topics that have not reached their queues yet.
 type Backlog struct {
 	Shard  node.ShardID `json:"shard"`
@@ -46,7 +40,7 @@ type Catalog interface {
 // HandleTopics registers the route that lists the topics, or the named one, with their counters and subscriptions. It handles unreachable
 // shards as /queues does.
 func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
-	mux.Handle("GET /topics", limitListing(jsonHandler(func(r *http.Request) ([]Topic, error) {
+	mux.Handle("GET /topics", limitListing(jsonHandler(func(r *http.Request) ([]delivery.Topic, error) {
 		all, err := catalog.Topics(r.Context())
 		name := r.FormValue("name")
 		if all = slices.DeleteFunc(all, func(t queue.TopicStatus) bool { return name != "" && t.Name != name }); name != "" && len(all) > 0 {
@@ -56,21 +50,21 @@ func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
 			return nil, err
 		}
 		if target := r.FormValue("queue"); target != "" {
-			sendsToIt := func(s queue.SubscriptionStatus) bool { return Subscription{SubscriptionStatus: s}.SendsTo(target) }
+			sendsToIt := func(s queue.SubscriptionStatus) bool { return s.Queue == target || s.DeadLetterQueue == target }
 			all = slices.DeleteFunc(all, func(t queue.TopicStatus) bool { return !slices.ContainsFunc(t.Subscriptions, sendsToIt) })
 		}
 		if len(all) == 0 { // saves the listing of all queues
 			return nil, nil
 		}
 		queues, err := catalog.Queues(r.Context(), math.MaxInt, false)
-		return n.DescribeTopics(all, queues, err == nil), nil
+		return n.describeTopics(all, queues, err == nil), nil
 	})))
 }
 
-// DescribeTopics compares the subscriptions of topics with the cluster's queues, which are sorted by name. It reports a queue as missing
+// describeTopics compares the subscriptions of topics with the cluster's queues, which are sorted by name. It reports a queue as missing
 // only if that list is complete.
-func (n *Node) DescribeTopics(topics []queue.TopicStatus, queues []node.QueueStatus, isComplete bool) []Topic {
-	rules, list := n.Authorizer.DeliveryRules(n.MaxQueueBytes), make([]Topic, len(topics))
+func (n *Node) describeTopics(topics []queue.TopicStatus, queues []node.QueueStatus, isComplete bool) []delivery.Topic {
+	rules, list := n.Authorizer.DeliveryRules(n.MaxQueueBytes), make([]delivery.Topic, len(topics))
 	for i, t := range topics {
 		list[i] = rules.Describe(t, func(name string) (*queue.Status, bool) {
 			if i, exists := FindQueue(queues, name); exists {

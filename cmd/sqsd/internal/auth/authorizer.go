@@ -173,11 +173,6 @@ func (a *Authorizer) PolicyOf(ctx context.Context, r wire.Resource) (string, *wi
 	return text, nil
 }
 
-// AllowsDelivery reports whether a queue with a policy accepts messages from a topic.
-func (a *Authorizer) AllowsDelivery(topic, queue, policy string) bool {
-	return a.cfg.Mode != Enforce || a.cfg.Unsigned || a.cfg.Policies.AllowsDelivery(topic, queue, policy, time.Now())
-}
-
 // Decide evaluates one permission of a caller against the identity policies and the policy of its queue or topic.
 func (a *Authorizer) Decide(by *wire.Caller, need iam.Permission, policy string) iam.Decision {
 	user := a.user(by.Identity)

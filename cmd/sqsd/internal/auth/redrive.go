@@ -33,7 +33,7 @@ func (a *Authorizer) permitReturns(ctx context.Context, start *wire.StartMessage
 		}
 	}
 	if len(permitted) == 0 {
-		return cmp.Or(denied, wire.NoDeadLetterQueue(start.SourceARN))
+		return cmp.Or(denied, wire.NotDeadLetterQueue(start.SourceARN))
 	}
 	if slices.Sort(permitted); a.Restricts(start.By()) {
 		start.Permitted = slices.Compact(permitted)

@@ -222,7 +222,8 @@ var checks = []check{
 		nodes(func(r *admin.Report) string { return r.PolicyFaults })},
 	{"a queue's access policy does not work as written", policyAdvice, false,
 		queues(func(_ *Facts, q *admin.Queue) string { return q.PolicyFault })},
-	{"a topic's access policy does not work as written", policyAdvice, false, topics(func(t *admin.Topic) string { return t.PolicyFault })},
+	{"a topic's access policy does not work as written", policyAdvice, false,
+		topics(func(t *delivery.Topic) string { return t.PolicyFault })},
 	{"a queue rejects sends because it has reached its size limit",
 		"add consumers, or raise the limit with sqsd queue set QUEUE --tag " + wire.SizeLimitTag + "=SIZE", true,
 		queues(func(_ *Facts, q *admin.Queue) string {

@@ -30,7 +30,7 @@ func well() *Facts {
 			{Name: "jobs", DeadLetterQueue: "dead", Visible: 5, Age: 60, Retention: 3600},
 			{Name: "dead", Retention: 3600},
 		},
-		TopicList: []admin.Topic{{Name: "news", Subscriptions: make([]admin.Subscription, 1)}},
+		TopicList: []delivery.Topic{{Name: "news", Subscriptions: make([]delivery.Subscription, 1)}},
 		Idle:      map[string]bool{},
 	}
 	f.Backlogs = []admin.Backlog{{Shard: 1, Copies: 10, Stalled: 2}}

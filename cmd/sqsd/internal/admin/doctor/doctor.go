@@ -4,6 +4,7 @@ package doctor
 
 import (
 	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node/health"
 )
 
@@ -12,7 +13,7 @@ type Facts struct {
 	Err error // why the status is unavailable
 	admin.Status
 	QueueList []admin.Queue // if empty, only nodes and shards are checked
-	TopicList []admin.Topic
+	TopicList []delivery.Topic
 	Idle      map[string]bool // queues with a backlog and no receives while they were observed
 	HideNames bool            // the reader may not see the queues and topics that the nodes' reports name
 

@@ -45,7 +45,7 @@ func (f *Facts) shardOfTopic(name string) node.ShardID {
 // as before format 5 or after an Unsubscribe.
 func droppedCopies(f *Facts) []string {
 	explained := map[node.ShardID]bool{}
-	found := subscriptions(f, func(t *admin.Topic, s *admin.Subscription) []string {
+	found := subscriptions(f, func(t *delivery.Topic, s *delivery.Subscription) []string {
 		if len(s.Refusals) == 0 || time.Since(time.UnixMilli(int64(s.DroppedAt))) >= health.RecentDrop {
 			return nil
 		}
@@ -59,7 +59,7 @@ func droppedCopies(f *Facts) []string {
 			return ""
 		}
 		p.Shards = rest
-		suspects := topics(func(t *admin.Topic) string {
+		suspects := topics(func(t *delivery.Topic) string {
 			return when(t.Dropped > 0 && slices.Contains(rest, f.shardOfTopic(t.Name)), "%d in total", t.Dropped)
 		})(f)
 		return describe(f, p) + firstOf(suspects)
@@ -72,7 +72,7 @@ func refusals(condition delivery.When) func(*Facts) []string {
 		if len(f.AwaitingImport()) > 0 { // the import may restore the queues
 			return nil
 		}
-		return subscriptions(f, func(_ *admin.Topic, s *admin.Subscription) (found []string) {
+		return subscriptions(f, func(_ *delivery.Topic, s *delivery.Subscription) (found []string) {
 			if len(s.Problems) == 0 && condition == delivery.Always { // release 0.3.0 reports only faults
 				return []string{
 					when(s.Fault != "", "queue %s %s", s.Queue, s.Fault),
@@ -112,7 +112,7 @@ func firstOf(all []string) string {
 }
 
 // topics is like queues, for topics.
-func topics(wrong func(*admin.Topic) string) func(*Facts) []string {
+func topics(wrong func(*delivery.Topic) string) func(*Facts) []string {
 	return func(f *Facts) (found []string) {
 		for i := range f.TopicList {
 			if text := wrong(&f.TopicList[i]); text != "" {
@@ -124,7 +124,7 @@ func topics(wrong func(*admin.Topic) string) func(*Facts) []string {
 }
 
 // subscriptions collects the texts that a function returns for each subscription, except empty ones.
-func subscriptions(f *Facts, wrong func(*admin.Topic, *admin.Subscription) []string) (found []string) {
+func subscriptions(f *Facts, wrong func(*delivery.Topic, *delivery.Subscription) []string) (found []string) {
 	for _, t := range f.TopicList {
 		for i := range t.Subscriptions {
 			for _, text := range wrong(&t, &t.Subscriptions[i]) {
