@@ -298,6 +298,8 @@ func TestFormat4HasNoCountsPerSubscriptionAndCountsTheSubject(t *testing.T) {
 	g.submits("publish?name=news", "subject=Long&body="+longStory[:1024], "<dt>Dead-lettered</dt><dd>2<")
 	g.shows("subscription?name=news&queue=pager&done=saved", "need data format 5")
 	wantParts(t, p.runClient(t, exitOK, "topic", "show", "news", admin), "need data format 5")
+	p.runClient(t, exitOK, "topic", "unsubscribe", "news", "missing", admin)
+	g.shows("?done=saved", "2 dropped in total")
 }
 
 func TestATopicShowsTheFaultOfItsPolicy(t *testing.T) {

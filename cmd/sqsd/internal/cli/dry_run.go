@@ -93,7 +93,7 @@ func (p *prediction) write(w io.Writer) {
 		fmt.Fprintln(w, "Not checked: the subject, which counts towards a queue's MaximumMessageSize before data format 5.")
 	}
 	if !p.Complete {
-		fmt.Fprintln(w, "Not checked: full queues, and queues that you may not read. Pass --admin or --data-dir for a complete result.")
+		fmt.Fprintln(w, "Not checked: full queues, and queues that you may not read. "+whyIncomplete(&p.topic))
 	}
 }
 

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node/iam"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -73,12 +73,14 @@ func (s *session) warnOfLostGrants(cmd *cobra.Command, topic *string, queues []s
 	defer cancel()
 	links, _ := s.listLinks(ctx) // the caller may lack the permission
 	region, account, _, _ := wire.ParseTopicARN(*topic)
-	policies := iam.NewCache(iam.Account{ID: account, Region: region})
-	for _, queue := range queues {
-		policy, exists, err := queuePolicies{s}.Policy(ctx, queue)
+	rules := delivery.Rules{Policies: iam.NewCache(iam.Account{ID: account, Region: region}), Enforcement: delivery.Possible}
+	for _, name := range queues {
+		policy, exists, err := queuePolicies{s}.Policy(ctx, name)
+		find := func(string) (*queue.Status, bool) { return &queue.Status{Policy: policy}, false }
 		for _, l := range links {
-			if err == nil && exists && l.Queue == queue && !policies.AllowsDelivery(l.Topic, queue, policy, time.Now()) {
-				warnOfProblems(cmd, l.Topic, []delivery.Problem{delivery.MissingGrant(l.Topic, queue)})
+			if err == nil && exists && l.Queue == name {
+				status := queue.TopicStatus{Name: l.Topic, Subscriptions: []queue.SubscriptionStatus{{Queue: name}}}
+				warnOfProblems(cmd, l.Topic, rules.Describe(status, find).Subscriptions[0].Problems)
 			}
 		}
 	}

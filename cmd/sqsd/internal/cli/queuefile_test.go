@@ -97,7 +97,7 @@ func TestTheRemedyForASizeLimitIsACommand(t *testing.T) {
 	s := startFileServer(t)
 	s.apply(t, "- {topic: news, subscriptions: [mail]}")
 	_, warnings := s.run(t, "set", "mail", "--tag", "sqsd:max-bytes=1KiB")
-	if !strings.Contains(warnings, "1024 bytes; raise the limit with sqsd queue set mail --tag sqsd:max-bytes=SIZE") {
+	if !strings.Contains(warnings, "1024 bytes; remove the limit with sqsd queue set mail --tag sqsd:max-bytes=0") {
 		t.Errorf("got %q", warnings)
 	}
 }

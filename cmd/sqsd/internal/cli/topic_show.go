@@ -90,7 +90,7 @@ func (t *shownTopic) write(w io.Writer) {
 	if t.Complete {
 		printCopies(w, &t.Delivery)
 	} else {
-		fmt.Fprintln(w, "\nMessage counts need the admin endpoint of sqsd 0.4.0 or later: pass --admin or --data-dir.")
+		fmt.Fprintln(w, "\nMessage counts need the admin endpoint of sqsd 0.4.0 or later. "+whyIncomplete(&t.Delivery))
 	}
 	if fault := t.Delivery.PolicyFault; fault != "" {
 		fmt.Fprintf(w, "\nProblem: the access policy does not work as written: %s\n", text.Escape(fault))
@@ -117,6 +117,14 @@ func printCopies(w io.Writer, t *delivery.Topic) {
 	}
 }
 
+// whyIncomplete says how to get the admin API's view of a topic.
+func whyIncomplete(t *delivery.Topic) string {
+	if t.OldFormat {
+		return "Upgrade all nodes for a complete result."
+	}
+	return "Pass --admin or --data-dir for a complete result."
+}
+
 func noSubscribers(topic string) string {
 	return "The topic has no subscriptions, so its messages reach no queue: run sqsd topic subscribe " + topic + " QUEUE"
 }
@@ -126,12 +134,14 @@ func printProblems(w io.Writer, s *delivery.Subscription) {
 	for _, p := range s.Problems {
 		fmt.Fprintf(w, "\nProblem: %s\n  %s\n", p.Text, p.Remedy)
 	}
-	for _, past := range s.Refusals {
-		if !slices.ContainsFunc(s.Problems, func(p delivery.Problem) bool { return p.Cause == past.Cause && p.DeadLetter == past.DeadLetter }) {
+	for _, past := range s.PastCauses() {
+		if past.Remedy == "" {
+			fmt.Fprintf(w, "\nEarlier: %v\n", past)
+		} else {
 			fmt.Fprintf(w, "\nEarlier: %s\n  if it recurs, %s\n", past.Text, past.Remedy)
 		}
 	}
-	if s.DeadLettered > 0 && s.DeadLetterQueue != "" {
+	if s.DeadLettered > 0 && s.DeadLetterBacklog > 0 {
 		fmt.Fprintf(w, "\nDead letters of %s go to %s\n  return them with sqsd queue redrive %[2]s\n", s.Queue, s.DeadLetterQueue)
 	}
 }

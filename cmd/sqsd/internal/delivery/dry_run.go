@@ -65,7 +65,7 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 		}
 		switch {
 		case len(v.FilterKeys) > 0:
-			v.Outcome, v.Reasons = Filtered, []Problem{mismatch(v.FilterKeys, s.FiltersBody, values)}
+			v.Outcome, v.Reasons = Filtered, []Problem{route{t, s, false}.mismatch(v.FilterKeys, values)}
 		case s.Raw && e.EnvelopeOnly:
 			v.Outcome, v.Reasons = Dropped, []Problem{route{t, s, false}.problem(queue.TooManyAttributes, Always, 0)}
 		case v.offer(route{t, s, false}, e, read):
@@ -118,7 +118,8 @@ func (v *Verdict) offer(to route, e *wire.PublishEntry, read Attributes) (accept
 }
 
 // mismatch explains the keys of a filter policy that stop a message, and recognizes the usual mistakes.
-func mismatch(keys []string, onBody bool, values map[bool]any) Problem {
+func (r route) mismatch(keys []string, values map[bool]any) Problem {
+	onBody := r.FiltersBody
 	p := Problem{Cause: queue.Filtered, When: Always, Remedy: "change the message or the filter policy"}
 	scopes := map[bool]string{false: "attribute", true: "body key"}
 	object, isObject := values[onBody].(map[string]any)
@@ -139,7 +140,8 @@ func mismatch(keys []string, onBody bool, values map[bool]any) Problem {
 			}
 		} else if !found && (!onBody || !strings.Contains(key, ".")) {
 			if clause += " (missing)"; inOther {
-				p.Remedy = fmt.Sprintf("change the FilterPolicyScope, if the filter means the %s %q", scopes[!onBody], wire.Clip(key))
+				p.Remedy = fmt.Sprintf("if the filter means the %s %q, set FilterPolicyScope with sqsd topic subscribe %s %s --filter-scope %s",
+					scopes[!onBody], wire.Clip(key), r.topic.Name, r.Queue, map[bool]string{false: "body", true: "attributes"}[onBody])
 			}
 		}
 		clauses = append(clauses, clause)

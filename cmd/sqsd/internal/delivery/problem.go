@@ -13,13 +13,17 @@ type Problem struct {
 	Cause      queue.Cause `json:"cause"`
 	When       When        `json:"when"`
 	DeadLetter bool        `json:"ofDeadLetterQueue,omitzero"`
-	Limit      uint64      `json:"limit,omitzero"` // in bytes, if the cause is a size
-	Text       string      `json:"text"`           // a clause, such as "queue mail does not exist"
-	Remedy     string      `json:"remedy"`         // an imperative clause
+	Statement  string      `json:"statement,omitempty"` // the Sid or number of a Deny statement, if that is the cause
+	Limit      uint64      `json:"limit,omitzero"`      // in bytes, if the cause is a size
+	Text       string      `json:"text"`                // a clause, such as "queue mail does not exist"
+	Remedy     string      `json:"remedy"`              // an imperative clause; empty if a past cause has been corrected
 }
 
 // String returns the problem and its remedy as one line.
-func (p Problem) String() string { return p.Text + "; " + p.Remedy }
+func (p Problem) String() string { return p.Text + "; " + cmp.Or(p.Remedy, "this has been corrected") }
+
+// SameCause reports whether two problems have one cause in one queue.
+func (p Problem) SameCause(q Problem) bool { return p.Cause == q.Cause && p.DeadLetter == q.DeadLetter }
 
 // When is the condition under which a [Problem] affects a copy.
 type When string
@@ -32,12 +36,6 @@ const (
 	IfFull     When = "if-full"     // the queue reaches the limit; reported only if the copy would be dropped
 	Past       When = "past"        // it has happened, and may be resolved
 )
-
-// MissingGrant returns the problem of a subscribed queue whose policy does not allow the topic, on a server whose mode is unknown.
-func MissingGrant(topic, queueName string) Problem {
-	s := &Subscription{SubscriptionStatus: queue.SubscriptionStatus{Queue: queueName}}
-	return route{&Topic{Name: topic}, s, false}.problem(queue.Denied, IfEnforced, 0)
-}
 
 // route is the way from a topic to a subscription's queue, or to its dead-letter queue.
 type route struct {
@@ -54,12 +52,17 @@ func (r route) queue() string {
 }
 
 func (r route) problem(cause queue.Cause, when When, limit uint64) Problem {
-	p := Problem{Cause: cause, When: when, DeadLetter: r.deadLetter, Limit: limit, Remedy: r.remedy(cause)}
+	return r.explain(Problem{Cause: cause, When: when, Limit: limit})
+}
+
+// explain adds the text and the remedy to a problem.
+func (r route) explain(p Problem) Problem {
+	p.DeadLetter, p.Remedy = r.deadLetter, r.remedy(p)
 	switch {
 	case !r.deadLetter:
 		p.Text = "queue " + r.Queue
 	case r.DeadLetterQueue == "":
-		p.Text, p.Remedy = "the former dead-letter queue", r.remedy(queue.UnknownCause)
+		p.Text, p.Remedy = "the former dead-letter queue", r.remedy(Problem{Cause: queue.UnknownCause})
 	default:
 		p.Text = "dead-letter queue " + r.DeadLetterQueue
 	}
@@ -76,11 +79,15 @@ var pastTense = map[queue.Cause]string{
 }
 
 func (p *Problem) predicate() string {
+	cause := p.Cause.String()
+	if p.Statement != "" {
+		cause = fmt.Sprintf("denies the topic in statement %q of its policy", p.Statement)
+	}
 	switch {
 	case p.When == Past:
 		return cmp.Or(pastTense[p.Cause], "refused a copy for a cause that was not recorded")
 	case p.When == IfEnforced:
-		return fmt.Sprintf("%v, so it refuses every copy under --access enforce", p.Cause)
+		return cause + ", so it refuses every copy under --access enforce"
 	case p.When == IfLarge:
 		return fmt.Sprintf("refuses messages above its MaximumMessageSize of %d bytes", p.Limit)
 	case p.When == IfFull:
@@ -88,28 +95,39 @@ func (p *Problem) predicate() string {
 	case p.Cause == queue.Full:
 		return fmt.Sprintf("%v of %d bytes", p.Cause, p.Limit)
 	}
-	return p.Cause.String()
+	return cause
 }
 
-func (r route) remedy(cause queue.Cause) string {
+func (r route) remedy(p Problem) string {
 	subscribe := fmt.Sprintf("sqsd topic subscribe %s %s", r.topic.Name, r.Queue)
-	raise := fmt.Sprintf("raise the limit with sqsd queue set %s --tag %s=SIZE", r.queue(), wire.SizeLimitTag)
+	limit := fmt.Sprintf("raise the limit with sqsd queue set %s --tag %s=SIZE", r.queue(), wire.SizeLimitTag)
+	if p.When == IfFull { // any other limit leaves the risk
+		limit = fmt.Sprintf("remove the limit with sqsd queue set %s --tag %s=0", r.queue(), wire.SizeLimitTag)
+	}
+	create := "run sqsd queue create " + r.queue()
+	if r.topic.needsGrants {
+		create += ", then " + subscribe
+	}
 	keep := "keep refused copies with " + subscribe + " --dead-letter-queue NAME"
-	switch {
+	switch cause := p.Cause; {
 	case cause == queue.NoQueue && r.deadLetter:
-		return "run sqsd queue create " + r.queue()
+		return create
 	case cause == queue.NoQueue:
-		return fmt.Sprintf("run sqsd queue create %s, or sqsd topic unsubscribe %s %[1]s", r.Queue, r.topic.Name)
+		return fmt.Sprintf("%s, or sqsd topic unsubscribe %s %s", create, r.topic.Name, r.Queue)
+	case p.Statement != "":
+		return "exempt the topic from that statement, which overrides any grant, with sqsd queue set " + r.queue() + " Policy=JSON"
 	case cause == queue.Denied:
 		return "allow it with " + subscribe
 	case cause == queue.TooLarge:
 		return fmt.Sprintf("run sqsd queue set %s MaximumMessageSize=%d", r.queue(), cmp.Or(r.topic.MaximumSize, wire.MaxMessageBytes))
 	case cause == queue.TooManyAttributes:
 		return "publish fewer attributes, or switch to envelopes with " + subscribe + " --raw=false"
+	case p.When == IfFull && r.deadLetter:
+		return limit
 	case cause == queue.Full && r.DeadLetterQueue != "":
-		return "consume its messages, or " + raise
+		return "consume its messages, or " + limit
 	case cause == queue.Full:
-		return raise + ", or " + keep
+		return limit + ", or " + keep
 	}
 	return keep
 }

@@ -23,6 +23,8 @@ type Topic struct {
 	OldFormat bool `json:"oldFormat,omitzero"`
 	// PolicyFault explains why the topic's access policy does not work as written. Only a server sets it.
 	PolicyFault string `json:"policyFault,omitempty"`
+
+	needsGrants bool // the server may enforce policies
 }
 
 // Subscription is a subscription of a [Topic].
@@ -32,6 +34,8 @@ type Subscription struct {
 	Problems []Problem `json:"problems,omitempty"`
 	// Refusals explains the latest refusal by the queue, and the latest drop if that had another cause.
 	Refusals []Problem `json:"refusals,omitempty"`
+	// DeadLetterBacklog is the number of visible messages in the dead-letter queue, from any source.
+	DeadLetterBacklog int `json:"deadLetterBacklog,omitzero"`
 	// Fault explains why the queue refuses every message, and DeadLetterFault why the dead-letter queue does. Programs written for release
 	// 0.3.0 read them in place of Problems.
 	Fault           string `json:"fault,omitempty"`
@@ -40,6 +44,11 @@ type Subscription struct {
 
 // SendsTo reports whether a queue is the subscriber or the dead-letter queue.
 func (s Subscription) SendsTo(name string) bool { return s.Queue == name || s.DeadLetterQueue == name }
+
+// PastCauses returns the Refusals whose causes are not among the current Problems.
+func (s Subscription) PastCauses() []Problem {
+	return slices.DeleteFunc(slices.Clone(s.Refusals), func(p Problem) bool { return slices.ContainsFunc(s.Problems, p.SameCause) })
+}
 
 // Refusing counts the subscriptions whose queue refuses every message.
 func (t Topic) Refusing() (n int) {
@@ -93,6 +102,7 @@ func maximumSizeIn(attributes wire.Pairs) int {
 // Describe compares the subscriptions of a topic with their queues.
 func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
 	t := Topic{Name: status.Name, MaximumSize: status.MaximumSize, FanOut: status.FanOut, OldFormat: status.Format < codec.FormatRefusals}
+	t.needsGrants = r.Enforcement != Unenforced
 	for _, each := range status.Subscriptions {
 		s := Subscription{SubscriptionStatus: each}
 		direct := route{&t, &s, false}
@@ -101,17 +111,32 @@ func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
 		if s.DeadLetterQueue != "" {
 			more := r.problems(route{&t, &s, true}, find)
 			s.Problems, s.DeadLetterFault = append(s.Problems, more...), faultOf(more)
+			if q, _ := find(s.DeadLetterQueue); q != nil {
+				s.DeadLetterBacklog = q.Visible
+			}
 		}
 		if s.Refusal != queue.NoCause {
-			s.Refusals = append(s.Refusals, direct.problem(s.Refusal, Past, 0))
+			s.Refusals = append(s.Refusals, direct.refusal(s.Refusal, find))
 		}
 		if s.DropCause != queue.NoCause && (s.DropCause != s.Refusal || s.DroppedAsDeadLetter) {
-			s.Refusals = append(s.Refusals, route{&t, &s, s.DroppedAsDeadLetter}.problem(s.DropCause, Past, 0))
+			s.Refusals = append(s.Refusals, route{&t, &s, s.DroppedAsDeadLetter}.refusal(s.DropCause, find))
 		}
 		t.Subscriptions = append(t.Subscriptions, s)
 	}
 	slices.SortFunc(t.Subscriptions, func(a, b Subscription) int { return strings.Compare(a.Queue, b.Queue) })
 	return t
+}
+
+// refusal explains a past refusal, with the remedy that applies now.
+func (r route) refusal(cause queue.Cause, find Lookup) Problem {
+	p := r.problem(cause, Past, 0)
+	isSetup := cause == queue.NoQueue || cause == queue.Denied || cause == queue.TooLarge
+	if i := slices.IndexFunc(r.Problems, p.SameCause); i >= 0 {
+		p.Remedy = r.Problems[i].Remedy
+	} else if q, _ := find(r.queue()); isSetup && q != nil {
+		p.Remedy = ""
+	}
+	return p
 }
 
 // problems lists the problems of one queue, in the order in which its shard checks them.
@@ -123,12 +148,15 @@ func (r Rules) problems(to route, find Lookup) (all []Problem) {
 		}
 		return all
 	}
-	switch {
-	case r.Enforcement == Unenforced || allows(r.Policies, to.topic.Name, to.queue(), q.Policy):
-	case r.Enforcement == Enforced:
-		all = append(all, to.problem(queue.Denied, Always, 0))
-	default:
-		all = append(all, to.problem(queue.Denied, IfEnforced, 0))
+	if r.Enforcement != Unenforced {
+		found := r.Policies.DecideDelivery(to.topic.Name, to.queue(), q.Policy, time.Now())
+		denied := Problem{Cause: queue.Denied, When: IfEnforced, Statement: found.Statement}
+		if r.Enforcement == Enforced {
+			denied.When = Always
+		}
+		if found.Effect != iam.Allow {
+			all = append(all, to.explain(denied))
+		}
 	}
 	if q.MaximumSize > 0 && q.MaximumSize < to.topic.MaximumSize {
 		all = append(all, to.problem(queue.TooLarge, IfLarge, uint64(q.MaximumSize)))
@@ -137,7 +165,7 @@ func (r Rules) problems(to route, find Lookup) (all []Problem) {
 	case limit == 0:
 	case q.Bytes >= limit:
 		all = append(all, to.problem(queue.Full, Always, limit))
-	case to.DeadLetterQueue == "":
+	case to.deadLetter || to.DeadLetterQueue == "":
 		all = append(all, to.problem(queue.Full, IfFull, limit))
 	}
 	return all

@@ -52,27 +52,6 @@ func (in inspector) Unchecked(name string) bool {
 	return q == nil && !isMissing
 }
 
-// PastCauses returns the causes of a subscription's latest refusals that are not among its current problems. One that has been corrected
-// has no remedy.
-func (in inspector) PastCauses(s *delivery.Subscription) []delivery.Problem {
-	all := slices.DeleteFunc(slices.Clone(s.Refusals), func(p delivery.Problem) bool { return hasCause(s.Problems, p) })
-	for i, past := range all {
-		name := s.Queue
-		if past.DeadLetter {
-			name = s.DeadLetterQueue
-		}
-		isSetup := past.Cause == queue.NoQueue || past.Cause == queue.Denied || past.Cause == queue.TooLarge
-		if isSetup && name != "" && !in.Unchecked(name) {
-			all[i].Remedy = ""
-		}
-	}
-	return all
-}
-
-func hasCause(all []delivery.Problem, p delivery.Problem) bool {
-	return slices.ContainsFunc(all, func(q delivery.Problem) bool { return q.Cause == p.Cause && q.DeadLetter == p.DeadLetter })
-}
-
 // topicList is the page that lists the topics.
 type topicList struct {
 	pager
@@ -118,7 +97,7 @@ func (v *visit) linkTopics(h *queueHead) {
 // maxDrops limits the subscriptions that the first page names.
 const maxDrops = 5
 
-// drop is a subscription that has dropped copies.
+// drop is a subscription that has dropped copies. Before format 5 it may be a whole topic, with the possible causes.
 type drop struct {
 	topicLink
 	queue.Copies
@@ -132,17 +111,28 @@ func (v *visit) drops(topics []queue.TopicStatus) (all []drop) {
 		if t.Dropped == 0 {
 			continue
 		}
-		for _, s := range in.describe(t).Subscriptions {
+		described, explained := in.describe(t), len(all)
+		for _, s := range described.Subscriptions {
 			d := drop{topicLink: topicLink{t.Name, s.Queue}, Copies: s.Copies}
 			if s.Fault != "" && (s.DeadLetterQueue == "" || s.DeadLetterFault != "") { // this needs no counts, which format 4 lacks
 				d.Causes = slices.DeleteFunc(s.Problems, func(p delivery.Problem) bool { return p.When != delivery.Always })
 			} else if s.DroppedAt != 0 && -v.timeUntil(s.DroppedAt) < health.RecentDrop {
-				current := slices.DeleteFunc(slices.Clone(s.Problems), func(p delivery.Problem) bool { return !hasCause(s.Refusals, p) })
-				d.Causes = append(current, in.PastCauses(&s)...)
+				current := slices.DeleteFunc(slices.Clone(s.Problems), func(p delivery.Problem) bool {
+					return !slices.ContainsFunc(s.Refusals, p.SameCause)
+				})
+				d.Causes = append(current, s.PastCauses()...)
 			}
 			if len(d.Causes) > 0 {
 				all = append(all, d)
 			}
+		}
+		if described.OldFormat && len(all) == explained {
+			d := drop{topicLink: topicLink{Topic: t.Name}, Copies: queue.Copies{Dropped: t.Dropped}}
+			for _, s := range described.Subscriptions {
+				d.Causes = append(d.Causes, s.Problems...)
+			}
+			d.Causes = d.Causes[:min(len(d.Causes), maxDrops)]
+			all = append(all, d)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b drop) int { return cmp.Compare(b.DroppedAt, a.DroppedAt) })

@@ -234,7 +234,7 @@ var checks = []check{
 	{"a queue refuses every message of a topic", refusalAdvice, false, refusals(delivery.Always)},
 	{"a queue will refuse every message of a topic once policies are enforced", refusalAdvice, false, refusals(delivery.IfEnforced)},
 	{"a queue refuses the largest messages of a topic", refusalAdvice, false, refusals(delivery.IfLarge)},
-	{"a subscribed queue has a size limit, and its subscription has no dead-letter queue", refusalAdvice, false, refusals(delivery.IfFull)},
+	{"a subscription will drop copies once a queue reaches its size limit", refusalAdvice, false, refusals(delivery.IfFull)},
 	{"a queue's size limit is invalid, and therefore ignored", "correct the queue's tag " + wire.SizeLimitTag, false,
 		queues(func(_ *Facts, q *admin.Queue) string { return q.LimitFault })},
 	{"a dead-letter queue does not exist",

@@ -185,9 +185,9 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		f.TopicList[0].PolicyFault = "x"
 	}
 	for problem, condition := range map[string]delivery.When{
-		"a queue will refuse every message of a topic once policies are enforced":            delivery.IfEnforced,
-		"a queue refuses the largest messages of a topic":                                    delivery.IfLarge,
-		"a subscribed queue has a size limit, and its subscription has no dead-letter queue": delivery.IfFull,
+		"a queue will refuse every message of a topic once policies are enforced": delivery.IfEnforced,
+		"a queue refuses the largest messages of a topic":                         delivery.IfLarge,
+		"a subscription will drop copies once a queue reaches its size limit":     delivery.IfFull,
 	} {
 		spoil[problem] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.TopicList[0].Subscriptions[0].Problems = []delivery.Problem{{When: condition}}

@@ -35,7 +35,7 @@ func examineCopies(t *testing.T, f *Facts, copies queue.Copies) string {
 
 func TestOnlyARecentDropIsAttributedToItsSubscription(t *testing.T) {
 	for age, want := range map[time.Duration]string{
-		time.Minute:           "topic t0: 2 copies for jobs in total, most recently because queue jobs did not exist; run sqsd queue create jobs",
+		time.Minute:           "topic t0: 2 copies for jobs in total, most recently because queue jobs did not exist; this has been corrected",
 		2 * health.RecentDrop: "[shard 3 (topic t",
 	} {
 		f := well()

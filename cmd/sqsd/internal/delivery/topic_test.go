@@ -1,0 +1,33 @@
+package delivery
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"sqsd/node/queue"
+)
+
+func TestEachRemedyFitsTheCurrentState(t *testing.T) {
+	const open = `{"Statement":{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage"}}`
+	queues := map[string]*queue.Status{
+		"limited": {Policy: open}, "dead": {Policy: open}, "unlimited": {Policy: open, SizeLimit: "0"},
+		"denying": {Policy: `{"Statement":{"Sid":"Office","Effect":"Deny","Principal":"*","Action":"sqs:*"}}`, SizeLimit: "0"},
+	}
+	denied := queue.Copies{Refusal: queue.Denied}
+	for want, s := range map[string]queue.SubscriptionStatus{
+		"[] []": {Queue: "limited", DeadLetterQueue: "unlimited"},
+		"sqsd queue set dead --tag sqsd:max-bytes=0]":      {Queue: "limited", DeadLetterQueue: "dead"},
+		"create gone, then sqsd topic subscribe news gone": {Queue: "gone"},
+		`statement "Office" of its policy; exempt`:         {Queue: "denying"},
+		"allowed the topic; exempt":                        {Queue: "denying", Copies: denied},
+		"allowed the topic; this has been corrected":       {Queue: "unlimited", Copies: denied},
+	} {
+		rules := Rules{Policies: testPolicies, Enforcement: Enforced, MaxQueueBytes: 100}
+		status := queue.TopicStatus{Name: "news", Subscriptions: []queue.SubscriptionStatus{s}}
+		described := rules.Describe(status, func(name string) (*queue.Status, bool) { return queues[name], true }).Subscriptions[0]
+		if got := fmt.Sprint(described.Problems, described.Refusals); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
