@@ -16,6 +16,7 @@ import (
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/cmd/sqsd/internal/queuefile/provision"
 	"sqsd/node/iam"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -52,11 +53,15 @@ configuration.`,
 			for _, warning := range file.Warnings {
 				fmt.Fprintln(cmd.ErrOrStderr(), text.Escape(warning))
 			}
-			server := s.apiServer(account, !fromQueue)
-			return provision.Apply(cmd.Context(), file, server, applyReport{s, cmd}, provision.Options{
+			server, report := s.apiServer(account, !fromQueue), applyReport{s, cmd, map[string]bool{}}
+			err = provision.Apply(cmd.Context(), file, server, report, provision.Options{
 				DryRun: dryRun, AllSubscriptions: server.allSubscriptions,
 				Rules: delivery.Rules{Policies: iam.NewCache(account), Enforcement: delivery.Possible},
 			})
+			if err == nil && !dryRun && len(file.Subscriptions) > 0 {
+				report.warnOfSizeLimits(file)
+			}
+			return err
 		},
 	}
 	flags := cmd.Flags()
@@ -98,7 +103,8 @@ func (s *session) account(ctx context.Context) (account iam.Account, fromQueue b
 // applyReport implements [provision.Reporter].
 type applyReport struct {
 	*session
-	cmd *cobra.Command
+	cmd    *cobra.Command
+	warned map[string]bool
 }
 
 func labelOf(id queuefile.ID) string { return strings.TrimPrefix(id.String(), "queue ") }
@@ -109,7 +115,31 @@ func (r applyReport) line(id queuefile.ID, change string) {
 
 func (r applyReport) Created(id queuefile.ID)        { r.line(id, "new") }
 func (r applyReport) Differs(d provision.Difference) { r.line(d.Of, d.String()) }
-func (r applyReport) Warn(text string)               { warn(r.cmd, text) }
+
+func (r applyReport) Warn(text string) {
+	if !r.warned[text] {
+		r.warned[text] = true
+		warn(r.cmd, text)
+	}
+}
+
+// warnOfSizeLimits adds what only the admin API knows about a file's subscriptions: the default size limit, and full queues.
+func (r applyReport) warnOfSizeLimits(file *queuefile.File) {
+	declared := map[queuefile.ID]bool{}
+	for _, s := range file.Subscriptions {
+		declared[s.ID] = true
+	}
+	topics, _ := r.reportedTopics(r.cmd.Context(), "name", "")
+	for _, t := range topics {
+		for _, s := range t.Subscriptions {
+			for _, p := range s.Problems {
+				if p.Cause == queue.Full && declared[queuefile.ID{Topic: t.Name, Queue: s.Queue}] {
+					r.Warn(fmt.Sprintf("topic %s: %v", t.Name, p))
+				}
+			}
+		}
+	}
+}
 
 func (r applyReport) Granted(queue string, topics []string) {
 	for _, topic := range topics {

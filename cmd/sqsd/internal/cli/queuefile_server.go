@@ -168,12 +168,15 @@ func (a *apiServer) updateQueue(ctx context.Context, url *string, attributes, ta
 	return a.setQueue(ctx, url, attributes, tags)
 }
 
-func (a *apiServer) allSubscriptions(ctx context.Context) (all []queuefile.ID) {
-	links, _ := a.listLinks(ctx) // the server may lack topics, or the caller the permission
+func (a *apiServer) allSubscriptions(ctx context.Context) (all []queuefile.ID, _ error) {
+	links, err := a.listLinks(ctx)
+	if isClientFault(err) && !hasCode(err, "AuthorizationError") { // the server has no topics
+		err = nil
+	}
 	for _, l := range links {
 		all = append(all, queuefile.ID{Topic: l.Topic, Queue: l.Queue})
 	}
-	return all
+	return all, err
 }
 
 func tagList(tags wire.Pairs) (all []snstypes.Tag) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -41,7 +40,7 @@ type Options struct {
 	Exclusive bool
 	Rules     delivery.Rules
 	// AllSubscriptions lists those of the server, which an update may affect. It may be nil.
-	AllSubscriptions func(context.Context) []queuefile.ID
+	AllSubscriptions func(context.Context) ([]queuefile.ID, error)
 }
 
 type applier struct {
@@ -53,6 +52,7 @@ type applier struct {
 	state    map[queuefile.ID]*queuefile.Definition // what the server has, or would have after a dry run
 	skipped  map[queuefile.ID]bool
 	updated  map[queuefile.ID]bool   // in a way that may make subscriptions refuse copies
+	risks    []string                // of those updates, for a caller who may not read subscriptions
 	liftable map[string]bool         // queues whose RedriveAllowPolicy the file controls
 	redrives []*queuefile.Definition // changes that wait for their dead-letter queues
 }
@@ -110,8 +110,10 @@ func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) er
 	if a.KeepExisting || len(differences) == 0 {
 		return nil
 	}
-	if slices.ContainsFunc(differences, Difference.affectsDelivery) {
-		a.updated[current.ID] = true
+	for _, d := range differences {
+		if d.affectsDelivery() {
+			a.updated[d.Of], a.risks = true, append(a.risks, a.riskOf(d))
+		}
 	}
 	if err := a.postponeRedrive(change); err != nil {
 		return err

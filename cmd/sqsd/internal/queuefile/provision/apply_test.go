@@ -2,6 +2,7 @@ package provision
 
 import (
 	"context"
+	"io/fs"
 	"strings"
 	"testing"
 
@@ -9,6 +10,8 @@ import (
 	"sqsd/node/iam"
 	"sqsd/wire"
 )
+
+var testAccount = iam.Account{ID: wire.DefaultAccount, Region: "us-east-1"}
 
 const denyAll = `{"redrivePermission":"denyAll"}`
 
@@ -39,7 +42,7 @@ func (*closedServer) Created(queuefile.ID)                                {}
 func (*closedServer) Failed(_ *queuefile.Definition, err error) error     { return err }
 
 func applyToClosedServer(t *testing.T, list string) (policies []string, _ error) {
-	file, err := queuefile.Parse("queues.yaml", list, iam.Account{ID: wire.DefaultAccount, Region: "us-east-1"}, queuefile.Options{})
+	file, err := queuefile.Parse("queues.yaml", list, testAccount, queuefile.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,5 +65,32 @@ func TestApplyObeysAnUndeclaredRedriveAllowPolicy(t *testing.T) {
 	got, err := applyToClosedServer(t, "- {name: jobs, deadLetters: dead}")
 	if err == nil || len(got) > 0 || !strings.Contains(err.Error(), "sqsd queue set dead 'RedriveAllowPolicy="+onlyJobs) {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+// grantedServer has queues that allow the topic "news".
+type grantedServer struct {
+	closedServer
+	warnings string
+}
+
+func (*grantedServer) Get(_ context.Context, id queuefile.ID, _ bool) (*queuefile.Definition, error) {
+	policy, _ := wire.GrantTopics("", "*", []string{wire.TopicARN(testAccount.Region, testAccount.ID, "news")})
+	return setting(id, wire.AttrPolicy, policy), nil
+}
+
+func (*grantedServer) Differs(Difference) {}
+func (s *grantedServer) Warn(text string) { s.warnings += text }
+
+func TestApplyWarnsACallerWhoMayNotListSubscriptions(t *testing.T) {
+	options := Options{DryRun: true, AllSubscriptions: func(context.Context) ([]queuefile.ID, error) { return nil, fs.ErrPermission }}
+	options.Rules.Policies = iam.NewCache(testAccount)
+	for name, c := range map[string]struct{ value, want string }{
+		wire.AttrPolicy: {"", "no longer allows topic news"}, wire.AttrMaximumMessageSize: {"1024", "not checked"},
+	} {
+		s, file := &grantedServer{}, &queuefile.File{Queues: []*queuefile.Definition{setting(queuefile.ID{Queue: "mail"}, name, c.value)}}
+		if err := Apply(t.Context(), file, s, s, options); err != nil || !strings.Contains(s.warnings, c.want) {
+			t.Errorf("%s: got %q, %v", name, s.warnings, err)
+		}
 	}
 }

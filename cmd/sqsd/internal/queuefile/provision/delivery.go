@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/queuefile"
@@ -109,15 +111,39 @@ func (a *applier) affectedSubscriptions(ctx context.Context) (all []*queuefile.D
 		return all
 	}
 	isUpdated := func(name string) bool { return a.updated[queuefile.ID{Queue: name}] }
-	for _, id := range a.AllSubscriptions(ctx) {
+	ids, err := a.AllSubscriptions(ctx)
+	isComplete := err == nil
+	for _, id := range ids {
 		if a.state[id] != nil {
 			continue
 		}
-		if s, _ := a.lookup(ctx, id); s != nil && (a.updated[queuefile.ID{Topic: id.Topic}] || slices.ContainsFunc(s.Targets(), isUpdated)) {
+		if s, isMissing := a.lookup(ctx, id); s == nil {
+			isComplete = isComplete && isMissing
+		} else if a.updated[queuefile.ID{Topic: id.Topic}] || slices.ContainsFunc(s.Targets(), isUpdated) {
 			all = append(all, s)
 		}
 	}
+	if !isComplete {
+		for _, risk := range a.risks {
+			a.report.Warn(risk)
+		}
+	}
 	return all
+}
+
+// riskOf says what an update may do to subscriptions, without reading them.
+func (a *applier) riskOf(d Difference) string {
+	var lost []string
+	for _, arn := range wire.GrantedTopics(d.Is) {
+		if _, _, topic, _ := wire.ParseTopicARN(arn); !a.Rules.Policies.AllowsDelivery(topic, d.Of.Queue, d.Wanted, time.Now()) {
+			lost = append(lost, "topic "+topic)
+		}
+	}
+	if len(lost) > 0 {
+		return fmt.Sprintf("the new Policy of %s no longer allows %s, whose copies it refuses under --access enforce; "+
+			"run sqsd topic subscribe again, and declare the subscription in the file", d.Of, strings.Join(lost, " and "))
+	}
+	return fmt.Sprintf("not checked: whether the new %s of %s affects subscriptions, which cannot be read; run sqsd doctor", d.What(), d.Of)
 }
 
 func (a *applier) predictRefusals(ctx context.Context) {
