@@ -92,7 +92,10 @@ func (s *session) redriveSelected(cmd *cobra.Command, f triage.Filter, o *redriv
 	if !s.mayBeDeadLetterQueue(cmd.Context(), req.Source) {
 		return fmt.Errorf("%s is not the dead-letter queue of any queue or subscription, so it cannot be redriven", req.Source)
 	}
-	plan, err := s.peeker(cmd, req.Source).PlanRedrive(f, wire.IsFIFO(req.Source), req.Destination)
+	plan, err := s.peeker(cmd, req.Source).PlanRedrive(f, wire.IsFIFO(req.Source), req.Destination, func(queue string) bool {
+		_, err := s.attributes(cmd.Context(), queue)
+		return isMissing(err)
+	})
 	if err != nil {
 		return err
 	}
@@ -123,7 +126,8 @@ func (s *session) mayBeDeadLetterQueue(ctx context.Context, queue string) bool {
 var taskRemedies = map[string]string{
 	"CouldNotDetermineMessageSource": "; a message has no source queue, so name a destination with --to",
 	wire.QueueDoesNotExist.Query():   "; create the source queue that sqsd queue peek shows, or name another destination with --to",
-	"AccessDenied":                   "; you may not send to a message's source queue, so name a destination with --to",
+	"AccessDenied": "; you may not send to a message's source queue: redrive as a user who may send to all sources, " +
+		"or select the messages of one source with --find and that queue's ARN",
 }
 
 // followTask shows the progress of a queue's newest move task until it ends. An interrupt stops the output, not the task. selected is

@@ -83,7 +83,7 @@ func redrive(v *visit) page {
 	f := &redrivePage{*h, v.selection(), v.PostFormValue("rate"), v.movesFrom(h.Name)}
 	p, s := page{template: "redrive", title: h.Name, data: f}, &f.Selection
 	messages, confirmed, err := s.resolve(v, h.Name, func(peek triage.Peek, filter triage.Filter) (*triage.Plan, error) {
-		return peek.PlanRedrive(filter, h.FIFO, s.To)
+		return peek.PlanRedrive(filter, h.FIFO, s.To, v.isMissing)
 	})
 	if !confirmed {
 		return p.withError(err)

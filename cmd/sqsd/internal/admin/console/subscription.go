@@ -138,10 +138,16 @@ func (v *visit) checkQueue(field, name string) *wire.Error {
 	if !wire.IsQueueName(name) {
 		return wire.BadValue(field, name, "It must be a queue name.")
 	}
-	if _, err := v.do(&wire.GetQueueURLRequest{QueueName: name}); err != nil && err.Code == wire.QueueDoesNotExist {
+	if v.isMissing(name) {
 		return wire.BadValue(field, name, "The queue does not exist. Create it first.")
 	}
 	return nil // subscribing needs no permission on the queue
+}
+
+// isMissing reports whether a queue is known not to exist.
+func (v *visit) isMissing(name string) bool {
+	_, err := v.do(&wire.GetQueueURLRequest{QueueName: name})
+	return err != nil && err.Code == wire.QueueDoesNotExist
 }
 
 func (h *topicHead) subscriptionRef(s *delivery.Subscription) wire.SubscriptionRef {

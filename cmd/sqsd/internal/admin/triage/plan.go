@@ -44,8 +44,9 @@ func (peek Peek) PlanDelete(f Filter) (*Plan, error) {
 }
 
 // PlanRedrive selects the messages that match a filter and that a move task can move now. Without a destination, each message returns to
-// its source queue.
-func (peek Peek) PlanRedrive(f Filter, fifo bool, destination string) (*Plan, error) {
+// its source queue. PlanRedrive calls isMissing once for each destination.
+func (peek Peek) PlanRedrive(f Filter, fifo bool, destination string, isMissing func(queue string) bool) (*Plan, error) {
+	missing := map[string]bool{"": false}
 	blocked := map[string]bool{} // FIFO groups in which a message stays
 	return peek.plan(f, func(m *wire.Message, e *Entry) {
 		group, _ := m.Attributes.Get("MessageGroupId")
@@ -54,11 +55,16 @@ func (peek Peek) PlanRedrive(f Filter, fifo bool, destination string) (*Plan, er
 				source, _ := m.Attributes.Get("DeadLetterQueueSourceArn")
 				_, _, e.Destination, _ = wire.ParseARN(strings.Clone(source))
 			}
+			if _, known := missing[e.Destination]; !known {
+				missing[e.Destination] = isMissing(e.Destination)
+			}
 			switch {
 			case e.State != wire.Visible:
 				e.Reason = "it is " + e.State.String()
 			case e.Destination == "":
 				e.Reason = "it has no source queue, so it needs a destination"
+			case missing[e.Destination]:
+				e.Reason = "queue " + e.Destination + " does not exist"
 			case blocked[group]:
 				e.Reason = "an earlier message of its group stays"
 			}

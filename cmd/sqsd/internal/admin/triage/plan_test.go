@@ -67,7 +67,7 @@ func TestARedrivePlanSelectsOnlyWhatCanMove(t *testing.T) {
 		{false, "", "1 jobs, 3 jobs, 5 jobs, 4 it is in flight, 6 it has no source queue, so it needs a destination"},
 		{true, "other", "1 other, 6 other, 3 an earlier message of its group stays, 4 it is in flight, 5 an earlier message of its group stays"},
 	} {
-		p := must(q.peek().PlanRedrive(filterOf(t, "poison"), c.fifo, c.to))
+		p := must(q.peek().PlanRedrive(filterOf(t, "poison"), c.fifo, c.to, isGone))
 		var got []string
 		for _, e := range p.Selected {
 			got = append(got, fmt.Sprint(e.Position, " ", e.Destination))
@@ -120,7 +120,7 @@ func TestARedriveMovesOnlyPreviewedMessages(t *testing.T) {
 		q := &fakeQueue{}
 		q.add("poison", "")
 		q.add("poison", "")
-		p := must(q.peek().PlanRedrive(filterOf(t, "poison"), false, ""))
+		p := must(q.peek().PlanRedrive(filterOf(t, "poison"), false, "", isGone))
 		c.change(q)
 		err := Do(q.do).Redrive(&wire.StartMessageMoveTaskRequest{SourceARN: arnOf("dead")}, p.Selection())
 		if !slices.Equal(q.moved, c.want) || (err != nil) != (c.want == nil) {
@@ -164,5 +164,17 @@ func TestAPageOfLargeMessagesEndsEarly(t *testing.T) {
 	}
 	if r := must(q.peek().Search(Filter{}, 0, 50, time.Now().Add(time.Hour))); len(r.Messages) != 4 || r.Last != 4 || !r.More {
 		t.Errorf("%d messages up to position %d, more: %v; want 4 and more", len(r.Messages), r.Last, r.More)
+	}
+}
+
+func isGone(queue string) bool { return queue == "gone" }
+
+func TestAMessageStaysIfItsSourceQueueIsMissing(t *testing.T) {
+	q := &fakeQueue{}
+	q.add("poison", "").Message.Attributes = wire.Pairs{{Name: "DeadLetterQueueSourceArn", Value: arnOf("gone")}}
+	q.add("poison", "")
+	p := must(q.peek().PlanRedrive(filterOf(t, "poison"), false, "", isGone))
+	if len(p.Selected) != 1 || len(p.Skipped) != 1 || p.Skipped[0].Reason != "queue gone does not exist" {
+		t.Errorf("got %+v", p)
 	}
 }
