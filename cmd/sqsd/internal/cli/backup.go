@@ -19,6 +19,7 @@ import (
 	"sqsd/cmd/sqsd/internal/datadir/repair"
 	"sqsd/node/backup"
 	"sqsd/node/plural"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -42,7 +43,7 @@ out; the file and the summary name them and their queues.`,
 				query.Set("only", "queues")
 			}
 			var got backup.Summary
-			var missing omissions
+			var found contents
 			out, shown := newOutput(cmd, args[0]), newProgress(cmd.ErrOrStderr(), "backed up")
 			err := writeBackup(out, func(w io.Writer) error {
 				resp, err := s.admin.request(cmd.Context(), http.MethodGet, "/archive?"+query.Encode(), nil)
@@ -50,16 +51,16 @@ out; the file and the summary name them and their queues.`,
 					return err
 				}
 				defer resp.Body.Close()
-				got, err = backupfile.Read(io.TeeReader(resp.Body, io.MultiWriter(w, shown)), missing.visitor())
+				got, err = backupfile.Read(io.TeeReader(resp.Body, io.MultiWriter(w, shown)), found.visitor())
 				return err
 			})
 			shown.end()
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(out.summary, "wrote %s and %s to %s\n", plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "message"), out)
-			missing.print(out.summary)
-			if !queuesOnly && len(missing.Shards) == 0 {
+			fmt.Fprintf(out.summary, "wrote %s to %s\n", found.describe(got), out)
+			found.print(out.summary)
+			if !queuesOnly && len(found.Shards) == 0 {
 				s.confirmBackup(cmd)
 			}
 			return nil
@@ -77,6 +78,26 @@ func (s *session) confirmBackup(cmd *cobra.Command) {
 	if resp, err := s.admin.request(cmd.Context(), http.MethodPost, "/archive/stored", nil); err == nil {
 		resp.Body.Close()
 	}
+}
+
+// contents is what the summary of a backup does not say.
+type contents struct {
+	omissions
+	topics int
+}
+
+func (c *contents) visitor() backup.Visitor {
+	v := c.omissions.visitor()
+	v.Topic = func(*queue.BackupTopic) error { c.topics++; return nil }
+	return v
+}
+
+func (c *contents) describe(s backup.Summary) string {
+	text := plural.Count(s.Queues, "queue") + " and " + plural.Count(s.Messages, "message")
+	if c.topics > 0 {
+		text = plural.Count(c.topics, "topic") + ", " + text
+	}
+	return text
 }
 
 // omissions are what a backup lacks.
@@ -174,22 +195,22 @@ The exit code is 1 if anything is corrupt.
 }
 
 func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
-	var missing omissions
-	got, err := backupfile.Read(in, missing.visitor())
+	var found contents
+	got, err := backupfile.Read(in, found.visitor())
 	if err != nil {
 		return err
 	}
 	verdict := "intact"
-	if len(missing.Shards) > 0 || len(missing.Unreadable) > 0 {
+	if len(found.Shards) > 0 || len(found.Unreadable) > 0 {
 		verdict = "partial, with a valid checksum"
 	}
 	result := struct {
 		backup.Summary `json:",inline"`
 		Omissions      omissions `json:"omits,omitzero"`
-	}{got, missing}
+	}{got, found.omissions}
 	return s.print(cmd, result, func(w io.Writer) {
-		fmt.Fprintf(w, "%s: %s and %s\n", verdict, plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "message"))
-		missing.print(w)
+		fmt.Fprintf(w, "%s: %s\n", verdict, found.describe(got))
+		found.print(w)
 	})
 }
 
