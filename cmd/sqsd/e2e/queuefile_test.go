@@ -91,7 +91,10 @@ func TestListedSubscriptionsDeliverUnderEnforcement(t *testing.T) {
 - {topic: news, subscriptions: [mail, {queue: small, deadLetters: failed}, {queue: closed, grant: false}]}
 `))
 	publish(t, p.topics("admin"), new("arn:aws:sns:us-east-1:000000000000:news"), strings.Repeat("m", 2000))
-	for queue, want := range map[string]int{"mail": 1, "failed": 1, "small": 0, "closed": 0} {
+	if got := receive(t, p.member("admin"), new("failed"), 10); len(got) != 1 { // a dead letter may arrive after the response
+		t.Errorf("the dead-letter queue has %d messages, want 1", len(got))
+	}
+	for queue, want := range map[string]int{"mail": 1, "small": 0, "closed": 0} {
 		wantCounters(t, p.member("admin"), &queue, want, 0)
 	}
 	wantParts(t, p.stderr.String(), "topic news: queue closed has no policy", "topic news: queue small refuses messages above")
