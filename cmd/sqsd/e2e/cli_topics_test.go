@@ -105,3 +105,9 @@ func TestTopicCommandsNeedOnlyTheSNSEndpoint(t *testing.T) {
 	t.Setenv("AWS_ENDPOINT_URL", start(t, "--test").endpoint)
 	wantParts(t, doNow(t, "topic", "subscribe", "orders.fifo", "jobs"), "allowed topic orders.fifo")
 }
+
+func TestTopicShowKeepsTheDropsOfAFormerSubscription(t *testing.T) {
+	p, _ := startFurnishedTopics(t)
+	p.runClient(t, exitOK, "topic", "unsubscribe", "news", "missing")
+	wantParts(t, p.runClient(t, exitOK, "topic", "show", "news"), "1 copy dropped for former subscriptions")
+}

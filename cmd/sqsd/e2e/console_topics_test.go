@@ -308,3 +308,8 @@ func TestATopicShowsTheFaultOfItsPolicy(t *testing.T) {
 	g.shows("topic?name=news", "does not work as written")
 	wantParts(t, p.runClient(t, exitOK, "topic", "show", "news"), "does not work as written")
 }
+
+func TestTheConsoleRejectsASubscribedQueueAsItsOwnDeadLetterQueue(t *testing.T) {
+	_, g := startFurnishedTopics(t)
+	g.sees("subscription?name=news&queue=mail", formOf(t, "dead-letters=mail"), http.StatusBadRequest, "must differ")
+}

@@ -102,6 +102,9 @@ func (t *shownTopic) write(w io.Writer) {
 
 func printCopies(w io.Writer, t *delivery.Topic) {
 	fmt.Fprintf(w, "\n%s published\n", plural.Count(t.Published, "message"))
+	if n := t.UnattributedDrops(); n > 0 && !t.OldFormat {
+		fmt.Fprintf(w, "%s dropped for former subscriptions, or before data format 5\n", plural.Count(n, "copy"))
+	}
 	if len(t.Subscriptions) == 0 {
 		fmt.Fprintln(w, noSubscribers(t.Name))
 		return

@@ -50,6 +50,15 @@ func (s Subscription) PastCauses() []Problem {
 	return slices.DeleteFunc(slices.Clone(s.Refusals), func(p Problem) bool { return slices.ContainsFunc(s.Problems, p.SameCause) })
 }
 
+// UnattributedDrops counts the dropped copies that no subscription accounts for.
+func (t Topic) UnattributedDrops() uint64 {
+	n := t.Dropped
+	for _, s := range t.Subscriptions {
+		n -= min(n, s.Dropped)
+	}
+	return n
+}
+
 // Refusing counts the subscriptions whose queue refuses every message.
 func (t Topic) Refusing() (n int) {
 	for _, s := range t.Subscriptions {

@@ -125,7 +125,9 @@ func (v *visit) subscriptionChange(f *subscriptionPage) (c wire.SubscriptionChan
 	c.Attributes = f.read(v.Request)
 	if name, changed := c.Attributes.Get(deadLetterField); changed {
 		policy := ""
-		if name != "" {
+		if name != "" && name == f.Queue {
+			err = wire.BadValue("Dead-letter queue", name, "It must differ from the subscribed queue, which would refuse a copy again.")
+		} else if name != "" {
 			policy, err = wire.DeadLetterPolicy(v.arn(name)), v.checkQueue("Dead-letter queue", name)
 		}
 		c.Attributes = c.Attributes.Without(deadLetterField).With(wire.AttrRedrivePolicy, policy)
