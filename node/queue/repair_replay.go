@@ -80,12 +80,15 @@ func (r *Replay) mayBeRenumbered(q *queue, ordinal uint64) bool {
 	})
 }
 
-// SkipsDelete reports whether a logged delete must be skipped because it might now hit the wrong message: once a duplicate has become a
-// message, all later ordinals have shifted. A duplicate receive is better than a lost message.
+// SkipsDelete reports whether a logged delete must be skipped because it might now hit the wrong message: once a duplicate or a rejected
+// send has become a message, all later ordinals have shifted. A duplicate receive is better than a lost message.
 func (r *Replay) SkipsDelete(m *Machine, queueName, receipt string) bool {
 	q, ok := m.names.Get(queueName)
 	h, isHandle := parseHandle(receipt)
-	return ok && isHandle && q.nonce == h.nonce && slices.ContainsFunc(r.Corrupt, func(d Corruption) bool {
+	if !ok || !isHandle || q.nonce != h.nonce {
+		return false
+	}
+	return slices.Contains(r.Recreated, queueName) || slices.ContainsFunc(r.Corrupt, func(d Corruption) bool {
 		return d.Queue == queueName && d.shifts(h.ordinal)
 	})
 }

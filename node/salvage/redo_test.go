@@ -1,6 +1,8 @@
 package salvage
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"sqsd/node/codec"
@@ -30,5 +32,27 @@ func TestRedoDeliveryRecreatesLostQueue(t *testing.T) {
 	apply(m.NextTransfers(m.TransferTargets()[0], 1<<20))
 	if sum, queues := m.Total(); queues != 1 || sum.Visible != 1 {
 		t.Errorf("%d queues have %d messages, want one of each", queues, sum.Visible)
+	}
+}
+
+// The recreated queue accepts a send that was originally rejected, so "kept" gets the ordinal and the token of "deleted".
+func TestRedoDeleteSparesRenumberedMessage(t *testing.T) {
+	const name = "new"
+	w := repairAfter(t, func(w *workload) {
+		w.create("unreadable")
+	}, func(_, value string) bool { return strings.Contains(value, "unreadable") }, func(w *workload) {
+		do(t, w.r, &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{{Name: wire.AttrMaximumMessageSize, Value: "1024"}}})
+		if w.try(sendTo(name, strings.Repeat("m", 2000))) == nil {
+			t.Fatal("the large message was not rejected")
+		}
+		do(t, w.r, sendTo(name, "kept"))
+		do(t, w.r, sendTo(name, "deleted"))
+		call := submit(w.r, &wire.ReceiveMessageRequest{QueueRef: refTo(name), MaxNumberOfMessages: wire.Int(2)})
+		w.r.Advance()
+		second := call.res.Response.(*wire.ReceiveMessageResponse).Messages[1]
+		do(t, w.r, &wire.DeleteMessageRequest{QueueRef: refTo(name), ReceiptHandle: second.ReceiptHandle})
+	})
+	if got := w.receive(name, true); !slices.Contains(got, "kept") {
+		t.Errorf("received %.10q, want the undeleted message among them", got)
 	}
 }
