@@ -17,6 +17,16 @@ type cutovers struct {
 	done    []uint64  // by shard: the number of the latest cutover
 	copies  []cutover // from the start of each copy to its cutover
 	frozen  []cutover
+
+	copied   map[copiedKey]bool
+	copiedAt time.Duration // when a chunk last had a new key
+	copyTime time.Duration // the total time that such chunks took
+}
+
+// copiedKey is a key of a queue that has reached a new shard.
+type copiedKey struct {
+	shard      node.ShardID
+	queue, key string
 }
 
 type cutover struct {
@@ -50,7 +60,11 @@ func (c *cutovers) note(e event.Command) {
 			c.world.splits.seeFreeze(shard)
 		}
 	case *queue.IngestCommand:
-		last(node.ShardID(c.world.plan.sharding().Parent(uint32(shard)))).parts++
+		parent := node.ShardID(c.world.plan.sharding().Parent(uint32(shard)))
+		last(parent).parts++
+		for _, k := range cmd.Keys {
+			c.noteKey(copiedKey{shard, c.copying[parent], k.Key})
+		}
 	case *queue.CutoverCommand:
 		if cmd.Number > c.done[shard] {
 			last(shard).to, c.copying[shard], c.done[shard] = c.world.Now(), "", cmd.Number
@@ -63,6 +77,15 @@ func (c *cutovers) note(e event.Command) {
 		} else if c.copying[shard] != "" {
 			c.world.probe(probeStaleCutover)
 		}
+	}
+}
+
+// noteKey adds to the copy time. A key counts once, and for no longer than a prompt request, so a copy that repeats itself or stalls gains
+// nothing by it.
+func (c *cutovers) noteKey(k copiedKey) {
+	if now := c.world.Now(); !c.copied[k] {
+		c.copyTime += min(now-c.copiedAt, c.world.plan.promptness())
+		c.copied[k], c.copiedAt = true, now
 	}
 }
 

@@ -37,7 +37,7 @@ func newSplits(w *World) *splits {
 	s := &splits{world: w, wanted: c.first(), gives: make([]int, c.shards)}
 	s.added = slices.Concat(make([]time.Duration, c.first()), slices.Repeat([]time.Duration{engine.Forever}, c.later))
 	s.settled = slices.Clone(s.added)
-	s.cutovers = cutovers{world: w, copying: make([]string, c.shards), done: make([]uint64, c.shards)}
+	s.cutovers = cutovers{world: w, copying: make([]string, c.shards), done: make([]uint64, c.shards), copied: map[copiedKey]bool{}}
 	w.on.RegistryChanged.Subscribe(s.noteRegistry)
 	w.on.Committed.Subscribe(s.cutovers.note)
 	w.on.Applied.Subscribe(s.noteCommand)
@@ -221,13 +221,16 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 	}
 }
 
-// finish waits until all queues are where they belong.
+// finish waits until all queues are where they belong. The time limit excludes the copy time, which grows with the size of the queues.
 func (s *splits) finish() {
 	w := s.world
-	if within := w.plan.Chaos + 4*recoveryTime; !w.Until(w.Now()+within, func() bool { return s.settled[s.wanted-1] != engine.Forever }) {
-		engine.Violate(model.Live, "", "the split that adds %v is unfinished %v after all faults ended",
-			model.Shard(slices.Index(s.settled, engine.Forever)),
-			within)
+	start, before := w.Now(), s.cutovers.copyTime
+	deadline := func() time.Duration { return start + w.plan.Chaos + 4*recoveryTime + s.cutovers.copyTime - before }
+	for !w.Until(deadline(), func() bool { return s.settled[s.wanted-1] != engine.Forever }) {
+		if w.Now() >= deadline() {
+			engine.Violate(model.Live, "", "the split that adds %v is unfinished %v after all faults ended, of which it copied new keys for %v",
+				model.Shard(slices.Index(s.settled, engine.Forever)), w.Now()-start, s.cutovers.copyTime-before)
+		}
 	}
 	if s.wanted > w.plan.cluster.first() { // the command is idempotent, and every node must accept it
 		for _, p := range w.cluster() {
