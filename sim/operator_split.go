@@ -228,7 +228,7 @@ func (s *splits) finish() {
 	deadline := func() time.Duration { return start + w.plan.Chaos + 4*recoveryTime + s.cutovers.copyTime - before }
 	for !w.Until(deadline(), func() bool { return s.settled[s.wanted-1] != engine.Forever }) {
 		if w.Now() >= deadline() {
-			engine.Violate(model.Live, "", "the split that adds %v is unfinished %v after all faults ended, of which it copied new keys for %v",
+			engine.Violate(model.Live, "", "the split that adds %v is unfinished %v after all faults ended, including %v of copying",
 				model.Shard(slices.Index(s.settled, engine.Forever)), w.Now()-start, s.cutovers.copyTime-before)
 		}
 	}
