@@ -41,6 +41,9 @@ func (s *Sizes) check(e event.Response) {
 	if !wire.IsSend(e.Op.Request) || resource.Kind != wire.QueueKind || e.Result.Err != nil {
 		return
 	}
+	if e.Result.At.Read { // a recognized retry stores nothing; the history must show the attempt that did
+		return
+	}
 	if sizes := s.since(resource.Key(), e.Since()); !slices.ContainsFunc(sizes, func(size sizeAt) bool { return !size.full }) {
 		engine.Violate(model.NoSilentCorruption, resource.Key(),
 			"operation %d was accepted although the queue was at its size limit, with %d bytes", model.OperationID(e.Op.ID), sizes[0].bytes)
