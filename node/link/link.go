@@ -69,9 +69,12 @@ type limits struct {
 func limitsFor(budget int) limits {
 	budget = cmp.Or(budget, flow.DefaultBudget)
 	small := min(max(budget/256, 256), 32<<10)
+	// The limit must exceed what flow control admits. A peer's windows hold under a quarter of the budget, but each also admits two tickets
+	// of any size: 24 MiB of responses, sends and publishes, even under the smallest budget of 32 MiB. Only simulations go below that.
+	requests := max(budget/2, min(budget, 32<<20)*3/2)
 	return limits{
 		small: small, batch: 8 * small, reserved: 16 * small,
-		connected:    usage{requests: budget / 2, retransmitted: budget / 8},
+		connected:    usage{requests: requests, retransmitted: budget / 8},
 		disconnected: usage{requests: budget / 16, retransmitted: budget / 64}, // a send window and a response window fit
 	}
 }

@@ -2,12 +2,16 @@ package link_test
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/flow"
 	"sqsd/node/link"
 	"sqsd/node/link/linktest"
+	"sqsd/node/task/goroutine"
+	"sqsd/wire"
 )
 
 const small, large = 100, 1 << 20
@@ -151,5 +155,22 @@ func TestSteadyTrafficDoesNotAllocate(t *testing.T) {
 		o.Written(link.Small, 0)
 	}); n > 0 {
 		t.Errorf("a frame costs %v allocations", n)
+	}
+}
+
+func TestAConnectedPeerGetsAllThatItsWindowsAdmit(t *testing.T) {
+	send := linktest.Frame(node.RequestFrame, wire.MaxMessageBytes)
+	response := linktest.Frame(node.RequestFrame, wire.MaxReceiveMessages*wire.MaxMessageBytes)
+	for _, budget := range []int{32 << 20, 40 << 20, 64 << 20, flow.DefaultBudget, 1 << 30} {
+		o := connected(budget)
+		for _, f := range []link.Frame{response, send, send} { // the response, send and publish windows have the same sizes
+			window := flow.New(flow.Config{Budget: budget, Runtime: goroutine.Runtime{}}).ResponseWindow(2)
+			for queue := 0; window.Try(strconv.Itoa(queue), len(f.Body)) != nil; queue++ {
+				o.Put(f, 0)
+			}
+		}
+		if got := o.Stats(); got.Dropped > 0 || got.QueuedBytes < 2*len(response.Body) {
+			t.Errorf("with a budget of %d MiB: got %+v, want at least two responses and no drops", budget>>20, got)
+		}
 	}
 }
