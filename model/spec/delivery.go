@@ -86,7 +86,7 @@ func (c *topicCopy) contentIn(queue string) (content wire.NewMessage, dedupID st
 
 // storeCopy adds a copy to its queue as a new message. A FIFO queue does not deduplicate it.
 func (s *Spec) storeCopy(c *topicCopy) {
-	q, size := s.queue(c.queue), wire.MessageSize(c.content)
+	q := s.queue(c.queue)
 	content, dedupID := c.contentIn(q.name)
 	m := &message{
 		queue: q, id: s.unseenID(), content: &content, dedupID: dedupID, sender: s.config.Account, sentAt: s.now, visibleAt: s.now, fate: stored,
@@ -99,8 +99,7 @@ func (s *Spec) storeCopy(c *topicCopy) {
 	if c.refusedBy != "" {
 		m.source = s.arn(c.refusedBy)
 	}
-	q.happened.Sent++
-	q.happened.SentBytes += uint64(size)
+	q.countSend(c.content)
 	s.append(m)
 	s.countLate(q, c)
 }

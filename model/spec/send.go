@@ -70,8 +70,7 @@ func (q *queueState) rejectsEntry(e *wire.SendMessageBatchEntry) wire.Code {
 
 // sendAs stores a message, unless it is a duplicate, and checks the response.
 func (s *Spec) sendAs(q *queueState, o *wire.NewMessage, result *wire.SendMessageResponse) *model.Violation {
-	q.happened.Sent++
-	q.happened.SentBytes += uint64(wire.MessageSize(o))
+	q.countSend(o)
 	q.largest = max(q.largest, uint64(wire.MessageSize(o))) // also of a duplicate
 	if originals := q.sentBefore(o, s.now); len(originals) > 0 {
 		q.happened.Duplicates++

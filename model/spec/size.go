@@ -32,7 +32,7 @@ type sizeView struct {
 
 // sizing is what decides whether a queue is at its size limit.
 type sizing struct {
-	smallest, largest uint64    // of the messages so far
+	smallest, largest uint64    // of the sizes that a message may count as
 	mayUndercount     bool      // an older format may have counted some messages as empty
 	grown             byteRange // the size after the latest addition
 	grownTo           uint64    // the number of messages then; 0 in an older format
@@ -54,12 +54,26 @@ func (q *queueState) bytes() byteRange {
 	return b
 }
 
+// countSend counts a send or a copy, even a duplicate. Messages of an older format may count as the average of these, up to and including
+// the first message that is stored in formatAllSizesKnown.
+func (q *queueState) countSend(m *wire.NewMessage) {
+	q.happened.Sent++
+	q.happened.SentBytes += uint64(wire.MessageSize(m))
+	if q.grownTo == 0 {
+		q.allowSize(q.happened.SentBytes / q.happened.Sent)
+	}
+}
+
+func (z *sizing) allowSize(size uint64) {
+	z.smallest, z.largest = min(cmp.Or(z.smallest, size), size), max(z.largest, size)
+}
+
 // grow precedes the addition of a message to its queue.
 func (s *Spec) grow(m *message) {
 	q, size := m.queue, uint64(wire.MessageSize(m.content))
 	now := q.bytes()
 	q.late.bytes = byteRange{min(q.late.bytes.least, now.least), min(q.late.bytes.most, now.most)}
-	q.smallest, q.largest = min(cmp.Or(q.smallest, size), size), max(q.largest, size)
+	q.allowSize(size)
 	q.mayUndercount = q.mayUndercount && len(q.messages) > 0 || s.format < formatAllSizesKnown && q.happened.Sent == 0
 	if q.grown, q.grownTo = (byteRange{now.least + size, now.most + size}), 0; s.format >= formatAllSizesKnown {
 		q.grownTo = uint64(len(q.messages)) + 1
