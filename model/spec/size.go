@@ -11,8 +11,8 @@ import (
 // which coincide if all messages have the same size and the last few entries have not crossed the limit.
 
 const (
-	lateAfter       wire.Time = 250 // the age at which a copy is overdue
-	entriesInFlight           = 3   // at most, including the one that a leader proposes
+	lateAfter       = wire.Time(250) // the age at which a copy is overdue
+	entriesInFlight = 3              // at most, including the one that a leader proposes
 )
 
 // byteRange bounds an estimated size.
