@@ -32,7 +32,7 @@ type Report struct {
 	Plan Plan
 	// Hash is the digest of everything that happened. It is a function of seed, profile and code.
 	Hash uint64
-	// Violation is the most specific violation found, or nil if the run passed.
+	// Violation is the violation that is closest to the cause, or nil if the run passed.
 	Violation *model.Violation
 	// Also are the other violations that the checkers found; they often follow from one cause.
 	Also []*model.Violation
@@ -89,6 +89,7 @@ type World struct {
 	activities *activities
 	bootstraps *bootstraps
 	findings   check.Findings
+	foundAt    map[*model.Violation]time.Duration // of the findings
 }
 
 // events adds the feeds whose events have types of this package.
@@ -153,6 +154,8 @@ func newWorld(plan Plan, options Options) *World {
 	nodes := plan.cluster.nodes + plan.cluster.spares
 	// The order of construction is the order of subscription. The recorder comes first, so that it sees an event that a check rejects.
 	recordEvents(w)
+	w.foundAt = map[*model.Violation]time.Duration{}
+	w.findings.Found.Subscribe(func(v *model.Violation) { w.foundAt[v] = w.Now() })
 	w.seen = check.Start(plan.checkConfig(), clusterView{w}, &w.on.Bus, &w.findings)
 	w.causes, w.balancer, w.network = newCauses(w), newBalancer(w), newNetwork(w, plan.link, nodes)
 	w.clients, w.faults, w.operator, w.keys = newClients(w), newFaults(w), newOperator(w), newKeyRotation(w)

@@ -3,12 +3,13 @@ package sim
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"sqsd/model"
 	modelcheck "sqsd/model/check"
 )
 
-// check runs all checkers on the history and picks the most specific violation. A difference between replicas that no client could
+// check runs all checkers on the history and orders the violations. A difference between replicas that no client could
 // observe is reported only if there is no other violation.
 func (r *Report) check(w *World) {
 	found := modelcheck.Run(&r.History)
@@ -22,32 +23,65 @@ func (r *Report) check(w *World) {
 		w.on.finished.Publish(func(v *model.Violation) { all = append(all, v) })
 	} else {
 		all = append(all, r.Violation)
-		r.Violation = nil
 	}
 	all = slices.DeleteFunc(append(all, w.findings.Outage), func(v *model.Violation) bool { return v == nil })
+	times := map[*model.Violation]time.Duration{}
 	for _, v := range all {
-		if r.Violation == nil || specificity(v) > specificity(r.Violation) {
-			r.Violation = v
-		}
+		times[v] = cmp.Or(w.foundAt[v], shownAt(v, &r.History, w.seen.Log.AppliedAt), r.Virtual)
 	}
+	orderViolations(all, times)
 	if w.findings.Difference != nil {
-		r.Violation = cmp.Or(r.Violation, w.findings.Difference)
 		all = append(all, w.findings.Difference)
 	}
-	r.Also = slices.DeleteFunc(all, func(v *model.Violation) bool { return v == r.Violation })
+	if len(all) > 0 {
+		r.Violation, r.Also = all[0], all[1:]
+	}
 }
 
-// specificity ranks violations. Every wrong response violates linearizability, so any other guarantee is more informative, and so
-// is a violation that names a message.
-func specificity(v *model.Violation) (rank int) {
-	if v.Guarantee != model.Linearizable {
-		rank += 2
+// shownAt returns the time of the command or of the last response that exposes a violation, or 0 if only the end of the run does.
+func shownAt(v *model.Violation, h *model.History, appliedAt []time.Duration) (at time.Duration) {
+	if v.Check == model.ByInvariants && v.Guarantee == model.Durable {
+		return 0 // the send of a lost message says nothing about when it was lost
 	}
-	if v.Message != "" {
-		rank++
+	for i := range h.Commits {
+		if v.Location != nil && h.Commits[i].At.Location() == *v.Location {
+			at = appliedAt[i]
+		}
 	}
-	if v.Guarantee == model.AtomicMoves && v.Check == model.ByReplay && v.Queue != "" && v.Location != nil && len(v.Operations) == 0 {
-		rank += 2 // a wrong step of a split or transfer explains the messages that are lost after it
+	if at > 0 {
+		return at
 	}
-	return rank
+	for i := range h.Operations {
+		switch o := &h.Operations[i]; {
+		case !slices.Contains(v.Operations, o.ID):
+		case o.Unknown:
+			at = max(at, time.Duration(o.Call))
+		default:
+			at = max(at, time.Duration(o.Return))
+		}
+	}
+	return at
+}
+
+// orderViolations sorts violations by time, except that wrong backups, repairs and statistics come last: they mostly reflect a state that
+// was already wrong. Every wrong response violates linearizability, so a more specific violation of the same queue replaces it at the head.
+func orderViolations(all []*model.Violation, times map[*model.Violation]time.Duration) {
+	rank := func(v *model.Violation) int {
+		switch {
+		case v.Check != model.ByReplay || len(v.Operations) > 0 || v.Location != nil && !v.Location.Read:
+			return 0
+		case v.Message != "":
+			return 1
+		}
+		return 2
+	}
+	slices.SortStableFunc(all, func(a, b *model.Violation) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(times[a], times[b])) })
+	specific := slices.IndexFunc(all, func(v *model.Violation) bool {
+		return v.Guarantee != model.Linearizable && v.Queue == all[0].Queue && v.Message != "" && rank(v) == 0
+	})
+	if specific > 0 && all[0].Guarantee == model.Linearizable {
+		head := all[specific]
+		copy(all[1:], all[:specific])
+		all[0] = head
+	}
 }

@@ -71,6 +71,29 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 	return s.checkOutcomes(&h.handover, a, model.FanOut)
 }
 
+// unexpectedCopy explains why a command's copies can never be accepted.
+func (s *Spec) unexpectedCopy(req *model.Accept) *model.Violation {
+	copies := s.shards.sender(req.From, req.First).deliveriesTo(s.shard).copies
+	for _, got := range req.Transfers {
+		same := func(c *topicCopy) bool { return c.queue == got.Target && c.MessageID == got.MessageID }
+		switch {
+		case slices.ContainsFunc(copies, same):
+		case slices.ContainsFunc(s.shards.Spec(req.From).deliveriesTo(s.shard).copies, same):
+			return violated(model.FanOut, got.Target, got.MessageID,
+				"a copy that topic %s made after the recovery of shard %d arrived with a number from before it", got.Source, req.From)
+		default:
+			return violated(model.FanOut, got.Target, got.MessageID,
+				"a copy arrived from topic %s on %v, but the subscriptions and filters call for none there", got.Source, model.Shard(s.shard))
+		}
+	}
+	var last model.Transfer
+	if n := len(req.Transfers); n > 0 {
+		last = req.Transfers[n-1]
+	}
+	return violated(model.FanOut, last.Target, last.MessageID, "arrived as copy %d from shard %d, out of turn: its topics made %d copies",
+		inEpoch(req.First)+len(req.Transfers), req.From, len(copies))
+}
+
 // contentIn returns the message as a queue stores it, and its deduplication ID there.
 func (c *topicCopy) contentIn(queue string) (content wire.NewMessage, dedupID string) {
 	content, dedupID = *c.content, c.dedupID

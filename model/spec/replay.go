@@ -32,10 +32,14 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 	for _, shard := range m.shards {
 		all = append(all, &shardReplay{h: h, m: m, story: tell, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})
 	}
-	vs = append(vs, replayBarriers(h, all)...)
-	replayTo(all, nil, nil)
+	wrong, blocked := replayBarriers(h, all)
+	replayTo(all, nil)
 	// A shard that has stopped leaves the others waiting. A wrong read stops none, and may follow from a command that waits in vain.
 	stopped := len(vs) > 0 || slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil })
+	// A barrier is at fault only if the replay completes without it.
+	if !slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil || len(r.commits) > 0 }) {
+		wrong = append(blocked, wrong...)
+	}
 	for _, r := range all {
 		for _, v := range []*model.Violation{r.wrongRead, r.violation} {
 			if v != nil {
@@ -44,7 +48,7 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 		}
 	}
 	if stopped {
-		return vs
+		return append(vs, wrong...)
 	}
 	// Later commands may wait only because of the first one that does.
 	if waiting := slices.DeleteFunc(slices.Clone(all), func(r *shardReplay) bool { return len(r.commits) == 0 }); len(waiting) > 0 {
@@ -55,30 +59,44 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 			vs = append(vs, v)
 		}
 	}
-	return vs
+	return append(vs, wrong...)
 }
 
-// replayBarriers checks the backups and the repairs in the order of their barriers.
-func replayBarriers(h *model.History, all []*shardReplay) (vs []*model.Violation) {
-	isLater := func(a, b model.Position) int { return max(0, cmp.Compare(a.Index, b.Index)) }
-	for backups, repairs := h.Backups, h.Repairs; len(backups)+len(repairs) > 0; {
-		var v *model.Violation
-		if len(repairs) == 0 || len(backups) > 0 && slices.CompareFunc(backups[0].Barrier, repairs[0].Barrier, isLater) == 0 {
-			v, backups = replayTo(all, &backups[0], (*cluster).checkBackup), backups[1:]
-		} else {
-			r := &repairs[0]
-			v = replayTo(all, &r.Backup, func(g *cluster, _ *model.Backup) *model.Violation { return g.checkRepair(r, h.Commits) })
-			repairs = repairs[1:]
+// replayBarriers checks the backups and the repairs in the order of their barriers. It reports those with wrong content, and those whose
+// barrier a shard could not reach.
+func replayBarriers(h *model.History, all []*shardReplay) (wrong, blocked []*model.Violation) {
+	checkAt := func(a *model.Backup, check func(*cluster) *model.Violation) {
+		replayTo(all, a)
+		if slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil }) {
+			return
 		}
-		if v != nil {
-			vs = append(vs, v)
+		for _, r := range all {
+			if len(r.commits) > 0 && h.Commits[r.commits[0]].At.Entry() < r.end {
+				blocked = append(blocked, violated(model.AtomicMoves, "", "",
+					"%s is not a consistent snapshot: %v depends on commands that other shards applied after the barrier", a.Name,
+					model.Shard(r.id)).At(&h.Commits[r.commits[0]].At))
+				return
+			}
+		}
+		if v := check(all[0].spec.shards); v != nil {
+			wrong = append(wrong, v)
 		}
 	}
-	return vs
+	isLater := func(a, b model.Position) int { return max(0, cmp.Compare(a.Index, b.Index)) }
+	for backups, repairs := h.Backups, h.Repairs; len(backups)+len(repairs) > 0; {
+		if len(repairs) == 0 || len(backups) > 0 && slices.CompareFunc(backups[0].Barrier, repairs[0].Barrier, isLater) == 0 {
+			checkAt(&backups[0], func(g *cluster) *model.Violation { return g.checkBackup(&backups[0]) })
+			backups = backups[1:]
+		} else {
+			checkAt(&repairs[0].Backup, func(g *cluster) *model.Violation { return g.checkRepair(&repairs[0], h.Commits) })
+			repairs = repairs[1:]
+		}
+	}
+	return wrong, blocked
 }
 
-// replayTo replays all shards up to the barrier of a backup and checks it, or to the end of their logs if a is nil.
-func replayTo(all []*shardReplay, a *model.Backup, check func(*cluster, *model.Backup) *model.Violation) *model.Violation {
+// replayTo replays all shards up to the barrier of a backup, or to the end of their logs if a is nil.
+func replayTo(all []*shardReplay, a *model.Backup) {
 	for _, r := range all {
 		if r.end = math.MaxUint64; a != nil {
 			r.end = a.Barrier[r.id].Entry() + 1
@@ -87,17 +105,6 @@ func replayTo(all []*shardReplay, a *model.Backup, check func(*cluster, *model.B
 	for r := nextReady(all); r != nil; r = nextReady(all) {
 		r.takeCommit()
 	}
-	if a == nil || slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil }) {
-		return nil
-	}
-	for _, r := range all {
-		if len(r.commits) > 0 && r.h.Commits[r.commits[0]].At.Entry() < r.end {
-			return violated(model.AtomicMoves, "", "",
-				"%s is not a consistent snapshot: %v depends on commands that other shards applied after the barrier", a.Name,
-				model.Shard(r.id))
-		}
-	}
-	return check(all[0].spec.shards, a)
 }
 
 // CheckDivergence returns the guarantee that a replica violates by responding to a command differently from the first replica. It

@@ -184,10 +184,13 @@ func (s *Spec) blockedBy(req wire.Request) *model.Violation {
 	switch r := req.(type) {
 	case *model.Accept:
 		if r.Deliveries {
-			return violated(model.FanOut, "", "", "%s has more copies than the subscriptions and filters call for", describe.Request(req))
+			return s.unexpectedCopy(r)
 		}
 		return violated(model.AtomicMoves, "", "", "%s refers to transfers that no shard started", describe.Request(req))
 	case *model.Settle:
+		if r.Deliveries {
+			return violated(model.FanOut, "", "", "%s settles copies that never arrived", describe.Request(req))
+		}
 		return violated(model.AtomicMoves, "", "", "%s refers to transfers that no shard acknowledged", describe.Request(req))
 	case *model.Ingest:
 		return s.takenTooEarly()

@@ -21,7 +21,8 @@ type Log struct {
 	SnapshotAt [Groups]time.Duration // when a replica last installed a snapshot
 	// All has the commands of all shards in the order in which they were first applied, including rollbacks and what they have discarded.
 	All       []model.Commit
-	Rollbacks int // of all groups
+	AppliedAt []time.Duration // parallel to All
+	Rollbacks int             // of all groups
 
 	env      *env
 	findings *Findings
@@ -142,7 +143,7 @@ func (l *Log) extend(c model.Commit) {
 	}
 	l.Commands[shard] = append(log, c)
 	if node.ShardID(shard) != node.ControlShard { // the specification has only queues
-		l.All = append(l.All, c)
+		l.All, l.AppliedAt = append(l.All, c), append(l.AppliedAt, l.env.Now())
 	}
 }
 
@@ -182,6 +183,7 @@ func (l *Log) rollBack(e event.Rollback) {
 	l.kept[e.Shard] = append(l.kept[e.Shard], kept.Index)
 	if l.Rollbacks++; e.Shard != node.ControlShard {
 		now := l.env.Now()
+		l.AppliedAt = append(l.AppliedAt, now)
 		l.All = append(l.All, model.Commit{
 			At: model.Position{
 				Shard: kept.Shard, Era: uint32(len(l.kept[e.Shard])), Index: kept.Index, Time: l.env.Epoch + wire.Time(now.Milliseconds()),
