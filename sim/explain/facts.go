@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,7 @@ func (f *failure) facts() []Fact {
 			facts = append(facts, Fact{"Evidence", f.describe(o)})
 		}
 	}
+	facts = slices.Concat(facts, f.loadFacts(), f.recoveryFacts())
 	return append(facts, Fact{"Found by", checkers[f.violation.Check]}, Fact{"Run", f.report.Plan.String()})
 }
 
@@ -39,7 +41,7 @@ var checkers = map[model.Checker]string{
 func (f *failure) where() string {
 	var parts []string
 	if f.violation.Queue != "" {
-		parts = append(parts, "queue "+f.violation.Queue)
+		parts = append(parts, fmt.Sprint(wire.ResourceOf(f.violation.Queue)))
 	}
 	state := f.stateAt(f.brokenAt)
 	for _, shard := range f.shards {

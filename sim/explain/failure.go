@@ -32,6 +32,9 @@ type failure struct {
 	drainers  map[int]bool  // clients that only drain queues at the end
 	end       time.Duration // of the run
 	clients   []int         // those that take part, the most important first
+
+	published  *publication   // nil unless the message is from a topic
+	topicTexts map[int]string // see topicSteps
 }
 
 // New builds the page of a failed run. The report must have a violation.
@@ -68,6 +71,8 @@ func newFailure(report *sim.Report, events []sim.Event) *failure {
 			f.drainers[o.Client] = f.index.phase(first[o.Client]) == "drain"
 		}
 	}
+	f.published = findPublication(f.history, f.violation.Message)
+	f.topicTexts = f.topicSteps()
 	f.addSteps()
 	f.numberDeliveries()
 	f.words.learn(f.history)
@@ -150,13 +155,17 @@ func (f *failure) findBroken() {
 }
 
 // appliedAt returns when a shard's log had reached a position; 0 if it has no command up to there.
-func (f *failure) appliedAt(at model.Location) (applied time.Duration) {
+func (f *failure) appliedAt(at model.Location) time.Duration {
+	last := -1
 	for i := range f.history.Commits {
 		if c := &f.history.Commits[i].At; c.Shard == at.Shard && c.Index <= at.Index {
-			applied = f.index.committed[position{c.Shard, c.Sub, c.Index}]
+			last = i
 		}
 	}
-	return applied
+	if last < 0 {
+		return 0
+	}
+	return f.committedAt(last)
 }
 
 // findBrokenStep takes the step that the violation names, of several the one that was answered last, for the one that broke the
@@ -202,7 +211,8 @@ func (f *failure) client(id int) string {
 // who did a step.
 func (f *failure) who(s *step) string {
 	switch s.request().(type) {
-	case *model.Tick, *model.Release, *model.Accept, *model.Settle, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover:
+	case *model.Tick, *model.Release, *model.Accept, *model.Settle, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover,
+		*model.Split, *model.Rollback, *model.Recover:
 		return "cluster"
 	}
 	if s.operation == nil {

@@ -27,8 +27,12 @@ func (f *failure) lifecycle() Lifecycle {
 		l.Rows = slices.Insert(l.Rows, max(0, last-first+1), f.violationRow())
 	}
 	switch {
-	case len(f.steps) == 0:
+	case f.violation.Queue == "":
 		l.Note = "The violation does not concern a particular queue."
+	case f.published != nil:
+		l.Note = "The subscription, the Publish and its copies. Each copy gets its own message ID, which shows when it is first received."
+	case wire.ResourceOf(f.violation.Queue).Name != f.violation.Queue:
+		l.Note = "The requests for the topic."
 	case f.violation.Message == "":
 		l.Note = "Every request and command that affects the queue, and the resulting message counts according to the specification: " +
 			"visible / in flight / delayed."
@@ -59,11 +63,14 @@ func (f *failure) lastStep() int {
 // window is the range of steps in the table, and the last one in it before the violation.
 func (f *failure) window() (first, last, end int) {
 	last = f.lastStep()
-	before := stepsOfMessage
+	before, after := stepsOfMessage, stepsAfter
+	if f.published != nil {
+		after = stepsOfMessage // copies are received long after the Publish
+	}
 	if f.violation.Message == "" {
 		before = stepsOfQueue
 	}
-	return max(0, last-before), last, min(len(f.steps), last+1+stepsAfter)
+	return max(0, last-before), last, min(len(f.steps), last+1+after)
 }
 
 // subject names what the page is about.
@@ -71,9 +78,9 @@ func (f *failure) subject() string {
 	v := f.violation
 	switch {
 	case v.Message != "":
-		return fmt.Sprintf("message %s of queue %s", short(v.Message), f.homeQueue)
+		return fmt.Sprintf("message %s of %v", short(v.Message), wire.ResourceOf(f.homeQueue))
 	case v.Queue != "":
-		return "queue " + v.Queue
+		return fmt.Sprint(wire.ResourceOf(v.Queue))
 	}
 	return "the cluster"
 }
@@ -103,6 +110,9 @@ func (f *failure) row(i int) Row {
 		r.Full = fmt.Sprintf("operation %d, sent at %s: ", o.ID, since(time.Duration(o.Call))) + r.Full
 	}
 	r.What, r.Response = f.what(s), f.responseText(s)
+	if f.isDiscarded(s) {
+		r.What += " (later discarded by a recovery)"
+	}
 	r.State = f.state(s.After)
 	if s.commit != nil {
 		r.Position = fmt.Sprintf("%d/%d.%d", s.commit.At.Shard, s.commit.At.Index, s.commit.At.Sub)

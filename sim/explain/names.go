@@ -62,6 +62,10 @@ func (w *words) learn(h *model.History) {
 			for i := range r.Successful {
 				replace(r.Successful[i].MessageID, short)
 			}
+		case *wire.PublishResponse:
+			for i := range r.Messages {
+				replace(r.Messages[i].MessageID, short)
+			}
 		case *wire.ReceiveMessageResponse:
 			for i := range r.Messages {
 				replace(r.Messages[i].MessageID, short)

@@ -22,7 +22,7 @@ type Page struct {
 	Also []string
 	// Facts are where, when and who.
 	Facts []Fact
-	// Commands replay the run.
+	// Commands replay the run that the page shows and then, if it was shrunk, the original one.
 	Commands []string
 	// Lifecycle is the history of the affected message or queue.
 	Lifecycle Lifecycle

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"sqsd/model"
@@ -11,6 +12,9 @@ import (
 
 // what says in a few words what a step does.
 func (f *failure) what(s *step) string {
+	if text := f.topicTexts[s.Commit]; text != "" {
+		return text
+	}
 	switch s.request().(type) {
 	case *model.Copy:
 		return "split: starts to copy the queue to its new shard"
@@ -57,8 +61,12 @@ func (f *failure) what(s *step) string {
 	case *model.Release:
 		return "releases the delivery: its client disconnected"
 	case *model.Accept:
-		return "accepts its transfer from another shard"
-	case *model.Tick, *model.Settle:
+		if slices.ContainsFunc(r.Transfers, func(t model.Transfer) bool { return t.MessageID == f.violation.Message }) {
+			return "gets its transfer from another shard"
+		}
+	case *model.Settle:
+		return fmt.Sprintf("records the response of shard %d to its transfers", r.To)
+	case *model.Tick:
 		return "time passes"
 	case *wire.PurgeQueueRequest:
 		return "purges the queue"
@@ -140,10 +148,13 @@ func batchContent(r *wire.SendMessageBatchRequest, resp *wire.SendMessageBatchRe
 func (f *failure) responseText(s *step) string {
 	resp, err := s.response()
 	_, redirected := resp.(*model.Redirect)
+	_, stale := resp.(*wire.FiltersResponse)
 	text := "ok"
 	switch {
 	case err != nil:
 		text = codeOf(err)
+	case stale:
+		text = "no effect: the node must evaluate the current filters"
 	case redirected:
 		text = "redirect to a later shard"
 	case resp == nil && (s.commit == nil || s.operation == nil):

@@ -28,7 +28,7 @@ func (f *failure) addPorcupine(page *Page) error {
 	page.PorcupineNote = fmt.Sprintf("Porcupine checks the linearizability of each message and queue name separately, using only the "+
 		"client history. Its verdict for %s: %s.", what, p.Verdict)
 	if p.Verdict == linearize.Legal {
-		page.PorcupineNote += " No client could have noticed this violation; only the log reveals it."
+		page.PorcupineNote += " That covers only the operations below: the violation needs other operations, or the log, to show."
 	}
 	return nil
 }
@@ -40,7 +40,7 @@ func (f *failure) partition() *linearize.Partition {
 			return p
 		}
 	}
-	if f.isAvailability() || f.violation.Guarantee == model.PromptDelivery { // linearizability says nothing about them
+	if g := f.violation.Guarantee; f.isAvailability() || g == model.PromptDelivery || g == model.FanOut { // porcupine checks none of them
 		return nil
 	}
 	for _, p := range linearize.Check(f.history, linearize.DefaultSteps()) {

@@ -69,23 +69,21 @@ func (x *index) outcome(o *model.Operation) string {
 
 // index sorts events by what they are about.
 type index struct {
-	committed  map[position]time.Duration // when the first node applied a command
-	calls      map[int]call               // by operation ID
+	applied    map[position][]time.Duration // when nodes applied a command
+	calls      map[int]call                 // by operation ID
 	phases     []sim.Event
 	violations map[*model.Violation]time.Duration // when they were seen, while the run happened
 }
 
 func newIndex(events []sim.Event) *index {
-	x := &index{committed: map[position]time.Duration{}, calls: map[int]call{}, violations: map[*model.Violation]time.Duration{}}
+	x := &index{applied: map[position][]time.Duration{}, calls: map[int]call{}, violations: map[*model.Violation]time.Duration{}}
 	for i := range events {
 		e := &events[i]
 		c := x.calls[e.Operation]
 		switch e.Kind {
 		case sim.EventApply:
 			at := position{uint32(e.Shard), e.Sub, e.Number}
-			if _, known := x.committed[at]; !known {
-				x.committed[at] = e.At
-			}
+			x.applied[at] = append(x.applied[at], e.At)
 			continue
 		case sim.EventPhase:
 			x.phases = append(x.phases, *e)

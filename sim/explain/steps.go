@@ -29,8 +29,7 @@ func (f *failure) addSteps() {
 		switch {
 		case s.Commit >= 0:
 			each.commit = &f.history.Commits[s.Commit]
-			at := each.commit.At
-			each.at = f.index.committed[position{at.Shard, at.Sub, at.Index}]
+			each.at = f.committedAt(s.Commit)
 		default:
 			each.at = seen(each.operation)
 		}
@@ -51,13 +50,26 @@ func (f *failure) addSteps() {
 	slices.SortStableFunc(f.steps, func(a, b step) int { return int(a.at - b.at) })
 }
 
-// story returns the story of the message or queue, with the command that the violation names.
+// story returns the story of the message or queue, with the command that the violation names, the message's way through a topic, and the
+// rollbacks of the shards involved.
 func (f *failure) story() []spec.Step {
 	v := f.violation
 	story := spec.Story(f.history, v.Queue, v.Message)
-	named := slices.IndexFunc(f.history.Commits, func(c model.Commit) bool { return v.Location != nil && c.At.Location() == *v.Location })
-	if named >= 0 && !slices.ContainsFunc(story, func(s spec.Step) bool { return s.Commit == named }) {
-		story = append(story, spec.StepOfCommit(f.history, named))
+	told, shards := map[int]bool{}, map[uint32]bool{}
+	for _, s := range story {
+		told[s.Commit] = true
+	}
+	for i := range f.history.Commits {
+		c := &f.history.Commits[i]
+		_, rollsBack := c.Request.(*model.Rollback)
+		named := v.Location != nil && c.At.Location() == *v.Location
+		if !told[i] && (named || f.topicTexts[i] != "" || rollsBack && shards[c.At.Shard]) {
+			story, told[i] = append(story, spec.StepOfCommit(f.history, i)), true
+			story[len(story)-1].Operation = slices.IndexFunc(f.history.Operations, func(o model.Operation) bool {
+				return o.At != nil && *o.At == c.At
+			})
+		}
+		shards[c.At.Shard] = shards[c.At.Shard] || told[i]
 	}
 	return story
 }

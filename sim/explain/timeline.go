@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"sqsd/model"
@@ -20,6 +21,10 @@ func (f *failure) timeline() Timeline {
 	span := f.focus()
 	t.From = max(0, t.Broken-span)
 	t.To = t.Broken + span/3
+	if from, to, ok := f.fanOutSpan(); ok {
+		margin := max(0.02, seconds(to-from)/8)
+		t.From, t.To = max(0, seconds(from)-margin), seconds(to)+margin
+	}
 	t.End = max(seconds(f.end), t.Broken+span/20)
 	t.To = min(t.End, t.To)
 	if lane, ok := f.subjectLane(); ok {
@@ -199,7 +204,7 @@ func (f *failure) operationBar(o *model.Operation, row int) Bar {
 // actionClass groups actions by colour.
 func actionClass(action string) string {
 	switch action {
-	case "SendMessage", "SendMessageBatch":
+	case "SendMessage", "SendMessageBatch", "Publish", "PublishBatch":
 		return "send"
 	case "ReceiveMessage":
 		return "receive"
@@ -212,6 +217,9 @@ func actionClass(action string) string {
 }
 
 func shortAction(action string) string {
+	if strings.HasPrefix(action, "Publish") {
+		return "publish"
+	}
 	switch actionClass(action) {
 	case "other":
 		return action

@@ -1,0 +1,168 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// publication is the published message that a violation concerns. Each copy has an ID of its own, so copies are recognized by their body,
+// which simulated clients never reuse for another message.
+type publication struct {
+	topic wire.Resource
+	body  string
+	ids   []string // that the topic gave it: several if a client retried
+}
+
+// findPublication returns the publication with an ID, or whose copy has that ID. It returns nil for any other message.
+func findPublication(h *model.History, id string) *publication {
+	bodies, byBody := map[string]string{}, map[string]*publication{}
+	for i := range h.Commits {
+		switch resp := h.Commits[i].Response.(type) {
+		case *wire.ReceiveMessageResponse:
+			for j := range resp.Messages {
+				bodies[resp.Messages[j].MessageID] = resp.Messages[j].Body
+			}
+		case *wire.PublishResponse:
+			req := h.Commits[i].Request.(*wire.PublishRequest)
+			for j := range min(len(req.Entries), len(resp.Messages)) {
+				body, given := req.Entries[j].MessageBody, resp.Messages[j].MessageID
+				if byBody[body] == nil {
+					byBody[body] = &publication{topic: req.Resource(), body: body}
+				}
+				byBody[body].ids = append(byBody[body].ids, given)
+				if bodies[given] == "" { // a FIFO topic gives a duplicate the original's ID
+					bodies[given] = body
+				}
+			}
+		}
+	}
+	return byBody[bodies[id]]
+}
+
+// topicSteps describes the commands that take the publication to the violation's queue, by their index in the history.
+func (f *failure) topicSteps() map[int]string {
+	p, texts := f.published, map[int]string{}
+	if p == nil {
+		return texts
+	}
+	subscriptions, arrived := map[string]bool{}, map[copyNumber]bool{}
+	for i := range f.history.Commits {
+		c, text := &f.history.Commits[i], ""
+		switch r := c.Request.(type) {
+		case *wire.SubscribeRequest:
+			if resp, ok := c.Response.(*wire.SubscribeResponse); ok && r.Resource() == p.topic && spec.QueueOf(r.Endpoint) == f.violation.Queue {
+				subscriptions[resp.ID] = true
+				text = fmt.Sprintf("subscribes queue %s to %v%s", f.violation.Queue, p.topic, attributeList(r.Attributes))
+			}
+		case *wire.SetSubscriptionAttributesRequest:
+			if subscriptions[r.ID] {
+				text = "changes the subscription" + attributeList(r.Attributes)
+			}
+		case *wire.UnsubscribeRequest:
+			if subscriptions[r.ID] {
+				text = "unsubscribes queue " + f.violation.Queue
+			}
+		case *wire.PublishRequest:
+			text = p.publishes(r)
+		case *model.Accept:
+			text = p.arrives(r, c.At.Shard, arrived)
+		case *model.Settle:
+			for n := range r.Accepted {
+				if r.Deliveries && arrived[copyNumber{c.At.Shard, r.To, r.First + uint64(n)}] {
+					text = fmt.Sprintf("the topic's shard records the response of shard %d", r.To)
+				}
+			}
+		case *wire.ReceiveMessageRequest:
+			if resp, ok := c.Response.(*wire.ReceiveMessageResponse); ok && r.Name == f.violation.Queue {
+				text = p.receives(resp, f.violation.Message)
+			}
+		}
+		if text != "" {
+			texts[i] = text
+		}
+	}
+	return texts
+}
+
+// fanOutSpan returns the time from the Publish to the arrival of its last copy, if the fan-out is at fault. It includes the violation,
+// unless that showed only at the end of the run.
+func (f *failure) fanOutSpan() (from, to time.Duration, ok bool) {
+	for i := range f.steps {
+		switch s := &f.steps[i]; s.request().(type) {
+		case *wire.PublishRequest, *model.Accept, *model.Settle:
+			if f.topicTexts[s.Commit] != "" {
+				from, to = cmp.Or(from, s.at), s.at
+			}
+		}
+	}
+	if f.brokenAt < f.end {
+		from, to = min(from, f.brokenAt), max(to, f.brokenAt)
+	}
+	return from, to, from > 0 && f.violation.Guarantee == model.FanOut
+}
+
+// copyNumber identifies a copy on its way between two shards.
+type copyNumber struct {
+	from, to uint32
+	number   uint64
+}
+
+func (p *publication) publishes(r *wire.PublishRequest) string {
+	for i := range r.Entries {
+		if m := &r.Entries[i].NewMessage; m.MessageBody == p.body {
+			var attributes wire.Pairs
+			for _, a := range m.MessageAttributes {
+				attributes = append(attributes, wire.Pair{Name: a.Name, Value: clip(a.StringValue, 20)})
+			}
+			return fmt.Sprintf("publishes it to %v: %s%s", r.Resource(), content(m), attributeList(attributes))
+		}
+	}
+	return ""
+}
+
+// arrives describes the copies in a command, and adds them to arrived.
+func (p *publication) arrives(r *model.Accept, shard uint32, arrived map[copyNumber]bool) string {
+	var queues []string
+	for i, t := range r.Transfers {
+		if !r.Deliveries || !slices.Contains(p.ids, t.MessageID) {
+			continue
+		}
+		n := copyNumber{r.From, shard, r.First + uint64(i)}
+		if arrived[n] {
+			t.Target += " (again)"
+		}
+		queues, arrived[n] = append(queues, t.Target), true
+	}
+	if len(queues) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("shard %d gets a copy for %s", shard, strings.Join(queues, ", "))
+}
+
+// receives describes a response that has a copy other than the page's own message.
+func (p *publication) receives(resp *wire.ReceiveMessageResponse, own string) string {
+	var ids []string
+	for i := range resp.Messages {
+		if m := &resp.Messages[i]; m.Body == p.body {
+			ids = append(ids, short(m.MessageID))
+		}
+	}
+	if len(ids) == 0 || len(ids) == 1 && ids[0] == short(own) {
+		return ""
+	}
+	return "receives a copy as message " + strings.Join(ids, " and as message ")
+}
+
+func attributeList(attributes wire.Pairs) (text string) {
+	for _, a := range attributes {
+		text += fmt.Sprintf(", %s=%s", a.Name, clip(a.Value, longest))
+	}
+	return text
+}
