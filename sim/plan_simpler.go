@@ -65,6 +65,8 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.cluster.limits.PurgeWindow = 0 },
 	func(p *Plan) { p.cluster.limits.MaxInFlight = 120_000 },
 	func(p *Plan) { p.cluster.limits.DueBatch = 4096 },
+	func(p *Plan) { p.cluster.batchKeys = 1000 },
+	func(p *Plan) { p.cluster.logCache = 1 << 20 },
 }
 
 // EndSoon ends the chaos phase at most d after the last step or fault.

@@ -14,6 +14,18 @@ import (
 // planHeader is the first line of a plan's text. Version 1 is still read: its splits and backups are settings, and not steps.
 const planHeader, firstPlanHeader = "sqssim plan 2", "sqssim plan 1"
 
+// shortPlanHeader begins a plan in which steps and settings may come in any order, and in which shortPlanDefaults apply.
+const shortPlanHeader = "sqssim plan 3"
+
+// shortPlanDefaults are mostly the values that [Simplifications] aim for. They are part of the format, and must never change.
+var shortPlanDefaults = map[string]string{
+	"profile": "default", "variation": "0", "shards": "1", "fault-free": "false", "settle": "2s", "quiet": "0s", "tick": "100ms",
+	"call-timeout": "3s", "batching": "0s", "max-entry": "65536", "max-pending": "1048576", "checkpoint": "2000", "batch-keys": "1000",
+	"log-cache": "1048576", "keep": "0", "chunk": "65536", "deleted-queue-window": "0", "purge-window": "0", "max-in-flight": "120000",
+	"due-batch": "4096", "hop": "100µs", "link-latency": "1ms", "link-jitter": "100µs", "link-loss": "0", "link-duplicate": "0",
+	"link-ordered": "true", "disk-latency": "1ms", "disk-late": "false", "clock-max-skew": "500ms", "clock-skew": "0s", "clock-drift": "0",
+}
+
 // olderKeywords maps the spellings of releases 0.1.0 and 0.2.0 to the keywords that are written now. Both are read. Fault kinds carry
 // their older names themselves: see faultKind.formerly.
 var olderKeywords = map[string]string{
@@ -109,27 +121,41 @@ func (p *Plan) environmentSettings() []setting {
 
 // Text is the plan, with its script, as ParsePlan reads it. The comment may have several lines.
 func (p *Plan) Text(comment string) string {
+	return planHead(planHeader, comment) + p.settingsText(nil) + "\n" + p.Script.text()
+}
+
+// ShortText is like Text, but puts the script first and omits the settings that have their default value.
+func (p *Plan) ShortText(comment string) string {
+	return planHead(shortPlanHeader, comment) + "\n" + p.Script.text() + "\n" + p.settingsText(shortPlanDefaults)
+}
+
+func planHead(header, comment string) string {
 	var b strings.Builder
-	fmt.Fprintln(&b, planHeader)
+	fmt.Fprintln(&b, header)
 	for line := range strings.Lines(comment) {
 		fmt.Fprintf(&b, "# %s\n", strings.TrimRight(line, "\n"))
 	}
+	return b.String()
+}
+
+func (p *Plan) settingsText(defaults map[string]string) string {
+	var b strings.Builder
 	for _, s := range p.settings() {
-		if s.isLeftOut() {
+		if text, ok := defaults[s.name]; s.isLeftOut() || ok && text == s.text() {
 			continue
 		}
 		fmt.Fprintf(&b, "%s %s\n", s.name, s.text())
 	}
-	return b.String() + "\n" + p.Script.text()
+	return b.String()
 }
 
-// ParsePlan reads the text of a plan: a header, settings, an empty line, and a script in order of time. Lines that begin with # are
+// ParsePlan reads what [Plan.Text] or [Plan.ShortText] has written, in this release or an earlier one. Lines that begin with # are
 // comments. The error names the line or what is missing.
 func ParsePlan(text string) (Plan, error) {
 	p := Plan{Script: &Script{}}
 	header, rest, _ := strings.Cut(text, "\n")
-	if header = strings.TrimSpace(header); header != planHeader && header != firstPlanHeader {
-		return p, fmt.Errorf("line 1 is %.40q, want %q", header, planHeader)
+	if header = strings.TrimSpace(header); header != planHeader && header != firstPlanHeader && header != shortPlanHeader {
+		return p, fmt.Errorf("line 1 is %.40q, want %q or %q", header, planHeader, shortPlanHeader)
 	}
 	var words []string
 	number, inScript := 1, false
@@ -139,8 +165,8 @@ func ParsePlan(text string) (Plan, error) {
 		switch {
 		case strings.HasPrefix(line, "#"):
 		case line == "":
-			inScript = inScript || len(words) > 0
-		case inScript:
+			inScript = header != shortPlanHeader && len(words) > 0
+		case inScript, header == shortPlanHeader && line[0] >= '0' && line[0] <= '9':
 			if err := p.Script.parseLine(line); err != nil {
 				return p, fmt.Errorf("line %d: %w", number, err)
 			}
@@ -153,6 +179,14 @@ func ParsePlan(text string) (Plan, error) {
 		}
 	}
 	settings := p.settings()
+	for i, s := range settings {
+		if text, ok := shortPlanDefaults[s.name]; ok && header == shortPlanHeader {
+			if err := s.parse(text); err != nil {
+				return p, err
+			}
+			settings[i] = omitEmpty(s)
+		}
+	}
 	if header == firstPlanHeader {
 		settings = append(settings, omitEmpty(duration("backups", &p.backups, 0, longest)))
 	}

@@ -61,6 +61,32 @@ func TestThePlanFormatStays(t *testing.T) {
 	}
 }
 
+func TestAShortTextHoldsAllOfAPlan(t *testing.T) {
+	for _, file := range golden {
+		plan, err := ParsePlan(readGolden(t, file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if again, err := ParsePlan(plan.ShortText("comment")); err != nil || !reflect.DeepEqual(again, plan) {
+			t.Errorf("%s is a different plan in its short text: %v", file, err)
+		}
+	}
+}
+
+func TestTheDefaultsOfShortPlansStay(t *testing.T) {
+	short := readGolden(t, "testdata/short.plan")
+	plan, err := ParsePlan(short)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := plan.ShortText(""); got != short {
+		t.Errorf("the plan is written as\n%s", got)
+	}
+	if got := plan.Text(""); got != readGolden(t, "testdata/short-expanded.plan") {
+		t.Errorf("the plan expands to\n%s", got)
+	}
+}
+
 func TestVersion1SettingsBecomeAdminSteps(t *testing.T) {
 	text := strings.Replace(readGolden(t, "testdata/members.plan"), "shards 2\n", "shards 4\nlater-shards 2\nbackups 5s\n", 1)
 	plan, err := ParsePlan(text)
@@ -133,7 +159,7 @@ func TestATextHoldsAllOfAPlan(t *testing.T) {
 func TestWhatIsWrongWithAPlanIsSaid(t *testing.T) {
 	text := readGolden(t, golden[0])
 	for _, c := range []struct{ old, new, want string }{
-		{"sqssim plan 1", "sqssim plan 3", `line 1 is "sqssim plan 3", want "sqssim plan 2"`},
+		{"sqssim plan 1", "sqssim plan 4", `line 1 is "sqssim plan 4", want "sqssim plan 2"`},
 		{"sqssim plan 1", "sqssim plan 2\nbackups 1s", `unknown "backups"`},
 		{"fault jump n1 skew -12.5ms", "admin add-shards n1 count 3", "want more than 2 and at most 2"},
 		{"nodes 3\n", "", "nodes is missing"},
@@ -195,6 +221,7 @@ func FuzzPlanText(f *testing.F) {
 	for _, file := range golden {
 		f.Add(readGolden(f, file))
 	}
+	f.Add(readGolden(f, "testdata/short.plan"))
 	f.Fuzz(func(t *testing.T, text string) {
 		plan, err := ParsePlan(text)
 		if err != nil {
