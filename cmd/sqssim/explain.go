@@ -56,7 +56,7 @@ func explainRun(args []string) (bool, error) {
 		if err := writeFile(plan, []byte(small.Plan)); err != nil {
 			return false, err
 		}
-		commands = append(commands, planCommand(plan, j.Pebble))
+		commands = []string{from.withMutant(planCommand(plan, j.Pebble)), *command}
 	}
 	fmt.Printf("FAIL %v\n", report.Violation)
 	return false, writePage(*out, commands, report, recording)
@@ -98,7 +98,7 @@ func writePage(path string, commands []string, report *sim.Report, recording *ex
 	}
 	page.Commands = commands
 	if steps, faults := report.Plan.Size(); steps+faults <= mostShown {
-		page.Plan = report.Plan.Text("")
+		page.Plan = report.Plan.ShortText("")
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err

@@ -6,6 +6,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -73,6 +74,9 @@ func main() {
 	default:
 		fmt.Fprintf(os.Stderr, "sqssim: unknown command %q\n%s", command, usage)
 		os.Exit(2)
+	}
+	if status := exitStatus(0); errors.As(err, &status) {
+		os.Exit(int(status))
 	}
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "sqssim %s: %v\n", command, err)

@@ -182,9 +182,8 @@ func wanted(only string, m mutants.Mutant) bool {
 // explainCatch runs the mutated binary to write the failure page.
 func (h *mutationTest) explainCatch(m mutants.Mutant, j job) (page string, err error) {
 	page = filepath.Join(h.explain, m.Name+".html")
-	command := fmt.Sprintf("go run ./cmd/sqssim mutants --only %s --explain DIR", m.Name)
-	which := []string{"--seed", strconv.FormatUint(j.Seed, 10), "--profile", string(j.Profile)}
-	out, err := exec.Command(h.binary(m.Name), append([]string{"explain", "--out", page, "--command", command}, which...)...).CombinedOutput()
+	which := []string{"--seed", strconv.FormatUint(j.Seed, 10), "--profile", string(j.Profile), "--budget", h.budget.String()}
+	out, err := exec.Command(h.binary(m.Name), append([]string{"explain", "--out", page, "--mutant", m.Name}, which...)...).CombinedOutput()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && exit.ExitCode() == 1 { // the run fails, as it should
 		return page, nil

@@ -1,8 +1,13 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"os"
+	"os/exec"
+	"os/signal"
 	"path/filepath"
+	"slices"
 
 	"sqsd/sim/mutants"
 )
@@ -29,3 +34,40 @@ func (h *mutationTest) build(root string, all []mutants.Mutant) error {
 
 // binary returns the path of the binary that activates the named mutant.
 func (h *mutationTest) binary(name string) string { return filepath.Join(h.dir, name) }
+
+// exitStatus ends a command that another process has run and reported.
+type exitStatus int
+
+func (s exitStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)) }
+
+// delegateToMutant builds a mutant and runs a command in it. It returns an exitStatus if the command ran.
+func delegateToMutant(name string, args []string) error {
+	all, err := mutants.All()
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(all, func(m mutants.Mutant) bool { return m.Name == name })
+	if i < 0 {
+		return fmt.Errorf("unknown mutant %q: want a name from sim/mutants/*.txt", name)
+	}
+	root, err := mutants.SourceRoot()
+	if err != nil {
+		return err
+	}
+	h := &mutationTest{}
+	if h.dir, err = os.MkdirTemp("", "sqssim-mutants-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(h.dir)
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // Ctrl+C ends the child, and this process cleans up
+	if err := h.build(root, all[i:i+1]); err != nil {
+		return err
+	}
+	run := exec.Command(h.binary(name), args...)
+	run.Stdin, run.Stdout, run.Stderr = os.Stdin, os.Stdout, os.Stderr
+	var exit *exec.ExitError
+	if err := run.Run(); err != nil && (!errors.As(err, &exit) || !exit.Exited()) {
+		return err
+	}
+	return exitStatus(run.ProcessState.ExitCode())
+}

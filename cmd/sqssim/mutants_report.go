@@ -32,6 +32,11 @@ type verdict struct {
 
 func (v *verdict) caught() bool { return v.err == nil && v.violation != nil }
 
+// misleads reports whether the headline of a caught mutant is not among those that it declares.
+func (v *verdict) misleads() bool {
+	return v.caught() && len(v.mutant.Headlines) > 0 && !slices.Contains(v.mutant.Headlines, string(v.violation.Guarantee))
+}
+
 // catchingSeeds returns the seeds of the caught mutants, sorted.
 func catchingSeeds(verdicts []verdict) (seeds []uint64) {
 	for _, v := range verdicts {
@@ -72,6 +77,9 @@ func (h *mutationTest) row(v *verdict) string {
 	}
 	headline, _, _ := strings.Cut(v.violation.Error(), "\n")
 	row := fmt.Sprintf("%-42s %6d %-6s %-10s %8.1f %s  %s", name, v.seed, v.violation.Guarantee, v.violation.Check, seconds, shrunk, headline)
+	if v.misleads() {
+		row += fmt.Sprintf("\n    WRONG HEADLINE: %s, want %s", v.violation.Guarantee, strings.Join(v.mutant.Headlines, " or "))
+	}
 	if v.page != "" {
 		row += fmt.Sprintf("\n%47s page: %s", "", v.page)
 	}
@@ -81,11 +89,14 @@ func (h *mutationTest) row(v *verdict) string {
 // printSummary ends the table, and reports whether all mutants were caught within the limits.
 func (h *mutationTest) printSummary(verdicts []verdict) bool {
 	var sizes []int
-	bound, stale := "", 0
+	bound, stale, misleading := "", 0, 0
 	for _, v := range verdicts {
 		if v.shrunk != nil {
 			steps, faults := v.shrunk.failing.Plan.Size()
 			sizes = append(sizes, steps+faults)
+		}
+		if v.misleads() {
+			misleading++
 		}
 		if v.hinted {
 			bound = "; these are upper bounds, because recorded seeds ran first"
@@ -100,6 +111,9 @@ func (h *mutationTest) printSummary(verdicts []verdict) bool {
 	if stale > 0 && !h.record && h.profiles == nil {
 		fmt.Fprintf(h.output, "missing or stale seeds in %s: %d; --record updates them\n", mutants.SeedsFile, stale)
 	}
+	if misleading > 0 {
+		fmt.Fprintf(h.output, "wrong headlines: %d\n", misleading)
+	}
 	seeds := catchingSeeds(verdicts)
 	fmt.Fprintf(h.output, "caught %d of %d", len(seeds), len(verdicts))
 	if len(seeds) == 0 {
@@ -108,5 +122,5 @@ func (h *mutationTest) printSummary(verdicts []verdict) bool {
 	}
 	median := seeds[len(seeds)/2]
 	fmt.Fprintf(h.output, "; seeds to catch: median %d, worst %d (limits: %d and %d)%s\n", median, slices.Max(seeds), h.median, h.seeds, bound)
-	return len(seeds) == len(verdicts) && median <= h.median
+	return len(seeds) == len(verdicts) && median <= h.median && misleading == 0
 }

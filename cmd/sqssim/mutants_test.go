@@ -111,3 +111,21 @@ func TestMutantsRecordFirstCatchingSeed(t *testing.T) {
 		t.Errorf("recorded %v, want 3 for a and the survivor's seed unchanged", h.recorded)
 	}
 }
+
+func TestAMutantMustHaveADeclaredHeadline(t *testing.T) {
+	for headline, passes := range map[model.Guarantee]bool{model.FanOut: true, model.AtomicMoves: false} {
+		h, _ := newMutationTest(nil)
+		v := verdict{mutant: mutants.Mutant{Headlines: []string{"G1", "G13"}}, violation: &model.Violation{Guarantee: headline}}
+		if row := h.row(&v); h.printSummary([]verdict{v}) != passes || strings.Contains(row, "WRONG HEADLINE") == passes {
+			t.Errorf("%s: want passes = %v, got the row %q", headline, passes, row)
+		}
+	}
+}
+
+func TestReplayCommandsNameTheMutant(t *testing.T) {
+	for _, s := range []source{{mutant: "a-b"}, {mutant: "a-b", file: "x.plan"}} {
+		if got := s.replay(job{}); !strings.HasSuffix(got, " --mutant a-b") {
+			t.Errorf("%q would run the correct code", got)
+		}
+	}
+}

@@ -5,6 +5,8 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 
 	"sqsd/cmd/internal/text"
 	"sqsd/sim"
@@ -19,6 +21,7 @@ type source struct {
 	profile string
 	file    string
 	store   string
+	mutant  string
 }
 
 // flagsFor defines the flags of a source.
@@ -27,9 +30,11 @@ func (s *source) flagsFor(flags *flag.FlagSet) {
 	flags.StringVar(&s.profile, "profile", "default", "`profile` of the seed: default, lite, deep, moves, corruption, placement or recovery")
 	flags.StringVar(&s.file, "plan", "", "run the plan in this `file` instead of a seed")
 	flags.StringVar(&s.store, "store", "mem", "storage `engine` of the simulated nodes: mem or pebble")
+	flags.StringVar(&s.mutant, "mutant", "", "build the mutant with this `name` and run it instead of the correct code")
 }
 
-// parse reads the flags, and refuses what would make another run than is meant.
+// parse reads the flags, and refuses what would make another run than is meant. With --mutant, the mutated binary runs the command, and
+// the error is its [exitStatus].
 func (s *source) parse(flags *flag.FlagSet, args []string) error {
 	if err := parseFlags(flags, args); err != nil {
 		return err
@@ -41,6 +46,8 @@ func (s *source) parse(flags *flag.FlagSet, args []string) error {
 		return errors.New("specify either --seed N or --plan FILE")
 	case planned && given["profile"]:
 		return errors.New("--profile cannot be combined with --plan: the plan file sets the profile")
+	case s.mutant != "" && s.mutant != filepath.Base(os.Args[0]):
+		return delegateToMutant(s.mutant, append([]string{flags.Name()}, args...))
 	}
 	return nil
 }
@@ -67,9 +74,17 @@ func (s *source) job() (j job, err error) {
 // replay is what a person types to see the run again.
 func (s *source) replay(j job) string {
 	if s.file != "" {
-		return planCommand(s.file, j.Pebble)
+		return s.withMutant(planCommand(s.file, j.Pebble))
 	}
-	return commandLine("replay", j)
+	return s.withMutant(commandLine("replay", j))
+}
+
+// withMutant makes a command run the same code as this process.
+func (s *source) withMutant(command string) string {
+	if s.mutant == "" {
+		return command
+	}
+	return command + " --mutant " + text.ShellQuote(s.mutant)
 }
 
 // printPlan makes a run and writes down what clients did and what went wrong in it.

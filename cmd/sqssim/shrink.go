@@ -70,7 +70,7 @@ func shrinkRun(args []string) error {
 		return err
 	}
 	fmt.Printf("shrunk to %s in %d runs and %.0f s, written: %s\n", s.size(), s.attempts, time.Since(began).Seconds(), *out)
-	fmt.Printf("FAIL %v\n%s", s.best.Violation, indented([]string{planCommand(*out, j.Pebble)}))
+	fmt.Printf("FAIL %v\n%s", s.best.Violation, indented([]string{from.withMutant(planCommand(*out, j.Pebble))}))
 	return nil
 }
 

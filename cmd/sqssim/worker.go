@@ -72,7 +72,7 @@ func work(in io.Reader, out io.Writer) error {
 			Mutated: mutants.Reached.Swap(false),
 		}
 		if report.Violation != nil && j.WantPlan {
-			r.Plan = report.Plan.Text(comment(report))
+			r.Plan = report.Plan.ShortText(comment(report))
 		}
 		if err := results.Encode(r); err != nil {
 			return err

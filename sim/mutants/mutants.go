@@ -6,12 +6,14 @@
 //
 //	02-stale-handle-deletes
 //	The receipt handle of an earlier delivery also deletes the message.
+//	! G4
 //	@ node/queue Machine.resolve
 //	- s.token == h.token
 //	+ true
 //
 // The name up to its first hyphen is the class: a number for a kind of bug that similar systems have really had, or an area of the
-// code. If only one profile catches the mutant, its name follows the mutant's.
+// code. If only one profile catches the mutant, its name follows the mutant's. The optional line with an exclamation mark lists the
+// guarantees that may head the failure report.
 //
 // An edit names a package and one of its functions or methods. The code after the minus signs must occur there exactly once,
 // ignoring white space and comments, and is replaced by the code after the plus signs. Quote as little code as possible, so that
@@ -22,6 +24,7 @@ import (
 	"cmp"
 	"embed"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,6 +43,8 @@ type Mutant struct {
 	// Description says what is wrong.
 	Description string
 	Edits       []Edit
+	// Headlines are the guarantees that may head the failure report, such as G4. If it is empty, any may.
+	Headlines []string
 }
 
 // Edit replaces a piece of code that occurs exactly once in a function.
@@ -100,9 +105,18 @@ func parse(text string) (all []Mutant, err error) {
 	return all, nil
 }
 
+var guaranteeList = regexp.MustCompile(`^G\d+( G\d+)*$`)
+
 // add parses a line that follows the mutant's name.
 func (m *Mutant) add(line string) error {
 	sign, text, _ := strings.Cut(line, " ")
+	if sign == "!" {
+		if !guaranteeList.MatchString(text) {
+			return fmt.Errorf("invalid headlines %q: want guarantees, such as ! G1 G7", line)
+		}
+		m.Headlines = append(m.Headlines, strings.Fields(text)...)
+		return nil
+	}
 	if sign == "@" {
 		dir, function, ok := strings.Cut(text, " ")
 		if !ok {

@@ -25,8 +25,8 @@ Another thing is wrong.
 func TestParse(t *testing.T) {
 	got, err := parse(sample)
 	want := []Mutant{
-		{"07-wrong", "7", "moves", "Something is wrong.", []Edit{{"code", "Machine.do", "if a {\n\treturn b\n", "return c\n"}}},
-		{"queue-wrong", "queue", "", "Another thing is wrong.", []Edit{{"code", "f", "b()\n", ""}}},
+		{"07-wrong", "7", "moves", "Something is wrong.", []Edit{{"code", "Machine.do", "if a {\n\treturn b\n", "return c\n"}}, nil},
+		{"queue-wrong", "queue", "", "Another thing is wrong.", []Edit{{"code", "f", "b()\n", ""}}, nil},
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
@@ -86,5 +86,15 @@ func nested() { if a { b() } else if c { switch { case d: e(); f(x) } } }
 		if err == nil && !strings.Contains(changed[path], c.want) || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %q, %v", c.name, changed[path], err)
 		}
+	}
+}
+
+func TestHeadlinesAreGuarantees(t *testing.T) {
+	const head, edit = "a-b\nWrong.\n", "\n@ node f\n- x\n+ y"
+	if all, err := parse(head + "! G1 G13" + edit); err != nil || !reflect.DeepEqual(all[0].Headlines, []string{"G1", "G13"}) {
+		t.Errorf("got %+v, %v", all, err)
+	}
+	if _, err := parse(head + "! durability" + edit); err == nil {
+		t.Error("a headline that is no guarantee was accepted")
 	}
 }
