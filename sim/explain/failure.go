@@ -135,6 +135,11 @@ func (f *failure) findBroken() {
 			return
 		}
 	}
+	// Clients can name only the Publish of a wrong copy, but the log shows when the copy arrived.
+	if i := f.lastArrival(); i >= 0 && f.violation.Guarantee == model.FanOut && f.violation.Check == model.ByInvariants {
+		f.broken, f.brokenAt = i, f.steps[i].at
+		return
+	}
 	if at, running := f.index.violations[f.violation]; running {
 		f.brokenAt = at
 		f.findBrokenStep()

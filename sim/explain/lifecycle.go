@@ -30,7 +30,7 @@ func (f *failure) lifecycle() Lifecycle {
 	case f.violation.Queue == "":
 		l.Note = "The violation does not concern a particular queue."
 	case f.published != nil:
-		l.Note = "The subscription, the Publish and its copies. Each copy gets its own message ID, which shows when it is first received."
+		l.Note = "The topic's subscriptions, the Publish and its copies. Each copy gets its own message ID, known from its first delivery."
 	case wire.ResourceOf(f.violation.Queue).Name != f.violation.Queue:
 		l.Note = "The requests for the topic."
 	case f.violation.Message == "":
@@ -125,7 +125,9 @@ func (f *failure) row(i int) Row {
 	case s.Violation != nil:
 		r.Broken = true
 		r.Expected = "Violation: " + f.words.phrase(s.Violation.Text)
-		r.State = "before: " + f.state(s.Before)
+		if s.Before.Known {
+			r.State = "before: " + f.state(s.Before)
+		}
 	case i == f.broken:
 		r.Broken = true
 		text, _, _ := strings.Cut(f.words.phrase(f.violation.Text), "\n")

@@ -26,8 +26,10 @@ func (f *failure) sentence() (sentence, details string) {
 		}
 		return plainTime(value)
 	})), "\n")
-	if text != first {
+	if len(text) < len(first) {
 		details = whole
+	} else {
+		text = first // its verbs have already clipped the values
 	}
 	text = strings.TrimRight(text, ".:")
 	if f.violation.Queue == "" {

@@ -46,28 +46,28 @@ func findPublication(h *model.History, id string) *publication {
 	return byBody[bodies[id]]
 }
 
-// topicSteps describes the commands that take the publication to the violation's queue, by their index in the history.
+// topicSteps describes the commands that decide where the publication goes and take it there, by their index in the history.
 func (f *failure) topicSteps() map[int]string {
 	p, texts := f.published, map[int]string{}
 	if p == nil {
 		return texts
 	}
-	subscriptions, arrived := map[string]bool{}, map[copyNumber]bool{}
+	subscriptions, arrived := map[string]string{}, map[copyNumber]bool{}
 	for i := range f.history.Commits {
 		c, text := &f.history.Commits[i], ""
 		switch r := c.Request.(type) {
 		case *wire.SubscribeRequest:
-			if resp, ok := c.Response.(*wire.SubscribeResponse); ok && r.Resource() == p.topic && spec.QueueOf(r.Endpoint) == f.violation.Queue {
-				subscriptions[resp.ID] = true
-				text = fmt.Sprintf("subscribes queue %s to %v%s", f.violation.Queue, p.topic, attributeList(r.Attributes))
+			if resp, ok := c.Response.(*wire.SubscribeResponse); ok && r.Resource() == p.topic {
+				subscriptions[resp.ID] = spec.QueueOf(r.Endpoint)
+				text = fmt.Sprintf("subscribes queue %s to %v%s", subscriptions[resp.ID], p.topic, attributeList(r.Attributes))
 			}
 		case *wire.SetSubscriptionAttributesRequest:
-			if subscriptions[r.ID] {
-				text = "changes the subscription" + attributeList(r.Attributes)
+			if queue := subscriptions[r.ID]; queue != "" {
+				text = "changes the subscription of queue " + queue + attributeList(r.Attributes)
 			}
 		case *wire.UnsubscribeRequest:
-			if subscriptions[r.ID] {
-				text = "unsubscribes queue " + f.violation.Queue
+			if queue := subscriptions[r.ID]; queue != "" {
+				text = "unsubscribes queue " + queue
 			}
 		case *wire.PublishRequest:
 			text = p.publishes(r)
@@ -89,6 +89,19 @@ func (f *failure) topicSteps() map[int]string {
 		}
 	}
 	return texts
+}
+
+// lastArrival returns the last step that brings a copy to the violation's queue, or -1.
+func (f *failure) lastArrival() int {
+	isCopy := func(t model.Transfer) bool {
+		return f.published != nil && t.Target == f.violation.Queue && slices.Contains(f.published.ids, t.MessageID)
+	}
+	for i, s := range slices.Backward(f.steps) {
+		if r, ok := s.request().(*model.Accept); ok && slices.ContainsFunc(r.Transfers, isCopy) {
+			return i
+		}
+	}
+	return -1
 }
 
 // fanOutSpan returns the time from the Publish to the arrival of its last copy, if the fan-out is at fault. It includes the violation,
