@@ -2,6 +2,7 @@ package linearize
 
 import (
 	"io"
+	"slices"
 
 	"github.com/anishathalye/porcupine"
 
@@ -99,8 +100,13 @@ func (p *Partition) Annotate(notes []Note) { p.notes = append(p.notes, notes...)
 
 // WriteHTML writes porcupine's visualization: the operations, the states, the longest partial linearization and the notes.
 func (p *Partition) WriteHTML(w io.Writer) error {
+	// In a wrong history, the log can place an operation's end before its call. Porcupine cannot draw that.
+	operations := slices.Clone(p.operations)
+	for i := range operations {
+		operations[i].Return = max(operations[i].Return, operations[i].Call)
+	}
 	taken := 0
-	_, info := porcupine.CheckOperationsVerbose(p.bounded(DefaultSteps().Partition, &taken), p.operations, 0)
+	_, info := porcupine.CheckOperationsVerbose(p.bounded(DefaultSteps().Partition, &taken), operations, 0)
 	var annotations []porcupine.Annotation
 	for _, n := range p.notes {
 		annotations = append(annotations, porcupine.Annotation{Tag: n.Tag, Start: n.From, End: n.To, Description: n.Text})
