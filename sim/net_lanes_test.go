@@ -45,7 +45,7 @@ func TestBulkFramesWaitForANarrowLinkWhileRequestsPass(t *testing.T) {
 }
 
 func TestADiscardedResponseIsAViolation(t *testing.T) {
-	s, _, _ := floodNarrowLink(t, 1_000_000, 13)
+	s, _, _ := floodNarrowLink(t, 1_000_000, 33) // the outbox holds 30
 	v := s.report(s.guard(func() { s.Until(s.Now()+5*time.Second, nil) })).Violation
 	if v == nil || !strings.Contains(v.Error(), "discarded 3 requests or responses") {
 		t.Errorf("got the violation %v", v)
