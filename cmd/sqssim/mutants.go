@@ -24,7 +24,7 @@ import (
 type mutationTest struct {
 	seeds           uint64
 	profiles        []sim.Profile // overrides each mutant's own profile
-	median          uint64        // limit on the median catching seed
+	median          uint64        // limit on the median number of runs to catch a mutant
 	equivalentAfter uint64        // see equivalenceLimit
 	workers         int
 	record          bool
@@ -35,6 +35,7 @@ type mutationTest struct {
 
 	dir       string // temporary directory for the binaries
 	recorded  mutants.Seeds
+	saveSeeds func() error
 	unmutated sync.Map // job to func() outcome; see runUnmutated
 	runJobs   func(program string, workers int, jobs <-chan job, cancel <-chan struct{}) <-chan outcome
 	output    io.Writer
@@ -53,7 +54,7 @@ func runMutants(args []string) (bool, error) {
 	})
 	flags.Uint64Var(&h.equivalentAfter, "equivalent-after", 200,
 		"give up on a mutant whose code ran in this many seeds without changing a trace hash (more if it has a recorded seed); 0 disables")
-	flags.BoolVar(&h.record, "record", false, "search from seed 1 and write the catching seeds to "+mutants.SeedsFile)
+	flags.BoolVar(&h.record, "record", false, "write each catching seed to "+mutants.SeedsFile)
 	flags.Uint64Var(&h.median, "median", 100, "half of the mutants must be caught within this many seeds")
 	flags.IntVar(&h.workers, "workers", runtime.NumCPU(), "number of parallel runs")
 	flags.BoolVar(&h.shrink, "shrink", false, "shrink the plan that caught each mutant")
@@ -82,6 +83,7 @@ func runMutants(args []string) (bool, error) {
 	if h.recorded, err = mutants.ReadSeeds(seedsFile); err != nil {
 		return false, err
 	}
+	h.saveSeeds = func() error { return h.recorded.Write(seedsFile, all) }
 	if h.dir, err = os.MkdirTemp("", "sqssim-mutants-"); err != nil {
 		return false, err
 	}
@@ -92,84 +94,7 @@ func runMutants(args []string) (bool, error) {
 	built := time.Since(began)
 	ok := h.run(selected)
 	fmt.Fprintf(h.output, "total time: %v, including %v to build\n", time.Since(began).Round(time.Second), built.Round(time.Second))
-	if h.record {
-		return ok, h.recorded.Write(seedsFile, all)
-	}
 	return ok, nil
-}
-
-// run tests the mutants, prints the report, updates h.recorded, and reports whether the simulator has passed.
-func (h *mutationTest) run(selected []mutants.Mutant) bool {
-	h.printHeader()
-	verdicts := h.tryAll(selected, !h.record && h.profiles == nil)
-	if seeds := catchingSeeds(verdicts); len(seeds) == len(verdicts) && seeds[len(seeds)/2] > h.median {
-		// A recorded seed is an upper bound of the first catching seed: it can prove that the median is met, but not that it is missed.
-		for i, v := range verdicts {
-			if v.hinted && v.seed > h.median {
-				verdicts[i] = h.tryAll(selected[i:i+1], false)[0]
-			}
-		}
-	}
-	ok := h.printSummary(verdicts)
-	for _, v := range verdicts {
-		if v.caught() {
-			h.recorded[v.mutant.Name] = v.seed
-		}
-	}
-	return ok
-}
-
-// tryAll tests mutants in parallel and prints their rows in order. A mutant gets several workers only if there are few mutants,
-// because runs beyond the catching seed are wasted.
-func (h *mutationTest) tryAll(all []mutants.Mutant, useRecorded bool) (verdicts []verdict) {
-	atOnce := min(h.workers, len(all))
-	results, next := make([]chan verdict, len(all)), make(chan int, len(all))
-	for i := range all {
-		results[i] = make(chan verdict, 1)
-		next <- i
-	}
-	close(next)
-	for range atOnce {
-		go func() {
-			for i := range next {
-				v := verdict{mutant: all[i]}
-				v.err = h.try(&v, h.workers/atOnce, useRecorded)
-				results[i] <- v
-			}
-		}()
-	}
-	for _, r := range results {
-		v := <-r
-		fmt.Fprintln(h.output, h.row(&v))
-		verdicts = append(verdicts, v)
-	}
-	return verdicts
-}
-
-// try fills in a mutant's verdict, and shrinks and explains the catching run if that was requested.
-func (h *mutationTest) try(v *verdict, workers int, useRecorded bool) error {
-	began := time.Now()
-	failed, err := h.search(v, workers, useRecorded)
-	v.took = time.Since(began)
-	if err != nil || failed == nil {
-		return err
-	}
-	// A failure says nothing about the mutant unless the seed passes without it.
-	if _, err := h.runUnmutated(failed.job); err != nil {
-		return err
-	}
-	v.seed, v.violation = failed.job.Seed, failed.result.Violation
-	if h.shrink {
-		began = time.Now()
-		if v.shrunk, err = h.shrinkCatch(v.mutant, failed.job, workers); err != nil {
-			return err
-		}
-		v.shrinkTook, v.violation = time.Since(began), v.shrunk.best.Violation
-	}
-	if h.explain != "" {
-		v.page, err = h.explainCatch(v.mutant, failed.job)
-	}
-	return err
 }
 
 // wanted reports whether --only selects a mutant.

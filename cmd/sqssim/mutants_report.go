@@ -14,20 +14,19 @@ import (
 type verdict struct {
 	mutant mutants.Mutant
 	err    error
+	runs   int
 	took   time.Duration
 
 	// These fields describe a caught mutant.
 	violation  *model.Violation
-	seed       uint64
-	hinted     bool       // The seed is the recorded one, and lower seeds were not tried.
+	job        job
 	shrunk     *shrinking // nil without --shrink
 	shrinkTook time.Duration
 	page       string // empty without --explain
 
 	// These fields describe a survivor.
-	runs       int
-	reached    int  // runs that executed the mutated code, crashed or hung
-	equivalent bool // The search gave up, because no run changed its trace hash.
+	reached    []outcome // runs that executed the mutated code, crashed or hung
+	equivalent bool      // The search gave up, because no run changed its trace hash.
 }
 
 func (v *verdict) caught() bool { return v.err == nil && v.violation != nil }
@@ -37,15 +36,16 @@ func (v *verdict) misleads() bool {
 	return v.caught() && len(v.mutant.Headlines) > 0 && !slices.Contains(v.mutant.Headlines, string(v.violation.Guarantee))
 }
 
-// catchingSeeds returns the seeds of the caught mutants, sorted.
-func catchingSeeds(verdicts []verdict) (seeds []uint64) {
-	for _, v := range verdicts {
-		if v.caught() {
-			seeds = append(seeds, v.seed)
-		}
+// printRound names the remaining mutants in every hundredth round.
+func (h *mutationTest) printRound(n int, open []*mutantSearch) {
+	if n%100 != 0 {
+		return
 	}
-	slices.Sort(seeds)
-	return seeds
+	var names []string
+	for _, s := range open {
+		names = append(names, s.mutant.Name)
+	}
+	fmt.Fprintf(h.output, "round %d, not caught yet: %s\n", n, strings.Join(names, ","))
 }
 
 func (h *mutationTest) printHeader() {
@@ -53,7 +53,7 @@ func (h *mutationTest) printHeader() {
 	if h.shrink {
 		shrunk = fmt.Sprintf("%10s %6s %7s", "operations", "faults", "seconds")
 	}
-	fmt.Fprintf(h.output, "%-42s %6s %-6s %-10s %8s %s  %s\n", "mutant", "seeds", "breaks", "found by", "seconds", shrunk, "violation")
+	fmt.Fprintf(h.output, "%-42s %6s %5v %-6s %-10s %8s %s  %s\n", "mutant", "seed", "runs", "breaks", "found by", "seconds", shrunk, "violation")
 }
 
 // row formats a mutant's row of the table.
@@ -63,12 +63,13 @@ func (h *mutationTest) row(v *verdict) string {
 		return fmt.Sprintf("%-42s FAILED: %v", name, v.err)
 	}
 	if !v.caught() {
-		label, detail := "SURVIVED", fmt.Sprintf("Its code ran in %d of %d seeds", v.reached, v.runs)
+		label, detail := "SURVIVED", fmt.Sprintf("Its code ran in %d of %d seeds", len(v.reached), v.runs)
 		if v.equivalent {
 			label = "EQUIVALENT as far as tested"
 			detail += " and changed no trace hash. It has no effect, or needs a rarer state: --equivalent-after 0 keeps searching"
 		}
-		return fmt.Sprintf("%-42s %6s %-6s %-10s %8.1f  %s: %s\n    %s.", name, "-", "-", "-", seconds, label, v.mutant.Description, detail)
+		return fmt.Sprintf("%-42s %6s %5v %-6s %-10s %8.1f  %s: %s\n    %s.",
+			name, "-", v.runs, "-", "-", seconds, label, v.mutant.Description, detail)
 	}
 	shrunk := ""
 	if v.shrunk != nil {
@@ -76,9 +77,11 @@ func (h *mutationTest) row(v *verdict) string {
 		shrunk = fmt.Sprintf("%10d %6d %7.1f", steps, faults, v.shrinkTook.Seconds())
 	}
 	headline, _, _ := strings.Cut(v.violation.Error(), "\n")
-	row := fmt.Sprintf("%-42s %6d %-6s %-10s %8.1f %s  %s", name, v.seed, v.violation.Guarantee, v.violation.Check, seconds, shrunk, headline)
+	row := fmt.Sprintf("%-42s %6d %5d %-6s %-10s %8.1f %s  %s",
+		name, v.job.Seed, v.runs, v.violation.Guarantee, v.violation.Check, seconds, shrunk, headline)
 	if v.misleads() {
 		row += fmt.Sprintf("\n    WRONG HEADLINE: %s, want %s", v.violation.Guarantee, strings.Join(v.mutant.Headlines, " or "))
+		row += "\n    " + (&source{mutant: name}).replay(v.job)
 	}
 	if v.page != "" {
 		row += fmt.Sprintf("\n%47s page: %s", "", v.page)
@@ -88,8 +91,8 @@ func (h *mutationTest) row(v *verdict) string {
 
 // printSummary ends the table, and reports whether all mutants were caught within the limits.
 func (h *mutationTest) printSummary(verdicts []verdict) bool {
-	var sizes []int
-	bound, stale, misleading := "", 0, 0
+	var sizes, seeds []int
+	runs, stale, misleading := 0, 0, 0
 	for _, v := range verdicts {
 		if v.shrunk != nil {
 			steps, faults := v.shrunk.failing.Plan.Size()
@@ -98,10 +101,10 @@ func (h *mutationTest) printSummary(verdicts []verdict) bool {
 		if v.misleads() {
 			misleading++
 		}
-		if v.hinted {
-			bound = "; these are upper bounds, because recorded seeds ran first"
+		if runs += v.runs; v.caught() {
+			seeds = append(seeds, v.runs)
 		}
-		if v.caught() && v.seed != h.recorded[v.mutant.Name] {
+		if v.caught() && v.job.Seed != h.recorded[v.mutant.Name] {
 			stale++
 		}
 	}
@@ -114,13 +117,13 @@ func (h *mutationTest) printSummary(verdicts []verdict) bool {
 	if misleading > 0 {
 		fmt.Fprintf(h.output, "wrong headlines: %d\n", misleading)
 	}
-	seeds := catchingSeeds(verdicts)
-	fmt.Fprintf(h.output, "caught %d of %d", len(seeds), len(verdicts))
+	slices.Sort(seeds)
+	fmt.Fprintf(h.output, "caught %d of %d in %d runs", len(seeds), len(verdicts), runs)
 	if len(seeds) == 0 {
 		fmt.Fprintln(h.output)
 		return false
 	}
-	median := seeds[len(seeds)/2]
-	fmt.Fprintf(h.output, "; seeds to catch: median %d, worst %d (limits: %d and %d)%s\n", median, slices.Max(seeds), h.median, h.seeds, bound)
+	median := uint64(seeds[len(seeds)/2])
+	fmt.Fprintf(h.output, "; seeds to catch: median %d, worst %d (limits: %d and %d)\n", median, slices.Max(seeds), h.median, h.seeds)
 	return len(seeds) == len(verdicts) && median <= h.median && misleading == 0
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -14,13 +15,14 @@ import (
 type fakeBinary struct {
 	fails, changes, dies []uint64
 	reachedEvery         uint64 // 0 means every seed
+	visits               map[uint64]map[string]int64
 }
 
 func (b fakeBinary) run(j job) outcome {
 	if slices.Contains(b.dies, j.Seed) {
 		return outcome{job: j, err: errDied}
 	}
-	r := result{Seed: j.Seed, Hash: j.Seed, Mutated: j.Seed%max(b.reachedEvery, 1) == 0}
+	r := result{Seed: j.Seed, Hash: j.Seed, Mutated: j.Seed%max(b.reachedEvery, 1) == 0, Visits: b.visits[j.Seed]}
 	if slices.Contains(b.changes, j.Seed) {
 		r.Hash++
 	}
@@ -68,11 +70,10 @@ func TestMutantVerdicts(t *testing.T) {
 		"crashes a worker":     {mutant: fakeBinary{dies: []uint64{3}}, want: "SURVIVED"},
 		"fails unmutated":      {mutant: failsAt(3), unmutated: failsAt(3), want: "fails without the mutant"},
 		"crashes unmutated":    {mutant: failsAt(3), unmutated: fakeBinary{dies: []uint64{3}}, want: "fails without the mutant"},
-		"valid hint":           {mutant: failsAt(3, 7), recorded: 7, passes: true, want: "upper bounds"},
+		"valid hint":           {mutant: failsAt(3, 7), recorded: 7, passes: true, want: "median 1,"},
 		"stale hint":           {mutant: failsAt(3), recorded: 7, passes: true, want: "--record updates"},
 		"hint above --seeds":   {mutant: failsAt(1001), recorded: 1001, want: "SURVIVED"},
-		"hint above --median":  {mutant: failsAt(3, 200), recorded: 200, passes: true, want: "median 3,"},
-		"median missed":        {mutant: failsAt(200), recorded: 200, want: "median 200,"},
+		"median missed":        {mutant: failsAt(200), recorded: 20, want: "median 200,"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, _ := newMutationTest(map[string]fakeBinary{"a": c.mutant, unmutatedName: c.unmutated})
@@ -103,12 +104,26 @@ func TestMutantsWithRecordedSeedRunOnce(t *testing.T) {
 	}
 }
 
-func TestMutantsRecordFirstCatchingSeed(t *testing.T) {
-	h, _ := newMutationTest(map[string]fakeBinary{"a": {fails: []uint64{3, 7}}})
-	h.recorded, h.record = mutants.Seeds{"a": 7, "survivor": 5}, true
-	h.run([]mutants.Mutant{{Name: "a"}, {Name: "survivor"}})
-	if h.recorded["a"] != 3 || h.recorded["survivor"] != 5 {
-		t.Errorf("recorded %v, want 3 for a and the survivor's seed unchanged", h.recorded)
+func TestMutantsAreRecordedWhileASurvivorStillRuns(t *testing.T) {
+	h, _ := newMutationTest(map[string]fakeBinary{"a": {fails: []uint64{1}}})
+	var report strings.Builder
+	h.recorded, h.record, h.output = mutants.Seeds{"survivor": 5}, true, &report
+	h.saveSeeds = func() error { _, err := fmt.Fprint(&report, h.recorded); return err }
+	h.run([]mutants.Mutant{{Name: "survivor"}, {Name: "a"}})
+	if _, rest, _ := strings.Cut(report.String(), "map[a:1 survivor:5]"); !strings.Contains(rest, "EQUIVALENT") {
+		t.Errorf("the seeds were not saved before the survivor's search ended:\n%s", &report)
+	}
+}
+
+func TestMutantsRunOnSeedsThatReachThem(t *testing.T) {
+	h, runs := newMutationTest(map[string]fakeBinary{
+		"a": {fails: []uint64{900}}, "rare": {fails: []uint64{900}}, "unreached": {reachedEvery: 5000},
+		unmutatedName: {visits: map[uint64]map[string]int64{900: {"rare": 1}}},
+	})
+	h.recorded["a"] = 900
+	h.run([]mutants.Mutant{{Name: "a"}, {Name: "rare"}, {Name: "unreached"}})
+	if runs["rare"] != 2 || runs["unreached"] != 999 {
+		t.Errorf("runs by binary: %v, want seed 900 second for rare, and never for unreached", runs)
 	}
 }
 

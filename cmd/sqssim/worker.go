@@ -44,7 +44,8 @@ type result struct {
 	Events       int
 	Operations   int
 	Commands     int
-	Mutated      bool // whether the run executed mutated code
+	Mutated      bool             // whether the run executed mutated code
+	Visits       map[string]int64 // see mutants.TakeVisits
 }
 
 // work runs jobs until there are no more.
@@ -69,7 +70,7 @@ func work(in io.Reader, out io.Writer) error {
 			Seed: plan.Seed, Hash: report.Hash, Probes: report.Probes, Virtual: report.Virtual,
 			Violation: report.Violation, Events: report.Events, Operations: report.Operations, Commands: report.Commands,
 			Searches: report.Searches, Inconclusive: report.Inconclusive, Judged: report.Judged, Excused: report.Excused,
-			Mutated: mutants.Reached.Swap(false),
+			Mutated: mutants.Reached.Swap(false), Visits: mutants.TakeVisits(),
 		}
 		if report.Violation != nil && j.WantPlan {
 			r.Plan = report.Plan.ShortText(comment(report))

@@ -57,7 +57,8 @@ func Apply(root string, all []Mutant) (changed map[string]string, err error) {
 			if !ok {
 				text = f.file.text
 			}
-			changed[f.file.path] = text[:f.begin] + f.mutants + text[f.begin:]
+			changed[f.file.path] = text[:f.begin] + f.mutants + f.countingBody() + text[f.begin+len(f.body):]
+			changed[filepath.Join(root, dir, addedFile)] += f.counters
 		}
 	}
 	return changed, nil
@@ -90,6 +91,7 @@ func (m *Mutant) apply(root string, packages map[string][]*function) error {
 		}
 		bodies[f] = body[:found[0].begin] + strings.TrimSpace(e.New) + body[found[0].end:]
 		firstEdit[f] = min(firstEdit[f], found[0].begin)
+		f.countVisits(m.Name, e)
 	}
 	for f, body := range bodies {
 		end := ""
@@ -125,6 +127,8 @@ type function struct {
 	syntax     *ast.BlockStmt
 	hasResults bool
 	mutants    string // code to insert before the body
+	insertions []insertion
+	counters   string // declarations that the insertions need
 }
 
 // statementAt returns the start of the innermost statement that contains an offset of the body and that another statement can precede.

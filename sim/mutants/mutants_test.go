@@ -77,6 +77,8 @@ func nested() { if a { b() } else if c { switch { case d: e(); f(x) } } }
 		{"probe for a case", []Edit{{"code", "nested", "d", "y"}}, "mutantReached(); switch { case y:"},
 		{"probe for an else-if", []Edit{{"code", "nested", "c", "y"}}, "mutantReached(); if a { b() } else if y"},
 		{"probe at the earliest edit", []Edit{{"code", "nested", "x", "y"}, {"code", "nested", "b", "long"}}, "mutantReached(); long()"},
+		{"visit to a statement", []Edit{{"code", "nested", "x", "y"}}, "e(); mutantVisits_nested_0.Visit(); f(x)"},
+		{"visit to a condition", []Edit{{"code", "nested", "c", "false"}}, "else if mutantVisits_nested_0.VisitUnless(false, c) {"},
 		{"missing code", []Edit{{"code", "Machine.do", "g(5)", ""}},
 			"Machine.do in code must contain this code once, but contains it 0 times"},
 		{"ambiguous code", []Edit{{"code", "do", "g(3, 4)", ""}}, "contains it 2 times"},
