@@ -57,7 +57,7 @@ func forgetUnknownGroups(w *World) {
 	for _, group := range w.plan.groups() {
 		shard := node.ShardID(group)
 		isKnown := func(p *process) bool {
-			return !p.isAbandoned() && (p.member(group) != nil || shardstore.HasShard(p.disk.Log.Durable, shard))
+			return !p.isAbandoned() && (p.member(group) != nil || shardstore.HasShard(p.disk.Log.Durable(), shard))
 		}
 		if w.seen.Members.Applied[shard] > 0 && !slices.ContainsFunc(w.cluster(), isKnown) {
 			w.on.RolledBack.Publish(event.Rollback{Shard: shard, Kept: 1, Forgotten: true})
@@ -81,7 +81,7 @@ func checkQuorumIsLost(w *World, survivor *process, shard node.ShardID) {
 }
 
 func (p *process) durableLog(shard node.ShardID) *shardstore.Log {
-	log, _, err := shardstore.OpenLog(shard, p.disk.Log.Durable, 0, node.NewestFormat)
+	log, _, err := shardstore.OpenLog(shard, p.disk.Log.Durable(), 0, node.NewestFormat)
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot read the log of node %d, %v: %v", p.id, model.Shard(shard), err)
 	}

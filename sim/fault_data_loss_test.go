@@ -63,7 +63,7 @@ func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
 			s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 			s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 			p := s.follower()
-			before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.disk.Log.Durable.Clone(), state: p.disk.State.Durable.Clone()}
+			before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone()}
 			s.sendSome(t)
 			c.lie(s, p, before)
 			s.Until(s.Now()+3*time.Second, nil)
@@ -85,7 +85,7 @@ func TestACopyThatLacksNothingGoesOn(t *testing.T) {
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.Until(s.Now()+time.Second, nil)
 	p := s.follower()
-	before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.disk.Log.Durable.Clone(), state: p.disk.State.Durable.Clone()}
+	before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone()}
 	s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 2)
 	s.Until(s.Now()+200*time.Millisecond, nil)
 	s.sendSome(t)

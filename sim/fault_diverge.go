@@ -63,7 +63,7 @@ type divergence struct {
 
 // generation returns the generation of a replica's state on the disk, or math.MaxUint64 if there is none.
 func (p *process) generation(shard node.ShardID) uint64 {
-	meta, err := nodestore.ReadLogMeta(p.disk.Log.Durable, shard, node.NextFormat)
+	meta, err := nodestore.ReadLogMeta(p.disk.Log.Durable(), shard, node.NextFormat)
 	if err != nil {
 		return math.MaxUint64
 	}
@@ -74,7 +74,7 @@ func (p *process) generation(shard node.ShardID) uint64 {
 func (p *process) alterChecksum(shard node.ShardID, generation uint64) (found bool) {
 	var b disk.Batch
 	lo := nodestore.GenerationPrefix(shard, generation)
-	_ = p.disk.State.Durable.Scan(lo, nodestore.GenerationPrefix(shard, generation+1), func(key, value []byte) bool {
+	_ = p.disk.State.Durable().Scan(lo, nodestore.GenerationPrefix(shard, generation+1), func(key, value []byte) bool {
 		if found = nodestore.IsChecksumKey(key[len(lo):]) && node.Format(value[0]) >= codec.FormatChecksums; found {
 			value = slices.Clone(value)
 			value[len(value)-1] ^= 1

@@ -31,7 +31,7 @@ var faultRollback = &faultKind{
 		if !w.allAdmitted() || !p.open {
 			return
 		}
-		copied := &diskCopy{boot: p.boot, at: w.Now(), marker: p.marker, log: p.disk.Log.Durable.Clone(), state: p.disk.State.Durable.Clone()}
+		copied := &diskCopy{boot: p.boot, at: w.Now(), marker: p.marker, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone()}
 		f.at(w.Now()+e.Age, func() { f.rollBack(e, copied, 100) })
 	},
 }

@@ -64,11 +64,11 @@ func (p *process) needsOldEntries() bool {
 		if len(log) == 0 || node.Format(log[0].Format) >= codec.FormatNamespace {
 			continue
 		}
-		meta, err := nodestore.ReadLogMeta(p.disk.Log.Durable, node.ShardID(shard), node.NextFormat)
+		meta, err := nodestore.ReadLogMeta(p.disk.Log.Durable(), node.ShardID(shard), node.NextFormat)
 		if err != nil {
 			return true
 		}
-		applied, err := nodestore.NewReadOnlyState(p.disk.State.Durable, node.ShardID(shard), meta.Generation).LoadApplied(node.NextFormat)
+		applied, err := nodestore.NewReadOnlyState(p.disk.State.Durable(), node.ShardID(shard), meta.Generation).LoadApplied(node.NextFormat)
 		if err != nil || applied.Format < codec.FormatNamespace {
 			return true
 		}

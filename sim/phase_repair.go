@@ -38,14 +38,14 @@ func repairPhase(w *World) {
 
 func checkRepair(w *World, p *process, r engine.Random) {
 	// A single-node server has an added shard on its disk before any other shard hears of it.
-	if len(p.members) < w.shards() || !shardstore.HasShard(p.disk.Log.Durable, node.ShardID(w.shards()-1)) {
+	if len(p.members) < w.shards() || !shardstore.HasShard(p.disk.Log.Durable(), node.ShardID(w.shards()-1)) {
 		return
 	}
 	config := w.plan.config(p.id)
 	config.Node, config.Shards, config.Format = p.marker.Node, w.plan.cluster.first(), node.NextFormat
 	config.Account, config.Region = p.settings.account, p.settings.region
-	log, made := p.disk.Log.Durable.Clone(), repairedStore{memdisk.New()}
-	old := &holed{Content: p.disk.State.Durable.Clone()}
+	log, made := p.disk.Log.Durable().Clone(), repairedStore{memdisk.New()}
+	old := &holed{Content: p.disk.State.Durable().Clone()}
 	for range r.Between(0, 2) {
 		first := r.Between(0, 999)
 		old.holes = append(old.holes, simdisk.NewCorruption(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))

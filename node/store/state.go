@@ -128,8 +128,8 @@ func (s *State) DeleteRange(lo, hi []byte) {
 
 // hidden reports whether a range deletion in the batch covers key. Callers must check s.written first, since a later write overrides the
 // deletion.
-func (s *State) hidden(key string) bool {
-	return slices.ContainsFunc(s.ranges, func(r keyRange) bool { return r.contains(key) })
+func (s *State) hidden(key []byte) bool {
+	return slices.ContainsFunc(s.ranges, func(r keyRange) bool { return r.contains(string(key)) })
 }
 
 // Get implements queue.Store.
@@ -141,7 +141,7 @@ func (s *State) Get(key []byte) ([]byte, error) {
 		}
 		return slices.Clone(s.batch.Value(at)), nil
 	}
-	if len(s.ranges) > 0 && s.hidden(string(k)) {
+	if s.hidden(k) {
 		return nil, disk.ErrNotFound
 	}
 	return s.disk.Get(k)
@@ -153,25 +153,25 @@ func (s *State) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	more, batchIter := true, s.written.Iter()
 	valid := batchIter.Seek(string(from))
 	// emit passes the batch's remaining keys that sort before the given key to f.
-	emit := func(before string) {
-		for ; more && valid && batchIter.Key() < before; valid = batchIter.Next() {
+	emit := func(before []byte) {
+		for ; more && valid && batchIter.Key() < string(before); valid = batchIter.Next() {
 			if at := batchIter.Value(); at != removed {
 				more = f([]byte(batchIter.Key()[len(s.prefix):]), s.batch.Value(at))
 			}
 		}
 	}
 	err := s.disk.Scan(from, to, func(key, value []byte) bool {
-		emit(string(key))
+		emit(key)
 		switch {
 		case !more:
 		case valid && batchIter.Key() == string(key): // shadowed by the batch
-		case !s.hidden(string(key)):
+		case !s.hidden(key):
 			more = f(key[len(s.prefix):], value)
 		}
 		return more
 	})
 	if err == nil {
-		emit(string(to))
+		emit(to)
 	}
 	return err
 }

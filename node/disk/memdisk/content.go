@@ -34,11 +34,13 @@ func (c *Content) Clone() *Content { return &Content{Tree: c.Tree.Copy()} }
 // it, but returns an error.
 func (c *Content) Write(b *disk.Batch) error {
 	var broken error
+	var hint btree.PathHint // the keys of a batch are mostly neighbors
 	b.Each(func(kind disk.OpKind, key, value []byte) {
 		switch kind {
 		case disk.OpSet:
-			old, _ := c.Tree.Get(Record{Key: key})
-			c.Tree.Set(Record{Key: key, Value: value, sets: old.sets + 1})
+			if old, existed := c.Tree.SetHint(Record{Key: key, Value: value, sets: 1}, &hint); existed {
+				c.Tree.SetHint(Record{Key: key, Value: value, sets: old.sets + 1}, &hint)
+			}
 		case disk.OpDelete:
 			c.Tree.Delete(Record{Key: key})
 		case disk.OpSingleDelete:

@@ -15,17 +15,18 @@ import (
 // Invariant: Visible equals Durable plus the pending writes up to lastVisible.
 type Volume struct {
 	Visible    *memdisk.Content // what reads return
-	Durable    *memdisk.Content // what a crash is sure to keep
 	Corruption *Corruption      // nil if all keys are readable
 
 	disk        *Disk
 	name        string
-	pending     []write       // the writes that are not durable yet, in order
-	lastWrite   uint64        // the number of the latest write
-	lastVisible uint64        // the number of the latest write in Visible
-	syncedAt    time.Duration // when the latest sync completes
-	slowUntil   time.Duration // when the last sync of a stall completes
-	mirror      *pebbleMirror // nil unless Env.Pebble is set
+	base        *memdisk.Content // with synced, the durable data
+	synced      []write          // the durable writes that base lacks, in order
+	pending     []write          // the writes that are not durable yet, in order
+	lastWrite   uint64           // the number of the latest write
+	lastVisible uint64           // the number of the latest write in Visible
+	syncedAt    time.Duration    // when the latest sync completes
+	slowUntil   time.Duration    // when the last sync of a stall completes
+	mirror      *pebbleMirror    // nil unless Env.Pebble is set
 }
 
 type write struct {
@@ -34,7 +35,7 @@ type write struct {
 }
 
 func (d *Disk) newVolume(what string, role pebbledisk.Role) *Volume {
-	v := &Volume{disk: d, name: fmt.Sprintf("%s of node %d", what, d.machine), Visible: memdisk.New(), Durable: memdisk.New()}
+	v := &Volume{disk: d, name: fmt.Sprintf("%s of node %d", what, d.machine), Visible: memdisk.New(), base: memdisk.New()}
 	if d.env.Pebble {
 		v.mirror = newPebbleMirror(v.name, role)
 	}
@@ -43,7 +44,7 @@ func (d *Disk) newVolume(what string, role pebbledisk.Role) *Volume {
 
 // Restore replaces the volume's data with a copy of c. The node must be down.
 func (v *Volume) Restore(c *memdisk.Content) {
-	v.Visible, v.Durable, v.pending, v.lastVisible, v.Corruption = c.Clone(), c.Clone(), nil, v.lastWrite, nil
+	v.Visible, v.base, v.synced, v.pending, v.lastVisible, v.Corruption = c.Clone(), c.Clone(), nil, nil, v.lastWrite, nil
 	if v.mirror != nil {
 		v.mirror.restart(v.Visible, true)
 	}
@@ -92,10 +93,23 @@ func (v *Volume) makeDurable(number uint64) {
 	v.makeVisible(number)
 	n := 0
 	for n < len(v.pending) && v.pending[n].number <= number {
-		_ = v.Durable.Write(v.pending[n].batch) // makeVisible has checked it
 		n++
 	}
+	v.synced = append(v.synced, v.pending[:n]...)
 	v.pending = append(v.pending[:0], v.pending[n:]...)
+	const worthClone = 200 // writes; a clone makes Visible copy the tree nodes that it changes next
+	if len(v.synced) >= worthClone && len(v.pending) == 0 {
+		v.base, v.synced = v.Visible.Clone(), v.synced[:0]
+	}
+}
+
+// Durable returns what a crash is sure to keep. Few events need it, so it is brought up to date on demand.
+func (v *Volume) Durable() *memdisk.Content {
+	for _, w := range v.synced {
+		_ = v.base.Write(w.batch) // makeVisible has checked it
+	}
+	v.synced = v.synced[:0]
+	return v.base
 }
 
 // crash discards a random suffix of the pending writes.
@@ -116,7 +130,7 @@ func (v *Volume) crash() {
 	if n := len(v.pending); n > 0 {
 		v.disk.env.Trace.Printf(0, "%s loses %d unsynced writes", v.name, n)
 	}
-	v.Visible, v.pending, v.lastVisible, v.syncedAt = v.Durable.Clone(), v.pending[:0], v.lastWrite, v.disk.env.Now()
+	v.Visible, v.pending, v.lastVisible, v.syncedAt = v.Durable().Clone(), v.pending[:0], v.lastWrite, v.disk.env.Now()
 	if v.mirror != nil {
 		v.mirror.restart(v.Visible, lost)
 	}
