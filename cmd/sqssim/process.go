@@ -42,7 +42,7 @@ func runtimeSettings(other bool) []string {
 	if other {
 		return []string{"GOMAXPROCS=4", "GOGC=25"}
 	}
-	return []string{"GOMAXPROCS=1", "GOGC=1600"}
+	return []string{"GOMAXPROCS=1", "GOGC=600"}
 }
 
 // startWorker starts a process of the program at a path.

@@ -32,11 +32,11 @@ func TestCommandsOfAFailureCanBeCarriedOut(t *testing.T) {
 		{"a run that does not end cannot", []outcome{{job: usual, err: errHung}}, []string{replay}},
 		{"nor one that takes its process along", []outcome{{job: usual, err: errors.Join(errDied)}}, []string{replay}},
 		{"two processes", []outcome{ran(usual, 1), ran(other, 2)}, []string{
-			"GOMAXPROCS=1 GOGC=1600 " + replay + " --trace --out out/a",
+			"GOMAXPROCS=1 GOGC=600 " + replay + " --trace --out out/a",
 			"GOMAXPROCS=4 GOGC=25 " + replay + " --trace --out out/b", diff}},
 		{"two stores, the sample ended first", []outcome{ran(pebble, 1), ran(usual, 2)}, []string{
-			"GOMAXPROCS=1 GOGC=1600 " + replay + " --store pebble --trace --out out/a",
-			"GOMAXPROCS=1 GOGC=1600 " + replay + " --trace --out out/b", diff}},
+			"GOMAXPROCS=1 GOGC=600 " + replay + " --store pebble --trace --out out/a",
+			"GOMAXPROCS=1 GOGC=600 " + replay + " --trace --out out/b", diff}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			all := newTally()
