@@ -190,7 +190,7 @@ func (c *causes) seeMachine(p *process) {
 	see(p.paused, pauseCause, absent)
 	see(p.stutter.to > w.Now(), stutterCause, slow)
 	see(p.hasLostData(), "lost data", absent)
-	see(p.stopping && !w.plan.faultFree, "a shutdown", absent)
+	see(p.stopping && !w.plan.faultFree, shutdownCause, absent)
 	see(p.slowUntil > w.Now(), "slowness", slow)
 	see(p.disk.IsSlow(), "a slow disk", slow)
 	see(p.disk.Space() == node.SpaceLow, "low disk space", lowSpace)

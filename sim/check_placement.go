@@ -16,7 +16,31 @@ import (
 
 // checkVoters checks that a new voter has the shard's state, and that a replacement joins before the old voter leaves.
 func checkVoters(w *World) {
-	w.on.MembersChanged.Subscribe(func(e event.Members) { checkVoterChange(w, e) })
+	w.on.MembersChanged.Subscribe(func(e event.Members) {
+		checkVoterChange(w, e)
+		checkZonesKept(w, e)
+	})
+}
+
+// checkZonesKept checks that a rebalance never gives up a zone. Only a node that leaves or fails may cost one.
+func checkZonesKept(w *World, e event.Members) {
+	if w.plan.cluster.placement.zones == 0 || len(e.After.Voters) >= len(e.Before.Voters) || w.faults.staleUntil > 0 ||
+		w.faults.divergence != nil {
+		return
+	}
+	var before, after []string
+	for _, id := range e.Before.Voters {
+		if n := w.seen.Registry.Latest.Node(id); n == nil || n.StateVersion > 0 || !w.isCurrent(id) {
+			return
+		}
+		zone := w.plan.zone(w.byNode(id).id)
+		if before = append(before, zone); e.After.IsVoter(id) {
+			after = append(after, zone)
+		}
+	}
+	if distinct(after) < min(len(after), distinct(before)) && (w.plan.faultFree || w.wasAllConnected(w.Now()-calmTime-lateRequest)) {
+		engine.Violate(model.Live, "", "a rebalance left %v in zones %v of %v", model.Shard(e.Shard), after, before)
+	}
 }
 
 func checkVoterChange(w *World, e event.Members) {

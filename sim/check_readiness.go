@@ -1,20 +1,125 @@
 package sim
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/controller"
 	"sqsd/sim/internal/engine"
 )
 
-// checkReadiness checks what a rolling restart relies on, when a node becomes ready and when it shuts down.
+// readiness is a node's response to a readiness check.
+type readiness struct {
+	machine *process
+	began   time.Duration
+	err     error
+}
+
+// checkReadiness checks "Health checks" of docs/operations.md in both directions.
 func checkReadiness(w *World) {
-	w.on.Ready.Subscribe(func(machine node.NodeID) { checkFirstReady(w, w.machine(machine)) })
+	ready := newBootPromise(w, model.Live, "it has had no reason since it became ready")
+	w.on.Ready.Subscribe(func(machine node.NodeID) {
+		checkFirstReady(w, w.machine(machine))
+		checkReplicatedFirst(w, w.machine(machine))
+		ready.begin(w.machine(machine))
+	})
+	enforce(ready, &w.on.readiness, unlessReady)
+	w.on.readiness.Subscribe(func(e readiness) {
+		if p := e.machine; e.err == nil && (!p.open || isCutOff(p, e.began-partitionNoticed)) {
+			w.findings.Unavailable("", "node %d is ready, although it can serve no shard", p.id)
+		}
+	})
+}
+
+// unlessReady checks that a member stays ready while one of its shards has a leader, whatever nodes are down.
+func unlessReady(p *process, _ time.Duration, e readiness) string {
+	if e.machine != p || e.err == nil || p.stopping {
+		return ""
+	}
+	w, from := p.world, e.began-calmTime
+	n := w.seen.Registry.Latest.Node(p.marker.Node)
+	isRecent := func(c *cause) bool {
+		return c.to >= from && (c.what != downtime || c.from >= from || c.to != engine.Forever)
+	}
+	if n == nil || n.State != controller.Active || !n.Replicated || w.plan.cluster.moving > 0 || slices.ContainsFunc(w.causes.all, isRecent) {
+		return ""
+	}
+	for shard := range w.shards() {
+		isSteady := func(l leadership) bool { return l.from < from && l.to == engine.Forever }
+		if w.seen.Members.Of[shard].IsVoter(n.ID) && slices.ContainsFunc(w.causes.shards[shard].leaders, isSteady) &&
+			w.wasConnected(node.ShardID(shard), from) && w.machine(w.seen.Leaders.Latest[shard]).leads(shard) {
+			return fmt.Sprintf("node %d is not ready (%v)", p.id, e.err)
+		}
+	}
+	return ""
+}
+
+// isCutOff reports whether a running machine needs peers for all its shards, and has heard from none since an instant.
+func isCutOff(p *process, since time.Duration) bool {
+	w := p.world
+	for _, q := range w.processes {
+		if l := w.network.link(q.id, p.id); q != p && (q.alive || q.silentSince > since) && (!l.Blocked || l.BlockedSince > since) {
+			return false
+		}
+	}
+	isAlone := func(m *member) bool { return len(m.status.Members.Voters) < 2 }
+	isStalled := func(c *cause) bool { return c.at == p && c.peer == nil && c.kind != lagging && c.to >= since }
+	return !slices.ContainsFunc(p.members, isAlone) && !slices.ContainsFunc(w.causes.all, isStalled)
+}
+
+// checkReplicatedFirst checks that a new node of a cluster without a replication factor is ready only once it votes in the initial shards.
+func checkReplicatedFirst(w *World, p *process) {
+	n := w.seen.Registry.Latest.Node(p.marker.Node)
+	if n == nil || n.StateVersion > 0 || p.boot > 1 || !w.plan.faultFree || w.plan.cluster.placement.replicas > 0 {
+		return
+	}
+	for shard, m := range w.seen.Members.Of[:w.plan.cluster.first()] {
+		if !m.IsVoter(n.ID) {
+			w.findings.Unavailable("", "the new node %d is ready before it votes in %v", p.id, model.Shard(shard))
+		}
+	}
+}
+
+const (
+	shutdownCause = "a shutdown"
+	// A stopping node serves until it has failed failedChecks of a load balancer, which it recognizes after regularChecks.
+	failedChecks, regularChecks = 3, 4
+)
+
+// checkShutdowns checks "Shutdown" of docs/operations.md. It returns the promise that is in force while a node with peers shuts down.
+func checkShutdowns(w *World) *promise[*process] {
+	stopping := newBootPromise(w, model.Live, "it began to shut down")
+	stopping.probeNewGroups(probeGroupInShutdown)
+	w.on.stopBegan.Subscribe(func(p *process) {
+		// One of two other voters may be about to leave.
+		stopping.follow(p, slices.ContainsFunc(p.members, func(m *member) bool { return len(m.status.Members.Voters) > 2 }))
+	})
+	failed := map[*process]int{} // consecutive checks
+	w.on.readiness.Subscribe(func(e readiness) {
+		if failed[e.machine]++; e.err == nil {
+			failed[e.machine] = 0
+		}
+	})
+	enforce(stopping, &w.on.readiness, func(p *process, since time.Duration, e readiness) string {
+		if e.machine == p && e.err == nil && e.began > since+w.plan.cluster.tick && w.wasFaultless([]*process{p}, since) {
+			return fmt.Sprintf("node %d is ready", p.id)
+		}
+		return ""
+	})
+	enforce(stopping, &w.on.Leaving, func(p *process, since time.Duration, machine node.NodeID) string {
+		if machine == p.id && failed[p] < failedChecks && w.wasFaultless([]*process{p}, since-(regularChecks+1)*fastCheckEvery) {
+			return fmt.Sprintf("node %d stops serving after only %d failed readiness checks", p.id, failed[p])
+		}
+		return ""
+	})
 	w.on.Leaving.Subscribe(func(machine node.NodeID) {
 		p := w.machine(machine)
 		p.after(w.plan.failover(), func() { checkPollsEnded(w, p) })
 	})
+	return stopping
 }
 
 // checkFirstReady checks that a rolling restart could continue: the node follows the leader of each of its shards that has had one.

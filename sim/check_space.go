@@ -1,20 +1,80 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/queue"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
 
-// checkSpace checks each send against the free space of the disks. What a leader knows of other disks may be as old as noticeTime.
-func checkSpace(w *World) {
+// checkSpace checks "Full disks" of docs/operations.md. It returns the promise that is in force while a node is low on space.
+func checkSpace(w *World) *promise[*process] {
+	low, full := newBootPromise(w, model.Live, "it ran low on disk space"), newBootPromise(w, model.NoSilentCorruption, "its disk filled up")
+	w.on.spaceReported.Subscribe(func(p *process) {
+		low.follow(p, p.disk.Space() != node.SpaceOK)
+		full.follow(p, p.disk.Space() == node.SpaceFull)
+	})
+	low.probeNewGroups(probeGroupOnLowDisk)
+	enforce(low, &w.on.MembersChanged, unlessSparedReplica)
+	enforce(full, &w.on.Committed, unlessRefused)
+	enforce(full, &w.on.Applying, unlessStopped)
+	checkSends(w)
+	return low
+}
+
+// unlessSparedReplica checks that no rebalance moves a replica to a machine. A repair may have no other choice.
+func unlessSparedReplica(p *process, since time.Duration, e event.Members) string {
+	w, id, replicas := p.world, p.marker.Node, p.world.plan.cluster.placement.replicas
+	from := w.Now() - lateRequest
+	mayLeave := func(voter node.NodeID) bool {
+		n := w.seen.Registry.Latest.Node(voter)
+		return n == nil || n.StateVersion > 0 || !w.isCurrent(voter)
+	}
+	if replicas > 0 && e.Shard != node.ControlShard && e.After.IsLearner(id) && !e.Before.IsMember(id) && from > since &&
+		len(e.Before.Voters) >= replicas && !slices.ContainsFunc(e.Before.Voters, mayLeave) && w.wasAllConnected(from) {
+		return fmt.Sprintf("node %d receives a replica of the fully replicated %v", p.id, model.Shard(e.Shard))
+	}
+	return ""
+}
+
+// unlessRefused checks that a machine proposes no new messages, whether or not a client waits for them.
+func unlessRefused(p *process, since time.Duration, e event.Command) string {
+	w := p.world
+	copies, isTransfer := e.Request.(*queue.AcceptCommand)
+	if e.At.Proposer != p.marker.Node || !wire.IsSend(e.Request) && !(isTransfer && copies.HasDeliveries()) {
+		return ""
+	}
+	if from := w.Now() - w.plan.failover() - w.noticeTime(); from > since && w.wasConnected(e.Shard, from) {
+		return fmt.Sprintf("node %d accepted new messages for %v", p.id, model.Shard(e.Shard))
+	}
+	return ""
+}
+
+// unlessStopped checks that a follower stores no new entries while all other voters have space.
+func unlessStopped(p *process, since time.Duration, e event.Entry) string {
+	w := p.world
+	from := w.Now() - w.plan.failover() - w.noticeTime()
+	if e.Machine != p.id || from < max(since, p.ledAt) || !w.wasConnected(e.Shard, from) {
+		return ""
+	}
+	voters := w.having(int(e.Shard))
+	isNeeded := slices.ContainsFunc(voters, func(q *process) bool { return q != p && !q.hadSpace(from) })
+	if len(voters) >= 3 && slices.Contains(voters, p) && !isNeeded {
+		return fmt.Sprintf("node %d has stored entry %d of %v", p.id, e.Index, model.Shard(e.Shard))
+	}
+	return ""
+}
+
+// checkSends checks each send against the free space of the disks. What a leader knows of other disks may be as old as noticeTime.
+func checkSends(w *World) {
 	w.on.Responded.Subscribe(func(e event.Response) {
 		if !wire.IsSend(e.Op.Request) {
 			return
@@ -25,24 +85,30 @@ func checkSpace(w *World) {
 		switch err := e.Result.Err; {
 		case err == nil && e.Result.At.Proposer != 0:
 			checkAcceptedSend(w, e.Op, e.Result, isSmall(least))
-		case err != nil && strings.Contains(err.Text, "low on disk space") && isSmall(most):
-			checkRejectedSend(w, e.Op, most)
+		case err != nil && strings.Contains(err.Text, "low on disk space"):
+			checkRejectedSend(w, e.Op, most, isSmall(most))
 		}
 	})
 }
 
-// checkRejectedSend checks that a small queue rejects a send only if a disk is full, or a shard has an older format.
-func checkRejectedSend(w *World, op *model.Operation, bytes int) {
+// checkRejectedSend checks that a send is rejected only if a disk is low on space. For a small queue it must be full, unless a shard has
+// an older format.
+func checkRejectedSend(w *World, op *model.Operation, bytes int, isSmall bool) {
 	since := time.Duration(op.Call) - w.plan.failover() - w.noticeTime()
 	wasFull := func(f *cause) bool { return f.what == fullDiskCause && f.overlaps(since, w.Now()) }
-	if slices.Max(w.seen.Formats.Format4At[:w.shards()]) <= since && !slices.ContainsFunc(w.causes.all, wasFull) {
+	if !slices.ContainsFunc(w.processes, func(p *process) bool { return p.disk.LowUntil > max(since, 0) || !p.hadSpace(since) }) &&
+		w.faults.longestFreeze == 0 {
+		w.findings.Unavailable(op.Request.Resource().Key(), "operation %d was rejected for lack of space, although all disks had space",
+			model.OperationID(op.ID))
+	}
+	if isSmall && slices.Max(w.seen.Formats.Format4At[:w.shards()]) <= since && !slices.ContainsFunc(w.causes.all, wasFull) {
 		w.findings.Unavailable(op.Request.Resource().Key(),
 			"operation %d was rejected for lack of space, although no disk was full and the queue held at most %d bytes",
 			model.OperationID(op.ID), bytes)
 	}
 }
 
-// checkAcceptedSend checks that a leader accepts no message while its own disk is full, or while it and every quorum are low on space.
+// checkAcceptedSend checks that a leader accepts no message while its own disk is full, or while every quorum is low on space.
 func checkAcceptedSend(w *World, op *model.Operation, result node.Result, wasSmall bool) {
 	leader := w.byNode(result.At.Proposer)
 	if d := leader.disk; d.Space() == node.SpaceFull && time.Duration(op.Call) > d.LowSince {
@@ -56,7 +122,8 @@ func checkAcceptedSend(w *World, op *model.Operation, result node.Result, wasSma
 	}
 	voters := w.seen.Members.Of[result.At.Shard].Voters
 	withSpace := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return !hadSpace(id) })
-	if !result.At.Read && !hadSpace(result.At.Proposer) && len(withSpace) < check.Quorum(len(voters)) &&
+	if !result.At.Read && len(withSpace) < check.Quorum(len(voters)) &&
+		(!hadSpace(result.At.Proposer) || w.wasConnected(result.At.Shard, time.Duration(op.Call)-w.noticeTime())) &&
 		w.causes.votersSince(result.At.Shard) < time.Duration(op.Call) {
 		engine.Violate(model.NoSilentCorruption, op.Request.Resource().Key(),
 			"operation %d was accepted although only nodes %v of %v have disk space",

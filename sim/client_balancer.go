@@ -81,6 +81,7 @@ func (b *balancer) check(p *process) {
 				w.findings.Unavailable("", "node %d is running, but fails its liveness check: %v", p.id, err)
 			}
 			err := p.daemon.Ready("balancer")
+			w.on.readiness.Publish(readiness{p, began, err})
 			if err == nil && !p.wasReady {
 				p.wasReady = true
 				w.on.Ready.Publish(p.id)

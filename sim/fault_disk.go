@@ -89,6 +89,7 @@ func (p *process) shorten(s node.Space, until time.Duration) {
 func (p *process) reportSpace() {
 	if p.open {
 		p.daemon.Host.SetSpace(p.disk.Space())
+		p.world.on.spaceReported.Publish(p)
 	}
 }
 

@@ -65,7 +65,7 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 	}
 	if shard == membership.FrameShard && !link.Healed && !w.plan.faultFree && w.random.network.Chance(5) {
 		w.probe(probeLateRequest)
-		n.Arrive(link, w.Now()+w.random.network.Duration(0, 5*time.Second), deliver)
+		n.Arrive(link, w.Now()+w.random.network.Duration(0, lateRequest), deliver)
 	}
 }
 

@@ -223,6 +223,7 @@ func (p *process) stop(exited func()) {
 	}
 	w := p.world
 	p.stopping = true
+	w.on.stopBegan.Publish(p)
 	p.tasks.Go(func() {
 		led := slices.ContainsFunc(p.members, func(m *member) bool { return m.status.Leading })
 		drain := p.daemon.Leave()

@@ -16,6 +16,7 @@ import (
 type operator struct {
 	world       *World
 	random      engine.Random
+	drills      engine.Random
 	waiting     []memberTask
 	deferred    *memberTask   // a wipe that was impossible during other faults and changes; it runs last
 	running     int           // tasks and other commands
@@ -37,7 +38,9 @@ func (t *memberTask) removed() []node.NodeID {
 	return slices.DeleteFunc([]node.NodeID{t.remove, t.lost}, func(id node.NodeID) bool { return id == 0 })
 }
 
-func newOperator(w *World) *operator { return &operator{world: w, random: w.random.operator} }
+func newOperator(w *World) *operator {
+	return &operator{world: w, random: w.random.operator, drills: engine.NewRandom(w.plan.environment(), "drills")}
+}
 
 // staying returns the nodes that the operator has no plans for.
 func (o *operator) staying() []*process {
@@ -96,7 +99,7 @@ func (o *operator) isPossible(t memberTask) bool {
 		if id == 0 {
 			continue
 		}
-		if !slices.Contains(staying, w.machine(id)) || !w.allAdmitted() {
+		if !slices.Contains(staying, w.machine(id)) || !w.allAdmitted() || w.machine(id).undrains > 0 {
 			return false
 		}
 		staying = slices.DeleteFunc(staying, func(p *process) bool { return p.id == id })
@@ -211,19 +214,20 @@ func (o *operator) remove(machine node.NodeID, delay time.Duration) {
 	w, p, done := o.world, o.world.machine(machine), o.job(machine)
 	var id node.NodeID
 	var remove func()
+	stop := func() {
+		if id != p.ids[len(p.ids)-1] && !p.retired { // it has rejoined meanwhile
+			remove()
+			return
+		}
+		o.retire(p, done)
+	}
 	remove = func() {
 		o.insist("remove", func(ctx context.Context, at *process) error {
 			id = p.ids[len(p.ids)-1]
 			return o.change(ctx, at, "remove", id)
 		}, func() {
 			w.on.NodeRemoved.Publish(id)
-			w.After(o.random.Duration(0, time.Second), func() {
-				if id != p.ids[len(p.ids)-1] && !p.retired { // it has rejoined meanwhile
-					remove()
-					return
-				}
-				o.retire(p, done)
-			})
+			o.linger(func() { w.After(o.random.Duration(0, time.Second), stop) })
 		})
 	}
 	w.After(delay, remove)
@@ -247,7 +251,13 @@ func (o *operator) empty(p *process) {
 	done := o.job(p.id)
 	o.try("empty", o.random.Spread(5*time.Second), func(ctx context.Context, at *process) error {
 		return o.change(ctx, at, "empty", p.marker.Node)
-	}, func(error) { o.undrain(p, done) })
+	}, func(err error) {
+		if err != nil {
+			o.undrain(p, done)
+			return
+		}
+		o.linger(func() { o.undrain(p, done) })
+	})
 }
 
 // drain drains a node for a while.
@@ -256,11 +266,35 @@ func (o *operator) drain(p *process, lasts time.Duration) {
 	o.try("drain", lasts, func(ctx context.Context, at *process) error {
 		return o.change(ctx, at, "drain", p.marker.Node)
 	}, func(error) {})
-	o.world.After(lasts, func() {
+	reset := func() {
 		if p.open && p.boot == boot {
-			p.undrainedAt = o.world.Now()
-			p.daemon.Host.Drain(false) // the command would also undo an emptying
+			p.setDrained(false)
 		}
+	}
+	o.world.After(lasts, func() {
+		if !o.world.plan.drills || o.world.faults.stopped || !slices.Contains(o.staying(), p) { // the command would also undo an emptying
+			reset()
+			return
+		}
+		o.try("undrain", time.Second, func(ctx context.Context, at *process) error {
+			return o.change(ctx, at, "undrain", p.marker.Node)
+		}, func(err error) {
+			if err != nil {
+				reset()
+			}
+		})
+	})
+}
+
+// setDrained drains or undrains a running node without a command.
+func (p *process) setDrained(drained bool) {
+	c := memberCommand{name: "drain", machine: p, id: p.marker.Node}
+	if !drained {
+		c.name, p.undrainedAt = "end drain", p.world.Now()
+	}
+	_ = c.observe(func() error {
+		p.daemon.Host.Drain(drained)
+		return nil
 	})
 }
 

@@ -24,9 +24,11 @@ import (
 type keyRotation struct {
 	world   *World
 	random  engine.Random
-	latest  uint64   // version that was put last
-	valid   uint64   // version that all shards have
-	applied []keyPut // by shard: the latest one in the canonical log
+	latest  uint64           // version that was put last
+	valid   uint64           // version that all shards have
+	applied []keyPut         // by shard: the latest one in the canonical log
+	revoked *promise[uint64] // for the valid version
+	serves  [groupIDs]bool   // the shard has received a queue or executed a client's request
 	// documents has the first document of each version in the log of shard 0.
 	documents map[uint64]string
 }
@@ -78,6 +80,10 @@ func newKeyRotation(w *World) *keyRotation {
 	})
 	w.on.Committed.Subscribe(func(e event.Command) { l.checkApplied(e.At, e.Request) })
 	w.on.RolledBack.Subscribe(l.rollBack)
+	l.revoked = newPromise[uint64](w, model.Linearizable, "the change was acknowledged")
+	l.revoked.probeNewGroups(probeGroupRevoked)
+	enforce(l.revoked, &w.on.Committed, l.unlessShardHas)
+	enforce(l.revoked, &w.on.Advanced, l.unlessNodeHas)
 	return l
 }
 
@@ -122,19 +128,59 @@ func (l *keyRotation) create(by string) adminCommand {
 			return fmt.Errorf("shards %v are behind", behind)
 		}
 		at.acknowledge("sqsd key create", func(*process) string { return l.unlessEnforced(next, shards) })
-		l.valid = max(l.valid, next.Version)
+		l.setValid(max(l.valid, next.Version))
 		return nil
 	}
 }
 
-// unlessEnforced is the postcondition of a change: the shards that its node knew have it.
+// unlessEnforced is the postcondition of a change: the shards that its node knew have it, and so do all others that serve clients.
 func (l *keyRotation) unlessEnforced(u queue.Users, shards int) string {
 	if l.documents[u.Version] != u.Document {
 		return fmt.Sprintf("the user database has %q instead of %q", l.documents[u.Version], u.Document)
 	}
-	for shard, put := range l.applied[:shards] {
+	for shard, put := range l.applied[:l.world.plan.cluster.shards] {
+		if shard >= shards && !l.serves[shard] {
+			continue
+		}
 		if put.version < u.Version && !l.world.disaster.running { // else a recovery may be between its rollback and its commands
 			return fmt.Sprintf("%v has version %d of the user database instead of %d", model.Shard(shard), put.version, u.Version)
+		}
+	}
+	return ""
+}
+
+func (l *keyRotation) setValid(version uint64) {
+	if version != l.valid {
+		l.valid = version
+		l.revoked.endAll()
+		l.revoked.begin(version)
+	}
+}
+
+// unlessShardHas checks that a shard has an acknowledged version before it serves anything, however new the shard is.
+func (l *keyRotation) unlessShardHas(version uint64, _ time.Duration, e event.Command) string {
+	switch e.Request.(type) {
+	case wire.QueueRequest, *wire.CreateQueueRequest, *queue.IngestCommand:
+		l.serves[e.Shard] = true
+		if has := l.applied[e.Shard].version; has < version && !l.world.disaster.running {
+			return fmt.Sprintf("%v executed %s with version %d of the user database instead of %d", model.Shard(e.Shard), e.Request.Action(),
+				has, version)
+		}
+	}
+	return ""
+}
+
+// unlessNodeHas checks that a node uses the version that its replica has, whether that came from the log, a snapshot or the disk.
+func (l *keyRotation) unlessNodeHas(version uint64, _ time.Duration, e event.Progress) string {
+	p, s := l.world.machine(e.Machine), e.Status
+	has := p.users.Latest().Version
+	if has >= version || s.Failed != nil || p.hasLostData() || !s.Members.Has(s.Member) || l.world.disaster.running {
+		return ""
+	}
+	for put := &l.applied[e.Shard]; put.version > has; put = put.before {
+		if put.entry <= s.Applied {
+			return fmt.Sprintf("node %d uses version %d of the user database while its replica of %v has version %d", p.id, has,
+				model.Shard(e.Shard), put.version)
 		}
 	}
 	return ""
@@ -146,7 +192,8 @@ func (l *keyRotation) rollBack(e event.Rollback) {
 	for _, p := range l.world.sound() {
 		seen = max(seen, p.users.Latest().Version)
 	}
-	for l.valid = min(l.valid, seen); l.applied[e.Shard].entry > e.Kept; {
+	l.serves[e.Shard] = false
+	for l.setValid(min(l.valid, seen)); l.applied[e.Shard].entry > e.Kept; {
 		l.applied[e.Shard] = *l.applied[e.Shard].before
 	}
 	if e.Shard == 0 {
@@ -224,7 +271,11 @@ func (l *keyRotation) checkResponse(p *process, req wire.Request, valid uint64, 
 func (l *keyRotation) call() {
 	valid, by := l.valid, wire.Caller{Identity: l.oneOfLatest(l.random)}
 	req := oneOf[wire.Request](l.random, &queue.BarrierCommand{Caller: by}, &queue.GetUsersCommand{Caller: by})
-	l.ask(l.random.IntN(l.world.plan.cluster.first()), req, func(p *process, r node.Result) {
+	shards := l.world.plan.cluster.first()
+	for l.world.plan.drills && l.world.plan.Profile != Recovery && l.serves[shards] { // a recovery may undo the shard during the call
+		shards++
+	}
+	l.ask(l.random.IntN(shards), req, func(p *process, r node.Result) {
 		l.checkResponse(p, req, valid, r)
 		if u, ok := r.Response.(*queue.Users); ok {
 			l.checkDocument(p, *u)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"sqsd/model"
 	"sqsd/node"
@@ -13,6 +14,27 @@ import (
 // The postconditions of the commands that change nodes, as docs/operations.md states them. The other commands have theirs in their own
 // files. The specification checks that of a backup.
 
+// memberCommand is the beginning or the end of a "sqsd members" command.
+type memberCommand struct {
+	name    string
+	machine *process
+	id      node.NodeID
+	since   time.Duration
+	ended   bool
+	err     error
+}
+
+// observe runs the command, and publishes its beginning and its end, even if its node crashes.
+func (c memberCommand) observe(run func() error) error {
+	w := c.machine.world
+	c.since = w.Now()
+	w.on.memberCommand.Publish(c)
+	c.ended, c.err = true, errReset
+	defer func() { w.on.memberCommand.Publish(c) }()
+	c.err = run()
+	return c.err
+}
+
 // change runs one of the "sqsd members" commands on a node ID.
 func (o *operator) change(ctx context.Context, at *process, name string, id node.NodeID) error {
 	w, p, since := o.world, o.world.byNode(id), o.world.Now()
@@ -21,7 +43,8 @@ func (o *operator) change(ctx context.Context, at *process, name string, id node
 			p.undrains++
 			defer func() { p.undrains, p.undrainedAt = p.undrains-1, w.Now() }()
 		}
-		return at.daemon.Members.Change(ctx, name, id, func(string) {})
+		c := memberCommand{name: name, machine: p, id: id}
+		return c.observe(func() error { return at.daemon.Members.Change(ctx, name, id, func(string) {}) })
 	}
 	if p == nil {
 		return errRefused // the node has no ID yet

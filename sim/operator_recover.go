@@ -45,6 +45,7 @@ func (d *disaster) recover(ctx context.Context, at *process) error {
 		return nil
 	}
 	if plan.IsNeeded() {
+		d.tryLosingSurvivor(ctx, at, plan)
 		err = d.confirm(plan)(ctx, at)
 	}
 	for _, shard := range plan.Import {
@@ -66,7 +67,19 @@ func (d *disaster) confirm(plan *recovery.Plan) adminCommand {
 	return ensure("sqsd recover", func(ctx context.Context, at *process) error {
 		progress := func(string) { w.on.recoveryStep.Publish(at) }
 		return at.daemon.Recovery.Recover(ctx, recovery.Confirmation{Lost: plan.Lost, Shards: plan.ShardIDs(), Empty: true}, progress)
-	}, func(*process) string { return w.unlessRecovered(plan, voters) })
+	}, func(*process) string {
+		survivors := slices.DeleteFunc(w.sound(), func(p *process) bool {
+			return !slices.Contains(voters, p.marker.Node) || slices.Contains(plan.Lost, p.marker.Node)
+		})
+		w.on.fenced.Publish(fencing{plan.Lost, survivors})
+		return w.unlessRecovered(plan, survivors)
+	})
+}
+
+// fencing is what a successful recovery has acknowledged: the running survivors reject the lost nodes.
+type fencing struct {
+	lost      []node.NodeID
+	survivors []*process
 }
 
 // isInUse reports whether a machine of the cluster has a node ID, or is about to start with it.
@@ -76,7 +89,7 @@ func (w *World) isInUse(id node.NodeID) bool {
 }
 
 // unlessRecovered is the postcondition of sqsd recover: the lost nodes are fenced and recorded, and no group of the plan needs them.
-func (w *World) unlessRecovered(plan *recovery.Plan, survivors []node.NodeID) string {
+func (w *World) unlessRecovered(plan *recovery.Plan, survivors []*process) string {
 	groups := plan.ShardIDs()
 	if plan.ControlGroup {
 		groups = append(groups, node.ControlShard)
@@ -92,9 +105,8 @@ func (w *World) unlessRecovered(plan *recovery.Plan, survivors []node.NodeID) st
 		if !slices.Contains(w.seen.Registry.Latest.Lost(), id) {
 			return fmt.Sprintf("the node registry does not list node %d as lost", id)
 		}
-		for _, p := range w.sound() {
-			if slices.Contains(survivors, p.marker.Node) && !slices.Contains(plan.Lost, p.marker.Node) &&
-				!slices.Contains(p.daemon.Peers.Lost(), id) {
+		for _, p := range survivors {
+			if !slices.Contains(p.daemon.Peers.Lost(), id) {
 				return fmt.Sprintf("node %d has not fenced node %d", p.id, id)
 			}
 		}

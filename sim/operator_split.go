@@ -21,7 +21,8 @@ import (
 type splits struct {
 	world    *World
 	cutovers cutovers
-	wanted   int // the shard count that the operator has asked for
+	promised *promise[int] // the shard counts that were acknowledged
+	wanted   int           // the shard count that the operator has asked for
 	// By shard: when the node registry first had it, and when it first had its split as complete. Both are forever before that.
 	added, settled []time.Duration
 	gives          []int // by shard: the shard count up to which it was told to move its queues
@@ -38,6 +39,8 @@ func newSplits(w *World) *splits {
 	s.added = slices.Concat(make([]time.Duration, c.first()), slices.Repeat([]time.Duration{engine.Forever}, c.later))
 	s.settled = slices.Clone(s.added)
 	s.cutovers = cutovers{world: w, copying: make([]string, c.shards), done: make([]uint64, c.shards), copied: map[copiedKey]bool{}}
+	s.promised = newRegistryPromise[int](w, "sqsd shards succeeded")
+	enforce(s.promised, &w.on.RegistryChanged, func(count int, _ time.Duration, _ *controller.Registry) string { return s.unlessAimed(count) })
 	w.on.RegistryChanged.Subscribe(s.noteRegistry)
 	w.on.Committed.Subscribe(s.cutovers.note)
 	w.on.Applied.Subscribe(s.noteCommand)
@@ -115,12 +118,17 @@ func (s *splits) request(p *process) {
 func (s *splits) grow(wanted int) adminCommand {
 	run := func(ctx context.Context, at *process) error { return at.daemon.Members.GrowShards(ctx, wanted) }
 	return ensure("sqsd shards", run, func(*process) string {
-		r := s.world.seen.Registry.Latest
-		if target := max(r.Shards, s.world.plan.cluster.first()+len(r.AddedShards)); target < wanted {
-			return fmt.Sprintf("the node registry aims at %d shards instead of %d", target, wanted)
-		}
-		return ""
+		s.promised.follow(wanted, !s.world.disaster.running)
+		return s.unlessAimed(wanted)
 	})
+}
+
+func (s *splits) unlessAimed(wanted int) string {
+	r := s.world.seen.Registry.Latest
+	if target := max(r.Shards, s.world.plan.cluster.first()+len(r.AddedShards)); target < wanted {
+		return fmt.Sprintf("the node registry aims at %d shards instead of %d", target, wanted)
+	}
+	return ""
 }
 
 // splitSteps draws the steps that ask for the later shards, at once or one after another.

@@ -74,7 +74,7 @@ func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 	var remove func()
 	remove = func() {
 		o.runAt(oneOf(r, healthy...), "remove", commandTimeout, func(ctx context.Context, at *process) error {
-			return at.daemon.Members.Change(ctx, "remove", p.marker.Node, func(string) {})
+			return o.change(ctx, at, "remove", p.marker.Node)
 		}, func(result error) {
 			if err = result; err != nil {
 				w.After(time.Second, remove)

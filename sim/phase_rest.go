@@ -47,7 +47,7 @@ const (
 // checkPreferredLeaders waits until every shard is led by its preferred node. So the work is spread over the nodes.
 func checkPreferredLeaders(w *World) {
 	for _, p := range w.cluster() {
-		p.daemon.Host.Drain(false) // a request may have come after the operator had given it up
+		p.setDrained(false) // a request may have come after the operator had given it up
 	}
 	// A probation doubles with each relapse, up to five minutes, so it can last as long as the faults did.
 	timeout := catchingUp

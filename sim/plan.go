@@ -35,6 +35,7 @@ type Plan struct {
 	settle    time.Duration // how long they continue after everything has healed
 	core      []node.NodeID // the majority whose faults end first; empty if all end together
 	outage    int           // how many nodes fail for long once the cluster has recovered
+	drills    bool          // see operator_drills.go
 	surveys   int           // how often the operator asks for the health verdicts at random times; 0 turns their checks off
 	quiet     time.Duration // how long nothing happens then, so that messages expire
 	backups   time.Duration // mean time between two backups, if the script is drawn; 0 for none

@@ -14,6 +14,7 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.core = nil },
 	func(p *Plan) { p.outage = 0 },
 	func(p *Plan) { p.surveys = 0 },
+	func(p *Plan) { p.drills = false },
 	func(p *Plan) { p.cluster.placement.large = false },
 	func(p *Plan) { p.EndSoon(0) },
 	func(p *Plan) { p.EndSoon(100 * time.Millisecond) },

@@ -100,6 +100,7 @@ func (p *Plan) environmentSettings() []setting {
 		omitEmpty(nodeList("core", &p.core)),
 		omitEmpty(number("outage", &p.outage, 0, 8)),
 		omitEmpty(number("surveys", &p.surveys, 0, 100)),
+		omitEmpty(boolean("drills", &p.drills)),
 		omitEmpty(number("disk-busy", &p.disk.busy, 0, 1000)),
 		omitEmpty(number("moving", &c.moving, 0, 100)),
 		omitEmpty(number("page", &c.page, 2, math.MaxInt32)),

@@ -102,6 +102,11 @@ type events struct {
 	aborted       event.Feed[*operation] // a node disconnects a slow client
 	commandEnded  event.Feed[commandOutcome]
 	acknowledged  event.Feed[string] // an admin command has succeeded
+	memberCommand event.Feed[memberCommand]
+	fenced        event.Feed[fencing]
+	readiness     event.Feed[readiness]
+	spaceReported event.Feed[*process] // a node has measured its free disk space
+	stopBegan     event.Feed[*process] // a node has received SIGTERM
 	taskBegan     event.Feed[memberTask]
 	recoveryStep  event.Feed[*process] // the coordinator of a recovery reports progress
 	recovered     event.Feed[struct{}] // sqsd recover has nothing left to do
@@ -180,6 +185,7 @@ func (w *World) run() *model.Violation {
 		startReadings(w)
 		checkSlowNodes(w)
 		w.keys.start()
+		w.operator.startDrills()
 		w.verdicts.start()
 		w.Until(w.plan.Chaos, w.faults.shouldEndEarly)
 		w.healAndCheck()

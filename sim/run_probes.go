@@ -18,7 +18,7 @@ import (
 // Probes lists the coverage probes: rare situations that node reports through its Host, injected faults, and unusual responses. A
 // sweep reports the probes that no seed reached.
 var Probes = slices.Concat(probeNames(node.Probes[:]), queue.Probes[:], probeNames(slices.Concat(
-	responseProbes, upgradeProbes, operatorProbes, dataLossProbes, faultProbes(), importProbes, check.Probes,
+	responseProbes, upgradeProbes, operatorProbes, dataLossProbes, faultProbes(), importProbes, promiseProbes, check.Probes,
 )), overlapProbes())
 
 func probeNames(probes []node.Probe) (names []string) {

@@ -69,7 +69,7 @@ func TestADrainedNodeLeadsOnlyWhileNoOtherCan(t *testing.T) {
 	preferred := s.processes[0]
 	leads := func() bool { return preferred.leads(0) }
 	s.Until(s.Now()+recoveryTime, leads)
-	preferred.daemon.Host.Drain(true)
+	preferred.setDrained(true)
 	if !s.Until(s.Now()+recoveryTime, func() bool { return s.led() && !leads() }) {
 		t.Fatal("it does not transfer leadership")
 	}
@@ -78,13 +78,13 @@ func TestADrainedNodeLeadsOnlyWhileNoOtherCan(t *testing.T) {
 		t.Error("it is to lead again")
 	}
 	for _, p := range s.processes[1:3] {
-		p.daemon.Host.Drain(true)
+		p.setDrained(true)
 	}
 	s.processes[1+slices.IndexFunc(s.processes[1:3], func(p *process) bool { return p.leads(0) })].crash("test")
 	if !s.Until(s.Now()+recoveryTime, s.led) {
 		t.Error("nobody leads, because all are drained")
 	}
-	preferred.daemon.Host.Drain(false)
+	preferred.setDrained(false)
 	if !s.Until(s.Now()+recoveryTime, leads) {
 		t.Error("it does not lead again")
 	}

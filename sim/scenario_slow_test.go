@@ -115,7 +115,7 @@ func TestSlowNodeLeadsIfAllOthersAreDrained(t *testing.T) {
 	stalls(200, 400)(s, s.processes[0])
 	s.Until(s.Now()+20*time.Second, nil)
 	for _, p := range s.processes[1:] {
-		p.daemon.Host.Drain(true)
+		p.setDrained(true)
 	}
 	s.Until(s.Now()+10*time.Second, nil)
 	if s.Until(s.Now()+20*time.Second, func() bool { return !s.processes[0].leads(0) }) {

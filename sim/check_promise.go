@@ -1,0 +1,144 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+)
+
+// promise is a postcondition that lasts. It begins for a subject when a command is acknowledged or a condition sets in, and ends only when
+// something that the manual names revokes it. It is checked on events and not on a list of shards, so it also covers the shards, replicas
+// and leaders that appear later, and a violation that background repair would soon hide.
+type promise[S comparable] struct {
+	world     *World
+	guarantee model.Guarantee
+	origin    string // completes "although ...", for the report
+	held      []holding[S]
+}
+
+// holding is a promise that is in force for a subject.
+type holding[S any] struct {
+	subject S
+	since   time.Duration
+}
+
+func newPromise[S comparable](w *World, g model.Guarantee, origin string) *promise[S] {
+	return &promise[S]{world: w, guarantee: g, origin: origin}
+}
+
+// newBootPromise returns a promise about a machine that ends with its process.
+func newBootPromise(w *World, g model.Guarantee, origin string) *promise[*process] {
+	pr := newPromise[*process](w, g, origin)
+	w.on.Crashed.Subscribe(func(machine node.NodeID) { pr.end(w.machine(machine)) })
+	return pr
+}
+
+// begin has no effect on a promise that is in force.
+func (pr *promise[S]) begin(subject S) {
+	if pr.since(subject) == engine.Forever {
+		pr.held = append(pr.held, holding[S]{subject, pr.world.Now()})
+	}
+}
+
+func (pr *promise[S]) end(subject S) {
+	pr.held = slices.DeleteFunc(pr.held, func(h holding[S]) bool { return h.subject == subject })
+}
+
+func (pr *promise[S]) endAll() { pr.held = nil }
+
+// follow keeps the promise in force exactly while a condition holds.
+func (pr *promise[S]) follow(subject S, condition bool) {
+	if condition {
+		pr.begin(subject)
+	} else {
+		pr.end(subject)
+	}
+}
+
+// since returns when the promise began, or engine.Forever if it is not in force.
+func (pr *promise[S]) since(subject S) time.Duration {
+	for _, h := range pr.held {
+		if h.subject == subject {
+			return h.since
+		}
+	}
+	return engine.Forever
+}
+
+// enforce checks a promise on every event of a feed. broken describes how the event breaks it, or returns "".
+func enforce[S comparable, E any](pr *promise[S], feed *event.Feed[E], broken func(subject S, since time.Duration, e E) string) {
+	feed.Subscribe(func(e E) {
+		for _, h := range pr.held {
+			if how := broken(h.subject, h.since, e); how != "" {
+				engine.Violate(pr.guarantee, "", "%s, although %s at %v", how, pr.origin, model.TrueTime(h.since))
+			}
+		}
+	})
+}
+
+// probeNewGroups counts the groups that are created while the promise is in force.
+func (pr *promise[S]) probeNewGroups(name node.Probe) {
+	w := pr.world
+	w.on.MembersChanged.Subscribe(func(e event.Members) {
+		if len(pr.held) > 0 && e.Before.IsEmpty() && int(e.Shard) >= w.plan.cluster.first() {
+			w.probe(name)
+		}
+	})
+}
+
+const (
+	probeGroupInDrain    node.Probe = "promise: new group while a node is drained"
+	probeGroupInShutdown node.Probe = "promise: new group while a node shuts down"
+	probeGroupOnLowDisk  node.Probe = "promise: new group while a node is low on space"
+	probeGroupWhileEmpty node.Probe = "promise: new group while a node is empty"
+	probeGroupRevoked    node.Probe = "promise: new group after a revocation"
+	probeRemovedUnready  node.Probe = "promise: removed node is not ready"
+	probeCommandRejected node.Probe = "operator: invalid command rejected"
+)
+
+var promiseProbes = []node.Probe{
+	probeGroupInDrain, probeGroupInShutdown, probeGroupOnLowDisk, probeGroupWhileEmpty, probeGroupRevoked, probeRemovedUnready,
+	probeCommandRejected,
+}
+
+// Some promises need nodes to communicate. They are due only after a time without faults.
+
+// lateRequest is how long the network may delay a copy of a membership request.
+const lateRequest = 5 * time.Second
+
+// wasFaultless reports whether no fault has touched some machines since an instant. Low disk space and a graceful shutdown do not count,
+// because they have promises of their own.
+func (w *World) wasFaultless(machines []*process, since time.Duration) bool {
+	return !slices.ContainsFunc(w.causes.all, func(c *cause) bool {
+		if c.to < since || c.kind == lowSpace || c.what == shutdownCause || c.kind == lagging && c.at.disk.Space() == node.SpaceFull {
+			return false
+		}
+		return slices.Contains(machines, c.at) || slices.Contains(machines, c.peer)
+	})
+}
+
+// wasConnected reports whether a group's voters have been the same since an instant, and could communicate promptly.
+func (w *World) wasConnected(group node.ShardID, since time.Duration) bool {
+	if w.causes.shards[group].lastNoise >= since || w.plan.link.Bandwidth > 0 || w.plan.hasLoad() || w.disaster.running {
+		return false
+	}
+	voters := w.having(int(group))
+	return len(voters) > 0 && len(voters) == len(w.seen.Members.Of[group].Voters) && w.causes.votersSince(group) < since &&
+		w.wasFaultless(voters, since)
+}
+
+// wasAllConnected is wasConnected for the whole cluster, whose voters may have changed.
+func (w *World) wasAllConnected(since time.Duration) bool {
+	isNoisy := func(group int) bool { return w.causes.shards[group].lastNoise >= since }
+	return w.plan.link.Bandwidth == 0 && !w.plan.hasLoad() && !w.disaster.running && !slices.ContainsFunc(w.groups(), isNoisy) &&
+		w.wasFaultless(w.cluster(), since)
+}
+
+// hadSpace reports whether the machine has not been low on disk space since an instant.
+func (p *process) hadSpace(since time.Duration) bool {
+	return !slices.ContainsFunc(p.world.causes.all, func(c *cause) bool { return c.at == p && c.kind == lowSpace && c.to >= since })
+}

@@ -1,0 +1,137 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/controller"
+	"sqsd/node/recovery"
+	"sqsd/sim/internal/engine"
+)
+
+// In runs with drills the operator tests what commands promise. It leaves emptied and removed nodes running, makes new shards and replicas
+// appear while a node is drained, empty, low on space or shutting down, and tries the commands that the manual rejects.
+
+// drillLasts is long enough for two rounds of the controller.
+const drillLasts = 7 * time.Second
+
+func (o *operator) startDrills() {
+	w := o.world
+	if !w.plan.drills {
+		return
+	}
+	o.tryInvalid()
+	if w.plan.Script != nil { // it has the steps
+		return
+	}
+	r := engine.NewRandom(w.plan.environment(), "drill steps")
+	w.on.injected.Subscribe(func(e FaultEvent) {
+		if (e.Kind == faultAddShards || e.Kind == faultJoin) && !w.isFaultFree() && w.Now() >= w.faults.exclusiveUntil && r.Chance(60) {
+			w.faults.begin(o.drawCondition(r))
+		}
+	})
+}
+
+// drawCondition draws a step that begins a promise.
+func (o *operator) drawCondition(r engine.Random) FaultEvent {
+	plan, id := &o.world.plan, oneOf(r, o.world.cluster()...).id
+	steps := []FaultEvent{{Kind: faultDrain, Node: id, Duration: drillLasts}}
+	if plan.Profile == Recovery || plan.cluster.nodes < 3 {
+		return steps[0]
+	}
+	if plan.cluster.spares > 0 {
+		steps = append(steps, FaultEvent{Kind: faultRejoin, Node: id})
+	}
+	if plan.faultFree {
+		return oneOf(r, append(steps, FaultEvent{Kind: faultRestart, Node: id})...)
+	}
+	return oneOf(r, append(steps,
+		FaultEvent{Kind: faultLowSpace, Node: id, Duration: drillLasts, Full: r.Chance(50)},
+		FaultEvent{Kind: faultStop, Node: id, Delay: drillLasts / 2, Duration: 100 * time.Millisecond},
+	)...)
+}
+
+// linger calls then, in some drills only after a while.
+func (o *operator) linger(then func()) {
+	if w := o.world; w.plan.drills && !w.faults.stopped && o.drills.Chance(50) {
+		w.After(drillLasts, then)
+		return
+	}
+	then()
+}
+
+// invalidCommand is an admin command that must fail.
+type invalidCommand struct {
+	name string
+	run  adminCommand
+}
+
+// tryInvalid runs an invalid command now and then. The other checks notice if it has an effect.
+func (o *operator) tryInvalid() {
+	w := o.world
+	w.After(o.drills.Spread(3*time.Second), func() {
+		if w.faults.stopped {
+			return
+		}
+		c, strikes := oneOf(o.drills, o.invalidCommands()...), w.disaster.strikes
+		o.runAt(oneOf(o.drills, w.cluster()...), c.name, 2*time.Second, func(ctx context.Context, at *process) error {
+			err := c.run(ctx, at)
+			if err == nil && strikes == w.disaster.strikes {
+				engine.Violate(model.Durable, "", "node %d reports that sqsd %s has succeeded, but must reject it", at.id, c.name)
+			}
+			if ctx.Err() == nil {
+				w.probe(probeCommandRejected)
+			}
+			return err
+		}, func(error) { o.tryInvalid() })
+	})
+}
+
+// invalidCommands returns commands that are invalid now, and stay so unless a recovery intervenes.
+func (o *operator) invalidCommands() []invalidCommand {
+	const unknown = 1000
+	w, registry := o.world, o.world.seen.Registry.Latest
+	members := func(name string, id node.NodeID, why string) invalidCommand {
+		return invalidCommand{fmt.Sprintf("members %s %d (%s)", name, id, why), func(ctx context.Context, at *process) error {
+			return at.daemon.Members.Change(ctx, name, id, func(string) {})
+		}}
+	}
+	shards := func(count int, why string) invalidCommand {
+		return invalidCommand{fmt.Sprintf("shards %d (%s)", count, why), func(ctx context.Context, at *process) error {
+			return at.daemon.Members.GrowShards(ctx, count)
+		}}
+	}
+	all := []invalidCommand{
+		members(oneOf(o.drills, "drain", "undrain", "empty"), unknown, "no such node"),
+		shards(cluster.MaxShards+1, "too many"),
+	}
+	if w.disaster.strikes > 0 || registry.Version == 0 {
+		return all
+	}
+	all = append(all, members("remove", unknown, "no such node"), shards(max(registry.Shards, w.shards())-1, "fewer than before"))
+	if i := slices.IndexFunc(registry.Nodes, func(n controller.Node) bool { return n.State == controller.Removed }); i >= 0 {
+		all = append(all, members("undrain", registry.Nodes[i].ID, "a removed node"))
+	}
+	if len(w.processes) == 1 {
+		all = append(all, members(oneOf(o.drills, "remove", "empty"), 1, "the only node"))
+	}
+	return all
+}
+
+// tryLosingSurvivor confirms a plan with a running node among the lost ones, which must fail before any node is fenced.
+func (d *disaster) tryLosingSurvivor(ctx context.Context, at *process, plan *recovery.Plan) {
+	w, id := d.world, at.marker.Node
+	if !w.plan.drills || at.isAbandoned() || d.isDeclared(id) || !w.operator.drills.Chance(30) {
+		return
+	}
+	c := recovery.Confirmation{Lost: append(slices.Clone(plan.Lost), id), Shards: plan.ShardIDs(), Empty: true}
+	hasFenced := func(p *process) bool { return slices.Contains(p.daemon.Peers.Lost(), id) }
+	if at.daemon.Recovery.Recover(ctx, c, func(string) {}) == nil || slices.ContainsFunc(w.sound(), hasFenced) {
+		engine.Violate(model.Durable, "", "sqsd recover has declared node %d lost, although it is running", at.id)
+	}
+}
