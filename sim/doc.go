@@ -77,6 +77,6 @@
 //	client_*.go    random requests, their path to a node and back, SDK retries, bursts and the load balancer
 //	operator_*.go  admin commands and their postconditions: membership, splits, access keys, backups, imports, recovery
 //	fault_*.go     the injector and the fault kinds; each file begins with its fault model
-//	check_*.go     the checks that read machines or clients, among them availability with its fault record
+//	check_*.go     the checks that read machines or clients, among them availability with its fault record, and lasting promises
 //	phase_*.go     the phases after the chaos, which wait for the cluster to reach a state
 package sim
