@@ -111,7 +111,7 @@ func (c *clients) start() {
 			client.playScript()
 			continue
 		}
-		client.wait(client.random.Spread(client.think), func() {
+		client.awaitCluster(func() {
 			if names := c.world.plan.work.queues; client.id < len(names) {
 				name := names[client.id]
 				var op *operation

@@ -11,8 +11,8 @@ import (
 )
 
 // Fault model: each run enables a random subset of the fault kinds, with random weights, and draws faults from it at random
-// intervals. A fault targets a node, often a leader, and ends after a while. Faults may overlap, except that a new partition
-// replaces the previous one. All nodes may be down at once. A crash never loses synced data, so every node that suffers no data
+// intervals (fault_schedule.go). A fault targets a node, often a leader, and ends after a while. Faults may overlap, but a new
+// partition replaces the previous one. All nodes may be down at once. A crash never loses synced data, so every node that suffers no data
 // loss keeps an intact copy. A fault that is impossible when its time comes is skipped. All faults end with the chaos phase.
 //
 // The files fault_*.go define the fault kinds by subject. Some faults wait for the moment at which they do most harm: see
@@ -152,6 +152,7 @@ func newFaults(w *World) *faults {
 }
 
 func (f *faults) start() {
+	f.scheduleCalm(f.plan.burst)
 	if f.world.plan.Script != nil {
 		f.play()
 		return
@@ -171,16 +172,26 @@ func (p *Plan) adminSteps() []FaultEvent {
 
 // next draws a fault after a while, and so on.
 func (f *faults) next() {
-	kind := f.random.Pick(f.plan.weights)
-	if kind < 0 {
+	if !f.plan.has(func(*faultKind) bool { return true }) {
 		return
 	}
 	f.at(f.world.Now()+f.random.Spread(f.plan.every), func() {
-		if e := f.decide(faultKinds[kind]); (e.Node != 0 || e.Kind.everyone) && !f.world.isFaultFree() {
-			f.injectOrDefer(e)
+		if f.plan.burstLeft(f.world.Now()) > 0 {
+			f.injectRandom(f.drawDuration())
 		}
 		f.next()
 	})
+}
+
+// injectRandom injects a fault of one of the plan's kinds.
+func (f *faults) injectRandom(lasts time.Duration) {
+	kind := f.random.Pick(f.plan.weights)
+	if kind < 0 || f.world.isFaultFree() {
+		return
+	}
+	if e := f.decideFor(faultKinds[kind], lasts); e.Node != 0 || e.Kind.everyone {
+		f.injectOrDefer(e)
+	}
 }
 
 // play injects the faults of the script, each at its time.

@@ -13,12 +13,13 @@ type faultPlan struct {
 	every   time.Duration // mean time between faults: the more kinds there are, the more often one of them happens
 	lasts   time.Duration // mean time until a fault ends
 	leaders int           // percent of faults aimed at a leader
+	schedule
 }
 
 func drawFaults(r engine.Random, profile Profile, nodes int) faultPlan {
 	f := faultPlan{
 		weights: make([]int, len(faultKinds)),
-		every:   oneOf(r, 150*time.Millisecond, 500*time.Millisecond, 1500*time.Millisecond),
+		every:   oneOf(r, densest, 500*time.Millisecond, 1500*time.Millisecond),
 		lasts:   oneOf(r, 200*time.Millisecond, time.Second, 3*time.Second),
 		leaders: oneOf(r, 0, 50, 90),
 	}
@@ -79,7 +80,11 @@ func (f *faultPlan) names() []string {
 }
 
 func (f *faults) decide(k *faultKind) FaultEvent {
-	e := FaultEvent{Kind: k, Node: f.aim(), Duration: f.random.Spread(f.plan.lasts)}
+	return f.decideFor(k, f.random.Spread(f.plan.lasts))
+}
+
+func (f *faults) decideFor(k *faultKind, lasts time.Duration) FaultEvent {
+	e := FaultEvent{Kind: k, Node: f.aim(), Duration: lasts}
 	if k.everyone {
 		e.Node = 0
 	}
@@ -99,11 +104,14 @@ func (f *faults) aim() node.NodeID {
 	return oneOf(f.random, w.cluster()...).id
 }
 
-// drawSparse gives some runs few, long faults on a reliable network. In other runs a recent fault excuses most failed requests.
+// sparsest is the longest mean time between faults.
+const sparsest = 6 * time.Second
+
+// drawSparse gives some runs few, long faults on a reliable network.
 func (p *Plan) drawSparse(r engine.Random) {
 	if p.Profile == Lite || !r.Chance(20) && (p.Profile != Placement || r.Chance(75)) {
 		return
 	}
-	p.faults.every, p.faults.lasts = 6*time.Second, oneOf(r, time.Second, 10*time.Second)
+	p.faults.every, p.faults.lasts = sparsest, oneOf(r, time.Second, 10*time.Second)
 	p.link.Loss, p.link.Tail = 0, 0
 }

@@ -98,6 +98,8 @@ func (p *Plan) environmentSettings() []setting {
 		duration("clock-skew", &p.clock.skew, 0, longest),
 		number("clock-drift", &p.clock.drift, 0, fastest),
 		omitEmpty(nodeList("core", &p.core)),
+		omitEmpty(duration("fault-period", &p.faults.burst, 0, longest)),
+		omitEmpty(duration("calm-period", &p.faults.calm, 0, longest)),
 		omitEmpty(number("outage", &p.outage, 0, 8)),
 		omitEmpty(number("surveys", &p.surveys, 0, 100)),
 		omitEmpty(boolean("drills", &p.drills)),
