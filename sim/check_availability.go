@@ -16,12 +16,13 @@ import (
 // The availability oracle checks G10 for each queue: every request that fails or is late needs a cause in the fault record
 // (check_causes.go) that concerns the shard of its queue, or the node that it was sent to.
 type availability struct {
-	world           *World
-	judged, excused int // the requests without and with a possible cause of failure
+	world   *World
+	judged  int // the requests without an excuse
+	excuses map[Excuse]ExcuseCount
 }
 
 func checkAvailability(w *World) {
-	a := &availability{world: w}
+	a := &availability{world: w, excuses: map[Excuse]ExcuseCount{}}
 	w.on.ended.Subscribe(a.checkRequest)
 	checkOverload(a)
 	w.on.commandEnded.Subscribe(a.checkCommand)
@@ -29,7 +30,7 @@ func checkAvailability(w *World) {
 	w.on.reporting.Subscribe(func(r *Report) {
 		r.History.Disturbed, r.History.MaxPollLatency = a.isDisturbed(), int64(w.plan.promptness())
 		if !w.plan.faultFree {
-			r.Judged, r.Excused = a.judged, a.excused
+			a.reportCounts(r)
 		}
 	})
 }
@@ -53,9 +54,15 @@ func (a *availability) checkRequest(op *operation) {
 		what = fmt.Sprintf("took %v", q.to-q.from)
 	}
 	w.causes.update()
-	if a.causeOf(op, q) != "" {
-		a.excused++
-	} else if a.judged++; what != "" && !a.isExplainedByLoad(op) && !a.isAtLimit(op) && !a.isTopicLimit(op) {
+	q.resumes = true
+	excuse := a.causeOf(op, q)
+	if excuse == "" && a.lacksFormat(op, q) {
+		excuse = ExcuseOldFormat
+	}
+	if excuse == "" && what != "" {
+		excuse = a.limitOf(op)
+	}
+	if a.count(excuse, what != ""); excuse == "" && what != "" {
 		report := w.findings.Unavailable
 		if isRejection(op.unavailable) || w.clients.underPressure(nil, q.from, q.to) {
 			report = w.findings.Overloaded
@@ -63,6 +70,27 @@ func (a *availability) checkRequest(op *operation) {
 		report(op.Request.Resource().Key(), "%s, operation %d, %s, although %s",
 			op.Request.Action(), model.OperationID(op.ID), what, a.healthOf(op, q))
 	}
+}
+
+// limitOf returns the load or limit that explains why an operation failed or was late, or "". The text of an error only selects the
+// condition to check.
+func (a *availability) limitOf(op *operation) Excuse {
+	switch {
+	case a.isExplainedByLoad(op):
+		return ExcuseLoad
+	case a.isAtLimit(op):
+		return ExcuseSizeLimit
+	case a.isTopicLimit(op):
+		return ExcuseTopicLimit
+	}
+	return ""
+}
+
+// lacksFormat reports whether a request for a topic met a shard that had a reason not to support topics yet.
+func (a *availability) lacksFormat(op *operation, q inquiry) bool {
+	w := a.world
+	isOld := func(shard int) bool { return w.seen.Formats.Format4At[shard] > q.from-w.plan.failover() }
+	return op.Request.Resource().Kind == wire.TopicKind && slices.ContainsFunc(a.shardsOf(op, q), isOld) && w.causes.mayHaveOldFormat()
 }
 
 // longestHold is how long a response may wait for dead letters or deliveries to arrive.
@@ -83,7 +111,7 @@ func (a *availability) healthOf(op *operation, q inquiry) model.Phrase {
 		}
 		shards = next
 	}
-	return model.NewPhrase("%v had a healthy quorum and no fault for %v before the request",
+	return model.NewPhrase("%v had a healthy quorum and no fault since its previous write or for %v before the request",
 		shards, a.world.plan.failover().Round(time.Millisecond))
 }
 
@@ -100,7 +128,7 @@ func needsSpace(req wire.Request) bool {
 }
 
 // causeOf returns a fault that could have failed or delayed an operation, or "".
-func (a *availability) causeOf(op *operation, q inquiry) string {
+func (a *availability) causeOf(op *operation, q inquiry) Excuse {
 	for _, shard := range a.shardsOf(op, q) {
 		if what := a.world.causes.find(shard, q); what != "" {
 			return what
@@ -201,7 +229,9 @@ func (a *availability) mayBeDelayed(op *operation, from, to time.Duration) bool 
 	w, q := a.world, op.inquiry(from, to)
 	q.delay, q.balanced = true, false
 	for _, shard := range a.shardsOf(op, q) {
-		changes := func(l leadership) bool { return q.from-w.plan.handover() <= l.from && l.from <= q.to+w.plan.handover() }
+		changes := func(l leadership) bool {
+			return l.expected && q.from-w.plan.handover() <= l.from && l.from <= q.to+w.plan.handover()
+		}
 		replays := func(c cause) bool { return c.at == op.node && c.shard == shard && c.overlaps(q.from, q.to) }
 		if slices.ContainsFunc(w.causes.shards[shard].leaders, changes) || slices.ContainsFunc(w.causes.replays, replays) {
 			return true
@@ -225,7 +255,7 @@ type commandOutcome struct {
 // checkCommand checks that a failed admin command had a cause.
 func (a *availability) checkCommand(c commandOutcome) {
 	w := a.world
-	if c.err == nil || c.since < max(c.possible, c.at.startedAt)+settling {
+	if c.err == nil || c.since < c.at.startedAt+settling || c.since < c.possible+settling && w.causes.mayHaveOldFormat() {
 		return
 	}
 	if w.causes.update(); w.causes.hindersCommands(c.since) {
@@ -272,9 +302,6 @@ func (a *availability) isTopicLimit(op *operation) bool {
 	}
 	sent := time.Duration(op.Call)
 	since, shards := sent-w.plan.failover(), a.shardsOf(op, op.inquiry(sent, w.Now()))
-	if slices.ContainsFunc(shards, func(shard int) bool { return w.seen.Formats.Format4At[shard] > since }) {
-		return true
-	}
 	switch {
 	case op.unavailable == nil:
 	case strings.Contains(op.unavailable.Text, fullOutboxText):

@@ -2,11 +2,9 @@ package sim
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
-	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/check"
 )
@@ -18,6 +16,7 @@ type inquiry struct {
 	from, to  time.Duration
 	entry     *process // the node that it was sent to; nil if the load balancer had none
 	balanced  bool     // the load balancer chose that node
+	resumes   bool     // an earlier success through its node ends a failover
 	send      bool     // it needs disk space
 	throttled bool     // a split may throttle it
 	delay     bool     // any delay is to be explained, and not only one as long as a failover
@@ -27,10 +26,12 @@ type inquiry struct {
 // up to seven ticks more in an idle shard, on a fast network.
 func (p *Plan) failover() time.Duration {
 	c := &p.cluster
-	return time.Duration(c.electionTicks)*c.tick*8/3 + 7*c.tick + p.promptness()
+	return time.Duration(c.electionTicks)*c.tick*8/3 + idleTicks*c.tick + p.promptness()
 }
 
 const (
+	// idleTicks is how much longer an idle shard may take to notice a fault.
+	idleTicks = 7
 	// balancerNotices is how long the load balancer may take to follow a change of readiness.
 	balancerNotices = fastCheckEvery + checkEvery + 2*checkTimeout
 	// partitionNoticed is how long a node that is partly cut off may stay ready.
@@ -39,19 +40,13 @@ const (
 	manyFrames = 6
 )
 
-// find returns a cause for a failure or delay in a shard, or "".
-func (c *causes) find(shard int, q inquiry) string {
+// find returns the excuse for a failure or delay in a shard, or "".
+func (c *causes) find(shard int, q inquiry) Excuse {
 	s := c.newSearch(shard, q)
-	// Most requests have a fault that began recently, and those are quick to find.
-	recent, _ := slices.BinarySearchFunc(c.all, s.since, func(f *cause, at time.Duration) int { return cmp.Compare(f.from, at) })
-	s.faults = s.relevant(c.all[recent:])
-	if what := s.recentFault(); what != "" {
-		return what
-	}
 	s.faults = s.relevant(c.all)
-	for _, find := range []func() string{s.recentFault, s.lastingFault, s.lostFrames} {
-		if what := find(); what != "" {
-			return what
+	for _, find := range []func() Excuse{s.lastingFault, s.recentFault, s.lostFrames} {
+		if excuse := find(); excuse != "" {
+			return excuse
 		}
 	}
 	return ""
@@ -63,24 +58,26 @@ type search struct {
 	world   *World
 	shard   int
 	record  *shardRecord
-	since   time.Duration   // faults from then on are within the failover time
+	horizon time.Duration   // faults from then on are within the failover time
+	since   time.Duration   // the same, or later if the shard has recovered
 	sets    [][]node.NodeID // the shard's voters in that time
 	members []*process      // their machines
 	leaders []*process
 	faults  []*cause // of the members, the entry node, and the links between them
+	active  []*cause // those of the instant that lostQuorum examines
 }
 
 func (c *causes) newSearch(shard int, q inquiry) *search {
 	w := c.world
 	s := &search{inquiry: q, world: w, shard: shard, record: &c.shards[shard], since: q.from - w.plan.failover()}
-	// A split vote costs another election timeout.
-	for _, at := range slices.Backward(s.record.campaigns) {
-		if at <= q.to && at >= s.since && at > q.from-4*w.plan.failover() {
-			s.since = min(s.since, at-w.plan.failover())
-		}
-	}
 	if q.entry == nil {
 		s.since -= balancerNotices
+	}
+	for n := 0; n < s.record.splitVotesIn(s.since, q.to); n++ {
+		s.since -= w.plan.electionRound()
+	}
+	if s.horizon = s.since; q.resumes {
+		s.since = max(s.since, c.recoveredAt(route{shard, q.entry}, q.from))
 	}
 	for i, v := range s.record.voters {
 		if v.from <= q.to && (i+1 == len(s.record.voters) || s.record.voters[i+1].from >= s.since) {
@@ -108,7 +105,7 @@ func (s *search) relevant(all []*cause) (faults []*cause) {
 		if f.from > s.to {
 			break
 		}
-		if f.overlaps(s.since-balancerNotices-partitionNoticed, s.to) && concerns(f.at) && concerns(f.peer) &&
+		if f.overlaps(s.horizon, s.to) && concerns(f.at) && concerns(f.peer) &&
 			f.kind != controlPlane && (f.kind != lagging && f.kind != ofShard || f.shard == s.shard) {
 			faults = append(faults, f)
 		}
@@ -118,46 +115,64 @@ func (s *search) relevant(all []*cause) (faults []*cause) {
 
 // recentFault finds a fault that began or ended within the failover time. In a fault-free run only the cluster's start counts: nodes
 // that join, leave or restart there do so gracefully.
-func (s *search) recentFault() string {
-	within := func(at time.Duration) bool { return s.since <= at && at <= s.to }
+func (s *search) recentFault() (excuse Excuse) {
 	for _, f := range s.faults {
+		changedSince := func(at time.Duration) bool { return at <= f.from || at <= f.to && f.to <= s.to }
 		switch {
 		case f.kind == lagging, s.isBypassed(f):
 		case s.world.plan.faultFree && f.what == downtime && f.from > 0 && (f.at != s.entry || s.balanced):
-		case within(f.from), within(f.to), f.kind == ofShard && f.overlaps(s.since, s.to):
-			return f.String()
+		case f.kind == ofShard:
+			return ExcuseShard
+		case !changedSince(s.since) && !(f.isLatent() && changedSince(s.horizon)):
+		case s.entry == nil || changedSince(s.from-s.world.plan.failover()):
+			return ExcuseFailover
+		default:
+			excuse = ExcuseSplitVote
 		}
 	}
-	return ""
+	return excuse
 }
 
 // lastingFault finds faults that leave the shard without a quorum, slow its leader down, or cut the entry node off from it.
-func (s *search) lastingFault() string {
-	for _, voters := range s.sets {
-		if !s.hasQuorum(voters, nil) {
-			return fmt.Sprintf("no quorum of %v", voters)
-		}
+func (s *search) lastingFault() Excuse {
+	if s.lostQuorum(nil, false) {
+		return ExcuseNoQuorum
 	}
 	for _, f := range s.faults {
 		involves := func(p *process) bool { return p != nil && (f.at == p || f.peer == p) }
 		switch {
 		case !f.overlaps(s.since, s.to), f.kind == lagging, f.kind == lowSpace, s.world.plan.faultFree && f.what == downtime:
 		case s.isBypassed(f):
-		case f.kind == slow && slices.ContainsFunc(s.leaders, involves), f.peer == nil && f.kind == slow && involves(s.entry):
-			return f.String()
+		case f.kind == slow && slices.ContainsFunc(s.leaders, involves):
+			return ExcuseSlowLeader
 		case involves(s.entry) && (f.peer == nil || len(s.leaders) == 0 || slices.ContainsFunc(s.leaders, involves)) && !s.isAvoidable(f):
-			return f.String()
+			return ExcuseEntryNode
 		}
+	}
+	if s.lostQuorum(nil, true) {
+		return ExcuseLagging
 	}
 	// A leader keeps leading as long as a majority responds, however slowly.
-	for _, leader := range s.leaders {
-		for _, voters := range s.sets {
-			if !s.isImpaired(leader, nil) && !s.hasQuorum(voters, leader) {
-				return fmt.Sprintf("no fast quorum for the leader n%d", leader.id)
-			}
-		}
+	if slices.ContainsFunc(s.leaders, func(leader *process) bool { return s.lostQuorum(leader, true) }) {
+		return ExcuseSlowLeader
 	}
 	return ""
+}
+
+// lostQuorum reports whether the shard, or a healthy leader if that is not nil, had no quorum at some instant. Faults that never
+// coincided do not add up.
+func (s *search) lostQuorum(leader *process, countsLag bool) bool {
+	lostAt := func(at time.Duration) bool {
+		s.active = s.active[:0]
+		for _, f := range s.faults {
+			if f.overlaps(at, at) && (f.kind != lowSpace || s.send) && (f.kind != lagging || countsLag) {
+				s.active = append(s.active, f)
+			}
+		}
+		return (leader == nil || !s.isImpaired(leader, nil)) &&
+			slices.ContainsFunc(s.sets, func(voters []node.NodeID) bool { return !s.hasQuorum(voters, leader) })
+	}
+	return lostAt(s.since) || slices.ContainsFunc(s.faults, func(f *cause) bool { return f.from > s.since && lostAt(f.from) })
 }
 
 // isBypassed reports whether a fault is a stall of a machine that must no longer lead, and did not receive the request.
@@ -206,14 +221,12 @@ func (s *search) hasClique(machines []*process, n int) bool {
 
 // isImpaired reports whether a machine has a fault, or its link to q if that is not nil.
 func (s *search) isImpaired(p, q *process) bool {
-	return slices.ContainsFunc(s.faults, func(f *cause) bool {
-		return (f.at == p && f.peer == q || f.at == q && f.peer == p) && f.overlaps(s.since, s.to) && (f.kind != lowSpace || s.send)
-	})
+	return slices.ContainsFunc(s.active, func(f *cause) bool { return f.at == p && f.peer == q || f.at == q && f.peer == p })
 }
 
 // lostFrames finds losses on links without a fault. Any can delay a request by some ticks. To fail it, they must hit the request itself,
-// be many, or be followed by a change of leader.
-func (s *search) lostFrames() string {
+// be many, or be followed by a change of leader. A brief delay, as behind the nodes' own traffic, fails nothing.
+func (s *search) lostFrames() (excuse Excuse) {
 	all := s.record.lost
 	first, _ := slices.BinarySearchFunc(all, s.since-maxFrameDelay, func(f lostFrame, at time.Duration) int { return cmp.Compare(f.at, at) })
 	deposed := len(s.leaders) != 1 || s.entry == nil || !slices.ContainsFunc(s.record.leaders, func(l leadership) bool {
@@ -224,18 +237,21 @@ func (s *search) lostFrames() string {
 		if f.at > s.to {
 			break
 		}
-		if f.until < s.since {
+		if isBrief := f.until > f.at && f.until-f.at < s.world.plan.cluster.tick/2; f.until < s.since || isBrief && !s.delay {
 			continue
 		}
 		own := s.entry != nil && (f.from == s.entry.id || f.to == s.entry.id)
 		if f.until >= s.from {
 			during++
 		}
-		if deposed || during >= manyFrames || f.until >= s.from && f.request && own || s.delay && f.until >= s.from-3*s.world.plan.cluster.tick {
-			return fmt.Sprintf("a frame from n%d to n%d that was lost or delayed at %v", f.from, f.to, model.TrueTime(f.at))
+		if during >= manyFrames || f.until >= s.from && f.request && own || s.delay && f.until >= s.from-3*s.world.plan.cluster.tick {
+			return ExcuseLostFrames
+		}
+		if deposed {
+			excuse = ExcuseLossElection
 		}
 	}
-	return ""
+	return excuse
 }
 
 // maxFrameDelay bounds how long a link without a fault delays a frame.

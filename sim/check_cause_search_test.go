@@ -35,7 +35,7 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 		excused bool
 	}{
 		{"no fault", func() {}, false},
-		{"an election without a fault", func() { w.causes.shards[0].campaigns = []time.Duration{recent} }, false},
+		{"an election without a fault", func() { w.causes.shards[0].splitVotes = []time.Duration{recent} }, false},
 		{"a recent crash of the leader", func() { fault(absent, recent, engine.Forever, 1) }, true},
 		{"a crash that ended long ago", func() { fault(absent, old, 2*old, 1) }, false},
 		{"a crash after the response", func() { fault(absent, sent+2*time.Second, engine.Forever, 1) }, false},

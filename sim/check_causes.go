@@ -1,13 +1,9 @@
 package sim
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
-	"go.etcd.io/raft/v3/raftpb"
-
-	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/membership"
 	"sqsd/sim/internal/engine"
@@ -15,8 +11,8 @@ import (
 )
 
 // The fault record is what the simulator knows to have gone wrong: which machine or link, and when. The availability oracle
-// (check_availability.go) looks there for the cause of every failed or late request. Nothing that the product does by itself, such as an
-// election or a split, is recorded as a cause.
+// (check_availability.go) looks there for the cause of every failed or late request. What the product does by itself is no cause;
+// check_cause_bounds.go limits the consequences of faults that count.
 
 // cause is a fault of a machine, or of the link between two.
 type cause struct {
@@ -40,16 +36,6 @@ const (
 
 func (c cause) overlaps(from, to time.Duration) bool { return c.from <= to && from <= c.to }
 
-func (c cause) String() string {
-	switch {
-	case c.peer != nil:
-		return fmt.Sprintf("%s between n%d and n%d at %v", c.what, c.at.id, c.peer.id, model.TrueTime(c.from))
-	case c.at != nil:
-		return fmt.Sprintf("%s of n%d at %v", c.what, c.at.id, model.TrueTime(c.from))
-	}
-	return c.what
-}
-
 // lostFrame is a frame that a link without a fault has lost or delayed.
 type lostFrame struct {
 	from, to  node.NodeID // machines
@@ -67,35 +53,44 @@ type voters struct {
 type leadership struct {
 	at       *process
 	from, to time.Duration
+	expected bool // see mayTakeOver
 }
 
 // shardRecord is the history of one shard.
 type shardRecord struct {
-	lost      []lostFrame
-	voters    []voters
-	leaders   []leadership
-	campaigns []time.Duration
-	term      uint64 // of the latest campaign
-	committed uint64 // the last entry that was committed at the previous sample
-	lastNoise time.Duration
+	lost       []lostFrame
+	voters     []voters
+	leaders    []leadership
+	splitVotes []time.Duration
+	candidate  node.NodeID // the only one of the latest campaign; 0 if there are several
+	term       uint64      // of the latest campaign
+	committed  uint64      // the last entry that was committed at the previous sample
+	lastNoise  time.Duration
 }
 
 // causes is the fault record.
 type causes struct {
-	world   *World
-	all     []*cause // in the order in which they began
-	lasting []*cause
-	seen    []cause // scratch of update
-	replays []cause // see noteBusy
-	shards  []shardRecord
-	latest  []time.Duration // by machine: the end of its latest fault so far
+	world       *World
+	all         []*cause // in the order in which they began
+	lasting     []*cause
+	seen        []cause // scratch of update
+	replays     []cause // see noteBusy
+	shards      []shardRecord
+	latest      []time.Duration        // by machine: the end of its latest fault so far
+	served      map[route][]*operation // the writes, in the order of their responses
+	disturbedAt time.Duration          // see follows
 	// otherFaults is set once a fault or command other than repeated stalls may have moved leaders.
 	otherFaults bool
 }
 
 func newCauses(w *World) *causes {
 	c := &causes{world: w, shards: make([]shardRecord, groupIDs), latest: make([]time.Duration, w.plan.cluster.nodes+w.plan.cluster.spares)}
+	c.served = map[route][]*operation{}
+	w.on.ended.Subscribe(c.noteServed)
 	w.on.injected.Subscribe(func(e FaultEvent) {
+		if e.Kind != faultBackup && e.Kind != faultImport {
+			c.disturbedAt = max(c.disturbedAt, w.Now())
+		}
 		c.otherFaults = c.otherFaults || e.Kind != faultStutter && e.Kind != faultBackup && e.Kind != faultImport
 		c.update()
 	})
@@ -120,6 +115,9 @@ func newCauses(w *World) *causes {
 const sampleEvery = 100 * time.Millisecond
 
 func (c *causes) start() {
+	if !c.world.operator.isIdle() {
+		c.disturbedAt = max(c.disturbedAt, c.world.Now())
+	}
 	c.update()
 	for _, shard := range c.world.plan.groups() {
 		c.shards[shard].committed = uint64(max(1, len(c.world.seen.Log.Terms[shard])) - 1)
@@ -168,6 +166,9 @@ func (c *causes) add(new cause) *cause {
 }
 
 func (c *causes) touch(fault *cause) {
+	if now := c.world.Now(); c.disturbedAt < now && c.isInjected(fault) {
+		c.disturbedAt = now
+	}
 	for _, p := range []*process{fault.at, fault.peer} {
 		if p != nil && fault.kind != lagging && fault.kind != controlPlane {
 			c.latest[p.id-1] = c.world.Now()
@@ -183,7 +184,7 @@ func (c *causes) seeMachine(p *process) {
 		}
 	}
 	see(p.control.until() > w.Now(), "a control plane fault", controlPlane)
-	if !p.open || !p.daemon.Peers.Admitted() {
+	if !p.open || c.awaitsAdmission(p) {
 		see(true, downtime, absent)
 		return
 	}
@@ -196,15 +197,15 @@ func (c *causes) seeMachine(p *process) {
 	see(p.disk.Space() == node.SpaceLow, "low disk space", lowSpace)
 	see(p.disk.Space() == node.SpaceFull, fullDiskCause, lowSpace)
 	for shard, m := range p.replicas {
-		record := &c.shards[shard]
-		if m.status.Last < record.committed && w.Now() < max(c.latest[p.id-1], record.lastNoise)+catchingUp && !w.plan.faultFree &&
-			w.seen.Members.Of[shard].IsVoter(p.marker.Node) {
+		if m.status.Last < c.shards[shard].committed && w.seen.Members.Of[shard].IsVoter(p.marker.Node) && c.mayLag(p, shard) {
 			c.seen = append(c.seen, cause{what: "the catching up", kind: lagging, at: p, shard: shard})
 		}
 	}
 }
 
 const downtime, fullDiskCause = "the downtime", "a full disk"
+
+const skewCause, jumpCause = "clock skew", "a jump of the clock"
 
 func (c *causes) seeLink(p, q *process) {
 	w := c.world
@@ -218,7 +219,7 @@ func (c *causes) seeLink(p, q *process) {
 	see(back.Blocked, "a partition, the other way,", absent)
 	see(max(there.CloggedUntil, back.CloggedUntil) > w.Now(), "a clog", absent)
 	see(max(there.SlowUntil, back.SlowUntil) > w.Now(), "a slow link", slow)
-	see(c.clocksAreApart(p, q), "clock skew", slow)
+	see(c.clocksAreApart(p, q), skewCause, slow)
 }
 
 // clocksAreApart allows for the error with which a node measures a peer's clock: half a round trip.
@@ -236,6 +237,7 @@ func (c *causes) noteFrame(from, to node.NodeID, shard node.ShardID, frame []byt
 	if c.world.plan.faultFree {
 		return
 	}
+	c.disturbedAt = max(c.disturbedAt, until)
 	lost := lostFrame{from, to, c.world.Now(), until, shard != membership.FrameShard && node.IsRequestFrame(frame)}
 	// One replica measures a peer's clock for all, so the loss of a ping concerns them all. So does that of the node registry.
 	concernsAll := shard == membership.FrameShard || !lost.request && node.RaftPayload(frame) == nil
@@ -265,14 +267,7 @@ func (c *causes) noteLeader(p *process, shard int, leads bool) {
 		}
 	}
 	if leads {
-		s.leaders = append(s.leaders, leadership{p, c.world.Now(), engine.Forever})
-	}
-}
-
-// noteCampaign records the first request for votes in each term.
-func (c *causes) noteCampaign(m event.RaftMessage) {
-	if s := &c.shards[m.Shard]; m.Kind == raftpb.MsgVote && m.Term > s.term {
-		s.term, s.campaigns = m.Term, append(s.campaigns, c.world.Now())
+		s.leaders = append(s.leaders, leadership{p, c.world.Now(), engine.Forever, c.mayTakeOver(p, shard)})
 	}
 }
 

@@ -150,7 +150,7 @@ func (c *client) nextCall() {
 		return
 	}
 	req := c.nextRequest()
-	if req == nil || c.world.disturbsSolo(req) {
+	if req == nil || c.world.disturbsSolo(req) || c.skipsPoll(req) {
 		c.pause()
 		return
 	}
@@ -165,6 +165,8 @@ func (c *client) pause() {
 	case c.readsCounters:
 	case c.world.isPiling() && c.world.isBeforeIdle(), c.world.plan.idle.expiring && (c.world.isBeforeIdle() || c.world.isAfterIdle()):
 		think /= 4
+	case c.world.isCalm() && c.random.Chance(75):
+		think /= 3
 	case c.random.Chance(c.world.plan.work.together):
 		think = beat - c.world.Now()%beat
 	case c.random.Chance(30):

@@ -44,7 +44,7 @@ var faultJump = &faultKind{
 func (f *faults) setSkew(p *process, skew time.Duration) {
 	before := p.hardware.wall()
 	if p.hardware.setSkew(skew); abs(time.Duration(p.hardware.wall()-before)*time.Millisecond) > f.world.plan.clock.maxSkew/3 {
-		f.world.causes.note(p, nil, "a jump of the clock")
+		f.world.causes.note(p, nil, jumpCause)
 	}
 }
 

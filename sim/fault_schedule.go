@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sqsd/sim/internal/engine"
+	"sqsd/wire"
 )
 
 // Fault model of the schedule: a recent fault excuses a failed request, so a run with faults throughout cannot check availability. Most
@@ -19,11 +20,14 @@ const densest = 150 * time.Millisecond
 // drawSchedule moves a run's faults into bursts, without making them fewer unless they are at their densest already.
 func (p *Plan) drawSchedule(r engine.Random) {
 	f := &p.faults
-	if p.faultFree || f.every == sparsest || r.Chance(10) {
+	if p.faultFree || f.every == sparsest {
 		return
 	}
-	f.burst = r.Duration(2*time.Second, min(6*time.Second, p.Chaos/2))
-	f.calm = p.failover() + r.Duration(time.Second, 3*time.Second)
+	f.burst = r.Duration(2*time.Second, min(5*time.Second, p.Chaos/2))
+	if r.Chance(10) { // some bugs need several faults that outlast every timeout
+		f.burst = r.Duration(8*time.Second, 15*time.Second)
+	}
+	f.calm = p.failover() + r.Duration(2*time.Second, 3*time.Second)
 	f.every = max(densest, f.every*(100*f.burst/(f.burst+f.calm))/100)
 }
 
@@ -33,6 +37,16 @@ func (s schedule) burstLeft(at time.Duration) time.Duration {
 		return longest
 	}
 	return max(0, s.burst-at%(s.burst+s.calm))
+}
+
+// isCalm reports whether a calm period is past its start. Clients are busier then, because their requests are judged.
+func (w *World) isCalm() bool {
+	return !w.faults.stopped && w.plan.faults.burstLeft(w.Now()-2*overhang)+w.plan.faults.burstLeft(w.Now()) == 0
+}
+
+// skipsPoll drops some long polls of a calm period, which would otherwise block most clients for all of it.
+func (c *client) skipsPoll(req wire.Request) bool {
+	return c.world.isCalm() && longestWait(req) > 0 && c.random.Chance(60)
 }
 
 // overhang is how long a fault may outlast its burst, so that the faults of a burst end in any order.
@@ -50,8 +64,8 @@ func (f *faults) scheduleCalm(at time.Duration) {
 	}
 	f.at(at, func() {
 		f.world.network.SuspendFaults(f.plan.calm)
-		if f.world.plan.Script == nil && f.random.Chance(35) {
-			f.at(at+overhang, func() { f.injectRandom(f.plan.calm) })
+		if f.world.plan.Script == nil && f.random.Chance(30) {
+			f.injectRandom(f.plan.calm + overhang)
 		}
 		f.scheduleCalm(at + f.plan.calm + f.plan.burst)
 	})

@@ -33,7 +33,7 @@ type cutover struct {
 	queue    string
 	shard    node.ShardID
 	from, to time.Duration
-	parts    int // that were copied while it was frozen
+	parts    int // that were copied in this period
 }
 
 // note follows the committed commands of splits.
@@ -62,6 +62,11 @@ func (c *cutovers) note(e event.Command) {
 	case *queue.IngestCommand:
 		parent := node.ShardID(c.world.plan.sharding().Parent(uint32(shard)))
 		last(parent).parts++
+		for i := range c.copies {
+			if f := &c.copies[i]; f.shard == parent && f.to == engine.Forever {
+				f.parts++
+			}
+		}
 		for _, k := range cmd.Keys {
 			c.noteKey(copiedKey{shard, c.copying[parent], k.Key})
 		}
@@ -91,15 +96,15 @@ func (c *cutovers) noteKey(k copiedKey) {
 
 // causeOf returns a cutover that explains a delay. Only one for which writes had outpaced the copy explains a failure. A long copy
 // explains both for a send.
-func (c *cutovers) causeOf(queue string, q inquiry) string {
+func (c *cutovers) causeOf(queue string, q inquiry) Excuse {
 	for _, f := range c.frozen {
-		if (f.queue == queue || queue == "") && f.from <= q.to && q.from <= f.to && (q.delay || f.parts > manyParts) {
-			return "the cutover of " + f.queue
+		if (f.queue == queue || queue == "") && f.from <= q.to && q.from <= c.excusesUntil(f) && (q.delay || f.parts > manyParts) {
+			return ExcuseCutover
 		}
 	}
 	for _, f := range c.copies {
-		if q.throttled && f.queue == queue && f.from+c.world.plan.cluster.callTimeout <= q.to && q.from <= f.to {
-			return "the long copy of " + f.queue
+		if q.throttled && f.queue == queue && f.from+c.world.plan.cluster.callTimeout <= q.to && q.from <= c.excusesUntil(f) {
+			return ExcuseLongCopy
 		}
 	}
 	return ""

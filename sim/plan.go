@@ -44,6 +44,8 @@ type Plan struct {
 	solo      soloPlan
 	recreate  recreatePlan
 
+	timesFailover bool // the run ends with the failover phase
+
 	coinciding activitySet  // activities that start one another, if the script is drawn
 	extraSteps []FaultEvent // imports and control plane faults, if the script is drawn
 }
@@ -143,7 +145,7 @@ type Profile string
 
 // The profiles.
 const (
-	// Default has mostly three nodes, all fault kinds, and a chaos phase of 15 to 35 simulated seconds.
+	// Default has mostly three nodes, all fault kinds, and a chaos phase of 12 to 26 simulated seconds.
 	Default Profile = "default"
 	// Lite is short, three nodes, crashes and partitions only.
 	Lite Profile = "lite"

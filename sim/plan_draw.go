@@ -20,6 +20,7 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	p.drawRefusals(engine.NewRandom(seed, "refusals"))
 	p.drawStutter(engine.NewRandom(seed, "stutter"))
 	p.drawSchedule(engine.NewRandom(seed, "fault schedule"))
+	p.timesFailover = !p.faultFree
 	// A survey spreads the node registry, which could hide a bug in its distribution, so some runs have none.
 	p.surveys = oneOf(engine.NewRandom(seed, "surveys"), 0, 4, 4)
 	p.drills = p.Profile != Lite && p.solo.until == 0 && engine.NewRandom(seed, "has drills").Chance(60)
@@ -52,7 +53,7 @@ func drawWithoutLoad(seed uint64, profile Profile) Plan {
 	}
 	p.work.balanced = oneOf(engine.NewRandom(seed, "balanced"), 0, 30, 90)
 	p.batching = oneOf(r, 0, 20*time.Microsecond, 500*time.Microsecond)
-	p.Chaos = r.Duration(12*time.Second, 30*time.Second)
+	p.Chaos = r.Duration(12*time.Second, 26*time.Second)
 	p.settle = 2 * time.Second
 	if r.Chance(15) {
 		p.quiet = retention + 2*time.Second

@@ -39,6 +39,7 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.link.Duplication = 0 },
 	func(p *Plan) { p.link.Tail = 0 },
 	func(p *Plan) { p.faults.schedule = schedule{} },
+	func(p *Plan) { p.timesFailover = false },
 	func(p *Plan) { p.link.Far, p.link.FarLatency = 0, 0 },
 	func(p *Plan) { p.link.Bandwidth = 0 },
 	func(p *Plan) { p.link.Narrow = 0 },

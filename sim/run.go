@@ -47,6 +47,10 @@ type Report struct {
 	// Judged and Excused count the operations for which a failure would have been a violation, and those that a fault could have failed.
 	// Both are 0 in a fault-free run.
 	Judged, Excused int
+	// Excuses divides Excused by kind.
+	Excuses map[Excuse]ExcuseCount
+	// Failover is the result of the failover phase, or nil if the run had none.
+	Failover *Failover
 	// Probes counts the hits of each coverage probe.
 	Probes map[string]int
 	// Overlaps are the pairs of activities that were in progress in a shard at the same time.
@@ -264,6 +268,7 @@ func (w *World) healAndCheck() {
 	convergePhase(w)
 	restPhase(w)
 	w.verdicts.finish()
+	failoverPhase(w)
 }
 
 func (w *World) phase(name string) {

@@ -42,6 +42,10 @@ type summary struct {
 	Judged  int `json:"judged"`
 	Excused int `json:"excused"`
 
+	Excuses   []summaryExcuse   `json:"excuses"`
+	Failovers []summaryFailover `json:"failovers"`
+	OutOfBand []string          `json:"outOfBand"` // one line per rate that has left its band
+
 	// Searches counts the linearizability searches, and Inconclusive those without a verdict. The sweep fails if more than
 	// MaxInconclusiveSeeds seeds have an inconclusive search.
 	Searches             int `json:"searches"`
@@ -87,6 +91,7 @@ func (s *sweeping) summary() *summary {
 		Judged: t.judged, Excused: t.excused,
 		Searches: t.searches, Inconclusive: t.inconclusive, MaxInconclusiveSeeds: int(math.Ceil(float64(t.seeds) * s.maxInconclusive / 100)),
 	}
+	sum.addAvailability(t.availability)
 	for _, k := range t.kinds {
 		f := k.first
 		sum.Failures = append(sum.Failures, summaryFailure{k.kind, k.seeds, f.job.Seed, f.text, f.broken, f.commands})
@@ -155,6 +160,7 @@ func (s *summary) print(out io.Writer) {
 	for _, f := range s.Failures {
 		fmt.Fprintf(out, "seed %d (failures of this kind: %d): %s\n%s", f.Seed, f.Seeds, f.Text, indented(f.Commands))
 	}
+	s.printExcuses(out)
 	reached := 0
 	for _, p := range s.Probes {
 		reached += min(p.Runs, 1)
@@ -162,14 +168,17 @@ func (s *summary) print(out io.Writer) {
 	fmt.Fprintf(out, "seeds:     %d, starting at %d (commit %s, %s)\n", s.Seeds, s.Start, s.Commit, s.Go)
 	fmt.Fprintf(out, "simulated: %s in %s; %d operations, %d commands, %d events\n", s.Virtual, s.Took, s.Operations, s.Commands, s.Events)
 	fmt.Fprintf(out, "rerun:     %d in another process and %d on the other store, to compare trace hashes\n", s.Again, s.OtherStore)
-	fmt.Fprintf(out, "judged:    %.1f %% of the requests in runs with faults had no excuse for a 503\n",
-		100*float64(s.Judged)/float64(max(1, s.Judged+s.Excused)))
+	s.printAvailability(out)
 	fmt.Fprintf(out, "searches:  %d for a linearization, %d without a verdict\n", s.Searches, s.Inconclusive)
 	fmt.Fprintf(out, "probes:    %d of %d reached\n", reached, len(s.Probes))
 	s.printOverlapCount(out)
 	fmt.Fprintf(out, "%d passed, %d failed\n", s.Passed, s.Failed)
 	if s.tooManyInconclusive() {
 		fmt.Fprintf(out, "FAIL: %d seeds had inconclusive searches; --max-inconclusive allows %d\n", len(s.Unknown), s.MaxInconclusiveSeeds)
+	}
+	if len(s.OutOfBand) > 0 {
+		fmt.Fprintf(out, "%d rates are outside their bands in cmd/sqssim/availability.go:\n  %s\n", len(s.OutOfBand),
+			strings.Join(s.OutOfBand, "\n  "))
 	}
 	if len(s.NotReached) > 0 {
 		fmt.Fprintf(out, "%d expected probes were never reached:\n", len(s.NotReached))

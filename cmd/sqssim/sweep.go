@@ -45,7 +45,7 @@ func sweep(args []string) (bool, error) {
 	flags := flag.NewFlagSet("sweep", flag.ExitOnError)
 	s, finish := sweepFlags(flags)
 	requireProbes := flags.Bool("require-probes", false,
-		"fail if a sweep of this size should have reached a coverage probe or an overlap of activities, but did not")
+		"fail if a sweep of this size misses a coverage probe or an overlap of activities, or if a rate of excuses leaves its band")
 	flags.BoolVar(requireProbes, "require-marks", false, "")
 	showProbes := flags.Bool("show-probes", false, "print the hit count of every coverage probe, and the matrix of overlapping activities")
 	file := flags.String("summary", "", "write a JSON summary to this `file`, after each new kind of failure and at the end")
@@ -78,7 +78,7 @@ func sweep(args []string) (bool, error) {
 		sum.printProbes(os.Stdout)
 	}
 	sum.print(os.Stdout)
-	return len(s.total.failed) == 0 && !sum.tooManyInconclusive() && !(*requireProbes && len(sum.NotReached) > 0), writing
+	return len(s.total.failed) == 0 && !sum.tooManyInconclusive() && !(*requireProbes && len(sum.NotReached)+len(sum.OutOfBand) > 0), writing
 }
 
 // sweepFlags defines the flags of a sweep. finish reads what they say.

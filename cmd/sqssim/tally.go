@@ -21,6 +21,7 @@ type tally struct {
 	kinds                    []*failureKind // in the order in which they were seen
 	searches, inconclusive   int
 	judged, excused          int
+	availability             availabilityTally
 	unknown                  []string // one line per seed with an inconclusive search
 	virtual                  time.Duration
 	events                   int
@@ -59,6 +60,7 @@ const notDeterministic = "not deterministic"
 func newTally() tally {
 	return tally{
 		runs: map[sim.Profile]int{}, latest: map[uint64]traced{}, failed: map[uint64]bool{}, probes: map[string]probeCount{},
+		availability: newAvailabilityTally(),
 	}
 }
 
@@ -103,6 +105,7 @@ func (t *tally) add(o outcome, usual bool) (failures []failure) {
 		t.operations += r.Operations
 		t.judged += r.Judged
 		t.excused += r.Excused
+		t.availability.add(r.Excuses, r.Failover)
 		t.searches += r.Searches
 		t.inconclusive += r.Inconclusive
 		if r.Inconclusive > 0 {

@@ -39,6 +39,8 @@ type result struct {
 	Inconclusive int
 	Judged       int
 	Excused      int
+	Excuses      map[sim.Excuse]sim.ExcuseCount
+	Failover     *sim.Failover
 	Probes       map[string]int
 	Virtual      time.Duration
 	Events       int
@@ -69,6 +71,7 @@ func work(in io.Reader, out io.Writer) error {
 		r := result{
 			Seed: plan.Seed, Hash: report.Hash, Probes: report.Probes, Virtual: report.Virtual,
 			Violation: report.Violation, Events: report.Events, Operations: report.Operations, Commands: report.Commands,
+			Excuses: report.Excuses, Failover: report.Failover,
 			Searches: report.Searches, Inconclusive: report.Inconclusive, Judged: report.Judged, Excused: report.Excused,
 			Mutated: mutants.Reached.Swap(false), Visits: mutants.TakeVisits(),
 		}

@@ -1,0 +1,157 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"sqsd/sim"
+)
+
+// band is the range in which a percentage must stay.
+type band struct{ low, high float64 }
+
+// The bands hold for the profiles of make sim and make sim-nightly, from bandSeeds seeds on. A rate outside its band means that the product
+// has become less available, or that the simulator has changed. Only in the latter case, retune them from a sweep's output.
+const bandSeeds = 300
+
+var (
+	// judgedBand is a percentage of the requests in runs with faults.
+	judgedBand = band{55, 85}
+	// failoverBands are for the median failover, as a percentage of its limit.
+	failoverBands = map[string]band{"busy": {20, 70}, "idle": {20, 70}}
+	// excuseBands are percentages of the requests in runs with faults: those that an excuse covered, and those that needed it.
+	excuseBands = []struct {
+		excuse          sim.Excuse
+		covered, needed band
+	}{
+		{sim.ExcuseFailover, band{0, 50}, band{0, 10}},
+		{sim.ExcuseSplitVote, band{0, 50}, band{0, 10}},
+		{sim.ExcuseNoQuorum, band{0, 50}, band{0, 10}},
+		{sim.ExcuseLagging, band{0, 50}, band{0, 10}},
+		{sim.ExcuseSlowLeader, band{0, 50}, band{0, 10}},
+		{sim.ExcuseEntryNode, band{0, 50}, band{0, 10}},
+		{sim.ExcuseShard, band{0, 50}, band{0, 10}},
+		{sim.ExcuseLostFrames, band{0, 50}, band{0, 10}},
+		{sim.ExcuseLossElection, band{0, 50}, band{0, 10}},
+		{sim.ExcuseCutover, band{0, 50}, band{0, 10}},
+		{sim.ExcuseLongCopy, band{0, 50}, band{0, 10}},
+		{sim.ExcuseLoad, band{0, 50}, band{0, 10}},
+		{sim.ExcuseSizeLimit, band{0, 50}, band{0, 10}},
+		{sim.ExcuseTopicLimit, band{0, 50}, band{0, 10}},
+		{sim.ExcuseOldFormat, band{0, 50}, band{0, 10}},
+	}
+)
+
+// availabilityTally sums up the excuses and failovers of a sweep.
+type availabilityTally struct {
+	excuses   map[sim.Excuse]sim.ExcuseCount
+	failovers map[string][]sim.Failover // by the keys of failoverBands
+}
+
+func newAvailabilityTally() availabilityTally {
+	return availabilityTally{map[sim.Excuse]sim.ExcuseCount{}, map[string][]sim.Failover{}}
+}
+
+func (t availabilityTally) add(excuses map[sim.Excuse]sim.ExcuseCount, f *sim.Failover) {
+	for excuse, n := range excuses { // order: only sums
+		sum := t.excuses[excuse]
+		t.excuses[excuse] = sim.ExcuseCount{Covered: sum.Covered + n.Covered, Needed: sum.Needed + n.Needed}
+	}
+	if f == nil {
+		return
+	}
+	state := "busy"
+	if f.Idle {
+		state = "idle"
+	}
+	t.failovers[state] = append(t.failovers[state], *f)
+}
+
+// summaryExcuse counts the requests that an excuse covered, and those of them that failed or were late.
+type summaryExcuse struct {
+	Name    sim.Excuse `json:"name"`
+	Covered int        `json:"covered"`
+	Needed  int        `json:"needed"`
+}
+
+// summaryFailover is the distribution of the time from a leader's fault to the first success, in busy or idle shards.
+type summaryFailover struct {
+	State          string    `json:"state"`
+	Count          int       `json:"count"`
+	Milliseconds   quantiles `json:"milliseconds"`
+	PercentOfLimit quantiles `json:"percentOfLimit"`
+}
+
+type quantiles struct {
+	P50 int `json:"p50"`
+	P90 int `json:"p90"`
+	P99 int `json:"p99"`
+	Max int `json:"max"`
+}
+
+func quantilesOf(values []int) quantiles {
+	slices.Sort(values)
+	n := len(values)
+	return quantiles{values[n/2], values[n*90/100], values[n*99/100], values[n-1]}
+}
+
+// percent returns a number of requests as a percentage of those in runs with faults.
+func (s *summary) percent(requests int) float64 {
+	return 100 * float64(requests) / float64(max(1, s.Judged+s.Excused))
+}
+
+// hasBands reports whether a sweep is like those for which the bands were recorded. A single profile has other rates.
+func (s *summary) hasBands() bool {
+	lacks := func(p sim.Profile) bool { return !slices.Contains(s.Profiles, p) }
+	return s.Seeds >= bandSeeds && !slices.ContainsFunc([]sim.Profile{sim.Default, sim.Moves, sim.Corruption, sim.Placement, sim.Recovery}, lacks)
+}
+
+// addAvailability adds the excuses and failovers, and compares them with their bands.
+func (s *summary) addAvailability(t availabilityTally) {
+	check := func(what string, rate float64, b band) {
+		if s.hasBands() && (rate < b.low || rate > b.high) {
+			s.OutOfBand = append(s.OutOfBand, fmt.Sprintf("%s: %.2f %%, want %g to %g %%", what, rate, b.low, b.high))
+		}
+	}
+	check("judged requests", s.percent(s.Judged), judgedBand)
+	for _, b := range excuseBands {
+		n := t.excuses[b.excuse]
+		s.Excuses = append(s.Excuses, summaryExcuse{b.excuse, n.Covered, n.Needed})
+		check(fmt.Sprintf("requests that the excuse %q covered", b.excuse), s.percent(n.Covered), b.covered)
+		check(fmt.Sprintf("requests that needed the excuse %q", b.excuse), s.percent(n.Needed), b.needed)
+	}
+	for _, state := range []string{"busy", "idle"} {
+		var took, ofLimit []int
+		for _, f := range t.failovers[state] {
+			took, ofLimit = append(took, int(f.Took/time.Millisecond)), append(ofLimit, int(100*f.Took/f.Limit))
+		}
+		f := summaryFailover{State: state, Count: len(took)}
+		if f.Count > 0 {
+			f.Milliseconds, f.PercentOfLimit = quantilesOf(took), quantilesOf(ofLimit)
+			s.Failovers = append(s.Failovers, f)
+		}
+		check("median failover of "+state+" shards, relative to its limit", float64(f.PercentOfLimit.P50), failoverBands[state])
+	}
+}
+
+func (s *summary) printAvailability(out io.Writer) {
+	fmt.Fprintf(out, "judged:    %.1f %% of the requests in runs with faults had no excuse for a 503\n", s.percent(s.Judged))
+	for _, f := range s.Failovers {
+		ms := f.Milliseconds
+		fmt.Fprintf(out, "failover:  %d %s shards: p50 %d, p90 %d, p99 %d, max %d ms; p50 %d %%, max %d %% of the limit\n", f.Count, f.State,
+			ms.P50, ms.P90, ms.P99, ms.Max, f.PercentOfLimit.P50, f.PercentOfLimit.Max)
+	}
+}
+
+func (s *summary) printExcuses(out io.Writer) {
+	if s.Excused > 0 {
+		fmt.Fprintf(out, "%-28s %9s %9s\n", "excuse", "covered", "needed")
+	}
+	for _, e := range s.Excuses {
+		if e.Covered > 0 {
+			fmt.Fprintf(out, "%-28s %7.3f %% %7.3f %%\n", e.Name, s.percent(e.Covered), s.percent(e.Needed))
+		}
+	}
+}

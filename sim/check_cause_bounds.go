@@ -1,0 +1,120 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"sqsd/node"
+	"sqsd/sim/internal/event"
+)
+
+// Some excuses are consequences of faults that only the product's behavior shows: a split vote, a replica that lags, a node that waits for
+// admission, a new leader. A bug could cause the same, so this file ties each of them to an injected fault and limits how long it counts.
+
+// follows reports whether a fault, a lost frame or an admin command was in effect within some time before now.
+func (c *causes) follows(within time.Duration) bool { return c.world.Now() <= c.disturbedAt+within }
+
+// isInjected reports whether a fault is the simulator's own doing and still concerns the cluster.
+func (c *causes) isInjected(f *cause) bool {
+	if f.what != downtime {
+		return f.kind != lagging
+	}
+	if !f.at.retired {
+		return !f.at.open
+	}
+	return slices.ContainsFunc(c.world.groups(), func(g int) bool { return slices.ContainsFunc(f.at.ids, c.world.seen.Members.Of[g].IsVoter) })
+}
+
+// awaitsAdmission reports whether a running node still counts as down, because its peers have not admitted it and need not have.
+func (c *causes) awaitsAdmission(p *process) bool {
+	return !p.daemon.Peers.Admitted() && (c.follows(settling) || p == c.world.faults.misconfigured || p.hasLostData() || p.retired)
+}
+
+// mayLag reports whether faults explain that a replica is behind. Once it has caught up, only another fault does.
+func (c *causes) mayLag(p *process, shard int) bool {
+	w := c.world
+	lags := func(f *cause) bool { return f.kind == lagging && f.at == p && f.shard == shard }
+	return !w.plan.faultFree && w.Now() < max(c.latest[p.id-1], c.shards[shard].lastNoise)+catchingUp &&
+		(c.follows(w.plan.failover()) || slices.ContainsFunc(c.lasting, lags))
+}
+
+// mayTakeOver reports whether a machine has a reason to become a shard's leader now. The preferred voter may return at any time.
+func (c *causes) mayTakeOver(p *process, shard int) bool {
+	w, before := c.world, c.shards[shard].leaders
+	return len(before) == 0 || c.follows(settling) || w.plan.hasUnevenLinks() || len(c.shards[shard].voters) == 0 ||
+		w.Now() <= c.votersSince(node.ShardID(shard))+settling ||
+		before[len(before)-1].at.stopping || before[len(before)-1].at != p && p == preferredLeader(w, shard)
+}
+
+// mayHaveOldFormat reports whether an old binary or a fault can have kept the shards from upgrading their format.
+func (c *causes) mayHaveOldFormat() bool {
+	return c.follows(recoveryTime) || slices.ContainsFunc(c.world.cluster(), (*process).isOld)
+}
+
+// noteCampaign records the terms with a second candidate. A campaign alone excuses nothing, or a late election would be its own excuse.
+func (c *causes) noteCampaign(m event.RaftMessage) {
+	switch s := &c.shards[m.Shard]; {
+	case m.Kind != raftpb.MsgVote:
+	case m.Term > s.term:
+		s.term, s.candidate = m.Term, m.Machine
+	case m.Term == s.term && s.candidate != 0 && s.candidate != m.Machine:
+		s.candidate, s.splitVotes = 0, append(s.splitVotes, c.world.Now())
+	}
+}
+
+// maxSplitVotes is how many split votes may prolong a failover.
+const maxSplitVotes = 6
+
+func (s *shardRecord) splitVotesIn(from, to time.Duration) int {
+	first, _ := slices.BinarySearch(s.splitVotes, from)
+	end, _ := slices.BinarySearch(s.splitVotes, to+1)
+	return min(end-first, maxSplitVotes)
+}
+
+// electionRound is the longest randomized election timeout, which is what a split vote can cost.
+func (p *Plan) electionRound() time.Duration {
+	return 2 * time.Duration(p.cluster.electionTicks) * p.cluster.tick
+}
+
+// isCommitted reports whether the client has the result of a command in the log.
+func (op *operation) isCommitted() bool { return op.At != nil && !op.At.Read }
+
+// route is a shard and the node through which a request reaches it.
+type route struct {
+	shard int
+	entry *process
+}
+
+func (c *causes) noteServed(op *operation) {
+	if op.isCommitted() {
+		r := route{int(op.At.Shard), op.node}
+		c.served[r] = append(c.served[r], op)
+	}
+}
+
+// recoveredAt returns an instant whose faults a route had overcome before a request, because it had served a later write.
+// The margin covers a node that returns with a higher term, and deposes the leader only at their next contact.
+func (c *causes) recoveredAt(r route, sent time.Duration) time.Duration {
+	ops := c.served[r]
+	i, _ := slices.BinarySearchFunc(ops, sent, func(op *operation, at time.Duration) int { return cmp.Compare(op.Return, int64(at)) })
+	if i == 0 {
+		return -longest
+	}
+	return time.Duration(ops[i-1].Call) - 3*c.world.plan.cluster.tick
+}
+
+// isLatent reports whether nodes act on a fault only when they next exchange readings, so that a success does not show that it is over.
+func (f *cause) isLatent() bool {
+	return f.kind == lowSpace || f.what == skewCause || f.what == jumpCause
+}
+
+// excusesUntil returns when a copy or cutover stops being an excuse: at its end, or once it has had the time for all its parts since the
+// latest fault.
+func (c *cutovers) excusesUntil(f cutover) time.Duration {
+	p := &c.world.plan
+	began := max(f.from, c.world.causes.disturbedAt+p.failover()+p.cluster.callTimeout)
+	return min(f.to, began+p.handover()+time.Duration(f.parts+manyParts)*(p.promptness()+p.cluster.slowSplit))
+}

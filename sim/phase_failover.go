@@ -1,0 +1,115 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// The failover phase ends a run with one fault of a leader in a healthy cluster, and bounds the time until every other node has served a
+// write for its shard. The chaos phase cannot measure that, because its faults overlap and its clients block.
+//
+// A busy shard gets requests throughout. An idle shard gets none until it has a new leader, because a request would wake its followers.
+
+// Failover is the time from a leader's fault until the last of the other nodes first served a write, and the limit for that time.
+type Failover struct {
+	Idle        bool
+	Took, Limit time.Duration
+}
+
+// failoverTrial is the shard that the failover phase measures.
+type failoverTrial struct {
+	world   *World
+	client  *client
+	queue   string        // a name in the shard; no such queue exists
+	faultAt time.Duration // only later requests count
+	waiting []*process    // the nodes that have not served one yet
+}
+
+func failoverPhase(w *World) {
+	r := engine.NewRandom(w.plan.environment(), "failover")
+	shard, idle := r.IntN(w.shards()), r.Chance(50)
+	voters, leads := w.having(shard), func(p *process) bool { return p.leads(shard) }
+	if !w.plan.timesFailover || w.plan.faultFree || len(voters) < 3 || !slices.ContainsFunc(voters, leads) {
+		return
+	}
+	w.phase("failover")
+	leader := voters[slices.IndexFunc(voters, leads)]
+	t := &failoverTrial{
+		world: w, client: newClient(w, len(w.clients.all)), queue: unusedName(w, shard),
+		faultAt: w.Now() + r.Duration(2*w.plan.cluster.tick, 6*w.plan.cluster.tick),
+		waiting: slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == leader }),
+	}
+	if idle = idle && leader.status(shard).Asleep; !idle {
+		t.keepAsking()
+	}
+	w.Until(t.faultAt, nil)
+	kind := oneOf(r, faultCrash, faultPause, faultIsolate, faultMute, faultDeaf)
+	e := FaultEvent{At: w.Now(), Kind: kind, Node: leader.id, Duration: time.Minute}
+	kind.inject(w.faults, e) // the script has only the faults of the chaos phase
+	w.on.injected.Publish(e)
+
+	limit := func() time.Duration {
+		return w.plan.failoverLimit(kind, idle, w.causes.shards[shard].splitVotesIn(t.faultAt, w.Now()))
+	}
+	await := func(what string, done func() bool) {
+		w.Until(t.faultAt+e.Duration, func() bool { return done() || w.Now() > t.faultAt+limit() })
+		if !done() {
+			engine.Violate(model.Live, "", "%v %s %v after the only fault (%s of its leader, node %d)", model.Shard(shard), what,
+				limit().Round(time.Millisecond), kind.name, leader.id)
+		}
+	}
+	if idle {
+		await("is idle and has no new leader", func() bool { return slices.ContainsFunc(t.waiting, leads) })
+		t.keepAsking()
+	}
+	await("does not serve writes through all other nodes", func() bool { return len(t.waiting) == 0 })
+	result := &Failover{Idle: idle, Took: w.Now() - t.faultAt, Limit: limit()}
+	w.on.reporting.Subscribe(func(r *Report) { r.Failover = result })
+	w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
+}
+
+// failoverLimit is the manual's limit for the time from a leader's fault to the first success.
+func (p *Plan) failoverLimit(kind *faultKind, idle bool, splitVotes int) time.Duration {
+	limit := p.failover() + time.Duration(splitVotes)*p.electionRound() + p.cluster.tick // the interval of keepAsking
+	if !idle {
+		limit -= idleTicks * p.cluster.tick
+	}
+	if kind == faultDeaf { // it sends heartbeats until raft's quorum check fails, and an idle one must first wake up
+		if limit += p.electionRound(); idle {
+			limit += p.electionRound() / 2
+		}
+	}
+	return limit
+}
+
+// keepAsking sends a write to each waiting node at every tick, without waiting for responses.
+func (t *failoverTrial) keepAsking() {
+	w := t.world
+	for _, p := range t.waiting {
+		req := &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: t.queue, Name: t.queue}, Tags: wire.Pairs{{Name: "key-0", Value: "up"}}}
+		s := Step{Number: w.clients.numbers, Client: t.client.id, Node: p.id, Request: req}
+		w.clients.numbers++
+		var op *operation
+		op = t.client.perform(s, func() {
+			if op.isCommitted() && time.Duration(op.Call) > t.faultAt {
+				t.waiting = slices.DeleteFunc(t.waiting, func(q *process) bool { return q == p })
+			}
+		})
+	}
+	if len(t.waiting) > 0 {
+		w.After(w.plan.cluster.tick, t.keepAsking)
+	}
+}
+
+func unusedName(w *World, shard int) string {
+	for i := 0; ; i++ {
+		if name := fmt.Sprintf("failover-%d", i); int(w.plan.sharding().Owner(name, w.shards())) == shard {
+			return name
+		}
+	}
+}
