@@ -14,6 +14,8 @@ type Config struct {
 	MaxInFlight int
 	// MaxQueueBytes is the size at which a queue refuses new messages; 0 means no limit.
 	MaxQueueBytes int
+	// MaxPendingCopies is the number of copies waiting for one shard at which its subscribers' topics reject messages; 0 means no limit.
+	MaxPendingCopies int `json:",omitzero"`
 	// EnforcesPolicies means that a queue accepts a topic's copies only if its policy allows the topic.
 	EnforcesPolicies bool `json:",omitzero"`
 	// DueBatch limits the messages that a queue expires or delays in one step. The default and the maximum are 256.

@@ -101,6 +101,8 @@ type History struct {
 	// Commits are the commands of all shards, in log order within each shard. Without them, only what clients observed is checked.
 	// If they include a [Rollback], they must be in the order in which they were first applied.
 	Commits []Commit
+	// Admission requires Commits in the order in which they were first applied. If it is nil, decisions outside the log are not checked.
+	Admission *Admission `json:"-"`
 	// Readings are the statistics that were read from replicas.
 	Readings []Reading
 	// Backups are the backups that were taken, in barrier order.

@@ -10,7 +10,7 @@ type command struct{ request }
 
 func (q *command) serve(s *service) {
 	if reason := s.admit(q.req); reason != "" {
-		s.finish(&q.request, unavailable(reason))
+		q.reject(s, reason)
 		return
 	}
 	if queue.Grows(q.req) && s.throttle(q) {
@@ -26,6 +26,18 @@ func (q *command) serve(s *service) {
 		return
 	}
 	s.enqueue(pending{q: q, raw: q.raw})
+}
+
+// reject responds to a command that was not admitted. A recognized retry stores nothing, so no limit applies to it.
+func (q *command) reject(s *service, reason string) {
+	switch {
+	case s.retryResponse(&q.request) == nil:
+		s.finish(&q.request, unavailable(reason))
+	case s.authorize(&q.request) != nil:
+		s.confirm(q)
+	default:
+		s.finishRetry(q)
+	}
 }
 
 // confirmed implements operation. A command gets here only if it was denied, and became authorized while the denial was being confirmed.

@@ -243,3 +243,18 @@ func TestDedupDuringUnappliedUpgrade(t *testing.T) {
 		})
 	}
 }
+
+func TestFullQueueAcknowledgesRetry(t *testing.T) {
+	w := newDedupWorld(t, "q")
+	w.do(w.leader(), &wire.TagQueueRequest{QueueRef: refTo("q"), Tags: wire.Pairs{{Name: wire.SizeLimitTag, Value: "1"}}})
+	first := submit(w.leader(), attempt(1, sendTo("q", "fills the queue")))
+	w.settle()
+	retry, other := submit(w.leader(), attempt(2, sendTo("q", "fills the queue"))), submit(w.leader(), sendTo("q", "another"))
+	w.settle()
+	if retry.res.Err != nil || !reflect.DeepEqual(retry.res.Response, first.res.Response) {
+		t.Errorf("the retry returned %+v, want %+v", retry.res, first.res.Response)
+	}
+	if n := w.stored("q"); other.res.Err == nil || n != "1" {
+		t.Errorf("another send returned %+v and the queue has %s messages, want a rejection and 1", other.res, n)
+	}
+}

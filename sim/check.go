@@ -16,6 +16,7 @@ func startChecks(w *World) {
 	checkAvailability(w)
 	checkEffectTimes(w)
 	checkRetries(w)
+	checkAdmission(w)
 	checkReadiness(w)
 	checkLeaderPromises(w, checkSpace(w), checkShutdowns(w))
 	checkMemberPromises(w)

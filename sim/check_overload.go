@@ -21,6 +21,7 @@ import (
 func checkOverload(a *availability) {
 	w := a.world
 	a.checkPortions()
+	a.checkOutboxes()
 	w.on.aborted.Subscribe(a.checkAborted)
 	if !w.plan.hasLoad() {
 		return

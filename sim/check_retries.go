@@ -8,6 +8,7 @@ import (
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -28,6 +29,8 @@ type storedSend struct {
 func checkRetries(w *World) {
 	r := &retryCheck{w, map[int]storedSend{}}
 	w.on.Committed.Subscribe(r.checkStoredOnce)
+	w.on.Responded.Subscribe(r.checkRejectedRetry)
+	w.on.failed.Subscribe(r.checkLeaderLoss)
 	w.on.retried.Subscribe(r.checkNodeRetry)
 }
 
@@ -46,21 +49,66 @@ func (r *retryCheck) checkStoredOnce(e event.Command) {
 	now := storedSend{c.At, w.Now(), c.Request.By().Attempt, again}
 	r.stored[op.call()] = now
 	leader := w.byNode(node.NodeID(c.At.Proposer))
-	forgot := func(p *process) bool {
-		return p.joined && (p.startedAt > first.since || !p.open || p.restored[first.at.Shard] > first.since)
-	}
 	switch {
-	case !again, first.twice, w.clients.repeats(op.call()):
+	case !again, !r.isRecognizable(op, first):
 	case int(now.attempt.Number) < op.step.Attempt: // a later attempt may have overtaken it
-	case w.Now()-first.since > retryWindow-w.faults.tolerance():
-	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, forgot):
-	case w.seen.Formats.Format4At[first.at.Shard] > first.since-w.plan.cluster.callTimeout:
-	case forgot(leader):
+	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, first.isForgottenBy):
+	case first.isForgottenBy(leader):
 	default:
 		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),
 			"operation %d retried a send that was stored at %v, and was stored again at %v",
 			model.OperationID(op.ID), first.at.Location(), c.At.Location())
 	}
+}
+
+func (s storedSend) isForgottenBy(p *process) bool {
+	return p.joined && (p.startedAt > s.since || !p.open || p.restored[s.at.Shard] > s.since)
+}
+
+// isRecognizable reports whether a leader that remembers a send must now recognize its retry.
+func (r *retryCheck) isRecognizable(retry *operation, first storedSend) bool {
+	w := r.world
+	return !first.twice && !w.clients.repeats(retry.call()) && w.Now()-first.since <= retryWindow-w.faults.tolerance() &&
+		w.seen.Formats.Format4At[first.at.Shard] <= first.since-w.plan.cluster.callTimeout
+}
+
+// checkRejectedRetry checks that a full queue or outbox does not reject a retry which every leader had to recognize.
+func (r *retryCheck) checkRejectedRetry(e event.Response) {
+	w, limit := r.world, limitOf(e.Result.Err)
+	if limit != model.SizeLimit && limit != model.PendingCopies {
+		return
+	}
+	op := w.task.op
+	switch first, stored := r.stored[op.call()]; {
+	case !stored, first.since >= e.Since(), !r.isRecognizable(op, first), slices.ContainsFunc(w.processes, first.isForgottenBy):
+	case op.ended, first.attempt.Number == 0, op.step.Attempt <= int(first.attempt.Number): // attempts may be out of order
+	case w.seen.Tenures.LeaderEntry(first.at.Shard, 0, model.Span{From: op.Call, To: int64(w.Now())}) < first.at.Entry():
+	default:
+		w.findings.Unavailable(op.Request.Resource().Key(), "operation %d retried a send that was stored at %v, and was rejected for %s",
+			model.OperationID(op.ID), first.at.Location(), string(limit))
+	}
+}
+
+// checkLeaderLoss checks the error that a node returns. After the loss of a leader it must have retried for an SDK with attempts left, and
+// must not claim that the request had no effect.
+func (r *retryCheck) checkLeaderLoss(e failedRequest) {
+	op, key := e.op, e.op.Request.Resource().Key()
+	_, isReceive := op.Request.(*wire.ReceiveMessageRequest)
+	isSafe := isReceive || inspect.DeletedHandles(op.Request) != nil || op.Request.By().Attempt.Number != 0
+	switch {
+	case op.submits > 1 && isDefinite(e.err):
+		engine.Violate(model.AtMostOnce, key, "operation %d failed with %q, although a lost leader may have executed it",
+			model.OperationID(op.ID), e.err.Text)
+	case op.submits == 1 && e.err.LeaderLost && op.Request.By().Retries && isSafe:
+		r.world.findings.Unavailable(key, "node %d did not retry %s, operation %d, after the loss of its leader", op.node.id,
+			op.Request.Action(), model.OperationID(op.ID))
+	}
+}
+
+// failedRequest is the error that a client is about to get. That in op.result is from the node's last attempt.
+type failedRequest struct {
+	op  *operation
+	err *wire.Error
 }
 
 // checkLabelled checks that a send is stored with its attempt, without which no retry could be recognized. Only a node that was running

@@ -57,7 +57,9 @@ func (op *operation) execute(ctx context.Context, account *flow.Client) bool {
 			return false
 		}
 		account.Received()
-		_, err = op.node.api.Do(ctx, op.Request)
+		if _, err = op.node.api.Do(ctx, op.Request); err != nil {
+			op.client.world.on.failed.Publish(failedRequest{op, err})
+		}
 	}
 	if err != nil && op.result.Err == nil { // otherwise op.result has more
 		op.result = node.Result{Err: err}

@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -159,9 +158,7 @@ func (op *operation) respond(result node.Result) {
 		op.lost = true
 	case result.Err != nil && result.Err.Code == wire.ServiceUnavailable:
 		op.unavailable = result.Err
-		// The manual says that such a request had no effect.
-		op.barred = isRejection(result.Err) ||
-			strings.Contains(result.Err.Text, "low on disk space") || strings.Contains(result.Err.Text, fullOutboxText)
+		op.barred = isDefinite(result.Err)
 	case op.outsideCluster: // docs/guarantees.md: what such a node acknowledges is not in the cluster
 		op.lost = true
 	default:

@@ -18,6 +18,7 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	p := drawWithoutLoad(seed, profile)
 	p.drawLoad(engine.NewRandom(seed, "load"))
 	p.drawRefusals(engine.NewRandom(seed, "refusals"))
+	p.drawLimits(engine.NewRandom(seed, "limits"))
 	p.drawStutter(engine.NewRandom(seed, "stutter"))
 	p.drawSchedule(engine.NewRandom(seed, "fault schedule"))
 	p.timesFailover = !p.faultFree

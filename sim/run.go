@@ -99,7 +99,8 @@ type World struct {
 // events adds the feeds whose events have types of this package.
 type events struct {
 	event.Bus
-	retried       event.Feed[nodeRetry]  // a node retries a client's request
+	retried       event.Feed[nodeRetry] // a node retries a client's request
+	failed        event.Feed[failedRequest]
 	ended         event.Feed[*operation] // a client has a response, or has given up
 	buffered      event.Feed[buffer]     // a node starts to read or write a body
 	submitted     event.Feed[*operation] // a node hands a request to a replica, which starts its timeout

@@ -173,10 +173,7 @@ func (s *Spec) undelivered() *model.Violation {
 // rejected, or whose queue is not in the backup, belongs to its dead-letter queue.
 func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 	has := func(name string) bool { // a partial backup keeps the copies for a queue that may be in a missing shard
-		mayHold := func(shard uint32) bool {
-			return s.config.Sharding.Owner(name, max(int(shard)+1, s.config.Sharding.Initial)) == shard
-		}
-		return name != "" && slices.ContainsFunc(a.Missing, mayHold) ||
+		return slices.ContainsFunc(a.Missing, func(shard uint32) bool { return s.mayHold(shard, name) }) ||
 			slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == name })
 	}
 	for to, h := range s.deliveries { // order: sorted below

@@ -61,15 +61,18 @@ func (b *subscription) filter() wire.Filter {
 	return wire.Filter{Policy: b.attribute(wire.AttrFilterPolicy), OnBody: b.attribute(wire.AttrFilterPolicyScope) != ""}
 }
 
-// checkFilters checks the response to a Publish that had no effect, because its node had evaluated other filters than the topic's.
-func (t *topicState) checkFilters(req *wire.PublishRequest, got *wire.FiltersResponse) *model.Violation {
-	var want []wire.Filter
+func (t *topicState) filters() (all []wire.Filter) {
 	for _, b := range t.sorted() {
 		if f := b.filter(); f.Policy != "" {
-			want = append(want, f)
+			all = append(all, f)
 		}
 	}
-	if !slices.Equal(got.Filters, want) || got.Digest == req.Filters {
+	return all
+}
+
+// checkFilters checks the response to a Publish that had no effect, because its node had evaluated other filters than the topic's.
+func (t *topicState) checkFilters(req *wire.PublishRequest, got *wire.FiltersResponse) *model.Violation {
+	if want := t.filters(); !slices.Equal(got.Filters, want) || got.Digest == req.Filters {
 		return violated(model.FanOut, t.key(), "", "a Publish was turned back with the filters %v, but the topic has %v", got.Filters, want)
 	}
 	return nil

@@ -53,7 +53,7 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 			tasks = append(tasks, t.result())
 		}
 		if want.Bytes = r.Queues[i].Bytes; !q.mayHold(want.Bytes) {
-			return wrong(q.name, "the size", want.Bytes, fmt.Sprintf("that of %d messages of up to %d bytes", len(q.messages), q.largest))
+			return wrong(q.name, "the size", want.Bytes, fmt.Sprintf("%d to %d bytes", q.bytes().least, q.bytes().most))
 		}
 		if what, got, want := firstOther(r.Queues[i], want); what != "" {
 			return wrong(q.name, what, got, want)
@@ -80,7 +80,8 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 // A queue that was never sent to has no average for the messages that it does not track.
 func (q *queueState) mayHold(bytes uint64) bool {
 	n := uint64(len(q.messages))
-	return bytes <= n*q.largest && (bytes >= n || q.happened.Sent == 0)
+	size := q.bytes()
+	return size.least <= bytes && bytes <= size.most && (bytes >= n || q.happened.Sent == 0)
 }
 
 // reading is what an operator must see of a queue.

@@ -27,10 +27,10 @@ func Replay(h *model.History) []*model.Violation { return replay(h, match(h), ni
 func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violation {
 	vs := m.violations
 	vs = append(vs, realTimeOrder(h.Operations)...)
-	specs := newCluster(h.Config)
+	specs, admitted := newCluster(h.Config), newAdmission(h, m)
 	var all []*shardReplay
 	for _, shard := range m.shards {
-		all = append(all, &shardReplay{h: h, m: m, story: tell, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})
+		all = append(all, &shardReplay{h: h, m: m, story: tell, admission: admitted, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})
 	}
 	wrong, blocked := replayBarriers(h, all)
 	replayTo(all, nil)
@@ -38,7 +38,7 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 	stopped := len(vs) > 0 || slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil })
 	// A barrier is at fault only if the replay completes without it.
 	if !slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil || len(r.commits) > 0 }) {
-		wrong = append(blocked, wrong...)
+		wrong = slices.Concat(admitted.check(), blocked, wrong)
 	}
 	for _, r := range all {
 		for _, v := range []*model.Violation{r.wrongRead, r.violation} {
@@ -146,6 +146,7 @@ type shardReplay struct {
 	h         *model.History
 	m         *matching
 	story     *storyBuilder // nil if nobody wants one
+	admission *admission
 	spec      *Spec
 	end       uint64           // it stops before this entry
 	last      int              // index in History.Commits of the last command of the story
@@ -190,6 +191,7 @@ func (r *shardReplay) takeCommit() {
 		}
 		return r.spec.commit(c)
 	})
+	r.admission.record(r.spec, i)
 	if r.violation != nil {
 		if r.violation.At(&c.At); owned {
 			r.violation.By(r.h.Operations[owner].ID)
@@ -252,13 +254,10 @@ func (r *shardReplay) unfinished() *model.Violation {
 	return r.spec.undelivered()
 }
 
-// commit takes one command. One that was rejected as ServiceUnavailable has no effect.
+// commit takes one command.
 func (s *Spec) commit(c *model.Commit) *model.Violation {
 	if s.format = c.Format; c.At.Sub == 0 {
 		s.viewSizes()
-	}
-	if c.Err != nil && c.Err.Code == wire.ServiceUnavailable {
-		return s.step(c.At.Time, &model.Tick{}, reply{})
 	}
 	return s.step(c.At.Time, c.Request, reply{response: c.Response, err: c.Err})
 }

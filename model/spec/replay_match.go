@@ -18,6 +18,8 @@ type matching struct {
 	resolved   map[int]int // index of the operation → index of the commit
 	claims     []int       // indexes of the commits of completed operations
 	violations []*model.Violation
+	// earliestCall has, for each commit that a resolved operation owns, the first call of any operation that could own it instead.
+	earliestCall map[int]int64
 }
 
 // identity identifies a proposed command.
@@ -42,7 +44,7 @@ func match(h *model.History) *matching {
 
 // pair finds the commit of every operation, and an operation for every commit that changed something.
 func pair(h *model.History) *matching {
-	m := &matching{owner: map[int]int{}, resolved: map[int]int{}}
+	m := &matching{owner: map[int]int{}, resolved: map[int]int{}, earliestCall: map[int]int64{}}
 	m.gather(h)
 	commits := m.identify(h)
 	for i := range h.Operations {
@@ -171,6 +173,7 @@ func (m *matching) assign(h *model.History) {
 		key := requestKey(h.Operations[i].Request)
 		waiting[key] = append(waiting[key], i)
 	}
+	candidates := maps.Clone(waiting)
 	for i := range h.Commits {
 		c := &h.Commits[i]
 		if _, claimed := m.owner[i]; claimed || !mayHaveChanged(c) {
@@ -179,7 +182,7 @@ func (m *matching) assign(h *model.History) {
 		key := requestKey(c.Request)
 		if all := waiting[key]; len(all) > 0 {
 			m.owner[i], m.resolved[all[0]] = all[0], i
-			waiting[key] = all[1:]
+			waiting[key], m.earliestCall[i] = all[1:], h.Operations[candidates[key][0]].Call
 			continue
 		}
 		m.report(unexplained(h, c, key))

@@ -89,10 +89,16 @@ func (s *Spec) viewSizes() {
 
 func (s *Spec) isOverdue(c *topicCopy) bool { return s.now-c.Published >= lateAfter }
 
-// isFullFor reports whether a queue's size limit may refuse a copy, and whether it must. ahead has the earlier copies of the same command.
-func (s *Spec) isFullFor(q *queueState, c *topicCopy, ahead []*topicCopy) (may, must bool) {
+// sizeLimit returns 0 for a queue without a limit.
+func (s *Spec) sizeLimit(q *queueState) uint64 {
 	tag, _ := q.tags.Get(wire.SizeLimitTag)
 	limit, _ := wire.SizeLimit(tag, uint64(s.config.MaxQueueBytes))
+	return limit
+}
+
+// isFullFor reports whether a queue's size limit may refuse a copy, and whether it must. ahead has the earlier copies of the same command.
+func (s *Spec) isFullFor(q *queueState, c *topicCopy, ahead []*topicCopy) (may, must bool) {
+	limit := s.sizeLimit(q)
 	if limit == 0 || s.isOverdue(c) {
 		return false, false
 	}

@@ -52,6 +52,11 @@ func (s *Spec) shardFor(name string) uint32 {
 	return s.config.Sharding.First(name)
 }
 
+// mayHold reports whether a queue is in a shard before or after some split.
+func (s *Spec) mayHold(shard uint32, queue string) bool {
+	return queue != "" && s.config.Sharding.Owner(queue, max(int(shard)+1, s.config.Sharding.Initial)) == shard
+}
+
 func (s *Spec) isLocal(queue string) bool { return s.shardFor(queue) == s.shard }
 
 // checkRedirect checks whether a request must be made in another shard, and says whether it is.

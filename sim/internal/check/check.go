@@ -72,6 +72,7 @@ type Record struct {
 	Members  *Members
 	Registry *Registry
 	Leaders  *Leaders
+	Tenures  *Tenures
 	Formats  *Formats
 	Sizes    *Sizes
 	Moves    *Moves
@@ -83,11 +84,13 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	env := &env{config, cluster, on}
 	r := &Record{Log: checkLog(env, findings), Members: checkMembers(env), Leaders: checkLeaders(env), Sizes: checkSizes(env)}
 	r.Registry = checkRegistry(env, r.Log)
+	r.Tenures = followTenures(env, r.Log)
 	r.Formats = checkFormats(env, r.Registry)
 	r.Moves = checkMoves(env, r.Leaders)
 	r.FanOut = checkFanOut(env, r.Log, r.Leaders)
 	checkRefusals(env, r.Sizes, r.FanOut)
 	checkCommitIndex(env, r.Log)
+	checkGates(env)
 	checkHardState(env)
 	checkEntryWork(env, r.Log)
 	checkRollbacks(env)

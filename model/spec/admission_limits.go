@@ -1,0 +1,118 @@
+package spec
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// level is what a leader admits sends, publishes and receives by. That of a missing queue or topic is zero.
+type level struct {
+	mayBeFull, isFull bool // they differ where a queue's size is an estimate
+	isCopied          bool // by a split
+	isDormant         bool // the queue has no message, and no move task of its shard can add one
+}
+
+func (a *admission) recordLevels(s *Spec, at int) {
+	if a.levels[s.shard] == nil {
+		a.levels[s.shard] = map[string]timeline[level]{}
+	}
+	levels, mayMove := a.levels[s.shard], slices.ContainsFunc(s.queues, func(q *queueState) bool { return q.active() != nil })
+	set := func(key string, now level) {
+		if t := levels[key]; len(t.values) == 0 || t.values[len(t.values)-1] != now {
+			levels[key] = t.with(at, now)
+		}
+	}
+	for _, q := range s.queues {
+		limit, size := s.sizeLimit(q), q.bytes()
+		set(q.name, level{
+			mayBeFull: limit > 0 && size.most >= limit, isFull: limit > 0 && size.least >= limit,
+			isCopied: s.split.copying && s.split.latest == q.name, isDormant: len(q.messages) == 0 && !mayMove,
+		})
+	}
+	for _, t := range s.topics { // order: each by itself
+		isFull := s.hasFullOutbox(t)
+		set(t.key(), level{mayBeFull: isFull, isFull: isFull})
+	}
+	if len(levels) == len(s.queues)+len(s.topics) {
+		return
+	}
+	for key := range levels { // order: each by itself
+		if r := wire.ResourceOf(key); s.queue(key) == nil && (r.Kind != wire.TopicKind || s.topics[r.Name] == nil) {
+			set(key, level{})
+		}
+	}
+}
+
+// hasFullOutbox reports whether too many copies wait for a shard through which those of a topic may pass.
+func (s *Spec) hasFullOutbox(t *topicState) bool {
+	for to, h := range s.deliveries { // order: any one will do
+		if limit := s.config.MaxPendingCopies; limit == 0 || len(h.copies)-h.settled < limit {
+			continue
+		}
+		for _, b := range t.subscriptions { // order: likewise
+			if s.mayHold(to, QueueOf(b.endpoint)) || s.mayHold(to, QueueOf(wire.DeadLetterARN(b.Attributes))) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checkLevel checks that no limit required the leader to reject a command, and that a short poll had a reason to be logged.
+func (a *admission) checkLevel(c *model.Commit, w window, during model.Span) *model.Violation {
+	resource := c.Request.Resource()
+	key := resource.Key()
+	always := func(condition func(level) bool) bool {
+		t := a.levels[c.At.Shard][key]
+		return t.holds(w, condition).always && t.holds(a.seenByLeader(w, c.At.Shard, c.At.Proposer, during), condition).always
+	}
+	switch r, isReceive := c.Request.(*wire.ReceiveMessageRequest); {
+	case isReceive:
+		mayBeRetry := wire.IsFIFO(key) && r.ReceiveRequestAttemptID != ""
+		if r.WaitTimeSeconds.Or(1) == 0 && !mayBeRetry && always(func(l level) bool { return l.isDormant }) {
+			return violated(model.GracefulOverload, key, "", "a short poll was written to the log, although the queue was empty")
+		}
+	case !wire.IsSend(c.Request) || !always(func(l level) bool { return l.isFull }):
+	case resource.Kind == wire.TopicKind:
+		return violated(model.GracefulOverload, key, "",
+			"%s was accepted, although %d or more copies waited for a subscriber's shard throughout the request", c.Request.Action(),
+			a.h.Config.MaxPendingCopies)
+	default:
+		return violated(model.NoSilentCorruption, key, "", "%s was accepted, although the queue was at its size limit throughout the request",
+			c.Request.Action())
+	}
+	return nil
+}
+
+// checkRejected checks that the limit which a rejection names applied. No fault excuses a wrong reason.
+func (a *admission) checkRejected(r *model.Rejection) *model.Violation {
+	key, w := r.Request.Resource().Key(), a.windowOf(&r.Operation)
+	if wire.IsSend(r.Request) && a.mayApply(r, w) {
+		return nil
+	}
+	v := violated(model.Live, key, "", "%s, operation %d, was rejected for %s, which did not apply between %v and %v", r.Request.Action(),
+		model.OperationID(r.ID), string(r.Limit), model.TrueTime(r.Call), model.TrueTime(r.Return))
+	for _, c := range slices.Backward(a.h.Commits[:w.to]) {
+		if c.Request.Resource().Key() == key {
+			return v.At(&c.At)
+		}
+	}
+	return v
+}
+
+func (a *admission) mayApply(r *model.Rejection, w window) bool {
+	key, applies := r.Request.Resource().Key(), func(l level) bool { return l.mayBeFull }
+	switch r.Limit {
+	case model.ChangingFilters:
+		const leastChanges = 4
+		same := func(x, y definition) bool { return slices.Equal(x.filters, y.filters) }
+		return w.to >= a.rolledBack || len(slices.CompactFunc(slices.Clone(a.definitions[key].during(w)), same)) > leastChanges
+	case model.ThrottledCopy:
+		applies = func(l level) bool { return l.isCopied }
+	}
+	return slices.ContainsFunc(a.m.shards, func(log *shardLog) bool {
+		return a.levels[log.id][key].holds(a.seenByLeader(w, log.id, 0, model.Span{From: r.Call, To: r.Return}), applies).ever
+	})
+}

@@ -1,0 +1,32 @@
+package sim
+
+import "sqsd/sim/internal/engine"
+
+// onlyTagLimits is a default size limit that no run reaches. Nodes then run without one, as they do by default, and clients set tags.
+const onlyTagLimits = 1 << 30
+
+// drawLimits adds the runs in which size limits are checked most strictly: without faults, or with exact sizes.
+func (p *Plan) drawLimits(r engine.Random) {
+	c := &p.cluster
+	if p.hasLoad() || p.solo.until != 0 {
+		return
+	}
+	if p.faultFree && r.Chance(25) {
+		c.maxQueue = oneOf(r, 3000, 9000)
+	}
+	if c.maxQueue == 0 {
+		return
+	}
+	p.work.sameSize = p.work.sameSize || r.Chance(50)
+	if p.work.topics.refuses && r.Chance(20) {
+		c.maxQueue = onlyTagLimits
+	}
+}
+
+// defaultSizeLimit returns the value of --max-queue-bytes.
+func (p *Plan) defaultSizeLimit() uint64 {
+	if p.cluster.maxQueue == onlyTagLimits {
+		return 0
+	}
+	return uint64(p.cluster.maxQueue)
+}
