@@ -33,6 +33,7 @@ Examples:
   sqssim replay --seed 7 --profile moves
   sqssim shrink --seed 7 --profile moves
   sqssim replay --plan out/seed-7.min.plan
+  sqssim mutants --since main
 
 Profiles: default, lite, deep, moves, corruption, placement, recovery.
 Exit status: 0 on success, 1 if a run or check fails, 2 on any other error.

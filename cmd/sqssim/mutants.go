@@ -43,11 +43,12 @@ type mutationTest struct {
 
 // runMutants builds the mutants and sweeps seeds for each until one fails. A surviving mutant is a gap in the simulator.
 func runMutants(args []string) (bool, error) {
-	began := time.Now()
 	h := &mutationTest{runJobs: runJobs, output: os.Stdout}
 	flags := flag.NewFlagSet("mutants", flag.ExitOnError)
-	only := flags.String("only", "", "comma-separated `list` of mutant names or classes; own selects all unnumbered mutants (default: all)")
-	flags.Uint64Var(&h.seeds, "seeds", 2000, "each mutant must be caught within this many seeds")
+	only := flags.String("only", "",
+		"comma-separated `list` of mutant names, classes or automatic IDs; own selects all unnumbered mutants (default: the whole catalog)")
+	flags.Uint64Var(&h.seeds, "seeds", 2000,
+		fmt.Sprintf("each mutant must be caught within this many seeds; automatic mutants default to %d", baselineSeeds))
 	flags.Func("profiles", "comma-separated `list` of profiles, as for sweep (default: each mutant's own)", func(list string) (err error) {
 		h.profiles, err = parseProfiles(list)
 		return err
@@ -61,14 +62,27 @@ func runMutants(args []string) (bool, error) {
 	flags.DurationVar(&h.budget, "budget", time.Minute, "time limit for shrinking each plan")
 	flags.StringVar(&h.out, "out", "", "write the shrunk plans to this `directory`")
 	flags.StringVar(&h.explain, "explain", "", "write a failure page for each caught mutant to this `directory`")
+	var automatic autoTest
+	automatic.flagsFor(flags)
 	if err := parseFlags(flags, args); err != nil {
 		return false, err
 	}
+	if selected, err := automatic.configure(flags, h, *only); err != nil {
+		return false, err
+	} else if selected {
+		return automatic.run()
+	}
+	return h.runCatalog(*only)
+}
+
+// runCatalog tests the catalog mutants that --only selects.
+func (h *mutationTest) runCatalog(only string) (bool, error) {
+	began := time.Now()
 	all, err := mutants.All()
 	if err != nil {
 		return false, err
 	}
-	selected := slices.DeleteFunc(slices.Clone(all), func(m mutants.Mutant) bool { return !wanted(*only, m) })
+	selected := slices.DeleteFunc(slices.Clone(all), func(m mutants.Mutant) bool { return !wanted(only, m) })
 	if len(selected) == 0 || h.workers < 1 {
 		return false, errors.New("--only must match at least one mutant, and --workers must be at least 1")
 	}

@@ -8,8 +8,10 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"sqsd/sim/mutants"
+	"sqsd/sim/mutants/auto"
 )
 
 // unmutatedName is the name under which the binary activates no mutant.
@@ -32,6 +34,26 @@ func (h *mutationTest) build(root string, all []mutants.Mutant) error {
 	return nil
 }
 
+// buildOne compiles the binary of a catalog mutant or an automatic one.
+func (h *mutationTest) buildOne(root, name string) error {
+	if auto.IsID(name) && !strings.Contains(name, ",") {
+		sites, err := (&autoTest{root: root, only: name}).selectSites()
+		if err != nil {
+			return err
+		}
+		return mutants.Build(root, "./cmd/sqssim", h.binary(name), auto.Instrument(root, sites))
+	}
+	all, err := mutants.All()
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(all, func(m mutants.Mutant) bool { return m.Name == name })
+	if i < 0 {
+		return fmt.Errorf("unknown mutant %q: want a name from sim/mutants/*.txt", name)
+	}
+	return h.build(root, all[i:i+1])
+}
+
 // binary returns the path of the binary that activates the named mutant.
 func (h *mutationTest) binary(name string) string { return filepath.Join(h.dir, name) }
 
@@ -42,14 +64,6 @@ func (s exitStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)
 
 // delegateToMutant builds a mutant and runs a command in it. It returns an exitStatus if the command ran.
 func delegateToMutant(name string, args []string) error {
-	all, err := mutants.All()
-	if err != nil {
-		return err
-	}
-	i := slices.IndexFunc(all, func(m mutants.Mutant) bool { return m.Name == name })
-	if i < 0 {
-		return fmt.Errorf("unknown mutant %q: want a name from sim/mutants/*.txt", name)
-	}
 	root, err := mutants.SourceRoot()
 	if err != nil {
 		return err
@@ -60,7 +74,7 @@ func delegateToMutant(name string, args []string) error {
 	}
 	defer os.RemoveAll(h.dir)
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // Ctrl+C ends the child, and this process cleans up
-	if err := h.build(root, all[i:i+1]); err != nil {
+	if err := h.buildOne(root, name); err != nil {
 		return err
 	}
 	run := exec.Command(h.binary(name), args...)

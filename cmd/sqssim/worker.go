@@ -8,6 +8,7 @@ import (
 	"sqsd/model"
 	"sqsd/sim"
 	"sqsd/sim/mutants"
+	"sqsd/sim/mutants/auto/toggle"
 )
 
 // workerCommand starts a worker, which reads jobs as JSON lines and writes their results.
@@ -46,8 +47,10 @@ type result struct {
 	Events       int
 	Operations   int
 	Commands     int
-	Mutated      bool             // whether the run executed mutated code
-	Visits       map[string]int64 // see mutants.TakeVisits
+	Mutated      bool // whether the run executed mutated code
+	// Hits counts, by ID, the executions that an automatic mutant would change.
+	Hits   map[string]int
+	Visits map[string]int64 // see mutants.TakeVisits
 }
 
 // work runs jobs until there are no more.
@@ -67,6 +70,7 @@ func work(in io.Reader, out io.Writer) error {
 			}
 			continue
 		}
+		hits := toggle.Count()
 		report := sim.Run(plan, sim.Options{Pebble: j.Pebble})
 		r := result{
 			Seed: plan.Seed, Hash: report.Hash, Probes: report.Probes, Virtual: report.Virtual,
@@ -75,6 +79,7 @@ func work(in io.Reader, out io.Writer) error {
 			Searches: report.Searches, Inconclusive: report.Inconclusive, Judged: report.Judged, Excused: report.Excused,
 			Mutated: mutants.Reached.Swap(false), Visits: mutants.TakeVisits(),
 		}
+		r.Hits = hits()
 		if report.Violation != nil && j.WantPlan {
 			r.Plan = report.Plan.ShortText(comment(report))
 		}

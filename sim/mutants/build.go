@@ -27,6 +27,15 @@ func SourceRoot() (string, error) {
 
 // Build compiles a command of the module in root, with changed overlaid on the source: file contents by path.
 func Build(root, program, output string, changed map[string]string) error {
+	return compile(root, program, output, changed, "build")
+}
+
+// BuildTests is like [Build] for the test binary of a package. It writes no file if the package has no tests.
+func BuildTests(root, pkg, output string, changed map[string]string) error {
+	return compile(root, pkg, output, changed, "test", "-c", "-vet=off")
+}
+
+func compile(root, program, output string, changed map[string]string, command ...string) error {
 	dir, err := os.MkdirTemp("", "mutants-")
 	if err != nil {
 		return err
@@ -48,10 +57,10 @@ func Build(root, program, output string, changed map[string]string) error {
 	if err := os.WriteFile(overlayFile, list, 0o644); err != nil {
 		return err
 	}
-	build := exec.Command("go", "build", "-overlay", overlayFile, "-ldflags=-s -w", "-o", output, program)
+	build := exec.Command("go", append(command, "-overlay", overlayFile, "-ldflags=-s -w", "-o", output, program)...)
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("go build: %w\n%s", err, out)
+		return fmt.Errorf("go %s: %w\n%s", command[0], err, out)
 	}
 	return nil
 }
