@@ -116,7 +116,8 @@ type failedRequest struct {
 func (r *retryCheck) checkLabelled(c *model.Commit) {
 	w := r.world
 	mayOmit := func(op *operation) bool {
-		return op.node == nil || op.node.startedAt <= w.seen.Formats.Format4At[c.At.Shard] || op.node.startedAt > time.Duration(op.Call)
+		return !op.client.labelsSends() ||
+			op.node == nil || op.node.startedAt <= w.seen.Formats.Format4At[c.At.Shard] || op.node.startedAt > time.Duration(op.Call)
 	}
 	if sends := w.clients.sends[firstBody(c.Request)]; c.Request.By().Attempt == (wire.Attempt{}) && !slices.ContainsFunc(sends, mayOmit) {
 		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),

@@ -29,6 +29,7 @@ type clients struct {
 	sends            map[string][]*operation // by the body of their first message
 	open             int                     // operations whose client waits
 	deliveries       []knownDelivery
+	firstDeliveries  []knownDelivery        // of the run, for handles that are used long after
 	fifoSends        []wire.NewMessage      // latest messages to FIFO queues
 	tasks            []string               // references to the latest move tasks
 	deadLetterQueues []string               // of the latest redrive policies
@@ -49,8 +50,9 @@ type client struct {
 	own     []knownDelivery
 	// attempts are the receive attempt ids of its latest receives, by queue.
 	attempts      map[string]string
-	readsCounters bool // reads counters and does nothing else
-	otherForms    int  // percent of requests for one message that it makes in their other form
+	lastPeek      *operation // one that has returned messages
+	readsCounters bool       // reads counters and does nothing else
+	otherForms    int        // percent of requests for one message that it makes in their other form
 }
 
 func newClients(w *World) *clients {
@@ -154,6 +156,9 @@ func (c *client) nextCall() {
 		c.pause()
 		return
 	}
+	if c.unusually(20) {
+		c.vary(req)
+	}
 	var op *operation
 	op = c.call(req, func() { c.afterCall(op) })
 }
@@ -204,7 +209,7 @@ func (c *client) begin(s Step, then func()) *operation {
 	s.Number, s.Client = w.clients.numbers, c.id
 	if s.Node != 0 && slices.Contains(w.cluster(), w.machine(s.Node)) {
 		p = w.machine(s.Node)
-	} else if s.Node = p.id; c.random.Chance(w.plan.work.balanced) && w.Now() > balancerStarts {
+	} else if s.Node = p.id; s.Replay || c.random.Chance(w.plan.work.balanced) && w.Now() > balancerStarts {
 		s.Node = 0
 	}
 	w.clients.numbers++
@@ -247,6 +252,9 @@ func (c *client) chooseNode() *process {
 // isSDK reports whether the client says that it has attempts left, so that a node may retry for it.
 func (c *client) isSDK() bool { return c.id%3 != 0 }
 
+// labelsSends reports whether the client's sends have an invocation ID, which some older SDKs lack.
+func (c *client) labelsSends() bool { return !c.world.plan.work.unusual || c.id != 3 }
+
 // identity is the usual access key of the client; the first one does not sign its requests.
 func (c *client) identity() string {
 	if c.id == 0 {
@@ -264,7 +272,9 @@ func (c *client) perform(s Step, then func()) *operation {
 		return nil
 	}
 	s.At = w.Now()
-	req = s.withAttempt(req)
+	if req = s.withAttempt(req); !c.labelsSends() {
+		req.By().Attempt = wire.Attempt{}
+	}
 	req.By().Retries, req.By().LastAttempt = c.isSDK() && s.Attempt < mostAttempts, s.Attempt == mostAttempts
 	req.By().Proxied = s.Node == 0
 	req.By().Identity = cmp.Or(w.keys.signer(s.Number), c.identity())
@@ -340,7 +350,12 @@ func (c *client) remember(op *operation) {
 			d := knownDelivery{queue: r.Name, handle: messageReference(op.ID, i+1), message: m.MessageID, at: c.world.Now()}
 			c.own = appendBounded(c.own, d, 20)
 			all.deliveries = appendBounded(all.deliveries, d, 60)
+			if len(all.firstDeliveries) < 30 {
+				all.firstDeliveries = append(all.firstDeliveries, d)
+			}
 		}
+	case *wire.PeekRequest:
+		all.answers[op.ID] = op.Response
 	case *wire.SetQueueAttributesRequest:
 		if target := inspect.RedriveTarget(r.Attributes); target != "" && op.Err == nil {
 			all.deadLetterQueues = appendBounded(all.deadLetterQueues, target, 5)

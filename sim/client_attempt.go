@@ -24,7 +24,9 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 	if s.Attempt > 0 {
 		said = wire.Attempt{Call: uint64(s.Of) + 1, Number: uint8(s.Attempt)}
 	}
-	said.Via = uint32(s.Number) + 1
+	if said.Via = uint32(s.Number) + 1; s.Replay {
+		said.Via = uint32(s.Of) + 1
+	}
 	if send, ok := req.(wire.SendRequest); ok {
 		req = send.MapMessages(s.pad) // the script keeps the original
 		req.By().Attempt = said
@@ -32,8 +34,8 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 	return req
 }
 
-// nextAttempt is what follows a send. Mostly a client repeats one that has no answer. Rarely it sends a recorded request again,
-// once: that is a call of its own, but nobody can tell its attempts from those of the first one. ok is false if the client goes
+// nextAttempt is what follows a send. Mostly a client or its proxy repeats one that has no answer. Rarely it sends a recorded request again:
+// that is a call of its own, but nobody can tell its attempts from those of the first one. ok is false if the client goes
 // on with something else.
 func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 	sends := op.Request.By().Attempt != wire.Attempt{}
@@ -42,8 +44,13 @@ func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 		next.Of = op.ID
 	}
 	switch {
-	case !sends || op.step.Attempt == 1 || c.world.disturbsSolo(op.Request):
+	case !sends || c.world.disturbsSolo(op.Request):
 		return next, false
+	case op.step.Attempt == 1 && !op.step.Replay:
+		return next, c.unusually(50)
+	case op.Unknown && op.step.Attempt == 0 && op.step.Node == 0 && c.unusually(50):
+		next.Replay = true
+		return next, true
 	case op.Unknown:
 		next.Attempt++
 		return next, next.Attempt <= mostAttempts && c.random.Chance(80)
@@ -56,6 +63,9 @@ func (c *client) sendAgain(next Step) {
 	longest := oneOf(c.random, time.Millisecond, time.Second)
 	if slices.Contains(c.world.splits.cutovers.copying, next.Request.Resource().Key()) || c.straddlesSplit(next.Request) {
 		longest = retryWindow / 2
+	}
+	if next.isRetry() && c.unusually(3) {
+		longest = retryWindow * 5 / 4
 	}
 	c.wait(c.random.Duration(0, longest), func() {
 		if c.world.clients.stopped {
@@ -107,12 +117,12 @@ func (c *clients) senderOf(cmd wire.Request) (sender *operation) {
 // isNeedlessRetry reports whether a script retries a send that has succeeded in this run. No SDK does that.
 func (c *clients) isNeedlessRetry(s Step) bool {
 	succeeded := func(op *operation) bool { return op.call() == s.Of && op.ended && !op.Unknown && op.Err == nil }
-	return s.Attempt > 1 && !c.repeats(s.Of) && slices.ContainsFunc(c.sends[firstBody(s.Request)], succeeded)
+	return s.isRetry() && !c.repeats(s.Of) && slices.ContainsFunc(c.sends[firstBody(s.Request)], succeeded)
 }
 
 // repeats reports whether a client has sent a call's first attempt twice. Those are two sends.
 func (c *clients) repeats(call int) bool {
-	return slices.ContainsFunc(c.script, func(s Step) bool { return s.Attempt == 1 && s.Of == call })
+	return slices.ContainsFunc(c.script, func(s Step) bool { return s.Attempt == 1 && !s.Replay && s.Of == call })
 }
 
 // firstBody returns the body of a send's first valid message without its padding, or "" for other requests.

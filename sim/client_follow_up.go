@@ -104,6 +104,12 @@ func (c *client) followUp(op *operation) wire.Request {
 	if c.world.clients.stopped {
 		return nil
 	}
+	if seen, ok := op.Response.(*wire.PeekResponse); ok && len(seen.Messages) > 0 && c.unusually(40) {
+		return c.discard(op)
+	}
+	if next := nextPage(op); next != nil && c.unusually(60) {
+		return next
+	}
 	switch r := op.Request.(type) {
 	case *wire.ReceiveMessageRequest:
 		if op.Unknown && wire.IsFIFO(r.Name) && r.ReceiveRequestAttemptID != "" && c.random.Chance(50) {

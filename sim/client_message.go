@@ -22,7 +22,7 @@ func (c *client) newMessage(queue string) wire.NewMessage {
 	if c.random.Chance(c.world.plan.work.grouped) {
 		out.MessageGroupID = oneOf(c.random, "noisy", "noisy", "noisy", "noisy", "noisy", "busy", "busybody", "quiet")
 	}
-	return out
+	return c.withSharedIDs(out)
 }
 
 // fifoMessage draws a message to a FIFO queue. It may repeat an earlier one, or have the deduplication id of one.
@@ -38,9 +38,9 @@ func (c *client) fifoMessage() wire.NewMessage {
 	}
 	out := c.plainMessage()
 	out.MessageGroupID = fmt.Sprintf("g%d", c.random.IntN(c.world.plan.work.groups))
-	switch {
-	case again && before.MessageDeduplicationID != "" && c.random.Chance(20): // group and id differ, but not when they are joined
-		both := before.MessageGroupID + before.MessageDeduplicationID
+	switch both := before.MessageGroupID + before.MessageDeduplicationID; {
+	case again && before.MessageDeduplicationID != "" && len(both) <= wire.MaxGroupIDLength && c.random.Chance(20):
+		// group and id differ, but not when they are joined
 		at := 1 + c.random.IntN(len(both)-1)
 		out.MessageGroupID, out.MessageDeduplicationID = both[:at], both[at:]
 	case again:
@@ -48,6 +48,7 @@ func (c *client) fifoMessage() wire.NewMessage {
 	case c.random.Chance(80): // the others need content-based deduplication
 		out.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent)
 	}
+	out = c.withSharedIDs(out)
 	c.world.clients.fifoSends = appendBounded(earlier, out, 20)
 	return out
 }
@@ -74,7 +75,7 @@ func (c *client) content() wire.NewMessage {
 			{Name: "AWSTraceHeader", DataType: "String", StringValue: fmt.Sprintf("Root=1-%08x-%024x", c.id, c.sent)},
 		}
 	}
-	return out
+	return c.withUnusualContent(out)
 }
 
 func (c *client) sendBatch(ref wire.QueueRef) wire.Request {
@@ -91,4 +92,4 @@ func (c *client) sendBatch(ref wire.QueueRef) wire.Request {
 }
 
 // validateEntries validates each batch entry as the front end does.
-func validateEntries(r *wire.SendMessageBatchRequest) { _ = wire.Validate(r) }
+func validateEntries(r wire.Request) { _ = wire.Validate(r) }

@@ -167,7 +167,7 @@ func (op *operation) respond(result node.Result) {
 		op.Response, op.Err, op.barred = result.Response, result.Err, isBarred(result)
 		if result.At != (node.Position{}) {
 			at := w.seen.Log.Position(result.At)
-			if at.Read && result.Err == nil && wire.IsSend(op.Request) && (op.step.Attempt > 1 || op.submits > 1) { // a first attempt must be stored
+			if at.Read && result.Err == nil && wire.IsSend(op.Request) && (op.step.isRetry() || op.submits > 1) { // a first attempt must be stored
 				op.findFirst(&at)
 			}
 			op.At = &at

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -19,19 +18,25 @@ const uniformSize = 200
 
 func (p *Plan) drawRefusals(r engine.Random) {
 	t, c := &p.work.topics, &p.cluster
-	if len(t.names) == 0 || c.maxQueue == 0 && r.Chance(20) {
+	if len(t.names) == 0 || c.maxQueue == 0 && r.Chance(p.byDensity(20, 0)) {
 		return
 	}
-	t.refuses, c.enforces = true, r.Chance(60)
+	t.refuses, c.enforces = true, r.Chance(p.byDensity(60, 75))
 	t.weights[actRestrict], t.weights[actRedrive] = oneOf(r, 5, 30, 80), oneOf(r, 0, 20, 20)
 	if len(c.old) > 0 && r.Chance(70) { // an older format has no copies until the upgrade
 		c.oldFormat = max(c.oldFormat, codec.FormatTopics)
 	}
 	if p.hasLoad() {
+		if p.dense {
+			c.maxQueue = 1 << 30 // only tags limit queues, and those of the burst have none
+		}
 		return
 	}
 	if c.maxQueue == 0 && !p.faultFree && r.Chance(45) {
 		c.maxQueue = oneOf(r, 600, 3000)
+		if p.dense { // other features need messages
+			c.maxQueue *= 3
+		}
 	}
 	p.work.sameSize = c.maxQueue > 0 && r.Chance(80)
 }
@@ -50,36 +55,6 @@ func (c *client) restrict() wire.Request {
 		change = wire.Pair{Name: wire.AttrPolicy, Value: c.queuePolicy(name)}
 	}
 	return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{change}}
-}
-
-const allowTopics = `{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"}`
-
-func policyOf(statements ...string) string {
-	return `{"Version":"2012-10-17","Statement":[` + strings.Join(statements, ",") + `]}`
-}
-
-// queuePolicy draws a policy that allows all topics, some or none.
-func (c *client) queuePolicy(queue string) string {
-	allow, deny := c.statement("Allow", queue), c.statement("Deny", queue)
-	return oneOf(c.random, "", policyOf(allowTopics), policyOf(allowTopics), policyOf(allow), policyOf(allow), policyOf(allow),
-		policyOf(allowTopics, deny), policyOf(deny, allowTopics))
-}
-
-// statement draws a statement, each of whose elements mostly covers a delivery to the queue.
-func (c *client) statement(effect, queue string) string {
-	mostly := func(other string, covering ...string) string {
-		if c.random.Chance(10) {
-			return other
-		}
-		return oneOf(c.random, covering...)
-	}
-	topic := topicRef(oneOf(c.random, c.world.plan.work.topics.names...)).TopicARN
-	return fmt.Sprintf(`{"Effect":%q,"Principal":%s,"Action":%q,"Resource":%q,"Condition":%s}`, effect,
-		mostly(`{"Service":"s3.amazonaws.com"}`, `{"Service":"sns.amazonaws.com"}`, `"*"`),
-		mostly("sqs:ReceiveMessage", "sqs:SendMessage", "sqs:*"),
-		mostly(arnOf("another"), arnOf(queue), "*"),
-		mostly(`{"ArnNotEquals":{"aws:SourceArn":"`+topic+`"}}`, `{"ArnEquals":{"aws:SourceArn":"`+topic+`"}}`,
-			`{"ArnLike":{"aws:SourceArn":"arn:aws:sns:*:*:t0*"}}`, `{"StringLike":{"aws:SourceAccount":"`+mostly(otherAccount, account)+`"}}`))
 }
 
 // withPolicy lets most new queues accept copies, and all those of a burst.

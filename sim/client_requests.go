@@ -147,6 +147,9 @@ func (c *client) receive(ref wire.QueueRef, long bool) wire.Request {
 	if c.random.Chance(40) {
 		r.VisibilityTimeout = wire.Int([]int32{0, 1, 1, 2, 3, 6}[c.random.IntN(6)])
 	}
+	if c.world.plan.dense && c.random.Chance(25) { // the next receive may move the messages
+		r.VisibilityTimeout = wire.Int(0)
+	}
 	if c.chanceBeforeIdle(10) {
 		r.VisibilityTimeout = wire.Int(beyondRetention)
 	}
@@ -209,6 +212,9 @@ func (c *client) delivery() (knownDelivery, bool) {
 	pool := c.own
 	if len(pool) == 0 || c.random.Chance(c.world.plan.work.foreign) {
 		pool = c.world.clients.deliveries
+	}
+	if c.unusually(5) {
+		pool = c.world.clients.firstDeliveries
 	}
 	if len(pool) == 0 {
 		return knownDelivery{}, false

@@ -70,6 +70,10 @@ func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
 	if !c.random.Chance(c.world.plan.work.redriven) && !c.world.deletesTargets(beforeIdle) {
 		return pairs
 	}
+	if c.world.plan.dense && c.random.Chance(80) {
+		policy := wire.RedrivePolicy{TargetARN: arnOf(c.world.plan.partnerOf(queue)), MaxReceiveCount: oneOf(c.random, 1, 1, 2)}
+		return pairs.With(wire.AttrRedrivePolicy, policy.String())
+	}
 	if c.random.Chance(20) {
 		return pairs.With(wire.AttrRedriveAllowPolicy, c.allowPolicy())
 	}
@@ -133,7 +137,7 @@ func (c *client) firstSettings(queue string) wire.Pairs {
 		pairs = c.withDedup(pairs)
 	}
 	pairs = pairs.With(wire.AttrVisibilityTimeout, strconv.Itoa(c.random.Between(1, 4)))
-	if !c.world.isPiling() && (c.random.Chance(25) || c.chanceBeforeIdle(60)) {
+	if !c.world.isPiling() && (c.random.Chance(c.world.plan.byDensity(25, 70)) || c.chanceBeforeIdle(60)) {
 		pairs = pairs.With(wire.AttrMessageRetentionPeriod, "60")
 	}
 	return c.creation(queue, pairs)
@@ -179,6 +183,9 @@ func (c *client) startTask(source string) wire.Request {
 func (c *client) taskFrom(source string) *wire.StartMessageMoveTaskRequest {
 	r := &wire.StartMessageMoveTaskRequest{SourceARN: arnOf(source), Source: source}
 	to := c.queueName()
+	if c.world.plan.dense {
+		to = c.world.plan.partnerOf(source)
+	}
 	if other := c.elsewhere(source); other != "" && c.random.Chance(50) {
 		to = other
 	}

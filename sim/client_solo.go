@@ -21,7 +21,7 @@ func (p *Plan) drawSolo(r engine.Random) {
 	h := soloPlan{client: r.IntN(4), queue: oneOf(r, p.work.queues...), allShards: r.Chance(50)}
 	length := r.Duration(2*time.Second, 5*time.Second)
 	switch {
-	case p.idle.expiring, p.Profile == Placement: // whose splits move time on
+	case p.dense, p.idle.expiring, p.Profile == Placement: // whose splits move time on
 		return
 	case p.idle.until > 0:
 		h.from, h.until = max(p.idle.from, p.idle.until-retention/2), p.idle.until

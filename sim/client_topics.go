@@ -37,7 +37,7 @@ const mostSubscribers = 10
 
 // drawTopics gives some runs topics. Deliveries move time on, so they would disturb the solo period and the end of an idle period.
 func (p *Plan) drawTopics(r engine.Random) {
-	if p.Profile == Lite || p.solo.until != 0 || p.idle.expiring || !r.Chance(40) {
+	if p.Profile == Lite || p.solo.until != 0 || p.idle.expiring || !r.Chance(p.byDensity(30, 90)) {
 		return
 	}
 	t := topicPlan{share: oneOf(r, 15, 30, 60)}
@@ -53,6 +53,12 @@ func (p *Plan) drawTopics(r engine.Random) {
 		actPublish: 120, actPublishBatch: oneOf(r, 0, 10, 30), actSubscribe: 20, actChangeSubscription: oneOf(r, 0, 5, 20),
 		actUnsubscribe: oneOf(r, 0, 2, 6), actSetTopic: oneOf(r, 0, 5), actDeleteTopic: oneOf(r, 0, 0, 1), actInspectTopic: 10,
 		actRestrict: 0, actRedrive: 0,
+	}
+	if p.dense {
+		t.share, t.weights[actChangeSubscription] = 35, 20
+		if !slices.ContainsFunc(t.names, wire.IsFIFO) && hasFIFO { // only such a topic reaches a FIFO queue
+			t.names[0] += ".fifo"
+		}
 	}
 	p.work.topics, p.cluster.maxDeliveries = t, oneOf(r, 0, 0, 20, 200)
 }
@@ -81,9 +87,13 @@ func (c *client) topicRequest() wire.Request {
 	case actDeleteTopic:
 		return &wire.DeleteTopicRequest{TopicRef: ref}
 	case actInspectTopic:
-		return oneOf[wire.Request](c.random, &wire.ListTopicsRequest{}, &wire.ListSubscriptionsRequest{}, c.createTopic(ref.Name),
-			&wire.ListSubscriptionsByTopicRequest{TopicRef: ref}, &wire.GetTopicAttributesRequest{TopicRef: ref},
-			&wire.ListTopicTagsRequest{TopicRef: ref})
+		var page wire.PageRequest
+		if c.unusually(70) { // no run fills a page of the real size
+			page.Size = wire.Int(int32(c.random.Between(1, 2)))
+		}
+		return oneOf[wire.Request](c.random, &wire.ListTopicsRequest{PageRequest: page}, &wire.ListSubscriptionsRequest{PageRequest: page},
+			c.createTopic(ref.Name), &wire.ListSubscriptionsByTopicRequest{TopicRef: ref, PageRequest: page},
+			&wire.GetTopicAttributesRequest{TopicRef: ref}, &wire.ListTopicTagsRequest{TopicRef: ref})
 	default:
 		return c.withSubscription(a)
 	}
@@ -148,6 +158,9 @@ func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 		color := wire.MessageAttribute{Name: "shade", DataType: "String", StringValue: oneOf(c.random, "red", "green", "grey")}
 		m.MessageAttributes = append(m.MessageAttributes, color)
 	}
+	if c.unusually(40) && c.world.plan.cluster.nodes > 1 { // the check of a repair finds messages by the start of their bodies
+		m.MessageBody = fmt.Sprintf(`{"id":"m-%d-%d","shade":%q,"item":{"count":%[2]d}}`, c.id, c.sent, oneOf(c.random, "red", "green", "grey"))
+	}
 	if c.random.Chance(2) { // too many for a raw delivery
 		for i := range wire.MaxMessageAttributes {
 			m.MessageAttributes = append(m.MessageAttributes, wire.MessageAttribute{Name: fmt.Sprint("x", i), DataType: "Number", StringValue: "1"})
@@ -161,7 +174,7 @@ func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 	} else if fifo && c.random.Chance(90) {
 		m.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent)
 	}
-	return c.sized(c.withSubject(m))
+	return c.sized(c.withSubject(c.withSharedIDs(m)))
 }
 
 // subscriber draws a queue to which a topic can deliver. It may not exist.
@@ -187,14 +200,16 @@ func (c *client) subscribe(ref wire.TopicRef) wire.Request {
 
 var filterPolicies = []string{
 	"", `{"shade":["red"]}`, `{"shade":["red","green"]}`, `{"shade":[{"prefix":"gre"}]}`, `{"shade":[{"anything-but":"grey"}]}`,
-	`{"count":[{"exists":false}],"shade":[{"exists":true}]}`,
+	`{"count":[{"exists":false}],"shade":[{"exists":true}]}`, `{"shade":[{"suffix":"ey"},{"equals-ignore-case":"RED"}]}`,
+	`{"shade":[{"wildcard":"*re*n"}]}`, `{"$or":[{"shade":["red"]},{"count":[{"numeric":[">",5,"<=",20]}]}]}`,
+	`{"shade":[{"anything-but":["red","green"]}]}`,
 }
 
 func (c *client) subscriptionAttribute(topic string) wire.Pair {
 	switch n := c.random.IntN(100); {
 	case n < 50:
 		return wire.Pair{Name: wire.AttrFilterPolicy, Value: oneOf(c.random, filterPolicies...)}
-	case n < 55:
+	case n < 55, c.unusually(25):
 		return wire.Pair{Name: wire.AttrFilterPolicyScope, Value: oneOf(c.random, "MessageAttributes", "MessageBody")}
 	case n < 80:
 		return wire.Pair{Name: wire.AttrRawDelivery, Value: oneOf(c.random, "true", "true", "false")}
@@ -220,5 +235,8 @@ func (c *client) withSubscription(a topicAction) wire.Request {
 		return &wire.GetSubscriptionAttributesRequest{SubscriptionRef: ref}
 	}
 	change := wire.SubscriptionChange{Attributes: wire.Pairs{c.subscriptionAttribute(ref.Name)}}
+	if c.unusually(15) { // only a filter on the body may be nested
+		change.Attributes = wire.Pairs{{Name: wire.AttrFilterPolicy, Value: `{"item":{"count":[{"numeric":[">=",10]}]}}`}}
+	}
 	return &wire.SetSubscriptionAttributesRequest{SubscriptionRef: ref, SubscriptionChange: change}
 }

@@ -54,8 +54,8 @@
 //
 // A passing run proves little if it never reaches the hard cases. A probe counts a rare situation, such as a snapshot from a
 // deposed leader. [Rarity] states how often each of the [Probes] should be hit, and a sweep can fail when one is not. Each [Pair] of
-// long-running activities has a probe that counts their overlaps. Package mutants tests the simulator from the other side, with
-// deliberate bugs that it must catch.
+// long-running activities, or of optional features, has a probe that counts their overlaps. Package mutants tests the simulator from the
+// other side, with deliberate bugs that it must catch.
 //
 // # Structure
 //

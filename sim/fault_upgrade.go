@@ -93,7 +93,7 @@ func (f *faults) replaceBinary(p *process, format node.Format, down time.Duratio
 func (p *Plan) drawUpgrade(r engine.Random) {
 	turnedOn := func(k *faultKind) bool { return p.faults.weights[k.number()] > 0 }
 	needsConnectivity := func(k *faultKind) bool { return k.needsConnectivity && turnedOn(k) }
-	if p.faultFree || p.Profile == Corruption || !r.Chance(40) || slices.ContainsFunc(faultKinds, needsConnectivity) {
+	if p.faultFree || p.Profile == Corruption || !r.Chance(p.byDensity(40, 60)) || slices.ContainsFunc(faultKinds, needsConnectivity) {
 		return
 	}
 	if r.Chance(30) {

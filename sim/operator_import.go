@@ -61,7 +61,7 @@ const (
 // importSteps draws an import for some of the runs that have backups.
 func (p *Plan) importSteps() []FaultEvent {
 	r := engine.NewRandom(p.environment(), "imports")
-	if p.backups == 0 || !r.Chance(5) && (p.cluster.later == 0 || !r.Chance(12)) {
+	if p.backups == 0 || !r.Chance(p.byDensity(5, 50)) && (p.cluster.later == 0 || !r.Chance(12)) {
 		return nil
 	}
 	e := drawImport(r, oneOf(r, p.nodes()...))

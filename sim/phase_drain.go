@@ -29,6 +29,7 @@ func drainPhase(w *World) {
 		engine.Violate(model.Live, "", "a shard has no leader %v after all faults ended", recoveryTime)
 	}
 	convergePhase(w) // while there is something in the queues
+	checkGathered(w)
 	var drainers []*drainer
 	for i, name := range w.queuesToDrain() {
 		d := &drainer{client: newClient(w, len(w.clients.all)+i), queue: name}

@@ -47,6 +47,7 @@ type Plan struct {
 	timesFailover bool // the run ends with the failover phase
 
 	coinciding activitySet  // activities that start one another, if the script is drawn
+	dense      bool         // see plan_dense.go
 	extraSteps []FaultEvent // imports and control plane faults, if the script is drawn
 }
 
@@ -121,6 +122,7 @@ type workPlan struct {
 	redriven  int  // percent of settings with a redrive policy
 	foreign   int  // percent of deletes and changes that may use another client's delivery
 	targeted  bool // see client_targeted.go
+	unusual   bool // see client_unusual.go
 	sameSize  bool // all messages have uniformSize, which makes the sizes of queues exact
 	weights   []int
 	topics    topicPlan

@@ -15,10 +15,11 @@ import (
 
 // NewPlan draws the plan of a seed.
 func NewPlan(seed uint64, profile Profile) Plan {
-	p := drawWithoutLoad(seed, profile)
+	p := drawWithoutLoad(seed, profile, drawDense(engine.NewRandom(seed, "dense"), profile.standard()))
 	p.drawLoad(engine.NewRandom(seed, "load"))
 	p.drawRefusals(engine.NewRandom(seed, "refusals"))
 	p.drawLimits(engine.NewRandom(seed, "limits"))
+	p.drawUnusual(engine.NewRandom(seed, "unusual"))
 	p.drawStutter(engine.NewRandom(seed, "stutter"))
 	p.drawSchedule(engine.NewRandom(seed, "fault schedule"))
 	p.timesFailover = !p.faultFree
@@ -28,19 +29,13 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	return p
 }
 
-func drawWithoutLoad(seed uint64, profile Profile) Plan {
+func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	profile = profile.standard()
 	r := engine.NewRandom(seed, "plan")
-	p := Plan{Seed: seed, Profile: profile}
+	p := Plan{Seed: seed, Profile: profile, dense: dense}
 	p.cluster = drawCluster(r, profile)
 	p.cluster.page = oneOf(engine.NewRandom(seed, "pages"), 0, 2, 3, 10)
-	p.link = simnet.Config{
-		Latency:     oneOf(r, 200*time.Microsecond, time.Millisecond, 5*time.Millisecond),
-		Jitter:      oneOf(r, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond),
-		Loss:        oneOf(r, 0, 0, 5, 30, 100),
-		Duplication: oneOf(r, 0, 0, 10, 100),
-		Ordered:     r.Chance(50),
-	}
+	p.link = drawLink(r)
 	if profile != Lite {
 		drawUneven(&p.link, engine.NewRandom(seed, "links"), &p.cluster)
 	}
@@ -49,6 +44,7 @@ func drawWithoutLoad(seed uint64, profile Profile) Plan {
 	p.clock = clockPlan{maxSkew: 500 * time.Millisecond, drift: oneOf(r, 0, 100, 10_000)}
 	p.clock.skew = oneOf(r, 0, 10*time.Millisecond, 200*time.Millisecond)
 	p.work = drawWork(r, profile)
+	p.drawDenseQueues(engine.NewRandom(seed, "dense queues"))
 	if profile != Lite {
 		p.work.drawReaders(engine.NewRandom(seed, "watchers"))
 	}
@@ -56,7 +52,7 @@ func drawWithoutLoad(seed uint64, profile Profile) Plan {
 	p.batching = oneOf(r, 0, 20*time.Microsecond, 500*time.Microsecond)
 	p.Chaos = r.Duration(12*time.Second, 26*time.Second)
 	p.settle = 2 * time.Second
-	if r.Chance(15) {
+	if r.Chance(p.byDensity(15, 60)) {
 		p.quiet = retention + 2*time.Second
 	}
 	if r.Chance(15) || profile == Moves && r.Chance(15) {
@@ -92,6 +88,7 @@ func drawWithoutLoad(seed uint64, profile Profile) Plan {
 	} else if r.Chance(20) && profile != Corruption {
 		p.makeFaultFree(r)
 	}
+	p.drawDenseWork(engine.NewRandom(seed, "dense work"))
 	p.drawTopics(engine.NewRandom(seed, "topics"))
 	p.drawChanges(seed)
 	p.extraSteps = append(p.extraSteps, p.machineSteps()...)
@@ -126,7 +123,8 @@ func (p *Plan) drawChanges(seed uint64) {
 
 // drawSplits adds shards during some runs, and during all runs of the Placement profile.
 func (p *Plan) drawSplits(r engine.Random) {
-	if p.Profile == Corruption || p.solo.until != 0 || !r.Chance(25) && p.Profile != Placement && (p.Profile != Recovery || r.Chance(40)) {
+	if p.Profile == Corruption || p.solo.until != 0 || !r.Chance(p.byDensity(25, 55)) &&
+		p.Profile != Placement && (p.Profile != Recovery || r.Chance(40)) {
 		return
 	}
 	p.cluster.later = r.Between(1, 3)
@@ -165,7 +163,7 @@ func (c *clusterPlan) nameToLeave(like string) string {
 // drawIdleTime lets an idle period end about when messages or deduplication IDs expire. The latter takes five minutes, which costs a
 // Placement run as much as five ordinary ones.
 func (p *Plan) drawIdleTime(r engine.Random) time.Duration {
-	chance := 50
+	chance := p.byDensity(50, 10)
 	if p.Profile == Placement {
 		chance = 15
 	}
@@ -184,7 +182,7 @@ func (p *Plan) drawExpiry(seed uint64) {
 // drawExpiring lets some idle periods end when messages expire one after the other. It sees to it that there are many, and that
 // they can all be received.
 func (p *Plan) drawExpiring(r engine.Random) {
-	if p.Profile == Moves || p.idle.until-p.idle.from > dedup/2 || !r.Chance(40) {
+	if p.dense || p.Profile == Moves || p.idle.until-p.idle.from > dedup/2 || !r.Chance(40) {
 		return
 	}
 	p.idle.expiring, p.idle.until = true, p.idle.from+retention-beforeIdle
@@ -206,6 +204,16 @@ func (p *Plan) drawPiling(r engine.Random) {
 	p.idle.piling, p.idle.until = true, max(p.idle.until, p.idle.from+retention+beforeIdle)
 	p.work.batch = wire.MaxBatchEntries
 	p.cluster.limits.DueBatch = min(p.cluster.limits.DueBatch, 20)
+}
+
+func drawLink(r engine.Random) simnet.Config {
+	return simnet.Config{
+		Latency:     oneOf(r, 200*time.Microsecond, time.Millisecond, 5*time.Millisecond),
+		Jitter:      oneOf(r, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond),
+		Loss:        oneOf(r, 0, 0, 5, 30, 100),
+		Duplication: oneOf(r, 0, 0, 10, 100),
+		Ordered:     r.Chance(50),
+	}
 }
 
 // drawUneven makes some links and frames slower than others.

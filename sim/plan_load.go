@@ -37,7 +37,7 @@ type loadPlan struct {
 
 // drawLoad gives some runs a burst. It would disturb solo and idle periods.
 func (p *Plan) drawLoad(r engine.Random) {
-	percent := 15
+	percent := p.byDensity(10, 40)
 	if p.faultFree && len(p.cluster.old) == 0 { // nothing else excuses a failure
 		percent = 65
 	}
@@ -71,7 +71,7 @@ func (p *Plan) addLoad(r engine.Random) {
 	}
 	p.load = l
 	p.nameLoad(r)
-	p.work.think *= 5 // the run should not take much longer than others
+	p.work.think *= time.Duration(p.byDensity(5, 2)) // the run should not take much longer than others
 	p.backups *= 4
 }
 

@@ -10,7 +10,7 @@ import (
 
 // References stand for handles in the requests of a script. "#17/2" is the receipt handle of the second message in the answer to
 // step 17, "#17/task" the handle of the task that step 17 started, and "#17/subscription" the ID of its subscription. A run may have
-// another answer, or none: then they stand for nothing.
+// another answer, or none: then they stand for nothing. If step 17 is a peek, "#17/2" is the ID of its second message.
 
 func messageReference(step, message int) string { return fmt.Sprintf("#%d/%d", step, message) }
 
@@ -72,6 +72,10 @@ func mapHandles(req wire.Request, of func(text string) (handle string, ok bool))
 		mapped := *r
 		mapped.Entries = entriesWith(r.Entries, of, func(e *wire.ChangeMessageVisibilityBatchEntry) *string { return &e.ReceiptHandle })
 		return &mapped, len(mapped.Entries) > 0
+	case *wire.DiscardRequest:
+		mapped := *r
+		mapped.Messages = entriesWith(r.Messages, of, func(m *wire.MessageRef) *string { return &m.ID })
+		return &mapped, len(mapped.Messages) > 0
 	case *wire.CancelMessageMoveTaskRequest:
 		mapped := *r
 		if mapped.TaskHandle, ok = of(r.TaskHandle); ok {
@@ -124,6 +128,10 @@ func (c *clients) handle(text string) (string, bool) {
 		if i, err := strconv.Atoi(what); err == nil && i >= 1 && i <= len(answer.Messages) {
 			return answer.Messages[i-1].ReceiptHandle, true
 		}
+	case *wire.PeekResponse:
+		if i, err := strconv.Atoi(what); err == nil && i >= 1 && i <= len(answer.Messages) {
+			return answer.Messages[i-1].Message.MessageID, true
+		}
 	case *wire.StartMessageMoveTaskResponse:
 		return answer.TaskHandle, what == "task"
 	case *wire.SubscribeResponse:
@@ -144,6 +152,10 @@ func (c *clients) resolve(s Step) (known Step, req wire.Request, ok bool) {
 	}
 	if req, _ = mapHandles(s.Request, c.handle); req.Resource().Kind == wire.TopicKind {
 		req = validated(req)
+	}
+	switch req.(type) {
+	case *wire.DeleteMessageBatchRequest, *wire.ChangeMessageVisibilityBatchRequest:
+		validateEntries(req)
 	}
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok && r.ReceiveRequestAttemptID == "" && (s.Number%2 == 0 || !wire.IsFIFO(r.Name)) {
 		tagged := *r

@@ -34,6 +34,9 @@ func parseRequest(action, text string) (wire.Request, error) {
 
 // newRequest returns an empty request for the text of one. An action that both services have is that of SNS if it names a topic.
 func newRequest(action, text string) (wire.Request, bool) {
+	if discard := new(wire.DiscardRequest); action == discard.Action() {
+		return discard, true
+	}
 	req, inSQS := wire.NewRequest(action)
 	if a, inSNS := wire.LookUpAction(wire.TopicKind, action); inSNS && (!inSQS || strings.Contains(text, `"TopicArn"`)) {
 		return a.NewRequest(), true
@@ -64,7 +67,18 @@ func validateRequest(req wire.Request) error {
 	if err := completeRequest(req); err != nil {
 		return err
 	}
+	if page := inspect.Page(req); page != nil {
+		page.After, page.Size = page.NextToken, wire.Int(page.Size.Or(wire.TopicPageSize))
+		return nil
+	}
 	switch r := req.(type) {
+	case *wire.DiscardRequest:
+		req, _ = mapHandles(r, func(id string) (string, bool) {
+			if _, refers := parseReference(id); refers {
+				id = "00000000-0000-4000-8000-000000000000"
+			}
+			return id, true
+		})
 	case *wire.ListQueuesRequest:
 		r.NextToken = ""
 	case *wire.ListDeadLetterSourceQueuesRequest:

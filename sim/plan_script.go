@@ -35,9 +35,14 @@ type Step struct {
 	Size int
 	// Attempt is non-zero if the step retries the send of step Of; it is the attempt number.
 	Attempt, Of int
+	// Replay means that the load balancer repeats the HTTP request of step Of, which was a first attempt.
+	Replay bool
 	// Request is what the client asks for, with references in the place of handles: see reference.
 	Request wire.Request
 }
+
+// isRetry reports whether a node should recognize the step as an earlier send.
+func (s *Step) isRetry() bool { return s.Attempt > 1 || s.Replay }
 
 // Loss is a set of messages that the network drops between a client and a node.
 type Loss uint8

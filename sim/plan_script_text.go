@@ -56,6 +56,9 @@ func (s *Step) text() string {
 			fmt.Fprintf(&b, "%s %s ", o.name, o.text())
 		}
 	}
+	if s.Replay {
+		b.WriteString("replays ")
+	}
 	if s.Attempt != 0 {
 		fmt.Fprintf(&b, "attempt %d of #%d ", s.Attempt, s.Of)
 	}
@@ -121,6 +124,9 @@ func parseStep(line string) (s Step, err error) {
 		if err := o.parse(word()); err != nil {
 			return s, fmt.Errorf("step #%d: %w", s.Number, err)
 		}
+		action = word()
+	}
+	if s.Replay = action == "replays"; s.Replay {
 		action = word()
 	}
 	if action == "attempt" {

@@ -14,7 +14,7 @@ import (
 // Many bugs need two features at once. The simulator therefore observes which activities are in progress in each shard that has a leader,
 // and counts a coverage probe whenever two of them overlap there. See fault_coincide.go for how runs make them overlap.
 
-// Activity is work of the cluster that takes a while, or a state that lasts.
+// Activity is work of the cluster that takes a while, or a state that lasts. Values from [Activities] on are features.
 type Activity uint8
 
 const (
@@ -36,15 +36,8 @@ const (
 	Activities
 )
 
-func (a Activity) String() string {
-	return [...]string{
-		"split copy", "rebalance", "snapshot", "move task", "bulk expiry", "purge", "backup", "import", "format upgrade", "full disk",
-		"leader transfer", "sleep", "fan-out",
-	}[a]
-}
-
-// activitySet has a bit for each activity.
-type activitySet uint16
+// activitySet has a bit for each activity or feature.
+type activitySet uint64
 
 func (s activitySet) has(a Activity) bool { return s&(1<<a) != 0 }
 
@@ -168,12 +161,8 @@ func (t *activities) observe(shard int) {
 	if s.current = now; begun == 0 {
 		return
 	}
+	t.world.probePairs(now, begun)
 	for a := range Activities {
-		for b := range a {
-			if now.has(a) && now.has(b) && (begun.has(a) || begun.has(b)) {
-				t.world.probe(node.Probe(Pair{b, a}.Probe()))
-			}
-		}
 		if begun.has(a) {
 			t.world.on.activityBegan.Publish(shardActivity{a, shard})
 		}

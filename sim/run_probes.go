@@ -118,6 +118,7 @@ func (w *World) probe(name node.Probe) { w.probes[name]++ }
 
 // countProbes counts the probes that commands and responses hit, and adds all counts to the report.
 func countProbes(w *World) {
+	countFeatures(w)
 	w.on.Committed.Subscribe(func(e event.Command) {
 		if e.Shard != node.ControlShard {
 			probeCommit(w, e.Commit)

@@ -116,8 +116,8 @@ func Rarity(probe string, profile Profile) int {
 	if profile = profile.standard(); profile == Deep {
 		profile = Default
 	}
-	if runs, isOverlap := overlapRarity(probe, profile); isOverlap {
-		return runs
+	if pair, isOverlap := pairsByProbe[probe]; isOverlap {
+		return pair.rarity(profile)
 	}
 	if runs, follows := aftermathProbes[node.Probe(probe)]; follows {
 		return map[Profile]int{Recovery: runs}[profile]

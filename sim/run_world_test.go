@@ -10,7 +10,7 @@ import (
 
 // quietPlan is a plan in which nothing goes wrong, for tests of single parts.
 func quietPlan(seed uint64, nodes int) Plan {
-	p := drawWithoutLoad(seed, Default)
+	p := drawWithoutLoad(seed, Default, false)
 	p.cluster.nodes, p.cluster.shards, p.cluster.old, p.core = nodes, 1, nil, nil
 	p.link = simnet.Config{Latency: time.Millisecond, Jitter: time.Millisecond}
 	p.disk = diskPlan{latency: time.Millisecond}

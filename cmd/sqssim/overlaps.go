@@ -5,11 +5,12 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 
 	"sqsd/sim"
 )
 
-// summaryOverlap counts the runs in which two activities were in progress in a shard at the same time.
+// summaryOverlap counts the runs in which two activities were in progress in a shard at the same time, or two features met in a queue.
 type summaryOverlap struct {
 	Activities [2]string `json:"activities"`
 	Runs       int       `json:"runs"`
@@ -35,40 +36,50 @@ func isOverlapProbe(name string) bool {
 
 // printOverlapCount prints the line of the totals.
 func (s *summary) printOverlapCount(out io.Writer) {
-	possible, seen := 0, 0
-	for _, o := range s.Overlaps {
-		if o.Impossible == "" {
-			possible, seen = possible+1, seen+min(o.Runs, 1)
+	var counts []string
+	for _, m := range sim.Matrices() {
+		possible, seen := 0, 0
+		for _, o := range s.Overlaps {
+			if o.Impossible == "" && m.Has(o.pair) {
+				possible, seen = possible+1, seen+min(o.Runs, 1)
+			}
 		}
+		counts = append(counts, fmt.Sprintf("%d of %d possible pairs of %s", seen, possible, m.Name))
 	}
-	fmt.Fprintf(out, "overlaps:  %d of %d possible pairs of activities\n", seen, possible)
+	fmt.Fprintf(out, "overlaps:  %s\n", strings.Join(counts, ", "))
 }
 
-// printOverlaps prints the runs of each pair as a triangular matrix, and the reasons for its gaps.
 func (s *summary) printOverlaps(out io.Writer) {
+	for _, m := range sim.Matrices() {
+		s.printMatrix(out, m)
+	}
+	fmt.Fprintln(out)
+}
+
+// printMatrix prints the runs of each pair as a triangle, and the reasons for its gaps.
+func (s *summary) printMatrix(out io.Writer, m sim.Matrix) {
 	cells := map[sim.Pair]string{}
 	for _, o := range s.Overlaps {
 		if cells[o.pair] = strconv.Itoa(o.Runs); o.Impossible != "" && o.Runs == 0 {
 			cells[o.pair] = "-"
 		}
 	}
-	fmt.Fprintf(out, "\n%-20s", "runs with overlap")
-	for column := range sim.Activities - 1 {
+	fmt.Fprintf(out, "\n%-20s", "runs by "+m.Name)
+	for column := range m.End - m.First - 1 {
 		fmt.Fprintf(out, "%6d", column+1)
 	}
-	for row := range sim.Activities {
-		fmt.Fprintf(out, "\n%2d %s", row+1, row)
+	for row := m.First; row < m.End; row++ {
+		fmt.Fprintf(out, "\n%2d %s", row-m.First+1, row)
 		indent := 17 - len(row.String())
-		for column := range row {
+		for column := m.First; column < row; column++ {
 			fmt.Fprintf(out, "%*s", indent+6, cells[sim.Pair{A: column, B: row}])
 			indent = 0
 		}
 	}
 	fmt.Fprintln(out)
 	for _, o := range s.Overlaps {
-		if o.Impossible != "" {
+		if o.Impossible != "" && m.Has(o.pair) {
 			fmt.Fprintf(out, "- %v is impossible: %s\n", o.pair, o.Impossible)
 		}
 	}
-	fmt.Fprintln(out)
 }

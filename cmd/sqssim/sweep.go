@@ -45,9 +45,9 @@ func sweep(args []string) (bool, error) {
 	flags := flag.NewFlagSet("sweep", flag.ExitOnError)
 	s, finish := sweepFlags(flags)
 	requireProbes := flags.Bool("require-probes", false,
-		"fail if a sweep of this size misses a coverage probe or an overlap of activities, or if a rate of excuses leaves its band")
+		"fail if a sweep of this size misses a coverage probe or a pair of activities or features, or if a rate of excuses leaves its band")
 	flags.BoolVar(requireProbes, "require-marks", false, "")
-	showProbes := flags.Bool("show-probes", false, "print the hit count of every coverage probe, and the matrix of overlapping activities")
+	showProbes := flags.Bool("show-probes", false, "print the hit count of every coverage probe, and the matrices of activities and features")
 	file := flags.String("summary", "", "write a JSON summary to this `file`, after each new kind of failure and at the end")
 	hashes := flags.String("hashes", "", "write the trace hash of every seed to this `file`")
 	if err := parseFlags(flags, args); err != nil {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -58,7 +57,7 @@ func TestASweepReportsOverlapsAndRequiresThePossibleOnes(t *testing.T) {
 	if missing := s.summary().NotReached; len(missing) > 0 {
 		t.Errorf("one seed should have reached %q", missing)
 	}
-	s.total.runs[sim.Default] = 1_000_000
+	s.total.runs[sim.Default], s.total.runs[sim.Recovery] = 1_000_000, 1_000_000
 	sum := s.summary()
 	for _, p := range sim.Pairs() {
 		if got, want := slices.Contains(sum.NotReached, p.Probe()), slices.Contains(possible[1:], p); got != want {
@@ -69,7 +68,8 @@ func TestASweepReportsOverlapsAndRequiresThePossibleOnes(t *testing.T) {
 	sum.printProbes(&out)
 	sum.print(&out)
 	for _, want := range []string{
-		fmt.Sprintf("overlaps:  1 of %d possible", len(possible)), "\n 2 rebalance             1\n", "- purge + sleep is impossible: ",
+		"overlaps:  1 of 73 possible pairs of activities, 0 of 187 possible pairs of features", "\n 2 fair queues           -\n",
+		"\n 2 rebalance             1\n", "- purge + sleep is impossible: ",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q:\n%s", want, &out)

@@ -94,7 +94,7 @@ func Messages(h *model.History) (all []Message) {
 				}
 			}
 		}
-		for _, b := range q.clears {
+		for _, b := range append(s.discardsOf(m), q.clears...) {
 			if b.End() >= m.send.Call {
 				add(b, clearEvent(b))
 			}

@@ -132,7 +132,8 @@ func (s *index) isLost(p *published, b *subscriber) bool {
 	return !slices.ContainsFunc(s.queues, func(q *queueIndex) bool {
 		leadsHere := func(from string) bool { return from == q.name || s.mayMove(from, q.name, true) }
 		mayExpire := p.publish.Call+q.retention.least-s.h.Tolerance <= s.h.DrainedAt
-		return (len(p.copiesIn(q.name)) > 0 || mayExpire || q.mayForget(p.publish.Call, model.Never)) && slices.ContainsFunc(first, leadsHere)
+		mayBeRemoved := q.mayForget(p.publish.Call, model.Never) || q.mayDiscard(p.content.MessageBody)
+		return (len(p.copiesIn(q.name)) > 0 || mayExpire || mayBeRemoved) && slices.ContainsFunc(first, leadsHere)
 	})
 }
 

@@ -17,6 +17,8 @@ type queueIndex struct {
 	removals        []*model.Operation // DeleteQueue, answered with success, or unknown
 	changes         []*model.Operation // what may change attributes, answered with success, or unknown
 	clears          []*model.Operation // removals and purges, by call
+	discards        []*model.Operation // answered with success, or unknown
+	peeked          map[string]string  // bodies, by message ID
 	emptyReceives   []*model.Operation // receives that were answered with nothing
 	reads           []*model.Operation // of attributes, answered with success
 	unknownReceives []*model.Operation // receives without a response, which may have taken messages, by call
@@ -52,7 +54,7 @@ func (b *bounds) add(seconds string) {
 func (s *index) queue(name string) *queueIndex {
 	q := s.byQueue[name]
 	if q == nil {
-		q = &queueIndex{name: name}
+		q = &queueIndex{name: name, peeked: map[string]string{}}
 		s.byQueue[name] = q
 		s.queues = append(s.queues, q)
 	}
@@ -85,6 +87,10 @@ func (s *index) addToQueue(o *model.Operation) {
 	case *wire.DeleteQueueRequest:
 		q.removals = append(q.removals, o)
 		q.clears = append(q.clears, o)
+	case *wire.PeekRequest:
+		q.addPeek(o)
+	case *wire.DiscardRequest:
+		q.discards = append(q.discards, o)
 	case *wire.PurgeQueueRequest:
 		q.clears = append(q.clears, o)
 	case *wire.ReceiveMessageRequest:

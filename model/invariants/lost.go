@@ -45,7 +45,8 @@ func (s *index) mayBeGone(m *seenMessage, at int64) bool {
 // mayBeGoneElsewhere says that a message may have been removed from another queue before anybody saw it there.
 func (s *index) mayBeGoneElsewhere(m *seenMessage, from string, at int64) bool {
 	return slices.ContainsFunc(s.queues, func(q *queueIndex) bool {
-		return s.mayMove(from, q.name, true) && (len(q.clears) > 0 || m.send.Call+q.retention.least-s.h.Tolerance <= at)
+		return s.mayMove(from, q.name, true) && (len(q.clears) > 0 || slices.ContainsFunc(m.bodies(), q.mayDiscard) ||
+			m.send.Call+q.retention.least-s.h.Tolerance <= at)
 	})
 }
 
@@ -62,6 +63,9 @@ func (s *index) endableFrom(m *seenMessage) int64 {
 				from = min(from, u.op.Call)
 			}
 		}
+	}
+	for _, o := range s.discardsOf(m) {
+		from = min(from, o.Call)
 	}
 	for _, b := range q.clears {
 		if b.End() >= m.send.Call {
@@ -84,6 +88,9 @@ func (s *index) removedBy(m *seenMessage) int64 {
 		return by
 	}
 	by = min(by, s.expiredBy(m))
+	for _, o := range s.discardsOf(m) {
+		by = min(by, o.End())
+	}
 	for _, b := range q.clears {
 		if !b.Unknown && b.Call > m.send.Return {
 			by = min(by, b.Return)

@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,19 +14,33 @@ import (
 
 // Matches reports whether a filter policy accepts a message. An empty policy accepts all.
 //
-// The matcher shares no code with the server's, so that it can tell which filter was applied. It knows flat policies with plain values and
-// the operators prefix, anything-but and exists, and panics on others.
+// The matcher shares no code with the server's, so that it can tell which filter was applied. It knows no arrays in messages, and
+// panics on the operator cidr.
 func Matches(f wire.Filter, m *wire.NewMessage) bool {
 	if f.Policy == "" {
 		return true
 	}
-	var policy map[string][]any
+	var policy map[string]any
 	if err := json.Unmarshal([]byte(f.Policy), &policy); err != nil {
 		panic(fmt.Sprintf("spec: filter policy %s: %v", f.Policy, err))
 	}
 	values := filterInput(f.OnBody, m)
-	for key, conditions := range policy { // order: all must hold
-		if !slices.ContainsFunc(conditions, func(c any) bool { return len(values) > 0 && holds(c, values[key]) }) {
+	return len(policy) == 0 || len(values) > 0 && matchesObject(policy, values)
+}
+
+func matchesObject(policy, values map[string]any) bool {
+	for key, rule := range policy { // order: all must hold
+		members, isList := rule.([]any)
+		matches := slices.ContainsFunc(members, func(member any) bool {
+			if key == "$or" {
+				return matchesObject(member.(map[string]any), values)
+			}
+			return holds(member, values[key])
+		})
+		if nested, _ := values[key].(map[string]any); !isList {
+			matches = matchesObject(rule.(map[string]any), nested)
+		}
+		if !matches {
 			return false
 		}
 	}
@@ -43,7 +58,7 @@ func filterInput(onBody bool, m *wire.NewMessage) map[string]any {
 	for _, a := range m.MessageAttributes {
 		switch {
 		case a.Name == SubjectAttribute:
-		case a.DataType == "String":
+		case strings.HasPrefix(a.DataType, "String"):
 			values[a.Name] = a.StringValue
 		case a.DataType == "Number":
 			values[a.Name], _ = strconv.ParseFloat(a.StringValue, 64)
@@ -64,7 +79,23 @@ func holds(condition, value any) bool {
 	case operator["prefix"] != nil:
 		return isText && strings.HasPrefix(text, operator["prefix"].(string))
 	case operator["anything-but"] != nil:
-		return value != nil && value != operator["anything-but"]
+		excluded, isList := operator["anything-but"].([]any)
+		if !isList {
+			excluded = []any{operator["anything-but"]}
+		}
+		return value != nil && !slices.ContainsFunc(excluded, func(c any) bool { return holds(c, value) })
+	case operator["suffix"] != nil:
+		return isText && strings.HasSuffix(text, operator["suffix"].(string))
+	case operator["equals-ignore-case"] != nil:
+		return isText && strings.EqualFold(text, operator["equals-ignore-case"].(string))
+	case operator["wildcard"] != nil:
+		return isText && isLike(operator["wildcard"].(string), text)
+	case operator["numeric"] != nil:
+		number, ok := value.(float64)
+		for bound := range slices.Chunk(operator["numeric"].([]any), 2) {
+			ok = ok && strings.Contains(bound[0].(string), []string{"<", "=", ">"}[1+cmp.Compare(number, bound[1].(float64))])
+		}
+		return ok
 	}
 	panic(fmt.Sprintf("spec: unknown filter operator %v", operator))
 }

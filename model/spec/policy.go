@@ -1,12 +1,11 @@
 package spec
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"sqsd/model"
 	"sqsd/wire"
@@ -14,54 +13,78 @@ import (
 
 // AllowsTopic reports whether a queue with a policy accepts a topic's copies: a statement must allow them, and none may deny them.
 //
-// Like [Matches], it shares no code with the server's evaluator, knows only what simulated policies use, and panics on anything else.
+// Like [Matches], it shares no code with the server's evaluator, and knows only what simulated policies use.
 func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 	if !c.EnforcesPolicies || policy == "" {
 		return !c.EnforcesPolicies
 	}
-	var document struct {
-		Version   string
-		ID        string `json:"Id"`
-		Statement []statement
-	}
-	if err := json.Unmarshal([]byte(policy), &document, json.RejectUnknownMembers(true)); err != nil {
+	document, err := wire.ReadPolicy(policy)
+	if err != nil {
 		panic(fmt.Sprintf("spec: queue policy %s: %v", policy, err))
 	}
-	keys := map[string]string{"aws:SourceArn": wire.TopicARN(c.Region, c.Account, topic), "aws:SourceAccount": c.Account}
+	keys := map[string]string{ // the supported ones; a delivery lacks those that are empty
+		"aws:sourcearn": wire.TopicARN(c.Region, c.Account, topic), "aws:sourceaccount": c.Account, "aws:sourceowner": c.Account,
+		"aws:securetransport": "true", "aws:currenttime": roughlyNow, "aws:epochtime": roughlyNow,
+		"aws:principalaccount": "", "aws:principalarn": "", "aws:username": "", "aws:sourceip": "", "sns:protocol": "", "sns:endpoint": "",
+	}
 	effects := map[string]bool{}
 	for _, s := range document.Statement {
-		if s.coversDeliveriesTo(wire.QueueARN(c.Region, c.Account, queue)) && s.holdsFor(keys) {
+		applies, isSupported := coversDeliveriesTo(&s, wire.QueueARN(c.Region, c.Account, queue)), true
+		for operator, tests := range s.Condition { // order: all must hold
+			for key, patterns := range tests { // order: likewise
+				value, isKnownKey := keys[strings.ToLower(key)]
+				holds, ok := evaluateCondition(operator, patterns, value)
+				applies, isSupported = applies && holds, isSupported && isKnownKey && ok
+			}
+		}
+		if isSupported && applies || !isSupported && s.Effect == "Deny" {
 			effects[s.Effect] = true
 		}
 	}
 	return effects["Allow"] && !effects["Deny"]
 }
 
-type statement struct {
-	Sid, Effect, Action, Resource string
-	Principal                     any
-	Condition                     map[string]map[string]wire.OneOrMore[string]
+// roughlyNow stands for the leader's wall clock, which the log does not have. Simulated policies have dates that are decades away.
+const roughlyNow = "2030"
+
+func coversDeliveriesTo(s *wire.PolicyStatement, queueARN string) bool {
+	named := *cmp.Or(s.Principal, s.NotPrincipal)
+	namesTopics := slices.Contains(named["AWS"], "*") || slices.Contains(named["Service"], "sns.amazonaws.com")
+	isAction := func(pattern, action string) bool { return isLike(strings.ToLower(pattern), action) }
+	return namesTopics == (s.Principal != nil) &&
+		anyMatches(slices.Concat(s.Action, s.NotAction), "sqs:sendmessage", isAction) == (s.Action != nil) &&
+		anyMatches(slices.Concat(s.Resource, s.NotResource), queueARN, isLike) == (s.Resource != nil)
 }
 
-func (s *statement) coversDeliveriesTo(queueARN string) bool {
-	named, _ := s.Principal.(map[string]any)
-	return (s.Principal == "*" || named["Service"] == "sns.amazonaws.com") &&
-		isLike(strings.ToLower(s.Action), "sqs:sendmessage") && (s.Resource == "" || isLike(s.Resource, queueARN))
+// comparisons are the condition operators without their negations. A wildcard cannot span the parts of an ARN if the pattern has them all.
+var comparisons = map[string]func(pattern, value string) bool{
+	"StringEquals": func(p, v string) bool { return p == v }, "StringEqualsIgnoreCase": strings.EqualFold, "StringLike": isLike,
+	"ArnEquals": isLike, "ArnLike": isLike, "Bool": strings.EqualFold, "IpAddress": nil, "DateEquals": strings.EqualFold,
+	"DateLessThan": func(p, v string) bool { return v < p }, "DateLessThanEquals": func(p, v string) bool { return v <= p },
+	"DateGreaterThan": func(p, v string) bool { return v > p }, "DateGreaterThanEquals": func(p, v string) bool { return v >= p },
 }
 
-func (s *statement) holdsFor(keys map[string]string) bool {
-	for operator, tests := range s.Condition { // order: all must hold
-		for key, patterns := range tests { // order: likewise
-			want, isKnown := map[string]bool{"ArnEquals": true, "ArnLike": true, "StringLike": true, "ArnNotEquals": false}[operator]
-			if !isKnown || keys[key] == "" {
-				panic(fmt.Sprintf("spec: unknown condition %s on %s", operator, key))
-			}
-			if slices.ContainsFunc(patterns, func(p string) bool { return isLike(p, keys[key]) }) != want {
-				return false
-			}
-		}
+var operatorModifiers = strings.NewReplacer("ForAllValues:", "", "ForAnyValue:", "", "Not", "", "IfExists", "")
+
+// evaluateCondition tests a key's value, which is empty if the delivery lacks the key.
+func evaluateCondition(operator string, patterns []wire.PolicyWord, value string) (holds, isSupported bool) {
+	has := func(modifier string) bool { return strings.Contains(operator, modifier) }
+	compare, isKnown := comparisons[operatorModifiers.Replace(operator)]
+	switch {
+	case operator == "Null":
+		return (patterns[0] == "true") == (value == ""), true
+	case !isKnown, anyMatches(patterns, "${", strings.Contains):
+		return false, false
+	case value != "":
+		return anyMatches(patterns, value, compare) != has("Not"), true
+	case has("IfExists"), has("ForAllValues"):
+		return true, true
 	}
-	return true
+	return has("Not") && !has("ForAnyValue"), true
+}
+
+func anyMatches(patterns []wire.PolicyWord, value string, matches func(pattern, value string) bool) bool {
+	return slices.ContainsFunc(patterns, func(p wire.PolicyWord) bool { return matches(string(p), value) })
 }
 
 func isLike(pattern, text string) bool {

@@ -32,16 +32,44 @@ func JSON(v any) string {
 	return string(b)
 }
 
-// WithPositions adds a move task's positions and permitted queues to its JSON. Scripts have them, and clients of the API do not.
+// WithPositions adds to a request's JSON what scripts have and clients of the API do not: a move task's positions and permitted queues,
+// and the page size of an SNS listing.
 func WithPositions(req any) any {
-	if r, ok := req.(*wire.StartMessageMoveTaskRequest); ok {
+	switch r := req.(type) {
+	case *wire.StartMessageMoveTaskRequest:
 		return &struct {
 			*wire.StartMessageMoveTaskRequest
 			Places    *[]uint64 `json:",omitempty"`
 			Permitted *[]string `json:",omitempty"`
 		}{r, &r.Positions, &r.Permitted}
+	case *wire.ListTopicsRequest:
+		return withPageSize(r)
+	case *wire.ListSubscriptionsRequest:
+		return withPageSize(r)
+	case *wire.ListSubscriptionsByTopicRequest:
+		return withPageSize(r)
 	}
 	return req
+}
+
+func withPageSize[R wire.Request](r R) any {
+	return &struct {
+		Request  R            `json:",inline"`
+		PageSize *wire.OptInt `json:",omitzero"`
+	}{r, &Page(r).Size}
+}
+
+// Page returns the pagination of an SNS listing, or nil for other requests.
+func Page(req wire.Request) *wire.PageRequest {
+	switch r := req.(type) {
+	case *wire.ListTopicsRequest:
+		return &r.PageRequest
+	case *wire.ListSubscriptionsRequest:
+		return &r.PageRequest
+	case *wire.ListSubscriptionsByTopicRequest:
+		return &r.PageRequest
+	}
+	return nil
 }
 
 // Attribute returns the value of an attribute, or "" if it is absent.

@@ -1,0 +1,90 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// overview is what the CLI and the console show of a cluster, as one line for each item.
+type overview struct{ queues, topics, tasks []string }
+
+func (o *overview) add(queues []node.QueueStatus, topics []queue.TopicStatus, tasks []wire.MoveTaskResult) {
+	for _, q := range queues {
+		o.queues = append(o.queues, fmt.Sprintf("%s in shard %d: %+v, oldest %d", q.Name, q.Shard, figures(&q.Status), q.Oldest))
+	}
+	for _, t := range topics {
+		o.topics = append(o.topics, fmt.Sprintf("%s with %d subscriptions", t.Name, len(t.Subscriptions)))
+	}
+	for _, t := range tasks {
+		o.tasks = append(o.tasks, t.SourceARN+" "+string(t.Status))
+	}
+	slices.Sort(o.tasks)
+}
+
+// checkGathered checks that any node of a converged cluster gathers the statistics of all leaders, which the specification checks.
+func checkGathered(w *World) {
+	if !w.plan.work.unusual {
+		return
+	}
+	want, applied := leadersOverview(w)
+	most := oneOf(w.random.readings, 1, 2, 1000, 1000)
+	want.queues = want.queues[:min(most, len(want.queues))]
+	done := false
+	w.operator.try("queue list", commandTimeout, func(ctx context.Context, at *process) error {
+		got, err := gatherOverview(ctx, at, most)
+		if _, now := leadersOverview(w); err == nil && applied != nil && slices.Equal(now, applied) && fmt.Sprint(got) != fmt.Sprint(want) {
+			engine.Violate(model.Linearizable, "", "node %d gathered %q, but the leaders have %q", at.id, got, want)
+		}
+		return err
+	}, func(error) { done = true })
+	w.Until(w.Now()+commandTimeout, func() bool { return done })
+}
+
+func gatherOverview(ctx context.Context, at *process, most int) (o overview, err error) {
+	g, aged := at.daemon.Gather, at.id%2 == 0
+	queues, queuesErr := g.Queues(ctx, most, aged)
+	if !aged {
+		var names []string
+		for _, q := range queues {
+			names = append(names, q.Name)
+		}
+		var oldest []wire.Time
+		oldest, err = g.Oldest(ctx, names)
+		for i := range oldest {
+			queues[i].Oldest = oldest[i]
+		}
+	}
+	topics, topicsErr := g.Topics(ctx)
+	tasks, tasksErr := g.MoveTasks(ctx)
+	o.add(queues, topics, tasks)
+	return o, errors.Join(err, queuesErr, topicsErr, tasksErr)
+}
+
+// leadersOverview also returns each shard's applied index, or nil if a shard has no leader.
+func leadersOverview(w *World) (o overview, applied []uint64) {
+	for shard := range w.shards() {
+		i := slices.IndexFunc(w.processes, func(p *process) bool { return p.leads(shard) })
+		if i < 0 {
+			return o, nil
+		}
+		leader := w.processes[i].members[shard].replica
+		queues := leader.Queues("", math.MaxInt)
+		for i := range queues {
+			queues[i].Shard, queues[i].Oldest = node.ShardID(shard), leader.Oldest(queues[i].Name)
+		}
+		o.add(queues, leader.Topics("", math.MaxInt), leader.MoveTasks())
+		applied = append(applied, leader.Status().Applied)
+	}
+	slices.Sort(o.queues)
+	slices.Sort(o.topics)
+	return o, applied
+}
