@@ -52,7 +52,7 @@ func neverReleased(history []*operation, logs *check.Log) *model.Violation {
 		for i := range log {
 			req, ok := log[i].Request.(*wire.ReceiveMessageRequest)
 			got, executed := log[i].Response.(*wire.ReceiveMessageResponse) // else it failed, or followed its queue to another shard
-			if !ok || !executed || left[req.ReceiveRequestAttemptID] == nil {
+			if !ok || !executed || wire.IsFIFO(req.Name) || left[req.ReceiveRequestAttemptID] == nil {
 				continue
 			}
 			for _, m := range got.Messages {
