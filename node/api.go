@@ -7,6 +7,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/fitness"
 	"sqsd/node/flow"
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/node/topology"
 	"sqsd/wire"
@@ -71,7 +72,7 @@ type Observer interface {
 	Committed(shard ShardID, index, term uint64)
 }
 
-// Env holds a replica's dependencies. Clocks and Observer may be nil; the other fields are required.
+// Env holds a replica's dependencies. Clocks, Observer and Hooks may be nil; the other fields are required.
 type Env struct {
 	Clock    Clock
 	Network  Network
@@ -80,6 +81,7 @@ type Env struct {
 	Host     Host
 	Clocks   Clocks // shared by the node's replicas; may be nil if there is only one
 	Observer Observer
+	Hooks    hook.Func // set only by the simulator
 }
 
 // Config configures a replica. Start from [DefaultConfig]: [Open] rejects zero timeouts and size limits.

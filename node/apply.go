@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/disk"
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/node/store"
 	"sqsd/wire"
@@ -48,7 +49,10 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 }
 
 // saveIfFull calls saveState if the write buffer is full. It returns false if the replica has failed as a result.
-func (r *Replica) saveIfFull() bool { return !r.state.IsFull(r.cfg.StateBatchKeys) || r.saveState() }
+func (r *Replica) saveIfFull() bool {
+	full := r.state.IsFull(r.cfg.StateBatchKeys) || r.state.Dirty() && r.env.Hooks.Fires(hook.EarlySave)
+	return !full || r.saveState()
+}
 
 // Close saves the state, so that it is complete without the log, and releases the replica's store snapshots. A host calls it after the last
 // Advance, before it closes the disk.

@@ -7,6 +7,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/flow"
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -130,6 +131,8 @@ func (s *service) route(c *Call) {
 		c.respond(s, unavailable(tooNew))
 	case s.hasMoved(c.Request):
 		c.respond(s, Result{Response: s.machine.Redirect(), At: s.position()})
+	case s.env.Hooks != nil && namesOtherQueues(c.Request) && s.env.Hooks.Fires(hook.ParkChecked):
+		s.park(c)
 	case s.lead.leading:
 		q := newOperation(request{req: c.Request, raw: s.encode(c.Request), from: c, arrived: c.arrived})
 		c.holder = q

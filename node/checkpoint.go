@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"sqsd/node/disk"
+	"sqsd/node/hook"
 	"sqsd/node/store"
 )
 
@@ -44,6 +45,9 @@ func (c *checkpointer) resume(l *store.Log, applied uint64) {
 func (r *Replica) checkpoint() {
 	c := &r.checkpoints
 	checkpointBytes, keepBytes := r.cfg.logLimits()
+	if !c.running && c.entries > 0 && r.env.Hooks.Fires(hook.EarlyCheckpoint) {
+		checkpointBytes = 0
+	}
 	if c.running || !c.due && c.logBytes < checkpointBytes || !r.saveState() {
 		return
 	}
@@ -70,7 +74,7 @@ func (r *Replica) checkpoint() {
 // trim truncates the log, given that the state is durable up to index covered. It retains keep of those entries for slow followers, and up
 // to maxKeep for a follower that is catching up after a snapshot.
 func (r *Replica) trim(covered, keep, maxKeep uint64) {
-	if r.members.IsOnly(r.cfg.Node) && len(r.members.Learners) == 0 {
+	if r.members.IsOnly(r.cfg.Node) && len(r.members.Learners) == 0 || keep > 0 && r.env.Hooks.Fires(hook.TruncateLog) {
 		keep = 0
 	}
 	if covered <= keep {

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 
 	"go.etcd.io/raft/v3"
+
+	"sqsd/node/hook"
 )
 
 // confirmationTable holds operations until a quorum has confirmed that this replica is still the leader (raft's ReadIndex). At most one
@@ -37,6 +39,9 @@ func (s *service) confirm(q operation) {
 // startConfirmation starts a ReadIndex round if operations are waiting and none is in flight. It reports whether it did.
 func (s *service) startConfirmation() bool {
 	t := &s.confirmations
+	if t.context != nil && len(t.waiting) > 0 && s.env.Hooks.Fires(hook.RestartRead) {
+		t.restart()
+	}
 	if len(t.waiting) == 0 || t.context != nil || !s.lead.ready || s.mustNotLead() {
 		return false
 	}

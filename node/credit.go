@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/flow"
+	"sqsd/node/hook"
 )
 
 // A response with messages stays charged to the leader's response window until it fits in the memory of the node that responds, which then
@@ -63,7 +64,7 @@ func (s *service) holdResponse(c *Call, res Result, then func()) (waits bool) {
 		return false
 	}
 	memory, name := s.cfg.Flow.ResponseMemory(), c.Request.Resource().Name
-	if c.Memory = memory.Try(name, bytes); c.Memory != nil {
+	if c.Memory = s.tryPool(hook.WithholdCredit, memory, name, bytes); c.Memory != nil {
 		return false
 	}
 	s.probe(ProbeCreditWithheld)

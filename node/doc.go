@@ -57,6 +57,7 @@
 //	node/host        the replicas of one node, and the routing of requests to them
 //	node/queue       the state machine
 //	node/flow        the memory budget and admission control
+//	node/hook        rare branches that the simulator can force
 //	node/fitness     detection of slow and unstable nodes
 //	node/fanout      filter policies and envelopes of topics
 //	node/iam         access policies

@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/flow"
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -63,8 +64,8 @@ func (c *seenCalls) has(id uint64) bool {
 }
 
 // forget drops the calls with ids below low. To amortize the scan, it waits until the mark has advanced far enough.
-func (c *seenCalls) forget(low uint64) {
-	if low <= c.low+256 {
+func (c *seenCalls) forget(low uint64, hooks hook.Func) {
+	if low <= c.low || low <= c.low+256 && !hooks.Fires(hook.ForgetCalls) {
 		return
 	}
 	for id := range c.calls { // order: deletions commute
@@ -114,8 +115,8 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 		arrived: s.elapsed() - time.Duration(f.age)*time.Millisecond,
 	})
 	seen.calls[f.id] = q
-	seen.forget(f.low)
-	if !s.lead.leading || f.term != s.lead.term {
+	seen.forget(f.low, s.env.Hooks)
+	if !s.lead.leading || f.term != s.lead.term || longestWait(req) == 0 && s.env.Hooks.Fires(hook.RejectForward) {
 		s.probe(ProbeForwardToNonLeader)
 		s.decline(q)
 		return nil

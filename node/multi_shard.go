@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -80,7 +81,8 @@ func (s *service) listTopicPage(c *Call, page wire.PageRequest, request func(wir
 // each shard is asked only for its likely share of the page. If that leaves a gap, all are asked again for a whole page.
 func (s *service) listPage(c *Call, maxResults wire.OptInt, part func(size int32) wire.Request, then func(names []string, next string)) {
 	limit := pageLimit(maxResults)
-	s.gather(c, part(s.cfg.shareOfPage(limit)), func(responses []wire.Response) {
+	share := s.env.Hooks.Limit(hook.ShortListing, int(s.cfg.shareOfPage(limit)))
+	s.gather(c, part(int32(share)), func(responses []wire.Response) {
 		if names, next, complete := mergePages(responses, maxResults); complete {
 			then(names, next)
 			return

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/codec"
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 )
 
@@ -25,9 +26,9 @@ func (s *service) pipelineHasRoom() bool {
 	case n == maxEntriesInFlight, s.applied.Format < codec.FormatPipelining, !p.inFlight[n-1].mayBeFollowed():
 		return false
 	case len(s.unsynced.writes) > 0: // the disk would delay the entry just as long, and more commands may arrive (group commit)
-		return false
+		return s.env.Hooks.Fires(hook.FillPipeline)
 	default:
-		return len(p.inFlight[n-1].commands) == 1 || !p.latency.isCongested()
+		return len(p.inFlight[n-1].commands) == 1 || !p.latency.isCongested() || s.env.Hooks.Fires(hook.FillPipeline)
 	}
 }
 

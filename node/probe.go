@@ -35,6 +35,7 @@ const (
 	ProbeProposalLost          Probe = "proposal lost to another leader"
 	ProbeEntrySkipped          Probe = "entry skipped because too many timers were due"
 	ProbePipelinedEntrySkipped Probe = "entry skipped behind a skipped entry"
+	ProbeFullPipelineSkipped   Probe = "full pipeline behind a skipped entry"
 	ProbeOutcomeInSnapshot     Probe = "outcome of commands hidden in a snapshot"
 
 	// Work across shards.
@@ -105,7 +106,7 @@ var Probes = [...]Probe{
 	ProbePolledQueueReplaced, ProbeReceiveOvertaken, ProbeResponseHeld,
 	ProbeRoomAwaited, ProbeResponseReduced, ProbeCreditWithheld, ProbeCreditExpired,
 	ProbePendingBytesLimit, ProbeEntryPipelined, ProbeProposalDropped, ProbeProposalLost, ProbeEntrySkipped, ProbePipelinedEntrySkipped,
-	ProbeOutcomeInSnapshot,
+	ProbeFullPipelineSkipped, ProbeOutcomeInSnapshot,
 	ProbeTransfersSent, ProbeTransfersRetried, ProbeSplitChunkSent, ProbeSplitSendThrottled, ProbeCutoverSubmitted, ProbeCutoverWait,
 	ProbeLeaderDeposed, ProbeLeaderSteppedDown, ProbeSilentLeaderForgotten, ProbeExitedLeaderForgotten, ProbeFastElection,
 	ProbeLeadershipToPreferred, ProbeLeadershipBeforeShutdown, ProbeLeadershipDeclinedClock, ProbeLeadershipDeclinedShutdown, ProbeQuiesced,

@@ -10,6 +10,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/flow"
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/node/store"
 	"sqsd/wire"
@@ -146,10 +147,14 @@ func (s *service) propose() bool {
 	n += s.overtake(p.waiting[n:])
 	n = admissiblePrefix(p.waiting[:n])
 	n = proposablePrefix(p.inFlight, p.waiting[:n])
+	n = s.env.Hooks.Limit(hook.ShortEntry, n)
 	if n == 0 || !s.proposeEntry(s.applied.Format, queue.Namespace{}, p.waiting[:n:n]) {
 		return false
 	}
 	p.waiting = append(make([]pending, 0, len(p.waiting)), p.waiting[n:]...) // the next entry is likely to be as long
+	if !p.ticking && s.env.Hooks.Fires(hook.ExtraTick) {
+		s.enqueueTick()
+	}
 	return true
 }
 
@@ -215,6 +220,9 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 		header.After = p.inFlight[n-1].time
 		header.Stamp.Time = max(header.Stamp.Time, header.After)
 	}
+	if len(commands) > 0 && format >= codec.FormatPipelining && s.env.Hooks.Fires(hook.SkipEntry) {
+		header.After = header.Stamp.Time // as if it followed a skipped entry
+	}
 	if _, err := io.ReadFull(s.env.Random, header.Stamp.Seed[:]); err != nil {
 		s.fail(fmt.Errorf("read random bytes: %w", err))
 		return false
@@ -228,7 +236,7 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 	for _, c := range commands {
 		data = codec.AppendBytes(data, c.raw)
 	}
-	if s.raft.Propose(data) != nil {
+	if len(p.inFlight) > 0 && s.env.Hooks.Fires(hook.DropProposal) || s.raft.Propose(data) != nil {
 		// Raft drops proposals during a leadership transfer, or when too much of the log is uncommitted. Nothing was appended, so the commands
 		// keep waiting.
 		s.probe(ProbeProposalDropped)
@@ -280,6 +288,9 @@ func (s *service) proposeAgain(commands []pending) {
 		return
 	}
 	p := &s.proposer
+	if len(p.inFlight) == maxEntriesInFlight-1 {
+		s.probe(ProbeFullPipelineSkipped)
+	}
 	for i := range p.inFlight {
 		s.probe(ProbePipelinedEntrySkipped)
 		commands, p.inFlight[i].commands = append(commands, p.inFlight[i].commands...), nil

@@ -5,6 +5,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/flow"
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -76,7 +77,7 @@ func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve fu
 		return
 	}
 	name := q.base().req.Resource().Key()
-	if ticket := window.Try(name, bytes); ticket != nil {
+	if ticket := s.tryPool(hook.FullWindow, window, name, bytes); ticket != nil {
 		then(ticket)
 		return
 	}
@@ -94,6 +95,14 @@ func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve fu
 			s.polls.unreserve(w.reserved)
 		}
 	}))
+}
+
+// tryPool is [flow.Pool.Try] with a hook.
+func (s *service) tryPool(full hook.Point, pool *flow.Pool, name string, bytes int) *flow.Ticket {
+	if s.env.Hooks.Fires(full) {
+		return nil
+	}
+	return pool.Try(name, bytes)
 }
 
 // later returns a function that any goroutine may call to have f run in an Advance.

@@ -10,6 +10,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
+	"sqsd/node/hook"
 	"sqsd/node/store"
 )
 
@@ -110,8 +111,9 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 func (r *Replica) sendChunk() {
 	o := r.snapshots.outgoing
 	var pairs, next []byte
+	limit := r.env.Hooks.Limit(hook.ShortSnapshotChunk, r.cfg.SnapshotChunkBytes)
 	err := o.view.Scan(o.next, o.end, func(key, value []byte) bool {
-		if len(pairs) >= r.cfg.SnapshotChunkBytes {
+		if len(pairs) >= limit {
 			next = slices.Clone(key)
 			return false
 		}
@@ -179,6 +181,8 @@ func (r *Replica) resendChunk() {
 		r.endOutgoing(raft.SnapshotFailure)
 	case o.frame != nil && r.elapsed()-o.lastSent >= o.ackTimeout:
 		o.ackTimeout *= 2
+		r.sendFrame(o)
+	case o.frame != nil && r.env.Hooks.Fires(hook.ResendSnapshotChunk):
 		r.sendFrame(o)
 	}
 }

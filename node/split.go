@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -118,12 +119,12 @@ func (s *service) retryDiverted() {
 // continueSplit takes the next step if it is due. A queue stays available while most of it is copied, and is frozen for the cutover.
 func (s *service) continueSplit() {
 	t := &s.splits
-	if !s.lead.ready || s.elapsed() < t.next {
+	if !s.lead.ready || s.elapsed() < t.next && !s.env.Hooks.Fires(hook.RestartSplitStep) {
 		return
 	}
 	t.calls.drop(s)
 	t.next = s.elapsed() + s.cfg.Tick
-	switch part, to := s.machine.NextChunk(t.after, s.cfg.SnapshotChunkBytes); {
+	switch part, to := s.nextChunk(); {
 	case part == nil:
 		n, name := s.machine.PendingMigrations()
 		if name != "" {
@@ -139,6 +140,14 @@ func (s *service) continueSplit() {
 		s.sendPart(part, ShardID(to))
 	}
 	s.machineOK()
+}
+
+func (s *service) nextChunk() (part *queue.IngestCommand, to uint32) {
+	part, to = s.machine.NextChunk(s.splits.after, s.cfg.SnapshotChunkBytes)
+	if part != nil && s.env.Hooks.Fires(hook.ShortSplitChunk) {
+		return s.machine.NextChunk(s.splits.after, 1)
+	}
+	return part, to
 }
 
 // copyStalled reports whether writes outpace the copy, so that delaying the cutover would not shorten it.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/node/flow"
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 )
 
@@ -48,7 +49,7 @@ func (s *service) startTransfers() {
 		}
 		s.endTransfer(to, h)
 		s.transfers[to] = &transfer{since: s.elapsed()}
-		s.startTransfer(to, s.transfers[to], s.cfg.MaxEntryBytes)
+		s.startTransfer(to, s.transfers[to], s.env.Hooks.Limit(hook.ShortTransfer, s.cfg.MaxEntryBytes))
 	}
 }
 
@@ -58,7 +59,7 @@ func (s *service) mustRestart(to uint32, h *transfer) bool {
 	if h.awaits != nil {
 		return h.awaits != s.cfg.Flow.TransferWindow(ShardID(queue.TargetShard(to)))
 	}
-	return s.elapsed() >= h.since+2*s.cfg.CallTimeout
+	return s.elapsed() >= h.since+2*s.cfg.CallTimeout || s.env.Hooks.Fires(hook.RestartTransfer)
 }
 
 // reserveTransfer reports whether a batch has room. If not, the transfer starts again once it has, and holds no messages meanwhile.
@@ -67,7 +68,7 @@ func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
 		return true
 	}
 	window, key := s.cfg.Flow.TransferWindow(ShardID(queue.TargetShard(to))), fmt.Sprint(s.cfg.Shard, " to ", to)
-	if h.room = window.Try(key, bytes); h.room != nil {
+	if h.room = s.tryPool(hook.FullWindow, window, key, bytes); h.room != nil {
 		return true
 	}
 	h.awaits = window

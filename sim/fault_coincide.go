@@ -28,16 +28,23 @@ func (p *Plan) drawCoincidence(r engine.Random) {
 	if p.solo.until != 0 || !r.Chance(8) && (p.cluster.later == 0 || !r.Chance(12)) {
 		return
 	}
-	c := &p.cluster
-	for a, possible := range [Activities]bool{
-		splitCopy: c.later > 0, rebalance: c.spares > 0, moveTask: p.work.redriven > 0, formatUpgrade: len(c.old) > 0,
-	} {
-		p.coinciding.set(Activity(a), possible && r.Chance(85))
+	for _, a := range []Activity{splitCopy, rebalance, moveTask, formatUpgrade} {
+		p.coinciding.set(a, p.allows(a) && r.Chance(85))
 	}
 	for _, a := range []Activity{snapshot, bulkExpiry, purging, backingUp, importing, fullDisk, leaderTransfer, sleep} {
 		p.coinciding.set(a, r.Chance(45))
 	}
-	p.coinciding.set(fanOut, len(p.work.topics.names) > 0 && r.Chance(85))
+	p.coinciding.set(fanOut, p.allows(fanOut) && r.Chance(85))
+}
+
+// allows reports whether the plan has what an activity needs.
+func (p *Plan) allows(a Activity) bool {
+	c := &p.cluster
+	lacks := [Activities]bool{
+		splitCopy: c.later == 0, rebalance: c.spares == 0, moveTask: p.work.redriven == 0, formatUpgrade: len(c.old) == 0,
+		fanOut: len(p.work.topics.names) == 0,
+	}
+	return !lacks[a]
 }
 
 // seeActivity is called when an activity begins in a shard.
@@ -77,7 +84,7 @@ func (f *faults) startActivity(a Activity, shard int) {
 			f.begin(FaultEvent{Kind: faultIsolate, Node: anyNode, Duration: lasts / 2})
 		}
 	case moveTask, purging, fanOut:
-		w.clients.urgent = append(w.clients.urgent, urgentRequest{a, shard})
+		w.clients.urgent = append(w.clients.urgent, urgentRequest{activity: a, shard: shard})
 	case bulkExpiry:
 		f.begin(FaultEvent{Kind: faultImport, Node: anyNode, Count: 6 * manyExpired, Delay: w.plan.promptness()/2 + lasts/2})
 	case backingUp:
@@ -119,6 +126,7 @@ func (f *faults) upgradeAll() {
 type urgentRequest struct {
 	activity Activity
 	shard    int
+	draw     func(*client) wire.Request // if not nil, it supplies the request instead
 }
 
 // nextRequest returns an urgent request if there is one, and otherwise draws one.
@@ -133,6 +141,9 @@ func (c *client) nextRequest() wire.Request {
 	}
 	u := all.urgent[0]
 	all.urgent = all.urgent[1:]
+	if u.draw != nil {
+		return u.draw(c)
+	}
 	if u.activity == fanOut {
 		return c.publish(topicRef(oneOf(c.random, c.world.plan.work.topics.names...)), c.world.plan.work.batch)
 	}

@@ -79,7 +79,7 @@ func (p *process) openDaemon() error {
 	if err := d.Open(replica, &loops{p, node.ClockTable{}}, p.transport, p.users); err != nil {
 		return err
 	}
-	p.open, p.opening, p.api = true, false, retry.New(&fanout.Backend{Next: backend{p}})
+	p.open, p.opening, p.api = true, false, retry.New(&fanout.Backend{Next: backend{p}, Hooks: w.hooks.of(p.replica(0))})
 	p.noteAdmitted()
 	p.reportSpace()
 	d.Members.ForgetRemoved()

@@ -32,6 +32,7 @@ func (l *loops) Open(cfg node.Config) (err error) {
 	w.on.ReplicaOpening.Publish(p.replica(shard))
 	env := node.Env{
 		Clock: m.clock, Network: p.transport, Random: &p.tasks, Host: replicaHost{p}, Clocks: l.clocks, Observer: replicaObserver{p},
+		Hooks: w.hooks.of(p.replica(shard)),
 		Disk: disk.Disk{
 			Log:   p.disk.Log.Open(p.storeOwner(shard)),
 			State: p.stateStore(shard),
@@ -53,6 +54,7 @@ func (l *loops) Open(cfg node.Config) (err error) {
 }
 
 func (l *loops) Submit(shard node.ShardID, c *node.Call) {
+	l.world.hooks.beforeSubmit(l.process, shard)
 	if task := l.world.task; task != nil && task.op != nil {
 		l.world.on.submitted.Publish(task.op)
 	}

@@ -158,6 +158,14 @@ func (s *signal) Notify() {
 }
 
 func (s *signal) Wait(ctx, other context.Context) bool {
+	notified := s.wait(ctx, other)
+	if notified { // a task that has only slept or timed out has read nothing
+		s.rt.process.world.hooks.holdTask(s.rt.process)
+	}
+	return notified
+}
+
+func (s *signal) wait(ctx, other context.Context) bool {
 	rt := s.rt
 	if rt.killing {
 		panic(killed{})

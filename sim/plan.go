@@ -43,6 +43,7 @@ type Plan struct {
 	idle      idlePlan
 	solo      soloPlan
 	recreate  recreatePlan
+	hooks     []enabledHook
 
 	timesFailover bool // the run ends with the failover phase
 

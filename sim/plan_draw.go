@@ -23,6 +23,7 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	p.drawStutter(engine.NewRandom(seed, "stutter"))
 	p.drawSchedule(engine.NewRandom(seed, "fault schedule"))
 	p.timesFailover = !p.faultFree
+	p.drawHooks(engine.NewRandom(seed, "hooks"))
 	// A survey spreads the node registry, which could hide a bug in its distribution, so some runs have none.
 	p.surveys = oneOf(engine.NewRandom(seed, "surveys"), 0, 4, 4)
 	p.drills = p.Profile != Lite && p.solo.until == 0 && engine.NewRandom(seed, "has drills").Chance(60)

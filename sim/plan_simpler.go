@@ -9,7 +9,7 @@ import (
 
 // Simplifications each reset a setting to a value that is easier to reason about, or that makes rare events happen sooner. They
 // modify the plan and its script in place, and yield only settings that a seed could draw.
-var Simplifications = []func(p *Plan){
+var Simplifications = append(hookSimplifications(), []func(p *Plan){
 	func(p *Plan) { p.quiet = 0 },
 	func(p *Plan) { p.core = nil },
 	func(p *Plan) { p.outage = 0 },
@@ -70,7 +70,7 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.cluster.limits.DueBatch = 4096 },
 	func(p *Plan) { p.cluster.batchKeys = 1000 },
 	func(p *Plan) { p.cluster.logCache = 1 << 20 },
-}
+}...)
 
 // EndSoon ends the chaos phase at most d after the last step or fault.
 func (p *Plan) EndSoon(d time.Duration) {

@@ -98,6 +98,7 @@ func (p *Plan) environmentSettings() []setting {
 		duration("clock-max-skew", &p.clock.maxSkew, time.Millisecond, longest),
 		duration("clock-skew", &p.clock.skew, 0, longest),
 		number("clock-drift", &p.clock.drift, 0, fastest),
+		omitEmpty(list("hooks", &p.hooks, enabledHook.text, parseHook)),
 		omitEmpty(nodeList("core", &p.core)),
 		omitEmpty(duration("fault-period", &p.faults.burst, 0, longest)),
 		omitEmpty(duration("calm-period", &p.faults.calm, 0, longest)),

@@ -79,6 +79,7 @@ type World struct {
 	// What acts on it.
 	clients  *clients
 	faults   *faults
+	hooks    *hooks
 	operator *operator
 	keys     *keyRotation
 	splits   *splits
@@ -171,6 +172,7 @@ func newWorld(plan Plan, options Options) *World {
 	w.clients, w.faults, w.operator, w.keys = newClients(w), newFaults(w), newOperator(w), newKeyRotation(w)
 	w.splits, w.backups, w.imports, w.disaster = newSplits(w), newBackups(w), newImports(w), newDisaster(w)
 	w.activities, w.bootstraps, w.verdicts = newActivities(w), &bootstraps{world: w}, newVerdicts(w)
+	w.hooks = newHooks(w)
 	countProbes(w)
 	startChecks(w)
 	for i := range nodes {

@@ -19,6 +19,7 @@ import (
 // sweep reports the probes that no seed reached.
 var Probes = slices.Concat(probeNames(node.Probes[:]), queue.Probes[:], probeNames(slices.Concat(
 	responseProbes, upgradeProbes, operatorProbes, dataLossProbes, faultProbes(), importProbes, promiseProbes, check.Probes,
+	slices.Sorted(maps.Keys(hookProbes)),
 )), overlapProbes())
 
 func probeNames(probes []node.Probe) (names []string) {

@@ -119,6 +119,9 @@ func Rarity(probe string, profile Profile) int {
 	if pair, isOverlap := pairsByProbe[probe]; isOverlap {
 		return pair.rarity(profile)
 	}
+	if runs, isHook := hookRarity(node.Probe(probe), profile); isHook {
+		return runs
+	}
 	if runs, follows := aftermathProbes[node.Probe(probe)]; follows {
 		return map[Profile]int{Recovery: runs}[profile]
 	}

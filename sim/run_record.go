@@ -45,6 +45,8 @@ const (
 	EventPause     EventKind = "pause"     // a node does nothing Until
 	EventResume    EventKind = "resume"    // a paused node resumes
 	EventFault     EventKind = "fault"     // Text names it
+	EventHook      EventKind = "hook"      // a replica takes the rare branch that Text names
+	EventHold      EventKind = "hold"      // a hook holds a task; Text says which, and until what
 	EventLinks     EventKind = "links"     // Text lists the links that are blocked from now on; empty if none is
 	EventLeads     EventKind = "leads"     // a node leads a shard in term Number
 	EventFollows   EventKind = "follows"   // it leads the shard no longer

@@ -7,13 +7,15 @@ import (
 	"slices"
 
 	"sqsd/node/flow"
+	"sqsd/node/hook"
 	"sqsd/wire"
 	"sqsd/wire/filter"
 )
 
 // Backend is a [wire.Backend] that adds filters and envelopes to another one. The zero value needs only Next.
 type Backend struct {
-	Next wire.Backend
+	Next  wire.Backend
+	Hooks hook.Func // set only by the simulator
 
 	cache cache
 }
@@ -67,6 +69,9 @@ func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (resp w
 		}
 	}()
 	filters := b.cache.granted(req)
+	if filters != nil && b.Hooks.Fires(hook.FilterMiss) {
+		filters = nil
+	}
 	for range maxRounds {
 		var filtered *wire.PublishRequest
 		if filtered, err = filters.apply(ctx, req); err != nil {

@@ -1,0 +1,226 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/hook"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+)
+
+// Hooks force legal but rare branches (package hook), and hold tasks (fault_hooks_hold.go). A run enables a random subset until its faults
+// end. A forced branch is not a fault and excuses nothing, so those that cost time are rate-limited.
+
+// hookKind describes how the simulator uses a point.
+type hookKind struct {
+	point hook.Point
+	most  int // firings in a shard within Plan.hookPeriod
+	cost  hookCost
+	// rarity is the number of runs in which it fires at least once; 0 for defaultRarity.
+	rarity int
+	// awaits lists the conflicts that the delayed work may meet.
+	awaits []*conflict
+}
+
+// hookCost is the delay that one firing adds.
+type hookCost int
+
+const (
+	costsNothing hookCost = iota
+	costsRoundTrip
+	costsTicks
+)
+
+// pipelineHooks are mostly enabled together, because a full pipeline behind a skipped entry needs several of them.
+var pipelineHooks = []hookKind{
+	{point: hook.SkipEntry, most: 1, cost: costsRoundTrip},
+	{point: hook.ShortEntry, most: 3, cost: costsRoundTrip},
+	{point: hook.FillPipeline, most: 100},
+	{point: hook.ExtraTick, most: 1, cost: costsRoundTrip},
+}
+
+var hookKinds = slices.Concat(pipelineHooks, []hookKind{
+	{point: hook.DropProposal, most: 1, cost: costsRoundTrip},
+	{point: hook.RestartRead, most: 1, cost: costsRoundTrip},
+	{point: hook.RejectForward, most: 1, cost: costsTicks},
+	{point: hook.ForgetCalls, most: 100},
+	{point: hook.ParkChecked, most: 1, cost: costsTicks, rarity: 60, awaits: []*conflict{queueChange}},
+	{point: hook.ShortListing, most: 3, cost: costsRoundTrip},
+	{point: hook.FilterMiss, most: 3, cost: costsRoundTrip, rarity: 60},
+	{point: hook.FullWindow, most: 100},
+	{point: hook.WithholdCredit, most: 100},
+	{point: hook.EarlySave, most: 5},
+	{point: hook.EarlyCheckpoint, most: 3, cost: costsTicks},
+	{point: hook.TruncateLog, most: 3, cost: costsTicks},
+	{point: hook.ShortSnapshotChunk, most: 2, cost: costsRoundTrip},
+	{point: hook.ResendSnapshotChunk, most: 2, cost: costsRoundTrip},
+	{point: hook.ShortSplitChunk, most: 1, cost: costsTicks, rarity: 100},
+	{point: hook.RestartSplitStep, most: 1, cost: costsTicks, rarity: 100},
+	{point: hook.ShortTransfer, most: 1, cost: costsRoundTrip, rarity: 60},
+	{point: hook.RestartTransfer, most: 1, cost: costsRoundTrip, rarity: 60},
+}, requestHolds, taskHolds)
+
+func (k *hookKind) probe() node.Probe { return node.Probe("hook: " + k.point) }
+
+// hookProbes maps the probes of hooks to the number of runs in which they are reached.
+var hookProbes = func() map[node.Probe]int {
+	probes := map[node.Probe]int{}
+	for _, k := range hookKinds {
+		probes[k.probe()] = max(k.rarity, defaultRarity)
+		for _, c := range k.awaits {
+			probes[c.probe()] = c.rarity
+		}
+	}
+	return probes
+}()
+
+// hookRarity implements [Rarity] for the probes of hooks.
+func hookRarity(probe node.Probe, profile Profile) (runs int, isHook bool) {
+	runs, isHook = hookProbes[probe]
+	if probe == "hook: "+holdRecovery {
+		return map[Profile]int{Recovery: runs}[profile], true
+	}
+	return map[Profile]int{Default: runs, Moves: runs}[profile], isHook
+}
+
+// enabledHook is an element of a plan's setting, such as skip-entry:20.
+type enabledHook struct {
+	*hookKind
+	percent int
+}
+
+func (e enabledHook) text() string { return fmt.Sprintf("%s:%d", e.point, e.percent) }
+
+func parseHook(text string) (enabledHook, error) {
+	name, rate, _ := strings.Cut(text, ":")
+	i := slices.IndexFunc(hookKinds, func(k hookKind) bool { return string(k.point) == name })
+	if i < 0 {
+		return enabledHook{}, fmt.Errorf("unknown hook %q: want %s", name, listText(hookKinds, func(k hookKind) string { return string(k.point) }))
+	}
+	percent, err := strconv.Atoi(rate)
+	if err != nil || percent < 1 || percent > 100 {
+		return enabledHook{}, fmt.Errorf("want a percentage from 1 to 100, as in %s:20", name)
+	}
+	return enabledHook{&hookKinds[i], percent}, nil
+}
+
+// drawHooks enables hooks in most runs. A run with load has no time to spare, and a solo period needs queue time to stand still.
+func (p *Plan) drawHooks(r engine.Random) {
+	if p.Profile == Lite || p.solo.until != 0 || !r.Chance(65) {
+		return
+	}
+	branches, pipeline, tasks := oneOf(r, 25, 50, 80), oneOf(r, 25, 100), oneOf(r, 0, 70)
+	for i := range hookKinds {
+		k, share := &hookKinds[i], branches
+		if i < len(pipelineHooks) {
+			share = pipeline
+		} else if i >= len(hookKinds)-len(taskHolds) {
+			share = tasks
+		}
+		if r.Chance(share) && (k.cost == costsNothing || !p.hasLoad()) {
+			p.hooks = append(p.hooks, enabledHook{k, oneOf(r, 5, 25, 75)})
+		}
+	}
+}
+
+// hookSimplifications disable all hooks, or one. A hook that remains is then tried at 100 percent, which needs fewer steps to fire.
+func hookSimplifications() []func(*Plan) {
+	disable, raise := []func(*Plan){func(p *Plan) { p.hooks = nil }}, []func(*Plan){}
+	for _, k := range hookKinds {
+		is := func(e enabledHook) bool { return e.point == k.point }
+		disable = append(disable, func(p *Plan) { p.hooks = slices.DeleteFunc(slices.Clone(p.hooks), is) })
+		raise = append(raise, func(p *Plan) {
+			if i := slices.IndexFunc(p.hooks, is); i >= 0 {
+				p.hooks = slices.Clone(p.hooks)
+				p.hooks[i].percent = 100
+			}
+		})
+	}
+	return append(disable, raise...)
+}
+
+// hookPeriod is long enough for the delays of one period to fit within the bounds that the checks allow a healthy cluster.
+func (p *Plan) hookPeriod(cost hookCost) time.Duration {
+	if cost == costsTicks {
+		return p.cluster.callTimeout / 2
+	}
+	return max(p.promptness(), p.cluster.tick)
+}
+
+// hooks decides when the hooks of a run fire.
+type hooks struct {
+	world   *World
+	enabled map[hook.Point]*hookState
+	latest  map[event.Replica]firing
+	holds
+}
+
+type hookState struct {
+	enabledHook
+	random engine.Random // its own, so that shrinking can remove other hooks
+	recent map[node.ShardID][]time.Duration
+}
+
+type firing struct {
+	point hook.Point
+	at    time.Duration
+}
+
+func newHooks(w *World) *hooks {
+	h := &hooks{world: w, enabled: map[hook.Point]*hookState{}, latest: map[event.Replica]firing{}}
+	for _, e := range w.plan.hooks {
+		h.enabled[e.point] = &hookState{e, engine.NewRandom(w.plan.environment(), "hook "+string(e.point)), map[node.ShardID][]time.Duration{}}
+	}
+	h.startHolds()
+	return h
+}
+
+// of returns the hooks of a replica. The code above the replicas uses those of shard 0.
+func (h *hooks) of(r event.Replica) hook.Func {
+	if len(h.enabled) == 0 {
+		return nil
+	}
+	return func(point hook.Point) bool {
+		s := h.enabled[point]
+		if s == nil || !h.fires(s, r) {
+			return false
+		}
+		h.report(r, string(point))
+		if len(s.awaits) > 0 {
+			h.began.Publish(&hold{awaits: oneOf(s.random, s.awaits...), name: h.checkedQueue(r.Machine)})
+		}
+		return true
+	}
+}
+
+// chainPercent is the rate of all hooks for a round trip after another one has fired in the replica, so that rare branches combine.
+const chainPercent = 85
+
+func (h *hooks) fires(s *hookState, r event.Replica) bool {
+	w, recent := h.world, s.recent[r.Shard]
+	if w.faults.stopped || len(recent) == s.most && w.Now() < recent[0]+w.plan.hookPeriod(s.cost) {
+		return false
+	}
+	percent := s.percent
+	if last := h.latest[r]; last.point != s.point && w.Now() <= last.at+2*w.plan.link.Latency+w.plan.disk.latency {
+		percent = max(percent, chainPercent)
+	}
+	if !s.random.Chance(percent) {
+		return false
+	}
+	s.recent[r.Shard], h.latest[r] = appendBounded(recent, w.Now(), s.most), firing{s.point, w.Now()}
+	w.probe(s.probe())
+	return true
+}
+
+func (h *hooks) report(r event.Replica, text string) {
+	if h.world.Trace.Writing() {
+		h.world.machine(r.Machine).printf("shard %d: hook %s", r.Shard, text)
+	}
+	h.world.record(Event{Kind: EventHook, Node: r.Machine, Shard: r.Shard, Text: text})
+}
