@@ -24,6 +24,10 @@
 // Some runs add a burst of large messages against a scaled-down memory budget. Load is not a fault: it excuses delays and rejections, but
 // no unknown outcome.
 //
+// # Hooks
+//
+// Most runs force legal but rare branches, and hold tasks between a read and its use: see fault_hooks.go. No hook excuses a request.
+//
 // # Determinism
 //
 // The same seed, profile and code produce the same trace hash on any machine. Four rules keep it so:

@@ -40,6 +40,7 @@ var requestHolds = []hookKind{
 // taskHolds are named after the package of the held code.
 var taskHolds = []hookKind{
 	taskHold("membership", 0, registryChange, registryChange, voterChange, leaderChange),
+	taskHold("controller", 100, registryChange, registryChange, leaderChange),
 	taskHold("daemon", 100, registryChange, voterChange, leaderChange),
 	taskHold("users", 0, keyChange, keyChange, registryChange),
 	taskHold("gather", 0, queueMove, messageMove, queueChange, voterChange),
@@ -206,6 +207,7 @@ func (h *hooks) provoke(held *hold) {
 	case w.plan.Script != nil || w.isFaultFree():
 	case c.request != nil:
 		w.clients.urgent = append(w.clients.urgent, urgentRequest{draw: func(by *client) wire.Request { return c.request(by, name) }})
+	case w.isCalm() && !w.plan.faultFree:
 	case len(c.activities) > 0 && h.activities < mostProvoked && w.plan.Profile != Recovery && w.Now() >= w.faults.exclusiveUntil:
 		if a, shard := oneOf(r, c.activities...), r.IntN(w.shards()); w.plan.allows(a) && w.seen.Leaders.Latest[shard] != 0 {
 			h.activities++

@@ -17,6 +17,7 @@ const before, maxEvents = 5 * time.Second, 24
 func (f *failure) background() []ClusterEvent {
 	var all []ClusterEvent
 	from, started := f.began()-before, map[node.NodeID]bool{}
+	hooksFrom := f.latestHooks()
 	for i := range f.events {
 		e := &f.events[i]
 		started[e.Node] = started[e.Node] || e.Kind == sim.EventStart
@@ -24,6 +25,9 @@ func (f *failure) background() []ClusterEvent {
 			continue
 		}
 		what := f.eventText(e)
+		if f.isHook(e) && i >= hooksFrom {
+			what = hookText(e)
+		}
 		if what == "" {
 			continue
 		}
@@ -39,6 +43,28 @@ func (f *failure) background() []ClusterEvent {
 		all = append(all, ClusterEvent{since(e.At), who, f.words.plain(what)})
 	}
 	return all[max(0, len(all)-maxEvents):]
+}
+
+// latestHooks returns the index of the first event whose hook is listed. Hooks fire so often that they would displace all other events.
+func (f *failure) latestHooks() int {
+	i := len(f.events)
+	for left := maxEvents / 3; i > 0 && left > 0; i-- {
+		if e := &f.events[i-1]; e.At <= f.brokenAt && f.isHook(e) {
+			left--
+		}
+	}
+	return i
+}
+
+func (f *failure) isHook(e *sim.Event) bool {
+	return e.Kind == sim.EventHold || e.Kind == sim.EventHook && f.concerns(e.Shard)
+}
+
+func hookText(e *sim.Event) string {
+	if e.Kind == sim.EventHold {
+		return e.Text
+	}
+	return fmt.Sprintf("shard %d: hook %s forces a rare branch", e.Shard, e.Text)
 }
 
 // eventText says what an event of the background is, or nothing if it does not belong there.
