@@ -152,7 +152,7 @@ func (a *availability) shardsOf(op *operation, q inquiry) []int {
 	if op.Request.Resource().Name == "" || namesOtherQueues(op.Request) {
 		return a.allShards(q.to)
 	}
-	if op.step.Attempt > 1 {
+	if op.mayBeRetry() {
 		grace += retryWindow
 	}
 	learned := q.from - grace

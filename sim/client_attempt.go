@@ -48,7 +48,7 @@ func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 		return next, false
 	case op.step.Attempt == 1 && !op.step.Replay:
 		return next, c.unusually(50)
-	case op.Unknown && op.step.Attempt == 0 && op.step.Node == 0 && c.unusually(50):
+	case op.Unknown && op.step.Attempt == 0 && op.step.Node == 0 && (c.unusually(50) || c.isTargeting() && c.random.Chance(50)):
 		next.Replay = true
 		return next, true
 	case op.Unknown:
@@ -99,6 +99,12 @@ func (op *operation) call() int {
 		return op.step.Of
 	}
 	return op.step.Number
+}
+
+// mayBeRetry reports whether a node must allow for an earlier attempt of the operation.
+func (op *operation) mayBeRetry() bool {
+	isProxiedSend := op.step.Node == 0 && wire.IsSend(op.Request) && op.client.labelsSends()
+	return op.step.Attempt > 1 || isProxiedSend && !wire.IsFIFO(op.Request.Resource().Name)
 }
 
 // senderOf returns the latest operation that has sent what a command sends, if there is exactly one call that did.

@@ -83,10 +83,10 @@ func (s *settlement) forRetries(rt task.Runtime) int {
 }
 
 // route returns the first shard to try. Only the shard that stored a send can deduplicate its retry, so retries keep the old route for
-// one retry window after a split.
+// one retry window after a split. A proxy's replay of a first attempt looks like the original, so both count as retries.
 func (h *Host) route(req wire.Request) node.ShardID {
 	settled := h.settled.Load()
-	if req.By().Attempt.Number > 1 {
+	if by := req.By(); by.Attempt.Number > 1 || by.Attempt.Number == 1 && by.Proxied && !wire.IsFIFO(req.Resource().Name) {
 		return node.Route(req, h.InitialShards(), settled.forRetries(h.rt))
 	}
 	return node.Route(req, h.InitialShards(), settled.shards)
