@@ -9,12 +9,8 @@ import (
 
 // Simplifications each reset a setting to a value that is easier to reason about, or that makes rare events happen sooner. They
 // modify the plan and its script in place, and yield only settings that a seed could draw.
-var Simplifications = append(hookSimplifications(), []func(p *Plan){
+var Simplifications = slices.Concat(switchesOff(), hookSimplifications(), []func(p *Plan){
 	func(p *Plan) { p.quiet = 0 },
-	func(p *Plan) { p.core = nil },
-	func(p *Plan) { p.outage = 0 },
-	func(p *Plan) { p.surveys = 0 },
-	func(p *Plan) { p.drills = false },
 	func(p *Plan) { p.cluster.placement.large = false },
 	func(p *Plan) { p.EndSoon(0) },
 	func(p *Plan) { p.EndSoon(100 * time.Millisecond) },
@@ -31,24 +27,18 @@ var Simplifications = append(hookSimplifications(), []func(p *Plan){
 	func(p *Plan) { p.onlyNodes(3, 4, 5) },
 	func(p *Plan) { p.onlyNodes(1, 3, 5) },
 	func(p *Plan) { p.onlyClients() },
-	func(p *Plan) { p.cluster.old = nil },
-	func(p *Plan) { p.cluster.moving = 0 },
+	func(p *Plan) { p.cluster.old, p.cluster.oldFormat = nil, 0 },
 	func(p *Plan) { p.cluster.checkpoint = 2000 },
+	func(p *Plan) { p.cluster.page = 0 }, // 0 is outside the range of the setting
 	func(p *Plan) { p.cluster.keep = 0 },
 	func(p *Plan) { p.link.Loss = 0 },
 	func(p *Plan) { p.link.Duplication = 0 },
-	func(p *Plan) { p.link.Tail = 0 },
 	func(p *Plan) { p.faults.schedule = schedule{} },
-	func(p *Plan) { p.timesFailover = false },
-	func(p *Plan) { p.link.Far, p.link.FarLatency = 0, 0 },
-	func(p *Plan) { p.link.Bandwidth = 0 },
-	func(p *Plan) { p.link.Narrow = 0 },
 	func(p *Plan) { p.link.Ordered = true },
 	func(p *Plan) { p.link.Latency = time.Millisecond },
 	func(p *Plan) { p.link.Jitter = 100 * time.Microsecond },
 	func(p *Plan) { p.disk.late = false },
 	func(p *Plan) { p.disk.latency = time.Millisecond },
-	func(p *Plan) { p.disk.busy = 0 },
 	func(p *Plan) { p.steadyClocks() },
 	func(p *Plan) { p.rightClocks() },
 	func(p *Plan) { p.batching = 0 },
@@ -56,21 +46,45 @@ var Simplifications = append(hookSimplifications(), []func(p *Plan){
 	func(p *Plan) { p.largeEntries() },
 	func(p *Plan) { p.cluster.maxPending = 1 << 20 },
 	func(p *Plan) { p.cluster.chunk = 1 << 16 },
-	func(p *Plan) { p.cluster.page = 0 },
-	func(p *Plan) { p.cluster.slowSplit = 0 },
-	func(p *Plan) { p.cluster.maxQueue = 0 },
-	func(p *Plan) { p.cluster.smallQueue = 0 },
-	func(p *Plan) { p.cluster.maxDeliveries = 0 },
-	func(p *Plan) { p.cluster.enforces = false },
-	func(p *Plan) { p.keys = 0 },
-	func(p *Plan) { p.work.balanced = 0 },
 	func(p *Plan) { p.cluster.limits.DeletedQueueWindow = 0 },
 	func(p *Plan) { p.cluster.limits.PurgeWindow = 0 },
 	func(p *Plan) { p.cluster.limits.MaxInFlight = 120_000 },
 	func(p *Plan) { p.cluster.limits.DueBatch = 4096 },
 	func(p *Plan) { p.cluster.batchKeys = 1000 },
 	func(p *Plan) { p.cluster.logCache = 1 << 20 },
-}...)
+	func(p *Plan) { p.cluster.tick = max(p.cluster.tick, 100*time.Millisecond) },
+	func(p *Plan) { p.cluster.callTimeout = max(p.cluster.callTimeout, 3*time.Second) },
+	func(p *Plan) { p.onlyUsedQueues() },
+})
+
+// switchesOff returns a simplification for each optional setting of the environment, so that a new one shrinks without further code.
+func switchesOff() (all []func(p *Plan)) {
+	for i, s := range new(Plan).environmentSettings() {
+		if off := s.text(); s.omitEmpty {
+			all = append(all, func(p *Plan) {
+				if before := *p; p.environmentSettings()[i].parse(off) != nil || p.check() != nil {
+					*p = before
+				}
+			})
+		}
+	}
+	return all
+}
+
+// onlyUsedQueues removes the queues that no step names, and the load if nothing is left of it.
+func (p *Plan) onlyUsedQueues() {
+	isUsed := func(name string) bool {
+		return slices.ContainsFunc(p.Script.Steps, func(s Step) bool { return s.Request.Resource().Key() == name })
+	}
+	used := slices.DeleteFunc(slices.Clone(p.work.queues), func(name string) bool { return !isUsed(name) })
+	if p.work.queues = p.work.queues[:min(1, len(p.work.queues))]; len(used) > 0 {
+		p.work.queues = used
+	}
+	isLoad := func(s Step) bool { return s.Size > 0 || p.load.has(s.Request.Resource().Key()) }
+	if !slices.ContainsFunc(p.Script.Steps, isLoad) {
+		p.load, p.cluster.budget, p.link.Narrow = loadPlan{}, 0, 0
+	}
+}
 
 // EndSoon ends the chaos phase at most d after the last step or fault.
 func (p *Plan) EndSoon(d time.Duration) {

@@ -37,8 +37,9 @@ func Minimize(failing Failing, attempt Attempt) sim.Plan {
 	for range maxRounds {
 		before := s.best.Text("")
 		s.removeKinds()
+		s.configure(settingsAtOnce) // most are irrelevant, and the time may run out in the next pass
 		s.removeChunks()
-		s.configure()
+		s.configure(1)
 		s.simplifySteps()
 		s.removePairs()
 		if s.best.Text("") == before {
@@ -50,8 +51,9 @@ func Minimize(failing Failing, attempt Attempt) sim.Plan {
 }
 
 const (
-	maxRounds = 6
-	maxPaired = 30 // items of which any two are tried to be left out together
+	settingsAtOnce = 8
+	maxRounds      = 6
+	maxPaired      = 30 // items of which any two are tried to be left out together
 )
 
 type shrinker struct {

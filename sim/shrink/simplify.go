@@ -7,14 +7,17 @@ import (
 	"sqsd/sim"
 )
 
-// configure makes those of sim.Simplifications after which the plan still fails.
-func (s *shrinker) configure() {
+// configure makes those of sim.Simplifications after which the plan still fails, in groups of a size.
+func (s *shrinker) configure(size int) {
+	groups := slices.Collect(slices.Chunk(sim.Simplifications, size))
 	for from := 0; ; {
 		var changed []sim.Plan
 		var which []int
-		for i, change := range sim.Simplifications[from:] {
+		for i, group := range groups[from:] {
 			p := keeping(&s.best, func(int, item) bool { return true })
-			change(&p)
+			for _, change := range group {
+				change(&p)
+			}
 			if p.Text("") != s.best.Text("") {
 				changed, which = append(changed, p), append(which, from+i)
 			}
