@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"sqsd/model"
@@ -40,7 +41,11 @@ func (f *failure) background() []ClusterEvent {
 		case e.Kind == sim.EventPhase:
 			who = "run"
 		}
-		all = append(all, ClusterEvent{since(e.At), who, f.words.plain(what)})
+		row := ClusterEvent{since(e.At), who, f.words.plain(what)}
+		if e.Kind == sim.EventCommand { // retries would crowd out the faults
+			all = slices.DeleteFunc(all, func(old ClusterEvent) bool { return old.Who == row.Who && old.What == row.What })
+		}
+		all = append(all, row)
 	}
 	return all[max(0, len(all)-maxEvents):]
 }

@@ -71,7 +71,7 @@ func newFailure(report *sim.Report, events []sim.Event) *failure {
 			f.drainers[o.Client] = f.index.phase(first[o.Client]) == "drain"
 		}
 	}
-	f.published = findPublication(f.history, f.violation.Message)
+	f.published = f.publication()
 	f.topicTexts = f.topicSteps()
 	f.addSteps()
 	f.numberDeliveries()

@@ -27,12 +27,12 @@ func (f *failure) lifecycle() Lifecycle {
 		l.Rows = slices.Insert(l.Rows, max(0, last-first+1), f.violationRow())
 	}
 	switch {
+	case f.published != nil && f.published.body == "":
+		l.Note = "The violation names no published message. These are the latest subscriptions, publishes and copies."
 	case f.violation.Queue == "":
 		l.Note = "The violation does not concern a particular queue."
 	case f.published != nil:
 		l.Note = "The topic's subscriptions, the Publish and its copies. Each copy gets its own message ID, known from its first delivery."
-	case wire.ResourceOf(f.violation.Queue).Name != f.violation.Queue:
-		l.Note = "The requests for the topic."
 	case f.violation.Message == "":
 		l.Note = "Every request and command that affects the queue, and the resulting message counts according to the specification: " +
 			"visible / in flight / delayed."
@@ -64,10 +64,10 @@ func (f *failure) lastStep() int {
 func (f *failure) window() (first, last, end int) {
 	last = f.lastStep()
 	before, after := stepsOfMessage, stepsAfter
-	if f.published != nil {
+	if f.published != nil && f.published.body != "" {
 		after = stepsOfMessage // copies are received long after the Publish
 	}
-	if f.violation.Message == "" {
+	if f.violation.Message == "" && f.published == nil {
 		before = stepsOfQueue
 	}
 	return max(0, last-before), last, min(len(f.steps), last+1+after)

@@ -97,6 +97,8 @@ func plainTime(value any) (text string, ok bool) {
 	switch at := value.(type) {
 	case model.TrueTime:
 		return since(time.Duration(at)), true
+	case time.Duration:
+		return at.Round(time.Millisecond).String(), at > time.Second
 	case wire.Time:
 		return since(replicated(at)), true
 	}

@@ -31,6 +31,7 @@ type call struct {
 	operation *model.Operation
 	node      int           // 0 if the load balancer had none
 	balanced  bool          // it went through the load balancer
+	responded time.Duration // 0 if the node did not
 	ended     time.Duration // 0 if it did not end
 	errorCode string        // of the node's response
 }
@@ -95,7 +96,7 @@ func newIndex(events []sim.Event) *index {
 			c.operation, c.node, c.balanced = e.Request, int(e.Node), e.Node == 0
 		case sim.EventResponse:
 			if c.ended == 0 {
-				c.errorCode = e.Text
+				c.errorCode, c.responded = e.Text, e.At
 			}
 		case sim.EventEnd:
 			c.node, c.ended = int(e.Node), e.At

@@ -30,6 +30,10 @@ func TestACopyIsFollowedFromItsPublish(t *testing.T) {
 			t.Errorf("command %d is %q, want it to end in %q", i, got, want)
 		}
 	}
+	f.violation = &model.Violation{Guarantee: model.FanOut}
+	if f.published = f.publication(); len(f.topicSteps()) != 3 {
+		t.Errorf("without a message ID the steps are %v, want the Publish and both arrivals", f.topicSteps())
+	}
 }
 
 func TestARollbackSeparatesTheCommandsOfOnePosition(t *testing.T) {

@@ -33,6 +33,7 @@ func (f *failure) timeline() Timeline {
 	if lane, ok := f.networkLane(); ok {
 		t.Lanes = append(t.Lanes, lane)
 	}
+	t.Lanes = append(t.Lanes, f.loadLanes()...)
 	t.Lanes = append(t.Lanes, f.nodeLanes()...)
 	t.Lanes = append(t.Lanes, f.clientLanes()...)
 	return t
@@ -49,6 +50,9 @@ func (f *failure) focus() float64 {
 	from := f.brokenAt - 3*time.Second
 	if last := f.lastStep(); last >= 0 {
 		from = f.steps[max(0, last-steps)].at
+	}
+	if pending, suspect := f.pendingLoad(); suspect && len(pending) > 0 {
+		from = min(from, time.Duration(pending[len(pending)/2].operation.Call))
 	}
 	for _, id := range f.violation.Operations {
 		if o := f.operation(id); o != nil && actionClass(o.Request.Action()) != "receive" { // a poll may be called long before
@@ -90,8 +94,11 @@ func (f *failure) subjectLane() (Lane, bool) {
 			continue
 		}
 		end := f.end
-		if i+1 < len(f.steps) {
-			end = f.steps[i+1].at
+		for _, next := range f.steps[i+1:] {
+			if next.position() != nil && (next.After.Known || f.topicTexts[next.Commit] == "") { // other steps leave the state as it is
+				end = next.at
+				break
+			}
 		}
 		if i+1 == f.broken && s.After.Fate == spec.InFlight {
 			end = max(end, replicated(s.After.Until)) // what should have been

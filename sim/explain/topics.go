@@ -13,11 +13,45 @@ import (
 )
 
 // publication is the published message that a violation concerns. Each copy has an ID of its own, so copies are recognized by their body,
-// which simulated clients never reuse for another message.
+// which simulated clients never reuse for another message. Without a body it stands for all messages of its topic, and without a topic
+// for those of all topics.
 type publication struct {
 	topic wire.Resource
 	body  string
 	ids   []string // that the topic gave it: several if a client retried
+}
+
+// covers reports whether a request is for the publication's topic.
+func (p *publication) covers(r wire.Request) bool {
+	return p.topic.Name == "" || r.Resource() == p.topic
+}
+
+// isCopy reports whether a delivery carries the publication.
+func (p *publication) isCopy(t model.Transfer) bool {
+	return p.topic.Name == "" || slices.Contains(p.ids, t.MessageID)
+}
+
+// publication returns the published messages that the violation concerns, as narrowly as it names them, or nil.
+func (f *failure) publication() *publication {
+	v := f.violation
+	if p := findPublication(f.history, v.Message); p != nil {
+		return p
+	}
+	p := &publication{topic: wire.ResourceOf(v.Queue)}
+	if p.topic.Kind != wire.TopicKind {
+		if v.Guarantee != model.FanOut {
+			return nil
+		}
+		return &publication{}
+	}
+	for _, c := range f.history.Commits {
+		if resp, ok := c.Response.(*wire.PublishResponse); ok && p.covers(c.Request) {
+			for _, m := range resp.Messages {
+				p.ids = append(p.ids, m.MessageID)
+			}
+		}
+	}
+	return p
 }
 
 // findPublication returns the publication with an ID, or whose copy has that ID. It returns nil for any other message.
@@ -57,9 +91,9 @@ func (f *failure) topicSteps() map[int]string {
 		c, text := &f.history.Commits[i], ""
 		switch r := c.Request.(type) {
 		case *wire.SubscribeRequest:
-			if resp, ok := c.Response.(*wire.SubscribeResponse); ok && r.Resource() == p.topic {
+			if resp, ok := c.Response.(*wire.SubscribeResponse); ok && p.covers(r) {
 				subscriptions[resp.ID] = spec.QueueOf(r.Endpoint)
-				text = fmt.Sprintf("subscribes queue %s to %v%s", subscriptions[resp.ID], p.topic, attributeList(r.Attributes))
+				text = fmt.Sprintf("subscribes queue %s to %v%s", subscriptions[resp.ID], r.Resource(), attributeList(r.Attributes))
 			}
 		case *wire.SetSubscriptionAttributesRequest:
 			if queue := subscriptions[r.ID]; queue != "" {
@@ -118,7 +152,7 @@ func (f *failure) fanOutSpan() (from, to time.Duration, ok bool) {
 	if f.brokenAt < f.end {
 		from, to = min(from, f.brokenAt), max(to, f.brokenAt)
 	}
-	return from, to, from > 0 && f.violation.Guarantee == model.FanOut
+	return from, to, from > 0 && f.published.body != "" && f.violation.Guarantee == model.FanOut
 }
 
 // copyNumber identifies a copy on its way between two shards.
@@ -128,6 +162,9 @@ type copyNumber struct {
 }
 
 func (p *publication) publishes(r *wire.PublishRequest) string {
+	if p.body == "" && p.covers(r) {
+		return fmt.Sprintf("publishes to %v, messages: %d", r.Resource(), len(r.Entries))
+	}
 	for i := range r.Entries {
 		if m := &r.Entries[i].NewMessage; m.MessageBody == p.body {
 			var attributes wire.Pairs
@@ -144,10 +181,13 @@ func (p *publication) publishes(r *wire.PublishRequest) string {
 func (p *publication) arrives(r *model.Accept, shard uint32, arrived map[copyNumber]bool) string {
 	var queues []string
 	for i, t := range r.Transfers {
-		if !r.Deliveries || !slices.Contains(p.ids, t.MessageID) {
+		if !r.Deliveries || !p.isCopy(t) {
 			continue
 		}
 		n := copyNumber{r.From, shard, r.First + uint64(i)}
+		if p.body == "" {
+			t.Target += " of " + short(t.MessageID)
+		}
 		if arrived[n] {
 			t.Target += " (again)"
 		}
