@@ -53,7 +53,8 @@ func (h *mutationTest) printHeader() {
 	if h.shrink {
 		shrunk = fmt.Sprintf("%10s %6s %7s", "operations", "faults", "seconds")
 	}
-	fmt.Fprintf(h.output, "%-42s %6s %5v %-6s %-10s %8s %s  %s\n", "mutant", "seed", "runs", "breaks", "found by", "seconds", shrunk, "violation")
+	fmt.Fprintf(h.output, "%-42s %6s %5v %-6s %-10s %8s %s  %s\n",
+		"mutant", "seed", "runs", "breaks", "found by", "seconds", shrunk, "violation")
 }
 
 // row formats a mutant's row of the table.

@@ -1,6 +1,6 @@
 // Package mutants is the simulator's mutation test: a catalog of realistic bugs in node/... that the simulator must catch. No
 // mutant is ever part of a released binary. "sqssim mutants" builds one binary that contains them all, runs it under the name of
-// each mutant, and sweeps seeds until one fails. It first tries the seed that is recorded in [SeedsFile].
+// each mutant, and tries seeds until one fails: first the one in [SeedsFile], then those that reach its code (see [Counter]).
 //
 // Mutants are defined in the text files of this directory, separated by empty lines:
 //
@@ -12,7 +12,7 @@
 //	+ true
 //
 // The name up to its first hyphen is the class: a number for a kind of bug that similar systems have really had, or an area of the
-// code. If only one profile catches the mutant, its name follows the mutant's. The optional line with an exclamation mark lists the
+// code. If only one profile catches the mutant, its name follows the mutant's. The line with an exclamation mark lists the
 // guarantees that may head the failure report.
 //
 // An edit names a package and one of its functions or methods. The code after the minus signs must occur there exactly once,
@@ -43,7 +43,7 @@ type Mutant struct {
 	// Description says what is wrong.
 	Description string
 	Edits       []Edit
-	// Headlines are the guarantees that may head the failure report, such as G4. If it is empty, any may.
+	// Headlines are the guarantees that may head the failure report, such as G4.
 	Headlines []string
 }
 
@@ -97,8 +97,8 @@ func parse(text string) (all []Mutant, err error) {
 				return nil, fmt.Errorf("%s: %w", m.Name, err)
 			}
 		}
-		if m.Description == "" || len(m.Edits) == 0 {
-			return nil, fmt.Errorf("mutant %s needs a description and at least one edit", m.Name)
+		if m.Description == "" || len(m.Headlines) == 0 || len(m.Edits) == 0 {
+			return nil, fmt.Errorf("mutant %s needs a description, headlines such as ! G1 G7, and at least one edit", m.Name)
 		}
 		all = append(all, m)
 	}

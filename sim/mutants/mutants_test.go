@@ -11,6 +11,7 @@ import (
 const sample = `07-wrong moves
 Something is
 wrong.
+! G1
 @ code Machine.do
 - if a {
 - 	return b
@@ -18,6 +19,7 @@ wrong.
 
 queue-wrong
 Another thing is wrong.
+! G2
 @ code f
 - b()
 `
@@ -25,8 +27,8 @@ Another thing is wrong.
 func TestParse(t *testing.T) {
 	got, err := parse(sample)
 	want := []Mutant{
-		{"07-wrong", "7", "moves", "Something is wrong.", []Edit{{"code", "Machine.do", "if a {\n\treturn b\n", "return c\n"}}, nil},
-		{"queue-wrong", "queue", "", "Another thing is wrong.", []Edit{{"code", "f", "b()\n", ""}}, nil},
+		{"07-wrong", "7", "moves", "Something is wrong.", []Edit{{"code", "Machine.do", "if a {\n\treturn b\n", "return c\n"}}, []string{"G1"}},
+		{"queue-wrong", "queue", "", "Another thing is wrong.", []Edit{{"code", "f", "b()\n", ""}}, []string{"G2"}},
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
@@ -34,7 +36,8 @@ func TestParse(t *testing.T) {
 	for name, text := range map[string]string{
 		"no class":       strings.Replace(sample, "07-wrong", "wrong", 1),
 		"no description": strings.Replace(sample, "Another thing is wrong.\n", "", 1),
-		"no edit":        "queue-wrong\nSomething is wrong.",
+		"no edit":        "queue-wrong\nSomething is wrong.\n! G1",
+		"no headline":    strings.Replace(sample, "! G2\n", "", 1),
 		"no function":    strings.Replace(sample, "code f", "code", 1),
 		"no sign":        strings.Replace(sample, "- b()", "b()", 1),
 	} {
