@@ -55,7 +55,7 @@ func compareStates(w *World, nodes []*process, shard int) {
 		if !known {
 			states[index] = state{p.id, hash}
 		} else if hash != first.hash {
-			w.findings.Differ(model.Linearizable, "", "the states of nodes %d and %d differ in %v at entry %d", first.of, p.id,
+			w.findings.Differ(model.NoSilentCorruption, "", "the states of nodes %d and %d differ in %v at entry %d", first.of, p.id,
 				model.Shard(shard), index)
 		}
 	}

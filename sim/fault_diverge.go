@@ -121,7 +121,7 @@ func (f *faults) followDivergence(e event.Probe) {
 		}
 	case node.ProbeReplicaDiverged:
 		if !d.excuses(p, shard) {
-			engine.Violate(model.Linearizable, "", "the checksum of node %d differs from the others in %v", p.id, model.Shard(shard))
+			engine.Violate(model.NoSilentCorruption, "", "the checksum of node %d differs from the others in %v", p.id, model.Shard(shard))
 		}
 		d.noticedIn, d.last = p.boot, p.member(shard).replica.BasicStatus().Last
 	}

@@ -36,7 +36,7 @@ func (o replicaObserver) Applied(at node.Position, format node.Format, cmd wire.
 	}
 	o.trace(engine.KindApply, at.Index<<20|uint64(at.Sub)<<4|uint64(at.Shard))
 	if w.Trace.Writing() {
-		o.printf("applies %d/%d.%d at %d: %s", at.Shard, at.Index, at.Sub, at.Time, inspect.Call(commit.Request, commit.Response, commit.Err))
+		o.printf("applies %d/%d.%d at %d: %s", at.Shard, at.Index, at.Sub, at.Time, inspect.Command(cmd, commit))
 	}
 	w.record(Event{Kind: EventApply, Node: o.id, Shard: at.Shard, Number: at.Index, Sub: at.Sub})
 	w.on.Applied.Publish(event.Command{

@@ -297,8 +297,6 @@ func (w *World) report(violation *model.Violation) *Report {
 		return slices.CompareFunc(a.Barrier, b.Barrier, func(a, b model.Position) int { return cmp.Compare(a.Entry(), b.Entry()) })
 	})
 	r.Operations = len(r.History.Operations)
-	if violation == nil || w.findings.Difference != nil || w.findings.Outage != nil {
-		r.check(w)
-	}
+	r.check(w)
 	return r
 }

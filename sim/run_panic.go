@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"runtime"
@@ -21,7 +22,8 @@ func FailureClass(v *model.Violation) string {
 
 // panicked makes a violation of a panic. It must be called while that unwinds.
 func (w *World) panicked(why any) *model.Violation {
-	place, applying := model.NewPhrase("the simulator"), ""
+	line, culprit := panicSite()
+	place, applying := model.NewPhrase("%s", culprit), ""
 	if at := w.advancing; at.Machine != 0 {
 		place = model.NewPhrase("node %d, %v", at.Machine, model.Shard(at.Shard))
 		if m := w.machine(at.Machine).member(int(at.Shard)); m != nil {
@@ -33,20 +35,27 @@ func (w *World) panicked(why any) *model.Violation {
 	if at := w.advancing; at.Machine != 0 {
 		v.Location = &model.Location{Shard: uint32(at.Shard)}
 	}
-	v.Panic = panicLine()
+	v.Panic = line
 	return v
 }
 
-// panicLine is the line of code that panics.
-func panicLine() string {
+// panicSite returns the line that panics, and who ran it: the innermost function of the product, or the simulator. A library's panic is
+// its caller's.
+func panicSite() (line, culprit string) {
 	callers := make([]uintptr, 64)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])
-	for panics := false; ; {
-		frame, more := frames.Next()
+	for panics, more := false, true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
 		inRuntime := strings.HasPrefix(frame.Function, "runtime.")
-		if panics && !inRuntime || !more {
-			return fmt.Sprintf("%s:%d", filepath.Base(frame.File), frame.Line)
+		if panics = panics || inRuntime; !panics || inRuntime {
+			continue
 		}
-		panics = panics || inRuntime
+		line = cmp.Or(line, fmt.Sprintf("%s:%d", filepath.Base(frame.File), frame.Line))
+		if strings.HasPrefix(frame.Function, "sqsd/node") {
+			return line, strings.TrimPrefix(frame.Function, "sqsd/")
+		}
+		more = more && !strings.HasPrefix(frame.Function, "sqsd/sim")
 	}
+	return line, "the simulator"
 }

@@ -59,3 +59,14 @@ func TestPanicsAreTheSameIfTheyAreAtTheSameLine(t *testing.T) {
 		t.Errorf("panics are of the classes %q, %q and %q, want only the first two the same", one, same, other)
 	}
 }
+
+func TestAPanicOutsideAReplicaNamesItsCulprit(t *testing.T) {
+	for want, panics := range map[string]func(){
+		"panic: node.(*Replica).": func() { (*node.Replica)(nil).Advance() },
+		"panic: the simulator":    func() { panic("a bug") },
+	} {
+		if v := newWorld(quietPlan(1, 1), Options{}).guard(panics); !strings.HasPrefix(v.Text.String(), want) {
+			t.Errorf("got %v, want %q", v, want)
+		}
+	}
+}

@@ -9,9 +9,16 @@ import (
 	modelcheck "sqsd/model/check"
 )
 
-// check runs all checkers on the history and orders the violations. A difference between replicas that no client could
-// observe is reported only if there is no other violation.
+// check runs all checkers on the history, even if a violation has stopped the run, and orders the violations. A difference between
+// replicas follows those that clients could observe.
 func (r *Report) check(w *World) {
+	if r.Violation != nil {
+		defer func() { // the bug that stopped the run may have left a history that the checkers cannot read
+			if why := recover(); why != nil {
+				r.Also = append(r.Also, model.NewViolation(model.ByFinalCheck, r.Violation.Guarantee, "", "", "cannot check the history: %v", why))
+			}
+		}()
+	}
 	found := modelcheck.Run(&r.History)
 	r.Searches, r.Inconclusive, r.Offending = found.Partitions, found.Unknown, found.Offending
 	explained := found.Violations[:len(found.Violations)-len(found.Offending)]
@@ -29,9 +36,14 @@ func (r *Report) check(w *World) {
 	for _, v := range all {
 		times[v] = cmp.Or(w.foundAt[v], shownAt(v, &r.History, w.seen.Log.AppliedAt), r.Virtual)
 	}
+	times[r.Violation] = r.Virtual // it may name operations or commands that were still correct
 	orderViolations(all, times)
-	if w.findings.Difference != nil {
-		all = append(all, w.findings.Difference)
+	if d := w.findings.Difference; d != nil {
+		at := len(all)
+		if stop := r.Violation; stop != nil && stop.Guarantee == d.Guarantee && len(stop.Operations) == 0 {
+			at = slices.Index(all, stop) // no client saw that either, and it came later
+		}
+		all = slices.Insert(all, at, d)
 	}
 	if len(all) > 0 {
 		r.Violation, r.Also = all[0], all[1:]
@@ -44,7 +56,8 @@ func shownAt(v *model.Violation, h *model.History, appliedAt []time.Duration) (a
 		return 0 // the send of a lost message says nothing about when it was lost
 	}
 	for i := range h.Commits {
-		if v.Location != nil && h.Commits[i].At.Location() == *v.Location {
+		c, l := h.Commits[i].At.Location(), v.Location
+		if l != nil && (c == *l || l.Read && len(v.Operations) == 0 && c.Shard == l.Shard && c.Index <= l.Index) {
 			at = appliedAt[i]
 		}
 	}

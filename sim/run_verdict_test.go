@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
 )
 
 func TestTheOrderOfViolations(t *testing.T) {
@@ -25,5 +27,29 @@ func TestTheOrderOfViolations(t *testing.T) {
 		if orderViolations(got, times); !slices.Equal(got, want) {
 			t.Errorf("%s: got %v, want %v", name, got, want)
 		}
+	}
+}
+
+func TestAStoppedRunIsHeadedByWhatClientsSawEarlier(t *testing.T) {
+	plan := NewPlan(1, Lite)
+	defer engine.SeedRaft(plan.environment())()
+	w := newWorld(plan, Options{})
+	var last *operation
+	w.on.ended.Subscribe(func(op *operation) {
+		if _, creates := op.Request.(*wire.CreateQueueRequest); creates && op.Succeeded() && last == nil {
+			last = op
+			w.After(time.Second, func() { engine.Violate(model.Live, "", "a consequence") })
+		}
+	})
+	stop := w.run()
+	for _, p := range w.processes {
+		p.close()
+	}
+	if r := w.report(stop); stop == nil || r.Violation != stop || len(r.Also) > 0 {
+		t.Fatalf("a correct, incomplete history has the violations %v and %v", r.Violation, r.Also)
+	}
+	last.Response, last.Err = nil, wire.Errorf(wire.OverLimit, "wrong")
+	if r := w.report(stop); r.Violation == stop || !slices.Contains(r.Also, stop) {
+		t.Errorf("got %v, then %v; want the wrong response first", r.Violation, r.Also)
 	}
 }

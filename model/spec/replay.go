@@ -79,7 +79,7 @@ func replayBarriers(h *model.History, all []*shardReplay) (wrong, blocked []*mod
 			}
 		}
 		if v := check(all[0].spec.shards); v != nil {
-			wrong = append(wrong, v)
+			wrong = append(wrong, atBarrier(v, a, all))
 		}
 	}
 	isLater := func(a, b model.Position) int { return max(0, cmp.Compare(a.Index, b.Index)) }
@@ -93,6 +93,16 @@ func replayBarriers(h *model.History, all []*shardReplay) (wrong, blocked []*mod
 		}
 	}
 	return wrong, blocked
+}
+
+// atBarrier locates a wrong backup at its barrier, in the shard of the violation's queue if there is one.
+func atBarrier(v *model.Violation, a *model.Backup, all []*shardReplay) *model.Violation {
+	for _, r := range all {
+		if !slices.Contains(a.Missing, r.id) && (v.Location == nil || r.spec.queue(v.Queue) != nil) {
+			v.Location = &model.Location{Shard: r.id, Index: a.Barrier[r.id].Index, Read: true}
+		}
+	}
+	return v
 }
 
 // replayTo replays all shards up to the barrier of a backup, or to the end of their logs if a is nil.

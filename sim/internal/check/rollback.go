@@ -39,8 +39,8 @@ func checkRollbacks(env *env) {
 	env.on.Discarded.Subscribe(func(c model.Commit) {
 		if until := announced[node.ShardID(c.At.Shard)].Until; c.Err == nil && c.At.Time < until {
 			engine.Violate(model.Durable, c.Request.Resource().Key(),
-				"the recovery of %v undid %s at %d, although its plan keeps everything before %d",
-				model.Shard(c.At.Shard), c.Request.Action(), c.At.Time, until)
+				"the recovery of %v undid %s at %d (%v), although its plan keeps everything before %d",
+				model.Shard(c.At.Shard), c.Request.Action(), c.At.Time, c.At.Location(), until)
 		}
 		switch c.Request.(type) {
 		case wire.SendRequest:
