@@ -16,9 +16,9 @@ import (
 // The availability oracle checks G10 for each queue: every request that fails or is late needs a cause in the fault record
 // (check_causes.go) that concerns the shard of its queue, or the node that it was sent to.
 type availability struct {
-	world   *World
-	judged  int // the requests without an excuse
-	excuses map[Excuse]ExcuseCount
+	world           *World
+	judged, excused int // the requests without and with a possible cause of failure
+	excuses         map[Excuse]ExcuseCount
 }
 
 func checkAvailability(w *World) {
@@ -30,8 +30,9 @@ func checkAvailability(w *World) {
 	w.on.reporting.Subscribe(func(r *Report) {
 		r.History.Disturbed, r.History.MaxPollLatency = a.isDisturbed(), int64(w.plan.promptness())
 		if !w.plan.faultFree {
-			a.reportCounts(r)
+			r.Judged, r.Excused = a.judged, a.excused
 		}
+		r.Excuses = a.excuses
 	})
 }
 
@@ -62,7 +63,7 @@ func (a *availability) checkRequest(op *operation) {
 	if excuse == "" && what != "" {
 		excuse = a.limitOf(op)
 	}
-	if a.count(excuse, what != ""); excuse == "" && what != "" {
+	if a.countRequest(op, q, excuse, what != ""); excuse == "" && what != "" {
 		report := w.findings.Unavailable
 		if isRejection(op.unavailable) || w.clients.underPressure(nil, q.from, q.to) {
 			report = w.findings.Overloaded
@@ -229,15 +230,19 @@ func (a *availability) mayBeDelayed(op *operation, from, to time.Duration) bool 
 	w, q := a.world, op.inquiry(from, to)
 	q.delay, q.balanced = true, false
 	for _, shard := range a.shardsOf(op, q) {
-		changes := func(l leadership) bool {
-			return l.expected && q.from-w.plan.handover() <= l.from && l.from <= q.to+w.plan.handover()
-		}
 		replays := func(c cause) bool { return c.at == op.node && c.shard == shard && c.overlaps(q.from, q.to) }
-		if slices.ContainsFunc(w.causes.shards[shard].leaders, changes) || slices.ContainsFunc(w.causes.replays, replays) {
+		if slices.ContainsFunc(w.causes.replays, replays) {
 			return true
 		}
 	}
-	return a.causeOf(op, q) != ""
+	return a.meetsLeaderChange(op, q) || a.causeOf(op, q) != ""
+}
+
+// meetsLeaderChange reports whether a shard of an operation changed its leader at about that time, and had a reason to.
+func (a *availability) meetsLeaderChange(op *operation, q inquiry) bool {
+	w, margin := a.world, a.world.plan.handover()
+	changes := func(l leadership) bool { return l.expected && q.from-margin <= l.from && l.from <= q.to+margin }
+	return slices.ContainsFunc(a.shardsOf(op, q), func(g int) bool { return slices.ContainsFunc(w.causes.shards[g].leaders, changes) })
 }
 
 // handover is how long a leadership transfer may delay a request: up to a tick until it is tried again.
@@ -255,7 +260,11 @@ type commandOutcome struct {
 // checkCommand checks that a failed admin command had a cause.
 func (a *availability) checkCommand(c commandOutcome) {
 	w := a.world
-	if c.err == nil || c.since < c.at.startedAt+settling || c.since < c.possible+settling && w.causes.mayHaveOldFormat() {
+	if c.err == nil {
+		return
+	}
+	a.count(ExcuseCommand, true) // without a cause, the run fails
+	if c.since < c.at.startedAt+settling || c.since < c.possible+settling && w.causes.mayHaveOldFormat() {
 		return
 	}
 	if w.causes.update(); w.causes.hindersCommands(c.since) {

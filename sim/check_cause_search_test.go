@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
@@ -71,6 +72,31 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 			t.Errorf("%s: the cause is %q, want one: %t", c.name, cause, c.excused)
 		}
 	}
+}
+
+func TestWhenAnExcuseEnds(t *testing.T) {
+	const sent = 100 * time.Second
+	w := newWorld(scenarioPlan(3, 1, 1<<20, 4096), Options{})
+	n1, n2, n3 := w.machine(1), w.machine(2), w.machine(3)
+	w.causes.noteLeader(n1, 0, true)
+	expect := func(when string, entry *process, want Excuse) {
+		t.Helper()
+		if got := w.causes.find(0, inquiry{from: sent, to: sent + time.Second, entry: entry, resumes: true}); got != want {
+			t.Errorf("%s: the excuse is %q, want %q", when, got, want)
+		}
+	}
+	early := sent - w.plan.failover()
+	w.causes.add(cause{kind: lagging, at: n2, from: early, to: early + 1})
+	w.causes.add(cause{kind: lagging, at: n3, from: early + 2, to: early + 3})
+	expect("two replicas lagged in turn", n2, "")
+	w.causes.add(cause{kind: absent, at: n3, from: early + 4, to: engine.Forever})
+	expect("after a crash", n2, ExcuseFailover)
+	write := model.Operation{Call: int64(sent - 2), Return: int64(sent - 1), At: &model.Position{}}
+	w.causes.noteServed(&operation{node: n2, Operation: write})
+	expect("after a write through the same node", n2, "")
+	expect("after a write through another node", n1, ExcuseFailover)
+	w.causes.add(cause{kind: slow, at: n3, from: sent, to: engine.Forever})
+	expect("after a new fault", n2, ExcuseFailover)
 }
 
 func TestARequestThatFailsWithoutAFaultViolatesLiveness(t *testing.T) {

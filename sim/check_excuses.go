@@ -21,17 +21,17 @@ const (
 	ExcuseSizeLimit    Excuse = "size limit"
 	ExcuseTopicLimit   Excuse = "topic limit"
 	ExcuseOldFormat    Excuse = "old format"
+
+	// ExcuseLeaderChange covers only a brief delay, so its requests count as judged.
+	ExcuseLeaderChange Excuse = "delay by a leader change"
+	// ExcuseCommand counts failed admin commands instead of requests.
+	ExcuseCommand Excuse = "failed admin command"
 )
 
 // ExcuseCount counts the requests that an excuse covered, and those of them that needed it because they failed or were late.
 type ExcuseCount struct{ Covered, Needed int }
 
-// count records the verdict on a request. The excuse is "" if there is none.
 func (a *availability) count(excuse Excuse, failed bool) {
-	if excuse == "" {
-		a.judged++
-		return
-	}
 	n := a.excuses[excuse]
 	if n.Covered++; failed {
 		n.Needed++
@@ -39,9 +39,12 @@ func (a *availability) count(excuse Excuse, failed bool) {
 	a.excuses[excuse] = n
 }
 
-func (a *availability) reportCounts(r *Report) {
-	r.Judged, r.Excuses = a.judged, a.excuses
-	for _, n := range a.excuses { // order: a sum
-		r.Excused += n.Covered
+// countRequest records the verdict on a request. The excuse is "" if there is none.
+func (a *availability) countRequest(op *operation, q inquiry, excuse Excuse, failed bool) {
+	if excuse != "" {
+		a.excused++
+		a.count(excuse, failed)
+	} else if a.judged++; a.meetsLeaderChange(op, q) {
+		a.count(ExcuseLeaderChange, q.to-q.from > longestWait(op.Request)+a.world.plan.promptness())
 	}
 }

@@ -18,6 +18,7 @@
 //
 // The simulator keeps its own record of faults. Every request that fails or is late needs a cause in that record, for the shard of its
 // queue or the node that it was sent to, within the failover time. Elections, splits, rebalancing and admin commands are not causes.
+// Faults come in bursts, so that most requests have no [Excuse].
 //
 // # Load
 //
@@ -49,6 +50,7 @@
 //	drain     every queue is emptied, which exposes lost and stuck messages
 //	converge  all replicas must reach the same state
 //	rest      leaders must be balanced, logs truncated, and the cluster idle
+//	failover  one leader fails, and its busy or idle shard must serve writes again in time
 //
 // The chaos phase may contain special periods: an idle period, in which messages expire; a solo period, in which one client has a
 // shard to itself; and a recreate period, in which a queue is repeatedly deleted and created. A fault-free run injects no faults, but

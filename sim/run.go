@@ -47,7 +47,7 @@ type Report struct {
 	// Judged and Excused count the operations for which a failure would have been a violation, and those that a fault could have failed.
 	// Both are 0 in a fault-free run.
 	Judged, Excused int
-	// Excuses divides Excused by kind.
+	// Excuses counts each kind of excuse, in fault-free runs too.
 	Excuses map[Excuse]ExcuseCount
 	// Failover is the result of the failover phase, or nil if the run had none.
 	Failover *Failover

@@ -21,7 +21,7 @@ var (
 	judgedBand = band{55, 85}
 	// failoverBands are for the median failover, as a percentage of its limit.
 	failoverBands = map[string]band{"busy": {20, 70}, "idle": {20, 70}}
-	// excuseBands are percentages of the requests in runs with faults: those that an excuse covered, and those that needed it.
+	// excuseBands are percentages of all requests: those that an excuse covered, and those that needed it.
 	excuseBands = []struct {
 		excuse          sim.Excuse
 		covered, needed band
@@ -40,6 +40,8 @@ var (
 		{sim.ExcuseLoad, band{0, 50}, band{0, 10}},
 		{sim.ExcuseSizeLimit, band{0, 50}, band{0, 10}},
 		{sim.ExcuseTopicLimit, band{0, 50}, band{0, 10}},
+		{sim.ExcuseLeaderChange, band{0, 50}, band{0, 10}},
+		{sim.ExcuseCommand, band{0, 50}, band{0, 10}},
 		{sim.ExcuseOldFormat, band{0, 50}, band{0, 10}},
 	}
 )
@@ -97,15 +99,20 @@ func quantilesOf(values []int) quantiles {
 	return quantiles{values[n/2], values[n*90/100], values[n*99/100], values[n-1]}
 }
 
-// percent returns a number of requests as a percentage of those in runs with faults.
+// percent returns a number of requests as a percentage of all.
 func (s *summary) percent(requests int) float64 {
-	return 100 * float64(requests) / float64(max(1, s.Judged+s.Excused))
+	return 100 * float64(requests) / float64(max(1, s.Operations))
+}
+
+func (s *summary) judgedPercent() float64 {
+	return 100 * float64(s.Judged) / float64(max(1, s.Judged+s.Excused))
 }
 
 // hasBands reports whether a sweep is like those for which the bands were recorded. A single profile has other rates.
 func (s *summary) hasBands() bool {
 	lacks := func(p sim.Profile) bool { return !slices.Contains(s.Profiles, p) }
-	return s.Seeds >= bandSeeds && !slices.ContainsFunc([]sim.Profile{sim.Default, sim.Moves, sim.Corruption, sim.Placement, sim.Recovery}, lacks)
+	mix := []sim.Profile{sim.Default, sim.Moves, sim.Corruption, sim.Placement, sim.Recovery}
+	return s.Seeds >= bandSeeds && !slices.ContainsFunc(mix, lacks)
 }
 
 // addAvailability adds the excuses and failovers, and compares them with their bands.
@@ -115,7 +122,7 @@ func (s *summary) addAvailability(t availabilityTally) {
 			s.OutOfBand = append(s.OutOfBand, fmt.Sprintf("%s: %.2f %%, want %g to %g %%", what, rate, b.low, b.high))
 		}
 	}
-	check("judged requests", s.percent(s.Judged), judgedBand)
+	check("judged requests", s.judgedPercent(), judgedBand)
 	for _, b := range excuseBands {
 		n := t.excuses[b.excuse]
 		s.Excuses = append(s.Excuses, summaryExcuse{b.excuse, n.Covered, n.Needed})
@@ -137,7 +144,7 @@ func (s *summary) addAvailability(t availabilityTally) {
 }
 
 func (s *summary) printAvailability(out io.Writer) {
-	fmt.Fprintf(out, "judged:    %.1f %% of the requests in runs with faults had no excuse for a 503\n", s.percent(s.Judged))
+	fmt.Fprintf(out, "judged:    %.1f %% of the requests in runs with faults had no excuse for a 503\n", s.judgedPercent())
 	for _, f := range s.Failovers {
 		ms := f.Milliseconds
 		fmt.Fprintf(out, "failover:  %d %s shards: p50 %d, p90 %d, p99 %d, max %d ms; p50 %d %%, max %d %% of the limit\n", f.Count, f.State,
@@ -146,7 +153,7 @@ func (s *summary) printAvailability(out io.Writer) {
 }
 
 func (s *summary) printExcuses(out io.Writer) {
-	if s.Excused > 0 {
+	if slices.ContainsFunc(s.Excuses, func(e summaryExcuse) bool { return e.Covered > 0 }) {
 		fmt.Fprintf(out, "%-28s %9s %9s\n", "excuse", "covered", "needed")
 	}
 	for _, e := range s.Excuses {
