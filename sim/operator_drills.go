@@ -30,9 +30,21 @@ func (o *operator) startDrills() {
 		return
 	}
 	r := engine.NewRandom(w.plan.environment(), "drill steps")
-	w.on.injected.Subscribe(func(e FaultEvent) {
-		if (e.Kind == faultAddShards || e.Kind == faultJoin) && !w.isFaultFree() && w.Now() >= w.faults.exclusiveUntil && r.Chance(60) {
+	drill := func(percent int) {
+		if !w.isFaultFree() && w.Now() >= w.faults.exclusiveUntil && r.Chance(percent) {
 			w.faults.begin(o.drawCondition(r))
+		}
+	}
+	w.on.injected.Subscribe(func(e FaultEvent) {
+		if e.Kind == faultAddShards || e.Kind == faultJoin {
+			drill(50)
+		}
+	})
+	groups := len(w.groups())
+	w.on.RegistryChanged.Subscribe(func(*controller.Registry) {
+		if now := len(w.groups()); now > groups { // most nodes have yet to open the new one
+			groups = now
+			drill(70)
 		}
 	})
 }

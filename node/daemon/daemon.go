@@ -157,7 +157,6 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 		return err
 	}
 	d.users, d.network = users, network
-	users.Open(d.running, d.Host)
 	connected := struct {
 		Network
 		*peers.Table
@@ -170,12 +169,19 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 		Missing: d.Peers.Missing, Lost: d.Peers.Lost, Members: d.Gather.Members, Replicas: d.Host, Network: connected,
 		CurrentCluster: d.Peers.Cluster, Runtime: d.rt, Logger: d.cfg.Logger,
 	})
+	users.Open(d.running, userShards{d.Host, d.Members})
 	d.Recovery = recovery.New(recovery.Config{
 		Self: m.Node, Cluster: m.Cluster, Format: replica.Format, Runtime: d.rt, Host: d.Host, Members: d.Members, Peers: d.Peers, Users: users,
 		Network: network, Quarantines: d.quarantines, KeepQuarantine: d.keepQuarantine,
 	})
 	d.health.open.Store(true)
 	return nil
+}
+
+// userShards gives the user database access to all shards, including those that this node has not heard of yet.
+type userShards struct {
+	*host.Host
+	users.ShardFinder
 }
 
 // Run starts the background tasks, which end with ctx. The event loops must be running.

@@ -54,10 +54,11 @@ type Host struct {
 	tracer   atomic.Pointer[tracer]
 	sizes    sizes
 
-	// mu guards space and drained. It is held while adding a replica, so that the replica cannot miss a change to either.
-	mu      sync.Mutex
-	space   node.Space
-	drained bool
+	// mu guards the fields below. It is held while adding a replica, so that the replica cannot miss a change to them.
+	mu       sync.Mutex
+	space    node.Space
+	drained  bool
+	stopping bool
 }
 
 // Open opens the replicas of the initial shards and of all other groups found on disk. Pending requests fail when running is canceled.
@@ -131,10 +132,13 @@ func (h *Host) add(shard node.ShardID, bootstrap []node.NodeID) error {
 	if err := h.open(cfg); err != nil {
 		return fmt.Errorf("open %s: %w", shard.Name(), err)
 	}
-	space, drained := h.space, h.drained
+	space, drained, stopping := h.space, h.drained, h.stopping
 	h.cfg.Loops.Run(shard, func(r *node.Replica) {
 		r.SetSpace(space)
 		r.Drain(drained)
+		if stopping {
+			r.PrepareStop(func() {})
+		}
 	})
 	return nil
 }
@@ -199,6 +203,9 @@ func (h *Host) Drain(drained bool) {
 
 // TransferLeadership transfers leadership of all shards to other nodes, and waits for that until ctx ends. The node does not lead again.
 func (h *Host) TransferLeadership(ctx context.Context) error {
+	h.mu.Lock()
+	h.stopping = true
+	h.mu.Unlock()
 	shards := h.Groups()
 	all := h.newCountdown(len(shards))
 	for _, shard := range shards {

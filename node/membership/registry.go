@@ -7,6 +7,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/controller"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -57,6 +58,25 @@ func (r *Reconciler) updateRegistry(ctx context.Context, change func(*controller
 		return controller.Update(execute, r.known(), change)
 	}
 	return rec, err
+}
+
+// readHome adopts the registry that its home stores, and reports whether it could read it promptly.
+func (r *Reconciler) readHome(ctx context.Context) bool {
+	ctx, cancel := r.rt.WithTimeout(ctx, lookTimeout, nil)
+	defer cancel()
+	for asked := home; asked != r.resolve(home); { // the registry may have moved
+		asked = r.resolve(home)
+		stored, failed := r.cfg.Replicas.DoWithRetry(ctx, asked, &queue.GetNodesCommand{})
+		if failed != nil {
+			return false
+		}
+		rec, err := controller.DecodeRegistry(stored.(*queue.Nodes))
+		if err != nil {
+			return false
+		}
+		r.hear(rec)
+	}
+	return true
 }
 
 // homes are the groups that can store the registry.

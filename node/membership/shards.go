@@ -8,6 +8,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/codec"
 	"sqsd/node/controller"
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -15,6 +16,14 @@ import (
 
 // shards returns the number of shards that this node knows of.
 func (r *Reconciler) shards() int { return r.cfg.Shards + len(r.known().AddedShards) }
+
+// FindShards opens the shards that this node has not heard of, for example because it was down during a split. It reads the node registry,
+// or asks the reachable peers if the registry is unavailable.
+func (r *Reconciler) FindShards(ctx context.Context) {
+	if r.cfg.Format >= codec.FormatRegistry && (!r.mayHaveRegistry() || !r.readHome(ctx)) {
+		r.lookAround(ctx)
+	}
+}
 
 // GrowShards increases the cluster's target shard count. The controller then splits shards one at a time; this method does not wait for it.
 func (r *Reconciler) GrowShards(ctx context.Context, wanted int) error {

@@ -29,6 +29,12 @@ type Shards interface {
 	DoWithRetry(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
 }
 
+// ShardFinder is implemented by [Shards] whose count may lag behind a split.
+type ShardFinder interface {
+	// FindShards updates the count to include the shards that were added before the call.
+	FindShards(context.Context)
+}
+
 // Database is a node's view of the user database. It is safe for concurrent use.
 type Database struct {
 	rt       task.Runtime
@@ -88,6 +94,9 @@ func (d *Database) Change(
 		}
 		stored := *resp.(*queue.Users)
 		if d.Update(stored); stored == proposed {
+			if finder, ok := d.shards.(ShardFinder); ok { // a shard that is added from now on starts with this version
+				finder.FindShards(ctx)
+			}
 			return d.Replicate(ctx), nil
 		}
 	}
