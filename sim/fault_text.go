@@ -30,7 +30,7 @@ func (e *FaultEvent) setting(name string) setting {
 	case "restarts", "times":
 		return list(name, &e.Times, time.Duration.String, time.ParseDuration)
 	case "late":
-		return duration(name, &e.Delay, 0, time.Second)
+		return duration(name, &e.Delay, 0, 5*time.Second)
 	case "expiring":
 		return omitEmpty(duration(name, &e.Delay, 0, time.Minute))
 	case "with", "off":
