@@ -28,7 +28,7 @@ func (p *Plan) drawRefusals(r engine.Random) {
 	}
 	if p.hasLoad() {
 		if p.dense {
-			c.maxQueue = 1 << 30 // only tags limit queues, and those of the burst have none
+			c.maxQueue, t.weights[actRestrict] = 1<<30, 80 // only tags limit queues, and those of the burst have none
 		}
 		return
 	}

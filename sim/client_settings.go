@@ -70,11 +70,11 @@ func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
 	if !c.random.Chance(c.world.plan.work.redriven) && !c.world.deletesTargets(beforeIdle) {
 		return pairs
 	}
-	if c.world.plan.dense && c.random.Chance(80) {
+	if c.world.plan.dense && c.random.Chance(65) {
 		policy := wire.RedrivePolicy{TargetARN: arnOf(c.world.plan.partnerOf(queue)), MaxReceiveCount: oneOf(c.random, 1, 1, 2)}
 		return pairs.With(wire.AttrRedrivePolicy, policy.String())
 	}
-	if c.random.Chance(20) {
+	if c.random.Chance(c.world.plan.byDensity(20, 70)) {
 		return pairs.With(wire.AttrRedriveAllowPolicy, c.allowPolicy())
 	}
 	target, most := c.queueName(), c.random.Between(1, 3)

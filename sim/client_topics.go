@@ -158,7 +158,7 @@ func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 		color := wire.MessageAttribute{Name: "shade", DataType: "String", StringValue: oneOf(c.random, "red", "green", "grey")}
 		m.MessageAttributes = append(m.MessageAttributes, color)
 	}
-	if c.unusually(40) && c.world.plan.cluster.nodes > 1 { // the check of a repair finds messages by the start of their bodies
+	if c.unusually(40) { // see bodyPattern
 		m.MessageBody = fmt.Sprintf(`{"id":"m-%d-%d","shade":%q,"item":{"count":%[2]d}}`, c.id, c.sent, oneOf(c.random, "red", "green", "grey"))
 	}
 	if c.random.Chance(2) { // too many for a raw delivery

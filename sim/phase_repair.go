@@ -146,7 +146,7 @@ func (h *holed) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	})
 }
 
-var bodyPattern = regexp.MustCompile(`m-\d+-\d+`)
+var bodyPattern = regexp.MustCompile(`(\{"id":")?m-\d+-\d+`)
 
 // bodies are the beginnings of the messages that stand in what cannot be read.
 func (h *holed) bodies() (all []string) {

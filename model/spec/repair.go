@@ -102,7 +102,7 @@ func mayHaveLost(r *model.Repair, m *message, now wire.Time) bool {
 	return m.disputed || now >= m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod) ||
 		slices.ContainsFunc(r.Unreadable, func(body string) bool {
 			rest, ok := strings.CutPrefix(m.content.MessageBody, body)
-			return ok && (rest == "" || rest[0] == '-')
+			return ok && (rest == "" || !wire.IsDigits(rest[:1]))
 		})
 }
 
