@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"slices"
 
 	"sqsd/model"
@@ -19,10 +20,11 @@ func (s *Spec) peek(q *queueState, req *wire.PeekRequest, a reply) *model.Violat
 	for i := range result.Messages {
 		got := &result.Messages[i]
 		if i == len(rest) {
-			return violated(model.Linearizable, q.name, got.Message.MessageID, "peeked at %d, but it is not in the queue", s.now)
+			return cmp.Or(s.explainRemoved(q, got.Message.MessageID),
+				violated(model.Linearizable, q.name, got.Message.MessageID, "peeked at %d, but it is not in the queue", s.now))
 		}
 		if v := s.checkPeeked(rest[i], got); v != nil {
-			return v
+			return cmp.Or(s.explainRemoved(q, got.Message.MessageID), v)
 		}
 	}
 	if n := len(result.Messages); (n < len(rest)) != result.More {
@@ -56,4 +58,14 @@ func (s *Spec) checkPeeked(m *message, got *wire.PeekedMessage) *model.Violation
 			state, until)
 	}
 	return s.checkContent(m, &got.Message)
+}
+
+// explainRemoved names the guarantee that a peeked message violates if it has left the queue. It returns nil for any other message.
+func (s *Spec) explainRemoved(q *queueState, id string) (v *model.Violation) {
+	if m := s.ids[id]; m != nil && (m.fate != stored || m.queue != q) {
+		if v = s.explainDelivery(q, id, nil); v != nil {
+			v.Text = model.NewPhrase("a peek lists it, so it could be %v", v.Text)
+		}
+	}
+	return v
 }
