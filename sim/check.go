@@ -23,6 +23,7 @@ func startChecks(w *World) {
 	checkFencing(w)
 	checkQuiescence(w)
 	checkVoters(w)
+	checkBusyRepairs(w)
 	checkRemovals(w)
 	checkRecoveries(w)
 	checkRestarts(w)

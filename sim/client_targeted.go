@@ -20,6 +20,9 @@ func (p *Plan) drawTargeted(r engine.Random) {
 	if p.Profile == Placement {
 		percent = 30
 	}
+	if p.faultFree && p.cluster.later > 0 { // only a prompt split completes within the backoff of a retry
+		percent = 70
+	}
 	p.work.targeted = p.solo.until == 0 && r.Chance(percent)
 	if p.work.targeted && p.Profile == Placement && !p.faultFree {
 		p.extraSteps = append(p.extraSteps, FaultEvent{At: time.Second, Kind: faultStaleRemovals, Duration: p.Chaos})

@@ -25,6 +25,11 @@ type coincidences struct {
 
 // drawCoincidence draws the group. It favors the activities that few plans allow.
 func (p *Plan) drawCoincidence(r engine.Random) {
+	if p.cluster.slowTransfer > 0 { // cutovers and backups must meet messages in transfer
+		for _, a := range []Activity{splitCopy, moveTask, backingUp} {
+			p.coinciding.set(a, true)
+		}
+	}
 	if p.solo.until != 0 || !r.Chance(8) && (p.cluster.later == 0 || !r.Chance(12)) {
 		return
 	}

@@ -128,9 +128,9 @@ func (p *Plan) drawHooks(r engine.Random) {
 	}
 }
 
-// hookSimplifications disable all hooks, or one. A hook that remains is then tried at 100 percent, which needs fewer steps to fire.
+// hookSimplifications disable one hook each. A hook that remains is then tried at 100 percent, which needs fewer steps to fire.
 func hookSimplifications() []func(*Plan) {
-	disable, raise := []func(*Plan){func(p *Plan) { p.hooks = nil }}, []func(*Plan){}
+	var disable, raise []func(*Plan)
 	for _, k := range hookKinds {
 		is := func(e enabledHook) bool { return e.point == k.point }
 		disable = append(disable, func(p *Plan) { p.hooks = slices.DeleteFunc(slices.Clone(p.hooks), is) })

@@ -186,6 +186,9 @@ func (h *hooks) holdTask(p *process) {
 func (h *hooks) hold(p *process, s *hookState, what, name string, longest time.Duration) {
 	w, released := h.world, &signal{rt: &p.tasks}
 	held := &hold{awaits: oneOf(s.random, s.awaits...), name: name, release: released.Notify}
+	if name != "" && slices.Contains(w.splits.cutovers.copying, name) {
+		held.awaits = queueMove
+	}
 	text := fmt.Sprintf("hook %s: %s waits for %s", s.point, what, held.awaits.name)
 	p.printf("%s", text)
 	w.record(Event{Kind: EventHold, Node: p.id, Text: text})

@@ -44,6 +44,9 @@ func failoverPhase(w *World) {
 		faultAt: w.Now() + r.Duration(2*w.plan.cluster.tick, 6*w.plan.cluster.tick),
 		waiting: slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == leader }),
 	}
+	if t.degrade(leader, shard) {
+		return
+	}
 	if idle = idle && leader.status(shard).Asleep; !idle {
 		t.keepAsking()
 	}

@@ -36,14 +36,20 @@ func repairPhase(w *World) {
 	}
 }
 
+func (p *process) repairConfig() node.Config {
+	w := p.world
+	config := w.plan.config(p.id)
+	config.Node, config.Shards, config.Format = p.marker.Node, w.plan.cluster.first(), node.NextFormat
+	config.Account, config.Region = p.settings.account, p.settings.region
+	return config
+}
+
 func checkRepair(w *World, p *process, r engine.Random) {
 	// A single-node server has an added shard on its disk before any other shard hears of it.
 	if len(p.members) < w.shards() || !shardstore.HasShard(p.disk.Log.Durable(), node.ShardID(w.shards()-1)) {
 		return
 	}
-	config := w.plan.config(p.id)
-	config.Node, config.Shards, config.Format = p.marker.Node, w.plan.cluster.first(), node.NextFormat
-	config.Account, config.Region = p.settings.account, p.settings.region
+	config := p.repairConfig()
 	log, made := p.disk.Log.Durable().Clone(), repairedStore{memdisk.New()}
 	old := &holed{Content: p.disk.State.Durable().Clone()}
 	for range r.Between(0, 2) {

@@ -1,0 +1,56 @@
+package sim
+
+import (
+	"bytes"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/salvage"
+	"sqsd/node/store"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/simdisk"
+)
+
+// checkBusyRepairs repairs copies of states that were saved with several messages in transfer. The repair phase rarely sees one.
+func checkBusyRepairs(w *World) {
+	r, left, saved := engine.NewRandom(w.plan.environment(), "busy repairs"), 2*repairs, false
+	w.on.StateSaved.Subscribe(func(event.StateWrite) { saved = true })
+	w.on.Advanced.Subscribe(func(e event.Progress) {
+		p := w.machine(e.Machine)
+		if saved && left > 0 && e.Status.Failed == nil && e.State.Transfers() > 1 && r.Chance(10) && slices.Contains(w.sound(), p) {
+			left--
+			checkBusyRepair(p, e.Shard, r)
+		}
+		saved = false
+	})
+}
+
+// checkBusyRepair checks that unreadable messages in a shard's queues cost no message in transfer.
+func checkBusyRepair(p *process, shard node.ShardID, r engine.Random) {
+	old := &holed{Content: p.disk.State.Visible.Clone()}
+	meta, err := store.ReadLogMeta(p.disk.Log.Visible, shard, node.NextFormat)
+	if err != nil {
+		return
+	}
+	prefix, n, i := store.GenerationPrefix(shard, meta.Generation), old.Tree.Len(), 0
+	old.Tree.Scan(func(record memdisk.Record) bool {
+		if key, ok := bytes.CutPrefix(record.Key, prefix); ok && store.IsMessageKey(key) && len(old.holes) < 3 && r.Chance(50) {
+			at := min(999, (i*1000+n-1)/n)
+			if hole := simdisk.NewCorruption(old.Content, at, at); hole.Contains(record.Key) {
+				old.holes = append(old.holes, hole)
+			}
+		}
+		i++
+		return true
+	})
+	// An error is no violation: the log of a cluster node may change members, and its shards need not be equally far.
+	affected, _ := salvage.Repair(p.repairConfig(), p.disk.Log.Visible.Clone(), old, repairedStore{memdisk.New()})
+	for _, d := range affected {
+		if d.Queue == "" && d.Lost > 0 {
+			engine.Violate(model.Durable, "", "a repair of node %d drops %d readable messages in transfer", p.id, d.Lost)
+		}
+	}
+}

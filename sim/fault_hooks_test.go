@@ -1,0 +1,59 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"sqsd/node"
+)
+
+func TestHooksCombineAndReplay(t *testing.T) {
+	plan := NewPlan(1, Lite)
+	plan.Chaos, plan.keys, plan.work.together, plan.faults.weights = 4*time.Second, 100*time.Millisecond, 70, nil
+	for i := range hookKinds {
+		plan.hooks = append(plan.hooks, enabledHook{&hookKinds[i], 50})
+	}
+	events := map[EventKind]int{}
+	report := Run(plan, Options{Watch: func(e Event) { events[e.Kind]++ }})
+	if report.Violation != nil || events[EventHook] == 0 || events[EventHold] == 0 {
+		t.Fatalf("violation %v and events %v, want a passing run with hooks and holds", report.Violation, events)
+	}
+	for _, probe := range []node.Probe{node.ProbePipelinedEntrySkipped, "hook: hold-users", "hook: hold-request"} {
+		if report.Probes[string(probe)] == 0 {
+			t.Errorf("the run does not reach %q", probe)
+		}
+	}
+	saved, err := ParsePlan(report.Plan.Text(""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if hash := Run(saved, Options{}).Hash; hash != report.Hash {
+		t.Errorf("the saved plan has the hash %x, want %x", hash, report.Hash)
+	}
+}
+
+func TestHooksShrinkToThoseThatMatter(t *testing.T) {
+	hooks, err := parseList("skip-entry:5,early-save:25,hold-users:75", parseHook)
+	if err != nil {
+		t.Fatal(err)
+	}
+	best := Plan{hooks: hooks}
+	for _, simplify := range hookSimplifications() {
+		p := best
+		if simplify(&p); strings.Contains(listText(p.hooks, enabledHook.text), "early-save") {
+			best = p
+		}
+	}
+	if got := listText(best.hooks, enabledHook.text); got != "early-save:100" {
+		t.Errorf("the hooks are %s, want early-save:100", got)
+	}
+}
+
+func TestInvalidHooksAreRejected(t *testing.T) {
+	for _, text := range []string{"skip-entry", "skip-entry:0", "skip-entry:101", "skip:5"} {
+		if _, err := parseHook(text); err == nil {
+			t.Errorf("%s is accepted", text)
+		}
+	}
+}

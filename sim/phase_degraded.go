@@ -1,0 +1,42 @@
+package sim
+
+import (
+	"time"
+
+	"sqsd/model"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// A cluster must keep serving with low disks or one wrong clock. A wrong reaction shows only if the condition lasts while nothing else
+// fails, which random faults rarely allow. Some runs therefore end with such a condition instead of a failover.
+
+// degrade runs that trial in some runs, and reports whether it has.
+func (t *failoverTrial) degrade(leader *process, shard int) bool {
+	w := t.world
+	r := engine.NewRandom(w.plan.environment(), "degraded")
+	if !r.Chance(30) {
+		return false
+	}
+	e := oneOf(r,
+		FaultEvent{Kind: faultAllLow, Full: true},
+		FaultEvent{Kind: faultLowSpace, Node: leader.id, Full: r.Chance(50)},
+		FaultEvent{Kind: faultBadClock, Node: leader.id, Skew: oneOf[time.Duration](r, -5, 5, 5) * w.plan.clock.maxSkew},
+	)
+	e.At, e.Duration = w.Now(), time.Minute
+	e.Kind.inject(w.faults, e)
+	w.on.injected.Publish(e)
+	w.Until(w.Now()+w.noticeTime()+w.plan.failover(), nil)
+
+	// The availability oracle decides whether this send may be rejected.
+	send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{QueueURL: t.queue, Name: t.queue}, NewMessage: t.client.plainMessage()}
+	w.clients.numbers++
+	t.client.perform(Step{Number: w.clients.numbers - 1, Client: t.client.id, Node: t.waiting[0].id, Request: send}, nil)
+	t.keepAsking()
+	if !w.Until(w.Now()+2*w.plan.failover(), func() bool { return len(t.waiting) == 0 }) {
+		engine.Violate(model.Live, "", "%v serves no write through node %d, %v into the only fault (%s)", model.Shard(shard), t.waiting[0].id,
+			(w.Now() - e.At).Round(time.Millisecond), e.text())
+	}
+	w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
+	return true
+}
