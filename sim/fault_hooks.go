@@ -202,20 +202,38 @@ func (h *hooks) of(r event.Replica) hook.Func {
 const chainPercent = 85
 
 func (h *hooks) fires(s *hookState, r event.Replica) bool {
-	w, recent := h.world, s.recent[r.Shard]
-	if w.faults.stopped || len(recent) == s.most && w.Now() < recent[0]+w.plan.hookPeriod(s.cost) {
+	w := h.world
+	if w.faults.stopped || !s.random.Chance(h.rate(s, r)) {
 		return false
 	}
-	percent := s.percent
-	if last := h.latest[r]; last.point != s.point && w.Now() <= last.at+2*w.plan.link.Latency+w.plan.disk.latency {
-		percent = max(percent, chainPercent)
-	}
-	if !s.random.Chance(percent) {
-		return false
-	}
-	s.recent[r.Shard], h.latest[r] = appendBounded(recent, w.Now(), s.most), firing{s.point, w.Now()}
+	s.recent[r.Shard], h.latest[r] = appendBounded(s.recent[r.Shard], w.Now(), s.most), firing{s.point, w.Now()}
 	w.probe(s.probe())
 	return true
+}
+
+// rate returns the percentage with which a hook fires now.
+func (h *hooks) rate(s *hookState, r event.Replica) int {
+	w, recent, last := h.world, s.recent[r.Shard], h.latest[r]
+	roundTrip := 2*w.plan.link.Latency + w.plan.disk.latency
+	fills := s.point == hook.ShortEntry || s.point == hook.FillPipeline || s.point == hook.ExtraTick
+	switch {
+	case s.point == hook.FullWindow && h.firedWithin(0, s.point, r.Shard): // nothing overtakes those that wait for a window
+		return 100
+	case fills && h.firedWithin(roundTrip, hook.SkipEntry, r.Shard): // these entries are skipped anyway
+		return 100
+	case len(recent) == s.most && w.Now() < recent[0]+w.plan.hookPeriod(s.cost):
+		return 0
+	case s.point == hook.SkipEntry && h.enabled[hook.ShortEntry] != nil && !h.firedWithin(0, hook.ShortEntry, r.Shard):
+		return 1 + s.percent/10 // its rate limit is better spent on an entry that others follow
+	case last.point != s.point && w.Now() <= last.at+roundTrip:
+		return max(s.percent, chainPercent)
+	}
+	return s.percent
+}
+
+func (h *hooks) firedWithin(d time.Duration, point hook.Point, shard node.ShardID) bool {
+	s := h.enabled[point]
+	return s != nil && len(s.recent[shard]) > 0 && h.world.Now() <= s.recent[shard][len(s.recent[shard])-1]+d
 }
 
 func (h *hooks) report(r event.Replica, text string) {

@@ -19,7 +19,7 @@ func TestHooksCombineAndReplay(t *testing.T) {
 	if report.Violation != nil || events[EventHook] == 0 || events[EventHold] == 0 {
 		t.Fatalf("violation %v and events %v, want a passing run with hooks and holds", report.Violation, events)
 	}
-	for _, probe := range []node.Probe{node.ProbePipelinedEntrySkipped, "hook: hold-users", "hook: hold-request"} {
+	for _, probe := range []node.Probe{node.ProbeFullPipelineSkipped, "hook: hold-users", "hook: hold-request"} {
 		if report.Probes[string(probe)] == 0 {
 			t.Errorf("the run does not reach %q", probe)
 		}
