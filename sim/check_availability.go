@@ -55,7 +55,8 @@ func (a *availability) checkRequest(op *operation) {
 		what = fmt.Sprintf("took %v", q.to-q.from)
 	}
 	w.causes.update()
-	q.resumes = true
+	// Readiness lags behind service, so the load balancer may still disconnect a node that has recovered.
+	q.resumes = !q.balanced || op.node == nil || w.balancer.servers[op.node.id-1].up
 	excuse := a.causeOf(op, q)
 	if excuse == "" && a.lacksFormat(op, q) {
 		excuse = ExcuseOldFormat

@@ -52,6 +52,7 @@ type client struct {
 	attempts      map[string]string
 	lastPeek      *operation // one that has returned messages
 	readsCounters bool       // reads counters and does nothing else
+	wasServed     bool       // its latest request had a definite outcome
 	otherForms    int        // percent of requests for one message that it makes in their other form
 }
 
@@ -167,11 +168,11 @@ func (c *client) pause() {
 	think := c.random.Spread(c.think)
 	beat := c.world.plan.work.beat
 	switch {
+	case c.isBusy() && c.random.Chance(90):
+		think /= 4
 	case c.readsCounters:
 	case c.world.isPiling() && c.world.isBeforeIdle(), c.world.plan.idle.expiring && (c.world.isBeforeIdle() || c.world.isAfterIdle()):
 		think /= 4
-	case c.world.isCalm() && c.random.Chance(75):
-		think /= 3
 	case c.random.Chance(c.world.plan.work.together):
 		think = beat - c.world.Now()%beat
 	case c.random.Chance(30):

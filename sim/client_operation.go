@@ -206,7 +206,7 @@ func (op *operation) end() {
 	if op.ended {
 		return
 	}
-	op.ended = true
+	op.ended, op.client.wasServed = true, !op.Unknown
 	w, machine := op.client.world, op.step.Node
 	if op.node != nil {
 		machine = op.node.id

@@ -39,14 +39,17 @@ func (s schedule) burstLeft(at time.Duration) time.Duration {
 	return max(0, s.burst-at%(s.burst+s.calm))
 }
 
-// isCalm reports whether a calm period is past its start. Clients are busier then, because their requests are judged.
+// isCalm reports whether a calm period is past its start.
 func (w *World) isCalm() bool {
 	return !w.faults.stopped && w.plan.faults.burstLeft(w.Now()-2*overhang)+w.plan.faults.burstLeft(w.Now()) == 0
 }
 
-// skipsPoll drops some long polls of a calm period, which would otherwise block most clients for all of it.
+// isBusy reports whether a client sends more than usual. It does in a calm period, where requests are judged, unless they fail.
+func (c *client) isBusy() bool { return c.wasServed && c.world.isCalm() }
+
+// skipsPoll drops most long polls of a calm period, which would otherwise block most clients for all of it.
 func (c *client) skipsPoll(req wire.Request) bool {
-	return c.world.isCalm() && longestWait(req) > 0 && c.random.Chance(60)
+	return c.isBusy() && longestWait(req) > 0 && c.random.Chance(75)
 }
 
 // overhang is how long a fault may outlast its burst, so that the faults of a burst end in any order.

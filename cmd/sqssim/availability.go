@@ -17,32 +17,32 @@ type band struct{ low, high float64 }
 const bandSeeds = 300
 
 var (
-	// judgedBand is a percentage of the requests in runs with faults.
-	judgedBand = band{55, 85}
+	// judgedBand is a percentage of the requests in runs with faults. It allows for the sampling error of bandSeeds seeds.
+	judgedBand = band{50, 80}
 	// failoverBands are for the median failover, as a percentage of its limit.
-	failoverBands = map[string]band{"busy": {20, 70}, "idle": {20, 70}}
+	failoverBands = map[string]band{"busy": {30, 48}, "idle": {32, 52}}
 	// excuseBands are percentages of all requests: those that an excuse covered, and those that needed it.
 	excuseBands = []struct {
 		excuse          sim.Excuse
 		covered, needed band
 	}{
-		{sim.ExcuseFailover, band{0, 50}, band{0, 10}},
-		{sim.ExcuseSplitVote, band{0, 50}, band{0, 10}},
-		{sim.ExcuseNoQuorum, band{0, 50}, band{0, 10}},
-		{sim.ExcuseLagging, band{0, 50}, band{0, 10}},
-		{sim.ExcuseSlowLeader, band{0, 50}, band{0, 10}},
-		{sim.ExcuseEntryNode, band{0, 50}, band{0, 10}},
-		{sim.ExcuseShard, band{0, 50}, band{0, 10}},
-		{sim.ExcuseLostFrames, band{0, 50}, band{0, 10}},
-		{sim.ExcuseLossElection, band{0, 50}, band{0, 10}},
-		{sim.ExcuseCutover, band{0, 50}, band{0, 10}},
-		{sim.ExcuseLongCopy, band{0, 50}, band{0, 10}},
-		{sim.ExcuseLoad, band{0, 50}, band{0, 10}},
-		{sim.ExcuseSizeLimit, band{0, 50}, band{0, 10}},
-		{sim.ExcuseTopicLimit, band{0, 50}, band{0, 10}},
-		{sim.ExcuseLeaderChange, band{0, 50}, band{0, 10}},
-		{sim.ExcuseCommand, band{0, 50}, band{0, 10}},
-		{sim.ExcuseOldFormat, band{0, 50}, band{0, 10}},
+		{sim.ExcuseFailover, band{5, 17}, band{0, 1.5}},
+		{sim.ExcuseSplitVote, band{0, 0.3}, band{0, 0.05}},
+		{sim.ExcuseNoQuorum, band{5, 25}, band{0, 15}},
+		{sim.ExcuseLagging, band{0.1, 2}, band{0, 0.25}},
+		{sim.ExcuseSlowLeader, band{0.5, 6}, band{0, 0.6}},
+		{sim.ExcuseEntryNode, band{2, 11}, band{0, 3}},
+		{sim.ExcuseShard, band{0.05, 3}, band{0, 0.3}},
+		{sim.ExcuseLostFrames, band{0.1, 3}, band{0, 0.25}},
+		{sim.ExcuseLossElection, band{0.05, 1.5}, band{0, 0.15}},
+		{sim.ExcuseCutover, band{0, 0.2}, band{0, 0.05}},
+		{sim.ExcuseLongCopy, band{0, 0.6}, band{0, 0.15}},
+		{sim.ExcuseLoad, band{0.01, 1.5}, band{0, 1.5}},
+		{sim.ExcuseSizeLimit, band{0.1, 6}, band{0, 6}},
+		{sim.ExcuseTopicLimit, band{0, 0.6}, band{0, 0.6}},
+		{sim.ExcuseOldFormat, band{0.05, 2.5}, band{0, 0.6}},
+		{sim.ExcuseLeaderChange, band{2, 11}, band{0, 0.6}},
+		{sim.ExcuseCommand, band{0.05, 1.5}, band{0, 1.5}},
 	}
 )
 
