@@ -34,8 +34,8 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 	return req
 }
 
-// nextAttempt is what follows a send. Mostly a client or its proxy repeats one that has no answer. Rarely it sends a recorded request again:
-// that is a call of its own, but nobody can tell its attempts from those of the first one. ok is false if the client goes
+// nextAttempt is what follows a send. Mostly a client or its proxy repeats one that has no answer. Rarely it sends a recorded
+// request again: that is a call of its own, but nobody can tell its attempts from those of the first one. ok is false if the client goes
 // on with something else.
 func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 	sends := op.Request.By().Attempt != wire.Attempt{}

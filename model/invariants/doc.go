@@ -16,6 +16,7 @@
 //	origin.go          every delivery stems from one send, and receive counts are plausible
 //	holder.go          a message in flight is not delivered again
 //	delete.go          deletes are final, and stale receipt handles have no effect
+//	discard.go         the messages that an operator has deleted
 //	released.go        the order and effects of receives that the server has undone
 //	time.go            delays, retention, purges and queue deletion
 //	steps.go           how late a queue may be with expiry and delays
