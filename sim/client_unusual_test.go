@@ -20,6 +20,9 @@ func TestUnusualRequestsReplayFromText(t *testing.T) {
 			t.Errorf("the plan of seed %d lacks %q", plan.Seed, want)
 		}
 	}
+	if first.Probes[Pair{withDiscards, withTopics}.Probe()] == 0 || first.Probes[Pair{withTopics, withLoad}.Probe()] > 0 {
+		t.Errorf("seed %d should count topics with discards, and not with load", plan.Seed)
+	}
 	saved, err := ParsePlan(text)
 	if err != nil {
 		t.Fatal(err)

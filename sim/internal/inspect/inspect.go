@@ -43,20 +43,22 @@ func WithPositions(req any) any {
 			Permitted *[]string `json:",omitempty"`
 		}{r, &r.Positions, &r.Permitted}
 	case *wire.ListTopicsRequest:
-		return withPageSize(r)
+		return &struct {
+			*wire.ListTopicsRequest
+			PageSize *wire.OptInt `json:",omitzero"`
+		}{r, &r.Size}
 	case *wire.ListSubscriptionsRequest:
-		return withPageSize(r)
+		return &struct {
+			*wire.ListSubscriptionsRequest
+			PageSize *wire.OptInt `json:",omitzero"`
+		}{r, &r.Size}
 	case *wire.ListSubscriptionsByTopicRequest:
-		return withPageSize(r)
+		return &struct {
+			*wire.ListSubscriptionsByTopicRequest
+			PageSize *wire.OptInt `json:",omitzero"`
+		}{r, &r.Size}
 	}
 	return req
-}
-
-func withPageSize[R wire.Request](r R) any {
-	return &struct {
-		Request  R            `json:",inline"`
-		PageSize *wire.OptInt `json:",omitzero"`
-	}{r, &Page(r).Size}
 }
 
 // Page returns the pagination of an SNS listing, or nil for other requests.
