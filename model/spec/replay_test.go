@@ -105,7 +105,7 @@ func TestReplayFindsTampering(t *testing.T) {
 				""), 99, 99
 			c.At.Time = h.Commits[len(h.Commits)-1].At.Time
 			h.Commits = append(h.Commits, c)
-		}, ""},
+		}, model.Live},
 		{"a read that was concurrent with a command is before it", func(h *model.History) {
 			o := &h.Operations[reading]
 			o.Call, o.Return = h.Operations[purging].Call, h.Operations[purging].Return
