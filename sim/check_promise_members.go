@@ -55,7 +55,7 @@ func checkMemberPromises(w *World) {
 		case e.machine.marker.Node != id || from < since:
 		case e.err != nil:
 			w.probe(probeRemovedUnready)
-		case w.wasAllConnected(since):
+		case w.plan.faultFree || w.wasAllConnected(since):
 			return fmt.Sprintf("node %d is ready", id)
 		}
 		return ""

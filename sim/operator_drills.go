@@ -30,28 +30,27 @@ func (o *operator) startDrills() {
 		return
 	}
 	r := engine.NewRandom(w.plan.environment(), "drill steps")
-	drill := func(percent int) {
+	drill := func(percent int, p *process) {
 		if !w.isFaultFree() && w.Now() >= w.faults.exclusiveUntil && r.Chance(percent) {
-			w.faults.begin(o.drawCondition(r))
+			w.faults.begin(o.drawCondition(r, p.id))
 		}
 	}
 	w.on.injected.Subscribe(func(e FaultEvent) {
 		if e.Kind == faultAddShards || e.Kind == faultJoin {
-			drill(50)
+			drill(50, oneOf(r, w.cluster()...))
 		}
 	})
-	groups := len(w.groups())
-	w.on.RegistryChanged.Subscribe(func(*controller.Registry) {
-		if now := len(w.groups()); now > groups { // most nodes have yet to open the new one
-			groups = now
-			drill(70)
+	added := 0
+	w.on.RegistryChanged.Subscribe(func(registry *controller.Registry) {
+		for ; added < len(registry.AddedShards); added++ { // most nodes have yet to open the shard
+			drill(70, w.machineOf(node.PreferredLeader(node.ShardID(w.plan.cluster.first()+added), registry.AddedShards[added])))
 		}
 	})
 }
 
 // drawCondition draws a step that begins a promise.
-func (o *operator) drawCondition(r engine.Random) FaultEvent {
-	plan, id := &o.world.plan, oneOf(r, o.world.cluster()...).id
+func (o *operator) drawCondition(r engine.Random, id node.NodeID) FaultEvent {
+	plan := &o.world.plan
 	steps := []FaultEvent{{Kind: faultDrain, Node: id, Duration: drillLasts}}
 	if plan.Profile == Recovery || plan.cluster.nodes < 3 {
 		return steps[0]

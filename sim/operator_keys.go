@@ -28,7 +28,7 @@ type keyRotation struct {
 	valid   uint64           // version that all shards have
 	applied []keyPut         // by shard: the latest one in the canonical log
 	revoked *promise[uint64] // for the valid version
-	serves  [groupIDs]bool   // the shard has received a queue or executed a client's request
+	serves  [groupIDs]bool   // clients' requests may reach the shard
 	// documents has the first document of each version in the log of shard 0.
 	documents map[uint64]string
 }
@@ -159,13 +159,20 @@ func (l *keyRotation) setValid(version uint64) {
 
 // unlessShardHas checks that a shard has an acknowledged version before it serves anything, however new the shard is.
 func (l *keyRotation) unlessShardHas(version uint64, _ time.Duration, e event.Command) string {
-	switch e.Request.(type) {
+	shard := e.Shard
+	switch c := e.Request.(type) {
 	case wire.QueueRequest, *wire.CreateQueueRequest, *queue.IngestCommand:
-		l.serves[e.Shard] = true
-		if has := l.applied[e.Shard].version; has < version && !l.world.disaster.running {
-			return fmt.Sprintf("%v executed %s with version %d of the user database instead of %d", model.Shard(e.Shard), e.Request.Action(),
-				has, version)
+	case *queue.SplitCommand: // from now on the parent may redirect requests
+		if !c.Migrate || e.Result.Err != nil || l.world.disaster.strikes > 0 {
+			return ""
 		}
+		shard = node.ShardID(c.Shards - 1)
+	default:
+		return ""
+	}
+	l.serves[shard] = true
+	if has := l.applied[shard].version; has < version && !l.world.disaster.running {
+		return fmt.Sprintf("%v serves clients with version %d of the user database instead of %d", model.Shard(shard), has, version)
 	}
 	return ""
 }
