@@ -53,6 +53,7 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	queue.ProbeDedupReused:               {Default: 1000, Moves: 1000},
 	queue.ProbeExpiredBulk:               {Default: 300, Moves: 150},
 	queue.ProbeNoDeadLetterQueue:         {Default: 200, Moves: 80},
+	queue.ProbeDeadLetterDenied:          {Default: 200, Moves: 80},
 	queue.ProbeDeadLetterExpired:         {Default: 600, Moves: 150},
 	queue.ProbeExpiredMoved:              {Default: 150, Moves: 80},
 	queue.ProbeSweepEnded:                {Default: 200, Moves: 200},
