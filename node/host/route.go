@@ -59,8 +59,13 @@ func (h *Host) Settle(shards int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if old := h.settled.Load(); shards > old.shards && shards <= h.Shards() {
-		h.settled.Store(&settlement{shards, old.forRetries(h.rt), h.rt.Elapsed() + queue.RetryWindow})
+		next := &settlement{shards, old.forRetries(h.rt), h.rt.Elapsed() + queue.RetryWindow}
+		if !h.hasRegistry { // these splits may be years old, and sends must not depend on their old shards after every restart
+			next.before = shards
+		}
+		h.settled.Store(next)
 	}
+	h.hasRegistry = true
 }
 
 // Settled returns the number of shards whose splits are complete.
