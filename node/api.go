@@ -165,7 +165,8 @@ type Config struct {
 	// StateBatchKeys is how many written keys are buffered before they go to the state store, which happens at the next tick at the latest.
 	// A single entry may write more.
 	StateBatchKeys int
-	// SnapshotChunkBytes is the chunk size for snapshots and for queues that a shard split copies.
+	// SnapshotChunkBytes is the chunk size for snapshots and for queues that a shard split copies. It must not change when a node
+	// restarts, because a peer may hold part of a snapshot.
 	SnapshotChunkBytes int
 	// Throttle rate-limits snapshots and shard splits: given the bytes just sent, it returns the delay before the next chunk. All replicas of
 	// a node share it. It may be nil.

@@ -108,12 +108,14 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 }
 
 // sendChunk reads and sends the next chunk. See chunkFrame for the layout.
+//
+// Invariant: a node always cuts the snapshot at a given index into the same chunks, even after a restart or an upgrade. Its receiver cannot
+// tell a second attempt from a retransmission and resumes by chunk number, so other boundaries would skip keys.
 func (r *Replica) sendChunk() {
 	o := r.snapshots.outgoing
 	var pairs, next []byte
-	limit := r.env.Hooks.Limit(hook.ShortSnapshotChunk, r.cfg.SnapshotChunkBytes)
 	err := o.view.Scan(o.next, o.end, func(key, value []byte) bool {
-		if len(pairs) >= limit {
+		if len(pairs) >= r.cfg.SnapshotChunkBytes {
 			next = slices.Clone(key)
 			return false
 		}

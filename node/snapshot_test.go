@@ -211,6 +211,13 @@ func (r *Replica) acknowledge() {
 	r.continueSnapshot()
 }
 
+// A peer may resume a snapshot that this node began to send before its upgrade; see sendChunk.
+func TestSnapshotChunkSizeMatchesReleases(t *testing.T) {
+	if got := DefaultConfig().SnapshotChunkBytes; got != 256<<10 {
+		t.Errorf("chunks have %d bytes, want 256 KiB: another size needs a chunk header that identifies the attempt", got)
+	}
+}
+
 func TestSnapshotRateLimit(t *testing.T) {
 	var now time.Duration
 	var sent [][]byte

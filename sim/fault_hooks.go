@@ -57,7 +57,6 @@ var hookKinds = slices.Concat(pipelineHooks, []hookKind{
 	{point: hook.EarlySave, most: 5},
 	{point: hook.EarlyCheckpoint, most: 3, cost: costsTicks},
 	{point: hook.TruncateLog, most: 3, cost: costsTicks},
-	{point: hook.ShortSnapshotChunk, most: 2, cost: costsRoundTrip},
 	{point: hook.ResendSnapshotChunk, most: 2, cost: costsRoundTrip},
 	{point: hook.ShortSplitChunk, most: 1, cost: costsTicks, rarity: 100},
 	{point: hook.RestartSplitStep, most: 1, cost: costsTicks, rarity: 100},

@@ -28,8 +28,7 @@ const (
 	EarlyCheckpoint Point = "early-checkpoint" // a checkpoint begins before the log is large
 	TruncateLog     Point = "truncate-log"     // a truncation keeps no entry, so a slow follower needs a snapshot
 
-	ShortSnapshotChunk  Point = "short-snapshot-chunk"  // a chunk of a snapshot has one key
-	ResendSnapshotChunk Point = "resend-snapshot-chunk" // it is retransmitted before its timeout
+	ResendSnapshotChunk Point = "resend-snapshot-chunk" // a chunk of a snapshot is retransmitted before its timeout
 	ShortSplitChunk     Point = "short-split-chunk"     // a chunk of a moving queue has one key
 	RestartSplitStep    Point = "restart-split-step"    // a step of a split is retried while it is in flight
 	ShortTransfer       Point = "short-transfer"        // a transfer to another shard has one message
