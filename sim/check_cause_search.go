@@ -123,6 +123,7 @@ func (s *search) recentFault() (excuse Excuse) {
 		case s.world.plan.faultFree && f.what == downtime && f.from > 0 && (f.at != s.entry || s.balanced):
 		case f.kind == ofShard:
 			return ExcuseShard
+		case s.isBystander(f):
 		case !changedSince(s.since) && !(f.isLatent() && changedSince(s.horizon)):
 		case s.entry == nil || changedSince(s.from-s.world.plan.failover()):
 			return ExcuseFailover
@@ -173,6 +174,21 @@ func (s *search) lostQuorum(leader *process, countsLag bool) bool {
 			slices.ContainsFunc(s.sets, func(voters []node.NodeID) bool { return !s.hasQuorum(voters, leader) })
 	}
 	return lostAt(s.since) || slices.ContainsFunc(s.faults, func(f *cause) bool { return f.from > s.since && lostAt(f.from) })
+}
+
+// isBystander reports whether a fault hit only a follower that did not receive the request, while the leader stayed. If the quorum needed
+// that follower, lastingFault has found the fault.
+func (s *search) isBystander(f *cause) bool {
+	if !s.resumes || s.entry == nil || f.isLatent() || len(s.sets) != 1 || !s.keptLeader() || !slices.Contains(s.members, s.entry) {
+		return false
+	}
+	isOther := func(p *process) bool { return p != nil && p != s.entry && p != s.leaders[0] }
+	return isOther(f.at) || isOther(f.peer)
+}
+
+// keptLeader reports whether the shard had one leader throughout.
+func (s *search) keptLeader() bool {
+	return len(s.leaders) == 1 && slices.ContainsFunc(s.record.leaders, func(l leadership) bool { return l.from < s.since && l.to > s.to })
 }
 
 // isBypassed reports whether a fault is a stall of a machine that must no longer lead, and did not receive the request.
@@ -229,9 +245,7 @@ func (s *search) isImpaired(p, q *process) bool {
 func (s *search) lostFrames() (excuse Excuse) {
 	all := s.record.lost
 	first, _ := slices.BinarySearchFunc(all, s.since-maxFrameDelay, func(f lostFrame, at time.Duration) int { return cmp.Compare(f.at, at) })
-	deposed := len(s.leaders) != 1 || s.entry == nil || !slices.ContainsFunc(s.record.leaders, func(l leadership) bool {
-		return l.from < s.since && l.to > s.to
-	})
+	deposed := s.entry == nil || !s.keptLeader()
 	during := 0
 	for _, f := range all[first:] {
 		if f.at > s.to {

@@ -89,13 +89,15 @@ func TestWhenAnExcuseEnds(t *testing.T) {
 	w.causes.add(cause{kind: lagging, at: n2, from: early, to: early + 1})
 	w.causes.add(cause{kind: lagging, at: n3, from: early + 2, to: early + 3})
 	expect("two replicas lagged in turn", n2, "")
-	w.causes.add(cause{kind: absent, at: n3, from: early + 4, to: engine.Forever})
-	expect("after a crash", n2, ExcuseFailover)
+	w.causes.add(cause{kind: absent, at: n3, from: early + 4, to: early + 5})
+	expect("after a pause of the other follower", n2, "")
+	w.causes.add(cause{kind: absent, at: n1, from: early + 6, to: early + 7})
+	expect("after a pause of the leader", n2, ExcuseFailover)
 	write := model.Operation{Call: int64(sent - 2), Return: int64(sent - 1), At: &model.Position{}}
 	w.causes.noteServed(&operation{node: n2, Operation: write})
 	expect("after a write through the same node", n2, "")
-	expect("after a write through another node", n1, ExcuseFailover)
-	w.causes.add(cause{kind: slow, at: n3, from: sent, to: engine.Forever})
+	expect("after a write through another node", n3, ExcuseEntryNode)
+	w.causes.add(cause{kind: absent, at: n1, from: sent, to: engine.Forever})
 	expect("after a new fault", n2, ExcuseFailover)
 }
 

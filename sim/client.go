@@ -52,7 +52,7 @@ type client struct {
 	attempts      map[string]string
 	lastPeek      *operation // one that has returned messages
 	readsCounters bool       // reads counters and does nothing else
-	wasServed     bool       // its latest request had a definite outcome
+	latest        *operation // that has ended; nil before the first
 	otherForms    int        // percent of requests for one message that it makes in their other form
 }
 
@@ -168,6 +168,8 @@ func (c *client) pause() {
 	think := c.random.Spread(c.think)
 	beat := c.world.plan.work.beat
 	switch {
+	case c.latest != nil && c.latest.neverArrived && c.latest.node == nil: // it backs off while the load balancer has no node
+		think += c.random.Duration(0, checkEvery)
 	case c.isBusy() && c.random.Chance(90):
 		think /= 4
 	case c.readsCounters:

@@ -206,7 +206,7 @@ func (op *operation) end() {
 	if op.ended {
 		return
 	}
-	op.ended, op.client.wasServed = true, !op.Unknown
+	op.ended, op.client.latest = true, op
 	w, machine := op.client.world, op.step.Node
 	if op.node != nil {
 		machine = op.node.id

@@ -24,10 +24,10 @@ func (p *Plan) drawSchedule(r engine.Random) {
 		return
 	}
 	f.burst = r.Duration(2*time.Second, min(5*time.Second, p.Chaos/2))
-	if r.Chance(10) { // some bugs need several faults that outlast every timeout
+	if r.Chance(7) { // some bugs need several faults that outlast every timeout
 		f.burst = r.Duration(8*time.Second, 15*time.Second)
 	}
-	f.calm = p.failover() + r.Duration(2*time.Second, 3*time.Second)
+	f.calm = p.failover() + r.Duration(3*time.Second, 5*time.Second)
 	f.every = max(densest, f.every*(100*f.burst/(f.burst+f.calm))/100)
 }
 
@@ -45,7 +45,7 @@ func (w *World) isCalm() bool {
 }
 
 // isBusy reports whether a client sends more than usual. It does in a calm period, where requests are judged, unless they fail.
-func (c *client) isBusy() bool { return c.wasServed && c.world.isCalm() }
+func (c *client) isBusy() bool { return c.latest != nil && !c.latest.Unknown && c.world.isCalm() }
 
 // skipsPoll drops most long polls of a calm period, which would otherwise block most clients for all of it.
 func (c *client) skipsPoll(req wire.Request) bool {
@@ -67,7 +67,7 @@ func (f *faults) scheduleCalm(at time.Duration) {
 	}
 	f.at(at, func() {
 		f.world.network.SuspendFaults(f.plan.calm)
-		if f.world.plan.Script == nil && f.random.Chance(30) {
+		if f.world.plan.Script == nil && len(f.world.cluster()) >= 3 && f.random.Chance(30) {
 			f.injectRandom(f.plan.calm + overhang)
 		}
 		f.scheduleCalm(at + f.plan.calm + f.plan.burst)

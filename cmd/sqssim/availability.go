@@ -26,9 +26,9 @@ var (
 		excuse          sim.Excuse
 		covered, needed band
 	}{
-		{sim.ExcuseFailover, band{5, 17}, band{0, 1.5}},
+		{sim.ExcuseFailover, band{3, 15}, band{0, 1.5}},
 		{sim.ExcuseSplitVote, band{0, 0.3}, band{0, 0.05}},
-		{sim.ExcuseNoQuorum, band{5, 25}, band{0, 15}},
+		{sim.ExcuseNoQuorum, band{4, 20}, band{0, 15}},
 		{sim.ExcuseLagging, band{0.1, 2}, band{0, 0.25}},
 		{sim.ExcuseSlowLeader, band{0.5, 6}, band{0, 0.6}},
 		{sim.ExcuseEntryNode, band{2, 11}, band{0, 3}},
