@@ -136,6 +136,9 @@ func (a *availability) causeOf(op *operation, q inquiry) Excuse {
 			return what
 		}
 	}
+	if q.entry != nil && a.world.causes.awaitsShutdown(q.entry) {
+		return ExcuseEntryNode
+	}
 	return a.world.splits.cutovers.causeOf(op.Request.Resource().Key(), q)
 }
 

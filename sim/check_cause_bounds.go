@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node"
+	"sqsd/node/controller"
 	"sqsd/sim/internal/event"
 )
 
@@ -31,6 +32,12 @@ func (c *causes) isInjected(f *cause) bool {
 // awaitsAdmission reports whether a running node still counts as down, because its peers have not admitted it and need not have.
 func (c *causes) awaitsAdmission(p *process) bool {
 	return !p.daemon.Peers.Admitted() && (c.follows(settling) || p == c.world.faults.misconfigured || p.hasLostData() || p.retired)
+}
+
+// awaitsShutdown reports whether a node has been removed, but faults have kept the operator from learning that and stopping it.
+func (c *causes) awaitsShutdown(p *process) bool {
+	w := c.world
+	return !w.plan.faultFree && !w.operator.isIdle() && w.seen.Registry.Latest.Is(p.marker.Node, controller.Removed)
 }
 
 // mayLag reports whether faults explain that a replica is behind. Once it has caught up, only another fault does.

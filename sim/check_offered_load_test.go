@@ -44,7 +44,7 @@ func TestWhichRequestsLoadExcuses(t *testing.T) {
 		send := func(entry node.NodeID, shard, size int) *operation {
 			return &operation{
 				Operation: model.Operation{Request: &wire.SendMessageRequest{QueueRef: refTo(queues[shard])}},
-				step:      Step{Size: size}, node: w.machine(entry), hangUp: func() {},
+				step:      Step{Size: size}, node: w.machine(entry), hangUp: func() {}, client: &client{world: w},
 			}
 		}
 		w.clients.heavy = []*operation{send(2, 0, largestMessage)}

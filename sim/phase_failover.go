@@ -34,7 +34,8 @@ func failoverPhase(w *World) {
 	r := engine.NewRandom(w.plan.environment(), "failover")
 	shard, idle := r.IntN(w.shards()), r.Chance(50)
 	voters, leads := w.having(shard), func(p *process) bool { return p.leads(shard) }
-	if !w.plan.timesFailover || w.plan.faultFree || len(voters) < 3 || !slices.ContainsFunc(voters, leads) {
+	// In a run with load, checkCapacity has filled the pools.
+	if !w.plan.timesFailover || w.plan.faultFree || w.plan.hasLoad() || len(voters) < 3 || !slices.ContainsFunc(voters, leads) {
 		return
 	}
 	w.phase("failover")
