@@ -66,6 +66,12 @@ func (t *pollTable) reservedOf(id queue.ID) int {
 	return 0
 }
 
+// hasEarlier reports whether a receive that arrived before q is waiting on its queue.
+func (t *pollTable) hasEarlier(q *receive) bool {
+	l := t.lists[q.queueID]
+	return l != nil && len(l.waiting) > 0 && l.waiting[0].order < q.order
+}
+
 func (t *pollTable) reserve(id queue.ID, n int) reservation {
 	l := t.list(id)
 	l.reserved += n

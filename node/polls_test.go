@@ -102,3 +102,18 @@ func TestLeaderCountsEmptyReceives(t *testing.T) {
 		})
 	}
 }
+
+// A message whose delay has just ended becomes visible only with the next entry, which a new receive could be the first to cause.
+func TestNewLongPollDoesNotOvertake(t *testing.T) {
+	w := newWorld(t, 1)
+	r := w.replicas[0]
+	w.do(r, &wire.CreateQueueRequest{QueueName: "q", Attributes: wire.Pairs{{Name: wire.AttrDelaySeconds, Value: "1"}}}, sendTo("q", "m"))
+	first := submit(r, longPoll("q"))
+	w.settle()
+	w.now += time.Second + time.Millisecond
+	submit(r, longPoll("q"))
+	w.settle()
+	if got := first.bodies(t); !slices.Equal(got, []string{"m"}) {
+		t.Errorf("the first poll received %q, want [m]", got)
+	}
+}

@@ -32,7 +32,8 @@ func (q *receive) serve(s *service) {
 }
 
 // tryReceive enqueues a receive if its queue has visible messages, or if it retries an earlier attempt. If all visible messages are
-// reserved, a long poll waits instead. It returns false, without doing either, if the queue is missing or empty.
+// reserved, or an earlier poll is waiting, a long poll waits instead. It returns false, without doing either,
+// if the queue is missing or empty.
 func (s *service) tryReceive(q *receive) bool {
 	req := q.message()
 	id, ok := s.machine.Lookup(req.Name)
@@ -47,7 +48,7 @@ func (s *service) tryReceive(q *receive) bool {
 		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)), 0)
 	case visible == 0 && !s.visibleByNow(id):
 		return false
-	case visible > 0 && visible <= s.polls.reservedOf(id) && s.elapsed() < q.end:
+	case (visible > 0 && visible <= s.polls.reservedOf(id) || s.polls.hasEarlier(q)) && s.elapsed() < q.end:
 		q.emptyAt = Position{}
 		s.startWaiting(q)
 	default:

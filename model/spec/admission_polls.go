@@ -8,25 +8,33 @@ import (
 	"sqsd/wire"
 )
 
-// checkPollOrder checks that a leader serves the waiting long polls of a queue in arrival order. Two instants have a known order if they
+// checkPollOrder checks that a leader serves the long polls of a queue in arrival order. Two instants have a known order if they
 // are more than History.MaxPollLatency apart.
 func (a *admission) checkPollOrder() *model.Violation {
 	h, margin := a.h, a.h.MaxPollLatency
-	var waited []*model.Operation
+	var waited, served []*model.Operation
 	for i := range h.Operations {
 		o := &h.Operations[i]
-		if _, ok := o.Response.(*wire.ReceiveMessageResponse); ok && margin > 0 && o.At != nil && o.Return > o.Call+margin {
+		if _, ok := o.Response.(*wire.ReceiveMessageResponse); !ok || margin == 0 || o.At == nil {
+			continue
+		}
+		hasWaited := o.Return > o.Call+margin
+		if hasWaited {
 			waited = append(waited, o)
+		}
+		mayBeRetry := !hasWaited && o.Request.(*wire.ReceiveMessageRequest).ReceiveRequestAttemptID != "" // it gets its own messages again
+		if sentID(o.Response) != "" && !mayBeRetry {
+			served = append(served, o)
 		}
 	}
 	isDisturbed := func(o *model.Operation) bool { return h.Disturbed != nil && h.Disturbed(o, o.Call, o.Return) }
 	for _, first := range waited {
 		req := first.Request.(*wire.ReceiveMessageRequest)
 		end := min(first.Return, endOfWait(first))
-		for _, later := range waited {
+		for _, later := range served {
 			overtakes := first.Call+margin < later.Call && later.Return+margin < min(end, endOfWait(later)) &&
 				later.Request.Resource() == req.Resource()
-			if overtakes && sentID(later.Response) != "" && !a.mayHaveMissed(later) && !isDisturbed(first) && !isDisturbed(later) {
+			if overtakes && !a.mayHaveMissed(later) && !isDisturbed(first) && !isDisturbed(later) {
 				return violated(model.PromptDelivery, req.Name, sentID(later.Response),
 					"delivered to a long poll that started at %v, while one that started at %v kept waiting", model.TrueTime(later.Call),
 					model.TrueTime(first.Call)).By(first.ID, later.ID)
