@@ -71,7 +71,7 @@ func (l *leaderPromises) followCommands() {
 	w := l.world
 	promises := map[bool]*promise[*process]{true: l.drained, false: l.undrained}
 	begin := func(p *process, drain bool, since time.Duration) {
-		if l.isOver(drainRequest{p, !drain}, since) {
+		if opposite := l.requests[drainRequest{p, !drain}]; opposite == nil || opposite.running == 0 && opposite.endedAt < since {
 			promises[drain].begin(p)
 		}
 	}
@@ -90,23 +90,27 @@ func (l *leaderPromises) followCommands() {
 			promises[!q.drain].end(p)
 			return
 		}
-		if r.running, r.endedAt = r.running-1, w.Now(); c.err == nil && p.open && !p.paused && p.startedAt < c.since {
+		r.running, r.endedAt = r.running-1, w.Now()
+		if c.name == "end drain" && l.mayArrive(drainRequest{p, true}) { // the simulator's own reset does not fence requests
+			return
+		}
+		if c.err == nil && p.open && !p.paused && p.startedAt < c.since {
 			begin(p, q.drain, c.since)
 		}
 	})
 }
 
-// isOver reports whether no copy of an earlier request could still arrive at an instant.
-func (l *leaderPromises) isOver(q drainRequest, at time.Duration) bool {
+// mayArrive reports whether a copy of an earlier request could still arrive.
+func (l *leaderPromises) mayArrive(q drainRequest) bool {
 	w, r := l.world, l.requests[q]
 	if r == nil {
-		return true
+		return false
 	}
 	last := r.endedAt + w.plan.promptness()
 	if !w.plan.faultFree {
 		last += lateRequest
 	}
-	return r.running == 0 && at > last && w.plan.link.Bandwidth == 0 && w.wasFaultless([]*process{q.machine}, r.endedAt)
+	return w.Now() <= last || w.plan.link.Bandwidth > 0 || !w.wasFaultless([]*process{q.machine}, r.endedAt)
 }
 
 func (l *leaderPromises) followGroups() {

@@ -49,7 +49,7 @@ func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID,
 			return err
 		}
 	}
-	a, err := r.retry(ctx, request{Shard: home, Desired: change, Node: id}, progress)
+	a, err := r.retry(ctx, request{Shard: home, Desired: change, Node: id, Token: noToken}, progress)
 	if err != nil && change == empty && a.State != rejected {
 		return fmt.Errorf("%w; its replicas may still move to other nodes until you undrain it", err)
 	}
@@ -125,7 +125,9 @@ func (r *Reconciler) changeHere(q request, all []node.Status) response {
 	case q.Node != r.cfg.Self:
 		return response{State: rejected, Text: fmt.Sprintf("node %d is unreachable", q.Node)}
 	}
-	r.cfg.Replicas.Drain(q.Desired == drain)
+	if token := r.drains.apply(r.rt, q.Token, func() { r.cfg.Replicas.Drain(q.Desired == drain) }); token != 0 {
+		return response{State: waits, Token: token}
+	}
 	leads := 0
 	for _, status := range all {
 		if status.Leader == r.cfg.Self {

@@ -52,6 +52,7 @@ func (r *Reconciler) retry(ctx context.Context, q request, report func(node.Shar
 			return a, nil
 		}
 		q.Member, q.Since = cmp.Or(a.Member, q.Member), cmp.Or(q.Since, a.Since)
+		q.Token = cmp.Or(a.Token, q.Token)
 		if err := task.Sleep(ctx, r.rt, pause); err != nil {
 			return a, fmt.Errorf("%s: %w", reported, err)
 		}

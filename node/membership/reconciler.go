@@ -104,6 +104,7 @@ type Reconciler struct {
 	cfg      Config
 	rt       task.Runtime
 	gossip   gossip
+	drains   drainOrder
 	mu       sync.Mutex
 	asks     map[uint64]*task.Mailbox[response] // requests in flight, by id
 	registry *controller.Registry               // see known

@@ -43,6 +43,8 @@ type request struct {
 	Since  uint64               `json:"since,omitzero"`  // registry version at the first attempt; 0 if not known yet
 	For    *JoinRequest         `json:"for,omitzero"`    // the node to admit
 	Record *controller.Registry `json:"record,omitzero"` // the sender's latest registry
+	// Token is the fencing token of a drain or undrain; see drainOrder. Releases up to 0.3.0 omit and ignore it.
+	Token uint64 `json:"token,omitzero"`
 }
 
 func (q request) member() node.MemberID { return cmp.Or(q.Member, node.MemberID(q.Node)) }
@@ -58,6 +60,8 @@ type response struct {
 	Offer node.NodeID `json:"offer,omitzero"`
 	// Member is the node's current member ID, if the request named an earlier one.
 	Member node.MemberID `json:"member,omitzero"`
+	// Token is the fencing token with which to repeat a drain or undrain.
+	Token uint64 `json:"token,omitzero"`
 	// Since tells a new requester the current version of the node registry.
 	Since uint64           `json:"since,omitzero"`
 	Self  *controller.Self `json:"self,omitzero"`
