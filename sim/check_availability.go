@@ -271,7 +271,7 @@ func (a *availability) checkCommand(c commandOutcome) {
 	if c.since < c.at.startedAt+settling || c.since < c.possible+settling && w.causes.mayHaveOldFormat() {
 		return
 	}
-	if w.causes.update(); w.causes.hindersCommands(c.since) {
+	if w.causes.update(); w.causes.hindersCommand(c.name, c.since) {
 		return
 	}
 	for _, shard := range w.groups() {

@@ -100,7 +100,7 @@ func (s *pipe) drawReset() {
 	}
 }
 
-// hindersCommands reports whether a control plane has had a fault since an instant.
-func (c *causes) hindersCommands(since time.Duration) bool {
-	return slices.ContainsFunc(c.all, func(f *cause) bool { return f.kind == controlPlane && f.to >= since })
+// hindersCommand reports whether a control plane has had a fault since an instant that can fail a command.
+func (c *causes) hindersCommand(name string, since time.Duration) bool {
+	return slices.ContainsFunc(c.all, func(f *cause) bool { return f.kind == controlPlane && f.to >= since && !f.isHarmlessHold(name) })
 }

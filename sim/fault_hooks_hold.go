@@ -177,9 +177,21 @@ func (h *hooks) holdTask(p *process) {
 	}
 	h.timesHeld[at]++
 	h.nextHold = w.Now() + s.random.Duration(0, longestTaskHold)
-	cause := w.causes.add(cause{what: "a held task", kind: controlPlane, at: p, from: w.Now(), to: w.Now() + longestTaskHold})
+	cause := w.causes.add(cause{what: string(at.point), kind: controlPlane, at: p, from: w.Now(), to: w.Now() + longestTaskHold})
 	h.hold(p, s, "a task at "+at.lines, "", longestTaskHold)
 	cause.to = w.Now()
+}
+
+// commandHolds are the holds that can fail an admin command, because it waits for the held package with a timeout of a few seconds.
+var commandHolds = map[string][]string{
+	"sqsd backup": {"hold-gather"},
+	"sqsd import": {"hold-gather"},
+	"sqsd shards": {"hold-membership", "hold-controller"},
+}
+
+// isHarmlessHold reports whether a cause is a held task that can at most delay an admin command.
+func (f *cause) isHarmlessHold(command string) bool {
+	return strings.HasPrefix(f.what, "hold-") && !slices.Contains(commandHolds[command], f.what)
 }
 
 // hold blocks the running task until a conflict has completed, or for the longest time.
