@@ -40,7 +40,11 @@ func checkGathered(w *World) {
 	want.queues = want.queues[:min(most, len(want.queues))]
 	done := false
 	w.operator.try("queue list", commandTimeout, func(ctx context.Context, at *process) error {
+		since := w.Now()
 		got, err := gatherOverview(ctx, at, most)
+		if w.faults.nodesWithLoss() == 0 {
+			w.on.commandEnded.Publish(commandOutcome{name: "sqsd queue list", at: at, since: since, err: err})
+		}
 		if _, now := leadersOverview(w); err == nil && applied != nil && slices.Equal(now, applied) && fmt.Sprint(got) != fmt.Sprint(want) {
 			engine.Violate(model.Linearizable, "", "node %d gathered %q, but the leaders have %q", at.id, got, want)
 		}
