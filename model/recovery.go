@@ -42,5 +42,12 @@ func (*Remember) Action() string { return "Remember" }
 
 func (r *Remember) Resource() wire.Resource { return wire.Queue(r.QueueName) }
 
+// ResetImport is the internal command with which sqsd import --replace empties a waiting shard.
+type ResetImport struct{ wire.Caller }
+
+func (*ResetImport) Action() string { return "ResetImport" }
+
+func (*ResetImport) Resource() wire.Resource { return wire.Resource{} }
+
 // NumbersPerEpoch is the distance between the first transfer or migration numbers of two consecutive epochs.
 const NumbersPerEpoch = 1 << 44

@@ -70,14 +70,13 @@ func (all *imports) requests() (ops []model.Operation) {
 			if restoringSince == 0 && r.Kept.Index == 0 {
 				restoringSince = r.At
 			}
-		case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.TagQueueRequest,
-			*wire.CreateTopicRequest, *wire.SetTopicAttributesRequest, *wire.TagTopicRequest, *wire.SubscribeRequest:
+		default:
 			_, redirected := c.Response.(*model.Redirect)
 			began, isImport := restoringSince, queue.IsImport(c.Request)
 			if i := all.jobOf(c.Request.Resource().Name); i != nil {
 				began, isImport = int64(i.began), true
 			}
-			if isImport && c.Err == nil && !redirected {
+			if isImport && isDefinition(r) && c.Err == nil && !redirected {
 				ops = append(ops, model.Operation{
 					Client: importClient, ID: importOperations + len(ops), Call: began, Return: model.Never,
 					Request: c.Request, Unknown: true,
@@ -86,6 +85,26 @@ func (all *imports) requests() (ops []model.Operation) {
 		}
 	}
 	return ops
+}
+
+func isDefinition(req wire.Request) bool {
+	switch req.(type) {
+	case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.TagQueueRequest,
+		*wire.CreateTopicRequest, *wire.SetTopicAttributesRequest, *wire.TagTopicRequest, *wire.SubscribeRequest:
+		return true
+	}
+	return false
+}
+
+// keptAttributes returns the attributes that an import must restore. It may omit a redrive policy whose target is absent or restricted.
+func keptAttributes(file *model.Backup, want model.BackupQueue, of wire.Pairs) wire.Pairs {
+	policy := inspect.Attribute(want.Attributes, wire.AttrRedrivePolicy)
+	if slices.ContainsFunc(file.Queues, func(q model.BackupQueue) bool {
+		return strings.Contains(policy, arnOf(q.Name)+`"`) && inspect.Attribute(q.Attributes, wire.AttrRedriveAllowPolicy) == ""
+	}) {
+		return of
+	}
+	return of.Without(wire.AttrRedrivePolicy)
 }
 
 // countProbes counts the probes that a committed transfer of restored messages hits.
@@ -167,7 +186,8 @@ func (all *imports) checkBackup(a *model.Backup) {
 		i.checkTopics(a)
 		for _, s := range i.content.Sends {
 			has := func(got model.BackupSend) bool { got.Sent = s.Sent; return got == s } // a shard with an earlier time moves it
-			if a.HasSends && s.Sent+wire.Time((dedup-all.world.faults.tolerance()).Milliseconds()) > now && !slices.ContainsFunc(a.Sends, has) {
+			isLive := s.DeduplicationID == "" || s.Sent+wire.Time((dedup-all.world.faults.tolerance()).Milliseconds()) > now
+			if a.HasSends && (s.Sequence == "" || a.HasTopicSends) && isLive && !slices.ContainsFunc(a.Sends, has) {
 				engine.Violate(model.AtMostOnce, s.Queue, "imported deduplication ID %q is missing from %s", s.DeduplicationID, a.Name)
 			}
 		}
@@ -191,9 +211,7 @@ func (i *importJob) checkTopics(a *model.Backup) {
 // checkQueue checks that a backup has an imported queue with its settings, and its messages in order, except those that have expired.
 func (i *importJob) checkQueue(want model.BackupQueue, a *model.Backup, now wire.Time) {
 	w := i.world
-	settings := func(q model.BackupQueue) wire.Pairs { // an import omits a redrive policy that is not valid any more
-		return q.Attributes.Without(wire.AttrRedrivePolicy)
-	}
+	settings := func(q model.BackupQueue) wire.Pairs { return keptAttributes(&i.content, want, q.Attributes) }
 	if !slices.ContainsFunc(a.Queues, func(got model.BackupQueue) bool {
 		return got.Name == want.Name && slices.Equal(settings(got), settings(want)) && slices.Equal(got.Tags, want.Tags)
 	}) {

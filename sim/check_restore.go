@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/spec"
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
@@ -25,19 +26,34 @@ type restores struct {
 	detours int
 	waits   map[node.ShardID]*shardRestore
 	givenUp []node.ShardID
+
+	triedWrongFiles bool
+	replaced        []node.ShardID    // by sqsd import --replace
+	subscribed      []subscribedQueue // those that no rollback can have discarded
+}
+
+type subscribedQueue struct {
+	shard            node.ShardID // of the topic
+	topic, id, queue string
+	since            time.Duration
 }
 
 // shardRestore is what a waiting shard has received.
 type shardRestore struct {
 	since    time.Duration
-	created  map[string]bool     // the keys of queues and topics, and the IDs of subscriptions
+	created  map[string]bool     // the keys of queues and topics, the IDs of subscriptions, and the results of sendName
 	messages map[string][]string // IDs by queue
 	next     map[uint32]uint64   // by session: the number of the next new transfer
+}
+
+func newShardRestore(since time.Duration) *shardRestore {
+	return &shardRestore{since, map[string]bool{}, map[string][]string{}, map[uint32]uint64{}}
 }
 
 func newRestores(w *World) *restores {
 	r := &restores{world: w, random: engine.NewRandom(w.plan.environment(), "restores"), waits: map[node.ShardID]*shardRestore{}}
 	w.on.Committed.Subscribe(r.follow)
+	w.on.Committed.Subscribe(r.followSubscriptions)
 	return r
 }
 
@@ -55,7 +71,13 @@ func (r *restores) stillWaits(shards []node.ShardID) string {
 
 func (r *restores) follow(e event.Command) {
 	if cmd, ok := e.Request.(*queue.RecoverCommand); ok && cmd.Empty {
-		r.waits[e.Shard] = &shardRestore{r.world.Now(), map[string]bool{}, map[string][]string{}, map[uint32]uint64{}}
+		r.waits[e.Shard] = newShardRestore(r.world.Now())
+	}
+	if _, ok := e.Request.(*queue.ResetImportCommand); ok && e.Result.Err == nil {
+		if r.waits[e.Shard] == nil || !slices.Contains(r.replaced, e.Shard) {
+			engine.Violate(model.Durable, "", "an import emptied %v, which was serving or not selected for --replace", model.Shard(e.Shard))
+		}
+		r.waits[e.Shard] = newShardRestore(r.waits[e.Shard].since)
 	}
 	s := r.waits[e.Shard]
 	if s == nil {
@@ -71,6 +93,10 @@ func (r *restores) follow(e event.Command) {
 		s.created[key] = true
 	case *wire.SubscribeRequest:
 		s.created[cmd.ID] = true
+	case *queue.RememberCommand:
+		for _, send := range cmd.Sends() {
+			s.created[sendName(key, send.DeduplicationID)] = true
+		}
 	case *queue.ResumeCommand:
 		if !slices.Contains(r.givenUp, e.Shard) {
 			r.checkComplete(e.Shard, s)
@@ -82,6 +108,24 @@ func (r *restores) follow(e event.Command) {
 		engine.Violate(model.Durable, key, "%v executed %s while it waited for an import", model.Shard(e.Shard), e.Request.Action())
 	}
 }
+
+func (r *restores) followSubscriptions(e event.Command) {
+	topic := e.Request.Resource().Name
+	switch cmd := e.Request.(type) {
+	case *wire.SubscribeRequest:
+		if got, ok := e.Result.Response.(*wire.SubscribeResponse); ok {
+			r.subscribed = append(r.subscribed, subscribedQueue{e.Shard, topic, got.ID, spec.QueueOf(cmd.Endpoint), r.world.Now()})
+		}
+	case *wire.UnsubscribeRequest:
+		r.subscribed = slices.DeleteFunc(r.subscribed, func(s subscribedQueue) bool { return s.id == cmd.ID })
+	case *wire.DeleteTopicRequest:
+		r.subscribed = slices.DeleteFunc(r.subscribed, func(s subscribedQueue) bool { return s.topic == topic })
+	case *queue.RecoverCommand:
+		r.subscribed = slices.DeleteFunc(r.subscribed, func(s subscribedQueue) bool { return s.shard == e.Shard })
+	}
+}
+
+func sendName(queue, id string) string { return fmt.Sprintf("%q of queue %s", id, queue) }
 
 func (s *shardRestore) accept(cmd *queue.AcceptCommand, got *queue.AcceptResponse) {
 	end := got.First + uint64(len(got.Outcomes))
@@ -110,12 +154,25 @@ func (r *restores) checkComplete(shard node.ShardID, s *shardRestore) {
 			}
 		}
 	}
+	owns := func(queue string) bool {
+		return w.plan.sharding().Owner(queue, w.shards()) == uint32(shard) && w.splits.settled[shard] <= s.since
+	}
+	for _, b := range r.subscribed {
+		if b.since < s.since && owns(b.queue) {
+			require(b.queue, "the subscribed queue")
+		}
+	}
+	for _, send := range file.Sends {
+		if send.Sequence == "" && owns(send.Queue) {
+			require(sendName(send.Queue, send.DeduplicationID), "deduplication ID")
+		}
+	}
 	want := map[string][]string{}
 	for _, m := range file.Messages {
 		want[m.Queue] = append(want[m.Queue], m.ID)
 	}
 	for _, q := range file.Queues {
-		if w.plan.sharding().Owner(q.Name, w.shards()) != uint32(shard) || w.splits.settled[shard] > s.since {
+		if !owns(q.Name) {
 			continue
 		}
 		if require(q.Name, "queue"); !slices.Equal(s.messages[q.Name], want[q.Name]) {

@@ -77,7 +77,7 @@ func (f *faults) aimDisaster(shard int, lags bool) {
 	r.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 	victims, lag := len(voters)-check.Quorum(len(voters))+1, time.Duration(0)
 	switch {
-	case len(voters) == 3 && len(w.cluster()) > 3 && r.Chance(30):
+	case len(voters) == 3 && len(w.cluster()) > 3 && r.Chance(55):
 		victims = 3
 	case lags && victims < len(voters):
 		lag = r.Duration(0, 4*time.Second)

@@ -223,7 +223,8 @@ func readBackup(file []byte) (a model.Backup, err error) {
 // readMachines reads what an export of the state machines of all shards holds.
 func readMachines(all []*queue.Machine) (model.Backup, error) {
 	var file bytes.Buffer
-	if _, err := backup.Write(&file, backup.Header{Format: 1}, []backup.Part{backup.Local(all, nil)}, backup.Options{}); err != nil {
+	parts := []backup.Part{backup.Local(all, nil)}
+	if _, err := backup.Write(&file, backup.Header{}, parts, backup.Options{Sends: true, Extended: true}); err != nil {
 		return model.Backup{}, err
 	}
 	return readBackup(file.Bytes())

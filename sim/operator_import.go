@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"io"
 	"slices"
@@ -112,6 +110,9 @@ type importJob struct {
 
 func (i *importJob) isDone() bool { return i.successes == 2 }
 
+// isDrill reports whether the import uses the files of operator_import_files.go. One that is timed to meet an expiry does not.
+func (i *importJob) isDrill() bool { return i.world.plan.drills && i.step.Delay == 0 }
+
 // run runs the command at a node, and then at others until it has succeeded twice.
 func (i *importJob) run(p *process) {
 	w, since := i.world, i.world.Now()
@@ -135,6 +136,11 @@ func (i *importJob) run(p *process) {
 
 // importAt imports each selection in turn, and adds up the results.
 func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Restored, err error) {
+	if i.isDrill() {
+		if err := i.rehearse(ctx, at); err != nil {
+			return sum, err
+		}
+	}
 	for _, selection := range i.selections() {
 		in := &upload{ctx: ctx, at: at, rest: i.file, piece: len(i.file)/uploadPieces + 1}
 		if i.successes == 0 {
@@ -261,7 +267,7 @@ func (i *importJob) copyBackup(original []byte) {
 			if !copiesTopic(t.Name) {
 				return nil
 			}
-			return write("topic", queue.BackupTopic{Name: i.prefix + t.Name, Attributes: t.Attributes, Tags: t.Tags})
+			return write("topic", queue.BackupTopic{Name: i.prefix + t.Name, Attributes: t.Attributes, Tags: t.Tags, Published: t.Published})
 		},
 		Subscription: func(s *queue.BackupSubscription) error {
 			if !copiesTopic(s.Topic) {
@@ -272,10 +278,14 @@ func (i *importJob) copyBackup(original []byte) {
 			})
 		},
 		Send: func(s *queue.BackupSend) error {
-			if isImported(s.Queue) || wire.ResourceOf(s.Queue).Kind == wire.TopicKind {
+			switch of := wire.ResourceOf(s.Queue); {
+			case of.Kind == wire.TopicKind && copiesTopic(of.Name):
+				s.Queue = wire.Topic(i.prefix + of.Name).Key()
+			case of.Kind == wire.QueueKind && !isImported(of.Name):
+				s.Queue = i.rename(of.Name)
+			default:
 				return nil
 			}
-			s.Queue = i.rename(s.Queue)
 			return write("send", s)
 		},
 		Message: func(m *queue.BackupMessage) error {
@@ -289,11 +299,15 @@ func (i *importJob) copyBackup(original []byte) {
 		m := *messages[end.Messages*len(messages)/i.step.Count]
 		err = cmp.Or(err, write("message", i.copyMessage(m, end.Messages, retentions[m.Queue])))
 	}
-	sum := sha256.Sum256(file.Bytes())
-	end.SHA256 = hex.EncodeToString(sum[:])
-	if err = cmp.Or(err, write("end", end)); err == nil {
-		i.file, i.began = file.Bytes(), w.Now()
+	i.setFile(file.Bytes(), end, err)
+}
+
+func (i *importJob) setFile(lines []byte, end backup.Summary, err error) {
+	if i.file, i.began = sealBackup(lines, end), i.world.Now(); err == nil {
 		i.content, err = readBackup(i.file)
+	}
+	if i.isDrill() {
+		i.file = foreignBackup(lines, end)
 	}
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot copy the latest backup: %v", err)

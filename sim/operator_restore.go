@@ -25,19 +25,30 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 	if d.backup == nil {
 		return d.giveUp(ctx, at)
 	}
+	if d.world.plan.drills && !r.triedWrongFiles && len(r.waits) > 0 {
+		r.triedWrongFiles = true
+		if err := r.tryWrongFiles(ctx, at, d.backup); err != nil {
+			return err
+		}
+	}
 	plan, err := r.run(ctx, at, d.backup, backup.Selection{Shards: d.importing, DryRun: true})
 	switch {
 	case err != nil:
 		return err
 	case len(plan.Problems) > 0:
+		d.checkProblems(plan.Problems)
 		return d.giveUp(ctx, at)
 	case r.detours < mostDetours && len(r.waiting()) > 0 && r.random.Chance(65):
 		r.detours++
 		return cmp.Or(r.detour(ctx, at, d.backup), errors.New("the restore may be incomplete"))
 	}
+	if w := d.world; w.plan.drills && r.detours > 0 && r.replaced == nil && len(w.imports.jobs) == 0 && r.random.Chance(50) {
+		whole.Replace, r.replaced = true, slices.Clone(d.importing) // only once, because a split may forbid it
+	}
 	if _, err := r.run(ctx, at, d.backup, whole); err != nil {
 		return err
 	}
+	whole.Replace = d.world.plan.drills && len(r.waits) == 0 // it must not affect shards that serve
 	again, err := r.run(ctx, at, d.backup, whole)
 	if err != nil {
 		return err
@@ -49,6 +60,15 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 	d.world.on.ShardsImported.Publish(event.Import{Backup: content})
 	d.importing = nil
 	return nil
+}
+
+// checkProblems checks that an import has a reason to reject the latest backup: its age, a policy, or messages from another file.
+func (d *disaster) checkProblems(problems []string) {
+	file, _ := readBackup(d.backup)
+	namesCluster := file.HasTopicSends // both came with the same file format
+	if w := d.world; namesCluster && !w.plan.cluster.enforces && len(w.imports.jobs) == 0 && d.strikes == 1 {
+		engine.Violate(model.Durable, "", "an import of shards %v rejects a complete backup of the cluster: %s", d.importing, problems[0])
+	}
 }
 
 // giveUp resumes the shards without their data.

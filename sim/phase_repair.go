@@ -34,6 +34,18 @@ func repairPhase(w *World) {
 			checkRepair(w, oneOf(r, sound...), r)
 		}
 	}
+	checkExport(w, r)
+	if w.backups.latest != nil {
+		checkCorruptBackup(w.backups.latest, r)
+	}
+}
+
+// positionOf returns the position of a state that was read from the node's disk, if that is the end of the committed log.
+func (p *process) positionOf(shard int, m *queue.Machine) (at model.Position, isCurrent bool) {
+	s, log := p.members[shard].replica.Status(), p.world.seen.Log.Commands[shard]
+	at = p.world.seen.Log.Position(node.Position{Shard: node.ShardID(shard), Index: s.Applied, Read: true, Time: s.Time})
+	// The times differ if the node has not heard yet that its disk has one entry more.
+	return at, s.Last == s.Applied && at.Index >= lastPosition(log).Index && m.Now() == s.Time
 }
 
 func (p *process) repairConfig() node.Config {
@@ -79,15 +91,14 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		engine.Violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
 	}
 	for shard, m := range all {
-		s := p.members[shard].replica.Status()
-		log := w.seen.Log.Commands[shard]
-		if s.Last != s.Applied || len(log) > 0 && s.Applied < log[len(log)-1].At.Index {
-			return // it does not know what is committed
+		at, isCurrent := p.positionOf(shard, m)
+		if !isCurrent {
+			return
 		}
-		if m.Now() != s.Time {
-			return // it has not heard yet that its disk has one entry more
-		}
-		repair.Barrier = append(repair.Barrier, model.Position{Shard: uint32(shard), Index: s.Applied, Read: true, Time: s.Time})
+		repair.Barrier = append(repair.Barrier, at)
+	}
+	if len(hit) > 0 {
+		checkCorruptExport(config, log, old, all, hit)
 	}
 	repair.Barrier = w.plan.withAllShards(repair.Barrier)
 	for _, d := range hit {

@@ -254,6 +254,7 @@ func (w *World) healAndCheck() {
 	w.clients.finish()
 	w.balancer.awaitReady()
 	repairPhase(w)
+	checkPolicies(w)
 	w.splits.finish()
 	w.operator.finish() // the added shards, too
 	w.faults.injectAfterHealing()

@@ -2,10 +2,13 @@ package spec
 
 import (
 	"cmp"
-	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"sqsd/model"
 	"sqsd/wire"
@@ -18,9 +21,14 @@ func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 	if !c.EnforcesPolicies || policy == "" {
 		return !c.EnforcesPolicies
 	}
-	document, err := wire.ReadPolicy(policy)
-	if err != nil {
-		panic(fmt.Sprintf("spec: queue policy %s: %v", policy, err))
+	var document struct {
+		Version   string
+		ID        string `json:"Id"`
+		Statement wire.OneOrMore[jsontext.Value]
+	}
+	err := json.Unmarshal([]byte(policy), &document, json.RejectUnknownMembers(true))
+	if err != nil || !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, document.Version) {
+		return false // no statement can be evaluated
 	}
 	keys := map[string]string{ // the supported ones; a delivery lacks those that are empty
 		"aws:sourcearn": wire.TopicARN(c.Region, c.Account, topic), "aws:sourceaccount": c.Account, "aws:sourceowner": c.Account,
@@ -28,8 +36,10 @@ func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 		"aws:principalaccount": "", "aws:principalarn": "", "aws:username": "", "aws:sourceip": "", "sns:protocol": "", "sns:endpoint": "",
 	}
 	effects := map[string]bool{}
-	for _, s := range document.Statement {
-		applies, isSupported := coversDeliveriesTo(&s, wire.QueueARN(c.Region, c.Account, queue)), true
+	for _, text := range document.Statement {
+		var s wire.PolicyStatement
+		isSupported := json.Unmarshal(text, &s, json.RejectUnknownMembers(true)) == nil && isWellFormed(&s)
+		applies := isSupported && coversDeliveriesTo(&s, wire.QueueARN(c.Region, c.Account, queue))
 		for operator, tests := range s.Condition { // order: all must hold
 			for key, patterns := range tests { // order: likewise
 				value, isKnownKey := keys[strings.ToLower(key)]
@@ -37,11 +47,24 @@ func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 				applies, isSupported = applies && holds, isSupported && isKnownKey && ok
 			}
 		}
-		if isSupported && applies || !isSupported && s.Effect == "Deny" {
+		if isSupported && applies {
 			effects[s.Effect] = true
+		} else if !isSupported && possibleDeny.Match(text) {
+			return false
 		}
 	}
 	return effects["Allow"] && !effects["Deny"]
+}
+
+var (
+	possibleDeny  = regexp.MustCompile(`(?i)"deny"\s*:|"effect"\s*:\s*"deny"`)
+	validResource = regexp.MustCompile(`^(\*|arn:[^$]*\*|arn(:[^$]*){5})$`)
+)
+
+func isWellFormed(s *wire.PolicyStatement) bool {
+	isInvalid := func(resource wire.PolicyWord) bool { return !validResource.MatchString(string(resource)) }
+	return (s.Principal == nil) != (s.NotPrincipal == nil) && (s.Action == nil) != (s.NotAction == nil) &&
+		(s.Resource == nil || s.NotResource == nil) && !slices.ContainsFunc(slices.Concat(s.Resource, s.NotResource), isInvalid)
 }
 
 // roughlyNow stands for the leader's wall clock, which the log does not have. Simulated policies have dates that are decades away.

@@ -1,6 +1,8 @@
 package spec
 
 import (
+	"maps"
+
 	"sqsd/model"
 	"sqsd/wire"
 )
@@ -47,6 +49,14 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 		}
 	}
 	return true
+}
+
+// resetImport discards the shard's queues and topics, and the progress of its imports. The simulator checks that the shard was waiting.
+func (s *Spec) resetImport(a reply) {
+	if a.err == nil {
+		s.queues, s.topics = nil, map[string]*topicState{}
+		maps.DeleteFunc(s.inboxes, func(r route, _ inbox) bool { return (&model.Accept{From: r.from}).IsImport() })
+	}
 }
 
 // restoreSends adds the deduplication IDs that a FIFO queue does not have. Their sequence numbers are those of the queue in the backup.

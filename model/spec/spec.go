@@ -108,6 +108,9 @@ func (s *Spec) do(req wire.Request, a reply) *model.Violation {
 		return nil
 	case *model.Recover:
 		return s.recover(r)
+	case *model.ResetImport:
+		s.resetImport(a)
+		return nil
 	case *model.Remember:
 		s.restoreSends(r)
 		return nil

@@ -42,6 +42,8 @@ func leastFormat(e event.Command) byte {
 			return 5
 		}
 		return 4
+	case *model.ResetImport:
+		return 5
 	case *model.Recover, *wire.DiscardRequest:
 		return 4
 	case *model.Split, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover:

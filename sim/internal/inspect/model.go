@@ -31,6 +31,8 @@ func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.Backup
 		return &model.Tick{}
 	case *queue.RecoverCommand:
 		return &model.Recover{Epoch: c.Epoch, Empty: c.Empty, Moved: c.Moved}
+	case *queue.ResetImportCommand:
+		return &model.ResetImport{}
 	case *queue.RememberCommand:
 		remember := &model.Remember{QueueName: c.QueueName}
 		for _, s := range c.Sends() {

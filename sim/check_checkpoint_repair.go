@@ -1,0 +1,254 @@
+package sim
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/queue"
+	"sqsd/node/store"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
+)
+
+// The replay of the log makes the result of a repair uncertain, so the specification checks only which messages it keeps. The step before
+// the replay has an exact result: the checkpoint without what the lost records held. This file checks that step.
+
+// These are classes of keys; see node/queue/keys.go. A key's class follows its keyspace.
+const (
+	classOffset = 8
+
+	catalogKeys, counterKeys, timeKeys         = "q", "c", "s"
+	messageKeys, dedupKeys, subscriptionKeys   = "m", "d", "S"
+	messageStateKeys, moveTaskKeys, outboxKeys = "rvw", "kj", "op"
+	namespaceKeys                              = "g"
+)
+
+// lostRecords have keys without the shard's prefix.
+type lostRecords []memdisk.Record
+
+// has reports whether a record of one of the classes is lost whose key and value contain the given bytes.
+func (l lostRecords) has(classes string, inKey, inValue []byte) bool {
+	return slices.ContainsFunc(l, func(r memdisk.Record) bool {
+		return strings.IndexByte(classes, r.Key[classOffset]) >= 0 && bytes.Contains(r.Key[classOffset+1:], inKey) &&
+			bytes.Contains(r.Value, inValue)
+	})
+}
+
+func (l lostRecords) hasAny(classes string) bool { return l.has(classes, nil, nil) }
+
+func (l lostRecords) hasName(name string) bool {
+	return l.has(catalogKeys, nil, append([]byte{1, byte(len(name))}, name...)) // the record's format, and a string
+}
+
+func rawID(id string) []byte {
+	raw, _ := hex.DecodeString(strings.ReplaceAll(id, "-", ""))
+	return raw
+}
+
+// drawLoss draws the classes first, so that rare records are lost as often as messages.
+func drawLoss(s *store.State, r engine.Random) (lost lostRecords) {
+	byClass := map[byte][]memdisk.Record{}
+	_ = s.Scan(nil, []byte{0xff}, func(key, value []byte) bool { // memory cannot fail, and does not reuse its slices
+		byClass[key[classOffset]] = append(byClass[key[classOffset]], memdisk.Record{Key: key, Value: value})
+		return true
+	})
+	for n := r.Between(1, 3); n > 0 && len(byClass) > 0; n-- {
+		all := byClass[oneOf(r, slices.Sorted(maps.Keys(byClass))...)]
+		first := r.IntN(len(all))
+		lost = append(lost, all[first:min(len(all), first+oneOf(r, 1, 3, 10))]...)
+	}
+	return lost
+}
+
+// shardContent is what clients and operators can read from a shard.
+type shardContent struct {
+	queues   []queue.BackupQueue
+	topics   []queue.BackupTopic
+	messages map[string][]wire.PeekedMessage // by queue
+	sends    []queue.BackupSend
+	tasks    []wire.MoveTaskResult
+}
+
+func contentOf(m *queue.Machine) shardContent {
+	c := shardContent{messages: map[string][]wire.PeekedMessage{}, tasks: m.MoveTasks()}
+	m.BackupQueues(func(q queue.BackupQueue) { c.queues = append(c.queues, q) })
+	m.BackupTopics(func(t *queue.BackupTopic) { c.topics = append(c.topics, *t) })
+	addSend := func(s *queue.BackupSend) bool { c.sends = append(c.sends, *s); return true }
+	new(queue.Backup).TopicSends(m, addSend)
+	for _, q := range c.queues {
+		new(queue.Backup).Sends(m, q.Name, addSend)
+		for req := (&wire.PeekRequest{QueueRef: wire.QueueRef{Name: q.Name}}); ; {
+			page, ok := m.Read(req).Response.(*wire.PeekResponse)
+			if !ok || len(page.Messages) == 0 {
+				break
+			}
+			for _, seen := range page.Messages {
+				if seen.State == wire.Delayed && seen.Until <= m.Now() { // it awaits its step
+					seen.State, seen.Until = wire.Visible, 0
+				}
+				c.messages[q.Name], req.After = append(c.messages[q.Name], seen), seen.Position
+			}
+		}
+	}
+	return c
+}
+
+// checkCheckpointRepairs removes records from copies of a checkpoint, and repairs them. Each call of open returns a new copy.
+func checkCheckpointRepairs(w *World, config node.Config, open func() *store.State, r engine.Random) {
+	intact, err := queue.Open(open(), config.Machine(nil))
+	if err != nil {
+		engine.Violate(model.NoSilentCorruption, "", "cannot open a checkpoint of %v: %v", model.Shard(config.Shard), err)
+	}
+	if intact.Copying() != "" { // a frozen queue cannot be read
+		return
+	}
+	want := contentOf(intact)
+	checkSizeBounds(w, intact, want)
+	for range repairs {
+		c := checkpointRepair{lost: drawLoss(open(), r), want: want}
+		if err := c.run(config.Machine(nil), open); err != nil {
+			var classes []byte
+			for _, record := range c.lost {
+				classes = append(classes, record.Key[classOffset])
+			}
+			engine.Violate(model.NoSilentCorruption, "", "the repair of a checkpoint of %v that has lost keys of the classes %q is wrong: %v",
+				model.Shard(config.Shard), string(slices.Compact(classes)), err)
+		}
+	}
+}
+
+// checkSizeBounds checks the sizes from which a leader reserves memory for a receive. They are only estimates if an older format has stored
+// messages, which a new or recovered shard may do.
+func checkSizeBounds(w *World, m *queue.Machine, c shardContent) {
+	upgraded := slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()])
+	isEarly := func(op *operation) bool { return wire.IsSend(op.Request) && op.Call <= int64(upgraded) }
+	if w.disaster.strikes > 0 || w.shards() > w.plan.cluster.first() || slices.ContainsFunc(w.clients.history, isEarly) {
+		return
+	}
+	for _, q := range c.queues {
+		id, _ := m.Lookup(q.Name)
+		_, _, bound := m.MessageSizes(id)
+		for _, seen := range c.messages[q.Name] {
+			size := wire.MessageSize(&wire.NewMessage{MessageBody: seen.Message.Body, MessageAttributes: seen.Message.MessageAttributes})
+			if size > bound {
+				w.findings.Overloaded(q.Name, "a receive would reserve %d bytes for a message of %d", bound, size)
+			}
+		}
+	}
+}
+
+type checkpointRepair struct {
+	lost      lostRecords
+	want, got shardContent
+	reported  []queue.Corruption
+}
+
+func (c *checkpointRepair) run(config queue.Config, open func() *store.State) error {
+	examined, repaired := open(), open()
+	for _, record := range c.lost {
+		examined.Delete(record.Key)
+		repaired.Delete(record.Key)
+	}
+	var m *queue.Machine
+	announced, err := queue.Examine(examined, config)
+	if err == nil {
+		c.reported, err = queue.Repair(repaired, config, func() {})
+	}
+	if err == nil {
+		m, err = queue.Open(repaired, config)
+	}
+	if err == nil {
+		err = m.Check()
+	}
+	if err != nil {
+		return err
+	}
+	named := slices.DeleteFunc(slices.Clone(c.reported), func(d queue.Corruption) bool { return d.Found })
+	if inspect.JSON(announced) != inspect.JSON(named) {
+		return fmt.Errorf("it reports %s, but sqsd check reports %s", inspect.JSON(named), inspect.JSON(announced))
+	}
+	c.got = contentOf(m)
+	for _, q := range c.want.queues {
+		if err := c.checkQueue(q); err != nil {
+			return fmt.Errorf("queue %s %w", q.Name, err)
+		}
+	}
+	return c.checkOtherRecords()
+}
+
+func (c *checkpointRepair) reportOf(name string) (d queue.Corruption) {
+	if i := slices.IndexFunc(c.reported, func(d queue.Corruption) bool { return d.Queue == name }); i >= 0 {
+		d = c.reported[i]
+	}
+	return d
+}
+
+func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
+	position := func(m wire.PeekedMessage) []byte { return binary.BigEndian.AppendUint64(nil, m.Position) }
+	want := slices.DeleteFunc(slices.Clone(c.want.messages[q.Name]), func(m wire.PeekedMessage) bool {
+		return c.lost.has(messageKeys, position(m), rawID(m.Message.MessageID))
+	})
+	holdsMessages := func(name string) bool {
+		return slices.EqualFunc(c.got.messages[name], want, func(a, b wire.PeekedMessage) bool {
+			return a.Position == b.Position && a.Message.MessageID == b.Message.MessageID && a.Message.Body == b.Message.Body
+		})
+	}
+	isHeir := func(d queue.Corruption) bool {
+		return d.Found && wire.IsFIFO(d.Queue) == wire.IsFIFO(q.Name) && holdsMessages(d.Queue)
+	}
+	switch lost, reported := len(c.want.messages[q.Name])-len(want), c.reportOf(q.Name).Lost; {
+	case c.lost.hasName(q.Name):
+		if len(want) > 0 && !slices.ContainsFunc(c.reported, isHeir) {
+			return fmt.Errorf("has lost its name, and no new queue has its %d readable messages", len(want))
+		}
+		return nil
+	case !slices.ContainsFunc(c.got.queues, func(got queue.BackupQueue) bool { return reflect.DeepEqual(got, q) }):
+		return fmt.Errorf("is missing, or differs from %s", inspect.JSON(q))
+	case !holdsMessages(q.Name):
+		return fmt.Errorf("has %d messages, which are not the %d readable ones", len(c.got.messages[q.Name]), len(want))
+	case reported != lost && (reported != queue.Unknown || !c.lost.hasAny(counterKeys)):
+		return fmt.Errorf("has lost %d messages, but the report says %d", lost, reported)
+	}
+	for i, got := range c.got.messages[q.Name] {
+		if !c.lost.hasAny(timeKeys+namespaceKeys) && !c.lost.has(messageStateKeys, position(got), nil) && !reflect.DeepEqual(got, want[i]) {
+			return fmt.Errorf("has %s, want %s", inspect.JSON(got), inspect.JSON(want[i]))
+		}
+	}
+	return nil
+}
+
+func (c *checkpointRepair) checkOtherRecords() error {
+	for _, s := range c.want.sends {
+		if !slices.Contains(c.got.sends, s) && !c.lost.hasName(s.Queue) && !c.lost.has(dedupKeys, []byte(s.DeduplicationID), nil) {
+			return fmt.Errorf("%s has forgotten deduplication ID %q", wire.ResourceOf(s.Queue), s.DeduplicationID)
+		}
+	}
+	for _, want := range c.want.topics {
+		key, before := wire.Topic(want.Name).Key(), len(want.Subscriptions)
+		kept := slices.DeleteFunc(slices.Clone(want.Subscriptions), func(s queue.BackupSubscription) bool {
+			return c.lost.has(subscriptionKeys, []byte(s.ID), nil)
+		})
+		isSame := func(got queue.BackupTopic) bool {
+			return got.Name == want.Name && inspect.JSON(got.Subscriptions) == inspect.JSON(kept) &&
+				(c.lost.hasAny(counterKeys) || got.Published == want.Published && c.reportOf(key).Subscriptions == before-len(kept))
+		}
+		sharesIDs := slices.ContainsFunc(c.want.topics, func(t queue.BackupTopic) bool { return isImported(t.Name) }) // with its copy
+		if !c.lost.hasName(key) && !(sharesIDs && len(kept) < before) && !slices.ContainsFunc(c.got.topics, isSame) {
+			return fmt.Errorf("topic %s lacks its sequence number or its %d readable subscriptions, or has a wrong report", want.Name, len(kept))
+		}
+	}
+	if !c.lost.hasAny(catalogKeys+moveTaskKeys+outboxKeys+namespaceKeys) && !reflect.DeepEqual(c.got.tasks, c.want.tasks) {
+		return fmt.Errorf("the move tasks are %s, want %s", inspect.JSON(c.got.tasks), inspect.JSON(c.want.tasks))
+	}
+	return nil
+}
