@@ -35,6 +35,10 @@ func (r *Replica) rejoin(id MemberID, m *raftpb.Message) {
 	}
 	r.probe(ProbeRejoined)
 	r.env.Host.Logf(r.cfg.Shard, "this node was removed from the shard; deleting its replica")
+	// A former leader may never apply another entry, so its proposals would hold their share of the node's windows forever.
+	r.service.abandonInFlight(func(q operation) {
+		r.service.finish(q.base(), unavailable("the outcome is unknown because the replica was removed from its shard"))
+	})
 	// The reset log points to a new, empty generation. The old generation is deleted only once the reset is durable.
 	var b disk.Batch
 	r.log.Reset(&b, r.unusedGeneration(), id)

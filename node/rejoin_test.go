@@ -127,3 +127,21 @@ func TestRemovedReplicaDeletedAfterShardMoves(t *testing.T) {
 		t.Errorf("the replica was not deleted: applied index %d", got)
 	}
 }
+
+func TestRemovedLeaderReleasesItsProposals(t *testing.T) {
+	w, old, next := newBacklogWorld(t)
+	w.lose = func(p packet) bool { return p.from == old.cfg.Node || p.to == old.cfg.Node }
+	submit(old, receiveAll("q"))
+	w.settle()
+	w.elect(next)
+	w.run(3 * old.electionTimeout())
+	w.changeMembers(RemoveMember, old.member)
+	if old.cfg.Flow.Stats().WindowBytes == 0 {
+		t.Fatal("the proposed receive holds no room")
+	}
+	w.lose = func(packet) bool { return false }
+	w.run(2 * old.cfg.CallTimeout)
+	if held := old.cfg.Flow.Stats().WindowBytes; held != 0 {
+		t.Errorf("the removed node still holds %d bytes of its windows", held)
+	}
+}
