@@ -114,6 +114,7 @@ func checkCheckpointRepairs(w *World, config node.Config, open func() *store.Sta
 	}
 	want := contentOf(intact)
 	checkSizeBounds(w, intact, want)
+	checkCopyBounds(w, intact, want, r)
 	for range repairs {
 		c := checkpointRepair{lost: drawLoss(open(), r), want: want}
 		if err := c.run(config.Machine(nil), open); err != nil {
@@ -123,26 +124,6 @@ func checkCheckpointRepairs(w *World, config node.Config, open func() *store.Sta
 			}
 			engine.Violate(model.NoSilentCorruption, "", "the repair of a checkpoint of %v that has lost keys of the classes %q is wrong: %v",
 				model.Shard(config.Shard), string(slices.Compact(classes)), err)
-		}
-	}
-}
-
-// checkSizeBounds checks the sizes from which a leader reserves memory for a receive. They are only estimates if an older format has stored
-// messages, which a new or recovered shard may do.
-func checkSizeBounds(w *World, m *queue.Machine, c shardContent) {
-	upgraded := slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()])
-	isEarly := func(op *operation) bool { return wire.IsSend(op.Request) && op.Call <= int64(upgraded) }
-	if w.disaster.strikes > 0 || w.shards() > w.plan.cluster.first() || slices.ContainsFunc(w.clients.history, isEarly) {
-		return
-	}
-	for _, q := range c.queues {
-		id, _ := m.Lookup(q.Name)
-		_, _, bound := m.MessageSizes(id)
-		for _, seen := range c.messages[q.Name] {
-			size := wire.MessageSize(&wire.NewMessage{MessageBody: seen.Message.Body, MessageAttributes: seen.Message.MessageAttributes})
-			if size > bound {
-				w.findings.Overloaded(q.Name, "a receive would reserve %d bytes for a message of %d", bound, size)
-			}
 		}
 	}
 }

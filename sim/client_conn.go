@@ -8,6 +8,7 @@ import (
 	"sqsd/node/flow"
 	"sqsd/node/task"
 	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
 )
 
 // Model of the HTTP front end: each request has a connection of its own, and passes through flow control as in the server. The size of a
@@ -57,8 +58,11 @@ func (op *operation) execute(ctx context.Context, account *flow.Client) bool {
 			return false
 		}
 		account.Received()
-		if _, err = op.node.api.Do(ctx, op.Request); err != nil {
+		var resp wire.Response
+		if resp, err = op.node.api.Do(ctx, op.Request); err != nil {
 			op.client.world.on.failed.Publish(failedRequest{op, err})
+		} else {
+			op.checkReturned(resp)
 		}
 	}
 	if err != nil && op.result.Err == nil { // otherwise op.result has more

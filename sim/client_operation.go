@@ -109,10 +109,7 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 	if ctx.Err() == nil && op.result.Err != nil && op.result.Err.Code == wire.ServiceUnavailable {
 		op.abandoned = true
 	}
-	if op.Request.Resource().Kind == wire.QueueKind {
-		return nil, op.result.Err // package fanout would rewrite the messages of the history
-	}
-	return op.result.Response, op.result.Err
+	return copyMessages(op.result.Response, func(*wire.Message) {}), op.result.Err // package fanout would rewrite those of the history
 }
 
 // serverRetries is added to the ID of an operation for the attempt that the node has retried.

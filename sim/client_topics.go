@@ -60,7 +60,7 @@ func (p *Plan) drawTopics(r engine.Random) {
 			t.names[0] += ".fifo"
 		}
 	}
-	p.work.topics, p.cluster.maxDeliveries = t, oneOf(r, 0, 0, 20, 200)
+	p.work.topics, p.cluster.maxDeliveries = t, oneOf(r, 0, 3, 20, 200)
 }
 
 func topicRef(name string) wire.TopicRef {

@@ -6,10 +6,13 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/backup"
+	"sqsd/node/daemon"
+	"sqsd/node/gather"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
@@ -129,5 +132,18 @@ func (r *restores) tryWrongFiles(ctx context.Context, at *process, right []byte)
 				inspect.JSON(got), wrong.reason)
 		}
 	}
+	r.checkPartialBackup(ctx, at, shard)
 	return nil
+}
+
+// checkPartialBackup checks that a partial backup lists a waiting shard as missing. It may fail, but not because a shard waits.
+func (r *restores) checkPartialBackup(ctx context.Context, at *process, shard node.ShardID) {
+	var file bytes.Buffer
+	_, err := at.daemon.Backup(ctx, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: true}})
+	content, _ := readBackup(file.Bytes())
+	isWrong := err == nil && !slices.Contains(content.Missing, uint32(shard)) ||
+		err != nil && strings.Contains(err.Error(), "empty and waits for an import")
+	if isWrong && r.waits[shard] != nil && int(shard) < r.world.plan.cluster.first() {
+		engine.Violate(model.Durable, "", "a partial backup does not list the waiting %v as missing (error: %v)", model.Shard(shard), err)
+	}
 }

@@ -1,0 +1,47 @@
+package sim
+
+import (
+	"slices"
+
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// A reservation that is too small exceeds a budget only under rare loads, so these checks compare it with the content of a checkpoint.
+
+// checkSizeBounds checks the sizes from which a leader reserves memory for a receive. They are only estimates if an older format has stored
+// messages, which a new or recovered shard may do.
+func checkSizeBounds(w *World, m *queue.Machine, c shardContent) {
+	upgraded := slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()])
+	isEarly := func(op *operation) bool { return wire.IsSend(op.Request) && op.Call <= int64(upgraded) }
+	if w.disaster.strikes > 0 || w.shards() > w.plan.cluster.first() || slices.ContainsFunc(w.clients.history, isEarly) {
+		return
+	}
+	for _, q := range c.queues {
+		id, _ := m.Lookup(q.Name)
+		_, _, bound := m.MessageSizes(id)
+		for _, seen := range c.messages[q.Name] {
+			size := wire.MessageSize(&wire.NewMessage{MessageBody: seen.Message.Body, MessageAttributes: seen.Message.MessageAttributes})
+			if size > bound {
+				w.findings.Overloaded(q.Name, "a receive would reserve %d bytes for a message of %d", bound, size)
+			}
+		}
+	}
+}
+
+// checkCopyBounds checks that a Publish would reserve room for all its copies.
+func checkCopyBounds(w *World, m *queue.Machine, c shardContent, r engine.Random) {
+	for _, t := range c.topics {
+		req, size, want := &wire.PublishRequest{TopicRef: topicRef(t.Name)}, oneOf(r, 10, 100_000), 0
+		for range r.Between(1, 3) {
+			filtered := r.Between(0, len(t.Subscriptions))
+			req.Entries = append(req.Entries, wire.PublishEntry{Excluded: make([]uint32, filtered)})
+			want += len(t.Subscriptions) - filtered
+		}
+		if copies, bytes := m.Copies(req, size*len(req.Entries)); copies < want || bytes < want*size {
+			w.findings.Overloaded(req.Resource().Key(), "a Publish would reserve %d copies and %d bytes for %d copies of %d bytes each",
+				copies, bytes, want, size)
+		}
+	}
+}
