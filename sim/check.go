@@ -27,6 +27,9 @@ func startChecks(w *World) {
 	checkRemovals(w)
 	checkRecoveries(w)
 	checkRestarts(w)
+	checkFallbacks(w)
+	checkCreditTaken(w)
+	checkEntrySizes(w)
 }
 
 func (p *Plan) checkConfig() check.Config {

@@ -8,8 +8,39 @@ import (
 	"sqsd/node"
 	"sqsd/node/flow"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
+
+// checkCreditTaken checks that a node accounts for the messages in each send and response. A limit that is bypassed would otherwise show
+// only in the few runs whose load reaches it.
+func checkCreditTaken(w *World) {
+	require := func(op *model.Operation, p *process, pool string, bytes, counted int) {
+		if counted < bytes {
+			w.findings.Overloaded(op.Request.Resource().Key(), "node %d holds %d bytes for operation %d, but counts only %d in its %s", p.id,
+				bytes, model.OperationID(op.ID), counted, pool)
+		}
+	}
+	w.on.submitted.Subscribe(func(op *operation) {
+		if bytes := inspect.SentBytes(op.Request); bytes > 0 {
+			s := op.node.flow.Stats()
+			require(&op.Operation, op.node, "windows", bytes, s.WindowBytes)
+			if bytes > op.node.flow.SmallBody() {
+				require(&op.Operation, op.node, "request memory", bytes, s.RequestBytes)
+			}
+		}
+	})
+	w.on.Responded.Subscribe(func(e event.Response) {
+		p, bytes := w.machine(e.Machine), inspect.ReturnedBytes(e.Result.Response)
+		if bytes == 0 || w.seen.Formats.UpgradedAt[e.Result.At.Shard] > e.Since() || w.disaster.strikes > 0 { // credit needs format 5
+			return
+		}
+		if s := p.flow.Stats(); s.Waiting == 0 { // a response that waits for memory stays in its leader's window
+			require(e.Op, p, "response memory", bytes, s.ResponseBytes)
+		}
+	})
+}
 
 // checkCreditReturned checks that a cluster without requests has its whole budget again. A node's own counters show a leak of a single
 // byte, but only if they are correct, so runs with load also measure what the node admits.

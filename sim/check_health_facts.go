@@ -133,6 +133,7 @@ func (f *healthFacts) defects() (all []defect) {
 			p := w.byNode(n.ID)
 			see(p.quarantined && p.marker.KeepQuarantine, health.KeepsData, "node %d keeps quarantined data", n.ID)
 			see(p.quarantined && !p.marker.KeepQuarantine, health.Rejoining, "node %d has quarantined data", n.ID)
+			see(n.State == controller.Active && !n.Replicated, health.Joining, "node %d waits for its replicas", n.ID)
 			see(p.status(0).Drained, health.Drained, "node %d is drained", n.ID)
 		}
 	}

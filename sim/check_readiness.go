@@ -3,11 +3,13 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/controller"
+	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
 )
 
@@ -27,6 +29,7 @@ func checkReadiness(w *World) {
 		ready.begin(w.machine(machine))
 	})
 	enforce(ready, &w.on.readiness, unlessReady)
+	w.on.readiness.Subscribe(checkKeepsConnections)
 	w.on.readiness.Subscribe(func(e readiness) {
 		if p := e.machine; e.err == nil && (!p.open || isCutOff(p, e.began-partitionNoticed)) {
 			w.findings.Unavailable("", "node %d is ready, although it can serve no shard", p.id)
@@ -55,6 +58,26 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 		}
 	}
 	return ""
+}
+
+// checkKeepsConnections checks the reason of an unready node that can still forward requests to shards in which it has no replica. Unless
+// that has the words "this node", the load balancer closes its connections, and fails requests for healthy shards.
+func checkKeepsConnections(e readiness) {
+	p, w := e.machine, e.machine.world
+	if e.err == nil || !p.wasReady || strings.Contains(e.err.Error(), "this node") || !strings.Contains(e.err.Error(), "no leader") {
+		return
+	}
+	reached := 1
+	for _, c := range p.transport.outgoing {
+		if c.peer != nil {
+			reached++
+		}
+	}
+	hasNoReplica := func(m *member) bool { return m.status.Members.IsEmpty() }
+	if reached >= check.Quorum(len(p.transport.outgoing)+1) && slices.ContainsFunc(p.members, hasNoReplica) &&
+		w.verdicts.history.changedAt < e.began-time.Second && p.resumedAt < e.began {
+		w.findings.Unavailable("", "node %d reaches a majority and can forward requests, but tells the load balancer: %v", p.id, e.err)
+	}
 }
 
 // isCutOff reports whether a running machine needs peers for all its shards, and has heard from none since an instant.

@@ -183,6 +183,15 @@ func (f *faults) seeSync(p *process, shard int) {
 	})
 }
 
+// seeMarkerWrite may crash a node that has just recorded a step of a join or a rejoin, so that it must resume from there.
+func (f *faults) seeMarkerWrite(p *process) {
+	plan := &f.world.plan
+	r := engine.NewNumberedRandom(plan.environment(), "marker writes", int(f.world.Now()/time.Microsecond))
+	if plan.Script == nil && f.formedAt > 0 && f.plan.has(func(k *faultKind) bool { return k == faultCrash }) && r.Chance(30) {
+		f.injectAfter(r.Duration(0, 4*plan.disk.latency), FaultEvent{Kind: faultCrash, Node: p.id, Duration: r.Spread(100 * time.Millisecond)})
+	}
+}
+
 // mostDozeTicks is for how long a node may pause while the others still trust its clock.
 const mostDozeTicks = 20
 

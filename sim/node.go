@@ -34,6 +34,7 @@ type process struct {
 	marker      daemon.Marker  // of its data directory; zero if that is empty
 	staged      *daemon.Marker // takes effect at the next start
 	quarantined bool           // the data directory has the data from before a rejoin
+	outgrown    bool           // its own data fills its disk, until it rejoins
 	ids         []node.NodeID  // all that it has had
 	tasks       taskRuntime
 	control     controlFaults

@@ -124,7 +124,10 @@ func (p *process) rejoin(reason error) {
 	}
 	p.noteLoss()
 	p.crash(reason.Error())
-	if w.random.operator.Chance(20) && !w.faults.stopped { // it is killed first, and must notice again after its next start
+	// The node may be killed first, and must then notice again after its next start. It has recorded every reason but corruption.
+	rereads := w.plan.trials && !errors.Is(reason, disk.ErrCorrupt) && !errors.Is(reason, errStart) &&
+		engine.NewNumberedRandom(w.plan.environment(), "rejoins", int(p.boot)).Chance(40)
+	if w.random.operator.Chance(20) && !w.faults.stopped || rereads {
 		w.faults.restart(p, 10*time.Millisecond)
 		return
 	}
@@ -161,6 +164,7 @@ func (d directory) UpdateMarker(m daemon.Marker) error {
 		d.world.bootstraps.noteID(d.process, m.Cluster)
 	}
 	d.marker = m
+	d.world.faults.seeMarkerWrite(d.process)
 	return nil
 }
 
@@ -172,6 +176,7 @@ func (d directory) StageMarker(m daemon.Marker) error {
 	d.printf("is assigned the ID %d", m.Node)
 	w.record(Event{Kind: EventAssigned, Node: d.id, Number: uint64(m.Node)})
 	d.staged, d.ids = &m, append(d.ids, m.Node)
+	w.faults.seeMarkerWrite(d.process)
 	return nil
 }
 
@@ -183,7 +188,7 @@ func (d directory) CommitMarker() error {
 	if d.marker.Node != 0 {
 		d.world.probe(probeRejoined)
 		d.restore(emptyDisk())
-		d.quarantined, d.disk.LowUntil = true, 0
+		d.quarantined, d.outgrown, d.disk.LowUntil = true, false, 0
 		d.world.on.Quarantined.Publish(d.id)
 		d.wiped()
 	}

@@ -24,8 +24,7 @@ func (t *failoverTrial) degrade(leader *process, shard int) bool {
 		FaultEvent{Kind: faultBadClock, Node: leader.id, Skew: oneOf[time.Duration](r, -5, 5, 5) * w.plan.clock.maxSkew},
 	)
 	e.At, e.Duration = w.Now(), time.Minute
-	e.Kind.inject(w.faults, e)
-	w.on.injected.Publish(e)
+	w.injectTrial(e)
 	w.Until(w.Now()+w.noticeTime()+w.plan.failover(), nil)
 
 	// The availability oracle decides whether this send may be rejected.

@@ -45,7 +45,7 @@ func failoverPhase(w *World) {
 		faultAt: w.Now() + r.Duration(2*w.plan.cluster.tick, 6*w.plan.cluster.tick),
 		waiting: slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == leader }),
 	}
-	if t.degrade(leader, shard) {
+	if t.degrade(leader, shard) || drainAllButOne(w, leader, voters) {
 		return
 	}
 	if idle = idle && leader.status(shard).Asleep; !idle {
@@ -53,9 +53,8 @@ func failoverPhase(w *World) {
 	}
 	w.Until(t.faultAt, nil)
 	kind := oneOf(r, faultCrash, faultPause, faultIsolate, faultMute, faultDeaf)
-	e := FaultEvent{At: w.Now(), Kind: kind, Node: leader.id, Duration: time.Minute}
-	kind.inject(w.faults, e) // the script has only the faults of the chaos phase
-	w.on.injected.Publish(e)
+	e := FaultEvent{Kind: kind, Node: leader.id, Duration: time.Minute}
+	w.injectTrial(e)
 
 	limit := func() time.Duration {
 		return w.plan.failoverLimit(kind, idle, w.causes.shards[shard].splitVotesIn(t.faultAt, w.Now()))
@@ -74,7 +73,17 @@ func failoverPhase(w *World) {
 	await("does not serve writes through all other nodes", func() bool { return len(t.waiting) == 0 })
 	result := &Failover{Idle: idle, Took: w.Now() - t.faultAt, Limit: limit()}
 	w.on.reporting.Subscribe(func(r *Report) { r.Failover = result })
+	if kind == faultPause || kind == faultIsolate {
+		t.checkStaysPrompt(leader, shard)
+	}
 	w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
+}
+
+// injectTrial injects a fault without adding it to the script, which has only those of the chaos phase.
+func (w *World) injectTrial(e FaultEvent) {
+	e.At = w.Now()
+	e.Kind.inject(w.faults, e)
+	w.on.injected.Publish(e)
 }
 
 // failoverLimit is the manual's limit for the time from a leader's fault to the first success.
@@ -95,11 +104,8 @@ func (p *Plan) failoverLimit(kind *faultKind, idle bool, splitVotes int) time.Du
 func (t *failoverTrial) keepAsking() {
 	w := t.world
 	for _, p := range t.waiting {
-		req := &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: t.queue, Name: t.queue}, Tags: wire.Pairs{{Name: "key-0", Value: "up"}}}
-		s := Step{Number: w.clients.numbers, Client: t.client.id, Node: p.id, Request: req}
-		w.clients.numbers++
 		var op *operation
-		op = t.client.perform(s, func() {
+		op = t.write(p, func() {
 			if op.isCommitted() && time.Duration(op.Call) > t.faultAt {
 				t.waiting = slices.DeleteFunc(t.waiting, func(q *process) bool { return q == p })
 			}
@@ -108,6 +114,14 @@ func (t *failoverTrial) keepAsking() {
 	if len(t.waiting) > 0 {
 		w.After(w.plan.cluster.tick, t.keepAsking)
 	}
+}
+
+func (t *failoverTrial) write(p *process, then func()) *operation {
+	w := t.world
+	req := &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: t.queue, Name: t.queue}, Tags: wire.Pairs{{Name: "key-0", Value: "up"}}}
+	s := Step{Number: w.clients.numbers, Client: t.client.id, Node: p.id, Request: req}
+	w.clients.numbers++
+	return t.client.perform(s, then)
 }
 
 func unusedName(w *World, shard int) string {

@@ -18,6 +18,8 @@ func restPhase(w *World) {
 	w.Until(w.Now()+time.Minute, func() bool { return !slices.ContainsFunc(w.clients.history, waits) })
 	checkCallsForgotten(w)
 	checkIdle(w)
+	awaitQuarantinesReviewed(w)
+	checkLeaks(w)
 	checkCreditReturned(w)
 }
 

@@ -22,7 +22,7 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	p.drawUnusual(engine.NewRandom(seed, "unusual"))
 	p.drawStutter(engine.NewRandom(seed, "stutter"))
 	p.drawSchedule(engine.NewRandom(seed, "fault schedule"))
-	p.timesFailover = !p.faultFree
+	p.timesFailover, p.trials = !p.faultFree, !p.faultFree && p.Profile != Lite
 	p.drawHooks(engine.NewRandom(seed, "hooks"))
 	// A survey spreads the node registry, which could hide a bug in its distribution, so some runs have none.
 	p.surveys = oneOf(engine.NewRandom(seed, "surveys"), 0, 4, 4)

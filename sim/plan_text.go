@@ -103,6 +103,7 @@ func (p *Plan) environmentSettings() []setting {
 		omitEmpty(duration("fault-period", &p.faults.burst, 0, longest)),
 		omitEmpty(duration("calm-period", &p.faults.calm, 0, longest)),
 		omitEmpty(boolean("failover", &p.timesFailover)),
+		omitEmpty(boolean("trials", &p.trials)),
 		omitEmpty(number("outage", &p.outage, 0, 8)),
 		omitEmpty(number("surveys", &p.surveys, 0, 100)),
 		omitEmpty(boolean("drills", &p.drills)),
