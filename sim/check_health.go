@@ -66,16 +66,20 @@ func (v *verdicts) finish() {
 	if w.plan.surveys == 0 {
 		return
 	}
-	w.operator.awaitEnd(func() string {
-		wrong, ended := "sqsd doctor does not respond", false
-		v.survey(func(unfounded *health.Problem) {
-			if wrong, ended = "", true; unfounded != nil {
-				wrong = "sqsd doctor still reports " + problemText(*unfounded)
-			}
-		})
-		w.Until(w.Now()+commandTimeout, func() bool { return ended })
-		return wrong
+	w.operator.awaitEnd(v.awaitSurvey)
+}
+
+// awaitSurvey runs a survey to its end, and describes a problem that the simulator cannot account for.
+func (v *verdicts) awaitSurvey() string {
+	w := v.world
+	wrong, ended := "sqsd doctor does not respond", false
+	v.survey(func(unfounded *health.Problem) {
+		if wrong, ended = "", true; unfounded != nil {
+			wrong = "sqsd doctor still reports " + problemText(*unfounded)
+		}
 	})
+	w.Until(w.Now()+commandTimeout, func() bool { return ended })
+	return wrong
 }
 
 // survey checks the verdicts of any node. If that responds, then gets a problem that the simulator cannot account for, or nil.
@@ -125,15 +129,15 @@ func (v *verdicts) checkStop(at *process, s *health.Survey, facts *healthFacts, 
 	mustBeSafe := facts.isSettled() && facts.isUndisturbed(at) &&
 		!slices.ContainsFunc(stopped, func(id node.NodeID) bool { return !w.seen.Registry.HasStarted(id) })
 	for _, g := range w.groups() {
-		voters, possible, certain := w.seen.Members.Of[g].Voters, 0, 0
+		voters, left, certain := w.seen.Members.Of[g].Voters, []node.NodeID(nil), 0
 		for _, id := range voters {
 			if !isStopped(id) && !facts.cannotVote(id, g) {
-				if possible++; facts.isUndisturbed(w.machineOf(id)) {
+				if left = append(left, id); facts.isUndisturbed(w.machineOf(id)) {
 					certain++
 				}
 			}
 		}
-		quorum := check.Quorum(len(voters))
+		quorum, possible := check.Quorum(len(voters)), facts.mostConnected(left)
 		mustBeSafe = mustBeSafe && certain >= quorum && facts.hasSteadyLeader(g)
 		if possible >= quorum || !slices.ContainsFunc(voters, isStopped) || w.causes.votersSince(node.ShardID(g)) >= facts.from {
 			continue

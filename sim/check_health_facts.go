@@ -113,6 +113,8 @@ func (f *healthFacts) defects() (all []defect) {
 		m, state, name := w.seen.Members.Of[g], &f.groups[g], model.Shard(g)
 		see(len(m.Voters) < wanted, health.TooFewNodes, "%v has too few replicas", name)
 		see(len(m.Learners) > 0, health.Rebalancing, "%v has a learner", name)
+		isCut := func(id node.NodeID) bool { return f.reached(id, m.Voters) < len(m.Voters) }
+		see(slices.ContainsFunc(m.Voters, isCut), health.Disconnected, "two voters of %v do not reach each other", name)
 		see(state.awaitsImport, health.AwaitsImport, "%v waits for an import", name)
 		see(state.format < node.NewestFormat && g != controlGroup, health.Upgrading, "%v is in an older format", name)
 		see(f.isRecent(state.droppedAt), health.DroppedCopies, "%v has dropped a copy", name)
@@ -163,6 +165,32 @@ func (f *healthFacts) voterDefect(id node.NodeID, group int) (health.Kind, strin
 		return health.Lagging, "lacks committed entries"
 	}
 	return "", ""
+}
+
+// cutNoticed is how long two running nodes may take a blocked link for a connection.
+const cutNoticed = beatTimeout + 2*beatEvery
+
+// reached returns how many of some nodes a node may have believed to reach during the survey, itself included.
+func (f *healthFacts) reached(from node.NodeID, ids []node.NodeID) (n int) {
+	w := f.world
+	isCut := func(p, q *process) bool {
+		l := w.network.link(p.id, q.id)
+		return l.Blocked && max(l.BlockedSince, l.CloggedUntil, p.resumedAt) < f.from-cutNoticed
+	}
+	for _, id := range ids {
+		if p, q := w.byNode(from), w.byNode(id); p == nil || q == nil || !isCut(p, q) || !isCut(q, p) {
+			n++
+		}
+	}
+	return n
+}
+
+// mostConnected returns the most votes that one of some voters could get from them.
+func (f *healthFacts) mostConnected(voters []node.NodeID) (most int) {
+	for _, id := range voters {
+		most = max(most, f.reached(id, voters))
+	}
+	return most
 }
 
 func (f *healthFacts) cannotVote(id node.NodeID, group int) bool {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
@@ -40,5 +41,22 @@ func (t *failoverTrial) degrade(leader *process, shard int) bool {
 		engine.Violate(model.MonotonicTime, "", "node %d still leads %v, although its clock is off by %v", leader.id, model.Shard(shard), e.Skew)
 	}
 	w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
+	return true
+}
+
+const probeOneLinkCut node.Probe = "trial: one link between voters is cut"
+
+// cutOneLink blocks the link between two voters until both have noticed, in some runs, and reports whether it has.
+func cutOneLink(w *World, voters []*process) bool {
+	r := engine.NewRandom(w.plan.environment(), "one link")
+	if !w.plan.trials || !r.Chance(15) {
+		return false
+	}
+	w.probe(probeOneLinkCut)
+	order := r.Perm(len(voters))
+	isEnd := func(i int) bool { return w.processes[i] == voters[order[0]] || w.processes[i] == voters[order[1]] }
+	w.network.partition(func(from, to int) bool { return isEnd(from) && isEnd(to) })
+	w.Until(w.Now()+cutNoticed+time.Millisecond, nil)
+	w.verdicts.awaitSurvey() // the caller's survey may ask another node
 	return true
 }

@@ -45,7 +45,10 @@ func failoverPhase(w *World) {
 		faultAt: w.Now() + r.Duration(2*w.plan.cluster.tick, 6*w.plan.cluster.tick),
 		waiting: slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == leader }),
 	}
-	if t.degrade(leader, shard) || drainAllButOne(w, leader, voters) {
+	if t.degrade(leader, shard) || drainAllButOne(w, leader, voters) || cutOneLink(w, voters) {
+		if w.plan.trials { // no other defect can make the verdict negative now
+			w.verdicts.awaitSurvey()
+		}
 		return
 	}
 	if idle = idle && leader.status(shard).Asleep; !idle {

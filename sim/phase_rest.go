@@ -12,6 +12,7 @@ import (
 
 // restPhase checks a cluster that has converged and gets no more requests.
 func restPhase(w *World) {
+	checkCommandsSucceed(w)
 	checkPreferredLeaders(w)
 	checkLogsTrimmed(w)
 	waits := func(op *operation) bool { return !op.ended } // for a response that was lost

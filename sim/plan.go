@@ -45,7 +45,7 @@ type Plan struct {
 	recreate  recreatePlan
 	hooks     []enabledHook
 
-	trials        bool // see phase_rejoin.go, phase_handover.go and process.rejoin
+	trials        bool // see "Trials" in docs/simulation.md
 	timesFailover bool // the run ends with the failover phase
 
 	coinciding activitySet  // activities that start one another, if the script is drawn
