@@ -124,8 +124,24 @@ func (l *leaderPromises) followGroups() {
 	w.on.Probed.Subscribe(func(e event.Probe) {
 		if e.Name == node.ProbeLeadershipToPreferred {
 			l.groups[e.Shard].transfers++
+			l.checkPreferredRuns(w.machine(e.Machine), e.Shard)
 		}
 	})
+}
+
+// checkPreferredRuns checks that a fit leader starts no transfer while the preferred voter is silent, because the group would stall. It
+// applies once no frame from the chaos phase can still arrive.
+func (l *leaderPromises) checkPreferredRuns(leader *process, group node.ShardID) {
+	w := l.world
+	to, from := preferredLeader(w, int(group)), w.Now()-w.noticeTime()
+	if !w.faults.stopped || from < w.faults.healedAt+lateRequest || to == nil || to.isRunning() || to.silentSince > from {
+		return
+	}
+	if leader.healed && !leader.staysFaulty && l.wasWilling(leader, from) && !leader.daemon.Fitness.IsSlow(leader.marker.Node) &&
+		w.causes.votersSince(group) < from && w.plan.link.Bandwidth == 0 {
+		w.findings.Unavailable("", "node %d stalls %v for a transfer to node %d, which has been silent since %v", leader.id, model.Shard(group),
+			to.id, model.TrueTime(to.silentSince))
+	}
 }
 
 // wasWilling reports whether a machine has had no reason to avoid leadership since an instant.

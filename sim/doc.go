@@ -47,7 +47,7 @@
 //	heal      all faults end; admin commands, splits and rebalancing must finish, and all nodes must become ready
 //	outage    in some runs, nodes fail for longer than every timeout; shards that keep a quorum must serve requests, then all heal
 //	quiet     no requests; in some runs long enough for messages to expire
-//	drain     every queue is emptied, which exposes lost and stuck messages; a node with a full disk must then rejoin
+//	drain     every queue is emptied, which exposes lost and stuck messages; in some runs a node must rejoin meanwhile
 //	converge  all replicas must reach the same state
 //	rest      leaders must be balanced, logs truncated, nothing leaked, and the cluster idle
 //	failover  one leader fails, and its busy or idle shard must serve writes again in time

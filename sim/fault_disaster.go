@@ -126,6 +126,8 @@ func (d *disaster) strike(e FaultEvent) {
 		}
 		if i > 0 || !e.State || !p.corruptState() {
 			p.retire("lost in a disaster")
+		} else {
+			w.probe(probeCorruptInDisaster)
 		}
 	}
 	if e.Duration > 0 && d.strikes == 1 {
@@ -140,7 +142,6 @@ func (p *process) corruptState() bool {
 	if !p.open || corruption == nil {
 		return false
 	}
-	p.world.probe(probeCorruptInDisaster)
 	corruption.Lasting, p.disk.State.Corruption, p.loss = true, corruption, &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
 	p.takeOut()
 	return true

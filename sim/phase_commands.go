@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/node"
 	"sqsd/node/membership"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
@@ -28,13 +29,36 @@ func checkCommandsSucceed(w *World) {
 		_, err := gatherOverview(ctx, at, 1000)
 		return err
 	})
-	if !w.operator.isRedundant() || !r.Chance(50) {
-		return
+	if w.operator.isRedundant() {
+		drainAllButOne(at, other)
 	}
-	for _, name := range []string{"drain", "undrain"} {
+}
+
+const probeOneWilling node.Probe = "trial: all nodes but one are drained"
+
+// drainAllButOne leaves each leader at most one right successor, which the promise of a drain requires it to find.
+func drainAllButOne(at, willing *process) {
+	w := at.world
+	others := slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == willing })
+	command := func(name string) {
 		mustSucceed(at, "members "+name, func(ctx context.Context, at *process) error {
-			return w.operator.change(ctx, at, name, other.marker.Node)
+			return w.operator.change(ctx, at, name, others[0].marker.Node)
 		})
+	}
+	w.probe(probeOneWilling)
+	command("drain")
+	for _, p := range others[1:] { // the command would wait for groups that have no willing voter
+		p.setDrained(true)
+	}
+	w.Until(w.Now()+w.plan.failover()+w.plan.handover(), nil)
+	w.verdicts.awaitSurvey()
+	command("undrain")
+	undrainAll(w)
+}
+
+func undrainAll(w *World) {
+	for _, p := range w.cluster() {
+		p.setDrained(false)
 	}
 }
 

@@ -49,7 +49,7 @@ const probeOneLinkCut node.Probe = "trial: one link between voters is cut"
 // cutOneLink blocks the link between two voters until both have noticed, in some runs, and reports whether it has.
 func cutOneLink(w *World, voters []*process) bool {
 	r := engine.NewRandom(w.plan.environment(), "one link")
-	if !w.plan.trials || !r.Chance(15) {
+	if !w.plan.trials || !r.Chance(25) {
 		return false
 	}
 	w.probe(probeOneLinkCut)

@@ -30,7 +30,7 @@ func drainPhase(w *World) {
 	}
 	convergePhase(w) // while there is something in the queues
 	checkGathered(w)
-	full := fillDisk(w)
+	awaitRejoin := forceRejoin(w)
 	var drainers []*drainer
 	for i, name := range w.queuesToDrain() {
 		d := &drainer{client: newClient(w, len(w.clients.all)+i), queue: name}
@@ -48,9 +48,7 @@ func drainPhase(w *World) {
 	awaitEmpty(w, drainers)
 	drainedAt := w.Now()
 	w.on.reporting.Subscribe(func(r *Report) { r.History.DrainedAt = int64(drainedAt) })
-	if full != nil {
-		awaitRejoin(w, full)
-	}
+	awaitRejoin()
 }
 
 // queuesToDrain returns the queues of the plan, and those that an import has created because a subscription names them.

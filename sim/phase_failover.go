@@ -45,7 +45,7 @@ func failoverPhase(w *World) {
 		faultAt: w.Now() + r.Duration(2*w.plan.cluster.tick, 6*w.plan.cluster.tick),
 		waiting: slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == leader }),
 	}
-	if t.degrade(leader, shard) || drainAllButOne(w, leader, voters) || cutOneLink(w, voters) {
+	if t.degrade(leader, shard) || cutOneLink(w, voters) {
 		if w.plan.trials { // no other defect can make the verdict negative now
 			w.verdicts.awaitSurvey()
 		}
@@ -76,9 +76,6 @@ func failoverPhase(w *World) {
 	await("does not serve writes through all other nodes", func() bool { return len(t.waiting) == 0 })
 	result := &Failover{Idle: idle, Took: w.Now() - t.faultAt, Limit: limit()}
 	w.on.reporting.Subscribe(func(r *Report) { r.Failover = result })
-	if kind == faultPause || kind == faultIsolate {
-		t.checkStaysPrompt(leader, shard)
-	}
 	w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
 }
 

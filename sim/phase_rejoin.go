@@ -9,25 +9,39 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// A node whose own data fills its disk must rejoin once the cluster's data has shrunk ("Full disks" in docs/operations.md). Random faults
-// end too soon for that, so some runs fill a disk permanently before their queues are drained.
+// A node must rejoin if its state is corrupt, or if its own data fills its disk and the cluster's data has shrunk ("Full disks" in
+// docs/operations.md). Random faults rarely get that far, so some runs cause either just before their queues are drained.
 
-const probeRejoinedForSpace node.Probe = "trial: node with a full disk rejoined"
+const (
+	probeRejoinedForSpace node.Probe = "trial: node with a full disk rejoined"
+	probeRejoinedCorrupt  node.Probe = "trial: node with a corrupt state rejoined"
+)
 
-// fillDisk fills the disk of a machine that holds messages, in some runs. It returns that machine, or nil.
-func fillDisk(w *World) *process {
+// forceRejoin gives a machine a reason to rejoin, in some runs. The returned function waits for the rejoin.
+func forceRejoin(w *World) (await func()) {
 	r := engine.NewRandom(w.plan.environment(), "full disk")
-	p := oneOf(r, w.cluster()...)
-	if !w.plan.trials || !r.Chance(15) || w.plan.cluster.moving > 0 || !w.operator.isRedundant() || p.quarantined || p.messages() == 0 {
-		return nil
+	switch p := oneOf(r, w.cluster()...); {
+	case !w.plan.trials || !r.Chance(25) || w.plan.cluster.moving > 0 || !w.operator.isRedundant() || p.quarantined:
+	case r.Chance(60) && p.messages() > 0:
+		p.outgrown = true
+		w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: true, Duration: longest})
+		return func() { awaitSpace(w, p) }
+	case p.loss == nil && w.disaster.strikes == 0 && p.corruptState():
+		return func() {
+			awaitRejoined(w)
+			w.probe(probeRejoinedCorrupt)
+		}
 	}
-	p.outgrown = true
-	w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: true, Duration: longest})
-	return p
+	return func() {}
 }
 
-// awaitRejoin waits until the machine has rejoined. It frees the disk instead if a rejoin is not certain to help.
-func awaitRejoin(w *World, p *process) {
+func awaitRejoined(w *World) {
+	w.operator.awaitPlacement()
+	w.balancer.awaitReady()
+}
+
+// awaitSpace waits until a machine with a full disk has rejoined. It frees the disk instead if a rejoin is not certain to help.
+func awaitSpace(w *World, p *process) {
 	holdsMessages := func(q *process) bool { return q != p && q.messages() > 0 }
 	w.operator.awaitEnd(func() string {
 		switch {
@@ -42,8 +56,7 @@ func awaitRejoin(w *World, p *process) {
 		}
 		return ""
 	})
-	w.operator.finish()
-	w.balancer.awaitReady()
+	awaitRejoined(w)
 }
 
 // messages returns the number of messages in the shards in which a machine votes.

@@ -12,6 +12,7 @@ import (
 
 // restPhase checks a cluster that has converged and gets no more requests.
 func restPhase(w *World) {
+	undrainAll(w) // a request may have come after the operator had given it up
 	checkCommandsSucceed(w)
 	checkPreferredLeaders(w)
 	checkLogsTrimmed(w)
@@ -49,9 +50,6 @@ const (
 
 // checkPreferredLeaders waits until every shard is led by its preferred node. So the work is spread over the nodes.
 func checkPreferredLeaders(w *World) {
-	for _, p := range w.cluster() {
-		p.setDrained(false) // a request may have come after the operator had given it up
-	}
 	// A probation doubles with each relapse, up to five minutes, so it can last as long as the faults did.
 	timeout := catchingUp
 	if !w.plan.faultFree {
