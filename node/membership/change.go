@@ -36,10 +36,8 @@ func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID,
 	switch {
 	case r.cfg.Cluster == (cluster.ID{}):
 		return errors.New("this node is a single-node server, not part of a cluster")
-	case change == remove && !r.knows(id):
-		return fmt.Errorf("there is no node %d in this cluster", id)
 	case change == remove:
-		return r.remove(ctx, id, report)
+		return r.removeKnown(ctx, id, report)
 	}
 	progress := func(_ node.ShardID, text string) { report(text) }
 	// Only the registry's home knows whether the node is leaving. Without a registry it rejects the request.
@@ -70,6 +68,16 @@ func (r *Reconciler) DropReplica(ctx context.Context, shard node.ShardID, member
 	}
 	_, err := r.retry(ctx, request{Shard: shard, Desired: drop, Node: r.cfg.Self, Member: member}, r.debug)
 	return err
+}
+
+// removeKnown is remove, but rejects a mistyped ID. A node that has just started may learn the members only during the removal.
+func (r *Reconciler) removeKnown(ctx context.Context, id node.NodeID, report func(text string)) error {
+	if r.knows(id) {
+		if err := r.remove(ctx, id, report); err != nil || r.knows(id) {
+			return err
+		}
+	}
+	return fmt.Errorf("there is no node %d in this cluster", id)
 }
 
 // remove removes a node from all shards. The node then only forwards requests.
