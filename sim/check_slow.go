@@ -85,10 +85,12 @@ func (p *Plan) hasUnevenLinks() bool {
 	return p.link.Far > 0 || p.link.Tail > 0 || p.link.Bandwidth > 0
 }
 
-// isRemote reports whether a machine is so far from all others that it may count as slow permanently.
+// isRemote reports whether a machine is so far from all that share a group with it that it may count as slow permanently.
 func isRemote(w *World, p *process) bool {
 	const margin = 40 * time.Millisecond
 	return w.plan.link.Far > 0 && !slices.ContainsFunc(w.cluster(), func(q *process) bool {
-		return q != p && w.network.link(p.id, q.id).Latency+w.network.link(q.id, p.id).Latency+2*w.plan.link.Jitter < margin
+		hasBoth := func(g int) bool { return slices.Contains(w.having(g), p) && slices.Contains(w.having(g), q) }
+		return q != p && slices.ContainsFunc(w.groups(), hasBoth) &&
+			w.network.link(p.id, q.id).Latency+w.network.link(q.id, p.id).Latency+2*w.plan.link.Jitter < margin
 	})
 }
