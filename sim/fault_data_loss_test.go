@@ -63,7 +63,9 @@ func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
 			s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 			s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 			p := s.follower()
-			before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone()}
+			before := &diskCopy{
+				boot: p.boot, at: s.Now(), marker: p.marker, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone(),
+			}
 			s.sendSome(t)
 			c.lie(s, p, before)
 			s.Until(s.Now()+3*time.Second, nil)

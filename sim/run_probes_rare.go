@@ -23,7 +23,7 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	probeGroupInShutdown:                 {Placement: 100},
 	probeGroupOnLowDisk:                  {Placement: 50},
 	probeGroupWhileEmpty:                 {Placement: 150},
-	probeGroupRevoked:                    {Default: 30, Placement: 10},
+	probeGroupRevoked:                    {Default: 50, Placement: 10},
 	probeRemovedUnready:                  {Placement: 100},
 	probeRejoinedForSpace:                {Default: 60, Placement: 30},
 	probeOneWilling:                      {Default: 60, Placement: 30},
