@@ -51,7 +51,9 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 		return ""
 	}
 	for shard := range w.shards() {
-		isSteady := func(l leadership) bool { return l.from < from && l.to == engine.Forever }
+		isSteady := func(l leadership) bool { // in a transfer, a follower may hear of the next term before the leader does
+			return l.from < from && l.to == engine.Forever && l.at.status(shard).Term >= w.causes.shards[shard].term
+		}
 		if w.seen.Members.Of[shard].IsVoter(n.ID) && slices.ContainsFunc(w.causes.shards[shard].leaders, isSteady) &&
 			w.wasConnected(node.ShardID(shard), from) && w.machine(w.seen.Leaders.Latest[shard]).leads(shard) {
 			return fmt.Sprintf("node %d is not ready (%v)", p.id, e.err)
