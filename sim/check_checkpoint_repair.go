@@ -115,8 +115,13 @@ func checkCheckpointRepairs(w *World, config node.Config, open func() *store.Sta
 	want := contentOf(intact)
 	checkSizeBounds(w, intact, want)
 	checkCopyBounds(w, intact, want, r)
+	checkChecksum(config, open)
+	checkGrowingBound(w, continueCopy(config, open()), want, r)
+	isRouted := func(queue string) bool {
+		return w.plan.sharding().Owner(queue, max(config.Shards, int(config.Shard)+1)) == uint32(config.Shard)
+	}
 	for range repairs {
-		c := checkpointRepair{lost: drawLoss(open(), r), want: want}
+		c := checkpointRepair{lost: drawLoss(open(), r), want: want, isRouted: isRouted}
 		if err := c.run(config.Machine(nil), open); err != nil {
 			var classes []byte
 			for _, record := range c.lost {
@@ -128,10 +133,31 @@ func checkCheckpointRepairs(w *World, config node.Config, open func() *store.Sta
 	}
 }
 
+// continueCopy opens a copy of an intact checkpoint, and begins an entry in it.
+func continueCopy(config node.Config, s *store.State) *queue.Machine {
+	m, _ := queue.Open(s, config.Machine(nil))
+	m.Begin(queue.Stamp{Time: max(m.Now(), Epoch), Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)})
+	return m
+}
+
+// checkChecksum checks that replicas whose writes differ in one byte get different checksums. Injected divergences change the checksum
+// itself.
+func checkChecksum(config node.Config, open func() *store.State) {
+	after := func(document string) uint64 {
+		m := continueCopy(config, open())
+		m.Apply(&queue.PutUsersCommand{Users: queue.Users{Version: 1 << 62, Document: document}}, false)
+		return m.Checksum()
+	}
+	if after("a") == after("b") {
+		engine.Violate(model.NoSilentCorruption, "", "different writes leave %v with the same checksum", model.Shard(config.Shard))
+	}
+}
+
 type checkpointRepair struct {
 	lost      lostRecords
 	want, got shardContent
 	reported  []queue.Corruption
+	isRouted  func(queue string) bool // requests for it reach the shard
 }
 
 func (c *checkpointRepair) run(config queue.Config, open func() *store.State) error {
@@ -185,7 +211,7 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 		})
 	}
 	isHeir := func(d queue.Corruption) bool {
-		return d.Found && wire.IsFIFO(d.Queue) == wire.IsFIFO(q.Name) && holdsMessages(d.Queue)
+		return d.Found && wire.IsFIFO(d.Queue) == wire.IsFIFO(q.Name) && holdsMessages(d.Queue) && c.isRouted(d.Queue)
 	}
 	switch lost, reported := len(c.want.messages[q.Name])-len(want), c.reportOf(q.Name).Lost; {
 	case c.lost.hasName(q.Name):

@@ -33,13 +33,14 @@ func checkPolicies(w *World) {
 	}
 }
 
-// malformedPolicy draws a policy that an import accepts, but in which the document or a statement is invalid.
+// malformedPolicy draws a policy that an import accepts, but in which the document or a statement is invalid or cannot match.
 func (c *client) malformedPolicy(statement string) string {
 	r := c.random
 	unknown := oneOf(r, `{"Conditions":{},`, `{"Else":{"effect":"deny"},`, `{"Deny":"*",`, `{"Else":{"Effect":"Allow","Sid":"deny"},`)
 	invalid := oneOf(r, unknown+statement[1:], fmt.Sprintf(`{"Effect":%q,%s}`, oneOf(r, "Allow", "Deny"), oneOf(r,
 		`"Action":"sqs:*"`, `"Principal":"*"`, `"Principal":"*","NotPrincipal":{"Service":"s3.amazonaws.com"},"Action":"sqs:*"`,
 		`"Principal":"*","Action":"sqs:*","NotAction":"sqs:PurgeQueue"`, `"Principal":"*","Action":"sqs:*","Resource":"*","NotResource":"*"`,
+		`"Principal":"*","Action":"sqs:*","Condition":{"Arn`+oneOf(r, "", "Not")+`Like":{"aws:SourceAccount":"arn:*"}}`,
 		`"Principal":"*","Action":"sqs:*",`+oneOf(r, `"Resource":`, `"NotResource":`)+oneOf(r, `"q0"`, `"arn:aws:sqs"`, `"arn:${x}*"`))))
 	return oneOf(r, policyOf(invalid), policyOf(invalid, allowTopics), policyOf(allowTopics, invalid),
 		unknown+policyOf(statement)[1:], strings.Replace(policyOf(statement), "2012", oneOf(r, "2008", "2030"), 1))

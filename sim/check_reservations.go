@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strings"
 
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
@@ -26,6 +27,27 @@ func checkSizeBounds(w *World, m *queue.Machine, c shardContent) {
 			if size > bound {
 				w.findings.Overloaded(q.Name, "a receive would reserve %d bytes for a message of %d", bound, size)
 			}
+		}
+	}
+}
+
+// checkGrowingBound checks the same bound while a standard queue in a copy of a checkpoint grows longer than those of most runs.
+func checkGrowingBound(w *World, m *queue.Machine, c shardContent, r engine.Random) {
+	i := slices.IndexFunc(c.queues, func(q queue.BackupQueue) bool { return !wire.IsFIFO(q.Name) })
+	if i < 0 {
+		return
+	}
+	name, body, largest := c.queues[i].Name, strings.Repeat("-", wire.MinMaximumMessageSize), 0
+	id, _ := m.Lookup(name)
+	for range 60 {
+		send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}}
+		send.MessageBody = body[:r.Between(1, len(body))]
+		if _, stored := m.Apply(send, true).Response.(*wire.SendMessageResponse); stored {
+			largest = max(largest, len(send.MessageBody))
+		}
+		if _, _, bound := m.MessageSizes(id); bound < largest {
+			w.findings.Overloaded(name, "a receive would reserve %d bytes for a new message of %d", bound, largest)
+			return
 		}
 	}
 }
