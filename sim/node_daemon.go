@@ -124,8 +124,8 @@ func (p *process) rejoin(reason error) {
 	}
 	p.noteLoss()
 	p.crash(reason.Error())
-	// The node may be killed first, and must then notice again after its next start. A fenced node reads the reason from its disk.
-	rereads := w.plan.trials && identity.IsFenced(reason) && !errors.Is(reason, errStart) &&
+	// The node may be killed first, and must then notice again after its next start. It has recorded every reason but corruption.
+	rereads := w.plan.trials && !errors.Is(reason, disk.ErrCorrupt) && !errors.Is(reason, errStart) &&
 		engine.NewNumberedRandom(w.plan.environment(), "rejoins", int(p.boot)).Chance(40)
 	if w.random.operator.Chance(20) && !w.faults.stopped || rereads {
 		w.faults.restart(p, 10*time.Millisecond)

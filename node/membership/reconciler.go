@@ -41,6 +41,8 @@ type Config struct {
 	Missing func() []node.NodeID
 	// LowDisk reports whether this node is low on disk space. It may be nil.
 	LowDisk func() bool
+	// Recall undoes Network.Forget, and ignores nodes that are not forgotten. It may be nil.
+	Recall func(node.NodeID)
 	// Lost returns the nodes that a recovery has fenced, even if it has not updated the registry yet. It may be nil.
 	Lost     func() []node.NodeID
 	Replicas Replicas
@@ -154,6 +156,9 @@ func (r *Reconciler) reply(to node.NodeID, m message) {
 	a := r.reconcileHere(ctx, *m.Request)
 	r.cfg.Logger.Debug("membership: handled a peer's request", "peer", to, "desired", m.Request.Desired, "node", m.Request.Node,
 		"shard", m.Request.Shard, "response", a.Text)
+	if r.cfg.Recall != nil {
+		r.cfg.Recall(to) // a removed node needs responses to finish leaving
+	}
 	r.send(to, message{ID: m.ID, Response: &a})
 }
 

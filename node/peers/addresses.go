@@ -72,7 +72,21 @@ func (t *Table) isOther(id node.NodeID, address string) bool {
 func (t *Table) Forget(id node.NodeID) {
 	t.mu.Lock()
 	defer t.unlock()
+	if addresses := t.candidates()[id]; addresses != nil {
+		t.discovered[id] = addresses[0] // for Recall
+	}
 	t.identity.Forget(id)
 	t.forgotten[id] = true
 	t.callbacks = append(t.callbacks, t.onChange)
+}
+
+// Recall resumes dialing a forgotten node that is still running. Such a node does not announce its address again while its own connection
+// to this node stays open.
+func (t *Table) Recall(id node.NodeID) {
+	t.mu.Lock()
+	defer t.unlock()
+	if t.forgotten[id] && t.candidates()[id] == nil {
+		delete(t.forgotten, id)
+		t.callbacks = append(t.callbacks, t.onChange)
+	}
 }

@@ -54,7 +54,7 @@ type Table struct {
 	mu         sync.Mutex
 	identity   *identity.Identity
 	forgotten  map[node.NodeID]bool // nodes whose hints no longer apply
-	discovered cluster.Peers        // hints from rejected handshakes
+	discovered cluster.Peers        // hints from rejected handshakes, and the last addresses of forgotten nodes
 	cluster    cluster.ID
 	announced  map[node.NodeID]cluster.ID // by the other bootstrap members, while this node is new
 	existing   *Existing

@@ -160,6 +160,21 @@ func TestForgetRemovesCandidates(t *testing.T) {
 	}
 }
 
+func TestRecallRestoresAnnouncedAddress(t *testing.T) {
+	n := newNode(t, nil)
+	n.accept(identity.Hello{Self: second, Addresses: identity.AddressBook{{Node: 2, Address: "b:1", Incarnation: 3}}})
+	var dialed string
+	n.OnChange(func() { dialed = strings.Join(n.Candidates()[2], " ") })
+	for round := range 2 {
+		if n.Forget(2); dialed != "" {
+			t.Errorf("round %d: candidates %q after Forget", round, dialed)
+		}
+		if n.Recall(2); dialed != "b:1" {
+			t.Errorf("round %d: candidates %q after Recall", round, dialed)
+		}
+	}
+}
+
 func TestCandidatesListRecordedLast(t *testing.T) {
 	n := newNode(t, cluster.Peers{2: "old:1"})
 	n.cfg.Recorded = cluster.Peers{2: "new:1"}

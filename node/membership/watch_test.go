@@ -1,0 +1,40 @@
+package membership
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"sqsd/node"
+	"sqsd/node/controller"
+)
+
+// dialing is a network that is still connecting to its peers. It drops the frames for forgotten ones.
+type dialing struct {
+	network
+	forgotten map[node.NodeID]bool
+}
+
+func (dialing) Reaches(node.NodeID) bool { return false }
+func (n dialing) Forget(id node.NodeID)  { n.forgotten[id] = true }
+func (n dialing) recall(id node.NodeID)  { delete(n.forgotten, id) }
+
+func (n dialing) Send(to node.NodeID, shard node.ShardID, frame []byte) {
+	if !n.forgotten[to] {
+		n.network.Send(to, shard, frame)
+	}
+}
+
+func TestAForgottenNodeGetsResponses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		r, n := w.reconcilers[1], dialing{network{w, 1}, map[node.NodeID]bool{}}
+		r.cfg.Network, r.cfg.Recall = n, n.recall
+		r.hear(&controller.Registry{Version: 1, Nodes: []controller.Node{{ID: 3, State: controller.Removed}}})
+		if r.ForgetRemoved(); !n.forgotten[3] {
+			t.Fatal("node 3 is not forgotten")
+		}
+		if a := w.reconcilers[3].ask(t.Context(), 1, request{Desired: look}); a.State != done {
+			t.Errorf("response %+v", a)
+		}
+	})
+}
