@@ -12,6 +12,7 @@ import (
 	"sqsd/node/controller"
 	"sqsd/node/recovery"
 	"sqsd/sim/internal/engine"
+	"sqsd/wire"
 )
 
 // In runs with drills the operator tests what commands promise. It leaves emptied and removed nodes running, makes new shards and replicas
@@ -144,5 +145,21 @@ func (d *disaster) tryLosingSurvivor(ctx context.Context, at *process, plan *rec
 	hasFenced := func(p *process) bool { return slices.Contains(p.daemon.Peers.Lost(), id) }
 	if at.daemon.Recovery.Recover(ctx, c, func(string) {}) == nil || slices.ContainsFunc(w.sound(), hasFenced) {
 		engine.Violate(model.Durable, "", "sqsd recover has declared node %d lost, although it is running", at.id)
+	}
+}
+
+// tryReading asks the shards that wait for an import for a queue, which they must not report as missing or half restored. Clients seldom
+// do so: most are still waiting for the requests that the disaster has interrupted.
+func (d *disaster) tryReading(ctx context.Context, at *process) {
+	w, r := d.world, d.world.imports.restores
+	if !w.plan.drills {
+		return
+	}
+	for _, shard := range r.waiting() {
+		wait, name := r.waits[shard], oneOf(w.operator.drills, w.plan.work.queues...)
+		_, err := at.daemon.Host.DoIn(ctx, shard, &wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{QueueURL: name, Name: name}})
+		if (err == nil || err.Code == wire.QueueDoesNotExist) && wait != nil && r.waits[shard] == wait && !at.isAbandoned() {
+			engine.Violate(model.Durable, name, "%v served GetQueueAttributes while it waited for an import", model.Shard(shard))
+		}
 	}
 }

@@ -54,6 +54,7 @@ func (d *disaster) recover(ctx context.Context, at *process) error {
 		}
 	}
 	if err == nil && len(d.importing) > 0 {
+		d.tryReading(ctx, at)
 		err = d.restore(ctx, at)
 	}
 	return cmp.Or(err, errAgain)
