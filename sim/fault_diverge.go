@@ -106,6 +106,13 @@ func (d *divergence) isOver() bool {
 	return p.generation(d.shard) != d.generation && !s.Diverged
 }
 
+// checkNoticed names the cause if the operator has waited in vain because a running replica still takes its state for correct.
+func (d *divergence) checkNoticed() {
+	if d != nil && !d.over && d.noticedIn == 0 && d.at.open {
+		engine.Violate(model.NoSilentCorruption, "", "node %d has not noticed that its replica of %v has diverged", d.at.id, model.Shard(d.shard))
+	}
+}
+
 // excuses reports whether a replica's state may differ from the others'.
 func (d *divergence) excuses(p *process, shard int) bool {
 	return d != nil && int(d.shard) == shard && (d.spread || d.at == p && !d.over)

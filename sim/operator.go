@@ -22,6 +22,7 @@ type operator struct {
 	running     int           // tasks and other commands
 	leaving     []*process    // that are being removed, emptied or restarted
 	tooFewUntil time.Duration // see keepsTooFew
+	retrying    string        // the latest failure of a command that is still being retried
 }
 
 // memberTask is a change of the cluster's nodes, which it names by their machines. Any of them may be 0.
@@ -367,10 +368,11 @@ func (o *operator) try(name string, timeout time.Duration, run adminCommand, the
 // insist runs a command until it succeeds.
 func (o *operator) insist(name string, run adminCommand, then func()) {
 	o.try(name, commandTimeout, run, func(err error) {
-		if err == nil {
+		if o.retrying = ""; err == nil {
 			then()
 			return
 		}
+		o.retrying = " (" + name + ": " + err.Error() + ")"
 		o.world.After(o.random.Duration(time.Millisecond, 500*time.Millisecond), func() { o.insist(name, run, then) })
 	})
 }
@@ -424,7 +426,7 @@ func (o *operator) awaitIdle() {
 		if o.isIdle() {
 			return ""
 		}
-		return "an admin command has not finished"
+		return "an admin command has not finished" + o.retrying
 	})
 }
 
@@ -434,6 +436,7 @@ func (o *operator) awaitEnd(wrong func() string) {
 	within := recoveryTime + time.Duration(w.plan.cluster.shards*len(w.processes))*catchingUp/8
 	for end := w.Now() + within; wrong() != ""; w.Until(w.Now()+200*time.Millisecond, nil) {
 		if w.Now() > end {
+			w.faults.divergence.checkNoticed()
 			engine.Violate(model.Live, "", "%s, %v after all faults ended", wrong(), within)
 		}
 	}

@@ -17,7 +17,7 @@ func TestCatalog(t *testing.T) {
 		{"a deleted queue is created too soon", story(at(0, Created("q"), DeleteQueue("q").OK()), at(59_999, Created("q"))),
 			model.AtomicPurge},
 		{"an unknown queue answers", at(0, GetURL("q").Result(&wire.GetQueueURLResponse{QueueURL: "q"})), model.Linearizable},
-		{"a queue is not found", at(0, Created("q"), Send("q", "a").Rejected(wire.QueueDoesNotExist)), model.Live},
+		{"a queue is not found", at(0, Created("q"), Send("q", "a").Rejected(wire.QueueDoesNotExist)), model.Linearizable},
 		{"a queue is missing in the list", at(0, Created("a"), Created("b"), List(wire.ListQueuesRequest{}, "",
 			"b")), model.Linearizable},
 		{"a deleted queue is listed", at(0, Created("a"), DeleteQueue("a").OK(), List(wire.ListQueuesRequest{}, "", "a")), model.Linearizable},
