@@ -55,6 +55,8 @@ func (s *Spec) getAttributes(q *queueState, a reply) *model.Violation {
 	if got, want := sumOfCounters(result.Attributes), sumOfCounters(want); got != want && q.exchanges() {
 		return violated(model.AtomicMoves, q.name, "", "the queue counts %d messages, want %d including those moved from other queues", got,
 			want)
+	} else if got > want && q.purged { // the purge is only a suspect, so this is not G6
+		return violated(model.Linearizable, q.name, "", "the queue counts %d messages, want %d: it was purged at %d", got, want, q.purgedAt)
 	}
 	for _, pair := range want {
 		if got, ok := result.Attributes.Get(pair.Name); !ok || got != pair.Value {

@@ -88,6 +88,8 @@ func (s *Spec) change(q *queueState, handle string, timeout wire.OptInt, lapsed 
 	switch {
 	case code != 0:
 		return nil, code, p
+	case d.message.fate == purged:
+		return d, lapsed, model.AtomicPurge
 	case d.message.fate != stored:
 		return d, lapsed, model.Linearizable
 	case d.message.current != d, q.fifo != nil && s.now >= d.message.visibleAt:
