@@ -279,8 +279,13 @@ func (a reply) wantSuccess(p model.Guarantee, queue, message, action string) *mo
 }
 
 func (a reply) unexpected(p model.Guarantee, queue, message, action string) *model.Violation {
-	if p == model.Live && a.err != nil && (a.err.Code == wire.QueueDoesNotExist || a.err.Code == wire.NotFound) {
-		p = model.Linearizable // the shard is available, but its state is wrong
+	if p == model.Live && a.err != nil { // these errors show a wrong state, not an outage
+		switch a.err.Code {
+		case wire.QueueDoesNotExist, wire.NotFound:
+			p = model.Linearizable
+		case wire.InternalFailure:
+			p = model.NoSilentCorruption
+		}
 	}
 	v := violated(p, queue, message, "%s returned %s, want success", action, describeReply(a))
 	v.Want = model.Success
