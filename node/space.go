@@ -52,6 +52,12 @@ func (r *Replica) nodeWithoutSpace() NodeID {
 	return 0
 }
 
+// awaitsSpaceReport reports whether a learner's promotion must wait for its pong. Until then it would enlarge the quorum without counting
+// as having space, so that one low disk could stop sends. pingOverdue asks it.
+func (r *Replica) awaitsSpaceReport(learner NodeID) bool {
+	return !r.respondsToPings(learner) && slices.ContainsFunc(r.members.Voters, r.isLowOnDisk) && r.quorumHasSpace()
+}
+
 // anyVoterIsFull reports whether this node or a reachable voter has a full disk. Only the leader knows.
 func (r *Replica) anyVoterIsFull() bool {
 	return r.space == SpaceFull || slices.ContainsFunc(r.members.Voters, func(p NodeID) bool { return r.isLowOnDisk(p) && r.peer(p).full })
