@@ -18,6 +18,9 @@
 // An edit names a package and one of its functions or methods. The code after the minus signs must occur there exactly once,
 // ignoring white space and comments, and is replaced by the code after the plus signs. Quote as little code as possible, so that
 // the edit still applies when the surrounding code changes.
+//
+// A bare true or false counts as reached only where the original condition has the other value. If the bug is the loss of the condition's
+// side effect, add a /* comment */ to the constant, or the search skips the seeds that would catch it.
 package mutants
 
 import (
