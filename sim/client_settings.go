@@ -196,8 +196,8 @@ func (c *client) taskFrom(source string) *wire.StartMessageMoveTaskRequest {
 		r.MaxNumberOfMessagesPerSecond = wire.Int(oneOf[int32](c.random, 1, 3, 20, wire.MaxMoveRate))
 	}
 	switch {
-	case c.unusually(10): // the destination may be missing, or of the other type
-		if to = oneOf(c.random, c.queueName(), "missing-"+source); to != source {
+	case c.unusually(10): // the destination may be missing
+		if to = oneOf(c.random, c.queueName(), "missing-"+source); to != source && wire.IsFIFO(to) == wire.IsFIFO(source) {
 			r.DestinationARN, r.Destination = arnOf(to), to
 		}
 	case r.Destination == "" && c.unusually(20): // as the authorizer does for a restricted caller

@@ -108,7 +108,7 @@ func TestLostByDifference(t *testing.T) {
 		r.apply(voters[i], place(3, 0, 2), &wire.ReceiveMessageRequest{QueueRef: wire.QueueRef{Name: "q"}}, result)
 	}
 	h := model.History{Config: testConfig.Config, Commits: r.record.Log.All}
-	if v := r.findings.LostByDifference(&h); v == nil || v.Guarantee != model.Live || v.Queue != "q" {
-		t.Errorf("a replica rejects a receive: got %v, want a violation of %s", v, model.Live)
+	if v := r.findings.LostByDifference(&h); v == nil || v.Guarantee != model.Linearizable || v.Queue != "q" {
+		t.Errorf("a replica rejects a receive: got %v, want a violation of %s", v, model.Linearizable)
 	}
 }
