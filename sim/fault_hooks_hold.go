@@ -40,7 +40,6 @@ var requestHolds = []hookKind{
 // taskHolds are named after the package of the held code.
 var taskHolds = []hookKind{
 	taskHold("membership", 0, registryChange, registryChange, voterChange, leaderChange),
-	taskHold("controller", 100, registryChange, registryChange, leaderChange),
 	taskHold("daemon", 100, registryChange, voterChange, leaderChange),
 	taskHold("users", 0, keyChange, keyChange, registryChange),
 	taskHold("gather", 0, queueMove, messageMove, queueChange, voterChange),
@@ -186,7 +185,7 @@ func (h *hooks) holdTask(p *process) {
 var commandHolds = map[string][]string{
 	"sqsd backup": {"hold-gather"},
 	"sqsd import": {"hold-gather"},
-	"sqsd shards": {"hold-membership", "hold-controller"},
+	"sqsd shards": {"hold-membership"},
 }
 
 // isHarmlessHold reports whether a cause is a held task that can at most delay an admin command.
