@@ -157,7 +157,12 @@ func (h *hooks) beforeSubmit(p *process, shard node.ShardID) {
 		s = h.enabled[holdPublish]
 	}
 	// A long poll has no time to spare (G9).
-	if s != nil && longestWait(op.Request) == 0 && !h.heldOps[op] && h.fires(s, p.replica(int(shard))) {
+	if s == nil || longestWait(op.Request) > 0 || h.heldOps[op] {
+		return
+	}
+	name := op.Request.Resource().Key()
+	isMoving := name != "" && slices.Contains(w.splits.cutovers.copying, name) // too brief a window for the hook's rate
+	if isMoving && !w.faults.stopped && s.random.Chance(50) || h.fires(s, p.replica(int(shard))) {
 		h.heldOps[op] = true
 		h.hold(p, s, fmt.Sprintf("operation %d", op.ID), op.Request.Resource().Name, 2*w.plan.cluster.tick)
 	}
