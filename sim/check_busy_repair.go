@@ -2,10 +2,12 @@ package sim
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/salvage"
 	"sqsd/node/store"
@@ -35,13 +37,19 @@ func checkBusyRepairs(w *World) {
 func checkBusyRepair(p *process, shard node.ShardID, r engine.Random) {
 	old := &holed{Content: p.disk.State.Visible.Clone()}
 	meta, err := store.ReadLogMeta(p.disk.Log.Visible, shard, node.NextFormat)
-	if err != nil {
+	isMissing := func(err error) bool {
+		if err != nil && !errors.Is(err, disk.ErrNotFound) {
+			engine.Violate(model.NoSilentCorruption, "", "a repair cannot read %v on the intact disk of node %d: %v", model.Shard(shard), p.id, err)
+		}
+		return err != nil
+	}
+	if isMissing(err) {
 		return
 	}
 	config := p.repairConfig()
 	config.Shard = shard
 	open := func() *store.State { return store.NewReadOnlyState(old.Content, shard, meta.Generation) }
-	if applied, err := open().LoadApplied(config.Format); err != nil || applied.Index < meta.Index {
+	if applied, err := open().LoadApplied(config.Format); isMissing(err) || applied.Index < meta.Index {
 		return // it is installing a snapshot
 	}
 	checkCheckpointRepairs(p.world, config, open, r)
