@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"sqsd/model"
 	"sqsd/wire"
@@ -60,6 +61,10 @@ func (s *Spec) getAttributes(q *queueState, a reply) *model.Violation {
 	}
 	for _, pair := range want {
 		if got, ok := result.Attributes.Get(pair.Name); !ok || got != pair.Value {
+			if q.behind && strings.HasPrefix(pair.Name, "ApproximateNumberOfMessages") {
+				return violated(model.Live, q.name, "", "attribute %s is %q, want %q while the queue applies expiry and delays in bounded steps",
+					pair.Name, got, pair.Value).Of(pair.Name)
+			}
 			return violated(model.Linearizable, q.name, "", "attribute %s is %q, want %q", pair.Name, got, pair.Value).Of(pair.Name)
 		}
 	}

@@ -159,6 +159,9 @@ func (s *Spec) learnID(m *message, id string) {
 func (s *Spec) explainDelivery(q *queueState, id string, before []wire.Message) *model.Violation {
 	m := s.ids[id]
 	switch {
+	case m == nil && slices.ContainsFunc(q.messages, func(m *message) bool { return strings.HasPrefix(m.id, unseenPrefix) }):
+		return violated(model.AtomicMoves, q.name, id,
+			"delivered with an unknown ID: it is a redriven message or a copy out of turn, or was never sent")
 	case m == nil:
 		return violated(model.Linearizable, q.name, id, "delivered, but never sent")
 	case m.queue.name != q.name:
@@ -194,6 +197,9 @@ func explainMissing(m *message, p model.Guarantee, how string) *model.Violation 
 	case m.oldHandleUse != "":
 		return violated(model.StaleHandles, q.name, m.id, "not delivered, although visible since %d: %s took effect",
 			m.hiddenUntil(), m.oldHandleUse)
+	case q.behind:
+		return violated(model.Live, q.name, m.id,
+			"not delivered, although the queue applies expiry and delays in bounded steps, and none has reached it yet: %s", how)
 	case q.purged && m.current == nil && m.sentAt == q.purgedAt:
 		return violated(model.AtomicPurge, q.name, m.id,
 			"not delivered, although visible since %d: it was sent after a purge, in the same millisecond", m.hiddenUntil())
@@ -255,6 +261,10 @@ func checkSystemAttributes(m *message, got wire.Pairs) *model.Violation {
 	}
 	for _, pair := range want {
 		if value, _ := got.Get(pair.Name); value != pair.Value {
+			if m.moved && (pair.Name == "MessageGroupId" || pair.Name == "MessageDeduplicationId") {
+				return violated(model.AtomicMoves, m.queue.name, m.id, "attribute %s is %q after a move, want %q", pair.Name, value,
+					pair.Value).Of(pair.Name)
+			}
 			return violated(model.Linearizable, m.queue.name, m.id, "attribute %s is %q, want %q", pair.Name, value, pair.Value).Of(pair.Name)
 		}
 	}
