@@ -190,7 +190,7 @@ func (f *faults) injectRandom(lasts time.Duration) {
 		return
 	}
 	if faultKinds[kind].everyone && f.plan.calm > 0 { // these prolong what they are given, and would leave no calm period
-		lasts = min(lasts, f.plan.burstLeft(f.world.Now())+overhang) / 2
+		lasts = min(lasts, (f.plan.burstLeft(f.world.Now())+overhang)/2)
 	}
 	if e := f.decideFor(faultKinds[kind], lasts); e.Node != 0 || e.Kind.everyone {
 		f.injectOrDefer(e)
