@@ -83,7 +83,7 @@ func checkSends(w *World) {
 		least, most := w.seen.Sizes.Range(resource.Key(), e.Since())
 		isSmall := func(bytes int) bool { return resource.Kind == wire.QueueKind && bytes < w.plan.cluster.smallQueue }
 		switch err := e.Result.Err; {
-		case err == nil && e.Result.At.Proposer != 0:
+		case e.Result.At.Proposer != 0 && (err == nil || err.Code == wire.QueueDoesNotExist && !e.Result.At.Read): // either fills the log
 			checkAcceptedSend(w, e.Op, e.Result, isSmall(least))
 		case err != nil && strings.Contains(err.Text, "low on disk space"):
 			checkRejectedSend(w, e.Op, most, isSmall(most))

@@ -26,12 +26,11 @@ func (t *failoverTrial) degrade(leader *process, shard int) bool {
 	)
 	e.At, e.Duration = w.Now(), time.Minute
 	w.injectTrial(e)
+	if w.plan.trials && e.Full {
+		w.After(time.Microsecond, func() { t.send(leader) }) // before it can transfer its leadership
+	}
 	w.Until(w.Now()+w.noticeTime()+w.plan.failover(), nil)
-
-	// The availability oracle decides whether this send may be rejected.
-	send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{QueueURL: t.queue, Name: t.queue}, NewMessage: t.client.plainMessage()}
-	w.clients.numbers++
-	t.client.perform(Step{Number: w.clients.numbers - 1, Client: t.client.id, Node: t.waiting[0].id, Request: send}, nil)
+	t.send(t.waiting[0])
 	t.keepAsking()
 	if !w.Until(w.Now()+2*w.plan.failover(), func() bool { return len(t.waiting) == 0 }) {
 		engine.Violate(model.Live, "", "%v serves no write through node %d, %v into the only fault (%s)", model.Shard(shard), t.waiting[0].id,
@@ -42,6 +41,29 @@ func (t *failoverTrial) degrade(leader *process, shard int) bool {
 	}
 	w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
 	return true
+}
+
+// degradeOnlyNode leaves a single node low on space. No other leader can hide its decisions.
+func degradeOnlyNode(p *process, shard int, full bool) {
+	w := p.world
+	w.phase("failover")
+	t := &failoverTrial{world: w, client: newClient(w, len(w.clients.all)), queue: unusedName(w, shard)}
+	w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: full, Duration: time.Minute})
+	w.Until(w.Now()+w.noticeTime()+time.Millisecond, nil)
+	t.send(p)
+	w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
+}
+
+// send sends a message and a batch. The availability oracle decides whether they may be rejected, and checkSends whether they must be.
+func (t *failoverTrial) send(p *process) {
+	all, c := t.world.clients, t.client
+	single := func() wire.Request {
+		return &wire.SendMessageRequest{QueueRef: wire.QueueRef{QueueURL: t.queue, Name: t.queue}, NewMessage: c.plainMessage()}
+	}
+	for _, req := range []wire.Request{single(), otherForm(single())} {
+		all.numbers++
+		c.perform(Step{Number: all.numbers - 1, Client: c.id, Node: p.id, Request: req}, nil)
+	}
 }
 
 const probeOneLinkCut node.Probe = "trial: one link between voters is cut"

@@ -35,7 +35,13 @@ func failoverPhase(w *World) {
 	shard, idle := r.IntN(w.shards()), r.Chance(50)
 	voters, leads := w.having(shard), func(p *process) bool { return p.leads(shard) }
 	// In a run with load, checkCapacity has filled the pools.
-	if !w.plan.timesFailover || w.plan.faultFree || w.plan.hasLoad() || len(voters) < 3 || !slices.ContainsFunc(voters, leads) {
+	if !w.plan.timesFailover || w.plan.faultFree || w.plan.hasLoad() || !slices.ContainsFunc(voters, leads) {
+		return
+	}
+	if len(voters) < 3 {
+		if w.plan.trials && len(w.cluster()) == 1 {
+			degradeOnlyNode(voters[0], shard, r.Chance(30))
+		}
 		return
 	}
 	w.phase("failover")
