@@ -88,6 +88,9 @@ func (f *faults) injectOrDefer(e FaultEvent) {
 		if f.wrongClock != before {
 			f.forceElection(e.Duration)
 		}
+		if r := f.triggers.random; e.Kind == faultCorrupt && e.Persistent && r.Chance(60) { // only a start reads most records
+			f.injectAfter(0, FaultEvent{Kind: faultCrash, Node: e.Node, Duration: r.Spread(100 * time.Millisecond)})
+		}
 	}
 }
 
