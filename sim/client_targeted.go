@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"sqsd/sim/internal/engine"
@@ -24,6 +25,9 @@ func (p *Plan) drawTargeted(r engine.Random) {
 		percent = 70
 	}
 	p.work.targeted = p.solo.until == 0 && r.Chance(percent)
+	if p.work.targeted && !p.faultFree && slices.ContainsFunc(p.work.queues, wire.IsFIFO) {
+		p.cluster.limits.DueBatch = 4 // a shorter delay must take many steps
+	}
 	if p.work.targeted && p.Profile == Placement && !p.faultFree {
 		p.extraSteps = append(p.extraSteps, FaultEvent{At: time.Second, Kind: faultStaleRemovals, Duration: p.Chaos})
 	}
