@@ -3,7 +3,9 @@ package sim
 import (
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 )
 
 const inspections = 6
@@ -18,6 +20,17 @@ func scheduleInspection(w *World) {
 	w.After(wait, func() {
 		compareHealthy(w)
 		scheduleInspection(w)
+	})
+}
+
+// inspectSteps adds inspections while a queue is between two steps of a bulk change, which is too brief for the periodic ones.
+func inspectSteps(w *World) {
+	left := inspections
+	w.on.Probed.Subscribe(func(e event.Probe) {
+		if e.Name == queue.ProbeStepEnded && left > 0 && w.plan.trials {
+			left--
+			w.After(0, func() { compareStates(w, w.sound(), int(e.Shard)) })
+		}
 	})
 }
 

@@ -189,6 +189,7 @@ func (w *World) run() *model.Violation {
 		w.clients.start()
 		w.faults.start()
 		scheduleInspection(w)
+		inspectSteps(w)
 		startReadings(w)
 		checkSlowNodes(w)
 		w.keys.start()
