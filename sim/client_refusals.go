@@ -48,7 +48,7 @@ func (p *Plan) drawRefusals(r engine.Random) {
 func (c *client) restrict() wire.Request {
 	name, cluster := c.queueName(), &c.world.plan.cluster
 	ref := wire.QueueRef{QueueURL: name, Name: name}
-	if cluster.maxQueue > 0 && c.random.Chance(30) {
+	if cluster.maxQueue > 0 && c.random.Chance(30) || cluster.maxQueue == onlyTagLimits && c.random.Chance(50) {
 		limit := wire.Pair{Name: wire.SizeLimitTag, Value: oneOf(c.random, "0", "400", "2000", "4KiB", "invalid")}
 		tag := &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{limit}}
 		return oneOf[wire.Request](c.random, tag, tag, &wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{limit.Name}})

@@ -18,7 +18,7 @@ func (p *Plan) drawLimits(r engine.Random) {
 		return
 	}
 	p.work.sameSize = p.work.sameSize || r.Chance(50)
-	if p.work.topics.refuses && r.Chance(20) {
+	if p.work.topics.refuses && r.Chance(35) {
 		c.maxQueue = onlyTagLimits
 	}
 }
