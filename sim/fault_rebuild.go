@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/node"
 	"sqsd/node/daemon"
 	"sqsd/node/identity"
 	"sqsd/sim/internal/engine"
@@ -36,6 +37,10 @@ func (p *Plan) machineSteps() (steps []FaultEvent) {
 	}
 	if !p.faultFree && p.cluster.spares >= max(1, p.cluster.placement.replicas) && r.Chance(30) {
 		steps = append(steps, FaultEvent{At: time.Second, Kind: faultRebuild})
+	} else if p.faults.weights[faultWipe.number()] > 0 { // random wipes mostly come before any node has joined
+		spare := node.NodeID(p.cluster.nodes + 1)
+		steps = append(steps, FaultEvent{At: time.Second, Kind: faultJoin, Node: spare},
+			FaultEvent{At: p.Chaos - time.Second, Kind: faultWipe, Node: spare})
 	}
 	return steps
 }
