@@ -163,3 +163,9 @@ func (d *disaster) tryReading(ctx context.Context, at *process) {
 		}
 	}
 }
+
+// delaysImport reports whether the operator lets an empty shard wait, until other shards have retried their transfers to it.
+func (d *disaster) delaysImport() bool {
+	w := d.world
+	return w.plan.drills && slices.ContainsFunc(d.waits, func(wait *cause) bool { return w.Now() < wait.from+2*w.plan.cluster.callTimeout })
+}

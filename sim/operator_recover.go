@@ -55,6 +55,9 @@ func (d *disaster) recover(ctx context.Context, at *process) error {
 	}
 	if err == nil && len(d.importing) > 0 {
 		d.tryReading(ctx, at)
+		if d.delaysImport() {
+			return errAgain
+		}
 		err = d.restore(ctx, at)
 	}
 	return cmp.Or(err, errAgain)
