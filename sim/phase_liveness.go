@@ -149,6 +149,9 @@ func outagePhase(w *World) {
 	w.phase("outage")
 	r, nodes := engine.NewRandom(w.plan.environment(), "outage"), w.cluster()
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	if w.plan.trials && w.plan.work.targeted && w.plan.outage > 1 && w.shards() > w.plan.cluster.first() {
+		aimAtParent(w, nodes)
+	}
 	failing := nodes[:min(w.plan.outage, len(nodes)-1)]
 	if 2*len(failing) == len(nodes) && len(nodes) > 4 {
 		crashHalf(w, nodes)
@@ -182,6 +185,22 @@ func outagePhase(w *World) {
 	w.operator.finish()
 	w.clients.finish()
 	w.balancer.awaitReady()
+}
+
+// aimAtParent waits until not even a retry may depend on the old shard of a moved queue. It then puts first the nodes that only the old
+// shard needs.
+func aimAtParent(w *World, nodes []*process) {
+	w.Until(w.splits.settled[w.shards()-1]+settling+retryWindow+time.Second, nil)
+	for _, name := range w.plan.work.queues {
+		s, rank := w.plan.sharding(), map[*process]int{}
+		for _, p := range w.having(int(s.First(name))) {
+			rank[p]--
+		}
+		for _, p := range w.having(int(s.Owner(name, w.shards()))) {
+			rank[p]++
+		}
+		slices.SortStableFunc(nodes, func(a, b *process) int { return rank[a] - rank[b] })
+	}
 }
 
 // probe sends requests for a queue until an instant, without waiting for responses: to some nodes, and through the load balancer.
