@@ -75,7 +75,7 @@ func (l *leaderPromises) followCommands() {
 			promises[drain].begin(p)
 		}
 	}
-	w.on.Opened.Subscribe(func(machine node.NodeID) { begin(w.machine(machine), false, w.Now()) })
+	w.on.Opened.Subscribe(func(machine node.NodeID) { begin(w.machine(machine), false, w.machine(machine).startedAt) })
 	w.on.memberCommand.Subscribe(func(c memberCommand) {
 		if c.name == "remove" || c.name == "empty" {
 			return
