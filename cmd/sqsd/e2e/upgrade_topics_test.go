@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/sns"
@@ -99,7 +100,11 @@ func TestUpgradeKeepsTopics(t *testing.T) {
 			again := filepath.Join(t.TempDir(), "new")
 			doNow(t, "backup", again, "--data-dir", p.dir)
 			kinds := []string{"topic", "subscription", "message"}
-			wantLines(t, archived(t, backup, kinds...), archived(t, again, kinds...))
+			now := archived(t, again, kinds...)
+			for i := range now { // a topic has this field once the shards have upgraded their format, a tick after the start
+				now[i] = strings.Replace(now[i], `,"published":1`, "", 1)
+			}
+			wantLines(t, archived(t, backup, kinds...), now)
 			for _, n := range []int{2, 9, 3} {
 				publishNumber(t, p, topic, n)
 			}
