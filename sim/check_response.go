@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// checkReturned checks that a node's retries and filters pass on the shard's result, which is what the history has, with envelopes added.
+// checkReturned checks that a node's retries and filters return the shard's result, which is what the history has, with envelopes added.
 func (op *operation) checkReturned(got wire.Response) {
 	if want := copyMessages(op.result.Response, (*wire.Message).Unwrap); op.result.Err != nil || !reflect.DeepEqual(got, want) {
 		engine.Violate(model.Linearizable, op.Request.Resource().Key(), "node %d returned %s for operation %d, want %s", op.node.id,

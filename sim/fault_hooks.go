@@ -109,7 +109,7 @@ func parseHook(text string) (enabledHook, error) {
 	return enabledHook{&hookKinds[i], percent}, nil
 }
 
-// drawHooks enables hooks in most runs. A run with load has no time to spare, and a solo period needs queue time to stand still.
+// drawHooks enables hooks in most runs. A run with load has no time to spare, and a solo period needs a constant queue time.
 func (p *Plan) drawHooks(r engine.Random) {
 	if p.Profile == Lite || p.solo.until != 0 || !r.Chance(65) {
 		return
