@@ -90,7 +90,8 @@ func checkIdle(w *World) {
 	before := w.Events()
 	w.Until(w.Now()+ticks*c.tick, nil)
 	nodes := len(w.cluster())
-	if n := int(w.Events() - before); n > most*ticks*nodes*nodes*len(w.groups()) {
+	absent := len(w.processes) - nodes // each node keeps probing the addresses in its settings, whatever the number of shards
+	if n := int(w.Events() - before); n > ticks*nodes*(most*nodes*len(w.groups())+2*absent) {
 		engine.Violate(model.Live, "", "%d idle nodes processed %d events in %d ticks: the cluster never becomes idle", nodes, n, ticks)
 	}
 }
