@@ -8,6 +8,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"sqsd/model"
@@ -227,11 +228,25 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 		return fmt.Errorf("has lost %d messages, but the report says %d", lost, reported)
 	}
 	for i, got := range c.got.messages[q.Name] {
+		if want[i].State == wire.Visible && hasCurrentDelay(q, got) {
+			got.State, got.Until = wire.Visible, 0
+		}
 		if !c.lost.hasAny(timeKeys+namespaceKeys) && !c.lost.has(messageStateKeys, position(got), nil) && !reflect.DeepEqual(got, want[i]) {
 			return fmt.Errorf("has %s, want %s", inspect.JSON(got), inspect.JSON(want[i]))
 		}
 	}
 	return nil
+}
+
+// hasCurrentDelay reports whether a FIFO queue's DelaySeconds hides a message, as it may after a repair (docs/guarantees.md).
+func hasCurrentDelay(q queue.BackupQueue, m wire.PeekedMessage) bool {
+	number := func(from wire.Pairs, name string) wire.Time {
+		text, _ := from.Get(name)
+		n, _ := strconv.ParseInt(text, 10, 64)
+		return wire.Time(n)
+	}
+	return wire.IsFIFO(q.Name) && m.State == wire.Delayed &&
+		m.Until == number(m.Message.Attributes, "SentTimestamp")+1000*number(q.Attributes, wire.AttrDelaySeconds)
 }
 
 func (c *checkpointRepair) checkOtherRecords() error {
