@@ -34,6 +34,7 @@ func fiveNodes(t *testing.T, wanted int, leaders ...node.NodeID) *world {
 		cfg.Self, cfg.Address, cfg.ReplicationFactor, cfg.ReplaceAfter = id, name, wanted, time.Minute
 		cfg.Replicas, cfg.Network = replicas{w, id}, network{w, id}
 		w.reconcilers[id] = New(cfg)
+		w.reconcilers[id].gossip.informed.Store(true)
 	}
 	for _, s := range w.shards {
 		s.Voters = []node.NodeID{1, 2, 3, 4, 5}

@@ -80,8 +80,8 @@ func (r *Reconciler) IsInformed() bool {
 // mayBeFenced reports whether no peer has had the time to tell this node that it was declared lost. If it was the registry's sole voter, it
 // leads an abandoned copy, and would assign IDs that the cluster has assigned since. The wait is limited because all peers may be gone.
 func (r *Reconciler) mayBeFenced() bool {
-	began := r.gossip.began.Load()
-	return began != nil && r.rt.Elapsed()-*began < contactWithin && !r.IsInformed()
+	began := r.gossip.began.Load() // nil at first, because the peer port opens before Gossip starts
+	return (began == nil || r.rt.Elapsed()-*began < contactWithin) && !r.IsInformed()
 }
 
 // IsPartitioned reports whether a peer reaches every node that this node reaches, and more. This never holds for all nodes at once.

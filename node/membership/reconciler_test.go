@@ -55,6 +55,7 @@ func newWorld(t *testing.T, leaders ...node.NodeID) *world {
 			Missing: func() []node.NodeID { return nil }, Members: w.members, Replicas: replicas{w, id}, Network: network{w, id},
 			Runtime: goroutine.Runtime{}, Logger: slog.New(slog.DiscardHandler),
 		})
+		w.reconcilers[id].gossip.informed.Store(true)
 	}
 	return w
 }
