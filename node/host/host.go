@@ -50,17 +50,16 @@ type Host struct {
 	shards   atomic.Int64 // the number of open shards
 	control  atomic.Bool  // the control group is open
 	settled  atomic.Pointer[settlement]
-	// hasRegistry is set by the first call of Settle, and guarded by mu.
-	hasRegistry bool
-	format      atomic.Uint32 // see SetClusterFormat
-	tracer      atomic.Pointer[tracer]
-	sizes       sizes
+	format   atomic.Uint32 // see SetClusterFormat
+	tracer   atomic.Pointer[tracer]
+	sizes    sizes
 
 	// mu guards the fields below. It is held while adding a replica, so that the replica cannot miss a change to them.
-	mu       sync.Mutex
-	space    node.Space
-	drained  bool
-	stopping bool
+	mu          sync.Mutex
+	space       node.Space
+	drained     bool
+	stopping    bool
+	hasRegistry bool // set by the first call of Settle
 }
 
 // Open opens the replicas of the initial shards and of all other groups found on disk. Pending requests fail when running is canceled.
