@@ -57,11 +57,23 @@ func isDefinite(err *wire.Error) bool {
 func checkWaitsForImport(w *World, e event.Response) {
 	resource := e.Op.Request.Resource()
 	for _, shard := range w.imports.restores.waiting() {
-		isListed := resource.Name == "" && e.Result.Err == nil && shard < node.ShardID(w.plan.cluster.shards)
+		isListed := e.Result.Err == nil && mustList(w, e.Op, shard)
 		isRead := e.Result.At.Read && e.Result.At.Shard == shard && !isBarred(e.Result)
 		if w.imports.restores.waits[shard].since < e.Since() && (isListed || isRead) {
 			engine.Violate(model.Durable, resource.Key(), "%v served %s, operation %d, while it waited for an import", model.Shard(shard),
 				e.Op.Request.Action(), model.OperationID(e.Op.ID))
 		}
 	}
+}
+
+// mustList reports whether an operation is a listing that needs a shard. An added shard never has topics, and may have no queues until its
+// split is complete.
+func mustList(w *World, op *model.Operation, shard node.ShardID) bool {
+	switch op.Request.(type) {
+	case *wire.ListTopicsRequest, *wire.ListSubscriptionsRequest:
+		return int(shard) < w.plan.cluster.first()
+	case *wire.ListQueuesRequest:
+		return int(shard) < w.plan.cluster.shards && w.splits.settled[shard] <= time.Duration(op.Call)
+	}
+	return false
 }
