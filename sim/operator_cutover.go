@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
 	"sqsd/node"
@@ -30,54 +29,79 @@ type copiedKey struct {
 }
 
 type cutover struct {
-	queue    string
-	shard    node.ShardID
-	from, to time.Duration
-	parts    int // that were copied in this period
+	queue        string
+	shard        node.ShardID
+	from, to     time.Duration
+	parts        int            // that were copied in this period
+	backlog      int            // those of them that writes, load or a fault had left for the freeze
+	wasDisturbed bool           // at its start, so the freeze may have come before the copy was ready
+	cursors      map[string]int // how many parts began at each key
+}
+
+// newCutover begins a period for the queue that is leaving a shard.
+func (c *cutovers) newCutover(shard node.ShardID) cutover {
+	return cutover{
+		queue: c.copying[shard], shard: shard, from: c.world.Now(), to: engine.Forever, cursors: map[string]int{}, wasDisturbed: c.isDisturbed(),
+	}
+}
+
+// isDisturbed reports whether load or a fault can have made a leader retry a step of a split, or start it again.
+func (c *cutovers) isDisturbed() bool {
+	w := c.world
+	return w.plan.hasLoad() || w.disaster.strikes > 0 || !w.plan.faultFree && w.causes.follows(2*w.plan.cluster.callTimeout)
+}
+
+// notePart counts a part and one retry of it, so that a copy which repeats itself does not prolong its excuse.
+func (c *cutovers) notePart(f *cutover, part *queue.IngestCommand) {
+	if f.cursors[part.After]++; f.cursors[part.After] > 2 && !c.isDisturbed() {
+		return
+	}
+	if f.parts++; len(part.Changed) > 0 || part.Last || f.wasDisturbed || c.isDisturbed() {
+		f.backlog++
+	}
+}
+
+// inProgress returns the copies and freezes of a shard that have not ended.
+func (c *cutovers) inProgress(shard node.ShardID) (open []*cutover) {
+	for _, all := range [][]cutover{c.copies, c.frozen} {
+		for i := range all {
+			if f := &all[i]; f.shard == shard && f.to == engine.Forever {
+				open = append(open, f)
+			}
+		}
+	}
+	return open
 }
 
 // note follows the committed commands of splits.
 func (c *cutovers) note(e event.Command) {
 	shard := e.Shard
-	last := func(shard node.ShardID) *cutover {
-		for i := range slices.Backward(c.frozen) {
-			if f := &c.frozen[i]; f.shard == shard && f.to == engine.Forever {
-				return f
-			}
-		}
-		return &cutover{}
-	}
 	switch cmd := e.Request.(type) {
 	case *queue.CopyCommand:
 		if c.copying[shard] == "" {
 			c.copying[shard] = cmd.QueueName
 			c.world.faults.seeCopy(shard, cmd.QueueName)
-			c.copies = append(c.copies, cutover{queue: cmd.QueueName, shard: shard, from: c.world.Now(), to: engine.Forever})
+			c.copies = append(c.copies, c.newCutover(shard))
 		}
 	case *queue.FreezeCommand:
 		if e.Result.Err == nil {
-			c.frozen = append(c.frozen, cutover{queue: c.copying[shard], shard: shard, from: c.world.Now(), to: engine.Forever})
+			c.frozen = append(c.frozen, c.newCutover(shard))
 			c.world.splits.seeFreeze(shard)
 		}
 	case *queue.IngestCommand:
 		parent := node.ShardID(c.world.plan.sharding().Parent(uint32(shard)))
-		last(parent).parts++
-		for i := range c.copies {
-			if f := &c.copies[i]; f.shard == parent && f.to == engine.Forever {
-				f.parts++
-			}
+		for _, f := range c.inProgress(parent) {
+			c.notePart(f, cmd)
 		}
 		for _, k := range cmd.Keys {
 			c.noteKey(copiedKey{shard, c.copying[parent], k.Key})
 		}
 	case *queue.CutoverCommand:
 		if cmd.Number > c.done[shard] {
-			last(shard).to, c.copying[shard], c.done[shard] = c.world.Now(), "", cmd.Number
+			c.copying[shard], c.done[shard] = "", cmd.Number
 			c.world.splits.noteCutover()
-			for i := range c.copies {
-				if copied := &c.copies[i]; copied.shard == shard {
-					copied.to = min(copied.to, c.world.Now())
-				}
+			for _, f := range c.inProgress(shard) {
+				f.to = c.world.Now()
 			}
 		} else if c.copying[shard] != "" {
 			c.world.probe(probeStaleCutover)
@@ -98,7 +122,7 @@ func (c *cutovers) noteKey(k copiedKey) {
 // explains both for a send.
 func (c *cutovers) causeOf(queue string, q inquiry) Excuse {
 	for _, f := range c.frozen {
-		if (f.queue == queue || queue == "") && f.from <= q.to && q.from <= c.excusesUntil(f) && (q.delay || f.parts > manyParts) {
+		if (f.queue == queue || queue == "") && f.from <= q.to && q.from <= c.excusesUntil(f) && (q.delay || f.backlog > manyParts) {
 			return ExcuseCutover
 		}
 	}
