@@ -437,7 +437,7 @@ func (o *operator) awaitEnd(wrong func() string) {
 	for end := w.Now() + within; wrong() != ""; w.Until(w.Now()+200*time.Millisecond, nil) {
 		if w.Now() > end {
 			w.faults.divergence.checkNoticed()
-			engine.Violate(model.Live, "", "%s, %v after all faults ended", wrong(), within)
+			engine.Violate(model.Live, "", "%v, %v after all faults ended", phraseOf(wrong()), within)
 		}
 	}
 }

@@ -31,7 +31,9 @@ func (c memberCommand) observe(run func() error) error {
 	w.on.memberCommand.Publish(c)
 	c.ended, c.err = true, errReset
 	defer func() { w.on.memberCommand.Publish(c) }()
-	c.err = run()
+	if c.err = run(); c.err == nil {
+		w.record(Event{Kind: EventManaged, Node: c.machine.id, Text: c.name})
+	}
 	return c.err
 }
 

@@ -178,7 +178,7 @@ func ParsePlan(text string) (Plan, error) {
 				return p, fmt.Errorf("line %d: %w", number, err)
 			}
 		default:
-			pair := strings.Fields(line)
+			pair := strings.Fields(strings.ReplaceAll(line, ", ", ","))
 			if len(pair) != 2 {
 				return p, fmt.Errorf("line %d is %.40q, want a setting and its value", number, line)
 			}

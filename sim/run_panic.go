@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -11,13 +12,20 @@ import (
 	"sqsd/model"
 )
 
-// FailureClass identifies the failures that shrinking treats as equal: violations of the same guarantee, or panics at the same
-// line.
-func FailureClass(v *model.Violation) string {
-	if v.Panic != "" {
-		return v.Kind()
-	}
-	return string(v.Guarantee)
+// FailureClass identifies the failures that shrinking treats as equal: violations of the same check, or panics at the same line.
+// The guarantee is not enough, because a smaller plan may violate it for an unrelated reason, or only in a statistic.
+func FailureClass(v *model.Violation) string { return v.Kind() }
+
+// variablePart matches numbers, and everything from the start of a list or a detail.
+var variablePart = regexp.MustCompile(`(?s)\d+|[:(\[%].*`)
+
+// phraseOf splits a formatted text into words and values, so that the checks that share a violation's format differ in their class.
+func phraseOf(text string) (p model.Phrase) {
+	p.Words = variablePart.ReplaceAllStringFunc(text, func(value string) string {
+		p.Values = append(p.Values, value)
+		return "%s"
+	})
+	return p
 }
 
 // panicked makes a violation of a panic. It must be called while that unwinds.

@@ -33,11 +33,14 @@ func TestAPanicWhileACommandIsAppliedNamesCommandAndQueue(t *testing.T) {
 }
 
 func TestFailureClass(t *testing.T) {
-	broken := func(p model.Guarantee, words string) string {
-		return FailureClass(&model.Violation{Guarantee: p, Text: model.Phrase{Words: words}})
+	broken := func(p model.Guarantee, words string, values ...any) string {
+		return FailureClass(&model.Violation{Guarantee: p, Text: model.Phrase{Words: words, Values: values}})
 	}
-	if a, b := broken(model.Live, "no leader"), broken(model.Live, "no answer"); a != b {
-		t.Errorf("two violations of a promise are of the classes %q and %q", a, b)
+	if a, b := broken(model.Live, "no leader"), broken(model.Live, "no answer"); a == b {
+		t.Errorf("two checks of a guarantee are both of class %q", a)
+	}
+	if a, b := broken(model.Live, "node %d is late", 1), broken(model.Live, "node %d is late", 2); a != b {
+		t.Errorf("two violations of a check are of the classes %q and %q", a, b)
 	}
 	if a, b := broken(model.Live, "no answer"), broken(model.PromptDelivery, "no answer"); a == b {
 		t.Errorf("violations of two promises are of class %q", a)
@@ -68,5 +71,12 @@ func TestAPanicOutsideAReplicaNamesItsCulprit(t *testing.T) {
 		if v := newWorld(quietPlan(1, 1), Options{}).guard(panics); !strings.HasPrefix(v.Text.String(), want) {
 			t.Errorf("got %v, want %q", v, want)
 		}
+	}
+}
+
+func TestPhraseOfKeepsTheTextAndSeparatesItsValues(t *testing.T) {
+	const text = "node 12 cannot be removed: 100 % full"
+	if p := phraseOf(text); p.String() != text || p.Fixed() != "node … cannot be removed…" {
+		t.Errorf("got %q with the words %q", p, p.Fixed())
 	}
 }

@@ -60,6 +60,7 @@ const (
 	EventAssigned  EventKind = "assigned"  // a machine that joins or rejoins is assigned the node ID Number
 	EventMembers   EventKind = "members"   // Text lists the machines of a shard's voters and learners
 	EventSplit     EventKind = "split"     // Text says how far the split that adds a shard has come
+	EventManaged   EventKind = "managed"   // the "sqsd members" command in Text succeeds; Node is its subject
 	EventCommand   EventKind = "command"   // an admin command fails at a node; Text has its name and the error
 	EventViolation EventKind = "violation" // a violation is detected
 )

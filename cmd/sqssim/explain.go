@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -20,6 +19,7 @@ func explainRun(args []string) (bool, error) {
 	flags := flag.NewFlagSet("explain", flag.ExitOnError)
 	from.flagsFor(flags)
 	budget := flags.Duration("budget", time.Minute, "time limit for shrinking; 0 explains the run unshrunk")
+	workers := flags.Int("workers", runtime.NumCPU(), "number of parallel runs while shrinking")
 	out := flags.String("out", "", "write the page to this `file` (default out/seed-N.html)")
 	command := flags.String("command", "", "replay `command` to show on the page (default: sqssim replay for this run)")
 	if err := from.parse(flags, args); err != nil {
@@ -44,11 +44,16 @@ func explainRun(args []string) (bool, error) {
 		*command = from.replay(j)
 	}
 	commands := []string{*command}
+	var facts []explain.Fact
 	if *budget > 0 {
-		small, err := shrinkFor(j, *budget)
+		s, err := shrinkWithProgress(j, *workers, *budget)
 		if err != nil {
 			return false, err
 		}
+		if s.cutShort {
+			facts = append(facts, explain.Fact{Name: "Shrinking", Text: cutShortNote})
+		}
+		small := job{Pebble: j.Pebble, Plan: s.best.Plan}
 		plan := (*out)[:len(*out)-len(filepath.Ext(*out))] + ".min.plan"
 		if report, recording, err = record(small); err != nil {
 			return false, err
@@ -59,20 +64,7 @@ func explainRun(args []string) (bool, error) {
 		commands = []string{from.withMutant(planCommand(plan, j.Pebble)), *command}
 	}
 	fmt.Printf("FAIL %v\n", report.Violation)
-	return false, writePage(*out, commands, report, recording)
-}
-
-// shrinkFor is the job of the smallest plan that was found in some time.
-func shrinkFor(j job, budget time.Duration) (job, error) {
-	program, err := os.Executable()
-	if err != nil {
-		return j, err
-	}
-	s, err := shrinkJob(context.Background(), program, j, runtime.NumCPU(), budget, nil)
-	if err != nil {
-		return j, err
-	}
-	return job{Pebble: j.Pebble, Plan: s.best.Plan}, nil
+	return false, writePage(*out, commands, report, recording, facts...)
 }
 
 // record makes a run and keeps everything that happens in it.
@@ -91,12 +83,12 @@ func record(j job) (*sim.Report, *explain.Recording, error) {
 const mostShown = 200
 
 // writePage writes the page of a failed run to a file.
-func writePage(path string, commands []string, report *sim.Report, recording *explain.Recording) error {
+func writePage(path string, commands []string, report *sim.Report, recording *explain.Recording, facts ...explain.Fact) error {
 	page, err := explain.New(report, recording)
 	if err != nil {
 		return err
 	}
-	page.Commands = commands
+	page.Commands, page.Facts = commands, append(page.Facts, facts...)
 	if steps, faults := report.Plan.Size(); steps+faults <= mostShown {
 		page.Plan = report.Plan.ShortText("")
 	}

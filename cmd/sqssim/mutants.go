@@ -82,9 +82,12 @@ func (h *mutationTest) runCatalog(only string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	selected := slices.DeleteFunc(slices.Clone(all), func(m mutants.Mutant) bool { return !wanted(only, m) })
-	if len(selected) == 0 || h.workers < 1 {
-		return false, errors.New("--only must match at least one mutant, and --workers must be at least 1")
+	selected, err := selectMutants(all, only)
+	if err != nil {
+		return false, err
+	}
+	if h.workers < 1 {
+		return false, errors.New("--workers must be at least 1")
 	}
 	if h.record && h.profiles != nil {
 		return false, errors.New("--record cannot be combined with --profiles: recorded seeds belong to each mutant's own profile")
@@ -102,6 +105,7 @@ func (h *mutationTest) runCatalog(only string) (bool, error) {
 		return false, err
 	}
 	defer os.RemoveAll(h.dir)
+	fmt.Fprintf(os.Stderr, "building %d of %d catalog mutants\n", len(selected), len(all))
 	if err := h.build(root, selected); err != nil {
 		return false, err
 	}
@@ -109,6 +113,20 @@ func (h *mutationTest) runCatalog(only string) (bool, error) {
 	ok := h.run(selected)
 	fmt.Fprintf(h.output, "total time: %v, including %v to build\n", time.Since(began).Round(time.Second), built.Round(time.Second))
 	return ok, nil
+}
+
+// selectMutants applies --only. Every name must match, or a typo would pass for a caught mutant.
+func selectMutants(all []mutants.Mutant, only string) ([]mutants.Mutant, error) {
+	for name := range strings.SplitSeq(only, ",") {
+		if !slices.ContainsFunc(all, func(m mutants.Mutant) bool { return wanted(name, m) }) {
+			return nil, fmt.Errorf("unknown mutant %q: want a name or class from sim/mutants/*.txt", name)
+		}
+	}
+	selected := slices.DeleteFunc(slices.Clone(all), func(m mutants.Mutant) bool { return !wanted(only, m) })
+	if len(selected) == 0 {
+		return nil, fmt.Errorf("--only %q names no mutant", only)
+	}
+	return selected, nil
 }
 
 // wanted reports whether --only selects a mutant.
@@ -122,6 +140,7 @@ func wanted(only string, m mutants.Mutant) bool {
 func (h *mutationTest) explainCatch(m mutants.Mutant, j job) (page string, err error) {
 	page = filepath.Join(h.explain, m.Name+".html")
 	which := []string{"--seed", strconv.FormatUint(j.Seed, 10), "--profile", string(j.Profile), "--budget", h.budget.String()}
+	which = append(which, "--workers", strconv.Itoa(h.workers))
 	out, err := exec.Command(h.binary(m.Name), append([]string{"explain", "--out", page, "--mutant", m.Name}, which...)...).CombinedOutput()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && exit.ExitCode() == 1 { // the run fails, as it should

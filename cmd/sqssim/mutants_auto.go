@@ -144,6 +144,9 @@ func (a *autoTest) run() (ok bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	if len(sites) == 0 && a.since != "" {
+		fmt.Fprintf(os.Stderr, "no line that changed since %s has a mutant: only simulated code in node/ is mutated\n", a.since)
+	}
 	if a.list {
 		for _, s := range slices.SortedFunc(slices.Values(sites), byPosition) {
 			fmt.Fprintln(a.output, s)

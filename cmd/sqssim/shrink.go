@@ -27,11 +27,14 @@ type shrinking struct {
 	best     result
 	failing  shrink.Failing // the same
 	attempts int
+	cutShort bool               // by the budget or an interrupt
 	progress func(s *shrinking) // called when a smaller plan has been found; may be nil
 }
 
 // candidateLimit is the wall time that a candidate may take: shrunk plans run in milliseconds.
 const candidateLimit = 30 * time.Second
+
+const cutShortNote = "stopped early, so some steps and settings may be irrelevant; run sqssim shrink on the plan to continue"
 
 // shrinkRun makes a failing run smaller and writes the plan.
 func shrinkRun(args []string) error {
@@ -48,18 +51,8 @@ func shrinkRun(args []string) error {
 	if err != nil {
 		return err
 	}
-	program, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer cancel()
-	line := newProgress(os.Stderr)
 	began := time.Now()
-	s, err := shrinkJob(ctx, program, j, *workers, *budget, func(s *shrinking) {
-		line.show("%s left after %d runs and %.0f s", s.size(), s.attempts, time.Since(began).Seconds())
-	})
-	line.end()
+	s, err := shrinkWithProgress(j, *workers, *budget)
 	if err != nil {
 		return err
 	}
@@ -70,8 +63,27 @@ func shrinkRun(args []string) error {
 		return err
 	}
 	fmt.Printf("shrunk to %s in %d runs and %.0f s, written: %s\n", s.size(), s.attempts, time.Since(began).Seconds(), *out)
+	if s.cutShort {
+		fmt.Println("shrinking", cutShortNote)
+	}
 	fmt.Printf("FAIL %v\n%s", s.best.Violation, indented([]string{from.withMutant(planCommand(*out, j.Pebble))}))
 	return nil
+}
+
+// shrinkWithProgress runs shrinkJob with this binary, until the budget ends or the user interrupts it.
+func shrinkWithProgress(j job, workers int, budget time.Duration) (*shrinking, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer cancel()
+	line := newProgress(os.Stderr)
+	defer line.end()
+	began := time.Now()
+	return shrinkJob(ctx, program, j, workers, budget, func(s *shrinking) {
+		line.show("%s left after %d runs and %.0f s", s.size(), s.attempts, time.Since(began).Seconds())
+	})
 }
 
 // shrinkJob shrinks the plan of a failing job until nothing more can be left out, the budget is used up, or the context
@@ -102,6 +114,7 @@ func shrinkJob(
 	}
 	s.job.Limit = candidateLimit
 	shrink.Minimize(s.failing, s.attempt)
+	s.cutShort = stop.Err() != nil
 	return s, nil
 }
 

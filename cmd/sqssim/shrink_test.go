@@ -65,7 +65,7 @@ func TestShrinkingEndsWithItsBudget(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.attempts != 0 || s.best.Violation == nil {
+	if s.attempts != 0 || !s.cutShort || s.best.Violation == nil {
 		t.Errorf("after an interrupt %d candidates are run and the best run fails with %v", s.attempts, s.best.Violation)
 	}
 }

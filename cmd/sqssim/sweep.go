@@ -70,6 +70,9 @@ func sweep(args []string) (bool, error) {
 		}
 	})
 	s.progress.end()
+	if interrupted.Err() != nil {
+		fmt.Println("interrupted: the results cover only the seeds that finished")
+	}
 	if *hashes != "" {
 		writing = errors.Join(writing, s.total.writeHashes(*hashes))
 	}

@@ -68,7 +68,7 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 			s.storeCopy(c)
 		}
 	}
-	return s.checkOutcomes(&h.handover, a, model.FanOut)
+	return s.checkOutcomes(&h.handover, req, a, model.FanOut)
 }
 
 // unexpectedCopy explains why a command's copies can never be accepted.

@@ -80,11 +80,31 @@ func (s *Spec) decide(h *handover, o outcome) {
 }
 
 // checkOutcomes checks the response to an Accept.
-func (s *Spec) checkOutcomes(h *handover, a reply, p model.Guarantee) *model.Violation {
+func (s *Spec) checkOutcomes(h *handover, req *model.Accept, a reply, p model.Guarantee) *model.Violation {
 	got, v := accepted[*model.Outcomes](a, p, "", "Accept")
-	if in := s.inboxes[h.route]; v == nil && (got.First != in.first || !slices.Equal(got.Accepted, in.accepted)) {
-		v = violated(p, "", "", "the outcomes of the transfers from number %d are %v, want %v from number %d", got.First, got.Accepted,
-			in.accepted, in.first)
+	in := s.inboxes[h.route]
+	if v != nil || got.First == in.first && slices.Equal(got.Accepted, in.accepted) {
+		return v
 	}
-	return v
+	for i := range min(len(got.Accepted), len(in.accepted), len(req.Transfers)) {
+		if got.First == in.first && got.First == req.First && got.Accepted[i] != in.accepted[i] {
+			return s.wrongOutcome(p, req.Transfers[i], got.Accepted[i])
+		}
+	}
+	return violated(p, "", "", "the outcomes of the transfers from number %d are %v, want %v from number %d", got.First, got.Accepted,
+		in.accepted, in.first)
+}
+
+// wrongOutcome names the message and its queue, so that the failure page can show their lifecycle.
+func (s *Spec) wrongOutcome(p model.Guarantee, t model.Transfer, wasAccepted bool) *model.Violation {
+	switch shard := model.Shard(s.shard); {
+	case !wasAccepted:
+		return violated(p, t.Target, t.MessageID, "%v rejected a transfer that it must accept", shard)
+	case t.Target == "":
+		return violated(p, "", "", "%v accepted a transfer that has no target queue, want a rejection", shard)
+	case s.queue(t.Target) == nil:
+		return violated(p, t.Target, t.MessageID, "lost: %v accepted its transfer, but does not have the queue", shard)
+	default:
+		return violated(p, t.Target, t.MessageID, "%v accepted a transfer that it must reject", shard)
+	}
 }

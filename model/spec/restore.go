@@ -20,7 +20,7 @@ func (s *Spec) acceptImport(req *model.Accept, a reply) *model.Violation {
 		}
 		s.decide(h, outcomeOf(t.Restored != nil && s.restore(t.Restored)))
 	}
-	return s.checkOutcomes(h, a, model.AtomicMoves)
+	return s.checkOutcomes(h, req, a, model.AtomicMoves)
 }
 
 // restore adds a message of a backup to its queue, or transfers it to the shard that the queue has migrated to. It reports whether the

@@ -198,6 +198,11 @@ func (s *Spec) blockedBy(req wire.Request) *model.Violation {
 		}
 		return violated(model.AtomicMoves, "", "", "%s refers to transfers that no shard acknowledged", describe.Request(req))
 	case *model.Ingest:
+		if from := s.parent(); r.Number < from.base {
+			return violated(model.AtomicMoves, from.split.latest, "",
+				"%v took the queue over as migration %d, a number from before the recovery of %v, which had not frozen it under that number",
+				model.Shard(s.shard), r.Number, model.Shard(from.shard))
+		}
 		return s.takenTooEarly()
 	case *model.Cutover:
 		name := s.split.latest

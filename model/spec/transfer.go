@@ -123,7 +123,7 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 			s.decide(&h.handover, outcomeOf(s.acceptTransfer(p, want.Target)))
 		}
 	}
-	return s.checkOutcomes(&h.handover, a, model.AtomicMoves)
+	return s.checkOutcomes(&h.handover, req, a, model.AtomicMoves)
 }
 
 // acceptTransfer adds a message to its queue if that takes it.

@@ -103,6 +103,8 @@ func (f *failure) eventText(e *sim.Event) string {
 		return fmt.Sprintf("is assigned node ID %d", e.Number)
 	case sim.EventCommand:
 		return "admin command " + e.Text
+	case sim.EventManaged:
+		return "the command to " + e.Text + " this node is acknowledged"
 	case sim.EventLinks:
 		if e.Text == "" {
 			return "no link is blocked"

@@ -95,6 +95,9 @@ func (f *failure) cluster() (rows []ClusterRow) {
 	slices.Sort(shards)
 	for _, shard := range slices.Compact(shards) {
 		var details []string
+		if shard == node.ControlShard {
+			details = append(details, "the control group")
+		}
 		for _, e := range []*sim.Event{s.members[shard], s.splits[shard]} {
 			if e != nil {
 				details = append(details, fmt.Sprintf("%s (%s)", e.Text, age(e)))

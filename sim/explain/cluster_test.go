@@ -29,7 +29,8 @@ func maintained(t *testing.T) (report *sim.Report, recording *Recording, queue s
 1ms #0 client 0 -> lb ListQueueTags {"QueueUrl":%[1]q}
 2s #1 client 0 -> n1 CreateQueue {"QueueName":%[1]q}
 3s admin add-shards n2 count 3
-4s admin join n5`, queue))
+4s admin join n5
+4s admin drain n3 for 1s`, queue))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,6 +78,10 @@ func TestPagesOfClusterFailures(t *testing.T) {
 		wantTexts(t, page.Facts, "When "+since(report.Virtual), "shard 2, led by n")
 		wantTexts(t, page.Cluster, "n5 (ID 4) up since 4.000 s ready", "split complete")
 		wantTexts(t, page.Background, "phase ")
+	})
+	t.Run("an acknowledged command shows at its subject", func(t *testing.T) {
+		page := pageOf(t, model.NewViolation(model.ByFinalCheck, model.Live, "", "", "node 3 still leads"))
+		wantTexts(t, page.Timeline.Lanes, "the command to drain this node is acknowledged")
 	})
 	t.Run("a split that skips the freeze", func(t *testing.T) {
 		commits := report.History.Commits

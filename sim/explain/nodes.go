@@ -88,6 +88,8 @@ func (f *failure) addToNode(n *nodeLane, e *sim.Event) {
 		n.unlead(int(e.Shard), at)
 	case sim.EventFault:
 		f.addFault(n, e, addMarker)
+	case sim.EventManaged:
+		addMarker("restore", e.Text+" ok", f.eventText(e))
 	case sim.EventRestore:
 		if f.concerns(e.Shard) {
 			addMarker("restore", "snapshot", fmt.Sprintf("shard %d: state replaced by a snapshot at entry %d", e.Shard, e.Number))

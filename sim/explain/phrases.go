@@ -129,6 +129,9 @@ func content(o *wire.NewMessage) string {
 	if o.MessageGroupID != "" {
 		text += ", group " + o.MessageGroupID
 	}
+	if o.MessageDeduplicationID != "" {
+		text += ", deduplication ID " + clip(o.MessageDeduplicationID, 20)
+	}
 	return text
 }
 

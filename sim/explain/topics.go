@@ -163,7 +163,11 @@ type copyNumber struct {
 
 func (p *publication) publishes(r *wire.PublishRequest) string {
 	if p.body == "" && p.covers(r) {
-		return fmt.Sprintf("publishes to %v, messages: %d", r.Resource(), len(r.Entries))
+		var messages []string
+		for i := range r.Entries {
+			messages = append(messages, content(&r.Entries[i].NewMessage))
+		}
+		return fmt.Sprintf("publishes to %v: %s", r.Resource(), strings.Join(messages, "; "))
 	}
 	for i := range r.Entries {
 		if m := &r.Entries[i].NewMessage; m.MessageBody == p.body {

@@ -1,4 +1,4 @@
-// Package shrink minimizes a failing plan: it searches for a smaller plan whose run violates the same guarantee.
+// Package shrink minimizes a failing plan: it searches for a smaller plan whose run fails the same check.
 //
 // [Minimize] first keeps only the steps near the operations that expose the failure. It then removes steps, faults and admin commands,
 // by kind and in ever smaller chunks (delta debugging), resets settings to simple values, and simplifies the remaining requests. Any
@@ -34,6 +34,7 @@ func Minimize(failing Failing, attempt Attempt) sim.Plan {
 	s := &shrinker{best: failing.Plan, shown: failing.Operations, attempt: attempt}
 	s.focus()
 	s.truncate()
+	s.removeObvious()
 	for range maxRounds {
 		before := s.best.Text("")
 		s.removeKinds()
@@ -60,6 +61,18 @@ type shrinker struct {
 	best    sim.Plan
 	shown   []int // operations that show how it fails
 	attempt Attempt
+	quick   bool // see removeObvious
+}
+
+// removeObvious is a first round that does not retry small plans. Each step that the failure needs costs a whole run per variation, so
+// the time could otherwise run out before any setting is tried.
+func (s *shrinker) removeObvious() {
+	s.quick = true
+	s.removeKinds()
+	s.configure(settingsAtOnce)
+	s.removeChunks()
+	s.configure(1)
+	s.quick = false
 }
 
 // try replaces the best plan by the first candidate that fails in one of some variations. It returns the index of the candidate,
@@ -85,6 +98,8 @@ func (s *shrinker) variations() int {
 		return 1
 	case size > 60:
 		return 3
+	case s.quick:
+		return 1
 	case size > 20:
 		return 6
 	}

@@ -51,7 +51,7 @@ func Request(req wire.Request) string {
 	case *wire.CancelMessageMoveTaskRequest:
 		return fmt.Sprintf("CancelMessageMoveTask(%s, %s)", r.Source, r.Task.TaskID)
 	case *model.Accept:
-		return fmt.Sprintf("Accept(from shard %d, %d: %v)", r.From, r.First, r.Transfers)
+		return accept(r)
 	case *model.Settle:
 		return fmt.Sprintf("Settle(to shard %d, %d: %v)", r.To, r.First, r.Accepted)
 	case *wire.TagQueueRequest:
@@ -64,6 +64,20 @@ func Request(req wire.Request) string {
 		return fmt.Sprintf("RemovePermission(%s, %s)", r.Name, r.Label)
 	}
 	return fmt.Sprintf("%s(%s%s)", req.Action(), req.Resource().Name, topicParameters(req))
+}
+
+func accept(r *model.Accept) string {
+	from := model.Shard(r.From).String()
+	if r.IsImport() {
+		from = "an import"
+	}
+	transfers := make([]string, len(r.Transfers))
+	for i, t := range r.Transfers {
+		if transfers[i] = "no target"; t.Target != "" {
+			transfers[i] = t.MessageID + text(" from", t.Source) + text(" to", t.Target)
+		}
+	}
+	return fmt.Sprintf("Accept(from %s, number %d: %s)", from, r.First, strings.Join(transfers, "; "))
 }
 
 // topicParameters formats the rest of an SNS request. It omits the results of filters, which a node adds to a Publish.

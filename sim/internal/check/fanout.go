@@ -92,6 +92,12 @@ func (f *FanOut) checkArrival(r route, t *queue.Transfer) {
 			return
 		}
 	}
+	for _, c := range f.log.Commands[p.Result.At.Shard] {
+		if returns(c.Response, t.MessageID()) && inspect.ComparePositions(c.At, inspect.ModelPosition(p.Result.At)) > 0 {
+			engine.Violate(model.FanOut, t.Target, "a copy reached %v after operation %d got its response and the topic acknowledged a "+
+				"duplicate: the duplicate was delivered, or the response came too early", model.Shard(r.to), model.OperationID(p.Op.ID))
+		}
+	}
 	engine.Violate(model.FanOut, t.Target, "operation %d got its response at %v, before its message reached the queue on %v",
 		model.OperationID(p.Op.ID), model.TrueTime(p.at), model.Shard(r.to))
 }
@@ -149,12 +155,17 @@ func (f *FanOut) noteResponse(e event.Response) {
 // isOriginal reports whether no command before a position has returned a message ID.
 func (f *FanOut) isOriginal(at node.Position, id string) bool {
 	for _, c := range f.log.Commands[at.Shard] {
-		got, ok := c.Response.(*wire.PublishResponse)
-		if ok && slices.ContainsFunc(got.Messages, func(m wire.SendMessageResponse) bool { return m.MessageID == id }) {
+		if returns(c.Response, id) {
 			return inspect.ComparePositions(c.At, inspect.ModelPosition(at)) == 0
 		}
 	}
 	return false
+}
+
+// returns reports whether a response is that of a Publish and has a message ID.
+func returns(response wire.Response, id string) bool {
+	got, ok := response.(*wire.PublishResponse)
+	return ok && slices.ContainsFunc(got.Messages, func(m wire.SendMessageResponse) bool { return m.MessageID == id })
 }
 
 func (f *FanOut) noteSettled(e event.Command) {
