@@ -169,9 +169,9 @@ func newUUID(high, low uint64) (id messageID) {
 }
 
 func parseMessageID(text string) (id messageID, ok bool) {
-	raw, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
+	raw, _ := hex.DecodeString(strings.ReplaceAll(text, "-", "")) // malformed text fails the comparison
 	copy(id[:], raw)
-	return id, err == nil && id.String() == text
+	return id, id.String() == text
 }
 
 func (id messageID) String() string {
