@@ -220,7 +220,7 @@ func (r *repair) repairNumbers() {
 		return true
 	})
 	for _, o := range r.transfers {
-		r.numbers = max(r.numbers, o.task)
+		r.numbers = max(r.numbers, o.task, uint64(o.origin))
 	}
 	if n := len(r.tombstones); n > 0 {
 		r.deletions = max(r.deletions, r.tombstones[n-1].number+1)
@@ -237,12 +237,12 @@ func (r *repair) repairTasks() {
 					pending++
 				}
 			}
-			if pending == t.pending {
+			if pending == t.pending && (!t.waits || r.outboxes.pending() > 0) { // it may wait for those of other tasks
 				continue
 			}
-			t.pending, t.waits = pending, false
-			if t.changed = true; t.status == taskCancelling && pending == 0 {
-				r.endTask(q, t, taskCancelled)
+			t.pending, t.waits, t.changed = pending, false, true
+			if pending == 0 {
+				r.endSettled(q, t)
 			}
 		}
 		r.saveTasks(q)

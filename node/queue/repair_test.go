@@ -103,6 +103,32 @@ func TestRepairDoesNotReuseTaskNumbers(t *testing.T) {
 	}
 }
 
+func TestRepairEndsTasksThatAwaitLostTransfers(t *testing.T) {
+	store, config := newMemoryStore(), Config{ShardOf: elsewhere}
+	m, _ := repaired(t, store, config)
+	send := &wire.SendMessageRequest{QueueRef: testRef}
+	start := &wire.StartMessageMoveTaskRequest{Source: testRef.Name, DestinationARN: wire.QueueARN("r", "0", "elsewhere")}
+	round(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send, send, start)
+	round(m, 2000, &SettleCommand{To: 1, Outcomes: []Outcome{Rejected}})
+	store.Delete(outboxEntryKey(nil, 1, 1))
+
+	m, _ = repaired(t, store, config)
+	if got := m.MoveTasks()[0].Status; got != wire.MoveTaskFailed {
+		t.Errorf("the task is %s, want %s", got, wire.MoveTaskFailed)
+	}
+}
+
+func TestRepairDoesNotReuseOriginOfTransfer(t *testing.T) {
+	store := newMemoryStore()
+	orphan := fillerTransfer()
+	orphan.origin = 7
+	newMachine(store, Config{}).put(outboxEntryKey(nil, 1, 0), orphan)
+
+	if m, _ := repaired(t, store, Config{ShardOf: elsewhere}); ID(m.newNumber()) <= orphan.origin {
+		t.Error("a new queue can get the ID of a lost one, and with it its rejected transfers")
+	}
+}
+
 func TestRepairAlignsTransferNumbers(t *testing.T) {
 	m, _ := repaired(t, newMemoryStore(), Config{ShardOf: elsewhere})
 	for _, cmd := range []wire.Request{
