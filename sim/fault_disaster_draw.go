@@ -44,7 +44,7 @@ func (f *faults) awaitDisaster() {
 	if w.plan.cluster.later > 0 && r.Chance(85) {
 		at, f.waiting[oneOf(r, onCopy, onCutover)] = 9*time.Second, true
 	}
-	f.at(at, func() {
+	f.at(f.prepareDisaster(at), func() {
 		f.waiting[onCopy], f.waiting[onCutover] = false, false
 		if w.disaster.strikes == 0 {
 			f.aimDisaster(w.busyShard(r), r.Chance(85))
@@ -77,7 +77,7 @@ func (f *faults) aimDisaster(shard int, lags bool) {
 	r.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 	victims, lag := len(voters)-check.Quorum(len(voters))+1, time.Duration(0)
 	switch {
-	case len(voters) == 3 && len(w.cluster()) > 3 && r.Chance(55):
+	case len(voters) == 3 && len(w.cluster()) > 3 && r.Chance(f.totalLossPercent()):
 		victims = 3
 	case lags && victims < len(voters):
 		lag = r.Duration(0, 4*time.Second)
