@@ -13,8 +13,9 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// Hooks force legal but rare branches (package hook), and hold tasks (fault_hooks_hold.go). A run enables a random subset until its faults
-// end. A forced branch is not a fault and excuses nothing, so those that cost time are rate-limited.
+// Hooks force legal but rare branches (package hook), hold tasks (fault_hooks_hold.go) and fail their calls (fault_hooks_calls.go). A run
+// enables a random subset until its faults end. A forced branch is not a fault and excuses nothing, so those that cost time are
+// rate-limited.
 
 // hookKind describes how the simulator uses a point.
 type hookKind struct {
@@ -62,7 +63,10 @@ var hookKinds = slices.Concat(pipelineHooks, []hookKind{
 	{point: hook.RestartSplitStep, most: 1, cost: costsTicks, rarity: 100},
 	{point: hook.ShortTransfer, most: 1, cost: costsRoundTrip, rarity: 60},
 	{point: hook.RestartTransfer, most: 1, cost: costsRoundTrip, rarity: 60},
-}, requestHolds, taskHolds)
+}, requestHolds, taskHooks)
+
+// taskHooks disturb the tasks that serve no request.
+var taskHooks = slices.Concat(taskHolds, []hookKind{{point: failCall, most: 4, cost: costsTicks}})
 
 func (k *hookKind) probe() node.Probe { return node.Probe("hook: " + k.point) }
 
@@ -119,7 +123,7 @@ func (p *Plan) drawHooks(r engine.Random) {
 		k, share := &hookKinds[i], branches
 		if i < len(pipelineHooks) {
 			share = pipeline
-		} else if i >= len(hookKinds)-len(taskHolds) {
+		} else if i >= len(hookKinds)-len(taskHooks) {
 			share = tasks
 		}
 		if r.Chance(share) && (k.cost == costsNothing || !p.hasLoad()) {
@@ -157,6 +161,7 @@ type hooks struct {
 	world   *World
 	enabled map[hook.Point]*hookState
 	latest  map[event.Replica]firing
+	failed  map[site]bool // by failCall
 	holds
 }
 
@@ -172,7 +177,7 @@ type firing struct {
 }
 
 func newHooks(w *World) *hooks {
-	h := &hooks{world: w, enabled: map[hook.Point]*hookState{}, latest: map[event.Replica]firing{}}
+	h := &hooks{world: w, enabled: map[hook.Point]*hookState{}, latest: map[event.Replica]firing{}, failed: map[site]bool{}}
 	for _, e := range w.plan.hooks {
 		h.enabled[e.point] = &hookState{e, engine.NewRandom(w.plan.environment(), "hook "+string(e.point)), map[node.ShardID][]time.Duration{}}
 	}

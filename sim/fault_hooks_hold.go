@@ -171,10 +171,10 @@ func (h *hooks) beforeSubmit(p *process, shard node.ShardID) {
 // holdTask may hold the running task, unless it serves a request. It prefers the sites that it has held least often.
 func (h *hooks) holdTask(p *process) {
 	w := h.world
-	if w.Now() < h.nextHold || w.faults.stopped || w.task == nil || w.task.op != nil || w.task.checksHealth || !p.open {
+	if w.Now() < h.nextHold || !h.mayDisturbTask(p) {
 		return
 	}
-	at := h.currentSite()
+	at := h.currentSite(holdSiteDepth)
 	s := h.enabled[at.point]
 	if s == nil || s.random.IntN(1+20*h.timesHeld[at]) > 0 || !h.fires(s, p.replica(0)) {
 		return
@@ -184,6 +184,12 @@ func (h *hooks) holdTask(p *process) {
 	cause := w.causes.add(cause{what: string(at.point), kind: controlPlane, at: p, from: w.Now(), to: w.Now() + longestTaskHold})
 	h.hold(p, s, "a task at "+at.lines, "", longestTaskHold)
 	cause.to = w.Now()
+}
+
+// mayDisturbTask reports whether the running task is a background task or an admin command, and faults have not ended.
+func (h *hooks) mayDisturbTask(p *process) bool {
+	w := h.world
+	return !w.faults.stopped && w.task != nil && w.task.op == nil && !w.task.checksHealth && p.open
 }
 
 // commandHolds are the holds that can fail an admin command, because it waits for the held package with a timeout of a few seconds.
@@ -280,27 +286,30 @@ func (c *client) conflictInTopic(name string) wire.Request {
 
 type callStack [24]uintptr
 
-// site is where a task is: its three innermost calls in the packages that decide. Runs only compare sites, so their hashes depend neither
+// site is where a task is: its innermost calls in the packages that decide. Runs only compare sites, so their hashes depend neither
 // on line numbers nor on inlining.
 type site struct {
 	point hook.Point
 	lines string
 }
 
-func (h *hooks) currentSite() site {
+// These are the numbers of calls in a site. A call to a shard passes through helpers that retry it.
+const holdSiteDepth, callSiteDepth = 3, 6
+
+func (h *hooks) currentSite(depth int) site {
 	var stack callStack
 	n := runtime.Callers(3, stack[:])
 	at, known := h.sites[stack]
 	if !known {
-		at = siteOf(runtime.CallersFrames(slices.Clone(stack[:n])))
+		at = siteOf(runtime.CallersFrames(slices.Clone(stack[:n])), depth)
 		h.sites[stack] = at
 	}
 	return at
 }
 
-func siteOf(frames *runtime.Frames) (at site) {
+func siteOf(frames *runtime.Frames, depth int) (at site) {
 	var lines []string
-	for more := true; more && len(lines) < 3; {
+	for more := true; more && len(lines) < depth; {
 		var f runtime.Frame
 		f, more = frames.Next()
 		path := strings.Split(f.File, "/")

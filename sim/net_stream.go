@@ -135,7 +135,9 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 	io.ReadCloser, io.WriteCloser, error,
 ) {
 	w, peer := p.world, p.world.byAddress(address)
-	if peer == nil {
+	failure, fails := w.hooks.failureOfCall(p)
+	defer failure.end(ctx)
+	if peer == nil || fails && !failure.executes {
 		return nil, nil, errRefused
 	}
 	ctx, cancel := p.tasks.WithCancel(ctx)
@@ -167,6 +169,10 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 	if err := down.next(); err != nil && err != io.EOF {
 		response.Close()
 		return nil, nil, err
+	}
+	if fails {
+		response.Close()
+		return nil, nil, errReset
 	}
 	return response, up, nil
 }

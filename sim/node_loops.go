@@ -58,6 +58,11 @@ func (l *loops) Submit(shard node.ShardID, c *node.Call) {
 	if task := l.world.task; task != nil && task.op != nil {
 		l.world.on.submitted.Publish(task.op)
 	}
+	if failure, fails := l.world.hooks.failureOfCall(l.process); fails {
+		l.world.task.failure = failure
+		l.Run(shard, func(r *node.Replica) { failure.submit(r, c) })
+		return
+	}
 	l.Run(shard, func(r *node.Replica) { r.Submit(c) })
 }
 

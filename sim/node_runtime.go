@@ -35,7 +35,8 @@ type coroutine struct {
 	until  [2]context.Context // end its wait
 	woken  bool               // an event will resume it
 
-	checksHealth bool // the task serves a health check
+	checksHealth bool        // the task serves a health check
+	failure      callFailure // of the call that it waits for
 }
 
 // killed unwinds a task.
@@ -65,8 +66,9 @@ func (rt *taskRuntime) WithCancel(parent context.Context) (context.Context, cont
 
 func (rt *taskRuntime) WithTimeout(parent context.Context, d time.Duration, cause error) (context.Context, context.CancelFunc) {
 	ctx, cancel := rt.WithCancel(parent)
-	rt.process.after(rt.process.hardware.wait(d), func() { cancel(cmp.Or(cause, context.DeadlineExceeded)) })
-	return ctx, func() { cancel(nil) }
+	expire := func() { cancel(cmp.Or(cause, context.DeadlineExceeded)) }
+	rt.process.after(rt.process.hardware.wait(d), expire)
+	return rt.process.world.hooks.withExpiry(ctx, d, expire), func() { cancel(nil) }
 }
 
 func (rt *taskRuntime) NewSignal() task.Signal { return &signal{rt: rt} }
@@ -159,6 +161,9 @@ func (s *signal) Notify() {
 
 func (s *signal) Wait(ctx, other context.Context) bool {
 	notified := s.wait(ctx, other)
+	c := s.rt.process.world.task
+	c.failure.end(ctx)
+	c.failure = callFailure{}
 	if notified { // a task that has only slept or timed out has read nothing
 		s.rt.process.world.hooks.holdTask(s.rt.process)
 	}
