@@ -88,7 +88,7 @@ func Repair(store Store, config Config, commit func()) ([]Corruption, error) {
 		r.rebuild(q)
 	}
 	r.adoptOrphans()
-	r.changes.shard, r.changes.outboxes = true, len(r.outboxes.boxes) > 0
+	r.changes.shard, r.changes.outboxes = true, len(r.outboxes.boxes) > 0 || r.outboxes.transfers > 0
 	r.Flush()
 	return r.losses, r.err
 }
@@ -258,10 +258,11 @@ func (r *repair) verifyQueue(q *queue) error {
 	clone := newQueue(q.id, q.catalog, q.settings)
 	clone.tasks = q.tasks
 	scratch.register(clone)
-	if scratch.loadQueue(clone); scratch.err != nil {
+	scratch.loadQueue(clone)
+	r.outboxes.transfers = max(r.outboxes.transfers, clone.purgedTransfers) // or later transfers would count as purged
+	if scratch.err != nil {
 		return scratch.err
 	}
-	r.outboxes.transfers = max(r.outboxes.transfers, clone.purgedTransfers)
 	return scratch.checkQueue(clone, scratch, r.transfers)
 }
 

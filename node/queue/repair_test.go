@@ -118,6 +118,24 @@ func TestRepairEndsTasksThatAwaitLostTransfers(t *testing.T) {
 	}
 }
 
+func TestRepairKeepsLaterTransfersOfPurgedQueue(t *testing.T) {
+	store, config := newMemoryStore(), Config{ShardOf: elsewhere}
+	m, _ := repaired(t, store, config)
+	send := &wire.SendMessageRequest{QueueRef: testRef}
+	start := &wire.StartMessageMoveTaskRequest{Source: testRef.Name, DestinationARN: wire.QueueARN("r", "0", "elsewhere")}
+	reject := &SettleCommand{To: 1, Outcomes: []Outcome{Rejected}}
+	round(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send, start)
+	round(m, 2000, reject, &wire.PurgeQueueRequest{QueueRef: testRef})
+	store.Delete(classKey(nil, shardKeyspace, classOutboxes))
+
+	m, _ = repaired(t, store, config)
+	round(m, 3000, send, start)
+	round(m, 4000, reject)
+	if sum, _ := m.Total(); sum.Visible != 1 {
+		t.Errorf("the queue has %d messages, want the rejected one", sum.Visible)
+	}
+}
+
 func TestRepairDoesNotReuseOriginOfTransfer(t *testing.T) {
 	store := newMemoryStore()
 	orphan := fillerTransfer()
