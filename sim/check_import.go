@@ -187,7 +187,7 @@ func (all *imports) checkBackup(a *model.Backup) {
 		for _, s := range i.content.Sends {
 			has := func(got model.BackupSend) bool { got.Sent = s.Sent; return got == s } // a shard with an earlier time moves it
 			isLive := s.DeduplicationID == "" || s.Sent+wire.Time((dedup-all.world.faults.tolerance()).Milliseconds()) > now
-			if a.HasSends && (s.Sequence == "" || a.HasTopicSends) && isLive && !slices.ContainsFunc(a.Sends, has) {
+			if a.HasSends && (s.Sequence == "" || a.HasTopicSends) && isLive && !i.forgot && !slices.ContainsFunc(a.Sends, has) {
 				engine.Violate(model.AtMostOnce, s.Queue, "imported deduplication ID %q is missing from %s", s.DeduplicationID, a.Name)
 			}
 		}

@@ -105,6 +105,7 @@ type importJob struct {
 	successes int              // the second one ends it
 	submitted time.Duration    // when an attempt last ended
 	complete  []model.Position // by shard: the end of the log at the latest success
+	forgot    bool             // an attempt has reported deduplication IDs that an old format cannot restore
 	verified  bool             // a backup after that was checked
 }
 
@@ -126,6 +127,8 @@ func (i *importJob) run(p *process) {
 	}, func(err error) {
 		i.running, i.submitted = false, w.Now()
 		if i.checkCounts(got, err); err == nil {
+			wasOld := slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()]) > since-w.plan.failover()
+			i.forgot = i.forgot || got.Forgotten > 0 && wasOld
 			i.succeed()
 		}
 		if !i.isDone() && !w.faults.hasLostMajority() {
@@ -148,6 +151,7 @@ func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Resto
 		}
 		got, err := at.daemon.Restore(ctx, in, selection, nil)
 		sum.Queues += got.Queues
+		sum.Forgotten += got.Forgotten
 		sum.Add(got.Counts)
 		if err != nil {
 			return sum, err
