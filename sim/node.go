@@ -109,6 +109,7 @@ type member struct {
 	status       node.Status     // after its latest round of work
 	requested    []*event.Change // the membership changes that it has neither accepted nor rejected
 	sawDiskError bool            // an operation of its stores has returned an error
+	hadLeader    bool            // at some time in this boot
 }
 
 // member returns the replica of a shard or of the control group, or nil if it is not open.

@@ -78,6 +78,7 @@ func (p *process) publishProgress(shard int, m *member) {
 	on, wasLeading, accepted := &p.world.on, m.status.Leading, m.requested
 	m.status, m.requested = m.replica.BasicStatus(), nil
 	e := event.Progress{Replica: p.replica(shard), Status: &m.status, State: m.replica}
+	m.hadLeader = m.hadLeader || m.status.Leader != 0
 	if m.status.Leading {
 		p.ledAt = p.world.Now()
 	}
