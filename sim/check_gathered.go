@@ -73,7 +73,8 @@ func gatherOverview(ctx context.Context, at *process, most int) (o overview, err
 	return o, errors.Join(err, queuesErr, topicsErr, tasksErr)
 }
 
-// leadersOverview also returns each shard's applied index, or nil if a shard has no leader.
+// leadersOverview also returns each shard's applied index, or nil if a shard has no leader or is not converged. A timer may
+// have just added an entry, and a follower that has yet to apply it may serve the statistics.
 func leadersOverview(w *World) (o overview, applied []uint64) {
 	for shard := range w.shards() {
 		i := slices.IndexFunc(w.processes, func(p *process) bool { return p.leads(shard) })
@@ -81,6 +82,10 @@ func leadersOverview(w *World) (o overview, applied []uint64) {
 			return o, nil
 		}
 		leader := w.processes[i].members[shard].replica
+		isBehind := func(p *process) bool { return p.status(shard).Applied < leader.Status().Applied }
+		if slices.ContainsFunc(w.having(shard), isBehind) {
+			return o, nil
+		}
 		queues := leader.Queues("", math.MaxInt)
 		for i := range queues {
 			queues[i].Shard, queues[i].Oldest = node.ShardID(shard), leader.Oldest(queues[i].Name)
