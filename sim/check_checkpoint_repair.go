@@ -2,8 +2,10 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -56,13 +58,17 @@ func rawID(id string) []byte {
 	return raw
 }
 
-// drawLoss draws the classes first, so that rare records are lost as often as messages.
-func drawLoss(s *store.State, r engine.Random) (lost lostRecords) {
+func recordsByClass(s *store.State) map[byte][]memdisk.Record {
 	byClass := map[byte][]memdisk.Record{}
 	_ = s.Scan(nil, []byte{0xff}, func(key, value []byte) bool { // memory cannot fail, and does not reuse its slices
 		byClass[key[classOffset]] = append(byClass[key[classOffset]], memdisk.Record{Key: key, Value: value})
 		return true
 	})
+	return byClass
+}
+
+// drawLoss draws the classes first, so that rare records are lost as often as messages.
+func drawLoss(byClass map[byte][]memdisk.Record, r engine.Random) (lost lostRecords) {
 	for n := r.Between(1, 3); n > 0 && len(byClass) > 0; n-- {
 		all := byClass[oneOf(r, slices.Sorted(maps.Keys(byClass))...)]
 		first := r.IntN(len(all))
@@ -118,11 +124,32 @@ func checkCheckpointRepairs(w *World, config node.Config, open func() *store.Sta
 	checkCopyBounds(w, intact, want, r)
 	checkChecksum(config, open)
 	checkGrowingBound(w, continueCopy(config, open()), want, r)
+	checkLosses(w, config, open, intact, want, recordsByClass(open()), r)
+	moves := engine.NewNumberedRandom(w.plan.environment(), "interrupted moves", int(w.Events()))
+	if config.Shards == 1 || len(want.messages) == 0 || !moves.Chance(50) {
+		return
+	}
+	open = interruptMoves(w, config, open(), want, moves)
+	if err := checkLateOutcomes(continueCopy(config, open())); err != nil {
+		engine.Violate(model.AtomicMoves, "", "a copy of %v fails when its transfers are settled late: %v", model.Shard(config.Shard), err)
+	}
+	intact, _ = queue.Open(open(), config.Machine(nil)) // it has just been opened
+	records, classes := recordsByClass(open()), outboxKeys+counterKeys+oneOf(moves, "", "", moveTaskKeys+catalogKeys+timeKeys)
+	maps.DeleteFunc(records, func(class byte, _ []memdisk.Record) bool { return strings.IndexByte(classes, class) < 0 })
+	checkLosses(w, config, open, intact, contentOf(intact), records, moves)
+}
+
+// checkLosses removes some of the records, and compares the repairs with an intact copy, which it changes.
+func checkLosses(
+	w *World, config node.Config, open func() *store.State, intact *queue.Machine, want shardContent, records map[byte][]memdisk.Record,
+	r engine.Random,
+) {
+	returning := rejectTransfers(intact)
 	isRouted := func(queue string) bool {
 		return w.plan.sharding().Owner(queue, max(config.Shards, int(config.Shard)+1)) == uint32(config.Shard)
 	}
 	for range repairs {
-		c := checkpointRepair{lost: drawLoss(open(), r), want: want, isRouted: isRouted}
+		c := checkpointRepair{lost: drawLoss(records, r), want: want, returning: returning, isRouted: isRouted}
 		if err := c.run(config.Machine(nil), open); err != nil {
 			var classes []byte
 			for _, record := range c.lost {
@@ -137,7 +164,7 @@ func checkCheckpointRepairs(w *World, config node.Config, open func() *store.Sta
 // continueCopy opens a copy of an intact checkpoint, and begins an entry in it.
 func continueCopy(config node.Config, s *store.State) *queue.Machine {
 	m, _ := queue.Open(s, config.Machine(nil))
-	m.Begin(queue.Stamp{Time: max(m.Now(), Epoch), Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)})
+	beginEntry(m, 0)
 	return m
 }
 
@@ -157,6 +184,7 @@ func checkChecksum(config node.Config, open func() *store.State) {
 type checkpointRepair struct {
 	lost      lostRecords
 	want, got shardContent
+	returning int // see rejectTransfers
 	reported  []queue.Corruption
 	isRouted  func(queue string) bool // requests for it reach the shard
 }
@@ -191,7 +219,7 @@ func (c *checkpointRepair) run(config queue.Config, open func() *store.State) er
 			return fmt.Errorf("queue %s %w", q.Name, err)
 		}
 	}
-	return c.checkOtherRecords()
+	return cmp.Or(c.checkOtherRecords(), c.checkFuture(m))
 }
 
 func (c *checkpointRepair) reportOf(name string) (d queue.Corruption) {
@@ -250,6 +278,10 @@ func hasCurrentDelay(q queue.BackupQueue, m wire.PeekedMessage) bool {
 }
 
 func (c *checkpointRepair) checkOtherRecords() error {
+	isUncounted := func(d queue.Corruption) bool { return d.Lost == queue.Unknown }
+	if c.lost.hasAny(counterKeys) && !c.lost.hasAny(catalogKeys) && !slices.ContainsFunc(c.reported, isUncounted) {
+		return errors.New("it does not report the loss of counters")
+	}
 	for _, s := range c.want.sends {
 		if !slices.Contains(c.got.sends, s) && !c.lost.hasName(s.Queue) && !c.lost.has(dedupKeys, []byte(s.DeduplicationID), nil) {
 			return fmt.Errorf("%s has forgotten deduplication ID %q", wire.ResourceOf(s.Queue), s.DeduplicationID)

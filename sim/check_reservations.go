@@ -39,9 +39,9 @@ func checkGrowingBound(w *World, m *queue.Machine, c shardContent, r engine.Rand
 	}
 	name, body, largest := c.queues[i].Name, strings.Repeat("-", wire.MinMaximumMessageSize), 0
 	id, _ := m.Lookup(name)
-	for range 60 {
+	for n := range 60 {
 		send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}}
-		send.MessageBody = body[:r.Between(1, len(body))]
+		send.MessageBody = body[:r.Between(1, len(body))/(1+n/8)] // the largest is early, so that merges of sizes must keep it
 		if _, stored := m.Apply(send, true).Response.(*wire.SendMessageResponse); stored {
 			largest = max(largest, len(send.MessageBody))
 		}
