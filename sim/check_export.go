@@ -34,7 +34,11 @@ func checkExport(w *World, r engine.Random) {
 		p := oneOf(r, voters...)
 		config, log, state := p.repairConfig(), p.disk.Log.Visible, p.disk.State.Visible
 		config.Shard = node.ShardID(shard)
-		m, affected, err := salvage.Read(config, log, state)
+		checkpoint := state
+		if !membersChanged(w) && !w.seen.Log.WasRecovered() { // an idle node has saved everything, so only a crash leaves entries to replay
+			checkpoint = p.disk.State.Durable()
+		}
+		m, affected, err := salvage.Read(config, log, checkpoint)
 		corrupt, stateErr := salvage.CheckState(config, log, state)
 		if err = errors.Join(err, stateErr, salvage.CheckLog(config, log)); err != nil || len(affected)+len(corrupt) > 0 {
 			engine.Violate(model.NoSilentCorruption, "", "the intact disk of node %d counts as corrupt in %v: queues %s, error %v", p.id,

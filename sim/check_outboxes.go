@@ -7,14 +7,19 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
 
 // outboxCheck checks that only a fault stalls dead letters and copies on their way to a shard. A leader that rejected them for a limit
 // would leave no trace in any log, and the responses that wait for them would give up.
+//
+// It also checks that a transfer names the backup barrier that preceded it. A backup exposes that only if the transfer overtakes the
+// barrier's own command, and the fault that allows this excuses the failed backup.
 type outboxCheck struct {
 	*availability
 	outboxes []*outbox
+	barriers [groupIDs]uint64 // the latest one in each log
 }
 
 // outbox is the progress of the dead letters, or of the copies, from one shard to another.
@@ -24,6 +29,8 @@ type outbox struct {
 	end, settled uint64
 	source       string        // the queue or topic of the latest message
 	since        time.Duration // when it last made progress, or had an excuse
+
+	barrier, afterBarrier uint64 // the source had passed this barrier before the transfers from this number on
 }
 
 func (a *availability) checkOutboxes() {
@@ -47,6 +54,7 @@ func (c *outboxCheck) follow(e event.Command) {
 			o.since = w.Now()
 		}
 	}
+	c.checkBarrier(e)
 	if settle, ok := e.Request.(*queue.SettleCommand); ok {
 		if o, end := c.outbox(e.Shard, settle.To), settle.First+uint64(len(settle.Outcomes)); end > o.settled {
 			o.settled, o.since = end, w.Now()
@@ -56,6 +64,23 @@ func (c *outboxCheck) follow(e event.Command) {
 		if end.Next > 0 {
 			o := c.outbox(e.Shard, end.To)
 			o.end, o.source = end.Next, e.Request.Resource().Key()
+			if o.barrier < c.barriers[e.Shard] {
+				o.barrier, o.afterBarrier = c.barriers[e.Shard], end.Next
+			}
+		}
+	}
+}
+
+func (c *outboxCheck) checkBarrier(e event.Command) {
+	switch cmd := e.Request.(type) {
+	case *queue.BarrierCommand:
+		c.barriers[e.Shard] = max(c.barriers[e.Shard], cmd.Number)
+	case *queue.AcceptCommand:
+		for _, o := range c.outboxes {
+			if uint32(o.from) == queue.Route(cmd.From).Shard() && o.to == cmd.To && cmd.First >= o.afterBarrier && cmd.Barrier < o.barrier {
+				engine.Violate(model.AtomicMoves, o.source, "%v sent messages after backup barrier %d, but lets %v accept them before it",
+					model.Shard(o.from), o.barrier, model.Shard(e.Shard))
+			}
 		}
 	}
 }

@@ -16,6 +16,9 @@ import (
 // uniformSize divides most size limits, so that queues reach them exactly.
 const uniformSize = 200
 
+// oftenRestricts is the highest weight of actRestrict.
+const oftenRestricts = 80
+
 func (p *Plan) drawRefusals(r engine.Random) {
 	t, c := &p.work.topics, &p.cluster
 	if len(t.names) == 0 || c.maxQueue == 0 && r.Chance(p.byDensity(20, 0)) {
@@ -25,13 +28,13 @@ func (p *Plan) drawRefusals(r engine.Random) {
 	if c.spares == 0 && len(c.old) == 0 && p.faults.has(func(k *faultKind) bool { return k == faultOtherRegion || k == faultOtherAccount }) {
 		c.enforces = false // it would disable these faults, which few runs allow
 	}
-	t.weights[actRestrict], t.weights[actRedrive] = oneOf(r, 5, 30, 80), oneOf(r, 0, 20, 20)
+	t.weights[actRestrict], t.weights[actRedrive] = oneOf(r, 5, 30, oftenRestricts), oneOf(r, 0, 20, 20)
 	if len(c.old) > 0 && r.Chance(70) { // an older format has no copies until the upgrade
 		c.oldFormat = max(c.oldFormat, codec.FormatTopics)
 	}
 	if p.hasLoad() {
 		if p.dense {
-			c.maxQueue, t.weights[actRestrict] = 1<<30, 80 // only tags limit queues, and those of the burst have none
+			c.maxQueue, t.weights[actRestrict] = 1<<30, oftenRestricts // only tags limit queues, and those of the burst have none
 		}
 		return
 	}
@@ -48,6 +51,7 @@ func (p *Plan) drawRefusals(r engine.Random) {
 func (c *client) restrict() wire.Request {
 	name, cluster := c.queueName(), &c.world.plan.cluster
 	ref := wire.QueueRef{QueueURL: name, Name: name}
+	c.flapPolicy(ref)
 	if cluster.maxQueue > 0 && c.random.Chance(30) || cluster.maxQueue == onlyTagLimits && c.random.Chance(50) {
 		limit := wire.Pair{Name: wire.SizeLimitTag, Value: oneOf(c.random, "0", "400", "2000", "4KiB", "invalid")}
 		tag := &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{limit}}
@@ -58,6 +62,21 @@ func (c *client) restrict() wire.Request {
 		change = wire.Pair{Name: wire.AttrPolicy, Value: c.queuePolicy(name)}
 	}
 	return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{change}}
+}
+
+// flapPolicy sometimes has the next free clients revoke and grant a queue's policy between publishes, so that a change and a copy that it
+// decides share a log entry.
+func (c *client) flapPolicy(ref wire.QueueRef) {
+	w := c.world
+	if !w.plan.cluster.enforces || w.plan.hasLoad() || w.plan.work.topics.weights[actRestrict] < oftenRestricts ||
+		w.Now() < w.plan.Chaos*2/3 || !c.random.Chance(20) {
+		return
+	}
+	for _, policy := range slices.Repeat([]string{"", policyOf(allowTopics)}, 6) {
+		change := &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: policy}}}
+		w.clients.urgent = append(w.clients.urgent, urgentRequest{activity: fanOut},
+			urgentRequest{draw: func(*client) wire.Request { return change }})
+	}
 }
 
 // withPolicy lets most new queues accept copies, and all those of a burst.

@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
@@ -54,6 +55,24 @@ func (f *faults) drawAftermath() {
 	}
 	if w.disaster.strikes == 1 && w.plan.Chaos >= twoDisasters {
 		f.at(w.Now()+oneOf(r, r.Spread(200*time.Millisecond), r.Duration(time.Second, 5*time.Second)), f.aimSecondDisaster)
+	}
+	f.corruptSoleReplica()
+	w.on.MembersChanged.Subscribe(func(event.Members) { f.corruptSoleReplica() })
+}
+
+// corruptSoleReplica strikes the only voter of a recovered shard, if no other group needs it. Its node can then rejoin unfenced,
+// and no survivor remembers the shard's recovery.
+func (f *faults) corruptSoleReplica() {
+	w := f.world
+	for _, p := range w.cluster() {
+		others := slices.DeleteFunc(w.sound(), func(q *process) bool { return q == p })
+		hasOnly := func(m node.Members) bool { return slices.Equal(m.Voters, []node.NodeID{p.marker.Node}) }
+		needs := func(m node.Members) bool { return !hasOnly(m) && countVoters(m, others) < check.Quorum(len(m.Voters)) }
+		if shards := w.seen.Members.Of[:w.shards()]; slices.ContainsFunc(shards, hasOnly) && !slices.ContainsFunc(shards, needs) &&
+			registryHasQuorum(w, others) && w.disaster.isPossible([]node.NodeID{p.id}) {
+			f.injectAfter(0, FaultEvent{Kind: faultDisaster, Node: p.id, State: true})
+			return
+		}
 	}
 }
 

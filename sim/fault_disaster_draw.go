@@ -59,7 +59,11 @@ func (w *World) busyShard(r engine.Random) int {
 
 // seeCopy is called when a shard begins to copy a queue. The disaster may hit that shard or the new one.
 func (f *faults) seeCopy(from node.ShardID, queue string) {
-	if f.fires(onCopy) {
+	switch {
+	case !f.fires(onCopy):
+	case f.world.plan.disasterFocus() == missedCutover:
+		f.aimDisaster(int(from), true)
+	default:
 		f.aimDisaster(int(oneOf(f.triggers.random, uint32(from), f.world.plan.sharding().Next(queue, uint32(from)))), true)
 	}
 }

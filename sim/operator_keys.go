@@ -228,10 +228,14 @@ func (l *keyRotation) later(mean time.Duration, then func()) {
 
 // ask calls a shard through some node.
 func (l *keyRotation) ask(shard int, req wire.Request, answered func(*process, node.Result)) {
-	if p := oneOf(l.random, l.world.cluster()...); p.open && shard < len(p.members) {
-		p.event(shard, func() {
-			p.members[shard].replica.Submit(&node.Call{Request: req, Done: func(r node.Result) { answered(p, r) }})
-		})
+	p := oneOf(l.random, l.world.cluster()...)
+	p.submitTo(shard, req, func(r node.Result) { answered(p, r) })
+}
+
+// submitTo hands a call to a machine's replica of a shard, if that is open.
+func (p *process) submitTo(shard int, req wire.Request, done func(node.Result)) {
+	if p.open && shard < len(p.members) {
+		p.event(shard, func() { p.members[shard].replica.Submit(&node.Call{Request: req, Done: done}) })
 	}
 }
 

@@ -43,6 +43,7 @@ func newSplits(w *World) *splits {
 	enforce(s.promised, &w.on.RegistryChanged, func(count int, _ time.Duration, _ *controller.Registry) string { return s.unlessAimed(count) })
 	w.on.RegistryChanged.Subscribe(s.noteRegistry)
 	w.on.Committed.Subscribe(s.cutovers.note)
+	repeatCutovers(w)
 	w.on.Applied.Subscribe(s.noteCommand)
 	w.on.Advanced.Subscribe(s.checkFrozen)
 	w.on.Probed.Subscribe(func(e event.Probe) {
@@ -178,9 +179,13 @@ func (s *splits) slowDown(what string, d time.Duration) time.Duration {
 }
 
 // seeFreeze is called when a queue is frozen. Some runs then change the parent's leader, so that two leaders drive the same cutover.
+// Those without faults always do, because only there nothing excuses the requests that wait for it.
 func (s *splits) seeFreeze(shard node.ShardID) {
-	if w, r := s.world, s.world.faults.triggers.random; s.mayDisturb() && r.Chance(30) {
-		kind := oneOf(r, faultDrain, faultMute)
+	if w, r := s.world, s.world.faults.triggers.random; s.mayDisturb() && (w.plan.faultFree || r.Chance(30)) {
+		kind := faultDrain
+		if !w.plan.faultFree {
+			kind = oneOf(r, faultDrain, faultMute)
+		}
 		w.faults.begin(FaultEvent{Kind: kind, Node: w.seen.Leaders.Latest[shard], Duration: r.Duration(0, w.plan.failover())})
 	}
 }
@@ -195,6 +200,26 @@ func (s *splits) seeCutover(leader node.NodeID) {
 	if f := s.world.faults; s.submitted == 1 && s.mayDisturb() && f.triggers.random.Chance(80) {
 		f.begin(FaultEvent{Kind: faultIsolate, Node: leader, Duration: min(f.drawTimeouts(2, 3), s.world.plan.cluster.callTimeout*4/5)})
 	}
+}
+
+// repeatCutovers submits a shard's latest cutover again once it copies the next queue, in some runs. A deposed leader's call can arrive
+// that late, but the isolation of seeCutover rarely ends at the right moment.
+func repeatCutovers(w *World) {
+	if !w.plan.trials || w.plan.Profile == Recovery || !engine.NewRandom(w.plan.environment(), "repeated cutovers").Chance(15) {
+		return
+	}
+	latest := map[node.ShardID]queue.CutoverCommand{}
+	w.on.Committed.Subscribe(func(e event.Command) {
+		switch cmd := e.Request.(type) {
+		case *queue.CutoverCommand:
+			latest[e.Shard] = *cmd
+		case *queue.CopyCommand:
+			if stale, ok := latest[e.Shard]; ok {
+				p := w.machine(e.Machine)
+				w.After(time.Microsecond, func() { p.submitTo(int(e.Shard), &stale, func(node.Result) {}) })
+			}
+		}
+	})
 }
 
 // noteCutover is called when a cutover takes effect.

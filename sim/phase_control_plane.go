@@ -33,11 +33,39 @@ func crashHalf(w *World, nodes []*process) {
 		copy(nodes, slices.Concat(nodes[1:], nodes[:1]))
 	}
 	for _, p := range nodes[:half] {
-		if p.staysFaulty = true; p.alive {
-			w.record(Event{Kind: EventFault, Node: p.id, Text: faultCrash.name, Until: w.Now() + outageLasts})
-			p.crash("it stays down")
+		crashForOutage(w, p)
+	}
+}
+
+func crashForOutage(w *World, p *process) {
+	if p.staysFaulty = true; p.alive {
+		w.record(Event{Kind: EventFault, Node: p.id, Text: faultCrash.name, Until: w.Now() + outageLasts})
+		p.crash("it stays down")
+	}
+}
+
+// crashBesideFullDisk begins some outages of two nodes, and reports whether it has. It crashes the first node, and fills the disk of the
+// one that could take most of its replicas, which it puts second. The repairs must then choose other nodes.
+func crashBesideFullDisk(w *World, nodes []*process) bool {
+	c, r := &w.plan.cluster.placement, engine.NewRandom(w.plan.environment(), "full disk in outage")
+	if !w.plan.trials || c.replicas == 0 || c.replaceAfter >= recoveryTime || w.plan.outage != 2 || len(nodes) < 5 || !r.Chance(35) {
+		return false
+	}
+	shared := map[*process]int{}
+	for shard := range w.shards() {
+		if voters := w.having(shard); slices.Contains(voters, nodes[0]) {
+			for _, p := range voters {
+				shared[p]++
+			}
 		}
 	}
+	slices.SortStableFunc(nodes[1:], func(a, b *process) int { return shared[a] - shared[b] })
+	crashForOutage(w, nodes[0])
+	full := nodes[1]
+	w.record(Event{Kind: EventFault, Node: full.id, Text: faultLowSpace.name, Until: w.Now() + outageLasts})
+	full.staysFaulty = true
+	full.shorten(node.SpaceFull, w.Now()+longest)
+	return true
 }
 
 func countVoters(m node.Members, among []*process) int {

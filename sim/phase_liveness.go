@@ -156,7 +156,9 @@ func outagePhase(w *World) {
 	if 2*len(failing) == len(nodes) && len(nodes) > 4 {
 		crashHalf(w, nodes)
 	}
-	w.faults.keepOut(func(i int) bool { return !slices.Contains(failing, w.processes[i]) })
+	if !crashBesideFullDisk(w, nodes) {
+		w.faults.keepOut(func(i int) bool { return !slices.Contains(failing, w.processes[i]) })
+	}
 	end := w.Now() + outageLasts
 	w.verdicts.surveyWithin(time.Millisecond)
 	w.After(outageLasts-2*time.Second, func() { w.verdicts.surveyWithin(time.Second) })

@@ -11,7 +11,11 @@ func (p *Plan) drawLimits(r engine.Random) {
 	if p.hasLoad() || p.solo.until != 0 {
 		return
 	}
-	if p.faultFree && r.Chance(25) {
+	percent := 25
+	if len(p.work.topics.names) > 0 { // faults excuse most stalls of copies, so only these runs show that a full queue causes none
+		percent = 65
+	}
+	if p.faultFree && r.Chance(percent) {
 		c.maxQueue = oneOf(r, 3000, 9000)
 	}
 	if c.maxQueue == 0 {

@@ -87,6 +87,7 @@ func (p *Plan) environmentSettings() []setting {
 	return []setting{
 		omitEmpty(number("balanced", &p.work.balanced, 0, 100)), // the drain draws its requests
 		omitEmpty(boolean("unusual-clients", &p.work.unusual)),
+		omitEmpty(boolean("targeted-clients", &p.work.targeted)),
 		duration("hop", &p.work.hop, 0, time.Minute),
 		duration("link-latency", &p.link.Latency, 1, time.Minute),
 		duration("link-jitter", &p.link.Jitter, 0, time.Minute),
