@@ -299,6 +299,10 @@ func (s *service) proposeAgain(commands []pending) {
 	later := p.waiting
 	p.waiting = nil
 	for _, c := range commands {
+		if _, isReceive := c.q.(*receive); isReceive && s.lead.ready { // it keeps its reservations, or later polls would overtake it
+			p.waiting = append(p.waiting, c)
+			continue
+		}
 		s.retire(c)
 		switch {
 		case !s.lead.ready:

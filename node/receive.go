@@ -26,15 +26,7 @@ func (q *receive) serve(s *service) {
 		s.polls.order++
 		q.order = s.polls.order
 	}
-	resumes := s.elapsed() < q.end && !q.canceled && s.isQueue(q.message().Name, q.queueID)
-	switch {
-	case s.authorize(&q.request) != nil:
-		s.confirm(q)
-	case s.tryReceive(q):
-	case resumes: // its entry was skipped, and later polls would overtake it during a confirmation
-		q.emptyAt = Position{}
-		s.startWaiting(q)
-	default:
+	if s.authorize(&q.request) != nil || !s.tryReceive(q) {
 		s.confirm(q)
 	}
 }
