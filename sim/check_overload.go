@@ -214,8 +214,11 @@ func (a *availability) checkLightQueue(op *operation) {
 func checkLeadersStay(w *World) {
 	preVotes := map[event.Replica]uint64{}
 	w.on.RaftSent.Subscribe(func(m event.RaftMessage) {
-		if m.Kind == raftpb.MsgPreVote {
+		switch m.Kind {
+		case raftpb.MsgPreVote:
 			preVotes[m.Replica] = m.Term
+		case raftpb.MsgHeartbeatResp: // the pre-vote has failed, and a later transfer has the same term
+			delete(preVotes, m.Replica)
 		}
 		if m.Kind != raftpb.MsgVote || preVotes[m.Replica] != m.Term || !w.plan.faultFree || !w.clients.underPressure(nil, w.Now(), w.Now()) {
 			return
