@@ -174,6 +174,19 @@ func (r *restorer) defineQueue(q *target) error {
 	} else if err != nil {
 		return err
 	}
+	managed := wire.Pair{Name: wire.AttrManagedSSE, Value: "true"}
+	if key, _ := attributes.Get(wire.AttrKMSMasterKeyID); key == "" || !slices.Contains(attributes, managed) {
+		return r.createOrUpdate(q, ref, attributes)
+	}
+	// Version 0.1.0 kept the KMS key when managed encryption was enabled. No single request sets both, and validation would remove the key.
+	err := r.createOrUpdate(q, ref, attributes.Without(managed.Name))
+	if err == nil && !r.selection.DryRun {
+		_, err = r.call(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{managed}})
+	}
+	return err
+}
+
+func (r *restorer) createOrUpdate(q *target, ref wire.QueueRef, attributes wire.Pairs) error {
 	err := r.change(&wire.CreateQueueRequest{QueueName: q.Name, Attributes: attributes, Tags: q.Tags})
 	if !hasCode(err, wire.QueueNameExists) {
 		return err
