@@ -20,6 +20,7 @@ type Replay struct {
 	entries []replayedEntry
 	earlier map[uint64]uint64 // maps a token to the token of the message's previous receive at the same timestamp
 	deletes []replayedDelete  // deletes that had no effect in the replay
+	shifted map[uint64]uint64 // maps a queue's nonce to the first ordinal that a doubtful entry assigned
 }
 
 type replayedEntry struct {
@@ -73,9 +74,33 @@ func (r *Replay) isFalseDuplicate(m *Machine, q *queue, earlier uint64, body str
 	return r != nil && slices.Contains(r.Recreated, q.name) && m.exists(q, earlier) && m.readMessage(q, earlier).body != body
 }
 
+// ApplyDoubtful calls apply for an entry that may originally have been skipped, and notes the queues whose later ordinals it may shift.
+func (r *Replay) ApplyDoubtful(m *Machine, apply func()) {
+	if r.shifted == nil {
+		r.shifted = map[uint64]uint64{}
+	}
+	before := map[uint64]uint64{}
+	m.names.Scan(func(_ string, q *queue) bool {
+		before[q.nonce] = q.next
+		return true
+	})
+	apply()
+	m.names.Scan(func(_ string, q *queue) bool {
+		if next := before[q.nonce]; q.next != next && !r.isShifted(q, next) {
+			r.shifted[q.nonce] = next
+		}
+		return true
+	})
+}
+
+func (r *Replay) isShifted(q *queue, ordinal uint64) bool {
+	first, ok := r.shifted[q.nonce]
+	return ok && ordinal >= first
+}
+
 // mayBeRenumbered reports whether ordinal may have belonged to a different message in the original run.
 func (r *Replay) mayBeRenumbered(q *queue, ordinal uint64) bool {
-	return slices.ContainsFunc(r.Corrupt, func(d Corruption) bool {
+	return r.isShifted(q, ordinal) || slices.ContainsFunc(r.Corrupt, func(d Corruption) bool {
 		return d.Queue == q.name && (d.Lost == Unknown || d.shifts(ordinal))
 	})
 }
@@ -88,7 +113,7 @@ func (r *Replay) SkipsDelete(m *Machine, queueName, receipt string) bool {
 	if !ok || !isHandle || q.nonce != h.nonce {
 		return false
 	}
-	return slices.Contains(r.Recreated, queueName) || slices.ContainsFunc(r.Corrupt, func(d Corruption) bool {
+	return slices.Contains(r.Recreated, queueName) || r.isShifted(q, h.ordinal) || slices.ContainsFunc(r.Corrupt, func(d Corruption) bool {
 		return d.Queue == queueName && d.shifts(h.ordinal)
 	})
 }

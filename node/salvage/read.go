@@ -54,19 +54,16 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, affected [
 		s, applied = store.NewReadOnlyState(Unreadable{}, cfg.Shard, meta.Generation), meta.FirstApplied()
 		affected, err = repair()
 	}
-	isCorrupt, replayer := len(affected) > 0, redo{queue.Replay{Corrupt: affected}}
-	apply := func(_ queue.Stamp, cmd wire.Request) { m.Apply(cmd, false) }
-	var skipped map[uint64]bool
+	isCorrupt, replayer := len(affected) > 0, redo{Replay: queue.Replay{Corrupt: affected}}
 	if err == nil && isCorrupt {
-		apply = func(at queue.Stamp, cmd wire.Request) { replayer.apply(m, at, cmd) }
-		skipped, err = skippedEntries(l, applied.Index, cfg.Format)
+		err = replayer.findSkipped(l, applied.Index, cfg.Format)
 	}
 	for next := applied.Index + 1; err == nil && next <= l.Last(); {
 		var entries []*raftpb.Entry
 		entries, err = l.Read(next, l.Last()+1, copyBytes)
 		for _, e := range entries {
 			if err == nil {
-				err = replay(m, e, cfg.Format, skipped, apply)
+				err = replayer.replay(m, e, cfg.Format)
 			}
 		}
 		if m.Flush(); err == nil {
@@ -146,25 +143,38 @@ func CompareCopies(a, b *queue.Machine) int {
 	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Now(), b.Now()))
 }
 
-// skippedEntries returns the indexes, greater than after, of entries that were skipped because too much work was due. A skipped entry is
+// findSkipped records the indexes, greater than after, of entries that were skipped because too much work was due. A skipped entry is
 // recognizable because its proposer reused its sequence numbers in a later entry.
-func skippedEntries(l *store.Log, after uint64, newest codec.Format) (map[uint64]bool, error) {
+func (r *redo) findSkipped(l *store.Log, after uint64, newest codec.Format) error {
 	type proposal struct{ index, seq uint64 }
 	skipped, latest := map[uint64]bool{}, map[uint64][]proposal{} // latest is keyed by the proposer's boot nonce
+	r.skipped, r.unconfirmed = skipped, map[uint64]bool{}
+	var term uint64
+	var pipeline []uint64 // the entries since the leader last had none in flight
 	for next := after + 1; next <= l.Last(); {
 		entries, err := l.Read(next, l.Last()+1, copyBytes)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, e := range entries {
 			next++
+			if e.GetTerm() != term {
+				for _, index := range pipeline {
+					r.unconfirmed[index] = true
+				}
+				term, pipeline = e.GetTerm(), nil
+			}
 			if store.EntryFormat(e) == 0 {
 				continue
 			}
 			h, _, err := store.ReadEntry(e.GetData(), newest)
 			if err != nil {
-				return nil, store.Corrupt(err)
+				return store.Corrupt(err)
 			}
+			if h.After == 0 {
+				pipeline = nil
+			}
+			pipeline = append(pipeline, e.GetIndex())
 			ran := latest[h.Boot]
 			for ; len(ran) > 0 && ran[len(ran)-1].seq >= h.Seq; ran = ran[:len(ran)-1] {
 				skipped[ran[len(ran)-1].index] = true
@@ -172,14 +182,14 @@ func skippedEntries(l *store.Log, after uint64, newest codec.Format) (map[uint64
 			latest[h.Boot] = append(ran, proposal{e.GetIndex(), h.Seq})
 		}
 	}
-	return skipped, nil
+	return nil
 }
 
-// replay applies a log entry as a replica does, and passes each command to apply.
+// replay applies a log entry as a replica does.
 //
-// A repaired machine may have more or less work due than the original had. So it skips exactly the entries in skipped, and no others. For
-// an intact machine, skipped is nil.
-func replay(m *queue.Machine, e *raftpb.Entry, newest codec.Format, skipped map[uint64]bool, apply func(queue.Stamp, wire.Request)) error {
+// A repaired machine may have more or less work due than the original had. So it skips only the entries that findSkipped has found. If it
+// would also skip an unconfirmed entry, the rest of that term is doubtful: it probably had no effect, but may have been acknowledged.
+func (r *redo) replay(m *queue.Machine, e *raftpb.Entry, newest codec.Format) error {
 	if store.EntryFormat(e) == 0 {
 		return nil
 	}
@@ -187,14 +197,36 @@ func replay(m *queue.Machine, e *raftpb.Entry, newest codec.Format, skipped map[
 	if err != nil {
 		return store.Corrupt(err)
 	}
-	if skipped[e.GetIndex()] {
+	if r.skipped[e.GetIndex()] {
 		commands = nil
 	}
-	if skipped != nil {
-		h.After = 0
+	if r.skipped == nil || r.skipped[e.GetIndex()] {
+		_, err = h.Run(m, commands, func(_ int, cmd wire.Request) { m.Apply(cmd, false) })
+		return err
 	}
-	for ran := false; !ran && err == nil; ran = ran || skipped == nil {
-		ran, err = h.Run(m, commands, func(_ int, cmd wire.Request) { apply(h.Stamp, cmd) })
+	apply := func(_ int, cmd wire.Request) {
+		if r.doubtfulTerm == e.GetTerm() && removesMessages(cmd) {
+			r.Note(m, h.Stamp, nil) // later commands keep their numbers
+			return
+		}
+		r.apply(m, h.Stamp, cmd)
+	}
+	if r.unconfirmed[e.GetIndex()] && r.doubtfulTerm != e.GetTerm() {
+		if ran, err := h.Run(m, commands, apply); ran || err != nil {
+			return err
+		}
+		r.doubtfulTerm = e.GetTerm()
+	}
+	h.After = 0
+	force := func() {
+		for ran := false; !ran && err == nil; {
+			ran, err = h.Run(m, commands, apply)
+		}
+	}
+	if r.doubtfulTerm == e.GetTerm() {
+		r.ApplyDoubtful(m, force)
+	} else {
+		force()
 	}
 	return err
 }

@@ -8,7 +8,12 @@ import (
 )
 
 // redo replays logged commands on a repaired machine, where their effects may differ from the original ones.
-type redo struct{ queue.Replay }
+type redo struct {
+	queue.Replay
+	skipped      map[uint64]bool // by index; nil for an intact machine
+	unconfirmed  map[uint64]bool // by index; their term may have ended before the leader could record a skip
+	doubtfulTerm uint64
+}
 
 func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	r.Note(machine, at, cmd)
@@ -40,6 +45,14 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 		}
 	}
 	machine.Apply(cmd, false)
+}
+
+func removesMessages(cmd wire.Request) bool {
+	switch cmd.(type) {
+	case *wire.DeleteMessageRequest, *wire.DeleteMessageBatchRequest, *wire.DiscardRequest, *wire.PurgeQueueRequest, *wire.DeleteQueueRequest:
+		return true
+	}
+	return false
 }
 
 // neededQueues returns the queues that a command creates, sends to, imports into, or delivers a topic's messages to.

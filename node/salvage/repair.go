@@ -11,7 +11,6 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/node/store"
-	"sqsd/wire"
 )
 
 // CorruptStore reads the intact part of a corrupt store. Gaps returns how many key ranges it has skipped so far.
@@ -151,11 +150,8 @@ func (m *repairer) commit() { m.failed = errors.Join(m.failed, m.state.Commit(m.
 // catchUp applies the rest of the log.
 func (m *repairer) catchUp(isRepaired bool) error {
 	machine, err := queue.Open(m.state, m.cfg.Machine(nil))
-	apply := func(_ queue.Stamp, cmd wire.Request) { machine.Apply(cmd, false) }
-	var skipped map[uint64]bool
 	if err == nil && isRepaired {
-		apply = func(at queue.Stamp, cmd wire.Request) { m.redo.apply(machine, at, cmd) }
-		skipped, err = skippedEntries(m.log, m.applied.Index, m.cfg.Format)
+		err = m.findSkipped(m.log, m.applied.Index, m.cfg.Format)
 	}
 	for err == nil && m.failed == nil && m.applied.Index < m.log.Last() {
 		var entries []*raftpb.Entry
@@ -166,7 +162,7 @@ func (m *repairer) catchUp(isRepaired bool) error {
 			}
 			if err == nil {
 				m.applied = store.Applied{Index: e.GetIndex(), Term: e.GetTerm(), Format: max(m.applied.Format, store.EntryFormat(e))}
-				err = replay(machine, e, m.cfg.Format, skipped, apply)
+				err = m.replay(machine, e, m.cfg.Format)
 			}
 		}
 		if machine.Flush(); err == nil {
