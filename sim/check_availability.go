@@ -58,6 +58,9 @@ func (a *availability) checkRequest(op *operation) {
 	// Readiness lags behind service, so the load balancer may still disconnect a node that has recovered.
 	q.resumes = !q.balanced || op.node == nil || w.balancer.servers[op.node.id-1].up
 	excuse := a.causeOf(op, q)
+	if p := op.node; excuse == "" && !q.resumes && !p.wasReady && p.control.slowUntil > p.startedAt {
+		excuse = ExcuseEntryNode // slow tasks have delayed its startup until the load balancer disconnected it
+	}
 	if excuse == "" && a.lacksFormat(op, q) {
 		excuse = ExcuseOldFormat
 	}

@@ -151,7 +151,8 @@ func checkShutdowns(w *World) *promise[*process] {
 func checkFirstReady(w *World, p *process) {
 	for shard := range p.replicas {
 		s, leaders := p.status(shard), w.causes.shards[shard].leaders
-		if s.Leader != 0 || p.member(shard).hadLeader || s.Removed || !s.Members.Has(s.Member) || len(leaders) == 0 || !w.seen.Members.Of[shard].IsVoter(p.marker.Node) {
+		if s.Leader != 0 || p.member(shard).hadLeader || s.Removed || !s.Members.Has(s.Member) || len(leaders) == 0 ||
+			!w.seen.Members.Of[shard].IsVoter(p.marker.Node) {
 			continue
 		}
 		if l := leaders[len(leaders)-1]; l.to == engine.Forever && l.from < p.startedAt && w.causes.latest[l.at.id-1] < p.startedAt-beatTimeout &&
