@@ -65,6 +65,7 @@ func crashBesideFullDisk(w *World, nodes []*process) bool {
 	w.record(Event{Kind: EventFault, Node: full.id, Text: faultLowSpace.name, Until: w.Now() + outageLasts})
 	full.staysFaulty = true
 	full.shorten(node.SpaceFull, w.Now()+longest)
+	w.causes.update()
 	return true
 }
 
