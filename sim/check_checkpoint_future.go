@@ -112,7 +112,8 @@ func checkRunsOut(m *queue.Machine, outcome queue.Outcome) error {
 		beginEntry(m, longAfter)
 		settleAll(m, nextBatches(m, wholeBatch), outcome)
 		m.Flush()
-		if _, isDue := m.NextDue(); !isDue && m.Transfers() == 0 {
+		_, isUrgent := m.NextUrgent() // a queue that expires its messages in steps has no timer
+		if _, isDue := m.NextDue(); !isDue && !isUrgent && m.Transfers() == 0 {
 			break
 		}
 	}

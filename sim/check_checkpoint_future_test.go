@@ -1,0 +1,26 @@
+package sim
+
+import (
+	"testing"
+
+	"sqsd/node"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/queue"
+	"sqsd/node/store"
+	"sqsd/wire"
+)
+
+func TestACheckpointRunsOutInManySteps(t *testing.T) {
+	const messages = 1000
+	m := continueCopy(node.Config{Shards: 1, PageKeys: 64}, store.NewState(repairedStore{memdisk.New()}, 0, 0))
+	m.Apply(&wire.CreateQueueRequest{QueueName: "q"}, false)
+	for range messages {
+		m.Apply(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: "a"}}, false)
+	}
+	if got := storedMessages(m); got != messages {
+		t.Fatalf("%d messages are stored, want %d", got, messages)
+	}
+	if err := checkRunsOut(m, queue.Accepted); err != nil {
+		t.Error(err)
+	}
+}
