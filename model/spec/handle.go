@@ -11,6 +11,12 @@ import (
 // MaxHeld is the longest total visibility timeout of one delivery, in ms.
 const MaxHeld = 43_200_000
 
+// The values of message.oldHandleUse.
+const (
+	staleDelete = "a delete with a stale receipt handle"
+	staleChange = "a visibility change with a stale receipt handle"
+)
+
 func (s *Spec) deleteMessage(q *queueState, req *wire.DeleteMessageRequest, a reply) *model.Violation {
 	d, code, p := s.delete(q, req.ReceiptHandle, wire.InvalidParameterValue)
 	if code != 0 {
@@ -45,10 +51,10 @@ func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery
 	case d.message.fate != stored:
 		return d, 0, model.Linearizable
 	case d.message.current != d && q.fifo == nil:
-		d.message.oldHandleUse, d.message.disputed = "a delete with a stale receipt handle", true
+		d.message.oldHandleUse, d.message.disputed = staleDelete, true
 		return d, 0, model.StaleHandles
 	case d.message.current != d, q.fifo != nil && s.now >= d.message.visibleAt:
-		d.message.oldHandleUse, d.message.disputed = "a delete with a stale receipt handle", true
+		d.message.oldHandleUse, d.message.disputed = staleDelete, true
 		return d, lapsed, model.StaleHandles
 	}
 	s.remove(d.message, deleted)
@@ -93,7 +99,7 @@ func (s *Spec) change(q *queueState, handle string, timeout wire.OptInt, lapsed 
 	case d.message.fate != stored:
 		return d, lapsed, model.Linearizable
 	case d.message.current != d, q.fifo != nil && s.now >= d.message.visibleAt:
-		d.message.oldHandleUse = "a visibility change with a stale receipt handle"
+		d.message.oldHandleUse = staleChange
 		return d, lapsed, model.StaleHandles
 	case s.now-d.at+hidden > MaxHeld:
 		return d, wire.InvalidParameterValue, model.Linearizable

@@ -22,6 +22,8 @@ func TestHandles(t *testing.T) {
 		{"a delete by the current handle fails", story(held, at(1, DeleteMessage("q",
 			"m1#1").Rejected(wire.ReceiptHandleIsInvalid))), model.Linearizable},
 		{"a delivery is held for more than twelve hours", story(held, at(1, ChangeVisibility("q", "m1#1", 43_200).OK())), model.Linearizable},
+		{"an early delivery is not blamed on a stale delete", story(again, at(30_001, DeleteMessage("q", "m1#1").OK(),
+			Receive("q").Got("m1#3"))), model.ExclusiveDelivery},
 		{"a release is ignored", story(held, at(1, release("q", "m1#1"), Receive("q").Got())), model.PromptDelivery},
 		{"a released receive counts in format 5", story(held, at(1, since(5, release("q", "m1#1"), Receive("q").Got("m1#2"))...)),
 			model.Linearizable},

@@ -34,7 +34,7 @@ func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) 
 		return v
 	}
 	want, dead := s.choose(q, limit)
-	if v := s.checkChoice(q, want, result.Messages); v != nil {
+	if v := s.checkChoice(q, want, dead, result.Messages); v != nil {
 		if v.Guarantee == model.PromptDelivery {
 			v = cmp.Or(s.explainLimit(q, len(result.Messages)), v)
 		}
@@ -120,11 +120,11 @@ func (s *Spec) deliver(m *message, timeout wire.Time) {
 	}
 	m.visibleAt = s.now + timeout
 	m.current = &delivery{message: m, at: s.now}
-	m.oldHandleUse = ""
+	m.oldHandleUse, m.moveDenied = "", false
 }
 
 // checkChoice checks that the right messages were returned in the right order.
-func (s *Spec) checkChoice(q *queueState, want []*message, got []wire.Message) *model.Violation {
+func (s *Spec) checkChoice(q *queueState, want, dead []*message, got []wire.Message) *model.Violation {
 	for i := range got {
 		id := got[i].MessageID
 		if i < len(want) {
@@ -133,6 +133,10 @@ func (s *Spec) checkChoice(q *queueState, want []*message, got []wire.Message) *
 		if i >= len(want) || want[i].id != id {
 			if v := s.explainDelivery(q, id, got[:i]); v != nil {
 				return v
+			}
+			if m := s.ids[id]; slices.Contains(dead, m) {
+				return violated(model.Linearizable, q.name, id,
+					"delivered, but its receive count of %d requires a move to dead-letter queue %s", m.receives, s.deadLetters(q))
 			}
 			return s.explainOrder(s.ids[id], want, i)
 		}
@@ -182,7 +186,7 @@ func (s *Spec) explainDelivery(q *queueState, id string, before []wire.Message) 
 		return nil
 	case m.current == nil:
 		return violated(model.MonotonicTime, q.name, id, "delivered at %d, but it is delayed until %d", s.now, m.hiddenUntil())
-	case m.oldHandleUse != "":
+	case m.oldHandleUse == staleChange: // a delete cannot explain an early delivery
 		return violated(model.StaleHandles, q.name, id, "delivered at %d, but it is in flight until %d: %s took effect", s.now,
 			m.visibleAt, m.oldHandleUse)
 	}
@@ -197,6 +201,8 @@ func explainMissing(m *message, p model.Guarantee, how string) *model.Violation 
 	case m.oldHandleUse != "":
 		return violated(model.StaleHandles, q.name, m.id, "not delivered, although visible since %d: %s took effect",
 			m.hiddenUntil(), m.oldHandleUse)
+	case m.moveDenied:
+		return violated(model.AtomicMoves, q.name, m.id, "not delivered, although a move task had no permission to move it away: %s", how)
 	case q.behind:
 		return violated(model.Live, q.name, m.id,
 			"not delivered, although the queue applies expiry and delays in bounded steps, and none has reached it yet: %s", how)

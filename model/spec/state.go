@@ -71,6 +71,7 @@ type message struct {
 	// oldHandleUse is what was last tried with an old handle, to explain what is wrong afterwards.
 	oldHandleUse string
 	disputed     bool // somebody has tried to delete it by an old handle
+	moveDenied   bool // a move task lacked the permission to move it, and it has not been delivered since
 }
 
 // delivery is one receipt of a message.

@@ -149,13 +149,18 @@ func (s *Spec) redrive(m *message, t *moveTask) {
 	case target == "":
 		s.failTask(t, noSource)
 	case len(t.request.Permitted) > 0 && !slices.Contains(t.request.Permitted, target) && m.sender == s.config.Account: // not sent by a user
+		m.moveDenied = true
 		s.failTask(t, notPermitted)
 	case local && s.queue(target) == nil:
 		s.failTask(t, noDestination)
 	case local && t.pending > 0 && s.split.told: // earlier ones may be on their way to this queue, by the shard that it has come from
 		t.waits = true
 	case local:
+		waiting := m.queue.lastTurn
 		s.remove(m, redriven)
+		if target == m.queue.name { // a move is atomic, so the group is never empty and keeps its turn
+			m.queue.lastTurn = waiting
+		}
 		m.queue.countMoved(true)
 		s.addRedriven(s.queue(target), m)
 		t.moved++

@@ -48,3 +48,15 @@ func TestFairTurns(t *testing.T) {
 			at(70_000, Receive("q").Got("b1#2", "c1#2", "a2#1", "b2#1"))), ""},
 	})
 }
+
+func TestAMoveWithinAQueueKeepsTheTurn(t *testing.T) {
+	moved := at(0, Created("d"), SendFor("B", "d", "a").Sent("b1"), SendFor("A", "d", "b").Sent("a1"), SendFor("B", "d", "c").Sent("b2"),
+		ReceiveMax("d", 1).Got("b1#1"), StartTask("d", 1).Task("1"))
+	runScenarios(t, []scenario{
+		{"the group of the moved message is skipped", story(moved, at(1000, ReceiveMax("d", 1).Got("b2#1"))), model.Linearizable},
+		{"the group of the moved message is next", story(moved, at(1000, ReceiveMax("d", 1).GotWith("n1#1", func(m *wire.Message) {
+			m.Body, m.MD5OfBody = "b", ""
+			m.Attributes = m.Attributes.With("MessageGroupId", "A").With("SentTimestamp", "1000")
+		}))), ""},
+	})
+}
