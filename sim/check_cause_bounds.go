@@ -36,8 +36,12 @@ func (c *causes) awaitsAdmission(p *process) bool {
 
 // awaitsShutdown reports whether a node has been removed, but faults have kept the operator from learning that and stopping it.
 func (c *causes) awaitsShutdown(p *process) bool {
-	w := c.world
-	return !w.plan.faultFree && !w.operator.isIdle() && w.seen.Registry.Latest.Is(p.marker.Node, controller.Removed)
+	w, id := c.world, p.marker.Node
+	isRemoved := w.seen.Registry.Latest.Is(id, controller.Removed)
+	if w.seen.Registry.Latest.Version == 0 { // without a registry, every node has every shard
+		isRemoved = p.wasReady && !slices.ContainsFunc(w.groups(), func(g int) bool { return w.seen.Members.Of[g].IsMember(id) })
+	}
+	return !w.plan.faultFree && !w.operator.isIdle() && isRemoved
 }
 
 // mayLag reports whether faults explain that a replica is behind. Once it has caught up, only another fault does.
