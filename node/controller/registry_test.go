@@ -167,3 +167,13 @@ func TestASurvivorThatTheRegistryLacksIsNotTakenForRemoved(t *testing.T) {
 		t.Errorf("the nodes are %+v, want node 2 removed and node 3 active", r.Nodes)
 	}
 }
+
+func TestALaggingFollowerDoesNotRegisterARemovedNode(t *testing.T) {
+	now := NewClusterView(2)
+	now.Observe(ShardView{Leader: 1, Reporter: 1, Voters: []node.NodeID{1, 2}, Removed: []node.MemberID{3}})
+	now.Observe(ShardView{Shard: 1, Reporter: 2, Voters: []node.NodeID{1, 2, 3}})
+	var r Registry
+	if r.Reconcile(now, nil); r.Is(3, Active) {
+		t.Errorf("the nodes are %+v, although node 3 was removed", r.Nodes)
+	}
+}
