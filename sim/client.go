@@ -221,7 +221,7 @@ func (c *client) begin(s Step, then func()) *operation {
 			// Often so short that the call may still be on its way.
 			s.Timeout = c.random.Duration(time.Millisecond, oneOf(c.random, 10*time.Millisecond, 1500*time.Millisecond))
 		}
-		if !w.plan.faultFree && s.Attempt == 0 && c.straddlesSplit(s.Request) && c.random.Chance(30) {
+		if s.Attempt == 0 && c.straddlesSplit(s.Request) && c.random.Chance(30) {
 			s.Loses |= LoseResponse
 		}
 		for _, way := range []Loss{LoseRequest, LoseResponse, LoseHangUp} {

@@ -215,7 +215,7 @@ func (s *Script) check(p *Plan) error {
 		case int(step.Node) > p.cluster.nodes+p.cluster.spares:
 			return fmt.Errorf("step #%d: there is no node n%d, the cluster has %d", step.Number, step.Node,
 				p.cluster.nodes+p.cluster.spares)
-		case p.faultFree && step.Loses != 0:
+		case p.faultFree && step.Loses != 0 && !(p.work.targeted && step.Loses == LoseResponse): // see straddlesSplit
 			return fmt.Errorf("step #%d: loses is not allowed in a fault-free run", step.Number)
 		}
 		if err := checkReferences(step.Request, earlier); err != nil {
