@@ -22,7 +22,7 @@ func checkVoters(w *World) {
 	})
 }
 
-// checkZonesKept checks that a rebalance never gives up a zone. Only a node that leaves or fails may cost one.
+// checkZonesKept checks that a rebalance never gives up a zone. Only a node that leaves, fails or restarts may cost one.
 func checkZonesKept(w *World, e event.Members) {
 	if w.plan.cluster.placement.zones == 0 || len(e.After.Voters) >= len(e.Before.Voters) || w.faults.staleUntil > 0 ||
 		w.faults.divergence != nil {
@@ -36,6 +36,8 @@ func checkZonesKept(w *World, e event.Members) {
 		zone := w.plan.zone(w.byNode(id).id)
 		if before = append(before, zone); e.After.IsVoter(id) {
 			after = append(after, zone)
+		} else if p := w.byNode(id); !p.open || p.boot > 1 && p.startedAt > w.Now()-beatTimeout {
+			return
 		}
 	}
 	if distinct(after) < min(len(after), distinct(before)) && (w.plan.faultFree || w.wasAllConnected(w.Now()-calmTime-lateRequest)) {
