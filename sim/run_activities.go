@@ -102,6 +102,9 @@ func (t *activities) noteProbe(e event.Probe) {
 	}
 	if a, ok := activityProbes[e.Name]; ok {
 		t.note(shard, a)
+		if a == leaderTransfer && t.shards[shard].current.has(sleep) { // it wakes the shard at once, so no status shows both
+			t.world.probe(node.Probe(Pair{a, sleep}.Probe()))
+		}
 	} else if s := &t.shards[shard]; e.Name == queue.ProbeExpiredMoved {
 		if s.expired++; s.expired == manyExpired {
 			t.note(shard, bulkExpiry)
