@@ -72,6 +72,12 @@ type Observer interface {
 	Committed(shard ShardID, index, term uint64)
 }
 
+// ResponseObserver is an optional extension of [Observer].
+type ResponseObserver interface {
+	// Responded is called on a command's proposer after Applied, once the callbacks that awaited the result have returned.
+	Responded(shard ShardID)
+}
+
 // Env holds a replica's dependencies. Clocks, Observer and Hooks may be nil; the other fields are required.
 type Env struct {
 	Clock    Clock

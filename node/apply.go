@@ -163,6 +163,9 @@ func (r *Replica) applyCommand(cmd wire.Request, own []pending, at Position, for
 		c.q.applied(&r.service, res, at)
 		room.Replicated()
 		room.Release()
+		if o, ok := r.env.Observer.(ResponseObserver); ok {
+			o.Responded(r.cfg.Shard)
+		}
 	}
 }
 

@@ -44,6 +44,14 @@ func (o replicaObserver) Applied(at node.Position, format node.Format, cmd wire.
 	})
 }
 
+var _ node.ResponseObserver = replicaObserver{}
+
+func (o replicaObserver) Responded(shard node.ShardID) {
+	if w := o.world; !o.isFenced() {
+		w.on.CallbacksRan.Publish(event.Callbacks{Replica: o.replica(int(shard)), Reads: w.disks.Work.Reads})
+	}
+}
+
 func (o replicaObserver) Restored(shard node.ShardID, index uint64) {
 	w := o.world
 	o.restored[shard] = w.Now()

@@ -44,7 +44,7 @@ type round struct {
 	startsTask bool
 	ingests    bool // a queue arrives, perhaps with a move task
 	reads      int  // the reads of the commands, and of the timers that fired before them
-	counted    int  // the read counter at the latest entry or command; reads after an entry's last command are queries
+	counted    int  // the read counter at the latest entry, command or callback; reads after an entry's last command are queries
 }
 
 func checkEntryWork(env *env, log *Log) {
@@ -57,6 +57,8 @@ func checkEntryWork(env *env, log *Log) {
 		r.entries++
 	})
 	env.on.Applied.Subscribe(w.addCommand)
+	// A callback may query the state between two commands. For example, a settled transfer loads the next batch of each idle outbox.
+	env.on.CallbacksRan.Subscribe(func(e event.Callbacks) { w.rounds.of(e.Replica).counted = e.Reads })
 	env.on.Committed.Subscribe(w.countSimultaneous)
 	env.on.StateSaved.Subscribe(w.checkRound)
 }

@@ -32,6 +32,7 @@ type Bus struct {
 	RaftSent          Feed[RaftMessage]
 	Applying          Feed[Entry] // a replica is about to apply the commands of a committed entry
 	Applied           Feed[Command]
+	CallbacksRan      Feed[Callbacks]
 	StateSaved        Feed[StateWrite]
 	SnapshotWriting   Feed[Replica] // a replica syncs a part of an incoming snapshot
 	SnapshotInstalled Feed[Snapshot]
@@ -105,6 +106,12 @@ type Command struct {
 	Result  queue.Result
 	Commit  *model.Commit // the same command in the terms of package model
 	Reads   int           // the reads of all stores so far
+}
+
+// Callbacks is the work that a command's result triggers on its proposer, before the next command is applied.
+type Callbacks struct {
+	Replica
+	Reads int // the reads of all stores so far
 }
 
 // StateWrite is the batch with which a replica saves the entries that it has applied since the previous one.
