@@ -139,9 +139,11 @@ func (r *Replica) startChange(a requestedChange) error {
 	case m.IsVoter(id) && len(m.Voters) <= a.Keep:
 		r.probe(ProbeRemovalTooFewVoters)
 		return ErrTooFewVoters
-	case m.IsVoter(id) && !r.quorumWithout(id):
+	case m.IsVoter(id) && !r.quorumWithout(id, r.respondsToPings):
 		r.probe(ProbeRemovalLosesQuorum)
 		return ErrWouldLoseQuorum
+	case m.IsVoter(id) && !r.quorumWithout(id, r.canJoinQuorum): // the shard would commit nothing until a snapshot has arrived
+		return ErrBusy
 	}
 	return r.proposeChange(raftpb.ConfChangeRemoveNode, id, "", a.done)
 }
@@ -151,10 +153,17 @@ func (r *Replica) changeInProgress() bool {
 	return r.changes.pending != nil || r.applied.Index < r.changes.confirmIndex
 }
 
-// quorumWithout reports whether the shard would still have a reachable quorum after removing a voter.
-func (r *Replica) quorumWithout(id NodeID) bool {
+// quorumWithout reports whether this node and the peers that count would still be a quorum after removing a voter.
+func (r *Replica) quorumWithout(id NodeID, counts func(NodeID) bool) bool {
 	left := slices.DeleteFunc(slices.Clone(r.members.Voters), func(v NodeID) bool { return v == id })
-	return topology.HasQuorum(left, func(v NodeID) bool { return v == r.cfg.Node || r.respondsToPings(v) })
+	return topology.HasQuorum(left, func(v NodeID) bool { return v == r.cfg.Node || counts(v) })
+}
+
+// canJoinQuorum reports whether a voter is reachable and known to need no snapshot. A voter that is low on disk space counts regardless,
+// because it may catch up only once the quorum needs it.
+func (r *Replica) canJoinQuorum(p NodeID) bool {
+	match := r.raft.Status().Progress[uint64(r.members.ID(p))].Match
+	return r.respondsToPings(p) && (match >= r.log.Meta().Index || r.isLowOnDisk(p))
 }
 
 // promote marks a learner for promotion by promoteLearners, and acknowledges the request.

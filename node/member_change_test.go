@@ -136,3 +136,20 @@ func TestRemovalWaitsForQuorum(t *testing.T) {
 			removed.Status().Removed, responded)
 	}
 }
+
+// Node 2 responds to pings but needs a snapshot. Without node 3, the shard would commit nothing until that has arrived.
+func TestRemovalWaitsForSnapshot(t *testing.T) {
+	w := newWorld(t, 3)
+	leader := w.leader()
+	w.lose = func(p packet) bool { return p.to == 2 && ClassifyFrame(p.frame) != ControlFrame }
+	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
+	leader.trim(leader.applied.Index, 0, 0)
+	w.run(leader.electionTimeout())
+	if err, _ := leader.change(RemoveMember, 3); !errors.Is(err, ErrBusy) {
+		t.Fatalf("removal during the snapshot: %v, want %v", err, ErrBusy)
+	}
+	w.do(leader, sendTo("q", "b"))
+	w.lose = func(packet) bool { return false }
+	w.run(4 * leader.electionTimeout())
+	w.changeMembers(RemoveMember, 3)
+}
