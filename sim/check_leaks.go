@@ -27,6 +27,7 @@ var countedPackages = []string{"", "/flow", "/host", "/gather", "/membership", "
 // checkLeaks reports a table only if it is too large at every tick of a while, because background tasks make requests too.
 func checkLeaks(w *World) {
 	for _, p := range w.cluster() {
+		checkLogCaches(p)
 		leaks := oversizedTables(p)
 		for end := w.Now() + recoveryTime; len(leaks) > 0 && w.Now() < end; {
 			w.Until(w.Now()+w.plan.cluster.tick, nil)
@@ -35,6 +36,24 @@ func checkLeaks(w *World) {
 		}
 		if names := slices.Sorted(maps.Keys(leaks)); len(names) > 0 {
 			engine.Violate(model.GracefulOverload, "", "idle node %d leaks memory: %s has %d elements", p.id, names[0], leaks[names[0]])
+		}
+	}
+}
+
+// checkLogCaches measures the cached entries, because a log's own count may be wrong. A single entry may exceed the limit.
+func checkLogCaches(p *process) {
+	field := func(pointer reflect.Value, name string) reflect.Value { return pointer.Elem().FieldByName(name) }
+	for group, m := range p.replicas {
+		if m.replica == nil {
+			continue
+		}
+		cache, bytes := field(field(reflect.ValueOf(m.replica), "log"), "cache"), 0
+		for i := range cache.Len() {
+			bytes += field(cache.Index(i), "Data").Len()
+		}
+		if limit := p.world.plan.cluster.logCache; bytes > limit && cache.Len() > 1 {
+			engine.Violate(model.GracefulOverload, "", "node %d caches %d bytes of the log of %v, but the limit is %d", p.id, bytes,
+				model.Shard(group), limit)
 		}
 	}
 }
