@@ -3,8 +3,11 @@ package sim
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -160,6 +163,7 @@ func (d directory) Claim() (daemon.Marker, error) {
 }
 
 func (d directory) UpdateMarker(m daemon.Marker) error {
+	d.checkEncoding(m)
 	if d.marker.Provisional && !m.Provisional {
 		d.world.bootstraps.noteID(d.process, m.Cluster)
 	}
@@ -169,6 +173,7 @@ func (d directory) UpdateMarker(m daemon.Marker) error {
 }
 
 func (d directory) StageMarker(m daemon.Marker) error {
+	d.checkEncoding(m)
 	w := d.world
 	if other := w.byNode(m.Node); other != nil || !w.plan.joins(m.Node) {
 		engine.Violate(model.NoSilentCorruption, "", "node %d was assigned the ID %d, which has been in use", d.id, m.Node)
@@ -178,6 +183,23 @@ func (d directory) StageMarker(m daemon.Marker) error {
 	d.staged, d.ids = &m, append(d.ids, m.Node)
 	w.faults.seeMarkerWrite(d.process)
 	return nil
+}
+
+// checkEncoding checks that a marker survives the encoding in which a real directory stores it.
+func (d directory) checkEncoding(m daemon.Marker) {
+	if slices.Contains(slices.Sorted(maps.Values(m.Peers)), "") { // only a simulated node can be configured without a peer's address
+		return
+	}
+	text := func(m daemon.Marker) string { // the same for nil and empty lists
+		existing := m.Existing
+		m.Existing = nil
+		return fmt.Sprintf("%+v %+v", m, existing)
+	}
+	var got daemon.Marker
+	encoded, err := json.Marshal(m)
+	if err = cmp.Or(err, json.Unmarshal(encoded, &got)); err != nil || text(got) != text(m) {
+		engine.Violate(model.Live, "", "node %d writes the marker %s, but would read %s (error: %v)", d.id, text(m), text(got), err)
+	}
 }
 
 func (d directory) CommitMarker() error {
