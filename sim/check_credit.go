@@ -23,6 +23,7 @@ func checkCreditTaken(w *World) {
 		}
 	}
 	w.on.submitted.Subscribe(func(op *operation) {
+		require(&op.Operation, op.node, "size of the request", documentedBytes(op.Request), flow.SendBytes(op.Request))
 		if bytes := inspect.SentBytes(op.Request); bytes > 0 {
 			s := op.node.flow.Stats()
 			require(&op.Operation, op.node, "windows", bytes, s.WindowBytes)
@@ -40,6 +41,19 @@ func checkCreditTaken(w *World) {
 			require(e.Op, p, "response memory", bytes, s.ResponseBytes)
 		}
 	})
+}
+
+// documentedBytes returns the size of the messages in a request, as docs/sqs-semantics.md defines it.
+func documentedBytes(req wire.Request) (bytes int) {
+	if send, ok := req.(wire.SendRequest); ok {
+		send.MapMessages(func(m *wire.NewMessage) {
+			bytes += len(m.MessageBody)
+			for _, a := range m.MessageAttributes {
+				bytes += len(a.Name) + len(a.DataType) + len(a.StringValue) + len(a.BinaryValue)
+			}
+		})
+	}
+	return bytes
 }
 
 // checkCreditReturned checks that a cluster without requests has its whole budget again. A node's own counters show a leak of a single
