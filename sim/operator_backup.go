@@ -94,7 +94,11 @@ func (b *backups) run(p *process, partial bool) {
 	since, lost, before := w.Now(), w.faults.nodesWithLoss(), slices.Clone(w.seen.Log.Terms[:w.plan.cluster.shards])
 	b.running++
 	w.operator.runAt(p, "backup", time.Minute, func(ctx context.Context, at *process) (err error) {
+		checkExtended := b.expectExtended(at)
 		barrier, err = at.daemon.Backup(ctx, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: partial, Sends: true, Extended: true}})
+		if err == nil {
+			checkExtended(file.Bytes())
+		}
 		if partial {
 			b.checkPartialFailure(at, since, err)
 		} else if w.faults.nodesWithLoss() == 0 {
@@ -107,6 +111,32 @@ func (b *backups) run(p *process, partial bool) {
 			b.check(p, barrier, file.Bytes(), since, before)
 		}
 	})
+}
+
+// promptBackup is too short for a node's query of its own replicas to have timed out.
+const promptBackup = 500 * time.Millisecond
+
+// expectExtended returns a check for the backup that a node begins now. The other checks take the file's format from its header. A node
+// that leads a shard in the newest format throughout knows that the cluster supports extended backups.
+func (b *backups) expectExtended(at *process) func(file []byte) {
+	w, since := b.world, b.world.Now()
+	upgraded := slices.DeleteFunc(slices.Clone(w.groups()), func(g int) bool {
+		s := at.status(g)
+		return g == controlGroup || !s.Leading || s.Format < node.NewestFormat
+	})
+	hasLed := func(g int) bool {
+		return at.status(g).Leading && slices.ContainsFunc(w.causes.shards[g].leaders, func(l leadership) bool {
+			return l.at == at && l.from < since-promptBackup && l.to == engine.Forever
+		})
+	}
+	return func(file []byte) {
+		if w.Now()-since > promptBackup || !slices.ContainsFunc(upgraded, hasLed) {
+			return
+		}
+		if a, err := readBackup(file); err == nil && !a.HasTopicSends {
+			engine.Violate(model.AtMostOnce, "", "node %d backs up an upgraded cluster without the deduplication IDs of topics", at.id)
+		}
+	}
 }
 
 // viewOf names the state of a shard at a barrier.
