@@ -9,6 +9,7 @@ import (
 	"sqsd/model"
 	"sqsd/model/spec"
 	"sqsd/node"
+	"sqsd/node/backup"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -179,5 +180,31 @@ func (r *restores) checkComplete(shard node.ShardID, s *shardRestore) {
 			engine.Violate(model.Durable, q.Name, "%v resumed with %d restored messages, which are not the backup's %d in their order",
 				model.Shard(shard), len(s.messages[q.Name]), len(want[q.Name]))
 		}
+	}
+}
+
+// checkSelection checks that an import of some shards reports no more queues and topics than they can hold at any stage of a split.
+func (r *restores) checkSelection(file []byte, shards []node.ShardID, got backup.Restored) {
+	plan, selected := r.world.plan, map[string]bool{}
+	see := func(key string) {
+		for n := plan.cluster.first(); n <= plan.cluster.shards; n++ {
+			if slices.Contains(shards, node.ShardID(plan.sharding().Owner(key, n))) {
+				selected[key] = true
+			}
+		}
+	}
+	content, _ := readBackup(file) // the import has read it
+	for _, q := range content.Queues {
+		see(q.Name)
+	}
+	for _, m := range content.Messages { // a message in transfer may name a queue that is not listed
+		see(m.Queue)
+	}
+	for _, t := range content.Topics {
+		see(wire.Topic(t.Name).Key())
+	}
+	if got.Queues+got.Topics > len(selected) {
+		engine.Violate(model.FinalDelete, "", "an import of shards %v covers %d queues and %d topics, but only %d belong to those shards",
+			shards, got.Queues, got.Topics, len(selected))
 	}
 }

@@ -115,6 +115,9 @@ func (r *restores) run(ctx context.Context, at *process, file []byte, s backup.S
 	before := r.waiting()
 	in := &upload{ctx: ctx, at: at, rest: file, piece: len(file)/uploadPieces + 1, pause: restoreUpload / uploadPieces}
 	got, err := at.daemon.Restore(ctx, in, s, nil)
+	if err == nil && len(s.Shards) > 0 {
+		r.checkSelection(file, s.Shards, got)
+	}
 	if err != nil || s.DryRun {
 		return got, err
 	}
