@@ -96,6 +96,7 @@ func (v *verdicts) survey(then func(unfounded *health.Problem)) {
 		}
 		if !w.faults.hasLostMajority() { // else no guarantee holds
 			v.checkHealth(at, verdict, unfounded, facts)
+			v.checkLeaderless(at, s, verdict)
 			for _, p := range w.cluster() {
 				v.checkStop(at, s, facts, p.marker.Node)
 				v.checkStop(at, s, facts, p.marker.Node, oneOf(v.random, w.cluster()...).marker.Node)
@@ -119,6 +120,17 @@ func (v *verdicts) checkHealth(at *process, verdict *health.Verdict, unfounded *
 	}
 	if w.probe(probeHealthy); unfounded != nil {
 		engine.Violate(model.Live, "", "sqsd doctor at node %d reports %s, without a cause", at.id, problemText(*unfounded))
+	}
+}
+
+// checkLeaderless checks that a verdict names each initial shard for which its survey found no leader. Most elections are too short to be
+// lasting defects.
+func (v *verdicts) checkLeaderless(at *process, s *health.Survey, verdict *health.Verdict) {
+	reported := verdict.Shards(health.Electing, health.NoQuorum, health.NoReplica)
+	for shard := range node.ShardID(v.world.plan.cluster.first()) {
+		if view, _, found := s.Group(shard); found && view.Leader == 0 && !slices.Contains(reported, shard) {
+			engine.Violate(model.Live, "", "sqsd doctor at node %d does not report that %v has no leader", at.id, model.Shard(shard))
+		}
 	}
 }
 
