@@ -195,8 +195,7 @@ func (r *Registry) Reconcile(now *ClusterView, claims []node.Claim) (changed boo
 	}
 	for _, v := range now.Shards { // members that predate the registry
 		for _, id := range slices.Concat(v.Voters, v.Learners) {
-			isNode := func(m node.MemberID) bool { return m.Node() == id }
-			if v.byLeader() || !slices.ContainsFunc(now.Shards[0].Removed, isNode) { // a lagging follower may have missed a removal
+			if v.byLeader() || !now.Shards[0].Members().WasRemoved(id) { // a lagging follower may have missed a removal
 				enter(id, Active)
 			}
 		}
