@@ -32,6 +32,6 @@
 //	sharding.go     the shard of each queue
 //	reading.go      statistics read through the admin API
 //	backup.go       the contents of backups and of repaired state
-//	guarantee.go    G1 to G14
+//	guarantee.go    G1 to G15
 //	violation_*.go  a violated guarantee, as fields and as text
 package model

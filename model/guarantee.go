@@ -19,6 +19,7 @@ const (
 	NoSilentCorruption Guarantee = "G12"
 	FanOut             Guarantee = "G13"
 	GracefulOverload   Guarantee = "G14"
+	OneBadNode         Guarantee = "G15"
 )
 
 // guarantees summarizes docs/guarantees.md for failure reports.
@@ -51,6 +52,8 @@ var guarantees = map[Guarantee]struct{ name, statement string }{
 		"An acknowledged Publish reaches the queue of every matching subscription exactly once, in publishing order."},
 	GracefulOverload: {"graceful overload",
 		"Load alone never makes an outcome unknown, hides a message, causes an election, exceeds the memory budget or starves a light queue."},
+	OneBadNode: {"one bad node",
+		"The files, clock or settings of one node of three never lose an acknowledged message or grant access that the policies deny."},
 }
 
 // Name returns the title of the guarantee, or "" if there is no such guarantee.
