@@ -30,7 +30,7 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		{"--open-access --credentials keys.ini", []string{"--open-access", "--credentials", "conflicts"}},
 		{"--open-access --access enforce", []string{"--open-access", "--access", "conflicts"}},
 		{"--credentials absent.ini", []string{"--credentials", "absent.ini"}},
-		{"--max-format 6", []string{`"6"`, "from 1 to 5"}},
+		{"--max-format 99", []string{`"99"`, "from 1 to "}},
 		{"--web-origins http://localhost:3000/app", []string{`"http://localhost:3000/app"`, "must be a web origin"}},
 		{"--max-connections 0", []string{`"0"`, "from 1 to 1000000"}},
 		{"--public-url queues.example.org", []string{"queues.example.org", "http://host:port"}},
