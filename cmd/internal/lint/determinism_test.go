@@ -15,7 +15,7 @@ var (
 	simulated = []string{"model", "sim", "node"}
 	exempt    = []string{
 		"model/internal/modeltest", "node/disk/pebbledisk", "node/disk/disktest", "node/codec/codectest", "node/task/goroutine",
-		"node/disk/internal/fsutil", "node/disk/internal/seglog",
+		"node/disk/internal/fsutil", "node/disk/internal/seglog", "node/disk/internal/watermark",
 		"sim/mutants", "sim/explain",
 	}
 )

@@ -22,8 +22,8 @@ import (
 //
 // This file therefore verifies each WAL before Pebble replays it; manifest.go protects the manifest. Every synced commit carries a sync
 // marker with the durable watermark at the time of its write. If a marker after an unreadable record shows that the record had been
-// synced, the store fails to open. Corruption in the data of the very last sync is indistinguishable from a torn write, and goes
-// undetected.
+// synced, the store fails to open. Corruption in the data of the very last sync looks like a torn write here; the watermark of
+// pebbleLog detects it.
 
 // WALs and manifests share Pebble's record format, called a journal here. A journal is a sequence of blocks that contain chunks. A record
 // is either one full chunk, or a first chunk, any number of middle chunks and a last chunk. A chunk header has a checksum (4 bytes), the

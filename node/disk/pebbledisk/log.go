@@ -64,7 +64,7 @@ func (l *LogDB) openEngine() (logEngine, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newPebbleLog(db), nil
+	return newPebbleLog(db)
 }
 
 // segmentsPerMemTable sizes segments so that both layouts have about the same overhead on disk.

@@ -112,7 +112,7 @@ func (l *LogDB) copyKeys(old *pebbleLog, next *seglog.Log) error {
 func (l *LogDB) cutOver(old *pebbleLog, next *seglog.Log) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	err := errors.Join(drain(old), drain(next), drain(next)) // a further frame makes corruption in the last batches detectable
+	err := errors.Join(drain(old), drain(next))
 	if err == nil {
 		err = l.removeFiles(func(name string) bool { return name == migratingName })
 	}
@@ -134,10 +134,11 @@ func drain(s disk.Store) error {
 func (l *LogDB) removeLeftovers() error {
 	if _, migrated := l.engine.(*seglog.Log); migrated {
 		return l.removeFiles(func(name string) bool {
-			return hasBlocks(name) || strings.HasSuffix(name, logSuffix) || manifestOf(name) != "" || isMarker(l.opts.FS, name) || isOptions(name)
+			return hasBlocks(name) || strings.HasSuffix(name, logSuffix) || manifestOf(name) != "" || isMarker(l.opts.FS, name) ||
+				isOptions(name) || name == walWatermarkName
 		})
 	}
-	if err := l.removeFiles(seglog.IsSegment); err != nil {
+	if err := l.removeFiles(func(name string) bool { return seglog.IsSegment(name) || name == seglog.WatermarkName }); err != nil {
 		return err
 	}
 	return l.removeFiles(func(name string) bool { return name == migratingName })

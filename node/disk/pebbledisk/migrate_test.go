@@ -151,7 +151,7 @@ func TestMigrationLeavesOnlySegments(t *testing.T) {
 	}
 	must(l.Migrate())
 	names, err := fs.List("log")
-	if names = slices.DeleteFunc(names, seglog.IsSegment); !slices.Equal(names, []string{lockName}) {
+	if names = slices.DeleteFunc(slices.Sorted(slices.Values(names)), seglog.IsSegment); !slices.Equal(names, []string{lockName, seglog.WatermarkName}) {
 		t.Errorf("other files: %v, %v", names, err)
 	}
 }
@@ -181,5 +181,31 @@ func TestNoMigrationUnlessOlderBinariesAreLockedOut(t *testing.T) {
 	migrated, _ := isMigrated(fs, "disk/log")
 	if err := d.Close(); migrated || !errors.Is(err, refused) {
 		t.Errorf("migrated: %v; Close = %v", migrated, err)
+	}
+}
+
+func TestTruncatedLogIsCorruptInBothLayouts(t *testing.T) {
+	for _, migrated := range []bool{false, true} {
+		running := vfs.NewCrashableMem()
+		l := openTestLog(t, running, 1<<20)
+		if migrated {
+			must(l.Migrate())
+		}
+		commitLog(l, raftStep(0))
+		commitLog(l, raftStep(1))
+		fs := running.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
+		must(l.Close())
+		names, _ := fs.List("log")
+		for _, name := range names {
+			data, _ := fs.UnsafeGetFileDataBuffer("log/" + name)
+			if at := bytes.Index(data, []byte("slow0001")); at >= 0 {
+				clear(data[at:])
+			}
+		}
+		for _, readOnly := range []bool{true, false, false} {
+			if _, err := OpenLog(Options{Dir: "log", FS: fs, ReadOnly: readOnly}); !errors.Is(err, disk.ErrCorrupt) {
+				t.Fatalf("migrated: %t, read-only: %t; OpenLog = %v", migrated, readOnly, err)
+			}
+		}
 	}
 }

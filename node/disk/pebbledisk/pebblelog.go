@@ -1,11 +1,14 @@
 package pebbledisk
 
 import (
+	"errors"
+	"fmt"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"sqsd/node/disk"
+	"sqsd/node/disk/internal/watermark"
 )
 
 // pebbleLog is the log store before its migration to segments. A commit starts on the caller's goroutine, which preserves the order of each
@@ -13,7 +16,8 @@ import (
 // commit that an earlier fdatasync has already covered.
 type pebbleLog struct {
 	*DB
-	ended chan struct{}
+	watermark *watermark.File // nil if the store is read-only
+	ended     chan struct{}
 
 	mu      sync.Mutex
 	arrived sync.Cond
@@ -28,11 +32,51 @@ type commit struct {
 	done  func(error)
 }
 
-func newPebbleLog(db *DB) *pebbleLog {
+// newPebbleLog takes over db.
+func newPebbleLog(db *DB) (*pebbleLog, error) {
 	l := &pebbleLog{DB: db, ended: make(chan struct{})}
+	if err := l.openWatermark(); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
 	l.arrived.L = &l.mu
 	go l.run()
-	return l
+	return l, nil
+}
+
+// walWatermarkName is the file that records the sequence number after the last acknowledged batch. Releases up to 0.4.0 do not write it.
+const walWatermarkName = "SYNCED-WAL"
+
+// openWatermark returns an error if the store has lost acknowledged batches.
+func (l *pebbleLog) openWatermark() error {
+	path := l.fs.PathJoin(l.dir, walWatermarkName)
+	synced, err := watermark.Read(l.fs, path)
+	if err != nil {
+		return err
+	}
+	view := l.db.NewSnapshot() // Pebble exposes its next sequence number only through a snapshot
+	defer view.Close()
+	end := watermark.Position{Offset: uint64(l.db.Metrics().Snapshots.EarliestSeqNum)}
+	if end.Compare(synced) < 0 {
+		return fmt.Errorf("%w: %s: the end of the log is lost, with %d acknowledged writes", disk.ErrCorrupt, l.dir, synced.Offset-end.Offset)
+	}
+	if l.readOnly {
+		return nil
+	}
+	if l.watermark, err = watermark.Open(l.fs, path, end); err == nil {
+		l.watermark.SyncInBackground(func(err error) { l.fail.set(err) })
+	}
+	return err
+}
+
+// await blocks until a commit is durable and the watermark covers it.
+func (l *pebbleLog) await(batch *pebble.Batch) error {
+	if err := l.waitCommit(batch); err != nil {
+		return err
+	}
+	if err := l.watermark.Advance(watermark.Position{Offset: l.synced.Load()}); err != nil {
+		return l.fail.set(err)
+	}
+	return nil
 }
 
 func (l *pebbleLog) Sync(b *disk.Batch, done func(error)) {
@@ -59,7 +103,7 @@ func (l *pebbleLog) run() {
 		}
 		for _, c := range batch {
 			if c.err == nil {
-				c.err = l.waitCommit(c.batch)
+				c.err = l.await(c.batch)
 			}
 			c.done(c.err)
 		}
@@ -78,5 +122,5 @@ func (l *pebbleLog) Close() error {
 	l.mu.Unlock()
 	l.arrived.Signal()
 	<-l.ended
-	return l.DB.Close()
+	return errors.Join(l.watermark.Close(), l.DB.Close())
 }

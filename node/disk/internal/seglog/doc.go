@@ -12,14 +12,15 @@
 //
 // # Recovery
 //
-// [Open] reads the newest manifest, loads the values that it lists, and replays the head. Three rules tell a crash from corruption:
+// [Open] reads the newest manifest, loads the values that it lists, and replays the head. Four rules tell a crash from corruption:
 //
 //  1. A frame is written only after the previous one is durable. An invalid frame is therefore a torn write only if no frame follows it.
-//     Corruption that extends through the last frame goes undetected, even if it starts earlier. Open and Close append an empty frame.
+//     Open and Close append a frame without batches.
 //  2. Every frame starts with its segment's random salt, which is part of the file name. Neither the old content of a reused file nor the
 //     bytes of a value can pass for a frame.
 //  3. The next segment's file is created after the head's manifest is durable, and is durable before the seal is written. A segment is
 //     therefore lost if a sealed head has no successor, or if a file is newer than the successor.
+//  4. A separate file records the end of the last acknowledged frame (package watermark). A log that ends earlier has lost its tail.
 //
 // The checksum covers a frame's version, so every later format must keep the header and the checksum as they are.
 //

@@ -13,6 +13,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/internal/fsutil"
+	"sqsd/node/disk/internal/watermark"
 )
 
 // Mode is how a log is opened.
@@ -29,7 +30,7 @@ const (
 // Options configures a [Log].
 type Options struct {
 	FS vfs.FS
-	// Dir must exist, and the caller must have locked it. The log ignores files other than segments.
+	// Dir must exist, and the caller must have locked it. The log ignores files other than segments and the watermark.
 	Dir  string
 	Mode Mode
 	// SegmentBytes is the size at which a segment is sealed. It may change between runs.
@@ -38,6 +39,9 @@ type Options struct {
 	OnFail func(error)
 	// Logf, if set, receives warnings about a slow disk.
 	Logf func(format string, args ...any)
+	// Stepped, if set, makes the log deterministic for the simulator. The log draws its salts from this source and starts no goroutine: the
+	// caller must call [Log.Step] and [Log.SyncWatermark].
+	Stepped rand.Source
 }
 
 // maxBatchBytes keeps offsets within 32 bits.
@@ -46,7 +50,8 @@ const maxBatchBytes = 1 << 30
 // Log is an open store. It is safe for concurrent use. Its errors wrap those of package disk, or codec.ErrNewerFormat.
 type Log struct {
 	opts      Options
-	size      atomic.Int64 // of all files
+	size      atomic.Int64    // of all segments
+	watermark *watermark.File // nil unless the mode is ReadWrite
 	writer    sync.WaitGroup
 	reclaimer sync.WaitGroup
 	reclaims  chan struct{} // wakes the reclaimer
@@ -74,12 +79,16 @@ type segment struct {
 	values       uint32 // the number of the head's next value
 	live         bitmap
 	liveBytes    int
-	readers      int // open snapshots that may read it
+	readers      int  // open snapshots that may read it
+	hasWatermark bool // recovery has found the record of requireWatermark
 }
 
 // newSegment draws the salt from the runtime's unpredictable generator. The simulator seeds crypto/rand for raft, and the writer's
 // goroutine must not consume that stream.
-func newSegment(number uint64) *segment {
+func (l *Log) newSegment(number uint64) *segment {
+	if l.opts.Stepped != nil {
+		return &segment{segmentID: segmentID{number, l.opts.Stepped.Uint64()}}
+	}
 	return &segment{segmentID: segmentID{number, rand.Uint64()}}
 }
 
@@ -91,9 +100,13 @@ func newLog(o Options) *Log {
 
 // Create creates an empty log in a directory without segments. It is not atomic: after a crash, the caller must delete the segments.
 func Create(o Options) (*Log, error) {
-	l, first := newLog(o), newSegment(1)
+	l := newLog(o)
+	first := l.newSegment(1)
 	if err := l.createFile(first); err != nil {
 		return nil, fsutil.Classify(err)
+	}
+	if err := l.openWatermark(first); err != nil {
+		return nil, errors.Join(err, first.closeFile())
 	}
 	l.startSegment(first)
 	return l.start()
@@ -101,13 +114,21 @@ func Create(o Options) (*Log, error) {
 
 // start writes a frame, which holds the manifest of a new head or proves that the recovered frames were synced, and starts the goroutines.
 func (l *Log) start() (*Log, error) {
-	l.nextCommit()
+	l.requireWatermark()
 	if l.flush(l.dequeue()); l.err == nil {
 		l.fail(l.removeAbandoned())
 	}
 	if l.err != nil {
 		return nil, errors.Join(l.err, l.closeFiles())
 	}
+	if l.opts.Stepped != nil {
+		return l, nil
+	}
+	l.watermark.SyncInBackground(func(err error) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.fail(err)
+	})
 	l.writer.Go(l.runWriter)
 	l.reclaimer.Go(l.runReclaimer)
 	l.wakeReclaimer()
@@ -185,8 +206,9 @@ func (l *Log) rotate() {
 	if c.offset == 0 { // the manifest must be durable before the successor exists
 		c = l.queueCommit()
 	}
-	c.sealed, c.successor = true, newSegment(l.head().number+1)
+	c.sealed, c.successor = true, l.newSegment(l.head().number+1)
 	l.startSegment(c.successor)
+	l.requireWatermark()
 }
 
 // startSegment makes s the head and queues its manifest, which retires the segments without live values. The caller holds mu.
@@ -232,17 +254,25 @@ func (l *Log) Close() error {
 		l.mu.Unlock()
 		l.writer.Wait()
 	}
-	return errors.Join(l.err, l.closeFiles())
+	err := l.closeFiles() // stops the last goroutine that can set l.err
+	return errors.Join(l.err, err)
 }
 
 // awaitDurable blocks until a segment is synced up to an offset, or the log fails. The caller holds mu.
 func (l *Log) awaitDurable(s *segment, offset int) {
 	for s.durable < offset && l.err == nil {
-		l.synced.Wait()
+		if l.opts.Stepped == nil {
+			l.synced.Wait()
+			continue
+		}
+		l.mu.Unlock()
+		l.flush(l.dequeue())
+		l.mu.Lock()
 	}
 }
 
-func (l *Log) closeFiles() (err error) {
+func (l *Log) closeFiles() error {
+	err := l.watermark.Close()
 	for _, s := range slices.Concat(l.segments, l.spares) {
 		err = errors.Join(err, s.closeFile())
 	}

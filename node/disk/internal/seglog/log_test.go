@@ -55,7 +55,10 @@ func contentOf(r disk.Reader) map[string]string {
 	return all
 }
 
-func fileNames(fs vfs.FS) []string { return slices.Sorted(slices.Values(must(fs.List("/")))) }
+// fileNames lists the segments.
+func fileNames(fs vfs.FS) []string {
+	return slices.DeleteFunc(slices.Sorted(slices.Values(must(fs.List("/")))), func(name string) bool { return !IsSegment(name) })
+}
 
 func TestLogMatchesMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

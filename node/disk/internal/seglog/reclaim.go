@@ -32,17 +32,25 @@ func (l *Log) runReclaimer() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for !l.closing && l.err == nil {
-		work := l.nextReclaim()
-		l.mu.Unlock()
-		var err error
-		if work == nil {
+		if !l.reclaim() {
+			l.mu.Unlock()
 			<-l.reclaims
-		} else {
-			err = work()
+			l.mu.Lock()
 		}
-		l.mu.Lock()
-		l.fail(err)
 	}
+}
+
+// reclaim does one piece of work, and reports whether there was any. The caller holds mu, which reclaim releases meanwhile.
+func (l *Log) reclaim() bool {
+	work := l.nextReclaim()
+	if work == nil {
+		return false
+	}
+	l.mu.Unlock()
+	err := work()
+	l.mu.Lock()
+	l.fail(err)
+	return true
 }
 
 // nextReclaim returns the next piece of work, to be run without mu, or nil if there is none. The caller holds mu.

@@ -60,13 +60,18 @@ func (l *Log) recover() error {
 		return l.tolerate(l.corrupt(head.segmentID, err))
 	case sealed && newest == head.number, newest > head.number+1:
 		return l.tolerate(l.corrupt(head.segmentID, errNoSuccessor))
-	case sealed && l.opts.Mode == ReadWrite: // the crash interrupted a rotation
-		next := newSegment(head.number + 1)
-		if err := l.createFile(next); err != nil {
-			return fsutil.Classify(err)
-		}
-		l.startSegment(next)
 	}
+	if err := l.checkTail(head); err != nil || l.opts.Mode != ReadWrite {
+		return l.tolerate(err)
+	}
+	if err := l.openWatermark(head); err != nil || !sealed {
+		return err
+	}
+	next := l.newSegment(head.number + 1) // the crash interrupted a rotation
+	if err := l.createFile(next); err != nil {
+		return fsutil.Classify(err)
+	}
+	l.startSegment(next)
 	return nil
 }
 
@@ -188,7 +193,10 @@ func (l *Log) replay(head *segment, content []byte) (sealed bool, err error) {
 			break
 		}
 		sealed, head.end, head.durable = f.sealed, f.end(), f.end()
-		err = f.each(func(op operation) { l.index.apply(head, op) })
+		err = f.each(func(op operation) {
+			l.index.apply(head, op)
+			head.hasWatermark = head.hasWatermark || op.requiresWatermark()
+		})
 	}
 	return sealed, err
 }

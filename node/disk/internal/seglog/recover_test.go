@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -41,6 +42,12 @@ func readAll(fs vfs.FS, mode Mode) (map[string]string, error) {
 		return nil, err
 	}
 	return contentOf(l), l.Close()
+}
+
+func readFile(fs vfs.FS, name string) []byte {
+	f := must(fs.Open(name))
+	defer f.Close()
+	return must(io.ReadAll(f))
 }
 
 func writeFile(fs vfs.FS, name string, data []byte) {
@@ -88,7 +95,9 @@ func TestFramesInTornValueAreIgnored(t *testing.T) {
 	fs := vfs.NewMem()
 	l := must(Create(testOptions(fs)))
 	defer l.Close()
+	before := readFile(fs, WatermarkName)
 	set(l, "k", "torn"+string(exampleSegments()[0]))
+	writeFile(fs, WatermarkName, before)
 	data := must(fs.UnsafeGetFileDataBuffer(fileNames(fs)[0]))
 	data[bytes.Index(data, []byte("torn"))] = 0
 	if got, err := readAll(fs, ReadOnly); len(got) > 0 || err != nil {
@@ -183,7 +192,7 @@ func FuzzSegments(f *testing.F) {
 // beforeEachWrite wraps fs so that f runs before each frame is written.
 func beforeEachWrite(fs vfs.FS, f func()) vfs.FS {
 	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if op.Kind == errorfs.OpFileWriteAt {
+		if op.Kind == errorfs.OpFileWriteAt && IsSegment(fs.PathBase(op.Path)) {
 			f()
 		}
 		return nil

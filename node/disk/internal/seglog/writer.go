@@ -81,6 +81,9 @@ func (l *Log) flush(c *commit, err error) {
 	if err == nil {
 		err = l.write(c)
 	}
+	if err == nil && len(c.done) > 0 { // the loss of a last frame without batches is harmless
+		err = l.watermark.Advance(c.segment.position(c.end()))
+	}
 	l.mu.Lock()
 	if l.fail(err); l.err == nil {
 		c.segment.durable = c.end()
