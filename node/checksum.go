@@ -32,6 +32,7 @@ type checksumTable struct {
 	rounds   int       // how many times the current checksum has been sent
 	others   []dissent // the voters that reported a different checksum, at most once each
 	diverged bool
+	forked   bool // it has diverged because the leader lacks entries that it has committed; see fork.go
 	warned   bool
 }
 
@@ -117,14 +118,18 @@ func (r *Replica) receiveOtherChecksum(from NodeID, f checksumFrame) {
 	}
 	switch voters := len(r.members.Voters); {
 	case agreeing >= topology.Quorum(voters):
-		r.probe(ProbeReplicaDiverged)
 		r.env.Host.Warnf(r.cfg.Shard, "this replica has diverged from the others by entry %d; it stops serving and will be rebuilt", f.index)
-		t.diverged = true
-		if r.cfg.OnDiverged != nil {
-			r.cfg.OnDiverged()
-		}
+		r.markDiverged()
 	case len(t.others) > topology.FaultTolerance(voters) && !t.warned:
 		t.warned = true
 		r.env.Host.Warnf(r.cfg.Shard, "the replicas differ at entry %d, and no quorum agrees: make a backup and report this bug", f.index)
+	}
+}
+
+func (r *Replica) markDiverged() {
+	r.probe(ProbeReplicaDiverged)
+	r.checksums.diverged = true
+	if r.cfg.OnDiverged != nil {
+		r.cfg.OnDiverged()
 	}
 }

@@ -117,6 +117,8 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	case !r.incarnationsMatch(from, l.from, l.to):
 		r.probe(ProbeStaleIncarnationMessage)
 		return nil
+	case r.rejectsFork(from, m):
+		return nil
 	}
 	if isFromLeader(m) {
 		r.lead.heard = r.elapsed()

@@ -91,6 +91,8 @@ func (r *Replica) receiveChunk(from NodeID, f chunkFrame) error {
 	case r.space == SpaceFull, r.elapsed() < r.snapshots.rejectUntil:
 		r.probe(ProbeSnapshotRejectedDiskFull)
 		return nil
+	case r.checksums.forked:
+		return nil
 	case r.log.Restarting(), in != nil && in.syncing && in.index > r.applied.Index:
 		return nil // a snapshot is about to be installed; the sender will retransmit this chunk
 	case head.index <= r.applied.Index:

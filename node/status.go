@@ -36,6 +36,8 @@ type Status struct {
 	Copying bool // a split is copying one of the queues
 	// Diverged means that a quorum of the voters agrees on a different state checksum. The replica does not lead or serve backups.
 	Diverged bool
+	// Forked means that the replica counts as diverged because the leader lacks entries that it has committed. It may be their last copy.
+	Forked bool
 	// AwaitsImport means that the shard was restarted empty. Until it is resumed, it serves only an import.
 	AwaitsImport bool
 	Epoch        uint32 // identifies the latest recovery; 0 if there was none
@@ -88,7 +90,7 @@ func (r *Replica) BasicStatus() Status {
 		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
 		Asleep: r.lead.quiesced, Copying: r.machine.Copying() != "", Diverged: r.checksums.diverged, Failed: r.failed,
 		Crowded: r.elapsed() < r.snapshots.rejectUntil, AwaitsImport: r.machine.AwaitsImport(), Epoch: r.machine.Epoch(),
-		Members: r.members, Removed: r.changes.toldRemoved,
+		Members: r.members, Removed: r.changes.toldRemoved, Forked: r.checksums.forked,
 	}
 }
 

@@ -2,7 +2,9 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"io"
+	"time"
 
 	"sqsd/node"
 	"sqsd/node/backup"
@@ -27,6 +29,11 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 			}
 			if err := d.dir.KeepDiverged(s.Shard, s.Applied, func(out io.Writer) error { return d.export(ctx, s, out) }); err != nil {
 				d.cfg.Logger.Error("cannot save the diverged replica", "shard", s.Shard, "reason", err)
+				if s.Forked {
+					d.diverged.Notify()
+					task.Pause(ctx, d.rt, time.Minute)
+					continue
+				}
 			}
 			if err := d.Members.DropReplica(ctx, s.Shard, s.Member); err != nil && ctx.Err() == nil {
 				d.cfg.Logger.Error("cannot remove the diverged replica", "shard", s.Shard, "reason", err)
@@ -35,7 +42,8 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 	}
 }
 
-// export writes a local replica as a backup. It leaves out the messages if they might not fit on the disk.
+// export writes a local replica as a backup. It leaves out the messages if they might not fit on the disk, unless they may be
+// the last copy.
 func (d *Daemon) export(ctx context.Context, s node.Status, out io.Writer) error {
 	view := d.Host.ViewNow(s.Shard)
 	defer view.Close()
@@ -45,6 +53,9 @@ func (d *Daemon) export(ctx context.Context, s node.Status, out io.Writer) error
 	}
 	u := d.disk.Usage()
 	fits := u.Space == node.SpaceOK && u.Free >= u.Reserve+2*d.disk.StateSizeOf(store.StateRange(s.Shard))
+	if !fits && s.Forked {
+		return errors.New("it has messages that the other replicas lack, and they might not fit on the disk: free some space")
+	}
 	parts := []backup.Part{backup.Local(machines, func(error) {})} // the other shards are missing
 	header := backup.NewHeader(d.rt, s.Namespace.Account, s.Namespace.Region)
 	o := backup.Options{QueuesOnly: !fits, Sends: true, Extended: s.Format >= codec.FormatExtendedBackups, Origin: d.origin()}
