@@ -102,7 +102,7 @@ const (
 
 var promiseProbes = []node.Probe{
 	probeGroupInDrain, probeGroupInShutdown, probeGroupOnLowDisk, probeGroupWhileEmpty, probeGroupRevoked, probeRemovedUnready,
-	probeCommandRejected, probeRejoinedForSpace, probeOneWilling, probeRejoinedCorrupt, probeOneLinkCut,
+	probeCommandRejected, probeRejoinedForSpace, probeOneWilling, probeRejoinedCorrupt, probeOneLinkCut, probeForkSaved,
 }
 
 // Some promises need nodes to communicate. They are due only after a time without faults.

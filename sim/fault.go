@@ -82,6 +82,7 @@ var faultKinds = []*faultKind{
 	faultComeBack,
 	faultStutter, faultAllStutter,
 	faultRebuild, faultMoveAll,
+	faultLogDamage,
 }
 
 // number is the place of the kind among all.

@@ -58,6 +58,8 @@ type divergence struct {
 	noticedIn uint64 // the node's boot when it last noticed
 	last      uint64 // the end of the replica's log then
 	spread    bool   // it sent a snapshot before it noticed, so other replicas may differ too
+	forked    bool   // see forkLog
+	saved     bool
 	over      bool
 }
 
@@ -145,6 +147,7 @@ func (d directory) KeepDiverged(shard node.ShardID, _ uint64, write func(io.Writ
 	if _, err := readBackup(file.Bytes()); err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot read the saved replica of %v: %v", model.Shard(shard), err)
 	}
+	d.world.faults.divergence.saved = true
 	d.world.probe(probeDivergedSaved)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/simdisk"
 )
 
 // fastest is how many parts per million a clock can drift.
@@ -39,6 +40,8 @@ func (e *FaultEvent) setting(name string) setting {
 		return omitEmpty(nodeList(name, &e.Side))
 	case "to", "from", "by":
 		return value(name, &e.Peer, nodeText, parseNode)
+	case "file":
+		return value(name, &e.damage, simdisk.Damage.String, simdisk.ParseDamage)
 	case "older":
 		return duration(name, &e.Age, 0, longest)
 	case "state":

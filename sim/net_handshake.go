@@ -123,7 +123,7 @@ func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 		w.network.send(p.id, p.id, shard, frame)
 		return
 	}
-	if shard != membership.FrameShard {
+	if shard != membership.FrameShard && !p.hasForked(shard) {
 		if m, ok := event.ReadRaftMessage(p.replica(int(shard)), frame); ok {
 			w.on.RaftSent.Publish(m)
 		}

@@ -65,6 +65,10 @@ func (p *process) openDaemon() error {
 	if err := errors.Join(dir.CommitMarker(), d.Claim(ctx, dir)); err != nil {
 		return err
 	}
+	if err := p.disk.LogError(); err != nil {
+		p.readCorrupt = true
+		return err
+	}
 	if err := d.OpenPeers(nodeDisk{p}); err != nil {
 		return err
 	}

@@ -3,7 +3,9 @@ package sim
 import (
 	"bytes"
 	"errors"
+	"math"
 
+	"sqsd/node"
 	"sqsd/node/daemon"
 	"sqsd/node/disk"
 	shardstore "sqsd/node/store"
@@ -108,6 +110,9 @@ func (d nodeDisk) StateSizeOf(lo, hi []byte) (size uint64) {
 // Usage reports a full disk as filled by the node's own state only in runs whose membership may change, because the node may then rejoin.
 func (d nodeDisk) Usage() daemon.DiskUsage {
 	u := daemon.DiskUsage{Space: d.disk.Space()}
+	if u.Space == node.SpaceOK {
+		u.Free = math.MaxInt64
+	}
 	if d.outgrown {
 		u.State, u.Reserve, u.Free = sizeFactor, sizeFactor/8, sizeFactor/16
 	} else if d.world.plan.cluster.spares > 0 {

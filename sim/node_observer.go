@@ -20,7 +20,7 @@ func (p *process) replica(shard int) event.Replica {
 }
 
 func (o replicaObserver) Committed(shard node.ShardID, index, term uint64) {
-	if w := o.world; !o.isFenced() {
+	if w := o.world; !o.isFenced() && !o.hasForked(shard) {
 		w.on.Applying.Publish(event.Entry{Replica: o.replica(int(shard)), Index: index, Term: term, Reads: w.disks.Work.Reads})
 	}
 }

@@ -46,6 +46,9 @@ func failoverPhase(w *World) {
 	}
 	w.phase("failover")
 	leader := voters[slices.IndexFunc(voters, leads)]
+	if forkLog(leader, shard) {
+		return
+	}
 	t := &failoverTrial{
 		world: w, client: newClient(w, len(w.clients.all)), queue: unusedName(w, shard),
 		faultAt: w.Now() + r.Duration(2*w.plan.cluster.tick, 6*w.plan.cluster.tick),

@@ -21,6 +21,7 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	p.drawLimits(engine.NewRandom(seed, "limits"))
 	p.drawUnusual(engine.NewRandom(seed, "unusual"))
 	p.drawStutter(engine.NewRandom(seed, "stutter"))
+	p.drawLogDamage(engine.NewRandom(seed, "log damage"))
 	p.drawSchedule(engine.NewRandom(seed, "fault schedule"))
 	p.timesFailover, p.trials = !p.faultFree, !p.faultFree && p.Profile != Lite
 	p.drawHooks(engine.NewRandom(seed, "hooks"))

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/simdisk"
 	"sqsd/wire"
 )
 
@@ -78,6 +79,7 @@ type FaultEvent struct {
 	First, Last int           // the unreadable range [First, Last), in thousandths of the keys
 	Persistent  bool          // the range stays unreadable after a restart
 	Full        bool          // the disk fails because it is full
+	damage      simdisk.Damage
 
 	Count int // the number of shards to grow to, or of messages to import
 

@@ -160,6 +160,7 @@ func newWorld(plan Plan, options Options) *World {
 	}
 	w.disks = &simdisk.Env{
 		Engine: w.Engine, Random: engine.NewRandom(plan.environment(), "disk"), Late: plan.disk.late, Pebble: options.Pebble,
+		Seed:    plan.environment(),
 		Misused: func(err error) { w.findings.Differ(model.NoSilentCorruption, "", "%v", err) },
 	}
 	nodes := plan.cluster.nodes + plan.cluster.spares

@@ -28,6 +28,7 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	probeRejoinedForSpace:                {Default: 60, Placement: 30},
 	probeOneWilling:                      {Default: 60, Placement: 30},
 	probeRejoinedCorrupt:                 {Default: 60},
+	probeForkSaved:                       {Default: 60},
 	probeOneLinkCut:                      {Default: 60},
 	probeSlowNodeYielded:                 {Default: 100},
 	faultRebuild.probe():                 {Default: 40, Moves: 40, Placement: 40},

@@ -23,6 +23,7 @@ var mayImport = map[string][]string{
 	"node/identity":        {"node/codec", "node/disk", "node/store", "node/topology"},
 	"node/disk":            {},
 	"node/disk/disktest":   {"node/disk"},
+	"node/disk/steplog":    {"node/disk"},
 	"node/disk/memdisk":    {"node/disk"},
 	"node/disk/pebbledisk": {"node/disk"},
 	"node/disk/internal":   {"node/codec", "node/disk"},

@@ -8,6 +8,9 @@
 // may stay full across restarts. A key range may become unreadable, but a read never returns wrong bytes: the tests of
 // node/disk/pebbledisk show that Pebble detects those. Reads and writes take time: see [Work].
 //
+// The log is stored by the production segment log, on simulated files. A crash interrupts it at any file operation, and a power cut tears
+// its unsynced writes. At each crash a copy of the files also suffers some [Damage], which recovery must report unless nothing is lost.
+//
 // The stores also detect misuse: a SingleDelete of a key that was set twice (see memdisk.Content), and use after a crash.
 package simdisk
 
@@ -24,6 +27,8 @@ import (
 type Env struct {
 	*engine.Engine
 	Random engine.Random
+	// Seed derives the random streams of the logs' files.
+	Seed uint64
 	// Late makes the writes of a Sync visible when they are durable, rather than when they are requested.
 	Late bool
 	// Pebble serves all reads from real Pebble on an in-memory file system.
@@ -56,6 +61,7 @@ type Disk struct {
 func New(env *Env, machine node.NodeID, latency time.Duration) *Disk {
 	d := &Disk{env: env, machine: machine, latency: latency}
 	d.Log, d.State = d.newVolume("log", pebbledisk.Log), d.newVolume("state", pebbledisk.State)
+	d.Log.segments = newSegments(d.Log)
 	return d
 }
 

@@ -98,10 +98,5 @@ func (m *pebbleMirror) restart(survived *memdisk.Content, lost bool) {
 	if !lost {
 		return
 	}
-	var b disk.Batch
-	survived.Tree.Scan(func(r memdisk.Record) bool {
-		b.Set(r.Key, r.Value)
-		return true
-	})
-	m.apply(&b)
+	m.apply(batchOf(survived))
 }

@@ -27,6 +27,8 @@ type Volume struct {
 	syncedAt    time.Duration    // when the latest sync completes
 	slowUntil   time.Duration    // when the last sync of a stall completes
 	mirror      *pebbleMirror    // nil unless Env.Pebble is set
+	segments    *segments        // nil for the state
+	openErr     error            // see Disk.LogError
 }
 
 type write struct {
@@ -45,6 +47,9 @@ func (d *Disk) newVolume(what string, role pebbledisk.Role) *Volume {
 // Restore replaces the volume's data with a copy of c. The node must be down.
 func (v *Volume) Restore(c *memdisk.Content) {
 	v.Visible, v.base, v.synced, v.pending, v.lastVisible, v.Corruption = c.Clone(), c.Clone(), nil, nil, v.lastWrite, nil
+	if v.openErr = nil; v.segments != nil {
+		v.segments.reset()
+	}
 	if v.mirror != nil {
 		v.mirror.restart(v.Visible, true)
 	}
@@ -90,11 +95,22 @@ func (v *Volume) delay() time.Duration {
 
 // makeDurable makes the writes up to number durable.
 func (v *Volume) makeDurable(number uint64) {
-	v.makeVisible(number)
 	n := 0
 	for n < len(v.pending) && v.pending[n].number <= number {
 		n++
 	}
+	if v.segments != nil {
+		v.segments.must(v.segments.commit(v.pending[:n]))
+	}
+	v.keep(n)
+}
+
+// keep records that the first n pending writes are durable.
+func (v *Volume) keep(n int) {
+	if n == 0 {
+		return
+	}
+	v.makeVisible(v.pending[n-1].number)
 	v.synced = append(v.synced, v.pending[:n]...)
 	v.pending = append(v.pending[:0], v.pending[n:]...)
 	const worthClone = 200 // writes; a clone makes Visible copy the tree nodes that it changes next
@@ -122,10 +138,11 @@ func (v *Volume) crash() {
 	case 1:
 		keep = r.Between(0, len(v.pending))
 	}
-	lost := v.lastVisible > 0 && keep < len(v.pending) && v.lastVisible >= v.pending[keep].number
-	if keep > 0 {
-		v.makeDurable(v.pending[keep-1].number)
+	if v.segments != nil {
+		keep = v.segments.crash(v.pending[:keep])
 	}
+	lost := v.lastVisible > 0 && keep < len(v.pending) && v.lastVisible >= v.pending[keep].number
+	v.keep(keep)
 	v.disk.env.Trace.Hash(engine.KindCrash, 0, uint64(keep)<<32|uint64(len(v.pending)))
 	if n := len(v.pending); n > 0 {
 		v.disk.env.Trace.Printf(0, "%s loses %d unsynced writes", v.name, n)
