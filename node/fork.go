@@ -19,6 +19,7 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 			r.env.Host.Warnf(r.cfg.Shard, "the leader, node %d, lacks entries that this replica has committed, so a node has run on an older "+
 				"copy of its data; this replica will be saved as a backup and rebuilt", from)
 			r.checksums.forked = true
+			r.commitStoredTail(m)
 			r.markDiverged()
 		}
 		return r.checksums.forked
@@ -27,6 +28,13 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 		return m.GetTerm() == r.lead.term
 	}
 	return false
+}
+
+// commitStoredTail makes a forked replica apply the entries that it had on disk when it was opened, so that its backup includes them. The
+// stored commit index lags, so they may have been acknowledged, and no client waits for them any more.
+func (r *Replica) commitStoredTail(m *raftpb.Message) {
+	end := min(r.lastAtOpen, r.log.Written())
+	r.step(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: m.From, To: m.To, Term: m.Term, Commit: &end})
 }
 
 // contradictsApplied reports whether an append differs from this replica's log at the last applied index that it covers.

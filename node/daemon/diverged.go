@@ -17,6 +17,7 @@ import (
 // rebuildDiverged saves each replica that diverges for inspection, and then removes it from its shard. Only that replica is replaced, not
 // the node: replicas of different shards may diverge on different nodes at once.
 func (d *Daemon) rebuildDiverged(ctx context.Context) {
+	dropped := map[node.ShardID]node.MemberID{} // a replica learns of its removal only later
 	for d.diverged.Wait(ctx, d.running) {
 		all, err := d.Host.GroupStatus()
 		if err != nil { // an event loop is busy
@@ -24,7 +25,7 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 			task.Pause(ctx, d.rt, ReportTimeout)
 		}
 		for _, s := range all {
-			if !s.Diverged || !host.IsMember(s) {
+			if !s.Diverged || !host.IsMember(s) || dropped[s.Shard] == s.Member {
 				continue
 			}
 			if err := d.dir.KeepDiverged(s.Shard, s.Applied, func(out io.Writer) error { return d.export(ctx, s, out) }); err != nil {
@@ -35,7 +36,9 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 					continue
 				}
 			}
-			if err := d.Members.DropReplica(ctx, s.Shard, s.Member); err != nil && ctx.Err() == nil {
+			if err := d.Members.DropReplica(ctx, s.Shard, s.Member); err == nil {
+				dropped[s.Shard] = s.Member
+			} else if ctx.Err() == nil {
 				d.cfg.Logger.Error("cannot remove the diverged replica", "shard", s.Shard, "reason", err)
 			}
 		}

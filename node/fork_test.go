@@ -1,0 +1,82 @@
+package node
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"sqsd/node/disk"
+	"sqsd/node/disk/pebbledisk"
+	"sqsd/wire"
+)
+
+func copyStore(t *testing.T, from disk.Store, role pebbledisk.Role) disk.Store {
+	t.Helper()
+	var b disk.Batch
+	to := openTestStore(t, role)
+	err := from.Scan(nil, []byte{0xff}, func(key, value []byte) bool {
+		b.Set(key, value)
+		return true
+	})
+	if err != nil || to.Apply(&b) != nil {
+		t.Fatal("cannot copy the store")
+	}
+	return to
+}
+
+const forgottenSends = 5
+
+// forkedWorld returns a cluster in which node 2 leads on an older copy of its disk, and has committed some other sends with node 3. Node 1
+// has crashed with the only copy of the forgotten sends, and has just returned. Node 3 is down.
+func forkedWorld(t *testing.T, otherSends int) *world {
+	w := newWorld(t, 3)
+	isolate := func(id NodeID) { w.lose = func(p packet) bool { return p.from == id || p.to == id } }
+	copyDisk := func(r *Replica) disk.Disk {
+		return disk.Disk{Log: copyStore(t, r.env.Disk.Log, pebbledisk.Log), State: copyStore(t, r.env.Disk.State, pebbledisk.State)}
+	}
+	restartOn := func(id NodeID, d disk.Disk) {
+		w.replicas[id-1].env.Disk = d
+		w.reconfigure(id, func(*Config) {})
+		w.run(3 * DefaultConfig().Tick)
+	}
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
+	older := copyDisk(w.replicas[1])
+	isolate(3)
+	for range forgottenSends {
+		w.do(w.leader(), sendTo("q", "forgotten"))
+	}
+	isolate(1)
+	restartOn(1, copyDisk(w.replicas[0]))
+	restartOn(2, older)
+	w.elect(w.replicas[1])
+	for range otherSends {
+		w.do(w.leader(), sendTo("q", "other"))
+	}
+	w.lose = func(packet) bool { return false }
+	w.run(time.Second)
+	isolate(3)
+	return w
+}
+
+func TestForkedFollowerIsNoCopy(t *testing.T) {
+	for _, otherSends := range []int{0, 2 * forgottenSends} {
+		t.Run(fmt.Sprint(otherSends), func(t *testing.T) {
+			w := forkedWorld(t, otherSends)
+			send := submit(w.leader(), sendTo("q", "new"))
+			if w.run(time.Second); send.ended && send.res.Err == nil {
+				t.Error("a send was acknowledged with one copy")
+			}
+		})
+	}
+}
+
+func TestForkedFollowerKeepsEveryAcknowledgedSend(t *testing.T) {
+	for _, otherSends := range []int{0, 2 * forgottenSends} {
+		t.Run(fmt.Sprint(otherSends), func(t *testing.T) {
+			r := forkedWorld(t, otherSends).replicas[0]
+			if total, _ := r.Total(); !r.Status().Forked || total.Visible != forgottenSends {
+				t.Errorf("forked: %t, with %d messages", r.Status().Forked, total.Visible)
+			}
+		})
+	}
+}
