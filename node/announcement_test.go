@@ -81,6 +81,7 @@ func TestAnnouncementsAreScopedToTerm(t *testing.T) {
 	r := &Replica{env: Env{Clock: manualEnv{elapsed: &now}}, lead: leadership{term: 7, leading: true}}
 	r.applied.Format = NewestFormat // in format 1, startLeadership would read the log
 	r.service.init(r)
+	r.tickClusterTime()
 	r.startLeadership()
 	deliver := func(term uint64, supported Format) {
 		member := &Replica{cfg: Config{Format: supported}, applied: store.Applied{Format: codec.Format1}, machine: &queue.Machine{}}
@@ -108,6 +109,7 @@ func TestAnnouncementsAreScopedToTerm(t *testing.T) {
 			t.Errorf("step %d: recorded format %d, want %d", i, got, step.want)
 		}
 	}
+	r.tickClusterTime()
 	r.startLeadership()
 	if len(r.formats.announced) > 0 {
 		t.Error("announcements from the previous term were not cleared")

@@ -158,6 +158,8 @@ type Config struct {
 	MaxPendingDeliveries uint64
 	// SmallQueueBytes is the size below which a queue accepts sends while disks are low on space, but not full.
 	SmallQueueBytes uint64
+	// Time receives cluster time from all replicas of the node. It may be nil.
+	Time *SharedTime
 	// Budget is shared by all replicas of the node. It may be nil.
 	Budget *Budget
 	// Fitness is shared by all replicas of the node. If it is nil, the node never regards itself as slow.

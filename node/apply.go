@@ -57,6 +57,7 @@ func (r *Replica) saveIfFull() bool {
 // Close saves the state, so that it is complete without the log, and releases the replica's store snapshots. A host calls it after the last
 // Advance, before it closes the disk.
 func (r *Replica) Close() {
+	r.saveSends()
 	r.Save()
 	r.snapshots.dropPrepared()
 	if r.snapshots.outgoing != nil {

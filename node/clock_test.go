@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/node/task"
 	"sqsd/wire"
 )
 
@@ -86,11 +87,90 @@ func TestClockJumpDoesNotExpireLaterSends(t *testing.T) {
 	}
 }
 
-func TestNewLeaderUsesCorrectedClock(t *testing.T) {
-	r := newWorld(t, 3).leader()
-	r.clock.lastGood += 5000 // a skewed reading, accepted while no peer responded to pings
-	r.clock.startLeadership(r)
-	if is := time.Duration(r.now()-r.env.Clock.Now()) * time.Millisecond; is.Abs() > time.Second {
-		t.Errorf("the leader's time is %v ahead of its wall clock", is)
+// withWrongClock returns a world with one message, in which node 3 is down and the clock of node 1 has just gone wrong.
+func withWrongClock(t *testing.T, off time.Duration) *world {
+	w := newConfiguredWorld(t, 3, func(c *Config) { c.Time = &SharedTime{} })
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
+	w.lose = func(p packet) bool { return p.from == 3 || p.to == 3 }
+	w.run(5 * time.Second)
+	w.wrongClocks = map[NodeID]time.Duration{1: off}
+	return w
+}
+
+func (w *world) checkServesRightTime() {
+	w.t.Helper()
+	w.run(5 * time.Second)
+	got := w.receiveNow(30)
+	if off := durationOf(w.leader().machine.Now() - nodeEnv{world: w}.Now()); len(got) != 1 || off.Abs() > time.Second {
+		w.t.Errorf("received %q, and queue time is off by %v", got, off)
 	}
+}
+
+var wrongOffsets = []time.Duration{5 * 24 * time.Hour, -5 * 24 * time.Hour, 2 * time.Second}
+
+func TestClocksThatDisagreeAtBootWaitForAThird(t *testing.T) {
+	for _, off := range wrongOffsets {
+		w := withWrongClock(t, off)
+		w.reconfigure(1, func(*Config) {})
+		w.reconfigure(2, func(*Config) {})
+		w.run(5 * time.Second)
+		if s := w.replicas[1].Status(); s.Leader != 0 || s.ClockDispute != off.Abs() || len(w.warnings) != 2 {
+			t.Errorf("off by %v: leader %d, dispute %v, warnings %q", off, s.Leader, s.ClockDispute, w.warnings)
+		}
+		w.lose = func(packet) bool { return false }
+		w.checkServesRightTime()
+	}
+}
+
+func TestConfirmedTimeOutlastsAWrongClockAndADownPeer(t *testing.T) {
+	for _, off := range wrongOffsets {
+		for restarted := range NodeID(2) {
+			w := withWrongClock(t, off)
+			w.reconfigure(restarted+1, func(*Config) {})
+			w.checkServesRightTime()
+		}
+	}
+}
+
+// clockRuntime has only the clocks of a runtime.
+type clockRuntime struct {
+	task.Runtime
+	clock Clock
+}
+
+func (r clockRuntime) Now() time.Time         { return time.UnixMilli(int64(r.clock.Now())) }
+func (r clockRuntime) Elapsed() time.Duration { return r.clock.Elapsed() }
+
+func TestSharedTimeIgnoresAWrongClock(t *testing.T) {
+	for _, off := range wrongOffsets {
+		w := withWrongClock(t, off)
+		w.run(time.Second)
+		r := w.replicas[0]
+		if got, want := r.cfg.Time.Now(clockRuntime{clock: r.env.Clock}).UnixMilli(), int64(nodeEnv{world: w}.Now()); got != want {
+			t.Errorf("off by %v: got %d, want %d", off, got, want)
+		}
+	}
+}
+
+func TestSingleNodeThatBootsAheadWarnsAndReportsItsLead(t *testing.T) {
+	const ahead = 5 * 24 * time.Hour
+	w := newWorld(t, 1)
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
+	w.clockJump = ahead
+	w.restart()
+	w.clockJump = 0
+	w.run(time.Second)
+	if got := w.leader().Status().TimeAhead; got != ahead || len(w.warnings) != 1 {
+		t.Errorf("queue time is %v ahead, with warnings %q", got, w.warnings)
+	}
+}
+
+func TestClockJumpThatLastsIsFollowedWithoutExpiry(t *testing.T) {
+	w := newWorld(t, 1)
+	w.now += time.Hour
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
+	w.clockJump = 365 * 24 * time.Hour
+	w.run(time.Second)
+	w.now += syncGrace
+	w.checkServesRightTime()
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"slices"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -23,6 +24,16 @@ func (s *service) finishRetry(q operation) {
 	response := s.retryResponse(q.base())
 	s.machine.AcknowledgeRetry(q.base().req.By().Attempt)
 	s.finish(q.base(), Result{Response: response, At: s.position()})
+}
+
+// saveSends stores the recent sends for the next start, which will not apply their entries again.
+func (r *Replica) saveSends() {
+	if r.failed != nil || r.cfg.Format < codec.FormatSavedSends {
+		return
+	}
+	if sends := r.machine.SaveSends(r.applied.Index); sends != nil {
+		r.state.SetSends(sends)
+	}
 }
 
 // proposablePrefix returns how many leading commands can be proposed now. A possible retry must wait until the earlier attempt is applied,

@@ -258,3 +258,21 @@ func TestFullQueueAcknowledgesRetry(t *testing.T) {
 		t.Errorf("another send returned %+v and the queue has %s messages, want a rejection and 1", other.res, n)
 	}
 }
+
+func TestDedupAcrossGracefulRestarts(t *testing.T) {
+	w := newDedupWorld(t, "q")
+	first := submit(w.leader(), attempt(1, sendTo("q", "1")))
+	w.run(time.Second)
+	for number := range uint8(2) {
+		for _, r := range w.replicas {
+			r.Close()
+			w.reconfigure(r.cfg.Node, func(*Config) {})
+		}
+		w.run(3 * DefaultConfig().Tick)
+		w.elect(w.replicas[number])
+		retry := submit(w.leader(), attempt(number+2, sendTo("q", "1")))
+		if w.settle(); !reflect.DeepEqual(retry.res.Response, first.res.Response) || w.stored("q") != "1" {
+			t.Errorf("the retry returned %+v, want the original response %+v", retry.res, first.res)
+		}
+	}
+}

@@ -125,6 +125,8 @@
 //	failover.go       fast election after the leader's process exits
 //	quiesce.go        quiescing idle shards
 //	clock.go          the leader's time, and clock skew
+//	cluster_time.go   the time that other nodes' clocks have confirmed
+//	reprieve.go       postponing expiry while the time is in doubt
 //	ping.go           peer liveness and clock offsets
 //	space.go          behavior when disk space is low
 //

@@ -205,9 +205,9 @@ func (s *service) dropWaiting(match func(pending) bool, then func(operation)) bo
 // mayPropose reports whether this replica serves as leader and can propose an entry now.
 func (s *service) mayPropose() bool { return s.lead.ready && s.mayAppend() }
 
-// mayAppend reports whether the pipeline has room, and the leader has neither a skewed clock nor a diverged state.
+// mayAppend reports whether the pipeline has room, and the leader knows the time and has neither a skewed clock nor a diverged state.
 func (s *service) mayAppend() bool {
-	return s.pipelineHasRoom() && s.clock.mayLead(s.Replica) && !s.checksums.diverged
+	return s.pipelineHasRoom() && s.clusterNow() != 0 && s.clock.mayLead(s.Replica) && !s.checksums.diverged
 }
 
 // proposeEntry proposes one entry and reports whether raft accepted it. Unless namespace is zero, the entry sets the shard's namespace.
@@ -220,6 +220,7 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 		header.After = p.inFlight[n-1].time
 		header.Stamp.Time = max(header.Stamp.Time, header.After)
 	}
+	header.Stamp.Reprieve = s.nextReprieve(format, header.Stamp.Time)
 	if len(commands) > 0 && format >= codec.FormatPipelining && s.env.Hooks.Fires(hook.SkipEntry) {
 		header.After = header.Stamp.Time // as if it followed a skipped entry
 	}
@@ -246,6 +247,7 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 	for _, c := range commands {
 		c.q.base().from.reached(s, "is in the log")
 	}
+	s.logReprieve(header.Stamp.Reprieve)
 	p.inFlight = append(p.inFlight, ownEntry{s.lead.term, header.Stamp.Time, s.elapsed(), commands})
 	p.seq += uint64(len(commands))
 	return true

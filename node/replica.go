@@ -57,6 +57,7 @@ type Replica struct {
 	upgradeTerm  uint64 // the latest term whose leader was elected with an unapplied upgrade from format 1 in its log
 	namespaces   namespaceTable
 	clock        replicaClock
+	clusterTime  clusterTime
 	snapshots    snapshotTable
 	checkpoints  checkpointer
 	checksums    checksumTable
@@ -190,10 +191,17 @@ func (r *Replica) openStores() error {
 	}
 	r.checkpoints.resume(log, r.applied.Index)
 	r.upgradeLog()
+	sends, err := r.state.LoadSends(r.applied.Index, r.cfg.Format)
+	if err != nil {
+		return err
+	}
 	if err := r.state.DropOthers(); err != nil {
 		return err
 	}
 	r.machine, err = queue.Open(r.state, r.cfg.Machine(r.env.Host.Probe))
+	if sends != nil {
+		r.machine.RestoreSends(sends)
+	}
 	return err
 }
 

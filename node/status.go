@@ -28,9 +28,11 @@ type Status struct {
 	// Forwarded is the number of forwarded calls awaiting a response.
 	Forwarded int
 	// Skew is this node's clock offset from the median of the cluster's clocks; positive if ahead.
-	Skew    time.Duration
-	Drained bool // see Replica.Drain
-	Asleep  bool // the shard is quiesced: it is idle, and its leader sends no heartbeats
+	Skew time.Duration
+	// ClockDispute is the disagreement between clocks for which the shard is waiting, and TimeAhead how far queue time is ahead of them.
+	ClockDispute, TimeAhead time.Duration
+	Drained                 bool // see Replica.Drain
+	Asleep                  bool // the shard is quiesced: it is idle, and its leader sends no heartbeats
 	// Crowded is set while the replica rejects snapshots, because one did not fit on the disk beside the current state.
 	Crowded bool
 	Copying bool // a split is copying one of the queues
@@ -69,12 +71,18 @@ type Lag struct {
 // Status reports the replica's state. It may be called between Advances.
 func (r *Replica) Status() Status {
 	s := r.BasicStatus()
-	s.Skew, _ = r.clock.skew(r)
+	s.Skew, s.ClockDispute = r.reportedSkew(), r.clockDispute()
+	if c := &r.clusterTime; c.known {
+		s.TimeAhead = max(0, durationOf(s.Time)-c.offset-r.elapsed())
+		if r.lead.leading { // an idle shard's time is that of its next entry
+			s.TimeAhead = max(s.TimeAhead, durationOf(r.clock.base)-r.clock.at-c.offset)
+		}
+	}
 	s.Lags = r.lags()
 	return s
 }
 
-// BasicStatus is like Status but omits Skew and Lags, which are the expensive fields.
+// BasicStatus is like Status but omits Lags and the comparisons of clocks, which are the expensive fields.
 func (r *Replica) BasicStatus() Status {
 	pending := uint64(0)
 	for b := range r.machine.Backlogs() {

@@ -21,9 +21,8 @@ func (r *Replica) runClock() {
 		c.nextTick = now - now%r.cfg.Tick + r.cfg.Tick
 		c.ticks++
 		r.checkWallClock()
-		if c.skewed = !c.mayLead(r); !c.skewed {
-			c.lastGood, c.lastGoodAt = c.wall, c.wallAt
-		}
+		r.tickClusterTime()
+		c.skewed = !c.mayLead(r)
 		r.onTick()
 	}
 	r.continueSnapshot()
@@ -49,6 +48,8 @@ func (r *Replica) onTick() {
 		r.appending, r.service.encodeBuf = disk.Batch{}, nil
 	}
 	r.keepClocksFresh()
+	r.pingWitnesses()
+	r.recordClockStep()
 	r.reportDiskStall()
 	r.tickFollower()
 	switch {
@@ -84,9 +85,9 @@ func (r *Replica) onTick() {
 	r.transferToPreferred()
 }
 
-// mustNotLead reports whether this replica must give up leadership, because of clock skew, a disk stall or divergence.
+// mustNotLead reports whether this replica must give up leadership, because of its clock, a disk stall or divergence.
 func (r *Replica) mustNotLead() bool {
-	return r.clock.skewed || r.diskStalled() || r.checksums.diverged
+	return r.clock.skewed || !r.clusterTime.known || r.diskStalled() || r.checksums.diverged
 }
 
 // tickIfDue enqueues a tick command once the time from nextDue is reached.

@@ -15,13 +15,14 @@ import (
 // world is a deterministic test cluster with one shard. Nodes are numbered from 1, and node 1 is the first leader. The network drops only
 // the frames that lose selects, and time advances only when the test advances it.
 type world struct {
-	t         *testing.T
-	now       time.Duration
-	replicas  []*Replica
-	inFlight  []packet
-	lose      func(packet) bool
-	warnings  []string
-	clockJump time.Duration // offset added to every node's wall clock
+	t           *testing.T
+	now         time.Duration
+	replicas    []*Replica
+	inFlight    []packet
+	lose        func(packet) bool
+	warnings    []string
+	clockJump   time.Duration            // offset added to every node's wall clock
+	wrongClocks map[NodeID]time.Duration // further offsets of single nodes
 }
 
 type packet struct {
@@ -37,7 +38,7 @@ type nodeEnv struct {
 }
 
 func (s nodeEnv) Now() wire.Time {
-	return wire.Time(1_000_000 + (s.world.now + s.world.clockJump).Milliseconds())
+	return wire.Time(1_000_000 + (s.world.now + s.world.clockJump + s.world.wrongClocks[s.node]).Milliseconds())
 }
 func (s nodeEnv) Elapsed() time.Duration { return time.Hour + s.world.now }
 func (s nodeEnv) Send(to NodeID, _ ShardID, frame []byte) {
@@ -96,7 +97,9 @@ func (w *world) reconfigure(id NodeID, configure func(*Config)) *Replica {
 	c := old.cfg
 	c.Incarnation++
 	configure(&c)
-	r, err := Open(c, old.env)
+	env := old.env
+	env.Clocks = nil
+	r, err := Open(c, env)
 	if err != nil {
 		w.t.Fatal(err)
 	}

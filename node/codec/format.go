@@ -124,6 +124,11 @@ const (
 	FormatPolicyExtensions = Format5
 	// FormatSegmentLog lets a node store its raft logs in segments instead of Pebble.
 	FormatSegmentLog = Format5
+
+	// FormatReprieve lets an entry's header postpone the expiry of messages while the shard's time is in doubt.
+	FormatReprieve = Format6
+	// FormatSavedSends lets a replica keep its recent sends across a graceful restart. Older binaries delete the record unread.
+	FormatSavedSends = Format6
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -82,7 +82,7 @@ func (a *BackupMessage) Transfer() (Transfer, error) {
 func (m *Machine) restore(q *queue, move *Transfer) {
 	r := move.record
 	r.sent, r.due = min(r.sent, m.now), max(r.due, m.now)
-	if r.sent <= m.now-q.retention {
+	if m.isExpired(q, r.sent) {
 		return
 	}
 	ordinal := m.insert(q, &r, &state{first: move.first, receives: move.receives})

@@ -30,7 +30,7 @@ func (m *Machine) markChanged(q *queue) {
 	}
 	m.resumeTask(q)
 	m.mixCounters(q)
-	if due := q.nextDue(); due != q.due {
+	if due := q.nextDue(&m.reprieve); due != q.due {
 		q.due = due
 		m.timers.fix(q)
 	}

@@ -112,7 +112,7 @@ func (m *Machine) addDeadLetter(q *queue, r *message, first wire.Time, receives 
 			r.firstSent = r.sent
 		}
 		r.sent, r.dedup = m.now, r.id.String()
-	} else if r.sent <= m.now-q.retention {
+	} else if m.isExpired(q, r.sent) {
 		m.probe(ProbeDeadLetterExpired)
 		m.emit(q, 0, Event{Kind: RetentionExpired})
 		if m.format >= codec.FormatExpiredDeadLetters {

@@ -36,21 +36,21 @@ func (m *Machine) nextOrdinal(q *queue) (ordinal uint64) {
 }
 
 // nextExpiry returns when the expiry timer is due. The timer is off while the queue is behind (step.go).
-func (q *queue) nextExpiry() wire.Time {
+func (q *queue) nextExpiry(r *Reprieve) wire.Time {
 	if q.behind {
 		return never
 	}
-	return q.firstExpiry()
+	return q.firstExpiry(r)
 }
 
 // firstExpiry returns a lower bound on the time at which the next message expires.
-func (q *queue) firstExpiry() wire.Time {
+func (q *queue) firstExpiry(r *Reprieve) wire.Time {
 	at := never
 	if q.stored() > 0 {
-		at = wire.Time(q.oldest.second) + q.retention
+		at = r.expiry(q, wire.Time(q.oldest.second))
 	}
 	if q.ages.count > 0 {
-		at = min(at, q.ages.at(0).sent+q.retention)
+		at = min(at, r.expiry(q, q.ages.at(0).sent))
 	}
 	return at
 }
@@ -58,7 +58,10 @@ func (q *queue) firstExpiry() wire.Time {
 // expire deletes expired messages within one step's budget, starting with those in queue.ages. It returns the number of transitions; a run
 // of fresh messages counts as one.
 func (m *Machine) expire(q *queue) (n int) {
-	limit, left := m.now-q.retention, m.stepBudget()
+	limit, left := m.now-q.retention-m.reprieve.Lead, m.stepBudget()
+	if !m.isExpired(q, limit) {
+		return 0
+	}
 	for ; q.ages.count > 0 && q.ages.at(0).sent <= limit && !left.isSpent(); n++ {
 		m.probe(ProbeExpiredMoved)
 		first := *q.ages.at(0)

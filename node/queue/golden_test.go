@@ -58,6 +58,7 @@ func keySamples(*testing.T) []sample {
 		{"nodes", classKey(nil, shardKeyspace, classNodes)},
 		{"split", classKey(nil, shardKeyspace, classSplit)},
 		{"namespace", classKey(nil, shardKeyspace, classNamespace)},
+		{"reprieve", classKey(nil, shardKeyspace, classReprieve)},
 		{"recovery", classKey(nil, shardKeyspace, classRecovery)},
 		{"message", numberKey(nil, content, classMessage, 7)},
 		{"run", elementKey(nil, content, &run{7, 3})},
@@ -144,7 +145,14 @@ func goldenRecords() []codec.Record {
 		&Namespace{"123456789012", "eu-west-1"},
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
 	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}, &outboxes{fanOut: FanOut{Dropped: 1}, droppedAt: goldenSent}},
-		goldenRefusalRecords())
+		goldenRefusalRecords(), []codec.Record{&Reprieve{goldenSent, goldenSent + 1, 300}, goldenSavedSends()})
+}
+
+func goldenSavedSends() *SavedSends {
+	sent := recentSend{stored: sendRequest{300, 1}, latest: sendRequest{301, 2}, first: 1, maximumSize: 1024, isBatch: true, shared: true}
+	return &SavedSends{41, recentSends{newer: sendGeneration{
+		goldenSent, map[uint64]recentSend{7: sent}, map[uint64][]recentSend{7: {{isPublish: true}}}, []messageID{goldenID, {9}},
+	}}}
 }
 
 // blank returns an empty record of r's type to decode into.

@@ -23,6 +23,7 @@ import (
 //	'h'                  node registry
 //	'g'                  namespace: account and region
 //	'y'                  state of shard splits
+//	'E'                  reprieve: the postponement of expiry
 //	'b'                  state of the latest recovery
 //
 // The messages of each queue have a keyspace of their own. A purge gives the queue a new one and deletes the old one as a range, so
@@ -57,6 +58,7 @@ const (
 	classNodes       = 'h'
 	classNamespace   = 'g'
 	classSplit       = 'y'
+	classReprieve    = 'E'
 	classRecovery    = 'b'
 
 	classMessage     = 'm'

@@ -37,6 +37,7 @@ func (m *Machine) loadShard() {
 	m.get(classKey(m.key[:0], shardKeyspace, classSplit), &m.split)
 	m.get(classKey(m.key[:0], shardKeyspace, classNamespace), &m.namespace)
 	m.get(classKey(m.key[:0], shardKeyspace, classRecovery), &m.recovery)
+	m.get(classKey(m.key[:0], shardKeyspace, classReprieve), &m.reprieve)
 	var users Users
 	m.get(classKey(m.key[:0], shardKeyspace, classUsers), &users)
 	m.setUsers(users)
@@ -119,7 +120,7 @@ func (m *Machine) loadQueue(q *queue) {
 	}
 	q.seen = q.receivable(m.limits.MaxInFlight)
 	m.setBehind(q, m.overdue(q) <= m.now)
-	q.due = q.nextDue()
+	q.due = q.nextDue(&m.reprieve)
 	m.timers.fix(q)
 	m.retally(q)
 }

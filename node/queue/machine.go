@@ -62,6 +62,7 @@ type Machine struct {
 	onDemand *onDemand // nil unless the machine was opened for a backup
 
 	namespace Namespace
+	reprieve  Reprieve
 
 	tombstones   []tombstone // in order of deletion
 	deletedNames map[string]tombstone
@@ -158,6 +159,9 @@ func (m *Machine) Begin(s Stamp) {
 	m.barrier = max(m.barrier, s.Barrier)
 	if !s.Namespace.IsZero() {
 		m.setNamespace(s.Namespace)
+	}
+	if s.Reprieve != nil {
+		m.setReprieve(*s.Reprieve)
 	}
 	if s.Limits != m.limits {
 		m.limits = s.Limits

@@ -263,7 +263,7 @@ func (m *Machine) settleTransfer(q *queue, o *outboxEntry, outcome Outcome) {
 		q.DeadLettered++
 	case purged:
 		m.probe(ProbeReturnPurged)
-	case r.sent <= m.now-q.retention:
+	case m.isExpired(q, r.sent):
 		m.probe(ProbeReturnExpired)
 		q.Expired++
 	default:

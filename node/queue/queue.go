@@ -95,8 +95,8 @@ func (q *queue) receivable(maxInFlight int) int {
 }
 
 // nextDue returns when the queue's next timer fires, or never.
-func (q *queue) nextDue() wire.Time {
-	due := min(q.nextTimeout(), q.nextExpiry(), q.nextSweep())
+func (q *queue) nextDue(r *Reprieve) wire.Time {
+	due := min(q.nextTimeout(), q.nextExpiry(r), q.nextSweep())
 	if t := q.activeTask(); t != nil {
 		due = min(due, t.due())
 	}
@@ -117,9 +117,9 @@ func (q *queue) nextTimeout() wire.Time {
 
 // nextVisible returns the earliest time at which another message may become receivable. That includes the expiry of an in-flight message,
 // which may be blocking its FIFO group or, at the in-flight limit, the whole queue.
-func (q *queue) nextVisible() wire.Time {
+func (q *queue) nextVisible(r *Reprieve) wire.Time {
 	if q.inFlight.len() > 0 {
-		return min(q.nextTimeout(), q.nextExpiry())
+		return min(q.nextTimeout(), q.nextExpiry(r))
 	}
 	return q.nextTimeout()
 }

@@ -133,7 +133,7 @@ func (m *Machine) VisibilitySeconds(id ID) int32 {
 // NextVisible returns the earliest time at which another message of the queue may become receivable, if there is such a time.
 func (m *Machine) NextVisible(id ID) (wire.Time, bool) {
 	if q := m.queues[id]; q != nil {
-		at := q.nextVisible()
+		at := q.nextVisible(&m.reprieve)
 		if q.behind && q.isFIFO && q.delayed.count > 0 { // the next step ends delays
 			at = min(at, q.endOfDelay(q.delayed.at(0)))
 		}

@@ -118,7 +118,7 @@ func (p *splitPair) split(t *rapid.T) {
 	p.round(t)
 	later := wire.Time(rapid.SampledFrom([]int{0, 0, 1, 3000}).Draw(t, "later"))
 	p.both[0].names.Scan(func(_ string, q *queue) bool {
-		if q.activeTask() != nil || q.delayed.count > 0 && q.isFIFO || q.firstExpiry() <= p.both[0].Now()+later {
+		if q.activeTask() != nil || q.delayed.count > 0 && q.isFIFO || q.firstExpiry(&Reprieve{}) <= p.both[0].Now()+later {
 			later = 0 // a clock jump would leave stepwise work behind the specification
 		}
 		return true

@@ -96,11 +96,11 @@ func (m *Machine) overdue(q *queue) wire.Time {
 	if q.isFIFO && q.delayed.count > 0 {
 		since = q.endOfDelay(q.delayed.at(0))
 	}
-	if at := q.firstExpiry(); at <= m.now && at == wire.Time(q.oldest.second)+q.retention && m.err == nil {
+	if at := q.firstExpiry(&m.reprieve); at <= m.now && at == m.reprieve.expiry(q, wire.Time(q.oldest.second)) && m.err == nil {
 		s := m.mustBeStored(q, q.oldest.first) // q.oldest is only a lower bound, so tighten it
 		q.oldest = position{s.ordinal, uint64(s.enqueued)}
 	}
-	return min(since, q.firstExpiry())
+	return min(since, q.firstExpiry(&m.reprieve))
 }
 
 // setBehind adds a queue to m.behind or removes it.

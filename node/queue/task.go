@@ -215,7 +215,7 @@ func (m *Machine) NextUrgent() (wire.Time, bool) {
 	for _, q := range m.busy {
 		if t := q.activeTask(); t != nil {
 			if at = min(at, t.due()); t.inFlight != 0 {
-				at = min(at, q.nextVisible())
+				at = min(at, q.nextVisible(&m.reprieve))
 			}
 		}
 	}

@@ -56,6 +56,16 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 		}
 	}
 	c.Time(&h.After)
+	if h.Format < codec.FormatReprieve {
+		return
+	}
+	setsReprieve := h.Stamp.Reprieve != nil
+	if c.Bool(&setsReprieve); setsReprieve {
+		if c.Reading() {
+			h.Stamp.Reprieve = &queue.Reprieve{}
+		}
+		h.Stamp.Reprieve.Code(c)
+	}
 }
 
 // ReadEntry decodes an entry's header and splits off its commands, which alias data.

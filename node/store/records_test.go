@@ -22,6 +22,8 @@ func examples() []codectest.Example {
 	limited.Limits.PurgeWindow = 0
 	named := stamp
 	named.Namespace = queue.Namespace{Account: "123456789012", Region: "eu-west-1"}
+	reprieved := stamp
+	reprieved.Reprieve = &queue.Reprieve{HeldAt: stamp.Time, Lead: 300}
 	rejoined := topology.MemberID(3).Next()
 	meta := func() codec.Record { return &LogMeta{} }
 	members := func() codec.Record { return &topology.Members{} }
@@ -30,6 +32,7 @@ func examples() []codectest.Example {
 		{Name: "key-hard-state", Data: hardKey(5)},
 		{Name: "key-meta", Data: metaKey(5)},
 		{Name: "key-applied", Data: appliedKey(5, 2)},
+		{Name: "key-sends", Data: sendsKey(5)},
 		{Name: "key-members", Data: membersKey(5, 2)},
 		codectest.Record("record-meta", &LogMeta{Generation: 2, Index: 40, Term: 6, Voters: []uint64{1, 2, 3}}, meta),
 		codectest.Record("record-meta-returned", &LogMeta{Generation: 2, Index: 40, Term: 6, Member: rejoined}, meta),
@@ -50,6 +53,7 @@ func examples() []codectest.Example {
 		{Name: "entry-header-4-pipelined", Decode: recodeHeader, Data: codec.Append(nil, &EntryHeader{
 			Format: codec.Format4, Proposer: 1, Boot: 99, Seq: 12, Stamp: stamp, Count: 2, After: stamp.Time - 1,
 		})},
+		{Name: "entry-header-6-reprieve", Data: header(codec.Format6, reprieved), Decode: recodeHeader},
 		{Name: "entry-header-4-namespace", Data: header(codec.Format4, named), Decode: recodeHeader},
 	}
 }

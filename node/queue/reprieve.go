@@ -1,0 +1,72 @@
+package queue
+
+import (
+	"time"
+
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
+
+// Reprieve postpones the expiry of a shard's messages while its time is in doubt. It is set by [Stamp.Reprieve], and the zero value
+// postpones nothing.
+type Reprieve struct {
+	// HeldAt is when the shard resumed after a long gap by an unconfirmed clock, which may be ahead. Nothing expires for [ExpiryHold] from
+	// then, or for the retention period if that is shorter.
+	HeldAt wire.Time
+	// RestartedAt is when the clock stepped forward. The age of earlier messages is unknown, so they count as sent then.
+	RestartedAt wire.Time
+	// Lead is how far queue time is ahead of the clock. It is added to every retention period, because a message may have been stamped
+	// before the lead arose, or by another shard.
+	Lead wire.Time
+}
+
+// ExpiryHold is how long NTP may take to correct a clock. It is part of the data format.
+const ExpiryHold = 10 * time.Minute
+
+// Code implements codec.Record.
+func (r *Reprieve) Code(c *codec.Coder) {
+	c.Format(byte(codec.FormatReprieve))
+	c.Time(&r.HeldAt)
+	c.Time(&r.RestartedAt)
+	c.Time(&r.Lead)
+}
+
+// expiry returns when a message of q that was sent at the given time expires.
+func (r *Reprieve) expiry(q *queue, sent wire.Time) wire.Time {
+	at := sent + q.retention + r.Lead
+	if r.HeldAt != 0 {
+		at = max(at, r.HeldAt+min(q.retention, wire.Time(ExpiryHold.Milliseconds())))
+	}
+	if r.RestartedAt != 0 {
+		at = max(at, r.RestartedAt+q.retention)
+	}
+	return at
+}
+
+func (m *Machine) isExpired(q *queue, sent wire.Time) bool {
+	return m.reprieve.expiry(q, sent) <= m.now
+}
+
+// Reprieve returns the shard's reprieve.
+func (m *Machine) Reprieve() Reprieve { return m.reprieve }
+
+func (m *Machine) setReprieve(r Reprieve) {
+	m.reprieve = r
+	m.put(classKey(m.key[:0], shardKeyspace, classReprieve), &m.reprieve)
+	m.names.Scan(func(_ string, q *queue) bool {
+		if q.stored() > 0 && !m.isFrozen(q) {
+			m.markChanged(q)
+		}
+		return true
+	})
+}
+
+// FirstExpiry returns a lower bound on the time at which the shard's next message expires, if it has any. It visits every queue.
+func (m *Machine) FirstExpiry() (wire.Time, bool) {
+	first := never
+	m.names.Scan(func(_ string, q *queue) bool {
+		first = min(first, q.firstExpiry(&m.reprieve))
+		return true
+	})
+	return first, first != never
+}
