@@ -15,11 +15,8 @@ import (
 // time may be so skewed, by a second or by weeks, that its node must not lead; the node may restart with it. See node_clock.go for what a
 // node reads.
 //
-// Two clocks that disagree cannot show which is wrong, and G11 excludes that case. In a cluster of three, a wrong clock therefore never
-// meets a fault that makes another node unreachable. In a cluster of five it meets all of them, because a quorum always has a third clock.
-
-// outvotesOneClock is the cluster size from which every quorum has more right clocks than wrong ones.
-const outvotesOneClock = 5
+// A wrong clock meets every other fault, from the first boot on. It is corrected only if a shard is left with a sole voter, which may
+// have no other clock to read: phase_sole_voter.go covers that.
 
 // maxWrongClock bounds the offset of a wrong clock. It exceeds the longest retention period.
 const maxWrongClock = 30 * 24 * time.Hour
@@ -69,7 +66,7 @@ var faultDrift = &faultKind{
 
 var faultBadClock = &faultKind{
 	name: "bad clock", formerly: "astray", about: "the wall clock is too skewed for the node to lead",
-	fields: []string{"skew", "for", "then"}, betweenNodes: true, needsConnectivity: true,
+	fields: []string{"skew", "for", "then"}, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r, clock := f.random, &f.world.plan.clock
 		e.Duration *= 3
@@ -128,7 +125,7 @@ var faultFreeze = &faultKind{
 
 var faultStuck = &faultKind{
 	name: "stuck", about: "the wall clock stops until it is too skewed for the node to lead",
-	fields: []string{"for"}, betweenNodes: true, needsConnectivity: true,
+	fields: []string{"for"}, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
 		e.Duration = f.random.Duration(1, 5)*f.world.plan.clock.maxSkew + f.random.Duration(0, time.Second)
 	},
@@ -164,40 +161,54 @@ func abs[N int | time.Duration](n N) N { return max(n, -n) }
 const remeasured = 20
 
 // misset makes the clock of a node so wrong for a while that it must not lead. It returns false if another clock is, or was until
-// a moment ago, if the nodes have not measured each other yet, or if a node of a small cluster is still restarting after that clock.
+// a moment ago.
 func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 	w := f.world
-	isStarting := func(p *process) bool { return !p.open }
-	if f.hadWrongClock && w.plan.cluster.nodes < outvotesOneClock && slices.ContainsFunc(w.cluster(), isStarting) {
-		return false
-	}
-	if f.wrongClock != nil || f.formedAt == 0 || w.Now() < f.formedAt+remeasured*w.plan.cluster.tick {
+	if f.wrongClock != nil || w.hasSoleVoter() {
 		return false
 	}
 	f.wrongClock, f.hadWrongClock = p, true
-	f.watchLeaders(p, f.world.Now())
-	f.world.After(lasts, func() {
-		if f.wrongClock == p {
+	f.watchLeaders(p, w.Now())
+	f.correctClock(p, w.Now()+lasts, right)
+	return true
+}
+
+func (f *faults) correctClock(p *process, at time.Duration, right func()) {
+	w := f.world
+	w.After(min(sampleEvery, at-w.Now()), func() {
+		switch {
+		case f.wrongClock != p:
+		case w.Now() < at && !w.hasSoleVoter():
+			f.correctClock(p, at, right)
+		default:
 			right()
-			f.world.After(remeasured*w.plan.cluster.tick+w.plan.clock.maxSkew, func() { // a reading may be in transit for maxSkew
+			w.After(remeasured*w.plan.cluster.tick+w.plan.clock.maxSkew, func() { // a reading may be in transit for maxSkew
 				if f.wrongClock == p {
 					f.wrongClock = nil
 				}
 			})
 		}
 	})
-	return true
+}
+
+func (w *World) hasSoleVoter() bool {
+	return slices.ContainsFunc(w.plan.groups(), func(shard int) bool { return len(w.seen.Members.Of[shard].Voters) == 1 })
 }
 
 // forceElection adds a fault while a clock is wrong, so that its node gets a chance to lead.
 func (f *faults) forceElection(lasts time.Duration) {
 	w, r := f.world, f.triggers.random
-	anyFault := w.plan.cluster.nodes >= outvotesOneClock
-	leader := w.anyLeader(r)
-	switch {
-	case r.Chance(30) && (anyFault || w.plan.link.Loss == 0): // otherwise it may read only one other clock after its restart
+	switch leader := w.anyLeader(r); {
+	case r.Chance(25): // the wrong clock boots first, and one of the others late
+		e := FaultEvent{Kind: faultPowerLoss}
+		for range w.processes {
+			e.Times = append(e.Times, r.Duration(0, lasts/8))
+		}
+		e.Times[oneOf(r, w.cluster()...).id-1], e.Times[f.wrongClock.id-1] = lasts, 0
+		f.injectAfter(0, e)
+	case r.Chance(30):
 		f.injectAfter(r.Duration(0, lasts/2), FaultEvent{Kind: faultClockRestart, Node: f.wrongClock.id, Duration: r.Duration(0, lasts/2)})
-	case anyFault && leader != 0:
+	case leader != 0 && r.Chance(50):
 		kind := oneOf(r, faultCrash, faultIsolate, faultPause)
 		f.injectAfter(r.Duration(0, lasts/2), FaultEvent{Kind: kind, Node: leader, Duration: f.drawTimeouts(1, 4)})
 	default:
@@ -214,6 +225,7 @@ func (f *faults) watchLeaders(p *process, led time.Duration) {
 	slow := w.plan.link.Loss > 5 || w.plan.link.Bandwidth > 0 || w.plan.link.Narrow > 0
 	stalled := slices.ContainsFunc(w.processes, func(p *process) bool { return p.disk.StalledUntil > w.Now() })
 	disconnected := slices.ContainsFunc(f.script, func(e FaultEvent) bool { return e.Kind.disconnects })
+	disconnected = disconnected || slices.ContainsFunc(w.cluster(), func(p *process) bool { return !p.open })
 	if stalled || slow || disconnected || w.led() {
 		led = w.Now()
 	}

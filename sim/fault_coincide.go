@@ -111,7 +111,6 @@ func (f *faults) begin(e FaultEvent) {
 	switch {
 	case p.faultFree && !e.IsAdmin():
 	case e.Kind.betweenNodes && p.cluster.nodes == 1:
-	case e.Kind.disconnects && f.plan.has(func(k *faultKind) bool { return k.needsConnectivity }):
 	case e.Kind == faultImport && len(f.world.imports.jobs) == mostImports:
 	default:
 		f.injectAfter(0, e)

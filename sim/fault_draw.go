@@ -38,25 +38,10 @@ func drawFaults(r engine.Random, profile Profile, nodes int) faultPlan {
 	if f.has(func(k *faultKind) bool { return k.rare }) { // the cluster rejects a misconfigured node that rejoins after data loss
 		f.weights[faultOtherRegion.number()], f.weights[faultOtherAccount.number()] = 0, 0
 	}
-	f.separate(r, nodes)
+	if r.Chance(50) { // a wrong clock widens the tolerance of the whole run
+		f.weights[faultBadClock.number()], f.weights[faultStuck.number()] = 0, 0
+	}
 	return f
-}
-
-// separate disables either the fault kinds that disconnect nodes or those that need connectivity. A large cluster may keep both.
-func (f *faultPlan) separate(r engine.Random, nodes int) {
-	needsConnectivity := func(k *faultKind) bool { return k.needsConnectivity }
-	if !f.has(needsConnectivity) || nodes >= outvotesOneClock && r.Chance(40) {
-		return
-	}
-	leave := func(k *faultKind) bool { return k.disconnects }
-	if r.Chance(75) {
-		leave = needsConnectivity
-	}
-	for i, k := range faultKinds {
-		if leave(k) {
-			f.weights[i] = 0
-		}
-	}
 }
 
 // has says whether the plan has one of some kinds.

@@ -55,7 +55,7 @@ func TestFaultsAreRecordedIfTheyHappen(t *testing.T) {
 		{nil, FaultEvent{Kind: faultPartition, Side: []node.NodeID{2, 3}, Duration: hour}, false},
 		{nil, FaultEvent{Kind: faultClog, Peer: 1, Duration: hour}, false},
 		{nil, FaultEvent{Kind: faultClog, Peer: 2, Duration: hour}, true},
-		{nil, FaultEvent{Kind: faultStuck, Duration: hour}, false}, // the nodes have just met
+		{nil, FaultEvent{Kind: faultStuck, Duration: hour}, true},
 		{wrong, FaultEvent{Kind: faultStuck, Duration: hour}, false},
 		{wrong, FaultEvent{Kind: faultBadClock, Skew: hour, Duration: hour}, false},
 		{wrong, FaultEvent{Kind: faultFreeze, Duration: hour}, true},

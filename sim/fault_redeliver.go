@@ -40,8 +40,7 @@ var faultRedeliver = &faultKind{
 }
 
 func (f *faultPlan) drawEcho(r engine.Random, profile Profile, nodes int) {
-	needsConnectivity := f.has(func(k *faultKind) bool { return k.needsConnectivity })
-	if nodes > 1 && profile != Lite && !needsConnectivity {
+	if nodes > 1 && profile != Lite {
 		f.weights[faultRedeliver.number()] = oneOf(r, 0, 0, 2, 5)
 	}
 }

@@ -79,7 +79,7 @@ func (p *Plan) drawStutter(r engine.Random) {
 		clear(p.faults.weights)
 		p.link.Loss, p.link.Tail, p.link.Bandwidth, p.link.Far, p.link.FarLatency = 0, 0, 0, 0, 0
 		p.core, p.coinciding, p.extraSteps = nil, 0, []FaultEvent{e}
-	case r.Chance(8) && !p.faults.has(func(k *faultKind) bool { return k.needsConnectivity }):
+	case r.Chance(8):
 		e.Duration /= 2
 		p.extraSteps = append(p.extraSteps, e)
 	}

@@ -123,23 +123,11 @@ func parseFault(words []string) (e FaultEvent, err error) {
 
 // checkFaults refuses what cannot go wrong in a plan.
 func checkFaults(events []FaultEvent, p *Plan) error {
-	var needsConnectivity, disconnects *faultKind
 	for i := range events {
 		e := &events[i]
 		if err := e.check(p); err != nil {
 			return fmt.Errorf("fault %s at %v: %w", e.Kind.word(), e.At, err)
 		}
-		if e.Kind.needsConnectivity {
-			needsConnectivity = e.Kind
-		}
-		if e.Kind.disconnects {
-			disconnects = e.Kind
-		}
-	}
-	if needsConnectivity != nil && disconnects != nil && (p.cluster.nodes < outvotesOneClock || p.cluster.spares > 0) {
-		return fmt.Errorf(
-			"%s cannot be combined with %s: detecting a skewed clock requires five permanent members, or that all nodes are reachable",
-			needsConnectivity.word(), disconnects.word())
 	}
 	return nil
 }

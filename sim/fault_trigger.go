@@ -178,7 +178,7 @@ func (f *faults) seeSync(p *process, shard int) {
 	}
 	f.snapshotReceiver = nil
 	leader, r := f.world.seen.Leaders.Latest[shard], f.triggers.random
-	if leader == 0 || leader == p.id || f.plan.has(func(k *faultKind) bool { return k.needsConnectivity }) {
+	if leader == 0 || leader == p.id {
 		return
 	}
 	f.injectAfter(r.Duration(0, 5*time.Millisecond), FaultEvent{

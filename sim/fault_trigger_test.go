@@ -63,19 +63,18 @@ func TestTheSenderOfASnapshotHandsOverWhileItIsWritten(t *testing.T) {
 	}
 }
 
-func TestALeaderDozesWhileAnotherClockIsWrong(t *testing.T) {
+func TestOnlyOneClockIsWrongAtATime(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.Until(s.Now()+5*time.Second, nil)
 	old := s.leader()
 	wrong := node.NodeID(int(old.id)%3 + 1)
-	s.faults.injectOrDefer(FaultEvent{Kind: faultBadClock, Node: wrong, Skew: 2 * time.Second, Duration: 10 * time.Second})
-	again := s.probes[faultShortPause.probe()]
-	s.faults.injectOrDefer(FaultEvent{Kind: faultBadClock, Node: old.id, Skew: 2 * time.Second, Duration: 10 * time.Second})
+	s.faults.inject(FaultEvent{Kind: faultBadClock, Node: wrong, Skew: 2 * time.Second, Duration: 10 * time.Second})
+	s.faults.inject(FaultEvent{Kind: faultBadClock, Node: old.id, Skew: 2 * time.Second, Duration: 10 * time.Second})
 	s.Until(s.Now()+6*time.Second, nil)
 	if s.leader().id == wrong {
 		t.Error("the node with the wrong clock leads")
 	}
-	if n := s.probes[faultShortPause.probe()]; again != 0 || n != 1 {
-		t.Errorf("a leader dozes %d times, want once: of two clocks only one goes wrong", n)
+	if n := s.probes[faultBadClock.probe()]; n != 1 {
+		t.Errorf("%d clocks went wrong, want one", n)
 	}
 }

@@ -17,7 +17,7 @@ func (t *failoverTrial) degrade(leader *process, shard int) bool {
 	w := t.world
 	r := engine.NewRandom(w.plan.environment(), "degraded")
 	if !r.Chance(30) {
-		return false
+		return w.plan.trials && r.Chance(20) && t.bootWithWrongClock(leader, r)
 	}
 	e := oneOf(r,
 		FaultEvent{Kind: faultAllLow, Full: true},
@@ -38,6 +38,35 @@ func (t *failoverTrial) degrade(leader *process, shard int) bool {
 	}
 	if w.faults.wrongClock == leader && leader.leads(shard) {
 		engine.Violate(model.MonotonicTime, "", "node %d still leads %v, although its clock is off by %v", leader.id, model.Shard(shard), e.Skew)
+	}
+	w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
+	return true
+}
+
+// bootWithWrongClock restarts all nodes after a power loss: the leader with a wrong clock, and another node late. The cluster may wait for
+// that node, but checkEffectTimes requires the right time of every write.
+func (t *failoverTrial) bootWithWrongClock(wrong *process, r engine.Random) bool {
+	w := t.world
+	w.faults.addressesFixed = true
+	for _, p := range w.cluster() {
+		p.crash("power loss")
+	}
+	skew := oneOf[time.Duration](r, -1, 1) * r.Duration(time.Minute, maxWrongClock)
+	w.injectTrial(FaultEvent{Kind: faultBadClock, Node: wrong.id, Skew: skew, Duration: time.Minute})
+	w.Until(w.Now()+2*time.Second, nil)
+	late := oneOf(r, t.waiting...)
+	for _, p := range w.cluster() {
+		if p != late {
+			p.start()
+		}
+	}
+	w.Until(w.Now()+w.plan.electionRound(), nil)
+	t.write(wrong, nil)
+	w.Until(w.Now()+w.plan.electionRound(), nil)
+	late.start()
+	t.keepAsking()
+	if !w.Until(w.Now()+recoveryTime, func() bool { return len(t.waiting) == 0 }) {
+		engine.Violate(model.OneBadNode, "", "node %d serves no write, although only the clock of node %d is wrong", t.waiting[0].id, wrong.id)
 	}
 	w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
 	return true

@@ -68,9 +68,6 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	p.faults = drawFaults(r, profile, p.cluster.nodes)
 	p.drawSparse(engine.NewRandom(seed, "sparse"))
 	p.faults.drawEcho(engine.NewRandom(seed, "echo"), profile, p.cluster.nodes)
-	if p.faults.has(func(k *faultKind) bool { return k.needsConnectivity }) {
-		p.link.Tail, p.link.Bandwidth = 0, 0 // else nodes may not hear of a third clock for long
-	}
 	switch profile {
 	case Lite:
 		p.Chaos, p.quiet, p.idle = r.Duration(5*time.Second, 10*time.Second), 0, idlePlan{}

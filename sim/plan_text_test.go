@@ -196,7 +196,6 @@ func TestWhatIsWrongWithAPlanIsSaid(t *testing.T) {
 		{"shard 1 frame", "shard 2 frame", "no shard 2"},
 		{"frame f00102", "frame f0010", "frame"},
 		{"frame f00102", "frame 010102", "begins with f0"},
-		{"fault jump n1 skew -12.5ms", "fault astray n1 skew 1s for 1s then 0s", "bad-clock cannot be combined with"},
 		{"skew -12.5ms", "skew -201ms", "exceeds clock-skew"},
 		{"ppm -100", "ppm -101", "exceeds clock-drift"},
 		{"fault jump n1 skew -12.5ms", "fault join n1", "is a bootstrap member"},

@@ -276,6 +276,7 @@ func (w *World) healAndCheck() {
 	w.verdicts.finish()
 	checkEncryptedImport(w)
 	failoverPhase(w)
+	soleVoterPhase(w)
 }
 
 func (w *World) phase(name string) {

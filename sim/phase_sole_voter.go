@@ -1,0 +1,180 @@
+package sim
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/disk/memdisk"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// A sole voter that reads no other clock must follow its own, so its timeouts say nothing about true time, and the history's checks do not
+// apply. Its messages must still last for their retention period. Showing that takes days, so this trial runs replicas on a timeline of
+// their own: a single-node server, or a sole voter whose two peers are reachable or not.
+
+const (
+	day = 24 * time.Hour
+	// defaultRetention is that of the trial's queue.
+	defaultRetention = 4 * day
+	// ntpDelay is the longest time for which the manual lets the only clock be ahead.
+	ntpDelay = 9 * time.Minute
+)
+
+type soleVoterTrial struct {
+	random   engine.Random
+	now      time.Duration // true time
+	wrong    time.Duration // the error of the voter's clock
+	cutOff   bool
+	nodes    []*trialNode // the first is the voter
+	inFlight []func()
+	sentAt   []time.Duration
+	story    string
+}
+
+// trialNode is the environment of a replica.
+type trialNode struct {
+	trial   *soleVoterTrial
+	config  node.Config
+	disk    disk.Disk
+	replica *node.Replica
+}
+
+func soleVoterPhase(w *World) {
+	r := engine.NewRandom(w.plan.environment(), "sole voter")
+	if !w.plan.trials {
+		return
+	}
+	t := newSoleVoterTrial(r, oneOf(r, 1, 1, 3))
+	t.call(&wire.CreateQueueRequest{QueueName: "q"})
+	t.send()
+	t.now += oneOf(r, 0, day, 5*day)
+	t.send()
+
+	wrong, downtime := oneOf[time.Duration](r, -1, 1)*r.Duration(time.Hour, maxWrongClock), oneOf(r, 0, time.Second, day, 5*day)
+	t.wrong, t.cutOff = wrong, r.Chance(30)
+	t.story = fmt.Sprintf("a sole voter (nodes: %d, cut off: %t) had its clock off by %v, after a downtime of %v", len(t.nodes), t.cutOff,
+		wrong, downtime)
+	if t.now += downtime; downtime > 0 {
+		t.nodes[0].start()
+	}
+	t.send()
+	t.now += r.Duration(0, ntpDelay)
+	t.send()
+
+	if t.wrong = 0; wrong > 0 && r.Chance(30) { // with a clock that was behind, this would look like a downtime
+		t.nodes[0].start()
+	}
+	t.run(time.Second)
+	if r.Chance(50) {
+		t.nodes[0].start()
+	}
+	t.cutOff = false
+	for range 8 {
+		t.checkKept()
+		t.now += r.Duration(0, day)
+	}
+	if t.now += defaultRetention + max(0, wrong); t.count() > 0 {
+		engine.Violate(model.MonotonicTime, "", "messages never expire: %s", t.story)
+	}
+}
+
+func newSoleVoterTrial(r engine.Random, nodes int) *soleVoterTrial {
+	t := &soleVoterTrial{random: r, now: time.Second}
+	ids := []node.NodeID{1, 2, 3}[:nodes]
+	for _, id := range ids {
+		c := node.DefaultConfig()
+		c.Node, c.Shards, c.Peers, c.Join, c.Account, c.Region = id, 1, ids[:1], id != 1, account, region
+		c.KnownNodes = func() []node.NodeID { return ids }
+		n := &trialNode{trial: t, config: c, disk: memdisk.Open(func(done func()) { t.inFlight = append(t.inFlight, done) })}
+		t.nodes = append(t.nodes, n)
+		n.start()
+	}
+	t.run(2 * time.Second) // the format upgrade
+	return t
+}
+
+func (t *soleVoterTrial) run(d time.Duration) {
+	for end := t.now + d; t.now < end; t.now += t.nodes[0].config.Tick {
+		for busy := true; busy; busy = len(t.inFlight) > 0 {
+			events := t.inFlight
+			t.inFlight = nil
+			for _, event := range events {
+				event()
+			}
+			for _, n := range t.nodes {
+				n.replica.Advance()
+			}
+		}
+	}
+}
+
+func (t *soleVoterTrial) call(req wire.Request) (result node.Result) {
+	t.nodes[0].replica.Submit(&node.Call{Request: req, Done: func(r node.Result) { result = r }})
+	if t.run(2 * time.Second); result.Response == nil {
+		engine.Violate(model.Live, "", "%s is not served (%v): %s", req.Action(), result.Err, t.story)
+	}
+	return result
+}
+
+func (t *soleVoterTrial) send() {
+	t.sentAt = append(t.sentAt, t.now)
+	at := t.call(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: "m"}}).At
+	if off := time.Duration(at.Time-Epoch)*time.Millisecond - t.now; len(t.nodes) > 1 && !t.cutOff && abs(off) > 3*time.Second {
+		engine.Violate(model.OneBadNode, "", "queue time is off by %v, although two clocks are right: %s", off, t.story)
+	}
+}
+
+func (t *soleVoterTrial) count() int {
+	resp := t.call(&wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: "q"}}).Response
+	text, _ := resp.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrMessages)
+	n, _ := strconv.Atoi(text)
+	return n
+}
+
+// checkKept counts the messages, which expire in the order of their sends. Clock errors below a minute are not made up for.
+func (t *soleVoterTrial) checkKept() {
+	if lost := len(t.sentAt) - t.count(); lost > 0 && t.now-t.sentAt[lost-1] < defaultRetention-time.Minute {
+		engine.Violate(model.Durable, "", "a message expired within %v of its send: %s", t.now-t.sentAt[lost-1], t.story)
+	}
+}
+
+func (n *trialNode) start() {
+	if n.replica != nil && n.trial.random.Chance(50) {
+		n.replica.Close()
+	}
+	n.config.Incarnation++
+	var err error
+	random := engine.NewByteStream(n.config.Incarnation, "sole voter")
+	if n.replica, err = node.Open(n.config, node.Env{Clock: n, Network: n, Host: n, Disk: n.disk, Random: random}); err != nil {
+		n.Fail(0, err)
+	}
+}
+
+func (n *trialNode) Now() wire.Time {
+	if n.config.Join {
+		return Epoch + wire.Time(n.trial.now.Milliseconds())
+	}
+	return Epoch + wire.Time((n.trial.now + n.trial.wrong).Milliseconds())
+}
+
+func (n *trialNode) Send(to node.NodeID, _ node.ShardID, frame []byte) {
+	if t := n.trial; !t.cutOff {
+		t.inFlight = append(t.inFlight, func() { t.nodes[to-1].replica.Deliver(n.config.Node, frame) })
+	}
+}
+
+func (n *trialNode) Fail(_ node.ShardID, err error) {
+	engine.Violate(model.NoSilentCorruption, "", "a replica failed with %q: %s", err, n.trial.story)
+}
+
+func (n *trialNode) Elapsed() time.Duration            { return n.trial.now }
+func (*trialNode) WakeAt(time.Duration)                {}
+func (*trialNode) Warnf(node.ShardID, string, ...any)  {}
+func (*trialNode) Logf(node.ShardID, string, ...any)   {}
+func (*trialNode) Debugf(node.ShardID, string, ...any) {}
+func (*trialNode) Probe(string)                        {}
