@@ -14,11 +14,15 @@ import (
 // This file keeps the Go API of release 0.3.0 working.
 
 // Send is [SendPart] for backups up to format 2.
+//
+// Deprecated: Use [SendPart].
 func Send(out io.Writer, in io.Reader, all []*queue.Machine, sends bool) error {
 	return SendPart(out, in, all, Options{Sends: sends})
 }
 
 // EncryptFunc adapts a function to [Keys].
+//
+// Deprecated: Implement [Keys], so that a restore can verify encrypted messages.
 type EncryptFunc func(wire.Request) wire.Request
 
 // Encrypt calls f.

@@ -37,13 +37,20 @@ type Cluster struct {
 	Execute func(context.Context, wire.Request) node.Result
 	DoIn    func(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
 
-	// Programs written against release 0.3.0 set these fields instead of Settled and those after MaxQueueBytes; see compat.go.
-	AllShards   int
-	TakesSends  bool
-	Do          func(context.Context, wire.Request) (wire.Response, *wire.Error)
+	// Programs written against release 0.3.0 set the remaining fields; see compat.go.
+
+	// Deprecated: Set Settled.
+	AllShards int
+	// Deprecated: Set Survey.
+	TakesSends bool
+	// Deprecated: Set Execute.
+	Do func(context.Context, wire.Request) (wire.Response, *wire.Error)
+	// Deprecated: Set DoIn.
 	DoWithRetry func(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
-	Encrypt     func(wire.Request) wire.Request
-	Resume      func(context.Context, []node.ShardID) error
+	// Deprecated: Set Keys.
+	Encrypt func(wire.Request) wire.Request
+	// Deprecated: Set DoIn.
+	Resume func(context.Context, []node.ShardID) error
 }
 
 // Keys are a node's encryption keys.

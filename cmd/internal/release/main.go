@@ -1,0 +1,156 @@
+// Command release releases the commit that is checked out in the current directory. It makes the release commit and its tag, and then a
+// commit that records the release and opens the next version and data format. It pushes nothing.
+//
+//	go run ./cmd/internal/release NEXT-VERSION
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	versionFile  = "cmd/internal/version/version.go"
+	formatFile   = "node/codec/format.go"
+	statesFile   = "node/queue/testdata/states"
+	releasesFile = "jepsen/harness/build.go"
+	changelog    = "CHANGELOG.md"
+	reference    = "docs/reference.md"
+)
+
+var (
+	versioned = []string{versionFile, "docs/deploy/chart/Chart.yaml"}
+	// examples show the version of a development build.
+	examples = []string{"docs/install.md", "docs/tutorial.md"}
+)
+
+const unreleased = "## Unreleased\n\nBuilds of this tree report version `%s-dev`, followed by their commit, and write data format %d.\n" + `
+### Upgrade notes
+
+- **The upgrade to data format %[2]d is automatic and irreversible.** It happens once all nodes run this version. To keep a rollback to %s
+  possible, start at least one node with ` + "`--max-format %d`.\n\n"
+
+func main() {
+	if err := release(strings.Join(os.Args[1:], " "), time.Now()); err != nil {
+		fmt.Fprintln(os.Stderr, "release:", err)
+		os.Exit(1)
+	}
+}
+
+func release(next string, now time.Time) error {
+	// The dry run finds a file that has changed its form, before anything is written.
+	for _, dryRun := range []bool{true, false} {
+		t := &tree{dryRun: dryRun, files: map[string]string{}}
+		version := t.find(versionFile, `const number = "(.*)-dev"`)
+		format, _ := strconv.Atoi(t.find(formatFile, `(\d+) // unreleased`))
+		switch status, tags := t.git("status", "--porcelain"), t.git("tag", "--list", "v"+version); {
+		case t.err != nil:
+			return t.err
+		case slices.Compare(parseVersion(next), parseVersion(version)) <= 0:
+			return fmt.Errorf("the argument must be the version after %s, as MAJOR.MINOR.PATCH, not %q", version, next)
+		case status != "":
+			return errors.New("commit or remove these changes first:\n" + status)
+		case tags != "":
+			return fmt.Errorf("the tag %s already exists", tags)
+		}
+		t.finish(version, format, now)
+		if t.open(version, next, format); t.err != nil {
+			return t.err
+		}
+	}
+	return nil
+}
+
+// parseVersion returns nil if the text is not a version.
+func parseVersion(text string) []int {
+	var major, minor, patch int
+	if _, err := fmt.Sscanf(text, "%d.%d.%d", &major, &minor, &patch); err != nil || text != fmt.Sprintf("%d.%d.%d", major, minor, patch) {
+		return nil
+	}
+	return []int{major, minor, patch}
+}
+
+// finish makes the release commit and its tag.
+func (t *tree) finish(version string, format int, now time.Time) {
+	for _, name := range versioned {
+		t.replace(name, regexp.QuoteMeta(version+"-dev"), version)
+	}
+	t.replace(formatFile, `// unreleased`, "// release "+version)
+	t.replace(changelog, `## Unreleased\n\nBuilds .*`,
+		fmt.Sprintf("## %s (%s)\n\nTag `v%[1]s`. Writes data format %[3]d.", version, now.UTC().Format(time.DateOnly), format))
+	if t.commit("Release "+version, fmt.Sprintf("Data format %d is final.", format)); !t.dryRun {
+		t.git("tag", "--annotate", "--message", "sqsd "+version, "v"+version)
+	}
+}
+
+// open records the release, and starts the next version and format.
+func (t *tree) open(version, next string, format int) {
+	quoted := regexp.QuoteMeta(version)
+	for _, name := range versioned {
+		t.replace(name, `(= "|: )`+quoted, "${1}"+next+"-dev")
+	}
+	for _, name := range examples {
+		t.replace(name, quoted+"-dev", next+"-dev")
+	}
+	t.replace(releasesFile, `var Releases = .*\n(\t.*\n)+`, fmt.Sprintf("${0}\t{%q, %q, %d},\n", version, t.git("rev-parse", "HEAD"), format))
+	t.replace(formatFile, `// release `+quoted+`\n`, fmt.Sprintf("${0}\tFormat%d Format = %[1]d // unreleased\n", format+1))
+	t.replace(formatFile, `NextFormat = Format\d+`, fmt.Sprint("NextFormat = Format", format+1))
+	t.replace(statesFile, fmt.Sprintf(`(?s)states format %d(\n.*)`, format), fmt.Sprintf("${0}\nstates format %d${1}", format+1))
+	t.replace(reference, "(`--max-format` . `)[0-9]+", fmt.Sprint("${1}", format+1))
+	t.replace(changelog, `## `+quoted+` \(`, fmt.Sprintf(unreleased, next, format+1, version, format)+"${0}")
+	t.commit(fmt.Sprintf("Open version %s and format %d", next, format+1), "The upgrade tests now also start from "+version+".")
+}
+
+// tree edits the working tree. After an error, its methods change nothing.
+type tree struct {
+	dryRun bool
+	files  map[string]string
+	err    error
+}
+
+// find returns the last group of a pattern that a file must contain.
+func (t *tree) find(name, pattern string) string {
+	if _, isRead := t.files[name]; !isRead {
+		content, err := os.ReadFile(name)
+		t.files[name], t.err = string(content), cmp.Or(t.err, err)
+	}
+	match := regexp.MustCompile(pattern).FindStringSubmatch(t.files[name])
+	if match == nil {
+		t.err = cmp.Or(t.err, fmt.Errorf("%s has no match for %s", name, pattern))
+		return ""
+	}
+	return match[len(match)-1]
+}
+
+func (t *tree) replace(name, pattern, template string) {
+	t.find(name, pattern)
+	t.files[name] = regexp.MustCompile(pattern).ReplaceAllString(t.files[name], template)
+	if t.err == nil && !t.dryRun {
+		t.err = os.WriteFile(name, []byte(t.files[name]), 0o644)
+	}
+}
+
+func (t *tree) commit(subject, body string) {
+	if !t.dryRun {
+		fmt.Println(t.git("commit", "--all", "--message", subject, "--message", body))
+	}
+}
+
+func (t *tree) git(args ...string) string {
+	if t.err != nil {
+		return ""
+	}
+	out, err := exec.Command("git", args...).CombinedOutput()
+	if err != nil {
+		t.err = fmt.Errorf("git %s: %w\n%s", args[0], err, out)
+	}
+	return strings.TrimSpace(string(out))
+}

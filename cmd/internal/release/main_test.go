@@ -1,0 +1,91 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsd/cmd/internal/version"
+	"sqsd/node/codec"
+)
+
+const root = "../../.."
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// enterCopy changes to a new repository with the files that a release edits, and returns a function that runs git in it.
+func enterCopy(t *testing.T) (git func(...string) string) {
+	if _, err := exec.LookPath("git"); err != nil || !strings.HasSuffix(version.Current().Number, "-dev") {
+		t.Skip("a release needs git and a development version")
+	}
+	dir := t.TempDir()
+	for _, name := range slices.Concat(versioned, examples, []string{formatFile, statesFile, releasesFile, changelog, reference}) {
+		content, err := os.ReadFile(filepath.Join(root, name))
+		must(t, err)
+		must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
+		must(t, os.WriteFile(filepath.Join(dir, name), content, 0o644))
+	}
+	t.Chdir(dir)
+	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
+	t.Setenv("GIT_DIR", filepath.Join(dir, ".git"))
+	git = func(args ...string) string {
+		var repository tree
+		out := repository.git(args...)
+		must(t, repository.err)
+		return out
+	}
+	git("init")
+	git("config", "user.name", "Test")
+	git("config", "user.email", "test@example.org")
+	git("add", ".")
+	git("commit", "--message", "Start")
+	return git
+}
+
+func TestReleaseIsTaggedRecordedAndRepeatable(t *testing.T) {
+	git, day, format := enterCopy(t), time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC), codec.NextFormat
+	must(t, release("98.0.0", day))
+	must(t, release("99.0.0", day))
+	for file, want := range map[string]string{
+		"v98.0.0:" + versionFile:  `const number = "98.0.0"`,
+		"v98.0.0:" + versioned[1]: "appVersion: 98.0.0\n",
+		"v98.0.0:" + changelog:    fmt.Sprintf("## 98.0.0 (2030-01-02)\n\nTag `v98.0.0`. Writes data format %d.", format),
+		"HEAD:" + versionFile:     `const number = "99.0.0-dev"`,
+		"HEAD:" + changelog:       fmt.Sprintf("to 98.0.0\n  possible, start at least one node with `--max-format %d`.\n\n## 98.0.0", format),
+		"HEAD:" + releasesFile:    fmt.Sprintf("{\"98.0.0\", %q, %d},\n}", git("rev-parse", "v98.0.0^{commit}"), format),
+		"HEAD:" + formatFile:      fmt.Sprintf("%d // release 98.0.0\n\tFormat%d Format = %[2]d // unreleased", format, format+1),
+		"HEAD:" + statesFile:      fmt.Sprintf("\n\nstates format %d\n----\n", format+1),
+		"HEAD:" + reference:       fmt.Sprintf("`--max-format` | `%d`", format+1),
+	} {
+		if !strings.Contains(git("show", file)+"\n", want) {
+			t.Errorf("%s lacks %q", file, want)
+		}
+	}
+}
+
+func TestFailedReleaseChangesNothing(t *testing.T) {
+	git := enterCopy(t)
+	wantFailure := func(next, cause string) {
+		state := func() string { return git("show-ref") + git("diff") }
+		before := state()
+		if err := release(next, time.Now()); err == nil || !strings.Contains(err.Error(), cause) || state() != before {
+			t.Errorf("got %v, want an error with %q and no change", err, cause)
+		}
+	}
+	wantFailure("0.1.0", "the version after")
+	wantFailure("99.0", "MAJOR.MINOR.PATCH")
+	must(t, os.WriteFile(reference, nil, 0o644))
+	wantFailure("99.0.0", "commit or remove")
+	git("commit", "--all", "--message", "Empty a file")
+	wantFailure("99.0.0", "has no match")
+}
