@@ -6,6 +6,7 @@ The variables stay set throughout, because they are all that keeps a subprocess 
 from __future__ import annotations
 
 import os
+import sys
 from copy import copy
 from importlib import import_module
 from typing import Any
@@ -15,11 +16,17 @@ import pytest
 from sqsd._endpoints import fallback_endpoint, is_loopback
 
 
+def _is_moto_active() -> bool:
+    stubber = getattr(sys.modules.get("moto.core.models"), "botocore_stubber", None)
+    return bool(getattr(stubber, "enabled", False))
+
+
 class Overrides:
     """Detects the SNS and STS endpoints that a project sets after this object is created."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, over_moto: bool) -> None:
         self._url = url
+        self._over_moto = over_moto
         self._initial = {f"AWS_ENDPOINT_URL_{service}": fallback_endpoint(service) for service in ("SNS", "STS")}
 
     def export(self, patch: pytest.MonkeyPatch) -> None:
@@ -30,7 +37,7 @@ class Overrides:
                 patch.setenv(name, url)
 
     def install(self, patch: pytest.MonkeyPatch) -> None:
-        """Makes os.environ.setdefault and new botocore clients prefer a loopback endpoint to the plugin's values."""
+        """Makes os.environ.setdefault and new botocore clients prefer a loopback endpoint, or moto, to the plugin's values."""
         original_setdefault = os.environ.setdefault
 
         def setdefault(key: str, value: str) -> str:
@@ -53,6 +60,8 @@ class Overrides:
                 url = original_provide(unset) or ""
                 if url != self._initial[name] and self._yields(name, url):
                     return url
+                if not url and not self._over_moto and os.environ.get(name) == self._url and _is_moto_active():
+                    return None  # moto intercepts only the default endpoint; the guard stops a call that it lets through
             return original_provide(provider)
 
         patch.setattr(provider_class, "provide", provide)

@@ -33,6 +33,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("sqsd", "point AWS SDKs at sqsd for the whole session, before test modules are imported", type="bool", default=False)
     parser.addini("sqsd_region", "region of sqsd and its clients", default="us-east-1")
     parser.addini("sqsd_account", "account ID in sqsd's queue URLs and ARNs")
+    parser.addini("sqsd_over_moto", "send SNS and STS calls to sqsd even inside moto's mock_aws", type="bool", default=False)
     parser.addini("sqsd_queues", "queue file whose queues and topics sqsd creates, relative to the root directory")
 
 
@@ -42,7 +43,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
         patch = pytest.MonkeyPatch()
         early_config.add_cleanup(patch.undo)
         try:
-            _OVERRIDES[early_config] = _set_environment(patch, _server(early_config))
+            _OVERRIDES[early_config] = _set_environment(patch, early_config)
         except SqsdError as error:
             raise pytest.UsageError(error) from None
         guard(patch, lambda _, url: is_loopback(url), "Create it without an endpoint, or with one on loopback.")
@@ -93,7 +94,7 @@ def sqsd(request: pytest.FixtureRequest, sqsd_seed: int | None) -> Iterator[Sqsd
             overrides.export(patch)
         else:
             _reject_earlier_clients(patch, server)
-        _set_environment(patch, server)
+        _set_environment(patch, request.config)
         if sqsd_seed is not None:
             marker = request.node.get_closest_marker("sqsd_chaos")
             server.chaos(sqsd_seed, **{name: value for name, value in marker.kwargs.items() if name != "seeds"})
@@ -136,7 +137,8 @@ def _seeds(marker: pytest.Mark) -> list[int]:
     return listed
 
 
-def _set_environment(patch: pytest.MonkeyPatch, server: Sqsd) -> Overrides:
+def _set_environment(patch: pytest.MonkeyPatch, config: pytest.Config) -> Overrides:
+    server = _server(config)
     for name in _CREDENTIAL_VARIABLES:
         patch.delenv(name, raising=False)
     for name, value in server.env.items():
@@ -145,7 +147,7 @@ def _set_environment(patch: pytest.MonkeyPatch, server: Sqsd) -> Overrides:
         exempt = os.environ.get("no_proxy") or os.environ.get("NO_PROXY")
         if exempt != "*":
             patch.setenv("no_proxy", f"{exempt},127.0.0.1" if exempt else "127.0.0.1")
-    overrides = Overrides(server.url)
+    overrides = Overrides(server.url, config.getini("sqsd_over_moto"))
     overrides.install(patch)
     return overrides
 
