@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -31,7 +32,7 @@ func checkOverload(a *availability) {
 	if w.plan.faultFree {
 		a.checkPendingCopies()
 	}
-	if len(w.plan.cluster.old) == 0 { // older formats have no credit between nodes
+	if w.plan.firstFormat() >= codec.FormatResponseCredit { // older formats have no credit between nodes
 		a.checkMemory()
 		w.on.ended.Subscribe(a.checkLightQueue)
 	}
@@ -41,7 +42,7 @@ func checkOverload(a *availability) {
 // and faults can delay its upgrade.
 func (a *availability) precedesUpgrade(op *operation) bool {
 	w, sent := a.world, time.Duration(op.Call)
-	isOld := func(shard int) bool { return w.seen.Formats.UpgradedAt[shard] > sent }
+	isOld := func(shard int) bool { return w.seen.Formats.Format5At[shard] > sent }
 	return !w.plan.faultFree && slices.ContainsFunc(a.shardsOf(op, op.inquiry(sent, sent)), isOld)
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -22,7 +23,7 @@ func checkReleases(w *World) {
 		// Even without faults, a shutdown or a snapshot that hides the messages can prevent a release.
 		if w.plan.faultFree && w.probes[faultRestart.probe()]+w.probes[faultRemove.probe()]+w.probes[node.ProbeOutcomeInSnapshot] == 0 {
 			report(neverReleased(w.clients.history, w.seen.Log))
-			if w.plan.hasLoad() && len(w.plan.cluster.old) == 0 { // older formats count a released receive
+			if w.plan.hasLoad() && w.plan.firstFormat() >= codec.FormatUncountedRelease { // older formats count a released receive
 				report(hiddenByLoad(w.plan.load.heavy, w.clients.history, w.seen.Log.All))
 			}
 		}

@@ -14,7 +14,7 @@ import (
 // checkSizeBounds checks the sizes from which a leader reserves memory for a receive. They are only estimates if an older format has stored
 // messages, which a new or recovered shard may do.
 func checkSizeBounds(w *World, m *queue.Machine, c shardContent) {
-	upgraded := slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()])
+	upgraded := slices.Max(w.seen.Formats.Format5At[:w.plan.cluster.first()])
 	isEarly := func(op *operation) bool { return wire.IsSend(op.Request) && op.Call <= int64(upgraded) }
 	if w.disaster.strikes > 0 || w.shards() > w.plan.cluster.first() || slices.ContainsFunc(w.clients.history, isEarly) {
 		return

@@ -3,6 +3,8 @@ package sim
 import (
 	"fmt"
 	"strings"
+
+	"sqsd/node/codec"
 )
 
 // Clients draw queue policies from the grammar in docs/security.md. Few elements of a statement exclude a delivery, so that each often
@@ -79,7 +81,7 @@ func (c *client) condition() (operator, test string) {
 		operator, key = oneOf(r, operator, operator, "NumericEquals"), oneOf(r, key, key, "aws:SourceVpc")
 		values = oneOf(r, values, `"${aws:username}"`)
 	}
-	if len(c.world.plan.cluster.old) == 0 { // these need format 5
+	if c.world.plan.firstFormat() >= codec.FormatPolicyExtensions { // these need format 5
 		operator = oneOf(r, "", "", "", "ForAnyValue:", "ForAllValues:") + operator
 	}
 	return operator + oneOf(r, "", "", "", "IfExists"), fmt.Sprintf("%q:%s", key, values)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/sim/internal/engine"
 )
 
@@ -159,7 +160,7 @@ func (p *Plan) drawMaintenance(r engine.Random) {
 		p.faults.weights[k.number()] = oneOf(r, 0, 1, 3)
 	}
 	if r.Chance(40) {
-		p.cluster.old, p.cluster.oldFormat = p.nodes(), node.NewestFormat-1
+		p.cluster.old, p.cluster.oldFormat = p.nodes(), oneOf(r, codec.FormatTopics, node.NewestFormat-1)
 		p.faults.weights[faultRestart.number()] = 10
 	}
 }

@@ -22,6 +22,14 @@ const oldest node.Format = 1
 
 func (p *Plan) oldFormat() node.Format { return max(p.cluster.oldFormat, oldest) }
 
+// firstFormat returns the newest format that all nodes support at the start of the run.
+func (p *Plan) firstFormat() node.Format {
+	if len(p.cluster.old) == 0 {
+		return node.NewestFormat
+	}
+	return p.oldFormat()
+}
+
 func (p *process) isOld() bool { return p.settings.format < node.NewestFormat }
 
 var faultUpgrade = &faultKind{

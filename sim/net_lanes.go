@@ -5,6 +5,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/link"
 	"sqsd/node/membership"
 	"sqsd/sim/internal/engine"
@@ -108,7 +109,7 @@ func (t *transport) checkOwed(c *connection) {
 	if len(l.owed) == 0 || slices.ContainsFunc(l.batches[:], func(batch []link.Frame) bool { return len(batch) > 0 }) {
 		return
 	}
-	if len(t.process.world.plan.cluster.old) == 0 {
+	if t.process.world.plan.firstFormat() >= codec.FormatResponseCredit {
 		engine.Violate(model.GracefulOverload, "", "node %d discarded %d requests or responses for node %d, which was connected",
 			t.process.id, len(l.owed), c.peer.id)
 	}

@@ -127,7 +127,7 @@ func (i *importJob) run(p *process) {
 	}, func(err error) {
 		i.running, i.submitted = false, w.Now()
 		if i.checkCounts(got, err); err == nil {
-			wasOld := slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()]) > since-w.plan.failover()
+			wasOld := slices.Max(w.seen.Formats.Format5At[:w.plan.cluster.first()]) > since-w.plan.failover()
 			i.forgot = i.forgot || got.Forgotten > 0 && wasOld
 			i.succeed()
 		}

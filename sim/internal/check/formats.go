@@ -17,6 +17,7 @@ import (
 type Formats struct {
 	UpgradedAt [Groups]time.Duration // when a replica was first seen in the newest format, or engine.Forever
 	Format4At  [Groups]time.Duration // the same for format 4 or later; from then on an old format excuses no failed request
+	Format5At  [Groups]time.Duration // the same for format 5 or later
 
 	env      *env
 	registry *Registry
@@ -29,7 +30,7 @@ type Formats struct {
 func checkFormats(env *env, registry *Registry) *Formats {
 	f := &Formats{env: env, registry: registry, isOld: map[node.NodeID]bool{}, wasNew: map[node.NodeID]bool{}, upgraded: byReplica[bool]{}}
 	for group := range f.UpgradedAt {
-		f.UpgradedAt[group], f.Format4At[group] = engine.Forever, engine.Forever
+		f.UpgradedAt[group], f.Format4At[group], f.Format5At[group] = engine.Forever, engine.Forever, engine.Forever
 	}
 	env.on.Started.Subscribe(func(e event.Start) {
 		f.isOld[e.Machine] = e.Format < node.NewestFormat
@@ -49,6 +50,9 @@ func checkFormats(env *env, registry *Registry) *Formats {
 		}
 		if e.Status.Format >= codec.FormatTopics {
 			f.Format4At[e.Shard] = min(f.Format4At[e.Shard], env.Now())
+		}
+		if e.Status.Format >= codec.FormatResponseCredit {
+			f.Format5At[e.Shard] = min(f.Format5At[e.Shard], env.Now())
 		}
 		if e.Status.Format == node.NewestFormat {
 			f.UpgradedAt[e.Shard] = min(f.UpgradedAt[e.Shard], env.Now())
