@@ -138,6 +138,7 @@ func (s *service) route(c *Call) {
 		c.holder = q
 		s.accept(q)
 	case s.lead.leader != 0:
+		s.refreshFormat(c.Request)
 		s.forward(c)
 	default:
 		s.park(c)

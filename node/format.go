@@ -12,6 +12,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/node/store"
+	"sqsd/wire"
 )
 
 // Format is a version of the data format; see [codec.Format].
@@ -201,6 +202,16 @@ func (r *Replica) upgradeFormat() {
 
 // shardFormat returns the format that the shard writes, as far as this node knows.
 func (r *Replica) shardFormat() Format { return max(r.applied.Format, r.leaderFormat) }
+
+// KnownFormat returns the shard's format according to its leaders. Unlike the status, it is valid on a node without a replica.
+func (r *Replica) KnownFormat() Format { return r.shardFormat() }
+
+// refreshFormat asks the leader for a heartbeat if this node gets none otherwise, and the format may change how it evaluates filters.
+func (s *service) refreshFormat(req wire.Request) {
+	if _, isPublish := req.(*wire.PublishRequest); isPublish && s.shardFormat() < codec.FormatRulerFilters && s.isOutside() {
+		s.ping(s.lead.leader)
+	}
+}
 
 // hasUnappliedUpgrade reports whether the state is in format 1 and the log in a newer one, as after a crash that followed the upgrade. A
 // new leader applies its whole log before it serves, so sends can already keep their attempts.

@@ -155,7 +155,7 @@ func (c *client) publish(ref wire.TopicRef, messages int) wire.Request {
 func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 	m, work := c.content(), &c.world.plan.work
 	if c.random.Chance(70) {
-		color := wire.MessageAttribute{Name: "shade", DataType: "String", StringValue: oneOf(c.random, "red", "green", "grey")}
+		color := wire.MessageAttribute{Name: "shade", DataType: "String", StringValue: oneOf(c.random, "red", "green", `gre\ey`)}
 		m.MessageAttributes = append(m.MessageAttributes, color)
 	}
 	if c.unusually(40) { // see bodyPattern
@@ -199,14 +199,21 @@ func (c *client) subscribe(ref wire.TopicRef) wire.Request {
 }
 
 var filterPolicies = []string{
-	"", `{"shade":["red"]}`, `{"shade":["red","green"]}`, `{"shade":[{"prefix":"gre"}]}`, `{"shade":[{"anything-but":"grey"}]}`,
+	"", `{"shade":["red"]}`, `{"shade":["red","green"]}`, `{"shade":[{"prefix":"gre"}]}`, `{"shade":[{"anything-but":"green"}]}`,
 	`{"count":[{"exists":false}],"shade":[{"exists":true}]}`, `{"shade":[{"suffix":"ey"},{"equals-ignore-case":"RED"}]}`,
 	`{"shade":[{"wildcard":"*re*n"}]}`, `{"$or":[{"shade":["red"]},{"count":[{"numeric":[">",5,"<=",20]}]}]}`,
 	`{"shade":[{"anything-but":["red","green"]}]}`,
 }
 
+// changedFilterPolicies have a meaning that depends on the format.
+var changedFilterPolicies = []string{
+	`{"shade":["red",{"wildcard":"gre\\*"}]}`, `{"shade":["red",{"wildcard":"gre\\*"}],"sqsd:legacy-rules":[{"exists":false}]}`,
+}
+
 func (c *client) subscriptionAttribute(topic string) wire.Pair {
 	switch n := c.random.IntN(100); {
+	case n < 5, n < 40 && len(c.world.plan.cluster.old) > 0:
+		return wire.Pair{Name: wire.AttrFilterPolicy, Value: oneOf(c.random, changedFilterPolicies...)}
 	case n < 50:
 		return wire.Pair{Name: wire.AttrFilterPolicy, Value: oneOf(c.random, filterPolicies...)}
 	case n < 55, c.unusually(25):

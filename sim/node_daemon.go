@@ -86,7 +86,8 @@ func (p *process) openDaemon() error {
 	if err := d.Open(replica, &loops{p, node.ClockTable{}}, p.transport, p.users); err != nil {
 		return err
 	}
-	p.open, p.opening, p.api = true, false, retry.New(&fanout.Backend{Next: backend{p}, Hooks: w.hooks.of(p.replica(0))})
+	p.open, p.opening = true, false
+	p.api = retry.New(&fanout.Backend{Next: backend{p}, Format: d.Host.FormatFor, Hooks: w.hooks.of(p.replica(0))})
 	p.noteAdmitted()
 	p.reportSpace()
 	d.Members.ForgetRemoved()

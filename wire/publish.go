@@ -48,6 +48,8 @@ type PublishResponse struct{ Messages []SendMessageResponse }
 type FiltersResponse struct {
 	Digest  uint64 // hash of Filters; 0 if and only if there are none
 	Filters []Filter
+	// SelectRules is set if there are filters, and they follow [filter.SelectedRules]. Otherwise the shard's format determines the rules.
+	SelectRules bool `json:",omitzero"`
 }
 
 // Filter is a subscription's filter policy and its scope.
@@ -207,8 +209,12 @@ func checkPublishedAttributes(attributes MessageAttributes) *Error {
 
 // FilterInput returns what a filter policy is matched against: the body, or the attributes as an object.
 func (e *PublishEntry) FilterInput(onBody bool) any {
+	return e.filterInput(onBody, filter.Decode, decodeStringArray)
+}
+
+func (e *PublishEntry) filterInput(onBody bool, decodeBody, decodeArray func(string) any) any {
 	if onBody {
-		return filter.Decode(e.MessageBody)
+		return decodeBody(e.MessageBody)
 	}
 	object := map[string]any{}
 	for i := range e.MessageAttributes {
@@ -217,7 +223,7 @@ func (e *PublishEntry) FilterInput(onBody bool) any {
 		case baseType(a.DataType) == "Number":
 			object[a.Name] = filter.Number(a.StringValue)
 		case a.DataType == "String.Array":
-			object[a.Name] = decodeStringArray(a.StringValue)
+			object[a.Name] = decodeArray(a.StringValue)
 		default:
 			object[a.Name] = a.StringValue
 		}

@@ -30,7 +30,12 @@ type SubscriptionChange struct {
 	Attributes Pairs `json:",omitempty"`
 	// NestedFilter is set by validation if the attributes include a filter policy that needs the scope MessageBody.
 	NestedFilter bool `json:"-"`
+	// AnyComplexity lifts AWS's limit on wildcard complexity, as queue files need. It stays on the node that received the request.
+	AnyComplexity bool `json:"-"`
 }
+
+// AnyComplexityParameter is the parameter that sets [SubscriptionChange.AnyComplexity] if it is "true". AWS does not have it.
+const AnyComplexityParameter = "SqsdAnyComplexity"
 
 // SubscribeResponse carries the ID of a subscription, the last part of its ARN.
 type SubscribeResponse struct{ ID string }
@@ -105,6 +110,7 @@ func NoSuchSubscription() *Error { return Errorf(NotFound, "Subscription does no
 
 func (r *SubscribeRequest) readForm(f *Form) {
 	r.TopicARN, r.Protocol, r.Endpoint, r.Attributes = f.Get("TopicArn"), f.Get("Protocol"), f.Get("Endpoint"), f.entries("Attributes")
+	r.AnyComplexity = f.Get(AnyComplexityParameter) == "true"
 }
 
 // otherProtocols lists the SNS protocols that sqsd does not support.
@@ -148,6 +154,7 @@ func (r *SubscriptionRef) required() *Error {
 func (r *SetSubscriptionAttributesRequest) readForm(f *Form) {
 	r.SubscriptionRef.readForm(f)
 	r.Attributes = Pairs{{f.Get("AttributeName"), f.Get("AttributeValue")}}
+	r.AnyComplexity = f.Get(AnyComplexityParameter) == "true"
 }
 
 func (r *SetSubscriptionAttributesRequest) content() *Error { return r.check() }

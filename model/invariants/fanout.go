@@ -31,8 +31,10 @@ func (b *subscriber) accepts(p *published, by int64) (some, all bool) {
 	all = true
 	for _, policy := range b.values(wire.AttrFilterPolicy, by) {
 		for _, scope := range b.values(wire.AttrFilterPolicyScope, by) {
-			matches := spec.Matches(wire.Filter{Policy: policy, OnBody: scope != ""}, p.content)
-			some, all = some || matches, all && matches
+			// A history does not show the format, which selects the rules. The specification checks that choice.
+			f := wire.Filter{Policy: policy, OnBody: scope != ""}
+			matches, matched := spec.Matches(f, p.content), spec.Matches(spec.LegacyFilter(f), p.content)
+			some, all = some || matches || matched, all && matches && matched
 		}
 	}
 	return some, all

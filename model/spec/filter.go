@@ -28,6 +28,20 @@ func Matches(f wire.Filter, m *wire.NewMessage) bool {
 	return len(policy) == 0 || len(values) > 0 && matchesObject(policy, values)
 }
 
+// LegacyFilter returns a filter that means what the given one did in format 4, provided that only its wildcards have backslashes.
+func LegacyFilter(f wire.Filter) wire.Filter {
+	f.Policy = strings.ReplaceAll(f.Policy, `\\`, `\\\\`)
+	return f
+}
+
+// matches is [Matches] in the format of the current entry.
+func (s *Spec) matches(f wire.Filter, m *wire.NewMessage) bool {
+	if s.format < formatWildcardEscapes || s.format >= formatSelectedFilterRules && strings.Contains(f.Policy, `"sqsd:legacy-rules"`) {
+		f = LegacyFilter(f)
+	}
+	return Matches(f, m)
+}
+
 func matchesObject(policy, values map[string]any) bool {
 	for key, rule := range policy { // order: all must hold
 		members, isList := rule.([]any)

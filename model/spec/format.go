@@ -22,5 +22,8 @@ const (
 	formatRefusalCauses    = 5 // refusals have causes, and subscriptions count their copies
 	formatUncountedSubject = 5 // a copy's subject does not count toward MaximumMessageSize
 	formatCopyRedrive      = 5 // a subscription's dead letter has the subscribed queue as its source
+	formatWildcardEscapes  = 5 // a backslash in a filter's wildcard is an escape
 	formatAllSizesKnown    = 5 // a queue tracks the size of every new message
+
+	formatSelectedFilterRules = 6 // a filter policy can ask for the rules of format 4
 )

@@ -120,7 +120,7 @@ func (s *Spec) fanOut(t *topicState, p *publication, envelopeOnly bool) {
 			c.subscriptionID = b.id
 		}
 		switch {
-		case !Matches(b.filter(), p.content):
+		case !s.matches(b.filter(), p.content):
 			s.fanOutCounts.Filtered++
 			s.countsOf(c).Filtered++
 		case isRaw && envelopeOnly:

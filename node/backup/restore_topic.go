@@ -5,6 +5,7 @@ import (
 
 	"sqsd/node/queue"
 	"sqsd/wire"
+	"sqsd/wire/filter"
 )
 
 // collectTopic notes a topic if it is selected. A selection of queues by name has no topics.
@@ -52,11 +53,27 @@ func (r *restorer) defineTopics() error {
 	}
 	err := forEach(r.Runtime, all, r.subscribe)
 	for _, s := range all {
+		r.warnOfChangedFilter(s)
 		for _, name := range s.absent {
 			r.warn("a subscription of topic %s names queue %s, which does not exist: create it, or its copies are dropped", s.Topic, name)
 		}
 	}
 	return err
+}
+
+// warnOfChangedFilter names a filter policy that had another meaning when the backup was made.
+func (r *restorer) warnOfChangedFilter(s *subscription) {
+	if r.header.Format >= extendedFormat {
+		return
+	}
+	policy, _ := s.Attributes.Get(wire.AttrFilterPolicy)
+	_, onBody := s.Attributes.Get(wire.AttrFilterPolicyScope)
+	if change := filter.Change(policy, onBody); change != "" {
+		_, _, name, _ := wire.ParseARN(s.Endpoint)
+		r.warn("from data format 5, the filter policy of queue %s in topic %s matches other messages than in release 0.3.0: %s; "+
+			"to keep its old meaning, run sqsd topic subscribe %[2]s %[1]s --filter with %[4]s",
+			name, s.Topic, change, filter.WithLegacyMember(policy))
+	}
 }
 
 // defineTopic creates a topic, or gives an existing one the backup's attributes and tags.

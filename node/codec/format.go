@@ -109,6 +109,8 @@ const (
 	FormatExtendedBackups = Format5
 	// FormatExactFilters makes a repeated Subscribe distinguish filter policies whose numbers differ beyond the precision of a float64.
 	FormatExactFilters = Format5
+	// FormatRulerFilters evaluates filter policies by the rules of AWS's event-ruler, instead of those of release 0.3.0.
+	FormatRulerFilters = Format5
 	// FormatImportReset lets a waiting shard discard an unfinished import.
 	FormatImportReset = Format5
 	// FormatCatchUp tracks the copies from topics that reach a queue late, so that they do not count against its size limit.
@@ -129,6 +131,8 @@ const (
 	FormatReprieve = Format6
 	// FormatSavedSends lets a replica keep its recent sends across a graceful restart. Older binaries delete the record unread.
 	FormatSavedSends = Format6
+	// FormatSelectedFilterRules lets a filter policy select the legacy rules, and records which policies were set in this format or later.
+	FormatSelectedFilterRules = Format6
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"sqsd/node/codec"
 	"sqsd/node/flow"
 	"sqsd/node/hook"
 	"sqsd/wire"
@@ -16,6 +17,8 @@ import (
 type Backend struct {
 	Next  wire.Backend
 	Hooks hook.Func // set only by the simulator
+	// Format returns the format of a request's shard. It may be nil if all shards have the newest format.
+	Format func(wire.Request) (codec.Format, error)
 
 	cache cache
 }
@@ -23,6 +26,7 @@ type Backend struct {
 // filterSet is a parsed [wire.FiltersResponse]. It is immutable.
 type filterSet struct {
 	digest   uint64
+	rules    filter.Rules
 	policies []*filter.Policy
 	onBody   []bool
 	paths    filter.Paths
@@ -68,7 +72,7 @@ func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (resp w
 			b.cache.revoke(req)
 		}
 	}()
-	filters := b.cache.granted(req)
+	filters := b.cachedFilters(req)
 	if filters != nil && b.Hooks.Fires(hook.FilterMiss) {
 		filters = nil
 	}
@@ -82,20 +86,17 @@ func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (resp w
 		if !isStale {
 			return resp, err
 		}
-		if filters = b.cache.filters(req.Name); filters == nil || filters.digest != current.Digest {
-			if filters, err = parse(current); err != nil {
-				return nil, err
-			}
+		if filters, err = b.adoptFilters(req, current); err != nil {
+			return nil, err
 		}
-		b.cache.grant(req, filters)
 	}
 	return nil, wire.Errorf(wire.ServiceUnavailable, "The topic's filter policies keep changing. The message was not published; retry.")
 }
 
-func parse(resp *wire.FiltersResponse) (*filterSet, *wire.Error) {
-	s := &filterSet{digest: resp.Digest}
+func parse(resp *wire.FiltersResponse, rules filter.Rules) (*filterSet, *wire.Error) {
+	s := &filterSet{digest: resp.Digest, rules: rules}
 	for _, f := range resp.Filters {
-		p, err := filter.Parse(f.Policy)
+		p, err := rules.Parse(f.Policy)
 		if err != nil {
 			return nil, wire.Errorf(wire.ServiceUnavailable, "This node cannot evaluate a filter policy of the topic: %v. Upgrade it.", err)
 		}
@@ -113,6 +114,9 @@ func (s *filterSet) inputBytes(req *wire.PublishRequest) int {
 			bytes -= len(req.Entries[i].MessageBody)
 		}
 	}
+	if s.rules == filter.SelectedRules && slices.ContainsFunc(s.policies, (*filter.Policy).IsLegacy) {
+		return 2 * bytes // each set of rules decodes it
+	}
 	return bytes
 }
 
@@ -129,13 +133,10 @@ func (s *filterSet) apply(ctx context.Context, req *wire.PublishRequest) (*wire.
 	filtered := *req
 	filtered.Filters, filtered.Entries = s.digest, slices.Clone(req.Entries)
 	for i := range filtered.Entries {
-		e, inputs := &filtered.Entries[i], map[bool]*filter.Input{}
+		e := &filtered.Entries[i]
+		inputs := wire.FilterInputs{Entry: e, Paths: s.paths}
 		for j := 0; j < len(s.policies) && ctx.Err() == nil; j++ {
-			onBody := s.onBody[j]
-			if inputs[onBody] == nil {
-				inputs[onBody] = filter.NewInput(s.paths, e.FilterInput(onBody))
-			}
-			if !inputs[onBody].Matches(ctx, s.policies[j]) {
+			if p := s.policies[j]; !inputs.For(p, s.onBody[j]).Matches(ctx, p) {
 				e.Excluded = append(e.Excluded, uint32(j))
 			}
 		}

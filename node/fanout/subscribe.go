@@ -12,13 +12,13 @@ import (
 // and programs repeat their Subscribe at every start. Validation cannot make that exception, and the state machine's results are frozen.
 func (b *Backend) checkNewFilter(ctx context.Context, req wire.Request) *wire.Error {
 	var text, id, endpoint string
+	var anyComplexity bool
 	switch req := req.(type) {
 	case *wire.SubscribeRequest:
-		if endpoint = req.Endpoint; req.ID == "" { // otherwise it is an import
-			text, _ = req.Attributes.Get(wire.AttrFilterPolicy)
-		}
+		endpoint, anyComplexity = req.Endpoint, req.AnyComplexity || req.ID != "" // only an import sets the ID
+		text, _ = req.Attributes.Get(wire.AttrFilterPolicy)
 	case *wire.SetSubscriptionAttributesRequest:
-		id = req.ID
+		id, anyComplexity = req.ID, req.AnyComplexity
 		text, _ = req.Attributes.Get(wire.AttrFilterPolicy)
 	}
 	if text == "" {
@@ -26,13 +26,16 @@ func (b *Backend) checkNewFilter(ctx context.Context, req wire.Request) *wire.Er
 	}
 	p, invalid := filter.Parse(text)
 	if invalid == nil {
+		if err := b.checkLegacyMember(req, p); err != nil || anyComplexity {
+			return err
+		}
 		invalid = p.CheckComplexity()
 	}
 	if invalid == nil {
 		return nil
 	}
 	stored, err := b.storedFilter(ctx, wire.TopicRef{Name: req.Resource().Name}, id, endpoint)
-	if err != nil && err.Code != wire.NotFound || filter.Equal(stored, text) {
+	if err != nil && err.Code != wire.NotFound || filter.Equal(stored, text) || filter.Equal(filter.WithLegacyMember(stored), text) {
 		return err
 	}
 	rejection := wire.Invalid("Attributes", "%s: %v.", wire.AttrFilterPolicy, invalid)

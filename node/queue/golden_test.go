@@ -338,15 +338,17 @@ func goldenResults() []Result {
 }
 
 func responseSamples(t *testing.T) (samples []sample) {
+	codes := map[byte]bool{}
 	for _, result := range goldenResults() {
 		data := encodeResult(result)
+		codes[data[0]] = true
 		decoded, err := decodeResult(data)
 		same(t, decoded, result, err)
 		name := fmt.Sprintf("%T", result.Response)
 		samples = append(samples, sample{cmp.Or(goldenNames[name], name), data})
 	}
-	if len(samples) != len(responseTypes)+2 {
-		t.Errorf("the samples cover %d of %d responses", len(samples), len(responseTypes)+2)
+	if len(codes) != len(responseTypes)+2 {
+		t.Errorf("the samples cover %d of %d responses", len(codes), len(responseTypes)+2)
 	}
 	return samples
 }

@@ -18,6 +18,7 @@ func goldenTopicRecords() []codec.Record {
 		countsRecord{topic}, &subscription{id: "id", endpoint: "arn:orders", SubscriptionChange: goldenChange},
 		&outboxes{transfers: 9, boxes: []outbox{{3 | deliveryLane, 1, 5}}, fanOut: FanOut{1, 2, 3, 4, 300}},
 		&outboxEntry{serial: 1, Transfer: goldenDelivery()},
+		&subscription{id: "id", endpoint: "arn:orders", SubscriptionChange: goldenChange, filterIsRecent: true},
 	}
 }
 
@@ -66,5 +67,6 @@ func goldenTopicResults() []Result {
 		{Response: &wire.SubscribeResponse{ID: "id"}},
 		{Response: &wire.PublishResponse{Messages: []wire.SendMessageResponse{{MessageID: "id", SequenceNumber: "1"}}}},
 		{Response: &wire.FiltersResponse{Digest: 300, Filters: []wire.Filter{{Policy: "{}", OnBody: true}}}},
+		{Response: &wire.FiltersResponse{Digest: 300, Filters: []wire.Filter{{Policy: "{}", OnBody: true}}, SelectRules: true}},
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -16,8 +17,8 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 	if err := t.validatePublish(req); err != nil {
 		return rejected(err)
 	}
-	if t.filterDigest() != req.Filters {
-		return Result{Response: t.filters()}
+	if t.filterDigest(m.format) != req.Filters {
+		return Result{Response: t.filters(m.format)}
 	}
 	m.remember(t, req)
 	version, _ := t.attributes.Get(wire.AttrSignatureVersion)
@@ -59,18 +60,22 @@ func (t *queue) validatePublish(req *wire.PublishRequest) *wire.Error {
 }
 
 // filterDigest identifies the topic's filters and their order. It needs no version counter, which a recreated topic would reuse.
-func (t *queue) filterDigest() (sum uint64) {
+func (t *queue) filterDigest(format codec.Format) (sum uint64) {
 	for _, s := range t.subscriptions {
 		sum += s.filterDigest
+	}
+	if format >= codec.FormatSelectedFilterRules {
+		return -sum // invalidates what nodes have evaluated by the rules of an older format
 	}
 	return sum
 }
 
-func (t *queue) filters() *wire.FiltersResponse {
-	resp := &wire.FiltersResponse{Digest: t.filterDigest()}
+func (t *queue) filters(format codec.Format) *wire.FiltersResponse {
+	resp := &wire.FiltersResponse{Digest: t.filterDigest(format)}
 	for _, s := range t.subscriptions {
 		if s.filter.Policy != "" {
 			resp.Filters = append(resp.Filters, s.filter)
+			resp.SelectRules = format >= codec.FormatSelectedFilterRules
 		}
 	}
 	return resp

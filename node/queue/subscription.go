@@ -3,6 +3,7 @@ package queue
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -16,6 +17,9 @@ type subscription struct {
 	id       string
 	endpoint string // the queue's ARN, as the subscriber gave it
 	wire.SubscriptionChange
+	// filterIsRecent is set if a client has set the filter policy in FormatSelectedFilterRules or later. Any other policy may have been
+	// written for the legacy rules.
+	filterIsRecent bool
 
 	// Derived from the above.
 	queue, deadLetterQueue string
@@ -23,11 +27,22 @@ type subscription struct {
 	raw                    bool
 	filter                 wire.Filter
 	filterDigest           uint64 // 0 without a filter
+	filterChange           string
 }
 
 // Code implements codec.Record.
 func (s *subscription) Code(c *codec.Coder) {
-	c.Format(byte(codec.FormatTopics))
+	const plain, withRecentFilter = byte(codec.FormatTopics), byte(codec.FormatSelectedFilterRules)
+	version := plain
+	if s.filterIsRecent {
+		version = withRecentFilter
+	}
+	if c.Byte(&version); version != plain && version != withRecentFilter {
+		c.Fail(fmt.Errorf("unknown format version %d", version))
+	}
+	if c.Reading() {
+		s.filterIsRecent = version == withRecentFilter
+	}
 	c.String(&s.id)
 	c.String(&s.endpoint)
 	layoutSubscriptionChange(c, &s.SubscriptionChange)
@@ -48,6 +63,9 @@ func (m *Machine) derive(s *subscription) {
 	if s.filter, s.filterDigest = (wire.Filter{Policy: policy, OnBody: onBody}), 0; policy != "" {
 		sum := sha256.Sum256([]byte(s.id + scope + policy))
 		s.filterDigest = binary.BigEndian.Uint64(sum[:])
+	}
+	if s.filterChange = ""; policy != "" && !s.filterIsRecent {
+		s.filterChange = filter.Change(policy, onBody)
 	}
 }
 
@@ -92,6 +110,7 @@ func (m *Machine) subscribe(t *queue, req *wire.SubscribeRequest) Result {
 	s := &subscription{id: req.ID, endpoint: req.Endpoint, SubscriptionChange: req.SubscriptionChange}
 	if s.Attributes = wire.SetAttributes(nil, req.Attributes...); s.id == "" {
 		s.id = m.newSubscriptionID()
+		s.filterIsRecent = m.format >= codec.FormatSelectedFilterRules
 	}
 	m.derive(s)
 	var old *subscription
@@ -194,6 +213,7 @@ func (m *Machine) setSubscriptionAttributes(t *queue, req *wire.SetSubscriptionA
 	s.Attributes = wire.SetAttributes(s.Attributes, req.Attributes...)
 	if _, changesFilter := req.Attributes.Get(wire.AttrFilterPolicy); changesFilter {
 		s.NestedFilter = req.NestedFilter
+		s.filterIsRecent = m.format >= codec.FormatSelectedFilterRules
 	}
 	m.derive(&s)
 	if err := m.putSubscription(t, t.subscriptions[i], &s); err != nil {

@@ -110,6 +110,24 @@ func layoutFilters(c *codec.Coder, r *wire.FiltersResponse) {
 	c.Uint(&r.Digest)
 	codec.List(c, &r.Filters, 2, wire.MaxFilterPolicies, func(c *codec.Coder, f *wire.Filter) {
 		c.String(&f.Policy)
-		c.Bool(&f.OnBody)
+		codeFilterFlags(c, &f.OnBody, &r.SelectRules)
 	})
+}
+
+// codeFilterFlags codes a byte that was a boolean before FormatSelectedFilterRules.
+func codeFilterFlags(c *codec.Coder, onBody, selectRules *bool) {
+	const bodyBit, rulesBit = 1, 2
+	var flags byte
+	if *onBody {
+		flags |= bodyBit
+	}
+	if *selectRules {
+		flags |= rulesBit
+	}
+	if c.Byte(&flags); flags > bodyBit|rulesBit {
+		c.Fail(codec.ErrNumber)
+	}
+	if c.Reading() {
+		*onBody, *selectRules = flags&bodyBit != 0, flags&rulesBit != 0
+	}
 }

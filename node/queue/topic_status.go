@@ -66,6 +66,8 @@ type SubscriptionStatus struct {
 	// Release 0.3.0 omits the following fields.
 	ID string `json:"id,omitempty"`
 	Copies
+	// FilterChange says how the policy's meaning differs from that in release 0.3.0, if it may be that old. Release 0.4.0 omits it.
+	FilterChange string `json:"filterChange,omitempty"`
 }
 
 const maxShownFilter = 1024
@@ -87,7 +89,7 @@ func (t *queue) topicStatus() TopicStatus {
 	for _, s := range t.subscriptions {
 		status.Subscriptions = append(status.Subscriptions, SubscriptionStatus{
 			ID: s.id, Queue: s.queue, DeadLetterQueue: s.deadLetterQueue, Raw: s.raw,
-			FilterPolicy: wire.Truncate(s.filter.Policy, maxShownFilter), FiltersBody: s.filter.OnBody,
+			FilterPolicy: wire.Truncate(s.filter.Policy, maxShownFilter), FiltersBody: s.filter.OnBody, FilterChange: s.filterChange,
 		})
 	}
 	for i, counted := range t.copies {

@@ -35,7 +35,7 @@ type Policy struct {
 	choices    [][]*Policy // the lists of "$or"; one policy of each must match
 
 	keys, combinations int
-	nested             bool
+	nested, legacy     bool
 }
 
 // condition is a key and its list.
@@ -45,8 +45,11 @@ type condition struct {
 	absent  bool // the list has {"exists": false}
 }
 
-// Parse parses a policy.
-func Parse(text string) (*Policy, error) {
+// Parse parses a policy with [SelectedRules].
+func Parse(text string) (*Policy, error) { return SelectedRules.Parse(text) }
+
+// Parse parses a policy. All rules accept the same policies.
+func (r Rules) Parse(text string) (*Policy, error) {
 	if len(text) > MaxBytes {
 		return nil, fmt.Errorf("the filter policy has %d bytes, and can have at most %d", len(text), MaxBytes)
 	}
@@ -58,7 +61,10 @@ func Parse(text string) (*Policy, error) {
 		return nil, errors.New("failed to parse JSON: a filter policy cannot have a lone surrogate, a number beyond 1e308, " +
 			"a repeated key with another type, or more than 10,000 levels")
 	}
-	p := &Policy{combinations: 1}
+	p := &Policy{combinations: 1, legacy: cutLegacyMember(object) && r == SelectedRules || r == LegacyRules}
+	if p.legacy {
+		new(translator).policy(object)
+	}
 	return p, p.addObject(object, "", 1)
 }
 
@@ -148,7 +154,7 @@ func (p *Policy) addCondition(path string, list []any, depth int) error {
 	}
 	c := &condition{path: path}
 	for _, member := range list {
-		if object, _ := member.(map[string]any); len(object) == 1 && object["exists"] == false {
+		if requiresAbsence(member) {
 			c.absent = true
 			continue
 		}
@@ -160,6 +166,11 @@ func (p *Policy) addCondition(path string, list []any, depth int) error {
 	}
 	p.conditions = append(p.conditions, c)
 	return nil
+}
+
+func requiresAbsence(member any) bool {
+	object, _ := member.(map[string]any)
+	return len(object) == 1 && object["exists"] == false
 }
 
 func (p *Policy) count(keys, combinations int) error {
@@ -175,5 +186,8 @@ func (p *Policy) count(keys, combinations int) error {
 
 // Matches reports whether the policy accepts a value from [Decode]. Only a non-empty object can match.
 func (p *Policy) Matches(value any) bool {
+	if p.legacy {
+		return NewLegacyInput(PathsOf(p), value).Matches(context.Background(), p)
+	}
 	return NewInput(PathsOf(p), value).Matches(context.Background(), p)
 }

@@ -44,11 +44,16 @@ func parseMatcher(member any) (matcher, error) {
 	case float64, number:
 		return parseNumeric([]any{"=", member})
 	case string:
-		if a, err := netip.ParseAddr(member); err == nil && a.Is6() && a.Zone() == "" { // it matches in any notation, as in event-ruler
+		if a, ok := parseIPv6(member); ok { // it matches in any notation, as in event-ruler
 			return addressRange{netip.PrefixFrom(a, a.BitLen())}, nil
 		}
 	}
 	return literal{member}, nil
+}
+
+func parseIPv6(text string) (netip.Addr, bool) {
+	a, err := netip.ParseAddr(text)
+	return a, err == nil && a.Is6() && a.Zone() == ""
 }
 
 func onlyMember(object map[string]any) (name string, operand any, err error) {

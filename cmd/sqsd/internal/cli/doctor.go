@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,7 +49,7 @@ func (s *session) doctor() *cobra.Command {
 			}
 			found := doctor.Examine(f)
 			return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
-				if len(found) == 0 {
+				if !hasProblems(found) {
 					fmt.Fprintf(w, "no problems found in %s and %s\n", plural.Count(len(f.Nodes), "node"), plural.Count(len(f.QueueList), "queue"))
 				}
 			})
@@ -79,7 +80,7 @@ func (s *session) examineTestServer(cmd *cobra.Command) error {
 	}
 	found := doctor.Examine(f)
 	return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
-		if fmt.Fprintln(w, testModeNote); len(found) == 0 {
+		if fmt.Fprintln(w, testModeNote); !hasProblems(found) {
 			fmt.Fprintf(w, "no problems found in %s and %s\n", plural.Count(f.Queues, "queue"), plural.Count(f.Topics, "topic"))
 		}
 	})
@@ -136,10 +137,14 @@ func (s *session) report(cmd *cobra.Command, all any, found []doctor.Finding, co
 			printFinding(w, f)
 		}
 	})
-	if err != nil || len(found) == 0 {
+	if err != nil || !hasProblems(found) {
 		return err
 	}
 	return code
+}
+
+func hasProblems(found []doctor.Finding) bool {
+	return slices.ContainsFunc(found, func(f doctor.Finding) bool { return !f.Notice })
 }
 
 // printFinding lists a finding's locations in one line, or in a line each if they have several clauses.
@@ -153,6 +158,9 @@ func printFinding(w io.Writer, f doctor.Finding) {
 	}
 	if more := f.More(); more > 0 {
 		places = append(places, fmt.Sprintf("and %d more", more))
+	}
+	if f.Notice {
+		f.Problem = "notice: " + f.Problem
 	}
 	fmt.Fprintf(w, "\n%s:%s%s\n  %s\n", f.Problem, first, strings.Join(places, separator), f.Advice)
 }

@@ -13,6 +13,7 @@ import (
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node/plural"
+	"sqsd/wire/filter"
 )
 
 // shownTopic is the output of "sqsd topic show".
@@ -97,6 +98,10 @@ func (t *shownTopic) write(w io.Writer) {
 	}
 	for _, each := range t.Delivery.Subscriptions {
 		printProblems(w, &each)
+		if each.FilterChange != "" && t.Complete {
+			fmt.Fprintf(w, "\nNotice: queue %s: %s: %s\n  this policy keeps the old meaning: %s\n", each.Queue, delivery.ChangedFilter,
+				each.FilterChange, text.Escape(filter.WithLegacyMember(each.FilterPolicy)))
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sqsd/node/fanout"
 	"sqsd/node/queue"
 	"sqsd/wire"
 	"sqsd/wire/filter"
@@ -47,7 +48,7 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 	policies, parsed := make([]*filter.Policy, len(t.Subscriptions)), []*filter.Policy(nil)
 	for i, s := range t.Subscriptions {
 		if s.FilterPolicy != "" {
-			p, err := filter.Parse(s.FilterPolicy)
+			p, err := t.filterRules().Parse(s.FilterPolicy)
 			if err != nil {
 				return nil, fmt.Errorf("cannot evaluate the filter policy of queue %s: %w", s.Queue, err)
 			}
@@ -56,12 +57,12 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 	}
 	e, paths := &req.Entries[0], filter.PathsOf(parsed...)
 	values := map[bool]any{false: e.FilterInput(false), true: e.FilterInput(true)} // by whether the scope is the body
-	inputs := map[bool]*filter.Input{false: filter.NewInput(paths, values[false]), true: filter.NewInput(paths, values[true])}
+	inputs := wire.FilterInputs{Entry: e, Paths: paths}
 	verdicts := make([]Verdict, len(t.Subscriptions))
 	for i := range t.Subscriptions {
 		s, v := &t.Subscriptions[i], &verdicts[i]
 		if v.Queue = s.Queue; policies[i] != nil {
-			v.FilterKeys = inputs[s.FiltersBody].Mismatch(ctx, policies[i])
+			v.FilterKeys = inputs.For(policies[i], s.FiltersBody).Mismatch(ctx, policies[i])
 		}
 		switch {
 		case len(v.FilterKeys) > 0:
@@ -77,6 +78,14 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 		}
 	}
 	return verdicts, ctx.Err()
+}
+
+// filterRules returns the rules by which the topic's filters are evaluated. It assumes the newest if nothing is known of its format.
+func (t *Topic) filterRules() filter.Rules {
+	if t.Format == 0 && !t.OldFormat {
+		return filter.SelectedRules
+	}
+	return fanout.RulesIn(t.Format)
 }
 
 // checkPublish returns the error with which the topic's shard would reject a request.

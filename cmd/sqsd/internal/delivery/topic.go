@@ -21,6 +21,8 @@ type Topic struct {
 	queue.FanOut
 	// OldFormat is set before codec.FormatRefusals. Subscriptions then have no counts, and a subject counts towards the size of a copy.
 	OldFormat bool `json:"oldFormat,omitzero"`
+	// Format is that of the topic's shard, or 0 if it is unknown.
+	Format codec.Format `json:"format,omitzero"`
 	// PolicyFault explains why the topic's access policy does not work as written. Only a server sets it.
 	PolicyFault string `json:"policyFault,omitempty"`
 
@@ -111,9 +113,10 @@ func maximumSizeIn(attributes wire.Pairs) int {
 // Describe compares the subscriptions of a topic with their queues.
 func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
 	t := Topic{Name: status.Name, MaximumSize: status.MaximumSize, FanOut: status.FanOut, OldFormat: status.Format < codec.FormatRefusals}
-	t.needsGrants = r.Enforcement != Unenforced
+	t.Format, t.needsGrants = status.Format, r.Enforcement != Unenforced
 	for _, each := range status.Subscriptions {
 		s := Subscription{SubscriptionStatus: each}
+		s.FilterChange = FilterChange(&status, &each)
 		direct := route{&t, &s, false}
 		s.Problems = r.problems(direct, find)
 		s.Fault = faultOf(s.Problems)

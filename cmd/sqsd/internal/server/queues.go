@@ -79,7 +79,7 @@ func warnOfPolicy(logger *slog.Logger, account iam.Account, r wire.Resource, att
 
 // makeQueues makes the queues of --queues before clients are served, unless that takes long. It goes on until ctx ends.
 func (v *Server) makeQueues(ctx context.Context) {
-	v.queues.backend, v.queues.logger = &fanout.Backend{Next: v.daemon.Host}, v.logger
+	v.queues.backend, v.queues.logger = &fanout.Backend{Next: v.daemon.Host, Format: v.daemon.Host.FormatFor}, v.logger
 	v.queues.rules, v.queues.isShared = v.authorizer.DeliveryRules(v.cfg.MaxQueueBytes), true
 	made := make(chan struct{})
 	go func() {

@@ -85,6 +85,7 @@ func (v *Server) Serve(ctx context.Context) error {
 	if v.console != nil {
 		watched.Go(func() { v.console.Watch(watching) })
 	}
+	go v.warnOfChangedFilters(watching)
 	v.adminGate.Open()
 	go func() {
 		v.makeQueues(watching)

@@ -210,7 +210,7 @@ func (v *Server) openReplicas(ctx context.Context) error {
 	loops.Start()
 	v.authorizer = auth.New(auth.Config{
 		Mode: v.cfg.Access, Policies: v.policies, Users: v.users, Unsigned: !v.cfg.Signed(),
-		Backend: &fanout.Backend{Next: &encrypt.Backend{Backend: d.Host, Keys: v.keys}}, Audit: v.audit,
+		Backend: &fanout.Backend{Next: &encrypt.Backend{Backend: d.Host, Keys: v.keys}, Format: d.Host.FormatFor}, Audit: v.audit,
 	})
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,

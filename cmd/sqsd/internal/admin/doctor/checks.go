@@ -200,10 +200,9 @@ var checks = []check{
 	{"a node is drained", "when its maintenance is complete, run sqsd members undrain", false,
 		problems(health.Drained)},
 	{"nodes run different versions", "finish the rolling upgrade: a new format takes effect only when all nodes support it", false,
-		differences(func(r *admin.Report) string { return fmt.Sprintf("%s, format %d", r.Version, r.Format) })},
-	{"the format upgrade is not complete, so newer features are off",
-		"it follows as soon as all nodes are up and run this version; remove any --max-format once you no longer need a rollback", false,
-		upgrading},
+		differences(func(r *admin.Report) string {
+			return fmt.Sprintf("%s, format %d", r.Version, max(r.Format, r.BinaryFormat))
+		})},
 	{"nodes have different --account or --region settings",
 		"restart them with the same values: otherwise a node rejects valid queue URLs and signatures, and misreads the ARNs in policies", false,
 		namespaceMismatches},

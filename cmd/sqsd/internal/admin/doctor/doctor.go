@@ -1,5 +1,5 @@
 // Package doctor presents a cluster's health verdict, checks its settings, resources and queues for known problems, and recommends a fix
-// for each. "sqsd status", "sqsd doctor" and the console display its findings. The checks are one table, in checks.go.
+// for each. "sqsd status", "sqsd doctor" and the console display its findings. The checks are in checks.go and notices.go.
 package doctor
 
 import (
@@ -28,7 +28,8 @@ type Finding struct {
 	Problem string   `json:"problem"`
 	Where   []string `json:"where"`
 	Advice  string   `json:"advice"`
-	Urgent  bool     `json:"-"` // it affects service now
+	Urgent  bool     `json:"-"`               // it affects service now
+	Notice  bool     `json:"notice,omitzero"` // it may be intended
 }
 
 // DroppedCopies is the problem that the console replaces by an explanation for each subscription.
@@ -49,10 +50,15 @@ func Examine(f *Facts) []Finding {
 		}
 	}
 	f.complete = len(f.QueueList) == f.Queues && len(f.Unknown) == 0 && len(f.AwaitingImport()) == 0
+	noted := f.run(notices, true) // first, because the last check reports whatever has not been presented
+	return append(f.run(checks, false), noted...)
+}
+
+func (f *Facts) run(all []check, areNotices bool) []Finding {
 	found := []Finding{}
-	for _, c := range checks {
+	for _, c := range all {
 		if where := c.find(f); len(where) > 0 {
-			found = append(found, Finding{c.problem, where, c.advice, c.now})
+			found = append(found, Finding{c.problem, where, c.advice, c.now, areNotices})
 		}
 	}
 	return found

@@ -1,0 +1,17 @@
+package doctor
+
+import "sqsd/cmd/sqsd/internal/delivery"
+
+// notices are the checks for conditions that the operator may have chosen. They do not affect the exit code.
+var notices = []check{
+	{"the format upgrade is not complete, so newer features are off",
+		"it follows as soon as all nodes are up and run this version; remove any --max-format once you no longer need a rollback", false,
+		upgrading},
+	{delivery.ChangedFilter, delivery.ChangedFilterAdvice, false, changedFilters},
+}
+
+func changedFilters(f *Facts) []string {
+	return subscriptions(f, func(_ *delivery.Topic, s *delivery.Subscription) []string {
+		return []string{when(s.FilterChange != "", "queue %s: %s", s.Queue, s.FilterChange)}
+	})
+}
