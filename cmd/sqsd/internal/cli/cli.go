@@ -30,6 +30,7 @@ type session struct {
 
 	references map[wire.Resource]reference // the queues and topics that were given by URL or ARN
 	forTopics  bool                        // the command belongs to "sqsd topic"
+	forExport  bool                        // the command reads from servers that need not be sqsd
 	region     string                      // of the topic's ARN, if given: SNS rejects a request that is signed for another
 
 	sns         *sns.Client

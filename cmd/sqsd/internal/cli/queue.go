@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"os"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -38,7 +39,7 @@ func (s *session) clientGroup(root *cobra.Command, commands ...*cobra.Command) *
 	root.Long += `
 
 The server is --endpoint, or else AWS_ENDPOINT_URL_SQS, or else ` + defaultEndpoint + `. For topics,
-AWS_ENDPOINT_URL_SNS takes precedence over that variable. Credentials, profile and region come from the same
+AWS_ENDPOINT_URL_SNS applies if neither of the two is set. Credentials, profile and region come from the same
 environment variables and files as for the AWS CLI. A server without authentication needs no credentials.
 
 Give a queue by its name, URL or ARN, and a topic by its name or ARN. The host in a URL does not select the server.`
@@ -61,6 +62,7 @@ Give a queue by its name, URL or ARN, and a topic by its name or ARN. The host i
 
 // openFor makes the clients for a command, and replaces the URLs and ARNs among its arguments with names.
 func (s *session) openFor(cmd *cobra.Command, args []string) error {
+	s.forExport = cmd.Name() == "export"
 	if s.forTopics = cmd.Parent().Name() == "topic"; s.forTopics {
 		arn := first(args)
 		if topic, ok := topicOfSubscription(arn); ok {
@@ -85,7 +87,8 @@ func (s *session) open(ctx context.Context) error {
 	hasEndpointFlag := s.endpoint != ""
 	var isChosen bool // the endpoint of SQS is no default
 	s.sqs = sqs.NewFromConfig(settings, func(o *sqs.Options) {
-		isChosen = hasEndpointFlag || aws.ToString(o.BaseEndpoint) != aws.ToString(settings.BaseEndpoint)
+		isChosen = hasEndpointFlag || os.Getenv("AWS_ENDPOINT_URL_SQS") != "" ||
+			aws.ToString(o.BaseEndpoint) != aws.ToString(settings.BaseEndpoint)
 		if s.endpoint != "" {
 			o.BaseEndpoint = &s.endpoint
 		} else if o.BaseEndpoint == nil {
@@ -108,7 +111,8 @@ func (s *session) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = s.openSNS(settings, hasEndpointFlag)
+	// A topic of sqsd delivers only to that server's queues, so an endpoint for SQS also selects the server of topics.
+	err = s.openSNS(settings, hasEndpointFlag || isChosen && !s.forExport && !awsHost.MatchString(s.endpoint))
 	if err == nil && s.forTopics && !isChosen && s.snsEndpoint != snsEndpointBeside(s.endpoint) {
 		s.endpoint = s.snsEndpoint // a topic's queues are on its own server
 		return s.open(ctx)

@@ -120,7 +120,7 @@ func (a *apiServer) Create(ctx context.Context, d *queuefile.Definition) (err er
 		endpoint := wire.QueueARN(a.account.Region, a.account.ID, d.Queue)
 		_, err = a.sns.Subscribe(ctx, &sns.SubscribeInput{
 			TopicArn: a.arnOf(d.Topic), Protocol: new("sqs"), Endpoint: &endpoint, Attributes: attributes,
-		})
+		}, allowComplexity(d))
 	}
 	return err
 }
@@ -149,7 +149,7 @@ func (a *apiServer) Update(ctx context.Context, change *queuefile.Definition) (e
 		} else {
 			_, err = a.sns.SetSubscriptionAttributes(ctx, &sns.SetSubscriptionAttributesInput{
 				SubscriptionArn: a.subscriptions[change.Topic][change.Queue], AttributeName: &p.Name, AttributeValue: &p.Value,
-			})
+			}, allowComplexity(change))
 		}
 		if err != nil {
 			return err

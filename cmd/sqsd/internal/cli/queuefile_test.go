@@ -51,7 +51,9 @@ func TestSNSEndpointPrecedence(t *testing.T) {
 	for _, c := range []struct{ flag, sqs, sns, want string }{
 		{"", "", "", general},
 		{"", "http://127.0.0.1:1", "", "http://127.0.0.1:1"},
-		{"", "http://127.0.0.1:1", "http://127.0.0.1:2", "http://127.0.0.1:2"},
+		{"", "http://127.0.0.1:1", "http://127.0.0.1:2", "http://127.0.0.1:1"},
+		{"", general, "http://127.0.0.1:2", general},
+		{"", "", "http://127.0.0.1:2", "http://127.0.0.1:2"},
 		{"127.0.0.1:3", "http://127.0.0.1:1", "http://127.0.0.1:2", "http://127.0.0.1:3"},
 	} {
 		t.Setenv("AWS_ENDPOINT_URL_SQS", c.sqs)
@@ -99,5 +101,27 @@ func TestTheRemedyForASizeLimitIsACommand(t *testing.T) {
 	_, warnings := s.run(t, "set", "mail", "--tag", "sqsd:max-bytes=1KiB")
 	if !strings.Contains(warnings, "1024 bytes; remove the limit with sqsd queue set mail --tag sqsd:max-bytes=0") {
 		t.Errorf("got %q", warnings)
+	}
+}
+
+func TestQueueFileMayExceedWildcardComplexity(t *testing.T) {
+	s := startFileServer(t)
+	for _, key := range []string{"created", "updated"} {
+		policy := `{"` + key + `":[` + strings.Repeat(`{"wildcard":"*a*"},`, 5) + `"b"]}`
+		_, warnings := s.apply(t, "- {topic: t, subscriptions: [{queue: q, attributes: {FilterPolicy: '"+policy+"'}}]}")
+		if got := s.state()[stateKey("t", "q")]["FilterPolicy"]; got != policy || !strings.Contains(warnings, "AWS would reject") {
+			t.Errorf("stored %s with the warnings %q, want %s", got, warnings, policy)
+		}
+	}
+}
+
+func TestExportReadsTopicsFromTheSNSEndpoint(t *testing.T) {
+	queues := startFileServer(t).endpoint
+	s := startFileServer(t)
+	s.apply(t, "- {topic: orders}")
+	t.Setenv("AWS_ENDPOINT_URL", "")
+	t.Setenv("AWS_ENDPOINT_URL_SQS", queues)
+	if list, _ := s.run(t, "export"); !strings.Contains(list, "orders") {
+		t.Errorf("the topic is missing in %q", list)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/cmd/sqsd/internal/queuefile/provision"
 	"sqsd/wire"
+	"sqsd/wire/filter"
 )
 
 // The values of FilterPolicyScope.
@@ -100,11 +102,28 @@ func (f *subscriptionFlags) request(flags *pflag.FlagSet, topicARN, queue string
 	return req, nil
 }
 
+// checkSubscriber rejects a URL or ARN that only ends in a queue's name. The server cannot, because a subscription has just that name.
+func (s *session) checkSubscriber(topic *string, queue string) error {
+	_, account, name, _ := wire.ParseTopicARN(*topic)
+	ref := s.references[wire.Queue(queue)]
+	isElsewhere := strings.Contains(ref.url, "://") && !strings.HasPrefix(ref.url, strings.TrimSuffix(s.endpoint, "/")+"/")
+	switch {
+	case isElsewhere && ref.account != account && !queueURLShape.MatchString(ref.url):
+		return fmt.Errorf("%s is not the URL of a queue: topics deliver only to queues, so subscribe one, and pass its messages to an "+
+			"HTTP endpoint with sqsd worker", ref.url)
+	case ref.account != "" && ref.account != account:
+		return fmt.Errorf("queue %s belongs to account %s, but topic %s delivers only within account %s", queue, ref.account, name, account)
+	}
+	return nil
+}
+
+// queueURLShape matches the queue URLs of SQS and of ElasticMQ.
+var queueURLShape = regexp.MustCompile(`://[^/]+/(\d+|queue)/[^/]+/?$`)
+
 // findSubscription returns nil if the queue is not subscribed.
 func (s *session) findSubscription(ctx context.Context, topic *string, queue string) (subscription, error) {
-	_, account, name, _ := wire.ParseTopicARN(*topic)
-	if other := s.references[wire.Queue(queue)].account; other != "" && other != account {
-		return nil, fmt.Errorf("queue %s belongs to account %s, but topic %s delivers only within account %s", queue, other, name, account)
+	if err := s.checkSubscriber(topic, queue); err != nil {
+		return nil, err
 	}
 	arns, err := subscriptionARNs(ctx, s.sns, topic)
 	if arns[queue] == nil {
@@ -120,6 +139,9 @@ func (s *session) findSubscription(ctx context.Context, topic *string, queue str
 // putSubscription creates or changes a subscription, and returns its ARN. It validates before it changes anything, and grants before it
 // subscribes, so that no copy is refused in between.
 func (s *session) putSubscription(cmd *cobra.Command, topic *string, queue string, f *subscriptionFlags) (*string, error) {
+	if err := s.checkSubscriber(topic, f.deadLetterQueue); err != nil {
+		return nil, fmt.Errorf("--dead-letter-queue: %w", err)
+	}
 	ctx := cmd.Context()
 	current, err := s.findSubscription(ctx, topic, queue)
 	if err != nil && !hasCode(err, "AuthorizationError") { // a new subscription needs only sns:Subscribe
@@ -139,6 +161,9 @@ func (s *session) putSubscription(cmd *cobra.Command, topic *string, queue strin
 	}
 	wanted := subscription(mapOf(req.Attributes.With(wire.AttrEndpoint, req.Endpoint)))
 	granted := s.grant(cmd, topic, wanted.targets())
+	if f.filter != "" && filter.Equal(current[wire.AttrFilterPolicy], f.filter) {
+		delete(current, wire.AttrFilterPolicy) // setting it again accepts its current meaning; see delivery.ChangedFilterAdvice
+	}
 	arn, err := s.writeSubscription(ctx, topic, current, req)
 	if err != nil {
 		if current == nil && hasCode(err, "AuthorizationError") { // such a caller may be unable to list the subscriptions

@@ -5,6 +5,7 @@ import (
 
 	"sqsd/node/iam"
 	"sqsd/wire"
+	"sqsd/wire/filter"
 )
 
 // ID names a queue, a topic or, with both fields set, the queue's subscription to the topic.
@@ -93,10 +94,19 @@ func (d *Definition) AllowsSource(arn string) bool {
 // SubscribeRequest validates a subscription and returns the request that creates it.
 func (d *Definition) SubscribeRequest(account iam.Account) (*wire.SubscribeRequest, *wire.Error) {
 	s := &wire.SubscribeRequest{Protocol: "sqs", Endpoint: wire.QueueARN(account.Region, account.ID, d.Queue)}
-	s.Name, s.Attributes = d.Topic, slices.Clone(d.Attributes)
+	s.Name, s.Attributes, s.AnyComplexity = d.Topic, slices.Clone(d.Attributes), true
 	if err := wire.Validate(s); err != nil {
 		return nil, err
 	}
 	effective := wire.SubscriptionChange{Attributes: wire.SetAttributes(nil, s.Attributes...), NestedFilter: s.NestedFilter}
 	return s, wire.CheckSubscription(d.Topic, s.Endpoint, effective)
+}
+
+// ExcessComplexity returns an error if a subscription's filter policy exceeds AWS's limit on wildcards. Queue files may, as in release
+// 0.3.0.
+func (d *Definition) ExcessComplexity() error {
+	if p, err := filter.Parse(d.Get(wire.AttrFilterPolicy)); err == nil {
+		return p.CheckComplexity()
+	}
+	return nil
 }

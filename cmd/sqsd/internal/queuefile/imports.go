@@ -25,6 +25,19 @@ func (r *reader) imported(at tree.Pos, name, why string) *tree.Value {
 	return at.Unresolvedf("%s: pass --%simport-value %s=VALUE", why, r.FlagPrefix, name)
 }
 
+// stackOutput evaluates Fn::GetStackOutput. sqsd has one account and region, so Region and RoleArn do not matter.
+func (r *reader) stackOutput(at tree.Pos, args *tree.Value) *tree.Value {
+	stack, output := args.Get("StackName"), args.Get("OutputName")
+	if !stack.IsSet() || !output.IsSet() {
+		return at.Unresolvedf("Fn::GetStackOutput takes a mapping with StackName and OutputName")
+	}
+	name := at.Join([]*tree.Value{stack, output}, ".")
+	if name.Err() != nil {
+		return name
+	}
+	return r.imported(at, name.Text(), "Fn::GetStackOutput needs another stack")
+}
+
 var dynamicReference = regexp.MustCompile(`\{\{resolve:(.*?)(?:\}\}|$)`)
 
 // resolveDynamic replaces the dynamic references in a string. Any other value is returned unchanged.

@@ -209,6 +209,8 @@ func (t *template) call(at tree.Pos, name string, argument *tree.Value, l *loop)
 		return t.getAtt(at, args.Text())
 	case name == "ImportValue" && args.Kind() == tree.Scalar:
 		return t.imported(at, args.Text(), "Fn::ImportValue needs another stack")
+	case name == "GetStackOutput":
+		return t.stackOutput(at, args)
 	case name == "Transform", name == "GetAZs", name == "Cidr":
 		return at.Unresolvedf("Fn::%s needs AWS", name)
 	case first.Kind() == tree.Unresolved && name != "And" && name != "Or":

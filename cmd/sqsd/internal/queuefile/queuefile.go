@@ -78,6 +78,12 @@ func Parse(name, content string, account iam.Account, options Options) (*File, e
 	return r.read(name, content)
 }
 
+// disabledResource is a resource of a template whose condition is false.
+type disabledResource struct {
+	id        tree.Key
+	condition string
+}
+
 // reader reads one queue file.
 type reader struct {
 	Options
@@ -94,6 +100,7 @@ type reader struct {
 	triggers              []Trigger
 	usedImports           map[string]bool
 	usesAccount           bool
+	disabled              []disabledResource
 }
 
 func (r *reader) read(name, content string) (_ *File, err error) {
@@ -113,6 +120,9 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 	}
 	if len(ordered)+len(r.topics) == 0 {
 		r.file.At(1).Warnf("found no queue to create")
+		for _, d := range r.disabled {
+			d.id.Warnf("%s is not created, because the condition %s is false: see --%sparam", d.id.Name, d.condition, r.FlagPrefix)
+		}
 	}
 	r.warnAboutUnusedImports()
 	return &File{

@@ -128,6 +128,8 @@ func (t *template) readResource(id tree.Key, resource *tree.Value) error {
 			if err = read(id, resource); err == nil {
 				warnAboutUnread(resource, id.Name, resourceAttributes...)
 			}
+		} else if err == nil {
+			t.disabled = append(t.disabled, disabledResource{id, resource.Get("Condition").Text()})
 		}
 		return err
 	}

@@ -81,6 +81,9 @@ func (r *reader) subscribe(at tree.Pos, id ID, attributes settings) (*Definition
 	case r.defined[id] != nil:
 		return nil, at.Errorf("queue %s already subscribes to topic %s", id.Queue, id.Topic)
 	}
+	if excess := s.ExcessComplexity(); excess != nil {
+		at.Warnf("AWS would reject the subscription of %s to topic %s: %v", id.Queue, id.Topic, excess)
+	}
 	s.Attributes = request.Attributes
 	r.subscribers[id.Topic]++
 	r.subscriptions, r.defined[id], r.usesAccount = append(r.subscriptions, s), s, true

@@ -152,10 +152,7 @@ func (e *exporter) policyOfTarget(ctx context.Context, source queuefile.ID, name
 func (e *exporter) addSubscription(ctx context.Context, topic *entry, s *queuefile.Definition) {
 	var err error
 	if text := s.Get(wire.AttrFilterPolicy); text != "" { // without its filter, the queue would get other messages
-		var p *filter.Policy
-		if p, err = filter.Parse(text); err == nil {
-			err = p.CheckComplexity()
-		}
+		_, err = filter.Parse(text)
 	}
 	if err == nil {
 		s = portable(s, e.warn)

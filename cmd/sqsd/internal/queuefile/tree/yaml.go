@@ -14,7 +14,12 @@ import (
 func (f *File) parseYAML() (*Value, error) {
 	f.chargeYAMLEntries()
 	// The library rejects the directive of YAML 1.2, although it reads such documents.
-	decoder := yaml.NewDecoder(strings.NewReader(strings.Replace(f.Content, "%YAML 1.2\n", "%YAML 1.1\n", 1)))
+	text := strings.Replace(f.Content, "%YAML 1.2\n", "%YAML 1.1\n", 1)
+	r := yamlReader{file: f, anchors: map[*yaml.Node]*Value{}}
+	if r.hasSlashCodes = strings.Contains(text, `\/`) && !strings.Contains(text, slashCode); r.hasSlashCodes {
+		text = strings.NewReplacer(`\\`, `\\`, `\/`, slashCode).Replace(text)
+	}
+	decoder := yaml.NewDecoder(strings.NewReader(text))
 	var root *yaml.Node
 	for {
 		var document yaml.Node
@@ -34,7 +39,6 @@ func (f *File) parseYAML() (*Value, error) {
 	if root == nil {
 		return nil, nil
 	}
-	r := yamlReader{file: f, anchors: map[*yaml.Node]*Value{}}
 	return r.value(root)
 }
 
@@ -69,6 +73,19 @@ func (f *File) chargeYAMLEntries() {
 type yamlReader struct {
 	file    *File
 	anchors map[*yaml.Node]*Value // nil while the anchored node is being converted
+
+	hasSlashCodes bool
+}
+
+// slashCode stands in for the escape sequence \/ of YAML 1.2, which the library rejects.
+const slashCode = `\U0000002f`
+
+// text returns a scalar's value. Only double-quoted scalars have escape sequences, so the others get their original text back.
+func (r *yamlReader) text(n *yaml.Node) string {
+	if r.hasSlashCodes && n.Style&yaml.DoubleQuotedStyle == 0 {
+		return strings.ReplaceAll(n.Value, slashCode, `\/`)
+	}
+	return n.Value
 }
 
 func (r *yamlReader) value(n *yaml.Node) (v *Value, err error) {
@@ -97,9 +114,9 @@ func (r *yamlReader) value(n *yaml.Node) (v *Value, err error) {
 	case n.Tag == "!!bool":
 		v = at.NewBare(strings.ToLower(n.Value))
 	case n.Style == 0, n.Tag == "!!int", n.Tag == "!!float":
-		v = at.NewBare(n.Value)
+		v = at.NewBare(r.text(n))
 	default:
-		v = at.NewString(n.Value)
+		v = at.NewString(r.text(n))
 	}
 	if name, tagged := strings.CutPrefix(n.Tag, "!"); tagged && !strings.HasPrefix(name, "!") {
 		if name != "Ref" && name != "Condition" {
@@ -138,7 +155,7 @@ func (r *yamlReader) mapping(n *yaml.Node) (*Value, error) {
 			name = name.Alias
 			key.chargeBytes(len(name.Value))
 		}
-		key.Name = name.Value
+		key.Name = r.text(name)
 		value, err := r.value(n.Content[i+1])
 		switch {
 		case err != nil:
