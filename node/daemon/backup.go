@@ -67,6 +67,8 @@ func (d *Daemon) addMissing(ctx context.Context, all []backup.MissingShard, shar
 }
 
 // Import is [Daemon.Restore] without the verification of encrypted messages.
+//
+// Deprecated: Use [Daemon.Restore].
 func (d *Daemon) Import(
 	ctx context.Context, in io.Reader, s backup.Selection, encrypt func(wire.Request) wire.Request,
 ) (backup.Restored, error) {
