@@ -35,7 +35,9 @@ const (
 	// balancerNotices is how long the load balancer may take to follow a change of readiness.
 	balancerNotices = fastCheckEvery + checkEvery + 2*checkTimeout
 	// partitionNoticed is how long a node that is partly cut off may stay ready.
-	partitionNoticed = beatTimeout + beatEvery + 4*time.Second
+	partitionNoticed = beatTimeout + beatEvery + deferralNoticed
+	// deferralNoticed is how long a node may take to find that a peer can serve more.
+	deferralNoticed = 4 * time.Second
 	// manyFrames is how many lost frames of a shard can make a request miss its timeout.
 	manyFrames = 6
 )
@@ -197,9 +199,13 @@ func (s *search) isBypassed(f *cause) bool {
 }
 
 // isAvoidable reports whether the load balancer has had time to drop an entry node with a fault, and has a node that is not cut off.
+// A cut link makes a node unready only while its other end leads.
 func (s *search) isAvoidable(f *cause) bool {
 	w := s.world
-	if !s.balanced || f.kind == slow || s.from < f.from+partitionNoticed+balancerNotices {
+	isNew := func(l leadership) bool {
+		return f.peer != nil && (l.at == f.at || l.at == f.peer) && s.from < l.from+deferralNoticed+balancerNotices
+	}
+	if !s.balanced || f.kind == slow || s.from < f.from+partitionNoticed+balancerNotices || slices.ContainsFunc(s.record.leaders, isNew) {
 		return false
 	}
 	cutOff := func(p *process) bool {

@@ -165,7 +165,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	d.Members = membership.New(membership.Config{
 		Self: m.Node, Cluster: m.Cluster, Shards: m.Shards, Account: d.cfg.Account, Region: d.cfg.Region, Format: replica.Format,
 		Address: d.cfg.Address, Zone: d.cfg.Zone, ReplicationFactor: d.cfg.ReplicationFactor, ReplaceAfter: d.cfg.ReplaceAfter,
-		LowDisk: d.isLowOnDisk, Recall: d.Peers.Recall,
+		LowDisk: d.isLowOnDisk, Ready: d.ready, Recall: d.Peers.Recall,
 		Missing: d.Peers.Missing, Lost: d.Peers.Lost, Members: d.Gather.Members, Replicas: d.Host, Network: connected,
 		CurrentCluster: d.Peers.Cluster, Runtime: d.rt, Logger: d.cfg.Logger,
 	})

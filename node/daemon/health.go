@@ -51,22 +51,30 @@ var (
 // A shard without a quorum is unavailable through every node, so it is no such reason: if it were, a load balancer would drop all nodes,
 // and with them the healthy shards. A node is unready only if another one could serve more.
 func (d *Daemon) Ready(from string) error {
-	err := d.ready()
+	err := d.checkReady()
 	d.health.balancers.record(from, err == nil)
 	return err
 }
 
-func (d *Daemon) ready() error {
+func (d *Daemon) checkReady() error {
 	switch {
 	case !d.health.open.Load():
 		return ErrStarting
-	case d.health.stopping.Load():
+	case d.health.stopping.Load(): // whether or not the event loops still run
 		return errStopping
 	}
 	groups, err := d.Host.GroupStatus()
 	if err != nil {
 		return err
 	}
+	if err = d.ready(groups); err == nil {
+		d.health.started.Store(true)
+	}
+	return err
+}
+
+// ready returns why an open node with these groups is not ready, or nil. Peers ask too, before they leave their clients to this node.
+func (d *Daemon) ready(groups []node.Status) error {
 	all, control := host.SplitControl(groups)
 	home := cmp.Or(control, &all[0])
 	members, led := 0, 0
@@ -84,6 +92,8 @@ func (d *Daemon) ready() error {
 	leadsAlone := func(s node.Status) bool { return s.Leading && s.Members.IsOnly(d.Marker.Node) }
 	isInformed := d.Members.IsInformed() || leadsAlone(*home) || d.rt.Elapsed() > informTimeout && slices.ContainsFunc(all, leadsAlone)
 	switch {
+	case d.health.stopping.Load():
+		return errStopping
 	case d.Members.HasLeft(all): // it still forwards requests until it is stopped
 		return errRemoved
 	case d.Members.IsJoining(all): // it forwards requests, but a rolling restart must wait for it
@@ -100,7 +110,6 @@ func (d *Daemon) ready() error {
 	case !isInformed, members == 0 && !d.Members.ReachesMajority():
 		return errUnreachable
 	}
-	d.health.started.Store(true)
 	return nil
 }
 

@@ -29,7 +29,7 @@ const (
 type gossip struct {
 	informed atomic.Bool                   // a peer has responded since this node started
 	began    atomic.Pointer[time.Duration] // the elapsed time at the start of Gossip
-	worse    atomic.Int64                  // consecutive rounds in which a peer was better connected
+	worse    atomic.Int64                  // consecutive rounds in which a peer could serve more
 	alive    atomic.Pointer[[]node.NodeID] // the nodes that any responder to the latest look reached
 }
 
@@ -57,19 +57,38 @@ func (r *Reconciler) gossipOnce(ctx context.Context) {
 	for _, shard := range homes {
 		_, _ = r.readLocal(shard) // the peers have it too
 	}
-	own, worse := r.reached().IDs(), false
-	for _, a := range r.lookAround(ctx) { // order: any better peer counts
-		missing := func(id node.NodeID) bool { return !slices.Contains(a.Reaches, id) }
-		worse = worse || len(a.Reaches) > len(own) && !slices.ContainsFunc(own, missing)
-	}
+	own := r.reached().IDs()
+	looks := r.lookAround(ctx)
 	if len(own) > 1 {
 		r.gossip.informed.Store(true)
 	}
-	if worse {
+	if !r.hasAllLeaders(looks) && hasBetterPeer(looks, own) {
 		r.gossip.worse.Add(1)
 	} else {
 		r.gossip.worse.Store(0)
 	}
+}
+
+// hasAllLeaders reports whether the leaders of all shards have responded. No other node can then serve more than this one.
+func (r *Reconciler) hasAllLeaders(looks map[node.NodeID]response) bool {
+	led := map[node.ShardID]bool{}
+	for _, a := range looks { // order: fills a set
+		for _, shard := range a.Leads {
+			led[shard] = true
+		}
+	}
+	return len(led) >= r.shards()
+}
+
+// hasBetterPeer reports whether a responder that is ready reaches all of some nodes, and more.
+func hasBetterPeer(looks map[node.NodeID]response, own []node.NodeID) bool {
+	for _, a := range looks { // order: any better peer counts
+		missing := func(id node.NodeID) bool { return !slices.Contains(a.Reaches, id) }
+		if !a.Unready && len(a.Reaches) > len(own) && !slices.ContainsFunc(own, missing) {
+			return true
+		}
+	}
+	return false
 }
 
 // IsInformed reports whether this node has asked its peers for the node registry since it started, or has no peers.
@@ -84,7 +103,8 @@ func (r *Reconciler) mayBeFenced() bool {
 	return (began == nil || r.rt.Elapsed()-*began < contactWithin) && !r.IsInformed()
 }
 
-// IsPartitioned reports whether a peer reaches every node that this node reaches, and more. This never holds for all nodes at once.
+// IsPartitioned reports whether this node cannot reach the leader of some shard, while a ready peer reaches every node that this node
+// reaches, and more. This never holds for all nodes at once.
 func (r *Reconciler) IsPartitioned() bool { return r.gossip.worse.Load() >= partitionRounds }
 
 // ReachesLeader reports whether this node is connected to the leader of any of some shards.

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,5 +53,31 @@ func TestFormerNodesDoNotCountAgainstAMajority(t *testing.T) {
 		if got := r.ReachesMajority(); got != c.want {
 			t.Errorf("two of three nodes, and %s: majority is %t, want %t", c.name, got, c.want)
 		}
+	}
+}
+
+func TestPartlyCutNodeDefersOnlyToAReadyPeerThatCanServeMore(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		leader node.NodeID // of the second shard
+		peer   error       // the readiness of node 2, which reaches all nodes
+		want   bool
+	}{
+		{"all leaders are reachable", 2, nil, false},
+		{"a leader is unreachable", 3, nil, true},
+		{"the peer is not ready", 3, errors.New("stopping"), false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 1, c.leader)
+			r := w.reconcilers[1]
+			r.cfg.Network = narrow{network{w, 1}, 2}
+			w.reconcilers[2].cfg.Ready = func([]node.Status) error { return c.peer }
+			for range partitionRounds {
+				r.gossipOnce(t.Context())
+			}
+			if got := r.IsPartitioned(); got != c.want {
+				t.Errorf("%s: partitioned is %t, want %t", c.name, got, c.want)
+			}
+		})
 	}
 }

@@ -41,6 +41,8 @@ type Config struct {
 	Missing func() []node.NodeID
 	// LowDisk reports whether this node is low on disk space. It may be nil.
 	LowDisk func() bool
+	// Ready returns why this node is not ready, given the status of all its groups. It may be nil.
+	Ready func([]node.Status) error
 	// Recall undoes Network.Forget, and ignores nodes that are not forgotten. It may be nil.
 	Recall func(node.NodeID)
 	// Lost returns the nodes that a recovery has fenced, even if it has not updated the registry yet. It may be nil.

@@ -69,6 +69,10 @@ type response struct {
 	Format node.Format `json:"format,omitzero"`
 	// LowDisk means that the responder of a look is low on disk space. Release 0.3.0 omits it.
 	LowDisk bool `json:"lowDisk,omitzero"`
+	// Unready means that the responder of a look fails its readiness check, and Leads lists the shards that it leads.
+	// Release 0.4.0 omits both.
+	Unready bool           `json:"unready,omitzero"`
+	Leads   []node.ShardID `json:"leads,omitempty"`
 	// Reaches lists the nodes that the responder of a look can reach, and Record is its registry if that is newer than the request's.
 	Reaches []node.NodeID        `json:"reaches,omitempty"`
 	Record  *controller.Registry `json:"record,omitzero"`

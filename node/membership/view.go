@@ -104,6 +104,12 @@ func (r *Reconciler) lookHere(q request, all []node.Status) response {
 	a := response{
 		State: done, Self: &controller.Self{Address: r.cfg.Address, Zone: r.cfg.Zone, Replicas: r.cfg.ReplicationFactor},
 		Reaches: r.reached().IDs(), Format: r.cfg.Format, LowDisk: r.cfg.LowDisk != nil && r.cfg.LowDisk(),
+		Unready: r.cfg.Ready != nil && r.cfg.Ready(all) != nil,
+	}
+	for _, s := range all {
+		if s.Leading && s.Shard != node.ControlShard {
+			a.Leads = append(a.Leads, s.Shard)
+		}
 	}
 	if rec := r.known(); rec.Version > 0 && (q.Record == nil || rec.Supersedes(q.Record)) {
 		a.Record = rec
