@@ -117,6 +117,9 @@ type Config struct {
 	// KnownNodes lists all nodes of the cluster. The replica uses it to find the leader after every member that it knows has left the shard.
 	// It may be nil.
 	KnownNodes func() []NodeID
+	// MayBeFenced reports whether a peer may be about to tell this node that it was declared lost. A sole voter, which needs no peer to lead,
+	// serves nothing meanwhile. It may be nil.
+	MayBeFenced func() bool
 	// Account and Region appear in queue ARNs. From format 4 a shard adopts them only if all its members are configured alike.
 	Account, Region string
 	// OnUsers is called with the shard's user database when the replica opens and whenever the database changes. It may be nil.

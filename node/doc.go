@@ -140,6 +140,7 @@
 //	snapshot.go       receiving snapshots
 //	member_change.go  adding, promoting and removing members
 //	rejoin.go         rejoining a shard after removal
+//	sole_voter.go     a restarted sole voter's wait for peers that could fence it
 //	recover.go        continuing a shard that has lost its quorum
 //	format.go         format upgrades
 //	namespace.go      agreeing on the account and region

@@ -65,6 +65,7 @@ func (r *Replica) onTick() {
 	default:
 		r.forgetSilentLeader()
 	}
+	r.resumeSoleVoter()
 	r.continueShutdown()
 	r.upgradeFormat()
 	r.checkNamespace()

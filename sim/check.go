@@ -21,6 +21,7 @@ func startChecks(w *World) {
 	checkLeaderPromises(w, checkSpace(w), checkShutdowns(w))
 	checkMemberPromises(w)
 	checkFencing(w)
+	checkSoleVoters(w)
 	checkQuiescence(w)
 	checkVoters(w)
 	checkBusyRepairs(w)

@@ -190,7 +190,8 @@ func (c *causes) seeMachine(p *process) {
 	}
 	see(p.paused, pauseCause, absent)
 	see(p.stutter.to > w.Now(), stutterCause, slow)
-	see(p.hasLostData(), "lost data", absent)
+	see(p.hasLostData(), lostDataCause, absent)
+	see(p.awaitsPeers(), "the wait for its peers", absent)
 	see(p.stopping && !w.plan.faultFree, shutdownCause, absent)
 	see(p.slowUntil > w.Now(), "slowness", slow)
 	see(p.disk.IsSlow(), "a slow disk", slow)
@@ -203,7 +204,7 @@ func (c *causes) seeMachine(p *process) {
 	}
 }
 
-const downtime, fullDiskCause = "the downtime", "a full disk"
+const downtime, fullDiskCause, lostDataCause = "the downtime", "a full disk", "lost data"
 
 const skewCause, jumpCause = "clock skew", "a jump of the clock"
 

@@ -156,7 +156,7 @@ func (op *operation) respond(result node.Result) {
 	case result.Err != nil && result.Err.Code == wire.ServiceUnavailable:
 		op.unavailable = result.Err
 		op.barred = isDefinite(result.Err)
-	case op.outsideCluster: // docs/guarantees.md: what such a node acknowledges is not in the cluster
+	case op.outsideCluster: // see checkSoleVoters for when such a node may serve
 		op.lost = true
 	default:
 		op.Unknown = false

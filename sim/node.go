@@ -62,6 +62,7 @@ type process struct {
 	rebuilt   bool          // see rebuild
 	admitted  bool          // it has been admitted to the cluster
 	startedAt time.Duration // when the latest boot was
+	openedAt  time.Duration
 	ledAt     time.Duration // when it was last seen to lead a shard
 
 	undrains    int           // commands in progress that undrain it

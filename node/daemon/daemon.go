@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -87,6 +88,7 @@ type Daemon struct {
 	stored   storedMarker
 	disk     Disk
 	network  Network
+	openedAt atomic.Pointer[time.Duration] // nil until Open has succeeded
 	running  context.Context
 	stop     context.CancelCauseFunc
 	health   healthChecks
@@ -137,6 +139,7 @@ func (d *Daemon) OpenPeers(disk Disk) (err error) {
 // must report a replica's failure to [Daemon.ReplicaFailed].
 func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, users *users.Database) (err error) {
 	m := &d.Marker
+	d.users, d.network = users, network
 	replica.Node, replica.Incarnation = m.Node, d.Peers.Incarnation().Number
 	replica.Shards, replica.Peers, replica.Join = m.Shards, m.BootstrapMembers, m.Joined()
 	if replica.Join {
@@ -148,7 +151,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	d.Fitness = fitness.New(fitness.Config{
 		Self: m.Node, Tick: replica.Tick, Elapsed: d.rt.Elapsed, CPUTime: d.cfg.CPUTime, Logger: d.cfg.Logger,
 	})
-	replica.Fitness = d.Fitness
+	replica.Fitness, replica.MayBeFenced = d.Fitness, d.mayBeFenced
 	d.Host, err = host.Open(d.running, host.Config{
 		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops,
 		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf,
@@ -156,7 +159,6 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	if err != nil {
 		return err
 	}
-	d.users, d.network = users, network
 	connected := struct {
 		Network
 		*peers.Table
@@ -174,6 +176,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 		Self: m.Node, Cluster: m.Cluster, Format: replica.Format, Runtime: d.rt, Host: d.Host, Members: d.Members, Peers: d.Peers, Users: users,
 		Network: network, Quarantines: d.quarantines, KeepQuarantine: d.keepQuarantine,
 	})
+	d.openedAt.Store(new(d.rt.Elapsed()))
 	d.health.open.Store(true)
 	return nil
 }

@@ -36,9 +36,6 @@ func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
 	if own := r.cfg.CurrentCluster(); a.Cluster != (cluster.ID{}) && a.Cluster != own { // the address was reassigned to another cluster
 		return JoinResponse{Reason: fmt.Sprintf("the node at this address now belongs to cluster %v, not %v", own, a.Cluster)}
 	}
-	if r.mayBeFenced() {
-		return JoinResponse{Reason: "the node at this address has just started, and has not reached its peers yet"}
-	}
 	ctx, cancel := r.rt.WithTimeout(ctx, admitWithin, nil)
 	defer cancel()
 	got, err := r.retry(ctx, request{Shard: home, Desired: admit, For: &a}, func(node.ShardID, string) {})

@@ -21,14 +21,11 @@ const (
 	gossipEvery = time.Second
 	// partitionRounds is how many consecutive rounds must show a partition. Nodes notice a crash or a restart up to a round apart.
 	partitionRounds = 3
-	// contactWithin is how long a starting node needs to reach a running peer.
-	contactWithin = 2 * time.Second
 )
 
 // gossip is what the latest rounds have shown.
 type gossip struct {
 	informed atomic.Bool                   // a peer has responded since this node started
-	began    atomic.Pointer[time.Duration] // the elapsed time at the start of Gossip
 	worse    atomic.Int64                  // consecutive rounds in which a peer could serve more
 	alive    atomic.Pointer[[]node.NodeID] // the nodes that any responder to the latest look reached
 }
@@ -37,7 +34,6 @@ type gossip struct {
 func (r *Reconciler) Gossip(ctx context.Context) {
 	var asked []node.NodeID // in the latest round
 	var next time.Duration
-	r.gossip.began.Store(new(r.rt.Elapsed()))
 	for period := learnPause; task.Pause(ctx, r.rt, period); {
 		reached := r.reached().IDs()
 		isComplete := len(reached) == len(r.cfg.Network.Known())
@@ -94,13 +90,6 @@ func hasBetterPeer(looks map[node.NodeID]response, own []node.NodeID) bool {
 // IsInformed reports whether this node has asked its peers for the node registry since it started, or has no peers.
 func (r *Reconciler) IsInformed() bool {
 	return r.gossip.informed.Load() || len(r.cfg.Network.Known()) <= 1
-}
-
-// mayBeFenced reports whether no peer has had the time to tell this node that it was declared lost. If it was the registry's sole voter, it
-// leads an abandoned copy, and would assign IDs that the cluster has assigned since. The wait is limited because all peers may be gone.
-func (r *Reconciler) mayBeFenced() bool {
-	began := r.gossip.began.Load() // nil at first, because the peer port opens before Gossip starts
-	return (began == nil || r.rt.Elapsed()-*began < contactWithin) && !r.IsInformed()
 }
 
 // IsPartitioned reports whether this node cannot reach the leader of some shard, while a ready peer reaches every node that this node

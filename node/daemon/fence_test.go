@@ -1,0 +1,43 @@
+package daemon
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/task/goroutine"
+)
+
+type reaching struct {
+	Network
+	peers []node.NodeID
+}
+
+func (r reaching) Reaches(id node.NodeID) bool { return slices.Contains(r.peers, id) }
+
+type stoppedClock struct {
+	goroutine.Runtime
+	now time.Duration
+}
+
+func (c stoppedClock) Elapsed() time.Duration { return c.now }
+
+func TestStartingNodeMayBeFencedUntilEveryPeerCouldRespond(t *testing.T) {
+	for _, c := range []struct {
+		reached []node.NodeID
+		uptime  time.Duration
+		want    bool
+	}{{nil, 0, true}, {[]node.NodeID{2}, time.Second, true}, {[]node.NodeID{2, 3}, 0, false}, {nil, contactWithin, false}} {
+		d := New(Config{Address: "d:4", Runtime: stoppedClock{now: c.uptime}})
+		d.Marker = Marker{Node: 4, Cluster: cluster.ID{1, 15: 1}, Peers: cluster.Peers{2: "b:2", 3: "c:3"}}
+		if err := d.OpenPeers(emptyDisk{}); err != nil {
+			t.Fatal(err)
+		}
+		d.network = reaching{peers: c.reached}
+		if d.openedAt.Store(new(time.Duration)); d.mayBeFenced() != c.want {
+			t.Errorf("with peers %v after %v: got %t", c.reached, c.uptime, !c.want)
+		}
+	}
+}
