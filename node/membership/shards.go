@@ -11,18 +11,32 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/controller"
 	"sqsd/node/queue"
+	"sqsd/node/task"
 	"sqsd/wire"
 )
 
 // shards returns the number of shards that this node knows of.
 func (r *Reconciler) shards() int { return r.cfg.Shards + len(r.known().AddedShards) }
 
-// FindShards opens the shards that this node has not heard of, for example because it was down during a split. It reads the node registry,
-// or asks the reachable peers if the registry is unavailable.
+// FindShards opens the shards that this node has not heard of, for example because it was down during a split. It returns once it has
+// read the node registry, or when ctx ends. Meanwhile it asks the reachable peers, which may have missed the split too.
 func (r *Reconciler) FindShards(ctx context.Context) {
-	if r.cfg.Format >= codec.FormatRegistry && (!r.mayHaveRegistry() || !r.readHome(ctx)) {
-		r.lookAround(ctx)
+	for r.cfg.Format >= codec.FormatRegistry && !r.confirmShards(ctx) {
+		if r.lookAround(ctx); task.Sleep(ctx, r.rt, minPause) != nil {
+			return
+		}
 	}
+}
+
+// confirmShards reports whether a quorum has confirmed the number of shards. A cluster without a registry has added none, but only a
+// replica that has caught up can tell that there is no registry.
+func (r *Reconciler) confirmShards(ctx context.Context) bool {
+	if r.mayHaveRegistry() && r.readHome(ctx) {
+		return true
+	}
+	index, failed := r.cfg.Replicas.ReadIndex(ctx, 0)
+	all, err := r.cfg.Replicas.Status()
+	return failed == nil && err == nil && all[0].Applied >= index && !controller.HasRegistry(all[0])
 }
 
 // GrowShards increases the cluster's target shard count. The controller then splits shards one at a time; this method does not wait for it.

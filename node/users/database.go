@@ -31,7 +31,7 @@ type Shards interface {
 
 // ShardFinder is implemented by [Shards] whose count may lag behind a split.
 type ShardFinder interface {
-	// FindShards updates the count to include the shards that were added before the call.
+	// FindShards updates the count to include the shards that were added before the call. It keeps trying until the context ends.
 	FindShards(context.Context)
 }
 
@@ -94,10 +94,7 @@ func (d *Database) Change(
 		}
 		stored := *resp.(*queue.Users)
 		if d.Update(stored); stored == proposed {
-			if finder, ok := d.shards.(ShardFinder); ok { // a shard that is added from now on starts with this version
-				finder.FindShards(ctx)
-			}
-			return d.Replicate(ctx), nil
+			return d.Replicate(ctx), nil // a shard that is added from now on starts with this version
 		}
 	}
 }

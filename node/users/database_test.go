@@ -214,3 +214,20 @@ func TestRefreshesShareRateLimitedReads(t *testing.T) {
 		}
 	})
 }
+
+// withoutRegistry is a cluster whose node registry has no quorum.
+type withoutRegistry struct{ *cluster }
+
+func (withoutRegistry) FindShards(ctx context.Context) { <-ctx.Done() }
+
+func TestChangeReportsThatItMayHaveMissedShards(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{shards: make([]queue.Users, 2), waits: map[node.ShardID]int{}}
+		d := New(goroutine.Runtime{}, func(queue.Users) {})
+		d.Open(t.Context(), withoutRegistry{c})
+		behind, err := d.Change(t.Context(), func(queue.Users) (queue.Users, *wire.Error) { return queue.Users{Version: 1}, nil })
+		if err != nil || !slices.Equal(behind, []node.ShardID{node.ControlShard}) || c.users(1).Version != 1 {
+			t.Errorf("behind %v, error %v, and the known shard has version %d", behind, err, c.users(1).Version)
+		}
+	})
+}

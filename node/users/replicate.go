@@ -16,8 +16,25 @@ type replication struct {
 }
 
 // Replicate copies the latest version to all shards, and returns those that it has not reached when ctx ends. Replication to them
-// continues while this node runs.
+// continues while this node runs. They include [node.ControlShard] if the node registry is unavailable, because this node may then have
+// missed a split.
 func (d *Database) Replicate(ctx context.Context) (behind []node.ShardID) {
+	finder, ok := d.shards.(ShardFinder)
+	if !ok {
+		return d.replicateToKnown(ctx)
+	}
+	for shard := range node.ShardID(d.shards.Shards()) { // a revocation must not wait for the registry
+		d.replicateTo(shard)
+	}
+	finding, cancel := d.rt.WithTimeout(ctx, Timeout/2, nil)
+	defer cancel()
+	if finder.FindShards(finding); finding.Err() != nil {
+		return append(d.replicateToKnown(ctx), node.ControlShard)
+	}
+	return d.replicateToKnown(ctx)
+}
+
+func (d *Database) replicateToKnown(ctx context.Context) (behind []node.ShardID) {
 	var all []*replication
 	for shard := range node.ShardID(d.shards.Shards()) {
 		all = append(all, d.replicateTo(shard))
@@ -90,7 +107,7 @@ func (d *Database) Repair(ctx context.Context) {
 	for done := (state{}); task.Pause(ctx, d.rt, repairEvery); {
 		if now := (state{d.Latest().Version, d.shards.Shards()}); now.version > 0 && now != done {
 			attempt, cancel := d.rt.WithTimeout(ctx, Timeout, nil)
-			if len(d.Replicate(attempt)) == 0 {
+			if len(d.replicateToKnown(attempt)) == 0 {
 				done = now
 			}
 			cancel()

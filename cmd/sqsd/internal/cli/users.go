@@ -98,8 +98,7 @@ func checkInForce(cmd *cobra.Command, now *admin.Users) error {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Authentication is off on this node: enable it with --access enforce or --credentials.")
 	}
 	if len(now.StaleShards) > 0 {
-		return fmt.Errorf("shards %v are unreachable and still have the previous users; they are updated as soon as they are reachable: "+
-			"check with sqsd user list", now.StaleShards)
+		return fmt.Errorf("%s; shards are updated as soon as they are reachable: check with sqsd user list", users.DescribeStale(now.StaleShards))
 	}
 	return nil
 }

@@ -133,3 +133,6 @@ func rulesOf(p users.Policy) string {
 
 // works says whether a key can sign.
 func works(k *users.Key) bool { return !k.Ended(time.Now()) }
+
+// Stale describes the shards that are behind.
+func (u *usersPage) Stale() string { return users.DescribeStale(u.Behind) }
