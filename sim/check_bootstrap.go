@@ -9,7 +9,7 @@ import (
 )
 
 // bootstraps checks the cluster IDs that nodes write to their data directories. All nodes of a run belong to one cluster. Rebuilt machines
-// may begin another one only while they can reach no node of the first, and it must have another ID.
+// may begin another one only if they can reach no node of the first and their --join names none, and it must have another ID.
 type bootstraps struct {
 	world         *World
 	first, second cluster.ID
@@ -21,16 +21,16 @@ func (b *bootstraps) noteID(p *process, id cluster.ID) {
 	if b.first == (cluster.ID{}) {
 		b.first = id
 	}
-	isReachable := func(q *process) bool {
-		return q.marker.Cluster == b.first && !q.hasLostData() && w.network.connects(p, q)
+	isKnown := func(q *process) bool {
+		return q.marker.Cluster == b.first && !q.hasLostData() && (w.network.connects(p, q) || p.toldAddresses[q.id-1] == q.address())
 	}
 	switch {
 	case !p.rebuilt:
 		if id != b.first {
 			engine.Violate(model.Durable, "", "node %d bootstrapped cluster %v, but the other nodes bootstrapped %v", p.id, id, b.first)
 		}
-	case slices.ContainsFunc(w.cluster(), isReachable):
-		engine.Violate(model.Durable, "", "node %d was rebuilt and bootstrapped a second cluster, although it could reach the first", p.id)
+	case slices.ContainsFunc(w.cluster(), isKnown):
+		engine.Violate(model.Durable, "", "node %d was rebuilt and bootstrapped a second cluster, although it could find the first", p.id)
 	case id == b.first:
 		engine.Violate(model.NoSilentCorruption, "", "node %d bootstrapped a second cluster with the ID of the first, %v", p.id, id)
 	default:

@@ -13,10 +13,10 @@ import (
 
 // Fault model of rebuilt machines: a machine that has left the cluster returns with an empty disk and its old settings. Once the other
 // faults have ended, this can happen to all bootstrap members of a grown cluster at once. Their --join names the other nodes, which may be
-// down or paused for less than the manual's limits; or it is empty, and another node's settings name one of them. One may crash meanwhile.
+// paused, or down for less than the manual's limit; or it is empty, and another node's settings name one of them. One may crash meanwhile.
 //
-// They may first start while they are cut off from the cluster. They then begin a second cluster, and are rebuilt again as soon as it has
-// an ID, because the checks know only one cluster.
+// They may first start while they are cut off from the cluster. Without --join they then begin a second cluster, and are rebuilt again
+// as soon as it has an ID, because the checks know only one cluster.
 
 var faultRebuild = &faultKind{
 	name: "rebuild", about: "after the other faults, all bootstrap members leave, and return with empty disks and their old settings",
@@ -26,8 +26,8 @@ var faultRebuild = &faultKind{
 	},
 }
 
-// The outages of existing nodes that a bootstrap must wait out, a little less than docs/guarantees.md states.
-const briefOutage, longSilence = 2 * time.Second, 12 * time.Second
+// A bootstrap must wait out a downtime of the existing nodes that is a little shorter than docs/guarantees.md states, and any silence.
+const briefOutage, longSilence = 2 * time.Second, 25 * time.Second
 
 // machineSteps draws the faults that rebuild or move all machines.
 func (p *Plan) machineSteps() (steps []FaultEvent) {
@@ -89,8 +89,11 @@ func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 	}
 	if r.Chance(30) {
 		w.network.partition(func(from, to int) bool { return from < len(members) != (to < len(members)) })
-		start()
-		w.bootstraps.awaitSecond()
+		if start(); withJoin {
+			w.Until(w.Now()+longSilence, nil)
+		} else {
+			w.bootstraps.awaitSecond()
+		}
 		w.network.heal(func(int) bool { return true })
 	}
 	if start(); withJoin {

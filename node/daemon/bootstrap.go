@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,9 +13,9 @@ import (
 )
 
 // Bootstrap members on empty disks may be a new installation, or the rebuilt machines of a cluster that lives on elsewhere. Each therefore
-// looks for that cluster first: it dials the other members, probes its --join addresses, and listens for the cluster's own probes. A node
-// that is down looks like one that was never installed, so the search is limited in time. If it misses the cluster, the new one has
-// another ID, and both report each other.
+// looks for that cluster first: it dials the other members, probes its --join addresses, and listens for the cluster's own probes. A silent
+// address may hide the cluster, so the search waits for it. One that refuses connections looks like a node that was never
+// installed, so that wait is limited. If the search misses the cluster, the new one has another ID, and both report each other.
 
 // Search limits how long a bootstrap member looks for an existing cluster.
 type Search struct {
@@ -25,7 +26,7 @@ type Search struct {
 	Alone time.Duration
 	// Absent applies if --join has further addresses. Their nodes may be restarting, and a load balancer may choose a new node at first.
 	Absent time.Duration
-	// Silent applies while one of those addresses neither replies nor refuses the connection.
+	// Silent is the interval of the warnings about an address that neither replies nor refuses the connection. That wait has no limit.
 	Silent time.Duration
 }
 
@@ -34,12 +35,8 @@ func DefaultSearch() Search {
 	return Search{Listen: discoverEvery + 200*time.Millisecond, Alone: 2 * time.Second, Absent: 3 * time.Second, Silent: 15 * time.Second}
 }
 
-const (
-	// searchEvery is the pause between two probes of one address.
-	searchEvery = 100 * time.Millisecond
-	// refusedWithin separates a refusal from a timeout.
-	refusedWithin = time.Second
-)
+// searchEvery is the pause between two probes of one address.
+const searchEvery = 100 * time.Millisecond
 
 // bootstrap returns once this bootstrap member is admitted. The error wraps [peers.ErrClusterExists] if it has to join instead.
 func (d *Daemon) bootstrap(ctx context.Context) error {
@@ -123,16 +120,19 @@ func (d *Daemon) search(ctx context.Context) {
 
 // searchAt probes an address for as long as a cluster may yet appear there.
 func (d *Daemon) searchAt(ctx context.Context, address string) {
-	limited, cancel := d.rt.WithTimeout(ctx, d.cfg.Search.Silent, nil)
-	defer cancel()
-	for until := d.rt.Elapsed() + d.cfg.Search.Absent; limited.Err() == nil; _ = task.Sleep(limited, d.rt, searchEvery) {
+	var warnAt time.Duration
+	for until := d.rt.Elapsed() + d.cfg.Search.Absent; d.cfg.Search.Absent > 0 && ctx.Err() == nil; _ = task.Sleep(ctx, d.rt, searchEvery) {
 		sent := d.rt.Elapsed()
-		_, err := d.probe(limited, address)
-		if timedOut := err != nil && (limited.Err() != nil || d.rt.Elapsed()-sent > refusedWithin); !timedOut && sent >= until {
+		switch _, err := d.probe(ctx, address); {
+		case errors.Is(err, context.DeadlineExceeded):
+			until = d.rt.Elapsed() + d.cfg.Search.Absent // a machine that boots refuses connections until its node has started
+			if sent >= warnAt {
+				warnAt = sent + d.cfg.Search.Silent
+				d.cfg.Logger.Warn("waiting for an address in --join that does not respond; if no cluster runs there, remove it from --join",
+					"address", address, "error", err)
+			}
+		case sent >= until:
 			return
 		}
-	}
-	if ctx.Err() == nil {
-		d.cfg.Logger.Warn("an address in --join does not respond; assuming that no cluster runs there", "address", address)
 	}
 }

@@ -11,7 +11,8 @@ import (
 )
 
 // Probe sends a hello to an address, and returns the reply without completing the handshake. A hello for node 0 asks which node is there:
-// every release rejects it quietly, and replies with its own.
+// every release rejects it quietly, and replies with its own. The error matches [context.DeadlineExceeded] if the address is silent, which
+// leaves open whether a node runs there.
 type Probe func(ctx context.Context, address string, h Hello) (Hello, error)
 
 // Anonymous returns the hello of a node that belongs to no cluster. Its receiver draws no conclusion from it.

@@ -3,8 +3,10 @@ package transport
 import (
 	"bufio"
 	"context"
+	"errors"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"sqsd/cmd/sqsd/internal/certs"
@@ -12,7 +14,12 @@ import (
 )
 
 // Probe implements [peers.Probe].
-func Probe(ctx context.Context, as *certs.Pair, address string, h peers.Hello) (peers.Hello, error) {
+func Probe(ctx context.Context, as *certs.Pair, address string, h peers.Hello) (_ peers.Hello, err error) {
+	defer func() {
+		if isSilence(err) {
+			err = silentError{err}
+		}
+	}()
 	conn, err := dial(ctx, as, address)
 	if err != nil {
 		return peers.Hello{}, err
@@ -21,6 +28,20 @@ func Probe(ctx context.Context, as *certs.Pair, address string, h peers.Hello) (
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	return exchangeHellos(conn, h)
 }
+
+// isSilence reports whether an error comes from the network rather than from the machine at the address, or from its absence in DNS.
+func isSilence(err error) bool {
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
+		return !lookup.IsNotFound
+	}
+	failure, ok := errors.AsType[net.Error](err)
+	return ok && failure.Timeout() || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH) ||
+		errors.Is(err, syscall.EHOSTDOWN)
+}
+
+type silentError struct{ error }
+
+func (silentError) Is(target error) bool { return target == context.DeadlineExceeded }
 
 // exchangeHellos begins a handshake at the dialer.
 func exchangeHellos(conn net.Conn, h peers.Hello) (peers.Hello, error) {
