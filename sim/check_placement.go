@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"sqsd/model"
 	"sqsd/node"
@@ -22,13 +23,14 @@ func checkVoters(w *World) {
 	})
 }
 
-// checkZonesKept checks that a rebalance never gives up a zone. Only a node that leaves, fails or restarts may cost one.
+// checkZonesKept checks that a rebalance never gives up a zone. Only a node that leaves or fails may cost one.
 func checkZonesKept(w *World, e event.Members) {
 	if w.plan.cluster.placement.zones == 0 || len(e.After.Voters) >= len(e.Before.Voters) || w.faults.staleUntil > 0 ||
-		w.faults.divergence != nil {
+		w.faults.divergence != nil || w.disaster.running {
 		return
 	}
 	var before, after []string
+	var dropped *process
 	for _, id := range e.Before.Voters {
 		if n := w.seen.Registry.Latest.Node(id); n == nil || n.StateVersion > 0 || !w.isCurrent(id) {
 			return
@@ -36,13 +38,26 @@ func checkZonesKept(w *World, e event.Members) {
 		zone := w.plan.zone(w.byNode(id).id)
 		if before = append(before, zone); e.After.IsVoter(id) {
 			after = append(after, zone)
-		} else if p := w.byNode(id); !p.open || p.boot > 1 && p.startedAt > w.Now()-beatTimeout {
-			return
+		} else {
+			dropped = w.byNode(id)
 		}
 	}
-	if distinct(after) < min(len(after), distinct(before)) && (w.plan.faultFree || w.wasAllConnected(w.Now()-calmTime-lateRequest)) {
+	if distinct(after) < min(len(after), distinct(before)) && !mayHaveFailed(dropped) {
 		engine.Violate(model.Live, "", "a rebalance left %v in zones %v of %v", model.Shard(e.Shard), after, before)
 	}
+}
+
+// restartTime is how long the controller waits for the only replica in a zone, unless --replace-after is shorter.
+const restartTime = 15 * time.Second
+
+// mayHaveFailed reports whether a controller can have taken a machine for failed, rather than for restarting.
+func mayHaveFailed(p *process) bool {
+	w := p.world
+	grace := min(restartTime, p.daemonConfig().ReplaceAfter) - 2*beatEvery // downtime counts from the last heartbeat to the next handshake
+	return p.moves > 0 || slices.ContainsFunc(w.causes.all, func(c *cause) bool {
+		isRestart := c.what == downtime && c.from > w.Now()-grace || c.what == shutdownCause || c.kind == lagging
+		return c.to >= w.Now()-calmTime-lateRequest && (c.what == pauseCause || (c.at == p || c.peer == p) && !isRestart)
+	})
 }
 
 func checkVoterChange(w *World, e event.Members) {

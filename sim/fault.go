@@ -144,6 +144,7 @@ func newFaults(w *World) *faults {
 	}
 	f.subscribeTriggers(&w.on)
 	f.subscribeMemberChanges(&w.on)
+	crashDuringRebalance(f, &w.on)
 	for _, k := range faultKinds {
 		if k.subscribe != nil {
 			k.subscribe(f, &w.on)

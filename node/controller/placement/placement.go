@@ -227,7 +227,7 @@ func (v *view) repair(s Shard) (Change, bool) {
 // is replaced first, unless all that stay have the shard already.
 func (v *view) canSpare(voters []*member, m *member) bool {
 	left := without(voters, m)
-	if !v.majority(left) {
+	if !v.majority(left) || v.isWorthAwaiting(voters, m) {
 		return false
 	}
 	least := v.Replicas
@@ -235,6 +235,15 @@ func (v *view) canSpare(voters []*member, m *member) bool {
 		least = min(least, v.stay+v.Starting)
 	}
 	return m.Removed || len(left) >= least && (!m.live() || count(left, (*member).live) >= least)
+}
+
+// restartTime is how long a node may be unreachable merely because it restarts.
+const restartTime = 15 * time.Second
+
+// isWorthAwaiting reports whether a voter may only be restarting, and its removal would cost a zone that another removal would not.
+func (v *view) isWorthAwaiting(voters []*member, m *member) bool {
+	sharesZone := func(other *member) bool { return neighbours(voters, other) > 0 }
+	return !m.live() && m.Unreachable < restartTime && v.holds(m) && m.Zone != "" && !sharesZone(m) && slices.ContainsFunc(voters, sharesZone)
 }
 
 // worse orders the nodes of a shard by what it would rather do without: those that are gone, away for longest, or leave; then those with

@@ -462,3 +462,18 @@ func TestARepairAvoidsANodeWithoutDiskSpace(t *testing.T) {
 		}
 	}
 }
+
+func TestSurplusReplicaIsNotDroppedFromAZoneForARestart(t *testing.T) {
+	for _, c := range []struct {
+		down    node.NodeID
+		since   time.Duration
+		dropped node.NodeID
+	}{{4, time.Second, 0}, {4, restartTime, 4}, {1, time.Second, 1}} {
+		w := newWorld(3, 1, "a", "a", "b", "c")
+		w.found(4)
+		w.Nodes[c.down-1].Unreachable = c.since
+		if got, _ := w.Next(); got.Node != c.dropped {
+			t.Errorf("node %d is down for %v: got %+v, want the removal of node %d", c.down, c.since, got, c.dropped)
+		}
+	}
+}
