@@ -46,6 +46,7 @@ func (r *Replica) Advance() {
 			_ = recover()
 		}
 	}()
+	before := r.applied.Index
 	r.takeEvents()
 	r.runClock()
 	// Applied entries can make messages visible for waiting receives, which are proposed in the next round of this loop.
@@ -53,6 +54,9 @@ func (r *Replica) Advance() {
 		worked := r.service.propose()
 		worked = r.service.startConfirmation() || worked
 		worked = r.handleReady() || worked
+		if r.yieldIfBehind(before) {
+			break
+		}
 		worked = r.takeCompletions() || worked
 		if !worked {
 			break
@@ -63,11 +67,28 @@ func (r *Replica) Advance() {
 		return
 	}
 	r.checkpoint()
+	if r.yielded {
+		r.env.Clock.WakeAt(r.elapsed())
+		return
+	}
 	r.env.Clock.WakeAt(r.nextWake())
 }
 
+// applyBatchBytes limits the entries that raft hands over to be applied at once, to a few milliseconds of work.
+func (r *Replica) applyBatchBytes() uint64 { return uint64(max(r.cfg.MaxEntryBytes/16, 2<<10)) }
+
+// yieldIfBehind reports whether the Advance must end, because this follower has applied a batch since the given index and has more. It
+// forwards calls between the batches. Its log writes complete only after the last one, so it accepts no more than it can apply.
+func (r *Replica) yieldIfBehind(before uint64) bool {
+	r.yielded = !r.lead.leading && r.lead.leader != 0 && r.applied.Index > before && !r.rejoining && r.raft.HasReady() &&
+		r.applied.Index < min(r.log.Last(), r.raft.BasicStatus().HardState.GetCommit())
+	return r.yielded
+}
+
 func (r *Replica) takeEvents() {
-	r.takeCompletions()
+	if !r.yielded {
+		r.takeCompletions()
+	}
 	for _, f := range r.frames {
 		r.receiveFrame(f.from, f.bytes)
 	}

@@ -49,6 +49,7 @@ type Replica struct {
 	frames      []inFrame
 	exited      []NodeID
 	completions []func()
+	yielded     bool // see yieldIfBehind
 
 	lead         leadership
 	lostLeader   NodeID // the leader that exited or fell silent, until the next one is known
@@ -123,7 +124,7 @@ func (r *Replica) openMember() error {
 		ID: uint64(r.member), ElectionTick: r.cfg.ElectionTicks, HeartbeatTick: 1,
 		Storage: r.log, Applied: r.applied.Index, AsyncStorageWrites: true,
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, MaxInflightBytes: 4 << 20,
-		MaxCommittedSizePerReady: 8 << 20, MaxUncommittedEntriesSize: uint64(r.cfg.MaxPendingBytes),
+		MaxCommittedSizePerReady: r.applyBatchBytes(), MaxUncommittedEntriesSize: uint64(r.cfg.MaxPendingBytes),
 		CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
 		// The replica validates and serializes membership changes itself (member_change.go). Raft's validation silently replaces a rejected
 		// change with an empty entry. It also treats a change as pending even if it was dropped for exceeding MaxUncommittedEntriesSize, and then

@@ -31,6 +31,7 @@ func startChecks(w *World) {
 	checkFallbacks(w)
 	checkCreditTaken(w)
 	checkEntrySizes(w)
+	checkApplyBatches(w)
 }
 
 func (p *Plan) checkConfig() check.Config {

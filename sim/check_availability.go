@@ -234,14 +234,8 @@ func (a *availability) isDisturbed() func(o *model.Operation, from, to int64) bo
 
 // mayBeDelayed reports whether a fault, a change of leader or a cutover may have delayed an operation during an interval.
 func (a *availability) mayBeDelayed(op *operation, from, to time.Duration) bool {
-	w, q := a.world, op.inquiry(from, to)
+	q := op.inquiry(from, to)
 	q.delay, q.balanced = true, false
-	for _, shard := range a.shardsOf(op, q) {
-		replays := func(c cause) bool { return c.at == op.node && c.shard == shard && c.overlaps(q.from, q.to) }
-		if slices.ContainsFunc(w.causes.replays, replays) {
-			return true
-		}
-	}
 	return a.meetsLeaderChange(op, q) || a.causeOf(op, q) != ""
 }
 

@@ -74,7 +74,6 @@ type causes struct {
 	all         []*cause // in the order in which they began
 	lasting     []*cause
 	seen        []cause // scratch of update
-	replays     []cause // see noteBusy
 	shards      []shardRecord
 	latest      []time.Duration        // by machine: the end of its latest fault so far
 	served      map[route][]*operation // the writes, in the order of their responses
@@ -269,14 +268,6 @@ func (c *causes) noteLeader(p *process, shard int, leads bool) {
 	}
 	if leads {
 		s.leaders = append(s.leaders, leadership{p, c.world.Now(), engine.Forever, c.mayTakeOver(p, shard)})
-	}
-}
-
-// noteBusy is called when a replica is busy for long. That may delay the requests at its node if it is applying the log that follows a
-// snapshot, but never fail them.
-func (c *causes) noteBusy(p *process, shard int, takes time.Duration) {
-	if now := c.world.Now(); p.restored[shard] > 0 && now-p.restored[shard] < time.Second {
-		c.replays = append(c.replays, cause{at: p, shard: shard, from: now, to: now + takes})
 	}
 }
 

@@ -103,7 +103,6 @@ func (p *process) work(m *member, do func()) {
 	takes := work.Cost() * time.Duration(1+p.world.plan.disk.busy)
 	if takes > 5*time.Millisecond {
 		p.printf("is busy for %v: %+v", takes, work)
-		p.world.causes.noteBusy(p, m.clock.shard, takes)
 	}
 	p.cpuTime += takes
 	m.busyUntil = p.world.Now() + takes
