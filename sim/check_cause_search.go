@@ -146,6 +146,7 @@ func (s *search) lastingFault() Excuse {
 		switch {
 		case !f.overlaps(s.since, s.to), f.kind == lagging, f.kind == lowSpace, s.world.plan.faultFree && f.what == downtime:
 		case s.isBypassed(f):
+		case f.what == slowLinkCause && s.keptLeader() && s.entry != nil && (s.entry == s.leaders[0] || !involves(s.entry)): // see lostQuorum
 		case f.kind == slow && slices.ContainsFunc(s.leaders, involves):
 			return ExcuseSlowLeader
 		case involves(s.entry) && (f.peer == nil || len(s.leaders) == 0 || slices.ContainsFunc(s.leaders, involves)) && !s.isAvoidable(f):
@@ -155,7 +156,7 @@ func (s *search) lastingFault() Excuse {
 	if s.lostQuorum(nil, true) {
 		return ExcuseLagging
 	}
-	// A leader keeps leading as long as a majority responds, however slowly.
+	// A leader that reaches its quorum only over slow links leads until it has handed over.
 	if slices.ContainsFunc(s.leaders, func(leader *process) bool { return s.lostQuorum(leader, true) }) {
 		return ExcuseSlowLeader
 	}

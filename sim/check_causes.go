@@ -205,6 +205,8 @@ func (c *causes) seeMachine(p *process) {
 
 const downtime, fullDiskCause, lostDataCause = "the downtime", "a full disk", "lost data"
 
+const slowLinkCause = "a slow link"
+
 const skewCause, jumpCause = "clock skew", "a jump of the clock"
 
 func (c *causes) seeLink(p, q *process) {
@@ -218,7 +220,7 @@ func (c *causes) seeLink(p, q *process) {
 	see(there.Blocked, "a partition", absent)
 	see(back.Blocked, "a partition, the other way,", absent)
 	see(max(there.CloggedUntil, back.CloggedUntil) > w.Now(), "a clog", absent)
-	see(max(there.SlowUntil, back.SlowUntil) > w.Now(), "a slow link", slow)
+	see(max(there.SlowUntil, back.SlowUntil) > w.Now(), slowLinkCause, slow)
 	see(c.clocksAreApart(p, q), skewCause, slow)
 }
 

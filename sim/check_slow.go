@@ -85,12 +85,18 @@ func (p *Plan) hasUnevenLinks() bool {
 	return p.link.Far > 0 || p.link.Tail > 0 || p.link.Bandwidth > 0
 }
 
-// isRemote reports whether a machine is so far from all that share a group with it that it may count as slow permanently.
+// isRemote reports whether a machine is so far from most that share a group with it that it may count as slow permanently.
 func isRemote(w *World, p *process) bool {
 	const margin = 40 * time.Millisecond
-	return w.plan.link.Far > 0 && !slices.ContainsFunc(w.cluster(), func(q *process) bool {
+	peers, near := 0, 0
+	for _, q := range w.cluster() {
 		hasBoth := func(g int) bool { return slices.Contains(w.having(g), p) && slices.Contains(w.having(g), q) }
-		return q != p && slices.ContainsFunc(w.groups(), hasBoth) &&
-			w.network.link(p.id, q.id).Latency+w.network.link(q.id, p.id).Latency+2*w.plan.link.Jitter < margin
-	})
+		if q == p || !slices.ContainsFunc(w.groups(), hasBoth) {
+			continue
+		}
+		if peers++; w.network.link(p.id, q.id).Latency+w.network.link(q.id, p.id).Latency+2*w.plan.link.Jitter < margin {
+			near++
+		}
+	}
+	return w.plan.link.Far > 0 && 2*near < peers
 }

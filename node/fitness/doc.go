@@ -1,7 +1,7 @@
 // Package fitness decides, once for all shards of a node, which nodes should not lead because they are slow or keep failing.
 //
-// A node measures its own delays in rounds: how late its timers fire, how long its log takes to sync, and the round trip to its nearest
-// peer. It reports them to its peers, each with the load that could explain it. A round is bad if most peers were much faster without
+// A node measures its own delays in rounds: how late its timers fire, how long its log takes to sync, and the round trip to a
+// quorum. It reports them to its peers, each with the load that could explain it. A round is bad if most peers were much faster without
 // having much less to do, so neither uniform slowness nor overload counts. After several bad rounds the node declares itself slow. Only
 // the node itself decides that, so peers cannot disagree and pass leadership back and forth.
 //

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/node/codec"
+	"sqsd/node/topology"
 )
 
 func TestProbationGrowsToACapAndDecays(t *testing.T) {
@@ -69,6 +70,19 @@ func TestSlowResourceIsComparedWithTheReportsOfTwoRounds(t *testing.T) {
 			if got := m.IsSlow(1); got != want {
 				t.Errorf("%v, with reports that are %v old: slow is %t, want %t", r, age, got, want)
 			}
+		}
+	}
+}
+
+func TestNetworkDelayIsTheRoundTripToAQuorum(t *testing.T) {
+	for want, trips := range map[time.Duration][]time.Duration{9: {9}, 1: {90, 1}, 80: {1, 90, 80}, 70: {90, 1, 80, 70}, 2: {90, 1, 80, 2}} {
+		m := New(Config{Self: 9, Tick: time.Second, Elapsed: func() time.Duration { return time.Hour }})
+		for i, trip := range trips {
+			m.NotePong(topology.NodeID(i+1), trip)
+			m.NotePong(topology.NodeID(i+1), 2*trip)
+		}
+		if got := m.ReportFor(1).worst[Network].delay; got != want {
+			t.Errorf("round trips %v: got %v, want %v", trips, got, want)
 		}
 	}
 }

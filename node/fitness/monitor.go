@@ -3,7 +3,9 @@ package fitness
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"math/bits"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,10 +43,11 @@ type Monitor struct {
 	load [resources]atomic.Uint64 // of the current round
 
 	mu        sync.Mutex
-	rounds    [reportedRounds]readings // the current one first
-	samples   [resources]int           // of the current round
-	bad       uint32                   // one bit for each of the last windowRounds
-	running   time.Duration            // the clock of the probation; it advances by rounds, so that a stall does not count as healthy time
+	rounds    [reportedRounds]readings          // the current one first
+	samples   [resources]int                    // of the current round
+	trips     map[topology.NodeID]time.Duration // the shortest to each peer in the current round
+	bad       uint32                            // one bit for each of the last windowRounds
+	running   time.Duration                     // the clock of the probation; it advances by rounds, so that a stall is not healthy time
 	cause     Resource
 	probation probation
 	peers     map[topology.NodeID]*peer
@@ -60,7 +63,10 @@ type peer struct {
 
 // New returns a monitor that regards all nodes as fit.
 func New(cfg Config) *Monitor {
-	return &Monitor{cfg: cfg, probation: probation{first: probationTicks * cfg.Tick}, peers: map[topology.NodeID]*peer{}}
+	return &Monitor{
+		cfg: cfg, probation: probation{first: probationTicks * cfg.Tick},
+		peers: map[topology.NodeID]*peer{}, trips: map[topology.NodeID]time.Duration{},
+	}
 }
 
 func (m *Monitor) peer(id topology.NodeID) *peer {
@@ -96,11 +102,8 @@ func (m *Monitor) NoteDelay(r Resource, d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	d, delay := max(d, 1), &m.rounds[0][r].delay
-	if m.samples[r]++; r == Network && *delay != 0 {
-		*delay = min(*delay, d)
-	} else {
-		*delay += (d - *delay) / time.Duration(m.samples[r])
-	}
+	m.samples[r]++
+	*delay += (d - *delay) / time.Duration(m.samples[r])
 }
 
 // endRound starts the next round, and logs a changed verdict. It does not log under the lock, which the event loops need.
@@ -113,6 +116,7 @@ func (m *Monitor) endRound(length time.Duration) {
 	m.evaluate(m.cfg.Elapsed(), length)
 	copy(m.rounds[1:], m.rounds[:])
 	m.rounds[0], m.samples = readings{}, [resources]int{}
+	clear(m.trips)
 	slow, cause, probation := m.isSlow(), m.cause, m.probation.length()
 	m.mu.Unlock()
 	switch {
@@ -192,7 +196,6 @@ func (m *Monitor) NoteReport(id topology.NodeID, r Report) {
 
 // NotePong records a peer's response to a ping. Downtime does not count toward a probation, so the end of an outage restarts it.
 func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
-	m.NoteDelay(Network, trip)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p, now := m.peer(id), m.cfg.Elapsed()
@@ -200,6 +203,16 @@ func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
 		p.probation.restart(now)
 	}
 	p.responded = now
+	if trip = max(trip, 1); m.trips[id] == 0 || trip < m.trips[id] {
+		m.trips[id] = trip
+		m.rounds[0][Network].delay = m.quorumTrip()
+	}
+}
+
+// quorumTrip returns the round trip that a commit would take: to the farthest of the nearest peers that form a majority with this node.
+func (m *Monitor) quorumTrip() time.Duration {
+	trips := slices.Sorted(maps.Values(m.trips))
+	return trips[topology.Quorum(len(trips)+1)-2]
 }
 
 // NoteFailover records that a shard has replaced a leader that had exited or was silent. The failovers of one outage count once.

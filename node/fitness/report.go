@@ -13,7 +13,7 @@ type Resource uint8
 const (
 	Process Resource = iota // delay: the mean lateness of timers; load: microseconds of CPU time
 	Disk                    // delay: the mean time of a log sync; load: bytes of the log
-	Network                 // delay: the shortest round trip to any peer; load: bytes to and from peers
+	Network                 // delay: the shortest round trip to a quorum; load: bytes to and from peers
 	resources
 )
 
