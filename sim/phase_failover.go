@@ -54,6 +54,9 @@ func failoverPhase(w *World) {
 		faultAt: w.Now() + r.Duration(2*w.plan.cluster.tick, 6*w.plan.cluster.tick),
 		waiting: slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == leader }),
 	}
+	if degradeLinks(leader, shard) {
+		return
+	}
 	if t.degrade(leader, shard) || cutOneLink(w, voters) {
 		if w.plan.trials { // no other defect can make the verdict negative now
 			w.verdicts.awaitSurvey()
