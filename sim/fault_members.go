@@ -105,7 +105,7 @@ func (p *Plan) drawMembers(r engine.Random) {
 	if p.faultFree || p.Profile == Placement || r.Chance(50) {
 		return
 	}
-	if p.faults.has(func(k *faultKind) bool { return k.needsConnectivity || k.rare }) {
+	if p.faults.has(func(k *faultKind) bool { return k.rare }) {
 		return
 	}
 	p.cluster.spares, p.cluster.fewest = r.Between(1, mostSpares), r.IntN(2)
@@ -132,7 +132,7 @@ func (p *Plan) drawPlacement(r engine.Random) {
 	}
 	others := 0
 	for i, k := range faultKinds {
-		if k.needsConnectivity || k.rare {
+		if k.rare {
 			p.faults.weights[i] = 0
 		}
 		others += p.faults.weights[i]

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"sqsd/model"
@@ -99,9 +98,7 @@ func (f *faults) replaceBinary(p *process, format node.Format, down time.Duratio
 }
 
 func (p *Plan) drawUpgrade(r engine.Random) {
-	turnedOn := func(k *faultKind) bool { return p.faults.weights[k.number()] > 0 }
-	needsConnectivity := func(k *faultKind) bool { return k.needsConnectivity && turnedOn(k) }
-	if p.faultFree || p.Profile == Corruption || !r.Chance(p.byDensity(40, 60)) || slices.ContainsFunc(faultKinds, needsConnectivity) {
+	if p.faultFree || p.Profile == Corruption || !r.Chance(p.byDensity(40, 60)) {
 		return
 	}
 	if r.Chance(30) {

@@ -51,7 +51,7 @@ func soleVoterPhase(w *World) {
 	}
 	t := newSoleVoterTrial(r, oneOf(r, 1, 1, 3))
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
-	t.send()
+	t.checkRetryAfterRestart()
 	t.now += oneOf(r, 0, day, 5*day)
 	t.send()
 
@@ -123,10 +123,30 @@ func (t *soleVoterTrial) call(req wire.Request) (result node.Result) {
 
 func (t *soleVoterTrial) send() {
 	t.sentAt = append(t.sentAt, t.now)
-	at := t.call(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: "m"}}).At
+	at := t.call(trialSend()).At
 	if off := time.Duration(at.Time-Epoch)*time.Millisecond - t.now; len(t.nodes) > 1 && !t.cutOff && abs(off) > 3*time.Second {
 		engine.Violate(model.OneBadNode, "", "queue time is off by %v, although two clocks are right: %s", off, t.story)
 	}
+}
+
+// checkRetryAfterRestart sends the first message. In a cluster, a retry seldom reaches a leader that has restarted since its send.
+func (t *soleVoterTrial) checkRetryAfterRestart() {
+	t.sentAt = append(t.sentAt, t.now)
+	for number := range uint8(3) {
+		send := trialSend()
+		send.By().Attempt = wire.Attempt{Call: 1, Number: number + 1}
+		t.call(send)
+		t.nodes[0].replica.Close()
+		t.nodes[0].replica = nil
+		t.nodes[0].start()
+	}
+	if n := t.count(); n != 1 {
+		engine.Violate(model.AtMostOnce, "", "a send that was retried after graceful restarts was stored %d times", n)
+	}
+}
+
+func trialSend() wire.Request {
+	return &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: "m"}}
 }
 
 func (t *soleVoterTrial) count() int {
