@@ -33,6 +33,9 @@ type Accept struct {
 	Transfers []Transfer `json:"Moves"`
 	// Deliveries means that the transfers are copies of published messages, which are numbered separately.
 	Deliveries bool `json:",omitzero"`
+	// Sent is the source's time when it sent the copies, and Offset its measurement of how far the target's time is ahead. Both are zero
+	// before format 6.
+	Sent, Offset wire.Time `json:",omitzero"`
 }
 
 func (*Accept) Action() string { return "Accept" }
@@ -95,6 +98,8 @@ type Split struct {
 	wire.Caller
 	Shards  uint32
 	Migrate bool `json:"Leave"` // start migrating the queues that belong to later shards
+	// Settled means instead that the splits up to Shards are complete, so that new transfers skip the shards that their queues have left.
+	Settled bool `json:",omitzero"`
 }
 
 func (*Split) Action() string { return "Split" }

@@ -221,16 +221,19 @@ func admissiblePrefix(commands []pending) int {
 }
 
 // admitDeliveries marks the deliveries in an AcceptCommand that a queue's policy or size limit rejects, so that all replicas apply the
-// leader's decision. The encoded length does not change, which keeps proposer.bytes correct.
+// leader's decision.
 func (s *service) admitDeliveries(c *pending, now wire.Time) {
 	accept := c.deliveries()
 	if accept == nil {
 		return
 	}
+	queue.Downgrade(accept, s.applied.Format) // the decision must not depend on what the log omits
 	accept.Judge(s.authorizeDelivery)
 	s.machine.RefuseExcess(accept, s.cfg.MaxQueueBytes, now)
 	queue.Downgrade(accept, s.applied.Format)
+	s.countPending(c.raw, -1)
 	c.raw = queue.AppendCommand(make([]byte, 0, len(c.raw)), accept)
+	s.countPending(c.raw, 1)
 }
 
 // warnOfDrops logs a delivery that is about to be dropped, at most once a minute.

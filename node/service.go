@@ -31,6 +31,7 @@ type service struct {
 	held          []heldResponse
 	publishes     publishTable
 	transfers     transferTable
+	offsets       map[uint32]wire.Time // by outbox; see queue.Timing
 	splits        splitTable
 	sessions      sessionTable
 }
@@ -44,6 +45,7 @@ func (s *service) init(r *Replica) {
 	s.shardCalls.open = map[uint64]func(Result){}
 	s.polls.lists = map[queue.ID]*waitList{}
 	s.transfers = transferTable{}
+	s.offsets = map[uint32]wire.Time{}
 	s.splits = splitTable{}
 	s.sessions.start(0)
 }

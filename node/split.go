@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"sqsd/node/codec"
 	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -14,13 +15,14 @@ import (
 
 // splitTable is the parent leader's volatile state for moving queues to a new shard.
 type splitTable struct {
-	calls    shardCalls
-	next     time.Duration // when to start the next step, or to retry the one in progress
-	after    string        // the last key of the moving queue that the new shard has stored
-	minLag   uint64        // the lowest number of uncopied changes seen so far
-	minLagAt time.Duration // when minLag was reached
-	progress copyProgress
-	waiting  []operation // operations waiting for the cutover, or throttled during the copy
+	calls     shardCalls
+	next      time.Duration // when to start the next step, or to retry the one in progress
+	after     string        // the last key of the moving queue that the new shard has stored
+	minLag    uint64        // the lowest number of uncopied changes seen so far
+	minLagAt  time.Duration // when minLag was reached
+	progress  copyProgress
+	rerouting bool        // a RerouteCommand is in progress
+	waiting   []operation // operations waiting for the cutover, or throttled during the copy
 }
 
 // IsRedirect reports whether a request had no effect because a shard split has moved its queue. The call can be submitted unchanged to the
@@ -113,6 +115,18 @@ func (s *service) retryDiverted() {
 	s.splits.waiting = nil
 	for _, q := range waiting {
 		s.accept(q)
+	}
+}
+
+// reroute logs that more splits are complete, so that this shard's transfers no longer depend on their old shards.
+func (s *service) reroute() {
+	if !s.lead.ready || s.splits.rerouting || s.cfg.Settled == nil || s.cfg.Shard == ControlShard {
+		return
+	}
+	settled := s.cfg.Settled()
+	if settled > max(s.cfg.Shards, int(s.machine.SettledShards())) && s.applied.Format >= codec.FormatDirectTransfers {
+		s.splits.rerouting = true
+		s.start(&Call{Request: &queue.RerouteCommand{Settled: uint32(settled)}, Done: func(Result) { s.splits.rerouting = false }})
 	}
 }
 

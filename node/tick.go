@@ -80,6 +80,7 @@ func (r *Replica) onTick() {
 	r.dropObsoleteSnapshot()
 	r.failViewsIfRemoved()
 	r.promoteLearners()
+	r.service.reroute()
 	r.service.startTransfers()
 	r.service.retryDiverted()
 	r.service.sendHeldResponses()

@@ -105,6 +105,9 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 	}
 	s.probe(ProbeTransfersSent)
 	h.since = s.elapsed()
+	if cmd.HasDeliveries() {
+		cmd.Timing = queue.Timing{Sent: s.now(), Offset: s.offsets[to]}
+	}
 	s.callShard(&h.calls, ShardID(queue.TargetShard(to)), cmd, func(res Result) {
 		accepted, ok := res.Response.(*queue.AcceptResponse)
 		if !ok {
@@ -114,6 +117,9 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 			}
 			s.endTransfer(to, h)
 			return
+		}
+		if cmd.HasDeliveries() {
+			s.offsets[to] = cmd.Timing.NextOffset(res.At.Time, s.now())
 		}
 		h.accepted = true
 		h.room.Replicated()

@@ -17,6 +17,7 @@ import (
 const (
 	requestLayer = "node.Replica.service"
 	tombstones   = "node.service.sessions" // of forwarded calls; only later calls remove them
+	timeOffsets  = "node.service.offsets"  // one for each shard, not for a request
 	// restingTasks exceeds the number of a node's permanent tasks.
 	restingTasks = 12
 )
@@ -60,7 +61,7 @@ func checkLogCaches(p *process) {
 
 // oversizedTables returns sizes by type and field, such as node.callTable.parked.
 func oversizedTables(p *process) map[string]int {
-	c, limit := census{map[string]int{}, map[[2]any]bool{}}, 8*(len(p.world.processes)+len(p.world.groups()))+16
+	c, limit := census{map[string]int{}, map[[2]any]bool{}, p.world.shards()}, 8*(len(p.world.processes)+len(p.world.groups()))+16
 	if n := len(p.tasks.blocked); n > restingTasks {
 		c.oversized["the list of its tasks"] = n
 	}
@@ -74,6 +75,7 @@ func oversizedTables(p *process) map[string]int {
 type census struct {
 	oversized map[string]int
 	visited   map[[2]any]bool // by type and address
+	shards    int
 }
 
 func (c *census) walk(v reflect.Value, field string, limit int) {
@@ -82,6 +84,8 @@ func (c *census) walk(v reflect.Value, field string, limit int) {
 		return
 	case requestLayer:
 		limit = 0
+	case timeOffsets:
+		limit = c.shards
 	}
 	switch v.Kind() {
 	case reflect.Pointer:

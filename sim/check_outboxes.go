@@ -18,6 +18,7 @@ import (
 // barrier's own command, and the fault that allows this excuses the failed backup.
 type outboxCheck struct {
 	*availability
+	routes   *routeCheck
 	outboxes []*outbox
 	barriers [groupIDs]uint64 // the latest one in each log
 }
@@ -34,7 +35,7 @@ type outbox struct {
 }
 
 func (a *availability) checkOutboxes() {
-	c := &outboxCheck{availability: a}
+	c := &outboxCheck{availability: a, routes: checkRoutes(a.world)}
 	a.world.on.Committed.Subscribe(c.follow)
 }
 
@@ -102,5 +103,5 @@ func (c *outboxCheck) mayStall(o *outbox) bool {
 		return true
 	}
 	q.entry = w.machine(w.seen.Leaders.Latest[o.from])
-	return w.causes.find(int(o.from), q) != "" || w.causes.find(int(target), q) != ""
+	return w.causes.find(int(o.from), q) != "" || w.causes.find(int(target), q) != "" || c.routes.mayAwaitOldShard(o.from, target, q)
 }

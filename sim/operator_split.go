@@ -25,12 +25,15 @@ type splits struct {
 	wanted   int           // the shard count that the operator has asked for
 	// By shard: when the node registry first had it, and when it first had its split as complete. Both are forever before that.
 	added, settled []time.Duration
-	gives          []int // by shard: the shard count up to which it was told to move its queues
-	froze          bool  // the replica that is advancing has frozen a queue
-	slow           bool  // the next frame of a node to itself has messages of a shard that is giving
-	submitted      int   // how often the next cutover was submitted
-	contested      bool  // the latest cutover was submitted more than once
-	slowChunk      bool  // that frame has a chunk of a moving queue
+	gives          []int         // by shard: the shard count up to which it was told to move its queues
+	froze          bool          // the replica that is advancing has frozen a queue
+	emptied        int           // the shard count up to which some shard has reported that it has moved its queues
+	slowDetour     time.Duration // delays transfers just before a split is complete, so that some are pending when their route changes
+	slow           time.Duration // the delay of the next frame of a node to itself, which has messages for another shard
+	transferred    bool          // some shard has sent messages to another one
+	submitted      int           // how often the next cutover was submitted
+	contested      bool          // the latest cutover was submitted more than once
+	slowChunk      bool          // that frame has a chunk of a moving queue
 }
 
 func newSplits(w *World) *splits {
@@ -46,6 +49,14 @@ func newSplits(w *World) *splits {
 	repeatCutovers(w)
 	w.on.Applied.Subscribe(s.noteCommand)
 	w.on.Advanced.Subscribe(s.checkFrozen)
+	if r := engine.NewRandom(w.plan.environment(), "detours"); c.later > 0 && w.plan.trials && !w.plan.faultFree && !w.plan.hasLoad() {
+		s.slowDetour = r.Duration(c.callTimeout/20, c.callTimeout/3)
+		w.on.Advanced.Subscribe(func(e event.Progress) {
+			if e.Status.Leading {
+				s.emptied = max(s.emptied, e.State.SplitDone())
+			}
+		})
+	}
 	w.on.Probed.Subscribe(func(e event.Probe) {
 		switch e.Name {
 		case node.ProbeSplitChunkSent:
@@ -148,7 +159,13 @@ func (p *Plan) splitSteps() (steps []FaultEvent) {
 
 // seeTransfer is called when a shard is about to send messages to another one.
 func (s *splits) seeTransfer(shard node.ShardID) {
-	s.slow = s.slow || s.world.plan.cluster.slowTransfer > 0 && s.gives[shard] < s.world.shards() && s.isNext(shard)
+	w := s.world
+	if s.transferred = true; s.gives[shard] < w.shards() && s.isNext(shard) {
+		s.slow = w.plan.cluster.slowTransfer
+	}
+	if s.emptied > 0 && s.settled[s.emptied-1] > w.Now()-w.plan.cluster.tick && !w.clients.stopped {
+		s.slow = s.slowDetour
+	}
 }
 
 // isNext reports whether a shard is the parent of the latest one.
@@ -160,8 +177,8 @@ func (s *splits) isNext(shard node.ShardID) bool {
 // takeDelay is how much longer the frame takes that a node sends to itself now.
 func (s *splits) takeDelay() (d time.Duration) {
 	c := &s.world.plan.cluster
-	if s.slow {
-		s.slow, d = false, s.slowDown("a slow transfer", c.slowTransfer)
+	if s.slow > 0 {
+		s.slow, d = 0, s.slowDown("a slow transfer", s.slow)
 	}
 	if s.slowChunk {
 		s.slowChunk, d = false, d+c.slowSplit
@@ -251,6 +268,16 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 			s.settled[shard] = w.Now()
 			w.record(Event{Kind: EventSplit, Shard: node.ShardID(shard), Text: "split complete"})
 		}
+	}
+}
+
+// awaitUnderTraffic lets the clients of some runs continue until a split is complete. Faults rarely let that happen earlier.
+func (s *splits) awaitUnderTraffic() {
+	const longestWait = 8 * time.Second
+	w, next := s.world, slices.Index(s.settled[:s.wanted], engine.Forever)
+	isComplete := func() bool { return s.settled[next] != engine.Forever }
+	if s.slowDetour > 0 && s.transferred && next >= 0 && w.Until(w.Now()+longestWait, isComplete) {
+		w.Until(w.Now()+2*s.slowDetour, nil)
 	}
 }
 

@@ -236,6 +236,7 @@ func (w *World) healAndCheck() {
 	w.phase("heal")
 	w.faults.heal(func(int) bool { return true })
 	w.Until(w.Now()+w.plan.settle, nil)
+	w.splits.awaitUnderTraffic()
 	w.clients.stopped = true
 	for _, p := range w.cluster() {
 		if p.disk.IsCorrupt() && p.open { // it was down when the faults ended, and has not read that part since

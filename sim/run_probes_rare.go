@@ -110,6 +110,7 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	check.ProbeRefusedInFormat4:          {Default: 500, Moves: 500},
 	check.ProbeJudgedAgain:               {Default: 1000, Moves: 1000},
 	probeFullOutbox:                      {Default: 250, Moves: 250},
+	queue.ProbeTransferHeld:              {Default: 100, Moves: 100},
 	queue.ProbeDeliveryForwarded:         {Default: 60, Moves: 60},
 	probeImportWaits:                     {Default: 2000, Moves: 2000},
 	node.ProbePendingBytesLimit:          {Default: 100, Moves: 100},

@@ -52,7 +52,7 @@ func (s *Spec) hasFullOutbox(t *topicState) bool {
 			continue
 		}
 		for _, b := range t.subscriptions { // order: likewise
-			if s.mayHold(to, QueueOf(b.endpoint)) || s.mayHold(to, QueueOf(wire.DeadLetterARN(b.Attributes))) {
+			if s.mayVisit(to, QueueOf(b.endpoint)) || s.mayVisit(to, QueueOf(wire.DeadLetterARN(b.Attributes))) {
 				return true
 			}
 		}

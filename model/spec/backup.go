@@ -44,10 +44,8 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 	}
 	stored.moving = true
 	for shard := range a.Barrier {
-		for to := range a.Barrier {
-			if !slices.Contains(a.Missing, uint32(shard)) {
-				g.Spec(uint32(shard)).eachMoving(g.Spec(uint32(to)), a, stored.next)
-			}
+		if !slices.Contains(a.Missing, uint32(shard)) {
+			stored.nextMoving(g.Spec(uint32(shard)))
 		}
 	}
 	same := func(a, b model.BackupQueue) bool {
@@ -139,22 +137,45 @@ func (h *outbox) arrives(number int, to *Spec, a *model.Backup) bool {
 	return true
 }
 
-// eachMoving calls f with the messages on their way to queues of another shard.
-func (s *Spec) eachMoving(to *Spec, backup *model.Backup, f func(*Spec, *message, model.BackupMessage)) {
+// moving returns the transfers that another shard will accept.
+func (s *Spec) moving(to *Spec, backup *model.Backup) (all []*outboxEntry) {
 	h := s.outbox(to.shard)
 	for number := h.settled; number < len(h.entries); number++ {
-		if !h.arrives(number, to, backup) {
-			continue
+		if h.arrives(number, to, backup) {
+			all = append(all, h.entries[number])
 		}
-		p := h.entries[number]
-		a := s.inBackup(p.message, p.target)
-		if a.DeadLetterOf = p.message.queue.name; p.restored != nil {
-			a.Sent, a.DeadLetterOf = p.restored.Sent, p.restored.DeadLetterOf
-		}
-		if p.task != nil {
-			a.Receives, a.FirstReceived, a.DeadLetterOf = 0, 0, ""
-		}
-		f(s, p.message, a)
+	}
+	return all
+}
+
+// eachMoving calls f with the messages on their way to queues of another shard.
+func (s *Spec) eachMoving(to *Spec, backup *model.Backup, f func(*Spec, *message, model.BackupMessage)) {
+	for _, p := range s.moving(to, backup) {
+		f(s, p.message, s.inTransfer(p))
+	}
+}
+
+// inTransfer is like inBackup for a message on its way to another shard.
+func (s *Spec) inTransfer(p *outboxEntry) model.BackupMessage {
+	a := s.inBackup(p.message, p.target)
+	if a.DeadLetterOf = p.message.queue.name; p.restored != nil {
+		a.Sent, a.DeadLetterOf = p.restored.Sent, p.restored.DeadLetterOf
+	}
+	if p.task != nil {
+		a.Receives, a.FirstReceived, a.DeadLetterOf = 0, 0, ""
+	}
+	return a
+}
+
+// nextMoving expects the messages on their way out of a shard in the order in which they left, however far each has been forwarded.
+func (c *backupCheck) nextMoving(s *Spec) {
+	var all []*outboxEntry
+	for to := range c.backup.Barrier {
+		all = append(all, s.moving(s.shards.Spec(uint32(to)), c.backup)...)
+	}
+	slices.SortStableFunc(all, func(a, b *outboxEntry) int { return cmp.Compare(a.serial, b.serial) })
+	for _, p := range all {
+		c.next(s, p.message, s.inTransfer(p))
 	}
 }
 

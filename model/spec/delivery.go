@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// topicCopy is a published message on its way to one queue. It visits the shards that have held the queue, starting with the first.
+// topicCopy is a published message on its way to one queue. It visits the shards that have held the queue, from its entry shard on.
 type topicCopy struct {
 	*publication
 	serial                 int // in publishing order
@@ -32,10 +32,17 @@ func (s *Spec) deliveriesTo(shard uint32) *deliveryOutbox {
 	return s.deliveries[shard]
 }
 
-func (s *Spec) sendCopy(c topicCopy, shard uint32) {
-	h := s.deliveriesTo(shard)
+func (s *Spec) sendCopy(c topicCopy) {
+	h := s.deliveriesTo(s.entryShard(c.queue))
 	c.format = s.format
 	h.copies = append(h.copies, &c)
+	s.holdIfBehind(&h.handover)
+}
+
+func (s *Spec) forwardCopy(c topicCopy, from uint32) {
+	h := s.deliveriesTo(s.config.Sharding.Next(c.queue, from))
+	c.format = s.format
+	h.copies = slices.Insert(h.copies, len(h.copies)-h.held, &c)
 }
 
 // acceptDeliveries checks that a command has exactly the next copies, and gives each to its queue.
@@ -60,12 +67,13 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 			s.decide(&h.handover, forwarded)
 			continue
 		}
-		why := s.refusal(c, h.copies[inEpoch(req.First):number], got.Refused)
+		why := s.refusal(req, c, h.copies[inEpoch(req.First):number], got.Refused)
 		if v := s.checkRefusal(c, h.base+uint64(number), why, a); v != nil {
 			return v
 		}
 		if s.decide(&h.handover, outcome(s.reported(why))); why == "" {
 			s.storeCopy(c)
+			s.countLate(req, c)
 		}
 	}
 	return s.checkOutcomes(&h.handover, req, a, model.FanOut)
@@ -124,7 +132,6 @@ func (s *Spec) storeCopy(c *topicCopy) {
 	}
 	q.countSend(c.content)
 	s.append(m)
-	s.countLate(q, c)
 }
 
 // settleDeliveries sends each copy that was not accepted on to its queue's next shard or to its dead-letter queue, or drops it.
@@ -145,7 +152,7 @@ func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
 		case h.outcomes[h.settled] == taken:
 			s.countAccepted(&c)
 		case h.outcomes[h.settled] == forwarded:
-			s.sendCopy(c, s.config.Sharding.Next(c.queue, req.To))
+			s.forwardCopy(c, req.To)
 		case c.format < formatRefusalCauses && causeAt(req.Causes, h.settled-first) == model.UnknownCause:
 			s.refuse(c, model.UnknownCause) // the Settle may have been encoded before the upgrade
 		default:

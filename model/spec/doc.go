@@ -43,6 +43,7 @@
 //	policy.go      whether a queue's policy allows a topic
 //	size.go        size limits and late copies
 //	split.go       shard splits
+//	reroute.go     the routes of transfers after a split
 //	admission_*.go decisions outside the log: limits, the queues that a request names, listings and the order of long polls
 //	reading.go     statistics read through the admin API
 //	backup_*.go    the contents of a backup

@@ -17,6 +17,7 @@ type handover struct {
 	route
 	base     uint64    // the first number of the source's epoch
 	settled  int       // how many transfers are settled
+	held     int       // how many of the latest transfers have no number yet (reroute.go)
 	outcomes []outcome // the latest that the target has reported for each transfer
 }
 

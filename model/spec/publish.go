@@ -114,7 +114,7 @@ func (s *Spec) record(t *topicState, p *publication) (isNew bool, v *model.Viola
 func (s *Spec) fanOut(t *topicState, p *publication, envelopeOnly bool) {
 	s.fanOutCounts.Published++
 	for _, b := range t.sorted() {
-		c := &topicCopy{publication: p, serial: s.copies, queue: QueueOf(b.endpoint), deadLetterQueue: QueueOf(wire.DeadLetterARN(b.Attributes))}
+		c := &topicCopy{publication: p, serial: s.serials, queue: QueueOf(b.endpoint), deadLetterQueue: QueueOf(wire.DeadLetterARN(b.Attributes))}
 		isRaw := b.attribute(wire.AttrRawDelivery) != ""
 		if !isRaw {
 			c.subscriptionID = b.id
@@ -126,8 +126,8 @@ func (s *Spec) fanOut(t *topicState, p *publication, envelopeOnly bool) {
 		case isRaw && envelopeOnly:
 			s.refuse(*c, model.TooManyAttributes)
 		default:
-			s.copies++
-			s.sendCopy(*c, s.config.Sharding.First(c.queue))
+			s.serials++
+			s.sendCopy(*c)
 		}
 	}
 }

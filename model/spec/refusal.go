@@ -15,7 +15,7 @@ const SubjectAttribute = "AWS.Subject"
 
 // refusal returns why a queue refuses a copy at this position of the log, or "". The leader's decision counts only where a size limit
 // allows both outcomes (size.go).
-func (s *Spec) refusal(c *topicCopy, ahead []*topicCopy, leaderRefuses bool) model.Cause {
+func (s *Spec) refusal(req *model.Accept, c *topicCopy, ahead []*topicCopy, leaderRefuses bool) model.Cause {
 	q := s.queue(c.queue)
 	switch {
 	case q == nil:
@@ -25,7 +25,7 @@ func (s *Spec) refusal(c *topicCopy, ahead []*topicCopy, leaderRefuses bool) mod
 	case s.copySize(c) > q.number(wire.AttrMaximumMessageSize):
 		return model.MessageTooLarge
 	}
-	if may, must := s.isFullFor(q, c, ahead); must || may && leaderRefuses {
+	if may, must := s.isFullFor(req, q, c, ahead); must || may && leaderRefuses {
 		return model.QueueFull
 	}
 	return ""
@@ -119,7 +119,7 @@ func (s *Spec) refuse(c topicCopy, why model.Cause) {
 		c.refusedBy = c.queue
 	}
 	c.queue, c.deadLetterQueue = c.deadLetterQueue, ""
-	s.sendCopy(c, s.config.Sharding.First(c.queue))
+	s.sendCopy(c)
 }
 
 // checkSubscriptions checks the counts that an operator sees.

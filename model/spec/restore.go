@@ -15,7 +15,8 @@ func (s *Spec) acceptImport(req *model.Accept, a reply) *model.Violation {
 		return v
 	}
 	for _, t := range unseen {
-		if s.isFrozen(t.Target) {
+		// A stream begins with a filler that names its queue as the source. It must not begin in a shard that new transfers skip.
+		if s.isFrozen(t.Target) || t.Source != "" && s.entryShard(t.Source) > s.shard {
 			break
 		}
 		s.decide(h, outcomeOf(t.Restored != nil && s.restore(t.Restored)))
@@ -39,8 +40,11 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 	switch {
 	case s.isRedirected(b.Queue):
 		m.queue = &queueState{} // it comes from no queue, and cannot return to one
-		h := s.outbox(s.shardFor(b.Queue))
+		h := s.outbox(s.config.Sharding.Next(b.Queue, s.shard))
 		h.entries = append(h.entries, &outboxEntry{message: m, target: b.Queue, restored: b})
+		if h.held > 0 {
+			h.held++
+		}
 	case m.queue == nil:
 		return false
 	case s.now < m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod): // an expired message is omitted, and not counted

@@ -3,6 +3,7 @@ package spec
 import (
 	"cmp"
 
+	"sqsd/model"
 	"sqsd/wire"
 )
 
@@ -87,7 +88,13 @@ func (s *Spec) viewSizes() {
 	}
 }
 
-func (s *Spec) isOverdue(c *topicCopy) bool { return s.now-c.Published >= lateAfter }
+// age returns how long a copy has waited at its source and been in transit. Before format 6 that includes the offset of the shards' times.
+func (s *Spec) age(req *model.Accept, c *topicCopy) wire.Time {
+	if req.Sent == 0 {
+		return s.now - c.Published
+	}
+	return req.Sent - c.Published + max(0, s.now-req.Offset-req.Sent)
+}
 
 // sizeLimit returns 0 for a queue without a limit.
 func (s *Spec) sizeLimit(q *queueState) uint64 {
@@ -97,19 +104,19 @@ func (s *Spec) sizeLimit(q *queueState) uint64 {
 }
 
 // isFullFor reports whether a queue's size limit may refuse a copy, and whether it must. ahead has the earlier copies of the same command.
-func (s *Spec) isFullFor(q *queueState, c *topicCopy, ahead []*topicCopy) (may, must bool) {
+func (s *Spec) isFullFor(req *model.Accept, q *queueState, c *topicCopy, ahead []*topicCopy) (may, must bool) {
 	limit := s.sizeLimit(q)
-	if limit == 0 || s.isOverdue(c) {
+	if limit == 0 || s.age(req, c) >= lateAfter {
 		return false, false
 	}
 	for _, other := range ahead {
-		if other.queue == c.queue && s.isOverdue(other) {
+		if other.queue == c.queue && s.age(req, other) >= lateAfter {
 			return false, false
 		}
 	}
 	must = true
 	for _, v := range q.views {
-		isOnTime := c.Published > v.late.until
+		isOnTime := s.now-s.age(req, c) > v.late.until
 		may = may || isOnTime && v.bytes.most >= limit+v.late.bytes.least
 		must = must && isOnTime && v.bytes.least >= limit+v.late.bytes.most
 	}
@@ -117,14 +124,15 @@ func (s *Spec) isFullFor(q *queueState, c *topicCopy, ahead []*topicCopy) (may, 
 }
 
 // countLate follows the addition of a copy to its queue.
-func (s *Spec) countLate(q *queueState, c *topicCopy) {
+func (s *Spec) countLate(req *model.Accept, c *topicCopy) {
 	if s.format < formatCatchUp {
 		return
 	}
-	if s.isOverdue(c) {
+	q, age := s.queue(c.queue), s.age(req, c)
+	if age >= lateAfter {
 		q.late.until = s.now
 	}
-	if size := uint64(wire.MessageSize(c.content)); c.Published <= q.late.until {
+	if size := uint64(wire.MessageSize(c.content)); s.now-age <= q.late.until {
 		q.late.bytes = byteRange{q.late.bytes.least + size, q.late.bytes.most + size}
 	}
 }

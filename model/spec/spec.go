@@ -42,7 +42,7 @@ type Spec struct {
 	topics       map[string]*topicState
 	deliveries   map[uint32]*deliveryOutbox // by target shard
 	publishedIDs map[string]bool
-	copies       int // of published messages so far
+	serials      int // the copies and transfers so far
 	fanOutCounts model.FanOutCounts
 }
 

@@ -12,6 +12,7 @@ import (
 type splitState struct {
 	told    bool        // that the cluster has more shards than it began with
 	shards  uint32      // queues leave for those below this one
+	settled uint32      // the splits up to this shard count are complete
 	left    uint64      // number of the latest queue that has begun to leave
 	latest  string      // its name
 	copying bool        // it has not left yet
@@ -46,10 +47,10 @@ func (s *Spec) shardFor(name string) uint32 {
 	switch {
 	case s.queue(name) != nil:
 		return s.shard
-	case s.isRedirected(name):
+	case s.isRedirected(name) && (s.entryShard(name) == s.shard || s.format < formatEntryShards):
 		return s.config.Sharding.Next(name, s.shard)
 	}
-	return s.config.Sharding.First(name)
+	return s.entryShard(name)
 }
 
 // mayHold reports whether a queue is in a shard before or after some split.
@@ -79,6 +80,10 @@ func (s *Spec) checkRedirect(req wire.Request, a reply) (is bool, v *model.Viola
 func (s *Spec) doSplit(req wire.Request, a reply) (is bool, v *model.Violation) {
 	switch r := req.(type) {
 	case *model.Split:
+		if r.Settled {
+			s.split.settled = max(s.split.settled, r.Shards)
+			break
+		}
 		s.split.told = true
 		if r.Migrate {
 			s.split.shards = max(s.split.shards, r.Shards)
@@ -253,7 +258,7 @@ func (s *Spec) forward(p *outboxEntry, from uint32) (passed, arrived bool) {
 	h := s.outbox(to)
 	next := *p
 	next.withdrawn = false
-	h.entries = append(h.entries, &next)
+	h.entries = slices.Insert(h.entries, len(h.entries)-h.held, &next)
 	return true, false
 }
 

@@ -47,6 +47,7 @@ type outbox struct {
 type outboxEntry struct {
 	message      *message
 	target       string
+	serial       int       // in the order in which they began
 	deliverFirst bool      // if the message comes back, it is delivered before it is moved again
 	task         *moveTask // nil if a redrive policy moves it
 	purged       bool      // its source was purged meanwhile
@@ -66,7 +67,9 @@ func (s *Spec) outbox(to uint32) *outbox {
 func (s *Spec) startTransfer(p *outboxEntry) {
 	s.remove(p.message, redriven)
 	h := s.outbox(s.shardFor(p.target))
-	h.entries = append(h.entries, p)
+	p.serial, h.entries = s.serials, append(h.entries, p)
+	s.serials++
+	s.holdIfBehind(&h.handover)
 	if f := p.message.queue.fifo; f != nil {
 		if p.task != nil && s.format >= formatTaskGroupTransfers {
 			f.leaving = append(f.leaving, p.message)
@@ -165,6 +168,7 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 	if req.First < s.base { // the shard sends the transfers of an earlier epoch again
 		return nil
 	}
+	defer s.releaseHeld()
 	if req.Deliveries {
 		return s.settleDeliveries(req)
 	}
@@ -267,7 +271,7 @@ func (s *Spec) isReady(req wire.Request) bool {
 		if r.Deliveries {
 			started = len(from.deliveriesTo(s.shard).copies)
 		}
-		return r.IsImport() || r.First >= h.base && r.First <= h.base+uint64(h.settled) && first+len(r.Transfers) <= started
+		return r.IsImport() || r.First >= h.base && r.First <= h.base+uint64(h.settled) && first+len(r.Transfers) <= started-h.held
 	case *model.Settle:
 		return r.First < s.base || inEpoch(r.First)+len(r.Accepted) <= len(s.handover(route{s.shard, r.To, r.Deliveries}).outcomes)
 	case *model.Ingest:

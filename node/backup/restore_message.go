@@ -118,8 +118,9 @@ func (r *restorer) flush() {
 	}
 	r.sending.Go(func() {
 		if err := forEach(r.Runtime, w.queues, func(q *target) (err error) {
-			if q.waits && !q.survived {
+			if q.waits && !q.survived || q.isRestored() {
 				err = r.open(q, stored[q]) // even if it is empty: it tells a later import whose messages the queue holds
+				q.entry = stored[q].shard
 			}
 			for _, b := range w.batches[q] {
 				if err == nil {

@@ -26,6 +26,7 @@ type target struct {
 	survived bool // a split has kept it out of the shard that was lost
 	mixed    bool // it waits, and holds messages that are not from this backup
 
+	entry      node.ShardID // gets its streams, unless it waits; set when the first one is open
 	counts     Counts
 	bytes      uint64 // of the new messages
 	deferred   int    // messages from a selected shard that are left for the import of its own
@@ -231,7 +232,7 @@ func (r *restorer) eventualAttributes(name string) (wire.Pairs, error) {
 	return s.attributes, err
 }
 
-// forwardPause is how long a queue's first shard gets to forward another batch of messages.
+// forwardPause is how long a queue's old shard gets to forward another batch of messages.
 const forwardPause = 250 * time.Millisecond
 
 // finishQueue completes a queue's streams, and counts the messages that the queue holds.

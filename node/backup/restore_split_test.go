@@ -117,3 +117,27 @@ func TestSurvivorOfASplitInheritsNoDeduplicationIDs(t *testing.T) {
 		t.Error("a new send was taken for a duplicate of one in the backup")
 	}
 }
+
+// The split settles between two attempts. The stream must stay whole in one shard: the old one only if it had begun there.
+func TestImportSkipsTheOldShardOfASettledSplit(t *testing.T) {
+	before, _ := splitShards(t)
+	topic := wire.TopicRef{Name: "topic"}
+	before.do(&wire.CreateTopicRequest{Name: topic.Name})
+	before.do(&wire.SubscribeRequest{TopicRef: topic, Protocol: "sqs", Endpoint: wire.QueueARN("r", wire.DefaultAccount, moved)})
+	before.do(&wire.PublishRequest{TopicRef: topic, Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: "pending"}}}})
+	file, s := before.backup(whole, 0, 1), Selection{Queues: []string{moved}}
+	for failing, forwarded := 1, 0; forwarded == 0; failing++ {
+		c := newTestCluster(t, 3)
+		c.apply(0, &queue.SplitCommand{Shards: 3, Migrate: true})
+		c.fails = func(call int) bool { return call == failing }
+		_, _ = c.tryRestore(file, s)
+		c.fails = nil
+		c.apply(0, &queue.RerouteCommand{Settled: 3})
+		c.restore(file, s)
+		c.restore(file, s)
+		direct, _ := c.machines[2].Total()
+		if forwarded = c.machines[0].Transfers(); forwarded+int(direct.Visible) != 6 || forwarded > 0 && (failing == 1 || forwarded != 6) {
+			t.Fatalf("failing at call %d: %d of 6 messages pass the old shard, and %d skip it", failing, forwarded, direct.Visible)
+		}
+	}
+}

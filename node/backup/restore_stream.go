@@ -51,9 +51,9 @@ func (r *restorer) session(s *stream, again string) uint32 {
 
 // open chooses the shard for a stream, and reads its progress there.
 //
-// A stream normally goes to its queue's first shard, which forwards it, so that a split cannot separate it from its progress. It goes
-// directly if its queue or its source waits, because it must have arrived before they serve. No client can have removed a message from a
-// queue that waits, so Again does not apply to it.
+// A stream normally goes to the first shard that its queue has not left in a complete split. It stays there and is forwarded, so that a
+// later split cannot separate it from its progress. It goes directly if its queue or its source waits, because it must have arrived before
+// they serve. No client can have removed a message from a queue that waits, so Again does not apply to it.
 func (r *restorer) open(q *target, s *stream) (err error) {
 	if s.session != 0 {
 		return nil
@@ -61,7 +61,7 @@ func (r *restorer) open(q *target, s *stream) (err error) {
 	if s.session, s.shard = r.session(s, r.selection.Again), q.current.shard; q.waits {
 		s.session = r.session(s, "")
 	} else if q.isRestored() {
-		s.shard = node.ShardOf(q.Name, r.Shards)
+		s.shard = max(q.entry, node.ShardOf(q.Name, r.Shards)) // on another route it could overtake the queue's first stream
 	}
 	if r.selection.DryRun && !r.known {
 		return nil
@@ -75,8 +75,26 @@ func (r *restorer) open(q *target, s *stream) (err error) {
 			return err
 		}
 	}
+	if s.source == "" && !q.waits && q.isRestored() && !r.selection.DryRun {
+		return r.startInChain(q.Name, s)
+	}
 	s.next, err = r.start(s.session, s.shard)
 	return err
+}
+
+// startInChain begins a stream in the first shard of its queue's chain that has it already or does not decline it.
+func (r *restorer) startInChain(name string, s *stream) error {
+	for ; ; s.shard = node.NextShard(name, r.Shards, s.shard) {
+		fillers := []queue.Transfer{filler, queue.BeginStream(name)}
+		resp, err := r.callIn(s.shard, &queue.AcceptCommand{From: s.session, To: uint32(s.shard), Transfers: fillers})
+		if err != nil {
+			return err
+		}
+		got := resp.(*queue.AcceptResponse)
+		if s.next = got.First + uint64(len(got.Outcomes)); s.next >= begun {
+			return nil
+		}
+	}
 }
 
 // start begins a session, except in a dry run, and returns its progress.

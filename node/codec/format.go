@@ -133,6 +133,10 @@ const (
 	FormatSavedSends = Format6
 	// FormatSelectedFilterRules lets a filter policy select the legacy rules, and records which policies were set in this format or later.
 	FormatSelectedFilterRules = Format6
+	// FormatDirectTransfers logs which splits are complete, so that transfers skip the shards that their queues have left.
+	FormatDirectTransfers = Format6
+	// FormatCopyTiming lets a topic's shard report the age of its copies, so that an offset between queue times does not make them late.
+	FormatCopyTiming = Format6
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -109,6 +109,7 @@ type transferKey struct {
 	to      uint32
 	number  uint64
 	ordinal uint64
+	serial  uint64
 }
 
 // ShardSummary is what the backups of other shards need to know about one shard: its queue names and the state of its inboxes.
@@ -200,6 +201,7 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 	others = slices.DeleteFunc(others, func(o ShardSummary) bool { return o.Missing })
 	a.others = others
 	for _, m := range all {
+		start := len(a.moving)
 		for i := range others {
 			for _, lane := range lanes {
 				err = errors.Join(err, a.addTransfers(m, &others[i], lane))
@@ -207,10 +209,12 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 		}
 		for _, b := range m.outboxes.boxes {
 			shard, lane := Route(b.to).Shard(), Route(b.to).lane()
-			if !slices.ContainsFunc(others, func(a ShardSummary) bool { return a.Shard == shard }) {
+			if !b.isHolding() && !slices.ContainsFunc(others, func(a ShardSummary) bool { return a.Shard == shard }) {
 				a.addTransfers(m, &ShardSummary{Shard: shard, From: []InboxSummary{{m.config.Shard | lane, m.recovery.base() + b.first, nil}}}, lane)
 			}
 		}
+		// A forwarded transfer is in a different outbox than its successors.
+		slices.SortStableFunc(a.moving[start:], func(a, b transferKey) int { return cmp.Compare(a.serial, b.serial) })
 	}
 	for _, moves := range a.returning { // order: each slice is sorted independently
 		slices.SortFunc(moves, func(a, b transferKey) int { return cmp.Compare(a.ordinal, b.ordinal) })
@@ -218,7 +222,7 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 	return a, err
 }
 
-// addTransfers assigns each message in one outbox to the queue in which it will end up. It skips messages that the
+// addTransfers assigns each message on one route to the queue in which it will end up. It skips messages that the
 // target shard has already accepted.
 func (a *Backup) addTransfers(m *Machine, other *ShardSummary, lane uint32) error {
 	b, in := m.outboxTo(other.Shard|lane), other.inboxFrom(m.config.Shard|lane)
@@ -228,10 +232,22 @@ func (a *Backup) addTransfers(m *Machine, other *ShardSummary, lane uint32) erro
 		in.first -= base
 	}
 	failing := map[uint64]bool{} // move tasks with a rejected transfer, whose later transfers will be withdrawn
+	a.addEntries(m, b, in, failing)
+	if a.addEntries(m, m.outboxTo(b.to|holdingFlag), inbox{}, failing); m.err != nil {
+		return m.err
+	}
+	if in.next() < b.first || in.next() > b.next {
+		return fmt.Errorf("%w: shard %d started %d transfers to shard %d and settled %d, but the target received %d", ErrBarrierMismatch,
+			m.config.Shard, b.next, b.to, b.first, in.next())
+	}
+	return nil
+}
+
+func (a *Backup) addEntries(m *Machine, b outbox, in inbox, failing map[uint64]bool) {
 	for n := b.first; n < b.next; n++ {
 		o, ok := m.outboxEntry(b.to, n)
 		if !ok {
-			return m.err
+			return
 		}
 		outcome := Outcome(0) // zero if the transfer has not arrived
 		if n >= in.first && n < in.next() {
@@ -240,7 +256,7 @@ func (a *Backup) addTransfers(m *Machine, other *ShardSummary, lane uint32) erro
 		if o.Target == "" || n < in.first || outcome == Accepted {
 			continue
 		}
-		key := transferKey{m, b.to, n, o.ordinal}
+		key := transferKey{m, b.to, n, o.ordinal, o.serial}
 		if o.Reason == Delivery {
 			a.addDelivery(key, &o, outcome)
 			continue
@@ -252,12 +268,6 @@ func (a *Backup) addTransfers(m *Machine, other *ShardSummary, lane uint32) erro
 			a.returning[q] = append(a.returning[q], key)
 		}
 	}
-	if in.next() < b.first || in.next() > b.next {
-		return fmt.Errorf("%w: shard %d started %d transfers to shard %d and settled %d, but the target received %d", ErrBarrierMismatch,
-			m.config.Shard,
-			b.next, b.to, b.first, in.next())
-	}
-	return nil
 }
 
 // outboxEntry reads an outbox entry, including a shared message record. A missing entry stops the machine.

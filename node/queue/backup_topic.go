@@ -52,7 +52,6 @@ func (m *Machine) BackupTopics(f func(*BackupTopic)) {
 // pendingDelivery is a delivery that a backup lists as a message of a queue.
 type pendingDelivery struct {
 	transferKey
-	serial uint64
 	queue  string
 	source string // the subscribed queue, if the message is its dead letter
 }
@@ -64,7 +63,7 @@ func (a *Backup) addDelivery(key transferKey, o *outboxEntry, outcome Outcome) {
 		target, source = o.deadLetterQueue, o.Target
 	}
 	if a.mayExist(key.from, target) {
-		a.deliveries = append(a.deliveries, pendingDelivery{key, o.serial, target, source})
+		a.deliveries = append(a.deliveries, pendingDelivery{key, target, source})
 	}
 }
 

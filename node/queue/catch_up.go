@@ -8,8 +8,32 @@ import (
 // After an outage, a topic's copies arrive faster than any consumer expects. A size limit must drop neither those late copies nor the
 // ones that follow while the consumer works them off. Late copies therefore bypass the limit, and do not count against later copies.
 
-// lateAfter is the age at which an arriving copy is late. It is well above the latency and the clock skew of a healthy cluster.
+// lateAfter is the age at which an arriving copy is late. It is well above the latency of a healthy cluster.
 const lateAfter = second / 4
+
+// Timing is what the source of some copies reports, so that the target can tell their age although the two queue times differ.
+type Timing struct {
+	Sent   wire.Time // the source's time when it sent the copies
+	Offset wire.Time // how far the target's time is ahead of the source's, as far as earlier round trips have shown
+}
+
+func (t *Timing) code(c *codec.Coder) {
+	c.Time(&t.Sent)
+	if c.Time(&t.Offset); *t == (Timing{}) {
+		c.Fail(codec.ErrNumber)
+	}
+}
+
+// NextOffset returns the offset for the next batch, given when the target applied this one and when the source had the response. It
+// changes the offset only as far as the round trip disproves it, so a delay is never mistaken for an offset.
+func (t Timing) NextOffset(applied, responded wire.Time) wire.Time {
+	return min(max(t.Offset, applied-responded), applied-t.Sent)
+}
+
+// published returns when a copy that arrives now was published, in the target's time. It is at least as old as when its source sent it.
+func (t Timing) published(v *Transfer, now wire.Time) wire.Time {
+	return v.record.sent + min(t.Offset, now-t.Sent)
+}
 
 // catchUp tracks the late copies of a queue.
 type catchUp struct {
@@ -25,18 +49,18 @@ func (u *catchUp) code(c *codec.Coder) {
 	c.Uint(&u.bytes)
 }
 
-func (v *Transfer) isOverdue(now wire.Time) bool { return v.record.sent <= now-lateAfter }
+func isOverdue(published, now wire.Time) bool { return published <= now-lateAfter }
 
-func (u *catchUp) isLate(v *Transfer, now wire.Time) bool {
-	return v.isOverdue(now) || v.record.sent <= u.until
+func (u *catchUp) isLate(published, now wire.Time) bool {
+	return isOverdue(published, now) || published <= u.until
 }
 
 // countLate accounts for a copy of the given size that a queue has just stored.
-func (m *Machine) countLate(q *queue, v *Transfer, size uint64) {
-	if m.format < codec.FormatCatchUp || !q.catchUp.isLate(v, m.now) {
+func (m *Machine) countLate(q *queue, published wire.Time, size uint64) {
+	if m.format < codec.FormatCatchUp || !q.catchUp.isLate(published, m.now) {
 		return
 	}
-	if q.catchUp.bytes += size; v.isOverdue(m.now) {
+	if q.catchUp.bytes += size; isOverdue(published, m.now) {
 		q.catchUp.until = m.now
 	}
 }
@@ -50,10 +74,11 @@ func (m *Machine) RefuseExcess(c *AcceptCommand, defaultLimit uint64, now wire.T
 		if !ok || v.Reason != Delivery {
 			continue
 		}
-		if v.isOverdue(now) {
+		published := c.Timing.published(v, now)
+		if isOverdue(published, now) {
 			behind[q] = true
 		}
-		if v.IsRefused() || behind[q] || q.catchUp.isLate(v, now) {
+		if v.IsRefused() || behind[q] || q.catchUp.isLate(published, now) {
 			continue
 		}
 		tag, _ := q.tags.Get(wire.SizeLimitTag)

@@ -90,3 +90,28 @@ func TestCopyBehindALateOneOfTheSameBatchIsLate(t *testing.T) {
 		t.Error("the full queue refused the last copy of the backlog")
 	}
 }
+
+func TestCopyIsLateByItsDelayAtAnyOffset(t *testing.T) {
+	for _, offset := range []wire.Time{0, 400, -400, 86_400 * second} {
+		for _, delay := range []struct{ atSource, inTransit wire.Time }{{10, 10}, {300, 0}, {0, 300}, {150, 150}} {
+			s := limitedSubscriber{newFanOutCluster(t)}
+			s.subscribe("other")
+			s.publish(3)
+			s.wantRefused(0)
+			measured := Timing{Sent: s.now}.NextOffset(s.now+1+offset, s.now+2)
+			s.publish(1)
+			cmd := s.shards[0].NextTransfers(1|deliveryLane, 1)
+			cmd.Timing = Timing{Sent: s.now + delay.atSource, Offset: measured}
+			s.shards[1].RefuseExcess(cmd, 300, cmd.Timing.Sent+delay.inTransit+offset)
+			if got, want := cmd.Transfers[0].IsRefused(), delay.atSource+delay.inTransit < lateAfter; got != want {
+				t.Errorf("offset %d, delay %+v: refused = %t, want %t", offset, delay, got, want)
+			}
+		}
+	}
+}
+
+func TestSlowRoundTripKeepsTheOffset(t *testing.T) {
+	if got := (Timing{Sent: 1000, Offset: 40}).NextOffset(4040, 6000); got != 40 {
+		t.Errorf("the offset is %d, want 40", got)
+	}
+}

@@ -96,6 +96,7 @@ var commands = [...]command{
 	onTopic(60, layoutSetSubscription, (*Machine).setSubscriptionAttributes, wire.NoSuchSubscription),
 	onTopic(61, layoutPublish, (*Machine).publish, wire.NoSuchTopic).growing().pipelined(),
 	onShard(62, codec.FormatImportReset, func(*codec.Coder, *ResetImportCommand) {}, (*Machine).resetImport),
+	onShard(63, codec.FormatDirectTransfers, func(c *codec.Coder, r *RerouteCommand) { c.Uint32(&r.Settled) }, (*Machine).reroute),
 }
 
 var (
@@ -216,6 +217,9 @@ func MinFormat(req wire.Request) byte {
 func Downgrade(req wire.Request, format codec.Format) {
 	switch req := req.(type) {
 	case *AcceptCommand:
+		if format < codec.FormatCopyTiming {
+			req.Timing = Timing{}
+		}
 		for i := range req.Transfers {
 			if v := &req.Transfers[i]; v.refusal == Full && format < codec.FormatRefusals {
 				v.refusal = Denied

@@ -10,9 +10,8 @@ import (
 
 // A delivery is a transfer from a topic to a subscribed queue (transfer.go), so it arrives exactly once and in order.
 //
-// Every delivery goes to its queue's first shard, even if that is the topic's own, and is forwarded from there if the queue has migrated.
-// A shortcut would let a message overtake earlier ones during a split. A delivery names everything that it needs, so it outlives its topic
-// and its subscription.
+// Every delivery goes to its queue's entry shard (reroute.go), even if that is the topic's own. A shortcut would let a message overtake
+// earlier ones during a split. A delivery names everything that it needs, so it outlives its topic and its subscription.
 
 // delivery is the part of a [Transfer] that only a delivery has.
 type delivery struct {
@@ -44,7 +43,10 @@ func (b Backlog) End() OutboxPosition { return OutboxPosition{b.Shard | delivery
 func (m *Machine) Backlogs() iter.Seq[Backlog] {
 	return func(yield func(Backlog) bool) {
 		for _, b := range m.outboxes.boxes {
-			if b.hasDeliveries() && b.first < b.next && !yield(Backlog{TargetShard(b.to), b.first, b.next}) {
+			if !b.hasDeliveries() || b.isHolding() {
+				continue
+			}
+			if end := b.next + m.held(b.to); b.first < end && !yield(Backlog{TargetShard(b.to), b.first, end}) {
 				return
 			}
 		}
@@ -137,7 +139,7 @@ func (v *Transfer) deliveredTo(queueName string) message {
 
 // acceptDelivery stores a delivery as a new message. A FIFO queue does not deduplicate it again: after an outage, messages that were
 // published far apart arrive together.
-func (m *Machine) acceptDelivery(q *queue, v *Transfer) Outcome {
+func (m *Machine) acceptDelivery(q *queue, v *Transfer, timing Timing) Outcome {
 	if why := m.refusalOf(q, v); why != NoCause {
 		return m.refuse(why)
 	}
@@ -151,7 +153,7 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer) Outcome {
 	q.SentBytes += uint64(size)
 	ordinal := q.next
 	m.insert(q, &r, nil)
-	m.countLate(q, v, uint64(size))
+	m.countLate(q, timing.published(v, m.now), uint64(size))
 	m.emitPublished(q, ordinal, v)
 	m.touch(q)
 	return Accepted
@@ -171,7 +173,7 @@ func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outco
 		m.countFanOut(t, FanOut{Dropped: 1})
 	case outcome == Forwarded:
 		m.probe(ProbeDeliveryForwarded)
-		m.appendToOutbox(o, m.config.NextShard(o.Target, TargetShard(to))|deliveryLane)
+		m.passOn(o, m.config.NextShard(o.Target, TargetShard(to))|deliveryLane)
 	default:
 		m.probe(ProbeDeliveryDeadLettered)
 		m.countFanOut(t, FanOut{DeadLettered: 1})
@@ -179,6 +181,6 @@ func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outco
 			o.record.source = o.Target // where a redrive moves it
 		}
 		o.Target, o.deadLetterQueue = o.deadLetterQueue, ""
-		m.appendToOutbox(o, m.config.firstShard(o.Target)|deliveryLane)
+		m.addTransfer(o, m.entryShard(o.Target)|deliveryLane)
 	}
 }

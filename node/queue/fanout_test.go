@@ -16,15 +16,15 @@ import (
 // fanOutCluster has a topic on shard 0 and queues on shards 0 and 1. A split moves the queue "moves" from shard 0 to shard 2.
 type fanOutCluster struct {
 	t       rapid.TB
-	shards  [3]*Machine
-	stores  [3]*memoryStore
+	shards  [4]*Machine
+	stores  [4]*memoryStore
 	entries uint64
 	now     wire.Time
 	want    map[string][]string // the bodies that each queue must get, in order
 }
 
 var (
-	fanOutQueues = map[string]uint32{"own": 0, "moves": 0, "other": 1, "dead": 1} // each queue's first shard
+	fanOutQueues = map[string]uint32{"own": 0, "moves": 0, "other": 1, "dead": 1, "near": 1, "far": 1} // each queue's first shard
 	fanOutTopic  = wire.TopicRef{Name: "news"}
 )
 
@@ -47,6 +47,9 @@ func (c *fanOutCluster) config(shard uint32) Config {
 		NextShard: func(name string, shard uint32) uint32 {
 			if name == "moves" && shard == 0 {
 				return 2
+			}
+			if name == "far" && (shard == 1 || shard == 2) {
+				return shard + 1
 			}
 			return math.MaxUint32
 		},
@@ -192,6 +195,7 @@ func TestFanOutExactlyOnceInOrder(t *testing.T) {
 					c.transfer(rapid.SampledFrom(targets).Draw(t, "outbox"), rapid.IntRange(1, 1500).Draw(t, "bytes"), rapid.Bool().Draw(t, "settle"))
 				}
 			},
+			"reroute": func(*rapid.T) { c.apply(0, &RerouteCommand{Settled: c.shards[0].SplitDone()}) },
 			"split":   func(*rapid.T) { c.splitStep() },
 			"restart": func(t *rapid.T) { c.open(rapid.Uint32Range(0, 2).Draw(t, "shard")) },
 			"":        func(*rapid.T) { c.checkBackup() },

@@ -131,7 +131,7 @@ func goldenRecords() []codec.Record {
 			positions: []uint64{3, 300},
 		}, &taskProgress{taskRunning, noFailure, goldenSent + 1, true, 2, 3, 0, 0}, &taskProgress{status: taskRunning, from: 300, inFlight: 2},
 		&outboxEntry{serial: 1, origin: 2, ordinal: 3, bounced: true, task: 4, Transfer: goldenMove()},
-		&outboxes{transfers: 9, boxes: []outbox{{3, 1, 5}}}, &inbox{first: 12, outcomes: []Outcome{Accepted, Rejected}},
+		&outboxes{transfers: 9, boxes: []outbox{{3, 1, 5, detour{}}}}, &inbox{first: 12, outcomes: []Outcome{Accepted, Rejected}},
 		&m, &run{}, &s, &state{}, &changed, &letter, withGroup{&inGroup}, &delayed{state: inGroup}, &age{}, &turn{group: "lane"}, g,
 		&group{inTransfer: 300},
 		&dedupRecord{class: classSend, group: "lane", id: "id"}, &acceptedSend{4, goldenSent, 7, goldenID},
@@ -272,6 +272,7 @@ func goldenCommands() []wire.Request {
 		&RecoverCommand{Epoch: 300, Empty: true, Moved: []string{"orders"}},
 		&ResumeCommand{},
 		&ResetImportCommand{},
+		&RerouteCommand{Settled: 300},
 		&wire.DiscardRequest{QueueRef: ref, Messages: []wire.MessageRef{{Position: 300, ID: messageID{1}.String()}}},
 	}, goldenTopicCommands()...)
 }

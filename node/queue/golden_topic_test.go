@@ -16,7 +16,8 @@ func goldenTopicRecords() []codec.Record {
 	topic.subscribed, topic.fanOut = 300, FanOut{5, 4, 3, 2, 1}
 	return []codec.Record{
 		countsRecord{topic}, &subscription{id: "id", endpoint: "arn:orders", SubscriptionChange: goldenChange},
-		&outboxes{transfers: 9, boxes: []outbox{{3 | deliveryLane, 1, 5}}, fanOut: FanOut{1, 2, 3, 4, 300}},
+		&outboxes{transfers: 9, boxes: []outbox{{3 | deliveryLane, 1, 5, detour{}}}, fanOut: FanOut{1, 2, 3, 4, 300}},
+		&outboxes{transfers: 9, settled: 300, boxes: []outbox{{3 | holdingFlag, 1, 5, detour{2, 4}}}},
 		&outboxEntry{serial: 1, Transfer: goldenDelivery()},
 		&subscription{id: "id", endpoint: "arn:orders", SubscriptionChange: goldenChange, filterIsRecent: true},
 	}
@@ -54,6 +55,7 @@ func goldenTopicCommands() []wire.Request {
 			Size:       5, EnvelopeOnly: true, Excluded: []uint32{0, 199},
 		}}},
 		&AcceptCommand{From: 3 | deliveryLane, To: deliveryLane, Barrier: 5, First: 12, Transfers: []Transfer{goldenDelivery()}},
+		&AcceptCommand{From: deliveryLane, To: deliveryLane, Timing: Timing{goldenSent, -300}, Transfers: []Transfer{goldenDelivery()}},
 		&SettleCommand{To: deliveryLane, Outcomes: []Outcome{Forwarded + Outcome(Denied), lastOutcome}},
 		&wire.ListDeadLetterSourceQueuesRequest{QueueRef: wire.QueueRef{Name: "dead"}, Subscribers: true},
 		&wire.StartMessageMoveTaskRequest{SourceARN: "arn:dead", Source: "dead", Permitted: []string{"a", "b"}},

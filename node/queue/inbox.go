@@ -51,6 +51,9 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 		if isResend && cmd.Transfers[i].Reason == Redrive && m.format >= codec.FormatTaskGroupTransfers {
 			break
 		}
+		if m.declinesStream(&cmd.Transfers[i]) {
+			break
+		}
 		place := m.place(cmd.Transfers[i].Target)
 		if place == Frozen {
 			break // the source retries after the cutover
@@ -58,9 +61,9 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 		outcome := Forwarded
 		switch {
 		case place == Here, cmd.Transfers[i].Target == "":
-			outcome = m.acceptTransfer(&cmd.Transfers[i])
-		case cmd.Transfers[i].Reason == Restored: // an import addresses only a queue's first shard, so forward on its behalf
-			m.appendToOutbox(&outboxEntry{Transfer: cmd.Transfers[i]}, m.config.next(cmd.Transfers[i].Target))
+			outcome = m.acceptTransfer(&cmd.Transfers[i], cmd.Timing)
+		case cmd.Transfers[i].Reason == Restored: // an import stays with the shard that has its progress, so forward on its behalf
+			m.addTransfer(&outboxEntry{Transfer: cmd.Transfers[i]}, m.config.next(cmd.Transfers[i].Target))
 			outcome = Accepted
 		}
 		box.outcomes = append(box.outcomes, outcome)
@@ -98,14 +101,14 @@ func (m *Machine) targetQueue(move *Transfer) *queue {
 }
 
 // acceptTransfer adds a transferred message to its target queue, or rejects it.
-func (m *Machine) acceptTransfer(move *Transfer) Outcome {
+func (m *Machine) acceptTransfer(move *Transfer, timing Timing) Outcome {
 	q := m.targetQueue(move)
 	if q == nil {
 		m.probe(ProbeMoveRejected)
 	}
 	switch r := move.record; {
 	case move.Reason == Delivery:
-		return m.acceptDelivery(q, move)
+		return m.acceptDelivery(q, move, timing)
 	case q == nil:
 		return Rejected
 	case move.Reason == Redrive:

@@ -165,9 +165,19 @@ func layoutListSources(c *codec.Coder, r *wire.ListDeadLetterSourceQueuesRequest
 }
 
 func layoutAccept(c *codec.Coder, r *AcceptCommand) {
-	const minBytes = 24 // minimum encoded size of a transfer
+	const minBytes = 24              // minimum encoded size of a transfer
+	const timingFollows = importFlag // no target has this bit
 	c.Uint32(&r.From)
-	c.Uint32(&r.To)
+	to := r.To
+	if r.Timing != (Timing{}) {
+		to |= timingFollows
+	}
+	if c.Uint32(&to); c.Reading() {
+		r.To = to &^ timingFollows
+	}
+	if to&timingFollows != 0 {
+		r.Timing.code(c)
+	}
 	c.Uint(&r.Barrier)
 	c.Uint(&r.First)
 	codec.List(c, &r.Transfers, minBytes, maxTransfers, func(c *codec.Coder, v *Transfer) { v.code(c) })

@@ -14,22 +14,29 @@ type outboxes struct {
 	boxes     []outbox // sorted by route
 	fanOut    FanOut
 	droppedAt wire.Time // when fanOut.Dropped last grew; 0 before format 5
+	settled   uint32    // the splits up to this shard count are complete; see reroute.go
 }
 
 // outbox has the unsettled transfers to one shard. Their numbers are in [first, next).
 type outbox struct {
 	to          uint32 // the target, as a Route
 	first, next uint64
+	detour      detour
 }
+
+func (b outbox) len() uint64 { return b.next - b.first }
 
 // Code implements codec.Record.
 func (p *outboxes) Code(c *codec.Coder) {
 	layout := p.layout()
-	if c.FormatUpTo((*byte)(&layout), byte(codec.FormatDropTime)); layout >= codec.FormatTopics {
+	if c.FormatUpTo((*byte)(&layout), byte(codec.FormatDirectTransfers)); layout >= codec.FormatTopics {
 		p.fanOut.code(c)
 	}
 	if layout >= codec.FormatDropTime {
 		c.Time(&p.droppedAt)
+	}
+	if layout >= codec.FormatDirectTransfers {
+		c.Uint32(&p.settled)
 	}
 	if layout != p.layout() {
 		c.Fail(codec.ErrNumber)
@@ -38,13 +45,17 @@ func (p *outboxes) Code(c *codec.Coder) {
 	codec.List(c, &p.boxes, 3, math.MaxInt, func(c *codec.Coder, b *outbox) {
 		c.Uint32(&b.to)
 		c.Uint(&b.first)
-		c.Uint(&b.next)
+		if c.Uint(&b.next); layout >= codec.FormatDirectTransfers {
+			b.detour.code(c)
+		}
 	})
 }
 
 // layout returns the oldest format that can encode the record.
 func (p *outboxes) layout() codec.Format {
 	switch {
+	case p.settled != 0:
+		return codec.FormatDirectTransfers
 	case p.droppedAt != 0:
 		return codec.FormatDropTime
 	case p.fanOut != FanOut{}:
@@ -100,13 +111,11 @@ func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 	default:
 		g.block(s.ordinal)
 	}
-	box := m.outbox(m.shardFor(o.Target))
-	m.put(outboxEntryKey(m.key[:0], box.to, box.next), &o)
-	box.next++
+	to := m.shardFor(o.Target)
+	m.addTransfer(&o, to)
 	m.outboxes.transfers++
-	m.changes.outboxes = true
 	if o.Reason == DeadLetter {
-		m.departure = OutboxPosition{box.to, box.next}
+		m.departure = m.endOf(to)
 	}
 }
 
@@ -143,7 +152,7 @@ func (m *Machine) Transfers() (n int) {
 // TransferTargets returns the outboxes with unsettled transfers, in ascending order; see [TargetShard].
 func (m *Machine) TransferTargets() (shards []uint32) {
 	for _, b := range m.outboxes.boxes {
-		if b.first < b.next && !m.isCuttingOver(TargetShard(b.to)) {
+		if b.first < b.next && !b.isHolding() && !m.isCuttingOver(TargetShard(b.to)) {
 			shards = append(shards, b.to)
 		}
 	}
@@ -217,14 +226,11 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 			m.probe(ProbeDuplicateSettle)
 			continue
 		}
-		var o outboxEntry
-		if !m.get(outboxEntryKey(m.key[:0], box.to, box.first), &o) {
-			m.failInvariant("transfer %d to shard %d is missing from the outbox", box.first, box.to)
+		o, ok := m.oldestEntry(cmd.To)
+		if !ok {
 			return stopped()
 		}
-		m.store.Delete(outboxEntryKey(m.key[:0], box.to, box.first))
-		box.first++
-		m.changes.outboxes = true
+		m.removeOldest(cmd.To)
 		if box.hasDeliveries() {
 			m.settleDelivery(&o, cmd.To, box.first-1, outcome)
 			box = m.outbox(cmd.To)
@@ -244,8 +250,26 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 			m.probe(ProbeReturnDeleted)
 		}
 	}
+	m.releaseHeld()
 	m.resumeTasks()
 	return done()
+}
+
+// oldestEntry reads the first entry of an outbox, without a shared message record. A missing entry stops the machine.
+func (m *Machine) oldestEntry(to uint32) (o outboxEntry, ok bool) {
+	first := m.outboxTo(to).first
+	if ok = m.get(outboxEntryKey(m.key[:0], to, first), &o); !ok {
+		m.failInvariant("transfer %d to shard %d is missing from the outbox", first, to)
+	}
+	return o, ok
+}
+
+func (m *Machine) removeOldest(to uint32) {
+	box := m.outbox(to)
+	m.store.Delete(outboxEntryKey(m.key[:0], to, box.first))
+	box.first++
+	box.detour.entries -= min(box.detour.entries, 1)
+	m.changes.outboxes = true
 }
 
 // settleTransfer unblocks the message's group and returns a rejected message to its source queue, unless the queue was purged or the

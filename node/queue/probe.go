@@ -13,7 +13,7 @@ var Probes = [...]string{
 	ProbeReturned, ProbeReturnDeleted, ProbeReturnPurged, ProbeReturnExpired, ProbeTaskWaits, ProbeTaskWaitsForFlight, ProbeTaskFailed,
 	ProbeCancelling,
 	ProbeFreshPicked, ProbeWithdrawn, ProbeMigrated, ProbeMigrationAbandoned, ProbeArrived, ProbeForwarded,
-	ProbeDuplicatePublish, ProbeDeliveryForwarded, ProbeDeliveryDeadLettered,
+	ProbeDuplicatePublish, ProbeDeliveryForwarded, ProbeDeliveryDeadLettered, ProbeTransferHeld,
 }
 
 // The probes of the state machine.
@@ -71,6 +71,7 @@ const (
 	ProbeMigrationAbandoned   = "queue: purged or deleted during its migration"
 	ProbeArrived              = "queue: migrated from the parent shard"
 	ProbeForwarded            = "queue: transfer forwarded to a later shard"
+	ProbeTransferHeld         = "queue: transfer held behind those that pass an old shard"
 	ProbeExpiredMoved         = "queue: moved message expired by its original send time"
 
 	ProbeDuplicatePublish     = "topic: duplicate message"

@@ -44,7 +44,7 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 	}
 	result := Result{Response: resp}
 	for _, shard := range shards {
-		result.Deliveries = append(result.Deliveries, OutboxPosition{shard | deliveryLane, m.outboxTo(shard | deliveryLane).next})
+		result.Deliveries = append(result.Deliveries, m.endOf(shard|deliveryLane))
 	}
 	return result
 }
@@ -126,7 +126,7 @@ func (m *Machine) recipients(t *queue, e *wire.PublishEntry, id messageID) []*su
 	return recipients
 }
 
-// fanOut appends the deliveries of one message, and adds the shards that get any to a list.
+// fanOut appends the deliveries of one message, and adds the shards on which their arrival depends to a list.
 func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wire.Notification, shards []uint32) []uint32 {
 	slices.SortStableFunc(recipients, func(a, b *subscription) int { return cmp.Compare(a.shard, b.shard) })
 	last := -1 // index of the last recipient on the current shard
@@ -136,6 +136,9 @@ func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wir
 			}
 			if !slices.Contains(shards, s.shard) {
 				shards = append(shards, s.shard)
+			}
+			if via, found := m.findDetour(s.queue, s.shard|deliveryLane); found && !slices.Contains(shards, via) {
+				shards = append(shards, via)
 			}
 		}
 		o := outboxEntry{serial: m.outboxes.transfers, Transfer: Transfer{
@@ -149,7 +152,7 @@ func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wir
 			o.notification = n.Encode()
 		}
 		m.outboxes.transfers++
-		m.appendToOutbox(&o, s.shard|deliveryLane)
+		m.addTransfer(&o, s.shard|deliveryLane)
 	}
 	return shards
 }
@@ -188,8 +191,11 @@ func (m *Machine) FullOutbox(topic string, limit uint64) (shard uint32, found bo
 		return 0, false
 	}
 	for b := range m.Backlogs() {
+		mayPass := func(name string) bool {
+			return name != "" && b.Shard >= m.entryShard(name) && m.config.mayHold(b.Shard, name)
+		}
 		if b.Next-b.First >= limit && slices.ContainsFunc(t.subscriptions, func(s *subscription) bool {
-			return m.config.mayHold(b.Shard, s.queue) || s.deadLetterQueue != "" && m.config.mayHold(b.Shard, s.deadLetterQueue)
+			return mayPass(s.queue) || mayPass(s.deadLetterQueue)
 		}) {
 			return b.Shard, true
 		}

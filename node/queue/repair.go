@@ -150,7 +150,7 @@ func (r *repair) note(q, old *queue, expected, found int) {
 
 // repairOutboxes makes the transfers to each shard consecutive again. It fills gaps with transfers that no queue accepts.
 func (r *repair) repairOutboxes() {
-	r.get(classKey(nil, shardKeyspace, classOutboxes), &r.outboxes)
+	isLost := !r.get(classKey(nil, shardKeyspace, classOutboxes), &r.outboxes)
 	r.eachShardKey(classOutboxEntry, func(key, value []byte) error {
 		var o outboxEntry
 		b, n := r.outbox(binary.BigEndian.Uint32(key[prefixLen:])), lastNumber(key)
@@ -161,6 +161,9 @@ func (r *repair) repairOutboxes() {
 		err := r.coder.Read(string(value), &o)
 		r.transfers = append(r.transfers, o)
 		r.outboxes.transfers = max(r.outboxes.transfers, o.serial+1)
+		if isLost && b.isHolding() {
+			r.outboxes.settled = max(r.outboxes.settled, r.settledBefore(&o, b.to))
+		}
 		return err
 	})
 	missing := 0
@@ -178,6 +181,9 @@ func (r *repair) repairOutboxes() {
 	}
 	if missing > 0 {
 		r.losses = append(r.losses, Corruption{Lost: missing})
+	}
+	if isLost {
+		r.repairDetours()
 	}
 	if len(r.outboxes.boxes) > 0 {
 		r.put(classKey(nil, shardKeyspace, classOutboxes), &r.outboxes)

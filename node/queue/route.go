@@ -8,10 +8,12 @@ package queue
 //	0       1       shard      deliveries from topics
 //	1       session ID         an import, which is only ever a source
 //
-// Deliveries have their own lane so that a backlog of them does not delay dead letters, move tasks or splits.
+// Deliveries have their own lane so that a backlog of them does not delay dead letters, move tasks or splits. In store keys only, bit 29
+// marks the holding outbox of a route (reroute.go).
 type Route uint32
 
 const (
+	holdingFlag  uint32 = 1 << 29
 	deliveryLane uint32 = 1 << 30
 	importFlag   uint32 = 1 << 31
 )
@@ -29,7 +31,7 @@ func (r Route) IsImport() bool { return uint32(r)&importFlag != 0 }
 func (r Route) IsDelivery() bool { return !r.IsImport() && r.lane() == deliveryLane }
 
 // Shard returns the shard at the other end of the route. For an import, the result is above all shard numbers.
-func (r Route) Shard() uint32 { return uint32(r) &^ deliveryLane }
+func (r Route) Shard() uint32 { return uint32(r) &^ (deliveryLane | holdingFlag) }
 
 func (r Route) lane() uint32 { return uint32(r) & deliveryLane }
 
@@ -43,3 +45,5 @@ func (c *AcceptCommand) HasDeliveries() bool { return c.Source().IsDelivery() }
 func TargetShard(outbox uint32) uint32 { return Route(outbox).Shard() }
 
 func (b *outbox) hasDeliveries() bool { return Route(b.to).IsDelivery() }
+
+func (b *outbox) isHolding() bool { return b.to&holdingFlag != 0 }

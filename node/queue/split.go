@@ -152,12 +152,15 @@ func (m *Machine) shardFor(queueName string) uint32 {
 	if m.config.ShardOf == nil {
 		return m.config.Shard
 	}
-	if _, exists := m.names.Get(queueName); m.place(queueName) != Here {
-		return m.config.next(queueName)
-	} else if exists {
+	_, exists := m.names.Get(queueName)
+	switch entry, isHere := m.entryShard(queueName), m.place(queueName) == Here; {
+	case isHere && exists:
 		return m.config.Shard
+	case !isHere && (entry == m.config.Shard || m.format < codec.FormatDirectTransfers):
+		return m.config.next(queueName)
+	default: // even if this shard gives the name away: an earlier one may still have the queue, or transfers to it
+		return entry
 	}
-	return m.config.ShardOf(queueName)
 }
 
 // isLocal reports whether a move to the named queue can be decided on this shard, without a transfer.

@@ -309,11 +309,11 @@ func (m *Machine) forward(o *outboxEntry, from uint32) Outcome {
 	to := m.config.NextShard(o.Target, from)
 	if to == m.config.Shard {
 		if m.place(o.Target) == Here {
-			return m.acceptTransfer(&o.Transfer)
+			return m.acceptTransfer(&o.Transfer, Timing{})
 		}
 		to = m.config.next(o.Target)
 	}
-	m.appendToOutbox(o, to)
+	m.passOn(o, to)
 	return Forwarded
 }
 

@@ -23,7 +23,7 @@ type subscription struct {
 
 	// Derived from the above.
 	queue, deadLetterQueue string
-	shard                  uint32 // the queue's first shard
+	shard                  uint32 // the queue's entry shard
 	raw                    bool
 	filter                 wire.Filter
 	filterDigest           uint64 // 0 without a filter
@@ -56,7 +56,7 @@ func subscriptionKey(dst []byte, keyspace uint64, id string) []byte {
 func (m *Machine) derive(s *subscription) {
 	_, _, s.queue, _ = wire.ParseARN(s.endpoint)
 	_, _, s.deadLetterQueue, _ = wire.ParseARN(wire.DeadLetterARN(s.Attributes))
-	s.shard = m.config.firstShard(s.queue)
+	s.shard = m.entryShard(s.queue)
 	_, s.raw = s.Attributes.Get(wire.AttrRawDelivery)
 	policy, _ := s.Attributes.Get(wire.AttrFilterPolicy)
 	scope, onBody := s.Attributes.Get(wire.AttrFilterPolicyScope)

@@ -16,7 +16,7 @@ import (
 
 // Transfer is a message in transfer to a queue on another shard.
 type Transfer struct {
-	// Source and Target are the names of the queues. The source of a delivery is a topic.
+	// Source and Target are the names of the queues. The source of a delivery is a topic; see also [BeginStream].
 	Source, Target string
 	// Reason is why the message moves.
 	Reason Reason
@@ -102,6 +102,7 @@ type AcceptCommand struct {
 	Barrier   uint64 // latest barrier that From has passed
 	First     uint64 // number of the first transfer
 	Transfers []Transfer
+	Timing    Timing // of deliveries, from codec.FormatCopyTiming
 }
 
 // Action names the command in traces.

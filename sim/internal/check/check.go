@@ -91,6 +91,7 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	checkRefusals(env, r.Sizes, r.FanOut)
 	checkCommitIndex(env, r.Log)
 	checkGates(env)
+	checkTiming(env)
 	checkHardState(env)
 	checkEntryWork(env, r.Log)
 	checkRollbacks(env)

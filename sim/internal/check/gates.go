@@ -28,6 +28,9 @@ func leastFormat(e event.Command) byte {
 	isTopic := e.Request.Resource().Kind == wire.TopicKind
 	switch r := e.Commit.Request.(type) {
 	case *model.Accept:
+		if r.Sent != 0 {
+			return 6
+		}
 		isTopic = r.Deliveries
 	case *model.Settle:
 		if len(r.Causes) > 0 {
@@ -46,7 +49,12 @@ func leastFormat(e event.Command) byte {
 		return 5
 	case *model.Recover, *wire.DiscardRequest:
 		return 4
-	case *model.Split, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover:
+	case *model.Split:
+		if r.Settled {
+			return 6
+		}
+		return 3
+	case *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover:
 		return 3
 	}
 	switch _, isRegistry := e.Request.(*queue.PutNodesCommand); {

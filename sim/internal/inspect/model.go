@@ -42,7 +42,7 @@ func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.Backup
 	case *queue.ReleaseCommand:
 		return &model.Release{QueueName: c.QueueName, Handles: c.Handles}
 	case *queue.AcceptCommand:
-		accept := &model.Accept{From: c.From, First: c.First, Deliveries: c.HasDeliveries()}
+		accept := &model.Accept{From: c.From, First: c.First, Deliveries: c.HasDeliveries(), Sent: c.Timing.Sent, Offset: c.Timing.Offset}
 		if accept.Deliveries {
 			accept.From = queue.TargetShard(c.From)
 		}
@@ -56,6 +56,8 @@ func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.Backup
 		return accept
 	case *queue.SplitCommand:
 		return &model.Split{Shards: c.Shards, Migrate: c.Migrate}
+	case *queue.RerouteCommand:
+		return &model.Split{Shards: c.Settled, Settled: true}
 	case *queue.CopyCommand:
 		return &model.Copy{Name: c.QueueName}
 	case *queue.FreezeCommand:
