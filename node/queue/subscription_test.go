@@ -41,3 +41,21 @@ func TestFilterPoliciesOfATopicAreLimited(t *testing.T) {
 		}
 	}
 }
+
+func TestUpgradeTurnsBackAPublishEvaluatedByOlderRules(t *testing.T) {
+	m, err := Open(newMemoryStore(), new(fanOutCluster).config(0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: byte(codec.FormatRulerFilters)})
+	m.Apply(&wire.CreateTopicRequest{Name: fanOutTopic.Name}, true)
+	m.Apply(subscriptionOf("own", wire.Pair{Name: wire.AttrFilterPolicy, Value: `{"a":[1]}`}), true)
+	req := &wire.PublishRequest{TopicRef: fanOutTopic, Entries: make([]wire.PublishEntry, 1)}
+	before := m.Apply(req, true).Response.(*wire.FiltersResponse)
+
+	m.Begin(Stamp{Time: 1001, Limits: DefaultLimits(), Format: byte(codec.FormatSelectedFilterRules)})
+	req.Filters = before.Digest
+	if after, isStale := m.Apply(req, true).Response.(*wire.FiltersResponse); !isStale || before.SelectRules || !after.SelectRules {
+		t.Errorf("got %+v before the upgrade, and %+v after it", before, after)
+	}
+}
