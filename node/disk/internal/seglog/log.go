@@ -23,7 +23,7 @@ type Mode uint8
 const (
 	ReadWrite Mode = iota
 	ReadOnly
-	// Salvage is like ReadOnly, but tolerates corruption. The log shows a prefix of its batches, without the values that are unreadable.
+	// Salvage is like ReadOnly, but tolerates corruption. The log shows all readable batches, so a lost one may leave old values.
 	Salvage
 )
 

@@ -25,6 +25,9 @@ var (
 
 // Open recovers an existing log, and verifies all its live data. In mode ReadWrite, the recovered batches are durable.
 func Open(o Options) (*Log, error) {
+	if o.Mode == Salvage {
+		return salvage(o)
+	}
 	l := newLog(o)
 	if err := l.recover(); err != nil {
 		return nil, errors.Join(err, l.closeFiles())
@@ -50,19 +53,19 @@ func (l *Log) recover() error {
 		if listed.number >= head.number {
 			return l.corrupt(head.segmentID, codec.ErrNumber)
 		}
-		if err := l.tolerate(l.load(listed, &buf)); err != nil {
+		if err := l.load(listed, &buf); err != nil {
 			return err
 		}
 	}
 	sealed, err := l.replay(l.adopt(head.segmentID), content)
 	switch {
 	case err != nil:
-		return l.tolerate(l.corrupt(head.segmentID, err))
+		return l.corrupt(head.segmentID, err)
 	case sealed && newest == head.number, newest > head.number+1:
-		return l.tolerate(l.corrupt(head.segmentID, errNoSuccessor))
+		return l.corrupt(head.segmentID, errNoSuccessor)
 	}
 	if err := l.checkTail(head); err != nil || l.opts.Mode != ReadWrite {
-		return l.tolerate(err)
+		return err
 	}
 	if err := l.openWatermark(head); err != nil || !sealed {
 		return err
@@ -117,7 +120,7 @@ func (l *Log) listFiles() error {
 // findHead returns the newest segment with a valid first frame.
 func (l *Log) findHead() (head *segment, content []byte, m manifest, err error) {
 	for _, s := range slices.Backward(l.spares) {
-		if err := l.tolerate(l.readFile(s, true, &content)); err != nil {
+		if err := l.readFile(s, true, &content); err != nil {
 			return nil, nil, nil, err
 		}
 		if f, ok := parseFrame(content, 0, s.salt); ok {
@@ -128,9 +131,7 @@ func (l *Log) findHead() (head *segment, content []byte, m manifest, err error) 
 			return s, content, m, l.corrupt(s.segmentID, err)
 		}
 		if _, later := findFrame(content, 0, s.salt); later {
-			if err := l.tolerate(l.corrupt(s.segmentID, errSyncedFrame)); err != nil {
-				return nil, nil, nil, err
-			}
+			return nil, nil, nil, l.corrupt(s.segmentID, errSyncedFrame)
 		}
 	}
 	return nil, nil, nil, fmt.Errorf("%w: %s: %w", disk.ErrCorrupt, l.opts.Dir, errNoManifest)
@@ -151,14 +152,18 @@ func (l *Log) load(listed manifestEntry, buf *[]byte) error {
 	if s == nil {
 		return l.corrupt(listed.segmentID, errMissing)
 	}
-	if err := l.tolerate(l.readFile(s, false, buf)); err != nil {
+	if err := l.readFile(s, false, buf); err != nil {
 		return err
 	}
+	return l.indexLive(s, listed, *buf)
+}
+
+func (l *Log) indexLive(s *segment, listed manifestEntry, content []byte) error {
 	live := bitmap(listed.live)
 	for offset, more := 0, true; more; {
-		f, ok := parseFrame(*buf, offset, s.salt)
+		f, ok := parseFrame(content, offset, s.salt)
 		if !ok {
-			offset, more = findFrame(*buf, offset, s.salt)
+			offset, more = findFrame(content, offset, s.salt)
 			continue
 		}
 		offset, more, s.end, s.durable = f.end(), !f.sealed, f.end(), f.end()
@@ -240,15 +245,3 @@ func (l *Log) corrupt(id segmentID, err error) error {
 	}
 	return fmt.Errorf("%w: %w", disk.ErrCorrupt, err)
 }
-
-// tolerate records an error instead of returning it, in mode Salvage.
-func (l *Log) tolerate(err error) error {
-	if l.opts.Mode == Salvage {
-		l.skipped = cmp.Or(l.skipped, err)
-		return nil
-	}
-	return err
-}
-
-// Skipped returns the first error that mode Salvage has tolerated, or nil if the log is complete.
-func (l *Log) Skipped() error { return l.skipped }
