@@ -28,6 +28,7 @@ func checkBusyRepairs(w *World) {
 			(e.State.Transfers() > 1 && r.Chance(10) || w.Now() > next && next < w.plan.Chaos) && slices.Contains(w.sound(), p) {
 			left, next = left-1, w.Now()+r.Duration(0, w.plan.Chaos)
 			checkBusyRepair(p, e.Shard, r)
+			checkExportOfCopies(p, e.Shard)
 		}
 		saved = false
 	})

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
@@ -81,9 +80,8 @@ func checkLostStores(config node.Config, log, state *memdisk.Content) {
 		require(err != nil && m != nil && salvage.HasData(config, salvage.Unreadable{}, state), "the log")
 	}
 	if l.Last() > meta.Index+1 {
-		entries := append(binary.BigEndian.AppendUint32([]byte{'l'}, uint32(config.Shard)), 'e') // see node/store/records.go
 		log = log.Clone()
-		log.Tree.Delete(memdisk.Record{Key: binary.BigEndian.AppendUint64(entries, meta.Index+1)})
+		log.Tree.Delete(memdisk.Record{Key: entryKey(config.Shard, meta.Index+1)})
 		m, _, err := salvage.Read(config, log, state)
 		require(err != nil && m != nil && salvage.CheckLog(config, log) != nil, "a log entry")
 	}

@@ -68,7 +68,7 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		first := r.Between(0, 999)
 		old.holes = append(old.holes, simdisk.NewCorruption(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))
 	}
-	hit, err := salvage.Repair(config, log, old, made)
+	hit, aside, err := rebuildState(config, log, old, made)
 	p.printf("repairs its state: %d unreadable ranges, affected %+v, error %v", len(old.holes), hit, err)
 	if errors.Is(err, disk.ErrCorrupt) && old.gaps > 0 {
 		w.probe(probeRepairImpossible)
@@ -86,10 +86,11 @@ func checkRepair(w *World, p *process, r engine.Random) {
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot repair the state of node %d: %v", p.id, err)
 	}
-	repair := model.Repair{Unreadable: old.bodies(), Checkpoints: old.checkpoints(log, len(all))}
+	repair := model.Repair{SetAside: aside, Unreadable: old.bodies(), Checkpoints: old.checkpoints(log, len(all))}
 	if repair.Backup, err = readMachines(all); err != nil {
 		engine.Violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
 	}
+	checkNothingDestroyed(config, log, old, &repair, len(all))
 	for shard, m := range all {
 		at, isCurrent := p.positionOf(shard, m)
 		if !isCurrent {

@@ -16,10 +16,15 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 		*message
 		mayBeGone bool
 	}
+	aside := map[string]bool{}
+	for _, m := range r.SetAside {
+		aside[m.Body] = true
+	}
 	want := map[string][]expected{} // by body, those that may be gone last
 	g.eachAtBarrier(&r.Backup, func(s *Spec, m *message) {
 		same := want[m.content.MessageBody]
-		if limits.mayLose[m.queue.name] || mayHaveLost(r, m, s.now) || s.hasLostRecipient(r, m) {
+		isAside := limits.maySetAside[m.queue.name] && aside[m.content.MessageBody]
+		if isAside || mayHaveLost(r, m, s.now) || s.hasLostRecipient(r, m) {
 			same = append(same, expected{m, true})
 		} else {
 			same = slices.Insert(same, 0, expected{m, false})

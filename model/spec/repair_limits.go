@@ -7,11 +7,11 @@ import (
 	"sqsd/wire"
 )
 
-// repairLimits names the queues in which a repair may lose readable messages or restore removed ones, as the section "Repair and restore"
+// repairLimits names the queues in which a repair may set live messages aside or restore removed ones, as "Repair and restore"
 // of docs/guarantees.md states. A repair replays the end of the log on what is left of a checkpoint, where commands may have other results
 // than they had originally.
 type repairLimits struct {
-	mayLose, mayRestore map[string]bool
+	maySetAside, mayRestore map[string]bool
 }
 
 func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits {
@@ -37,7 +37,7 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 			if diverged[""] || diverged[link[0]] || diverged[link[1]] {
 				for _, name := range link {
 					spreads = spreads || !diverged[name]
-					diverged[name], l.mayLose[name], l.mayRestore[name] = true, true, true
+					diverged[name], l.maySetAside[name], l.mayRestore[name] = true, true, true
 				}
 			}
 		}

@@ -281,8 +281,9 @@ func (m *Machine) outboxEntry(to uint32, number uint64) (o outboxEntry, ok bool)
 
 // Queue calls f with every message of a queue, in send order, until f returns false.
 func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more bool)) {
-	q := m.queueToBackUp(name)
+	q, rescued := m.queueToBackUp(name), rescuedMessages{name, m.rescued[name]}
 	if q == nil || q.stored() == 0 && len(a.returning[q]) == 0 || a.hasMigrated(m, q) {
+		rescued.emitBefore(maxPosition, f)
 		return
 	}
 	returning, more := a.returning[q], true
@@ -294,14 +295,17 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 		}
 	}
 	m.eachMessage(q, 0, func(at *stored, r *message) bool {
-		if emitReturning(at.ordinal); !more {
+		emitReturning(at.ordinal)
+		if more = more && rescued.emitBefore(position{uint64(at.enqueued), at.ordinal}, f); !more {
 			return false
 		}
 		s, _ := m.locate(q, at)
 		more = f(r.toBackup(name, s.first, s.receives, m.now))
 		return more
 	})
-	emitReturning(q.next)
+	if emitReturning(q.next); more {
+		rescued.emitBefore(maxPosition, f)
+	}
 }
 
 // InTransfer calls f with every message in transfer that its target queue will accept.

@@ -119,6 +119,7 @@
 //	administration  statistics.go, peek.go, discard.go, backup.go, backup_load.go, barrier.go, users.go, nodes.go, namespace.go
 //	storage         store.go, set.go, heap.go, read_ahead.go, load.go, indexes.go
 //	corruption      checksum.go, check.go, check_group.go, repair.go, repair_queue.go, repair_replay.go, repair_transfers.go
+//	salvage         stray.go, repair_aside.go, rescue.go
 //	lost quorum     recovery.go
 //	encoding        commands.go, layouts.go, responses.go; testdata/golden pins every encoding
 //	testing         probe.go, event.go

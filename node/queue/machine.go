@@ -59,7 +59,8 @@ type Machine struct {
 	timers heap[*queue]              // all queues and topics that are not frozen, ordered by queue.due
 
 	indexes  indexes
-	onDemand *onDemand // nil unless the machine was opened for a backup
+	onDemand *onDemand            // nil unless the machine was opened for a backup
+	rescued  map[string][]rescued // by queue; nil except in an export
 
 	namespace Namespace
 	reprieve  Reprieve

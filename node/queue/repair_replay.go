@@ -16,6 +16,11 @@ type Replay struct {
 	Corrupt []Corruption
 	// Recreated are the queues whose records were lost, so it is unknown which sends they originally rejected.
 	Recreated []string
+	// SetAside, if set, receives the messages that the replay removes or does not store; see repair_aside.go.
+	SetAside func(Stray)
+
+	carried extractor
+	written map[string]int // how often the current command has stored each body
 
 	entries []replayedEntry
 	earlier map[uint64]uint64 // maps a token to the token of the message's previous receive at the same timestamp
@@ -40,6 +45,8 @@ func (r *Replay) Note(m *Machine, at Stamp, cmd wire.Request) {
 	m.replay = r
 	if n := len(r.entries); n == 0 || r.entries[n-1].seed != at.key() {
 		r.entries = append(r.entries, replayedEntry{seed: at.key(), time: m.now, derives: m.format >= codec.FormatDerivedTokens})
+		at.Format = byte(m.format)
+		r.carried.beginEntry(at)
 	}
 	e := &r.entries[len(r.entries)-1]
 	e.commands++
@@ -211,6 +218,7 @@ func (r *Replay) ApplyMissedDeletes(store Store) (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	r.Watch(m)
 	corrupt := map[uint64]*queue{} // by nonce
 	for _, d := range r.Corrupt {
 		if q, ok := m.names.Get(d.Queue); ok {

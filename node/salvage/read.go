@@ -3,7 +3,7 @@ package salvage
 import (
 	"cmp"
 	"errors"
-	"fmt"
+	"math"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -19,67 +19,15 @@ import (
 // not know to be committed, because another node may have acknowledged them. It uses cfg's Shard, Shards and Format, and its Account and
 // Region for entries before format 4.
 //
-// Unreadable state is rebuilt if the log was never truncated. Otherwise it is omitted, and affected lists the queues concerned. If the log
-// is corrupt or missing, Read returns that error together with a machine that holds everything before the corruption.
+// It is [Export] for one shard of one node: affected lists the queues that have lost records, and an error that comes with a machine
+// explains why changes may be missing.
 func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, affected []queue.Corruption, err error) {
-	l, found, logErr := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
-	meta := store.LogMeta{}
-	if found {
-		meta = l.Meta()
-	} else {
-		logErr = errors.Join(logErr, fmt.Errorf("%w: the log store has no meta record for the shard", disk.ErrCorrupt))
-		l = &store.Log{}
-		meta.Generation, err = store.OldestGeneration(cfg.Shard, state)
-	}
+	s, err := readShard(cfg, []Copy{{Node: cfg.Node, Log: log, State: state}}, func(Copy) bool { return true })
 	if err != nil {
 		return nil, nil, err
 	}
-	s := store.NewReadOnlyState(state, cfg.Shard, meta.Generation)
-	applied, err := s.LoadApplied(cfg.Format)
-	isUnsaved := errors.Is(err, disk.ErrNotFound)
-	if isUnsaved {
-		applied, err = meta.FirstApplied(), nil
-	}
-	repair := func() (affected []queue.Corruption, err error) {
-		if affected, err = queue.Repair(s, cfg.Machine(nil), func() {}); err == nil {
-			m, err = queue.Open(s, cfg.Machine(nil))
-		}
-		return affected, err
-	}
-	if err == nil {
-		logErr = cmp.Or(logErr, checkLogReaches(l, applied.Index))
-		affected, err = repair()
-	}
-	isLogWhole := logErr == nil && meta.Index == meta.FirstApplied().Index && applied.Index <= l.Last()
-	if isLogWhole && (isUnsaved || len(affected) > 0 || errors.Is(err, disk.ErrCorrupt)) {
-		s, applied = store.NewReadOnlyState(Unreadable{}, cfg.Shard, meta.Generation), meta.FirstApplied()
-		affected, err = repair()
-	}
-	isCorrupt, replayer := len(affected) > 0, redo{Replay: queue.Replay{Corrupt: affected}}
-	if err == nil && isCorrupt {
-		err = replayer.findSkipped(l, applied.Index, cfg.Format)
-	}
-	for next := applied.Index + 1; err == nil && next <= l.Last(); {
-		var entries []*raftpb.Entry
-		entries, err = l.Read(next, l.Last()+1, copyBytes)
-		for _, e := range entries {
-			if err == nil {
-				err = replayer.replay(m, e, cfg.Format)
-			}
-		}
-		if m.Flush(); err == nil {
-			err = m.Err()
-		}
-		next += uint64(len(entries))
-	}
-	if err == nil && isCorrupt {
-		if found, failed := replayer.ApplyMissedDeletes(s); found && failed == nil {
-			_, err = repair()
-		} else {
-			err = failed
-		}
-	}
-	return m, replayer.Corrupt, errors.Join(logErr, err)
+	e := Exported{Shards: []Shard{s}}
+	return s.Machine, s.Affected, errors.Join(s.Err, e.rescue())
 }
 
 // Unreadable is a [CorruptStore] of which nothing can be read.
@@ -96,11 +44,16 @@ func (Unreadable) Scan(_, _ []byte, _ func(key, value []byte) bool) error { retu
 
 // HasData reports whether the node may hold data of shard cfg.Shard, even if it has left the shard or lost its log.
 func HasData(cfg node.Config, log, state disk.Reader) (found bool) {
-	if meta, err := store.ReadLogMeta(log, cfg.Shard, cfg.Format); !errors.Is(err, disk.ErrNotFound) {
+	meta, err := store.ReadLogMeta(log, cfg.Shard, cfg.Format)
+	failed := store.ScanReadable(log, cfg.Shard, 0, math.MaxUint64, cfg.Format, func(*raftpb.Entry) bool { found = true; return false })
+	if found || failed != nil {
+		return true
+	}
+	if !errors.Is(err, disk.ErrNotFound) {
 		return err != nil || meta.Index > 0
 	}
 	lo, hi := store.StateRange(cfg.Shard)
-	err := state.Scan(lo, hi, func(_, _ []byte) bool { found = true; return false })
+	err = state.Scan(lo, hi, func(_, _ []byte) bool { found = true; return false })
 	return found || err != nil
 }
 
@@ -144,9 +97,15 @@ func CompareCopies(a, b *queue.Machine) int {
 	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Now(), b.Now()))
 }
 
+// logReader reads consecutive entries, as [store.Log] does.
+type logReader interface {
+	Last() uint64
+	Read(lo, hi, maxSize uint64) ([]*raftpb.Entry, error)
+}
+
 // findSkipped records the indexes, greater than after, of entries that were skipped because too much work was due. A skipped entry is
 // recognizable because its proposer reused its sequence numbers in a later entry.
-func (r *redo) findSkipped(l *store.Log, after uint64, newest codec.Format) error {
+func (r *redo) findSkipped(l logReader, after uint64, newest codec.Format) error {
 	type proposal struct{ index, seq uint64 }
 	skipped, latest := map[uint64]bool{}, map[uint64][]proposal{} // latest is keyed by the proposer's boot nonce
 	r.skipped, r.unconfirmed = skipped, map[uint64]bool{}

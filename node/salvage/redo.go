@@ -3,7 +3,9 @@ package salvage
 import (
 	"slices"
 
+	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 	"sqsd/wire"
 )
 
@@ -44,7 +46,35 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 			cmd = &set
 		}
 	}
-	machine.Apply(cmd, false)
+	r.Apply(machine, cmd)
+}
+
+// noteLostNames completes the report for a state with unreadable keys. If they are queue records, or belong to no known queue, a queue
+// may be lost without a trace, and with it the messages that the log sends to it.
+func (r *redo) noteLostNames(from CorruptStore, shard node.ShardID, generation uint64) {
+	gaps := from.Gaps()
+	lo, hi := queue.CatalogBounds()
+	err := store.NewReadOnlyState(from, shard, generation).Scan(lo, hi, func(_, _ []byte) bool { return true })
+	if (len(r.Corrupt) == 0 || err != nil || from.Gaps() > gaps) && !slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName) {
+		r.Corrupt = append(r.Corrupt, queue.Corruption{Lost: queue.Unknown})
+	}
+}
+
+// losses returns the value of [queue.Source.Lost] for a machine as it is now.
+func (r *redo) losses(m *queue.Machine) func(key string) bool {
+	mayLackNames := slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName)
+	lost := map[string]bool{}
+	if mayLackNames {
+		m.BackupQueues(func(q queue.BackupQueue) { lost[q.Name] = false })
+		m.BackupTopics(func(t *queue.BackupTopic) { lost[wire.Topic(t.Name).Key()] = false })
+	}
+	for _, d := range r.Corrupt {
+		lost[d.Queue] = lost[d.Queue] || d.Lost != 0 || d.Subscriptions > 0
+	}
+	return func(key string) bool {
+		isLost, isKnown := lost[key]
+		return isLost || !isKnown && mayLackNames
+	}
 }
 
 func removesMessages(cmd wire.Request) bool {

@@ -1,8 +1,10 @@
 package salvage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -22,30 +24,61 @@ type CorruptStore interface {
 // ErrLogBehind is corruption that no repair of the state can fix.
 var ErrLogBehind = fmt.Errorf("%w: the log has lost entries", disk.ErrCorrupt)
 
-// Repair builds a new state for all shards in to, from the readable part of the old state and the rest of the log. It returns the affected
-// queues. The node must be a single-node server with an intact log, which Repair does not modify.
-//
-// The old state is a checkpoint. A shard whose log was never truncated loses nothing, because the whole log is replayed. In other shards
-// only the corrupt queues change.
+// Aside receives the messages that a repair sets aside, and then their queues.
+type Aside interface {
+	AddMessage(*queue.BackupMessage)
+	AddQueue(queue.BackupQueue)
+}
+
+type discard struct{}
+
+func (discard) AddMessage(*queue.BackupMessage) {}
+func (discard) AddQueue(queue.BackupQueue)      {}
+
+// Repair is [Rebuild] without a place for the messages that it sets aside.
 func Repair(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backend) ([]queue.Corruption, error) {
+	affected, _, err := Rebuild(cfg, log, from, to, discard{})
+	return affected, err
+}
+
+// Rebuild builds a new state for all shards in to, from the readable part of the old state and the rest of the log. It returns the affected
+// queues, and the namespace of the queues' ARNs. The node must be a single-node server with an intact log, which Rebuild does not modify.
+//
+// The old state is a checkpoint. A shard whose log was never truncated loses nothing, because the whole log is replayed. If another shard
+// is corrupt, each of its readable messages ends up in the new state or in aside.
+func Rebuild(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backend, aside Aside) (
+	affected []queue.Corruption, namespace queue.Namespace, err error,
+) {
 	var all []*repairer
 	var stores []queue.Store
-	var affected []queue.Corruption
+	var machines []*queue.Machine
+	names := map[string]bool{}
 	for cfg.Shard = 0; int(cfg.Shard) < cfg.Shards || store.HasShard(log, cfg.Shard); cfg.Shard++ {
 		m := &repairer{cfg: cfg, from: from}
+		m.SetAside = func(s queue.Stray) {
+			message := s.Message()
+			names[message.Queue] = true
+			aside.AddMessage(message)
+		}
 		if err := m.run(log, to); err != nil {
-			return nil, fmt.Errorf("shard %d: %w", cfg.Shard, err)
+			return nil, namespace, fmt.Errorf("shard %d: %w", cfg.Shard, err)
 		}
 		all, stores, affected = append(all, m), append(stores, m.state), append(affected, m.Corrupt...)
+		if m.machine != nil {
+			machines, namespace = append(machines, m.machine), cmp.Or(namespace, m.machine.Namespace())
+		}
 	}
-	err := queue.ReconcileTransfers(stores)
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		aside.AddQueue(queue.Definition(machines, name))
+	}
+	err = queue.ReconcileTransfers(stores)
 	for _, m := range all {
 		if m.state.Dirty() {
 			m.commit()
 		}
 		err = errors.Join(err, m.failed)
 	}
-	return affected, err
+	return affected, namespace, err
 }
 
 // repairer builds the new state of one shard.
@@ -54,6 +87,7 @@ type repairer struct {
 	from    CorruptStore
 	log     *store.Log
 	state   *store.State // the state being built
+	machine *queue.Machine
 	applied store.Applied
 	redo
 	failed error // accumulated commit errors
@@ -76,18 +110,17 @@ func (m *repairer) run(log disk.Reader, to store.Backend) error {
 		}
 	}
 	if m.from.Gaps() == gaps {
-		return m.catchUp(false)
+		return m.catchUp(func() error { return nil })
 	}
 	queue.RecoverLatest(m.state, m.old().Get)
 	if m.Corrupt, err = m.repair(); err != nil {
 		return err
 	}
-	if len(m.Corrupt) == 0 || m.hasGapInCatalog() && !slices.ContainsFunc(m.Corrupt, queue.Corruption.MayHaveLostName) {
-		m.Corrupt = append(m.Corrupt, queue.Corruption{Lost: queue.Unknown})
-	}
-	if err := m.catchUp(true); err != nil {
+	m.noteLostNames(m.from, m.cfg.Shard, m.state.Generation())
+	if err := m.catchUp(func() error { return m.prepareRedo(log) }); err != nil {
 		return err
 	}
+	m.SetAsideTransfers(m.machine)
 	if found, err := m.ApplyMissedDeletes(m.state); err != nil || !found {
 		return err
 	}
@@ -104,20 +137,23 @@ func (m *repairer) checkLogReachesState() error {
 	return checkLogReaches(m.log, applied.Index)
 }
 
-func checkLogReaches(log *store.Log, applied uint64) error {
+func checkLogReaches(log logReader, applied uint64) error {
 	if applied > log.Last() {
 		return fmt.Errorf("%w: the state is at entry %d, and the log ends at entry %d", ErrLogBehind, applied, log.Last())
 	}
 	return nil
 }
 
-// hasGapInCatalog reports whether queue records are unreadable. An empty queue can then be lost without a trace, and with it the messages
-// that the log sends to it.
-func (m *repairer) hasGapInCatalog() bool {
-	gaps := m.from.Gaps()
-	lo, hi := queue.CatalogBounds()
-	err := m.old().Scan(lo, hi, func(_, _ []byte) bool { return true })
-	return err != nil || m.from.Gaps() > gaps
+// prepareRedo prepares the replay on a corrupt checkpoint, and sets aside the lost messages whose sends are still in the log.
+func (m *repairer) prepareRedo(log disk.Reader) error {
+	lost := m.losses(m.machine)
+	err := store.ScanReadable(log, m.cfg.Shard, 0, m.applied.Index+1, m.cfg.Format, func(e *raftpb.Entry) bool {
+		at, commands := decode(e, m.cfg.Format)
+		m.SetAsideEntry(m.machine, at, commands, lost)
+		return true
+	})
+	m.Watch(m.machine)
+	return cmp.Or(err, m.findSkipped(m.log, m.applied.Index, m.cfg.Format))
 }
 
 // old returns the readable part of the corrupt state.
@@ -166,11 +202,11 @@ func (m *repairer) repair() ([]queue.Corruption, error) {
 
 func (m *repairer) commit() { m.failed = errors.Join(m.failed, m.state.Commit(m.applied)) }
 
-// catchUp applies the rest of the log.
-func (m *repairer) catchUp(isRepaired bool) error {
+// catchUp opens the machine, calls prepare, and applies the rest of the log.
+func (m *repairer) catchUp(prepare func() error) error {
 	machine, err := queue.Open(m.state, m.cfg.Machine(nil))
-	if err == nil && isRepaired {
-		err = m.findSkipped(m.log, m.applied.Index, m.cfg.Format)
+	if m.machine = machine; err == nil {
+		err = prepare()
 	}
 	for err == nil && m.failed == nil && m.applied.Index < m.log.Last() {
 		var entries []*raftpb.Entry

@@ -11,16 +11,17 @@ import (
 	"sqsd/wire"
 )
 
-// server is a single-node server with one shard, and its environment. Time passes only when a test sets now.
+// server is a single-node server with one shard, and its environment. Time passes only when a test sets now or ticks.
 type server struct {
 	t     *testing.T
 	r     *node.Replica
 	state *stallingStore
 	now   wire.Time
+	ticks time.Duration
 }
 
 func (s *server) Now() wire.Time                       { return s.now }
-func (*server) Elapsed() time.Duration                 { return time.Hour }
+func (s *server) Elapsed() time.Duration               { return time.Hour + s.ticks }
 func (*server) WakeAt(time.Duration)                   {}
 func (*server) Send(node.NodeID, node.ShardID, []byte) {}
 func (*server) Warnf(node.ShardID, string, ...any)     {}

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"sqsd/cmd/sqsd/internal/datadir"
 )
 
 // corruptState makes a stopped node's state store unusable. Its log still has every entry, so an export finds all messages.
@@ -119,6 +121,12 @@ func TestExportAfterRecoveryAndCrash(t *testing.T) {
 	send(t, nodes[0].client(), url, "last copy")
 	nodes[0].end(t, os.Kill)
 	wantExported(t, m.Dirs[0], "last copy")
+
+	t.Run("an export includes quarantined data", func(t *testing.T) {
+		must(t, os.RemoveAll(filepath.Join(m.Dirs[0], datadir.SocketName)))
+		copyData(t, filepath.Join(m.Dirs[1], "set-aside"), m.Dirs[0])
+		wantExported(t, m.Dirs[1], "last copy")
+	})
 
 	t.Run("a corrupt sole survivor advises an export", func(t *testing.T) {
 		corruptState(t, m.Dirs[0])

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -221,7 +223,8 @@ func export() *cobra.Command {
 		Use: "export DIR... FILE", Short: "Export queues and messages from the data directories of stopped servers",
 		Long: `Writes all readable queues and messages in the data directory of a stopped server to a file for sqsd import, and
 reports what is missing. The directory is not modified. A cluster node may not hold every shard: in that case, specify
-the directories of several nodes. The newest copy of each shard is used. The command fails if it finds no shard.
+the directories of several nodes. Their copies complete each other, including those in set-aside. The command fails if
+it finds no shard.
 
 ` + outputHelp,
 		Args: cobra.MinimumNArgs(2),
@@ -237,13 +240,17 @@ the directories of several nodes. The newest copy of each shard is used. The com
 			w := out.summary
 			fmt.Fprintf(w, "wrote %s and %s to %s\n", plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "message"), out)
 			if len(got.Missing) > 0 {
-				fmt.Fprintf(w, "shards %v are missing: add the data directories of other nodes\n", got.Missing)
+				fmt.Fprintf(w, "shards %v are missing: add the data directories of other nodes, if there are any\n", got.Missing)
 			}
 			if len(got.Stale) > 0 {
 				fmt.Fprintf(w, "shards %v come from removed replicas and may be stale: add the data directories of other nodes\n", got.Stale)
 			}
-			if len(got.Superseded) > 0 {
-				fmt.Fprintf(w, "shards %v also have copies from before a recovery: to read those, export their directories alone\n", got.Superseded)
+			for _, dir := range slices.Sorted(maps.Keys(got.Rescued)) {
+				fmt.Fprintf(w, "rescued %s from damaged, forked or old data in %s: some may be duplicates or have been deleted\n",
+					plural.Count(got.Rescued[dir], "message"), dir)
+			}
+			for _, file := range got.Backups {
+				fmt.Fprintf(w, "%s may have other messages: import it separately\n", file)
 			}
 			if !got.Until.IsZero() {
 				fmt.Fprintf(w, "changes after %s may be missing\n", got.Until.Format(time.RFC3339))

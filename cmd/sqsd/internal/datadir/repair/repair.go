@@ -160,7 +160,7 @@ func rebuild(dir string, cfg node.Config, log disk.Reader, from salvage.CorruptS
 	if err != nil {
 		return nil, err
 	}
-	hit, err := salvage.Repair(cfg, log, from, next)
+	hit, err := rebuildInto(next, dir, cfg, log, from)
 	return hit, errors.Join(err, next.Close())
 }
 

@@ -1,0 +1,53 @@
+package backup
+
+import (
+	"io"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"sqsd/node/queue"
+)
+
+// Spool is a [Part] for messages that are found before their queues, which must come first in a backup. [Write] reports its errors.
+type Spool struct {
+	out         *jsontext.Encoder
+	in          io.Reader
+	definitions []queue.BackupQueue
+	count       int
+	err         error
+}
+
+// NewSpool returns a spool that buffers messages in out, and later reads them back from in.
+func NewSpool(out io.Writer, in io.Reader) *Spool {
+	return &Spool{out: jsontext.NewEncoder(out), in: in}
+}
+
+// AddQueue adds a queue.
+func (s *Spool) AddQueue(q queue.BackupQueue) { s.definitions = append(s.definitions, q) }
+
+// AddMessage adds a message.
+func (s *Spool) AddMessage(m *queue.BackupMessage) {
+	if s.count++; s.err == nil {
+		s.err = json.MarshalEncode(s.out, m)
+	}
+}
+
+func (s *Spool) queues(w *writer) []queue.ShardSummary {
+	for i := range s.definitions {
+		w.end.Queues++
+		w.line(line{Queue: &s.definitions[i]})
+	}
+	return nil
+}
+
+func (s *Spool) messages(w *writer, _ []queue.ShardSummary) {
+	w.fail(s.err)
+	for in, left := jsontext.NewDecoder(s.in), s.count; left > 0 && w.err == nil; left-- {
+		var m queue.BackupMessage
+		w.fail(json.UnmarshalDecode(in, &m))
+		w.message(&m)
+	}
+}
+
+func (*Spool) inTransfer(*writer) {}

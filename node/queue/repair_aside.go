@@ -1,0 +1,122 @@
+package queue
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
+
+// The log names the targets of commands by position, so a replay on a repaired state cannot prove that it removes or rejects the same
+// messages as the original run. It therefore sets all of them aside. Watching the store covers every command, timer and step alike.
+
+// Watch passes each message that m removes from now on to r.SetAside.
+func (r *Replay) Watch(m *Machine) {
+	if r.SetAside != nil {
+		m.store.Store = &watchedStore{Store: m.store.Store, machine: m, replay: r}
+	}
+}
+
+// Apply applies a command to a watched machine, and sets aside the command's messages that the machine does not store.
+func (r *Replay) Apply(m *Machine, cmd wire.Request) {
+	r.written = map[string]int{}
+	if m.Apply(cmd, false); r.SetAside == nil {
+		return
+	}
+	for _, s := range r.carried.extract(m, cmd) {
+		if r.written[s.record.body]--; r.written[s.record.body] < 0 {
+			r.SetAside(s)
+		}
+	}
+}
+
+// SetAsideEntry sets aside what an entry from before the checkpoint has added to the given queues, whose records of it may be lost.
+func (r *Replay) SetAsideEntry(m *Machine, at Stamp, commands []wire.Request, lost func(queueName string) bool) {
+	x := extractor{wants: lost}
+	x.beginEntry(at)
+	for _, cmd := range commands {
+		for _, s := range x.extract(m, cmd) {
+			r.SetAside(s)
+		}
+	}
+}
+
+// SetAsideTransfers must follow the replay. The target of a pending transfer may have accepted another message under its number.
+func (r *Replay) SetAsideTransfers(m *Machine) {
+	if r.SetAside != nil {
+		m.eachStrayTransfer(r.SetAside)
+	}
+}
+
+type watchedStore struct {
+	Store
+	machine *Machine
+	replay  *Replay
+	owners  map[uint64]*queue // a cache, by keyspace
+}
+
+// Set implements Store.
+func (s *watchedStore) Set(key, value []byte) {
+	var o outboxEntry
+	switch written := s.replay.written; {
+	case written == nil:
+	case IsMessage(key) && codec.Read(value, &o.record) == nil:
+		written[o.record.body]++
+	case key[prefixLen-1] == classOutboxEntry && codec.Read(value, &o) == nil:
+		written[o.record.body] = math.MaxInt32 // all copies share the record
+	}
+	s.Store.Set(key, value)
+}
+
+// Delete implements Store.
+func (s *watchedStore) Delete(key []byte) { s.Store.Delete(s.setAsideKey(key)) }
+
+// SingleDelete implements Store.
+func (s *watchedStore) SingleDelete(key []byte) { s.Store.SingleDelete(s.setAsideKey(key)) }
+
+// DeleteRange implements Store.
+func (s *watchedStore) DeleteRange(lo, hi []byte) {
+	s.setAsideRange(lo, hi)
+	s.Store.DeleteRange(lo, hi)
+}
+
+// setAsideKey returns a copy of the key, because reading may overwrite the machine's key buffer.
+func (s *watchedStore) setAsideKey(key []byte) []byte {
+	switch key = bytes.Clone(key); key[prefixLen-1] {
+	case classMessage:
+		s.setAsideRange(key, append(key, 0))
+	case classOutboxEntry:
+		if stray, ok := s.machine.strayTransfer(binary.BigEndian.Uint32(key[prefixLen:]), lastNumber(key)); ok {
+			s.replay.SetAside(stray)
+		}
+	}
+	return key
+}
+
+func (s *watchedStore) setAsideRange(lo, hi []byte) {
+	q := s.owner(lastNumber(lo[:8]))
+	if q == nil { // the keys are a copy: of a queue that was rebuilt, or that another shard still serves
+		return
+	}
+	s.machine.each(lo, hi, func(key, value []byte) (more bool, err error) {
+		if r := new(message); IsMessage(key) {
+			if err = codec.Read(value, r); err == nil {
+				s.replay.SetAside(newStray(q.name, lastNumber(key), r))
+			}
+		}
+		return true, err
+	})
+}
+
+func (s *watchedStore) owner(keyspace uint64) *queue {
+	if s.owners[keyspace] == nil {
+		s.owners = map[uint64]*queue{}
+		s.machine.names.Scan(func(_ string, q *queue) bool {
+			s.owners[q.keyspace] = q
+			return true
+		})
+	}
+	return s.owners[keyspace]
+}

@@ -1,0 +1,228 @@
+package queue
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
+
+// Stray is a readable message that a repair or an export has found outside the queues that it keeps.
+type Stray struct {
+	queue  string
+	at     position // when it entered the queue, and its ordinal or noOrdinal
+	record message
+}
+
+const noOrdinal = math.MaxUint64
+
+// Message returns the stray as a message that was never received.
+func (s *Stray) Message() *BackupMessage { return s.record.toBackup(s.queue, 0, 0, s.record.enqueued) }
+
+func newStray(queueName string, ordinal uint64, r *message) Stray {
+	return Stray{queueName, position{uint64(r.enqueued), ordinal}, *r}
+}
+
+// strayTransfer assigns an outbox entry to the queue that it left, or to its target if it left none. ok is false for a filler.
+func (m *Machine) strayTransfer(to uint32, number uint64) (s Stray, ok bool) {
+	var o outboxEntry
+	if !m.get(outboxEntryKey(nil, to, number), &o) || !m.loadRecord(&o, to, number) || o.Target == "" {
+		return s, false
+	}
+	if o.Reason == DeadLetter || o.Reason == Redrive {
+		return newStray(o.Source, o.ordinal, &o.record), true
+	}
+	return newStray(o.Target, noOrdinal, new(o.deliveredTo(o.Target))), true
+}
+
+func (m *Machine) eachStrayTransfer(f func(Stray)) {
+	for _, b := range m.outboxes.boxes {
+		for n := b.first; n < b.next; n++ {
+			if s, ok := m.strayTransfer(b.to, n); ok {
+				f(s)
+			}
+		}
+	}
+}
+
+// arrivalName stands in for the name of a migrating queue, which only its final chunk states.
+func arrivalName(shard uint32, migration uint64, isFIFO bool) string {
+	name := fmt.Sprintf("recovered-split-%d-%d", shard, migration)
+	if isFIFO {
+		name += ".fifo"
+	}
+	return name
+}
+
+// Definition returns a queue's attributes and tags. If no shard has the queue, the attributes keep messages for as long as possible.
+func Definition(shards []*Machine, name string) BackupQueue {
+	if _, q := holder(shards, name); q != nil {
+		return BackupQueue{name, q.attributes, q.tags}
+	}
+	attributes := defaultAttributes[wire.IsFIFO(name)]
+	changes := wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: fmt.Sprint(wire.MaxRetentionSeconds)}}
+	if wire.IsFIFO(name) {
+		changes = changes.With(wire.AttrFIFOQueue, "true")
+	}
+	return BackupQueue{Name: name, Attributes: wire.MergeAttributes(attributes, changes)}
+}
+
+// holder finds a queue or topic by its key. During a split two shards can have a queue, and the later one counts.
+func holder(shards []*Machine, key string) (*Machine, *queue) {
+	for _, m := range slices.Backward(shards) {
+		if q, ok := m.find(wire.ResourceOf(key)); ok {
+			return m, q
+		}
+	}
+	return nil, nil
+}
+
+// digest identifies a message without holding its body.
+type digest [16]byte
+
+func digestOf(parts ...any) digest {
+	h := sha256.New()
+	fmt.Fprintln(h, parts...)
+	return digest(h.Sum(nil))
+}
+
+// extractor finds the messages that logged commands carry, without executing the commands. It omits retries.
+type extractor struct {
+	now    wire.Time
+	format codec.Format
+	// random yields the original message IDs, unless an earlier command of the entry was rejected or drew numbers for another purpose.
+	random *rand.ChaCha8
+	seen   map[digest]wire.Time
+	wants  func(queueName string) bool // nil for all queues
+	found  []Stray
+}
+
+func (x *extractor) beginEntry(at Stamp) {
+	x.now, x.format, x.random = at.Time, codec.Format(at.Format), rand.NewChaCha8(at.key())
+}
+
+func (x *extractor) newID() messageID { return newUUID(x.random.Uint64(), x.random.Uint64()) }
+
+// extract returns the messages in the next command of the entry. m supplies delays and subscriptions.
+func (x *extractor) extract(m *Machine, cmd wire.Request) []Stray {
+	x.found = nil
+	switch c := cmd.(type) {
+	case *wire.SendMessageRequest:
+		x.send(m, c.Name, &c.Caller, &c.NewMessage)
+	case *wire.SendMessageBatchRequest:
+		for i := range c.Entries {
+			if e := &c.Entries[i]; e.Err == nil {
+				x.send(m, c.Name, &c.Caller, &e.NewMessage)
+			}
+		}
+	case *wire.PublishRequest:
+		for i := range c.Entries {
+			x.publish(m, c, &c.Entries[i])
+		}
+	case *AcceptCommand:
+		for i := range c.Transfers {
+			x.accept(&c.Transfers[i], c.First+uint64(i))
+		}
+	case *IngestCommand:
+		for _, k := range c.Keys {
+			if r := new(message); k.Key != "" && k.Key[0] == classMessage && codec.Read([]byte(k.Value), r) == nil {
+				name := cmp.Or(c.QueueName(), arrivalName(m.config.Shard, c.Number, r.dedup != ""))
+				x.add(newStray(name, lastNumber([]byte(k.Key)), r))
+			}
+		}
+	}
+	return x.found
+}
+
+// add adds a message, unless its queue has recently got the same body under the same retry key.
+func (x *extractor) add(s Stray, retryKey ...any) {
+	if x.wants != nil && !x.wants(s.queue) {
+		return
+	}
+	if len(retryKey) > 0 {
+		key := digestOf(s.queue, retryKey, s.record.body)
+		if first, ok := x.seen[key]; ok && max(x.now-first, first-x.now) < dedupInterval {
+			return
+		}
+		if x.seen == nil {
+			x.seen = map[digest]wire.Time{}
+		}
+		x.seen[key] = x.now
+	}
+	x.found = append(x.found, s)
+}
+
+func (x *extractor) newMessage(o *wire.NewMessage, isFIFO bool) *message {
+	r := &message{
+		header: header{group: o.MessageGroupID, enqueued: x.now, sent: x.now, due: x.now}, id: x.newID(),
+		attributes: o.MessageAttributes, system: o.MessageSystemAttributes, body: o.MessageBody,
+	}
+	if isFIFO {
+		r.dedup, _ = wire.DeduplicationID(o, true) // cannot fail with content-based deduplication allowed
+	}
+	return r
+}
+
+func (x *extractor) send(m *Machine, name string, by *wire.Caller, o *wire.NewMessage) {
+	r := x.newMessage(o, wire.IsFIFO(name))
+	if r.sender = by.Identity; wire.IsFIFO(name) {
+		x.add(newStray(name, noOrdinal, r), r.group, r.dedup)
+		return
+	}
+	delay := o.DelaySeconds.Or(0)
+	if q, ok := m.names.Get(name); ok {
+		delay = o.DelaySeconds.Or(q.delay)
+	}
+	r.due += wire.Time(delay) * second
+	x.add(newStray(name, noOrdinal, r))
+}
+
+// publish adds a copy for each subscription that is known to accept the message.
+func (x *extractor) publish(m *Machine, req *wire.PublishRequest, e *wire.PublishEntry) {
+	t, ok := m.topics.Get(req.Name)
+	if !ok {
+		return
+	}
+	r, isJudged, filters := x.newMessage(&e.NewMessage, t.isFIFO), t.filterDigest(x.format) == req.Filters, uint32(0)
+	n := wire.Notification{TopicARN: cmp.Or(req.TopicARN, m.topicARN(t)), Published: x.now, MessageID: r.id.String()}
+	if version, _ := t.attributes.Get(wire.AttrSignatureVersion); !t.isFIFO {
+		n.SignatureVersion = cmp.Or(version, "1")
+	}
+	for _, s := range t.subscriptions {
+		if s.filter.Policy != "" {
+			if filters++; !isJudged || slices.Contains(e.Excluded, filters-1) {
+				continue
+			}
+		}
+		v := Transfer{Source: req.Name, record: *r}
+		if n.SubscriptionID = s.id; !s.raw {
+			v.notification = n.Encode()
+		}
+		if !s.raw || !e.EnvelopeOnly {
+			x.add(newStray(s.queue, noOrdinal, new(v.deliveredTo(s.queue))), r.id)
+		}
+	}
+}
+
+func (x *extractor) accept(v *Transfer, number uint64) {
+	if v.Target == "" || v.IsRefused() {
+		return
+	}
+	r, retryKey := v.deliveredTo(v.Target), []any{v.record.id, number}
+	switch r.enqueued = x.now; v.Reason {
+	case Delivery:
+		r.id, r.sent, retryKey = x.newID(), x.now, retryKey[:1] // the same key as in publish
+	case Redrive:
+		r.id, r.sent, r.firstSent, r.source = x.newID(), x.now, 0, ""
+	case DeadLetter:
+		if r.source = v.Source; wire.IsFIFO(v.Target) {
+			r.sent, r.firstSent = x.now, cmp.Or(r.firstSent, r.sent)
+		}
+	}
+	x.add(newStray(v.Target, noOrdinal, &r), retryKey...)
+}

@@ -1,0 +1,172 @@
+package salvage
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsd/node/backup"
+	"sqsd/node/disk"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// copyWithout copies a store, except for the values that contain one of the texts.
+func copyWithout(t *testing.T, from disk.Reader, texts ...string) disk.Store {
+	var b disk.Batch
+	_ = from.Scan([]byte{0}, []byte{0xff}, func(key, value []byte) bool { // memory cannot fail
+		if !slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(string(value), text) }) {
+			b.Set(key, value)
+		}
+		return true
+	})
+	to := newStore()
+	if err := to.Apply(&b); err != nil {
+		t.Fatal(err)
+	}
+	return to
+}
+
+// continued runs a server on a copy of d, and returns its log with the unchanged state.
+func continued(t *testing.T, d disk.Disk, now wire.Time, work func(*workload)) disk.Disk {
+	w, log := &workload{server: &server{t: t}}, copyWithout(t, d.Log)
+	w.open(singleNodeConfig(), disk.Disk{Log: log, State: copyWithout(t, d.State)}, now)
+	work(w)
+	return disk.Disk{Log: log, State: d.State}
+}
+
+func (w *workload) sendAll(name string, bodies ...string) {
+	for _, body := range bodies {
+		req := sendTo(name, body)
+		if wire.IsFIFO(name) {
+			req.MessageGroupID, req.MessageDeduplicationID = "g", body[:1]
+		}
+		do(w.t, w.r, req)
+	}
+}
+
+func wantBodies(t *testing.T, part backup.Part, want ...string) {
+	t.Helper()
+	var file bytes.Buffer
+	if _, err := backup.Write(&file, backup.Header{}, []backup.Part{part}, backup.Options{Sends: true, Extended: true}); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	defined := map[string]bool{}
+	_, err := backup.Read(&file, backup.Visitor{
+		Queue: func(q *queue.BackupQueue) error { defined[q.Name] = true; return nil },
+		Message: func(m *queue.BackupMessage) error {
+			if got = append(got, m.Body); !defined[m.Queue] {
+				t.Errorf("the file does not define queue %s", m.Queue)
+			}
+			return nil
+		},
+	})
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("the file has %q, %v; want %q", got, err, want)
+	}
+}
+
+func export(t *testing.T, copies ...Copy) backup.Part {
+	t.Helper()
+	e, err := Export(singleNodeConfig(), copies)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return backup.Local(e.Machines(), func(error) {})
+}
+
+func withoutEntries(t *testing.T, d disk.Disk, texts ...string) Copy {
+	return Copy{Log: copyWithout(t, d.Log, texts...), State: d.State}
+}
+
+// Without its first send, "second" would get the position that the delete names.
+func TestExportIgnoresDeletesBehindAGap(t *testing.T) {
+	d := continued(t, saved(t), 1_000_001, func(w *workload) {
+		w.sendAll("q", "first", "second")
+		call := submit(w.r, &wire.ReceiveMessageRequest{QueueRef: refTo("q")})
+		w.r.Advance()
+		handle := call.res.Response.(*wire.ReceiveMessageResponse).Messages[0].ReceiptHandle
+		do(t, w.r, &wire.DeleteMessageRequest{QueueRef: refTo("q"), ReceiptHandle: handle})
+	})
+	wantBodies(t, export(t, withoutEntries(t, d, "first")), "second")
+}
+
+func TestExportRecreatesAFIFOQueueBehindAGap(t *testing.T) {
+	d := continued(t, saved(t), 1_000_001, func(w *workload) {
+		w.create("q.fifo")
+		w.sendAll("q.fifo", "first", "second", "first", "third")
+	})
+	wantBodies(t, export(t, withoutEntries(t, d, wire.AttrFIFOQueue)), "first", "second", "third")
+}
+
+func TestExportFansOutPublishesBehindAGap(t *testing.T) {
+	d := continued(t, saved(t), 1_000_001, func(w *workload) {
+		for range 10 { // upgrades the format
+			w.now, w.ticks = w.now+1000, w.ticks+singleNodeConfig().Tick
+			w.r.Advance()
+		}
+		w.sendAll("q", "unreadable")
+		c, topic := singleNodeConfig(), wire.TopicRef{Name: "news"}
+		do(t, w.r, &wire.CreateTopicRequest{Name: topic.Name})
+		do(t, w.r, &wire.SubscribeRequest{TopicRef: topic, Endpoint: wire.QueueARN(c.Region, c.Account, "q")})
+		submit(w.r, &wire.PublishRequest{TopicRef: topic, Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: "copy"}}}})
+		w.r.Advance()
+	})
+	wantBodies(t, export(t, withoutEntries(t, d, "unreadable")), "copy")
+}
+
+func TestExportFillsGapsFromOtherLogs(t *testing.T) {
+	d := continued(t, saved(t), 1_000_001, func(w *workload) {
+		w.sendAll("q", "first", "second")
+		w.receive("q", true)
+		w.sendAll("q", "third")
+	})
+	wantBodies(t, export(t, withoutEntries(t, d, "first"), withoutEntries(t, d, "second")), "third")
+}
+
+// Both branches have the same term, as if a node had lost its vote.
+func TestExportAddsOnlyTheForkedPartOfACopy(t *testing.T) {
+	common := continued(t, saved(t), 1_000_001, func(w *workload) { w.sendAll("q", "deleted") })
+	older := continued(t, common, 1_000_002, func(w *workload) { w.sendAll("q", "a", "b", "c", "d") })
+	newer := continued(t, common, 1_000_003, func(w *workload) {
+		w.receive("q", true)
+		w.sendAll("q", "e")
+	})
+	wantBodies(t, export(t, withoutEntries(t, common), withoutEntries(t, newer), withoutEntries(t, older)), "a", "b", "c", "d", "e")
+}
+
+func TestExportMergesCorruptStatesInOrder(t *testing.T) {
+	_, _, log, corrupt := corruptAfter(t, func(w *workload) {
+		w.create("q.fifo")
+		w.sendAll("q.fifo", "first", "second", "third")
+	}, func(_, value string) bool { return strings.HasSuffix(value, "second") }, func(*workload) {})
+	other := Copy{Log: log, State: copyWithout(t, corrupt.Reader, "first", "third")}
+	wantBodies(t, export(t, Copy{Log: log, State: corrupt}, other), "first", "second", "third")
+}
+
+func TestRebuildSetsAsideWhatItsReplayRemoves(t *testing.T) {
+	for name, remove := range map[string]func(*workload){
+		"delete":       func(w *workload) { w.receive("q", true) },
+		"purge":        func(w *workload) { w.try(&wire.PurgeQueueRequest{QueueRef: refTo("q")}) },
+		"delete queue": func(w *workload) { w.try(&wire.DeleteQueueRequest{QueueRef: refTo("q")}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, c, log, corrupt := corruptAfter(t, func(w *workload) {
+				w.create("q")
+				w.sendAll("q", "unreadable", "saved")
+			}, func(_, value string) bool { return strings.HasSuffix(value, "unreadable") }, func(w *workload) {
+				w.sendAll("q", "logged")
+				remove(w)
+				w.sendAll("another", "stays")
+			})
+			var buffer bytes.Buffer
+			spool := backup.NewSpool(&buffer, &buffer)
+			if _, _, err := Rebuild(c, log, corrupt, newStore(), spool); err != nil {
+				t.Fatal(err)
+			}
+			wantBodies(t, spool, "saved", "logged")
+		})
+	}
+}
