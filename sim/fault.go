@@ -83,6 +83,7 @@ var faultKinds = []*faultKind{
 	faultStutter, faultAllStutter,
 	faultRebuild, faultMoveAll,
 	faultLogDamage,
+	faultBadMarker, faultVanish,
 }
 
 // number is the place of the kind among all.

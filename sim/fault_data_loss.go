@@ -94,6 +94,7 @@ func emptyDisk() *diskCopy { return &diskCopy{log: memdisk.New(), state: memdisk
 // restore replaces what the stores of a node hold, which must be down.
 func (p *process) restore(c *diskCopy) {
 	p.marker, p.staged, p.quarantined = c.marker, nil, false
+	p.files = directoryFaults{}
 	p.disk.Log.Restore(c.log)
 	p.disk.State.Restore(c.state)
 }

@@ -36,6 +36,7 @@ type process struct {
 	quarantined bool           // the data directory has the data from before a rejoin
 	outgrown    bool           // its own data fills its disk, until it rejoins
 	ids         []node.NodeID  // all that it has had
+	files       directoryFaults
 	tasks       taskRuntime
 	control     controlFaults
 

@@ -1,9 +1,9 @@
 package sim
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -115,7 +115,8 @@ func (p *process) stopAfterFailure() {
 		p.rejoin(err)
 	case errors.Is(err, node.ErrNewerFormat):
 		p.upgradeAfter(err)
-	case p.sawDeviceError && (errors.Is(err, disk.ErrIO) || errors.Is(err, disk.ErrNoSpace)):
+	case p.sawDeviceError && (errors.Is(err, disk.ErrIO) || errors.Is(err, disk.ErrNoSpace)),
+		p.hasVanished() && errors.Is(err, daemon.ErrFilesLost):
 		p.crash(err.Error())
 		w.faults.restart(p, p.disk.RepairTime)
 	case errors.Is(err, errStart):
@@ -163,18 +164,28 @@ func (d directory) Claim() (daemon.Marker, error) {
 	case w.plan.joins(d.id):
 		return d.marker, daemon.ErrNew
 	default:
-		d.marker, d.ids = daemon.BootstrapMarker(d.id, w.plan.cluster.first(), cfg.Peers), append(d.ids, d.id)
+		m := daemon.BootstrapMarker(d.id, w.plan.cluster.first(), cfg.Peers)
+		maps.DeleteFunc(m.Peers, func(_ node.NodeID, address string) bool { return address == "" }) // only simulated settings can lack one
+		d.setMarker(m)
+		d.ids = append(d.ids, d.id)
 	}
-	return d.marker, nil
+	m, err := daemon.DecodeMarker(d.markerFile())
+	if err == nil {
+		d.checkMarkerKept(m)
+	}
+	return m, err
 }
 
 func (d directory) UpdateMarker(m daemon.Marker) error {
 	d.checkEncoding(m)
+	d.checkMarkerKept(m)
 	if d.marker.Provisional && !m.Provisional {
 		d.world.bootstraps.noteID(d.process, m.Cluster)
 	}
-	d.marker = m
-	d.world.faults.seeMarkerWrite(d.process)
+	changed := !bytes.Equal(m.Encode(), d.marker.Encode())
+	if d.setMarker(m); changed {
+		d.world.faults.seeMarkerWrite(d.process)
+	}
 	return nil
 }
 
@@ -193,17 +204,12 @@ func (d directory) StageMarker(m daemon.Marker) error {
 
 // checkEncoding checks that a marker survives the encoding in which a real directory stores it.
 func (d directory) checkEncoding(m daemon.Marker) {
-	if slices.Contains(slices.Sorted(maps.Values(m.Peers)), "") { // only a simulated node can be configured without a peer's address
-		return
-	}
 	text := func(m daemon.Marker) string { // the same for nil and empty lists
 		existing := m.Existing
-		m.Existing = nil
+		m.Existing, m.Format = nil, 0
 		return fmt.Sprintf("%+v %+v", m, existing)
 	}
-	var got daemon.Marker
-	encoded, err := json.Marshal(m)
-	if err = cmp.Or(err, json.Unmarshal(encoded, &got)); err != nil || text(got) != text(m) {
+	if got, err := daemon.DecodeMarker(m.Encode()); err != nil || text(got) != text(m) {
 		engine.Violate(model.Live, "", "node %d writes the marker %s, but would read %s (error: %v)", d.id, text(m), text(got), err)
 	}
 }
@@ -215,12 +221,15 @@ func (d directory) CommitMarker() error {
 	}
 	if d.marker.Node != 0 {
 		d.world.probe(probeRejoined)
+		history := d.files.history
 		d.restore(emptyDisk())
+		d.files.history = history
 		d.quarantined, d.outgrown, d.disk.LowUntil = true, false, 0
 		d.world.on.Quarantined.Publish(d.id)
 		d.wiped()
 	}
-	d.marker, d.staged = *staged, nil
+	d.staged, d.files.staged = nil, staged.Encode()
+	d.setMarker(*staged)
 	return nil
 }
 

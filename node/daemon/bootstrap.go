@@ -45,7 +45,7 @@ func (d *Daemon) bootstrap(ctx context.Context) error {
 	}
 	for ; ctx.Err() == nil && !d.Peers.Admitted(); d.Peers.AwaitProgress(ctx) {
 		if found := d.Peers.Existing(); found != nil {
-			if err := d.stored.update(d.dir, func(m *Marker) { m.Existing = found }); err != nil {
+			if err := d.updateMarker(func(m *Marker) { m.Existing = found }); err != nil {
 				return err
 			}
 			return existsError(found)
@@ -54,7 +54,7 @@ func (d *Daemon) bootstrap(ctx context.Context) error {
 			continue
 		}
 		if id, ok := d.Peers.ChooseCluster(); ok {
-			if err := d.stored.update(d.dir, func(m *Marker) { m.Cluster, m.Provisional = id, false }); err != nil {
+			if err := d.updateMarker(func(m *Marker) { m.Cluster, m.Provisional = id, false }); err != nil {
 				return err
 			}
 			d.cfg.Logger.Info("found no existing cluster; bootstrapping a new one", "cluster", id)

@@ -132,6 +132,9 @@ func (d *Daemon) OpenPeers(disk Disk) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := d.saveMarkerCopy(); err != nil {
+		return err
+	}
 	return d.bootstrapEarly()
 }
 
@@ -189,7 +192,7 @@ type userShards struct {
 
 // Run starts the background tasks, which end with ctx. The event loops must be running.
 func (d *Daemon) Run(ctx context.Context) {
-	tasks := []func(context.Context){d.Members.RunController, d.users.Repair}
+	tasks := []func(context.Context){d.Members.RunController, d.users.Repair, d.watchFiles}
 	if d.cfg.Address != "" {
 		tasks = append(tasks, d.Members.Watch, d.Members.Gossip, d.rejoinIfDiskFull, d.rebuildDiverged, d.discover)
 		tasks = append(tasks, func(ctx context.Context) { d.Fitness.Run(ctx, d.rt) })

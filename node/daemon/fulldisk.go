@@ -35,7 +35,7 @@ func (d *Daemon) rejoinIfDiskFull(ctx context.Context) {
 	}
 	d.cfg.Logger.Warn("leaving the cluster to rejoin with an empty data directory", "reason", ErrNoSpaceForSnapshot)
 	for {
-		err := d.stored.update(d.dir, func(m *Marker) { m.Leaving = true })
+		err := d.updateMarker(func(m *Marker) { m.Leaving = true })
 		if err == nil {
 			err = d.Members.Leave(ctx)
 		}

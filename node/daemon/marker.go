@@ -1,13 +1,18 @@
 package daemon
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io"
 	"sync"
 
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/disk"
 	"sqsd/node/peers"
+	"sqsd/node/store"
+	"sqsd/node/task"
 )
 
 // Marker identifies the owner of a data directory. It is the content of sqsd.json.
@@ -47,7 +52,7 @@ func (m Marker) Joined() bool { return len(m.BootstrapMembers) == 0 }
 
 // BootstrapMarker returns the marker of a bootstrap member, or of a single-node server if there are no peers.
 func BootstrapMarker(id node.NodeID, shards int, bootstrap cluster.Peers) Marker {
-	m := Marker{Node: id, Shards: shards, Peers: bootstrap, BootstrapMembers: []node.NodeID{id}}
+	m := Marker{Format: firstMarkerFormat, Node: id, Shards: shards, Peers: bootstrap, BootstrapMembers: []node.NodeID{id}}
 	if len(bootstrap) > 0 {
 		m.BootstrapMembers, m.Cluster, m.Provisional = bootstrap.IDs(), cluster.New(bootstrap, shards), true
 	}
@@ -58,6 +63,7 @@ func BootstrapMarker(id node.NodeID, shards int, bootstrap cluster.Peers) Marker
 type storedMarker struct {
 	mu     sync.Mutex
 	marker Marker
+	copied Marker // the latest version that was sent to the log store
 }
 
 func (s *storedMarker) get() Marker {
@@ -76,6 +82,27 @@ func (s *storedMarker) update(dir Directory, change func(*Marker)) error {
 	}
 	s.marker = next
 	return nil
+}
+
+func (s *storedMarker) updateCopy(log disk.Store, change func(*Marker), done func(error)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(&s.copied)
+	var b disk.Batch
+	b.Set([]byte(store.MarkerKey), s.copied.Encode())
+	log.Sync(&b, done)
+}
+
+// updateMarker durably changes the marker's copy, and then the file. See marker_verify.go.
+func (d *Daemon) updateMarker(change func(*Marker)) error {
+	synced := task.NewMailbox[error](d.rt)
+	d.stored.updateCopy(d.disk.Log(func(complete func()) { complete() }), change, func(err error) { synced.Put(err) })
+	if err, _ := synced.Take(context.Background()); err != nil {
+		err = fmt.Errorf("write the copy of sqsd.json: %w", err)
+		d.cfg.Fail(err)
+		return err
+	}
+	return d.stored.update(d.dir, change)
 }
 
 // ErrNew means that the directory is new, and that the node must obtain an ID from its cluster first.
@@ -97,6 +124,14 @@ type Directory interface {
 	DropQuarantine() error
 	// KeepDiverged saves a diverged replica, as write produces it, until an operator deletes it.
 	KeepDiverged(shard node.ShardID, index uint64, write func(io.Writer) error) error
+}
+
+// Inspector is a [Directory] whose files can be verified.
+type Inspector interface {
+	// Inspect calls visit, unless the directory is new. The stores must be closed.
+	Inspect(visit func(MarkerEvidence) error) error
+	// CheckFiles returns an error if a file that the stores have open was deleted, replaced or truncated.
+	CheckFiles() error
 }
 
 // QuarantineLister is a [Directory] that can locate its quarantined data. A node deletes no quarantined data in any other directory.

@@ -127,7 +127,7 @@ func (d *Daemon) keepQuarantine() error {
 		return nil
 	}
 	d.logKept(keptForRecovery)
-	return d.stored.update(d.dir, func(m *Marker) { m.KeepQuarantine = true })
+	return d.updateMarker(func(m *Marker) { m.KeepQuarantine = true })
 }
 
 func (d *Daemon) logKept(why string) {

@@ -23,7 +23,10 @@ import (
 // Claim reads the node's marker. A new node first obtains its ID from the cluster, which can take until ctx ends.
 func (d *Daemon) Claim(ctx context.Context, dir Directory) (err error) {
 	d.dir = dir
-	defer func() { d.stored.marker = d.Marker }()
+	defer func() { d.stored.marker, d.stored.copied = d.Marker, d.Marker }()
+	if err := d.restoreMarker(); err != nil {
+		return err
+	}
 	if d.Marker, err = dir.Claim(); err == nil && d.Marker.EmptyQuarantine {
 		return d.dropEmptyQuarantine()
 	}
@@ -53,7 +56,8 @@ func (d *Daemon) dropEmptyQuarantine() error {
 
 // IsUnusableData reports whether err means that the node must not continue with its data.
 func IsUnusableData(err error) bool {
-	return errors.Is(err, disk.ErrCorrupt) || identity.IsFenced(err) || errors.Is(err, ErrNoSpaceForSnapshot)
+	return errors.Is(err, disk.ErrCorrupt) || errors.Is(err, ErrMarkerCorrupt) || identity.IsFenced(err) ||
+		errors.Is(err, ErrNoSpaceForSnapshot)
 }
 
 // HasPeers reports whether the node knows the address of another node, through which it could rejoin.

@@ -25,7 +25,10 @@ func TestANodeWithoutUsefulDataComesBackByItself(t *testing.T) {
 	}{
 		{"the state is damaged", func(t *testing.T) { spoil(t, filepath.Join(dir, "state"), "*.sst") }},
 		{"the log is damaged", func(t *testing.T) { spoilLog(t, dir) }},
-		{"the marker is damaged", func(t *testing.T) { must(t, os.WriteFile(filepath.Join(dir, markerName), []byte("{"), 0o600)) }},
+		{"the marker and its copy are damaged", func(t *testing.T) {
+			must(t, os.WriteFile(filepath.Join(dir, markerName), []byte("{"), 0o600))
+			spoilLog(t, dir)
+		}},
 		{"the disk is empty", func(t *testing.T) { must(t, os.RemoveAll(dir)) }},
 		{"the disk has an older copy", func(t *testing.T) {
 			copyData(t, backup, dir)

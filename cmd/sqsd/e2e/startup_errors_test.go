@@ -154,8 +154,9 @@ func TestADamagedDataDirectoryIsRefused(t *testing.T) {
 		damage func(t *testing.T, dir string)
 		says   string
 	}{
-		{"marker", func(t *testing.T, dir string) {
+		{"marker and its copy", func(t *testing.T, dir string) {
 			must(t, os.WriteFile(filepath.Join(dir, markerName), []byte("{"), 0o644))
+			must(t, os.RemoveAll(filepath.Join(dir, "log")))
 		}, "sqsd.json is corrupt"},
 		{"marker of a newer version", func(t *testing.T, dir string) {
 			must(t, os.WriteFile(filepath.Join(dir, markerName), []byte(`{"format":3,"node":1,"shards":8}`), 0o644))

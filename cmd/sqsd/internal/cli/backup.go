@@ -181,6 +181,9 @@ The exit code is 1 if anything is corrupt.
 			}
 			err = s.print(cmd, found, func(w io.Writer) {
 				fmt.Fprintf(w, "log\t%s\nstate\t%s\n", cmp.Or(found.Log, "intact"), cmp.Or(found.State, "intact"))
+				if found.Marker != "" {
+					fmt.Fprintf(w, "marker\t%s\n", found.Marker)
+				}
 				for _, d := range found.Queues {
 					fmt.Fprintf(w, "queue %s\t%s\n", d.Queue, d)
 				}

@@ -38,9 +38,14 @@ type Claim struct {
 // Dir is a locked data directory.
 type Dir struct {
 	Marker
+	// Defects describes what [Open] or [OpenStopped] has found wrong with the marker files. A start repairs all of it.
+	Defects []string
+
+	live    *liveFS
 	path    string
 	lock    io.Closer
 	editing sync.Mutex // serializes changes of the marker file
+	stored  Marker     // the latest content of that file
 }
 
 // Open locks the directory, and creates it if necessary. It commits a staged marker that an earlier process left behind.
@@ -55,8 +60,8 @@ func Open(path string) (*Dir, error) {
 		}
 		return nil, fmt.Errorf("data directory %q is in use by another sqsd: stop that process or choose another --data-dir", path)
 	}
-	d := &Dir{path: path, lock: lock}
-	if err := d.CommitMarker(); err != nil {
+	d := &Dir{path: path, lock: lock, live: newLiveFS()}
+	if err := d.resumeCommit(); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return d, nil
@@ -70,19 +75,29 @@ func readMarker(dir string) ([]byte, error) {
 
 // OpenStopped locks the existing directory of a stopped node, whichever node owns it.
 func OpenStopped(path string) (*Dir, error) {
-	data, err := readMarker(path)
-	if err != nil {
+	if _, err := readMarker(path); errors.Is(err, fs.ErrPermission) || !isDataDir(path) {
 		return nil, fmt.Errorf("%q is not a data directory: %w", path, err)
-	}
-	m, err := parseMarker(data)
-	if err != nil {
-		return nil, fmt.Errorf("data directory %q: %s %w", path, markerName, err)
 	}
 	lock, err := vfs.Default.Lock(filepath.Join(path, lockName))
 	if err != nil {
 		return nil, fmt.Errorf("data directory %q is in use: stop the server first (%w)", path, err)
 	}
-	return &Dir{Marker: m, path: path, lock: lock}, nil
+	d := &Dir{path: path, lock: lock}
+	err = d.Inspect(func(e daemon.MarkerEvidence) (err error) {
+		var defect error
+		if d.Marker, defect, err = e.Resolve(); defect != nil {
+			d.Defects = append(d.Defects, defect.Error())
+		}
+		d.checkStaged(e)
+		return err
+	})
+	if errors.Is(err, ErrCorrupt) {
+		err = AdviseCorrupt(err)
+	}
+	if err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+	return d, nil
 }
 
 // Close unlocks the directory.
@@ -108,11 +123,11 @@ func (d *Dir) Claim(c Claim) error {
 	if err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
-	m, err := parseMarker(data)
+	m, err := daemon.DecodeMarker(data)
 	if err != nil {
-		return fmt.Errorf("data directory %q: %s %w", d.path, markerName, err)
+		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
-	d.Marker = m
+	d.Marker, d.stored = m, m
 	grows := d.Cluster == (cluster.ID{}) && slices.Equal(c.Peers.IDs(), d.BootstrapMembers)
 	if err := d.compare(c, grows); err != nil || !grows {
 		return err
@@ -155,7 +170,7 @@ func (d *Dir) checkEmpty() error {
 	}
 	for _, e := range entries {
 		switch e.Name() {
-		case lockName, SocketName, markerName + ".new", nextName + ".new", "lost+found":
+		case lockName, SocketName, markerName + ".new", nextName, nextName + ".new", QuarantineDir, "lost+found":
 		default:
 			return fmt.Errorf("data directory %q contains %q but no %s, so it does not belong to sqsd: choose another --data-dir",
 				d.path, e.Name(), markerName)
@@ -169,17 +184,13 @@ func (d *Dir) setMarker(m Marker) error {
 	if err := d.write(markerName, m); err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
-	d.Marker = m
+	d.Marker, d.stored = m, m
 	return nil
 }
 
 // write writes a marker to a file.
 func (d *Dir) write(file string, m Marker) error {
-	data, err := encodeMarker(m)
-	if err == nil {
-		err = WriteFile(filepath.Join(d.path, file), 0o644, Bytes(data))
-	}
-	return err
+	return WriteFile(filepath.Join(d.path, file), 0o644, Bytes(m.Encode()))
 }
 
 // WriteFile atomically and durably replaces a file with the output of write.

@@ -8,5 +8,5 @@
 //
 // [Space] monitors free disk space.
 //
-// The package does not read the stores; packages pebbledisk and node do.
+// [Dir.Inspect] and [Dir.CheckFiles] supply the facts from which package daemon detects a damaged marker and deleted files.
 package datadir

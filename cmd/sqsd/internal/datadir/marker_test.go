@@ -59,7 +59,7 @@ func TestTheMarkerFormatIsFixed(t *testing.T) {
 		must(t, errors.Join(err, d.Close()))
 		got, err := os.ReadFile(filepath.Join(dir, markerName))
 		must(t, err)
-		golden := filepath.Join("testdata", name)
+		golden := filepath.Join("testdata", "checksum", name)
 		if *rewrite {
 			must(t, os.WriteFile(golden, got, 0o644))
 		}
@@ -68,8 +68,12 @@ func TestTheMarkerFormatIsFixed(t *testing.T) {
 		if string(got) != string(want) {
 			t.Errorf("%s: the marker is now\n%s\nwant\n%s", name, got, want)
 		}
-		if m, err := parseMarker(want); err != nil || !reflect.DeepEqual(m, d.Marker) {
-			t.Errorf("%s is read as %+v, %v; want %+v", name, m, err, d.Marker)
+		released, err := os.ReadFile(filepath.Join("testdata", name)) // as releases up to 0.4.0 write it
+		must(t, err)
+		for _, data := range [][]byte{want, released} {
+			if m, err := daemon.DecodeMarker(data); err != nil || !reflect.DeepEqual(m, d.Marker) {
+				t.Errorf("%s is read as %+v, %v; want %+v", name, m, err, d.Marker)
+			}
 		}
 	}
 }
@@ -85,7 +89,7 @@ func TestABadMarkerIsRefused(t *testing.T) {
 		{"cluster misspelt", `{"format":1,"node":1,"shards":9,"cluster":"9"}`, "invalid cluster ID"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if m, err := parseMarker([]byte(c.marker)); err == nil || !strings.Contains(err.Error(), c.says) {
+			if m, err := daemon.DecodeMarker([]byte(c.marker)); err == nil || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("read as %+v, %v; want an error that says %q", m, err, c.says)
 			}
 		})
@@ -96,7 +100,7 @@ func FuzzParseMarker(f *testing.F) {
 	f.Add([]byte(`{"format":1,"node":1,"shards":8,"founders":[1]}`))
 	f.Add([]byte(`{"format":"1"}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		m, err := parseMarker(data)
+		m, err := daemon.DecodeMarker(data)
 		if err != nil {
 			return
 		}
@@ -113,7 +117,7 @@ func TestUpdateMarkerKeepsSegmentsFormat(t *testing.T) {
 	must(t, d.Claim(Claim{}))
 	must(t, d.AllowSegments())
 	must(t, d.UpdateMarker(d.Marker))
-	if must(t, d.Claim(Claim{})); d.Format != segmentsFormat {
+	if must(t, d.Claim(Claim{})); d.Format != daemon.SegmentsMarkerFormat {
 		t.Errorf("the marker has format %d", d.Format)
 	}
 }

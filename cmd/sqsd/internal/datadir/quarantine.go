@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"sqsd/node/daemon"
 	"sqsd/node/disk/pebbledisk"
 )
 
@@ -22,7 +23,6 @@ const (
 
 // StageMarker stages a new marker, which takes effect at [Dir.CommitMarker] or the next [Open].
 func (d *Dir) StageMarker(m Marker) error {
-	m.Format = markerFormat
 	slices.Sort(m.FormerIDs)
 	m.FormerIDs = slices.Compact(m.FormerIDs)
 	err := d.clearQuarantine()
@@ -45,6 +45,39 @@ func (d *Dir) clearQuarantine() error {
 			return os.Rename(d.quarantineDir(), filepath.Join(d.path, name))
 		}
 	}
+}
+
+// resumeCommit commits or discards a staged marker that an earlier process has left behind.
+func (d *Dir) resumeCommit() error {
+	next := filepath.Join(d.path, nextName)
+	if _, err := os.Stat(next); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if !isDataDir(d.path) && d.checkEmpty() != nil {
+		return nil // the file belongs to another program, and Claim rejects the directory
+	}
+	err := d.inspect(func(e daemon.MarkerEvidence) error {
+		if d.checkStaged(e) {
+			return nil
+		}
+		return os.Remove(next)
+	})
+	if err != nil {
+		return fmt.Errorf("data directory %q: %w", d.path, err)
+	}
+	return d.CommitMarker()
+}
+
+// checkStaged returns false, and notes the defect, if there is a staged marker that must be discarded.
+func (d *Dir) checkStaged(e daemon.MarkerEvidence) bool {
+	staged, err := os.ReadFile(filepath.Join(d.path, nextName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return true
+	}
+	if err = e.CheckStaged(staged); err != nil {
+		d.Defects = append(d.Defects, fmt.Sprintf("%s is unusable: %v", nextName, err))
+	}
+	return err == nil
 }
 
 // CommitMarker quarantines the directory's content and installs the staged marker, if there is one. The stores must be closed. It is

@@ -50,8 +50,16 @@ func (v *Server) useStores(op func() error) error {
 // handleFailure responds to a fatal error. A cluster node with unusable data rejoins, and a single-node server with a corrupt state store
 // schedules a repair; both return [ErrRestart]. Otherwise the returned error tells the operator what to do.
 func (v *Server) handleFailure(ctx context.Context, err error) error {
+	if v.loops != nil {
+		err = cmp.Or(v.daemon.CheckFiles(), err) // a store may fail for this reason before the next periodic check
+	}
 	switch {
 	case v.dir == nil:
+	case errors.Is(err, daemon.ErrFilesLost):
+		v.logger.Error("stopping", "reason", err)
+		v.abandon() // saves the state, if its files are left
+		return fmt.Errorf("%w\nIf the files were moved, put them back. Otherwise start a cluster node again, and it copies the data from its "+
+			"peers; on a single-node server, run \"sqsd check %s\" or restore a backup", err, text.ShellQuote(v.cfg.DataDir))
 	case v.daemon.HasPeers():
 		if isUnusableData(err) {
 			return v.rejoin(ctx, err)
@@ -67,7 +75,7 @@ var ErrRestart = errors.New("the process must restart")
 
 // isUnusableData reports whether err means that the node must not continue with its data.
 func isUnusableData(err error) bool {
-	return daemon.IsUnusableData(err) || isCorruption(err) || errors.Is(err, datadir.ErrCorrupt)
+	return daemon.IsUnusableData(err) || isCorruption(err)
 }
 
 // rejoin stops serving and obtains a new node ID for the next start.
@@ -113,8 +121,7 @@ func (v *Server) explainRejection(err error) error {
 func (v *Server) advise(err error) error {
 	switch {
 	case errors.Is(err, datadir.ErrCorrupt):
-		return fmt.Errorf("%w\nThe queues are not affected. Restore this file from a copy of the directory, or recreate it as "+
-			`{"format":1,"node":1,"shards":%d,"founders":[1]}, with the --shards value of the first start`, err, datadir.DefaultShards)
+		return datadir.AdviseCorrupt(err)
 	case isUnusableData(err):
 		return fmt.Errorf("%w\nNo other node has this data. Restore a copy of the whole data directory, or save the readable data with "+
 			"\"sqsd export %s FILE\" and import it into a new server: see \"Data corruption\" in docs/recovery.md", err,

@@ -156,6 +156,9 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	if v.dir, err = datadir.Open(v.cfg.DataDir); err != nil {
 		return err
 	}
+	for _, defect := range v.dir.Defects {
+		v.logger.Warn("deleted a leftover file in the data directory", "reason", defect)
+	}
 	if err := v.daemon.Claim(ctx, directory{v.dir, v.cfg.Claim}); err != nil {
 		return err
 	}
@@ -168,7 +171,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	}
 	v.sizes = sizesFor(v.space.Total())
 	v.disk, err = pebbledisk.OpenDisk(pebbledisk.Settings{
-		Dir: v.cfg.DataDir, CacheBytes: cacheBytes, LogMustExist: v.dir.HadLog(),
+		Dir: v.cfg.DataDir, FS: v.dir.FS(), CacheBytes: cacheBytes, LogMustExist: v.dir.HadLog(),
 		LogMemTableBytes: v.sizes.logMemTable, StateMemTableBytes: v.sizes.stateMemTable,
 		OnFail:    func(err error) { v.fail(fmt.Errorf("data directory %q: %w", v.cfg.DataDir, err)) },
 		Logf:      func(format string, args ...any) { v.logger.Warn(fmt.Sprintf(format, args...)) },

@@ -13,7 +13,10 @@ type directory struct {
 	claim datadir.Claim
 }
 
-var _ daemon.QuarantineLister = directory{}
+var (
+	_ daemon.QuarantineLister = directory{}
+	_ daemon.Inspector        = directory{}
+)
 
 func (d directory) Claim() (daemon.Marker, error) {
 	err := d.Dir.Claim(d.claim)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"maps"
 	"os"
@@ -33,6 +34,13 @@ const usesFormat = 1
 type usesFile struct {
 	Format int `json:"format"`
 	Usage
+	// Checksum keeps a corrupt date from spreading to the peers. Releases up to 0.4.0 neither write nor read it.
+	Checksum uint32 `json:"checksum,omitzero"`
+}
+
+func (u Usage) checksum() uint32 {
+	text, _ := json.Marshal(u, json.Deterministic(true)) // cannot fail
+	return crc32.ChecksumIEEE(text)
 }
 
 // read takes over what the file says.
@@ -47,6 +55,9 @@ func (u *uses) read() error {
 	}
 	if f.Format > usesFormat {
 		return fmt.Errorf("%s has format %d, but this sqsd supports formats up to %d", u.cfg.File, f.Format, usesFormat)
+	}
+	if f.Checksum != 0 && f.Checksum != f.checksum() {
+		return fmt.Errorf("%s does not match its checksum", u.cfg.File)
 	}
 	u.known = f.Usage
 	return nil
@@ -180,7 +191,7 @@ func (r *Registry) saveUses() {
 	if d, err := parse(r.db.Latest().Document); err == nil && len(d.Users) > 0 {
 		maps.DeleteFunc(u.known.Days, func(key, _ string) bool { return !d.has(key) })
 	}
-	text, err := json.Marshal(usesFile{usesFormat, u.known}, json.Deterministic(true))
+	text, err := json.Marshal(usesFile{usesFormat, u.known, u.known.checksum()}, json.Deterministic(true))
 	u.saved = true // if that fails, it is tried again when there is something new
 	u.mu.Unlock()  // others need not wait for the disk
 	if err == nil {

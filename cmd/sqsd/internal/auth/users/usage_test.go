@@ -43,6 +43,8 @@ func TestTheFileOfUsesHasAVersion(t *testing.T) {
 	for _, c := range []struct{ file, since string }{
 		{`{"since":"2026-12-01"}`, "2026-12-01"},
 		{`{"format":1,"since":"2026-12-01"}`, "2026-12-01"},
+		{`{"format":1,"since":"2026-12-01","checksum":3701123216}`, "2026-12-01"},
+		{`{"format":1,"since":"3026-12-01","checksum":3701123216}`, tomorrow()},
 		{`{"format":2,"since":"2026-12-01"}`, tomorrow()},
 	} {
 		r, file := New(iam.Account{}, slog.New(slog.DiscardHandler)), filepath.Join(t.TempDir(), "uses")

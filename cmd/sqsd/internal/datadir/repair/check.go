@@ -3,6 +3,7 @@ package repair
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -18,6 +19,8 @@ import (
 
 // Findings is the result of checking a node's data.
 type Findings struct {
+	// Marker describes what is wrong with sqsd.json; it is empty if nothing is.
+	Marker string `json:"marker,omitempty"`
 	// Log and State describe corruption in each store; they are empty if there is none.
 	Log   string `json:"log"`
 	State string `json:"state"`
@@ -28,7 +31,9 @@ type Findings struct {
 }
 
 // IsIntact reports whether the check found no corruption.
-func (f *Findings) IsIntact() bool { return f.Log == "" && f.State == "" && len(f.Queues) == 0 }
+func (f *Findings) IsIntact() bool { return f.Marker == "" && f.hasIntactStores() }
+
+func (f *Findings) hasIntactStores() bool { return f.Log == "" && f.State == "" && len(f.Queues) == 0 }
 
 // Check reads and verifies all data of a stopped node.
 func Check(path string) (*Findings, error) {
@@ -37,13 +42,15 @@ func Check(path string) (*Findings, error) {
 		return nil, err
 	}
 	defer dir.Close()
-	f := &Findings{}
+	f := &Findings{Marker: strings.Join(dir.Defects, "; ")}
 	if err := f.check(path, dir.Shards); err != nil {
 		return nil, err
 	}
 	switch alone := dir.Cluster == (cluster.ID{}); {
 	case f.IsIntact():
 		f.Next = "no action is needed"
+	case f.hasIntactStores():
+		f.Next = "start the server: it repairs the marker, and no data is lost"
 	case !alone:
 		f.Next = fmt.Sprintf(`start the node: it rejoins the cluster and copies the data from its peers. If they are lost, do not recover `+
 			`from this node: run "sqsd export %s FILE", and import FILE into a new cluster`, text.ShellQuote(path))

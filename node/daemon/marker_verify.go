@@ -1,0 +1,156 @@
+package daemon
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/disk"
+	"sqsd/node/store"
+)
+
+// The log store holds a copy of the marker, which cannot be lost or rolled back apart from the data that it describes. The copy is
+// therefore authoritative, and a start restores the file from it. The file stands alone only until the first start has opened the log.
+//
+// Invariant: a node acts on a marker towards its peers and clients only once the copy is durable.
+
+// MarkerEvidence is what a data directory shows about its owner.
+type MarkerEvidence struct {
+	File []byte      // the content of sqsd.json; empty if it is missing or unreadable
+	Log  disk.Reader // the readable part of the log store; nil if there is none
+	// Segments is set if the log store has segment files.
+	Segments bool
+}
+
+// Resolve returns the directory's true marker. defect says what is wrong with the file, if anything. err wraps [ErrMarkerCorrupt] if the
+// evidence does not determine the marker.
+func (e MarkerEvidence) Resolve() (m Marker, defect, err error) {
+	file, defect := decodeMarkerFile(e.File)
+	if defect != nil && !errors.Is(defect, ErrMarkerCorrupt) {
+		return Marker{}, nil, defect
+	}
+	m, err = readMarkerCopy(e.Log)
+	switch {
+	case err != nil: // opening the log reports any corruption in it
+		if m, err = file.Marker, defect; err == nil && file.Checksum == "" {
+			err = checkShardCount(m, e.Log)
+		}
+	case file.Checksum != "" && m.isForeign(file.Marker): // either of the two may have been misplaced
+		err = fmt.Errorf("%w: it belongs to node %d of cluster %v, but the log belongs to node %d of cluster %v", ErrMarkerCorrupt,
+			file.Node, file.Cluster, m.Node, m.Cluster)
+	default:
+		m = m.withProgressOf(file.Marker)
+	}
+	if err != nil {
+		return Marker{}, nil, err
+	}
+	if e.Segments {
+		m.Format = max(m.Format, SegmentsMarkerFormat)
+	}
+	if defect == nil && !m.equal(file.Marker) {
+		defect = errors.New("sqsd.json is outdated or was edited: it does not match the log")
+	}
+	return m, defect, nil
+}
+
+// CheckStaged returns an error if a staged marker that an earlier process has left behind must be discarded, because it is corrupt or has
+// been committed before. That is always safe: a node that still has to rejoin requests another ID.
+func (e MarkerEvidence) CheckStaged(staged []byte) error {
+	next, err := DecodeMarker(staged)
+	if errors.Is(err, ErrMarkerCorrupt) {
+		return errors.New("it is corrupt")
+	}
+	if m, _, _ := e.Resolve(); err == nil && m.Joined() && m.Cluster == next.Cluster && m.hasBeen(next.Node) {
+		return fmt.Errorf("this node has already joined as node %d", next.Node)
+	}
+	return nil
+}
+
+func readMarkerCopy(log disk.Reader) (Marker, error) {
+	if log == nil {
+		return Marker{}, disk.ErrNotFound
+	}
+	data, err := log.Get([]byte(store.MarkerKey))
+	if err != nil {
+		return Marker{}, err
+	}
+	return DecodeMarker(data)
+}
+
+// checkShardCount verifies a marker that has neither a checksum nor a copy. Splits may have added shards, so it finds only an excess.
+func checkShardCount(m Marker, log disk.Reader) error {
+	if log == nil {
+		return nil
+	}
+	if first, _, err := store.OpenLog(0, log, 0, node.NextFormat); err != nil || first.Last() <= 1 {
+		return nil // the first start may have ended before it had created all shards
+	}
+	for shard := range m.Shards {
+		if _, err := store.ReadLogMeta(log, node.ShardID(shard), node.NextFormat); errors.Is(err, disk.ErrNotFound) {
+			return fmt.Errorf("%w: it has %d shards, but the log has %d", ErrMarkerCorrupt, m.Shards, shard)
+		}
+	}
+	return nil
+}
+
+func (m Marker) equal(other Marker) bool { return bytes.Equal(m.Encode(), other.Encode()) }
+
+func (m Marker) hasBeen(id node.NodeID) bool { return id == m.Node || slices.Contains(m.FormerIDs, id) }
+
+func (m Marker) hasFinalCluster() bool { return m.Cluster != cluster.ID{} && !m.Provisional }
+
+// isForeign reports whether file can be neither an earlier nor a later marker of this directory.
+func (m Marker) isForeign(file Marker) bool {
+	return !m.hasBeen(file.Node) || file.Node == m.Node && m.hasFinalCluster() && file.hasFinalCluster() && file.Cluster != m.Cluster
+}
+
+// withProgressOf adds the changes that only the file has, as after a rollback to a release that does not update the copy. Every change of
+// a marker is irreversible, so a stale file adds nothing.
+func (m Marker) withProgressOf(file Marker) Marker {
+	if file.Node != m.Node || file.Shards != m.Shards || !slices.Equal(file.BootstrapMembers, m.BootstrapMembers) {
+		return m
+	}
+	if !m.hasFinalCluster() && file.hasFinalCluster() {
+		m.Cluster, m.Peers, m.Provisional = file.Cluster, file.Peers, false
+	}
+	m.Format, m.Existing = max(m.Format, file.Format), cmp.Or(m.Existing, file.Existing)
+	m.KeepQuarantine, m.Leaving = m.KeepQuarantine || file.KeepQuarantine, m.Leaving || file.Leaving
+	return m
+}
+
+// restoreMarker rewrites a marker file that is corrupt, stale or missing.
+func (d *Daemon) restoreMarker() error {
+	dir, ok := d.dir.(Inspector)
+	if !ok {
+		return nil
+	}
+	return dir.Inspect(func(e MarkerEvidence) error {
+		m, defect, err := e.Resolve()
+		if defect == nil {
+			return err
+		}
+		d.cfg.Logger.Warn("restoring sqsd.json from its copy in the log", "reason", defect)
+		return d.dir.UpdateMarker(m)
+	})
+}
+
+// saveMarkerCopy brings the copy up to date at a start. It must follow the identity record, which is only created in an empty log store.
+func (d *Daemon) saveMarkerCopy() error {
+	if _, ok := d.dir.(Inspector); !ok {
+		return nil
+	}
+	switch copied, err := readMarkerCopy(d.disk.Log(func(func()) {})); {
+	case errors.Is(err, disk.ErrNotFound):
+	case err != nil:
+		return err
+	case copied.equal(d.Marker):
+		return nil
+	case !copied.withProgressOf(d.Marker).equal(d.Marker):
+		return fmt.Errorf("%w: sqsd.json differs from its copy in the log, which was unreadable a moment ago", disk.ErrCorrupt)
+	}
+	return d.updateMarker(func(*Marker) {})
+}

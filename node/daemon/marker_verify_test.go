@@ -1,0 +1,83 @@
+package daemon
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/disk"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/store"
+)
+
+func evidenceOf(file []byte, copied Marker) MarkerEvidence {
+	var b disk.Batch
+	b.Set([]byte(store.MarkerKey), copied.Encode())
+	log := memdisk.New()
+	_ = log.Write(&b) // memory cannot fail
+	return MarkerEvidence{File: file, Log: log}
+}
+
+func rejoinedMarker() Marker {
+	return Marker{Format: 2, Node: 5, Shards: 8, Cluster: cluster.ID{1}, Peers: cluster.Peers{1: "a:1"}, FormerIDs: []node.NodeID{4}}
+}
+
+func TestMarkerSurvivesEveryBitFlip(t *testing.T) {
+	want := rejoinedMarker()
+	for bit := range 8 * len(want.Encode()) {
+		file := want.Encode()
+		file[bit/8] ^= 1 << (bit % 8)
+		if got, defect, err := evidenceOf(file, want).Resolve(); err != nil || defect == nil || !got.equal(want) {
+			t.Fatalf("%s resolves to %+v, %v, %v", file, got, defect, err)
+		}
+		if _, _, err := (MarkerEvidence{File: file}).Resolve(); !errors.Is(err, ErrMarkerCorrupt) {
+			t.Fatalf("%s without a copy: %v", file, err)
+		}
+	}
+}
+
+func TestMarkerResolvesToTheLaterVersion(t *testing.T) {
+	peers := cluster.Peers{1: "a:1"}
+	for name, c := range map[string]struct {
+		before Marker
+		change func(*Marker)
+	}{
+		"bootstrapped": {BootstrapMarker(1, 8, peers), func(m *Marker) { m.Cluster, m.Provisional = cluster.ID{1}, false }},
+		"grown":        {BootstrapMarker(1, 8, nil), func(m *Marker) { m.Cluster, m.Peers = cluster.ID{1}, peers }},
+		"keeping":      {rejoinedMarker(), func(m *Marker) { m.KeepQuarantine = true }},
+		"leaving":      {rejoinedMarker(), func(m *Marker) { m.Leaving = true }},
+	} {
+		after := c.before
+		c.change(&after)
+		if got, defect, err := evidenceOf(c.before.Encode(), after).Resolve(); err != nil || defect == nil || !got.equal(after) {
+			t.Errorf("%s, with a stale file: %+v, %v, %v", name, got, defect, err)
+		}
+		unchecked, _ := json.Marshal(after)
+		if got, defect, err := evidenceOf(unchecked, c.before).Resolve(); err != nil || defect != nil || !got.equal(after) {
+			t.Errorf("%s by an older release: %+v, %v, %v", name, got, defect, err)
+		}
+	}
+}
+
+func TestMarkerOfAnotherNodeDecidesNothing(t *testing.T) {
+	otherNode, otherCluster := rejoinedMarker(), rejoinedMarker()
+	otherNode.Node, otherCluster.Cluster = 6, cluster.ID{2}
+	for _, file := range []Marker{otherNode, otherCluster} {
+		if got, _, err := evidenceOf(file.Encode(), rejoinedMarker()).Resolve(); !errors.Is(err, ErrMarkerCorrupt) {
+			t.Errorf("%+v resolves to %+v, %v", file, got, err)
+		}
+	}
+}
+
+func TestStagedMarkerIsCommittedOnlyOnce(t *testing.T) {
+	for id, usable := range map[node.NodeID]bool{4: false, 5: false, 6: true} {
+		staged := rejoinedMarker()
+		staged.Node = id
+		if err := evidenceOf(nil, rejoinedMarker()).CheckStaged(staged.Encode()); (err == nil) != usable {
+			t.Errorf("staged as node %d: %v", id, err)
+		}
+	}
+}
