@@ -169,7 +169,19 @@ func launchMatrixNode(t *testing.T, m *membership, i int) *child {
 
 // newMatrixFixture spreads messages over several segments, tables and blob files. The last ones are only in the logs, and with peerDown
 // only in two of them.
-func newMatrixFixture(t *testing.T, size int, peerDown bool) *matrixFixture {
+func newMatrixFixture(t *testing.T, size int, peerDown bool) (f *matrixFixture) {
+	eventually(t, func() bool {
+		f = fillMatrixFixture(t, size, peerDown)
+		return f.dirs[victimNode].hasSeveralFiles()
+	})
+	return f
+}
+
+func (f fileTree) hasSeveralFiles() bool {
+	return len(f.ofKind("log/N.seg")) > 1 && len(f.ofKind("state/N.sst")) > 1
+}
+
+func fillMatrixFixture(t *testing.T, size int, peerDown bool) *matrixFixture {
 	m := newMembership(t, size)
 	f := &matrixFixture{membership: m}
 	remember := func() { f.earlier = append(f.earlier, readFileTree(t, m.Dirs[victimNode])) }
@@ -189,12 +201,15 @@ func newMatrixFixture(t *testing.T, size int, peerDown bool) *matrixFixture {
 		})
 		must(t, err)
 	}
-	for round := range 2 {
+	restart := func() {
 		f.sent.send(t, nodes[victimNode], 5)
 		nodes[victimNode].wantStop(t) // writes a table
 		nodes[victimNode] = launchMatrixNode(t, m, victimNode)
 		nodes[victimNode].waitReady(t)
 		remember()
+	}
+	for round := range 2 {
+		restart()
 		filler := createQueue(t, client, nameInShard(fmt.Sprint("filler", round, "-%d"), queueKey, 0, matrixShards))
 		for range 17 { // fills a segment
 			send(t, client, filler, strings.Repeat("z", 1_000_000))
@@ -202,8 +217,15 @@ func newMatrixFixture(t *testing.T, size int, peerDown bool) *matrixFixture {
 		_, err := client.DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: filler})
 		must(t, err)
 	}
+	for range 4 { // compactions merge the tables at times
+		waitHealed(t, nodes)
+		if remember(); f.earlier[len(f.earlier)-1].hasSeveralFiles() {
+			break
+		}
+		restart()
+	}
 	waitHealed(t, nodes)
-	if remember(); peerDown {
+	if peerDown {
 		nodes[staleNode].wantStop(t)
 	}
 	f.sent.send(t, nodes[victimNode], 10)
@@ -212,9 +234,6 @@ func newMatrixFixture(t *testing.T, size int, peerDown bool) *matrixFixture {
 	}
 	for _, dir := range m.Dirs {
 		f.dirs = append(f.dirs, readFileTree(t, dir))
-	}
-	if files := f.dirs[victimNode]; len(files.ofKind("log/N.seg")) < 2 || len(files.ofKind("state/N.sst")) < 2 {
-		t.Fatalf("want several segments and tables, got %q", slices.Sorted(maps.Keys(files)))
 	}
 	return f
 }

@@ -78,25 +78,3 @@ func checksum(data []byte) uint32 {
 const missingBlobPanic = "unknown metadata type: <nil>"
 
 var errMissingBlob = fmt.Errorf("%w: a value file is missing", disk.ErrCorrupt)
-
-// checkBlobFiles returns an error if dir has fewer blob files than the manifest references. Pebble itself notices a missing file only when
-// it reads from it.
-func (db *DB) checkBlobFiles(fs vfs.FS, dir string) error {
-	names, err := fs.List(dir)
-	if err != nil {
-		return mapError(err)
-	}
-	present := uint64(0)
-	for _, name := range names {
-		if !strings.HasSuffix(name, blobSuffix) {
-			continue
-		}
-		if info, err := fs.Stat(fs.PathJoin(dir, name)); err == nil && info.Size() >= blobFooterBytes {
-			present++
-		}
-	}
-	if present < db.db.Metrics().BlobFiles.LiveCount {
-		return fmt.Errorf("%w: %s", errMissingBlob, dir)
-	}
-	return nil
-}

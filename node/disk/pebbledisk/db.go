@@ -30,6 +30,8 @@ type DB struct {
 	readOnly bool
 	fs       vfs.FS
 	dir      string
+	// mismatched is the result of findMismatched in a read-only store.
+	mismatched []string
 	// canRewriteBlobs is set if the disk has space to rewrite all blob files. It is false until a flush has checked.
 	canRewriteBlobs atomic.Bool
 	// synced is the WAL's durable watermark: all batches with a lower sequence number have been synced. It never decreases. See
@@ -44,6 +46,11 @@ func Open(o Options, role Role) (*DB, error) {
 	lock, err := o.lockDir()
 	if err != nil {
 		return nil, err
+	}
+	if role == State && !o.ReadOnly {
+		if err := checkSizes(o); err != nil {
+			return nil, errors.Join(err, lock.Close())
+		}
 	}
 	return openLocked(o, role, lock, newFailure(&o))
 }
@@ -88,13 +95,11 @@ func openLocked(o Options, role Role, lock io.Closer, fail *failure) (*DB, error
 				return err
 			}
 		}
-		if db.db, err = pebble.Open(o.Dir, p); err != nil || o.ReadOnly {
-			return err
+		if db.db, err = pebble.Open(o.Dir, p); err == nil && o.ReadOnly {
+			db.mismatched = db.findMismatched()
+			fs.hidden = db.mismatched
 		}
-		if err := db.checkBlobFiles(o.FS, o.Dir); err != nil {
-			return errors.Join(err, db.db.Close())
-		}
-		return nil
+		return err
 	})
 	if err != nil {
 		return nil, errors.Join(mapError(err), db.lock.Close())

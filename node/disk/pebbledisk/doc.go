@@ -49,6 +49,7 @@
 //   - manifest.go: names of manifests (internal/base) and of marker files (vfs/atomicfs).
 //   - blockfile.go: checksum (internal/crc), block trailer and one block per read (sstable/block), blob footer (sstable/blob).
 //   - verify.go: names of sstables (internal/base).
+//   - sizes.go: the file sizes in a version (internal/manifest), which Pebble exports only for debugging.
 //   - stopfs.go: Pebble modifies files only through the vfs.FS and vfs.File methods that stopFS overrides.
 //   - failure.go: which errors reach Logger.Fatalf, the EventListener or a panic, and on which goroutine.
 //   - scheduler.go: a constructor that Pebble exports only for tests.

@@ -20,6 +20,7 @@ type stopFS struct {
 	vfs.FS
 	fail     *failure
 	readOnly bool
+	hidden   []string // files that Open treats as missing
 }
 
 // Unwrap returns the underlying file system.
@@ -56,6 +57,9 @@ func (fs *stopFS) open(open func() (vfs.File, error)) (vfs.File, error) {
 
 // Open opens a file for reading. It verifies manifests and WALs at once, and sstables and blob files on each read.
 func (fs *stopFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
+	if slices.Contains(fs.hidden, name) {
+		return nil, &os.PathError{Op: "open", Path: name, Err: os.ErrNotExist}
+	}
 	if isManifest(fs, name) {
 		records, err := readManifest(fs.FS, name)
 		if err != nil {

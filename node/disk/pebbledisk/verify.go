@@ -13,6 +13,9 @@ import (
 // VerifyTables verifies the checksum of every block in every sstable. A scan is not enough: it skips deleted key ranges, whose corruption
 // still stops the store once a compaction reads them. The store must be read-only, so that no sstable is deleted meanwhile.
 func (db *DB) VerifyTables() error {
+	if err := db.mismatchError(); err != nil {
+		return err
+	}
 	return guard(db.fail, func() error {
 		levels, err := db.db.SSTables()
 		if err != nil {
