@@ -32,7 +32,7 @@ CONCURRENT_PACKAGES = $(shell go list -f '{{.ImportPath}} {{.Imports}} {{.TestIm
 export RAPID_SEED ?= 1
 
 .PHONY: run help test test-long test-all race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
-.PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker
+.PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker file-matrix
 
 run: ## start a single-node server
 	go run ./cmd/sqsd
@@ -101,6 +101,9 @@ spread: ## six nodes rebalance 64 shards while nodes lose their data, fail and a
 
 disaster: ## six nodes behind HAProxy lose two or three permanently, and the runbook restores the cluster; needs an idle machine
 	go test -tags interop -count=1 -v -run TestDisaster -timeout 20m ./cmd/sqsd/e2e
+
+file-matrix: ## damage each file of one real node in five ways: with its peers up, with one down, and as a single-node server
+	go test -count=1 -vet=off -v -run TestFileMatrix -parallel 8 -timeout 30m ./cmd/sqsd/e2e -file-matrix
 
 worker: ## sqsd worker against AWS's Lambda emulator, with 20,000 messages under crashes, and beside a plain consumer; needs Linux
 	GOBIN=$(CURDIR)/bin go install $(EMULATOR)/cmd/aws-lambda-rie@$(EMULATOR_VERSION)

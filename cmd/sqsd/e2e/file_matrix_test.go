@@ -117,10 +117,7 @@ func (c *matrixCell) runCluster(t *testing.T) {
 	must(t, c.sent.consume(t, c.nodes[staleNode]))
 	waitHealed(t, c.nodes)
 	c.sendReplicated(t, func() bool { return false })
-	victim := c.nodes[victimNode]
-	must(t, victim.Kill())
-	said, code := runCLI(t, "check", victim.dir)
-	t.Logf("rejoined: %t check %d %q", victim.says(rejoinMessage), code, said)
+	t.Logf("rejoined: %t", c.nodes[victimNode].says(rejoinMessage))
 }
 
 // sendReplicated sends a message to each shard, unless giveUp holds first. Two nodes must have it when it is acknowledged.
