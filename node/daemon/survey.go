@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"sqsd/node"
@@ -69,6 +70,8 @@ func (d *Daemon) healthReport() health.Report {
 		Kept:    d.Kept(), Fenced: d.Peers.Lost(), ReplaceAfter: d.cfg.ReplaceAfter.Seconds(), Downtimes: map[node.NodeID]float64{},
 	}
 	for _, s := range all {
+		r.ClockDispute = max(r.ClockDispute, int64(math.Ceil(s.ClockDispute.Seconds())))
+		r.QueueTimeAhead = max(r.QueueTimeAhead, int64(s.TimeAhead.Seconds()))
 		if s.Leader == 0 && !s.Removed && (s.Members.Has(s.Member) || s.Applied < s.Last) {
 			r.Leaderless = append(r.Leaderless, s.Shard)
 		}

@@ -31,6 +31,10 @@ type Report struct {
 	// ReplaceAfter and Downtimes, both in seconds, decide when this node would replace its unreachable peers as the controller.
 	ReplaceAfter float64                 `json:"replaceAfterSeconds,omitzero"`
 	Downtimes    map[node.NodeID]float64 `json:"peerDowntimeSeconds,omitempty"`
+	// ClockDispute is the disagreement between clocks for which a shard is waiting, and QueueTimeAhead the largest lead of a shard's queue
+	// time over the clocks. Both are in seconds.
+	ClockDispute   int64 `json:"clockDisputeSeconds,omitzero"`
+	QueueTimeAhead int64 `json:"queueTimeAheadSeconds,omitzero"`
 }
 
 // Node is one node's evidence.

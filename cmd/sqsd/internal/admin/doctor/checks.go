@@ -28,6 +28,8 @@ type check struct {
 const (
 	// maxSkew is how far a clock may be off for its node to lead, and goodSkew how far those are that NTP sets.
 	maxSkew, goodSkew = 500 * time.Millisecond, 100 * time.Millisecond
+	// maxLead is how far queue time may be ahead of the clocks, for example after NTP has stepped them back.
+	maxLead = time.Minute
 	// slowSync is a log write that clients feel.
 	slowSync = 100 * time.Millisecond
 	// otherFiles are those that a node has open besides its clients' connections.
@@ -81,6 +83,10 @@ var checks = []check{
 	}},
 	{InMinority, "run sqsd status on the other machines before you change anything", true, problems(health.Minority)},
 	{NodesUnreachable, "restart them, or replace lost nodes once the shards have a quorum: see sqsd members", true, unreachable},
+	{"shards wait because the clocks of the reachable nodes disagree", "correct the wrong clock, or start another node", true,
+		nodes(func(r *admin.Report) string {
+			return when(r.ClockDispute > 0, "by %v", time.Duration(r.ClockDispute)*time.Second)
+		})},
 	{"nodes cannot reach each other", "check the network and the firewalls between them", false, problems(health.Disconnected)},
 	{"a recovery is not complete", "if sqsd recover is no longer running, run it again", true, problems(health.Recovering)},
 	{ShardsUnreachable, quorumAdvice, true, shardsWith(health.NoReplica)},
@@ -173,6 +179,12 @@ var checks = []check{
 		keptData(false)},
 	{"a node has rejoined, and keeps its old data, which may hold messages that the cluster lacks",
 		"save them with sqsd export if you need them, and then delete this directory from the node's data directory", false, keptData(true)},
+	{"queue time is ahead of the clocks, so timestamps lie in the future and messages expire late",
+		"correct the clocks if they are behind; otherwise one was ahead earlier: see \"Clocks\" in docs/operations.md", false,
+		nodes(func(r *admin.Report) string {
+			ahead := time.Duration(r.QueueTimeAhead) * time.Second
+			return when(ahead > maxLead, "by %v", ahead)
+		})},
 	{"a node's clock is skewed", "synchronize its clock with NTP: a node with more than 0.5 s of skew cannot lead shards", false,
 		nodes(func(r *admin.Report) string {
 			return when(skew(r) > goodSkew && skew(r) <= maxSkew, "%+.3f s", r.ClockAhead)

@@ -91,6 +91,14 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"queues are unavailable because their shard has no leader": func(f *Facts, _ *admin.Report, q *admin.Queue) {
 			f.Leaderless, q.Shard = []node.ShardID{7}, 7
 		},
+		"shards wait because the clocks of the reachable nodes disagree": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
+			r.ClockDispute = 2
+		},
+		"queue time is ahead of the clocks, so timestamps lie in the future and messages expire late": func(
+			_ *Facts, r *admin.Report, _ *admin.Queue,
+		) {
+			r.QueueTimeAhead = 3600
+		},
 		"a node cannot lead shards because of clock skew": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -0.6 },
 		"a node stalls or is much slower than its peers, so it avoids leadership": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[2].Slow = "disk"
