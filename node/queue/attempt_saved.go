@@ -49,19 +49,24 @@ func (g *sendGeneration) code(c *codec.Coder) {
 		}
 		all = append(all, savedSend{call, g.calls[call]})
 	}
-	if codec.List(c, &all, 8, codec.Unbounded, layoutSavedSend); !c.Reading() || len(all) == 0 {
-		return
+	if codec.List(c, &all, 8, codec.Unbounded, layoutSavedSend); c.Reading() && len(all) > 0 && !g.index(all) {
+		c.Fail(codec.ErrNumber)
 	}
+}
+
+// index fills the maps of a decoded generation, and reports whether its sends are valid.
+func (g *sendGeneration) index(all []savedSend) bool {
 	g.calls, g.displaced = make(map[uint64]recentSend, len(all)), map[uint64][]recentSend{}
 	for i, s := range all {
 		if int(s.first) > len(g.ids) || i > 0 && s.call < all[i-1].call {
-			c.Fail(codec.ErrNumber)
+			return false
 		}
 		if previous, ok := g.calls[s.call]; ok {
 			g.displaced[s.call] = append(g.displaced[s.call], previous)
 		}
 		g.calls[s.call] = s.recentSend
 	}
+	return true
 }
 
 func layoutSavedSend(c *codec.Coder, s *savedSend) {
@@ -72,8 +77,9 @@ func layoutSavedSend(c *codec.Coder, s *savedSend) {
 	}
 	c.Uint32(&s.first)
 	size := uint32(s.maximumSize)
-	c.Uint32(&size)
-	s.maximumSize = int32(size)
+	if c.Uint32(&size); c.Reading() {
+		s.maximumSize = int32(size)
+	}
 	c.Bool(&s.isBatch)
 	c.Bool(&s.isPublish)
 	c.Bool(&s.shared)
