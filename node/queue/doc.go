@@ -109,9 +109,9 @@
 // which saves and reports changes.
 //
 //	core            queue.go, keys.go, machine.go, time.go, step.go, changes.go
-//	message state   message.go, state.go, fresh.go, group.go, in_flight.go, delay.go, expiry.go, size.go, catch_up.go
+//	message state   message.go, state.go, fresh.go, group.go, in_flight.go, delay.go, expiry.go, reprieve.go, size.go, catch_up.go
 //	requests        catalog.go, attributes.go, send.go, receive.go, visibility.go, handle.go, read.go
-//	retries         attempt.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
+//	retries         attempt.go, attempt_saved.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
 //	moves           deadletter.go, task.go, task_step.go, transfer.go, route.go, reroute.go, outbox.go, inbox.go
 //	topics          topic.go, subscription.go, publish.go, topic_status.go, topic_layouts.go, backup_topic.go
 //	deliveries      fanout.go, refusal.go, copies.go
