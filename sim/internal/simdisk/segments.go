@@ -28,7 +28,7 @@ type segments struct {
 
 func newSegments(v *Volume) *segments {
 	r := engine.NewNumberedRandom(v.disk.env.Seed, "segments", int(v.disk.machine))
-	s := &segments{volume: v, random: r, segmentBytes: 1 << r.Between(11, 16)}
+	s := &segments{volume: v, random: r, segmentBytes: 1 << r.Between(12, 16)}
 	s.reset()
 	return s
 }

@@ -33,7 +33,7 @@ type Options struct {
 	// Dir must exist, and the caller must have locked it. The log ignores files other than segments and the watermark.
 	Dir  string
 	Mode Mode
-	// SegmentBytes is the size at which a segment is sealed. It may change between runs.
+	// SegmentBytes is the size at which a segment is sealed, not counting its manifest. It may change between runs.
 	SegmentBytes int
 	// OnFail, if set, is called once with the error that stopped the log. It must not call into the log.
 	OnFail func(error)
@@ -76,6 +76,7 @@ type segment struct {
 	fileSize int
 
 	end, durable int    // the offsets up to which frames are queued, and synced
+	manifestEnd  int    // 0 in a recovered segment
 	values       uint32 // the number of the head's next value
 	live         bitmap
 	liveBytes    int
@@ -177,7 +178,7 @@ func (l *Log) append(b *disk.Batch, done func(error)) {
 			l.wakeReclaimer()
 		}
 	})
-	if head.end = c.end(); head.end >= l.opts.SegmentBytes {
+	if head.end = c.end(); head.end-head.manifestEnd >= l.opts.SegmentBytes {
 		l.rotate()
 	}
 }
@@ -225,7 +226,7 @@ func (l *Log) startSegment(s *segment) {
 	l.segments = append(kept, s) // a new slice, because snapshots share the old one
 	c := l.nextCommit()
 	c.data, c.retired = codec.AppendBytes(c.data, codec.Append(nil, &m)), retired
-	s.end = c.end()
+	s.end, s.manifestEnd = c.end(), c.end()
 }
 
 // fail stops the log, unless err is nil or the log has already failed. The caller holds mu.

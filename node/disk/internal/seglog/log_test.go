@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -144,6 +145,18 @@ func TestIdleDataIsNotRewritten(t *testing.T) {
 	check(l.Close())
 	if names := fileNames(fs); !slices.Equal(names[:20], idle) || len(names) > 24 {
 		t.Errorf("files: %v", names)
+	}
+}
+
+func TestLargeManifestsCauseNoRelocation(t *testing.T) {
+	l := must(Create(Options{FS: vfs.NewMem(), Dir: "/", SegmentBytes: 200, Stepped: rand.NewPCG(1, 2)}))
+	for n := range 100 {
+		var b disk.Batch
+		b.Set(fmt.Append(nil, n), make([]byte, 100))
+		check(l.Apply(&b))
+	}
+	if l.nextReclaim() != nil {
+		t.Error("the log relocates values although all are live")
 	}
 }
 

@@ -79,7 +79,10 @@ func (l *Log) nextReclaim() func() error {
 }
 
 // excess returns by how many bytes a sealed segment's garbage exceeds its live data. One that was sealed early may have a full-sized file.
-func (l *Log) excess(s *segment) int { return max(s.end, l.opts.SegmentBytes) - 2*s.liveBytes }
+// The manifest is not garbage, because a relocation would only write another one.
+func (l *Log) excess(s *segment) int {
+	return max(s.end-s.manifestEnd, l.opts.SegmentBytes) - 2*s.liveBytes
+}
 
 // isOversized reports whether a large batch has made a spare's file too wasteful to reuse.
 func (l *Log) isOversized(s *segment) bool { return s.fileSize > l.opts.SegmentBytes*3/2 }
