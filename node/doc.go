@@ -145,4 +145,5 @@
 //	format.go         format upgrades
 //	namespace.go      agreeing on the account and region
 //	checksum.go       detecting a diverged replica
+//	fork.go           detection of a leader that lacks committed entries
 package node

@@ -151,7 +151,8 @@ func TestMigrationLeavesOnlySegments(t *testing.T) {
 	}
 	must(l.Migrate())
 	names, err := fs.List("log")
-	if names = slices.DeleteFunc(slices.Sorted(slices.Values(names)), seglog.IsSegment); !slices.Equal(names, []string{lockName, seglog.WatermarkName}) {
+	slices.Sort(names)
+	if names = slices.DeleteFunc(names, seglog.IsSegment); !slices.Equal(names, []string{lockName, seglog.WatermarkName}) {
 		t.Errorf("other files: %v, %v", names, err)
 	}
 }

@@ -1,6 +1,4 @@
-// Package steplog gives the simulator the production segment log, in a mode without goroutines.
-//
-// This package is unstable: it is exported only because node and sim share it.
+// Package steplog (unstable) gives the simulator the production segment log, in a mode without goroutines.
 package steplog
 
 import (

@@ -3,8 +3,8 @@ package simdisk
 import (
 	"errors"
 	"io"
+	iofs "io/fs"
 	"maps"
-	"os"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -102,7 +102,7 @@ func (fs *files) Stat(name string) (vfs.FileInfo, error) {
 
 func (fs *files) Open(name string, _ ...vfs.OpenOption) (vfs.File, error) {
 	if fs.names[name] == nil {
-		return nil, os.ErrNotExist
+		return nil, iofs.ErrNotExist
 	}
 	return &file{fs: fs, inode: fs.names[name]}, nil
 }
