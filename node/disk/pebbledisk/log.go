@@ -164,7 +164,7 @@ func (l *LogDB) Close() error { return errors.Join(l.engine.Close(), l.lock.Clos
 type Salvaged struct {
 	disk.Reader
 	io.Closer
-	// Skipped is the corruption found in log segments, if any. Every shard may then lack its latest entries, which no read would reveal.
+	// Skipped is the corruption found in a log, if any. Every shard may then lack its latest entries, which no read would reveal.
 	Skipped error
 }
 
@@ -189,5 +189,6 @@ func Salvage(fs vfs.FS, dir string, role Role) (*Salvaged, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Salvaged{Reader: db.Readable(), Closer: db}, nil
+	_, lost := db.checkTail()
+	return &Salvaged{Reader: db.Readable(), Closer: db, Skipped: lost}, nil
 }

@@ -203,6 +203,9 @@ func TestTruncatedLogIsCorruptInBothLayouts(t *testing.T) {
 				clear(data[at:])
 			}
 		}
+		if s, err := Salvage(fs, "log", Log); err != nil || s.Skipped == nil || s.Close() != nil {
+			t.Errorf("migrated: %t; Salvage = %+v, %v", migrated, s, err)
+		}
 		for _, readOnly := range []bool{true, false, false} {
 			if _, err := OpenLog(Options{Dir: "log", FS: fs, ReadOnly: readOnly}); !errors.Is(err, disk.ErrCorrupt) {
 				t.Fatalf("migrated: %t, read-only: %t; OpenLog = %v", migrated, readOnly, err)

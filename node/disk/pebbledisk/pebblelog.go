@@ -46,23 +46,24 @@ func newPebbleLog(db *DB) (*pebbleLog, error) {
 // walWatermarkName is the file that records the sequence number after the last acknowledged batch. Releases up to 0.4.0 do not write it.
 const walWatermarkName = "SYNCED-WAL"
 
-// openWatermark returns an error if the store has lost acknowledged batches.
+// checkTail returns the end of a log store, or an error if the store has lost acknowledged batches.
+func (db *DB) checkTail() (end watermark.Position, err error) {
+	view := db.db.NewSnapshot() // Pebble exposes its next sequence number only through a snapshot
+	defer view.Close()
+	end.Offset = uint64(db.db.Metrics().Snapshots.EarliestSeqNum)
+	synced, err := watermark.Read(db.fs, db.fs.PathJoin(db.dir, walWatermarkName))
+	if err == nil && end.Compare(synced) < 0 {
+		err = fmt.Errorf("%w: %s: the end of the log is lost, with %d acknowledged writes", disk.ErrCorrupt, db.dir, synced.Offset-end.Offset)
+	}
+	return end, err
+}
+
 func (l *pebbleLog) openWatermark() error {
-	path := l.fs.PathJoin(l.dir, walWatermarkName)
-	synced, err := watermark.Read(l.fs, path)
-	if err != nil {
+	end, err := l.checkTail()
+	if err != nil || l.readOnly {
 		return err
 	}
-	view := l.db.NewSnapshot() // Pebble exposes its next sequence number only through a snapshot
-	defer view.Close()
-	end := watermark.Position{Offset: uint64(l.db.Metrics().Snapshots.EarliestSeqNum)}
-	if end.Compare(synced) < 0 {
-		return fmt.Errorf("%w: %s: the end of the log is lost, with %d acknowledged writes", disk.ErrCorrupt, l.dir, synced.Offset-end.Offset)
-	}
-	if l.readOnly {
-		return nil
-	}
-	if l.watermark, err = watermark.Open(l.fs, path, end); err == nil {
+	if l.watermark, err = watermark.Open(l.fs, l.fs.PathJoin(l.dir, walWatermarkName), end); err == nil {
 		l.watermark.SyncInBackground(func(err error) { l.fail.set(err) })
 	}
 	return err
