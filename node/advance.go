@@ -79,9 +79,10 @@ func (r *Replica) applyBatchBytes() uint64 { return uint64(max(r.cfg.MaxEntryByt
 
 // yieldIfBehind reports whether the Advance must end, because this follower has applied a batch since the given index and has more. It
 // forwards calls between the batches. Its log writes complete only after the last one, so it accepts no more than it can apply.
+// A forked replica finishes first, because it is about to be saved.
 func (r *Replica) yieldIfBehind(before uint64) bool {
 	r.yielded = !r.lead.leading && r.lead.leader != 0 && r.applied.Index > before && !r.rejoining && r.raft.HasReady() &&
-		r.applied.Index < min(r.log.Last(), r.raft.BasicStatus().HardState.GetCommit())
+		!r.checksums.forked && r.applied.Index < min(r.log.Last(), r.raft.BasicStatus().HardState.GetCommit())
 	return r.yielded
 }
 

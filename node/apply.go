@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/hook"
 	"sqsd/node/queue"
@@ -99,6 +100,9 @@ func (r *Replica) machineOK() bool {
 func (r *Replica) applyEntry(e *raftpb.Entry) error {
 	if e.GetIndex() != r.applied.Index+1 {
 		panic(fmt.Sprintf("cannot apply entry %d after entry %d", e.GetIndex(), r.applied.Index))
+	}
+	if e.GetTerm() != r.applied.Term && r.applied.Format >= codec.FormatTermHistory {
+		r.state.BeginTerm(e.GetTerm(), e.GetIndex())
 	}
 	r.applied.Index, r.applied.Term = e.GetIndex(), e.GetTerm()
 	r.applying.entry = e.GetIndex()

@@ -2,8 +2,11 @@ package node
 
 import (
 	"bytes"
+	"fmt"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"sqsd/node/store"
 )
 
 // Raft assumes that a leader has every committed entry, so a follower acknowledges its commit index without comparing the logs. That
@@ -15,12 +18,8 @@ import (
 func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 	switch {
 	case m.GetType() == raftpb.MsgApp:
-		if !r.checksums.forked && r.contradictsApplied(m) && m.GetTerm() >= r.raft.BasicStatus().GetTerm() {
-			r.env.Host.Warnf(r.cfg.Shard, "the leader, node %d, lacks entries that this replica has committed, so a node has run on an older "+
-				"copy of its data; this replica will be saved as a backup and rebuilt", from)
-			r.checksums.forked = true
-			r.commitStoredTail(m)
-			r.markDiverged()
+		if r.contradictsApplied(m) {
+			r.markForked(m)
 		}
 		return r.checksums.forked
 	case m.GetType() == raftpb.MsgAppResp && !m.GetReject() && m.GetIndex() > r.log.Written():
@@ -30,11 +29,30 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 	return false
 }
 
-// commitStoredTail makes a forked replica apply the entries that it had on disk when it was opened, so that its backup includes them. The
-// stored commit index lags, so they may have been acknowledged, and no client waits for them any more.
-func (r *Replica) commitStoredTail(m *raftpb.Message) {
+// rejectsForkedSnapshot reports whether a received snapshot must not be installed, because it lacks this replica's last applied entry.
+func (r *Replica) rejectsForkedSnapshot(in *incomingSnapshot, m *raftpb.Message) bool {
+	excluded, err := store.NewState(r.env.Disk.State, r.cfg.Shard, in.generation).Excludes(r.applied.Term, r.applied.Index)
+	if err != nil {
+		r.fail(fmt.Errorf("read a snapshot: %w", err))
+	} else if excluded {
+		r.markForked(m)
+	}
+	return err != nil || r.checksums.forked
+}
+
+// markForked reacts to a leader's message that contradicts this replica's log, unless that leader has been deposed.
+func (r *Replica) markForked(m *raftpb.Message) {
+	if r.checksums.forked || m.GetTerm() < r.raft.BasicStatus().GetTerm() {
+		return
+	}
+	r.env.Host.Warnf(r.cfg.Shard, "the leader, node %d, lacks entries that this replica has committed, so a node has run on an older "+
+		"copy of its data; this replica will be saved as a backup and rebuilt", MemberID(m.GetFrom()).Node())
+	// The stored commit index lags, so all entries from before the start may have been acknowledged. No client waits for them any more, and
+	// committing them puts them into the backup.
 	end := min(r.lastAtOpen, r.log.Written())
 	r.step(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: m.From, To: m.To, Term: m.Term, Commit: &end})
+	r.checksums.forked = true
+	r.markDiverged()
 }
 
 // contradictsApplied reports whether an append differs from this replica's log at the last applied index that it covers.

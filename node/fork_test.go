@@ -28,7 +28,7 @@ const forgottenSends = 5
 
 // forkedWorld returns a cluster in which node 2 leads on an older copy of its disk, and has committed some other sends with node 3. Node 1
 // has crashed with the only copy of the forgotten sends, and has just returned. Node 3 is down.
-func forkedWorld(t *testing.T, otherSends int) *world {
+func forkedWorld(t *testing.T, otherSends int, truncated bool) *world {
 	w := newWorld(t, 3)
 	isolate := func(id NodeID) { w.lose = func(p packet) bool { return p.from == id || p.to == id } }
 	copyDisk := func(r *Replica) disk.Disk {
@@ -39,6 +39,7 @@ func forkedWorld(t *testing.T, otherSends int) *world {
 		w.reconfigure(id, func(*Config) {})
 		w.run(3 * DefaultConfig().Tick)
 	}
+	w.run(2 * time.Second) // for the format upgrade
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	older := copyDisk(w.replicas[1])
 	isolate(3)
@@ -52,31 +53,39 @@ func forkedWorld(t *testing.T, otherSends int) *world {
 	for range otherSends {
 		w.do(w.leader(), sendTo("q", "other"))
 	}
+	if r := w.leader(); truncated && r.log.TrimTo(r.applied.Index) != nil {
+		t.Fatal("cannot truncate the log")
+	}
 	w.lose = func(packet) bool { return false }
 	w.run(time.Second)
 	isolate(3)
 	return w
 }
 
-func TestForkedFollowerIsNoCopy(t *testing.T) {
+func eachFork(t *testing.T, test func(*testing.T, *world)) {
 	for _, otherSends := range []int{0, 2 * forgottenSends} {
-		t.Run(fmt.Sprint(otherSends), func(t *testing.T) {
-			w := forkedWorld(t, otherSends)
-			send := submit(w.leader(), sendTo("q", "new"))
-			if w.run(time.Second); send.ended && send.res.Err == nil {
-				t.Error("a send was acknowledged with one copy")
-			}
-		})
+		for _, truncated := range []bool{false, true} {
+			t.Run(fmt.Sprintf("sends=%d,truncated=%t", otherSends, truncated), func(t *testing.T) {
+				test(t, forkedWorld(t, otherSends, truncated))
+			})
+		}
 	}
 }
 
+func TestForkedFollowerIsNoCopy(t *testing.T) {
+	eachFork(t, func(t *testing.T, w *world) {
+		send := submit(w.leader(), sendTo("q", "new"))
+		if w.run(time.Second); send.ended && send.res.Err == nil {
+			t.Error("a send was acknowledged with one copy")
+		}
+	})
+}
+
 func TestForkedFollowerKeepsEveryAcknowledgedSend(t *testing.T) {
-	for _, otherSends := range []int{0, 2 * forgottenSends} {
-		t.Run(fmt.Sprint(otherSends), func(t *testing.T) {
-			r := forkedWorld(t, otherSends).replicas[0]
-			if total, _ := r.Total(); !r.Status().Forked || total.Visible != forgottenSends {
-				t.Errorf("forked: %t, with %d messages", r.Status().Forked, total.Visible)
-			}
-		})
-	}
+	eachFork(t, func(t *testing.T, w *world) {
+		r := w.replicas[0]
+		if total, _ := r.Total(); !r.Status().Forked || total.Visible != forgottenSends {
+			t.Errorf("forked: %t, with %d messages", r.Status().Forked, total.Visible)
+		}
+	})
 }

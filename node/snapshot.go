@@ -138,7 +138,9 @@ func (r *Replica) receiveChunk(from NodeID, f chunkFrame) error {
 			in.durable = true
 			r.send(from, ack)
 			r.noteFormat(from, message)
-			r.step(message)
+			if !r.rejectsForkedSnapshot(in, message) {
+				r.step(message)
+			}
 			r.dropObsoleteSnapshot()
 		})
 	})

@@ -46,15 +46,15 @@ func failoverPhase(w *World) {
 	}
 	w.phase("failover")
 	leader := voters[slices.IndexFunc(voters, leads)]
-	if forkLog(leader, shard) {
-		return
-	}
 	t := &failoverTrial{
 		world: w, client: newClient(w, len(w.clients.all)), queue: unusedName(w, shard),
 		faultAt: w.Now() + r.Duration(2*w.plan.cluster.tick, 6*w.plan.cluster.tick),
 		waiting: slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == leader }),
 	}
 	if degradeLinks(leader, shard) {
+		return
+	}
+	if t.forkLog(leader, shard) {
 		return
 	}
 	if t.degrade(leader, shard) || cutOneLink(w, voters) {

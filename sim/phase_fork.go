@@ -18,11 +18,12 @@ import (
 const probeForkSaved node.Probe = "trial: replica with forgotten entries saved"
 
 // forkLog runs that trial on the leader of a shard in some runs, and reports whether it has.
-func forkLog(p *process, shard int) bool {
+func (t *failoverTrial) forkLog(p *process, shard int) bool {
 	w, id := p.world, node.ShardID(shard)
 	r := engine.NewRandom(w.plan.environment(), "fork")
 	replacesSoon := w.plan.cluster.placement.replicas > 0 && w.plan.cluster.placement.replaceAfter < recoveryTime // as a node that is down
-	if !w.plan.trials || !r.Chance(12) || w.faults.divergence != nil || !w.operator.isRedundant() || replacesSoon {
+	truncates := w.plan.cluster.checkpoint <= 1000 && w.plan.cluster.keep <= 3 && r.Chance(40)
+	if !w.plan.trials || !truncates && !r.Chance(10) || w.faults.divergence != nil || !w.operator.isRedundant() || replacesSoon {
 		return false
 	}
 	common := p.status(shard)
@@ -35,6 +36,13 @@ func forkLog(p *process, shard int) bool {
 		engine.Violate(model.Live, "", "%v has no leader %v after the crash of node %d", model.Shard(shard), recoveryTime, p.id)
 	}
 	end := uint64(len(w.seen.Log.Terms[shard]) + r.Between(20, 50))
+	if truncates { // the replica will be offered a snapshot
+		end = uint64(len(w.seen.Log.Terms[shard]))
+		for range 60 {
+			t.write(t.waiting[0], func() {})
+			w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
+		}
+	}
 	p.commitEmptyEntries(id, common, end)
 	d := &divergence{at: p, shard: id, generation: p.generation(id), forked: true}
 	w.faults.divergence = d

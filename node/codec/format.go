@@ -131,6 +131,8 @@ const (
 	FormatReprieve = Format6
 	// FormatSavedSends lets a replica keep its recent sends across a graceful restart. Older binaries delete the record unread.
 	FormatSavedSends = Format6
+	// FormatTermHistory records in the state where recent terms began, so that a snapshot does not overwrite a forked replica.
+	FormatTermHistory = Format6
 	// FormatSelectedFilterRules lets a filter policy select the legacy rules, and records which policies were set in this format or later.
 	FormatSelectedFilterRules = Format6
 	// FormatDirectTransfers logs which splits are complete, so that transfers skip the shards that their queues have left.

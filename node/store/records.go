@@ -24,6 +24,7 @@ const (
 	metaKind    = 'm'
 	appliedKind = 'a'
 	membersKind = 'm'
+	termKind    = 't'
 	queueKind   = 'q'
 )
 
