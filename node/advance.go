@@ -47,6 +47,7 @@ func (r *Replica) Advance() {
 		}
 	}()
 	before := r.applied.Index
+	r.followSettings()
 	r.takeEvents()
 	r.runClock()
 	// Applied entries can make messages visible for waiting receives, which are proposed in the next round of this loop.

@@ -9,6 +9,7 @@ import (
 	"sqsd/node/flow"
 	"sqsd/node/hook"
 	"sqsd/node/queue"
+	"sqsd/node/settings"
 	"sqsd/node/topology"
 	"sqsd/wire"
 )
@@ -122,6 +123,8 @@ type Config struct {
 	MayBeFenced func() bool
 	// Account and Region appear in queue ARNs. From format 4 a shard adopts them only if all its members are configured alike.
 	Account, Region string
+	// Settings has the cluster-wide settings, which override the fields that [Config.Effective] sets. It may be nil.
+	Settings *settings.Agreement
 	// OnUsers is called with the shard's user database when the replica opens and whenever the database changes. It may be nil.
 	OnUsers func(queue.Users)
 	// OnEvent is called for every change to a message that the replica applies. It may be nil.

@@ -144,6 +144,7 @@
 //	recover.go        continuing a shard that has lost its quorum
 //	format.go         format upgrades
 //	namespace.go      agreeing on the account and region
+//	settings.go       following the cluster's settings
 //	checksum.go       detecting a diverged replica
 //	fork.go           detection of a leader that lacks committed entries
 package node

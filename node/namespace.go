@@ -100,7 +100,7 @@ func (r *Replica) askParent() {
 // did.
 func (r *Replica) changeNamespace() bool {
 	if !r.lead.leading || r.applied.Term != r.lead.term || r.applied.Format < codec.FormatNamespace || !r.namespaceDiffers() ||
-		r.changeInProgress() || r.dissenter() != 0 || !r.service.mayAppend() {
+		r.awaitsSettings() || r.changeInProgress() || r.dissenter() != 0 || !r.service.mayAppend() {
 		return false
 	}
 	own, old := r.cfg.namespace(), r.machine.Namespace()
@@ -118,7 +118,7 @@ func (r *Replica) changeNamespace() bool {
 // and warns otherwise. It is called at every tick.
 func (r *Replica) checkNamespace() {
 	own, used := r.cfg.namespace(), r.machine.Namespace()
-	isCurrent := !r.isOutside() && r.lead.leader != 0 && r.applied.Term == r.lead.term
+	isCurrent := !r.isOutside() && !r.awaitsSettings() && r.lead.leader != 0 && r.applied.Term == r.lead.term
 	if !r.changeNamespace() && isCurrent && r.isNewMismatch(used) {
 		r.env.Host.Warnf(r.cfg.Shard, "this node runs with %s, but the shard uses %s: use the same settings on all nodes",
 			own.Flags(used), used.Flags(own))

@@ -102,7 +102,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		r.probe(ProbeRemovedMemberMessage)
 		r.tellRemoved(sender)
 		return nil
-	case r.rejoining:
+	case r.rejoining, r.needsSettingsFor(m):
 		return nil
 	case to > r.member && r.cfg.Format >= codec.FormatRejoin && isFromLeader(m):
 		r.rejoin(to, m)

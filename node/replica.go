@@ -16,6 +16,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/fitness"
 	"sqsd/node/queue"
+	"sqsd/node/settings"
 	"sqsd/node/store"
 )
 
@@ -24,6 +25,9 @@ type Replica struct {
 	cfg  Config
 	env  Env
 	boot uint64 // random nonce, drawn in Open
+
+	configured Config         // as passed to Open; cfg has the cluster's settings
+	settings   *settings.View // the source of those; nil before the first Advance
 
 	coder      codec.Coder // reused for the most frequent frames, to avoid allocations
 	startState startState
@@ -93,6 +97,7 @@ func Open(cfg Config, env Env) (*Replica, error) {
 	if cfg.Fitness == nil {
 		r.cfg.Fitness = fitness.New(fitness.Config{Self: cfg.Node, Tick: cfg.Tick, Elapsed: r.elapsed})
 	}
+	r.configured, r.cfg = r.cfg, r.cfg.Effective()
 	var nonce [8]byte
 	if _, err := io.ReadFull(env.Random, nonce[:]); err != nil {
 		return nil, fmt.Errorf("read random bytes: %w", err)

@@ -68,6 +68,7 @@ func (r *Replica) onTick() {
 	r.resumeSoleVoter()
 	r.continueShutdown()
 	r.upgradeFormat()
+	r.tickSettings()
 	r.checkNamespace()
 	r.compareChecksum()
 	r.service.tickCredits()

@@ -31,7 +31,7 @@ func (c *causes) isInjected(f *cause) bool {
 
 // awaitsAdmission reports whether a running node still counts as down, because its peers have not admitted it and need not have.
 func (c *causes) awaitsAdmission(p *process) bool {
-	return !p.daemon.Peers.Admitted() && (c.follows(settling) || p == c.world.faults.misconfigured || p.hasLostData() || p.retired)
+	return !p.daemon.Peers.Admitted() && (c.follows(settling) || p.hasLostData() || p.retired)
 }
 
 // awaitsShutdown reports whether a node has been removed, but faults have kept the operator from learning that and stopping it.

@@ -187,6 +187,7 @@ func (c *causes) seeMachine(p *process) {
 		see(true, downtime, absent)
 		return
 	}
+	see(p.hasMistake(noKeys), "a missing encryption key", absent)
 	see(p.paused, pauseCause, absent)
 	see(p.stutter.to > w.Now(), stutterCause, slow)
 	see(p.hasLostData(), lostDataCause, absent)

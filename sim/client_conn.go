@@ -51,7 +51,10 @@ func (op *operation) serve(ctx context.Context) {
 // execute reads the request and sets its result. It returns false if the connection was closed before the body was complete.
 func (op *operation) execute(ctx context.Context, account *flow.Client) bool {
 	bytes := inspect.SentBytes(op.Request)
-	err := account.Admit(ctx, op.Request.Resource().Key(), bytes)
+	err := op.node.admit(ctx, op.Request)
+	if err == nil {
+		err = account.Admit(ctx, op.Request.Resource().Key(), bytes)
+	}
 	if err == nil {
 		if !op.transfer(ctx, account, bytes) {
 			op.barred = true

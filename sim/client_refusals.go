@@ -25,9 +25,6 @@ func (p *Plan) drawRefusals(r engine.Random) {
 		return
 	}
 	t.refuses, c.enforces = true, r.Chance(p.byDensity(60, 75))
-	if c.spares == 0 && len(c.old) == 0 && p.faults.has(func(k *faultKind) bool { return k == faultOtherRegion || k == faultOtherAccount }) {
-		c.enforces = false // it would disable these faults, which few runs allow
-	}
 	t.weights[actRestrict], t.weights[actRedrive] = oneOf(r, 5, 30, oftenRestricts), oneOf(r, 0, 20, 20)
 	if len(c.old) > 0 && r.Chance(70) { // an older format has no copies until the upgrade
 		c.oldFormat = max(c.oldFormat, codec.FormatTopics)

@@ -84,6 +84,7 @@ var faultKinds = []*faultKind{
 	faultRebuild, faultMoveAll,
 	faultLogDamage,
 	faultBadMarker, faultVanish,
+	faultOtherSettings,
 }
 
 // number is the place of the kind among all.

@@ -25,7 +25,7 @@ func (p *Plan) drawDisaster(r engine.Random) {
 	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.Chaos))
 	p.backups = oneOf(r, 0, 2*time.Second, 2*time.Second)
 	for i, k := range faultKinds {
-		if k.rare || k == faultOtherRegion || k == faultOtherAccount { // a misconfigured node cannot rejoin
+		if k.rare {
 			p.faults.weights[i] = 0
 		}
 	}

@@ -35,9 +35,6 @@ func drawFaults(r engine.Random, profile Profile, nodes int) faultPlan {
 			f.weights[i] = 2
 		}
 	}
-	if f.has(func(k *faultKind) bool { return k.rare }) { // the cluster rejects a misconfigured node that rejoins after data loss
-		f.weights[faultOtherRegion.number()], f.weights[faultOtherAccount.number()] = 0, 0
-	}
 	if r.Chance(50) { // a wrong clock widens the tolerance of the whole run
 		f.weights[faultBadClock.number()], f.weights[faultStuck.number()] = 0, 0
 	}

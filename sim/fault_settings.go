@@ -1,89 +1,213 @@
 package sim
 
 import (
+	"context"
+	"fmt"
+	"reflect"
 	"slices"
+	"strings"
 	"time"
 
+	"sqsd/model"
 	"sqsd/node"
-	"sqsd/node/codec"
-	nodestore "sqsd/node/store"
+	"sqsd/node/daemon"
+	nodesettings "sqsd/node/settings"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/wire"
 )
 
-// Fault model of settings: one node restarts with another region or account, and again with the right one after a while. No result may
-// change. The manual makes that promise for shards in format 4 that have a member with the right values, so the fault spares clusters
-// that upgrade or change their members, and it always hits the same node. It also spares those that enforce policies, which a node
-// evaluates with its own values.
+// Fault model of settings: one node restarts with wrong flags or files, and again with the right ones after a while. It is the same node
+// throughout a run, and any other fault may coincide. No result may change, and only a node without the encryption key may reject requests.
+// The fault needs a node that knows better: the settings of a cluster's only node are the cluster's.
 
 const (
 	otherAccount = "111111111111"
 	otherRegion  = "eu-west-1"
 )
 
-var faultOtherRegion = misconfiguration("other region", "region", func(s *nodeSettings) { s.region = otherRegion })
+// mistakes is a set of wrong settings.
+type mistakes int
 
-var faultOtherAccount = misconfiguration("other account", "account", func(s *nodeSettings) { s.account = otherAccount })
+const (
+	wrongRegion mistakes = 1 << iota
+	wrongAccount
+	wrongAccess
+	wrongWindows
+	wrongSizeLimit
+	wrongReplaceAfter
+	wrongReplicas
+	wrongFrontEnd // the credentials and the endpoint's switches
+	extraKeys     // it would encrypt with a key that no other node has
+	noKeys
+	allMistakes = 1<<iota - 1
+)
 
-func misconfiguration(name, flag string, change func(*nodeSettings)) *faultKind {
+var (
+	faultOtherRegion   = misconfiguration("other region", "another --region", wrongRegion)
+	faultOtherAccount  = misconfiguration("other account", "another --account", wrongAccount)
+	faultOtherSettings = misconfiguration("other settings", "other flags and files", 0)
+)
+
+// misconfiguration returns a fault kind. Unless its mistakes are fixed, each event has its own set.
+func misconfiguration(name, what string, fixed mistakes) *faultKind {
+	fields := []string{"for"}
+	if fixed == 0 {
+		fields = append(fields, "count")
+	}
 	return &faultKind{
-		name: name, about: "the node restarts with another --" + flag,
-		fields: []string{"for"}, betweenNodes: true, disconnects: true,
+		name: name, about: "the node restarts with " + what,
+		fields: fields, betweenNodes: true, disconnects: true,
 		draw: func(f *faults, e *FaultEvent) {
 			if e.Duration *= 3; f.misconfigured != nil {
 				e.Node = f.misconfigured.id
 			}
+			if fixed == 0 {
+				e.Count = f.random.Between(1, oneOf(f.random, allMistakes, int(noKeys)-1))
+			}
 		},
 		subscribe: func(f *faults, on *events) {
 			on.Healed.Subscribe(func(machine node.NodeID) { f.correctSettings(f.world.machine(machine)) })
+			on.injected.Subscribe(func(FaultEvent) { f.correctIfAlone() })
+			on.MembersChanged.Subscribe(func(event.Members) { f.correctIfAlone() })
 		},
 		inject: func(f *faults, e FaultEvent) {
 			p := f.victim(e)
-			if !f.mayMisconfigure(p) {
+			if f.misconfigured != nil && f.misconfigured != p || !p.inCluster() || !p.canBeOutvoted() {
 				return
 			}
 			f.happens(e)
 			f.misconfigured = p
-			change(&p.settings)
-			p.crash("restarts with another --" + flag)
+			p.settings.mistakes |= fixed | mistakes(e.Count)
+			p.crash("restarts with " + what)
 			f.restart(p, 0)
 			f.at(f.world.Now()+e.Duration, func() { f.correctSettings(p) })
 		},
 	}
 }
 
-func (f *faults) mayMisconfigure(p *process) bool {
-	w := f.world
-	c := &w.plan.cluster
-	return (f.misconfigured == nil || f.misconfigured == p) && c.nodes > 1 && c.spares == 0 && c.placement.replicas != 1 && !c.enforces &&
-		!slices.ContainsFunc(w.processes, (*process).isOld) && !p.needsOldEntries() &&
-		!slices.ContainsFunc(w.seen.Formats.UpgradedAt[:c.first()], func(at time.Duration) bool { return at > w.Now() })
-}
-
-// needsOldEntries reports whether a node would apply commands from before the upgrade to format 4 if it restarted now.
-func (p *process) needsOldEntries() bool {
-	for shard, log := range p.world.seen.Log.Commands[:] {
-		if len(log) == 0 || node.Format(log[0].Format) >= codec.FormatNamespace {
-			continue
-		}
-		meta, err := nodestore.ReadLogMeta(p.disk.Log.Durable(), node.ShardID(shard), node.NextFormat)
-		if err != nil {
-			return true
-		}
-		applied, err := nodestore.NewReadOnlyState(p.disk.State.Durable(), node.ShardID(shard), meta.Generation).LoadApplied(node.NextFormat)
-		if err != nil || applied.Format < codec.FormatNamespace {
-			return true
-		}
+// canBeOutvoted reports whether the cluster can tell that a node is wrong: it has run before and has another member, or it is about to be
+// bootstrapped with two others.
+func (p *process) canBeOutvoted() bool {
+	w := p.world
+	if w.seen.Leaders.Elections == 0 {
+		return w.plan.cluster.nodes >= 3
 	}
-	return false
+	return slices.ContainsFunc(w.cluster(), func(q *process) bool {
+		return q != p && slices.Contains(w.voters(), q.marker.Node) && !slices.Contains(w.disaster.ids, q.marker.Node)
+	})
 }
 
-// correctSettings restarts a misconfigured node with the cluster's account and region.
+// correctIfAlone corrects a node before a removal or a recovery makes it the whole cluster.
+func (f *faults) correctIfAlone() {
+	if p := f.misconfigured; p != nil && p.settings.mistakes != 0 && !p.canBeOutvoted() {
+		f.world.After(0, func() { f.correctSettings(p) })
+	}
+}
+
+// correctSettings restarts a misconfigured node with the cluster's settings.
 func (f *faults) correctSettings(p *process) {
-	if p.settings.account == account && p.settings.region == region {
+	if p.settings.mistakes == 0 {
 		return
 	}
-	p.settings.account, p.settings.region = account, region
-	if p.alive {
+	if p.settings.mistakes = 0; p.alive {
 		p.crash("restarts with the right settings")
 		f.restart(p, 0)
 	}
+}
+
+// isRejectedJoin reports whether the cluster has refused to add a node, and has named a setting that is indeed wrong.
+func (p *process) isRejectedJoin(err error) bool {
+	return p.hasMistake(wrongRegion) && strings.Contains(err.Error(), "the cluster has --region "+region) ||
+		p.hasMistake(wrongAccount) && strings.Contains(err.Error(), "the cluster has --account "+account)
+}
+
+func (p *process) hasMistake(m mistakes) bool { return p.settings.mistakes&m != 0 }
+
+// rightSettings returns the right settings. The simulator has no files, so keys and profiles are only names.
+func (p *Plan) rightSettings() nodesettings.Settings {
+	c := &p.cluster
+	s := nodesettings.Settings{
+		Account: account, Region: region, Access: nodesettings.Unsigned, MaxQueueBytes: p.defaultSizeLimit(), ReplaceAfter: time.Hour,
+		DeletedQueueWindow: time.Duration(c.limits.DeletedQueueWindow) * time.Millisecond,
+		PurgeWindow:        time.Duration(c.limits.PurgeWindow) * time.Millisecond,
+		Profiles:           []string{"shop"}, Keys: []string{"a", "b"}, ActiveKey: "a", DedupKey: "a",
+	}
+	if c.enforces {
+		s.Access = nodesettings.Enforced
+	}
+	if c.placement.replaceAfter > 0 {
+		s.ReplaceAfter = c.placement.replaceAfter
+	}
+	return s
+}
+
+// ownSettings returns what a node's flags and files say.
+func (p *process) ownSettings() nodesettings.Settings {
+	s := p.world.plan.rightSettings()
+	if p.hasMistake(wrongRegion) {
+		s.Region = otherRegion
+	}
+	if p.hasMistake(wrongAccount) {
+		s.Account = otherAccount
+	}
+	if p.hasMistake(wrongAccess) {
+		s.Access = nodesettings.Unsigned + nodesettings.Enforced - s.Access
+	}
+	if p.hasMistake(wrongWindows) {
+		s.DeletedQueueWindow, s.PurgeWindow = s.DeletedQueueWindow+time.Hour, s.PurgeWindow+time.Hour
+	}
+	if p.hasMistake(wrongSizeLimit) {
+		s.MaxQueueBytes = 1
+	}
+	if p.hasMistake(wrongReplaceAfter) {
+		s.ReplaceAfter = 0
+	}
+	if p.hasMistake(wrongFrontEnd) {
+		s.Profiles, s.TrustForwarded, s.AutoCreateQueues = []string{"revoked", "shop"}, true, true
+	}
+	if p.hasMistake(extraKeys) {
+		s.Keys, s.ActiveKey = []string{"a", "b", "c", "d"}, "c"
+	}
+	if p.hasMistake(noKeys) {
+		s.Keys, s.ActiveKey, s.DedupKey = nil, nodesettings.NoKey, ""
+	}
+	return s
+}
+
+// ownReplicas returns a node's --replicas. On more than three nodes without the flag, setting it on one starts a scale-out.
+func (p *process) ownReplicas() int {
+	c := &p.world.plan.cluster
+	if p.hasMistake(wrongReplicas) && (c.placement.replicas > 0 || c.nodes+c.spares <= 3) {
+		return 1
+	}
+	return c.placement.replicas
+}
+
+// configure passes a node's settings to its daemon and replicas.
+func (p *process) configure(d *daemon.Daemon, replica *node.Config) {
+	s := p.ownSettings()
+	d.Settings.Configure(func(own *nodesettings.Local) { own.Settings = s })
+	replica.MaxQueueBytes, replica.AuthorizeDelivery = s.MaxQueueBytes, d.Settings.AllowsDelivery
+	replica.Limits.DeletedQueueWindow, replica.Limits.PurgeWindow = s.DeletedQueueWindow.Milliseconds(), s.PurgeWindow.Milliseconds()
+}
+
+// admit lets a node admit a request, and checks the settings with which its front end would authorize and encrypt it.
+func (p *process) admit(ctx context.Context, req wire.Request) *wire.Error {
+	if err := p.daemon.Settings.Admit(ctx, req); err != nil || p.world.faults.misconfigured == nil {
+		return err
+	}
+	got, want, name := p.daemon.Settings.View(), p.world.plan.rightSettings(), req.Resource().Key()
+	_, receives := req.(*wire.ReceiveMessageRequest)
+	switch {
+	case !reflect.DeepEqual(got.Settings, want):
+		engine.Violate(model.OneBadNode, name, "node %d serves with the settings %s, want %s", p.id, fmt.Sprint(got.Settings), fmt.Sprint(want))
+	case got.EntryAccess() < want.Access:
+		engine.Violate(model.OneBadNode, name, "node %d serves with --access %v, want %v", p.id, got.EntryAccess(), want.Access)
+	case p.hasMistake(noKeys) && (receives || wire.IsSend(req)):
+		engine.Violate(model.OneBadNode, name, "node %d serves %s without the encryption key", p.id, req.Action())
+	case p.hasMistake(allMistakes&^wrongReplicas) && len(got.Mismatches()) == 0:
+		engine.Violate(model.OneBadNode, name, "node %d does not report its wrong settings", p.id)
+	}
+	return nil
 }

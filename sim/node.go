@@ -97,8 +97,8 @@ type instance struct {
 
 // nodeSettings are the flags in which nodes may differ.
 type nodeSettings struct {
-	format          node.Format // the newest that its binary knows
-	account, region string
+	format   node.Format // the newest that its binary knows
+	mistakes mistakes
 }
 
 // member is a replica with what it was given.
@@ -251,7 +251,7 @@ func (p *process) stop(exited func()) {
 func newProcess(w *World, id node.NodeID) *process {
 	plan := &w.plan
 	p := &process{
-		world: w, id: id, settings: nodeSettings{node.NewestFormat, account, region}, joined: int(id) <= plan.cluster.nodes,
+		world: w, id: id, settings: nodeSettings{format: node.NewestFormat}, joined: int(id) <= plan.cluster.nodes,
 		restored: make([]time.Duration, groupIDs),
 	}
 	if slices.Contains(plan.cluster.old, id) {

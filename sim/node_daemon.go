@@ -18,7 +18,6 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/fanout"
 	"sqsd/node/flow"
-	"sqsd/node/iam"
 	"sqsd/node/identity"
 	"sqsd/node/queue"
 	"sqsd/node/retry"
@@ -33,10 +32,10 @@ var errStart = errors.New("cannot start")
 
 func (p *process) daemonConfig() daemon.Config {
 	w := p.world
-	c := &w.plan.cluster
+	c, own := &w.plan.cluster, p.ownSettings()
 	cfg := daemon.Config{
-		Account: p.settings.account, Region: p.settings.region, Zone: w.plan.zone(p.id), ReplicationFactor: c.placement.replicas,
-		ReplaceAfter: cmp.Or(c.placement.replaceAfter, time.Hour), MoveRate: moveRate,
+		Account: own.Account, Region: own.Region, Zone: w.plan.zone(p.id), ReplicationFactor: p.ownReplicas(),
+		ReplaceAfter: own.ReplaceAfter, MoveRate: moveRate,
 		Runtime: &p.tasks, Ask: p.ask, Probe: p.sendProbe, AnswerProbes: p.answerProbes, Logger: slog.New(logHandler{p}), Fail: p.fail,
 		CPUTime: func() time.Duration { return p.cpuTime },
 	}
@@ -79,10 +78,7 @@ func (p *process) openDaemon() error {
 		Budget: w.plan.cluster.budget, CallTimeout: replica.CallTimeout, Runtime: &p.tasks, Logger: slog.New(logHandler{p}),
 	})
 	replica.Format, replica.Authorize, replica.Flow = p.settings.format, p.checkKey, p.flow
-	if w.plan.cluster.enforces {
-		policies := iam.NewCache(iam.Account{ID: p.settings.account, Region: p.settings.region})
-		replica.AuthorizeDelivery = policies.DeliveryAuthorizer(func() time.Time { return time.UnixMilli(int64(p.hardware.wall())) })
-	}
+	p.configure(d, &replica)
 	if err := d.Open(replica, &loops{p, node.ClockTable{}}, p.transport, p.users); err != nil {
 		return err
 	}
@@ -119,6 +115,8 @@ func (p *process) stopAfterFailure() {
 		p.hasVanished() && errors.Is(err, daemon.ErrFilesLost):
 		p.crash(err.Error())
 		w.faults.restart(p, p.disk.RepairTime)
+	case p.isRejectedJoin(err):
+		w.faults.correctSettings(p)
 	case errors.Is(err, errStart):
 		engine.Violate(model.Durable, "", "node %d failed to start from an intact disk: %v", p.id, err)
 	default:
@@ -144,7 +142,9 @@ func (p *process) rejoin(reason error) {
 	p.exec()
 	p.daemon = d
 	p.tasks.Go(func() {
-		if err := d.Rejoin(context.Background(), reason); err != nil {
+		if err := d.Rejoin(context.Background(), reason); err != nil && p.isRejectedJoin(err) {
+			p.settings.mistakes = 0
+		} else if err != nil {
 			engine.Violate(model.Live, "", "node %d cannot rejoin: %v", p.id, err)
 		}
 		p.after(0, func() {

@@ -52,7 +52,7 @@ func (p *process) repairConfig() node.Config {
 	w := p.world
 	config := w.plan.config(p.id)
 	config.Node, config.Shards, config.Format = p.marker.Node, w.plan.cluster.first(), node.NextFormat
-	config.Account, config.Region = p.settings.account, p.settings.region
+	config.Account, config.Region = account, region
 	return config
 }
 

@@ -9,6 +9,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 )
 
 // Registry lists the cluster's nodes. From format 3 on it is part of the replicated state of its [Registry.Home], whose leader distributes
@@ -89,12 +90,18 @@ func (r *Registry) hasSuccessor(n Node) bool {
 }
 
 // ReplicationFactor returns the cluster's replication factor: the largest that an active node is configured with, so that replicas do not
-// move back and forth during a rolling restart with a new value. If no node sets one, every node holds every shard.
+// move back and forth during a rolling restart with a new value. If no node sets one, every node holds every shard. Only a
+// majority of the nodes can give up fault tolerance.
 func (r *Registry) ReplicationFactor() (wanted int) {
+	const safeReplicas = 3
+	votes := 0
 	for _, n := range r.Nodes {
-		if n.State == Active {
-			wanted = max(wanted, n.Replicas)
+		if n.State == Active && n.Replicas > 0 {
+			wanted, votes = max(wanted, n.Replicas), votes+1
 		}
+	}
+	if votes > 0 && votes < topology.Quorum(r.ActiveNodes()) {
+		wanted = max(wanted, safeReplicas)
 	}
 	return cmp.Or(wanted, math.MaxInt)
 }

@@ -39,7 +39,7 @@ func (d *Daemon) Backup(ctx context.Context, out io.Writer, r BackupRequest) (ba
 		barrier = at.Barrier
 		o := backup.Options{QueuesOnly: r.QueuesOnly, Missing: d.addMissing(ctx, emptied, at.Missing), RejectEmptied: true}
 		o.Sends, o.Extended, o.Origin = at.Scope.Sends, at.Scope.Extended, d.origin()
-		ns := cmp.Or(at.Namespace, queue.Namespace{Account: d.cfg.Account, Region: d.cfg.Region})
+		ns := cmp.Or(at.Namespace, queue.Namespace{Account: d.Settings.View().Account, Region: d.Settings.View().Region})
 		_, err := backup.Write(out, backup.NewHeader(d.rt, ns.Account, ns.Region), at.Parts, o)
 		return err
 	})
@@ -77,9 +77,13 @@ func (d *Daemon) Import(
 
 // Restore imports a backup into the cluster; see [backup.Restore]. keys may be nil.
 func (d *Daemon) Restore(ctx context.Context, in io.Reader, s backup.Selection, keys backup.Keys) (backup.Restored, error) {
+	if err := d.Settings.Admit(ctx, &wire.SendMessageRequest{}); err != nil { // an import encrypts like a send
+		return backup.Restored{}, err
+	}
+	agreed := d.Settings.View()
 	return backup.Restore(ctx, backup.Cluster{
-		Runtime: d.rt, ID: d.origin().Cluster, Shards: d.Host.InitialShards(), Settled: d.Host.Settled(), Account: d.cfg.Account,
-		Region: d.cfg.Region, MaxQueueBytes: d.Host.MaxQueueBytes(), Keys: keys, Survey: d.surveyShards, Execute: d.Host.Execute,
+		Runtime: d.rt, ID: d.origin().Cluster, Shards: d.Host.InitialShards(), Settled: d.Host.Settled(), Account: agreed.Account,
+		Region: agreed.Region, MaxQueueBytes: d.Host.MaxQueueBytes(), Keys: keys, Survey: d.surveyShards, Execute: d.Host.Execute,
 		DoIn: d.Host.DoIn, Topics: d.Gather.LeaderTopics, BlockedNames: d.Gather.BlockedNames, AuthorizeDelivery: d.Host.AuthorizeDelivery,
 	}, s, in)
 }

@@ -20,6 +20,7 @@ import (
 	"sqsd/node/membership"
 	"sqsd/node/peers"
 	"sqsd/node/recovery"
+	"sqsd/node/settings"
 	"sqsd/node/task"
 	"sqsd/node/users"
 )
@@ -72,6 +73,8 @@ type Network interface {
 
 // Daemon is one run of a node.
 type Daemon struct {
+	// Settings has the cluster-wide settings. Config and Open supply part of the node's vote, and the caller configures the rest.
+	Settings *settings.Agreement
 	// Marker is set by Claim, Peers by OpenPeers, and the rest by Open. Peers has the current cluster ID.
 	Marker   Marker
 	Peers    *peers.Table
@@ -113,6 +116,8 @@ func New(cfg Config) *Daemon {
 		cfg.AnswerProbes = func(func(peers.Hello) peers.Hello) func() { return func() {} }
 	}
 	d := &Daemon{cfg: cfg, rt: cfg.Runtime, diverged: cfg.Runtime.NewSignal()}
+	own := settings.Settings{Account: cfg.Account, Region: cfg.Region, ReplaceAfter: cfg.ReplaceAfter, ActiveKey: settings.NoKey}
+	d.Settings = settings.New(own, d.rt, cfg.Logger)
 	d.health.balancers = newBalancers(d.rt)
 	d.running, d.stop = d.rt.WithCancel(context.Background())
 	return d
@@ -150,7 +155,9 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	}
 	replica.OnUsers, replica.OnDiverged = users.Update, d.diverged.Notify
 	replica.KnownNodes = func() []node.NodeID { return d.Peers.Known().IDs() }
-	replica.Account, replica.Region = d.cfg.Account, d.cfg.Region
+	if err := d.openSettings(&replica); err != nil {
+		return err
+	}
 	d.Fitness = fitness.New(fitness.Config{
 		Self: m.Node, Tick: replica.Tick, Elapsed: d.rt.Elapsed, CPUTime: d.cfg.CPUTime, Logger: d.cfg.Logger,
 	})
@@ -168,8 +175,8 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	}{network, d.Peers}
 	d.Gather = gather.New(d.rt, m.Node, d.Host, connected)
 	d.Members = membership.New(membership.Config{
-		Self: m.Node, Cluster: m.Cluster, Shards: m.Shards, Account: d.cfg.Account, Region: d.cfg.Region, Format: replica.Format,
-		Address: d.cfg.Address, Zone: d.cfg.Zone, ReplicationFactor: d.cfg.ReplicationFactor, ReplaceAfter: d.cfg.ReplaceAfter,
+		Self: m.Node, Cluster: m.Cluster, Shards: m.Shards, Settings: d.Settings, OnLegacyVoter: d.fetchLegacyVote, Format: replica.Format,
+		Address: d.cfg.Address, Zone: d.cfg.Zone, ReplicationFactor: d.cfg.ReplicationFactor,
 		LowDisk: d.isLowOnDisk, Ready: d.ready, Recall: d.Peers.Recall,
 		Missing: d.Peers.Missing, Lost: d.Peers.Lost, Members: d.Gather.Members, Replicas: d.Host, Network: connected,
 		CurrentCluster: d.Peers.Cluster, Runtime: d.rt, Logger: d.cfg.Logger,

@@ -11,6 +11,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/host"
+	"sqsd/node/settings"
 )
 
 // healthChecks is the state behind the health checks.
@@ -109,6 +110,10 @@ func (d *Daemon) ready(groups []node.Status) error {
 		return errPartitioned
 	case !isInformed, members == 0 && !d.Members.ReachesMajority():
 		return errUnreachable
+	case !d.Settings.View().Confirmed:
+		return settings.ErrUnconfirmed
+	case d.Settings.View().MissingKey() != nil:
+		return d.Settings.View().MissingKey()
 	}
 	return nil
 }

@@ -67,7 +67,7 @@ func (d *Daemon) healthReport() health.Report {
 		Dropped: d.dropped, Stopping: d.health.stopping.Load(), Rejoining: d.hasPendingQuarantine() || d.stored.get().Leaving,
 		Drained: slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),
 		Crowded: slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }),
-		Kept:    d.Kept(), Fenced: d.Peers.Lost(), ReplaceAfter: d.cfg.ReplaceAfter.Seconds(), Downtimes: map[node.NodeID]float64{},
+		Kept:    d.Kept(), Fenced: d.Peers.Lost(), ReplaceAfter: d.Settings.View().ReplaceAfter.Seconds(), Downtimes: map[node.NodeID]float64{},
 	}
 	for _, s := range all {
 		r.ClockDispute = max(r.ClockDispute, int64(math.Ceil(s.ClockDispute.Seconds())))

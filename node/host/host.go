@@ -183,6 +183,12 @@ func (h *Host) each(f func(*node.Replica)) {
 	}
 }
 
+// Wake lets all replicas advance.
+func (h *Host) Wake() { h.each(func(*node.Replica) {}) }
+
+// Post calls a function on an event loop, unless the loops have stopped.
+func (h *Host) Post(f func()) { h.cfg.Loops.Run(0, func(*node.Replica) { f() }) }
+
 // PeerDown tells all replicas that a peer's process appears to have exited.
 func (h *Host) PeerDown(id node.NodeID) { h.each(func(r *node.Replica) { r.PeerExited(id) }) }
 

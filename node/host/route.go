@@ -72,12 +72,12 @@ func (h *Host) Settle(shards int) {
 func (h *Host) Settled() int { return h.settled.Load().shards }
 
 // MaxQueueBytes returns the size limit of a queue without the tag, or 0.
-func (h *Host) MaxQueueBytes() uint64 { return h.cfg.Replica.MaxQueueBytes }
+func (h *Host) MaxQueueBytes() uint64 { return h.cfg.Replica.Effective().MaxQueueBytes }
 
 // AuthorizeDelivery reports whether this node lets a topic deliver to a queue with a policy.
 func (h *Host) AuthorizeDelivery(topic, queueName, policy string) bool {
-	allows := h.cfg.Replica.AuthorizeDelivery
-	return allows == nil || h.cfg.Replica.AcceptDenied || allows(topic, queueName, policy)
+	c := h.cfg.Replica.Effective()
+	return c.AuthorizeDelivery == nil || c.AcceptDenied || c.AuthorizeDelivery(topic, queueName, policy)
 }
 
 func (s *settlement) forRetries(rt task.Runtime) int {

@@ -25,6 +25,9 @@ func (r *Reconciler) HandleJoin(ctx context.Context, encoded []byte) []byte {
 }
 
 func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
+	if !r.settings().Known { // its own account and region may be wrong
+		return JoinResponse{Reason: "the node at this address has not learned the cluster's settings yet"}
+	}
 	var a JoinRequest
 	err := json.Unmarshal(encoded, &a)
 	if err == nil {
@@ -61,7 +64,7 @@ func (r *Reconciler) checkJoinRequest(a JoinRequest) error {
 	for _, c := range []struct {
 		setting   string
 		want, got any
-	}{{"--account", r.cfg.Account, a.Account}, {"--region", r.cfg.Region, a.Region}, {"--shards", r.cfg.Shards, a.Shards}} {
+	}{{"--account", r.settings().Account, a.Account}, {"--region", r.settings().Region, a.Region}, {"--shards", r.cfg.Shards, a.Shards}} {
 		if c.want != c.got && c.got != 0 {
 			return fmt.Errorf("the cluster has %s %v, not %v", c.setting, c.want, c.got)
 		}

@@ -79,7 +79,7 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 		}
 	}
 	for range changesAtOnce {
-		next, found := controller.NextChange(rec, now, r.Downtime, r.cfg.ReplaceAfter)
+		next, found := controller.NextChange(rec, now, r.Downtime, r.settings().ReplaceAfter)
 		if !found {
 			break
 		}

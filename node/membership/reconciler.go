@@ -15,6 +15,7 @@ import (
 	"sqsd/node/cluster"
 	"sqsd/node/controller"
 	"sqsd/node/queue"
+	"sqsd/node/settings"
 	"sqsd/node/task"
 	"sqsd/wire"
 )
@@ -35,6 +36,9 @@ type Config struct {
 	ReplicationFactor int // 0 if not set
 	// ReplaceAfter is how long a node may be unreachable before its replicas are rebuilt on other nodes.
 	ReplaceAfter time.Duration
+	// Settings supersedes Account, Region and ReplaceAfter, and OnLegacyVoter is called when a peer is too old to vote. Both may be nil.
+	Settings      *settings.Agreement
+	OnLegacyVoter func(from node.NodeID, round uint64)
 	// Members returns each shard's membership, as far as the reachable nodes know it.
 	Members func(context.Context) []controller.ShardView
 	// Missing returns the bootstrap members that a new node must connect to before it takes part in raft.
@@ -139,7 +143,7 @@ const (
 // Deliver handles a frame for [FrameShard]. It does not block.
 func (r *Reconciler) Deliver(from node.NodeID, frame []byte) {
 	switch m, ok := readMessage(frame); {
-	case !ok:
+	case !ok, r.deliverSettings(from, m):
 	case m.Request != nil:
 		r.rt.Go(func() { r.reply(from, m) })
 	default:
@@ -165,7 +169,7 @@ func (r *Reconciler) reply(to node.NodeID, m message) {
 }
 
 func (r *Reconciler) send(to node.NodeID, m message) {
-	frame, err := json.Marshal(m)
+	frame, err := json.Marshal(m, json.Deterministic(true))
 	if err != nil {
 		r.cfg.Logger.Error("membership: cannot encode a message", "error", err)
 		return

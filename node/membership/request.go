@@ -7,6 +7,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/controller"
+	"sqsd/node/settings"
 )
 
 // FrameShard is the shard ID that addresses a frame to the [Reconciler]. No cluster has so many shards.
@@ -95,6 +96,8 @@ type message struct {
 	ID       uint64    `json:"id"` // of the request, random
 	Request  *request  `json:"question,omitempty"`
 	Response *response `json:"answer,omitempty"`
+	// Settings is set if the message belongs to the agreement on settings. Releases up to 0.4.0 ignore it.
+	Settings *settings.Message `json:"settings,omitzero"`
 }
 
 // readMessage decodes a frame, and reports whether it is valid.

@@ -72,3 +72,8 @@ func (*GetNamespaceCommand) Resource() wire.Resource { return wire.Resource{} }
 func (m *Machine) getNamespace(*GetNamespaceCommand) Result {
 	return Result{Response: new(m.currentNamespace())}
 }
+
+// SetDefaultNamespace replaces Config.Account and Config.Region.
+func (m *Machine) SetDefaultNamespace(n Namespace) {
+	m.config.Account, m.config.Region = n.Account, n.Region
+}

@@ -16,7 +16,7 @@ func TestANodeRestartedWithoutItsRegionIsReportedAndBacksUpTheClustersRegion(t *
 	nodes[2].waitLog(t, `msg="format upgraded"`)
 	nodes[2].wantStop(t)
 	odd := startChild(t, m.BootstrapArgs(3, 3)...)
-	odd.waitLog(t, `level=WARN msg="this node runs with --region us-east-1, but the shard uses --region eu-west-1`)
+	odd.waitLog(t, "--region is us-east-1, but the cluster uses eu-west-1")
 	odd.waitReady(t)
 
 	eventually(t, func() bool {

@@ -53,13 +53,13 @@ func TestACommandFindsTheNodeOfThisMachine(t *testing.T) {
 	}
 }
 
-func TestANodeThatServesEverybodyInAClusterThatDoesNotIsNamed(t *testing.T) {
+func TestANodeThatJoinsWithoutAccessControlIsNamed(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 2)
 	first := start(t, m.BootstrapArgs(1, 1, "--shards", "1", "--access", "enforce")...)
 	first.waitReady(t)
 	second := start(t, m.JoinArgs(2, 1)...)
-	second.waitLog(t, "this node accepts unsigned requests, but a peer requires signatures")
+	second.waitLog(t, "--access is off, but the cluster uses enforce")
 	var out strings.Builder
 	cli.Run(t.Context(), []string{"doctor", "--data-dir", first.dir}, &out, &out)
 	for _, part := range []string{

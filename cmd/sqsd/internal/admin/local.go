@@ -11,15 +11,26 @@ import (
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node/cluster"
+	"sqsd/node/settings"
 )
 
 // trusted restricts a route to clients that may read messages. With authentication on, being local is not enough, because any OS user
 // can connect to the loopback address.
 func (n *Node) trusted(h http.Handler) http.Handler {
-	if !n.Unsigned {
-		return ownerOnly(h)
-	}
-	return only(n.Trusts, "this route accepts only local requests, unless the node runs with --open-access", h)
+	signed, unsigned := ownerOnly(h), only(n.Trusts, "this route accepts only local requests, unless the node runs with --open-access", h)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if n.Test == nil && !isAtSocket(r) && n.Settings.View().Own.Access == settings.Unsigned { // the cluster may be stricter by now
+			if err := n.Settings.Await(r.Context()); err != nil {
+				http.Error(w, err.Text, http.StatusServiceUnavailable)
+				return
+			}
+		}
+		if n.Unsigned() {
+			unsigned.ServeHTTP(w, r)
+		} else {
+			signed.ServeHTTP(w, r)
+		}
+	})
 }
 
 // ownerOnly restricts a route to the node's OS user and root, which are the only users that can open the admin socket.

@@ -44,8 +44,8 @@ type Peeked struct {
 // peek lists the messages of a queue without receiving them.
 func (n *Node) peek(r *http.Request) (_ *Peeked, err error) {
 	name := r.PathValue("name")
-	if account := r.FormValue("account"); account != "" && account != n.SQS.Account {
-		return nil, wire.Errorf(wire.QueueDoesNotExist, "%s: this server has the account %s, not %q.", wire.AbsentQueue, n.SQS.Account, account)
+	if account, own := r.FormValue("account"), n.Authorizer.Account().ID; account != "" && account != own {
+		return nil, wire.Errorf(wire.QueueDoesNotExist, "%s: this server has the account %s, not %q.", wire.AbsentQueue, own, account)
 	}
 	req := &wire.PeekRequest{QueueRef: wire.QueueRef{QueueURL: name, Name: name}}
 	if after := r.FormValue("after"); after != "" {
@@ -120,9 +120,9 @@ func (n *Node) redrive(r *http.Request) (started struct{}, err error) {
 	if err != nil {
 		return started, err
 	}
-	req := &wire.StartMessageMoveTaskRequest{SourceARN: wire.QueueARN(n.SQS.Region, n.SQS.Account, r.PathValue("name"))}
+	req := &wire.StartMessageMoveTaskRequest{SourceARN: n.ARN(wire.Queue(r.PathValue("name")))}
 	if s.To != "" {
-		req.DestinationARN = wire.QueueARN(n.SQS.Region, n.SQS.Account, s.To)
+		req.DestinationARN = n.ARN(wire.Queue(s.To))
 	}
 	if s.Rate != 0 {
 		req.MaxNumberOfMessagesPerSecond = wire.Int(s.Rate)

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/daemon"
 	"sqsd/node/queue"
+	"sqsd/node/settings"
 )
 
 // Report is a node's description of itself. Nodes of different versions exchange it as JSON, so keys may be added but never changed.
@@ -44,6 +46,10 @@ type Report struct {
 	// Access is the --access mode, or empty if the node does not report it. Signed is true if authentication is on.
 	Access auth.Mode `json:"access,omitempty"`
 	Signed bool      `json:"signed,omitzero"`
+	// Mismatches describes the settings in which the node differs from the cluster. Release 0.4.0 omits it.
+	Mismatches []string `json:"settingMismatches,omitempty"`
+	// Replicas is the node's --replicas, or "all". Release 0.4.0 omits it.
+	Replicas string `json:"replicasSetting,omitempty"`
 	// PolicyFaults lists the elements of user policies that can never match.
 	PolicyFaults string `json:"policyFaults,omitempty"`
 	// CertificateExpires is the earliest expiry of the node's certificates, or zero if it has none.
@@ -71,17 +77,24 @@ func (n *Node) decryptFailure() *DecryptFailure {
 
 // report builds this node's report.
 func (o *Server) report(all []node.Status) Report {
+	own := o.node.Settings.View().Own
+	replicas := "all"
+	if o.node.Replicas > 0 {
+		replicas = strconv.Itoa(o.node.Replicas)
+	}
 	return Report{
 		Version: version.Current().Version(), Format: o.node.Format, Started: o.started, Connections: o.node.MaxConnections,
 		DataSize: o.node.DataSize(), DiskFree: o.node.Space.Free(), DiskReserve: o.node.Space.Reserve(),
 		Report:     o.node.Report(),
 		ClockAhead: skewOf(all).Seconds(), SyncP99: quantile(o.syncs, 0.99),
 		CertificateExpires: certs.Expires(o.node.Certificates...),
-		Namespace:          queue.Namespace{Account: o.node.SQS.Account, Region: o.node.SQS.Region},
+		Namespace:          queue.Namespace{Account: own.Account, Region: own.Region},
 		EncryptionKeys:     o.node.EncryptionKeys.String(),
-		Access:             o.node.Authorizer.Mode(),
+		Access:             auth.ModeOf(own.Access),
 		BinaryFormat:       node.NewestFormat,
-		Signed:             !o.node.Unsigned,
+		Signed:             own.Access >= settings.Signed,
+		Mismatches:         o.node.Settings.View().Mismatches(),
+		Replicas:           replicas,
 		Overload:           overloadOf(o.node.Flow.Stats()),
 		DecryptFailure:     o.node.decryptFailure(),
 		Files:              system.MaxFiles(),

@@ -50,8 +50,8 @@ type Node struct {
 	Format         node.Format // the newest format that this binary supports
 	MaxConnections int         // limit of the SQS endpoint
 	MaxQueues      int         // limit on queues with per-queue metrics
+	Replicas       int         // --replicas, or 0
 	OpenAccess     bool        // --open-access: remote clients are trusted like local ones
-	Unsigned       bool        // authentication is off
 	Loops          *eventloop.Loops
 	Flow           *flow.Controller
 	Authorizer     *auth.Authorizer
@@ -59,14 +59,26 @@ type Node struct {
 	Transport      *transport.Transport
 	Dir            *datadir.Dir
 	Space          *datadir.Space
-	MaxQueueBytes  uint64        // the default limit
 	DataSize       func() uint64 // bytes that the state store and the log use on disk
-	SQS            httpapi.Config
 	Audit          *audit.Log
 	EncryptionKeys *encrypt.Keys
 	Certificates   []*certs.Pair // the certificates that this node presents
 	// Test is nil except in test mode, where only the fields that [Node.HandleMessages] and the console's queue pages use are set.
 	Test TestMode
+}
+
+// Unsigned reports whether authentication is off.
+func (n *Node) Unsigned() bool { return n.Authorizer.Unsigned() }
+
+// ARN returns the ARN of a queue or topic.
+func (n *Node) ARN(r wire.Resource) string { return n.Authorizer.Account().ARN(r) }
+
+// MaxQueueBytes returns the default size limit of queues.
+func (n *Node) MaxQueueBytes() uint64 {
+	if n.Test != nil {
+		return 0
+	}
+	return n.Settings.View().MaxQueueBytes
 }
 
 // Server serves the admin API, the health checks and the metrics of one node.

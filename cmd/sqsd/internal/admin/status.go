@@ -225,7 +225,7 @@ func (n *Node) queues(r *http.Request, catalog Catalog) ([]Queue, error) {
 		now = time.UnixMilli(int64(n.Test.Now()))
 	}
 	for _, q := range all {
-		limit, fault := wire.SizeLimit(q.SizeLimit, n.MaxQueueBytes)
+		limit, fault := wire.SizeLimit(q.SizeLimit, n.MaxQueueBytes())
 		list = append(list, Queue{
 			Bytes: q.Bytes, MaxBytes: limit, LimitFault: fault,
 			Name: q.Name, Shard: q.Shard, Visible: q.Visible, InFlight: q.InFlight, Delayed: q.Delayed, Received: q.Received,

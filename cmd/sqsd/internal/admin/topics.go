@@ -64,7 +64,7 @@ func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
 // describeTopics compares the subscriptions of topics with the cluster's queues, which are sorted by name. It reports a queue as missing
 // only if that list is complete.
 func (n *Node) describeTopics(topics []queue.TopicStatus, queues []node.QueueStatus, isComplete bool) []delivery.Topic {
-	rules, list := n.Authorizer.DeliveryRules(n.MaxQueueBytes), make([]delivery.Topic, len(topics))
+	rules, list := n.Authorizer.DeliveryRules(n.MaxQueueBytes()), make([]delivery.Topic, len(topics))
 	for i, t := range topics {
 		list[i] = rules.Describe(t, func(name string) (*queue.Status, bool) {
 			if i, exists := FindQueue(queues, name); exists {

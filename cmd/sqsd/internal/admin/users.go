@@ -28,7 +28,7 @@ func (n *Node) listUsers(r *http.Request) (Users, error) {
 	if err != nil {
 		return Users{}, wire.Errorf(wire.InternalFailure, "%v", err)
 	}
-	return Users{All: all.Users, StaleShards: behind, Open: n.Unsigned}, nil
+	return Users{All: all.Users, StaleShards: behind, Open: n.Unsigned()}, nil
 }
 
 // exportUsers lists the users that this node knows, including their secret keys.
@@ -38,7 +38,7 @@ func (n *Node) exportUsers(r *http.Request) (Users, error) {
 	if err != nil {
 		return Users{}, wire.Errorf(wire.InternalFailure, "%v", err)
 	}
-	return Users{All: all.Users, StaleShards: behind, Open: n.Unsigned}, nil
+	return Users{All: all.Users, StaleShards: behind, Open: n.Unsigned()}, nil
 }
 
 // maxChangeBytes limits the body of POST /users, which may import all users at once.
@@ -56,7 +56,7 @@ func (n *Node) changeUsers(r *http.Request) (Users, error) {
 		return Users{}, rejected
 	}
 	n.Audit.Operator(r, c.String(), nil)
-	return Users{NewKey: made, User: c.User, StaleShards: behind, Open: n.Unsigned}, nil
+	return Users{NewKey: made, User: c.User, StaleShards: behind, Open: n.Unsigned()}, nil
 }
 
 // explain evaluates whether an access key may perform an action on a queue or topic, and why.

@@ -14,12 +14,11 @@ const AnyOrigin = "*"
 // cors applies the CORS policy. With authentication every origin is allowed, as on AWS. Without it only Config.WebOrigins are, because
 // any other site could send requests through the browser of a user who can reach this node.
 func (e *Endpoint) cors(next http.Handler) http.Handler {
-	isSigned := e.cfg.SQS.Verifier != nil
-	isOpen := isSigned || slices.Contains(e.cfg.WebOrigins, AnyOrigin)
+	isOpen := slices.Contains(e.cfg.WebOrigins, AnyOrigin)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		origin := httpapi.Field(r.Header, "Origin")
+		origin, isSigned := httpapi.Field(r.Header, "Origin"), e.isSigned()
 		switch {
-		case origin != "" && (isOpen || slices.Contains(e.cfg.WebOrigins, origin)):
+		case origin != "" && (isSigned || isOpen || slices.Contains(e.cfg.WebOrigins, origin)):
 			if allowOrigin(w.Header(), r, origin); r.Method == http.MethodOptions {
 				return
 			}

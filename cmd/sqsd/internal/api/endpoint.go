@@ -45,8 +45,9 @@ type Config struct {
 	Trusts         func(*http.Request) bool               // reports whether the client may peek without authentication
 	WebOrigins     []string                               // CORS origins that are allowed while authentication is off
 	MaxConnections int
-	Certificate    *certs.Pair   // nil for plain HTTP
-	Gate           *startup.Gate // holds SQS requests and peeks until the backend is open; may be nil
+	Certificate    *certs.Pair                       // nil for plain HTTP
+	Gate           *startup.Gate                     // holds SQS requests and peeks until the backend is open; may be nil
+	Await          func(context.Context) *wire.Error // then holds them until Reconfigure has had the current settings; may be nil
 	Metrics        prometheus.Registerer
 	Logger         *slog.Logger
 	// In test mode, Console serves the paths below ControlPath+"console/", and Control the others below ControlPath. Otherwise all are unset.
@@ -57,6 +58,8 @@ type Config struct {
 // Endpoint is the HTTP server of the SQS API.
 type Endpoint struct {
 	cfg      Config
+	backend  wire.Backend // set by Serve
+	front    atomic.Pointer[front]
 	metrics  *metrics
 	pacer    *pace.Pacer
 	http     http.Server
@@ -69,7 +72,6 @@ type Endpoint struct {
 
 // New registers the metrics and returns an endpoint that is not serving yet.
 func New(cfg Config) *Endpoint {
-	cfg.SQS.Flow = flowOf
 	e := &Endpoint{
 		cfg: cfg, metrics: newMetrics(cfg.Metrics), requests: limit.NewShares(cfg.MaxConnections), pacer: pace.New(),
 		overShare:   limit.NewLoggedCounter(cfg.Logger, "rejected a request: the client exceeds its share of concurrent requests"),
@@ -85,20 +87,23 @@ func New(cfg Config) *Endpoint {
 		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
 	}
+	forwarded := IgnoreForwarded
+	if cfg.TrustForwarded {
+		forwarded = TrustForwarded
+	}
+	e.Reconfigure(cfg.SQS, forwarded)
 	return e
 }
 
 // Serve handles connections until Shutdown or a failure. SQS requests go to backend; health checks and metrics requests go to operations.
 func (e *Endpoint) Serve(l net.Listener, backend wire.Backend, operations http.Handler) error {
-	observing := e.cfg.SQS
-	observing.Observe = e.observe
-	sqs, err := httpapi.NewHandler(retry.New(fair{backend}), observing)
-	if err != nil {
+	e.backend = retry.New(fair{backend})
+	if _, err := e.front.Load().handler(); err != nil {
 		return err
 	}
 	limited := limit.Listen(l, e.cfg.MaxConnections, e.cfg.Logger)
 	e.registerLimits(limited)
-	routes := e.handler(sqs, e.peekHandler(backend), operations)
+	routes := e.handler(http.HandlerFunc(e.serveSQS), e.peekHandler(backend), operations)
 	e.http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		connectionOf(r.Context()).begin(r)
 		routes.ServeHTTP(w, r)
@@ -140,9 +145,7 @@ func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 	if e.cfg.Console != nil { // it serves browsers, and has its own protection against other sites
 		sqs = byPrefix(e.cfg.ControlPath+"console/", e.cfg.Console, sqs)
 	}
-	if e.cfg.TrustForwarded {
-		sqs = trustForwarded(sqs)
-	}
+	sqs = e.forwarded(sqs)
 	// SQS requests are not routed by a mux, which would clean their paths.
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer e.abortOnPanic(r)
@@ -161,6 +164,7 @@ func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 		case reads && seeksConsole(r):
 			e.pointToConsole(w)
 		case !e.cfg.Gate.AdmitOr(w, r, func(why string) { httpapi.Reject(w, r, wire.Errorf(wire.ServiceUnavailable, "%s", why)) }):
+		case !e.awaitSettings(w, r):
 		case strings.HasPrefix(path, peekPath):
 			peek.ServeHTTP(w, r)
 		default:

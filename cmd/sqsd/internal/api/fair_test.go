@@ -24,6 +24,7 @@ func TestOneClientLeavesPlacesToOthers(t *testing.T) {
 		log := new(strings.Builder)
 		counter := limit.NewLoggedCounter(slog.New(slog.NewTextHandler(log, nil)), "refused")
 		e := &Endpoint{requests: limit.NewShares(12), overShare: counter}
+		e.front.Store(&front{})
 		do := func(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 			c := &connection{e: e, header: newFlow(0, 0).NewClient(nil)}
 			defer c.release()

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -9,7 +10,35 @@ import (
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/node/settings"
+	"sqsd/wire/httpapi"
 )
+
+// Forwarded says what an endpoint does with the X-Forwarded-* headers.
+type Forwarded uint8
+
+// The treatments of the headers.
+const (
+	IgnoreForwarded Forwarded = iota
+	TrustForwarded
+	// DoubtForwarded rejects requests that have them, because either reading could satisfy a policy's condition by mistake.
+	DoubtForwarded
+)
+
+func (e *Endpoint) forwarded(next http.Handler) http.Handler {
+	trusting := trustForwarded(next)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch mode := e.front.Load().forwarded; {
+		case mode == TrustForwarded:
+			trusting.ServeHTTP(w, r)
+		case mode == DoubtForwarded && (r.Header["X-Forwarded-For"] != nil || r.Header["X-Forwarded-Proto"] != nil):
+			w.Header().Set("Connection", "close") // the body is unread
+			httpapi.Reject(w, r, settings.Unavailable(errors.New("this node's --trust-forwarded differs from the cluster's: run sqsd doctor")))
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
 
 // forwardedHost is what a Host header can be: a name or an address, perhaps with a port.
 var forwardedHost = regexp.MustCompile(`^([A-Za-z0-9_.-]{1,253}|\[[0-9A-Fa-f:.]{2,45}\])(:[0-9]{1,5})?$`)

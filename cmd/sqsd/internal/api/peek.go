@@ -27,7 +27,7 @@ const (
 func (e *Endpoint) peekHandler(backend wire.Backend) http.Handler {
 	turn := make(chan struct{}, 1)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if e.cfg.SQS.Verifier != nil || !e.cfg.Trusts(r) {
+		if e.isSigned() || !e.cfg.Trusts(r) {
 			http.Error(w, "this endpoint is available only from localhost and only while authentication is off", http.StatusForbidden)
 			return
 		}
@@ -37,7 +37,7 @@ func (e *Endpoint) peekHandler(backend wire.Backend) http.Handler {
 		}
 		query := r.URL.Query()
 		o := &peekBackend{backend: backend, turn: turn, hidden: isSet(query.Get("ShowInvisible")), delayed: isSet(query.Get("ShowDelayed"))}
-		config := e.cfg.SQS
+		config := e.front.Load().sqs
 		config.AutoCreateQueues = false // a peek changes nothing
 		sqs, err := httpapi.NewHandler(retry.New(o), config)
 		if err != nil {

@@ -3,11 +3,13 @@ package auth
 import (
 	"cmp"
 	"context"
+	"sync/atomic"
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth/audit"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/node/iam"
+	"sqsd/node/settings"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -33,13 +35,40 @@ type Config struct {
 }
 
 // Authorizer is a wire.Backend that forwards the requests that policies allow.
-type Authorizer struct{ cfg Config }
+type Authorizer struct{ current atomic.Pointer[Config] }
 
 // New returns an Authorizer.
-func New(cfg Config) *Authorizer { return &Authorizer{cfg} }
+func New(cfg Config) *Authorizer {
+	a := &Authorizer{}
+	a.current.Store(&cfg)
+	return a
+}
 
-// Mode returns the configured mode.
-func (a *Authorizer) Mode() Mode { return a.cfg.Mode }
+func (a *Authorizer) cfg() *Config { return a.current.Load() }
+
+// Reconfigure replaces Mode, Unsigned and Policies with the cluster's settings.
+func (a *Authorizer) Reconfigure(v *settings.View) {
+	next := *a.cfg()
+	next.Mode, next.Unsigned, next.Policies = ModeOf(v.EntryAccess()), v.EntryAccess() == settings.Unsigned, v.Policies
+	a.current.Store(&next)
+}
+
+// ModeOf returns the value of --access for a level of access control.
+func ModeOf(access settings.Access) Mode {
+	if access < settings.Audited {
+		return Off
+	}
+	return Mode(access.String())
+}
+
+// Unsigned reports whether authentication is off.
+func (a *Authorizer) Unsigned() bool { return a.cfg().Unsigned }
+
+// Account returns the account and region in effect.
+func (a *Authorizer) Account() iam.Account { return a.cfg().Policies.Account }
+
+// Mode returns the mode in effect.
+func (a *Authorizer) Mode() Mode { return a.cfg().Mode }
 
 // user returns the holder of an access key, or the anonymous user if the key is not valid.
 func (a *Authorizer) user(accessKey string) iam.User {
@@ -50,12 +79,12 @@ func (a *Authorizer) user(accessKey string) iam.User {
 // lookup returns the user who holds an access key, or an error if the key is not valid. The empty key is the anonymous user.
 func (a *Authorizer) lookup(accessKey string) (iam.User, *wire.Error) {
 	switch {
-	case a.cfg.Unsigned:
+	case a.cfg().Unsigned:
 		return iam.User{Admin: true}, nil
 	case accessKey == "":
 		return iam.User{}, nil
 	}
-	return a.cfg.Users.Resolve(accessKey)
+	return a.cfg().Users.Resolve(accessKey)
 }
 
 // Do implements wire.Backend.
@@ -64,9 +93,10 @@ func (a *Authorizer) Do(ctx context.Context, req wire.Request) (wire.Response, *
 		return nil, err
 	}
 	by := req.By()
-	if by.Access == nil || a.cfg.Mode == Off {
+	// An anonymous request can have passed the endpoint just before the mode changed to Off.
+	if cfg := a.cfg(); by.Access == nil || cfg.Mode == Off && (cfg.Unsigned || by.Identity != "") {
 		by.Access = nil
-		return a.cfg.Backend.Do(ctx, req)
+		return a.cfg().Backend.Do(ctx, req)
 	}
 	if err := a.checkPolicy(ctx, req); err != nil {
 		return nil, err
@@ -74,22 +104,22 @@ func (a *Authorizer) Do(ctx context.Context, req wire.Request) (wire.Response, *
 	switch user, invalid := a.lookup(by.Identity); {
 	case invalid != nil: // the key was removed or has expired since the signature check
 		return nil, invalid
-	case a.cfg.Mode == Enforce && (!user.Admin || users.IsReplicatedKey(by.Identity)):
+	case a.cfg().Mode == Enforce && (!user.Admin || users.IsReplicatedKey(by.Identity)):
 		if err := a.authorize(ctx, req, &user); err != nil {
 			return nil, err
 		}
 	case user.Admin:
 		by.Access = nil
 	case user.ARN == "": // only an enforced policy can allow an unsigned request
-		return nil, a.cfg.Policies.AccessDenied("", iam.PermissionOf(req), iam.Decision{})
+		return nil, a.cfg().Policies.AccessDenied("", iam.PermissionOf(req), iam.Decision{})
 	default:
 		needs := append(iam.PrecheckedPermissions(req), iam.PermissionOf(req))
 		if err := a.checkPermissions(ctx, req, needs); err != nil && err.Code == wire.AccessDenied {
-			a.cfg.Audit.Unenforced(by.Access.Address, httpapi.ObserveRequest(req, err))
+			a.cfg().Audit.Unenforced(by.Access.Address, httpapi.ObserveRequest(req, err))
 		}
 		by.Access = nil
 	}
-	return a.cfg.Backend.Do(ctx, req)
+	return a.cfg().Backend.Do(ctx, req)
 }
 
 // authorize evaluates the caller's identity policies and records the result for the shard's leader. For a replicated user the leader
@@ -105,7 +135,7 @@ func (a *Authorizer) authorize(ctx context.Context, req wire.Request, user *iam.
 	}
 	d := a.decide(user, by, need, "")
 	if d.Effect == iam.Deny || d.Effect == iam.ImplicitDeny && need.Name == "" {
-		return a.cfg.Policies.AccessDenied(by.Access.Principal, need, d)
+		return a.cfg().Policies.AccessDenied(by.Access.Principal, need, d)
 	}
 	by.Access.Allowed = d.Allowed()
 	return nil
@@ -117,7 +147,7 @@ func (a *Authorizer) checkPermissions(ctx context.Context, req wire.Request, nee
 		return nil
 	}
 	by := req.By()
-	if err := a.cfg.Users.Confirm(ctx, by.Identity); err != nil {
+	if err := a.cfg().Users.Confirm(ctx, by.Identity); err != nil {
 		return err
 	}
 	for _, need := range needs {
@@ -137,14 +167,14 @@ func (a *Authorizer) permit(ctx context.Context, by *wire.Caller, need iam.Permi
 		return err
 	}
 	if d := a.Decide(by, need, policy); !d.Allowed() {
-		return a.cfg.Policies.AccessDenied(a.user(by.Identity).ARN, need, d)
+		return a.cfg().Policies.AccessDenied(a.user(by.Identity).ARN, need, d)
 	}
 	return nil
 }
 
 // Restricts reports whether a policy can deny the caller's requests.
 func (a *Authorizer) Restricts(by *wire.Caller) bool {
-	return a.cfg.Mode == Enforce && by.Access != nil && !a.IsAdmin(by)
+	return a.cfg().Mode == Enforce && by.Access != nil && !a.IsAdmin(by)
 }
 
 // IsAdmin reports whether the caller is an administrator, to whom no policy applies in any mode.
@@ -159,7 +189,7 @@ func (a *Authorizer) PolicyOf(ctx context.Context, r wire.Resource) (string, *wi
 	if r.Kind == wire.TopicKind {
 		req = &wire.GetTopicAttributesRequest{TopicRef: wire.TopicRef{Name: r.Name}}
 	}
-	resp, err := a.cfg.Backend.Do(ctx, req)
+	resp, err := a.cfg().Backend.Do(ctx, req)
 	if err != nil && err.Code != wire.QueueDoesNotExist && err.Code != wire.NotFound {
 		return "", err
 	}
@@ -186,43 +216,41 @@ func (a *Authorizer) decide(user *iam.User, by *wire.Caller, need iam.Permission
 	caller := *by.Access
 	caller.Principal = user.ARN
 	call := iam.Request{Permission: need, By: &caller, Time: time.Now()}
-	return iam.Decide(user.Evaluate(&call), a.cfg.Policies.Policy(policy).Evaluate(&call))
+	return iam.Decide(user.Evaluate(&call), a.cfg().Policies.Policy(policy).Evaluate(&call))
 }
 
-// LeaderCheck returns the authorization hook that a shard's leader runs (see node.Config). It evaluates the queue policy and the identity
+// LeaderCheck is the authorization hook that a shard's leader runs (see node.Config). It evaluates the queue policy and the identity
 // policies of replicated users.
-func LeaderCheck(policies *iam.Cache, known *users.Registry) func(req wire.Request, policy string) *wire.Error {
-	return func(req wire.Request, policy string) *wire.Error {
-		by, user := req.By(), iam.User{}
-		if users.IsReplicatedKey(by.Identity) {
-			var err *wire.Error
-			if user, err = known.Resolve(by.Identity); err != nil {
-				return err
-			}
+func LeaderCheck(policies *iam.Cache, known *users.Registry, req wire.Request, policy string) *wire.Error {
+	by, user := req.By(), iam.User{}
+	if users.IsReplicatedKey(by.Identity) {
+		var err *wire.Error
+		if user, err = known.Resolve(by.Identity); err != nil {
+			return err
 		}
-		if by.Access == nil || user.Admin {
-			return nil
-		}
-		caller := *by.Access
-		caller.Principal = cmp.Or(user.ARN, caller.Principal) // the identity policies and the principal must be the same user's
-		call := iam.Request{Permission: iam.PermissionOf(req), By: &caller, Time: time.Now()}
-		own := user.Evaluate(&call)
-		if by.Access.Allowed {
-			own.Effect = iam.Allow
-		}
-		if d := iam.Decide(own, policies.Policy(policy).Evaluate(&call)); !d.Allowed() {
-			return policies.AccessDenied(caller.Principal, call.Permission, d)
-		}
+	}
+	if by.Access == nil || user.Admin {
 		return nil
 	}
+	caller := *by.Access
+	caller.Principal = cmp.Or(user.ARN, caller.Principal) // the identity policies and the principal must be the same user's
+	call := iam.Request{Permission: iam.PermissionOf(req), By: &caller, Time: time.Now()}
+	own := user.Evaluate(&call)
+	if by.Access.Allowed {
+		own.Effect = iam.Allow
+	}
+	if d := iam.Decide(own, policies.Policy(policy).Evaluate(&call)); !d.Allowed() {
+		return policies.AccessDenied(caller.Principal, call.Permission, d)
+	}
+	return nil
 }
 
 // PolicyWarning explains why the policy of a queue or topic does not have its apparent effect, or returns "". In mode [Off] a policy may
 // contain elements that only AWS supports.
 func (a *Authorizer) PolicyWarning(r wire.Resource, policy string) string {
 	var warning error
-	if a.cfg.Mode != Off {
-		warning = a.cfg.Policies.Warning(r, policy)
+	if a.cfg().Mode != Off {
+		warning = a.cfg().Policies.Warning(r, policy)
 	} else if policy != "" {
 		warning = wire.LintPolicy(r.Kind, policy)
 	}
@@ -249,9 +277,9 @@ func (a *Authorizer) checkPolicy(ctx context.Context, req wire.Request) *wire.Er
 	if text == "" {
 		return nil
 	}
-	p, err := a.cfg.Policies.QueuePolicy(text)
+	p, err := a.cfg().Policies.QueuePolicy(text)
 	if err == nil {
-		err = a.cfg.Users.CheckSupported(ctx, p)
+		err = a.cfg().Users.CheckSupported(ctx, p)
 	}
 	if err != nil && req.Resource().Kind == wire.TopicKind {
 		return wire.Invalid(wire.AttrPolicy, "%v.", err)

@@ -32,11 +32,11 @@ func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action, queue
 		return Explanation{}, wire.Errorf(wire.InvalidParameterValue,
 			"unknown action %q: must be an SQS action for a queue, such as SendMessage, or an SNS action for a topic, such as Publish", action)
 	case action == "Subscribe":
-		return a.explain(ctx, by, []iam.Permission{{Action: "sns:Subscribe", Name: topic, Endpoint: a.cfg.Policies.ARN(wire.Queue(queue))}})
+		return a.explain(ctx, by, []iam.Permission{{Action: "sns:Subscribe", Name: topic, Endpoint: a.cfg().Policies.ARN(wire.Queue(queue))}})
 	case action == "SendMessage" && by.Identity == "":
 		policy, err := a.PolicyOf(ctx, wire.Queue(queue))
-		found := a.cfg.Policies.DecideDelivery(topic, queue, policy, time.Now())
-		return Explanation{found.Effect == iam.Allow, deliveryReason(found), a.cfg.Mode}, err
+		found := a.cfg().Policies.DecideDelivery(topic, queue, policy, time.Now())
+		return Explanation{found.Effect == iam.Allow, deliveryReason(found), a.cfg().Mode}, err
 	}
 	return Explanation{}, wire.Errorf(wire.InvalidParameterValue,
 		"cannot test %q on both a queue and a topic: use Subscribe, or SendMessage without a key for the topic's deliveries", action)
@@ -44,7 +44,7 @@ func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action, queue
 
 // explain evaluates some permissions on one resource. It explains the first denied one, or else the first.
 func (a *Authorizer) explain(ctx context.Context, by *wire.Caller, needs []iam.Permission) (Explanation, *wire.Error) {
-	e := Explanation{Access: a.cfg.Mode}
+	e := Explanation{Access: a.cfg().Mode}
 	user := a.user(by.Identity)
 	switch {
 	case user.Admin:

@@ -135,7 +135,7 @@ func TestTheLeaderDeniesWhatAUsersPoliciesMightDeny(t *testing.T) {
 			`],"keys":[{"id":"SQSDSHOP","secret":"secret"}]}]}`})
 		req := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "jobs"}}
 		*req.By() = wire.Caller{Identity: "SQSDSHOP", Access: &wire.Access{}}
-		err := LeaderCheck(iam.NewCache(testAccount), registry)(req, c.queuePolicy)
+		err := LeaderCheck(iam.NewCache(testAccount), registry, req, c.queuePolicy)
 		if (err == nil) != c.allowed || err != nil && err.Code != wire.AccessDenied {
 			t.Errorf("%s: got %v, want allowed: %t", name, err, c.allowed)
 		}

@@ -43,7 +43,7 @@ func (a *Authorizer) permitReturns(ctx context.Context, start *wire.StartMessage
 
 func (a *Authorizer) sourcesOf(ctx context.Context, deadLetterQueue string, subscribers bool) (names []string, _ *wire.Error) {
 	for after := ""; ; {
-		resp, err := a.cfg.Backend.Do(ctx, &wire.ListDeadLetterSourceQueuesRequest{
+		resp, err := a.cfg().Backend.Do(ctx, &wire.ListDeadLetterSourceQueuesRequest{
 			QueueRef: wire.QueueRef{Name: deadLetterQueue}, MaxResults: wire.Int(wire.MaxListResults), After: after, Subscribers: subscribers,
 		})
 		if err != nil {

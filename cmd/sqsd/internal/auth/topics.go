@@ -6,14 +6,16 @@ import (
 
 	"sqsd/cmd/sqsd/internal/auth/audit"
 	"sqsd/node/iam"
+	"sqsd/node/settings"
 	"sqsd/wire"
 )
 
 // DeliveryAuditor returns the hook node.Config.OnDeniedDelivery.
-func DeliveryAuditor(mode Mode, policies *iam.Cache, log *audit.Log) func(topic, queue, policy string) {
+func DeliveryAuditor(agreement *settings.Agreement, log *audit.Log) func(topic, queue, policy string) {
 	return func(topic, queue, policy string) {
-		log.Delivery(topic, queue, mode == Enforce, func() string {
-			return deliveryReason(policies.DecideDelivery(topic, queue, policy, time.Now()))
+		v := agreement.View()
+		log.Delivery(topic, queue, v.Access == settings.Enforced, func() string {
+			return deliveryReason(v.Policies.DecideDelivery(topic, queue, policy, time.Now()))
 		})
 	}
 }
@@ -36,7 +38,7 @@ func (a *Authorizer) nameSubscriber(ctx context.Context, req wire.Request) *wire
 		return nil
 	}
 	s := change.Subscription()
-	resp, err := a.cfg.Backend.Do(ctx, &wire.GetSubscriptionAttributesRequest{
+	resp, err := a.cfg().Backend.Do(ctx, &wire.GetSubscriptionAttributesRequest{
 		SubscriptionRef: wire.SubscriptionRef{TopicRef: wire.TopicRef{Name: s.Name}, ID: s.ID},
 	})
 	switch {

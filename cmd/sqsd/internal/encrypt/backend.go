@@ -1,6 +1,7 @@
 package encrypt
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -17,9 +18,15 @@ type Backend struct {
 
 // Do implements wire.Backend.
 func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	if err := b.Keys.ring.Load().cluster.admit(ctx, req); err != nil {
+		return nil, err
+	}
 	resp, err := b.Backend.Do(ctx, b.Keys.Encrypt(req))
 	switch got := resp.(type) {
 	case *wire.ReceiveMessageResponse:
+		if err := b.leaveToPeers(ctx, got, req.Resource().Name); err != nil {
+			return nil, err
+		}
 		if err := b.Keys.decrypt(got, req.Resource().Name); err != nil {
 			return nil, err
 		}
@@ -40,11 +47,13 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 func (k *Keys) Encrypt(req wire.Request) wire.Request {
 	r := k.ring.Load()
 	send, ok := req.(wire.SendRequest)
-	if r.off || !ok {
+	keys := r.chosen()
+	if keys.active == nil || !ok {
 		return req
 	}
+	keys.dedup = cmp.Or(keys.dedup, r.keys[0])
 	fifo := wire.IsFIFO(req.Resource().Name)
-	return send.MapMessages(func(m *wire.NewMessage) { r.encrypt(m, fifo) })
+	return send.MapMessages(func(m *wire.NewMessage) { keys.encrypt(m, fifo) })
 }
 
 // Verify returns an error unless the keys decrypt an encrypted body.

@@ -19,6 +19,7 @@ import (
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/config/reload"
 	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/node/settings"
 )
 
 // Keys holds the encryption keys from the last valid version of the key file.
@@ -29,10 +30,11 @@ type Keys struct {
 }
 
 // Open loads a key file, and reloads it on changes until ctx ends. With an empty name, nothing is encrypted, and encrypted messages cannot
-// be decrypted.
-func Open(ctx context.Context, name string, logger *slog.Logger) (*Keys, error) {
+// be decrypted. Without an agreement, the file alone decides which keys are used.
+func Open(ctx context.Context, name string, agreement *settings.Agreement, logger *slog.Logger) (*Keys, error) {
 	k := &Keys{failed: limit.NewLoggedCounter(logger, "cannot decrypt a message")}
-	k.ring.Store(&ring{off: true})
+	c := newCluster(agreement)
+	k.ring.Store(&ring{off: true, cluster: c})
 	if name == "" {
 		return k, nil
 	}
@@ -41,7 +43,9 @@ func Open(ctx context.Context, name string, logger *slog.Logger) (*Keys, error) 
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
+		r.cluster = c
 		k.ring.Store(r)
+		c.vote(r)
 		logger.Info("loaded encryption keys", "file", name, "active", k.String())
 		return nil
 	}, reload.File{Name: name, Secret: true}))
@@ -58,8 +62,9 @@ func (k *Keys) String() string {
 
 // ring is what a file says.
 type ring struct {
-	keys []*key
-	off  bool // decrypt only
+	keys    []*key
+	off     bool // decrypt only
+	cluster *cluster
 }
 
 const secretLength = 32
@@ -94,7 +99,7 @@ func (r *ring) has(secret []byte) bool {
 	return slices.ContainsFunc(r.keys, func(k *key) bool { return bytes.Equal(k.secret, secret) })
 }
 
-// activeKey returns the key that encrypts, or nil if encryption is off.
+// activeKey returns the key that the file selects, or nil if it turns encryption off.
 func (r *ring) activeKey() *key {
 	if r.off {
 		return nil
@@ -119,7 +124,7 @@ func newKey(secret []byte) *key {
 // String is the id as a person reads it.
 func (k *key) String() string {
 	if k == nil {
-		return "off"
+		return settings.NoKey
 	}
 	return fmt.Sprintf("%x", k.id)
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 
 	"sqsd/node/codec"
 	"sqsd/wire"
@@ -37,11 +38,11 @@ func (k *key) cipher(salt string) cipher.AEAD {
 }
 
 // encrypt encrypts a message in place.
-func (r *ring) encrypt(o *wire.NewMessage, fifo bool) {
-	k, head := r.activeKey(), wire.EncryptedHeader{Size: wire.ContentSize(o)}
-	if id := o.MessageDeduplicationID; fifo && (id == "" || id == contentID(o.MessageBody)) {
-		head.ContentID = r.contentID(o.MessageBody)
-		if id != "" { // a bare hash would tell who can guess the body that it is right
+func (c choice) encrypt(o *wire.NewMessage, fifo bool) {
+	k, head := c.active, wire.EncryptedHeader{Size: wire.ContentSize(o)}
+	if fifo && isDeduplicatedByContent(o) {
+		head.ContentID = c.dedup.contentID(o.MessageBody)
+		if o.MessageDeduplicationID != "" { // a bare hash would tell who can guess the body that it is right
 			o.MessageDeduplicationID = head.ContentID
 		}
 	}
@@ -80,24 +81,46 @@ func (r *ring) content(body, rest string) (c content, err error) {
 		return c, errCorrupt
 	}
 	id, salt, secret := rest[:idLength], rest[idLength:idLength+saltLength], []byte(rest[idLength+saltLength:])
-	for _, k := range r.keys {
-		if k.id == id {
-			plain, err := k.cipher(salt).Open(secret[:0], nonce[:], secret, []byte(body[:len(body)-len(secret)]))
-			if err != nil {
-				return c, errCorrupt
-			}
-			return c, codec.Read(plain, &c)
-		}
+	k := r.find(id)
+	if k == nil {
+		return c, fmt.Errorf("it is encrypted with key %x, which is not in this node's --encryption-keys file", id)
 	}
-	return c, fmt.Errorf("it is encrypted with key %x, which is not in this node's --encryption-keys file", id)
+	plain, err := k.cipher(salt).Open(secret[:0], nonce[:], secret, []byte(body[:len(body)-len(secret)]))
+	if err != nil {
+		return c, errCorrupt
+	}
+	return c, codec.Read(plain, &c)
 }
 
-// contentID is the deduplication id that clients know of a content, and that of a ring what queues know instead.
+// find returns a key that is in the file, or that was there and is still the cluster's. It returns nil if there is none.
+func (r *ring) find(id string) *key {
+	for _, keys := range [][]*key{r.keys, r.chosen().all} {
+		if i := slices.IndexFunc(keys, func(k *key) bool { return k.id == id }); i >= 0 {
+			return keys[i]
+		}
+	}
+	return nil
+}
+
+// missingKey returns the ID of a body's key if this node lacks it, and otherwise "".
+func (r *ring) missingKey(body string) string {
+	_, rest, encrypted := wire.ParseEncryptedHeader(body)
+	if !encrypted || len(rest) < idLength || r.find(rest[:idLength]) != nil {
+		return ""
+	}
+	return (&key{id: rest[:idLength]}).String()
+}
+
+func isDeduplicatedByContent(m *wire.NewMessage) bool {
+	return m.MessageDeduplicationID == "" || m.MessageDeduplicationID == contentID(m.MessageBody)
+}
+
+// contentID is the deduplication id that clients know of a content, and that of a key what queues know instead.
 func contentID(body string) string {
 	id, _ := wire.DeduplicationID(&wire.NewMessage{MessageBody: body}, true) // refuses nothing if content will do
 	return id
 }
 
-func (r *ring) contentID(body string) string {
-	return base64.RawURLEncoding.EncodeToString(r.keys[0].derive("content", contentID(body))[:16])
+func (k *key) contentID(body string) string {
+	return base64.RawURLEncoding.EncodeToString(k.derive("content", contentID(body))[:16])
 }

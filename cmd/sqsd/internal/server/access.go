@@ -1,9 +1,6 @@
 package server
 
 import (
-	"context"
-	"time"
-
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node"
 )
@@ -26,25 +23,4 @@ func (v *Server) clusterFormat() node.Format {
 		format = max(format, s.Format)
 	}
 	return format
-}
-
-// compareAccess warns if this node accepts unsigned requests and a peer does not. It polls until a peer has responded.
-func (v *Server) compareAccess(ctx context.Context) {
-	for heard := false; !heard; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(time.Second):
-		}
-		now, _ := v.admin.Status(ctx) // without nodes if it fails
-		for _, n := range now.Nodes {
-			if n.ID == v.dir.Node || n.Report == nil {
-				continue
-			}
-			if heard = true; n.Report.Signed {
-				v.logger.Warn("this node accepts unsigned requests, but a peer requires signatures: use the same --access on all nodes", "peer", n.ID)
-				return
-			}
-		}
-	}
 }

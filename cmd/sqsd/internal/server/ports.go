@@ -12,11 +12,9 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/api"
 	"sqsd/cmd/sqsd/internal/api/limit"
-	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/encrypt"
 	"sqsd/cmd/sqsd/internal/server/systemd"
-	"sqsd/wire/sigv4"
 )
 
 // openCertificates loads the configured certificates.
@@ -39,28 +37,22 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 	if err := v.openCertificates(ctx); err != nil {
 		return err
 	}
-	sqs := v.cfg.SQS
-	sqs.Policies = v.cfg.Access != auth.Off
+	v.vote()
+	v.users.Follow(v.daemon.Settings)
 	if v.cfg.Credentials != "" {
 		if err := v.users.OpenFile(ctx, v.cfg.Credentials); err != nil {
 			return fmt.Errorf("--credentials: %w", err)
 		}
 	}
-	if v.keys, err = encrypt.Open(ctx, v.cfg.EncryptionKeys, v.logger); err != nil {
+	if v.keys, err = encrypt.Open(ctx, v.cfg.EncryptionKeys, v.daemon.Settings, v.logger); err != nil {
 		return fmt.Errorf("--encryption-keys: %w", err)
 	}
-	if v.cfg.Signed() {
-		sqs.Principal = v.users.Principal
-		sqs.Verifier, err = sigv4.NewVerifier(sigv4.Config{Lookup: v.users.Lookup, Now: time.Now, Region: sqs.Region})
-		if err != nil {
-			return err
-		}
-	}
 	v.endpoint = api.New(api.Config{
-		SQS: sqs, Audit: v.audit.Request, TrustForwarded: v.cfg.TrustForwarded, WebOrigins: v.cfg.WebOrigins,
+		Audit: v.audit.Request, Await: v.daemon.Settings.Await, WebOrigins: v.cfg.WebOrigins,
 		MaxConnections: v.cfg.MaxConnections, Certificate: v.tls, Gate: v.sqsGate, Flow: v.flow,
 		Trusts: (&admin.Node{OpenAccess: v.cfg.OpenAccess}).Trusts, Metrics: v.admin.Metrics(), Logger: v.logger,
 	})
+	v.daemon.Settings.Observe(v.configureEndpoint)
 	return v.openPorts()
 }
 

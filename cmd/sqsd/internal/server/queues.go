@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth"
@@ -80,11 +81,14 @@ func warnOfPolicy(logger *slog.Logger, account iam.Account, r wire.Resource, att
 // makeQueues makes the queues of --queues before clients are served, unless that takes long. It goes on until ctx ends.
 func (v *Server) makeQueues(ctx context.Context) {
 	v.queues.backend, v.queues.logger = &fanout.Backend{Next: v.daemon.Host, Format: v.daemon.Host.FormatFor}, v.logger
-	v.queues.rules, v.queues.isShared = v.authorizer.DeliveryRules(v.cfg.MaxQueueBytes), true
 	made := make(chan struct{})
 	go func() {
-		v.queues.makeAll(ctx)
-		close(made)
+		serve := sync.OnceFunc(func() { close(made) })
+		defer serve()
+		if v.awaitQueueFile(ctx, serve) {
+			v.queues.rules, v.queues.isShared = v.authorizer.DeliveryRules(v.daemon.Host.MaxQueueBytes()), true
+			v.queues.makeAll(ctx)
+		}
 	}()
 	select {
 	case <-made:

@@ -73,9 +73,6 @@ func localAddress(l net.Listener) string {
 func (v *Server) Serve(ctx context.Context) error {
 	watching, stop := context.WithCancel(ctx)
 	v.daemon.Run(watching)
-	if v.peerPort != nil && !v.cfg.Signed() {
-		go v.compareAccess(watching)
-	}
 	var watched, making sync.WaitGroup
 	defer watched.Wait()
 	defer stop()

@@ -35,7 +35,6 @@ import (
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/fanout"
 	"sqsd/node/flow"
-	"sqsd/node/iam"
 	"sqsd/node/task/goroutine"
 	"sqsd/wire/httpapi"
 )
@@ -86,7 +85,6 @@ type Server struct {
 	keys       *encrypt.Keys
 	tls        *certs.Pair // for the SQS and admin endpoints; nil for plain HTTP
 	peerTLS    *certs.Pair // for mutual TLS; nil for plain TCP between nodes
-	policies   *iam.Cache
 	authorizer *auth.Authorizer
 	listener   net.Listener
 	adminPort  net.Listener // nil if there is none
@@ -119,7 +117,7 @@ type Server struct {
 func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error) {
 	v := &Server{
 		cfg: cfg, logger: logger, audit: audit.New(logger), started: time.Now(),
-		policies: iam.NewCache(iam.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region}), failed: make(chan error, 1),
+		failed:  make(chan error, 1),
 		sqsGate: startup.NewGate(), adminGate: startup.NewGate(), served: make(chan error, 3),
 	}
 	v.flow = cfg.newFlow(logger)
@@ -134,7 +132,7 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 	if v.queues.file, err = readQueues(&cfg, logger); err != nil {
 		return nil, err
 	}
-	v.users = users.New(v.policies.Account, logger)
+	v.users = users.New(v.policies().Account, logger)
 	logger.Info(accessText[cfg.Access], "access", cfg.Access)
 	if err := v.openEndpoint(ctx); err != nil {
 		return nil, errors.Join(err, v.closePorts())
@@ -212,15 +210,15 @@ func (v *Server) openReplicas(ctx context.Context) error {
 	v.loops, v.users.ClusterFormat = loops, v.clusterFormat
 	loops.Start()
 	v.authorizer = auth.New(auth.Config{
-		Mode: v.cfg.Access, Policies: v.policies, Users: v.users, Unsigned: !v.cfg.Signed(),
+		Users:   v.users,
 		Backend: &fanout.Backend{Next: &encrypt.Backend{Backend: d.Host, Keys: v.keys}, Format: d.Host.FormatFor}, Audit: v.audit,
 	})
+	d.Settings.Observe(v.authorizer.Reconfigure)
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
-		OpenAccess: v.cfg.OpenAccess, Unsigned: !v.cfg.Signed(), SQS: v.cfg.SQS, Daemon: d, Loops: loops, Authorizer: v.authorizer,
+		OpenAccess: v.cfg.OpenAccess, Replicas: v.cfg.Replicas, Daemon: d, Loops: loops, Authorizer: v.authorizer,
 		Users: v.users, Transport: v.peers, Dir: v.dir, Space: v.space, DataSize: v.disk.Size,
-		MaxQueueBytes: v.cfg.MaxQueueBytes,
-		Audit:         v.audit, EncryptionKeys: v.keys, Flow: v.flow,
+		Audit: v.audit, EncryptionKeys: v.keys, Flow: v.flow,
 		Certificates: []*certs.Pair{v.tls, v.peerTLS},
 	}
 	v.admin.Open(n)
@@ -254,11 +252,7 @@ func (v *Server) openConsole(n admin.Node) {
 func (v *Server) replicaConfig() node.Config {
 	c := node.DefaultConfig()
 	c.Format, c.Flow = v.cfg.MaxFormat, v.flow
-	c.Authorize = auth.LeaderCheck(v.policies, v.users)
-	if v.cfg.Access != auth.Off {
-		c.AuthorizeDelivery = v.policies.DeliveryAuthorizer(time.Now)
-		c.OnDeniedDelivery, c.AcceptDenied = auth.DeliveryAuditor(v.cfg.Access, v.policies, v.audit), v.cfg.Access == auth.Log
-	}
+	v.setAuthorizers(&c)
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()
 	c.MaxQueueBytes, c.SmallQueueBytes = v.cfg.MaxQueueBytes, v.space.Reserve()/smallQueuesPerReserve

@@ -109,7 +109,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 func (v *TestServer) openAdmin() {
 	policies := iam.NewCache(iam.Account{ID: v.cfg.SQS.Account, Region: v.cfg.SQS.Region})
 	n := admin.Node{
-		OpenAccess: v.cfg.OpenAccess, Unsigned: true, SQS: v.cfg.SQS, Users: users.New(policies.Account, v.logger),
+		OpenAccess: v.cfg.OpenAccess, Users: users.New(policies.Account, v.logger),
 		Audit: audit.New(slog.New(slog.DiscardHandler)), Test: v.queues,
 	}
 	n.Authorizer = auth.New(auth.Config{

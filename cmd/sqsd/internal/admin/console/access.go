@@ -37,7 +37,7 @@ func (c caller) Owns() bool { return c.Rights >= Admin }
 // is open.
 func (c *Console) caller(r *http.Request) caller {
 	var by wire.Caller
-	if c.cfg.Unsigned {
+	if c.cfg.Unsigned() {
 		if !c.cfg.Trusts(r) {
 			return caller{}
 		}

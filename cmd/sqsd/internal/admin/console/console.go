@@ -12,6 +12,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/host"
 	"sqsd/node/queue"
+	nodesettings "sqsd/node/settings"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -108,12 +109,19 @@ type visit struct {
 	*http.Request
 	*Console
 	caller caller
+	// provisional is set if the caller is trusted by settings that the cluster may have changed. It then sees only status pages.
+	provisional bool
 }
 
 // serve returns a handler that renders a page if the caller has the needed rights.
 func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		v := &visit{r, c, c.caller(r)}
+		provisional := c.cfg.Test == nil && !c.cfg.Settings.View().Confirmed && c.cfg.Unsigned()
+		v := &visit{r, c, c.caller(r), provisional}
+		if provisional && r.Method == http.MethodPost {
+			c.write(w, v, failed(http.StatusServiceUnavailable, nodesettings.Unavailable(nodesettings.ErrUnconfirmed).Text))
+			return
+		}
 		if needed == Admin {
 			if err := c.cfg.Users.Confirm(r.Context(), v.caller.Identity); err != nil {
 				c.write(w, v, failed(err.Code.Status(), err.Text))
@@ -129,7 +137,7 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 		case v.caller.Rights >= ReadOnly:
 			c.write(w, v, failed(http.StatusForbidden, readOnlyText))
 			return
-		case !c.cfg.Unsigned:
+		case !c.cfg.Unsigned():
 			goTo(w, "login")
 			return
 		default:
@@ -165,6 +173,9 @@ const readOnlyText = "This console is read-only."
 
 // do authorizes and executes an API request for the caller. Every operation of the console goes through it.
 func (v *visit) do(req wire.Request) (wire.Response, *wire.Error) {
+	if v.provisional {
+		return nil, nodesettings.Unavailable(nodesettings.ErrUnconfirmed)
+	}
 	if !v.caller.may(req) {
 		return nil, wire.Errorf(wire.AccessDenied, readOnlyText)
 	}

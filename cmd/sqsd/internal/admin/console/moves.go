@@ -104,5 +104,5 @@ func redrive(v *visit) page {
 }
 
 func (v *visit) arn(queueName string) string {
-	return wire.QueueARN(v.cfg.SQS.Region, v.cfg.SQS.Account, queueName)
+	return v.cfg.ARN(wire.Queue(queueName))
 }

@@ -88,7 +88,7 @@ func (v *visit) dryRun(f *publishPage, req *wire.PublishRequest) *wire.Error {
 // attributesOf implements [delivery.Attributes].
 func (v *visit) attributesOf(r wire.Resource) wire.Pairs {
 	if r.Kind == wire.TopicKind {
-		topic := wire.TopicRef{TopicARN: wire.TopicARN(v.cfg.SQS.Region, v.cfg.SQS.Account, r.Name), Name: r.Name}
+		topic := wire.TopicRef{TopicARN: v.cfg.ARN(wire.Topic(r.Name)), Name: r.Name}
 		if resp, err := v.do(&wire.GetTopicAttributesRequest{TopicRef: topic}); err == nil {
 			return append(wire.Pairs{}, resp.(*wire.PairsResponse).Pairs...) // not nil, even if all are at their defaults
 		}

@@ -104,7 +104,7 @@ type loginPage struct {
 }
 
 func (c *Console) askForKeys(w http.ResponseWriter, r *http.Request, key, problem string) {
-	if c.cfg.Unsigned {
+	if c.cfg.Unsigned() {
 		goTo(w, "./")
 		return
 	}
@@ -120,7 +120,7 @@ const maxLoginBytes = 4 << 10
 
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
-	if !c.cfg.Unsigned && c.sessions.start(w, r, r.FormValue("key"), r.FormValue("secret")) {
+	if !c.cfg.Unsigned() && c.sessions.start(w, r, r.FormValue("key"), r.FormValue("secret")) {
 		goTo(w, "./")
 		return
 	}

@@ -37,7 +37,7 @@ func onTopic(tab string, render func(*visit, *topicHead) page) func(*visit) page
 		}
 		in := v.inspector()
 		h := &topicHead{
-			Topic: in.describe(all[i]), inspector: in, ARN: wire.TopicARN(v.cfg.SQS.Region, v.cfg.SQS.Account, name),
+			Topic: in.describe(all[i]), inspector: in, ARN: v.cfg.ARN(wire.Topic(name)),
 			FIFO: wire.IsFIFO(name), Tab: tab, rights: v.rightsFor(wire.Topic(name), all[i].Policy),
 		}
 		if h.May("GetTopicAttributes") { // the fault quotes the policy

@@ -33,7 +33,7 @@ func (v *visit) inspector() inspector {
 	queues, err := v.watch.queues.get(v.Context())
 	cluster, _ := v.checkup.look(v.Context())
 	isComplete := err == nil && len(queues) < maxQueues && len(cluster.Unknown) == 0 && len(cluster.AwaitingImport()) == 0
-	return inspector{v.cfg.Authorizer.DeliveryRules(v.cfg.MaxQueueBytes), func(name string) (*queue.Status, bool) {
+	return inspector{v.cfg.Authorizer.DeliveryRules(v.cfg.MaxQueueBytes()), func(name string) (*queue.Status, bool) {
 		i, exists := admin.FindQueue(queues, name)
 		if exists && v.maySee(&queues[i]) {
 			return &queues[i].Status, false

@@ -42,7 +42,7 @@ type policyRow struct {
 
 func showUsers(v *visit) page {
 	u := &usersPage{
-		Unsigned: v.cfg.Unsigned, Actions: wire.Actions(), TopicActions: wire.TopicPermissionNames(),
+		Unsigned: v.cfg.Unsigned(), Actions: wire.Actions(), TopicActions: wire.TopicPermissionNames(),
 		Key: v.FormValue("key"), Action: v.FormValue("action"), Queue: v.FormValue("queue"), Topic: v.FormValue("topic"),
 	}
 	p := page{template: "users", title: "Users", data: u}

@@ -215,14 +215,19 @@ var checks = []check{
 		differences(func(r *admin.Report) string {
 			return fmt.Sprintf("%s, format %d", r.Version, max(r.Format, r.BinaryFormat))
 		})},
+	{"a node's settings differ from the cluster's",
+		"correct them, or finish the change on the other nodes: see \"Cluster-wide settings\" in docs/reference.md", false,
+		nodes(func(r *admin.Report) string { return strings.Join(r.Mismatches, "; ") })},
+	{"nodes have different --replicas settings", "use the same value on all nodes: until then the largest applies", false,
+		differences(func(r *admin.Report) string { return r.Replicas })},
 	{"nodes have different --account or --region settings",
-		"restart them with the same values: otherwise a node rejects valid queue URLs and signatures, and misreads the ARNs in policies", false,
+		"restart them with the same values: a change takes effect only when all nodes have it", false,
 		namespaceMismatches},
 	{"nodes have different encryption keys",
-		"use the same --encryption-keys file on all nodes: otherwise some may store messages unencrypted or fail to decrypt them", false,
+		"use the same --encryption-keys file on all nodes: a node that lacks a key in use cannot serve messages", false,
 		differences(func(r *admin.Report) string { return cmp.Or(r.EncryptionKeys, "none") })},
 	{"nodes have different authentication settings",
-		"use the same --access or --credentials on all nodes: a node without authentication exposes every queue", false,
+		"use the same --access or --credentials on all nodes: the majority decides, but releases up to 0.4.0 ignore it", false,
 		differences(func(r *admin.Report) string {
 			if r.Signed {
 				return fmt.Sprintf("requests must be signed, --access is %s", r.Access)

@@ -132,8 +132,15 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"a certificate expires within 30 days": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.CertificateExpires = time.Now().Add(renewal - time.Hour)
 		},
-		"a node is drained":            func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Drained = true },
-		"nodes run different versions": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Version = "v2" },
+		"a node is drained":                           func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Drained = true },
+		"nodes run different versions":                func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Version = "v2" },
+		"a node's settings differ from the cluster's": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Mismatches = []string{"--access"} },
+		"nodes have different --replicas settings": func(f *Facts, r *admin.Report, _ *admin.Queue) {
+			for _, n := range f.Nodes {
+				n.Report.Replicas = "all"
+			}
+			r.Replicas = "1"
+		},
 		"nodes have different --account or --region settings": func(f *Facts, r *admin.Report, _ *admin.Queue) {
 			f.Namespaces, r.Namespace = []queue.Namespace{europe}, america
 		},

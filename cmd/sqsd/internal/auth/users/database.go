@@ -16,7 +16,7 @@ func (r *Registry) Database() *userdb.Database { return r.db }
 // Change applies a change on behalf of an access key, or of an operator if accessKey is empty. It returns the key that it created, if any,
 // and the unreachable shards, which still have the previous version. All other shards enforce the change by the time it returns.
 func (r *Registry) Change(ctx context.Context, accessKey string, c *Change) (made *Key, behind []node.ShardID, rejected *wire.Error) {
-	err := c.check(r.account)
+	err := c.check(*r.account.Load())
 	if err == nil {
 		err = r.checkChangeSupported(ctx, c)
 	}

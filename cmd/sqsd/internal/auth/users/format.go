@@ -37,7 +37,7 @@ func (r *Registry) checkChangeSupported(ctx context.Context, c *Change) error {
 		all = append(all, u.Policies...)
 	}
 	for _, policy := range all {
-		if p, err := r.account.UserPolicy(policy.Text); err == nil { // a built-in policy has no text
+		if p, err := r.account.Load().UserPolicy(policy.Text); err == nil { // a built-in policy has no text
 			if err := r.CheckSupported(ctx, p); err != nil {
 				return fmt.Errorf("policy %s: %w", policy.Name, err)
 			}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"sqsd/node/codec"
 	"sqsd/node/iam"
 	"sqsd/node/queue"
+	"sqsd/node/settings"
 	"sqsd/node/task/goroutine"
 	userdb "sqsd/node/users"
 	"sqsd/wire"
@@ -21,9 +23,15 @@ type Registry struct {
 	// ClusterFormat returns the newest format that all nodes support. It is nil if there is no cluster.
 	ClusterFormat func() codec.Format
 
-	account iam.Account
-	logger  *slog.Logger
-	db      *userdb.Database
+	agreement *settings.Agreement // nil if there is no node
+	account   atomic.Pointer[iam.Account]
+	logger    *slog.Logger
+	db        *userdb.Database
+
+	// mu serializes the indexing of these sources, which is repeated when the account changes.
+	mu     sync.Mutex
+	loaded credentialsFile
+	latest queue.Users
 
 	// The holders of the usable access keys, by key: from the credentials file, and from the latest version of db.
 	file, replicated atomic.Pointer[map[string]holder]
@@ -38,7 +46,8 @@ type holder struct {
 
 // New returns an empty registry.
 func New(account iam.Account, logger *slog.Logger) *Registry {
-	r := &Registry{account: account, logger: logger, uses: uses{known: Usage{Days: map[string]string{}}, saved: true}}
+	r := &Registry{logger: logger, uses: uses{known: Usage{Days: map[string]string{}}, saved: true}}
+	r.account.Store(&account)
 	r.db = userdb.New(goroutine.Runtime{}, r.install)
 	r.file.Store(&map[string]holder{})
 	r.replicated.Store(&map[string]holder{})
@@ -47,8 +56,15 @@ func New(account iam.Account, logger *slog.Logger) *Registry {
 
 // install switches to a new version of the user database.
 func (r *Registry) install(u queue.Users) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.latest = u
+	r.indexReplicated()
+}
+
+func (r *Registry) indexReplicated() {
 	before := *r.replicated.Load()
-	holders := r.read(u, before)
+	holders := r.read(r.latest, before)
 	r.replicated.Store(&holders)
 	r.noteUses(before)
 }
@@ -62,10 +78,10 @@ func (r *Registry) read(u queue.Users, before map[string]holder) map[string]hold
 		return holders
 	}
 	for _, u := range d.Users {
-		user, err := rights(r.account, u.Name, u.Policies)
+		user, err := rights(*r.account.Load(), u.Name, u.Policies)
 		if err != nil {
 			r.logger.Error("cannot parse a user's policy; the user is denied", "user", u.Name, "error", err)
-			user = r.account.DeniedUser(u.Name, err)
+			user = r.account.Load().DeniedUser(u.Name, err)
 		}
 		for _, k := range u.Keys {
 			if k.Secret != "" && !u.Disabled {
@@ -133,6 +149,8 @@ func (r *Registry) Lookup(ctx context.Context, accessKey string) (sigv4.Credenti
 			return sigv4.Credential{}, err
 		}
 		h, _ = r.holder(accessKey)
+	} else if !known {
+		return sigv4.Credential{}, r.checkNotElsewhere(accessKey)
 	}
 	return h.Credential, nil
 }

@@ -1,0 +1,161 @@
+package e2e
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsd/wire"
+	"sqsd/wire/wiretest"
+)
+
+// oneWrong is a cluster of three nodes, the last of which is restarted with other settings.
+type oneWrong struct {
+	*membership
+	nodes []*process
+}
+
+func startOneWrong(t *testing.T, right ...string) oneWrong {
+	t.Helper()
+	skipIfShort(t)
+	m := newMembership(t, 3)
+	return oneWrong{m, m.startInProcess(t, right...)}
+}
+
+func (c oneWrong) restart(t *testing.T, wrong ...string) *process {
+	t.Helper()
+	c.nodes[2].stop(t)
+	c.nodes[2] = start(t, c.BootstrapArgs(3, 3, append(wrong, "--admin-listen", "127.0.0.1:0")...)...)
+	c.nodes[2].waitLog(t, "this node's settings differ from the cluster's")
+	return c.nodes[2]
+}
+
+func privateFile(t *testing.T, text string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "file")
+	must(t, os.WriteFile(file, []byte(text), 0o600))
+	return file
+}
+
+func oneAttempt(o *sqs.Options) { o.RetryMaxAttempts = 1 }
+
+func TestANodeWithoutAccessControlAndWithAnotherRegionEnforcesTheClustersPolicies(t *testing.T) {
+	c := startOneWrong(t, "--access", "enforce")
+	good := c.nodes[0]
+	good.users(t, "user add shop")
+	good.users(t, "user policy shop operator")
+	shop := good.makeKey(t, "key create shop")
+	queue := createQueue(t, good.by(shop), "q")
+	must(t, setPolicy(t, good.by(shop), queue, `{"Effect":"Deny","Principal":{"AWS":"arn:aws:iam::000000000000:user/shop"},
+		"Action":"sqs:PurgeQueue","Resource":"arn:aws:sqs:us-east-1:000000000000:q"}`))
+	odd := c.restart(t, "--open-access", "--region", "eu-west-1", "--account", "111111111111")
+	c.nodes[1].stop(t)
+
+	send(t, odd.by(shop), queue, "a")
+	for _, p := range []*process{good, odd} {
+		p.call(t, "Query", "SendMessage", wiretest.Calls["SendMessage"]).wantError(t, wire.AccessDenied)
+		_, err := p.by(shop).PurgeQueue(t.Context(), &sqs.PurgeQueueInput{QueueUrl: queue})
+		wantRefused(t, err, "AccessDenied")
+	}
+	if status, _ := odd.admin(t).get(t, "/archive"); status != http.StatusForbidden {
+		t.Errorf("an anonymous backup got the status %d", status)
+	}
+	said, _ := good.tryUsers(t, "doctor")
+	wantParts(t, said, "node 3: ", "--access is off, but the cluster uses enforce")
+}
+
+func TestACredentialsFileOnOneNodeGrantsNothing(t *testing.T) {
+	file := teamFile(t)
+	c := startOneWrong(t, "--credentials", file)
+	queue := createQueue(t, c.nodes[0].member("admin"), "q")
+	text, err := os.ReadFile(file)
+	must(t, err)
+	odd := c.restart(t, "--credentials", privateFile(t, strings.Replace(string(text), "policy = readonly\n", "", 1)+
+		"[revoked]\naws_access_key_id = revoked\naws_secret_access_key = revoked\n"))
+
+	send(t, odd.member("producer"), queue, "a")
+	odd.callAs(t, "readonly", "Query", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.ServiceUnavailable)
+	odd.callAs(t, "revoked", "JSON", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.UnrecognizedClient)
+}
+
+func TestAProxyHeaderThatOneNodeTrustsSatisfiesNoPolicy(t *testing.T) {
+	c := startOneWrong(t, "--credentials", teamFile(t))
+	admin := c.nodes[0].member("admin")
+	must(t, setPolicy(t, admin, createQueue(t, admin, "q"), `{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage",
+		"Condition":{"IpAddress":{"aws:SourceIp":"10.0.0.0/8"}}}`))
+	r := c.restart(t, "--credentials", teamFile(t), "--trust-forwarded").request(t, "Query", "SendMessage", wiretest.Calls["SendMessage"])
+	r.Header.Set("X-Forwarded-For", "10.0.0.7")
+	exchange(r).wantError(t, wire.ServiceUnavailable)
+}
+
+func TestAQueueFileThatOneNodeHasInsteadOfTheClustersIsNotApplied(t *testing.T) {
+	c := startOneWrong(t, "--queues", privateFile(t, "- name: right\n"))
+	odd := c.restart(t, "--queues", privateFile(t, "- name: wrong\n"))
+	odd.waitReady(t)
+	wantQueues(t, odd.client(), "right")
+}
+
+func TestAKeyThatOneNodeHasEncryptsNothing(t *testing.T) {
+	shared := newSealKey()
+	c := startOneWrong(t, "--encryption-keys", privateFile(t, shared))
+	queue := createQueue(t, c.nodes[0].client(), "q")
+	send(t, c.restart(t, "--encryption-keys", privateFile(t, shared+newSealKey()+newSealKey())).client(), queue, "a")
+	wantFirstReceive(t, c.nodes[0], queue)
+}
+
+func TestANodeWithoutTheActiveKeyLeavesMessagesToItsPeers(t *testing.T) {
+	c := startOneWrong(t, "--encryption-keys", privateFile(t, newSealKey()))
+	queue := createQueue(t, c.nodes[0].client(), "q")
+	send(t, c.nodes[0].client(), queue, "a")
+	for _, flags := range [][]string{nil, {"--encryption-keys", privateFile(t, newSealKey())}} {
+		odd := c.restart(t, flags...)
+		odd.call(t, "Query", "SendMessage", wiretest.Calls["SendMessage"]).wantError(t, wire.ServiceUnavailable)
+		wantLacksKey(t, odd, queue)
+	}
+	wantFirstReceive(t, c.nodes[0], queue)
+}
+
+func TestANodeWithoutAnOldKeyUndoesItsReceive(t *testing.T) {
+	old, later := newSealKey(), newSealKey()+newSealKey()
+	file := privateFile(t, old)
+	c := startOneWrong(t, "--encryption-keys", file)
+	queue := createQueue(t, c.nodes[0].client(), "q")
+	send(t, c.nodes[0].client(), queue, "a")
+	must(t, os.Rename(privateFile(t, old+later), file))
+	for _, p := range c.nodes {
+		p.waitLogs(t, "loaded encryption keys", 2)
+		p.waitLog(t, "the cluster's settings have changed")
+	}
+	odd := c.restart(t, "--encryption-keys", privateFile(t, later))
+	odd.waitReady(t)
+	wantLacksKey(t, odd, queue)
+	wantFirstReceive(t, c.nodes[0], queue)
+}
+
+// wantLacksKey checks that a node fails a receive, and is then unready.
+func wantLacksKey(t *testing.T, p *process, queue *string) {
+	t.Helper()
+	const why = "lacks the cluster's encryption key"
+	_, err := p.client(oneAttempt).ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue})
+	if err == nil || !strings.Contains(err.Error(), why) {
+		t.Errorf("the receive returned the error %v", err)
+	}
+	p.waitHealth(t, "/health/ready", func(_ int, body string) bool { return strings.Contains(body, why) })
+}
+
+// wantFirstReceive checks that a queue has only the message "a", and has counted no receive of it.
+func wantFirstReceive(t *testing.T, p *process, queue *string) {
+	t.Helper()
+	got, err := p.client().ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{
+		QueueUrl: queue, MaxNumberOfMessages: 10, MessageSystemAttributeNames: []types.MessageSystemAttributeName{"All"},
+	})
+	must(t, err)
+	if bodies(got.Messages) != "a" || got.Messages[0].Attributes["ApproximateReceiveCount"] != "1" {
+		t.Errorf("received %+v", got.Messages)
+	}
+}

@@ -1,0 +1,95 @@
+package server
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/api"
+	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/node"
+	"sqsd/node/iam"
+	"sqsd/node/settings"
+	"sqsd/node/task"
+	"sqsd/node/task/goroutine"
+	"sqsd/wire"
+	"sqsd/wire/sigv4"
+)
+
+// The cluster-wide fields of Config are only this node's vote; see package settings. The front end gets the cluster's values here.
+
+// vote adds the front end's flags and the queue file to the node's vote.
+func (v *Server) vote() {
+	v.daemon.Settings.Configure(func(own *settings.Local) {
+		own.Access = settings.AccessOf(string(v.cfg.Access), v.cfg.Signed())
+		own.TrustForwarded, own.AutoCreateQueues = v.cfg.TrustForwarded, v.cfg.SQS.AutoCreateQueues
+		if v.cfg.Queues != "" {
+			own.QueueFile = digestOf(v.queues.file)
+		}
+	})
+}
+
+// digestOf identifies what a queue file creates, however it is written.
+func digestOf(f *queuefile.File) string {
+	var all []string
+	for _, d := range slices.Concat(f.Queues, f.Topics, f.Subscriptions) {
+		all = append(all, fmt.Sprintf("%q %q %q %q %t", d.Queue, d.Topic, d.Attributes, d.Tags, d.External))
+	}
+	slices.Sort(all)
+	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, strings.Join(all, "\n"), f.Grants)))
+}
+
+// awaitQueueFile waits until this node may apply its queue file, and reports whether it may before ctx ends. It calls outvoted while the
+// cluster has another file or namespace.
+func (v *Server) awaitQueueFile(ctx context.Context, outvoted func()) bool {
+	for pause := 10 * time.Millisecond; v.cfg.Queues != ""; {
+		if s := v.daemon.Settings.View(); s.Confirmed {
+			if s.QueueFile == s.Own.QueueFile && s.Account == s.Own.Account && s.Region == s.Own.Region {
+				return true
+			}
+			outvoted()
+			pause = time.Second
+		}
+		if task.Sleep(ctx, goroutine.Runtime{}, pause) != nil {
+			break
+		}
+	}
+	return false
+}
+
+func (v *Server) configureEndpoint(s *settings.View) {
+	sqs, access := v.cfg.SQS, s.EntryAccess()
+	sqs.Account, sqs.Region, sqs.AutoCreateQueues, sqs.Policies = s.Account, s.Region, s.AutoCreateQueues, access >= settings.Audited
+	if access >= settings.Signed {
+		verifier, err := sigv4.NewVerifier(sigv4.Config{Lookup: v.users.Lookup, Now: time.Now, Region: sqs.Region})
+		if err != nil {
+			v.fail(err)
+			return
+		}
+		sqs.Principal, sqs.Verifier = v.users.Principal, verifier
+	}
+	// Only this node's operator knows whether a proxy guards its listener, so it does not adopt that setting.
+	forwarded := api.IgnoreForwarded
+	switch {
+	case s.TrustForwarded != s.Own.TrustForwarded && access == settings.Enforced:
+		forwarded = api.DoubtForwarded
+	case s.Own.TrustForwarded:
+		forwarded = api.TrustForwarded
+	}
+	v.endpoint.Reconfigure(sqs, forwarded)
+}
+
+func (v *Server) policies() *iam.Cache { return v.daemon.Settings.View().Policies }
+
+// setAuthorizers sets the callbacks with which a leader evaluates policies.
+func (v *Server) setAuthorizers(c *node.Config) {
+	c.Authorize = func(req wire.Request, policy string) *wire.Error {
+		return auth.LeaderCheck(v.policies(), v.users, req, policy)
+	}
+	c.AuthorizeDelivery = v.daemon.Settings.AllowsDelivery
+	c.OnDeniedDelivery = auth.DeliveryAuditor(v.daemon.Settings, v.audit)
+}

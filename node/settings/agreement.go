@@ -1,0 +1,258 @@
+package settings
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sqsd/node/codec"
+	"sqsd/node/disk"
+	"sqsd/node/iam"
+	"sqsd/node/task"
+	"sqsd/node/topology"
+)
+
+// ErrUnconfirmed means that the node may have missed a change of the settings, or that the cluster has not agreed on any yet.
+var ErrUnconfirmed = errors.New("this node has not confirmed the cluster's settings: too few reachable nodes agree; run sqsd doctor")
+
+// Message is a request for a vote, or the response. Nodes of different versions exchange it as JSON, so keys may be added but not changed.
+type Message struct {
+	Record Record `json:"record"`
+	Vote   Values `json:"vote,omitempty"` // only in a response
+}
+
+// Config connects an [Agreement] to its cluster. Its functions must neither block nor call the Agreement.
+type Config struct {
+	Self topology.NodeID
+	// Log stores the record. It is nil on a single-node server, whose own settings are the cluster's.
+	Log disk.Store
+	// Nodes returns the cluster's nodes and the reachable peers, both sorted.
+	Nodes func() (all, reached []topology.NodeID)
+	// Ask sends a request, which may be lost. The peer passes it to Respond, and this node passes the response to Receive.
+	Ask func(to topology.NodeID, round uint64, m Message)
+	// Wake is called after the record has changed or been confirmed.
+	Wake func()
+	// Timeout is how long a client waits for the confirmation.
+	Timeout time.Duration
+	Fail    func(error)
+}
+
+const (
+	// retryEvery is how soon a node asks again while it cannot serve, and checkEvery is how often it looks for work otherwise.
+	retryEvery, checkEvery = 50 * time.Millisecond, 500 * time.Millisecond
+	// voteLifetime limits the age of the votes that are counted together.
+	voteLifetime = 5 * time.Second
+)
+
+// Agreement is one node's part in the agreement. It is event-driven like a replica, and safe for concurrent use.
+type Agreement struct {
+	rt     task.Runtime
+	logger *slog.Logger
+	view   atomic.Pointer[View]
+
+	mu        sync.Mutex
+	cfg       Config
+	own       Local
+	record    Record
+	heard     bool // a peer has responded since this node started, or none has to
+	round     round
+	pollAt    time.Duration
+	warned    string
+	observers []func(*View)
+}
+
+// round is one collection of votes. It ends when the record, the node's own values, the cluster or its connections change.
+type round struct {
+	id             uint64 // random; 0 if a new round is due
+	began          time.Duration
+	nodes, reached []topology.NodeID
+	votes          map[topology.NodeID]Values
+}
+
+// New returns an agreement that knows only the node's own settings.
+func New(own Settings, rt task.Runtime, logger *slog.Logger) *Agreement {
+	a := &Agreement{rt: rt, logger: logger, own: Local{Settings: own}}
+	a.publish()
+	return a
+}
+
+// View returns the settings in effect.
+func (a *Agreement) View() *View { return a.view.Load() }
+
+// Observe calls f with the current view, and with every later one just before it takes effect. f must not block.
+func (a *Agreement) Observe(f func(*View)) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.observers = append(a.observers, f)
+	f(a.View())
+}
+
+// Configure changes the node's own settings. change must replace slices instead of modifying them.
+func (a *Agreement) Configure(change func(*Local)) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	change(&a.own)
+	a.round.id, a.pollAt = 0, 0
+	a.publish()
+}
+
+// Open loads the stored record.
+func (a *Agreement) Open(cfg Config) (err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.cfg = cfg; cfg.Log == nil {
+		a.record, a.heard = Record{Version: 1}, true
+	} else if a.record, err = load(cfg.Log); err != nil {
+		return err
+	}
+	a.publish()
+	return nil
+}
+
+// Poll sends the requests that are due, which are none while nothing changes. servesAlone is set if this node is a shard's only voter and
+// has waited for its peers, which may all be gone. It then uses its stored record.
+func (a *Agreement) Poll(servesAlone bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.cfg.Log != nil && a.rt.Elapsed() >= a.pollAt {
+		a.poll()
+	}
+	if servesAlone && !a.heard && len(a.round.reached) == 0 {
+		a.conclude(a.record)
+	}
+}
+
+func (a *Agreement) poll() {
+	r, now := &a.round, a.rt.Elapsed()
+	nodes, reached := a.cfg.Nodes()
+	isSilent := func(id topology.NodeID) bool { return r.votes[id] == nil }
+	if r.id == 0 || !slices.Equal(nodes, r.nodes) || !slices.Equal(reached, r.reached) ||
+		now-r.began > voteLifetime && slices.ContainsFunc(reached, isSilent) {
+		var nonce [8]byte
+		_, _ = a.rt.Read(nonce[:]) // cannot fail
+		*r = round{binary.LittleEndian.Uint64(nonce[:]) | 1, now, nodes, reached, map[topology.NodeID]Values{a.cfg.Self: a.own.values()}}
+		if slices.Equal(nodes, []topology.NodeID{a.cfg.Self}) {
+			a.conclude(a.tally())
+			return
+		}
+	}
+	for _, id := range reached {
+		if isSilent(id) {
+			a.cfg.Ask(id, r.id, Message{Record: a.record})
+		}
+	}
+	if a.View().Confirmed {
+		a.pollAt = now + checkEvery
+	} else if len(reached) > 0 {
+		a.pollAt = now + retryEvery
+	}
+}
+
+// Respond handles a peer's request.
+func (a *Agreement) Respond(m Message) Message {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.adopt(m.Record) {
+		a.publish()
+		a.cfg.Wake()
+		a.poll()
+	}
+	return Message{a.record, a.own.values()}
+}
+
+// Awaits reports whether a response would count.
+func (a *Agreement) Awaits(from topology.NodeID, round uint64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.awaits(from, round)
+}
+
+func (a *Agreement) awaits(from topology.NodeID, round uint64) bool {
+	return round != 0 && round == a.round.id && a.round.votes[from] == nil && a.rt.Elapsed()-a.round.began <= voteLifetime
+}
+
+// Receive handles a peer's response.
+func (a *Agreement) Receive(from topology.NodeID, round uint64, m Message) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.awaits(from, round) {
+		return
+	}
+	if a.round.votes[from] = m.Vote; m.Record.supersedes(a.record) { // the earlier votes may predate it
+		a.conclude(m.Record)
+	} else {
+		a.conclude(a.tally())
+	}
+}
+
+func (a *Agreement) tally() Record {
+	var votes []Values
+	for _, id := range a.round.nodes {
+		if v := a.round.votes[id]; v != nil {
+			votes = append(votes, v)
+		}
+	}
+	if len(votes) == 0 {
+		return a.record
+	}
+	return a.record.tally(votes, len(a.round.nodes))
+}
+
+// conclude confirms the record, after replacing it if next is newer. A new round then passes it on.
+func (a *Agreement) conclude(next Record) {
+	changed := a.adopt(next)
+	if changed || !a.heard {
+		a.heard = true
+		a.publish()
+		a.cfg.Wake()
+	}
+	if changed {
+		a.poll()
+	}
+	if r := &a.round; len(r.votes) > len(r.reached) { // until then, a mismatch may be a change that is about to succeed
+		a.logMismatches()
+	}
+}
+
+// adopt stores a record if it is newer. It does not wait for the sync, because log writes become durable in order.
+func (a *Agreement) adopt(next Record) bool {
+	if !next.supersedes(a.record) {
+		return false
+	}
+	if a.record.Version > 0 {
+		a.logger.Info("the cluster's settings have changed", "version", next.Version)
+	}
+	a.record, a.round.id = next, 0
+	var b disk.Batch
+	b.Set([]byte(recordKey), codec.Append(nil, &next))
+	a.cfg.Log.Sync(&b, func(err error) {
+		if err != nil {
+			a.cfg.Fail(fmt.Errorf("write the cluster's settings: %w", err))
+		}
+	})
+	return true
+}
+
+func (a *Agreement) publish() {
+	v := &View{Settings: a.own.with(a.record.Values), Own: a.own, Known: a.record.Version > 0}
+	v.Confirmed, v.missingKey = v.Known && a.heard, v.findMissingKey()
+	v.Policies = iam.NewCache(iam.Account{ID: v.Account, Region: v.Region})
+	for _, observe := range a.observers {
+		observe(v)
+	}
+	a.view.Store(v)
+}
+
+func (a *Agreement) logMismatches() {
+	text := strings.Join(a.View().Mismatches(), "; ")
+	if text != a.warned && text != "" {
+		a.logger.Warn("this node's settings differ from the cluster's: correct them, or finish the change on the other nodes", "mismatches", text)
+	}
+	a.warned = text
+}

@@ -1,0 +1,196 @@
+package settings
+
+import (
+	"log/slog"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsd/node/codec"
+	"sqsd/node/codec/codectest"
+	"sqsd/node/disk"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/task/goroutine"
+	"sqsd/node/topology"
+)
+
+// right and wrong differ in every setting.
+var (
+	right = Settings{
+		Account: "000000000000", Region: "us-east-1", Access: Enforced, PurgeWindow: time.Minute, DeletedQueueWindow: time.Minute,
+		ReplaceAfter: time.Hour, QueueFile: "1", Profiles: []string{"shop:1"}, Keys: []string{"a", "b"}, ActiveKey: "a", DedupKey: "a",
+	}
+	wrong = Settings{
+		Account: "111111111111", Region: "eu-west-1", Access: Unsigned, TrustForwarded: true, AutoCreateQueues: true, MaxQueueBytes: 1,
+		QueueFile: "2", Profiles: []string{"old:1", "shop:2"}, Keys: []string{"x"}, ActiveKey: "x", DedupKey: "x",
+	}
+)
+
+// testCluster is three nodes on a manual clock.
+type testCluster struct {
+	goroutine.Runtime
+	t        *testing.T
+	now      time.Duration
+	up       map[topology.NodeID]*Agreement
+	disks    map[topology.NodeID]disk.Store
+	inFlight []func()
+	asks     int
+}
+
+func (c *testCluster) Elapsed() time.Duration { return c.now }
+
+func startCluster(t *testing.T, own ...Settings) *testCluster {
+	c := &testCluster{t: t, up: map[topology.NodeID]*Agreement{}, disks: map[topology.NodeID]disk.Store{}}
+	for i, s := range own {
+		c.restart(topology.NodeID(i+1), s)
+	}
+	return c
+}
+
+func (c *testCluster) restart(id topology.NodeID, own Settings) {
+	if c.disks[id] == nil {
+		c.disks[id] = memdisk.Open(func(func()) {}).Log
+	}
+	a := New(own, c, slog.New(slog.DiscardHandler))
+	err := a.Open(Config{
+		Self: id, Log: c.disks[id], Wake: func() {},
+		Nodes: func() (all, reached []topology.NodeID) {
+			return []topology.NodeID{1, 2, 3}, slices.DeleteFunc(slices.Sorted(maps.Keys(c.up)), func(p topology.NodeID) bool { return p == id })
+		},
+		Ask: func(to topology.NodeID, round uint64, m Message) {
+			c.asks, c.inFlight = c.asks+1, append(c.inFlight, func() { a.Receive(to, round, c.up[to].Respond(m)) })
+		},
+	})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.up[id] = a
+	c.run()
+}
+
+func (c *testCluster) run() {
+	c.now += time.Minute
+	for _, id := range slices.Sorted(maps.Keys(c.up)) {
+		c.up[id].Poll(false)
+	}
+	for ; len(c.inFlight) > 0; c.inFlight = c.inFlight[1:] {
+		c.inFlight[0]()
+	}
+}
+
+func (c *testCluster) want(want Settings) {
+	c.t.Helper()
+	for id, a := range c.up {
+		if v := a.View(); !v.Confirmed || !reflect.DeepEqual(v.Settings, want) {
+			c.t.Errorf("node %d runs with %+v (confirmed: %t), want %+v", id, v.Settings, v.Confirmed, want)
+		}
+	}
+}
+
+func TestAWrongNodeIsOutvotedInEverySettingWhileAnotherIsDown(t *testing.T) {
+	c := startCluster(t, right, right, right)
+	clear(c.up)
+	c.restart(3, wrong)
+	c.restart(1, right)
+	c.want(right)
+	if got := c.up[3].View().Mismatches(); len(got) != reflect.TypeFor[Settings]().NumField() {
+		t.Errorf("got the mismatches %q, want one for each field of Settings", got)
+	}
+}
+
+func TestTheFirstAgreementWaitsForTheNodeThatBreaksATie(t *testing.T) {
+	c := startCluster(t, wrong, right)
+	if v := c.up[1].View(); v.Confirmed || v.EntryAccess() != Enforced {
+		t.Errorf("a node serves with %+v", v)
+	}
+	c.restart(3, right)
+	c.want(right)
+}
+
+func TestASettingWithoutAMajorityStaysLocal(t *testing.T) {
+	own := []Settings{right, right, right}
+	own[1].PurgeWindow, own[2].PurgeWindow = 1, 2
+	for id, a := range startCluster(t, own...).up {
+		if v := a.View(); !v.Confirmed || v.PurgeWindow != own[id-1].PurgeWindow {
+			t.Errorf("node %d runs with %+v", id, v)
+		}
+	}
+}
+
+func TestARollingChangeNeedsAMajorityAndForTheNamespaceAllNodes(t *testing.T) {
+	c, halfway := startCluster(t, right, right, right), wrong
+	halfway.Account, halfway.Region = right.Account, right.Region
+	for i, want := range []Settings{right, halfway, wrong} {
+		c.restart(topology.NodeID(i+1), wrong)
+		c.want(want)
+	}
+}
+
+func TestANodeThatMissedAChangeWaitsForAPeer(t *testing.T) {
+	open := right
+	open.Access = Unsigned
+	c := startCluster(t, open, open, open)
+	clear(c.up)
+	c.restart(1, right)
+	c.restart(2, right)
+	clear(c.up)
+	if c.restart(3, open); c.up[3].Await(t.Context()) == nil {
+		t.Error("the node serves with its stale record")
+	}
+	c.restart(1, right)
+	c.want(right)
+}
+
+func TestAKeyRotationLeavesNoNodeWithoutTheActiveKey(t *testing.T) {
+	c, next := startCluster(t, right, right, right), right
+	next.Keys, next.ActiveKey = []string{"a", "b", "c"}, "b"
+	for id := range topology.NodeID(3) {
+		c.up[id+1].Configure(func(own *Local) { own.Settings = next })
+		c.run()
+		for _, a := range c.up {
+			if err := a.View().MissingKey(); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	c.want(next)
+}
+
+func TestAnIdleClusterSendsNothing(t *testing.T) {
+	c := startCluster(t, right, right, wrong)
+	c.asks = 0
+	if c.run(); c.asks > 0 {
+		t.Errorf("the nodes sent %d requests", c.asks)
+	}
+}
+
+func TestPeersNeverOpenAProtectedListener(t *testing.T) {
+	if got := startCluster(t, right, wrong, wrong).up[1].View().EntryAccess(); got != Enforced {
+		t.Errorf("the node runs with --access %v", got)
+	}
+}
+
+func TestMismatchesOmitTheFingerprintsOfSecrets(t *testing.T) {
+	if got := strings.Join(startCluster(t, right, right, wrong).up[3].View().Mismatches(), "; "); strings.Contains(got, "shop") {
+		t.Error(got)
+	}
+}
+
+func TestEarlierReleasesOutvoteANodeInWhatTheyReport(t *testing.T) {
+	old := LegacyVote([]byte(`{"namespace":{"account":"000000000000","region":"us-east-1"},"access":"enforce","sealKeys":"a of [a b]"}`))
+	want := wrong
+	want.Account, want.Region, want.Access = right.Account, right.Region, right.Access
+	want.Keys, want.ActiveKey, want.DedupKey = right.Keys, right.ActiveKey, right.DedupKey
+	if got := wrong.with(Record{}.tally([]Values{wrong.values(), old, old}, 3).Values); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+var examples = []codectest.Example{codectest.Record("settings", &Record{7, right.values()}, func() codec.Record { return &Record{} })}
+
+func TestTheRecordMatchesItsGoldenFile(t *testing.T) { codectest.Check(t, examples) }
+
+func FuzzRecord(f *testing.F) { codectest.Fuzz(f, examples) }

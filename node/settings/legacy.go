@@ -1,0 +1,35 @@
+package settings
+
+import (
+	"maps"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+)
+
+// LegacyVote derives the vote of a release up to 0.4.0 from its report, so that the first node of a rolling upgrade is outvoted too. Such a
+// node has no value for the settings that it does not report.
+func LegacyVote(report []byte) Values {
+	var r struct {
+		Namespace struct {
+			Account string `json:"account"`
+			Region  string `json:"region"`
+		} `json:"namespace"`
+		Access string `json:"access"`
+		Signed bool   `json:"signed"`
+		Keys   string `json:"sealKeys"` // "ACTIVE of [FIRST SECOND]"
+	}
+	if json.Unmarshal(report, &r) != nil {
+		return Values{}
+	}
+	s := Settings{Account: r.Namespace.Account, Region: r.Namespace.Region, Access: AccessOf(r.Access, r.Signed), ActiveKey: NoKey}
+	active, list, _ := strings.Cut(r.Keys, " of ")
+	if s.Keys = strings.Fields(strings.Trim(list, "[]")); len(s.Keys) > 0 {
+		s.ActiveKey, s.DedupKey = active, s.Keys[0]
+	}
+	vote := s.values()
+	maps.DeleteFunc(vote, func(name, _ string) bool {
+		return name != "account" && name != "region" && name != "access" && !strings.HasPrefix(name, "encryption-keys:")
+	})
+	return vote
+}

@@ -1,0 +1,94 @@
+package settings
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"sqsd/node/codec"
+	"sqsd/node/disk"
+	"sqsd/node/store"
+	"sqsd/node/topology"
+)
+
+// recordKey is the record's key in the log store. Releases up to 0.4.0 never read it.
+const recordKey = "c"
+
+// Record holds the values that the cluster has agreed on. It is immutable.
+type Record struct {
+	Version uint64 `json:"version"` // 0 before the first agreement
+	Values  Values `json:"values,omitempty"`
+}
+
+// Code implements codec.Record.
+func (r *Record) Code(c *codec.Coder) {
+	c.Format(byte(codec.FormatSettings))
+	c.Uint(&r.Version)
+	names := slices.Sorted(maps.Keys(r.Values))
+	if c.Reading() {
+		r.Values = Values{}
+	}
+	codec.List(c, &names, 2, codec.Unbounded, func(c *codec.Coder, name *string) {
+		c.String(name)
+		value := r.Values[*name]
+		if c.String(&value); c.Reading() {
+			r.Values[*name] = value
+		}
+	})
+}
+
+func load(log disk.Reader) (r Record, err error) {
+	data, err := log.Get([]byte(recordKey))
+	if errors.Is(err, disk.ErrNotFound) {
+		return r, nil
+	}
+	if err != nil {
+		return r, fmt.Errorf("read the cluster's settings: %w", err)
+	}
+	if err := codec.ReadVersioned("the cluster's settings", data, &r, codec.NextFormat); err != nil {
+		return r, store.Corrupt(err)
+	}
+	return r, nil
+}
+
+// supersedes orders records. Two nodes can derive the same version at once; either may win, because the next round counts again.
+func (r Record) supersedes(other Record) bool {
+	if r.Version != other.Version {
+		return r.Version > other.Version
+	}
+	return bytes.Compare(codec.Append(nil, &r), codec.Append(nil, &other)) > 0
+}
+
+// tally returns the record that follows from the votes of some of a cluster's nodes.
+//
+// The first record waits until every setting has a majority, or none is to be expected: all nodes have voted, or one has no value, like an
+// earlier release. Such a setting stays local until it finds a majority.
+func (r Record) tally(votes []Values, nodes int) Record {
+	names, next := Values{}, Values{}
+	for _, v := range append(slices.Clip(votes), r.Values) {
+		maps.Copy(names, v)
+	}
+	for name := range names { // order: the result is a map
+		value, needed := r.Values[name], topology.Quorum(nodes)
+		if value != "" && needsAllVotes(name) {
+			needed = nodes
+		}
+		counts := map[string]int{}
+		for _, v := range votes {
+			if counts[v[name]]++; counts[v[name]] >= needed {
+				value = v[name]
+			}
+		}
+		if value != "" {
+			next[name] = value
+		} else if r.Version == 0 && counts[""] == 0 && len(votes) < nodes {
+			return r
+		}
+	}
+	if r.Version > 0 && maps.Equal(next, r.Values) {
+		return r
+	}
+	return Record{r.Version + 1, next}
+}

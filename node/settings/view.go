@@ -1,0 +1,123 @@
+package settings
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/node/iam"
+	"sqsd/node/task"
+	"sqsd/wire"
+)
+
+// Local is what a node's own flags and files say.
+type Local struct {
+	Settings
+	// RetiredKeys were removed from the key file while the node ran. It can use them for as long as the cluster has them.
+	RetiredKeys []string
+	// NeededKey is a key that the node has lacked for a message.
+	NeededKey string
+}
+
+// View is an immutable snapshot of the settings in effect on a node.
+type View struct {
+	// Settings has the cluster's values, and the node's own where the cluster has none.
+	Settings
+	Own Local
+	// Known means that the node has a record of the cluster's values. Confirmed means that it has checked the record since it started.
+	Known, Confirmed bool
+	// Policies evaluates policies in the cluster's account and region.
+	Policies *iam.Cache
+
+	missingKey error
+}
+
+// EntryAccess returns how the node checks its own clients. Its peers can raise that level, but never open a listener that its operator
+// has protected.
+func (v *View) EntryAccess() Access {
+	if !v.Known {
+		return Enforced
+	}
+	return max(v.Access, v.Own.Access)
+}
+
+// MissingKey returns an error if the node lacks an encryption key that the cluster is using.
+func (v *View) MissingKey() error { return v.missingKey }
+
+func (v *View) findMissingKey() error {
+	lacks := func(id string) bool {
+		return !slices.Contains(v.Own.Keys, id) && !slices.Contains(v.Own.RetiredKeys, id)
+	}
+	switch {
+	case v.ActiveKey != "" && v.ActiveKey != NoKey && lacks(v.ActiveKey):
+		return LacksKey(v.ActiveKey)
+	case slices.Contains(v.Keys, v.Own.NeededKey) && lacks(v.Own.NeededKey):
+		return LacksKey(v.Own.NeededKey)
+	}
+	return nil
+}
+
+// LacksKey is the error for a key of the cluster that this node does not have.
+type LacksKey string
+
+func (id LacksKey) Error() string {
+	return fmt.Sprintf("this node lacks the cluster's encryption key %s: give it the --encryption-keys file of its peers", string(id))
+}
+
+// Mismatches describes each setting in which the node differs from the cluster.
+func (v *View) Mismatches() (all []string) {
+	used := v.fields()
+	for i, own := range v.Own.fields() {
+		has, want := cmp.Or(own.text(), "none"), cmp.Or(used[i].text(), "none")
+		switch flag, part, isFile := strings.Cut(own.name, ":"); {
+		case has == want, own.value == &v.Own.QueueFile && v.Own.QueueFile == "": // a queue file need not be on every node
+		case own.isSecret:
+			all = append(all, fmt.Sprintf("--%s has other %s than the cluster", flag, part))
+		case isFile:
+			all = append(all, fmt.Sprintf("--%s has the %s %s, but the cluster uses %s", flag, part, has, want))
+		default:
+			all = append(all, fmt.Sprintf("--%s is %s, but the cluster uses %s", flag, has, want))
+		}
+	}
+	return all
+}
+
+// Await waits until the settings are confirmed. A node must not even authenticate a client before that.
+func (a *Agreement) Await(ctx context.Context) *wire.Error {
+	if a.View().Confirmed {
+		return nil
+	}
+	const pause = 10 * time.Millisecond
+	for end := a.rt.Elapsed() + a.cfg.Timeout; !a.View().Confirmed; {
+		if a.rt.Elapsed() >= end || task.Sleep(ctx, a.rt, pause) != nil {
+			return Unavailable(ErrUnconfirmed)
+		}
+	}
+	return nil
+}
+
+// Admit waits like Await, and then returns an error if the node cannot serve a request as its peers would.
+func (a *Agreement) Admit(ctx context.Context, req wire.Request) *wire.Error {
+	if err := a.Await(ctx); err != nil {
+		return err
+	}
+	if err := a.View().MissingKey(); err != nil {
+		if _, receives := req.(*wire.ReceiveMessageRequest); receives || wire.IsSend(req) {
+			return Unavailable(err)
+		}
+	}
+	return nil
+}
+
+// Unavailable returns the response to a request that another node may be able to serve.
+func Unavailable(why error) *wire.Error {
+	return wire.Errorf(wire.ServiceUnavailable, "The service is not available: %v. The request was not executed.", why)
+}
+
+// AllowsDelivery implements node.Config.AuthorizeDelivery.
+func (a *Agreement) AllowsDelivery(topic, queue, policy string) bool {
+	return a.View().Policies.AllowsDelivery(topic, queue, policy, a.rt.Now())
+}
