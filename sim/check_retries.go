@@ -62,7 +62,10 @@ func (r *retryCheck) checkStoredOnce(e event.Command) {
 }
 
 func (s storedSend) isForgottenBy(p *process) bool {
-	return p.joined && (p.startedAt > s.since || !p.open || p.restored[s.at.Shard] > s.since)
+	restarted := p.startedAt > s.since || !p.open
+	hasOldBinaries := len(p.world.plan.cluster.old) > 0 // those save no sends
+	return p.joined && (p.crashedAt >= s.since || restarted && (p.closedAt == nil || hasOldBinaries) ||
+		p.restored[s.at.Shard] > s.since)
 }
 
 // isRecognizable reports whether a leader that remembers a send must now recognize its retry.

@@ -37,8 +37,6 @@ type faultKind struct {
 	disconnects bool
 	// rare says that few runs have it.
 	rare bool
-	// needsConnectivity is set if the fault is combined with one that disconnects only in large clusters: see fault_clock.go.
-	needsConnectivity bool
 	// ownDraw says that a separate draw turns it on, mostly together with something else that it needs.
 	ownDraw bool
 

@@ -64,7 +64,9 @@ type process struct {
 	admitted  bool          // it has been admitted to the cluster
 	startedAt time.Duration // when the latest boot was
 	openedAt  time.Duration
-	ledAt     time.Duration // when it was last seen to lead a shard
+	crashedAt time.Duration  // when a boot last ended without saving what it had in memory
+	closedAt  map[int]uint64 // by shard: the applied index, if the latest boot ended cleanly
+	ledAt     time.Duration  // when it was last seen to lead a shard
 
 	undrains    int           // commands in progress that undrain it
 	undrainedAt time.Duration // when the latest one ended
@@ -208,6 +210,7 @@ func (p *process) crash(why string) {
 	if !p.paused {
 		p.silentSince = w.Now()
 	}
+	p.crashedAt, p.closedAt = w.Now(), nil
 	p.trace(engine.KindCrash, p.boot)
 	p.printf("crashes: %s", why)
 	w.record(Event{Kind: EventCrash, Node: p.id, Text: why})
@@ -241,10 +244,26 @@ func (p *process) stop(exited func()) {
 			_ = task.Sleep(context.Background(), &p.tasks, 20*time.Millisecond)
 		}
 		p.after(0, func() {
-			p.crash("stopped")
+			p.exit()
 			exited()
 		})
 	})
+}
+
+// exit ends a graceful shutdown: the replicas and the state store are closed.
+func (p *process) exit() {
+	crashedAt, closedAt := p.crashedAt, map[int]uint64{}
+	clean := p.disk.Failing == nil && !p.disk.IsCorrupt()
+	if clean {
+		for shard, m := range p.replicas {
+			m.replica.Close()
+			closedAt[shard] = m.replica.BasicStatus().Applied
+		}
+		p.disk.State.Flush()
+	}
+	if p.crash("stopped"); clean {
+		p.crashedAt, p.closedAt = crashedAt, closedAt
+	}
 }
 
 // newProcess makes a node that has not started yet.

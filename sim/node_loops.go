@@ -46,7 +46,7 @@ func (l *loops) Open(cfg node.Config) (err error) {
 	status := m.replica.Status()
 	w.on.ReplicaOpened.Publish(event.Progress{Replica: p.replica(shard), Status: &status, State: m.replica})
 	// A crash may come just after a snapshot was written, before Restored is called. A new shard begins at entry 1.
-	if status.Applied > 1 && p.restored[shard] == 0 {
+	if closed, ok := p.closedAt[shard]; status.Applied > max(1, closed) && (ok || p.restored[shard] == 0) {
 		p.restored[shard] = w.Now()
 	}
 	p.advanceSoon(shard)

@@ -55,6 +55,9 @@ func (v *Volume) Restore(c *memdisk.Content) {
 	}
 }
 
+// Flush makes all writes durable, as closing the store does.
+func (v *Volume) Flush() { v.makeDurable(v.lastWrite) }
+
 // Tamper writes a batch durably, without the node's knowledge. The node must be down.
 func (v *Volume) Tamper(b *disk.Batch) { v.makeDurable(v.add(b)) }
 
