@@ -85,6 +85,7 @@ type Daemon struct {
 	Recovery *recovery.Coordinator
 
 	cfg      Config
+	time     node.SharedTime
 	rt       task.Runtime
 	users    *users.Database
 	dir      Directory
@@ -117,7 +118,7 @@ func New(cfg Config) *Daemon {
 	}
 	d := &Daemon{cfg: cfg, rt: cfg.Runtime, diverged: cfg.Runtime.NewSignal()}
 	own := settings.Settings{Account: cfg.Account, Region: cfg.Region, ReplaceAfter: cfg.ReplaceAfter, ActiveKey: settings.NoKey}
-	d.Settings = settings.New(own, d.rt, cfg.Logger)
+	d.Settings = settings.New(own, confirmedRuntime{d.rt, &d.time}, cfg.Logger)
 	d.health.balancers = newBalancers(d.rt)
 	d.running, d.stop = d.rt.WithCancel(context.Background())
 	return d
@@ -162,6 +163,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 		Self: m.Node, Tick: replica.Tick, Elapsed: d.rt.Elapsed, CPUTime: d.cfg.CPUTime, Logger: d.cfg.Logger,
 	})
 	replica.Fitness, replica.MayBeFenced = d.Fitness, d.mayBeFenced
+	replica.Time = &d.time
 	d.Host, err = host.Open(d.running, host.Config{
 		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops,
 		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf,
@@ -245,3 +247,14 @@ func (d *Daemon) ReplicaFailed(err error) {
 
 // Stop fails all current and future requests. It does not block.
 func (d *Daemon) Stop() { d.stop(nil) }
+
+// Now returns the time by which to decide access: that of the cluster, if this node's clock is wrong.
+func (d *Daemon) Now() time.Time { return d.time.Now(d.rt) }
+
+// confirmedRuntime is a runtime whose wall clock is that of [Daemon.Now].
+type confirmedRuntime struct {
+	task.Runtime
+	time *node.SharedTime
+}
+
+func (rt confirmedRuntime) Now() time.Time { return rt.time.Now(rt.Runtime) }

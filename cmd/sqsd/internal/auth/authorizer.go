@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"sync/atomic"
-	"time"
 
 	"sqsd/cmd/sqsd/internal/auth/audit"
 	"sqsd/cmd/sqsd/internal/auth/users"
@@ -215,7 +214,7 @@ func (a *Authorizer) decide(user *iam.User, by *wire.Caller, need iam.Permission
 	}
 	caller := *by.Access
 	caller.Principal = user.ARN
-	call := iam.Request{Permission: need, By: &caller, Time: time.Now()}
+	call := iam.Request{Permission: need, By: &caller, Time: a.cfg().Users.Now()}
 	return iam.Decide(user.Evaluate(&call), a.cfg().Policies.Policy(policy).Evaluate(&call))
 }
 
@@ -234,7 +233,7 @@ func LeaderCheck(policies *iam.Cache, known *users.Registry, req wire.Request, p
 	}
 	caller := *by.Access
 	caller.Principal = cmp.Or(user.ARN, caller.Principal) // the identity policies and the principal must be the same user's
-	call := iam.Request{Permission: iam.PermissionOf(req), By: &caller, Time: time.Now()}
+	call := iam.Request{Permission: iam.PermissionOf(req), By: &caller, Time: known.Now()}
 	own := user.Evaluate(&call)
 	if by.Access.Allowed {
 		own.Effect = iam.Allow

@@ -133,6 +133,7 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 		return nil, err
 	}
 	v.users = users.New(v.policies().Account, logger)
+	v.users.Now = v.daemon.Now
 	logger.Info(accessText[cfg.Access], "access", cfg.Access)
 	if err := v.openEndpoint(ctx); err != nil {
 		return nil, errors.Join(err, v.closePorts())

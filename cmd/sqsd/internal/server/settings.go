@@ -65,7 +65,7 @@ func (v *Server) configureEndpoint(s *settings.View) {
 	sqs, access := v.cfg.SQS, s.EntryAccess()
 	sqs.Account, sqs.Region, sqs.AutoCreateQueues, sqs.Policies = s.Account, s.Region, s.AutoCreateQueues, access >= settings.Audited
 	if access >= settings.Signed {
-		verifier, err := sigv4.NewVerifier(sigv4.Config{Lookup: v.users.Lookup, Now: time.Now, Region: sqs.Region})
+		verifier, err := sigv4.NewVerifier(sigv4.Config{Lookup: v.users.Lookup, Now: v.users.Now, Region: sqs.Region})
 		if err != nil {
 			v.fail(err)
 			return

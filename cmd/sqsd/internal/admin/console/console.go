@@ -57,7 +57,8 @@ const maxPages, maxPreviews = 8, 2
 
 // New returns a console that serves the paths under /console/.
 func New(cfg Config) *Console {
-	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup), watch: newWatch(cfg.Catalog),
+	now := func() time.Time { return cfg.Users.Now() }
+	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup, now), watch: newWatch(cfg.Catalog),
 		checkup: &checkup{status: cfg.Status}, pages: make(admin.Slots, maxPages), previews: make(admin.Slots, maxPreviews)}
 	mux := http.NewServeMux()
 	mux.Handle("GET /console/static/", http.StripPrefix("/console/", http.FileServerFS(files)))

@@ -25,6 +25,7 @@ const sessionTime = 12 * time.Hour
 // sessions are the logins of people. Nothing is kept of them: a cookie says who it is and until when, signed with a key that lasts as
 // long as the process, and with the secret, so that a key pair which is changed or removed ends its sessions.
 type sessions struct {
+	now    func() time.Time
 	keys   keys
 	cookie string // its name. Nodes on one machine share their cookies, so each needs its own
 	signer [sha256.Size]byte
@@ -33,8 +34,8 @@ type sessions struct {
 // keys looks up the credentials of an access key; see sigv4.Config.
 type keys func(ctx context.Context, accessKey string) (sigv4.Credential, *wire.Error)
 
-func newSessions(id node.NodeID, keys keys) *sessions {
-	s := &sessions{keys: keys, cookie: fmt.Sprintf("sqsd-console-%d", id)}
+func newSessions(id node.NodeID, keys keys, now func() time.Time) *sessions {
+	s := &sessions{keys: keys, now: now, cookie: fmt.Sprintf("sqsd-console-%d", id)}
 	rand.Read(s.signer[:])
 	return s
 }
@@ -42,7 +43,7 @@ func newSessions(id node.NodeID, keys keys) *sessions {
 // lookup finds a key pair that can log in now. One with a session token cannot.
 func (s *sessions) lookup(ctx context.Context, accessKey string) (pair sigv4.Credential, ok bool) {
 	pair, err := s.keys(ctx, accessKey)
-	return pair, err == nil && pair.Secret != "" && pair.SessionToken == "" && !pair.Expired(time.Now())
+	return pair, err == nil && pair.Secret != "" && pair.SessionToken == "" && !pair.Expired(s.now())
 }
 
 // start logs somebody in who knows the secret.
@@ -52,7 +53,7 @@ func (s *sessions) start(w http.ResponseWriter, r *http.Request, accessKey, secr
 		return false
 	}
 	right.MarkUsed()
-	end := time.Now().Add(sessionTime)
+	end := s.now().Add(sessionTime)
 	until := strconv.FormatInt(end.Unix(), 10)
 	s.set(w, r, until+"."+s.sign(until, accessKey, right.Secret)+"."+accessKey, int(sessionTime.Seconds()))
 	return true
@@ -81,7 +82,7 @@ func (s *sessions) find(r *http.Request) (accessKey string, ok bool) {
 	}
 	until, err := strconv.ParseInt(part[0], 10, 64)
 	pair, known := s.lookup(r.Context(), part[2])
-	if err != nil || !known || time.Now().Unix() >= until || !hmac.Equal([]byte(part[1]), []byte(s.sign(part[0], part[2], pair.Secret))) {
+	if err != nil || !known || s.now().Unix() >= until || !hmac.Equal([]byte(part[1]), []byte(s.sign(part[0], part[2], pair.Secret))) {
 		return part[2], false
 	}
 	pair.MarkUsed()

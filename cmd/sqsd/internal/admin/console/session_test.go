@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"sqsd/wire"
 	"sqsd/wire/sigv4"
@@ -18,7 +19,7 @@ func FuzzCookie(f *testing.F) {
 			pair.Secret = "secret"
 		}
 		return pair, nil
-	})
+	}, time.Now)
 	w := httptest.NewRecorder()
 	if !s.start(w, httptest.NewRequest(http.MethodPost, "/", nil), "AKIA", "secret") {
 		f.Fatal("the right secret is refused")

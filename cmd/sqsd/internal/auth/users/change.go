@@ -85,8 +85,8 @@ func (c *Change) check(account iam.Account) error {
 }
 
 // next is the document that follows another one when the change is made.
-func (c *Change) next(before queue.Users) (after queue.Users, err error) {
-	d := draft{now: time.Now().UTC().Truncate(time.Second)}
+func (c *Change) next(before queue.Users, now time.Time) (after queue.Users, err error) {
+	d := draft{now: now.UTC().Truncate(time.Second)}
 	if d.Document, err = parse(before.Document); err != nil {
 		return after, err
 	}

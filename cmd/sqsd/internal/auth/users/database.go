@@ -28,7 +28,7 @@ func (r *Registry) Change(ctx context.Context, accessKey string, c *Change) (mad
 		if IsReplicatedKey(accessKey) && !(*r.replicated.Load())[accessKey].Admin {
 			return before, wire.Errorf(wire.AccessDenied, "Only admins can change users.")
 		}
-		next, err := c.next(before)
+		next, err := c.next(before, r.Now())
 		if err != nil {
 			return before, wire.Errorf(wire.InvalidParameterValue, "%v", err)
 		}

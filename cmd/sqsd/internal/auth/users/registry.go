@@ -20,6 +20,8 @@ import (
 
 // Registry is a node's view of all users. It is safe for concurrent use.
 type Registry struct {
+	// Now returns the time by which keys expire and policies are evaluated. It defaults to the wall clock.
+	Now func() time.Time
 	// ClusterFormat returns the newest format that all nodes support. It is nil if there is no cluster.
 	ClusterFormat func() codec.Format
 
@@ -48,6 +50,7 @@ type holder struct {
 func New(account iam.Account, logger *slog.Logger) *Registry {
 	r := &Registry{logger: logger, uses: uses{known: Usage{Days: map[string]string{}}, saved: true}}
 	r.account.Store(&account)
+	r.Now = time.Now
 	r.db = userdb.New(goroutine.Runtime{}, r.install)
 	r.file.Store(&map[string]holder{})
 	r.replicated.Store(&map[string]holder{})
@@ -133,7 +136,7 @@ func (r *Registry) Resolve(accessKey string) (iam.User, *wire.Error) {
 	switch h, known := r.holder(accessKey); {
 	case !known:
 		return iam.User{}, wire.InvalidToken()
-	case h.Expired(time.Now()):
+	case h.Expired(r.Now()):
 		return iam.User{}, wire.TokenExpired()
 	default:
 		return h.User, nil

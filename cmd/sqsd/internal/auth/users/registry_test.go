@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"sqsd/node"
 	"sqsd/node/iam"
@@ -95,6 +96,18 @@ func TestLookupFindsAKeyThatAnotherNodeJustCreated(t *testing.T) {
 		}
 		if found, err := r.Lookup(ctx, "SQSDUNKNOWN"); err != nil || found.Secret != "" {
 			t.Errorf("an unknown key is %v, %v", found, err)
+		}
+	})
+}
+
+func TestKeysExpireByTheRegistrysClock(t *testing.T) {
+	run(t, func(t *testing.T, ctx context.Context, c *cluster) {
+		r, h := c.node(ctx), holder{}
+		h.Expires = time.Now().Add(time.Hour)
+		r.file.Store(&map[string]holder{"AKIA": h})
+		r.Now = func() time.Time { return h.Expires.Add(time.Second) }
+		if _, err := r.Resolve("AKIA"); err == nil || err.Code != wire.TokenExpired().Code {
+			t.Errorf("got %v, want an expired key", err)
 		}
 	})
 }
