@@ -127,6 +127,9 @@ func (r *Replica) applyEntry(e *raftpb.Entry) error {
 	if err != nil {
 		return store.Corrupt(err)
 	}
+	if header.Format >= codec.FormatTermHistory {
+		r.state.NoteLeader(e.GetTerm(), header.Boot)
+	}
 	own := r.service.resolveEntry(e.GetTerm(), &header)
 	at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Proposer: header.Proposer, Boot: header.Boot}
 	ran, err := header.Run(r.machine, commands, func(i int, cmd wire.Request) {

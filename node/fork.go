@@ -31,7 +31,11 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 
 // rejectsForkedSnapshot reports whether a received snapshot must not be installed, because it lacks this replica's last applied entry.
 func (r *Replica) rejectsForkedSnapshot(in *incomingSnapshot, m *raftpb.Message) bool {
-	excluded, err := store.NewState(r.env.Disk.State, r.cfg.Shard, in.generation).Excludes(r.applied.Term, r.applied.Index)
+	snapshot := store.NewState(r.env.Disk.State, r.cfg.Shard, in.generation)
+	excluded, err := snapshot.Excludes(r.applied.Term, r.applied.Index)
+	if err == nil && !excluded {
+		excluded, err = snapshot.HasOtherLeader(r.state)
+	}
 	if err != nil {
 		r.fail(fmt.Errorf("read a snapshot: %w", err))
 	} else if excluded {

@@ -28,7 +28,7 @@ const forgottenSends = 5
 
 // forkedWorld returns a cluster in which node 2 leads on an older copy of its disk, and has committed some other sends with node 3. Node 1
 // has crashed with the only copy of the forgotten sends, and has just returned. Node 3 is down.
-func forkedWorld(t *testing.T, otherSends int, truncated bool) *world {
+func forkedWorld(t *testing.T, otherSends int, truncated, sameTerm bool) *world {
 	w := newWorld(t, 3)
 	isolate := func(id NodeID) { w.lose = func(p packet) bool { return p.from == id || p.to == id } }
 	copyDisk := func(r *Replica) disk.Disk {
@@ -42,7 +42,11 @@ func forkedWorld(t *testing.T, otherSends int, truncated bool) *world {
 	w.run(2 * time.Second) // for the format upgrade
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	older := copyDisk(w.replicas[1])
-	isolate(3)
+	if isolate(3); sameTerm { // node 2 will forget this vote
+		r := w.reconfigure(1, func(*Config) {})
+		w.run(3 * r.cfg.Tick)
+		w.elect(r)
+	}
 	for range forgottenSends {
 		w.do(w.leader(), sendTo("q", "forgotten"))
 	}
@@ -66,7 +70,10 @@ func eachFork(t *testing.T, test func(*testing.T, *world)) {
 	for _, otherSends := range []int{0, 2 * forgottenSends} {
 		for _, truncated := range []bool{false, true} {
 			t.Run(fmt.Sprintf("sends=%d,truncated=%t", otherSends, truncated), func(t *testing.T) {
-				test(t, forkedWorld(t, otherSends, truncated))
+				test(t, forkedWorld(t, otherSends, truncated, false))
+				if otherSends > 0 { // until then, the leader's log is a prefix of the follower's
+					test(t, forkedWorld(t, otherSends, truncated, true))
+				}
 			})
 		}
 	}

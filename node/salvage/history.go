@@ -22,6 +22,7 @@ type entry struct {
 	log  *replica
 	sum  uint32    // of the data, because nodes that have lost their votes can reuse a term
 	time wire.Time // 0 for raft's own entries
+	boot uint64    // of the leader; likewise
 }
 
 // history is a sequence of positions by ascending index. It may have gaps.
@@ -126,7 +127,7 @@ func openReplica(cfg node.Config, c Copy, number int) (*replica, error) {
 		next := entry{index: e.GetIndex(), term: e.GetTerm(), log: r, sum: crc32.ChecksumIEEE(e.GetData())}
 		if store.EntryFormat(e) != 0 {
 			h, _, _ := store.ReadEntry(e.GetData(), cfg.Format) // ScanReadable has checked it
-			next.time = h.Stamp.Time
+			next.time, next.boot = h.Stamp.Time, h.Boot
 		}
 		r.entries = append(r.entries, next)
 		return true

@@ -36,6 +36,8 @@ func (discard) AddMessage(*queue.BackupMessage) {}
 func (discard) AddQueue(queue.BackupQueue)      {}
 
 // Repair is [Rebuild] without a place for the messages that it sets aside.
+//
+// Deprecated: Use Rebuild.
 func Repair(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backend) ([]queue.Corruption, error) {
 	affected, _, err := Rebuild(cfg, log, from, to, discard{})
 	return affected, err

@@ -14,6 +14,7 @@ import (
 // view is a state of a shard in memory: one replica's checkpoint, and the entries that follow it without a gap.
 type view struct {
 	replica *replica
+	state   *store.State
 	machine *queue.Machine
 	history history // what the machine has applied; empty if that is unknown
 	redo
@@ -83,6 +84,10 @@ func (r *replica) load(state disk.Reader, generation uint64, h history, applied 
 	v = &view{replica: r, history: h, err: r.shortfall(h, applied)}
 	v.SetAside = func(s queue.Stray) { v.aside = append(v.aside, s) }
 	s := store.NewReadOnlyState(state, r.cfg.Shard, generation)
+	v.state = s
+	if last := h.last(); last.boot != 0 {
+		s.NoteLeader(last.term, last.boot)
+	}
 	repair := func() (affected []queue.Corruption, err error) {
 		if affected, err = queue.Repair(s, r.cfg.Machine(nil), func() {}); err == nil {
 			v.machine, err = queue.Open(s, r.cfg.Machine(nil))

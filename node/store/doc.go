@@ -17,7 +17,7 @@
 //	state store  's' shard(4) generation(8) 'a'  Applied
 //	             's' shard(4) generation(8) 'm'  the membership, if it has ever changed
 //	             's' shard(4) generation(8) 'q'… the queue machine's keys
-//	             's' shard(4) generation(8) 't'… where a recent term began
+//	             's' shard(4) generation(8) 't'… where a recent term began, or its leader
 //	             's' shard(4) 0xff(8) 'r'        the recent sends, between a graceful stop and the next start
 //
 // A generation is one version of a shard's state. A replica writes an incoming snapshot into a new generation while the current one keeps

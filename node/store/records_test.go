@@ -34,7 +34,7 @@ func examples() []codectest.Example {
 		{Name: "key-applied", Data: appliedKey(5, 2)},
 		{Name: "key-sends", Data: sendsKey(5)},
 		{Name: "key-term", Data: NewState(nil, 5, 2).termKey(7)},
-		codectest.Record("record-term", &termStart{7, 41}, func() codec.Record { return &termStart{} }),
+		codectest.Record("record-term", &termFact{7, 41}, func() codec.Record { return &termFact{} }),
 		{Name: "key-members", Data: membersKey(5, 2)},
 		codectest.Record("record-meta", &LogMeta{Generation: 2, Index: 40, Term: 6, Voters: []uint64{1, 2, 3}}, meta),
 		codectest.Record("record-meta-returned", &LogMeta{Generation: 2, Index: 40, Term: 6, Member: rejoined}, meta),

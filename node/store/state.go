@@ -27,6 +27,7 @@ type State struct {
 	written btree.Map[string, int] // maps a full key to the batch offset of its latest value, or to removed
 	ranges  []keyRange             // range deletions in the batch
 	key     []byte                 // scratch buffer for full
+	leader  termFact               // the latest one passed to NoteLeader
 }
 
 // Backend is the part of disk.Store that a [State] needs.

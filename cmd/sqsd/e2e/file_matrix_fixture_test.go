@@ -105,6 +105,7 @@ func (s *sequences) send(t *testing.T, c *child, each int) {
 // consumeSequence empties a queue, and returns the bodies in the order of their first delivery. It returns early if the node exits.
 func consumeSequence(t *testing.T, c *child, shard int) (got []string) {
 	client, url := c.client(withoutRetries), sequenceQueue(shard)
+	mayReturn := map[string]bool{} // by ID: received, but not known to be deleted
 	eventually(t, func() bool {
 		out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: url, MaxNumberOfMessages: 10, VisibilityTimeout: 3})
 		if err != nil {
@@ -112,13 +113,17 @@ func consumeSequence(t *testing.T, c *child, shard int) (got []string) {
 		}
 		batch := &sqs.DeleteMessageBatchInput{QueueUrl: url}
 		for _, m := range out.Messages {
-			if !slices.Contains(got, *m.Body) {
-				got = append(got, *m.Body)
+			if !mayReturn[*m.MessageId] {
+				got, mayReturn[*m.MessageId] = append(got, *m.Body), true
 			}
 			batch.Entries = append(batch.Entries, types.DeleteMessageBatchRequestEntry{Id: m.MessageId, ReceiptHandle: m.ReceiptHandle})
 		}
 		if len(batch.Entries) > 0 {
-			_, _ = client.DeleteMessageBatch(t.Context(), batch) // a failure causes a redelivery
+			if deleted, err := client.DeleteMessageBatch(t.Context(), batch); err == nil {
+				for _, e := range deleted.Successful {
+					delete(mayReturn, *e.Id)
+				}
+			}
 			return false
 		}
 		q, err := client.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{
