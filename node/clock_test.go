@@ -174,3 +174,23 @@ func TestClockJumpThatLastsIsFollowedWithoutExpiry(t *testing.T) {
 	w.now += syncGrace
 	w.checkServesRightTime()
 }
+
+func TestAddedShardInheritsReprieve(t *testing.T) {
+	shared := &SharedTime{}
+	parent := newConfiguredWorld(t, 3, func(c *Config) { c.Time = shared })
+	parent.run(2 * time.Second)
+	parent.do(parent.leader(), &wire.CreateQueueRequest{QueueName: "q"})
+	parent.clockJump = 48 * time.Hour
+	parent.run(2 * time.Second)
+
+	child := newConfiguredWorld(t, 3, func(c *Config) { c.Time, c.Shard = shared, 1 })
+	child.run(2 * time.Second)
+	for range 2 {
+		child.leader().service.enqueueTick()
+		child.settle()
+	}
+	want := parent.leader().machine.Reprieve().RestartedAt
+	if got := child.leader().machine.Reprieve().RestartedAt; got != want || want == 0 {
+		t.Errorf("retention restarts at %d in the new shard, and at %d in its parent", got, want)
+	}
+}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,8 +31,9 @@ type clusterTime struct {
 	settledAt time.Duration // the latest confirmation
 	warned    bool
 
-	assumedAt wire.Time // the first cluster time, if no other clock confirmed it; otherwise 0
-	steppedAt wire.Time // cluster time just after its latest large step forward; 0 if there was none
+	assumedAt wire.Time      // the first cluster time, if no other clock confirmed it; otherwise 0
+	steppedAt wire.Time      // cluster time just after its latest large step forward; 0 if there was none
+	inherited queue.Reprieve // from the node's other replicas
 }
 
 const (
@@ -72,6 +74,7 @@ func (r *Replica) tickClusterTime() {
 		c.aloneAt = r.elapsed() + r.electionTimeout()
 	}
 	r.compareClocks(r.ownOffset())
+	c.inherited = r.cfg.Time.mergeReprieve(r.machine.Reprieve())
 }
 
 // pingWitnesses measures the clocks of the witnesses that are not voters, unless another replica does.
@@ -162,6 +165,9 @@ func (r *Replica) clockDispute() time.Duration {
 // value is ready, and it is safe for concurrent use.
 type SharedTime struct {
 	offset atomic.Int64 // see clusterTime.offset; 0 if there is only the local clock
+
+	mu                  sync.Mutex
+	heldAt, restartedAt wire.Time // the latest of any local replica's reprieve
 }
 
 // Now returns the wall clock, or cluster time if that differs by more than a second. rt must have the replicas' monotonic clock.

@@ -21,6 +21,9 @@ func (r *Replica) nextReprieve(format Format, now wire.Time) *queue.Reprieve {
 		return nil
 	}
 	next := r.machine.Reprieve()
+	if int(r.cfg.Shard) >= r.cfg.Shards { // a split brings messages from before this shard existed
+		next.HeldAt, next.RestartedAt = max(next.HeldAt, c.inherited.HeldAt), max(next.RestartedAt, c.inherited.RestartedAt)
+	}
 	if c.assumedAt > latest+timeOf(syncGrace) {
 		next.HeldAt = c.assumedAt
 	}
@@ -34,6 +37,17 @@ func (r *Replica) nextReprieve(format Format, now wire.Time) *queue.Reprieve {
 		return nil
 	}
 	return new(next)
+}
+
+// mergeReprieve records the times of a replica's reprieve, and returns the latest ones on this node. s may be nil.
+func (s *SharedTime) mergeReprieve(own queue.Reprieve) queue.Reprieve {
+	if s == nil {
+		return own
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.heldAt, s.restartedAt = max(s.heldAt, own.HeldAt), max(s.restartedAt, own.RestartedAt)
+	return queue.Reprieve{HeldAt: s.heldAt, RestartedAt: s.restartedAt}
 }
 
 // recordClockStep logs an entry after a forward step of the clock. An idle shard would otherwise forget the step in a restart, or keep a
