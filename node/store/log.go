@@ -308,7 +308,7 @@ func (l *Log) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 		l.fail(err)
 		return nil, raft.ErrUnavailable
 	}
-	return entries, nil
+	return limitSize(entries, maxSize), nil
 }
 
 // Read reads the entries in [lo, hi) from the disk, bypassing the cache. It stops once their data reaches maxSize.
