@@ -22,7 +22,7 @@ type entry struct {
 	log  *replica
 	sum  uint32    // of the data, because nodes that have lost their votes can reuse a term
 	time wire.Time // 0 for raft's own entries
-	boot uint64    // of the leader; likewise
+	boot uint64    // of the leader that proposed it
 }
 
 // history is a sequence of positions by ascending index. It may have gaps.

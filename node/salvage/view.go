@@ -72,9 +72,12 @@ func (r *replica) checkpoint() (generation uint64, applied store.Applied, err er
 	}
 	generation = r.meta.Generation
 	if applied, err = load(generation); errors.Is(err, disk.ErrNotFound) && r.err != nil {
-		if generation, err = store.OldestGeneration(r.cfg.Shard, r.State); err == nil {
-			applied, err = load(generation)
+		oldest, failed := store.OldestGeneration(r.cfg.Shard, r.State)
+		if failed != nil || oldest < generation { // the log has discarded that one
+			return generation, applied, cmp.Or(failed, err)
 		}
+		generation = oldest
+		applied, err = load(generation)
 	}
 	return generation, applied, err
 }
