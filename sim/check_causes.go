@@ -188,6 +188,7 @@ func (c *causes) seeMachine(p *process) {
 		return
 	}
 	see(p.hasMistake(noKeys), "a missing encryption key", absent)
+	see(c.awaitsFirstVote(p), "the wait for a majority of the settings", absent)
 	see(p.paused, pauseCause, absent)
 	see(p.stutter.to > w.Now(), stutterCause, slow)
 	see(p.hasLostData(), lostDataCause, absent)
