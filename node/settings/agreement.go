@@ -240,7 +240,8 @@ func (a *Agreement) adopt(next Record) bool {
 }
 
 func (a *Agreement) publish() {
-	v := &View{Settings: a.own.with(a.record.Values), Own: a.own, Known: a.record.Version > 0}
+	v := &View{Settings: a.own.with(a.record.Values), Own: a.own, Known: a.record.Version > 0, agreed: a.record.Values}
+	v.isSingleNode = v.Known && a.cfg.Log == nil
 	v.Confirmed, v.missingKey = v.Known && a.heard, v.findMissingKey()
 	v.Policies = iam.NewCache(iam.Account{ID: v.Account, Region: v.Region})
 	for _, observe := range a.observers {

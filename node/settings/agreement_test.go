@@ -159,6 +159,18 @@ func TestAKeyRotationLeavesNoNodeWithoutTheActiveKey(t *testing.T) {
 	c.want(next)
 }
 
+func TestAQueueFileIsAgreedOnlyWhileAMajorityHasIt(t *testing.T) {
+	none := right
+	none.QueueFile = ""
+	c := startCluster(t, right, none, none)
+	for _, own := range []Settings{none, right, none} {
+		c.restart(2, own)
+		if got := c.up[1].View().IsQueueFileAgreed(); got != (own.QueueFile != "") {
+			t.Errorf("got %t while the second node has the file %q", got, own.QueueFile)
+		}
+	}
+}
+
 func TestAnIdleClusterSendsNothing(t *testing.T) {
 	c := startCluster(t, right, right, wrong)
 	c.asks = 0

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
@@ -70,23 +71,30 @@ func (r Record) tally(votes []Values, nodes int) Record {
 	for _, v := range append(slices.Clip(votes), r.Values) {
 		maps.Copy(names, v)
 	}
+	delete(names, revokedName)
 	for name := range names { // order: the result is a map
 		value, needed := r.Values[name], topology.Quorum(nodes)
 		if value != "" && needsAllVotes(name) {
 			needed = nodes
 		}
-		counts := map[string]int{}
+		set, _, _ := strings.Cut(name, "/")
+		counts, abstained := map[string]int{}, false
 		for _, v := range votes {
+			if names[set] == present && v[set] == "" { // a node that does not report a set says nothing about its elements
+				abstained = true
+				continue
+			}
 			if counts[v[name]]++; counts[v[name]] >= needed {
 				value = v[name]
 			}
 		}
 		if value != "" {
 			next[name] = value
-		} else if r.Version == 0 && counts[""] == 0 && len(votes) < nodes {
+		} else if r.Version == 0 && counts[""] == 0 && !abstained && len(votes) < nodes {
 			return r
 		}
 	}
+	r.trackProfiles(next, nodes)
 	if r.Version > 0 && maps.Equal(next, r.Values) {
 		return r
 	}

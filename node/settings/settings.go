@@ -53,6 +53,8 @@ type Settings struct {
 	DedupKey           string   // the key from which content-based deduplication IDs derive
 }
 
+const queueFileName = "queues:digest"
+
 // field describes one setting.
 type field struct {
 	name  string // a flag, and after a colon a part of its file; stored and sent, so it must not change
@@ -72,8 +74,8 @@ func (s *Settings) fields() []field {
 		{name: "deleted-queue-window", value: &s.DeletedQueueWindow},
 		{name: "purge-window", value: &s.PurgeWindow},
 		{name: "replace-after", value: &s.ReplaceAfter},
-		{name: "queues:digest", value: &s.QueueFile},
-		{name: "credentials:profiles", value: &s.Profiles, isSecret: true},
+		{name: queueFileName, value: &s.QueueFile},
+		{name: profilesName, value: &s.Profiles, isSecret: true},
 		{name: "encryption-keys:keys", value: &s.Keys},
 		{name: "encryption-keys:active key", value: &s.ActiveKey},
 		{name: "encryption-keys:first key", value: &s.DedupKey},
@@ -99,6 +101,16 @@ type Values map[string]string
 
 // present is the value of a set, and of each of its elements.
 const present = "+"
+
+// elements returns the elements of a set, sorted.
+func (v Values) elements(set string) (all []string) {
+	for _, name := range slices.Sorted(maps.Keys(v)) {
+		if element, ok := strings.CutPrefix(name, set+"/"); ok {
+			all = append(all, element)
+		}
+	}
+	return all
+}
 
 func (s Settings) values() Values {
 	all := Values{}
@@ -156,11 +168,6 @@ func (f field) set(all Values) {
 			*v = Enforced
 		}
 	case *[]string:
-		*v = nil
-		for _, name := range slices.Sorted(maps.Keys(all)) {
-			if element, ok := strings.CutPrefix(name, f.name+"/"); ok {
-				*v = append(*v, element)
-			}
-		}
+		*v = all.elements(f.name)
 	}
 }

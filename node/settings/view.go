@@ -32,8 +32,13 @@ type View struct {
 	// Policies evaluates policies in the cluster's account and region.
 	Policies *iam.Cache
 
-	missingKey error
+	agreed       Values
+	isSingleNode bool
+	missingKey   error
 }
+
+// IsQueueFileAgreed reports whether QueueFile is the choice of a majority, and not only this node's.
+func (v *View) IsQueueFileAgreed() bool { return v.isSingleNode || v.agreed[queueFileName] != "" }
 
 // EntryAccess returns how the node checks its own clients. Its peers can raise that level, but never open a listener that its operator
 // has protected.
@@ -69,11 +74,12 @@ func (id LacksKey) Error() string {
 
 // Mismatches describes each setting in which the node differs from the cluster.
 func (v *View) Mismatches() (all []string) {
-	used := v.fields()
-	for i, own := range v.Own.fields() {
+	used, compared := v.fields(), v.Own.Settings
+	compared.Profiles, _ = v.splitOwnProfiles()
+	for i, own := range compared.fields() {
 		has, want := cmp.Or(own.text(), "none"), cmp.Or(used[i].text(), "none")
 		switch flag, part, isFile := strings.Cut(own.name, ":"); {
-		case has == want, own.value == &v.Own.QueueFile && v.Own.QueueFile == "": // a queue file need not be on every node
+		case has == want, own.name == queueFileName && v.Own.QueueFile == "": // a queue file need not be on every node
 		case own.isSecret:
 			all = append(all, fmt.Sprintf("--%s has other %s than the cluster", flag, part))
 		case isFile:

@@ -69,18 +69,19 @@ func TestANodeWithoutAccessControlAndWithAnotherRegionEnforcesTheClustersPolicie
 	wantParts(t, said, "node 3: ", "--access is off, but the cluster uses enforce")
 }
 
-func TestACredentialsFileOnOneNodeGrantsNothing(t *testing.T) {
+func TestACredentialsFileOnOneNodeAddsOnlyLocalUsers(t *testing.T) {
 	file := teamFile(t)
 	c := startOneWrong(t, "--credentials", file)
 	queue := createQueue(t, c.nodes[0].member("admin"), "q")
 	text, err := os.ReadFile(file)
 	must(t, err)
 	odd := c.restart(t, "--credentials", privateFile(t, strings.Replace(string(text), "policy = readonly\n", "", 1)+
-		"[revoked]\naws_access_key_id = revoked\naws_secret_access_key = revoked\n"))
+		"[local]\naws_access_key_id = local\naws_secret_access_key = local\n"))
 
 	send(t, odd.member("producer"), queue, "a")
 	odd.callAs(t, "readonly", "Query", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.ServiceUnavailable)
-	odd.callAs(t, "revoked", "JSON", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.UnrecognizedClient)
+	send(t, odd.member("local"), queue, "b")
+	c.nodes[0].callAs(t, "local", "JSON", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.UnrecognizedClient)
 }
 
 func TestAProxyHeaderThatOneNodeTrustsSatisfiesNoPolicy(t *testing.T) {
@@ -98,6 +99,40 @@ func TestAQueueFileThatOneNodeHasInsteadOfTheClustersIsNotApplied(t *testing.T) 
 	odd := c.restart(t, "--queues", privateFile(t, "- name: wrong\n"))
 	odd.waitReady(t)
 	wantQueues(t, odd.client(), "right")
+}
+
+func TestAQueueFileConnectsExistingResourcesOnlyWithAMajority(t *testing.T) {
+	c := startOneWrong(t)
+	restart := func(id int, file string) *process {
+		c.nodes[id-1].stop(t)
+		c.nodes[id-1] = start(t, c.BootstrapArgs(id, 3, "--queues", privateFile(t, file), "--admin-listen", "127.0.0.1:0")...)
+		c.nodes[id-1].waitReady(t)
+		return c.nodes[id-1]
+	}
+	old := createQueue(t, c.nodes[0].client(), "old")
+	wantConnected := func(name string, want bool) {
+		t.Helper()
+		got, err := c.nodes[0].client().GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{
+			QueueUrl: new(strings.TrimSuffix(*old, "old") + name), AttributeNames: []types.QueueAttributeName{"Policy"},
+		})
+		must(t, err)
+		list := doNow(t, "queue", "export", "--endpoint", *c.nodes[0].client().Options().BaseEndpoint)
+		if policy := got.Attributes["Policy"]; strings.Contains(policy, "news") != want || strings.Contains(list, "queue: "+name) != want {
+			t.Errorf("queue %s: want a grant and a subscription: %t; got the policy %q and\n%s", name, want, policy, list)
+		}
+	}
+	restart(3, "[{name: first}, {topic: news, subscriptions: [{queue: first}]}]")
+	wantConnected("first", true)
+
+	const file = "[{name: old}, {name: added}, {topic: news, subscriptions: [{queue: old}, {queue: added}]}]"
+	restart(3, file).waitLogs(t, "most nodes lack this queue file", 2)
+	wantConnected("added", true)
+	wantConnected("old", false)
+
+	restart(2, file)
+	c.nodes[2].waitLog(t, "the cluster's settings have changed")
+	restart(3, file) // it is ready only when the whole file is applied
+	wantConnected("old", true)
 }
 
 func TestAKeyThatOneNodeHasEncryptsNothing(t *testing.T) {

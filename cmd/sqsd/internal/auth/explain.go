@@ -3,7 +3,6 @@ package auth
 import (
 	"context"
 	"strings"
-	"time"
 
 	"sqsd/node/iam"
 	"sqsd/wire"
@@ -35,7 +34,7 @@ func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action, queue
 		return a.explain(ctx, by, []iam.Permission{{Action: "sns:Subscribe", Name: topic, Endpoint: a.cfg().Policies.ARN(wire.Queue(queue))}})
 	case action == "SendMessage" && by.Identity == "":
 		policy, err := a.PolicyOf(ctx, wire.Queue(queue))
-		found := a.cfg().Policies.DecideDelivery(topic, queue, policy, time.Now())
+		found := a.cfg().Policies.DecideDelivery(topic, queue, policy, a.cfg().Users.Now())
 		return Explanation{found.Effect == iam.Allow, deliveryReason(found), a.cfg().Mode}, err
 	}
 	return Explanation{}, wire.Errorf(wire.InvalidParameterValue,

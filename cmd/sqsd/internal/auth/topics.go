@@ -11,11 +11,11 @@ import (
 )
 
 // DeliveryAuditor returns the hook node.Config.OnDeniedDelivery.
-func DeliveryAuditor(agreement *settings.Agreement, log *audit.Log) func(topic, queue, policy string) {
+func DeliveryAuditor(agreement *settings.Agreement, now func() time.Time, log *audit.Log) func(topic, queue, policy string) {
 	return func(topic, queue, policy string) {
 		v := agreement.View()
 		log.Delivery(topic, queue, v.Access == settings.Enforced, func() string {
-			return deliveryReason(v.Policies.DecideDelivery(topic, queue, policy, time.Now()))
+			return deliveryReason(v.Policies.DecideDelivery(topic, queue, policy, now()))
 		})
 	}
 }

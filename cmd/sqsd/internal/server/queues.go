@@ -25,6 +25,8 @@ type queueFileLoader struct {
 	rules   delivery.Rules
 	// isShared is set if other nodes may change the queues meanwhile.
 	isShared bool
+	// lacksMajority is set if the file may be stale or foreign, and hasWithheld once a part of it was skipped for that reason.
+	lacksMajority, hasWithheld bool
 
 	// waiting is set once the wait has been logged.
 	waiting         bool
@@ -85,9 +87,16 @@ func (v *Server) makeQueues(ctx context.Context) {
 	go func() {
 		serve := sync.OnceFunc(func() { close(made) })
 		defer serve()
-		if v.awaitQueueFile(ctx, serve) {
+		for { // a second pass adds what the first has withheld, once the file has a majority
+			s := v.awaitQueueFile(ctx, v.queues.hasWithheld, serve)
+			if s == nil {
+				return
+			}
+			v.queues.lacksMajority, v.queues.hasWithheld = !s.IsQueueFileAgreed(), false
 			v.queues.rules, v.queues.isShared = v.authorizer.DeliveryRules(v.daemon.Host.MaxQueueBytes()), true
-			v.queues.makeAll(ctx)
+			if v.queues.makeAll(ctx); !v.queues.hasWithheld {
+				return
+			}
 		}
 	}()
 	select {
@@ -99,10 +108,20 @@ func (v *Server) makeQueues(ctx context.Context) {
 // makeAll returns when everything in the file exists, or ctx has ended.
 func (f *queueFileLoader) makeAll(ctx context.Context) {
 	f.subscriptionIDs, f.newQueues = map[string]map[string]string{}, map[string]bool{}
-	err := provision.Apply(ctx, f.file, f, f, provision.Options{KeepExisting: true, Exclusive: !f.isShared, Rules: f.rules})
+	options := provision.Options{KeepExisting: true, Exclusive: !f.isShared, Rules: f.rules}
+	if f.lacksMajority {
+		options.Withhold = f.withhold
+	}
+	err := provision.Apply(ctx, f.file, f, f, options)
 	if err == nil && len(f.newQueues) > 0 {
 		f.logger.Info("created missing queues from the queue file", "queues", len(f.newQueues))
 	}
+}
+
+func (f *queueFileLoader) withhold(what string, id queuefile.ID) {
+	f.hasWithheld = true
+	f.about(id).Warn("skipped a change to existing resources, because most nodes lack this queue file: "+
+		"give them the same --queues, or run sqsd queue apply", "skipped", what)
 }
 
 // about returns a logger that names a queue, a topic, or both for a subscription.

@@ -43,13 +43,14 @@ func digestOf(f *queuefile.File) string {
 	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, strings.Join(all, "\n"), f.Grants)))
 }
 
-// awaitQueueFile waits until this node may apply its queue file, and reports whether it may before ctx ends. It calls outvoted while the
-// cluster has another file or namespace.
-func (v *Server) awaitQueueFile(ctx context.Context, outvoted func()) bool {
+// awaitQueueFile waits until this node may apply its queue file, and returns the settings that allow it, or nil if ctx ends first. It
+// calls outvoted while the cluster has another file or namespace, or the file lacks a majority that it needs.
+func (v *Server) awaitQueueFile(ctx context.Context, needsMajority bool, outvoted func()) *settings.View {
 	for pause := 10 * time.Millisecond; v.cfg.Queues != ""; {
 		if s := v.daemon.Settings.View(); s.Confirmed {
-			if s.QueueFile == s.Own.QueueFile && s.Account == s.Own.Account && s.Region == s.Own.Region {
-				return true
+			if s.QueueFile == s.Own.QueueFile && s.Account == s.Own.Account && s.Region == s.Own.Region &&
+				(!needsMajority || s.IsQueueFileAgreed()) {
+				return s
 			}
 			outvoted()
 			pause = time.Second
@@ -58,7 +59,7 @@ func (v *Server) awaitQueueFile(ctx context.Context, outvoted func()) bool {
 			break
 		}
 	}
-	return false
+	return nil
 }
 
 func (v *Server) configureEndpoint(s *settings.View) {
@@ -91,5 +92,5 @@ func (v *Server) setAuthorizers(c *node.Config) {
 		return auth.LeaderCheck(v.policies(), v.users, req, policy)
 	}
 	c.AuthorizeDelivery = v.daemon.Settings.AllowsDelivery
-	c.OnDeniedDelivery = auth.DeliveryAuditor(v.daemon.Settings, v.audit)
+	c.OnDeniedDelivery = auth.DeliveryAuditor(v.daemon.Settings, v.daemon.Now, v.audit)
 }

@@ -15,8 +15,8 @@ import (
 	"sqsd/wire"
 )
 
-// A profile of the credentials file is valid only while the cluster has agreed on its fingerprint. A stale or foreign file on one node
-// therefore grants nothing.
+// Package settings decides which profiles of the credentials file are valid, so that one node's file can neither revive nor change an
+// access key of the cluster.
 
 // credentialsFile is a valid version of the file.
 type credentialsFile struct {
@@ -33,7 +33,7 @@ func (r *Registry) Follow(agreement *settings.Agreement) {
 		if old := r.account.Swap(&v.Policies.Account); *old != v.Policies.Account && r.latest.Version > 0 {
 			r.indexReplicated()
 		}
-		r.indexFile(v.Profiles)
+		r.indexFile(v.ValidProfiles())
 	})
 }
 
@@ -100,9 +100,9 @@ func (f credentialsFile) fingerprint(p profile) string {
 }
 
 // indexFile enables the profiles with the given fingerprints. The caller holds r.mu.
-func (r *Registry) indexFile(agreed []string) {
+func (r *Registry) indexFile(valid []string) {
 	holders, account := map[string]holder{}, r.account.Load()
-	for _, id := range agreed {
+	for _, id := range valid {
 		if p, ok := r.loaded.profiles[id]; ok {
 			user, err := account.User(p.name, p.policies(), func(file string) (string, error) { return r.loaded.policies[file], nil })
 			if err != nil {

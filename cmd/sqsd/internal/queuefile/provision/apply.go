@@ -36,6 +36,9 @@ type Options struct {
 	DryRun bool
 	// KeepExisting reports differences without updating them. Grants are still added.
 	KeepExisting bool
+	// Withhold, if set with KeepExisting, is called instead of adding a grant to a queue that already existed, or a subscription between
+	// a topic and a queue that both did.
+	Withhold func(what string, id queuefile.ID)
 	// Exclusive is set if no other client can change the server meanwhile.
 	Exclusive bool
 	Rules     delivery.Rules
@@ -50,6 +53,7 @@ type applier struct {
 	report Reporter
 
 	state    map[queuefile.ID]*queuefile.Definition // what the server has, or would have after a dry run
+	created  map[queuefile.ID]bool
 	skipped  map[queuefile.ID]bool
 	updated  map[queuefile.ID]bool   // in a way that may make subscriptions refuse copies
 	risks    []string                // of those updates, for a caller who may not read subscriptions
@@ -61,7 +65,7 @@ type applier struct {
 func Apply(ctx context.Context, file *queuefile.File, server Server, report Reporter, options Options) error {
 	a := &applier{
 		Options: options, file: file, server: server, report: report, state: map[queuefile.ID]*queuefile.Definition{},
-		skipped: map[queuefile.ID]bool{}, updated: map[queuefile.ID]bool{}, liftable: map[string]bool{},
+		created: map[queuefile.ID]bool{}, skipped: map[queuefile.ID]bool{}, updated: map[queuefile.ID]bool{}, liftable: map[string]bool{},
 	}
 	var failed error
 	each := func(all []*queuefile.Definition, step func(context.Context, *queuefile.Definition) error) {
@@ -100,6 +104,11 @@ func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) er
 		a.liftable[wanted.Queue] = current == nil || !a.KeepExisting
 	}
 	if current == nil {
+		isSubscription := !wanted.IsQueue() && !wanted.IsTopic()
+		if isSubscription && a.isProtected(queuefile.ID{Topic: wanted.Topic}) && a.isProtected(queuefile.ID{Queue: wanted.Queue}) {
+			a.Withhold("subscription", wanted.ID)
+			return nil
+		}
 		return a.create(ctx, wanted)
 	}
 	a.state[current.ID] = current
@@ -121,6 +130,9 @@ func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) er
 	return a.update(ctx, change)
 }
 
+// isProtected reports whether Withhold applies to a queue or topic.
+func (a *applier) isProtected(id queuefile.ID) bool { return a.Withhold != nil && !a.created[id] }
+
 func (a *applier) create(ctx context.Context, d *queuefile.Definition) error {
 	err := a.postponeRedrive(d)
 	if err == nil && !a.DryRun {
@@ -129,7 +141,7 @@ func (a *applier) create(ctx context.Context, d *queuefile.Definition) error {
 	if err != nil {
 		return err
 	}
-	a.state[d.ID] = d
+	a.state[d.ID], a.created[d.ID] = d, true
 	if a.report.Created(d.ID); d.External {
 		a.report.Warn(fmt.Sprintf("%s is neither declared nor on the server, so it gets default settings: apply its own stack to set them", d.ID))
 	}

@@ -50,7 +50,11 @@ func (a *applier) grant(ctx context.Context) {
 			if obstacle != nil {
 				a.report.Warn(obstacle.Error())
 			}
-			if len(added) > 0 {
+			if a.isProtected(q.ID) {
+				for _, topic := range added {
+					a.Withhold("grant", queuefile.ID{Topic: topic, Queue: q.Queue})
+				}
+			} else if len(added) > 0 {
 				queues, missing[q.Queue] = append(queues, q.Queue), added
 			}
 		}
