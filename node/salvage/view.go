@@ -61,6 +61,8 @@ func (r *replica) views(all []*replica) ([]*view, error) {
 		return []*view{rebuilt}, failed
 	case len(whole) == 1:
 		return []*view{saved}, nil
+	case saved.isEmpty(): // it would outrank a shard that awaits an import
+		return []*view{rebuilt}, nil
 	}
 	return []*view{saved, rebuilt}, nil
 }
@@ -154,6 +156,9 @@ func (r *replica) shortfall(h history, applied uint64) error {
 	}
 	return r.err
 }
+
+// isEmpty reports whether the view has found no trace of a saved state.
+func (v *view) isEmpty() bool { return v.machine.Now() == 0 && len(v.Corrupt) == 0 && len(v.machine.Summary().Queues) == 0 }
 
 // isLossy reports whether the machine may lack something that its history has added.
 func (v *view) isLossy() bool { return len(v.Corrupt) > 0 || len(v.history) == 0 }
