@@ -32,7 +32,7 @@ var (
 		{sim.ExcuseLagging, band{0.1, 2}, band{0, 0.25}},
 		{sim.ExcuseSlowLeader, band{0.5, 6}, band{0, 0.6}},
 		{sim.ExcuseEntryNode, band{2, 11}, band{0, 3}},
-		{sim.ExcuseShard, band{0.05, 3}, band{0, 0.3}},
+		{sim.ExcuseShard, band{0.05, 5}, band{0, 0.8}},
 		{sim.ExcuseLostFrames, band{0.1, 3}, band{0, 0.25}},
 		{sim.ExcuseLossElection, band{0.05, 1.5}, band{0, 0.15}},
 		{sim.ExcuseCutover, band{0, 0.2}, band{0, 0.05}},
