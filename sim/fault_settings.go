@@ -63,7 +63,11 @@ func misconfiguration(name, what string, fixed mistakes) *faultKind {
 				e.Node = f.misconfigured.id
 			}
 			if fixed == 0 {
-				e.Count = f.random.Between(1, oneOf(f.random, allMistakes, int(noKeys)-1))
+				e.Count = f.random.Between(1, allMistakes)
+				e.Count = oneOf(f.random, e.Count, int(allMistakes&^noKeys))
+			}
+			if f.random.Chance(75) { // most mistakes matter only once the node leads again
+				e.Duration = f.world.plan.Chaos
 			}
 		},
 		subscribe: func(f *faults, on *events) {
@@ -73,12 +77,12 @@ func misconfiguration(name, what string, fixed mistakes) *faultKind {
 		},
 		inject: func(f *faults, e FaultEvent) {
 			p := f.victim(e)
-			if f.misconfigured != nil && f.misconfigured != p || !p.inCluster() || !p.canBeOutvoted() {
+			if f.misconfigured != nil && f.misconfigured != p || p.hasMistake(allMistakes) || !p.inCluster() || !p.canBeOutvoted() {
 				return
 			}
 			f.happens(e)
 			f.misconfigured = p
-			p.settings.mistakes |= fixed | mistakes(e.Count)
+			p.settings.mistakes = fixed | mistakes(e.Count)
 			p.crash("restarts with " + what)
 			f.restart(p, 0)
 			f.at(f.world.Now()+e.Duration, func() { f.correctSettings(p) })
@@ -198,14 +202,19 @@ func (p *process) admit(ctx context.Context, req wire.Request) *wire.Error {
 		return err
 	}
 	got, want, name := p.daemon.Settings.View(), p.world.plan.rightSettings(), req.Resource().Key()
+	registry := p.daemon.Members.Registry()
 	_, receives := req.(*wire.ReceiveMessageRequest)
 	switch {
 	case !reflect.DeepEqual(got.Settings, want):
 		engine.Violate(model.OneBadNode, name, "node %d serves with the settings %s, want %s", p.id, fmt.Sprint(got.Settings), fmt.Sprint(want))
+	case got.Policies.ARN(wire.Queue("q")) != arnOf("q"):
+		engine.Violate(model.OneBadNode, name, "node %d evaluates policies for ARNs such as %s", p.id, got.Policies.ARN(wire.Queue("q")))
 	case got.EntryAccess() < want.Access:
 		engine.Violate(model.OneBadNode, name, "node %d serves with --access %v, want %v", p.id, got.EntryAccess(), want.Access)
 	case p.hasMistake(noKeys) && (receives || wire.IsSend(req)):
 		engine.Violate(model.OneBadNode, name, "node %d serves %s without the encryption key", p.id, req.Action())
+	case p.world.plan.cluster.placement.replicas == 0 && registry.ActiveNodes() > 1 && registry.ReplicationFactor() == 1:
+		engine.Violate(model.OneBadNode, name, "one node's --replicas has lowered the replication factor to 1")
 	case p.hasMistake(allMistakes&^wrongReplicas) && len(got.Mismatches()) == 0:
 		engine.Violate(model.OneBadNode, name, "node %d does not report its wrong settings", p.id)
 	}
