@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/node/codec"
 	"sqsd/node/task"
 	"sqsd/wire"
 )
@@ -162,6 +163,48 @@ func TestSingleNodeThatBootsAheadWarnsAndReportsItsLead(t *testing.T) {
 	w.run(time.Second)
 	if got := w.leader().Status().TimeAhead; got != ahead || len(w.warnings) != 1 {
 		t.Errorf("queue time is %v ahead, with warnings %q", got, w.warnings)
+	}
+}
+
+// bootedAhead returns a single node that stored a message in one format, and then started with another and a clock five days ahead.
+func bootedAhead(t *testing.T, from, to Format) *world {
+	w := newConfiguredWorld(t, 1, func(c *Config) { c.Format = from })
+	w.run(time.Second)
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
+	w.clockJump, w.replicas[0].cfg.Format = 5*24*time.Hour, to
+	w.restart()
+	return w
+}
+
+func TestExpiryHoldCoversTheStartThatUpgrades(t *testing.T) {
+	for from := codec.Format1; from < codec.FormatReprieve; from++ {
+		w := bootedAhead(t, from, NewestFormat)
+		if got := w.receiveNow(30); len(got) != 1 || len(w.warnings) != 1 {
+			t.Errorf("from format %d: received %q, with warnings %q", from, got, w.warnings)
+		}
+	}
+}
+
+func TestExpiryHoldDoesNotOverrideMaxFormat(t *testing.T) {
+	w := bootedAhead(t, codec.Format5, codec.Format5)
+	w.do(w.leader(), sendTo("q", "b"))
+	if got := w.leader().Status().Format; got != codec.Format5 {
+		t.Errorf("the shard is in format %d", got)
+	}
+}
+
+func TestExpiryHoldIsReportedUntilItEnds(t *testing.T) {
+	for name, end := range map[string]func(*world){
+		"timeout":    func(w *world) { w.now += syncGrace },
+		"correction": func(w *world) { w.clockJump = 0 },
+	} {
+		w := bootedAhead(t, NewestFormat, NewestFormat)
+		before := w.leader().Status().ExpiryHold
+		end(w)
+		w.run(time.Second)
+		if after := w.leader().Status().ExpiryHold; before.Round(time.Minute) != syncGrace || after != 0 {
+			t.Errorf("the hold is %v before the %s, and %v after it", before, name, after)
+		}
 	}
 }
 

@@ -181,7 +181,14 @@ func (r *Replica) commonFormat() Format {
 
 // upgradeFormat proposes a format upgrade once all nodes support the newer format. It waits for a membership change in progress.
 func (r *Replica) upgradeFormat() {
-	if !r.lead.ready || r.cfg.Format <= max(r.applied.Format, r.formats.proposed) || r.changeInProgress() || !r.service.mayPropose() {
+	if r.lead.ready {
+		r.proposeUpgrade()
+	}
+}
+
+// proposeUpgrade is upgradeFormat for a leader that has applied an entry of its own term, but may not be serving yet.
+func (r *Replica) proposeUpgrade() {
+	if r.cfg.Format <= max(r.applied.Format, r.formats.proposed) || r.changeInProgress() || !r.service.mayAppend() {
 		return
 	}
 	to, namespace := r.commonFormat(), queue.Namespace{}

@@ -39,6 +39,28 @@ func (r *Replica) nextReprieve(format Format, now wire.Time) *queue.Reprieve {
 	return new(next)
 }
 
+// upgradeForReprieve makes the format upgrade a new leader's first entry if the shard needs a reprieve, because any entry in the older
+// format would expire the messages. It reports whether the leader must wait for that entry.
+func (r *Replica) upgradeForReprieve() bool {
+	if r.applied.Format >= codec.FormatReprieve {
+		return false
+	}
+	if to := r.commonFormat(); to >= codec.FormatReprieve && r.nextReprieve(to, r.now()) != nil {
+		r.proposeUpgrade()
+	}
+	return r.formats.proposed > r.applied.Format
+}
+
+// remainingHold returns how much longer expiry is held for an unconfirmed clock. It is 0 once that clock has been set back.
+func (r *Replica) remainingHold() time.Duration {
+	held := r.machine.Reprieve().HeldAt
+	since := r.clusterTime.offset + r.elapsed() - durationOf(held)
+	if held == 0 || !r.clusterTime.known || since < -largeStep {
+		return 0
+	}
+	return max(0, queue.ExpiryHold-since)
+}
+
 // mergeReprieve records the times of a replica's reprieve, and returns the latest ones on this node. s may be nil.
 func (s *SharedTime) mergeReprieve(own queue.Reprieve) queue.Reprieve {
 	if s == nil {

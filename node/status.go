@@ -29,6 +29,8 @@ type Status struct {
 	Forwarded int
 	// Skew is this node's clock offset from the median of the cluster's clocks; positive if ahead.
 	Skew time.Duration
+	// ExpiryHold is how much longer expiry is held because the clock may be ahead.
+	ExpiryHold time.Duration
 	// ClockDispute is the disagreement between clocks for which the shard is waiting, and TimeAhead how far queue time is ahead of them.
 	ClockDispute, TimeAhead time.Duration
 	Drained                 bool // see Replica.Drain
@@ -71,7 +73,7 @@ type Lag struct {
 // Status reports the replica's state. It may be called between Advances.
 func (r *Replica) Status() Status {
 	s := r.BasicStatus()
-	s.Skew, s.ClockDispute = r.reportedSkew(), r.clockDispute()
+	s.Skew, s.ClockDispute, s.ExpiryHold = r.reportedSkew(), r.clockDispute(), r.remainingHold()
 	if c := &r.clusterTime; c.known {
 		s.TimeAhead = max(0, durationOf(s.Time)-c.offset-r.elapsed())
 		if r.lead.leading { // an idle shard's time is that of its next entry

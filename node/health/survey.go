@@ -35,6 +35,8 @@ type Report struct {
 	// time over the clocks. Both are in seconds.
 	ClockDispute   int64 `json:"clockDisputeSeconds,omitzero"`
 	QueueTimeAhead int64 `json:"queueTimeAheadSeconds,omitzero"`
+	// ExpiryHold is how many more seconds a shard holds expiry because the clock may be ahead.
+	ExpiryHold int64 `json:"expiryHoldSeconds,omitzero"`
 }
 
 // Node is one node's evidence.
