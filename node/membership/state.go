@@ -71,6 +71,8 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) r
 		return response{State: done}
 	case rec.Version == 0:
 		return initializing
+	case q.Desired == replace && rec.Node(q.Node) == nil && m.WasRemoved(q.Node): // it is entered once the other shards have leaders
+		return initializing
 	case q.Since == 0: // this may be a delayed request that its sender has abandoned
 		return response{State: waits, Since: rec.Version}
 	case rejection != nil:
