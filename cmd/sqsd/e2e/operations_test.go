@@ -20,7 +20,7 @@ func rows(t *testing.T, first string) map[string]string {
 	must(t, err)
 	cells := map[string]string{}
 	pattern := regexp.MustCompile("(?m)^\\| `" + first + "` \\|([^|]*)\\|")
-	for _, m := range pattern.FindAllStringSubmatch(string(text), -1) {
+	for _, m := range slices.Backward(pattern.FindAllStringSubmatch(string(text), -1)) { // a later table may mention a name again
 		cells[m[1]] = strings.Trim(m[2], " `")
 	}
 	return cells
