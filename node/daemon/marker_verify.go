@@ -10,6 +10,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/disk"
+	"sqsd/node/salvage"
 	"sqsd/node/store"
 )
 
@@ -22,6 +23,10 @@ import (
 type MarkerEvidence struct {
 	File []byte      // the content of sqsd.json; empty if it is missing or unreadable
 	Log  disk.Reader // the readable part of the log store; nil if there is none
+	// LogErr is set if part of the log store is known to be lost.
+	LogErr error
+	// State, if set, opens the readable part of the state store. Only a marker without a copy needs it.
+	State func() disk.Reader
 	// Segments is set if the log store has segment files.
 	Segments bool
 }
@@ -36,8 +41,8 @@ func (e MarkerEvidence) Resolve() (m Marker, defect, err error) {
 	m, err = readMarkerCopy(e.Log)
 	switch {
 	case err != nil: // opening the log reports any corruption in it
-		if m, err = file.Marker, defect; err == nil && file.Checksum == "" {
-			err = checkShardCount(m, e.Log)
+		if m, err = file.Marker, defect; err == nil {
+			err = e.checkShardCount(m)
 		}
 	case file.Checksum != "" && m.isForeign(file.Marker): // either of the two may have been misplaced
 		err = fmt.Errorf("%w: it belongs to node %d of cluster %v, but the log belongs to node %d of cluster %v", ErrMarkerCorrupt,
@@ -81,20 +86,40 @@ func readMarkerCopy(log disk.Reader) (Marker, error) {
 	return DecodeMarker(data)
 }
 
-// checkShardCount verifies a marker that has neither a checksum nor a copy. Splits may have added shards, so it finds only an excess.
-func checkShardCount(m Marker, log disk.Reader) error {
-	if log == nil {
+// checkShardCount verifies a marker that has no copy yet. A wrong count would hide queues, and the copy would make it permanent.
+func (e MarkerEvidence) checkShardCount(m Marker) error {
+	if !e.HasAllShards() {
 		return nil
 	}
-	if first, _, err := store.OpenLog(0, log, 0, node.NextFormat); err != nil || first.Last() <= 1 {
-		return nil // the first start may have ended before it had created all shards
-	}
-	for shard := range m.Shards {
-		if _, err := store.ReadLogMeta(log, node.ShardID(shard), node.NextFormat); errors.Is(err, disk.ErrNotFound) {
-			return fmt.Errorf("%w: it has %d shards, but the log has %d", ErrMarkerCorrupt, m.Shards, shard)
-		}
+	if r := e.InitialShards(m.Cluster == cluster.ID{}); m.Shards < r.Min || m.Shards > r.Max {
+		return fmt.Errorf("%w: it has %d shards, but the data was created with %v", ErrMarkerCorrupt, m.Shards, r)
 	}
 	return nil
+}
+
+// HasAllShards reports whether the log is intact, and the first start has run long enough to create all initial shards in it.
+func (e MarkerEvidence) HasAllShards() bool {
+	if e.Log == nil || e.LogErr != nil {
+		return false
+	}
+	for shard := node.ShardID(0); store.HasShard(e.Log, shard); shard++ { // a cluster node may have entries of only some
+		if l, _, err := store.OpenLog(shard, e.Log, 0, node.NextFormat); err == nil && l.Last() > 1 {
+			return true
+		}
+	}
+	return false
+}
+
+// InitialShards is [salvage.InitialShards] for this directory. It is an estimate unless [MarkerEvidence.HasAllShards] is true.
+func (e MarkerEvidence) InitialShards(alone bool) salvage.ShardRange {
+	c := salvage.Copy{Log: salvage.Unreadable{}, State: salvage.Unreadable{}}
+	if e.Log != nil {
+		c.Log = e.Log
+	}
+	if e.State != nil {
+		c.State = e.State()
+	}
+	return salvage.InitialShards(c, alone)
 }
 
 func (m Marker) equal(other Marker) bool { return bytes.Equal(m.Encode(), other.Encode()) }

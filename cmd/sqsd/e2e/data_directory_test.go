@@ -85,6 +85,6 @@ func TestUpgradeRejectsMarkerWithTooManyShards(t *testing.T) {
 			return bytes.Replace(data, []byte(`"shards": 2`), []byte(`"shards": 3`), 1)
 		})
 		_, said := try(t, onAnyPort([]string{"--data-dir", old.dir})...)
-		wantParts(t, said, "it has 3 shards, but the log has 2", "recreate it as")
+		wantParts(t, said, "it has 3 shards, but the data was created with 2", "recreate it as")
 	})
 }

@@ -29,6 +29,10 @@ func TestANodeWithoutUsefulDataComesBackByItself(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(dir, markerName), []byte("{"), 0o600))
 			spoilLog(t, dir)
 		}},
+		{"only the state is left", func(t *testing.T) {
+			must(t, os.Remove(filepath.Join(dir, markerName)))
+			must(t, os.RemoveAll(filepath.Join(dir, "log")))
+		}},
 		{"the disk is empty", func(t *testing.T) { must(t, os.RemoveAll(dir)) }},
 		{"the disk has an older copy", func(t *testing.T) {
 			copyData(t, backup, dir)

@@ -38,7 +38,8 @@ type Claim struct {
 // Dir is a locked data directory.
 type Dir struct {
 	Marker
-	// Defects describes what [Open] or [OpenStopped] has found wrong with the marker files. A start repairs all of it.
+	// Defects describes what [Open] or [OpenStopped] has found wrong with the marker files. A start repairs all of it, unless
+	// Node is 0.
 	Defects []string
 
 	live    *liveFS
@@ -73,7 +74,8 @@ func readMarker(dir string) ([]byte, error) {
 	return []byte(content), err
 }
 
-// OpenStopped locks the existing directory of a stopped node, whichever node owns it.
+// OpenStopped locks the existing directory of a stopped node, whichever node owns it. If both the marker and the log are lost, the
+// owner is unknown: Node is 0, and Shards is an estimate that suffices to read the state store.
 func OpenStopped(path string) (*Dir, error) {
 	if _, err := readMarker(path); errors.Is(err, fs.ErrPermission) || !isDataDir(path) {
 		return nil, fmt.Errorf("%q is not a data directory: %w", path, err)
@@ -91,8 +93,10 @@ func OpenStopped(path string) (*Dir, error) {
 		d.checkStaged(e)
 		return err
 	})
-	if errors.Is(err, ErrCorrupt) {
-		err = AdviseCorrupt(err)
+	if found := (*markerError)(nil); errors.Is(err, errLogLost) && errors.As(err, &found) {
+		d.Shards, d.Defects, err = max(1, found.shards.Max), append(d.Defects, found.Error()), nil
+	} else if errors.Is(err, ErrCorrupt) {
+		err = AdviseCorrupt(err, path)
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())

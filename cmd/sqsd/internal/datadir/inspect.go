@@ -12,7 +12,9 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/daemon"
+	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/salvage"
 )
 
 const (
@@ -36,27 +38,62 @@ func (d *Dir) inspect(visit func(daemon.MarkerEvidence) error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	e := daemon.MarkerEvidence{File: file, Segments: hasSegments(d.path)}
+	state := lazyState{dir: d.path}
+	defer state.close()
 	log, logErr := pebbledisk.Salvage(vfs.Default, filepath.Join(d.path, logDir), pebbledisk.Log)
+	e := daemon.MarkerEvidence{File: file, Segments: hasSegments(d.path), LogErr: logErr, State: state.open}
 	if logErr == nil {
 		defer log.Close()
-		e.Log = log
+		e.Log, e.LogErr = log, log.Skipped
 	}
-	err = visit(e)
-	if errors.Is(err, ErrCorrupt) && (errors.Is(logErr, fs.ErrPermission) || errors.Is(logErr, node.ErrNewerFormat)) {
+	switch err = visit(e); {
+	case !errors.Is(err, ErrCorrupt):
+		return err
+	case errors.Is(logErr, fs.ErrPermission) || errors.Is(logErr, node.ErrNewerFormat):
 		return logErr // the copy may be intact
+	case !e.HasAllShards():
+		err = fmt.Errorf("%w, and %w", err, errLogLost)
 	}
-	return err
+	return &markerError{err, e.InitialShards(true)}
 }
 
-// isDataDir reports whether a node has used the directory. A subdirectory named "log" is too common to prove that.
+// lazyState opens the readable part of a directory's state store on first use.
+type lazyState struct {
+	dir   string
+	store *pebbledisk.Salvaged
+}
+
+func (s *lazyState) open() disk.Reader {
+	if s.store == nil {
+		var err error
+		if s.store, err = pebbledisk.Salvage(vfs.Default, filepath.Join(s.dir, stateDir), pebbledisk.State); err != nil {
+			return salvage.Unreadable{}
+		}
+	}
+	return s.store.Reader
+}
+
+func (s *lazyState) close() {
+	if s.store != nil {
+		s.store.Close() // nothing was written
+	}
+}
+
+// isDataDir reports whether a node has used the directory. One subdirectory named "log" or "state" is too common to prove that.
 func isDataDir(path string) bool {
 	has := func(name ...string) bool {
 		_, err := os.Lstat(filepath.Join(path, filepath.Join(name...)))
 		return err == nil
 	}
-	return has(markerName) || has(logDir, lockName) && has(stateDir, lockName) || has(QuarantineDir, markerName) ||
-		has(QuarantineDir, logDir, lockName)
+	log, state := has(logDir, lockName), has(stateDir, lockName)
+	return has(markerName) || has(QuarantineDir, markerName) || has(QuarantineDir, logDir, lockName) ||
+		log && state || (log || state) && has(ballastName) || state && hasShardState(path)
+}
+
+func hasShardState(path string) bool {
+	state := lazyState{dir: path}
+	defer state.close()
+	return daemon.MarkerEvidence{State: state.open}.InitialShards(true).Max > 0
 }
 
 func hasSegments(path string) bool {

@@ -2,9 +2,12 @@ package datadir
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 
+	"sqsd/cmd/internal/text"
 	"sqsd/node/daemon"
+	"sqsd/node/salvage"
 )
 
 const markerName = "sqsd.json"
@@ -23,11 +26,35 @@ func newMarker(c Claim) Marker {
 // ErrCorrupt means that the marker is corrupt, and cannot be restored from the log.
 var ErrCorrupt = daemon.ErrMarkerCorrupt
 
-// AdviseCorrupt adds the remedy to [ErrCorrupt].
-func AdviseCorrupt(err error) error {
-	return fmt.Errorf("%w\nA cluster node rejoins when it is started with --join or --peers. On a single-node server, restore this file from "+
-		`a copy of the directory, or recreate it as {"format":1,"node":1,"shards":%d,"founders":[1]}, with the --shards value of the `+
-		"first start", err, DefaultShards)
+// errLogLost accompanies [ErrCorrupt] if a new marker would not make the directory usable.
+var errLogLost = errors.New("the log is missing or damaged too")
+
+// markerError is an [ErrCorrupt] with the initial shard count that the stores show, if they belong to a single-node server.
+type markerError struct {
+	error
+	shards salvage.ShardRange
+}
+
+func (e *markerError) Unwrap() error { return e.error }
+
+// AdviseCorrupt adds the remedy to an [ErrCorrupt] of the directory at path.
+func AdviseCorrupt(err error, path string) error {
+	const advice = "%w\nA cluster node rejoins when it is started with --join or --peers. On a single-node server, "
+	var found *markerError
+	if !errors.As(err, &found) || errors.Is(err, errLogLost) {
+		return fmt.Errorf(advice+`restore a copy of the whole data directory, or save the readable data with "sqsd export %s FILE" and `+
+			"import it into a new server; the latest changes may be lost", err, text.ShellQuote(path))
+	}
+	const recipe = advice + "restore this file from a copy of the directory, or recreate it as " +
+		`{"format":%d,"node":1,"shards":%v,"founders":[1]}`
+	format := 1
+	if hasSegments(path) {
+		format = daemon.SegmentsMarkerFormat
+	}
+	if found.shards.Min < found.shards.Max {
+		return fmt.Errorf(recipe+", where N is the --shards value of the first start (%v)", err, format, "N", found.shards)
+	}
+	return fmt.Errorf(recipe, err, format, found.shards)
 }
 
 // UpdateMarker replaces the marker on the disk, but never lowers its format. The change takes effect at the next [Dir.Claim].

@@ -121,7 +121,7 @@ func (v *Server) explainRejection(err error) error {
 func (v *Server) advise(err error) error {
 	switch {
 	case errors.Is(err, datadir.ErrCorrupt):
-		return datadir.AdviseCorrupt(err)
+		return datadir.AdviseCorrupt(err, v.cfg.DataDir)
 	case isUnusableData(err):
 		return fmt.Errorf("%w\nNo other node has this data. Restore a copy of the whole data directory, or save the readable data with "+
 			"\"sqsd export %s FILE\" and import it into a new server: see \"Data corruption\" in docs/recovery.md", err,

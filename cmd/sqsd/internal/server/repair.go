@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 	"syscall"
 	"time"
 
@@ -25,10 +26,16 @@ const (
 	repairInterval = time.Minute
 )
 
-// scheduleRepair flags the state store for repair at the next start, and requests an immediate restart.
+// scheduleRepair flags the state store for repair at the next start, and requests an immediate restart, unless the log is damaged.
 func (v *Server) scheduleRepair(reason error) error {
-	v.logger.Error("the data is corrupt; restarting to attempt a repair, which drops unreadable messages", "reason", reason)
 	v.abandon()
+	if damage := repair.LogDamage(v.cfg.DataDir, v.dir.Shards); damage != "" {
+		if !strings.Contains(reason.Error(), damage) {
+			reason = fmt.Errorf("%s: %w", damage, reason)
+		}
+		return v.advise(fmt.Errorf("the log is damaged: %w", reason))
+	}
+	v.logger.Error("the data is corrupt; restarting to attempt a repair, which drops unreadable messages", "reason", reason)
 	if err := repair.Schedule(v.cfg.DataDir, reason); err != nil {
 		return v.advise(errors.Join(reason, err))
 	}

@@ -49,6 +49,9 @@ func Check(path string) (*Findings, error) {
 	switch alone := dir.Cluster == (cluster.ID{}); {
 	case f.IsIntact():
 		f.Next = "no action is needed"
+	case dir.Node == 0:
+		f.Next = fmt.Sprintf(`start a cluster node with --join or --peers, and it rejoins. On a single-node server, restore a backup, or `+
+			`save the readable data with "sqsd export %s FILE"`, text.ShellQuote(path))
 	case f.hasIntactStores():
 		f.Next = "start the server: it repairs the marker, and no data is lost"
 	case !alone:
@@ -61,6 +64,15 @@ func Check(path string) (*Findings, error) {
 			"docs/recovery.md", text.ShellQuote(path))
 	}
 	return f, nil
+}
+
+// LogDamage describes corruption of the log, which [Run] cannot repair. It returns "" if there is none, or if the stores are still open.
+func LogDamage(path string, shards int) string {
+	var f Findings
+	if f.check(path, shards) != nil {
+		return ""
+	}
+	return f.Log
 }
 
 // check reads the stores. It returns an error if they cannot be opened for a reason other than corruption.

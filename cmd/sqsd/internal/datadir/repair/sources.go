@@ -66,6 +66,8 @@ func (s *sources) open(path string) (kept []string, err error) {
 	}
 	if s.closers = append(s.closers, dir); s.first == nil {
 		s.first = dir
+	} else if dir.Node == 0 || s.first.Node == 0 {
+		return nil, fmt.Errorf("%s or %s has lost sqsd.json and its log, so its cluster is unknown: export each separately", s.paths[0], path)
 	} else if dir.Cluster != s.first.Cluster || dir.Cluster == (cluster.ID{}) {
 		return nil, fmt.Errorf("%s and %s do not belong to the same cluster", s.paths[0], path)
 	}
