@@ -213,6 +213,14 @@ groups:
           summary: "No node has made a complete backup for more than a day"
           runbook: docs/operations.md#alerts
 
+      - alert: SqsdSettingsDiffer
+        expr: sqsd_settings_mismatches > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The settings or encryption keys of {{ $labels.instance }} differ from the cluster's; sqsd doctor names them"
+          runbook: docs/operations.md#alerts
+
       - alert: SqsdTwoClusters
         expr: sqsd_other_clusters > 0
         labels: {severity: critical}

@@ -95,6 +95,15 @@ tests:
       - expr: count(ALERTS{alertstate="firing", alertname="SqsdBackupOverdue"})
         eval_time: 27h10m
         exp_samples: [{labels: "{}", value: 1}]
+  # Node a differs only during a rolling change, and node b for good.
+  - interval: 1m
+    input_series:
+      - {series: 'sqsd_settings_mismatches{instance="a"}', values: 0x5 1x6}
+      - {series: 'sqsd_settings_mismatches{instance="b"}', values: 2x12}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing", alertname="SqsdSettingsDiffer"})
+        eval_time: 12m
+        exp_samples: [{labels: '{instance="b"}', value: 1}]
   # Only node b meets another cluster.
   - interval: 1m
     input_series:

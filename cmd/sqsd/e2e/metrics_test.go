@@ -37,6 +37,7 @@ func TestMetricsCountRequestsByActionAndCode(t *testing.T) {
 		`sqsd_shards_without_leader 0`,
 		`sqsd_shard_queues_to_move{shard="0"} 0`,
 		`sqsd_clock_skew_seconds 0`,
+		`sqsd_settings_mismatches 0`,
 	} {
 		if !strings.Contains(body, line+"\n") {
 			t.Errorf("/metrics has no line %s", line)

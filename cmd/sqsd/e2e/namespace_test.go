@@ -22,7 +22,7 @@ func TestANodeRestartedWithoutItsRegionIsReportedAndBacksUpTheClustersRegion(t *
 	eventually(t, func() bool {
 		var out strings.Builder
 		code := cli.Run(t.Context(), []string{"doctor", "--data-dir", m.Dirs[0]}, &out, &out)
-		return code != exitOK && strings.Contains(out.String(), "node 3: runs with --region us-east-1, but shards use --region eu-west-1")
+		return code != exitOK && strings.Contains(out.String(), "node 3: --region is us-east-1, but the cluster uses eu-west-1")
 	})
 
 	file := filepath.Join(t.TempDir(), "backup")

@@ -58,15 +58,15 @@ func TestANodeThatJoinsWithoutAccessControlIsNamed(t *testing.T) {
 	m := newMembership(t, 2)
 	first := start(t, m.BootstrapArgs(1, 1, "--shards", "1", "--access", "enforce")...)
 	first.waitReady(t)
-	second := start(t, m.JoinArgs(2, 1)...)
+	second := start(t, append(m.JoinArgs(2, 1), "--admin-listen", "127.0.0.1:0")...)
 	second.waitLog(t, "--access is off, but the cluster uses enforce")
 	var out strings.Builder
 	cli.Run(t.Context(), []string{"doctor", "--data-dir", first.dir}, &out, &out)
-	for _, part := range []string{
-		"nodes have different authentication settings: ", "node 1: requests must be signed", "node 2: authentication is off",
-	} {
-		if !strings.Contains(out.String(), part) {
-			t.Errorf("sqsd doctor does not say %q: %s", part, &out)
-		}
+	if text := out.String(); !strings.Contains(text, "node 2: --access is off, but the cluster uses enforce") ||
+		strings.Contains(text, "different authentication settings") {
+		t.Errorf("sqsd doctor does not report the mismatch once: %s", text)
+	}
+	if _, body := second.admin(t).get(t, "/metrics"); !strings.Contains(body, "\nsqsd_settings_mismatches 1\n") {
+		t.Error("sqsd_settings_mismatches is not 1")
 	}
 }

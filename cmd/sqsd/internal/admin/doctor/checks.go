@@ -13,7 +13,6 @@ import (
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node/health"
 	"sqsd/node/plural"
-	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -87,6 +86,8 @@ var checks = []check{
 		nodes(func(r *admin.Report) string {
 			return when(r.ClockDispute > 0, "by %v", time.Duration(r.ClockDispute)*time.Second)
 		})},
+	{"expiry is on hold because a node was down for long, or its clock is ahead",
+		"check its clock now, and correct it if it is wrong: overdue messages are deleted when the hold ends", false, heldExpiry},
 	{"nodes cannot reach each other", "check the network and the firewalls between them", false, problems(health.Disconnected)},
 	{"a recovery is not complete", "if sqsd recover is no longer running, run it again", true, problems(health.Recovering)},
 	{ShardsUnreachable, quorumAdvice, true, shardsWith(health.NoReplica)},
@@ -222,18 +223,13 @@ var checks = []check{
 		differences(func(r *admin.Report) string { return r.Replicas })},
 	{"nodes have different --account or --region settings",
 		"restart them with the same values: a change takes effect only when all nodes have it", false,
-		namespaceMismatches},
+		unlessOutvoted(namespaceMismatches, "--account", "--region")},
 	{"nodes have different encryption keys",
 		"use the same --encryption-keys file on all nodes: a node that lacks a key in use cannot serve messages", false,
-		differences(func(r *admin.Report) string { return cmp.Or(r.EncryptionKeys, "none") })},
+		unlessOutvoted(differences(func(r *admin.Report) string { return cmp.Or(r.EncryptionKeys, "none") }), "--encryption-keys")},
 	{"nodes have different authentication settings",
 		"use the same --access or --credentials on all nodes: the majority decides, but releases up to 0.4.0 ignore it", false,
-		differences(func(r *admin.Report) string {
-			if r.Signed {
-				return fmt.Sprintf("requests must be signed, --access is %s", r.Access)
-			}
-			return when(r.Access != "", "authentication is off")
-		})},
+		unlessOutvoted(differences(ownAccess), "--access")},
 	{"a user policy does not work as written", "correct the reported element with sqsd user policy, or in the policy file", false,
 		nodes(func(r *admin.Report) string { return r.PolicyFaults })},
 	{"a queue's access policy does not work as written", policyAdvice, false,
@@ -266,9 +262,7 @@ var checks = []check{
 			return when(f.Idle[q.Name] && !f.targets[q.Name], "%s, the oldest is %v old", plural.Count(q.Visible, "message"), age(q))
 		})},
 	{"messages are past half their retention period and may expire", "start more consumers, or raise MessageRetentionPeriod", false,
-		queues(func(_ *Facts, q *admin.Queue) string {
-			return when(q.Age > q.Retention/2, "the oldest is %v old, retention is %v", age(q), seconds(q.Retention))
-		})},
+		oldMessages},
 	{"the server reports other problems", "run the sqsd doctor of the server's version for advice", false, otherProblems},
 }
 
@@ -317,19 +311,20 @@ func undecryptable(f *Facts) []string {
 	})(f)
 }
 
-// namespaceMismatches finds the nodes whose account or region differs from a shard's. Before format 4 it can only compare the nodes.
-func namespaceMismatches(f *Facts) (found []string) {
-	if len(f.Namespaces) == 0 {
-		return differences(func(r *admin.Report) string { return r.Namespace.Flags(queue.Namespace{}) })(f)
+// heldExpiry finds the nodes that hold expiry. That follows every long downtime, so it matters only if messages appear old.
+func heldExpiry(f *Facts) []string {
+	if len(oldMessages(f)) == 0 {
+		return nil
 	}
-	for _, used := range f.Namespaces {
-		found = append(found, nodes(func(r *admin.Report) string {
-			own := r.Namespace
-			return when(!own.IsZero() && own != used, "runs with %s, but shards use %s", own.Flags(used), used.Flags(own))
-		})(f)...)
-	}
-	return found
+	return nodes(func(r *admin.Report) string {
+		return when(r.ExpiryHold > 0, "it started at %s UTC by its clock, and the hold ends within %v",
+			r.Started.UTC().Format(time.DateTime), time.Duration(r.ExpiryHold)*time.Second)
+	})(f)
 }
+
+var oldMessages = queues(func(_ *Facts, q *admin.Queue) string {
+	return when(q.Age > q.Retention/2, "the oldest is %v old, retention is %v", age(q), seconds(q.Retention))
+})
 
 // nodes finds what a function says of the report of any node.
 func nodes(wrong func(*admin.Report) string) func(*Facts) []string {

@@ -99,6 +99,9 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		) {
 			r.QueueTimeAhead = 3600
 		},
+		"expiry is on hold because a node was down for long, or its clock is ahead": func(_ *Facts, r *admin.Report, q *admin.Queue) {
+			r.ExpiryHold, q.Age = 590, 2*q.Retention
+		},
 		"a node cannot lead shards because of clock skew": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -0.6 },
 		"a node stalls or is much slower than its peers, so it avoids leadership": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[2].Slow = "disk"
@@ -213,6 +216,8 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"queues are unavailable because their shard has no leader": "shards have no leader",
 		"topics are unavailable because their shard has no leader": "shards have no leader",
 	}
+	causes["expiry is on hold because a node was down for long, or its clock is ahead"] =
+		"messages are past half their retention period and may expire"
 	for _, c := range checks {
 		f := well()
 		if spoil[c.problem] == nil {
@@ -224,6 +229,14 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		if len(found) != 1 || found[0].Problem != c.problem {
 			t.Errorf("%s: found %v", c.problem, found)
 		}
+	}
+}
+
+func TestExpiryHoldWithoutOldMessagesIsNoProblem(t *testing.T) {
+	f := well()
+	f.Nodes[0].Report.ExpiryHold = 590
+	if found := Examine(f); len(found) > 0 {
+		t.Errorf("found %v", found)
 	}
 }
 

@@ -1,0 +1,35 @@
+package doctor
+
+import (
+	"strings"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/node/queue"
+	"sqsd/node/settings"
+)
+
+func TestMismatchIsReportedOncePerNode(t *testing.T) {
+	for flag, c := range map[string]struct {
+		cluster settings.Settings
+		differ  func(*admin.Report)
+	}{
+		"--account":         {settings.Settings{Account: europe.Account}, func(r *admin.Report) { r.Namespace.Account = "111111111111" }},
+		"--region":          {settings.Settings{Region: europe.Region}, func(r *admin.Report) { r.Namespace = america }},
+		"--access":          {settings.Settings{Access: settings.Enforced}, func(r *admin.Report) { r.Access, r.Signed = auth.Off, false }},
+		"--encryption-keys": {settings.Settings{ActiveKey: "k1"}, func(r *admin.Report) { r.EncryptionKeys = "" }},
+	} {
+		f := well()
+		f.Namespaces = []queue.Namespace{europe}
+		c.differ(f.Nodes[2].Report)
+		f.Nodes[2].Report.Mismatches = (&settings.View{Settings: c.cluster}).Mismatches()
+		if found := Examine(f); len(found) != 1 || !strings.HasPrefix(found[0].Where[0], "node 3: "+flag) {
+			t.Errorf("%s: found %v", flag, found)
+		}
+		c.differ(f.Nodes[1].Report) // release 0.4.0 reports no mismatches
+		if found := Examine(f); len(found) != 2 || strings.Contains(strings.Join(found[1].Where, " "), "node 3") {
+			t.Errorf("%s, with an older node: found %v", flag, found)
+		}
+	}
+}
