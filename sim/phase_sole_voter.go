@@ -7,6 +7,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/sim/internal/engine"
@@ -49,17 +50,24 @@ func soleVoterPhase(w *World) {
 	if !w.plan.trials {
 		return
 	}
-	t := newSoleVoterTrial(r, oneOf(r, 1, 1, 3))
+	nodes, format := oneOf(r, 1, 1, 3), node.NewestFormat
+	wrong, downtime := oneOf[time.Duration](r, -1, 1)*r.Duration(time.Hour, maxWrongClock), oneOf(r, 0, time.Second, day, 5*day)
+	if nodes == 1 && downtime > 0 && r.Chance(50) { // the start with the wrong clock is also an upgrade
+		format = codec.FormatReprieve - 1
+	}
+	t := newSoleVoterTrial(r, nodes, format)
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
-	t.checkRetryAfterRestart()
+	if format >= codec.FormatSavedSends {
+		t.checkRetryAfterRestart()
+	}
 	t.now += oneOf(r, 0, day, 5*day)
 	t.send()
 
-	wrong, downtime := oneOf[time.Duration](r, -1, 1)*r.Duration(time.Hour, maxWrongClock), oneOf(r, 0, time.Second, day, 5*day)
 	t.wrong, t.cutOff = wrong, r.Chance(30)
 	t.story = fmt.Sprintf("a sole voter (nodes: %d, cut off: %t) had its clock off by %v, after a downtime of %v", len(t.nodes), t.cutOff,
 		wrong, downtime)
 	if t.now += downtime; downtime > 0 {
+		t.nodes[0].config.Format = node.NewestFormat
 		t.nodes[0].start()
 	}
 	t.send()
@@ -83,12 +91,13 @@ func soleVoterPhase(w *World) {
 	}
 }
 
-func newSoleVoterTrial(r engine.Random, nodes int) *soleVoterTrial {
+func newSoleVoterTrial(r engine.Random, nodes int, format node.Format) *soleVoterTrial {
 	t := &soleVoterTrial{random: r, now: time.Second}
 	ids := []node.NodeID{1, 2, 3}[:nodes]
 	for _, id := range ids {
 		c := node.DefaultConfig()
 		c.Node, c.Shards, c.Peers, c.Join, c.Account, c.Region = id, 1, ids[:1], id != 1, account, region
+		c.Format = format
 		c.KnownNodes = func() []node.NodeID { return ids }
 		n := &trialNode{trial: t, config: c, disk: memdisk.Open(func(done func()) { t.inFlight = append(t.inFlight, done) })}
 		t.nodes = append(t.nodes, n)
