@@ -11,8 +11,8 @@ import (
 func TestInAHushOneClientAsks(t *testing.T) {
 	plan := quietPlan(1, 3)
 	plan.work.queues, plan.work.weights = []string{"q0"}, drawWeights(engine.NewRandom(1, "test"))
-	plan.Chaos, plan.quiet, plan.idle, plan.recreate = 10*time.Second, 0, idlePlan{}, recreatePlan{}
-	plan.solo = soloPlan{from: 5 * time.Second, until: 8 * time.Second, client: 2, queue: "q0"}
+	plan.Chaos, plan.quiet, plan.idle, plan.recreate = 14*time.Second, 0, idlePlan{}, recreatePlan{}
+	plan.solo = soloPlan{from: 5 * time.Second, until: 12 * time.Second, client: 2, queue: "q0"}
 	report := Run(plan, Options{})
 	if report.Violation != nil {
 		t.Fatal(report.Violation)

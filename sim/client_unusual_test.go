@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,15 +14,18 @@ func TestUnusualRequestsReplayFromText(t *testing.T) {
 		plan = NewPlan(plan.Seed+1, Default)
 	}
 	plan.Chaos, plan.idle, plan.quiet = min(plan.Chaos, 30*time.Second), idlePlan{}, 0
-	first := Run(plan, Options{})
-	text := first.Plan.Text("")
-	for _, want := range []string{" Discard ", "PageSize", "no-handle", "NotPrincipal"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("the plan of seed %d lacks %q", plan.Seed, want)
+	var first *Report
+	var text string
+	wanted := []string{" Discard ", "PageSize", "no-handle", "NotPrincipal"}
+	for last := plan.Seed + 20; slices.ContainsFunc(wanted, func(want string) bool { return !strings.Contains(text, want) }); plan.Seed++ {
+		if plan.Seed == last {
+			t.Fatalf("no plan has all of %q", wanted)
 		}
+		first = Run(plan, Options{})
+		text = first.Plan.Text("")
 	}
 	if first.Probes[Pair{withDiscards, withTopics}.Probe()] == 0 || first.Probes[Pair{withTopics, withLoad}.Probe()] > 0 {
-		t.Errorf("seed %d should count topics with discards, and not with load", plan.Seed)
+		t.Errorf("seed %d should count topics with discards, and not with load", first.Plan.Seed)
 	}
 	saved, err := ParsePlan(text)
 	if err != nil {

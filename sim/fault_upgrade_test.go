@@ -47,7 +47,7 @@ func TestRollingUpgrade(t *testing.T) {
 		{
 			name: "downgraded after the upgrade", old: []node.NodeID{1, 3},
 			faults: []string{
-				"1s fault upgrade n1 for 100ms", "2s fault upgrade n3 for 100ms", "6s fault downgrade n2 for 100ms",
+				"1s fault upgrade n1 for 100ms", "4s fault upgrade n3 for 100ms", "7s fault downgrade n2 for 100ms",
 				"8s fault downgrade n3 for 1s",
 			},
 			probes: []node.Probe{node.ProbeFormatUpgraded, node.ProbeFormatUpgradeBlocked, probeOldBinaryFails},

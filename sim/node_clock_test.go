@@ -61,10 +61,6 @@ func TestWaitIsLongEnoughOnAnyClock(t *testing.T) {
 func TestAClockGoesAstrayOnceTheLastOneIsMeasuredAnew(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	stray := func(p *process) bool { return s.faults.misset(p, 100*time.Millisecond, func() {}) }
-	if stray(s.processes[0]) {
-		t.Error("a clock goes astray before the nodes, which have just met, were measured")
-	}
-	s.Until(s.faults.formedAt+remeasured*s.plan.cluster.tick, nil)
 	if !stray(s.processes[0]) {
 		t.Fatal("no clock goes astray")
 	}

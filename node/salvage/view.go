@@ -158,7 +158,9 @@ func (r *replica) shortfall(h history, applied uint64) error {
 }
 
 // isEmpty reports whether the view has found no trace of a saved state.
-func (v *view) isEmpty() bool { return v.machine.Now() == 0 && len(v.Corrupt) == 0 && len(v.machine.Summary().Queues) == 0 }
+func (v *view) isEmpty() bool {
+	return v.machine.Now() == 0 && len(v.Corrupt) == 0 && len(v.machine.Summary().Queues) == 0
+}
 
 // isLossy reports whether the machine may lack something that its history has added.
 func (v *view) isLossy() bool { return len(v.Corrupt) > 0 || len(v.history) == 0 }

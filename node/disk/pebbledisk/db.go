@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/bits"
 	"os"
+	"strings"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -30,8 +31,8 @@ type DB struct {
 	readOnly bool
 	fs       vfs.FS
 	dir      string
-	// mismatched is the result of findMismatched in a read-only store.
-	mismatched []string
+	// mismatched lists the files of findMismatched in a read-only store.
+	mismatched string
 	// canRewriteBlobs is set if the disk has space to rewrite all blob files. It is false until a flush has checked.
 	canRewriteBlobs atomic.Bool
 	// synced is the WAL's durable watermark: all batches with a lower sequence number have been synced. It never decreases. See
@@ -96,8 +97,8 @@ func openLocked(o Options, role Role, lock io.Closer, fail *failure) (*DB, error
 			}
 		}
 		if db.db, err = pebble.Open(o.Dir, p); err == nil && o.ReadOnly {
-			db.mismatched = db.findMismatched()
-			fs.hidden = db.mismatched
+			fs.hidden = db.findMismatched()
+			db.mismatched = strings.Join(fs.hidden, ", ")
 		}
 		return err
 	})

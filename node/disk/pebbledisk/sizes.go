@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"sqsd/node/disk"
 )
@@ -34,10 +33,10 @@ func (db *DB) findMismatched() (paths []string) {
 }
 
 func (db *DB) mismatchError() error {
-	if len(db.mismatched) == 0 {
+	if db.mismatched == "" {
 		return nil
 	}
-	return fmt.Errorf("%w: missing, truncated or replaced: %s", disk.ErrCorrupt, strings.Join(db.mismatched, ", "))
+	return fmt.Errorf("%w: missing, truncated or replaced: %s", disk.ErrCorrupt, db.mismatched)
 }
 
 // checkSizes verifies a state store before it is opened for writing, when a compaction could already read a wrong file.
