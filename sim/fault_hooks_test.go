@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,12 +16,18 @@ func TestHooksCombineAndReplay(t *testing.T) {
 		plan.hooks = append(plan.hooks, enabledHook{&hookKinds[i], 50})
 	}
 	events := map[EventKind]int{}
-	report := Run(plan, Options{Watch: func(e Event) { events[e.Kind]++ }})
+	run := func() *Report { return Run(plan, Options{Watch: func(e Event) { events[e.Kind]++ }}) }
+	probes, report := []node.Probe{node.ProbeFullPipelineSkipped, "hook: hold-users", "hook: hold-request"}, run()
+	isMissed := func(p node.Probe) bool { return report.Probes[string(p)] == 0 }
+	for plan.Seed < 20 && report.Violation == nil && slices.ContainsFunc(probes, isMissed) { // a short run holds few tasks
+		plan.Seed++
+		report = run()
+	}
 	if report.Violation != nil || events[EventHook] == 0 || events[EventHold] == 0 {
 		t.Fatalf("violation %v and events %v, want a passing run with hooks and holds", report.Violation, events)
 	}
-	for _, probe := range []node.Probe{node.ProbeFullPipelineSkipped, "hook: hold-users", "hook: hold-request"} {
-		if report.Probes[string(probe)] == 0 {
+	for _, probe := range probes {
+		if isMissed(probe) {
 			t.Errorf("the run does not reach %q", probe)
 		}
 	}

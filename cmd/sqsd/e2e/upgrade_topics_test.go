@@ -99,12 +99,14 @@ func TestUpgradeKeepsTopics(t *testing.T) {
 		check := func(t *testing.T, p *process) {
 			again := filepath.Join(t.TempDir(), "new")
 			doNow(t, "backup", again, "--data-dir", p.dir)
-			kinds := []string{"topic", "subscription", "message"}
-			now := archived(t, again, kinds...)
-			for i := range now { // a topic has this field once the shards have upgraded their format, a tick after the start
-				now[i] = strings.Replace(now[i], `,"published":1`, "", 1)
+			records := func(file string) []string {
+				lines := archived(t, file, "topic", "subscription", "message")
+				for i := range lines { // a topic has this field once the shards have upgraded their format, a tick after the start
+					lines[i] = strings.Replace(lines[i], `,"published":1`, "", 1)
+				}
+				return lines
 			}
-			wantLines(t, archived(t, backup, kinds...), now)
+			wantLines(t, records(backup), records(again))
 			for _, n := range []int{2, 9, 3} {
 				publishNumber(t, p, topic, n)
 			}
