@@ -12,6 +12,7 @@ import (
 func TestHooksCombineAndReplay(t *testing.T) {
 	plan := NewPlan(1, Lite)
 	plan.Chaos, plan.keys, plan.work.together, plan.faults.weights = 4*time.Second, 100*time.Millisecond, 70, nil
+	plan.faultFree = false // such runs hold no tasks
 	for i := range hookKinds {
 		plan.hooks = append(plan.hooks, enabledHook{&hookKinds[i], 50})
 	}
