@@ -8,7 +8,7 @@ work=$(mktemp -d)
 trap 'wait; rm -rf "$work"' EXIT
 cd "$work"
 
-# Without -trimpath the builds reuse what the Go tests have compiled.
+# With the same -trimpath setting as the Go tests, the builds reuse what those have compiled.
 GOFLAGS="-trimpath=false $(go env GOFLAGS)"
 export GOFLAGS
 python=$(python3 -c 'import sys; print(sys.executable)')
