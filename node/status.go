@@ -68,6 +68,18 @@ type Lag struct {
 	Entries uint64
 	// Copied is the progress of the member's snapshot, as a fraction of the messages from 0 to 1. It is 1 if no snapshot is needed.
 	Copied float64
+	// CatchUp is set while the member receives a snapshot, or replays a part of the log that it has missed.
+	CatchUp *CatchUp
+}
+
+// CatchUp is the progress of a member that is far behind its leader. Sizes are in bytes.
+type CatchUp struct {
+	Snapshot  bool   `json:"snapshot"`       // it is receiving a snapshot, and not yet the log
+	Done      uint64 `json:"bytesDone"`      // what it has received
+	Remaining uint64 `json:"bytesRemaining"` // an estimate of what it still lacks
+	Rate      uint64 `json:"bytesPerSecond"` // over the last few seconds
+	// Seconds estimates the remaining time, allowing for new writes. It is 0 if the member is not gaining on the leader.
+	Seconds uint64 `json:"secondsRemaining"`
 }
 
 // Status reports the replica's state. It may be called between Advances.
