@@ -11,6 +11,7 @@ CHAOS_SEEDS   ?= 1000
 FUZZ_TIME     ?= 10s
 BENCH         ?=
 OVERLOAD      ?=
+BACKLOG       ?=
 MUTANT_SEEDS  ?= 2000
 RULER_PAIRS   ?= 100000
 RULER_SEED    ?= 1
@@ -32,7 +33,7 @@ CONCURRENT_PACKAGES = $(shell go list -f '{{.ImportPath}} {{.Imports}} {{.TestIm
 export RAPID_SEED ?= 1
 
 .PHONY: run help test test-long test-all race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
-.PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker file-matrix
+.PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker file-matrix backlog
 
 run: ## start a single-node server
 	go run ./cmd/sqsd
@@ -95,6 +96,9 @@ outage: ## SDKs with default settings while nodes join, leave, hang and crash, a
 
 overload: ## three nodes under 100 times the clients that saturate them; OVERLOAD=-h lists the options; needs an idle Linux machine
 	go run ./jepsen/overload $(OVERLOAD)
+
+backlog: ## maintenance behind 1 GB and 10 GB of messages; BACKLOG=-h lists the options; needs an idle Linux machine with 40 GB of free disk
+	go run ./jepsen/backlog $(BACKLOG)
 
 spread: ## six nodes rebalance 64 shards while nodes lose their data, fail and are emptied; needs an idle machine
 	go test -tags interop -count=1 -v -run 'TestSixNodes|TestClientsSeeNothingOfShards' -timeout 20m ./cmd/sqsd/e2e

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"time"
 
 	"sqsd/jepsen"
@@ -115,16 +114,11 @@ func (c *cluster) terms() (int, error) {
 // peakMemory returns the highest peak resident memory of a node.
 func (c *cluster) peakMemory() (mib int, err error) {
 	for _, n := range c.Nodes {
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.PID()))
+		peak, err := n.PeakMemory()
 		if err != nil {
 			return 0, err
 		}
-		var kib int
-		_, value, _ := strings.Cut(string(status), "VmHWM:")
-		if _, err := fmt.Sscan(value, &kib); err != nil {
-			return 0, fmt.Errorf("read VmHWM of node %d: %w", n.ID, err)
-		}
-		mib = max(mib, kib>>10)
+		mib = max(mib, int(peak>>20))
 	}
 	return mib, nil
 }

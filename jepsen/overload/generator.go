@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"sync"
 	"time"
+
+	"sqsd/jepsen/internal/traffic"
 )
 
 // generatorVariable holds a load in JSON, and makes this program its generator. The generator has a process of its own, so that the links
@@ -27,7 +29,7 @@ type load struct {
 type result struct {
 	Start, End            time.Time // including the warm-up
 	SendRate, ReceiveRate float64   // messages per second
-	Counts                counts
+	Counts                traffic.Counts
 	cpu                   time.Duration
 }
 
@@ -52,31 +54,32 @@ func runGenerator() error {
 	if err := json.Unmarshal([]byte(os.Getenv(generatorVariable)), &l); err != nil {
 		return err
 	}
-	ledger, clients := &ledger{}, make([]*client, l.Clients)
+	ledger, clients := &traffic.Ledger{}, make([]*traffic.Client, l.Clients)
 	for i := range clients { // one at a time, so that the nodes' accept queues do not overflow
-		clients[i] = newClient(l.Addresses[i%len(l.Addresses)], l.Queue, l.Size, ledger)
-		if err := clients[i].connect(); err != nil {
+		clients[i] = traffic.NewClient(l.Queue, l.Size, ledger, l.Addresses[i%len(l.Addresses)])
+		if err := clients[i].Connect(); err != nil {
 			return err
 		}
 	}
 	r := result{Start: time.Now()}
-	ledger.from = r.Start.Add(l.Duration / 4)
-	ledger.to = ledger.from.Add(l.Duration)
-	r.End = ledger.to
+	ledger.From = r.Start.Add(l.Duration / 4)
+	ledger.To = ledger.From.Add(l.Duration)
+	r.End = ledger.To
 	ctx, cancel := context.WithDeadline(context.Background(), r.End)
 	defer cancel()
 	var all sync.WaitGroup
 	for _, c := range clients {
 		all.Go(func() {
-			defer c.close()
+			defer c.Close()
 			for ctx.Err() == nil {
-				c.round(ctx)
+				c.Round(ctx)
 			}
 		})
 	}
 	all.Wait()
-	clients[0].drain()
-	r.SendRate, r.ReceiveRate = float64(ledger.sent)/l.Duration.Seconds(), float64(ledger.received)/l.Duration.Seconds()
-	r.Counts = ledger.audit()
+	clients[0].Drain()
+	sent, received := ledger.Measured()
+	r.SendRate, r.ReceiveRate = float64(sent)/l.Duration.Seconds(), float64(received)/l.Duration.Seconds()
+	r.Counts = ledger.Audit()
 	return json.NewEncoder(os.Stdout).Encode(r)
 }

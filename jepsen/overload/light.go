@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"sqsd/jepsen/internal/traffic"
 )
 
 const (
@@ -16,8 +18,8 @@ const (
 
 // light is one client per node that uses a queue sparingly and times each request.
 type light struct {
-	ledger  ledger
-	clients []*client
+	ledger  traffic.Ledger
+	clients []*traffic.Client
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
 }
@@ -26,32 +28,32 @@ func startLight(addresses []string, queue string) *light {
 	ctx, cancel := context.WithCancel(context.Background())
 	l := &light{cancel: cancel}
 	for _, address := range addresses {
-		c := newClient(address, queue, lightSize, &l.ledger)
-		c.timed = true
+		c := traffic.NewClient(queue, lightSize, &l.ledger, address)
+		c.Timed = true
 		l.clients = append(l.clients, c)
 		l.done.Go(func() {
-			defer c.close()
+			defer c.Close()
 			for ; ctx.Err() == nil; time.Sleep(lightPause) {
-				c.round(ctx)
+				c.Round(ctx)
 			}
 		})
 	}
 	return l
 }
 
-func (l *light) stop() counts {
+func (l *light) stop() traffic.Counts {
 	l.cancel()
 	l.done.Wait()
-	l.clients[0].drain()
-	return l.ledger.audit()
+	l.clients[0].Drain()
+	return l.ledger.Audit()
 }
 
 // latencies returns the sorted latencies of the requests that overlap a period.
 func (l *light) latencies(from, to time.Time) (all []time.Duration) {
 	for _, c := range l.clients {
-		for _, s := range c.spans {
-			if s.end.After(from) && s.start.Before(to) {
-				all = append(all, s.end.Sub(s.start))
+		for _, s := range c.Spans {
+			if s.End.After(from) && s.Start.Before(to) {
+				all = append(all, s.End.Sub(s.Start))
 			}
 		}
 	}

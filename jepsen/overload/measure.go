@@ -96,13 +96,13 @@ func (m *measurement) phase(ctx context.Context, clients int, d time.Duration) (
 	if err != nil {
 		return 0, nil, err
 	}
-	m.heavy.add(heavy.Counts)
-	m.light.add(lightCounts)
+	m.heavy.Add(heavy.Counts)
+	m.light.Add(lightCounts)
 	if *verbose {
 		fmt.Fprintf(os.Stderr, "%6d clients: %.0f sent/s, %.0f received/s, %d stranded; drained in %.1f s; generator CPU %.1f s\n",
 			clients, heavy.SendRate, heavy.ReceiveRate, heavy.Counts.Stranded, time.Since(heavy.End).Seconds(), heavy.cpu.Seconds())
-		heavy.Counts.printErrors("heavy")
-		lightCounts.printErrors("light")
+		heavy.Counts.PrintErrors("heavy")
+		lightCounts.PrintErrors("light")
 	}
 	return heavy.SendRate + heavy.ReceiveRate, light.latencies(heavy.Start, heavy.End), nil
 }

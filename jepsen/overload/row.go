@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"sqsd/jepsen/internal/traffic"
 )
 
 const (
@@ -20,7 +22,7 @@ type row struct {
 	scenario
 	saturating, clients int
 	before, rate, after float64
-	heavy, light        counts          // of all phases
+	heavy, light        traffic.Counts  // of all phases
 	latencies           []time.Duration // of the light queue during the overload, sorted
 	elections, memory   int
 }
@@ -35,14 +37,14 @@ func printHeader() {
 func (r *row) print() {
 	fmt.Printf(rowFormat, r.name, fmt.Sprintf("%d/%d", r.saturating, r.clients), fmt.Sprintf("%.0f/%.0f", r.before, r.after),
 		fmt.Sprintf("%.0f", r.rate), fmt.Sprintf("%.2f", r.ratio()), r.heavy.Rejected, r.heavy.Unknown, r.heavy.Stranded, r.heavy.Phantom,
-		r.elections, r.memory, r.light.total(), r.percentile(99), r.percentile(100))
+		r.elections, r.memory, r.light.Total(), r.percentile(99), r.percentile(100))
 }
 
 func (r *row) ratio() float64 { return 2 * r.rate / (r.before + r.after) }
 
 func (r *row) percentile(p int) time.Duration {
 	if len(r.latencies) == 0 {
-		return requestTimeout
+		return traffic.RequestTimeout
 	}
 	return r.latencies[(len(r.latencies)*p-1)/100].Truncate(time.Millisecond)
 }
@@ -63,7 +65,7 @@ func (r *row) check() error {
 	require(r.heavy.Phantom == 0, "phantom deliveries")
 	require(r.elections == 0, "elections")
 	require(r.memory < maxMemoryMiB, "a node reached %d MiB", r.memory)
-	require(r.light.total() == 0, "failures on the light queue")
+	require(r.light.Total() == 0, "failures on the light queue")
 	require(r.bitsPerSecond > 0 || r.percentile(99) < maxLightP99, "the light queue's p99 is not below %v", maxLightP99)
 	if missed == nil {
 		return nil

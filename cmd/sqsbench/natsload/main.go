@@ -11,6 +11,7 @@ import (
 	"log"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,6 +32,8 @@ var (
 	body     = flag.Int("body", 1024, "message size in `bytes`")
 	warmup   = flag.Duration("warmup", 2*time.Second, "warm-up before the measurement")
 	duration = flag.Duration("duration", 10*time.Second, "length of the measurement")
+	count    = flag.Int64("count", 0, "send this many messages and exit, instead of measuring a workload")
+	create   = flag.Bool("create", true, "create the stream, which needs all its servers")
 )
 
 func main() {
@@ -46,8 +49,10 @@ func main() {
 		log.Fatalf("-body is %d, want 1 to %d", *body, len(text))
 	}
 	urls := strings.Split(*servers, ",")
-	if err := createQueue(urls); err != nil {
-		log.Fatal(err)
+	if *create {
+		if err := createQueue(urls); err != nil {
+			log.Fatal(err)
+		}
 	}
 	var connections []nats.JetStreamContext
 	for i := range *clients {
@@ -56,6 +61,10 @@ func main() {
 			log.Fatal(err)
 		}
 		connections = append(connections, js)
+	}
+	if *count > 0 {
+		fill(connections)
+		return
 	}
 	var done atomic.Int64
 	for _, js := range connections {
@@ -139,6 +148,22 @@ func send(js nats.JetStreamContext, done *atomic.Int64) error {
 		}
 		done.Add(1)
 	}
+}
+
+// fill sends -count messages. It retries while the stream has no leader.
+func fill(connections []nats.JetStreamContext) {
+	var claimed atomic.Int64
+	var all sync.WaitGroup
+	for _, js := range connections {
+		all.Go(func() {
+			for claimed.Add(1) <= *count {
+				if _, err := js.Publish(subject, nextMessage(), nats.RetryAttempts(int(timeout/nats.DefaultPubRetryWait))); err != nil {
+					log.Fatal(err)
+				}
+			}
+		})
+	}
+	all.Wait()
 }
 
 // sendWindow keeps -window unacknowledged messages in flight.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 
 	"sqsd/cmd/sqsbench/internal/load"
@@ -23,18 +22,11 @@ func (p *Programs) hasNATS() bool {
 // startNATS starts JetStream servers that sync every write.
 func (s *servers) startNATS(program string, n *harness.Cluster) error {
 	for i, address := range n.Clients {
-		name := fmt.Sprintf("nats%d", i+1)
-		store := filepath.Join(s.dir, name)
-		config := fmt.Sprintf("server_name: %s\nlisten: %q\njetstream { store_dir: %q, sync_interval: always }\n", name, address, store)
-		if len(n.Clients) > 1 {
-			// Without advertise, the servers would learn each other's listen addresses and bypass the relay.
-			config += fmt.Sprintf("cluster { name: bench, listen: %q, advertise: %q, routes: [\"nats://%s\"] }\n",
-				n.Peers[i], n.Advertised()[i], strings.Join(n.Advertised(), `", "nats://`))
-		}
-		if err := os.WriteFile(store+".conf", []byte(config), 0o644); err != nil {
+		args, err := n.ConfigureNATS(i + 1)
+		if err != nil {
 			return err
 		}
-		if err := s.add(address, program, "--config", store+".conf"); err != nil {
+		if err := s.add(address, program, args...); err != nil {
 			return err
 		}
 	}

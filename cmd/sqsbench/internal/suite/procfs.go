@@ -28,20 +28,6 @@ func cpuOf(pid string) time.Duration {
 	return sum
 }
 
-// peakMemory is the most memory that the process has held, in bytes; 0 if the system does not say.
-func peakMemory(pid int) (bytes int64) {
-	if n, err := fmt.Sscan(lineOf(fmt.Sprintf("/proc/%d/status", pid), "VmHWM:"), &bytes); n == 0 || err != nil {
-		return 0
-	}
-	return bytes << 10
-}
-
-// bytesWritten returns how many bytes a process has caused to be written to disk, or 0 if the system does not report it.
-func bytesWritten(pid int) (bytes int64) {
-	_, _ = fmt.Sscan(lineOf(fmt.Sprintf("/proc/%d/io", pid), "\nwrite_bytes:"), &bytes)
-	return bytes
-}
-
 // thisMachine describes the hardware and software that the figures depend on.
 func thisMachine() string {
 	return fmt.Sprintf("%d cores (%s), Linux %s, %s", runtime.NumCPU(), lineOf("/proc/cpuinfo", "model name\t: "),

@@ -132,7 +132,8 @@ func (s *servers) usage(ctx context.Context, withBytes bool) load.Usage {
 		return used
 	}
 	for _, p := range s.processes {
-		used.Written += bytesWritten(p.PID()) / int64(len(s.processes))
+		written, _ := p.BytesWritten() // only Linux reports it
+		used.Written += written / int64(len(s.processes))
 	}
 	for _, endpoint := range s.endpoints {
 		used.Allocated += s.allocated(ctx, endpoint)

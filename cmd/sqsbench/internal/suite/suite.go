@@ -150,7 +150,8 @@ func measure(ctx context.Context, running *servers, s side) (report load.Report,
 	}
 	report, err = load.Run(ctx, cfg)
 	for _, process := range running.processes {
-		report.ServerMemory = max(report.ServerMemory, peakMemory(process.PID()))
+		peak, _ := process.PeakMemory() // only Linux reports it
+		report.ServerMemory = max(report.ServerMemory, peak)
 	}
 	return report, err
 }

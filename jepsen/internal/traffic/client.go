@@ -1,6 +1,5 @@
-//go:build linux
-
-package main
+// Package traffic has the inexpensive clients of "make overload" and "make backlog", and the ledger that audits their messages.
+package traffic
 
 import (
 	"bytes"
@@ -24,36 +23,39 @@ var filler = func() []byte {
 	return base64.StdEncoding.AppendEncode(nil, random)
 }()
 
-// client uses one queue through one node. It shares the machine with the nodes, so it neither encodes nor decodes message bodies.
-type client struct {
+// Client uses one queue. It shares the machine with the nodes, so it neither encodes nor decodes message bodies.
+type Client struct {
 	connection
 	queue  string
 	size   int
-	ledger *ledger
-	timed  bool
-	spans  []span // of all requests, if timed
+	ledger *Ledger
+	Keep   bool // received messages are not deleted
+	Timed  bool
+	Spans  []Span // of all requests, if Timed
 }
 
-type span struct{ start, end time.Time }
+// Span is the duration of a request.
+type Span struct{ Start, End time.Time }
 
-func newClient(address, queue string, size int, l *ledger) *client {
-	return &client{connection: connection{address: address}, queue: queue, size: size, ledger: l}
+// NewClient returns a client that sends messages of the given size. If it has several addresses, it fails over after each error.
+func NewClient(queue string, size int, l *Ledger, addresses ...string) *Client {
+	return &Client{connection: connection{addresses: addresses}, queue: queue, size: size, ledger: l}
 }
 
-// round sends a message, receives up to ten and deletes them. The end of ctx stops retries, but abandons no request.
-func (c *client) round(ctx context.Context) {
-	if retry(ctx, c.send) {
+// Round sends a message, receives up to ten and deletes them. The end of ctx stops retries, but abandons no request.
+func (c *Client) Round(ctx context.Context) {
+	if retry(ctx, c.Send) {
 		c.consume(ctx, 0)
 	}
 }
 
-// drain consumes what is left in the queue, and closes the connection. It waits only if acknowledged messages are missing.
-func (c *client) drain() {
-	defer c.close()
+// Drain consumes what is left in the queue, and closes the connection. It waits only if acknowledged messages are missing.
+func (c *Client) Drain() {
+	defer c.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), harness.WaitLimit)
 	defer cancel()
 	for ctx.Err() == nil {
-		if !c.consume(ctx, 0) && (c.ledger.audit().Stranded == 0 || !c.consume(ctx, 2)) {
+		if !c.consume(ctx, 0) && (c.ledger.Audit().Stranded == 0 || !c.consume(ctx, 2)) {
 			return
 		}
 	}
@@ -68,7 +70,8 @@ func retry(ctx context.Context, attempt func() error) (succeeded bool) {
 	return true
 }
 
-func (c *client) send() error {
+// Send makes one attempt to send a message.
+func (c *Client) Send() error {
 	id := c.ledger.newID()
 	start := fmt.Appendf(nil, `{"QueueUrl":"%s","MessageBody":"%0*d`, c.queue, idDigits, id)
 	err := c.call("SendMessage", nil, start, filler[rand.IntN(len(filler)-c.size):][:c.size-idDigits], []byte(`"}`))
@@ -77,7 +80,7 @@ func (c *client) send() error {
 }
 
 // consume receives up to ten messages and deletes them.
-func (c *client) consume(ctx context.Context, waitSeconds int) (found bool) {
+func (c *Client) consume(ctx context.Context, waitSeconds int) (found bool) {
 	var entries [][]byte
 	read := func(key, value []byte) {
 		switch string(key) {
@@ -88,8 +91,8 @@ func (c *client) consume(ctx context.Context, waitSeconds int) (found bool) {
 		}
 	}
 	request := fmt.Appendf(nil, `{"QueueUrl":"%s","MaxNumberOfMessages":10,"WaitTimeSeconds":%d}`, c.queue, waitSeconds)
-	if retry(ctx, func() error { return c.call("ReceiveMessage", read, request) }); entries == nil {
-		return false
+	if retry(ctx, func() error { return c.call("ReceiveMessage", read, request) }); entries == nil || c.Keep {
+		return entries != nil
 	}
 	readFailure := func(key, value []byte) {
 		if string(key) == "Code" {
@@ -102,7 +105,7 @@ func (c *client) consume(ctx context.Context, waitSeconds int) (found bool) {
 }
 
 // idOf returns the ID in a body, or -1 if no client sent such a body.
-func (c *client) idOf(body []byte) int {
+func (c *Client) idOf(body []byte) int {
 	if len(body) == c.size {
 		if id, err := strconv.Atoi(string(body[:idDigits])); err == nil {
 			return id
@@ -111,14 +114,15 @@ func (c *client) idOf(body []byte) int {
 	return -1
 }
 
-func (c *client) call(action string, read func(key, value []byte), request ...[]byte) error {
+func (c *Client) call(action string, read func(key, value []byte), request ...[]byte) error {
 	start := time.Now()
 	err := c.post(action, read, request)
-	if c.timed {
-		c.spans = append(c.spans, span{start, time.Now()})
+	if c.Timed {
+		c.Spans = append(c.Spans, Span{start, time.Now()})
 	}
 	if err != nil {
 		c.ledger.recordError(action, err)
+		c.failOver()
 	}
 	return err
 }

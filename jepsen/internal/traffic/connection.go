@@ -1,6 +1,4 @@
-//go:build linux
-
-package main
+package traffic
 
 import (
 	"bufio"
@@ -10,13 +8,14 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 )
 
 const (
-	// requestTimeout is the read timeout of the AWS SDK for Python.
-	requestTimeout = time.Minute
+	// RequestTimeout is the read timeout of the AWS SDK for Python.
+	RequestTimeout = time.Minute
 	// sendBufferBytes keeps the bodies of waiting clients from exhausting the kernel's socket memory, which the nodes share.
 	sendBufferBytes = 128 << 10
 )
@@ -28,45 +27,52 @@ var responseBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // connection is a keep-alive HTTP/1.1 connection. It holds no body while it waits, so that thousands of them cost little.
 type connection struct {
-	address string
-	conn    net.Conn
-	reader  *bufio.Reader
+	addresses []string // the first one is in use
+	conn      net.Conn
+	reader    *bufio.Reader
 }
 
-func (c *connection) connect() (err error) {
+func (c *connection) Connect() (err error) {
 	if c.conn != nil {
 		return nil
 	}
-	if c.conn, err = net.DialTimeout("tcp", c.address, requestTimeout); err != nil {
+	if c.conn, err = net.DialTimeout("tcp", c.addresses[0], RequestTimeout); err != nil {
 		return err
 	}
 	c.reader = bufio.NewReader(c.conn)
 	return c.conn.(*net.TCPConn).SetWriteBuffer(sendBufferBytes)
 }
 
-func (c *connection) close() {
+func (c *connection) Close() {
 	if c.conn != nil {
 		c.conn.Close()
 		c.conn = nil
 	}
 }
 
+func (c *connection) failOver() {
+	if len(c.addresses) > 1 {
+		c.Close()
+		c.addresses = slices.Concat(c.addresses[1:], c.addresses[:1])
+	}
+}
+
 // post sends the concatenated parts of a request. It passes the string members of a successful response to read, which may be nil.
 func (c *connection) post(action string, read func(key, value []byte), parts [][]byte) error {
-	if err := c.connect(); err != nil {
+	if err := c.Connect(); err != nil {
 		return err
 	}
 	writeErr := c.write(action, parts) // a node may reject a request without reading all of it
 	response, err := http.ReadResponse(c.reader, nil)
 	if err != nil {
-		c.close()
+		c.Close()
 		return cmp.Or(writeErr, err)
 	}
 	buffer := responseBuffers.Get().(*bytes.Buffer)
 	defer responseBuffers.Put(buffer)
 	buffer.Reset()
 	if _, err = buffer.ReadFrom(response.Body); err != nil || writeErr != nil || response.Close {
-		c.close()
+		c.Close()
 	}
 	switch body := buffer.Bytes(); {
 	case err != nil:
@@ -87,8 +93,8 @@ func (c *connection) write(action string, parts [][]byte) error {
 		length += len(part)
 	}
 	head := fmt.Appendf(nil, "POST / HTTP/1.1\r\nHost: %s\r\nContent-Type: application/x-amz-json-1.0\r\n"+
-		"X-Amz-Target: AmazonSQS.%s\r\nContent-Length: %d\r\n\r\n", c.address, action, length)
-	if err := c.conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
+		"X-Amz-Target: AmazonSQS.%s\r\nContent-Length: %d\r\n\r\n", c.addresses[0], action, length)
+	if err := c.conn.SetDeadline(time.Now().Add(RequestTimeout)); err != nil {
 		return err
 	}
 	request := append(net.Buffers{head}, parts...)

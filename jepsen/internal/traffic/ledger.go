@@ -1,6 +1,4 @@
-//go:build linux
-
-package main
+package traffic
 
 import (
 	"errors"
@@ -13,51 +11,55 @@ import (
 	"time"
 )
 
-// counts is what did not succeed on a queue.
-type counts struct {
+// Counts is what did not succeed on a queue.
+type Counts struct {
 	Rejected, Unknown, Stranded, Phantom int
 	Errors                               map[string]int // by action and text, for one phase
 }
 
-func (c *counts) add(more counts) {
+// Add adds the numbers of more, but not its errors.
+func (c *Counts) Add(more Counts) {
 	c.Rejected += more.Rejected
 	c.Unknown += more.Unknown
 	c.Stranded += more.Stranded
 	c.Phantom += more.Phantom
 }
 
-func (c *counts) total() int { return c.Rejected + c.Unknown + c.Stranded + c.Phantom }
+// Total returns the sum of the numbers.
+func (c *Counts) Total() int { return c.Rejected + c.Unknown + c.Stranded + c.Phantom }
 
-// printErrors prints the most frequent errors.
-func (c *counts) printErrors(queue string) {
+// PrintErrors prints the most frequent errors.
+func (c *Counts) PrintErrors(queue string) {
 	texts := slices.SortedFunc(maps.Keys(c.Errors), func(a, b string) int { return c.Errors[b] - c.Errors[a] })
 	for _, text := range texts[:min(10, len(texts))] {
 		fmt.Fprintf(os.Stderr, "%14d %s %s\n", c.Errors[text], queue, text)
 	}
 }
 
-// ledger records what becomes of a queue's messages. Each attempt to send is a message of its own.
-type ledger struct {
-	from, to time.Time // the measured period
+// Ledger records what becomes of a queue's messages. Each attempt to send is a message of its own.
+type Ledger struct {
+	From, To time.Time // the measured period; without To, it has no end
 
 	mu             sync.Mutex
 	messages       []message // by ID
 	sent, received int       // in the measured period
-	counts         counts
+	counts         Counts
 }
 
 type message struct{ acknowledged, rejected, received bool }
 
-func (l *ledger) measuring() bool { return time.Since(l.from) >= 0 && time.Until(l.to) > 0 }
+func (l *Ledger) measuring() bool {
+	return time.Since(l.From) >= 0 && (l.To.IsZero() || time.Until(l.To) > 0)
+}
 
-func (l *ledger) newID() int {
+func (l *Ledger) newID() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.messages = append(l.messages, message{})
 	return len(l.messages) - 1
 }
 
-func (l *ledger) recordSend(id int, err error) {
+func (l *Ledger) recordSend(id int, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.messages[id].acknowledged, l.messages[id].rejected = err == nil, errors.Is(err, errRejected)
@@ -66,7 +68,7 @@ func (l *ledger) recordSend(id int, err error) {
 	}
 }
 
-func (l *ledger) recordDelivery(id int) {
+func (l *Ledger) recordDelivery(id int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if id < 0 || id >= len(l.messages) || l.messages[id].received {
@@ -79,7 +81,7 @@ func (l *ledger) recordDelivery(id int) {
 	}
 }
 
-func (l *ledger) recordError(action string, err error) {
+func (l *Ledger) recordError(action string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if errors.Is(err, errRejected) {
@@ -96,8 +98,15 @@ func (l *ledger) recordError(action string, err error) {
 	l.counts.Errors[action+": "+err.Error()]++
 }
 
-// audit compares the deliveries with the outcomes of the sends. No request may be in progress.
-func (l *ledger) audit() counts {
+// Measured returns the messages that have been sent and received in the measured period.
+func (l *Ledger) Measured() (sent, received int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.sent, l.received
+}
+
+// Audit compares the deliveries with the outcomes of the sends. No request may be in progress.
+func (l *Ledger) Audit() Counts {
 	c := l.counts
 	for _, m := range l.messages {
 		switch {

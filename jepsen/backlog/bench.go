@@ -1,0 +1,85 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"time"
+)
+
+// bench is what the cases of one size share.
+type bench struct {
+	size     int64  // of the backlog, in bytes
+	dir      string // it is kept after a failure, so a case deletes all but its logs
+	programs string // the directory for binaries
+	table    *table
+	shared   *cluster // nil until a case needs it
+}
+
+func (b *bench) run(ctx context.Context, selected []scenario) (failures error) {
+	for _, s := range selected {
+		if ctx.Err() != nil {
+			return errors.Join(failures, ctx.Err(), b.release())
+		}
+		log.Printf("%s: case %s", formatSize(b.size), s.name)
+		ctx, cancel := context.WithTimeout(ctx, *timeout)
+		if err := s.run(ctx, b); err != nil {
+			log.Print(err)
+			// The cluster may lack a node now, so the next case gets a new one.
+			failures = errors.Join(failures, fmt.Errorf("%s: %s: %w", formatSize(b.size), s.name, err), b.release())
+		}
+		cancel()
+	}
+	return errors.Join(failures, b.release())
+}
+
+// cluster returns three running nodes that store the backlog. The first call starts and fills them.
+func (b *bench) cluster(ctx context.Context) (*cluster, error) {
+	if b.shared != nil {
+		return b.shared, nil
+	}
+	dir, err := os.MkdirTemp(b.dir, "sqsd")
+	if err != nil {
+		return nil, err
+	}
+	b.shared = &cluster{}
+	if err := b.shared.start(ctx, dir); err != nil {
+		return nil, err
+	}
+	took, err := timed(func() error { return b.shared.send(ctx, b.size) })
+	log.Printf("%s: filled in %.0f s", formatSize(b.size), took)
+	return b.shared, err
+}
+
+// release stops the shared cluster and deletes its data, to make room for other servers.
+func (b *bench) release() error {
+	if b.shared == nil {
+		return nil
+	}
+	defer func() { b.shared = nil }()
+	return b.shared.close()
+}
+
+// record adds a figure for this size to the table. The format is that of its cells, such as "%.1f s".
+func (b *bench) record(name, format string, value float64, want target) {
+	log.Printf("%s: %s: %s", formatSize(b.size), name, fmt.Sprintf(format, value))
+	b.table.add(name, format, want, b.size, value)
+}
+
+// timed returns the seconds that a step takes.
+func timed(step func() error) (float64, error) {
+	start := time.Now()
+	err := step()
+	return time.Since(start).Seconds(), err
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
