@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -180,7 +179,8 @@ The exit code is 1 if anything is corrupt.
 				return err
 			}
 			err = s.print(cmd, found, func(w io.Writer) {
-				fmt.Fprintf(w, "log\t%s\nstate\t%s\n", cmp.Or(found.Log, "intact"), cmp.Or(found.State, "intact"))
+				log, state := found.Verdicts()
+				fmt.Fprintf(w, "log\t%s\nstate\t%s\n", log, state)
 				if found.Marker != "" {
 					fmt.Fprintf(w, "marker\t%s\n", found.Marker)
 				}

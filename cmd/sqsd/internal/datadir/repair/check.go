@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -24,6 +25,8 @@ type Findings struct {
 	// Log and State describe corruption in each store; they are empty if there is none.
 	Log   string `json:"log"`
 	State string `json:"state"`
+	// Unverified is "log" or "state" if that store could not be checked in full, because the other one is corrupt.
+	Unverified string `json:"unverified,omitempty"`
 	// Queues are the affected queues, as far as the state store is readable.
 	Queues []queue.Corruption `json:"queues"`
 	// Next tells the operator what to do.
@@ -34,6 +37,18 @@ type Findings struct {
 func (f *Findings) IsIntact() bool { return f.Marker == "" && f.hasIntactStores() }
 
 func (f *Findings) hasIntactStores() bool { return f.Log == "" && f.State == "" && len(f.Queues) == 0 }
+
+// Verdicts describes the two stores to the operator.
+func (f *Findings) Verdicts() (log, state string) {
+	log, state = "intact", "intact"
+	switch f.Unverified {
+	case "log":
+		log = "not verified, because the state is corrupt"
+	case "state":
+		state = "not verified, because the log is corrupt"
+	}
+	return cmp.Or(f.Log, log), cmp.Or(f.State, state)
+}
 
 // Check reads and verifies all data of a stopped node.
 func Check(path string) (*Findings, error) {
@@ -79,13 +94,13 @@ func LogDamage(path string, shards int) string {
 func (f *Findings) check(path string, shards int) error {
 	log, err := openLog(path)
 	if err != nil {
-		f.Log = err.Error()
+		f.Log, f.Unverified = err.Error(), "state"
 		return unlessCorruption(err)
 	}
 	defer log.Close()
 	state, err := openState(vfs.Default, path)
 	if err != nil {
-		f.State = err.Error()
+		f.State, f.Unverified = err.Error(), "log"
 		return unlessCorruption(err)
 	}
 	defer state.Close()
@@ -102,12 +117,12 @@ func (f *Findings) check(path string, shards int) error {
 		}
 		cfg := node.Config{Shard: shard, Shards: shards, Format: node.NewestFormat}
 		if err := salvage.CheckLog(cfg, log); err != nil {
-			f.Log = fmt.Sprintf("%s: %v", shard.Name(), err)
+			f.Log, f.Unverified = fmt.Sprintf("%s: %v", shard.Name(), err), "state"
 			continue
 		}
 		hit, err := salvage.CheckState(cfg, log, readable)
 		if f.Queues = append(f.Queues, hit...); errors.Is(err, salvage.ErrLogBehind) {
-			f.Log = fmt.Sprintf("%s: %v", shard.Name(), err)
+			f.Log, f.Unverified = fmt.Sprintf("%s: %v", shard.Name(), err), "state"
 		} else if err != nil {
 			f.State = fmt.Sprintf("%s: %v", shard.Name(), err)
 		}

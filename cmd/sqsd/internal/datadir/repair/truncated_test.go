@@ -76,3 +76,20 @@ func TestCorruptionInTruncatedEntriesIsAttributedToTheLog(t *testing.T) {
 		})
 	}
 }
+
+func TestCheckCallsNoStoreIntactThatItCouldNotVerify(t *testing.T) {
+	for _, store := range []string{logDir, stateDir} {
+		dir, _ := newTruncatedLog(t)
+		manifests, err := filepath.Glob(filepath.Join(dir, store, "MANIFEST-*"))
+		must(t, err)
+		for _, name := range manifests {
+			must(t, os.Remove(name))
+		}
+		found, err := Check(dir)
+		must(t, err)
+		log, state := found.Verdicts()
+		if !strings.Contains(log+state, "not verified, because the "+store) || (found.Log != "") != (store == logDir) {
+			t.Errorf("corrupt %s: the log is %q, and the state is %q", store, log, state)
+		}
+	}
+}
