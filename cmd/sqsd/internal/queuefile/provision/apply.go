@@ -36,8 +36,8 @@ type Options struct {
 	DryRun bool
 	// KeepExisting reports differences without updating them. Grants are still added.
 	KeepExisting bool
-	// Withhold, if set with KeepExisting, is called instead of adding a grant to a queue that already existed, or a subscription between
-	// a topic and a queue that both did.
+	// Withhold, if set with KeepExisting, is called instead of adding a grant or subscription for a topic that already existed, or a
+	// grant to a queue that did. A new topic that needs such a grant is withheld too, because its copies would be dropped.
 	Withhold func(what string, id queuefile.ID)
 	// Exclusive is set if no other client can change the server meanwhile.
 	Exclusive bool
@@ -55,6 +55,7 @@ type applier struct {
 	state    map[queuefile.ID]*queuefile.Definition // what the server has, or would have after a dry run
 	created  map[queuefile.ID]bool
 	skipped  map[queuefile.ID]bool
+	withheld map[queuefile.ID]bool   // grants
 	updated  map[queuefile.ID]bool   // in a way that may make subscriptions refuse copies
 	risks    []string                // of those updates, for a caller who may not read subscriptions
 	liftable map[string]bool         // queues whose RedriveAllowPolicy the file controls
@@ -66,6 +67,7 @@ func Apply(ctx context.Context, file *queuefile.File, server Server, report Repo
 	a := &applier{
 		Options: options, file: file, server: server, report: report, state: map[queuefile.ID]*queuefile.Definition{},
 		created: map[queuefile.ID]bool{}, skipped: map[queuefile.ID]bool{}, updated: map[queuefile.ID]bool{}, liftable: map[string]bool{},
+		withheld: map[queuefile.ID]bool{},
 	}
 	var failed error
 	each := func(all []*queuefile.Definition, step func(context.Context, *queuefile.Definition) error) {
@@ -105,8 +107,13 @@ func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) er
 	}
 	if current == nil {
 		isSubscription := !wanted.IsQueue() && !wanted.IsTopic()
-		if isSubscription && a.isProtected(queuefile.ID{Topic: wanted.Topic}) && a.isProtected(queuefile.ID{Queue: wanted.Queue}) {
+		if isSubscription && a.isProtected(queuefile.ID{Topic: wanted.Topic}) {
 			a.Withhold("subscription", wanted.ID)
+			return nil
+		}
+		if wanted.IsTopic() && a.needsProtectedGrant(wanted.Topic) {
+			a.skipped[wanted.ID] = true
+			a.Withhold("topic", wanted.ID)
 			return nil
 		}
 		return a.create(ctx, wanted)

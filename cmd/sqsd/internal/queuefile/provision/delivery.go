@@ -17,7 +17,7 @@ import (
 // granted returns a queue's policy with the file's grants, the topics that this has added, and the first obstacle.
 func (a *applier) granted(queueName, policy string) (_ string, added []string, obstacle error) {
 	for _, topic := range a.file.Grants[queueName] {
-		if a.skipped[queuefile.ID{Topic: topic}] {
+		if a.skipped[queuefile.ID{Topic: topic}] || a.withheld[queuefile.ID{Topic: topic, Queue: queueName}] {
 			continue
 		}
 		wider, err := delivery.Grant(policy, a.queueARN(queueName), wire.TopicARN(a.file.Account.Region, a.file.Account.ID, topic))
@@ -26,6 +26,18 @@ func (a *applier) granted(queueName, policy string) (_ string, added []string, o
 		}
 	}
 	return policy, added, obstacle
+}
+
+// needsProtectedGrant reports whether a topic cannot deliver without a change to the policy of a protected queue.
+func (a *applier) needsProtectedGrant(topic string) bool {
+	return slices.ContainsFunc(a.file.Queues, func(q *queuefile.Definition) bool {
+		current := a.state[q.ID]
+		if current == nil || !a.isProtected(q.ID) || !slices.Contains(a.file.Grants[q.Queue], topic) {
+			return false
+		}
+		_, added, _ := a.granted(q.Queue, current.Get(wire.AttrPolicy))
+		return slices.Contains(added, topic)
+	})
 }
 
 // withGrants returns a copy of a definition. If that will replace a queue's policy, the copy includes the grants, so that they never lapse.
@@ -50,12 +62,16 @@ func (a *applier) grant(ctx context.Context) {
 			if obstacle != nil {
 				a.report.Warn(obstacle.Error())
 			}
-			if a.isProtected(q.ID) {
-				for _, topic := range added {
-					a.Withhold("grant", queuefile.ID{Topic: topic, Queue: q.Queue})
+			for _, topic := range added {
+				if id := (queuefile.ID{Topic: topic, Queue: q.Queue}); a.isProtected(q.ID) || a.isProtected(queuefile.ID{Topic: topic}) {
+					a.withheld[id] = true
+					a.Withhold("grant", id)
+				} else {
+					missing[q.Queue] = append(missing[q.Queue], topic)
 				}
-			} else if len(added) > 0 {
-				queues, missing[q.Queue] = append(queues, q.Queue), added
+			}
+			if len(missing[q.Queue]) > 0 {
+				queues = append(queues, q.Queue)
 			}
 		}
 	}
