@@ -153,6 +153,20 @@ func TestSharedTimeIgnoresAWrongClock(t *testing.T) {
 	}
 }
 
+func TestSharedTimeIsUnconfirmedWhileTwoClocksDisagree(t *testing.T) {
+	w := withWrongClock(t, -time.Hour)
+	for _, r := range w.replicas {
+		*r.cfg.Time = SharedTime{}
+	}
+	w.restart()
+	for _, want := range []bool{false, true} {
+		if w.run(5 * time.Second); w.replicas[0].cfg.Time.IsConfirmed() != want {
+			t.Errorf("IsConfirmed is not %t with the wrong clocks %v", want, w.wrongClocks)
+		}
+		w.wrongClocks = nil
+	}
+}
+
 func TestSingleNodeThatBootsAheadWarnsAndReportsItsLead(t *testing.T) {
 	const ahead = 5 * 24 * time.Hour
 	w := newWorld(t, 1)

@@ -79,14 +79,22 @@ func (r *Replica) tickClusterTime() {
 
 // pingWitnesses measures the clocks of the witnesses that are not voters, unless another replica does.
 func (r *Replica) pingWitnesses() {
-	if !r.members.IsVoter(r.cfg.Node) || r.changes.toldRemoved || r.clusterTime.known && r.clock.ticks%pingTicks != 1 {
+	votes := r.members.IsVoter(r.cfg.Node) && !r.changes.toldRemoved
+	if !votes && !r.seeksTimeForNode() || r.clusterTime.known && r.clock.ticks%pingTicks != 1 {
 		return
 	}
 	for _, p := range r.clusterTime.witnesses {
-		if at := r.env.Clocks.Clock(p).at; !r.members.IsVoter(p) && (at == 0 || r.elapsed()-at > pingTicks*r.cfg.Tick) {
+		isCovered := p == r.cfg.Node || votes && r.members.IsVoter(p)
+		if at := r.env.Clocks.Clock(p).at; !isCovered && (at == 0 || r.elapsed()-at > pingTicks*r.cfg.Tick) {
 			r.ping(p)
 		}
 	}
+}
+
+// seeksTimeForNode reports whether this replica must confirm the time even if it is not a member, because a node without replicas checks
+// signatures too. Shard 0 is open on every node.
+func (r *Replica) seeksTimeForNode() bool {
+	return r.cfg.Shard == 0 && r.cfg.Time != nil && !r.cfg.Time.IsConfirmed()
 }
 
 // compareClocks updates cluster time if the witnesses' clocks confirm one. own is a reading of ownOffset.
@@ -118,8 +126,11 @@ func (r *Replica) compareClocks(own time.Duration) {
 // setClusterTime adopts a confirmed offset from the monotonic clock.
 func (r *Replica) setClusterTime(offset time.Duration) {
 	c, elapsed := &r.clusterTime, r.elapsed()
-	if c.witnessed && r.cfg.Time != nil {
-		r.cfg.Time.offset.Store(int64(offset))
+	if shared := r.cfg.Time; shared != nil {
+		if c.witnessed {
+			shared.offset.Store(int64(offset))
+		}
+		shared.confirmed.Store(true)
 	}
 	switch step := offset - c.offset; {
 	case !c.known && !c.witnessed:
@@ -164,11 +175,15 @@ func (r *Replica) clockDispute() time.Duration {
 // SharedTime gives cluster time to code outside the replicas, so that a wrong clock revives no expired key or policy statement. The zero
 // value is ready, and it is safe for concurrent use.
 type SharedTime struct {
-	offset atomic.Int64 // see clusterTime.offset; 0 if there is only the local clock
+	offset    atomic.Int64 // see clusterTime.offset; 0 if there is only the local clock
+	confirmed atomic.Bool
 
 	mu                  sync.Mutex
 	heldAt, restartedAt wire.Time // the latest of any local replica's reprieve
 }
+
+// IsConfirmed reports whether any replica has known cluster time since the node started. Until then, Now is the local clock.
+func (s *SharedTime) IsConfirmed() bool { return s.confirmed.Load() }
 
 // Now returns the wall clock, or cluster time if that differs by more than a second. rt must have the replicas' monotonic clock.
 func (s *SharedTime) Now(rt task.Runtime) time.Time {

@@ -129,6 +129,9 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 	r.env.Clocks.SetClock(from, PeerClock{
 		offset: offset, at: r.elapsed(), lowOnDisk: f.lowOnDisk, drained: f.drained,
 	})
+	if r.seeksTimeForNode() { // clients may be waiting
+		r.compareClocks(r.ownOffset())
+	}
 }
 
 // respondsToPings reports whether a node has responded to a ping within two election timeouts, which proves recent connectivity in both

@@ -34,12 +34,6 @@ func (c *causes) awaitsAdmission(p *process) bool {
 	return !p.daemon.Peers.Admitted() && (c.follows(settling) || p.hasLostData() || p.retired)
 }
 
-// awaitsFirstVote reports whether a node cannot know the cluster's settings yet, because one node is wrong and a fault hides another.
-func (c *causes) awaitsFirstVote(p *process) bool {
-	wrong := c.world.faults.misconfigured
-	return wrong != nil && wrong.hasMistake(allMistakes) && c.follows(settling) && !p.daemon.Settings.View().Known
-}
-
 // awaitsShutdown reports whether a node has been removed, but faults have kept the operator from learning that and stopping it.
 func (c *causes) awaitsShutdown(p *process) bool {
 	w, id := c.world, p.marker.Node

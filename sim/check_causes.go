@@ -70,6 +70,7 @@ type shardRecord struct {
 
 // causes is the fault record.
 type causes struct {
+	firstVote   firstVote
 	world       *World
 	all         []*cause // in the order in which they began
 	lasting     []*cause
@@ -128,6 +129,7 @@ func (c *causes) start() {
 func (c *causes) update() {
 	w := c.world
 	c.seen = c.seen[:0]
+	c.firstVote.update(w)
 	for i, p := range w.processes {
 		if !p.joined {
 			continue
@@ -188,7 +190,7 @@ func (c *causes) seeMachine(p *process) {
 		return
 	}
 	see(p.hasMistake(noKeys), "a missing encryption key", absent)
-	see(c.awaitsFirstVote(p), "the wait for a majority of the settings", absent)
+	see(c.firstVote.mayBeTied(w), "the wait for a majority of the settings", absent)
 	see(p.paused, pauseCause, absent)
 	see(p.stutter.to > w.Now(), stutterCause, slow)
 	see(p.hasLostData(), lostDataCause, absent)

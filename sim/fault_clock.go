@@ -195,6 +195,18 @@ func (w *World) hasSoleVoter() bool {
 	return slices.ContainsFunc(w.plan.groups(), func(shard int) bool { return len(w.seen.Members.Of[shard].Voters) == 1 })
 }
 
+// checkAccessTime checks that a node that admits a request would not verify its signature by a wrong clock.
+func (p *process) checkAccessTime() {
+	w := p.world
+	if p != w.faults.wrongClock || !w.plan.cluster.enforces || w.hasSoleVoter() {
+		return
+	}
+	// The tolerance covers a suspend, which stops the monotonic clock.
+	if off := p.daemon.Now().Sub(time.UnixMilli(int64(Epoch))) - w.Now(); abs(off) > time.Minute {
+		engine.Violate(model.OneBadNode, "", "node %d checks signatures by a clock that is off by %v", p.id, off)
+	}
+}
+
 // forceElection adds a fault while a clock is wrong, so that its node gets a chance to lead.
 func (f *faults) forceElection(lasts time.Duration) {
 	w, r := f.world, f.triggers.random

@@ -41,6 +41,8 @@ const (
 	extraKeys     // it would encrypt with a key that no other node has
 	noKeys
 	allMistakes = 1<<iota - 1
+	// unsafeMistakes are those on which a new cluster waits for a majority.
+	unsafeMistakes = allMistakes &^ (wrongWindows | wrongReplaceAfter | wrongReplicas)
 )
 
 var (
@@ -83,6 +85,9 @@ func misconfiguration(name, what string, fixed mistakes) *faultKind {
 			f.happens(e)
 			f.misconfigured = p
 			p.settings.mistakes = fixed | mistakes(e.Count)
+			if !f.world.causes.firstVote.isOver && !p.hasMistake(unsafeMistakes) {
+				p.settings.mistakes |= wrongSizeLimit // otherwise each node may run with its own values, and the model has only one set
+			}
 			p.crash("restarts with " + what)
 			f.restart(p, 0)
 			f.at(f.world.Now()+e.Duration, func() { f.correctSettings(p) })
@@ -127,6 +132,20 @@ func (p *process) isRejectedJoin(err error) bool {
 }
 
 func (p *process) hasMistake(m mistakes) bool { return p.settings.mistakes&m != 0 }
+
+// rejectsProxied reports whether a node's front end would reject proxied requests, because its --trust-forwarded is wrong.
+func (p *process) rejectsProxied() bool {
+	return p.hasMistake(wrongFrontEnd) && (p.world.plan.cluster.enforces || p.hasMistake(wrongAccess))
+}
+
+// checkDefersToPeers checks that such a node is unready in an otherwise healthy cluster.
+func checkDefersToPeers(e readiness) {
+	p, w := e.machine, e.machine.world
+	isRecent := func(c *cause) bool { return c.to >= e.began-voteTime }
+	if e.err == nil && p.rejectsProxied() && p.canBeOutvoted() && !slices.ContainsFunc(w.causes.all, isRecent) {
+		engine.Violate(model.OneBadNode, "", "node %d is ready, although it rejects requests that its peers serve", p.id)
+	}
+}
 
 // rightSettings returns the right settings. The simulator has no files, so keys and profiles are only names.
 func (p *Plan) rightSettings() nodesettings.Settings {
@@ -198,6 +217,10 @@ func (p *process) configure(d *daemon.Daemon, replica *node.Config) {
 
 // admit lets a node admit a request, and checks the settings with which its front end would authorize and encrypt it.
 func (p *process) admit(ctx context.Context, req wire.Request) *wire.Error {
+	if err := p.daemon.AwaitConfirmed(ctx); err != nil {
+		return err
+	}
+	p.checkAccessTime()
 	if err := p.daemon.Settings.Admit(ctx, req); err != nil || p.world.faults.misconfigured == nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/host"
-	"sqsd/node/settings"
 )
 
 // healthChecks is the state behind the health checks.
@@ -110,12 +109,8 @@ func (d *Daemon) ready(groups []node.Status) error {
 		return errPartitioned
 	case !isInformed, members == 0 && !d.Members.ReachesMajority():
 		return errUnreachable
-	case !d.Settings.View().Confirmed:
-		return settings.ErrUnconfirmed
-	case d.Settings.View().MissingKey() != nil:
-		return d.Settings.View().MissingKey()
 	}
-	return nil
+	return cmp.Or(d.Settings.Ready(), d.checkTime())
 }
 
 const (

@@ -55,6 +55,8 @@ type Agreement struct {
 	rt     task.Runtime
 	logger *slog.Logger
 	view   atomic.Pointer[View]
+	// hasSubstitute is set while this node rejects requests that a reachable peer can serve.
+	hasSubstitute atomic.Bool
 
 	mu        sync.Mutex
 	cfg       Config
@@ -62,6 +64,7 @@ type Agreement struct {
 	record    Record
 	heard     bool // a peer has responded since this node started, or none has to
 	round     round
+	latest    map[topology.NodeID]Values // each peer's vote, of any round
 	pollAt    time.Duration
 	warned    string
 	observers []func(*View)
@@ -77,7 +80,7 @@ type round struct {
 
 // New returns an agreement that knows only the node's own settings.
 func New(own Settings, rt task.Runtime, logger *slog.Logger) *Agreement {
-	a := &Agreement{rt: rt, logger: logger, own: Local{Settings: own}}
+	a := &Agreement{rt: rt, logger: logger, own: Local{Settings: own}, latest: map[topology.NodeID]Values{}}
 	a.publish()
 	return a
 }
@@ -132,11 +135,13 @@ func (a *Agreement) poll() {
 	r, now := &a.round, a.rt.Elapsed()
 	nodes, reached := a.cfg.Nodes()
 	isSilent := func(id topology.NodeID) bool { return r.votes[id] == nil }
+	mayBeStale := func(id topology.NodeID) bool { return !r.votes[id].isComplete() } // an earlier release announces no change
 	if r.id == 0 || !slices.Equal(nodes, r.nodes) || !slices.Equal(reached, r.reached) ||
-		now-r.began > voteLifetime && slices.ContainsFunc(reached, isSilent) {
+		now-r.began > voteLifetime && slices.ContainsFunc(reached, mayBeStale) {
 		var nonce [8]byte
 		_, _ = a.rt.Read(nonce[:]) // cannot fail
 		*r = round{binary.LittleEndian.Uint64(nonce[:]) | 1, now, nodes, reached, map[topology.NodeID]Values{a.cfg.Self: a.own.values()}}
+		a.findSubstitute()
 		if slices.Equal(nodes, []topology.NodeID{a.cfg.Self}) {
 			a.conclude(a.tally())
 			return
@@ -184,6 +189,8 @@ func (a *Agreement) Receive(from topology.NodeID, round uint64, m Message) {
 	if !a.awaits(from, round) {
 		return
 	}
+	a.latest[from] = m.Vote
+	a.findSubstitute()
 	if a.round.votes[from] = m.Vote; m.Record.supersedes(a.record) { // the earlier votes may predate it
 		a.conclude(m.Record)
 	} else {
@@ -191,13 +198,17 @@ func (a *Agreement) Receive(from topology.NodeID, round uint64, m Message) {
 	}
 }
 
-func (a *Agreement) tally() Record {
-	var votes []Values
+func (a *Agreement) votes() (votes []Values) {
 	for _, id := range a.round.nodes {
 		if v := a.round.votes[id]; v != nil {
 			votes = append(votes, v)
 		}
 	}
+	return votes
+}
+
+func (a *Agreement) tally() Record {
+	votes := a.votes()
 	if len(votes) == 0 {
 		return a.record
 	}
@@ -207,7 +218,7 @@ func (a *Agreement) tally() Record {
 // conclude confirms the record, after replacing it if next is newer. A new round then passes it on.
 func (a *Agreement) conclude(next Record) {
 	changed := a.adopt(next)
-	if changed || !a.heard {
+	if changed || !a.heard || a.record.Version == 0 { // without a record, each vote may change the ties
 		a.heard = true
 		a.publish()
 		a.cfg.Wake()
@@ -243,11 +254,15 @@ func (a *Agreement) publish() {
 	v := &View{Settings: a.own.with(a.record.Values), Own: a.own, Known: a.record.Version > 0, agreed: a.record.Values}
 	v.isSingleNode = v.Known && a.cfg.Log == nil
 	v.Confirmed, v.missingKey = v.Known && a.heard, v.findMissingKey()
+	if v.rejects = v.whyRejects(a.own.values()); !v.Known {
+		v.tied = ties(a.votes(), len(a.round.nodes))
+	}
 	v.Policies = iam.NewCache(iam.Account{ID: v.Account, Region: v.Region})
 	for _, observe := range a.observers {
 		observe(v)
 	}
 	a.view.Store(v)
+	a.findSubstitute()
 }
 
 func (a *Agreement) logMismatches() {

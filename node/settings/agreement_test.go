@@ -185,9 +185,43 @@ func TestPeersNeverOpenAProtectedListener(t *testing.T) {
 	}
 }
 
-func TestMismatchesOmitTheFingerprintsOfSecrets(t *testing.T) {
-	if got := strings.Join(startCluster(t, right, right, wrong).up[3].View().Mismatches(), "; "); strings.Contains(got, "shop") {
+func TestMismatchesNameProfilesWithoutTheirHashes(t *testing.T) {
+	all := withProfiles("AKIA0001:x", "AKIA0002:x")
+	a := startCluster(t, all, all, withProfiles("AKIA0001:y")).up[3]
+	a.Configure(func(own *Local) { own.ProfileNames = map[string]string{"AKIA0001:y": "shop"} })
+	const want = "--credentials differs from the cluster in profile shop (access key ...0001), and lacks a profile (access key ...0002)"
+	if got := strings.Join(a.View().Mismatches(), "; "); got != want {
 		t.Error(got)
+	}
+}
+
+func TestATieBlocksOnlyIfItAffectsSafetyAndIsThenNamed(t *testing.T) {
+	harmless := []string{"auto-create-queues", "deleted-queue-window", "purge-window", "replace-after", "queues"}
+	for name, value := range wrong.values() {
+		if value == present { // the elements of a set cannot tie
+			continue
+		}
+		flag, _, _ := strings.Cut(name, ":")
+		a := startCluster(t, right, right.with(Values{name: value})).up[1]
+		err, reported := a.Await(t.Context()), strings.Join(a.View().Mismatches(), "; ")
+		if (err == nil) != slices.Contains(harmless, flag) ||
+			err != nil && (!strings.Contains(err.Text, "--"+flag) || !strings.Contains(reported, "--"+flag)) {
+			t.Errorf("%s: got the error %v and the mismatches %q", name, err, reported)
+		}
+	}
+}
+
+func TestAKeyRotationOnEarlierReleasesIsNoticed(t *testing.T) {
+	c := startCluster(t, right, right, right)
+	a, keys := c.up[1], ""
+	a.cfg.Ask = func(to topology.NodeID, round uint64, _ Message) {
+		c.inFlight = append(c.inFlight, func() { a.Receive(to, round, Message{Vote: LegacyVote([]byte(`{"sealKeys":"` + keys + `"}`))}) })
+	}
+	a.Configure(func(*Local) {}) // discards the votes of the current release
+	for _, keys = range []string{"a of [a b]", "b of [a b c]"} {
+		if c.run(); a.View().ActiveKey != keys[:1] {
+			t.Errorf("the active key is %s, but the peers use %s", a.View().ActiveKey, keys)
+		}
 	}
 }
 

@@ -19,12 +19,16 @@ const (
 	unshared = "1"
 )
 
+func accessKey(profile string) string {
+	if i := strings.LastIndexByte(profile, ':'); i >= 0 {
+		return profile[:i]
+	}
+	return profile
+}
+
 // keyDigest identifies the access key of a profile in a fixed number of bytes.
 func keyDigest(profile string) string {
-	if i := strings.LastIndexByte(profile, ':'); i >= 0 {
-		profile = profile[:i]
-	}
-	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(profile)))
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(accessKey(profile))))
 }
 
 func keyDigests(profiles []string) map[string]bool {
@@ -74,4 +78,35 @@ func (v *View) splitOwnProfiles() (shared, local []string) {
 func (v *View) ValidProfiles() []string {
 	_, local := v.splitOwnProfiles()
 	return slices.Concat(v.Profiles, local)
+}
+
+// DescribeProfile names a profile in reports, which need no credentials to read. It omits most of the access key, and the hash, whose
+// secret may be guessable. A node does not know the names of the profiles that it lacks.
+func (l Local) DescribeProfile(profile string) string {
+	const shown = 4
+	key, name := []rune(accessKey(profile)), "a profile"
+	if known := l.ProfileNames[profile]; known != "" {
+		name = "profile " + known
+	}
+	return fmt.Sprintf("%s (access key ...%s)", name, string(key[max(0, len(key)-shown):]))
+}
+
+// profileMismatches says how the node's credentials file differs from the cluster's.
+func (v *View) profileMismatches() string {
+	var all []string
+	shared, _ := v.splitOwnProfiles()
+	own, inUse := keyDigests(shared), keyDigests(v.Profiles)
+	for _, p := range shared {
+		if !inUse[keyDigest(p)] {
+			all = append(all, "has "+v.Own.DescribeProfile(p)+", which the cluster has removed")
+		} else if !slices.Contains(v.Profiles, p) {
+			all = append(all, "differs from the cluster in "+v.Own.DescribeProfile(p))
+		}
+	}
+	for _, p := range v.Profiles {
+		if !own[keyDigest(p)] {
+			all = append(all, "lacks "+v.Own.DescribeProfile(p))
+		}
+	}
+	return strings.Join(all, ", and ")
 }

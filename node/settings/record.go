@@ -62,11 +62,30 @@ func (r Record) supersedes(other Record) bool {
 	return bytes.Compare(codec.Append(nil, &r), codec.Append(nil, &other)) > 0
 }
 
+// ties returns the flags that affect safety, on which the votes differ, and for which a missing vote may yet bring a majority. None is to
+// be expected if a node has no value, like an earlier release.
+func ties(votes []Values, nodes int) (flags []string) {
+	for _, f := range new(Settings).fields() {
+		counts, most := map[string]int{}, 0
+		for _, v := range votes {
+			counts[v[f.name]]++
+			most = max(most, counts[v[f.name]])
+		}
+		if !f.isHarmless && len(counts) > 1 && counts[""] == 0 && most < topology.Quorum(nodes) && len(votes) < nodes {
+			flag, _, _ := strings.Cut(f.name, ":")
+			flags = append(flags, "--"+flag)
+		}
+	}
+	return slices.Compact(flags)
+}
+
 // tally returns the record that follows from the votes of some of a cluster's nodes.
 //
-// The first record waits until every setting has a majority, or none is to be expected: all nodes have voted, or one has no value, like an
-// earlier release. Such a setting stays local until it finds a majority.
+// The first record waits for the votes of a majority, and for ties to be broken. A setting without a majority stays local until it has one.
 func (r Record) tally(votes []Values, nodes int) Record {
+	if r.Version == 0 && (len(votes) <= nodes/2 || len(ties(votes, nodes)) > 0) {
+		return r
+	}
 	names, next := Values{}, Values{}
 	for _, v := range append(slices.Clip(votes), r.Values) {
 		maps.Copy(names, v)
@@ -78,10 +97,9 @@ func (r Record) tally(votes []Values, nodes int) Record {
 			needed = nodes
 		}
 		set, _, _ := strings.Cut(name, "/")
-		counts, abstained := map[string]int{}, false
+		counts := map[string]int{}
 		for _, v := range votes {
 			if names[set] == present && v[set] == "" { // a node that does not report a set says nothing about its elements
-				abstained = true
 				continue
 			}
 			if counts[v[name]]++; counts[v[name]] >= needed {
@@ -90,8 +108,6 @@ func (r Record) tally(votes []Values, nodes int) Record {
 		}
 		if value != "" {
 			next[name] = value
-		} else if r.Version == 0 && counts[""] == 0 && !abstained && len(votes) < nodes {
-			return r
 		}
 	}
 	r.trackProfiles(next, nodes)

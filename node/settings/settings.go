@@ -53,14 +53,14 @@ type Settings struct {
 	DedupKey           string   // the key from which content-based deduplication IDs derive
 }
 
-const queueFileName = "queues:digest"
+const queueFileName, forwardedName = "queues:digest", "trust-forwarded"
 
 // field describes one setting.
 type field struct {
 	name  string // a flag, and after a colon a part of its file; stored and sent, so it must not change
 	value any    // a pointer into Settings
-	// isSecret means that the value derives from secrets that may be guessable, and must not be shown.
-	isSecret bool
+	// isHarmless means that a node loses no message and grants no access if it runs with its own value.
+	isHarmless bool
 }
 
 func (s *Settings) fields() []field {
@@ -68,14 +68,14 @@ func (s *Settings) fields() []field {
 		{name: "account", value: &s.Account},
 		{name: "region", value: &s.Region},
 		{name: "access", value: &s.Access},
-		{name: "trust-forwarded", value: &s.TrustForwarded},
-		{name: "auto-create-queues", value: &s.AutoCreateQueues},
+		{name: forwardedName, value: &s.TrustForwarded},
+		{name: "auto-create-queues", value: &s.AutoCreateQueues, isHarmless: true},
 		{name: "max-queue-bytes", value: &s.MaxQueueBytes},
-		{name: "deleted-queue-window", value: &s.DeletedQueueWindow},
-		{name: "purge-window", value: &s.PurgeWindow},
-		{name: "replace-after", value: &s.ReplaceAfter},
-		{name: queueFileName, value: &s.QueueFile},
-		{name: profilesName, value: &s.Profiles, isSecret: true},
+		{name: "deleted-queue-window", value: &s.DeletedQueueWindow, isHarmless: true},
+		{name: "purge-window", value: &s.PurgeWindow, isHarmless: true},
+		{name: "replace-after", value: &s.ReplaceAfter, isHarmless: true},
+		{name: queueFileName, value: &s.QueueFile, isHarmless: true},
+		{name: profilesName, value: &s.Profiles},
 		{name: "encryption-keys:keys", value: &s.Keys},
 		{name: "encryption-keys:active key", value: &s.ActiveKey},
 		{name: "encryption-keys:first key", value: &s.DedupKey},
@@ -101,6 +101,9 @@ type Values map[string]string
 
 // present is the value of a set, and of each of its elements.
 const present = "+"
+
+// isComplete reports whether a vote is present, and is not a [LegacyVote].
+func (v Values) isComplete() bool { return v[profilesName] != "" }
 
 // elements returns the elements of a set, sorted.
 func (v Values) elements(set string) (all []string) {

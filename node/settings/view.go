@@ -20,6 +20,8 @@ type Local struct {
 	RetiredKeys []string
 	// NeededKey is a key that the node has lacked for a message.
 	NeededKey string
+	// ProfileNames has the name of each profile, by fingerprint.
+	ProfileNames map[string]string
 }
 
 // View is an immutable snapshot of the settings in effect on a node.
@@ -35,6 +37,19 @@ type View struct {
 	agreed       Values
 	isSingleNode bool
 	missingKey   error
+	rejects      error    // why the node rejects some of the cluster's clients
+	tied         []string // the flags that prevent the first record
+}
+
+// Unconfirmed returns an error that wraps [ErrUnconfirmed], or nil if the settings are confirmed.
+func (v *View) Unconfirmed() error {
+	switch {
+	case v.Confirmed:
+		return nil
+	case len(v.tied) > 0:
+		return fmt.Errorf("%w (they differ in %s)", ErrUnconfirmed, strings.Join(v.tied, ", "))
+	}
+	return ErrUnconfirmed
 }
 
 // IsQueueFileAgreed reports whether QueueFile is the choice of a majority, and not only this node's.
@@ -79,9 +94,14 @@ func (v *View) Mismatches() (all []string) {
 	for i, own := range compared.fields() {
 		has, want := cmp.Or(own.text(), "none"), cmp.Or(used[i].text(), "none")
 		switch flag, part, isFile := strings.Cut(own.name, ":"); {
+		case slices.Contains(v.tied, "--"+flag):
+			if isFile {
+				has = "the " + part + " " + has
+			}
+			all = append(all, fmt.Sprintf("--%s has no majority, so the cluster waits (this node has %s)", flag, has))
 		case has == want, own.name == queueFileName && v.Own.QueueFile == "": // a queue file need not be on every node
-		case own.isSecret:
-			all = append(all, fmt.Sprintf("--%s has other %s than the cluster", flag, part))
+		case own.name == profilesName:
+			all = append(all, fmt.Sprintf("--%s %s", flag, v.profileMismatches()))
 		case isFile:
 			all = append(all, fmt.Sprintf("--%s has the %s %s, but the cluster uses %s", flag, part, has, want))
 		default:
@@ -93,16 +113,21 @@ func (v *View) Mismatches() (all []string) {
 
 // Await waits until the settings are confirmed. A node must not even authenticate a client before that.
 func (a *Agreement) Await(ctx context.Context) *wire.Error {
-	if a.View().Confirmed {
-		return nil
-	}
+	return a.AwaitWith(ctx, func() error { return nil })
+}
+
+// AwaitWith is like Await, but also waits until check returns nil.
+func (a *Agreement) AwaitWith(ctx context.Context, check func() error) *wire.Error {
 	const pause = 10 * time.Millisecond
-	for end := a.rt.Elapsed() + a.cfg.Timeout; !a.View().Confirmed; {
-		if a.rt.Elapsed() >= end || task.Sleep(ctx, a.rt, pause) != nil {
-			return Unavailable(ErrUnconfirmed)
+	for end := time.Duration(0); ; {
+		err := cmp.Or(a.View().Unconfirmed(), check())
+		if err == nil {
+			return nil
+		}
+		if end = cmp.Or(end, a.rt.Elapsed()+a.cfg.Timeout); a.rt.Elapsed() >= end || task.Sleep(ctx, a.rt, pause) != nil {
+			return Unavailable(err)
 		}
 	}
-	return nil
 }
 
 // Admit waits like Await, and then returns an error if the node cannot serve a request as its peers would.

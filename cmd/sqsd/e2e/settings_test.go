@@ -56,6 +56,7 @@ func TestANodeWithoutAccessControlAndWithAnotherRegionEnforcesTheClustersPolicie
 	odd := c.restart(t, "--open-access", "--region", "eu-west-1", "--account", "111111111111")
 	c.nodes[1].stop(t)
 
+	wantParts(t, odd.stdout.String(), "--region us-east-1 --profile")
 	send(t, odd.by(shop), queue, "a")
 	for _, p := range []*process{good, odd} {
 		p.call(t, "Query", "SendMessage", wiretest.Calls["SendMessage"]).wantError(t, wire.AccessDenied)
@@ -82,6 +83,20 @@ func TestACredentialsFileOnOneNodeAddsOnlyLocalUsers(t *testing.T) {
 	odd.callAs(t, "readonly", "Query", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.ServiceUnavailable)
 	send(t, odd.member("local"), queue, "b")
 	c.nodes[0].callAs(t, "local", "JSON", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.UnrecognizedClient)
+	odd.waitHealth(t, "/health/ready", func(_ int, body string) bool { return strings.Contains(body, "lacks a profile") })
+	said, _ := odd.tryUsers(t, "doctor")
+	wantParts(t, said, "differs from the cluster in profile readonly", "profile local (access key ...ocal): only on node 3")
+}
+
+func TestTheConsoleAcceptsNoKeyBeforeTheSettingsAreConfirmed(t *testing.T) {
+	c := startOneWrong(t, "--credentials", teamFile(t))
+	createQueue(t, c.nodes[2].member("admin"), "q")
+	for _, p := range c.nodes {
+		p.stop(t)
+	}
+	g := start(t, c.BootstrapArgs(3, 3, "--credentials", teamFile(t), "--admin-listen", "127.0.0.1:0")...).guest(t)
+	g.sees("login", formOf(t, "key=admin&secret=admin"), http.StatusServiceUnavailable, "has not confirmed")
+	g.sees("users", nil, http.StatusServiceUnavailable, "has not confirmed")
 }
 
 func TestAProxyHeaderThatOneNodeTrustsSatisfiesNoPolicy(t *testing.T) {
@@ -124,15 +139,20 @@ func TestAQueueFileConnectsExistingResourcesOnlyWithAMajority(t *testing.T) {
 	restart(3, "[{name: first}, {topic: news, subscriptions: [{queue: first}]}]")
 	wantConnected("first", true)
 
-	const file = "[{name: old}, {name: added}, {topic: news, subscriptions: [{queue: old}, {queue: added}]}]"
-	restart(3, file).waitLogs(t, "most nodes lack this queue file", 2)
-	wantConnected("added", true)
+	const file = "[{name: old}, {name: added}, {topic: news, subscriptions: [{queue: old}, {queue: added}]}, " +
+		"{topic: fresh, subscriptions: [{queue: old}]}]"
+	restart(3, file).waitLogs(t, "most nodes lack this queue file", 5) // a topic, two grants and two subscriptions
+	wantConnected("added", false)
 	wantConnected("old", false)
+	if list := doNow(t, "topic", "list", "--endpoint", c.nodes[0].endpoint); strings.Contains(list, "fresh") {
+		t.Errorf("a topic that cannot deliver was created:\n%s", list)
+	}
 
 	restart(2, file)
 	c.nodes[2].waitLog(t, "the cluster's settings have changed")
 	restart(3, file) // it is ready only when the whole file is applied
 	wantConnected("old", true)
+	wantConnected("added", true)
 }
 
 func TestAKeyThatOneNodeHasEncryptsNothing(t *testing.T) {

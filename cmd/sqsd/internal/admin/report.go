@@ -48,6 +48,10 @@ type Report struct {
 	Signed bool      `json:"signed,omitzero"`
 	// Mismatches describes the settings in which the node differs from the cluster. Release 0.4.0 omits it.
 	Mismatches []string `json:"settingMismatches,omitempty"`
+	// Profiles describes those of the node's credentials file. It is nil if the node does not report them, like release 0.4.0.
+	Profiles []string `json:"profiles,omitzero"`
+	// AwaitsTime is set while the node rejects clients because it has not confirmed the time.
+	AwaitsTime bool `json:"awaitsTime,omitzero"`
 	// Replicas is the node's --replicas, or "all". Release 0.4.0 omits it.
 	Replicas string `json:"replicasSetting,omitempty"`
 	// PolicyFaults lists the elements of user policies that can never match.
@@ -82,6 +86,10 @@ func (o *Server) report(all []node.Status) Report {
 	if o.node.Replicas > 0 {
 		replicas = strconv.Itoa(o.node.Replicas)
 	}
+	profiles := []string{}
+	for _, p := range own.Profiles {
+		profiles = append(profiles, own.DescribeProfile(p))
+	}
 	return Report{
 		Version: version.Current().Version(), Format: o.node.Format, Started: o.started, Connections: o.node.MaxConnections,
 		DataSize: o.node.DataSize(), DiskFree: o.node.Space.Free(), DiskReserve: o.node.Space.Reserve(),
@@ -94,6 +102,8 @@ func (o *Server) report(all []node.Status) Report {
 		BinaryFormat:       node.NewestFormat,
 		Signed:             own.Access >= settings.Signed,
 		Mismatches:         o.node.Settings.View().Mismatches(),
+		Profiles:           profiles,
+		AwaitsTime:         o.node.AwaitsTime(),
 		Replicas:           replicas,
 		Overload:           overloadOf(o.node.Flow.Stats()),
 		DecryptFailure:     o.node.decryptFailure(),

@@ -48,7 +48,7 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 		return fmt.Errorf("--encryption-keys: %w", err)
 	}
 	v.endpoint = api.New(api.Config{
-		Audit: v.audit.Request, Await: v.daemon.Settings.Await, WebOrigins: v.cfg.WebOrigins,
+		Audit: v.audit.Request, Await: v.daemon.AwaitConfirmed, WebOrigins: v.cfg.WebOrigins,
 		MaxConnections: v.cfg.MaxConnections, Certificate: v.tls, Gate: v.sqsGate, Flow: v.flow,
 		Trusts: (&admin.Node{OpenAccess: v.cfg.OpenAccess}).Trusts, Metrics: v.admin.Metrics(), Logger: v.logger,
 	})

@@ -13,6 +13,7 @@ import (
 
 	"sqsd/cmd/internal/text"
 	"sqsd/node"
+	"sqsd/node/settings"
 	"sqsd/node/task"
 	"sqsd/node/task/goroutine"
 )
@@ -29,7 +30,8 @@ func (v *Server) Announce(w io.Writer) {
 	}
 	logTriggers(v.logger, v.queues.file, endpoint)
 	environment, signing := "", "--no-sign-request"
-	if v.cfg.Signed() {
+	agreed := v.daemon.Settings.View() // this node's flags may be outvoted
+	if v.cfg.Signed() || agreed.Access >= settings.Signed {
 		signing = "--profile NAME"
 	}
 	if v.cfg.Credentials != "" {
@@ -57,7 +59,7 @@ Requests must be signed, but no access key exists yet. Create the first one as t
 %s
   %saws sqs create-queue --queue-name hello --endpoint-url %s --region %s %s
 
-`, endpoint, operators, environment, text.ShellQuote(endpoint), v.cfg.SQS.Region, signing)
+`, endpoint, operators, environment, text.ShellQuote(endpoint), agreed.Region, signing)
 }
 
 // localAddress returns the address at which local clients reach a listener. A wildcard address is replaced with the loopback address.

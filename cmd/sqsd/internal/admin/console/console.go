@@ -118,6 +118,9 @@ type visit struct {
 func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		provisional := c.cfg.Test == nil && !c.cfg.Settings.View().Confirmed && c.cfg.Unsigned()
+		if !provisional && !c.awaitConfirmed(w, r) {
+			return
+		}
 		v := &visit{r, c, c.caller(r), provisional}
 		if provisional && r.Method == http.MethodPost {
 			c.write(w, v, failed(http.StatusServiceUnavailable, nodesettings.Unavailable(nodesettings.ErrUnconfirmed).Text))
@@ -162,6 +165,20 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 		}
 		c.write(w, v, p)
 	})
+}
+
+// awaitConfirmed reports whether the node can tell valid keys from revoked and expired ones, and otherwise rejects the request.
+func (c *Console) awaitConfirmed(w http.ResponseWriter, r *http.Request) bool {
+	if c.cfg.Test != nil {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), lookTime)
+	defer cancel()
+	err := c.cfg.AwaitConfirmed(ctx)
+	if err != nil {
+		c.write(w, &visit{Request: r, Console: c}, failed(err.Code.Status(), err.Text))
+	}
+	return err == nil
 }
 
 // goTo sends a browser to another page of the console. The address is relative, unlike those of http.Redirect.

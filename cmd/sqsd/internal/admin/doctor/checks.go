@@ -86,6 +86,8 @@ var checks = []check{
 		nodes(func(r *admin.Report) string {
 			return when(r.ClockDispute > 0, "by %v", time.Duration(r.ClockDispute)*time.Second)
 		})},
+	{"a node cannot confirm the time", "correct the wrong clock, or start another node", true,
+		nodes(func(r *admin.Report) string { return when(r.AwaitsTime && r.ClockDispute == 0, "it rejects requests") })},
 	{"expiry is on hold because a node was down for long, or its clock is ahead",
 		"check its clock now, and correct it if it is wrong: overdue messages are deleted when the hold ends", false, heldExpiry},
 	{"nodes cannot reach each other", "check the network and the firewalls between them", false, problems(health.Disconnected)},

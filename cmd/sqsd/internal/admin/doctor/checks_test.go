@@ -135,6 +135,7 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"a certificate expires within 30 days": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.CertificateExpires = time.Now().Add(renewal - time.Hour)
 		},
+		"a node cannot confirm the time":              func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.AwaitsTime = true },
 		"a node is drained":                           func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Drained = true },
 		"nodes run different versions":                func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Version = "v2" },
 		"a node's settings differ from the cluster's": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Mismatches = []string{"--access"} },

@@ -8,6 +8,8 @@ var notices = []check{
 		"it follows as soon as all nodes are up and run this version; remove any --max-format once you no longer need a rollback", false,
 		upgrading},
 	{delivery.ChangedFilter, delivery.ChangedFilterAdvice, false, changedFilters},
+	{"some access keys work only on some nodes",
+		"unless they are meant to be node-local, add them to all --credentials files or remove them from all", false, partialProfiles},
 }
 
 func changedFilters(f *Facts) []string {

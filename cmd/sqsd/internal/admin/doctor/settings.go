@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -22,6 +24,25 @@ func unlessOutvoted(compare func(*Facts) []string, flags ...string) func(*Facts)
 		})
 		return compare(&rest)
 	}
+}
+
+// partialProfiles finds the keys that only some of the credentials files have.
+func partialProfiles(f *Facts) (found []string) {
+	holders, reporting := map[string][]string{}, 0
+	for _, n := range f.Nodes {
+		if n.Report != nil && n.Report.Profiles != nil {
+			reporting++
+			for _, p := range n.Report.Profiles {
+				holders[p] = append(holders[p], fmt.Sprintf("node %d", n.ID))
+			}
+		}
+	}
+	for _, p := range slices.Sorted(maps.Keys(holders)) {
+		if len(holders[p]) < reporting {
+			found = append(found, p+": only on "+strings.Join(holders[p], ", "))
+		}
+	}
+	return found
 }
 
 // ownAccess describes a node's flags. What it enforces may be stricter.

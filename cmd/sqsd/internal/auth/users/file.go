@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -59,7 +60,7 @@ func (r *Registry) useFile(name string, read reload.Read) error {
 		}
 		return f.policies[file], err
 	}
-	var names, fingerprints []string
+	names := map[string]string{}
 	for _, p := range profiles {
 		if _, err := r.account.Load().User(p.name, p.policies(), policy); err != nil {
 			return fmt.Errorf("%s: profile %s: %w", name, p.name, err)
@@ -69,18 +70,18 @@ func (r *Registry) useFile(name string, read reload.Read) error {
 				"file", name, "profile", p.name)
 		}
 		id := f.fingerprint(p)
-		f.profiles[id], names, fingerprints = p, append(names, p.name), append(fingerprints, id)
+		f.profiles[id], names[id] = p, p.name
 	}
-	slices.Sort(fingerprints)
+	fingerprints := slices.Sorted(maps.Keys(names))
 	r.mu.Lock()
 	if r.loaded = f; r.agreement == nil {
 		r.indexFile(fingerprints)
 	}
 	r.mu.Unlock()
 	if r.agreement != nil {
-		r.agreement.Configure(func(own *settings.Local) { own.Profiles = fingerprints })
+		r.agreement.Configure(func(own *settings.Local) { own.Profiles, own.ProfileNames = fingerprints, names })
 	}
-	r.logger.Info("loaded credentials file", "file", name, "profiles", names)
+	r.logger.Info("loaded credentials file", "file", name, "profiles", slices.Sorted(maps.Values(names)))
 	return nil
 }
 
