@@ -32,7 +32,8 @@ func (d *Daemon) discover(ctx context.Context) {
 	for _, address := range d.distinctOthers(slices.Concat(configured, slices.Sorted(maps.Values(d.Marker.Peers)))) {
 		seeds = append(seeds, &seed{address: address, configured: slices.Contains(configured, address)})
 	}
-	for len(seeds) > 0 && task.Pause(ctx, d.rt, discoverEvery) {
+	for task.Pause(ctx, d.rt, discoverEvery) {
+		d.recordContacts()
 		connected, all := d.connectedAddresses()
 		for _, s := range seeds {
 			isAlias := all && s.ours.Load() // for example, a load balancer
@@ -43,6 +44,21 @@ func (d *Daemon) discover(ctx context.Context) {
 				})
 			}
 		}
+	}
+}
+
+// recordContacts keeps the marker's addresses current, because all nodes that the settings name may have been replaced.
+func (d *Daemon) recordContacts() {
+	stored := d.stored.get()
+	recorded := slices.Sorted(maps.Values(stored.Peers))
+	contacts := slices.DeleteFunc(d.distinctOthers(slices.Sorted(maps.Values(d.Peers.Known()))), func(address string) bool {
+		return address == "" || slices.Contains(recorded, address)
+	})
+	if slices.Equal(contacts, stored.Contacts) || !d.Peers.Admitted() || d.isLowOnDisk() {
+		return
+	}
+	if err := d.updateMarker(func(m *Marker) { m.Contacts = contacts }); err != nil {
+		d.cfg.Logger.Debug("cannot record the peers' addresses in sqsd.json; will retry", "reason", err)
 	}
 }
 

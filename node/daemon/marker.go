@@ -30,6 +30,8 @@ type Marker struct {
 	BootstrapMembers []node.NodeID `json:"founders,omitempty"`
 	// Peers are the peer addresses that were known when the marker was written.
 	Peers cluster.Peers `json:"peers,omitempty"`
+	// Contacts are the addresses of current peers that Peers lacks. A node whose log is unreadable needs them to rejoin.
+	Contacts []string `json:"contacts,omitempty"`
 	// FormerIDs are the IDs that this node had before it lost its data.
 	FormerIDs []node.NodeID `json:"was,omitempty"`
 	// Predecessors are the members that had this node's address when it joined.

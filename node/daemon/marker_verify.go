@@ -143,6 +143,7 @@ func (m Marker) withProgressOf(file Marker) Marker {
 		m.Cluster, m.Peers, m.Provisional = file.Cluster, file.Peers, false
 	}
 	m.Format, m.Existing = max(m.Format, file.Format), cmp.Or(m.Existing, file.Existing)
+	m.Contacts = file.Contacts // they are hints for when the log is damaged, and a running node refreshes them
 	m.KeepQuarantine, m.Leaving = m.KeepQuarantine || file.KeepQuarantine, m.Leaving || file.Leaving
 	return m
 }

@@ -146,7 +146,7 @@ func (d *Daemon) join(ctx context.Context, of cluster.ID) (Marker, error) {
 
 // others returns the known addresses of peers.
 func (d *Daemon) others() []string {
-	all := slices.Concat(d.configuredAddresses(), slices.Sorted(maps.Values(d.Marker.Peers)))
+	all := slices.Concat(d.configuredAddresses(), slices.Sorted(maps.Values(d.Marker.Peers)), d.stored.get().Contacts)
 	if found := d.stored.get().Existing; found != nil {
 		all = append(all, found.Addresses...)
 	}
