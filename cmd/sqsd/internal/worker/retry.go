@@ -19,9 +19,11 @@ func (b *backoff) wait(ctx context.Context) bool {
 
 // sleep returns false if ctx has ended.
 func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
+	if d > 0 { // under synctest, expired timers that fire concurrently crash Go 1.26's race detector
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+		}
 	}
 	return ctx.Err() == nil
 }
