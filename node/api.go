@@ -131,6 +131,8 @@ type Config struct {
 	OnEvent func(queue.Event)
 	// OnDiverged is called when Status.Diverged becomes true. It must not block, and may be nil.
 	OnDiverged func()
+	// OnBlocksSnapshot is called at every tick while Status.BlocksSnapshot is true. It must not block, and may be nil.
+	OnBlocksSnapshot func()
 	// Authorize returns an error if the caller is denied the request. policy is the queue's policy; it is empty if the queue has none or the
 	// request has no wire.Access. If the function is nil, every request is allowed.
 	Authorize func(req wire.Request, policy string) *wire.Error
@@ -179,10 +181,15 @@ type Config struct {
 	LogCacheBytes int
 	// CheckpointBytes is the log volume after which the replica syncs the state store and truncates the log.
 	CheckpointBytes int
-	// KeepEntries and KeepBytes bound the applied entries that a truncation keeps for slow followers. Entries that follow a snapshot are
-	// kept until its receiver has caught up, up to 4 GiB.
+	// KeepEntries and KeepBytes bound the applied entries that a truncation keeps even if no member lags.
 	KeepEntries uint64
 	KeepBytes   int
+	// RetainEntries is how many entries a member may miss and still catch up from the log, provided that they are smaller than the state.
+	RetainEntries uint64
+	// SpareBytes returns the free disk space beyond the reserve, and StateSize the disk space of a key range in the state store. Either may
+	// be nil.
+	SpareBytes func() uint64
+	StateSize  func(lo, hi []byte) uint64
 	// StateBatchKeys is how many written keys are buffered before they go to the state store, which happens at the next tick at the latest.
 	// A single entry may write more.
 	StateBatchKeys int
@@ -249,6 +256,7 @@ func DefaultConfig() Config {
 		CheckpointBytes:      16 << 20,
 		KeepEntries:          5000,
 		KeepBytes:            64 << 20,
+		RetainEntries:        maxRetainedEntries / 2,
 		StateBatchKeys:       1000,
 		SnapshotChunkBytes:   256 << 10,
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/codec"
@@ -61,10 +60,7 @@ func (r *Replica) saveIfFull() bool {
 func (r *Replica) Close() {
 	r.saveSends()
 	r.Save()
-	r.snapshots.dropPrepared()
-	if r.snapshots.outgoing != nil {
-		r.endOutgoing(raft.SnapshotFailure)
-	}
+	r.abandonSnapshots()
 }
 
 // Save writes all applied changes to the state store, without syncing it. The replica also does this at every tick.

@@ -10,7 +10,7 @@ type Budget struct {
 	// CheckpointBytes and KeepBytes are divided evenly among the replicas, and lower the limits of the same names in Config.
 	CheckpointBytes, KeepBytes int
 
-	pending, replicas atomic.Int64
+	pending, replicas, retained atomic.Int64
 }
 
 // minLogShare keeps a node with many shards and a small disk from checkpointing constantly.
@@ -26,6 +26,22 @@ func (b *Budget) addPending(bytes int) {
 	if b != nil {
 		b.pending.Add(int64(bytes))
 	}
+}
+
+// maxRetainedEntries bounds the log entries that all replicas retain for lagging members, because the log store indexes each in memory.
+const maxRetainedEntries = 2_000_000
+
+func (b *Budget) addRetained(entries int) {
+	if b != nil {
+		b.retained.Add(int64(entries))
+	}
+}
+
+func (b *Budget) unusedEntries() uint64 {
+	if b == nil {
+		return maxRetainedEntries
+	}
+	return uint64(max(maxRetainedEntries-b.retained.Load(), 0))
 }
 
 // pendingLimit returns how many bytes a shard may have pending: no more than is still unused. Stalled shards therefore always leave a share

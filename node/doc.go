@@ -80,6 +80,7 @@
 //	apply.go          applying committed entries
 //	tick.go           periodic work and timers
 //	checkpoint.go     syncing the state and truncating the log
+//	retention.go      retaining the log for members that lag
 //	status.go         status for health checks and metrics
 //	probe.go          coverage probes
 //
@@ -138,6 +139,7 @@
 //	raft_frame.go     the encoding of raft messages
 //	snapshot_send.go  sending snapshots
 //	snapshot.go       receiving snapshots
+//	catch_up.go       the progress of members that are far behind
 //	member_change.go  adding, promoting and removing members
 //	rejoin.go         rejoining a shard after removal
 //	sole_voter.go     a restarted sole voter's wait for peers that could fence it

@@ -59,6 +59,10 @@ const (
 	fullField protowire.Number = 1004
 	// upgradeField is 1 in the messages of a leader in format 1 that will apply an upgrade before it serves any request.
 	upgradeField protowire.Number = 1005
+	// positionsField is in periodic heartbeats: for each member, its node and the last committed entry that it has, as two varints.
+	positionsField protowire.Number = 1006
+	// snapshotField is in heartbeats to a member that is being sent a snapshot: an estimate of the disk space that it needs.
+	snapshotField protowire.Number = 1007
 )
 
 // appendFields appends the additional fields of a message. Every message that reveals the leader carries the shard's format, because the
@@ -81,6 +85,14 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 	}
 	if m.GetType() == raftpb.MsgHeartbeat && !r.quorumHasSpace() {
 		frame = appendVarintField(frame, neededField, 1)
+	}
+	if to := MemberID(m.GetTo()).Node(); m.GetType() == raftpb.MsgHeartbeat {
+		if p := r.peer(to); p.toldAt != r.clock.ticks { // reads cause many more heartbeats than ticks do
+			frame, p.toldAt = r.appendPositions(frame), r.clock.ticks
+		}
+		if o := r.outgoingTo(to); o != nil {
+			frame = appendVarintField(frame, snapshotField, o.diskBytes)
+		}
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp && r.space == SpaceFull {
 		frame = appendVarintField(frame, fullField, 1)

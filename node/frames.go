@@ -10,6 +10,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/fitness"
+	"sqsd/node/internal/snapshot"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -238,12 +239,12 @@ func (r *Replica) dispatch(from NodeID, b []byte) error {
 			r.cfg.Fitness.NoteReport(from, f)
 		}
 	case frameChunk:
-		var f chunkFrame
-		if f.data, err = codec.ReadHead(body, &f); err == nil && self {
+		var f snapshot.Chunk
+		if f.Data, err = codec.ReadHead(body, &f); err == nil && self {
 			err = r.receiveChunk(from, f)
 		}
 	case frameChunkAck:
-		var f chunkHead
+		var f snapshot.Head
 		if err = codec.Read(body, &f); err == nil {
 			r.receiveChunkAck(from, f)
 		}

@@ -6,6 +6,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/codec/codectest"
 	"sqsd/node/fitness"
+	"sqsd/node/internal/snapshot"
 	"sqsd/wire"
 )
 
@@ -34,7 +35,7 @@ func examples() []codectest.Example {
 		example("ping", ping(3), decodeFrame[clockFrame]),
 		example("ping-returned", ping(rejoinedID(3)), decodeFrame[clockFrame]),
 		{Name: "announcement", Data: announcementFields()},
-		example("chunk-ack", newFrame(frameChunkAck, &chunkHead{index: 41, term: 7, number: 3}), decodeFrame[chunkHead]),
+		example("chunk-ack", newFrame(frameChunkAck, new(chunkHead(41, 7, 3))), decodeFrame[snapshot.Head]),
 	}
 }
 
@@ -75,14 +76,3 @@ func decodeFrame[T any, R interface {
 func TestFormats(t *testing.T) { codectest.Check(t, examples()) }
 
 func FuzzFormats(f *testing.F) { codectest.Fuzz(f, examples()) }
-
-// FuzzChunk checks that a snapshot chunk cannot expand into a much larger batch.
-func FuzzChunk(f *testing.F) {
-	f.Add(codec.AppendBytes(codec.AppendBytes(nil, []byte("key")), []byte("value")))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		chunk := chunkFrame{data: b}
-		if _, batch, err := chunk.read([]byte("s")); err == nil && batch.Size() > 4*len(b)+64 {
-			t.Errorf("a chunk of %d bytes became a batch of %d", len(b), batch.Size())
-		}
-	})
-}

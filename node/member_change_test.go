@@ -144,12 +144,12 @@ func TestRemovalWaitsForSnapshot(t *testing.T) {
 }
 
 func testRemovalWaitsForSnapshot(t *testing.T, space Space) {
-	w := newWorld(t, 3)
+	w := newConfiguredWorld(t, 3, func(c *Config) { c.RetainEntries = 0 })
 	w.replicas[1].SetSpace(space)
 	leader := w.leader()
 	w.lose = func(p packet) bool { return p.to == 2 && ClassifyFrame(p.frame) != ControlFrame }
 	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
-	leader.trim(leader.applied.Index, 0, 0)
+	leader.trim(leader.applied.Index, 0)
 	w.run(leader.electionTimeout())
 	if err, _ := leader.change(RemoveMember, 3); !errors.Is(err, ErrBusy) {
 		t.Fatalf("removal during the snapshot: %v, want %v", err, ErrBusy)

@@ -47,6 +47,11 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 		r.fail(fmt.Errorf("encode raft message: %w", err))
 		return
 	}
+	r.sendParts(to, head, tail)
+}
+
+// sendParts sends head followed by tail as one frame. tail is not modified, and must never change.
+func (r *Replica) sendParts(to NodeID, head, tail []byte) {
 	if network, ok := r.env.Network.(GatheringNetwork); ok && len(tail) > 0 {
 		r.noteTraffic(to, len(head)+len(tail))
 		network.SendParts(to, r.cfg.Shard, head, tail)
@@ -125,6 +130,8 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	}
 	if m.GetType() == raftpb.MsgHeartbeat {
 		r.lead.needed = varintField(m, neededField) != 0
+		r.lead.snapshotBytes = varintField(m, snapshotField)
+		r.notePositions(m)
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp {
 		r.peer(from).full = varintField(m, fullField) != 0
@@ -182,6 +189,8 @@ type peerState struct {
 	acked       peerAck       // what the peer has acknowledged under that member id
 	pinged      uint64        // the tick of the last ping that requested the peer's startState
 	eligibleAt  uint64        // the tick from which the peer may be offered leadership again, after it has declined
+	has         uint64        // the last committed entry that the peer has, or will have from a snapshot; see retention.go
+	toldAt      uint64        // the tick at which the peer was last sent the members' positions
 	lastAppend  sentAppend
 	full        bool // the peer's latest heartbeat response reported a full disk
 }

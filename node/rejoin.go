@@ -49,7 +49,7 @@ func (r *Replica) rejoin(id MemberID, m *raftpb.Message) {
 // isWriting reports whether a log write or a snapshot is in progress, so that the replica cannot be reopened yet.
 func (r *Replica) isWriting() bool {
 	s := &r.snapshots
-	return len(r.unsynced.writes) > 0 || len(r.completions) > 0 || s.outgoing != nil || s.incoming != nil && s.incoming.syncing
+	return len(r.unsynced.writes) > 0 || len(r.completions) > 0 || len(s.outgoing) > 0 || s.incoming != nil && s.incoming.syncing
 }
 
 // unusedGeneration returns a generation that no incarnation of the node has used, because a crash may resurrect deleted keys.
@@ -61,7 +61,6 @@ func (r *Replica) unusedGeneration() uint64 {
 func (r *Replica) reopen() {
 	r.rejoining = false
 	r.unsaved, r.checkpoints, r.snapshots = nil, checkpointer{}, snapshotTable{}
-	r.snapshots.init()
 	r.checksums = checksumTable{}
 	r.changes.toldRemoved = false
 	r.lead.leader = 0 // the new raft node starts without a leader, so it reports no change

@@ -74,7 +74,7 @@ func TestRejoinDuringCheckpoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	rejoiner.rejoin(MemberID(3).Next(), &raftpb.Message{})
-	rejoiner.trim(rejoiner.applied.Index-1, 0, 1<<60)
+	rejoiner.trim(rejoiner.applied.Index-1, 0)
 	if rejoiner.failed != nil {
 		t.Error(rejoiner.failed)
 	}

@@ -65,6 +65,8 @@ type Replica struct {
 	clusterTime  clusterTime
 	snapshots    snapshotTable
 	checkpoints  checkpointer
+	catchUps     map[NodeID]*catchUp // only on the leader
+	retained     int                 // the log entries that are charged to Config.Budget
 	checksums    checksumTable
 	changes      changeTable
 	unsynced     logWrites
@@ -236,7 +238,7 @@ func (r *Replica) createShard() {
 // startTables initializes the replica's volatile state.
 func (r *Replica) startTables() {
 	r.service.init(r)
-	r.snapshots.init()
+	r.catchUps = map[NodeID]*catchUp{}
 	r.startClock()
 }
 

@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -11,61 +10,47 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/hook"
-	"sqsd/node/store"
-)
-
-const (
-	// chunkTicks is the initial and the shortest ackTimeout, in ticks.
-	chunkTicks = 3
-	// giveUpTicks is how long a chunk is retransmitted before the snapshot is aborted.
-	giveUpTicks = 90
+	"sqsd/node/internal/snapshot"
+	"sqsd/node/topology"
 )
 
 // outgoingSnapshot is a snapshot being sent.
 type outgoingSnapshot struct {
-	to          NodeID
-	member      MemberID // the receiver's member id
-	message     []byte   // raft's MsgSnap, encoded
-	meta        *raftpb.SnapshotMetadata
-	view        disk.Snapshot
-	prefix      []byte        // common prefix of the generation's keys
-	end         []byte        // exclusive upper bound of the generation's keys
-	next        []byte        // the first key of the next chunk
-	number      uint64        // number of the current chunk, which is unacknowledged or not yet sent
-	last        bool          // the current chunk is the final one
-	frame       []byte        // the current chunk, encoded; nil until it is first sent
-	due         time.Duration // the earliest time at which Config.Throttle allows the next chunk
-	sent, total int           // numbers of queue messages, for progress reports
-	firstSent   time.Duration // when the current chunk was first sent
-	lastSent    time.Duration // when the current chunk was last sent
-	// ackTimeout is the retransmission timeout. It doubles with each retransmission, and adapts to the measured round trip otherwise. With a
-	// fixed timeout, a slow link would carry mostly duplicates.
-	ackTimeout time.Duration
+	*snapshot.Sender // nil until raft has named the receiver
+	to               MemberID
+	id               snapshot.ID
+	view             disk.Snapshot
+	bytes, diskBytes uint64 // its estimated sizes on the network and on a disk
+	urgent           bool   // it bypasses Config.Throttle
 }
 
-// copied returns the fraction of the messages that have been sent.
-func (o *outgoingSnapshot) copied() float64 {
-	return float64(min(o.sent, o.total)) / float64(max(o.total, 1))
+// remaining estimates the bytes that the receiver lacks. It is never 0.
+func (o *outgoingSnapshot) remaining() uint64 {
+	return max(o.bytes, o.Acked()+o.Acked()/100+1) - o.Acked()
+}
+
+// outgoingTo returns the snapshot that is being sent to a node, or nil.
+func (r *Replica) outgoingTo(id NodeID) *outgoingSnapshot {
+	for _, o := range r.snapshots.outgoing {
+		if o.to.Node() == id {
+			return o
+		}
+	}
+	return nil
 }
 
 // makeSnapshot implements raft.Storage's Snapshot.
 func (r *Replica) makeSnapshot() (*raftpb.Snapshot, error) {
 	s := &r.snapshots
-	if s.outgoing != nil || !r.saveState() {
+	if !r.saveState() {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	s.dropPrepared()
-	index, term := r.applied.Index, r.applied.Term
-	meta := &raftpb.SnapshotMetadata{
-		Index: &index, Term: &term, ConfState: r.members.ConfState(),
-	}
-	prefix, end := r.state.Bounds()
-	total, _ := r.machine.Total()
+	id, bytes := snapshot.ID{Index: r.applied.Index, Term: r.applied.Term}, r.stateBytes()
 	s.prepared = &outgoingSnapshot{
-		meta: meta, view: r.env.Disk.State.Snapshot(), prefix: prefix, end: end, next: prefix,
-		total: total.Visible + total.InFlight + total.Delayed,
+		id: id, view: r.env.Disk.State.Snapshot(), bytes: bytes, diskBytes: min(bytes, r.generationBytes(r.state.Generation())),
 	}
-	return &raftpb.Snapshot{Metadata: meta}, nil
+	return &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: &id.Index, Term: &id.Term, ConfState: r.members.ConfState()}}, nil
 }
 
 func (s *snapshotTable) dropPrepared() {
@@ -75,22 +60,11 @@ func (s *snapshotTable) dropPrepared() {
 	}
 }
 
-// endOutgoing releases the outgoing snapshot and reports its outcome to raft.
-func (r *Replica) endOutgoing(status raft.SnapshotStatus) {
-	o := r.snapshots.outgoing
-	r.snapshots.outgoing = nil
-	_ = o.view.Close()
-	if status == raft.SnapshotFailure {
-		delete(r.snapshots.catchingUp, o.to)
-	}
-	r.raft.ReportSnapshot(uint64(o.member), status)
-}
-
 // sendSnapshot starts to send the prepared snapshot to the peer that raft has chosen.
 func (r *Replica) sendSnapshot(m *raftpb.Message) {
-	s := &r.snapshots
+	s, to := &r.snapshots, MemberID(m.GetTo())
 	o := s.prepared
-	if o == nil || o.meta.GetIndex() != m.GetSnapshot().GetMetadata().GetIndex() {
+	if o == nil || o.id.Index != m.GetSnapshot().GetMetadata().GetIndex() {
 		r.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
 		return
 	}
@@ -100,91 +74,94 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 		return
 	}
 	r.probe(ProbeSnapshotSent)
-	s.prepared, s.outgoing = nil, o
-	o.member, o.message, o.ackTimeout = MemberID(m.GetTo()), message, chunkTicks*r.cfg.Tick
-	o.to = o.member.Node()
-	s.catchingUp[o.to] = true
-	r.sendChunk()
+	if old := r.outgoingTo(to.Node()); old != nil {
+		s.release(old)
+	}
+	prefix, end := r.state.Bounds()
+	o.to, o.Sender = to, snapshot.NewSender(snapshot.Config{
+		ID: o.id, Source: o.view, Prefix: prefix, End: end, Trailer: message,
+		ChunkBytes: r.cfg.SnapshotChunkBytes, Tick: r.cfg.Tick, Throttle: r.cfg.Throttle,
+		Send: func(c snapshot.Chunk) {
+			r.sendParts(to.Node(), codec.Append(startFrameOf(to, frameChunk, 62), &c), c.Data)
+		},
+	}, r.elapsed())
+	s.prepared, s.outgoing = nil, append(s.outgoing, o)
+	r.peer(to.Node()).has, r.catchUps[to.Node()] = o.id.Index, &catchUp{began: r.elapsed(), snapshot: true}
+	r.measureCatchUp(to.Node())
+	r.continueSnapshots()
 }
 
-// sendChunk reads and sends the next chunk. See chunkFrame for the layout.
-//
-// Invariant: a node always cuts the snapshot at a given index into the same chunks, even after a restart or an upgrade. Its receiver cannot
-// tell a second attempt from a retransmission and resumes by chunk number, so other boundaries would skip keys.
-func (r *Replica) sendChunk() {
-	o := r.snapshots.outgoing
-	var pairs, next []byte
-	err := o.view.Scan(o.next, o.end, func(key, value []byte) bool {
-		if len(pairs) >= r.cfg.SnapshotChunkBytes {
-			next = slices.Clone(key)
-			return false
+// continueSnapshots sends the chunks that are due.
+func (r *Replica) continueSnapshots() {
+	for _, o := range r.snapshots.outgoing {
+		if err := o.Fill(r.elapsed(), o.urgent); err != nil {
+			r.fail(fmt.Errorf("read the state for a snapshot: %w", err))
 		}
-		if key = key[len(o.prefix):]; store.IsMessageKey(key) {
-			o.sent++
+	}
+}
+
+// receiveChunkAck completes a snapshot once its last chunk is acknowledged.
+func (r *Replica) receiveChunkAck(from NodeID, head snapshot.Head) {
+	if o := r.outgoingTo(from); o != nil && o.Ack(head, r.elapsed()) {
+		r.endOutgoing(o, raft.SnapshotFinish)
+	}
+}
+
+// tickSnapshots retransmits overdue chunks, and abandons the snapshots that are stuck or have become useless.
+func (r *Replica) tickSnapshots() {
+	for _, o := range slices.Clone(r.snapshots.outgoing) {
+		if r.raft.Status().Progress[uint64(o.to)].Match >= o.id.Index { // the last acknowledgement was lost
+			r.endOutgoing(o, raft.SnapshotFinish)
+			continue
 		}
-		pairs = codec.AppendBytes(pairs, key)
-		pairs = codec.AppendBytes(pairs, value)
-		return true
+		if !r.members.Has(o.to) || o.id.Index < r.log.Meta().Index || !o.Tick(r.elapsed(), r.isActive(o.to.Node())) {
+			r.probe(ProbeSnapshotAbandoned)
+			r.endOutgoing(o, raft.SnapshotFailure)
+			continue
+		}
+		if r.env.Hooks.Fires(hook.ResendSnapshotChunk) {
+			o.Resend(r.elapsed())
+		}
+		o.urgent = r.quorumAwaits(o.to.Node()) || r.retentionLimits().AtRisk(r.appliedAfter(o.id.Index))
+	}
+}
+
+// quorumAwaits reports whether a voter that needs a snapshot is also needed to accept sends.
+func (r *Replica) quorumAwaits(id NodeID) bool {
+	return slices.Contains(r.members.Voters, id) && !topology.HasQuorum(r.members.Voters, func(v NodeID) bool {
+		return r.isActive(v) && !r.env.Clocks.Clock(v).exited && !r.isLowOnDisk(v) && r.outgoingTo(v) == nil
 	})
-	if err != nil {
-		r.fail(fmt.Errorf("read the state for a snapshot: %w", err))
-		return
-	}
-	o.next, o.last = next, next == nil
-	if o.last {
-		pairs = append(codec.AppendBytes(nil, o.message), pairs...)
-	}
-	head := chunkHead{o.meta.GetIndex(), o.meta.GetTerm(), o.number}
-	o.frame = codec.Append(startFrameOf(o.member, frameChunk, 62+len(pairs)), &chunkFrame{chunkHead: head, last: o.last})
-	o.frame = append(o.frame, pairs...)
-	o.firstSent = r.elapsed()
-	if r.cfg.Throttle != nil {
-		o.due = o.firstSent + r.cfg.Throttle(len(o.frame))
-	}
-	r.sendFrame(o)
-}
-
-// continueSnapshot sends the next chunk, once the previous one is acknowledged and the rate limit allows.
-func (r *Replica) continueSnapshot() {
-	if o := r.snapshots.outgoing; o != nil && o.frame == nil && r.elapsed() >= o.due {
-		r.sendChunk()
-	}
-}
-
-func (r *Replica) sendFrame(o *outgoingSnapshot) {
-	o.lastSent = r.elapsed()
-	r.send(o.to, slices.Clone(o.frame))
-}
-
-// adaptAckTimeout sets the retransmission timeout from the current chunk's round trip. It ignores retransmitted chunks, whose
-// acknowledgements are ambiguous (Karn's algorithm).
-func (r *Replica) adaptAckTimeout(o *outgoingSnapshot) {
-	if o.lastSent == o.firstSent {
-		o.ackTimeout = max(chunkTicks*r.cfg.Tick, 2*(r.elapsed()-o.lastSent))
-	}
 }
 
 // restartSnapshot aborts a snapshot whose receiver has restarted and so lost its chunks. Raft starts another if it is still needed.
 func (r *Replica) restartSnapshot(to NodeID) {
-	if o := r.snapshots.outgoing; o != nil && o.to == to {
+	if o := r.outgoingTo(to); o != nil {
 		r.probe(ProbeSnapshotForgotten)
-		r.endOutgoing(raft.SnapshotFailure)
+		r.endOutgoing(o, raft.SnapshotFailure)
 	}
 }
 
-// resendChunk retransmits a chunk whose acknowledgement is overdue. It aborts the snapshot after giveUpTicks, on loss of leadership, or if
-// the receiver was removed.
-func (r *Replica) resendChunk() {
-	o := r.snapshots.outgoing
-	switch {
-	case o == nil:
-	case !r.lead.leading || o.frame != nil && r.elapsed()-o.firstSent >= giveUpTicks*r.cfg.Tick || !r.members.IsMember(o.to):
+// abandonSnapshots aborts all outgoing snapshots.
+func (r *Replica) abandonSnapshots() {
+	r.snapshots.dropPrepared()
+	for len(r.snapshots.outgoing) > 0 {
 		r.probe(ProbeSnapshotAbandoned)
-		r.endOutgoing(raft.SnapshotFailure)
-	case o.frame != nil && r.elapsed()-o.lastSent >= o.ackTimeout:
-		o.ackTimeout *= 2
-		r.sendFrame(o)
-	case o.frame != nil && r.env.Hooks.Fires(hook.ResendSnapshotChunk):
-		r.sendFrame(o)
+		r.endOutgoing(r.snapshots.outgoing[0], raft.SnapshotFailure)
 	}
+}
+
+// endOutgoing releases a snapshot and reports its outcome to raft.
+func (r *Replica) endOutgoing(o *outgoingSnapshot, status raft.SnapshotStatus) {
+	r.snapshots.release(o)
+	if status == raft.SnapshotFailure {
+		delete(r.catchUps, o.to.Node())
+	} else if c := r.catchUps[o.to.Node()]; c != nil {
+		c.done += o.Acked()
+	}
+	r.raft.ReportSnapshot(uint64(o.to), status)
+}
+
+func (s *snapshotTable) release(o *outgoingSnapshot) {
+	s.outgoing = slices.DeleteFunc(s.outgoing, func(other *outgoingSnapshot) bool { return other == o })
+	_ = o.view.Close()
 }

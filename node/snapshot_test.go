@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 	"testing"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -12,7 +11,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
-	"sqsd/node/fitness"
+	"sqsd/node/internal/snapshot"
 	"sqsd/node/store"
 	"sqsd/wire"
 )
@@ -25,6 +24,10 @@ func raftFrame(t *testing.T, m *raftpb.Message) []byte {
 		t.Fatal(err)
 	}
 	return b
+}
+
+func chunkHead(index, term, number uint64) snapshot.Head {
+	return snapshot.Head{ID: snapshot.ID{Index: index, Term: term}, Number: number}
 }
 
 // snapshotFrame returns a single-chunk snapshot at index 10, from the leader of the given term to node 4.
@@ -44,7 +47,7 @@ func snapshotFrame(t *testing.T, from, term uint64) []byte {
 	for _, b := range [][]byte{message, {'a'}, codec.Append(nil, &state), {'m'}, codec.Append(nil, &members)} {
 		data = codec.AppendBytes(data, b)
 	}
-	return newFrameWith(frameChunk, &chunkFrame{chunkHead: chunkHead{10, 2, 0}, last: true}, data)
+	return newFrameWith(frameChunk, &snapshot.Chunk{Head: chunkHead(10, 2, 0), Last: true}, data)
 }
 
 // openJoining opens a replica on node 4 that is waiting to join its shard.
@@ -110,7 +113,7 @@ func TestSnapshotDuplicateIsAcknowledged(t *testing.T) {
 	r := openJoining(t)
 	var sent [][]byte
 	r.env.Network = frameRecorder{stubEnv{t}, &sent}
-	ack := newFrame(frameChunkAck, &chunkHead{10, 2, 0})
+	ack := newFrame(frameChunkAck, new(chunkHead(10, 2, 0)))
 	for time := range 2 {
 		sent = nil
 		r.process(snapshotFrame(t, 1, 5))
@@ -158,7 +161,7 @@ func TestSnapshotFromLeaderReplacesPartial(t *testing.T) {
 		r.Advance()
 		r.Advance() // process the completed syncs
 	}
-	deliver(1, newFrame(frameChunk, &chunkFrame{chunkHead: chunkHead{12, 2, 0}}))
+	deliver(1, newFrame(frameChunk, &snapshot.Chunk{Head: chunkHead(12, 2, 0)}))
 	deliver(2, snapshotFrame(t, 2, 6))
 	if got := r.Status(); got.Applied != 0 {
 		t.Errorf("an older snapshot from a non-leader was installed: %+v", got)
@@ -169,100 +172,13 @@ func TestSnapshotFromLeaderReplacesPartial(t *testing.T) {
 	if got := r.Status(); got.Applied != 10 {
 		t.Errorf("status after the leader's snapshot = %+v, want index 10 applied", got)
 	}
-	deliver(1, newFrame(frameChunk, &chunkFrame{chunkHead: chunkHead{12, 2, 1}}))
+	deliver(1, newFrame(frameChunk, &snapshot.Chunk{Head: chunkHead(12, 2, 1)}))
 }
 
-// manualClock is a monotonic clock that the test advances.
-type manualClock struct {
-	stubEnv
-	now *time.Duration
-}
-
-func (h manualClock) Elapsed() time.Duration { return *h.now }
-
-// newSnapshotSender returns a leader that is about to send a four-chunk snapshot to node 4.
-func newSnapshotSender(t *testing.T, now *time.Duration, sent *[][]byte) *Replica {
-	t.Helper()
-	state := openTestStore(t, pebbledisk.State)
-	meta := &raftpb.SnapshotMetadata{Index: new(uint64(10)), Term: new(uint64(2))}
-	batch := &disk.Batch{}
-	for _, key := range []string{"k1", "k2", "k3", "k4"} {
-		batch.Set([]byte(key), []byte("v"))
-	}
-	if err := state.Commit(batch); err != nil {
-		t.Fatal(err)
-	}
-	view := state.Snapshot()
-	t.Cleanup(func() { _ = view.Close() })
-	r := &Replica{
-		cfg:  Config{Tick: time.Second, SnapshotChunkBytes: 1, Format: NewestFormat, Fitness: fitness.New(fitness.Config{})},
-		env:  Env{Clock: manualClock{stubEnv{t}, now}, Network: frameRecorder{stubEnv{t}, sent}, Host: stubEnv{t}},
-		lead: leadership{leading: true}, members: Members{Voters: []NodeID{1, 4}},
-	}
-	r.snapshots.outgoing = &outgoingSnapshot{
-		to: 4, meta: meta, view: view, end: []byte("l"), next: []byte("k"), ackTimeout: chunkTicks * time.Second,
-	}
-	return r
-}
-
-// acknowledge simulates node 4's acknowledgement of the current chunk.
-func (r *Replica) acknowledge() {
-	r.receiveChunkAck(4, chunkHead{10, 2, r.snapshots.outgoing.number})
-	r.continueSnapshot()
-}
-
-// A peer may resume a snapshot that this node began to send before its upgrade; see sendChunk.
+// A peer may resume a snapshot that this node began to send before its upgrade; see snapshot.Config.
 func TestSnapshotChunkSizeMatchesReleases(t *testing.T) {
 	if got := DefaultConfig().SnapshotChunkBytes; got != 256<<10 {
 		t.Errorf("chunks have %d bytes, want 256 KiB: another size needs a chunk header that identifies the attempt", got)
-	}
-}
-
-func TestSnapshotRateLimit(t *testing.T) {
-	var now time.Duration
-	var sent [][]byte
-	r := newSnapshotSender(t, &now, &sent)
-	r.cfg.Throttle = func(bytes int) time.Duration { return time.Duration(bytes) * time.Second }
-	r.sendChunk()
-	due := time.Duration(len(sent[0])) * time.Second
-	r.acknowledge()
-	r.acknowledge() // a duplicate
-	now = due - 1
-	r.continueSnapshot()
-	r.resendChunk()
-	if len(sent) != 1 {
-		t.Errorf("%d chunks were sent by %v, want 1", len(sent), now)
-	}
-	now = due
-	r.continueSnapshot()
-	if len(sent) != 2 {
-		t.Errorf("%d chunks were sent by %v, want 2", len(sent), now)
-	}
-}
-
-func TestSnapshotRetransmitBackoff(t *testing.T) {
-	var now time.Duration
-	var sent [][]byte
-	var ticks []int
-	r := newSnapshotSender(t, &now, &sent)
-	run := func(seconds int) {
-		for range seconds {
-			now += time.Second
-			before := len(sent)
-			r.resendChunk()
-			if len(sent) > before {
-				ticks = append(ticks, int(now/time.Second))
-			}
-		}
-	}
-	r.sendChunk()
-	run(20)
-	r.acknowledge() // at 20 s, after two retransmissions: the timeout is unchanged
-	run(10)
-	r.acknowledge() // at 30 s, after a round trip of 10 s: the timeout becomes 20 s
-	run(25)
-	if want := []int{3, 9, 50}; !slices.Equal(ticks, want) || len(sent) != 3+len(want) {
-		t.Errorf("retransmitted at %v, want %v", ticks, want)
 	}
 }
 
@@ -271,7 +187,7 @@ func TestSnapshotDroppedWhenLogOvertakes(t *testing.T) {
 	w := newWorld(t, 3)
 	follower := w.replicas[2]
 	pairs := codec.AppendBytes(codec.AppendBytes(nil, []byte("key")), []byte("value"))
-	follower.Deliver(1, newFrameWith(frameChunk, &chunkFrame{chunkHead: chunkHead{follower.applied.Index + 1, 2, 0}}, pairs))
+	follower.Deliver(1, newFrameWith(frameChunk, &snapshot.Chunk{Head: chunkHead(follower.applied.Index+1, 2, 0)}, pairs))
 	w.settle()
 	keys := func() (n int) {
 		_, others := follower.state.Bounds()
@@ -295,7 +211,7 @@ func TestSnapshotThatFillsTheDiskIsNotRetriedAtOnce(t *testing.T) {
 	r := w.replicas[2]
 	accepts := func() bool {
 		pairs := codec.AppendBytes(codec.AppendBytes(nil, []byte("key")), []byte("value"))
-		r.process(newFrameWith(frameChunk, &chunkFrame{chunkHead: chunkHead{r.applied.Index + 100, 2, 0}}, pairs))
+		r.process(newFrameWith(frameChunk, &snapshot.Chunk{Head: chunkHead(r.applied.Index+100, 2, 0)}, pairs))
 		return r.snapshots.incoming != nil
 	}
 	accepts()

@@ -37,7 +37,9 @@ type Status struct {
 	Asleep                  bool // the shard is quiesced: it is idle, and its leader sends no heartbeats
 	// Crowded is set while the replica rejects snapshots, because one did not fit on the disk beside the current state.
 	Crowded bool
-	Copying bool // a split is copying one of the queues
+	// BlocksSnapshot means that the replica needs a snapshot, which fits on the disk only in place of its current state.
+	BlocksSnapshot bool
+	Copying        bool // a split is copying one of the queues
 	// Diverged means that a quorum of the voters agrees on a different state checksum. The replica does not lead or serve backups.
 	Diverged bool
 	// Forked means that the replica counts as diverged because the leader lacks entries that it has committed. It may be their last copy.
@@ -66,7 +68,7 @@ type Status struct {
 type Lag struct {
 	Node    NodeID
 	Entries uint64
-	// Copied is the progress of the member's snapshot, as a fraction of the messages from 0 to 1. It is 1 if no snapshot is needed.
+	// Copied is the progress of the member's snapshot, from 0 to 1. It is 1 if no snapshot is needed.
 	Copied float64
 	// CatchUp is set while the member receives a snapshot, or replays a part of the log that it has missed.
 	CatchUp *CatchUp
@@ -112,7 +114,7 @@ func (r *Replica) BasicStatus() Status {
 		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
 		Asleep: r.lead.quiesced, Copying: r.machine.Copying() != "", Diverged: r.checksums.diverged, Failed: r.failed,
 		Crowded: r.elapsed() < r.snapshots.rejectUntil, AwaitsImport: r.machine.AwaitsImport(), Epoch: r.machine.Epoch(),
-		Members: r.members, Removed: r.changes.toldRemoved, Forked: r.checksums.forked,
+		Members: r.members, Removed: r.changes.toldRemoved, Forked: r.checksums.forked, BlocksSnapshot: r.blocksSnapshot(),
 	}
 }
 
@@ -121,7 +123,7 @@ type ReplicaMove struct {
 	Shard ShardID `json:"shard"`
 	From  NodeID  `json:"from"` // the leader, which sends it
 	To    NodeID  `json:"to"`
-	// Copied is the fraction of the messages that have been sent, from 0 to 1. At 1 the new replica is catching up on the log.
+	// Copied is the fraction of the data that has been sent, from 0 to 1. At 1 the new replica is catching up on the log.
 	Copied float64 `json:"copied"`
 }
 
@@ -144,8 +146,9 @@ func (r *Replica) lags() (all []Lag) {
 			return
 		}
 		lag := Lag{Node: MemberID(id).Node(), Entries: r.log.Last() - min(pr.Match, r.log.Last()), Copied: 1}
-		if o := r.snapshots.outgoing; o != nil && o.to == lag.Node {
-			lag.Copied = o.copied()
+		lag.CatchUp = r.catchUpOf(lag.Node)
+		if o := r.outgoingTo(lag.Node); o != nil {
+			lag.Copied = float64(o.Acked()) / float64(o.Acked()+o.remaining())
 		} else if pr.IsLearner && pr.Match == 0 {
 			lag.Copied = 0
 		}

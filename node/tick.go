@@ -25,7 +25,7 @@ func (r *Replica) runClock() {
 		c.skewed = !c.mayLead(r)
 		r.onTick()
 	}
-	r.continueSnapshot()
+	r.continueSnapshots()
 	r.service.continueSplit()
 	r.tickIfDue()
 }
@@ -52,6 +52,9 @@ func (r *Replica) onTick() {
 	r.recordClockStep()
 	r.reportDiskStall()
 	r.tickFollower()
+	if r.lead.leading {
+		r.trackMembers()
+	}
 	switch {
 	case r.lead.leading && r.mustNotLead():
 		// Without raft ticks or ReadIndex rounds this leader sends no heartbeats, so the followers elect a new one even if the leadership
@@ -77,8 +80,12 @@ func (r *Replica) onTick() {
 	r.service.expireCalls()
 	r.service.seekLeader()
 	r.service.retryParked()
-	r.resendChunk()
+	r.tickSnapshots()
+	r.releaseLog()
 	r.dropObsoleteSnapshot()
+	if r.cfg.OnBlocksSnapshot != nil && r.blocksSnapshot() {
+		r.cfg.OnBlocksSnapshot()
+	}
 	r.failViewsIfRemoved()
 	r.promoteLearners()
 	r.service.reroute()
@@ -121,8 +128,10 @@ func (r *Replica) nextWake() time.Duration {
 	if ends := r.service.polls.ends; len(ends) > 0 {
 		wake = min(wake, ends[0].end)
 	}
-	if o := r.snapshots.outgoing; o != nil && o.frame == nil {
-		wake = min(wake, o.due)
+	for _, o := range r.snapshots.outgoing {
+		if due, ok := o.Due(); ok {
+			wake = min(wake, due)
+		}
 	}
 	if next := r.service.splits.next; next > r.elapsed() {
 		wake = min(wake, next)

@@ -97,11 +97,16 @@ func (d nodeDisk) Log(post func(func())) disk.Store {
 }
 
 func (d nodeDisk) StateSizeOf(lo, hi []byte) (size uint64) {
-	if !d.world.plan.cluster.placement.large {
+	factor := uint64(sizeFactor)
+	switch {
+	case d.world.plan.cluster.placement.large:
+	case d.world.absence != nil:
+		factor = 1
+	default:
 		return 0
 	}
 	_ = d.disk.State.Visible.Scan(lo, hi, func(key, value []byte) bool {
-		size += uint64(len(key)+len(value)) * sizeFactor
+		size += uint64(len(key)+len(value)) * factor
 		return true
 	})
 	return size

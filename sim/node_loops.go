@@ -30,6 +30,7 @@ func (l *loops) Open(cfg node.Config) (err error) {
 		p.members = append(p.members, m)
 	}
 	w.on.ReplicaOpening.Publish(p.replica(shard))
+	cfg.Throttle = w.throttle(shard, cfg.Throttle)
 	env := node.Env{
 		Clock: m.clock, Network: p.transport, Random: &p.tasks, Host: replicaHost{p}, Clocks: l.clocks, Observer: replicaObserver{p},
 		Hooks: w.hooks.of(p.replica(shard)),

@@ -51,7 +51,7 @@ func failoverPhase(w *World) {
 		faultAt: w.Now() + r.Duration(2*w.plan.cluster.tick, 6*w.plan.cluster.tick),
 		waiting: slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == leader }),
 	}
-	if degradeLinks(leader, shard) {
+	if t.missWrites(leader, shard) || degradeLinks(leader, shard) {
 		return
 	}
 	if t.forkLog(leader, shard) {
@@ -145,8 +145,12 @@ func (t *failoverTrial) keepAsking() {
 }
 
 func (t *failoverTrial) write(p *process, then func()) *operation {
-	w := t.world
 	req := &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: t.queue, Name: t.queue}, Tags: wire.Pairs{{Name: "key-0", Value: "up"}}}
+	return t.request(p, req, then)
+}
+
+func (t *failoverTrial) request(p *process, req wire.Request, then func()) *operation {
+	w := t.world
 	s := Step{Number: w.clients.numbers, Client: t.client.id, Node: p.id, Request: req}
 	w.clients.numbers++
 	return t.client.perform(s, then)

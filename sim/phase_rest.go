@@ -26,16 +26,12 @@ func restPhase(w *World) {
 }
 
 // checkLogsTrimmed checks that logs do not grow without end. At the end they hold what is kept for nodes that lag, and what comes
-// between two checkpoints. If a snapshot was sent late and no checkpoint followed, they also hold what was kept for its receiver.
+// between two checkpoints.
 func checkLogsTrimmed(w *World) {
 	c := &w.plan.cluster
 	most := len(w.groups()) * (int(c.keep) + c.checkpoint/smallestEntry + logSlack)
-	for g, at := range w.seen.Log.SnapshotAt {
-		if at > w.faults.healedAt {
-			most += int(w.having(g)[0].status(g).Applied)
-		}
-	}
 	for _, p := range w.cluster() {
+		w.Until(w.Now()+recoveryTime, func() bool { return p.disk.Log.Visible.Tree.Len() <= most }) // heartbeats release retained entries
 		if n := p.disk.Log.Visible.Tree.Len(); n > most {
 			engine.Violate(model.Live, "", "the logs of node %d hold %d records, want at most %d after truncation: the disk would fill up", p.id,
 				n, most)

@@ -48,14 +48,14 @@ func (s *scenario) begun(t *testing.T) {
 	s.Until(s.Now()+20*time.Millisecond, nil)
 }
 
-func TestLogsMayHoldWhatWasKeptForASnapshotThatWasGivenUp(t *testing.T) {
+func TestIdleShardReleasesTheLogOfAnAbandonedSnapshot(t *testing.T) {
 	s := newBrief(t)
 	s.isolate(false)
 	s.begun(t)
 	s.isolate(true)
 	s.sendMany(t, 500)
 	s.call(t, &wire.PurgeQueueRequest{QueueRef: refTo("q")}) // little is left to do that would make a checkpoint
-	if !s.Until(s.Now()+recoveryTime, func() bool { return s.probes[node.ProbeSnapshotAbandoned] > 0 }) {
+	if !s.Until(s.Now()+2100*s.plan.cluster.tick, func() bool { return s.probes[node.ProbeSnapshotAbandoned] > 0 }) {
 		t.Fatal("the snapshot is never given up")
 	}
 	if v := s.finish(); v != nil {

@@ -74,7 +74,7 @@ type clusterPlan struct {
 	maxPending           int
 	budget               int // each node's memory budget in bytes; 0 for the default
 	checkpoint           int
-	keep                 uint64
+	keep, retain         uint64
 	batchKeys            int
 	logCache             int
 	chunk                int
@@ -202,7 +202,7 @@ func (p *Plan) config(machine node.NodeID) node.Config {
 	return node.Config{
 		Limits: c.limits, Tick: c.tick, ElectionTicks: c.electionTicks, CallTimeout: c.callTimeout, MaxSkew: p.clock.maxSkew,
 		MaxEntryBytes: c.maxEntry, MaxPendingBytes: c.maxPending, CheckpointBytes: c.checkpoint, KeepEntries: c.keep, KeepBytes: 64 << 20,
-		LogCacheBytes: c.logCache, StateBatchKeys: c.batchKeys, SnapshotChunkBytes: c.chunk, PageKeys: page,
+		LogCacheBytes: c.logCache, StateBatchKeys: c.batchKeys, SnapshotChunkBytes: c.chunk, PageKeys: page, RetainEntries: c.retain,
 		MaxQueueBytes: p.defaultSizeLimit(), SmallQueueBytes: uint64(c.smallQueue),
 		MaxPendingDeliveries: cmp.Or(uint64(c.maxDeliveries), node.DefaultConfig().MaxPendingDeliveries),
 		Budget:               &node.Budget{PendingBytes: cmp.Or(c.budget/2, 4<<20), CheckpointBytes: 64 << 20, KeepBytes: 64 << 20},

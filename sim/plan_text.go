@@ -73,6 +73,7 @@ func (p *Plan) clusterSettings() []setting {
 		number("batch-keys", &c.batchKeys, 1, math.MaxInt32),
 		number("log-cache", &c.logCache, 0, math.MaxInt32),
 		number("keep", &c.keep, 0, math.MaxInt32),
+		omitEmpty(number("retain", &c.retain, 0, math.MaxInt32)),
 		number("chunk", &c.chunk, 1, math.MaxInt32),
 		number("deleted-queue-window", &l.DeletedQueueWindow, 0, math.MaxInt32),
 		number("purge-window", &l.PurgeWindow, 0, math.MaxInt32),

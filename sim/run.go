@@ -87,6 +87,7 @@ type World struct {
 	imports  *imports
 	disaster *disaster
 	verdicts *verdicts
+	absence  *absenceTrial // nil unless that trial has begun
 
 	// What is known of it.
 	seen       *check.Record

@@ -28,6 +28,8 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	probeRejoinedForSpace:                {Default: 60, Placement: 30},
 	probeOneWilling:                      {Default: 60, Placement: 30},
 	probeRejoinedCorrupt:                 {Default: 60},
+	probeShortAbsence:                    {Default: 100},
+	probeLongAbsence:                     {Default: 100},
 	probeForkSaved:                       {Default: 60},
 	probeOneLinkCut:                      {Default: 60},
 	probeSlowNodeYielded:                 {Default: 100},

@@ -44,8 +44,10 @@ type Config struct {
 
 	Runtime task.Runtime
 	CPUTime func() time.Duration // the processor time that the process has used
-	Ask     membership.Ask
-	Probe   peers.Probe
+	// SpareBytes returns the free disk space beyond the reserve. Event loops call it, so it must not block. It may be nil.
+	SpareBytes func() uint64
+	Ask        membership.Ask
+	Probe      peers.Probe
 	// AnswerProbes replies to hellos until stop is called. The node uses it while it waits for other nodes before it has a [Network].
 	AnswerProbes func(reply func(peers.Hello) peers.Hello) (stop func())
 	Logger       *slog.Logger
@@ -98,6 +100,7 @@ type Daemon struct {
 	health   healthChecks
 	dropped  int         // see NoteDropped
 	diverged task.Signal // a replica has diverged
+	blocked  task.Signal // a replica blocks its snapshot
 }
 
 // New returns a node that is not open yet.
@@ -116,7 +119,7 @@ func New(cfg Config) *Daemon {
 	if cfg.AnswerProbes == nil {
 		cfg.AnswerProbes = func(func(peers.Hello) peers.Hello) func() { return func() {} }
 	}
-	d := &Daemon{cfg: cfg, rt: cfg.Runtime, diverged: cfg.Runtime.NewSignal()}
+	d := &Daemon{cfg: cfg, rt: cfg.Runtime, diverged: cfg.Runtime.NewSignal(), blocked: cfg.Runtime.NewSignal()}
 	own := settings.Settings{Account: cfg.Account, Region: cfg.Region, ReplaceAfter: cfg.ReplaceAfter, ActiveKey: settings.NoKey}
 	d.Settings = settings.New(own, confirmedRuntime{d.rt, &d.time}, cfg.Logger)
 	d.health.balancers = newBalancers(d.rt)
@@ -154,7 +157,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	if replica.Join {
 		replica.Peers = m.Peers.IDs()
 	}
-	replica.OnUsers, replica.OnDiverged = users.Update, d.diverged.Notify
+	replica.OnUsers, replica.OnDiverged, replica.OnBlocksSnapshot = users.Update, d.diverged.Notify, d.blocked.Notify
 	replica.KnownNodes = func() []node.NodeID { return d.Peers.Known().IDs() }
 	if err := d.openSettings(&replica); err != nil {
 		return err
@@ -163,7 +166,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 		Self: m.Node, Tick: replica.Tick, Elapsed: d.rt.Elapsed, CPUTime: d.cfg.CPUTime, Logger: d.cfg.Logger,
 	})
 	replica.Fitness, replica.MayBeFenced = d.Fitness, d.mayBeFenced
-	replica.Time = &d.time
+	replica.Time, replica.SpareBytes, replica.StateSize = &d.time, d.cfg.SpareBytes, d.disk.StateSizeOf
 	d.Host, err = host.Open(d.running, host.Config{
 		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops,
 		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf,
@@ -204,7 +207,7 @@ func (d *Daemon) Run(ctx context.Context) {
 	tasks := []func(context.Context){d.Members.RunController, d.users.Repair, d.watchFiles}
 	if d.cfg.Address != "" {
 		tasks = append(tasks, d.Members.Watch, d.Members.Gossip, d.rejoinIfDiskFull, d.rebuildDiverged, d.discover)
-		tasks = append(tasks, func(ctx context.Context) { d.Fitness.Run(ctx, d.rt) })
+		tasks = append(tasks, d.makeRoomForSnapshots, func(ctx context.Context) { d.Fitness.Run(ctx, d.rt) })
 	}
 	if !d.Peers.Admitted() {
 		tasks = append(tasks, d.runBootstrap)

@@ -26,6 +26,9 @@ type Log struct {
 	last        uint64            // index of the last durable entry
 	loadedBytes int               // total size of the entries found by OpenLog
 
+	// offsets[i] is the running total of the sizes of the durable entries up to meta.Index+i.
+	offsets []uint64
+
 	written uint64 // index of the last entry added to a batch, durable or not
 	// cache holds the newest durable entries. Invariant: their indexes are consecutive and end at last.
 	cache      []*raftpb.Entry
@@ -53,7 +56,7 @@ var (
 //
 // If an entry is corrupt, OpenLog returns the error together with the log up to that entry.
 func OpenLog(shard topology.ShardID, r disk.Reader, cacheBytes int, newest codec.Format) (l *Log, found bool, err error) {
-	l = &Log{shard: shard, disk: r, newest: newest, cacheBytes: cacheBytes, hard: &raftpb.HardState{}}
+	l = &Log{shard: shard, disk: r, newest: newest, cacheBytes: cacheBytes, hard: &raftpb.HardState{}, offsets: []uint64{0}}
 	l.meta, err = ReadLogMeta(r, shard, newest)
 	if errors.Is(err, disk.ErrNotFound) {
 		return l, false, nil
@@ -103,7 +106,15 @@ func (l *Log) Last() uint64 { return l.last }
 func (l *Log) Written() uint64 { return l.written }
 
 // LoadedBytes returns the total [EntrySize] of the entries that OpenLog found.
+//
+// Deprecated: use [Log.Bytes].
 func (l *Log) LoadedBytes() int { return l.loadedBytes }
+
+// Bytes returns the total [EntrySize] of the log's durable entries after one index, up to and including another.
+func (l *Log) Bytes(after, through uint64) uint64 {
+	offset := func(index uint64) uint64 { return l.offsets[max(min(index, l.last), l.meta.Index)-l.meta.Index] }
+	return offset(max(after, through)) - offset(after)
+}
 
 // Restarting reports whether the write of a Restart or Reset is in flight.
 func (l *Log) Restarting() bool { return l.restarting }
@@ -189,7 +200,7 @@ func (l *Log) Appended(entries []*raftpb.Entry) {
 		}
 		l.cache = l.cache[:keep:keep]
 	}
-	l.last = first - 1
+	l.last, l.offsets = first-1, l.offsets[:first-l.meta.Index]
 	for _, e := range entries {
 		l.last = e.GetIndex()
 		l.push(e)
@@ -198,6 +209,7 @@ func (l *Log) Appended(entries []*raftpb.Entry) {
 
 // push appends an entry to the cache, and evicts the oldest entries while the cache is over its limit.
 func (l *Log) push(e *raftpb.Entry) {
+	l.offsets = append(l.offsets, l.offsets[len(l.offsets)-1]+uint64(EntrySize(e)))
 	l.cache = append(l.cache, e)
 	l.bytes += len(e.GetData())
 	for l.bytes > l.cacheBytes && len(l.cache) > 1 {
@@ -224,6 +236,7 @@ func (l *Log) TrimTo(index uint64) error {
 		l.cache[0] = nil
 		l.cache = l.cache[1:]
 	}
+	l.offsets = l.offsets[index-l.meta.Index:]
 	l.meta.Index, l.meta.Term = index, term
 	l.trim = index
 	return nil
@@ -258,7 +271,7 @@ func (l *Log) metaAfter(generation uint64, snap *raftpb.SnapshotMetadata) LogMet
 func (l *Log) Restarted(generation uint64, snap *raftpb.SnapshotMetadata) {
 	l.meta = l.metaAfter(generation, snap)
 	l.last = l.meta.Index
-	l.cache, l.bytes = nil, 0
+	l.cache, l.bytes, l.offsets = nil, 0, []uint64{0}
 	l.restarting = false
 }
 

@@ -16,9 +16,8 @@ import (
 // Log is the canonical log of every group: each command with the result of the first replica that applied it. All other replicas, and
 // the same one after a restart, must apply the same commands with the same results. They may skip only what a snapshot contains.
 type Log struct {
-	Commands   [Groups][]model.Commit
-	Terms      [Groups][]uint64      // by index; 0 if no replica has applied the entry
-	SnapshotAt [Groups]time.Duration // when a replica last installed a snapshot
+	Commands [Groups][]model.Commit
+	Terms    [Groups][]uint64 // by index; 0 if no replica has applied the entry
 	// All has the commands of all shards in the order in which they were first applied, including rollbacks and what they have discarded.
 	All       []model.Commit
 	AppliedAt []time.Duration // parallel to All
@@ -168,7 +167,6 @@ func (l *Log) compare(who node.NodeID, want, got model.Commit) {
 }
 
 func (l *Log) skipTo(e event.Snapshot) {
-	l.SnapshotAt[e.Shard] = l.env.Now()
 	*l.cursors.of(e.Replica) = cursor{started: true, next: search(l.Commands[e.Shard], model.Position{Index: e.Index + 1})}
 }
 

@@ -1,0 +1,87 @@
+package node
+
+import (
+	"maps"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/tracker"
+
+	"sqsd/node/internal/catchup"
+)
+
+const (
+	// A catch-up is first logged after firstReport, so that short ones stay quiet, and then every reportInterval.
+	firstReport, reportInterval = time.Second, 30 * time.Second
+	// silentTicks is how long a member that is catching up may be unreachable before it counts as absent.
+	silentTicks = 90
+)
+
+// catchUp is a leader's record of a member that is far behind.
+type catchUp struct {
+	began, reported time.Duration // reported is 0 before the first log line
+	snapshot        bool          // the member was sent a snapshot
+	done            uint64        // bytes received, apart from those of a snapshot in progress
+	meter           catchup.Meter
+}
+
+func (c *catchUp) followsSnapshot() bool { return c != nil && c.snapshot }
+
+// trackMembers updates the members' positions and catch-ups. A leader calls it at every tick.
+func (r *Replica) trackMembers() {
+	maps.DeleteFunc(r.catchUps, func(id NodeID, _ *catchUp) bool { return !r.members.IsMember(id) })
+	r.raft.WithProgress(func(member uint64, _ raft.ProgressType, pr tracker.Progress) {
+		id := MemberID(member).Node()
+		p := r.peer(id)
+		had := p.has
+		p.has = max(had, min(pr.Match, r.applied.Index)) // later entries may still be overwritten
+		replays := pr.State == tracker.StateReplicate && r.isActive(id)
+		missed, farBehind := r.appliedAfter(p.has).Bytes, uint64(r.cfg.CheckpointBytes)
+		switch c := r.catchUps[id]; {
+		case c == nil && replays && missed > farBehind:
+			r.catchUps[id] = &catchUp{began: r.elapsed()}
+			r.measureCatchUp(id)
+		case c == nil:
+		case replays && missed <= farBehind/4 && p.has >= r.checkpoints.truncatable:
+			if delete(r.catchUps, id); c.reported > 0 {
+				r.env.Host.Logf(r.cfg.Shard, "node %d has caught up in %v", id, (r.elapsed() - c.began).Round(time.Second))
+			}
+		case r.outgoingTo(id) == nil && (r.elapsed()-r.heard(id) > silentTicks*r.cfg.Tick || p.has < r.log.Meta().Index):
+			delete(r.catchUps, id)
+		default:
+			c.done += r.log.Bytes(had, p.has)
+			r.measureCatchUp(id)
+		}
+	})
+}
+
+// measureCatchUp samples a member's progress, and logs it periodically.
+func (r *Replica) measureCatchUp(id NodeID) {
+	c, now, source := r.catchUps[id], r.elapsed(), "the log"
+	s := catchup.Sample{At: now, Done: c.done, Remaining: r.appliedAfter(r.peer(id).has).Bytes}
+	if o := r.outgoingTo(id); o != nil {
+		s.Done, s.Remaining, source = s.Done+o.Acked(), s.Remaining+o.remaining(), "a snapshot"
+	}
+	c.meter.Add(s)
+	if s.Done == 0 || now-c.began < firstReport || c.reported > 0 && now-c.reported < reportInterval {
+		return
+	}
+	c.reported = now
+	_, rate, left := c.meter.Read()
+	estimate := "it is not gaining on the leader"
+	if left > 0 {
+		estimate = "about " + left.String() + " to go"
+	}
+	r.env.Host.Logf(r.cfg.Shard, "node %d is catching up from %s: %d of %d MiB at %.1f MiB/s; %s",
+		id, source, s.Done>>20, (s.Done+s.Remaining)>>20, float64(rate)/(1<<20), estimate)
+}
+
+// catchUpOf returns a member's progress, or nil if it is not catching up.
+func (r *Replica) catchUpOf(id NodeID) *CatchUp {
+	c := r.catchUps[id]
+	if c == nil {
+		return nil
+	}
+	s, rate, left := c.meter.Read()
+	return &CatchUp{Snapshot: r.outgoingTo(id) != nil, Done: s.Done, Remaining: s.Remaining, Rate: rate, Seconds: uint64(left / time.Second)}
+}

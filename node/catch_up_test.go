@@ -1,0 +1,132 @@
+package node
+
+import (
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"sqsd/wire"
+)
+
+// absence is a cluster with 40 KB of messages, half of which node 3 has missed. Snapshots are throttled to one message per second.
+type absence struct {
+	*world
+	spare uint64
+	left  uint64 // the last entry of node 3
+}
+
+func newAbsence(t *testing.T) *absence {
+	a := &absence{spare: math.MaxInt64}
+	a.world = newConfiguredWorld(t, 3, func(c *Config) {
+		c.CheckpointBytes, c.KeepBytes, c.SnapshotChunkBytes = 2000, 0, 1000
+		c.Throttle, c.SpareBytes = func(int) time.Duration { return time.Second }, func() uint64 { return a.spare }
+	})
+	a.do(a.leader(), &wire.CreateQueueRequest{QueueName: "q"})
+	a.send(20)
+	a.left, a.lose = a.leader().applied.Index, func(p packet) bool { return p.from == 3 || p.to == 3 }
+	a.send(20)
+	return a
+}
+
+func (a *absence) send(messages int) {
+	for range messages {
+		a.do(a.leader(), sendTo("q", strings.Repeat("m", 1000)))
+	}
+	a.run(time.Second)
+}
+
+func (a *absence) end() {
+	a.lose = func(packet) bool { return false }
+	a.run(2 * time.Second)
+}
+
+func (a *absence) wantRetained(want bool) {
+	a.t.Helper()
+	for _, r := range a.replicas[:2] {
+		if start := r.log.Meta().Index; (start <= a.left) != want {
+			a.t.Fatalf("the log of node %d begins after entry %d, and node 3 left at entry %d", r.cfg.Node, start, a.left)
+		}
+	}
+}
+
+// endWithSnapshot lets node 3 return after a lack of disk space has released the log.
+func (a *absence) endWithSnapshot() {
+	a.spare = 10_000
+	a.run(time.Second)
+	a.wantRetained(false)
+	a.spare = math.MaxInt64
+	a.end()
+}
+
+func TestIdleShardReleasesTheLogOnceTheMemberHasCaughtUp(t *testing.T) {
+	a := newAbsence(t)
+	a.wantRetained(true)
+	a.end()
+	a.wantRetained(false)
+}
+
+func TestRestartedReplicasKeepTheRetainedLog(t *testing.T) {
+	a := newAbsence(t)
+	for id := range NodeID(2) {
+		a.reconfigure(id+1, func(*Config) {})
+	}
+	a.run(10 * time.Second)
+	a.send(5)
+	a.wantRetained(true)
+}
+
+func TestStatusReportsTheProgressOfASnapshot(t *testing.T) {
+	a := newAbsence(t)
+	a.endWithSnapshot()
+	a.run(18 * time.Second)
+	c := a.leader().Status().Lags[1].CatchUp
+	if c == nil || !c.Snapshot || c.Done < 15_000 || c.Remaining < 15_000 || c.Rate < 700 || c.Rate > 1400 || c.Seconds < 15 || c.Seconds > 35 {
+		t.Errorf("halfway through 40 KB at 1 KB/s, the catch-up is %+v", c)
+	}
+	if a.run(30 * time.Second); a.leader().Status().Lags[1].CatchUp != nil {
+		t.Error("the catch-up is still reported after its end")
+	}
+}
+
+func TestLeaderBalancingWaitsForASnapshot(t *testing.T) {
+	a := newAbsence(t)
+	a.replicas[0].Drain(true)
+	a.endWithSnapshot()
+	a.replicas[0].Drain(false)
+	if a.run(20 * time.Second); a.leader().cfg.Node != 2 {
+		t.Error("node 2 gave up leadership during its snapshot")
+	}
+	if a.run(30 * time.Second); a.leader().cfg.Node != 1 {
+		t.Error("the preferred node does not lead after the snapshot")
+	}
+}
+
+func TestSnapshotBypassesTheThrottleBeforeItsLogOutgrowsTheDisk(t *testing.T) {
+	a := newAbsence(t)
+	a.endWithSnapshot()
+	a.spare = 30_000
+	if a.send(10); a.replicas[2].applied.Index != a.leader().applied.Index {
+		t.Error("node 3 has not caught up")
+	}
+}
+
+func TestPositionsKeepTheirEncoding(t *testing.T) {
+	r := &Replica{members: Members{Voters: []NodeID{1, 2}}, peers: map[NodeID]*peerState{1: {has: 300}, 2: {has: 7}}}
+	if got, want := string(r.appendPositions(nil)), "\xf2\x3e\x05\x01\xac\x02\x02\x07"; got != want {
+		t.Errorf("got %x, want %x", got, want)
+	}
+}
+
+func FuzzPositions(f *testing.F) {
+	f.Add([]byte("\xf2\x3e\x05\x01\xac\x02\x03\x07"))
+	f.Fuzz(func(t *testing.T, fields []byte) {
+		r, m := &Replica{members: Members{Voters: []NodeID{1}}, peers: map[NodeID]*peerState{}}, &raftpb.Message{}
+		m.ProtoReflect().SetUnknown(fields)
+		if r.notePositions(m); len(r.peers) > 1 {
+			t.Errorf("%d peers have a position, but the shard has one member", len(r.peers))
+		}
+	})
+}

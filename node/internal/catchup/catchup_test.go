@@ -1,0 +1,39 @@
+package catchup
+
+import (
+	"testing"
+	"time"
+)
+
+func TestLogIsRetainedWhileWorthwhileAndAffordable(t *testing.T) {
+	l := Limits{Worthwhile: Size{100, 1000}, Affordable: Size{200, 2000}}
+	for name, c := range map[string]struct {
+		members []Member
+		want    uint64
+	}{
+		"nobody lags":             {[]Member{{Has: 600}}, 500},
+		"cheaper than a snapshot": {[]Member{{Has: 400, Missed: Size{100, 1000}}}, 400},
+		"larger than a snapshot":  {[]Member{{Has: 400, Missed: Size{100, 1001}}}, 500},
+		"too many entries":        {[]Member{{Has: 400, Missed: Size{101, 1000}}}, 500},
+		"one of two is too late":  {[]Member{{Has: 10, Missed: Size{490, 5000}}, {Has: 450, Missed: Size{50, 500}}}, 450},
+		"after a snapshot":        {[]Member{{Has: 300, Missed: Size{200, 2000}, SentSnapshot: true}}, 300},
+		"no disk space":           {[]Member{{Has: 300, Missed: Size{200, 2001}, SentSnapshot: true}}, 500},
+		"no memory":               {[]Member{{Has: 299, Missed: Size{201, 2000}, SentSnapshot: true}}, 500},
+	} {
+		if got := l.TruncateTo(500, c.members); got != c.want {
+			t.Errorf("%s: truncates to %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestRemainingTimeAllowsForNewWrites(t *testing.T) {
+	for written, want := range map[uint64]time.Duration{0: 10 * time.Second, 50: 30 * time.Second, 100: 0} {
+		var m Meter
+		for s := range uint64(11) {
+			m.Add(Sample{At: time.Duration(s) * time.Second, Done: 100 * s, Remaining: 2000 + written*s - 100*s})
+		}
+		if _, rate, left := m.Read(); rate != 100 || left != want {
+			t.Errorf("with %d new bytes a second: rate %d and %v left, want 100 and %v", written, rate, left, want)
+		}
+	}
+}

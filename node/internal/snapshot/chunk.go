@@ -1,0 +1,61 @@
+// Package snapshot copies a range of keys between two nodes over an unreliable network.
+//
+// A [Sender] cuts the keys into numbered chunks and keeps a window of them in flight. A [Receiver] puts them back in order. It acknowledges
+// a chunk only once all earlier ones are stored, so acknowledgements are cumulative. Releases up to 0.4.0 speak the same protocol with a
+// window of one chunk, and drop chunks that arrive early.
+//
+// Both ends are passive, and know nothing of raft: the caller supplies the time and carries the chunks.
+package snapshot
+
+import (
+	"slices"
+
+	"sqsd/node/codec"
+	"sqsd/node/disk"
+)
+
+// maxWindow is the largest number of unacknowledged chunks.
+const maxWindow = 16
+
+// ID identifies a snapshot by the last log entry that it includes.
+type ID struct{ Index, Term uint64 }
+
+// Head identifies a chunk. It is also the chunk's acknowledgement.
+type Head struct {
+	ID
+	Number uint64
+}
+
+// Code implements codec.Record.
+func (h *Head) Code(c *codec.Coder) { c.Uints(&h.Index, &h.Term, &h.Number) }
+
+// Chunk is a part of a snapshot.
+type Chunk struct {
+	Head
+	Last bool
+	// Data holds key-value pairs, preceded in the last chunk by the trailer. It follows the encoded fields, and never changes.
+	Data []byte
+}
+
+// Code implements codec.Record.
+func (c *Chunk) Code(coder *codec.Coder) {
+	c.Head.Code(coder)
+	coder.Bool(&c.Last)
+}
+
+// decode adds the chunk's keys to a batch, each with a prefix.
+func (c *Chunk) decode(prefix []byte, batch *disk.Batch) (trailer []byte, err error) {
+	rest, full := c.Data, slices.Clone(prefix)
+	if c.Last {
+		trailer, rest, err = codec.CutBytes(rest)
+	}
+	for err == nil && len(rest) > 0 {
+		var key, value []byte
+		if key, rest, err = codec.CutBytes(rest); err == nil {
+			value, rest, err = codec.CutBytes(rest)
+		}
+		full = append(full[:len(prefix)], key...)
+		batch.Set(full, value)
+	}
+	return trailer, err
+}

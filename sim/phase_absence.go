@@ -1,0 +1,213 @@
+package sim
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	nodestore "sqsd/node/store"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/wire"
+)
+
+// Some runs end with a follower that misses writes to a shard with a backlog. If it has missed much less than the backlog, it must catch up
+// from the log of any other replica. If it has missed much more, no replica may keep that log, and one snapshot must suffice whatever
+// happens meanwhile. The chaos phase cannot check this, because a replica that has been cut off may not know what its peers need.
+
+const (
+	probeShortAbsence node.Probe = "trial: absent follower caught up from the log"
+	probeLongAbsence  node.Probe = "trial: absent follower caught up from one snapshot"
+)
+
+const (
+	// The backlog has backlogMessages of backlogBody bytes. A short absence misses a third of that, and a long one three times as much.
+	backlogMessages, backlogBody = 18, 1000
+	// slowCopy is how long the backlog takes to copy at the trial's throttled rate.
+	slowCopy = time.Minute
+)
+
+type absenceTrial struct {
+	*failoverTrial
+	shard          int
+	leader, absent *process
+	snapshots      int  // that the shard has begun since the follower left
+	throttled      bool // snapshots take slowCopy
+	halfFull       bool // the follower has no space for a second copy
+}
+
+// missWrites runs that trial in some runs, and reports whether it has.
+func (t *failoverTrial) missWrites(leader *process, shard int) bool {
+	w, c := t.world, &t.world.plan.cluster
+	r := engine.NewRandom(w.plan.environment(), "absence")
+	mayBeReplaced := c.placement.replicas > 0 && c.placement.replaceAfter < 10*slowCopy
+	if !w.plan.trials || c.retain < 1000 || c.checkpoint > 4000 || c.keep > 0 || mayBeReplaced || !w.operator.isRedundant() ||
+		leader.status(shard).Format < node.NewestFormat {
+		return false
+	}
+	followers := slices.DeleteFunc(w.having(shard), func(p *process) bool { return p == leader })
+	a := &absenceTrial{failoverTrial: t, shard: shard, leader: leader, absent: oneOf(r, followers...)}
+	w.absence = a
+	ref := wire.QueueRef{QueueURL: t.queue, Name: t.queue}
+	send := &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: strings.Repeat("b", backlogBody)}}
+	if a.do(&wire.CreateQueueRequest{QueueName: t.queue}, 1) == 1 && a.do(send, backlogMessages) == backlogMessages {
+		a.awaitCaughtUp("before its absence", recoveryTime)
+		w.Until(w.Now()+10*c.tick, nil) // heartbeats spread its position
+		w.on.Probed.Subscribe(func(e event.Probe) {
+			if e.Name == node.ProbeSnapshotSent && int(e.Shard) == shard {
+				a.snapshots++
+			}
+		})
+		a.absent.crash("misses writes")
+		if r.Chance(40) {
+			a.short(r)
+		} else {
+			a.long(r)
+		}
+	}
+	for deadline := w.Now() + recoveryTime; w.Now() < deadline && !a.call(&wire.DeleteQueueRequest{QueueRef: ref}).isCommitted(); {
+		w.Until(w.Now()+c.tick, nil)
+	}
+	return true
+}
+
+func (a *absenceTrial) call(req wire.Request) *operation {
+	w := a.world
+	op := a.request(a.leader, req, func() {})
+	w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
+	return op
+}
+
+// do repeats a request, and returns how often it has succeeded.
+func (a *absenceTrial) do(req wire.Request, times int) (succeeded int) {
+	for range times {
+		if op := a.call(req); op.isCommitted() && op.Err == nil {
+			succeeded++
+		}
+	}
+	return succeeded
+}
+
+// miss grows the log, but not the state, by about as much as some messages of the backlog. It reports whether all writes have succeeded.
+func (a *absenceTrial) miss(messages int) bool {
+	tags := &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: a.queue, Name: a.queue}}
+	for _, name := range []string{"key-0", "key-1", "key-2", "key-3"} {
+		tags.Tags = append(tags.Tags, wire.Pair{Name: name, Value: strings.Repeat("t", backlogBody/4)})
+	}
+	return a.do(tags, messages) == messages
+}
+
+func (a *absenceTrial) awaitCaughtUp(when string, limit time.Duration) {
+	w, want := a.world, uint64(len(a.world.seen.Log.Terms[a.shard])-1)
+	if !w.Until(w.Now()+limit, func() bool { return a.absent.open && a.absent.status(a.shard).Applied >= want }) {
+		engine.Violate(model.Live, "", "node %d has not caught up with %v within %v %s", a.absent.id, model.Shard(a.shard), limit, when)
+	}
+}
+
+func (a *absenceTrial) short(r engine.Random) {
+	w := a.world
+	a.miss(backlogMessages / 3)
+	w.Until(w.Now()+time.Second, nil) // for checkpoints
+	if r.Chance(60) {
+		a.leader.crash("leaves the catch-up to another node")
+		defer a.leader.start()
+	}
+	a.absent.start()
+	if a.awaitCaughtUp("of its return", recoveryTime); a.snapshots > 0 {
+		engine.Violate(model.Live, "", "node %d was sent a snapshot of %v, although it had missed only a third of its size", a.absent.id,
+			model.Shard(a.shard))
+	}
+	w.probe(probeShortAbsence)
+}
+
+func (a *absenceTrial) long(r engine.Random) {
+	w, left := a.world, uint64(len(a.world.seen.Log.Terms[a.shard]))
+	if total, _ := a.leader.member(a.shard).replica.Total(); !a.miss(3*backlogMessages) || total.Bytes > 3*backlogMessages*backlogBody/2 {
+		a.absent.start()
+		return
+	}
+	others := slices.DeleteFunc(w.having(a.shard), func(p *process) bool { return p == a.absent })
+	for _, p := range others {
+		if !w.Until(w.Now()+recoveryTime, func() bool { return p.logStart(a.shard) > left }) {
+			engine.Violate(model.Live, "", "node %d retains a log of %v that is much larger than its state", p.id, model.Shard(a.shard))
+		}
+	}
+	a.throttled = true
+	a.absent.start()
+	w.Until(w.Now()+recoveryTime, func() bool { return a.snapshots > 0 })
+	term := a.leader.status(a.shard).Term
+	if a.disturb(r, others); a.snapshots > 1 && a.leader.status(a.shard).Term == term {
+		engine.Violate(model.Live, "", "the snapshot of %v for node %d was started %d times", model.Shard(a.shard), a.absent.id, a.snapshots)
+	}
+	w.probe(probeLongAbsence)
+}
+
+// disturb lets one thing happen during the throttled snapshot, and waits for its end.
+func (a *absenceTrial) disturb(r engine.Random, others []*process) {
+	w, when := a.world, "of a burst of writes"
+	switch r.IntN(4) {
+	case 0:
+		a.miss(3 * backlogMessages)
+	case 1:
+		when = "of the end of a partition"
+		cut := 120 * w.plan.cluster.tick
+		w.injectTrial(FaultEvent{Kind: faultIsolate, Node: a.absent.id, Duration: cut})
+		w.Until(w.Now()+cut, nil)
+	case 2:
+		if len(others) == 2 {
+			p := others[1-slices.Index(others, a.leader)]
+			p.crash("leaves the quorum waiting for a snapshot")
+			a.awaitCaughtUp("while the quorum waits for it", slowCopy/2)
+			p.start()
+		}
+	case 3:
+		when = "of its replacement"
+		a.outgrowDisk()
+	}
+	a.throttled = false
+	a.awaitCaughtUp(when, catchingUp)
+}
+
+// outgrowDisk leaves the follower too little space for a second copy of the backlog, so that it must replace its replica.
+func (a *absenceTrial) outgrowDisk() {
+	w, p := a.world, a.absent
+	if w.plan.cluster.chunk > 2*backlogBody || w.plan.cluster.placement.replicas > 0 {
+		return
+	}
+	old := w.seen.Members.Of[a.shard].ID(p.marker.Node)
+	a.halfFull = true
+	if !w.Until(w.Now()+slowCopy/2, func() bool { return !w.seen.Members.Of[a.shard].Has(old) }) {
+		engine.Violate(model.Live, "", "node %d keeps its replica of %v, beside which the snapshot does not fit", p.id, model.Shard(a.shard))
+	}
+	a.snapshots = 0
+}
+
+// throttle wraps a replica's node.Config.Throttle.
+func (w *World) throttle(shard int, usual func(int) time.Duration) func(int) time.Duration {
+	return func(bytes int) time.Duration {
+		if a := w.absence; a != nil && a.throttled && a.shard == shard {
+			return min(slowCopy*time.Duration(bytes)/(backlogMessages*backlogBody), slowCopy/4)
+		}
+		return usual(bytes)
+	}
+}
+
+// spareBytes implements daemon.Config.SpareBytes.
+func (p *process) spareBytes() uint64 {
+	switch a := p.world.absence; {
+	case p.disk.Space() != node.SpaceOK:
+		return 0
+	case a != nil && a.halfFull && p == a.absent:
+		return backlogMessages * backlogBody / 3
+	}
+	return math.MaxInt64
+}
+
+// logStart returns the last entry that a machine has truncated on its disk.
+func (p *process) logStart(shard int) uint64 {
+	meta, _ := nodestore.ReadLogMeta(p.disk.Log.Visible, node.ShardID(shard), node.NextFormat)
+	return meta.Index
+}
