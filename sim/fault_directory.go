@@ -106,6 +106,7 @@ func (p *process) setMarker(m daemon.Marker) {
 // checkMarkerKept checks that a marker which the node reads or writes has everything that it wrote before.
 func (p *process) checkMarkerKept(m daemon.Marker) {
 	want := p.marker
+	want.Contacts = m.Contacts // see checkContacts
 	if want.Provisional && !m.Provisional {
 		want.Cluster, want.Provisional = m.Cluster, false
 	}

@@ -182,7 +182,7 @@ func (d directory) UpdateMarker(m daemon.Marker) error {
 	if d.marker.Provisional && !m.Provisional {
 		d.world.bootstraps.noteID(d.process, m.Cluster)
 	}
-	changed := !bytes.Equal(m.Encode(), d.marker.Encode())
+	changed := !bytes.Equal(m.Encode(), d.marker.Encode()) && slices.Equal(m.Contacts, d.marker.Contacts) // all nodes write those at once
 	if d.setMarker(m); changed {
 		d.world.faults.seeMarkerWrite(d.process)
 	}

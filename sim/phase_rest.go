@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -20,6 +21,7 @@ func restPhase(w *World) {
 	w.Until(w.Now()+time.Minute, func() bool { return !slices.ContainsFunc(w.clients.history, waits) })
 	checkCallsForgotten(w)
 	checkIdle(w)
+	checkContacts(w)
 	awaitQuarantinesReviewed(w)
 	checkLeaks(w)
 	checkCreditReturned(w)
@@ -43,6 +45,20 @@ const (
 	smallestEntry = 16  // bytes
 	logSlack      = 150 // records of what is not durable yet, and of others than entries
 )
+
+// checkContacts checks that every node could rejoin through any other one if it lost its log.
+func checkContacts(w *World) {
+	for _, p := range w.cluster() {
+		for _, q := range w.cluster() {
+			knows := func() bool {
+				return slices.Contains(p.marker.Contacts, q.address()) || slices.Contains(slices.Sorted(maps.Values(p.marker.Peers)), q.address())
+			}
+			if p != q && !w.Until(w.Now()+recoveryTime, knows) {
+				engine.Violate(model.OneBadNode, "", "the marker of node %d lacks the address of node %d", p.id, q.id)
+			}
+		}
+	}
+}
 
 // checkPreferredLeaders waits until every shard is led by its preferred node. So the work is spread over the nodes.
 func checkPreferredLeaders(w *World) {
