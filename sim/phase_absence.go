@@ -39,6 +39,14 @@ type absenceTrial struct {
 	halfFull       bool // the follower has no space for a second copy
 }
 
+// drawRetention gives half of the runs a low limit, which makes snapshots common. Some others truncate their logs early, for this trial.
+func (p *Plan) drawRetention(r engine.Random) {
+	c := &p.cluster
+	if c.retain = oneOf[uint64](r, 0, 20, 1_000_000, 1_000_000); c.retain > 20 && !p.hasLoad() && r.Chance(25) {
+		c.keep, c.checkpoint, c.chunk = 0, min(c.checkpoint, 4000), min(c.chunk, 2*backlogBody)
+	}
+}
+
 // missWrites runs that trial in some runs, and reports whether it has.
 func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 	w, c := t.world, &t.world.plan.cluster

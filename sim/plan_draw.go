@@ -22,7 +22,7 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	p.drawUnusual(engine.NewRandom(seed, "unusual"))
 	p.drawStutter(engine.NewRandom(seed, "stutter"))
 	p.drawLogDamage(engine.NewRandom(seed, "log damage"))
-	p.cluster.retain = oneOf[uint64](engine.NewRandom(seed, "retention"), 0, 20, 1_000_000, 1_000_000) // low limits make snapshots common
+	p.drawRetention(engine.NewRandom(seed, "retention"))
 	p.drawSchedule(engine.NewRandom(seed, "fault schedule"))
 	p.timesFailover, p.trials = !p.faultFree, !p.faultFree && p.Profile != Lite
 	p.drawHooks(engine.NewRandom(seed, "hooks"))
