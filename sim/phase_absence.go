@@ -70,7 +70,7 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 			}
 		})
 		a.absent.crash("misses writes")
-		if r.Chance(40) {
+		if r.Chance(50) {
 			a.short(r)
 		} else {
 			a.long(r)
