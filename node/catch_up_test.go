@@ -83,7 +83,8 @@ func TestStatusReportsTheProgressOfASnapshot(t *testing.T) {
 	a.endWithSnapshot()
 	a.run(18 * time.Second)
 	c := a.leader().Status().Lags[1].CatchUp
-	if c == nil || !c.Snapshot || c.Done < 15_000 || c.Remaining < 15_000 || c.Rate < 700 || c.Rate > 1400 || c.Seconds < 15 || c.Seconds > 35 {
+	if c == nil || !c.Snapshot || c.Done < 15_000 || c.Remaining < 15_000 || c.Rate < 700 || c.Rate > 1400 ||
+		c.Seconds < 15 || c.Seconds > 35 {
 		t.Errorf("halfway through 40 KB at 1 KB/s, the catch-up is %+v", c)
 	}
 	if a.run(30 * time.Second); a.leader().Status().Lags[1].CatchUp != nil {
