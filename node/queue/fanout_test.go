@@ -294,3 +294,15 @@ func TestCutoverWithoutFreezeStopsTimers(t *testing.T) {
 		t.Errorf("a timer is due at %d", due)
 	}
 }
+
+func TestFrozenQueueWithAnOverdueTimerIsNotCorrupt(t *testing.T) {
+	c, q := newFanOutCluster(t), wire.QueueRef{Name: "moves"}
+	c.apply(0, &wire.SendMessageRequest{QueueRef: q, NewMessage: wire.NewMessage{MessageBody: "m", DelaySeconds: wire.Int(5)}})
+	c.splitStep()
+	c.apply(0, &CutoverCommand{Number: c.shards[0].split.migration})
+	c.now += 10 * second
+	c.apply(0, &TickCommand{})
+	if corrupt, err := Examine(c.shards[0].store.Store, c.shards[0].config); len(corrupt) > 0 || err != nil {
+		t.Errorf("corrupt queues %v, error %v", corrupt, err)
+	}
+}

@@ -260,7 +260,7 @@ func (r *repair) repairTasks() {
 // machine permanently.
 func (r *repair) verifyQueue(q *queue) error {
 	scratch := newMachine(r.store, r.config)
-	scratch.shard, scratch.outboxes = r.shard, r.outboxes
+	scratch.shard, scratch.outboxes, scratch.split = r.shard, r.outboxes, r.split
 	clone := newQueue(q.id, q.catalog, q.settings)
 	clone.tasks = q.tasks
 	scratch.register(clone)
