@@ -56,10 +56,12 @@ type backups struct {
 	latest    []byte                    // the latest complete file
 	views     map[viewOf]model.Position // where replicas have opened their views
 	submitted []model.Backup
+
+	repositories repositories
 }
 
 func newBackups(w *World) *backups {
-	b := &backups{world: w, views: map[viewOf]model.Position{}}
+	b := &backups{world: w, views: map[viewOf]model.Position{}, repositories: newRepositories()}
 	w.on.Viewed.Subscribe(func(e event.View) {
 		b.views[viewOf{e.At.Shard, e.Barrier}] = w.seen.Log.Position(e.At)
 	})
@@ -95,7 +97,7 @@ func (b *backups) run(p *process, partial bool) {
 	b.running++
 	w.operator.runAt(p, "backup", time.Minute, func(ctx context.Context, at *process) (err error) {
 		checkExtended := b.expectExtended(at)
-		barrier, err = at.daemon.Backup(ctx, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: partial, Sends: true, Extended: true}})
+		barrier, err = b.write(ctx, at, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: partial, Sends: true, Extended: true}})
 		if err == nil {
 			checkExtended(file.Bytes())
 		}

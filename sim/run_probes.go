@@ -86,7 +86,7 @@ var operatorProbes = []node.Probe{
 	probeHealthy, probeUnhealthy, probeSafe, probeUnsafe,
 	probeRepairsInOutage,
 	probeServerRetry, probeMarkedDown,
-	probeBackupComplete, probePartialBackup, probeDivergedSaved,
+	probeBackupComplete, probeBackupReuses, probePartialBackup, probeDivergedSaved,
 	probeRepaired, probeRepairImpossible,
 	probeNewAddress,
 }

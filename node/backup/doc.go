@@ -18,6 +18,8 @@
 //
 // A backup without its end record is incomplete and is rejected. Package queue defines the fields of queues and messages.
 //
+// An incremental backup (increment.go) omits what package repository already stores. That package turns it into this format again.
+//
 // [Write] creates a backup from the state machines of all shards, [Read] reads and verifies one, and [Restore] imports one into a cluster:
 //
 //   - restore.go has its steps and decides which shards resume; restore_cluster.go has its requests, and restore_report.go its result.

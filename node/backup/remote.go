@@ -2,21 +2,27 @@ package backup
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"io"
 
 	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
+	"sqsd/node/backup/internal/delta"
 	"sqsd/node/queue"
 )
 
 // The node that writes a backup receives encoded records for remote shards, in three sections: queues, stored messages, and messages in
-// transfer between shards. Before the second section, it sends the remote node a summary of all other shards.
+// transfer between shards. Before the second section, it sends the remote node a summary of all other shards,
+// followed by the base of an incremental backup.
 
 // section is the record that ends a section.
 type section struct {
 	Arrivals []queue.ShardSummary `json:"arrivals,omitempty"` // set only in the first section
 	Lines    int                  `json:"lines"`              // number of queues or messages in the section
+	// Increments is the format of increments that the node can write. Release 0.4.0 has none, and always sends its whole part.
+	Increments int `json:"increments,omitzero"`
 }
 
 // sectionPrefix starts every section record, and no record of the backup itself.
@@ -24,24 +30,29 @@ const sectionPrefix = `{"part":`
 
 // remote is a part whose shards are on another node.
 type remote struct {
-	in  *bufio.Reader
-	out io.WriteCloser
+	in         *bufio.Reader
+	out        io.WriteCloser
+	increments int // see section.Increments
 }
 
 // Remote returns the part that another node streams with [Send].
 func Remote(in io.Reader, out io.WriteCloser) Part {
-	return &remote{bufio.NewReaderSize(in, 64<<10), out}
+	return &remote{in: bufio.NewReaderSize(in, 64<<10), out: out}
 }
 
 func (p *remote) queues(w *writer) []queue.ShardSummary {
 	s := p.copy(w)
 	w.end.Queues += s.Lines
+	p.increments = s.Increments
 	return s.Arrivals
 }
 
 func (p *remote) messages(w *writer, otherShards []queue.ShardSummary) {
 	if w.err == nil {
 		w.fail(json.MarshalWrite(p.out, otherShards))
+		if w.base != nil && p.increments >= w.base.Format {
+			w.fail(json.MarshalWrite(p.out, w.base, json.Deterministic(true)))
+		}
 		w.fail(p.out.Close())
 	}
 	w.end.Messages += p.copy(w).Lines
@@ -101,12 +112,19 @@ func SendPart(out io.Writer, in io.Reader, all []*queue.Machine, o Options) erro
 		w.flush()
 	}
 	arrivals := p.queues(w)
-	end(section{arrivals, w.end.Queues})
+	end(section{arrivals, w.end.Queues, delta.Format})
 	var otherShards []queue.ShardSummary
-	if err := json.UnmarshalRead(in, &otherShards); errors.Is(err, io.EOF) {
+	reply := jsontext.NewDecoder(in)
+	if err := json.UnmarshalDecode(reply, &otherShards); errors.Is(err, io.EOF) {
 		return w.err
 	} else if err != nil {
 		return err
+	}
+	if reply.PeekKind() == '{' {
+		w.fail(json.UnmarshalDecode(reply, &w.base))
+	}
+	if _, err := reply.ReadToken(); w.err != nil || !errors.Is(err, io.EOF) {
+		return cmp.Or(w.err, err, errors.New("unexpected data after the backup request"))
 	}
 	p.messages(w, otherShards)
 	end(section{Lines: w.end.Messages})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"sqsd/node/backup/internal/delta"
 	"sqsd/node/queue"
 )
 
@@ -20,8 +21,9 @@ type writer struct {
 	out      bufio.Writer
 	sum      hash.Hash
 	end      Summary
-	sends    bool // see Options.Sends
-	extended bool // see Options.Extended
+	sends    bool  // see Options.Sends
+	extended bool  // see Options.Extended
+	base     *Base // see Options.Base
 	err      error
 
 	record line // reused for each record, because an argument would escape to the heap
@@ -41,11 +43,13 @@ type Options struct {
 	RejectEmptied bool
 	// Lost lists messages that are known to be missing.
 	Lost []Lost
+	// Base, if set, makes the output an increment for package repository, which omits what the base has.
+	Base *Base
 }
 
 // Write writes a backup from parts that together cover all shards at one barrier, except the missing ones.
 func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
-	w := &writer{sum: sha256.New(), sends: o.Sends && !o.QueuesOnly, extended: o.Extended}
+	w := &writer{sum: sha256.New(), sends: o.Sends && !o.QueuesOnly, extended: o.Extended, base: o.Base}
 	if o.Sends || len(o.Missing) > 0 { // a cluster that has topics also saves deduplication IDs
 		h.Format = topicsFormat
 	}
@@ -192,14 +196,23 @@ func (p *local) messages(w *writer, otherShards []queue.ShardSummary) {
 		w.fail(err)
 	}
 	for i, m := range p.all {
+		if w.base != nil {
+			w.delta(delta.Line{Time: new(m.Now())})
+		}
 		if w.sends && w.extended {
-			p.archive.TopicSends(m, w.send)
+			p.archive.TopicSendBlocks(m, w.sendBlock)
 		}
 		for _, name := range p.names[i] {
 			if w.sends {
-				p.archive.Sends(m, name, w.send)
+				p.archive.SendBlocks(m, name, w.sendBlock)
 			}
-			p.archive.Queue(m, name, w.message)
+			if w.base == nil {
+				p.archive.Queue(m, name, w.message)
+			} else if v := p.archive.Inventory(m, name); v != nil {
+				if err := w.increment(name, v); m.Err() == nil { // otherwise that is the cause
+					w.fail(err)
+				}
+			}
 		}
 		w.fail(m.Err())
 	}

@@ -19,6 +19,7 @@ import (
 type BackupRequest struct {
 	QueuesOnly bool
 	gather.Scope
+	Base *backup.Base // see backup.Options
 }
 
 // Backup writes a consistent backup of all shards to out, and returns the number of its barrier. It writes nothing until all shards have
@@ -37,7 +38,7 @@ func (d *Daemon) Backup(ctx context.Context, out io.Writer, r BackupRequest) (ba
 	}
 	err = d.Gather.AtBarrier(ctx, r.Scope, func(at gather.Snapshot) error {
 		barrier = at.Barrier
-		o := backup.Options{QueuesOnly: r.QueuesOnly, Missing: d.addMissing(ctx, emptied, at.Missing), RejectEmptied: true}
+		o := backup.Options{QueuesOnly: r.QueuesOnly, Missing: d.addMissing(ctx, emptied, at.Missing), RejectEmptied: true, Base: r.Base}
 		o.Sends, o.Extended, o.Origin = at.Scope.Sends, at.Scope.Extended, d.origin()
 		ns := cmp.Or(at.Namespace, queue.Namespace{Account: d.Settings.View().Account, Region: d.Settings.View().Region})
 		_, err := backup.Write(out, backup.NewHeader(d.rt, ns.Account, ns.Region), at.Parts, o)

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"fmt"
+	"hash"
 
 	"sqsd/node/codec"
 	"sqsd/wire"
@@ -19,34 +20,85 @@ type BackupSend struct {
 
 // Sends calls f with every send that a queue still deduplicates, oldest first, until f returns false.
 func (a *Backup) Sends(m *Machine, name string, f func(*BackupSend) (more bool)) {
-	if q := m.queueToBackUp(name); q != nil && q.dedupRecords.count > 0 && !a.hasMigrated(m, q) {
-		m.eachSend(q, f)
-	}
+	a.SendBlocks(m, name, func(b *SendBlock) bool { return b.Read(f) })
 }
 
 // TopicSends is like Sends, for all topics of a shard.
 func (a *Backup) TopicSends(m *Machine, f func(*BackupSend) (more bool)) {
-	_, topics := m.storedCatalog()
-	for i := range topics {
-		m.eachSend(m.topicToBackUp(&topics[i]), f)
+	a.TopicSendBlocks(m, func(b *SendBlock) bool { return b.Read(f) })
+}
+
+// SendBlocks is like Sends, but reads only the index. A block is valid until f returns.
+func (a *Backup) SendBlocks(m *Machine, name string, f func(*SendBlock) (more bool)) {
+	if q := m.queueToBackUp(name); q != nil && q.dedupRecords.count > 0 && !a.hasMigrated(m, q) {
+		m.eachSendBlock(q, f)
 	}
 }
 
-func (m *Machine) eachSend(q *queue, f func(*BackupSend) (more bool)) {
+// TopicSendBlocks is like SendBlocks, for all topics of a shard.
+func (a *Backup) TopicSendBlocks(m *Machine, f func(*SendBlock) (more bool)) {
+	_, topics := m.storedCatalog()
+	for i := range topics {
+		m.eachSendBlock(m.topicToBackUp(&topics[i]), f)
+	}
+}
+
+// SendBlock is consecutive sends of a queue or topic. Record numbers determine where blocks end, so new and expired sends change only the
+// last and the first block.
+type SendBlock struct {
+	m       *Machine
+	q       *queue
+	records []dedupRecord
+	sum     hash.Hash
+}
+
+// sendsPerBlock is the usual size of a SendBlock.
+const sendsPerBlock = 509 // a prime, because receive attempts take numbers too, possibly every other one
+
+// Len returns the number of sends.
+func (b *SendBlock) Len() int { return len(b.records) }
+
+// Fingerprint identifies the block's content: its index records, and the random ID of its last message.
+func (b *SendBlock) Fingerprint() []byte {
+	e := &b.records[len(b.records)-1]
+	last := b.m.priorSend(b.q, e.group, e.id)
+	return b.sum.Sum(last.id[:])
+}
+
+// Read calls f with each send until it returns false.
+func (b *SendBlock) Read(f func(*BackupSend) (more bool)) (more bool) {
+	for _, e := range b.records {
+		s := b.m.priorSend(b.q, e.group, e.id)
+		if b.m.err != nil || !f(&BackupSend{b.q.name, e.id, e.group, s.at, s.id.String(), s.ordinal}) {
+			return false
+		}
+	}
+	return true
+}
+
+func (m *Machine) eachSendBlock(q *queue, f func(*SendBlock) (more bool)) {
 	if m.err != nil || q.dedupRecords.count == 0 {
 		return
 	}
-	prefix := new(dedupRecord).prefix
-	lo, hi := q.dedupRecords.first().append(prefix(nil, q.keyspace)), maxPosition.append(prefix(nil, q.keyspace))
+	var e dedupRecord
+	b := &SendBlock{m: m, q: q, sum: q.newFingerprint()}
+	flush := func() (more bool) {
+		more = len(b.records) == 0 || f(b)
+		b.records, b.sum = b.records[:0], q.newFingerprint()
+		return more
+	}
+	lo, hi := q.dedupRecords.first().append(e.prefix(nil, q.keyspace)), maxPosition.append(e.prefix(nil, q.keyspace))
 	m.each(lo, hi, func(key, value []byte) (bool, error) {
-		var e dedupRecord
 		e.parseKey(key)
 		if err := m.coder.Read(string(value), &e); err != nil || e.class != classSend || e.at+dedupInterval <= m.now {
 			return true, err
 		}
-		s := m.priorSend(q, e.group, e.id)
-		return m.err == nil && f(&BackupSend{q.name, e.id, e.group, s.at, s.id.String(), s.ordinal}), nil
+		b.records = append(b.records, e)
+		b.sum.Write(key[prefixLen:])
+		b.sum.Write(value)
+		return e.number%sendsPerBlock != 0 && len(b.records) < 4*sendsPerBlock || flush(), nil
 	})
+	flush()
 }
 
 // MaxRemembered is the maximum number of sends in a [RememberCommand].

@@ -117,6 +117,7 @@
 //	deliveries      fanout.go, refusal.go, copies.go
 //	shard splits    split.go, split_source.go, split_target.go
 //	administration  statistics.go, peek.go, discard.go, backup.go, backup_load.go, barrier.go, users.go, nodes.go, namespace.go
+//	increments      backup_inventory.go
 //	storage         store.go, set.go, heap.go, read_ahead.go, load.go, indexes.go
 //	corruption      checksum.go, check.go, check_group.go, repair.go, repair_queue.go, repair_replay.go, repair_transfers.go
 //	salvage         stray.go, repair_aside.go, rescue.go

@@ -3,6 +3,7 @@
 package system
 
 import (
+	"os"
 	"syscall"
 	"time"
 
@@ -46,4 +47,17 @@ func ParentExit() <-chan struct{} {
 func isTerminal(fd uintptr) bool {
 	var mode uint32
 	return windows.GetConsoleMode(windows.Handle(fd), &mode) == nil
+}
+
+// TryLock locks a file until it is closed, and returns false if another lock is in the way.
+func TryLock(file *os.File, exclusive bool) (bool, error) {
+	flags := uint32(windows.LOCKFILE_FAIL_IMMEDIATELY)
+	if exclusive {
+		flags |= windows.LOCKFILE_EXCLUSIVE_LOCK
+	}
+	err := windows.LockFileEx(windows.Handle(file.Fd()), flags, 0, 1, 0, new(windows.Overlapped))
+	if err == windows.ERROR_LOCK_VIOLATION {
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/node/backup"
+	"sqsd/node/cluster"
 	"sqsd/node/daemon"
 	"sqsd/node/gather"
 )
@@ -51,11 +52,17 @@ func (n *Node) recordBackup(w http.ResponseWriter, _ *http.Request) {
 
 // serveBackup streams a backup of all queues and, unless the request has only=queues, all messages. It aborts the connection if the
 // backup fails midway. Deduplication IDs need sends=true, because clients of release 0.2.0 reject those records. Likewise,
-// backup format 3 needs extended=true.
+// backup format 3 needs extended=true. The body of a POST is the base for an incremental backup.
 func serveBackup(n Node) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		out := newIdleTimeoutStream(w, r)
-		_, err := n.Backup(r.Context(), out, daemon.BackupRequest{
+		base, err := n.readBase(r, out)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		_, err = n.Backup(r.Context(), out, daemon.BackupRequest{
+			Base:       base,
 			QueuesOnly: r.FormValue("only") == "queues",
 			Scope: gather.Scope{
 				Partial: r.FormValue("partial") == "true", Sends: r.FormValue("sends") == "true", Extended: r.FormValue("extended") == "true",
@@ -72,6 +79,24 @@ func serveBackup(n Node) http.HandlerFunc {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	}
+}
+
+// maxBaseBytes bounds a base, which has a few hundred bytes for each queue with messages and three for each gap between its messages.
+const maxBaseBytes = 128 << 20
+
+// readBase returns the base of an incremental backup, or nil for a full one.
+func (n *Node) readBase(r *http.Request, body *idleTimeoutStream) (*backup.Base, error) {
+	if r.Method != http.MethodPost {
+		return nil, nil
+	}
+	base, err := backup.ReadBase(http.MaxBytesReader(nil, io.NopCloser(body), maxBaseBytes))
+	if err == nil && n.Peers.Cluster() == (cluster.ID{}) { // the nodes of a cluster are never repaired, and must all set the same value
+		base.Repair, err = n.Dir.LastRepair()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return base, body.conn.SetReadDeadline(time.Time{}) // its expiry would cancel the request
 }
 
 // restore imports the backup in the request body, or the selected queues or shards of it, and responds with a summary.

@@ -154,6 +154,7 @@ func (o *Server) Open(n Node) {
 	n.HandleMessages(all)
 	all.Handle("GET /archive", n.trusted(serveBackup(n)))
 	all.Handle("POST /archive", n.trusted(restore(n, false)))
+	all.Handle("POST /archive/increment", n.trusted(serveBackup(n)))
 	all.Handle("POST /archive/plan", n.trusted(restore(n, true)))
 	all.Handle("POST /archive/stored", n.trusted(http.HandlerFunc(n.recordBackup)))
 	all.Handle("GET /access", n.trusted(jsonHandler(n.explain)))

@@ -1,11 +1,13 @@
 // Package backupfile reads backups as people save them: compressed with gzip or not, in any editor's encoding and with any line ends.
+// It also provides the files and locks of a directory of incremental backups.
 package backupfile
 
 import (
 	"bufio"
 	"bytes"
-	"compress/gzip"
 	"io"
+
+	"github.com/klauspost/compress/gzip"
 
 	"sqsd/cmd/internal/text"
 	"sqsd/node/backup"

@@ -35,9 +35,13 @@ requests. The format is JSON Lines, one line per queue and per message, compress
 ` + outputHelp + `
 
 The exit code is 0 only if the backup is complete. With --partial, it is also 0 if shards without a leader are left
-out; the file and the summary name them and their queues.`,
-		Example: "  sqsd backup sqsd.jsonl.gz\n  sqsd backup - | zstd > sqsd.jsonl.zst\n  sqsd backup --keep 48 /mnt/backups",
-		Args:    cobra.ExactArgs(1),
+out; the file and the summary name them and their queues.
+
+For periodic backups use --incremental, which writes only what a directory does not have yet. See sqsd backups.`,
+		Example: `  sqsd backup sqsd.jsonl.gz
+  sqsd backup - | zstd > sqsd.jsonl.zst
+  sqsd backup --incremental --keep 60 --keep-hourly 48 /mnt/backups`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			query := url.Values{"sends": {"true"}, "extended": {"true"}, "partial": {strconv.FormatBool(partial)}}
 			if queuesOnly {
@@ -70,7 +74,7 @@ out; the file and the summary name them and their queues.`,
 	cmd.Flags().BoolVar(&queuesOnly, "only-queues", false, "back up queue definitions only, without messages")
 	cmd.Flags().BoolVar(&partial, "partial", false, "leave out unavailable shards instead of failing")
 	s.admin.addFlags(cmd.Flags())
-	return interruptible(rotating(cmd))
+	return interruptible(s.incremental(rotating(cmd)))
 }
 
 // confirmBackup tells the node that a complete backup is stored, which only the client knows. A failure does not affect the backup: older
@@ -172,7 +176,10 @@ The exit code is 1 if anything is corrupt.
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if info, err := os.Stat(args[0]); args[0] == "-" || err == nil && !info.IsDir() {
-				return readInput(cmd, args[0], func(in io.Reader) error { return s.checkBackup(cmd, in) })
+				return readBackup(cmd, args[0], func(in io.Reader) error { return s.checkBackup(cmd, in) })
+			}
+			if hasPoints(args[0]) {
+				return s.listPoints(cmd, backupfile.Directory(args[0]), true)
 			}
 			found, err := repair.Check(args[0])
 			if err != nil {

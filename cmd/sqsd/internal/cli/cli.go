@@ -48,7 +48,7 @@ func subcommands(admin string) []*cobra.Command {
 	return []*cobra.Command{
 		s.queue(), s.topic(), s.worker(), s.user(), s.key(), s.access(), s.members(), s.shards(),
 		s.health(), s.status(), s.doctor(), s.safeToStop(), s.trace(),
-		s.backup(), s.importFile(), s.recoverShards(), export(), s.check(), cert(),
+		s.backup(), s.backups(), s.importFile(), s.recoverShards(), export(), s.check(), cert(),
 	}
 }
 

@@ -44,7 +44,7 @@ func (s *session) importFile() *cobra.Command {
 		Use: "import FILE", Short: "Restore queues and messages from a backup or an export",
 		Long: `Verifies FILE, then restores its queues and messages into a cluster of any size. Messages keep their IDs and are
 visible immediately unless they are delayed; old receipt handles are invalid. Existing queues get the attributes and
-tags from the file.
+tags from the file. FILE may also be a restore point in a directory of incremental backups.
 
 It first checks the file against the cluster, and imports nothing if it finds a problem, such as a missing encryption
 key. --dry-run prints that plan.
@@ -58,6 +58,7 @@ If you began with the wrong file, add --replace.
 
 ` + inputHelp + ` A stream is first copied to a temporary file in $TMPDIR.`,
 		Example: `  sqsd import sqsd.jsonl.gz
+  sqsd import /mnt/backups/00000042-20260301T090000Z.point
   sqsd import --dry-run sqsd.jsonl.gz
   sqsd import --queue jobs --queue jobs-failed sqsd.jsonl.gz
   sqsd import --shard 3 --shard 7 sqsd.jsonl.gz
@@ -73,7 +74,7 @@ If you began with the wrong file, add --replace.
 				choice.Again = rand.Text()[:8]
 			}
 			i.cmd, i.name = cmd, inputName(args[0])
-			return readInput(cmd, args[0], func(in io.Reader) error { return readRepeatedly(in, i.verify, i.plan, i.restore) })
+			return readBackup(cmd, args[0], i.verify, i.plan, i.restore)
 		},
 	}
 	flags := cmd.Flags()

@@ -1,6 +1,8 @@
 package datadir
 
 import (
+	"crypto/rand"
+	"errors"
 	"os"
 	"path/filepath"
 	"time"
@@ -21,4 +23,21 @@ func (d *Dir) LastBackup() time.Time {
 		return time.Unix(0, 0)
 	}
 	return info.ModTime()
+}
+
+// lastRepairName is a file with opaque, random content that each repair of the state store replaces.
+const lastRepairName = "last-repair"
+
+// RecordRepair makes the next incremental backup reuse nothing. It must precede the use of the repaired state.
+func RecordRepair(dir string) error {
+	return WriteFile(filepath.Join(dir, lastRepairName), 0o644, Bytes([]byte(rand.Text())))
+}
+
+// LastRepair identifies the latest [RecordRepair]. It is empty if there was none.
+func (d *Dir) LastRepair() (string, error) {
+	id, err := os.ReadFile(filepath.Join(d.path, lastRepairName))
+	if errors.Is(err, os.ErrNotExist) {
+		err = nil
+	}
+	return string(id), err
 }

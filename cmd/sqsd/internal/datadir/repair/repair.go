@@ -44,7 +44,7 @@ func Run(dir string, cfg node.Config, free uint64) (*Result, error) {
 		r.Queues, err = makeState(dir, cfg)
 	}
 	if err == nil {
-		err = r.write(state)
+		err = errors.Join(r.write(state), datadir.RecordRepair(dir))
 	}
 	if err == nil && exists(damaged) { // from an earlier repair
 		err = move(dir, damaged, unusedName(damaged))

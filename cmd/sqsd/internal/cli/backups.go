@@ -1,0 +1,180 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/cmd/sqsd/internal/backupfile"
+	"sqsd/node/backup/repository"
+	"sqsd/node/plural"
+)
+
+// backups is the command "sqsd backups".
+func (s *session) backups() *cobra.Command {
+	list := &cobra.Command{
+		Use: "list DIR", Short: "List the restore points, oldest first", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return s.listPoints(cmd, backupfile.Directory(args[0]), false)
+		},
+	}
+	verify := &cobra.Command{
+		Use: "verify DIR", Short: "Read all data of all restore points, and verify its checksums", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return s.listPoints(cmd, backupfile.Directory(args[0]), true)
+		},
+	}
+	prune := &cobra.Command{
+		Use: "prune DIR", Short: "Delete old restore points, and data that no restore point needs", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return updateBackups(cmd, args[0], func(dir backupfile.Directory, keep repository.Retention) error {
+				done, err := dir.Prune(keep)
+				if err != nil {
+					return err
+				}
+				return s.print(cmd, done, func(w io.Writer) { printPruned(w, done) })
+			})
+		},
+	}
+	prune.Flags().Int("keep", 0, "keep this `number` of the newest restore points; without either flag, all are kept")
+	prune.Flags().Int("keep-hourly", 0, keepHourlyHelp)
+	for _, cmd := range []*cobra.Command{list, verify, prune} {
+		s.outputFlag(cmd.Flags())
+	}
+	extract := &cobra.Command{
+		Use: "extract POINT FILE", Short: "Write a restore point as a single backup file", Args: cobra.ExactArgs(2),
+		Long: "Writes a restore point as a single backup file, compressed with gzip if FILE ends in .gz.\n\n" + outputHelp,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return readPoint(cmd, args[0], func(in io.Reader) error {
+				return writeBackup(newOutput(cmd, args[1]), func(w io.Writer) error {
+					_, err := io.Copy(w, in)
+					return err
+				})
+			})
+		},
+	}
+	return group(&cobra.Command{
+		Use: "backups", Short: "List, verify and prune incremental backups",
+		Long: `Manages a directory that sqsd backup --incremental writes. These commands need no server. To restore, pass the file of
+a restore point to sqsd import.`,
+	}, list, interruptible(verify), prune, interruptible(extract))
+}
+
+// pointRow describes a restore point.
+type pointRow struct {
+	File     string    `json:"file"`
+	Made     time.Time `json:"made,omitzero"`
+	Queues   int       `json:"queues"`
+	Messages int       `json:"messages"`
+	Added    int64     `json:"addedBytes"`
+	Problem  string    `json:"problem,omitempty"`
+}
+
+func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verify bool) error {
+	var rows []pointRow
+	broken, verifier := 0, repository.Verifier{Storage: dir}
+	if err := dir.View(cmd.Context(), func() error {
+		l, err := repository.List(dir)
+		for _, name := range slices.Concat(l.Pinned, l.Points) {
+			row := pointRow{File: dir.Path(name)}
+			p, err := l.Point(name)
+			if err == nil {
+				if row.Made, row.Queues, row.Messages, row.Added = p.Header.Made, p.Summary.Queues, p.Summary.Messages, p.Added; verify {
+					err = verifier.Verify(p)
+				}
+			}
+			if err != nil {
+				row.Problem, broken = err.Error(), broken+1
+			}
+			rows = append(rows, row)
+		}
+		return err
+	}); err != nil {
+		return err
+	}
+	if len(rows) == 0 {
+		return fmt.Errorf("%s has no restore points: sqsd backup --incremental adds one", dir)
+	}
+	err := s.print(cmd, rows, func(w io.Writer) {
+		fmt.Fprintln(w, "RESTORE POINT\tQUEUES\tMESSAGES\tADDED")
+		for _, r := range rows {
+			if fmt.Fprintf(w, "%s\t%d\t%d\t%s", r.File, r.Queues, r.Messages, doctor.Size(uint64(r.Added))); r.Problem != "" {
+				fmt.Fprintf(w, "\t%s", r.Problem)
+			}
+			fmt.Fprintln(w)
+		}
+		if verify && broken == 0 {
+			fmt.Fprintln(w, "intact:", plural.Count(len(rows), "restore point"))
+		}
+	})
+	if err == nil && broken > 0 {
+		err = fmt.Errorf("%s cannot be restored: if the newest is one of them, run sqsd backup --incremental --full",
+			plural.Count(broken, "restore point"))
+	}
+	return err
+}
+
+// hasPoints reports whether a path is a directory of incremental backups.
+func hasPoints(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() || path == "-" {
+		return false
+	}
+	l, _ := repository.List(backupfile.Directory(path))
+	return len(l.Points)+len(l.Pinned) > 0
+}
+
+// isPoint reports whether a path is the file of a restore point. It does not open a pipe, which can be read only once.
+func isPoint(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || path == "-" {
+		return false
+	}
+	head := make([]byte, len(repository.Magic))
+	return backupfile.Directory("").ReadAt(path, head, 0) == nil && string(head) == repository.Magic
+}
+
+// readBackup passes a backup file, a stream or a restore point to each of the passes in turn.
+func readBackup(cmd *cobra.Command, name string, passes ...func(io.Reader) error) error {
+	switch {
+	case isPoint(name) || hasPoints(name):
+		return readPoint(cmd, name, passes...)
+	case len(passes) == 1:
+		return readInput(cmd, name, passes[0])
+	}
+	return readInput(cmd, name, func(in io.Reader) error { return readRepeatedly(in, passes...) })
+}
+
+func readPoint(cmd *cobra.Command, name string, passes ...func(io.Reader) error) error {
+	path, err := filepath.EvalSymlinks(name)
+	switch {
+	case err != nil:
+		return err
+	case hasPoints(name): // the newest may be from after the loss, and a retry must not import a different one
+		return fmt.Errorf("%s is a directory: specify one of the restore points that sqsd backups list prints", name)
+	}
+	dir := backupfile.Directory(filepath.Dir(path))
+	return dir.View(cmd.Context(), func() error {
+		file, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		p, err := repository.ParsePoint(file)
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		for _, pass := range passes {
+			r, w := io.Pipe()
+			go func() { w.CloseWithError(p.Extract(dir, w)) }()
+			if err := errors.Join(pass(r), r.Close()); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

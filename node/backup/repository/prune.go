@@ -1,0 +1,61 @@
+package repository
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Retention selects the points to keep. The zero value keeps all.
+type Retention struct {
+	Last   int // the newest points
+	Hourly int // the newest point of each of the latest hours that have one
+}
+
+func (r Retention) expired(points []string) (names []string) {
+	hours := map[string]bool{}
+	for i, name := range slices.Backward(points) {
+		hour := name[len("00000001-"):len("00000001-20060102T15")]
+		if !hours[hour] && len(hours) < r.Hourly {
+			hours[hour] = true
+		} else if i < len(points)-r.Last && r != (Retention{}) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Pruned is what [Prune] has deleted.
+type Pruned struct {
+	Points []string `json:"points"`
+	Bytes  int64    `json:"bytes"`
+}
+
+// Prune deletes the points that are not retained, and then the packs that no point needs. It deletes nothing if a retained point is
+// unreadable, because it cannot tell what that point needs.
+func Prune(s Storage, r Retention) (Pruned, error) {
+	l, err := List(s)
+	if err != nil {
+		return Pruned{}, err
+	}
+	done, needed := Pruned{Points: r.expired(l.Points)}, map[string]int64{}
+	for _, name := range done.Points {
+		done.Bytes += l.sizes[name]
+		delete(l.sizes, name)
+	}
+	for _, name := range l.matching(anyPointName) {
+		p, err := l.Point(name)
+		if err != nil {
+			return Pruned{}, fmt.Errorf("%w; nothing is pruned until that file is readable or deleted", err)
+		}
+		maps.Copy(needed, p.Packs)
+	}
+	if err := s.Delete(done.Points); err != nil {
+		return Pruned{}, err
+	}
+	unused := slices.DeleteFunc(l.matching(packName), func(name string) bool { return needed[name] > 0 })
+	for _, name := range unused {
+		done.Bytes += l.sizes[name]
+	}
+	return done, s.Delete(unused)
+}

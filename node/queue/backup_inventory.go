@@ -1,0 +1,110 @@
+package queue
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"hash"
+
+	"sqsd/wire"
+)
+
+// Inventory lists the messages that [Backup.Queue] would return by ordinal, without reading their records. It is valid until the backup
+// turns to another queue.
+type Inventory struct {
+	m         *Machine
+	q         *queue
+	returning []transferKey // those that Read has not passed yet
+}
+
+// Inventory returns the inventory of a queue, or nil if the backup has no messages of it on this shard.
+func (a *Backup) Inventory(m *Machine, name string) *Inventory {
+	q := m.queueToBackUp(name)
+	if q == nil || q.stored() == 0 && len(a.returning[q]) == 0 || a.hasMigrated(m, q) {
+		return nil
+	}
+	return &Inventory{m, q, a.returning[q]}
+}
+
+// Len returns the number of messages according to the queue's counters. It must precede Read, as must List.
+func (v *Inventory) Len() int { return v.q.stored() + len(v.returning) }
+
+// List reports each message once, in no particular order: fresh ones as ranges [first, end), and others with their receive history.
+func (v *Inventory) List(fresh func(first, end uint64), other func(ordinal uint64, firstReceived wire.Time, receives uint32)) {
+	m, q := v.m, v.q
+	scan := func(class byte, count uint64, f func(key, value []byte) error) {
+		if count > 0 {
+			m.each(classKey(nil, q.keyspace, class), classKey(nil, q.keyspace, class+1), func(key, value []byte) (bool, error) {
+				return true, f(key, value)
+			})
+		}
+	}
+	fresh(q.firstRun.first, q.firstRun.end)
+	fresh(q.lastRun.first, q.lastRun.end)
+	scan(classFresh, q.fresh.count, func(key, _ []byte) error {
+		var r run
+		r.parseKey(key)
+		fresh(r.first, r.end)
+		return nil
+	})
+	var s state
+	scan(classVisible, q.visible-q.freshCount, func(key, value []byte) error {
+		s = state{}
+		err := m.coder.Read(string(value), &s)
+		other(lastPosition(key).first, s.first, s.receives)
+		return err
+	})
+	hidden := func(key, value []byte) error {
+		s = state{}
+		err := m.coder.Read(string(value), withGroup{&s})
+		other(lastNumber(key), s.first, s.receives)
+		return err
+	}
+	scan(classInFlight, uint64(q.inFlight.len()), hidden)
+	scan(classDelayed, q.delayed.count, hidden)
+	for _, key := range v.returning {
+		o, _ := m.outboxEntry(key.to, key.number)
+		other(key.ordinal, o.first, o.receives)
+	}
+}
+
+// Fingerprint identifies the record under an ordinal, with its random ID and its arrival time. It is nil if the queue stores none.
+func (v *Inventory) Fingerprint(ordinal uint64) []byte {
+	record, ok := v.m.valueOf(numberKey(nil, v.q.keyspace, classMessage, ordinal))
+	if !ok {
+		return nil
+	}
+	sum := v.q.newFingerprint()
+	sum.Write(record)
+	return sum.Sum(nil)
+}
+
+// newFingerprint starts a hash that is specific to this incarnation of the queue, on whichever shard. A topic has only its name.
+func (q *queue) newFingerprint() hash.Hash {
+	sum := sha256.New()
+	sum.Write(binary.BigEndian.AppendUint64([]byte(q.name), q.nonce))
+	return sum
+}
+
+// Read calls f with the messages in [first, end) until it returns false. Successive ranges must ascend. The messages have only what never
+// changes: they lack their receive history, and keep Due after the delay.
+func (v *Inventory) Read(first, end uint64, f func(*BackupMessage) (more bool)) {
+	m, q, more := v.m, v.q, true
+	emit := func(r *message) { more = more && m.err == nil && f(r.toBackup(q.name, 0, 0, r.enqueued)) }
+	emitReturning := func(before uint64) {
+		for ; len(v.returning) > 0 && v.returning[0].ordinal < before; v.returning = v.returning[1:] {
+			if key := v.returning[0]; key.ordinal >= first {
+				o, _ := m.outboxEntry(key.to, key.number)
+				emit(&o.record)
+			}
+		}
+	}
+	lo, hi := numberKey(nil, q.keyspace, classMessage, first), numberKey(nil, q.keyspace, classMessage, end)
+	m.each(lo, hi, func(key, value []byte) (bool, error) {
+		var r message
+		m.check(m.coder.Read(string(value), &r))
+		emitReturning(lastNumber(key))
+		emit(&r)
+		return more, nil
+	})
+	emitReturning(end)
+}
