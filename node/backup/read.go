@@ -39,9 +39,10 @@ type Visitor struct {
 func Read(in io.Reader, v Visitor) (Summary, error) {
 	lines := bufio.NewReaderSize(in, 64<<10)
 	sum, counted, last := sha256.New(), Summary{}, 0
+	var raw []byte
 	for n := 1; ; n++ {
-		raw, err := readLine(lines)
-		if err == io.EOF {
+		var err error
+		if raw, err = readLine(lines, raw[:0]); err == io.EOF {
 			return counted, errIncomplete
 		}
 		if n == 1 && err == nil && !bytes.HasPrefix(raw, []byte(`{"archive"`)) {
@@ -60,7 +61,7 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 			err = errors.New("the record is invalid or out of order")
 		}
 		if err == nil && l.End != nil {
-			if _, err := readLine(lines); err == errIncomplete {
+			if _, err := readLine(lines, nil); err == errIncomplete {
 				return counted, err
 			} else if err != io.EOF {
 				return counted, fmt.Errorf("the backup ends on line %d, but more data follows: remove that data, or pass one backup at a time", n)
@@ -79,8 +80,8 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 }
 
 // readLine returns the next non-empty line. It normalizes trailing white space to "\n", so that the checksum survives an editor's change
-// of line endings. The last line may be unterminated.
-func readLine(r *bufio.Reader) (raw []byte, err error) {
+// of line endings. The last line may be unterminated. raw is an empty buffer to reuse.
+func readLine(r *bufio.Reader, raw []byte) ([]byte, error) {
 	for {
 		part, err := r.ReadSlice('\n')
 		raw = append(raw, part...)

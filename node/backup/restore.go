@@ -54,10 +54,11 @@ type restorer struct {
 	blocked   map[string]wire.Time // see Cluster.BlockedNames
 	report    Restored
 
-	header  Header
-	arns    *strings.Replacer // rewrites the backup's ARNs to the cluster's account and region
-	missing []MissingShard
-	end     Summary
+	header    Header
+	arns      *strings.Replacer // rewrites the backup's ARNs to the cluster's account and region
+	missing   []MissingShard
+	hasLosses bool
+	end       Summary
 
 	queues  []*target // all queues of the backup, selected or not
 	byName  map[string]*target
@@ -76,7 +77,7 @@ type restorer struct {
 func (r *restorer) run(in io.Reader) (err error) {
 	r.end, err = Read(in, Visitor{
 		Header: r.begin, Queue: r.collectQueue, Topic: r.collectTopic, Subscription: r.collectSubscription, Send: r.remember, Message: r.add,
-		Missing: func(m MissingShard) { r.missing = append(r.missing, m) },
+		Missing: func(m MissingShard) { r.missing = append(r.missing, m) }, Lost: func(Lost) { r.hasLosses = true },
 	})
 	if err == nil {
 		err = cmp.Or(r.define(), r.flushSends())

@@ -30,6 +30,8 @@ type Restored struct {
 	// Resumed are the shards whose wait the import has ended, and Waiting those that still wait.
 	Resumed []node.ShardID `json:"resumed,omitempty"`
 	Waiting []node.ShardID `json:"waiting,omitempty"`
+	// Complete means that the backup omits no shard or message, and has all selected queues.
+	Complete bool `json:"complete,omitzero"`
 }
 
 // Counts says what became of the messages of a backup.
@@ -64,6 +66,8 @@ func (r *restorer) problem(format string, args ...any) {
 // tally completes the report.
 func (r *restorer) tally() {
 	report := &r.report
+	report.Complete = !r.header.QueuesOnly && len(r.missing) == 0 && !r.hasLosses &&
+		!slices.ContainsFunc(r.selection.Queues, func(name string) bool { return r.byName[name] == nil || !r.byName[name].listed })
 	for _, q := range r.queues {
 		if q.located && q.isRestored() {
 			report.Queues++

@@ -175,11 +175,14 @@ The exit code is 1 if anything is corrupt.
 ` + inputHelp,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if info, err := os.Stat(args[0]); args[0] == "-" || err == nil && !info.IsDir() {
-				return readBackup(cmd, args[0], func(in io.Reader) error { return s.checkBackup(cmd, in) })
-			}
-			if hasPoints(args[0]) {
+			checkBackup := func(in io.Reader) error { return s.checkBackup(cmd, in) }
+			switch info, err := os.Stat(args[0]); {
+			case isPoint(args[0]):
+				return readPoint(cmd, args[0], checkBackup)
+			case hasPoints(args[0]):
 				return s.listPoints(cmd, backupfile.Directory(args[0]), true)
+			case args[0] == "-" || err == nil && !info.IsDir():
+				return readInput(cmd, args[0], checkBackup)
 			}
 			found, err := repair.Check(args[0])
 			if err != nil {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -139,24 +138,21 @@ func isPoint(path string) bool {
 	return backupfile.Directory("").ReadAt(path, head, 0) == nil && string(head) == repository.Magic
 }
 
-// readBackup passes a backup file, a stream or a restore point to each of the passes in turn.
-func readBackup(cmd *cobra.Command, name string, passes ...func(io.Reader) error) error {
-	switch {
-	case isPoint(name) || hasPoints(name):
-		return readPoint(cmd, name, passes...)
-	case len(passes) == 1:
-		return readInput(cmd, name, passes[0])
-	}
-	return readInput(cmd, name, func(in io.Reader) error { return readRepeatedly(in, passes...) })
+// readPoint calls read with the backup file that a restore point stands for.
+func readPoint(cmd *cobra.Command, name string, read func(io.Reader) error) error {
+	return openPoint(cmd, name, func(file rereadable) error { return file(read) })
 }
 
-func readPoint(cmd *cobra.Command, name string, passes ...func(io.Reader) error) error {
+// openPoint is like readPoint for several passes, between which the point cannot be pruned.
+func openPoint(cmd *cobra.Command, name string, use func(rereadable) error) error {
 	path, err := filepath.EvalSymlinks(name)
 	switch {
 	case err != nil:
 		return err
 	case hasPoints(name): // the newest may be from after the loss, and a retry must not import a different one
 		return fmt.Errorf("%s is a directory: specify one of the restore points that sqsd backups list prints", name)
+	case !isPoint(path):
+		return fmt.Errorf("%s is not a restore point: sqsd backups list DIR prints them", name)
 	}
 	dir := backupfile.Directory(filepath.Dir(path))
 	return dir.View(cmd.Context(), func() error {
@@ -168,13 +164,11 @@ func readPoint(cmd *cobra.Command, name string, passes ...func(io.Reader) error)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		for _, pass := range passes {
+		return use(func(read func(io.Reader) error) error {
 			r, w := io.Pipe()
+			defer r.Close()
 			go func() { w.CloseWithError(p.Extract(dir, w)) }()
-			if err := errors.Join(pass(r), r.Close()); err != nil {
-				return err
-			}
-		}
-		return nil
+			return read(r)
+		})
 	})
 }

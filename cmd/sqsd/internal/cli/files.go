@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"time"
 
@@ -60,8 +61,11 @@ func readInput(cmd *cobra.Command, name string, read func(io.Reader) error) erro
 	return read(in)
 }
 
-// readRepeatedly passes the contents of in to each of the passes in turn. A stream is spooled to a temporary file.
-func readRepeatedly(in io.Reader, passes ...func(io.Reader) error) error {
+// rereadable passes its whole contents to read on every call.
+type rereadable func(read func(io.Reader) error) error
+
+// readRepeatedly calls use with the contents of in. A stream is spooled to a temporary file.
+func readRepeatedly(in io.Reader, use func(rereadable) error) error {
 	file, start, err := position(in)
 	if err != nil {
 		if file, err = os.CreateTemp("", "sqsd-import-*"); err != nil {
@@ -75,15 +79,10 @@ func readRepeatedly(in io.Reader, passes ...func(io.Reader) error) error {
 			return fmt.Errorf("cannot buffer the input in %s (set TMPDIR to use another directory): %w", os.TempDir(), err)
 		}
 	}
-	for _, read := range passes {
-		if _, err := file.Seek(start, io.SeekStart); err != nil {
-			return err
-		}
-		if err := read(file); err != nil {
-			return err
-		}
-	}
-	return nil
+	// Each pass has its own offset, because a rejected upload may still be reading.
+	return use(func(read func(io.Reader) error) error {
+		return read(io.NewSectionReader(file, start, math.MaxInt64-start))
+	})
 }
 
 // position returns the current offset of in, or an error unless in is a regular file.

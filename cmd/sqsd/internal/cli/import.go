@@ -74,7 +74,10 @@ If you began with the wrong file, add --replace.
 				choice.Again = rand.Text()[:8]
 			}
 			i.cmd, i.name = cmd, inputName(args[0])
-			return readBackup(cmd, args[0], i.verify, i.plan, i.restore)
+			if isPoint(args[0]) || hasPoints(args[0]) {
+				return openPoint(cmd, args[0], i.run)
+			}
+			return readInput(cmd, args[0], func(in io.Reader) error { return readRepeatedly(in, i.run) })
 		},
 	}
 	flags := cmd.Flags()
@@ -145,23 +148,62 @@ func (i *importCommand) query() string {
 	return query.Encode()
 }
 
-// plan has the node check the backup against the cluster.
-func (i *importCommand) plan(in io.Reader) error {
-	// An older node would close the connection during the upload, so try the route with an empty, invalid request first.
-	if resp, err := i.admin.request(i.cmd.Context(), http.MethodPost, "/archive/plan?shard=", nil); err == nil {
-		resp.Body.Close()
-	} else if r, ok := errors.AsType[rejection](err); ok && r.status == http.StatusNotFound {
-		return i.skipPlan()
-	}
+// run checks the backup and imports it. The node's plan verifies the file too, so the command parses it only to explain what is wrong.
+func (i *importCommand) run(file rereadable) (err error) {
 	var plan backup.Restored
-	shown := newProgress(i.cmd.ErrOrStderr(), "checked")
-	resp, err := i.admin.request(i.cmd.Context(), http.MethodPost, "/archive/plan?"+i.query(), io.TeeReader(in, shown))
-	err = read(resp, err, &plan)
-	if shown.end(); err != nil {
+	if i.planned = i.supportsPlans(); i.planned {
+		err = file(func(in io.Reader) error { return i.plan(in, &plan) })
+	}
+	if !plan.Complete && i.cmd.Context().Err() == nil {
+		if err := file(i.verify); err != nil {
+			return err
+		}
+	}
+	if err != nil {
 		return fmt.Errorf("%s; nothing was imported", strings.TrimSuffix(err.Error(), "."))
 	}
-	if i.planned = true; i.choice.DryRun {
-		i.printResult(&plan)
+	if err := i.review(&plan); err != nil || i.choice.DryRun {
+		return err
+	}
+	return file(i.restore)
+}
+
+// supportsPlans tries the route with an empty, invalid request, because an older node would close the connection during an upload.
+func (i *importCommand) supportsPlans() bool {
+	resp, err := i.admin.request(i.cmd.Context(), http.MethodPost, "/archive/plan?shard=", nil)
+	if err == nil {
+		resp.Body.Close()
+	}
+	r, ok := errors.AsType[rejection](err)
+	return !ok || r.status != http.StatusNotFound
+}
+
+// plan has the node check the backup against the cluster.
+func (i *importCommand) plan(in io.Reader, plan *backup.Restored) error {
+	return i.upload(in, "checked", plan, func(body io.Reader) (*http.Response, error) {
+		return i.admin.request(i.cmd.Context(), http.MethodPost, "/archive/plan?"+i.query(), body)
+	})
+}
+
+// upload sends a backup. Decompressing it takes as long as parsing it, so the command does that in parallel with the node.
+func (i *importCommand) upload(in io.Reader, verb string, result *backup.Restored, post func(io.Reader) (*http.Response, error)) error {
+	lines, err := backupfile.Unpack(in)
+	if err != nil {
+		return err
+	}
+	shown := newProgress(i.cmd.ErrOrStderr(), verb)
+	defer shown.end()
+	resp, err := post(io.TeeReader(lines, shown))
+	return read(resp, err, result)
+}
+
+// review fails if the plan has problems.
+func (i *importCommand) review(plan *backup.Restored) error {
+	if !i.planned {
+		return i.skipPlan()
+	}
+	if i.choice.DryRun {
+		i.printResult(plan)
 	}
 	if i.printNotes(i.cmd.ErrOrStderr(), "problem", plan.Problems); len(plan.Problems) > 0 && !i.force {
 		return errors.New("nothing was imported: solve these problems, avoid them with --queue or --shard, or accept them with --force")
@@ -184,14 +226,10 @@ func (i *importCommand) skipPlan() error {
 
 // restore uploads a backup to a node, which restores the selected queues.
 func (i *importCommand) restore(in io.Reader) error {
-	if i.choice.DryRun {
-		return nil
-	}
 	var got backup.Restored
-	shown := newProgress(i.cmd.ErrOrStderr(), "uploaded")
-	resp, err := i.admin.change(i.cmd.Context(), "/archive?"+i.query(), io.TeeReader(in, shown), "retry the import, which is idempotent")
-	err = read(resp, err, &got)
-	shown.end()
+	err := i.upload(in, "uploaded", &got, func(body io.Reader) (*http.Response, error) {
+		return i.admin.change(i.cmd.Context(), "/archive?"+i.query(), body, "retry the import, which is idempotent")
+	})
 	if err != nil && i.choice.Again != "" {
 		return fmt.Errorf("%w; resume this import with --again=%s", err, i.choice.Again)
 	}
