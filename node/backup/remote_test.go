@@ -36,3 +36,14 @@ func TestRemotePartIsCopiedVerbatim(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyNodesThatWriteIncrementsGetTheBase(t *testing.T) {
+	const end = `{"part":{"lines":0}}` + "\n"
+	for first, want := range map[string]string{end: `[]`, `{"part":{"lines":0,"increments":1}}` + "\n": `[]{"format":1,"series":{}}`} {
+		reply := &replyBuffer{}
+		_, err := Write(io.Discard, Header{}, []Part{Remote(strings.NewReader(first+end+end), reply)}, Options{Base: &Base{Format: 1}})
+		if err != nil || reply.String() != want {
+			t.Errorf("after %s: got %s, %v; want %s", first, reply, err, want)
+		}
+	}
+}

@@ -45,3 +45,27 @@ func TestOnlyStoredCompleteBackupsAreRecorded(t *testing.T) {
 	p = start(t, "--data-dir", dir)
 	wantRecorded(true)
 }
+
+func TestAnyRetainedPointCanBeImported(t *testing.T) {
+	p, dir := start(t, "--data-dir", shortDir(t)), shortDir(t)
+	p.waitReady(t)
+	createQueue(t, p.client(), "jobs")
+	for range 3 {
+		p.wantSaid(t, nil, "send", "jobs", "hello")
+		p.wantOutput(t, "backup --incremental --keep 2 "+dir, exitOK, "1 queue")
+	}
+	points, _ := filepath.Glob(filepath.Join(dir, "*.point"))
+	if len(points) != 2 {
+		t.Fatalf("the directory has the points %v", points)
+	}
+	file := filepath.Join(shortDir(t), "backup.jsonl.gz")
+	doNow(t, "backups", "extract", points[0], file)
+	p.wantOutput(t, "import "+dir, exitFailed, "sqsd backups list")
+	p.wantOutput(t, "import "+points[0], exitOK, "2 new messages")
+	p.wantOutput(t, "import "+file, exitOK, "2 messages were skipped")
+	doNow(t, "backups", "prune", "--keep", "1", dir)
+	if said := doNow(t, "backups", "verify", dir); !strings.Contains(said, "intact: 1 restore point") {
+		t.Error(said)
+	}
+	p.wantOutput(t, "import "+points[1], exitOK, "3 new messages")
+}

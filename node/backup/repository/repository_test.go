@@ -1,0 +1,240 @@
+package repository
+
+import (
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsd/node/backup"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+func TestIncrementCostsWhatChanged(t *testing.T) {
+	for _, name := range []string{"plain", "fair", "groups.fifo"} {
+		t.Run(name, func(t *testing.T) {
+			s := newShard(t, name)
+			s.send(name, 3000)
+			full := s.add()
+			s.receive(name, 30, true)
+			s.receive(name, 30, false)
+			s.send(name, 30)
+			s.bodies = 0
+			p := s.add()
+			if written := p.Added + int64(len(s.dir[p.Name])); written > full.Added/20 || s.bodies > 50 {
+				t.Errorf("wrote %d bytes after %d, and read %d bodies for 30 new messages", written, full.Added, s.bodies)
+			}
+			s.wantCurrent(p)
+		})
+	}
+}
+
+func TestIncrementFollowsAChangedHistory(t *testing.T) {
+	for name, change := range map[string]func(s *shard, rollBack func()){
+		"purge":    func(s *shard, _ func()) { s.do(&wire.PurgeQueueRequest{QueueRef: ref("q.fifo")}) },
+		"rollback": func(_ *shard, rollBack func()) { rollBack() },
+		"recreated queue": func(s *shard, _ func()) {
+			s.do(&wire.DeleteQueueRequest{QueueRef: ref("q.fifo")})
+			s.now += 61_000
+			s.do(&wire.CreateQueueRequest{QueueName: "q.fifo"})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newShard(t, "q.fifo")
+			s.send("q.fifo", 250)
+			image := s.disk.Clone()
+			s.add()
+			s.receive("q.fifo", 9, true)
+			s.receive("q.fifo", 2, false)
+			s.send("q.fifo", 20)
+			s.add()
+			change(s, func() { s.open(image) })
+			s.send("q.fifo", 20)
+			s.wantCurrent(s.add())
+		})
+	}
+}
+
+func TestIncrementReusesNothingAfterARepair(t *testing.T) {
+	s := newShard(t, "plain")
+	s.send("plain", 200)
+	s.add()
+	s.repair, s.bodies = "1", 0
+	if s.add(); s.bodies < 200 {
+		t.Errorf("read only %d of 200 messages", s.bodies)
+	}
+}
+
+func TestDelayOfAReusedMessageEnds(t *testing.T) {
+	s := newShard(t)
+	s.do(&wire.CreateQueueRequest{QueueName: "plain", Attributes: wire.Pairs{{Name: "DelaySeconds", Value: "5"}}})
+	s.send("plain", 3)
+	s.wantCurrent(s.add())
+	s.now += 5000
+	s.do(&queue.TickCommand{})
+	s.wantCurrent(s.add())
+}
+
+func TestRepositoryStaysCompactOverManyBackups(t *testing.T) {
+	s := newShard(t, "plain", "stuck")
+	var p *Point
+	written := int64(0)
+	for range 200 { // every pack gets a message that stays
+		s.receive("plain", 10, true)
+		s.send("plain", 10)
+		s.send("stuck", 1)
+		p = s.add()
+		written += p.Added
+		_, err := Prune(s.dir, Retention{Last: 2})
+		must(t, err)
+	}
+	s.wantCurrent(p)
+	files, size := len(s.dir), len(slices.Concat(slices.Collect(maps.Values(s.dir))...))
+	clear(s.dir)
+	if full := s.add().Added; files > 25 || int64(size) > 5*full/2 || written > 30*full {
+		t.Errorf("%d files of %d bytes remain of %d bytes written; a full backup has %d", files, size, written, full)
+	}
+}
+
+// failing is a storage that stops working after some changes.
+type failing struct {
+	Memory
+	left int
+}
+
+var errInjected = errors.New("injected")
+
+func (f *failing) Write(name string, data []byte) error {
+	if f.left--; f.left < 0 {
+		return errInjected
+	}
+	return f.Memory.Write(name, data)
+}
+
+func (f *failing) Delete(names []string) error {
+	for _, name := range names {
+		if f.left--; f.left < 0 {
+			return errInjected
+		}
+		delete(f.Memory, name)
+	}
+	return nil
+}
+
+func TestInterruptionHarmsNoPoint(t *testing.T) {
+	s := newShard(t, "plain")
+	s.send("plain", 400)
+	s.add()
+	s.receive("plain", 300, true)
+	s.send("plain", 300)
+	before := s.dir
+	for steps, err := 0, errInjected; err != nil; steps++ {
+		s.dir = maps.Clone(before)
+		f := &failing{s.dir, steps}
+		if _, err = Add(f, s.options(), s.fetch); err == nil {
+			_, err = Prune(f, Retention{Last: 1})
+		}
+		if len(s.verify()) == 0 || errors.Is(err, errInjected) != (f.left < 0) {
+			t.Fatalf("after %d steps: points %v, error %v", steps, s.verify(), err)
+		}
+		p := s.add()
+		if _, err := Prune(s.dir, Retention{Last: 1}); err != nil || len(s.dir) != 1+len(p.Packs) {
+			t.Fatalf("after %d steps: %d files remain for %d packs: %v", steps, len(s.dir), len(p.Packs), err)
+		}
+		s.wantCurrent(p)
+	}
+}
+
+func TestVerifyFindsDamageInAnyFile(t *testing.T) {
+	s := newShard(t, "plain")
+	s.send("plain", 400)
+	point := s.add().Name
+	for name, data := range s.dir {
+		flipped := slices.Clone(data)
+		flipped[len(data)/2] ^= 1
+		for _, damaged := range [][]byte{flipped, data[:len(data)/2], nil} {
+			dir := maps.Clone(s.dir)
+			dir[name] = damaged
+			l, _ := List(dir)
+			p, err := l.Point(point)
+			if err == nil && p.Extract(dir, io.Discard) != nil {
+				err = (&Verifier{Storage: dir}).Verify(p)
+			}
+			if err == nil || !strings.Contains(err.Error(), name) {
+				t.Errorf("%s has %d damaged bytes: %v", name, len(damaged), err)
+			}
+		}
+	}
+}
+
+func TestBackupReplacesAnyTruncatedFile(t *testing.T) {
+	s := newShard(t, "plain")
+	s.send("plain", 400)
+	s.add()
+	intact := s.dir
+	for name, data := range intact {
+		s.dir = maps.Clone(intact)
+		s.dir[name] = data[:len(data)/2]
+		s.wantCurrent(s.add())
+	}
+}
+
+func TestRepositoryRejectsAnotherCluster(t *testing.T) {
+	s := newShard(t, "plain")
+	s.add()
+	s.header.Cluster[0] = 1 // a single-node server may become a cluster
+	s.add()
+	s.header.Cluster[0] = 2
+	if _, err := Add(s.dir, s.options(), s.fetch); err == nil || len(s.verify()) != 2 {
+		t.Errorf("got %v and points %v", err, s.verify())
+	}
+}
+
+func TestRepositoryStoresTheMessagesOfAnOldNodeOnce(t *testing.T) {
+	s := newShard(t, "plain")
+	s.send("plain", 500)
+	var added [2]int64
+	for i := range added {
+		s.receive("plain", 5, true)
+		p, err := Add(s.dir, s.options(), func(*backup.Base) (io.ReadCloser, error) {
+			s.header.ID = strings.Repeat("ab"[i:i+1], 32)
+			return io.NopCloser(strings.NewReader(s.write(nil))), nil
+		})
+		must(t, err)
+		s.wantCurrent(p)
+		added[i] = p.Added
+	}
+	if added[1] > added[0]/20 {
+		t.Errorf("added %v bytes", added)
+	}
+}
+
+func TestPruneKeepsRecentHourlyAndPinnedPoints(t *testing.T) {
+	s := newShard(t, "plain")
+	var names []string
+	for range 12 {
+		s.receive("plain", 1, true)
+		s.send("plain", 1)
+		names = append(names, s.add().Name)
+		s.now += 20 * 60_000
+	}
+	s.dir["good.point"], s.dir["other.pack"] = s.dir[names[0]], []byte("x")
+	_, err := Prune(s.dir, Retention{Last: 2, Hourly: 3})
+	want := []string{"good.point", names[5], names[8], names[10], names[11]}
+	if got := s.verify(); err != nil || !slices.Equal(got, want) || s.dir["other.pack"] == nil {
+		t.Errorf("got %v, %v; want %v and the foreign file", got, err, want)
+	}
+}
+
+func TestPruneDeletesNothingBesideAnUnreadablePoint(t *testing.T) {
+	s := newShard(t, "plain")
+	s.add()
+	s.dir[s.add().Name][30] ^= 1
+	before := len(s.dir)
+	if _, err := Prune(s.dir, Retention{Last: 1}); err == nil || len(s.dir) != before {
+		t.Errorf("%d of %d files remain: %v", len(s.dir), before, err)
+	}
+}
