@@ -186,10 +186,10 @@ type Config struct {
 	KeepBytes   int
 	// RetainEntries is how many entries a member may miss and still catch up from the log, provided that they are smaller than the state.
 	RetainEntries uint64
-	// SpareBytes returns the free disk space beyond the reserve, and StateSize the disk space of a key range in the state store. Either may
-	// be nil.
-	SpareBytes func() uint64
-	StateSize  func(lo, hi []byte) uint64
+	// DiskSpace returns the free bytes of the disk and its reserve, and StateSize the disk space of a key range in the state store. Either
+	// may be nil.
+	DiskSpace func() (free, reserve uint64)
+	StateSize func(lo, hi []byte) uint64
 	// StateBatchKeys is how many written keys are buffered before they go to the state store, which happens at the next tick at the latest.
 	// A single entry may write more.
 	StateBatchKeys int

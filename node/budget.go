@@ -10,7 +10,7 @@ type Budget struct {
 	// CheckpointBytes and KeepBytes are divided evenly among the replicas, and lower the limits of the same names in Config.
 	CheckpointBytes, KeepBytes int
 
-	pending, replicas, retained atomic.Int64
+	pending, replicas, retained, snapshots atomic.Int64
 }
 
 // minLogShare keeps a node with many shards and a small disk from checkpointing constantly.
@@ -42,6 +42,22 @@ func (b *Budget) unusedEntries() uint64 {
 		return maxRetainedEntries
 	}
 	return uint64(max(maxRetainedEntries-b.retained.Load(), 0))
+}
+
+// maxChunksInFlight is divided evenly among the snapshots that the node sends, but each gets at least one chunk.
+const maxChunksInFlight = 32
+
+func (b *Budget) addSnapshots(n int) {
+	if b != nil {
+		b.snapshots.Add(int64(n))
+	}
+}
+
+func (b *Budget) snapshotWindow() int {
+	if b == nil {
+		return maxChunksInFlight
+	}
+	return max(maxChunksInFlight/int(b.snapshots.Load()), 1)
 }
 
 // pendingLimit returns how many bytes a shard may have pending: no more than is still unused. Stalled shards therefore always leave a share

@@ -13,8 +13,8 @@ import (
 const (
 	// A catch-up is first logged after firstReport, so that short ones stay quiet, and then every reportInterval.
 	firstReport, reportInterval = time.Second, 30 * time.Second
-	// silentTicks is how long a member that is catching up may be unreachable before it counts as absent.
-	silentTicks = 90
+	// stalledTicks is how long a member may replay nothing before it counts as absent.
+	stalledTicks = 90
 )
 
 // catchUp is a leader's record of a member that is far behind.
@@ -22,10 +22,14 @@ type catchUp struct {
 	began, reported time.Duration // reported is 0 before the first log line
 	snapshot        bool          // the member was sent a snapshot
 	done            uint64        // bytes received, apart from those of a snapshot in progress
+	stalled         int           // ticks without progress
 	meter           catchup.Meter
 }
 
-func (c *catchUp) followsSnapshot() bool { return c != nil && c.snapshot }
+// wasSentSnapshot reports whether a member is receiving a snapshot, or replaying the log that follows one.
+func (r *Replica) wasSentSnapshot(id NodeID) bool {
+	return r.catchUps[id] != nil && r.catchUps[id].snapshot
+}
 
 // trackMembers updates the members' positions and catch-ups. A leader calls it at every tick.
 func (r *Replica) trackMembers() {
@@ -46,9 +50,12 @@ func (r *Replica) trackMembers() {
 			if delete(r.catchUps, id); c.reported > 0 {
 				r.env.Host.Logf(r.cfg.Shard, "node %d has caught up in %v", id, (r.elapsed() - c.began).Round(time.Second))
 			}
-		case r.outgoingTo(id) == nil && (r.elapsed()-r.heard(id) > silentTicks*r.cfg.Tick || p.has < r.log.Meta().Index):
+		case r.outgoingTo(id) == nil && (c.stalled > stalledTicks || p.has < r.log.Meta().Index):
 			delete(r.catchUps, id)
 		default:
+			if c.stalled++; p.has > had || r.outgoingTo(id) != nil {
+				c.stalled = 0
+			}
 			c.done += r.log.Bytes(had, p.has)
 			r.measureCatchUp(id)
 		}

@@ -22,7 +22,7 @@ func newAbsence(t *testing.T) *absence {
 	a := &absence{spare: math.MaxInt64}
 	a.world = newConfiguredWorld(t, 3, func(c *Config) {
 		c.CheckpointBytes, c.KeepBytes, c.SnapshotChunkBytes = 2000, 0, 1000
-		c.Throttle, c.SpareBytes = func(int) time.Duration { return time.Second }, func() uint64 { return a.spare }
+		c.Throttle, c.DiskSpace = func(int) time.Duration { return time.Second }, func() (uint64, uint64) { return a.spare, 0 }
 	})
 	a.do(a.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	a.send(20)
@@ -111,6 +111,17 @@ func TestSnapshotBypassesTheThrottleBeforeItsLogOutgrowsTheDisk(t *testing.T) {
 	a.spare = 30_000
 	if a.send(10); a.replicas[2].applied.Index != a.leader().applied.Index {
 		t.Error("node 3 has not caught up")
+	}
+}
+
+func TestReplicaBlocksOnlyANewerSnapshotThatFitsInItsPlace(t *testing.T) {
+	r := newWorld(t, 3).replicas[2]
+	r.cfg.StateSize = func(_, _ []byte) uint64 { return 900 }
+	r.cfg.DiskSpace = func() (free, reserve uint64) { return 70, 80 }
+	for offer, want := range map[snapshotOffer]bool{{99, 20}: false, {99, 910}: true, {99, 930}: false, {r.applied.Index, 910}: false} {
+		if r.lead.offer = offer; r.Status().BlocksSnapshot != want {
+			t.Errorf("%+v: blocked %t, want %t", offer, !want, want)
+		}
 	}
 }
 

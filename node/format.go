@@ -61,8 +61,9 @@ const (
 	upgradeField protowire.Number = 1005
 	// positionsField is in periodic heartbeats: for each member, its node and the last committed entry that it has, as two varints.
 	positionsField protowire.Number = 1006
-	// snapshotField is in heartbeats to a member that is being sent a snapshot: an estimate of the disk space that it needs.
-	snapshotField protowire.Number = 1007
+	// snapshotIndexField and snapshotBytesField are in heartbeats to a member that is being sent a snapshot; see snapshotOffer.
+	snapshotIndexField protowire.Number = 1007
+	snapshotBytesField protowire.Number = 1008
 )
 
 // appendFields appends the additional fields of a message. Every message that reveals the leader carries the shard's format, because the
@@ -91,7 +92,7 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 			frame, p.toldAt = r.appendPositions(frame), r.clock.ticks
 		}
 		if o := r.outgoingTo(to); o != nil {
-			frame = appendVarintField(frame, snapshotField, o.diskBytes)
+			frame = appendVarintField(appendVarintField(frame, snapshotIndexField, o.id.Index), snapshotBytesField, o.diskBytes)
 		}
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp && r.space == SpaceFull {

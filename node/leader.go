@@ -21,19 +21,19 @@ type leadership struct {
 	// Invariant: ready implies leading.
 	ready bool
 	// since is when the leader change was observed, or when transferToPreferred last started a leadership transfer.
-	since         time.Duration
-	needed        bool          // follower only: the last heartbeat reported that no quorum has disk space
-	heard         time.Duration // follower only: when the leader's last message arrived
-	snapshotBytes uint64        // follower only: snapshotField of the last heartbeat
-	first         uint64        // leader only: index of the term's first entry
-	transfers     int           // leader only: number of attempts by transferToPreferred
-	transferees   []NodeID      // leader only: targets of leadership transfers, most recent last
-	declined      bool          // leader only: the target of the latest transfer has declined
-	exited        NodeID        // the previous leader, if it was forgotten because its process exited; otherwise 0
-	exitedAt      uint64        // the tick at which it was forgotten
-	campaignedAt  uint64        // the tick of this replica's latest pre-vote
-	quiesced      bool          // this replica is quiesced; see quiesce.go
-	lastActive    uint64        // the tick of the latest raft activity
+	since        time.Duration
+	needed       bool          // follower only: the last heartbeat reported that no quorum has disk space
+	heard        time.Duration // follower only: when the leader's last message arrived
+	offer        snapshotOffer // follower only: from the last heartbeat
+	first        uint64        // leader only: index of the term's first entry
+	transfers    int           // leader only: number of attempts by transferToPreferred
+	transferees  []NodeID      // leader only: targets of leadership transfers, most recent last
+	declined     bool          // leader only: the target of the latest transfer has declined
+	exited       NodeID        // the previous leader, if it was forgotten because its process exited; otherwise 0
+	exitedAt     uint64        // the tick at which it was forgotten
+	campaignedAt uint64        // the tick of this replica's latest pre-vote
+	quiesced     bool          // this replica is quiesced; see quiesce.go
+	lastActive   uint64        // the tick of the latest raft activity
 }
 
 // observeLeader updates r.lead from raft's status, and handles a change of term or leader.
@@ -127,7 +127,7 @@ func (r *Replica) transferToPreferred() {
 	if r.elapsed()-r.lead.since < r.transferPause(own) {
 		return
 	}
-	if own == rankFit && len(r.snapshots.outgoing) > 0 { // the next leader would have to start over
+	if own == rankFit && slices.ContainsFunc(r.allMembers(), r.wasSentSnapshot) { // the next leader might have to start over
 		return
 	}
 	to := r.preferred()

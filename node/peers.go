@@ -130,7 +130,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	}
 	if m.GetType() == raftpb.MsgHeartbeat {
 		r.lead.needed = varintField(m, neededField) != 0
-		r.lead.snapshotBytes = varintField(m, snapshotField)
+		r.lead.offer = snapshotOffer{varintField(m, snapshotIndexField), varintField(m, snapshotBytesField)}
 		r.notePositions(m)
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp {

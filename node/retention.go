@@ -24,19 +24,22 @@ func (r *Replica) stateBytes() uint64 {
 	return total.Bytes + messageOverhead*uint64(total.Visible+total.InFlight+total.Delayed)
 }
 
-func (r *Replica) spareBytes() uint64 {
-	if r.cfg.SpareBytes == nil {
-		return math.MaxInt64
+// freeBytes returns how much the node can write before its disk is low, and before it is close to full.
+func (r *Replica) freeBytes() (untilLow, untilFull uint64) {
+	if r.cfg.DiskSpace == nil {
+		return math.MaxInt64, math.MaxInt64
 	}
-	return r.cfg.SpareBytes()
+	free, reserve := r.cfg.DiskSpace()
+	return free - min(free, reserve), free - min(free, reserve/8*5)
 }
 
 // retentionLimits allows a shard as much memory and disk space as is still unused, so that all shards together never exhaust either.
 func (r *Replica) retentionLimits() catchup.Limits {
 	_, keepBytes := r.cfg.logLimits()
+	untilLow, untilFull := r.freeBytes()
 	return catchup.Limits{
-		Worthwhile: catchup.Size{Entries: r.cfg.RetainEntries, Bytes: r.stateBytes()},
-		Affordable: catchup.Size{Entries: r.cfg.Budget.unusedEntries(), Bytes: max(r.spareBytes(), uint64(keepBytes))},
+		Worthwhile: catchup.Size{Entries: r.cfg.RetainEntries, Bytes: min(r.stateBytes(), untilLow)},
+		Affordable: catchup.Size{Entries: r.cfg.Budget.unusedEntries(), Bytes: max(untilFull, uint64(keepBytes))},
 	}
 }
 
@@ -54,7 +57,7 @@ func (r *Replica) laggingMembers() (all []catchup.Member) {
 			p.has = start
 		}
 		if id != r.cfg.Node && p.has >= start {
-			all = append(all, catchup.Member{Has: p.has, Missed: r.appliedAfter(p.has), SentSnapshot: r.catchUps[id].followsSnapshot()})
+			all = append(all, catchup.Member{Has: p.has, Missed: r.appliedAfter(p.has), SentSnapshot: r.wasSentSnapshot(id)})
 		}
 	}
 	return all

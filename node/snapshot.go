@@ -99,25 +99,29 @@ func (r *Replica) storePart(part snapshot.Part) error {
 	return nil
 }
 
-// generationBytes estimates the disk space of one generation of the state. It is 0 if that is unknown.
-func (r *Replica) generationBytes(generation uint64) uint64 {
+// diskBytes estimates the disk space of a key range in the state store. It is 0 if that is unknown.
+func (r *Replica) diskBytes(lo, hi []byte) uint64 {
 	if r.cfg.StateSize == nil {
 		return 0
 	}
-	return r.cfg.StateSize(store.GenerationPrefix(r.cfg.Shard, generation), store.GenerationPrefix(r.cfg.Shard, generation+1))
+	return r.cfg.StateSize(lo, hi)
 }
+
+// snapshotOffer is what a heartbeat says about the snapshot that the leader is sending to its receiver.
+type snapshotOffer struct{ index, diskBytes uint64 }
 
 // blocksSnapshot reports whether the snapshot that the leader is sending fits on the disk only in place of the current state.
 func (r *Replica) blocksSnapshot() bool {
-	size := r.lead.snapshotBytes
-	if size == 0 || r.space != SpaceOK || r.isOutside() || size <= r.spareBytes() {
+	offer, in := r.lead.offer, r.snapshots.incoming
+	if offer.index <= r.applied.Index || r.isOutside() || in != nil && in.syncing {
 		return false
 	}
-	room := r.spareBytes()
-	if in := r.snapshots.incoming; in != nil {
-		room += r.generationBytes(in.generation)
+	_, free := r.freeBytes()
+	if free == 0 || offer.diskBytes <= free {
+		return false
 	}
-	return size > room && size <= room+r.generationBytes(r.state.Generation())
+	room := free + r.diskBytes(store.StateRange(r.cfg.Shard)) // other generations are part of this snapshot, or about to be reclaimed
+	return offer.diskBytes <= room && offer.diskBytes+r.diskBytes(r.state.Bounds()) > room
 }
 
 // replaces reports whether a new snapshot supersedes a partially received one. A snapshot from the current leader supersedes any other
@@ -201,7 +205,7 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 	if in := r.snapshots.incoming; in != nil && in.Has(1) {
 		r.env.Host.Logf(r.cfg.Shard, "installed the snapshot from node %d", in.from)
 	}
-	r.snapshots.incoming, r.lead.snapshotBytes = nil, 0
+	r.snapshots.incoming = nil
 	r.state = store.NewState(r.env.Disk.State, r.cfg.Shard, generation)
 	got, err := r.state.LoadApplied(r.cfg.Format)
 	if err == nil && (got.Index != meta.GetIndex() || got.Term != meta.GetTerm()) {

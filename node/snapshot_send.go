@@ -48,7 +48,7 @@ func (r *Replica) makeSnapshot() (*raftpb.Snapshot, error) {
 	s.dropPrepared()
 	id, bytes := snapshot.ID{Index: r.applied.Index, Term: r.applied.Term}, r.stateBytes()
 	s.prepared = &outgoingSnapshot{
-		id: id, view: r.env.Disk.State.Snapshot(), bytes: bytes, diskBytes: min(bytes, r.generationBytes(r.state.Generation())),
+		id: id, view: r.env.Disk.State.Snapshot(), bytes: bytes, diskBytes: min(bytes, r.diskBytes(r.state.Bounds())),
 	}
 	return &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: &id.Index, Term: &id.Term, ConfState: r.members.ConfState()}}, nil
 }
@@ -75,16 +75,17 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 	}
 	r.probe(ProbeSnapshotSent)
 	if old := r.outgoingTo(to.Node()); old != nil {
-		s.release(old)
+		r.releaseOutgoing(old)
 	}
 	prefix, end := r.state.Bounds()
 	o.to, o.Sender = to, snapshot.NewSender(snapshot.Config{
 		ID: o.id, Source: o.view, Prefix: prefix, End: end, Trailer: message,
-		ChunkBytes: r.cfg.SnapshotChunkBytes, Tick: r.cfg.Tick, Throttle: r.cfg.Throttle,
+		ChunkBytes: r.cfg.SnapshotChunkBytes, Tick: r.cfg.Tick, Throttle: r.cfg.Throttle, MaxWindow: r.cfg.Budget.snapshotWindow,
 		Send: func(c snapshot.Chunk) {
 			r.sendParts(to.Node(), codec.Append(startFrameOf(to, frameChunk, 62), &c), c.Data)
 		},
 	}, r.elapsed())
+	r.cfg.Budget.addSnapshots(1)
 	s.prepared, s.outgoing = nil, append(s.outgoing, o)
 	r.peer(to.Node()).has, r.catchUps[to.Node()] = o.id.Index, &catchUp{began: r.elapsed(), snapshot: true}
 	r.measureCatchUp(to.Node())
@@ -114,7 +115,12 @@ func (r *Replica) tickSnapshots() {
 			r.endOutgoing(o, raft.SnapshotFinish)
 			continue
 		}
-		if !r.members.Has(o.to) || o.id.Index < r.log.Meta().Index || !o.Tick(r.elapsed(), r.isActive(o.to.Node())) {
+		outdated := o.id.Index < r.log.Meta().Index
+		if outdated {
+			r.env.Host.Logf(r.cfg.Shard, "abandoning the snapshot for node %d, because this node cannot retain the log written since; "+
+				"add disk space or reduce the load", o.to.Node())
+		}
+		if outdated || !r.members.Has(o.to) || !o.Tick(r.elapsed(), r.isActive(o.to.Node())) {
 			r.probe(ProbeSnapshotAbandoned)
 			r.endOutgoing(o, raft.SnapshotFailure)
 			continue
@@ -152,7 +158,7 @@ func (r *Replica) abandonSnapshots() {
 
 // endOutgoing releases a snapshot and reports its outcome to raft.
 func (r *Replica) endOutgoing(o *outgoingSnapshot, status raft.SnapshotStatus) {
-	r.snapshots.release(o)
+	r.releaseOutgoing(o)
 	if status == raft.SnapshotFailure {
 		delete(r.catchUps, o.to.Node())
 	} else if c := r.catchUps[o.to.Node()]; c != nil {
@@ -161,7 +167,8 @@ func (r *Replica) endOutgoing(o *outgoingSnapshot, status raft.SnapshotStatus) {
 	r.raft.ReportSnapshot(uint64(o.to), status)
 }
 
-func (s *snapshotTable) release(o *outgoingSnapshot) {
-	s.outgoing = slices.DeleteFunc(s.outgoing, func(other *outgoingSnapshot) bool { return other == o })
+func (r *Replica) releaseOutgoing(o *outgoingSnapshot) {
+	r.cfg.Budget.addSnapshots(-1)
+	r.snapshots.outgoing = slices.DeleteFunc(r.snapshots.outgoing, func(other *outgoingSnapshot) bool { return other == o })
 	_ = o.view.Close()
 }

@@ -35,7 +35,7 @@ func (p *process) daemonConfig() daemon.Config {
 	c, own := &w.plan.cluster, p.ownSettings()
 	cfg := daemon.Config{
 		Account: own.Account, Region: own.Region, Zone: w.plan.zone(p.id), ReplicationFactor: p.ownReplicas(),
-		ReplaceAfter: own.ReplaceAfter, MoveRate: moveRate, SpareBytes: p.spareBytes,
+		ReplaceAfter: own.ReplaceAfter, MoveRate: moveRate, DiskSpace: p.diskSpace,
 		Runtime: &p.tasks, Ask: p.ask, Probe: p.sendProbe, AnswerProbes: p.answerProbes, Logger: slog.New(logHandler{p}), Fail: p.fail,
 		CPUTime: func() time.Duration { return p.cpuTime },
 	}

@@ -203,15 +203,15 @@ func (w *World) throttle(shard int, usual func(int) time.Duration) func(int) tim
 	}
 }
 
-// spareBytes implements daemon.Config.SpareBytes.
-func (p *process) spareBytes() uint64 {
+// diskSpace implements daemon.Config.DiskSpace.
+func (p *process) diskSpace() (free, reserve uint64) {
 	switch a := p.world.absence; {
 	case p.disk.Space() != node.SpaceOK:
-		return 0
+		return 0, 0
 	case a != nil && a.halfFull && p == a.absent:
-		return backlogMessages * backlogBody / 3
+		return backlogMessages * backlogBody / 3, 0
 	}
-	return math.MaxInt64
+	return math.MaxInt64, 0
 }
 
 // logStart returns the last entry that a machine has truncated on its disk.

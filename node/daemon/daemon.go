@@ -44,10 +44,10 @@ type Config struct {
 
 	Runtime task.Runtime
 	CPUTime func() time.Duration // the processor time that the process has used
-	// SpareBytes returns the free disk space beyond the reserve. Event loops call it, so it must not block. It may be nil.
-	SpareBytes func() uint64
-	Ask        membership.Ask
-	Probe      peers.Probe
+	// DiskSpace returns the free bytes of the disk and its reserve. Event loops call it, so it must not block. It may be nil.
+	DiskSpace func() (free, reserve uint64)
+	Ask       membership.Ask
+	Probe     peers.Probe
 	// AnswerProbes replies to hellos until stop is called. The node uses it while it waits for other nodes before it has a [Network].
 	AnswerProbes func(reply func(peers.Hello) peers.Hello) (stop func())
 	Logger       *slog.Logger
@@ -166,7 +166,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 		Self: m.Node, Tick: replica.Tick, Elapsed: d.rt.Elapsed, CPUTime: d.cfg.CPUTime, Logger: d.cfg.Logger,
 	})
 	replica.Fitness, replica.MayBeFenced = d.Fitness, d.mayBeFenced
-	replica.Time, replica.SpareBytes, replica.StateSize = &d.time, d.cfg.SpareBytes, d.disk.StateSizeOf
+	replica.Time, replica.DiskSpace, replica.StateSize = &d.time, d.cfg.DiskSpace, d.disk.StateSizeOf
 	d.Host, err = host.Open(d.running, host.Config{
 		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops,
 		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf,

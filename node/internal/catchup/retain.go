@@ -16,7 +16,7 @@ type Member struct {
 
 // Limits bound the retained log.
 type Limits struct {
-	// Worthwhile is the largest log whose replay is cheaper than a snapshot.
+	// Worthwhile is the largest log that is worth keeping to avoid a snapshot.
 	Worthwhile Size
 	// Affordable is the largest log for which the node has memory and disk space.
 	Affordable Size

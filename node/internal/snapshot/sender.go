@@ -31,6 +31,8 @@ type Config struct {
 	// attempt from a retransmission and resumes by chunk number, so other boundaries would skip keys.
 	ChunkBytes int
 	Tick       time.Duration
+	// MaxWindow returns how many chunks the node's memory allows this sender to have in flight.
+	MaxWindow func() int
 	// Throttle returns the delay that must follow a chunk of some size. It may be nil.
 	Throttle func(bytes int) time.Duration
 	Send     func(Chunk)
@@ -140,7 +142,7 @@ func (s *Sender) adapt(trip time.Duration) {
 	s.fastest = min(cmp.Or(s.fastest, trip), trip)
 	s.timeout = max(retransmitTicks*s.cfg.Tick, 2*trip)
 	if trip <= s.fastest*3/2+s.cfg.Tick/6 {
-		s.window = min(s.window+1, maxWindow)
+		s.window = min(s.window+1, maxWindow, s.cfg.MaxWindow())
 	} else {
 		s.window = max(s.window-1, 1)
 	}

@@ -43,7 +43,8 @@ func newLink(chunks int) *link {
 	}
 	l.Sender = NewSender(Config{
 		Source: l.source, Prefix: []byte("k"), End: []byte("l"), Trailer: []byte("end"), ChunkBytes: 1, Tick: tick,
-		Send: func(c Chunk) { l.chunks = append(l.chunks, c) },
+		MaxWindow: func() int { return 100 },
+		Send:      func(c Chunk) { l.chunks = append(l.chunks, c) },
 	}, 0)
 	return l
 }

@@ -87,9 +87,6 @@ func (s *Space) Total() uint64   { return s.total }
 func (s *Space) Free() uint64    { return s.free.Load() }
 func (s *Space) Reserve() uint64 { return s.reserve }
 
-// Spare returns the free space beyond the reserve.
-func (s *Space) Spare() uint64 { return max(s.Free(), s.reserve) - s.reserve }
-
 // Level returns whether disk space is ample, low or full.
 func (s *Space) Level() node.Space { return node.Space(s.left.Load()) }
 

@@ -126,8 +126,8 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 		Address: cfg.Address, Node: cfg.Node, Shards: cfg.Shards, Peers: cfg.Peers, Join: cfg.Join, Search: daemon.DefaultSearch(),
 		Account: cfg.SQS.Account, Region: cfg.SQS.Region, Zone: cfg.Zone, ReplicationFactor: cfg.Replicas, ReplaceAfter: cfg.ReplaceAfter,
 		MoveRate: cfg.MoveRate, Runtime: goroutine.Runtime{}, Ask: v.ask, Probe: v.probe, AnswerProbes: v.answerProbes, Logger: logger,
-		SpareBytes: func() uint64 { return v.space.Spare() },
-		CPUTime:    system.CPUTime, OnJoinWait: v.reportJoinWait, Fail: func(err error) { v.fail(v.explainRejection(err)) },
+		DiskSpace: func() (free, reserve uint64) { return v.space.Free(), v.space.Reserve() },
+		CPUTime:   system.CPUTime, OnJoinWait: v.reportJoinWait, Fail: func(err error) { v.fail(v.explainRejection(err)) },
 	})
 	var err error
 	if v.queues.file, err = readQueues(&cfg, logger); err != nil {
