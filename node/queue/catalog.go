@@ -97,6 +97,8 @@ func (m *Machine) removeQueue(q *queue) {
 
 // removeMessages deletes the keyspace of a queue.
 func (m *Machine) removeMessages(q *queue) {
+	m.filters.dropKeyspace(q.keyspace)
+	m.singletons.dropKeyspace(q.keyspace)
 	m.emit(q, 0, Event{Kind: Cleared})
 	m.store.DeleteRange(classKey(nil, q.keyspace, 0), classKey(nil, q.keyspace+1, 0))
 }

@@ -82,13 +82,14 @@ func (m *Machine) save() {
 	}
 	if len(m.groups) > idlePages*m.config.PageKeys {
 		m.probe(ProbeGroupCacheCleared)
-		clear(m.groups)
+		m.evictGroups()
 	}
 	for i, q := range c.queues {
 		if q.changed = false; !q.deleted {
 			m.put(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), countsRecord{q})
 			m.saveTasks(q)
 			m.retally(q)
+			m.maintainFilters(q)
 		}
 		c.queues[i] = nil
 	}

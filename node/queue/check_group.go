@@ -111,6 +111,9 @@ func (c *queueCheck) endGroup(g *groupCheck) error {
 	if g.id == "" {
 		return nil
 	}
+	if first := &g.visible.bound; c.singletons.has(c.keyspace, first.ordinal) && (g.cached != nil || !g.isSingleton(first)) {
+		return fmt.Errorf("group %q counts as an uncached singleton, but is %+v", g.id, g)
+	}
 	c.keys++ // the group's record
 	t := stored.turn
 	if !stored.saved || g.receivable() > 0 && (!c.get(elementKey(nil, c.keyspace, &t), &t) || t.group != g.id) {

@@ -95,8 +95,9 @@
 // # Memory and cost
 //
 // The machine keeps in memory the attributes and counters of each queue, the state (not the body) of each message in flight, a bounded
-// cache of groups, and the first page of each ordered set in the store (set.go). Because the head of every set is known, a command never
-// scans the backlog or the tombstones of deleted keys. Only two costs grow with the data:
+// cache of groups, bounded summaries of the other groups (key_filter.go, singletons.go), and the first page of each ordered set in the
+// store (set.go). Because the head of every set is known, a command never scans the backlog or the tombstones of deleted keys. Only two
+// costs grow with the data:
 //
 //   - firing timers, with the number that are due in the same millisecond;
 //   - [Open], with the number of queues and of messages in flight.
@@ -118,7 +119,7 @@
 //	shard splits    split.go, split_source.go, split_target.go
 //	administration  statistics.go, peek.go, discard.go, backup.go, backup_load.go, barrier.go, users.go, nodes.go, namespace.go
 //	increments      backup_inventory.go
-//	storage         store.go, set.go, heap.go, read_ahead.go, load.go, indexes.go
+//	storage         store.go, set.go, heap.go, read_ahead.go, key_filter.go, singletons.go, load.go, indexes.go
 //	corruption      checksum.go, check.go, check_group.go, repair.go, repair_queue.go, repair_replay.go, repair_transfers.go
 //	salvage         stray.go, repair_aside.go, rescue.go
 //	lost quorum     recovery.go

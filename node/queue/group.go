@@ -71,23 +71,36 @@ func (m *Machine) group(q *queue, name string) *group {
 	if name == "" {
 		return &q.ungrouped
 	}
-	id := groupKey{q.keyspace, name}
-	g := m.groups[id]
+	g := m.groups[groupKey{q.keyspace, name}]
 	if g == nil {
-		g = &group{id: name, queue: q, keyspace: q.keyspace}
-		g.visible.page = min(groupPage, m.config.PageKeys)
-		g.saved = m.get(append(classKey(m.key[:0], q.keyspace, classGroup), name...), g)
-		g.counted, g.ready = g.visible.count, g.receivable()
-		if g.ready > 0 {
-			g.turn = turn{g.turn.number, g.visible.first().first, name}
-		} else {
-			g.turn = turn{}
-		}
-		g.placed = g.turn
-		m.groups[id] = g
+		g = m.newGroup(q, name)
+		g.saved = m.get(g.key(m.key[:0]), g)
+		m.cacheGroup(g)
 	}
 	return g
 }
+
+func (m *Machine) newGroup(q *queue, name string) *group {
+	g := &group{id: name, queue: q, keyspace: q.keyspace}
+	g.visible.page = min(groupPage, m.config.PageKeys)
+	return g
+}
+
+// cacheGroup sets the derived fields of a group that was just loaded, and adds it to the cache.
+func (m *Machine) cacheGroup(g *group) {
+	g.counted, g.ready = g.visible.count, g.receivable()
+	if g.ready > 0 {
+		g.turn = turn{g.turn.number, g.visible.first().first, g.id}
+		m.singletons.remove(g.keyspace, g.turn.ordinal)
+	} else {
+		g.turn = turn{}
+	}
+	g.placed = g.turn
+	m.groups[groupKey{g.keyspace, g.id}] = g
+}
+
+// isStale reports whether the group's queue has been purged or deleted since the group was loaded.
+func (g *group) isStale() bool { return g.queue.deleted || g.queue.keyspace != g.keyspace }
 
 // receivable returns a lower bound on the group's receivable messages. The messages ahead of a blocker count as one,
 // because their number is not tracked.
@@ -195,12 +208,12 @@ func (m *Machine) placeGroup(q *queue, g *group) {
 }
 
 // key appends the key of the group's record to dst.
-func (g *group) key(dst []byte) []byte { return append(classKey(dst, g.keyspace, classGroup), g.id...) }
+func (g *group) key(dst []byte) []byte { return groupRecordKey(dst, g.keyspace, g.id) }
 
 // saveGroup writes a group that has changed, or deletes its record if the group is empty.
 func (m *Machine) saveGroup(g *group) {
 	g.changed = false
-	if g.queue.deleted || g.queue.keyspace != g.keyspace {
+	if g.isStale() {
 		return // a range deletion has already removed the record
 	}
 	key := g.key(m.key[:0])
@@ -238,7 +251,7 @@ func (m *Machine) nextGroup(q *queue) *group {
 	if q.turns.count > 0 {
 		q.turnCount++
 		if first := *q.turns.at(0); g.ready == 0 || first.position().before(g.turn.position()) {
-			g = m.group(q, first.group)
+			g = m.groupAt(q, first)
 			q.turns.remove(m, q.keyspace, &first)
 			g.placed = turn{}
 		}

@@ -110,6 +110,10 @@ func taskKey(dst []byte, class byte, id ID, task uint64) []byte {
 	return binary.BigEndian.AppendUint64(numberKey(dst, shardKeyspace, class, uint64(id)), task)
 }
 
+func groupRecordKey(dst []byte, keyspace uint64, group string) []byte {
+	return append(classKey(dst, keyspace, classGroup), group...)
+}
+
 func outboxEntryKey(dst []byte, to uint32, move uint64) []byte {
 	return binary.BigEndian.AppendUint64(shardKey(dst, classOutboxEntry, to), move)
 }

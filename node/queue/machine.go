@@ -78,10 +78,12 @@ type Machine struct {
 	bound        copyBound
 	drainedBelow uint32 // split.migrateBelow when the shard last held no queue or name of a later shard
 
-	groups    map[groupKey]*group // cache of message groups
-	changes   changes
-	flushing  bool
-	readAhead readAhead
+	groups     map[groupKey]*group // cache of message groups
+	changes    changes
+	flushing   bool
+	readAhead  readAhead
+	filters    keyFilters
+	singletons singletons
 
 	emptyReceives uint64 // empty receives served by this replica; not replicated
 	recent        recentSends
@@ -142,6 +144,8 @@ func newMachine(store Store, config Config) *Machine {
 		deletedNames: map[string]tombstone{},
 		timers:       heap[*queue]{less: dueBefore, slot: func(q *queue) *int { return &q.timer }},
 		groups:       map[groupKey]*group{},
+		filters:      keyFilters{byClass: map[filterID]*keyFilter{}},
+		singletons:   singletons{bitmaps: map[uint64]map[uint64]uint64{}},
 		key:          make([]byte, 0, 64),
 	}
 	m.store = keyStore{store, m}

@@ -319,3 +319,8 @@ type OutboxPosition struct {
 	To   uint32
 	Next uint64
 }
+
+// hasMoves reports whether a message of any queue is in transfer. Deliveries do not count.
+func (p *outboxes) hasMoves() bool {
+	return slices.ContainsFunc(p.boxes, func(b outbox) bool { return !b.hasDeliveries() && b.len() > 0 })
+}

@@ -36,6 +36,8 @@ type queue struct {
 	copies []Copies
 	// oldestFrom is a lower bound on the ordinals of all messages. It speeds up reads and is not replicated.
 	oldestFrom uint64
+	// lastRead is the latest range of consecutive messages that this replica has read; see readAhead.
+	lastRead run
 
 	emptyReceives uint64 // empty receives served by this replica; not replicated
 	tallied       tally  // the queue's contribution to indexes.sum

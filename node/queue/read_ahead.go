@@ -12,7 +12,7 @@ const (
 	aheadMinBacklog = 8
 )
 
-// readAhead prefetches the records of the next fresh messages with one sequential scan. Records are immutable, so the
+// readAhead prefetches the records of the next messages with one sequential scan. Records are immutable, so the
 // cache needs no invalidation.
 type readAhead struct {
 	slots [aheadSlots]aheadBuffer
@@ -50,20 +50,37 @@ func (a *readAhead) slot(keyspace uint64) *aheadBuffer {
 	return &a.slots[a.turn]
 }
 
+// expectedReads estimates how many direct successors of the message that is being read will be read next.
+func (q *queue) expectedReads(ordinal uint64) uint64 {
+	if next := q.nextFresh(); q.freshCount >= aheadMinBacklog && ordinal < next && next <= ordinal+wire.MaxReceiveMessages {
+		return aheadMessages
+	}
+	// Groups often take their turns in send order too. A streak must outlast one receive, which may have taken one group's batch.
+	if streak := ordinal - q.lastRead.first; streak > wire.MaxReceiveMessages && q.visible >= aheadMinBacklog {
+		return streak
+	}
+	return 0
+}
+
 // read returns a message's record, which the caller owns. If the message was just received from a long backlog, read also prefetches its
 // successors.
 func (a *readAhead) read(m *Machine, q *queue, ordinal uint64) (record []byte, err error) {
+	if ordinal != q.lastRead.end {
+		q.lastRead.first = ordinal
+	}
+	q.lastRead.end = ordinal + 1
 	if record := a.take(q.keyspace, ordinal); record != nil {
 		return record, nil
 	}
 	key := numberKey(nil, q.keyspace, classMessage, ordinal)
-	if next := q.nextFresh(); q.freshCount < aheadMinBacklog || ordinal >= next || ordinal+wire.MaxReceiveMessages < next {
+	ahead := min(q.expectedReads(ordinal), aheadMessages, uint64(m.config.PageKeys))
+	if ahead == 0 {
 		return m.store.Get(key)
 	}
 	s := a.slot(q.keyspace)
 	*s = aheadBuffer{keyspace: q.keyspace, first: ordinal + 1}
 	next, size := ordinal, 0
-	err = m.store.Scan(key, classKey(nil, q.keyspace, classMessage+1), func(k, value []byte) bool {
+	err = m.store.Scan(key, numberKey(nil, q.keyspace, classMessage, ordinal+1+ahead), func(k, value []byte) bool {
 		if lastNumber(k) != next {
 			return false // stop at a gap left by a deleted message
 		}
@@ -75,7 +92,7 @@ func (a *readAhead) read(m *Machine, q *queue, ordinal uint64) (record []byte, e
 		}
 		s.records = append(s.records, value)
 		size += len(value)
-		return len(s.records) < min(aheadMessages, m.config.PageKeys) && size < aheadBytes
+		return size < aheadBytes
 	})
 	if err == nil && record == nil {
 		return m.store.Get(key)

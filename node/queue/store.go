@@ -29,6 +29,9 @@ type keyStore struct {
 // Set implements Store.
 func (s keyStore) Set(key, value []byte) {
 	s.note(key, value)
+	if f := s.machine.filters.of(key); f != nil {
+		f.add(key)
+	}
 	s.Store.Set(key, value)
 }
 
@@ -52,9 +55,16 @@ func (s keyStore) Delete(key []byte) {
 	}
 }
 
-// Get implements Store. It adds the queue's name to a corruption error.
+// Get implements Store. It consults the key's filter first, and adds the queue's name to a corruption error.
 func (s keyStore) Get(key []byte) ([]byte, error) {
+	f := s.machine.filters.of(key)
+	if f != nil && f.excludes(key) {
+		return nil, disk.ErrNotFound
+	}
 	value, err := s.Store.Get(key)
+	if f != nil && errors.Is(err, disk.ErrNotFound) {
+		f.misses++
+	}
 	if errors.Is(err, disk.ErrCorrupt) {
 		err = s.withQueueName(key, err)
 	}

@@ -89,6 +89,7 @@ func (w *twoShards) upgrade(t *rapid.T) {
 
 func (w *twoShards) open(t *rapid.T, shard uint32) {
 	c := Config{Account: pairAccount, Region: pairRegion, Shard: shard, ShardOf: scriptShard}
+	c.PageKeys = rapid.SampledFrom([]int{2, defaultPageKeys}).Draw(t, "page")
 	if w.splits {
 		c.ShardOf = func(string) uint32 { return 0 }
 		c.NextShard = func(name string, from uint32) uint32 {

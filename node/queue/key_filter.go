@@ -1,0 +1,158 @@
+package queue
+
+import (
+	"hash/crc32"
+	"slices"
+)
+
+// A send looks up its deduplication ID and its group. The ID is nearly always new, and so is the group if each order or job has its own.
+// The store must search all its levels to prove that a key is absent, so the machine keeps Bloom filters of these two classes of keys.
+//
+// Filters are not replicated or stored, and affect no result. Open builds none. Instead, each lookup that a filter would have saved pays
+// for a few keys of its construction. A filter cannot forget a key, so it is replaced when it is full.
+const (
+	// maxFilterBytes bounds all filters of a shard. A queue whose filter does not fit reads from the store.
+	maxFilterBytes = 16 << 20
+	// A new filter has room for between minHeadroom and maxHeadroom times the current keys.
+	minHeadroom, maxHeadroom = 2, 4
+	// missesPerPage is the number of lookups of absent keys that cost as much as scanning Config.PageKeys keys.
+	missesPerPage = 2
+	// maxFilterPages bounds the pages that one round scans for a filter.
+	maxFilterPages = 64
+)
+
+// filteredClasses are the classes of keys that have filters.
+var filteredClasses = [...]byte{classGroup, classSend}
+
+// keyFilters are the filters of a shard.
+type keyFilters struct {
+	byClass map[filterID]*keyFilter
+	bytes   int
+}
+
+type filterID struct {
+	keyspace uint64
+	class    byte
+}
+
+// of returns the filter that covers a key, or nil.
+func (all *keyFilters) of(key []byte) *keyFilter {
+	if all.bytes == 0 || !slices.Contains(filteredClasses[:], key[prefixLen-1]) {
+		return nil
+	}
+	return all.byClass[filterID{lastNumber(key[:8]), key[prefixLen-1]}]
+}
+
+func (all *keyFilters) drop(id filterID) {
+	if f := all.byClass[id]; f != nil {
+		all.bytes -= f.capacity()
+		delete(all.byClass, id)
+	}
+}
+
+func (all *keyFilters) dropKeyspace(keyspace uint64) {
+	for _, class := range filteredClasses {
+		all.drop(filterID{keyspace, class})
+	}
+}
+
+// keyFilter is a Bloom filter of one class of a queue's keys. Invariant: it contains every key that was set since its creation and, once
+// next is maxPosition, every key in the store.
+type keyFilter struct {
+	words  []uint64
+	keys   int      // approximate number of distinct keys added
+	next   position // where the scan for older keys continues
+	misses int      // lookups of absent keys that the scan has yet to spend
+}
+
+// capacity returns the filter's size in both bytes and keys. A full filter has about 3% false positives.
+func (f *keyFilter) capacity() int { return 8 * len(f.words) }
+
+// locate returns the four bits of a key. They share a word, so that a lookup costs one cache miss.
+func (f *keyFilter) locate(key []byte) (word *uint64, mask uint64) {
+	const odd = 0x9e3779b97f4a7c15
+	sum := uint64(crc32.Checksum(key, castagnoli))
+	h := sum * odd
+	return &f.words[sum*uint64(len(f.words))>>32], 1<<(h>>58) | 1<<(h>>52&63) | 1<<(h>>46&63) | 1<<(h>>40&63)
+}
+
+func (f *keyFilter) add(key []byte) {
+	if word, mask := f.locate(key); *word&mask != mask {
+		*word |= mask
+		f.keys++
+	}
+}
+
+// excludes reports whether a key is certainly not in the store.
+func (f *keyFilter) excludes(key []byte) bool {
+	word, mask := f.locate(key)
+	return f.next == maxPosition && *word&mask != mask
+}
+
+// maintainFilters creates, builds and drops the filters of a queue. The round's groups must have been saved.
+func (m *Machine) maintainFilters(q *queue) {
+	if m.config.RepairFormat != 0 || m.replay != nil {
+		return // the sets may not list all keys
+	}
+	// A stored group has a turn, unless it is a FIFO group with a message in flight or in transfer.
+	var blockers []*state
+	if q.isFIFO {
+		blockers = q.inFlight.byEnd.items
+	}
+	id, keys := filterID{q.keyspace, classGroup}, int(q.turns.count)+len(blockers)
+	if m.needsFilter(id, keys) && (!q.isFIFO || !m.outboxes.hasMoves()) {
+		f := m.newFilter(id, keys)
+		for _, s := range blockers {
+			f.add(groupRecordKey(m.key[:0], q.keyspace, s.group))
+		}
+	}
+	buildFilter(m, id, &q.turns, func(t *turn) []byte { return groupRecordKey(m.key[:0], q.keyspace, t.group) })
+
+	id, keys = filterID{q.keyspace, classSend}, int(q.dedupRecords.count)
+	if m.needsFilter(id, keys) {
+		m.newFilter(id, keys)
+	}
+	buildFilter(m, id, &q.dedupRecords, func(e *dedupRecord) []byte { return e.valueKey(m.key[:0], q.keyspace) })
+}
+
+// needsFilter drops a filter that is full or far too large for the given number of keys, and reports whether to create one.
+func (m *Machine) needsFilter(id filterID, keys int) bool {
+	if f := m.filters.byClass[id]; f != nil && f.keys < f.capacity() && f.capacity() <= maxHeadroom*maxHeadroom*keys {
+		return false
+	}
+	m.filters.drop(id)
+	return keys >= m.config.PageKeys && minHeadroom*keys <= maxFilterBytes-m.filters.bytes
+}
+
+func (m *Machine) newFilter(id filterID, keys int) *keyFilter {
+	share := (maxFilterBytes - m.filters.bytes) / 2 // leave room for other filters
+	f := &keyFilter{words: make([]uint64, (min(max(share, minHeadroom*keys), maxHeadroom*keys)+7)/8)}
+	m.filters.byClass[id] = f
+	m.filters.bytes += f.capacity()
+	return f
+}
+
+// buildFilter adds the keys that the next elements of s refer to. It scans a set rather than the keys themselves, because those may lie
+// among any number of tombstones.
+func buildFilter[E any, P element[E]](m *Machine, id filterID, s *set[E, P], keyOf func(*E) []byte) {
+	f := m.filters.byClass[id]
+	if f == nil || f.next == maxPosition || f.misses < missesPerPage {
+		return
+	}
+	var e E
+	from, left := s.first(), min(f.misses/missesPerPage, maxFilterPages)*m.config.PageKeys
+	if from.before(f.next) {
+		from = f.next
+	}
+	f.next, f.misses = maxPosition, 0
+	lo, hi := from.append(P(&e).prefix(nil, id.keyspace)), maxPosition.append(P(&e).prefix(nil, id.keyspace))
+	m.each(lo, hi, func(key, value []byte) (bool, error) {
+		if left--; left < 0 {
+			f.next = lastPosition(key)
+			return false, nil
+		}
+		err := m.coder.Borrow(value, P(&e)) // e is used only during this call
+		f.add(keyOf(&e))
+		return true, err
+	})
+}
