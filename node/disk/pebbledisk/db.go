@@ -231,7 +231,7 @@ func (db *DB) newBatch(b *disk.Batch) *pebble.Batch {
 
 // fill copies the operations of b into p, omitting empty ranges.
 func fill(p *pebble.Batch, b *disk.Batch) (rangeDeletions int64) {
-	b.Each(func(kind disk.OpKind, key, value []byte) {
+	eachSorted(b, func(kind disk.OpKind, key, value []byte) {
 		var err error
 		switch kind {
 		case disk.OpSet:

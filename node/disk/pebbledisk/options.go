@@ -94,6 +94,13 @@ func (o *Options) pebble(role Role, fs *stopFS) *pebble.Options {
 	case State:
 		p.DisableWAL = true
 		p.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
+		// Group and deduplication IDs are scattered over their key ranges, so each compaction of L0 rewrites most of the base level. Let
+		// four flushes share one, unless the disk is too small for that.
+		if p.MemTableSize >= defaultMemTableBytes {
+			p.L0CompactionThreshold = 8
+			// Every sstable of a draining queue is dense with tombstones, and Pebble would push each through all levels by itself.
+			p.Experimental.TombstoneDenseCompactionThreshold = -1
+		}
 		for i := range p.Levels {
 			p.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 		}

@@ -14,7 +14,7 @@ import (
 
 // separateBytes is the minimum size of a value that is stored in a blob file. Compactions then move only keys and small records, not
 // message bodies.
-const separateBytes = 512
+const separateBytes = 256
 
 // valuePolicy is called by Pebble before each compaction. On low disk space it disables consolidation, and instead rewrites single blob
 // files at a lower garbage ratio.
