@@ -21,6 +21,8 @@ const (
 	// softLimitBytes makes the garbage collector work harder before a busy node's resident set passes it. The stores' memtables and the
 	// cached state take about 150 MB; the rest is requests in progress and messages in flight.
 	softLimitBytes = 320 << 20
+	// minGarbageBytes keeps collections rare when a full block cache brings live memory close to softLimitBytes.
+	minGarbageBytes = 160 << 20
 	// gcPercent lets the collector run less often below the limit than Go's 100 would. A send costs a tenth less.
 	gcPercent = 300
 )
@@ -30,6 +32,7 @@ const (
 	MinMemoryBudget = 32 << 20
 	// maxDefaultBudget caps the default, because more memory only lets more requests wait inside the node.
 	maxDefaultBudget = 1 << 30
+	minCacheBytes    = 24 << 20
 )
 
 // containerLimit returns the lowest memory limit of the process's cgroup and its ancestors, or 0 if there is none or it is unreadable.
@@ -51,9 +54,18 @@ func (c *Config) newFlow(logger *slog.Logger) *flow.Controller {
 		logger.Warn("--memory-budget exceeds half of the container's memory limit, so a burst can exhaust the memory; use a quarter",
 			"budget", c.MemoryBudget, "limit", container)
 	}
-	budget := cmp.Or(c.MemoryBudget, defaultBudget(container))
+	budget := c.budget()
 	return flow.New(flow.Config{Budget: budget, CallTimeout: node.DefaultConfig().CallTimeout, Runtime: goroutine.Runtime{}, Logger: logger})
 }
+
+// budget returns the memory budget in effect.
+func (c *Config) budget() int {
+	container, _ := containerLimit() // newFlow logs the error
+	return cmp.Or(c.MemoryBudget, defaultBudget(container))
+}
+
+// cacheBytes returns the size of the block cache. It follows the budget, which stands for a quarter of the node's memory.
+func cacheBytes(budget int) int64 { return int64(max(budget/2, minCacheBytes)) }
 
 // defaultBudget leaves three quarters of a container for the stores, connections and garbage.
 func defaultBudget(container uint64) int {
@@ -79,7 +91,8 @@ func LimitMemory() {
 // In a container, garbage must leave a fifth for the binary and the kernel's socket buffers, as long as the collector has some headroom.
 func softLimit(heap, stacks, container uint64) int64 {
 	live := heap + stacks
-	limit := max(softLimitBytes, live+live/2+2*stacks) // scanning the stacks of many connections makes each collection expensive
+	garbage := max(minGarbageBytes, live/2+2*stacks) // scanning the stacks of many connections makes each collection expensive
+	limit := max(softLimitBytes, live+garbage)
 	if container > 0 {
 		limit = min(limit, max(container-container/5, live+live/8))
 	}

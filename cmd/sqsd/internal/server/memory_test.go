@@ -10,9 +10,18 @@ func TestTheDefaultBudgetIsAQuarterOfTheContainerWithinBounds(t *testing.T) {
 	}
 }
 
+func TestBlockCacheGrowsWithTheContainer(t *testing.T) {
+	for container, want := range map[uint64]int64{0: 128, 128: 24, 512: 64, 1024: 128, 4096: 512} {
+		if got := cacheBytes(defaultBudget(container << 20)); got != want<<20 {
+			t.Errorf("in %d MiB the cache has %d MiB, want %d", container, got>>20, want)
+		}
+	}
+}
+
 func TestTheSoftLimitFollowsLiveMemoryWithinTheContainer(t *testing.T) {
 	for name, c := range map[string]struct{ live, container, want uint64 }{
 		"idle":                      {10, 0, 320},
+		"full block cache":          {220, 0, 380},
 		"busy":                      {700, 0, 1050},
 		"idle in a large container": {10, 1000, 320},
 		"idle in a small container": {10, 250, 200},

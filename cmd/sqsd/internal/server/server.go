@@ -171,7 +171,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	}
 	v.sizes = sizesFor(v.space.Total())
 	v.disk, err = pebbledisk.OpenDisk(pebbledisk.Settings{
-		Dir: v.cfg.DataDir, FS: v.dir.FS(), CacheBytes: cacheBytes, LogMustExist: v.dir.HadLog(),
+		Dir: v.cfg.DataDir, FS: v.dir.FS(), CacheBytes: cacheBytes(v.cfg.budget()), LogMustExist: v.dir.HadLog(),
 		LogMemTableBytes: v.sizes.logMemTable, StateMemTableBytes: v.sizes.stateMemTable,
 		OnFail:    func(err error) { v.fail(fmt.Errorf("data directory %q: %w", v.cfg.DataDir, err)) },
 		Logf:      func(format string, args ...any) { v.logger.Warn(fmt.Sprintf(format, args...)) },

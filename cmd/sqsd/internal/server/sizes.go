@@ -4,8 +4,6 @@ import (
 	"math"
 )
 
-const cacheBytes = 24 << 20
-
 // smallQueuesPerReserve sets the size below which a queue still accepts sends on a low disk: 32 MiB with the largest reserve.
 const smallQueuesPerReserve = 64
 
