@@ -14,6 +14,7 @@
 //	audit        receives the whole backlog, to show that the cases above lost none of it
 //	purge        how soon idle nodes return the space of the purged backlog
 //	nats         the same as unthrottled, for NATS JetStream
+//	fifo, fair   the rates of a single node behind -groups message groups, beside release 0.4.0; only with the smallest size
 //
 // The data goes to $TMPDIR, which needs four times the largest size and must be on a disk.
 package main
@@ -58,6 +59,8 @@ var scenarios = []scenario{
 	{"audit", audit},
 	{"purge", purge},
 	{"nats", besideNATS},
+	{"fifo", manyGroups("FIFO", "orders.fifo")},
+	{"fair", manyGroups("fair", "orders")},
 }
 
 func main() {
