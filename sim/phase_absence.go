@@ -144,6 +144,7 @@ func (a *absenceTrial) long(r engine.Random) {
 		}
 	}
 	a.throttled = true
+	a.absent.checkNextReady()
 	a.absent.start()
 	w.Until(w.Now()+recoveryTime, func() bool { return a.snapshots > 0 })
 	term := a.leader.status(a.shard).Term

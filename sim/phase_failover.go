@@ -54,7 +54,7 @@ func failoverPhase(w *World) {
 	if t.missWrites(leader, shard) || degradeLinks(leader, shard) {
 		return
 	}
-	if t.forkLog(leader, shard) {
+	if t.forkLog(leader, shard) || t.rollOut(shard) {
 		return
 	}
 	if t.degrade(leader, shard) || cutOneLink(w, voters) {

@@ -182,7 +182,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	d.Members = membership.New(membership.Config{
 		Self: m.Node, Cluster: m.Cluster, Shards: m.Shards, Settings: d.Settings, OnLegacyVoter: d.fetchLegacyVote, Format: replica.Format,
 		Address: d.cfg.Address, Zone: d.cfg.Zone, ReplicationFactor: d.cfg.ReplicationFactor,
-		LowDisk: d.isLowOnDisk, Ready: d.ready, Recall: d.Peers.Recall,
+		LowDisk: d.isLowOnDisk, Ready: d.readiness, Recall: d.Peers.Recall,
 		Missing: d.Peers.Missing, Lost: d.Peers.Lost, Members: d.Gather.Members, Replicas: d.Host, Network: connected,
 		CurrentCluster: d.Peers.Cluster, Runtime: d.rt, Logger: d.cfg.Logger,
 	})
@@ -207,7 +207,7 @@ func (d *Daemon) Run(ctx context.Context) {
 	tasks := []func(context.Context){d.Members.RunController, d.users.Repair, d.watchFiles}
 	if d.cfg.Address != "" {
 		tasks = append(tasks, d.Members.Watch, d.Members.Gossip, d.rejoinIfDiskFull, d.rebuildDiverged, d.discover)
-		tasks = append(tasks, d.makeRoomForSnapshots, func(ctx context.Context) { d.Fitness.Run(ctx, d.rt) })
+		tasks = append(tasks, d.awaitCatchUp, d.makeRoomForSnapshots, func(ctx context.Context) { d.Fitness.Run(ctx, d.rt) })
 	}
 	if !d.Peers.Admitted() {
 		tasks = append(tasks, d.runBootstrap)

@@ -18,6 +18,7 @@ type healthChecks struct {
 	open      atomic.Bool // Open has succeeded, and Rejoin has not begun
 	started   atomic.Bool // the node has been ready
 	stopping  atomic.Bool // Leave has begun
+	startup   startup
 	balancers *balancers
 }
 
@@ -49,7 +50,7 @@ var (
 // Ready answers a readiness check from an address. It returns the reason why clients should use another node, or nil.
 //
 // A shard without a quorum is unavailable through every node, so it is no such reason: if it were, a load balancer would drop all nodes,
-// and with them the healthy shards. A node is unready only if another one could serve more.
+// and with them the healthy shards. A node is unready only if another one could serve more, or until it has caught up after its start.
 func (d *Daemon) Ready(from string) error {
 	err := d.checkReady()
 	d.health.balancers.record(from, err == nil)
@@ -67,13 +68,18 @@ func (d *Daemon) checkReady() error {
 	if err != nil {
 		return err
 	}
-	if err = d.ready(groups); err == nil {
+	if err = d.readiness(groups); err == nil {
 		d.health.started.Store(true)
 	}
 	return err
 }
 
-// ready returns why an open node with these groups is not ready, or nil. Peers ask too, before they leave their clients to this node.
+// readiness returns why an open node with these groups is not ready, or nil. Peers ask too, before they leave their clients to this node.
+func (d *Daemon) readiness(groups []node.Status) error {
+	return cmp.Or(d.ready(groups), d.checkCaughtUp())
+}
+
+// ready is like readiness, but ignores whether the node has caught up.
 func (d *Daemon) ready(groups []node.Status) error {
 	all, control := host.SplitControl(groups)
 	home := cmp.Or(control, &all[0])

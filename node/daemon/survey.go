@@ -13,10 +13,14 @@ import (
 
 // Survey collects the evidence for the verdicts of package health from all nodes.
 func (d *Daemon) Survey(ctx context.Context) *health.Survey {
-	return health.Collect(ctx, health.Source{
+	return health.Collect(ctx, d.healthSource())
+}
+
+func (d *Daemon) healthSource() health.Source {
+	return health.Source{
 		Self: d.Marker.Node, InitialShards: d.Host.InitialShards(), Runtime: d.rt,
 		Known: func() []node.NodeID { return d.Peers.Known().IDs() }, Query: d.evidenceOf, Registry: d.Members.Registry,
-	})
+	}
 }
 
 // evidenceOf queries a node. It uses only requests that release 0.2.0 serves too, so that the verdicts can guide a rolling upgrade.
@@ -65,9 +69,11 @@ func (d *Daemon) healthReport() health.Report {
 	all, _ := d.Host.GroupStatus() // a stuck node fails the other queries of a survey
 	r := health.Report{
 		Dropped: d.dropped, Stopping: d.health.stopping.Load(), Rejoining: d.hasPendingQuarantine() || d.stored.get().Leaving,
-		Drained: slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),
-		Crowded: slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }),
-		Kept:    d.Kept(), Fenced: d.Peers.Lost(), ReplaceAfter: d.Settings.View().ReplaceAfter.Seconds(), Downtimes: map[node.NodeID]float64{},
+		Starting: d.checkCaughtUp() != nil,
+		Drained:  slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),
+		Crowded:  slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }),
+		Kept:     d.Kept(), Fenced: d.Peers.Lost(),
+		ReplaceAfter: d.Settings.View().ReplaceAfter.Seconds(), Downtimes: map[node.NodeID]float64{},
 	}
 	for _, s := range all {
 		r.ClockDispute = max(r.ClockDispute, int64(math.Ceil(s.ClockDispute.Seconds())))

@@ -8,4 +8,6 @@
 //	verdict.go  "healthy": the kinds of problems, and those of nodes and pending operations
 //	repair.go   the problems of replication, and what their repair waits for
 //	stop.go     "safe to stop"
+//	startup.go  whether a node has caught up since its start
+//	catch_up.go the progress of replicas that are far behind
 package health

@@ -16,6 +16,7 @@ type group struct {
 	wanted               int    // how many voters it should have
 	target               uint64 // the index that it had applied when the survey first found its leader
 	awaitsImport         bool
+	lags                 []node.Lag
 	droppedAt            wire.Time
 }
 
@@ -49,7 +50,7 @@ func (s *Survey) findGroups(targets map[node.ShardID]uint64) {
 				g.replicas[id] = controller.ShardViewOf(t.Status, t.Bytes, id)
 				g.droppedAt = max(g.droppedAt, t.DroppedAt)
 				if s.view.Observe(g.replicas[id]); s.view.Shards[t.Shard].Reporter == id {
-					g.awaitsImport = t.AwaitsImport
+					g.awaitsImport, g.lags = t.AwaitsImport, t.Lags
 				}
 			}
 		}

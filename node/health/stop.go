@@ -101,7 +101,7 @@ func (s *Survey) fault(g *group, id node.NodeID) string {
 	case n.LowDisk:
 		return "is low on disk space"
 	case g.isLed() && g.Members().IsVoter(id) && !g.isCaughtUp(id):
-		return "has not caught up"
+		return g.withProgress("has not caught up", id)
 	}
 	return ""
 }

@@ -121,6 +121,7 @@ func (c shardCollector) Collect(out chan<- prometheus.Metric) {
 		for _, m := range t.Moves() {
 			out <- prometheus.MustNewConstMetric(shardCopied, prometheus.GaugeValue, m.Copied, shard, strconv.Itoa(int(m.To)))
 		}
+		reportCatchUps(out, shard, t.Lags)
 		ofShard.report(out, shard, &t.Sum)
 	}
 }

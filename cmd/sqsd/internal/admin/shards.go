@@ -58,6 +58,7 @@ func (s *Status) addGroups(survey *health.Survey, totals []host.Total) {
 			s.ShardList[t.Shard].Queues, s.ShardList[t.Shard].Bytes = t.Queues, t.Bytes
 		}
 	}
+	s.CatchUps = survey.CatchUps()
 	s.Leaderless = WithoutControlGroup(s.Health.Shards(health.NoQuorum, health.Electing))
 	if g, wanted, found := survey.Group(node.ControlShard); found {
 		members := membership.ControlGroup{Leader: g.Leader, Voters: g.Voters, Learners: g.Learners, Replicas: wanted}

@@ -55,6 +55,8 @@ type Status struct {
 	TargetShards  int           `json:"targetShards,omitzero"` // set while splits have yet to add shards
 	// Health is the verdict from which the states of the shards and of the control group follow. Release 0.3.0 omits it.
 	Health *health.Verdict `json:"health,omitzero"`
+	// CatchUps lists the replicas that are far behind their leaders.
+	CatchUps []health.CatchUp `json:"catchUps,omitempty"`
 	// ControlGroup is absent while shard 0 stores the node registry.
 	ControlGroup *ControlStatus `json:"controlGroup,omitzero"`
 	// All has the totals of every reachable shard.

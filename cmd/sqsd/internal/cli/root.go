@@ -41,7 +41,7 @@ func Main() {
 
 // restart re-executes the binary. It returns an exit code if that fails, or if systemd must perform the restart.
 func restart(stderr io.Writer) int {
-	if systemd.HasFDStore() {
+	if !systemd.PrepareExec() {
 		return exitAgain
 	}
 	program, err := os.Executable()
@@ -153,9 +153,6 @@ func serve(cmd *cobra.Command, s *config.Settings) error {
 		return err
 	}
 	running.Announce(cmd.OutOrStdout())
-	if err := systemd.NotifyReady(); err != nil {
-		logger.Warn("cannot notify systemd of readiness; it may treat this start as failed", "error", err)
-	}
 	if err := running.Serve(cmd.Context()); err != nil && !errors.Is(err, context.Canceled) {
 		return fmt.Errorf("%w: %w", errStopped, err)
 	}

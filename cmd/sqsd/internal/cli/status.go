@@ -16,6 +16,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/node/health"
 	"sqsd/node/plural"
 )
 
@@ -114,6 +115,20 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 		r := n.Report
 		fmt.Fprintf(w, "%d%s\t%d\t%v\t%+.3f s\t%s\t%s\t%s\n", n.ID, zone(n.Zone), n.Leads, at.Sub(r.Started).Round(time.Second),
 			r.ClockAhead, doctor.Size(r.DataSize), doctor.Size(r.DiskFree), r.Version)
+	}
+	printCatchUps(w, now.CatchUps)
+}
+
+func printCatchUps(w io.Writer, all []health.CatchUp) {
+	const maxRows = 8
+	if len(all) > 0 {
+		fmt.Fprintln(w, "\nSHARD\tNODE\tCATCHING UP")
+	}
+	for _, c := range all[:min(len(all), maxRows)] {
+		fmt.Fprintf(w, "%d\t%d\t%s\n", c.Shard, c.Node, c.Progress())
+	}
+	if len(all) > maxRows {
+		fmt.Fprintf(w, "and %d more\n", len(all)-maxRows)
 	}
 }
 

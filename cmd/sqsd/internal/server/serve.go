@@ -84,6 +84,7 @@ func (v *Server) Serve(ctx context.Context) error {
 	if v.console != nil {
 		watched.Go(func() { v.console.Watch(watching) })
 	}
+	go v.notifyStarted(watching)
 	go v.warnOfChangedFilters(watching)
 	v.adminGate.Open()
 	go func() {

@@ -111,6 +111,7 @@ spec:
           ports:
             - {name: sqs, containerPort: 9324}
             - {name: peers, containerPort: 7001}
+          # A restarted node is live but unready until it has caught up, so a rollout waits for it.
           readinessProbe:
             httpGet: {path: /health/ready, port: sqs, scheme: {{ $scheme }}}
             periodSeconds: 3

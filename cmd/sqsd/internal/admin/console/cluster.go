@@ -7,6 +7,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/node"
+	"sqsd/node/health"
 	"sqsd/node/host"
 )
 
@@ -14,6 +15,7 @@ import (
 type clusterPage struct {
 	Nodes     []nodeRow
 	Moves     []node.ReplicaMove // in progress
+	CatchUps  []health.CatchUp
 	Shards    []shardRow
 	MayChange bool   // whoever looks at it
 	Address   string // where a new node finds this one; empty if it is alone
@@ -61,6 +63,7 @@ func showCluster(v *visit) page {
 		return p // the frame says that the node does not answer
 	}
 	c.Unavailable, c.UnderReplicated = len(now.ShardsIn(admin.Unavailable)), len(now.ShardsIn(admin.UnderReplicated))
+	c.CatchUps = now.CatchUps
 	if g := now.ControlGroup; g != nil {
 		c.ControlGroup = fmt.Sprintf("%s: %s", g.State, doctor.DescribeControlGroup(&g.ControlGroup))
 	}

@@ -200,6 +200,10 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 			f.Health = &health.Verdict{Problems: []health.Problem{{Kind: kind, Nodes: []node.NodeID{1}}}}
 		}
 	}
+	spoil["voters are catching up, and do not count toward a quorum yet"] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+		f.Health = &health.Verdict{Problems: []health.Problem{{Kind: health.Lagging, Shards: []node.ShardID{2}, Nodes: []node.NodeID{1}}}}
+		f.CatchUps = []health.CatchUp{{Shard: 2, Node: 1}}
+	}
 	spoil["a topic's access policy does not work as written"] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 		f.TopicList[0].PolicyFault = "x"
 	}

@@ -102,6 +102,28 @@ var lowDisk = present(health.LowDisk, func(f *Facts, p health.Problem) string {
 	return describe(f, p)
 })
 
+// catchingUp lists the lagging voters whose leaders report their progress.
+func catchingUp(f *Facts) (found []string) {
+	for _, p := range f.verdict.Of(health.Lagging) {
+		for _, c := range f.catchUpsOf(p) {
+			found = append(found, fmt.Sprintf("%s: node %d (%s)", c.Shard.Name(), c.Node, c.Progress()))
+		}
+	}
+	return found
+}
+
+// lagging omits the problems that catchingUp covers in full.
+var lagging = present(health.Lagging, func(f *Facts, p health.Problem) string {
+	covered := len(f.catchUpsOf(p))
+	return when(covered == 0 || covered < len(p.Shards)*len(p.Nodes), "%s", describe(f, p))
+})
+
+func (f *Facts) catchUpsOf(p health.Problem) []health.CatchUp {
+	return slices.DeleteFunc(slices.Clone(f.CatchUps), func(c health.CatchUp) bool {
+		return !slices.Contains(p.Shards, c.Shard) || !slices.Contains(p.Nodes, c.Node)
+	})
+}
+
 var upgrading = present(health.Upgrading, func(f *Facts, p health.Problem) string {
 	text := NameGroups(p.Shards) + ": " + p.Detail
 	for _, id := range p.Nodes {

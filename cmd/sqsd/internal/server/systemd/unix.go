@@ -8,14 +8,49 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 )
 
-// NotifyReady tells systemd that startup is complete, which lets "systemctl start" return.
-func NotifyReady() error { return notify("READY=1", nil) }
+// told is what this process has told systemd.
+var told struct {
+	sync.Mutex
+	status, ready bool
+	listener      string // its name in the store
+}
 
-// HasFDStore reports whether systemd stores this service's listener. If it does, systemd must perform restarts: a process that re-executes
-// itself would find the port in use.
+// NotifyStarting shows why startup is not complete. It also keeps a unit's TimeoutStartSec from expiring within the next minute.
+func NotifyStarting(status string) error {
+	told.Lock()
+	defer told.Unlock()
+	told.status = true
+	return notify("STATUS="+status+"\nEXTEND_TIMEOUT_USEC=60000000", nil)
+}
+
+// NotifyReady tells systemd that startup is complete, which lets "systemctl start" return.
+func NotifyReady() error {
+	told.Lock()
+	defer told.Unlock()
+	if told.ready = true; told.status {
+		return notify("READY=1\nSTATUS=", nil)
+	}
+	return notify("READY=1", nil)
+}
+
+// releasedVariable tells a re-executed process that systemd is still closing its listener.
+const releasedVariable = "_SQSD_LISTENER_RELEASED"
+
+// PrepareExec reports whether the process should restart by re-executing itself. If systemd stores the listener, an exit is better, because
+// the port stays open. But an exit during startup fails "systemctl start", so then PrepareExec releases the port.
+func PrepareExec() bool {
+	told.Lock()
+	defer told.Unlock()
+	return !HasFDStore() || !told.ready && removeStored(told.listener) && os.Setenv(releasedVariable, "1") == nil
+}
+
+func removeStored(name string) bool { return notify("FDSTOREREMOVE=1\nFDNAME="+name, nil) == nil }
+
+// HasFDStore reports whether systemd stores this service's listener.
 func HasFDStore() bool { return os.Getenv("FDSTORE") != "" }
 
 // StoreListener puts a listener into systemd's store, for the next process that listens on the same address.
@@ -40,8 +75,11 @@ const firstPort = 3
 // StoredListener returns the listener that an earlier process stored for address, or nil. It removes all other listeners from the store,
 // and reports whether there were any. systemd closes them asynchronously, so their ports stay in use for a moment.
 func StoredListener(address string) (kept net.Listener, removed bool) {
+	told.Lock()
+	defer told.Unlock()
+	told.listener = nameOf(address)
 	if os.Getenv("LISTEN_PID") != strconv.Itoa(os.Getpid()) {
-		return nil, false
+		return nil, os.Getenv(releasedVariable) != ""
 	}
 	for i, name := range strings.Split(os.Getenv("LISTEN_FDNAMES"), ":") {
 		syscall.CloseOnExec(firstPort + i)
@@ -49,7 +87,7 @@ func StoredListener(address string) (kept net.Listener, removed bool) {
 		if name == nameOf(address) && kept == nil {
 			kept, _ = net.FileListener(file) // sets non-blocking mode, however the previous process left the socket
 		} else {
-			removed = notify("FDSTOREREMOVE=1\nFDNAME="+name, nil) == nil || removed
+			removed = removeStored(name) || removed
 		}
 		file.Close()
 	}

@@ -7,6 +7,7 @@ import "net"
 // Windows has no systemd.
 
 func NotifyReady() error                         { return nil }
-func HasFDStore() bool                           { return false }
+func NotifyStarting(string) error                { return nil }
+func PrepareExec() bool                          { return true }
 func StoreListener(string, net.Listener) error   { return nil }
 func StoredListener(string) (net.Listener, bool) { return nil, false }

@@ -1,0 +1,88 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/health"
+	"sqsd/node/task"
+)
+
+// A rollout stops the next node as soon as this one is ready, so a cluster node first catches up. It does so once per start: a node that
+// falls behind later still forwards requests, and stays in its load balancer.
+
+const (
+	// The pause between two checks doubles from firstStartupPause. It ends at surveyPause after a survey, and else at localPause.
+	firstStartupPause, localPause, surveyPause = 25 * time.Millisecond, 100 * time.Millisecond, 750 * time.Millisecond
+	// connectTime is how long a node may look for its peers and leaders before a survey is worth its cost.
+	connectTime = 3 * time.Second
+	// stalledAfter is how long a node may be unready with nothing to catch up on before its service manager stops waiting.
+	stalledAfter = 5 * time.Second
+)
+
+var errCatchingUp = errors.New("this node is catching up")
+
+// startup is the state of that wait.
+type startup struct {
+	caughtUp atomic.Bool
+	stalled  atomic.Bool           // the node waits for other nodes to start, or for an operator
+	progress atomic.Pointer[error] // wraps errCatchingUp; nil before the first survey
+}
+
+// checkCaughtUp returns an error until the node has caught up after its start.
+func (d *Daemon) checkCaughtUp() error {
+	if d.cfg.Address == "" || d.health.startup.caughtUp.Load() {
+		return nil
+	}
+	return *cmp.Or(d.health.startup.progress.Load(), &errCatchingUp)
+}
+
+// Starting returns why a service manager should keep waiting for an open node, or nil. Unlike [Daemon.Ready], it does not wait for
+// absent peers, because an operator may start them only after this start has returned.
+func (d *Daemon) Starting() error {
+	if d.health.startup.stalled.Load() {
+		return nil
+	}
+	return d.checkCaughtUp()
+}
+
+// awaitCatchUp runs until the node has caught up, and has no other reason to be unready.
+func (d *Daemon) awaitCatchUp(ctx context.Context) {
+	state, tracker := &d.health.startup, health.NewStartup(d.healthSource())
+	canServe := func() bool {
+		groups, err := d.Host.GroupStatus()
+		return err == nil && d.ready(groups) == nil
+	}
+	began := d.rt.Elapsed()
+	activeAt := began
+	for pause := firstStartupPause; task.Sleep(ctx, d.rt, pause) == nil && d.running.Err() == nil; {
+		serves := canServe()
+		if !serves && (d.rt.Elapsed() < began+connectTime || state.stalled.Load()) {
+			tracker.Reset()
+			pause = min(2*pause, localPause)
+			continue
+		}
+		pending, mayProgress := "", false
+		if d.disk.Usage().Space != node.SpaceFull { // else it stores no entries, and the rollout may be what brings larger disks
+			pending, mayProgress = tracker.Check(ctx)
+		}
+		switch {
+		case pending == "" && serves && canServe():
+			state.caughtUp.Store(true)
+			return
+		case mayProgress:
+			activeAt = d.rt.Elapsed()
+		case !serves && d.rt.Elapsed() > activeAt+stalledAfter:
+			state.stalled.Store(true)
+		}
+		if pending != "" {
+			state.progress.Store(new(fmt.Errorf("%w: %s", errCatchingUp, pending)))
+		}
+		pause = min(2*pause, surveyPause)
+	}
+}

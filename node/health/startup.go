@@ -1,0 +1,102 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/controller"
+)
+
+// Startup follows a node from its start until its groups can count on it again, so that a rollout may stop the next node.
+type Startup struct {
+	from Source
+	// targets has what each group had applied at the previous check. Under load a follower never has the very latest entry.
+	targets map[node.ShardID]uint64
+}
+
+// NewStartup returns the Startup of the node from.Self.
+func NewStartup(from Source) *Startup { return &Startup{from, map[node.ShardID]uint64{}} }
+
+// Reset forgets the previous check, so that the next one tolerates no lag.
+func (u *Startup) Reset() { clear(u.targets) }
+
+// Check surveys the cluster once, and describes the groups that still wait for the node, or returns "". mayProgress is false if none of them
+// has a leader to catch up with. The time between two checks is the lag that the second one tolerates.
+func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) {
+	s := u.from.survey(ctx, sorted(u.from.Known(), []node.NodeID{u.from.Self}), u.targets)
+	u.Reset()
+	for _, g := range s.groups {
+		if g.isLed() {
+			u.targets[g.Shard] = g.latest()
+		}
+	}
+	if !s.responds(s.self) || s.nodes[s.self].Partial {
+		return "its replicas have not responded", true
+	}
+	groups := s.waitingFor(s.self)
+	if len(groups) == 0 || s.areAllStarting() {
+		return "", false
+	}
+	shown := groups[max(0, slices.IndexFunc(groups, func(g *group) bool { return g.progress(s.self) != "" }))]
+	if pending = shown.withProgress(shown.Shard.Name(), s.self); len(groups) > 1 {
+		pending += fmt.Sprintf(" and %d more", len(groups)-1)
+	}
+	return pending, s.lacksEvidence() || slices.ContainsFunc(groups, func(g *group) bool { return g.Leader != 0 })
+}
+
+// areAllStarting reports whether every node has just started and is behind in some group. That is no rollout, and if they all waited, a
+// load balancer would have no node for the healthy shards.
+func (s *Survey) areAllStarting() bool {
+	canServe := func(id node.NodeID) bool { return !s.nodes[id].Starting || len(s.waitingFor(id)) == 0 }
+	return len(s.nodes) > 1 && !slices.ContainsFunc(s.responders(), canServe)
+}
+
+func (s *Survey) waitingFor(id node.NodeID) []*group {
+	return slices.DeleteFunc(slices.Clone(s.groups), func(g *group) bool { return !s.waitsFor(g, id) })
+}
+
+// waitsFor reports whether a group cannot count on a responder yet, but will without an operator's help.
+func (s *Survey) waitsFor(g *group, id node.NodeID) bool {
+	own := g.replicas[id]
+	switch {
+	case !g.Members().IsVoter(id):
+		return s.isReplacing(g, id) || !g.isLed() && s.lacksEvidence()
+	case g.isLed():
+		return !g.isCaughtUp(id)
+	case own.Leader == 0:
+		return !s.lacksQuorum(g)
+	case s.responds(own.Leader) && s.nodes[own.Leader].Partial && g.Shard != node.ControlShard && g.Format < codec.FormatRegistry:
+		return false // release 0.1.0 does not report its position
+	}
+	return own.Leader != id // a new leader has the whole log, even if its quorum is still catching up
+}
+
+// lacksEvidence reports whether a connected peer has not reported its replicas in time. Without a registry, it may be too old to do so.
+func (s *Survey) lacksEvidence() bool {
+	isMissing := func(id node.NodeID) bool {
+		return s.registry.Is(id, controller.Active) && (!s.responds(id) || s.nodes[id].Partial)
+	}
+	return slices.ContainsFunc(s.nodes[s.self].Reaches, isMissing)
+}
+
+// isReplacing reports whether a group lacks a voter until a responder's replica is copied: the node is its learner, is new, or has dropped
+// its replica to make space for a snapshot.
+func (s *Survey) isReplacing(g *group, id node.NodeID) bool {
+	works := func(g *group) bool { return g.Leader != 0 || !s.lacksQuorum(g) }
+	if !s.registry.Is(id, controller.Active) || s.nodes[id].LowDisk || !works(g) || !works(s.group(s.registry.Home())) {
+		return false
+	}
+	if g.Members().IsLearner(id) {
+		return len(filter(g.Voters, s.responds)) < g.wanted
+	}
+	self := s.registry.Node(id)
+	isOther := func(member node.NodeID) bool { // than this node before it was rebuilt
+		n := s.registry.Node(member)
+		return s.responds(member) || n == nil || n.Address != self.Address
+	}
+	return (!self.Replicated || g.Members().WasRemoved(id)) && len(filter(g.Voters, isOther)) < g.wanted &&
+		!slices.ContainsFunc(s.silent(g.Learners), isOther)
+}

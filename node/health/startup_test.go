@@ -1,0 +1,88 @@
+package health
+
+import (
+	"context"
+	"testing"
+
+	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/controller"
+	"sqsd/node/task/goroutine"
+)
+
+// startup follows node 3.
+func (c *cluster) startup() *Startup {
+	return NewStartup(Source{
+		Self: 3, InitialShards: 1, Runtime: goroutine.Runtime{}, Known: func() ids { return ids{1, 2, 3, 4} },
+		Registry: func() *controller.Registry { return &c.Registry },
+		Query:    func(_ context.Context, id node.NodeID) *Node { return c.nodes[id] },
+	})
+}
+
+func TestStartupWaitsOnlyForWhatEndsByItself(t *testing.T) {
+	dropped := func(c *cluster) {
+		c.place(ids{1, 2})
+		c.nodes[3].Shards, c.replica(1).Members.Removed = nil, []node.MemberID{3}
+	}
+	for name, tc := range map[string]struct {
+		want   string
+		change func(*cluster)
+	}{
+		"caught up":     {"", func(*cluster) {}},
+		"a peer lags":   {"", func(c *cluster) { c.replica(2).Applied-- }},
+		"behind":        {"shard 0", func(c *cluster) { c.replica(3).Applied-- }},
+		"silent leader": {"shard 0", func(c *cluster) { c.nodes[1] = &Node{Partial: true} }},
+		"leader of 0.1.0": {"", func(c *cluster) {
+			c.nodes[1], c.nodes[2], c.replica(3).Format = &Node{Partial: true}, nil, codec.Format2
+		}},
+		"no quorum":          {"", func(c *cluster) { c.nodes[1], c.nodes[2], c.replica(3).Leader = nil, nil, 0 }},
+		"dropped replica":    {"shard 0", dropped},
+		"no space for it":    {"", func(c *cluster) { dropped(c); c.nodes[3].LowDisk = true }},
+		"no response on it":  {"shard 0", func(c *cluster) { dropped(c); c.nodes[1], c.nodes[2], c.nodes[3].Reaches = nil, nil, ids{1, 2, 3} }},
+		"new node":           {"shard 0", func(c *cluster) { c.place(ids{1, 2}); c.Node(3).Replicated = false }},
+		"rebuilt node":       {"shard 0", func(c *cluster) { c.place(ids{1, 2, 4}); c.kill(4); c.Node(3).Replicated = false }},
+		"needed learner":     {"shard 0", func(c *cluster) { c.place(ids{1, 2}, 3) }},
+		"additional learner": {"", func(c *cluster) { c.place(ids{1, 2, 4}, 3) }},
+		"snapshot": {"shard 0 (snapshot, 1 of 4 MiB at 0.5 MiB/s, about 6s left)", func(c *cluster) {
+			progress := &node.CatchUp{Snapshot: true, Done: 1 << 20, Remaining: 3 << 20, Rate: 1 << 19, Seconds: 6}
+			c.replica(3).Applied, c.replica(1).Lags = 1, []node.Lag{{Node: 3, CatchUp: progress}}
+		}},
+	} {
+		c := newCluster()
+		tc.change(c)
+		if got, _ := c.startup().Check(t.Context()); got != tc.want {
+			t.Errorf("%s: waits for %q, want %q", name, got, tc.want)
+		}
+	}
+}
+
+func TestStartupToleratesTheWritesSinceThePreviousCheck(t *testing.T) {
+	c := newCluster()
+	u := c.startup()
+	for _, step := range []struct {
+		leader, own uint64
+		waits       bool
+	}{{100, 10, true}, {200, 50, true}, {300, 150, true}, {400, 390, false}} {
+		c.replica(1).Applied, c.replica(3).Applied = step.leader, step.own
+		if got, _ := u.Check(t.Context()); (got != "") != step.waits {
+			t.Errorf("%+v: waits for %q", step, got)
+		}
+	}
+}
+
+func TestStartupEndsIfEveryNodeWouldWait(t *testing.T) {
+	for _, peerIsStarting := range []bool{false, true} {
+		c := newCluster()
+		c.kill(2, 4)
+		for _, id := range (ids{1, 3}) {
+			second := *c.replica(id)
+			second.Shard, second.Leader, second.Leading, second.Applied = 1, 3, id == 3, uint64(id)
+			c.nodes[id].Shards = append(c.nodes[id].Shards, second)
+		}
+		c.replica(3).Applied--
+		c.nodes[1].Starting, c.nodes[3].Starting = peerIsStarting, true
+		if got, _ := c.startup().Check(t.Context()); (got == "") != peerIsStarting {
+			t.Errorf("the peer is starting: %t; waits for %q", peerIsStarting, got)
+		}
+	}
+}

@@ -1,0 +1,162 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/engine"
+)
+
+// Some runs end with a rollout under writes that is driven only by the signal of Kubernetes or systemd. It must never stop a node before
+// the previous one can take its place in every quorum, and it must end, also with a full disk or after a power loss.
+
+const probeRollout node.Probe = "trial: rollout driven only by readiness"
+
+const (
+	// slowSnapshots is how long after a node's return its snapshots are throttled, which outlasts a few readiness checks.
+	slowSnapshots = 3 * checkEvery
+	// signalDelay is how long after its catch-up a node may take to give the signal.
+	signalDelay = 10 * time.Second
+)
+
+type rolloutTrial struct {
+	*absenceTrial
+	systemd bool
+	writing bool
+}
+
+// rollOut runs that trial in some runs, and reports whether it has.
+func (t *failoverTrial) rollOut(shard int) bool {
+	w, placement := t.world, t.world.plan.cluster.placement
+	r := engine.NewRandom(w.plan.environment(), "rollout")
+	if !w.plan.trials || !r.Chance(20) || placement.replicas > 0 && placement.replaceAfter < slowCopy || !w.operator.isRedundant() {
+		return false
+	}
+	o := &rolloutTrial{absenceTrial: &absenceTrial{failoverTrial: t, shard: shard}, systemd: r.Chance(50), writing: true}
+	w.absence, w.faults.addressesFixed = o.absenceTrial, true
+	voters := w.having(shard)
+	o.keepWriting()
+	o.restart(voters[0])
+	o.restart(voters[1])
+	if r.Chance(50) {
+		o.restartWithFullDisk(voters[2])
+		o.endWrites()
+	} else {
+		o.endWrites()
+		o.coldStart()
+	}
+	w.probe(probeRollout)
+	return true
+}
+
+// keepWriting sends writes through the nodes that are ready. The availability oracle checks them.
+func (o *rolloutTrial) keepWriting() {
+	w := o.world
+	if !o.writing {
+		return
+	}
+	if i := slices.IndexFunc(w.cluster(), func(p *process) bool { return p != o.absent && p.open && p.wasReady }); i >= 0 {
+		o.write(w.cluster()[i], func() {})
+	}
+	w.After(2*w.plan.cluster.tick, o.keepWriting)
+}
+
+func (o *rolloutTrial) endWrites() {
+	o.writing = false
+	o.world.Until(o.world.Now()+recoveryTime, func() bool { return o.world.clients.open == 0 })
+}
+
+// stop shuts a node down, and lets it miss some writes.
+func (o *rolloutTrial) stop(p *process) {
+	w := o.world
+	o.absent = p
+	p.stop(func() {})
+	w.Until(w.Now()+recoveryTime, func() bool { return !p.alive })
+	w.Until(w.Now()+50*w.plan.cluster.tick, nil)
+}
+
+func (o *rolloutTrial) restart(p *process) {
+	w := o.world
+	o.stop(p)
+	missed := w.committed()
+	isDue := func() bool { return o.signals(p) || p.firstBehind(missed) < 0 }
+	p.start()
+	o.throttled = true
+	w.Until(w.Now()+slowSnapshots, isDue)
+	o.throttled = false
+	w.Until(w.Now()+catchingUp, isDue)
+	o.awaitSignal(p, "its catch-up")
+	p.checkCaughtUp(missed)
+}
+
+func (o *rolloutTrial) restartWithFullDisk(p *process) {
+	o.world.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: true, Duration: 2 * time.Minute})
+	o.stop(p)
+	p.start()
+	o.awaitSignal(p, "its start with a full disk")
+}
+
+// coldStart starts the other nodes only after "systemctl start" has returned on the first.
+func (o *rolloutTrial) coldStart() {
+	w := o.world
+	for _, p := range w.cluster() {
+		p.crash("power loss")
+	}
+	o.systemd = true
+	w.cluster()[0].start()
+	o.awaitSignal(w.cluster()[0], "its start without peers")
+	for _, p := range w.cluster() {
+		p.start()
+	}
+	w.balancer.awaitReady()
+}
+
+func (o *rolloutTrial) signals(p *process) bool {
+	return p.open && (p.wasReady || o.systemd && p.daemon.Starting() == nil)
+}
+
+func (o *rolloutTrial) awaitSignal(p *process, after string) {
+	if w := o.world; !w.Until(w.Now()+signalDelay, func() bool { return o.signals(p) }) {
+		engine.Violate(model.Live, "", "a rollout still waits for node %d, %v after %s", p.id, signalDelay, after)
+	}
+}
+
+// committed returns the last committed index of each group.
+func (w *World) committed() map[int]uint64 {
+	last := map[int]uint64{}
+	for _, g := range w.groups() {
+		last[g] = uint64(max(len(w.seen.Log.Terms[g]), 1) - 1)
+	}
+	return last
+}
+
+// firstBehind returns a group in which a machine should vote, but does not or has not applied an index. It returns -1 if there is none.
+func (p *process) firstBehind(indexes map[int]uint64) int {
+	w := p.world
+	for _, g := range w.groups() {
+		m := w.seen.Members.Of[g]
+		if votes := m.IsVoter(p.marker.Node); votes && p.status(g).Applied < indexes[g] || !votes && len(m.Voters) == 2 {
+			return g
+		}
+	}
+	return -1
+}
+
+// checkCaughtUp checks that the next node may stop, now that this one has given the signal. All groups had three voters or more.
+func (p *process) checkCaughtUp(missed map[int]uint64) {
+	if g := p.firstBehind(missed); g >= 0 {
+		p.world.findings.Unavailable("", "node %d lets a rollout continue before it has caught up with %v", p.id, model.Shard(g))
+	}
+}
+
+// checkNextReady applies checkCaughtUp to a machine that is about to start.
+func (p *process) checkNextReady() {
+	boot, missed := p.boot+1, p.world.committed()
+	p.world.on.Ready.Subscribe(func(machine node.NodeID) {
+		if machine == p.id && p.boot == boot {
+			p.checkCaughtUp(missed)
+		}
+	})
+}
