@@ -42,6 +42,9 @@ func clientRate(ctx context.Context, b *bench) error {
 	if err != nil {
 		return err
 	}
+	if err := c.removeReplaced(); err != nil {
+		return err
+	}
 	after, _, err := during(wait)
 	if err != nil {
 		return err

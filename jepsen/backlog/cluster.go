@@ -205,8 +205,10 @@ func (c *cluster) catchUp(ctx context.Context) error {
 func (c *cluster) replace(ctx context.Context) error {
 	old := c.Nodes[0]
 	c.Nodes = c.Nodes[1:]
-	if err := c.startNodes(ctx, c.addNode(old.ID+nodes)); err != nil {
-		return err
-	}
-	return c.command(c.Nodes[0], "members", "remove", fmt.Sprint(old.ID), "--yes")
+	return c.startNodes(ctx, c.addNode(old.ID+nodes))
+}
+
+// removeReplaced removes the member that replace has made redundant.
+func (c *cluster) removeReplaced() error {
+	return c.command(c.Nodes[0], "members", "remove", fmt.Sprint(c.Nodes[0].ID-1), "--yes")
 }

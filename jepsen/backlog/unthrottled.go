@@ -35,7 +35,7 @@ func unthrottled(ctx context.Context, b *bench) error {
 	if err := timeMaintenance(ctx, b, c, ""); err != nil {
 		return err
 	}
-	return c.recordMemory(b)
+	return errors.Join(c.removeReplaced(), c.recordMemory(b))
 }
 
 // timeMaintenance records the time to catch up on as many bytes as in the rolling restart, and the time to replace a node.
