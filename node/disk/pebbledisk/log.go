@@ -169,13 +169,18 @@ type Salvaged struct {
 }
 
 // Salvage opens a corrupt store for reading.
-func Salvage(fs vfs.FS, dir string, role Role) (*Salvaged, error) {
+func Salvage(fs vfs.FS, dir string, role Role) (*Salvaged, error) { return salvage(fs, dir, role, "") }
+
+// SalvageLogKey is like [Salvage] for one key of a log store. If the key exists, it may neither read nor verify the other keys.
+func SalvageLogKey(fs vfs.FS, dir, key string) (*Salvaged, error) { return salvage(fs, dir, Log, key) }
+
+func salvage(fs vfs.FS, dir string, role Role, onlyKey string) (*Salvaged, error) {
 	migrated, err := isMigrated(fs, dir)
 	if err != nil {
 		return nil, err
 	}
 	if migrated {
-		log, err := seglog.Open(seglog.Options{FS: fs, Dir: dir, Mode: seglog.Salvage})
+		log, err := seglog.Open(seglog.Options{FS: fs, Dir: dir, Mode: seglog.Salvage, OnlyKey: onlyKey})
 		if err != nil {
 			return nil, err
 		}

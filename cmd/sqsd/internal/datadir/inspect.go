@@ -15,6 +15,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/salvage"
+	"sqsd/node/store"
 )
 
 const (
@@ -40,7 +41,7 @@ func (d *Dir) inspect(visit func(daemon.MarkerEvidence) error) error {
 	}
 	state := lazyState{dir: d.path}
 	defer state.close()
-	log, logErr := pebbledisk.Salvage(vfs.Default, filepath.Join(d.path, logDir), pebbledisk.Log)
+	log, logErr := d.openEvidenceLog(file)
 	e := daemon.MarkerEvidence{File: file, Segments: hasSegments(d.path), LogErr: logErr, State: state.open}
 	if logErr == nil {
 		defer log.Close()
@@ -55,6 +56,23 @@ func (d *Dir) inspect(visit func(daemon.MarkerEvidence) error) error {
 		err = fmt.Errorf("%w, and %w", err, errLogLost)
 	}
 	return &markerError{err, e.InitialShards(true)}
+}
+
+// openEvidenceLog opens the log store, which may hold gigabytes. It reads only the marker's copy if that determines the marker.
+func (d *Dir) openEvidenceLog(file []byte) (*pebbledisk.Salvaged, error) {
+	dir := filepath.Join(d.path, logDir)
+	log, err := pebbledisk.SalvageLogKey(vfs.Default, dir, store.MarkerKey)
+	if err != nil {
+		return nil, err
+	}
+	copied, _ := log.Get([]byte(store.MarkerKey)) // a missing copy does not decode
+	if _, err := daemon.DecodeMarker(copied); err == nil {
+		if _, _, err := (daemon.MarkerEvidence{File: file, Log: log}).Resolve(); err == nil {
+			return log, nil
+		}
+	}
+	log.Close() // nothing was written
+	return pebbledisk.Salvage(vfs.Default, dir, pebbledisk.Log)
 }
 
 // lazyState opens the readable part of a directory's state store on first use.

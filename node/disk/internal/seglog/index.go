@@ -7,7 +7,21 @@ import (
 )
 
 // index maps each key to the location of its value, and tracks which values of each segment are live.
-type index struct{ btree.Map[string, location] }
+type index struct{ *btree.BTreeG[indexEntry] }
+
+type indexEntry struct {
+	key string
+	at  location
+}
+
+func newIndex() index {
+	return index{btree.NewBTreeGOptions(func(a, b indexEntry) bool { return a.key < b.key }, btree.Options{NoLocks: true})}
+}
+
+func (x *index) get(key string) (location, bool) {
+	e, ok := x.Get(indexEntry{key: key})
+	return e.at, ok
+}
 
 // location is where a value is stored.
 type location struct {
@@ -29,14 +43,12 @@ func (x *index) apply(head *segment, op operation) {
 	case disk.OpDelete, disk.OpSingleDelete:
 		x.remove(string(op.key))
 	case disk.OpDeleteRange:
-		var keys []string
-		x.each(op.key, op.value, func(key string, _ location) bool {
-			keys = append(keys, key)
+		x.each(op.key, op.value, func(key string, at location) bool {
+			at.release(key)
 			return true
 		})
-		for _, key := range keys {
-			x.remove(key)
-		}
+		// All shards wait meanwhile, and a truncation may cover a million entries, so it drops whole subtrees.
+		x.DeleteRange(indexEntry{key: string(op.key)}, indexEntry{key: string(op.value)}, &btree.DeleteRangeOptions{NoReturn: true})
 	}
 }
 
@@ -44,14 +56,14 @@ func (x *index) set(s *segment, number uint32, op operation) {
 	key, at := string(op.key), location{s, number, uint32(op.offset), uint32(len(op.value)), checksum(op.value)}
 	s.live.add(number)
 	s.liveBytes += at.storedBytes(key)
-	if old, ok := x.Set(key, at); ok {
-		old.release(key)
+	if old, ok := x.Set(indexEntry{key, at}); ok {
+		old.at.release(key)
 	}
 }
 
 func (x *index) remove(key string) {
-	if old, ok := x.Delete(key); ok {
-		old.release(key)
+	if old, ok := x.Delete(indexEntry{key: key}); ok {
+		old.at.release(key)
 	}
 }
 
@@ -62,5 +74,5 @@ func (at location) release(key string) {
 
 // each calls visit with the keys in [lo, hi) in ascending order until it returns false.
 func (x *index) each(lo, hi []byte, visit func(key string, at location) bool) {
-	x.Ascend(string(lo), func(key string, at location) bool { return key < string(hi) && visit(key, at) })
+	x.Ascend(indexEntry{key: string(lo)}, func(e indexEntry) bool { return e.key < string(hi) && visit(e.key, e.at) })
 }

@@ -33,6 +33,8 @@ type Options struct {
 	// Dir must exist, and the caller must have locked it. The log ignores files other than segments and the watermark.
 	Dir  string
 	Mode Mode
+	// OnlyKey, if set, lets a read-only log skip the segments that it does not need for this key. Other keys may then appear to be absent.
+	OnlyKey string
 	// SegmentBytes is the size at which a segment is sealed, not counting its manifest. It may change between runs.
 	SegmentBytes int
 	// OnFail, if set, is called once with the error that stopped the log. It must not call into the log.
@@ -94,7 +96,7 @@ func (l *Log) newSegment(number uint64) *segment {
 }
 
 func newLog(o Options) *Log {
-	l := &Log{opts: o, reclaims: make(chan struct{}, 1)}
+	l := &Log{opts: o, index: newIndex(), reclaims: make(chan struct{}, 1)}
 	l.queued.L, l.synced.L = &l.mu, &l.mu
 	return l
 }

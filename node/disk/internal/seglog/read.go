@@ -27,7 +27,7 @@ func (l *Log) snapshot() *snapshot {
 	for _, s := range l.segments {
 		s.readers++
 	}
-	return &snapshot{l, index{*l.index.Copy()}, l.segments, l.err}
+	return &snapshot{l, index{l.index.Copy()}, l.segments, l.err}
 }
 
 // Get implements disk.Reader.
@@ -48,7 +48,7 @@ func (v *snapshot) Get(key []byte) ([]byte, error) {
 	if v.err != nil {
 		return nil, v.err
 	}
-	at, ok := v.index.Get(string(key))
+	at, ok := v.index.get(string(key))
 	if !ok {
 		return nil, disk.ErrNotFound
 	}

@@ -111,7 +111,8 @@ func (l *Log) relocate(from *segment) (err error) {
 	var b disk.Batch
 	var value []byte
 	unsynced := 0
-	view.index.Scan(func(key string, at location) bool {
+	view.index.Scan(func(e indexEntry) bool {
+		key, at := e.key, e.at
 		if at.segment != from {
 			return true
 		}

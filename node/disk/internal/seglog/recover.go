@@ -56,6 +56,10 @@ func (l *Log) recover() error {
 		if err := l.load(listed, &buf); err != nil {
 			return err
 		}
+		// A manifest lists one value for each key, and a long-lived one is in an early segment.
+		if _, found := l.index.get(l.opts.OnlyKey); found && l.opts.OnlyKey != "" && l.opts.Mode == ReadOnly {
+			break
+		}
 	}
 	sealed, err := l.replay(l.adopt(head.segmentID), content)
 	switch {
