@@ -59,10 +59,7 @@ func (c *checkpointer) run() {
 }
 
 func (c *checkpointer) complete(requests []checkpoint) {
-	flushed, err := c.db.startFlush()
-	if err == nil {
-		err = c.db.waitFlush(flushed)
-	}
+	err := c.db.flush()
 	for _, r := range requests {
 		outcome := err
 		if r.err != nil {

@@ -40,6 +40,12 @@ type DB struct {
 	synced atomic.Uint64
 	// rangeDeletions counts the range deletions since the last call of startFlush.
 	rangeDeletions atomic.Int64
+	// deletions counts all deletions in the same period.
+	deletions atomic.Uint64
+	// deleted wakes the reclaimer after a batch with deletions.
+	deleted chan struct{}
+	// reclaiming is set while the reclaimer compacts.
+	reclaiming atomic.Bool
 }
 
 // Open opens or creates a Pebble store. An error wraps ErrLocked or one of the errors of package disk. A node's log store needs [OpenLog].
@@ -78,7 +84,7 @@ func (o *Options) lockDir() (io.Closer, error) {
 
 // openLocked opens a store, which takes over the lock.
 func openLocked(o Options, role Role, lock io.Closer, fail *failure) (*DB, error) {
-	db := &DB{role: role, lock: lock, fail: fail, readOnly: o.ReadOnly, fs: o.FS, dir: o.Dir}
+	db := &DB{role: role, lock: lock, fail: fail, readOnly: o.ReadOnly, fs: o.FS, dir: o.Dir, deleted: make(chan struct{}, 1)}
 	fs := &stopFS{FS: o.FS, fail: db.fail, readOnly: o.ReadOnly}
 	p := o.pebble(role, fs)
 	if role == State {
@@ -127,6 +133,7 @@ func (db *DB) Apply(b *disk.Batch) error {
 		if err := db.db.Apply(p, pebble.NoSync); err != nil {
 			return db.fail.set(err)
 		}
+		db.noteDeletions(b)
 		if db.role == State && db.rangeDeletions.Add(deleted) >= maxRangeDeletions {
 			if _, err := db.startFlush(); err != nil {
 				return err
@@ -146,11 +153,7 @@ func (db *DB) Commit(b *disk.Batch) error {
 		if err := db.Apply(b); err != nil {
 			return err
 		}
-		flushed, err := db.startFlush()
-		if err != nil {
-			return err
-		}
-		return db.waitFlush(flushed)
+		return db.flush()
 	}
 	p, err := db.startCommit(b)
 	if err != nil {
@@ -194,10 +197,20 @@ func (db *DB) waitCommit(p *pebble.Batch) error {
 	}
 }
 
+// flush makes all memtables durable.
+func (db *DB) flush() error {
+	flushed, err := db.startFlush()
+	if err != nil {
+		return err
+	}
+	return db.waitFlush(flushed)
+}
+
 // startFlush starts a flush of all memtables. The returned channel is closed once they are durable.
 func (db *DB) startFlush() (flushed <-chan struct{}, err error) {
 	err = guard(db.fail, func() error {
 		db.rangeDeletions.Store(0)
+		db.deletions.Store(0)
 		if flushed, err = db.db.AsyncFlush(); err != nil {
 			return db.fail.set(err)
 		}
@@ -263,11 +276,7 @@ func (db *DB) Err() error { return db.fail.get() }
 func (db *DB) Close() error {
 	err := guardBlocking(db.fail, func() error {
 		if db.role == State && !db.readOnly {
-			flushed, err := db.startFlush()
-			if err != nil {
-				return err
-			}
-			if err := db.waitFlush(flushed); err != nil {
+			if err := db.flush(); err != nil {
 				return err
 			}
 		}

@@ -44,6 +44,7 @@ type Disk struct {
 	log          *LogDB
 	state        *DB
 	checkpointer *checkpointer
+	reclaimer    *reclaimer
 	upgradeOnce  sync.Once
 	upgrading    sync.WaitGroup
 }
@@ -70,7 +71,8 @@ func OpenDisk(s Settings) (*Disk, error) {
 	if err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
-	return &Disk{settings: s, log: log, state: state, checkpointer: newCheckpointer(state)}, nil
+	reclaimer := startReclaimer(state, cmp.Or(s.StateMemTableBytes, defaultMemTableBytes))
+	return &Disk{settings: s, log: log, state: state, checkpointer: newCheckpointer(state), reclaimer: reclaimer}, nil
 }
 
 // Shard returns a shard's handle on the disk. post schedules a function on the shard's event loop. It must be safe for concurrent use,
@@ -87,8 +89,10 @@ func (d *Disk) Size() uint64 { return d.log.Size() + d.StateSize() }
 
 // StateSize returns the disk usage of the state store in bytes. It uses the total size of the blob files, because Pebble 2.1.7's metric
 // for local ones covers only the changes since the store was opened.
-func (d *Disk) StateSize() uint64 {
-	m := d.state.db.Metrics()
+func (d *Disk) StateSize() uint64 { return d.state.size() }
+
+func (db *DB) size() uint64 {
+	m := db.db.Metrics()
 	m.BlobFiles.Local.LiveSize = m.BlobFiles.LiveSize
 	return m.DiskSpaceUsage()
 }
@@ -116,6 +120,7 @@ func (d *Disk) upgrade() {
 func (d *Disk) Close() error {
 	d.log.closing.Store(true)
 	d.upgrading.Wait()
+	d.reclaimer.close()
 	d.checkpointer.close()
 	return errors.Join(d.log.Close(), d.state.Close())
 }

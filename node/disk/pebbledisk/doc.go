@@ -53,5 +53,6 @@
 //   - stopfs.go: Pebble modifies files only through the vfs.FS and vfs.File methods that stopFS overrides.
 //   - failure.go: which errors reach Logger.Fatalf, the EventListener or a panic, and on which goroutine.
 //   - scheduler.go: a constructor that Pebble exports only for tests.
+//   - reclaimer.go: closing the oldest snapshot schedules compactions. garbage.go: RawValueSize includes values in blob files.
 //   - compact.go: the number of levels, and the overlap limit for compaction output.
 package pebbledisk

@@ -16,21 +16,22 @@ import (
 // message bodies.
 const separateBytes = 256
 
-// valuePolicy is called by Pebble before each compaction. On low disk space it disables consolidation, and instead rewrites single blob
-// files at a lower garbage ratio.
+// blobRewriteAge spares new blob files, whose remaining messages are likely to be deleted soon.
+const blobRewriteAge = 30 * time.Second
+
+// valuePolicy is called by Pebble before each compaction. It disables consolidation on low disk space, and for the reclaimer, which must
+// not rewrite a live backlog.
 func (db *DB) valuePolicy() pebble.ValueSeparationPolicy {
 	p := pebble.ValueSeparationPolicy{
-		Enabled: true, MinimumSize: separateBytes, MaxBlobReferenceDepth: 10, RewriteMinimumAge: 30 * time.Second, TargetGarbageRatio: 0.5,
+		Enabled: true, MinimumSize: separateBytes, MaxBlobReferenceDepth: 10, RewriteMinimumAge: blobRewriteAge, TargetGarbageRatio: 0.2,
 	}
-	if !db.canRewriteBlobs.Load() {
+	if !db.canRewriteBlobs.Load() || db.reclaiming.Load() {
 		p.MaxBlobReferenceDepth = math.MaxInt
-		p.TargetGarbageRatio = 0.2
 	}
 	return p
 }
 
 // checkBlobSpace updates canRewriteBlobs. It requires twice the live size of the blob files, to leave space for concurrent writes.
 func (db *DB) checkBlobSpace() {
-	usage, err := db.fs.GetDiskUsage(db.dir)
-	db.canRewriteBlobs.Store(err != nil || usage.AvailBytes/2 >= db.db.Metrics().BlobFiles.LiveSize)
+	db.canRewriteBlobs.Store(db.freeSpace()/2 >= db.db.Metrics().BlobFiles.LiveSize)
 }

@@ -22,8 +22,8 @@ func (db *DB) VerifyTables() error {
 			return mapError(err)
 		}
 		for _, table := range slices.Concat(levels...) {
-			path := db.fs.PathJoin(db.dir, table.BackingSSTNum.String()+tableSuffix)
-			if err := db.verifyTable(path); err != nil {
+			path := db.tablePath(&table)
+			if err := db.readTable(path, (*sstable.Reader).ValidateBlockChecksums); err != nil {
 				return mapError(fmt.Errorf("%s: %w", path, err))
 			}
 		}
@@ -31,7 +31,12 @@ func (db *DB) VerifyTables() error {
 	})
 }
 
-func (db *DB) verifyTable(path string) error {
+func (db *DB) tablePath(t *pebble.SSTableInfo) string {
+	return db.fs.PathJoin(db.dir, t.BackingSSTNum.String()+tableSuffix)
+}
+
+// readTable opens an sstable without Pebble's caches.
+func (db *DB) readTable(path string, read func(*sstable.Reader) error) error {
 	f, err := db.fs.Open(path)
 	if err != nil {
 		return err
@@ -47,5 +52,5 @@ func (db *DB) verifyTable(path string) error {
 	if err != nil {
 		return errors.Join(err, f.Close())
 	}
-	return errors.Join(r.ValidateBlockChecksums(), r.Close())
+	return errors.Join(read(r), r.Close())
 }
