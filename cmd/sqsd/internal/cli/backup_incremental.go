@@ -71,7 +71,7 @@ func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep re
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s to %s, adding %s\n", new(contents).describe(p.Summary), dir.Path(p.Name),
-		doctor.Size(uint64(p.Added)))
+		backupSize(p.Added))
 	s.confirmBackup(cmd)
 	switch done, err := dir.Prune(keep); {
 	case errors.Is(err, backupfile.ErrBeingRead):
@@ -104,5 +104,13 @@ func (s *session) fetchIncrement(cmd *cobra.Command, base *backup.Base, shown io
 }
 
 func printPruned(w io.Writer, done repository.Pruned) {
-	fmt.Fprintf(w, "pruned %s, freeing %s\n", plural.Count(len(done.Points), "restore point"), doctor.Size(uint64(done.Bytes)))
+	fmt.Fprintf(w, "pruned %s, freeing %s\n", plural.Count(len(done.Points), "restore point"), backupSize(done.Bytes))
+}
+
+// backupSize is like doctor.Size, but does not round a typical increment to zero.
+func backupSize(n int64) string {
+	if n < 10<<20 {
+		return fmt.Sprintf("%d KiB", (n+1023)>>10)
+	}
+	return doctor.Size(uint64(n))
 }

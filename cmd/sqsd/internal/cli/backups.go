@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/node/backup/repository"
 	"sqsd/node/plural"
@@ -104,7 +103,7 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 	err := s.print(cmd, rows, func(w io.Writer) {
 		fmt.Fprintln(w, "RESTORE POINT\tQUEUES\tMESSAGES\tADDED")
 		for _, r := range rows {
-			if fmt.Fprintf(w, "%s\t%d\t%d\t%s", r.File, r.Queues, r.Messages, doctor.Size(uint64(r.Added))); r.Problem != "" {
+			if fmt.Fprintf(w, "%s\t%d\t%d\t%s", r.File, r.Queues, r.Messages, backupSize(r.Added)); r.Problem != "" {
 				fmt.Fprintf(w, "\t%s", r.Problem)
 			}
 			fmt.Fprintln(w)
