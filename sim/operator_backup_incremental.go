@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"slices"
+	"strings"
 
 	"sqsd/model"
 	"sqsd/node"
@@ -11,7 +13,11 @@ import (
 	"sqsd/node/backup/repository"
 	"sqsd/node/cluster"
 	"sqsd/node/daemon"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/queue"
+	shardstore "sqsd/node/store"
 	"sqsd/sim/internal/engine"
+	"sqsd/wire"
 )
 
 // Most backups are incremental. The specification checks the file that is extracted from the restore point, exactly like a full backup.
@@ -39,7 +45,7 @@ func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, re
 	r.locked = true
 	defer func() { r.locked = false }()
 	if r.byCluster[id] == nil {
-		r.byCluster[id] = repository.Memory{}
+		r.byCluster[id] = r.used(b.world.plan.work.queues)
 	}
 	dir := r.byCluster[id]
 	p, failed := repository.Add(dir, repository.Options{PackBytes: 16 << 10, Warn: checkRepository},
@@ -58,6 +64,32 @@ func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, re
 	}
 	r.prune(dir)
 	return barrier, err
+}
+
+// used returns a directory to which a single-node server has backed up other messages, under the same names and ordinals.
+func (r *repositories) used(queues []string) repository.Memory {
+	m, err := queue.Open(shardstore.NewReadOnlyState(memdisk.New(), 0, 1), queue.Config{})
+	checkRepository(err)
+	m.Begin(queue.Stamp{Time: 1, Limits: queue.DefaultLimits()})
+	for _, name := range slices.DeleteFunc(slices.Clone(queues), wire.IsFIFO) {
+		m.Apply(&wire.CreateQueueRequest{QueueName: name}, false)
+		for range 100 {
+			m.Apply(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}, NewMessage: wire.NewMessage{MessageBody: "other"}}, false)
+		}
+	}
+	m.Flush()
+	dir, h := repository.Memory{}, backup.Header{ID: strings.Repeat("0", 32)}
+	write := func(base *backup.Base) (file bytes.Buffer) {
+		_, err := backup.Write(&file, h, []backup.Part{backup.Local([]*queue.Machine{m}, nil)}, backup.Options{Base: base})
+		checkRepository(err)
+		return file
+	}
+	_, err = repository.Add(dir, repository.Options{}, func(base *backup.Base) (io.ReadCloser, error) {
+		return io.NopCloser(new(write(base))), nil
+	})
+	checkRepository(err)
+	r.files[h.ID] = new(write(nil)).Bytes()
+	return dir
 }
 
 // prune prunes a repository, and checks that its oldest point has not changed.
