@@ -49,6 +49,7 @@ if find helm kubernetes-helm; then
 	check "chart still uses sealSecret" sh -c "$render,sealSecret=a | grep -e --seal-keys=/etc/sqsd/seal/seal.keys"
 	check "chart rejects both" sh -c "! $render,encryptionSecret=a,sealSecret=b"
 	check "chart rejects a backup through a missing pod" sh -c "! $render,backup.claim=nfs,backup.pod=4"
+	check "chart schedules incremental backups" sh -c "$render,backup.claim=nfs,backup.incremental.enabled=true | grep -e --keep-hourly=48"
 	echo 'settings: {account: 123456789012, move-rate: 67108864, console: off, web-origins: [a, b]}' >"$work/values.yaml"
 	for flag in --account=123456789012 --move-rate=67108864 --console=off --web-origins=a,b; do
 		check "chart renders $flag as written" sh -c "$render -f $work/values.yaml | grep -e '$flag\"'"
@@ -94,7 +95,7 @@ else
 fi
 
 if command -v systemd-analyze >/dev/null; then
-	for unit in sqsd.service sqsd-backup.service sqsd-backup.timer; do
+	for unit in sqsd.service sqsd-backup{,-incremental}.{service,timer}; do
 		sed 's|^ExecStart=.*|ExecStart=/bin/true|' "$unit" >"$work/$unit"
 		check "$unit" systemd-analyze verify "$work/$unit"
 	done

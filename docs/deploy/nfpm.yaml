@@ -11,6 +11,12 @@ contents:
   - {src: docs/deploy/sqsd.service, dst: /usr/lib/systemd/system/sqsd.service, file_info: {mode: 0644}}
   - {src: docs/deploy/sqsd-backup.service, dst: /usr/lib/systemd/system/sqsd-backup.service, file_info: {mode: 0644}}
   - {src: docs/deploy/sqsd-backup.timer, dst: /usr/lib/systemd/system/sqsd-backup.timer, file_info: {mode: 0644}}
+  - src: docs/deploy/sqsd-backup-incremental.service
+    dst: /usr/lib/systemd/system/sqsd-backup-incremental.service
+    file_info: {mode: 0644}
+  - src: docs/deploy/sqsd-backup-incremental.timer
+    dst: /usr/lib/systemd/system/sqsd-backup-incremental.timer
+    file_info: {mode: 0644}
   - {src: docs/deploy/sqsd.conf, dst: /etc/sqsd/sqsd.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: "${COMPLETION}", expand: true, dst: /usr/share/bash-completion/completions/sqsd, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/sqsd/copyright, file_info: {mode: 0644}}

@@ -41,6 +41,11 @@ backup:
   claim: "" # an existing PersistentVolumeClaim for the files; empty disables backups
   schedule: "0 * * * *"
   keep: 48
+  incremental: # recommended: restore points that add only what is new, instead of the full files above
+    enabled: false
+    schedule: "* * * * *"
+    keep: 60
+    keepHourly: 48
   pod: 1 # the number of the pod that reads the cluster
   resources:
     requests: {cpu: 100m, memory: 64Mi}

@@ -5,6 +5,10 @@
 {{- fail (printf "backup.pod is %v, but the pods have the numbers 1 to %d." .Values.backup.pod $pods) }}
 {{- end }}
 {{- $pod := printf "%s-%d" .Release.Name $number }}
+{{- /* --reuse-values from an older chart lacks these defaults. */}}
+{{- $incremental := mergeOverwrite (dict "schedule" "* * * * *" "keep" 60 "keepHourly" 48) (.Values.backup.incremental | default dict) }}
+{{- $plan := .Values.backup }}
+{{- if $incremental.enabled }}{{ $plan = $incremental }}{{ end }}
 # With authentication on, only the admin socket in a data directory serves backups. The job therefore runs on a pod's machine and mounts
 # its volume.
 apiVersion: batch/v1
@@ -13,7 +17,7 @@ metadata:
   name: {{ .Release.Name }}-backup
   labels: {app.kubernetes.io/name: sqsd, app.kubernetes.io/instance: {{ .Release.Name }}}
 spec:
-  schedule: {{ .Values.backup.schedule | quote }}
+  schedule: {{ $plan.schedule | quote }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -40,7 +44,15 @@ spec:
             - name: backup
               image: {{ .Values.image }}
               imagePullPolicy: {{ .Values.pullPolicy }}
-              args: [backup, --data-dir=/data, {{ include "sqsd.flag" (list "keep" .Values.backup.keep) }}, /backups]
+              args:
+                - backup
+                - --data-dir=/data
+                - {{ include "sqsd.flag" (list "keep" $plan.keep) }}
+                {{- if $incremental.enabled }}
+                - --incremental
+                - {{ include "sqsd.flag" (list "keep-hourly" $plan.keepHourly) }}
+                {{- end }}
+                - /backups
               resources: {{- toYaml .Values.backup.resources | nindent 16 }}
               securityContext: {{- include "sqsd.containerSecurity" . | nindent 16 }}
               volumeMounts:
