@@ -13,6 +13,7 @@
 //	unthrottled  the time of a catch-up and of a replacement, without a rate limit or clients
 //	audit        receives the whole backlog, to show that the cases above lost none of it
 //	purge        how soon idle nodes return the space of the purged backlog
+//	backup       an incremental backup beside a full one, and imports beside sends, on single nodes with smaller messages
 //	nats         the same as unthrottled, for NATS JetStream
 //	fifo, fair   the rates of a single node behind -groups message groups, beside release 0.4.0; only with the smallest size
 //
@@ -58,6 +59,7 @@ var scenarios = []scenario{
 	{"unthrottled", unthrottled},
 	{"audit", audit},
 	{"purge", purge},
+	{"backup", backupAndImport},
 	{"nats", besideNATS},
 	{"fifo", manyGroups("FIFO", "orders.fifo")},
 	{"fair", manyGroups("fair", "orders")},
