@@ -48,17 +48,22 @@ func (r *Replica) checkpoint() {
 	trims := c.logBytes >= checkpointBytes || !r.members.IsOnly(r.cfg.Node)
 	c.running, c.due, c.logBytes, c.entries = true, false, 0, 0
 	covered, generation := r.applied.Index, r.state.Generation()
-	r.env.Disk.State.Sync(&disk.Batch{}, func(err error) {
+	r.syncState(&disk.Batch{}, func() {
+		c.running = false
+		if trims && generation == r.state.Generation() {
+			r.trim(covered, keep)
+		}
+	})
+}
+
+// syncState writes and syncs a batch to the state store. The callback runs in an Advance, once the batch is durable.
+func (r *Replica) syncState(b *disk.Batch, then func()) {
+	r.env.Disk.State.Sync(b, func(err error) {
 		if err != nil {
 			r.fail(fmt.Errorf("sync the state: %w", err))
 			return
 		}
-		r.completions = append(r.completions, func() {
-			c.running = false
-			if trims && generation == r.state.Generation() {
-				r.trim(covered, keep)
-			}
-		})
+		r.completions = append(r.completions, then)
 	})
 }
 

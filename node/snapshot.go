@@ -37,6 +37,9 @@ type incomingSnapshot struct {
 	snapshot.ID
 	from       NodeID
 	generation uint64
+	stored     snapshot.Head // the latest part before the last one
+	unflushed  int           // bytes stored since the latest flush began
+	flushing   bool
 	syncing    bool // all chunks have arrived; the state store is being synced
 	durable    bool // the sync is done
 }
@@ -68,12 +71,13 @@ func (r *Replica) receiveChunk(from NodeID, c snapshot.Chunk) error {
 
 // storePart stores a part of the incoming snapshot and acknowledges it. The last one is acknowledged when the whole snapshot is durable.
 func (r *Replica) storePart(part snapshot.Part) error {
-	in, ack := r.snapshots.incoming, newFrame(frameChunkAck, &part.Head)
+	in := r.snapshots.incoming
 	if !part.Last {
 		if err := r.env.Disk.State.Apply(part.Batch); err != nil {
 			r.fail(fmt.Errorf("write a snapshot: %w", err))
 		}
-		r.send(in.from, ack)
+		in.stored, in.unflushed = part.Head, in.unflushed+part.Batch.Size()
+		r.acknowledgeStored(in)
 		return nil
 	}
 	message := &raftpb.Message{}
@@ -81,22 +85,33 @@ func (r *Replica) storePart(part snapshot.Part) error {
 		return err
 	}
 	in.syncing = true
-	r.env.Disk.State.Sync(part.Batch, func(err error) {
-		if err != nil {
-			r.fail(fmt.Errorf("sync a snapshot: %w", err))
-			return
+	r.syncState(part.Batch, func() {
+		in.durable = true
+		r.send(in.from, newFrame(frameChunkAck, &part.Head))
+		r.noteFormat(in.from, message)
+		if !r.rejectsForkedSnapshot(in, message) {
+			r.step(message)
 		}
-		r.completions = append(r.completions, func() {
-			in.durable = true
-			r.send(in.from, ack)
-			r.noteFormat(in.from, message)
-			if !r.rejectsForkedSnapshot(in, message) {
-				r.step(message)
-			}
-			r.dropObsoleteSnapshot()
-		})
+		r.dropObsoleteSnapshot()
 	})
 	return nil
+}
+
+// acknowledgeStored acknowledges the stored parts, unless the disk has fallen behind. A sender that outran it would fill the store's
+// memory, which blocks the writes of all shards.
+func (r *Replica) acknowledgeStored(in *incomingSnapshot) {
+	if in.unflushed >= r.cfg.CheckpointBytes {
+		if in.flushing {
+			return
+		}
+		in.flushing, in.unflushed = true, 0
+		r.syncState(&disk.Batch{}, func() {
+			if in.flushing = false; in == r.snapshots.incoming {
+				r.acknowledgeStored(in)
+			}
+		})
+	}
+	r.send(in.from, newFrame(frameChunkAck, &in.stored))
 }
 
 // diskBytes estimates the disk space of a key range in the state store. It is 0 if that is unknown.

@@ -151,6 +151,25 @@ func TestSnapshotNotReplacedDuringSync(t *testing.T) {
 	}
 }
 
+func TestSnapshotWaitsForTheDisk(t *testing.T) {
+	c := singleNodeConfig()
+	c.Node, c.Peers, c.Join, c.CheckpointBytes = 4, nil, true, 1
+	var syncs []func()
+	var sent [][]byte
+	r := openNode(t, c, openTestStore(t, pebbledisk.Log), heldSyncs{openTestStore(t, pebbledisk.State), &syncs})
+	r.env.Network = frameRecorder{stubEnv{t}, &sent}
+	pairs := codec.AppendBytes(codec.AppendBytes(nil, []byte("key")), []byte("value"))
+	for number := range uint64(3) {
+		r.process(newFrameWith(frameChunk, &snapshot.Chunk{Head: chunkHead(10, 2, number)}, pairs))
+	}
+	isAck := func(frame []byte) bool { return bytes.Equal(frame, newFrame(frameChunkAck, new(chunkHead(10, 2, 2)))) }
+	before := slices.ContainsFunc(sent, isAck)
+	syncs[0]()
+	if r.Advance(); before || !slices.ContainsFunc(sent, isAck) {
+		t.Errorf("the third chunk must be acknowledged after the first flush; acknowledged before: %t", before)
+	}
+}
+
 // A failed leader leaves a partial snapshot behind. The next leader's snapshot must replace it, even if its index is lower.
 func TestSnapshotFromLeaderReplacesPartial(t *testing.T) {
 	r := openJoining(t)
