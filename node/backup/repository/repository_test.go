@@ -238,3 +238,14 @@ func TestPruneDeletesNothingBesideAnUnreadablePoint(t *testing.T) {
 		t.Errorf("%d of %d files remain: %v", len(s.dir), before, err)
 	}
 }
+
+func TestTopicsWithEqualDeduplicationIDsStayApart(t *testing.T) {
+	s := newShard(t)
+	for _, name := range []string{"a.fifo", "b.fifo"} {
+		s.do(&wire.CreateTopicRequest{Name: name, Attributes: wire.Pairs{{Name: wire.AttrFIFOTopic, Value: "true"}}})
+		cmd := &queue.RememberCommand{QueueName: wire.Topic(name).Key()}
+		must(t, cmd.Add(&queue.BackupSend{DeduplicationID: "d", Sent: s.now, MessageID: "00000000-0000-4000-8000-000000000001"}))
+		s.do(cmd)
+		s.wantCurrent(s.add())
+	}
+}
