@@ -23,7 +23,7 @@ func NewStartup(from Source) *Startup { return &Startup{from, map[node.ShardID]u
 // Reset forgets the previous check, so that the next one tolerates no lag.
 func (u *Startup) Reset() { clear(u.targets) }
 
-// Check surveys the cluster once, and describes the groups that still wait for the node, or returns "". mayProgress is false if none of them
+// Check surveys the cluster once, and describes the groups that still wait for the node, or returns "". mayProgress is false if none
 // has a leader to catch up with. The time between two checks is the lag that the second one tolerates.
 func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) {
 	s := u.from.survey(ctx, sorted(u.from.Known(), []node.NodeID{u.from.Self}), u.targets)
