@@ -115,7 +115,9 @@ func restore(n Node, dryRun bool) http.HandlerFunc {
 			selection := backup.Selection{
 				Queues: asked["queue"], Shards: shards, Again: asked.Get("again"), DryRun: dryRun, Replace: asked.Get("replace") == "true",
 			}
-			done, err = n.Restore(r.Context(), lines, selection, n.EncryptionKeys)
+			ahead := backupfile.ReadAhead(lines)
+			done, err = n.Restore(r.Context(), ahead, selection, n.EncryptionKeys)
+			ahead.Close()
 		}
 		if !dryRun {
 			n.Audit.Operator(r, "Import", err)

@@ -185,15 +185,11 @@ func (i *importCommand) plan(in io.Reader, plan *backup.Restored) error {
 	})
 }
 
-// upload sends a backup. Decompressing it takes as long as parsing it, so the command does that in parallel with the node.
+// upload sends a backup, and shows the progress.
 func (i *importCommand) upload(in io.Reader, verb string, result *backup.Restored, post func(io.Reader) (*http.Response, error)) error {
-	lines, err := backupfile.Unpack(in)
-	if err != nil {
-		return err
-	}
 	shown := newProgress(i.cmd.ErrOrStderr(), verb)
 	defer shown.end()
-	resp, err := post(io.TeeReader(lines, shown))
+	resp, err := post(io.TeeReader(in, shown))
 	return read(resp, err, result)
 }
 
