@@ -37,7 +37,7 @@ func (w *writer) delta(l delta.Line) {
 	}
 }
 
-// increment writes the messages of a queue as a series. It reads only those that the base lacks, and a few anchors.
+// increment writes the messages of a queue as a series. It reads only those that the base lacks, and about log2(n)+1 anchors.
 func (w *writer) increment(name string, v *queue.Inventory) error {
 	want, before := v.Len(), w.end.Messages
 	live, known := w.list(v), w.base.Series[name]

@@ -63,3 +63,9 @@ func TryLock(file *os.File, exclusive bool) (bool, error) {
 	}
 	return err == nil, err
 }
+
+// Owner returns the user and group of a file that [os.Stat] has described.
+func Owner(info os.FileInfo) (uid, gid int) {
+	stat := info.Sys().(*syscall.Stat_t)
+	return int(stat.Uid), int(stat.Gid)
+}

@@ -61,3 +61,6 @@ func TryLock(file *os.File, exclusive bool) (bool, error) {
 	}
 	return err == nil, err
 }
+
+// Owner returns -1 for both, because Windows has no numeric owners.
+func Owner(os.FileInfo) (uid, gid int) { return -1, -1 }

@@ -10,6 +10,7 @@ import (
 	"hash"
 	"hash/crc32"
 	"io"
+	"slices"
 	"strconv"
 
 	"github.com/go-json-experiment/json"
@@ -29,21 +30,25 @@ type Options struct {
 }
 
 // Add stores a backup. fetch requests the increment over a base from the cluster.
-func Add(s Storage, o Options, fetch func(*backup.Base) (io.ReadCloser, error)) (*Point, error) {
+func Add(s Storage, o Options, fetch func(*backup.Base) (io.ReadCloser, error)) (_ *Point, err error) {
 	l, err := List(s)
 	if err != nil {
 		return nil, err
 	}
 	p := &Point{Format: format, Packs: map[string]int64{}}
 	w := &writer{packer: packer{storage: s, point: p, limit: cmp.Or(o.PackBytes, 8<<20)}, sizes: l.sizes, sum: sha256.New()}
+	w.owner = l.owner()
+	defer func() {
+		if err != nil {
+			l.discard(p)
+		}
+	}()
 	number := 0
 	if n := len(l.Points); n > 0 {
 		number, _ = strconv.Atoi(l.Points[n-1][:8]) // pointName has matched
 		last, err := l.Point(l.Points[n-1])
-		if err == nil {
-			if w.owner = last.Header.Cluster; !o.Full {
-				w.parent, err = l.loadParent(last, int64(w.limit))
-			}
+		if err == nil && !o.Full {
+			w.parent, err = l.loadParent(last, int64(w.limit))
 		}
 		if err != nil {
 			o.Warn(err)
@@ -66,11 +71,32 @@ func Add(s Storage, o Options, fetch func(*backup.Base) (io.ReadCloser, error)) 
 	return p, s.Write(p.Name, file)
 }
 
+// owner returns the cluster of the newest readable point that names one. Pinned points count as the oldest.
+func (l *Listing) owner() cluster.ID {
+	for _, name := range slices.Backward(slices.Concat(l.Pinned, l.Points)) {
+		if p, err := l.Point(name); err == nil && p.Header.Cluster != (cluster.ID{}) {
+			return p.Header.Cluster
+		}
+	}
+	return cluster.ID{}
+}
+
+// discard deletes the packs that a failed backup has added since the listing. Unlike [Prune], it works beside readers and unreadable
+// points.
+func (l *Listing) discard(p *Point) {
+	now, err := List(l.storage)
+	if err != nil || slices.Contains(now.Points, p.Name) { // a write can take effect and still fail
+		return
+	}
+	own := slices.DeleteFunc(now.matching(packName), func(name string) bool { return p.Packs[name] == 0 || l.sizes[name] > 0 })
+	_ = l.storage.Delete(own) // Prune deletes what remains
+}
+
 // writer turns an increment into packs.
 type writer struct {
 	packer
 	parent parent
-	owner  cluster.ID       // of the previous point
+	owner  cluster.ID       // of the repository
 	sizes  map[string]int64 // of the existing packs
 	in     *bufio.Reader
 	sum    hash.Hash // of the lines before the current one

@@ -26,6 +26,7 @@ func (l *Listing) loadParent(p *Point, packBytes int64) (parent, error) {
 	if err := p.walk(l.storage, func(s *storedSeries) error {
 		from.series[s.Name] = s
 		for _, e := range s.Extents {
+			// The index lacks the sizes of records, so this is too high if the deleted ones were the larger ones.
 			used[e.Chunk.Pack] += int64(uint64(e.Chunk.Size) * e.Live.Len() / max(1, e.Holds.Len()))
 		}
 		return nil

@@ -43,7 +43,7 @@ func Prune(s Storage, r Retention) (Pruned, error) {
 		done.Bytes += l.sizes[name]
 		delete(l.sizes, name)
 	}
-	for _, name := range l.matching(anyPointName) {
+	for _, name := range slices.Concat(l.Pinned, l.matching(pointName)) {
 		p, err := l.Point(name)
 		if err != nil {
 			return Pruned{}, fmt.Errorf("%w; nothing is pruned until that file is readable or deleted", err)

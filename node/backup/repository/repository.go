@@ -29,12 +29,12 @@ import (
 
 // Storage is a flat directory.
 type Storage interface {
-	// List returns the sizes of all files.
+	// List returns the sizes of all regular files, except those that are still being written.
 	List() (map[string]int64, error)
 	ReadAt(name string, p []byte, offset int64) error
 	// Write creates a file atomically and durably. It does not retain data.
 	Write(name string, data []byte) error
-	// Delete removes files durably.
+	// Delete removes files durably. It fails for a file that was renamed since List, which may be a point that is now pinned.
 	Delete(names []string) error
 }
 
@@ -44,12 +44,13 @@ const format = 1
 // Magic starts the file of a point, in every format.
 const Magic = `{"pointFormat":`
 
-// Points are numbered, so that a wrong clock cannot reorder them. A point under another name is pinned: it never expires.
+// Points are numbered, so that a wrong clock cannot reorder them. A point under any other name is pinned: it never expires.
 // All other files in the directory are left alone.
 var (
-	pointName    = regexp.MustCompile(`^\d{8}-\d{8}T\d{6}Z\.point$`)
-	anyPointName = regexp.MustCompile(`^[^.].*\.point$`)
-	packName     = regexp.MustCompile(`^[0-9a-f]{32}-\d+\.pack$`)
+	pointName      = regexp.MustCompile(`^\d{8}-\d{8}T\d{6}Z\.point$`)
+	anyPointName   = regexp.MustCompile(`^[^.].*\.point$`)
+	fullBackupName = regexp.MustCompile(`\.jsonl(\.\w+)?$`)
+	packName       = regexp.MustCompile(`^[0-9a-f]{32}-\d+\.pack$`)
 )
 
 // Point is a backup in a repository. Its file is a line of JSON, followed by a line with its SHA-256.
@@ -68,11 +69,13 @@ func (p *Point) encode() ([]byte, error) {
 	return fmt.Appendf(text, "\n%x\n", sha256.Sum256(text)), err
 }
 
+var errNotAPoint = errors.New("the file is not a restore point")
+
 // ParsePoint decodes the file of a point.
 func ParsePoint(file []byte) (*Point, error) {
 	var p Point
 	if !bytes.HasPrefix(file, []byte(Magic)) {
-		return nil, errors.New("the file is not a restore point")
+		return nil, errNotAPoint
 	}
 	text, sum, _ := bytes.Cut(file, []byte("\n"))
 	if fmt.Sprintf("%x", sha256.Sum256(bytes.TrimSpace(text))) != string(bytes.TrimSpace(sum)) {
@@ -98,8 +101,28 @@ type Listing struct {
 func List(s Storage) (*Listing, error) {
 	sizes, err := s.List()
 	l := &Listing{storage: s, sizes: sizes}
-	l.Points, l.Pinned = l.matching(pointName), slices.DeleteFunc(l.matching(anyPointName), pointName.MatchString)
+	hasPacks := len(l.matching(packName)) > 0
+	for _, name := range slices.Sorted(maps.Keys(sizes)) {
+		switch {
+		case pointName.MatchString(name):
+			l.Points = append(l.Points, name)
+		case anyPointName.MatchString(name): // even if its start is damaged
+			l.Pinned = append(l.Pinned, name)
+		case !packName.MatchString(name) && sizes[name] >= int64(len(Magic)):
+			// An unreadable file may be a point too. Full backups often share the directory, and must not stop pruning.
+			if is, err := IsPoint(s, name); is || err != nil && hasPacks && !fullBackupName.MatchString(name) {
+				l.Pinned = append(l.Pinned, name)
+			}
+		}
+	}
 	return l, err
+}
+
+// IsPoint reports whether a file starts with [Magic].
+func IsPoint(s Storage, name string) (bool, error) {
+	head := make([]byte, len(Magic))
+	err := s.ReadAt(name, head, 0)
+	return err == nil && string(head) == Magic, err
 }
 
 func (l *Listing) matching(pattern *regexp.Regexp) []string {
@@ -108,6 +131,9 @@ func (l *Listing) matching(pattern *regexp.Regexp) []string {
 
 // Point reads a point.
 func (l *Listing) Point(name string) (*Point, error) {
+	if is, err := IsPoint(l.storage, name); !is { // it may be a foreign file of any size
+		return nil, fmt.Errorf("%s: %w", name, cmp.Or(err, errNotAPoint))
+	}
 	file := make([]byte, l.sizes[name])
 	err := l.storage.ReadAt(name, file, 0)
 	p, invalid := ParsePoint(file)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"math/bits"
 	"slices"
 	"strings"
 	"testing"
@@ -247,5 +248,127 @@ func TestTopicsWithEqualDeduplicationIDsStayApart(t *testing.T) {
 		must(t, cmd.Add(&queue.BackupSend{DeduplicationID: "d", Sent: s.now, MessageID: "00000000-0000-4000-8000-000000000001"}))
 		s.do(cmd)
 		s.wantCurrent(s.add())
+	}
+}
+
+func TestPointIsPinnedUnderAnyName(t *testing.T) {
+	for _, name := range []string{"good", ".good", "good.point.bak", "good.pack", "good.jsonl"} {
+		s := newShard(t, "plain")
+		s.send("plain", 1)
+		old := s.add().Name
+		s.dir[name], s.dir["notes"], s.dir["empty"] = s.dir[old], []byte("this is not a restore point"), nil
+		delete(s.dir, old)
+		if _, err := Prune(s.dir, Retention{Last: 1}); err != nil || !slices.Equal(s.verify(), []string{name}) {
+			t.Errorf("%s: got the points %v: %v", name, s.verify(), err)
+		}
+	}
+}
+
+// denying is a storage with an unreadable file.
+type denying struct {
+	Memory
+	name string
+}
+
+func (d denying) ReadAt(name string, p []byte, offset int64) error {
+	if name == d.name {
+		return errInjected
+	}
+	return d.Memory.ReadAt(name, p, offset)
+}
+
+func TestUnreadableFileStopsPruningUnlessItIsAFullBackup(t *testing.T) {
+	for name, want := range map[string]error{"good": errInjected, "sqsd.jsonl": nil, "sqsd-20260301T090000Z.jsonl.gz": nil} {
+		dir := readGolden(t)
+		dir[name] = make([]byte, 100)
+		if _, err := Prune(denying{dir, name}, Retention{Last: 1}); !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", name, err, want)
+		}
+	}
+}
+
+func TestOlderPointsIdentifyTheCluster(t *testing.T) {
+	anonymous := readGolden(t)[goldenPoint]
+	for name, change := range map[string]func(dir Memory, older, newest string){
+		"the newest is corrupt": func(dir Memory, _, newest string) { dir[newest][30] ^= 1 },
+		"the newest has no ID":  func(dir Memory, _, newest string) { dir[newest] = anonymous },
+		"only a pinned one is left": func(dir Memory, older, newest string) {
+			dir["good"] = dir[older]
+			must(t, dir.Delete([]string{older, newest}))
+		},
+	} {
+		s := newShard(t, "plain")
+		s.header.Cluster[0] = 1
+		change(s.dir, s.add().Name, s.add().Name)
+		s.header.Cluster[0] = 2
+		if _, err := Add(s.dir, s.options(), s.fetch); err == nil || !strings.Contains(err.Error(), "another cluster") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+// failingWrite is a storage in which one write fails, before or after it takes effect.
+type failingWrite struct {
+	Memory
+	left    int
+	applied bool
+}
+
+func (f *failingWrite) Write(name string, data []byte) error {
+	if f.left--; f.left != -1 {
+		return f.Memory.Write(name, data)
+	} else if f.applied {
+		f.Memory[name] = slices.Clone(data)
+	}
+	return errInjected
+}
+
+func TestFailedBackupLeavesNoUnusedPacks(t *testing.T) {
+	s := newShard(t, "plain")
+	s.send("plain", 100)
+	s.add()
+	s.send("plain", 400)
+	before := s.dir
+	for _, applied := range []bool{false, true} {
+		for steps, err := 0, errInjected; errors.Is(err, errInjected); steps++ {
+			s.dir = maps.Clone(before)
+			_, err = Add(&failingWrite{s.dir, steps, applied}, s.options(), s.fetch)
+			s.verify()
+			if unused, err := Prune(s.dir, Retention{}); err != nil || unused.Bytes > 0 {
+				t.Errorf("failing write %d (applied: %v) left %d bytes: %v", steps, applied, unused.Bytes, err)
+			}
+		}
+	}
+}
+
+func TestFullBackupFreesLargeMessagesBetweenSmallOnes(t *testing.T) {
+	s := newShard(t, "plain")
+	for range 20 {
+		for range 3 {
+			s.do(&wire.SendMessageRequest{QueueRef: ref("plain"), NewMessage: wire.NewMessage{MessageBody: "small"}})
+		}
+		s.send("plain", 1)
+	}
+	first := s.add()
+	for i := range 80 {
+		s.receive("plain", 1, i%4 == 3)
+	}
+	p, err := Add(s.dir, Options{Full: true}, s.fetch)
+	must(t, err)
+	s.wantCurrent(p)
+	if done, err := Prune(s.dir, Retention{Last: 1}); err != nil || done.Bytes < first.Added || p.Added > first.Added/2 {
+		t.Errorf("freed %d of %d bytes, and added %d: %v", done.Bytes, first.Added, p.Added, err)
+	}
+}
+
+func TestUnchangedQueueCostsLogarithmicReads(t *testing.T) {
+	for _, n := range []uint{1, 30, 1000} {
+		s := newShard(t, "plain")
+		s.send("plain", int(n))
+		s.add()
+		s.bodies = 0
+		if s.add(); s.bodies > bits.Len(n)+1 {
+			t.Errorf("read %d of %d messages", s.bodies, n)
+		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -22,12 +24,14 @@ type Directory string
 
 // The operating system releases locks, so a killed process leaves none behind.
 const (
-	writeLock = ".sqsd-write.lock" // held by the one process that adds or prunes
-	readLock  = ".sqsd-read.lock"  // shared by readers, and held exclusively while pruning
+	ownPrefix = ".sqsd-"                 // of locks and unfinished files, including those of full backups
+	writeLock = ownPrefix + "write.lock" // held by the one process that adds or prunes
+	readLock  = ownPrefix + "read.lock"  // shared by readers, and held exclusively while pruning
 	// partialName is the file that is being written. The next writer replaces what a killed one has left.
-	partialName = ".sqsd-partial"
+	partialName = ownPrefix + "partial"
 
 	lockRetryPause = 100 * time.Millisecond
+	listAttempts   = 10
 )
 
 // ErrBeingRead means that a directory cannot be pruned now.
@@ -38,7 +42,7 @@ func (d Directory) Path(name string) string { return filepath.Join(string(d), na
 
 // Update calls f as the only writer. It calls waiting if another one must finish first.
 func (d Directory) Update(ctx context.Context, waiting func(), f func() error) error {
-	file, err := os.OpenFile(d.Path(writeLock), os.O_RDWR|os.O_CREATE, 0o600)
+	file, err := d.openLock(writeLock, os.O_RDWR)
 	if err != nil {
 		return fmt.Errorf("incremental backups need an existing, writable directory: %w", err)
 	}
@@ -51,8 +55,8 @@ func (d Directory) Update(ctx context.Context, waiting func(), f func() error) e
 
 // View calls f while nothing is pruned. Backups continue.
 func (d Directory) View(ctx context.Context, f func() error) error {
-	// A restore must also work from a copy that lacks the lock file, or on a file system without locks. Nothing can be pruning those.
-	if file, err := os.Open(d.Path(readLock)); err == nil {
+	// A restore must also work from a read-only copy that lacks the lock file, or on a file system without locks.
+	if file, err := d.openLock(readLock, os.O_RDONLY); err == nil {
 		defer file.Close()
 		if lock(ctx, file, false, func() {}) != nil && ctx.Err() != nil {
 			return ctx.Err()
@@ -63,7 +67,7 @@ func (d Directory) View(ctx context.Context, f func() error) error {
 
 // Prune is [repository.Prune], within [Directory.Update].
 func (d Directory) Prune(keep repository.Retention) (repository.Pruned, error) {
-	file, err := os.OpenFile(d.Path(readLock), os.O_RDWR|os.O_CREATE, 0o600)
+	file, err := d.openLock(readLock, os.O_RDWR)
 	if err != nil {
 		return repository.Pruned{}, err
 	}
@@ -74,6 +78,31 @@ func (d Directory) Prune(keep repository.Retention) (repository.Pruned, error) {
 		return repository.Pruned{}, ErrBeingRead
 	}
 	return repository.Prune(d, keep)
+}
+
+// create creates a private file. Root gives it to the owner of the directory, so that one run with sudo does not lock out the schedule.
+// The file must be new, or a link could make root give away another one.
+func (d Directory) create(name string) (*os.File, error) {
+	file, err := os.OpenFile(d.Path(name), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil || os.Geteuid() != 0 {
+		return file, err
+	}
+	if dir, err := os.Stat(string(d)); err == nil {
+		_ = file.Chown(system.Owner(dir)) // network file systems may refuse, which must not prevent a backup
+	}
+	return file, nil
+}
+
+// openLock opens a lock file, and creates it if necessary.
+func (d Directory) openLock(name string, mode int) (*os.File, error) {
+	file, err := d.create(name)
+	if err == nil {
+		return file, nil
+	}
+	if file, failed := os.OpenFile(d.Path(name), mode, 0); !errors.Is(failed, fs.ErrNotExist) {
+		return file, failed
+	}
+	return nil, err
 }
 
 func lock(ctx context.Context, file *os.File, exclusive bool, waiting func()) error {
@@ -95,17 +124,45 @@ func lock(ctx context.Context, file *os.File, exclusive bool, waiting func()) er
 }
 
 // List implements repository.Storage.
-func (d Directory) List() (map[string]int64, error) {
-	entries, err := os.ReadDir(string(d))
-	sizes := map[string]int64{}
-	for _, e := range entries {
-		if info, failed := os.Stat(d.Path(e.Name())); failed == nil {
-			sizes[e.Name()] = info.Size()
-		} else if !errors.Is(failed, fs.ErrNotExist) {
-			return nil, failed
+func (d Directory) List() (map[string]int64, error) { return d.list(os.ReadDir) }
+
+// list must not miss a point that is being renamed, because its packs would be pruned.
+func (d Directory) list(readDir func(string) ([]fs.DirEntry, error)) (sizes map[string]int64, err error) {
+	for range listAttempts {
+		var entries []fs.DirEntry
+		for range 2 { // a pass that overlaps a rename may see neither name
+			found, err := readDir(string(d))
+			if err != nil {
+				return nil, err
+			}
+			entries = slices.Concat(entries, found)
+		}
+		if sizes, err = d.sizes(entries); !errors.Is(err, fs.ErrNotExist) {
+			return sizes, err
 		}
 	}
-	return sizes, err
+	return nil, fmt.Errorf("the files in %s keep changing, try again: %w", d, err)
+}
+
+// sizes fails with [fs.ErrNotExist] if an entry has vanished.
+func (d Directory) sizes(entries []fs.DirEntry) (map[string]int64, error) {
+	sizes := map[string]int64{}
+	for _, e := range entries {
+		if _, seen := sizes[e.Name()]; seen || strings.HasPrefix(e.Name(), ownPrefix) {
+			continue
+		}
+		info, err := os.Stat(d.Path(e.Name()))
+		if errors.Is(err, fs.ErrNotExist) {
+			info, err = os.Lstat(d.Path(e.Name())) // a dangling link has not vanished
+		}
+		if err != nil {
+			return nil, err
+		}
+		if info.Mode().IsRegular() {
+			sizes[e.Name()] = info.Size()
+		}
+	}
+	return sizes, nil
 }
 
 // ReadAt implements repository.Storage.
@@ -125,7 +182,7 @@ func (d Directory) ReadAt(name string, p []byte, offset int64) error {
 func (d Directory) Write(name string, data []byte) error {
 	partial := d.Path(partialName)
 	os.Remove(partial) // if this fails, so does the next step
-	file, err := os.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	file, err := d.create(partialName)
 	if err != nil {
 		return err
 	}

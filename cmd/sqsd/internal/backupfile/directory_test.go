@@ -3,8 +3,12 @@ package backupfile
 import (
 	"context"
 	"errors"
+	"io/fs"
+	"maps"
+	"os"
 	"testing"
 
+	"sqsd/cmd/internal/system"
 	"sqsd/node/backup/repository"
 )
 
@@ -25,7 +29,64 @@ func TestReaderHoldsOffPruning(t *testing.T) {
 			return err
 		})
 	}
-	if before, during, after := prune(), d.View(t.Context(), prune), prune(); before != nil || during != ErrBeingRead || after != nil {
-		t.Errorf("before a read: %v; during it: %v; after it: %v", before, during, after)
+	for _, lockFile := range []string{"missing", "present"} {
+		if during, after := d.View(t.Context(), prune), prune(); during != ErrBeingRead || after != nil {
+			t.Errorf("with the lock file %s, during a read: %v; after it: %v", lockFile, during, after)
+		}
+	}
+}
+
+func TestListFindsAFileThatIsBeingRenamed(t *testing.T) {
+	for _, missed := range []bool{false, true} {
+		for renameAt := range 2 {
+			d, pass := Directory(t.TempDir()), -1
+			if err := os.WriteFile(d.Path("old"), []byte("x"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			got, err := d.list(func(dir string) ([]fs.DirEntry, error) {
+				entries, err := os.ReadDir(dir)
+				if pass++; pass != renameAt {
+					return entries, err
+				} else if missed {
+					entries = nil
+				}
+				return entries, os.Rename(d.Path("old"), d.Path("good"))
+			})
+			if err != nil || !maps.Equal(got, map[string]int64{"good": 1}) {
+				t.Errorf("renamed in pass %d (missed: %v): got %v, %v", renameAt, missed, got, err)
+			}
+		}
+	}
+}
+
+func TestListOmitsPartialFilesDirectoriesAndDanglingLinks(t *testing.T) {
+	d := Directory(t.TempDir())
+	if err := os.Symlink("gone", d.Path("latest")); err != nil {
+		t.Skip(err)
+	}
+	err := errors.Join(os.Mkdir(d.Path("lost+found"), 0o700), os.WriteFile(d.Path(partialName), []byte(repository.Magic), 0o600))
+	if got, failed := d.List(); err != nil || failed != nil || len(got) > 0 {
+		t.Errorf("got %v: %v", got, errors.Join(err, failed))
+	}
+}
+
+func TestRootWritesAsTheOwnerOfTheDirectory(t *testing.T) {
+	const user, group = 1234, 5678
+	d := Directory(t.TempDir())
+	if err := os.Chown(string(d), user, group); err != nil {
+		t.Skip("this test needs root:", err)
+	}
+	write := func() error { return d.Write("file", nil) }
+	if err := d.View(t.Context(), func() error { return d.Update(t.Context(), nil, write) }); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"file", readLock, writeLock} {
+		info, err := os.Stat(d.Path(name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if uid, gid := system.Owner(info); uid != user || gid != group {
+			t.Errorf("%s belongs to %d:%d", name, uid, gid)
+		}
 	}
 }

@@ -58,21 +58,18 @@ func updateBackups(cmd *cobra.Command, path string, f func(backupfile.Directory,
 }
 
 func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep repository.Retention, full bool) error {
-	// Repeated failures must not fill the disk. The pruning after the next complete backup reports any error.
-	deleteLeftovers := func() { _, _ = dir.Prune(repository.Retention{}) }
-	deleteLeftovers()
+	// The packs of killed commands must not fill the disk. The pruning after the backup reports any error.
+	_, _ = dir.Prune(repository.Retention{})
 	shown := newProgress(cmd.ErrOrStderr(), "backed up")
 	warn := func(err error) { fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; writing everything again\n", err) }
 	p, err := repository.Add(dir, repository.Options{Full: full, Warn: warn}, func(base *backup.Base) (io.ReadCloser, error) {
 		return s.fetchIncrement(cmd, base, shown)
 	})
 	if shown.end(); err != nil {
-		deleteLeftovers()
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s to %s, adding %s\n", new(contents).describe(p.Summary), dir.Path(p.Name),
 		backupSize(p.Added))
-	s.confirmBackup(cmd)
 	switch done, err := dir.Prune(keep); {
 	case errors.Is(err, backupfile.ErrBeingRead):
 		fmt.Fprintln(cmd.OutOrStdout(), err)
@@ -81,6 +78,7 @@ func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep re
 	case done.Bytes > 0:
 		printPruned(cmd.OutOrStdout(), done)
 	}
+	s.confirmBackup(cmd) // only now, so that the backup alert also reports a directory that cannot be pruned
 	return nil
 }
 

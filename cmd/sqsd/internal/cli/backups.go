@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -133,8 +134,8 @@ func isPoint(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || path == "-" {
 		return false
 	}
-	head := make([]byte, len(repository.Magic))
-	return backupfile.Directory("").ReadAt(path, head, 0) == nil && string(head) == repository.Magic
+	is, _ := repository.IsPoint(backupfile.Directory(""), path)
+	return is
 }
 
 // readPoint calls read with the backup file that a restore point stands for.
@@ -167,7 +168,20 @@ func openPoint(cmd *cobra.Command, name string, use func(rereadable) error) erro
 			r, w := io.Pipe()
 			defer r.Close()
 			go func() { w.CloseWithError(p.Extract(dir, w)) }()
-			return read(r)
+			return read(interruptibleReader{cmd.Context(), r})
 		})
 	})
+}
+
+// interruptibleReader fails after a signal, so that the command removes its temporary file before [interruptible] ends the process.
+type interruptibleReader struct {
+	ctx context.Context
+	in  io.Reader
+}
+
+func (r interruptibleReader) Read(p []byte) (int, error) {
+	if r.ctx.Err() != nil {
+		return 0, errInterrupted
+	}
+	return r.in.Read(p)
 }
