@@ -30,7 +30,7 @@ func checkReadiness(w *World) {
 	})
 	enforce(ready, &w.on.readiness, unlessReady)
 	w.on.readiness.Subscribe(checkKeepsConnections)
-	w.on.readiness.Subscribe(checkDefersToPeers)
+	w.on.readiness.Subscribe(checkOutvotedIsReady)
 	w.on.readiness.Subscribe(func(e readiness) {
 		if p := e.machine; e.err == nil && (!p.open || isCutOff(p, e.began-partitionNoticed)) {
 			w.findings.Unavailable("", "node %d is ready, although it can serve no shard", p.id)
@@ -40,7 +40,7 @@ func checkReadiness(w *World) {
 
 // unlessReady checks that a member stays ready while one of its shards has a leader, whatever nodes are down.
 func unlessReady(p *process, _ time.Duration, e readiness) string {
-	if e.machine != p || e.err == nil || p.stopping || p.rejectsProxied() {
+	if e.machine != p || e.err == nil || p.stopping {
 		return ""
 	}
 	w, from := p.world, e.began-calmTime

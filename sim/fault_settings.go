@@ -133,17 +133,14 @@ func (p *process) isRejectedJoin(err error) bool {
 
 func (p *process) hasMistake(m mistakes) bool { return p.settings.mistakes&m != 0 }
 
-// rejectsProxied reports whether a node's front end would reject proxied requests, because its --trust-forwarded is wrong.
-func (p *process) rejectsProxied() bool {
-	return p.hasMistake(wrongFrontEnd) && (p.world.plan.cluster.enforces || p.hasMistake(wrongAccess))
-}
-
-// checkDefersToPeers checks that such a node is unready in an otherwise healthy cluster.
-func checkDefersToPeers(e readiness) {
-	p, w := e.machine, e.machine.world
-	isRecent := func(c *cause) bool { return c.to >= e.began-voteTime }
-	if e.err == nil && p.rejectsProxied() && p.canBeOutvoted() && !slices.ContainsFunc(w.causes.all, isRecent) {
-		engine.Violate(model.OneBadNode, "", "node %d is ready, although it rejects requests that its peers serve", p.id)
+// checkOutvotedIsReady checks that no different setting but a missing key keeps a node unready. A rollout could never change that setting.
+func checkOutvotedIsReady(e readiness) {
+	p := e.machine
+	if e.err == nil || !p.open || !p.hasMistake(allMistakes) || p.hasMistake(noKeys) || !p.daemon.Settings.View().Confirmed {
+		return
+	}
+	if err := p.daemon.Settings.Ready(); err != nil {
+		engine.Violate(model.Live, "", "node %d blocks a rollout of its new settings: %v", p.id, err)
 	}
 }
 

@@ -55,8 +55,6 @@ type Agreement struct {
 	rt     task.Runtime
 	logger *slog.Logger
 	view   atomic.Pointer[View]
-	// hasSubstitute is set while this node rejects requests that a reachable peer can serve.
-	hasSubstitute atomic.Bool
 
 	mu        sync.Mutex
 	cfg       Config
@@ -64,7 +62,6 @@ type Agreement struct {
 	record    Record
 	heard     bool // a peer has responded since this node started, or none has to
 	round     round
-	latest    map[topology.NodeID]Values // each peer's vote, of any round
 	pollAt    time.Duration
 	warned    string
 	observers []func(*View)
@@ -80,7 +77,7 @@ type round struct {
 
 // New returns an agreement that knows only the node's own settings.
 func New(own Settings, rt task.Runtime, logger *slog.Logger) *Agreement {
-	a := &Agreement{rt: rt, logger: logger, own: Local{Settings: own}, latest: map[topology.NodeID]Values{}}
+	a := &Agreement{rt: rt, logger: logger, own: Local{Settings: own}}
 	a.publish()
 	return a
 }
@@ -141,7 +138,6 @@ func (a *Agreement) poll() {
 		var nonce [8]byte
 		_, _ = a.rt.Read(nonce[:]) // cannot fail
 		*r = round{binary.LittleEndian.Uint64(nonce[:]) | 1, now, nodes, reached, map[topology.NodeID]Values{a.cfg.Self: a.own.values()}}
-		a.findSubstitute()
 		if slices.Equal(nodes, []topology.NodeID{a.cfg.Self}) {
 			a.conclude(a.tally())
 			return
@@ -189,8 +185,6 @@ func (a *Agreement) Receive(from topology.NodeID, round uint64, m Message) {
 	if !a.awaits(from, round) {
 		return
 	}
-	a.latest[from] = m.Vote
-	a.findSubstitute()
 	if a.round.votes[from] = m.Vote; m.Record.supersedes(a.record) { // the earlier votes may predate it
 		a.conclude(m.Record)
 	} else {
@@ -254,7 +248,7 @@ func (a *Agreement) publish() {
 	v := &View{Settings: a.own.with(a.record.Values), Own: a.own, Known: a.record.Version > 0, agreed: a.record.Values}
 	v.isSingleNode = v.Known && a.cfg.Log == nil
 	v.Confirmed, v.missingKey = v.Known && a.heard, v.findMissingKey()
-	if v.rejects = v.whyRejects(a.own.values()); !v.Known {
+	if !v.Known {
 		v.tied = ties(a.votes(), len(a.round.nodes))
 	}
 	v.Policies = iam.NewCache(iam.Account{ID: v.Account, Region: v.Region})
@@ -262,7 +256,6 @@ func (a *Agreement) publish() {
 		observe(v)
 	}
 	a.view.Store(v)
-	a.findSubstitute()
 }
 
 func (a *Agreement) logMismatches() {

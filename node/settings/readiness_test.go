@@ -1,39 +1,26 @@
 package settings
 
 import (
-	"errors"
 	"testing"
+
+	"sqsd/node/topology"
 )
 
-func TestANodeThatRejectsClientsIsUnreadyWhileAPeerServesThem(t *testing.T) {
+func TestARolloutThatWaitsForReadinessChangesProfilesAndProxyTrust(t *testing.T) {
 	trusting := right
 	trusting.TrustForwarded = true
-	for _, x := range []struct {
-		own  Settings
-		want error
-	}{
-		{withProfiles(), errLacksProfile}, {withProfiles("shop:2"), errLacksProfile}, {trusting, errForwarded},
-		{withProfiles("mine:1", "shop:1"), nil},
+	for name, next := range map[string]Settings{
+		"removed profile": withProfiles("other:1"), "changed profile": withProfiles("shop:2"), "trusted proxy": trusting,
 	} {
-		c := startCluster(t, right, right, x.own)
-		if got, peer := c.up[3].Ready(), c.up[1].Ready(); !errors.Is(got, x.want) || peer != nil {
-			t.Errorf("got %v, want %v; the peer returned %v", got, x.want, peer)
+		c := startCluster(t, right, right, right)
+		for _, id := range []topology.NodeID{3, 2, 1} {
+			c.restart(id, next)
+			for peer, a := range c.up {
+				if err := a.Ready(); err != nil {
+					t.Errorf("%s: node %d is unready after the restart of node %d: %v", name, peer, id, err)
+				}
+			}
 		}
-		delete(c.up, 1)
-		delete(c.up, 2)
-		if c.run(); c.up[3].Ready() != nil {
-			t.Errorf("the last node is unready: %v", c.up[3].Ready())
-		}
-	}
-}
-
-func TestNodesThatEachLackAProfileAreNotAllUnready(t *testing.T) {
-	all := withProfiles("a:1", "b:1", "c:1")
-	c := startCluster(t, all, all, all)
-	for id, a := range c.up {
-		a.Configure(func(own *Local) { own.Profiles = [][]string{{"a:1", "b:1"}, {"a:1", "c:1"}, {"b:1", "c:1"}}[id-1] })
-		if c.run(); c.up[1].Ready() != nil && c.up[2].Ready() != nil && c.up[3].Ready() != nil {
-			t.Fatal("no node is ready")
-		}
+		c.want(next)
 	}
 }

@@ -53,7 +53,7 @@ type Settings struct {
 	DedupKey           string   // the key from which content-based deduplication IDs derive
 }
 
-const queueFileName, forwardedName = "queues:digest", "trust-forwarded"
+const queueFileName = "queues:digest"
 
 // field describes one setting.
 type field struct {
@@ -68,7 +68,7 @@ func (s *Settings) fields() []field {
 		{name: "account", value: &s.Account},
 		{name: "region", value: &s.Region},
 		{name: "access", value: &s.Access},
-		{name: forwardedName, value: &s.TrustForwarded},
+		{name: "trust-forwarded", value: &s.TrustForwarded},
 		{name: "auto-create-queues", value: &s.AutoCreateQueues, isHarmless: true},
 		{name: "max-queue-bytes", value: &s.MaxQueueBytes},
 		{name: "deleted-queue-window", value: &s.DeletedQueueWindow, isHarmless: true},

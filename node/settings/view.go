@@ -37,7 +37,6 @@ type View struct {
 	agreed       Values
 	isSingleNode bool
 	missingKey   error
-	rejects      error    // why the node rejects some of the cluster's clients
 	tied         []string // the flags that prevent the first record
 }
 

@@ -83,7 +83,7 @@ func TestACredentialsFileOnOneNodeAddsOnlyLocalUsers(t *testing.T) {
 	odd.callAs(t, "readonly", "Query", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.ServiceUnavailable)
 	send(t, odd.member("local"), queue, "b")
 	c.nodes[0].callAs(t, "local", "JSON", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.UnrecognizedClient)
-	odd.waitHealth(t, "/health/ready", func(_ int, body string) bool { return strings.Contains(body, "lacks a profile") })
+	odd.waitReady(t)
 	said, _ := odd.tryUsers(t, "doctor")
 	wantParts(t, said, "differs from the cluster in profile readonly", "profile local (access key ...ocal): only on node 3")
 }
