@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/health"
 	"sqsd/node/task"
 )
@@ -54,23 +53,22 @@ func (d *Daemon) Starting() error {
 // awaitCatchUp runs until the node has caught up, and has no other reason to be unready.
 func (d *Daemon) awaitCatchUp(ctx context.Context) {
 	state, tracker := &d.health.startup, health.NewStartup(d.healthSource())
+	isLeaving := func() bool { return d.stored.get().Leaving && len(d.Peers.Known()) > 1 } // the last node cannot leave
 	canServe := func() bool {
 		groups, err := d.Host.GroupStatus()
-		return err == nil && d.ready(groups) == nil
+		return err == nil && d.ready(groups) == nil && !isLeaving()
 	}
 	began := d.rt.Elapsed()
 	activeAt := began
 	for pause := firstStartupPause; task.Sleep(ctx, d.rt, pause) == nil && d.running.Err() == nil; {
+		tracker.ObserveDisk(d.disk.Usage().Space, isLeaving())
 		serves := canServe()
 		if !serves && (d.rt.Elapsed() < began+connectTime || state.stalled.Load()) {
 			tracker.Reset()
 			pause = min(2*pause, localPause)
 			continue
 		}
-		pending, mayProgress := "", false
-		if d.disk.Usage().Space != node.SpaceFull { // else it stores no entries, and the rollout may be what brings larger disks
-			pending, mayProgress = tracker.Check(ctx)
-		}
+		pending, mayProgress := tracker.Check(ctx)
 		switch {
 		case pending == "" && serves && canServe():
 			state.caughtUp.Store(true)

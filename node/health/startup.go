@@ -4,21 +4,43 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/controller"
 )
 
+// reclaimTime is how long a lack of disk space may be the catch-up's own doing. Deleted data returns its space within about a minute.
+const reclaimTime = 2 * time.Minute
+
 // Startup follows a node from its start until its groups can count on it again, so that a rollout may stop the next node.
 type Startup struct {
 	from Source
 	// targets has what each group had applied at the previous check. Under load a follower never has the very latest entry.
 	targets map[node.ShardID]uint64
+	// lowUntil and fullUntil are when the node stops waiting for space, if its disk stays low or full. A disk that has been full since the
+	// start gets no time.
+	lowUntil, fullUntil time.Duration
+	leaving             bool
 }
 
 // NewStartup returns the Startup of the node from.Self.
-func NewStartup(from Source) *Startup { return &Startup{from, map[node.ShardID]uint64{}} }
+func NewStartup(from Source) *Startup {
+	return &Startup{from: from, targets: map[node.ShardID]uint64{}, lowUntil: from.Runtime.Elapsed() + reclaimTime}
+}
+
+// ObserveDisk records the node's disk space, and whether it is leaving in order to rejoin with an empty disk. It must precede each Check.
+func (u *Startup) ObserveDisk(space node.Space, leaving bool) {
+	u.leaving = leaving
+	until := u.from.Runtime.Elapsed() + reclaimTime
+	if space == node.SpaceOK {
+		u.lowUntil = until
+	}
+	if space != node.SpaceFull {
+		u.fullUntil = until
+	}
+}
 
 // Reset forgets the previous check, so that the next one tolerates no lag.
 func (u *Startup) Reset() { clear(u.targets) }
@@ -26,6 +48,10 @@ func (u *Startup) Reset() { clear(u.targets) }
 // Check surveys the cluster once, and describes the groups that still wait for the node, or returns "". mayProgress is false if none
 // has a leader to catch up with. The time between two checks is the lag that the second one tolerates.
 func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) {
+	now := u.from.Runtime.Elapsed()
+	if now >= u.fullUntil && !u.leaving { // it stores no entries, and the rollout may be what brings larger disks
+		return "", false
+	}
 	s := u.from.survey(ctx, sorted(u.from.Known(), []node.NodeID{u.from.Self}), u.targets)
 	u.Reset()
 	for _, g := range s.groups {
@@ -36,8 +62,14 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 	if !s.responds(s.self) || s.nodes[s.self].Partial {
 		return "its replicas have not responded", true
 	}
+	if u.leaving { // which may need an absent peer
+		return "it is leaving the cluster to rejoin with an empty data directory", len(s.silent(s.members)) == 0 || s.lacksEvidence()
+	}
 	groups := s.waitingFor(s.self)
-	if len(groups) == 0 || s.areAllStarting() {
+	if slices.ContainsFunc(groups, func(g *group) bool { return g.Members().IsMember(s.self) }) {
+		u.lowUntil = now + reclaimTime // a low disk excuses only a missing replica, and this one may yet be dropped
+	}
+	if len(groups) == 0 || now >= u.lowUntil || s.areAllStarting() {
 		return "", false
 	}
 	shown := groups[max(0, slices.IndexFunc(groups, func(g *group) bool { return g.progress(s.self) != "" }))]
@@ -48,10 +80,10 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 }
 
 // areAllStarting reports whether every node has just started and is behind in some group. That is no rollout, and if they all waited, a
-// load balancer would have no node for the healthy shards.
+// load balancer would have no node for the healthy shards. A node that is down does not count, but a slow one may be serving.
 func (s *Survey) areAllStarting() bool {
 	canServe := func(id node.NodeID) bool { return !s.nodes[id].Starting || len(s.waitingFor(id)) == 0 }
-	return len(s.nodes) > 1 && !slices.ContainsFunc(s.responders(), canServe)
+	return len(s.nodes) > 1 && !s.lacksEvidence() && !slices.ContainsFunc(s.responders(), canServe)
 }
 
 func (s *Survey) waitingFor(id node.NodeID) []*group {
@@ -86,7 +118,7 @@ func (s *Survey) lacksEvidence() bool {
 // its replica to make space for a snapshot.
 func (s *Survey) isReplacing(g *group, id node.NodeID) bool {
 	works := func(g *group) bool { return g.Leader != 0 || !s.lacksQuorum(g) }
-	if !s.registry.Is(id, controller.Active) || s.nodes[id].LowDisk || !works(g) || !works(s.group(s.registry.Home())) {
+	if !s.registry.Is(id, controller.Active) || !works(g) || !works(s.group(s.registry.Home())) {
 		return false
 	}
 	if g.Members().IsLearner(id) {

@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"testing"
+	"time"
 
 	"sqsd/node"
 	"sqsd/node/codec"
@@ -10,20 +11,35 @@ import (
 	"sqsd/node/task/goroutine"
 )
 
+type manualClock struct {
+	goroutine.Runtime
+	now time.Duration
+}
+
+func (c *manualClock) Elapsed() time.Duration { return c.now }
+
 // startup follows node 3.
 func (c *cluster) startup() *Startup {
+	u := c.startupOn(&manualClock{})
+	u.ObserveDisk(node.SpaceOK, false)
+	return u
+}
+
+func (c *cluster) startupOn(clock *manualClock) *Startup {
 	return NewStartup(Source{
-		Self: 3, InitialShards: 1, Runtime: goroutine.Runtime{}, Known: func() ids { return ids{1, 2, 3, 4} },
+		Self: 3, InitialShards: 1, Runtime: clock, Known: func() ids { return ids{1, 2, 3, 4} },
 		Registry: func() *controller.Registry { return &c.Registry },
 		Query:    func(_ context.Context, id node.NodeID) *Node { return c.nodes[id] },
 	})
 }
 
+// dropReplica removes the replica of node 3.
+func dropReplica(c *cluster) {
+	c.place(ids{1, 2})
+	c.nodes[3].Shards, c.replica(1).Members.Removed = nil, []node.MemberID{3}
+}
+
 func TestStartupWaitsOnlyForWhatEndsByItself(t *testing.T) {
-	dropped := func(c *cluster) {
-		c.place(ids{1, 2})
-		c.nodes[3].Shards, c.replica(1).Members.Removed = nil, []node.MemberID{3}
-	}
 	for name, tc := range map[string]struct {
 		want   string
 		change func(*cluster)
@@ -35,10 +51,12 @@ func TestStartupWaitsOnlyForWhatEndsByItself(t *testing.T) {
 		"leader of 0.1.0": {"", func(c *cluster) {
 			c.nodes[1], c.nodes[2], c.replica(3).Format = &Node{Partial: true}, nil, codec.Format2
 		}},
-		"no quorum":          {"", func(c *cluster) { c.nodes[1], c.nodes[2], c.replica(3).Leader = nil, nil, 0 }},
-		"dropped replica":    {"shard 0", dropped},
-		"no space for it":    {"", func(c *cluster) { dropped(c); c.nodes[3].LowDisk = true }},
-		"no response on it":  {"shard 0", func(c *cluster) { dropped(c); c.nodes[1], c.nodes[2], c.nodes[3].Reaches = nil, nil, ids{1, 2, 3} }},
+		"no quorum":       {"", func(c *cluster) { c.nodes[1], c.nodes[2], c.replica(3).Leader = nil, nil, 0 }},
+		"dropped replica": {"shard 0", dropReplica},
+		"no response on it": {"shard 0", func(c *cluster) {
+			dropReplica(c)
+			c.nodes[1], c.nodes[2], c.nodes[3].Reaches = nil, nil, ids{1, 2, 3}
+		}},
 		"new node":           {"shard 0", func(c *cluster) { c.place(ids{1, 2}); c.Node(3).Replicated = false }},
 		"rebuilt node":       {"shard 0", func(c *cluster) { c.place(ids{1, 2, 4}); c.kill(4); c.Node(3).Replicated = false }},
 		"needed learner":     {"shard 0", func(c *cluster) { c.place(ids{1, 2}, 3) }},
@@ -71,7 +89,11 @@ func TestStartupToleratesTheWritesSinceThePreviousCheck(t *testing.T) {
 }
 
 func TestStartupEndsIfEveryNodeWouldWait(t *testing.T) {
-	for _, peerIsStarting := range []bool{false, true} {
+	for _, tc := range []struct {
+		peerIsStarting bool
+		reaches        ids // node 2 does not respond
+		ends           bool
+	}{{false, ids{1, 3}, false}, {true, ids{1, 3}, true}, {true, ids{1, 2, 3}, false}} {
 		c := newCluster()
 		c.kill(2, 4)
 		for _, id := range (ids{1, 3}) {
@@ -80,9 +102,51 @@ func TestStartupEndsIfEveryNodeWouldWait(t *testing.T) {
 			c.nodes[id].Shards = append(c.nodes[id].Shards, second)
 		}
 		c.replica(3).Applied--
-		c.nodes[1].Starting, c.nodes[3].Starting = peerIsStarting, true
-		if got, _ := c.startup().Check(t.Context()); (got == "") != peerIsStarting {
-			t.Errorf("the peer is starting: %t; waits for %q", peerIsStarting, got)
+		c.nodes[1].Starting, c.nodes[3].Starting, c.nodes[3].Reaches = tc.peerIsStarting, true, tc.reaches
+		if got, _ := c.startup().Check(t.Context()); (got == "") != tc.ends {
+			t.Errorf("%+v: waits for %q", tc, got)
+		}
+	}
+}
+
+func TestStartupExcusesOnlyALastingLackOfSpace(t *testing.T) {
+	const ok, low, full = node.SpaceOK, node.SpaceLow, node.SpaceFull
+	behind := func(c *cluster) { c.replica(3).Applied-- }
+	learner := func(c *cluster) { c.place(ids{1, 2}, 3) }
+	// The steps are a minute apart, and only the last one ends the wait.
+	for name, steps := range map[string][]struct {
+		space node.Space
+		state func(*cluster)
+	}{
+		"full from the start": {{full, behind}},
+		"filled twice":        {{ok, behind}, {full, behind}, {low, behind}, {full, behind}, {full, behind}},
+		"stays low":           {{low, dropReplica}, {low, dropReplica}, {low, dropReplica}},
+		"low twice":           {{low, dropReplica}, {ok, dropReplica}, {low, dropReplica}, {low, dropReplica}},
+		"dropped late":        {{low, behind}, {low, behind}, {low, behind}, {low, dropReplica}, {low, dropReplica}},
+		"needed learner":      {{low, dropReplica}, {low, learner}, {low, learner}, {low, learner}, {low, func(*cluster) {}}},
+	} {
+		c, clock := newCluster(), &manualClock{}
+		u := c.startupOn(clock)
+		for i, step := range steps {
+			*c = *newCluster()
+			step.state(c)
+			clock.now, c.nodes[3].LowDisk = time.Duration(i)*time.Minute, step.space != ok
+			u.ObserveDisk(step.space, false)
+			if got, _ := u.Check(t.Context()); (got == "") != (i == len(steps)-1) {
+				t.Errorf("%s: waits for %q after %v", name, got, clock.now)
+			}
+		}
+	}
+}
+
+func TestStartupWaitsWhileTheNodeLeavesToRejoin(t *testing.T) {
+	for _, down := range []ids{nil, {2}} {
+		c := newCluster()
+		c.kill(down...)
+		u := c.startupOn(&manualClock{})
+		u.ObserveDisk(node.SpaceFull, true)
+		if got, mayProgress := u.Check(t.Context()); got == "" || mayProgress != (down == nil) {
+			t.Errorf("with %v down: waits for %q, may progress: %t", down, got, mayProgress)
 		}
 	}
 }
