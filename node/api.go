@@ -196,7 +196,7 @@ type Config struct {
 	// SnapshotChunkBytes is the chunk size for snapshots and for queues that a shard split copies. It must not change when a node
 	// restarts, because a peer may hold part of a snapshot.
 	SnapshotChunkBytes int
-	// Throttle rate-limits snapshots and shard splits: given the bytes just sent, it returns the delay before the next chunk. All replicas of
+	// Throttle rate-limits catch-ups and shard splits: given the bytes just sent, it returns the delay before the next chunk. All replicas of
 	// a node share it. It may be nil.
 	Throttle func(bytes int) time.Duration
 	// PageKeys is the page size for reads of a queue's ordered sets; see queue.Config.

@@ -10,7 +10,7 @@ type Budget struct {
 	// CheckpointBytes and KeepBytes are divided evenly among the replicas, and lower the limits of the same names in Config.
 	CheckpointBytes, KeepBytes int
 
-	pending, replicas, retained, snapshots atomic.Int64
+	pending, replicas, retained, snapshots, receivers atomic.Int64
 }
 
 // minLogShare keeps a node with many shards and a small disk from checkpointing constantly.
@@ -58,6 +58,27 @@ func (b *Budget) snapshotWindow() int {
 		return maxChunksInFlight
 	}
 	return max(maxChunksInFlight/int(b.snapshots.Load()), 1)
+}
+
+// setReceiving records whether a replica is receiving a snapshot. counted holds what it has recorded before.
+func (b *Budget) setReceiving(counted *bool, receiving bool) {
+	switch {
+	case b == nil || *counted == receiving:
+	case receiving:
+		b.receivers.Add(1)
+	default:
+		b.receivers.Add(-1)
+	}
+	*counted = receiving
+}
+
+// snapshotFlushBytes returns how much of an incoming snapshot is written between two flushes. All snapshots share the store's memory.
+func (c *Config) snapshotFlushBytes() int {
+	bytes, _ := c.logLimits()
+	if c.Budget != nil {
+		bytes /= max(int(c.Budget.receivers.Load()), 1)
+	}
+	return max(bytes, 1)
 }
 
 // pendingLimit returns how many bytes a shard may have pending: no more than is still unused. Stalled shards therefore always leave a share

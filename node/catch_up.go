@@ -2,12 +2,15 @@ package node
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 
 	"sqsd/node/internal/catchup"
+	"sqsd/node/topology"
 )
 
 const (
@@ -24,6 +27,11 @@ type catchUp struct {
 	done            uint64        // bytes received, apart from those of a snapshot in progress
 	stalled         int           // ticks without progress
 	meter           catchup.Meter
+
+	// Raft sends more entries for each acknowledgement, so the leader throttles a replay by holding the latest one until it is due.
+	held   *raftpb.Message
+	due    time.Duration
+	behind uint64 // the bytes that the member lacked at the previous acknowledgement
 }
 
 // wasSentSnapshot reports whether a member is receiving a snapshot, or replaying the log that follows one.
@@ -53,12 +61,55 @@ func (r *Replica) trackMembers() {
 		case r.outgoingTo(id) == nil && (c.stalled > stalledTicks || p.has < r.log.Meta().Index):
 			delete(r.catchUps, id)
 		default:
-			if c.stalled++; p.has > had || r.outgoingTo(id) != nil {
+			if c.stalled++; p.has > had || c.held != nil || r.outgoingTo(id) != nil {
 				c.stalled = 0
 			}
 			c.done += r.log.Bytes(had, p.has)
 			r.measureCatchUp(id)
 		}
+	})
+}
+
+// holdsAck reports whether a message acknowledges entries of a throttled replay, and if so, keeps it for continueReplays.
+func (r *Replica) holdsAck(from NodeID, m *raftpb.Message) bool {
+	c := r.catchUps[from]
+	if c == nil || r.cfg.Throttle == nil || m.GetType() != raftpb.MsgAppResp || m.GetReject() || m.GetTerm() != r.lead.term ||
+		r.appliedAfter(m.GetIndex()).Bytes <= uint64(r.cfg.CheckpointBytes)/4 {
+		return false
+	}
+	if m.GetIndex() > c.held.GetIndex() {
+		c.held = m
+	}
+	return true
+}
+
+// continueReplays releases the acknowledgements that are due. Only what a member gains on the leader counts against the rate limit, so it
+// catches up under any load that it can apply.
+func (r *Replica) continueReplays() {
+	if len(r.catchUps) == 0 {
+		return
+	}
+	for _, id := range slices.Sorted(maps.Keys(r.catchUps)) {
+		c := r.catchUps[id]
+		if c.held == nil {
+			continue
+		}
+		urgent, behind := r.quorumAwaits(id), r.appliedAfter(c.held.GetIndex()).Bytes
+		if !urgent && r.elapsed() < c.due && behind < c.behind {
+			continue
+		}
+		if !urgent && behind < c.behind {
+			c.due = r.elapsed() + r.cfg.Throttle(int(c.behind-behind))
+		}
+		r.step(c.held)
+		c.held, c.behind = nil, behind
+	}
+}
+
+// quorumAwaits reports whether a member that is catching up is needed to accept sends.
+func (r *Replica) quorumAwaits(id NodeID) bool {
+	return slices.Contains(r.members.Voters, id) && !topology.HasQuorum(r.members.Voters, func(v NodeID) bool {
+		return r.isActive(v) && !r.env.Clocks.Clock(v).exited && !r.isLowOnDisk(v) && r.catchUps[v] == nil
 	})
 }
 

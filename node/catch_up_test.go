@@ -78,6 +78,31 @@ func TestRestartedReplicasKeepTheRetainedLog(t *testing.T) {
 	a.wantRetained(true)
 }
 
+func TestReplayIsThrottledUntilTheQuorumNeedsIt(t *testing.T) {
+	w := newConfiguredWorld(t, 3, func(c *Config) {
+		c.CheckpointBytes, c.Throttle = 1<<20, func(int) time.Duration { return time.Hour }
+	})
+	leader := w.leader()
+	isolate := func(id NodeID) { w.lose = func(p packet) bool { return p.from == id || p.to == id } }
+	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
+	isolate(3)
+	for range 30 {
+		w.do(leader, sendTo("q", strings.Repeat("m", 1e6)))
+	}
+	isolate(0)
+	for range 50 { // ticks must pass during the replay
+		w.now += leader.cfg.Tick / 2
+		w.round()
+	}
+	if w.replicas[2].applied.Index == leader.applied.Index {
+		t.Fatal("node 3 has caught up in spite of the throttle")
+	}
+	isolate(2)
+	if w.run(2 * time.Second); w.replicas[2].applied.Index != leader.applied.Index {
+		t.Error("node 3 has not caught up, although the quorum needs it")
+	}
+}
+
 func TestStatusReportsTheProgressOfASnapshot(t *testing.T) {
 	a := newAbsence(t)
 	a.endWithSnapshot()

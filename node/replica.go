@@ -67,6 +67,7 @@ type Replica struct {
 	checkpoints  checkpointer
 	catchUps     map[NodeID]*catchUp // only on the leader
 	retained     int                 // the log entries that are charged to Config.Budget
+	receiving    bool                // Config.Budget counts an incoming snapshot
 	checksums    checksumTable
 	changes      changeTable
 	unsynced     logWrites

@@ -100,7 +100,7 @@ func (r *Replica) storePart(part snapshot.Part) error {
 // acknowledgeStored acknowledges the stored parts, unless the disk has fallen behind. A sender that outran it would fill the store's
 // memory, which blocks the writes of all shards.
 func (r *Replica) acknowledgeStored(in *incomingSnapshot) {
-	if in.unflushed >= r.cfg.CheckpointBytes {
+	if in.unflushed >= r.cfg.snapshotFlushBytes() {
 		if in.flushing {
 			return
 		}

@@ -11,7 +11,6 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/hook"
 	"sqsd/node/internal/snapshot"
-	"sqsd/node/topology"
 )
 
 // outgoingSnapshot is a snapshot being sent.
@@ -130,13 +129,6 @@ func (r *Replica) tickSnapshots() {
 		}
 		o.urgent = r.quorumAwaits(o.to.Node()) || r.retentionLimits().AtRisk(r.appliedAfter(o.id.Index))
 	}
-}
-
-// quorumAwaits reports whether a voter that needs a snapshot is also needed to accept sends.
-func (r *Replica) quorumAwaits(id NodeID) bool {
-	return slices.Contains(r.members.Voters, id) && !topology.HasQuorum(r.members.Voters, func(v NodeID) bool {
-		return r.isActive(v) && !r.env.Clocks.Clock(v).exited && !r.isLowOnDisk(v) && r.outgoingTo(v) == nil
-	})
 }
 
 // restartSnapshot aborts a snapshot whose receiver has restarted and so lost its chunks. Raft starts another if it is still needed.

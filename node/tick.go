@@ -26,6 +26,7 @@ func (r *Replica) runClock() {
 		r.onTick()
 	}
 	r.continueSnapshots()
+	r.continueReplays()
 	r.service.continueSplit()
 	r.tickIfDue()
 }
@@ -83,6 +84,7 @@ func (r *Replica) onTick() {
 	r.tickSnapshots()
 	r.releaseLog()
 	r.dropObsoleteSnapshot()
+	r.cfg.Budget.setReceiving(&r.receiving, r.snapshots.incoming != nil)
 	if r.cfg.OnBlocksSnapshot != nil && r.blocksSnapshot() {
 		r.cfg.OnBlocksSnapshot()
 	}
@@ -131,6 +133,11 @@ func (r *Replica) nextWake() time.Duration {
 	for _, o := range r.snapshots.outgoing {
 		if due, ok := o.Due(); ok {
 			wake = min(wake, due)
+		}
+	}
+	for _, c := range r.catchUps { // order: only the minimum matters
+		if c.held != nil {
+			wake = min(wake, c.due)
 		}
 	}
 	if next := r.service.splits.next; next > r.elapsed() {

@@ -121,7 +121,7 @@ func (s *Settings) addClusterSettings() {
 	s.add("replace-after", window(&s.ReplaceAfter), "10m",
 		"with --replicas: `duration` for which a node may be unreachable before its replicas are rebuilt on other nodes")
 	s.add("move-rate", rate(&s.MoveRate), "32MiB",
-		"rate limit, in `bytes` per second, for the data this node sends to rebalance or split shards")
+		"rate limit, in `bytes` per second, for the data this node sends to rebalance, split or catch up shards")
 }
 
 func (s *Settings) addSQSSettings() {
