@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -92,7 +93,7 @@ func (r *repositories) used(queues []string) repository.Memory {
 	return dir
 }
 
-// prune prunes a repository, and checks that its oldest point has not changed.
+// prune prunes a repository, and checks that its oldest point has not changed, even if it is pinned and outlives its retention.
 func (r *repositories) prune(dir repository.Memory) {
 	_, err := repository.Prune(dir, repository.Retention{Last: 2})
 	checkRepository(err)
@@ -102,8 +103,13 @@ func (r *repositories) prune(dir repository.Memory) {
 	}
 	p, err := l.Point(l.Points[0])
 	checkRepository(err)
+	pinned := maps.Clone(dir)
+	pinned["good"] = dir[p.Name]
+	delete(pinned, p.Name)
+	_, err = repository.Prune(pinned, repository.Retention{Last: 1})
+	checkRepository(err)
 	var file bytes.Buffer
-	if checkRepository(p.Extract(dir, &file)); !bytes.Equal(file.Bytes(), r.files[p.Header.ID]) {
+	if checkRepository(p.Extract(pinned, &file)); !bytes.Equal(file.Bytes(), r.files[p.Header.ID]) {
 		engine.Violate(model.NoSilentCorruption, "", "restore point %s has changed, or is from a failed backup", p.Name)
 	}
 }
