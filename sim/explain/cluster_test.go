@@ -24,13 +24,14 @@ func maintained(t *testing.T) (report *sim.Report, recording *Recording, queue s
 	}
 	settings, _, _ := strings.Cut(string(golden), "\n\n")
 	settings = strings.NewReplacer("old n1\n", "", "\noutage 1", "", "queues q0", "queues "+queue).Replace(settings)
+	settings = strings.Replace(settings, "\nchaos 8s", "\nchaos 11s", 1) // the join follows the split, which rebalancing would delay
 	plan, err := sim.ParsePlan(settings + fmt.Sprintf(`
 
 1ms #0 client 0 -> lb ListQueueTags {"QueueUrl":%[1]q}
 2s #1 client 0 -> n1 CreateQueue {"QueueName":%[1]q}
 3s admin add-shards n2 count 3
-4s admin join n5
-4s admin drain n3 for 1s`, queue))
+4s admin drain n3 for 1s
+10s admin join n5`, queue))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +77,7 @@ func TestPagesOfClusterFailures(t *testing.T) {
 	t.Run("a stall shows the last changes, however old", func(t *testing.T) {
 		page := pageOf(t, model.NewViolation(model.ByFinalCheck, model.Live, "", "", "%v is stuck", model.Shard(2)))
 		wantTexts(t, page.Facts, "When "+since(report.Virtual), "shard 2, led by n")
-		wantTexts(t, page.Cluster, "n5 (ID 4) up since 4.000 s ready", "split complete")
+		wantTexts(t, page.Cluster, "n5 (ID 4) up since 10.000 s ready", "split complete")
 		wantTexts(t, page.Background, "phase ")
 	})
 	t.Run("an acknowledged command shows at its subject", func(t *testing.T) {

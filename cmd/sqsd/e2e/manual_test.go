@@ -62,11 +62,15 @@ func followManual(t *testing.T, source string) {
 	t.Setenv("AWS_ENDPOINT_URL_SNS", p.endpoint)
 	t.Chdir(t.TempDir())
 	must(t, os.WriteFile("reports.json", []byte(`{"Statement":{"Effect":"Allow","Action":"sqs:ReceiveMessage","Resource":"*"}}`), 0o600))
+	must(t, os.Mkdir("DIR", 0o700))
 	for _, words := range all {
 		said := strings.Join(words, " ")
 		words = slices.DeleteFunc(words, func(w string) bool { return w == "--watch" })
 		for i, w := range words {
 			words[i] = strings.NewReplacer("$P", "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3", "/var/lib/sqsd", dir).Replace(w)
+			if points, _ := filepath.Glob("DIR/*.point"); strings.HasSuffix(w, ".point") && len(points) > 0 {
+				words[i] = points[0]
+			}
 		}
 		if len(words) == 0 || strings.HasPrefix(words[0], "-") {
 			if _, err := parseSettings(words); err != nil {
@@ -88,7 +92,7 @@ func followManual(t *testing.T, source string) {
 			}
 			continue
 		}
-		if !slices.Contains([]string{"cert", "check", "export"}, words[0]) {
+		if !slices.Contains([]string{"backups", "cert", "check", "export"}, words[0]) {
 			words = append(words, "--data-dir", p.dir)
 		}
 		var out strings.Builder

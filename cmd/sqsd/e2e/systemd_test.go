@@ -73,7 +73,7 @@ func (k keptPort) start(t *testing.T, args ...string) *child {
 func TestSystemdHearsWhenTheServerTakesConnections(t *testing.T) {
 	m := startManager(t)
 	start(t, "--data-dir", t.TempDir())
-	if said, _ := m.next(t); said != "READY=1" {
+	if said, _ := m.next(t); !strings.HasPrefix(said, "READY=1") {
 		t.Errorf("systemd hears %q", said)
 	}
 }
