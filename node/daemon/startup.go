@@ -75,7 +75,7 @@ func (d *Daemon) awaitCatchUp(ctx context.Context) {
 			return
 		case mayProgress:
 			activeAt = d.rt.Elapsed()
-		case !serves && d.rt.Elapsed() > activeAt+stalledAfter:
+		case (!serves || tracker.FoundOutage()) && d.rt.Elapsed() > activeAt+stalledAfter:
 			state.stalled.Store(true)
 		}
 		if pending != "" {

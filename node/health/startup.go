@@ -22,7 +22,7 @@ type Startup struct {
 	// lowUntil and fullUntil are when the node stops waiting for space, if its disk stays low or full. A disk that has been full since the
 	// start gets no time.
 	lowUntil, fullUntil time.Duration
-	leaving             bool
+	leaving, outage     bool
 }
 
 // NewStartup returns the Startup of the node from.Self.
@@ -45,6 +45,9 @@ func (u *Startup) ObserveDisk(space node.Space, leaving bool) {
 // Reset forgets the previous check, so that the next one tolerates no lag.
 func (u *Startup) Reset() { clear(u.targets) }
 
+// FoundOutage reports whether no shard had a quorum in the latest survey.
+func (u *Startup) FoundOutage() bool { return u.outage }
+
 // Check surveys the cluster once, and describes the groups that still wait for the node, or returns "". mayProgress is false if none
 // has a leader to catch up with. The time between two checks is the lag that the second one tolerates.
 func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) {
@@ -54,6 +57,7 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 	}
 	s := u.from.survey(ctx, sorted(u.from.Known(), []node.NodeID{u.from.Self}), u.targets)
 	u.Reset()
+	u.outage = s.isOutage()
 	for _, g := range s.groups {
 		if g.isLed() {
 			u.targets[g.Shard] = g.latest()
@@ -69,7 +73,11 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 	if slices.ContainsFunc(groups, func(g *group) bool { return g.Members().IsMember(s.self) }) {
 		u.lowUntil = now + reclaimTime // a low disk excuses only a missing replica, and this one may yet be dropped
 	}
-	if len(groups) == 0 || now >= u.lowUntil || s.areAllStarting() {
+	if len(groups) == 0 {
+		pending = s.neededCopy()
+		return pending, pending != ""
+	}
+	if now >= u.lowUntil || s.areAllStarting() {
 		return "", false
 	}
 	shown := groups[max(0, slices.IndexFunc(groups, func(g *group) bool { return g.progress(s.self) != "" }))]
@@ -78,6 +86,33 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 	}
 	return pending, s.lacksEvidence() || slices.ContainsFunc(groups, func(g *group) bool { return g.Leader != 0 })
 }
+
+// neededCopy describes a peer's replacement of its replica that leaves one of this node's groups no voter to spare, or returns "". A
+// rollout would stop the other voter next. That one must be ready, so that a load balancer keeps a node and a cold start completes.
+func (s *Survey) neededCopy() string {
+	isReady := func(id node.NodeID) bool {
+		return id != s.self && s.responds(id) && !s.nodes[id].Starting && !s.nodes[id].Stopping
+	}
+	for _, g := range s.groups {
+		if len(g.Voters) != 2 || !g.isLed() || !g.Members().IsVoter(s.self) || !slices.ContainsFunc(g.Voters, isReady) {
+			continue
+		}
+		for _, id := range s.responders() {
+			n := s.nodes[id]
+			// A starting node limits its own wait for disk space.
+			mayEnd := n.Starting || g.Members().IsLearner(id) && !n.LowDisk && !n.Crowded
+			if mayEnd && !g.Members().IsVoter(id) && s.isReplacing(g, id) && s.registry.Node(id).Replicated && s.areConnected(g.Leader, id) {
+				return g.withProgress(fmt.Sprintf("%s waits for the copy to node %d", g.Shard.Name(), id), id)
+			}
+		}
+	}
+	return ""
+}
+
+// works reports whether a group has a leader, or can elect one.
+func (s *Survey) works(g *group) bool { return g.Leader != 0 || !s.lacksQuorum(g) }
+
+func (s *Survey) isOutage() bool { return !slices.ContainsFunc(s.groups[:len(s.view.Shards)], s.works) }
 
 // areAllStarting reports whether every node has just started and is behind in some group. That is no rollout, and if they all waited, a
 // load balancer would have no node for the healthy shards. A node that is down does not count, but a slow one may be serving.
@@ -117,8 +152,9 @@ func (s *Survey) lacksEvidence() bool {
 // isReplacing reports whether a group lacks a voter until a responder's replica is copied: the node is its learner, is new, or has dropped
 // its replica to make space for a snapshot.
 func (s *Survey) isReplacing(g *group, id node.NodeID) bool {
-	works := func(g *group) bool { return g.Leader != 0 || !s.lacksQuorum(g) }
-	if !s.registry.Is(id, controller.Active) || !works(g) || !works(s.group(s.registry.Home())) {
+	// A copy that lacks a quorum must not keep the node from serving other shards. In an outage there are none.
+	isExcused := (!s.works(g) || !s.works(s.group(s.registry.Home()))) && !s.isOutage()
+	if !s.registry.Is(id, controller.Active) || isExcused {
 		return false
 	}
 	if g.Members().IsLearner(id) {

@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -148,5 +149,58 @@ func TestStartupWaitsWhileTheNodeLeavesToRejoin(t *testing.T) {
 		if got, mayProgress := u.Check(t.Context()); got == "" || mayProgress != (down == nil) {
 			t.Errorf("with %v down: waits for %q, may progress: %t", down, got, mayProgress)
 		}
+	}
+}
+
+func TestStartupExcusesACopyWithoutAQuorumOnlyIfAnotherShardWorks(t *testing.T) {
+	for _, state := range []func(*cluster){dropReplica, func(c *cluster) { c.place(ids{1, 2}, 3) }} {
+		for _, outage := range []bool{true, false} {
+			c := newCluster()
+			state(c)
+			c.kill(2)
+			if !outage {
+				second := *c.replica(1)
+				second.Shard, second.Members = 1, node.Members{Voters: ids{1, 2, 4}}
+				c.nodes[1].Shards = append(c.nodes[1].Shards, second)
+			}
+			c.nodes[3].Shards, c.replica(1).Leader, c.replica(1).Leading = nil, 0, false
+			u := c.startup()
+			if got, mayProgress := u.Check(t.Context()); (got != "") != outage || mayProgress || u.FoundOutage() != outage {
+				t.Errorf("outage %t: waits for %q, may progress: %t", outage, got, mayProgress)
+			}
+		}
+	}
+}
+
+func TestStartupWaitsForAPeersCopyWhileNoVoterCanBeSpared(t *testing.T) {
+	for name, tc := range map[string]struct {
+		waits  bool
+		change func(*cluster)
+	}{
+		"copying":              {true, func(*cluster) {}},
+		"reclaiming space":     {true, func(c *cluster) { c.nodes[2].LowDisk, c.nodes[2].Starting = true, true }},
+		"no space":             {false, func(c *cluster) { c.nodes[2].LowDisk = true }},
+		"learner is down":      {false, func(c *cluster) { c.kill(2) }},
+		"learner is cut off":   {false, func(c *cluster) { c.nodes[2].Reaches = ids{2, 3} }},
+		"cold start":           {false, func(c *cluster) { c.nodes[1].Starting = true }},
+		"other voter stopping": {false, func(c *cluster) { c.nodes[1].Stopping = true }},
+		"three voters":         {false, func(c *cluster) { c.place(ids{1, 3, 4}, 2) }},
+	} {
+		c := newCluster()
+		c.place(ids{1, 3}, 2)
+		tc.change(c)
+		if got, mayProgress := c.startup().Check(t.Context()); (got != "") != tc.waits || mayProgress != tc.waits {
+			t.Errorf("%s: waits for %q, may progress: %t", name, got, mayProgress)
+		}
+	}
+}
+
+func TestSafeToStopShowsTheProgressOfALearner(t *testing.T) {
+	c := newCluster()
+	c.place(ids{1, 2}, 3)
+	c.replica(1).Lags = []node.Lag{{Node: 3, CatchUp: &node.CatchUp{Snapshot: true, Done: 1 << 20, Remaining: 3 << 20}}}
+	v, err := c.survey().SafeToStop(2)
+	if err != nil || v.Safe || !strings.Contains(v.Blockers[0].Reason, "node 3 is still receiving its replica (snapshot, 1 of 4 MiB") {
+		t.Errorf("got %+v, %v", v, err)
 	}
 }

@@ -55,6 +55,9 @@ func (s *Survey) whyNeeded(g *group, stopped []node.NodeID) string {
 		case slices.Contains(stopped, id):
 		case fault == "":
 			remaining = append(remaining, id)
+			if g.Members().IsLearner(id) {
+				faults = append(faults, g.withProgress(fmt.Sprintf("; node %d is still receiving its replica", id), id))
+			}
 		default:
 			faults = append(faults, fmt.Sprintf("; node %d %s", id, fault))
 		}

@@ -126,12 +126,13 @@ var checks = []check{
 		"add the missing key to the --encryption-keys file on all nodes; if it is lost, or the messages are corrupt, " +
 			"delete them: see \"Encryption at rest\" in docs/security.md", false, undecryptable},
 	{"shards are under-replicated",
-		"start or replace the nodes that are down, and check with sqsd safe-to-stop before you stop another",
+		"wait for the repair if all nodes are up, or else start or replace the missing ones; check with sqsd safe-to-stop before you stop any",
 		false, shardsWith(health.UnderReplicated)},
 	{"the cluster has too few nodes for its replicas", "add nodes with sqsd --join, and stop none until they have their replicas", false,
 		problems(health.TooFewNodes)},
 	{"the control group is under-replicated",
-		"start, replace or remove the nodes that are down", false, controlGroupWith(health.UnderReplicated)},
+		"wait for the repair if all nodes are up, or else start, replace or remove the missing ones",
+		false, controlGroupWith(health.UnderReplicated)},
 	repairWaits(health.ForQuorum, "it cannot continue without a quorum: "+quorumAdvice),
 	repairWaits(health.ForRegistry, "start the nodes that are down, upgrade any that run 0.1.0, and remove any --max-format below 3"),
 	repairWaits(health.ForSpareNode, "start the nodes that are down, or add a node with sqsd --join"),
@@ -168,7 +169,8 @@ var checks = []check{
 				voters = append(voters, fmt.Sprintf("node %d", n.ID))
 			}
 		}
-		if len(voters) != 2 {
+		awaitsThird := len(f.Nodes) > 2 && len(f.verdict.Of(health.UnderReplicated)) > 0
+		if len(voters) != 2 || awaitsThird {
 			return nil
 		}
 		return voters

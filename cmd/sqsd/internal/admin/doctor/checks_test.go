@@ -344,3 +344,11 @@ func TestARecoveryPlanNamesAnotherCluster(t *testing.T) {
 		t.Errorf("without another cluster: got %q", got)
 	}
 }
+
+func TestAReplicaReplacementIsNotATwoNodeCluster(t *testing.T) {
+	f := well()
+	f.Nodes[2].Votes, f.ShardList[0].State = 0, admin.UnderReplicated
+	if found := Examine(f); len(found) != 1 || found[0].Problem != "shards are under-replicated" {
+		t.Errorf("found %v", found)
+	}
+}
