@@ -140,7 +140,11 @@ func (w *writer) run() error {
 		if err := w.next(); err != nil {
 			return err
 		}
-		switch kindOf(w.line) {
+		kind := kindOf(w.line)
+		if kind == "topic" {
+			p.Topics++
+		}
+		switch kind {
 		case "series":
 			if err := w.series(); err != nil {
 				return err

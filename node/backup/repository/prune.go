@@ -25,6 +25,28 @@ func (r Retention) expired(points []string) (names []string) {
 	return names
 }
 
+// VerifyRetained reads all data of the points that [Prune] would keep, unless it would keep all.
+func VerifyRetained(s Storage, r Retention) error {
+	l, err := List(s)
+	expired, verifier := r.expired(l.Points), Verifier{Storage: s}
+	if err != nil || len(expired) == 0 {
+		return err
+	}
+	for _, name := range slices.Concat(l.Pinned, l.Points) {
+		if slices.Contains(expired, name) {
+			continue
+		}
+		p, err := l.Point(name)
+		if err != nil {
+			return err
+		}
+		if err := verifier.Verify(p); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
 // Pruned is what [Prune] has deleted.
 type Pruned struct {
 	Points []string `json:"points"`

@@ -62,6 +62,7 @@ type Point struct {
 	Added   int64            `json:"added"`   // the bytes of its new packs
 	Packs   map[string]int64 `json:"packs"`   // the sizes of all packs that it needs
 	Index   []chunk          `json:"index"`
+	Topics  int              `json:"-"` // set only by [Add]
 }
 
 func (p *Point) encode() ([]byte, error) {
@@ -124,6 +125,9 @@ func IsPoint(s Storage, name string) (bool, error) {
 	err := s.ReadAt(name, head, 0)
 	return err == nil && string(head) == Magic, err
 }
+
+// IsPack reports whether a file name is that of a pack.
+func IsPack(name string) bool { return packName.MatchString(name) }
 
 func (l *Listing) matching(pattern *regexp.Regexp) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.sizes)), func(name string) bool { return !pattern.MatchString(name) })

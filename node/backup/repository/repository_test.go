@@ -240,6 +240,16 @@ func TestPruneDeletesNothingBesideAnUnreadablePoint(t *testing.T) {
 	}
 }
 
+func TestAddCountsUnchangedTopicsToo(t *testing.T) {
+	s := newShard(t)
+	for i, name := range []string{"a", "b"} {
+		s.do(&wire.CreateTopicRequest{Name: name})
+		if got := s.add().Topics; got != i+1 {
+			t.Errorf("counted %d topics, want %d", got, i+1)
+		}
+	}
+}
+
 func TestTopicsWithEqualDeduplicationIDsStayApart(t *testing.T) {
 	s := newShard(t)
 	for _, name := range []string{"a.fifo", "b.fifo"} {

@@ -68,7 +68,7 @@ func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep re
 	if shown.end(); err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s to %s, adding %s\n", new(contents).describe(p.Summary), dir.Path(p.Name),
+	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s to %s, adding %s\n", (&contents{topics: p.Topics}).describe(p.Summary), dir.Path(p.Name),
 		backupSize(p.Added))
 	switch done, err := dir.Prune(keep); {
 	case errors.Is(err, backupfile.ErrBeingRead):

@@ -9,15 +9,57 @@ import (
 	"testing"
 )
 
-func TestInterruptedExtractLeavesNoFile(t *testing.T) {
-	dir, out := t.TempDir(), t.TempDir()
+// twoPoints returns a directory of incremental backups, and its files.
+func twoPoints(t *testing.T) (dir string, points, packs []string) {
+	t.Helper()
+	dir = t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("../../../../node/backup/repository/testdata/format1")); err != nil {
 		t.Fatal(err)
 	}
+	points, _ = filepath.Glob(filepath.Join(dir, "*.point"))
+	packs, _ = filepath.Glob(filepath.Join(dir, "*.pack"))
+	return dir, points, packs
+}
+
+func TestExtractOverwritesNoIncrementalBackup(t *testing.T) {
+	_, points, packs := twoPoints(t)
+	for _, target := range []string{points[0], points[1], packs[0]} {
+		var said strings.Builder
+		code := Run(t.Context(), []string{"backups", "extract", points[1], target}, io.Discard, &said)
+		if code != exitFailed || !strings.Contains(said.String(), "extract to another file") {
+			t.Errorf("%s: exited with %d: %s", target, code, &said)
+		}
+	}
+}
+
+func TestPruneDeletesOnlyIfTheRetainedPointsAreIntact(t *testing.T) {
+	for _, corrupt := range []bool{false, true} {
+		dir, points, packs := twoPoints(t)
+		for _, pack := range packs {
+			data, err := os.ReadFile(pack)
+			if err == nil && corrupt {
+				copy(data[len(data)/2:], "junk")
+				err = os.WriteFile(pack, data, 0o600)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		var said strings.Builder
+		code := Run(t.Context(), []string{"backups", "prune", "--keep", "1", dir}, io.Discard, &said)
+		if (code == exitFailed) != corrupt || isPoint(points[0]) != corrupt {
+			t.Errorf("corrupt %t: exited with %d: %s", corrupt, code, &said)
+		}
+	}
+}
+
+func TestInterruptedExtractLeavesNoFile(t *testing.T) {
+	_, points, _ := twoPoints(t)
+	out := t.TempDir()
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	var said strings.Builder
-	args := []string{"backups", "extract", filepath.Join(dir, "00000002-20260101T000000Z.point"), filepath.Join(out, "backup.jsonl")}
+	args := []string{"backups", "extract", points[1], filepath.Join(out, "backup.jsonl")}
 	code := Run(ctx, args, io.Discard, &said)
 	if left, _ := os.ReadDir(out); code != exitFailed || len(left) > 0 || !strings.Contains(said.String(), errInterrupted.Error()) {
 		t.Errorf("exited with %d and left %v: %s", code, left, &said)
