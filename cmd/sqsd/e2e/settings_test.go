@@ -88,14 +88,15 @@ func TestACredentialsFileOnOneNodeAddsOnlyLocalUsers(t *testing.T) {
 	wantParts(t, said, "differs from the cluster in profile readonly", "profile local (access key ...ocal): only on node 3")
 }
 
-func TestTheConsoleAcceptsNoKeyBeforeTheSettingsAreConfirmed(t *testing.T) {
+func TestTheConsoleShowsOnlyStatusBeforeTheSettingsAreConfirmed(t *testing.T) {
 	c := startOneWrong(t, "--credentials", teamFile(t))
 	createQueue(t, c.nodes[2].member("admin"), "q")
 	for _, p := range c.nodes {
 		p.stop(t)
 	}
 	g := start(t, c.BootstrapArgs(3, 3, "--credentials", teamFile(t), "--admin-listen", "127.0.0.1:0")...).guest(t)
-	g.sees("login", formOf(t, "key=admin&secret=admin"), http.StatusServiceUnavailable, "has not confirmed")
+	g.sees("login", formOf(t, "key=admin&secret=admin"), http.StatusOK, "quorum")
+	g.sees("create", formOf(t, "name=new"), http.StatusServiceUnavailable, "has not confirmed")
 	g.sees("users", nil, http.StatusServiceUnavailable, "has not confirmed")
 }
 

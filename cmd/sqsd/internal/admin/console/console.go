@@ -110,20 +110,18 @@ type visit struct {
 	*http.Request
 	*Console
 	caller caller
-	// provisional is set if the caller is trusted by settings that the cluster may have changed. It then sees only status pages.
-	provisional bool
+	// unconfirmed is set if the caller is trusted by settings or a clock that the cluster has not confirmed. It then sees only status pages,
+	// which the last survivor's operator needs for a recovery.
+	unconfirmed *wire.Error
 }
 
 // serve returns a handler that renders a page if the caller has the needed rights.
 func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		provisional := c.cfg.Test == nil && !c.cfg.Settings.View().Confirmed && c.cfg.Unsigned()
-		if !provisional && !c.awaitConfirmed(w, r) {
-			return
-		}
-		v := &visit{r, c, c.caller(r), provisional}
-		if provisional && r.Method == http.MethodPost {
-			c.write(w, v, failed(http.StatusServiceUnavailable, nodesettings.Unavailable(nodesettings.ErrUnconfirmed).Text))
+		unconfirmed := c.checkConfirmed(r.Context())
+		v := &visit{r, c, c.caller(r), unconfirmed}
+		if unconfirmed != nil && (r.Method == http.MethodPost || needed == Admin) {
+			c.write(w, v, failed(unconfirmed.Code.Status(), unconfirmed.Text))
 			return
 		}
 		if needed == Admin {
@@ -167,18 +165,17 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 	})
 }
 
-// awaitConfirmed reports whether the node can tell valid keys from revoked and expired ones, and otherwise rejects the request.
-func (c *Console) awaitConfirmed(w http.ResponseWriter, r *http.Request) bool {
-	if c.cfg.Test != nil {
-		return true
+// checkConfirmed returns an error while the node cannot tell valid keys from revoked and expired ones.
+func (c *Console) checkConfirmed(ctx context.Context) *wire.Error {
+	switch {
+	case c.cfg.Test != nil:
+		return nil
+	case c.cfg.Unsigned() && !c.cfg.Settings.View().Confirmed:
+		return nodesettings.Unavailable(nodesettings.ErrUnconfirmed)
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), lookTime)
+	ctx, cancel := context.WithTimeout(ctx, lookTime)
 	defer cancel()
-	err := c.cfg.AwaitConfirmed(ctx)
-	if err != nil {
-		c.write(w, &visit{Request: r, Console: c}, failed(err.Code.Status(), err.Text))
-	}
-	return err == nil
+	return c.cfg.AwaitConfirmed(ctx)
 }
 
 // goTo sends a browser to another page of the console. The address is relative, unlike those of http.Redirect.
@@ -191,8 +188,8 @@ const readOnlyText = "This console is read-only."
 
 // do authorizes and executes an API request for the caller. Every operation of the console goes through it.
 func (v *visit) do(req wire.Request) (wire.Response, *wire.Error) {
-	if v.provisional {
-		return nil, nodesettings.Unavailable(nodesettings.ErrUnconfirmed)
+	if v.unconfirmed != nil {
+		return nil, v.unconfirmed
 	}
 	if !v.caller.may(req) {
 		return nil, wire.Errorf(wire.AccessDenied, readOnlyText)

@@ -120,9 +120,6 @@ func (c *Console) askForKeys(w http.ResponseWriter, r *http.Request, key, proble
 const maxLoginBytes = 4 << 10
 
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
-	if !c.awaitConfirmed(w, r) {
-		return
-	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
 	if !c.cfg.Unsigned() && c.sessions.start(w, r, r.FormValue("key"), r.FormValue("secret")) {
 		goTo(w, "./")
