@@ -77,4 +77,7 @@ func checksum(data []byte) uint32 {
 // missingBlobPanic is the value with which Pebble 2.1.7 panics when it reads from a missing blob file.
 const missingBlobPanic = "unknown metadata type: <nil>"
 
+// leakedIteratorPanic follows it at the end of Close, when all writes and background work are complete, if that read was a Get.
+const leakedIteratorPanic = "element has outstanding references"
+
 var errMissingBlob = fmt.Errorf("%w: a value file is missing", disk.ErrCorrupt)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -71,4 +72,29 @@ func TestCorruptionInLargeBlock(t *testing.T) {
 	if err := readAll(fs, Log); !errors.Is(err, disk.ErrCorrupt) {
 		t.Errorf("opening and reading returned %v", err)
 	}
+}
+
+func TestStoreClosesAfterAGetFromAnEmptyValueFile(t *testing.T) {
+	fs := vfs.NewMem()
+	db, err := Open(Options{Dir: "db", FS: fs}, State)
+	ok(t, err)
+	var b disk.Batch
+	b.Set([]byte("k"), make([]byte, 4<<10))
+	ok(t, db.Commit(&b))
+	ok(t, db.Close())
+	names, err := fs.List("db")
+	ok(t, err)
+	for _, name := range names {
+		if strings.HasSuffix(name, blobSuffix) {
+			f, err := fs.Create("db/"+name, vfs.WriteCategoryUnspecified)
+			ok(t, err)
+			ok(t, f.Close())
+		}
+	}
+	db, err = Open(Options{Dir: "db", FS: fs, ReadOnly: true}, State)
+	ok(t, err)
+	if _, err := db.Get([]byte("k")); !errors.Is(err, disk.ErrCorrupt) {
+		t.Errorf("Get: %v, want ErrCorrupt", err)
+	}
+	ok(t, db.Close())
 }

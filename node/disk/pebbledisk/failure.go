@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/record"
@@ -26,6 +27,8 @@ type failure struct {
 	once sync.Once
 	done chan struct{} // closed when err is set
 	err  error
+
+	leaked atomic.Bool // a panic has unwound a read, whose iterator may still be open
 }
 
 var _ pebble.Logger = (*failure)(nil)
@@ -77,10 +80,12 @@ func guard(f *failure, op func() error) (err error) {
 		case error: // Pebble's commit pipeline panics with the WAL writer's error
 			err = f.set(p)
 		case string:
-			if p != missingBlobPanic {
+			if p == missingBlobPanic {
+				f.leaked.Store(true)
+				err = errMissingBlob
+			} else if p != leakedIteratorPanic || !f.leaked.Load() {
 				panic(p)
 			}
-			err = errMissingBlob
 		default:
 			panic(p)
 		}
