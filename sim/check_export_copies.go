@@ -125,7 +125,11 @@ func (c *exportCopies) requireAll(got exported, what string, mayLack func(body s
 func (c *exportCopies) checkRedundantGaps() {
 	covered, first := c.index(c.raft.Meta().Index, c.applied), c.index(c.applied+1, c.raft.Last()-2)
 	a, b := c.without(covered, first), c.without(c.index(first+2, c.raft.Last()))
-	if got := c.export(a, b); !reflect.DeepEqual(got, c.want) {
+	whole := c.without()
+	whole.LogErr = disk.ErrCorrupt // a damaged log may have lost the end of a split, so the partly copied queue is exported too
+	got := c.export(a, b)
+	c.requireAll(got, "logs with redundant gaps", func(string) bool { return false })
+	if !reflect.DeepEqual(got, c.want) && !reflect.DeepEqual(got, c.export(whole)) {
 		engine.Violate(model.Durable, "", "two copies of %v that lack different entries export %d messages, which differ from its %d",
 			model.Shard(c.config.Shard), len(got.stored), len(c.want.stored))
 	}
