@@ -18,7 +18,7 @@ import (
 type Config struct {
 	// Replica is the configuration of every replica. Open fills in Shard, Settled, ClusterFormat, Post and, with MoveRate, Throttle.
 	Replica node.Config
-	// MoveRate limits the snapshot bytes per second that all replicas together send; 0 means no limit.
+	// MoveRate limits the bytes per second that all replicas together send for catch-ups and splits; 0 means no limit.
 	MoveRate int
 	Runtime  task.Runtime
 	Loops    Loops

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// rateLimiter limits the snapshot bytes per second that all replicas together read and send.
+// rateLimiter limits the bytes per second that all replicas together send for catch-ups and splits.
 type rateLimiter struct {
 	rate int
 	now  func() time.Duration
