@@ -103,7 +103,7 @@ const (
 var promiseProbes = []node.Probe{
 	probeGroupInDrain, probeGroupInShutdown, probeGroupOnLowDisk, probeGroupWhileEmpty, probeGroupRevoked, probeRemovedUnready,
 	probeCommandRejected, probeRejoinedForSpace, probeOneWilling, probeRejoinedCorrupt, probeOneLinkCut, probeForkSaved,
-	probeShortAbsence, probeLongAbsence, probeRollout,
+	probeShortAbsence, probeLongAbsence, probeRollout, probeStaleFiles,
 }
 
 // Some promises need nodes to communicate. They are due only after a time without faults.

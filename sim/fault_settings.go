@@ -165,6 +165,7 @@ func (p *Plan) rightSettings() nodesettings.Settings {
 // ownSettings returns what a node's flags and files say.
 func (p *process) ownSettings() nodesettings.Settings {
 	s := p.world.plan.rightSettings()
+	p.settings.files.addTo(&s)
 	if p.hasMistake(wrongRegion) {
 		s.Region = otherRegion
 	}

@@ -101,6 +101,7 @@ type instance struct {
 type nodeSettings struct {
 	format   node.Format // the newest that its binary knows
 	mistakes mistakes
+	files    editedFiles
 }
 
 // member is a replica with what it was given.

@@ -30,12 +30,14 @@ type failoverTrial struct {
 	waiting []*process    // the nodes that have not served one yet
 }
 
+// hasFailoverPhase is false in a run with load, because checkCapacity has filled the pools.
+func (p *Plan) hasFailoverPhase() bool { return p.timesFailover && !p.faultFree && !p.hasLoad() }
+
 func failoverPhase(w *World) {
 	r := engine.NewRandom(w.plan.environment(), "failover")
 	shard, idle := r.IntN(w.shards()), r.Chance(50)
 	voters, leads := w.having(shard), func(p *process) bool { return p.leads(shard) }
-	// In a run with load, checkCapacity has filled the pools.
-	if !w.plan.timesFailover || w.plan.faultFree || w.plan.hasLoad() || !slices.ContainsFunc(voters, leads) {
+	if !w.plan.hasFailoverPhase() || !slices.ContainsFunc(voters, leads) {
 		return
 	}
 	if len(voters) < 3 {

@@ -22,6 +22,7 @@ func restPhase(w *World) {
 	checkCallsForgotten(w)
 	checkIdle(w)
 	checkContacts(w)
+	checkLegacyMarker(preferredLeader(w, 0))
 	awaitQuarantinesReviewed(w)
 	checkLeaks(w)
 	checkCreditReturned(w)

@@ -278,6 +278,7 @@ func (w *World) healAndCheck() {
 	w.verdicts.finish()
 	checkEncryptedImport(w)
 	failoverPhase(w)
+	staleFilesPhase(w)
 	soleVoterPhase(w)
 }
 

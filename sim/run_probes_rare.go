@@ -30,6 +30,7 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	probeRejoinedCorrupt:                 {Default: 60},
 	probeShortAbsence:                    {Default: 100},
 	probeLongAbsence:                     {Default: 100},
+	probeStaleFiles:                      {Default: 60},
 	probeRollout:                         {Default: 60},
 	probeForkSaved:                       {Default: 60},
 	probeOneLinkCut:                      {Default: 60},

@@ -54,6 +54,12 @@ func (v *View) Unconfirmed() error {
 // IsQueueFileAgreed reports whether QueueFile is the choice of a majority, and not only this node's.
 func (v *View) IsQueueFileAgreed() bool { return v.isSingleNode || v.agreed[queueFileName] != "" }
 
+// MayApplyQueueFile reports whether the node's queue file, and the namespace of its ARNs, do not contradict the cluster's.
+func (v *View) MayApplyQueueFile(needsMajority bool) bool {
+	return v.Confirmed && v.QueueFile == v.Own.QueueFile && v.Account == v.Own.Account && v.Region == v.Own.Region &&
+		(!needsMajority || v.IsQueueFileAgreed())
+}
+
 // EntryAccess returns how the node checks its own clients. Its peers can raise that level, but never open a listener that its operator
 // has protected.
 func (v *View) EntryAccess() Access {

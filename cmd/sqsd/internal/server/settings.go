@@ -47,11 +47,9 @@ func digestOf(f *queuefile.File) string {
 // calls outvoted while the cluster has another file or namespace, or the file lacks a majority that it needs.
 func (v *Server) awaitQueueFile(ctx context.Context, needsMajority bool, outvoted func()) *settings.View {
 	for pause := 10 * time.Millisecond; v.cfg.Queues != ""; {
-		if s := v.daemon.Settings.View(); s.Confirmed {
-			if s.QueueFile == s.Own.QueueFile && s.Account == s.Own.Account && s.Region == s.Own.Region &&
-				(!needsMajority || s.IsQueueFileAgreed()) {
-				return s
-			}
+		if s := v.daemon.Settings.View(); s.MayApplyQueueFile(needsMajority) {
+			return s
+		} else if s.Confirmed {
 			outvoted()
 			pause = time.Second
 		}
