@@ -27,11 +27,7 @@ type catchUp struct {
 	done            uint64        // bytes received, apart from those of a snapshot in progress
 	stalled         int           // ticks without progress
 	meter           catchup.Meter
-
-	// Raft sends more entries for each acknowledgement, so the leader throttles a replay by holding the latest one until it is due.
-	held   *raftpb.Message
-	due    time.Duration
-	behind uint64 // the bytes that the member lacked at the previous acknowledgement
+	throttle        catchup.Throttle
 }
 
 // wasSentSnapshot reports whether a member is receiving a snapshot, or replaying the log that follows one.
@@ -61,7 +57,8 @@ func (r *Replica) trackMembers() {
 		case r.outgoingTo(id) == nil && (c.stalled > stalledTicks || p.has < r.log.Meta().Index):
 			delete(r.catchUps, id)
 		default:
-			if c.stalled++; p.has > had || c.held != nil || r.outgoingTo(id) != nil {
+			held, _ := c.throttle.Held()
+			if c.stalled++; p.has > had || held != nil || r.outgoingTo(id) != nil {
 				c.stalled = 0
 			}
 			c.done += r.log.Bytes(had, p.has)
@@ -77,32 +74,20 @@ func (r *Replica) holdsAck(from NodeID, m *raftpb.Message) bool {
 		r.appliedAfter(m.GetIndex()).Bytes <= uint64(r.cfg.CheckpointBytes)/4 {
 		return false
 	}
-	if m.GetIndex() > c.held.GetIndex() {
-		c.held = m
-	}
+	c.throttle.Hold(m)
 	return true
 }
 
-// continueReplays releases the acknowledgements that are due. Only what a member gains on the leader counts against the rate limit, so it
-// catches up under any load that it can apply.
+// continueReplays releases the acknowledgements that are due.
 func (r *Replica) continueReplays() {
 	if len(r.catchUps) == 0 {
 		return
 	}
 	for _, id := range slices.Sorted(maps.Keys(r.catchUps)) {
-		c := r.catchUps[id]
-		if c.held == nil {
-			continue
+		t := &r.catchUps[id].throttle
+		if ack, _ := t.Held(); ack != nil && t.Release(r.elapsed(), r.appliedAfter(ack.GetIndex()).Bytes, r.quorumAwaits(id), r.cfg.Throttle) {
+			r.step(ack)
 		}
-		urgent, behind := r.quorumAwaits(id), r.appliedAfter(c.held.GetIndex()).Bytes
-		if !urgent && r.elapsed() < c.due && behind < c.behind {
-			continue
-		}
-		if !urgent && behind < c.behind {
-			c.due = r.elapsed() + r.cfg.Throttle(int(c.behind-behind))
-		}
-		r.step(c.held)
-		c.held, c.behind = nil, behind
 	}
 }
 

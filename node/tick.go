@@ -136,8 +136,8 @@ func (r *Replica) nextWake() time.Duration {
 		}
 	}
 	for _, c := range r.catchUps { // order: only the minimum matters
-		if c.held != nil {
-			wake = min(wake, c.due)
+		if ack, due := c.throttle.Held(); ack != nil {
+			wake = min(wake, due)
 		}
 	}
 	if next := r.service.splits.next; next > r.elapsed() {

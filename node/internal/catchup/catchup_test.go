@@ -3,6 +3,8 @@ package catchup
 import (
 	"testing"
 	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
 )
 
 func TestLogIsRetainedWhileWorthwhileAndAffordable(t *testing.T) {
@@ -34,6 +36,24 @@ func TestRemainingTimeAllowsForNewWrites(t *testing.T) {
 		}
 		if _, rate, left := m.Read(); rate != 100 || left != want {
 			t.Errorf("with %d new bytes a second: rate %d and %v left, want 100 and %v", written, rate, left, want)
+		}
+	}
+}
+
+func TestThrottleDelaysOnlyWhatAMemberGains(t *testing.T) {
+	var throttle Throttle
+	for i, step := range []struct {
+		now              time.Duration
+		behind           uint64
+		urgent, released bool
+	}{
+		{0, 100, false, true}, {0, 90, false, true}, {9, 80, false, false}, {9, 95, false, true},
+		{9, 50, true, true}, {10, 45, false, true}, {14, 40, false, false}, {15, 40, false, true},
+	} {
+		throttle.Hold(&raftpb.Message{Index: new(uint64(i + 1))})
+		got := throttle.Release(step.now, step.behind, step.urgent, func(bytes int) time.Duration { return time.Duration(bytes) })
+		if held, _ := throttle.Held(); got != step.released || got != (held == nil) {
+			t.Errorf("%+v: released %t, holds %v", step, got, held)
 		}
 	}
 }
