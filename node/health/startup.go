@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,7 +23,9 @@ type Startup struct {
 	// lowUntil and fullUntil are when the node stops waiting for space, if its disk stays low or full. A disk that has been full since the
 	// start gets no time.
 	lowUntil, fullUntil time.Duration
-	leaving, outage     bool
+	// pausedUntil is when the node stops waiting for a peer's copy, if that stays paused. It is 0 until a pause is observed.
+	pausedUntil     time.Duration
+	leaving, outage bool
 }
 
 // NewStartup returns the Startup of the node from.Self.
@@ -74,8 +77,13 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 		u.lowUntil = now + reclaimTime // a low disk excuses only a missing replica, and this one may yet be dropped
 	}
 	if len(groups) == 0 {
-		pending = s.neededCopy()
-		return pending, pending != ""
+		needed, paused := s.neededCopy()
+		if !paused {
+			u.pausedUntil = 0
+		} else if u.pausedUntil = cmp.Or(u.pausedUntil, now+reclaimTime); now >= u.pausedUntil {
+			return "", false
+		}
+		return needed, needed != ""
 	}
 	if now >= u.lowUntil || s.areAllStarting() {
 		return "", false
@@ -89,24 +97,27 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 
 // neededCopy describes a peer's replacement of its replica that leaves one of this node's groups no voter to spare, or returns "". A
 // rollout would stop the other voter next. That one must be ready, so that a load balancer keeps a node and a cold start completes.
-func (s *Survey) neededCopy() string {
+// paused is true if no such copy can advance now, for example because the peer lacks disk space or is not a learner yet.
+func (s *Survey) neededCopy() (needed string, paused bool) {
 	isReady := func(id node.NodeID) bool {
 		return id != s.self && s.responds(id) && !s.nodes[id].Starting && !s.nodes[id].Stopping
 	}
 	for _, g := range s.groups {
-		if len(g.Voters) != 2 || !g.isLed() || !g.Members().IsVoter(s.self) || !slices.ContainsFunc(g.Voters, isReady) {
+		if len(g.Voters) != 2 || !s.responds(g.Leader) || !g.Members().IsVoter(s.self) || !slices.ContainsFunc(g.Voters, isReady) {
 			continue
 		}
 		for _, id := range s.responders() {
-			n := s.nodes[id]
+			if g.Members().IsVoter(id) || !s.isReplacing(g, id) || !s.registry.Node(id).Replicated || !s.areConnected(g.Leader, id) {
+				continue
+			}
+			needed = g.withProgress(fmt.Sprintf("%s waits for the copy to node %d", g.Shard.Name(), id), id)
 			// A starting node limits its own wait for disk space.
-			mayEnd := n.Starting || g.Members().IsLearner(id) && !n.LowDisk && !n.Crowded
-			if mayEnd && !g.Members().IsVoter(id) && s.isReplacing(g, id) && s.registry.Node(id).Replicated && s.areConnected(g.Leader, id) {
-				return g.withProgress(fmt.Sprintf("%s waits for the copy to node %d", g.Shard.Name(), id), id)
+			if n := s.nodes[id]; g.isLed() && (n.Starting || g.Members().IsLearner(id) && !n.LowDisk && !n.Crowded) {
+				return needed, false
 			}
 		}
 	}
-	return ""
+	return needed, needed != ""
 }
 
 // works reports whether a group has a leader, or can elect one.

@@ -179,7 +179,6 @@ func TestStartupWaitsForAPeersCopyWhileNoVoterCanBeSpared(t *testing.T) {
 	}{
 		"copying":              {true, func(*cluster) {}},
 		"reclaiming space":     {true, func(c *cluster) { c.nodes[2].LowDisk, c.nodes[2].Starting = true, true }},
-		"no space":             {false, func(c *cluster) { c.nodes[2].LowDisk = true }},
 		"learner is down":      {false, func(c *cluster) { c.kill(2) }},
 		"learner is cut off":   {false, func(c *cluster) { c.nodes[2].Reaches = ids{2, 3} }},
 		"cold start":           {false, func(c *cluster) { c.nodes[1].Starting = true }},
@@ -191,6 +190,35 @@ func TestStartupWaitsForAPeersCopyWhileNoVoterCanBeSpared(t *testing.T) {
 		tc.change(c)
 		if got, mayProgress := c.startup().Check(t.Context()); (got != "") != tc.waits || mayProgress != tc.waits {
 			t.Errorf("%s: waits for %q, may progress: %t", name, got, mayProgress)
+		}
+	}
+}
+
+func TestStartupExcusesOnlyALastingPauseOfAPeersCopy(t *testing.T) {
+	copying := func(*cluster) {}
+	removed := func(c *cluster) { c.place(ids{1, 3}); c.replica(1).Members.Removed = []node.MemberID{2} }
+	for name, paused := range map[string]func(*cluster){
+		"not yet added":    removed,
+		"reclaiming space": func(c *cluster) { removed(c); c.nodes[2].LowDisk = true },
+		"low learner":      func(c *cluster) { c.nodes[2].LowDisk = true },
+		"crowded learner":  func(c *cluster) { c.nodes[2].Crowded = true },
+		"taking over": func(c *cluster) {
+			c.replica(1).Leader, c.replica(1).Leading, c.replica(2).Leader, c.replica(3).Leader = 3, false, 3, 3
+		},
+	} {
+		c, clock := newCluster(), &manualClock{}
+		u := c.startupOn(clock)
+		// The steps are a minute apart, and only the last one ends the wait.
+		steps := []func(*cluster){paused, paused, copying, paused, paused, paused}
+		for i, step := range steps {
+			*c = *newCluster()
+			c.place(ids{1, 3}, 2)
+			step(c)
+			clock.now = time.Hour + time.Duration(i)*time.Minute
+			u.ObserveDisk(node.SpaceOK, false)
+			if got, _ := u.Check(t.Context()); (got == "") != (i == len(steps)-1) {
+				t.Errorf("%s: waits for %q at step %d", name, got, i)
+			}
 		}
 	}
 }
