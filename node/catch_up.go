@@ -37,6 +37,7 @@ func (r *Replica) wasSentSnapshot(id NodeID) bool {
 
 // trackMembers updates the members' positions and catch-ups. A leader calls it at every tick.
 func (r *Replica) trackMembers() {
+	r.lead.stall.Tick(r.raft.BasicStatus().HardState.GetCommit(), r.log.Last())
 	maps.DeleteFunc(r.catchUps, func(id NodeID, _ *catchUp) bool { return !r.members.IsMember(id) })
 	r.raft.WithProgress(func(member uint64, _ raft.ProgressType, pr tracker.Progress) {
 		id := MemberID(member).Node()
@@ -93,9 +94,10 @@ func (r *Replica) continueReplays() {
 
 // quorumAwaits reports whether a member that is catching up is needed to accept sends.
 func (r *Replica) quorumAwaits(id NodeID) bool {
-	return slices.Contains(r.members.Voters, id) && !topology.HasQuorum(r.members.Voters, func(v NodeID) bool {
+	isAvailable := func(v NodeID) bool {
 		return r.isActive(v) && !r.env.Clocks.Clock(v).exited && !r.isLowOnDisk(v) && r.catchUps[v] == nil
-	})
+	}
+	return r.members.IsVoter(id) && (r.lead.stall.Ticks() >= r.cfg.ElectionTicks || !topology.HasQuorum(r.members.Voters, isAvailable))
 }
 
 // measureCatchUp samples a member's progress, and logs it periodically.

@@ -78,7 +78,8 @@ func TestRestartedReplicasKeepTheRetainedLog(t *testing.T) {
 	a.wantRetained(true)
 }
 
-func TestReplayIsThrottledUntilTheQuorumNeedsIt(t *testing.T) {
+// newThrottledReplay returns a cluster in which node 3 needs hours to replay the log.
+func newThrottledReplay(t *testing.T) *world {
 	w := newConfiguredWorld(t, 3, func(c *Config) {
 		c.CheckpointBytes, c.Throttle = 1<<20, func(int) time.Duration { return time.Hour }
 	})
@@ -97,9 +98,29 @@ func TestReplayIsThrottledUntilTheQuorumNeedsIt(t *testing.T) {
 	if w.replicas[2].applied.Index == leader.applied.Index {
 		t.Fatal("node 3 has caught up in spite of the throttle")
 	}
-	isolate(2)
-	if w.run(2 * time.Second); w.replicas[2].applied.Index != leader.applied.Index {
-		t.Error("node 3 has not caught up, although the quorum needs it")
+	return w
+}
+
+func TestCatchUpIsThrottledUntilTheQuorumNeedsIt(t *testing.T) {
+	for source, begin := range map[string]func(*testing.T) *world{
+		"log":      newThrottledReplay,
+		"snapshot": func(t *testing.T) *world { a := newAbsence(t); a.endWithSnapshot(); return a.world },
+	} {
+		t.Run(source+", silent voter", func(t *testing.T) {
+			w := begin(t)
+			w.lose = func(p packet) bool { return p.from == 2 || p.to == 2 }
+			if w.run(2 * time.Second); w.replicas[2].applied.Index != w.leader().applied.Index {
+				t.Error("node 3 has not caught up, although the quorum needs it")
+			}
+		})
+		t.Run(source+", voter with a stalled disk", func(t *testing.T) {
+			w := begin(t)
+			w.replicas[1].stallDisk()
+			send := submit(w.leader(), sendTo("q", "m"))
+			if w.run(2 * time.Second); !send.ended || send.res.Err != nil {
+				t.Errorf("the send has ended: %t, with %v", send.ended, send.res.Err)
+			}
+		})
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+
+	"sqsd/node/internal/catchup"
 )
 
 // leadership is the replica's view of its shard's leader. It is reset whenever the term or the leader changes.
@@ -26,6 +28,7 @@ type leadership struct {
 	heard        time.Duration // follower only: when the leader's last message arrived
 	offer        snapshotOffer // follower only: from the last heartbeat
 	first        uint64        // leader only: index of the term's first entry
+	stall        catchup.Stall // leader only
 	transfers    int           // leader only: number of attempts by transferToPreferred
 	transferees  []NodeID      // leader only: targets of leadership transfers, most recent last
 	declined     bool          // leader only: the target of the latest transfer has declined

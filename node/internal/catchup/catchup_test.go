@@ -57,3 +57,15 @@ func TestThrottleDelaysOnlyWhatAMemberGains(t *testing.T) {
 		}
 	}
 }
+
+func TestStallCountsOnlyWhileEntriesWaitInVain(t *testing.T) {
+	var s Stall
+	for _, step := range []struct {
+		commit, last uint64
+		want         int
+	}{{5, 5, 0}, {5, 5, 0}, {5, 6, 1}, {5, 8, 2}, {6, 8, 0}, {6, 8, 1}, {8, 8, 0}} {
+		if s.Tick(step.commit, step.last); s.Ticks() != step.want {
+			t.Errorf("%+v: %d ticks", step, s.Ticks())
+		}
+	}
+}
