@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -55,8 +56,9 @@ func TestAnyRetainedPointCanBeImported(t *testing.T) {
 	createQueue(t, p.client(), "jobs")
 	for range 3 {
 		p.wantSaid(t, nil, "send", "jobs", "hello")
-		p.wantOutput(t, "backup --incremental --keep 2 "+dir, exitOK, "1 queue")
+		p.wantOutput(t, "backup --incremental "+dir, exitOK, "1 queue")
 	}
+	doNow(t, "backups", "prune", "--keep", "2", dir)
 	points, _ := filepath.Glob(filepath.Join(dir, "*.point"))
 	if len(points) != 2 {
 		t.Fatalf("the directory has the points %v", points)
@@ -71,4 +73,32 @@ func TestAnyRetainedPointCanBeImported(t *testing.T) {
 		t.Error(said)
 	}
 	p.wantOutput(t, "import "+points[1], exitOK, "3 new messages")
+}
+
+func TestIncrementalBackupNeverPrunesTheLastIntactPoint(t *testing.T) {
+	p, dir := start(t, "--data-dir", shortDir(t)), shortDir(t)
+	p.waitReady(t)
+	createQueue(t, p.client(), "jobs")
+	p.wantOutput(t, "backup --incremental "+dir, exitOK)
+	points, _ := filepath.Glob(filepath.Join(dir, "*.point"))
+	intact := filepath.Join(dir, "00000001-20200101T000000Z.point") // from an earlier hour, so pruning is due
+	if err := os.Rename(points[0], intact); err != nil {
+		t.Fatal(err)
+	}
+	older, _ := filepath.Glob(filepath.Join(dir, "*.pack"))
+	p.wantSaid(t, nil, "send", "jobs", "hello")
+	p.wantOutput(t, "backup --incremental "+dir, exitOK)
+	packs, _ := filepath.Glob(filepath.Join(dir, "*.pack"))
+	pack := slices.DeleteFunc(packs, func(name string) bool { return slices.Contains(older, name) })[0]
+	data, err := os.ReadFile(pack)
+	if err != nil {
+		t.Fatal(err)
+	}
+	data[40] ^= 1 // in the message, which precedes the index
+	if err := os.WriteFile(pack, data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p.wantOutput(t, "backup --incremental --keep 1 "+dir, exitFailed, "nothing was pruned")
+	doNow(t, "check", intact)
+	p.wantOutput(t, "backup --incremental --full --keep 1 "+dir, exitOK, "pruned 3 restore points")
 }

@@ -15,7 +15,7 @@ type Retention struct {
 func (r Retention) expired(points []string) (names []string) {
 	hours := map[string]bool{}
 	for i, name := range slices.Backward(points) {
-		hour := name[len("00000001-"):len("00000001-20060102T15")]
+		hour := hourOf(name)
 		if !hours[hour] && len(hours) < r.Hourly {
 			hours[hour] = true
 		} else if i < len(points)-r.Last && r != (Retention{}) {
@@ -23,6 +23,18 @@ func (r Retention) expired(points []string) (names []string) {
 		}
 	}
 	return names
+}
+
+func hourOf(point string) string { return point[len("00000001-"):len("00000001-20060102T15")] }
+
+// IsDue reports whether a backup should apply the retention, which needs [VerifyRetained] and so is too costly to do every minute. It is
+// due from the first point of each hour until it succeeds. The points are sorted, oldest first.
+func (r Retention) IsDue(points []string) bool {
+	n := len(points)
+	for n > 1 && hourOf(points[n-2]) == hourOf(points[n-1]) {
+		n--
+	}
+	return len(r.expired(points[:n])) > 0
 }
 
 // VerifyRetained reads all data of the points that [Prune] would keep, unless it would keep all.
@@ -54,7 +66,7 @@ type Pruned struct {
 }
 
 // Prune deletes the points that are not retained, and then the packs that no point needs. It deletes nothing if a retained point is
-// unreadable, because it cannot tell what that point needs.
+// unreadable, because it cannot tell what that point needs. Call [VerifyRetained] first: an expired point may be the last intact one.
 func Prune(s Storage, r Retention) (Pruned, error) {
 	l, err := List(s)
 	if err != nil {

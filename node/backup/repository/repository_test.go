@@ -2,6 +2,7 @@ package repository
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"math/bits"
@@ -227,6 +228,26 @@ func TestPruneKeepsRecentHourlyAndPinnedPoints(t *testing.T) {
 	want := []string{"good.point", names[5], names[8], names[10], names[11]}
 	if got := s.verify(); err != nil || !slices.Equal(got, want) || s.dir["other.pack"] == nil {
 		t.Errorf("got %v, %v; want %v and the foreign file", got, err, want)
+	}
+}
+
+func TestRetentionIsDueOnceAnHourUntilItIsApplied(t *testing.T) {
+	for _, keep := range []Retention{{Last: 1}, {Hourly: 1}, {Last: 30, Hourly: 2}} {
+		var points []string
+		var due []int
+		for minute := range 200 {
+			points = append(points, fmt.Sprintf("%08d-20260301T%02d%02d00Z.point", minute, minute/60, minute%60))
+			if !keep.IsDue(points) {
+				continue
+			}
+			if due = append(due, minute); minute != 120 { // that attempt fails
+				expired := keep.expired(points)
+				points = slices.DeleteFunc(points, func(name string) bool { return slices.Contains(expired, name) })
+			}
+		}
+		if want := []int{60, 120, 121, 180}; !slices.Equal(due, want) {
+			t.Errorf("%+v is due in the minutes %v, want %v", keep, due, want)
+		}
 	}
 }
 

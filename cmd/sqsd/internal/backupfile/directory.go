@@ -65,19 +65,35 @@ func (d Directory) View(ctx context.Context, f func() error) error {
 	return f()
 }
 
-// Prune is [repository.Prune], within [Directory.Update].
-func (d Directory) Prune(keep repository.Retention) (repository.Pruned, error) {
+// Prune is [repository.Prune], within [Directory.Update]. It deletes a point only if all data of the retained ones is intact.
+func (d Directory) Prune(keep repository.Retention) (done repository.Pruned, err error) {
+	// Verification is slow, so it must neither lock out a restore, nor start while one would prevent the pruning anyway.
+	if err := d.withoutReaders(func() error { return nil }); err != nil {
+		return done, err
+	}
+	if err := repository.VerifyRetained(d, keep); err != nil {
+		return done, fmt.Errorf("%w; nothing was pruned: run sqsd backups verify, and delete the restore points that are broken", err)
+	}
+	err = d.withoutReaders(func() (err error) {
+		done, err = repository.Prune(d, keep)
+		return err
+	})
+	return done, err
+}
+
+// withoutReaders calls f while no [Directory.View] runs, or returns [ErrBeingRead].
+func (d Directory) withoutReaders(f func() error) error {
 	file, err := d.openLock(readLock, os.O_RDWR)
 	if err != nil {
-		return repository.Pruned{}, err
+		return err
 	}
 	defer file.Close()
 	if locked, err := system.TryLock(file, true); err != nil {
-		return repository.Pruned{}, err
+		return err
 	} else if !locked {
-		return repository.Pruned{}, ErrBeingRead
+		return ErrBeingRead
 	}
-	return repository.Prune(d, keep)
+	return f()
 }
 
 // create creates a private file. Root gives it to the owner of the directory, so that one run with sudo does not lock out the schedule.

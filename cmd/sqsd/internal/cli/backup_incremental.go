@@ -70,6 +70,9 @@ func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep re
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s to %s, adding %s\n", (&contents{topics: p.Topics}).describe(p.Summary), dir.Path(p.Name),
 		backupSize(p.Added))
+	if l, err := repository.List(dir); err == nil && !keep.IsDue(l.Points) {
+		keep = repository.Retention{} // still reports unreadable points
+	}
 	switch done, err := dir.Prune(keep); {
 	case errors.Is(err, backupfile.ErrBeingRead):
 		fmt.Fprintln(cmd.OutOrStdout(), err)

@@ -34,9 +34,6 @@ func (s *session) backups() *cobra.Command {
 		Use: "prune DIR", Short: "Delete old restore points, and data that no restore point needs", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return updateBackups(cmd, args[0], func(dir backupfile.Directory, keep repository.Retention) error {
-				if err := repository.VerifyRetained(dir, keep); err != nil {
-					return fmt.Errorf("%w; nothing was pruned: run sqsd backups verify, and delete the restore points that are broken", err)
-				}
 				done, err := dir.Prune(keep)
 				if err != nil {
 					return err
