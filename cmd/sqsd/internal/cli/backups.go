@@ -51,9 +51,6 @@ func (s *session) backups() *cobra.Command {
 		Use: "extract POINT FILE", Short: "Write a restore point as a single backup file", Args: cobra.ExactArgs(2),
 		Long: "Writes a restore point as a single backup file, compressed with gzip if FILE ends in .gz.\n\n" + outputHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if path, err := filepath.EvalSymlinks(args[1]); err == nil && (isPoint(path) || repository.IsPack(filepath.Base(path))) {
-				return fmt.Errorf("%s is part of an incremental backup: extract to another file, such as sqsd.jsonl.gz", args[1])
-			}
 			return readPoint(cmd, args[0], func(in io.Reader) error {
 				return writeBackup(newOutput(cmd, args[1]), func(w io.Writer) error {
 					_, err := io.Copy(w, in)

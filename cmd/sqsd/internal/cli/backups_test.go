@@ -21,13 +21,18 @@ func twoPoints(t *testing.T) (dir string, points, packs []string) {
 	return dir, points, packs
 }
 
-func TestExtractOverwritesNoIncrementalBackup(t *testing.T) {
+func TestOutputOverwritesNoIncrementalBackup(t *testing.T) {
 	_, points, packs := twoPoints(t)
-	for _, target := range []string{points[0], points[1], packs[0]} {
-		var said strings.Builder
-		code := Run(t.Context(), []string{"backups", "extract", points[1], target}, io.Discard, &said)
-		if code != exitFailed || !strings.Contains(said.String(), "extract to another file") {
-			t.Errorf("%s: exited with %d: %s", target, code, &said)
+	empty := t.TempDir()
+	for _, command := range [][]string{
+		{"backups", "extract", points[1]}, {"backup", "--data-dir", empty}, {"export", empty}, {"user", "export", "--data-dir", empty},
+	} {
+		for _, target := range []string{points[0], points[1], packs[0]} {
+			var said strings.Builder
+			code := Run(t.Context(), append(command, target), io.Discard, &said)
+			if code != exitFailed || !strings.Contains(said.String(), "is part of an incremental backup") {
+				t.Errorf("%v %s: exited with %d: %s", command, target, code, &said)
+			}
 		}
 	}
 }

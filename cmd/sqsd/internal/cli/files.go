@@ -7,12 +7,14 @@ import (
 	"io"
 	"math"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/outfile"
 	"sqsd/cmd/internal/system"
+	"sqsd/node/backup/repository"
 )
 
 // Help text for the commands that call newOutput and readInput.
@@ -34,6 +36,14 @@ func newOutput(cmd *cobra.Command, name string) output {
 		out.summary = cmd.ErrOrStderr()
 	}
 	return out
+}
+
+// Write is [outfile.File.Write], but refuses to overwrite a restore point or a pack.
+func (o output) Write(write func(io.Writer) error) error {
+	if path, err := filepath.EvalSymlinks(o.Name); err == nil && (isPoint(path) || repository.IsPack(filepath.Base(path))) {
+		return fmt.Errorf("%s is part of an incremental backup: write to another file", o.Name)
+	}
+	return o.File.Write(write)
 }
 
 // inputName names the FILE argument of a command that reads one.
