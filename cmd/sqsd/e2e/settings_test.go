@@ -97,7 +97,9 @@ func TestTheConsoleShowsOnlyStatusBeforeTheSettingsAreConfirmed(t *testing.T) {
 	g := start(t, c.BootstrapArgs(3, 3, "--credentials", teamFile(t), "--admin-listen", "127.0.0.1:0")...).guest(t)
 	g.sees("login", formOf(t, "key=admin&secret=admin"), http.StatusOK, "quorum")
 	g.sees("create", formOf(t, "name=new"), http.StatusServiceUnavailable, "has not confirmed")
-	g.sees("users", nil, http.StatusServiceUnavailable, "has not confirmed")
+	for _, page := range []string{"users", "topics", "subscription"} {
+		g.sees(page, nil, http.StatusServiceUnavailable, "has not confirmed")
+	}
 }
 
 func TestAProxyHeaderThatOneNodeTrustsSatisfiesNoPolicy(t *testing.T) {

@@ -115,12 +115,15 @@ type visit struct {
 	unconfirmed *wire.Error
 }
 
+// statusPages are the only pages that an unconfirmed caller may read.
+var statusPages = map[string]bool{"/console/": true, "/console/cluster": true, "/console/recovery": true}
+
 // serve returns a handler that renders a page if the caller has the needed rights.
 func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		unconfirmed := c.checkConfirmed(r.Context())
 		v := &visit{r, c, c.caller(r), unconfirmed}
-		if unconfirmed != nil && (r.Method == http.MethodPost || needed == Admin) {
+		if unconfirmed != nil && (r.Method == http.MethodPost || !statusPages[r.URL.Path]) {
 			c.write(w, v, failed(unconfirmed.Code.Status(), unconfirmed.Text))
 			return
 		}
