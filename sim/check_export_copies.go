@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"reflect"
 	"slices"
 
@@ -34,6 +35,7 @@ type exportCopies struct {
 type exported struct {
 	stored, inTransfer []queue.BackupMessage
 	now                wire.Time
+	ingested           uint64 // the latest migration into the shard that has ended
 }
 
 func (e exported) has(body string) bool {
@@ -107,7 +109,7 @@ func (c *exportCopies) export(copies ...salvage.Copy) (got exported) {
 		b.Queue(m, name, func(next *queue.BackupMessage) bool { got.stored = append(got.stored, *next); return true })
 	}
 	b.InTransfer(func(next *queue.BackupMessage) { got.inTransfer = append(got.inTransfer, *next) })
-	if got.now = m.Now(); m.Err() != nil {
+	if got.now, got.ingested = m.Now(), m.Summary().Ingested; m.Err() != nil {
 		engine.Violate(model.Durable, "", "cannot write the export of %v: %v", model.Shard(c.config.Shard), m.Err())
 	}
 	return got
@@ -125,14 +127,26 @@ func (c *exportCopies) requireAll(got exported, what string, mayLack func(body s
 func (c *exportCopies) checkRedundantGaps() {
 	covered, first := c.index(c.raft.Meta().Index, c.applied), c.index(c.applied+1, c.raft.Last()-2)
 	a, b := c.without(covered, first), c.without(c.index(first+2, c.raft.Last()))
-	whole := c.without()
-	whole.LogErr = disk.ErrCorrupt // a damaged log may have lost the end of a split, so the partly copied queue is exported too
-	got := c.export(a, b)
-	c.requireAll(got, "logs with redundant gaps", func(string) bool { return false })
-	if !reflect.DeepEqual(got, c.want) && !reflect.DeepEqual(got, c.export(whole)) {
+	if got := c.withoutIncomingQueue(c.export(a, b)); !reflect.DeepEqual(got, c.want) {
 		engine.Violate(model.Durable, "", "two copies of %v that lack different entries export %d messages, which differ from its %d",
 			model.Shard(c.config.Shard), len(got.stored), len(c.want.stored))
 	}
+}
+
+// withoutIncomingQueue removes the messages of a queue that a split is still copying into the intact replica. A damaged log may have lost
+// the end of that split, so its export has them, under a placeholder name.
+func (c *exportCopies) withoutIncomingQueue(e exported) exported {
+	all := e.stored
+	e.stored = nil
+	for _, m := range all {
+		var shard node.ShardID
+		var migration uint64
+		_, err := fmt.Sscanf(m.Queue, "recovered-split-%d-%d", &shard, &migration)
+		if err != nil || shard != c.config.Shard || migration <= c.want.ingested {
+			e.stored = append(e.stored, m)
+		}
+	}
+	return e
 }
 
 func (c *exportCopies) checkGap() {
