@@ -53,6 +53,8 @@ type restorer struct {
 	shards    []node.Status        // as of the start, indexed by ID
 	blocked   map[string]wire.Time // see Cluster.BlockedNames
 	report    Restored
+	// maxTransfers bounds a batch. A queue has one in flight, so this and the commit latency limit its rate.
+	maxTransfers int
 
 	header    Header
 	arns      *strings.Replacer // rewrites the backup's ARNs to the cluster's account and region
@@ -101,6 +103,8 @@ func (r *restorer) begin(h Header) error {
 	if err := r.survey(format); err != nil {
 		return err
 	}
+	oldest := slices.MinFunc(r.shards, func(a, b node.Status) int { return cmp.Compare(a.Format, b.Format) })
+	r.maxTransfers = queue.ImportBatch(oldest.Format)
 	if r.selection.Replace {
 		if err := r.replace(); err != nil {
 			return err

@@ -23,6 +23,7 @@ type testCluster struct {
 	mu        sync.Mutex
 	machines  []*queue.Machine
 	now       time.Time
+	format    node.Format
 	keys      Keys
 	authorize func(topic, queue, policy string) bool
 	calls     int
@@ -33,7 +34,7 @@ type testCluster struct {
 const initialShards = 2
 
 func newTestCluster(t *testing.T, shards int, waiting ...node.ShardID) *testCluster {
-	c := &testCluster{t: t, now: time.Now(), machines: make([]*queue.Machine, shards)}
+	c := &testCluster{t: t, now: time.Now(), format: node.NewestFormat, machines: make([]*queue.Machine, shards)}
 	for shard := range node.ShardID(shards) {
 		c.open(shard)
 	}
@@ -61,10 +62,11 @@ func (c *testCluster) lose(shard node.ShardID) {
 
 func (c *testCluster) apply(shard node.ShardID, req wire.Request) queue.Result {
 	m, stamp := c.machines[shard], queue.Stamp{Time: wire.Time(c.now.UnixMilli()), Limits: queue.DefaultLimits()}
-	if accept, ok := req.(*queue.AcceptCommand); m.NeedsImport(req) || ok && m.SkipsImported(accept) {
+	if accept, ok := req.(*queue.AcceptCommand); m.NeedsImport(req) || ok && m.SkipsImported(accept) ||
+		queue.MinFormat(req) > byte(c.format) {
 		return queue.Result{Err: wire.Errorf(wire.InternalFailure, "The leader rejects the request.")}
 	}
-	stamp.Format = byte(node.NewestFormat)
+	stamp.Format = byte(c.format)
 	copy(stamp.Seed[:], fmt.Sprint(c.calls))
 	m.Begin(stamp)
 	defer m.Flush()
@@ -95,7 +97,7 @@ func (c *testCluster) execute(ctx context.Context, req wire.Request) (res node.R
 
 func (c *testCluster) survey(context.Context) (all []node.Status, _ error) {
 	for i, m := range c.machines {
-		all = append(all, node.Status{Shard: node.ShardID(i), Format: node.NewestFormat, AwaitsImport: m.AwaitsImport(), Epoch: m.Epoch()})
+		all = append(all, node.Status{Shard: node.ShardID(i), Format: c.format, AwaitsImport: m.AwaitsImport(), Epoch: m.Epoch()})
 	}
 	return all, nil
 }

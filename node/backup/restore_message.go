@@ -11,9 +11,8 @@ import (
 )
 
 const (
-	// maxTransfers and maxBytes bound a batch. A larger message is sent alone.
-	maxTransfers = 100
-	maxBytes     = 256 << 10
+	// maxBytes bounds a batch. A larger message is sent alone.
+	maxBytes = 768 << 10
 	// windowBytes bounds the messages that are read while the previous ones are being sent.
 	windowBytes = 1 << 20
 )
@@ -33,7 +32,7 @@ type batch struct {
 	bytes     int
 }
 
-func (w *window) add(q *target, s *stream, t queue.Transfer) {
+func (w *window) add(q *target, s *stream, t queue.Transfer, maxTransfers int) {
 	all := w.batches[q]
 	if w.batches == nil {
 		w.batches = map[*target][]*batch{}
@@ -41,9 +40,11 @@ func (w *window) add(q *target, s *stream, t queue.Transfer) {
 	if len(all) == 0 {
 		w.queues = append(w.queues, q)
 	}
-	if n := len(all) - 1; n < 0 || all[n].stream != s || len(all[n].transfers) == maxTransfers || all[n].bytes >= maxBytes {
+	if n := len(all) - 1; n < 0 || all[n].stream != s || len(all[n].transfers) == maxTransfers || all[n].bytes+t.Size() > maxBytes {
 		all = append(all, &batch{stream: s, first: s.length})
-		w.batches[q] = all
+		if w.batches[q] = all; n >= 0 { // it will probably be as long as the previous one
+			all[n+1].transfers = make([]queue.Transfer, 0, len(all[n].transfers))
+		}
 	}
 	b := all[len(all)-1]
 	b.transfers, b.bytes, w.bytes = append(b.transfers, t), b.bytes+t.Size(), w.bytes+t.Size()
@@ -82,7 +83,7 @@ func (r *restorer) add(a *queue.BackupMessage) error {
 		route := r.route(q.Name)
 		r.touched[route[slices.IndexFunc(route, r.waits)]] = true
 	}
-	if r.window.add(q, s, t); r.window.bytes >= windowBytes {
+	if r.window.add(q, s, t, r.maxTransfers); r.window.bytes >= windowBytes {
 		r.flush()
 	}
 	return context.Cause(r.ctx)

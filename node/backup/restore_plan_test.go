@@ -98,7 +98,7 @@ func TestReplaceLeavesOnlyTheLastBackup(t *testing.T) {
 		c.restore(right, Selection{Queues: []string{jobs}})
 		c.restore(wrong, Selection{Queues: []string{jobs, extra}})
 		before, plan := c.content(0), c.restore(right, Selection{Shards: first, Replace: true, DryRun: true})
-		if plan.Counts != (Counts{Messages: 110, Stored: 110}) || len(plan.Problems) > 0 || c.content(0) != before {
+		if plan.Counts != (Counts{Messages: 510, Stored: 510}) || len(plan.Problems) > 0 || c.content(0) != before {
 			t.Fatalf("the dry run changed the shard, or has a wrong plan: %+v", plan)
 		}
 		c.calls, c.fails = 0, func(call int) bool { return call == failing }

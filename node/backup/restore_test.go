@@ -11,6 +11,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -25,7 +26,7 @@ var (
 func linkedShards(t *testing.T) *testCluster {
 	c, arn := newTestCluster(t, 2), wire.QueueARN("r", wire.DefaultAccount, failed)
 	c.fill(failed, 3)
-	c.fill(jobs, 110, wire.Pair{Name: wire.AttrRedrivePolicy, Value: fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":3}`, arn)})
+	c.fill(jobs, 510, wire.Pair{Name: wire.AttrRedrivePolicy, Value: fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":3}`, arn)})
 	c.do(&wire.CreateTopicRequest{Name: news})
 	c.do(&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: news}, Protocol: "sqs", Endpoint: arn})
 	return c
@@ -64,6 +65,23 @@ func TestShardResumesOnlyWithAllItsData(t *testing.T) {
 			c.restore(file, Selection{Shards: first, Again: s.Again})
 			c.restore(file, Selection{Shards: allLost})
 			check(false)
+		}
+	}
+}
+
+func TestImportResumesWithLargerBatchesAfterAnUpgrade(t *testing.T) {
+	source := linkedShards(t)
+	file := source.backup(whole, 0, 1)
+	for failing, struck := 1, true; struck; failing++ {
+		c := newTestCluster(t, 2)
+		c.format, c.fails = codec.FormatLargeImports-1, func(call int) bool { return call == failing }
+		_, err := c.tryRestore(file, Selection{})
+		if struck = c.calls >= failing; !struck && err != nil {
+			t.Fatalf("before the upgrade: %v", err)
+		}
+		c.format, c.fails = codec.FormatLargeImports, nil
+		if c.restore(file, Selection{}); c.content(0, 1) != source.content(0, 1) {
+			t.Fatalf("failing at call %d left %.900s", failing, c.content(0, 1))
 		}
 	}
 }
@@ -120,7 +138,7 @@ func TestDryRunPredictsTheImport(t *testing.T) {
 	if c.content(0, 1) != before || !c.machines[0].AwaitsImport() {
 		t.Error("the dry run changed the cluster")
 	}
-	if got := c.restore(file, Selection{}); !reflect.DeepEqual(got, plan) || got.Counts != (Counts{Messages: 110, Skipped: 3, Stored: 113}) {
+	if got := c.restore(file, Selection{}); !reflect.DeepEqual(got, plan) || got.Counts != (Counts{Messages: 510, Skipped: 3, Stored: 513}) {
 		t.Errorf("planned %+v, got %+v", plan, got)
 	}
 }

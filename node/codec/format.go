@@ -139,6 +139,8 @@ const (
 	FormatDirectTransfers = Format6
 	// FormatCopyTiming lets a topic's shard report the age of its copies, so that an offset between queue times does not make them late.
 	FormatCopyTiming = Format6
+	// FormatLargeImports raises the number of messages that an import restores with one command.
+	FormatLargeImports = Format6
 	// FormatSettings adds a node's record of the cluster's settings. Older binaries never read it, so it is written in every format.
 	FormatSettings = Format6
 )

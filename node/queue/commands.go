@@ -201,7 +201,9 @@ func Pipelines(req wire.Request) bool {
 // MinFormat returns the data format that introduced a request. Until a shard is upgraded to that format, some of its replicas may be unable
 // to apply the request.
 func MinFormat(req wire.Request) byte {
-	if accept, ok := req.(*AcceptCommand); ok && accept.HasDeliveries() {
+	if accept, ok := req.(*AcceptCommand); ok && len(accept.Transfers) > maxTransfers {
+		return byte(codec.FormatLargeImports)
+	} else if ok && accept.HasDeliveries() {
 		return byte(codec.FormatTopics)
 	}
 	if _, ok := req.(*RememberCommand); ok && req.Resource().Kind == wire.TopicKind {

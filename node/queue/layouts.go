@@ -180,7 +180,7 @@ func layoutAccept(c *codec.Coder, r *AcceptCommand) {
 	}
 	c.Uint(&r.Barrier)
 	c.Uint(&r.First)
-	codec.List(c, &r.Transfers, minBytes, maxTransfers, func(c *codec.Coder, v *Transfer) { v.code(c) })
+	codec.List(c, &r.Transfers, minBytes, maxImported, func(c *codec.Coder, v *Transfer) { v.code(c) })
 }
 
 func layoutSplit(c *codec.Coder, r *SplitCommand) {

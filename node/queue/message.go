@@ -3,7 +3,6 @@ package queue
 import (
 	"encoding/binary"
 	"encoding/hex"
-	"strings"
 
 	"sqsd/node/codec"
 	"sqsd/wire"
@@ -169,8 +168,9 @@ func newUUID(high, low uint64) (id messageID) {
 }
 
 func parseMessageID(text string) (id messageID, ok bool) {
-	raw, _ := hex.DecodeString(strings.ReplaceAll(text, "-", "")) // malformed text fails the comparison
-	copy(id[:], raw)
+	if len(text) == 36 {
+		_, _ = hex.Decode(id[:], []byte(text[:8]+text[9:13]+text[14:18]+text[19:23]+text[24:])) // malformed text fails the comparison
+	}
 	return id, id.String() == text
 }
 

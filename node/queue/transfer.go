@@ -85,15 +85,23 @@ const (
 )
 
 func codeOutcomes(c *codec.Coder, outcomes *[]Outcome) {
-	codec.List(c, outcomes, 1, maxTransfers, func(c *codec.Coder, o *Outcome) {
+	codec.List(c, outcomes, 1, maxImported, func(c *codec.Coder, o *Outcome) {
 		if c.Byte((*byte)(o)); *o < Accepted || *o > lastOutcome {
 			c.Fail(codec.ErrNumber)
 		}
 	})
 }
 
-// maxTransfers is the maximum number of transfers in an AcceptCommand.
-const maxTransfers = 100
+// An AcceptCommand has at most maxTransfers transfers or, from codec.FormatLargeImports, maxImported of an import.
+const maxTransfers, maxImported = 100, 500
+
+// ImportBatch returns how many transfers an import may put into one [AcceptCommand].
+func ImportBatch(format codec.Format) int {
+	if format < codec.FormatLargeImports {
+		return maxTransfers
+	}
+	return maxImported
+}
 
 // AcceptCommand carries transfers to their target shard, which skips any that it has already seen. The response is an [AcceptResponse].
 type AcceptCommand struct {
