@@ -27,7 +27,7 @@
 //
 // # Hooks
 //
-// Most runs force legal but rare branches, and hold tasks between a read and its use: see fault_hooks.go. No hook excuses a request.
+// Most runs force legal but rare branches, and hold tasks between a read and its use: see hooks.go. No hook excuses a request.
 //
 // # Determinism
 //

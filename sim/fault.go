@@ -11,12 +11,12 @@ import (
 )
 
 // Fault model: each run enables a random subset of the fault kinds, with random weights, and draws faults from it at random
-// intervals (fault_schedule.go). A fault targets a node, often a leader, and ends after a while. Faults may overlap, but a new
+// intervals (fault_draw.go). A fault targets a node, often a leader, and ends after a while. Faults may overlap, but a new
 // partition replaces the previous one. All nodes may be down at once. A crash never loses synced data, so every node that suffers no data
 // loss keeps an intact copy. A fault that is impossible when its time comes is skipped. All faults end with the chaos phase.
 //
 // The files fault_*.go define the fault kinds by subject. Some faults wait for the moment at which they do most harm: see
-// fault_trigger.go and fault_member_change.go.
+// fault_trigger.go and members_disturb.go.
 
 // faultKind is a kind of fault: what it is called, which runs have it, and how it is drawn, checked and injected.
 type faultKind struct {

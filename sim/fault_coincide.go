@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// Fault model of coincidences: some runs draw a group of activities (run_activities.go). When one of them begins in a shard, the others
+// Fault model of coincidences: some runs draw a group of activities. When one of them begins in a shard, the others
 // are started there at once, by ordinary steps and faults. The script records those, so a run of the script needs no group.
 
 const (

@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"sqsd/node"
@@ -89,3 +92,160 @@ type FaultEvent struct {
 
 // Name returns the keyword of the fault's kind in a plan file.
 func (e *FaultEvent) Name() string { return e.Kind.word() }
+
+// References stand for handles in the requests of a script. "#17/2" is the receipt handle of the second message in the answer to
+// step 17, "#17/task" the handle of the task that step 17 started, and "#17/subscription" the ID of its subscription. A run may have
+// another answer, or none: then they stand for nothing. If step 17 is a peek, "#17/2" is the ID of its second message.
+
+func messageReference(step, message int) string { return fmt.Sprintf("#%d/%d", step, message) }
+
+func taskReference(step int) string { return fmt.Sprintf("#%d/task", step) }
+
+func subscriptionReference(step int) string { return fmt.Sprintf("#%d/subscription", step) }
+
+// parseReference returns the step that a text refers to; ok is false if it is no reference.
+func parseReference(text string) (step int, ok bool) {
+	number, what, ok := strings.Cut(strings.TrimPrefix(text, "#"), "/")
+	if !ok || !strings.HasPrefix(text, "#") {
+		return 0, false
+	}
+	step, err := strconv.Atoi(number)
+	if _, bad := strconv.Atoi(what); err != nil || bad != nil && what != "task" && what != "subscription" {
+		return 0, false
+	}
+	return step, true
+}
+
+// References returns the numbers of the steps whose responses supply the handles in this step's request.
+func (s *Step) References() (steps []int) {
+	s.KeepReferences(func(step int) bool {
+		steps = append(steps, step)
+		return true
+	})
+	return steps
+}
+
+// KeepReferences returns a copy of the step without the batch entries that refer to a step which keep rejects. It reports false if
+// nothing is left of the request.
+func (s *Step) KeepReferences(keep func(step int) bool) (kept Step, ok bool) {
+	kept = *s
+	kept.Request, ok = mapHandles(s.Request, func(text string) (string, bool) {
+		step, refers := parseReference(text)
+		return text, !refers || keep(step)
+	})
+	return kept, ok
+}
+
+// mapHandles replaces the handles in a copy of a request. It leaves out entries of a batch for which there is none, and returns
+// false if nothing is left.
+func mapHandles(req wire.Request, of func(text string) (handle string, ok bool)) (wire.Request, bool) {
+	ok := true
+	switch r := req.(type) {
+	case *wire.DeleteMessageRequest:
+		mapped := *r
+		mapped.ReceiptHandle, ok = of(r.ReceiptHandle)
+		return &mapped, ok
+	case *wire.ChangeMessageVisibilityRequest:
+		mapped := *r
+		mapped.ReceiptHandle, ok = of(r.ReceiptHandle)
+		return &mapped, ok
+	case *wire.DeleteMessageBatchRequest:
+		mapped := *r
+		mapped.Entries = entriesWith(r.Entries, of, func(e *wire.DeleteMessageBatchEntry) *string { return &e.ReceiptHandle })
+		return &mapped, len(mapped.Entries) > 0
+	case *wire.ChangeMessageVisibilityBatchRequest:
+		mapped := *r
+		mapped.Entries = entriesWith(r.Entries, of, func(e *wire.ChangeMessageVisibilityBatchEntry) *string { return &e.ReceiptHandle })
+		return &mapped, len(mapped.Entries) > 0
+	case *wire.DiscardRequest:
+		mapped := *r
+		mapped.Messages = entriesWith(r.Messages, of, func(m *wire.MessageRef) *string { return &m.ID })
+		return &mapped, len(mapped.Messages) > 0
+	case *wire.CancelMessageMoveTaskRequest:
+		mapped := *r
+		if mapped.TaskHandle, ok = of(r.TaskHandle); ok {
+			completeTask(&mapped)
+		}
+		return &mapped, ok
+	case *wire.UnsubscribeRequest:
+		mapped := *r
+		mapped.ID, ok = of(r.ID)
+		return &mapped, ok
+	case *wire.GetSubscriptionAttributesRequest:
+		mapped := *r
+		mapped.ID, ok = of(r.ID)
+		return &mapped, ok
+	case *wire.SetSubscriptionAttributesRequest:
+		mapped := *r
+		mapped.ID, ok = of(r.ID)
+		return &mapped, ok
+	}
+	return req, true
+}
+
+func entriesWith[E any](entries []E, of func(string) (string, bool), handleOf func(*E) *string) (mapped []E) {
+	for _, e := range entries {
+		handle, ok := of(*handleOf(&e))
+		if *handleOf(&e) = handle; ok {
+			mapped = append(mapped, e)
+		}
+	}
+	return mapped
+}
+
+// completeTask fills in what the front end reads from the handle of a task.
+func completeTask(r *wire.CancelMessageMoveTaskRequest) {
+	if task, ok := wire.ParseTaskHandle(r.TaskHandle); ok {
+		r.Task = task
+		_, _, r.Source, _ = wire.ParseARN(task.SourceARN)
+	}
+}
+
+// handle is what a reference stands for. Any other text stands for itself.
+func (c *clients) handle(text string) (string, bool) {
+	step, ok := parseReference(text)
+	if !ok {
+		return text, true
+	}
+	_, what, _ := strings.Cut(text, "/")
+	switch answer := c.answers[step].(type) {
+	case *wire.ReceiveMessageResponse:
+		if i, err := strconv.Atoi(what); err == nil && i >= 1 && i <= len(answer.Messages) {
+			return answer.Messages[i-1].ReceiptHandle, true
+		}
+	case *wire.PeekResponse:
+		if i, err := strconv.Atoi(what); err == nil && i >= 1 && i <= len(answer.Messages) {
+			return answer.Messages[i-1].Message.MessageID, true
+		}
+	case *wire.StartMessageMoveTaskResponse:
+		return answer.TaskHandle, what == "task"
+	case *wire.SubscribeResponse:
+		return answer.ID, what == "subscription"
+	}
+	return "", false
+}
+
+// resolve returns the step without references to something unknown, and its request with real handles. It returns false if
+// nothing is left of the request.
+func (c *clients) resolve(s Step) (known Step, req wire.Request, ok bool) {
+	s.Request, ok = mapHandles(s.Request, func(text string) (string, bool) {
+		_, ok := c.handle(text)
+		return text, ok
+	})
+	if !ok || c.isNeedlessRetry(s) {
+		return s, nil, false
+	}
+	if req, _ = mapHandles(s.Request, c.handle); req.Resource().Kind == wire.TopicKind {
+		req = validated(req)
+	}
+	switch req.(type) {
+	case *wire.DeleteMessageBatchRequest, *wire.ChangeMessageVisibilityBatchRequest:
+		validateEntries(req)
+	}
+	if r, ok := req.(*wire.ReceiveMessageRequest); ok && r.ReceiveRequestAttemptID == "" && (s.Number%2 == 0 || !wire.IsFIFO(r.Name)) {
+		tagged := *r
+		tagged.ReceiveRequestAttemptID = attemptID(s.Number)
+		req = &tagged
+	}
+	return s, req, true
+}

@@ -1,0 +1,325 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
+)
+
+// The availability oracle checks G10 for each queue: every request that fails or is late needs a cause in the fault record
+// (availability_causes.go) that concerns the shard of its queue, or the node that it was sent to.
+type availability struct {
+	world           *World
+	judged, excused int // the requests without and with a possible cause of failure
+	excuses         map[Excuse]ExcuseCount
+}
+
+func checkAvailability(w *World) {
+	a := &availability{world: w, excuses: map[Excuse]ExcuseCount{}}
+	w.on.ended.Subscribe(a.checkRequest)
+	checkOverload(a)
+	w.on.commandEnded.Subscribe(a.checkCommand)
+	w.on.finished.Subscribe(func(report func(*model.Violation)) { report(a.checkElections()) })
+	w.on.reporting.Subscribe(func(r *Report) {
+		r.History.Disturbed, r.History.MaxPollLatency = a.isDisturbed(), int64(w.plan.promptness())
+		if !w.plan.faultFree {
+			r.Judged, r.Excused = a.judged, a.excused
+		}
+		r.Excuses = a.excuses
+	})
+}
+
+// checkRequest is called when a client has a response or has given up. A violation does not end the run, because what follows from
+// it may be worse.
+func (a *availability) checkRequest(op *operation) {
+	w := a.world
+	q := op.inquiry(time.Duration(op.Call), w.Now())
+	what := ""
+	switch {
+	case op.unavailable != nil:
+		what = fmt.Sprintf("failed with %q", op.unavailable.Text)
+	case op.neverArrived && op.node == nil:
+		what = "found no ready node at the load balancer"
+	case op.neverArrived, op.step.Timeout != 0 && op.Unknown, op.lost, op.interrupted:
+		return // the client chose a node that is down, did not wait, or has a bad or slow connection
+	case op.Unknown:
+		what = "got no response"
+	case q.to-q.from > longestWait(op.Request)+w.plan.failover()+w.plan.longestHold(op.Request)+op.step.Slow*11/10:
+		what = fmt.Sprintf("took %v", q.to-q.from)
+	}
+	w.causes.update()
+	// Readiness lags behind service, so the load balancer may still disconnect a node that has recovered.
+	q.resumes = !q.balanced || op.node == nil || w.balancer.servers[op.node.id-1].up
+	excuse := a.causeOf(op, q)
+	if p := op.node; excuse == "" && !q.resumes && !p.wasReady && p.control.slowUntil > p.startedAt {
+		excuse = ExcuseEntryNode // slow tasks have delayed its startup until the load balancer disconnected it
+	}
+	if excuse == "" && a.lacksFormat(op, q) {
+		excuse = ExcuseOldFormat
+	}
+	if excuse == "" && what != "" {
+		excuse = a.limitOf(op)
+	}
+	if a.countRequest(op, q, excuse, what != ""); excuse == "" && what != "" {
+		report := w.findings.Unavailable
+		if isRejection(op.unavailable) || w.clients.underPressure(nil, q.from, q.to) {
+			report = w.findings.Overloaded
+		}
+		report(op.Request.Resource().Key(), "%s, operation %d, %s, although %s",
+			op.Request.Action(), model.OperationID(op.ID), what, a.healthOf(op, q))
+	}
+}
+
+// limitOf returns the load or limit that explains why an operation failed or was late, or "". The text of an error only selects the
+// condition to check.
+func (a *availability) limitOf(op *operation) Excuse {
+	switch {
+	case a.isExplainedByLoad(op):
+		return ExcuseLoad
+	case a.isAtLimit(op):
+		return ExcuseSizeLimit
+	case a.isTopicLimit(op):
+		return ExcuseTopicLimit
+	}
+	return ""
+}
+
+// lacksFormat reports whether a request for a topic met a shard that had a reason not to support topics yet.
+func (a *availability) lacksFormat(op *operation, q inquiry) bool {
+	w := a.world
+	isOld := func(shard int) bool { return w.seen.Formats.Format4At[shard] > q.from-w.plan.failover() }
+	return op.Request.Resource().Kind == wire.TopicKind && slices.ContainsFunc(a.shardsOf(op, q), isOld) && w.causes.mayHaveOldFormat()
+}
+
+// longestHold is how long a response may wait for dead letters or deliveries to arrive.
+func (p *Plan) longestHold(req wire.Request) time.Duration {
+	if _, publishes := req.(*wire.PublishRequest); publishes {
+		return p.cluster.callTimeout * 3 / 5
+	}
+	return p.cluster.callTimeout / 5
+}
+
+// healthOf describes why a request had no reason to fail.
+func (a *availability) healthOf(op *operation, q inquiry) model.Phrase {
+	var shards model.Phrase
+	for i, shard := range a.shardsOf(op, q) {
+		next := model.NewPhrase("%v", model.Shard(shard))
+		if i > 0 {
+			next = model.NewPhrase("%v and %v", shards, next)
+		}
+		shards = next
+	}
+	return model.NewPhrase("%v had a healthy quorum and no fault since its previous write or for %v before the request",
+		shards, a.world.plan.failover().Round(time.Millisecond))
+}
+
+func (op *operation) inquiry(from, to time.Duration) inquiry {
+	return inquiry{
+		from: from, to: to, entry: op.node, balanced: op.step.Node == 0, send: needsSpace(op.Request), throttled: wire.IsSend(op.Request),
+	}
+}
+
+// needsSpace reports whether the manual lets a request fail on full disks.
+func needsSpace(req wire.Request) bool {
+	_, creates := req.(*wire.CreateQueueRequest)
+	return creates || wire.IsSend(req)
+}
+
+// causeOf returns a fault that could have failed or delayed an operation, or "".
+func (a *availability) causeOf(op *operation, q inquiry) Excuse {
+	for _, shard := range a.shardsOf(op, q) {
+		if what := a.world.causes.find(shard, q); what != "" {
+			return what
+		}
+	}
+	if q.entry != nil && a.world.causes.awaitsShutdown(q.entry) {
+		return ExcuseEntryNode
+	}
+	return a.world.splits.cutovers.causeOf(op.Request.Resource().Key(), q)
+}
+
+const (
+	// settling is how long after the node registry has recorded a complete split a request may still start at the old shard.
+	settling = 5 * time.Second
+	// retryWindow is how long a retry of a send is recognized, and therefore starts at the old shard.
+	retryWindow = 20 * time.Second
+)
+
+// shardsOf returns the shards that an operation depends on: that of its queue, and the earlier ones of a recent split. Listings need
+// all shards, and so do requests that check other queues.
+func (a *availability) shardsOf(op *operation, q inquiry) []int {
+	w := a.world
+	name, grace := op.Request.Resource().Key(), settling
+	if op.Request.Resource().Name == "" || namesOtherQueues(op.Request) {
+		return a.allShards(q.to)
+	}
+	if op.mayBeRetry() {
+		grace += retryWindow
+	}
+	learned := q.from - grace
+	if q.entry != nil && !w.plan.faultFree && w.plan.cluster.later > 0 { // a node hears of it when it has recovered from its own faults
+		for _, f := range w.causes.all {
+			if (f.at == q.entry || f.peer == q.entry) && f.kind == absent && f.overlaps(learned, q.to) && f.to != engine.Forever {
+				learned = min(learned, f.from-grace)
+			}
+		}
+	}
+	return a.ownersOf(name, learned, q.to)
+}
+
+// ownersOf returns the shards that may have held a queue or topic during an interval.
+func (a *availability) ownersOf(name string, from, to time.Duration) (shards []int) {
+	sharding, s := a.world.plan.sharding(), a.world.splits
+	for shard := sharding.First(name); ; {
+		next := sharding.Next(name, shard)
+		if uint64(next) >= uint64(len(s.added)) || s.added[next] > to {
+			return append(shards, int(shard))
+		}
+		if s.settled[next] > from {
+			shards = append(shards, int(shard))
+		}
+		shard = next
+	}
+}
+
+func (a *availability) allShards(at time.Duration) (shards []int) {
+	for shard, added := range a.world.splits.added {
+		if added <= at {
+			shards = append(shards, shard)
+		}
+	}
+	return shards
+}
+
+func namesOtherQueues(req wire.Request) bool {
+	switch r := req.(type) {
+	case *wire.ListDeadLetterSourceQueuesRequest, *wire.StartMessageMoveTaskRequest:
+		return true
+	case *wire.CreateQueueRequest:
+		return inspect.RedriveTarget(r.Attributes) != ""
+	case *wire.SetQueueAttributesRequest:
+		return inspect.RedriveTarget(r.Attributes) != ""
+	}
+	return false
+}
+
+// longestWait is how long a receive may wait for messages. The queue's own wait time counts if the request has none.
+func longestWait(req wire.Request) time.Duration {
+	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
+		return time.Duration(r.WaitTimeSeconds.Or(longestQueueWait)) * time.Second
+	}
+	return 0
+}
+
+// isDisturbed implements model.History.Disturbed, which times long polls.
+func (a *availability) isDisturbed() func(o *model.Operation, from, to int64) bool {
+	w := a.world
+	byID := map[int]*operation{}
+	for _, op := range w.clients.history {
+		byID[op.ID] = op
+	}
+	return func(o *model.Operation, from, to int64) bool {
+		op := byID[o.ID]
+		return op == nil || w.seen.Moves.Held(&op.Operation) && to >= op.Return || op.endedByShutdown && op.ended || op.step.Slow > 0 ||
+			a.competesWithLoad(op, time.Duration(from), time.Duration(to)) || a.mayBeDelayed(op, time.Duration(from), time.Duration(to))
+	}
+}
+
+// mayBeDelayed reports whether a fault, a change of leader or a cutover may have delayed an operation during an interval.
+func (a *availability) mayBeDelayed(op *operation, from, to time.Duration) bool {
+	q := op.inquiry(from, to)
+	q.delay, q.balanced = true, false
+	return a.meetsLeaderChange(op, q) || a.causeOf(op, q) != ""
+}
+
+// meetsLeaderChange reports whether a shard of an operation changed its leader at about that time, and had a reason to.
+func (a *availability) meetsLeaderChange(op *operation, q inquiry) bool {
+	w, margin := a.world, a.world.plan.handover()
+	changes := func(l leadership) bool { return l.expected && q.from-margin <= l.from && l.from <= q.to+margin }
+	return slices.ContainsFunc(a.shardsOf(op, q), func(g int) bool { return slices.ContainsFunc(w.causes.shards[g].leaders, changes) })
+}
+
+// handover is how long a leadership transfer may delay a request: up to a tick until it is tried again.
+func (p *Plan) handover() time.Duration { return 2*p.cluster.tick + p.promptness() }
+
+// commandOutcome is the result of an admin command that needs all groups.
+type commandOutcome struct {
+	name     string
+	at       *process
+	since    time.Duration // when it began
+	possible time.Duration // the cluster could not execute it before then
+	err      error
+}
+
+// checkCommand checks that a failed admin command had a cause.
+func (a *availability) checkCommand(c commandOutcome) {
+	w := a.world
+	if c.err == nil {
+		return
+	}
+	a.count(ExcuseCommand, true) // without a cause, the run fails
+	if c.since < c.at.startedAt+settling || c.since < c.possible+settling && w.causes.mayHaveOldFormat() {
+		return
+	}
+	if w.causes.update(); w.causes.hindersCommand(c.name, c.since) {
+		return
+	}
+	for _, shard := range w.groups() {
+		if w.causes.find(shard, inquiry{from: c.since, to: w.Now(), entry: c.at, delay: true}) != "" {
+			return
+		}
+	}
+	w.findings.Unavailable("", "%s failed at node %d, although all shards had a healthy quorum and no fault: %v", c.name, c.at.id, c.err)
+}
+
+// checkElections checks that a fault-free run has few elections besides those that the operator causes, if its clocks are good enough.
+func (a *availability) checkElections() *model.Violation {
+	w := a.world
+	const first, perChange = 3, 8 // leaders of each shard: the first, the preferred one and one for luck; and while a node comes or goes
+	keepsLeaders := func(e FaultEvent) bool { return e.Kind == faultBackup || e.Kind == faultImport }
+	changes := len(slices.DeleteFunc(slices.Clone(w.faults.script), keepsLeaders))
+	upgrades := 2 * len(w.plan.cluster.old) // the run ends with a graceful restart of each old node, which gives up and regains its shards
+	n, shards := w.seen.Leaders.Elections, len(w.plan.groups())
+	skewed := slices.ContainsFunc(w.causes.all, func(c *cause) bool { return c.kind == slow })
+	if !w.plan.faultFree || skewed || n <= (first+perChange*changes+upgrades)*shards {
+		return nil
+	}
+	return model.NewViolation(model.ByFinalCheck, model.Live, "", "", "%d leaders were elected in %d shards during a fault-free run",
+		n, shards)
+}
+
+// isAtLimit reports whether a send was rejected for a size limit that its queue had reached.
+func (a *availability) isAtLimit(op *operation) bool {
+	return op.unavailable != nil && strings.Contains(op.unavailable.Text, "reached its limit") &&
+		a.world.seen.Sizes.WasAtLimit(op.Request.Resource().Key(), time.Duration(op.Call))
+}
+
+// fullOutboxText is part of the error for a Publish that too many pending deliveries reject.
+const fullOutboxText = "deliveries are waiting for shard"
+
+// isTopicLimit reports whether a request for a topic failed for a reason that the manual gives, and that applied.
+func (a *availability) isTopicLimit(op *operation) bool {
+	w := a.world
+	if op.Request.Resource().Kind != wire.TopicKind {
+		return false
+	}
+	sent := time.Duration(op.Call)
+	since, shards := sent-w.plan.failover(), a.shardsOf(op, op.inquiry(sent, w.Now()))
+	switch {
+	case op.unavailable == nil:
+	case strings.Contains(op.unavailable.Text, fullOutboxText):
+		w.probe(probeFullOutbox)
+		return w.seen.FanOut.WasFull(node.ShardID(shards[0]), since)
+	case strings.Contains(op.unavailable.Text, "filter policies keep changing"):
+		const minChanges = 4
+		return w.seen.FanOut.Changes(sent) >= minChanges
+	}
+	return false
+}

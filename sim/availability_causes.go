@@ -1,0 +1,283 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/membership"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+)
+
+// The fault record is what the simulator knows to have gone wrong: which machine or link, and when. The availability oracle
+// (availability.go) looks there for the cause of every failed or late request. What the product does by itself is no cause;
+// availability_bounds.go limits the consequences of faults that count.
+
+// cause is a fault of a machine, or of the link between two.
+type cause struct {
+	what     string
+	kind     causeKind
+	at, peer *process // peer is nil unless it is a link
+	shard    int      // of a lagging replica or a slow transfer
+	from, to time.Duration
+}
+
+type causeKind uint8
+
+const (
+	absent       causeKind = iota // the machine or link does nothing: the others fail over
+	slow                          // it works, but slowly or with a skewed clock: see slow.go for when it must hand over
+	lowSpace                      // the machine does not count toward the quorum for sends
+	lagging                       // the replica does not count toward the quorum until it has caught up after a fault
+	ofShard                       // it concerns one shard on all machines
+	controlPlane                  // it concerns admin commands, and no request
+)
+
+func (c cause) overlaps(from, to time.Duration) bool { return c.from <= to && from <= c.to }
+
+// lostFrame is a frame that a link without a fault has lost or delayed.
+type lostFrame struct {
+	from, to  node.NodeID // machines
+	at, until time.Duration
+	request   bool // see node.IsRequestFrame
+}
+
+// voters are those of a shard from an instant on.
+type voters struct {
+	from time.Duration
+	ids  []node.NodeID
+}
+
+// leadership is a period in which a machine led a shard.
+type leadership struct {
+	at       *process
+	from, to time.Duration
+	expected bool // see mayTakeOver
+}
+
+// shardRecord is the history of one shard.
+type shardRecord struct {
+	lost       []lostFrame
+	voters     []voters
+	leaders    []leadership
+	splitVotes []time.Duration
+	candidate  node.NodeID // the only one of the latest campaign; 0 if there are several
+	term       uint64      // of the latest campaign
+	committed  uint64      // the last entry that was committed at the previous sample
+	lastNoise  time.Duration
+}
+
+// causes is the fault record.
+type causes struct {
+	firstVote   firstVote
+	world       *World
+	all         []*cause // in the order in which they began
+	lasting     []*cause
+	seen        []cause // scratch of update
+	shards      []shardRecord
+	latest      []time.Duration        // by machine: the end of its latest fault so far
+	served      map[route][]*operation // the writes, in the order of their responses
+	disturbedAt time.Duration          // see follows
+	// otherFaults is set once a fault or command other than repeated stalls may have moved leaders.
+	otherFaults bool
+}
+
+func newCauses(w *World) *causes {
+	c := &causes{world: w, shards: make([]shardRecord, groupIDs), latest: make([]time.Duration, w.plan.cluster.nodes+w.plan.cluster.spares)}
+	c.served = map[route][]*operation{}
+	w.on.ended.Subscribe(c.noteServed)
+	w.on.injected.Subscribe(func(e FaultEvent) {
+		if e.Kind != faultBackup && e.Kind != faultImport {
+			c.disturbedAt = max(c.disturbedAt, w.Now())
+		}
+		c.otherFaults = c.otherFaults || e.Kind != faultStutter && e.Kind != faultBackup && e.Kind != faultImport
+		c.update()
+	})
+	w.on.Opened.Subscribe(func(node.NodeID) { c.update() })
+	w.on.Crashed.Subscribe(func(machine node.NodeID) {
+		c.update()
+		for _, shard := range w.plan.groups() {
+			c.noteLeader(w.machine(machine), shard, false)
+		}
+	})
+	w.on.LeaderChanged.Subscribe(func(e event.Progress) { c.noteLeader(w.machine(e.Machine), int(e.Shard), e.Status.Leading) })
+	w.on.MembersChanged.Subscribe(func(e event.Members) {
+		if !slices.Equal(e.Before.Voters, e.After.Voters) {
+			c.noteVoters(e.Shard, e.After.Voters)
+		}
+	})
+	w.on.RaftSent.Subscribe(c.noteCampaign)
+	return c
+}
+
+// sampleEvery is how often the record looks for faults that have ended, clocks that have drifted apart, and replicas that lag.
+const sampleEvery = 100 * time.Millisecond
+
+func (c *causes) start() {
+	if !c.world.operator.isIdle() {
+		c.disturbedAt = max(c.disturbedAt, c.world.Now())
+	}
+	c.update()
+	for _, shard := range c.world.plan.groups() {
+		c.shards[shard].committed = uint64(max(1, len(c.world.seen.Log.Terms[shard])) - 1)
+	}
+	c.world.After(sampleEvery, c.start)
+}
+
+// update compares the state of all machines and links with the lasting faults of the record.
+func (c *causes) update() {
+	w := c.world
+	c.seen = c.seen[:0]
+	c.firstVote.update(w)
+	for i, p := range w.processes {
+		if !p.joined {
+			continue
+		}
+		c.seeMachine(p)
+		for _, q := range w.processes[:i] {
+			if q.joined && !p.retired && !q.retired {
+				c.seeLink(q, p)
+			}
+		}
+	}
+	same := func(a *cause, b cause) bool {
+		return a.what == b.what && a.at == b.at && a.peer == b.peer && a.shard == b.shard
+	}
+	c.lasting = slices.DeleteFunc(c.lasting, func(old *cause) bool {
+		i := slices.IndexFunc(c.seen, func(now cause) bool { return same(old, now) })
+		if i >= 0 {
+			c.seen = slices.Delete(c.seen, i, i+1)
+		} else {
+			old.to = w.Now()
+		}
+		c.touch(old)
+		return i < 0
+	})
+	for _, now := range c.seen {
+		now.from, now.to = w.Now(), engine.Forever
+		c.lasting = append(c.lasting, c.add(now))
+	}
+}
+
+func (c *causes) add(new cause) *cause {
+	c.all = append(c.all, &new)
+	c.touch(&new)
+	return &new
+}
+
+func (c *causes) touch(fault *cause) {
+	if now := c.world.Now(); c.disturbedAt < now && c.isInjected(fault) {
+		c.disturbedAt = now
+	}
+	for _, p := range []*process{fault.at, fault.peer} {
+		if p != nil && fault.kind != lagging && fault.kind != controlPlane {
+			c.latest[p.id-1] = c.world.Now()
+		}
+	}
+}
+
+func (c *causes) seeMachine(p *process) {
+	w := c.world
+	see := func(is bool, what string, kind causeKind) {
+		if is {
+			c.seen = append(c.seen, cause{what: what, kind: kind, at: p})
+		}
+	}
+	see(p.control.until() > w.Now(), "a control plane fault", controlPlane)
+	if !p.open || c.awaitsAdmission(p) {
+		see(true, downtime, absent)
+		return
+	}
+	see(p.hasMistake(noKeys), "a missing encryption key", absent)
+	see(c.firstVote.mayBeTied(w), "the wait for a majority of the settings", absent)
+	see(p.paused, pauseCause, absent)
+	see(p.stutter.to > w.Now(), stutterCause, slow)
+	see(p.hasLostData(), lostDataCause, absent)
+	see(p.awaitsPeers(), "the wait for its peers", absent)
+	see(p.stopping && !w.plan.faultFree, shutdownCause, absent)
+	see(p.slowUntil > w.Now(), "slowness", slow)
+	see(p.disk.IsSlow(), "a slow disk", slow)
+	see(p.disk.Space() == node.SpaceLow, "low disk space", lowSpace)
+	see(p.disk.Space() == node.SpaceFull, fullDiskCause, lowSpace)
+	for shard, m := range p.replicas {
+		if m.status.Last < c.shards[shard].committed && w.seen.Members.Of[shard].IsVoter(p.marker.Node) && c.mayLag(p, shard) {
+			c.seen = append(c.seen, cause{what: "the catching up", kind: lagging, at: p, shard: shard})
+		}
+	}
+}
+
+const downtime, fullDiskCause, lostDataCause = "the downtime", "a full disk", "lost data"
+
+const slowLinkCause = "a slow link"
+
+const skewCause, jumpCause = "clock skew", "a jump of the clock"
+
+func (c *causes) seeLink(p, q *process) {
+	w := c.world
+	see := func(is bool, what string, kind causeKind) {
+		if is {
+			c.seen = append(c.seen, cause{what: what, kind: kind, at: p, peer: q})
+		}
+	}
+	there, back := w.network.link(p.id, q.id), w.network.link(q.id, p.id)
+	see(there.Blocked, "a partition", absent)
+	see(back.Blocked, "a partition, the other way,", absent)
+	see(max(there.CloggedUntil, back.CloggedUntil) > w.Now(), "a clog", absent)
+	see(max(there.SlowUntil, back.SlowUntil) > w.Now(), slowLinkCause, slow)
+	see(c.clocksAreApart(p, q), skewCause, slow)
+}
+
+// clocksAreApart allows for the error with which a node measures a peer's clock: half a round trip.
+func (c *causes) clocksAreApart(p, q *process) bool {
+	return abs(time.Duration(p.hardware.wall()-q.hardware.wall())*time.Millisecond) > c.world.plan.clock.maxSkew*4/5
+}
+
+// note records a fault of a link, or of a machine if q is nil, that takes no time.
+func (c *causes) note(p, q *process, what string) {
+	c.add(cause{what: what, at: p, peer: q, from: c.world.Now(), to: c.world.Now()})
+}
+
+// noteFrame records that a link without a fault has lost a frame, or delays it.
+func (c *causes) noteFrame(from, to node.NodeID, shard node.ShardID, frame []byte, until time.Duration) {
+	if c.world.plan.faultFree {
+		return
+	}
+	c.disturbedAt = max(c.disturbedAt, until)
+	lost := lostFrame{from, to, c.world.Now(), until, shard != membership.FrameShard && node.IsRequestFrame(frame)}
+	// One replica measures a peer's clock for all, so the loss of a ping concerns them all. So does that of the node registry.
+	concernsAll := shard == membership.FrameShard || !lost.request && node.RaftPayload(frame) == nil
+	for _, i := range c.world.plan.groups() {
+		if s := &c.shards[i]; i == int(shard) || concernsAll {
+			s.lost, s.lastNoise = append(s.lost, lost), until
+		}
+	}
+}
+
+func (c *causes) noteVoters(shard node.ShardID, ids []node.NodeID) {
+	c.shards[shard].voters = append(c.shards[shard].voters, voters{c.world.Now(), ids})
+}
+
+// votersSince returns when a shard's voters last changed.
+func (c *causes) votersSince(shard node.ShardID) time.Duration {
+	all := c.shards[shard].voters
+	return all[len(all)-1].from
+}
+
+// noteLeader records that a machine has begun or ceased to lead.
+func (c *causes) noteLeader(p *process, shard int, leads bool) {
+	s := &c.shards[shard]
+	for i := range s.leaders {
+		if l := &s.leaders[i]; l.at == p && l.to == engine.Forever {
+			l.to = c.world.Now()
+		}
+	}
+	if leads {
+		s.leaders = append(s.leaders, leadership{p, c.world.Now(), engine.Forever, c.mayTakeOver(p, shard)})
+	}
+}
+
+// hadNoSpace reports whether a machine was ever low on disk space.
+func (c *causes) hadNoSpace(p *process) bool {
+	return slices.ContainsFunc(c.all, func(fault *cause) bool { return fault.at == p && fault.kind == lowSpace })
+}

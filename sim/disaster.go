@@ -1,0 +1,337 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/identity"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/check"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/simdisk"
+	"sqsd/wire"
+)
+
+// Fault model of disasters: in the recovery profile several nodes are lost at once, often while a survivor lags, so that shards lose their
+// quorum and acknowledged writes. The operator runs sqsd recover until it has nothing left to do, while other faults continue and crashes
+// aim at the recovery itself. A shard without a survivor gets the latest backup. One node's state may be corrupt instead, so
+// that it quarantines what may be the last copy. One lost node may return at any time. The others return after the recovery, or are
+// removed.
+//
+// Lost nodes that return together while they reach no survivor are not simulated: they can form a quorum, as docs/guarantees.md says.
+
+var faultDisaster = &faultKind{
+	name: "disaster", about: "the node and some others are lost at once, and the operator recovers the shards that lose their quorum",
+	fields: []string{"with", "corrupt", "lasting", "for"}, secondary: true, betweenNodes: true, disconnects: true,
+	check: func(_ *FaultEvent, p *Plan) error {
+		if p.Profile != Recovery {
+			return errors.New("want the recovery profile")
+		}
+		return nil
+	},
+	inject: func(f *faults, e FaultEvent) {
+		w := f.world
+		if !w.disaster.isPossible(append([]node.NodeID{e.Node}, e.Side...)) {
+			return
+		}
+		f.happens(e)
+		w.disaster.strike(e)
+	},
+}
+
+// disaster is the loss of nodes in a run, and the operator's response.
+type disaster struct {
+	world      *World
+	strikes    int           // how many disasters there have been
+	struckAt   time.Duration // the latest one
+	lost       []*process
+	ids        []node.NodeID // of the lost nodes
+	lasting    bool          // they do not return after the faults
+	backup     []byte        // the latest one before the loss
+	restorable restorable
+	declared   []node.NodeID  // lost, by a command that may have failed
+	confirmed  []node.NodeID  // as lost, by the latest command
+	running    bool           // the operator has not finished
+	importing  []node.ShardID // the operator repeats an import until it succeeds, with the same shards
+	waits      []*cause       // the periods in which shards waited for an import
+}
+
+func newDisaster(w *World) *disaster {
+	d := &disaster{world: w, restorable: restorable{}}
+	w.on.Recovering.Subscribe(func(event.Replica) {
+		for _, p := range w.processes {
+			if slices.Contains(d.confirmed, p.marker.Node) {
+				d.condemn(p)
+			}
+		}
+	})
+	w.on.RolledBack.Subscribe(func(e event.Rollback) {
+		w.causes.add(cause{what: "a recovery", kind: ofShard, shard: int(e.Shard), from: w.Now(), to: w.Now()})
+	})
+	w.on.Committed.Subscribe(d.noteWait)
+	countAftermath(w)
+	return d
+}
+
+// noteWait adds the time in which an empty shard waits for its import to the fault record.
+func (d *disaster) noteWait(e event.Command) {
+	if e.Shard == node.ControlShard || e.Result.Err != nil {
+		return
+	}
+	w, shard := d.world, int(e.Shard)
+	switch cmd := e.Request.(type) {
+	case *queue.RecoverCommand:
+		if cmd.Empty {
+			wait := cause{what: "the wait for an import", kind: ofShard, shard: shard, from: w.Now(), to: engine.Forever}
+			d.waits = append(d.waits, w.causes.add(wait))
+		}
+	case *queue.ResumeCommand:
+		for _, wait := range d.waits {
+			if wait.shard == shard {
+				wait.to = min(wait.to, w.Now())
+			}
+		}
+	}
+}
+
+// isPossible reports whether some machines can be lost now. A voter must survive whose address all nodes know.
+func (d *disaster) isPossible(victims []node.NodeID) bool {
+	w := d.world
+	isIntact := func(p *process) bool { return w.isCurrent(p.marker.Node) && (p.loss == nil || p.loss.rejoined) }
+	survives := func(p *process) bool {
+		return isIntact(p) && !w.plan.joins(p.id) && !slices.Contains(victims, p.id) &&
+			(d.strikes == 0 || slices.Contains(w.voters(), p.marker.Node))
+	}
+	return d.strikes < 2 && !d.running && w.allAdmitted() && slices.ContainsFunc(w.operator.staying(), survives) &&
+		!slices.ContainsFunc(victims, func(machine node.NodeID) bool { return !isIntact(w.machine(machine)) })
+}
+
+func (d *disaster) strike(e FaultEvent) {
+	w := d.world
+	d.strikes, d.struckAt, d.lasting, d.backup = d.strikes+1, w.Now(), e.Persistent, w.backups.latest
+	d.restorable.add(d.backup)
+	if w.seen.Log.WasRecovered() {
+		w.probe(probeSecondDisaster)
+		if slices.ContainsFunc(w.seen.Members.Of[:w.shards()], func(m node.Members) bool { return len(m.Voters) < 3 }) {
+			w.probe(probeUnrepairedDisaster)
+		}
+	}
+	for i, machine := range append([]node.NodeID{e.Node}, e.Side...) {
+		p := w.machine(machine)
+		if d.ids = append(d.ids, p.marker.Node); !slices.Contains(d.lost, p) {
+			d.lost = append(d.lost, p)
+		}
+		if i > 0 || !e.State || !p.corruptState() {
+			p.retire("lost in a disaster")
+		} else {
+			w.probe(probeCorruptInDisaster)
+		}
+	}
+	if e.Duration > 0 && d.strikes == 1 {
+		w.After(e.Duration, func() { faultComeBack.inject(w.faults, FaultEvent{Kind: faultComeBack, Node: e.Node}) })
+	}
+	d.respond()
+}
+
+// corruptState makes the whole state store of a running node unreadable, and reports whether that was possible.
+func (p *process) corruptState() bool {
+	corruption := simdisk.NewCorruption(p.disk.State.Visible, 0, 1000)
+	if !p.open || corruption == nil {
+		return false
+	}
+	corruption.Lasting, p.disk.State.Corruption, p.loss = true, corruption, &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
+	p.takeOut()
+	return true
+}
+
+func (p *process) comeBack() {
+	if p.retired && !slices.Contains(p.world.seen.Members.Removed, p.marker.Node) {
+		p.retired = false
+		p.start()
+	}
+}
+
+// recoveryContinues may crash a node that takes part in a recovery.
+func (f *faults) recoveryContinues(p *process) {
+	if r := f.triggers.random; f.world.plan.Script == nil && !f.stopped && r.Chance(15) {
+		f.injectAfter(r.Duration(0, 4*f.world.plan.disk.latency), FaultEvent{Kind: faultCrash, Node: p.id, Duration: r.Spread(f.plan.lasts)})
+	}
+}
+
+// isDeclared reports whether survivors may have fenced a node.
+func (d *disaster) isDeclared(id node.NodeID) bool { return slices.Contains(d.declared, id) }
+
+// condemn notes that a declared node must stop and rejoin, if it has not yet.
+func (d *disaster) condemn(p *process) {
+	if (p.loss == nil || p.loss.rejoined) && d.isDeclared(p.marker.Node) {
+		p.loss = &dataLoss{expected: identity.ErrDeclaredLost}
+	}
+}
+
+// isFenced reports whether a machine runs on data that the cluster has abandoned.
+func (p *process) isFenced() bool {
+	return p.hasLostData() && p.loss.expected == identity.ErrDeclaredLost
+}
+
+// isFencedSoleVoter reports whether a fenced machine is a quorum of its abandoned copy of a shard, and can therefore still serve it.
+func (p *process) isFencedSoleVoter(shard node.ShardID) bool {
+	return p.isFenced() && slices.Equal(p.status(int(shard)).Members.Voters, []node.NodeID{p.marker.Node})
+}
+
+// isAbandoned reports whether a machine's data will never serve again, because it is fenced, gone or corrupt.
+func (p *process) isAbandoned() bool { return p.hasLostData() || p.isRejoining() || p.staged != nil }
+
+// finish runs once the faults have ended. It waits for the recovery, and then for the lost nodes to be removed or to rejoin.
+func (d *disaster) finish() {
+	w, o := d.world, d.world.operator
+	if d.strikes == 0 {
+		return
+	}
+	awaitRecovery := func() {
+		o.awaitEnd(func() string {
+			if d.running {
+				return "sqsd recover has not finished"
+			}
+			return ""
+		})
+	}
+	awaitRecovery()
+	d.respond() // a delayed request may have fenced a node that had returned
+	awaitRecovery()
+	for _, p := range d.lost {
+		if p.retired && d.lasting {
+			o.remove(p.id, 0)
+		} else {
+			p.comeBack()
+		}
+	}
+	o.awaitEnd(func() string {
+		if i := slices.IndexFunc(w.cluster(), func(p *process) bool { return p.hasLostData() || !p.open && slices.Contains(d.lost, p) }); i >= 0 {
+			return fmt.Sprintf("node %d has not rejoined since it was declared lost", w.cluster()[i].id)
+		}
+		return ""
+	})
+}
+
+// A run continues after its recovery. Clients, faults, backups and key changes never stop. The operator also brings lost machines back, and
+// adds, drains and removes nodes and adds shards. In a long run a second disaster follows, often before the first one is repaired.
+
+var faultComeBack = &faultKind{
+	name: "come back", about: "the node returns after a disaster, with its old disk or rebuilt with an empty one",
+	fields: []string{"rebuilt"}, secondary: true, betweenNodes: true,
+	inject: func(f *faults, e FaultEvent) {
+		// Two fenced nodes could form a quorum of their own.
+		w, p := f.world, f.victim(e)
+		if p.retired && w.disaster.strikes == 1 && slices.Contains(w.disaster.lost, p) && !slices.ContainsFunc(w.cluster(), (*process).isFenced) {
+			if f.happens(e); e.State && p.isFenced() {
+				w.probe(probeRebuiltAfterDisaster)
+				p.rebuild()
+			}
+			p.comeBack()
+		}
+	},
+}
+
+// drawAftermath schedules what follows a recovery.
+func (f *faults) drawAftermath() {
+	w, r := f.world, f.triggers.random
+	if f.stopped {
+		return
+	}
+	for i, p := range w.disaster.lost {
+		if !w.disaster.lasting && r.Chance(70) {
+			delay := time.Duration(i)*time.Second + r.Spread(200*time.Millisecond)
+			f.injectAfter(delay, FaultEvent{Kind: faultComeBack, Node: p.id, State: r.Chance(40)})
+		}
+	}
+	for _, kind := range []*faultKind{faultJoin, faultJoin, faultRemove, faultRejoin, faultDrain, faultAddShards, faultBackup} {
+		f.at(w.Now()+r.Duration(0, 4*time.Second), func() {
+			e := f.decide(kind)
+			if e.Side = nil; kind == faultAddShards {
+				e.Count = w.plan.cluster.shards
+			}
+			if e.Node != 0 && (kind == faultAddShards && e.Count > w.splits.wanted || kind != faultAddShards && r.Chance(50)) {
+				f.injectAfter(0, e)
+			}
+		})
+	}
+	if w.disaster.strikes == 1 && w.plan.Chaos >= twoDisasters {
+		f.at(w.Now()+oneOf(r, r.Spread(200*time.Millisecond), r.Duration(time.Second, 5*time.Second)), f.aimSecondDisaster)
+	}
+	f.corruptSoleReplica()
+	w.on.MembersChanged.Subscribe(func(event.Members) { f.corruptSoleReplica() })
+}
+
+// corruptSoleReplica strikes the only voter of a recovered shard, if no other group needs it. Its node can then rejoin unfenced,
+// and no survivor remembers the shard's recovery.
+func (f *faults) corruptSoleReplica() {
+	w := f.world
+	for _, p := range w.cluster() {
+		others := slices.DeleteFunc(w.sound(), func(q *process) bool { return q == p })
+		hasOnly := func(m node.Members) bool { return slices.Equal(m.Voters, []node.NodeID{p.marker.Node}) }
+		needs := func(m node.Members) bool { return !hasOnly(m) && countVoters(m, others) < check.Quorum(len(m.Voters)) }
+		if shards := w.seen.Members.Of[:w.shards()]; slices.ContainsFunc(shards, hasOnly) && !slices.ContainsFunc(shards, needs) &&
+			registryHasQuorum(w, others) && w.disaster.isPossible([]node.NodeID{p.id}) {
+			f.injectAfter(0, FaultEvent{Kind: faultDisaster, Node: p.id, State: true})
+			return
+		}
+	}
+}
+
+// aimSecondDisaster keeps trying until the cluster has a node that would survive.
+func (f *faults) aimSecondDisaster() {
+	w, r := f.world, f.triggers.random
+	if w.disaster.strikes == 1 {
+		f.aimDisaster(w.busyShard(r), r.Chance(50))
+		f.at(w.Now()+2*time.Second, f.aimSecondDisaster)
+	}
+}
+
+const (
+	probeSecondDisaster       node.Probe = "after a recovery: second disaster"
+	probeUnrepairedDisaster   node.Probe = "after a recovery: second disaster before the repair"
+	probeRebuiltAfterDisaster node.Probe = "after a recovery: machine rebuilt"
+	probeCorruptInDisaster    node.Probe = "recovery: a replica was quarantined"
+)
+
+// aftermathProbes gives the number of runs in which each probe is reached at least once.
+var aftermathProbes = map[node.Probe]int{
+	probeSecondDisaster: 20, probeUnrepairedDisaster: 40, probeCorruptInDisaster: 60, probeRebuiltAfterDisaster: 20,
+	afterRecovery("PurgeQueue"): 20, afterRecovery("DeleteQueue"): 20, afterRecovery("expiry"): 100, afterRecovery("migration"): 40,
+	afterRecovery("sqsd backup"): 10, afterRecovery("sqsd key create"): 20, afterRecovery("sqsd shards"): 20,
+	afterRecovery("the join"): 20, afterRecovery("sqsd members remove"): 20, afterRecovery("sqsd members drain"): 40,
+	afterRecovery("sqsd members undrain"): 40,
+}
+
+func afterRecovery(what string) node.Probe { return node.Probe("after a recovery: " + what) }
+
+func countAftermath(w *World) {
+	count := func(what string) {
+		if w.seen.Log.WasRecovered() && aftermathProbes[afterRecovery(what)] > 0 {
+			w.probe(afterRecovery(what))
+		}
+	}
+	w.on.acknowledged.Subscribe(count)
+	w.on.Committed.Subscribe(func(e event.Command) {
+		if _, isRequest := e.Request.(wire.QueueRequest); isRequest && e.Result.Err == nil {
+			count(e.Request.Action())
+		}
+	})
+	w.on.Probed.Subscribe(func(e event.Probe) {
+		if e.Name == queue.ProbeMigrated {
+			count("migration")
+		}
+	})
+	w.on.GroupAdvanced.Subscribe(func(e event.Progress) {
+		if w.seen.Log.WasRecovered() && w.Now() > retention && w.probes[afterRecovery("expiry")] == 0 {
+			if sum, _ := e.State.Total(); sum.Expired > 0 {
+				count("expiry")
+			}
+		}
+	})
+}

@@ -1,0 +1,142 @@
+package sim
+
+import (
+	"time"
+
+	"sqsd/node"
+	"sqsd/sim/internal/check"
+	"sqsd/sim/internal/engine"
+)
+
+// twoDisasters is the length of a chaos phase that has a second disaster.
+const twoDisasters = 28 * time.Second
+
+// drawDisaster turns a plan into one of the recovery profile.
+func (p *Plan) drawDisaster(r engine.Random) {
+	c := &p.cluster
+	if c.nodes = oneOf(r, 3, 3, 4, 5, 5, 6); c.nodes > 3 && (c.nodes != 5 || r.Chance(40)) {
+		c.placement = placementPlan{replicas: 3, zones: oneOf(r, 0, 3), replaceAfter: oneOf(r, 3*time.Second, 10*time.Minute)}
+	}
+	p.core, p.idle, p.solo, c.spares = nil, idlePlan{}, soloPlan{}, oneOf(r, 0, 1, 2)
+	p.Chaos, p.faults.every = r.Duration(18*time.Second, 22*time.Second), oneOf(r, time.Second, 4*time.Second)
+	if r.Chance(40) {
+		p.Chaos = twoDisasters
+	}
+	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.Chaos))
+	p.backups = oneOf(r, 0, 2*time.Second, 2*time.Second)
+	for i, k := range faultKinds {
+		if k.rare {
+			p.faults.weights[i] = 0
+		}
+	}
+	p.drawSplits(r)
+	p.extraSteps = p.controlSteps()
+}
+
+// awaitDisaster schedules the disaster of a run in the recovery profile. In a run with splits, it mostly strikes while a queue moves.
+func (f *faults) awaitDisaster() {
+	w, r := f.world, f.triggers.random
+	if w.plan.Profile != Recovery {
+		return
+	}
+	w.on.recovered.Subscribe(func(struct{}) { f.drawAftermath() })
+	at := r.Duration(3*time.Second, 7*time.Second)
+	if w.plan.cluster.later > 0 && r.Chance(85) {
+		at, f.waiting[oneOf(r, onCopy, onCutover)] = 9*time.Second, true
+	}
+	f.at(f.prepareDisaster(at), func() {
+		f.waiting[onCopy], f.waiting[onCutover] = false, false
+		if w.disaster.strikes == 0 {
+			f.aimDisaster(w.busyShard(r), r.Chance(85))
+		}
+	})
+}
+
+// busyShard draws a shard that has one of the run's queues.
+func (w *World) busyShard(r engine.Random) int {
+	return int(w.plan.sharding().Owner(oneOf(r, w.plan.work.queues...), w.shards()))
+}
+
+// seeCopy is called when a shard begins to copy a queue. The disaster may hit that shard or the new one.
+func (f *faults) seeCopy(from node.ShardID, queue string) {
+	switch {
+	case !f.fires(onCopy):
+	case f.world.plan.disasterFocus() == missedCutover:
+		f.aimDisaster(int(from), true)
+	default:
+		f.aimDisaster(int(oneOf(f.triggers.random, uint32(from), f.world.plan.sharding().Next(queue, uint32(from)))), true)
+	}
+}
+
+// aimDisaster loses a majority of a shard's voters, or all of them. If lags is set, one of the others misses the latest entries before.
+func (f *faults) aimDisaster(shard int, lags bool) {
+	w, r := f.world, f.triggers.random
+	var voters []node.NodeID
+	for _, p := range w.having(shard) {
+		voters = append(voters, p.id)
+	}
+	if w.disaster.running || len(voters) == 0 {
+		return
+	}
+	r.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
+	victims, lag := len(voters)-check.Quorum(len(voters))+1, time.Duration(0)
+	switch {
+	case len(voters) == 3 && len(w.cluster()) > 3 && r.Chance(f.totalLossPercent()):
+		victims = 3
+	case lags && victims < len(voters):
+		lag = r.Duration(0, 4*time.Second)
+		f.injectAfter(0, FaultEvent{Kind: faultIsolate, Node: voters[victims], Duration: lag + time.Millisecond})
+	}
+	e := FaultEvent{Kind: faultDisaster, Node: voters[0], Side: voters[1:victims], Persistent: r.Chance(25)}
+	if e.State = r.Chance(10) || victims == len(voters) && r.Chance(50); !e.State && r.Chance(25) {
+		e.Duration = r.Duration(4*time.Second, 8*time.Second)
+	}
+	f.injectAfter(lag, e)
+}
+
+// disasterFocus is a kind of disaster that has too many preconditions for independent draws. Some runs arrange them all.
+type disasterFocus int
+
+const (
+	anyDisaster   disasterFocus = iota
+	needsImport                 // a shard loses all replicas after a backup
+	atCutover                   // a shard loses its quorum while it and the new shard both have a queue
+	missedCutover               // the survivor of a shard has missed the move of a queue
+)
+
+func (p *Plan) disasterFocus() disasterFocus {
+	switch r := engine.NewRandom(p.Seed, "disaster focus"); {
+	case p.cluster.placement.replicas > 0 && r.Chance(45):
+		return needsImport
+	case p.cluster.later > 0 && r.Chance(40):
+		return atCutover
+	case p.cluster.later > 0 && p.cluster.placement.replicas > 0: // the new shard needs other survivors
+		return missedCutover
+	}
+	return anyDisaster
+}
+
+// prepareDisaster schedules the commands that must precede the first disaster, and returns its latest time.
+func (f *faults) prepareDisaster(at time.Duration) time.Duration {
+	plan := &f.world.plan
+	switch focus := plan.disasterFocus(); focus {
+	case needsImport:
+		at = max(at, 7*time.Second)
+		for _, before := range []time.Duration{3 * time.Second, time.Second} {
+			f.injectAfter(at-before, FaultEvent{Kind: faultBackup, Node: oneOf(f.triggers.random, plan.nodes()...)})
+		}
+		f.waiting[onCopy], f.waiting[onCutover] = false, false
+	case atCutover, missedCutover:
+		f.injectAfter(2*time.Second, FaultEvent{Kind: faultAddShards, Node: 1, Count: plan.cluster.shards})
+		at, f.waiting[onCopy], f.waiting[onCutover] = 12*time.Second, focus == missedCutover, focus == atCutover
+		if focus == missedCutover { // its split often begins late
+			at = plan.Chaos - 5*time.Second
+		}
+	}
+	return at
+}
+
+// totalLossPercent is how often a disaster takes all replicas of a shard, if it can.
+func (f *faults) totalLossPercent() int {
+	return [...]int{anyDisaster: 55, needsImport: 90, atCutover: 25, missedCutover: 0}[f.world.plan.disasterFocus()]
+}

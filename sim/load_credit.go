@@ -1,0 +1,190 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/flow"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
+)
+
+// checkCreditTaken checks that a node accounts for the messages in each send and response. A limit that is bypassed would otherwise show
+// only in the few runs whose load reaches it.
+func checkCreditTaken(w *World) {
+	require := func(op *model.Operation, p *process, pool string, bytes, counted int) {
+		if counted < bytes {
+			w.findings.Overloaded(op.Request.Resource().Key(), "node %d holds %d bytes for operation %d, but counts only %d in its %s", p.id,
+				bytes, model.OperationID(op.ID), counted, pool)
+		}
+	}
+	w.on.submitted.Subscribe(func(op *operation) {
+		require(&op.Operation, op.node, "size of the request", documentedBytes(op.Request), flow.SendBytes(op.Request))
+		if bytes := inspect.SentBytes(op.Request); bytes > 0 {
+			s := op.node.flow.Stats()
+			require(&op.Operation, op.node, "windows", bytes, s.WindowBytes)
+			if bytes > op.node.flow.SmallBody() {
+				require(&op.Operation, op.node, "request memory", bytes, s.RequestBytes)
+			}
+		}
+	})
+	w.on.Responded.Subscribe(func(e event.Response) {
+		p, bytes := w.machine(e.Machine), inspect.ReturnedBytes(e.Result.Response)
+		if bytes == 0 || w.seen.Formats.Format5At[e.Result.At.Shard] > e.Since() || w.disaster.strikes > 0 { // credit needs format 5
+			return
+		}
+		if s := p.flow.Stats(); s.Waiting == 0 { // a response that waits for memory stays in its leader's window
+			require(e.Op, p, "response memory", bytes, s.ResponseBytes)
+		}
+	})
+}
+
+// documentedBytes returns the size of the messages in a request, as docs/sqs-semantics.md defines it.
+func documentedBytes(req wire.Request) (bytes int) {
+	if send, ok := req.(wire.SendRequest); ok {
+		send.MapMessages(func(m *wire.NewMessage) {
+			bytes += len(m.MessageBody)
+			for _, a := range m.MessageAttributes {
+				bytes += len(a.Name) + len(a.DataType) + len(a.StringValue) + len(a.BinaryValue)
+			}
+		})
+	}
+	return bytes
+}
+
+// checkCreditReturned checks that a cluster without requests has its whole budget again. A node's own counters show a leak of a single
+// byte, but only if they are correct, so runs with load also measure what the node admits.
+func checkCreditReturned(w *World) {
+	for _, p := range w.cluster() {
+		if s := p.flow.Stats(); s.RequestBytes != 0 || s.ResponseBytes != 0 || s.WindowBytes != 0 || s.Waiting != 0 {
+			engine.Violate(model.GracefulOverload, "",
+				"idle node %d has leaked credit: %d bytes of request memory, %d of response memory, %d of windows, and %d waiting tickets",
+				p.id, s.RequestBytes, s.ResponseBytes, s.WindowBytes, s.Waiting)
+		}
+		if w.plan.hasLoad() {
+			p.tasks.begin(func() { checkCapacity(p) })
+		}
+	}
+}
+
+// windowMemory exceeds the time for which past throughput enlarges a window.
+const windowMemory = time.Second
+
+// checkCapacity checks that the main pools of an idle node admit exactly as much of the heavy queue as on a new node. It must run in a
+// task, and at the end of a run, since it leaves the pools full.
+func checkCapacity(p *process) {
+	w, plan := p.world, &p.world.plan.cluster
+	fresh := flow.New(flow.Config{Budget: plan.budget, CallTimeout: plan.callTimeout, Runtime: &p.tasks})
+	queue, size := w.plan.load.heavy[0], fresh.SmallBody()+1
+	hasShrunk := !slices.ContainsFunc(w.clients.history, func(op *operation) bool { return op.settledAt > w.Now()-windowMemory })
+	compare := func(pool string, admits func(*flow.Controller) bool) {
+		bytes := 0
+		for ; bytes < plan.budget && admits(fresh); bytes += size {
+			if !admits(p.flow) {
+				engine.Violate(model.GracefulOverload, "", "idle node %d has leaked credit: its %s admits only %d bytes, less than on a new node",
+					p.id, pool, bytes)
+			}
+		}
+		if hasShrunk && bytes < plan.budget && admits(p.flow) {
+			engine.Violate(model.GracefulOverload, "", "the %s of idle node %d admits over %d bytes, more than on a new node", pool, p.id, bytes)
+		}
+	}
+	noWait, cancel := p.tasks.WithCancel(context.Background())
+	cancel(nil)
+	compare("request memory", func(c *flow.Controller) bool { return c.NewClient(clientConn{}).Admit(noWait, queue, size) == nil })
+	compare("filter memory", func(c *flow.Controller) bool {
+		_, err := c.NewClient(clientConn{}).AdmitFilters(noWait, queue, size)
+		return err == nil
+	})
+	compare("response memory", func(c *flow.Controller) bool { return c.ResponseMemory().Try(queue, size) != nil })
+	send := &wire.SendMessageRequest{QueueRef: refTo(queue), NewMessage: wire.NewMessage{MessageBody: string(make([]byte, size))}}
+	publish := &wire.PublishRequest{TopicRef: topicRef("t"), Entries: []wire.PublishEntry{{NewMessage: send.NewMessage}}}
+	compareRoute := func(to string, shard node.ShardID, leader node.NodeID) {
+		fresh.SetLeader(shard, leader)
+		p.flow.SetLeader(shard, leader)
+		admits := func(c *flow.Controller, req wire.Request) bool {
+			_, _, err := c.AdmitSend(noWait, shard, req)
+			return err == nil
+		}
+		compare("send window for "+to, func(c *flow.Controller) bool { return admits(c, send) })
+		compare("publish window for "+to, func(c *flow.Controller) bool { return admits(c, publish) })
+		compare("transfer window for "+to, func(c *flow.Controller) bool { return c.TransferWindow(shard).Try(queue, size) != nil })
+	}
+	for _, peer := range w.cluster() {
+		id := peer.marker.Node
+		compareRoute(fmt.Sprint("node ", peer.id), 0, id)
+		compare(fmt.Sprint("response window for node ", peer.id),
+			func(c *flow.Controller) bool { return c.ResponseWindow(id).Try(queue, size) != nil })
+	}
+	for shard := range node.ShardID(w.shards()) {
+		compareRoute("leaderless "+shard.Name(), shard, 0)
+		compare("delivery window for "+shard.Name(), func(c *flow.Controller) bool { return c.DeliveryWindow(shard).Try(queue, size) != nil })
+	}
+}
+
+// A reservation that is too small exceeds a budget only under rare loads, so these checks compare it with the content of a checkpoint.
+
+// checkSizeBounds checks the sizes from which a leader reserves memory for a receive. They are only estimates if an older format has stored
+// messages, which a new or recovered shard may do.
+func checkSizeBounds(w *World, m *queue.Machine, c shardContent) {
+	upgraded := slices.Max(w.seen.Formats.Format5At[:w.plan.cluster.first()])
+	isEarly := func(op *operation) bool { return wire.IsSend(op.Request) && op.Call <= int64(upgraded) }
+	if w.disaster.strikes > 0 || w.shards() > w.plan.cluster.first() || slices.ContainsFunc(w.clients.history, isEarly) {
+		return
+	}
+	for _, q := range c.queues {
+		id, _ := m.Lookup(q.Name)
+		_, _, bound := m.MessageSizes(id)
+		for _, seen := range c.messages[q.Name] {
+			size := wire.MessageSize(&wire.NewMessage{MessageBody: seen.Message.Body, MessageAttributes: seen.Message.MessageAttributes})
+			if size > bound {
+				w.findings.Overloaded(q.Name, "a receive would reserve %d bytes for a message of %d", bound, size)
+			}
+		}
+	}
+}
+
+// checkGrowingBound checks the same bound while a standard queue in a copy of a checkpoint grows longer than those of most runs.
+func checkGrowingBound(w *World, m *queue.Machine, c shardContent, r engine.Random) {
+	i := slices.IndexFunc(c.queues, func(q queue.BackupQueue) bool { return !wire.IsFIFO(q.Name) })
+	if i < 0 {
+		return
+	}
+	name, body, largest := c.queues[i].Name, strings.Repeat("-", wire.MinMaximumMessageSize), 0
+	id, _ := m.Lookup(name)
+	for n := range 60 {
+		send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}}
+		send.MessageBody = body[:r.Between(1, len(body))/(1+n/8)] // the largest is early, so that merges of sizes must keep it
+		if _, stored := m.Apply(send, true).Response.(*wire.SendMessageResponse); stored {
+			largest = max(largest, len(send.MessageBody))
+		}
+		if _, _, bound := m.MessageSizes(id); bound < largest {
+			w.findings.Overloaded(name, "a receive would reserve %d bytes for a new message of %d", bound, largest)
+			return
+		}
+	}
+}
+
+// checkCopyBounds checks that a Publish would reserve room for all its copies.
+func checkCopyBounds(w *World, m *queue.Machine, c shardContent, r engine.Random) {
+	for _, t := range c.topics {
+		req, size, want := &wire.PublishRequest{TopicRef: topicRef(t.Name)}, oneOf(r, 10, 100_000), 0
+		for range r.Between(1, 3) {
+			filtered := r.Between(0, len(t.Subscriptions))
+			req.Entries = append(req.Entries, wire.PublishEntry{Excluded: make([]uint32, filtered)})
+			want += len(t.Subscriptions) - filtered
+		}
+		if copies, bytes := m.Copies(req, size*len(req.Entries)); copies < want || bytes < want*size {
+			w.findings.Overloaded(req.Resource().Key(), "a Publish would reserve %d copies and %d bytes for %d copies of %d bytes each",
+				copies, bytes, want, size)
+		}
+	}
+}

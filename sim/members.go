@@ -1,0 +1,287 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/sim/internal/check"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+)
+
+// Fault model of membership: nodes are added, removed, emptied and replaced while the cluster serves requests, by the commands that an
+// operator has (operator.go). Changes that are impossible are skipped. A node is lost only while every shard can do without it. In half of
+// the runs a three-node cluster keeps three voters, except while a node is emptied. No node is lost or removed before all nodes have met.
+
+var faultJoin = &faultKind{
+	name: "join", about: "the node joins the cluster",
+	ownDraw: true, disconnects: true, admin: true,
+	draw: func(f *faults, e *FaultEvent) { e.Duration, e.Node = 0, f.world.operator.spare() },
+	check: func(e *FaultEvent, p *Plan) error {
+		if int(e.Node) <= p.cluster.nodes {
+			return fmt.Errorf("n%d is a bootstrap member, want a spare node", e.Node)
+		}
+		return nil
+	},
+	inject: func(f *faults, e FaultEvent) { f.world.operator.add(memberTask{add: e.Node, fault: &e}) },
+}
+
+var faultRemove = &faultKind{
+	name: "remove", about: "the node is removed from the cluster",
+	fields: []string{"lost"}, ownDraw: true, disconnects: true, admin: true,
+	draw: func(f *faults, e *FaultEvent) {
+		e.Duration = 0
+		if lost := oneOf(f.random, f.world.cluster()...).id; lost != e.Node && f.random.Chance(30) && !f.world.plan.faultFree {
+			e.Side = []node.NodeID{lost}
+		}
+	},
+	check: func(e *FaultEvent, _ *Plan) error {
+		if len(e.Side) > 1 {
+			return fmt.Errorf("%d nodes are lost at once, want at most one", len(e.Side))
+		}
+		return nil
+	},
+	inject: func(f *faults, e FaultEvent) {
+		t := memberTask{remove: e.Node, fault: &e}
+		if len(e.Side) > 0 {
+			t.lost = e.Side[0]
+		}
+		f.world.operator.add(t)
+	},
+}
+
+var faultReplace = &faultKind{
+	name: "replace", about: "the node is permanently lost and replaced by a new one",
+	fields: []string{"by"}, ownDraw: true, disconnects: true, betweenNodes: true,
+	draw: func(f *faults, e *FaultEvent) {
+		e.Duration, e.Peer = 0, f.world.operator.spare()
+		if e.Peer == 0 {
+			e.Node = 0
+		}
+	},
+	check: func(e *FaultEvent, p *Plan) error {
+		if int(e.Peer) <= p.cluster.nodes {
+			return fmt.Errorf("n%d is a bootstrap member, want a spare node", e.Peer)
+		}
+		return nil
+	},
+	inject: func(f *faults, e FaultEvent) {
+		f.world.operator.add(memberTask{add: e.Peer, lost: e.Node, fault: &e})
+	},
+}
+
+var faultWipe = &faultKind{
+	name: "wipe", about: "a node that has joined loses its disk and its ID, and joins again at the same address",
+	ownDraw: true, disconnects: true, betweenNodes: true,
+	draw: func(f *faults, e *FaultEvent) {
+		e.Duration = 0
+		f.aimAt(e, func(p *process) bool { return f.world.plan.joins(p.id) })
+	},
+	inject: func(f *faults, e FaultEvent) {
+		o, t := f.world.operator, memberTask{lost: e.Node, returns: true}
+		if !f.world.plan.joins(e.Node) || f.world.plan.cluster.placement.replicas == 0 || o.deferred != nil {
+			return
+		}
+		if f.happens(e); o.isPossible(t) {
+			o.add(t)
+		} else {
+			o.deferred = &t
+		}
+	},
+}
+
+var faultRejoin = &faultKind{
+	name: "rejoin", formerly: "return", about: "the node is emptied, and then gets its share of the replicas again",
+	admin: true, ownDraw: true, disconnects: true, betweenNodes: true,
+	draw:   func(_ *faults, e *FaultEvent) { e.Duration = 0 },
+	inject: func(f *faults, e FaultEvent) { f.world.operator.add(memberTask{back: e.Node, fault: &e}) },
+}
+
+// memberFaults are in runs with spare nodes.
+var memberFaults = []*faultKind{faultJoin, faultRemove, faultReplace, faultRejoin, faultDiverge}
+
+// drawMembers decides whether the members change in the run. They do not if nodes may lose data, see fault_data_loss.go.
+func (p *Plan) drawMembers(r engine.Random) {
+	if p.faultFree || p.Profile == Placement || r.Chance(50) {
+		return
+	}
+	if p.faults.has(func(k *faultKind) bool { return k.rare }) {
+		return
+	}
+	p.cluster.spares, p.cluster.fewest = r.Between(1, mostSpares), r.IntN(2)
+	others := 0
+	for _, weight := range p.faults.weights {
+		others += weight
+	}
+	for _, k := range memberFaults {
+		if !k.betweenNodes || p.cluster.nodes > 1 {
+			p.faults.weights[k.number()] = 1 + others*oneOf(r, 1, 2, 4)/20
+		}
+	}
+}
+
+// drawPlacement lets each shard live on three nodes of up to seven.
+func (p *Plan) drawPlacement(r engine.Random) {
+	p.cluster.spares, p.cluster.placement = r.Between(6, 7)-p.cluster.nodes, placementPlan{
+		replicas: 3, zones: oneOf(r, 0, 2, 3), replaceAfter: oneOf(r, 500*time.Millisecond, 3*time.Second, 10*time.Second),
+		large: r.Chance(30),
+	}
+	if p.core = nil; p.faultFree {
+		p.cluster.placement.replaceAfter = 10 * time.Minute
+		return
+	}
+	others := 0
+	for i, k := range faultKinds {
+		if k.rare {
+			p.faults.weights[i] = 0
+		}
+		others += p.faults.weights[i]
+	}
+	for _, k := range memberFaults {
+		p.faults.weights[k.number()] = 1 + others*oneOf(r, 1, 2, 4)/20
+	}
+	p.faults.weights[faultJoin.number()] += others / 10
+	if r.Chance(30) {
+		p.faults.weights[faultWipe.number()] = 2 * p.faults.weights[faultJoin.number()]
+		p.cluster.placement.replaceAfter = 10 * time.Minute // the new node must not wait for it
+	}
+}
+
+// drawMaintenance lets an operator change and restart the nodes of most fault-free runs.
+func (p *Plan) drawMaintenance(r engine.Random) {
+	if !p.faultFree || p.solo.until > 0 || p.cluster.nodes < 3 || p.Profile != Placement && r.Chance(40) {
+		return
+	}
+	if p.Profile != Placement {
+		p.cluster.spares = r.Between(1, 2)
+	}
+	p.faults.every = p.Chaos / 6
+	for _, k := range []*faultKind{faultJoin, faultRemove, faultRejoin, faultDrain, faultRestart} {
+		p.faults.weights[k.number()] = oneOf(r, 0, 1, 3)
+	}
+	if r.Chance(40) {
+		p.cluster.old, p.cluster.oldFormat = p.nodes(), oneOf(r, codec.FormatTopics, node.NewestFormat-1)
+		p.faults.weights[faultRestart.number()] = 10
+	}
+}
+
+const mostSpares = 4
+
+// Fault model of stale removals: a request of the controller may be delayed for any time, in the network or in a task. While this fault
+// lasts, each change of a group's members is followed by the earlier requests to remove one of them. A voter's removal is also followed
+// by the request of a deposed controller, which has chosen another voter. The leader must reject a request whose member has left and
+// returned, or that would now leave too few voters. The fault excuses no failure.
+
+var faultStaleRemovals = &faultKind{
+	name: "stale removals", about: "the controller's requests to remove a replica arrive again after later membership changes",
+	fields: []string{"for"}, everyone: true, secondary: true, betweenNodes: true,
+	subscribe: replayRemovals,
+	inject: func(f *faults, e FaultEvent) {
+		f.happens(e)
+		f.staleUntil = f.world.Now() + e.Duration
+	},
+}
+
+func replayRemovals(f *faults, on *events) {
+	w := f.world
+	var requests [groupIDs][]node.MemberChange
+	on.ChangeRequested.Subscribe(func(e event.Change) {
+		if e.Kind == node.RemoveMember && e.Keep > 0 && !slices.Contains(requests[e.Shard], e.MemberChange) {
+			requests[e.Shard] = append(requests[e.Shard], e.MemberChange)
+		}
+	})
+	on.MembersChanged.Subscribe(func(e event.Members) {
+		if w.Now() >= f.staleUntil {
+			return
+		}
+		for _, change := range requests[e.Shard] {
+			if e.After.IsMember(change.Member.Node()) {
+				f.requestLate(e.Shard, change)
+			}
+		}
+		if left := e.After.Voters; len(left) < len(e.Before.Voters) && len(left) == w.plan.cluster.placement.replicas {
+			f.requestLate(e.Shard, node.MemberChange{Kind: node.RemoveMember, Member: e.After.ID(oneOf(w.random.tasks, left...)), Keep: len(left)})
+		}
+	})
+}
+
+// requestLate asks a group's leader for a change, a few ticks from now.
+func (f *faults) requestLate(shard node.ShardID, change node.MemberChange) {
+	w := f.world
+	w.After(w.random.tasks.Spread(2*w.plan.cluster.tick), func() {
+		if leader := w.seen.Leaders.Latest[shard]; !f.stopped && leader != 0 && w.machine(leader).leads(int(shard)) {
+			p := w.machine(leader)
+			p.tasks.Go(func() { _ = p.daemon.Host.ChangeMembers(context.Background(), shard, change) })
+		}
+	})
+}
+
+// A removal that a leader has accepted cannot be called back. Once it is committed, the voters that stay must do without the
+// removed one. So a majority of them must be alive at that moment, as far as the leader can know. And before the operator hears
+// that the removal is done, and stops the removed node, a majority must know of it. Otherwise the leader may go down for good
+// while the others wait for the vote of a node that is gone.
+
+func checkRemovals(w *World) {
+	w.on.ChangeAccepted.Subscribe(func(e event.Change) {
+		leader := w.machine(e.Machine)
+		s := &leader.member(int(e.Shard)).status
+		switch id := e.Member.Node(); {
+		case e.Kind != node.RemoveMember || !s.Members.IsMember(id):
+		case !s.Members.Has(e.Member):
+			engine.Violate(model.Live, "", "node %d began to remove node %d from %v, but the request was for an earlier membership",
+				leader.id, id, model.Shard(e.Shard))
+		case s.Members.IsVoter(id):
+			checkRemoval(w, leader, s, id)
+		}
+	})
+	w.on.ChangeFinished.Subscribe(func(e event.Change) {
+		if e.IsRemoved() {
+			checkConfirmed(w, w.machine(e.Machine), e.Shard, e.Member)
+		}
+	})
+}
+
+// checkRemoval checks that the shard can do without a voter that its leader is about to remove.
+func checkRemoval(w *World, leader *process, s *node.Status, id node.NodeID) {
+	var stay, alive []node.NodeID
+	for _, v := range s.Members.Voters {
+		if v == id {
+			continue
+		}
+		stay = append(stay, v)
+		if v == leader.marker.Node || w.Now()-w.network.lastContact(leader, w.byNode(v)) <= w.noticeTime() {
+			alive = append(alive, v)
+		}
+	}
+	if len(alive) < check.Quorum(len(stay)) {
+		engine.Violate(model.Live, "",
+			"node %d began to remove node %d from %v, but of the remaining voters %v it can have heard recently only from %v", leader.id,
+			id, model.Shard(s.Shard), stay, alive)
+	}
+}
+
+// checkConfirmed checks that most voters know of a removal that is done. Nodes that were still running shortly before it, or
+// have just started, count as knowing it.
+func checkConfirmed(w *World, leader *process, shard node.ShardID, id node.MemberID) {
+	stay := leader.status(int(shard)).Members.Voters
+	applied := w.causes.votersSince(shard) // a paused leader confirms much later
+	var know []node.NodeID
+	for _, v := range stay {
+		p := w.byNode(v)
+		switch {
+		case !p.alive && applied-p.silentSince > w.noticeTime():
+		case p.alive && w.Now()-p.startedAt > w.noticeTime() && p.status(int(shard)).Members.Has(id):
+		default:
+			know = append(know, v)
+		}
+	}
+	if len(know) < check.Quorum(len(stay)) {
+		engine.Violate(model.Live, "", "node %d confirmed the removal of node %d from %v, but of the remaining voters %v only %v know of it",
+			leader.id, id.Node(), model.Shard(shard), stay, know)
+	}
+}

@@ -1,0 +1,215 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/membership"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// The postconditions of the commands that change nodes, as docs/operations.md states them. The other commands have theirs in their own
+// files. The specification checks that of a backup.
+
+// memberCommand is the beginning or the end of a "sqsd members" command.
+type memberCommand struct {
+	name    string
+	machine *process
+	id      node.NodeID
+	since   time.Duration
+	ended   bool
+	err     error
+}
+
+// observe runs the command, and publishes its beginning and its end, even if its node crashes.
+func (c memberCommand) observe(run func() error) error {
+	w := c.machine.world
+	c.since = w.Now()
+	w.on.memberCommand.Publish(c)
+	c.ended, c.err = true, errReset
+	defer func() { w.on.memberCommand.Publish(c) }()
+	if c.err = run(); c.err == nil {
+		w.record(Event{Kind: EventManaged, Node: c.machine.id, Text: c.name})
+	}
+	return c.err
+}
+
+// change runs one of the "sqsd members" commands on a node ID.
+func (o *operator) change(ctx context.Context, at *process, name string, id node.NodeID) error {
+	w, p, since := o.world, o.world.byNode(id), o.world.Now()
+	run := func(ctx context.Context, at *process) error {
+		if name == "undrain" {
+			p.undrains++
+			defer func() { p.undrains, p.undrainedAt = p.undrains-1, w.Now() }()
+		}
+		c := memberCommand{name: name, machine: p, id: id}
+		return c.observe(func() error { return at.daemon.Members.Change(ctx, name, id, func(string) {}) })
+	}
+	if p == nil {
+		return errRefused // the node has no ID yet
+	}
+	return ensure("sqsd members "+name, run, func(*process) string {
+		switch {
+		case name == "remove":
+			return w.unlessRemoved(id)
+		case name == "empty":
+			return w.unlessEmpty(id)
+		case name == "undrain":
+			return w.unlessActive(id)
+		case !p.open || p.startedAt >= since || p.undrainedAt >= since || p.undrains > 0: // a restart or an undrain ends a drain
+			return ""
+		}
+		return p.unlessDrained()
+	})(ctx, at)
+}
+
+func (w *World) unlessEmpty(id node.NodeID) string {
+	for group, m := range w.seen.Members.Of {
+		if m.IsVoter(id) {
+			return fmt.Sprintf("node %d is a voter of %v", id, model.Shard(group))
+		}
+	}
+	return ""
+}
+
+func (w *World) unlessRemoved(id node.NodeID) string {
+	if w.seen.Registry.Latest.Is(id, controller.Active) {
+		return fmt.Sprintf("the node registry lists node %d as active", id)
+	}
+	return w.unlessEmpty(id)
+}
+
+func (w *World) unlessActive(id node.NodeID) string {
+	if w.seen.Registry.Latest.Is(id, controller.Leaving) && !w.causes.hadNoSpace(w.byNode(id)) { // a full node leaves by itself
+		return fmt.Sprintf("the node registry lists node %d as leaving", id)
+	}
+	return ""
+}
+
+// unlessDrained does not ask whether the node leads: a drained node may win an election at any time, and then yields again.
+func (p *process) unlessDrained() string {
+	for group := range p.replicas {
+		if s := p.status(group); s.Leading && !s.Drained {
+			return fmt.Sprintf("node %d leads %v, and does not yield it", p.id, model.Shard(group))
+		}
+	}
+	return ""
+}
+
+// unlessJoined is the postcondition of a new node's first readiness.
+func unlessJoined(p *process) string {
+	w, id := p.world, p.marker.Node
+	if w.seen.Registry.Latest.Node(id) == nil && !slices.Contains(w.seen.Members.Of[0].Known(), id) && !w.disaster.running {
+		return fmt.Sprintf("neither the node registry nor shard 0 knows its ID %d", id)
+	}
+	return ""
+}
+
+// During faults the operator tolerates the failure of most commands, so one that always failed would satisfy its postcondition. In a
+// converged cluster they must succeed.
+
+func checkCommandsSucceed(w *World) {
+	r := engine.NewRandom(w.plan.environment(), "commands at rest")
+	if !w.plan.trials || !r.Chance(50) {
+		return
+	}
+	at, other := oneOf(r, w.cluster()...), oneOf(r, w.cluster()...)
+	mustSucceed(at, "members", listMembers)
+	mustSucceed(at, "key create", rewriteUsers)
+	mustSucceed(at, "queue list", func(ctx context.Context, at *process) error {
+		_, err := gatherOverview(ctx, at, 1000)
+		return err
+	})
+	if w.operator.isRedundant() {
+		drainAllButOne(at, other)
+	}
+}
+
+const probeOneWilling node.Probe = "trial: all nodes but one are drained"
+
+// drainAllButOne leaves each leader at most one right successor, which the promise of a drain requires it to find.
+func drainAllButOne(at, willing *process) {
+	w := at.world
+	others := slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == willing })
+	command := func(name string) {
+		mustSucceed(at, "members "+name, func(ctx context.Context, at *process) error {
+			return w.operator.change(ctx, at, name, others[0].marker.Node)
+		})
+	}
+	w.probe(probeOneWilling)
+	command("drain")
+	for _, p := range others[1:] { // the command would wait for groups that have no willing voter
+		p.setDrained(true)
+	}
+	w.Until(w.Now()+w.plan.failover()+w.plan.handover(), nil)
+	w.verdicts.awaitSurvey()
+	command("undrain")
+	undrainAll(w)
+}
+
+func undrainAll(w *World) {
+	for _, p := range w.cluster() {
+		p.setDrained(false)
+	}
+}
+
+// mustSucceed allows a command some retries, because leaders and replicas may still be moving.
+func mustSucceed(at *process, name string, run adminCommand) {
+	w := at.world
+	for end := w.Now() + catchingUp; ; w.Until(w.Now()+w.plan.failover(), nil) {
+		failure, ended := errors.New("no response"), false
+		w.operator.runAt(at, name, commandTimeout, run, func(err error) { failure, ended = err, true })
+		if w.Until(w.Now()+2*commandTimeout, func() bool { return ended }); failure == nil {
+			return
+		}
+		if w.Now() > end {
+			engine.Violate(model.Live, "", "sqsd %s keeps failing at node %d of a healthy cluster: %v", name, at.id, failure)
+		}
+	}
+}
+
+// rewriteUsers stores the next version of the user database.
+func rewriteUsers(ctx context.Context, at *process) error {
+	behind, err := at.users.Change(ctx, func(now queue.Users) (queue.Users, *wire.Error) {
+		return queue.Users{Version: now.Version + 1, Document: "the last key"}, nil
+	})
+	switch {
+	case err != nil:
+		return err
+	case len(behind) > 0:
+		return fmt.Errorf("shards %v are behind", behind)
+	}
+	return nil
+}
+
+// listMembers fails unless a node describes each member as the simulator knows it.
+func listMembers(_ context.Context, at *process) error {
+	w := at.world
+	got, err := at.daemon.Members.Status()
+	if err != nil {
+		return err
+	}
+	for _, p := range w.cluster() {
+		want := membership.MemberStatus{ID: p.marker.Node, Address: p.daemonConfig().Address, Zone: w.plan.zone(p.id)}
+		for shard := range w.shards() {
+			if w.seen.Members.Of[shard].IsVoter(want.ID) {
+				want.Voter++
+			}
+			if p.leads(shard) {
+				want.Leads++
+			}
+		}
+		if !slices.Contains(got.Nodes, want) {
+			return fmt.Errorf("it does not list %+v, but %+v", want, got.Nodes)
+		}
+	}
+	return nil
+}

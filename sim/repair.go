@@ -1,0 +1,331 @@
+package sim
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/backup"
+	"sqsd/node/disk"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/queue"
+	"sqsd/node/salvage"
+	"sqsd/node/store"
+	shardstore "sqsd/node/store"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/simdisk"
+)
+
+// A single-node server repairs a corrupt state store by rebuilding it from the readable remainder and its log. The simulator runs
+// this repair on copies of the nodes' disks while no request is in flight. At the end of the run the specification checks the
+// rebuilt state.
+
+// repairs is how many copies a run damages and repairs.
+const repairs = 3
+
+func repairPhase(w *World) {
+	w.Until(w.Now()+recoveryTime, func() bool { return w.backups.running == 0 }) // the barrier of one in progress would straddle this instant
+	r := engine.NewRandom(w.plan.environment(), "repairs")
+	for range repairs {
+		if sound := w.sound(); len(sound) > 0 && !membersChanged(w) { // a repair rejects a log in which members change
+			checkRepair(w, oneOf(r, sound...), r)
+		}
+	}
+	checkExport(w, r)
+	if w.backups.latest != nil {
+		checkCorruptBackup(w.backups.latest, r)
+	}
+}
+
+// positionOf returns the position of a state that was read from the node's disk, if that is the end of the committed log.
+func (p *process) positionOf(shard int, m *queue.Machine) (at model.Position, isCurrent bool) {
+	s, log := p.members[shard].replica.Status(), p.world.seen.Log.Commands[shard]
+	at = p.world.seen.Log.Position(node.Position{Shard: node.ShardID(shard), Index: s.Applied, Read: true, Time: s.Time})
+	// The times differ if the node has not heard yet that its disk has one entry more.
+	return at, s.Last == s.Applied && at.Index >= lastPosition(log).Index && m.Now() == s.Time
+}
+
+func (p *process) repairConfig() node.Config {
+	w := p.world
+	config := w.plan.config(p.id)
+	config.Node, config.Shards, config.Format = p.marker.Node, w.plan.cluster.first(), node.NextFormat
+	config.Account, config.Region = account, region
+	return config
+}
+
+func checkRepair(w *World, p *process, r engine.Random) {
+	// A single-node server has an added shard on its disk before any other shard hears of it.
+	if len(p.members) < w.shards() || !shardstore.HasShard(p.disk.Log.Durable(), node.ShardID(w.shards()-1)) {
+		return
+	}
+	config := p.repairConfig()
+	log, made := p.disk.Log.Durable().Clone(), repairedStore{memdisk.New()}
+	old := &holed{Content: p.disk.State.Durable().Clone()}
+	for range r.Between(0, 2) {
+		first := r.Between(0, 999)
+		old.holes = append(old.holes, simdisk.NewCorruption(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))
+	}
+	hit, aside, err := rebuildState(config, log, old, made)
+	p.printf("repairs its state: %d unreadable ranges, affected %+v, error %v", len(old.holes), hit, err)
+	if errors.Is(err, disk.ErrCorrupt) && old.gaps > 0 {
+		w.probe(probeRepairImpossible)
+		return
+	}
+	var all []*queue.Machine
+	for shard := 0; shard < len(p.members) && err == nil; shard++ {
+		var m *queue.Machine
+		config.Shard = node.ShardID(shard)
+		if m, _, err = salvage.Read(config, log, made); err == nil {
+			err = m.Check()
+		}
+		all = append(all, m)
+	}
+	if err != nil {
+		engine.Violate(model.NoSilentCorruption, "", "cannot repair the state of node %d: %v", p.id, err)
+	}
+	repair := model.Repair{SetAside: aside, Unreadable: old.bodies(), Checkpoints: old.checkpoints(log, len(all))}
+	if repair.Backup, err = readMachines(all); err != nil {
+		engine.Violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
+	}
+	checkNothingDestroyed(config, log, old, &repair, len(all))
+	for shard, m := range all {
+		at, isCurrent := p.positionOf(shard, m)
+		if !isCurrent {
+			return
+		}
+		repair.Barrier = append(repair.Barrier, at)
+	}
+	if len(hit) > 0 {
+		checkCorruptExport(config, log, old, all, hit)
+	}
+	repair.Barrier = w.plan.withAllShards(repair.Barrier)
+	for _, d := range hit {
+		if d.Found || strings.HasPrefix(d.Queue, "#") {
+			d.Queue = ""
+		}
+		repair.Affected = append(repair.Affected, model.AffectedQueue{Name: d.Queue, Ambiguous: d.IsAmbiguous()})
+	}
+	w.probe(probeRepaired)
+	if old.gaps > 0 {
+		w.on.reporting.Subscribe(func(r *Report) { r.History.Repairs = append(r.History.Repairs, repair) })
+		return
+	}
+	repair.Name = fmt.Sprintf("the state that node %d rebuilt from its log", p.id) // and of a whole state, so that nothing may differ
+	w.backups.submit(repair.Backup)
+}
+
+const (
+	probeRepaired         node.Probe = "repair: complete"
+	probeRepairImpossible node.Probe = "repair: applied index unreadable"
+)
+
+// repairedStore takes the new state.
+type repairedStore struct{ *memdisk.Content }
+
+func (s repairedStore) Apply(b *disk.Batch) error {
+	copied := new(disk.Batch)
+	copied.Append(b)
+	return s.Write(copied)
+}
+
+// holed is a store of which some ranges cannot be read. It implements salvage.CorruptStore.
+type holed struct {
+	*memdisk.Content
+	holes []*simdisk.Corruption
+	gaps  int
+}
+
+func (h *holed) Gaps() int { return h.gaps }
+
+func (h *holed) isLost(key []byte) bool {
+	return slices.ContainsFunc(h.holes, func(c *simdisk.Corruption) bool { return c.Contains(key) })
+}
+
+// Get implements disk.Reader.
+func (h *holed) Get(key []byte) ([]byte, error) {
+	if h.isLost(key) {
+		h.gaps++
+		return nil, disk.ErrNotFound
+	}
+	return h.Content.Get(key)
+}
+
+// Scan implements disk.Reader.
+func (h *holed) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
+	return h.Content.Scan(lo, hi, func(key, value []byte) bool {
+		if h.isLost(key) {
+			h.gaps++
+			return true
+		}
+		return f(key, value)
+	})
+}
+
+var bodyPattern = regexp.MustCompile(`(\{"id":")?m-\d+-\d+`)
+
+// bodies are the beginnings of the messages that stand in what cannot be read.
+func (h *holed) bodies() (all []string) {
+	h.Tree.Scan(func(r memdisk.Record) bool {
+		if h.isLost(r.Key) {
+			for _, body := range bodyPattern.FindAll(r.Value, -1) {
+				all = append(all, string(body))
+			}
+		}
+		return true
+	})
+	return all
+}
+
+// checkpoints reads the intact store to find where the replay of each shard starts, and which copies from topics are in the holes.
+func (h *holed) checkpoints(log disk.Reader, shards int) map[uint32]model.Checkpoint {
+	const outboxes, end = "\x00\x00\x00\x00\x00\x00\x00\x00o", "\x00\x00\x00\x00\x00\x00\x00\x00p" // see node/queue/keys.go
+	all := map[uint32]model.Checkpoint{}
+	for shard := range node.ShardID(shards) {
+		meta, err := shardstore.ReadLogMeta(log, shard, node.NextFormat)
+		if err != nil || meta.Index <= meta.FirstApplied().Index {
+			continue
+		}
+		intact := shardstore.NewReadOnlyState(h.Content, shard, meta.Generation)
+		corrupt := shardstore.NewReadOnlyState(&holed{Content: h.Content, holes: h.holes}, shard, meta.Generation) // counts its own gaps
+		applied, err := intact.LoadApplied(node.NextFormat)
+		c := model.Checkpoint{Index: applied.Index}
+		err = errors.Join(err, intact.Scan([]byte(outboxes), []byte(end), func(key, _ []byte) bool {
+			route, number := queue.Route(binary.BigEndian.Uint32(key[len(outboxes):])), binary.BigEndian.Uint64(key[len(key)-8:])
+			if _, err := corrupt.Get(key); err != nil && route.IsDelivery() {
+				c.UnreadableCopies = append(c.UnreadableCopies, model.OutboxEntry{To: route.Shard(), Number: number})
+			}
+			return true
+		}))
+		if err != nil {
+			engine.Violate(model.NoSilentCorruption, "", "cannot read the intact state of shard %d: %v", shard, err)
+		}
+		all[uint32(shard)] = c
+	}
+	return all
+}
+
+// membersChanged reports whether any shard has had other members.
+func membersChanged(w *World) bool {
+	return slices.ContainsFunc(w.processes, func(p *process) bool { return len(p.ids) > 0 && p.ids[len(p.ids)-1] != p.id }) ||
+		w.plan.cluster.spares > 0 || slices.ContainsFunc(w.seen.Members.Of[:], func(m node.Members) bool { return len(m.Removed) > 0 })
+}
+
+// rebuildState repairs a state, and reads back the file of the messages that were set aside.
+func rebuildState(config node.Config, log disk.Reader, old *holed, made repairedStore) ([]queue.Corruption, []model.BackupMessage, error) {
+	var buffer, file bytes.Buffer
+	spool := backup.NewSpool(&buffer, &buffer)
+	affected, _, err := salvage.Rebuild(config, log, old, made, spool)
+	if err == nil {
+		_, err = backup.Write(&file, backup.Header{}, []backup.Part{spool}, backup.Options{Extended: true})
+	}
+	if err != nil {
+		return affected, nil, err
+	}
+	aside, err := readBackup(file.Bytes())
+	return affected, aside.Messages, err
+}
+
+// checkNothingDestroyed checks that each readable message of a corrupt checkpoint is in the repaired state or set aside. Few replays
+// remove a wrong message, but none can know that it has not.
+func checkNothingDestroyed(config node.Config, log disk.Reader, old *holed, repair *model.Repair, shards int) {
+	kept := map[string]bool{}
+	for _, m := range slices.Concat(repair.Messages, repair.SetAside) {
+		kept[m.Body] = true
+	}
+	for shard := range node.ShardID(shards) {
+		if _, ok := repair.Checkpoints[uint32(shard)]; !ok {
+			continue
+		}
+		config.Shard = shard
+		meta, _ := store.ReadLogMeta(log, shard, config.Format) // the repair has read it
+		s := store.NewReadOnlyState(old, shard, meta.Generation)
+		if affected, _ := queue.Repair(s, config.Machine(nil), func() {}); len(affected) == 0 {
+			continue
+		}
+		m, _ := queue.Open(s, config.Machine(nil)) // likewise
+		if m.Copying() != "" {                     // a backup lists a migrating queue only in its new shard
+			continue
+		}
+		for _, name := range m.Summary().Queues {
+			new(queue.Backup).Queue(m, name, func(saved *queue.BackupMessage) bool {
+				if !kept[saved.Body] {
+					engine.Violate(model.Durable, name, "the replay on a corrupt state destroyed the readable message %.20q", saved.Body)
+				}
+				return true
+			})
+		}
+	}
+}
+
+// checkBusyRepairs repairs copies of states that were saved during the chaos, above all those with several messages in transfer. The repair
+// phase rarely sees one.
+func checkBusyRepairs(w *World) {
+	r, left, saved := engine.NewRandom(w.plan.environment(), "busy repairs"), 2*repairs, false
+	next := r.Duration(0, w.plan.Chaos)
+	w.on.StateSaved.Subscribe(func(event.StateWrite) { saved = true })
+	w.on.Advanced.Subscribe(func(e event.Progress) {
+		p := w.machine(e.Machine)
+		if saved && left > 0 && e.Status.Failed == nil && e.Shard != node.ControlShard &&
+			(e.State.Transfers() > 1 && r.Chance(10) || w.Now() > next && next < w.plan.Chaos) && slices.Contains(w.sound(), p) {
+			left, next = left-1, w.Now()+r.Duration(0, w.plan.Chaos)
+			checkBusyRepair(p, e.Shard, r)
+			checkExportOfCopies(p, e.Shard)
+		}
+		saved = false
+	})
+}
+
+// checkBusyRepair checks that unreadable messages in a shard's queues cost no message in transfer, and that the log still applies.
+func checkBusyRepair(p *process, shard node.ShardID, r engine.Random) {
+	old := &holed{Content: p.disk.State.Visible.Clone()}
+	meta, err := store.ReadLogMeta(p.disk.Log.Visible, shard, node.NextFormat)
+	isMissing := func(err error) bool {
+		if err != nil && !errors.Is(err, disk.ErrNotFound) {
+			engine.Violate(model.NoSilentCorruption, "", "a repair cannot read %v on the intact disk of node %d: %v", model.Shard(shard), p.id, err)
+		}
+		return err != nil
+	}
+	if isMissing(err) {
+		return
+	}
+	config := p.repairConfig()
+	config.Shard = shard
+	open := func() *store.State { return store.NewReadOnlyState(old.Content, shard, meta.Generation) }
+	if applied, err := open().LoadApplied(config.Format); isMissing(err) || applied.Index < meta.Index {
+		return // it is installing a snapshot
+	}
+	checkCheckpointRepairs(p.world, config, open, r)
+	if meta.Index == meta.FirstApplied().Index {
+		return // a repair ignores the state if it has the whole log
+	}
+	prefix, n, i := store.GenerationPrefix(shard, meta.Generation), old.Tree.Len(), 0
+	old.Tree.Scan(func(record memdisk.Record) bool {
+		if key, ok := bytes.CutPrefix(record.Key, prefix); ok && store.IsMessageKey(key) && len(old.holes) < 3 && r.Chance(50) {
+			at := min(999, (i*1000+n-1)/n)
+			if hole := simdisk.NewCorruption(old.Content, at, at); hole.Contains(record.Key) {
+				old.holes = append(old.holes, hole)
+			}
+		}
+		i++
+		return true
+	})
+	m, affected, err := salvage.Read(config, p.disk.Log.Visible, old)
+	if err == nil {
+		err = m.Check()
+	}
+	if err != nil {
+		engine.Violate(model.NoSilentCorruption, "", "unreadable messages keep node %d from salvaging %v: %v", p.id, model.Shard(shard), err)
+	}
+	for _, d := range affected {
+		if d.Queue == "" && d.Lost > 0 {
+			engine.Violate(model.Durable, "", "a repair of node %d drops %d readable messages in transfer", p.id, d.Lost)
+		}
+	}
+}

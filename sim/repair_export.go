@@ -1,0 +1,285 @@
+package sim
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/disk"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/queue"
+	"sqsd/node/salvage"
+	"sqsd/node/store"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// checkExport reads each shard from the disk of one of its voters, as sqsd check and sqsd export do. They must find no corruption, and
+// exactly the specification's state.
+func checkExport(w *World, r engine.Random) {
+	var all []*queue.Machine
+	var barrier []model.Position
+	for shard := range w.shards() {
+		voters := slices.DeleteFunc(w.sound(), func(p *process) bool {
+			s := p.status(shard)
+			return s.Applied == 0 || s.Applied+1 < uint64(len(w.seen.Log.Terms[shard])) || !slices.Contains(s.Members.Voters, p.marker.Node) ||
+				!slices.Equal(s.Members.Voters, w.seen.Members.Of[shard].Voters) || w.faults.divergence.excuses(p, shard)
+		})
+		if len(voters) == 0 {
+			return
+		}
+		p := oneOf(r, voters...)
+		config, log, state := p.repairConfig(), p.disk.Log.Visible, p.disk.State.Visible
+		config.Shard = node.ShardID(shard)
+		checkpoint := state
+		if !membersChanged(w) && !w.seen.Log.WasRecovered() { // an idle node has saved everything, so only a crash leaves entries to replay
+			checkpoint = p.disk.State.Durable()
+		}
+		m, affected, err := salvage.Read(config, log, checkpoint)
+		corrupt, stateErr := salvage.CheckState(config, log, state)
+		if err = errors.Join(err, stateErr, salvage.CheckLog(config, log)); err != nil || len(affected)+len(corrupt) > 0 {
+			engine.Violate(model.NoSilentCorruption, "", "the intact disk of node %d counts as corrupt in %v: queues %s, error %v", p.id,
+				model.Shard(shard), fmt.Sprint(affected, corrupt), err)
+		}
+		at, isCurrent := p.positionOf(shard, m)
+		if !isCurrent {
+			return
+		}
+		if m.Now() > 0 && (!salvage.HasData(config, log, state) || salvage.HasLeft(config, log, state)) {
+			engine.Violate(model.Durable, "", "an export of node %d takes its replica of %v for absent or stale", p.id, model.Shard(shard))
+		}
+		checkLostStores(config, log, state)
+		all, barrier = append(all, m), append(barrier, at)
+	}
+	if slices.ContainsFunc(all, func(m *queue.Machine) bool { return int(m.Summary().Shards) > len(all) }) {
+		return // a split has just begun
+	}
+	export, err := readMachines(all)
+	if err != nil {
+		engine.Violate(model.AtomicMoves, "", "cannot export the intact disks: %v", err)
+	}
+	export.Name, export.Barrier = "the export", w.plan.withAllShards(barrier)
+	w.backups.submit(export)
+}
+
+// checkLostStores checks that the offline tools report the loss of a log entry, of the log or of the state, and still find the rest.
+func checkLostStores(config node.Config, log, state *memdisk.Content) {
+	require := func(holds bool, what string) {
+		if !holds {
+			engine.Violate(model.NoSilentCorruption, "", "sqsd check or export mishandles the loss of %s in %v", what, model.Shard(config.Shard))
+		}
+	}
+	l, _, _ := store.OpenLog(config.Shard, log, 0, config.Format) // it has been checked
+	meta := l.Meta()
+	if meta.Index > meta.FirstApplied().Index {
+		_, err := salvage.CheckState(config, log, salvage.Unreadable{})
+		require(err != nil, "the state")
+		m, _, err := salvage.Read(config, salvage.Unreadable{}, state)
+		require(err != nil && m != nil && salvage.HasData(config, salvage.Unreadable{}, state), "the log")
+	}
+	if l.Last() > meta.Index+1 {
+		log = log.Clone()
+		log.Tree.Delete(memdisk.Record{Key: entryKey(config.Shard, meta.Index+1)})
+		m, _, err := salvage.Read(config, log, state)
+		require(err != nil && m != nil && salvage.CheckLog(config, log) != nil, "a log entry")
+	}
+}
+
+// checkCorruptExport checks that an export of a corrupt state has the same content as its repair, if both report the same losses. They need
+// not, because only a repair knows where keys are unreadable.
+func checkCorruptExport(config node.Config, log, state disk.Reader, repaired []*queue.Machine, reported []queue.Corruption) {
+	var all []*queue.Machine
+	var affected []queue.Corruption
+	for shard := range repaired {
+		config.Shard = node.ShardID(shard)
+		m, some, err := salvage.Read(config, log, state)
+		if err != nil {
+			return
+		}
+		all, affected = append(all, m), append(affected, some...)
+	}
+	for shard, m := range all {
+		isHit := func(d queue.Corruption) bool { _, found := m.Lookup(d.Queue); return found }
+		if slices.Equal(affected, reported) && slices.ContainsFunc(reported, isHit) &&
+			!reflect.DeepEqual(contentOf(m).messages, contentOf(repaired[shard]).messages) {
+			engine.Violate(model.Durable, "", "the export and the repair of a corrupt state have different messages in %v", model.Shard(shard))
+		}
+	}
+}
+
+// exportCopies derives damaged copies from one intact replica, and compares their export with that of the replica.
+type exportCopies struct {
+	config     node.Config
+	r          engine.Random
+	log, state *memdisk.Content // only the shard's keys
+	raft       *store.Log
+	applied    uint64
+	want       exported
+}
+
+// exported is the content of an export of one shard.
+type exported struct {
+	stored, inTransfer []queue.BackupMessage
+	now                wire.Time
+	ingested           uint64 // the latest migration into the shard that has ended
+}
+
+func (e exported) has(body string) bool {
+	is := func(m queue.BackupMessage) bool { return m.Body == body }
+	return slices.ContainsFunc(e.stored, is) || slices.ContainsFunc(e.inTransfer, is)
+}
+
+// checkExportOfCopies starts from the durable state, because the log is then well ahead of it.
+func checkExportOfCopies(p *process, shard node.ShardID) {
+	w := p.world
+	c := exportCopies{config: p.repairConfig(), r: engine.NewNumberedRandom(w.plan.environment(), "export of copies", int(w.Events()))}
+	c.config.Shard = shard
+	lo, hi := store.StateRange(shard)
+	c.log, c.state = copyRange(p.disk.Log.Visible, logPrefix(shard), logPrefix(shard+1)), copyRange(p.disk.State.Durable(), lo, hi)
+	l, found, err := store.OpenLog(shard, c.log, 0, c.config.Format)
+	if err != nil || !found {
+		return
+	}
+	applied, _ := store.NewReadOnlyState(c.state, shard, l.Meta().Generation).LoadApplied(c.config.Format) // zero before a checkpoint
+	if c.raft, c.applied = l, max(applied.Index, 1); c.applied < l.Meta().Index || c.applied+3 > l.Last() {
+		return
+	}
+	c.want = c.export(c.without())
+	oneOf(c.r, c.checkRedundantGaps, c.checkGap, c.checkFork, c.checkCorruptStates)()
+}
+
+// logPrefix and entryKey follow node/store/records.go.
+func logPrefix(shard node.ShardID) []byte {
+	return binary.BigEndian.AppendUint32([]byte{'l'}, uint32(shard))
+}
+
+func entryKey(shard node.ShardID, index uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(logPrefix(shard), 'e'), index)
+}
+
+func copyRange(from *memdisk.Content, lo, hi []byte) *memdisk.Content {
+	to := memdisk.New()
+	_ = from.Scan(lo, hi, func(key, value []byte) bool { // memory cannot fail, and does not reuse its slices
+		to.Tree.Set(memdisk.Record{Key: key, Value: value})
+		return true
+	})
+	return to
+}
+
+// without returns a copy that has lost the given entries.
+func (c *exportCopies) without(indexes ...uint64) salvage.Copy {
+	log := c.log.Clone()
+	damaged := salvage.Copy{Node: c.config.Node, Log: log, State: c.state}
+	for _, index := range indexes {
+		log.Tree.Delete(memdisk.Record{Key: entryKey(c.config.Shard, index)})
+		damaged.LogErr = disk.ErrCorrupt
+	}
+	return damaged
+}
+
+func (c *exportCopies) index(first, last uint64) uint64 {
+	return first + uint64(c.r.IntN(int(last-first+1)))
+}
+
+func (c *exportCopies) export(copies ...salvage.Copy) (got exported) {
+	if c.r.Chance(50) {
+		slices.Reverse(copies)
+	}
+	e, err := salvage.Export(c.config, copies)
+	if err != nil {
+		engine.Violate(model.Durable, "", "cannot export %v: %v", model.Shard(c.config.Shard), err)
+	}
+	m := e.Shards[c.config.Shard].Machine
+	b, _ := queue.NewBackup(e.Machines()) // the other shards are missing
+	for _, name := range m.Summary().Queues {
+		b.Queue(m, name, func(next *queue.BackupMessage) bool { got.stored = append(got.stored, *next); return true })
+	}
+	b.InTransfer(func(next *queue.BackupMessage) { got.inTransfer = append(got.inTransfer, *next) })
+	if got.now, got.ingested = m.Now(), m.Summary().Ingested; m.Err() != nil {
+		engine.Violate(model.Durable, "", "cannot write the export of %v: %v", model.Shard(c.config.Shard), m.Err())
+	}
+	return got
+}
+
+func (c *exportCopies) requireAll(got exported, what string, mayLack func(body string) bool) {
+	for _, m := range c.want.stored {
+		if !got.has(m.Body) && !mayLack(m.Body) {
+			engine.Violate(model.Durable, m.Queue, "the export of %s omits the readable message %.20q", what, m.Body)
+		}
+	}
+}
+
+// checkRedundantGaps loses only entries that the checkpoint covers or that the other copy has, so nothing may change.
+func (c *exportCopies) checkRedundantGaps() {
+	covered, first := c.index(c.raft.Meta().Index, c.applied), c.index(c.applied+1, c.raft.Last()-2)
+	a, b := c.without(covered, first), c.without(c.index(first+2, c.raft.Last()))
+	if got := c.withoutIncomingQueue(c.export(a, b)); !reflect.DeepEqual(got, c.want) {
+		engine.Violate(model.Durable, "", "two copies of %v that lack different entries export %d messages, which differ from its %d",
+			model.Shard(c.config.Shard), len(got.stored), len(c.want.stored))
+	}
+}
+
+// withoutIncomingQueue removes the messages of a queue that a split is still copying into the intact replica. A damaged log may have lost
+// the end of that split, so its export has them, under a placeholder name.
+func (c *exportCopies) withoutIncomingQueue(e exported) exported {
+	all := e.stored
+	e.stored = nil
+	for _, m := range all {
+		var shard node.ShardID
+		var migration uint64
+		_, err := fmt.Sscanf(m.Queue, "recovered-split-%d-%d", &shard, &migration)
+		if err != nil || shard != c.config.Shard || migration <= c.want.ingested {
+			e.stored = append(e.stored, m)
+		}
+	}
+	return e
+}
+
+func (c *exportCopies) checkGap() {
+	index := c.index(c.applied+1, c.raft.Last())
+	lost, _ := c.log.Get(entryKey(c.config.Shard, index))
+	c.requireAll(c.export(c.without(index)), "a log with a gap", func(body string) bool { return bytes.Contains(lost, []byte(body)) })
+}
+
+// checkFork adds a copy whose log was truncated and then continued by a later leader.
+func (c *exportCopies) checkFork() {
+	index := c.index(c.applied+1, c.raft.Last())
+	term, _ := c.raft.Term(c.raft.Last())
+	fork := func(entries ...*raftpb.Entry) salvage.Copy {
+		var b disk.Batch
+		log := c.log.Clone()
+		l, _, _ := store.OpenLog(c.config.Shard, log, 0, c.config.Format)
+		l.Append(&b, entries)
+		_ = log.Write(&b) // memory cannot fail
+		return salvage.Copy{Node: c.config.Node, Log: log, State: c.state}
+	}
+	election := &raftpb.Entry{Index: &index, Term: new(term + 1)}
+	tick := store.EntryHeader{Format: node.NewestFormat, Stamp: queue.Stamp{Time: c.want.now + 1, Limits: queue.DefaultLimits()}}
+	later := fork(election, &raftpb.Entry{Index: new(index + 1), Term: election.Term, Data: codec.Append(nil, &tick)})
+	common, alone := c.export(fork(election)), c.export(later)
+	hasExpired := func(body string) bool { return common.has(body) && !alone.has(body) }
+	c.requireAll(c.export(c.without(), later), "forked logs", hasExpired)
+}
+
+// checkCorruptStates makes each message unreadable in one of two copies.
+func (c *exportCopies) checkCorruptStates() {
+	prefix := store.GenerationPrefix(c.config.Shard, c.raft.Meta().Generation)
+	first, second := c.state.Clone(), c.state.Clone()
+	c.state.Tree.Scan(func(record memdisk.Record) bool {
+		if key, ok := bytes.CutPrefix(record.Key, prefix); ok && store.IsMessageKey(key) {
+			oneOf(c.r, first, second).Tree.Delete(record)
+		}
+		return true
+	})
+	a, b := c.without(), c.without()
+	a.State, b.State = first, second
+	c.requireAll(c.export(a, b), "two corrupt states", func(string) bool { return false })
+}

@@ -1,0 +1,283 @@
+package sim
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
+)
+
+// An SDK repeats a send that has no answer: the same request, with the id of the call and the number of the attempt. Nodes recognize
+// it, and respond as to the first one, within the limits that docs/guarantees.md states under "Retried sends".
+
+// mostAttempts is how often a client sends a message at most.
+const mostAttempts = 4
+
+// withAttempt is a send that says which attempt of a call the step is, and has its size. Other requests say nothing.
+func (s *Step) withAttempt(req wire.Request) wire.Request {
+	said := wire.Attempt{Call: uint64(s.Number) + 1, Number: 1}
+	if s.Attempt > 0 {
+		said = wire.Attempt{Call: uint64(s.Of) + 1, Number: uint8(s.Attempt)}
+	}
+	if said.Via = uint32(s.Number) + 1; s.Replay {
+		said.Via = uint32(s.Of) + 1
+	}
+	if send, ok := req.(wire.SendRequest); ok {
+		req = send.MapMessages(s.pad) // the script keeps the original
+		req.By().Attempt = said
+	}
+	return req
+}
+
+// nextAttempt is what follows a send. Mostly a client or its proxy repeats one that has no answer. Rarely it sends a recorded
+// request again: that is a call of its own, but nobody can tell its attempts from those of the first one. ok is false if the client goes
+// on with something else.
+func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
+	sends := op.Request.By().Attempt != wire.Attempt{}
+	next = Step{Request: op.step.Request, Size: op.step.Size, Attempt: max(1, op.step.Attempt), Of: op.step.Of}
+	if op.step.Attempt == 0 {
+		next.Of = op.ID
+	}
+	switch {
+	case !sends || c.world.disturbsSolo(op.Request):
+		return next, false
+	case op.step.Attempt == 1 && !op.step.Replay:
+		return next, c.unusually(50)
+	case op.Unknown && op.step.Attempt == 0 && op.step.Node == 0 && (c.unusually(50) || c.isTargeting() && c.random.Chance(50)):
+		next.Replay = true
+		return next, true
+	case op.Unknown:
+		next.Attempt++
+		return next, next.Attempt <= mostAttempts && c.random.Chance(80)
+	}
+	return next, op.Err == nil && op.step.Attempt == 0 && !wire.IsFIFO(op.Request.Resource().Key()) && c.random.Chance(2)
+}
+
+// sendAgain makes the next attempt after a backoff. While its queue is copied the backoff is long, so that the retry follows the split.
+func (c *client) sendAgain(next Step) {
+	longest := oneOf(c.random, time.Millisecond, time.Second)
+	if slices.Contains(c.world.splits.cutovers.copying, next.Request.Resource().Key()) || c.straddlesSplit(next.Request) {
+		longest = retryWindow / 2
+	}
+	if next.isRetry() && c.unusually(3) {
+		longest = retryWindow * 5 / 4
+	}
+	c.wait(c.random.Duration(0, longest), func() {
+		if c.world.clients.stopped {
+			return
+		}
+		var op *operation
+		op = c.begin(next, func() { c.afterCall(op) })
+	})
+}
+
+// findFirst finds out where a send that was recognized took effect: at the command of the same call with the same response. The
+// call began with its first attempt. If there is no such command, the message is lost.
+func (op *operation) findFirst(at *model.Position) {
+	w := op.client.world
+	for _, c := range slices.Backward(w.seen.Log.Commands[at.Shard]) {
+		if c.Request.By().Attempt.Call != op.Request.By().Attempt.Call || !reflect.DeepEqual(c.Response, op.Response) {
+			continue
+		}
+		*at = c.At
+		first := slices.IndexFunc(w.clients.history, func(o *operation) bool { return o.ID == op.step.Of })
+		if first >= 0 && op.step.Attempt > 0 {
+			op.began = w.clients.history[first].Call
+		}
+		return
+	}
+}
+
+// call identifies the send that an operation is an attempt of.
+func (op *operation) call() int {
+	if op.step.Attempt > 0 {
+		return op.step.Of
+	}
+	return op.step.Number
+}
+
+// mayBeRetry reports whether a node must allow for an earlier attempt of the operation.
+func (op *operation) mayBeRetry() bool {
+	isProxiedSend := op.step.Node == 0 && wire.IsSend(op.Request) && op.client.labelsSends()
+	return op.step.Attempt > 1 || isProxiedSend && !wire.IsFIFO(op.Request.Resource().Name)
+}
+
+// senderOf returns the latest operation that has sent what a command sends, if there is exactly one call that did.
+func (c *clients) senderOf(cmd wire.Request) (sender *operation) {
+	for _, op := range c.sends[firstBody(cmd)] {
+		if sender != nil && sender.call() != op.call() {
+			return nil
+		}
+		if !op.neverArrived && op.submits > 0 {
+			sender = op
+		}
+	}
+	return sender
+}
+
+// isNeedlessRetry reports whether a script retries a send that has succeeded in this run. No SDK does that.
+func (c *clients) isNeedlessRetry(s Step) bool {
+	succeeded := func(op *operation) bool { return op.call() == s.Of && op.ended && !op.Unknown && op.Err == nil }
+	return s.isRetry() && !c.repeats(s.Of) && slices.ContainsFunc(c.sends[firstBody(s.Request)], succeeded)
+}
+
+// repeats reports whether a client has sent a call's first attempt twice. Those are two sends.
+func (c *clients) repeats(call int) bool {
+	return slices.ContainsFunc(c.script, func(s Step) bool { return s.Attempt == 1 && !s.Replay && s.Of == call })
+}
+
+// firstBody returns the body of a send's first valid message without its padding, or "" for other requests.
+func firstBody(req wire.Request) (body string) {
+	if send, ok := req.(wire.SendRequest); ok {
+		send.MapMessages(func(m *wire.NewMessage) { body = cmp.Or(body, m.MessageBody) })
+	}
+	body, _, _ = strings.Cut(body, "-"+inspect.Padding)
+	return body
+}
+
+// retryCheck checks the limits that docs/guarantees.md states under "Retried sends".
+type retryCheck struct {
+	world  *World
+	stored map[int]storedSend // by the number of the call's first step
+}
+
+// storedSend is where and when a send of an SDK was first stored.
+type storedSend struct {
+	at      model.Position
+	since   time.Duration
+	attempt wire.Attempt
+	twice   bool // an earlier attempt was stored too, so the shard cannot tell which one a retry repeats
+}
+
+func checkRetries(w *World) {
+	r := &retryCheck{w, map[int]storedSend{}}
+	w.on.Committed.Subscribe(r.checkStoredOnce)
+	w.on.Responded.Subscribe(r.checkRejectedRetry)
+	w.on.failed.Subscribe(r.checkLeaderLoss)
+	w.on.retried.Subscribe(r.checkNodeRetry)
+}
+
+// checkStoredOnce checks that a retry of a send is not stored again.
+func (r *retryCheck) checkStoredOnce(e event.Command) {
+	w, c := r.world, e.Commit
+	if !wire.IsSend(c.Request) || c.Err != nil || wire.IsFIFO(c.Request.Resource().Key()) || !storesAny(c.Response) {
+		return
+	}
+	op := w.clients.senderOf(c.Request)
+	if op == nil {
+		return
+	}
+	r.checkLabelled(c)
+	first, again := r.stored[op.call()]
+	now := storedSend{c.At, w.Now(), c.Request.By().Attempt, again}
+	r.stored[op.call()] = now
+	leader := w.byNode(node.NodeID(c.At.Proposer))
+	switch {
+	case !again, !r.isRecognizable(op, first):
+	case int(now.attempt.Number) < op.step.Attempt: // a later attempt may have overtaken it
+	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, first.isForgottenBy):
+	case first.isForgottenBy(leader):
+	default:
+		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),
+			"operation %d retried a send that was stored at %v, and was stored again at %v",
+			model.OperationID(op.ID), first.at.Location(), c.At.Location())
+	}
+}
+
+func (s storedSend) isForgottenBy(p *process) bool {
+	restarted := p.startedAt > s.since || !p.open
+	hasOldBinaries := len(p.world.plan.cluster.old) > 0 // those save no sends
+	return p.joined && (p.crashedAt >= s.since || restarted && (p.closedAt == nil || hasOldBinaries) ||
+		p.restored[s.at.Shard] > s.since)
+}
+
+// isRecognizable reports whether a leader that remembers a send must now recognize its retry.
+func (r *retryCheck) isRecognizable(retry *operation, first storedSend) bool {
+	w := r.world
+	return !first.twice && !w.clients.repeats(retry.call()) && w.Now()-first.since <= retryWindow-w.faults.tolerance() &&
+		w.seen.Formats.Format4At[first.at.Shard] <= first.since-w.plan.cluster.callTimeout
+}
+
+// checkRejectedRetry checks that a full queue or outbox does not reject a retry which every leader had to recognize.
+func (r *retryCheck) checkRejectedRetry(e event.Response) {
+	w, limit := r.world, limitOf(e.Result.Err)
+	if limit != model.SizeLimit && limit != model.PendingCopies {
+		return
+	}
+	op := w.task.op
+	switch first, stored := r.stored[op.call()]; {
+	case !stored, first.since >= e.Since(), !r.isRecognizable(op, first), slices.ContainsFunc(w.processes, first.isForgottenBy):
+	case op.ended, first.attempt.Number == 0, op.step.Attempt <= int(first.attempt.Number): // attempts may be out of order
+	case w.seen.Tenures.LeaderEntry(first.at.Shard, 0, model.Span{From: op.Call, To: int64(w.Now())}) < first.at.Entry():
+	default:
+		w.findings.Unavailable(op.Request.Resource().Key(), "operation %d retried a send that was stored at %v, and was rejected for %s",
+			model.OperationID(op.ID), first.at.Location(), string(limit))
+	}
+}
+
+// checkLeaderLoss checks the error that a node returns. After the loss of a leader it must have retried for an SDK with attempts left, and
+// must not claim that the request had no effect.
+func (r *retryCheck) checkLeaderLoss(e failedRequest) {
+	op, key := e.op, e.op.Request.Resource().Key()
+	_, isReceive := op.Request.(*wire.ReceiveMessageRequest)
+	isSafe := isReceive || inspect.DeletedHandles(op.Request) != nil || op.Request.By().Attempt.Number != 0
+	switch {
+	case op.submits > 1 && isDefinite(e.err):
+		engine.Violate(model.AtMostOnce, key, "operation %d failed with %q, although a lost leader may have executed it",
+			model.OperationID(op.ID), e.err.Text)
+	case op.submits == 1 && e.err.LeaderLost && op.Request.By().Retries && isSafe:
+		r.world.findings.Unavailable(key, "node %d did not retry %s, operation %d, after the loss of its leader", op.node.id,
+			op.Request.Action(), model.OperationID(op.ID))
+	}
+}
+
+// failedRequest is the error that a client is about to get. That in op.result is from the node's last attempt.
+type failedRequest struct {
+	op  *operation
+	err *wire.Error
+}
+
+// checkLabelled checks that a send is stored with its attempt, without which no retry could be recognized. Only a node that was running
+// before the shard's format upgrade may omit it.
+func (r *retryCheck) checkLabelled(c *model.Commit) {
+	w := r.world
+	mayOmit := func(op *operation) bool {
+		return !op.client.labelsSends() ||
+			op.node == nil || op.node.startedAt <= w.seen.Formats.Format4At[c.At.Shard] || op.node.startedAt > time.Duration(op.Call)
+	}
+	if sends := w.clients.sends[firstBody(c.Request)]; c.Request.By().Attempt == (wire.Attempt{}) && !slices.ContainsFunc(sends, mayOmit) {
+		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),
+			"operation %d was stored at %v without its attempt, so a retry would be stored again",
+			model.OperationID(sends[0].ID), c.At.Location())
+	}
+}
+
+func storesAny(resp wire.Response) bool {
+	batch, ok := resp.(*wire.SendMessageBatchResponse)
+	_, single := resp.(*wire.SendMessageResponse)
+	_, published := resp.(*wire.PublishResponse)
+	return single || published || ok && len(batch.Successful) > 0
+}
+
+// checkNodeRetry checks that a node retries only for an SDK that has attempts left, and that a long poll does not start its wait again.
+func (r *retryCheck) checkNodeRetry(e nodeRetry) {
+	w, op, retry := r.world, e.op, e.request
+	waited := w.Now() - time.Duration(op.Call)
+	switch {
+	case !op.client.isSDK() || op.step.Attempt >= mostAttempts:
+		engine.Violate(model.AtMostOnce, retry.Resource().Key(), "node %d retried operation %d, although its client would not have", op.node.id,
+			model.OperationID(op.ID))
+	case longestWait(retry) > max(0, longestWait(op.Request)-waited):
+		w.findings.Unavailable(retry.Resource().Key(),
+			"node %d retried operation %d with a wait time of %v, although it had waited %v of %v", op.node.id,
+			model.OperationID(op.ID), longestWait(retry), waited, longestWait(op.Request))
+	}
+}

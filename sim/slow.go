@@ -1,0 +1,185 @@
+package sim
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/engine"
+)
+
+// Fault model of repeated stalls: a node alternates between a pause and normal work, as under CPU throttling or on a swapping host. All
+// nodes may share the stalls. A crash ends them.
+
+var faultStutter = &faultKind{
+	name: "stutter", about: "the node stalls repeatedly",
+	fields: []string{"times", "for"}, disconnects: true, ownDraw: true, check: checkStutter,
+	inject: func(f *faults, e FaultEvent) { f.stutter(e, f.victim(e)) },
+}
+
+var faultAllStutter = &faultKind{
+	name: "all stutter", about: "all nodes stall repeatedly, at the same times",
+	fields: []string{"times", "for"}, everyone: true, disconnects: true, ownDraw: true, check: checkStutter,
+	inject: func(f *faults, e FaultEvent) { f.stutter(e, f.world.cluster()...) },
+}
+
+func checkStutter(e *FaultEvent, _ *Plan) error {
+	if len(e.Times) != 2 || slices.Min(e.Times) <= 0 {
+		return errors.New("want two positive times: stalled, running")
+	}
+	return nil
+}
+
+// stutter is a machine's latest period of repeated stalls.
+type stutter struct {
+	from, to         time.Duration // the start of the first stall, and that of the one after the latest
+	stalled, running time.Duration
+	shared           bool
+}
+
+func (s *stutter) period() time.Duration { return s.stalled + s.running }
+
+func (f *faults) stutter(e FaultEvent, victims ...*process) {
+	w, happens := f.world, f.happensOnce(e)
+	for _, p := range victims {
+		if !p.isRunning() || p.stutter.to > w.Now() {
+			continue
+		}
+		happens()
+		p.stutter = stutter{from: w.Now(), stalled: e.Times[0], running: e.Times[1], shared: e.Kind.everyone}
+		f.stallAgain(p, p.boot, w.Now()+e.Duration)
+	}
+}
+
+func (f *faults) stallAgain(p *process, boot uint64, until time.Duration) {
+	if now := f.world.Now(); now < until && p.alive && p.boot == boot && f.rolledBack == nil {
+		p.stutter.to = now + p.stutter.period()
+		p.pause(p.stutter.stalled)
+		f.at(p.stutter.to, func() { f.stallAgain(p, boot, until) })
+	}
+}
+
+// drawStutter adds repeated stalls to some runs. Where nothing else moves leaders, they become the only fault, because only then does
+// checkSlowNodes know who must lead.
+func (p *Plan) drawStutter(r engine.Random) {
+	c := &p.cluster
+	if p.faultFree || c.nodes < 3 || p.Profile == Lite || p.Profile == Recovery || p.idle.until != 0 || p.solo.until != 0 {
+		return
+	}
+	stalled := r.Duration(minStall, oneOf(r, 2*minStall, 20*c.tick))
+	e := FaultEvent{
+		At: r.Duration(3*time.Second, 5*time.Second), Kind: faultStutter, Node: p.nodes()[r.IntN(min(c.first(), c.nodes))],
+		Times: []time.Duration{stalled, r.Duration(minStall, stalled)}, Duration: p.Chaos,
+	}
+	if r.Chance(40) {
+		e.Kind, e.Node = faultAllStutter, 0
+	}
+	switch {
+	case p.Profile == Default && p.isSteady() && r.Chance(35):
+		clear(p.faults.weights)
+		p.link.Loss, p.link.Tail, p.link.Bandwidth, p.link.Far, p.link.FarLatency = 0, 0, 0, 0, 0
+		p.core, p.coinciding, p.extraSteps = nil, 0, []FaultEvent{e}
+	case r.Chance(8):
+		e.Duration /= 2
+		p.extraSteps = append(p.extraSteps, e)
+	}
+}
+
+// isSteady reports whether a run has no joins, splits, upgrades or bursts.
+func (p *Plan) isSteady() bool {
+	return p.cluster.spares == 0 && p.cluster.later == 0 && len(p.cluster.old) == 0 && p.load.from == 0
+}
+
+// This file checks "Slow nodes" of docs/guarantees.md in both directions: a node that stalls repeatedly hands over and stays out, and no
+// node declares itself slow without a fault of its own. The rest phase checks that leadership returns.
+
+const (
+	// minStall is the shortest stall that must be noticed, and the least time between two stalls in which a node must hand over.
+	minStall = 200 * time.Millisecond
+	// The manual's times, in ticks.
+	yieldTicks, probationTicks = 100, 60
+	// runningTicks is the longest time between two stalls that counts as repeated.
+	runningTicks = 34
+	// yieldStalls is how many stalls a node may lead for, besides yieldTicks.
+	yieldStalls = 6
+
+	pauseCause, stutterCause = "a pause", "repeated stalls"
+
+	probeSlowNodeYielded node.Probe = "stalling node leads no shard"
+)
+
+func checkSlowNodes(w *World) {
+	for _, p := range w.cluster() {
+		if !p.open {
+			continue
+		}
+		if w.causes.mustHaveYielded(p, w.Now(), w.Now()) {
+			checkYielded(w, p)
+		}
+		if p.daemon.Fitness.IsSlow(p.marker.Node) && !w.causes.mayBeSlow(p) {
+			engine.Violate(model.Live, "", "node %d gives up leadership for a slow %s, although it was no slower than its peers", p.id,
+				p.daemon.Fitness.SlowNodes()[p.marker.Node])
+		}
+	}
+	w.After(5*w.plan.cluster.tick, func() { checkSlowNodes(w) })
+}
+
+func checkYielded(w *World, p *process) {
+	w.probe(probeSlowNodeYielded)
+	for _, g := range w.groups() {
+		if p.leads(g) {
+			engine.Violate(model.Live, "", "node %d leads %v, although it has stalled for %v in every %v from %v to %v", p.id, model.Shard(g),
+				p.stutter.stalled, p.stutter.period(), model.TrueTime(p.stutter.from), model.TrueTime(p.stutter.to))
+		}
+	}
+}
+
+// mustHaveYielded reports whether a machine must not lead throughout an interval, because it alone stalls in a healthy cluster.
+func (c *causes) mustHaveYielded(p *process, from, to time.Duration) bool {
+	s, plan := &p.stutter, &c.world.plan
+	due := s.from + yieldTicks*plan.cluster.tick + yieldStalls*s.period()
+	if s.shared || s.running < minStall || s.running > min(s.stalled, runningTicks*plan.cluster.tick) ||
+		due > min(from, s.to) || to > s.to-s.period()+probationTicks*plan.cluster.tick {
+		return false
+	}
+	return plan.cluster.nodes >= 3 && plan.isSteady() && plan.link.Loss == 0 && !plan.hasUnevenLinks() &&
+		!c.otherFaults &&
+		!slices.ContainsFunc(c.all, func(f *cause) bool { return f.overlaps(s.from, to) && f.kind != lagging && (f.at != p || !f.isStall()) })
+}
+
+// isStall reports whether a fault belongs to its machine's repeated stalls.
+func (c cause) isStall() bool {
+	return c.what == stutterCause || c.what == pauseCause && c.at.stutter.from <= c.from && c.from < c.at.stutter.to
+}
+
+// mayBeSlow reports whether anything has made a machine slower than others since it started. Load does not count, and neither do stalls
+// that all machines have shared.
+func (c *causes) mayBeSlow(p *process) bool {
+	uniform := !slices.ContainsFunc(c.world.processes, func(q *process) bool { return q.joined && q.stutter != p.stutter })
+	return c.world.plan.hasUnevenLinks() || slices.ContainsFunc(c.all, func(f *cause) bool {
+		harmless := f.what == downtime || f.kind == lagging || f.kind == lowSpace || uniform && f.isStall()
+		return (f.at == p || f.peer == p) && f.to > p.startedAt && !harmless
+	})
+}
+
+func (p *Plan) hasUnevenLinks() bool {
+	return p.link.Far > 0 || p.link.Tail > 0 || p.link.Bandwidth > 0
+}
+
+// isRemote reports whether a machine is so far from most that share a group with it that it may count as slow permanently.
+func isRemote(w *World, p *process) bool {
+	const margin = 40 * time.Millisecond
+	peers, near := 0, 0
+	for _, q := range w.cluster() {
+		hasBoth := func(g int) bool { return slices.Contains(w.having(g), p) && slices.Contains(w.having(g), q) }
+		if q == p || !slices.ContainsFunc(w.groups(), hasBoth) {
+			continue
+		}
+		if peers++; w.network.link(p.id, q.id).Latency+w.network.link(q.id, p.id).Latency+2*w.plan.link.Jitter < margin {
+			near++
+		}
+	}
+	return w.plan.link.Far > 0 && 2*near < peers
+}
