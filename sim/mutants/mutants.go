@@ -2,7 +2,7 @@
 // mutant is ever part of a released binary. "sqssim mutants" builds one binary that contains them all, runs it under the name of
 // each mutant, and tries seeds until one fails: first the one in [SeedsFile], then those that reach its code (see [Counter]).
 //
-// Mutants are defined in the text files of this directory, separated by empty lines:
+// Mutants are defined in the text files of this directory, one file per feature, separated by empty lines:
 //
 //	02-stale-handle-deletes
 //	The receipt handle of an earlier delivery also deletes the message.
