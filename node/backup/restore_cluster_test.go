@@ -28,6 +28,7 @@ type testCluster struct {
 	authorize func(topic, queue, policy string) bool
 	calls     int
 	accepts   int
+	largest   int                 // the bytes of the largest AcceptCommand
 	fails     func(call int) bool // the response to a call is lost; may be nil
 }
 
@@ -79,6 +80,7 @@ func (c *testCluster) doIn(_ context.Context, shard node.ShardID, req wire.Reque
 	res := c.apply(shard, req)
 	if _, ok := req.(*queue.AcceptCommand); ok {
 		c.accepts++
+		c.largest = max(c.largest, len(queue.AppendCommand(nil, req)))
 	}
 	if c.calls++; c.fails != nil && c.fails(c.calls) {
 		return nil, wire.Errorf(wire.InternalFailure, "The response is lost.")

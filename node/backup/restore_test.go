@@ -86,6 +86,21 @@ func TestImportResumesWithLargerBatchesAfterAnUpgrade(t *testing.T) {
 	}
 }
 
+// An entry beyond the size of a frame would never replicate, and would block its shard.
+func TestImportCountsAttributesTowardTheSizeOfABatch(t *testing.T) {
+	source, c := newTestCluster(t, 2), newTestCluster(t, 2)
+	source.fill(jobs, 0)
+	large := wire.MessageAttributes{{Name: "a", DataType: "String", StringValue: strings.Repeat("x", 100<<10)}}
+	for range 20 {
+		source.do(&wire.SendMessageRequest{
+			QueueRef: wire.QueueRef{Name: jobs}, NewMessage: wire.NewMessage{MessageBody: "short", MessageAttributes: large},
+		})
+	}
+	if got := c.restore(source.backup(whole, 0, 1), Selection{}); got.Messages != 20 || c.largest > maxBytes {
+		t.Errorf("imported %d of 20 messages in commands of up to %d bytes, want at most %d", got.Messages, c.largest, maxBytes)
+	}
+}
+
 func TestRecoveryDuringAnImportFailsIt(t *testing.T) {
 	source := linkedShards(t)
 	file := source.backup(whole, 0, 1)

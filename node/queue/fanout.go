@@ -88,7 +88,7 @@ func (m *Machine) loadRecord(o *outboxEntry, to uint32, number uint64) bool {
 func (m *Machine) addDeliveries(cmd *AcceptCommand, box outbox, maxBytes int) {
 	for n, size := box.first, 0; n < box.next && len(cmd.Transfers) < maxTransfers; n++ {
 		o, ok := m.outboxEntry(box.to, n)
-		if size += o.Size() + attributeBytes(&o.record); !ok || n > box.first && size > maxBytes {
+		if size += o.Size(); !ok || n > box.first && size > maxBytes {
 			return
 		}
 		cmd.Transfers = append(cmd.Transfers, o.Transfer)
@@ -98,13 +98,9 @@ func (m *Machine) addDeliveries(cmd *AcceptCommand, box outbox, maxBytes int) {
 // Bytes estimates the size of the command's transfers.
 func (c *AcceptCommand) Bytes() (bytes int) {
 	for i := range c.Transfers {
-		bytes += c.Transfers[i].Size() + attributeBytes(&c.Transfers[i].record) + deliveryBytes
+		bytes += c.Transfers[i].Size() + deliveryBytes
 	}
 	return bytes
-}
-
-func attributeBytes(r *message) int {
-	return wire.MessageSize(&wire.NewMessage{MessageAttributes: r.attributes})
 }
 
 // Judge authorizes each delivery on the target shard's leader. The decision depends on that node's settings, so the

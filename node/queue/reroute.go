@@ -145,7 +145,7 @@ func (m *Machine) releaseHeld() {
 			}
 			m.removeOldest(to | holdingFlag)
 			m.passOn(&o, to)
-			n, size, sharesRecord = n+1, size+o.Size()+attributeBytes(&o.record), o.recordAhead > 0
+			n, size, sharesRecord = n+1, size+o.Size(), o.recordAhead > 0
 		}
 	}
 }

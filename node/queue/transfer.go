@@ -43,8 +43,10 @@ func (v *Transfer) code(c *codec.Coder) {
 	}
 }
 
-// Size estimates the encoded size of the transfer in bytes.
-func (m *Transfer) Size() int { return len(m.record.body) + 256 }
+// Size estimates the encoded size of the transfer in bytes. Applying an entry depends on it, so it must not change within a format.
+func (m *Transfer) Size() int {
+	return len(m.record.body) + wire.MessageSize(&wire.NewMessage{MessageAttributes: m.record.attributes}) + 256
+}
 
 // Body returns the message's body as it is stored.
 func (m *Transfer) Body() string { return m.record.body }
