@@ -76,11 +76,12 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 	if slices.ContainsFunc(groups, func(g *group) bool { return g.Members().IsMember(s.self) }) {
 		u.lowUntil = now + reclaimTime // a low disk excuses only a missing replica, and this one may yet be dropped
 	}
+	needed, paused := s.neededCopy()
+	if u.pausedUntil = cmp.Or(u.pausedUntil, now+reclaimTime); !paused {
+		u.pausedUntil = 0
+	}
 	if len(groups) == 0 {
-		needed, paused := s.neededCopy()
-		if !paused {
-			u.pausedUntil = 0
-		} else if u.pausedUntil = cmp.Or(u.pausedUntil, now+reclaimTime); now >= u.pausedUntil {
+		if paused && now >= u.pausedUntil {
 			return "", false
 		}
 		return needed, needed != ""
