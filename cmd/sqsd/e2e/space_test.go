@@ -210,3 +210,16 @@ func (p *child) waitSends(t *testing.T, client *sqs.Client, url *string) {
 	_, err = client.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: url, ReceiptHandle: got.Messages[0].ReceiptHandle})
 	must(t, err)
 }
+
+func TestExpiredRestorePointsDoNotKeepTheirDiskFull(t *testing.T) {
+	dir, p := smallDisk(t, "600k"), start(t, "--data-dir", shortDir(t)) // for two copies of the message
+	p.waitReady(t)
+	createQueue(t, p.client(), "jobs")
+	_, err := p.client().SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: aws.String("jobs"), MessageBody: noise()})
+	must(t, err)
+	for range 2 {
+		p.wantOutput(t, "backup --incremental --full "+dir, exitOK)
+	}
+	p.wantOutput(t, "backup --incremental --full --keep 1 "+dir, exitFailed, "no space left")
+	p.wantOutput(t, "backup --incremental --full --keep 1 "+dir, exitOK)
+}

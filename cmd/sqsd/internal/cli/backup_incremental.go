@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"syscall"
 
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
@@ -58,20 +59,23 @@ func updateBackups(cmd *cobra.Command, path string, f func(backupfile.Directory,
 }
 
 func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep repository.Retention, full bool) error {
-	// The packs of killed commands must not fill the disk. The pruning after the backup reports any error.
-	_, _ = dir.Prune(repository.Retention{})
+	// The packs of killed commands must not fill the disk. After an error, the pruning below either reports or deletes its cause.
+	_, unclean := dir.Prune(repository.Retention{})
 	shown := newProgress(cmd.ErrOrStderr(), "backed up")
 	warn := func(err error) { fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; writing everything again\n", err) }
 	p, err := repository.Add(dir, repository.Options{Full: full, Warn: warn}, func(base *backup.Base) (io.ReadCloser, error) {
 		return s.fetchIncrement(cmd, base, shown)
 	})
-	if shown.end(); err != nil {
+	if shown.end(); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		_, failed := dir.Prune(keep) // expired points must not block every later backup
+		return errors.Join(err, failed)
+	} else if err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s to %s, adding %s\n", (&contents{topics: p.Topics}).describe(p.Summary), dir.Path(p.Name),
 		backupSize(p.Added))
-	if l, err := repository.List(dir); err == nil && !keep.IsDue(l.Points) {
-		keep = repository.Retention{} // still reports unreadable points
+	if l, err := repository.List(dir); err == nil && unclean == nil && !keep.IsDue(l.Points) {
+		keep = repository.Retention{}
 	}
 	switch done, err := dir.Prune(keep); {
 	case errors.Is(err, backupfile.ErrBeingRead):
