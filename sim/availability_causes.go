@@ -70,7 +70,6 @@ type shardRecord struct {
 
 // causes is the fault record.
 type causes struct {
-	firstVote   firstVote
 	world       *World
 	all         []*cause // in the order in which they began
 	lasting     []*cause
@@ -79,8 +78,6 @@ type causes struct {
 	latest      []time.Duration        // by machine: the end of its latest fault so far
 	served      map[route][]*operation // the writes, in the order of their responses
 	disturbedAt time.Duration          // see follows
-	// otherFaults is set once a fault or command other than repeated stalls may have moved leaders.
-	otherFaults bool
 }
 
 func newCauses(w *World) *causes {
@@ -91,7 +88,6 @@ func newCauses(w *World) *causes {
 		if e.Kind != faultBackup && e.Kind != faultImport {
 			c.disturbedAt = max(c.disturbedAt, w.Now())
 		}
-		c.otherFaults = c.otherFaults || e.Kind != faultStutter && e.Kind != faultBackup && e.Kind != faultImport
 		c.update()
 	})
 	w.on.Opened.Subscribe(func(node.NodeID) { c.update() })
@@ -129,7 +125,7 @@ func (c *causes) start() {
 func (c *causes) update() {
 	w := c.world
 	c.seen = c.seen[:0]
-	c.firstVote.update(w)
+	w.settings.firstVote.update(w)
 	for i, p := range w.processes {
 		if !p.joined {
 			continue
@@ -190,9 +186,9 @@ func (c *causes) seeMachine(p *process) {
 		return
 	}
 	see(p.hasMistake(noKeys), "a missing encryption key", absent)
-	see(c.firstVote.mayBeTied(w), "the wait for a majority of the settings", absent)
+	see(w.settings.firstVote.mayBeTied(w), "the wait for a majority of the settings", absent)
 	see(p.paused, pauseCause, absent)
-	see(p.stutter.to > w.Now(), stutterCause, slow)
+	see(stutterOf(p).to > w.Now(), stutterCause, slow)
 	see(p.hasLostData(), lostDataCause, absent)
 	see(p.awaitsPeers(), "the wait for its peers", absent)
 	see(p.stopping && !w.plan.faultFree, shutdownCause, absent)

@@ -30,6 +30,13 @@ import (
 // A backup must contain everything that the queues held at its barrier, and exactly one copy of each message in transfer between shards.
 // The specification checks that at the end of the run.
 
+var backupWorkload = workload{
+	setUp:  func(w *World) { w.backups = newBackups(w) },
+	probes: rarities{probeBackupComplete: common, probeBackupReuses: common, probePartialBackup: {Placement: 30}},
+}
+
+const probeBackupComplete node.Probe = "backup: complete"
+
 var faultBackup = &faultKind{
 	name: "backup", about: "the operator makes a backup at the node",
 	secondary: true, admin: true,

@@ -28,6 +28,15 @@ import (
 // The operator imports a copy of the latest backup into the live cluster, under queue names that clients do not use. After a failure it
 // runs the command again at another node. After a success it runs it once more, and then makes a backup: see backup_import_check.go.
 
+var importWorkload = workload{
+	setUp:  func(w *World) { w.imports = newImports(w) },
+	finish: func(w *World) { w.imports.finish() },
+	probes: rarities{
+		probeImportResumed: {Default: 500, Moves: 500}, probeImportVerified: common, probeImportWaits: {Default: 2000, Moves: 2000},
+		probeImportFollows: {Default: 250, Moves: 250, Placement: 100}, probeImportedTopic: {Default: 400, Moves: 400},
+	},
+}
+
 var faultImport = &faultKind{
 	name: "import", about: "the operator imports a copy of the latest backup at the node",
 	fields: []string{"count", "for", "expiring"}, secondary: true, admin: true,

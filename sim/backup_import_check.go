@@ -26,8 +26,6 @@ const (
 	probeImportedTopic  node.Probe = "import: topic verified by a later backup"
 )
 
-var importProbes = []node.Probe{probeImportResumed, probeImportVerified, probeImportWaits, probeImportFollows, probeImportedTopic}
-
 // importClient is the client number of an import's requests in the history, and importOperations the first of their IDs.
 const importClient, importOperations = 99_999, 2 * serverRetries
 

@@ -20,6 +20,11 @@ import (
 // They may first start while they are cut off from the cluster. Without --join they then begin a second cluster, and are rebuilt again
 // as soon as it has an ID, because the checks know only one cluster.
 
+var bootstrapWorkload = workload{
+	setUp: func(w *World) { w.bootstraps = &bootstraps{world: w, rebuilt: map[*process]bool{}} },
+	check: func(w *World) { w.faults.injectAfterHealing() },
+}
+
 var faultRebuild = &faultKind{
 	name: "rebuild", about: "after the other faults, all bootstrap members leave, and return with empty disks and their old settings",
 	everyone: true, secondary: true, betweenNodes: true,
@@ -52,14 +57,14 @@ func (p *process) rebuild() {
 	p.crash("rebuilt")
 	p.restore(emptyDisk())
 	p.wiped()
-	if p.rebuilt = true; !p.world.plan.joins(p.id) {
+	if p.world.bootstraps.rebuilt[p] = true; !p.world.plan.joins(p.id) {
 		p.loss = &dataLoss{expected: identity.ErrDataLost, mustBeNoticed: true, abandoned: true}
 	}
 }
 
 // search returns the node's limits for finding an existing cluster. A run's first bootstrap does not wait, to leave its time to the faults.
 func (p *process) search() daemon.Search {
-	if !p.rebuilt {
+	if !p.world.bootstraps.rebuilt[p] {
 		return daemon.Search{}
 	}
 	return daemon.DefaultSearch()
@@ -173,6 +178,7 @@ func (f *faults) injectAfterHealing() {
 type bootstraps struct {
 	world         *World
 	first, second cluster.ID
+	rebuilt       map[*process]bool
 }
 
 // noteID is called when a bootstrap member stores its cluster's final ID.
@@ -185,7 +191,7 @@ func (b *bootstraps) noteID(p *process, id cluster.ID) {
 		return q.marker.Cluster == b.first && !q.hasLostData() && (w.network.connects(p, q) || p.toldAddresses[q.id-1] == q.address())
 	}
 	switch {
-	case !p.rebuilt:
+	case !b.rebuilt[p]:
 		if id != b.first {
 			engine.Violate(model.Durable, "", "node %d bootstrapped cluster %v, but the other nodes bootstrapped %v", p.id, id, b.first)
 		}

@@ -1,38 +1,19 @@
 package sim
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
+	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/check"
+	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
 
-// Package check has the checks that need only events. Those in the files check_*.go also read the simulated machines, the clients or the
+// Package check has the checks that need only events. Those in this package also read the simulated machines, the clients or the
 // fault record. Both kinds subscribe to events and own their state.
-
-func startChecks(w *World) {
-	checkReleases(w)
-	checkAvailability(w)
-	checkEffectTimes(w)
-	checkRetries(w)
-	checkAdmission(w)
-	checkReadiness(w)
-	checkLeaderPromises(w, checkSpace(w), checkShutdowns(w))
-	checkMemberPromises(w)
-	checkFencing(w)
-	checkSoleVoters(w)
-	checkQuiescence(w)
-	checkVoters(w)
-	checkBusyRepairs(w)
-	checkRemovals(w)
-	checkRecoveries(w)
-	checkRestarts(w)
-	checkFallbacks(w)
-	checkCreditTaken(w)
-	checkEntrySizes(w)
-	checkApplyBatches(w)
-}
 
 func (p *Plan) checkConfig() check.Config {
 	c := &p.cluster
@@ -55,4 +36,65 @@ func (v clusterView) Probe(p node.Probe)                   { v.world.probe(p) }
 
 func (v clusterView) Voters(r event.Replica) []node.NodeID {
 	return v.world.machine(r.Machine).status(int(r.Shard)).Members.Voters
+}
+
+// checkEffectTimes checks that the replicated time of a call is near the true time between request and response: a node with a wrong
+// clock must not lead. A read does not move time, so that its time may be earlier.
+func checkEffectTimes(w *World) {
+	w.on.finished.Subscribe(func(report func(*model.Violation)) { report(wrongEffectTime(w)) })
+}
+
+func wrongEffectTime(w *World) *model.Violation {
+	for _, op := range w.clients.history {
+		if op.At == nil {
+			continue
+		}
+		at := time.Duration(op.At.Time-Epoch) * time.Millisecond
+		called, returned := time.Duration(cmp.Or(op.began, op.Call)), time.Duration(op.Return)
+		early := at < called-w.faults.clockError(called) && !op.At.Read
+		if early || at > returned+w.faults.clockError(returned) {
+			return model.NewViolation(model.ByFinalCheck, model.MonotonicTime, op.Request.Resource().Key(), "",
+				"%s, operation %d, took effect at queue time %v, but started at %v and returned at %v", op.Request.Action(),
+				model.OperationID(op.ID), at, called, returned)
+		}
+	}
+	return nil
+}
+
+// checkQuiescence checks that no shard quiesces while a voter lacks a part of its log, because nothing would replicate it.
+func checkQuiescence(w *World) {
+	w.on.Probed.Subscribe(func(e event.Probe) {
+		if e.Name == node.ProbeQuiesced {
+			checkCaughtUp(w, w.machine(e.Machine), int(e.Shard))
+		}
+	})
+}
+
+func checkCaughtUp(w *World, leader *process, shard int) {
+	s := leader.status(shard)
+	for _, id := range s.Members.Voters {
+		p := w.byNode(id)
+		if !p.open || p.marker.Node != id || p.disk.IsCorrupt() || p.hasLostData() || p.sawDeviceError || p.failure != nil {
+			continue
+		}
+		if has := p.status(shard).Last; has < s.Last {
+			engine.Violate(model.Live, "", "%v is asleep, but the log of node %d ends at %d and the leader's at %d", model.Shard(shard), id, has,
+				s.Last)
+		}
+	}
+}
+
+// fallbacks are the paths by which a replica recovers from a fault. They also recover from bugs in the normal path, and so hide them.
+var fallbacks = []node.Probe{
+	node.ProbeCreditExpired, node.ProbeOrphanedPollEnded, node.ProbeLeaderSteppedDown, node.ProbeLeadershipDeclinedClock,
+	node.ProbeWallClockSet, node.ProbeEntriesDroppedDiskFull, node.ProbeSnapshotRejectedDiskFull, node.ProbePeerRolledBack,
+}
+
+// checkFallbacks checks that a fault-free run takes no fallback, unless a node has just started or stopped, or clocks have drifted apart.
+func checkFallbacks(w *World) {
+	w.on.Probed.Subscribe(func(e event.Probe) {
+		if w.plan.faultFree && slices.Contains(fallbacks, e.Name) && !w.causes.follows(2*w.plan.cluster.callTimeout) {
+			w.findings.Unavailable("", "node %d reacts to a fault in %v, although there was none: %s", e.Machine, model.Shard(e.Shard), e.Name)
+		}
+	})
 }

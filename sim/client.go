@@ -16,6 +16,12 @@ import (
 // has no effect, but the client cannot always tell. A lost response, a node crash or a client timeout leaves the outcome unknown. A
 // client may abandon a request at any time, and the node finds out late or never.
 
+var clientWorkload = workload{
+	stream: "unusual", draw: (*Plan).drawUnusual,
+	setUp: func(w *World) { w.clients = newClients(w) },
+	start: func(w *World) { w.clients.start() },
+}
+
 // clients are all clients of a run, with what they know together.
 type clients struct {
 	world            *World

@@ -6,8 +6,6 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
-	"sqsd/node/disk"
-	"sqsd/node/identity"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/event"
@@ -18,8 +16,7 @@ import (
 // Probes lists the coverage probes: rare situations that node reports through its Host, injected faults, and unusual responses. A
 // sweep reports the probes that no seed reached.
 var Probes = slices.Concat(probeNames(node.Probes[:]), queue.Probes[:], probeNames(slices.Concat(
-	responseProbes, upgradeProbes, operatorProbes, dataLossProbes, faultProbes(), importProbes, promiseProbes, check.Probes,
-	slices.Sorted(maps.Keys(hookProbes)),
+	responseProbes, faultProbes(), check.Probes, slices.Sorted(maps.Keys(workloadProbes)),
 )), overlapProbes())
 
 func probeNames(probes []node.Probe) (names []string) {
@@ -28,9 +25,6 @@ func probeNames(probes []node.Probe) (names []string) {
 	}
 	return names
 }
-
-// probeStaleCutover is the probe at which a deposed leader's cutover is applied while the next queue is being copied.
-const probeStaleCutover node.Probe = "split: stale cutover during the next copy"
 
 var responseProbes = []node.Probe{
 	"response: ChangeMessageVisibility InvalidParameterValue",
@@ -41,77 +35,23 @@ var responseProbes = []node.Probe{
 	"response: PurgeQueue AWS.SimpleQueueService.PurgeQueueInProgress",
 	"response: ReceiveMessage AWS.SimpleQueueService.NonExistentQueue",
 	"response: ReceiveMessage OverLimit",
-	probeRelease,
 	"response: SendMessage InvalidParameterValue",
-	probeReceivedAgain,
-	probeSharedEntry,
-	probePollServed,
-	probePollEmpty, probeStaleFilters, probeFullOutbox, probeSlowClientAborted, probeBurstRejected, probeSlowNodeYielded,
-}
-
-var upgradeProbes = []node.Probe{
-	probeOldBinaryFails,
-	probeOldBinaryStops,
+	probeRelease, probeReceivedAgain, probeSharedEntry, probePollServed, probePollEmpty,
 }
 
 const (
-	probeRelease           node.Probe = "response: Release"
-	probeReceivedAgain     node.Probe = "command: received again"
-	probeSharedEntry       node.Probe = "command: several in one entry"
-	probePollServed        node.Probe = "long poll: given messages"
-	probePollEmpty         node.Probe = "long poll: empty"
-	probeOldBinaryFails    node.Probe = "upgrade: old binary fails to start"
-	probeOldBinaryStops    node.Probe = "upgrade: old binary stops at the format upgrade"
-	probeChangeImpossible  node.Probe = "operator: change not possible"
-	probeShardAdded        node.Probe = "operator: shard added"
-	probeBackupComplete    node.Probe = "backup: complete"
-	probeNewAddress        node.Probe = "address: a node comes back at another address"
-	probeRollbackEarlier   node.Probe = "data loss: rollback to an earlier incarnation"
-	probeRollbackWithin    node.Probe = "data loss: rollback within an incarnation"
-	probeMajorityLost      node.Probe = "data loss: the cluster may stop"
-	probeLinkOverflow      node.Probe = "network: queue of a link full"
-	probeStopTransferred   node.Probe = "stop: leadership transferred"
-	probeStaleFilters      node.Probe = "publish: repeated with the topic's current filters"
-	probeFullOutbox        node.Probe = "publish: rejected because too many deliveries are pending"
-	probeSlowClientAborted node.Probe = "load: slow client disconnected"
-	probeBurstRejected     node.Probe = "load: request of a burst rejected"
-	probeLateRequest       node.Probe = "network: membership frame delivered again late"
-	probeServerRetry       node.Probe = "retry: request retried by its node"
-	probeMarkedDown        node.Probe = "load balancer: node marked down"
-	probeRejoined          node.Probe = "data loss: node rejoined under a new ID"
+	probeRelease       node.Probe = "response: Release"
+	probeReceivedAgain node.Probe = "command: received again"
+	probeSharedEntry   node.Probe = "command: several in one entry"
+	probePollServed    node.Probe = "long poll: given messages"
+	probePollEmpty     node.Probe = "long poll: empty"
 )
 
-var operatorProbes = []node.Probe{
-	probeKeyDenied, probeKeyDeniedLater, probeChangeImpossible, probeLateRequest, probeShardAdded, probeStaleCutover, probeJoinsInOutage,
-	probeHealthy, probeUnhealthy, probeSafe, probeUnsafe,
-	probeRepairsInOutage,
-	probeServerRetry, probeMarkedDown,
-	probeBackupComplete, probeBackupReuses, probePartialBackup, probeDivergedSaved,
-	probeRepaired, probeRepairImpossible,
-	probeNewAddress,
-}
-
-var dataLossProbes = []node.Probe{
-	probeRollbackEarlier,
-	probeRollbackWithin,
-	probeMajorityLost, probeRejoined,
-	lossProbes[identity.ErrDataLost], lossProbes[identity.ErrRolledBack], lossProbes[disk.ErrCorrupt], lossProbes[identity.ErrDeclaredLost],
-}
-
-// lossProbes names the probe for each error with which a node detects data loss.
-var lossProbes = map[error]node.Probe{
-	identity.ErrDataLost:     "data loss: lost or foreign data detected",
-	identity.ErrRolledBack:   "data loss: rollback detected",
-	identity.ErrDeclaredLost: "data loss: node fenced by a recovery",
-	disk.ErrCorrupt:          "data loss: corrupt data on disk",
-}
-
-func faultProbes() []node.Probe {
-	probes := []node.Probe{probeLinkOverflow, probeStopTransferred}
+func faultProbes() (probes []node.Probe) {
 	for _, k := range faultKinds {
 		probes = append(probes, k.probe())
 	}
-	return append(probes, slices.Sorted(maps.Keys(aftermathProbes))...)
+	return probes
 }
 
 // probe counts a hit of a coverage probe.

@@ -14,6 +14,8 @@ import (
 // Many bugs need two features at once. The simulator therefore observes which activities are in progress in each shard that has a leader,
 // and counts a coverage probe whenever two of them overlap there. See fault_coincide.go for how runs make them overlap.
 
+var activityWorkload = workload{setUp: func(w *World) { w.activities = newActivities(w) }}
+
 // Activity is work of the cluster that takes a while, or a state that lasts. Values from [Activities] on are features.
 type Activity uint8
 

@@ -25,6 +25,12 @@ import (
 //
 // Lost nodes that return together while they reach no survivor are not simulated: they can form a quorum, as docs/guarantees.md says.
 
+var disasterWorkload = workload{
+	setUp:   func(w *World) { w.disaster = newDisaster(w) },
+	stopped: func(w *World) { w.disaster.finish() },
+	probes:  aftermathProbes,
+}
+
 var faultDisaster = &faultKind{
 	name: "disaster", about: "the node and some others are lost at once, and the operator recovers the shards that lose their quorum",
 	fields: []string{"with", "corrupt", "lasting", "for"}, secondary: true, betweenNodes: true, disconnects: true,
@@ -299,20 +305,20 @@ const (
 	probeCorruptInDisaster    node.Probe = "recovery: a replica was quarantined"
 )
 
-// aftermathProbes gives the number of runs in which each probe is reached at least once.
-var aftermathProbes = map[node.Probe]int{
-	probeSecondDisaster: 20, probeUnrepairedDisaster: 40, probeCorruptInDisaster: 60, probeRebuiltAfterDisaster: 20,
-	afterRecovery("PurgeQueue"): 20, afterRecovery("DeleteQueue"): 20, afterRecovery("expiry"): 100, afterRecovery("migration"): 40,
-	afterRecovery("sqsd backup"): 10, afterRecovery("sqsd key create"): 20, afterRecovery("sqsd shards"): 20,
-	afterRecovery("the join"): 20, afterRecovery("sqsd members remove"): 20, afterRecovery("sqsd members drain"): 40,
-	afterRecovery("sqsd members undrain"): 40,
+var aftermathProbes = rarities{
+	probeSecondDisaster: {Recovery: 20}, probeUnrepairedDisaster: {Recovery: 40}, probeCorruptInDisaster: {Recovery: 60},
+	probeRebuiltAfterDisaster: {Recovery: 20}, afterRecovery("PurgeQueue"): {Recovery: 20}, afterRecovery("DeleteQueue"): {Recovery: 20},
+	afterRecovery("expiry"): {Recovery: 100}, afterRecovery("migration"): {Recovery: 40}, afterRecovery("sqsd backup"): {Recovery: 10},
+	afterRecovery("sqsd key create"): {Recovery: 20}, afterRecovery("sqsd shards"): {Recovery: 20},
+	afterRecovery("the join"): {Recovery: 20}, afterRecovery("sqsd members remove"): {Recovery: 20},
+	afterRecovery("sqsd members drain"): {Recovery: 40}, afterRecovery("sqsd members undrain"): {Recovery: 40},
 }
 
 func afterRecovery(what string) node.Probe { return node.Probe("after a recovery: " + what) }
 
 func countAftermath(w *World) {
 	count := func(what string) {
-		if w.seen.Log.WasRecovered() && aftermathProbes[afterRecovery(what)] > 0 {
+		if w.seen.Log.WasRecovered() && aftermathProbes[afterRecovery(what)] != nil {
 			w.probe(afterRecovery(what))
 		}
 	}

@@ -65,24 +65,39 @@
 //
 // # Structure
 //
-// A [World] holds the components of a run. Nodes, clients and the operator publish typed events; checks and triggered faults subscribe to
-// them and own their state. The packages below internal never see the World:
+// A [World] holds the cluster of a run. Each feature is a workload, which owns its state and its probes; the table in workload.go orders
+// them. Nodes, clients and the operator publish typed events, to which checks and triggered faults subscribe. The packages below internal
+// never see the World:
 //
 //   - engine: virtual time, random streams and the trace.
 //   - simdisk, simnet: disks and links, each with its fault model.
 //   - event: the events and their bus.
 //   - check: the invariants that need only events, and the facts that they derive, such as the canonical log.
+//   - offline: repairs and exports of damaged copies of a replica's stores.
 //   - inspect: requests and responses as text, and in the terms of package model.
 //
-// In this package, the prefix of a file name is its component. Start with the file that has no suffix:
+// In this package, start with the file of a group that has no suffix. A feature's files hold its draws, commands, faults and checks:
 //
-//	run_*.go       the World and its order of phases; probes, activities, the verdict, and the events for package explain
-//	plan_*.go      settings and profiles, scripts, the .plan file format, and simpler plans for package shrink
-//	node_*.go      a machine: what package daemon is given, tasks as coroutines, the clock, and the events of its replicas
-//	net_*.go       frames, handshakes, streams and refused connections
-//	client_*.go    random requests, their path to a node and back, SDK retries, bursts and the load balancer
-//	operator_*.go  admin commands and their postconditions: membership, splits, access keys, backups, imports, recovery
-//	fault_*.go     the injector and the fault kinds; each file begins with its fault model
-//	check_*.go     the checks that read machines or clients, among them availability with its fault record, and lasting promises
-//	phase_*.go     the phases after the chaos, which wait for the cluster to reach a state
+//	backup_*.go, disaster_*.go, repair.go   backups and imports, the loss of a quorum, offline repairs
+//	bootstrap.go, members_*.go, split_*.go  rebuilt machines, membership and placement, added shards
+//	keys.go, settings.go, upgrade.go        access keys, wrong settings, old binaries
+//	health.go, readiness.go, readings.go    verdicts, the load balancer and shutdowns, statistics
+//	load_*.go, limits.go, slow.go           bursts, size limits, stalling nodes
+//	topics_*.go, retries.go, hooks_*.go     topics and policies, SDK retries, forced branches
+//
+// All features share these:
+//
+//	workload.go        the stages of a workload, and the table
+//	run_*.go           the World and its order of phases, the verdict, and the events for package explain
+//	plan_*.go          settings and profiles, scripts, the .plan file format, and simpler plans for package shrink
+//	node_*.go          a machine: what package daemon is given, tasks as coroutines, the clock, and the events of its replicas
+//	net_*.go           frames, handshakes, streams and refused connections
+//	client_*.go        random requests, and their path to a node and back
+//	operator_*.go      admin commands and their postconditions
+//	promise_*.go       postconditions that last
+//	fault_*.go         the injector and the general fault kinds, each with its fault model
+//	availability_*.go  the fault record, the table of excuses and the oracle
+//	check_*.go         other checks that read machines or clients
+//	coverage_*.go      probes, their rarity, and pairs of activities and features
+//	phase_*.go         the phases and trials after the chaos, which wait for the cluster to reach a state
 package sim

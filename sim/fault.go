@@ -15,8 +15,27 @@ import (
 // partition replaces the previous one. All nodes may be down at once. A crash never loses synced data, so every node that suffers no data
 // loss keeps an intact copy. A fault that is impossible when its time comes is skipped. All faults end with the chaos phase.
 //
-// The files fault_*.go define the fault kinds by subject. Some faults wait for the moment at which they do most harm: see
+// Fault kinds are defined with their feature, or in fault_*.go. Some wait for the moment at which they do most harm: see
 // fault_trigger.go and members_disturb.go.
+
+var faultWorkload = workload{
+	setUp: func(w *World) { w.faults = newFaults(w) },
+	start: func(w *World) { w.faults.start() },
+	probes: rarities{
+		probeLinkOverflow: common, probeLateRequest: common, probeStopTransferred: {Default: 60, Moves: 60, Corruption: 100},
+		probeNewAddress: {Default: 80, Moves: 80}, probeDivergedSaved: {Default: 150, Moves: 150, Placement: 100},
+		probeOldBinaryFails: common, probeOldBinaryStops: {Default: 150, Moves: 150},
+	},
+}
+
+const (
+	probeLinkOverflow    node.Probe = "network: queue of a link full"
+	probeLateRequest     node.Probe = "network: membership frame delivered again late"
+	probeStopTransferred node.Probe = "stop: leadership transferred"
+	probeNewAddress      node.Probe = "address: a node comes back at another address"
+	probeOldBinaryFails  node.Probe = "upgrade: old binary fails to start"
+	probeOldBinaryStops  node.Probe = "upgrade: old binary stops at the format upgrade"
+)
 
 // faultKind is a kind of fault: what it is called, which runs have it, and how it is drawn, checked and injected.
 type faultKind struct {
@@ -116,7 +135,6 @@ type faults struct {
 	stopped        bool
 	partitions     int           // number of the latest partition
 	wrongClock     *process      // whose clock is too far off to lead; nil if there is none
-	misconfigured  *process      // the one node that may run with other settings; nil until it first does
 	hadWrongClock  bool          // there has been one
 	majorityLostAt time.Duration // when most nodes had lost data; 0 if they have not
 	rolledBack     *process      // that runs on an older copy of its disk; no other fault happens until that is noticed

@@ -27,6 +27,24 @@ import (
 // Undetectable losses are never drawn: a loss before all nodes have met, the loss of all disks (which is a new cluster), and some
 // rollbacks.
 
+var dataLossWorkload = workload{
+	stream: "log damage", draw: (*Plan).drawLogDamage, stopped: takeOutCorrupt,
+	probes: rarities{
+		probeRollbackEarlier: {Default: 300, Moves: 300, Corruption: 12}, probeRollbackWithin: {Default: 2000, Moves: 2000, Corruption: 60},
+		probeMajorityLost: {Corruption: 5}, probeRejoined: common, probeRejoinedForSpace: {Default: 60, Placement: 30},
+		probeRejoinedCorrupt: {Default: 60}, lossProbes[identity.ErrDataLost]: {Default: 200, Moves: 200, Corruption: 6},
+		lossProbes[identity.ErrRolledBack]: {Default: 400, Moves: 400, Corruption: 15},
+		lossProbes[disk.ErrCorrupt]:        {Default: 300, Moves: 300, Corruption: 10}, lossProbes[identity.ErrDeclaredLost]: {Recovery: 5},
+	},
+}
+
+const (
+	probeRollbackEarlier node.Probe = "data loss: rollback to an earlier incarnation"
+	probeRollbackWithin  node.Probe = "data loss: rollback within an incarnation"
+	probeMajorityLost    node.Probe = "data loss: the cluster may stop"
+	probeRejoined        node.Probe = "data loss: node rejoined under a new ID"
+)
+
 // dataLoss is what the disk of a node has done.
 type dataLoss struct {
 	expected      error // with which the node has to stop
@@ -277,4 +295,21 @@ func (p *Plan) drawLogDamage(r engine.Random) {
 	}
 	p.faults.weights[faultLogDamage.number()] = 1 + others/4
 	p.core, p.cluster.moving = nil, 0
+}
+
+// lossProbes names the probe for each error with which a node detects data loss.
+var lossProbes = map[error]node.Probe{
+	identity.ErrDataLost:     "data loss: lost or foreign data detected",
+	identity.ErrRolledBack:   "data loss: rollback detected",
+	identity.ErrDeclaredLost: "data loss: node fenced by a recovery",
+	disk.ErrCorrupt:          "data loss: corrupt data on disk",
+}
+
+// takeOutCorrupt stops the nodes that were down when the faults ended, and have not read their corrupt data since.
+func takeOutCorrupt(w *World) {
+	for _, p := range w.cluster() {
+		if p.disk.IsCorrupt() && p.open {
+			p.takeOut()
+		}
+	}
 }

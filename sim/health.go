@@ -23,6 +23,16 @@ import (
 //   - A cluster without recent faults or changes has no problems but its defects. Nodes are safe to stop if each of their groups has a
 //     leader and a quorum of other voters without recent faults.
 
+var healthWorkload = workload{
+	stream: "surveys",
+	// A survey spreads the node registry, which could hide a bug in its distribution, so some runs have none.
+	draw:   func(p *Plan, r engine.Random) { p.surveys = oneOf(r, 0, 4, 4) },
+	setUp:  func(w *World) { w.verdicts = newVerdicts(w) },
+	start:  func(w *World) { w.verdicts.start() },
+	end:    func(w *World) { w.verdicts.finish() },
+	probes: rarities{probeHealthy: common, probeUnhealthy: common, probeSafe: common, probeUnsafe: common},
+}
+
 // At these probes the simulator has required a certain verdict.
 const (
 	probeHealthy   node.Probe = "verdict: must be healthy"
@@ -175,7 +185,7 @@ func problemText(p health.Problem) string {
 	return fmt.Sprintf("%q for shards %v and nodes %v (%s)", p.Kind, p.Shards, p.Nodes, p.Detail)
 }
 
-// This file derives "What healthy means" (docs/operations.md) from the machines, the committed logs and the fault record. It takes only
+// The facts derive "What healthy means" (docs/operations.md) from the machines, the committed logs and the fault record. They take only
 // the names of the problems from package health.
 
 const (

@@ -19,6 +19,11 @@ import (
 // enables a random subset until its faults end. A forced branch is not a fault and excuses nothing, so those that cost time are
 // rate-limited.
 
+var hookWorkload = workload{
+	stream: "hooks", draw: (*Plan).drawHooks, probes: hookProbes(),
+	setUp: func(w *World) { w.hooks = newHooks(w) },
+}
+
 // hookKind describes how the simulator uses a point.
 type hookKind struct {
 	point hook.Point
@@ -72,25 +77,18 @@ var taskHooks = slices.Concat(taskHolds, []hookKind{{point: failCall, most: 4, c
 
 func (k *hookKind) probe() node.Probe { return node.Probe("hook: " + k.point) }
 
-// hookProbes maps the probes of hooks to the number of runs in which they are reached.
-var hookProbes = func() map[node.Probe]int {
-	probes := map[node.Probe]int{}
+func hookProbes() rarities {
+	probes := rarities{}
 	for _, k := range hookKinds {
-		probes[k.probe()] = max(k.rarity, defaultRarity)
+		runs := max(k.rarity, defaultRarity)
+		if probes[k.probe()] = (rarity{Default: runs, Moves: runs}); k.point == holdRecovery {
+			probes[k.probe()] = rarity{Recovery: runs}
+		}
 		for _, c := range k.awaits {
-			probes[c.probe()] = c.rarity
+			probes[c.probe()] = rarity{Default: c.rarity, Moves: c.rarity}
 		}
 	}
 	return probes
-}()
-
-// hookRarity implements [Rarity] for the probes of hooks.
-func hookRarity(probe node.Probe, profile Profile) (runs int, isHook bool) {
-	runs, isHook = hookProbes[probe]
-	if probe == "hook: "+holdRecovery {
-		return map[Profile]int{Recovery: runs}[profile], true
-	}
-	return map[Profile]int{Default: runs, Moves: runs}[profile], isHook
 }
 
 // enabledHook is an element of a plan's setting, such as skip-entry:20.

@@ -18,6 +18,13 @@ import (
 	"sqsd/wire"
 )
 
+var keyWorkload = workload{
+	setUp:  func(w *World) { w.keys = newKeyRotation(w) },
+	start:  func(w *World) { w.keys.start() },
+	check:  func(w *World) { w.keys.checkReplicated() },
+	probes: rarities{probeKeyDenied: common, probeKeyDeniedLater: common, probeGroupRevoked: {Default: 50, Placement: 10}},
+}
+
 // keyRotation replaces a key again and again. It calls nodes with new and old ones, and so do clients now and then. The document of
 // users says which key is valid: key 7 is that in version 7 only. A revoked key must have no effect in a shard any more, also if the
 // call has waited since before, and a valid one must never be refused.

@@ -12,6 +12,8 @@ import (
 	"sqsd/wire"
 )
 
+var limitWorkload = workload{stream: "limits", draw: (*Plan).drawLimits, setUp: checkAdmission}
+
 // checkAdmission gives the specification the rejections, and what leaders can have seen, so that it checks each limit in both directions.
 func checkAdmission(w *World) {
 	a := &model.Admission{LeaderEntry: w.seen.Tenures.LeaderEntry, CommitsBefore: func(at int64) int {

@@ -14,6 +14,16 @@ import (
 	"sqsd/wire"
 )
 
+var loadWorkload = workload{
+	stream: "load", draw: (*Plan).drawLoad,
+	probes: rarities{probeSlowClientAborted: common, probeBurstRejected: common},
+}
+
+const (
+	probeSlowClientAborted node.Probe = "load: slow client disconnected"
+	probeBurstRejected     node.Probe = "load: request of a burst rejected"
+)
+
 // A run with load is a scale model: its messages, log entries, budgets and links are loadScale times smaller than in production.
 const (
 	loadScale       = 64

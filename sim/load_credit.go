@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/flow"
-	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/inspect"
@@ -127,64 +125,5 @@ func checkCapacity(p *process) {
 	for shard := range node.ShardID(w.shards()) {
 		compareRoute("leaderless "+shard.Name(), shard, 0)
 		compare("delivery window for "+shard.Name(), func(c *flow.Controller) bool { return c.DeliveryWindow(shard).Try(queue, size) != nil })
-	}
-}
-
-// A reservation that is too small exceeds a budget only under rare loads, so these checks compare it with the content of a checkpoint.
-
-// checkSizeBounds checks the sizes from which a leader reserves memory for a receive. They are only estimates if an older format has stored
-// messages, which a new or recovered shard may do.
-func checkSizeBounds(w *World, m *queue.Machine, c shardContent) {
-	upgraded := slices.Max(w.seen.Formats.Format5At[:w.plan.cluster.first()])
-	isEarly := func(op *operation) bool { return wire.IsSend(op.Request) && op.Call <= int64(upgraded) }
-	if w.disaster.strikes > 0 || w.shards() > w.plan.cluster.first() || slices.ContainsFunc(w.clients.history, isEarly) {
-		return
-	}
-	for _, q := range c.queues {
-		id, _ := m.Lookup(q.Name)
-		_, _, bound := m.MessageSizes(id)
-		for _, seen := range c.messages[q.Name] {
-			size := wire.MessageSize(&wire.NewMessage{MessageBody: seen.Message.Body, MessageAttributes: seen.Message.MessageAttributes})
-			if size > bound {
-				w.findings.Overloaded(q.Name, "a receive would reserve %d bytes for a message of %d", bound, size)
-			}
-		}
-	}
-}
-
-// checkGrowingBound checks the same bound while a standard queue in a copy of a checkpoint grows longer than those of most runs.
-func checkGrowingBound(w *World, m *queue.Machine, c shardContent, r engine.Random) {
-	i := slices.IndexFunc(c.queues, func(q queue.BackupQueue) bool { return !wire.IsFIFO(q.Name) })
-	if i < 0 {
-		return
-	}
-	name, body, largest := c.queues[i].Name, strings.Repeat("-", wire.MinMaximumMessageSize), 0
-	id, _ := m.Lookup(name)
-	for n := range 60 {
-		send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}}
-		send.MessageBody = body[:r.Between(1, len(body))/(1+n/8)] // the largest is early, so that merges of sizes must keep it
-		if _, stored := m.Apply(send, true).Response.(*wire.SendMessageResponse); stored {
-			largest = max(largest, len(send.MessageBody))
-		}
-		if _, _, bound := m.MessageSizes(id); bound < largest {
-			w.findings.Overloaded(name, "a receive would reserve %d bytes for a new message of %d", bound, largest)
-			return
-		}
-	}
-}
-
-// checkCopyBounds checks that a Publish would reserve room for all its copies.
-func checkCopyBounds(w *World, m *queue.Machine, c shardContent, r engine.Random) {
-	for _, t := range c.topics {
-		req, size, want := &wire.PublishRequest{TopicRef: topicRef(t.Name)}, oneOf(r, 10, 100_000), 0
-		for range r.Between(1, 3) {
-			filtered := r.Between(0, len(t.Subscriptions))
-			req.Entries = append(req.Entries, wire.PublishEntry{Excluded: make([]uint32, filtered)})
-			want += len(t.Subscriptions) - filtered
-		}
-		if copies, bytes := m.Copies(req, size*len(req.Entries)); copies < want || bytes < want*size {
-			w.findings.Overloaded(req.Resource().Key(), "a Publish would reserve %d copies and %d bytes for %d copies of %d bytes each",
-				copies, bytes, want, size)
-		}
 	}
 }

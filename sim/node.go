@@ -34,7 +34,6 @@ type process struct {
 	marker      daemon.Marker  // of its data directory; zero if that is empty
 	staged      *daemon.Marker // takes effect at the next start
 	quarantined bool           // the data directory has the data from before a rejoin
-	outgrown    bool           // its own data fills its disk, until it rejoins
 	ids         []node.NodeID  // all that it has had
 	files       directoryFaults
 	tasks       taskRuntime
@@ -51,7 +50,6 @@ type process struct {
 	healed      bool          // it has no faults any more, and no client loses requests or answers
 	losesFrom   time.Duration // from then on a pause loses frames; 0 if it loses none
 	backlog     []func()      // events of the pause, in order
-	stutter     stutter
 	cpuTime     time.Duration // the time that its replicas have worked
 	slowBy      time.Duration // how much longer a round of work takes
 	slowUntil   time.Duration // until then
@@ -60,16 +58,12 @@ type process struct {
 	instance    // of this boot
 
 	loss      *dataLoss     // nil if its disk has lost nothing
-	rebuilt   bool          // see rebuild
 	admitted  bool          // it has been admitted to the cluster
 	startedAt time.Duration // when the latest boot was
 	openedAt  time.Duration
 	crashedAt time.Duration  // when a boot last ended without saving what it had in memory
 	closedAt  map[int]uint64 // by shard: the applied index, if the latest boot ended cleanly
 	ledAt     time.Duration  // when it was last seen to lead a shard
-
-	undrains    int           // commands in progress that undrain it
-	undrainedAt time.Duration // when the latest one ended
 
 	joined   bool            // it is in the cluster or about to be
 	retired  bool            // it is out of the cluster for good

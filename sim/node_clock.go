@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -11,7 +12,7 @@ import (
 // clock leave the cluster's MaxSkew.
 
 // Epoch is the wall time at the start of every run: 2026-01-01T00:00:00Z.
-const Epoch wire.Time = 1_767_225_600_000
+const Epoch wire.Time = engine.Epoch
 
 // hardwareClock is the clock of a machine, which goes on when the node crashes.
 type hardwareClock struct {

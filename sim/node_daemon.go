@@ -135,7 +135,7 @@ func (p *process) rejoin(reason error) {
 	// The node may be killed first, and must then notice again after its next start. It has recorded every reason but corruption.
 	rereads := w.plan.trials && !errors.Is(reason, disk.ErrCorrupt) && !errors.Is(reason, errStart) &&
 		engine.NewNumberedRandom(w.plan.environment(), "rejoins", int(p.boot)).Chance(40)
-	if w.random.operator.Chance(20) && !w.faults.stopped || rereads {
+	if w.operator.random.Chance(20) && !w.faults.stopped || rereads {
 		w.faults.restart(p, 10*time.Millisecond)
 		return
 	}
@@ -224,7 +224,9 @@ func (d directory) CommitMarker() error {
 		history := d.files.history
 		d.restore(emptyDisk())
 		d.files.history = history
-		d.quarantined, d.outgrown, d.disk.LowUntil = true, false, 0
+		if d.quarantined, d.disk.LowUntil = true, 0; d.world.outgrown == d.process {
+			d.world.outgrown = nil
+		}
 		d.world.on.Quarantined.Publish(d.id)
 		d.wiped()
 	}

@@ -118,7 +118,7 @@ func (d nodeDisk) Usage() daemon.DiskUsage {
 	if u.Space == node.SpaceOK {
 		u.Free = math.MaxInt64
 	}
-	if d.outgrown {
+	if d.world.outgrown == d.process {
 		u.State, u.Reserve, u.Free = sizeFactor, sizeFactor/8, sizeFactor/16
 	} else if d.world.plan.cluster.spares > 0 {
 		u.State = sizeFactor

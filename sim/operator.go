@@ -11,6 +11,17 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
+var operatorWorkload = workload{
+	stream: "has drills",
+	draw:   func(p *Plan, r engine.Random) { p.drills = p.Profile != Lite && p.solo.until == 0 && r.Chance(60) },
+	setUp:  func(w *World) { w.operator = newOperator(w) },
+	start:  func(w *World) { w.operator.startDrills() },
+	finish: func(w *World) { w.operator.finish() },
+	probes: rarities{probeChangeImpossible: common, probeCommandRejected: common, probeOneWilling: {Default: 60, Placement: 30}},
+}
+
+const probeChangeImpossible node.Probe = "operator: change not possible"
+
 // The operator runs admin commands as a person does with the CLI: at any node, and again at another one if that fails. Where every node has
 // every shard it changes one node at a time. With a replication factor its changes overlap.
 type operator struct {
@@ -23,6 +34,9 @@ type operator struct {
 	leaving     []*process    // that are being removed, emptied or restarted
 	tooFewUntil time.Duration // see keepsTooFew
 	retrying    string        // the latest failure of a command that is still being retried
+
+	undrains    map[*process]int           // the commands in progress that undrain a machine
+	undrainedAt map[*process]time.Duration // when the latest one ended
 }
 
 // memberTask is a change of the cluster's nodes, which it names by their machines. Any of them may be 0.
@@ -40,7 +54,10 @@ func (t *memberTask) removed() []node.NodeID {
 }
 
 func newOperator(w *World) *operator {
-	return &operator{world: w, random: w.random.operator, drills: engine.NewRandom(w.plan.environment(), "drills")}
+	return &operator{
+		world: w, random: engine.NewRandom(w.plan.environment(), "operator"), drills: engine.NewRandom(w.plan.environment(), "drills"),
+		undrains: map[*process]int{}, undrainedAt: map[*process]time.Duration{},
+	}
 }
 
 // staying returns the nodes that the operator has no plans for.
@@ -100,7 +117,7 @@ func (o *operator) isPossible(t memberTask) bool {
 		if id == 0 {
 			continue
 		}
-		if !slices.Contains(staying, w.machine(id)) || !w.allAdmitted() || w.machine(id).undrains > 0 {
+		if !slices.Contains(staying, w.machine(id)) || !w.allAdmitted() || o.undrains[w.machine(id)] > 0 {
 			return false
 		}
 		staying = slices.DeleteFunc(staying, func(p *process) bool { return p.id == id })
@@ -292,7 +309,7 @@ func (o *operator) drain(p *process, lasts time.Duration) {
 func (p *process) setDrained(drained bool) {
 	c := memberCommand{name: "drain", machine: p, id: p.marker.Node}
 	if !drained {
-		c.name, p.undrainedAt = "end drain", p.world.Now()
+		c.name, p.world.operator.undrainedAt[p] = "end drain", p.world.Now()
 	}
 	_ = c.observe(func() error {
 		p.daemon.Host.Drain(drained)

@@ -47,8 +47,8 @@ func (o *operator) change(ctx context.Context, at *process, name string, id node
 	w, p, since := o.world, o.world.byNode(id), o.world.Now()
 	run := func(ctx context.Context, at *process) error {
 		if name == "undrain" {
-			p.undrains++
-			defer func() { p.undrains, p.undrainedAt = p.undrains-1, w.Now() }()
+			o.undrains[p]++
+			defer func() { o.undrains[p], o.undrainedAt[p] = o.undrains[p]-1, w.Now() }()
 		}
 		c := memberCommand{name: name, machine: p, id: id}
 		return c.observe(func() error { return at.daemon.Members.Change(ctx, name, id, func(string) {}) })
@@ -64,7 +64,7 @@ func (o *operator) change(ctx context.Context, at *process, name string, id node
 			return w.unlessEmpty(id)
 		case name == "undrain":
 			return w.unlessActive(id)
-		case !p.open || p.startedAt >= since || p.undrainedAt >= since || p.undrains > 0: // a restart or an undrain ends a drain
+		case !p.open || p.startedAt >= since || o.undrainedAt[p] >= since || o.undrains[p] > 0: // a restart or an undrain ends a drain
 			return ""
 		}
 		return p.unlessDrained()

@@ -18,6 +18,11 @@ import (
 // from the log of any other replica. If it has missed much more, no replica may keep that log, and one snapshot must suffice whatever
 // happens meanwhile. The chaos phase cannot check this, because a replica that has been cut off may not know what its peers need.
 
+var absenceWorkload = workload{
+	stream: "retention", draw: (*Plan).drawRetention,
+	probes: rarities{probeShortAbsence: {Default: 100}, probeLongAbsence: {Default: 100}},
+}
+
 const (
 	probeShortAbsence node.Probe = "trial: absent follower caught up from the log"
 	probeLongAbsence  node.Probe = "trial: absent follower caught up from one snapshot"

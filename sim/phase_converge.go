@@ -80,19 +80,20 @@ const inspections = 6
 
 // scheduleInspection compares replicas with their stores and with each other now and then. At the end nearly nothing is left that could
 // differ.
-func scheduleInspection(w *World) {
-	wait := w.random.inspections.Spread(w.plan.Chaos / inspections)
+func scheduleInspection(w *World, r engine.Random) {
+	wait := r.Spread(w.plan.Chaos / inspections)
 	if w.Now()+wait >= w.plan.Chaos {
 		return
 	}
 	w.After(wait, func() {
 		compareHealthy(w)
-		scheduleInspection(w)
+		scheduleInspection(w, r)
 	})
 }
 
-// inspectSteps adds inspections while a queue is between two steps of a bulk change, which is too brief for the periodic ones.
-func inspectSteps(w *World) {
+// startInspections starts the periodic inspections. It adds some between two steps of a bulk change, which is too brief for those.
+func startInspections(w *World) {
+	scheduleInspection(w, engine.NewRandom(w.plan.environment(), "inspections"))
 	left := inspections
 	w.on.Probed.Subscribe(func(e event.Probe) {
 		if e.Name == queue.ProbeStepEnded && left > 0 && w.plan.trials {

@@ -15,6 +15,11 @@ import (
 //
 // A busy shard gets requests throughout. An idle shard gets none until it has a new leader, because a request would wake its followers.
 
+var failoverWorkload = workload{
+	end:    failoverPhase,
+	probes: rarities{probeRollout: {Default: 60}, probeForkSaved: {Default: 60}, probeOneLinkCut: {Default: 60}},
+}
+
 // Failover is the time from a leader's fault until the last of the other nodes first served a write, and the limit for that time.
 type Failover struct {
 	Idle        bool

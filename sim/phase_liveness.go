@@ -23,6 +23,11 @@ import (
 // their quorum. The queues of all other shards must stay available, at each remaining node and through the load balancer. While the node
 // registry has a quorum, those shards must also be repaired, and nodes must be able to join and leave.
 
+var outageWorkload = workload{
+	check:  outagePhase,
+	probes: rarities{probeJoinsInOutage: {Placement: 150}, probeRepairsInOutage: {Placement: 100}},
+}
+
 // drawCore draws a majority in some of the runs with several nodes.
 func drawCore(r engine.Random, nodes int) []node.NodeID {
 	if nodes < 3 || !r.Chance(35) {
@@ -147,6 +152,9 @@ const outageLasts = partitionNoticed + balancerNotices + 2*time.Second
 
 // outagePhase lets some nodes of a cluster at rest fail, and keeps asking all others for every queue.
 func outagePhase(w *World) {
+	if w.plan.outage == 0 {
+		return
+	}
 	w.Until(w.splits.settled[w.splits.wanted-1]+settling+time.Second, nil)
 	w.phase("outage")
 	r, nodes := engine.NewRandom(w.plan.environment(), "outage"), w.cluster()

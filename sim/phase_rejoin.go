@@ -23,7 +23,7 @@ func forceRejoin(w *World) (await func()) {
 	switch p := oneOf(r, w.cluster()...); {
 	case !w.plan.trials || !r.Chance(25) || w.plan.cluster.moving > 0 || !w.operator.isRedundant() || p.quarantined:
 	case r.Chance(60) && p.messages() > 0:
-		p.outgrown = true
+		w.outgrown = p
 		w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: true, Duration: longest})
 		return func() { awaitSpace(w, p) }
 	case p.loss == nil && w.disaster.strikes == 0 && p.corruptState():
@@ -45,10 +45,10 @@ func awaitSpace(w *World, p *process) {
 	holdsMessages := func(q *process) bool { return q != p && q.messages() > 0 }
 	w.operator.awaitEnd(func() string {
 		switch {
-		case !p.outgrown:
+		case w.outgrown == nil:
 			w.probe(probeRejoinedForSpace)
 		case p.open && !p.marker.Leaving && (p.messages() == 0 || slices.ContainsFunc(w.cluster(), holdsMessages)):
-			p.outgrown, p.disk.LowUntil = false, w.Now()
+			w.outgrown, p.disk.LowUntil = nil, w.Now()
 			p.crash("disk space freed") // it may be about to leave, or take no snapshot for minutes
 			p.start()
 		default:
@@ -75,7 +75,7 @@ func (p *process) messages() (n int) {
 func awaitQuarantinesReviewed(w *World) {
 	w.operator.awaitEnd(func() string {
 		for _, p := range w.cluster() {
-			mayKeep := w.disaster.strikes > 0 || p.rebuilt || p.loss != nil && p.loss.expected == identity.ErrDataLost
+			mayKeep := w.disaster.strikes > 0 || w.bootstraps.rebuilt[p] || p.loss != nil && p.loss.expected == identity.ErrDataLost
 			if p.quarantined && !(p.marker.KeepQuarantine && mayKeep) {
 				return fmt.Sprintf("node %d has not deleted its quarantined data", p.id)
 			}

@@ -16,19 +16,12 @@ import (
 // NewPlan draws the plan of a seed.
 func NewPlan(seed uint64, profile Profile) Plan {
 	p := drawWithoutLoad(seed, profile, drawDense(engine.NewRandom(seed, "dense"), profile.standard()))
-	p.drawLoad(engine.NewRandom(seed, "load"))
-	p.drawRefusals(engine.NewRandom(seed, "refusals"))
-	p.drawLimits(engine.NewRandom(seed, "limits"))
-	p.drawUnusual(engine.NewRandom(seed, "unusual"))
-	p.drawStutter(engine.NewRandom(seed, "stutter"))
-	p.drawLogDamage(engine.NewRandom(seed, "log damage"))
-	p.drawRetention(engine.NewRandom(seed, "retention"))
-	p.drawSchedule(engine.NewRandom(seed, "fault schedule"))
+	for _, l := range workloads {
+		if l.draw != nil {
+			l.draw(&p, engine.NewRandom(seed, l.stream))
+		}
+	}
 	p.timesFailover, p.trials = !p.faultFree, !p.faultFree && p.Profile != Lite
-	p.drawHooks(engine.NewRandom(seed, "hooks"))
-	// A survey spreads the node registry, which could hide a bug in its distribution, so some runs have none.
-	p.surveys = oneOf(engine.NewRandom(seed, "surveys"), 0, 4, 4)
-	p.drills = p.Profile != Lite && p.solo.until == 0 && engine.NewRandom(seed, "has drills").Chance(60)
 	return p
 }
 
@@ -370,8 +363,7 @@ func drawWeights(r engine.Random) []int {
 	return weights
 }
 
-// oneOf draws one of the values.
-func oneOf[T any](r engine.Random, values ...T) T { return values[r.IntN(len(values))] }
+func oneOf[T any](r engine.Random, values ...T) T { return engine.OneOf(r, values...) }
 
 // drawSizes draws the size limit of queues, and the size below which they accept sends on low disks.
 func (p *Plan) drawSizes(r engine.Random) {

@@ -12,6 +12,18 @@ import (
 	"sqsd/sim/internal/event"
 )
 
+var promiseWorkload = workload{
+	setUp: func(w *World) {
+		checkLeaderPromises(w, checkSpace(w), checkShutdowns(w))
+		checkMemberPromises(w)
+		checkFencing(w)
+	},
+	probes: rarities{
+		probeGroupInDrain: {Placement: 30}, probeGroupInShutdown: {Placement: 100}, probeGroupOnLowDisk: {Placement: 50},
+		probeGroupWhileEmpty: {Placement: 150}, probeRemovedUnready: {Placement: 100},
+	},
+}
+
 // promise is a postcondition that lasts. It begins for a subject when a command is acknowledged or a condition sets in, and ends only when
 // something that the manual names revokes it. It is checked on events and not on a list of shards, so it also covers the shards, replicas
 // and leaders that appear later, and a violation that background repair would soon hide.
@@ -101,12 +113,6 @@ const (
 	probeRemovedUnready  node.Probe = "promise: removed node is not ready"
 	probeCommandRejected node.Probe = "operator: invalid command rejected"
 )
-
-var promiseProbes = []node.Probe{
-	probeGroupInDrain, probeGroupInShutdown, probeGroupOnLowDisk, probeGroupWhileEmpty, probeGroupRevoked, probeRemovedUnready,
-	probeCommandRejected, probeRejoinedForSpace, probeOneWilling, probeRejoinedCorrupt, probeOneLinkCut, probeForkSaved,
-	probeShortAbsence, probeLongAbsence, probeRollout, probeStaleFiles,
-}
 
 // Some promises need nodes to communicate. They are due only after a time without faults.
 

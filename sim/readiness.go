@@ -17,6 +17,13 @@ import (
 // The load balancer follows /health/ready as docs/deploy/haproxy.cfg does. It reaches every machine, whatever the partitions between them.
 // It retries only refused connections: the clients' own retries stand for its others.
 
+var readinessWorkload = workload{
+	setUp:  checkReadiness,
+	probes: rarities{probeMarkedDown: common},
+}
+
+const probeMarkedDown node.Probe = "load balancer: node marked down"
+
 const (
 	checkEvery     = time.Second
 	fastCheckEvery = 1500 * time.Millisecond // after the first failure
@@ -41,8 +48,9 @@ func newBalancer(w *World) *balancer {
 }
 
 func (b *balancer) start() {
+	r := engine.NewRandom(b.world.plan.environment(), "health checks")
 	for _, p := range b.world.processes {
-		b.world.After(b.world.random.balancer.Duration(0, checkEvery), func() { b.check(p) })
+		b.world.After(r.Duration(0, checkEvery), func() { b.check(p) })
 	}
 }
 

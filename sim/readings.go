@@ -16,22 +16,28 @@ import (
 	"sqsd/wire"
 )
 
+var readingWorkload = workload{
+	setUp: func(w *World) { w.readings = newReadings(w) },
+	start: func(w *World) { w.readings.schedule() },
+}
+
 // readings samples what an operator sees at all nodes: the statistics of queues, their sums, and the move tasks. The specification
 // checks the samples at the end of the run.
 type readings struct {
-	world *World
-	all   []model.Reading
+	world  *World
+	random engine.Random
+	all    []model.Reading
 }
 
-func startReadings(w *World) {
-	s := &readings{world: w}
+func newReadings(w *World) *readings {
+	s := &readings{world: w, random: engine.NewRandom(w.plan.environment(), "readings")}
 	w.on.reporting.Subscribe(func(r *Report) { r.History.Readings = s.all })
-	s.schedule()
+	return s
 }
 
 func (s *readings) schedule() {
 	w := s.world
-	w.After(w.random.readings.Spread(time.Second), func() {
+	w.After(s.random.Spread(time.Second), func() {
 		s.readAll()
 		if !w.clients.stopped {
 			s.schedule()
@@ -104,7 +110,7 @@ func checkGathered(w *World) {
 		return
 	}
 	want, applied := leadersOverview(w)
-	most := oneOf(w.random.readings, 1, 2, 1000, 1000)
+	most := oneOf(w.readings.random, 1, 2, 1000, 1000)
 	want.queues = want.queues[:min(most, len(want.queues))]
 	done := false
 	w.operator.try("queue list", commandTimeout, func(ctx context.Context, at *process) error {

@@ -17,23 +17,26 @@ import (
 	"sqsd/node/queue"
 	"sqsd/node/salvage"
 	"sqsd/node/store"
-	shardstore "sqsd/node/store"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/offline"
 	"sqsd/sim/internal/simdisk"
+	"sqsd/wire"
 )
 
 // A single-node server repairs a corrupt state store by rebuilding it from the readable remainder and its log. The simulator runs
 // this repair on copies of the nodes' disks while no request is in flight. At the end of the run the specification checks the
 // rebuilt state.
 
-// repairs is how many copies a run damages and repairs.
-const repairs = 3
+var repairWorkload = workload{
+	setUp: checkBusyRepairs, check: repairPhase,
+	probes: rarities{probeRepaired: common, probeRepairImpossible: common},
+}
 
 func repairPhase(w *World) {
 	w.Until(w.Now()+recoveryTime, func() bool { return w.backups.running == 0 }) // the barrier of one in progress would straddle this instant
 	r := engine.NewRandom(w.plan.environment(), "repairs")
-	for range repairs {
+	for range offline.Repairs {
 		if sound := w.sound(); len(sound) > 0 && !membersChanged(w) { // a repair rejects a log in which members change
 			checkRepair(w, oneOf(r, sound...), r)
 		}
@@ -62,11 +65,11 @@ func (p *process) repairConfig() node.Config {
 
 func checkRepair(w *World, p *process, r engine.Random) {
 	// A single-node server has an added shard on its disk before any other shard hears of it.
-	if len(p.members) < w.shards() || !shardstore.HasShard(p.disk.Log.Durable(), node.ShardID(w.shards()-1)) {
+	if len(p.members) < w.shards() || !store.HasShard(p.disk.Log.Durable(), node.ShardID(w.shards()-1)) {
 		return
 	}
 	config := p.repairConfig()
-	log, made := p.disk.Log.Durable().Clone(), repairedStore{memdisk.New()}
+	log, made := p.disk.Log.Durable().Clone(), offline.Store{Content: memdisk.New()}
 	old := &holed{Content: p.disk.State.Durable().Clone()}
 	for range r.Between(0, 2) {
 		first := r.Between(0, 999)
@@ -103,7 +106,7 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		repair.Barrier = append(repair.Barrier, at)
 	}
 	if len(hit) > 0 {
-		checkCorruptExport(config, log, old, all, hit)
+		offline.CheckCorruptExport(config, log, old, all, hit)
 	}
 	repair.Barrier = w.plan.withAllShards(repair.Barrier)
 	for _, d := range hit {
@@ -125,15 +128,6 @@ const (
 	probeRepaired         node.Probe = "repair: complete"
 	probeRepairImpossible node.Probe = "repair: applied index unreadable"
 )
-
-// repairedStore takes the new state.
-type repairedStore struct{ *memdisk.Content }
-
-func (s repairedStore) Apply(b *disk.Batch) error {
-	copied := new(disk.Batch)
-	copied.Append(b)
-	return s.Write(copied)
-}
 
 // holed is a store of which some ranges cannot be read. It implements salvage.CorruptStore.
 type holed struct {
@@ -188,12 +182,12 @@ func (h *holed) checkpoints(log disk.Reader, shards int) map[uint32]model.Checkp
 	const outboxes, end = "\x00\x00\x00\x00\x00\x00\x00\x00o", "\x00\x00\x00\x00\x00\x00\x00\x00p" // see node/queue/keys.go
 	all := map[uint32]model.Checkpoint{}
 	for shard := range node.ShardID(shards) {
-		meta, err := shardstore.ReadLogMeta(log, shard, node.NextFormat)
+		meta, err := store.ReadLogMeta(log, shard, node.NextFormat)
 		if err != nil || meta.Index <= meta.FirstApplied().Index {
 			continue
 		}
-		intact := shardstore.NewReadOnlyState(h.Content, shard, meta.Generation)
-		corrupt := shardstore.NewReadOnlyState(&holed{Content: h.Content, holes: h.holes}, shard, meta.Generation) // counts its own gaps
+		intact := store.NewReadOnlyState(h.Content, shard, meta.Generation)
+		corrupt := store.NewReadOnlyState(&holed{Content: h.Content, holes: h.holes}, shard, meta.Generation) // counts its own gaps
 		applied, err := intact.LoadApplied(node.NextFormat)
 		c := model.Checkpoint{Index: applied.Index}
 		err = errors.Join(err, intact.Scan([]byte(outboxes), []byte(end), func(key, _ []byte) bool {
@@ -218,7 +212,7 @@ func membersChanged(w *World) bool {
 }
 
 // rebuildState repairs a state, and reads back the file of the messages that were set aside.
-func rebuildState(config node.Config, log disk.Reader, old *holed, made repairedStore) ([]queue.Corruption, []model.BackupMessage, error) {
+func rebuildState(config node.Config, log disk.Reader, old *holed, made offline.Store) ([]queue.Corruption, []model.BackupMessage, error) {
 	var buffer, file bytes.Buffer
 	spool := backup.NewSpool(&buffer, &buffer)
 	affected, _, err := salvage.Rebuild(config, log, old, made, spool)
@@ -267,7 +261,7 @@ func checkNothingDestroyed(config node.Config, log disk.Reader, old *holed, repa
 // checkBusyRepairs repairs copies of states that were saved during the chaos, above all those with several messages in transfer. The repair
 // phase rarely sees one.
 func checkBusyRepairs(w *World) {
-	r, left, saved := engine.NewRandom(w.plan.environment(), "busy repairs"), 2*repairs, false
+	r, left, saved := engine.NewRandom(w.plan.environment(), "busy repairs"), 2*offline.Repairs, false
 	next := r.Duration(0, w.plan.Chaos)
 	w.on.StateSaved.Subscribe(func(event.StateWrite) { saved = true })
 	w.on.Advanced.Subscribe(func(e event.Progress) {
@@ -275,16 +269,34 @@ func checkBusyRepairs(w *World) {
 		if saved && left > 0 && e.Status.Failed == nil && e.Shard != node.ControlShard &&
 			(e.State.Transfers() > 1 && r.Chance(10) || w.Now() > next && next < w.plan.Chaos) && slices.Contains(w.sound(), p) {
 			left, next = left-1, w.Now()+r.Duration(0, w.plan.Chaos)
-			checkBusyRepair(p, e.Shard, r)
-			checkExportOfCopies(p, e.Shard)
+			config := p.repairConfig()
+			config.Shard = e.Shard
+			checkBusyRepair(p, config, r)
+			offline.CheckExportOfCopies(config, p.disk.Log.Visible, p.disk.State.Durable(), eventStream(w, "export of copies"))
 		}
 		saved = false
 	})
 }
 
+// eventStream returns a random stream for the current event.
+func eventStream(w *World, name string) engine.Random {
+	return engine.NewNumberedRandom(w.plan.environment(), name, int(w.Events()))
+}
+
+func offlineRun(w *World, shard node.ShardID) offline.Run {
+	first := w.plan.cluster.first()
+	upgraded := slices.Max(w.seen.Formats.Format5At[:first])
+	isEarly := func(op *operation) bool { return wire.IsSend(op.Request) && op.Call <= int64(upgraded) }
+	return offline.Run{
+		Sharding: w.plan.sharding(), RemoteQueue: unusedName(w, (int(shard)+1)%first), IsImported: isImported, Findings: &w.findings,
+		// A new or recovered shard may start in an older format.
+		ExactSizes: w.disaster.strikes == 0 && w.shards() == first && !slices.ContainsFunc(w.clients.history, isEarly),
+	}
+}
+
 // checkBusyRepair checks that unreadable messages in a shard's queues cost no message in transfer, and that the log still applies.
-func checkBusyRepair(p *process, shard node.ShardID, r engine.Random) {
-	old := &holed{Content: p.disk.State.Visible.Clone()}
+func checkBusyRepair(p *process, config node.Config, r engine.Random) {
+	shard, old := config.Shard, &holed{Content: p.disk.State.Visible.Clone()}
 	meta, err := store.ReadLogMeta(p.disk.Log.Visible, shard, node.NextFormat)
 	isMissing := func(err error) bool {
 		if err != nil && !errors.Is(err, disk.ErrNotFound) {
@@ -295,13 +307,11 @@ func checkBusyRepair(p *process, shard node.ShardID, r engine.Random) {
 	if isMissing(err) {
 		return
 	}
-	config := p.repairConfig()
-	config.Shard = shard
 	open := func() *store.State { return store.NewReadOnlyState(old.Content, shard, meta.Generation) }
 	if applied, err := open().LoadApplied(config.Format); isMissing(err) || applied.Index < meta.Index {
 		return // it is installing a snapshot
 	}
-	checkCheckpointRepairs(p.world, config, open, r)
+	offline.CheckCheckpoint(offlineRun(p.world, shard), config, open, r, eventStream(p.world, "interrupted moves"))
 	if meta.Index == meta.FirstApplied().Index {
 		return // a repair ignores the state if it has the whole log
 	}
@@ -328,4 +338,52 @@ func checkBusyRepair(p *process, shard node.ShardID, r engine.Random) {
 			engine.Violate(model.Durable, "", "a repair of node %d drops %d readable messages in transfer", p.id, d.Lost)
 		}
 	}
+}
+
+// checkExport reads each shard from the disk of one of its voters, as sqsd check and sqsd export do. They must find no corruption, and
+// exactly the specification's state.
+func checkExport(w *World, r engine.Random) {
+	var all []*queue.Machine
+	var barrier []model.Position
+	for shard := range w.shards() {
+		voters := slices.DeleteFunc(w.sound(), func(p *process) bool {
+			s := p.status(shard)
+			return s.Applied == 0 || s.Applied+1 < uint64(len(w.seen.Log.Terms[shard])) || !slices.Contains(s.Members.Voters, p.marker.Node) ||
+				!slices.Equal(s.Members.Voters, w.seen.Members.Of[shard].Voters) || w.faults.divergence.excuses(p, shard)
+		})
+		if len(voters) == 0 {
+			return
+		}
+		p := oneOf(r, voters...)
+		config, log, state := p.repairConfig(), p.disk.Log.Visible, p.disk.State.Visible
+		config.Shard = node.ShardID(shard)
+		checkpoint := state
+		if !membersChanged(w) && !w.seen.Log.WasRecovered() { // an idle node has saved everything, so only a crash leaves entries to replay
+			checkpoint = p.disk.State.Durable()
+		}
+		m, affected, err := salvage.Read(config, log, checkpoint)
+		corrupt, stateErr := salvage.CheckState(config, log, state)
+		if err = errors.Join(err, stateErr, salvage.CheckLog(config, log)); err != nil || len(affected)+len(corrupt) > 0 {
+			engine.Violate(model.NoSilentCorruption, "", "the intact disk of node %d counts as corrupt in %v: queues %s, error %v", p.id,
+				model.Shard(shard), fmt.Sprint(affected, corrupt), err)
+		}
+		at, isCurrent := p.positionOf(shard, m)
+		if !isCurrent {
+			return
+		}
+		if m.Now() > 0 && (!salvage.HasData(config, log, state) || salvage.HasLeft(config, log, state)) {
+			engine.Violate(model.Durable, "", "an export of node %d takes its replica of %v for absent or stale", p.id, model.Shard(shard))
+		}
+		offline.CheckLostStores(config, log, state)
+		all, barrier = append(all, m), append(barrier, at)
+	}
+	if slices.ContainsFunc(all, func(m *queue.Machine) bool { return int(m.Summary().Shards) > len(all) }) {
+		return // a split has just begun
+	}
+	export, err := readMachines(all)
+	if err != nil {
+		engine.Violate(model.AtomicMoves, "", "cannot export the intact disks: %v", err)
+	}
+	export.Name, export.Barrier = "the export", w.plan.withAllShards(barrier)
+	w.backups.submit(export)
 }

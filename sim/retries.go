@@ -18,6 +18,13 @@ import (
 // An SDK repeats a send that has no answer: the same request, with the id of the call and the number of the attempt. Nodes recognize
 // it, and respond as to the first one, within the limits that docs/guarantees.md states under "Retried sends".
 
+var retryWorkload = workload{
+	setUp:  checkRetries,
+	probes: rarities{probeServerRetry: common},
+}
+
+const probeServerRetry node.Probe = "retry: request retried by its node"
+
 // mostAttempts is how often a client sends a message at most.
 const mostAttempts = 4
 

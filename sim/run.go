@@ -76,26 +76,30 @@ type World struct {
 	task      *coroutine    // the task that is running, if any
 	advancing event.Replica // the replica that is advancing; zero if none is
 
-	// What acts on it.
-	clients  *clients
-	faults   *faults
-	hooks    *hooks
-	operator *operator
-	keys     *keyRotation
-	splits   *splits
-	backups  *backups
-	imports  *imports
-	disaster *disaster
-	verdicts *verdicts
-	absence  *absenceTrial // nil unless that trial has begun
-
-	// What is known of it.
-	seen       *check.Record
-	causes     *causes
+	// The state of the workloads.
+	clients    *clients
+	faults     *faults
+	hooks      *hooks
+	operator   *operator
+	keys       *keyRotation
+	splits     *splits
+	backups    *backups
+	imports    *imports
+	disaster   *disaster
+	verdicts   *verdicts
+	readings   *readings
+	stalls     *stallRecord
 	activities *activities
 	bootstraps *bootstraps
-	findings   check.Findings
-	foundAt    map[*model.Violation]time.Duration // of the findings
+	settings   settingsFaults
+	outgrown   *process      // its own data fills its disk, until it rejoins: see forceRejoin
+	absence    *absenceTrial // nil unless that trial has begun
+
+	// What is known of the cluster.
+	seen     *check.Record
+	causes   *causes
+	findings check.Findings
+	foundAt  map[*model.Violation]time.Duration // of the findings
 }
 
 // events adds the feeds whose events have types of this package.
@@ -131,9 +135,9 @@ type nodeRetry struct {
 	request wire.Request
 }
 
-// streams are the random streams of parts that have none of their own.
+// streams are the random streams of the machines and the network.
 type streams struct {
-	network, refusals, clocks, schedule, spares, inspections, placement, readings, tasks, operator, balancer engine.Random
+	network, refusals, clocks, schedule, spares, placement, tasks engine.Random
 }
 
 // Run executes a plan and checks the result. A process can execute only one run at a time.
@@ -151,17 +155,13 @@ func newWorld(plan Plan, options Options) *World {
 	w := &World{
 		Engine: engine.New(options.Trace), plan: plan, watch: options.Watch, probes: map[node.Probe]int{},
 	}
+	stream := func(name string) engine.Random { return engine.NewRandom(plan.environment(), name) }
 	w.random = streams{
-		network: engine.NewRandom(plan.environment(), "network"), refusals: engine.NewRandom(plan.environment(), "refusals"),
-		clocks:   engine.NewRandom(plan.environment(), "clocks"),
-		schedule: engine.NewRandom(plan.environment(), "schedule"), spares: engine.NewRandom(plan.environment(), "spares"),
-		inspections: engine.NewRandom(plan.environment(), "inspections"), tasks: engine.NewRandom(plan.environment(), "tasks"),
-		operator: engine.NewRandom(plan.environment(), "operator"), balancer: engine.NewRandom(plan.environment(), "health checks"),
-		placement: engine.NewRandom(plan.environment(), "places"), readings: engine.NewRandom(plan.environment(), "readings"),
+		network: stream("network"), refusals: stream("refusals"), clocks: stream("clocks"), schedule: stream("schedule"),
+		spares: stream("spares"), tasks: stream("tasks"), placement: stream("places"),
 	}
 	w.disks = &simdisk.Env{
-		Engine: w.Engine, Random: engine.NewRandom(plan.environment(), "disk"), Late: plan.disk.late, Pebble: options.Pebble,
-		Seed:    plan.environment(),
+		Engine: w.Engine, Random: stream("disk"), Late: plan.disk.late, Pebble: options.Pebble, Seed: plan.environment(),
 		Misused: func(err error) { w.findings.Differ(model.NoSilentCorruption, "", "%v", err) },
 	}
 	nodes := plan.cluster.nodes + plan.cluster.spares
@@ -171,12 +171,7 @@ func newWorld(plan Plan, options Options) *World {
 	w.findings.Found.Subscribe(func(v *model.Violation) { w.foundAt[v] = w.Now() })
 	w.seen = check.Start(plan.checkConfig(), clusterView{w}, &w.on.Bus, &w.findings)
 	w.causes, w.balancer, w.network = newCauses(w), newBalancer(w), newNetwork(w, plan.link, nodes)
-	w.clients, w.faults, w.operator, w.keys = newClients(w), newFaults(w), newOperator(w), newKeyRotation(w)
-	w.splits, w.backups, w.imports, w.disaster = newSplits(w), newBackups(w), newImports(w), newDisaster(w)
-	w.activities, w.bootstraps, w.verdicts = newActivities(w), &bootstraps{world: w}, newVerdicts(w)
-	w.hooks = newHooks(w)
-	countProbes(w)
-	startChecks(w)
+	w.runStage(func(l workload) stage { return l.setUp })
 	for i := range nodes {
 		w.processes = append(w.processes, newProcess(w, node.NodeID(i+1)))
 	}
@@ -188,15 +183,7 @@ func (w *World) run() *model.Violation {
 	return w.guard(func() {
 		w.boot()
 		w.phase("chaos")
-		w.clients.start()
-		w.faults.start()
-		scheduleInspection(w)
-		inspectSteps(w)
-		startReadings(w)
-		checkSlowNodes(w)
-		w.keys.start()
-		w.operator.startDrills()
-		w.verdicts.start()
+		w.runStage(func(l workload) stage { return l.start })
 		w.Until(w.plan.Chaos, w.faults.shouldEndEarly)
 		w.healAndCheck()
 	})
@@ -237,14 +224,9 @@ func (w *World) healAndCheck() {
 	w.phase("heal")
 	w.faults.heal(func(int) bool { return true })
 	w.Until(w.Now()+w.plan.settle, nil)
-	w.splits.awaitUnderTraffic()
+	w.runStage(func(l workload) stage { return l.healed })
 	w.clients.stopped = true
-	for _, p := range w.cluster() {
-		if p.disk.IsCorrupt() && p.open { // it was down when the faults ended, and has not read that part since
-			p.takeOut()
-		}
-	}
-	w.disaster.finish()
+	w.runStage(func(l workload) stage { return l.stopped })
 	w.faults.awaitLossesNoticed()
 	if w.faults.hasLostMajority() {
 		w.probe(probeMajorityLost)
@@ -253,19 +235,10 @@ func (w *World) healAndCheck() {
 		return
 	}
 
-	w.operator.finish()
-	w.imports.finish()
+	w.runStage(func(l workload) stage { return l.finish })
 	w.clients.finish()
 	w.balancer.awaitReady()
-	repairPhase(w)
-	checkPolicies(w)
-	w.splits.finish()
-	w.operator.finish() // the added shards, too
-	w.faults.injectAfterHealing()
-	w.keys.checkReplicated()
-	if w.plan.outage > 0 {
-		outagePhase(w)
-	}
+	w.runStage(func(l workload) stage { return l.check })
 	w.phase("quiet")
 	w.Until(max(w.Now()+w.plan.quiet, w.faults.stallsEnd), nil)
 	compareHealthy(w)
@@ -275,11 +248,7 @@ func (w *World) healAndCheck() {
 
 	convergePhase(w)
 	restPhase(w)
-	w.verdicts.finish()
-	checkEncryptedImport(w)
-	failoverPhase(w)
-	staleFilesPhase(w)
-	soleVoterPhase(w)
+	w.runStage(func(l workload) stage { return l.end })
 }
 
 func (w *World) phase(name string) {

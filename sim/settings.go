@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -21,10 +22,21 @@ import (
 // throughout a run, and any other fault may coincide. No result may change, and only a node without the encryption key may reject requests.
 // The fault needs a node that knows better: the settings of a cluster's only node are the cluster's.
 
+var settingsWorkload = workload{
+	end:    staleFilesPhase,
+	probes: rarities{probeStaleFiles: {Default: 60}},
+}
+
 const (
 	otherAccount = "111111111111"
 	otherRegion  = "eu-west-1"
 )
+
+// settingsFaults is the state of this fault model.
+type settingsFaults struct {
+	misconfigured *process // the one node that may run with other settings; nil until it first does
+	firstVote     firstVote
+}
 
 // mistakes is a set of wrong settings.
 type mistakes int
@@ -61,8 +73,8 @@ func misconfiguration(name, what string, fixed mistakes) *faultKind {
 		name: name, about: "the node restarts with " + what,
 		fields: fields, betweenNodes: true, disconnects: true,
 		draw: func(f *faults, e *FaultEvent) {
-			if e.Duration *= 3; f.misconfigured != nil {
-				e.Node = f.misconfigured.id
+			if e.Duration *= 3; f.world.settings.misconfigured != nil {
+				e.Node = f.world.settings.misconfigured.id
 			}
 			if fixed == 0 {
 				e.Count = f.random.Between(1, allMistakes)
@@ -79,13 +91,13 @@ func misconfiguration(name, what string, fixed mistakes) *faultKind {
 		},
 		inject: func(f *faults, e FaultEvent) {
 			p := f.victim(e)
-			if f.misconfigured != nil && f.misconfigured != p || p.hasMistake(allMistakes) || !p.inCluster() || !p.canBeOutvoted() {
+			if cmp.Or(f.world.settings.misconfigured, p) != p || p.hasMistake(allMistakes) || !p.inCluster() || !p.canBeOutvoted() {
 				return
 			}
 			f.happens(e)
-			f.misconfigured = p
+			f.world.settings.misconfigured = p
 			p.settings.mistakes = fixed | mistakes(e.Count)
-			if !f.world.causes.firstVote.isOver && !p.hasMistake(unsafeMistakes) {
+			if !f.world.settings.firstVote.isOver && !p.hasMistake(unsafeMistakes) {
 				p.settings.mistakes |= wrongSizeLimit // otherwise each node may run with its own values, and the model has only one set
 			}
 			p.crash("restarts with " + what)
@@ -109,7 +121,7 @@ func (p *process) canBeOutvoted() bool {
 
 // correctIfAlone corrects a node before a removal or a recovery makes it the whole cluster.
 func (f *faults) correctIfAlone() {
-	if p := f.misconfigured; p != nil && p.settings.mistakes != 0 && !p.canBeOutvoted() {
+	if p := f.world.settings.misconfigured; p != nil && p.settings.mistakes != 0 && !p.canBeOutvoted() {
 		f.world.After(0, func() { f.correctSettings(p) })
 	}
 }
@@ -219,7 +231,7 @@ func (p *process) admit(ctx context.Context, req wire.Request) *wire.Error {
 		return err
 	}
 	p.checkAccessTime()
-	if err := p.daemon.Settings.Admit(ctx, req); err != nil || p.world.faults.misconfigured == nil {
+	if err := p.daemon.Settings.Admit(ctx, req); err != nil || p.world.settings.misconfigured == nil {
 		return err
 	}
 	got, want, name := p.daemon.Settings.View(), p.world.plan.rightSettings(), req.Resource().Key()
@@ -271,7 +283,7 @@ func (v *firstVote) update(w *World) {
 
 // mayBeTied reports whether a wrong node may keep the cluster from its first agreement.
 func (v *firstVote) mayBeTied(w *World) bool {
-	wrong := w.faults.misconfigured
+	wrong := w.settings.misconfigured
 	return !v.isOver && wrong != nil && wrong.hasMistake(unsafeMistakes)
 }
 

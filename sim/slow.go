@@ -13,6 +13,12 @@ import (
 // Fault model of repeated stalls: a node alternates between a pause and normal work, as under CPU throttling or on a swapping host. All
 // nodes may share the stalls. A crash ends them.
 
+var slowNodeWorkload = workload{
+	stream: "stutter", draw: (*Plan).drawStutter, start: checkSlowNodes,
+	setUp:  func(w *World) { w.stalls = newStallRecord(w) },
+	probes: rarities{probeSlowNodeYielded: {Default: 100}},
+}
+
 var faultStutter = &faultKind{
 	name: "stutter", about: "the node stalls repeatedly",
 	fields: []string{"times", "for"}, disconnects: true, ownDraw: true, check: checkStutter,
@@ -32,6 +38,22 @@ func checkStutter(e *FaultEvent, _ *Plan) error {
 	return nil
 }
 
+// stallRecord records the repeated stalls of a run.
+type stallRecord struct {
+	latest      []stutter // by machine
+	otherFaults bool      // another fault or command may have moved leaders
+}
+
+func newStallRecord(w *World) *stallRecord {
+	s := &stallRecord{latest: make([]stutter, w.plan.cluster.nodes+w.plan.cluster.spares)}
+	w.on.injected.Subscribe(func(e FaultEvent) {
+		s.otherFaults = s.otherFaults || e.Kind != faultStutter && e.Kind != faultBackup && e.Kind != faultImport
+	})
+	return s
+}
+
+func stutterOf(p *process) *stutter { return &p.world.stalls.latest[p.id-1] }
+
 // stutter is a machine's latest period of repeated stalls.
 type stutter struct {
 	from, to         time.Duration // the start of the first stall, and that of the one after the latest
@@ -44,20 +66,20 @@ func (s *stutter) period() time.Duration { return s.stalled + s.running }
 func (f *faults) stutter(e FaultEvent, victims ...*process) {
 	w, happens := f.world, f.happensOnce(e)
 	for _, p := range victims {
-		if !p.isRunning() || p.stutter.to > w.Now() {
+		if !p.isRunning() || stutterOf(p).to > w.Now() {
 			continue
 		}
 		happens()
-		p.stutter = stutter{from: w.Now(), stalled: e.Times[0], running: e.Times[1], shared: e.Kind.everyone}
+		*stutterOf(p) = stutter{from: w.Now(), stalled: e.Times[0], running: e.Times[1], shared: e.Kind.everyone}
 		f.stallAgain(p, p.boot, w.Now()+e.Duration)
 	}
 }
 
 func (f *faults) stallAgain(p *process, boot uint64, until time.Duration) {
 	if now := f.world.Now(); now < until && p.alive && p.boot == boot && f.rolledBack == nil {
-		p.stutter.to = now + p.stutter.period()
-		p.pause(p.stutter.stalled)
-		f.at(p.stutter.to, func() { f.stallAgain(p, boot, until) })
+		stutterOf(p).to = now + stutterOf(p).period()
+		p.pause(stutterOf(p).stalled)
+		f.at(stutterOf(p).to, func() { f.stallAgain(p, boot, until) })
 	}
 }
 
@@ -92,7 +114,7 @@ func (p *Plan) isSteady() bool {
 	return p.cluster.spares == 0 && p.cluster.later == 0 && len(p.cluster.old) == 0 && p.load.from == 0
 }
 
-// This file checks "Slow nodes" of docs/guarantees.md in both directions: a node that stalls repeatedly hands over and stays out, and no
+// "Slow nodes" of docs/guarantees.md is checked in both directions: a node that stalls repeatedly hands over and stays out, and no
 // node declares itself slow without a fault of its own. The rest phase checks that leadership returns.
 
 const (
@@ -131,33 +153,33 @@ func checkYielded(w *World, p *process) {
 	for _, g := range w.groups() {
 		if p.leads(g) {
 			engine.Violate(model.Live, "", "node %d leads %v, although it has stalled for %v in every %v from %v to %v", p.id, model.Shard(g),
-				p.stutter.stalled, p.stutter.period(), model.TrueTime(p.stutter.from), model.TrueTime(p.stutter.to))
+				stutterOf(p).stalled, stutterOf(p).period(), model.TrueTime(stutterOf(p).from), model.TrueTime(stutterOf(p).to))
 		}
 	}
 }
 
 // mustHaveYielded reports whether a machine must not lead throughout an interval, because it alone stalls in a healthy cluster.
 func (c *causes) mustHaveYielded(p *process, from, to time.Duration) bool {
-	s, plan := &p.stutter, &c.world.plan
+	s, plan := stutterOf(p), &c.world.plan
 	due := s.from + yieldTicks*plan.cluster.tick + yieldStalls*s.period()
 	if s.shared || s.running < minStall || s.running > min(s.stalled, runningTicks*plan.cluster.tick) ||
 		due > min(from, s.to) || to > s.to-s.period()+probationTicks*plan.cluster.tick {
 		return false
 	}
 	return plan.cluster.nodes >= 3 && plan.isSteady() && plan.link.Loss == 0 && !plan.hasUnevenLinks() &&
-		!c.otherFaults &&
+		!c.world.stalls.otherFaults &&
 		!slices.ContainsFunc(c.all, func(f *cause) bool { return f.overlaps(s.from, to) && f.kind != lagging && (f.at != p || !f.isStall()) })
 }
 
 // isStall reports whether a fault belongs to its machine's repeated stalls.
 func (c cause) isStall() bool {
-	return c.what == stutterCause || c.what == pauseCause && c.at.stutter.from <= c.from && c.from < c.at.stutter.to
+	return c.what == stutterCause || c.what == pauseCause && stutterOf(c.at).from <= c.from && c.from < stutterOf(c.at).to
 }
 
 // mayBeSlow reports whether anything has made a machine slower than others since it started. Load does not count, and neither do stalls
 // that all machines have shared.
 func (c *causes) mayBeSlow(p *process) bool {
-	uniform := !slices.ContainsFunc(c.world.processes, func(q *process) bool { return q.joined && q.stutter != p.stutter })
+	uniform := !slices.ContainsFunc(c.world.processes, func(q *process) bool { return q.joined && *stutterOf(q) != *stutterOf(p) })
 	return c.world.plan.hasUnevenLinks() || slices.ContainsFunc(c.all, func(f *cause) bool {
 		harmless := f.what == downtime || f.kind == lagging || f.kind == lowSpace || uniform && f.isStall()
 		return (f.at == p || f.peer == p) && f.to > p.startedAt && !harmless

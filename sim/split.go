@@ -17,6 +17,18 @@ import (
 // The operator may ask any node for more shards while the cluster serves requests. In some runs the first transfer of messages that a
 // splitting shard sends is slow.
 
+var splitWorkload = workload{
+	setUp:  func(w *World) { w.splits = newSplits(w) },
+	healed: func(w *World) { w.splits.awaitUnderTraffic() },
+	check: func(w *World) {
+		w.splits.finish()
+		w.operator.finish() // places the added shards
+	},
+	probes: rarities{probeShardAdded: common, probeStaleCutover: {Default: 300}},
+}
+
+const probeShardAdded node.Probe = "operator: shard added"
+
 // splits is what the simulator has seen of the shards that come later.
 type splits struct {
 	world    *World

@@ -9,6 +9,9 @@ import (
 	"sqsd/sim/internal/event"
 )
 
+// probeStaleCutover is the probe at which a deposed leader's cutover is applied while the next queue is being copied.
+const probeStaleCutover node.Probe = "split: stale cutover during the next copy"
+
 // cutovers are the periods in which queues were frozen by a split.
 type cutovers struct {
 	world   *World

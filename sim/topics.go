@@ -6,9 +6,20 @@ import (
 	"strings"
 
 	"sqsd/model/spec"
+	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
+)
+
+var topicWorkload = workload{
+	stream: "refusals", draw: (*Plan).drawRefusals, check: checkPolicies,
+	probes: rarities{probeStaleFilters: common, probeFullOutbox: {Default: 250, Moves: 250}},
+}
+
+const (
+	probeStaleFilters node.Probe = "publish: repeated with the topic's current filters"
+	probeFullOutbox   node.Probe = "publish: rejected because too many deliveries are pending"
 )
 
 // topicPlan is what clients do with topics. Their subscribers are the queues of the run, which keep all their other traffic.

@@ -97,6 +97,8 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	checkRollbacks(env)
 	checkQuarantine(env)
 	checkPromotions(env)
+	checkEntrySizes(env, findings)
+	checkApplyBatches(env, findings)
 	return r
 }
 

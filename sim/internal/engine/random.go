@@ -53,6 +53,9 @@ func (r Random) Spread(mean time.Duration) time.Duration {
 // exponential holds quantiles of the exponential distribution of mean 1, in hundredths.
 var exponential = [...]int64{2, 5, 10, 16, 22, 29, 36, 43, 51, 60, 69, 80, 92, 105, 120, 139, 161, 190, 230, 300, 460}
 
+// OneOf draws one of the values.
+func OneOf[T any](r Random, values ...T) T { return values[r.IntN(len(values))] }
+
 // Pick draws an index with the given weights. It returns -1 if all weights are 0.
 func (r Random) Pick(weights []int) int {
 	total := 0

@@ -100,3 +100,6 @@ func (s *Scheduler) Until(deadline time.Duration, done func() bool) bool {
 
 // Forever is later than every instant of a run. A duration can be added to it without overflow.
 const Forever = time.Duration(math.MaxInt64 / 2)
+
+// Epoch is the wall time at the start of a run, in Unix milliseconds.
+const Epoch = 1_767_225_600_000

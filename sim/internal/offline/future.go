@@ -1,4 +1,4 @@
-package sim
+package offline
 
 import (
 	"cmp"
@@ -20,13 +20,14 @@ import (
 
 // beginEntry begins an entry some time after the previous one.
 func beginEntry(m *queue.Machine, after wire.Time) {
-	m.Begin(queue.Stamp{Time: max(m.Now(), Epoch) + after, Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)})
+	m.Begin(queue.Stamp{Time: max(m.Now(), engine.Epoch) + after, Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)})
 }
 
 // interruptMoves returns a later checkpoint in which move tasks have messages in transfer. Some tasks are failing or being cancelled, and
 // some queues are purged. A cluster passes through these states too quickly to save them.
-func interruptMoves(w *World, config node.Config, s *store.State, c shardContent, r engine.Random) (open func() *store.State) {
-	m, target := continueCopy(config, s), unusedName(w, (int(config.Shard)+1)%config.Shards)
+func interruptMoves(run Run, config node.Config, s *store.State, c shardContent, r engine.Random) (open func() *store.State) {
+	m, target := continueCopy(config, s), run.RemoteQueue
+	arnOf := func(name string) string { return wire.QueueARN(config.Region, config.Account, name) }
 	var later []wire.Request
 	for _, q := range c.queues {
 		start := &wire.StartMessageMoveTaskRequest{SourceARN: arnOf(q.Name), Source: q.Name, DestinationARN: arnOf(target), Destination: target}
@@ -46,7 +47,7 @@ func interruptMoves(w *World, config node.Config, s *store.State, c shardContent
 		settleAll(m, nextBatches(m, 1), queue.Rejected)
 	}
 	m.Flush()
-	saved := repairedStore{memdisk.New()}
+	saved := Store{memdisk.New()}
 	copied := store.NewState(saved, config.Shard, 0)
 	_ = s.Scan(nil, []byte{0xff}, func(key, value []byte) bool { // memory cannot fail
 		copied.Set(key, value)

@@ -1,9 +1,8 @@
-package sim
+package offline
 
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -22,56 +21,8 @@ import (
 	"sqsd/wire"
 )
 
-// checkExport reads each shard from the disk of one of its voters, as sqsd check and sqsd export do. They must find no corruption, and
-// exactly the specification's state.
-func checkExport(w *World, r engine.Random) {
-	var all []*queue.Machine
-	var barrier []model.Position
-	for shard := range w.shards() {
-		voters := slices.DeleteFunc(w.sound(), func(p *process) bool {
-			s := p.status(shard)
-			return s.Applied == 0 || s.Applied+1 < uint64(len(w.seen.Log.Terms[shard])) || !slices.Contains(s.Members.Voters, p.marker.Node) ||
-				!slices.Equal(s.Members.Voters, w.seen.Members.Of[shard].Voters) || w.faults.divergence.excuses(p, shard)
-		})
-		if len(voters) == 0 {
-			return
-		}
-		p := oneOf(r, voters...)
-		config, log, state := p.repairConfig(), p.disk.Log.Visible, p.disk.State.Visible
-		config.Shard = node.ShardID(shard)
-		checkpoint := state
-		if !membersChanged(w) && !w.seen.Log.WasRecovered() { // an idle node has saved everything, so only a crash leaves entries to replay
-			checkpoint = p.disk.State.Durable()
-		}
-		m, affected, err := salvage.Read(config, log, checkpoint)
-		corrupt, stateErr := salvage.CheckState(config, log, state)
-		if err = errors.Join(err, stateErr, salvage.CheckLog(config, log)); err != nil || len(affected)+len(corrupt) > 0 {
-			engine.Violate(model.NoSilentCorruption, "", "the intact disk of node %d counts as corrupt in %v: queues %s, error %v", p.id,
-				model.Shard(shard), fmt.Sprint(affected, corrupt), err)
-		}
-		at, isCurrent := p.positionOf(shard, m)
-		if !isCurrent {
-			return
-		}
-		if m.Now() > 0 && (!salvage.HasData(config, log, state) || salvage.HasLeft(config, log, state)) {
-			engine.Violate(model.Durable, "", "an export of node %d takes its replica of %v for absent or stale", p.id, model.Shard(shard))
-		}
-		checkLostStores(config, log, state)
-		all, barrier = append(all, m), append(barrier, at)
-	}
-	if slices.ContainsFunc(all, func(m *queue.Machine) bool { return int(m.Summary().Shards) > len(all) }) {
-		return // a split has just begun
-	}
-	export, err := readMachines(all)
-	if err != nil {
-		engine.Violate(model.AtomicMoves, "", "cannot export the intact disks: %v", err)
-	}
-	export.Name, export.Barrier = "the export", w.plan.withAllShards(barrier)
-	w.backups.submit(export)
-}
-
-// checkLostStores checks that the offline tools report the loss of a log entry, of the log or of the state, and still find the rest.
-func checkLostStores(config node.Config, log, state *memdisk.Content) {
+// CheckLostStores checks that the offline tools report the loss of a log entry, of the log or of the state, and still find the rest.
+func CheckLostStores(config node.Config, log, state *memdisk.Content) {
 	require := func(holds bool, what string) {
 		if !holds {
 			engine.Violate(model.NoSilentCorruption, "", "sqsd check or export mishandles the loss of %s in %v", what, model.Shard(config.Shard))
@@ -93,9 +44,9 @@ func checkLostStores(config node.Config, log, state *memdisk.Content) {
 	}
 }
 
-// checkCorruptExport checks that an export of a corrupt state has the same content as its repair, if both report the same losses. They need
+// CheckCorruptExport checks that an export of a corrupt state has the same content as its repair, if both report the same losses. They need
 // not, because only a repair knows where keys are unreadable.
-func checkCorruptExport(config node.Config, log, state disk.Reader, repaired []*queue.Machine, reported []queue.Corruption) {
+func CheckCorruptExport(config node.Config, log, state disk.Reader, repaired []*queue.Machine, reported []queue.Corruption) {
 	var all []*queue.Machine
 	var affected []queue.Corruption
 	for shard := range repaired {
@@ -137,13 +88,11 @@ func (e exported) has(body string) bool {
 	return slices.ContainsFunc(e.stored, is) || slices.ContainsFunc(e.inTransfer, is)
 }
 
-// checkExportOfCopies starts from the durable state, because the log is then well ahead of it.
-func checkExportOfCopies(p *process, shard node.ShardID) {
-	w := p.world
-	c := exportCopies{config: p.repairConfig(), r: engine.NewNumberedRandom(w.plan.environment(), "export of copies", int(w.Events()))}
-	c.config.Shard = shard
+// CheckExportOfCopies damages copies of a replica, and checks their export. It needs a log that is well ahead of the state.
+func CheckExportOfCopies(config node.Config, log, state *memdisk.Content, r engine.Random) {
+	shard := config.Shard
 	lo, hi := store.StateRange(shard)
-	c.log, c.state = copyRange(p.disk.Log.Visible, logPrefix(shard), logPrefix(shard+1)), copyRange(p.disk.State.Durable(), lo, hi)
+	c := exportCopies{config: config, r: r, log: copyRange(log, logPrefix(shard), logPrefix(shard+1)), state: copyRange(state, lo, hi)}
 	l, found, err := store.OpenLog(shard, c.log, 0, c.config.Format)
 	if err != nil || !found {
 		return
@@ -153,7 +102,7 @@ func checkExportOfCopies(p *process, shard node.ShardID) {
 		return
 	}
 	c.want = c.export(c.without())
-	oneOf(c.r, c.checkRedundantGaps, c.checkGap, c.checkFork, c.checkCorruptStates)()
+	engine.OneOf(c.r, c.checkRedundantGaps, c.checkGap, c.checkFork, c.checkCorruptStates)()
 }
 
 // logPrefix and entryKey follow node/store/records.go.
@@ -275,7 +224,7 @@ func (c *exportCopies) checkCorruptStates() {
 	first, second := c.state.Clone(), c.state.Clone()
 	c.state.Tree.Scan(func(record memdisk.Record) bool {
 		if key, ok := bytes.CutPrefix(record.Key, prefix); ok && store.IsMessageKey(key) {
-			oneOf(c.r, first, second).Tree.Delete(record)
+			engine.OneOf(c.r, first, second).Tree.Delete(record)
 		}
 		return true
 	})

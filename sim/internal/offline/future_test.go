@@ -1,4 +1,4 @@
-package sim
+package offline
 
 import (
 	"testing"
@@ -12,7 +12,7 @@ import (
 
 func TestACheckpointRunsOutInManySteps(t *testing.T) {
 	const messages = 1000
-	m := continueCopy(node.Config{Shards: 1, PageKeys: 64}, store.NewState(repairedStore{memdisk.New()}, 0, 0))
+	m := continueCopy(node.Config{Shards: 1, PageKeys: 64}, store.NewState(Store{memdisk.New()}, 0, 0))
 	m.Apply(&wire.CreateQueueRequest{QueueName: "q"}, false)
 	for range messages {
 		m.Apply(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: "a"}}, false)

@@ -1,4 +1,4 @@
-package sim
+package offline
 
 import (
 	"bytes"
@@ -70,9 +70,9 @@ func recordsByClass(s *store.State) map[byte][]memdisk.Record {
 // drawLoss draws the classes first, so that rare records are lost as often as messages.
 func drawLoss(byClass map[byte][]memdisk.Record, r engine.Random) (lost lostRecords) {
 	for n := r.Between(1, 3); n > 0 && len(byClass) > 0; n-- {
-		all := byClass[oneOf(r, slices.Sorted(maps.Keys(byClass))...)]
+		all := byClass[engine.OneOf(r, slices.Sorted(maps.Keys(byClass))...)]
 		first := r.IntN(len(all))
-		lost = append(lost, all[first:min(len(all), first+oneOf(r, 1, 3, 10))]...)
+		lost = append(lost, all[first:min(len(all), first+engine.OneOf(r, 1, 3, 10))]...)
 	}
 	return lost
 }
@@ -110,8 +110,8 @@ func contentOf(m *queue.Machine) shardContent {
 	return c
 }
 
-// checkCheckpointRepairs removes records from copies of a checkpoint, and repairs them. Each call of open returns a new copy.
-func checkCheckpointRepairs(w *World, config node.Config, open func() *store.State, r engine.Random) {
+// CheckCheckpoint removes records from copies of a checkpoint, and repairs them. Each call of open returns a new copy.
+func CheckCheckpoint(run Run, config node.Config, open func() *store.State, r, moves engine.Random) {
 	intact, err := queue.Open(open(), config.Machine(nil))
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot open a checkpoint of %v: %v", model.Shard(config.Shard), err)
@@ -120,36 +120,35 @@ func checkCheckpointRepairs(w *World, config node.Config, open func() *store.Sta
 		return
 	}
 	want := contentOf(intact)
-	checkSizeBounds(w, intact, want)
-	checkCopyBounds(w, intact, want, r)
+	checkSizeBounds(run, intact, want)
+	checkCopyBounds(run, intact, want, r)
 	checkChecksum(config, open)
-	checkGrowingBound(w, continueCopy(config, open()), want, r)
-	checkLosses(w, config, open, intact, want, recordsByClass(open()), r)
-	moves := engine.NewNumberedRandom(w.plan.environment(), "interrupted moves", int(w.Events()))
+	checkGrowingBound(run, continueCopy(config, open()), want, r)
+	checkLosses(run, config, open, intact, want, recordsByClass(open()), r)
 	if config.Shards == 1 || len(want.messages) == 0 || !moves.Chance(50) {
 		return
 	}
-	open = interruptMoves(w, config, open(), want, moves)
+	open = interruptMoves(run, config, open(), want, moves)
 	if err := checkLateOutcomes(continueCopy(config, open())); err != nil {
 		engine.Violate(model.AtomicMoves, "", "a copy of %v fails when its transfers are settled late: %v", model.Shard(config.Shard), err)
 	}
 	intact, _ = queue.Open(open(), config.Machine(nil)) // it has just been opened
-	records, classes := recordsByClass(open()), outboxKeys+counterKeys+oneOf(moves, "", "", moveTaskKeys+catalogKeys+timeKeys)
+	records, classes := recordsByClass(open()), outboxKeys+counterKeys+engine.OneOf(moves, "", "", moveTaskKeys+catalogKeys+timeKeys)
 	maps.DeleteFunc(records, func(class byte, _ []memdisk.Record) bool { return strings.IndexByte(classes, class) < 0 })
-	checkLosses(w, config, open, intact, contentOf(intact), records, moves)
+	checkLosses(run, config, open, intact, contentOf(intact), records, moves)
 }
 
 // checkLosses removes some of the records, and compares the repairs with an intact copy, which it changes.
 func checkLosses(
-	w *World, config node.Config, open func() *store.State, intact *queue.Machine, want shardContent, records map[byte][]memdisk.Record,
+	run Run, config node.Config, open func() *store.State, intact *queue.Machine, want shardContent, records map[byte][]memdisk.Record,
 	r engine.Random,
 ) {
 	returning := rejectTransfers(intact)
 	isRouted := func(queue string) bool {
-		return w.plan.sharding().Owner(queue, max(config.Shards, int(config.Shard)+1)) == uint32(config.Shard)
+		return run.Sharding.Owner(queue, max(config.Shards, int(config.Shard)+1)) == uint32(config.Shard)
 	}
-	for range repairs {
-		c := checkpointRepair{lost: drawLoss(records, r), want: want, returning: returning, isRouted: isRouted}
+	for range Repairs {
+		c := checkpointRepair{lost: drawLoss(records, r), want: want, returning: returning, isRouted: isRouted, isImported: run.IsImported}
 		if err := c.run(config.Machine(nil), open); err != nil {
 			var classes []byte
 			for _, record := range c.lost {
@@ -182,11 +181,12 @@ func checkChecksum(config node.Config, open func() *store.State) {
 }
 
 type checkpointRepair struct {
-	lost      lostRecords
-	want, got shardContent
-	returning int // see rejectTransfers
-	reported  []queue.Corruption
-	isRouted  func(queue string) bool // requests for it reach the shard
+	lost       lostRecords
+	want, got  shardContent
+	returning  int // see rejectTransfers
+	reported   []queue.Corruption
+	isRouted   func(queue string) bool // requests for it reach the shard
+	isImported func(topic string) bool
 }
 
 func (c *checkpointRepair) run(config queue.Config, open func() *store.State) error {
@@ -296,7 +296,7 @@ func (c *checkpointRepair) checkOtherRecords() error {
 			return got.Name == want.Name && inspect.JSON(got.Subscriptions) == inspect.JSON(kept) &&
 				(c.lost.hasAny(counterKeys) || got.Published == want.Published && c.reportOf(key).Subscriptions == before-len(kept))
 		}
-		sharesIDs := slices.ContainsFunc(c.want.topics, func(t queue.BackupTopic) bool { return isImported(t.Name) }) // with its copy
+		sharesIDs := slices.ContainsFunc(c.want.topics, func(t queue.BackupTopic) bool { return c.isImported(t.Name) }) // with its copy
 		if !c.lost.hasName(key) && !(sharesIDs && len(kept) < before) && !slices.ContainsFunc(c.got.topics, isSame) {
 			return fmt.Errorf("topic %s lacks its sequence number or its %d readable subscriptions, or has a wrong report", want.Name, len(kept))
 		}

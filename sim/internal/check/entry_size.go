@@ -1,0 +1,64 @@
+package check
+
+import (
+	"sqsd/model"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/event"
+	"sqsd/wire"
+)
+
+// checkEntrySizes checks the limit on the size of a log entry, on which the memory ceiling and the latency of light queues depend. The
+// first command may exceed it, and small ones may add a sixteenth. Only sends count, because clients choose their size.
+func checkEntrySizes(env *env, findings *Findings) {
+	var (
+		entries [Groups]struct{ first, total int }
+		encoded []byte
+	)
+	env.on.Committed.Subscribe(func(e event.Command) {
+		if encoded = encoded[:0]; wire.IsSend(e.Request) {
+			encoded = queue.AppendCommand(encoded, e.Request)
+		}
+		entry, limit := &entries[e.Shard], env.MaxEntryBytes
+		if e.At.Sub == 0 {
+			entry.first, entry.total = len(encoded), 0
+		}
+		if entry.total += len(encoded); entry.total > max(entry.first, limit)+limit/16 {
+			findings.Overloaded("", "entry %d of %v has %d bytes of sends, but the limit is %d", e.At.Index, model.Shard(e.Shard),
+				entry.total, limit)
+		}
+	})
+}
+
+// checkApplyBatches checks that a follower which catches up takes new events between short batches of entries. Requests at its node wait
+// for a batch, and simulated backlogs are mostly too short for them to be late.
+func checkApplyBatches(env *env, findings *Findings) {
+	type batch struct {
+		hadLeader      bool
+		bytes, largest int
+	}
+	var encoded []byte
+	sizes, batches := map[model.Location]int{}, map[event.Replica]batch{}
+	env.on.Committed.Subscribe(func(e event.Command) {
+		at := model.Location{Shard: uint32(e.Shard), Index: e.At.Index}
+		if encoded = queue.AppendCommand(encoded[:0], e.Request); e.At.Sub == 0 { // a recovery reuses indexes
+			sizes[at] = 0
+		}
+		sizes[at] += len(encoded)
+	})
+	env.on.ReplicaOpening.Subscribe(func(r event.Replica) { delete(batches, r) })
+	env.on.Applying.Subscribe(func(e event.Entry) {
+		b, size := batches[e.Replica], sizes[model.Location{Shard: uint32(e.Shard), Index: e.Index}]
+		batches[e.Replica] = batch{b.hadLeader, b.bytes + size, max(b.largest, size)}
+	})
+	env.on.Advanced.Subscribe(func(e event.Progress) {
+		b, follows := batches[e.Replica], e.Status.Leader != 0 && e.Status.Leader != e.Status.Member.Node()
+		// A completed log write can add a second batch.
+		if limit := 2 * max(env.MaxEntryBytes/16, 2<<10, b.largest); b.hadLeader && follows && b.bytes > limit {
+			findings.Unavailable("", "node %d applied %d bytes of the log of %v while its requests waited, want at most %d", e.Machine,
+				b.bytes, model.Shard(e.Shard), limit)
+		}
+		if next := (batch{hadLeader: follows}); b != next {
+			batches[e.Replica] = next
+		}
+	})
+}
