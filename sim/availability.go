@@ -19,10 +19,11 @@ type availability struct {
 	world           *World
 	judged, excused int // the requests without and with a possible cause of failure
 	excuses         map[Excuse]ExcuseCount
+	delayed         map[*operation]bool // see countDelay
 }
 
 func checkAvailability(w *World) {
-	a := &availability{world: w, excuses: map[Excuse]ExcuseCount{}}
+	a := &availability{world: w, excuses: map[Excuse]ExcuseCount{}, delayed: map[*operation]bool{}}
 	w.on.ended.Subscribe(a.checkRequest)
 	checkOverload(a)
 	w.on.commandEnded.Subscribe(a.checkCommand)
@@ -41,14 +42,15 @@ func checkAvailability(w *World) {
 func (a *availability) checkRequest(op *operation) {
 	w := a.world
 	q := op.inquiry(time.Duration(op.Call), w.Now())
+	if a.count(excuseFor[clientFault](a, op, q), op.Unknown) {
+		return
+	}
 	what := ""
 	switch {
 	case op.unavailable != nil:
 		what = fmt.Sprintf("failed with %q", op.unavailable.Text)
 	case op.neverArrived && op.node == nil:
 		what = "found no ready node at the load balancer"
-	case op.neverArrived, op.step.Timeout != 0 && op.Unknown, op.lost, op.interrupted:
-		return // the client chose a node that is down, did not wait, or has a bad or slow connection
 	case op.Unknown:
 		what = "got no response"
 	case q.to-q.from > longestWait(op.Request)+w.plan.failover()+w.plan.longestHold(op.Request)+op.step.Slow*11/10:
@@ -58,14 +60,11 @@ func (a *availability) checkRequest(op *operation) {
 	// Readiness lags behind service, so the load balancer may still disconnect a node that has recovered.
 	q.resumes = !q.balanced || op.node == nil || w.balancer.servers[op.node.id-1].up
 	excuse := a.causeOf(op, q)
-	if p := op.node; excuse == "" && !q.resumes && !p.wasReady && p.control.slowUntil > p.startedAt {
-		excuse = ExcuseEntryNode // slow tasks have delayed its startup until the load balancer disconnected it
-	}
-	if excuse == "" && a.lacksFormat(op, q) {
-		excuse = ExcuseOldFormat
+	if excuse == "" {
+		excuse = excuseFor[nodeState](a, op, q)
 	}
 	if excuse == "" && what != "" {
-		excuse = a.limitOf(op)
+		excuse = firstExcuse(func(applies reachedLimit) bool { return applies(a, op) })
 	}
 	if a.countRequest(op, q, excuse, what != ""); excuse == "" && what != "" {
 		report := w.findings.Unavailable
@@ -77,18 +76,19 @@ func (a *availability) checkRequest(op *operation) {
 	}
 }
 
-// limitOf returns the load or limit that explains why an operation failed or was late, or "". The text of an error only selects the
-// condition to check.
-func (a *availability) limitOf(op *operation) Excuse {
-	switch {
-	case a.isExplainedByLoad(op):
-		return ExcuseLoad
-	case a.isAtLimit(op):
-		return ExcuseSizeLimit
-	case a.isTopicLimit(op):
-		return ExcuseTopicLimit
-	}
-	return ""
+// isClientsFault reports whether the client chose a node that is down, did not wait, or has a bad or slow connection.
+func (*availability) isClientsFault(op *operation, _ inquiry) bool {
+	isRejected := op.unavailable != nil || op.neverArrived && op.node == nil
+	return !isRejected && (op.neverArrived || op.step.Timeout != 0 && op.Unknown || op.lost || op.interrupted)
+}
+
+// meetsSlowStart reports whether slow tasks have delayed the entry node's startup until the load balancer disconnected it.
+func (*availability) meetsSlowStart(op *operation, q inquiry) bool {
+	return !q.resumes && !op.node.wasReady && op.node.control.slowUntil > op.node.startedAt
+}
+
+func (a *availability) meetsRemovedNode(_ *operation, q inquiry) bool {
+	return q.entry != nil && a.world.causes.awaitsShutdown(q.entry)
 }
 
 // lacksFormat reports whether a request for a topic met a shard that had a reason not to support topics yet.
@@ -121,9 +121,7 @@ func (a *availability) healthOf(op *operation, q inquiry) model.Phrase {
 }
 
 func (op *operation) inquiry(from, to time.Duration) inquiry {
-	return inquiry{
-		from: from, to: to, entry: op.node, balanced: op.step.Node == 0, send: needsSpace(op.Request), throttled: wire.IsSend(op.Request),
-	}
+	return inquiry{from: from, to: to, entry: op.node, balanced: op.step.Node == 0, send: needsSpace(op.Request)}
 }
 
 // needsSpace reports whether the manual lets a request fail on full disks.
@@ -139,10 +137,7 @@ func (a *availability) causeOf(op *operation, q inquiry) Excuse {
 			return what
 		}
 	}
-	if q.entry != nil && a.world.causes.awaitsShutdown(q.entry) {
-		return ExcuseEntryNode
-	}
-	return a.world.splits.cutovers.causeOf(op.Request.Resource().Key(), q)
+	return excuseFor[requestFault](a, op, q)
 }
 
 const (
@@ -166,7 +161,7 @@ func (a *availability) shardsOf(op *operation, q inquiry) []int {
 	learned := q.from - grace
 	if q.entry != nil && !w.plan.faultFree && w.plan.cluster.later > 0 { // a node hears of it when it has recovered from its own faults
 		for _, f := range w.causes.all {
-			if (f.at == q.entry || f.peer == q.entry) && f.kind == absent && f.overlaps(learned, q.to) && f.to != engine.Forever {
+			if (f.at == q.entry || f.peer == q.entry) && f.kind() == absent && f.overlaps(learned, q.to) && f.to != engine.Forever {
 				learned = min(learned, f.from-grace)
 			}
 		}
@@ -227,14 +222,25 @@ func (a *availability) isDisturbed() func(o *model.Operation, from, to int64) bo
 	}
 	return func(o *model.Operation, from, to int64) bool {
 		op := byID[o.ID]
-		return op == nil || w.seen.Moves.Held(&op.Operation) && to >= op.Return || op.endedByShutdown && op.ended || op.step.Slow > 0 ||
-			a.competesWithLoad(op, time.Duration(from), time.Duration(to)) || a.mayBeDelayed(op, time.Duration(from), time.Duration(to))
+		if op == nil { // no client has sent it
+			return true
+		}
+		q := op.inquiry(time.Duration(from), time.Duration(to))
+		return a.countDelay(op, excuseFor[pollDelay](a, op, q)) || a.countDelay(op, excuseFor[faultDelay](a, op, q))
 	}
 }
 
-// mayBeDelayed reports whether a fault, a change of leader or a cutover may have delayed an operation during an interval.
-func (a *availability) mayBeDelayed(op *operation, from, to time.Duration) bool {
-	q := op.inquiry(from, to)
+// isUntimed reports whether dead letters, a shutdown or a slow client decided when a response arrived.
+func (a *availability) isUntimed(op *operation, q inquiry) bool {
+	return a.world.seen.Moves.Held(&op.Operation) && int64(q.to) >= op.Return || op.endedByShutdown && op.ended || op.step.Slow > 0
+}
+
+func (a *availability) meetsLoad(op *operation, q inquiry) bool {
+	return a.competesWithLoad(op, q.from, q.to)
+}
+
+// mayBeDelayed reports whether a fault, a change of leader or a cutover may have delayed an operation.
+func (a *availability) mayBeDelayed(op *operation, q inquiry) bool {
 	q.delay, q.balanced = true, false
 	return a.meetsLeaderChange(op, q) || a.causeOf(op, q) != ""
 }
@@ -261,22 +267,19 @@ type commandOutcome struct {
 // checkCommand checks that a failed admin command had a cause.
 func (a *availability) checkCommand(c commandOutcome) {
 	w := a.world
-	if c.err == nil {
-		return
+	if c.err != nil && !a.count(firstExcuse(func(applies commandFault) bool { return applies(a, c) }), true) {
+		w.findings.Unavailable("", "%s failed at node %d, although all shards had a healthy quorum and no fault: %v", c.name, c.at.id, c.err)
 	}
-	a.count(ExcuseCommand, true) // without a cause, the run fails
+}
+
+func (a *availability) commandMayFail(c commandOutcome) bool {
+	w := a.world
 	if c.since < c.at.startedAt+settling || c.since < c.possible+settling && w.causes.mayHaveOldFormat() {
-		return
+		return true
 	}
-	if w.causes.update(); w.causes.hindersCommand(c.name, c.since) {
-		return
-	}
-	for _, shard := range w.groups() {
-		if w.causes.find(shard, inquiry{from: c.since, to: w.Now(), entry: c.at, delay: true}) != "" {
-			return
-		}
-	}
-	w.findings.Unavailable("", "%s failed at node %d, although all shards had a healthy quorum and no fault: %v", c.name, c.at.id, c.err)
+	w.causes.update()
+	q := inquiry{from: c.since, to: w.Now(), entry: c.at, delay: true}
+	return w.causes.hindersCommand(c.name, c.since) || slices.ContainsFunc(w.groups(), func(g int) bool { return w.causes.find(g, q) != "" })
 }
 
 // checkElections checks that a fault-free run has few elections besides those that the operator causes, if its clocks are good enough.
@@ -287,7 +290,7 @@ func (a *availability) checkElections() *model.Violation {
 	changes := len(slices.DeleteFunc(slices.Clone(w.faults.script), keepsLeaders))
 	upgrades := 2 * len(w.plan.cluster.old) // the run ends with a graceful restart of each old node, which gives up and regains its shards
 	n, shards := w.seen.Leaders.Elections, len(w.plan.groups())
-	skewed := slices.ContainsFunc(w.causes.all, func(c *cause) bool { return c.kind == slow })
+	skewed := slices.ContainsFunc(w.causes.all, func(c *cause) bool { return c.kind() == slow })
 	if !w.plan.faultFree || skewed || n <= (first+perChange*changes+upgrades)*shards {
 		return nil
 	}

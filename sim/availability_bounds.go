@@ -21,7 +21,7 @@ func (c *causes) follows(within time.Duration) bool { return c.world.Now() <= c.
 // isInjected reports whether a fault is the simulator's own doing and still concerns the cluster.
 func (c *causes) isInjected(f *cause) bool {
 	if f.what != downtime {
-		return f.kind != lagging
+		return f.kind() != lagging
 	}
 	if !f.at.retired {
 		return !f.at.open
@@ -47,7 +47,7 @@ func (c *causes) awaitsShutdown(p *process) bool {
 // mayLag reports whether faults explain that a replica is behind. Once it has caught up, only another fault does.
 func (c *causes) mayLag(p *process, shard int) bool {
 	w := c.world
-	lags := func(f *cause) bool { return f.kind == lagging && f.at == p && f.shard == shard }
+	lags := func(f *cause) bool { return f.kind() == lagging && f.at == p && f.shard == shard }
 	return !w.plan.faultFree && w.Now() < max(c.latest[p.id-1], c.shards[shard].lastNoise)+catchingUp &&
 		(c.follows(w.plan.failover()) || slices.ContainsFunc(c.lasting, lags))
 }
@@ -119,7 +119,7 @@ func (c *causes) recoveredAt(r route, sent time.Duration) time.Duration {
 
 // isLatent reports whether nodes act on a fault only when they next exchange readings, so that a success does not show that it is over.
 func (f *cause) isLatent() bool {
-	return f.kind == lowSpace || f.what == skewCause || f.what == jumpCause
+	return f.kind() == lowSpace || f.what == skewCause || f.what == jumpCause
 }
 
 // excusesUntil returns when a copy or cutover stops being an excuse: at its end, or once it has had the time for all its parts since the

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/hook"
 	"sqsd/node/membership"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -16,13 +17,60 @@ import (
 
 // cause is a fault of a machine, or of the link between two.
 type cause struct {
-	what     string
-	kind     causeKind
-	at, peer *process // peer is nil unless it is a link
-	shard    int      // of a lagging replica or a slow transfer
+	what     causeType
+	at, peer *process   // peer is nil unless it is a link
+	shard    int        // of a lagging replica or a slow transfer
+	hold     hook.Point // of a holdCause
 	from, to time.Duration
 }
 
+type causeType uint8
+
+const (
+	downtime causeType = iota
+	shutdownCause
+	pauseCause
+	lostDataCause
+	missingKeyCause   // the node lacks the encryption key
+	tiedSettingsCause // a new cluster waits for a majority of the settings
+	peerWaitCause     // a restarted sole voter waits for its peers
+	jumpCause         // of the clock
+	partitionCause    // from at to peer
+	reversePartitionCause
+	clogCause
+	connectionCause // a lost handshake or a refused connection
+	stutterCause
+	slowCPUCause
+	slowDiskCause
+	slowLinkCause
+	skewCause
+	lowDiskCause
+	fullDiskCause
+	lagCause
+	recoveryCause
+	importWaitCause
+	slowTransferCause // of messages, or of a chunk of a split
+	controlCause      // slow tasks, broken streams or a failed call
+	holdCause
+)
+
+func (c *cause) kind() causeKind {
+	switch c.what {
+	case stutterCause, slowCPUCause, slowDiskCause, slowLinkCause, skewCause:
+		return slow
+	case lowDiskCause, fullDiskCause:
+		return lowSpace
+	case lagCause:
+		return lagging
+	case recoveryCause, importWaitCause, slowTransferCause:
+		return ofShard
+	case controlCause, holdCause:
+		return controlPlane
+	}
+	return absent
+}
+
+// causeKind is the effect of a cause.
 type causeKind uint8
 
 const (
@@ -34,7 +82,14 @@ const (
 	controlPlane                  // it concerns admin commands, and no request
 )
 
-func (c cause) overlaps(from, to time.Duration) bool { return c.from <= to && from <= c.to }
+func (c *cause) overlaps(from, to time.Duration) bool { return c.from <= to && from <= c.to }
+
+func (c *cause) involves(p *process) bool { return p != nil && (c.at == p || c.peer == p) }
+
+// changedIn reports whether a fault that began before the end of an interval began or ended within it.
+func (c *cause) changedIn(from, to time.Duration) bool {
+	return from <= c.from || from <= c.to && c.to <= to
+}
 
 // lostFrame is a frame that a link without a fault has lost or delayed.
 type lostFrame struct {
@@ -167,7 +222,7 @@ func (c *causes) touch(fault *cause) {
 		c.disturbedAt = now
 	}
 	for _, p := range []*process{fault.at, fault.peer} {
-		if p != nil && fault.kind != lagging && fault.kind != controlPlane {
+		if p != nil && fault.kind() != lagging && fault.kind() != controlPlane {
 			c.latest[p.id-1] = c.world.Now()
 		}
 	}
@@ -175,53 +230,47 @@ func (c *causes) touch(fault *cause) {
 
 func (c *causes) seeMachine(p *process) {
 	w := c.world
-	see := func(is bool, what string, kind causeKind) {
+	see := func(is bool, what causeType) {
 		if is {
-			c.seen = append(c.seen, cause{what: what, kind: kind, at: p})
+			c.seen = append(c.seen, cause{what: what, at: p})
 		}
 	}
-	see(p.control.until() > w.Now(), "a control plane fault", controlPlane)
+	see(p.control.until() > w.Now(), controlCause)
 	if !p.open || c.awaitsAdmission(p) {
-		see(true, downtime, absent)
+		see(true, downtime)
 		return
 	}
-	see(p.hasMistake(noKeys), "a missing encryption key", absent)
-	see(w.settings.firstVote.mayBeTied(w), "the wait for a majority of the settings", absent)
-	see(p.paused, pauseCause, absent)
-	see(stutterOf(p).to > w.Now(), stutterCause, slow)
-	see(p.hasLostData(), lostDataCause, absent)
-	see(p.awaitsPeers(), "the wait for its peers", absent)
-	see(p.stopping && !w.plan.faultFree, shutdownCause, absent)
-	see(p.slowUntil > w.Now(), "slowness", slow)
-	see(p.disk.IsSlow(), "a slow disk", slow)
-	see(p.disk.Space() == node.SpaceLow, "low disk space", lowSpace)
-	see(p.disk.Space() == node.SpaceFull, fullDiskCause, lowSpace)
+	see(p.hasMistake(noKeys), missingKeyCause)
+	see(w.settings.firstVote.mayBeTied(w), tiedSettingsCause)
+	see(p.paused, pauseCause)
+	see(stutterOf(p).to > w.Now(), stutterCause)
+	see(p.hasLostData(), lostDataCause)
+	see(p.awaitsPeers(), peerWaitCause)
+	see(p.stopping && !w.plan.faultFree, shutdownCause)
+	see(p.slowUntil > w.Now(), slowCPUCause)
+	see(p.disk.IsSlow(), slowDiskCause)
+	see(p.disk.Space() == node.SpaceLow, lowDiskCause)
+	see(p.disk.Space() == node.SpaceFull, fullDiskCause)
 	for shard, m := range p.replicas {
 		if m.status.Last < c.shards[shard].committed && w.seen.Members.Of[shard].IsVoter(p.marker.Node) && c.mayLag(p, shard) {
-			c.seen = append(c.seen, cause{what: "the catching up", kind: lagging, at: p, shard: shard})
+			c.seen = append(c.seen, cause{what: lagCause, at: p, shard: shard})
 		}
 	}
 }
 
-const downtime, fullDiskCause, lostDataCause = "the downtime", "a full disk", "lost data"
-
-const slowLinkCause = "a slow link"
-
-const skewCause, jumpCause = "clock skew", "a jump of the clock"
-
 func (c *causes) seeLink(p, q *process) {
 	w := c.world
-	see := func(is bool, what string, kind causeKind) {
+	see := func(is bool, what causeType) {
 		if is {
-			c.seen = append(c.seen, cause{what: what, kind: kind, at: p, peer: q})
+			c.seen = append(c.seen, cause{what: what, at: p, peer: q})
 		}
 	}
 	there, back := w.network.link(p.id, q.id), w.network.link(q.id, p.id)
-	see(there.Blocked, "a partition", absent)
-	see(back.Blocked, "a partition, the other way,", absent)
-	see(max(there.CloggedUntil, back.CloggedUntil) > w.Now(), "a clog", absent)
-	see(max(there.SlowUntil, back.SlowUntil) > w.Now(), slowLinkCause, slow)
-	see(c.clocksAreApart(p, q), skewCause, slow)
+	see(there.Blocked, partitionCause)
+	see(back.Blocked, reversePartitionCause)
+	see(max(there.CloggedUntil, back.CloggedUntil) > w.Now(), clogCause)
+	see(max(there.SlowUntil, back.SlowUntil) > w.Now(), slowLinkCause)
+	see(c.clocksAreApart(p, q), skewCause)
 }
 
 // clocksAreApart allows for the error with which a node measures a peer's clock: half a round trip.
@@ -230,7 +279,7 @@ func (c *causes) clocksAreApart(p, q *process) bool {
 }
 
 // note records a fault of a link, or of a machine if q is nil, that takes no time.
-func (c *causes) note(p, q *process, what string) {
+func (c *causes) note(p, q *process, what causeType) {
 	c.add(cause{what: what, at: p, peer: q, from: c.world.Now(), to: c.world.Now()})
 }
 
@@ -275,5 +324,5 @@ func (c *causes) noteLeader(p *process, shard int, leads bool) {
 
 // hadNoSpace reports whether a machine was ever low on disk space.
 func (c *causes) hadNoSpace(p *process) bool {
-	return slices.ContainsFunc(c.all, func(fault *cause) bool { return fault.at == p && fault.kind == lowSpace })
+	return slices.ContainsFunc(c.all, func(fault *cause) bool { return fault.at == p && fault.kind() == lowSpace })
 }

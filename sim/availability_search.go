@@ -13,13 +13,12 @@ import (
 
 // inquiry is a request for which a cause is sought.
 type inquiry struct {
-	from, to  time.Duration
-	entry     *process // the node that it was sent to; nil if the load balancer had none
-	balanced  bool     // the load balancer chose that node
-	resumes   bool     // an earlier success through its node ends a failover
-	send      bool     // it needs disk space
-	throttled bool     // a split may throttle it
-	delay     bool     // any delay is to be explained, and not only one as long as a failover
+	from, to time.Duration
+	entry    *process // the node that it was sent to; nil if the load balancer had none
+	balanced bool     // the load balancer chose that node
+	resumes  bool     // an earlier success through its node ends a failover
+	send     bool     // it needs disk space
+	delay    bool     // any delay is to be explained, and not only one as long as a failover
 }
 
 // failover is how long a shard may be unavailable after a fault. The manual promises two seconds for an election timeout of 0.75 s, and
@@ -46,12 +45,7 @@ const (
 func (c *causes) find(shard int, q inquiry) Excuse {
 	s := c.newSearch(shard, q)
 	s.faults = s.relevant(c.all)
-	for _, find := range []func() Excuse{s.lastingFault, s.recentFault, s.lostFrames} {
-		if excuse := find(); excuse != "" {
-			return excuse
-		}
-	}
-	return ""
+	return firstExcuse(func(applies shardFault) bool { return applies(s) })
 }
 
 // search is an inquiry into one shard.
@@ -108,59 +102,67 @@ func (s *search) relevant(all []*cause) (faults []*cause) {
 			break
 		}
 		if f.overlaps(s.horizon, s.to) && concerns(f.at) && concerns(f.peer) &&
-			f.kind != controlPlane && (f.kind != lagging && f.kind != ofShard || f.shard == s.shard) {
+			f.kind() != controlPlane && (f.kind() != lagging && f.kind() != ofShard || f.shard == s.shard) {
 			faults = append(faults, f)
 		}
 	}
 	return faults
 }
 
-// recentFault finds a fault that began or ended within the failover time. In a fault-free run only the cluster's start counts: nodes
-// that join, leave or restart there do so gracefully.
-func (s *search) recentFault() (excuse Excuse) {
-	for _, f := range s.faults {
-		changedSince := func(at time.Duration) bool { return at <= f.from || at <= f.to && f.to <= s.to }
-		switch {
-		case f.kind == lagging, s.isBypassed(f):
-		case s.world.plan.faultFree && f.what == downtime && f.from > 0 && (f.at != s.entry || s.balanced):
-		case f.kind == ofShard:
-			return ExcuseShard
-		case s.isBystander(f):
-		case !changedSince(s.since) && !(f.isLatent() && changedSince(s.horizon)):
-		case s.entry == nil || changedSince(s.from-s.world.plan.failover()):
-			return ExcuseFailover
-		default:
-			excuse = ExcuseSplitVote
-		}
-	}
-	return excuse
+// A request may meet several faults. Where two excuses would then apply, the earliest fault decides which is counted.
+
+func (s *search) lacksQuorum() bool { return s.lostQuorum(nil, false) }
+
+func (s *search) hasFaultyEntry() bool {
+	i := slices.IndexFunc(s.faults, s.impairsEntry)
+	return i >= 0 && !slices.ContainsFunc(s.faults[:i+1], s.slowsLeader)
 }
 
-// lastingFault finds faults that leave the shard without a quorum, slow its leader down, or cut the entry node off from it.
-func (s *search) lastingFault() Excuse {
-	if s.lostQuorum(nil, false) {
-		return ExcuseNoQuorum
-	}
-	for _, f := range s.faults {
-		involves := func(p *process) bool { return p != nil && (f.at == p || f.peer == p) }
-		switch {
-		case !f.overlaps(s.since, s.to), f.kind == lagging, f.kind == lowSpace, s.world.plan.faultFree && f.what == downtime:
-		case s.isBypassed(f):
-		case f.what == slowLinkCause && s.keptLeader() && s.entry != nil && (s.entry == s.leaders[0] || !involves(s.entry)): // see lostQuorum
-		case f.kind == slow && slices.ContainsFunc(s.leaders, involves):
-			return ExcuseSlowLeader
-		case involves(s.entry) && (f.peer == nil || len(s.leaders) == 0 || slices.ContainsFunc(s.leaders, involves)) && !s.isAvoidable(f):
-			return ExcuseEntryNode
-		}
-	}
-	if s.lostQuorum(nil, true) {
-		return ExcuseLagging
-	}
-	// A leader that reaches its quorum only over slow links leads until it has handed over.
-	if slices.ContainsFunc(s.leaders, func(leader *process) bool { return s.lostQuorum(leader, true) }) {
-		return ExcuseSlowLeader
-	}
-	return ""
+func (s *search) needsLaggingReplica() bool {
+	return !slices.ContainsFunc(s.faults, s.slowsLeader) && s.lostQuorum(nil, true)
+}
+
+// hasSlowLeader includes a leader that reaches its quorum only over slow links, which leads until it has handed over.
+func (s *search) hasSlowLeader() bool {
+	isFar := func(leader *process) bool { return s.lostQuorum(leader, true) }
+	return slices.ContainsFunc(s.faults, s.slowsLeader) || slices.ContainsFunc(s.leaders, isFar)
+}
+
+func (s *search) hasShardFault() bool {
+	i := slices.IndexFunc(s.faults, func(f *cause) bool { return f.kind() == ofShard })
+	return i >= 0 && !slices.ContainsFunc(s.faults[:i], s.startsFailover)
+}
+
+func (s *search) isFailingOver() bool  { return slices.ContainsFunc(s.faults, s.startsFailover) }
+func (s *search) hasRecentFault() bool { return slices.ContainsFunc(s.faults, s.isRecent) }
+
+func (s *search) startsFailover(f *cause) bool {
+	return s.isRecent(f) && (s.entry == nil || f.changedIn(s.from-s.world.plan.failover(), s.to))
+}
+
+// isRecent reports whether a fault began or ended within the failover time, as prolonged by split votes. In a fault-free run only the
+// cluster's start counts: nodes that join, leave or restart there do so gracefully.
+func (s *search) isRecent(f *cause) bool {
+	isGraceful := s.world.plan.faultFree && f.what == downtime && f.from > 0 && (f.at != s.entry || s.balanced)
+	return f.kind() != lagging && !isGraceful && !s.isBypassed(f) && !s.isBystander(f) &&
+		(f.changedIn(s.since, s.to) || f.isLatent() && f.changedIn(s.horizon, s.to))
+}
+
+func (s *search) slowsLeader(f *cause) bool {
+	return f.kind() == slow && slices.ContainsFunc(s.leaders, f.involves) && s.lasts(f)
+}
+
+// impairsEntry reports whether a fault hit the entry node, or its link to a leader.
+func (s *search) impairsEntry(f *cause) bool {
+	return f.involves(s.entry) && (f.peer == nil || len(s.leaders) == 0 || slices.ContainsFunc(s.leaders, f.involves)) &&
+		s.lasts(f) && !s.isAvoidable(f)
+}
+
+// lasts reports whether a fault counts for its whole duration, even if the shard has a quorum without it.
+func (s *search) lasts(f *cause) bool {
+	isGraceful := s.world.plan.faultFree && f.what == downtime
+	isOffPath := f.what == slowLinkCause && s.keptLeader() && s.entry != nil && (s.entry == s.leaders[0] || !f.involves(s.entry))
+	return f.overlaps(s.since, s.to) && f.kind() != lagging && f.kind() != lowSpace && !isGraceful && !isOffPath && !s.isBypassed(f)
 }
 
 // lostQuorum reports whether the shard, or a healthy leader if that is not nil, had no quorum at some instant. Faults that never
@@ -169,7 +171,7 @@ func (s *search) lostQuorum(leader *process, countsLag bool) bool {
 	lostAt := func(at time.Duration) bool {
 		s.active = s.active[:0]
 		for _, f := range s.faults {
-			if f.overlaps(at, at) && (f.kind != lowSpace || s.send) && (f.kind != lagging || countsLag) {
+			if f.overlaps(at, at) && (f.kind() != lowSpace || s.send) && (f.kind() != lagging || countsLag) {
 				s.active = append(s.active, f)
 			}
 		}
@@ -180,7 +182,7 @@ func (s *search) lostQuorum(leader *process, countsLag bool) bool {
 }
 
 // isBystander reports whether a fault hit only a follower that did not receive the request, while the leader stayed. If the quorum needed
-// that follower, lastingFault has found the fault.
+// that follower, lacksQuorum applies.
 func (s *search) isBystander(f *cause) bool {
 	if !s.resumes || s.entry == nil || f.isLatent() || len(s.sets) != 1 || !s.keptLeader() || !slices.Contains(s.members, s.entry) {
 		return false
@@ -206,12 +208,12 @@ func (s *search) isAvoidable(f *cause) bool {
 	isNew := func(l leadership) bool {
 		return f.peer != nil && (l.at == f.at || l.at == f.peer) && s.from < l.from+deferralNoticed+balancerNotices
 	}
-	if !s.balanced || f.kind == slow || s.from < f.from+partitionNoticed+balancerNotices || slices.ContainsFunc(s.record.leaders, isNew) {
+	if !s.balanced || f.kind() == slow || s.from < f.from+partitionNoticed+balancerNotices || slices.ContainsFunc(s.record.leaders, isNew) {
 		return false
 	}
 	cutOff := func(p *process) bool {
 		return slices.ContainsFunc(w.causes.all, func(c *cause) bool {
-			return c.kind == absent && c.overlaps(f.from, s.to) && (c.at == p || c.peer == p) && (c.peer == nil || c.at.open && c.peer.open)
+			return c.kind() == absent && c.overlaps(f.from, s.to) && (c.at == p || c.peer == p) && (c.peer == nil || c.at.open && c.peer.open)
 		})
 	}
 	return slices.ContainsFunc(w.cluster(), func(p *process) bool { return !cutOff(p) })
@@ -247,32 +249,36 @@ func (s *search) isImpaired(p, q *process) bool {
 	return slices.ContainsFunc(s.active, func(f *cause) bool { return f.at == p && f.peer == q || f.at == q && f.peer == p })
 }
 
-// lostFrames finds losses on links without a fault. Any can delay a request by some ticks. To fail it, they must hit the request itself,
-// be many, or be followed by a change of leader. A brief delay, as behind the nodes' own traffic, fails nothing.
-func (s *search) lostFrames() (excuse Excuse) {
-	all := s.record.lost
-	first, _ := slices.BinarySearchFunc(all, s.since-maxFrameDelay, func(f lostFrame, at time.Duration) int { return cmp.Compare(f.at, at) })
-	deposed := s.entry == nil || !s.keptLeader()
-	during := 0
-	for _, f := range all[first:] {
+// lostFrames returns the losses on links without a fault. A brief delay, as behind the nodes' own traffic, fails nothing.
+func (s *search) lostFrames() []lostFrame {
+	byTime := func(f lostFrame, at time.Duration) int { return cmp.Compare(f.at, at) }
+	first, _ := slices.BinarySearchFunc(s.record.lost, s.since-maxFrameDelay, byTime)
+	var lost []lostFrame
+	for _, f := range s.record.lost[first:] {
 		if f.at > s.to {
 			break
 		}
-		if isBrief := f.until > f.at && f.until-f.at < s.world.plan.cluster.tick/2; f.until < s.since || isBrief && !s.delay {
-			continue
+		if isBrief := f.until > f.at && f.until-f.at < s.world.plan.cluster.tick/2; f.until >= s.since && (!isBrief || s.delay) {
+			lost = append(lost, f)
 		}
-		own := s.entry != nil && (f.from == s.entry.id || f.to == s.entry.id)
+	}
+	return lost
+}
+
+// hasLostFrames applies to any loss for a delay of some ticks. To fail a request, losses must hit the request itself, or be many.
+func (s *search) hasLostFrames() bool {
+	during := 0
+	return slices.ContainsFunc(s.lostFrames(), func(f lostFrame) bool {
 		if f.until >= s.from {
 			during++
 		}
-		if during >= manyFrames || f.until >= s.from && f.request && own || s.delay && f.until >= s.from-3*s.world.plan.cluster.tick {
-			return ExcuseLostFrames
-		}
-		if deposed {
-			excuse = ExcuseLossElection
-		}
-	}
-	return excuse
+		own := s.entry != nil && (f.from == s.entry.id || f.to == s.entry.id)
+		return during >= manyFrames || f.until >= s.from && f.request && own || s.delay && f.until >= s.from-3*s.world.plan.cluster.tick
+	})
+}
+
+func (s *search) electedAfterLoss() bool {
+	return (s.entry == nil || !s.keptLeader()) && len(s.lostFrames()) > 0
 }
 
 // maxFrameDelay bounds how long a link without a fault delays a frame.

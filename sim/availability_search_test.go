@@ -17,14 +17,14 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 	const recent = sent - 100*time.Millisecond
 	var w *World
 	var q inquiry
-	fault := func(kind causeKind, from, to time.Duration, machines ...int) {
-		c := cause{what: "a fault", kind: kind, at: w.processes[machines[0]-1], from: from, to: to}
+	fault := func(what causeType, from, to time.Duration, machines ...int) {
+		c := cause{what: what, at: w.processes[machines[0]-1], from: from, to: to}
 		if len(machines) > 1 {
 			c.peer = w.processes[machines[1]-1]
 		}
 		w.causes.add(c)
 	}
-	lasting := func(kind causeKind, machines ...int) { fault(kind, old, engine.Forever, machines...) }
+	lasting := func(what causeType, machines ...int) { fault(what, old, engine.Forever, machines...) }
 	frames := func(n int, from node.NodeID, request bool) {
 		for range n {
 			w.causes.shards[0].lost = append(w.causes.shards[0].lost, lostFrame{from, 1, sent, sent, request})
@@ -37,21 +37,21 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 	}{
 		{"no fault", func() {}, false},
 		{"an election without a fault", func() { w.causes.shards[0].splitVotes = []time.Duration{recent} }, false},
-		{"a recent crash of the leader", func() { fault(absent, recent, engine.Forever, 1) }, true},
-		{"a crash that ended long ago", func() { fault(absent, old, 2*old, 1) }, false},
-		{"a crash after the response", func() { fault(absent, sent+2*time.Second, engine.Forever, 1) }, false},
-		{"a recent crash in another shard", func() { fault(absent, recent, engine.Forever, 4) }, false},
-		{"a lost quorum in another shard", func() { lasting(absent, 4); lasting(absent, 5) }, false},
-		{"an old fault of a follower", func() { lasting(absent, 3) }, false},
-		{"a lost quorum", func() { lasting(absent, 1); lasting(absent, 3) }, true},
-		{"a follower is down and the other one lags", func() { lasting(absent, 3); lasting(lagging, 2) }, true},
-		{"a slow leader", func() { lasting(slow, 1) }, true},
-		{"a slow follower", func() { lasting(slow, 3) }, false},
-		{"an old partition between followers", func() { lasting(absent, 2, 3) }, false},
-		{"the entry node cannot reach the leader", func() { lasting(absent, 1, 2) }, true},
-		{"the load balancer could have avoided that node", func() { lasting(absent, 1, 2); q.balanced = true }, false},
-		{"a quorum is low on space for a send", func() { lasting(lowSpace, 1); lasting(lowSpace, 3); q.send = true }, true},
-		{"a quorum is low on space for a delete", func() { lasting(lowSpace, 1); lasting(lowSpace, 3) }, false},
+		{"a recent crash of the leader", func() { fault(pauseCause, recent, engine.Forever, 1) }, true},
+		{"a crash that ended long ago", func() { fault(pauseCause, old, 2*old, 1) }, false},
+		{"a crash after the response", func() { fault(pauseCause, sent+2*time.Second, engine.Forever, 1) }, false},
+		{"a recent crash in another shard", func() { fault(pauseCause, recent, engine.Forever, 4) }, false},
+		{"a lost quorum in another shard", func() { lasting(pauseCause, 4); lasting(pauseCause, 5) }, false},
+		{"an old fault of a follower", func() { lasting(pauseCause, 3) }, false},
+		{"a lost quorum", func() { lasting(pauseCause, 1); lasting(pauseCause, 3) }, true},
+		{"a follower is down and the other one lags", func() { lasting(pauseCause, 3); lasting(lagCause, 2) }, true},
+		{"a slow leader", func() { lasting(slowCPUCause, 1) }, true},
+		{"a slow follower", func() { lasting(slowCPUCause, 3) }, false},
+		{"an old partition between followers", func() { lasting(partitionCause, 2, 3) }, false},
+		{"the entry node cannot reach the leader", func() { lasting(partitionCause, 1, 2) }, true},
+		{"the load balancer could have avoided that node", func() { lasting(partitionCause, 1, 2); q.balanced = true }, false},
+		{"a quorum is low on space for a send", func() { lasting(lowDiskCause, 1); lasting(lowDiskCause, 3); q.send = true }, true},
+		{"a quorum is low on space for a delete", func() { lasting(lowDiskCause, 1); lasting(lowDiskCause, 3) }, false},
 		{"one lost raft frame", func() { frames(1, 3, false) }, false},
 		{"one lost raft frame before a late poll", func() { frames(1, 3, false); q.delay = true }, true},
 		{"many lost raft frames", func() { frames(manyFrames, 3, false) }, true},
@@ -86,18 +86,18 @@ func TestWhenAnExcuseEnds(t *testing.T) {
 		}
 	}
 	early := sent - w.plan.failover()
-	w.causes.add(cause{kind: lagging, at: n2, from: early, to: early + 1})
-	w.causes.add(cause{kind: lagging, at: n3, from: early + 2, to: early + 3})
+	w.causes.add(cause{what: lagCause, at: n2, from: early, to: early + 1})
+	w.causes.add(cause{what: lagCause, at: n3, from: early + 2, to: early + 3})
 	expect("two replicas lagged in turn", n2, "")
-	w.causes.add(cause{kind: absent, at: n3, from: early + 4, to: early + 5})
+	w.causes.add(cause{what: pauseCause, at: n3, from: early + 4, to: early + 5})
 	expect("after a pause of the other follower", n2, "")
-	w.causes.add(cause{kind: absent, at: n1, from: early + 6, to: early + 7})
+	w.causes.add(cause{what: pauseCause, at: n1, from: early + 6, to: early + 7})
 	expect("after a pause of the leader", n2, ExcuseFailover)
 	write := model.Operation{Call: int64(sent - 2), Return: int64(sent - 1), At: &model.Position{}}
 	w.causes.noteServed(&operation{node: n2, Operation: write})
 	expect("after a write through the same node", n2, "")
 	expect("after a write through another node", n3, ExcuseEntryNode)
-	w.causes.add(cause{kind: absent, at: n1, from: sent, to: engine.Forever})
+	w.causes.add(cause{what: pauseCause, at: n1, from: sent, to: engine.Forever})
 	expect("after a new fault", n2, ExcuseFailover)
 }
 

@@ -132,7 +132,7 @@ func (all *imports) pendingBytes(since time.Duration) (bytes int) {
 // checkFailure checks that an import which failed had a cause. Like a send, it needs disk space.
 func (i *importJob) checkFailure(at *process, since time.Duration, err error) {
 	w := i.world
-	isLow := func(c *cause) bool { return c.kind == lowSpace && c.overlaps(since-w.plan.failover(), w.Now()) }
+	isLow := func(c *cause) bool { return c.kind() == lowSpace && c.overlaps(since-w.plan.failover(), w.Now()) }
 	switch {
 	case err == nil, w.faults.nodesWithLoss() > 0:
 	case strings.Contains(err.Error(), "low on disk space") && slices.ContainsFunc(w.causes.all, isLow):

@@ -77,7 +77,7 @@ func newDisaster(w *World) *disaster {
 		}
 	})
 	w.on.RolledBack.Subscribe(func(e event.Rollback) {
-		w.causes.add(cause{what: "a recovery", kind: ofShard, shard: int(e.Shard), from: w.Now(), to: w.Now()})
+		w.causes.add(cause{what: recoveryCause, shard: int(e.Shard), from: w.Now(), to: w.Now()})
 	})
 	w.on.Committed.Subscribe(d.noteWait)
 	countAftermath(w)
@@ -93,7 +93,7 @@ func (d *disaster) noteWait(e event.Command) {
 	switch cmd := e.Request.(type) {
 	case *queue.RecoverCommand:
 		if cmd.Empty {
-			wait := cause{what: "the wait for an import", kind: ofShard, shard: shard, from: w.Now(), to: engine.Forever}
+			wait := cause{what: importWaitCause, shard: shard, from: w.Now(), to: engine.Forever}
 			d.waits = append(d.waits, w.causes.add(wait))
 		}
 	case *queue.ResumeCommand:

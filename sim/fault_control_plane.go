@@ -102,5 +102,5 @@ func (s *pipe) drawReset() {
 
 // hindersCommand reports whether a control plane has had a fault since an instant that can fail a command.
 func (c *causes) hindersCommand(name string, since time.Duration) bool {
-	return slices.ContainsFunc(c.all, func(f *cause) bool { return f.kind == controlPlane && f.to >= since && !f.isHarmlessHold(name) })
+	return slices.ContainsFunc(c.all, func(f *cause) bool { return f.kind() == controlPlane && f.to >= since && !f.isHarmlessHold(name) })
 }

@@ -280,7 +280,7 @@ func (h *hooks) failureOfCall(p *process) (f callFailure, fails bool) {
 		text += ", and its caller times out"
 	}
 	h.report(p.replica(0), text)
-	w.causes.add(cause{what: failCall, kind: controlPlane, at: p, from: w.Now(), to: w.Now()})
+	w.causes.add(cause{what: controlCause, at: p, from: w.Now(), to: w.Now()})
 	return f, true
 }
 

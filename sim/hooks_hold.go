@@ -181,7 +181,7 @@ func (h *hooks) holdTask(p *process) {
 	}
 	h.timesHeld[at]++
 	h.nextHold = w.Now() + s.random.Duration(0, longestTaskHold)
-	cause := w.causes.add(cause{what: string(at.point), kind: controlPlane, at: p, from: w.Now(), to: w.Now() + longestTaskHold})
+	cause := w.causes.add(cause{what: holdCause, hold: at.point, at: p, from: w.Now(), to: w.Now() + longestTaskHold})
 	h.hold(p, s, "a task at "+at.lines, "", longestTaskHold)
 	cause.to = w.Now()
 }
@@ -193,7 +193,7 @@ func (h *hooks) mayDisturbTask(p *process) bool {
 }
 
 // commandHolds are the holds that can fail an admin command, because it waits for the held package with a timeout of a few seconds.
-var commandHolds = map[string][]string{
+var commandHolds = map[string][]hook.Point{
 	"sqsd backup": {"hold-gather"},
 	"sqsd import": {"hold-gather"},
 	"sqsd shards": {"hold-membership"},
@@ -201,7 +201,7 @@ var commandHolds = map[string][]string{
 
 // isHarmlessHold reports whether a cause is a held task that can at most delay an admin command.
 func (f *cause) isHarmlessHold(command string) bool {
-	return strings.HasPrefix(f.what, "hold-") && !slices.Contains(commandHolds[command], f.what)
+	return f.what == holdCause && !slices.Contains(commandHolds[command], f.hold)
 }
 
 // hold blocks the running task until a conflict has completed, or for the longest time.

@@ -158,7 +158,7 @@ func (a *availability) wasStable(since time.Duration) bool {
 	q := inquiry{from: since - w.plan.handover(), to: w.Now(), delay: true}
 	lasts := func(l leadership) bool { return l.from <= q.from && l.to >= q.to }
 	changed := func(shard int) bool { return !slices.ContainsFunc(w.causes.shards[shard].leaders, lasts) }
-	return !slices.ContainsFunc(a.allShards(q.to), changed) && w.splits.cutovers.causeOf("", q) == ""
+	return !slices.ContainsFunc(a.allShards(q.to), changed) && !w.splits.cutovers.wasFrozen("", q)
 }
 
 // checkPortions checks that a leader limits a short poll to fewer messages only under pressure at the poll's node, which has its own
@@ -200,7 +200,8 @@ func (a *availability) checkLightQueue(op *operation) {
 		return
 	}
 	limit, took := w.plan.promptness()+w.plan.transmission(largestResponse), w.Now()-since
-	if !op.Unknown && took <= limit || a.mayBeDelayed(op, since-w.plan.cluster.callTimeout, w.Now()) {
+	q := op.inquiry(since-w.plan.cluster.callTimeout, w.Now())
+	if !op.Unknown && took <= limit || a.countDelay(op, excuseFor[faultDelay](a, op, q)) {
 		return
 	}
 	outcome := "completed"

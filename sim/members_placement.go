@@ -55,7 +55,7 @@ func mayHaveFailed(p *process) bool {
 	w := p.world
 	grace := min(restartTime, p.daemonConfig().ReplaceAfter) - 2*beatEvery // downtime counts from the last heartbeat to the next handshake
 	return p.moves > 0 || slices.ContainsFunc(w.causes.all, func(c *cause) bool {
-		isRestart := c.what == downtime && c.from > w.Now()-grace || c.what == shutdownCause || c.kind == lagging
+		isRestart := c.what == downtime && c.from > w.Now()-grace || c.what == shutdownCause || c.kind() == lagging
 		return c.to >= w.Now()-calmTime-lateRequest && (c.what == pauseCause || (c.at == p || c.peer == p) && !isRestart)
 	})
 }

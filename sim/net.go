@@ -75,7 +75,7 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 func (n *network) sendHandshake(from, to node.NodeID, take func()) {
 	n.world.Trace.Hash(engine.KindSend, uint64(from), uint64(to))
 	if _, disturbed := n.Send(n.link(from, to), handshakeBytes, take); disturbed {
-		n.world.causes.note(n.world.machine(from), n.world.machine(to), "a lost handshake")
+		n.world.causes.note(n.world.machine(from), n.world.machine(to), connectionCause)
 	}
 }
 
@@ -261,7 +261,7 @@ func (w *World) reportEnd(ended *process) {
 			if p != machine && gone != 0 && !w.network.link(p.id, machine.id).Blocked {
 				p.printf("connection refused by node %d", machine.id)
 				if machine.open {
-					w.causes.note(p, machine, "a refused connection")
+					w.causes.note(p, machine, connectionCause)
 				}
 				p.daemon.Host.PeerDown(gone)
 			}

@@ -123,7 +123,7 @@ const lateRequest = 5 * time.Second
 // because they have promises of their own.
 func (w *World) wasFaultless(machines []*process, since time.Duration) bool {
 	return !slices.ContainsFunc(w.causes.all, func(c *cause) bool {
-		if c.to < since || c.kind == lowSpace || c.what == shutdownCause || c.kind == lagging && c.at.disk.Space() == node.SpaceFull {
+		if c.to < since || c.kind() == lowSpace || c.what == shutdownCause || c.kind() == lagging && c.at.disk.Space() == node.SpaceFull {
 			return false
 		}
 		return slices.Contains(machines, c.at) || slices.Contains(machines, c.peer)
@@ -149,7 +149,7 @@ func (w *World) wasAllConnected(since time.Duration) bool {
 
 // hadSpace reports whether the machine has not been low on disk space since an instant.
 func (p *process) hadSpace(since time.Duration) bool {
-	return !slices.ContainsFunc(p.world.causes.all, func(c *cause) bool { return c.at == p && c.kind == lowSpace && c.to >= since })
+	return !slices.ContainsFunc(p.world.causes.all, func(c *cause) bool { return c.at == p && c.kind() == lowSpace && c.to >= since })
 }
 
 // newRegistryPromise returns a promise that depends on the node registry, which a recovery may roll back.

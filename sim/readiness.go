@@ -244,7 +244,7 @@ func isCutOff(p *process, since time.Duration) bool {
 		}
 	}
 	isAlone := func(m *member) bool { return len(m.status.Members.Voters) < 2 }
-	isStalled := func(c *cause) bool { return c.at == p && c.peer == nil && c.kind != lagging && c.to >= since }
+	isStalled := func(c *cause) bool { return c.at == p && c.peer == nil && c.kind() != lagging && c.to >= since }
 	return !slices.ContainsFunc(p.members, isAlone) && !slices.ContainsFunc(w.causes.all, isStalled)
 }
 
@@ -262,7 +262,6 @@ func checkReplicatedFirst(w *World, p *process) {
 }
 
 const (
-	shutdownCause = "a shutdown"
 	// A stopping node serves until it has failed failedChecks of a load balancer, which it recognizes after regularChecks.
 	failedChecks, regularChecks = 3, 4
 )

@@ -127,8 +127,6 @@ const (
 	// yieldStalls is how many stalls a node may lead for, besides yieldTicks.
 	yieldStalls = 6
 
-	pauseCause, stutterCause = "a pause", "repeated stalls"
-
 	probeSlowNodeYielded node.Probe = "stalling node leads no shard"
 )
 
@@ -168,11 +166,13 @@ func (c *causes) mustHaveYielded(p *process, from, to time.Duration) bool {
 	}
 	return plan.cluster.nodes >= 3 && plan.isSteady() && plan.link.Loss == 0 && !plan.hasUnevenLinks() &&
 		!c.world.stalls.otherFaults &&
-		!slices.ContainsFunc(c.all, func(f *cause) bool { return f.overlaps(s.from, to) && f.kind != lagging && (f.at != p || !f.isStall()) })
+		!slices.ContainsFunc(c.all, func(f *cause) bool {
+			return f.overlaps(s.from, to) && f.kind() != lagging && (f.at != p || !f.isStall())
+		})
 }
 
 // isStall reports whether a fault belongs to its machine's repeated stalls.
-func (c cause) isStall() bool {
+func (c *cause) isStall() bool {
 	return c.what == stutterCause || c.what == pauseCause && stutterOf(c.at).from <= c.from && c.from < stutterOf(c.at).to
 }
 
@@ -181,7 +181,7 @@ func (c cause) isStall() bool {
 func (c *causes) mayBeSlow(p *process) bool {
 	uniform := !slices.ContainsFunc(c.world.processes, func(q *process) bool { return q.joined && *stutterOf(q) != *stutterOf(p) })
 	return c.world.plan.hasUnevenLinks() || slices.ContainsFunc(c.all, func(f *cause) bool {
-		harmless := f.what == downtime || f.kind == lagging || f.kind == lowSpace || uniform && f.isStall()
+		harmless := f.what == downtime || f.kind() == lagging || f.kind() == lowSpace || uniform && f.isStall()
 		return (f.at == p || f.peer == p) && f.to > p.startedAt && !harmless
 	})
 }

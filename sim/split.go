@@ -190,20 +190,20 @@ func (s *splits) isNext(shard node.ShardID) bool {
 func (s *splits) takeDelay() (d time.Duration) {
 	c := &s.world.plan.cluster
 	if s.slow > 0 {
-		s.slow, d = 0, s.slowDown("a slow transfer", s.slow)
+		s.slow, d = 0, s.slowDown(s.slow)
 	}
 	if s.slowChunk {
 		s.slowChunk, d = false, d+c.slowSplit
 		if s.contested && c.slowSplit > 0 { // the deposed leader's cutover may still arrive
-			s.contested, d = false, d+s.slowDown("a slow chunk", c.callTimeout/2)
+			s.contested, d = false, d+s.slowDown(c.callTimeout/2)
 		}
 	}
 	return d
 }
 
 // slowDown records that a frame of the advancing shard is delayed, and returns the delay.
-func (s *splits) slowDown(what string, d time.Duration) time.Duration {
-	s.world.causes.add(cause{what: what, from: s.world.Now(), to: s.world.Now() + d, kind: ofShard, shard: int(s.world.advancing.Shard)})
+func (s *splits) slowDown(d time.Duration) time.Duration {
+	s.world.causes.add(cause{what: slowTransferCause, from: s.world.Now(), to: s.world.Now() + d, shard: int(s.world.advancing.Shard)})
 	return d
 }
 

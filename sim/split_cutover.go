@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
+	"sqsd/wire"
 )
 
 // probeStaleCutover is the probe at which a deposed leader's cutover is applied while the next queue is being copied.
@@ -121,20 +123,24 @@ func (c *cutovers) noteKey(k copiedKey) {
 	}
 }
 
-// causeOf returns a cutover that explains a delay. Only one for which writes had outpaced the copy explains a failure. A long copy
-// explains both for a send.
-func (c *cutovers) causeOf(queue string, q inquiry) Excuse {
-	for _, f := range c.frozen {
-		if (f.queue == queue || queue == "") && f.from <= q.to && q.from <= c.excusesUntil(f) && (q.delay || f.backlog > manyParts) {
-			return ExcuseCutover
-		}
-	}
-	for _, f := range c.copies {
-		if q.throttled && f.queue == queue && f.from+c.world.plan.cluster.callTimeout <= q.to && q.from <= c.excusesUntil(f) {
-			return ExcuseLongCopy
-		}
-	}
-	return ""
+// wasFrozen reports whether a cutover of a queue, or of any if that is "", explains a delay. It explains a failure only if writes had
+// outpaced the copy.
+func (c *cutovers) wasFrozen(queue string, q inquiry) bool {
+	return slices.ContainsFunc(c.frozen, func(f cutover) bool {
+		return (f.queue == queue || queue == "") && f.from <= q.to && q.from <= c.excusesUntil(f) && (q.delay || f.backlog > manyParts)
+	})
+}
+
+func (a *availability) meetsCutover(op *operation, q inquiry) bool {
+	return a.world.splits.cutovers.wasFrozen(op.Request.Resource().Key(), q)
+}
+
+// meetsLongCopy reports whether a split may have throttled a send.
+func (a *availability) meetsLongCopy(op *operation, q inquiry) bool {
+	c := &a.world.splits.cutovers
+	return wire.IsSend(op.Request) && slices.ContainsFunc(c.copies, func(f cutover) bool {
+		return f.queue == op.Request.Resource().Key() && f.from+c.world.plan.cluster.callTimeout <= q.to && q.from <= c.excusesUntil(f)
+	})
 }
 
 // manyParts is how many parts a cutover copies at most, unless the copy was outpaced.

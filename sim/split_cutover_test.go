@@ -12,12 +12,12 @@ func TestWhichCutoversExcuseAFailure(t *testing.T) {
 		name, cursors string
 		changed       []string
 		faultFree     bool
-		want          Excuse
+		want          bool
 	}{
-		{"writes have outpaced the copy", "abcde", []string{"key"}, true, ExcuseCutover},
-		{"one part is sent repeatedly", "aaaaa", []string{"key"}, true, ""},
-		{"the queue is frozen before its copy", "abcde", nil, true, ""},
-		{"a fault causes both", "aaaaa", nil, false, ExcuseCutover},
+		{"writes have outpaced the copy", "abcde", []string{"key"}, true, true},
+		{"one part is sent repeatedly", "aaaaa", []string{"key"}, true, false},
+		{"the queue is frozen before its copy", "abcde", nil, true, false},
+		{"a fault causes both", "aaaaa", nil, false, true},
 	} {
 		plan := scenarioPlan(3, 2, 1<<20, 4096)
 		plan.faultFree = c.faultFree
@@ -26,8 +26,8 @@ func TestWhichCutoversExcuseAFailure(t *testing.T) {
 		for after := range strings.SplitSeq(c.cursors, "") {
 			all.notePart(&all.frozen[0], &queue.IngestCommand{After: after, Changed: c.changed})
 		}
-		if got := all.causeOf("", inquiry{}); got != c.want {
-			t.Errorf("%s: the excuse is %q, want %q", c.name, got, c.want)
+		if got := all.wasFrozen("", inquiry{}); got != c.want {
+			t.Errorf("%s: excused: %t, want %t", c.name, got, c.want)
 		}
 	}
 }
