@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"sqsd/cmd/sqssim/internal/runner"
 )
 
 // cover prints the statement coverage in a Go coverage profile, and reports whether it reaches the threshold.
@@ -13,7 +15,7 @@ func cover(args []string) (bool, error) {
 	flags := flag.NewFlagSet("cover", flag.ExitOnError)
 	file := flags.String("profile", "", "`file` with a coverage profile, as written by go tool covdata textfmt")
 	least := flags.Float64("least", 90, "fail unless this `percentage` of the statements is covered")
-	if err := parseFlags(flags, args); err != nil {
+	if err := runner.ParseFlags(flags, args); err != nil {
 		return false, err
 	}
 	if *file == "" {

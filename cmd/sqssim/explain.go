@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"time"
 
+	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/sim"
 	"sqsd/sim/explain"
 )
@@ -50,26 +51,26 @@ func explainRun(args []string) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if s.cutShort {
+		if s.CutShort {
 			facts = append(facts, explain.Fact{Name: "Shrinking", Text: cutShortNote})
 		}
-		small := job{Pebble: j.Pebble, Plan: s.best.Plan}
+		small := runner.Job{Pebble: j.Pebble, Plan: s.Best.Plan}
 		plan := (*out)[:len(*out)-len(filepath.Ext(*out))] + ".min.plan"
 		if report, recording, err = record(small); err != nil {
 			return false, err
 		}
-		if err := writeFile(plan, []byte(small.Plan)); err != nil {
+		if err := runner.WriteFile(plan, []byte(small.Plan)); err != nil {
 			return false, err
 		}
-		commands = []string{from.withMutant(planCommand(plan, j.Pebble)), *command}
+		commands = []string{runner.WithMutant(runner.PlanCommand(plan, j.Pebble), from.mutant), *command}
 	}
 	fmt.Printf("FAIL %v\n", report.Violation)
 	return false, writePage(*out, commands, report, recording, facts...)
 }
 
 // record makes a run and keeps everything that happens in it.
-func record(j job) (*sim.Report, *explain.Recording, error) {
-	plan, err := j.plan()
+func record(j runner.Job) (*sim.Report, *explain.Recording, error) {
+	plan, err := j.LoadPlan()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -104,11 +105,4 @@ func writePage(path string, commands []string, report *sim.Report, recording *ex
 	}
 	fmt.Printf("written: %s\n", path)
 	return nil
-}
-
-func writeFile(path string, content []byte) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(path, content, 0o644)
 }

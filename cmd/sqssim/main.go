@@ -1,17 +1,17 @@
 // Command sqssim is the command line of the deterministic simulator: it sweeps seeds, and replays, shrinks and explains a failing
 // one. Run "sqssim help" for the commands, and see docs/simulation.md.
-//
-// A process can execute only one run at a time, because raft draws its randomness from a global variable. Commands that need parallel
-// runs therefore start worker processes of the same binary.
 package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
+
+	"sqsd/cmd/sqssim/internal/mutate"
+	"sqsd/cmd/sqssim/internal/runner"
+	"sqsd/cmd/sqssim/internal/sweep"
 )
 
 const usage = `sqssim runs sqsd clusters in a deterministic simulation: the same seed and profile always produce the same run.
@@ -57,7 +57,7 @@ func main() {
 	var err error
 	switch command {
 	case "sweep":
-		ok, err = sweep(args)
+		ok, err = sweep.Run(args)
 	case "replay":
 		ok, err = replay(args)
 	case "plan":
@@ -67,16 +67,16 @@ func main() {
 	case "explain":
 		ok, err = explainRun(args)
 	case "mutants":
-		ok, err = runMutants(args)
+		ok, err = mutate.Run(args)
 	case "cover":
 		ok, err = cover(args)
-	case workerCommand:
-		ok, err = true, work(os.Stdin, os.Stdout)
+	case runner.WorkerCommand:
+		ok, err = true, runner.Work(os.Stdin, os.Stdout)
 	default:
 		fmt.Fprintf(os.Stderr, "sqssim: unknown command %q\n%s", command, usage)
 		os.Exit(2)
 	}
-	if status := exitStatus(0); errors.As(err, &status) {
+	if status := mutate.ExitStatus(0); errors.As(err, &status) {
 		os.Exit(int(status))
 	}
 	if err != nil {
@@ -86,30 +86,4 @@ func main() {
 	if !ok {
 		os.Exit(1)
 	}
-}
-
-// parseFlags parses the arguments of a command that takes only flags. A flag without a description is an older name, and is hidden
-// from the help.
-func parseFlags(flags *flag.FlagSet, args []string) error {
-	flags.Usage = func() {
-		out := flags.Output()
-		fmt.Fprintf(out, "Usage:\n  sqssim %s [flags]\n\nFlags:\n", flags.Name())
-		flags.VisitAll(func(f *flag.Flag) {
-			value, text := flag.UnquoteUsage(f)
-			if text == "" {
-				return
-			}
-			if !slices.Contains([]string{"", "0", "0s", "false"}, f.DefValue) {
-				text += " (default " + f.DefValue + ")"
-			}
-			fmt.Fprintf(out, "  %-22s %s\n", "--"+f.Name+" "+value, text)
-		})
-	}
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	if flags.NArg() > 0 {
-		return fmt.Errorf("unexpected argument %q: this command takes only flags", flags.Arg(0))
-	}
-	return nil
 }

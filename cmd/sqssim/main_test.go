@@ -1,66 +1,71 @@
 package main
 
 import (
-	"encoding/json"
-	"fmt"
-	"io"
 	"os"
-	"slices"
-	"strconv"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"sqsd/cmd/sqssim/internal/mutate"
+	"sqsd/cmd/sqssim/internal/runner"
+	"sqsd/cmd/sqssim/internal/sweep"
 )
 
-// Variables of the environment with the seeds at which a worker of a test does not do its work, separated by commas.
-const (
-	dyingSeeds   = "SQSSIM_TEST_DYING_SEEDS"
-	hangingSeeds = "SQSSIM_TEST_HANGING_SEEDS"
-)
-
-// TestMain makes the program of the tests a worker, or the mutants command, if it is started as one.
+// TestMain lets the test binary act as a worker or as the mutants command.
 func TestMain(m *testing.M) {
-	if len(os.Args) == 2 && os.Args[1] == workerCommand {
-		if err := work(&disturbed{jobs: json.NewDecoder(os.Stdin)}, os.Stdout); err != nil {
-			panic(err)
-		}
-		os.Exit(0)
-	}
-	if len(os.Args) > 1 && os.Args[1] == "mutants" {
+	if len(os.Args) > 1 && (os.Args[1] == runner.WorkerCommand || os.Args[1] == "mutants") {
 		main()
 		return
 	}
 	os.Exit(m.Run())
 }
 
-// disturbed reads jobs, but dies or hangs at some.
-type disturbed struct {
-	jobs *json.Decoder
-	line []byte
+func TestInterruptedCatalogLeavesNoFiles(t *testing.T) {
+	bin, temp := t.TempDir(), t.TempDir()
+	const interruptedBuild = "#!/bin/sh\n: >\"${GOTMPDIR:-$TMPDIR}/go-build\"\nkill -INT $PPID $$\n"
+	if err := os.WriteFile(filepath.Join(bin, "go"), []byte(interruptedBuild), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	run := exec.Command(os.Args[0], "mutants", "--only", "backup-is-never-extended")
+	run.Env = append(os.Environ(), "PATH="+bin, "TMPDIR="+temp)
+	out, err := run.CombinedOutput()
+	if left, _ := os.ReadDir(temp); err == nil || len(left) > 0 || !strings.Contains(string(out), "testing 1 of") {
+		t.Errorf("the command ended with %v and left %v:\n%s", err, left, out)
+	}
 }
 
-func (d *disturbed) Read(p []byte) (int, error) {
-	if len(d.line) == 0 {
-		var j job
-		if err := d.jobs.Decode(&j); err != nil {
-			return 0, err
-		}
-		if named(dyingSeeds, j.Seed) {
-			fmt.Fprintln(os.Stderr, "out of order")
-			os.Exit(3)
-		}
-		if named(hangingSeeds, j.Seed) {
-			_, _ = io.Copy(io.Discard, os.Stdin)
-		}
-		var err error
-		if d.line, err = json.Marshal(j); err != nil {
-			return 0, err
+func TestFlagsOfTheOtherKindOfMutantAreRejected(t *testing.T) {
+	for args, want := range map[string]string{
+		"--unit-tests":        "--unit-tests needs automatic mutants",
+		"--sample 3 --record": "--record applies only to catalog mutants",
+		"--sample 3 --runs 0": "must be at least 1",
+	} {
+		if _, err := mutate.Run(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", args, err, want)
 		}
 	}
-	n := copy(p, d.line)
-	d.line = d.line[n:]
-	return n, nil
 }
 
-func named(variable string, seed uint64) bool {
-	return slices.Contains(strings.Split(os.Getenv(variable), ","), strconv.FormatUint(seed, 10))
+// CI scripts written for 0.1.0 and 0.2.0 pass the older names and read the summary.
+func TestASweepAcceptsAndEchoesOlderNames(t *testing.T) {
+	var hashes []string
+	for _, names := range [][2]string{{"--require-marks", "ruin"}, {"--require-probes", "corruption"}} {
+		dir := t.TempDir()
+		summary, hash := filepath.Join(dir, "summary"), filepath.Join(dir, "hashes")
+		ok, err := sweep.Run([]string{names[0], "--profiles", names[1], "--count", "1", "--rerun-every", "0", "--summary", summary, "--hashes",
+			hash})
+		if !ok || err != nil {
+			t.Fatalf("%v: %v, %v", names, ok, err)
+		}
+		holds(t, summary, `"`+names[1]+`"`, `"marks"`)
+		text, err := os.ReadFile(hash)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hashes = append(hashes, string(text))
+	}
+	if hashes[0] != hashes[1] {
+		t.Errorf("the trace hashes differ: %q", hashes)
+	}
 }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 
 	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqssim/internal/mutate"
+	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/sim"
 )
 
@@ -34,9 +36,9 @@ func (s *source) flagsFor(flags *flag.FlagSet) {
 }
 
 // parse reads the flags, and refuses what would make another run than is meant. With --mutant, the mutated binary runs the command, and
-// the error is its [exitStatus].
+// the error is its [mutate.ExitStatus].
 func (s *source) parse(flags *flag.FlagSet, args []string) error {
-	if err := parseFlags(flags, args); err != nil {
+	if err := runner.ParseFlags(flags, args); err != nil {
 		return err
 	}
 	given := map[string]bool{}
@@ -47,14 +49,14 @@ func (s *source) parse(flags *flag.FlagSet, args []string) error {
 	case planned && given["profile"]:
 		return errors.New("--profile cannot be combined with --plan: the plan file sets the profile")
 	case s.mutant != "" && s.mutant != filepath.Base(os.Args[0]):
-		return delegateToMutant(s.mutant, append([]string{flags.Name()}, args...))
+		return mutate.Delegate(s.mutant, append([]string{flags.Name()}, args...))
 	}
 	return nil
 }
 
 // job is the run that is meant.
-func (s *source) job() (j job, err error) {
-	if j.Pebble, err = parseStore(s.store); err != nil {
+func (s *source) job() (j runner.Job, err error) {
+	if j.Pebble, err = runner.ParseStore(s.store); err != nil {
 		return j, err
 	}
 	if s.file == "" {
@@ -72,19 +74,11 @@ func (s *source) job() (j job, err error) {
 }
 
 // replay is what a person types to see the run again.
-func (s *source) replay(j job) string {
+func (s *source) replay(j runner.Job) string {
 	if s.file != "" {
-		return s.withMutant(planCommand(s.file, j.Pebble))
+		return runner.WithMutant(runner.PlanCommand(s.file, j.Pebble), s.mutant)
 	}
-	return s.withMutant(commandLine("replay", j))
-}
-
-// withMutant makes a command run the same code as this process.
-func (s *source) withMutant(command string) string {
-	if s.mutant == "" {
-		return command
-	}
-	return command + " --mutant " + text.ShellQuote(s.mutant)
+	return runner.WithMutant(runner.CommandLine("replay", j), s.mutant)
 }
 
 // printPlan makes a run and writes down what clients did and what went wrong in it.
@@ -99,19 +93,11 @@ func printPlan(args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	plan, err := j.plan()
+	plan, err := j.LoadPlan()
 	if err != nil {
 		return err
 	}
 	report := sim.Run(plan, sim.Options{Pebble: j.Pebble})
-	_, err = io.WriteString(out, report.Plan.Text(comment(report)))
+	_, err = io.WriteString(out, report.Plan.Text(runner.Comment(report)))
 	return err
-}
-
-// comment is what stands at the head of a plan.
-func comment(report *sim.Report) string {
-	if report.Violation == nil {
-		return report.Plan.String() + "\npassed"
-	}
-	return report.Plan.String() + "\n" + report.Violation.Error()
 }

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"sqsd/cmd/sqssim/internal/mutate"
+	"sqsd/cmd/sqssim/internal/runner"
+	"sqsd/cmd/sqssim/internal/sweep"
 	"sqsd/sim"
 )
 
@@ -41,7 +44,7 @@ func TestACommandRefusesWhatWouldMakeAnotherRun(t *testing.T) {
 
 func TestACommandOfNoSingleRunRefusesArguments(t *testing.T) {
 	for name, command := range map[string]func(args []string) (bool, error){
-		"sweep": sweep, "mutants": runMutants, "cover": cover,
+		"sweep": sweep.Run, "mutants": mutate.Run, "cover": cover,
 	} {
 		if _, err := command([]string{"7"}); err == nil || !strings.Contains(err.Error(), `unexpected argument "7"`) {
 			t.Errorf("%s 7: %v", name, err)
@@ -68,7 +71,7 @@ func TestAPlanIsTheSameHoweverItWasSaved(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := j.plan(); err != nil || got.Text("") != want {
+		if got, err := j.LoadPlan(); err != nil || got.Text("") != want {
 			t.Errorf("%.20q is read as another plan, %v", content, err)
 		}
 	}
@@ -117,6 +120,14 @@ func holds(t *testing.T, file string, texts ...string) {
 	for _, text := range texts {
 		if !strings.Contains(string(content), text) {
 			t.Errorf("%s does not hold %q", filepath.Base(file), text)
+		}
+	}
+}
+
+func TestReplayCommandsNameTheMutant(t *testing.T) {
+	for _, s := range []source{{mutant: "a-b"}, {mutant: "a-b", file: "x.plan"}} {
+		if got := s.replay(runner.Job{}); !strings.HasSuffix(got, " --mutant a-b") {
+			t.Errorf("%q would run the correct code", got)
 		}
 	}
 }

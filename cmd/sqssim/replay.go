@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 
+	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
 	"sqsd/sim"
 	"sqsd/sim/explain"
@@ -27,7 +28,7 @@ func replay(args []string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	plan, err := j.plan()
+	plan, err := j.LoadPlan()
 	if err != nil {
 		return false, err
 	}
@@ -37,7 +38,7 @@ func replay(args []string) (bool, error) {
 	fmt.Printf("%d operations, %d commands, %d events, %v simulated, %s\n", report.Operations, report.Commands,
 		report.Events, report.Virtual, runtime.Version())
 	if report.Inconclusive > 0 {
-		fmt.Printf("inconclusive: %s\n", describeInconclusive(report.Inconclusive, report.Searches))
+		fmt.Printf("inconclusive: %s\n", runner.DescribeInconclusive(report.Inconclusive, report.Searches))
 	}
 	if report.Violation == nil {
 		fmt.Println("passed")
@@ -55,7 +56,7 @@ func replay(args []string) (bool, error) {
 }
 
 // writeTrace makes the run once more to see what happens in it, and writes that down. It says whether the same happened.
-func writeTrace(dir string, j job, report *sim.Report) (again *sim.Report, recording *explain.Recording, same bool, err error) {
+func writeTrace(dir string, j runner.Job, report *sim.Report) (again *sim.Report, recording *explain.Recording, same bool, err error) {
 	if again, recording, err = record(j); err != nil {
 		return nil, nil, false, err
 	}
@@ -65,7 +66,7 @@ func writeTrace(dir string, j job, report *sim.Report) (again *sim.Report, recor
 	}
 	name := inDir(dir, report, ".trace")
 	fmt.Printf("written: %s\n", name)
-	return again, recording, same, writeFile(name, recording.Trace.Bytes())
+	return again, recording, same, runner.WriteFile(name, recording.Trace.Bytes())
 }
 
 // inDir is the path of a file about a run.
@@ -74,7 +75,7 @@ func inDir(dir string, report *sim.Report, what string) string {
 }
 
 // writeFailure writes everything that helps to understand why a run fails.
-func writeFailure(dir, command string, j job, report *sim.Report) error {
+func writeFailure(dir, command string, j runner.Job, report *sim.Report) error {
 	path := func(what string) string { return inDir(dir, report, what) }
 	again, recording, _, err := writeTrace(dir, j, report)
 	if err != nil {
@@ -83,7 +84,7 @@ func writeFailure(dir, command string, j job, report *sim.Report) error {
 	if err := writeHistory(path(".history.jsonl"), &report.History); err != nil {
 		return err
 	}
-	if err := os.WriteFile(path(".plan"), []byte(report.Plan.Text(comment(report))), 0o644); err != nil {
+	if err := os.WriteFile(path(".plan"), []byte(report.Plan.Text(runner.Comment(report))), 0o644); err != nil {
 		return err
 	}
 	fmt.Printf("written: %s, %s\n", path(".plan"), path(".history.jsonl"))

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/sim"
 )
 
@@ -29,24 +30,24 @@ func TestShrinkingIsTheSameWithAnyNumberOfWorkers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j := job{Plan: failingPlan(t)}
+	j := runner.Job{Plan: failingPlan(t)}
 	var plans []string
 	for _, workers := range []int{1, 3} {
-		s, err := shrinkJob(context.Background(), program, j, workers, 5*time.Minute, nil)
+		s, err := runner.Shrink(context.Background(), program, j, workers, 5*time.Minute, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if steps, faults := s.failing.Plan.Size(); steps+faults > 0 {
-			t.Errorf("%d workers leave %s", workers, s.size())
+		if steps, faults := s.Failing.Plan.Size(); steps+faults > 0 {
+			t.Errorf("%d workers leave %s", workers, s.Size())
 		}
-		again, err := sim.ParsePlan(s.best.Plan)
+		again, err := sim.ParsePlan(s.Best.Plan)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if report := sim.Run(again, sim.Options{}); !s.isSame(report.Violation) {
-			t.Errorf("the shrunk plan gives %v, want %s", report.Violation, s.class)
+		if report := sim.Run(again, sim.Options{}); report.Violation == nil || report.Violation.Kind() != s.Best.Violation.Kind() {
+			t.Errorf("the shrunk plan gives %v, want %v", report.Violation, s.Best.Violation)
 		}
-		plans = append(plans, s.best.Plan)
+		plans = append(plans, s.Best.Plan)
 	}
 	if plans[0] != plans[1] {
 		t.Errorf("one worker gives\n%s\nthree give\n%s", plans[0], plans[1])
@@ -60,13 +61,13 @@ func TestShrinkingEndsWithItsBudget(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	j := job{Plan: failingPlan(t)}
-	s, err := shrinkJob(ctx, program, j, 2, time.Hour, nil)
+	j := runner.Job{Plan: failingPlan(t)}
+	s, err := runner.Shrink(ctx, program, j, 2, time.Hour, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.attempts != 0 || !s.cutShort || s.best.Violation == nil {
-		t.Errorf("after an interrupt %d candidates are run and the best run fails with %v", s.attempts, s.best.Violation)
+	if s.Attempts != 0 || !s.CutShort || s.Best.Violation == nil {
+		t.Errorf("after an interrupt %d candidates are run and the best run fails with %v", s.Attempts, s.Best.Violation)
 	}
 }
 
@@ -75,7 +76,7 @@ func TestARunThatPassesCannotBeShrunk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := shrinkJob(context.Background(), program, job{Seed: 2, Profile: sim.Lite}, 1, time.Minute, nil); err == nil {
+	if _, err := runner.Shrink(context.Background(), program, runner.Job{Seed: 2, Profile: sim.Lite}, 1, time.Minute, nil); err == nil {
 		t.Error("a run that passes is shrunk")
 	}
 }

@@ -5,19 +5,20 @@ import (
 	"encoding/json"
 	"testing"
 
+	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/sim"
 )
 
 func TestAWorkerSaysAllOfAFailure(t *testing.T) {
-	text, err := json.Marshal(job{Plan: failingPlan(t)})
+	text, err := json.Marshal(runner.Job{Plan: failingPlan(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	if err := work(bytes.NewReader(text), &out); err != nil {
+	if err := runner.Work(bytes.NewReader(text), &out); err != nil {
 		t.Fatal(err)
 	}
-	var r result
+	var r runner.Result
 	if err := json.Unmarshal(out.Bytes(), &r); err != nil {
 		t.Fatal(err)
 	}

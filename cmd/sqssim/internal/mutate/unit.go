@@ -1,4 +1,4 @@
-package main
+package mutate
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/sim/mutants"
 	"sqsd/sim/mutants/auto/toggle"
 )
@@ -26,30 +27,35 @@ type testRun struct {
 	failure error
 }
 
+type unitResult struct {
+	Runs   int    `json:"runs"`
+	Failed string `json:"failed,omitempty"` // the name of a test
+}
+
 // testBinary is the instrumented tests of the package in dir.
 type testBinary struct{ program, dir string }
 
 // runUnitTests tries the tests of their own packages on the mutants that the simulator has missed.
-func (a *autoTest) runUnitTests(ctx context.Context) error {
-	missed := map[string][]*autoResult{}
-	for _, r := range a.summary.Mutants {
+func (c *campaign) runUnitTests(ctx context.Context) error {
+	missed := map[string][]*search{}
+	for _, r := range c.finished {
 		if r.Catch == nil {
 			missed[r.Package()] = append(missed[r.Package()], r)
 		}
 	}
 	for _, dir := range slices.Sorted(maps.Keys(missed)) {
-		b := testBinary{filepath.Join(a.dir, dir+".test"), filepath.Join(a.root, dir)}
-		tests, err := a.baselineTests(ctx, b, dir)
+		b := testBinary{filepath.Join(c.dir, dir+".test"), filepath.Join(c.root, dir)}
+		tests, err := c.baselineTests(ctx, b, dir)
 		if err != nil {
 			return err
 		}
-		err = a.each(ctx, "unit tests of mutants in "+dir, len(missed[dir]), func(_, i int) error {
+		err = c.each(ctx, "unit tests of mutants in "+dir, len(missed[dir]), func(i int) error {
 			r := missed[dir][i]
 			result, err := b.try(ctx, tests, r.ID)
 			if err != nil {
 				return err
 			}
-			return a.update(func() { r.UnitTests = &result })
+			return c.update(func() { r.UnitTests = &result })
 		})
 		if err != nil {
 			return err
@@ -59,8 +65,8 @@ func (a *autoTest) runUnitTests(ctx context.Context) error {
 }
 
 // baselineTests builds a package's tests and runs each alone, to learn which sites it hits. It returns those that pass, cheapest first.
-func (a *autoTest) baselineTests(ctx context.Context, b testBinary, dir string) (tests []testRun, err error) {
-	if err := mutants.BuildTests(a.root, "./"+dir, b.program, a.overlay); err != nil {
+func (c *campaign) baselineTests(ctx context.Context, b testBinary, dir string) (tests []testRun, err error) {
+	if err := mutants.BuildTests(c.root, "./"+dir, b.program, c.overlay); err != nil {
 		return nil, err
 	}
 	names, err := exec.Command(b.program, "-test.list=^(Test|Fuzz|Example)").Output()
@@ -70,15 +76,15 @@ func (a *autoTest) baselineTests(ctx context.Context, b testBinary, dir string) 
 		return nil, fmt.Errorf("listing the tests of %s: %w", dir, err)
 	}
 	list := strings.Fields(string(names))
-	err = a.each(ctx, "baseline tests of "+dir, len(list), func(_, i int) error {
-		t, err := b.run(ctx, list[i], unmutatedName, runLimit)
+	err = c.each(ctx, "baseline tests of "+dir, len(list), func(i int) error {
+		t, err := b.run(ctx, list[i], unmutatedName, runner.RunLimit)
 		if err != nil {
 			return err
 		}
 		if t.failure != nil {
-			return a.leaveOut(fmt.Sprintf("go test -short ./%s -run %s: %v", dir, t.name, t.failure))
+			return c.update(func() { c.leaveOut(fmt.Sprintf("go test -short ./%s -run %s: %v", dir, t.name, t.failure)) })
 		}
-		return a.update(func() { tests = append(tests, t) })
+		return c.update(func() { tests = append(tests, t) })
 	})
 	slices.SortFunc(tests, func(x, y testRun) int { return cmp.Compare(x.cpu, y.cpu) })
 	return tests, err
@@ -108,10 +114,9 @@ func (b testBinary) run(ctx context.Context, test, mutant string, limit time.Dur
 	if mutant == unmutatedName {
 		command.Env, command.Stderr = append(command.Env, toggle.HitMarker+"=1"), &output
 	}
-	if err := command.Start(); err != nil {
+	failure, err := runner.ExecLimited(ctx, command, limit)
+	if err != nil {
 		return testRun{}, err
 	}
-	_, failure := supervise(ctx, command.Process, limit, command.Wait)
-	state := command.ProcessState
-	return testRun{test, output.String(), state.UserTime() + state.SystemTime(), failure}, interruption(ctx, state, failure)
+	return testRun{test, output.String(), command.ProcessState.UserTime() + command.ProcessState.SystemTime(), failure}, nil
 }

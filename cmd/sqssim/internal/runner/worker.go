@@ -1,8 +1,10 @@
-package main
+package runner
 
 import (
 	"encoding/json"
 	"io"
+	"os"
+	"path/filepath"
 	"time"
 
 	"sqsd/model"
@@ -11,11 +13,11 @@ import (
 	"sqsd/sim/mutants/auto/toggle"
 )
 
-// workerCommand starts a worker, which reads jobs as JSON lines and writes their results.
-const workerCommand = "worker"
+// WorkerCommand starts a worker, which reads jobs as JSON lines and writes their results.
+const WorkerCommand = "worker"
 
-// job is one run.
-type job struct {
+// Job is one run.
+type Job struct {
 	Seed    uint64
 	Profile sim.Profile
 	Pebble  bool
@@ -23,14 +25,14 @@ type job struct {
 	Plan string
 	// WantPlan asks for the plan of a run that fails.
 	WantPlan bool
-	// Limit is the wall time after which the run counts as hung; 0 is runLimit.
+	// Limit is the wall time after which the run counts as hung; 0 is RunLimit.
 	Limit time.Duration
 	// Other runs the job in a process with different values of GOMAXPROCS and GOGC.
 	Other bool
 }
 
-// result is a worker's report of a run.
-type result struct {
+// Result is a worker's report of a run.
+type Result struct {
 	Seed         uint64
 	Hash         uint64
 	Violation    *model.Violation // nil if it passes
@@ -47,41 +49,38 @@ type result struct {
 	Events       int
 	Operations   int
 	Commands     int
-	Mutated      bool // whether the run executed mutated code
-	// Hits counts, by ID, the executions that an automatic mutant would change.
-	Hits   map[string]int
-	Visits map[string]int64 // see mutants.TakeVisits
+	// Hits counts, by mutant, the executions of the code that it changes.
+	Hits map[string]int
 }
 
-// work runs jobs until there are no more.
-func work(in io.Reader, out io.Writer) error {
+// Work runs jobs until there are no more.
+func Work(in io.Reader, out io.Writer) error {
 	jobs, results := json.NewDecoder(in), json.NewEncoder(out)
 	for {
-		var j job
+		var j Job
 		if err := jobs.Decode(&j); err == io.EOF {
 			return nil
 		} else if err != nil {
 			return err
 		}
-		plan, err := j.plan()
+		plan, err := j.LoadPlan()
 		if err != nil {
-			if err := results.Encode(result{BadPlan: err.Error()}); err != nil {
+			if err := results.Encode(Result{BadPlan: err.Error()}); err != nil {
 				return err
 			}
 			continue
 		}
 		hits := toggle.Count()
 		report := sim.Run(plan, sim.Options{Pebble: j.Pebble})
-		r := result{
+		r := Result{
 			Seed: plan.Seed, Hash: report.Hash, Probes: report.Probes, Virtual: report.Virtual,
 			Violation: report.Violation, Events: report.Events, Operations: report.Operations, Commands: report.Commands,
 			Excuses: report.Excuses, Failover: report.Failover,
 			Searches: report.Searches, Inconclusive: report.Inconclusive, Judged: report.Judged, Excused: report.Excused,
-			Mutated: mutants.Reached.Swap(false), Visits: mutants.TakeVisits(),
+			Hits: addCatalogHits(hits()),
 		}
-		r.Hits = hits()
 		if report.Violation != nil && j.WantPlan {
-			r.Plan = report.Plan.ShortText(comment(report))
+			r.Plan = report.Plan.ShortText(Comment(report))
 		}
 		if err := results.Encode(r); err != nil {
 			return err
@@ -89,7 +88,19 @@ func work(in io.Reader, out io.Writer) error {
 	}
 }
 
-func (j *job) plan() (sim.Plan, error) {
+// addCatalogHits moves the counters of the catalog's mutants into hits.
+func addCatalogHits(hits map[string]int) map[string]int {
+	for name, n := range mutants.TakeVisits() {
+		hits[name] = int(n)
+	}
+	if mutants.Reached.Swap(false) {
+		hits[filepath.Base(os.Args[0])]++
+	}
+	return hits
+}
+
+// LoadPlan parses the job's plan, or draws it from the seed.
+func (j *Job) LoadPlan() (sim.Plan, error) {
 	if j.Plan != "" {
 		return sim.ParsePlan(j.Plan)
 	}

@@ -1,4 +1,4 @@
-package main
+package sweep
 
 import (
 	"errors"
@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
 	"sqsd/sim"
 )
@@ -41,13 +41,13 @@ type failureKind struct {
 
 // traced is a run that came to its end.
 type traced struct {
-	job  job
+	job  runner.Job
 	hash uint64 // of its trace
 }
 
 // failure is why a seed did not pass.
 type failure struct {
-	job      job
+	job      runner.Job
 	kind     string
 	text     string
 	broken   *model.Violation // nil if the run did not end, or not as another one
@@ -65,39 +65,39 @@ func newTally() tally {
 }
 
 // add books an outcome and returns the failures that it brings. usual says that the run was on the sweep's own store.
-func (t *tally) add(o outcome, usual bool) (failures []failure) {
-	first := !o.job.Other && usual
+func (t *tally) add(o runner.Outcome, usual bool) (failures []failure) {
+	first := !o.Job.Other && usual
 	if first {
 		t.seeds++
-		t.runs[o.job.Profile]++
+		t.runs[o.Job.Profile]++
 	}
 	fail := func(kind, text string, broken *model.Violation, commands ...string) {
-		if t.failed[o.job.Seed] {
+		if t.failed[o.Job.Seed] {
 			return
 		}
-		f := failure{o.job, kind, text, broken, commands}
-		t.failed[o.job.Seed] = true
+		f := failure{o.Job, kind, text, broken, commands}
+		t.failed[o.Job.Seed] = true
 		t.fail(f)
 		failures = append(failures, f)
 	}
-	r := o.result
+	r := o.Result
 	switch {
-	case o.err != nil:
-		fail(errorKind(o.err), o.err.Error(), nil, commandLine("replay", o.job))
+	case o.Err != nil:
+		fail(errorKind(o.Err), o.Err.Error(), nil, runner.CommandLine("replay", o.Job))
 		return failures
 	case r.Violation != nil:
-		fail(r.Violation.Kind(), r.Violation.Error(), r.Violation, commandLine("replay", o.job), commandLine("shrink", o.job))
+		fail(r.Violation.Kind(), r.Violation.Error(), r.Violation, runner.CommandLine("replay", o.Job), runner.CommandLine("shrink", o.Job))
 	}
 	if before, known := t.latest[r.Seed]; known && before.hash != r.Hash {
 		fail(notDeterministic, fmt.Sprintf("not deterministic: trace %016x in one run and %016x in another", r.Hash, before.hash), nil,
-			compare(before.job, o.job)...)
+			compare(before.job, o.Job)...)
 	}
-	t.latest[r.Seed] = traced{o.job, r.Hash}
+	t.latest[r.Seed] = traced{o.Job, r.Hash}
 	t.virtual += r.Virtual
 	t.events += r.Events
 	t.commands += r.Commands
 	switch {
-	case o.job.Other:
+	case o.Job.Other:
 		t.again++
 	case !first:
 		t.otherStore++
@@ -109,7 +109,7 @@ func (t *tally) add(o outcome, usual bool) (failures []failure) {
 		t.searches += r.Searches
 		t.inconclusive += r.Inconclusive
 		if r.Inconclusive > 0 {
-			t.unknown = append(t.unknown, fmt.Sprintf("seed %d: %s", r.Seed, describeInconclusive(r.Inconclusive, r.Searches)))
+			t.unknown = append(t.unknown, fmt.Sprintf("seed %d: %s", r.Seed, runner.DescribeInconclusive(r.Inconclusive, r.Searches)))
 		}
 		for name, times := range r.Probes { // order: only sums
 			m := t.probes[name]
@@ -117,10 +117,6 @@ func (t *tally) add(o outcome, usual bool) (failures []failure) {
 		}
 	}
 	return failures
-}
-
-func describeInconclusive(inconclusive, searches int) string {
-	return fmt.Sprintf("%d of %d porcupine searches took too many steps", inconclusive, searches)
 }
 
 // fail books a failure under its kind.
@@ -139,7 +135,7 @@ func (t *tally) fail(f failure) {
 
 // errorKind is the kind of failure of a run that did not end.
 func errorKind(err error) string {
-	for _, kind := range []error{errHung, errDied} {
+	for _, kind := range []error{runner.ErrHung, runner.ErrDied} {
 		if errors.Is(err, kind) {
 			return kind.Error()
 		}
@@ -149,48 +145,17 @@ func errorKind(err error) string {
 
 // String says what fails and what a person types to look into it.
 func (f failure) String() string {
-	return fmt.Sprintf("FAIL seed %d: %s\n%s", f.job.Seed, f.text, indented(f.commands))
-}
-
-// indented writes commands below what they are for.
-func indented(commands []string) string {
-	var b strings.Builder
-	for _, c := range commands {
-		fmt.Fprintf(&b, "     %s\n", c)
-	}
-	return b.String()
+	return fmt.Sprintf("FAIL seed %d: %s\n%s", f.job.Seed, f.text, runner.Indented(f.commands))
 }
 
 // compare is what a person types to see where two runs of a seed differ.
-func compare(a, b job) []string {
-	traced := func(j job, dir string) string {
-		return strings.Join(runtimeSettings(j.Other), " ") + " " + commandLine("replay", j) + " --trace --out " + dir
+func compare(a, b runner.Job) []string {
+	traced := func(j runner.Job, dir string) string {
+		return strings.Join(runner.RuntimeSettings(j.Other), " ") + " " + runner.CommandLine("replay", j) + " --trace --out " + dir
 	}
 	return []string{
 		traced(a, "out/a"), traced(b, "out/b"), fmt.Sprintf("diff out/a/seed-%d.trace out/b/seed-%d.trace", a.Seed, b.Seed),
 	}
-}
-
-// commandLine is what a person types to do something with a run.
-func commandLine(what string, j job) string {
-	c := fmt.Sprintf("go run ./cmd/sqssim %s --seed %d", what, j.Seed)
-	if j.Profile != sim.Default {
-		c += " --profile " + string(j.Profile)
-	}
-	return c + storeFlag(j.Pebble)
-}
-
-// planCommand is what a person types to make the run of a file's plan again.
-func planCommand(file string, pebble bool) string {
-	return "go run ./cmd/sqssim replay --plan " + text.ShellQuote(file) + storeFlag(pebble)
-}
-
-// storeFlag ends a command.
-func storeFlag(pebble bool) string {
-	if pebble {
-		return " --store pebble"
-	}
-	return ""
 }
 
 // expected returns how many of the sweep's runs should have reached a probe.

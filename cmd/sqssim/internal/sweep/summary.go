@@ -1,4 +1,4 @@
-package main
+package sweep
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
 	"sqsd/sim"
 )
@@ -133,7 +134,7 @@ func (s *summary) write(file string) error {
 	if err != nil {
 		return err
 	}
-	if err := writeFile(file+".new", append(text, '\n')); err != nil {
+	if err := runner.WriteFile(file+".new", append(text, '\n')); err != nil {
 		return err
 	}
 	return os.Rename(file+".new", file)
@@ -158,7 +159,7 @@ func (s *summary) print(out io.Writer) {
 		fmt.Fprintf(out, "%d seeds had inconclusive searches:\n  %s\n", len(s.Unknown), strings.Join(s.Unknown, "\n  "))
 	}
 	for _, f := range s.Failures {
-		fmt.Fprintf(out, "seed %d (failures of this kind: %d): %s\n%s", f.Seed, f.Seeds, f.Text, indented(f.Commands))
+		fmt.Fprintf(out, "seed %d (failures of this kind: %d): %s\n%s", f.Seed, f.Seeds, f.Text, runner.Indented(f.Commands))
 	}
 	s.printExcuses(out)
 	reached := 0
@@ -177,7 +178,7 @@ func (s *summary) print(out io.Writer) {
 		fmt.Fprintf(out, "FAIL: %d seeds had inconclusive searches; --max-inconclusive allows %d\n", len(s.Unknown), s.MaxInconclusiveSeeds)
 	}
 	if len(s.OutOfBand) > 0 {
-		fmt.Fprintf(out, "%d rates are outside their bands in cmd/sqssim/availability.go:\n  %s\n", len(s.OutOfBand),
+		fmt.Fprintf(out, "%d rates are outside their bands in cmd/sqssim/internal/sweep/availability.go:\n  %s\n", len(s.OutOfBand),
 			strings.Join(s.OutOfBand, "\n  "))
 	}
 	if len(s.NotReached) > 0 {

@@ -1,4 +1,4 @@
-package main
+package sweep
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/sim"
 )
 
@@ -26,7 +27,7 @@ func newSweep(t *testing.T, count uint64, profiles ...sim.Profile) *sweeping {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = null.Close() })
-	return &sweeping{start: 1, count: count, profiles: profiles, workers: 2, program: program, now: time.Now, progress: newProgress(null)}
+	return &sweeping{start: 1, count: count, profiles: profiles, workers: 2, program: program, now: time.Now, progress: runner.NewProgress(null)}
 }
 
 func TestASweepRunsProfilesInTurn(t *testing.T) {
@@ -68,7 +69,7 @@ func TestASweepOutlivesItsWorkers(t *testing.T) {
 		t.Fatalf("of %d seeds %v failed, want 2 and 4 of five", s.total.seeds, s.total.failed)
 	}
 	k := s.total.kinds[0]
-	if len(s.total.kinds) != 1 || k.kind != errDied.Error() || k.seeds != 2 || k.first.job.Seed != 2 {
+	if len(s.total.kinds) != 1 || k.kind != runner.ErrDied.Error() || k.seeds != 2 || k.first.job.Seed != 2 {
 		t.Errorf("kinds of failures: %d, the first %+v", len(s.total.kinds), k)
 	}
 	if !strings.Contains(k.first.text, "exit status 3") || !strings.Contains(k.first.text, "out of order") {
@@ -84,7 +85,7 @@ func TestASweepEndsRunsThatHang(t *testing.T) {
 	s := newSweep(t, 3, sim.Lite)
 	s.limit = time.Millisecond
 	s.run(context.Background(), func() {})
-	if k := s.total.kinds; len(k) != 1 || k[0].kind != errHung.Error() || k[0].seeds != 3 {
+	if k := s.total.kinds; len(k) != 1 || k[0].kind != runner.ErrHung.Error() || k[0].seeds != 3 {
 		t.Errorf("kinds of failures: %+v", k)
 	}
 }
@@ -134,11 +135,11 @@ func TestTooManyInconclusiveSearchesFailTheSweep(t *testing.T) {
 	}{{10, 1, 0.5, false}, {10, 2, 0.5, true}, {1000, 5, 0.5, false}, {1000, 6, 0.5, true}, {10, 1, 0, true}} {
 		s := &sweeping{now: time.Now, total: newTally(), maxInconclusive: c.percent}
 		for seed := range c.seeds {
-			r := result{Seed: uint64(seed), Searches: 7}
+			r := runner.Result{Seed: uint64(seed), Searches: 7}
 			if seed < c.inconclusive {
 				r.Inconclusive = 2
 			}
-			s.total.add(outcome{job: job{Seed: r.Seed}, result: r}, true)
+			s.total.add(runner.Outcome{Job: runner.Job{Seed: r.Seed}, Result: r}, true)
 		}
 		sum := s.summary()
 		if sum.tooManyInconclusive() != c.fails || sum.Searches != 7*c.seeds || sum.Inconclusive != 2*c.inconclusive {
@@ -163,29 +164,6 @@ func TestProbesThatAreNotReachedInTimeAreMissing(t *testing.T) {
 		if got := slices.Contains(all.missing(), name); got != c.missing {
 			t.Errorf("%d runs, reached %v: missing %v, want %v", c.runs, c.reached, got, c.missing)
 		}
-	}
-}
-
-// CI scripts written for 0.1.0 and 0.2.0 pass the older names and read the summary.
-func TestASweepAcceptsAndEchoesOlderNames(t *testing.T) {
-	var hashes []string
-	for _, names := range [][2]string{{"--require-marks", "ruin"}, {"--require-probes", "corruption"}} {
-		dir := t.TempDir()
-		summary, hash := filepath.Join(dir, "summary"), filepath.Join(dir, "hashes")
-		ok, err := sweep([]string{names[0], "--profiles", names[1], "--count", "1", "--rerun-every", "0", "--summary", summary, "--hashes",
-			hash})
-		if !ok || err != nil {
-			t.Fatalf("%v: %v, %v", names, ok, err)
-		}
-		holds(t, summary, `"`+names[1]+`"`, `"marks"`)
-		text, err := os.ReadFile(hash)
-		if err != nil {
-			t.Fatal(err)
-		}
-		hashes = append(hashes, string(text))
-	}
-	if hashes[0] != hashes[1] {
-		t.Errorf("the trace hashes differ: %q", hashes)
 	}
 }
 

@@ -1,4 +1,4 @@
-package main
+package sweep
 
 import (
 	"errors"
@@ -7,33 +7,36 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
 	"sqsd/sim"
 )
 
 func TestCommandsOfAFailureCanBeCarriedOut(t *testing.T) {
-	usual := job{Seed: 8, Profile: sim.Moves}
+	usual := runner.Job{Seed: 8, Profile: sim.Moves}
 	other, pebble := usual, usual
 	other.Other, pebble.Pebble = true, true
-	ran := func(j job, hash uint64) outcome { return outcome{job: j, result: result{Seed: j.Seed, Hash: hash}} }
+	ran := func(j runner.Job, hash uint64) runner.Outcome {
+		return runner.Outcome{Job: j, Result: runner.Result{Seed: j.Seed, Hash: hash}}
+	}
 	const (
 		replay = "go run ./cmd/sqssim replay --seed 8 --profile moves"
 		diff   = "diff out/a/seed-8.trace out/b/seed-8.trace"
 	)
 	for _, c := range []struct {
 		name     string
-		outcomes []outcome
+		outcomes []runner.Outcome
 		want     []string
 	}{
 		{"a violation can be shrunk",
-			[]outcome{{job: usual, result: result{Seed: 8, Violation: &model.Violation{Guarantee: model.Durable}}}},
+			[]runner.Outcome{{Job: usual, Result: runner.Result{Seed: 8, Violation: &model.Violation{Guarantee: model.Durable}}}},
 			[]string{replay, "go run ./cmd/sqssim shrink --seed 8 --profile moves"}},
-		{"a run that does not end cannot", []outcome{{job: usual, err: errHung}}, []string{replay}},
-		{"nor one that takes its process along", []outcome{{job: usual, err: errors.Join(errDied)}}, []string{replay}},
-		{"two processes", []outcome{ran(usual, 1), ran(other, 2)}, []string{
+		{"a run that does not end cannot", []runner.Outcome{{Job: usual, Err: runner.ErrHung}}, []string{replay}},
+		{"nor one that takes its process along", []runner.Outcome{{Job: usual, Err: errors.Join(runner.ErrDied)}}, []string{replay}},
+		{"two processes", []runner.Outcome{ran(usual, 1), ran(other, 2)}, []string{
 			"GOMAXPROCS=1 GOGC=600 " + replay + " --trace --out out/a",
 			"GOMAXPROCS=4 GOGC=25 " + replay + " --trace --out out/b", diff}},
-		{"two stores, the sample ended first", []outcome{ran(pebble, 1), ran(usual, 2)}, []string{
+		{"two stores, the sample ended first", []runner.Outcome{ran(pebble, 1), ran(usual, 2)}, []string{
 			"GOMAXPROCS=1 GOGC=600 " + replay + " --store pebble --trace --out out/a",
 			"GOMAXPROCS=1 GOGC=600 " + replay + " --trace --out out/b", diff}},
 	} {
@@ -41,7 +44,7 @@ func TestCommandsOfAFailureCanBeCarriedOut(t *testing.T) {
 			all := newTally()
 			var failures []failure
 			for _, o := range c.outcomes {
-				failures = append(failures, all.add(o, !o.job.Pebble)...)
+				failures = append(failures, all.add(o, !o.Job.Pebble)...)
 			}
 			if len(failures) != 1 || !slices.Equal(failures[0].commands, c.want) {
 				t.Errorf("%v, want the commands %q", failures, c.want)
@@ -53,7 +56,8 @@ func TestCommandsOfAFailureCanBeCarriedOut(t *testing.T) {
 func TestASweepReportsOverlapsAndRequiresThePossibleOnes(t *testing.T) {
 	possible := slices.DeleteFunc(sim.Pairs(), func(p sim.Pair) bool { return p.Impossible() != "" })
 	s := &sweeping{now: time.Now, total: newTally()}
-	s.total.add(outcome{job: job{Profile: sim.Default}, result: result{Probes: map[string]int{possible[0].Probe(): 3}}}, true)
+	r := runner.Result{Probes: map[string]int{possible[0].Probe(): 3}}
+	s.total.add(runner.Outcome{Job: runner.Job{Profile: sim.Default}, Result: r}, true)
 	if missing := s.summary().NotReached; len(missing) > 0 {
 		t.Errorf("one seed should have reached %q", missing)
 	}

@@ -1,4 +1,4 @@
-package main
+package runner
 
 import (
 	"bufio"
@@ -15,17 +15,18 @@ import (
 )
 
 const (
-	// runLimit is the wall time after which a run counts as hung.
-	runLimit = 5 * time.Minute
+	// RunLimit is the wall time after which a run counts as hung.
+	RunLimit = 5 * time.Minute
 	// keptStderr is how much of what a worker says on standard error when it dies is kept, in bytes.
 	keptStderr = 2000
 	// dumpLimit is how long a worker that hangs may take to say where.
 	dumpLimit = 10 * time.Second
 )
 
+// The errors of a run that did not finish.
 var (
-	errHung = errors.New("hung")
-	errDied = errors.New("the worker process died")
+	ErrHung = errors.New("hung")
+	ErrDied = errors.New("the worker process died")
 )
 
 // worker is a worker process as its parent sees it.
@@ -37,8 +38,8 @@ type worker struct {
 	stderr  stderrHead
 }
 
-// runtimeSettings are those of the Go runtime that a worker gets in its environment.
-func runtimeSettings(other bool) []string {
+// RuntimeSettings are those of the Go runtime that a worker gets in its environment.
+func RuntimeSettings(other bool) []string {
 	if other {
 		return []string{"GOMAXPROCS=4", "GOGC=25"}
 	}
@@ -46,10 +47,10 @@ func runtimeSettings(other bool) []string {
 }
 
 // startWorker starts a process of the program at a path.
-func startWorker(program string, other bool) (*worker, error) {
-	w := &worker{command: exec.Command(program, workerCommand)}
+func startWorker(program string, env []string) (*worker, error) {
+	w := &worker{command: exec.Command(program, WorkerCommand)}
 	w.command.Stderr = &w.stderr
-	w.command.Env = append(os.Environ(), runtimeSettings(other)...)
+	w.command.Env = append(os.Environ(), env...)
 	in, err := w.command.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -62,10 +63,10 @@ func startWorker(program string, other bool) (*worker, error) {
 	return w, w.command.Start()
 }
 
-// do runs a job. After an error, which is errHung or errDied with the beginning of standard error, the worker can only be
+// do runs a job. After an error, which is ErrHung or ErrDied with the beginning of standard error, the worker can only be
 // stopped.
-func (w *worker) do(j job) (r result, err error) {
-	limit := cmp.Or(j.Limit, runLimit)
+func (w *worker) do(j Job) (r Result, err error) {
+	limit := cmp.Or(j.Limit, RunLimit)
 	over := time.AfterFunc(limit, func() {
 		_ = w.command.Process.Signal(syscall.SIGQUIT) // the runtime says where it hangs, and ends
 	})
@@ -81,9 +82,9 @@ func (w *worker) do(j job) (r result, err error) {
 	_ = w.in.Close()
 	how := w.command.Wait()
 	if hung {
-		return r, fmt.Errorf("%w: no result after %v%s", errHung, limit, w.stderr.quote())
+		return r, fmt.Errorf("%w: no result after %v%s", ErrHung, limit, w.stderr.quote())
 	}
-	return r, fmt.Errorf("%w: %v%s", errDied, how, w.stderr.quote())
+	return r, fmt.Errorf("%w: %v%s", ErrDied, how, w.stderr.quote())
 }
 
 // stop ends the process.

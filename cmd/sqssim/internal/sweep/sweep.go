@@ -1,4 +1,5 @@
-package main
+// Package sweep implements "sqssim sweep": it runs many seeds, and sums up their failures, coverage and availability.
+package sweep
 
 import (
 	"context"
@@ -9,12 +10,12 @@ import (
 	"os/signal"
 	"runtime"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
 
+	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/sim"
 )
 
@@ -37,11 +38,11 @@ type sweeping struct {
 	over     context.Context // ends the sweep early
 	end      context.CancelFunc
 	total    tally
-	progress progress
+	progress runner.Progress
 }
 
-// sweep runs many seeds, and a sample of them again.
-func sweep(args []string) (bool, error) {
+// Run runs many seeds, and a sample of them again.
+func Run(args []string) (bool, error) {
 	flags := flag.NewFlagSet("sweep", flag.ExitOnError)
 	s, finish := sweepFlags(flags)
 	requireProbes := flags.Bool("require-probes", false,
@@ -50,7 +51,7 @@ func sweep(args []string) (bool, error) {
 	showProbes := flags.Bool("show-probes", false, "print the hit count of every coverage probe, and the matrices of activities and features")
 	file := flags.String("summary", "", "write a JSON summary to this `file`, after each new kind of failure and at the end")
 	hashes := flags.String("hashes", "", "write the trace hash of every seed to this `file`")
-	if err := parseFlags(flags, args); err != nil {
+	if err := runner.ParseFlags(flags, args); err != nil {
 		return false, err
 	}
 	if err := finish(); err != nil {
@@ -62,14 +63,14 @@ func sweep(args []string) (bool, error) {
 	}
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	s.progress = newProgress(os.Stderr)
+	s.progress = runner.NewProgress(os.Stderr)
 	var writing error
 	s.run(interrupted, func() {
 		if *file != "" {
 			writing = errors.Join(writing, s.summary().write(*file))
 		}
 	})
-	s.progress.end()
+	s.progress.End()
 	if interrupted.Err() != nil {
 		fmt.Println("interrupted: the results cover only the seeds that finished")
 	}
@@ -95,19 +96,19 @@ func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 	flags.IntVar(&s.workers, "workers", runtime.NumCPU(), "number of parallel runs")
 	flags.Uint64Var(&s.rerunEvery, "rerun-every", 20,
 		"check determinism: rerun one in `K` seeds in another process, and one in K on the other store; 0 disables")
-	flags.DurationVar(&s.limit, "run-limit", runLimit, "report a run as hung after this long")
+	flags.DurationVar(&s.limit, "run-limit", runner.RunLimit, "report a run as hung after this long")
 	flags.IntVar(&s.maxKinds, "max-kinds", 0, "stop after this many distinct kinds of failure; 0 means no limit")
 	flags.Float64Var(&s.maxInconclusive, "max-inconclusive", 0.5,
 		"fail if more than this `percentage` of the seeds, rounded up, has a linearizability search without a verdict")
 	return s, func() (err error) {
 		s.start = firstSeed(*start)
-		if s.profiles, err = parseProfiles(*profiles); err != nil {
+		if s.profiles, err = runner.ParseProfiles(*profiles); err != nil {
 			return err
 		}
 		if s.count == 0 && s.lasts == 0 {
 			s.count = 1000
 		}
-		if s.pebble, err = parseStore(*store); err != nil {
+		if s.pebble, err = runner.ParseStore(*store); err != nil {
 			return err
 		}
 		if !(s.maxInconclusive >= 0 && s.maxInconclusive <= 100) {
@@ -120,17 +121,6 @@ func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 	}
 }
 
-func parseProfiles(list string) (profiles []sim.Profile, err error) {
-	for name := range strings.SplitSeq(list, ",") {
-		p, err := sim.ParseProfile(name)
-		if err != nil {
-			return nil, err
-		}
-		profiles = append(profiles, p)
-	}
-	return profiles, nil
-}
-
 // firstSeed is the seed that a text stands for: its number, or one of 40 bits that another text is mixed into.
 func firstSeed(text string) uint64 {
 	if n, err := strconv.ParseUint(text, 10, 64); err == nil {
@@ -139,26 +129,16 @@ func firstSeed(text string) uint64 {
 	return xxhash.Sum64String(text) >> 24
 }
 
-func parseStore(name string) (pebble bool, err error) {
-	switch name {
-	case "mem":
-		return false, nil
-	case "pebble":
-		return true, nil
-	}
-	return false, fmt.Errorf("unknown store %q: want mem or pebble", name)
-}
-
 // run makes the runs until there are no more, time is up, there are enough kinds of failures, or ctx ends. It calls newKind after
 // the first failure of each kind, and at the end.
 func (s *sweeping) run(ctx context.Context, newKind func()) {
 	s.began, s.total = s.now(), newTally()
 	s.over, s.end = context.WithCancel(ctx)
 	defer s.end()
-	jobs := make(chan job)
+	jobs := make(chan runner.Job)
 	go s.plan(jobs)
-	for o := range runJobs(s.program, s.workers, jobs, s.over.Done()) {
-		if o.err != nil && ctx.Err() != nil {
+	for o := range runner.RunJobs(s.program, s.workers, jobs, s.over.Done()) {
+		if o.Err != nil && ctx.Err() != nil {
 			continue // an interrupt from the terminal ends the workers, too
 		}
 		kinds := len(s.total.kinds)
@@ -174,16 +154,16 @@ func (s *sweeping) run(ctx context.Context, newKind func()) {
 }
 
 // plan sends the jobs: every seed, and of some seeds a second run in another process, or on the other store.
-func (s *sweeping) plan(jobs chan<- job) {
+func (s *sweeping) plan(jobs chan<- runner.Job) {
 	defer close(jobs)
-	send := func(j job) {
+	send := func(j runner.Job) {
 		select {
 		case jobs <- j:
 		case <-s.over.Done():
 		}
 	}
 	for i := uint64(0); (s.count == 0 || i < s.count) && s.over.Err() == nil; i++ {
-		j := job{Seed: s.start + i, Profile: s.profileOf(s.start + i), Pebble: s.pebble, Limit: s.limit}
+		j := runner.Job{Seed: s.start + i, Profile: s.profileOf(s.start + i), Pebble: s.pebble, Limit: s.limit}
 		send(j)
 		if s.rerunEvery == 0 {
 			continue
@@ -204,16 +184,16 @@ func (s *sweeping) profileOf(seed uint64) sim.Profile {
 }
 
 // addOutcome books the outcome of a run.
-func (s *sweeping) addOutcome(o outcome) {
+func (s *sweeping) addOutcome(o runner.Outcome) {
 	t := &s.total
-	for _, f := range t.add(o, o.job.Pebble == s.pebble) {
-		s.progress.end()
+	for _, f := range t.add(o, o.Job.Pebble == s.pebble) {
+		s.progress.End()
 		fmt.Print(f)
 	}
 	of := "seeds"
 	if s.count > 0 {
 		of = fmt.Sprintf("of %d seeds", s.count)
 	}
-	s.progress.show("%d %s, %d failed, %d rerun, %d on the other store, %.0f seeds/min", t.seeds, of, len(t.failed), t.again,
+	s.progress.Show("%d %s, %d failed, %d rerun, %d on the other store, %.0f seeds/min", t.seeds, of, len(t.failed), t.again,
 		t.otherStore, float64(t.seeds)/s.now().Sub(s.began).Minutes())
 }

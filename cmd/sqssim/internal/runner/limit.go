@@ -1,4 +1,4 @@
-package main
+package runner
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"time"
@@ -20,10 +21,8 @@ const (
 	deadlockLimit = 20 * time.Second
 )
 
-var errOverLimit = errors.New("the process was killed")
-
-// cpuLimit is generous because a harmless mutant can turn a seed into a different and longer run.
-func cpuLimit(baseline time.Duration) time.Duration { return 5*time.Second + 8*baseline }
+// ErrOverLimit is the failure of a process that has used too much CPU time or memory, or is deadlocked.
+var ErrOverLimit = errors.New("the process was killed")
 
 type processUsage struct {
 	cpu    time.Duration
@@ -60,6 +59,7 @@ func supervise(ctx context.Context, p *os.Process, limit time.Duration, wait fun
 		case err = <-done:
 			finished = true
 		case <-ticks:
+		case <-ctx.Done():
 		}
 		if now, ok := usageOf(p); ok {
 			if idle += limitInterval; !now.asleep || now.cpu != last.cpu {
@@ -73,11 +73,11 @@ func supervise(ctx context.Context, p *os.Process, limit time.Duration, wait fun
 		case finished:
 			return used, err
 		case used > limit:
-			err = fmt.Errorf("%w after %v of CPU time", errOverLimit, limit)
+			err = fmt.Errorf("%w after %v of CPU time", ErrOverLimit, limit)
 		case last.memory > mutantMemoryLimit:
-			err = fmt.Errorf("%w at %d MiB of memory", errOverLimit, last.memory>>20)
+			err = fmt.Errorf("%w at %d MiB of memory", ErrOverLimit, last.memory>>20)
 		case idle > deadlockLimit:
-			err = fmt.Errorf("%w after blocking for %v", errOverLimit, deadlockLimit)
+			err = fmt.Errorf("%w after blocking for %v", ErrOverLimit, deadlockLimit)
 		default:
 			err = ctx.Err()
 		}
@@ -90,41 +90,33 @@ func supervise(ctx context.Context, p *os.Process, limit time.Duration, wait fun
 // interruption returns an error if a process has ended for a reason that says nothing about its mutant. Ctrl+C can reach the process
 // before it ends ctx, so a signal that supervise has not sent counts too.
 func interruption(ctx context.Context, state *os.ProcessState, failure error) (err error) {
-	if state != nil && !state.Exited() && !errors.Is(failure, errOverLimit) {
+	if state != nil && !state.Exited() && !errors.Is(failure, ErrOverLimit) {
 		err = failure
 	}
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// limitedWorker is a supervised worker process that starts on demand.
-type limitedWorker struct {
-	program string
-	process *worker
-}
-
-// do runs a job. A crash or an exceeded limit is part of the outcome, not an error.
-func (w *limitedWorker) do(ctx context.Context, j job, limit time.Duration) (o outcome, used time.Duration, err error) {
-	if w.process == nil {
-		if w.process, err = startWorker(w.program, false); err != nil {
-			return o, 0, err
-		}
+// RunLimited runs a job in a new worker process. A crash or an exceeded limit is part of the outcome, not an error.
+func RunLimited(ctx context.Context, program string, j Job, cpu time.Duration) (o Outcome, err error) {
+	w, err := startWorker(program, append(RuntimeSettings(j.Other), fmt.Sprintf("GOMEMLIMIT=%d", int64(toggle.SoftMemoryLimit))))
+	if err != nil {
+		return o, err
 	}
-	o.job = j
+	o.Job = j
 	j.Limit = time.Hour // The limit on CPU time replaces the one on wall time.
-	command := w.process.command
-	used, o.err = supervise(ctx, command.Process, limit, func() (err error) {
-		o.result, err = w.process.do(j)
+	o.CPU, o.Err = supervise(ctx, w.command.Process, cpu, func() (err error) {
+		o.Result, err = w.do(j)
 		return err
 	})
-	if o.err != nil {
-		w.stop()
-	}
-	return o, used, interruption(ctx, command.ProcessState, o.err)
+	w.stop()
+	return o, interruption(ctx, w.command.ProcessState, o.Err)
 }
 
-func (w *limitedWorker) stop() {
-	if w.process != nil {
-		w.process.stop()
-		w.process = nil
+// ExecLimited is like [RunLimited] for any command.
+func ExecLimited(ctx context.Context, command *exec.Cmd, cpu time.Duration) (failure, err error) {
+	if err := command.Start(); err != nil {
+		return nil, err
 	}
+	_, failure = supervise(ctx, command.Process, cpu, command.Wait)
+	return failure, interruption(ctx, command.ProcessState, failure)
 }

@@ -1,0 +1,61 @@
+package mutate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"sqsd/cmd/sqssim/internal/runner"
+	"sqsd/sim"
+)
+
+// hopelessSeeds is the number of failing baselines that ends a campaign if none has passed.
+const hopelessSeeds = 10
+
+// cpuLimit is generous because a harmless mutant can turn a seed into a different and longer run.
+func cpuLimit(baseline time.Duration) time.Duration { return 5*time.Second + 8*baseline }
+
+func jobFor(seed uint64, profiles []sim.Profile) runner.Job {
+	return runner.Job{Seed: seed, Profile: profiles[seed%uint64(len(profiles))]}
+}
+
+// baseline runs a job without a mutant, once for all mutants.
+func (c *campaign) baseline(ctx context.Context, j runner.Job) (runner.Outcome, error) {
+	run, _ := c.baselines.LoadOrStore(j, sync.OnceValues(func() (runner.Outcome, error) {
+		return c.execute(ctx, c.binary(unmutatedName), j, runner.RunLimit)
+	}))
+	return run.(func() (runner.Outcome, error))()
+}
+
+// learnBaseline adds a job's baseline to the index, and leaves the seed out if that fails.
+func (c *campaign) learnBaseline(ctx context.Context, j runner.Job) error {
+	o, err := c.baseline(ctx, j)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := c.known.at(j)
+	if err != nil || f.exact {
+		return err
+	}
+	f.Outcome, f.exact = o, true
+	if !f.broken() {
+		c.passing++
+		return nil
+	}
+	c.leaveOut(runner.CommandLine("replay", j) + ": " + failureOf(o).Headline)
+	if c.passing == 0 && uint64(len(c.leftOut)) >= min(c.seeds, hopelessSeeds) {
+		err = errors.New("every seed fails without a mutant")
+	}
+	return cmp.Or(c.writeSummary(), err)
+}
+
+func (c *campaign) sweepBaselines(ctx context.Context) error {
+	return c.each(ctx, "baseline seeds", int(c.seeds), func(i int) error { return c.learnBaseline(ctx, jobFor(uint64(i+1), c.profiles)) })
+}
+
+// leaveOut reports a seed or test that fails without a mutant.
+func (c *campaign) leaveOut(failure string) {
+	c.printf("FAIL without a mutant, left out: %s\n", failure)
+	c.leftOut = append(c.leftOut, failure)
+}

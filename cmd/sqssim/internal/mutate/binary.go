@@ -1,0 +1,71 @@
+package mutate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strconv"
+	"syscall"
+
+	"github.com/cespare/xxhash/v2"
+
+	"sqsd/sim/mutants"
+)
+
+// unmutatedName is the name under which the binary activates no mutant.
+const unmutatedName = "sqssim"
+
+// binary returns the path under which the binary activates the named mutant. Each has its own directory, because IDs may differ only in
+// case, which some file systems ignore.
+func (c *campaign) binary(name string) string {
+	return filepath.Join(c.dir, strconv.FormatUint(xxhash.Sum64String(name), 16), name)
+}
+
+// withBinaries builds the selected mutants, calls use, and removes them, also after an interrupt.
+func (c *campaign) withBinaries(use func(context.Context) error) (err error) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if c.dir, err = os.MkdirTemp("", "sqssim-mutants-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(c.dir)
+	if err := mutants.Build(c.root, "./cmd/sqssim", c.binary(unmutatedName), c.overlay); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	for _, m := range c.selected {
+		link := c.binary(m.ID)
+		if err := cmp.Or(os.Mkdir(filepath.Dir(link), 0o755), os.Link(c.binary(unmutatedName), link)); err != nil {
+			return err
+		}
+	}
+	return use(ctx)
+}
+
+// ExitStatus ends a command that another process has run and reported.
+type ExitStatus int
+
+func (s ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)) }
+
+// Delegate builds a mutant and runs a command in it. It returns an [ExitStatus] if the command ran.
+func Delegate(name string, args []string) error {
+	c := &campaign{options: options{only: name}}
+	if err := c.load(); err != nil {
+		return err
+	}
+	if c.selected[0].ID != name {
+		return fmt.Errorf("unknown mutant %q: want a single name, such as %s", name, c.selected[0].ID)
+	}
+	return c.withBinaries(func(ctx context.Context) error {
+		run := exec.CommandContext(ctx, c.binary(name), args...)
+		run.Stdin, run.Stdout, run.Stderr = os.Stdin, os.Stdout, os.Stderr
+		run.Cancel = func() error { return run.Process.Signal(syscall.SIGTERM) } // lets shrink save its plan
+		if err := run.Run(); run.ProcessState == nil || !run.ProcessState.Exited() {
+			return err
+		}
+		return ExitStatus(run.ProcessState.ExitCode())
+	})
+}

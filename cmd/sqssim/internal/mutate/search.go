@@ -1,0 +1,156 @@
+package mutate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/cmd/sqssim/internal/runner"
+	"sqsd/model"
+	"sqsd/sim"
+)
+
+// A search continues after a failure with an unexpected headline, up to these limits.
+const (
+	maxUnexpected       = 10
+	runsAfterUnexpected = 200
+)
+
+// search looks for a seed that catches one mutant. Its exported fields are part of the JSON summary.
+type search struct {
+	mutant
+	ReachingSeeds int         `json:"reachingSeeds"`
+	Runs          uint64      `json:"runs"`
+	ChangedTraces int         `json:"changedTraces"`
+	Catch         *failure    `json:"catch,omitempty"`
+	Unexpected    []*failure  `json:"unexpected,omitempty"`
+	UnitTests     *unitResult `json:"unitTests,omitempty"` // nil if they were not tried
+
+	profiles      []sim.Profile
+	hint          uint64 // the seed to try first, or 0
+	tried         map[uint64]bool
+	triedProfiles map[sim.Profile]int
+	triedProbes   map[string]int
+
+	maxRuns    uint64
+	pending    int               // trials that are not judged yet
+	reached    uint64            // runs that executed the mutated code
+	uncompared map[uint64]uint64 // their trace hashes by seed, until the baseline is known
+	toCompare  []uint64          // those seeds, until their baseline is scheduled
+	done       bool
+
+	cpu        time.Duration
+	shrunkSize int // operations and faults
+}
+
+// failure is a run that fails.
+type failure struct {
+	Seed      uint64      `json:"seed"`
+	Profile   sim.Profile `json:"profile"`
+	Guarantee string      `json:"guarantee"` // "crash" or "limit" if the run did not finish
+	Headline  string      `json:"headline"`
+
+	check model.Checker // empty if the run did not finish
+}
+
+// failureOf returns nil if a run has passed.
+func failureOf(o runner.Outcome) *failure {
+	f := &failure{Seed: o.Job.Seed, Profile: o.Job.Profile, Guarantee: "crash"}
+	switch v := o.Result.Violation; {
+	case v != nil:
+		f.Guarantee, f.check, o.Err = string(v.Guarantee), v.Check, v
+	case errors.Is(o.Err, runner.ErrOverLimit):
+		f.Guarantee = "limit"
+	case o.Err == nil:
+		return nil
+	}
+	f.Headline = fmt.Sprintf("%.400s", o.Err)
+	return f
+}
+
+func (f *failure) job() runner.Job { return runner.Job{Seed: f.Seed, Profile: f.Profile} }
+
+func (c *campaign) newSearch(m mutant) *search {
+	s := &search{
+		mutant: m, profiles: c.profiles, maxRuns: cmp.Or(c.runs, c.seeds), uncompared: map[uint64]uint64{},
+		tried: map[uint64]bool{}, triedProfiles: map[sim.Profile]int{}, triedProbes: map[string]int{},
+	}
+	if s.profiles == nil {
+		s.profiles, s.hint = []sim.Profile{m.profile}, m.recorded
+	}
+	return s
+}
+
+// seemsEquivalent reports whether enough runs have reached a mutant, and none is known to have changed its trace.
+func (c *campaign) seemsEquivalent(s *search) bool {
+	return c.equivalentAfter > 0 && s.ChangedTraces == 0 && s.reached >= c.equivalentAfter+recordedSeedFactor*s.recorded
+}
+
+// nextTrial returns nil if a search has nothing to run. That ends the search, unless it has pending trials.
+func (c *campaign) nextTrial(ctx context.Context, s *search) *trial {
+	t, ok := &trial{search: s, compare: c.seemsEquivalent(s), cpu: runner.RunLimit, ended: make(chan struct{})}, false
+	switch {
+	case t.compare && len(s.toCompare) > 0: // only now, so that a mutant that is caught earlier costs no baselines
+		t.job, s.toCompare, ok = jobFor(s.toCompare[0], s.profiles), s.toCompare[1:], true
+	case !t.compare && uint64(len(s.tried)) < s.maxRuns:
+		t.job, ok = c.known.take(s, c.seeds)
+	}
+	if !ok {
+		s.done = s.pending == 0
+		return nil
+	}
+	if f := c.known[t.job]; f.exact && s.headlines == nil { // Other mutants need the time to show their violation.
+		t.cpu = cpuLimit(f.CPU)
+	}
+	s.pending++
+	t.ctx, t.cancel = context.WithCancel(ctx)
+	return t
+}
+
+// judge waits for a trial and adds it to its search.
+func (c *campaign) judge(ctx context.Context, t *trial) error {
+	<-t.ended
+	err := cmp.Or(context.Cause(ctx), t.err)
+	if err == nil && t.needsBaseline() {
+		err = c.learnBaseline(ctx, t.job)
+	}
+	if err != nil {
+		return err
+	}
+	s, facts := t.search, c.known[t.job]
+	if s.pending--; !t.compare {
+		s.addRun(t.outcome, facts)
+	}
+	if hash, ok := s.uncompared[t.job.Seed]; ok && !facts.exact {
+		s.toCompare = append(s.toCompare, t.job.Seed)
+	} else if ok {
+		if delete(s.uncompared, t.job.Seed); hash != facts.Result.Hash {
+			s.ChangedTraces++
+		}
+	}
+	s.done = s.Catch != nil || len(s.Unexpected) == maxUnexpected || s.Runs == s.maxRuns || c.seemsEquivalent(s) && len(s.uncompared) == 0
+	return nil
+}
+
+func (s *search) addRun(o runner.Outcome, facts *seedFacts) {
+	s.Runs++
+	s.cpu += o.CPU
+	facts.estimate(o.Result)
+	f := failureOf(o)
+	if facts.broken() || f == nil && o.Result.Hits[s.ID] == 0 {
+		return
+	}
+	if s.reached++; f == nil {
+		s.uncompared[o.Job.Seed] = o.Result.Hash
+		return
+	}
+	if s.ChangedTraces++; s.headlines == nil || slices.Contains(s.headlines, f.Guarantee) {
+		s.Catch = f
+		facts.caught[s.class]++
+		return
+	}
+	s.Unexpected, s.maxRuns = append(s.Unexpected, f), min(s.maxRuns, s.Runs+runsAfterUnexpected)
+}
