@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/model"
 	"sqsd/sim"
 )
 
@@ -61,17 +60,6 @@ type summary struct {
 	Overlaps []summaryOverlap `json:"overlaps"`
 }
 
-// summaryFailure is one kind of failure.
-type summaryFailure struct {
-	Kind  string `json:"kind"`
-	Seeds int    `json:"seeds"` // that fail so
-	Seed  uint64 `json:"seed"`  // the lowest
-	Text  string `json:"text"`
-	// Violation is nil if the run hung, crashed or was not deterministic.
-	Violation *model.Violation `json:"violation,omitempty"`
-	Commands  []string         `json:"commands"` // to look into it
-}
-
 // summaryProbe counts the runs that reached a probe, and its hits.
 type summaryProbe struct {
 	Name     string  `json:"name"`
@@ -89,14 +77,10 @@ func (s *sweeping) summary() *summary {
 		Virtual: t.virtual.Round(time.Second).String(), Took: took.Round(time.Second).String(),
 		SeedsPerMinute: float64(t.seeds) / max(took.Minutes(), 1.0/60),
 		Unknown:        t.unknown, NotReached: t.missing(), Overlaps: t.overlaps(),
-		Judged: t.judged, Excused: t.excused,
+		Judged: t.judged, Excused: t.excused, Failures: t.groups(),
 		Searches: t.searches, Inconclusive: t.inconclusive, MaxInconclusiveSeeds: int(math.Ceil(float64(t.seeds) * s.maxInconclusive / 100)),
 	}
 	sum.addAvailability(t.availability)
-	for _, k := range t.kinds {
-		f := k.first
-		sum.Failures = append(sum.Failures, summaryFailure{k.kind, k.seeds, f.job.Seed, f.text, f.broken, f.commands})
-	}
 	names := slices.Clone(sim.Probes)
 	for name := range t.probes { // order: sorted below
 		if !slices.Contains(sim.Probes, name) {
@@ -158,9 +142,7 @@ func (s *summary) print(out io.Writer) {
 	if len(s.Unknown) > 0 {
 		fmt.Fprintf(out, "%d seeds had inconclusive searches:\n  %s\n", len(s.Unknown), strings.Join(s.Unknown, "\n  "))
 	}
-	for _, f := range s.Failures {
-		fmt.Fprintf(out, "seed %d (failures of this kind: %d): %s\n%s", f.Seed, f.Seeds, f.Text, runner.Indented(f.Commands))
-	}
+	s.printGroups(out)
 	s.printExcuses(out)
 	reached := 0
 	for _, p := range s.Probes {

@@ -49,7 +49,7 @@ func Run(args []string) (bool, error) {
 		"fail if a sweep of this size misses a coverage probe or a pair of activities or features, or if a rate of excuses leaves its band")
 	flags.BoolVar(requireProbes, "require-marks", false, "")
 	showProbes := flags.Bool("show-probes", false, "print the hit count of every coverage probe, and the matrices of activities and features")
-	file := flags.String("summary", "", "write a JSON summary to this `file`, after each new kind of failure and at the end")
+	file := flags.String("summary", "", "write a JSON summary to this `file`, after each new cause of failure and at the end")
 	hashes := flags.String("hashes", "", "write the trace hash of every seed to this `file`")
 	if err := runner.ParseFlags(flags, args); err != nil {
 		return false, err
@@ -97,7 +97,7 @@ func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 	flags.Uint64Var(&s.rerunEvery, "rerun-every", 20,
 		"check determinism: rerun one in `K` seeds in another process, and one in K on the other store; 0 disables")
 	flags.DurationVar(&s.limit, "run-limit", runner.RunLimit, "report a run as hung after this long")
-	flags.IntVar(&s.maxKinds, "max-kinds", 0, "stop after this many distinct kinds of failure; 0 means no limit")
+	flags.IntVar(&s.maxKinds, "max-kinds", 0, "stop after this many distinct causes of failure; 0 means no limit")
 	flags.Float64Var(&s.maxInconclusive, "max-inconclusive", 0.5,
 		"fail if more than this `percentage` of the seeds, rounded up, has a linearizability search without a verdict")
 	return s, func() (err error) {
@@ -141,12 +141,12 @@ func (s *sweeping) run(ctx context.Context, newKind func()) {
 		if o.Err != nil && ctx.Err() != nil {
 			continue // an interrupt from the terminal ends the workers, too
 		}
-		kinds := len(s.total.kinds)
+		kinds := len(s.total.byCause)
 		s.addOutcome(o)
-		if len(s.total.kinds) > kinds {
+		if len(s.total.byCause) > kinds {
 			newKind()
 		}
-		if s.lasts > 0 && s.now().Sub(s.began) >= s.lasts || s.maxKinds > 0 && len(s.total.kinds) >= s.maxKinds {
+		if s.lasts > 0 && s.now().Sub(s.began) >= s.lasts || s.maxKinds > 0 && len(s.total.byCause) >= s.maxKinds {
 			s.end()
 		}
 	}

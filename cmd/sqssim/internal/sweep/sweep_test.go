@@ -27,7 +27,9 @@ func newSweep(t *testing.T, count uint64, profiles ...sim.Profile) *sweeping {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = null.Close() })
-	return &sweeping{start: 1, count: count, profiles: profiles, workers: 2, program: program, now: time.Now, progress: runner.NewProgress(null)}
+	return &sweeping{
+		start: 1, count: count, profiles: profiles, workers: 2, program: program, now: time.Now, progress: runner.NewProgress(null),
+	}
 }
 
 func TestASweepRunsProfilesInTurn(t *testing.T) {
@@ -44,7 +46,7 @@ func TestASweepRunsProfilesInTurn(t *testing.T) {
 		t.Errorf("%d seeds ran again and %d on the other store, want 2 and 1", s.total.again, s.total.otherStore)
 	}
 	if len(s.total.failed) > 0 {
-		t.Errorf("%v failed", s.total.kinds[0].first)
+		t.Errorf("%v failed", s.total.groups()[0].Text)
 	}
 }
 
@@ -68,12 +70,12 @@ func TestASweepOutlivesItsWorkers(t *testing.T) {
 	if s.total.seeds != 5 || !s.total.failed[2] || !s.total.failed[4] || len(s.total.failed) != 2 {
 		t.Fatalf("of %d seeds %v failed, want 2 and 4 of five", s.total.seeds, s.total.failed)
 	}
-	k := s.total.kinds[0]
-	if len(s.total.kinds) != 1 || k.kind != runner.ErrDied.Error() || k.seeds != 2 || k.first.job.Seed != 2 {
-		t.Errorf("kinds of failures: %d, the first %+v", len(s.total.kinds), k)
+	k := s.total.groups()[0]
+	if len(s.total.groups()) != 1 || k.Kind != runner.ErrDied.Error() || k.Seeds != 2 || k.Seed != 2 {
+		t.Errorf("kinds of failures: %d, the first %+v", len(s.total.groups()), k)
 	}
-	if !strings.Contains(k.first.text, "exit status 3") || !strings.Contains(k.first.text, "out of order") {
-		t.Errorf("the text does not say how the worker ended: %s", k.first.text)
+	if !strings.Contains(k.Text, "exit status 3") || !strings.Contains(k.Text, "out of order") {
+		t.Errorf("the text does not say how the worker ended: %s", k.Text)
 	}
 	if kinds != 2 {
 		t.Errorf("told of %d kinds and the end, want both once", kinds)
@@ -85,7 +87,7 @@ func TestASweepEndsRunsThatHang(t *testing.T) {
 	s := newSweep(t, 3, sim.Lite)
 	s.limit = time.Millisecond
 	s.run(context.Background(), func() {})
-	if k := s.total.kinds; len(k) != 1 || k[0].kind != runner.ErrHung.Error() || k[0].seeds != 3 {
+	if k := s.total.groups(); len(k) != 1 || k[0].Kind != runner.ErrHung.Error() || k[0].Seeds != 3 {
 		t.Errorf("kinds of failures: %+v", k)
 	}
 }

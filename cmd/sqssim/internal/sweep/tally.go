@@ -18,7 +18,7 @@ type tally struct {
 	runs                     map[sim.Profile]int // of seeds, the first ones
 	latest                   map[uint64]traced   // by seed
 	failed                   map[uint64]bool
-	kinds                    []*failureKind // in the order in which they were seen
+	byCause                  map[string][]failure
 	searches, inconclusive   int
 	judged, excused          int
 	availability             availabilityTally
@@ -32,13 +32,6 @@ type tally struct {
 // probeCount counts the runs that reached a probe, and its hits.
 type probeCount struct{ runs, times int }
 
-// failureKind is failures that are taken for the same.
-type failureKind struct {
-	kind  string
-	first failure // of the lowest seed
-	seeds int
-}
-
 // traced is a run that came to its end.
 type traced struct {
 	job  runner.Job
@@ -48,7 +41,7 @@ type traced struct {
 // failure is why a seed did not pass.
 type failure struct {
 	job      runner.Job
-	kind     string
+	events   int
 	text     string
 	broken   *model.Violation // nil if the run did not end, or not as another one
 	commands []string         // that a person types to look into it
@@ -60,7 +53,7 @@ const notDeterministic = "not deterministic"
 func newTally() tally {
 	return tally{
 		runs: map[sim.Profile]int{}, latest: map[uint64]traced{}, failed: map[uint64]bool{}, probes: map[string]probeCount{},
-		availability: newAvailabilityTally(),
+		availability: newAvailabilityTally(), byCause: map[string][]failure{},
 	}
 }
 
@@ -71,13 +64,13 @@ func (t *tally) add(o runner.Outcome, usual bool) (failures []failure) {
 		t.seeds++
 		t.runs[o.Job.Profile]++
 	}
-	fail := func(kind, text string, broken *model.Violation, commands ...string) {
+	fail := func(cause, text string, broken *model.Violation, commands ...string) {
 		if t.failed[o.Job.Seed] {
 			return
 		}
-		f := failure{o.Job, kind, text, broken, commands}
+		f := failure{o.Job, o.Result.Events, text, broken, commands}
 		t.failed[o.Job.Seed] = true
-		t.fail(f)
+		t.byCause[cause] = append(t.byCause[cause], f)
 		failures = append(failures, f)
 	}
 	r := o.Result
@@ -86,7 +79,7 @@ func (t *tally) add(o runner.Outcome, usual bool) (failures []failure) {
 		fail(errorKind(o.Err), o.Err.Error(), nil, runner.CommandLine("replay", o.Job))
 		return failures
 	case r.Violation != nil:
-		fail(r.Violation.Kind(), r.Violation.Error(), r.Violation, runner.CommandLine("replay", o.Job), runner.CommandLine("shrink", o.Job))
+		fail(causeOf(r.Violation), r.Violation.Error(), r.Violation, runner.CommandLine("replay", o.Job), runner.CommandLine("shrink", o.Job))
 	}
 	if before, known := t.latest[r.Seed]; known && before.hash != r.Hash {
 		fail(notDeterministic, fmt.Sprintf("not deterministic: trace %016x in one run and %016x in another", r.Hash, before.hash), nil,
@@ -117,20 +110,6 @@ func (t *tally) add(o runner.Outcome, usual bool) (failures []failure) {
 		}
 	}
 	return failures
-}
-
-// fail books a failure under its kind.
-func (t *tally) fail(f failure) {
-	i := slices.IndexFunc(t.kinds, func(k *failureKind) bool { return k.kind == f.kind })
-	if i < 0 {
-		t.kinds = append(t.kinds, &failureKind{f.kind, f, 1})
-		return
-	}
-	k := t.kinds[i]
-	k.seeds++
-	if f.job.Seed < k.first.job.Seed {
-		k.first = f
-	}
 }
 
 // errorKind is the kind of failure of a run that did not end.

@@ -1,0 +1,67 @@
+package sweep
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+
+	"sqsd/cmd/sqssim/internal/runner"
+	"sqsd/model"
+	"sqsd/sim"
+)
+
+// listedSeeds is the number of seeds that the text report names per group.
+const listedSeeds = 20
+
+// summaryFailure is the failures with one cause. Seed, Text, Violation and Commands describe the lowest seed.
+type summaryFailure struct {
+	Kind  string `json:"kind"`
+	Seeds int    `json:"seeds"`
+	Seed  uint64 `json:"seed"`
+	Text  string `json:"text"`
+	// Violation is nil if the run hung, crashed or was not deterministic.
+	Violation *model.Violation `json:"violation,omitempty"`
+	Commands  []string         `json:"commands"`
+	Runs      []summaryRun     `json:"runs"` // shortest first
+
+	shortest failure
+}
+
+type summaryRun struct {
+	Seed    uint64      `json:"seed"`
+	Profile sim.Profile `json:"profile"`
+	Events  int         `json:"events"` // 0 if the run did not finish
+}
+
+// groups returns the failures by cause, the most frequent first.
+func (t *tally) groups() (groups []summaryFailure) {
+	bySeed := func(a, b failure) int { return cmp.Compare(a.job.Seed, b.job.Seed) }
+	for cause, failures := range t.byCause { // order: sorted below
+		slices.SortFunc(failures, func(a, b failure) int { return cmp.Or(a.events-b.events, bySeed(a, b)) })
+		f := slices.MinFunc(failures, bySeed)
+		if f.broken != nil {
+			cause = string(f.broken.Guarantee) + " " + cause
+		}
+		g := summaryFailure{cause, len(failures), f.job.Seed, f.text, f.broken, f.commands, nil, failures[0]}
+		for _, f := range failures {
+			g.Runs = append(g.Runs, summaryRun{f.job.Seed, f.job.Profile, f.events})
+		}
+		groups = append(groups, g)
+	}
+	slices.SortFunc(groups, func(a, b summaryFailure) int { return cmp.Or(b.Seeds-a.Seeds, cmp.Compare(a.Seed, b.Seed)) })
+	return groups
+}
+
+func (s *summary) printGroups(out io.Writer) {
+	for i, g := range s.Failures {
+		fmt.Fprintf(out, "cause %d of %d: %s\n  seeds (%d), shortest run first:", i+1, len(s.Failures), g.Kind, g.Seeds)
+		for _, r := range g.Runs[:min(g.Seeds, listedSeeds)] {
+			fmt.Fprintf(out, " %d", r.Seed)
+		}
+		if g.Seeds > listedSeeds {
+			fmt.Fprint(out, " …")
+		}
+		fmt.Fprintf(out, "\n  seed %d: %s\n%s", g.shortest.job.Seed, g.shortest.text, runner.Indented(g.shortest.commands))
+	}
+}
