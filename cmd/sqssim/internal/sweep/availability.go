@@ -9,41 +9,15 @@ import (
 	"sqsd/sim"
 )
 
-// band is the range in which a percentage must stay.
-type band struct{ low, high float64 }
-
 // The bands hold for the profiles of make sim and make sim-nightly, from bandSeeds seeds on. A rate outside its band means that the product
 // has become less available, or that the simulator has changed. Only in the latter case, retune them from a sweep's output.
 const bandSeeds = 300
 
 var (
 	// judgedBand is a percentage of the requests in runs with faults. It allows for the sampling error of bandSeeds seeds.
-	judgedBand = band{50, 80}
+	judgedBand = sim.Band{Low: 50, High: 80}
 	// failoverBands are for the median failover, as a percentage of its limit.
-	failoverBands = map[string]band{"busy": {30, 48}, "idle": {32, 52}}
-	// excuseBands are percentages of all requests: those that an excuse covered, and those that needed it.
-	excuseBands = []struct {
-		excuse          sim.Excuse
-		covered, needed band
-	}{
-		{sim.ExcuseFailover, band{3, 15}, band{0, 1.5}},
-		{sim.ExcuseSplitVote, band{0, 0.3}, band{0, 0.05}},
-		{sim.ExcuseNoQuorum, band{4, 20}, band{0, 15}},
-		{sim.ExcuseLagging, band{0.1, 2}, band{0, 0.25}},
-		{sim.ExcuseSlowLeader, band{0.5, 6}, band{0, 0.6}},
-		{sim.ExcuseEntryNode, band{2, 11}, band{0, 3}},
-		{sim.ExcuseShard, band{0.05, 5}, band{0, 0.8}},
-		{sim.ExcuseLostFrames, band{0.1, 3}, band{0, 0.25}},
-		{sim.ExcuseLossElection, band{0.05, 1.5}, band{0, 0.15}},
-		{sim.ExcuseCutover, band{0, 0.2}, band{0, 0.05}},
-		{sim.ExcuseLongCopy, band{0, 0.6}, band{0, 0.15}},
-		{sim.ExcuseLoad, band{0.01, 1.5}, band{0, 1.5}},
-		{sim.ExcuseSizeLimit, band{0.1, 6}, band{0, 6}},
-		{sim.ExcuseTopicLimit, band{0, 0.6}, band{0, 0.6}},
-		{sim.ExcuseOldFormat, band{0.05, 2.5}, band{0, 0.6}},
-		{sim.ExcuseLeaderChange, band{2, 11}, band{0, 0.6}},
-		{sim.ExcuseCommand, band{0.05, 1.5}, band{0, 1.5}},
-	}
+	failoverBands = map[string]sim.Band{"busy": {Low: 30, High: 48}, "idle": {Low: 32, High: 52}}
 )
 
 // availabilityTally sums up the excuses and failovers of a sweep.
@@ -76,6 +50,7 @@ type summaryExcuse struct {
 	Name    sim.Excuse `json:"name"`
 	Covered int        `json:"covered"`
 	Needed  int        `json:"needed"`
+	Bound   string     `json:"bound"`
 }
 
 // summaryFailover is the distribution of the time from a leader's fault to the first success, in busy or idle shards.
@@ -117,17 +92,17 @@ func (s *summary) hasBands() bool {
 
 // addAvailability adds the excuses and failovers, and compares them with their bands.
 func (s *summary) addAvailability(t availabilityTally) {
-	check := func(what string, rate float64, b band) {
-		if s.hasBands() && (rate < b.low || rate > b.high) {
-			s.OutOfBand = append(s.OutOfBand, fmt.Sprintf("%s: %.2f %%, want %g to %g %%", what, rate, b.low, b.high))
+	check := func(what string, rate float64, b sim.Band) {
+		if s.hasBands() && (rate < b.Low || rate > b.High) {
+			s.OutOfBand = append(s.OutOfBand, fmt.Sprintf("%s: %.2f %%, want %g to %g %%", what, rate, b.Low, b.High))
 		}
 	}
 	check("judged requests", s.judgedPercent(), judgedBand)
-	for _, b := range excuseBands {
-		n := t.excuses[b.excuse]
-		s.Excuses = append(s.Excuses, summaryExcuse{b.excuse, n.Covered, n.Needed})
-		check(fmt.Sprintf("requests that the excuse %q covered", b.excuse), s.percent(n.Covered), b.covered)
-		check(fmt.Sprintf("requests that needed the excuse %q", b.excuse), s.percent(n.Needed), b.needed)
+	for _, b := range sim.ExcuseRules() {
+		n := t.excuses[b.Name]
+		s.Excuses = append(s.Excuses, summaryExcuse{b.Name, n.Covered, n.Needed, b.Bound})
+		check(fmt.Sprintf("requests that the excuse %q covered", b.Name), s.percent(n.Covered), b.Covered)
+		check(fmt.Sprintf("requests that needed the excuse %q", b.Name), s.percent(n.Needed), b.Needed)
 	}
 	for _, state := range []string{"busy", "idle"} {
 		var took, ofLimit []int
@@ -154,11 +129,11 @@ func (s *summary) printAvailability(out io.Writer) {
 
 func (s *summary) printExcuses(out io.Writer) {
 	if slices.ContainsFunc(s.Excuses, func(e summaryExcuse) bool { return e.Covered > 0 }) {
-		fmt.Fprintf(out, "%-28s %9s %9s\n", "excuse", "covered", "needed")
+		fmt.Fprintf(out, "%-28s %9s %9s  %s\n", "excuse", "covered", "needed", "bound")
 	}
 	for _, e := range s.Excuses {
 		if e.Covered > 0 {
-			fmt.Fprintf(out, "%-28s %7.3f %% %7.3f %%\n", e.Name, s.percent(e.Covered), s.percent(e.Needed))
+			fmt.Fprintf(out, "%-28s %7.3f %% %7.3f %%  %s\n", e.Name, s.percent(e.Covered), s.percent(e.Needed), e.Bound)
 		}
 	}
 }
