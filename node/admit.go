@@ -1,8 +1,6 @@
 package node
 
 import (
-	"fmt"
-
 	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -11,8 +9,8 @@ import (
 // The leader admits a send before it proposes it, so a rejected send has no effect and no command's result depends on a node's settings.
 // Dead letters, moved messages and imports are not limited: they have been accepted before, and must not be lost.
 
-// admit returns the reason for rejecting a command, or "".
-func (s *service) admit(req wire.Request) string {
+// admit returns the error that rejects a command, or nil.
+func (s *service) admit(req wire.Request) *wire.Error {
 	switch req := req.(type) {
 	case *wire.PublishRequest:
 		return s.admitPublish(req.Name)
@@ -20,13 +18,13 @@ func (s *service) admit(req wire.Request) string {
 		return s.admitSend(req.Resource().Name)
 	case *queue.AcceptCommand:
 		if s.machine.SkipsImported(req) {
-			return "the shard lacks an earlier part of this import: run the import again"
+			return wire.ReasonImportGap.Err()
 		}
 		if id := s.nodeWithoutSpace(); id != 0 && req.HasDeliveries() { // rejected deliveries stay in their outbox
-			return fmt.Sprintf(noSpaceText, id)
+			return wire.ReasonLowDiskSpace.Err(id)
 		}
 	}
-	return ""
+	return nil
 }
 
 // queueSize returns a queue's size and size limit, and reports whether it has reached the limit.
@@ -36,21 +34,20 @@ func (s *service) queueSize(queueName string) (bytes, limit uint64, isFull bool)
 	return bytes, limit, limit > 0 && bytes >= limit
 }
 
-func (s *service) admitSend(queueName string) string {
+func (s *service) admitSend(queueName string) *wire.Error {
 	bytes, limit, isFull := s.queueSize(queueName)
 	if isFull {
 		s.probe(ProbeQueueSizeLimit)
-		return fmt.Sprintf("queue %s holds about %d bytes and has reached its limit of %d, so sends are rejected until messages are deleted; "+
-			"the tag %s changes the limit", queueName, bytes, limit, wire.SizeLimitTag)
+		return wire.ReasonQueueSizeLimit.Err(queueName, bytes, limit)
 	}
 	id := s.nodeWithoutSpace()
 	switch {
 	case id == 0:
-		return ""
+		return nil
 	case bytes < s.cfg.SmallQueueBytes && s.applied.Format >= codec.FormatFullDiskReports && !s.anyVoterIsFull():
 		s.probe(ProbeSmallQueueAdmitted)
-		return ""
+		return nil
 	}
 	s.probe(ProbeSendRejectedLowDisk)
-	return fmt.Sprintf(noSpaceText, id)
+	return wire.ReasonLowDiskSpace.Err(id)
 }

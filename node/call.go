@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"fmt"
 	"time"
 
 	"sqsd/node/codec"
@@ -94,7 +93,7 @@ func (s *service) open(c *Call) bool {
 	c.deadline = max(c.deadline, c.arrived+s.cfg.CallTimeout+longestWait(c.Request)) // retryForRoom may have extended it
 	s.calls.add(c)
 	if s.isTooNew(c) && !s.awaitsUpgrade(c) {
-		c.respond(s, unavailable(tooNew))
+		c.respond(s, Result{Err: wire.ReasonNeedsUpgrade.Err()})
 	}
 	return c.isOpen()
 }
@@ -112,8 +111,6 @@ func (s *service) awaitsUpgrade(c *Call) bool {
 	return c.Request.Resource().Kind == wire.TopicKind && (s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.CallTimeout/5)
 }
 
-const tooNew = "this action is available once all nodes are upgraded"
-
 // longestWait returns an upper bound on a request's long-poll time. The queue's default is not known here, so the maximum is assumed.
 func longestWait(req wire.Request) time.Duration {
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
@@ -128,7 +125,7 @@ func (s *service) route(c *Call) {
 	case s.isTooNew(c) && s.awaitsUpgrade(c):
 		s.park(c)
 	case s.isTooNew(c):
-		c.respond(s, unavailable(tooNew))
+		c.respond(s, Result{Err: wire.ReasonNeedsUpgrade.Err()})
 	case s.hasMoved(c.Request):
 		c.respond(s, Result{Response: s.machine.Redirect(), At: s.position()})
 	case s.env.Hooks != nil && namesOtherQueues(c.Request) && s.env.Hooks.Fires(hook.ParkChecked):
@@ -222,7 +219,7 @@ func (c *Call) reached(s *service, stage string) {
 // cancel ends a call whose client has disconnected.
 func (s *service) cancel(c *Call) {
 	if c.isOpen() {
-		s.abandon(c, unavailable("the client disconnected"))
+		s.abandon(c, Result{Err: wire.ReasonDisconnected.Err()})
 	}
 }
 
@@ -248,8 +245,7 @@ func (s *service) expireCalls() {
 			// The previous leader found the queue empty and no new leader has the call, so an empty response is still linearizable.
 			s.abandon(c, Result{Response: &wire.ReceiveMessageResponse{}, At: c.emptyAt})
 		default:
-			res := unavailable(fmt.Sprintf("timed out waiting for the leader of shard %d; the request may have been executed. "+
-				"If this persists, run sqsd status", s.cfg.Shard))
+			res := Result{Err: wire.ReasonLeaderTimeout.Err(s.cfg.Shard)}
 			res.Err.LeaderLost = now < c.deadline
 			s.abandon(c, res)
 		}

@@ -3,14 +3,15 @@ package node
 import (
 	"sqsd/node/flow"
 	"sqsd/node/queue"
+	"sqsd/wire"
 )
 
 // command is an operation that modifies the state through a log entry.
 type command struct{ request }
 
 func (q *command) serve(s *service) {
-	if reason := s.admit(q.req); reason != "" {
-		q.reject(s, reason)
+	if err := s.admit(q.req); err != nil {
+		q.reject(s, err)
 		return
 	}
 	if queue.Grows(q.req) && s.throttle(q) {
@@ -29,10 +30,10 @@ func (q *command) serve(s *service) {
 }
 
 // reject responds to a command that was not admitted. A recognized retry stores nothing, so no limit applies to it.
-func (q *command) reject(s *service, reason string) {
+func (q *command) reject(s *service, err *wire.Error) {
 	switch {
 	case s.retryResponse(&q.request) == nil:
-		s.finish(&q.request, unavailable(reason))
+		s.finish(&q.request, Result{Err: err})
 	case s.authorize(&q.request) != nil:
 		s.confirm(q)
 	default:

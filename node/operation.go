@@ -70,7 +70,7 @@ func (s *service) accept(q operation) {
 	case q.base().canceled:
 		s.decline(q)
 	case !s.supports(q.base().req):
-		s.finish(q.base(), unavailable(tooNew))
+		s.finish(q.base(), Result{Err: wire.ReasonNeedsUpgrade.Err()})
 	case s.divert(q):
 	default:
 		q.serve(s)

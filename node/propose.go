@@ -86,7 +86,7 @@ func (s *service) mayEnqueue(q *request, raw []byte) bool {
 }
 
 func (s *service) rejectBacklog(q *request) {
-	s.finish(q, Result{Err: flow.Rejection("too many requests are waiting to be written to the log")})
+	s.finish(q, Result{Err: wire.ReasonLogBacklog.Err()})
 }
 
 // shedSends rejects the sends that have spent half of their timeout in a backlog. If they were proposed, they might time out with an
@@ -323,6 +323,6 @@ func (s *service) proposeAgain(commands []pending) {
 func (s *service) failInFlight() {
 	s.abandonInFlight(func(q operation) {
 		s.probe(ProbeOutcomeInSnapshot)
-		s.finish(q.base(), unavailable("the outcome is unknown because the replica was restored from a snapshot"))
+		s.finish(q.base(), Result{Err: wire.ReasonSnapshotInstalled.Err()})
 	})
 }

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -43,16 +42,15 @@ type outboxProgress struct {
 	owed   uint64        // the latest result of owe
 }
 
-// admitPublish returns the reason for rejecting a Publish, or "".
-func (s *service) admitPublish(topic string) string {
+// admitPublish returns the error that rejects a Publish, or nil.
+func (s *service) admitPublish(topic string) *wire.Error {
 	if shard, full := s.machine.FullOutbox(topic, s.cfg.MaxPendingDeliveries); full {
-		return fmt.Sprintf("%d deliveries are waiting for shard %d, so topic %s rejects messages until it catches up; run sqsd status",
-			s.cfg.MaxPendingDeliveries, shard, topic)
+		return wire.ReasonPendingDeliveries.Err(s.cfg.MaxPendingDeliveries, shard, topic)
 	}
 	if id := s.nodeWithoutSpace(); id != 0 {
-		return fmt.Sprintf(noSpaceText, id)
+		return wire.ReasonLowDiskSpace.Err(id)
 	}
-	return ""
+	return nil
 }
 
 // deliveryRoom returns the window in which a command needs room for its copies. The window is nil unless the command is a Publish.

@@ -117,7 +117,7 @@ func TestPublishWithoutRoomIsRejectedAfterASlowLink(t *testing.T) {
 	c := submit(w.replicas[1], largeNews())
 	w.run(leader.cfg.CallTimeout * 3 / 4)
 	leader.Deliver(delayed.from, delayed.frame)
-	if w.run(leader.cfg.CallTimeout); !flow.IsRejection(c.res.Err) {
+	if w.run(leader.cfg.CallTimeout); !c.res.Err.Reason().IsOverload() {
 		t.Errorf("got %v, want a rejection", c.res.Err)
 	}
 }
@@ -127,7 +127,7 @@ func TestPublishWaitsOnlyOnceDuringShutdown(t *testing.T) {
 	leader.cfg.Flow.DeliveryWindow(0).Charge(largeNews().Resource().Key(), 1<<20)
 	c := submit(w.replicas[1], largeNews())
 	w.replicas[1].PrepareStop(func() {})
-	if w.run(leader.cfg.CallTimeout * 3 / 5); !flow.IsRejection(c.res.Err) {
+	if w.run(leader.cfg.CallTimeout * 3 / 5); !c.res.Err.Reason().IsOverload() {
 		t.Errorf("got %v, want a rejection", c.res.Err)
 	}
 }

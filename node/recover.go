@@ -175,9 +175,3 @@ func (r *Replica) applyRecovery(change *raftpb.ConfChangeV2) error {
 	r.completions = append(r.completions, func() { _ = r.raft.Campaign() }) // a sole voter need not wait for an election timeout
 	return nil
 }
-
-// awaitingImport returns the error for a request to a shard that was restarted empty.
-func (r *Replica) awaitingImport() Result {
-	return unavailable(fmt.Sprintf("shard %d has lost all its replicas and waits for the import of a backup. "+
-		"Run sqsd import --shard %[1]d FILE, or give its data up with sqsd recover --no-backup", r.cfg.Shard))
-}

@@ -28,12 +28,12 @@ type line struct {
 	queue  string
 }
 
-// noRoom rejects a request that has waited too long. The responding node tries again for a while; see retryForRoom.
-func noRoom(req wire.Request) Result {
+// noRoom is the reason for rejecting a request that has waited too long. The responding node tries again for a while; see retryForRoom.
+func noRoom(req wire.Request) wire.Reason {
 	if wire.IsSend(req) {
-		return Result{Err: flow.Rejection("messages are published faster than their copies can be delivered")}
+		return wire.ReasonDeliveryWindow
 	}
-	return Result{Err: flow.Rejection("consumers ask for messages faster than the responses can be delivered")}
+	return wire.ReasonResponseWindow
 }
 
 // responseWindow returns the window that covers a request's response, or nil if there is none.
@@ -122,7 +122,7 @@ func (s *service) endRoomWaits() {
 			s.decline(s.endRoomWait(w))
 		case now-w.since >= s.cfg.CallTimeout/2: // the other half is for the way back
 			q := s.endRoomWait(w).base()
-			s.finish(q, noRoom(q.req))
+			s.finish(q, Result{Err: noRoom(q.req).Err()})
 		default:
 			w.q.base().delayed = w.q.base().delayed || now-w.since > s.cfg.CallTimeout/10
 			if now-w.since >= s.cfg.Tick {
@@ -147,7 +147,7 @@ func (s *service) restartTimeout(q *request) bool {
 	if !q.delayed || q.canceled {
 		return false
 	}
-	q.from.deliver(s, noRoom(q.req), nil)
+	q.from.deliver(s, Result{Err: noRoom(q.req).Err()}, nil)
 	return true
 }
 
@@ -181,7 +181,7 @@ func (s *service) mayAwaitRoom(f *sentCall, now time.Duration) bool {
 // retryForRoom reports whether a call has found no room at the leader, and will be routed again. A call thus waits longer than one timeout,
 // while a leader that falls silent is still noticed within one.
 func (s *service) retryForRoom(c *Call, res Result) bool {
-	if !flow.IsRejection(res.Err) || res.Err.Text != noRoom(c.Request).Err.Text {
+	if res.Err.Reason() != noRoom(c.Request) {
 		return false
 	}
 	patience := 2 * s.cfg.CallTimeout

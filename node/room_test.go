@@ -51,7 +51,7 @@ func TestReceiveWithoutRoomIsRejected(t *testing.T) {
 	w, leader, follower := newBacklogWorld(t)
 	w.congest(follower)
 	c := submit(follower, receiveAll("q"))
-	if w.run(3 * leader.cfg.CallTimeout); !flow.IsRejection(c.res.Err) || w.stored("q") != "20" {
+	if w.run(3 * leader.cfg.CallTimeout); !c.res.Err.Reason().IsOverload() || w.stored("q") != "20" {
 		t.Errorf("got %v, and %s messages are visible", c.res.Err, w.stored("q"))
 	}
 }
@@ -69,7 +69,7 @@ func TestReceiveKeepsWaitingForRoomAtTheNextLeader(t *testing.T) {
 			other.Drain(other != r)
 		}
 	}
-	if w.run(2 * timeout); !flow.IsRejection(c.res.Err) {
+	if w.run(2 * timeout); !c.res.Err.Reason().IsOverload() {
 		t.Errorf("got %v, want a rejection", c.res.Err)
 	}
 }
@@ -126,7 +126,7 @@ func TestSendsInABacklogAreRejectedBeforeTheyTimeOut(t *testing.T) {
 	for range maxEntriesInFlight + 1 {
 		last = submit(r, sendTo("q", strings.Repeat("x", 1<<10)))
 	}
-	if w.run(r.cfg.CallTimeout * 3 / 4); !flow.IsRejection(last.res.Err) {
+	if w.run(r.cfg.CallTimeout * 3 / 4); !last.res.Err.Reason().IsOverload() {
 		t.Errorf("got %v", last.res.Err)
 	}
 }

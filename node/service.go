@@ -79,7 +79,3 @@ func (s *service) endLeadership() {
 		s.decline(q)
 	}
 }
-
-func unavailable(why string) Result {
-	return Result{Err: wire.Errorf(wire.ServiceUnavailable, "The service is not available: %s.", why)}
-}

@@ -78,6 +78,3 @@ func (r *Replica) ignoresLeader() bool {
 func (r *Replica) avoidsLeadership() bool {
 	return r.drained || r.space != SpaceOK || r.checksums.diverged
 }
-
-// noSpaceText tells a client why its message was rejected.
-const noSpaceText = "node %d is low on disk space, so sends are rejected until messages are deleted; receives and deletes still work"

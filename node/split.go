@@ -89,7 +89,7 @@ func (s *service) divert(q operation) bool {
 	case s.hasMoved(b.req):
 		s.finish(b, Result{Response: s.machine.Redirect(), At: s.position()})
 	case s.machine.NeedsImport(b.req):
-		s.finish(b, s.awaitingImport())
+		s.finish(b, Result{Err: wire.ReasonAwaitsImport.Err(s.cfg.Shard, s.cfg.Shard)})
 	default:
 		return false
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sqsd/node/queue"
+	"sqsd/wire"
 )
 
 // The copy of a queue never ends if sends add to it faster than it is copied. Once a copy has lasted for Config.CallTimeout, the leader
@@ -45,7 +46,7 @@ func (s *service) throttle(q *command) bool {
 		p.credit -= queue.ChunkShare(q.req, len(q.raw), s.cfg.SnapshotChunkBytes)
 		return false
 	case now-q.arrived > timeout/2:
-		s.finish(&q.request, unavailable("the queue is moving to a new shard, and sends outpace its copy: slow down, or raise --move-rate"))
+		s.finish(&q.request, Result{Err: wire.ReasonSplitThrottle.Err()})
 		return true
 	}
 	s.probe(ProbeSplitSendThrottled)

@@ -112,7 +112,7 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 		accepted, ok := res.Response.(*queue.AcceptResponse)
 		if !ok {
 			s.probe(ProbeTransfersRetried)
-			if p := s.publishes.progress[queue.TargetShard(to)]; p != nil && !flow.IsRejection(res.Err) {
+			if p := s.publishes.progress[queue.TargetShard(to)]; p != nil && !res.Err.Reason().IsOverload() {
 				p.failed = true
 			}
 			s.endTransfer(to, h)

@@ -107,7 +107,7 @@ func (r *restorer) defineSubscribers(resuming []node.ShardID) error {
 	var topics []queue.TopicStatus
 	if err := r.retry(func() (err error) {
 		if topics, err = r.Topics(r.ctx); err != nil {
-			return wire.Errorf(wire.ServiceUnavailable, "No shard can resume until all subscriptions are known: %v. Run sqsd status.", err)
+			return wire.ReasonUnknownSubscribers.Err(err)
 		}
 		return nil
 	}); err != nil {

@@ -127,7 +127,7 @@ func (d *Daemon) surveyShards(ctx context.Context) (all []node.Status, _ error) 
 	totals, _ := d.Gather.LeaderTotals(ctx) // the loop finds a shard that did not respond
 	for i, shard := range shards {
 		if i >= len(totals) || totals[i].Shard != shard || totals[i].Applied < indexes[i] {
-			return nil, wire.Errorf(wire.ServiceUnavailable, "The leader of shard %d did not respond. Run sqsd status.", shard)
+			return nil, wire.ReasonSurveyFailed.Err(shard)
 		}
 		all = append(all, totals[i].Status)
 	}

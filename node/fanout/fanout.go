@@ -90,7 +90,7 @@ func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (resp w
 			return nil, err
 		}
 	}
-	return nil, wire.Errorf(wire.ServiceUnavailable, "The topic's filter policies keep changing. The message was not published; retry.")
+	return nil, wire.ReasonFiltersChanging.Err()
 }
 
 func parse(resp *wire.FiltersResponse, rules filter.Rules) (*filterSet, *wire.Error) {
@@ -98,7 +98,7 @@ func parse(resp *wire.FiltersResponse, rules filter.Rules) (*filterSet, *wire.Er
 	for _, f := range resp.Filters {
 		p, err := rules.Parse(f.Policy)
 		if err != nil {
-			return nil, wire.Errorf(wire.ServiceUnavailable, "This node cannot evaluate a filter policy of the topic: %v. Upgrade it.", err)
+			return nil, wire.ReasonUnsupportedFilter.Err(err)
 		}
 		s.policies, s.onBody, s.bytes = append(s.policies, p), append(s.onBody, f.OnBody), s.bytes+len(f.Policy)+p.Overhead()
 	}
@@ -142,7 +142,7 @@ func (s *filterSet) apply(ctx context.Context, req *wire.PublishRequest) (*wire.
 		}
 	}
 	if ctx.Err() != nil {
-		return nil, wire.Errorf(wire.ServiceUnavailable, "The request was canceled. The message was not published.")
+		return nil, wire.ReasonFilteringCanceled.Err()
 	}
 	return &filtered, nil
 }

@@ -25,7 +25,7 @@ func (b *Backend) format(req wire.Request) (codec.Format, *wire.Error) {
 	}
 	format, err := b.Format(req)
 	if err != nil {
-		return 0, wire.Errorf(wire.ServiceUnavailable, "The request had no effect: %v.", err)
+		return 0, wire.ReasonUnknownFormat.Err(err)
 	}
 	return format, nil
 }

@@ -91,7 +91,7 @@ func (c *Client) acquire(ctx context.Context, p *Pool, key string, bytes int, li
 		return t, nil
 	}
 	c.conn.Watch()
-	return c.c.await(ctx, p, key, requestCopies*bytes, limit, "too many large requests are in progress")
+	return c.c.await(ctx, p, key, requestCopies*bytes, limit, wire.ReasonRequestMemory.Err())
 }
 
 // filterGrowth is how much larger than its text a decoded and indexed JSON value can be.
@@ -106,8 +106,7 @@ func (c *Client) AdmitFilters(ctx context.Context, topic string, bytes int) (*Ti
 		return t, nil
 	}
 	c.conn.Watch()
-	const why = "messages are published faster than their filters can be evaluated"
-	return c.c.await(ctx, c.c.filters, topic, filterGrowth*bytes, c.c.cfg.CallTimeout, why)
+	return c.c.await(ctx, c.c.filters, topic, filterGrowth*bytes, c.c.cfg.CallTimeout, wire.ReasonFilterMemory.Err())
 }
 
 // Shrink returns the excess memory of a body that is smaller than was admitted, because its size was unknown.

@@ -3,9 +3,7 @@ package flow
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"time"
 
@@ -170,9 +168,9 @@ func (c *Controller) sendWindow(shard topology.ShardID, class trafficClass) *Poo
 
 // AdmitSend waits until the window of a shard's leader has room for a send, and reports whether it had to wait.
 func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req wire.Request) (t *Ticket, waited bool, err *wire.Error) {
-	class, why := sendTraffic, "sends arrive faster than the leader of %s stores them, or the shard has no leader"
+	class, why := sendTraffic, wire.ReasonSendWindow
 	if req.Resource().Kind == wire.TopicKind {
-		class, why = publishTraffic, "messages are published faster than the leader of %s delivers their copies, or the shard has no leader"
+		class, why = publishTraffic, wire.ReasonPublishWindow
 	}
 	p, queue, bytes := c.sendWindow(shard, class), req.Resource().Key(), SendBytes(req)
 	if t = p.Try(queue, bytes); t != nil {
@@ -185,7 +183,7 @@ func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req 
 	if bytes <= c.SmallBody() { // it has not waited for memory
 		limit = c.admitTime()
 	}
-	t, err = c.await(ctx, p, queue, bytes, limit, fmt.Sprintf(why, shard.Name()))
+	t, err = c.await(ctx, p, queue, bytes, limit, why.Err(shard.Name()))
 	return t, true, err
 }
 
@@ -193,7 +191,9 @@ func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req 
 func (c *Controller) EndWaits() { c.endWaits(nil) }
 
 // await blocks until a ticket is granted. It rejects the request if that takes too long, or if the client leaves.
-func (c *Controller) await(ctx context.Context, p *Pool, queue string, bytes int, limit time.Duration, why string) (*Ticket, *wire.Error) {
+func (c *Controller) await(
+	ctx context.Context, p *Pool, queue string, bytes int, limit time.Duration, overload *wire.Error,
+) (*Ticket, *wire.Error) {
 	waiting, cancel := c.rt.WithTimeout(ctx, limit, nil)
 	defer cancel()
 	granted := c.rt.NewSignal()
@@ -203,28 +203,25 @@ func (c *Controller) await(ctx context.Context, p *Pool, queue string, bytes int
 	}
 	defer t.Release()
 	if ctx.Err() != nil {
-		return nil, Rejection("the client disconnected while it waited")
+		return nil, wire.ReasonWaitAbandoned.Err()
 	}
-	if c.patient.Err() != nil { // not a Rejection, so that a load balancer retries it on another node
-		return nil, wire.Errorf(wire.ServiceUnavailable, "The node is shutting down. The request was not executed; retry.")
+	if c.patient.Err() != nil { // not an overload, so that a load balancer retries it on another node
+		return nil, wire.ReasonShuttingDown.Err()
 	}
 	c.mu.Lock()
 	defer c.unlock()
 	if c.stats.Rejections++; !p.quiet {
 		c.noteOverload()
 	}
-	return nil, Rejection(why)
+	return nil, overload
 }
-
-// rejectionPrefix is a stable interface: docs/deploy/haproxy.cfg matches it.
-const rejectionPrefix = "The service is overloaded: "
 
 // Rejection returns the error for a request that is rejected for overload, before it has had any effect.
-func Rejection(why string) *wire.Error {
-	return wire.Errorf(wire.ServiceUnavailable, rejectionPrefix+"%s. The request was not executed and nothing was stored; retry later.", why)
-}
+//
+// Deprecated: Use [wire.Reason.Err].
+func Rejection(why string) *wire.Error { return wire.ReasonOtherOverload.Err(why) }
 
-// IsRejection reports whether an error is a [Rejection]. It goes by the text, which unlike other fields survives forwarding.
-func IsRejection(err *wire.Error) bool {
-	return err != nil && err.Code == wire.ServiceUnavailable && strings.HasPrefix(err.Text, rejectionPrefix)
-}
+// IsRejection reports whether a request was rejected for overload.
+//
+// Deprecated: Use [wire.Reason.IsOverload].
+func IsRejection(err *wire.Error) bool { return err.Reason().IsOverload() }

@@ -74,7 +74,7 @@ func (c *Controller) Stats() Stats {
 	return s
 }
 
-// CountRejection records that a request of this node's clients has ended with a [Rejection].
+// CountRejection records that a request of this node's clients was rejected for overload.
 func (c *Controller) CountRejection() {
 	c.mu.Lock()
 	defer c.unlock()

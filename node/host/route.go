@@ -41,7 +41,7 @@ func (h *Host) Execute(ctx context.Context, req wire.Request) (r node.Result) {
 			ctx = context.Background()
 		}
 	}
-	if r = h.execute(ctx, shard, req); flow.IsRejection(r.Err) {
+	if r = h.execute(ctx, shard, req); r.Err.Reason().IsOverload() {
 		control.CountRejection()
 	}
 	return r
@@ -162,7 +162,7 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 			return c.handOver(ctx)
 		}
 		if c.shard = node.NextShard(req.Resource().Key(), h.InitialShards(), c.shard); !h.awaitShard(ctx, c.shard) {
-			return unavailable("this node does not know the queue's shard yet")
+			return node.Result{Err: wire.ReasonUnknownShard.Err()}
 		}
 	}
 }
@@ -196,11 +196,11 @@ func (h *Host) cancel(ctx context.Context, c *call) node.Result {
 	}
 	switch {
 	case errors.Is(cause, context.DeadlineExceeded):
-		return unavailable("the request timed out and may have been executed")
+		return node.Result{Err: wire.ReasonRequestTimeout.Err()}
 	case cause != nil:
-		return unavailable("the client disconnected")
+		return node.Result{Err: wire.ReasonDisconnected.Err()}
 	case h.wait(h.running, c.responded) != nil:
-		return unavailable("this node has stopped")
+		return node.Result{Err: wire.ReasonNodeStopped.Err()}
 	case node.IsRedirect(c.result), c.result.Err != nil && c.result.Err.Code == wire.ServiceUnavailable:
 		return node.Result{Response: &wire.ReceiveMessageResponse{}} // EndPolls interrupted the long poll
 	}
@@ -210,7 +210,7 @@ func (h *Host) cancel(ctx context.Context, c *call) node.Result {
 // DoIn executes a command in a shard or in the control group.
 func (h *Host) DoIn(ctx context.Context, shard node.ShardID, cmd wire.Request) (wire.Response, *wire.Error) {
 	if !h.isOpen(shard) {
-		return nil, unavailable("this node has not opened its replica of " + shard.Name()).Err
+		return nil, wire.ReasonNoReplica.Err(shard.Name())
 	}
 	r := h.execute(ctx, shard, cmd)
 	return r.Response, r.Err
@@ -233,8 +233,4 @@ func (h *Host) DoWithRetry(ctx context.Context, shard node.ShardID, cmd wire.Req
 func (h *Host) ReadIndex(ctx context.Context, shard node.ShardID) (uint64, *wire.Error) {
 	r := h.execute(ctx, shard, &queue.GetUsersCommand{After: math.MaxUint64}) // the cheapest read
 	return r.At.Index, r.Err
-}
-
-func unavailable(why string) node.Result {
-	return node.Result{Err: wire.Errorf(wire.ServiceUnavailable, "The service is not available: %s.", why)}
 }

@@ -150,7 +150,7 @@ func (a *Agreement) Admit(ctx context.Context, req wire.Request) *wire.Error {
 
 // Unavailable returns the response to a request that another node may be able to serve.
 func Unavailable(why error) *wire.Error {
-	return wire.Errorf(wire.ServiceUnavailable, "The service is not available: %v. The request was not executed.", why)
+	return wire.ReasonNodeSettings.Err(why)
 }
 
 // AllowsDelivery implements node.Config.AuthorizeDelivery.

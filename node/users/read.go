@@ -31,7 +31,7 @@ func (d *Database) Refresh(ctx context.Context) *wire.Error {
 		d.rt.Go(d.runReads)
 	}
 	if r.done.Wait(ctx, d.rt) != nil {
-		return wire.Errorf(wire.ServiceUnavailable, "The service is not available: timed out reading the user database.")
+		return wire.ReasonUsersTimeout.Err()
 	}
 	return r.err
 }

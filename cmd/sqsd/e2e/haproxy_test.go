@@ -24,7 +24,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsd/jepsen/harness"
-	"sqsd/node/flow"
+	"sqsd/wire"
 )
 
 // haproxy is a proxy with the configuration of the documentation. Its clients try again as often as those of an SDK do.
@@ -197,7 +197,7 @@ func (h *haproxy) acknowledges(r *http.Request) bool {
 }
 
 func TestHAProxyRetriesA503UnlessItIsAnOverloadRejection(t *testing.T) {
-	for text, want := range map[string]int32{flow.Rejection("a test").Text: 1, "timed out waiting for the leader": 2} {
+	for text, want := range map[string]int32{wire.ReasonLogBacklog.Err().Text: 1, "timed out waiting for the leader": 2} {
 		var attempts atomic.Int32
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPost {

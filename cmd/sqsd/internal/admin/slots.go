@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"time"
 
-	"sqsd/node/flow"
 	"sqsd/wire"
 )
 
@@ -28,7 +27,7 @@ func (s Slots) Acquire(ctx context.Context) *wire.Error {
 	case <-ctx.Done():
 	case <-time.After(slotWait):
 	}
-	return flow.Rejection("too many searches or listings are in progress on this node")
+	return wire.ReasonSearchLimit.Err()
 }
 
 // Release returns an acquired slot.

@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"sqsd/cmd/sqsd/internal/api/socket"
-	"sqsd/node/flow"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -92,7 +91,7 @@ func (c *connection) Received(bytes int) *wire.Error {
 	c.body.Received()
 	c.body.Shrink(bytes)
 	if c.waited && socket.HasHungUp(c.tcp()) { // the FIN was queued behind the body
-		return flow.Rejection("the client disconnected while it waited")
+		return wire.ReasonWaitAbandoned.Err()
 	}
 	return nil
 }

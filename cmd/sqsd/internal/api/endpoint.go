@@ -163,7 +163,7 @@ func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 			operations.ServeHTTP(w, r)
 		case reads && seeksConsole(r):
 			e.pointToConsole(w)
-		case !e.cfg.Gate.AdmitOr(w, r, func(why string) { httpapi.Reject(w, r, wire.Errorf(wire.ServiceUnavailable, "%s", why)) }):
+		case !e.cfg.Gate.AdmitOr(w, r, httpapi.Reject):
 		case !e.awaitSettings(w, r):
 		case strings.HasPrefix(path, peekPath):
 			peek.ServeHTTP(w, r)

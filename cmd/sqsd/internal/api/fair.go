@@ -47,12 +47,11 @@ func (c *connection) hold(ctx context.Context) *wire.Error {
 	c.release() // an upload uses the share of the previous signer until its own signature is verified
 	if !c.e.requests.Take(client) {
 		c.e.overShare.Add("client", client)
-		return wire.Errorf(wire.ServiceUnavailable,
-			"Client %s exceeds its share of concurrent requests. Reduce its concurrency and retry.", client)
+		return wire.ReasonClientShare.Err(client)
 	}
 	if c.holder = client; !c.Hold() {
 		c.release()
-		return wire.Errorf(wire.ServiceUnavailable, "The connection was closed because the server reached its connection limit. Retry.")
+		return wire.ReasonConnectionLimit.Err()
 	}
 	return nil
 }

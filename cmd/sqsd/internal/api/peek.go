@@ -71,7 +71,7 @@ func (o *peekBackend) Do(ctx context.Context, req wire.Request) (wire.Response, 
 	case o.turn <- struct{}{}:
 		defer func() { <-o.turn }()
 	case <-ctx.Done():
-		return nil, flow.Rejection("the client disconnected while it waited")
+		return nil, wire.ReasonWaitAbandoned.Err()
 	}
 	receive.AttributeNames, receive.MessageAttributeNames = wire.Names{"All"}, wire.Names{"All"}
 	answer := &wire.ReceiveMessageResponse{}

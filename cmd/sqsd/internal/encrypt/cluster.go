@@ -105,7 +105,7 @@ func (b *Backend) leaveToPeers(ctx context.Context, got *wire.ReceiveMessageResp
 			release.Handles = append(release.Handles, m.ReceiptHandle)
 		}
 		_, _ = b.Backend.Do(context.WithoutCancel(ctx), release) // if it fails, the visibility timeout returns the messages
-		return wire.Errorf(wire.ServiceUnavailable, "The service is not available: %v.", settings.LacksKey(id))
+		return wire.ReasonMissingKey.Err(id)
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func (r *ring) decrypt(m *wire.Message) *wire.Error {
 	}
 	c, err := r.content(m.Body, rest)
 	if err != nil {
-		return wire.Errorf(wire.ServiceUnavailable, "Message %s cannot be decrypted: %v.", m.MessageID, err)
+		return wire.ReasonUndecryptable.Err(m.MessageID, err)
 	}
 	m.Body, m.MessageAttributes = c.body, c.attributes
 	if id, _ := m.Attributes.Get(dedupID); id != "" && id == head.ContentID {

@@ -60,12 +60,12 @@ func (in replicaBackend) Do(ctx context.Context, req wire.Request) (wire.Respons
 		return r.Response, r.Err
 	case <-ctx.Done():
 		in.engine.enter(func() { in.engine.replica.Cancel(call) })
-		return nil, wire.Errorf(wire.ServiceUnavailable, "The client disconnected.")
+		return nil, wire.ReasonTestDisconnected.Err()
 	case <-in.ending:
 		if _, waits := req.(*wire.ReceiveMessageRequest); waits {
 			return &wire.ReceiveMessageResponse{}, nil
 		}
-		return nil, wire.Errorf(wire.ServiceUnavailable, "The server has stopped or was reset.")
+		return nil, wire.ReasonTestServerStopped.Err()
 	}
 }
 

@@ -227,7 +227,7 @@ func (v *visit) look(req wire.Request) (wire.Response, *wire.Error) {
 // inTime is an error of the backend in words for people if it took too long.
 func inTime(ctx context.Context, err *wire.Error) *wire.Error {
 	if err != nil && ctx.Err() != nil {
-		return wire.Errorf(wire.ServiceUnavailable, "The shard currently has no leader, or is overloaded.")
+		return wire.ReasonConsoleTimeout.Err()
 	}
 	return err
 }

@@ -82,7 +82,7 @@ func (s *selection) preview(v *visit, queue string, plan planner) (*triage.Plan,
 	deadline := time.Now().Add(planTime)
 	limited := triage.Do(func(req wire.Request) (wire.Response, *wire.Error) {
 		if time.Now().After(deadline) {
-			return nil, wire.Errorf(wire.ServiceUnavailable, "The queue has too many messages to filter here. Use the sqsd queue commands.")
+			return nil, wire.ReasonPreviewTimeout.Err()
 		}
 		return v.do(req)
 	})

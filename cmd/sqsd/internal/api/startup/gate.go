@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"sqsd/wire"
 )
 
 // maxWait is how long a request is held. It is shorter than the time limit for reading the body of an SQS request.
@@ -36,11 +38,13 @@ func (g *Gate) IsOpen() bool { return g == nil || g.open.Load() }
 
 // Admit waits until the gate is open, and then returns true. If it does not open in time, Admit responds with 503, which clients retry.
 func (g *Gate) Admit(w http.ResponseWriter, r *http.Request) bool {
-	return g.AdmitOr(w, r, func(why string) { http.Error(w, why, http.StatusServiceUnavailable) })
+	return g.AdmitOr(w, r, func(w http.ResponseWriter, _ *http.Request, err *wire.Error) {
+		http.Error(w, err.Text, err.Code.Status())
+	})
 }
 
 // AdmitOr is like [Gate.Admit], but reject writes the response.
-func (g *Gate) AdmitOr(w http.ResponseWriter, r *http.Request, reject func(why string)) bool {
+func (g *Gate) AdmitOr(w http.ResponseWriter, r *http.Request, reject func(http.ResponseWriter, *http.Request, *wire.Error)) bool {
 	if g.IsOpen() {
 		return true
 	}
@@ -53,6 +57,6 @@ func (g *Gate) AdmitOr(w http.ResponseWriter, r *http.Request, reject func(why s
 		return true
 	}
 	w.Header().Set("Connection", "close") // the body is unread, and the process may be about to restart
-	reject("this node has not finished starting; the request was not executed")
+	reject(w, r, wire.ReasonStarting.Err())
 	return false
 }

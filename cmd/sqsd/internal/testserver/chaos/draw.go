@@ -138,7 +138,7 @@ func rejectionOf(name string) *wire.Error {
 	if name == throttled.name {
 		return wire.Errorf(wire.RequestThrottled, "Too many requests.")
 	}
-	err := wire.Errorf(wire.ServiceUnavailable, "The request failed. Retry it.")
+	err := wire.ReasonInjectedFault.Err()
 	err.RetryImmediately = true
 	return err
 }
