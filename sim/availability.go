@@ -3,7 +3,6 @@ package sim
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"sqsd/model"
@@ -300,12 +299,9 @@ func (a *availability) checkElections() *model.Violation {
 
 // isAtLimit reports whether a send was rejected for a size limit that its queue had reached.
 func (a *availability) isAtLimit(op *operation) bool {
-	return op.unavailable != nil && strings.Contains(op.unavailable.Text, "reached its limit") &&
+	return saysSizeLimit.matches(op.unavailable) &&
 		a.world.seen.Sizes.WasAtLimit(op.Request.Resource().Key(), time.Duration(op.Call))
 }
-
-// fullOutboxText is part of the error for a Publish that too many pending deliveries reject.
-const fullOutboxText = "deliveries are waiting for shard"
 
 // isTopicLimit reports whether a request for a topic failed for a reason that the manual gives, and that applied.
 func (a *availability) isTopicLimit(op *operation) bool {
@@ -316,11 +312,10 @@ func (a *availability) isTopicLimit(op *operation) bool {
 	sent := time.Duration(op.Call)
 	since, shards := sent-w.plan.failover(), a.shardsOf(op, op.inquiry(sent, w.Now()))
 	switch {
-	case op.unavailable == nil:
-	case strings.Contains(op.unavailable.Text, fullOutboxText):
+	case saysPendingCopies.matches(op.unavailable):
 		w.probe(probeFullOutbox)
 		return w.seen.FanOut.WasFull(node.ShardID(shards[0]), since)
-	case strings.Contains(op.unavailable.Text, "filter policies keep changing"):
+	case saysChangingFilters.matches(op.unavailable):
 		const minChanges = 4
 		return w.seen.FanOut.Changes(sent) >= minChanges
 	}

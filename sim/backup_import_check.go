@@ -135,8 +135,8 @@ func (i *importJob) checkFailure(at *process, since time.Duration, err error) {
 	isLow := func(c *cause) bool { return c.kind() == lowSpace && c.overlaps(since-w.plan.failover(), w.Now()) }
 	switch {
 	case err == nil, w.faults.nodesWithLoss() > 0:
-	case strings.Contains(err.Error(), "low on disk space") && slices.ContainsFunc(w.causes.all, isLow):
-	case strings.Contains(err.Error(), "too many requests") && w.plan.cluster.maxPending < len(i.file):
+	case saysLowSpace.isQuotedBy(err) && slices.ContainsFunc(w.causes.all, isLow):
+	case saysLogBacklog.isQuotedBy(err) && w.plan.cluster.maxPending < len(i.file):
 	default:
 		w.on.commandEnded.Publish(commandOutcome{name: "sqsd import", at: at, since: since, err: err})
 	}

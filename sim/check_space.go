@@ -3,7 +3,6 @@ package sim
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"sqsd/model"
@@ -85,7 +84,7 @@ func checkSends(w *World) {
 		switch err := e.Result.Err; {
 		case e.Result.At.Proposer != 0 && (err == nil || err.Code == wire.QueueDoesNotExist && !e.Result.At.Read): // either fills the log
 			checkAcceptedSend(w, e.Op, e.Result, isSmall(least))
-		case err != nil && strings.Contains(err.Text, "low on disk space"):
+		case saysLowSpace.matches(err):
 			checkRejectedSend(w, e.Op, most, isSmall(most))
 		}
 	})

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"sqsd/model"
@@ -32,27 +31,6 @@ func checkAdmission(w *World) {
 			a.Rejections = append(a.Rejections, r)
 		}
 	})
-}
-
-// limitOf returns the limit that an error names, or "".
-func limitOf(err *wire.Error) model.Limit {
-	switch {
-	case err == nil || err.Code != wire.ServiceUnavailable:
-	case strings.Contains(err.Text, "reached its limit"):
-		return model.SizeLimit
-	case strings.Contains(err.Text, fullOutboxText):
-		return model.PendingCopies
-	case strings.Contains(err.Text, "sends outpace its copy"):
-		return model.ThrottledCopy
-	case strings.Contains(err.Text, "filter policies keep changing"):
-		return model.ChangingFilters
-	}
-	return ""
-}
-
-// isDefinite reports whether an error is one of the 503s for which the manual says that the request had no effect.
-func isDefinite(err *wire.Error) bool {
-	return err != nil && (isRejection(err) || limitOf(err) != "" || strings.Contains(err.Text, "low on disk space"))
 }
 
 // checkWaitsForImport checks that a shard which was restarted empty serves no read or listing. disaster_restore.go checks its log.

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -229,11 +228,6 @@ func checkLeadersStay(w *World) {
 // The offered load is to G14 what the fault record is to G10. Only the requests that clients have sent excuse a rejection, a delay or a
 // receive with fewer messages; what a node reports of its pools does not. No load excuses an unknown outcome.
 
-// isRejection reports whether an error says that a request was not executed because of overload.
-func isRejection(err *wire.Error) bool {
-	return err != nil && err.Code == wire.ServiceUnavailable && strings.Contains(err.Text, "overloaded")
-}
-
 // wasPending reports whether a node had an operation at some instant of an interval.
 func (op *operation) wasPending(from, to time.Duration) bool {
 	return op.hangUp != nil && time.Duration(op.Call) <= to && (!op.settled || op.settledAt >= from)
@@ -327,11 +321,11 @@ func (a *availability) isExplainedByLoad(op *operation) bool {
 	w, since, now := a.world, time.Duration(op.Call), a.world.Now()
 	_, publishes := op.Request.(*wire.PublishRequest)
 	switch {
-	case op.unavailable != nil && strings.Contains(op.unavailable.Text, "shutting down. The request was not executed"):
+	case saysShutdown.matches(op.unavailable):
 		return w.clients.underPressure(op.node, now, now)
 	case !isRejection(op.unavailable):
 		return !op.Unknown && (a.competesWithLoad(op, since, now) || op.outrunsDelivery())
-	case strings.Contains(op.unavailable.Text, "written to the log") && a.offeredCommandBytes(op) > w.plan.pendingLimit():
+	case saysLogBacklog.matches(op.unavailable) && a.offeredCommandBytes(op) > w.plan.pendingLimit():
 		return true
 	case now-since < w.plan.cluster.callTimeout*2/5:
 		return false

@@ -6,7 +6,6 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
-	"sqsd/node/flow"
 	"sqsd/wire"
 )
 
@@ -53,7 +52,7 @@ func TestWhichRequestsLoadExcuses(t *testing.T) {
 		if got := a.isExplainedByLoad(op); got != c.delay {
 			t.Errorf("%s: load excuses a delay: %t, want %t", c.name, got, c.delay)
 		}
-		op.Unknown, op.unavailable = true, flow.Rejection("a pool is full")
+		op.Unknown, op.unavailable = true, wire.ReasonRequestMemory.Err()
 		if got := a.isExplainedByLoad(op); got != c.rejection {
 			t.Errorf("%s: load excuses a rejection: %t, want %t", c.name, got, c.rejection)
 		}

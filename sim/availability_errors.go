@@ -1,0 +1,63 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// The oracle reads a 503 as a user of docs/errors.md would. It must not use wire.Reason, or it would share the mistakes of that table.
+
+// phrase is the part of a 503's message that identifies its cause.
+type phrase string
+
+const (
+	saysOverload        phrase = "The service is overloaded"
+	saysLogBacklog      phrase = "too many requests are waiting to be written to the log"
+	saysSizeLimit       phrase = "reached its limit"
+	saysPendingCopies   phrase = "deliveries are waiting for shard"
+	saysThrottledCopy   phrase = "sends outpace its copy"
+	saysChangingFilters phrase = "filter policies keep changing"
+	saysLowSpace        phrase = "low on disk space"
+	saysShutdown        phrase = "shutting down. The request was not executed"
+)
+
+// definitePhrases identify the 503s after which a simulated client's request must have had no effect.
+var definitePhrases = []phrase{
+	saysOverload, saysLogBacklog, saysSizeLimit, saysPendingCopies, saysThrottledCopy, saysChangingFilters, saysLowSpace, saysShutdown,
+	"request was not executed", "request had no effect", "message was not published", "cannot evaluate a filter policy",
+	"does not know the queue's shard", "once all nodes are upgraded", "waits for the import of a backup",
+}
+
+// matches reports whether err, which may be nil, is a 503 with the phrase.
+func (p phrase) matches(err *wire.Error) bool {
+	return err != nil && err.Code == wire.ServiceUnavailable && strings.Contains(err.Text, string(p))
+}
+
+// isQuotedBy reports whether the error of an admin command has the phrase.
+func (p phrase) isQuotedBy(err error) bool { return strings.Contains(err.Error(), string(p)) }
+
+// isRejection reports whether an error says that a request was not executed because of overload.
+func isRejection(err *wire.Error) bool { return saysOverload.matches(err) }
+
+// isDefinite reports whether an error is one of the 503s for which the manual says that the request had no effect.
+func isDefinite(err *wire.Error) bool {
+	return slices.ContainsFunc(definitePhrases, func(p phrase) bool { return p.matches(err) })
+}
+
+// limitOf returns the limit that an error names, or "".
+func limitOf(err *wire.Error) model.Limit {
+	switch {
+	case saysSizeLimit.matches(err):
+		return model.SizeLimit
+	case saysPendingCopies.matches(err):
+		return model.PendingCopies
+	case saysThrottledCopy.matches(err):
+		return model.ThrottledCopy
+	case saysChangingFilters.matches(err):
+		return model.ChangingFilters
+	}
+	return ""
+}
