@@ -16,6 +16,11 @@ import (
 // message bodies.
 const separateBytes = 256
 
+// maxBlobDepth is how many blob files an sstable may reference before a compaction consolidates them. Pebble assumes that their values
+// interleave, but a queue's bodies are written in key order. The limit therefore exceeds the number of full blob files that one sstable
+// covers, so that only small pieces are consolidated, and never a deep backlog.
+const maxBlobDepth = 100
+
 // blobRewriteAge spares new blob files, whose remaining messages are likely to be deleted soon.
 const blobRewriteAge = 30 * time.Second
 
@@ -23,7 +28,8 @@ const blobRewriteAge = 30 * time.Second
 // not rewrite a live backlog.
 func (db *DB) valuePolicy() pebble.ValueSeparationPolicy {
 	p := pebble.ValueSeparationPolicy{
-		Enabled: true, MinimumSize: separateBytes, MaxBlobReferenceDepth: 10, RewriteMinimumAge: blobRewriteAge, TargetGarbageRatio: 0.2,
+		Enabled: true, MinimumSize: separateBytes, MaxBlobReferenceDepth: maxBlobDepth,
+		RewriteMinimumAge: blobRewriteAge, TargetGarbageRatio: 0.2,
 	}
 	if !db.canRewriteBlobs.Load() || db.reclaiming.Load() {
 		p.MaxBlobReferenceDepth = math.MaxInt
