@@ -23,9 +23,31 @@ func TestCompactionSkipsValuesOnLowDisk(t *testing.T) {
 		random.Read(value)
 		b.Set(binary.BigEndian.AppendUint64(nil, random.Uint64()), value) // random keys make all sstables overlap
 		ok(t, db.Apply(&b))
-		if i%50 == 0 {
+		if i%(messages/(2*maxBlobDepth)) == 0 {
 			ok(t, db.Commit(&disk.Batch{}))
 		}
+	}
+	ok(t, db.Close())
+}
+
+func TestCompactionDoesNotRewriteABacklog(t *testing.T) {
+	const size, messages = 10_000, 6000
+	db, err := Open(Options{Dir: "state", FS: vfs.NewMem(), MemTableBytes: 1 << 20}, State)
+	ok(t, err)
+	random, value := rand.NewChaCha8([32]byte{}), make([]byte, size)
+	for i := range uint64(messages) {
+		var b disk.Batch
+		random.Read(value)
+		b.Set(binary.BigEndian.AppendUint64([]byte("m"), i), value)
+		b.Set([]byte("counts"), value[:8]) // makes each flush overlap the whole backlog
+		if ok(t, db.Apply(&b)); i%100 == 0 {
+			ok(t, db.Commit(&disk.Batch{}))
+			ok(t, db.db.Compact(t.Context(), []byte("a"), []byte("z"), false))
+		}
+	}
+	m := db.db.Metrics()
+	if got := m.Total().BlobBytesCompacted - m.Levels[0].BlobBytesCompacted; got > 0 { // level 0 counts flushes
+		t.Errorf("compactions have rewritten %d of %d bytes", got, size*messages)
 	}
 	ok(t, db.Close())
 }
