@@ -31,6 +31,7 @@ type leadership struct {
 	stall        catchup.Stall // leader only
 	transfers    int           // leader only: number of attempts by transferToPreferred
 	transferees  []NodeID      // leader only: targets of leadership transfers, most recent last
+	transferAt   uint64        // leader only: the tick at which the latest transfer began
 	declined     bool          // leader only: the target of the latest transfer has declined
 	exited       NodeID        // the previous leader, if it was forgotten because its process exited; otherwise 0
 	exitedAt     uint64        // the tick at which it was forgotten
@@ -161,10 +162,26 @@ func (r *Replica) transferPause(own rank) time.Duration {
 }
 
 func (r *Replica) transferLeadershipTo(to NodeID) {
-	r.lead.declined = false
+	r.lead.declined, r.lead.transferAt = false, r.clock.ticks
 	r.lead.transferees = append(slices.DeleteFunc(r.lead.transferees, func(p NodeID) bool { return p == to }), to)
 	r.raft.TransferLeader(uint64(r.members.ID(to)))
 }
+
+// withholdsTimeoutNow reports whether m is a MsgTimeoutNow that comes too late to be sent. Raft aborts a transfer an election timeout after
+// its start, however long the target took to catch up. If the leader then appends an entry while m is in flight, the target deposes it but
+// cannot win. The transfer therefore starts again, which repeats m with a full timeout.
+func (r *Replica) withholdsTimeoutNow(m *raftpb.Message) bool {
+	if m.GetType() != raftpb.MsgTimeoutNow || r.lead.transferAt == r.clock.ticks {
+		return false
+	}
+	if r.raft.BasicStatus().LeadTransferee == m.GetTo() {
+		r.abortTransfer()
+		r.transferLeadershipTo(MemberID(m.GetTo()).Node())
+	}
+	return true
+}
+
+func (r *Replica) abortTransfer() { r.raft.TransferLeader(uint64(r.member)) }
 
 // receiveTimeoutNow campaigns at the leader's request, or declines. Raft has no response for that, and the leader would propose nothing for
 // an election timeout. The replica therefore sends a heartbeat response with Reject set, which releases up to 0.3.0 take for a plain one.
@@ -192,7 +209,7 @@ func (r *Replica) receiveDecline(m *raftpb.Message) {
 	r.peer(MemberID(m.GetFrom()).Node()).eligibleAt = r.clock.ticks + uint64(r.cfg.ElectionTicks)
 	r.lead.declined = true
 	if !r.mustNotLead() {
-		r.raft.TransferLeader(uint64(r.member)) // aborts the transfer
+		r.abortTransfer()
 	} else if to := r.successor(); to != 0 { // new entries would keep the followers from electing another leader
 		r.transferLeadershipTo(to)
 	}

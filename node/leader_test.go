@@ -157,3 +157,27 @@ func TestDepartingLeaderTriesNextVoterAfterDecline(t *testing.T) {
 		})
 	}
 }
+
+// The target catches up at each tick of the transfer in turn, and its MsgTimeoutNow is slow. A write is waiting all the while.
+func TestLeadershipTransferToLaggingVoterNeedsNoElection(t *testing.T) {
+	for lag := range DefaultConfig().ElectionTicks {
+		w := newWorld(t, 3)
+		leader, target := w.replicas[0], w.replicas[1]
+		release := w.hold(func(p packet) bool { return p.to == 2 && raftMessage(p.frame).GetType() == raftpb.MsgApp })
+		w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
+		leader.transferLeadershipTo(2)
+		submit(leader, sendTo("q", "m"))
+		w.run(time.Duration(lag) * leader.cfg.Tick)
+		release()
+		release = w.hold(func(p packet) bool {
+			m := raftMessage(p.frame)
+			return p.to == 2 && (m.GetType() == raftpb.MsgTimeoutNow || leader.raft.BasicStatus().LeadTransferee == 0)
+		})
+		w.settle()
+		w.run(2 * leader.cfg.Tick)
+		release()
+		if w.settle(); !target.Status().Leading {
+			t.Errorf("lag of %d ticks: the target does not lead", lag)
+		}
+	}
+}

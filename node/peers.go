@@ -20,7 +20,7 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 		r.sendSnapshot(m)
 		return
 	}
-	if r.isInterimCommit(m) {
+	if r.isInterimCommit(m) || r.withholdsTimeoutNow(m) {
 		return
 	}
 	if r.repeatsLargeProbe(m) {

@@ -160,6 +160,18 @@ func (w *world) run(d time.Duration) {
 	}
 }
 
+// hold delays the matching frames until release is called.
+func (w *world) hold(match func(packet) bool) (release func()) {
+	var held []packet
+	w.lose = func(p packet) bool {
+		if match(p) {
+			held = append(held, p)
+		}
+		return match(p)
+	}
+	return func() { w.lose, w.inFlight = func(packet) bool { return false }, append(held, w.inFlight...) }
+}
+
 // leader returns the first replica that is serving as leader, and fails the test if there is none.
 func (w *world) leader() *Replica {
 	w.t.Helper()
