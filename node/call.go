@@ -19,8 +19,6 @@ type callState struct {
 	emptyAt    Position      // where a leader last found the queue empty for this receive; zero if none has
 	barrier    uint64        // the highest barrier of the shards that have redirected the call
 	prev, next *Call         // links in callTable; non-nil exactly while the call is open
-
-	foundNoRoom bool // a leader has returned the call with noRoom
 }
 
 // holder is the current owner of a call: a local operation, a sentCall or shardCalls. It either completes the call or reroutes it.

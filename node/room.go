@@ -158,24 +158,20 @@ func (s *service) extendRecalledPeek(c *Call) {
 	}
 }
 
-// mayAwaitRoom reports whether a call that has timed out may still be in progress at a healthy leader. The wait for room can take half of
-// the timeout. A large Publish has crossed a busy link before it, and a large response must cross one after it.
+// mayAwaitRoom reports whether a call that has timed out may still be in progress at a live leader. The wait for room can take half of
+// the timeout. A large Publish has crossed a busy link before it, and a large response must cross one after it. Any response with messages
+// may be large: a replica that lags, or is outside the shard, does not know their sizes.
 func (s *service) mayAwaitRoom(f *sentCall, now time.Duration) bool {
-	if s.cfg.Flow == nil || f.isOverdue(now) || !s.isHealthy(f.to) || now >= f.call.deadline+s.cfg.CallTimeout/2 {
+	if s.cfg.Flow == nil || f.isOverdue(now) || !s.isAlive(f.to) || now >= f.call.deadline+s.cfg.CallTimeout/2 {
 		return false
 	}
-	messages := 0
 	switch req := f.call.Request.(type) {
 	case *wire.PublishRequest:
 		return flow.SendBytes(req) > s.cfg.Flow.SmallBody()
-	case *wire.ReceiveMessageRequest:
-		messages = int(req.MaxNumberOfMessages.Or(1))
-	case *wire.PeekRequest:
-		messages = int(req.MaxResults.Or(wire.MaxPeekResults))
+	case *wire.ReceiveMessageRequest, *wire.PeekRequest:
+		return true
 	}
-	// A replica that lags, or is outside the shard, does not know the sizes.
-	id, _ := s.machine.Lookup(f.call.Request.Resource().Name)
-	return f.call.foundNoRoom || s.expectedBytes(id, messages) > s.cfg.Flow.SmallBody()
+	return false
 }
 
 // retryForRoom reports whether a call has found no room at the leader, and will be routed again. A call thus waits longer than one timeout,
@@ -197,7 +193,6 @@ func (s *service) retryForRoom(c *Call, res Result) bool {
 		return false
 	}
 	c.deadline = max(c.deadline, s.elapsed()+s.cfg.CallTimeout)
-	c.foundNoRoom = true
 	s.park(c)
 	return true
 }

@@ -177,15 +177,18 @@ func TestPublishWaitsForTheCopiesOfItsOwnTopic(t *testing.T) {
 	}
 }
 
-func TestOnlyLargeResponsesGetMoreTime(t *testing.T) {
-	for _, req := range []wire.Request{receiveAll("q"), &wire.PeekRequest{QueueRef: refTo("q")}, &wire.PeekRequest{QueueRef: refTo("none")}} {
+// The forwarding replica does not know the queue, as if it lagged or were outside the shard.
+func TestResponsesWithMessagesGetMoreTime(t *testing.T) {
+	small := &wire.GetQueueURLRequest{QueueName: "q"}
+	shortPoll := &wire.ReceiveMessageRequest{QueueRef: refTo("unknown"), WaitTimeSeconds: wire.Int(0)}
+	for _, req := range []wire.Request{shortPoll, &wire.PeekRequest{QueueRef: refTo("unknown")}, small} {
 		w, leader, follower := newBacklogWorld(t)
 		w.lose = func(p packet) bool {
 			return frameKind(p.frame[1]) == frameCreditedReply || frameKind(p.frame[1]) == frameReply
 		}
-		c, name := submit(follower, req), req.Resource().Name
-		if w.run(leader.cfg.CallTimeout * 5 / 4); c.ended == (name == "q") {
-			t.Errorf("%s of queue %s: ended is %t shortly after the timeout", req.Action(), name, c.ended)
+		c := submit(follower, req)
+		if w.run(leader.cfg.CallTimeout * 5 / 4); c.ended != (req == small) {
+			t.Errorf("%s: ended is %t shortly after the timeout", req.Action(), c.ended)
 		}
 	}
 }
