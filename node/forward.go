@@ -119,11 +119,14 @@ func (s *service) recheckForwarded(before uint64) {
 	}
 }
 
-// mayBeInTransit reports whether an overdue call should wait longer, because its former leader is alive and its request or response is
-// large. After a leadership transfer, either may still be queued on a busy link.
+// mayBeInTransit reports whether an overdue call should wait longer, because its former leader is alive. That node may learn the outcome
+// only from its successor's first commit. A large request or response gets more time still, because it may be queued on a busy link.
 func (s *service) mayBeInTransit(f *sentCall, now time.Duration) bool {
-	if peer := s.env.Clocks.Clock(f.to); peer.exited || now-peer.at >= s.electionTimeout() || now >= f.until+s.cfg.CallTimeout/2 {
+	if !s.isAlive(f.to) || now >= f.until+s.cfg.CallTimeout/2 {
 		return false
+	}
+	if now < f.until+s.electionTimeout() {
+		return true
 	}
 	bytes := flow.SendBytes(f.call.Request)
 	if r, ok := f.call.Request.(*wire.ReceiveMessageRequest); ok {
