@@ -73,3 +73,21 @@ func TestListPageFromOneShardIsFull(t *testing.T) {
 		t.Errorf("got %+v, %v; want the first 100 names and a token", got, call.res.Err)
 	}
 }
+
+func TestChecksOfOtherQueuesLeaveAWriteItsTimeout(t *testing.T) {
+	w := newWorld(t, 3)
+	leader, follower := w.replicas[0], w.replicas[2]
+	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"}, &wire.CreateQueueRequest{QueueName: "dead"})
+	policy := `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead","maxReceiveCount":2}`
+	attributes := wire.Pairs{}.With(wire.AttrRedrivePolicy, policy)
+	c := submit(follower, &wire.SetQueueAttributesRequest{QueueRef: refTo("q"), Attributes: attributes})
+	for range 3 { // two reads and the write
+		release := w.hold(func(p packet) bool { return frameKind(p.frame[1]) == frameReply })
+		w.run(leader.cfg.CallTimeout * 3 / 5)
+		release()
+		w.round()
+	}
+	if w.settle(); !c.ended || c.res.Err != nil {
+		t.Errorf("the call ended %t with %v, want success", c.ended, c.res.Err)
+	}
+}

@@ -56,7 +56,8 @@ func (s *service) callShard(calls *shardCalls, shard ShardID, req wire.Request, 
 	s.env.Network.Send(s.cfg.Node, shard, newFrameWith(frameCrossCall, &f, f.raw))
 }
 
-// queryShard calls a shard on behalf of a client's call. The callback does not run if c is abandoned first.
+// queryShard calls a shard on behalf of a client's call. The callback does not run if c is abandoned first. Each response renews
+// c's timeout: on a busy shard, the checks would otherwise leave a write too little time to learn its outcome.
 func (s *service) queryShard(c *Call, shard ShardID, req wire.Request, then func(Result)) {
 	calls, ok := c.holder.(*shardCalls)
 	if !ok {
@@ -64,7 +65,10 @@ func (s *service) queryShard(c *Call, shard ShardID, req wire.Request, then func
 		c.holder = calls
 		c.reached(s, "waits for other shards")
 	}
-	s.callShard(calls, shard, req, then)
+	s.callShard(calls, shard, req, func(res Result) {
+		c.deadline = max(c.deadline, s.elapsed()+s.cfg.CallTimeout)
+		then(res)
+	})
 }
 
 // gather sends a request to every shard and passes the responses to the callback, in shard order. The first error completes c instead.
