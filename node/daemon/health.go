@@ -44,6 +44,7 @@ var (
 	errUnreachable = errors.New("too few of the other nodes can be reached")
 
 	errForwardsOnly = fmt.Errorf("%w: this node can only forward requests", errNoLeader)
+	errJustStarted  = fmt.Errorf("%w: this node has just started", errNoLeader)
 	errPartitioned  = fmt.Errorf("%w: a peer reaches more than this node", errUnreachable)
 )
 
@@ -110,7 +111,7 @@ func (d *Daemon) ready(groups []node.Status) error {
 	case members > 0 && led == 0:
 		return errNoLeader
 	case !d.health.started.Load() && slices.ContainsFunc(groups, isElecting): // a rolling restart waits until all replicas follow a leader
-		return errNoLeader
+		return errJustStarted
 	case d.Members.IsPartitioned():
 		return errPartitioned
 	case !isInformed, members == 0 && !d.Members.ReachesMajority():

@@ -1,9 +1,13 @@
 package daemon
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/membership"
 )
 
 // Only a single-node server may shut down without waiting for its load balancers.
@@ -26,5 +30,22 @@ func TestOthersVote(t *testing.T) {
 		if got := d.othersVote(s); got != c.want {
 			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
 		}
+	}
+}
+
+// connected is the network of a node that reaches both its peers.
+type connected struct{ membership.Network }
+
+func (connected) Known() cluster.Peers     { return cluster.Peers{1: "a:1", 2: "b:2", 3: "c:3"} }
+func (connected) Reaches(node.NodeID) bool { return true }
+
+// Without the words "this node", the load balancer would abort the requests for the shard that has a leader.
+func TestRestartedNodeKeepsItsConnectionsDuringAnElection(t *testing.T) {
+	d := New(Config{Address: "a:1", Runtime: stoppedClock{}})
+	d.Members = membership.New(membership.Config{Self: 1, Network: connected{}, Runtime: stoppedClock{}})
+	members := node.Members{Voters: []node.NodeID{1, 2, 3}}
+	err := d.ready([]node.Status{{Shard: 0, Member: 1, Members: members, Leader: 2}, {Shard: 1, Member: 1, Members: members}})
+	if !errors.Is(err, errNoLeader) || !strings.Contains(err.Error(), "this node") {
+		t.Errorf("got %v, want a missing leader that drains this node", err)
 	}
 }
