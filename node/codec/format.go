@@ -141,6 +141,8 @@ const (
 	FormatCopyTiming = Format6
 	// FormatLargeImports raises the number of messages that an import restores with one command.
 	FormatLargeImports = Format6
+	// FormatDerivedNonces derives the nonce of a new queue independently of the entry's other commands.
+	FormatDerivedNonces = Format6
 	// FormatSettings adds a node's record of the cluster's settings. Older binaries never read it, so it is written in every format.
 	FormatSettings = Format6
 )

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"hash/crc32"
+	"math"
 	"math/bits"
 
 	"sqsd/node/codec"
@@ -58,7 +59,12 @@ func parseHandle(text string) (handle, bool) {
 // newNonce returns a random nonce for a new queue, so that the handles of other incarnations do not match. From codec.FormatNamedHandles,
 // the low 32 bits are a hash of the name, which distinguishes a deleted predecessor's handles from those of unrelated queues.
 func (m *Machine) newNonce(queueName string) uint64 {
-	n := m.random.Uint64()
+	var n uint64
+	if m.format >= codec.FormatDerivedNonces { // a repair's replay must arrive at the nonce in the logged handles; see newToken
+		n = deriveToken(&m.seed, m.command, math.MaxUint64)
+	} else {
+		n = m.random.Uint64()
+	}
 	if m.format >= codec.FormatNamedHandles {
 		n = n<<32 | uint64(nameSum(queueName))
 	}

@@ -115,3 +115,24 @@ func TestRedoDeleteAfterAbandonedEntry(t *testing.T) {
 		t.Errorf("received %q, want the undeleted and the abandoned message among them", got)
 	}
 }
+
+// The send draws a message ID only in the original run, because the replay lacks its queue.
+func TestRedoIssuesOriginalHandlesInNewQueue(t *testing.T) {
+	handleAfter := func(first string) string {
+		config := singleNodeConfig()
+		m, err := queue.Open(store.NewState(newStore(), 0, 1), config.Machine(nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.Begin(queue.Stamp{Time: 1000, Limits: queue.DefaultLimits(), Format: byte(codec.FormatDerivedNonces)})
+		m.Apply(&wire.CreateQueueRequest{QueueName: first}, false)
+		m.Apply(sendTo("damaged", "m"), false)
+		m.Apply(&wire.CreateQueueRequest{QueueName: "new"}, false)
+		m.Apply(sendTo("new", "m"), false)
+		res := m.Apply(&wire.ReceiveMessageRequest{QueueRef: refTo("new")}, true)
+		return res.Response.(*wire.ReceiveMessageResponse).Messages[0].ReceiptHandle
+	}
+	if original, replayed := handleAfter("damaged"), handleAfter("other"); replayed != original {
+		t.Errorf("the replay issues handle %s, but logged deletes have %s", replayed, original)
+	}
+}
