@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -76,11 +77,17 @@ func checkCreditReturned(w *World) {
 // windowMemory exceeds the time for which past throughput enlarges a window.
 const windowMemory = time.Second
 
+// fillerConn is the connection of a client that only occupies memory. A node aborts it if the run continues for long enough.
+type fillerConn struct{}
+
+func (fillerConn) Watch() {}
+func (fillerConn) Abort() {}
+
 // checkCapacity checks that the main pools of an idle node admit exactly as much of the heavy queue as on a new node. It must run in a
 // task, and at the end of a run, since it leaves the pools full.
 func checkCapacity(p *process) {
 	w, plan := p.world, &p.world.plan.cluster
-	fresh := flow.New(flow.Config{Budget: plan.budget, CallTimeout: plan.callTimeout, Runtime: &p.tasks})
+	fresh := flow.New(flow.Config{Budget: plan.budget, CallTimeout: plan.callTimeout, Runtime: &p.tasks, Logger: slog.New(slog.DiscardHandler)})
 	queue, size := w.plan.load.heavy[0], fresh.SmallBody()+1
 	hasShrunk := !slices.ContainsFunc(w.clients.history, func(op *operation) bool { return op.settledAt > w.Now()-windowMemory })
 	compare := func(pool string, admits func(*flow.Controller) bool) {
@@ -97,9 +104,9 @@ func checkCapacity(p *process) {
 	}
 	noWait, cancel := p.tasks.WithCancel(context.Background())
 	cancel(nil)
-	compare("request memory", func(c *flow.Controller) bool { return c.NewClient(clientConn{}).Admit(noWait, queue, size) == nil })
+	compare("request memory", func(c *flow.Controller) bool { return c.NewClient(fillerConn{}).Admit(noWait, queue, size) == nil })
 	compare("filter memory", func(c *flow.Controller) bool {
-		_, err := c.NewClient(clientConn{}).AdmitFilters(noWait, queue, size)
+		_, err := c.NewClient(fillerConn{}).AdmitFilters(noWait, queue, size)
 		return err == nil
 	})
 	compare("response memory", func(c *flow.Controller) bool { return c.ResponseMemory().Try(queue, size) != nil })
