@@ -141,7 +141,9 @@ func TestStoppingNeedsAQuorumOfSoundVoters(t *testing.T) {
 		{ids{3}, "", func(c *cluster) { c.Node(3).State, c.Node(4).State = controller.Leaving, controller.Removed }},
 		{ids{1}, "membership change", func(c *cluster) { c.Node(2).State, c.Node(3).State = controller.Leaving, controller.Leaving }},
 		{ids{3}, "no leader", func(c *cluster) { c.replica(1).Leading = false }},
-		{ids{4}, "no leader", func(c *cluster) { c.kill(2, 3); c.replica(1).Leader, c.nodes[4].Leaderless = 0, []node.ShardID{0} }},
+		{ids{4}, "no leader", func(c *cluster) { c.kill(2, 3); c.replica(1).Leader = 0 }},
+		{ids{4}, "", func(c *cluster) { c.AddedShards = []ids{{1, 2, 3}} }},
+		{ids{4}, "no leader", func(c *cluster) { c.AddedShards, c.nodes[4].Leaderless = []ids{{1, 2, 3}}, []node.ShardID{1} }},
 		{ids{2}, "no leader", func(c *cluster) { c.AddedShards = []ids{{1, 2, 3}} }},
 		{ids{4}, "the only voting replica", func(c *cluster) {
 			c.Control = ids{4}

@@ -82,10 +82,13 @@ func (s *Survey) whyNeeded(g *group, stopped []node.NodeID) string {
 }
 
 // mayBeMember reports whether a group may count on a node. Unless a quorum confirms the leader's membership, only the node itself can rule
-// that out.
+// that out. Without a leader for the registry not even the node can: a version that no responder has may have added a group.
 func (s *Survey) mayBeMember(g *group, id node.NodeID) bool {
 	if g.isLed() && topology.HasQuorum(g.Voters, g.isCaughtUp) {
 		return g.Members().IsMember(id)
+	}
+	if !g.isLed() && g.Shard == s.registry.Home() && !s.registry.Is(id, controller.Removed) {
+		return true
 	}
 	_, hasReplica := g.replicas[id]
 	return hasReplica || slices.Contains(s.votersOf(g), id) || g.Members().IsLearner(id) || !s.responds(id) || s.nodes[id].Partial ||
