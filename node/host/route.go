@@ -221,10 +221,21 @@ const retryPause = 100 * time.Millisecond
 
 // DoWithRetry executes an idempotent command on a shard. It retries while the shard is unavailable, until ctx ends.
 func (h *Host) DoWithRetry(ctx context.Context, shard node.ShardID, cmd wire.Request) (wire.Response, *wire.Error) {
-	for {
-		resp, err := h.DoIn(ctx, shard, cmd)
-		if err == nil || err.Code != wire.ServiceUnavailable || task.Sleep(ctx, h.rt, retryPause) != nil {
+	return retryUnavailable(ctx, h.rt, func() (wire.Response, *wire.Error) { return h.DoIn(ctx, shard, cmd) })
+}
+
+// retryUnavailable returns a 503 that promises no effect only if that holds for all attempts.
+func retryUnavailable(ctx context.Context, rt task.Runtime, attempt func() (wire.Response, *wire.Error)) (wire.Response, *wire.Error) {
+	for failure := (*wire.Error)(nil); ; {
+		resp, err := attempt()
+		if err == nil || err.Code != wire.ServiceUnavailable {
 			return resp, err
+		}
+		if failure == nil || failure.Reason().HadNoEffect() {
+			failure = err
+		}
+		if task.Sleep(ctx, rt, retryPause) != nil {
+			return resp, failure
 		}
 	}
 }

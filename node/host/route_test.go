@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sqsd/node"
@@ -75,4 +76,21 @@ func TestResponseThatCrossesADisconnectIsReleased(t *testing.T) {
 			t.Errorf("response first: %t; %d messages are visible, want 1", respondsFirst, sum.Visible)
 		}
 	}
+}
+
+func TestRejectedRetryDoesNotHideAnUnknownOutcome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		unknown, attempts := wire.Errorf(wire.ServiceUnavailable, "The outcome is unknown."), 0
+		_, err := retryUnavailable(ctx, goroutine.Runtime{}, func() (wire.Response, *wire.Error) {
+			if attempts++; attempts == 2 {
+				return nil, unknown
+			}
+			return nil, wire.ReasonNoReplica.Err("shard 0")
+		})
+		if err != unknown || attempts < 3 {
+			t.Errorf("%d attempts ended with %v, want %v", attempts, err, unknown)
+		}
+	})
 }
