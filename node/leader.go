@@ -176,6 +176,7 @@ func (r *Replica) withholdsTimeoutNow(m *raftpb.Message) bool {
 	}
 	if r.raft.BasicStatus().LeadTransferee == m.GetTo() {
 		r.abortTransfer()
+		r.lead.since = r.elapsed() // see transferPause
 		r.transferLeadershipTo(MemberID(m.GetTo()).Node())
 	}
 	return true

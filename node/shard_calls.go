@@ -57,7 +57,7 @@ func (s *service) callShard(calls *shardCalls, shard ShardID, req wire.Request, 
 }
 
 // queryShard calls a shard on behalf of a client's call. The callback does not run if c is abandoned first. Each response renews
-// c's timeout: on a busy shard, the checks would otherwise leave a write too little time to learn its outcome.
+// c's timeout, up to three in all: on a busy shard, the checks would otherwise leave a write too little time to learn its outcome.
 func (s *service) queryShard(c *Call, shard ShardID, req wire.Request, then func(Result)) {
 	calls, ok := c.holder.(*shardCalls)
 	if !ok {
@@ -66,7 +66,7 @@ func (s *service) queryShard(c *Call, shard ShardID, req wire.Request, then func
 		c.reached(s, "waits for other shards")
 	}
 	s.callShard(calls, shard, req, func(res Result) {
-		c.deadline = max(c.deadline, s.elapsed()+s.cfg.CallTimeout)
+		c.deadline = max(c.deadline, min(s.elapsed()+s.cfg.CallTimeout, c.arrived+3*s.cfg.CallTimeout))
 		then(res)
 	})
 }
