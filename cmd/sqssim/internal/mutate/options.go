@@ -45,7 +45,7 @@ func (o *options) flags() *flag.FlagSet {
 	flags.StringVar(&o.only, "only", "",
 		"comma-separated `list` of mutant names, classes or automatic IDs; own selects all unnumbered mutants (default: the whole catalog)")
 	flags.Uint64Var(&o.seeds, "seeds", 2000, "choose among this many seeds")
-	flags.Uint64Var(&o.runs, "runs", 0, "maximum `number` of runs for a mutant (default: as many as --seeds)")
+	flags.Uint64Var(&o.runs, "runs", 0, "maximum `number` of runs for a mutant: as many as --seeds, but fewer for automatic mutants")
 	flags.Func("profiles", "comma-separated `list` of profiles, as for sweep (default: each mutant's own)", func(list string) (err error) {
 		o.profiles, err = runner.ParseProfiles(list)
 		return err
@@ -67,7 +67,11 @@ func (o *options) flags() *flag.FlagSet {
 	flags.BoolVar(&o.list, "list", false, "automatic mutants: print the selection without testing it")
 	flags.BoolVar(&o.unitTests, "unit-tests", false, "automatic mutants: run the package's short tests on those that the simulator misses")
 	for name, value := range automaticDefaults {
-		flags.Lookup(name).Usage += "; for automatic mutants " + value
+		if f := flags.Lookup(name); f.DefValue == "0" { // the help shows no other default
+			f.Usage += " (default " + value + ")"
+		} else {
+			f.Usage += "; for automatic mutants " + value
+		}
 	}
 	return flags
 }
