@@ -87,7 +87,9 @@ func (fillerConn) Abort() {}
 // task, and at the end of a run, since it leaves the pools full.
 func checkCapacity(p *process) {
 	w, plan := p.world, &p.world.plan.cluster
-	fresh := flow.New(flow.Config{Budget: plan.budget, CallTimeout: plan.callTimeout, Runtime: &p.tasks, Logger: slog.New(slog.DiscardHandler)})
+	fresh := flow.New(flow.Config{
+		Budget: plan.budget, CallTimeout: plan.callTimeout, Runtime: &p.tasks, Logger: slog.New(slog.DiscardHandler),
+	})
 	queue, size := w.plan.load.heavy[0], fresh.SmallBody()+1
 	hasShrunk := !slices.ContainsFunc(w.clients.history, func(op *operation) bool { return op.settledAt > w.Now()-windowMemory })
 	compare := func(pool string, admits func(*flow.Controller) bool) {
