@@ -52,7 +52,7 @@ func (d *Daemon) Starting() error {
 
 // awaitCatchUp runs until the node has caught up, and has no other reason to be unready.
 func (d *Daemon) awaitCatchUp(ctx context.Context) {
-	state, tracker := &d.health.startup, health.NewStartup(d.healthSource())
+	state, tracker := &d.health.startup, health.NewStartup(d.healthSource(), d.Marker.FormerIDs...)
 	isLeaving := func() bool { return d.stored.get().Leaving && len(d.Peers.Known()) > 1 } // the last node cannot leave
 	canServe := func() bool {
 		groups, err := d.Host.GroupStatus()

@@ -17,20 +17,21 @@ const reclaimTime = 2 * time.Minute
 
 // Startup follows a node from its start until its groups can count on it again, so that a rollout may stop the next node.
 type Startup struct {
-	from Source
+	from      Source
+	formerIDs []node.NodeID
 	// targets has what each group had applied at the previous check. Under load a follower never has the very latest entry.
 	targets map[node.ShardID]uint64
 	// lowUntil and fullUntil are when the node stops waiting for space, if its disk stays low or full. A disk that has been full since the
 	// start gets no time.
 	lowUntil, fullUntil time.Duration
-	// pausedUntil is when the node stops waiting for a peer's copy, if that stays paused. It is 0 until a pause is observed.
+	// pausedUntil is when the node stops waiting for a peer's paused copy, or for a removal. It is 0 until either is observed.
 	pausedUntil     time.Duration
 	leaving, outage bool
 }
 
-// NewStartup returns the Startup of the node from.Self.
-func NewStartup(from Source) *Startup {
-	return &Startup{from: from, targets: map[node.ShardID]uint64{}, lowUntil: from.Runtime.Elapsed() + reclaimTime}
+// NewStartup returns the Startup of the node from.Self, which may have rejoined under a new ID.
+func NewStartup(from Source, formerIDs ...node.NodeID) *Startup {
+	return &Startup{from: from, formerIDs: formerIDs, targets: map[node.ShardID]uint64{}, lowUntil: from.Runtime.Elapsed() + reclaimTime}
 }
 
 // ObserveDisk records the node's disk space, and whether it is leaving in order to rejoin with an empty disk. It must precede each Check.
@@ -77,6 +78,9 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 		u.lowUntil = now + reclaimTime // a low disk excuses only a missing replica, and this one may yet be dropped
 	}
 	needed, paused := s.neededCopy()
+	if needed == "" {
+		needed, paused = s.pendingRemoval(u.formerIDs)
+	}
 	if u.pausedUntil = cmp.Or(u.pausedUntil, now+reclaimTime); !paused {
 		u.pausedUntil = 0
 	}
@@ -119,6 +123,23 @@ func (s *Survey) neededCopy() (needed string, paused bool) {
 		}
 	}
 	return needed, needed != ""
+}
+
+// pendingRemoval describes a group in which this node votes beside a former ID that it is about to remove. Until then, that ID enlarges
+// the quorum, and the group has no voter to spare.
+func (s *Survey) pendingRemoval(formerIDs []node.NodeID) (pending string, found bool) {
+	self := s.registry.Node(s.self)
+	for _, id := range s.silent(formerIDs) {
+		if n := s.registry.Node(id); n == nil || self == nil || n.Address != self.Address || !s.works(s.group(s.registry.Home())) {
+			continue
+		}
+		for _, g := range s.groups {
+			if g.isLed() && g.Members().IsVoter(s.self) && g.Members().IsVoter(id) {
+				return fmt.Sprintf("%s waits for the removal of this node's former ID %d", g.Shard.Name(), id), true
+			}
+		}
+	}
+	return "", false
 }
 
 // works reports whether a group has a leader, or can elect one.

@@ -75,6 +75,21 @@ func TestStartupWaitsOnlyForWhatEndsByItself(t *testing.T) {
 	}
 }
 
+func TestStartupWaitsUntilTheFormerIDIsRemoved(t *testing.T) {
+	c := newCluster()
+	c.place(ids{1, 2, 3, 4})
+	c.kill(4)
+	u := NewStartup(c.startup().from, 4)
+	u.ObserveDisk(node.SpaceOK, false)
+	if got, mayProgress := u.Check(t.Context()); got != "shard 0 waits for the removal of this node's former ID 4" || !mayProgress {
+		t.Errorf("before the removal: waits for %q, may progress: %t", got, mayProgress)
+	}
+	c.place(ids{1, 2, 3})
+	if got, _ := u.Check(t.Context()); got != "" {
+		t.Errorf("after the removal: waits for %q", got)
+	}
+}
+
 func TestStartupToleratesTheWritesSinceThePreviousCheck(t *testing.T) {
 	c := newCluster()
 	u := c.startup()
