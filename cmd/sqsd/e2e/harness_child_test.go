@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -50,12 +51,25 @@ func spawn(t *testing.T, program string, args []string, files []*os.File, env ..
 	}
 	must(t, c.Start())
 	t.Cleanup(func() {
+		if t.Failed() {
+			c.saveDiagnostics(t)
+		}
 		_ = c.Kill()
 		if _, report, found := strings.Cut(c.stderr.String(), "WARNING: DATA RACE"); found {
 			t.Errorf("data race in sqsd %s:%s", strings.Join(args, " "), report)
 		}
 	})
 	return c
+}
+
+// saveDiagnostics ends the process, and writes its log and goroutines to a file that outlasts the test: a rare failure may not recur.
+func (c *child) saveDiagnostics(t *testing.T) {
+	_, _ = c.Stop(syscall.SIGQUIT)
+	file, err := os.CreateTemp("", "sqsd-failed-*.log")
+	must(t, err)
+	defer file.Close()
+	fmt.Fprintf(file, "%s: sqsd %s\n%s", t.Name(), strings.Join(c.args, " "), c.stderr)
+	t.Log("log and goroutines:", file.Name())
 }
 
 // waitServing waits until the server prints its endpoint. It returns false if the server exits first.
