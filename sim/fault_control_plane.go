@@ -82,10 +82,10 @@ func (p *Plan) drawActiveTime(r engine.Random) time.Duration {
 // lateBy draws how much later than usual a task resumes.
 func (p *process) lateBy(c *coroutine) time.Duration {
 	w := p.world
-	if p.control.slowUntil <= w.Now() || c.op != nil || c.checksHealth || w.random.tasks.Chance(50) {
+	if p.control.slowUntil <= w.Now() || c.op != nil || c.checksHealth || p.jitter("slow tasks").Chance(50) {
 		return 0
 	}
-	return min(w.random.tasks.Duration(0, p.control.slowBy), p.control.slowUntil-w.Now())
+	return min(p.jitter("slow tasks").Duration(0, p.control.slowBy), p.control.slowUntil-w.Now())
 }
 
 func (s *pipe) isStalled() bool {
@@ -95,8 +95,8 @@ func (s *pipe) isStalled() bool {
 // drawReset may replace the end of the bytes that are about to arrive by a connection reset.
 func (s *pipe) drawReset() {
 	w := s.from.world
-	if max(s.from.control.resetUntil, s.to.control.resetUntil) > w.Now() && w.random.tasks.Chance(15) {
-		s.sent, s.ended = append(s.sent[:w.random.tasks.IntN(len(s.sent))], segment{err: errReset}), true
+	if max(s.from.control.resetUntil, s.to.control.resetUntil) > w.Now() && s.from.jitter("resets").Chance(15) {
+		s.sent, s.ended = append(s.sent[:s.from.jitter("resets").IntN(len(s.sent))], segment{err: errReset}), true
 	}
 }
 

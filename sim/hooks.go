@@ -179,7 +179,7 @@ type firing struct {
 func newHooks(w *World) *hooks {
 	h := &hooks{world: w, enabled: map[hook.Point]*hookState{}, latest: map[event.Replica]firing{}, failed: map[site]bool{}}
 	for _, e := range w.plan.hooks {
-		h.enabled[e.point] = &hookState{e, engine.NewRandom(w.plan.environment(), "hook "+string(e.point)), map[node.ShardID][]time.Duration{}}
+		h.enabled[e.point] = &hookState{e, w.Jitter("hook " + string(e.point)), map[node.ShardID][]time.Duration{}}
 	}
 	h.startHolds()
 	return h
@@ -208,7 +208,7 @@ const chainPercent = 85
 
 func (h *hooks) fires(s *hookState, r event.Replica) bool {
 	w := h.world
-	if w.faults.stopped || !s.random.Chance(h.rate(s, r)) {
+	if w.faults.stopped || !w.Jitter(string(s.point), int(r.Machine), int(r.Shard)).Chance(h.rate(s, r)) {
 		return false
 	}
 	s.recent[r.Shard], h.latest[r] = appendBounded(s.recent[r.Shard], w.Now(), s.most), firing{s.point, w.Now()}

@@ -205,7 +205,8 @@ func replayRemovals(f *faults, on *events) {
 			}
 		}
 		if left := e.After.Voters; len(left) < len(e.Before.Voters) && len(left) == w.plan.cluster.placement.replicas {
-			f.requestLate(e.Shard, node.MemberChange{Kind: node.RemoveMember, Member: e.After.ID(oneOf(w.random.tasks, left...)), Keep: len(left)})
+			member := e.After.ID(oneOf(w.Jitter("stale removals"), left...))
+			f.requestLate(e.Shard, node.MemberChange{Kind: node.RemoveMember, Member: member, Keep: len(left)})
 		}
 	})
 }
@@ -213,7 +214,7 @@ func replayRemovals(f *faults, on *events) {
 // requestLate asks a group's leader for a change, a few ticks from now.
 func (f *faults) requestLate(shard node.ShardID, change node.MemberChange) {
 	w := f.world
-	w.After(w.random.tasks.Spread(2*w.plan.cluster.tick), func() {
+	w.After(w.Jitter("late changes").Spread(2*w.plan.cluster.tick), func() {
 		if leader := w.seen.Leaders.Latest[shard]; !f.stopped && leader != 0 && w.machine(leader).leads(int(shard)) {
 			p := w.machine(leader)
 			p.tasks.Go(func() { _ = p.daemon.Host.ChangeMembers(context.Background(), shard, change) })

@@ -29,12 +29,9 @@ type network struct {
 
 func newNetwork(w *World, plan simnet.Config, machines int) *network {
 	latency := func(from, to int) time.Duration {
-		if max(from, to) >= w.plan.cluster.nodes { // spares must not change the links between the other machines
-			return plan.DrawLatency(w.random.spares)
-		}
-		return plan.DrawLatency(w.random.network)
+		return plan.DrawLatency(w.stream("link %d to %d", from, to))
 	}
-	n := &network{world: w, Network: simnet.New(w.Engine, w.random.network, plan, machines, latency)}
+	n := &network{world: w, Network: simnet.New(w.Engine, plan, machines, latency)}
 	n.Overflowed = func() { w.probe(probeLinkOverflow) }
 	n.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
 		w.machine(to).deliver(from, boot, shard, frame)
@@ -50,8 +47,9 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 	w := n.world
 	w.Trace.Hash(engine.KindSend, uint64(from), xxhash.Sum64(frame)^uint64(to)<<32^uint64(shard))
 	boot, target := w.machine(from).boot, w.machine(to)
+	r := w.Jitter("frames", int(from), int(to), int(shard))
 	if to == from {
-		w.After(w.random.network.Duration(time.Microsecond, 20*time.Microsecond)+w.splits.takeDelay(), func() {
+		w.After(r.Duration(time.Microsecond, 20*time.Microsecond)+w.splits.takeDelay(), func() {
 			n.deliver(to, from, boot, shard, frame)
 		})
 		return
@@ -63,18 +61,18 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 		}
 	}
 	link := n.link(from, to)
-	if until, disturbed := n.Send(link, len(frame), deliver); disturbed {
+	if until, disturbed := n.Send(link, r, len(frame), deliver); disturbed {
 		w.causes.noteFrame(from, to, shard, frame, until)
 	}
-	if shard == membership.FrameShard && !link.Healed && !w.plan.faultFree && w.random.network.Chance(5) {
+	if shard == membership.FrameShard && !link.Healed && !w.plan.faultFree && r.Chance(5) {
 		w.probe(probeLateRequest)
-		n.Arrive(link, w.Now()+w.random.network.Duration(0, lateRequest), deliver)
+		n.Arrive(link, w.Now()+r.Duration(0, lateRequest), deliver)
 	}
 }
 
 func (n *network) sendHandshake(from, to node.NodeID, take func()) {
 	n.world.Trace.Hash(engine.KindSend, uint64(from), uint64(to))
-	if _, disturbed := n.Send(n.link(from, to), handshakeBytes, take); disturbed {
+	if _, disturbed := n.Send(n.link(from, to), n.world.Jitter("handshakes", int(from), int(to)), handshakeBytes, take); disturbed {
 		n.world.causes.note(n.world.machine(from), n.world.machine(to), connectionCause)
 	}
 }
@@ -87,7 +85,7 @@ func (n *network) connects(p, q *process) bool {
 
 // streamDelay draws how long bytes of a stream take.
 func (n *network) streamDelay(from, to *process) time.Duration {
-	return n.link(from.id, to.id).Latency + n.world.random.tasks.Spread(n.world.plan.link.Jitter)
+	return n.link(from.id, to.id).Latency + n.world.Jitter("streams", int(from.id), int(to.id)).Spread(n.world.plan.link.Jitter)
 }
 
 func (n *network) clog(from, to int, until time.Duration) {
@@ -240,11 +238,11 @@ func (t *transport) checkOwed(c *connection) {
 // a proxy had restarted.
 
 func (w *World) reportEnd(ended *process) {
-	r := w.random.refusals
 	for _, p := range w.processes {
 		if !p.open {
 			continue
 		}
+		r := w.Jitter("refusals", int(p.id), int(ended.id))
 		gone, machine := p.transport.broken(ended), ended
 		if gone == 0 || r.Chance(10) {
 			continue

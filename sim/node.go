@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -102,6 +103,7 @@ type nodeSettings struct {
 type member struct {
 	replica      *node.Replica
 	clock        *nodeClock
+	elections    io.Reader       // the stream of its election timeouts
 	scheduled    bool            // a call of Advance is on its way
 	advance      func()          // that call, kept to save an allocation per event
 	busyUntil    time.Duration   // its latest work takes until then
@@ -135,6 +137,8 @@ func (i *instance) replicas(yield func(int, *member) bool) {
 }
 
 func (p *process) trace(k engine.Kind, payload uint64) { p.world.Trace.Hash(k, uint64(p.id), payload) }
+
+func (p *process) jitter(purpose string) engine.Random { return p.world.Jitter(purpose, int(p.id)) }
 
 func (p *process) printf(format string, args ...any) {
 	p.world.Trace.Printf(uint64(p.id), format, args...)
@@ -272,10 +276,7 @@ func newProcess(w *World, id node.NodeID) *process {
 		p.settings.format = plan.cluster.oldFormat
 	}
 	p.tasks.process = p
-	clocks, disks := w.random.clocks, w.disks.Random
-	if !p.joined {
-		clocks, disks = w.random.spares, w.random.spares
-	}
+	clocks, disks := w.stream("clock %d", id), w.stream("disk %d", id)
 	p.hardware = hardwareClock{now: w.Now}
 	p.hardware.setDrift(int64(clocks.Between(-plan.clock.drift, plan.clock.drift)))
 	p.hardware.setSkew(clocks.Duration(-plan.clock.skew, plan.clock.skew))

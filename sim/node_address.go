@@ -38,7 +38,7 @@ func (w *World) byAddress(address string) *process {
 // drawAddress gives a node that is about to start another address, or not.
 func (p *process) drawAddress() {
 	w := p.world
-	if percent := w.plan.cluster.moving; percent == 0 || w.faults.addressesFixed || !w.allAdmitted() || !w.random.placement.Chance(percent) {
+	if percent := w.plan.cluster.moving; percent == 0 || w.faults.addressesFixed || !w.allAdmitted() || !p.jitter("address").Chance(percent) {
 		return
 	}
 	if p.moves++; !w.allCanFind(w.operator.staying()) {
@@ -124,7 +124,7 @@ func (w *World) moveAll() {
 	for _, p := range all {
 		p.crash("moves with all others")
 		p.moves++
-		w.faults.restart(p, w.random.placement.Duration(0, time.Second))
+		w.faults.restart(p, p.jitter("address").Duration(0, time.Second))
 	}
 	for _, p := range all {
 		for _, q := range all {

@@ -25,6 +25,7 @@ func (l *loops) Open(cfg node.Config) (err error) {
 		engine.Violate(model.NoSilentCorruption, "", "node %d opened %v, which nobody asked for", p.id, model.Shard(shard))
 	}
 	m := &member{clock: &nodeClock{hardware: &p.hardware, boot: p.tasks.started, process: p, shard: shard}}
+	m.elections = engine.NewByteStream(w.plan.environment(), fmt.Sprintf("node %d boot %d shard %d", p.id, p.boot, shard))
 	shards, control := p.members, p.controlMember
 	if shard == controlGroup {
 		p.controlMember = m
@@ -145,6 +146,9 @@ func (p *process) event(shard int, run func()) {
 		p.backlog = append(p.backlog, func() { p.event(shard, run) })
 		return
 	}
+	if shard != ofNode && p.member(shard) != nil {
+		engine.SwitchRaft(p.member(shard).elections)
+	}
 	run()
 	p.afterEvent(shard)
 }
@@ -180,7 +184,7 @@ func (p *process) advanceSoon(shard int) {
 		return
 	}
 	m.scheduled = true
-	d := max(p.world.random.schedule.Duration(0, p.world.plan.batching), m.busyUntil-p.world.Now())
+	d := max(p.world.Jitter("batching", int(p.id), shard).Duration(0, p.world.plan.batching), m.busyUntil-p.world.Now())
 	if p.slowUntil > p.world.Now() {
 		d += p.slowBy
 	}
@@ -207,6 +211,7 @@ func (p *process) advance(shard int, m *member) {
 // work lets a replica work. Its next work cannot begin before the time that this takes is over.
 func (p *process) work(m *member, do func()) {
 	before := p.world.disks.Work
+	engine.SwitchRaft(m.elections)
 	do()
 	work := p.world.disks.Work.Since(before)
 	takes := work.Cost() * time.Duration(1+p.world.plan.disk.busy)

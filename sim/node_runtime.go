@@ -76,7 +76,7 @@ func (rt *taskRuntime) NewSignal() task.Signal { return &signal{rt: rt} }
 // soon schedules an event after the time that a thread takes to be scheduled.
 func (rt *taskRuntime) soon(run func()) {
 	w := rt.process.world
-	rt.process.after(w.random.tasks.Duration(0, w.plan.batching/4+time.Microsecond), run)
+	rt.process.after(rt.process.jitter("tasks").Duration(0, w.plan.batching/4+time.Microsecond), run)
 }
 
 // begin runs a new task until it blocks.
@@ -185,7 +185,7 @@ func (s *signal) wait(ctx, other context.Context) bool {
 		s.waiting = nil
 	}
 	// If both have happened, Go's select takes either.
-	if !s.notified || c.isOver() && rt.process.world.random.tasks.Chance(50) {
+	if !s.notified || c.isOver() && rt.process.jitter("signals").Chance(50) {
 		return false
 	}
 	s.notified = false

@@ -19,6 +19,8 @@ type Plan struct {
 	Profile Profile
 	// A non-zero Variation reseeds the network, disks, clocks and scheduling, and leaves the settings and the script unchanged.
 	Variation uint64
+	// Timing is a milder variation. It redraws delays, losses and hooks, but keeps the machines, election timeouts and trials.
+	Timing uint64
 	// Script lists the requests and faults. If it is nil, they are drawn during the run.
 	Script *Script
 

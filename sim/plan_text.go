@@ -44,6 +44,7 @@ func (p *Plan) clusterSettings() []setting {
 		seed("seed", &p.Seed),
 		value("profile", &p.Profile, func(p Profile) string { return string(p) }, ParseProfile),
 		seed("variation", &p.Variation),
+		omitEmpty(seed("timing", &p.Timing)),
 		number("nodes", &c.nodes, 1, 9),
 		number("shards", &c.shards, 1, 64),
 		omitEmpty(number("later-shards", &c.later, 0, 63)),

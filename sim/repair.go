@@ -35,6 +35,9 @@ var repairWorkload = workload{
 
 func repairPhase(w *World) {
 	w.Until(w.Now()+recoveryTime, func() bool { return w.backups.running == 0 }) // the barrier of one in progress would straddle this instant
+	if w.screen.isSet() {
+		return
+	}
 	r := engine.NewRandom(w.plan.environment(), "repairs")
 	for range offline.Repairs {
 		if sound := w.sound(); len(sound) > 0 && !membersChanged(w) { // a repair rejects a log in which members change
@@ -261,6 +264,9 @@ func checkNothingDestroyed(config node.Config, log disk.Reader, old *holed, repa
 // checkBusyRepairs repairs copies of states that were saved during the chaos, above all those with several messages in transfer. The repair
 // phase rarely sees one.
 func checkBusyRepairs(w *World) {
+	if w.screen.isSet() {
+		return
+	}
 	r, left, saved := engine.NewRandom(w.plan.environment(), "busy repairs"), 2*offline.Repairs, false
 	next := r.Duration(0, w.plan.Chaos)
 	w.on.StateSaved.Subscribe(func(event.StateWrite) { saved = true })

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -24,6 +25,8 @@ type Options struct {
 	Watch func(Event)
 	// Pebble keeps the nodes' stores on real Pebble over a memory file system.
 	Pebble bool
+	// Screen, if set, may end the run early and omit checks.
+	Screen Screen
 }
 
 // Report is the result of a run.
@@ -34,6 +37,8 @@ type Report struct {
 	Hash uint64
 	// Violation is the violation that is closest to the cause, or nil if the run passed.
 	Violation *model.Violation
+	// FailedAt is the virtual time at which Violation was exposed.
+	FailedAt time.Duration
 	// Also are the other violations that the checkers found; they often follow from one cause.
 	Also []*model.Violation
 	// Searches counts the linearizability searches, and Inconclusive those that ended without a verdict.
@@ -63,7 +68,7 @@ type Report struct {
 type World struct {
 	*engine.Engine
 	plan   Plan
-	random streams
+	screen Screen
 	on     events
 	watch  func(Event) // nil if Options.Watch is
 	probes map[node.Probe]int
@@ -135,9 +140,9 @@ type nodeRetry struct {
 	request wire.Request
 }
 
-// streams are the random streams of the machines and the network.
-type streams struct {
-	network, refusals, clocks, schedule, spares, placement, tasks engine.Random
+// stream returns a new random stream for the lasting properties of a component. Frequent draws use [engine.Engine.Jitter].
+func (w *World) stream(format string, ids ...any) engine.Random {
+	return engine.NewRandom(w.plan.environment(), fmt.Sprintf(format, ids...))
 }
 
 // Run executes a plan and checks the result. A process can execute only one run at a time.
@@ -155,13 +160,9 @@ func newWorld(plan Plan, options Options) *World {
 	w := &World{
 		Engine: engine.New(options.Trace), plan: plan, watch: options.Watch, probes: map[node.Probe]int{},
 	}
-	stream := func(name string) engine.Random { return engine.NewRandom(plan.environment(), name) }
-	w.random = streams{
-		network: stream("network"), refusals: stream("refusals"), clocks: stream("clocks"), schedule: stream("schedule"),
-		spares: stream("spares"), tasks: stream("tasks"), placement: stream("places"),
-	}
+	w.JitterSeed, w.screen = plan.environment()^engine.Vary(0, plan.Timing<<16), options.Screen
 	w.disks = &simdisk.Env{
-		Engine: w.Engine, Random: stream("disk"), Late: plan.disk.late, Pebble: options.Pebble, Seed: plan.environment(),
+		Engine: w.Engine, Late: plan.disk.late, Pebble: options.Pebble, Seed: plan.environment(),
 		Misused: func(err error) { w.findings.Differ(model.NoSilentCorruption, "", "%v", err) },
 	}
 	nodes := plan.cluster.nodes + plan.cluster.spares
@@ -181,6 +182,7 @@ func newWorld(plan Plan, options Options) *World {
 // run executes the phases and returns the violation that stopped them, if any.
 func (w *World) run() *model.Violation {
 	return w.guard(func() {
+		w.screen.start(w)
 		w.boot()
 		w.phase("chaos")
 		w.runStage(func(l workload) stage { return l.start })
@@ -193,7 +195,7 @@ func (w *World) run() *model.Violation {
 func (w *World) guard(part func()) (violation *model.Violation) {
 	defer func() {
 		switch r := recover().(type) {
-		case nil:
+		case nil, abandoned:
 		case engine.Stop:
 			violation = r.Violation
 			w.record(Event{Kind: EventViolation, Violation: violation})

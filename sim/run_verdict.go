@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"sqsd/model"
-	modelcheck "sqsd/model/check"
 )
 
 // check runs all checkers on the history, even if a violation has stopped the run, and orders the violations. A difference between
@@ -19,7 +18,7 @@ func (r *Report) check(w *World) {
 			}
 		}()
 	}
-	found := modelcheck.Run(&r.History)
+	found := w.screen.checkHistory(&r.History)
 	r.Searches, r.Inconclusive, r.Offending = found.Partitions, found.Unknown, found.Offending
 	explained := found.Violations[:len(found.Violations)-len(found.Offending)]
 	if len(explained) == 0 {
@@ -45,8 +44,8 @@ func (r *Report) check(w *World) {
 		}
 		all = slices.Insert(all, at, d)
 	}
-	if len(all) > 0 {
-		r.Violation, r.Also = all[0], all[1:]
+	if r.Violation, all = nil, w.screen.filter(all); len(all) > 0 {
+		r.Violation, r.Also, r.FailedAt = all[0], all[1:], cmp.Or(times[all[0]], w.foundAt[all[0]])
 	}
 }
 

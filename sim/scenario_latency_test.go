@@ -46,7 +46,7 @@ func TestASecondClientDoesNotWaitForTheRoundTripOfTheFirst(t *testing.T) {
 		send = func() {
 			s.submitAt(s.leader(), sendToQ(), func(_ node.Result, took time.Duration) {
 				all = append(all, took)
-				s.After(s.random.network.Spread(200*time.Microsecond), send)
+				s.After(s.Jitter("sends").Spread(200*time.Microsecond), send)
 			})
 		}
 		for range clients {

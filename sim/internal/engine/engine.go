@@ -14,11 +14,14 @@ import (
 type Engine struct {
 	Scheduler
 	Trace *Trace
+	// JitterSeed seeds the streams of [Engine.Jitter].
+	JitterSeed uint64
+	jitters    map[component]Random
 }
 
 // New returns an engine at time 0. If text is not nil, it receives the lines of the trace.
 func New(text io.Writer) *Engine {
-	e := &Engine{}
+	e := &Engine{jitters: map[component]Random{}}
 	e.Trace = &Trace{clock: &e.Scheduler, digest: xxhash.New(), text: text}
 	return e
 }

@@ -85,6 +85,15 @@ func NewByteStream(seed uint64, purpose string) io.Reader {
 // SeedRaft makes raft's election jitter a function of the seed and returns a function that undoes this.
 func SeedRaft(seed uint64) (restore func()) {
 	before := rand.Reader
-	rand.Reader = NewByteStream(seed, "raft")
+	rand.Reader = &raftReader{NewByteStream(seed, "raft")}
 	return func() { rand.Reader = before }
+}
+
+type raftReader struct{ io.Reader }
+
+// SwitchRaft makes raft draw from the stream of the replica that runs next, if [SeedRaft] is in effect.
+func SwitchRaft(stream io.Reader) {
+	if r, ok := rand.Reader.(*raftReader); ok {
+		r.Reader = stream
+	}
 }

@@ -26,7 +26,6 @@ import (
 // Env is shared by all disks of a run.
 type Env struct {
 	*engine.Engine
-	Random engine.Random
 	// Seed derives the random streams of the logs' files.
 	Seed uint64
 	// Late makes the writes of a Sync visible when they are durable, rather than when they are requested.

@@ -20,7 +20,8 @@ func (*owner) CallFailed(error)                     {}
 func (*owner) Complete(done func(error), err error) { done(err) }
 
 func newDisk(t *testing.T, seed uint64, env Env) (*Env, *Disk) {
-	env.Engine, env.Random = engine.New(nil), engine.NewRandom(seed, "disk")
+	env.Engine = engine.New(nil)
+	env.JitterSeed = seed
 	d := New(&env, 1, time.Millisecond)
 	t.Cleanup(d.Close)
 	return &env, d

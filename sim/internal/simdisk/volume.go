@@ -87,7 +87,7 @@ func (v *Volume) makeVisible(number uint64) {
 // delay draws how long a sync takes. Syncs of a volume complete in order.
 func (v *Volume) delay() time.Duration {
 	env := v.disk.env
-	took := v.disk.latency/4 + env.Random.Spread(v.disk.latency)
+	took := v.disk.latency/4 + env.Jitter(v.name).Spread(v.disk.latency)
 	if v.disk.StalledUntil > env.Now() {
 		took = min(100*took, v.disk.StalledUntil-env.Now()+took)
 		v.slowUntil = max(v.syncedAt, env.Now()+took)
@@ -133,7 +133,7 @@ func (v *Volume) Durable() *memdisk.Content {
 
 // crash discards a random suffix of the pending writes.
 func (v *Volume) crash() {
-	r := v.disk.env.Random
+	r := v.disk.env.Jitter("crash of the " + v.name)
 	keep := 0
 	switch r.IntN(3) {
 	case 0:

@@ -70,15 +70,14 @@ type Network struct {
 	Overflowed func()
 
 	engine *engine.Engine
-	random engine.Random
 	config Config
 	// undisturbed is a period in which no link loses, duplicates or delays frames.
 	undisturbed struct{ from, until time.Duration }
 }
 
 // New returns a network whose links have the given base latencies.
-func New(e *engine.Engine, r engine.Random, c Config, machines int, latency func(from, to int) time.Duration) *Network {
-	n := &Network{engine: e, random: r, config: c, Links: make([][]Link, machines), Overflowed: func() {}}
+func New(e *engine.Engine, c Config, machines int, latency func(from, to int) time.Duration) *Network {
+	n := &Network{engine: e, config: c, Links: make([][]Link, machines), Overflowed: func() {}}
 	for from := range machines {
 		for to := range machines {
 			n.Links[from] = append(n.Links[from], Link{Latency: latency(from, to), receiver: uint64(to + 1)})
@@ -89,36 +88,36 @@ func New(e *engine.Engine, r engine.Random, c Config, machines int, latency func
 
 // Send sends a frame of some size, and calls take each time that it arrives. It reports whether a link without an injected fault has
 // lost or delayed the frame, and until when.
-func (n *Network) Send(l *Link, bytes int, take func()) (until time.Duration, disturbed bool) {
+func (n *Network) Send(l *Link, r engine.Random, bytes int, take func()) (until time.Duration, disturbed bool) {
 	now := n.engine.Now()
-	if l.Blocked || n.drawFault(l, n.config.Loss) {
+	if l.Blocked || n.drawFault(l, r, n.config.Loss) {
 		n.engine.Trace.Hash(engine.KindDrop, l.receiver, 0)
 		return now, !l.Blocked
 	}
-	at, fits := n.carry(l, bytes, take)
+	at, fits := n.carry(l, r, bytes, take)
 	switch {
-	case !n.drawFault(l, n.config.Duplication):
-	case n.config.Ordered || n.random.Chance(50):
-		n.carry(l, bytes, take)
+	case !n.drawFault(l, r, n.config.Duplication):
+	case n.config.Ordered || r.Chance(50):
+		n.carry(l, r, bytes, take)
 	default:
-		n.Arrive(l, now+l.Latency+n.random.Spread(500*time.Millisecond), take)
+		n.Arrive(l, now+l.Latency+r.Spread(500*time.Millisecond), take)
 	}
 	return max(at, now), !fits || at-now > l.Latency+5*n.config.Jitter && max(l.CloggedUntil, l.SlowUntil) <= now
 }
 
 // drawFault draws whether a frame suffers a random fault.
-func (n *Network) drawFault(l *Link, perMille int) bool {
-	return !l.Healed && n.engine.Now() >= n.undisturbed.until && n.random.PerMille(perMille)
+func (n *Network) drawFault(l *Link, r engine.Random, perMille int) bool {
+	return !l.Healed && n.engine.Now() >= n.undisturbed.until && r.PerMille(perMille)
 }
 
-func (n *Network) carry(l *Link, bytes int, take func()) (at time.Duration, fits bool) {
+func (n *Network) carry(l *Link, r engine.Random, bytes int, take func()) (at time.Duration, fits bool) {
 	sent, fits := n.transmit(l, bytes+frameOverhead)
 	if !fits {
 		n.engine.Trace.Hash(engine.KindDrop, l.receiver, 3)
 		n.Overflowed()
 		return 0, false
 	}
-	at = max(sent+n.travelTime(l), l.CloggedUntil)
+	at = max(sent+n.travelTime(l, r), l.CloggedUntil)
 	if n.config.Ordered {
 		at = max(at, l.lastArrival)
 	}
@@ -145,10 +144,10 @@ func (n *Network) sendTime(bytes int) time.Duration {
 	return time.Duration(bytes) * time.Second / time.Duration(n.config.Bandwidth)
 }
 
-func (n *Network) travelTime(l *Link) time.Duration {
-	d := l.Latency + n.random.Spread(n.config.Jitter)
-	if n.drawFault(l, n.config.Tail) {
-		d += 50 * n.random.Spread(n.config.Latency+n.config.Jitter)
+func (n *Network) travelTime(l *Link, r engine.Random) time.Duration {
+	d := l.Latency + r.Spread(n.config.Jitter)
+	if n.drawFault(l, r, n.config.Tail) {
+		d += 50 * r.Spread(n.config.Latency+n.config.Jitter)
 	}
 	if l.SlowUntil > n.engine.Now() {
 		d *= slowness

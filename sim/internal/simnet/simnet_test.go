@@ -24,12 +24,12 @@ type testLink struct {
 
 func newTestLink(c Config) *testLink {
 	e, r := engine.New(nil), engine.NewRandom(3, "network")
-	n := New(e, r, c, 2, func(int, int) time.Duration { return c.DrawLatency(r) })
+	n := New(e, c, 2, func(int, int) time.Duration { return c.DrawLatency(r) })
 	return &testLink{Engine: e, network: n, link: &n.Links[0][1]}
 }
 
 func (l *testLink) send(frame []byte) {
-	l.network.Send(l.link, len(frame), func() { l.arrived = append(l.arrived, arrival{l.Now(), string(frame)}) })
+	l.network.Send(l.link, l.Jitter("frames"), len(frame), func() { l.arrived = append(l.arrived, arrival{l.Now(), string(frame)}) })
 }
 
 func TestLinkFaults(t *testing.T) {
