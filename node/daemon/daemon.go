@@ -59,7 +59,7 @@ type Config struct {
 
 // Disk is the node's disk.
 type Disk interface {
-	// Log returns the log store; post runs its completions.
+	// Log returns the log store; post runs its completions. The store must not wait for post, which may block.
 	Log(post func(func())) disk.Store
 	// StateSizeOf estimates the bytes of a key range in the state store.
 	StateSizeOf(lo, hi []byte) uint64

@@ -108,7 +108,7 @@ func (t *Table) unlock() {
 	}
 }
 
-// complete runs the completion of a write on the store's goroutine. This cannot deadlock: no holder of the lock waits for a write.
+// complete runs the completion of a write. It must not block the store, because holders of the lock call into it.
 func (t *Table) complete(completion func()) {
 	t.mu.Lock()
 	defer t.unlock()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -82,6 +83,24 @@ func (d *Disk) Shard(post func(func())) disk.Disk {
 		Log:   &logStore{LogDB: d.log, disk: d, post: post},
 		State: &stateStore{DB: d.state, checkpointer: d.checkpointer, post: post},
 	}
+}
+
+// TaskLog returns a handle on the log store for a caller without an event loop. post runs its completions in order, and may block, for
+// example on a lock whose holder uses the store. It therefore gets its own goroutine: a migration holds back all calls while it waits for
+// the store's.
+func (d *Disk) TaskLog(post func(func())) disk.Store {
+	var latest atomic.Pointer[chan struct{}] // closed when the latest completion has run
+	return d.Shard(func(completion func()) {
+		done := make(chan struct{})
+		previous := latest.Swap(&done)
+		go func() {
+			defer close(done)
+			if previous != nil {
+				<-*previous
+			}
+			post(completion)
+		}()
+	}).Log
 }
 
 // Size returns the disk usage of both stores in bytes.

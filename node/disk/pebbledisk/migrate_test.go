@@ -213,3 +213,25 @@ func TestTruncatedLogIsCorruptInBothLayouts(t *testing.T) {
 		}
 	}
 }
+
+func TestMigrationDoesNotWaitForBlockedCompletions(t *testing.T) {
+	d, err := OpenDisk(Settings{Dir: "disk", FS: vfs.NewMem(), CacheBytes: 1 << 20})
+	must(err)
+	defer d.Close()
+	migrated, completed := make(chan struct{}), make(chan int)
+	log := d.TaskLog(func(completion func()) {
+		<-migrated
+		completion()
+	})
+	const writes = 20
+	for n := range writes {
+		log.Sync(raftStep(n), func(error) { completed <- n })
+	}
+	must(d.log.Migrate())
+	close(migrated)
+	for want := range writes {
+		if got := <-completed; got != want {
+			t.Errorf("completion %d belongs to write %d", want, got)
+		}
+	}
+}

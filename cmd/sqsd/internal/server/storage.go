@@ -29,7 +29,7 @@ type storage struct {
 	space *datadir.Space
 }
 
-func (s storage) Log(post func(func())) disk.Store { return s.Shard(post).Log }
+func (s storage) Log(post func(func())) disk.Store { return s.TaskLog(post) }
 
 func (s storage) Usage() daemon.DiskUsage {
 	return daemon.DiskUsage{Space: s.space.Level(), State: s.StateSize(), Free: s.space.Free(), Reserve: s.space.Reserve()}
