@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"bytes"
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -31,6 +33,37 @@ func spoil(t *testing.T, dir, pattern string) {
 	for _, name := range names {
 		change(t, name, flip(0.5))
 	}
+}
+
+// sendLargeMessages sends 20 incompressible messages. It returns a body that the first receive reads, and that shares its block on disk
+// with no record that a node reads by itself, such as the node registry.
+func sendLargeMessages(t *testing.T, c *sqs.Client, url *string) (victim string) {
+	t.Helper()
+	var bodies [20]string
+	for i := range bodies {
+		for len(bodies[i]) < 10_000 {
+			bodies[i] += rand.Text()
+		}
+		send(t, c, url, bodies[i])
+	}
+	return bodies[5]
+}
+
+// corruptBody flips a bit of one message in the state store of a stopped node.
+func corruptBody(t *testing.T, dir, body string) {
+	t.Helper()
+	names, err := filepath.Glob(filepath.Join(dir, "state", "*.blob"))
+	must(t, err)
+	for _, name := range names {
+		data, err := os.ReadFile(name)
+		must(t, err)
+		if at := bytes.Index(data, []byte(body)); at >= 0 {
+			data[at] ^= 1
+			must(t, os.WriteFile(name, data, 0o600))
+			return
+		}
+	}
+	t.Fatalf("the message is in none of %q", names)
 }
 
 // spoilLog corrupts the log store of a stopped node, whether or not it has been migrated to segments.
@@ -268,11 +301,9 @@ func TestANodeAloneThatMeetsDamageWhileItServesStartsAgainAndGoesOn(t *testing.T
 	args := []string{"--data-dir", t.TempDir(), "--listen", freeAddresses(t, 1)[0]}
 	c := startChild(t, append(args, "--shards", "1")...)
 	orders := createQueue(t, c.client(), "orders")
-	for range 20 {
-		send(t, c.client(), orders, strings.Repeat("x", 10_000))
-	}
+	victim := sendLargeMessages(t, c.client(), orders)
 	c.wantStop(t)
-	spoil(t, filepath.Join(args[1], "state"), "*.blob")
+	corruptBody(t, args[1], victim)
 	c = startChild(t, args...)
 	if n := drainAll(t, c, "orders"); n != 10 || !c.says("queue orders: corrupt data on disk") {
 		t.Errorf("%d messages were received: %s", n, c.stderr)

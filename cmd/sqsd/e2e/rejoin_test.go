@@ -153,11 +153,9 @@ func TestANodeThatMeetsDamageWhileItServesComesBack(t *testing.T) {
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
 	url := createQueue(t, nodes[0].client(), "orders")
-	for range 20 {
-		send(t, nodes[0].client(), url, strings.Repeat("x", 10_000))
-	}
+	victim := sendLargeMessages(t, nodes[0].client(), url)
 	nodes[0].wantStop(t)
-	spoil(t, filepath.Join(m.Dirs[0], "state"), "*.blob")
+	corruptBody(t, m.Dirs[0], victim)
 	nodes[0] = startChild(t, m.BootstrapArgs(1, 3)...)
 	nodes[0].waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"led":1`) })
 	receive(t, nodes[1].client(), url, 1)
