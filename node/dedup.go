@@ -21,7 +21,7 @@ func (s *service) retryResponse(q *request) wire.Response {
 
 func (s *service) finishRetry(q operation) {
 	s.probe(ProbeSendDeduplicated)
-	response := s.retryResponse(q.base())
+	response, _ := s.machine.OriginalResponse(q.base().req) // even if it has expired since the check
 	s.machine.AcknowledgeRetry(q.base().req.By().Attempt)
 	s.finish(q.base(), Result{Response: response, At: s.position()})
 }
