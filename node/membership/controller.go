@@ -23,7 +23,17 @@ const (
 // RunController maintains the node registry and rebalances replicas until ctx ends. It acts only while this node leads the registry's home.
 // It stores no plan: each change follows from the registry and the current placement, so neither a crash nor a stale leader does harm.
 func (r *Reconciler) RunController(ctx context.Context) {
-	for pause := controllerInterval; task.Pause(ctx, r.rt, pause); {
+	expectUntil := r.rt.Elapsed() // until then, a node that has asked to join is about to start
+	for pause := controllerInterval; ; {
+		if r.rt.Elapsed() < expectUntil {
+			pause = min(pause, learnPause)
+		}
+		if task.PauseUnless(ctx, r.rt, pause, r.joining) {
+			expectUntil = r.rt.Elapsed() + controllerInterval
+		}
+		if ctx.Err() != nil {
+			return
+		}
 		var err error
 		if pause, err = r.runRound(ctx); err != nil {
 			r.cfg.Logger.Debug("membership: cannot update the node registry", "reason", err)

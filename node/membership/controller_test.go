@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"slices"
 	"strings"
@@ -428,4 +429,15 @@ func (l *sharedLog) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.String()
+}
+
+func TestJoinRequestWakesTheController(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, began := placed(t.Context(), t, 3, 1), time.Now()
+		request, _ := json.Marshal(JoinRequest{Address: "f:6", Account: "1", Region: "here"})
+		got := w.reconcilers[1].admit(t.Context(), request) // needs the registry, which the controller creates
+		if took := time.Since(began); got.Node != 6 || took > learnPause {
+			t.Errorf("the response is %+v after %v", got, took)
+		}
+	})
 }

@@ -113,6 +113,7 @@ type Reconciler struct {
 	rt       task.Runtime
 	gossip   gossip
 	drains   drainOrder
+	joining  task.Signal // wakes the controller
 	mu       sync.Mutex
 	asks     map[uint64]*task.Mailbox[response] // requests in flight, by id
 	registry *controller.Registry               // see known
@@ -128,7 +129,9 @@ func New(cfg Config) *Reconciler {
 	if cfg.Lost == nil {
 		cfg.Lost = func() []node.NodeID { return nil }
 	}
-	return &Reconciler{cfg: cfg, rt: cfg.Runtime, asks: map[uint64]*task.Mailbox[response]{}, registry: &controller.Registry{}}
+	return &Reconciler{
+		cfg: cfg, rt: cfg.Runtime, joining: cfg.Runtime.NewSignal(), asks: map[uint64]*task.Mailbox[response]{}, registry: &controller.Registry{},
+	}
 }
 
 const (

@@ -117,6 +117,7 @@ func awaited(rec *controller.Registry) string {
 
 // register assigns an ID to a new node.
 func (r *Reconciler) register(ctx context.Context, q request, m node.Members) response {
+	defer r.joining.Notify()
 	var id node.NodeID
 	used := m.Known()
 	if lost := r.cfg.Lost(); len(lost) > 0 { // the recovery may have rolled the registry back, and not have completed it yet

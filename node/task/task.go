@@ -54,6 +54,14 @@ func Sleep(ctx context.Context, rt Runtime, d time.Duration) error {
 // Pause is Sleep for periodic work, and reports whether ctx is still running. It lasts about one period, until the wall clock reaches a
 // multiple of it. A wakeup costs an idle process more than the work itself, and aligned tasks share one, even across nodes.
 func Pause(ctx context.Context, rt Runtime, period time.Duration) bool {
+	PauseUnless(ctx, rt, period, rt.NewSignal())
+	return ctx.Err() == nil
+}
+
+// PauseUnless is like Pause, but ends early if wake is notified, and reports whether it was.
+func PauseUnless(ctx context.Context, rt Runtime, period time.Duration, wake Signal) bool {
 	now := rt.Now()
-	return Sleep(ctx, rt, now.Add(period).Round(period).Sub(now)) == nil
+	timer, cancel := rt.WithTimeout(ctx, now.Add(period).Round(period).Sub(now), nil)
+	defer cancel()
+	return wake.Wait(timer, timer)
 }
