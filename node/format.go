@@ -201,7 +201,7 @@ func (r *Replica) upgradeFormat() {
 
 // proposeUpgrade is upgradeFormat for a leader that has applied an entry of its own term, but may not be serving yet.
 func (r *Replica) proposeUpgrade() {
-	if r.cfg.Format <= max(r.applied.Format, r.formats.proposed) || r.changeInProgress() || !r.service.mayAppend() {
+	if r.cfg.Format <= max(r.applied.Format, r.formats.proposed) || r.changeInProgress() || !r.service.claimTurn() {
 		return
 	}
 	to, namespace := r.commonFormat(), queue.Namespace{}

@@ -100,7 +100,7 @@ func (r *Replica) askParent() {
 // did.
 func (r *Replica) changeNamespace() bool {
 	if !r.lead.leading || r.applied.Term != r.lead.term || r.applied.Format < codec.FormatNamespace || !r.namespaceDiffers() ||
-		r.awaitsSettings() || r.changeInProgress() || r.dissenter() != 0 || !r.service.mayAppend() {
+		r.awaitsSettings() || r.changeInProgress() || r.dissenter() != 0 || !r.service.claimTurn() {
 		return false
 	}
 	own, old := r.cfg.namespace(), r.machine.Namespace()

@@ -24,6 +24,7 @@ type proposer struct {
 	large    int        // the part of bytes that is in large commands
 	seq      uint64     // sequence number of the last proposed command
 	ticking  bool       // waiting or inFlight contains a tick command
+	yields   bool       // an entry without commands has found the pipeline full, and gets the next turn
 	latency  commitLatency
 }
 
@@ -131,6 +132,12 @@ func (s *service) propose() bool {
 	if len(p.waiting) == 0 || !s.mayPropose() {
 		return false
 	}
+	if p.yields {
+		s.upgradeFormat()
+		s.changeNamespace()
+		p.yields = false
+		return true
+	}
 	// A denial is confirmed like a read, because a deposed leader may have authorized against stale state.
 	if s.dropWaiting(func(c pending) bool { return s.authorize(c.q.base()) != nil }, s.confirm) {
 		return true // their reservations are now free for other receives
@@ -208,6 +215,12 @@ func (s *service) mayPropose() bool { return s.lead.ready && s.mayAppend() }
 // mayAppend reports whether the pipeline has room, and the leader knows the time and has neither a skewed clock nor a diverged state.
 func (s *service) mayAppend() bool {
 	return s.pipelineHasRoom() && s.clusterNow() != 0 && s.clock.mayLead(s.Replica) && !s.checksums.diverged
+}
+
+// claimTurn is mayAppend for an entry that is tried only at ticks. Sustained load may keep the pipeline full at every tick.
+func (s *service) claimTurn() bool {
+	s.proposer.yields = !s.mayAppend()
+	return !s.proposer.yields
 }
 
 // proposeEntry proposes one entry and reports whether raft accepted it. Unless namespace is zero, the entry sets the shard's namespace.

@@ -239,3 +239,22 @@ func TestControlGroupUpgradesWithQuorum(t *testing.T) {
 	w.run(time.Second)
 	w.do(w.leader(), &queue.PutNodesCommand{Nodes: queue.Nodes{Version: 1, Document: "{}"}})
 }
+
+func TestUpgradeProceedsUnderSustainedLoad(t *testing.T) {
+	w := newConfiguredWorld(t, 3, func(c *Config) {
+		if c.Node == 3 {
+			c.Format = codec.Format3
+		}
+	})
+	leader := w.leader()
+	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
+	w.reconfigure(3, func(c *Config) { c.Format = NewestFormat })
+	for range 100 {
+		submit(leader, sendTo("q", "m"))
+		w.round()
+		w.now += leader.cfg.Tick / 4
+	}
+	if got := leader.Status().Format; got != NewestFormat {
+		t.Errorf("the shard has format %d after 25 ticks", got)
+	}
+}
