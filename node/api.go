@@ -86,7 +86,7 @@ type ResponseObserver interface {
 	Responded(shard ShardID)
 }
 
-// Env holds a replica's dependencies. Clocks, Observer and Hooks may be nil; the other fields are required.
+// Env holds a replica's dependencies. Clocks, Observer, Hooks and Tracer may be nil; the other fields are required.
 type Env struct {
 	Clock    Clock
 	Network  Network
@@ -96,6 +96,7 @@ type Env struct {
 	Clocks   Clocks // shared by the node's replicas; may be nil if there is only one
 	Observer Observer
 	Hooks    hook.Func // set only by the simulator
+	Tracer   Tracer    // likewise
 }
 
 // Config configures a replica. Start from [DefaultConfig]: [Open] rejects zero timeouts and size limits.

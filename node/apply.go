@@ -131,6 +131,7 @@ func (r *Replica) applyEntry(e *raftpb.Entry) error {
 	ran, err := header.Run(r.machine, commands, func(i int, cmd wire.Request) {
 		r.applying.command = cmd
 		at.Sub, at.Seq, at.Time = uint32(i), header.Seq+uint64(i), r.machine.Now()
+		r.traceApply(commandKey{header.Stamp.Seed, i}, &at)
 		r.applyCommand(cmd, own, at, header.Format)
 	})
 	if err != nil {

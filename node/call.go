@@ -181,10 +181,11 @@ func (c *Call) deliver(s *service, res Result, credit *flow.Ticket) {
 
 // respond completes a call.
 func (c *Call) respond(s *service, res Result) {
+	s.traceResult(c, &res)
 	if s.retryForRoom(c, res) {
 		return
 	}
-	c.reached(s, "is answered")
+	c.reached(s, stageAnswered)
 	s.calls.remove(c)
 	if redirect, is := res.Response.(*queue.Redirect); is {
 		c.barrier = max(c.barrier, redirect.Barrier)
@@ -209,6 +210,7 @@ func (c *Call) reroute(s *service, emptyAt Position) {
 
 // reached implements requester.
 func (c *Call) reached(s *service, stage string) {
+	s.traceStage(c, stage)
 	if c.Trace != nil {
 		*c.Trace = append(*c.Trace, Step{stage, s.elapsed()})
 	}
@@ -223,6 +225,7 @@ func (s *service) cancel(c *Call) {
 
 // abandon completes a call whose request may still execute.
 func (s *service) abandon(c *Call, res Result) {
+	s.traceResult(c, &res)
 	s.calls.remove(c)
 	c.Trace = nil // the caller owns the trace after Done
 	if c.holder != nil {

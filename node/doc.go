@@ -92,7 +92,7 @@
 //	credit.go         flow control of responses, from the leader to the client
 //	multi_shard.go    routing; requests that involve several shards
 //	shard_calls.go    calls to other shards
-//	trace.go          per-request traces
+//	trace.go          per-request traces, for /trace and for the simulator
 //
 // Requests, on the leader:
 //
@@ -135,6 +135,7 @@
 //
 //	frames.go         the wire format between replicas
 //	frame_class.go    which frames are urgent, and which may be discarded
+//	frame_trace.go    frames as text
 //	peers.go          raft messages; detection of rolled-back peers
 //	raft_frame.go     the encoding of raft messages
 //	snapshot_send.go  sending snapshots

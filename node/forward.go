@@ -57,9 +57,10 @@ func (s *service) forward(c *Call) {
 	s.wake()
 	t := &s.forwards
 	t.id++
-	c.reached(s, "is at the leader")
 	f := &sentCall{call: c, id: t.id, to: s.lead.leader, term: s.lead.term}
 	c.holder, t.sent[t.id] = f, f
+	c.reached(s, "is at the leader")
+	traceLink(s.Replica, c, forwardKey{s.boot, t.id})
 	t.order = append(t.order, t.id)
 	t.forget(s.elapsed())
 	s.send(f.to, newFrameWith(frameForward, &forwardFrame{
@@ -121,7 +122,8 @@ func (s *service) recheckForwarded(before uint64) {
 
 // mayBeInTransit reports whether an overdue call should wait longer, because its former leader is alive. That node may learn the outcome
 // only from its successor's first commit. A large request or response gets more time still, because it may be queued on a busy link.
-func (s *service) mayBeInTransit(f *sentCall, now time.Duration) bool {
+func (s *service) mayBeInTransit(f *sentCall, now time.Duration) (waits bool) {
+	defer s.traceExtension(f.call, &waits)
 	if !s.isAlive(f.to) || now >= f.until+s.cfg.CallTimeout/2 {
 		return false
 	}
@@ -156,6 +158,7 @@ func (s *service) recallForwarded(after time.Duration, match func(*sentCall) boo
 			s.park(c)
 		default:
 			f.until = until
+			s.tracef(c, StepDecision, "has lost its leader, and gets %v for the response", after)
 		}
 	})
 }

@@ -103,11 +103,13 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 		// The records of that term are gone. This replica may have executed a duplicate of the call, so a rejection would be unsafe. Drop the
 		// frame and let the call time out.
 		s.probe(ProbeForwardStaleTerm)
+		s.tracef(forwardKey{f.boot, f.id}, StepDecision, "is dropped: this replica has no record of leading term %d", f.term)
 		return nil
 	}
 	seen := sessions.of(from, f.boot)
 	if seen.has(f.id) {
 		s.probe(ProbeForwardDuplicated)
+		s.tracef(forwardKey{f.boot, f.id}, StepInfo, "is ignored as a duplicate")
 		return nil
 	}
 	q := newOperation(request{
@@ -115,6 +117,7 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 		arrived: s.elapsed() - time.Duration(f.age)*time.Millisecond,
 	})
 	seen.calls[f.id] = q
+	traceLink(s.Replica, forwardKey{f.boot, f.id}, q.base().from)
 	seen.forget(f.low, s.env.Hooks)
 	if !s.lead.leading || f.term != s.lead.term || longestWait(req) == 0 && s.env.Hooks.Fires(hook.RejectForward) {
 		s.probe(ProbeForwardToNonLeader)
@@ -138,6 +141,7 @@ func (s *service) receiveCancel(from NodeID, f cancelFrame) {
 
 // deliver implements requester.
 func (f *forwardedCall) deliver(s *service, res Result, credit *flow.Ticket) {
+	s.traceResult(f, &res)
 	kind, size := frameReply, 62
 	if credit != nil {
 		kind = frameCreditedReply
@@ -159,5 +163,9 @@ func (f *forwardedCall) reroute(s *service, emptyAt Position) {
 	f.seen.end(f.id)
 }
 
-// reached implements requester. Only the replica that a call was submitted to traces it.
-func (f *forwardedCall) reached(*service, string) {}
+// reached implements requester. Only the replica that a call was submitted to has its [Trace].
+func (f *forwardedCall) reached(s *service, stage string) {
+	if s.env.Tracer != nil {
+		s.env.Tracer.Step(f, StepWait, stage)
+	}
+}

@@ -79,6 +79,7 @@ func (s *service) accept(q operation) {
 
 // decline returns an operation to its requester for rerouting. The operation must have had no effect, and must be unable to have one later.
 func (s *service) decline(q operation) {
+	s.tracef(q.base().from, StepInfo, "is declined without effect")
 	if b := q.base(); !s.restartTimeout(b) {
 		b.from.reroute(s, b.emptyAt)
 	}

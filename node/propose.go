@@ -130,6 +130,7 @@ func (s *service) propose() bool {
 		s.fail(fmt.Errorf("broken invariant: %d bytes of commands are pending, but there are no commands", p.bytes))
 	}
 	if len(p.waiting) == 0 || !s.mayPropose() {
+		s.traceUnproposed()
 		return false
 	}
 	if p.yields {
@@ -156,6 +157,7 @@ func (s *service) propose() bool {
 	n = proposablePrefix(p.inFlight, p.waiting[:n])
 	n = s.env.Hooks.Limit(hook.ShortEntry, n)
 	if n == 0 || !s.proposeEntry(s.applied.Format, queue.Namespace{}, p.waiting[:n:n]) {
+		s.traceUnproposed()
 		return false
 	}
 	p.waiting = append(make([]pending, 0, len(p.waiting)), p.waiting[n:]...) // the next entry is likely to be as long
@@ -257,7 +259,8 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 		s.probe(ProbeProposalDropped)
 		return false
 	}
-	for _, c := range commands {
+	for i, c := range commands {
+		traceLink(s.Replica, c.q.base().from, commandKey{header.Stamp.Seed, i})
 		c.q.base().from.reached(s, "is in the log")
 	}
 	s.logReprieve(header.Stamp.Reprieve)

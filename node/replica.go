@@ -259,13 +259,13 @@ func (r *Replica) StateHash() (uint64, error) { return r.state.Hash() }
 // Check verifies that the in-memory state is consistent with the state store.
 func (r *Replica) Check() error { return r.machine.Check() }
 
-// raftLogger logs raft's errors and discards lower levels. Fatal and Panic, which signal a broken invariant, both panic.
+// raftLogger logs raft's errors and traces its decisions. Fatal and Panic, which signal a broken invariant, both panic.
 type raftLogger struct{ r *Replica }
 
 func (l raftLogger) Debug(...any)                   {}
 func (l raftLogger) Debugf(string, ...any)          {}
 func (l raftLogger) Info(...any)                    {}
-func (l raftLogger) Infof(string, ...any)           {}
+func (l raftLogger) Infof(format string, v ...any)  { l.r.tracef(nil, StepInfo, "raft: "+format, v...) }
 func (l raftLogger) Warning(...any)                 {}
 func (l raftLogger) Warningf(string, ...any)        {}
 func (l raftLogger) Error(v ...any)                 { l.Errorf("%s", fmt.Sprint(v...)) }

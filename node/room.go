@@ -161,7 +161,8 @@ func (s *service) extendRecalledPeek(c *Call) {
 // mayAwaitRoom reports whether a call that has timed out may still be in progress at a live leader. The wait for room can take half of
 // the timeout. A large Publish has crossed a busy link before it, and a large response must cross one after it. Any response with messages
 // may be large: a replica that lags, or is outside the shard, does not know their sizes.
-func (s *service) mayAwaitRoom(f *sentCall, now time.Duration) bool {
+func (s *service) mayAwaitRoom(f *sentCall, now time.Duration) (waits bool) {
+	defer s.traceExtension(f.call, &waits)
 	if s.cfg.Flow == nil || f.isOverdue(now) || !s.isAlive(f.to) || now >= f.call.deadline+s.cfg.CallTimeout/2 {
 		return false
 	}
@@ -176,10 +177,11 @@ func (s *service) mayAwaitRoom(f *sentCall, now time.Duration) bool {
 
 // retryForRoom reports whether a call has found no room at the leader, and will be routed again. A call thus waits longer than one timeout,
 // while a leader that falls silent is still noticed within one.
-func (s *service) retryForRoom(c *Call, res Result) bool {
+func (s *service) retryForRoom(c *Call, res Result) (retries bool) {
 	if res.Err.Reason() != noRoom(c.Request) {
 		return false
 	}
+	defer s.traceExtension(c, &retries)
 	patience := 2 * s.cfg.CallTimeout
 	if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
 		patience = max(patience, time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)

@@ -45,6 +45,7 @@ func (s *service) callShard(calls *shardCalls, shard ShardID, req wire.Request, 
 	s.shardCalls.id++
 	id := s.shardCalls.id
 	*calls = append(*calls, id)
+	traceLink(s.Replica, calls, crossCallKey{s.boot, id})
 	s.shardCalls.open[id] = func(res Result) {
 		if IsRedirect(res) {
 			s.callShard(calls, s.cfg.next(req, shard), req, then)
@@ -63,6 +64,7 @@ func (s *service) queryShard(c *Call, shard ShardID, req wire.Request, then func
 	if !ok {
 		calls = &shardCalls{}
 		c.holder = calls
+		traceLink(s.Replica, c, calls)
 		c.reached(s, "waits for other shards")
 	}
 	s.callShard(calls, shard, req, func(res Result) {
@@ -115,6 +117,7 @@ func (s *service) receiveCrossCall(from NodeID, f crossCallFrame) error {
 	c := &Call{Request: req, Done: func(res Result) {
 		s.env.Network.Send(from, f.shard, newFrame(frameCrossReply, &replyFrame{f.boot, f.id, res}))
 	}}
+	traceLink(s.Replica, crossCallKey{f.boot, f.id}, c)
 	if s.open(c) {
 		s.route(c)
 	}

@@ -41,6 +41,7 @@ func (c *Config) next(req wire.Request, shard ShardID) ShardID {
 // depend on events after that barrier, so it must not become part of the backup.
 func (s *service) passBarrier(c *Call) {
 	barrier := c.barrier
+	s.traceStage(c, "waits for a backup barrier")
 	s.start(&Call{Request: &queue.BarrierCommand{Number: barrier}, Done: func(res Result) {
 		if res.Err == nil {
 			s.calls.barrier = max(s.calls.barrier, barrier)

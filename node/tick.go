@@ -64,7 +64,9 @@ func (r *Replica) onTick() {
 		r.transferLeadership()
 	case r.lead.leading && r.maybeQuiesce():
 	case r.lead.leading || r.clock.mayCampaign(r) && !r.shutdown.requested && !r.ignoresLeader() && !r.isOutside() && !r.checksums.diverged:
+		traceAbort := r.traceTick()
 		r.raft.Tick()
+		traceAbort()
 		r.campaignInTurn()
 	default:
 		r.forgetSilentLeader()

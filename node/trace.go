@@ -1,6 +1,9 @@
 package node
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Trace lists the stages that a call went through on the replica that it was submitted to.
 type Trace []Step
@@ -9,4 +12,120 @@ type Trace []Step
 type Step struct {
 	Stage string
 	At    time.Duration
+}
+
+// Tracer follows calls across replicas, for the simulator. A call has several keys on its way, all comparable; the first is its *Call.
+// The replica reports a step from the function that takes it, so the tracer can read the location from the stack.
+type Tracer interface {
+	// Link reports that a call also has the key next.
+	Link(call, next any)
+	// Step reports a step of a call, or of the replica itself if call is nil.
+	Step(call any, kind StepKind, text string)
+}
+
+// StepKind classifies the steps that a [Tracer] sees.
+type StepKind uint8
+
+// The kinds of steps.
+const (
+	StepInfo     StepKind = iota
+	StepWait              // the call begins to wait for something else
+	StepDecision          // the replica decides whether the call may keep waiting
+	StepFailure           // the call fails, or its error is passed on
+)
+
+// These keys can be derived from frames, so tracing needs no field in any format.
+type (
+	forwardKey   struct{ boot, id uint64 }
+	crossCallKey struct{ boot, id uint64 }
+	commandKey   struct {
+		entrySeed [16]byte
+		index     int
+	}
+)
+
+const stageAnswered = "is answered"
+
+// traceLink is generic so that it allocates nothing without a tracer.
+func traceLink[A, B any](r *Replica, call A, next B) {
+	if r.env.Tracer != nil {
+		r.env.Tracer.Link(call, next)
+	}
+}
+
+// tracef reports a step. Its arguments may allocate, so hot paths use the functions below.
+func (r *Replica) tracef(call any, kind StepKind, format string, args ...any) {
+	if r.env.Tracer != nil {
+		r.env.Tracer.Step(call, kind, fmt.Sprintf(format, args...))
+	}
+}
+
+func (s *service) traceStage(c *Call, stage string) {
+	if s.env.Tracer == nil || stage == stageAnswered {
+		return
+	}
+	if f, ok := c.holder.(*sentCall); ok {
+		stage = fmt.Sprintf("is forwarded to node %d, the leader of term %d", f.to, f.term)
+	}
+	s.tracef(c, StepWait, "%s; its deadline is in %v", stage, (c.deadline - s.elapsed()).Round(time.Millisecond))
+}
+
+func (s *service) traceResult(call requester, res *Result) {
+	switch {
+	case s.env.Tracer == nil:
+	case res.Err != nil:
+		s.tracef(call, StepFailure, "fails with %v", res.Err)
+	case IsRedirect(*res):
+		s.tracef(call, StepInfo, "is redirected to another shard")
+	default:
+		s.tracef(call, StepInfo, "succeeds")
+	}
+}
+
+// traceExtension must be deferred, so that the stack shows which return statement has decided.
+func (s *service) traceExtension(c *Call, granted *bool) {
+	if s.env.Tracer == nil {
+		return
+	}
+	text := "is denied more time"
+	if *granted {
+		text = "is granted more time"
+	}
+	if f, ok := c.holder.(*sentCall); ok {
+		text += fmt.Sprintf(" for the response of node %d (alive: %t, still the leader: %t)", f.to, s.isAlive(f.to), f.to == s.lead.leader)
+	}
+	s.env.Tracer.Step(c, StepDecision, text)
+}
+
+// traceUnproposed reports what may keep the waiting commands out of the log.
+func (s *service) traceUnproposed() {
+	if s.env.Tracer == nil || len(s.proposer.waiting) == 0 {
+		return
+	}
+	text := fmt.Sprintf("cannot be proposed yet (entries in flight: %d, must not lead: %t)", len(s.proposer.inFlight), s.mustNotLead())
+	if to := MemberID(s.raft.BasicStatus().LeadTransferee); to != 0 {
+		text = fmt.Sprintf("cannot be proposed during the leadership transfer to node %d", to.Node())
+	}
+	for _, c := range s.proposer.waiting {
+		s.env.Tracer.Step(c.q.base().from, StepWait, text)
+	}
+}
+
+func (r *Replica) traceApply(key commandKey, at *Position) {
+	if r.env.Tracer != nil {
+		r.tracef(key, StepInfo, "is committed, and applied as %d/%d.%d", at.Shard, at.Index, at.Sub)
+	}
+}
+
+// traceTick returns a function to call after raft's tick, which aborts an overdue leadership transfer without logging that.
+func (r *Replica) traceTick() (traceAbort func()) {
+	if r.env.Tracer == nil {
+		return func() {}
+	}
+	to := MemberID(r.raft.BasicStatus().LeadTransferee)
+	return func() {
+		if to != 0 && r.raft.BasicStatus().LeadTransferee == 0 {
+			r.tracef(nil, StepInfo, "raft aborts the leadership transfer to node %d after an election timeout", to.Node())
+		}
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -334,9 +335,10 @@ func (c *clients) crashed(p *process) {
 }
 
 // disconnect closes the load balancer's connections to a node that it has marked down.
-func (c *clients) disconnect(p *process) {
+func (c *clients) disconnect(p *process, why error) {
 	for _, op := range slices.Clone(c.inFlight[p.id-1]) {
 		if op.step.Node == 0 {
+			op.follow(node.StepFailure, "is disconnected by the load balancer, because its node is not ready: "+why.Error())
 			op.cancel()
 			c.world.After(op.hops.answer, op.end)
 		}

@@ -74,6 +74,7 @@
 //   - event: the events and their bus.
 //   - check: the invariants that need only events, and the facts that they derive, such as the canonical log.
 //   - offline: repairs and exports of damaged copies of a replica's stores.
+//   - follow: the steps of each operation and all frames, for replays.
 //   - inspect: requests and responses as text, and in the terms of package model.
 //
 // In this package, start with the file of a group that has no suffix. A feature's files hold its draws, commands, faults and checks:

@@ -54,9 +54,13 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 		})
 		return
 	}
+	w.follow.Left(frame)
 	id := target.marker.Node
 	deliver := func() {
 		if target.marker.Node == id { // the connection was to that node
+			if w.follow != nil && target.accepts(from, boot) != 0 {
+				w.follow.Arrived(frame)
+			}
 			n.deliver(to, from, boot, shard, slices.Clone(frame))
 		}
 	}

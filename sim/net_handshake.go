@@ -119,6 +119,7 @@ func (t *transport) Failure(node.NodeID) error { return nil }
 // Send sends a frame, or holds it until there is a connection.
 func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 	p, w := t.process, t.process.world
+	followSend(p, to, shard, frame)
 	if to == p.marker.Node {
 		w.network.send(p.id, p.id, shard, frame)
 		return

@@ -36,7 +36,7 @@ func (l *loops) Open(cfg node.Config) (err error) {
 	cfg.Throttle = w.throttle(shard, cfg.Throttle)
 	env := node.Env{
 		Clock: m.clock, Network: p.transport, Random: &p.tasks, Host: replicaHost{p}, Clocks: l.clocks, Observer: replicaObserver{p},
-		Hooks: w.hooks.of(p.replica(shard)),
+		Hooks: w.hooks.of(p.replica(shard)), Tracer: w.follow.Tracer(p.id, shard),
 		Disk: disk.Disk{
 			Log:   p.disk.Log.Open(p.storeOwner(shard)),
 			State: p.stateStore(shard),
@@ -61,6 +61,9 @@ func (l *loops) Submit(shard node.ShardID, c *node.Call) {
 	l.world.hooks.beforeSubmit(l.process, shard)
 	if task := l.world.task; task != nil && task.op != nil {
 		l.world.on.submitted.Publish(task.op)
+		if l.world.follow != nil {
+			l.world.follow.Bind(c, task.op.ID)
+		}
 	}
 	if failure, fails := l.world.hooks.failureOfCall(l.process); fails {
 		l.world.task.failure = failure

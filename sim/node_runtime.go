@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/node"
 	"sqsd/node/task"
 	"sqsd/sim/internal/engine"
 )
@@ -178,6 +179,7 @@ func (s *signal) wait(ctx, other context.Context) bool {
 	c := rt.process.world.task
 	if c.until = [2]context.Context{ctx, other}; !s.notified && !c.isOver() {
 		s.waiting, c.woken, rt.blocked = c, false, append(rt.blocked, c)
+		c.op.follow(node.StepWait, "its task blocks")
 		if !c.yield(struct{}{}) {
 			s.waiting = nil
 			panic(killed{})
@@ -186,6 +188,7 @@ func (s *signal) wait(ctx, other context.Context) bool {
 	}
 	// If both have happened, Go's select takes either.
 	if !s.notified || c.isOver() && rt.process.jitter("signals").Chance(50) {
+		c.op.follow(node.StepFailure, "its task's wait times out or is canceled")
 		return false
 	}
 	s.notified = false

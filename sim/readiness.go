@@ -146,7 +146,7 @@ func (b *balancer) note(p *process, err error) time.Duration {
 	}
 	if before.up && !s.up {
 		w.probe(probeMarkedDown)
-		w.After(0, func() { w.clients.disconnect(p) })
+		w.After(0, func() { w.clients.disconnect(p, err) })
 	}
 	if s.up && s.failures > 0 {
 		return fastCheckEvery

@@ -78,7 +78,7 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		first := r.Between(0, 999)
 		old.holes = append(old.holes, simdisk.NewCorruption(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))
 	}
-	hit, aside, err := rebuildState(config, log, old, made)
+	hit, aside, err := rebuildState(p, log, old, made)
 	p.printf("repairs its state: %d unreadable ranges, affected %+v, error %v", len(old.holes), hit, err)
 	if errors.Is(err, disk.ErrCorrupt) && old.gaps > 0 {
 		w.probe(probeRepairImpossible)
@@ -215,10 +215,10 @@ func membersChanged(w *World) bool {
 }
 
 // rebuildState repairs a state, and reads back the file of the messages that were set aside.
-func rebuildState(config node.Config, log disk.Reader, old *holed, made offline.Store) ([]queue.Corruption, []model.BackupMessage, error) {
+func rebuildState(p *process, log disk.Reader, old *holed, made offline.Store) ([]queue.Corruption, []model.BackupMessage, error) {
 	var buffer, file bytes.Buffer
 	spool := backup.NewSpool(&buffer, &buffer)
-	affected, _, err := salvage.Rebuild(config, log, old, made, spool)
+	affected, _, err := salvage.Rebuild(p.repairConfig(), log, old, made, followRepair(p, spool))
 	if err == nil {
 		_, err = backup.Write(&file, backup.Header{}, []backup.Part{spool}, backup.Options{Extended: true})
 	}

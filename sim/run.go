@@ -13,6 +13,7 @@ import (
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/follow"
 	"sqsd/sim/internal/simdisk"
 	"sqsd/wire"
 )
@@ -23,6 +24,8 @@ type Options struct {
 	Trace io.Writer
 	// Watch, if not nil, is called for every event, in order.
 	Watch func(Event)
+	// Follow is set by package explain.
+	Follow *follow.Log
 	// Pebble keeps the nodes' stores on real Pebble over a memory file system.
 	Pebble bool
 	// Screen, if set, may end the run early and omit checks.
@@ -71,6 +74,7 @@ type World struct {
 	screen Screen
 	on     events
 	watch  func(Event) // nil if Options.Watch is
+	follow *follow.Log // nil if Options.Follow is
 	probes map[node.Probe]int
 
 	// The simulated cluster.
@@ -158,7 +162,7 @@ func Run(plan Plan, options Options) *Report {
 
 func newWorld(plan Plan, options Options) *World {
 	w := &World{
-		Engine: engine.New(options.Trace), plan: plan, watch: options.Watch, probes: map[node.Probe]int{},
+		Engine: engine.New(options.Trace), plan: plan, watch: options.Watch, follow: options.Follow, probes: map[node.Probe]int{},
 	}
 	w.JitterSeed, w.screen = plan.environment()^engine.Vary(0, plan.Timing<<16), options.Screen
 	w.disks = &simdisk.Env{
@@ -168,6 +172,7 @@ func newWorld(plan Plan, options Options) *World {
 	nodes := plan.cluster.nodes + plan.cluster.spares
 	// The order of construction is the order of subscription. The recorder comes first, so that it sees an event that a check rejects.
 	recordEvents(w)
+	startFollowing(w)
 	w.foundAt = map[*model.Violation]time.Duration{}
 	w.findings.Found.Subscribe(func(v *model.Violation) { w.foundAt[v] = w.Now() })
 	w.seen = check.Start(plan.checkConfig(), clusterView{w}, &w.on.Bus, &w.findings)

@@ -1,18 +1,20 @@
 package sim
 
 import (
+	"io"
 	"maps"
 	"testing"
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/follow"
 )
 
 func TestWatchingChangesNothing(t *testing.T) {
 	for seed := range scaled[uint64](4, 1) {
 		plan := NewPlan(seed, Lite)
 		events := 0
-		watched := Run(plan, Options{Watch: func(Event) { events++ }})
+		watched := Run(plan, Options{Watch: func(Event) { events++ }, Trace: io.Discard, Follow: &follow.Log{}})
 		if plain := Run(plan, Options{}); plain.Hash != watched.Hash {
 			t.Errorf("seed %d: trace %016x when watched, %016x when not", seed, watched.Hash, plain.Hash)
 		}

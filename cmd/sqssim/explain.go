@@ -90,6 +90,8 @@ func writePage(path string, commands []string, report *sim.Report, recording *ex
 		return err
 	}
 	page.Commands, page.Facts = commands, append(page.Facts, facts...)
+	printFacts(os.Stdout, page.Lead)
+	fmt.Printf("steps: %s %s\n", commands[0], page.FollowFlags)
 	if steps, faults := report.Plan.Size(); steps+faults <= mostShown {
 		page.Plan = report.Plan.ShortText("")
 	}

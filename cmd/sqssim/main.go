@@ -31,6 +31,7 @@ Commands:
 Examples:
   sqssim sweep --count 1000 --profiles default,moves,corruption --require-probes
   sqssim replay --seed 7 --profile moves
+  sqssim replay --seed 7 --follow 12 --frames
   sqssim shrink --seed 7 --profile moves
   sqssim replay --plan out/seed-7.min.plan
   sqssim mutants --since main

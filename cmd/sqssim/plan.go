@@ -48,6 +48,8 @@ func (s *source) parse(flags *flag.FlagSet, args []string) error {
 		return errors.New("specify either --seed N or --plan FILE")
 	case planned && given["profile"]:
 		return errors.New("--profile cannot be combined with --plan: the plan file sets the profile")
+	case s.mutant != "" && given["break"]:
+		return errors.New("--break cannot be combined with --mutant, which runs in another process: apply the change to the source instead")
 	case s.mutant != "" && s.mutant != filepath.Base(os.Args[0]):
 		return mutate.Delegate(s.mutant, append([]string{flags.Name()}, args...))
 	}

@@ -19,6 +19,8 @@ func replay(args []string) (bool, error) {
 	var from source
 	flags := flag.NewFlagSet("replay", flag.ExitOnError)
 	from.flagsFor(flags)
+	var follow following
+	follow.flagsFor(flags)
 	out := flags.String("out", "out", "write the trace, plan, history and failure page to this `directory`")
 	trace := flags.Bool("trace", false, "write the trace even if the run passes")
 	if err := from.parse(flags, args); err != nil {
@@ -33,7 +35,12 @@ func replay(args []string) (bool, error) {
 		return false, err
 	}
 	fmt.Println(plan.String())
-	report := sim.Run(plan, sim.Options{Pebble: j.Pebble})
+	options := sim.Options{Pebble: j.Pebble}
+	recording, err := follow.watch(&options)
+	if err != nil {
+		return false, err
+	}
+	report := sim.Run(plan, options)
 	fmt.Printf("trace %016x\n", report.Hash)
 	fmt.Printf("%d operations, %d commands, %d events, %v simulated, %s\n", report.Operations, report.Commands,
 		report.Events, report.Virtual, runtime.Version())
@@ -42,13 +49,24 @@ func replay(args []string) (bool, error) {
 	}
 	if report.Violation == nil {
 		fmt.Println("passed")
+	} else {
+		fmt.Printf("FAIL %v\n", report.Violation)
+	}
+	if recording != nil {
+		if err := follow.print(os.Stdout, report, recording); err != nil || !*trace {
+			return report.Violation == nil, err
+		}
+	}
+	if report.Violation == nil {
 		if !*trace {
 			return true, nil
 		}
 		_, _, same, err := writeTrace(*out, j, report)
+		if err == nil {
+			fmt.Printf("written: %s\n", inDir(*out, report, ".trace"))
+		}
 		return same, err
 	}
-	fmt.Printf("FAIL %v\n", report.Violation)
 	if n := len(report.Also); n > 0 {
 		fmt.Printf("further violations: %d, listed on the failure page\n", n)
 	}
@@ -65,7 +83,6 @@ func writeTrace(dir string, j runner.Job, report *sim.Report) (again *sim.Report
 		fmt.Printf("not deterministic: the second run has trace %016x\n", again.Hash)
 	}
 	name := inDir(dir, report, ".trace")
-	fmt.Printf("written: %s\n", name)
 	return again, recording, same, runner.WriteFile(name, recording.Trace.Bytes())
 }
 
@@ -87,11 +104,11 @@ func writeFailure(dir, command string, j runner.Job, report *sim.Report) error {
 	if err := os.WriteFile(path(".plan"), []byte(report.Plan.Text(runner.Comment(report))), 0o644); err != nil {
 		return err
 	}
-	fmt.Printf("written: %s, %s\n", path(".plan"), path(".history.jsonl"))
-	if again.Violation == nil {
-		return nil
+	if again.Violation != nil {
+		err = writePage(path(".html"), []string{command}, again, recording)
 	}
-	return writePage(path(".html"), []string{command}, again, recording)
+	fmt.Printf("written: %s, %s, %s\n", path(".trace"), path(".plan"), path(".history.jsonl"))
+	return err
 }
 
 // writeHistory writes operations and commits, one JSON object a line.

@@ -22,7 +22,10 @@ func (r *Replay) Watch(m *Machine) {
 // Apply applies a command to a watched machine, and sets aside the command's messages that the machine does not store.
 func (r *Replay) Apply(m *Machine, cmd wire.Request) {
 	r.written = map[string]int{}
-	if m.Apply(cmd, false); r.SetAside == nil {
+	if result := m.Apply(cmd, r.Observer != nil); r.Observer != nil {
+		r.Observer(result)
+	}
+	if r.SetAside == nil {
 		return
 	}
 	for _, s := range r.carried.extract(m, cmd) {

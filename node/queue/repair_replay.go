@@ -13,7 +13,9 @@ import (
 // consume different random numbers. Before format 4, receives then issue different tokens, even in intact queues, while later commands in
 // the log still carry the original ones. Replay matches the two.
 type Replay struct {
-	Corrupt []Corruption
+	// Observer, if not nil, receives the results of [Replay.Apply].
+	Observer func(Result)
+	Corrupt  []Corruption
 	// Recreated are the queues whose records were lost, so it is unknown which sends they originally rejected.
 	Recreated []string
 	// SetAside, if set, receives the messages that the replay removes or does not store; see repair_aside.go.

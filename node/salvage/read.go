@@ -164,7 +164,8 @@ func (r *redo) replay(m *queue.Machine, e *raftpb.Entry, newest codec.Format) er
 		_, err = h.Run(m, commands, func(_ int, cmd wire.Request) { m.Apply(cmd, false) })
 		return err
 	}
-	apply := func(_ int, cmd wire.Request) {
+	apply := func(i int, cmd wire.Request) {
+		r.at.Index, r.at.Sub = e.GetIndex(), uint32(i)
 		if r.doubtfulTerm == e.GetTerm() && removesMessages(cmd) {
 			r.Note(m, h.Stamp, nil) // later commands keep their numbers
 			return

@@ -15,6 +15,7 @@ type redo struct {
 	skipped      map[uint64]bool // by index; nil for an intact machine
 	unconfirmed  map[uint64]bool // by index; their term may have ended before the leader could record a skip
 	doubtfulTerm uint64
+	at           node.Position // of the command being replayed
 }
 
 func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {

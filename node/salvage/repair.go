@@ -30,6 +30,11 @@ type Aside interface {
 	AddQueue(queue.BackupQueue)
 }
 
+// ReplayObserver is an optional extension of [Aside], with which the simulator sees the results of a replay on a corrupt state.
+type ReplayObserver interface {
+	Replayed(at node.Position, result queue.Result)
+}
+
 type discard struct{}
 
 func (discard) AddMessage(*queue.BackupMessage) {}
@@ -61,6 +66,9 @@ func Rebuild(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backe
 			message := s.Message()
 			names[message.Queue] = true
 			aside.AddMessage(message)
+		}
+		if o, ok := aside.(ReplayObserver); ok {
+			m.at.Shard, m.Observer = cfg.Shard, func(result queue.Result) { o.Replayed(m.at, result) }
 		}
 		if err := m.run(log, to); err != nil {
 			return nil, namespace, fmt.Errorf("shard %d: %w", cfg.Shard, err)

@@ -48,6 +48,7 @@ func New(report *sim.Report, recording *Recording) (*Page, error) {
 		Trace:    f.excerpt(recording.Trace.Bytes()),
 	}
 	page.Sentence, page.Details = f.sentence()
+	f.addFollowed(page, recording)
 	for _, v := range report.Also {
 		page.Also = append(page.Also, clip(f.words.plain(v.Show(plainTime)), 300))
 	}

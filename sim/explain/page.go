@@ -20,6 +20,11 @@ type Page struct {
 	Sentence, Details string
 	// Also lists the other violations in the run.
 	Also []string
+	// Lead says what the failing request waited for, and where it failed.
+	Lead []Fact
+	// Steps are those of the failing request, or the latest ones of the shard. With FollowFlags, replay prints them.
+	Steps       []TraceLine
+	FollowFlags string
 	// Facts are where, when and who.
 	Facts []Fact
 	// Commands replay the run that the page shows and then, if it was shrunk, the original one.

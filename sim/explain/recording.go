@@ -6,19 +6,24 @@ import (
 
 	"sqsd/model"
 	"sqsd/sim"
+	"sqsd/sim/internal/follow"
 )
 
 // Recording holds the events and the trace of a run.
 type Recording struct {
 	Events []sim.Event
 	Trace  bytes.Buffer
+	log    follow.Log
 }
 
 // Watch sets options so that the run is recorded in r.
 func (r *Recording) Watch(options *sim.Options) {
-	options.Trace = &r.Trace
+	options.Trace, options.Follow = &r.Trace, &r.log
 	options.Watch = func(e sim.Event) { r.Events = append(r.Events, e) }
 }
+
+// BreakAt makes the run call stop before the event with a number that [Recording.Follow] has listed, and at each of its steps.
+func (r *Recording) BreakAt(event uint64, stop func()) { r.log.BreakAt, r.log.Break = event, stop }
 
 // position is a command of a shard's log.
 type position struct {

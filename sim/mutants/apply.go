@@ -57,7 +57,7 @@ func Apply(root string, all []Mutant) (changed map[string]string, err error) {
 			if !ok {
 				text = f.file.text
 			}
-			changed[f.file.path] = text[:f.begin] + f.mutants + f.countingBody() + text[f.begin+len(f.body):]
+			changed[f.file.path] = text[:f.begin] + f.mutants + f.lineAt(0) + f.countingBody() + text[f.begin+len(f.body):]
 			changed[filepath.Join(root, dir, addedFile)] += f.counters
 		}
 	}
@@ -89,7 +89,11 @@ func (m *Mutant) apply(root string, packages map[string][]*function) error {
 			return fmt.Errorf("%s: function %s in %s must contain this code once, but contains it %d times:\n%s\n{%s}", m.Name, e.Function,
 				e.Package, len(found), e.Old, body)
 		}
-		bodies[f] = body[:found[0].begin] + strings.TrimSpace(e.New) + body[found[0].end:]
+		replacement := strings.TrimSpace(e.New)
+		if original := places(f.body, e.Old); len(original) == 1 {
+			replacement += f.lineAt(original[0].end)
+		}
+		bodies[f] = body[:found[0].begin] + replacement + body[found[0].end:]
 		firstEdit[f] = min(firstEdit[f], found[0].begin)
 		f.countVisits(m.Name, e)
 	}
@@ -99,7 +103,7 @@ func (m *Mutant) apply(root string, packages map[string][]*function) error {
 			end = "\nreturn\n"
 		}
 		at := f.statementAt(firstEdit[f])
-		f.mutants += fmt.Sprintf("\nif activeMutant == %q {%smutantReached(); %s%s}\n", m.Name, body[:at], body[at:], end)
+		f.mutants += fmt.Sprintf("\nif activeMutant == %q {%smutantReached(); %s%s}\n", m.Name, f.lineAt(0)+body[:at], body[at:], end)
 	}
 	return nil
 }
@@ -129,6 +133,11 @@ type function struct {
 	mutants    string // code to insert before the body
 	insertions []insertion
 	counters   string // declarations that the insertions need
+}
+
+// lineAt returns a line directive for an offset of the body, so that the stacks of a mutated binary match the source files.
+func (f *function) lineAt(offset int) string {
+	return fmt.Sprintf(" /*line %s:%d*/", f.file.path, 1+strings.Count(f.file.text[:f.begin+offset], "\n"))
 }
 
 // statementAt returns the start of the innermost statement that contains an offset of the body and that another statement can precede.

@@ -1,9 +1,13 @@
 package mutants
 
 import (
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -88,7 +92,8 @@ func nested() { if a { b() } else if c { switch { case d: e(); f(x) } } }
 		{"missing function", []Edit{{"code", "done", "g(1, 2)", ""}}, "no function done; the code occurs in [Machine.do do]"},
 	} {
 		changed, err := Apply(root, []Mutant{{Name: "wrong", Edits: c.edits}})
-		if err == nil && !strings.Contains(changed[path], c.want) || err != nil && !strings.Contains(err.Error(), c.want) {
+		text := regexp.MustCompile(` /\*line .*?\*/`).ReplaceAllString(changed[path], "")
+		if err == nil && !strings.Contains(text, c.want) || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %q, %v", c.name, changed[path], err)
 		}
 	}
@@ -101,5 +106,31 @@ func TestHeadlinesAreGuarantees(t *testing.T) {
 	}
 	if _, err := parse(head + "! durability" + edit); err == nil {
 		t.Error("a headline that is no guarantee was accepted")
+	}
+}
+
+func TestApplyKeepsLineNumbers(t *testing.T) {
+	root := t.TempDir()
+	path := filepath.Join(root, "code.go")
+	if err := os.WriteFile(path, []byte("package code\nfunc f() {\nline3()\nold()\nline5()\n}\nfunc line7() {}\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	changed, err := Apply(root, []Mutant{{Name: "longer", Edits: []Edit{{".", "f", "old()", "line4()\nmore()"}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	positions := token.NewFileSet()
+	tree, err := parser.ParseFile(positions, path, changed[path], 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var lines []int
+	for n := range ast.Preorder(tree) {
+		if name, ok := n.(*ast.Ident); ok && strings.HasPrefix(name.Name, "line") {
+			lines = append(lines, positions.Position(n.Pos()).Line)
+		}
+	}
+	if want := []int{3, 4, 5, 3, 5, 7}; !reflect.DeepEqual(lines, want) {
+		t.Errorf("got lines %v, want %v in\n%s", lines, want, changed[path])
 	}
 }

@@ -61,6 +61,9 @@ type Scheduler struct {
 	queue  eventQueue
 	seq    uint64 // counts the calls of At
 	events uint64
+
+	// BeforeEvent, if not nil, is called before each event.
+	BeforeEvent func()
 }
 
 // Now returns the virtual time since the start of the run.
@@ -93,6 +96,9 @@ func (s *Scheduler) Until(deadline time.Duration, done func() bool) bool {
 		e := s.queue.pop()
 		s.now = e.at
 		s.events++
+		if s.BeforeEvent != nil {
+			s.BeforeEvent()
+		}
 		e.run()
 	}
 	return true

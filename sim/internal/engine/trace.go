@@ -17,6 +17,9 @@ type Trace struct {
 	digest *xxhash.Digest
 	word   [32]byte
 	text   io.Writer // nil if only the hash is wanted
+
+	// OnLine, if not nil, sees each line of text.
+	OnLine func(node uint64, text string)
 }
 
 // Kind is the type of a hashed event. Its values are part of the hash.
@@ -68,7 +71,11 @@ func (t *Trace) Printf(node uint64, format string, args ...any) {
 	if node != 0 {
 		who = fmt.Sprintf("n%d", node)
 	}
-	fmt.Fprintf(t.text, "%12.6f %-5s %s\n", t.clock.now.Seconds(), who, fmt.Sprintf(format, args...))
+	text := fmt.Sprintf(format, args...)
+	if t.OnLine != nil {
+		t.OnLine(node, text)
+	}
+	fmt.Fprintf(t.text, "%12.6f %-5s %s\n", t.clock.now.Seconds(), who, text)
 }
 
 // Sum returns the hash so far.

@@ -3,6 +3,7 @@ package inspect
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 
@@ -11,13 +12,22 @@ import (
 
 // Call describes a request and its response in one line, without padding.
 func Call(req wire.Request, resp wire.Response, err *wire.Error) string {
-	switch {
-	case err != nil:
-		return abbreviate(Request(req)) + " -> " + err.Error()
-	case resp == nil:
-		return abbreviate(Request(req))
+	text := abbreviate(Request(req))
+	if name := req.Resource().Name; !strings.Contains(text, name) { // a decoded command has no URL
+		text = strings.Replace(text, " ", " "+name+" ", 1)
 	}
-	return abbreviate(Request(req) + " -> " + JSON(resp))
+	if resp == nil && err == nil {
+		return text
+	}
+	return text + " -> " + Result(resp, err)
+}
+
+// Result describes a response or an error in one line, without padding.
+func Result(resp wire.Response, err *wire.Error) string {
+	if err != nil {
+		return err.Error()
+	}
+	return abbreviate(JSON(resp))
 }
 
 // Request describes a request in one line.

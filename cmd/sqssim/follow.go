@@ -1,0 +1,100 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+
+	"sqsd/sim"
+	"sqsd/sim/explain"
+)
+
+// following holds the flags with which replay prints a part of a run instead of writing files.
+type following struct {
+	explain.Selection
+	breakAt uint64
+	lists   bool
+}
+
+func (f *following) flagsFor(flags *flag.FlagSet) {
+	f.Operation = explain.NoOperation
+	selects := func(name, usage string, set func(string) error) {
+		flags.Func(name, usage, func(text string) error { f.lists = true; return set(text) })
+	}
+	selects("follow", "print the steps of this `operation` on every node", func(text string) error {
+		id, err := strconv.Atoi(strings.TrimPrefix(text, "#"))
+		if f.Operation = sim.ClientOperation(id); err != nil || id < 0 {
+			return errors.New("want the number of an operation, such as 12")
+		}
+		return nil
+	})
+	selects("shard", "print the events of this `shard`; may be repeated", func(text string) error {
+		shard, err := strconv.Atoi(text)
+		if f.Shards = append(f.Shards, shard); err != nil || shard < 0 {
+			return errors.New("want the number of a shard, such as 0")
+		}
+		return nil
+	})
+	selects("from", "print the events from this `time` of the run, such as 3.25s", setInstant(&f.From))
+	selects("to", "print the events up to this `time` of the run", setInstant(&f.To))
+	flags.BoolVar(&f.Frames, "frames", false, "also print the raft messages and other frames of the selected shards")
+	flags.Uint64Var(&f.breakAt, "break", 0, "stop in the debugger before the `event` with this number, and at each of its steps")
+}
+
+// setInstant accepts a duration, or seconds as the trace and the page print them.
+func setInstant(at *time.Duration) func(string) error {
+	return func(text string) (err error) {
+		if _, err := strconv.ParseFloat(text, 64); err == nil {
+			text += "s"
+		}
+		if *at, err = time.ParseDuration(strings.ReplaceAll(text, " ", "")); err != nil || *at < 0 {
+			return errors.New("want a time since the start of the run, such as 3.25s")
+		}
+		return nil
+	}
+}
+
+// watch returns the recording that the flags need, or nil if none is set.
+func (f *following) watch(options *sim.Options) (*explain.Recording, error) {
+	if f.To != 0 && f.To < f.From {
+		return nil, fmt.Errorf("--to %v is before --from %v", f.To, f.From)
+	}
+	if f.lists = f.lists || f.Frames; !f.lists && f.breakAt == 0 {
+		return nil, nil
+	}
+	recording := &explain.Recording{}
+	recording.Watch(options)
+	if f.breakAt != 0 {
+		fmt.Printf("stopping at event %d; without a debugger, that ends the process\n", f.breakAt)
+		recording.BreakAt(f.breakAt, runtime.Breakpoint)
+	}
+	return recording, nil
+}
+
+func (f *following) print(out io.Writer, report *sim.Report, recording *explain.Recording) error {
+	if f.breakAt > uint64(report.Events) {
+		return fmt.Errorf("--break %d: the run has only %d events", f.breakAt, report.Events)
+	}
+	if !f.lists {
+		return nil
+	}
+	lines, err := recording.Follow(f.Selection)
+	if f.Operation != explain.NoOperation {
+		printFacts(out, recording.Waits(f.Operation))
+	}
+	for _, line := range lines {
+		fmt.Fprintln(out, line.Text)
+	}
+	return err
+}
+
+func printFacts(out io.Writer, facts []explain.Fact) {
+	for _, fact := range facts {
+		fmt.Fprintf(out, "%s: %s\n", strings.ToLower(fact.Name), strings.ReplaceAll(fact.Text, "\n", "\n     "))
+	}
+}

@@ -1,0 +1,302 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/node"
+	"sqsd/sim"
+	"sqsd/sim/internal/follow"
+)
+
+// NoOperation selects no operation.
+const NoOperation = follow.NoOperation
+
+// Selection chooses the steps that [Recording.Follow] lists.
+type Selection struct {
+	// Operation selects the steps of an operation, and provides the defaults for the shards and the window.
+	Operation int
+	Shards    []int
+	From, To  time.Duration
+	// Frames adds the frames that do not carry the operation, and routine events.
+	Frames bool
+}
+
+// Follow lists the selected steps in order, among the events of their shards and of the machines. Subject marks those of the operation.
+func (r *Recording) Follow(s Selection) (lines []TraceLine, err error) {
+	if s.Operation != NoOperation {
+		own := r.stepsOf(s.Operation)
+		if len(own) == 0 {
+			return nil, fmt.Errorf("the run has no operation %d: want the number of a request, such as 12 for #12 in its plan", s.Operation)
+		}
+		s.From, s.To = cmp.Or(s.From, own[0].At), cmp.Or(s.To, r.endOf(own))
+		if s.Shards == nil {
+			for _, step := range own {
+				s.Shards = append(s.Shards, step.Shard)
+			}
+		}
+	}
+	lines = []TraceLine{{Text: r.nodeIDs()}, {Text: fmt.Sprintf("  %10s %8s %-6s %-5s", "time", "event", "where", "shard")}}
+	for _, step := range r.selected(s) {
+		own := s.Operation != NoOperation && step.Operation == s.Operation
+		mark, who, shard, code := " ", "client", "", step.Code(3)
+		if own {
+			mark = "*"
+		}
+		if step.Machine != 0 {
+			who = nodeName(int(step.Machine))
+		} else if !own {
+			who = "world"
+		}
+		if step.Shard != follow.NoShard {
+			shard = fmt.Sprint(step.Shard)
+		}
+		if code != "" {
+			code = "  @ " + code
+		}
+		text, _, _ := strings.Cut(step.Text, "\n")
+		text = fmt.Sprintf("%s %10.6f %8d %-6s %-5s %s%s", mark, step.At.Seconds(), step.Event, who, shard, clip(text, 240), code)
+		lines = append(lines, TraceLine{Text: text, Subject: own})
+	}
+	return lines, nil
+}
+
+// chatter matches routine steps. They are listed with the frames, or if the followed operation has a step in the same event.
+var chatter = regexp.MustCompile(`^(probe: queue|hook |membership: handled|raft: .*(VoteResp|Vote request|ignor))`)
+
+// selected returns the steps of a selection, with decoded frames. Of a repeated event it keeps the first and the last.
+func (r *Recording) selected(s Selection) (steps []follow.Step) {
+	counts, latest := map[string]int{}, map[string]int{}
+	ownEvents := map[uint64]bool{}
+	for _, step := range r.stepsOf(s.Operation) {
+		ownEvents[step.Event] = true
+	}
+	for _, step := range r.log.Steps {
+		if step.At < s.From || s.To != 0 && step.At > s.To {
+			continue
+		}
+		if step.Frame != nil {
+			r.decode(&step, s.Operation)
+		}
+		inShard := step.Shard == follow.NoShard || s.Shards == nil || slices.Contains(s.Shards, step.Shard)
+		switch {
+		case step.Operation != NoOperation:
+			if step.Operation != s.Operation {
+				continue
+			}
+		case !inShard, !s.Frames && (step.Frame != nil || chatter.MatchString(step.Text) && !ownEvents[step.Event]):
+			continue
+		}
+		if step.Frame == nil && (step.Operation == NoOperation || step.Kind == node.StepDecision) {
+			key := fmt.Sprint(step.Machine, step.Shard, step.Text)
+			if counts[key]++; counts[key] > 2 {
+				steps[latest[key]].Text = ""
+				step.Text += fmt.Sprintf(" (%d times)", counts[key])
+			}
+			latest[key] = len(steps)
+		}
+		steps = append(steps, step)
+	}
+	return slices.DeleteFunc(steps, func(step follow.Step) bool { return step.Text == "" })
+}
+
+// decode sets the text of a frame's step, and attributes it to the operation if it carries that.
+func (r *Recording) decode(step *follow.Step, operation int) {
+	f := step.Frame
+	text, operations := r.log.Decode(f)
+	text = fmt.Sprintf("-> %s %s, %d bytes", nodeName(int(f.To)), text, len(f.Bytes))
+	if f.Left > step.At {
+		text += ", is queued for " + elapsed(f.Left-step.At)
+	}
+	switch {
+	case f.To == step.Machine:
+	case f.Left == 0:
+		text += ", is never transmitted"
+	case f.Arrived == 0:
+		text += ", never arrives"
+	default:
+		text += fmt.Sprintf(", arrives at %.6f", f.Arrived.Seconds())
+	}
+	if slices.Contains(operations, operation) {
+		step.Operation = operation
+	} else if len(operations) > 0 {
+		text += fmt.Sprint(", operations ", operations)
+	}
+	step.Text = text
+}
+
+func elapsed(d time.Duration) string { return d.Round(10 * time.Microsecond).String() }
+
+func (r *Recording) stepsOf(operation int) (own []follow.Step) {
+	for _, step := range r.log.Steps {
+		if step.Operation == operation && operation != NoOperation {
+			own = append(own, step)
+		}
+	}
+	return own
+}
+
+// endedAt returns when the client of an operation stopped waiting, or else when the run ended.
+func (r *Recording) endedAt(operation int) time.Duration {
+	if i := slices.IndexFunc(r.Events, func(e sim.Event) bool { return e.Kind == sim.EventEnd && e.Operation == operation }); i >= 0 {
+		return r.Events[i].At
+	}
+	return r.log.Steps[len(r.log.Steps)-1].At
+}
+
+// endOf returns the end of an operation's window. It includes a late response, but not the replay of the command after every restart.
+func (r *Recording) endOf(own []follow.Step) time.Duration {
+	const aftermath = 2 * time.Second
+	ended := r.endedAt(own[0].Operation)
+	for _, step := range slices.Backward(own) {
+		if step.At <= ended+aftermath {
+			return max(ended, step.At)
+		}
+	}
+	return ended
+}
+
+// nodeIDs maps the simulator's machines to the IDs that the nodes use.
+func (r *Recording) nodeIDs() string {
+	ids := map[node.NodeID]string{}
+	for _, e := range r.Events {
+		if e.Kind == sim.EventAssigned {
+			ids[e.Node] += fmt.Sprintf("; n%d is node %d from %s", e.Node, e.Number, since(e.At))
+		}
+	}
+	text := "Machine nX is node X"
+	for _, machine := range slices.Sorted(maps.Keys(ids)) {
+		text += ids[machine]
+	}
+	return text
+}
+
+// Waits summarizes an operation until its client stopped waiting: what it waited for last and longest, and where it failed.
+func (r *Recording) Waits(operation int) (facts []Fact) {
+	own, end := r.stepsOf(operation), r.endedAt(operation)
+	if len(own) == 0 {
+		return nil
+	}
+	var waits, decisions, failures, frames []follow.Step
+	for _, step := range r.selected(Selection{Operation: operation, From: own[0].At, To: end}) {
+		switch {
+		case step.Operation == NoOperation:
+		case step.Frame != nil:
+			frames = append(frames, step)
+		case step.Kind == node.StepWait && (failures == nil || step.Machine == failures[len(failures)-1].Machine): // only that node can retry
+			waits, failures = append(waits, step), nil
+		case step.Kind == node.StepDecision:
+			decisions = append(decisions, step)
+		case step.Kind == node.StepFailure:
+			failures = append(failures, step)
+		}
+	}
+	add := func(name string, s follow.Step, duration string) {
+		text := fmt.Sprintf("operation %d on n%d at %s%s: %s", operation, s.Machine, since(s.At), duration, s.Text)
+		facts = append(facts, Fact{name, strings.TrimSuffix(text+"\n"+s.Code(4), "\n")})
+	}
+	if failures != nil {
+		end = failures[0].At
+	}
+	for _, s := range frames {
+		if f := s.Frame; node.IsRequestFrame(f.Bytes) && s.At < end && (f.Arrived == 0 || f.Arrived > end) {
+			waits = append(waits, s)
+		}
+	}
+	slices.SortStableFunc(waits, func(a, b follow.Step) int { return cmp.Compare(a.At, b.At) })
+	var longest time.Duration
+	for i, s := range slices.Backward(waits) {
+		if took := end - s.At; i == len(waits)-1 {
+			add("Last wait", s, ", for "+elapsed(took))
+		} else if took > longest {
+			facts = facts[:1]
+			add("Longest wait", s, ", for "+elapsed(took))
+		}
+		longest, end = max(longest, end-s.At), s.At
+	}
+	for _, s := range decisions {
+		if s.Event == decisions[len(decisions)-1].Event {
+			add("Decision", s, "")
+		}
+	}
+	if failures != nil {
+		add("Failure", failures[0], "")
+	}
+	return facts
+}
+
+// followed returns the operation that exposed the violation, or NoOperation.
+func (f *failure) followed() int {
+	if f.broken >= 0 && f.steps[f.broken].operation != nil {
+		return sim.ClientOperation(f.steps[f.broken].operation.ID)
+	}
+	if ids := f.violation.Operations; len(ids) > 0 {
+		return sim.ClientOperation(ids[len(ids)-1])
+	}
+	return NoOperation
+}
+
+// abortedTransfer returns the latest leadership transfer of a selection that raft has aborted.
+func (r *Recording) abortedTransfer(s Selection) (facts []Fact) {
+	starts := map[int]Fact{} // by shard
+	for _, step := range r.selected(s) {
+		text := fmt.Sprintf("shard %d on n%d at %s: %s\n%s", step.Shard, step.Machine, since(step.At), step.Text, step.Code(3))
+		if strings.Contains(step.Text, "starts to transfer leadership") {
+			starts[step.Shard] = Fact{"Transfer", text}
+		} else if start, ok := starts[step.Shard]; ok && strings.Contains(step.Text, "aborts the leadership transfer") {
+			facts = []Fact{start, {"Aborted", text}}
+		}
+	}
+	return facts
+}
+
+// unready returns why running nodes were not ready at the violation.
+func (f *failure) unready() (facts []Fact) {
+	s := f.stateAt(f.brokenAt)
+	for _, id := range slices.Sorted(maps.Keys(s.process)) {
+		if e := s.health[id]; e != nil && e.Text != "ready" && s.process[id].Kind != sim.EventCrash {
+			facts = append(facts, Fact{"Readiness", fmt.Sprintf("n%d at %s is %s", id, since(e.At), e.Text)})
+		}
+	}
+	return facts
+}
+
+// addFollowed adds the steps of the failing operation to a page, or else the latest events of the violation's shards.
+func (f *failure) addFollowed(page *Page, r *Recording) {
+	const window, maxLines = 3 * time.Second, 300
+	if len(r.log.Steps) == 0 {
+		return
+	}
+	s := Selection{Operation: f.followed()}
+	if s.Operation != NoOperation {
+		page.Lead, page.FollowFlags = r.Waits(s.Operation), fmt.Sprintf("--follow %d", s.Operation)
+	} else {
+		s = Selection{Operation: NoOperation, Shards: f.shards, From: max(0, f.brokenAt-window), To: f.brokenAt}
+		page.FollowFlags = fmt.Sprintf("--from %.3f --to %.3f", s.From.Seconds(), (s.To + time.Millisecond).Seconds())
+		for _, shard := range s.Shards {
+			page.FollowFlags += fmt.Sprintf(" --shard %d", shard)
+		}
+	}
+	if f.isAvailability() && page.Lead == nil { // no request has reached a node
+		s.From, s.To = max(0, f.brokenAt-window), f.brokenAt
+		page.Lead = append(f.unready(), r.abortedTransfer(s)...)
+	}
+	if strings.Contains(f.violation.Text.String(), "repair") {
+		for _, text := range slices.Compact(slices.Clone(r.log.Differences[f.violation.Queue])) {
+			page.Lead = append(page.Lead, Fact{"Replay differs", clip(text, 900)})
+		}
+	}
+	lines, _ := r.Follow(s) // no client has sent the operations of an import
+	gap := false
+	for i, line := range lines {
+		line.Gap = gap
+		if gap = i > 1 && i < len(lines)-maxLines && !line.Subject; !gap {
+			page.Steps = append(page.Steps, line)
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/membership"
+	"sqsd/node/queue"
+	"sqsd/node/salvage"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/follow"
+	"sqsd/sim/internal/inspect"
+)
+
+// startFollowing adds to Options.Follow what neither the replicas nor the trace report.
+func startFollowing(w *World) {
+	if w.follow == nil {
+		return
+	}
+	w.follow.Start(w.Engine)
+	w.on.Arrived.Subscribe(func(e event.Request) {
+		w.follow.Add(follow.Step{Machine: e.Machine, Shard: follow.NoShard, Operation: e.Op.ID, Text: "arrives"})
+	})
+	w.on.retried.Subscribe(func(e nodeRetry) { e.op.follow(node.StepInfo, "is retried by the node") })
+	w.on.Probed.Subscribe(func(e event.Probe) {
+		w.follow.Add(follow.Step{Machine: e.Machine, Shard: int(e.Shard), Operation: follow.NoOperation, Text: "probe: " + string(e.Name)})
+	})
+}
+
+// follow records a step of an operation at its entry node. op may be nil.
+func (op *operation) follow(kind node.StepKind, text string) {
+	if op != nil && op.node.world.follow != nil {
+		op.node.world.follow.Add(follow.Step{Machine: op.node.id, Shard: follow.NoShard, Operation: op.ID, Kind: kind, Text: text})
+	}
+}
+
+func followSend(p *process, to node.NodeID, shard node.ShardID, frame []byte) {
+	if w := p.world; w.follow != nil && shard != membership.FrameShard {
+		var machine node.NodeID
+		if target := w.machineOf(to); target != nil {
+			machine = target.id
+		}
+		w.follow.Sent(p.id, machine, shard, frame)
+	}
+}
+
+// repairFollower compares the results of a repair's replay with the original ones.
+type repairFollower struct {
+	salvage.Aside
+	process *process
+	differs map[string]bool
+}
+
+func followRepair(p *process, aside salvage.Aside) salvage.Aside {
+	if p.world.follow == nil {
+		return aside
+	}
+	return repairFollower{aside, p, map[string]bool{}}
+}
+
+// Replayed implements salvage.ReplayObserver.
+func (r repairFollower) Replayed(at node.Position, result queue.Result) {
+	w := r.process.world
+	log := w.seen.Log.Commands[at.Shard]
+	i := slices.IndexFunc(log, func(c model.Commit) bool { return c.At.Index == at.Index && c.At.Sub == at.Sub })
+	if i < 0 {
+		return
+	}
+	c, name := &log[i], log[i].Request.Resource().Key()
+	want, got := inspect.Result(c.Response, c.Err), inspect.Result(inspect.ModelResponse(result.Response), result.Err)
+	// Most differences are only in random IDs, so the first one with another error is reported too.
+	if key := fmt.Sprint(name, errorCode(c.Err) == errorCode(result.Err)); got != want && !r.differs[key] {
+		r.differs[key] = true
+		text := fmt.Sprintf("%d/%d.%d, %s, returns %s instead of %s", at.Shard, at.Index, at.Sub, inspect.Call(c.Request, nil, nil), got, want)
+		w.follow.Differences[name] = append(w.follow.Differences[name], fmt.Sprintf("On n%d, %s", r.process.id, text))
+		r.process.printf("repair differs first: %s", text)
+	}
+}
