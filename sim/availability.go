@@ -23,6 +23,7 @@ type availability struct {
 
 func checkAvailability(w *World) {
 	a := &availability{world: w, excuses: map[Excuse]ExcuseCount{}, delayed: map[*operation]bool{}}
+	w.oracle = a
 	w.on.ended.Subscribe(a.checkRequest)
 	checkOverload(a)
 	w.on.commandEnded.Subscribe(a.checkCommand)
@@ -58,6 +59,7 @@ func (a *availability) checkRequest(op *operation) {
 	w.causes.update()
 	// Readiness lags behind service, so the load balancer may still disconnect a node that has recovered.
 	q.resumes = !q.balanced || op.node == nil || w.balancer.servers[op.node.id-1].up
+	q.local = !a.mayAwaitTransfer(op, q)
 	excuse := a.causeOf(op, q)
 	if excuse == "" {
 		excuse = excuseFor[nodeState](a, op, q)
@@ -75,6 +77,16 @@ func (a *availability) checkRequest(op *operation) {
 	}
 }
 
+// mayAwaitTransfer reports whether a request can wait for a transfer for longer than its response may be held.
+func (a *availability) mayAwaitTransfer(op *operation, q inquiry) bool {
+	_, publishes := op.Request.(*wire.PublishRequest)
+	name := op.Request.Resource().Key()
+	if q.delay = true; needsAllShards(op.Request) || redriveTargetOf(op.Request) != "" {
+		name = ""
+	}
+	return publishes || a.world.splits.cutovers.wasFrozen(name, q)
+}
+
 // isClientsFault reports whether the client chose a node that is down, did not wait, or has a bad or slow connection.
 func (*availability) isClientsFault(op *operation, _ inquiry) bool {
 	isRejected := op.unavailable != nil || op.neverArrived && op.node == nil
@@ -82,8 +94,9 @@ func (*availability) isClientsFault(op *operation, _ inquiry) bool {
 }
 
 // meetsSlowStart reports whether slow tasks have delayed the entry node's startup until the load balancer disconnected it.
-func (*availability) meetsSlowStart(op *operation, q inquiry) bool {
-	return !q.resumes && !op.node.wasReady && op.node.control.slowUntil > op.node.startedAt
+func (a *availability) meetsSlowStart(op *operation, q inquiry) bool {
+	since := q.from - a.world.plan.failover() - balancerNotices
+	return !q.resumes && !op.node.wasReady && op.node.control.slowUntil > max(op.node.startedAt, since)
 }
 
 func (a *availability) meetsRemovedNode(_ *operation, q inquiry) bool {
@@ -146,12 +159,12 @@ const (
 	retryWindow = 20 * time.Second
 )
 
-// shardsOf returns the shards that an operation depends on: that of its queue, and the earlier ones of a recent split. Listings need
-// all shards, and so do requests that check other queues.
+// shardsOf returns the shards that an operation depends on: those of its queue and of the dead-letter queue that it names, and the
+// earlier ones of a recent split.
 func (a *availability) shardsOf(op *operation, q inquiry) []int {
 	w := a.world
 	name, grace := op.Request.Resource().Key(), settling
-	if op.Request.Resource().Name == "" || namesOtherQueues(op.Request) {
+	if needsAllShards(op.Request) {
 		return a.allShards(q.to)
 	}
 	if op.mayBeRetry() {
@@ -165,7 +178,11 @@ func (a *availability) shardsOf(op *operation, q inquiry) []int {
 			}
 		}
 	}
-	return a.ownersOf(name, learned, q.to)
+	shards := a.ownersOf(name, learned, q.to)
+	if target := redriveTargetOf(op.Request); target != "" {
+		shards = slices.Compact(append(shards, a.ownersOf(target, learned, q.to)...))
+	}
+	return shards
 }
 
 // ownersOf returns the shards that may have held a queue or topic during an interval.
@@ -192,16 +209,22 @@ func (a *availability) allShards(at time.Duration) (shards []int) {
 	return shards
 }
 
-func namesOtherQueues(req wire.Request) bool {
-	switch r := req.(type) {
+func needsAllShards(req wire.Request) bool {
+	switch req.(type) {
 	case *wire.ListDeadLetterSourceQueuesRequest, *wire.StartMessageMoveTaskRequest:
 		return true
-	case *wire.CreateQueueRequest:
-		return inspect.RedriveTarget(r.Attributes) != ""
-	case *wire.SetQueueAttributesRequest:
-		return inspect.RedriveTarget(r.Attributes) != ""
 	}
-	return false
+	return req.Resource().Name == ""
+}
+
+func redriveTargetOf(req wire.Request) string {
+	switch r := req.(type) {
+	case *wire.CreateQueueRequest:
+		return inspect.RedriveTarget(r.Attributes)
+	case *wire.SetQueueAttributesRequest:
+		return inspect.RedriveTarget(r.Attributes)
+	}
+	return ""
 }
 
 // longestWait is how long a receive may wait for messages. The queue's own wait time counts if the request has none.
@@ -250,6 +273,9 @@ func (a *availability) meetsLeaderChange(op *operation, q inquiry) bool {
 	changes := func(l leadership) bool { return l.expected && q.from-margin <= l.from && l.from <= q.to+margin }
 	return slices.ContainsFunc(a.shardsOf(op, q), func(g int) bool { return slices.ContainsFunc(w.causes.shards[g].leaders, changes) })
 }
+
+// isBrieflyLate reports whether a request took longer than a prompt one. Hooks, held responses and retransmissions all cost some ticks.
+func (a *availability) isBrieflyLate(op *operation, q inquiry) bool { return a.wasSlow(op, q.to) }
 
 // handover is how long a leadership transfer may delay a request: up to a tick until it is tried again.
 func (p *Plan) handover() time.Duration { return 2*p.cluster.tick + p.promptness() }

@@ -117,11 +117,6 @@ func (c *causes) recoveredAt(r route, sent time.Duration) time.Duration {
 	return time.Duration(ops[i-1].Call) - 3*c.world.plan.cluster.tick
 }
 
-// isLatent reports whether nodes act on a fault only when they next exchange readings, so that a success does not show that it is over.
-func (f *cause) isLatent() bool {
-	return f.kind() == lowSpace || f.what == skewCause || f.what == jumpCause
-}
-
 // excusesUntil returns when a copy or cutover stops being an excuse: at its end, or once it has had the time for all its parts since the
 // latest fault.
 func (c *cutovers) excusesUntil(f cutover) time.Duration {

@@ -21,6 +21,7 @@ type cause struct {
 	at, peer *process   // peer is nil unless it is a link
 	shard    int        // of a lagging replica or a slow transfer
 	hold     hook.Point // of a holdCause
+	graceful bool       // a downtime follows a complete shutdown
 	from, to time.Duration
 }
 
@@ -202,6 +203,7 @@ func (c *causes) update() {
 		} else {
 			old.to = w.Now()
 		}
+		old.graceful = old.what == downtime && old.at.closedAt != nil
 		c.touch(old)
 		return i < 0
 	})

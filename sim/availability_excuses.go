@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Excuse is a reason for which the availability oracle accepts a failed or late request. Each follows from injected faults or offered load.
+// Excuse is a reason for which a check accepts a failed or late request, or another departure from a guarantee. Each has a bound.
 // Sweeps count them, because a bug that makes one apply more often fails no single run.
 type Excuse string
 
@@ -29,7 +29,8 @@ const (
 	ExcuseRemovedNode  Excuse = "removed entry node"
 	ExcuseSlowStart    Excuse = "slow start"
 
-	// ExcuseLeaderChange covers only a brief delay, so its requests count as judged.
+	// These cover only a brief delay, so their requests count as judged.
+	ExcuseBriefDelay   Excuse = "other brief delay"
 	ExcuseLeaderChange Excuse = "delay by a leader change"
 	// These exempt a request only from the checks of prompt delivery, and are counted only if such a check asks.
 	ExcuseUntimed    Excuse = "held or slow response"
@@ -39,6 +40,20 @@ const (
 	ExcuseClient Excuse = "client's own fault"
 	// ExcuseCommand counts failed admin commands instead of requests.
 	ExcuseCommand Excuse = "failed admin command"
+
+	// These count the events that their checks would otherwise have reported.
+	ExcuseLostRelease    Excuse = "missing release"
+	ExcuseAmbiguousRetry Excuse = "ambiguous retry"
+	ExcuseUnlabelledSend Excuse = "retry in format 1"
+	ExcuseForgottenSend  Excuse = "retry after a crash"
+	ExcuseSendInSnapshot Excuse = "retry after a snapshot"
+	ExcuseLateTransfers  Excuse = "late transfers"
+	ExcuseLostZone       Excuse = "lost zone"
+	ExcuseLostVoter      Excuse = "voter dropped early"
+	ExcuseUnreadyMember  Excuse = "joining or leaving node"
+	ExcuseFencedVoter    Excuse = "fenced sole voter"
+	ExcuseRepairLoss     Excuse = "loss in a repair"
+	ExcuseDivergence     Excuse = "inherited divergence"
 )
 
 // ExcuseRule defines an excuse.
@@ -54,7 +69,7 @@ type ExcuseRule struct {
 // Band is the range in which a percentage must stay.
 type Band struct{ Low, High float64 }
 
-// The types of predicates.
+// The types of the predicates about requests. The others are methods of the event that they excuse: see isExcused.
 type (
 	clientFault  func(*availability, *operation, inquiry) bool // the request is not judged
 	shardFault   func(*search) bool                            // anything that needs the shard may fail or be late
@@ -72,37 +87,51 @@ var excuseRules []ExcuseRule
 
 // Some predicates consult the table, so an initializer would be a cycle.
 func init() {
-	anyRate := Band{0, 100} // no large sweep has calibrated it
+	rare := Band{0, 0.1}
 	excuseRules = []ExcuseRule{
-		{ExcuseClient, clientFault((*availability).isClientsFault), anyRate, anyRate, "one request, and never a 503"},
-		{ExcuseNoQuorum, shardFault((*search).lacksQuorum), Band{4, 20}, Band{0, 15}, "the faults, and a failover"},
+		{ExcuseClient, clientFault((*availability).isClientsFault), Band{5, 18}, Band{0, 18}, "one request, and never a 503"},
+		{ExcuseNoQuorum, shardFault((*search).lacksQuorum), Band{8, 24}, Band{0, 15}, "the faults, and a failover"},
 		{ExcuseEntryNode, shardFault((*search).hasFaultyEntry), Band{2, 11}, Band{0, 3},
 			"the fault and a failover, or until the load balancer must avoid the node"},
 		{ExcuseLagging, shardFault((*search).needsLaggingReplica), Band{0.1, 2}, Band{0, 0.25}, "a minute after a fault"},
 		{ExcuseSlowLeader, shardFault((*search).hasSlowLeader), Band{0.5, 6}, Band{0, 0.6},
 			"the fault and a failover, or until a stalling node must hand over"},
-		{ExcuseShard, shardFault((*search).hasShardFault), Band{0.05, 5}, Band{0, 0.8},
+		{ExcuseShard, shardFault((*search).hasShardFault), Band{0.05, 4}, Band{0, 1.5},
 			"the injected delay or the wait for the import, and a failover"},
-		{ExcuseFailover, shardFault((*search).isFailingOver), Band{3, 15}, Band{0, 1.5}, "the failover time, or until the next write"},
+		{ExcuseFailover, shardFault((*search).isFailingOver), Band{3, 12}, Band{0, 1.5}, "the failover time, or until the next write"},
 		{ExcuseSplitVote, shardFault((*search).hasRecentFault), Band{0, 0.3}, Band{0, 0.05}, "six election rounds"},
 		{ExcuseLostFrames, shardFault((*search).hasLostFrames), Band{0.1, 3}, Band{0, 0.25}, "the requests in flight"},
 		{ExcuseLossElection, shardFault((*search).electedAfterLoss), Band{0.05, 1.5}, Band{0, 0.15}, "a failover"},
-		{ExcuseRemovedNode, requestFault((*availability).meetsRemovedNode), anyRate, anyRate, "until the operator stops the node"},
+		{ExcuseRemovedNode, requestFault((*availability).meetsRemovedNode), Band{0, 0.6}, Band{0, 0.2}, "until the operator stops the node"},
 		{ExcuseCutover, requestFault((*availability).meetsCutover), Band{0, 0.2}, Band{0, 0.05}, "a prompt request for each part"},
 		{ExcuseLongCopy, requestFault((*availability).meetsLongCopy), Band{0, 0.6}, Band{0, 0.15}, "a prompt request for each part"},
-		{ExcuseSlowStart, nodeState((*availability).meetsSlowStart), anyRate, anyRate, "none: until the node is ready"},
+		{ExcuseSlowStart, nodeState((*availability).meetsSlowStart), rare, rare, "the fault, a failover and two health checks"},
 		{ExcuseOldFormat, nodeState((*availability).lacksFormat), Band{0.05, 2.5}, Band{0, 0.6}, "an old binary, or 15 s after a fault"},
 		{ExcuseLoad, reachedLimit((*availability).isExplainedByLoad), Band{0.01, 1.5}, Band{0, 1.5},
-			"the offered load and a call timeout; none for a backlog of copies"},
+			"the offered load and a call timeout, or the deadline of the pending copies"},
 		{ExcuseSizeLimit, reachedLimit((*availability).isAtLimit), Band{0.1, 6}, Band{0, 6}, "while the queue is full"},
 		{ExcuseTopicLimit, reachedLimit((*availability).isTopicLimit), Band{0, 0.6}, Band{0, 0.6},
-			"four filter changes; none for a backlog of copies"},
+			"four filter changes, or the deadline of the pending copies"},
 		{ExcuseLeaderChange, briefDelay((*availability).meetsLeaderChange), Band{2, 11}, Band{0, 0.6}, "a leadership transfer"},
-		{ExcuseUntimed, pollDelay((*availability).isUntimed), anyRate, anyRate, "one response"},
-		{ExcuseLoadDelay, pollDelay((*availability).meetsLoad), anyRate, anyRate, "the offered load and a call timeout"},
-		{ExcuseFaultDelay, faultDelay((*availability).mayBeDelayed), anyRate, anyRate, "that of the fault, cutover or leader change"},
+		{ExcuseBriefDelay, briefDelay((*availability).isBrieflyLate), Band{0.05, 1.2}, Band{0, 1.2}, "the failover time"},
+		{ExcuseUntimed, pollDelay((*availability).isUntimed), Band{0, 0.5}, Band{0, 0.3}, "one response"},
+		{ExcuseLoadDelay, pollDelay((*availability).meetsLoad), Band{0.2, 5}, Band{0, 3}, "the offered load and a call timeout"},
+		{ExcuseFaultDelay, faultDelay((*availability).mayBeDelayed), Band{7, 26}, Band{0, 1.5}, "that of the fault, cutover or leader change"},
 		{ExcuseCommand, commandFault((*availability).commandMayFail), Band{0.05, 1.5}, Band{0, 1.5},
 			"5 s after a start, or a fault in any group"},
+
+		{ExcuseLostRelease, missingRelease.wasPrevented, rare, rare, "a fault, exit or snapshot within a call timeout of the receive"},
+		{ExcuseAmbiguousRetry, missedRetry.isAmbiguous, rare, rare, "one call, whose attempts were reordered or already stored twice"},
+		{ExcuseUnlabelledSend, missedRetry.precedesLabels, rare, rare, "a call timeout after the upgrade"},
+		{ExcuseForgottenSend, missedRetry.followsCrash, rare, rare, "one duplicate of each earlier send"},
+		{ExcuseSendInSnapshot, missedRetry.followsSnapshot, rare, rare, "the same, within a minute of a fault or admin command"},
+		{ExcuseLateTransfers, lateTransfers.wereHindered, rare, rare, "a fault of their shards, and two call timeouts"},
+		{ExcuseLostZone, lostZone.hasCause, rare, rare, "12 s after a fault, or after a requested departure"},
+		{ExcuseLostVoter, lostVoter.hasCause, rare, rare, "a node that is lost or has a reason to leave"},
+		{ExcuseUnreadyMember, readiness.isJoiningOrLeaving, rare, rare, "a minute after a fault or command, or a requested departure"},
+		{ExcuseFencedVoter, fencedResponse.isFromSoleVoter, rare, rare, "15 s in reach of a survivor"},
+		{ExcuseRepairLoss, reportedLoss.wasInjected, Band{0, 0.2}, Band{0, 0.2}, "the queues whose records were made unreadable"},
+		{ExcuseDivergence, installedState.mayHaveDiverged, rare, rare, "one shard, once the diverged replica's snapshot is installed"},
 	}
 }
 
@@ -121,6 +150,11 @@ func firstExcuse[P any](holds func(P) bool) Excuse {
 
 func excuseFor[P ~func(*availability, *operation, inquiry) bool](a *availability, op *operation, q inquiry) Excuse {
 	return firstExcuse(func(applies P) bool { return applies(a, op, q) })
+}
+
+// isExcused reports whether an event has an excuse, and counts that.
+func isExcused[E any](w *World, e E) bool {
+	return w.oracle.count(firstExcuse(func(applies func(E) bool) bool { return applies(e) }), true)
 }
 
 // ExcuseCount counts the requests that an excuse covered, and those of them that needed it because they failed or were late.

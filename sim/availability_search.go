@@ -18,6 +18,7 @@ type inquiry struct {
 	balanced bool     // the load balancer chose that node
 	resumes  bool     // an earlier success through its node ends a failover
 	send     bool     // it needs disk space
+	local    bool     // it waits for no transfer or cutover
 	delay    bool     // any delay is to be explained, and not only one as long as a failover
 }
 
@@ -44,23 +45,28 @@ const (
 // find returns the excuse for a failure or delay in a shard, or "".
 func (c *causes) find(shard int, q inquiry) Excuse {
 	s := c.newSearch(shard, q)
-	s.faults = s.relevant(c.all)
+	s.faults = slices.DeleteFunc(s.relevant(c.all), s.isHarmless)
+	if s.hasOnlyShutdown() {
+		s.faults = slices.DeleteFunc(s.faults, func(f *cause) bool { return f.what == shutdownCause })
+		s.graceful = true
+	}
 	return firstExcuse(func(applies shardFault) bool { return applies(s) })
 }
 
 // search is an inquiry into one shard.
 type search struct {
 	inquiry
-	world   *World
-	shard   int
-	record  *shardRecord
-	horizon time.Duration   // faults from then on are within the failover time
-	since   time.Duration   // the same, or later if the shard has recovered
-	sets    [][]node.NodeID // the shard's voters in that time
-	members []*process      // their machines
-	leaders []*process
-	faults  []*cause // of the members, the entry node, and the links between them
-	active  []*cause // those of the instant that lostQuorum examines
+	world    *World
+	shard    int
+	record   *shardRecord
+	horizon  time.Duration   // faults from then on are within the failover time
+	since    time.Duration   // the same, or later if the shard has recovered
+	sets     [][]node.NodeID // the shard's voters in that time
+	members  []*process      // their machines
+	leaders  []*process
+	faults   []*cause // of the members, the entry node, and the links between them
+	graceful bool     // see hasOnlyShutdown
+	active   []*cause // those of the instant that lostQuorum examines
 }
 
 func (c *causes) newSearch(shard int, q inquiry) *search {
@@ -109,6 +115,40 @@ func (s *search) relevant(all []*cause) (faults []*cause) {
 	return faults
 }
 
+// isHarmless reports whether a fault cannot affect this request. Tied settings, a sole voter's wait and clocks that stay apart only keep
+// nodes from beginning to lead or serve.
+func (s *search) isHarmless(f *cause) bool {
+	switch f.what {
+	case skewCause, tiedSettingsCause, peerWaitCause:
+		return s.isSteady() && f.to > s.to && (f.what != skewCause || f.from < s.horizon) &&
+			s.world.causes.recoveredAt(route{s.shard, s.entry}, s.from) > max(f.from, s.entry.startedAt, s.leaders[0].startedAt)
+	}
+	return f.what == slowTransferCause && s.local
+}
+
+// isSteady reports whether the request had a connected entry node and one leader.
+func (s *search) isSteady() bool { return s.resumes && s.entry != nil && s.keptLeader() }
+
+// hasOnlyShutdown reports whether nothing has happened but the graceful shutdown of one node, which may cost a quorum but no failover.
+func (s *search) hasOnlyShutdown() bool {
+	isOther := func(f *cause) bool {
+		return f.at != s.faults[0].at || f.what != shutdownCause && (!f.graceful || f.at == s.entry)
+	}
+	return len(s.faults) > 0 && s.resumes && s.entry != nil && !slices.ContainsFunc(s.faults, isOther) && len(s.lostFrames()) == 0
+}
+
+// isLatent reports whether nodes may yet act on a fault when they next exchange readings, so that a success does not show that it is over.
+// They change the leader, reject sends, or stop writing to a full disk.
+func (s *search) isLatent(f *cause) bool {
+	switch f.what {
+	case lowDiskCause, fullDiskCause:
+		return !s.isSteady() || s.send || f.what == fullDiskCause && f.to >= s.since
+	case skewCause, jumpCause:
+		return !s.isSteady() || f.to >= s.since
+	}
+	return false
+}
+
 // A request may meet several faults. Where two excuses would then apply, the earliest fault decides which is counted.
 
 func (s *search) lacksQuorum() bool { return s.lostQuorum(nil, false) }
@@ -129,7 +169,7 @@ func (s *search) hasSlowLeader() bool {
 }
 
 func (s *search) hasShardFault() bool {
-	i := slices.IndexFunc(s.faults, func(f *cause) bool { return f.kind() == ofShard })
+	i := slices.IndexFunc(s.faults, func(f *cause) bool { return f.kind() == ofShard && (f.to >= s.since || !s.local) })
 	return i >= 0 && !slices.ContainsFunc(s.faults[:i], s.startsFailover)
 }
 
@@ -143,9 +183,9 @@ func (s *search) startsFailover(f *cause) bool {
 // isRecent reports whether a fault began or ended within the failover time, as prolonged by split votes. In a fault-free run only the
 // cluster's start counts: nodes that join, leave or restart there do so gracefully.
 func (s *search) isRecent(f *cause) bool {
-	isGraceful := s.world.plan.faultFree && f.what == downtime && f.from > 0 && (f.at != s.entry || s.balanced)
+	isGraceful := s.graceful || s.world.plan.faultFree && f.what == downtime && f.from > 0 && (f.at != s.entry || s.balanced)
 	return f.kind() != lagging && !isGraceful && !s.isBypassed(f) && !s.isBystander(f) &&
-		(f.changedIn(s.since, s.to) || f.isLatent() && f.changedIn(s.horizon, s.to))
+		(f.changedIn(s.since, s.to) || s.isLatent(f) && f.changedIn(s.horizon, s.to))
 }
 
 func (s *search) slowsLeader(f *cause) bool {
@@ -184,7 +224,7 @@ func (s *search) lostQuorum(leader *process, countsLag bool) bool {
 // isBystander reports whether a fault hit only a follower that did not receive the request, while the leader stayed. If the quorum needed
 // that follower, lacksQuorum applies.
 func (s *search) isBystander(f *cause) bool {
-	if !s.resumes || s.entry == nil || f.isLatent() || len(s.sets) != 1 || !s.keptLeader() || !slices.Contains(s.members, s.entry) {
+	if !s.isSteady() || s.isLatent(f) || len(s.sets) != 1 || !slices.Contains(s.members, s.entry) {
 		return false
 	}
 	isOther := func(p *process) bool { return p != nil && p != s.entry && p != s.leaders[0] }

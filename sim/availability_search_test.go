@@ -30,6 +30,11 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 			w.causes.shards[0].lost = append(w.causes.shards[0].lost, lostFrame{from, 1, sent, sent, request})
 		}
 	}
+	served := func() {
+		q.resumes = true
+		write := model.Operation{Call: int64(recent), Return: int64(recent), At: &model.Position{}}
+		w.causes.noteServed(&operation{node: q.entry, Operation: write})
+	}
 	for _, c := range []struct {
 		name    string
 		record  func()
@@ -52,6 +57,14 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 		{"the load balancer could have avoided that node", func() { lasting(partitionCause, 1, 2); q.balanced = true }, false},
 		{"a quorum is low on space for a send", func() { lasting(lowDiskCause, 1); lasting(lowDiskCause, 3); q.send = true }, true},
 		{"a quorum is low on space for a delete", func() { lasting(lowDiskCause, 1); lasting(lowDiskCause, 3) }, false},
+		{"a graceful shutdown of the leader", func() { fault(shutdownCause, recent, engine.Forever, 1); q.resumes = true }, false},
+		{"the same with packet loss", func() { fault(shutdownCause, recent, engine.Forever, 1); q.resumes = true; frames(1, 3, false) }, true},
+		{"the leader's clock is apart", func() { lasting(skewCause, 1, 2) }, true},
+		{"it has served a write nevertheless", func() { lasting(skewCause, 1, 2); served() }, false},
+		{"a delete after space was freed", func() { fault(fullDiskCause, old, sent-time.Second, 1); served() }, false},
+		{"a send after space was freed", func() { fault(fullDiskCause, old, sent-time.Second, 1); served(); q.send = true }, true},
+		{"a slow transfer", func() { lasting(slowTransferCause, 1) }, true},
+		{"a slow transfer that the request does not await", func() { lasting(slowTransferCause, 1); q.local = true }, false},
 		{"one lost raft frame", func() { frames(1, 3, false) }, false},
 		{"one lost raft frame before a late poll", func() { frames(1, 3, false); q.delay = true }, true},
 		{"many lost raft frames", func() { frames(manyFrames, 3, false) }, true},

@@ -25,11 +25,13 @@ type outboxCheck struct {
 
 // outbox is the progress of the dead letters, or of the copies, from one shard to another.
 type outbox struct {
-	from         node.ShardID
-	to           uint32 // as in queue.OutboxPosition
-	end, settled uint64
-	source       string        // the queue or topic of the latest message
-	since        time.Duration // when it last made progress, or had an excuse
+	from          node.ShardID
+	to            uint32 // as in queue.OutboxPosition
+	end, settled  uint64
+	source        string        // the queue or topic of the latest message
+	since         time.Duration // when it last made progress, or had an excuse
+	busySince     time.Duration // when it was last empty, or had an excuse
+	settledBefore uint64        // by then
 
 	barrier, afterBarrier uint64 // the source had passed this barrier before the transfers from this number on
 }
@@ -37,34 +39,29 @@ type outbox struct {
 func (a *availability) checkOutboxes() {
 	c := &outboxCheck{availability: a, routes: checkRoutes(a.world)}
 	a.world.on.Committed.Subscribe(c.follow)
+	a.world.on.RolledBack.Subscribe(func(event.Rollback) { c.outboxes = nil })
 }
+
+// transfersPerEpoch is how far a recovery advances the numbers of transfers.
+const transfersPerEpoch = 1 << 44
 
 func (c *outboxCheck) follow(e event.Command) {
 	w := c.world
-	if w.seen.Log.WasRecovered() { // a recovery renumbers transfers
-		return
-	}
 	for _, o := range c.outboxes {
-		if o.settled >= o.end {
-			o.since = w.Now()
-		} else if stall := w.Now() - o.since; stall > w.plan.failover() {
-			if !c.mayStall(o) {
-				w.findings.Unavailable(o.source, "messages from %v to %v made no progress for %v, although neither had a fault",
-					model.Shard(o.from), model.Shard(queue.TargetShard(o.to)), stall)
-			}
-			o.since = w.Now()
-		}
+		c.checkPace(o)
 	}
-	c.checkBarrier(e)
+	if !w.seen.Log.WasRecovered() { // a recovery may discard barriers
+		c.checkBarrier(e)
+	}
 	if settle, ok := e.Request.(*queue.SettleCommand); ok {
-		if o, end := c.outbox(e.Shard, settle.To), settle.First+uint64(len(settle.Outcomes)); end > o.settled {
+		if o, end := c.outbox(e.Shard, settle.To), settle.First%transfersPerEpoch+uint64(len(settle.Outcomes)); end > o.settled {
 			o.settled, o.since = end, w.Now()
 		}
 	}
 	for _, end := range append([]queue.OutboxPosition{e.Result.Transferred}, e.Result.Deliveries...) {
 		if end.Next > 0 {
 			o := c.outbox(e.Shard, end.To)
-			o.end, o.source = end.Next, e.Request.Resource().Key()
+			o.end, o.source = end.Next%transfersPerEpoch, e.Request.Resource().Key()
 			if o.barrier < c.barriers[e.Shard] {
 				o.barrier, o.afterBarrier = c.barriers[e.Shard], end.Next
 			}
@@ -89,19 +86,52 @@ func (c *outboxCheck) checkBarrier(e event.Command) {
 func (c *outboxCheck) outbox(from node.ShardID, to uint32) *outbox {
 	i := slices.IndexFunc(c.outboxes, func(o *outbox) bool { return o.from == from && o.to == to })
 	if i < 0 {
-		i, c.outboxes = len(c.outboxes), append(c.outboxes, &outbox{from: from, to: to, since: c.world.Now()})
+		i, c.outboxes = len(c.outboxes), append(c.outboxes, &outbox{from: from, to: to, since: c.world.Now(), busySince: c.world.Now()})
 	}
 	return c.outboxes[i]
 }
 
-// mayStall looks back by two call timeouts, after which a leader repeats a transfer that a fault has hit.
-func (c *outboxCheck) mayStall(o *outbox) bool {
-	w, target := c.world, queue.TargetShard(o.to)
-	areCopies := target != o.to
-	q := inquiry{from: o.since - 2*w.plan.cluster.callTimeout, to: w.Now(), delay: true, send: areCopies}
-	if !c.wasStable(o.since) || w.plan.hasLoad() || areCopies && w.seen.Formats.Format4At[target] > o.since {
-		return true
+// checkPace checks that an outbox keeps moving, and settles a message per handover time on average. A backlog excuses rejected publishes,
+// so slow delivery would otherwise excuse itself.
+func (c *outboxCheck) checkPace(o *outbox) {
+	w := c.world
+	if o.settled < o.end {
+		since, moved, limit := o.since, uint64(0), w.plan.failover()
+		if w.Now()-since <= limit {
+			since, moved = o.busySince, o.settled-o.settledBefore
+			limit += time.Duration(moved) * w.plan.handover()
+		}
+		took := w.Now() - since
+		if took <= limit || took <= limit+4*w.plan.cluster.callTimeout && w.clients.underPressure(nil, since, w.Now()) {
+			return
+		}
+		if !isExcused(w, lateTransfers{c, o, since}) {
+			w.findings.Unavailable(o.source, "%d messages moved from %v to %v in %v, although more were waiting and neither had a fault",
+				moved, model.Shard(o.from), model.Shard(queue.TargetShard(o.to)), took)
+		}
 	}
+	o.since, o.busySince, o.settledBefore = w.Now(), w.Now(), o.settled
+}
+
+// lateTransfers is an outbox that has been too slow since an instant.
+type lateTransfers struct {
+	*outboxCheck
+	box   *outbox
+	since time.Duration
+}
+
+// wereHindered looks back by two call timeouts, after which a leader repeats a transfer that a fault has hit.
+func (l lateTransfers) wereHindered() bool {
+	w, o, target := l.world, l.box, queue.TargetShard(l.box.to)
+	w.causes.update()
+	areCopies, recently := target != o.to, l.since-w.plan.handover()
+	q := inquiry{from: l.since - 2*w.plan.cluster.callTimeout, to: w.Now(), delay: true, send: areCopies}
 	q.entry = w.machine(w.seen.Leaders.Latest[o.from])
-	return w.causes.find(int(o.from), q) != "" || w.causes.find(int(target), q) != "" || c.routes.mayAwaitOldShard(o.from, target, q)
+	hasNewLeader := func(shard int) bool {
+		return slices.ContainsFunc(w.causes.shards[shard].leaders, func(l leadership) bool { return l.expected && l.from >= q.from })
+	}
+	return w.causes.find(int(o.from), q) != "" || w.causes.find(int(target), q) != "" || l.routes.mayAwaitOldShard(o.from, target, q) ||
+		hasNewLeader(int(o.from)) || hasNewLeader(int(target)) || w.disaster.running ||
+		w.splits.cutovers.wasFrozen("", inquiry{from: recently, to: q.to, delay: true}) ||
+		areCopies && w.seen.Formats.Format4At[target] > l.since && w.causes.mayHaveOldFormat()
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"sqsd/model"
 	"sqsd/node"
@@ -20,48 +21,64 @@ func attemptID(operation int) string { return fmt.Sprintf("operation-%d", operat
 func checkReleases(w *World) {
 	w.on.finished.Subscribe(func(report func(*model.Violation)) {
 		report(wronglyReleased(w.clients.history, w.seen.Log))
-		// Even without faults, a shutdown or a snapshot that hides the messages can prevent a release.
-		if w.plan.faultFree && w.probes[faultRestart.probe()]+w.probes[faultRemove.probe()]+w.probes[node.ProbeOutcomeInSnapshot] == 0 {
-			report(neverReleased(w.clients.history, w.seen.Log))
-			if w.plan.hasLoad() && w.plan.firstFormat() >= codec.FormatUncountedRelease { // older formats count a released receive
-				report(hiddenByLoad(w.plan.load.heavy, w.clients.history, w.seen.Log.All))
-			}
+		report(neverReleased(w))
+		if w.plan.faultFree && w.plan.hasLoad() && w.plan.firstFormat() >= codec.FormatUncountedRelease { // older ones count the receive
+			report(hiddenByLoad(w))
 		}
+	})
+}
+
+// missingRelease is a receive whose messages have neither reached its client nor been released.
+type missingRelease struct {
+	world  *World
+	commit int        // in Log.All
+	op     *operation // a request that may have caused it
+}
+
+// wasPrevented reports whether the leader or the entry node may have missed the result, or had no time to release the messages.
+func (m missingRelease) wasPrevented() bool {
+	w, op := m.world, m.op
+	at, taken := w.seen.Log.All[m.commit].At, w.seen.Log.AppliedAt[m.commit]
+	q := op.inquiry(time.Duration(op.Call), max(taken, op.settledAt)+w.plan.cluster.callTimeout)
+	q.delay, q.balanced, q.send = true, false, true
+	leader := w.byNode(node.NodeID(at.Proposer))
+	exited := func(f *cause) bool {
+		return f.what == downtime && (f.at == leader || f.at == op.node) && q.from <= f.from && f.from <= q.to
+	}
+	return q.to > w.Now() || slices.ContainsFunc(w.causes.all, exited) || !w.plan.faultFree && w.oracle.causeOf(op, q) != "" ||
+		w.oracle.meetsLeaderChange(op, q) && leader.restored[at.Shard] >= taken
+}
+
+// isStranded reports whether a message that a command took for an abandoned receive has stayed hidden without an excuse.
+func isStranded(w *World, commit int, m wire.Message) bool {
+	log := w.seen.Log
+	req := log.All[commit].Request.(*wire.ReceiveMessageRequest)
+	return !released(log.All[commit+1:], m.ReceiptHandle) && !slices.ContainsFunc(w.clients.history, func(op *operation) bool {
+		r, ok := op.Request.(*wire.ReceiveMessageRequest)
+		return ok && op.Unknown && r.Name == req.Name && r.ReceiveRequestAttemptID == req.ReceiveRequestAttemptID &&
+			op.wasPending(0, log.AppliedAt[commit]) && isExcused(w, missingRelease{w, commit, op})
 	})
 }
 
 // neverReleased finds a receive that took messages although it failed with ServiceUnavailable. The node must release those messages,
 // unless the client can retry the receive.
-func neverReleased(history []*operation, logs *check.Log) *model.Violation {
-	left, asked := map[string]*operation{}, map[string]int{}
-	for _, op := range history {
-		r, ok := op.Request.(*wire.ReceiveMessageRequest)
-		if !ok || wire.IsFIFO(r.Name) {
+func neverReleased(w *World) *model.Violation {
+	byID := map[string][]*operation{}
+	for _, op := range w.clients.history {
+		if r, ok := op.Request.(*wire.ReceiveMessageRequest); ok && !wire.IsFIFO(r.Name) {
+			byID[r.ReceiveRequestAttemptID] = append(byID[r.ReceiveRequestAttemptID], op)
+		}
+	}
+	for i, c := range w.seen.Log.All {
+		req, ok := c.Request.(*wire.ReceiveMessageRequest)
+		if !ok || wire.IsFIFO(req.Name) {
 			continue
 		}
-		asked[r.ReceiveRequestAttemptID]++
-		if op.abandoned {
-			left[r.ReceiveRequestAttemptID] = op
-		}
-	}
-	for id, n := range asked { // order: each id is checked alone
-		if n > 1 { // the messages are another call's
-			delete(left, id)
-		}
-	}
-	for _, log := range &logs.Commands {
-		for i := range log {
-			req, ok := log[i].Request.(*wire.ReceiveMessageRequest)
-			got, executed := log[i].Response.(*wire.ReceiveMessageResponse) // else it failed, or followed its queue to another shard
-			if !ok || !executed || wire.IsFIFO(req.Name) || left[req.ReceiveRequestAttemptID] == nil {
-				continue
-			}
-			for _, m := range got.Messages {
-				if !released(log[i+1:], m.ReceiptHandle) {
-					return model.NewViolation(model.ByFinalCheck, model.PromptDelivery, req.Name, m.MessageID,
-						"delivered to an abandoned receive, operation %d, at %v, and never released",
-						model.OperationID(left[req.ReceiveRequestAttemptID].ID), log[i].At.Location())
-				}
+		ops := byID[req.ReceiveRequestAttemptID] // if there are several, the messages may be another call's
+		for _, m := range inspect.Received(c.Response) {
+			if len(ops) == 1 && ops[0].abandoned && isStranded(w, i, m) {
+				return model.NewViolation(model.ByFinalCheck, model.PromptDelivery, req.Name, m.MessageID,
+					"delivered to an abandoned receive, operation %d, at %v, and never released", model.OperationID(ops[0].ID), c.At.Location())
 			}
 		}
 	}
@@ -69,8 +86,9 @@ func neverReleased(history []*operation, logs *check.Log) *model.Violation {
 }
 
 // hiddenByLoad finds a message that a receive took but that was neither written to a client nor released, or one that reached the
-// dead-letter queue although no consumer saw it. heavy is loadPlan.heavy.
-func hiddenByLoad(heavy []string, history []*operation, log []model.Commit) *model.Violation {
+// dead-letter queue although no consumer saw it.
+func hiddenByLoad(w *World) *model.Violation {
+	heavy, history, log := w.plan.load.heavy, w.clients.history, w.seen.Log.All
 	written, seen := map[string]bool{}, map[string]bool{} // by handle, and by message ID
 	for _, op := range history {
 		for _, m := range inspect.Received(op.result.Response) {
@@ -93,9 +111,11 @@ func hiddenByLoad(heavy []string, history []*operation, log []model.Commit) *mod
 					"moved to the dead-letter queue %s, although no consumer had seen it", r.Name)
 			case written[m.ReceiptHandle], wire.IsFIFO(r.Name) && r.ReceiveRequestAttemptID != "": // its client can retry the receive
 				seen[m.MessageID] = true
-			case !released(log[i+1:], m.ReceiptHandle):
+			case isStranded(w, i, m):
 				return model.NewViolation(model.ByFinalCheck, model.GracefulOverload, r.Name, m.MessageID,
 					"stranded: taken at %v, but neither written to a client nor released", c.At.Location())
+			case !released(log[i+1:], m.ReceiptHandle): // the receive counts
+				seen[m.MessageID] = true
 			}
 		}
 	}

@@ -18,8 +18,8 @@ func TestAnAbandonedReceiveMustReleaseOnlyWhatItGot(t *testing.T) {
 		w, _ := bootless(quietPlan(1, 1))
 		req := &wire.ReceiveMessageRequest{ReceiveRequestAttemptID: attemptID(0)}
 		w.clients.history = []*operation{{Operation: model.Operation{Request: req}, abandoned: true}}
-		w.seen.Log.Commands[0] = []model.Commit{{Request: req, Response: c.response}}
-		if got := neverReleased(w.clients.history, w.seen.Log); (got == nil) != c.fine {
+		w.seen.Log.All = []model.Commit{{Request: req, Response: c.response}}
+		if got := neverReleased(w); (got == nil) != c.fine {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

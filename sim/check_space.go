@@ -33,12 +33,8 @@ func checkSpace(w *World) *promise[*process] {
 func unlessSparedReplica(p *process, since time.Duration, e event.Members) string {
 	w, id, replicas := p.world, p.marker.Node, p.world.plan.cluster.placement.replicas
 	from := w.Now() - lateRequest
-	mayLeave := func(voter node.NodeID) bool {
-		n := w.seen.Registry.Latest.Node(voter)
-		return n == nil || n.StateVersion > 0 || !w.isCurrent(voter)
-	}
 	if replicas > 0 && e.Shard != node.ControlShard && e.After.IsLearner(id) && !e.Before.IsMember(id) && from > since &&
-		len(e.Before.Voters) >= replicas && !slices.ContainsFunc(e.Before.Voters, mayLeave) && w.wasAllConnected(from) {
+		len(e.Before.Voters) >= replicas && !slices.ContainsFunc(e.Before.Voters, w.leavers.mayLeave) && w.wasAllConnected(from) {
 		return fmt.Sprintf("node %d receives a replica of the fully replicated %v", p.id, model.Shard(e.Shard))
 	}
 	return ""

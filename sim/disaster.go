@@ -184,9 +184,30 @@ func (p *process) isFenced() bool {
 	return p.hasLostData() && p.loss.expected == identity.ErrDeclaredLost
 }
 
-// isFencedSoleVoter reports whether a fenced machine is a quorum of its abandoned copy of a shard, and can therefore still serve it.
+// isFencedSoleVoter reports whether a fenced machine has served its abandoned copy of a shard, and was allowed to.
 func (p *process) isFencedSoleVoter(shard node.ShardID) bool {
-	return p.isFenced() && slices.Equal(p.status(int(shard)).Members.Voters, []node.NodeID{p.marker.Node})
+	return p.isFenced() && isExcused(p.world, fencedResponse{p, int(shard)})
+}
+
+// fencedResponse is a response of a fenced machine.
+type fencedResponse struct {
+	at    *process
+	shard int
+}
+
+// isFromSoleVoter believes the machine's own voter set only if the record has one that is at most one removal away.
+func (r fencedResponse) isFromSoleVoter() bool {
+	p, w, id := r.at, r.at.world, r.at.marker.Node
+	confirms := func(v voters) bool { return len(v.ids) <= 2 && slices.Contains(v.ids, id) }
+	hasTold := func(q *process) bool {
+		hinders := func(f *cause) bool {
+			return f.to > w.Now()-recoveryTime && (f.involves(q) || f.involves(p) && f.what != lostDataCause)
+		}
+		c := p.transport.to(q.marker.Node)
+		return c != nil && slices.Contains(c.addresses, q.address()) && !w.disaster.running && !slices.ContainsFunc(w.causes.all, hinders)
+	}
+	return slices.Equal(p.status(r.shard).Members.Voters, []node.NodeID{id}) &&
+		slices.ContainsFunc(w.causes.shards[r.shard].voters, confirms) && !slices.ContainsFunc(w.sound(), hasTold)
 }
 
 // isAbandoned reports whether a machine's data will never serve again, because it is fenced, gone or corrupt.

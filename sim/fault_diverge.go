@@ -25,7 +25,11 @@ var faultDiverge = &faultKind{
 	draw: func(f *faults, e *FaultEvent) {
 		e.Duration, e.Shard = 0, node.ShardID(oneOf(f.random, f.world.groups()...))
 	},
-	subscribe: func(f *faults, on *events) { on.Probed.Subscribe(f.followDivergence) },
+	subscribe: func(f *faults, on *events) {
+		on.Probed.Subscribe(f.followDivergence)
+		on.SnapshotInstalled.Subscribe(func(e event.Snapshot) { f.divergence.noteState(e.Replica, e.Index) })
+		on.ReplicaOpened.Subscribe(func(e event.Progress) { f.divergence.noteState(e.Replica, e.Status.Applied) }) // a crash may hide an install
+	},
 	inject: func(f *faults, e FaultEvent) {
 		w, p := f.world, f.victim(e)
 		if f.divergence != nil || !w.operator.isIdle() || !w.operator.isRedundant() || !p.open ||
@@ -57,7 +61,8 @@ type divergence struct {
 
 	noticedIn uint64 // the node's boot when it last noticed
 	last      uint64 // the end of the replica's log then
-	spread    bool   // it sent a snapshot before it noticed, so other replicas may differ too
+	sent      uint64 // its applied index when it last sent a snapshot
+	spread    bool   // another replica has installed that, and the two can outvote a correct one
 	forked    bool   // see forkLog
 	saved     bool
 	over      bool
@@ -120,13 +125,30 @@ func (d *divergence) excuses(p *process, shard int) bool {
 	return d != nil && int(d.shard) == shard && (d.spread || d.at == p && !d.over)
 }
 
+// installedState is the state with which a replica starts, or continues after a snapshot.
+type installedState struct {
+	*divergence
+	replica event.Replica
+	index   uint64
+}
+
+func (s installedState) mayHaveDiverged() bool {
+	return s.replica.Shard == s.shard && s.replica.Machine != s.at.id && 0 < s.index && s.index <= s.sent
+}
+
+func (d *divergence) noteState(r event.Replica, index uint64) {
+	if d != nil && !d.spread {
+		d.spread = isExcused(d.at.world, installedState{d, r, index})
+	}
+}
+
 // followDivergence notes when the diverged replica sends a snapshot or detects its state. No other replica may report divergence.
 func (f *faults) followDivergence(e event.Probe) {
 	d, p, shard := f.divergence, f.world.machine(e.Machine), int(e.Shard)
 	switch e.Name {
 	case node.ProbeSnapshotSent:
 		if d.excuses(p, shard) {
-			d.spread = true
+			d.sent = p.member(shard).replica.BasicStatus().Applied
 		}
 	case node.ProbeReplicaDiverged:
 		if !d.excuses(p, shard) {

@@ -8,6 +8,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/codec"
+	"sqsd/node/controller"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
@@ -17,6 +18,7 @@ import (
 
 // checkVoters checks that a new voter has the shard's state, and that a replacement joins before the old voter leaves.
 func checkVoters(w *World) {
+	w.leavers = newLeavers(w)
 	w.on.MembersChanged.Subscribe(func(e event.Members) {
 		checkVoterChange(w, e)
 		checkZonesKept(w, e)
@@ -25,14 +27,13 @@ func checkVoters(w *World) {
 
 // checkZonesKept checks that a rebalance never gives up a zone. Only a node that leaves or fails may cost one.
 func checkZonesKept(w *World, e event.Members) {
-	if w.plan.cluster.placement.zones == 0 || len(e.After.Voters) >= len(e.Before.Voters) || w.faults.staleUntil > 0 ||
-		w.faults.divergence != nil || w.disaster.running {
+	if w.plan.cluster.placement.zones == 0 || len(e.After.Voters) >= len(e.Before.Voters) {
 		return
 	}
 	var before, after []string
 	var dropped *process
 	for _, id := range e.Before.Voters {
-		if n := w.seen.Registry.Latest.Node(id); n == nil || n.StateVersion > 0 || !w.isCurrent(id) {
+		if !w.isCurrent(id) {
 			return
 		}
 		zone := w.plan.zone(w.byNode(id).id)
@@ -42,9 +43,61 @@ func checkZonesKept(w *World, e event.Members) {
 			dropped = w.byNode(id)
 		}
 	}
-	if distinct(after) < min(len(after), distinct(before)) && !mayHaveFailed(dropped) {
+	if distinct(after) < min(len(after), distinct(before)) && !isExcused(w, lostZone{dropped, e}) {
 		engine.Violate(model.Live, "", "a rebalance left %v in zones %v of %v", model.Shard(e.Shard), after, before)
 	}
+}
+
+// lostZone is the removal of a group's only voter in a zone, and lostVoter that of a voter before it has a replacement.
+type (
+	lostZone struct {
+		dropped *process
+		event.Members
+	}
+	lostVoter lostZone
+)
+
+func (l lostZone) hasCause() bool {
+	p, w := l.dropped, l.dropped.world
+	return slices.ContainsFunc(l.Before.Voters, w.leavers.mayLeave) || mayHaveFailed(p) || w.disaster.running ||
+		w.faults.staleUntil > max(0, w.Now()-staleDecision) || w.faults.divergence.excuses(p, int(l.Shard))
+}
+
+func (l lostVoter) hasCause() bool {
+	p, w := l.dropped, l.dropped.world
+	return w.causes.hadNoSpace(p) && w.leavers.mayLeave(p.marker.Node) || w.operator.keepsTooFew() ||
+		w.disaster.isDeclared(p.marker.Node) || w.faults.divergence.excuses(p, int(l.Shard))
+}
+
+// staleDecision is how long after its reason has ended a decision of the controller may take effect.
+const staleDecision = calmTime + lateRequest
+
+// leavers records the nodes that have a reason to give up their replicas. A state in the node registry alone is none.
+type leavers struct {
+	world *World
+	asked map[node.NodeID]bool          // to be emptied or removed
+	until map[node.NodeID]time.Duration // when the node became active again, or engine.Forever
+}
+
+func newLeavers(w *World) *leavers {
+	l := &leavers{w, map[node.NodeID]bool{}, map[node.NodeID]time.Duration{}}
+	w.on.memberCommand.Subscribe(func(c memberCommand) { l.asked[c.id] = l.asked[c.id] || c.name == "remove" || c.name == "empty" })
+	w.on.RegistryChanged.Subscribe(func(r *controller.Registry) {
+		for _, n := range r.Nodes {
+			switch p := w.byNode(n.ID); {
+			case n.State == controller.Active:
+				l.until[n.ID] = min(l.until[n.ID], w.Now())
+			case l.asked[n.ID], w.disaster.isDeclared(n.ID), p != nil && (p.isAbandoned() || !p.hadSpace(w.Now()-catchingUp)):
+				l.until[n.ID] = engine.Forever
+			}
+		}
+	})
+	return l
+}
+
+func (l *leavers) mayLeave(id node.NodeID) bool {
+	w := l.world
+	return !w.isCurrent(id) || w.seen.Registry.Latest.Node(id) == nil || l.until[id] > max(0, w.Now()-staleDecision)
 }
 
 // restartTime is how long the controller waits for the only replica in a zone, unless --replace-after is shorter.
@@ -56,7 +109,7 @@ func mayHaveFailed(p *process) bool {
 	grace := min(restartTime, p.daemonConfig().ReplaceAfter) - 2*beatEvery // downtime counts from the last heartbeat to the next handshake
 	return p.moves > 0 || slices.ContainsFunc(w.causes.all, func(c *cause) bool {
 		isRestart := c.what == downtime && c.from > w.Now()-grace || c.what == shutdownCause || c.kind() == lagging
-		return c.to >= w.Now()-calmTime-lateRequest && (c.what == pauseCause || (c.at == p || c.peer == p) && !isRestart)
+		return c.to >= w.Now()-staleDecision && (c.what == pauseCause || (c.at == p || c.peer == p) && !isRestart)
 	})
 }
 
@@ -75,8 +128,7 @@ func checkVoterChange(w *World, e event.Members) {
 	replicas := w.plan.cluster.placement.replicas
 	if len(e.After.Voters) < min(replicas, len(e.Before.Voters)) && e.Format >= codec.FormatRegistry {
 		for _, id := range e.Before.Voters {
-			if !e.After.IsVoter(id) && w.isCurrent(id) && !w.causes.hadNoSpace(w.byNode(id)) && !w.operator.keepsTooFew() &&
-				!w.disaster.isDeclared(id) && !w.faults.divergence.excuses(w.byNode(id), int(e.Shard)) {
+			if !e.After.IsVoter(id) && w.isCurrent(id) && !isExcused(w, lostVoter{w.byNode(id), e}) {
 				engine.Violate(model.Live, "", "%v is left with voters %v, although no node was lost", model.Shard(e.Shard), e.After.Voters)
 			}
 		}

@@ -9,7 +9,6 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
-	"sqsd/node/controller"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
 )
@@ -200,7 +199,7 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 	isRecent := func(c *cause) bool {
 		return c.to >= from && (c.what != downtime || c.from >= from || c.to != engine.Forever)
 	}
-	if n == nil || n.State != controller.Active || !n.Replicated || w.plan.cluster.moving > 0 || slices.ContainsFunc(w.causes.all, isRecent) {
+	if n == nil || w.plan.cluster.moving > 0 || slices.ContainsFunc(w.causes.all, isRecent) {
 		return ""
 	}
 	for shard := range w.shards() {
@@ -209,10 +208,19 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 		}
 		if w.seen.Members.Of[shard].IsVoter(n.ID) && slices.ContainsFunc(w.causes.shards[shard].leaders, isSteady) &&
 			w.wasConnected(node.ShardID(shard), from) && w.machine(w.seen.Leaders.Latest[shard]).leads(shard) {
+			if isExcused(w, e) {
+				break
+			}
 			return fmt.Sprintf("node %d is not ready (%v)", p.id, e.err)
 		}
 	}
 	return ""
+}
+
+// isJoiningOrLeaving includes a node that became ready before a new or recovered registry listed it as joining.
+func (e readiness) isJoiningOrLeaving() bool {
+	w, id := e.machine.world, e.machine.marker.Node
+	return w.leavers.mayLeave(id) || !w.seen.Registry.Latest.Node(id).Replicated && w.plan.joins(id) && w.causes.follows(catchingUp)
 }
 
 // checkKeepsConnections checks the reason of an unready node that can still forward requests to shards in which it has no replica. Unless
@@ -251,7 +259,7 @@ func isCutOff(p *process, since time.Duration) bool {
 // checkReplicatedFirst checks that a new node of a cluster without a replication factor is ready only once it votes in the initial shards.
 func checkReplicatedFirst(w *World, p *process) {
 	n := w.seen.Registry.Latest.Node(p.marker.Node)
-	if n == nil || n.StateVersion > 0 || p.boot > 1 || !w.plan.faultFree || w.plan.cluster.placement.replicas > 0 {
+	if n == nil || w.leavers.asked[n.ID] || p.boot > 1 || !w.plan.faultFree || w.plan.cluster.placement.replicas > 0 {
 		return
 	}
 	for shard, m := range w.seen.Members.Of[:w.plan.cluster.first()] {

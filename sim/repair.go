@@ -101,6 +101,7 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		engine.Violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
 	}
 	checkNothingDestroyed(config, log, old, &repair, len(all))
+	checkReportedLosses(p, old, log, hit)
 	for shard, m := range all {
 		at, isCurrent := p.positionOf(shard, m)
 		if !isCurrent {

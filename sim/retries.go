@@ -9,6 +9,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/inspect"
@@ -152,8 +153,9 @@ func firstBody(req wire.Request) (body string) {
 
 // retryCheck checks the limits that docs/guarantees.md states under "Retried sends".
 type retryCheck struct {
-	world  *World
-	stored map[int]storedSend // by the number of the call's first step
+	world        *World
+	stored       map[int]storedSend       // by the number of the call's first step
+	labelledFrom map[uint32]time.Duration // by shard: its first command in a format with attempts
 }
 
 // storedSend is where and when a send of an SDK was first stored.
@@ -165,7 +167,7 @@ type storedSend struct {
 }
 
 func checkRetries(w *World) {
-	r := &retryCheck{w, map[int]storedSend{}}
+	r := &retryCheck{w, map[int]storedSend{}, map[uint32]time.Duration{}}
 	w.on.Committed.Subscribe(r.checkStoredOnce)
 	w.on.Responded.Subscribe(r.checkRejectedRetry)
 	w.on.failed.Subscribe(r.checkLeaderLoss)
@@ -175,6 +177,9 @@ func checkRetries(w *World) {
 // checkStoredOnce checks that a retry of a send is not stored again.
 func (r *retryCheck) checkStoredOnce(e event.Command) {
 	w, c := r.world, e.Commit
+	if _, ok := r.labelledFrom[c.At.Shard]; !ok && node.Format(c.Format) >= codec.FormatSendAttempts {
+		r.labelledFrom[c.At.Shard] = w.Now()
+	}
 	if !wire.IsSend(c.Request) || c.Err != nil || wire.IsFIFO(c.Request.Resource().Key()) || !storesAny(c.Response) {
 		return
 	}
@@ -186,31 +191,57 @@ func (r *retryCheck) checkStoredOnce(e event.Command) {
 	first, again := r.stored[op.call()]
 	now := storedSend{c.At, w.Now(), c.Request.By().Attempt, again}
 	r.stored[op.call()] = now
-	leader := w.byNode(node.NodeID(c.At.Proposer))
-	switch {
-	case !again, !r.isRecognizable(op, first):
-	case int(now.attempt.Number) < op.step.Attempt: // a later attempt may have overtaken it
-	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, first.isForgottenBy):
-	case first.isForgottenBy(leader):
-	default:
+	if !again || !r.isInWindow(op, first) {
+		return
+	}
+	deciders := w.processes // after a split, any replica of the old shard may have redirected it
+	if first.at.Shard == c.At.Shard {
+		deciders = []*process{w.byNode(node.NodeID(c.At.Proposer))}
+	}
+	if !isExcused(w, missedRetry{r, first, op, now.attempt, deciders}) {
 		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),
 			"operation %d retried a send that was stored at %v, and was stored again at %v",
 			model.OperationID(op.ID), first.at.Location(), c.At.Location())
 	}
 }
 
-func (s storedSend) isForgottenBy(p *process) bool {
-	restarted := p.startedAt > s.since || !p.open
-	hasOldBinaries := len(p.world.plan.cluster.old) > 0 // those save no sends
-	return p.joined && (p.crashedAt >= s.since || restarted && (p.closedAt == nil || hasOldBinaries) ||
-		p.restored[s.at.Shard] > s.since)
+// isInWindow reports whether an operation is a retry that has come early enough.
+func (r *retryCheck) isInWindow(retry *operation, first storedSend) bool {
+	w := r.world
+	return !w.clients.repeats(retry.call()) && w.Now()-first.since <= retryWindow-w.faults.tolerance()
 }
 
-// isRecognizable reports whether a leader that remembers a send must now recognize its retry.
-func (r *retryCheck) isRecognizable(retry *operation, first storedSend) bool {
-	w := r.world
-	return !first.twice && !w.clients.repeats(retry.call()) && w.Now()-first.since <= retryWindow-w.faults.tolerance() &&
-		w.seen.Formats.Format4At[first.at.Shard] <= first.since-w.plan.cluster.callTimeout
+// missedRetry is a retry that its shard has taken for a new send.
+type missedRetry struct {
+	*retryCheck
+	first    storedSend
+	latest   *operation   // of the call
+	attempt  wire.Attempt // of the retry
+	deciders []*process   // one of them had to remember the first send
+}
+
+// isAmbiguous reports whether the retry could belong to another send. A proxy's replay of the stored request never can.
+func (m missedRetry) isAmbiguous() bool {
+	isReplay := m.attempt == m.first.attempt && m.attempt.Via != 0
+	return !isReplay && (m.first.twice || int(m.attempt.Number) < m.latest.step.Attempt)
+}
+
+func (m missedRetry) precedesLabels() bool {
+	from, ok := m.labelledFrom[m.first.at.Shard]
+	return (m.first.attempt.Number == 0 || m.attempt.Number == 0) && (!ok || m.first.since < from+m.world.plan.cluster.callTimeout)
+}
+
+func (m missedRetry) followsCrash() bool {
+	hasOldBinaries := len(m.world.plan.cluster.old) > 0 // those save no sends
+	return slices.ContainsFunc(m.deciders, func(p *process) bool {
+		restarted := p.startedAt > m.first.since || !p.open
+		return p.joined && (p.crashedAt >= m.first.since || restarted && (p.closedAt == nil || hasOldBinaries))
+	})
+}
+
+func (m missedRetry) followsSnapshot() bool {
+	return m.world.causes.follows(catchingUp) &&
+		slices.ContainsFunc(m.deciders, func(p *process) bool { return p.restored[m.first.at.Shard] > m.first.since })
 }
 
 // checkRejectedRetry checks that a full queue or outbox does not reject a retry which every leader had to recognize.
@@ -221,9 +252,10 @@ func (r *retryCheck) checkRejectedRetry(e event.Response) {
 	}
 	op := w.task.op
 	switch first, stored := r.stored[op.call()]; {
-	case !stored, first.since >= e.Since(), !r.isRecognizable(op, first), slices.ContainsFunc(w.processes, first.isForgottenBy):
+	case !stored, first.since >= e.Since(), !r.isInWindow(op, first):
 	case op.ended, first.attempt.Number == 0, op.step.Attempt <= int(first.attempt.Number): // attempts may be out of order
 	case w.seen.Tenures.LeaderEntry(first.at.Shard, 0, model.Span{From: op.Call, To: int64(w.Now())}) < first.at.Entry():
+	case isExcused(w, missedRetry{r, first, op, op.Request.By().Attempt, w.processes}):
 	default:
 		w.findings.Unavailable(op.Request.Resource().Key(), "operation %d retried a send that was stored at %v, and was rejected for %s",
 			model.OperationID(op.ID), first.at.Location(), string(limit))

@@ -107,6 +107,8 @@ type World struct {
 	// What is known of the cluster.
 	seen     *check.Record
 	causes   *causes
+	oracle   *availability
+	leavers  *leavers
 	findings check.Findings
 	foundAt  map[*model.Violation]time.Duration // of the findings
 }

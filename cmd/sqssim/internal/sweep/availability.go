@@ -15,7 +15,7 @@ const bandSeeds = 300
 
 var (
 	// judgedBand is a percentage of the requests in runs with faults. It allows for the sampling error of bandSeeds seeds.
-	judgedBand = sim.Band{Low: 50, High: 80}
+	judgedBand = sim.Band{Low: 55, High: 80}
 	// failoverBands are for the median failover, as a percentage of its limit.
 	failoverBands = map[string]sim.Band{"busy": {Low: 30, High: 48}, "idle": {Low: 32, High: 52}}
 )

@@ -144,12 +144,17 @@ func (s *summary) print(out io.Writer) {
 	}
 	s.printGroups(out)
 	s.printExcuses(out)
-	reached := 0
+	reached, faults := 0, 0
 	for _, p := range s.Probes {
 		reached += min(p.Runs, 1)
+		if strings.HasPrefix(p.Name, "fault: ") {
+			faults += p.Times
+		}
 	}
 	fmt.Fprintf(out, "seeds:     %d, starting at %d (commit %s, %s)\n", s.Seeds, s.Start, s.Commit, s.Go)
 	fmt.Fprintf(out, "simulated: %s in %s; %d operations, %d commands, %d events\n", s.Virtual, s.Took, s.Operations, s.Commands, s.Events)
+	fmt.Fprintf(out, "faults:    %d injected; %.1f per seed, %.1f per 1,000 operations\n", faults,
+		float64(faults)/float64(max(1, s.Seeds)), 10*s.percent(faults))
 	fmt.Fprintf(out, "rerun:     %d in another process and %d on the other store, to compare trace hashes\n", s.Again, s.OtherStore)
 	s.printAvailability(out)
 	fmt.Fprintf(out, "searches:  %d for a linearization, %d without a verdict\n", s.Searches, s.Inconclusive)

@@ -1,0 +1,85 @@
+package sim
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/queue"
+	"sqsd/node/store"
+	"sqsd/sim/internal/engine"
+)
+
+// The specification tolerates more in the queues that a repair reports, so each line of the report needs a cause in the injected holes.
+
+// reportedLoss is a line of a repair's report.
+type reportedLoss struct {
+	queue.Corruption
+	lost         map[string]string // see lostClasses
+	hasOtherLoss bool              // some unreadable record is in the keyspace of no reported queue
+	mayLackNames bool              // then the replay recreates the queues that it misses
+}
+
+func checkReportedLosses(p *process, old *holed, log disk.Reader, report []queue.Corruption) {
+	lost, others := old.lostClasses(log, len(p.members)), 0
+	old.Tree.Scan(func(r memdisk.Record) bool {
+		if old.isLost(r.Key) {
+			others++
+		}
+		return true
+	})
+	for name, classes := range lost { // order: a sum
+		if slices.ContainsFunc(report, func(d queue.Corruption) bool { return d.Queue == name }) {
+			others -= len(strings.ReplaceAll(classes, shardRecords, ""))
+		}
+	}
+	for _, d := range report {
+		if !isExcused(p.world, reportedLoss{d, lost, others > 0, slices.ContainsFunc(report, queue.Corruption.MayHaveLostName)}) {
+			engine.Violate(model.NoSilentCorruption, d.Queue, "the repair of node %d reports more than was unreadable: %q (ambiguous: %t)",
+				p.id, d.String(), d.IsAmbiguous())
+		}
+	}
+}
+
+func (l reportedLoss) wasInjected() bool {
+	const dedupRecords = "dn"
+	switch {
+	case l.Queue == "", l.MayHaveLostName(), l.mayLackNames && l.Lost == queue.Unknown:
+		return l.hasOtherLoss
+	case l.IsAmbiguous():
+		return strings.ContainsAny(l.lost[l.Queue], shardRecords+dedupRecords)
+	}
+	return l.lost[l.Queue] != ""
+}
+
+// shardRecords stands for the classes of a shard's own keyspace, which has the counters of all its queues.
+const shardRecords = "*"
+
+// lostClasses returns the class of each unreadable record, by queue or topic. node/queue/keys.go has the layout.
+func (h *holed) lostClasses(log disk.Reader, shards int) map[string]string {
+	lost := map[string]string{}
+	for shard := range node.ShardID(shards) {
+		meta, _ := store.ReadLogMeta(log, shard, node.NextFormat) // the repair has read it
+		corrupt := store.NewReadOnlyState(&holed{Content: h.Content, holes: h.holes}, shard, meta.Generation)
+		keyspaces, classes := map[string]uint64{}, map[uint64]string{}
+		_ = store.NewReadOnlyState(h.Content, shard, meta.Generation).Scan(nil, []byte{0xff}, func(key, value []byte) bool { // in memory
+			keyspace, class := binary.BigEndian.Uint64(key), string(key[8:9])
+			if keyspace == 0 && class == "q" { // format, name, nonce, keyspace
+				length, n := binary.Uvarint(value[1:])
+				keyspaces[string(value[1+n:][:length])], _ = binary.Uvarint(value[1+n:][length+8:])
+			}
+			if _, err := corrupt.Get(key); err != nil {
+				classes[keyspace] += class
+			}
+			return true
+		})
+		for name, keyspace := range keyspaces { // order: each name has its own entry
+			lost[name] += classes[keyspace] + strings.Repeat(shardRecords, len(classes[0]))
+		}
+	}
+	return lost
+}
