@@ -79,7 +79,7 @@
 //
 // In this package, start with the file of a group that has no suffix. A feature's files hold its draws, commands, faults and checks:
 //
-//	backup_*.go, disaster_*.go, repair.go   backups and imports, the loss of a quorum, offline repairs
+//	backup_*.go, disaster_*.go, repair_*.go  backups and imports, the loss of a quorum, offline repairs
 //	bootstrap.go, members_*.go, split_*.go  rebuilt machines, membership and placement, added shards
 //	keys.go, settings.go, upgrade.go        access keys, wrong settings, old binaries
 //	health.go, readiness.go, readings.go    verdicts, the load balancer and shutdowns, statistics
