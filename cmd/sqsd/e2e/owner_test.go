@@ -60,6 +60,7 @@ func TestANodeThatJoinsWithoutAccessControlIsNamed(t *testing.T) {
 	first.waitReady(t)
 	second := start(t, append(m.JoinArgs(2, 1), "--admin-listen", "127.0.0.1:0")...)
 	second.waitLog(t, "--access is off, but the cluster uses enforce")
+	first.waitFinding(t, "node 2: --access is off")
 	var out strings.Builder
 	cli.Run(t.Context(), []string{"doctor", "--data-dir", first.dir}, &out, &out)
 	if text := out.String(); !strings.Contains(text, "node 2: --access is off, but the cluster uses enforce") ||

@@ -16,8 +16,8 @@ func corruptState(t *testing.T, dir string) {
 	spoil(t, filepath.Join(dir, "state"), "MANIFEST-*")
 }
 
-// waitKept waits until sqsd doctor reports that a node keeps quarantined data.
-func (p *process) waitKept(t *testing.T, finding string) {
+// waitFinding waits until sqsd doctor reports a finding.
+func (p *process) waitFinding(t *testing.T, finding string) {
 	t.Helper()
 	eventually(t, func() bool {
 		said, _ := p.tryUsers(t, "doctor")
@@ -73,7 +73,7 @@ func TestQuarantineBeforeRecovery(t *testing.T) {
 
 	rejoined.end(t, os.Kill)
 	startChild(t, m.BootstrapArgs(last, 3, settings...)...)
-	survivor.waitKept(t, "node 4: set-aside")
+	survivor.waitFinding(t, "node 4: set-aside")
 }
 
 // The recovery continues from a lagging replica. A lost node then returns with a corrupt disk, so no handshake tells it that it was lost.
@@ -93,7 +93,7 @@ func TestQuarantineAfterRecovery(t *testing.T) {
 	corruptState(t, m.Dirs[1])
 	startChild(t, m.BootstrapArgs(2, 3)...)
 	m.waitMembers(t, 1, 1, 1, 4)
-	survivor.waitKept(t, "node 4: set-aside")
+	survivor.waitFinding(t, "node 4: set-aside")
 	wantExported(t, filepath.Join(m.Dirs[1], "set-aside"), "missed")
 
 	t.Run("the survivor still deletes a redundant quarantine", func(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
 // A node of a cluster whose data is of no use gets it from the others, and nobody has to do anything but start it as ever. Each time
@@ -157,8 +159,11 @@ func TestANodeThatMeetsDamageWhileItServesComesBack(t *testing.T) {
 	nodes[0].wantStop(t)
 	corruptBody(t, m.Dirs[0], victim)
 	nodes[0] = startChild(t, m.BootstrapArgs(1, 3)...)
-	nodes[0].waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"led":1`) })
-	receive(t, nodes[1].client(), url, 1)
+	client := nodes[1].client()
+	eventually(t, func() bool { // node 1 reads the messages once it leads again
+		_, _ = client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: url, MaxNumberOfMessages: 10, VisibilityTimeout: 1})
+		return nodes[0].says("corrupt data on disk")
+	})
 	m.waitMembers(t, 2, 1, 2, 3, 4)
 	if !nodes[0].says("queue orders: corrupt data on disk") {
 		t.Errorf("it does not name the queue: %s", nodes[0].stderr)

@@ -29,15 +29,15 @@ func TestACatchUpIsShownWithItsProgress(t *testing.T) {
 	m := newMembership(t, 2)
 	leader := m.bootstrap(t, os.Args[0], 1, 1, "--move-rate", "1MiB", "--admin-listen", "127.0.0.1:0")[0]
 	url := createQueue(t, leader.client(), "q")
-	for range 12 {
+	for range 30 {
 		send(t, leader.client(), url, strings.Repeat("x", 1<<20))
 	}
 	startChild(t, m.JoinArgs(2, 1)...)
 	leader.waitHealth(t, "/metrics", func(_ int, body string) bool {
 		return strings.Contains(body, `sqsd_shard_catch_up_remaining_bytes{shard="0",to="2"}`)
 	})
-	leader.wantOutput(t, "status", exitOK, "CATCHING UP", "snapshot, ", "MiB/s")
-	leader.wantOutput(t, "status --output json", exitOK, `"catchUps"`, `"bytesRemaining"`)
+	leader.wantOutput(t, "status --wait 10s", exitOK, "CATCHING UP", "snapshot, ", "MiB/s")
+	leader.wantOutput(t, "status --wait 10s --output json", exitOK, `"catchUps"`, `"bytesRemaining"`)
 	leader.guest(t).sees("cluster", nil, http.StatusOK, "MiB/s")
 }
 
@@ -46,6 +46,7 @@ func TestARebuiltNodeRejoinsWithinOneSystemdStart(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
+	waitRecord(t, m.Dirs[0])
 	old := nodes[2]
 	old.end(t, os.Kill)
 	must(t, os.RemoveAll(old.dir))
