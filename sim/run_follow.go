@@ -24,6 +24,13 @@ func startFollowing(w *World) {
 		w.follow.Add(follow.Step{Machine: e.Machine, Shard: follow.NoShard, Operation: e.Op.ID, Text: "arrives"})
 	})
 	w.on.retried.Subscribe(func(e nodeRetry) { e.op.follow(node.StepInfo, "is retried by the node") })
+	reasons := map[*process]string{} // the trace has only those that change the load balancer's state
+	w.on.readiness.Subscribe(func(e readiness) {
+		if reason := fmt.Sprint(e.err); e.err != nil && reason != reasons[e.machine] {
+			w.follow.Add(follow.Step{Machine: e.machine.id, Shard: follow.NoShard, Operation: follow.NoOperation, Text: "is not ready: " + reason})
+		}
+		reasons[e.machine] = fmt.Sprint(e.err)
+	})
 	w.on.Probed.Subscribe(func(e event.Probe) {
 		w.follow.Add(follow.Step{Machine: e.Machine, Shard: int(e.Shard), Operation: follow.NoOperation, Text: "probe: " + string(e.Name)})
 	})

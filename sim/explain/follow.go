@@ -255,12 +255,34 @@ func (r *Recording) abortedTransfer(s Selection) (facts []Fact) {
 	return facts
 }
 
-// unready returns why running nodes were not ready at the violation.
-func (f *failure) unready() (facts []Fact) {
-	s := f.stateAt(f.brokenAt)
-	for _, id := range slices.Sorted(maps.Keys(s.process)) {
-		if e := s.health[id]; e != nil && e.Text != "ready" && s.process[id].Kind != sim.EventCrash {
-			facts = append(facts, Fact{"Readiness", fmt.Sprintf("n%d at %s is %s", id, since(e.At), e.Text)})
+// unready returns why nodes were not ready at an instant.
+func (r *Recording) unready(at time.Duration) (facts []Fact) {
+	latest := map[node.NodeID]follow.Step{}
+	for _, step := range r.log.Steps {
+		if step.At <= at && (step.Text == "is ready" || strings.HasPrefix(step.Text, "is not ready: ")) {
+			latest[step.Machine] = step
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(latest)) {
+		if step := latest[id]; step.Text != "is ready" {
+			facts = append(facts, Fact{"Readiness", fmt.Sprintf("n%d at %s %s", id, since(step.At), step.Text)})
+		}
+	}
+	return facts
+}
+
+// clues returns what a page leads with if no failing request has reached a node. Unrelated facts would mislead, so the violation's text
+// selects them.
+func (f *failure) clues(r *Recording, s Selection) (facts []Fact) {
+	mentions := func(words string) bool { return regexp.MustCompile(words).MatchString(f.violation.Text.String()) }
+	switch {
+	case mentions(`\b(un)?ready|its clients`):
+		return r.unready(f.brokenAt)
+	case mentions(`\belect|\blead`):
+		return r.abortedTransfer(s)
+	case mentions("repair"):
+		for _, text := range r.log.Differences[f.violation.Queue] {
+			facts = append(facts, Fact{"Replay differs", clip(text, 900)})
 		}
 	}
 	return facts
@@ -282,14 +304,9 @@ func (f *failure) addFollowed(page *Page, r *Recording) {
 			page.FollowFlags += fmt.Sprintf(" --shard %d", shard)
 		}
 	}
-	if f.isAvailability() && page.Lead == nil { // no request has reached a node
+	if page.Lead == nil {
 		s.From, s.To = max(0, f.brokenAt-window), f.brokenAt
-		page.Lead = append(f.unready(), r.abortedTransfer(s)...)
-	}
-	if strings.Contains(f.violation.Text.String(), "repair") {
-		for _, text := range slices.Compact(slices.Clone(r.log.Differences[f.violation.Queue])) {
-			page.Lead = append(page.Lead, Fact{"Replay differs", clip(text, 900)})
-		}
+		page.Lead = f.clues(r, s)
 	}
 	lines, _ := r.Follow(s) // no client has sent the operations of an import
 	gap := false

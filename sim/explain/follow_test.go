@@ -10,6 +10,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/sim"
+	"sqsd/sim/internal/follow"
 )
 
 // followedPlan sends a request through two nodes, so that one is forwarded whichever node leads.
@@ -107,5 +108,24 @@ func TestBreakStopsBeforeEventAndAtItsSteps(t *testing.T) {
 	second.BreakAt(event, func() { got = append(got, len(second.log.Steps)) })
 	if runFollowed(t, second); !slices.Equal(got, want) {
 		t.Errorf("stopped after steps %v, want %v", got, want)
+	}
+}
+
+func TestPageLeadsWithCluesForItsViolation(t *testing.T) {
+	r := &Recording{}
+	r.log.Differences = map[string][]string{"q": {"another result"}, "other": {"unrelated"}}
+	for _, text := range []string{"is not ready: old", "starts to transfer leadership", "is not ready: new", "aborts the leadership transfer"} {
+		r.log.Steps = append(r.log.Steps, follow.Step{Machine: 1, Operation: NoOperation, Text: text})
+	}
+	for violation, want := range map[string]string{
+		"found no ready node":       `^\[\{Readiness [^}]*new\}\]$`,
+		"load caused an election":   `^\[\{Transfer [^}]*\} \{Aborted [^}]*\}\]$`,
+		"the repair lost a message": `^\[\{Replay differs another result\}\]$`,
+		"it was already deleted":    `^\[\]$`,
+	} {
+		f := &failure{violation: model.NewViolation(model.ByMonitor, model.Live, "q", "", "%s", violation)}
+		if got := fmt.Sprint(f.clues(r, Selection{Operation: NoOperation})); !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("%s: got %s", violation, got)
+		}
 	}
 }
