@@ -12,10 +12,12 @@ import (
 	"sqsd/wire"
 )
 
+// OptionalFeatures are the [Simplifications] that each switch off a whole workload, phase or other optional feature.
+var OptionalFeatures = append(switchesOff(), func(p *Plan) { p.quiet = 0 })
+
 // Simplifications each reset a setting to a value that is easier to reason about, or that makes rare events happen sooner. They
 // modify the plan and its script in place, and yield only settings that a seed could draw.
-var Simplifications = slices.Concat(switchesOff(), hookSimplifications(), []func(p *Plan){
-	func(p *Plan) { p.quiet = 0 },
+var Simplifications = slices.Concat(OptionalFeatures, hookSimplifications(), []func(p *Plan){
 	func(p *Plan) { p.cluster.placement.large = false },
 	func(p *Plan) { p.EndSoon(0) },
 	func(p *Plan) { p.EndSoon(100 * time.Millisecond) },

@@ -47,7 +47,8 @@ func explainRun(args []string) (bool, error) {
 	commands := []string{*command}
 	var facts []explain.Fact
 	if *budget > 0 {
-		s, err := shrinkWithProgress(j, *workers, *budget)
+		plan := (*out)[:len(*out)-len(filepath.Ext(*out))] + ".min.plan"
+		s, err := shrinkToFile(j, *workers, *budget, plan)
 		if err != nil {
 			return false, err
 		}
@@ -55,11 +56,7 @@ func explainRun(args []string) (bool, error) {
 			facts = append(facts, explain.Fact{Name: "Shrinking", Text: cutShortNote})
 		}
 		small := runner.Job{Pebble: j.Pebble, Plan: s.Best.Plan}
-		plan := (*out)[:len(*out)-len(filepath.Ext(*out))] + ".min.plan"
 		if report, recording, err = record(small); err != nil {
-			return false, err
-		}
-		if err := runner.WriteFile(plan, []byte(small.Plan)); err != nil {
 			return false, err
 		}
 		commands = []string{runner.WithMutant(runner.PlanCommand(plan, j.Pebble), from.mutant), *command}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -31,15 +32,16 @@ func shrinkRun(args []string) error {
 	if err != nil {
 		return err
 	}
-	began := time.Now()
-	s, err := shrinkWithProgress(j, *workers, *budget)
-	if err != nil {
-		return err
-	}
 	if *out == "" {
-		*out = filepath.Join("out", fmt.Sprintf("seed-%d.min.plan", s.Best.Seed))
+		plan, err := j.LoadPlan()
+		if err != nil {
+			return err
+		}
+		*out = filepath.Join("out", fmt.Sprintf("seed-%d.min.plan", plan.Seed))
 	}
-	if err := runner.WriteFile(*out, []byte(s.Best.Plan)); err != nil {
+	began := time.Now()
+	s, err := shrinkToFile(j, *workers, *budget, *out)
+	if err != nil {
 		return err
 	}
 	fmt.Printf("shrunk to %s in %d runs and %.0f s, written: %s\n", s.Size(), s.Attempts, time.Since(began).Seconds(), *out)
@@ -50,8 +52,8 @@ func shrinkRun(args []string) error {
 	return nil
 }
 
-// shrinkWithProgress runs shrinkJob with this binary, until the budget ends or the user interrupts it.
-func shrinkWithProgress(j runner.Job, workers int, budget time.Duration) (*runner.Shrinking, error) {
+// shrinkToFile shrinks with this binary, until the budget ends or the user interrupts it. It saves each smaller plan at once.
+func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) (*runner.Shrinking, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -61,7 +63,15 @@ func shrinkWithProgress(j runner.Job, workers int, budget time.Duration) (*runne
 	line := runner.NewProgress(os.Stderr)
 	defer line.End()
 	began := time.Now()
-	return runner.Shrink(ctx, program, j, workers, budget, func(s *runner.Shrinking) {
+	var saved string
+	var saveErr error
+	s, err := runner.Shrink(ctx, program, j, workers, budget, func(s *runner.Shrinking) {
+		if s.Best.Plan != saved {
+			if saved, saveErr = s.Best.Plan, runner.WriteFile(file, []byte(s.Best.Plan)); saveErr != nil {
+				cancel()
+			}
+		}
 		line.Show("%s left after %d runs and %.0f s", s.Size(), s.Attempts, time.Since(began).Seconds())
 	})
+	return s, cmp.Or(err, saveErr)
 }

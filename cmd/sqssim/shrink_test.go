@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -68,6 +69,17 @@ func TestShrinkingEndsWithItsBudget(t *testing.T) {
 	}
 	if s.Attempts != 0 || !s.CutShort || s.Best.Violation == nil {
 		t.Errorf("after an interrupt %d candidates are run and the best run fails with %v", s.Attempts, s.Best.Violation)
+	}
+}
+
+func TestShrinkingSavesItsBestPlanWhenItIsCutShort(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "min.plan")
+	s, err := shrinkToFile(runner.Job{Plan: failingPlan(t)}, 1, 0, file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if saved, err := os.ReadFile(file); err != nil || string(saved) != s.Best.Plan {
+		t.Errorf("the file has %d bytes (%v), want the %d of the best plan", len(saved), err, len(s.Best.Plan))
 	}
 }
 

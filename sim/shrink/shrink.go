@@ -1,261 +1,128 @@
 // Package shrink minimizes a failing plan: it searches for a smaller plan whose run fails the same check.
 //
-// [Minimize] first keeps only the steps near the operations that expose the failure. It then removes steps, faults and admin commands,
-// by kind and in ever smaller chunks (delta debugging), resets settings to simple values, and simplifies the remaining requests. Any
-// removal shifts the random numbers drawn after it, so a candidate that passes is retried with other variations of the environment.
+// [Minimize] works in rounds, each from coarse to fine. A round cuts the plan at the violation, removes whole workloads, queues, fault
+// kinds, clients and actions, then ever smaller chunks of faults and steps (delta debugging), and resets settings. Many failures depend on
+// timing, so a round without progress doubles the effort: the next one tries more variations of each candidate, and smaller chunks.
 //
 // The package only generates candidates. The caller's [Attempt] runs them, which lets sqssim use several worker processes.
 package shrink
 
 import (
-	"cmp"
-	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"sqsd/sim"
 )
 
-// Failing is a plan whose run breaks a promise.
+// Failing is a plan whose run violates a guarantee.
 type Failing struct {
 	// Plan is that in the run's report.
 	Plan sim.Plan
-	// Operations are those that show it, where known.
+	// Operations are those that expose the violation, if known.
 	Operations []int
+	// At is the time of the violation, or 0 if it is unknown.
+	At time.Duration
 }
 
 // Attempt runs candidates until it has found the first one that fails as it should. It returns the index of that one, or -1. The
-// result must not depend on how many runs it makes at a time.
+// result must not depend on how many runs it makes at a time. Candidates recur, so it should remember those that it has rejected.
 type Attempt func(candidates int, candidate func(i int) sim.Plan) (first int, failing Failing)
 
-// Minimize returns the smallest plan that it finds. The given one must fail.
-func Minimize(failing Failing, attempt Attempt) sim.Plan {
-	s := &shrinker{best: failing.Plan, shown: failing.Operations, attempt: attempt}
-	s.focus()
-	s.truncate()
-	s.removeObvious()
-	for range maxRounds {
-		before := s.best.Text("")
-		s.removeKinds()
-		s.configure(settingsAtOnce) // most are irrelevant, and the time may run out in the next pass
-		s.removeChunks()
-		s.configure(1)
-		s.simplifySteps()
-		s.removePairs()
-		if s.best.Text("") == before {
-			break
-		}
-	}
-	s.tidy()
-	return s.best
-}
-
 const (
-	settingsAtOnce = 8
-	maxRounds      = 6
-	maxPaired      = 30 // items of which any two are tried to be left out together
+	smallPlan       = 50 // steps and faults; the runs of such a plan are cheap enough to try each one
+	maxPaired       = 10 // steps and faults, of which every pair is tried
+	chunksPerEffort = 8
+	maxEffort       = 32
+	maxSmallEffort  = 4
 )
 
 type shrinker struct {
-	best    sim.Plan
-	shown   []int // operations that show how it fails
+	Failing // the smallest so far
 	attempt Attempt
-	quick   bool // see removeObvious
+	effort  int
 }
 
-// removeObvious is a first round that does not retry small plans. Each step that the failure needs costs a whole run per variation, so
-// the time could otherwise run out before any setting is tried.
-func (s *shrinker) removeObvious() {
-	s.quick = true
-	s.removeKinds()
-	s.configure(settingsAtOnce)
-	s.removeChunks()
-	s.configure(1)
-	s.quick = false
+// Minimize returns the smallest plan that it finds. The given one must fail.
+func Minimize(failing Failing, attempt Attempt) sim.Plan {
+	s := &shrinker{Failing: failing, attempt: attempt, effort: 1}
+	for s.effort <= maxSmallEffort || !s.isSmall() && s.effort <= maxEffort {
+		before := s.size()
+		if s.round(); s.size()*5 >= before*4 {
+			s.effort *= 2
+		} else {
+			s.effort = min(s.effort, maxSmallEffort)
+		}
+	}
+	if s.effort = 1; s.isSmall() {
+		s.simplifySteps()
+		s.removePairs()
+		s.round()
+		s.roundTimes()
+	}
+	return s.Plan
 }
 
-// try replaces the best plan by the first candidate that fails in one of some variations. It returns the index of the candidate,
-// or -1.
+func (s *shrinker) round() {
+	s.cut()
+	s.remove(byWorkload)
+	s.configure(sim.OptionalFeatures)
+	if !s.isSmall() {
+		s.remove(byResource)
+		s.focus()
+		s.remove(byFaultKind)
+		s.remove(s.sparing(byClient))
+		s.remove(s.sparing(byAction))
+	}
+	s.remove(byFault)
+	s.remove(s.sparing(byStep))
+	s.closeGaps()
+	s.configure(sim.Simplifications)
+}
+
+func (s *shrinker) size() int {
+	steps, faults := s.Plan.Size()
+	return steps + faults
+}
+
+func (s *shrinker) isSmall() bool { return s.size() <= smallPlan }
+
+// try accepts the first candidate that fails in one of some variations. It returns the index of the candidate, or -1.
 func (s *shrinker) try(variations, candidates int, candidate func(i int) sim.Plan) int {
 	i, failing := s.attempt(candidates*variations, func(i int) sim.Plan {
 		p := candidate(i / variations)
-		p.Variation += uint64(i % variations)
+		if v := uint64(i % variations); v%2 == 1 {
+			p.Timing += v
+		} else {
+			p.Variation += v
+		}
 		return p
 	})
 	if i < 0 {
 		return -1
 	}
-	s.best, s.shown = failing.Plan, failing.Operations
+	s.Failing = failing
 	return i / variations
 }
 
-// variations is how many variations are worth a try. Small plans run fast and depend more on chance.
-func (s *shrinker) variations() int {
-	steps, faults := s.best.Size()
-	switch size := steps + faults; {
-	case size > 300:
-		return 1
-	case size > 60:
-		return 3
-	case s.quick:
-		return 1
-	case size > 20:
-		return 6
-	}
-	return 10
-}
-
-// item is a step or a fault.
-type item struct {
-	step  *sim.Step
-	fault *sim.FaultEvent
-}
-
-func (i item) at() time.Duration {
-	if i.fault != nil {
-		return i.fault.At
-	}
-	return i.step.At
-}
-
-// items are the steps and faults of a plan in order of time.
-func itemsOf(p *sim.Plan) []item {
-	var list []item
-	for i := range p.Script.Faults {
-		list = append(list, item{fault: &p.Script.Faults[i]})
-	}
-	for i := range p.Script.Steps {
-		list = append(list, item{step: &p.Script.Steps[i]})
-	}
-	slices.SortStableFunc(list, func(a, b item) int { return cmp.Compare(a.at(), b.at()) })
-	return list
-}
-
-// keeping is the plan with only some of its items. Steps that refer to a missing one are left out, too.
-func keeping(p *sim.Plan, keep func(i int, it item) bool) sim.Plan {
-	kept := *p
-	kept.Script = &sim.Script{}
-	earlier := map[int]bool{}
-	for i, it := range itemsOf(p) {
-		switch {
-		case !keep(i, it):
-		case it.fault != nil:
-			kept.Script.Faults = append(kept.Script.Faults, *it.fault)
-		default:
-			if step, ok := it.step.KeepReferences(func(n int) bool { return earlier[n] }); ok {
-				earlier[step.Number] = true
-				kept.Script.Steps = append(kept.Script.Steps, step)
-			}
+// reduce makes as many changes as the failure allows: all at once, and then in ever smaller chunks. list returns the changes that
+// remain, and apply returns the plan with some of them. A change must keep its meaning when others are accepted.
+func reduce[T any](s *shrinker, list func() []T, apply func([]T) sim.Plan) {
+	changes := list()
+	for size := len(changes); size > 0; size = min((size+1)/2, size-1, len(changes)) {
+		chunks, variations := slices.Collect(slices.Chunk(changes, size)), s.effort
+		if !s.isSmall() {
+			variations = min(variations, chunksPerEffort*s.effort/len(chunks))
 		}
-	}
-	return kept
-}
-
-// kinds are ways to sort items into kinds. Each kind is tried to be left out as a whole.
-var kinds = []func(it item) string{
-	func(it item) string {
-		switch {
-		case it.fault == nil:
-			return ""
-		case it.fault.IsAdmin():
-			return "admin commands"
+		if variations == 0 {
+			return
 		}
-		return "faults"
-	},
-	func(it item) string {
-		if it.fault != nil {
-			return it.fault.Name()
-		}
-		return ""
-	},
-	func(it item) string {
-		if it.step != nil {
-			return it.step.Request.Resource().Key()
-		}
-		return ""
-	},
-	func(it item) string {
-		if it.step != nil {
-			return it.step.Request.Action()
-		}
-		return ""
-	},
-	func(it item) string {
-		if it.step != nil {
-			return strconv.Itoa(it.step.Client)
-		}
-		return ""
-	},
-}
-
-func (s *shrinker) removeKinds() {
-	for _, kind := range kinds {
-		count := map[string]int{}
-		for _, it := range itemsOf(&s.best) {
-			count[kind(it)]++
-		}
-		delete(count, "")
-		names := slices.Sorted(maps.Keys(count))
-		// The largest first.
-		slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(count[b], count[a]) })
-		for len(names) > 0 {
-			i := s.try(s.variations(), len(names), func(i int) sim.Plan {
-				return keeping(&s.best, func(_ int, it item) bool { return kind(it) != names[i] })
-			})
+		for len(chunks) > 0 {
+			i := s.try(variations, len(chunks), func(i int) sim.Plan { return apply(chunks[i]) })
 			if i < 0 {
 				break
 			}
-			names = names[i+1:]
+			chunks = chunks[i+1:]
 		}
-	}
-}
-
-// removeChunks leaves out neighbouring items, from large chunks to single items.
-func (s *shrinker) removeChunks() {
-	for size := len(itemsOf(&s.best)) / 2; size > 0; {
-		removed := s.removeChunksOf(size)
-		if removed && size == 1 {
-			continue
-		}
-		size /= 2
-	}
-}
-
-// removeChunksOf goes through the chunks of a size from the end to the beginning.
-func (s *shrinker) removeChunksOf(size int) (removed bool) {
-	for end := len(itemsOf(&s.best)); end > 0; {
-		i := s.try(s.variations(), (end+size-1)/size, func(i int) sim.Plan {
-			to := end - i*size
-			return keeping(&s.best, func(i int, _ item) bool { return i < to-size || i >= to })
-		})
-		if i < 0 {
-			return removed
-		}
-		removed = true
-		end = min(end-(i+1)*size, len(itemsOf(&s.best)))
-	}
-	return removed
-}
-
-// removePairs leaves out two items that can only go together.
-func (s *shrinker) removePairs() {
-	for {
-		n := len(itemsOf(&s.best))
-		if n > maxPaired {
-			return
-		}
-		var pairs [][2]int
-		for a := range n {
-			for b := range a {
-				pairs = append(pairs, [2]int{a, b})
-			}
-		}
-		i := s.try(min(4, s.variations()), len(pairs), func(i int) sim.Plan {
-			return keeping(&s.best, func(at int, _ item) bool { return at != pairs[i][0] && at != pairs[i][1] })
-		})
-		if i < 0 {
-			return
-		}
+		changes = list()
 	}
 }

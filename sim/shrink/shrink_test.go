@@ -1,6 +1,7 @@
 package shrink
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,29 +41,52 @@ func hasCrashAfterDelete(p sim.Plan) (sim.Plan, bool) {
 	return p, false
 }
 
-func TestShrinkingKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
-	shrunk := 0
-	for seed := range uint64(60) {
-		plan := sim.Run(sim.NewPlan(seed, sim.Lite), sim.Options{}).Plan
-		if _, fails := hasCrashAfterDelete(plan); !fails {
-			continue
-		}
-		shrunk++
-		attempt := failsIf(t, hasCrashAfterDelete)
-		small := Minimize(Failing{Plan: plan}, attempt)
-		if steps, faults := small.Size(); steps != 2 || faults != 1 {
-			t.Errorf("seed %d: %d steps and %d faults are left:\n%s", seed, steps, faults, small.Text(""))
-		}
-		again := Minimize(Failing{Plan: plan}, attempt)
-		if small.Text("") != again.Text("") {
-			t.Errorf("seed %d: shrunk to\n%s\nand to\n%s", seed, small.Text(""), again.Text(""))
-		}
-		if testing.Short() {
-			return
+// busyPlan has 200 steps of four clients on two queues, and ten faults, in 20 seconds.
+func busyPlan(t *testing.T) sim.Plan {
+	text := "sqssim plan 3\nseed 1\nnodes 3\nclients 4\nqueues q0,q1\nchaos 21s\nelection-ticks 10\nsurveys 3\n"
+	for i := range 100 {
+		at, n, client, queue := 200*i, 2*i, i%4, i%2
+		text += fmt.Sprintf(`%dms #%d client %d -> n1 ReceiveMessage {"QueueUrl":"q%d"}`+"\n", at, n, client, queue)
+		text += fmt.Sprintf(`%dms #%d client %d -> n2 DeleteMessage {"QueueUrl":"q%d","ReceiptHandle":"#%d/1"}`+"\n",
+			at+100, n+1, client, queue, n)
+		if i%10 == 0 {
+			text += fmt.Sprintf("%dms fault %s n1 for 1s\n", at+150, []string{"pause", "crash"}[i/10%2])
 		}
 	}
-	if shrunk < 2 {
-		t.Errorf("only %d seeds fail", shrunk)
+	plan, err := sim.ParsePlan(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return plan
+}
+
+func TestShrinkingKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
+	small := Minimize(Failing{Plan: busyPlan(t)}, failsIf(t, hasCrashAfterDelete))
+	if steps, faults := small.Size(); steps != 2 || faults != 1 || strings.Contains(small.Text(""), "surveys") {
+		t.Errorf("want a receive, a delete and a crash, got:\n%s", small.ShortText(""))
+	}
+}
+
+func TestShrinkingBeginsWithACutAtTheViolation(t *testing.T) {
+	var first *sim.Plan
+	Minimize(Failing{Plan: busyPlan(t), At: time.Second}, func(_ int, candidate func(int) sim.Plan) (int, Failing) {
+		if first == nil {
+			first = new(candidate(0))
+		}
+		return -1, Failing{}
+	})
+	if steps, faults := first.Size(); steps != 11 || faults != 1 || first.Chaos != 2*time.Second {
+		t.Errorf("the first candidate is %v, want only the first second", first)
+	}
+}
+
+func TestShrinkingRetriesAFailureThatDependsOnChance(t *testing.T) {
+	small := Minimize(Failing{Plan: busyPlan(t)}, failsIf(t, func(p sim.Plan) (sim.Plan, bool) {
+		_, fails := hasCrashAfterDelete(p)
+		return p, fails && p.Timing >= 5
+	}))
+	if steps, faults := small.Size(); steps+faults != 3 {
+		t.Errorf("%d steps and %d faults are left, want 3 in all", steps, faults)
 	}
 }
 
@@ -75,10 +99,13 @@ func TestShrinkingEveryKindOfPlanGivesPlans(t *testing.T) {
 		for seed := range seeds {
 			plan := sim.Run(sim.NewPlan(seed, profile), sim.Options{}).Plan
 			left := 150 // candidates that are looked at, of which every third fails
-			Minimize(Failing{Plan: plan}, failsIf(t, func(p sim.Plan) (sim.Plan, bool) {
+			attempt := failsIf(t, func(p sim.Plan) (sim.Plan, bool) {
 				left--
-				return p, left > 0 && left%3 == 0
-			}))
+				return p, left%3 == 0
+			})
+			Minimize(Failing{Plan: plan}, func(candidates int, candidate func(int) sim.Plan) (int, Failing) {
+				return attempt(min(candidates, left), candidate)
+			})
 		}
 	}
 }

@@ -7,40 +7,41 @@ import (
 	"sqsd/sim"
 )
 
-// configure makes those of sim.Simplifications after which the plan still fails, in groups of a size.
-func (s *shrinker) configure(size int) {
-	groups := slices.Collect(slices.Chunk(sim.Simplifications, size))
-	for from := 0; ; {
-		var changed []sim.Plan
-		var which []int
-		for i, group := range groups[from:] {
-			p := keeping(&s.best, func(int, item) bool { return true })
-			for _, change := range group {
-				change(&p)
-			}
-			if p.Text("") != s.best.Text("") {
-				changed, which = append(changed, p), append(which, from+i)
-			}
+// configure applies those of the simplifications after which the plan still fails.
+func (s *shrinker) configure(simplifications []func(*sim.Plan)) {
+	apply := func(changes []func(*sim.Plan)) sim.Plan {
+		p := clone(&s.Plan)
+		for _, change := range changes {
+			change(&p)
 		}
-		i := s.try(min(4, s.variations()), len(changed), func(i int) sim.Plan { return changed[i] })
-		if i < 0 {
-			return
-		}
-		from = which[i] + 1
+		return p
 	}
+	settings := func(p sim.Plan) string {
+		p.Script = &sim.Script{}
+		return p.Text("")
+	}
+	reduce(s, func() (effective []func(*sim.Plan)) {
+		before := settings(s.Plan)
+		for i, change := range simplifications {
+			if settings(apply(simplifications[i:i+1])) != before {
+				effective = append(effective, change)
+			}
+		}
+		return effective
+	}, apply)
 }
 
 // simplifySteps leaves out losses, members of requests and entries of batches.
 func (s *shrinker) simplifySteps() {
-	for i := 0; i < len(s.best.Script.Steps); i++ {
-		for from := 0; i < len(s.best.Script.Steps); {
-			simpler := s.best.Script.Steps[i].Simpler()
+	for i := 0; i < len(s.Plan.Script.Steps); i++ {
+		for from := 0; i < len(s.Plan.Script.Steps); {
+			simpler := s.Plan.Script.Steps[i].Simpler()
 			from = min(from, len(simpler))
-			chosen := s.try(min(3, s.variations()), len(simpler)-from, func(choice int) sim.Plan {
-				p := keeping(&s.best, func(int, item) bool { return true })
+			chosen := s.try(1, len(simpler)-from, func(choice int) sim.Plan {
+				p := clone(&s.Plan)
 				p.Script.Steps[i] = simpler[from+choice]
 				// Steps that refer to something missing go, too.
-				return keeping(&p, func(int, item) bool { return true })
+				return clone(&p)
 			})
 			if chosen < 0 {
 				break
@@ -50,45 +51,44 @@ func (s *shrinker) simplifySteps() {
 	}
 }
 
-// tidy makes the plan's times easier to read: shorter waits, whole milliseconds.
-func (s *shrinker) tidy() {
-	for i := len(itemsOf(&s.best)) - 1; i >= 0; i-- {
-		if i >= len(itemsOf(&s.best)) {
-			continue
+// closeGaps shortens the pauses between items, which makes runs cheaper and their traces shorter.
+func (s *shrinker) closeGaps() {
+	const pause = time.Second
+	type gap struct{ end, excess time.Duration }
+	list := func() (gaps []gap) {
+		var previous time.Duration
+		for _, it := range itemsOf(&s.Plan) {
+			if it.at()-previous > 2*pause {
+				gaps = append(gaps, gap{it.at(), it.at() - previous - pause})
+			}
+			previous = it.at()
 		}
-		s.try(s.variations(), 2, func(choice int) sim.Plan {
-			return closingGap(&s.best, i, []time.Duration{100, 1000}[choice]*time.Millisecond)
-		})
+		slices.Reverse(gaps) // closing a gap moves only the later ones
+		return gaps
 	}
-	for _, unit := range []time.Duration{10 * time.Millisecond, time.Millisecond, time.Microsecond} {
-		if s.try(s.variations(), 1, func(int) sim.Plan { return rounded(&s.best, unit) }) >= 0 {
-			return
+	reduce(s, list, func(gaps []gap) sim.Plan {
+		p := clone(&s.Plan)
+		for _, g := range gaps {
+			for _, it := range itemsOf(&p) {
+				if it.at() >= g.end {
+					it.move(it.at() - g.excess)
+				}
+			}
+			p.Chaos = max(0, p.Chaos-g.excess)
 		}
-	}
+		return p
+	})
 }
 
-// closingGap is the plan in which an item comes soon after the one before, and all later ones earlier, too.
-func closingGap(p *sim.Plan, i int, most time.Duration) sim.Plan {
-	earlier := keeping(p, func(int, item) bool { return true })
-	items := itemsOf(&earlier)
-	before := time.Duration(0)
-	if i > 0 {
-		before = items[i-1].at()
-	}
-	by := items[i].at() - before - most
-	if by <= 0 {
-		return earlier
-	}
-	for _, it := range items[i:] {
-		it.move(it.at() - by)
-	}
-	earlier.Chaos = max(0, earlier.Chaos-by)
-	return earlier
+// roundTimes makes the plan's times easier to read.
+func (s *shrinker) roundTimes() {
+	units := []time.Duration{10 * time.Millisecond, time.Millisecond, time.Microsecond}
+	s.try(maxSmallEffort, len(units), func(i int) sim.Plan { return rounded(&s.Plan, units[i]) })
 }
 
 // rounded is the plan with its times rounded to a unit.
 func rounded(p *sim.Plan, unit time.Duration) sim.Plan {
-	r := keeping(p, func(int, item) bool { return true })
+	r := clone(p)
 	for _, it := range itemsOf(&r) {
 		it.move(it.at().Round(unit))
 		if it.fault != nil {

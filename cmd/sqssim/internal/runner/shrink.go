@@ -7,42 +7,49 @@ import (
 	"sync"
 	"time"
 
-	"sqsd/model"
+	"github.com/cespare/xxhash/v2"
+
 	"sqsd/sim"
 	"sqsd/sim/shrink"
 )
 
 // Shrinking looks for a small plan whose run fails as a given one does.
 type Shrinking struct {
-	job      Job    // that fails; its plan is that of the best run so far
-	class    string // of its failure
-	slots    []slot
-	stop     context.Context // ends the search
-	Best     Result
+	Best     Result         // always of a complete run
 	Failing  shrink.Failing // the same
 	Attempts int
-	CutShort bool               // by the budget or an interrupt
-	progress func(s *Shrinking) // called when a smaller plan has been found; may be nil
+	CutShort bool // by the budget or an interrupt
+
+	job      Job
+	class    string   // of the failure
+	screens  bool     // a screened run exposes the failure
+	rejected sync.Map // the digests of candidates
+	slots    []slot
+	stop     context.Context
+	progress func(*Shrinking)
 }
 
-// candidateLimit is the wall time that a candidate may take: shrunk plans run in milliseconds.
-const candidateLimit = 30 * time.Second
-
-// Shrink shrinks the plan of a failing job until nothing more can be left out, the budget is used up, or the context
-// ends. The runs happen in processes of a program, several at a time.
+// Shrink shrinks the plan of a failing job until nothing more can be removed, the budget is used up, or the context ends. The runs
+// happen in processes of a program, several at a time. progress, if not nil, is called after each candidate and each change of Best.
 func Shrink(
 	ctx context.Context, program string, j Job, workers int, budget time.Duration, progress func(*Shrinking),
 ) (*Shrinking, error) {
 	stop, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
+	if progress == nil {
+		progress = func(*Shrinking) {}
+	}
 	s := &Shrinking{job: j, stop: stop, progress: progress, slots: make([]slot, max(1, workers))}
 	for i := range s.slots {
 		s.slots[i].program = program
 		defer s.slots[i].stop()
 	}
 	s.job.WantPlan = true
+	began := time.Now()
 	first := s.slots[0].do(s.job)
 	switch {
+	case first.Err != nil && ctx.Err() != nil:
+		return nil, errors.New("interrupted during the first run: there is no plan to save yet")
 	case first.Err != nil:
 		return nil, fmt.Errorf("cannot shrink a run that hangs or crashes: %w", first.Err)
 	case first.Result.BadPlan != "":
@@ -51,27 +58,65 @@ func Shrink(
 		return nil, errors.New("the run passes: nothing to shrink")
 	}
 	s.class = sim.FailureClass(first.Result.Violation)
+	s.job.Limit = 30*time.Second + 10*time.Since(began) // only a hang may reach it, also on a busy machine
 	if err := s.accept(first.Result); err != nil {
 		return nil, err
 	}
-	s.job.Limit = candidateLimit
+	_, s.screens = s.run(&s.slots[0], s.Best.Plan, s.screen(&s.Failing.Plan))
 	shrink.Minimize(s.Failing, s.attempt)
 	s.CutShort = stop.Err() != nil
 	return s, nil
 }
 
 // accept takes a run for the best so far.
-func (s *Shrinking) accept(r Result) (err error) {
-	s.Best = r
-	s.Failing.Operations = r.Violation.Operations
-	s.Failing.Plan, err = sim.ParsePlan(r.Plan)
-	if s.progress != nil {
+func (s *Shrinking) accept(r Result) error {
+	plan, err := sim.ParsePlan(r.Plan)
+	if err == nil {
+		s.Best, s.Failing = r, shrink.Failing{Plan: plan, Operations: r.Violation.Operations, At: r.FailedAt}
 		s.progress(s)
 	}
 	return err
 }
 
-// attempt implements shrink.Attempt. It runs candidates in order, one in each slot, until one fails as it should and all before it
+// screen abandons a candidate soon after the time at which the best plan fails. The phases after the chaos vary in length.
+func (s *Shrinking) screen(candidate *sim.Plan) sim.Screen {
+	afterChaos := max(0, s.Failing.At-s.Failing.Plan.Chaos)
+	until := min(s.Failing.At, candidate.Chaos) + afterChaos*3/2 + 3*time.Second
+	return sim.Screen{Class: s.class, Checker: s.Best.Violation.Check, Until: until}
+}
+
+// run runs a plan, and reports whether it fails as the first one did.
+func (s *Shrinking) run(l *slot, plan string, screen sim.Screen) (r Result, fails bool) {
+	if s.stop.Err() != nil {
+		return r, false
+	}
+	j := s.job
+	j.Plan, j.Screen = plan, screen
+	o := l.do(j)
+	return o.Result, o.Err == nil && o.Result.Violation != nil && sim.FailureClass(o.Result.Violation) == s.class
+}
+
+// test screens a candidate, and confirms its failure with a complete run of the steps that the first run performed.
+func (s *Shrinking) test(l *slot, candidate sim.Plan) (r Result, fails bool) {
+	text, screen := candidate.Text(""), sim.Screen{}
+	if s.screens {
+		screen = s.screen(&candidate)
+	}
+	// The digest covers all inputs, so the result does not depend on which speculative runs have happened.
+	digest := xxhash.Sum64String(fmt.Sprint(text, screen))
+	if _, known := s.rejected.Load(digest); known {
+		return r, false
+	}
+	if r, fails = s.run(l, text, screen); fails {
+		r, fails = s.run(l, r.Plan, sim.Screen{})
+	}
+	if !fails {
+		s.rejected.Store(digest, true)
+	}
+	return r, fails
+}
+
+// attempt implements shrink.Attempt. It tests candidates in order, one in each slot, until one fails as it should and all before it
 // are done.
 func (s *Shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int, shrink.Failing) {
 	var mutex sync.Mutex
@@ -80,25 +125,19 @@ func (s *Shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int
 	var found Result
 	for l := range s.slots {
 		all.Go(func() {
-			for {
-				mutex.Lock()
+			mutex.Lock()
+			defer mutex.Unlock()
+			for next < first && s.stop.Err() == nil {
 				i := next
 				next++
 				mutex.Unlock()
-				if i >= candidates || s.stop.Err() != nil {
-					return
-				}
-				j := s.job
-				plan := candidate(i)
-				j.Plan = plan.Text("")
-				o := s.slots[l].do(j)
+				r, fails := s.test(&s.slots[l], candidate(i))
 				mutex.Lock()
-				s.Attempts++
-				if o.Err == nil && s.isSame(o.Result.Violation) && i < first {
-					first, found = i, o.Result
-					next = candidates // those behind it need not be run
+				if fails && i < first {
+					first, found = i, r
 				}
-				mutex.Unlock()
+				s.Attempts++
+				s.progress(s)
 			}
 		})
 	}
@@ -110,11 +149,6 @@ func (s *Shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int
 		panic(fmt.Sprintf("unreachable: cannot parse the plan of a run: %v", err))
 	}
 	return first, s.Failing
-}
-
-// isSame says whether a run fails as the first one did.
-func (s *Shrinking) isSame(v *model.Violation) bool {
-	return v != nil && sim.FailureClass(v) == s.class
 }
 
 // Size says how much is left.

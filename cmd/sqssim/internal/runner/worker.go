@@ -25,6 +25,8 @@ type Job struct {
 	Plan string
 	// WantPlan asks for the plan of a run that fails.
 	WantPlan bool
+	// Screen limits the run to the search for one failure.
+	Screen sim.Screen
 	// Limit is the wall time after which the run counts as hung; 0 is RunLimit.
 	Limit time.Duration
 	// Other runs the job in a process with different values of GOMAXPROCS and GOGC.
@@ -37,7 +39,8 @@ type Result struct {
 	Hash         uint64
 	Violation    *model.Violation // nil if it passes
 	Plan         string           // with a comment that says how it fails
-	BadPlan      string           // why the job's plan was rejected
+	FailedAt     time.Duration
+	BadPlan      string // why the job's plan was rejected
 	Searches     int
 	Inconclusive int
 	Judged       int
@@ -71,11 +74,11 @@ func Work(in io.Reader, out io.Writer) error {
 			continue
 		}
 		hits := toggle.Count()
-		report := sim.Run(plan, sim.Options{Pebble: j.Pebble})
+		report := sim.Run(plan, sim.Options{Pebble: j.Pebble, Screen: j.Screen})
 		r := Result{
 			Seed: plan.Seed, Hash: report.Hash, Probes: report.Probes, Virtual: report.Virtual,
 			Violation: report.Violation, Events: report.Events, Operations: report.Operations, Commands: report.Commands,
-			Excuses: report.Excuses, Failover: report.Failover,
+			Excuses: report.Excuses, Failover: report.Failover, FailedAt: report.FailedAt,
 			Searches: report.Searches, Inconclusive: report.Inconclusive, Judged: report.Judged, Excused: report.Excused,
 			Hits: addCatalogHits(hits()),
 		}

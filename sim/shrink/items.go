@@ -1,0 +1,93 @@
+package shrink
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"sqsd/sim"
+	"sqsd/wire"
+)
+
+// item is a step or a fault.
+type item struct {
+	step  *sim.Step
+	fault *sim.FaultEvent
+}
+
+func (i item) at() time.Duration {
+	if i.fault != nil {
+		return i.fault.At
+	}
+	return i.step.At
+}
+
+// itemsOf returns the steps and faults of a plan in order of time.
+func itemsOf(p *sim.Plan) []item {
+	var list []item
+	for i := range p.Script.Faults {
+		list = append(list, item{fault: &p.Script.Faults[i]})
+	}
+	for i := range p.Script.Steps {
+		list = append(list, item{step: &p.Script.Steps[i]})
+	}
+	slices.SortStableFunc(list, func(a, b item) int { return cmp.Compare(a.at(), b.at()) })
+	return list
+}
+
+// keeping is the plan with only some of its items. Steps that refer to a missing one are left out, too.
+func keeping(p *sim.Plan, keep func(i int, it item) bool) sim.Plan {
+	kept := *p
+	kept.Script = &sim.Script{}
+	earlier := map[int]bool{}
+	for i, it := range itemsOf(p) {
+		switch {
+		case !keep(i, it):
+		case it.fault != nil:
+			kept.Script.Faults = append(kept.Script.Faults, *it.fault)
+		default:
+			if step, ok := it.step.KeepReferences(func(n int) bool { return earlier[n] }); ok {
+				earlier[step.Number] = true
+				kept.Script.Steps = append(kept.Script.Steps, step)
+			}
+		}
+	}
+	return kept
+}
+
+func clone(p *sim.Plan) sim.Plan { return keeping(p, func(int, item) bool { return true }) }
+
+// neededSteps returns the numbers of the wanted steps, of those that they refer to, and of the first and the last creation of their
+// queues.
+func neededSteps(p *sim.Plan, wanted func(it item) bool) map[int]bool {
+	needed := map[int]bool{}
+	creation := map[string]int{} // number of the first step
+	for i := range p.Script.Steps {
+		step := &p.Script.Steps[i]
+		create, ok := step.Request.(*wire.CreateQueueRequest)
+		if _, known := creation[step.Request.Resource().Key()]; ok && !known {
+			creation[create.QueueName] = step.Number
+			needed[step.Number] = true
+		}
+	}
+	latest := map[string]bool{} // whether it is still to be found
+	for i := len(p.Script.Steps) - 1; i >= 0; i-- {
+		step := &p.Script.Steps[i]
+		queue := step.Request.Resource().Key()
+		if _, creates := step.Request.(*wire.CreateQueueRequest); creates && latest[queue] {
+			needed[step.Number] = true
+			delete(latest, queue)
+		}
+		if !needed[step.Number] && !wanted(item{step: step}) {
+			continue
+		}
+		needed[step.Number] = true
+		if _, creates := step.Request.(*wire.CreateQueueRequest); !creates {
+			latest[queue] = true
+		}
+		for _, n := range step.References() {
+			needed[n] = true
+		}
+	}
+	return needed
+}

@@ -1,0 +1,140 @@
+package shrink
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"sqsd/sim"
+	"sqsd/wire"
+)
+
+// cut removes what follows the violation, and ends the chaos phase there if possible.
+func (s *shrinker) cut() {
+	if s.At == 0 || s.At+time.Second >= s.Plan.Chaos {
+		return
+	}
+	s.try(1, 2, func(i int) sim.Plan {
+		p := keeping(&s.Plan, func(_ int, it item) bool { return it.at() <= s.At })
+		if i == 0 { // this also moves the events that are spread over the phase
+			p.Chaos = s.At + time.Second
+		}
+		return p
+	})
+}
+
+// focus keeps only the steps just before the violation, and what they need.
+func (s *shrinker) focus() {
+	widths := []time.Duration{0, 300 * time.Millisecond, time.Second, 3 * time.Second}
+	var smaller []sim.Plan
+	for _, width := range widths {
+		needed := neededSteps(&s.Plan, func(it item) bool { return s.exposes(it) || it.at() > s.At-width })
+		if len(needed) < len(s.Plan.Script.Steps) {
+			smaller = append(smaller, keeping(&s.Plan, func(_ int, it item) bool { return it.fault != nil || needed[it.step.Number] }))
+		}
+	}
+	s.try(s.effort, len(smaller), func(i int) sim.Plan { return smaller[i] })
+}
+
+func (s *shrinker) exposes(it item) bool { return slices.Contains(s.Operations, it.step.Number) }
+
+// grouping names the group with which an item is removed. Items of the group "" stay.
+type grouping func(item) string
+
+var (
+	byResource  = ofSteps(func(s *sim.Step) string { return s.Request.Resource().Key() })
+	byClient    = ofSteps(func(s *sim.Step) string { return strconv.Itoa(s.Client) })
+	byAction    = ofSteps(func(s *sim.Step) string { return s.Request.Action() })
+	byStep      = ofSteps(func(s *sim.Step) string { return strconv.Itoa(s.Number) })
+	byFaultKind = ofFaults((*sim.FaultEvent).Name)
+	byFault     = ofFaults(func(e *sim.FaultEvent) string { return fmt.Sprint(e.At, e.Name(), e.Node) })
+)
+
+func byWorkload(it item) string {
+	switch {
+	case it.fault != nil && it.fault.IsAdmin():
+		return "admin commands"
+	case it.fault != nil:
+		return "faults"
+	case it.step.Size > 0:
+		return "load"
+	case it.step.Request.Resource().Kind == wire.TopicKind:
+		return "topics"
+	}
+	return "queues"
+}
+
+func ofSteps(group func(*sim.Step) string) grouping {
+	return func(it item) string {
+		if it.step == nil {
+			return ""
+		}
+		return group(it.step)
+	}
+}
+
+func ofFaults(group func(*sim.FaultEvent) string) grouping {
+	return func(it item) string {
+		if it.fault == nil {
+			return ""
+		}
+		return group(it.fault)
+	}
+}
+
+// sparing exempts the steps of a large plan that are probably needed, so that they do not keep their whole group.
+func (s *shrinker) sparing(group grouping) grouping {
+	if s.isSmall() {
+		return group
+	}
+	needed := neededSteps(&s.Plan, s.exposes)
+	return func(it item) string {
+		if it.step != nil && needed[it.step.Number] {
+			return ""
+		}
+		return group(it)
+	}
+}
+
+// remove removes groups of items. It begins with the latest, because that leaves the earlier part of the run unchanged.
+func (s *shrinker) remove(group grouping) {
+	list := func() (names []string) {
+		seen := map[string]bool{"": true}
+		for _, it := range slices.Backward(itemsOf(&s.Plan)) {
+			if name := group(it); !seen[name] {
+				seen[name], names = true, append(names, name)
+			}
+		}
+		return names
+	}
+	reduce(s, list, func(names []string) sim.Plan {
+		names = slices.Sorted(slices.Values(names))
+		return keeping(&s.Plan, func(_ int, it item) bool {
+			_, removed := slices.BinarySearch(names, group(it))
+			return !removed
+		})
+	})
+}
+
+// removePairs leaves out two items that can only go together.
+func (s *shrinker) removePairs() {
+	for {
+		n := len(itemsOf(&s.Plan))
+		if n > maxPaired {
+			return
+		}
+		var pairs [][2]int
+		for a := range n {
+			for b := range a {
+				pairs = append(pairs, [2]int{a, b})
+			}
+		}
+		i := s.try(1, len(pairs), func(i int) sim.Plan {
+			return keeping(&s.Plan, func(at int, _ item) bool { return at != pairs[i][0] && at != pairs[i][1] })
+		})
+		if i < 0 {
+			return
+		}
+	}
+}
