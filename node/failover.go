@@ -62,7 +62,7 @@ const tieTicks = 2
 // winsTie reports whether m is the pre-vote of a rival that campaigns at the same time, with the same log, and has the later turn. If both
 // granted each other's pre-vote, each would then vote for itself, and the split vote would cost another election timeout.
 func (r *Replica) winsTie(m *raftpb.Message) bool {
-	if m.GetType() != raftpb.MsgPreVote || r.raft.BasicStatus().RaftState != raft.StatePreCandidate ||
+	if m.GetType() != raftpb.MsgPreVote || r.raft.BasicStatus().RaftState != raft.StatePreCandidate || !r.mayCampaign() ||
 		r.clock.ticks > r.lead.campaignedAt+tieTicks || m.GetTerm() != r.lead.term+1 || m.GetIndex() != r.log.Last() {
 		return false
 	}

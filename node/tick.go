@@ -63,7 +63,7 @@ func (r *Replica) onTick() {
 		r.probe(ProbeLeaderSteppedDown)
 		r.transferLeadership()
 	case r.lead.leading && r.maybeQuiesce():
-	case r.lead.leading || r.clock.mayCampaign(r) && !r.shutdown.requested && !r.ignoresLeader() && !r.isOutside() && !r.checksums.diverged:
+	case r.lead.leading || r.mayCampaign():
 		traceAbort := r.traceTick()
 		r.raft.Tick()
 		traceAbort()
@@ -97,6 +97,11 @@ func (r *Replica) onTick() {
 	r.service.retryDiverted()
 	r.service.sendHeldResponses()
 	r.transferToPreferred()
+}
+
+// mayCampaign reports whether this replica may ask for votes on its own initiative.
+func (r *Replica) mayCampaign() bool {
+	return r.clock.mayCampaign(r) && !r.shutdown.requested && !r.ignoresLeader() && !r.isOutside() && !r.checksums.diverged
 }
 
 // mustNotLead reports whether this replica must give up leadership, because of its clock, a disk stall or divergence.
