@@ -43,7 +43,7 @@ func (d *Daemon) evidenceOf(ctx context.Context, id node.NodeID) *health.Node {
 	if err != nil {
 		return nil
 	}
-	n.Report, n.LowDisk, n.Partial = r.Report, r.LowDisk, totalsErr != nil || !looked
+	n.Report, n.LowDisk, n.Partial = r.Report, r.LowDisk, r.Incomplete || totalsErr != nil || !looked
 	return &n
 }
 
@@ -66,13 +66,14 @@ func (d *Daemon) NoteDropped(messages int) { d.dropped = messages }
 
 // healthReport describes this node.
 func (d *Daemon) healthReport() health.Report {
-	all, _ := d.Host.GroupStatus() // a stuck node fails the other queries of a survey
+	all, statusErr := d.Host.GroupStatus()
+	registry, registryErr := d.Members.ReadRegistry()
 	r := health.Report{
 		Dropped: d.dropped, Stopping: d.health.stopping.Load(), Rejoining: d.hasPendingQuarantine() || d.stored.get().Leaving,
-		Starting: d.checkCaughtUp() != nil,
-		Drained:  slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),
-		Crowded:  slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }),
-		Kept:     d.Kept(), Fenced: d.Peers.Lost(),
+		Starting: d.checkCaughtUp() != nil, Incomplete: statusErr != nil || registryErr != nil,
+		Drained: slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),
+		Crowded: slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }),
+		Kept:    d.Kept(), Fenced: d.Peers.Lost(),
 		ReplaceAfter: d.Settings.View().ReplaceAfter.Seconds(), Downtimes: map[node.NodeID]float64{},
 	}
 	for _, s := range all {
@@ -83,7 +84,7 @@ func (d *Daemon) healthReport() health.Report {
 			r.Leaderless = append(r.Leaderless, s.Shard)
 		}
 	}
-	for _, n := range d.Members.Registry().Nodes {
+	for _, n := range registry.Nodes {
 		if down := d.Members.Downtime(n.ID); down > 0 && n.State != controller.Removed {
 			r.Downtimes[n.ID] = down.Seconds()
 		}

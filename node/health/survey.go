@@ -39,6 +39,8 @@ type Report struct {
 	ExpiryHold int64 `json:"expiryHoldSeconds,omitzero"`
 	// Starting means that the node has not caught up since its start, and is not ready.
 	Starting bool `json:"starting,omitzero"`
+	// Incomplete means that some replicas did not respond, so the report may omit problems.
+	Incomplete bool `json:"incomplete,omitzero"`
 }
 
 // Node is one node's evidence.

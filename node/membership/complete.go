@@ -23,7 +23,7 @@ func (r *Reconciler) CompleteJoin(ctx context.Context, was []node.NodeID) error 
 			return fmt.Errorf("%s: %w", r.resolve(shard).Name(), err)
 		}
 	}
-	now, err := r.Status()
+	now, _ := r.Status() // only for the hint below; the join is complete
 	for _, n := range now.Nodes {
 		if slices.Contains(was, n.ID) && n.Voter+n.Learner > 0 {
 			level := slog.LevelInfo
@@ -34,7 +34,7 @@ func (r *Reconciler) CompleteJoin(ctx context.Context, was []node.NodeID) error 
 				"remove that member with sqsd members remove", "node", r.cfg.Self, "other", n.ID, "address", n.Address)
 		}
 	}
-	return err
+	return nil
 }
 
 // abandoned is how long a member must stay unreachable before a new node at its address replaces it.

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 
 	"sqsd/node/controller"
@@ -11,10 +12,18 @@ import (
 
 // Registry returns the latest version of the node registry that this node has seen or stores. It must not be modified.
 func (r *Reconciler) Registry() *controller.Registry {
+	rec, _ := r.ReadRegistry()
+	return rec
+}
+
+// ReadRegistry is like Registry, but also returns an error if a local replica, which may store a newer version, did not respond.
+func (r *Reconciler) ReadRegistry() (*controller.Registry, error) {
+	var failed error
 	for _, shard := range homes {
-		_, _ = r.readLocal(shard) // the caller fails anyway if an event loop is stuck
+		_, err := r.readLocal(shard)
+		failed = cmp.Or(failed, err)
 	}
-	return r.known()
+	return r.known(), failed
 }
 
 // Adopt adopts a version of the registry if it is newer. rec may be nil, and must not be modified afterwards.

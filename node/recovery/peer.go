@@ -137,14 +137,17 @@ func (c *Coordinator) handle(ctx context.Context, q *request, a *response) (err 
 }
 
 func (c *Coordinator) report() (*report, error) {
+	registry, err := c.cfg.Members.ReadRegistry()
+	if err != nil {
+		return nil, err
+	}
 	r := &report{
 		Format: c.cfg.Format, Knows: c.cfg.Peers.Known().IDs(), Reaches: c.reachable(), Fenced: c.cfg.Peers.Lost(),
-		Registry: c.cfg.Members.Registry(), Users: c.cfg.Users.Latest(),
+		Registry: registry, Users: c.cfg.Users.Latest(),
 	}
 	if c.cfg.Quarantines != nil {
 		_, r.Quarantined = c.cfg.Quarantines()
 	}
-	var err error
 	r.Replicas, err = host.Inspect(c.cfg.Host, c.cfg.Host.Groups(), describe)
 	return r, err
 }
