@@ -25,6 +25,12 @@ func checkSpace(w *World) *promise[*process] {
 	enforce(low, &w.on.MembersChanged, unlessSparedReplica)
 	enforce(full, &w.on.Committed, unlessRefused)
 	enforce(full, &w.on.Applying, unlessStopped)
+	enforce(full, &w.on.SnapshotWriting, func(p *process, since time.Duration, r event.Replica) string {
+		if r.Machine == p.id && p.resumedAt < since { // a pause delays the report
+			return fmt.Sprintf("node %d stores a snapshot of %v", p.id, model.Shard(r.Shard))
+		}
+		return ""
+	})
 	checkSends(w)
 	return low
 }

@@ -95,7 +95,7 @@
 //	net_*.go           frames, handshakes, streams and refused connections
 //	client_*.go        random requests, and their path to a node and back
 //	operator_*.go      admin commands and their postconditions
-//	promise_*.go       postconditions that last
+//	promise_*.go       postconditions that last, and what must never happen
 //	fault_*.go         the injector and the general fault kinds, each with its fault model
 //	availability_*.go  the fault record, the table of excuses and the oracle
 //	check_*.go         other checks that read machines or clients

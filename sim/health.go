@@ -46,15 +46,22 @@ type verdicts struct {
 	world   *World
 	random  engine.Random
 	history *healthHistory
+	healthy *promise[time.Duration]
 	left    int // surveys that faults may still trigger
 }
 
 func newVerdicts(w *World) *verdicts {
-	v := &verdicts{w, engine.NewRandom(w.plan.environment(), "verdicts"), newHealthHistory(w), w.plan.surveys}
+	v := &verdicts{w, engine.NewRandom(w.plan.environment(), "verdicts"), newHealthHistory(w), forbidEarlyRepairs(w), w.plan.surveys}
 	w.on.injected.Subscribe(func(FaultEvent) {
 		if v.left > 0 && v.random.Chance(30) {
 			v.left--
 			v.surveyWithin(oneOf(v.random, time.Millisecond, time.Second))
+		}
+	})
+	w.on.stopBegan.Subscribe(func(*process) { v.surveyWithin(time.Second) })
+	w.on.memberCommand.Subscribe(func(c memberCommand) {
+		if !c.ended && (c.name == "remove" || c.name == "empty") && v.random.Chance(50) {
+			v.surveyWithin(time.Second)
 		}
 	})
 	w.on.recoveryStep.Subscribe(func(*process) { v.surveyWithin(oneOf(v.random, time.Millisecond, 2*calmTime)) })
@@ -69,7 +76,7 @@ func (v *verdicts) start() {
 
 func (v *verdicts) surveyWithin(d time.Duration) {
 	if v.world.plan.surveys > 0 {
-		v.world.After(v.random.Duration(0, d), func() { v.survey(func(*health.Problem) {}) })
+		v.world.After(v.random.Duration(0, d), func() { v.survey(v.anyNode(), func(*health.Problem) {}) })
 	}
 }
 
@@ -83,10 +90,24 @@ func (v *verdicts) finish() {
 }
 
 // awaitSurvey runs a survey to its end, and describes a problem that the simulator cannot account for.
-func (v *verdicts) awaitSurvey() string {
+func (v *verdicts) awaitSurvey() string { return v.awaitSurveyAt(v.anyNode()) }
+
+func (v *verdicts) anyNode() *process { return oneOf(v.random, v.world.cluster()...) }
+
+// surveyWithFailedQuery asks a node whose drain is the only defect, and fails one of the queries that could reveal it.
+func (v *verdicts) surveyWithFailedQuery(at *process) {
+	if w := v.world; w.plan.surveys > 0 && !w.plan.faultFree && at.open {
+		at.setDrained(true)
+		w.operator.failingQuery[at] = v.random.Between(1, 4)
+		v.awaitSurveyAt(at)
+		undrainAll(w)
+	}
+}
+
+func (v *verdicts) awaitSurveyAt(at *process) string {
 	w := v.world
 	wrong, ended := "sqsd doctor does not respond", false
-	v.survey(func(unfounded *health.Problem) {
+	v.survey(at, func(unfounded *health.Problem) {
 		if wrong, ended = "", true; unfounded != nil {
 			wrong = "sqsd doctor still reports " + problemText(*unfounded)
 		}
@@ -95,10 +116,10 @@ func (v *verdicts) awaitSurvey() string {
 	return wrong
 }
 
-// survey checks the verdicts of any node. If that responds, then gets a problem that the simulator cannot account for, or nil.
-func (v *verdicts) survey(then func(unfounded *health.Problem)) {
+// survey checks the verdicts of a node. If that responds, then gets a problem that the simulator cannot account for, or nil.
+func (v *verdicts) survey(at *process, then func(unfounded *health.Problem)) {
 	w := v.world
-	w.operator.runAt(oneOf(v.random, w.cluster()...), "doctor", commandTimeout, func(ctx context.Context, at *process) error {
+	w.operator.runAt(at, "doctor", commandTimeout, func(ctx context.Context, at *process) error {
 		facts := v.history.watch()
 		defer facts.stop()
 		s := at.daemon.Survey(ctx)
@@ -112,7 +133,7 @@ func (v *verdicts) survey(then func(unfounded *health.Problem)) {
 			v.checkLeaderless(at, s, verdict)
 			for _, p := range w.cluster() {
 				v.checkStop(at, s, facts, p.marker.Node)
-				v.checkStop(at, s, facts, p.marker.Node, oneOf(v.random, w.cluster()...).marker.Node)
+				v.checkStop(at, s, facts, p.marker.Node, v.anyNode().marker.Node)
 			}
 		}
 		then(unfounded)
@@ -133,6 +154,10 @@ func (v *verdicts) checkHealth(at *process, verdict *health.Verdict, unfounded *
 	}
 	if w.probe(probeHealthy); unfounded != nil {
 		engine.Violate(model.Live, "", "sqsd doctor at node %d reports %s, without a cause", at.id, problemText(*unfounded))
+	}
+	if len(facts.ever) == 0 && w.wasAllConnected(facts.from-calmTime) {
+		v.healthy.endAll()
+		v.healthy.begin(w.plan.cluster.placement.replaceAfter)
 	}
 }
 
@@ -164,6 +189,10 @@ func (v *verdicts) checkStop(at *process, s *health.Survey, facts *healthFacts, 
 		}
 		quorum, possible := check.Quorum(len(voters)), facts.mostConnected(left)
 		mustBeSafe = mustBeSafe && certain >= quorum && facts.hasSteadyLeader(g)
+		if next := facts.afterRemoval(voters); possible >= quorum && len(next) < len(voters) {
+			left = slices.DeleteFunc(left, func(id node.NodeID) bool { return !slices.Contains(next, id) })
+			voters, quorum, possible = next, check.Quorum(len(next)), facts.mostConnected(left)
+		}
 		if possible >= quorum || !slices.ContainsFunc(voters, isStopped) || w.causes.votersSince(node.ShardID(g)) >= facts.from {
 			continue
 		}
@@ -199,9 +228,10 @@ const (
 
 // healthHistory follows the committed state of the groups.
 type healthHistory struct {
-	world     *World
-	changedAt time.Duration // of the latest change of a membership, a format or the registry
-	groups    [groupIDs]struct {
+	world       *World
+	changedAt   time.Duration // of the latest change of a membership, a format or the registry
+	signalledAt map[*process]time.Duration
+	groups      [groupIDs]struct {
 		format       node.Format
 		awaitsImport bool
 		dropped      uint64
@@ -210,7 +240,8 @@ type healthHistory struct {
 }
 
 func newHealthHistory(w *World) *healthHistory {
-	h := &healthHistory{world: w}
+	h := &healthHistory{world: w, signalledAt: map[*process]time.Duration{}}
+	w.on.stopBegan.Subscribe(func(p *process) { h.signalledAt[p] = w.Now() })
 	w.on.MembersChanged.Subscribe(func(event.Members) { h.changedAt = w.Now() })
 	w.on.RegistryChanged.Subscribe(func(*controller.Registry) { h.changedAt = w.Now() })
 	w.on.RolledBack.Subscribe(func(e event.Rollback) { h.groups[e.Shard].droppedAt = time.Time{} })
@@ -330,7 +361,7 @@ func (f *healthFacts) voterDefect(id node.NodeID, group int) (health.Kind, strin
 		return health.Unreachable, fmt.Sprint("has been silent since ", model.TrueTime(p.silentSince))
 	case p.disk.Space() != node.SpaceOK:
 		return health.LowDisk, "is low on disk space"
-	case p.closed && len(f.world.seen.Members.Of[group].Voters) > 1:
+	case f.isStopping(p) && len(f.world.seen.Members.Of[group].Voters) > 1:
 		return health.Stopping, "is shutting down"
 	case max(p.status(group).Last, p.status(group).Applied) < f.committed[group]:
 		return health.Lagging, "lacks committed entries"
@@ -362,6 +393,22 @@ func (f *healthFacts) mostConnected(voters []node.NodeID) (most int) {
 		most = max(most, f.reached(id, voters))
 	}
 	return most
+}
+
+// afterRemoval omits a voter that has been leaving since before the survey, if no other node can take its place.
+func (f *healthFacts) afterRemoval(voters []node.NodeID) []node.NodeID {
+	registry := f.world.seen.Registry.Latest
+	i := slices.IndexFunc(voters, func(id node.NodeID) bool { return registry.Is(id, controller.Leaving) })
+	if i < 0 || f.changedAt >= f.from || registry.ActiveNodes() >= len(voters) {
+		return voters
+	}
+	return slices.Delete(slices.Clone(voters), i, i+1)
+}
+
+// isStopping reports whether a machine has had the time to act on the signal to shut down.
+func (f *healthFacts) isStopping(p *process) bool {
+	w, since := f.world, f.signalledAt[p]
+	return p.closed || p.stopping && w.Now() > since+w.plan.cluster.tick && w.wasFaultless([]*process{p}, since)
 }
 
 func (f *healthFacts) cannotVote(id node.NodeID, group int) bool {
@@ -403,7 +450,7 @@ func (f *healthFacts) isSettled() bool {
 // isUndisturbed reports whether a machine and its links have had no recent fault.
 func (f *healthFacts) isUndisturbed(p *process) bool {
 	f.world.causes.update()
-	return !slices.ContainsFunc(f.world.causes.all, func(c *cause) bool { return (c.at == p || c.peer == p) && c.to >= f.from-calmTime })
+	return !p.stopping && !slices.ContainsFunc(f.world.causes.all, func(c *cause) bool { return c.involves(p) && c.to >= f.from-calmTime })
 }
 
 // hasSteadyLeader reports whether one undisturbed machine has led a group during the whole survey, and no frame was lost.

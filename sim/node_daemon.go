@@ -79,7 +79,7 @@ func (p *process) openDaemon() error {
 	})
 	replica.Format, replica.Authorize, replica.Flow = p.settings.format, p.checkKey, p.flow
 	p.configure(d, &replica)
-	if err := d.Open(replica, &loops{p, node.ClockTable{}}, p.transport, p.users); err != nil {
+	if err := d.Open(replica, stuckLoops{&loops{p, node.ClockTable{}}}, p.transport, p.users); err != nil {
 		return err
 	}
 	p.open, p.opening = true, false

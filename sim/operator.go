@@ -9,6 +9,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 )
 
 var operatorWorkload = workload{
@@ -17,7 +18,10 @@ var operatorWorkload = workload{
 	setUp:  func(w *World) { w.operator = newOperator(w) },
 	start:  func(w *World) { w.operator.startDrills() },
 	finish: func(w *World) { w.operator.finish() },
-	probes: rarities{probeChangeImpossible: common, probeCommandRejected: common, probeOneWilling: {Default: 60, Placement: 30}},
+	probes: rarities{
+		probeChangeImpossible: common, probeCommandRejected: common, probeOneWilling: {Default: 60, Placement: 30},
+		probeCommandInShutdown: common, probeQueryFailed: common,
+	},
 }
 
 const probeChangeImpossible node.Probe = "operator: change not possible"
@@ -34,6 +38,9 @@ type operator struct {
 	leaving     []*process    // that are being removed, emptied or restarted
 	tooFewUntil time.Duration // see keepsTooFew
 	retrying    string        // the latest failure of a command that is still being retried
+
+	began        event.Feed[*process] // a command has reached this machine
+	failingQuery map[*process]int     // which of a machine's next queries of its replicas times out; 0 if none does
 
 	undrains    map[*process]int           // the commands in progress that undrain a machine
 	undrainedAt map[*process]time.Duration // when the latest one ended
@@ -56,7 +63,7 @@ func (t *memberTask) removed() []node.NodeID {
 func newOperator(w *World) *operator {
 	return &operator{
 		world: w, random: engine.NewRandom(w.plan.environment(), "operator"), drills: engine.NewRandom(w.plan.environment(), "drills"),
-		undrains: map[*process]int{}, undrainedAt: map[*process]time.Duration{},
+		undrains: map[*process]int{}, undrainedAt: map[*process]time.Duration{}, failingQuery: map[*process]int{},
 	}
 }
 
@@ -409,11 +416,15 @@ func (o *operator) runAt(p *process, name string, timeout time.Duration, run adm
 			then(err)
 		})
 	}
-	if !p.open || p.paused || p.stopping {
+	if !p.open || p.paused { // the admin endpoint serves until the end of a shutdown
 		finish(errRefused)
 		return
 	}
 	p.printf("admin command %s", name)
+	o.began.Publish(p)
+	if p.stopping {
+		w.probe(probeCommandInShutdown)
+	}
 	p.tasks.begin(func() {
 		err := errReset // if the process ends
 		defer func() { finish(err) }()

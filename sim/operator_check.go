@@ -118,10 +118,14 @@ func unlessJoined(p *process) string {
 
 func checkCommandsSucceed(w *World) {
 	r := engine.NewRandom(w.plan.environment(), "commands at rest")
-	if !w.plan.trials || !r.Chance(50) {
+	if !w.plan.trials {
 		return
 	}
 	at, other := oneOf(r, w.cluster()...), oneOf(r, w.cluster()...)
+	if r.Chance(50) {
+		w.verdicts.surveyWithFailedQuery(at)
+		return
+	}
 	mustSucceed(at, "members", listMembers)
 	mustSucceed(at, "key create", rewriteUsers)
 	mustSucceed(at, "queue list", func(ctx context.Context, at *process) error {

@@ -26,6 +26,7 @@ func (o *operator) startDrills() {
 	if !w.plan.drills {
 		return
 	}
+	o.disturbCommands()
 	o.tryInvalid()
 	if w.plan.Script != nil { // it has the steps
 		return

@@ -162,7 +162,7 @@ func (a *absenceTrial) long(r engine.Random) {
 // disturb lets one thing happen during the throttled snapshot, and waits for its end.
 func (a *absenceTrial) disturb(r engine.Random, others []*process) {
 	w, when := a.world, "of a burst of writes"
-	switch r.IntN(4) {
+	switch r.IntN(5) {
 	case 0:
 		a.miss(3 * backlogMessages)
 	case 1:
@@ -180,6 +180,12 @@ func (a *absenceTrial) disturb(r engine.Random, others []*process) {
 	case 3:
 		when = "of its replacement"
 		a.outgrowDisk()
+	case 4: // the next leader must finish the snapshot before it hands the shard back
+		when = "of a change of leader"
+		for _, drained := range []bool{true, false} {
+			a.leader.setDrained(drained)
+			w.Until(w.Now()+2*w.plan.failover(), nil)
+		}
 	}
 	a.throttled = false
 	a.awaitCaughtUp(when, catchingUp)

@@ -17,6 +17,7 @@ var promiseWorkload = workload{
 		checkLeaderPromises(w, checkSpace(w), checkShutdowns(w))
 		checkMemberPromises(w)
 		checkFencing(w)
+		checkProhibitions(w)
 	},
 	probes: rarities{
 		probeGroupInDrain: {Placement: 30}, probeGroupInShutdown: {Placement: 100}, probeGroupOnLowDisk: {Placement: 50},

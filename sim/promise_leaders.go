@@ -56,7 +56,8 @@ func checkLeaderPromises(w *World, lowOnSpace, stopping *promise[*process]) {
 		return ""
 	})
 	enforce(stopping, &w.on.RaftSent, func(p *process, since time.Duration, m event.RaftMessage) string {
-		if m.Kind == raftpb.MsgPreVote && m.Machine == p.id && w.Now() > since+w.plan.cluster.tick && w.wasFaultless([]*process{p}, since) {
+		campaigns := m.Kind == raftpb.MsgPreVote || m.Kind == raftpb.MsgVote && m.Transfer
+		if campaigns && m.Machine == p.id && w.Now() > since+w.plan.cluster.tick && w.wasFaultless([]*process{p}, since) {
 			return fmt.Sprintf("node %d campaigns in %v", p.id, model.Shard(m.Shard))
 		}
 		return ""

@@ -10,6 +10,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 )
 
 // change asks a node for a change of shard 0 and lets the world go on until it is answered.
@@ -125,7 +126,8 @@ func TestARemovalOfWhichTheLeaderAloneKnowsIsNotAnswered(t *testing.T) {
 			func(err error) { answers = append(answers, err) })
 	})
 	s.Until(s.Now()+recoveryTime, func() bool { return !slices.Contains(replica.Status().Members.Voters, removed) })
-	if v := engine.Catch(func() { checkConfirmed(s.World, leader, 0, node.MemberID(removed)) }); v == nil || v.Guarantee != model.Live {
+	done := event.Change{Replica: leader.replica(0), MemberChange: node.MemberChange{Kind: node.RemoveMember, Member: node.MemberID(removed)}}
+	if v := engine.Catch(func() { s.on.ChangeFinished.Publish(done) }); v == nil || v.Guarantee != model.Live {
 		t.Errorf("the leader must not say yet that it is done: %v", v)
 	}
 	s.network.partition(func(from, to int) bool { return from == int(leader.id)-1 || to == int(leader.id)-1 })

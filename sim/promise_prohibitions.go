@@ -1,0 +1,271 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/disk"
+	"sqsd/node/store"
+	"sqsd/sim/internal/check"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
+)
+
+// A prohibition is a rule of the form "never do X". Breaking one usually does harm only if a fault follows at the wrong moment, so each
+// is checked on the event in which X would happen. A prohibition that holds only for a time is a promise.
+
+func checkProhibitions(w *World) {
+	on, removals := &w.on, followRemovals(w)
+	forbid(w, &on.RaftSent, model.Durable, unsyncedResponse)
+	forbid(w, &on.RaftSent, model.Live, uselessCampaign)
+	forbid(w, &on.Probed, model.Live, balancingDuringSnapshot)
+	forbid(w, &on.SnapshotInstalled, model.Live, unthrottledSnapshot)
+	forbid(w, &on.ChangeAccepted, model.Live, removalBeforeCatchUp)
+	forbid(w, &on.ChangeAccepted, model.Live, deadLearner)
+	forbid(w, &on.ChangeFinished, model.Live, removals.earlyConfirmation)
+	forbid(w, &on.Probed, model.Live, removals.earlyDeletion)
+	forbid(w, &on.retried, model.AtMostOnce, unsafeRetry)
+	forbidConcurrentChanges(w)
+}
+
+// forbid checks a prohibition on every event of a feed. broken describes how the event breaks it, or returns "".
+func forbid[E any](w *World, feed *event.Feed[E], g model.Guarantee, broken func(*World, E) string) {
+	feed.Subscribe(func(e E) {
+		if how := broken(w, e); how != "" {
+			engine.Violate(g, "", "%s", how)
+		}
+	})
+}
+
+// withoutEntries lets store.OpenLog read only the meta record and the hard state.
+type withoutEntries struct{ disk.Reader }
+
+func (withoutEntries) Scan(_, _ []byte, _ func(key, value []byte) bool) error { return nil }
+
+// syncedLog returns the meta record and hard state that a member would keep in a power cut. It returns nil if the member's log has been
+// replaced or damaged.
+func (w *World) syncedLog(shard node.ShardID, id node.MemberID) *store.Log {
+	p := w.byNode(id.Node())
+	if p == nil || p.marker.Node != id.Node() || p.loss != nil && !p.loss.rejoined {
+		return nil
+	}
+	l, found, err := store.OpenLog(shard, withoutEntries{p.disk.Log.Durable()}, 0, node.NextFormat)
+	if !found || err != nil || l.Meta().Member > id {
+		return nil
+	}
+	return l
+}
+
+// lacksEntry reports whether a member's synced log ends before an index.
+func (w *World) lacksEntry(shard node.ShardID, id node.MemberID, index uint64) (lacks bool) {
+	l := w.syncedLog(shard, id)
+	if lacks = l != nil && l.Meta().Index < index; lacks {
+		_ = store.ScanReadable(w.byNode(id.Node()).disk.Log.Durable(), shard, index, index+1, node.NextFormat, func(*raftpb.Entry) bool {
+			lacks = false
+			return false
+		})
+	}
+	return lacks
+}
+
+// unsyncedResponse: a replica never acknowledges a term, a vote or an entry that is not on stable storage. A write of a later term may
+// already have replaced them. Reading the disk is slow, so only some of the entries are checked.
+func unsyncedResponse(w *World, m event.RaftMessage) string {
+	isVote := m.Kind == raftpb.MsgVoteResp
+	if m.Reject || !isVote && (m.Kind != raftpb.MsgAppResp || m.Index%8 != 0) {
+		return ""
+	}
+	var what string
+	switch l := w.syncedLog(m.Shard, m.From); {
+	case l == nil, l.HardState().GetTerm() > m.Term:
+		return ""
+	case l.HardState().GetTerm() < m.Term:
+		what = "the term"
+	case isVote && l.HardState().GetVote() != uint64(m.To):
+		what = "its vote"
+	case !isVote && w.lacksEntry(m.Shard, m.From, m.Index):
+		what = fmt.Sprint("entry ", m.Index)
+	default:
+		return ""
+	}
+	return fmt.Sprintf("node %d responded in term %d of %v before %s was on stable storage", m.Machine, m.Term, model.Shard(m.Shard), what)
+}
+
+// uselessCampaign: a replica never campaigns once it knows that it was removed or has diverged.
+func uselessCampaign(w *World, m event.RaftMessage) string {
+	if m.Kind != raftpb.MsgPreVote {
+		return ""
+	}
+	if s := &w.machine(m.Machine).member(int(m.Shard)).status; s.Member == m.From && (s.Removed || s.Diverged) {
+		return fmt.Sprintf("node %d campaigns in %v, although its replica is removed or has diverged", m.Machine, model.Shard(m.Shard))
+	}
+	return ""
+}
+
+// balancingDuringSnapshot: a fit leader never hands over while it sends a snapshot, which its successor would start again.
+func balancingDuringSnapshot(w *World, e event.Probe) string {
+	if e.Name != node.ProbeLeadershipToPreferred {
+		return ""
+	}
+	p := w.machine(e.Machine)
+	s := p.member(int(e.Shard)).replica.Status()
+	i := slices.IndexFunc(s.Lags, func(l node.Lag) bool { return l.CatchUp != nil && l.CatchUp.Snapshot })
+	if i < 0 || s.Drained || s.Diverged || p.disk.Space() != node.SpaceOK || w.causes.hadNoSpace(p) ||
+		p.daemon.Fitness.IsSlow(p.marker.Node) {
+		return ""
+	}
+	return fmt.Sprintf("node %d gives up the leadership of %v during its snapshot for node %d", p.id, model.Shard(e.Shard), s.Lags[i].Node)
+}
+
+// unthrottledSnapshot: a snapshot never exceeds --move-rate while the other voters are up.
+func unthrottledSnapshot(w *World, e event.Snapshot) string {
+	a := w.absence
+	if a == nil || !a.throttled || a.snapshots != 1 || a.absent.replica(a.shard) != e.Replica || w.plan.cluster.chunk > 2*backlogBody {
+		return ""
+	}
+	isDown := func(p *process) bool { return !p.open }
+	if took := w.Now() - a.absent.startedAt; took < slowCopy/4 && !slices.ContainsFunc(w.having(a.shard), isDown) {
+		return fmt.Sprintf("node %d received %v in %v, but --move-rate allows that only in %v", e.Machine, model.Shard(e.Shard), took, slowCopy)
+	}
+	return ""
+}
+
+// removalBeforeCatchUp: a leader never removes a voter while the others need one that is far behind for their quorum. A voter without disk
+// space may lag, because it accepts entries only once it is needed.
+func removalBeforeCatchUp(w *World, e event.Change) string {
+	const farBehind = 14 // entries: the permitted lag, and what the leader has applied since its decision
+	s := &w.machine(e.Machine).member(int(e.Shard)).status
+	if e.Kind != node.RemoveMember || !s.Members.IsVoter(e.Member.Node()) || s.Applied <= farBehind {
+		return ""
+	}
+	current := slices.DeleteFunc(slices.Clone(s.Members.Voters), func(id node.NodeID) bool {
+		return id == e.Member.Node() || w.lacksEntry(e.Shard, s.Members.ID(id), s.Applied-farBehind) && !w.causes.hadNoSpace(w.byNode(id))
+	})
+	if len(current) >= check.Quorum(len(s.Members.Voters)-1) {
+		return ""
+	}
+	return fmt.Sprintf("node %d began to remove node %d from %v, but of the voters %v only %v would remain with nearly the whole log",
+		e.Machine, e.Member.Node(), model.Shard(e.Shard), s.Members.Voters, current)
+}
+
+// deadLearner: a leader never adds a replica on a node that it must know to be down.
+func deadLearner(w *World, e event.Change) string {
+	p, from := w.byNode(e.Member.Node()), w.Now()-cutNoticed
+	if e.Kind != node.AddMember || e.By != "" || p == nil || p.alive || p.silentSince > from ||
+		!w.wasFaultless([]*process{w.machine(e.Machine)}, p.silentSince) {
+		return ""
+	}
+	return fmt.Sprintf("node %d adds a replica of %v on node %d, which has been down for %v", e.Machine, model.Shard(e.Shard), p.id,
+		w.Now()-p.silentSince)
+}
+
+// forbidConcurrentChanges: a leader never begins a membership change before its previous one has ended.
+func forbidConcurrentChanges(w *World) {
+	open := map[event.Replica]int{} // requests without an outcome; after a round of work, all of them have been accepted
+	w.on.ReplicaOpening.Subscribe(func(r event.Replica) { delete(open, r) })
+	w.on.ChangeRequested.Subscribe(func(e event.Change) { open[e.Replica]++ })
+	w.on.ChangeFinished.Subscribe(func(e event.Change) { open[e.Replica]-- })
+	forbid(w, &w.on.ChangeAccepted, model.Live, func(_ *World, e event.Change) string {
+		if open[e.Replica] > 1 {
+			return fmt.Sprintf("node %d has begun %d membership changes of %v at once", e.Machine, open[e.Replica], model.Shard(e.Shard))
+		}
+		return ""
+	})
+}
+
+// removals are the committed removals of voters since their group's latest recovery. Until a quorum of the remaining voters has synced
+// the commit index of one, they may need the removed member's vote.
+type removals [groupIDs]map[node.MemberID]removal
+
+type removal struct {
+	after uint64 // an entry that precedes it
+	left  node.Members
+	at    time.Duration
+}
+
+func followRemovals(w *World) *removals {
+	var all removals
+	var applied [groupIDs]uint64
+	w.on.GroupAdvanced.Subscribe(func(e event.Progress) { applied[e.Shard] = e.Status.Applied })
+	w.on.MembersChanged.Subscribe(func(e event.Members) {
+		if e.Before.IsEmpty() {
+			all[e.Shard] = map[node.MemberID]removal{}
+		}
+		for _, id := range e.Before.Voters {
+			if !e.After.IsVoter(id) && !w.disaster.running {
+				all[e.Shard][e.Before.ID(id)] = removal{applied[e.Shard], e.After, w.Now()}
+			}
+		}
+	})
+	return &all
+}
+
+func (all *removals) unlessSynced(w *World, by event.Replica, act string, id node.MemberID) string {
+	r, found := all[by.Shard][id]
+	know := slices.DeleteFunc(slices.Clone(r.left.Voters), func(voter node.NodeID) bool {
+		l := w.syncedLog(by.Shard, r.left.ID(voter))
+		return l != nil && l.HardState().GetCommit() <= r.after && w.byNode(voter).startedAt < r.at // a start also reads it from the state
+	})
+	if !found || len(know) >= check.Quorum(len(r.left.Voters)) || w.disaster.running {
+		return ""
+	}
+	return fmt.Sprintf("node %d %s, but of the voters %v only %v have synced that node %d has left %v", by.Machine, act, r.left.Voters, know,
+		id.Node(), model.Shard(by.Shard))
+}
+
+// earlyConfirmation: a leader never confirms a removal earlier, because the operator then stops the node.
+func (all *removals) earlyConfirmation(w *World, e event.Change) string {
+	if !e.IsRemoved() {
+		return ""
+	}
+	return all.unlessSynced(w, e.Replica, "confirmed a removal", e.Member)
+}
+
+// earlyDeletion: a removed member never deletes its replica earlier.
+func (all *removals) earlyDeletion(w *World, e event.Probe) string {
+	if e.Name != node.ProbeRejoined {
+		return ""
+	}
+	return all.unlessSynced(w, e.Replica, "deletes its replica", w.machine(e.Machine).status(int(e.Shard)).Member)
+}
+
+// unsafeRetry: a node retries a request only once, after the loss of its leader, and never if it could take effect twice.
+func unsafeRetry(_ *World, e nodeRetry) string {
+	var why string
+	_, isReceive := e.request.(*wire.ReceiveMessageRequest)
+	switch err := e.op.result.Err; {
+	case e.op.submits > 2:
+		why = "it had done so before"
+	case err == nil || !err.LeaderLost:
+		why = "it had not lost its leader"
+	case !isReceive && inspect.DeletedHandles(e.request) == nil && e.request.By().Attempt.Number == 0:
+		why = "no leader can recognize that"
+	default:
+		return ""
+	}
+	return fmt.Sprintf("node %d retried %s, operation %d, although %s", e.op.node.id, e.request.Action(), model.OperationID(e.op.ID), why)
+}
+
+// forbidEarlyRepairs returns a promise that begins when the cluster is healthy: whatever fails next, no replica is replaced before
+// --replace-after has passed. Its subject is that setting.
+func forbidEarlyRepairs(w *World) *promise[time.Duration] {
+	healthy := newRegistryPromise[time.Duration](w, "--replace-after has not passed: the cluster was healthy")
+	healthy.guarantee = model.Live
+	enforce(healthy, &w.on.MembersChanged, func(wait, since time.Duration, e event.Members) string {
+		if len(e.After.Learners) > 0 && w.Now() < since+wait-2*beatEvery {
+			return fmt.Sprintf("%v gets a new replica on node %d", model.Shard(e.Shard), e.After.Learners[0])
+		}
+		return ""
+	})
+	w.on.MembersChanged.Subscribe(func(event.Members) { healthy.endAll() })
+	w.on.RegistryChanged.Subscribe(func(*controller.Registry) { healthy.endAll() })
+	return healthy
+}
