@@ -163,9 +163,8 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 		up.Close()
 	}
 	response := stream{down, func() {
-		if cancel(nil); !down.ended {
-			w.After(w.network.streamDelay(p, peer), func() { stopServing(errReset) })
-		}
+		cancel(nil)
+		w.After(w.network.streamDelay(p, peer), func() { stopServing(errReset) }) // also after a reset, which ends both directions
 	}}
 	if err := down.next(); err != nil && err != io.EOF {
 		response.Close()
