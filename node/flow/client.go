@@ -109,6 +109,16 @@ func (c *Client) AdmitFilters(ctx context.Context, topic string, bytes int) (*Ti
 	return c.c.await(ctx, c.c.filters, topic, filterGrowth*bytes, c.c.cfg.CallTimeout, wire.ReasonFilterMemory.Err())
 }
 
+// SizeIsLimit reports that the admitted size is only an upper bound, from which no pace follows. While others wait, the body must then
+// arrive without pauses, and within the same time as any other.
+func (c *Client) SizeIsLimit() {
+	if t := c.transfer; t != nil {
+		c.c.mu.Lock()
+		defer c.c.unlock()
+		t.dueAt = t.progressAt + c.c.transferTime()
+	}
+}
+
 // Shrink returns the excess memory of a body that is smaller than was admitted, because its size was unknown.
 func (c *Client) Shrink(bytes int) {
 	c.request.shrink(requestCopies * bytes)

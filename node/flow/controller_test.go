@@ -115,6 +115,35 @@ func TestSlowReaders(t *testing.T) {
 	}
 }
 
+func TestBodyOfUnknownSizeHasTheSameTimeAsAnyOther(t *testing.T) {
+	for _, test := range []struct {
+		name               string
+		perSecond, seconds int
+		aborted            bool
+	}{
+		{"complete in time", 1000, 20, false},
+		{"too long", 1000, 24, true},
+		{"stalled", 0, 4, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c, conn := newController(), &abortRecorder{}
+			client := c.NewClient(conn)
+			client.Admit(t.Context(), "q", wire.DefaultMaxBodyBytes)
+			client.SizeIsLimit()
+			fill(c.requests, "q")
+			c.requests.Wait("q", 1, func() {})
+			for range test.seconds {
+				time.Sleep(time.Second)
+				client.Progress(test.perSecond)
+			}
+			if client.End(true); conn.aborted.Load() != test.aborted {
+				t.Errorf("%s: aborted is %t", test.name, !test.aborted)
+			}
+			time.Sleep(time.Second) // the watcher ends
+		})
+	}
+}
+
 func TestShutdownRejectsWaitingSends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newController()

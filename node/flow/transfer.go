@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"slices"
@@ -23,6 +24,7 @@ type transfer struct {
 	bytes      int
 	progressAt time.Duration
 	onPaceAt   time.Duration // the time that the progress so far has earned; never in the future
+	dueAt      time.Duration // when a body of unknown size must be complete; 0 if the size is known
 	place      *list.Element
 }
 
@@ -49,7 +51,8 @@ func (c *Controller) advanceTransfer(t *transfer, bytes int) {
 	now := c.rt.Elapsed()
 	c.mu.Lock()
 	defer c.unlock()
-	t.progressAt, t.onPaceAt = now, min(now, t.onPaceAt+c.transferTime()*time.Duration(bytes)/time.Duration(t.bytes))
+	earned := cmp.Or(t.dueAt, t.onPaceAt+c.transferTime()*time.Duration(bytes)/time.Duration(t.bytes))
+	t.progressAt, t.onPaceAt = now, min(now, earned)
 }
 
 func (c *Controller) endTransfer(t *transfer) {

@@ -58,6 +58,8 @@ func (c *connection) Admit(r *http.Request, u httpapi.Upload) *wire.Error {
 	})
 	if err != nil {
 		c.countShed(ctx)
+	} else if r.ContentLength < 0 {
+		c.body.SizeIsLimit()
 	}
 	return err
 }
