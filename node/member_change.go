@@ -132,6 +132,8 @@ func (r *Replica) startChange(a requestedChange) error {
 		return ErrNotMember
 	case m.IsOnly(id):
 		return ErrLastVoter
+	case id == r.cfg.Node && r.awaitsCatchUp():
+		return ErrBusy
 	case id == r.cfg.Node:
 		r.probe(ProbeLeaderSelfRemoval)
 		r.transferLeadership()
@@ -157,6 +159,12 @@ func (r *Replica) changeInProgress() bool {
 func (r *Replica) quorumWithout(id NodeID, counts func(NodeID) bool) bool {
 	left := slices.DeleteFunc(slices.Clone(r.members.Voters), func(v NodeID) bool { return v == id })
 	return topology.HasQuorum(left, func(v NodeID) bool { return v == r.cfg.Node || counts(v) })
+}
+
+// awaitsCatchUp reports whether a lagging voter would keep a successor from removing this leader. Leadership might then return at once, and
+// each transfer would restart that voter's snapshot.
+func (r *Replica) awaitsCatchUp() bool {
+	return r.quorumWithout(r.cfg.Node, r.respondsToPings) && !r.quorumWithout(r.cfg.Node, r.canJoinQuorum)
 }
 
 // canJoinQuorum reports whether a voter is reachable, needs no snapshot and has nearly the whole log. A voter that is low on disk space may

@@ -169,8 +169,10 @@ func TestRemovalWaitsForLaggingVoter(t *testing.T) {
 	for range 12 {
 		w.do(leader, sendTo("q", "a"))
 	}
-	if err, _ := leader.change(RemoveMember, 3); !errors.Is(err, ErrBusy) {
-		t.Fatalf("removal while node 2 lags: %v, want %v", err, ErrBusy)
+	for _, id := range []MemberID{3, leader.member} {
+		if err, _ := leader.change(RemoveMember, id); !errors.Is(err, ErrBusy) {
+			t.Fatalf("removal of node %d while node 2 lags: %v, want %v", id, err, ErrBusy)
+		}
 	}
 	w.lose = func(packet) bool { return false }
 	w.run(leader.electionTimeout())
