@@ -34,6 +34,8 @@ func (r *Replica) startClock() {
 	c.own, c.opened = r.ownOffset(), r.elapsed()
 	c.nextTick = c.opened
 	r.tickClusterTime()
+	// Ticks count from the clock's origin, so that a simulated uptime ages them too. All periodic pings are due at the first one.
+	c.ticks = uint64(c.opened/r.cfg.Tick) / ownPingTicks * ownPingTicks
 	r.env.Clock.WakeAt(c.nextTick)
 }
 

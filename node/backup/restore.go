@@ -34,6 +34,7 @@ func Restore(ctx context.Context, c Cluster, selection Selection, in io.Reader) 
 	if c.Survey == nil {
 		c.adapt(selection)
 	}
+	c.WindowBytes = cmp.Or(c.WindowBytes, defaultWindowBytes)
 	ctx, cancel := c.Runtime.WithCancel(ctx)
 	defer cancel(nil)
 	r := &restorer{

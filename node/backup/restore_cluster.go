@@ -24,6 +24,7 @@ type Cluster struct {
 	Settled         int    // number of shards whose splits are complete
 	Account, Region string // this node's settings, which apply before format 4
 	MaxQueueBytes   uint64 // the default size limit, or 0
+	WindowBytes     int    // bounds the messages that are read while the previous ones are being sent; 0 means 1 MiB
 	Keys            Keys   // may be nil
 	// Survey returns the status of every shard, in order. It reflects all commands that completed before the call.
 	Survey func(context.Context) ([]node.Status, error)

@@ -10,12 +10,10 @@ import (
 	"sqsd/wire"
 )
 
-const (
-	// maxBytes bounds a batch. A larger message is sent alone.
-	maxBytes = 768 << 10
-	// windowBytes bounds the messages that are read while the previous ones are being sent.
-	windowBytes = 1 << 20
-)
+const defaultWindowBytes = 1 << 20
+
+// batchBytes bounds a batch. A larger message is sent alone.
+func batchBytes(windowBytes int) int { return windowBytes / 4 * 3 }
 
 // window holds the next messages to send. Queues proceed concurrently, and each queue's batches in order.
 type window struct {
@@ -32,7 +30,7 @@ type batch struct {
 	bytes     int
 }
 
-func (w *window) add(q *target, s *stream, t queue.Transfer, maxTransfers int) {
+func (w *window) add(q *target, s *stream, t queue.Transfer, maxTransfers, maxBytes int) {
 	all := w.batches[q]
 	if w.batches == nil {
 		w.batches = map[*target][]*batch{}
@@ -83,7 +81,7 @@ func (r *restorer) add(a *queue.BackupMessage) error {
 		route := r.route(q.Name)
 		r.touched[route[slices.IndexFunc(route, r.waits)]] = true
 	}
-	if r.window.add(q, s, t, r.maxTransfers); r.window.bytes >= windowBytes {
+	if r.window.add(q, s, t, r.maxTransfers, batchBytes(r.WindowBytes)); r.window.bytes >= r.WindowBytes {
 		r.flush()
 	}
 	return context.Cause(r.ctx)

@@ -96,6 +96,7 @@ func TestImportCountsAttributesTowardTheSizeOfABatch(t *testing.T) {
 			QueueRef: wire.QueueRef{Name: jobs}, NewMessage: wire.NewMessage{MessageBody: "short", MessageAttributes: large},
 		})
 	}
+	maxBytes := batchBytes(defaultWindowBytes)
 	if got := c.restore(source.backup(whole, 0, 1), Selection{}); got.Messages != 20 || c.largest > maxBytes {
 		t.Errorf("imported %d of 20 messages in commands of up to %d bytes, want at most %d", got.Messages, c.largest, maxBytes)
 	}

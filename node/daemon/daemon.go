@@ -41,6 +41,7 @@ type Config struct {
 	ReplicationFactor int // 0 for all nodes
 	ReplaceAfter      time.Duration
 	MoveRate          int // see host.Config
+	ImportWindow      int // see backup.Cluster.WindowBytes
 
 	Runtime task.Runtime
 	CPUTime func() time.Duration // the processor time that the process has used
@@ -194,6 +195,14 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	d.openedAt.Store(new(d.rt.Elapsed()))
 	d.health.open.Store(true)
 	return nil
+}
+
+// uptime returns the time since Open succeeded, or 0. Before that the node has had no contact with its peers.
+func (d *Daemon) uptime() time.Duration {
+	if opened := d.openedAt.Load(); opened != nil {
+		return d.rt.Elapsed() - *opened
+	}
+	return 0
 }
 
 // userShards gives the user database access to all shards, including those that this node has not heard of yet.

@@ -13,7 +13,7 @@ const contactWithin = 2 * time.Second
 // mayBeFenced reports whether some peer has not had the time to tell this node that it was declared lost. One handshake is not enough,
 // because that peer may be lost too. The wait is limited, because a shard must not depend on nodes that do not hold it.
 func (d *Daemon) mayBeFenced() bool {
-	if opened := d.openedAt.Load(); opened != nil && d.rt.Elapsed()-*opened >= contactWithin {
+	if d.uptime() >= contactWithin {
 		return false
 	}
 	lost := d.Peers.Lost()

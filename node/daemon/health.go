@@ -97,7 +97,7 @@ func (d *Daemon) ready(groups []node.Status) error {
 	// The only voter of the registry's home has the latest version, and may have no peer left to ask. That of another shard stops waiting
 	// for its peers, because no other node can serve the shard.
 	leadsAlone := func(s node.Status) bool { return s.Leading && s.Members.IsOnly(d.Marker.Node) }
-	isInformed := d.Members.IsInformed() || leadsAlone(*home) || d.rt.Elapsed() > informTimeout && slices.ContainsFunc(all, leadsAlone)
+	isInformed := d.Members.IsInformed() || leadsAlone(*home) || d.uptime() > informTimeout && slices.ContainsFunc(all, leadsAlone)
 	switch {
 	case d.health.stopping.Load():
 		return errStopping

@@ -128,5 +128,6 @@ func (r *Reconciler) Downtime(id node.NodeID) time.Duration {
 	if id == r.cfg.Self || r.cfg.Network.Reaches(id) {
 		return 0
 	}
-	return cmp.Or(r.cfg.Network.Downtime(id), r.rt.Elapsed(), 1) // a node without a known address has been down since this one started
+	// A node without a known address has been down since this one started.
+	return cmp.Or(r.cfg.Network.Downtime(id), r.rt.Elapsed()-r.started, 1)
 }

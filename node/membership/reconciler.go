@@ -111,6 +111,7 @@ type Connections interface {
 type Reconciler struct {
 	cfg      Config
 	rt       task.Runtime
+	started  time.Duration
 	gossip   gossip
 	drains   drainOrder
 	joining  task.Signal // wakes the controller
@@ -130,7 +131,8 @@ func New(cfg Config) *Reconciler {
 		cfg.Lost = func() []node.NodeID { return nil }
 	}
 	return &Reconciler{
-		cfg: cfg, rt: cfg.Runtime, joining: cfg.Runtime.NewSignal(), asks: map[uint64]*task.Mailbox[response]{}, registry: &controller.Registry{},
+		cfg: cfg, rt: cfg.Runtime, started: cfg.Runtime.Elapsed(), joining: cfg.Runtime.NewSignal(),
+		asks: map[uint64]*task.Mailbox[response]{}, registry: &controller.Registry{},
 	}
 }
 

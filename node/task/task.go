@@ -24,7 +24,7 @@ type Runtime interface {
 	Go(func())
 	// Now returns the wall-clock time, which may jump. Use it for display, and Elapsed to measure durations.
 	Now() time.Time
-	// Elapsed returns the monotonic time since the node started.
+	// Elapsed returns the monotonic time since an arbitrary instant, which may be long before the node started.
 	Elapsed() time.Duration
 	// WithCancel is [context.WithCancelCause].
 	WithCancel(context.Context) (context.Context, context.CancelCauseFunc)
