@@ -255,7 +255,7 @@ func readBackup(file []byte) (a model.Backup, err error) {
 			a.Messages = append(a.Messages, model.BackupMessage{BackupState: model.BackupState{
 				Queue: m.Queue, ID: m.ID, Sent: m.Sent, FirstSent: m.FirstSent, Due: m.Due, FirstReceived: m.FirstReceived,
 				Receives: int(m.Receives), Group: m.Group, DeduplicationID: m.DeduplicationID, Sender: cmp.Or(m.Sender, account),
-				DeadLetterOf: m.DeadLetterOf, Body: m.Body,
+				DeadLetterOf: m.DeadLetterOf, Body: m.Body + string(m.Sealed),
 			}, Attributes: m.Attributes, System: m.System})
 			return nil
 		},

@@ -29,6 +29,7 @@ import (
 // runs the command again at another node. After a success it runs it once more, and then makes a backup: see backup_import_check.go.
 
 var importWorkload = workload{
+	stream: "import windows", draw: func(p *Plan, r engine.Random) { p.importWindow = oneOf(r, 400, 400, 1500, 1500, 1<<20) },
 	setUp:  func(w *World) { w.imports = newImports(w) },
 	finish: func(w *World) { w.imports.finish() },
 	probes: rarities{
@@ -65,6 +66,13 @@ const (
 	importRetryPause          = 300 * time.Millisecond
 )
 
+const importWindowSizes = 3
+
+// importWindow differs between nodes, so that the batches of a repeated import overlap the earlier ones, as with another selection.
+func (p *process) importWindow() int {
+	return p.world.plan.importWindow * (1 + int(p.id)%importWindowSizes)
+}
+
 // importSteps draws an import for some of the runs that have backups.
 func (p *Plan) importSteps() []FaultEvent {
 	r := engine.NewRandom(p.environment(), "imports")
@@ -94,6 +102,7 @@ type imports struct {
 func newImports(w *World) *imports {
 	all := &imports{world: w, restores: newRestores(w)}
 	w.on.Committed.Subscribe(func(e event.Command) { all.countProbes(e.Commit) })
+	w.on.Committed.Subscribe(all.checkBatch)
 	w.on.reporting.Subscribe(func(r *Report) { r.History.Operations = append(r.History.Operations, all.requests()...) })
 	return all
 }
@@ -348,6 +357,8 @@ func (i *importJob) copyQueue(q queue.BackupQueue) queue.BackupQueue {
 	return q
 }
 
+func importedID(number int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", number) }
+
 // copyMessage gives a message an identity of its own, because the checkers tell messages apart by ID and body.
 func (i *importJob) copyMessage(m queue.BackupMessage, number int, retention wire.Time) queue.BackupMessage {
 	if i.step.Delay > 0 {
@@ -357,7 +368,7 @@ func (i *importJob) copyMessage(m queue.BackupMessage, number int, retention wir
 		m.Sent, m.FirstSent, i.expired = m.Sent-retention-wire.Time((365*24*time.Hour).Milliseconds()), 0, i.expired+1
 	}
 	number += slices.Index(i.world.imports.jobs, i) * mostImported
-	m.Queue, m.ID = i.rename(m.Queue), fmt.Sprintf("00000000-0000-4000-8000-%012d", number)
+	m.Queue, m.ID = i.rename(m.Queue), importedID(number)
 	m.Body = fmt.Sprintf("m-%d-%d", importClient, number)
 	if m.DeduplicationID != "" {
 		m.DeduplicationID = m.ID

@@ -11,6 +11,7 @@ import (
 	"sqsd/node/backup"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
@@ -119,6 +120,21 @@ func (all *imports) countProbes(c *model.Commit) {
 	}
 }
 
+// checkBatch checks that a command of an import fits in a window, unless it has only one message.
+func (all *imports) checkBatch(e event.Command) {
+	cmd, ok := e.Request.(*queue.AcceptCommand)
+	if !ok || len(cmd.Transfers) < 2 || cmd.First == 0 || !e.Commit.Request.(*model.Accept).IsImport() {
+		return
+	}
+	bytes, limit := 0, importWindowSizes*all.world.plan.importWindow
+	for _, t := range cmd.Transfers {
+		bytes += len(t.Body())
+	}
+	if limit > 0 && bytes > limit {
+		all.world.findings.Overloaded("", "an import sent %d bytes of messages in one command, want at most %d", bytes, limit)
+	}
+}
+
 // pendingBytes is how much imports may have had pending at a shard since an instant. A batch can exceed the small limits of some plans.
 func (all *imports) pendingBytes(since time.Duration) (bytes int) {
 	for _, i := range all.jobs {
@@ -208,7 +224,6 @@ func (i *importJob) checkTopics(a *model.Backup) {
 
 // checkQueue checks that a backup has an imported queue with its settings, and its messages in order, except those that have expired.
 func (i *importJob) checkQueue(want model.BackupQueue, a *model.Backup, now wire.Time) {
-	w := i.world
 	settings := func(q model.BackupQueue) wire.Pairs { return keptAttributes(&i.content, want, q.Attributes) }
 	if !slices.ContainsFunc(a.Queues, func(got model.BackupQueue) bool {
 		return got.Name == want.Name && slices.Equal(settings(got), settings(want)) && slices.Equal(got.Tags, want.Tags)
@@ -216,6 +231,11 @@ func (i *importJob) checkQueue(want model.BackupQueue, a *model.Backup, now wire
 		engine.Violate(model.Durable, want.Name, "%s lacks the imported queue, or has other attributes or tags than %s",
 			a.Name, inspect.JSON(want))
 	}
+	i.checkMessages(want, a, now)
+}
+
+func (i *importJob) checkMessages(want model.BackupQueue, a *model.Backup, now wire.Time) {
+	w := i.world
 	elsewhere := func(m model.BackupMessage) bool { return m.Queue != want.Name }
 	got := slices.DeleteFunc(slices.Clone(a.Messages), elsewhere)
 	seconds, _ := strconv.Atoi(inspect.Attribute(want.Attributes, wire.AttrMessageRetentionPeriod))

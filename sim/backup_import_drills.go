@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -60,14 +59,15 @@ func checkCorruptBackup(file []byte, r engine.Random) {
 	}
 }
 
+const foreignRegion = "sa-east-9"
+
 // foreignBackup returns a file as a cluster in another region would have written it, and as an editor may have saved it. Its import must
 // have the same result.
 func foreignBackup(lines []byte, end backup.Summary) []byte {
-	const from = "sa-east-9"
 	for _, pair := range [][2]string{
-		{`"region":"` + region, `"region":"` + from},
-		{arnOf(""), wire.QueueARN(from, account, "")},
-		{topicRef("").TopicARN, wire.TopicARN(from, account, "")},
+		{`"region":"` + region, `"region":"` + foreignRegion},
+		{arnOf(""), wire.QueueARN(foreignRegion, account, "")},
+		{topicRef("").TopicARN, wire.TopicARN(foreignRegion, account, "")},
 	} {
 		definitions := bytes.Index(append(lines, `{"message"`...), []byte(`{"message"`)) // messages are not rewritten
 		lines = append(bytes.ReplaceAll(lines[:definitions], []byte(pair[0]), []byte(pair[1])), lines[definitions:]...)
@@ -89,6 +89,8 @@ func (i *importJob) rehearse(ctx context.Context, at *process) error {
 		plan.Messages+plan.Skipped+plan.Expired != len(i.content.Messages), i.successes > 0 && plan.Messages > 0:
 		engine.Violate(model.AtMostOnce, "", "the dry run before attempt %d to import %d queues, %d topics and %d messages reported %s",
 			i.attempts, len(i.content.Queues), len(i.content.Topics), len(i.content.Messages), inspect.JSON(plan))
+	case !strings.Contains(fmt.Sprint(plan.Warnings), foreignRegion):
+		engine.Violate(model.Durable, "", "the dry run of an import does not warn that its file is from the region %s", foreignRegion)
 	case i.attempts > 1:
 		return nil
 	case slices.ContainsFunc(i.world.seen.Log.All, isOwn):
@@ -146,56 +148,5 @@ func (r *restores) checkPartialBackup(ctx context.Context, at *process, shard no
 		err != nil && strings.Contains(err.Error(), "empty and waits for an import")
 	if isWrong && r.waits[shard] != nil && int(shard) < r.world.plan.cluster.first() {
 		engine.Violate(model.Durable, "", "a partial backup does not list the waiting %v as missing (error: %v)", model.Shard(shard), err)
-	}
-}
-
-// The run's own backups have only small, unencrypted messages. A fault-free run with drills ends with a dry run of another kind of file.
-
-var errLostKey = errors.New("its key is lost")
-
-// importKeys decrypt all bodies but those that end with errLostKey's text.
-type importKeys struct{}
-
-func (importKeys) Encrypt(req wire.Request) wire.Request { return req }
-
-func (importKeys) Verify(body string) error {
-	if strings.HasSuffix(body, errLostKey.Error()) {
-		return errLostKey
-	}
-	return nil
-}
-
-// checkEncryptedImport checks that a dry run counts messages of any size, and reports a missing key if and only if a message needs it.
-func checkEncryptedImport(w *World) {
-	if !w.plan.faultFree || !w.plan.drills || w.plan.hasLoad() { // after load, checkCapacity has filled the pools
-		return
-	}
-	const name, messages = "encrypted", 5
-	r := engine.NewRandom(w.plan.environment(), "encrypted import")
-	at, unreadable := oneOf(r, w.cluster()...), r.IntN(2*messages) // in half of the runs, none is
-	lines := backupLine("archive", backup.Header{Format: 1, ID: name, Account: account, Region: region})
-	lines = append(lines, backupLine("queue", queue.BackupQueue{Name: name})...)
-	for i := range messages {
-		m := queue.BackupMessage{Queue: name, ID: fmt.Sprintf("00000000-0000-4000-8000-%012d", i), Sent: at.hardware.wall()}
-		switch body := strings.Repeat("x", oneOf(r, 1, 100, 70<<10, 600<<10)); {
-		case i == unreadable:
-			m.Sealed = append(wire.EncryptedHeader{}.Append(nil), body+errLostKey.Error()...)
-		case r.Chance(70):
-			m.Sealed = append(wire.EncryptedHeader{}.Append(nil), body...)
-		default:
-			m.Body = body
-		}
-		lines = append(lines, backupLine("message", m)...)
-	}
-	file := sealBackup(lines, backup.Summary{Queues: 1, Messages: messages})
-	var got backup.Restored
-	mustSucceed(at, "import --dry-run", func(ctx context.Context, at *process) (err error) {
-		got, err = at.daemon.Restore(ctx, bytes.NewReader(file), backup.Selection{DryRun: true}, importKeys{})
-		return err
-	})
-	lacksKey := unreadable < messages
-	if got.Messages != messages || strings.Contains(fmt.Sprint(got.Problems), errLostKey.Error()) != lacksKey {
-		engine.Violate(model.Durable, "", "the dry run of an import of %d messages (a key is missing: %t) reported %s", messages, lacksKey,
-			inspect.JSON(got))
 	}
 }

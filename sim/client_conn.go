@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"sqsd/node"
@@ -11,20 +12,47 @@ import (
 	"sqsd/wire"
 )
 
-// Model of the HTTP front end: each request has a connection of its own, and passes through flow control as in the server. The size of a
-// body is that of its messages. A body takes no time, unless its client is slow and it exceeds the socket's buffer.
+// Model of the HTTP front end, which drives flow control as cmd/sqsd/internal/api does. Clients share a pool of connections to each node,
+// like the threads of an SDK or the clients of a proxy. The size of a body is that of its messages. A body takes no time, unless its client
+// is slow and it exceeds the socket's buffer.
 
 const (
 	socketBuffer = 64 << 10 / loadScale
+	bodyLimit    = wire.DefaultMaxBodyBytes / loadScale
 	bodyParts    = 8 // a slow client transfers a body in this many parts
 )
 
 // clientConn implements flow.Conn.
-type clientConn struct{ op *operation }
+type clientConn struct {
+	account *flow.Client
+	op      *operation // the current request, or the latest one
+	reused  bool
+}
 
-func (clientConn) Watch() {} // a hang-up always ends the request's context
+// exchange is what the front end knows of a request.
+type exchange struct {
+	phase   exchangePhase
+	since   time.Duration // the start of the phase
+	trusted bool          // it counts as authenticated before its body is read
+	watched bool          // the node has asked to be told of a hang-up
+}
 
-func (c clientConn) Abort() {
+type exchangePhase int
+
+const (
+	admitting exchangePhase = iota + 1
+	uploading
+	executing
+	responding
+)
+
+func (op *operation) enter(phase exchangePhase) {
+	op.http.phase, op.http.since = phase, op.client.world.Now()
+}
+
+func (c *clientConn) Watch() { c.op.http.watched = true } // a hang-up always ends the request's context
+
+func (c *clientConn) Abort() {
 	w := c.op.client.world
 	w.probe(probeSlowClientAborted)
 	c.op.node.printf("closes the connection of operation %d", c.op.ID)
@@ -32,16 +60,44 @@ func (c clientConn) Abort() {
 	c.op.hangUp()
 }
 
+// connect returns the most recently used idle connection to an operation's node, or a new one.
+func (op *operation) connect() (c *clientConn) {
+	if idle := &op.node.idleConns; len(*idle) > 0 {
+		c, *idle = (*idle)[len(*idle)-1], (*idle)[:len(*idle)-1]
+		c.op, c.reused = op, true
+		return c
+	}
+	c = &clientConn{op: op}
+	c.account = op.node.flow.NewClient(c)
+	return c
+}
+
+// isChunked reports whether a request has no Content-Length. The node then reserves the limit, and closes the connection afterwards.
+// Clients that stream a body slowly are the most likely not to know its size.
+func (op *operation) isChunked() bool {
+	return op.step.Size > socketBuffer && (op.ID%5 == 4 || op.step.Slow > 0 && !op.stalls() && op.ID%2 == 1)
+}
+
+// announcedBytes returns the size that a node must assume for a body until it has read it.
+func (op *operation) announcedBytes() int {
+	if op.isChunked() {
+		return max(bodyLimit, inspect.SentBytes(op.Request))
+	}
+	return inspect.SentBytes(op.Request)
+}
+
 // serve is the task of a request at its node.
 func (op *operation) serve(ctx context.Context) {
-	w, account := op.client.world, op.node.flow.NewClient(clientConn{op})
-	w.task.op = op
-	delivered := op.execute(flow.WithClient(ctx, account), account) && op.write(ctx, account)
-	account.End(delivered)
+	w, conn := op.client.world, op.connect()
+	w.task.op, op.http.trusted = op, conn.reused || w.plan.keys == 0 && op.Client%3 != 1
+	delivered := op.execute(flow.WithClient(ctx, conn.account), conn.account) && op.write(ctx, conn.account)
+	if conn.account.End(delivered); ctx.Err() == nil && !op.isChunked() {
+		op.node.idleConns = append(op.node.idleConns, conn)
+	}
 	op.forget()
 	switch result := op.result; {
 	case !delivered:
-		op.interrupted = true
+		op.interrupted, op.abandoned = true, op.abandoned || len(inspect.Received(result.Response)) > 0
 		w.After(op.hops.answer, op.end)
 	case !op.loses(LoseResponse):
 		w.After(op.hops.answer, func() { op.respond(result) })
@@ -50,17 +106,15 @@ func (op *operation) serve(ctx context.Context) {
 
 // execute reads the request and sets its result. It returns false if the connection was closed before the body was complete.
 func (op *operation) execute(ctx context.Context, account *flow.Client) bool {
-	bytes := inspect.SentBytes(op.Request)
 	err := op.node.admit(ctx, op.Request)
 	if err == nil {
-		err = account.Admit(ctx, op.Request.Resource().Key(), bytes)
+		err = op.admit(ctx, account)
 	}
 	if err == nil {
-		if !op.transfer(ctx, account, bytes) {
+		if !op.read(ctx, account) {
 			op.barred = true
 			return false
 		}
-		account.Received()
 		var resp wire.Response
 		if resp, err = op.node.api.Do(ctx, op.Request); err != nil {
 			op.client.world.on.failed.Publish(failedRequest{op, err})
@@ -68,34 +122,82 @@ func (op *operation) execute(ctx context.Context, account *flow.Client) bool {
 			op.checkReturned(resp)
 		}
 	}
-	if err != nil && op.result.Err == nil { // otherwise op.result has more
+	if op.checkWatched(err); err != nil && op.result.Err == nil { // otherwise op.result has more
 		op.result = node.Result{Err: err}
 	}
 	return true
 }
 
-// write writes the response, and reports whether it is complete.
+func (op *operation) admit(ctx context.Context, account *flow.Client) *wire.Error {
+	if op.enter(admitting); op.http.trusted {
+		return account.Admit(ctx, op.Request.Resource().Key(), op.announcedBytes())
+	}
+	return account.AdmitUnauthenticated(ctx, fmt.Sprint("address ", op.Client%4), op.announcedBytes())
+}
+
+// read reads an admitted body, and reports whether it is complete.
+func (op *operation) read(ctx context.Context, account *flow.Client) bool {
+	bytes := inspect.SentBytes(op.Request)
+	if op.enter(uploading); op.isChunked() {
+		op.node.printf("reads the chunked body of operation %d", op.ID)
+		account.SizeIsLimit()
+	}
+	if !op.transfer(ctx, account, bytes, bytes) {
+		return false
+	}
+	account.Received()
+	account.Shrink(bytes)
+	op.enter(executing)
+	return true
+}
+
+// write writes the response, and reports whether it is complete. Half of the clients that hang up reset their connection, so that the
+// write fails. The others only send a FIN.
 func (op *operation) write(ctx context.Context, account *flow.Client) bool {
 	bytes := inspect.ReturnedBytes(op.result.Response)
 	op.publishResponse()
-	account.Respond(bytes)
-	return op.transfer(ctx, account, bytes)
+	op.enter(responding)
+	account.Respond(encodedBytes(bytes))
+	if op.ended && ctx.Err() != nil && op.ID%2 == 0 {
+		return false
+	}
+	return op.transfer(ctx, account, bytes, encodedBytes(bytes))
 }
 
+// encodedBytes adds the escapes by which a response exceeds its messages.
+func encodedBytes(messages int) int { return messages + messages/16 }
+
 // transfer moves a body at the client's pace, and reports whether it is complete.
-func (op *operation) transfer(ctx context.Context, account *flow.Client, bytes int) bool {
-	op.client.world.on.buffered.Publish(buffer{op, bytes})
-	if op.step.Slow == 0 || bytes <= socketBuffer {
-		account.Progress(bytes)
+func (op *operation) transfer(ctx context.Context, account *flow.Client, messages, encoded int) bool {
+	op.client.world.on.buffered.Publish(buffer{op, messages})
+	if op.step.Slow == 0 || messages <= socketBuffer {
+		account.Progress(encoded)
 		return true
 	}
 	for range bodyParts {
 		if task.Sleep(ctx, &op.node.tasks, op.step.Slow/bodyParts) != nil {
 			return false
 		}
-		account.Progress(bytes / bodyParts)
+		account.Progress(encoded / bodyParts)
 	}
 	return true
+}
+
+// crossResponse makes some impatient clients hang up just as the replica responds with messages, which a random timeout rarely does.
+func (op *operation) crossResponse(c *node.Call) {
+	if op.step.Timeout == 0 || op.step.Timeout%3 != 1 {
+		return
+	}
+	done := c.Done
+	c.Done = func(r node.Result) {
+		if done(r); len(inspect.Received(r.Response)) > 0 && !op.ended {
+			op.client.world.After(0, func() {
+				op.node.printf("loses the client of operation %d", op.ID)
+				op.cancel()
+				op.end()
+			})
+		}
+	}
 }
 
 // buffer is the body that a node holds for an operation, in place of any earlier one.

@@ -21,6 +21,7 @@ type operation struct {
 	model.Operation
 	step    Step
 	hops    hops
+	http    exchange
 	client  *client
 	node    *process // nil until the load balancer has chosen one
 	hangUp  func()   // tells the node that the client has gone; nil until the node has it
@@ -37,7 +38,7 @@ type operation struct {
 	settled         bool          // the node has responded, or has crashed
 	settledAt       time.Duration // when that was
 	unavailable     *wire.Error   // the ServiceUnavailable that has reached the client; the call may still take effect
-	abandoned       bool          // its replica has given it up, and has to release what it receives
+	abandoned       bool          // its node has given it up, and has to release what it receives
 	endedByShutdown bool          // the node was stopping, and returned no messages
 	outsideCluster  bool          // a fenced sole voter executed it
 }
@@ -107,7 +108,7 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 	}
 	op.result = b.daemon.Host.Execute(ctx, req)
 	op.outsideCluster = op.result.At != (node.Position{}) && b.isFencedSoleVoter(op.result.At.Shard)
-	if ctx.Err() == nil && op.result.Err != nil && op.result.Err.Code == wire.ServiceUnavailable {
+	if op.result.Err != nil && op.result.Err.Code == wire.ServiceUnavailable {
 		op.abandoned = true
 	}
 	return copyMessages(op.result.Response, func(*wire.Message) {}), op.result.Err // package fanout would rewrite those of the history
@@ -116,20 +117,12 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 // serverRetries is added to the ID of an operation for the attempt that the node has retried.
 const serverRetries = 1_000_000
 
-// watchCancel notes whether a call that the node cancels was still open.
-func (op *operation) watchCancel(c *node.Call) {
-	done := c.Done
-	c.Done = func(r node.Result) {
-		op.abandoned = r.Err != nil && r.Err.Code == wire.ServiceUnavailable
-		done(r)
-	}
-}
-
 // publishResponse announces the response that the node begins to write.
 func (op *operation) publishResponse() {
 	w, result := op.client.world, op.result
 	_, isReceive := result.Response.(*wire.ReceiveMessageResponse)
 	op.endedByShutdown = isReceive && op.node.stopping && result.At == (node.Position{})
+	op.abandoned = op.abandoned || op.endedByShutdown
 	w.on.Responded.Publish(event.Response{Request: op.atNode(), Result: result, ByShutdown: op.endedByShutdown})
 	w.record(Event{Kind: EventResponse, Node: op.node.id, Operation: op.ID, Text: errorCode(result.Err)})
 	w.Trace.Hash(engine.KindResponse, uint64(op.node.id), digestResponse(result.Response, result.Err)^uint64(op.ID))

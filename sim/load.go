@@ -62,7 +62,7 @@ func (p *Plan) drawLoad(r engine.Random) {
 // burstSends is the number of sends in a burst. At the largest size they amount to four times the smallest budget.
 const burstSends = 120
 
-// addLoad draws a budget between the smallest and the default, and links down to the narrowest that G14 allows. Half of the bursts aim at
+// addLoad draws a budget between the smallest and the default, and links down to the narrowest that G14 allows. Most bursts aim at
 // one bottleneck, which independent draws would rarely saturate.
 func (p *Plan) addLoad(r engine.Random) {
 	entry := oneOf(r, p.nodes()...)
@@ -70,13 +70,16 @@ func (p *Plan) addLoad(r engine.Random) {
 		from: r.Duration(balancerStarts, p.Chaos/3), backlog: true, ramp: oneOf(r, 0, 500*time.Millisecond),
 		producers: burstSends, consumers: 40, large: 100, entry: entry,
 	}
-	switch r.IntN(4) {
+	switch r.IntN(5) {
 	case 0: // the links
 		l.entry = oneOf(r, 0, entry)
 		p.scaleDown(256<<20, 1)
 	case 1: // the response memory of one node
 		l.slowReaders, l.ramp = 100, 500*time.Millisecond
 		p.scaleDown(32<<20, 0)
+	case 2: // its request memory
+		l.slowSenders = 30
+		p.scaleDown(oneOf(r, 64<<20, 256<<20), 0)
 	default:
 		l.backlog, l.producers, l.consumers, l.large = r.Chance(60), oneOf(r, 20, burstSends), oneOf(r, 15, 40), oneOf(r, 10, 50, 100)
 		l.entry, l.slowSenders, l.slowReaders = oneOf(r, 0, entry), oneOf(r, 0, 5), oneOf(r, 0, 20, 100)

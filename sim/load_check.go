@@ -23,12 +23,12 @@ func checkOverload(a *availability) {
 	w := a.world
 	a.checkPortions()
 	a.checkOutboxes()
-	w.on.aborted.Subscribe(a.checkAborted)
+	checkConnections(w)
 	if !w.plan.hasLoad() {
 		return
 	}
 	checkLeadersStay(w)
-	checkSendsInFlight(w)
+	a.checkSendsInFlight()
 	if w.plan.faultFree {
 		a.checkPendingCopies()
 	}
@@ -84,9 +84,10 @@ func (a *availability) checkMemory() {
 }
 
 // checkSendsInFlight checks that excess sends wait where a rejection is still definite. A node of a fault-free run may have submitted two
-// full windows of a queue's sends, for its leader and a successor, and a few messages by which windows overshoot.
-func checkSendsInFlight(w *World) {
-	submitted, limit := map[*operation]int{}, w.plan.cluster.budget/16+6*largestMessage
+// full windows of a queue's sends, for its leader and a successor, and a few messages by which windows overshoot. Under a stable
+// leader it has only one window, whose size follows from its throughput.
+func (a *availability) checkSendsInFlight() {
+	w, submitted := a.world, map[*operation]int{}
 	w.on.submitted.Subscribe(func(op *operation) {
 		if op.step.Size == 0 || !w.plan.faultFree {
 			return
@@ -98,11 +99,28 @@ func checkSendsInFlight(w *World) {
 				total += submitted[other]
 			}
 		}
+		limit, since := w.plan.cluster.budget/16+6*largestMessage, time.Duration(w.clients.inFlight[op.node.id-1][0].Call)
+		if resource.Kind == wire.QueueKind && a.wasStable(since) && op.node.openedAt < since-w.plan.failover() {
+			limit = largestWindow(op.node) + 2*largestMessage
+		}
 		if total > limit {
 			w.findings.Overloaded(resource.Key(), "with operation %d, node %d has %d bytes of sends on their way to the log, want at most %d",
 				model.OperationID(op.ID), op.node.id, total, limit)
 		}
 	})
+}
+
+// largestWindow bounds a node's send windows by the sends that it has completed. The longest horizon is 500 ms, so a send loses at least
+// half of its weight in each halfLife.
+func largestWindow(p *process) int {
+	const halfLife = 400 * time.Millisecond
+	w, budget, bytes := p.world, p.world.plan.cluster.budget, 0
+	for _, op := range w.clients.history {
+		if op.node == p && op.settled && wire.IsSend(op.Request) {
+			bytes += max(documentedBytes(op.Request), 2*p.flow.SmallBody()) >> ((w.Now() - op.settledAt) / halfLife)
+		}
+	}
+	return min(max(bytes, budget/128), budget/32)
 }
 
 // checkPendingCopies counts the published bytes that have yet to reach the heavy queues, since a light topic waits behind them. They may
@@ -182,15 +200,6 @@ func (a *availability) checkPortions() {
 	})
 }
 
-// checkAborted checks that a node disconnects no client that transfers its body within four call timeouts.
-func (a *availability) checkAborted(op *operation) {
-	w := a.world
-	if w.causes.update(); op.step.Slow < 4*w.plan.cluster.callTimeout && w.causes.latest[op.node.id-1] < time.Duration(op.Call) {
-		w.findings.Overloaded(op.Request.Resource().Key(), "node %d disconnected the client of operation %d, which needs only %v for a body",
-			op.node.id, model.OperationID(op.ID), op.step.Slow)
-	}
-}
-
 // checkLightQueue checks that a request for the light queue waits for no more than the log entries that are already on the links. Credit
 // that a fault has lost delays it until the lease ends.
 func (a *availability) checkLightQueue(op *operation) {
@@ -240,6 +249,9 @@ func (op *operation) demand() int {
 		return int(r.MaxNumberOfMessages.Or(1)) * op.largestStored()
 	case *wire.PeekRequest:
 		return int(r.MaxResults.Or(wire.MaxPeekResults)) * op.largestStored()
+	}
+	if op.isChunked() {
+		return bodyLimit
 	}
 	return op.step.Size
 }

@@ -28,11 +28,8 @@ func checkCreditTaken(w *World) {
 	w.on.submitted.Subscribe(func(op *operation) {
 		require(&op.Operation, op.node, "size of the request", documentedBytes(op.Request), flow.SendBytes(op.Request))
 		if bytes := inspect.SentBytes(op.Request); bytes > 0 {
-			s := op.node.flow.Stats()
-			require(&op.Operation, op.node, "windows", bytes, s.WindowBytes)
-			if bytes > op.node.flow.SmallBody() {
-				require(&op.Operation, op.node, "request memory", bytes, s.RequestBytes)
-			}
+			require(&op.Operation, op.node, "windows", bytes, op.node.flow.Stats().WindowBytes)
+			op.checkBodiesCounted()
 		}
 	})
 	w.on.Responded.Subscribe(func(e event.Response) {
@@ -83,16 +80,17 @@ type fillerConn struct{}
 func (fillerConn) Watch() {}
 func (fillerConn) Abort() {}
 
-// checkCapacity checks that the main pools of an idle node admit exactly as much of the heavy queue as on a new node. It must run in a
-// task, and at the end of a run, since it leaves the pools full.
+// checkCapacity checks that the main pools of an idle node admit exactly as much of the heavy queue as on a new node, and that this is
+// their documented size. It must run in a task, and at the end of a run, since it leaves the pools full.
 func checkCapacity(p *process) {
 	w, plan := p.world, &p.world.plan.cluster
 	fresh := flow.New(flow.Config{
 		Budget: plan.budget, CallTimeout: plan.callTimeout, Runtime: &p.tasks, Logger: slog.New(slog.DiscardHandler),
 	})
-	queue, size := w.plan.load.heavy[0], fresh.SmallBody()+1
+	queue, size := w.plan.load.heavy[0], 2*fresh.SmallBody()
 	hasShrunk := !slices.ContainsFunc(w.clients.history, func(op *operation) bool { return op.settledAt > w.Now()-windowMemory })
-	compare := func(pool string, admits func(*flow.Controller) bool) {
+	memory, window := plan.budget*3/10, min(plan.budget, flow.DefaultBudget)/128
+	compare := func(pool string, limit int, admits func(*flow.Controller) bool) {
 		bytes := 0
 		for ; bytes < plan.budget && admits(fresh); bytes += size {
 			if !admits(p.flow) {
@@ -100,18 +98,21 @@ func checkCapacity(p *process) {
 					p.id, pool, bytes)
 			}
 		}
+		if bytes < limit*3/4-size || bytes > limit*3/4+limit/32+2*size { // a queue's share, and its allowance
+			engine.Violate(model.GracefulOverload, "", "the %s of a new node admits %d bytes of one queue, want 3/4 of %d", pool, bytes, limit)
+		}
 		if hasShrunk && bytes < plan.budget && admits(p.flow) {
 			engine.Violate(model.GracefulOverload, "", "the %s of idle node %d admits over %d bytes, more than on a new node", pool, p.id, bytes)
 		}
 	}
 	noWait, cancel := p.tasks.WithCancel(context.Background())
 	cancel(nil)
-	compare("request memory", func(c *flow.Controller) bool { return c.NewClient(fillerConn{}).Admit(noWait, queue, size) == nil })
-	compare("filter memory", func(c *flow.Controller) bool {
+	compare("request memory", memory/2, func(c *flow.Controller) bool { return c.NewClient(fillerConn{}).Admit(noWait, queue, size) == nil })
+	compare("filter memory", plan.budget/8/48, func(c *flow.Controller) bool {
 		_, err := c.NewClient(fillerConn{}).AdmitFilters(noWait, queue, size)
 		return err == nil
 	})
-	compare("response memory", func(c *flow.Controller) bool { return c.ResponseMemory().Try(queue, size) != nil })
+	compare("response memory", memory, func(c *flow.Controller) bool { return c.ResponseMemory().Try(queue, size) != nil })
 	send := &wire.SendMessageRequest{QueueRef: refTo(queue), NewMessage: wire.NewMessage{MessageBody: string(make([]byte, size))}}
 	publish := &wire.PublishRequest{TopicRef: topicRef("t"), Entries: []wire.PublishEntry{{NewMessage: send.NewMessage}}}
 	compareRoute := func(to string, shard node.ShardID, leader node.NodeID) {
@@ -121,18 +122,19 @@ func checkCapacity(p *process) {
 			_, _, err := c.AdmitSend(noWait, shard, req)
 			return err == nil
 		}
-		compare("send window for "+to, func(c *flow.Controller) bool { return admits(c, send) })
-		compare("publish window for "+to, func(c *flow.Controller) bool { return admits(c, publish) })
-		compare("transfer window for "+to, func(c *flow.Controller) bool { return c.TransferWindow(shard).Try(queue, size) != nil })
+		compare("send window for "+to, window, func(c *flow.Controller) bool { return admits(c, send) })
+		compare("publish window for "+to, window, func(c *flow.Controller) bool { return admits(c, publish) })
+		compare("transfer window for "+to, window, func(c *flow.Controller) bool { return c.TransferWindow(shard).Try(queue, size) != nil })
 	}
 	for _, peer := range w.cluster() {
 		id := peer.marker.Node
 		compareRoute(fmt.Sprint("node ", peer.id), 0, id)
-		compare(fmt.Sprint("response window for node ", peer.id),
+		compare(fmt.Sprint("response window for node ", peer.id), window,
 			func(c *flow.Controller) bool { return c.ResponseWindow(id).Try(queue, size) != nil })
 	}
 	for shard := range node.ShardID(w.shards()) {
 		compareRoute("leaderless "+shard.Name(), shard, 0)
-		compare("delivery window for "+shard.Name(), func(c *flow.Controller) bool { return c.DeliveryWindow(shard).Try(queue, size) != nil })
+		compare("delivery window for "+shard.Name(), 2*window,
+			func(c *flow.Controller) bool { return c.DeliveryWindow(shard).Try(queue, size) != nil })
 	}
 }

@@ -17,12 +17,12 @@ func TestCapacityCheckNamesTheLeakingPool(t *testing.T) {
 		leak func(*flow.Controller)
 	}{
 		{"", func(c *flow.Controller) { c.ResponseMemory().Charge("q", leaked).Release() }},
-		{"request memory", func(c *flow.Controller) { c.NewClient(clientConn{}).Admit(t.Context(), "q", leaked) }},
+		{"request memory", func(c *flow.Controller) { c.NewClient(fillerConn{}).Admit(t.Context(), "q", leaked) }},
 		{"response memory", func(c *flow.Controller) { c.ResponseMemory().Charge("q", leaked) }},
 		{"response window for node 2", func(c *flow.Controller) { c.ResponseWindow(2).Charge("q", leaked) }},
 		{"send window for node 3", func(c *flow.Controller) { c.SetLeader(0, 3); c.AdmitSend(t.Context(), 0, send) }},
 		{"send window for leaderless", func(c *flow.Controller) { c.SetLeader(0, 0); c.AdmitSend(t.Context(), 0, send) }},
-		{"filter memory", func(c *flow.Controller) { c.NewClient(clientConn{}).AdmitFilters(t.Context(), "q", leaked) }},
+		{"filter memory", func(c *flow.Controller) { c.NewClient(fillerConn{}).AdmitFilters(t.Context(), "q", leaked) }},
 		{"publish window for node 3", func(c *flow.Controller) { c.SetLeader(0, 3); c.AdmitSend(t.Context(), 0, publish) }},
 		{"transfer window for node 3", func(c *flow.Controller) { c.SetLeader(0, 3); c.TransferWindow(0).Charge("q", leaked) }},
 		{"delivery window", func(c *flow.Controller) { c.DeliveryWindow(0).Charge("another", 8*leaked) }}, // beyond the express allowance

@@ -166,6 +166,11 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 		cancel(nil)
 		w.After(w.network.streamDelay(p, peer), func() { stopServing(errReset) }) // also after a reset, which ends both directions
 	}}
+	defer func() {
+		if !p.alive { // the kernel closes the connection of a process that ends while it waits
+			response.Close()
+		}
+	}()
 	if err := down.next(); err != nil && err != io.EOF {
 		response.Close()
 		return nil, nil, err

@@ -77,6 +77,7 @@ type instance struct {
 	users         *users.Database
 	flow          *flow.Controller
 	api           wire.Backend
+	idleConns     []*clientConn
 	transport     *transport
 	members       []*member                     // by shard, as far as the node knows the shards
 	controlMember *member                       // of the control group; nil until the node knows of it
@@ -182,7 +183,9 @@ func (p *process) start() {
 	p.printf("starts, boot %d", p.boot)
 	p.world.record(Event{Kind: EventStart, Node: p.id, Number: p.boot})
 	p.world.on.Started.Publish(event.Start{Machine: p.id, Format: p.settings.format})
-	p.daemon, p.opening = daemon.New(p.daemonConfig()), true
+	cfg := p.daemonConfig()
+	cfg.ImportWindow = p.importWindow()
+	p.daemon, p.opening = daemon.New(cfg), true
 	p.tasks.Go(func() {
 		if err := p.openDaemon(); err != nil {
 			p.fail(fmt.Errorf("%w: %w", errStart, err))
@@ -195,7 +198,7 @@ func (p *process) exec() {
 	w := p.world
 	p.boot++
 	p.alive, p.paused, p.losesFrom, p.backlog, p.startedAt = true, false, 0, nil, w.Now()
-	p.tasks.started = p.hardware.read()
+	p.tasks.started = p.hardware.read() - p.drawUptime()
 	p.tasks.Reader = engine.NewByteStream(w.plan.environment(), fmt.Sprintf("node %d boot %d", p.id, p.boot))
 	p.trace(engine.KindStart, p.boot)
 }

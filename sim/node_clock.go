@@ -75,7 +75,7 @@ func millionths(d time.Duration, ppm int64) time.Duration {
 // nodeClock is a hardware clock as a replica sees it, in one boot.
 type nodeClock struct {
 	hardware *hardwareClock
-	boot     time.Duration // the machine's reading when the node started
+	boot     time.Duration // see taskRuntime.started
 	process  *process
 	shard    int
 	wanted   bool

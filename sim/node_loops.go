@@ -61,6 +61,7 @@ func (l *loops) Submit(shard node.ShardID, c *node.Call) {
 	l.world.hooks.beforeSubmit(l.process, shard)
 	if task := l.world.task; task != nil && task.op != nil {
 		l.world.on.submitted.Publish(task.op)
+		task.op.crossResponse(c)
 		if l.world.follow != nil {
 			l.world.follow.Bind(c, task.op.ID)
 		}
@@ -74,9 +75,6 @@ func (l *loops) Submit(shard node.ShardID, c *node.Call) {
 }
 
 func (l *loops) Cancel(shard node.ShardID, c *node.Call) {
-	if task := l.world.task; task != nil && task.op != nil {
-		task.op.watchCancel(c)
-	}
 	l.Run(shard, func(r *node.Replica) { r.Cancel(c) })
 }
 

@@ -20,7 +20,7 @@ import (
 type taskRuntime struct {
 	io.Reader
 	process *process
-	started time.Duration // the machine's reading at the latest boot
+	started time.Duration // the machine's reading at the origin of this boot's monotonic clock
 	blocked []*coroutine
 	idle    []*coroutine // finished, and kept because growing a stack is expensive
 	killing bool

@@ -48,6 +48,7 @@ type Plan struct {
 	hooks     []enabledHook
 
 	trials        bool // see "Trials" in docs/simulation.md
+	importWindow  int  // the smallest daemon.Config.ImportWindow
 	timesFailover bool // the run ends with the failover phase
 
 	coinciding activitySet  // activities that start one another, if the script is drawn
@@ -102,6 +103,7 @@ type diskPlan struct {
 
 // clockPlan bounds the nodes' clocks.
 type clockPlan struct {
+	uptimes bool          // see drawUptime
 	maxSkew time.Duration // what the nodes are told
 	skew    time.Duration // offset and jumps of clocks stay within
 	drift   int           // parts per million

@@ -109,6 +109,8 @@ func (p *Plan) environmentSettings() []setting {
 		omitEmpty(boolean("trials", &p.trials)),
 		omitEmpty(number("outage", &p.outage, 0, 8)),
 		omitEmpty(number("surveys", &p.surveys, 0, 100)),
+		omitEmpty(boolean("uptimes", &p.clock.uptimes)),
+		omitEmpty(number("import-window", &p.importWindow, 0, 1<<20)),
 		omitEmpty(boolean("drills", &p.drills)),
 		omitEmpty(number("disk-busy", &p.disk.busy, 0, 1000)),
 		omitEmpty(number("moving", &c.moving, 0, 100)),

@@ -30,6 +30,7 @@ type stage func(*World)
 var workloads = []workload{
 	loadWorkload, topicWorkload, limitWorkload, clientWorkload,
 	faultWorkload, {start: startInspections}, readingWorkload, slowNodeWorkload, dataLossWorkload, absenceWorkload,
+	{stream: "uptimes", draw: func(p *Plan, r engine.Random) { p.clock.uptimes = r.Chance(70) }},
 	{stream: "fault schedule", draw: (*Plan).drawSchedule},
 	repairWorkload, splitWorkload, bootstrapWorkload, keyWorkload, operatorWorkload, backupWorkload, importWorkload, disasterWorkload,
 	activityWorkload, healthWorkload, hookWorkload,
@@ -41,7 +42,7 @@ var workloads = []workload{
 	{setUp: checkRestarts}, {setUp: checkFallbacks}, {setUp: checkCreditTaken},
 
 	// These need a cluster that the others have finished with.
-	outageWorkload, {end: checkEncryptedImport}, failoverWorkload, settingsWorkload, {end: soleVoterPhase},
+	outageWorkload, {end: importTrialPhase}, failoverWorkload, settingsWorkload, {end: soleVoterPhase},
 }
 
 // runStage runs one stage of all workloads.

@@ -54,13 +54,15 @@ type Disk struct {
 	env     *Env
 	machine node.NodeID
 	latency time.Duration
+
+	snapshots map[*countedSnapshot]bool // the open ones
 }
 
 // New returns an empty disk whose syncs take latency on average.
 func New(env *Env, machine node.NodeID, latency time.Duration) *Disk {
 	d := &Disk{env: env, machine: machine, latency: latency}
 	d.Log, d.State = d.newVolume("log", pebbledisk.Log), d.newVolume("state", pebbledisk.State)
-	d.Log.segments = newSegments(d.Log)
+	d.Log.segments, d.snapshots = newSegments(d.Log), map[*countedSnapshot]bool{}
 	return d
 }
 
@@ -92,6 +94,7 @@ func (d *Disk) Fail(err error, repair time.Duration) {
 
 // Crash discards a random suffix of the unsynced writes of each volume.
 func (d *Disk) Crash() {
+	clear(d.snapshots)
 	for _, v := range d.volumes() {
 		v.crash()
 	}

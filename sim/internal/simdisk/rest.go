@@ -1,0 +1,51 @@
+package simdisk
+
+import (
+	"strings"
+
+	"sqsd/model"
+	"sqsd/node/disk"
+	"sqsd/sim/internal/engine"
+)
+
+// countedSnapshot is in Disk.snapshots until it is closed.
+type countedSnapshot struct {
+	disk.Snapshot
+	store *Store
+}
+
+func (s *Store) count(snapshot disk.Snapshot) disk.Snapshot {
+	c := &countedSnapshot{snapshot, s}
+	s.volume.disk.snapshots[c] = true
+	return c
+}
+
+func (c *countedSnapshot) Close() error {
+	delete(c.store.volume.disk.snapshots, c)
+	return c.Snapshot.Close()
+}
+
+// OpenSnapshots returns how many snapshots the running node has not closed. Each keeps deleted data on a real disk.
+func (d *Disk) OpenSnapshots() int { return len(d.snapshots) }
+
+// spareSegments exceeds the number of spare, dead and sparse files that the segment log may keep.
+const spareSegments = 20
+
+// CheckLog checks that the segment log returns what was written to it, knows the size of its files, and has reclaimed its garbage.
+func (d *Disk) CheckLog() {
+	s, want := d.Log.segments, d.Log.Durable()
+	if !holds(s.log, want) {
+		engine.Violate(model.Durable, "", "the %s does not return its synced writes", d.Log.name)
+	}
+	bytes, files := 0, 0
+	for name, n := range s.files.names { // order: sums commute
+		if strings.HasSuffix(name, ".seg") {
+			bytes, files = bytes+len(n.data), files+1
+		}
+	}
+	live := batchOf(want).Size() + 8*want.Tree.Len()
+	if most := 2*live/s.segmentBytes + spareSegments; files > most || uint64(bytes) != s.log.Size() {
+		engine.Violate(model.GracefulOverload, "", "the %s has %d bytes in %d segments, want the %d that it reports in at most %d",
+			d.Log.name, bytes, files, s.log.Size(), most)
+	}
+}
