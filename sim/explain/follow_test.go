@@ -114,7 +114,7 @@ func TestBreakStopsBeforeEventAndAtItsSteps(t *testing.T) {
 func TestPageLeadsWithCluesForItsViolation(t *testing.T) {
 	r := &Recording{}
 	r.log.Differences = map[string][]string{"q": {"another result"}, "other": {"unrelated"}}
-	for _, text := range []string{"is not ready: old", "starts to transfer leadership", "is not ready: new", "aborts the leadership transfer"} {
+	for _, text := range []string{"is not ready: x", "starts to transfer leadership", "is not ready: new", "aborts the leadership transfer"} {
 		r.log.Steps = append(r.log.Steps, follow.Step{Machine: 1, Operation: NoOperation, Text: text})
 	}
 	for violation, want := range map[string]string{
