@@ -45,7 +45,9 @@ func TestRaftCopiesProposals(t *testing.T) {
 	_ = log.ApplySnapshot(&raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
 		Index: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: []uint64{1}},
 	}})
-	n, err := raft.NewRawNode(&raft.Config{ID: 1, ElectionTick: 2, HeartbeatTick: 1, MaxInflightMsgs: 1, Storage: log, Logger: raftLogger{&Replica{}}})
+	n, err := raft.NewRawNode(&raft.Config{
+		ID: 1, ElectionTick: 2, HeartbeatTick: 1, MaxInflightMsgs: 1, Storage: log, Logger: raftLogger{&Replica{}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
