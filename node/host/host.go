@@ -66,7 +66,7 @@ type Host struct {
 func Open(running context.Context, cfg Config) (*Host, error) {
 	h := &Host{cfg: cfg, rt: cfg.Runtime, running: running, sizes: sizes{known: map[node.ShardID]size{}}}
 	h.polling, h.endPolls = h.rt.WithCancel(running)
-	h.settled.Store(&settlement{shards: cfg.Replica.Shards, before: cfg.Replica.Shards})
+	h.settled.Store(&settlement{shards: cfg.Replica.Shards})
 	h.cfg.Replica.Settled = func() int { return h.settled.Load().shards }
 	h.cfg.Replica.ClusterFormat = h.ClusterFormat
 	h.cfg.Replica.Post = cfg.Loops.Run

@@ -50,7 +50,7 @@ func (h *Host) Execute(ctx context.Context, req wire.Request) (r node.Result) {
 // settlement records which splits are complete. Requests are routed directly to the shards that those splits added.
 type settlement struct {
 	shards int           // shards with an ID below this count hold all their queues
-	before int           // previous count, used to route retried sends during the retry window
+	before *settlement   // routes retried sends during the retry window; nil if there is no window
 	until  time.Duration // end of the retry window, on the monotonic clock
 }
 
@@ -59,9 +59,9 @@ func (h *Host) Settle(shards int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if old := h.settled.Load(); shards > old.shards && shards <= h.Shards() {
-		next := &settlement{shards, old.forRetries(h.rt), h.rt.Elapsed() + queue.RetryWindow}
+		next := &settlement{shards, old, h.rt.Elapsed() + queue.RetryWindow}
 		if !h.hasRegistry { // these splits may be years old, and sends must not depend on their old shards after every restart
-			next.before = shards
+			next.before = nil
 		}
 		h.settled.Store(next)
 	}
@@ -80,9 +80,10 @@ func (h *Host) AuthorizeDelivery(topic, queueName, policy string) bool {
 	return c.AuthorizeDelivery == nil || c.AcceptDenied || c.AuthorizeDelivery(topic, queueName, policy)
 }
 
+// forRetries returns the count of one retry window ago. Each split has its own window, which later splits do not prolong.
 func (s *settlement) forRetries(rt task.Runtime) int {
-	if rt.Elapsed() < s.until {
-		return s.before
+	for s.before != nil && rt.Elapsed() < s.until {
+		s = s.before
 	}
 	return s.shards
 }

@@ -1,0 +1,34 @@
+package host
+
+import (
+	"testing"
+	"time"
+
+	"sqsd/node/queue"
+	"sqsd/node/task"
+)
+
+type manualClock struct {
+	task.Runtime
+	now time.Duration
+}
+
+func (c *manualClock) Elapsed() time.Duration { return c.now }
+
+func TestRetryWindowOfASplitIsNotProlongedByLaterSplits(t *testing.T) {
+	const window, apart = queue.RetryWindow, queue.RetryWindow / 4
+	clock := &manualClock{}
+	h := &Host{rt: clock, hasRegistry: true}
+	h.shards.Store(4)
+	h.settled.Store(&settlement{shards: 1})
+	for shards := 2; shards <= 4; shards++ {
+		h.Settle(shards)
+		clock.now += apart
+	}
+	for at, want := range map[time.Duration]int{window - 1: 1, window: 2, window + apart - 1: 2, window + apart: 3, window + 2*apart: 4} {
+		clock.now = at
+		if got := h.settled.Load().forRetries(clock); got != want {
+			t.Errorf("at %v retries are routed by %d shards, want %d", at, got, want)
+		}
+	}
+}
