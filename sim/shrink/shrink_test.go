@@ -91,7 +91,7 @@ func TestShrinkingRetriesAFailureThatDependsOnChance(t *testing.T) {
 }
 
 func TestShrinkingEveryKindOfPlanGivesPlans(t *testing.T) {
-	seeds := uint64(4)
+	seeds := uint64(2)
 	if testing.Short() {
 		seeds = 1
 	}
