@@ -86,12 +86,12 @@ func (s *Gatherer) AtBarrier(ctx context.Context, scope Scope, f func(Snapshot) 
 }
 
 func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot) error) error {
-	all, err := totals.ask(ctx, s, arguments{}, anyMember)
+	all, err := totals.ask(ctx, s, arguments{}, leaders) // a lagging replica may not know the latest barrier
 	if _, isPartial := errors.AsType[*PartialError](err); err != nil && (!isPartial || !scope.Partial) {
 		return err
 	}
 	scope, ns := s.supportedScope(scope, all)
-	number, at := uint64(0), map[node.NodeID][]node.ShardID{}
+	var number uint64
 	for _, a := range all {
 		number = max(number, a.Is.Cut+1)
 	}
@@ -100,9 +100,11 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 			return errors.New("no shard has a leader")
 		}
 	}
-	for _, a := range all {
-		at[a.from] = append(at[a.from], a.Shard)
+	local, err := s.host.Status()
+	if err != nil {
+		return err
 	}
+	at := s.chooseReplicas(all, local)
 	var missing []node.ShardID
 	if scope.Partial {
 		missing = missingFrom(s.host.ShardIDs(), all)
@@ -149,6 +151,22 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 	err = f(Snapshot{number, parts, missing, scope, ns})
 	here.ReportCorruption(machines)
 	return err
+}
+
+// maxLocalLag is how many entries a follower may trail its leader by under load.
+const maxLocalLag = 16
+
+// chooseReplicas returns the shards that each node contributes to a snapshot. A local replica spares the network, but one that is catching
+// up would reach the barrier too late, or skip it.
+func (s *Gatherer) chooseReplicas(all []shardResult[host.Total], local []node.Status) map[node.NodeID][]node.ShardID {
+	at := map[node.NodeID][]node.ShardID{}
+	for _, a := range all {
+		if own := local[a.Shard]; host.IsActiveVoter(own) && own.Applied+maxLocalLag >= a.Is.Applied {
+			a.from = s.self
+		}
+		at[a.from] = append(at[a.from], a.Shard)
+	}
+	return at
 }
 
 // causeOf returns the cause if ctx has ended, and otherwise err.

@@ -53,3 +53,13 @@ func TestBackupFailsIfAReplicaNeverReachesTheBarrier(t *testing.T) {
 		}
 	})
 }
+
+func TestBackupReadsALocalReplicaOnlyIfItHasCaughtUp(t *testing.T) {
+	leader := []shardResult[host.Total]{{from: 2, Is: host.Total{Status: node.Status{Applied: 1000}}}}
+	for applied, want := range map[uint64]node.NodeID{998: 1, 500: 2} {
+		own := node.Status{Member: 1, Leader: 2, Applied: applied, Members: node.Members{Voters: []node.NodeID{1, 2, 3}}}
+		if got := (&Gatherer{self: 1}).chooseReplicas(leader, []node.Status{own}); len(got[want]) != 1 {
+			t.Errorf("with %d of 1000 entries applied, the sources are %v", applied, got)
+		}
+	}
+}
