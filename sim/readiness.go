@@ -303,8 +303,21 @@ func checkShutdowns(w *World) *promise[*process] {
 	w.on.Leaving.Subscribe(func(machine node.NodeID) {
 		p := w.machine(machine)
 		p.after(w.plan.failover(), func() { checkPollsEnded(w, p) })
+		if stopping.since(p) != engine.Forever {
+			checkLingers(w, p)
+		}
 	})
 	return stopping
+}
+
+// checkLingers checks that a node outlasts the requests that peers have forwarded to it. Few runs have one in flight at that instant.
+func checkLingers(w *World, p *process) {
+	boot := p.boot
+	w.After(w.plan.cluster.tick, func() {
+		if p.boot == boot && !p.alive && p.closedAt != nil {
+			w.findings.Unavailable("", "node %d exited right after it had handed over, while forwarded requests could be on their way", p.id)
+		}
+	})
 }
 
 // checkFirstReady checks that a rolling restart could continue: the node has found the leader of each of its shards that has had one.

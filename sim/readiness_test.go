@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"sqsd/wire"
 )
@@ -47,5 +48,18 @@ func TestTheLoadBalancerAvoidsAnIsolatedNode(t *testing.T) {
 	}
 	if served[0] == 0 || served[1] == 0 || served[2] > 0 {
 		t.Errorf("the nodes served %v requests, want some on n1 and n2 only", served)
+	}
+}
+
+func TestShutdownOutlastsForwardedRequests(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
+	leader, others := s.leaderAndOthers()
+	entry := int(others[1].id) - 1
+	s.network.clog(entry, int(leader.id)-1, s.Now()+200*time.Millisecond)
+	op := s.askAt(entry, &wire.PurgeQueueRequest{QueueRef: refTo("q")})
+	leader.stop(func() {})
+	if s.Until(s.Now()+recoveryTime, func() bool { return op.ended }); op.Unknown {
+		t.Errorf("the request failed: %v", op.unavailable)
 	}
 }

@@ -128,11 +128,12 @@ const (
 	// transferTimeout limits leadership transfer at shutdown, which takes a few round trips and syncs.
 	transferTimeout = 3 * time.Second
 	// drainTime is how long the node still serves requests that were in flight when the load balancers noticed the shutdown.
+	// It also lets the node turn back what its peers forwarded before they knew the new leaders, whose outcome would otherwise be unknown.
 	drainTime = time.Second
 )
 
 // Leave begins a graceful shutdown. It transfers leadership and waits for load balancers while the node still serves, and then ends all
-// long polls. It returns how long to drain client connections, which is zero without peers or load balancers.
+// long polls. It returns how long to drain client connections, which is zero without peers.
 func (d *Daemon) Leave() (drain time.Duration) {
 	defer d.Host.EndPolls()
 	if all, err := d.Host.GroupStatus(); err == nil && !slices.ContainsFunc(all, d.othersVote) {
@@ -142,10 +143,7 @@ func (d *Daemon) Leave() (drain time.Duration) {
 	defer cancel()
 	d.health.stopping.Store(true)
 	d.transferLeadership(ctx)
-	if !d.health.balancers.await(ctx) {
-		return 0
-	}
-	if ctx.Err() != nil {
+	if d.health.balancers.await(ctx) && ctx.Err() != nil {
 		d.cfg.Logger.Warn("a load balancer may still route requests to this node: have it check /health/ready at least every five seconds")
 	}
 	return drainTime
