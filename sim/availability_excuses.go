@@ -110,7 +110,7 @@ func init() {
 		{ExcuseLoad, reachedLimit((*availability).isExplainedByLoad), Band{0.01, 1.5}, Band{0, 1.5},
 			"the offered load and a call timeout, or the deadline of the pending copies"},
 		{ExcuseSizeLimit, reachedLimit((*availability).isAtLimit), Band{0.1, 6}, Band{0, 6}, "while the queue is full"},
-		{ExcuseTopicLimit, reachedLimit((*availability).isTopicLimit), Band{0, 0.6}, Band{0, 0.6},
+		{ExcuseTopicLimit, reachedLimit((*availability).isTopicLimit), Band{0, 1}, Band{0, 1},
 			"four filter changes, or the deadline of the pending copies"},
 		{ExcuseLeaderChange, briefDelay((*availability).meetsLeaderChange), Band{2, 11}, Band{0, 0.6}, "a leadership transfer"},
 		{ExcuseBriefDelay, briefDelay((*availability).isBrieflyLate), Band{0.05, 1.2}, Band{0, 1.2}, "the failover time"},
