@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"cmp"
 	"context"
 
 	"sqsd/node/controller"
@@ -20,8 +19,12 @@ func (r *Reconciler) Registry() *controller.Registry {
 func (r *Reconciler) ReadRegistry() (*controller.Registry, error) {
 	var failed error
 	for _, shard := range homes {
-		_, err := r.readLocal(shard)
-		failed = cmp.Or(failed, err)
+		stored, err := r.cfg.Replicas.Registry(shard)
+		if err != nil {
+			failed = err
+		} else if rec, err := controller.DecodeRegistry(stored); err == nil { // an undecodable copy must not block a recovery
+			r.hear(rec)
+		}
 	}
 	return r.known(), failed
 }
