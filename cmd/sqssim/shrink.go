@@ -52,6 +52,17 @@ func shrinkRun(args []string) error {
 	return nil
 }
 
+// replaceFile keeps a regular file intact if the write fails, because it may have the only copy of the plan that is being shrunk.
+func replaceFile(file, content string) error {
+	if info, err := os.Lstat(file); err != nil || !info.Mode().IsRegular() {
+		return runner.WriteFile(file, []byte(content))
+	}
+	if err := runner.WriteFile(file+".tmp", []byte(content)); err != nil {
+		return err
+	}
+	return os.Rename(file+".tmp", file)
+}
+
 // shrinkToFile shrinks with this binary, until the budget ends or the user interrupts it. It saves each smaller plan at once.
 func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) (*runner.Shrinking, error) {
 	program, err := os.Executable()
@@ -67,7 +78,7 @@ func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) 
 	var saveErr error
 	s, err := runner.Shrink(ctx, program, j, workers, budget, func(s *runner.Shrinking) {
 		if s.Best.Plan != saved {
-			if saved, saveErr = s.Best.Plan, runner.WriteFile(file, []byte(s.Best.Plan)); saveErr != nil {
+			if saved, saveErr = s.Best.Plan, replaceFile(file, s.Best.Plan); saveErr != nil {
 				cancel()
 			}
 		}
