@@ -35,9 +35,8 @@ func spoil(t *testing.T, dir, pattern string) {
 	}
 }
 
-// sendLargeMessages sends 20 incompressible messages. It returns a body that the first receive reads, and that shares its block on disk
-// with no record that a node reads by itself, such as the node registry.
-func sendLargeMessages(t *testing.T, c *sqs.Client, url *string) (victim string) {
+// sendLargeMessages sends 20 incompressible messages, and returns the first ten.
+func sendLargeMessages(t *testing.T, c *sqs.Client, url *string) []string {
 	t.Helper()
 	var bodies [20]string
 	for i := range bodies {
@@ -46,24 +45,27 @@ func sendLargeMessages(t *testing.T, c *sqs.Client, url *string) (victim string)
 		}
 		send(t, c, url, bodies[i])
 	}
-	return bodies[5]
+	return bodies[:10]
 }
 
-// corruptBody flips a bit of one message in the state store of a stopped node.
-func corruptBody(t *testing.T, dir, body string) {
+// corruptBody flips a bit of one of some large messages in the state store of a stopped node. It spares the first message of each file,
+// whose block may also hold records that a node reads by itself, such as the node registry.
+func corruptBody(t *testing.T, dir string, bodies []string) {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, "state", "*.blob"))
 	must(t, err)
 	for _, name := range names {
 		data, err := os.ReadFile(name)
 		must(t, err)
-		if at := bytes.Index(data, []byte(body)); at >= 0 {
-			data[at] ^= 1
-			must(t, os.WriteFile(name, data, 0o600))
-			return
+		for _, body := range slices.Backward(bodies) {
+			if at := bytes.Index(data, []byte(body)); at > len(body) {
+				data[at] ^= 1
+				must(t, os.WriteFile(name, data, 0o600))
+				return
+			}
 		}
 	}
-	t.Fatalf("the message is in none of %q", names)
+	t.Fatalf("the messages are in none of %q", names)
 }
 
 // spoilLog corrupts the log store of a stopped node, whether or not it has been migrated to segments.
@@ -301,9 +303,9 @@ func TestANodeAloneThatMeetsDamageWhileItServesStartsAgainAndGoesOn(t *testing.T
 	args := []string{"--data-dir", t.TempDir(), "--listen", freeAddresses(t, 1)[0]}
 	c := startChild(t, append(args, "--shards", "1")...)
 	orders := createQueue(t, c.client(), "orders")
-	victim := sendLargeMessages(t, c.client(), orders)
+	firstBatch := sendLargeMessages(t, c.client(), orders)
 	c.wantStop(t)
-	corruptBody(t, args[1], victim)
+	corruptBody(t, args[1], firstBatch)
 	c = startChild(t, args...)
 	if n := drainAll(t, c, "orders"); n != 10 || !c.says("queue orders: corrupt data on disk") {
 		t.Errorf("%d messages were received: %s", n, c.stderr)

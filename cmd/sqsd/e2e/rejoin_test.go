@@ -155,9 +155,9 @@ func TestANodeThatMeetsDamageWhileItServesComesBack(t *testing.T) {
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
 	url := createQueue(t, nodes[0].client(), "orders")
-	victim := sendLargeMessages(t, nodes[0].client(), url)
+	firstBatch := sendLargeMessages(t, nodes[0].client(), url)
 	nodes[0].wantStop(t)
-	corruptBody(t, m.Dirs[0], victim)
+	corruptBody(t, m.Dirs[0], firstBatch)
 	nodes[0] = startChild(t, m.BootstrapArgs(1, 3)...)
 	client := nodes[1].client()
 	eventually(t, func() bool { // node 1 reads the messages once it leads again
