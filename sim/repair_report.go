@@ -2,6 +2,7 @@ package sim
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 	"strings"
 
@@ -25,7 +26,8 @@ type reportedLoss struct {
 }
 
 func checkReportedLosses(p *process, old *holed, log disk.Reader, report []queue.Corruption) {
-	lost, others := old.lostClasses(log, len(p.members)), 0
+	lost, unnamed := old.lostClasses(log, len(p.members))
+	others, initial := 0, p.world.plan.cluster.first()
 	old.Tree.Scan(func(r memdisk.Record) bool {
 		if old.isLost(r.Key) {
 			others++
@@ -38,6 +40,11 @@ func checkReportedLosses(p *process, old *holed, log disk.Reader, report []queue
 		}
 	}
 	for _, d := range report {
+		for shard := initial; shard < len(unnamed); shard++ { // a queue that a split is copying gets its name at the cutover
+			if node.OwnerOf(d.Queue, initial, shard+1) == node.ShardID(shard) {
+				lost[d.Queue] += unnamed[shard]
+			}
+		}
 		if !isExcused(p.world, reportedLoss{d, lost, others > 0, slices.ContainsFunc(report, queue.Corruption.MayHaveLostName)}) {
 			engine.Violate(model.NoSilentCorruption, d.Queue, "the repair of node %d reports more than was unreadable: %q (ambiguous: %t)",
 				p.id, d.String(), d.IsAmbiguous())
@@ -59,9 +66,10 @@ func (l reportedLoss) wasInjected() bool {
 // shardRecords stands for the classes of a shard's own keyspace, which has the counters of all its queues.
 const shardRecords = "*"
 
-// lostClasses returns the class of each unreadable record, by queue or topic. node/queue/keys.go has the layout.
-func (h *holed) lostClasses(log disk.Reader, shards int) map[string]string {
-	lost := map[string]string{}
+// lostClasses returns the class of each unreadable record, by queue or topic, and by shard for keyspaces that are in no catalog.
+// node/queue/keys.go has the layout.
+func (h *holed) lostClasses(log disk.Reader, shards int) (lost map[string]string, unnamed []string) {
+	lost = map[string]string{}
 	for shard := range node.ShardID(shards) {
 		meta, _ := store.ReadLogMeta(log, shard, node.NextFormat) // the repair has read it
 		corrupt := store.NewReadOnlyState(&holed{Content: h.Content, holes: h.holes}, shard, meta.Generation)
@@ -79,7 +87,10 @@ func (h *holed) lostClasses(log disk.Reader, shards int) map[string]string {
 		})
 		for name, keyspace := range keyspaces { // order: each name has its own entry
 			lost[name] += classes[keyspace] + strings.Repeat(shardRecords, len(classes[0]))
+			delete(classes, keyspace)
 		}
+		classes[0] = strings.Repeat(shardRecords, len(classes[0]))
+		unnamed = append(unnamed, strings.Join(slices.Sorted(maps.Values(classes)), ""))
 	}
-	return lost
+	return lost, unnamed
 }
