@@ -29,6 +29,8 @@ var keptAtRest = []string{
 	"host.Host.shards", "membership.Reconciler.opened", "membership.openProgress.shards",
 	// Buffers.
 	"node.Replica.state", "node.Replica.appending", "node.Replica.coder",
+	// A cache of users' documents, which has its own limit.
+	"iam.Cache.policies",
 	// Records of the past.
 	"node.checkpointer.logBytes", "node.checkpointer.entries", "node.checksumTable.rounds", "node.leadership.transfers",
 	"node.SharedTime.offset", "daemon.Daemon.dropped", "daemon.balancer.checks", "daemon.balancer.failures",
