@@ -147,7 +147,7 @@ func (o *operator) isRedundant() bool {
 	w := o.world
 	for _, m := range w.seen.Members.Of[:] {
 		gone := func(id node.NodeID) bool {
-			return !w.isCurrent(id) || w.byNode(id).disk.Space() == node.SpaceFull
+			return !w.isCurrent(id) || w.byNode(id).isRejoining() || w.byNode(id).disk.Space() == node.SpaceFull
 		}
 		if !m.IsEmpty() && (len(m.Voters) < 3 || slices.ContainsFunc(m.Voters, gone)) {
 			return false
