@@ -187,8 +187,11 @@ func (b *bootstraps) noteID(p *process, id cluster.ID) {
 	if b.first == (cluster.ID{}) {
 		b.first = id
 	}
+	// A survivor's probe may reach only one member. That suffices, because a cluster begins only when all members have its ID.
+	isLast := !slices.ContainsFunc(w.processes[:w.plan.cluster.nodes], func(q *process) bool { return q != p && q.marker.Cluster != id })
 	isKnown := func(q *process) bool {
-		return q.marker.Cluster == b.first && !q.hasLostData() && (w.network.connects(p, q) || p.toldAddresses[q.id-1] == q.address())
+		canFind := p.toldAddresses[q.id-1] == q.address() || isLast && w.network.connects(p, q)
+		return q.marker.Cluster == b.first && !q.hasLostData() && canFind
 	}
 	switch {
 	case !b.rebuilt[p]:
