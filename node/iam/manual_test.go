@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-func TestThePageOnSecurityIsRight(t *testing.T) {
-	page, err := os.ReadFile("../../docs/security.md")
+func TestPolicyManualMatchesEvaluator(t *testing.T) {
+	page, err := os.ReadFile("../../docs/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package lint
 
 import (
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -9,12 +8,8 @@ import (
 
 // AWS CLI 1 ignores the endpoint variables for SQS, so an example that relies on them calls AWS.
 func TestAWSCLIExamplesPassAnEndpoint(t *testing.T) {
-	pages, err := filepath.Glob(root + "/docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	command, found := regexp.MustCompile(`\baws (sqs|sns|sts|--).*`), 0
-	for _, page := range append(pages, root+"/README.md") {
+	for _, page := range append(manual(t), root+"/README.md") {
 		for _, example := range command.FindAllString(read(t, page), -1) {
 			if found++; !strings.Contains(example, "--endpoint-url") {
 				t.Errorf("%s: %q lacks --endpoint-url", page, example)

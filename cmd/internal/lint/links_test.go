@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -11,6 +12,7 @@ import (
 var (
 	link    = regexp.MustCompile(`\]\(([^)\s#]*)(?:#([^)\s]*))?\)`)
 	heading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
+	anchor  = regexp.MustCompile(`<a id="([^"]+)">`)
 	// Code can contain text that only looks like a link or a heading.
 	block = regexp.MustCompile("(?s)\n```.*?\n```")
 	code  = regexp.MustCompile("`[^`\n]*`")
@@ -19,12 +21,8 @@ var (
 )
 
 func TestLinkTargetsExist(t *testing.T) {
-	pages, err := filepath.Glob(root + "/docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	checked := 0
-	for _, page := range append(pages, root+"/README.md", root+"/CONTRIBUTING.md", root+"/SECURITY.md", root+"/CHANGELOG.md") {
+	for _, page := range append(manual(t), root+"/README.md", root+"/CONTRIBUTING.md", root+"/SECURITY.md", root+"/CHANGELOG.md") {
 		for _, found := range link.FindAllStringSubmatch(code.ReplaceAllString(prose(t, page), ""), -1) {
 			if strings.Contains(found[1], "://") {
 				continue
@@ -46,12 +44,57 @@ func TestLinkTargetsExist(t *testing.T) {
 	}
 }
 
-// anchors returns the anchors that GitHub generates for the headings of a page.
+// releasedLinks are the sections that the alerts, errors, findings, help texts and deployment files of releases name, by page. Installed
+// copies of those never change, so a section that moves leaves its heading behind, with a link.
+var releasedLinks = map[string][]string{
+	"install.md": {"rolling-upgrade"},
+	"operations.md": {"a-full-disk", "alerts", "audit-log", "clocks", "damaged-data", "data-corruption", "health", "load-balancing", "metrics",
+		"overload", "replacing-adding-and-removing-nodes", "slow-calls", "slow-nodes", "stop", "tls"},
+	"queue-files.md": nil,
+	"recovery.md":    {"data-corruption", "scheduled-backups", "two-clusters"},
+	"reference.md":   {"settings"},
+	"security.md":    {"encryption-at-rest"},
+	"simulation.md":  nil,
+	"sizing.md":      {"benchmark-method", "memory"},
+	"testing.md":     nil,
+}
+
+func TestReleasedLinksStillWork(t *testing.T) {
+	for page, sections := range releasedLinks {
+		found := anchors(t, root+"/docs/"+page)
+		for _, section := range sections {
+			if !found[section] {
+				t.Errorf("a release links to docs/%s#%s, which no longer exists", page, section)
+			}
+		}
+	}
+}
+
+func TestIndexListsEveryPage(t *testing.T) {
+	index := read(t, root+"/docs/README.md")
+	for _, page := range manual(t) {
+		name := strings.TrimPrefix(filepath.ToSlash(page), root+"/docs/")
+		if name != "README.md" && !strings.Contains(index, "]("+name) {
+			t.Errorf("docs/README.md does not list %s", name)
+		}
+	}
+}
+
+// manual returns the paths of the pages below docs.
+func manual(t *testing.T) []string {
+	t.Helper()
+	return slices.DeleteFunc(files(t, ".md"), func(path string) bool { return !strings.HasPrefix(filepath.ToSlash(path), root+"/docs/") })
+}
+
+// anchors returns the explicit anchors of a page, and those that GitHub generates for its headings.
 func anchors(t *testing.T, page string) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}
 	for _, h := range heading.FindAllStringSubmatch(prose(t, page), -1) {
 		all[strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-")] = true
+	}
+	for _, a := range anchor.FindAllStringSubmatch(prose(t, page), -1) {
+		all[a[1]] = true
 	}
 	return all
 }

@@ -16,6 +16,13 @@ func manualCommands(t *testing.T, source string) (all [][]string) {
 	t.Helper()
 	pages, err := filepath.Glob(filepath.Join(source, "docs/*.md"))
 	must(t, err)
+	internals, err := filepath.Glob(filepath.Join(source, "docs/internals/*.md"))
+	must(t, err)
+	pages = append(pages, internals...)
+	// The examples of backups restore a queue that another page creates.
+	if i := slices.Index(pages, filepath.Join(source, "docs/backup.md")); i >= 0 {
+		pages = slices.Concat(pages[:i], pages[i+1:], pages[i:i+1])
+	}
 	// TestTheTutorialWorks runs the tutorial, which is a shell session with its own cluster. TestWorkerManual runs worker.md.
 	ownTest := []string{"tutorial.md", "worker.md"}
 	pages = slices.DeleteFunc(pages, func(page string) bool { return slices.Contains(ownTest, filepath.Base(page)) })
