@@ -18,7 +18,7 @@ func suiteCommand(ctx context.Context, args []string) error {
 	plan := suite.Plan{Load: load.Default(), Smaller: 1, Progress: progress}
 	flags := flag.NewFlagSet("sqsbench suite", flag.ContinueOnError)
 	programs := flags.String("programs", "bin", "`directory` that contains sqsd and, for a NATS JetStream baseline, nats-server and natsload")
-	out := flags.String("out", "out", "output `directory`: update the table in its sizing.md if it has one, otherwise write\n"+
+	out := flags.String("out", "out", "output `directory`: update the table in its performance.md or sizing.md, otherwise write\n"+
 		"benchmarks.json, benchmarks.md and benchmarks.svg; empty for no output files")
 	flags.StringVar(&plan.Against, "against", "", "`path` of another sqsd build to use as the baseline of every row")
 	also := flags.String("also-against", "", "`path` of another sqsd build to compare every row with, in addition to its baselines")
@@ -38,11 +38,9 @@ func suiteCommand(ctx context.Context, args []string) error {
 	if err := parse(flags, args); err != nil {
 		return err
 	}
-	sizing := filepath.Join(*out, "sizing.md")
-	_, err := os.Stat(sizing)
-	updatesSizing := *out != "" && err == nil
-	if updatesSizing && plan.Against != "" {
-		return fmt.Errorf("-against cannot update %s, which does not compare builds: choose another -out directory", sizing)
+	page := resultsPage(*out)
+	if page != "" && plan.Against != "" {
+		return fmt.Errorf("-against cannot update %s, which does not compare builds: choose another -out directory", page)
 	}
 	if *also != "" {
 		if plan.Against != "" {
@@ -72,11 +70,22 @@ func suiteCommand(ctx context.Context, args []string) error {
 	switch keep := len(plan.Only) > 0; {
 	case *out == "" || len(results.Rows) == 0:
 		return err
-	case updatesSizing:
-		return errors.Join(err, results.Without(*also).Update(sizing, keep))
+	case page != "":
+		return errors.Join(err, results.Without(*also).Update(page, keep))
 	default:
 		return errors.Join(err, results.Write(*out, keep))
 	}
+}
+
+// resultsPage returns the page in dir that has the table of results, or "". Releases up to 0.4.0 have the table in sizing.md.
+func resultsPage(dir string) string {
+	for _, name := range []string{"performance.md", "sizing.md"} {
+		page := filepath.Join(dir, name)
+		if _, err := os.Stat(page); dir != "" && err == nil {
+			return page
+		}
+	}
+	return ""
 }
 
 func pageCommand(_ context.Context, args []string) error {

@@ -12,22 +12,21 @@ import (
 	"sqsd/cmd/sqsd/internal/config"
 )
 
-// rows are the first two cells of those rows of the tables in docs/reference.md whose first cell matches a pattern
-// with one shard.
-func rows(t *testing.T, first string) map[string]string {
+// rows are the first two cells of those rows of the tables in a page of docs whose first cell matches a pattern
+// with one group.
+func rows(t *testing.T, page, first string) map[string]string {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/reference.md")
-	must(t, err)
+	text := readDoc(t, page)
 	cells := map[string]string{}
 	pattern := regexp.MustCompile("(?m)^\\| `" + first + "` \\|([^|]*)\\|")
-	for _, m := range slices.Backward(pattern.FindAllStringSubmatch(string(text), -1)) { // a later table may mention a name again
+	for _, m := range slices.Backward(pattern.FindAllStringSubmatch(text, -1)) { // a later table may mention a name again
 		cells[m[1]] = strings.Trim(m[2], " `")
 	}
 	return cells
 }
 
 func TestTheReferenceListsEveryFlagWithItsDefault(t *testing.T) {
-	listed := rows(t, "--([a-z-]+)")
+	listed := rows(t, "reference.md", "--([a-z-]+)")
 	inUsage := regexp.MustCompile(`\(default ([^ )]+)\)`)
 	config.New().Flags.VisitAll(func(f *pflag.Flag) {
 		want := f.DefValue
@@ -57,7 +56,7 @@ func TestTheReferenceListsEveryMetric(t *testing.T) {
 			shown = append(shown, m)
 		}
 	}
-	for name := range rows(t, `(sqsd_\w+)`) {
+	for name := range rows(t, "metrics.md", `(sqsd_\w+)`) {
 		listed = append(listed, name)
 	}
 	slices.Sort(shown)

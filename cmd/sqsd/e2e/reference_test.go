@@ -22,14 +22,7 @@ func readDoc(t *testing.T, name string) string {
 // adminRoutes maps each route in the admin API reference, such as "GET /status", to its access level.
 func adminRoutes(t *testing.T) map[string]string {
 	t.Helper()
-	return rows(t, "([A-Z]+ /[^`]*)")
-}
-
-// olderNames is the section of the reference that lists the names that help hides.
-func olderNames(t *testing.T) string {
-	t.Helper()
-	_, section, _ := strings.Cut(readDoc(t, "reference.md"), "\n## Older names\n")
-	return section
+	return rows(t, "admin-api.md", "([A-Z]+ /[^`]*)")
 }
 
 // A ServeMux cannot list its patterns, so this test finds them in the source.
@@ -52,7 +45,7 @@ func TestTheReferenceListsEveryAdminRoute(t *testing.T) {
 	}
 	listed := adminRoutes(t)
 	for route := range registered {
-		if listed[route] == "" && !strings.Contains(olderNames(t), "`"+route+"`") {
+		if listed[route] == "" && !strings.Contains(readDoc(t, "older-names.md"), "`"+route+"`") {
 			t.Errorf("%s is not listed", route)
 		}
 	}

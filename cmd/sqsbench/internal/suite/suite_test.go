@@ -138,7 +138,7 @@ func TestInvalidResultsAreRejected(t *testing.T) {
 }
 
 func TestThePageHasOnlyRowsThatAreMeasured(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/sizing.md")
+	page, err := os.ReadFile("../../../../docs/performance.md")
 	if err != nil {
 		t.Fatal(err)
 	}
