@@ -9,7 +9,7 @@ import (
 // NoShard is greater than every shard number.
 const NoShard = math.MaxUint32
 
-// Sharding maps queue names to shards by the rule in the section "Splits" of docs/architecture.md. It shares no code with the server's
+// Sharding maps queue names to shards by the rule in "Splits" of docs/internals/sharding.md. It shares no code with the server's
 // routing, so that it can check it. The zero value describes a cluster that started with one shard.
 type Sharding struct {
 	// Initial is the number of shards that the cluster started with.

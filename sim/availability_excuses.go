@@ -9,7 +9,7 @@ import (
 // Sweeps count them, because a bug that makes one apply more often fails no single run.
 type Excuse string
 
-// The excuses. "Availability" in docs/guarantees.md describes their conditions.
+// The excuses. "Availability" in docs/internals/checks.md describes their conditions.
 const (
 	ExcuseFailover     Excuse = "failover"
 	ExcuseSplitVote    Excuse = "split vote"

@@ -14,7 +14,7 @@ import (
 	"sqsd/wire"
 )
 
-// checkSpace checks "Full disks" of docs/operations.md. It returns the promise that is in force while a node is low on space.
+// checkSpace checks "Full disks" of docs/overload.md. It returns the promise that is in force while a node is low on space.
 func checkSpace(w *World) *promise[*process] {
 	low, full := newBootPromise(w, model.Live, "it ran low on disk space"), newBootPromise(w, model.NoSilentCorruption, "its disk filled up")
 	w.on.spaceReported.Subscribe(func(p *process) {

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// checkConnections checks what flow control owes the front end: see "Overload" in docs/operations.md.
+// checkConnections checks what flow control owes the front end: see "Slow clients" in docs/overload.md.
 func checkConnections(w *World) {
 	w.on.aborted.Subscribe((*operation).checkAborted)
 	w.on.buffered.Subscribe(func(b buffer) {

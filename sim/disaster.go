@@ -23,7 +23,7 @@ import (
 // that it quarantines what may be the last copy. One lost node may return at any time. The others return after the recovery, or are
 // removed.
 //
-// Lost nodes that return together while they reach no survivor are not simulated: they can form a quorum, as docs/guarantees.md says.
+// Lost nodes that return together while they reach no survivor are not simulated: they can form a quorum, as docs/recovery.md says.
 
 var disasterWorkload = workload{
 	setUp:   func(w *World) { w.disaster = newDisaster(w) },

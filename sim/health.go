@@ -214,7 +214,7 @@ func problemText(p health.Problem) string {
 	return fmt.Sprintf("%q for shards %v and nodes %v (%s)", p.Kind, p.Shards, p.Nodes, p.Detail)
 }
 
-// The facts derive "What healthy means" (docs/operations.md) from the machines, the committed logs and the fault record. They take only
+// The facts derive "What healthy means" (docs/monitoring.md) from the machines, the committed logs and the fault record. They take only
 // the names of the problems from package health.
 
 const (

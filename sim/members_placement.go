@@ -13,7 +13,7 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// This file checks the placement of replicas against the manual ("Scaling and rebalancing" in docs/operations.md).
+// This file checks the placement of replicas against the manual ("Scaling and rebalancing" in docs/scaling.md).
 // It does not call the controller.
 
 // checkVoters checks that a new voter has the shard's state, and that a replacement joins before the old voter leaves.

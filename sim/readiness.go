@@ -171,7 +171,7 @@ type readiness struct {
 	err     error
 }
 
-// checkReadiness checks "Health checks" of docs/operations.md in both directions.
+// checkReadiness checks "Health checks" of docs/load-balancing.md in both directions.
 func checkReadiness(w *World) {
 	ready := newBootPromise(w, model.Live, "it has had no reason since it became ready")
 	w.on.Ready.Subscribe(func(machine node.NodeID) {
@@ -274,7 +274,7 @@ const (
 	failedChecks, regularChecks = 3, 4
 )
 
-// checkShutdowns checks "Shutdown" of docs/operations.md. It returns the promise that is in force while a node with peers shuts down.
+// checkShutdowns checks "Shutdown" of docs/restarts.md. It returns the promise that is in force while a node with peers shuts down.
 func checkShutdowns(w *World) *promise[*process] {
 	stopping := newBootPromise(w, model.Live, "it began to shut down")
 	stopping.probeNewGroups(probeGroupInShutdown)

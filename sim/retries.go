@@ -17,7 +17,7 @@ import (
 )
 
 // An SDK repeats a send that has no answer: the same request, with the id of the call and the number of the attempt. Nodes recognize
-// it, and respond as to the first one, within the limits that docs/guarantees.md states under "Retried sends".
+// it, and respond as to the first one, within the limits that docs/retries.md states under "Retried sends".
 
 var retryWorkload = workload{
 	setUp:  checkRetries,
@@ -151,7 +151,7 @@ func firstBody(req wire.Request) (body string) {
 	return body
 }
 
-// retryCheck checks the limits that docs/guarantees.md states under "Retried sends".
+// retryCheck checks the limits that docs/retries.md states under "Retried sends".
 type retryCheck struct {
 	world        *World
 	stored       map[int]storedSend       // by the number of the call's first step

@@ -61,7 +61,7 @@ func TestASecondClientDoesNotWaitForTheRoundTripOfTheFirst(t *testing.T) {
 	}
 }
 
-// The counts are those of docs/sizing.md.
+// The counts are those of docs/performance.md.
 func TestRoundTripsOfEachCall(t *testing.T) {
 	const trip = 20 * time.Millisecond
 	s := newZones(t, trip/2, 10*time.Microsecond)

@@ -114,7 +114,7 @@ func (p *Plan) isSteady() bool {
 	return p.cluster.spares == 0 && p.cluster.later == 0 && len(p.cluster.old) == 0 && p.load.from == 0
 }
 
-// "Slow nodes" of docs/guarantees.md is checked in both directions: a node that stalls repeatedly hands over and stays out, and no
+// "Slow nodes" of docs/internals/checks.md is checked in both directions: a node that stalls repeatedly hands over and stays out, and no
 // node declares itself slow without a fault of its own. The rest phase checks that leadership returns.
 
 const (

@@ -12,7 +12,7 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// Clients draw queue policies from the grammar in docs/security.md. Few elements of a statement exclude a delivery, so that each often
+// Clients draw queue policies from the grammar in docs/policies.md. Few elements of a statement exclude a delivery, so that each often
 // decides alone. Some are unsupported, as in a policy that was set with --access off.
 
 const allowTopics = `{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"}`

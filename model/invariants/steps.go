@@ -9,7 +9,7 @@ import (
 )
 
 // A queue expires messages, and a FIFO queue ends their delays, in bounded steps. If more than one step is due at once, the rest is late.
-// This file bounds how late, by the section "Message retention" of docs/guarantees.md.
+// This file bounds how late, by the section "Tolerances" of docs/internals/checks.md.
 
 // mayFallBehind reports whether a queue may have held more messages than it handles in one step.
 func (s *index) mayFallBehind(q *queueIndex) bool {

@@ -7,8 +7,8 @@ import (
 	"sqsd/wire"
 )
 
-// repairLimits names the queues in which a repair may set live messages aside or restore removed ones, as "Repair and restore"
-// of docs/guarantees.md states. A repair replays the end of the log on what is left of a checkpoint, where commands may have other results
+// repairLimits names the queues in which a repair may set live messages aside or restore removed ones, as "A single-node server"
+// of docs/corruption.md states. A repair replays the end of the log on what is left of a checkpoint, where commands may have other results
 // than they had originally.
 type repairLimits struct {
 	maySetAside, mayRestore map[string]bool

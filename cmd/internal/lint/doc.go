@@ -9,7 +9,7 @@
 //   - formats: production code compares a data format only with a named feature gate, using >= or <;
 //   - contents: a package comment that lists files lists all of them;
 //   - citations: the SQS rules that comments cite exist in docs/sqs-semantics.md;
-//   - links: links in the documentation and in released messages lead to existing files and headings, and the index lists every page;
+//   - links: links in the documentation, the source and releases lead to existing files and headings, and the index lists every page;
 //   - dependencies: go.mod gives a reason for each direct dependency;
 //   - quotes: the messages in docs/troubleshooting.md exist in the source.
 //

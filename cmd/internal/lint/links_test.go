@@ -70,6 +70,25 @@ func TestReleasedLinksStillWork(t *testing.T) {
 	}
 }
 
+func TestSectionsNamedInSourceExist(t *testing.T) {
+	// A message or comment names a page, and optionally a section in quotes before it.
+	reference, checked := regexp.MustCompile(`(?:"([A-Z][\w -]*)\\?" (?:in|of) (?:sqsd's )?)?\b(docs/[\w/-]+\.md)`), 0
+	for _, path := range files(t, ".go", ".yaml", ".yml", ".cfg", ".sh") {
+		for _, found := range reference.FindAllStringSubmatch(lineBreak.ReplaceAllString(read(t, path), " "), -1) {
+			checked++
+			page, err := os.ReadFile(root + "/" + found[2])
+			// A section has a heading, or starts with its name in bold.
+			hasSection := strings.Contains(string(page), "# "+found[1]+"\n") || strings.Contains(string(page), "**"+found[1])
+			if err != nil || found[1] != "" && !hasSection {
+				t.Errorf("%s refers to %s, which does not exist", path, found[0])
+			}
+		}
+	}
+	if checked < 50 {
+		t.Errorf("only %d references were found to check", checked)
+	}
+}
+
 func TestIndexListsEveryPage(t *testing.T) {
 	index := read(t, root+"/docs/README.md")
 	for _, page := range manual(t) {

@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// The commands are those of docs/operations.md. No node is started twice.
+// The commands are those of docs/cluster.md. No node is started twice.
 func TestAClusterUnderLoadGetsANodeAndLosesOne(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 4)

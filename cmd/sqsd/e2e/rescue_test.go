@@ -14,7 +14,7 @@ import (
 	"sqsd/node"
 )
 
-// It follows "Data corruption" in docs/recovery.md.
+// It follows "Data corruption" in docs/corruption.md.
 func TestSingleNodeWithCorruptLogIsRestoredFromItsExport(t *testing.T) {
 	intact := shortDir(t)
 	c := startChild(t, "--data-dir", intact, "--shards", "1")

@@ -127,7 +127,7 @@ func TestANodeWithAnExpiredCertificateIsToldFromADeadOne(t *testing.T) {
 	}
 }
 
-// The steps are those of docs/operations.md.
+// The steps are those of docs/security.md.
 func TestAllCertificatesAreReplacedWithoutAFailedCall(t *testing.T) {
 	skipIfShort(t)
 	before, after := newAuthority(t), newAuthority(t)

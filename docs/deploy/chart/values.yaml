@@ -36,7 +36,7 @@ storage:
   size: 10Gi
   class: "" # empty selects the default storage class
 
-# Scheduled backups. See "Scheduled backups" in docs/recovery.md.
+# Scheduled backups. See "Scheduled backups" in docs/backup.md.
 backup:
   claim: "" # an existing PersistentVolumeClaim for the files; empty disables backups
   schedule: "0 * * * *"

@@ -266,7 +266,7 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 	return nil
 }
 
-// hasCurrentDelay reports whether a FIFO queue's DelaySeconds hides a message, as it may after a repair (docs/guarantees.md).
+// hasCurrentDelay reports whether a FIFO queue's DelaySeconds hides a message, as it may after a repair (docs/corruption.md).
 func hasCurrentDelay(q queue.BackupQueue, m wire.PeekedMessage) bool {
 	number := func(from wire.Pairs, name string) wire.Time {
 		text, _ := from.Get(name)

@@ -124,7 +124,7 @@ func (v *Server) advise(err error) error {
 		return datadir.AdviseCorrupt(err, v.cfg.DataDir)
 	case isUnusableData(err):
 		return fmt.Errorf("%w\nNo other node has this data. Restore a copy of the whole data directory, or save the readable data with "+
-			"\"sqsd export %s FILE\" and import it into a new server: see \"Data corruption\" in docs/recovery.md", err,
+			"\"sqsd export %s FILE\" and import it into a new server: see \"Data corruption\" in docs/corruption.md", err,
 			text.ShellQuote(v.cfg.DataDir))
 	}
 	return err

@@ -22,7 +22,7 @@ spec:
   ordinals: {start: 1}
   serviceName: {{ .Release.Name }}-nodes
   # No node is ready without a quorum, so OrderedReady would block on the first pod. With Parallel, an upgrade restarts the last pod even
-  # while another is down (kubernetes/kubernetes#96218). See "Rolling upgrade" in docs/install.md.
+  # while another is down (kubernetes/kubernetes#96218). See "Rolling upgrade" in docs/upgrading.md.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/instance: {{ .Release.Name }}}

@@ -121,7 +121,7 @@ var checks = []check{
 	{"a node cannot lead shards because of clock skew", "synchronize its clock with NTP", true,
 		nodes(func(r *admin.Report) string { return when(skew(r) > maxSkew, "%+.3f s", r.ClockAhead) })},
 	{"a node stalls or is much slower than its peers, so it avoids leadership",
-		"repair or replace it, and send clients to other nodes: see \"Slow nodes\" in docs/operations.md", true, slowNodes},
+		"repair or replace it, and send clients to other nodes: see \"Slow nodes\" in docs/monitoring.md", true, slowNodes},
 	{"receives have recently failed to decrypt messages",
 		"add the missing key to the --encryption-keys file on all nodes; if it is lost, or the messages are corrupt, " +
 			"delete them: see \"Encryption at rest\" in docs/security.md", false, undecryptable},
@@ -182,12 +182,12 @@ var checks = []check{
 		"check that the subscribed queues exist, allow the topic and have room, and give the subscriptions a dead-letter queue", false,
 		droppedCopies},
 	{"a node keeps corrupt or diverged data for inspection",
-		"see \"Data corruption\" in docs/recovery.md, and then delete these files from the node's data directory", false,
+		"see docs/corruption.md, and then delete these files from the node's data directory", false,
 		keptData(false)},
 	{"a node has rejoined, and keeps its old data, which may hold messages that the cluster lacks",
 		"save them with sqsd export if you need them, and then delete this directory from the node's data directory", false, keptData(true)},
 	{"queue time is ahead of the clocks, so timestamps lie in the future and messages expire late",
-		"correct the clocks if they are behind; otherwise one was ahead earlier: see \"Clocks\" in docs/operations.md", false,
+		"correct the clocks if they are behind; otherwise one was ahead earlier: see docs/clocks.md", false,
 		nodes(func(r *admin.Report) string {
 			ahead := time.Duration(r.QueueTimeAhead) * time.Second
 			return when(ahead > maxLead, "by %v", ahead)
@@ -205,7 +205,7 @@ var checks = []check{
 			return when(r.SyncP99 >= slowSync.Seconds(), "p99 log sync latency is at least %.1f s", r.SyncP99)
 		})},
 	{"a node was recently overloaded, so requests waited or were rejected",
-		"reduce the concurrency or message size of the heaviest clients, or add capacity: see \"Overload\" in docs/operations.md",
+		"reduce the concurrency or message size of the heaviest clients, or add capacity: see docs/overload.md",
 		false, overloaded},
 	{"the open file limit is too low for --max-connections", "raise the limit (LimitNOFILE), or lower --max-connections",
 		false, nodes(func(r *admin.Report) string {
