@@ -56,7 +56,7 @@ func (a *availability) checkMemory() {
 		}
 		held[b.op] = b.bytes
 		p := b.op.node
-		total := p.transport.owedBytes()
+		total := p.transport.owedBytes(2 * largestResponse) // by which a leader's window for a peer may exceed its size
 		for _, op := range w.clients.inFlight[p.id-1] {
 			total += held[op]
 		}

@@ -211,13 +211,15 @@ func (t *transport) emit(c *connection, f link.Frame) {
 	t.process.world.network.send(t.process.id, c.peer.id, f.Shard, f.Body)
 }
 
-// owedBytes returns the size of the requests and responses that wait for connected peers.
-func (t *transport) owedBytes() (bytes int) {
+// owedBytes returns the size of the requests and responses that wait for connected peers, beyond an allowance for each peer.
+func (t *transport) owedBytes(allowance int) (bytes int) {
 	for _, c := range t.outgoing {
 		if c.peer != nil {
+			owed := 0
 			for _, frame := range c.lanes.owed {
-				bytes += len(frame)
+				owed += len(frame)
 			}
+			bytes += max(0, owed-allowance)
 		}
 	}
 	return bytes
