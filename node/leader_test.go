@@ -181,3 +181,23 @@ func TestLeadershipTransferToLaggingVoterNeedsNoElection(t *testing.T) {
 		}
 	}
 }
+
+func TestDivergedLeaderSendsNoSnapshot(t *testing.T) {
+	w := newConfiguredWorld(t, 3, func(c *Config) { c.RetainEntries = 0 })
+	leader := w.leader()
+	w.lose = func(p packet) bool { return p.to == 2 }
+	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
+	leader.trim(leader.applied.Index, 0)
+	leader.checksums.diverged = true
+	w.lose = func(p packet) bool {
+		if p.from == leader.cfg.Node && frameKind(p.frame[1]) == frameChunk {
+			t.Fatal("the diverged leader sends its state")
+		}
+		return raftMessage(p.frame).GetType() == raftpb.MsgTimeoutNow
+	}
+	w.run(leader.electionTimeout())
+	w.lose = func(packet) bool { return false }
+	if w.run(4 * leader.electionTimeout()); w.replicas[1].applied.Index < leader.applied.Index {
+		t.Error("node 2 has not caught up from the next leader")
+	}
+}

@@ -59,11 +59,11 @@ func (s *snapshotTable) dropPrepared() {
 	}
 }
 
-// sendSnapshot starts to send the prepared snapshot to the peer that raft has chosen.
+// sendSnapshot starts to send the prepared snapshot to the peer that raft has chosen. A diverged leader leaves that to its successor.
 func (r *Replica) sendSnapshot(m *raftpb.Message) {
 	s, to := &r.snapshots, MemberID(m.GetTo())
 	o := s.prepared
-	if o == nil || o.id.Index != m.GetSnapshot().GetMetadata().GetIndex() {
+	if o == nil || o.id.Index != m.GetSnapshot().GetMetadata().GetIndex() || r.checksums.diverged {
 		r.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
 		return
 	}
