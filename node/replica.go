@@ -256,6 +256,9 @@ func (r *Replica) position() Position {
 // StateHash returns a hash of the queue state. It is the same on all replicas that have applied the same entries.
 func (r *Replica) StateHash() (uint64, error) { return r.state.Hash() }
 
+// ContentHash is like StateHash, but omits the running checksum.
+func (r *Replica) ContentHash() (uint64, error) { return r.state.HashExcept(queue.IsChecksumKey) }
+
 // Check verifies that the in-memory state is consistent with the state store.
 func (r *Replica) Check() error { return r.machine.Check() }
 

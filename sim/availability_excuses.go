@@ -36,6 +36,8 @@ const (
 	ExcuseUntimed    Excuse = "held or slow response"
 	ExcuseLoadDelay  Excuse = "delay by load"
 	ExcuseFaultDelay Excuse = "delay by a fault"
+	// ExcuseEarlyLoad exempts a request only from the checks of memory and of the light queue.
+	ExcuseEarlyLoad Excuse = "load before an upgrade"
 	// ExcuseClient covers requests that count neither as judged nor as excused.
 	ExcuseClient Excuse = "client's own fault"
 	// ExcuseCommand counts failed admin commands instead of requests.
@@ -51,6 +53,7 @@ const (
 	ExcuseLostZone       Excuse = "lost zone"
 	ExcuseLostVoter      Excuse = "voter dropped early"
 	ExcuseUnreadyMember  Excuse = "joining or leaving node"
+	ExcuseFullNode       Excuse = "departure of a full node"
 	ExcuseFencedVoter    Excuse = "fenced sole voter"
 	ExcuseRepairLoss     Excuse = "loss in a repair"
 	ExcuseDivergence     Excuse = "inherited divergence"
@@ -79,6 +82,7 @@ type (
 	briefDelay   func(*availability, *operation, inquiry) bool // it must still succeed within the failover time
 	pollDelay    func(*availability, *operation, inquiry) bool // a delivery need not be prompt
 	faultDelay   func(*availability, *operation, inquiry) bool // nor need a request for the light queue of a burst
+	earlyRequest func(*availability, *operation, inquiry) bool // flow control need not cover it
 	commandFault func(*availability, commandOutcome) bool      // the admin command may fail
 )
 
@@ -117,6 +121,7 @@ func init() {
 		{ExcuseUntimed, pollDelay((*availability).isUntimed), Band{0, 0.5}, Band{0, 0.3}, "one response"},
 		{ExcuseLoadDelay, pollDelay((*availability).meetsLoad), Band{0.2, 5}, Band{0, 3}, "the offered load and a call timeout"},
 		{ExcuseFaultDelay, faultDelay((*availability).mayBeDelayed), Band{7, 26}, Band{0, 1.5}, "that of the fault, cutover or leader change"},
+		{ExcuseEarlyLoad, earlyRequest((*availability).precedesUpgrade), Band{0, 0.5}, rare, "15 s after a fault"},
 		{ExcuseCommand, commandFault((*availability).commandMayFail), Band{0.05, 1.5}, Band{0, 1.5},
 			"5 s after a start, or a fault in any group"},
 
@@ -129,9 +134,10 @@ func init() {
 		{ExcuseLostZone, lostZone.hasCause, rare, rare, "12 s after a fault, or after a requested departure"},
 		{ExcuseLostVoter, lostVoter.hasCause, rare, rare, "a node that is lost or has a reason to leave"},
 		{ExcuseUnreadyMember, readiness.isJoiningOrLeaving, rare, rare, "a minute after a fault or command, or a requested departure"},
+		{ExcuseFullNode, unaskedDeparture.followsFullDisk, rare, rare, "one node ID, if it decided to rejoin within a minute of lacking space"},
 		{ExcuseFencedVoter, fencedResponse.isFromSoleVoter, rare, rare, "15 s in reach of a survivor"},
 		{ExcuseRepairLoss, reportedLoss.wasInjected, Band{0, 0.2}, Band{0, 0.2}, "the queues whose records were made unreadable"},
-		{ExcuseDivergence, installedState.mayHaveDiverged, rare, rare, "one shard, once the diverged replica's snapshot is installed"},
+		{ExcuseDivergence, outvotedReplica.followsSpread, rare, rare, "two replicas per machine, after a snapshot from before the detection"},
 	}
 }
 

@@ -2,8 +2,12 @@ package sim
 
 import (
 	"testing"
+	"time"
 
+	"sqsd/node"
 	"sqsd/node/controller"
+	"sqsd/node/daemon"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -47,4 +51,51 @@ func TestExcusedDelayIsCountedOncePerRequest(t *testing.T) {
 	if got := r.Excuses[ExcuseFaultDelay].Covered; got != 1 {
 		t.Errorf("the delay is counted %d times, want 1", got)
 	}
+}
+
+func TestOldFormatExcusesLoadOnlySoonAfterAFault(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	op := s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
+	s.seen.Formats.Format5At[0] = engine.Forever
+	for after, want := range map[time.Duration]bool{recoveryTime: true, recoveryTime + 1: false} {
+		if op.Call = int64(s.causes.disturbedAt + after); s.oracle.isEarly(op) != want {
+			t.Errorf("%v after a fault, the request is excused: %t, want %t", after, !want, want)
+		}
+	}
+}
+
+func TestOnlyARecentLackOfSpaceExcusesLeavingAfterAnUndrain(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	p := s.machine(2)
+	s.causes.note(p, nil, fullDiskCause)
+	s.Until(s.Now()+catchingUp+time.Second, nil)
+	s.seen.Registry.Latest = &controller.Registry{Nodes: []controller.Node{{ID: 2, State: controller.Leaving}}}
+	decision := daemon.Marker{Node: 2, Leaving: true}
+	if s.leavers.noteMarker(p, decision); s.unlessActive(2) == "" {
+		t.Error("a disk that was full long ago excuses the departure")
+	}
+	if s.causes.note(p, nil, fullDiskCause); s.unlessActive(2) == "" {
+		t.Error("a full disk excuses a departure that the node has not decided")
+	}
+	if s.leavers.noteMarker(p, decision); s.unlessActive(2) != "" {
+		t.Error("a node with a full disk may not leave")
+	}
+}
+
+func TestSpreadDivergenceExcusesALimitedNumberOfReplicas(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	d := &divergence{at: s.machine(1), sent: 5}
+	expect := func(when string, shard int, want bool) {
+		t.Helper()
+		if got := isExcused(s.World, outvotedReplica{d, shard}); got != want {
+			t.Errorf("%s: excused is %t, want %t", when, got, want)
+		}
+	}
+	d.noteState(s.machine(2).replica(0), 6)
+	expect("after a later snapshot", 0, false)
+	d.noteState(s.machine(2).replica(0), 5)
+	expect("after the diverged snapshot", 0, true)
+	expect("in another shard", 1, false)
+	d.outvoted = make([]node.MemberID, 2*len(s.processes))
+	expect("after many replacements", 0, false)
 }

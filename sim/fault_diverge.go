@@ -17,7 +17,8 @@ import (
 
 // Fault model of divergence: a node restarts with another checksum in one replica, as if it had once applied an entry differently. Its
 // responses stay correct, so all other checks still apply. The replica must be saved and replaced, and must propose nothing once it knows.
-// No other replica may be taken for diverged. The replacement is a membership change, so the operator makes no other one meanwhile.
+// No other replica may be taken for diverged, unless a snapshot has spread the checksum before its sender knew. The replacement is a
+// membership change, so the operator makes no other one meanwhile.
 
 var faultDiverge = &faultKind{
 	name: "diverge", about: "the node restarts with a replica that differs from the others",
@@ -61,11 +62,13 @@ type divergence struct {
 
 	noticedIn uint64 // the node's boot when it last noticed
 	last      uint64 // the end of the replica's log then
-	sent      uint64 // its applied index when it last sent a snapshot
+	sent      uint64 // its applied index when it last sent a snapshot without having noticed
 	spread    bool   // another replica has installed that, and the two can outvote a correct one
 	forked    bool   // see forkLog
 	saved     bool
 	over      bool
+
+	outvoted []node.MemberID // the replicas that have been taken for diverged
 }
 
 // generation returns the generation of a replica's state on the disk, or math.MaxUint64 if there is none.
@@ -120,26 +123,35 @@ func (d *divergence) checkNoticed() {
 	}
 }
 
-// excuses reports whether a replica's state may differ from the others'.
-func (d *divergence) excuses(p *process, shard int) bool {
-	return d != nil && int(d.shard) == shard && (d.spread || d.at == p && !d.over)
+// isAt reports whether a machine has the replica that the simulator has altered.
+func (d *divergence) isAt(p *process, shard int) bool {
+	return d != nil && int(d.shard) == shard && d.at == p && !d.over
 }
 
-// installedState is the state with which a replica starts, or continues after a snapshot.
-type installedState struct {
-	*divergence
-	replica event.Replica
-	index   uint64
+// hasSpread reports whether the replicas of a shard may have either checksum. The rest of their states must still be equal.
+func (d *divergence) hasSpread(shard int) bool { return d != nil && int(d.shard) == shard && d.spread }
+
+// explains reports whether a node has removed its replica because that had diverged.
+func (d *divergence) explains(l lostZone) bool {
+	return d != nil && d.shard == l.Shard && slices.Contains(d.outvoted, l.Before.ID(l.dropped.marker.Node)) || d.isAt(l.dropped, int(l.Shard))
 }
 
-func (s installedState) mayHaveDiverged() bool {
-	return s.replica.Shard == s.shard && s.replica.Machine != s.at.id && 0 < s.index && s.index <= s.sent
-}
-
+// noteState notes the state with which a replica starts, or continues after a snapshot.
 func (d *divergence) noteState(r event.Replica, index uint64) {
-	if d != nil && !d.spread {
-		d.spread = isExcused(d.at.world, installedState{d, r, index})
+	if d != nil && r.Shard == d.shard && r.Machine != d.at.id && 0 < index && index <= d.sent {
+		d.spread = true
 	}
+}
+
+// outvotedReplica is a replica that takes itself for diverged, although the simulator has not altered it.
+type outvotedReplica struct {
+	*divergence
+	shard int
+}
+
+// followsSpread allows each machine two replacements, since the first may bring it the checksum that loses in the end.
+func (r outvotedReplica) followsSpread() bool {
+	return r.hasSpread(r.shard) && len(r.outvoted) < 2*len(r.at.world.processes)
 }
 
 // followDivergence notes when the diverged replica sends a snapshot or detects its state. No other replica may report divergence.
@@ -147,14 +159,23 @@ func (f *faults) followDivergence(e event.Probe) {
 	d, p, shard := f.divergence, f.world.machine(e.Machine), int(e.Shard)
 	switch e.Name {
 	case node.ProbeSnapshotSent:
-		if d.excuses(p, shard) {
-			d.sent = p.member(shard).replica.BasicStatus().Applied
+		if !d.isAt(p, shard) {
+			return
 		}
+		s := p.member(shard).replica.BasicStatus()
+		if s.Diverged {
+			engine.Violate(model.NoSilentCorruption, "", "node %d sends a snapshot of %v after it knew that its replica had diverged", p.id,
+				model.Shard(shard))
+		}
+		d.sent = s.Applied
 	case node.ProbeReplicaDiverged:
-		if !d.excuses(p, shard) {
+		if !d.isAt(p, shard) && !isExcused(f.world, outvotedReplica{d, shard}) {
 			engine.Violate(model.NoSilentCorruption, "", "the checksum of node %d differs from the others in %v", p.id, model.Shard(shard))
 		}
-		d.noticedIn, d.last = p.boot, p.member(shard).replica.BasicStatus().Last
+		s := p.member(shard).replica.BasicStatus()
+		if d.noticedIn, d.last = p.boot, s.Last; !slices.Contains(d.outvoted, s.Member) {
+			d.outvoted = append(d.outvoted, s.Member)
+		}
 	}
 }
 

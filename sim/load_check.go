@@ -39,11 +39,16 @@ func checkOverload(a *availability) {
 }
 
 // precedesUpgrade reports whether an operation was sent before its shard had the format that G14 needs. A new cluster starts in format 1,
-// and faults can delay its upgrade.
-func (a *availability) precedesUpgrade(op *operation) bool {
-	w, sent := a.world, time.Duration(op.Call)
-	isOld := func(shard int) bool { return w.seen.Formats.Format5At[shard] > sent }
-	return !w.plan.faultFree && slices.ContainsFunc(a.shardsOf(op, op.inquiry(sent, sent)), isOld)
+// and faults can delay its upgrade for a while.
+func (a *availability) precedesUpgrade(op *operation, q inquiry) bool {
+	w := a.world
+	isOld := func(shard int) bool { return w.seen.Formats.Format5At[shard] > q.from }
+	return !w.plan.faultFree && q.from <= w.causes.disturbedAt+recoveryTime && slices.ContainsFunc(a.shardsOf(op, q), isOld)
+}
+
+func (a *availability) isEarly(op *operation) bool {
+	sent := time.Duration(op.Call)
+	return a.countDelay(op, excuseFor[earlyRequest](a, op, op.inquiry(sent, sent)))
 }
 
 // checkMemory counts the bytes that each node holds for requests in progress: admitted bodies, messages that were taken for its clients and
@@ -51,7 +56,7 @@ func (a *availability) precedesUpgrade(op *operation) bool {
 func (a *availability) checkMemory() {
 	w, held := a.world, map[*operation]int{}
 	hold := func(b buffer) {
-		if a.precedesUpgrade(b.op) {
+		if a.isEarly(b.op) {
 			return
 		}
 		held[b.op] = b.bytes
@@ -204,12 +209,12 @@ func (a *availability) checkPortions() {
 // that a fault has lost delays it until the lease ends.
 func (a *availability) checkLightQueue(op *operation) {
 	w, since := a.world, time.Duration(op.Call)
-	if !op.isLight() || op.Unknown && !isRejection(op.unavailable) || a.precedesUpgrade(op) {
+	if !op.isLight() || op.Unknown && !isRejection(op.unavailable) {
 		return
 	}
 	limit, took := w.plan.promptness()+w.plan.transmission(largestResponse), w.Now()-since
 	q := op.inquiry(since-w.plan.cluster.callTimeout, w.Now())
-	if !op.Unknown && took <= limit || a.countDelay(op, excuseFor[faultDelay](a, op, q)) {
+	if !op.Unknown && took <= limit || a.isEarly(op) || a.countDelay(op, excuseFor[faultDelay](a, op, q)) {
 		return
 	}
 	outcome := "completed"

@@ -9,6 +9,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/controller"
+	"sqsd/node/daemon"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
@@ -60,13 +61,13 @@ type (
 func (l lostZone) hasCause() bool {
 	p, w := l.dropped, l.dropped.world
 	return slices.ContainsFunc(l.Before.Voters, w.leavers.mayLeave) || mayHaveFailed(p) || w.disaster.running ||
-		w.faults.staleUntil > max(0, w.Now()-staleDecision) || w.faults.divergence.excuses(p, int(l.Shard))
+		w.faults.staleUntil > max(0, w.Now()-staleDecision) || w.faults.divergence.explains(l)
 }
 
 func (l lostVoter) hasCause() bool {
 	p, w := l.dropped, l.dropped.world
 	return w.causes.hadNoSpace(p) && w.leavers.mayLeave(p.marker.Node) || w.operator.keepsTooFew() ||
-		w.disaster.isDeclared(p.marker.Node) || w.faults.divergence.excuses(p, int(l.Shard))
+		w.disaster.isDeclared(p.marker.Node) || w.faults.divergence.explains(lostZone(l))
 }
 
 // staleDecision is how long after its reason has ended a decision of the controller may take effect.
@@ -77,10 +78,12 @@ type leavers struct {
 	world *World
 	asked map[node.NodeID]bool          // to be emptied or removed
 	until map[node.NodeID]time.Duration // when the node became active again, or engine.Forever
+
+	outgrown []node.NodeID // see noteMarker
 }
 
 func newLeavers(w *World) *leavers {
-	l := &leavers{w, map[node.NodeID]bool{}, map[node.NodeID]time.Duration{}}
+	l := &leavers{world: w, asked: map[node.NodeID]bool{}, until: map[node.NodeID]time.Duration{}}
 	w.on.memberCommand.Subscribe(func(c memberCommand) { l.asked[c.id] = l.asked[c.id] || c.name == "remove" || c.name == "empty" })
 	w.on.RegistryChanged.Subscribe(func(r *controller.Registry) {
 		for _, n := range r.Nodes {
@@ -94,6 +97,21 @@ func newLeavers(w *World) *leavers {
 	})
 	return l
 }
+
+// noteMarker records a node's decision to rejoin with an empty disk, if it has just lacked space. That decision is final.
+func (l *leavers) noteMarker(p *process, next daemon.Marker) {
+	if next.Leaving && !p.marker.Leaving && !p.hadSpace(l.world.Now()-catchingUp) {
+		l.outgrown = append(l.outgrown, next.Node)
+	}
+}
+
+// unaskedDeparture is a node that the registry lists as leaving after an undrain.
+type unaskedDeparture struct {
+	*leavers
+	id node.NodeID
+}
+
+func (u unaskedDeparture) followsFullDisk() bool { return slices.Contains(u.outgrown, u.id) }
 
 func (l *leavers) mayLeave(id node.NodeID) bool {
 	w := l.world

@@ -88,7 +88,7 @@ func (w *World) unlessRemoved(id node.NodeID) string {
 }
 
 func (w *World) unlessActive(id node.NodeID) string {
-	if w.seen.Registry.Latest.Is(id, controller.Leaving) && !w.causes.hadNoSpace(w.byNode(id)) { // a full node leaves by itself
+	if w.seen.Registry.Latest.Is(id, controller.Leaving) && !isExcused(w, unaskedDeparture{w.leavers, id}) {
 		return fmt.Sprintf("the node registry lists node %d as leaving", id)
 	}
 	return ""

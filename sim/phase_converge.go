@@ -120,7 +120,7 @@ func compareStates(w *World, nodes []*process, shard int) {
 	}
 	states := map[uint64]state{} // by entry
 	for _, p := range nodes {
-		if p.member(shard) == nil || w.faults.divergence.excuses(p, shard) {
+		if p.member(shard) == nil || w.faults.divergence.isAt(p, shard) {
 			continue
 		}
 		replica := p.member(shard).replica
@@ -129,6 +129,9 @@ func compareStates(w *World, nodes []*process, shard int) {
 				p.id, model.Shard(shard), err)
 		}
 		hash, err := replica.StateHash()
+		if err == nil && w.faults.divergence.hasSpread(shard) {
+			hash, err = replica.ContentHash()
+		}
 		if err != nil {
 			engine.Violate(model.NoSilentCorruption, "", "node %d, %v: %v", p.id, model.Shard(shard), err)
 		}

@@ -356,7 +356,7 @@ func checkExport(w *World, r engine.Random) {
 		voters := slices.DeleteFunc(w.sound(), func(p *process) bool {
 			s := p.status(shard)
 			return s.Applied == 0 || s.Applied+1 < uint64(len(w.seen.Log.Terms[shard])) || !slices.Contains(s.Members.Voters, p.marker.Node) ||
-				!slices.Equal(s.Members.Voters, w.seen.Members.Of[shard].Voters) || w.faults.divergence.excuses(p, shard)
+				!slices.Equal(s.Members.Voters, w.seen.Members.Of[shard].Voters) || w.faults.divergence.isAt(p, shard)
 		})
 		if len(voters) == 0 {
 			return

@@ -240,7 +240,10 @@ func (s *State) DropOthers() error {
 }
 
 // Hash returns a hash of the queue machine's keys and values.
-func (s *State) Hash() (uint64, error) {
+func (s *State) Hash() (uint64, error) { return s.HashExcept(func([]byte) bool { return false }) }
+
+// HashExcept is like Hash, but omits some keys.
+func (s *State) HashExcept(omits func(key []byte) bool) (uint64, error) {
 	h := fnv.New64a()
 	var length [8]byte
 	sum := func(b []byte) {
@@ -249,8 +252,10 @@ func (s *State) Hash() (uint64, error) {
 		h.Write(b)
 	}
 	err := s.Scan(nil, bytes.Repeat([]byte{0xff}, 16), func(key, value []byte) bool {
-		sum(key)
-		sum(value)
+		if !omits(key) {
+			sum(key)
+			sum(value)
+		}
 		return true
 	})
 	return h.Sum64(), err
