@@ -33,6 +33,7 @@ type clientConn struct {
 type exchange struct {
 	phase   exchangePhase
 	since   time.Duration // the start of the phase
+	moved   int           // the bytes that a slow client has transferred
 	trusted bool          // it counts as authenticated before its body is read
 	watched bool          // the node has asked to be told of a hang-up
 }
@@ -142,7 +143,7 @@ func (op *operation) read(ctx context.Context, account *flow.Client) bool {
 		op.node.printf("reads the chunked body of operation %d", op.ID)
 		account.SizeIsLimit()
 	}
-	if !op.transfer(ctx, account, bytes, bytes) {
+	if !op.transfer(ctx, account, bytes, bytes) || op.isChunked() && op.http.moved > 0 && ctx.Err() != nil { // its last part may abort it
 		return false
 	}
 	account.Received()
@@ -179,6 +180,7 @@ func (op *operation) transfer(ctx context.Context, account *flow.Client, message
 			return false
 		}
 		account.Progress(encoded / bodyParts)
+		op.http.moved += encoded / bodyParts
 	}
 	return true
 }

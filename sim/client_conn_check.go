@@ -97,7 +97,9 @@ func (op *operation) checkBodiesCounted() {
 			}
 			fallthrough
 		case uploading:
-			if most += 2 * max(bytes, small); bytes > small {
+			if most += 2 * max(bytes, small); other.http.phase == uploading && other.isChunked() && other.http.moved > 0 {
+				least += 2 * other.http.moved // the node may have reduced its reservation to the client's pace
+			} else if bytes > small {
 				least += 2 * bytes
 			}
 		case responding:

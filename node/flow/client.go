@@ -11,7 +11,7 @@ import (
 type Conn interface {
 	// Watch is called before a request waits. From then on, the request's context should end if the client disconnects.
 	Watch()
-	// Abort closes the connection, so that its pending read or write fails. Another task calls it.
+	// Abort closes the connection, so that its pending read or write fails. Any task may call it.
 	Abort()
 }
 
@@ -110,7 +110,7 @@ func (c *Client) AdmitFilters(ctx context.Context, topic string, bytes int) (*Ti
 }
 
 // SizeIsLimit reports that the admitted size is only an upper bound, from which no pace follows. While others wait, the body must then
-// arrive without pauses, and within the same time as any other.
+// arrive without pauses, and within the same time as any other, and it keeps only the memory that its pace can fill.
 func (c *Client) SizeIsLimit() {
 	if t := c.transfer; t != nil {
 		c.c.mu.Lock()
@@ -143,9 +143,35 @@ func (t *Ticket) shrink(bytes int) {
 
 // Progress reports that more bytes of a body were read or written.
 func (c *Client) Progress(bytes int) {
-	if c.transfer != nil && bytes > 0 {
-		c.c.advanceTransfer(c.transfer, bytes)
+	t := c.transfer
+	if t == nil || bytes <= 0 {
+		return
 	}
+	needed := c.c.advanceTransfer(t, bytes)
+	switch {
+	case needed < t.covered:
+		c.Shrink(c.c.SmallBody() + needed) // the start of the body precedes its admission
+	case needed > t.covered && !(regrow(&c.quota, needed) && regrow(&c.request, needed)):
+		c.c.mu.Lock()
+		defer c.c.unlock()
+		c.c.abort(t)
+		c.transfer = nil
+	}
+	t.covered = needed
+}
+
+// regrow exchanges a shrunk ticket, which may be nil, for that of a larger body. It cannot wait, because the client holds memory.
+func regrow(t **Ticket, bytes int) bool {
+	old := *t
+	if old == nil {
+		return true
+	}
+	larger := old.pool.Try(old.share.queue, requestCopies*bytes)
+	if larger != nil {
+		old.Release()
+		*t = larger
+	}
+	return larger != nil
 }
 
 // Received reports that the request's body has been read.

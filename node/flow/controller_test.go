@@ -131,6 +131,7 @@ func TestBodyOfUnknownSizeHasTheSameTimeAsAnyOther(t *testing.T) {
 			client.Admit(t.Context(), "q", wire.DefaultMaxBodyBytes)
 			client.SizeIsLimit()
 			fill(c.requests, "q")
+			c.requests.Wait("q", 64<<20, func() {}) // it takes what the slow client gives up
 			c.requests.Wait("q", 1, func() {})
 			for range test.seconds {
 				time.Sleep(time.Second)
@@ -138,6 +139,60 @@ func TestBodyOfUnknownSizeHasTheSameTimeAsAnyOther(t *testing.T) {
 			}
 			if client.End(true); conn.aborted.Load() != test.aborted {
 				t.Errorf("%s: aborted is %t", test.name, !test.aborted)
+			}
+			time.Sleep(time.Second) // the watcher ends
+		})
+	}
+}
+
+func TestTricklingBodiesOfUnknownSizeDoNotStarveOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, conn := newController(), &abortRecorder{}
+		for ticket := c.requests.Try("q", 1<<20); ticket != nil; ticket = c.requests.Try("q", 1<<20) {
+			ticket.Release()
+			client := c.NewClient(conn)
+			client.Admit(t.Context(), "q", wire.DefaultMaxBodyBytes)
+			client.SizeIsLimit()
+			go func() {
+				for range 10 {
+					time.Sleep(2 * time.Second)
+					client.Progress(100)
+				}
+				client.End(true)
+			}()
+		}
+		other, began := c.NewClient(&abortRecorder{}), time.Now()
+		if err := other.Admit(t.Context(), "q", 1<<20); err != nil || time.Since(began) > c.grace() {
+			t.Errorf("admission after %v: %v, want it within %v", time.Since(began), err, c.grace())
+		}
+		other.End(true)
+		if time.Sleep(time.Minute); conn.aborted.Load() || c.Stats().RequestBytes != 0 {
+			t.Errorf("aborted is %t and %d bytes are held, want false and 0", conn.aborted.Load(), c.Stats().RequestBytes)
+		}
+	})
+}
+
+func TestBodyOfUnknownSizeNeverOutgrowsItsMemory(t *testing.T) {
+	for _, relieved := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c, conn := newController(), &abortRecorder{}
+			client := c.NewClient(conn)
+			client.AdmitUnauthenticated(t.Context(), "address", wire.DefaultMaxBodyBytes)
+			client.SizeIsLimit()
+			const line = "unauthenticated clients"
+			others := append(fill(c.requests, line), c.requests.Wait(line, 64<<20, func() {}))
+			time.Sleep(2 * time.Second)
+			if client.Progress(100); relieved {
+				for _, ticket := range others {
+					ticket.Release()
+				}
+			}
+			client.Progress(1 << 20)
+			if held := c.Stats().RequestBytes; conn.aborted.Load() == relieved || relieved && held < requestCopies<<20 {
+				t.Errorf("with free memory %t: aborted is %t, and %d bytes are held", relieved, conn.aborted.Load(), held)
+			}
+			if client.End(true); relieved && (c.Stats().RequestBytes != 0 || len(c.unauthenticated.shares) > 0) {
+				t.Error("the request has not released all its memory")
 			}
 			time.Sleep(time.Second) // the watcher ends
 		})

@@ -26,6 +26,8 @@ type transfer struct {
 	onPaceAt   time.Duration // the time that the progress so far has earned; never in the future
 	dueAt      time.Duration // when a body of unknown size must be complete; 0 if the size is known
 	place      *list.Element
+
+	moved, covered int // of a body of unknown size: the bytes that have arrived, and those that its tickets allow for
 }
 
 type transferList struct {
@@ -36,7 +38,7 @@ type transferList struct {
 
 func (c *Controller) startTransfer(conn Conn, bytes int, pools ...*Pool) *transfer {
 	now := c.rt.Elapsed()
-	t := &transfer{conn: conn, pools: pools, bytes: bytes, progressAt: now, onPaceAt: now}
+	t := &transfer{conn: conn, pools: pools, bytes: bytes, covered: bytes, progressAt: now, onPaceAt: now}
 	c.mu.Lock()
 	defer c.unlock()
 	t.place = c.transfers.PushBack(t)
@@ -47,12 +49,36 @@ func (c *Controller) startTransfer(conn Conn, bytes int, pools ...*Pool) *transf
 	return t
 }
 
-func (c *Controller) advanceTransfer(t *transfer, bytes int) {
+// advanceTransfer records progress, and returns how many bytes the tickets of a body must allow for. A slow client of unknown size keeps no
+// more from waiting requests than twice what its pace can move in its time.
+func (c *Controller) advanceTransfer(t *transfer, bytes int) (needed int) {
 	now := c.rt.Elapsed()
 	c.mu.Lock()
 	defer c.unlock()
 	earned := cmp.Or(t.dueAt, t.onPaceAt+c.transferTime()*time.Duration(bytes)/time.Duration(t.bytes))
 	t.progressAt, t.onPaceAt = now, min(now, earned)
+	if t.dueAt == 0 {
+		return t.covered
+	}
+	elapsed := now - (t.dueAt - c.transferTime())
+	switch t.moved += bytes; {
+	case t.moved > t.covered:
+		return t.bytes
+	case elapsed < c.grace()/3 || !c.isContended(t): // a shorter time shows no pace
+		return t.covered
+	}
+	return min(t.covered, max(t.moved, int(2*c.transferTime()*time.Duration(t.moved)/elapsed)))
+}
+
+func (c *Controller) isContended(t *transfer) bool {
+	return c.patient.Err() != nil || slices.ContainsFunc(t.pools, func(p *Pool) bool { return p.waiting > 0 })
+}
+
+// abort disconnects a client. The caller holds the lock.
+func (c *Controller) abort(t *transfer) {
+	c.transfers.Remove(t.place)
+	c.noteSlowClient()
+	c.callbacks = append(c.callbacks, t.conn.Abort)
 }
 
 func (c *Controller) endTransfer(t *transfer) {
@@ -75,11 +101,8 @@ func (c *Controller) abortSlowTransfers() (remaining bool) {
 	for e := c.transfers.Front(); e != nil; {
 		t := e.Value.(*transfer)
 		e = e.Next()
-		contended := c.patient.Err() != nil || slices.ContainsFunc(t.pools, func(p *Pool) bool { return p.waiting > 0 })
-		if contended && now-t.onPaceAt > c.grace() || now-t.progressAt > c.transferTime() {
-			c.transfers.Remove(t.place)
-			c.noteSlowClient()
-			c.callbacks = append(c.callbacks, t.conn.Abort)
+		if c.isContended(t) && now-t.onPaceAt > c.grace() || now-t.progressAt > c.transferTime() {
+			c.abort(t)
 		}
 	}
 	c.transfers.watched = c.transfers.Len() > 0
