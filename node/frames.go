@@ -51,6 +51,8 @@ const (
 	frameCredit
 	// frameFitness follows a pong, and carries a fitness.Report. It needs format 5.
 	frameFitness
+	// frameStoppingPong is the framePong of a node that is shutting down. It needs format 6.
+	frameStoppingPong
 )
 
 // frameLayouts are the formats that introduced a frame layout. Every frame starts with one of them.
@@ -97,7 +99,7 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 		return h, nil, errors.New("frame is too short or has an unknown format")
 	}
 	h.kind, body = frameKind(b[1]), b[2:]
-	if h.kind < frameRaft || h.kind > frameFitness {
+	if h.kind < frameRaft || h.kind > frameStoppingPong {
 		return h, nil, fmt.Errorf("frame of unknown kind %d", h.kind)
 	}
 	if Format(b[0]) >= codec.FormatRejoin {
@@ -170,9 +172,10 @@ type cancelFrame struct{ boot, id uint64 }
 // Code implements codec.Record.
 func (f *cancelFrame) Code(c *codec.Coder) { c.Uints(&f.boot, &f.id) }
 
-// clockFrame is the body of framePing and framePong.
+// clockFrame is the body of framePing, framePong and frameStoppingPong.
 type clockFrame struct {
 	pong        bool          // not encoded; derived from the frame kind
+	stopping    bool          // likewise
 	sent        time.Duration // when the ping was sent, on its sender's monotonic clock; a pong echoes it
 	wall        wire.Time     // the sender's wall clock; only in a pong
 	incarnation uint64        // the sender's incarnation
@@ -228,8 +231,8 @@ func (r *Replica) dispatch(from NodeID, b []byte) error {
 	switch head.kind {
 	case frameRaft:
 		err = r.receiveRaft(from, body)
-	case framePing, framePong:
-		f := clockFrame{pong: head.kind == framePong}
+	case framePing, framePong, frameStoppingPong:
+		f := clockFrame{pong: head.kind != framePing, stopping: head.kind == frameStoppingPong}
 		if err = r.coder.Read(string(body), &f); err == nil {
 			r.receiveClock(cmp.Or(head.member, MemberID(from)), f)
 		}

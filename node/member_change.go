@@ -155,10 +155,16 @@ func (r *Replica) changeInProgress() bool {
 	return r.changes.pending != nil || r.applied.Index < r.changes.confirmIndex
 }
 
-// quorumWithout reports whether this node and the peers that count would still be a quorum after removing a voter.
+// quorumWithout reports whether this node and the peers that count would still be a quorum after removing a voter. A node that is
+// shutting down never counts: it still responds, but the shard would lose its quorum at the exit.
 func (r *Replica) quorumWithout(id NodeID, counts func(NodeID) bool) bool {
 	left := slices.DeleteFunc(slices.Clone(r.members.Voters), func(v NodeID) bool { return v == id })
-	return topology.HasQuorum(left, func(v NodeID) bool { return v == r.cfg.Node || counts(v) })
+	return topology.HasQuorum(left, func(v NodeID) bool {
+		if v == r.cfg.Node {
+			return !r.shutdown.requested
+		}
+		return counts(v) && !r.env.Clocks.Clock(v).stopping
+	})
 }
 
 // awaitsCatchUp reports whether a lagging voter would keep a successor from removing this leader. Leadership might then return at once, and

@@ -178,3 +178,20 @@ func TestRemovalWaitsForLaggingVoter(t *testing.T) {
 	w.run(leader.electionTimeout())
 	w.changeMembers(RemoveMember, 3)
 }
+
+func TestRemovalDoesNotCountVoterThatShutsDown(t *testing.T) {
+	for _, stopping := range []NodeID{1, 2} {
+		w := newWorld(t, 3)
+		leader := w.leader()
+		w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
+		w.run(leader.electionTimeout())
+		if w.replicas[stopping-1].PrepareStop(func() {}); stopping != leader.cfg.Node {
+			w.run((pingTicks + 1) * leader.cfg.Tick)
+		}
+		if err, _ := leader.change(RemoveMember, 3); !errors.Is(err, ErrWouldLoseQuorum) {
+			t.Fatalf("removal of node 3 while node %d shuts down: %v, want %v", stopping, err, ErrWouldLoseQuorum)
+		}
+		w.run(leader.electionTimeout())
+		w.changeMembers(RemoveMember, MemberID(stopping))
+	}
+}

@@ -3,6 +3,8 @@ package node
 import (
 	"slices"
 	"time"
+
+	"sqsd/node/codec"
 )
 
 const (
@@ -22,6 +24,7 @@ type PeerClock struct {
 	at        time.Duration // time of the measurement, on the monotonic clock; 0 if there is none
 	lowOnDisk bool          // the peer is low on disk space
 	drained   bool          // the peer is avoiding leadership
+	stopping  bool          // the peer is shutting down
 	exited    bool          // the peer's process appears to have exited since the measurement
 	asked     uint64        // the node-wide tick at which Ask last returned true
 }
@@ -111,7 +114,11 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 		return // a leader of release 0.1.0 rejects sends while a node with a full disk responds
 	}
 	if !f.pong {
-		r.send(from, r.coder.Append(startFrameOf(r.member, framePong, 62), &clockFrame{
+		kind := framePong
+		if r.shutdown.requested && r.shardFormat() >= codec.FormatStoppingPongs {
+			kind = frameStoppingPong
+		}
+		r.send(from, r.coder.Append(startFrameOf(r.member, kind, 62), &clockFrame{
 			pong: true, sent: f.sent, wall: r.env.Clock.Now(), incarnation: r.cfg.Incarnation, startState: r.startState,
 			lowOnDisk: r.space != SpaceOK, drained: r.avoidsLeadership() || r.shutdown.requested || r.nodeStalled() || r.clock.skewed,
 		}))
@@ -127,7 +134,7 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 	}
 	offset := time.Duration(f.wall)*time.Millisecond + trip/2 - r.elapsed()
 	r.env.Clocks.SetClock(from, PeerClock{
-		offset: offset, at: r.elapsed(), lowOnDisk: f.lowOnDisk, drained: f.drained,
+		offset: offset, at: r.elapsed(), lowOnDisk: f.lowOnDisk, drained: f.drained, stopping: f.stopping,
 	})
 	if r.seeksTimeForNode() { // clients may be waiting
 		r.compareClocks(r.ownOffset())
