@@ -170,7 +170,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	replica.Time, replica.DiskSpace, replica.StateSize = &d.time, d.cfg.DiskSpace, d.disk.StateSizeOf
 	d.Host, err = host.Open(d.running, host.Config{
 		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops,
-		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf,
+		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf, Informed: func() bool { return d.Members.IsInformed() },
 	})
 	if err != nil {
 		return err

@@ -26,6 +26,8 @@ type Config struct {
 	Log disk.Store
 	// StateSize estimates the bytes of a key range in the state store.
 	StateSize func(lo, hi []byte) uint64
+	// Informed reports whether the node has asked its peers for the node registry since it started. Nil means that it has.
+	Informed func() bool
 }
 
 // Loops runs replicas on event loops. Except for Open, its methods only post an event and never block. The events of a shard run in order.

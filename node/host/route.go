@@ -56,11 +56,13 @@ type settlement struct {
 
 // Settle records that every split is complete up to the given shard count.
 func (h *Host) Settle(shards int) {
+	isInformed := h.cfg.Informed == nil || h.cfg.Informed()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if old := h.settled.Load(); shards > old.shards && shards <= h.Shards() {
 		next := &settlement{shards, old, h.rt.Elapsed() + queue.RetryWindow}
-		if !h.hasRegistry { // these splits may be years old, and sends must not depend on their old shards after every restart
+		// A starting node reads outdated registries first. Its splits may be years old, and sends must not depend on their old shards.
+		if !h.hasRegistry || !isInformed {
 			next.before = nil
 		}
 		h.settled.Store(next)

@@ -32,3 +32,17 @@ func TestRetryWindowOfASplitIsNotProlongedByLaterSplits(t *testing.T) {
 		}
 	}
 }
+
+func TestSplitsThatANodeLearnsAtStartupHaveNoRetryWindow(t *testing.T) {
+	clock, informed := &manualClock{}, false
+	h := &Host{rt: clock, cfg: Config{Informed: func() bool { return informed }}}
+	h.shards.Store(4)
+	h.settled.Store(&settlement{shards: 1})
+	h.Settle(2) // the last registry in shard 0
+	h.Settle(3) // the control group's
+	informed = true
+	h.Settle(4)
+	if got := h.settled.Load().forRetries(clock); got != 3 {
+		t.Errorf("retries are routed by %d shards, want 3", got)
+	}
+}
