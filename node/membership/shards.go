@@ -21,17 +21,20 @@ func (r *Reconciler) shards() int { return r.cfg.Shards + len(r.known().AddedSha
 // FindShards opens the shards that this node has not heard of, for example because it was down during a split. It returns once it has
 // read the node registry, or when ctx ends. Meanwhile it asks the reachable peers, which may have missed the split too.
 func (r *Reconciler) FindShards(ctx context.Context) {
-	for r.cfg.Format >= codec.FormatRegistry && !r.confirmShards(ctx) {
-		if r.lookAround(ctx); task.Sleep(ctx, r.rt, minPause) != nil {
+	for !r.confirmShards(ctx) {
+		if r.cfg.Format >= codec.FormatRegistry {
+			r.lookAround(ctx)
+		}
+		if task.Sleep(ctx, r.rt, minPause) != nil {
 			return
 		}
 	}
 }
 
 // confirmShards reports whether a quorum has confirmed the number of shards. A cluster without a registry has added none, but only a
-// replica that has caught up can tell that there is no registry.
+// replica that has caught up can tell that there is no registry. This node's own format is no evidence: it may have joined a newer cluster.
 func (r *Reconciler) confirmShards(ctx context.Context) bool {
-	if r.mayHaveRegistry() && r.readHome(ctx) {
+	if r.cfg.Format >= codec.FormatRegistry && r.mayHaveRegistry() && r.readHome(ctx) {
 		return true
 	}
 	index, failed := r.cfg.Replicas.ReadIndex(ctx, 0)
