@@ -11,6 +11,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/host"
+	"sqsd/node/task"
 )
 
 // healthChecks is the state behind the health checks.
@@ -69,10 +70,28 @@ func (d *Daemon) checkReady() error {
 	if err != nil {
 		return err
 	}
-	if err = d.readiness(groups); err == nil {
+	switch err = d.readiness(groups); {
+	case err == nil:
 		d.health.started.Store(true)
+	case err == errForwardsOnly && d.health.started.Load() && d.isLastResort():
+		return d.checkConfirmed()
 	}
 	return err
+}
+
+// isLastResort reports whether clients can reach the remaining shards only through a node that forwards requests, for example because
+// all their voters are new. Peers do not count such a node as ready, so all of them stay in the load balancer.
+func (d *Daemon) isLastResort() bool {
+	verdict := task.NewMailbox[bool](d.rt)
+	d.rt.Go(func() { // a slow task must not delay the check
+		asking, cancel := d.rt.WithTimeout(d.running, lastResortTimeout/2, nil)
+		defer cancel()
+		verdict.Put(d.Members.IsLastResort(asking))
+	})
+	ctx, cancel := d.rt.WithTimeout(d.running, lastResortTimeout, nil)
+	defer cancel()
+	isLast, _ := verdict.Take(ctx)
+	return isLast
 }
 
 // readiness returns why an open node with these groups is not ready, or nil. Peers ask too, before they leave their clients to this node.
@@ -117,10 +136,14 @@ func (d *Daemon) ready(groups []node.Status) error {
 	case !isInformed, members == 0 && !d.Members.ReachesMajority():
 		return errUnreachable
 	}
-	return cmp.Or(d.Settings.Ready(), d.checkTime())
+	return d.checkConfirmed()
 }
 
+func (d *Daemon) checkConfirmed() error { return cmp.Or(d.Settings.Ready(), d.checkTime()) }
+
 const (
+	// lastResortTimeout limits the wait for peers within a readiness check, whose usual timeout is one second.
+	lastResortTimeout = 600 * time.Millisecond
 	// informTimeout is how long after its start the only voter of a shard waits for a peer's node registry.
 	informTimeout = 3 * time.Second
 	// noticeTimeout is how long load balancers have to notice a shutdown: three health checks at five-second intervals.

@@ -96,6 +96,18 @@ func (r *Reconciler) IsInformed() bool {
 // reaches, and more. This never holds for all nodes at once.
 func (r *Reconciler) IsPartitioned() bool { return r.gossip.worse.Load() >= partitionRounds }
 
+// IsLastResort asks the reachable nodes, and reports whether one of them leads a shard although none is ready.
+func (r *Reconciler) IsLastResort(ctx context.Context) bool {
+	hasLeader := false
+	for _, a := range r.lookAround(ctx) { // order: any responder counts
+		if !a.Unready {
+			return false
+		}
+		hasLeader = hasLeader || len(a.Leads) > 0
+	}
+	return hasLeader
+}
+
 // ReachesLeader reports whether this node is connected to the leader of any of some shards.
 func (r *Reconciler) ReachesLeader(shards []node.Status) bool {
 	return slices.ContainsFunc(shards, func(s node.Status) bool { return s.Leader != 0 && r.cfg.Network.Reaches(s.Leader) })

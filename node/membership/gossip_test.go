@@ -81,3 +81,27 @@ func TestPartlyCutNodeDefersOnlyToAReadyPeerThatCanServeMore(t *testing.T) {
 		})
 	}
 }
+
+func TestNodeIsTheLastResortOnlyIfAShardHasALeaderAndNoPeerIsReady(t *testing.T) {
+	unready := errors.New("new")
+	for _, c := range []struct {
+		name   string
+		leader node.NodeID
+		third  error // the readiness of node 3
+		want   bool
+	}{
+		{"no node is ready", 2, unready, true},
+		{"a peer is ready", 2, nil, false},
+		{"no shard has a leader", 0, unready, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, c.leader)
+			for id, err := range []error{unready, unready, c.third} {
+				w.reconcilers[node.NodeID(id+1)].cfg.Ready = func([]node.Status) error { return err }
+			}
+			if got := w.reconcilers[1].IsLastResort(t.Context()); got != c.want {
+				t.Errorf("%s: last resort is %t, want %t", c.name, got, c.want)
+			}
+		})
+	}
+}
