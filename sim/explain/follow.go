@@ -209,6 +209,7 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 		}
 	}
 	slices.SortStableFunc(waits, func(a, b follow.Step) int { return cmp.Compare(a.At, b.At) })
+	waits = slices.CompactFunc(waits, isSameWait)
 	var longest time.Duration
 	for i, s := range slices.Backward(waits) {
 		if took := end - s.At; i == len(waits)-1 {
@@ -228,6 +229,15 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 		add("Failure", failures[0], "")
 	}
 	return facts
+}
+
+// isSameWait reports whether a step only continues a wait, as that of a parked call does at every tick.
+func isSameWait(a, b follow.Step) bool {
+	stage := func(s follow.Step) string {
+		text, _, _ := strings.Cut(s.Text, "; its deadline")
+		return text
+	}
+	return a.Machine == b.Machine && a.Shard == b.Shard && stage(a) == stage(b)
 }
 
 // followed returns the operation that exposed the violation, or NoOperation.

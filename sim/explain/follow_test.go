@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/node"
 	"sqsd/sim"
 	"sqsd/sim/internal/follow"
 )
@@ -127,5 +128,16 @@ func TestPageLeadsWithCluesForItsViolation(t *testing.T) {
 		if got := fmt.Sprint(f.clues(r, Selection{Operation: NoOperation})); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("%s: got %s", violation, got)
 		}
+	}
+}
+
+func TestRepeatedStepsCountAsOneWait(t *testing.T) {
+	r := &Recording{}
+	for i, text := range []string{"waits for a leader; its deadline is in 3s", "waits for a leader; its deadline is in 2s", "fails"} {
+		r.log.Steps = append(r.log.Steps, follow.Step{At: time.Duration(i) * time.Second, Operation: 1, Kind: node.StepWait, Text: text})
+	}
+	r.log.Steps[2].Kind = node.StepFailure
+	if got := fmt.Sprint(r.Waits(1)); !regexp.MustCompile(`^\[\{Last wait [^}]*for 2s: [^}]*\} \{Failure `).MatchString(got) {
+		t.Errorf("the summary is %s, want one wait of 2s", got)
 	}
 }
