@@ -180,7 +180,8 @@ func (a *availability) shardsOf(op *operation, q inquiry) []int {
 	}
 	shards := a.ownersOf(name, learned, q.to)
 	if target := redriveTargetOf(op.Request); target != "" {
-		shards = slices.Compact(append(shards, a.ownersOf(target, learned, q.to)...))
+		isListed := func(shard int) bool { return slices.Contains(shards, shard) }
+		shards = append(shards, slices.DeleteFunc(a.ownersOf(target, learned, q.to), isListed)...)
 	}
 	return shards
 }

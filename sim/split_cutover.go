@@ -131,8 +131,13 @@ func (c *cutovers) wasFrozen(queue string, q inquiry) bool {
 	})
 }
 
+// meetsCutover reports whether the request's queue was frozen, or another one that it names and must read.
 func (a *availability) meetsCutover(op *operation, q inquiry) bool {
-	return a.world.splits.cutovers.wasFrozen(op.Request.Resource().Key(), q)
+	c, other := &a.world.splits.cutovers, redriveTargetOf(op.Request)
+	if move, ok := op.Request.(*wire.StartMessageMoveTaskRequest); ok {
+		other = move.Destination
+	}
+	return c.wasFrozen(op.Request.Resource().Key(), q) || other != "" && c.wasFrozen(other, q)
 }
 
 // meetsLongCopy reports whether a split may have throttled a send.
