@@ -124,7 +124,7 @@ func (s *service) recheckForwarded(before uint64) {
 // only from its successor's first commit. A large request or response gets more time still, because it may be queued on a busy link.
 func (s *service) mayBeInTransit(f *sentCall, now time.Duration) (waits bool) {
 	defer s.traceExtension(f.call, &waits)
-	if !s.isAlive(f.to) || now >= f.until+s.cfg.CallTimeout/2 {
+	if !s.respondsToPings(f.to) || now >= f.until+s.cfg.CallTimeout/2 {
 		return false
 	}
 	if now < f.until+s.electionTimeout() {

@@ -206,6 +206,22 @@ func TestReorderedFrameRevivesNoForgottenCall(t *testing.T) {
 	}
 }
 
+func TestOneLatePongDoesNotEndTheWaitForAFormerLeader(t *testing.T) {
+	w := newWorld(t, 3)
+	leader, follower := w.replicas[0], w.replicas[2]
+	w.run(leader.electionTimeout())
+	release := w.hold(func(p packet) bool { return frameKind(p.frame[1]) == frameReply || frameKind(p.frame[1]) == framePong })
+	c := submit(follower, &wire.CreateQueueRequest{QueueName: "q"})
+	w.settle()
+	leader.transferLeadershipTo(2)
+	w.settle()
+	w.run(leader.electionTimeout())
+	release()
+	if w.settle(); w.leader() == leader || !c.ended || c.res.Err != nil {
+		t.Errorf("node %d leads, and the call ended %t with %v", w.leader().cfg.Node, c.ended, c.res.Err)
+	}
+}
+
 func TestForwardWaitsForALiveFormerLeader(t *testing.T) {
 	w := newWorld(t, 3)
 	leader, follower := w.replicas[0], w.replicas[2]

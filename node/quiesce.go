@@ -57,12 +57,9 @@ func (r *Replica) canQuiesce() bool {
 }
 
 // isHealthy reports whether a peer has responded to a ping within an election timeout, and is not avoiding leadership.
-func (r *Replica) isHealthy(p NodeID) bool { return r.isAlive(p) && !r.env.Clocks.Clock(p).drained }
-
-// isAlive reports whether a peer has answered a ping within an election timeout, and has not exited since.
-func (r *Replica) isAlive(p NodeID) bool {
+func (r *Replica) isHealthy(p NodeID) bool {
 	c := r.env.Clocks.Clock(p)
-	return c.at != 0 && !c.exited && r.elapsed()-c.at < r.electionTimeout()
+	return c.at != 0 && !c.exited && !c.drained && r.elapsed()-c.at < r.electionTimeout()
 }
 
 // maybeQuiesce quiesces or wakes the leader, and reports whether raft's tick should be skipped. It is called at every tick of a leader.

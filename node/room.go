@@ -163,7 +163,7 @@ func (s *service) extendRecalledPeek(c *Call) {
 // may be large: a replica that lags, or is outside the shard, does not know their sizes.
 func (s *service) mayAwaitRoom(f *sentCall, now time.Duration) (waits bool) {
 	defer s.traceExtension(f.call, &waits)
-	if s.cfg.Flow == nil || f.isOverdue(now) || !s.isAlive(f.to) || now >= f.call.deadline+s.cfg.CallTimeout/2 {
+	if s.cfg.Flow == nil || f.isOverdue(now) || !s.respondsToPings(f.to) || now >= f.call.deadline+s.cfg.CallTimeout/2 {
 		return false
 	}
 	switch req := f.call.Request.(type) {
