@@ -19,6 +19,7 @@ const catchingUp = 4 * recoveryTime
 func convergePhase(w *World) {
 	w.phase("converge")
 	for _, g := range w.groups() {
+		awaitUpgrade(w, g)
 		var nodes []*process
 		same := func() bool {
 			nodes = w.having(g) // the controller may still be balancing disks
@@ -36,7 +37,6 @@ func convergePhase(w *World) {
 			}
 			engine.Violate(model.Live, "", "the replicas of %v did not converge within %v", model.Shard(g), catchingUp)
 		}
-		awaitUpgrade(w, g)
 		compareMembers(w, nodes, g)
 		checkForgotten(w, g)
 		compareStates(w, nodes, g)
