@@ -406,7 +406,7 @@ func (c *clients) operations() []model.Operation {
 	for _, op := range c.history {
 		if !op.neverArrived && !op.barred {
 			by := op.Request.By()
-			by.Retries, by.LastAttempt, by.Proxied = false, false, false // as in the log
+			by.Retries, by.LastAttempt, by.Proxied, by.Resubmitted = false, false, false, false // as in the log
 			ops = append(ops, op.Operation)
 			ops[len(ops)-1].Call = cmp.Or(op.began, op.Call)
 		}

@@ -114,8 +114,8 @@ func (op *operation) call() int {
 
 // mayBeRetry reports whether a node must allow for an earlier attempt of the operation.
 func (op *operation) mayBeRetry() bool {
-	isProxiedSend := op.step.Node == 0 && wire.IsSend(op.Request) && op.client.labelsSends()
-	return op.step.Attempt > 1 || isProxiedSend && !wire.IsFIFO(op.Request.Resource().Name)
+	mayBeReplay := (op.step.Node == 0 || op.submits > 1) && wire.IsSend(op.Request) && op.client.labelsSends()
+	return op.step.Attempt > 1 || mayBeReplay && !wire.IsFIFO(op.Request.Resource().Name)
 }
 
 // senderOf returns the latest operation that has sent what a command sends, if there is exactly one call that did.

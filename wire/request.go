@@ -22,11 +22,13 @@ type Caller struct {
 	// Attempt is set only for sends and publishes.
 	Attempt Attempt `json:"-"`
 	// Retries is set if the SDK has attempts left, and LastAttempt if it has none. Neither is set if the client states no limit. These
-	// fields and Proxied stay on the node that received the request.
+	// fields and the next two stay on the node that received the request.
 	Retries     bool `json:"-"`
 	LastAttempt bool `json:"-"`
 	// Proxied is set if a proxy has given the request an X-Request-Id, and may replay it at another node.
 	Proxied bool `json:"-"`
+	// Resubmitted is set if this node has submitted the same Attempt before.
+	Resubmitted bool `json:"-"`
 }
 
 // Access is the request context against which policies are evaluated.

@@ -94,7 +94,8 @@ func (s *settlement) forRetries(rt task.Runtime) int {
 // one retry window after a split. A proxy's replay of a first attempt looks like the original, so both count as retries.
 func (h *Host) route(req wire.Request) node.ShardID {
 	settled := h.settled.Load()
-	if by := req.By(); by.Attempt.Number > 1 || by.Attempt.Number == 1 && by.Proxied && !wire.IsFIFO(req.Resource().Name) {
+	by := req.By()
+	if by.Attempt.Number > 1 || by.Attempt.Number == 1 && (by.Proxied || by.Resubmitted) && !wire.IsFIFO(req.Resource().Name) {
 		return node.Route(req, h.InitialShards(), settled.forRetries(h.rt))
 	}
 	return node.Route(req, h.InitialShards(), settled.shards)

@@ -4,8 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/node/task"
+	"sqsd/wire"
 )
 
 type manualClock struct {
@@ -44,5 +46,20 @@ func TestSplitsThatANodeLearnsAtStartupHaveNoRetryWindow(t *testing.T) {
 	h.Settle(4)
 	if got := h.settled.Load().forRetries(clock); got != 3 {
 		t.Errorf("retries are routed by %d shards, want 3", got)
+	}
+}
+
+func TestResubmittedSendKeepsItsRouteAfterASplit(t *testing.T) {
+	h := &Host{rt: &manualClock{}, hasRegistry: true, cfg: Config{Replica: node.Config{Shards: 1}}}
+	h.shards.Store(2)
+	h.settled.Store(&settlement{shards: 1})
+	h.Settle(2)
+	send := &wire.SendMessageRequest{}
+	send.Attempt.Number = 1
+	for send.Name = "q"; h.route(send) == 0; {
+		send.Name += "1"
+	}
+	if send.Resubmitted = true; h.route(send) != 0 {
+		t.Error("the send skips the old shard, which alone can recognize it")
 	}
 }

@@ -26,7 +26,7 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	}
 	number := by.Attempt.Number
 	submitted := b.failed.take(by.Attempt)
-	by.Attempt = submitted
+	by.Attempt, by.Resubmitted = submitted, submitted != by.Attempt
 	resp, err := b.submit(ctx, req)
 	if err != nil && !by.LastAttempt && (!err.Code.SenderFault() || err.Code == wire.RequestThrottled) {
 		b.failed.add(submitted, number)
@@ -60,6 +60,7 @@ func retryOf(lost wire.Request) wire.Request {
 		return lost
 	}
 	if isNumberedSend(lost) {
+		lost.By().Resubmitted = true
 		return lost
 	}
 	return nil

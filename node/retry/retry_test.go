@@ -49,9 +49,21 @@ func TestRetryAfterLeaderLoss(t *testing.T) {
 		if _, err := New(next).Do(t.Context(), c.req); err != c.err || len(next.got) != c.calls {
 			t.Errorf("%s: submitted %d times, want %d; error %v", c.name, len(next.got), c.calls, err)
 		}
+		c.by.Resubmitted = c.calls == 2 && wire.IsSend(c.req)
 		if by := *next.got[len(next.got)-1].By(); by != c.by {
 			t.Errorf("%s: submitted by %+v", c.name, by)
 		}
+	}
+}
+
+func TestRetryThatReplaysAFailedSendIsMarked(t *testing.T) {
+	next := &recorder{err: unavailable}
+	b := New(next)
+	for number := range uint8(2) {
+		b.Do(t.Context(), &wire.SendMessageRequest{QueueRef: wire.QueueRef{Caller: wire.Caller{Attempt: wire.Attempt{Number: number + 1}}}})
+	}
+	if first, retry := next.got[0].By(), next.got[1].By(); first.Resubmitted || !retry.Resubmitted || retry.Attempt != first.Attempt {
+		t.Errorf("submitted as %+v and then as %+v, want the same attempt, of which only the second is marked", first, retry)
 	}
 }
 
