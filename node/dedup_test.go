@@ -276,3 +276,36 @@ func TestDedupAcrossGracefulRestarts(t *testing.T) {
 		}
 	}
 }
+
+// pausingClock simulates a pause of a minute before one of its readings.
+type pausingClock struct {
+	Clock
+	readings int // that are left before the pause
+}
+
+func (c *pausingClock) Now() wire.Time {
+	c.readings--
+	return c.Clock.Now() + timeOf(c.pause())
+}
+
+func (c *pausingClock) Elapsed() time.Duration { return c.Clock.Elapsed() + c.pause() }
+
+func (c *pausingClock) pause() time.Duration {
+	if c.readings < 0 {
+		return time.Minute
+	}
+	return 0
+}
+
+func TestRetryWhoseRecordExpiresDuringItsCheckGetsAResponse(t *testing.T) {
+	for readings := range 12 {
+		w := newDedupWorld(t, "q")
+		leader := w.leader()
+		w.do(leader, attempt(1, sendTo("q", "1")))
+		leader.env.Clock = &pausingClock{leader.env.Clock, readings}
+		retry := submit(leader, attempt(2, sendTo("q", "1")))
+		if leader.Advance(); retry.ended && retry.res.Response == nil && retry.res.Err == nil {
+			t.Errorf("with a pause after %d readings of the clock, the retry has neither a response nor an error", readings)
+		}
+	}
+}

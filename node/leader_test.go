@@ -201,3 +201,23 @@ func TestDivergedLeaderSendsNoSnapshot(t *testing.T) {
 		t.Error("node 2 has not caught up from the next leader")
 	}
 }
+
+func TestStoppingReplicaDoesNotRepeatCrossedPreVote(t *testing.T) {
+	w := newWorld(t, 3)
+	for _, r := range w.replicas[1:] {
+		if err := r.raft.Campaign(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.replicas[1].PrepareStop(func() {})
+	preVotes := 0
+	w.lose = func(f packet) bool {
+		if f.from == 2 && f.to == 3 && raftMessage(f.frame).GetType() == raftpb.MsgPreVote {
+			preVotes++
+		}
+		return f.from == 1 || f.to == 1
+	}
+	if w.settle(); preVotes != 1 {
+		t.Errorf("node 2 has sent %d pre-votes, want only the one from before its shutdown", preVotes)
+	}
+}
