@@ -23,13 +23,8 @@ func convergePhase(w *World) {
 		var nodes []*process
 		same := func() bool {
 			nodes = w.having(g) // the controller may still be balancing disks
-			first := nodes[0].status(g).Applied
-			for _, p := range nodes {
-				if p.status(g).Applied != first {
-					return false
-				}
-			}
-			return true
+			// A leader that has removed itself may be ahead of all voters.
+			return !slices.ContainsFunc(nodes, func(p *process) bool { return p.status(g).Applied != w.seen.Members.Applied[g] })
 		}
 		if !w.Until(w.Now()+catchingUp, same) {
 			for _, p := range nodes {
