@@ -58,6 +58,8 @@ func rawID(id string) []byte {
 	return raw
 }
 
+func position(m wire.PeekedMessage) []byte { return binary.BigEndian.AppendUint64(nil, m.Position) }
+
 func recordsByClass(s *store.State) map[byte][]memdisk.Record {
 	byClass := map[byte][]memdisk.Record{}
 	_ = s.Scan(nil, []byte{0xff}, func(key, value []byte) bool { // memory cannot fail, and does not reuse its slices
@@ -143,12 +145,14 @@ func checkLosses(
 	run Run, config node.Config, open func() *store.State, intact *queue.Machine, want shardContent, records map[byte][]memdisk.Record,
 	r engine.Random,
 ) {
-	returning := rejectTransfers(intact)
+	returning, messages := rejectTransfers(intact), recordsByClass(open())[messageKeys[0]]
 	isRouted := func(queue string) bool {
 		return run.Sharding.Owner(queue, max(config.Shards, int(config.Shard)+1)) == uint32(config.Shard)
 	}
 	for range Repairs {
-		c := checkpointRepair{lost: drawLoss(records, r), want: want, returning: returning, isRouted: isRouted, isImported: run.IsImported}
+		c := checkpointRepair{
+			lost: drawLoss(records, r), messages: messages, want: want, returning: returning, isRouted: isRouted, isImported: run.IsImported,
+		}
 		if err := c.run(config.Machine(nil), open); err != nil {
 			var classes []byte
 			for _, record := range c.lost {
@@ -182,6 +186,7 @@ func checkChecksum(config node.Config, open func() *store.State) {
 
 type checkpointRepair struct {
 	lost       lostRecords
+	messages   []memdisk.Record // of the intact checkpoint
 	want, got  shardContent
 	returning  int // see rejectTransfers
 	reported   []queue.Corruption
@@ -230,7 +235,6 @@ func (c *checkpointRepair) reportOf(name string) (d queue.Corruption) {
 }
 
 func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
-	position := func(m wire.PeekedMessage) []byte { return binary.BigEndian.AppendUint64(nil, m.Position) }
 	want := slices.DeleteFunc(slices.Clone(c.want.messages[q.Name]), func(m wire.PeekedMessage) bool {
 		return c.lost.has(messageKeys, position(m), rawID(m.Message.MessageID))
 	})
@@ -256,7 +260,7 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 		return fmt.Errorf("has lost %d messages, but the report says %d", lost, reported)
 	}
 	for i, got := range c.got.messages[q.Name] {
-		if want[i].State == wire.Visible && hasCurrentDelay(q, got) {
+		if want[i].State == wire.Visible && c.hasCurrentDelay(q, got) {
 			got.State, got.Until = wire.Visible, 0
 		}
 		if !c.lost.hasAny(timeKeys+namespaceKeys) && !c.lost.has(messageStateKeys, position(got), nil) && !reflect.DeepEqual(got, want[i]) {
@@ -266,15 +270,16 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 	return nil
 }
 
-// hasCurrentDelay reports whether a FIFO queue's DelaySeconds hides a message, as it may after a repair (docs/corruption.md).
-func hasCurrentDelay(q queue.BackupQueue, m wire.PeekedMessage) bool {
-	number := func(from wire.Pairs, name string) wire.Time {
-		text, _ := from.Get(name)
-		n, _ := strconv.ParseInt(text, 10, 64)
-		return wire.Time(n)
-	}
-	return wire.IsFIFO(q.Name) && m.State == wire.Delayed &&
-		m.Until == number(m.Message.Attributes, "SentTimestamp")+1000*number(q.Attributes, wire.AttrDelaySeconds)
+// hasCurrentDelay reports whether a FIFO queue's DelaySeconds hides a message, as it may after a repair (docs/corruption.md). The delay
+// starts when the message enters the queue, which is later than the SentTimestamp of a dead letter or an imported message.
+func (c *checkpointRepair) hasCurrentDelay(q queue.BackupQueue, m wire.PeekedMessage) bool {
+	text, _ := q.Attributes.Get(wire.AttrDelaySeconds)
+	seconds, _ := strconv.ParseInt(text, 10, 64)
+	return wire.IsFIFO(q.Name) && m.State == wire.Delayed && slices.ContainsFunc(c.messages, func(r memdisk.Record) bool {
+		enqueued, _ := binary.Varint(r.Value[1:]) // it follows the record's format
+		return bytes.HasSuffix(r.Key, position(m)) && bytes.Contains(r.Value, rawID(m.Message.MessageID)) &&
+			m.Until == wire.Time(enqueued+1000*seconds)
+	})
 }
 
 func (c *checkpointRepair) checkOtherRecords() error {
