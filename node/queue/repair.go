@@ -276,7 +276,7 @@ func (r *repair) verifyQueue(q *queue) error {
 // the store, where latest may find it even if an older value is unreadable.
 func RecoverLatest(store Store, latest func(key []byte) ([]byte, error)) {
 	var keys [][]byte
-	for _, class := range []byte{classShard, classOutboxes, classUsers, classNamespace, classRecovery, classReprieve} {
+	for _, class := range []byte{classShard, classOutboxes, classUsers, classNamespace, classRecovery, classReprieve, classSplit} {
 		keys = append(keys, classKey(nil, shardKeyspace, class))
 	}
 	newMachine(store, Config{}).eachShardKey(classQueue, func(key, _ []byte) error {

@@ -51,7 +51,7 @@ func (r *repair) rebuild(q *queue) {
 		}
 	}
 	r.removeMessages(old)
-	if r.split.keyspace == old.keyspace {
+	if r.split.keyspace == old.keyspace && r.split.name == q.name { // a recovered queue does not inherit the migration
 		r.split.keyspace = q.keyspace
 		r.saveSplit()
 	}

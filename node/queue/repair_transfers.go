@@ -2,10 +2,16 @@ package queue
 
 import "sqsd/wire"
 
-// AlignTransfers must be called before each log command is applied to a repaired machine. It aligns the transfer numbers with the command,
-// because the machine may have lost them or may not have repeated every transfer.
+// AlignTransfers must be called before each log command is applied to a repaired machine. It aligns the numbers of transfers and
+// migrations with the command, because the machine may have lost them or may not have repeated all of them.
 func (m *Machine) AlignTransfers(cmd wire.Request) {
 	switch cmd := cmd.(type) {
+	case *CopyCommand:
+		m.announceNext(cmd.QueueName)
+	case *CutoverCommand:
+		m.skipMigrations(cmd.Number)
+	case *IngestCommand:
+		m.alignIngest(cmd)
 	case *AcceptCommand:
 		if in := m.inbox(cmd.From); cmd.First > in.next() {
 			in.first, in.outcomes = cmd.First, nil

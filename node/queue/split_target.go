@@ -68,6 +68,9 @@ func (a *arrival) code(c *codec.Coder) {
 	c.String(&a.after)
 }
 
+// IsIngesting reports whether the shard holds part of a migrating queue.
+func (m *Machine) IsIngesting() bool { return m.split.arriving.number != 0 }
+
 func (m *Machine) ingest(cmd *IngestCommand) Result {
 	s := &m.split
 	switch {
@@ -111,7 +114,8 @@ func (m *Machine) storeChunk(cmd *IngestCommand) {
 	if !cmd.Last || m.now < cmd.Since {
 		return
 	}
-	if _, exists := m.names.Get(cmd.QueueName()); exists && epochOf(cmd.Number) > 0 { // a client created it after the parent's recovery
+	// A client may have created the queue after the parent's recovery, and a repaired shard may have forgotten that it has ingested it.
+	if _, exists := m.names.Get(cmd.QueueName()); exists && (epochOf(cmd.Number) > 0 || m.replay != nil) {
 		m.dropArrival()
 	} else {
 		m.probe(ProbeArrived)

@@ -78,6 +78,11 @@ func Rebuild(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backe
 			machines, namespace = append(machines, m.machine), cmp.Or(namespace, m.machine.Namespace())
 		}
 	}
+	if len(affected) > 0 {
+		if err := reconcileSplits(all, cfg.Shards); err != nil {
+			return nil, namespace, err
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		aside.AddQueue(queue.Definition(machines, name))
 	}
@@ -89,6 +94,20 @@ func Rebuild(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backe
 		err = errors.Join(err, m.failed)
 	}
 	return affected, namespace, err
+}
+
+// reconcileSplits sets aside the queues that a shard has kept although they have migrated.
+func reconcileSplits(all []*repairer, initial int) error {
+	var machines []*queue.Machine
+	for _, m := range all {
+		machine, err := queue.Open(m.state, m.cfg.Machine(nil)) // a second repair may have changed the state since the replay
+		if err != nil {
+			return fmt.Errorf("shard %d: %w", m.cfg.Shard, err)
+		}
+		m.Watch(machine)
+		machines = append(machines, machine)
+	}
+	return queue.ReconcileSplits(machines, func(shard uint32) uint32 { return uint32(node.ParentOf(node.ShardID(shard), initial)) })
 }
 
 // repairer builds the new state of one shard.

@@ -59,8 +59,16 @@ func CheckCorruptExport(config node.Config, log, state disk.Reader, repaired []*
 	}
 	for shard, m := range all {
 		isHit := func(d queue.Corruption) bool { _, found := m.Lookup(d.Queue); return found }
-		if slices.Equal(affected, reported) && slices.ContainsFunc(reported, isHit) &&
-			!reflect.DeepEqual(contentOf(m).messages, contentOf(repaired[shard]).messages) {
+		if !slices.Equal(affected, reported) || !slices.ContainsFunc(reported, isHit) {
+			continue
+		}
+		got := contentOf(m).messages
+		for _, later := range all[shard+1:] { // an export lists a queue only in the last shard that has it
+			for _, name := range later.Summary().Queues {
+				delete(got, name)
+			}
+		}
+		if !reflect.DeepEqual(got, contentOf(repaired[shard]).messages) {
 			engine.Violate(model.Durable, "", "the export and the repair of a corrupt state have different messages in %v", model.Shard(shard))
 		}
 	}

@@ -1,0 +1,166 @@
+package queue
+
+import (
+	"slices"
+	"testing"
+
+	"sqsd/wire"
+)
+
+// splitRepair is a parent and its new shard, to which every queue migrates.
+type splitRepair struct {
+	t      *testing.T
+	stores [2]*memoryStore
+	shards [2]*Machine
+	replay Replay
+	aside  []string // the bodies that were set aside
+}
+
+// newSplitRepair creates queues whose two messages have the queue's name as their body, and announces the split.
+func newSplitRepair(t *testing.T, queues ...string) *splitRepair {
+	s := &splitRepair{t: t, stores: [2]*memoryStore{newMemoryStore(), newMemoryStore()}}
+	s.replay.SetAside = func(stray Stray) { s.aside = append(s.aside, stray.record.body) }
+	s.repair(0)
+	s.repair(1)
+	for _, name := range queues {
+		send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}, NewMessage: wire.NewMessage{MessageBody: name}}
+		round(s.shards[0], 1000, &wire.CreateQueueRequest{QueueName: name}, send, send)
+	}
+	round(s.shards[0], 1000, &SplitCommand{Shards: 2, Migrate: true})
+	round(s.shards[1], 1000, &SplitCommand{Shards: 2})
+	return s
+}
+
+func (s *splitRepair) repair(shard uint32, lostKeys ...[]byte) {
+	for _, key := range lostKeys {
+		s.stores[shard].Delete(key)
+	}
+	next := func(name string, shard uint32) uint32 {
+		if len(name) > 1 && name[len(name)-1] != '1' { // leave a name for each recovered queue
+			return 2
+		}
+		return shard + 1
+	}
+	s.shards[shard], _ = repaired(s.t, s.stores[shard], Config{Shard: shard, ShardOf: func(string) uint32 { return 0 }, NextShard: next})
+	s.replay.Watch(s.shards[shard])
+}
+
+func splitKey() []byte { return classKey(nil, shardKeyspace, classSplit) }
+
+func (s *splitRepair) catalogKey(name string) []byte {
+	q, _ := s.shards[0].names.Get(name)
+	return numberKey(nil, shardKeyspace, classQueue, uint64(q.id))
+}
+
+// redo replays commands on a repaired shard.
+func (s *splitRepair) redo(shard int, commands ...wire.Request) {
+	m := s.shards[shard]
+	for _, cmd := range commands {
+		s.replay.Note(m, Stamp{Time: 1000}, cmd)
+		m.AlignTransfers(cmd)
+		if round(m, 1000, cmd); m.Err() != nil {
+			s.t.Fatalf("%s: %v", cmd.Action(), m.Err())
+		}
+	}
+}
+
+// ingest copies a queue in one chunk, and returns the chunk.
+func (s *splitRepair) ingest(name string) *IngestCommand {
+	round(s.shards[0], 1000, &CopyCommand{QueueName: name}, &FreezeCommand{})
+	chunk, _ := s.shards[0].NextChunk("", 1<<20)
+	round(s.shards[1], 1000, chunk)
+	return chunk
+}
+
+func (s *splitRepair) migrate(name string) {
+	round(s.shards[0], 1000, &CutoverCommand{Number: s.ingest(name).Number})
+}
+
+func (s *splitRepair) reconcile() {
+	if err := ReconcileSplits(s.shards[:], func(uint32) uint32 { return 0 }); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *splitRepair) want(shard int, messages int, queues ...string) {
+	s.t.Helper()
+	m := s.shards[shard]
+	sum, _ := m.Total()
+	if err := m.Check(); err != nil || sum.Visible != messages || !slices.Equal(m.Summary().Queues, queues) {
+		s.t.Errorf("shard %d has %d messages in %q, %v; want %d in %q", shard, sum.Visible, m.Summary().Queues, err, messages, queues)
+	}
+}
+
+func TestReplayCutsOverWithoutSplitRecord(t *testing.T) {
+	s := newSplitRepair(t, "a", "b")
+	s.migrate("a")
+	s.repair(0, splitKey())
+	s.redo(0, &CopyCommand{QueueName: "b"}, &FreezeCommand{}, &CutoverCommand{Number: 2})
+	s.want(0, 0)
+}
+
+func TestReplayCutsOverAfterMigrationOfLostQueue(t *testing.T) {
+	s := newSplitRepair(t, "a", "b")
+	s.repair(0, s.catalogKey("a"))
+	s.redo(0, &CopyCommand{QueueName: "a"}, &FreezeCommand{}, &CutoverCommand{Number: 1})
+	s.redo(0, &CopyCommand{QueueName: "b"}, &FreezeCommand{}, &CutoverCommand{Number: 2})
+	s.want(0, 2, "recovered-2-2")
+}
+
+func TestRepairDoesNotFreezeRecoveredQueue(t *testing.T) {
+	s := newSplitRepair(t, "a")
+	round(s.shards[0], 1000, &CopyCommand{QueueName: "a"}, &FreezeCommand{})
+	s.repair(0, s.catalogKey("a"))
+	s.redo(0, &CutoverCommand{Number: 1})
+	round(s.shards[0], 2000+wire.MaxRetentionSeconds*second)
+	s.want(0, 0, "recovered-2-2")
+}
+
+func TestReplayContinuesIngestWithoutSplitRecord(t *testing.T) {
+	s := newSplitRepair(t, "a")
+	round(s.shards[0], 1000, &CopyCommand{QueueName: "a"}, &FreezeCommand{})
+	first, _ := s.shards[0].NextChunk("", 1)
+	rest, _ := s.shards[0].NextChunk(first.Until, 1<<20)
+	round(s.shards[1], 1000, first)
+	s.repair(1, splitKey())
+	s.redo(1, rest)
+	if _, exists := s.shards[1].Lookup("a"); !exists {
+		t.Error("the queue has not arrived")
+	}
+	if sum, _ := s.shards[1].Total(); sum.Visible != 2 {
+		t.Errorf("the new shard has %d messages, want 2", sum.Visible)
+	}
+}
+
+func TestReplayIgnoresRepeatedIngestWithoutSplitRecord(t *testing.T) {
+	s := newSplitRepair(t, "a")
+	chunk := s.ingest("a")
+	s.repair(1, splitKey())
+	s.redo(1, chunk)
+	s.want(1, 2, "a")
+}
+
+func TestReconcileSetsAsideStaleCopyOfMigratedQueue(t *testing.T) {
+	s := newSplitRepair(t, "a")
+	s.ingest("a")
+	s.repair(0, splitKey())
+	s.reconcile()
+	s.want(0, 0)
+	s.want(1, 2, "a")
+	if place := s.shards[0].place("a"); place != Migrated || !slices.Equal(s.aside, []string{"a", "a"}) {
+		t.Errorf("the queue's place is %d, and %q are set aside", place, s.aside)
+	}
+}
+
+func TestReconcileDoesNotReuseMigrationNumbers(t *testing.T) {
+	for _, isCopying := range []bool{false, true} {
+		s := newSplitRepair(t, "a", "b")
+		s.migrate("a")
+		if s.repair(0, splitKey()); isCopying {
+			s.redo(0, &CopyCommand{QueueName: "b"})
+		}
+		s.reconcile()
+		s.migrate("b")
+		s.want(1, 4, "a", "b")
+	}
+}
