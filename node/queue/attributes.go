@@ -48,25 +48,33 @@ func parseSettings(attributes wire.Pairs) (s settings, err *wire.Error) {
 
 // setQueueAttributes changes attributes atomically. A new retention period or FIFO delay also applies to existing messages.
 func (m *Machine) setQueueAttributes(q *queue, req *wire.SetQueueAttributesRequest) Result {
+	if err := m.changeAttributes(q, req); err != nil {
+		return rejected(err)
+	}
+	m.setBehind(q, false)
+	m.step(q)
+	return done()
+}
+
+// changeAttributes stores new attributes, and leaves their effect on existing messages to the queue's next step.
+func (m *Machine) changeAttributes(q *queue, req *wire.SetQueueAttributesRequest) *wire.Error {
 	attributes := wire.MergeAttributes(q.attributes, req.Attributes)
 	err := wire.CheckAttributes(attributes)
 	if err != nil {
-		return rejected(err)
+		return err
 	}
 	settings, err := parseSettings(attributes)
 	if err != nil {
-		return rejected(err)
+		return err
 	}
 	q.attributes = attributes
 	m.changeSettings(q, settings)
 	q.modified = m.now
 	m.saveCatalog(q)
-	m.setBehind(q, false)
 	if q.isFIFO {
 		q.delayTo = q.next
 	}
-	m.step(q)
-	return done()
+	return nil
 }
 
 // queueAttributes returns the stored and computed attributes of a queue, sorted by name.

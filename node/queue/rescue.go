@@ -181,12 +181,15 @@ func (r *Rescue) redefine(m *Machine, cmd wire.Request, isNewer bool) {
 	case *wire.CreateTopicRequest:
 		m.run(cmd)
 	case *wire.SetQueueAttributesRequest:
-		if q, ok := m.names.Get(c.Name); ok && isNewer {
+		if q, ok := m.names.Get(c.Name); ok && isNewer && !m.isFrozen(q) {
 			text, _ := c.Attributes.Get(wire.AttrMessageRetentionPeriod)
 			if seconds, _ := strconv.Atoi(text); wire.Time(seconds)*second < q.retention { // a lost entry may have raised it again
 				c.Attributes = c.Attributes.Without(wire.AttrMessageRetentionPeriod)
 			}
-			m.run(cmd)
+			if m.changeAttributes(q, c) == nil { // the command would also run a step, which may expire messages
+				m.setBehind(q, m.overdue(q) <= m.now)
+				m.markChanged(q)
+			}
 		}
 	case *wire.TagQueueRequest, *wire.UntagQueueRequest, *wire.AddPermissionRequest, *wire.RemovePermissionRequest:
 		if isNewer {

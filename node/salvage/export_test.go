@@ -5,10 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 	"sqsd/wire"
 )
 
@@ -43,6 +46,13 @@ func (w *workload) sendAll(name string, bodies ...string) {
 			req.MessageGroupID, req.MessageDeduplicationID = "g", body[:1]
 		}
 		do(w.t, w.r, req)
+	}
+}
+
+func (w *workload) upgradeFormat() {
+	for range 10 {
+		w.now, w.ticks = w.now+1000, w.ticks+singleNodeConfig().Tick
+		w.r.Advance()
 	}
 }
 
@@ -103,10 +113,7 @@ func TestExportRecreatesAFIFOQueueBehindAGap(t *testing.T) {
 
 func TestExportFansOutPublishesBehindAGap(t *testing.T) {
 	d := continued(t, saved(t), 1_000_001, func(w *workload) {
-		for range 10 { // upgrades the format
-			w.now, w.ticks = w.now+1000, w.ticks+singleNodeConfig().Tick
-			w.r.Advance()
-		}
+		w.upgradeFormat()
 		w.sendAll("q", "unreadable")
 		c, topic := singleNodeConfig(), wire.TopicRef{Name: "news"}
 		do(t, w.r, &wire.CreateTopicRequest{Name: topic.Name})
@@ -144,6 +151,48 @@ func TestExportMergesCorruptStatesInOrder(t *testing.T) {
 	}, func(_, value string) bool { return strings.HasSuffix(value, "second") }, func(*workload) {})
 	other := Copy{Log: log, State: copyWithout(t, corrupt.Reader, "first", "third")}
 	wantBodies(t, export(t, Copy{Log: log, State: corrupt}, other), "first", "second", "third")
+}
+
+// The queue needs three steps to expire its messages, and the log has only the first.
+func TestExportRunsNoFurtherExpiryStep(t *testing.T) {
+	_, _, log, corrupt := corruptAfter(t, func(w *workload) {
+		w.create("q")
+		w.sendAll("q", "unreadable", "first", "second", "third")
+	}, func(_, value string) bool { return strings.HasSuffix(value, "unreadable") }, func(w *workload) {
+		w.now, w.ticks = w.now+61_000, w.ticks+61*time.Second
+		shorter := wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: "60"}}
+		do(t, w.r, &wire.SetQueueAttributesRequest{QueueRef: refTo("q"), Attributes: shorter})
+	}, oneDuePerEntry)
+	wantBodies(t, export(t, Copy{Log: log, State: corrupt}), "first", "second", "third")
+}
+
+// The stores do not count their gaps, and each has lost another message of the first chunk.
+func TestExportMergesCorruptPartsOfIngestedQueue(t *testing.T) {
+	config := singleNodeConfig()
+	parent, err := queue.Open(store.NewState(newStore(), 0, 1), config.Machine(nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	parent.Begin(queue.Stamp{Time: 1_000_000, Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)})
+	for _, cmd := range []wire.Request{
+		&wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "first"), sendTo("q", "second"), sendTo("q", "third"),
+		&queue.SplitCommand{Shards: 1 << 16, Migrate: true}, &queue.CopyCommand{QueueName: "q"}, &queue.FreezeCommand{},
+	} {
+		parent.Apply(cmd, false)
+	}
+	parent.Flush()
+	chunk := &queue.IngestCommand{}
+	ingest := func(w *workload) {
+		chunk, _ = parent.NextChunk(chunk.Until, 1)
+		do(t, w.r, chunk)
+	}
+	_, _, log, corrupt := corruptAfter(t, func(w *workload) {
+		w.upgradeFormat()
+		ingest(w)
+		ingest(w)
+	}, func(_, value string) bool { return strings.HasSuffix(value, "first") }, ingest)
+	a, b := Copy{Log: log, State: copyWithout(t, corrupt.Reader, "first")}, Copy{Log: log, State: copyWithout(t, corrupt.Reader, "second")}
+	wantBodies(t, export(t, a, b), "first", "second", "third")
 }
 
 func TestRebuildSetsAsideWhatItsReplayRemoves(t *testing.T) {

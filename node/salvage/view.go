@@ -18,8 +18,9 @@ type view struct {
 	machine *queue.Machine
 	history history // what the machine has applied; empty if that is unknown
 	redo
-	aside []queue.Stray
-	err   error // why the view may lack changes
+	aside        []queue.Stray
+	err          error // why the view may lack changes
+	wasIngesting bool  // at the checkpoint
 }
 
 // origin is the position of a new shard's empty state.
@@ -85,7 +86,19 @@ func (r *replica) checkpoint() (generation uint64, applied store.Applied, err er
 }
 
 // load repairs a checkpoint in memory, and applies the entries of h that follow it.
-func (r *replica) load(state disk.Reader, generation uint64, h history, applied uint64) (v *view, err error) {
+func (r *replica) load(state disk.Reader, generation uint64, h history, applied uint64) (*view, error) {
+	v, err := r.loadWithLosses(state, generation, h, applied)
+	// A partly ingested queue has no counters yet, so the loss of its keys shows only once it is complete.
+	if err == nil && v.wasIngesting && !v.isLossy() && v.machine.Check() != nil {
+		return r.loadWithLosses(state, generation, h, applied, queue.Corruption{Lost: queue.Unknown})
+	}
+	return v, err
+}
+
+// loadWithLosses is load for a checkpoint that has the known losses, besides those that its repair finds.
+func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history, applied uint64, known ...queue.Corruption) (
+	v *view, err error,
+) {
 	v = &view{replica: r, history: h, err: r.shortfall(h, applied)}
 	v.SetAside = func(s queue.Stray) { v.aside = append(v.aside, s) }
 	s := store.NewReadOnlyState(state, r.cfg.Shard, generation)
@@ -107,6 +120,7 @@ func (r *replica) load(state disk.Reader, generation uint64, h history, applied 
 	if v.Corrupt, err = repair(); err != nil {
 		return nil, err
 	}
+	v.Corrupt, v.wasIngesting = append(v.Corrupt, known...), v.machine.IsIngesting()
 	if from.Gaps() > gaps {
 		v.noteLostNames(from, r.cfg.Shard, generation)
 	}
