@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -263,6 +262,7 @@ func (i *importJob) copyBackup(original []byte) {
 	var file bytes.Buffer
 	var end backup.Summary
 	var messages []*queue.BackupMessage
+	var sends []*queue.BackupSend
 	write := func(key string, record any) error {
 		defer file.WriteByte('\n')
 		return json.MarshalWrite(&file, map[string]any{key: record})
@@ -308,7 +308,8 @@ func (i *importJob) copyBackup(original []byte) {
 			default:
 				return nil
 			}
-			return write("send", s)
+			sends = append(sends, s)
+			return nil
 		},
 		Message: func(m *queue.BackupMessage) error {
 			if !isImported(m.Queue) {
@@ -317,11 +318,29 @@ func (i *importJob) copyBackup(original []byte) {
 			return nil
 		},
 	})
+	file.Write(i.copyContent(messages, sends, retentions, &end))
+	i.setFile(file.Bytes(), end, err)
+}
+
+// copyContent returns the lines after the definitions. Deduplication IDs precede only the messages of their own queue, so some come last.
+func (i *importJob) copyContent(
+	messages []*queue.BackupMessage, sends []*queue.BackupSend, retentions map[string]wire.Time, end *backup.Summary,
+) []byte {
+	var before, lines, after []byte
+	hasMessages := map[string]bool{}
 	for ; len(messages) > 0 && end.Messages < i.step.Count; end.Messages++ {
 		m := *messages[end.Messages*len(messages)/i.step.Count]
-		err = cmp.Or(err, write("message", i.copyMessage(m, end.Messages, retentions[m.Queue])))
+		m = i.copyMessage(m, end.Messages, retentions[m.Queue])
+		lines, hasMessages[m.Queue] = append(lines, backupLine("message", m)...), true
 	}
-	i.setFile(file.Bytes(), end, err)
+	for _, s := range sends {
+		if hasMessages[s.Queue] {
+			before = append(before, backupLine("send", s)...)
+		} else {
+			after = append(after, backupLine("send", s)...)
+		}
+	}
+	return slices.Concat(before, lines, after)
 }
 
 func (i *importJob) setFile(lines []byte, end backup.Summary, err error) {
@@ -353,6 +372,9 @@ func (i *importJob) copyQueue(q queue.BackupQueue) queue.BackupQueue {
 			a.Value = strings.ReplaceAll(a.Value, arnOf(name)+`"`, arnOf(i.rename(name))+`"`)
 		}
 		q.Attributes[n] = a
+	}
+	if i.isDrill() && len(q.Tags) == 0 { // the existing queue must differ in these too
+		q.Tags = wire.Pairs{{Name: "imported", Value: "yes"}}
 	}
 	return q
 }

@@ -105,7 +105,8 @@ func (i *importJob) rehearse(ctx context.Context, at *process) error {
 	return err
 }
 
-// tryWrongFiles imports each kind of file that lacks a waiting shard. The import must say so, and leave the shard waiting.
+// tryWrongFiles imports each kind of file that lacks a waiting shard. The import must say so, and leave the shard waiting. So must an
+// import of one queue from the right file.
 func (r *restores) tryWrongFiles(ctx context.Context, at *process, right []byte) error {
 	shard, h := oneOf(r.random, r.waiting()...), headerOf(right)
 	h.Format = 3
@@ -136,7 +137,8 @@ func (r *restores) tryWrongFiles(ctx context.Context, at *process, right []byte)
 		}
 	}
 	r.checkPartialBackup(ctx, at, shard)
-	return nil
+	_, err := r.run(ctx, at, right, backup.Selection{Shards: []node.ShardID{shard}, Queues: r.world.plan.queues()[:1], DryRun: true})
+	return err
 }
 
 // checkPartialBackup checks that a partial backup lists a waiting shard as missing. It may fail, but not because a shard waits.

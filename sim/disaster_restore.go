@@ -124,6 +124,9 @@ func (r *restores) run(ctx context.Context, at *process, file []byte, s backup.S
 	if err == nil && len(s.Shards) > 0 {
 		r.checkSelection(file, s.Shards, got)
 	}
+	if len(s.Queues) > 0 && len(got.Resumed) > 0 {
+		engine.Violate(model.Durable, "", "an import of only the queues %q resumes the shards %v", s.Queues, got.Resumed)
+	}
 	if err != nil || s.DryRun {
 		return got, err
 	}

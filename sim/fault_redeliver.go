@@ -1,15 +1,19 @@
 package sim
 
 import (
+	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/membership"
 	"sqsd/sim/internal/engine"
 )
 
 // Fault model of redelivery: a node crashes, and after its restart receives copies of frames from before the crash. It no longer
-// remembers how it handled them, and their senders may still be waiting for responses.
+// remembers how it handled them, and their senders may still be waiting for responses. Each boot numbers its forwarded calls from 1,
+// so after this fault a call also meets the rejection that an earlier boot has received for the same number.
 
 var faultRedeliver = &faultKind{
 	name: "redeliver", formerly: "echo", about: "the node crashes, and receives old frames again after its restart",
@@ -31,6 +35,7 @@ var faultRedeliver = &faultKind{
 			if p.boot != boot+1 || f.rolledBack != nil || p.marker.Node != id {
 				return
 			}
+			f.echoes.repeats = true
 			for _, again := range copies {
 				happens()
 				f.echoes.deliver(p.id, again.from, again.boot, again.shard, slices.Clone(again.frame))
@@ -57,6 +62,16 @@ type echoes struct {
 	world   *World
 	deliver func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte)
 	latest  [][]echo // by receiver
+
+	rejections map[forwardedCall][]byte
+	repeats    bool // rejections are repeated
+}
+
+// forwardedCall identifies a call without its boot.
+type forwardedCall struct {
+	from   node.NodeID
+	shard  node.ShardID
+	number uint64
 }
 
 type echo struct {
@@ -70,6 +85,7 @@ type echo struct {
 // newEchoes listens to what the network delivers.
 func newEchoes(w *World) *echoes {
 	e := &echoes{world: w, deliver: w.network.deliver, latest: make([][]echo, len(w.network.Links))}
+	e.rejections = map[forwardedCall][]byte{}
 	w.network.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
 		if to != from {
 			latest := &e.latest[to-1]
@@ -77,10 +93,28 @@ func newEchoes(w *World) *echoes {
 				*latest = slices.Delete(*latest, 0, mostEchoes)
 			}
 			*latest = append(*latest, echo{w.Now(), from, boot, shard, frame})
+			e.repeatRejection(to, from, shard, frame)
 		}
 		e.deliver(to, from, boot, shard, frame)
 	}
 	return e
+}
+
+// repeatRejection keeps an arriving rejection, or responds to an arriving call with the one that has its number.
+func (e *echoes) repeatRejection(to, from node.NodeID, shard node.ShardID, frame []byte) {
+	if shard == membership.FrameShard || !node.IsRequestFrame(frame) {
+		return
+	}
+	text, calls := node.DescribeFrame(frame)
+	number := func() uint64 { return fieldOf(reflect.ValueOf(calls[0]), "id").Uint() }
+	switch w := e.world; {
+	case text == "rejection":
+		e.rejections[forwardedCall{to, shard, number()}] = frame
+	case strings.HasPrefix(text, "forwarded call") && e.repeats && !w.faults.stopped && w.machine(to).open && !w.machine(to).paused:
+		if old := e.rejections[forwardedCall{from, shard, number()}]; old != nil {
+			w.network.send(to, from, shard, old)
+		}
+	}
 }
 
 func (e *echoes) of(p *process) (recent []echo) {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -25,6 +26,7 @@ import (
 func checkProhibitions(w *World) {
 	on, removals := &w.on, followRemovals(w)
 	forbid(w, &on.RaftSent, model.Durable, unsyncedResponse)
+	forbid(w, &on.RaftSent, model.Durable, conflictingTail)
 	forbid(w, &on.RaftSent, model.Live, uselessCampaign)
 	forbid(w, &on.Probed, model.Live, balancingDuringSnapshot)
 	forbid(w, &on.SnapshotInstalled, model.Live, unthrottledSnapshot)
@@ -34,6 +36,9 @@ func checkProhibitions(w *World) {
 	forbid(w, &on.Probed, model.Live, removals.earlyDeletion)
 	forbid(w, &on.retried, model.AtMostOnce, unsafeRetry)
 	forbidConcurrentChanges(w)
+	if w.plan.hasLoad() { // otherwise no response waits for long enough to renew its lease
+		forbid(w, &on.Advanced, model.GracefulOverload, overlongLease)
+	}
 }
 
 // forbid checks a prohibition on every event of a feed. broken describes how the event breaks it, or returns "".
@@ -97,6 +102,25 @@ func unsyncedResponse(w *World, m event.RaftMessage) string {
 		return ""
 	}
 	return fmt.Sprintf("node %d responded in term %d of %v before %s was on stable storage", m.Machine, m.Term, model.Shard(m.Shard), what)
+}
+
+// conflictingTail: a follower never keeps entries behind one that has replaced their predecessor. The next append would hide them, but a
+// restart before that finds the log corrupt.
+func conflictingTail(w *World, m event.RaftMessage) (how string) {
+	if m.Kind != raftpb.MsgAppResp || m.Reject {
+		return ""
+	}
+	termAt := func(index uint64) (term uint64) {
+		_ = store.ScanReadable(w.machine(m.Machine).disk.Log.Visible, m.Shard, index, index+1, node.NextFormat, func(e *raftpb.Entry) bool {
+			term = e.GetTerm()
+			return false
+		})
+		return term
+	}
+	if next := termAt(m.Index + 1); next != 0 && next < m.Term && next < termAt(m.Index) {
+		how = fmt.Sprintf("node %d has replaced entry %d of %v, but kept the next from term %d", m.Machine, m.Index, model.Shard(m.Shard), next)
+	}
+	return how
 }
 
 // uselessCampaign: a replica never campaigns once it knows that it was removed or has diverged.
@@ -235,6 +259,20 @@ func (all *removals) earlyDeletion(w *World, e event.Probe) string {
 		return ""
 	}
 	return all.unlessSynced(w, e.Replica, "deletes its replica", w.machine(e.Machine).status(int(e.Shard)).Member)
+}
+
+// overlongLease: a leader never lends credit for more than one timeout ahead, which is all that a crash of the borrower may cost.
+func overlongLease(w *World, e event.Progress) string {
+	if !e.Status.Leading {
+		return ""
+	}
+	now := w.machine(e.Machine).member(int(e.Shard)).clock.Elapsed()
+	for _, lease := range fieldOf(reflect.ValueOf(e.State), "service", "credits", "order").Seq2() {
+		if left := time.Duration(fieldOf(lease, "until").Int()) - now; left > w.plan.cluster.callTimeout {
+			return fmt.Sprintf("node %d has lent credit for %v, want at most %v", e.Machine, left, w.plan.cluster.callTimeout)
+		}
+	}
+	return ""
 }
 
 // unsafeRetry: a node retries a request only once, after the loss of its leader, and never if it could take effect twice.

@@ -17,7 +17,8 @@ import (
 type files struct {
 	vfs.FS
 	names, syncedNames map[string]*inode
-	operationsLeft     int // before the process dies; negative if it does not
+	operationsLeft     int    // before the process dies; negative if it does not
+	onRead             func() // may be nil
 }
 
 type inode struct {
@@ -141,6 +142,9 @@ func (f *file) Close() error { return nil }
 func (f *file) Fd() uintptr  { return vfs.InvalidFd }
 
 func (f *file) ReadAt(p []byte, at int64) (int, error) {
+	if f.fs.onRead != nil {
+		f.fs.onRead()
+	}
 	n := copy(p, f.data[min(int(at), len(f.data)):])
 	if n < len(p) {
 		return n, io.EOF

@@ -1,10 +1,12 @@
 package simdisk
 
 import (
+	"errors"
 	"strings"
 
 	"sqsd/model"
 	"sqsd/node/disk"
+	"sqsd/node/disk/steplog"
 	"sqsd/sim/internal/engine"
 )
 
@@ -47,5 +49,32 @@ func (d *Disk) CheckLog() {
 	if most := 2*live/s.segmentBytes + spareSegments; files > most || uint64(bytes) != s.log.Size() {
 		engine.Violate(model.GracefulOverload, "", "the %s has %d bytes in %d segments, want the %d that it reports in at most %d",
 			d.Log.name, bytes, files, s.log.Size(), most)
+	}
+	s.tryRelocation()
+}
+
+// tryRelocation writes to a copy of the log while its reclaimer reads, as the replicas do in production. Smaller segments make the
+// reclaimer relocate values.
+func (s *segments) tryRelocation() {
+	r := engine.NewNumberedRandom(s.volume.disk.env.Seed, "relocation", int(s.volume.disk.machine))
+	files, want := s.files.clone(), s.volume.Durable().Clone()
+	log, err := steplog.Open(files, s.segmentBytes/4, r)
+	s.must(err)
+	files.onRead = func() {
+		var b disk.Batch
+		for _, record := range want.Tree.Items() {
+			switch r.IntN(4) {
+			case 0:
+				b.Delete(record.Key)
+			case 1:
+				b.Set(record.Key, []byte("newer"))
+			}
+		}
+		files.onRead = nil
+		s.must(errors.Join(log.Apply(&b), want.Write(&b)))
+	}
+	s.must(log.Step())
+	if files.onRead = nil; !holds(log, want) {
+		engine.Violate(model.Durable, "", "the %s loses writes that arrive while it relocates values", s.volume.name)
 	}
 }
