@@ -92,7 +92,8 @@ func (s *service) traceExtension(c *Call, granted *bool) {
 		text = "is granted more time"
 	}
 	if f, ok := c.holder.(*sentCall); ok {
-		text += fmt.Sprintf(" for the response of node %d (alive: %t, still the leader: %t)", f.to, s.respondsToPings(f.to), f.to == s.lead.leader)
+		text += fmt.Sprintf(" for the response of node %d (responds to pings: %t, last pong %v ago, still the leader: %t)", f.to,
+			s.respondsToPings(f.to), (s.elapsed() - s.env.Clocks.Clock(f.to).at).Round(time.Millisecond), f.to == s.lead.leader)
 	}
 	s.env.Tracer.Step(c, StepDecision, text)
 }
