@@ -47,7 +47,7 @@ type Plan struct {
 	recreate  recreatePlan
 	hooks     []enabledHook
 
-	trials        bool // see "Trials" in docs/simulation.md
+	trials        bool // see "Trials" in docs/internals/simulated-runs.md
 	importWindow  int  // the smallest daemon.Config.ImportWindow
 	timesFailover bool // the run ends with the failover phase
 
