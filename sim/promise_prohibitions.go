@@ -36,6 +36,7 @@ func checkProhibitions(w *World) {
 	forbid(w, &on.Probed, model.Live, removals.earlyDeletion)
 	forbid(w, &on.retried, model.AtMostOnce, unsafeRetry)
 	forbidConcurrentChanges(w)
+	forbidUnrecordedUndrains(w)
 	if w.plan.hasLoad() { // otherwise no response waits for long enough to renew its lease
 		forbid(w, &on.Advanced, model.GracefulOverload, overlongLease)
 	}
@@ -202,6 +203,21 @@ func forbidConcurrentChanges(w *World) {
 			return fmt.Sprintf("node %d has begun %d membership changes of %v at once", e.Machine, open[e.Replica], model.Shard(e.Shard))
 		}
 		return ""
+	})
+}
+
+// forbidUnrecordedUndrains: an undrain never succeeds without a new version of the node registry, which makes the delayed requests and
+// writes of an abandoned removal fail. From format 4, every leader and every current binary uses the registry.
+func forbidUnrecordedUndrains(w *World) {
+	var writtenAt time.Duration
+	w.on.RegistryChanged.Subscribe(func(*controller.Registry) { writtenAt = w.Now() })
+	forbid(w, &w.on.memberCommand, model.Live, func(_ *World, c memberCommand) string {
+		if c.name != "undrain" || !c.ended || c.err != nil || writtenAt >= c.since || !w.seen.Registry.Latest.Is(c.id, controller.Active) ||
+			w.seen.Formats.Format4At[0] >= c.since || slices.ContainsFunc(w.processes, (*process).isOld) ||
+			w.disaster.strikes > 0 || w.faults.nodesWithLoss() > 0 {
+			return ""
+		}
+		return fmt.Sprintf("the undrain of node %d succeeded without writing the node registry, so a delayed request can still empty it", c.id)
 	})
 }
 
