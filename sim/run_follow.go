@@ -6,6 +6,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/controller"
 	"sqsd/node/membership"
 	"sqsd/node/queue"
 	"sqsd/node/salvage"
@@ -31,9 +32,22 @@ func startFollowing(w *World) {
 		}
 		reasons[e.machine] = fmt.Sprint(e.err)
 	})
+	w.on.RegistryChanged.Subscribe(func(r *controller.Registry) {
+		w.follow.Add(follow.Step{Shard: follow.NoShard, Operation: follow.NoOperation, Text: describeRegistry(r)})
+	})
 	w.on.Probed.Subscribe(func(e event.Probe) {
 		w.follow.Add(follow.Step{Machine: e.Machine, Shard: int(e.Shard), Operation: follow.NoOperation, Text: "probe: " + string(e.Name)})
 	})
+}
+
+func describeRegistry(r *controller.Registry) string {
+	text := fmt.Sprintf("node registry version %d: %d shards added, %d settled", r.Version, len(r.AddedShards), r.Settled)
+	for _, n := range r.Nodes {
+		if text += fmt.Sprintf("; node %d %s", n.ID, n.State); !n.Replicated && n.State == controller.Active {
+			text += " but is still joining"
+		}
+	}
+	return text
 }
 
 // follow records a step of an operation at its entry node. op may be nil.

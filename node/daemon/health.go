@@ -159,6 +159,7 @@ const (
 // long polls. It returns how long to drain client connections, which is zero without peers.
 func (d *Daemon) Leave() (drain time.Duration) {
 	defer d.Host.EndPolls()
+	defer func() { d.cfg.Logger.Debug("shutdown: ending long polls, and draining connections", "duration", drain) }()
 	if all, err := d.Host.GroupStatus(); err == nil && !slices.ContainsFunc(all, d.othersVote) {
 		return 0
 	}

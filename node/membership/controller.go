@@ -81,7 +81,11 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 	pause = controllerInterval
 	changes := task.NewGroup(r.rt)
 	defer changes.Wait()
-	begin := func(c controller.Change) { changes.Go(func() { r.debug(c.Shard, r.carryOut(ctx, c).Text) }) }
+	begin := func(c controller.Change) {
+		r.cfg.Logger.Debug("membership: the controller requests a change", "shard", c.Shard, "change", desiredBy[c.Kind],
+			"node", c.Member.Node(), "seen_down", now.Down, "seen_low_on_disk", now.LowDisk)
+		changes.Go(func() { r.debug(c.Shard, r.carryOut(ctx, c).Text) })
+	}
 	if now.HasLearners() {
 		pause = learnPause
 		for _, c := range controller.Promotions(rec, now) {
@@ -107,11 +111,12 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 	return pause, nil
 }
 
+var desiredBy = map[node.MemberChangeKind]desired{node.AddMember: add, node.PromoteMember: promote, node.RemoveMember: drop}
+
 // carryOut asks a shard's leader for a change. A leader that is to be removed only transfers leadership, so its successor is asked at once:
 // the shard may prefer the old leader, and return to it before the controller's next round.
 func (r *Reconciler) carryOut(ctx context.Context, c controller.Change) response {
-	want := map[node.MemberChangeKind]desired{node.AddMember: add, node.PromoteMember: promote, node.RemoveMember: drop}[c.Kind]
-	q := request{Shard: c.Shard, Desired: want, Node: c.Member.Node(), Member: c.Member, Keep: c.Keep}
+	q := request{Shard: c.Shard, Desired: desiredBy[c.Kind], Node: c.Member.Node(), Member: c.Member, Keep: c.Keep}
 	ctx, cancel := r.rt.WithTimeout(ctx, requestTimeout, nil)
 	defer cancel()
 	for to := c.Leader; ; {

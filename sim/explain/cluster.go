@@ -85,6 +85,9 @@ func (f *failure) cluster() (rows []ClusterRow) {
 		}
 		if e := s.health[id]; e != nil && s.process[id].Kind != sim.EventCrash {
 			row.Detail = healthText(e) + ", since " + since(e.At)
+			if start := s.process[id]; start.Kind == sim.EventStart && start.At > e.At {
+				row.Detail += " (the load balancer's view, from before this start)"
+			}
 		}
 		rows = append(rows, row)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim"
 	"sqsd/sim/internal/follow"
@@ -72,7 +73,7 @@ var chatter = regexp.MustCompile(`^(probe: queue|hook |membership: handled|raft:
 // selected returns the steps of a selection, with decoded frames. Of a repeated event it keeps the first and the last.
 func (r *Recording) selected(s Selection) (steps []follow.Step) {
 	counts, latest := map[string]int{}, map[string]int{}
-	ownEvents := map[uint64]bool{}
+	ownEvents, waiting := map[uint64]bool{}, follow.Step{}
 	for _, step := range r.stepsOf(s.Operation) {
 		ownEvents[step.Event] = true
 	}
@@ -91,6 +92,12 @@ func (r *Recording) selected(s Selection) (steps []follow.Step) {
 			}
 		case !inShard, !s.Frames && (step.Frame != nil || chatter.MatchString(step.Text) && !ownEvents[step.Event]):
 			continue
+		}
+		if step.Kind == node.StepWait && step.Operation != NoOperation {
+			if isSameWait(step, waiting) {
+				continue
+			}
+			waiting = step
 		}
 		if step.Frame == nil && (step.Operation == NoOperation || step.Kind == node.StepDecision) {
 			key := fmt.Sprint(step.Machine, step.Shard, step.Text)
@@ -209,7 +216,6 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 		}
 	}
 	slices.SortStableFunc(waits, func(a, b follow.Step) int { return cmp.Compare(a.At, b.At) })
-	waits = slices.CompactFunc(waits, isSameWait)
 	var longest time.Duration
 	for i, s := range slices.Backward(waits) {
 		if took := end - s.At; i == len(waits)-1 {
@@ -288,6 +294,8 @@ func (f *failure) clues(r *Recording, s Selection) (facts []Fact) {
 	switch {
 	case mentions(`\b(un)?ready|its clients`):
 		return r.unready(f.brokenAt)
+	case mentions(`admin command|voters|learners|\bjoin|\bremov|replace`):
+		return append(r.controlPlane(f.brokenAt), r.unready(f.brokenAt)...)
 	case mentions(`\belect|\blead`):
 		return r.abortedTransfer(s)
 	case mentions("repair"):
@@ -304,19 +312,23 @@ func (f *failure) addFollowed(page *Page, r *Recording) {
 	if len(r.log.Steps) == 0 {
 		return
 	}
-	s := Selection{Operation: f.followed()}
+	s, end := Selection{Operation: f.followed()}, f.brokenAt
+	var stall []Fact
 	if s.Operation != NoOperation {
 		page.Lead, page.FollowFlags = r.Waits(s.Operation), fmt.Sprintf("--follow %d", s.Operation)
 	} else {
-		s = Selection{Operation: NoOperation, Shards: f.shards, From: max(0, f.brokenAt-window), To: f.brokenAt}
+		if f.violation.Guarantee == model.Live {
+			end, stall = r.stall(end)
+		}
+		s = Selection{Operation: NoOperation, Shards: f.shards, From: max(0, end-window), To: end}
 		page.FollowFlags = fmt.Sprintf("--from %.3f --to %.3f", s.From.Seconds(), (s.To + time.Millisecond).Seconds())
 		for _, shard := range s.Shards {
 			page.FollowFlags += fmt.Sprintf(" --shard %d", shard)
 		}
 	}
 	if page.Lead == nil {
-		s.From, s.To = max(0, f.brokenAt-window), f.brokenAt
-		page.Lead = f.clues(r, s)
+		s.From, s.To = max(0, end-window), end
+		page.Lead = append(stall, f.clues(r, s)...)
 	}
 	lines, _ := r.Follow(s) // no client has sent the operations of an import
 	gap := false

@@ -1,0 +1,69 @@
+package explain
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"sqsd/sim/internal/follow"
+)
+
+// A liveness check fails minutes after its cause. The nodes spend that time repeating themselves, so the page shows where that began.
+
+// minStall is how long the nodes must have done nothing new.
+const minStall = 10 * time.Second
+
+var numbers = regexp.MustCompile(`\d+(\.\d+)?`)
+
+// stall returns when a node last did something for the first time, and what the nodes have repeated since. It returns no facts if they
+// made progress until shortly before end.
+func (r *Recording) stall(end time.Duration) (began time.Duration, facts []Fact) {
+	var last, mostRepeated follow.Step
+	seen, repeats, most := map[string]bool{}, map[string]int{}, 0
+	for _, step := range r.log.Steps {
+		if step.At >= end || step.Machine == 0 || step.Operation != NoOperation || step.Frame != nil || chatter.MatchString(step.Text) ||
+			strings.HasPrefix(step.Text, "probe: ") {
+			continue
+		}
+		key := fmt.Sprint(step.Machine, step.Shard, numbers.ReplaceAllString(step.Text, ""))
+		if !seen[key] {
+			seen[key], last, most = true, step, 0
+			clear(repeats)
+		} else if repeats[key]++; repeats[key] > most {
+			mostRepeated, most = step, repeats[key]
+		}
+	}
+	if last.Machine == 0 || end-last.At < minStall {
+		return end, nil
+	}
+	facts = append(facts, factOf("Last progress", last, ""))
+	if most > 0 {
+		facts = append(facts, factOf("Repeated since", mostRepeated, fmt.Sprintf(", %d times in all", most)))
+	}
+	return last.At, facts
+}
+
+// controlPlane returns the latest node registry and the controller's latest decision up to an instant.
+func (r *Recording) controlPlane(end time.Duration) (facts []Fact) {
+	for _, kind := range []struct{ name, prefix string }{{"Registry", "node registry "}, {"Controller", "membership: the controller "}} {
+		var latest *follow.Step
+		for i, step := range r.log.Steps {
+			if step.At <= end && strings.HasPrefix(step.Text, kind.prefix) {
+				latest = &r.log.Steps[i]
+			}
+		}
+		if latest != nil {
+			facts = append(facts, factOf(kind.name, *latest, ""))
+		}
+	}
+	return facts
+}
+
+func factOf(name string, s follow.Step, detail string) Fact {
+	text := fmt.Sprintf("at %s%s: %s\n%s", since(s.At), detail, s.Text, s.Code(4))
+	if s.Machine != 0 {
+		text = fmt.Sprintf("n%d %s", s.Machine, text)
+	}
+	return Fact{name, strings.TrimSuffix(text, "\n")}
+}
