@@ -89,7 +89,7 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	r.Moves = checkMoves(env, r.Leaders)
 	r.FanOut = checkFanOut(env, r.Log, r.Leaders)
 	checkRefusals(env, r.Sizes, r.FanOut)
-	checkCommitIndex(env, r.Log)
+	checkCommitIndex(env, r.Log, r.Members)
 	checkGates(env)
 	checkTiming(env)
 	checkHardState(env)

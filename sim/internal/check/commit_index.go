@@ -24,7 +24,7 @@ type matchIndexes struct {
 	match []uint64 // by machine
 }
 
-func checkCommitIndex(env *env, log *Log) {
+func checkCommitIndex(env *env, log *Log, members *Members) {
 	var groups [Groups]commitIndex
 	env.on.RaftSent.Subscribe(func(m event.RaftMessage) {
 		c := &groups[m.Shard]
@@ -36,7 +36,12 @@ func checkCommitIndex(env *env, log *Log) {
 			return
 		}
 		if m.Commit >= uint64(len(log.Terms[m.Shard])) {
-			if voters := env.Voters(m.Replica); !c.hasQuorum(m.Commit, Quorum(len(voters))) {
+			// A change takes effect when it is applied, so the previous voters may have committed the entries behind it in this same step.
+			voters := env.Voters(m.Replica)
+			if before := members.Of[m.Shard].Voters; len(before) == len(voters)-1 && len(before) > 0 {
+				voters = before
+			}
+			if !c.hasQuorum(m.Commit, Quorum(len(voters))) {
 				engine.Violate(model.Durable, "",
 					"node %d told node %d that entry %d of %v is committed, but no node has applied it and no quorum of %v has acknowledged it",
 					m.Machine, m.To, m.Commit, model.Shard(m.Shard), voters)
