@@ -44,8 +44,17 @@ func (r *Recording) stall(end time.Duration) (began time.Duration, facts []Fact)
 	return last.At, facts
 }
 
-// controlPlane returns the latest node registry and the controller's latest decision up to an instant.
+// controlPlane returns the faults of an outage, the latest node registry and the controller's latest decision up to an instant.
 func (r *Recording) controlPlane(end time.Duration) (facts []Fact) {
+	for _, step := range r.log.Steps {
+		switch {
+		case step.At > end:
+		case step.Text == "phase: heal":
+			facts = nil
+		case strings.HasPrefix(step.Text, "fault: "):
+			facts = append(facts, factOf("Lasting fault", step, ""))
+		}
+	}
 	for _, kind := range []struct{ name, prefix string }{{"Registry", "node registry "}, {"Controller", "membership: the controller "}} {
 		var latest *follow.Step
 		for i, step := range r.log.Steps {

@@ -172,7 +172,7 @@ func (l *Log) Decode(f *Frame) (text string, operations []int) {
 var (
 	// plumbing matches the functions that only report a step or pass a result on.
 	plumbing = regexp.MustCompile(`\.(trace[A-Zf]|raftLogger\.|(reached|probe|finish|deliver|abandon|each|Fires|debug|Call\.respond)$)`)
-	syntax   = regexp.MustCompile(`^.*/|[(*)]|\[\.\.\.\]|\.(func|deferwrap)\d.*|-fm$`)
+	syntax   = regexp.MustCompile(`^.*/|[(*)]|\[\.\.\.\]|(\.func|\.deferwrap|-range)\d.*|-fm$`)
 )
 
 // Code names up to depth functions of the product that led to a step, innermost first.
@@ -183,7 +183,7 @@ func (s *Step) Code(depth int) string {
 		var f runtime.Frame
 		f, more = frames.Next()
 		name, at := syntax.ReplaceAllString(f.Function, ""), strings.LastIndex(f.File, "/node/")
-		if strings.HasPrefix(f.Function, "sqsd/node") && !plumbing.MatchString(name) && name != previous {
+		if strings.HasPrefix(f.Function, "sqsd/node") && at >= 0 && !plumbing.MatchString(name) && name != previous {
 			previous = name
 			name = fmt.Sprintf("%s (%s:%d)", strings.TrimPrefix(path.Ext(name), "."), f.File[at+1:], f.Line)
 			names = append(names, name)
