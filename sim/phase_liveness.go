@@ -118,8 +118,7 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 		}
 		kind := oneOf(r, faultCrash, faultPause, faultDeaf, faultMute, faultIsolate, faultLowSpace, faultLowSpace, faultLowSpace, faultCrash,
 			faultCrash)
-		p.printf("fault: %s, until the next heal phase", kind.name)
-		w.record(Event{Kind: EventFault, Node: p.id, Text: kind.name, Until: w.Now() + outageLasts})
+		recordLastingFault(p, kind)
 		switch kind {
 		case faultCrash:
 			p.crash("it stays down")
@@ -134,6 +133,11 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 	w.network.partition(func(from, to int) bool {
 		return w.network.Links[from][to].Blocked || inCore(from) && deaf[to] || mute[from] && inCore(to)
 	})
+}
+
+func recordLastingFault(p *process, kind *faultKind) {
+	p.printf("fault: %s, until the next heal phase", kind.name)
+	p.world.record(Event{Kind: EventFault, Node: p.id, Text: kind.name, Until: p.world.Now() + outageLasts})
 }
 
 // drawOutage decides whether the run has an outage, and how many nodes fail in it.
@@ -255,13 +259,13 @@ func crashHalf(w *World, nodes []*process) {
 		copy(nodes, slices.Concat(nodes[1:], nodes[:1]))
 	}
 	for _, p := range nodes[:half] {
-		crashForOutage(w, p)
+		crashForOutage(p)
 	}
 }
 
-func crashForOutage(w *World, p *process) {
+func crashForOutage(p *process) {
 	if p.staysFaulty = true; p.alive {
-		w.record(Event{Kind: EventFault, Node: p.id, Text: faultCrash.name, Until: w.Now() + outageLasts})
+		recordLastingFault(p, faultCrash)
 		p.crash("it stays down")
 	}
 }
@@ -282,9 +286,9 @@ func crashBesideFullDisk(w *World, nodes []*process) bool {
 		}
 	}
 	slices.SortStableFunc(nodes[1:], func(a, b *process) int { return shared[a] - shared[b] })
-	crashForOutage(w, nodes[0])
+	crashForOutage(nodes[0])
 	full := nodes[1]
-	w.record(Event{Kind: EventFault, Node: full.id, Text: faultLowSpace.name, Until: w.Now() + outageLasts})
+	recordLastingFault(full, faultLowSpace)
 	full.staysFaulty = true
 	full.shorten(node.SpaceFull, w.Now()+longest)
 	w.causes.update()
