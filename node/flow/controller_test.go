@@ -162,13 +162,32 @@ func TestTricklingBodiesOfUnknownSizeDoNotStarveOthers(t *testing.T) {
 			}()
 		}
 		other, began := c.NewClient(&abortRecorder{}), time.Now()
-		if err := other.Admit(t.Context(), "q", 1<<20); err != nil || time.Since(began) > c.grace() {
-			t.Errorf("admission after %v: %v, want it within %v", time.Since(began), err, c.grace())
+		if err := other.Admit(t.Context(), "q", 1<<20); err != nil || time.Since(began) > 2*c.grace() {
+			t.Errorf("admission after %v: %v, want it within %v", time.Since(began), err, 2*c.grace())
 		}
 		other.End(true)
 		if time.Sleep(time.Minute); conn.aborted.Load() || c.Stats().RequestBytes != 0 {
 			t.Errorf("aborted is %t and %d bytes are held, want false and 0", conn.aborted.Load(), c.Stats().RequestBytes)
 		}
+	})
+}
+
+func TestFastBodyOfUnknownSizeKeepsItsMemoryThroughAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, conn := newController(), &abortRecorder{}
+		client := c.NewClient(conn)
+		client.Admit(t.Context(), "q", wire.DefaultMaxBodyBytes)
+		client.SizeIsLimit()
+		fill(c.requests, "q")
+		c.requests.Wait("q", 64<<20, func() {})
+		c.requests.Wait("q", 1, func() {})
+		time.Sleep(c.grace() - time.Millisecond)
+		client.Progress(1000)
+		if client.Progress(256 << 10); conn.aborted.Load() {
+			t.Error("the client was disconnected")
+		}
+		client.End(true)
+		time.Sleep(time.Minute)
 	})
 }
 
@@ -181,6 +200,8 @@ func TestBodyOfUnknownSizeNeverOutgrowsItsMemory(t *testing.T) {
 			client.SizeIsLimit()
 			const line = "unauthenticated clients"
 			others := append(fill(c.requests, line), c.requests.Wait(line, 64<<20, func() {}))
+			time.Sleep(2 * time.Second)
+			client.Progress(100)
 			time.Sleep(2 * time.Second)
 			if client.Progress(100); relieved {
 				for _, ticket := range others {

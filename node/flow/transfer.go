@@ -64,7 +64,7 @@ func (c *Controller) advanceTransfer(t *transfer, bytes int) (needed int) {
 	switch t.moved += bytes; {
 	case t.moved > t.covered:
 		return t.bytes
-	case elapsed < c.grace()/3 || !c.isContended(t): // a shorter time shows no pace
+	case elapsed < c.grace() || !c.isContended(t): // a shorter time may be one pause of a fast client
 		return t.covered
 	}
 	return min(t.covered, max(t.moved, int(2*c.transferTime()*time.Duration(t.moved)/elapsed)))
