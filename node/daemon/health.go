@@ -70,11 +70,16 @@ func (d *Daemon) checkReady() error {
 	if err != nil {
 		return err
 	}
-	switch err = d.readiness(groups); {
-	case err == nil:
+	if err = cmp.Or(d.readyOrLastResort(groups), d.checkCaughtUp()); err == nil {
 		d.health.started.Store(true)
-	case err == errForwardsOnly && d.health.started.Load() && d.isLastResort():
-		return d.checkConfirmed()
+	}
+	return err
+}
+
+func (d *Daemon) readyOrLastResort(groups []node.Status) error {
+	err := d.ready(groups, false)
+	if err == errForwardsOnly && d.ready(groups, true) == nil && d.isLastResort() {
+		return nil
 	}
 	return err
 }
@@ -94,13 +99,13 @@ func (d *Daemon) isLastResort() bool {
 	return isLast
 }
 
-// readiness returns why an open node with these groups is not ready, or nil. Peers ask too, before they leave their clients to this node.
+// readiness returns why peers should not leave their clients to an open node with these groups, or nil.
 func (d *Daemon) readiness(groups []node.Status) error {
-	return cmp.Or(d.ready(groups), d.checkCaughtUp())
+	return cmp.Or(d.ready(groups, false), d.checkCaughtUp())
 }
 
-// ready is like readiness, but ignores whether the node has caught up.
-func (d *Daemon) ready(groups []node.Status) error {
+// ready is like readiness, but ignores whether the node has caught up. A last resort needs no leader in its own shards.
+func (d *Daemon) ready(groups []node.Status, isLastResort bool) error {
 	all, control := host.SplitControl(groups)
 	home := cmp.Or(control, &all[0])
 	members, led := 0, 0
@@ -111,6 +116,9 @@ func (d *Daemon) ready(groups []node.Status) error {
 		if members++; s.Leader != 0 {
 			led++
 		}
+	}
+	if isLastResort {
+		led++
 	}
 	isElecting := func(s node.Status) bool { return host.IsMember(s) && s.Leader == 0 && !d.Members.IsLost(s) }
 	// The only voter of the registry's home has the latest version, and may have no peer left to ask. That of another shard stops waiting
@@ -136,10 +144,8 @@ func (d *Daemon) ready(groups []node.Status) error {
 	case !isInformed, members == 0 && !d.Members.ReachesMajority():
 		return errUnreachable
 	}
-	return d.checkConfirmed()
+	return cmp.Or(d.Settings.Ready(), d.checkTime())
 }
-
-func (d *Daemon) checkConfirmed() error { return cmp.Or(d.Settings.Ready(), d.checkTime()) }
 
 const (
 	// lastResortTimeout limits the wait for peers within a readiness check, whose usual timeout is one second.

@@ -44,7 +44,7 @@ func TestRestartedNodeKeepsItsConnectionsDuringAnElection(t *testing.T) {
 	d := New(Config{Address: "a:1", Runtime: stoppedClock{}})
 	d.Members = membership.New(membership.Config{Self: 1, Network: connected{}, Runtime: stoppedClock{}})
 	members := node.Members{Voters: []node.NodeID{1, 2, 3}}
-	err := d.ready([]node.Status{{Shard: 0, Member: 1, Members: members, Leader: 2}, {Shard: 1, Member: 1, Members: members}})
+	err := d.ready([]node.Status{{Shard: 0, Member: 1, Members: members, Leader: 2}, {Shard: 1, Member: 1, Members: members}}, false)
 	if !errors.Is(err, errNoLeader) || !strings.Contains(err.Error(), "this node") {
 		t.Errorf("got %v, want a missing leader that drains this node", err)
 	}

@@ -56,7 +56,7 @@ func (d *Daemon) awaitCatchUp(ctx context.Context) {
 	isLeaving := func() bool { return d.stored.get().Leaving && len(d.Peers.Known()) > 1 } // the last node cannot leave
 	canServe := func() bool {
 		groups, err := d.Host.GroupStatus()
-		return err == nil && d.ready(groups) == nil && !isLeaving()
+		return err == nil && d.readyOrLastResort(groups) == nil && !isLeaving()
 	}
 	began := d.rt.Elapsed()
 	activeAt := began
