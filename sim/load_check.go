@@ -61,7 +61,11 @@ func (a *availability) checkMemory() {
 		}
 		held[b.op] = b.bytes
 		p := b.op.node
-		total := p.transport.owedBytes(2 * largestResponse) // by which a leader's window for a peer may exceed its size
+		allowance := 0
+		if p.ledAt > w.Now()-w.plan.cluster.callTimeout {
+			allowance = 2 * largestResponse // by which a leader's window for a peer may exceed its size
+		}
+		total := p.transport.owedBytes(allowance)
 		for _, op := range w.clients.inFlight[p.id-1] {
 			total += held[op]
 		}
