@@ -36,8 +36,12 @@ func checkTiming(env *env) {
 		switch req := e.Commit.Request.(type) {
 		case *model.Accept:
 			r := route{req.From, uint32(e.Shard)}
-			if req.Deliveries && codec.Format(e.Commit.Format) >= codec.FormatCopyTiming && t.accepted[r] == nil {
+			switch {
+			case !req.Deliveries || codec.Format(e.Commit.Format) < codec.FormatCopyTiming:
+			case t.accepted[r] == nil:
 				t.accepted[r] = e.Commit
+			default: // the source may learn from the round trip of the resent batch, whose end is not in its log
+				delete(t.trips, r)
 			}
 		case *model.Settle:
 			if r := (route{uint32(e.Shard), req.To}); req.Deliveries && t.accepted[r] != nil {
