@@ -63,9 +63,11 @@ func CheckCorruptExport(config node.Config, log, state disk.Reader, repaired []*
 			continue
 		}
 		got := contentOf(m).messages
-		for _, later := range all[shard+1:] { // an export lists a queue only in the last shard that has it
-			for _, name := range later.Summary().Queues {
-				delete(got, name)
+		for later := max(shard+1, config.Shards); later < len(all); later++ { // an export omits a queue that a split has moved
+			for _, name := range all[later].Summary().Queues {
+				if int(node.OwnerOf(name, config.Shards, later+1)) == later {
+					delete(got, name)
+				}
 			}
 		}
 		if !reflect.DeepEqual(got, contentOf(repaired[shard]).messages) {
