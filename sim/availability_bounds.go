@@ -76,6 +76,26 @@ func (c *causes) noteCampaign(m event.RaftMessage) {
 	}
 }
 
+// offer is a leader's request that a follower take over. If the follower has just failed, the leader waits for an election timeout.
+type offer struct {
+	to *process
+	at time.Duration
+}
+
+func (c *causes) noteOffer(m event.RaftMessage) {
+	if s := &c.shards[m.Shard]; m.Kind == raftpb.MsgTimeoutNow {
+		s.offers = append(s.offers, offer{c.world.byNode(m.To.Node()), c.world.Now()})
+	}
+}
+
+// hitsOffer reports whether a fault began at a follower just as it was offered leadership. Later, the leader must have noticed the fault.
+func (s *search) hitsOffer(f *cause) bool {
+	round := s.world.plan.electionRound()
+	return slices.ContainsFunc(s.record.offers, func(o offer) bool {
+		return f.involves(o.to) && (o.at-f.from).Abs() <= round && o.at <= s.to && s.from <= o.at+round
+	})
+}
+
 // maxSplitVotes is how many split votes may prolong a failover.
 const maxSplitVotes = 6
 

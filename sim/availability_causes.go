@@ -122,6 +122,7 @@ type shardRecord struct {
 	term       uint64      // of the latest campaign
 	committed  uint64      // the last entry that was committed at the previous sample
 	lastNoise  time.Duration
+	offers     []offer
 }
 
 // causes is the fault record.
@@ -160,6 +161,7 @@ func newCauses(w *World) *causes {
 		}
 	})
 	w.on.RaftSent.Subscribe(c.noteCampaign)
+	w.on.RaftSent.Subscribe(c.noteOffer)
 	return c
 }
 

@@ -224,7 +224,7 @@ func (s *search) lostQuorum(leader *process, countsLag bool) bool {
 // isBystander reports whether a fault hit only a follower that did not receive the request, while the leader stayed. If the quorum needed
 // that follower, lacksQuorum applies.
 func (s *search) isBystander(f *cause) bool {
-	if !s.isSteady() || s.isLatent(f) || len(s.sets) != 1 || !slices.Contains(s.members, s.entry) {
+	if !s.isSteady() || s.isLatent(f) || len(s.sets) != 1 || !slices.Contains(s.members, s.entry) || s.hitsOffer(f) {
 		return false
 	}
 	isOther := func(p *process) bool { return p != nil && p != s.entry && p != s.leaders[0] }
