@@ -86,15 +86,15 @@ func (t *tally) add(o runner.Outcome, usual bool) (failures []failure) {
 			compare(before.job, o.Job)...)
 	}
 	t.latest[r.Seed] = traced{o.Job, r.Hash}
-	t.virtual += r.Virtual
-	t.events += r.Events
-	t.commands += r.Commands
 	switch {
 	case o.Job.Other:
 		t.again++
 	case !first:
 		t.otherStore++
 	default:
+		t.virtual += r.Virtual
+		t.events += r.Events
+		t.commands += r.Commands
 		t.operations += r.Operations
 		t.judged += r.Judged
 		t.excused += r.Excused
