@@ -137,7 +137,8 @@ func TestANodeStartsOnAFullDisk(t *testing.T) {
 		_, err := p.client().SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: body})
 		must(t, err)
 	}
-	for deadline := time.Now().Add(waitLimit); diskUse(t, filepath.Join(dir, "ballast")) < 2*messages*int64(len(*body)); {
+	const ballast = 64 << 20 // its final size: tmpfs undoes an allocation that SIGKILL interrupts
+	for deadline := time.Now().Add(waitLimit); diskUse(t, filepath.Join(dir, "ballast")) < ballast; {
 		if time.Now().After(deadline) {
 			t.Fatal("the ballast has not grown with what is stored")
 		}
