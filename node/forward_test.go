@@ -206,33 +206,20 @@ func TestReorderedFrameRevivesNoForgottenCall(t *testing.T) {
 	}
 }
 
-func TestOneLatePongDoesNotEndTheWaitForAFormerLeader(t *testing.T) {
-	w := newWorld(t, 3)
-	leader, follower := w.replicas[0], w.replicas[2]
-	w.run(leader.electionTimeout())
-	release := w.hold(func(p packet) bool { return frameKind(p.frame[1]) == frameReply || frameKind(p.frame[1]) == framePong })
-	c := submit(follower, &wire.CreateQueueRequest{QueueName: "q"})
-	w.settle()
-	leader.transferLeadershipTo(2)
-	w.settle()
-	w.run(leader.electionTimeout())
-	release()
-	if w.settle(); w.leader() == leader || !c.ended || c.res.Err != nil {
-		t.Errorf("node %d leads, and the call ended %t with %v", w.leader().cfg.Node, c.ended, c.res.Err)
-	}
-}
-
 func TestForwardWaitsForALiveFormerLeader(t *testing.T) {
-	w := newWorld(t, 3)
-	leader, follower := w.replicas[0], w.replicas[2]
-	release := w.hold(func(p packet) bool { return frameKind(p.frame[1]) == frameReply })
-	c := submit(follower, &wire.CreateQueueRequest{QueueName: "q"})
-	w.settle()
-	leader.transferLeadershipTo(2)
-	w.settle()
-	w.run(leader.electionTimeout())
-	release()
-	if w.settle(); w.leader() == leader || !c.ended || c.res.Err != nil {
-		t.Errorf("node %d leads, and the call ended %t with %v", w.leader().cfg.Node, c.ended, c.res.Err)
+	for name, late := range map[string][]frameKind{"a late response": {frameReply}, "a late pong too": {frameReply, framePong}} {
+		w := newWorld(t, 3)
+		leader, follower := w.replicas[0], w.replicas[2]
+		w.run(leader.electionTimeout())
+		release := w.hold(func(p packet) bool { return slices.Contains(late, frameKind(p.frame[1])) })
+		c := submit(follower, &wire.CreateQueueRequest{QueueName: "q"})
+		w.settle()
+		leader.transferLeadershipTo(2)
+		w.settle()
+		w.run(leader.electionTimeout())
+		release()
+		if w.settle(); w.leader() == leader || !c.ended || c.res.Err != nil {
+			t.Errorf("%s: node %d leads, and the call ended %t with %v", name, w.leader().cfg.Node, c.ended, c.res.Err)
+		}
 	}
 }
