@@ -107,14 +107,10 @@ func (b *backups) run(p *process, partial bool) {
 	w := b.world
 	var file bytes.Buffer
 	var barrier uint64
-	since, lost, before := w.Now(), w.faults.nodesWithLoss(), slices.Clone(w.seen.Log.Terms[:w.plan.cluster.shards])
+	since, lost, before := w.Now(), w.faults.nodesWithLoss(), b.committed()
 	b.running++
 	w.operator.runAt(p, "backup", time.Minute, func(ctx context.Context, at *process) (err error) {
-		checkExtended := b.expectExtended(at)
 		barrier, err = b.write(ctx, at, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: partial, Sends: true, Extended: true}})
-		if err == nil {
-			checkExtended(file.Bytes())
-		}
 		if partial {
 			b.checkPartialFailure(at, since, err)
 		} else if w.faults.nodesWithLoss() == 0 {
@@ -129,26 +125,35 @@ func (b *backups) run(p *process, partial bool) {
 	})
 }
 
-// expectExtended returns a check for the backup that a node begins now. The other checks take the file's format from its header. A node
-// that leads a shard in the newest format throughout knows that the cluster supports extended backups.
-func (b *backups) expectExtended(at *process) func(file []byte) {
-	w, since := b.world, b.world.Now()
-	upgraded := slices.DeleteFunc(slices.Clone(w.groups()), func(g int) bool {
-		s := at.status(g)
-		return g == controlGroup || !s.Leading || s.Format < node.NewestFormat
-	})
-	hasLed := func(g int) bool {
-		return at.status(g).Leading && slices.ContainsFunc(w.causes.shards[g].leaders, func(l leadership) bool {
-			return l.at == at && l.from < since && l.to == engine.Forever
-		})
+// committedState is what a shard has committed when a backup begins.
+type committedState struct {
+	end       model.Position
+	upgraded  bool // to the newest format
+	rollbacks int  // of all shards
+}
+
+func (b *backups) committed() []committedState {
+	w, log := b.world, b.world.seen.Log
+	all := make([]committedState, w.plan.cluster.shards)
+	for shard := range all {
+		all[shard] = committedState{
+			end:       log.Position(node.Position{Shard: node.ShardID(shard), Index: uint64(max(1, len(log.Terms[shard])) - 1)}),
+			upgraded:  slices.ContainsFunc(w.processes, func(p *process) bool { return p.status(shard).Format >= node.NewestFormat }),
+			rollbacks: log.Rollbacks,
+		}
 	}
-	return func(file []byte) {
-		if !slices.ContainsFunc(upgraded, hasLed) {
-			return
-		}
-		if a, err := readBackup(file); err == nil && !a.HasTopicSends {
-			engine.Violate(model.AtMostOnce, "", "node %d backs up an upgraded cluster without the deduplication IDs of topics", at.id)
-		}
+	return all
+}
+
+// checkIncluded checks that a backup is not older than its start. The other checks take its position and its format from the product.
+func (c committedState) checkIncluded(a *model.Backup, at model.Position, rollbacks int) {
+	switch {
+	case rollbacks > c.rollbacks:
+	case at.Index < c.end.Index:
+		engine.Violate(model.Durable, "", "%s has %v at index %d, but index %d was committed before it began",
+			a.Name, model.Shard(at.Shard), at.Index, c.end.Index)
+	case c.upgraded && !a.HasTopicSends:
+		engine.Violate(model.AtMostOnce, "", "%s of an upgraded cluster lacks the deduplication IDs of topics", a.Name)
 	}
 }
 
@@ -158,9 +163,9 @@ type viewOf struct {
 	barrier uint64
 }
 
-// check reads a complete backup for the specification. It must include every shard whose split was complete when it began.
-// before are the committed entries of that time.
-func (b *backups) check(by *process, barrier uint64, file []byte, began time.Duration, before [][]uint64) {
+// check reads a complete backup for the specification. It must include every shard whose split was complete when it began, and all that
+// they had committed before.
+func (b *backups) check(by *process, barrier uint64, file []byte, began time.Duration, before []committedState) {
 	w := b.world
 	w.probe(probeBackupComplete)
 	w.on.acknowledged.Publish("sqsd backup")
@@ -174,11 +179,13 @@ func (b *backups) check(by *process, barrier uint64, file []byte, began time.Dur
 		at, included := b.views[viewOf{shard, barrier}]
 		if slices.Contains(a.Missing, uint32(shard)) {
 			b.checkMissing(by, &a, int(shard), began)
-			if len(w.seen.Log.Terms[shard]) > len(before[shard]) { // the end of its log may depend on what followed the barrier
+			if b.committed()[shard].end != before[shard].end { // the end of its log may depend on what followed the barrier
 				return
 			}
 			w.probe(probePartialBackup)
-			at, included = w.seen.Log.Position(node.Position{Shard: shard, Index: uint64(max(1, len(before[shard])) - 1)}), true
+			at, included = before[shard].end, true
+		} else if included {
+			before[shard].checkIncluded(&a, at, w.seen.Log.Rollbacks)
 		}
 		if !included && w.splits.settled[shard] <= began {
 			engine.Violate(model.Durable, "", "%s is reported as complete, but lacks %v", a.Name, model.Shard(shard))

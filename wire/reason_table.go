@@ -47,7 +47,7 @@ const (
 	ReasonReplicaRemoved     // The leader left the shard during the request.
 	ReasonMissingKey         // A receive took messages that this node cannot decrypt, and tried to release them. Try another node.
 	ReasonUndecryptable      // A key is missing or wrong. The messages that a receive took return after their visibility timeout.
-	ReasonSurveyFailed       // Import: a shard did not report its state.
+	ReasonSurveyFailed       // Import, backup: a shard did not report its current state.
 	ReasonUnknownSubscribers // Import: the topics could not be listed.
 	ReasonConsoleTimeout     // Console: the shard did not respond in time.
 	ReasonTestDisconnected   // Test mode: the client closed its connection during the request.

@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -11,7 +12,6 @@ import (
 	"sqsd/node/backup"
 	"sqsd/node/gather"
 	"sqsd/node/queue"
-	"sqsd/node/task"
 	"sqsd/wire"
 )
 
@@ -116,21 +116,12 @@ func (d *Daemon) origin() backup.Origin {
 
 // surveyShards implements [backup.Cluster.Survey].
 func (d *Daemon) surveyShards(ctx context.Context) (all []node.Status, _ error) {
-	shards, reading := d.Host.ShardIDs(), task.NewGroup(d.rt)
-	indexes, errs := make([]uint64, len(shards)), make([]*wire.Error, len(shards))
-	for i, shard := range shards {
-		reading.Go(func() { indexes[i], errs[i] = d.Host.ReadIndex(ctx, shard) })
+	totals, err := d.Gather.LeaderTotals(ctx)
+	if missing, ok := errors.AsType[*gather.PartialError](err); ok {
+		return nil, wire.ReasonSurveyFailed.Err(missing.Shards[0])
 	}
-	reading.Wait()
-	if err := cmp.Or(errs...); err != nil {
-		return nil, err
+	for _, t := range totals {
+		all = append(all, t.Status)
 	}
-	totals, _ := d.Gather.LeaderTotals(ctx) // the loop finds a shard that did not respond
-	for i, shard := range shards {
-		if i >= len(totals) || totals[i].Shard != shard || totals[i].Applied < indexes[i] {
-			return nil, wire.ReasonSurveyFailed.Err(shard)
-		}
-		all = append(all, totals[i].Status)
-	}
-	return all, nil
+	return all, err
 }

@@ -86,8 +86,9 @@ func (s *Gatherer) AtBarrier(ctx context.Context, scope Scope, f func(Snapshot) 
 }
 
 func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot) error) error {
-	all, err := totals.ask(ctx, s, arguments{}, leaders) // a lagging replica may not know the latest barrier
-	if _, isPartial := errors.AsType[*PartialError](err); err != nil && (!isPartial || !scope.Partial) {
+	// With a stale number, a replica that is catching up would take the snapshot at the barrier of an earlier backup.
+	all, err := s.currentTotals(ctx, scope.Partial)
+	if err != nil {
 		return err
 	}
 	scope, ns := s.supportedScope(scope, all)
@@ -95,10 +96,8 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 	for _, a := range all {
 		number = max(number, a.Is.Cut+1)
 	}
-	if scope.Partial {
-		if all = slices.DeleteFunc(all, func(a shardResult[host.Total]) bool { return a.Is.Leader == 0 }); len(all) == 0 {
-			return errors.New("no shard has a leader")
-		}
+	if len(all) == 0 {
+		return errors.New("no shard has a leader")
 	}
 	local, err := s.host.Status()
 	if err != nil {

@@ -15,10 +15,18 @@ import (
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/host"
 	"sqsd/node/task/goroutine"
+	"sqsd/wire"
 )
 
-// noReplicas are the loops of a node that is a member of no shard.
-type noReplicas struct{ host.Loops }
+// noReplicas are the loops of a node that is a member of no shard. The leaders respond to its reads at readIndex.
+type noReplicas struct {
+	host.Loops
+	readIndex uint64
+}
+
+func (l noReplicas) Submit(_ node.ShardID, c *node.Call) {
+	c.Done(node.Result{At: node.Position{Index: l.readIndex}})
+}
 
 func (noReplicas) Open(node.Config) error                                            { return nil }
 func (noReplicas) Inspect(_ []node.ShardID, _ func(int, *node.Replica), done func()) { done() }
@@ -39,19 +47,31 @@ func (stuckPeer) Stream(ctx context.Context, _ node.NodeID, _ string) (io.ReadCl
 	return nil, nil, ctx.Err()
 }
 
-func TestBackupFailsIfAReplicaNeverReachesTheBarrier(t *testing.T) {
+// backUpFromStuckPeer returns the error of a backup whose only source has applied no entry.
+func backUpFromStuckPeer(t *testing.T, readIndex uint64) (failure error) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		rt, log := goroutine.Runtime{}, memdisk.Open(func(done func()) { done() }).Log
-		h, err := host.Open(ctx, host.Config{Replica: node.Config{Shards: 1}, Runtime: rt, Loops: noReplicas{}, Log: log})
+		h, err := host.Open(ctx, host.Config{Replica: node.Config{Shards: 1}, Runtime: rt, Loops: noReplicas{readIndex: readIndex}, Log: log})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := New(rt, 1, h, stuckPeer{}).AtBarrier(ctx, Scope{}, nil); !errors.Is(err, errBarrierTimeout) {
-			t.Errorf("got %v, want the timeout of the barrier", err)
-		}
+		failure = New(rt, 1, h, stuckPeer{}).AtBarrier(ctx, Scope{}, nil)
 	})
+	return failure
+}
+
+func TestBackupFailsIfAReplicaNeverReachesTheBarrier(t *testing.T) {
+	if err := backUpFromStuckPeer(t, 0); !errors.Is(err, errBarrierTimeout) {
+		t.Errorf("got %v, want the timeout of the barrier", err)
+	}
+}
+
+func TestBackupDoesNotTakeItsBarrierFromALaggingReplica(t *testing.T) {
+	if err, want := backUpFromStuckPeer(t, 1), wire.ReasonSurveyFailed.Err(0); err == nil || err.Error() != want.Error() {
+		t.Errorf("got %v, want %v", err, want)
+	}
 }
 
 func TestBackupReadsALocalReplicaOnlyIfItHasCaughtUp(t *testing.T) {

@@ -2,6 +2,7 @@ package gather
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -10,6 +11,7 @@ import (
 	"sqsd/node/controller"
 	"sqsd/node/host"
 	"sqsd/node/queue"
+	"sqsd/node/task"
 	"sqsd/node/topology"
 	"sqsd/wire"
 )
@@ -48,20 +50,45 @@ var leadersOfMoves = source{
 
 // Totals returns the totals of all shards, in shard order.
 func (s *Gatherer) Totals(ctx context.Context) (all []host.Total, err error) {
-	return s.totalsFrom(ctx, leadersOfMoves)
+	return withoutSources(totals.ask(ctx, s, arguments{}, leadersOfMoves))
 }
 
-// LeaderTotals is like Totals, but prefers each shard's leader to a local replica, which may lag.
+// LeaderTotals is like Totals, but linearizable: the totals reflect every command that completed before the call.
 func (s *Gatherer) LeaderTotals(ctx context.Context) ([]host.Total, error) {
-	return s.totalsFrom(ctx, leaders)
+	return withoutSources(s.currentTotals(ctx, false))
 }
 
-func (s *Gatherer) totalsFrom(ctx context.Context, from source) (all []host.Total, err error) {
-	results, err := totals.ask(ctx, s, arguments{}, from)
+func withoutSources(results []shardResult[host.Total], err error) (all []host.Total, _ error) {
 	for _, a := range results {
 		all = append(all, a.Is)
 	}
 	return all, err
+}
+
+// currentTotals implements LeaderTotals. If partial is set, it omits unavailable shards instead of failing. A deposed leader or a lagging
+// follower may respond to a query, so each response is compared with a read index.
+func (s *Gatherer) currentTotals(ctx context.Context, partial bool) (current []shardResult[host.Total], _ error) {
+	shards, reading := s.host.ShardIDs(), task.NewGroup(s.rt)
+	indexes, failures := make([]uint64, len(shards)), make([]*wire.Error, len(shards))
+	for _, shard := range shards {
+		reading.Go(func() { indexes[shard], failures[shard] = s.host.ReadIndex(ctx, shard) })
+	}
+	reading.Wait()
+	all, err := totals.ask(ctx, s, arguments{}, leaders)
+	if _, isPartial := errors.AsType[*PartialError](err); err != nil && (!isPartial || !partial) {
+		return nil, err
+	}
+	for _, a := range all {
+		switch {
+		case int(a.Shard) >= len(shards), a.Is.Applied < indexes[a.Shard]:
+			return nil, wire.ReasonSurveyFailed.Err(a.Shard)
+		case failures[a.Shard] == nil:
+			current = append(current, a)
+		case !partial:
+			return nil, failures[a.Shard]
+		}
+	}
+	return current, nil
 }
 
 // TotalsAt returns the totals of all replicas on one node, including those of shards that this node has not heard of yet.
