@@ -29,6 +29,8 @@ import (
 
 // A backup must contain everything that the queues held at its barrier, and exactly one copy of each message in transfer between shards.
 // The specification checks that at the end of the run.
+//
+// Blind spots: only a unit test requires the timeout of a barrier.
 
 var backupWorkload = workload{
 	setUp:  func(w *World) { w.backups = newBackups(w) },

@@ -19,6 +19,8 @@ import (
 //
 // They may first start while they are cut off from the cluster. Without --join they then begin a second cluster, and are rebuilt again
 // as soon as it has an ID, because the checks know only one cluster.
+//
+// Blind spots: no --join address is a load balancer, and no node derives its cluster ID as release 0.3.0 does.
 
 var bootstrapWorkload = workload{
 	setUp: func(w *World) { w.bootstraps = &bootstraps{world: w, rebuilt: map[*process]bool{}} },

@@ -24,6 +24,10 @@ import (
 // removed.
 //
 // Lost nodes that return together while they reach no survivor are not simulated: they can form a quorum, as docs/recovery.md says.
+//
+// Blind spots: no disaster strikes while a recovery or its import is unfinished, one bootstrap machine always survives intact, and no node
+// has an old binary. If a rollback discards one side of a transfer or migration, or an import restores a queue or the deduplication IDs of
+// its FIFO topic, only the specification checks that queue and those linked to it from then on.
 
 var disasterWorkload = workload{
 	setUp:   func(w *World) { w.disaster = newDisaster(w) },

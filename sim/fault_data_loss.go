@@ -26,6 +26,10 @@ import (
 //
 // Undetectable losses are never drawn: a loss before all nodes have met, the loss of all disks (which is a new cluster), and some
 // rollbacks.
+//
+// Blind spots: no node loses data during an operator's membership change, while a shard cannot do without it, in runs with changing
+// addresses, or in the profiles lite and recovery. No store loses a single record, and no disk is restored with another vote or without an
+// acknowledged entry.
 
 var dataLossWorkload = workload{
 	stream: "log damage", draw: (*Plan).drawLogDamage, stopped: takeOutCorrupt,

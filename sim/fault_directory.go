@@ -22,6 +22,8 @@ import (
 //
 // The marker is spared while it is the only record of the node's identity: before the node has first opened its stores, and after they
 // have lost data.
+//
+// Blind spots: writes of the marker never fail.
 
 // directoryFaults is the state of these faults for one data directory.
 type directoryFaults struct {

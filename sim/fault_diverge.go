@@ -19,6 +19,8 @@ import (
 // responses stay correct, so all other checks still apply. The replica must be saved and replaced, and must propose nothing once it knows.
 // No other replica may be taken for diverged, unless a snapshot has spread the checksum before its sender knew. The replacement is a
 // membership change, so the operator makes no other one meanwhile.
+//
+// Blind spots: a diverged replica differs only in its checksum, or in empty entries (phase_fork.go).
 
 var faultDiverge = &faultKind{
 	name: "diverge", about: "the node restarts with a replica that differs from the others",

@@ -22,6 +22,8 @@ import (
 //   - A cluster with a lasting defect is not healthy, and nodes without which a group has no quorum are not safe to stop.
 //   - A cluster without recent faults or changes has no problems but its defects. Nodes are safe to stop if each of their groups has a
 //     leader and a quorum of other voters without recent faults.
+//
+// Blind spots: no known seed fails if sqsd safe-to-stop ignores blocked links.
 
 var healthWorkload = workload{
 	stream: "surveys",

@@ -23,6 +23,8 @@ import (
 //
 // A request is held once, and so briefly that it needs no excuse. Any other task is held for longer. That is a fault of its node's control
 // plane for exactly that time, which excuses no request.
+//
+// Blind spots: long polls are never held, and fault-free runs hold only requests. Runs with load have only the hooks that cost no time.
 
 const (
 	holdRequest  = "hold-request" // after routing and admission

@@ -11,6 +11,10 @@ import (
 	"sqsd/wire"
 )
 
+// Blind spots: a queue's size is an estimate, so its limit is checked only within bounds, unless all messages of a run have one size. A
+// throttled copy, changing filters and overload must justify their rejections, but only the bounds on a split's time and on memory require
+// any. After a recovery, rejections of redrive policies and move tasks need no reason.
+
 var limitWorkload = workload{stream: "limits", draw: (*Plan).drawLimits, setUp: checkAdmission}
 
 // checkAdmission gives the specification the rejections, and what leaders can have seen, so that it checks each limit in both directions.

@@ -14,6 +14,10 @@ import (
 	"sqsd/wire"
 )
 
+// Blind spots: bursts do not meet recoveries, and headers take no memory. Only send windows must follow their throughput, and no window
+// must grow. Only unit tests require more time for a large forwarded request. A response rarely waits long enough to need its lease
+// renewed, and only the length of a renewed lease is checked.
+
 var loadWorkload = workload{
 	stream: "load", draw: (*Plan).drawLoad,
 	probes: rarities{probeSlowClientAborted: common, probeBurstRejected: common},

@@ -17,6 +17,11 @@ import (
 // Fault model of membership: nodes are added, removed, emptied and replaced while the cluster serves requests, by the commands that an
 // operator has (operator.go). Changes that are impossible are skipped. A node is lost only while every shard can do without it. In half of
 // the runs a three-node cluster keeps three voters, except while a node is emptied. No node is lost or removed before all nodes have met.
+//
+// Blind spots: no node joins with an unused --id, and few rejoin a cluster without a node registry. Only unit tests require a node to
+// forget removed peers, to adopt its stored registry without a quorum, and to repeat a removal in a new registry. The lag of a promoted
+// learner is not checked. No known seed fails if a removal leaves a quorum that is far behind, or if a stopping node accepts a leadership
+// transfer.
 
 var faultJoin = &faultKind{
 	name: "join", about: "the node joins the cluster",

@@ -15,6 +15,9 @@ import (
 	"sqsd/sim/internal/simnet"
 )
 
+// Blind spots: nothing requires a frame to take the right lane. Calls between replicas of different shards rarely return an error, and no
+// run has a duplicate of a forwarded call behind reordered frames.
+
 // handshakeBytes is the size of each step of a handshake.
 const handshakeBytes = 100
 

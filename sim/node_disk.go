@@ -12,6 +12,8 @@ import (
 	"sqsd/sim/internal/event"
 )
 
+// Blind spots: the log's writer and reclaimer take turns. Only the trial at rest writes during a relocation, and it has no crashes.
+
 // storeOwner implements simdisk.Owner for a replica, or for the node itself.
 type storeOwner struct {
 	process *process

@@ -17,6 +17,9 @@ import (
 // Some runs end with a follower that misses writes to a shard with a backlog. If it has missed much less than the backlog, it must catch up
 // from the log of any other replica. If it has missed much more, no replica may keep that log, and one snapshot must suffice whatever
 // happens meanwhile. The chaos phase cannot check this, because a replica that has been cut off may not know what its peers need.
+//
+// Blind spots: only unit tests check the throttle of a replay, that stalled writes lift a throttle, and the pacing of a snapshot by the
+// disk. A node rarely rejoins because a snapshot does not fit, and few seeds hide the outcome of a proposal in a snapshot.
 
 var absenceWorkload = workload{
 	stream: "retention", draw: (*Plan).drawRetention,

@@ -14,6 +14,9 @@ import (
 // write for its shard. The chaos phase cannot measure that, because its faults overlap and its clients block.
 //
 // A busy shard gets requests throughout. An idle shard gets none until it has a new leader, because a request would wake its followers.
+//
+// Blind spots: nothing requires the early election after a leader's exit, and elections rarely need the vote of a follower that may not
+// campaign.
 
 var failoverWorkload = workload{
 	end:    failoverPhase,

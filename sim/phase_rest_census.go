@@ -15,6 +15,9 @@ import (
 //
 //   - An unexported signed integer is a counter, and must be zero. Exported ones are settings and records, and unsigned ones only grow.
 //   - A map or slice may have a few elements for each node and group. It must be empty if it is within one of emptyAtRest.
+//
+// Blind spots: the census also skips counters of a named type, and what only an interface, a closure or an atomic pointer refers to. A
+// cluster that has lost a majority's data never comes to rest.
 
 var emptyAtRest = []string{
 	"node.Replica.service", "node.Replica.catchUps", "node.Replica.unsynced", "node.snapshotTable.outgoing",

@@ -17,6 +17,8 @@ import (
 // A sole voter that reads no other clock must follow its own, so its timeouts say nothing about true time, and the history's checks do not
 // apply. Its messages must still last for their retention period. Showing that takes days, so this trial runs replicas on a timeline of
 // their own: a single-node server, or a sole voter whose two peers are reachable or not.
+//
+// Blind spots: the trial has one queue and no other faults.
 
 const (
 	day = 24 * time.Hour

@@ -15,6 +15,9 @@ import (
 
 // The load balancer follows /health/ready as docs/deploy/haproxy.cfg does. It reaches every machine, whatever the partitions between them.
 // It retries only refused connections: the clients' own retries stand for its others.
+//
+// Blind spots: readiness is sampled once a second, so few seeds see a node before it has found its leaders. Only unit tests have a follower
+// that always trails its leader, a cold start in which every node is behind, or a rollout whose catch-up runs out of disk space.
 
 var readinessWorkload = workload{
 	setUp:  checkReadiness,

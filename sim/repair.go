@@ -27,6 +27,9 @@ import (
 // A single-node server repairs a corrupt state store by rebuilding it from the readable remainder and its log. The simulator runs
 // this repair on copies of the nodes' disks while no request is in flight. At the end of the run the specification checks the
 // rebuilt state.
+//
+// Blind spots: the copies in an export derive from one replica of one shard, and lose records rather than files. A replay rarely has
+// entries from before format 4. A repaired state serves no sends or receives, and never meets the other shards.
 
 var repairWorkload = workload{
 	setUp: checkBusyRepairs, check: repairPhase,

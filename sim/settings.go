@@ -21,6 +21,9 @@ import (
 // Fault model of settings: one node restarts with wrong flags or files, and again with the right ones after a while. It is the same node
 // throughout a run, and any other fault may coincide. No result may change, and only a node without the encryption key may reject requests.
 // The fault needs a node that knows better: the settings of a cluster's only node are the cluster's.
+//
+// Blind spots: the node keeps its zone and --shards, and no run changes a setting on all nodes. No new cluster is tied only on settings
+// that do not affect safety. Keys and credentials are only names: process tests cover their use.
 
 var settingsWorkload = workload{
 	end:    staleFilesPhase,

@@ -12,6 +12,8 @@ import (
 
 // Fault model of repeated stalls: a node alternates between a pause and normal work, as under CPU throttling or on a swapping host. All
 // nodes may share the stalls. A crash ends them.
+//
+// Blind spots: seeds require neither a handover for a slow disk nor a growing probation. Scenarios and unit tests do.
 
 var slowNodeWorkload = workload{
 	stream: "stutter", draw: (*Plan).drawStutter, start: checkSlowNodes,

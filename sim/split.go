@@ -16,6 +16,9 @@ import (
 
 // The operator may ask any node for more shards while the cluster serves requests. In some runs the first transfer of messages that a
 // splitting shard sends is slow.
+//
+// Blind spots: no run sends for long enough to outpace a copy forever, and a shard may reject a freeze for any reason. Few seeds lose all
+// replicas of a shard during its split.
 
 var splitWorkload = workload{
 	setUp:  func(w *World) { w.splits = newSplits(w) },

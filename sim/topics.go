@@ -12,6 +12,9 @@ import (
 	"sqsd/wire"
 )
 
+// Blind spots: runs use ten filter policies, and do not reach the limits on subscriptions. They check that envelopes are added, but not
+// their JSON.
+
 var topicWorkload = workload{
 	stream: "refusals", draw: (*Plan).drawRefusals, check: checkPolicies,
 	probes: rarities{probeStaleFilters: common, probeFullOutbox: {Default: 250, Moves: 250}},

@@ -15,6 +15,8 @@ import (
 // without it. Before a format upgrade every binary must run. After it the old binary must reject the data, at startup or when it
 // reaches the upgrade entry, and the newest binary must find all data intact. At the end all nodes run the newest binary, and all
 // shards must be upgraded.
+//
+// Blind spots: no learner has an old binary during a format upgrade.
 
 // oldest is the first format.
 const oldest node.Format = 1

@@ -10,6 +10,9 @@ import (
 	"sqsd/wire"
 )
 
+// Blind spots: the limit on an entry's reads counts a scan as one read, and omits callbacks. An empty receive may be logged if it is a long
+// poll, or if its queue has hidden messages.
+
 // entryWork checks that the work of a log entry does not grow with the queues, because all queues of the shard wait for it:
 //
 //   - An entry writes in proportion to the messages that its commands name, and to the timers that Limits.DueBatch lets fire.
