@@ -53,7 +53,7 @@ arrive after the preview are not affected. The preview also lists matches that c
 		},
 	}
 	s.nameVar(cmd.Flags(), wire.QueueKind, &o.to, "to", "move the messages to this `queue` instead of their source queues")
-	cmd.Flags().Int32Var(&o.rate, "rate", 0, "maximum number of messages per second (default: no limit)")
+	cmd.Flags().Int32Var(&o.rate, "rate", 0, fmt.Sprintf("maximum number of messages per second, up to the default of %d", wire.MaxMoveRate))
 	o.filter.add(cmd.Flags())
 	o.approval.add(cmd.Flags())
 	return cmd

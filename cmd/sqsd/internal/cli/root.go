@@ -100,9 +100,9 @@ Each server flag can also be set by an environment variable (SQSD_DATA_DIR for -
 Flags override environment variables, which override the file.`,
 		Example: `  sqsd
         run a single-node server on 127.0.0.1:9324, with its data in ./sqsd-data
-  sqsd --id 1 --peers 1=a:9325,2=b:9325,3=c:9325 --peer-certs certs/a --listen a:9324 --access enforce
+  sqsd --id 1 --peers 1=a:7001,2=b:7001,3=c:7001 --peer-certs certs/a --listen a:9324 --access enforce
         run the first node of a new three-node cluster
-  sqsd --join a:9325 --peer-address d:9325 --peer-certs certs/d --listen d:9324 --access enforce
+  sqsd --join a:7001 --peer-address d:7001 --peer-certs certs/d --listen d:9324 --access enforce
         add a node to that cluster
   sqsd --test
         run an in-memory server for tests`,
