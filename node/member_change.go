@@ -191,14 +191,14 @@ func (r *Replica) promote(a requestedChange) error {
 	return nil
 }
 
-// promoteLearners proposes the promotion of at most one marked learner that has nearly caught up.
+// promoteLearners proposes the promotion of at most one marked learner that has nearly caught up and is still running.
 func (r *Replica) promoteLearners() {
 	if !r.lead.ready || r.changeInProgress() {
 		return
 	}
 	for _, id := range r.members.Learners {
 		if slices.Contains(r.changes.toPromote, r.members.ID(id)) && r.caughtUp(id) {
-			if r.awaitsSpaceReport(id) {
+			if !r.isRunning(id) || r.awaitsSpaceReport(id) {
 				r.ping(id)
 				continue
 			}
@@ -206,6 +206,13 @@ func (r *Replica) promoteLearners() {
 			return
 		}
 	}
+}
+
+// isRunning reports whether a learner has just responded to a ping, and was not shutting down. Its log is no proof: it stays current
+// during a shutdown, and in an idle shard even after the exit.
+func (r *Replica) isRunning(learner NodeID) bool {
+	at := r.peer(learner).runningAt
+	return at != 0 && r.elapsed()-at <= 2*r.cfg.Tick
 }
 
 func (r *Replica) proposeChange(kind raftpb.ConfChangeType, id NodeID, by string, done func(error)) error {

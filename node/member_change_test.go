@@ -195,3 +195,54 @@ func TestRemovalDoesNotCountVoterThatShutsDown(t *testing.T) {
 		w.changeMembers(RemoveMember, MemberID(stopping))
 	}
 }
+
+func TestLearnerIsNotPromotedWhileItShutsDown(t *testing.T) {
+	w := newWorld(t, 3)
+	leader := w.leader()
+	w.run(leader.electionTimeout()) // wait for the format upgrade
+	w.addLearner().PrepareStop(func() {})
+	w.changeMembers(PromoteMember, 4)
+	if w.run(3 * leader.electionTimeout()); leader.members.IsVoter(4) {
+		t.Fatal("node 4 was promoted during its shutdown")
+	}
+	w.reconfigure(4, func(*Config) {})
+	if w.run(leader.electionTimeout()); !leader.members.IsVoter(4) {
+		t.Error("node 4 was not promoted after its restart")
+	}
+}
+
+// The learner still has the whole log. As a voter it would stop the shard.
+func TestLearnerIsNotPromotedJustAfterItsExit(t *testing.T) {
+	w := newWorld(t, 1)
+	leader := w.leader()
+	w.addLearner()
+	w.lose = func(p packet) bool { return p.to == 2 }
+	w.changeMembers(PromoteMember, 2)
+	if leader.members.IsVoter(2) {
+		t.Fatal("node 2 was promoted after its exit")
+	}
+	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
+}
+
+func TestLearnerIsPromotedAlthoughItsPongsAreTooSlowToMeasureItsClock(t *testing.T) {
+	w := newWorld(t, 3)
+	leader := w.leader()
+	w.addLearner()
+	var pings []packet
+	w.lose = func(p packet) bool {
+		isPing := p.to == 4 && raftMessage(p.frame) == nil
+		if isPing {
+			pings = append(pings, p)
+		}
+		return isPing
+	}
+	w.changeMembers(PromoteMember, 4)
+	late := pings
+	w.run(2 * leader.cfg.MaxSkew)
+	for _, p := range late {
+		w.replicas[3].Deliver(p.from, p.frame)
+	}
+	if w.run(2 * leader.cfg.Tick); !leader.members.IsVoter(4) || leader.respondsToPings(4) {
+		t.Errorf("voters = %v, clock measured: %v; want node 4 promoted without a measurement", leader.members.Voters, leader.respondsToPings(4))
+	}
+}

@@ -184,6 +184,7 @@ func (r *Replica) tellRemoved(id MemberID) {
 // peerState is this replica's view of another replica of the same shard.
 type peerState struct {
 	heard       time.Duration // when the peer's last frame arrived; 0 if never
+	runningAt   time.Duration // when the peer's last pong arrived, however late; 0 if there was none, or the peer is shutting down
 	responded   bool          // the peer has responded to a ping since Open, so both sides have exchanged startStates
 	incarnation uint64        // the latest incarnation accepted since Open; 0 if none
 	member      MemberID      // the peer's highest known member id

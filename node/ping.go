@@ -126,7 +126,10 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 		r.service.announceLeader(sender)
 		return
 	}
-	r.peer(from).responded = true
+	p := r.peer(from)
+	if p.responded, p.runningAt = true, r.elapsed(); f.stopping {
+		p.runningAt = 0
+	}
 	trip := r.elapsed() - f.sent
 	r.cfg.Fitness.NotePong(from, trip)
 	if trip < 0 || trip > r.cfg.MaxSkew {
