@@ -1,6 +1,7 @@
 package model
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,6 +24,8 @@ type Violation struct {
 	// Want is the expected error code, or [Success], if the server responded otherwise. Why is the optional reason.
 	Want string
 	Why  Phrase
+	// Mismatch has the actual and the expected value, if the check compares state.
+	Mismatch *Mismatch `json:",omitempty"`
 	// Panic is the line of code that panicked.
 	Panic string
 	// Text says what was observed and what was expected.
@@ -86,6 +89,8 @@ func NewViolation(by Checker, p Guarantee, queue, message, words string, values 
 			}
 		case OperationID:
 			v.By(int(x))
+		case error:
+			errors.As(x, &v.Mismatch)
 		}
 	}
 	return v

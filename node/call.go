@@ -153,7 +153,7 @@ func (s *service) encode(req wire.Request) []byte {
 
 func (s *service) park(c *Call) {
 	c.holder = nil
-	c.reached(s, "waits for a leader")
+	c.reached(s, stageParked)
 	s.calls.parked = append(s.calls.parked, c)
 	if len(s.calls.parked) == 1 && s.isOutside() && s.elapsed()-c.arrived < s.cfg.Tick/2 { // a new call need not wait for the next tick
 		s.seekLeader()

@@ -259,6 +259,9 @@ func (r *Replica) StateHash() (uint64, error) { return r.state.Hash() }
 // ContentHash is like StateHash, but omits the running checksum.
 func (r *Replica) ContentHash() (uint64, error) { return r.state.HashExcept(queue.IsChecksumKey) }
 
+// ScanState visits the records that StateHash covers.
+func (r *Replica) ScanState(visit func(key, value []byte) bool) error { return r.state.ScanAll(visit) }
+
 // Check verifies that the in-memory state is consistent with the state store.
 func (r *Replica) Check() error { return r.machine.Check() }
 

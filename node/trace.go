@@ -19,7 +19,8 @@ type Step struct {
 type Tracer interface {
 	// Link reports that a call also has the key next.
 	Link(call, next any)
-	// Step reports a step of a call, or of the replica itself if call is nil.
+	// Step reports a step of a call, or of the replica itself if call is nil. The host reports the route of a request before it has a
+	// call, from the request's task. A decision of the node begins with its topic and a colon.
 	Step(call any, kind StepKind, text string)
 }
 
@@ -30,7 +31,7 @@ type StepKind uint8
 const (
 	StepInfo     StepKind = iota
 	StepWait              // the call begins to wait for something else
-	StepDecision          // the replica decides whether the call may keep waiting
+	StepDecision          // the code chooses between outcomes; the text has the inputs
 	StepFailure           // the call fails, or its error is passed on
 )
 
@@ -44,7 +45,7 @@ type (
 	}
 )
 
-const stageAnswered = "is answered"
+const stageAnswered, stageParked = "is answered", "waits for a leader"
 
 // traceLink is generic so that it allocates nothing without a tracer.
 func traceLink[A, B any](r *Replica, call A, next B) {
@@ -66,6 +67,9 @@ func (s *service) traceStage(c *Call, stage string) {
 	}
 	if f, ok := c.holder.(*sentCall); ok {
 		stage = fmt.Sprintf("is forwarded to node %d, the leader of term %d", f.to, f.term)
+	} else if stage == stageParked {
+		stage += fmt.Sprintf(" (known leader: %d, is a member: %t, needs a newer format: %t)", s.lead.leader, !s.isOutside(),
+			s.isTooNew(c))
 	}
 	s.tracef(c, StepWait, "%s; its deadline is in %v", stage, (c.deadline - s.elapsed()).Round(time.Millisecond))
 }

@@ -300,8 +300,8 @@ func (r *restores) checkComplete(shard node.ShardID, s *shardRestore) {
 			continue
 		}
 		if require(q.Name, "queue"); !slices.Equal(s.messages[q.Name], want[q.Name]) {
-			engine.Violate(model.Durable, q.Name, "%v resumed with %d restored messages, which are not the backup's %d in their order",
-				model.Shard(shard), len(s.messages[q.Name]), len(want[q.Name]))
+			engine.Violate(model.Durable, q.Name, "%v resumed with %d restored messages, which are not the backup's %d in their order: %v",
+				model.Shard(shard), len(s.messages[q.Name]), len(want[q.Name]), model.Compare("IDs", s.messages[q.Name], want[q.Name]))
 		}
 	}
 }

@@ -39,6 +39,9 @@ func (p *process) daemonConfig() daemon.Config {
 		Runtime: &p.tasks, Ask: p.ask, Probe: p.sendProbe, AnswerProbes: p.answerProbes, Logger: slog.New(logHandler{p}), Fail: p.fail,
 		CPUTime: func() time.Duration { return p.cpuTime },
 	}
+	if w.follow != nil {
+		cfg.Tracer = &nodeTracer{p, map[string]string{}}
+	}
 	if c.nodes+c.spares == 1 {
 		return cfg // a single-node server
 	}
@@ -74,9 +77,11 @@ func (p *process) openDaemon() error {
 	p.transport = newTransport(p)
 	p.users = users.New(&p.tasks, func(u queue.Users) { w.keys.checkDocument(p, u) })
 	replica := w.plan.config(p.id)
-	p.flow = flow.New(flow.Config{
-		Budget: w.plan.cluster.budget, CallTimeout: replica.CallTimeout, Runtime: &p.tasks, Logger: slog.New(logHandler{p}),
-	})
+	control := flow.Config{Budget: w.plan.cluster.budget, CallTimeout: replica.CallTimeout, Runtime: &p.tasks, Logger: slog.New(logHandler{p})}
+	if w.follow != nil {
+		control.Tracer = &nodeTracer{process: p}
+	}
+	p.flow = flow.New(control)
 	replica.Format, replica.Authorize, replica.Flow = p.settings.format, p.checkKey, p.flow
 	p.configure(d, &replica)
 	if err := d.Open(replica, stuckLoops{&loops{p, node.ClockTable{}}}, p.transport, p.users); err != nil {

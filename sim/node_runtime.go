@@ -179,7 +179,7 @@ func (s *signal) wait(ctx, other context.Context) bool {
 	c := rt.process.world.task
 	if c.until = [2]context.Context{ctx, other}; !s.notified && !c.isOver() {
 		s.waiting, c.woken, rt.blocked = c, false, append(rt.blocked, c)
-		c.op.follow(node.StepWait, "its task blocks")
+		c.op.followBlock()
 		if !c.yield(struct{}{}) {
 			s.waiting = nil
 			panic(killed{})

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -135,8 +137,26 @@ func compareStates(w *World, nodes []*process, shard int) {
 		if !known {
 			states[index] = state{p.id, hash}
 		} else if hash != first.hash {
-			w.findings.Differ(model.NoSilentCorruption, "", "the states of nodes %d and %d differ in %v at entry %d", first.of, p.id,
-				model.Shard(shard), index)
+			w.findings.Differ(model.NoSilentCorruption, "", "the states of nodes %d and %d differ in %v at entry %d: %v", first.of, p.id,
+				model.Shard(shard), index, compareRecords(p, w.machine(first.of), shard))
 		}
 	}
+}
+
+// compareRecords returns the first record in which two replicas differ. The checksum comes last, because it follows from the others.
+func compareRecords(p, other *process, shard int) *model.Mismatch {
+	var records, checksums [2]map[string]string
+	for i, of := range []*process{p, other} {
+		records[i], checksums[i] = map[string]string{}, map[string]string{}
+		_ = of.member(shard).replica.ScanState(func(key, value []byte) bool { // it has just been hashed
+			if queue.IsChecksumKey(key) {
+				checksums[i][string(key)] = string(value)
+			} else {
+				records[i][string(key)] = string(value)
+			}
+			return true
+		})
+	}
+	name := fmt.Sprintf("the state of node %d", p.id)
+	return cmp.Or(model.Compare(name, records[0], records[1]), model.Compare(name, checksums[0], checksums[1]))
 }

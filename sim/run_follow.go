@@ -3,10 +3,12 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/controller"
+	"sqsd/node/flow"
 	"sqsd/node/membership"
 	"sqsd/node/queue"
 	"sqsd/node/salvage"
@@ -54,6 +56,37 @@ func describeRegistry(r *controller.Registry) string {
 func (op *operation) follow(kind node.StepKind, text string) {
 	if op != nil && op.node.world.follow != nil {
 		op.node.world.follow.Add(follow.Step{Machine: op.node.id, Shard: follow.NoShard, Operation: op.ID, Kind: kind, Text: text})
+	}
+}
+
+// followBlock records that the task of an operation blocks. op may be nil.
+func (op *operation) followBlock() {
+	if op != nil && (op.http.phase == uploading || op.http.phase == responding) {
+		op.follow(node.StepWait, "waits for its slow client")
+	} else {
+		op.follow(node.StepWait, "its task blocks")
+	}
+}
+
+// nodeTracer implements node.Tracer and flow.Tracer for the code outside the replicas, during one boot.
+type nodeTracer struct {
+	process *process
+	latest  map[string]string // the node's decisions, by topic
+}
+
+func (t *nodeTracer) Link(_, _ any) {}
+
+func (t *nodeTracer) Decide(conn flow.Conn, text string) {
+	conn.(*clientConn).op.follow(node.StepDecision, text)
+}
+
+func (t *nodeTracer) Step(call any, kind node.StepKind, text string) {
+	w := t.process.world
+	if call != nil {
+		w.task.op.follow(kind, text)
+	} else if topic, _, _ := strings.Cut(text, ":"); t.latest[topic] != text {
+		t.latest[topic] = text
+		w.follow.Add(follow.Step{Machine: t.process.id, Shard: follow.NoShard, Operation: follow.NoOperation, Kind: kind, Text: text})
 	}
 }
 

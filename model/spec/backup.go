@@ -211,12 +211,11 @@ func (c *backupCheck) next(s *Spec, m *message, want model.BackupMessage) {
 	if want.DeduplicationID != "" && !wire.IsFIFO(want.Queue) { // a standard subscriber's dead letter from a FIFO queue
 		want.Group, want.DeduplicationID = "", ""
 	}
-	if what, a, b := firstOther(got.BackupState, want.BackupState); what != "" {
-		c.violation = violated(model.AtomicMoves, want.Queue, m.id, "%s contains a message whose %s is %s, want %s", c.backup.Name, what,
-			fmt.Sprint(a), fmt.Sprint(b))
+	if other := firstOther(got.BackupState, want.BackupState); other != nil {
+		c.violation = violated(model.AtomicMoves, want.Queue, m.id, "%s contains a message whose %v", c.backup.Name, other)
 	} else if !slices.EqualFunc(got.Attributes, want.Attributes, SameAttribute) || !slices.EqualFunc(got.System, want.System, SameAttribute) {
-		c.violation = violated(model.NoSilentCorruption, want.Queue, m.id, "its attributes in %s differ from those that were sent",
-			c.backup.Name)
+		c.violation = violated(model.NoSilentCorruption, want.Queue, m.id, "its attributes in %s differ from those that were sent: %v",
+			c.backup.Name, model.Compare("", got, want))
 	}
 }
 

@@ -3,7 +3,6 @@ package spec
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 
 	"sqsd/model"
 	"sqsd/wire"
@@ -29,11 +28,11 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 		return nil // it may have gone on elsewhere
 	}
 	wrong := func(queue, what string, got, want any) *model.Violation {
-		return violated(model.Linearizable, queue, "", "node %d reports that %s is %s, want %s", r.Node, what,
-			fmt.Sprint(got), fmt.Sprint(want)).At(&r.At)
+		m := &model.Mismatch{Path: what, Got: fmt.Sprint(got), Want: fmt.Sprint(want)}
+		return violated(model.Linearizable, queue, "", "node %d reports that %v", r.Node, m).At(&r.At)
 	}
-	if what, got, want := firstOther(r.FanOut, s.fanOutCounts); what != "" {
-		v := wrong("", "the topics' counter "+what, got, want)
+	if m := firstOther(r.FanOut, s.fanOutCounts); m != nil {
+		v := wrong("", "the topics' counter "+m.Path, m.Got, m.Want)
 		v.Guarantee = model.FanOut
 		return v
 	}
@@ -55,12 +54,12 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 		if want.Bytes = r.Queues[i].Bytes; !q.mayHold(want.Bytes) {
 			return wrong(q.name, "the size", want.Bytes, fmt.Sprintf("%d to %d bytes", q.bytes().least, q.bytes().most))
 		}
-		if what, got, want := firstOther(r.Queues[i], want); what != "" {
-			return wrong(q.name, what, got, want)
+		if m := firstOther(r.Queues[i], want); m != nil {
+			return wrong(q.name, m.Path, m.Got, m.Want)
 		}
 	}
-	if what, got, want := firstOther(r.Sum, sum); what != "" {
-		return wrong("", "the total of "+what, got, want)
+	if m := firstOther(r.Sum, sum); m != nil {
+		return wrong("", "the total of "+m.Path, m.Got, m.Want)
 	}
 	if len(r.Tasks) != len(tasks) {
 		return wrong("", "the number of move tasks", len(r.Tasks), len(tasks))
@@ -100,16 +99,10 @@ func (s *Spec) reading(q *queueState) model.QueueReading {
 	return r
 }
 
-// firstOther names the first field in which two values differ; empty if there is none.
-func firstOther[T comparable](got, want T) (field string, a, b any) {
+// firstOther returns the first field in which two structs differ, or nil.
+func firstOther[T comparable](got, want T) *model.Mismatch {
 	if got == want {
-		return "", nil, nil
+		return nil
 	}
-	x, y := reflect.ValueOf(got), reflect.ValueOf(want)
-	for _, f := range reflect.VisibleFields(x.Type()) {
-		if a, b := x.FieldByIndex(f.Index), y.FieldByIndex(f.Index); !f.Anonymous && !a.Equal(b) {
-			return f.Name, a.Interface(), b.Interface()
-		}
-	}
-	return "", nil, nil
+	return model.Compare("", got, want)
 }

@@ -226,10 +226,12 @@ func (s *Spec) checkDelivery(m *message, got *wire.Message) *model.Violation {
 
 func (s *Spec) checkContent(m *message, got *wire.Message) *model.Violation {
 	if got.Body != m.content.MessageBody {
-		return violated(model.NoSilentCorruption, m.queue.name, m.id, "the body differs from the one that was sent")
+		return violated(model.NoSilentCorruption, m.queue.name, m.id, "the body differs from the one that was sent: %v",
+			model.Compare("Body", got.Body, m.content.MessageBody))
 	}
 	if !slices.EqualFunc(got.MessageAttributes, m.content.MessageAttributes, SameAttribute) {
-		return violated(model.NoSilentCorruption, m.queue.name, m.id, "the message attributes differ from those that were sent")
+		return violated(model.NoSilentCorruption, m.queue.name, m.id, "the message attributes differ from those that were sent: %v",
+			model.Compare("MessageAttributes", got.MessageAttributes, m.content.MessageAttributes))
 	}
 	if number, _ := got.Attributes.Get("SequenceNumber"); m.queue.fifo != nil {
 		if v := s.learnSequence(m, number); v != nil {

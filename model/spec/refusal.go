@@ -134,9 +134,8 @@ func (s *Spec) checkSubscriptions(r *model.Reading) *model.Violation {
 		return violated(model.FanOut, "", "", "node %d reports %d subscriptions, want %d", r.Node, len(r.Subscriptions), len(all))
 	}
 	for i, b := range all {
-		if what, got, want := firstOther(r.Subscriptions[i], b); what != "" {
-			return violated(model.FanOut, b.Queue, "", "node %d reports that %s of the subscription to topic %s is %q, want %q", r.Node, what,
-				b.Topic, fmt.Sprint(got), fmt.Sprint(want))
+		if m := firstOther(r.Subscriptions[i], b); m != nil {
+			return violated(model.FanOut, b.Queue, "", "node %d reports a subscription to topic %s whose %v", r.Node, b.Topic, m)
 		}
 	}
 	return nil

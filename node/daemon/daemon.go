@@ -52,6 +52,8 @@ type Config struct {
 	// AnswerProbes replies to hellos until stop is called. The node uses it while it waits for other nodes before it has a [Network].
 	AnswerProbes func(reply func(peers.Hello) peers.Hello) (stop func())
 	Logger       *slog.Logger
+	// Tracer receives the decisions about readiness and routing. It is nil in production.
+	Tracer node.Tracer
 	// OnJoinWait, if set, is called within Claim and Rejoin with the reason why the node has no ID yet.
 	OnJoinWait func(why string)
 	// Fail reports a fatal error, possibly more than once. It must not block.
@@ -169,7 +171,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	replica.Fitness, replica.MayBeFenced = d.Fitness, d.mayBeFenced
 	replica.Time, replica.DiskSpace, replica.StateSize = &d.time, d.cfg.DiskSpace, d.disk.StateSizeOf
 	d.Host, err = host.Open(d.running, host.Config{
-		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops,
+		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops, Tracer: d.cfg.Tracer,
 		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf, Informed: func() bool { return d.Members.IsInformed() },
 	})
 	if err != nil {

@@ -59,7 +59,10 @@ func (d *Daemon) Ready(from string) error {
 	return err
 }
 
-func (d *Daemon) checkReady() error {
+func (d *Daemon) checkReady() (err error) {
+	if d.cfg.Tracer != nil {
+		defer d.traceCheck(&err)
+	}
 	switch {
 	case !d.health.open.Load():
 		return ErrStarting
@@ -95,7 +98,8 @@ func (d *Daemon) isLastResort() bool {
 	})
 	ctx, cancel := d.rt.WithTimeout(d.running, lastResortTimeout, nil)
 	defer cancel()
-	isLast, _ := verdict.Take(ctx)
+	isLast, err := verdict.Take(ctx)
+	d.traceLastResort(isLast, err)
 	return isLast
 }
 
@@ -105,7 +109,7 @@ func (d *Daemon) readiness(groups []node.Status) error {
 }
 
 // ready is like readiness, but ignores whether the node has caught up. A last resort needs no leader in its own shards.
-func (d *Daemon) ready(groups []node.Status, isLastResort bool) error {
+func (d *Daemon) ready(groups []node.Status, isLastResort bool) (err error) {
 	all, control := host.SplitControl(groups)
 	home := cmp.Or(control, &all[0])
 	members, led := 0, 0
@@ -125,6 +129,9 @@ func (d *Daemon) ready(groups []node.Status, isLastResort bool) error {
 	// for its peers, because no other node can serve the shard.
 	leadsAlone := func(s node.Status) bool { return s.Leading && s.Members.IsOnly(d.Marker.Node) }
 	isInformed := d.Members.IsInformed() || leadsAlone(*home) || d.uptime() > informTimeout && slices.ContainsFunc(all, leadsAlone)
+	if d.cfg.Tracer != nil {
+		defer d.traceReady(groups, isLastResort, isInformed, &err)
+	}
 	switch {
 	case d.health.stopping.Load():
 		return errStopping

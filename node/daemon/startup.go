@@ -69,6 +69,7 @@ func (d *Daemon) awaitCatchUp(ctx context.Context) {
 			continue
 		}
 		pending, mayProgress := tracker.Check(ctx)
+		d.traceCatchUp(pending, mayProgress, serves)
 		switch {
 		case pending == "" && serves && canServe():
 			state.caughtUp.Store(true)

@@ -23,6 +23,12 @@ type Config struct {
 	CallTimeout time.Duration
 	Runtime     task.Runtime
 	Logger      *slog.Logger
+	Tracer      Tracer // nil in production
+}
+
+// Tracer receives the decisions about slow clients, for the simulator. It can read their location from the stack.
+type Tracer interface {
+	Decide(conn Conn, text string)
 }
 
 // Controller owns the pools of one node, for one incarnation. It is safe for concurrent use.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/list"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -55,6 +56,11 @@ func (c *Controller) advanceTransfer(t *transfer, bytes int) (needed int) {
 	now := c.rt.Elapsed()
 	c.mu.Lock()
 	defer c.unlock()
+	if c.cfg.Tracer != nil && now > t.progressAt {
+		defer func() {
+			c.traceTransfer(t, fmt.Sprintf("moves %d bytes, and needs memory for %d of %d", bytes, needed, t.covered))
+		}()
+	}
 	earned := cmp.Or(t.dueAt, t.onPaceAt+c.transferTime()*time.Duration(bytes)/time.Duration(t.bytes))
 	t.progressAt, t.onPaceAt = now, min(now, earned)
 	if t.dueAt == 0 {
@@ -76,6 +82,7 @@ func (c *Controller) isContended(t *transfer) bool {
 
 // abort disconnects a client. The caller holds the lock.
 func (c *Controller) abort(t *transfer) {
+	c.traceTransfer(t, "is disconnected as too slow")
 	c.transfers.Remove(t.place)
 	c.noteSlowClient()
 	c.callbacks = append(c.callbacks, t.conn.Abort)
@@ -103,8 +110,21 @@ func (c *Controller) abortSlowTransfers() (remaining bool) {
 		e = e.Next()
 		if c.isContended(t) && now-t.onPaceAt > c.grace() || now-t.progressAt > c.transferTime() {
 			c.abort(t)
+		} else if c.cfg.Tracer != nil && now-t.onPaceAt > c.grace() {
+			c.traceTransfer(t, "stays connected")
 		}
 	}
 	c.transfers.watched = c.transfers.Len() > 0
 	return c.transfers.watched
+}
+
+// traceTransfer reports a decision with its inputs. The caller holds the lock.
+func (c *Controller) traceTransfer(t *transfer, decision string) {
+	if c.cfg.Tracer == nil {
+		return
+	}
+	ago := func(at time.Duration) time.Duration { return (c.rt.Elapsed() - at).Round(time.Millisecond) }
+	c.cfg.Tracer.Decide(t.conn, fmt.Sprintf(
+		"%s (size: %d, is only a limit: %t; behind its pace by %v, grace %v; idle for %v, limit %v; others wait: %t)",
+		decision, t.bytes, t.dueAt != 0, ago(t.onPaceAt), c.grace(), ago(t.progressAt), c.transferTime(), c.isContended(t)))
 }

@@ -28,6 +28,8 @@ type Config struct {
 	StateSize func(lo, hi []byte) uint64
 	// Informed reports whether the node has asked its peers for the node registry since it started. Nil means that it has.
 	Informed func() bool
+	// Tracer receives the routing decisions. It is nil in production.
+	Tracer node.Tracer
 }
 
 // Loops runs replicas on event loops. Except for Open, its methods only post an event and never block. The events of a shard run in order.

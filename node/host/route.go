@@ -66,6 +66,7 @@ func (h *Host) Settle(shards int) {
 			next.before = nil
 		}
 		h.settled.Store(next)
+		h.traceSettlement(next, isInformed)
 	}
 	h.hasRegistry = true
 }
@@ -92,8 +93,11 @@ func (s *settlement) forRetries(rt task.Runtime) int {
 
 // route returns the first shard to try. Only the shard that stored a send can deduplicate its retry, so retries keep the old route for
 // one retry window after a split. A proxy's replay of a first attempt looks like the original, so both count as retries.
-func (h *Host) route(req wire.Request) node.ShardID {
+func (h *Host) route(req wire.Request) (first node.ShardID) {
 	settled := h.settled.Load()
+	if h.cfg.Tracer != nil {
+		defer h.traceRoute(req, settled, &first)
+	}
 	by := req.By()
 	if by.Attempt.Number > 1 || by.Attempt.Number == 1 && (by.Proxied || by.Resubmitted) && !wire.IsFIFO(req.Resource().Name) {
 		return node.Route(req, h.InitialShards(), settled.forRetries(h.rt))

@@ -3,11 +3,13 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
 	"sqsd/node"
 	"sqsd/node/task"
+	"sqsd/wire"
 )
 
 // maxTraced bounds the traces that wait for the consumer. Further ones are dropped.
@@ -66,5 +68,22 @@ func (c *Traced) end() {
 	if c != nil && c.tracer.ended.Len() < maxTraced {
 		c.enter("")
 		c.tracer.ended.Put(c)
+	}
+}
+
+// traceRoute must be deferred, so that the stack shows which return statement has decided. Only a split leaves a choice.
+func (h *Host) traceRoute(req wire.Request, s *settlement, first *node.ShardID) {
+	if by := req.By(); h.Shards() > h.InitialShards() {
+		h.cfg.Tracer.Step(req, node.StepDecision, fmt.Sprintf(
+			"is routed to shard %d (attempt %d, proxied: %t, resubmitted: %t; shards: %d initial, %d open, %d settled, %d for retries)",
+			*first, by.Attempt.Number, by.Proxied, by.Resubmitted, h.InitialShards(), h.Shards(), s.shards, s.forRetries(h.rt)))
+	}
+}
+
+func (h *Host) traceSettlement(s *settlement, isInformed bool) {
+	if h.cfg.Tracer != nil {
+		h.cfg.Tracer.Step(nil, node.StepDecision, fmt.Sprintf(
+			"routing: %d shards are settled, %d for retries in the next %v (first registry since the start: %t, has asked its peers: %t)",
+			s.shards, s.forRetries(h.rt), (s.until-h.rt.Elapsed()).Round(time.Millisecond), !h.hasRegistry, isInformed))
 	}
 }

@@ -251,7 +251,7 @@ func (s *State) HashExcept(omits func(key []byte) bool) (uint64, error) {
 		h.Write(length[:])
 		h.Write(b)
 	}
-	err := s.Scan(nil, bytes.Repeat([]byte{0xff}, 16), func(key, value []byte) bool {
+	err := s.ScanAll(func(key, value []byte) bool {
 		if !omits(key) {
 			sum(key)
 			sum(value)
@@ -259,6 +259,11 @@ func (s *State) HashExcept(omits func(key []byte) bool) (uint64, error) {
 		return true
 	})
 	return h.Sum64(), err
+}
+
+// ScanAll is Scan over all keys.
+func (s *State) ScanAll(visit func(key, value []byte) bool) error {
+	return s.Scan(nil, bytes.Repeat([]byte{0xff}, 16), visit)
 }
 
 // OldestGeneration returns the oldest generation of a shard's state, for when the log cannot name the current one. A newer generation may

@@ -49,6 +49,9 @@ func New(report *sim.Report, recording *Recording) (*Page, error) {
 	}
 	page.Sentence, page.Details = f.sentence()
 	f.addFollowed(page, recording)
+	if m := f.violation.Mismatch; m != nil {
+		page.Lead = append([]Fact{{"Compared", m.Path}, {"Expected", m.Want}, {"Actual", m.Got}}, page.Lead...)
+	}
 	for _, v := range report.Also {
 		page.Also = append(page.Also, clip(f.words.plain(v.Show(plainTime)), 300))
 	}

@@ -28,6 +28,24 @@ type Selection struct {
 	Frames bool
 }
 
+// Check returns an error if a selection has a shard or a start that the run lacks.
+func (r *Recording) Check(s Selection) error {
+	shards, end := map[int]bool{}, time.Duration(0)
+	for _, step := range r.log.Steps {
+		shards[step.Shard], end = true, step.At
+	}
+	delete(shards, follow.NoShard)
+	for _, shard := range s.Shards {
+		if !shards[shard] {
+			return fmt.Errorf("the run has no shard %d: want one of %v", shard, slices.Sorted(maps.Keys(shards)))
+		}
+	}
+	if s.From > end {
+		return fmt.Errorf("the run has no steps from %v on: its last one is at %s", s.From, since(end))
+	}
+	return nil
+}
+
 // Follow lists the selected steps in order, among the events of their shards and of the machines. Subject marks those of the operation.
 func (r *Recording) Follow(s Selection) (lines []TraceLine, err error) {
 	if s.Operation != NoOperation {
@@ -61,7 +79,7 @@ func (r *Recording) Follow(s Selection) (lines []TraceLine, err error) {
 			code = "  @ " + code
 		}
 		text, _, _ := strings.Cut(step.Text, "\n")
-		text = fmt.Sprintf("%s %10.6f %8d %-6s %-5s %s%s", mark, step.At.Seconds(), step.Event, who, shard, clip(text, 240), code)
+		text = fmt.Sprintf("%s %10.6f %8d %-6s %-5s %s%s", mark, step.At.Seconds(), step.Event, who, shard, clip(text, 480), code)
 		lines = append(lines, TraceLine{Text: text, Subject: own})
 	}
 	return lines, nil
@@ -226,10 +244,11 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 		}
 		longest, end = max(longest, end-s.At), s.At
 	}
-	for _, s := range decisions {
-		if s.Event == decisions[len(decisions)-1].Event {
-			add("Decision", s, "")
+	for _, s := range latestOfEach(decisions, func(s *follow.Step) string { name, _, _ := strings.Cut(s.Code(1), " "); return name }) {
+		if strings.HasPrefix(s.Text, "is routed") {
+			facts = append(facts, r.decisionsOf(s.Machine, s.At, func(topic string) bool { return topic == routing })...)
 		}
+		add("Decision", s, "")
 	}
 	if failures != nil {
 		add("Failure", failures[0], "")
@@ -271,31 +290,15 @@ func (r *Recording) abortedTransfer(s Selection) (facts []Fact) {
 	return facts
 }
 
-// unready returns why nodes were not ready at an instant.
-func (r *Recording) unready(at time.Duration) (facts []Fact) {
-	latest := map[node.NodeID]follow.Step{}
-	for _, step := range r.log.Steps {
-		if step.At <= at && (step.Text == "is ready" || strings.HasPrefix(step.Text, "is not ready: ")) {
-			latest[step.Machine] = step
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(latest)) {
-		if step := latest[id]; step.Text != "is ready" {
-			facts = append(facts, Fact{"Readiness", fmt.Sprintf("n%d at %s %s", id, since(step.At), step.Text)})
-		}
-	}
-	return facts
-}
-
 // clues returns what a page leads with if no failing request has reached a node. Unrelated facts would mislead, so the violation's text
 // selects them.
 func (f *failure) clues(r *Recording, s Selection) (facts []Fact) {
 	mentions := func(words string) bool { return regexp.MustCompile(words).MatchString(f.violation.Text.String()) }
 	switch {
-	case mentions(`\b(un)?ready|its clients`):
-		return r.unready(f.brokenAt)
+	case mentions(`\b(un)?ready|its clients|rollout|load balancer`):
+		return f.readiness(r)
 	case mentions(`admin command|voters|learners|\bjoin|\bremov|replace`):
-		return append(r.controlPlane(f.brokenAt), r.unready(f.brokenAt)...)
+		return append(r.controlPlane(f.brokenAt), f.readiness(r)...)
 	case mentions(`\belect|\blead`):
 		return r.abortedTransfer(s)
 	case mentions("repair"):
@@ -329,6 +332,8 @@ func (f *failure) addFollowed(page *Page, r *Recording) {
 	if page.Lead == nil {
 		s.From, s.To = max(0, end-window), end
 		page.Lead = append(stall, f.clues(r, s)...)
+	} else if strings.Contains(fmt.Sprint(page.Lead), "is not ready") {
+		page.Lead = append(page.Lead, f.readiness(r)...)
 	}
 	lines, _ := r.Follow(s) // no client has sent the operations of an import
 	gap := false

@@ -24,6 +24,9 @@ func (f *failure) sentence() (sentence, details string) {
 		if text, ok := value.(string); ok && len(text) > longest && !f.isAvailability() { // there the error is the point
 			return clip(text, longest), true
 		}
+		if m, ok := value.(*model.Mismatch); ok && m != nil { // the page leads with the values
+			return clip(m.Error(), 2*longest), true
+		}
 		return plainTime(value)
 	})), "\n")
 	if len(text) < len(first) {

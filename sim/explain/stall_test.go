@@ -26,3 +26,17 @@ func TestStallBeginsAtTheLastNewStep(t *testing.T) {
 		t.Errorf("five seconds after a new step, a stall began at %v with %v", began, facts)
 	}
 }
+
+func TestControlPlaneListsTheFaultsOfTheCurrentOutage(t *testing.T) {
+	r := &Recording{}
+	for i, text := range []string{"fault: pause", "phase: heal", "fault: crash", "fault: mute", "fault: deaf", "phase: heal"} {
+		r.log.Steps = append(r.log.Steps, follow.Step{At: time.Duration(i) * time.Second, Machine: 2, Operation: NoOperation, Text: text})
+	}
+	const want = "[{Lasting fault n2 at 2.000 s: fault: crash} {Lasting fault n2 at 3.000 s: fault: mute}]"
+	if got := fmt.Sprint(r.controlPlane(3 * time.Second)); got != want {
+		t.Errorf("during the outage: got %s, want %s", got, want)
+	}
+	if got := r.controlPlane(time.Minute); got != nil {
+		t.Errorf("after the outage: got %v", got)
+	}
+}

@@ -127,7 +127,7 @@ func message(o *wire.NewMessage) string {
 	for _, attributes := range []wire.MessageAttributes{o.MessageAttributes, o.MessageSystemAttributes} {
 		for i := range attributes {
 			m := &attributes[i]
-			fmt.Fprintf(&b, " %s:%s=%q%x", m.Name, m.DataType, m.StringValue, m.BinaryValue)
+			fmt.Fprintf(&b, " %s:%s=%q", m.Name, m.DataType, m.StringValue+string(m.BinaryValue))
 		}
 	}
 	return b.String() + text(" group", o.MessageGroupID) + text(" dedup", o.MessageDeduplicationID)

@@ -19,3 +19,10 @@ func TestReceivesWithDifferentEffectsHaveDifferentTexts(t *testing.T) {
 		seen[text] = true
 	}
 }
+
+func TestABinaryAttributeIsQuoted(t *testing.T) {
+	m := wire.NewMessage{MessageAttributes: wire.MessageAttributes{{Name: "b", DataType: "Binary", BinaryValue: []byte("a\x00\xff")}}}
+	if got, want := message(&m), `"" b:Binary="a\x00\xff"`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

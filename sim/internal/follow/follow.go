@@ -171,7 +171,7 @@ func (l *Log) Decode(f *Frame) (text string, operations []int) {
 
 var (
 	// plumbing matches the functions that only report a step or pass a result on.
-	plumbing = regexp.MustCompile(`\.(trace[A-Zf]|raftLogger\.|(reached|probe|finish|deliver|abandon|each|Fires|debug|Call\.respond)$)`)
+	plumbing = regexp.MustCompile(`\.(trace[A-Zf]|raftLogger\.|(Sleep|reached|probe|finish|deliver|abandon|each|Fires|debug|Call\.respond)$)`)
 	syntax   = regexp.MustCompile(`^.*/|[(*)]|\[\.\.\.\]|(\.func|\.deferwrap|-range)\d.*|-fm$`)
 )
 

@@ -253,9 +253,11 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 		}
 		return nil
 	case !slices.ContainsFunc(c.got.queues, func(got queue.BackupQueue) bool { return reflect.DeepEqual(got, q) }):
-		return fmt.Errorf("is missing, or differs from %s", inspect.JSON(q))
+		others := slices.DeleteFunc(slices.Clone(c.got.queues), func(got queue.BackupQueue) bool { return got.Name != q.Name })
+		return fmt.Errorf("is missing or differs: %w", model.Compare("queues", others, []queue.BackupQueue{q}))
 	case !holdsMessages(q.Name):
-		return fmt.Errorf("has %d messages, which are not the %d readable ones", len(c.got.messages[q.Name]), len(want))
+		return fmt.Errorf("has %d messages, which are not the %d readable ones: %w", len(c.got.messages[q.Name]), len(want),
+			model.Compare("messages", c.got.messages[q.Name], want))
 	case reported != lost && (reported != queue.Unknown || !c.lost.hasAny(counterKeys)):
 		return fmt.Errorf("has lost %d messages, but the report says %d", lost, reported)
 	}
@@ -264,7 +266,7 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 			got.State, got.Until = wire.Visible, 0
 		}
 		if !c.lost.hasAny(timeKeys+namespaceKeys) && !c.lost.has(messageStateKeys, position(got), nil) && !reflect.DeepEqual(got, want[i]) {
-			return fmt.Errorf("has %s, want %s", inspect.JSON(got), inspect.JSON(want[i]))
+			return fmt.Errorf("has the message %.20q, whose %w", got.Message.Body, model.Compare("", got, want[i]))
 		}
 	}
 	return nil
@@ -307,7 +309,7 @@ func (c *checkpointRepair) checkOtherRecords() error {
 		}
 	}
 	if !c.lost.hasAny(catalogKeys+moveTaskKeys+outboxKeys+namespaceKeys) && !reflect.DeepEqual(c.got.tasks, c.want.tasks) {
-		return fmt.Errorf("the move tasks are %s, want %s", inspect.JSON(c.got.tasks), inspect.JSON(c.want.tasks))
+		return fmt.Errorf("the move tasks differ: %w", model.Compare("tasks", c.got.tasks, c.want.tasks))
 	}
 	return nil
 }

@@ -70,8 +70,9 @@ func CheckCorruptExport(config node.Config, log, state disk.Reader, repaired []*
 				}
 			}
 		}
-		if !reflect.DeepEqual(got, contentOf(repaired[shard]).messages) {
-			engine.Violate(model.Durable, "", "the export and the repair of a corrupt state have different messages in %v", model.Shard(shard))
+		if want := contentOf(repaired[shard]).messages; !reflect.DeepEqual(got, want) {
+			engine.Violate(model.Durable, "", "the export and the repair of a corrupt state have different messages in %v: %v", model.Shard(shard),
+				model.Compare("the export", got, want))
 		}
 	}
 }
@@ -181,8 +182,8 @@ func (c *exportCopies) checkRedundantGaps() {
 	covered, first := c.index(c.raft.Meta().Index, c.applied), c.index(c.applied+1, c.raft.Last()-2)
 	a, b := c.without(covered, first), c.without(c.index(first+2, c.raft.Last()))
 	if got := c.withoutIncomingQueue(c.export(a, b)); !reflect.DeepEqual(got, c.want) {
-		engine.Violate(model.Durable, "", "two copies of %v that lack different entries export %d messages, which differ from its %d",
-			model.Shard(c.config.Shard), len(got.stored), len(c.want.stored))
+		engine.Violate(model.Durable, "", "two copies of %v that lack different entries export %d messages, which differ from its %d: %v",
+			model.Shard(c.config.Shard), len(got.stored), len(c.want.stored), model.Compare("", got, c.want))
 	}
 }
 
