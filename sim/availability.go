@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -45,17 +44,18 @@ func (a *availability) checkRequest(op *operation) {
 	if a.count(excuseFor[clientFault](a, op, q), op.Unknown) {
 		return
 	}
-	what := ""
+	var what model.Phrase // the symptom, whose words also name the group of a sweep
 	switch {
 	case op.unavailable != nil:
-		what = fmt.Sprintf("failed with %q", op.unavailable.Text)
+		what = model.NewPhrase("failed with %q", op.unavailable.Text)
 	case op.neverArrived && op.node == nil:
-		what = "found no ready node at the load balancer"
+		what = model.NewPhrase("found no ready node at the load balancer")
 	case op.Unknown:
-		what = "got no response"
+		what = model.NewPhrase("got no response")
 	case q.to-q.from > longestWait(op.Request)+w.plan.failover()+w.plan.longestHold(op.Request)+op.step.Slow*11/10:
-		what = fmt.Sprintf("took %v", q.to-q.from)
+		what = model.NewPhrase("took %v", q.to-q.from)
 	}
+	failed := what.Words != ""
 	w.causes.update()
 	// Readiness lags behind service, so the load balancer may still disconnect a node that has recovered.
 	q.resumes = !q.balanced || op.node == nil || w.balancer.servers[op.node.id-1].up
@@ -64,15 +64,15 @@ func (a *availability) checkRequest(op *operation) {
 	if excuse == "" {
 		excuse = excuseFor[nodeState](a, op, q)
 	}
-	if excuse == "" && what != "" {
+	if excuse == "" && failed {
 		excuse = firstExcuse(func(applies reachedLimit) bool { return applies(a, op) })
 	}
-	if a.countRequest(op, q, excuse, what != ""); excuse == "" && what != "" {
+	if a.countRequest(op, q, excuse, failed); excuse == "" && failed {
 		report := w.findings.Unavailable
 		if isRejection(op.unavailable) || w.clients.underPressure(nil, q.from, q.to) {
 			report = w.findings.Overloaded
 		}
-		report(op.Request.Resource().Key(), "%s, operation %d, %s, although %s",
+		report(op.Request.Resource().Key(), "%s, operation %d, %v, although %s",
 			op.Request.Action(), model.OperationID(op.ID), what, a.healthOf(op, q))
 	}
 }

@@ -122,6 +122,9 @@ func TestARequestThatFailsWithoutAFaultViolatesLiveness(t *testing.T) {
 	op := s.ask(&wire.PurgeQueueRequest{QueueRef: refTo("q")})
 	s.Until(s.Now()+recoveryTime, func() bool { return op.ended })
 	if v := s.findings.Outage; v == nil || v.Queue != "q" || !strings.Contains(v.Text.String(), "PurgeQueue") {
-		t.Errorf("the violation is %v, want one that names the request and its queue", v)
+		t.Fatalf("the violation is %v, want one that names the request and its queue", v)
+	}
+	if words := s.findings.Outage.Text.Fixed(); !strings.Contains(words, "failed with") {
+		t.Errorf("a sweep would title its group %q, without the symptom", words)
 	}
 }

@@ -100,12 +100,12 @@ func (e *FaultEvent) text() string {
 
 // parseFault reads what text wrote.
 func parseFault(words []string) (e FaultEvent, err error) {
-	k := -1
-	if len(words) > 0 {
-		k = slices.IndexFunc(faultKinds, func(k *faultKind) bool { return k.word() == words[0] || k.formerly == words[0] })
+	if len(words) == 0 {
+		return e, unknownWord("fault", "", faultKinds, (*faultKind).word)
 	}
+	k := slices.IndexFunc(faultKinds, func(k *faultKind) bool { return k.word() == words[0] || k.formerly == words[0] })
 	if k < 0 {
-		return e, fmt.Errorf("unknown fault %q", strings.Join(words, " "))
+		return e, unknownWord("fault", words[0], faultKinds, (*faultKind).word)
 	}
 	e.Kind = faultKinds[k]
 	words = words[1:]
@@ -126,7 +126,7 @@ func checkFaults(events []FaultEvent, p *Plan) error {
 	for i := range events {
 		e := &events[i]
 		if err := e.check(p); err != nil {
-			return fmt.Errorf("fault %s at %v: %w", e.Kind.word(), e.At, err)
+			return lineError{fmt.Errorf("fault %s at %v: %w", e.Kind.word(), e.At, err), e.lineKey()}
 		}
 	}
 	return nil

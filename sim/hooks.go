@@ -103,8 +103,7 @@ func parseHook(text string) (enabledHook, error) {
 	name, rate, _ := strings.Cut(text, ":")
 	i := slices.IndexFunc(hookKinds, func(k hookKind) bool { return string(k.point) == name })
 	if i < 0 {
-		known := listText(hookKinds, func(k hookKind) string { return string(k.point) })
-		return enabledHook{}, fmt.Errorf("unknown hook %q: want %s", name, known)
+		return enabledHook{}, unknownWord("hook", name, hookKinds, func(k hookKind) string { return string(k.point) })
 	}
 	percent, err := strconv.Atoi(rate)
 	if err != nil || percent < 1 || percent > 100 {

@@ -95,24 +95,25 @@ func parseStep(line string) (s Step, err error) {
 		word, line, _ = strings.Cut(strings.TrimLeft(line, " "), " ")
 		return word
 	}
-	number, hash := strings.CutPrefix(word(), "#")
+	first := word()
+	number, hash := strings.CutPrefix(first, "#")
 	s.Number, err = strconv.Atoi(number)
 	if !hash || err != nil || s.Number < 0 {
-		return s, fmt.Errorf("want fault, admin, or a step number such as #17")
+		return s, fmt.Errorf("%q: want fault, admin, or a step number such as #17", first)
 	}
-	if word() != "client" {
-		return s, fmt.Errorf("step #%d: want client and a client number after the step number", s.Number)
+	if got := word(); got != "client" {
+		return s, fmt.Errorf("step #%d: %q: want client and a client number after the step number", s.Number, got)
 	}
 	client := word()
 	if s.Client, err = strconv.Atoi(client); err != nil || s.Client < 0 {
 		return s, fmt.Errorf("step #%d: client %q: want a number", s.Number, client)
 	}
-	if word() != "->" {
-		return s, fmt.Errorf("step #%d: want -> and a node after the client", s.Number)
+	if got := word(); got != "->" {
+		return s, fmt.Errorf("step #%d: %q: want -> and a node after the client", s.Number, got)
 	}
 	called := word()
 	if s.Node, err = parseNode(called); err != nil && called != loadBalancer {
-		return s, fmt.Errorf("step #%d: %q: %w", s.Number, called, err)
+		return s, fmt.Errorf("step #%d: %q: %w, or %s", s.Number, called, err, loadBalancer)
 	}
 	action := word()
 	if action == "loses" {
@@ -181,23 +182,26 @@ func (s *Script) text() string {
 	return b.String()
 }
 
-// parseLine adds what a line says to the script.
-func (s *Script) parseLine(line string) error {
+// parseLine adds what a line says to the script, and returns its key for a [lineError].
+func (s *Script) parseLine(line string) (key any, err error) {
 	instant, rest, _ := strings.Cut(line, " ")
 	var at time.Duration
 	if err := duration("time", &at, 0, longest).parse(instant); err != nil {
-		return err
+		return nil, err
 	}
 	if words := strings.Fields(rest); len(words) > 0 && (words[0] == "fault" || words[0] == "admin") {
 		e, err := parseFault(words[1:])
+		if err != nil {
+			return nil, err
+		}
 		e.At = at
 		s.Faults = append(s.Faults, e)
-		return err
+		return e.lineKey(), nil
 	}
 	step, err := parseStep(rest)
 	step.At = at
 	s.Steps = append(s.Steps, step)
-	return err
+	return step.Number, err
 }
 
 func (s *Script) sort() {
@@ -210,24 +214,26 @@ func (s *Script) check(p *Plan) error {
 	earlier := map[int]bool{}
 	for i := range s.Steps {
 		step := &s.Steps[i]
-		switch {
-		case earlier[step.Number]:
-			return fmt.Errorf("there are two steps #%d", step.Number)
-		case step.Client >= p.work.clients:
-			return fmt.Errorf("step #%d: there is no client %d, clients are numbered from 0 to %d",
-				step.Number, step.Client, p.work.clients-1)
-		case int(step.Node) > p.cluster.nodes+p.cluster.spares:
-			return fmt.Errorf("step #%d: there is no node n%d, the cluster has %d", step.Number, step.Node,
-				p.cluster.nodes+p.cluster.spares)
-		case p.faultFree && step.Loses != 0 && !(p.work.targeted && step.Loses == LoseResponse): // see straddlesSplit
-			return fmt.Errorf("step #%d: loses is not allowed in a fault-free run", step.Number)
-		}
-		if err := checkReferences(step.Request, earlier); err != nil {
-			return fmt.Errorf("step #%d: %w", step.Number, err)
+		if err := step.check(p, earlier); err != nil {
+			return lineError{fmt.Errorf("step #%d: %w", step.Number, err), step.Number}
 		}
 		earlier[step.Number] = true
 	}
 	return checkFaults(s.Faults, p)
+}
+
+func (s *Step) check(p *Plan, earlier map[int]bool) error {
+	switch {
+	case earlier[s.Number]:
+		return fmt.Errorf("there are two steps #%d", s.Number)
+	case s.Client >= p.work.clients:
+		return fmt.Errorf("there is no client %d, clients are numbered from 0 to %d", s.Client, p.work.clients-1)
+	case int(s.Node) > p.cluster.nodes+p.cluster.spares:
+		return fmt.Errorf("there is no node n%d, the cluster has %d", s.Node, p.cluster.nodes+p.cluster.spares)
+	case p.faultFree && s.Loses != 0 && !(p.work.targeted && s.Loses == LoseResponse): // see straddlesSplit
+		return errors.New("loses is not allowed in a fault-free run")
+	}
+	return checkReferences(s.Request, earlier)
 }
 
 // checkReferences refuses references to what is not earlier in the script.
@@ -246,10 +252,11 @@ func checkReferences(req wire.Request, earlier map[int]bool) (err error) {
 func parseRequest(action, text string) (wire.Request, error) {
 	req, ok := newRequest(action, text)
 	if !ok {
-		return nil, fmt.Errorf("unknown action %q", action)
+		return nil, unknownWord("action or option", action,
+			slices.Concat([]string{"loses", "timeout", "slow", "size", "replays", "attempt"}, wire.Actions(), wire.TopicActions()), strings.Clone)
 	}
 	if err := json.Unmarshal([]byte(text), inspect.WithPositions(req), json.RejectUnknownMembers(true)); err != nil {
-		return nil, fmt.Errorf("%s %s: %w", action, text, err)
+		return nil, fmt.Errorf("%s %s: %w", action, text, explainJSON(err))
 	}
 	if err := completeRequest(req); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", action, text, err)

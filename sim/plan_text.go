@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -164,6 +165,16 @@ func (p *Plan) settingsText(defaults map[string]string) string {
 // ParsePlan reads what [Plan.Text] or [Plan.ShortText] has written, in this release or an earlier one. Lines that begin with # are
 // comments. The error names the line or what is missing.
 func ParsePlan(text string) (Plan, error) {
+	lines := map[any]int{}
+	p, err := parsePlan(text, lines)
+	if e, ok := errors.AsType[lineError](err); ok && lines[e.key] != 0 {
+		err = fmt.Errorf("line %d: %w", lines[e.key], err)
+	}
+	return p, err
+}
+
+// parsePlan fills lines with the line numbers for the keys of [lineError].
+func parsePlan(text string, lines map[any]int) (Plan, error) {
 	p := Plan{Script: &Script{}}
 	header, rest, _ := strings.Cut(text, "\n")
 	if header = strings.TrimSpace(header); header != planHeader && header != firstPlanHeader && header != shortPlanHeader {
@@ -179,14 +190,16 @@ func ParsePlan(text string) (Plan, error) {
 		case line == "":
 			inScript = header != shortPlanHeader && len(words) > 0
 		case inScript, header == shortPlanHeader && line[0] >= '0' && line[0] <= '9':
-			if err := p.Script.parseLine(line); err != nil {
-				return p, fmt.Errorf("line %d: %w", number, err)
+			key, err := p.Script.parseLine(line)
+			if lines[key] = number; err != nil {
+				return p, lineError{err, key}
 			}
 		default:
 			pair := strings.Fields(strings.ReplaceAll(line, ", ", ","))
 			if len(pair) != 2 {
 				return p, fmt.Errorf("line %d is %.40q, want a setting and its value", number, line)
 			}
+			lines[settingAt(len(words))] = number
 			words = append(words, keyword(pair[0]), pair[1])
 		}
 	}

@@ -35,7 +35,7 @@ func value[V any](name string, at *V, text func(V) string, parse func(string) (V
 func number[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](name string, at *N, least, most int) setting {
 	return value(name, at, func(n N) string { return strconv.Itoa(int(n)) }, func(text string) (N, error) {
 		n, err := strconv.Atoi(text)
-		if err == nil && (n < least || n > most) {
+		if err != nil || n < least || n > most {
 			err = fmt.Errorf("want %d to %d", least, most)
 		}
 		return N(n), err
@@ -46,20 +46,34 @@ func number[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](name string, at *N, le
 func duration(name string, at *time.Duration, least, most time.Duration) setting {
 	return value(name, at, time.Duration.String, func(text string) (time.Duration, error) {
 		d, err := time.ParseDuration(text)
-		if err == nil && (d < least || d > most) {
-			err = fmt.Errorf("want %v to %v", least, most)
+		if err != nil || d < least || d > most {
+			err = fmt.Errorf("want %v to %v, with a unit", least, most)
 		}
 		return d, err
 	})
 }
 
 func boolean(name string, at *bool) setting {
-	return value(name, at, strconv.FormatBool, strconv.ParseBool)
+	return value(name, at, strconv.FormatBool, func(text string) (bool, error) {
+		b, err := strconv.ParseBool(text)
+		return b, wanting("true or false", err)
+	})
 }
 
 func seed(name string, at *uint64) setting {
 	return value(name, at, func(n uint64) string { return strconv.FormatUint(n, 10) },
-		func(text string) (uint64, error) { return strconv.ParseUint(text, 10, 64) })
+		func(text string) (uint64, error) {
+			n, err := strconv.ParseUint(text, 10, 64)
+			return n, wanting("an unsigned 64-bit number", err)
+		})
+}
+
+// wanting replaces an error of package strconv, which does not say what would be right.
+func wanting(what string, err error) error {
+	if err != nil {
+		return fmt.Errorf("want %s", what)
+	}
+	return nil
 }
 
 func list[E any](name string, at *[]E, text func(E) string, parse func(string) (E, error)) setting {
@@ -130,18 +144,19 @@ func parseList[E any](text string, parse func(string) (E, error)) ([]E, error) {
 func parseSettings(all []setting, words []string) error {
 	given := map[string]bool{}
 	for i := 0; i < len(words); i += 2 {
-		at := slices.IndexFunc(all, func(s setting) bool { return s.name == words[i] })
-		switch {
+		var err error
+		switch at := slices.IndexFunc(all, func(s setting) bool { return s.name == words[i] }); {
 		case at < 0:
-			return fmt.Errorf("unknown %q: want %s", words[i], settingNames(all))
+			err = unknownWord("setting", words[i], all, func(s setting) string { return s.name })
 		case given[words[i]]:
-			return fmt.Errorf("%s is given twice", words[i])
+			err = fmt.Errorf("%s is given twice", words[i])
 		case i+1 == len(words):
-			return fmt.Errorf("%s has no value", words[i])
+			err = fmt.Errorf("%s has no value", words[i])
+		default:
+			err = all[at].parse(words[i+1])
 		}
-		given[words[i]] = true
-		if err := all[at].parse(words[i+1]); err != nil {
-			return err
+		if given[words[i]] = true; err != nil {
+			return lineError{err, settingAt(i)}
 		}
 	}
 	for _, s := range all {
@@ -150,15 +165,4 @@ func parseSettings(all []setting, words []string) error {
 		}
 	}
 	return nil
-}
-
-func settingNames(all []setting) string {
-	var names []string
-	for _, s := range all {
-		names = append(names, s.name)
-	}
-	if len(names) == 0 {
-		return "no further fields"
-	}
-	return strings.Join(names, ", ")
 }

@@ -17,7 +17,7 @@ func upgrades(t *testing.T, old []node.NodeID, faults ...string) Plan {
 	p.faultFree, p.cluster.old, p.Chaos, p.quiet, p.idle = false, old, 12*time.Second, 0, idlePlan{}
 	p.Script, p.cluster.oldFormat = &Script{}, oldest
 	for _, line := range faults {
-		if err := p.Script.parseLine(line); err != nil {
+		if _, err := p.Script.parseLine(line); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -83,6 +83,9 @@ func (f *following) print(out io.Writer, report *sim.Report, recording *explain.
 	if !f.lists {
 		return nil
 	}
+	if err := recording.Check(f.Selection); err != nil {
+		return err
+	}
 	lines, err := recording.Follow(f.Selection)
 	if f.Operation != explain.NoOperation {
 		printFacts(out, recording.Waits(f.Operation))

@@ -69,3 +69,9 @@ func TestASweepAcceptsAndEchoesOlderNames(t *testing.T) {
 		t.Errorf("the trace hashes differ: %q", hashes)
 	}
 }
+
+func TestASweepOfNoSeedsIsRejected(t *testing.T) {
+	if _, err := sweep.Run([]string{"--count", "0"}); err == nil || !strings.Contains(err.Error(), "--count must be at least 1") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -7,7 +7,9 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
+	"sqsd/cmd/internal/spelling"
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqssim/internal/mutate"
 	"sqsd/cmd/sqssim/internal/runner"
@@ -41,14 +43,12 @@ func (s *source) parse(flags *flag.FlagSet, args []string) error {
 	if err := runner.ParseFlags(flags, args); err != nil {
 		return err
 	}
-	given := map[string]bool{}
-	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	switch planned := s.file != ""; {
-	case planned == given["seed"]:
+	case planned == runner.IsSet(flags, "seed"):
 		return errors.New("specify either --seed N or --plan FILE")
-	case planned && given["profile"]:
+	case planned && runner.IsSet(flags, "profile"):
 		return errors.New("--profile cannot be combined with --plan: the plan file sets the profile")
-	case s.mutant != "" && given["break"]:
+	case s.mutant != "" && runner.IsSet(flags, "break"):
 		return errors.New("--break cannot be combined with --mutant, which runs in another process: apply the change to the source instead")
 	case s.mutant != "" && s.mutant != filepath.Base(os.Args[0]):
 		return mutate.Delegate(s.mutant, append([]string{flags.Name()}, args...))
@@ -70,9 +70,27 @@ func (s *source) job() (j runner.Job, err error) {
 		return j, err
 	}
 	if _, err := sim.ParsePlan(j.Plan); err != nil {
-		return j, fmt.Errorf("%s: %w", s.file, err)
+		return j, fmt.Errorf("%s: %s", s.file, withSuggestion(err))
 	}
 	return j, nil
+}
+
+// withSuggestion replaces the long list of choices for a misspelt word with the similar ones, if there are any.
+func withSuggestion(err error) string {
+	if e, ok := errors.AsType[*sim.UnknownWordError](err); ok {
+		if hint := spelling.DidYouMean("", e.Word, e.Choices); hint != "" {
+			return strings.Replace(err.Error(), e.Error(), fmt.Sprintf("unknown %s %q%s", e.Kind, e.Word, hint), 1)
+		}
+	}
+	return err.Error()
+}
+
+// stem returns the name of the files about a run, without an extension. A plan's differ from its seed's, and from the plan file itself.
+func (s *source) stem() string {
+	if s.file != "" {
+		return strings.TrimSuffix(filepath.Base(s.file), ".plan") + ".run"
+	}
+	return fmt.Sprintf("seed-%d", s.seed)
 }
 
 // replay is what a person types to see the run again.

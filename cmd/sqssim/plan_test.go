@@ -105,7 +105,7 @@ func TestPagesNameTheStoreOfTheirRun(t *testing.T) {
 			}
 		}
 		again := "go run ./cmd/sqssim replay --plan "
-		holds(t, filepath.Join(dir, "seed-2.html"), again+plan+c.flag+"<")
+		holds(t, filepath.Join(dir, "failing.run.html"), again+plan+c.flag+"<")
 		holds(t, page, again+plan+c.flag+"<", again+filepath.Join(dir, c.store+".min.plan")+c.flag+"<")
 	}
 }
@@ -128,6 +128,41 @@ func TestReplayCommandsNameTheMutant(t *testing.T) {
 	for _, s := range []source{{mutant: "a-b"}, {mutant: "a-b", file: "x.plan"}} {
 		if got := s.replay(runner.Job{}); !strings.HasSuffix(got, " --mutant a-b") {
 			t.Errorf("%q would run the correct code", got)
+		}
+	}
+}
+
+func TestErrorsInAPlanNameTheLineTheWordAndTheRemedy(t *testing.T) {
+	const plan = `sqssim plan 3
+1s #0 client 0 -> n1 timeout 1s CreateQueue {"QueueName":"q"}
+2s fault crash n2 for 1s
+seed 1
+nodes 3
+clients 1
+queues q
+election-ticks 5
+chaos 5s
+trials true
+`
+	file := filepath.Join(t.TempDir(), "typo.plan")
+	for _, c := range []struct{ old, new, want string }{
+		{"nodes", "ndoes", `line 5: unknown setting "ndoes" (did you mean nodes?)`},
+		{"nodes 3", "nodes three", `line 5: nodes "three": want 1 to 9`},
+		{"true", "yes", `line 10: trials "yes": want true or false`},
+		{"crash", "crsh", `line 3: unknown fault "crsh" (did you mean crash?)`},
+		{"for", "during", `line 3: unknown setting "during": want for`},
+		{"fault", "falt", `line 3: "falt": want fault, admin, or a step number such as #17`},
+		{"n2", "n4", `line 3: fault crash at 2s: there is no node n4, the cluster has 3`},
+		{"n1", "n4", `line 2: step #0: there is no node n4, the cluster has 3`},
+		{"timeout", "timout", `line 2: step #0: unknown action or option "timout" (did you mean timeout?)`},
+		{"CreateQueue", "CreatQueue", `line 2: step #0: unknown action or option "CreatQueue" (did you mean CreateQueue?)`},
+		{"QueueName", "QueueNmae", `line 2: step #0: CreateQueue {"QueueNmae":"q"}: unknown parameter "QueueNmae" (did you mean QueueName?)`},
+	} {
+		if err := os.WriteFile(file, []byte(strings.Replace(plan, c.old, c.new, 1)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := (&source{file: file, store: "mem"}).job(); err == nil || err.Error() != file+": "+c.want {
+			t.Errorf("got %v, want %s", err, c.want)
 		}
 	}
 }

@@ -57,24 +57,25 @@ func replay(args []string) (bool, error) {
 			return report.Violation == nil, err
 		}
 	}
+	stem := filepath.Join(*out, from.stem())
 	if report.Violation == nil {
 		if !*trace {
 			return true, nil
 		}
-		_, _, same, err := writeTrace(*out, j, report)
+		_, _, same, err := writeTrace(stem, j, report)
 		if err == nil {
-			fmt.Printf("written: %s\n", inDir(*out, report, ".trace"))
+			fmt.Printf("written: %s.trace\n", stem)
 		}
 		return same, err
 	}
 	if n := len(report.Also); n > 0 {
 		fmt.Printf("further violations: %d, listed on the failure page\n", n)
 	}
-	return false, writeFailure(*out, from.replay(j), j, report)
+	return false, writeFailure(stem, from.replay(j), j, report)
 }
 
 // writeTrace makes the run once more to see what happens in it, and writes that down. It says whether the same happened.
-func writeTrace(dir string, j runner.Job, report *sim.Report) (again *sim.Report, recording *explain.Recording, same bool, err error) {
+func writeTrace(stem string, j runner.Job, report *sim.Report) (again *sim.Report, recording *explain.Recording, same bool, err error) {
 	if again, recording, err = record(j); err != nil {
 		return nil, nil, false, err
 	}
@@ -82,19 +83,13 @@ func writeTrace(dir string, j runner.Job, report *sim.Report) (again *sim.Report
 	if !same {
 		fmt.Printf("not deterministic: the second run has trace %016x\n", again.Hash)
 	}
-	name := inDir(dir, report, ".trace")
-	return again, recording, same, runner.WriteFile(name, recording.Trace.Bytes())
-}
-
-// inDir is the path of a file about a run.
-func inDir(dir string, report *sim.Report, what string) string {
-	return filepath.Join(dir, fmt.Sprintf("seed-%d%s", report.Plan.Seed, what))
+	return again, recording, same, runner.WriteFile(stem+".trace", recording.Trace.Bytes())
 }
 
 // writeFailure writes everything that helps to understand why a run fails.
-func writeFailure(dir, command string, j runner.Job, report *sim.Report) error {
-	path := func(what string) string { return inDir(dir, report, what) }
-	again, recording, _, err := writeTrace(dir, j, report)
+func writeFailure(stem, command string, j runner.Job, report *sim.Report) error {
+	path := func(what string) string { return stem + what }
+	again, recording, _, err := writeTrace(stem, j, report)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -28,7 +29,7 @@ func TestReplayWritesTheTraceOfARunThatPassesIfAsked(t *testing.T) {
 
 func TestReplayOfAFailureWritesAllThatTheGuideNames(t *testing.T) {
 	dir := t.TempDir()
-	plan := filepath.Join(dir, "failing.plan")
+	plan := filepath.Join(dir, "seed-2.min.plan")
 	if err := os.WriteFile(plan, []byte(failingPlan(t)), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -36,8 +37,21 @@ func TestReplayOfAFailureWritesAllThatTheGuideNames(t *testing.T) {
 		t.Fatalf("%v, %v", ok, err)
 	}
 	for _, what := range []string{".html", ".trace", ".plan", ".history.jsonl"} {
-		if info, err := os.Stat(filepath.Join(dir, "seed-2"+what)); err != nil || info.Size() == 0 {
-			t.Errorf("seed-2%s: %v", what, err)
+		if info, err := os.Stat(filepath.Join(dir, "seed-2.min.run"+what)); err != nil || info.Size() == 0 {
+			t.Errorf("seed-2.min.run%s: %v", what, err)
+		}
+		if _, err := os.Stat(filepath.Join(dir, "seed-2"+what)); err == nil {
+			t.Errorf("the replay of a plan has written the seed's file seed-2%s", what)
+		}
+	}
+}
+
+func TestReplayRejectsASelectionOutsideTheRun(t *testing.T) {
+	for args, want := range map[string]string{
+		"--shard 9": "no shard 9: want one of [0", "--from 10h": "no steps from 10h0m0s on: its last one",
+	} {
+		if _, err := replay(strings.Fields("--seed 2 --profile lite " + args)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", args, err, want)
 		}
 	}
 }

@@ -130,12 +130,14 @@ func (d Damage) String() string {
 
 // ParseDamage is the inverse of String.
 func ParseDamage(text string) (Damage, error) {
+	var names []string
 	for d := range Damages {
 		if d.String() == text {
 			return d, nil
 		}
+		names = append(names, d.String())
 	}
-	return 0, fmt.Errorf("unknown damage %q", text)
+	return 0, fmt.Errorf("want one of %v", names)
 }
 
 func (fs *files) damage(name string, d Damage, r engine.Random) {

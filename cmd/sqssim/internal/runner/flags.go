@@ -35,6 +35,12 @@ func ParseFlags(flags *flag.FlagSet, args []string) error {
 	return nil
 }
 
+// IsSet reports whether the command line has a flag.
+func IsSet(flags *flag.FlagSet, name string) (isSet bool) {
+	flags.Visit(func(f *flag.Flag) { isSet = isSet || f.Name == name })
+	return isSet
+}
+
 // ParseProfiles parses the value of --profiles.
 func ParseProfiles(list string) (profiles []sim.Profile, err error) {
 	for name := range strings.SplitSeq(list, ",") {

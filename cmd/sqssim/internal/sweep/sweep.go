@@ -106,6 +106,9 @@ func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 			return err
 		}
 		if s.count == 0 && s.lasts == 0 {
+			if runner.IsSet(flags, "count") {
+				return errors.New("--count must be at least 1, unless --for ends the sweep")
+			}
 			s.count = 1000
 		}
 		if s.pebble, err = runner.ParseStore(*store); err != nil {
