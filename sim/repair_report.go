@@ -36,7 +36,7 @@ func checkReportedLosses(p *process, old *holed, log disk.Reader, report []queue
 	})
 	for name, classes := range lost { // order: a sum
 		if slices.ContainsFunc(report, func(d queue.Corruption) bool { return d.Queue == name }) {
-			others -= len(strings.ReplaceAll(classes, shardRecords, ""))
+			others -= len(classes) - strings.Count(classes, shardRecords) - strings.Count(classes, changeLog)
 		}
 	}
 	for _, d := range report {
@@ -65,6 +65,10 @@ func (l reportedLoss) wasInjected() bool {
 
 // shardRecords stands for the classes of a shard's own keyspace, which has the counters of all its queues.
 const shardRecords = "*"
+
+// changeLog is the class of the keys that changed while a split copied a queue. Nothing counts them, so a repair cannot tell their loss
+// from that of a queue.
+const changeLog = "z"
 
 // lostClasses returns the class of each unreadable record, by queue or topic, and by shard for keyspaces that are in no catalog.
 // node/queue/keys.go has the layout.
