@@ -99,6 +99,16 @@ func (a *availability) meetsSlowStart(op *operation, q inquiry) bool {
 	return !q.resumes && !op.node.wasReady && op.node.control.slowUntil > max(op.node.startedAt, since)
 }
 
+// meetsShortLog reports whether a former leader lost the outcome of a request in a snapshot. The simulator keeps so little log that a
+// healthy replica needs one after a single slow sync; production keeps thousands of entries.
+func (a *availability) meetsShortLog(op *operation, q inquiry) bool {
+	return saysSnapshot.matches(op.unavailable) && slices.ContainsFunc(a.shardsOf(op, q), func(shard int) bool {
+		return slices.ContainsFunc(a.world.causes.shards[shard].leaders, func(l leadership) bool {
+			return q.from <= l.to && l.to <= l.at.restored[shard]
+		})
+	})
+}
+
 func (a *availability) meetsRemovedNode(_ *operation, q inquiry) bool {
 	return q.entry != nil && a.world.causes.awaitsShutdown(q.entry)
 }

@@ -21,6 +21,7 @@ const (
 	saysThrottledCopy   phrase = "sends outpace its copy"
 	saysChangingFilters phrase = "filter policies keep changing"
 	saysLowSpace        phrase = "low on disk space"
+	saysSnapshot        phrase = "was restored from a snapshot"
 	saysShutdown        phrase = "shutting down. The request was not executed"
 )
 

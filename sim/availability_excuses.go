@@ -28,6 +28,7 @@ const (
 	ExcuseOldFormat    Excuse = "old format"
 	ExcuseRemovedNode  Excuse = "removed entry node"
 	ExcuseSlowStart    Excuse = "slow start"
+	ExcuseShortLog     Excuse = "short log"
 
 	// These cover only a brief delay, so their requests count as judged.
 	ExcuseBriefDelay   Excuse = "other brief delay"
@@ -111,6 +112,7 @@ func init() {
 		{ExcuseCutover, requestFault((*availability).meetsCutover), Band{0, 0.2}, Band{0, 0.05}, "a prompt request for each part"},
 		{ExcuseLongCopy, requestFault((*availability).meetsLongCopy), Band{0, 0.6}, Band{0, 0.15}, "a prompt request for each part"},
 		{ExcuseSlowStart, nodeState((*availability).meetsSlowStart), rare, rare, "the fault, a failover and two health checks"},
+		{ExcuseShortLog, nodeState((*availability).meetsShortLog), rare, rare, "the requests in a leader's log when it stepped down"},
 		{ExcuseOldFormat, nodeState((*availability).lacksFormat), Band{0.05, 2.5}, Band{0, 0.6}, "an old binary, or 15 s after a fault"},
 		{ExcuseLoad, reachedLimit((*availability).isExplainedByLoad), Band{0.01, 1.5}, Band{0, 1.5},
 			"the offered load and a call timeout, or the deadline of the pending copies"},
