@@ -358,7 +358,10 @@ func checkExport(w *World, r engine.Random) {
 	for shard := range w.shards() {
 		voters := slices.DeleteFunc(w.sound(), func(p *process) bool {
 			s := p.status(shard)
-			return s.Applied == 0 || s.Applied+1 < uint64(len(w.seen.Log.Terms[shard])) || !slices.Contains(s.Members.Voters, p.marker.Node) ||
+			if s.Applied == 0 || s.Applied == 1 && !store.HasShard(p.disk.Log.Visible, node.ShardID(shard)) { // a new shard has yet to write
+				return true
+			}
+			return s.Applied+1 < uint64(len(w.seen.Log.Terms[shard])) || !slices.Contains(s.Members.Voters, p.marker.Node) ||
 				!slices.Equal(s.Members.Voters, w.seen.Members.Of[shard].Voters) || w.faults.divergence.isAt(p, shard)
 		})
 		if len(voters) == 0 {
