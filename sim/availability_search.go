@@ -111,12 +111,24 @@ func (s *search) relevant(all []*cause) (faults []*cause) {
 		if f.from > s.to {
 			break
 		}
-		if f.overlaps(s.horizon, s.to) && concerns(f.at) && concerns(f.peer) &&
+		if f.overlaps(s.horizon, s.to) && (concerns(f.at) && concerns(f.peer) || s.disputesTime(f)) &&
 			f.kind() != controlPlane && (f.kind() != lagging && f.kind() != ofShard || f.shard == s.shard) {
 			faults = append(faults, f)
 		}
 	}
 	return faults
+}
+
+// disputesTime reports whether a fault is a disagreement between a sole voter's clock and the only other one that it can read.
+func (s *search) disputesTime(f *cause) bool {
+	if f.what != skewCause || len(s.members) != 1 || !f.involves(s.members[0]) {
+		return false
+	}
+	return !slices.ContainsFunc(s.world.cluster(), func(p *process) bool {
+		return !f.involves(p) && !slices.ContainsFunc(s.world.causes.all, func(c *cause) bool {
+			return c.kind() == absent && c.involves(p) && (c.peer == nil || c.involves(s.members[0])) && c.overlaps(s.since, s.to)
+		})
+	})
 }
 
 // isHarmless reports whether a fault cannot affect this request. Tied settings, a sole voter's wait and clocks that stay apart only keep
