@@ -165,6 +165,7 @@ func checkMemberPromises(w *World) {
 	removed := newRegistryPromise[node.NodeID](w, "it was removed")
 	empty := newRegistryPromise[node.NodeID](w, "it was emptied")
 	active := newRegistryPromise[node.NodeID](w, "it was undrained")
+	leaving, undrained := newRegistryPromise[node.NodeID](w, "it has had no undrain, and began to leave"), map[node.NodeID]bool{}
 	w.on.memberCommand.Subscribe(func(c memberCommand) {
 		succeeded := c.ended && c.err == nil && !w.disaster.running
 		switch c.name {
@@ -176,6 +177,8 @@ func checkMemberPromises(w *World) {
 			active.end(c.id)
 			empty.follow(c.id, succeeded)
 		case "undrain":
+			undrained[c.id] = true
+			leaving.end(c.id)
 			empty.end(c.id)
 			active.follow(c.id, succeeded && !c.machine.retired)
 		}
@@ -192,6 +195,18 @@ func checkMemberPromises(w *World) {
 		})
 	}
 	enforce(active, &w.on.RegistryChanged, func(id node.NodeID, _ time.Duration, _ *controller.Registry) string { return w.unlessActive(id) })
+	// A command fails if its node becomes active too early, so this promise begins in the registry. A delayed undrain may arrive at any time.
+	enforce(leaving, &w.on.RegistryChanged, func(id node.NodeID, _ time.Duration, r *controller.Registry) string {
+		if r.Is(id, controller.Active) {
+			return fmt.Sprintf("the node registry lists node %d as active", id)
+		}
+		return ""
+	})
+	w.on.RegistryChanged.Subscribe(func(r *controller.Registry) {
+		for _, n := range r.Nodes {
+			leaving.follow(n.ID, n.State == controller.Leaving && !undrained[n.ID] && !w.disaster.running)
+		}
+	})
 	enforce(removed, &w.on.readiness, func(id node.NodeID, since time.Duration, e readiness) string {
 		switch from := e.began - removalNoticed; {
 		case e.machine.marker.Node != id || from < since:
