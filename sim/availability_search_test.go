@@ -35,6 +35,11 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 		write := model.Operation{Call: int64(recent), Return: int64(recent), At: &model.Position{}}
 		w.causes.noteServed(&operation{node: q.entry, Operation: write})
 	}
+	round := new(scenarioPlan(5, 2, 1<<20, 4096)).electionRound()
+	offered := func(to int, at, crashed time.Duration) { // n3 crashes, and n1 keeps leading
+		w.causes.shards[0].offers, q.resumes = []offer{{w.processes[to-1], at}}, true
+		fault(pauseCause, crashed, engine.Forever, 3)
+	}
 	for _, c := range []struct {
 		name    string
 		record  func()
@@ -48,6 +53,11 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 		{"a recent crash in another shard", func() { fault(pauseCause, recent, engine.Forever, 4) }, false},
 		{"a lost quorum in another shard", func() { lasting(pauseCause, 4); lasting(pauseCause, 5) }, false},
 		{"an old fault of a follower", func() { lasting(pauseCause, 3) }, false},
+		{"a follower fails as it is offered leadership", func() { offered(3, recent, recent) }, true},
+		{"it fails as another one is offered leadership", func() { offered(2, recent, recent) }, false},
+		{"it had failed long before the offer", func() { offered(3, sent, sent-round-1) }, false},
+		{"the offer had expired before the request", func() { offered(3, sent-round-1, recent) }, false},
+		{"the offer came after the response", func() { offered(3, sent+time.Second+1, sent+time.Second) }, false},
 		{"a lost quorum", func() { lasting(pauseCause, 1); lasting(pauseCause, 3) }, true},
 		{"a follower is down and the other one lags", func() { lasting(pauseCause, 3); lasting(lagCause, 2) }, true},
 		{"a slow leader", func() { lasting(slowCPUCause, 1) }, true},
