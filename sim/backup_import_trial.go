@@ -8,6 +8,7 @@ import (
 	"hash/fnv"
 	"slices"
 	"strings"
+	"time"
 
 	"sqsd/model"
 	"sqsd/node"
@@ -19,8 +20,8 @@ import (
 )
 
 // A run's own backups have only small, unencrypted messages, and faults leave the reports of their imports uncertain. A fault-free run
-// therefore ends with the import of another kind of file, whose reports are known exactly. It is in the oldest format, and has large and
-// encrypted messages, and some in transfer. An import of a truncated copy precedes it, or one that release 0.3.0 did not finish.
+// therefore ends with the import of another kind of file, whose reports are known exactly. It is in the oldest format, and has large,
+// delayed and encrypted messages, and some in transfer. A truncated import precedes it, or one that release 0.3.0 did not finish.
 
 var errLostKey = errors.New("its key is lost")
 
@@ -68,6 +69,8 @@ func newImportTrial(w *World) *importTrial {
 		m := queue.BackupMessage{Queue: trialQueue, ID: importedID(number), Sent: Epoch}
 		if i > trialMessages/2 {
 			m.From = oneOf(r, "source-1", "source-2")
+		} else if i%2 == 1 {
+			m.Due = Epoch + wire.Time((w.Now() + time.Minute).Milliseconds())
 		}
 		body := fmt.Sprintf("m-%d-%d-%s", importClient, number, strings.Repeat(inspect.Padding, padding))
 		m.Sealed = []byte(encrypted(body))
