@@ -53,13 +53,14 @@ func TestARunFromItsScriptIsTheSameRun(t *testing.T) {
 	}
 }
 
-// Each plan in testdata/fixed once violated a guarantee, or does so with a mutant; its comment describes the situation.
+// Each plan once violated a guarantee, or does so with a mutant; its comment describes the situation.
 func TestWhatWasFixedStaysFixed(t *testing.T) {
 	files, err := filepath.Glob("testdata/fixed/*.plan")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no plans: %v", err)
 	}
-	for _, file := range files {
+	ofMutants, _ := filepath.Glob("mutants/plans/*.plan") // the pattern is valid
+	for _, file := range append(files, ofMutants...) {
 		plan, err := ParsePlan(readGolden(t, file))
 		if err != nil {
 			t.Errorf("%s: %v", file, err)

@@ -2,9 +2,24 @@ package mutants
 
 import (
 	"maps"
+	"path"
 	"path/filepath"
+	"slices"
 	"testing"
 )
+
+func TestEveryPlanHasAMutant(t *testing.T) {
+	all, err := All()
+	plans, _ := filepath.Glob("plans/*") // the pattern is valid
+	if err != nil || len(plans) == 0 {
+		t.Fatalf("%d plans, error %v", len(plans), err)
+	}
+	for _, file := range plans {
+		if !slices.ContainsFunc(all, func(m Mutant) bool { return path.Base(PlanFile(m.Name)) == filepath.Base(file) }) {
+			t.Errorf("%s is not named for a mutant", file)
+		}
+	}
+}
 
 func TestSeedsDropDeletedMutants(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "seeds.json")

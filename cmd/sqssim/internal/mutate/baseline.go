@@ -30,7 +30,7 @@ func (c *campaign) baseline(ctx context.Context, j runner.Job) (runner.Outcome, 
 }
 
 // learnBaseline adds a job's baseline to the index, and leaves the seed out if that fails.
-func (c *campaign) learnBaseline(ctx context.Context, j runner.Job) error {
+func (c *campaign) learnBaseline(ctx context.Context, j runner.Job, command string) error {
 	o, err := c.baseline(ctx, j)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -43,7 +43,7 @@ func (c *campaign) learnBaseline(ctx context.Context, j runner.Job) error {
 		c.passing++
 		return nil
 	}
-	c.leaveOut(runner.CommandLine("replay", j) + ": " + failureOf(o).Headline)
+	c.leaveOut(command + ": " + failureOf(o).Headline)
 	if c.passing == 0 && uint64(len(c.leftOut)) >= min(c.seeds, hopelessSeeds) {
 		err = errors.New("every seed fails without a mutant")
 	}
@@ -51,7 +51,10 @@ func (c *campaign) learnBaseline(ctx context.Context, j runner.Job) error {
 }
 
 func (c *campaign) sweepBaselines(ctx context.Context) error {
-	return c.each(ctx, "baseline seeds", int(c.seeds), func(i int) error { return c.learnBaseline(ctx, jobFor(uint64(i+1), c.profiles)) })
+	return c.each(ctx, "baseline seeds", int(c.seeds), func(i int) error {
+		j := jobFor(uint64(i+1), c.profiles)
+		return c.learnBaseline(ctx, j, runner.CommandLine("replay", j))
+	})
 }
 
 // leaveOut reports a seed or test that fails without a mutant.

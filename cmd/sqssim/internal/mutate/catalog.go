@@ -2,7 +2,10 @@ package mutate
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -39,7 +42,12 @@ func (c *campaign) loadCatalog() error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.Name, err)
 		}
-		c.selected = append(c.selected, mutant{auto.Site{ID: m.Name, Change: m.Description}, m.Class, m.Headlines, profile, recorded[m.Name]})
+		plan, err := os.ReadFile(filepath.Join(c.root, mutants.PlanFile(m.Name)))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		site := auto.Site{ID: m.Name, Change: m.Description}
+		c.selected = append(c.selected, mutant{site, m.Class, m.Headlines, profile, recorded[m.Name], string(plan)})
 	}
 	c.available = len(all)
 	c.overlay, err = mutants.Apply(c.root, selected)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsd/cmd/sqssim/internal/runner"
+	"sqsd/sim/mutants"
 )
 
 // finish reports a search that has ended, and records, shrinks and explains its catch as far as that was requested.
@@ -22,7 +23,7 @@ func (c *campaign) finish(ctx context.Context, s *search) error {
 	if s.Catch == nil || s.Catch.check == "" { // A run that crashes leaves no plan or page.
 		return err
 	}
-	if err == nil && c.record {
+	if err == nil && c.record && s.Catch.Seed != 0 {
 		err = c.saveSeed(s.ID, s.Catch.Seed)
 	}
 	if err == nil && c.shrink {
@@ -36,7 +37,7 @@ func (c *campaign) finish(ctx context.Context, s *search) error {
 
 func (c *campaign) shrinkCatch(ctx context.Context, s *search) error {
 	began := time.Now()
-	shrunk, err := runner.Shrink(ctx, c.binary(s.ID), s.Catch.job(), c.workers, c.budget, nil)
+	shrunk, err := runner.Shrink(ctx, c.binary(s.ID), s.Catch.job, c.workers, c.budget, nil)
 	if err != nil {
 		return fmt.Errorf("shrinking %s: %w", s.ID, err)
 	}
@@ -51,8 +52,12 @@ func (c *campaign) shrinkCatch(ctx context.Context, s *search) error {
 
 func (c *campaign) explainCatch(ctx context.Context, s *search) error {
 	page := filepath.Join(c.explain, s.ID+".html")
-	run := exec.CommandContext(ctx, c.binary(s.ID), "explain", "--out", page, "--mutant", s.ID, "--seed", fmt.Sprint(s.Catch.Seed),
-		"--profile", string(s.Catch.Profile), "--budget", c.budget.String(), "--workers", fmt.Sprint(c.workers))
+	args := []string{"--seed", fmt.Sprint(s.Catch.Seed), "--profile", string(s.Catch.Profile)}
+	if s.Catch.Seed == 0 {
+		args = []string{"--plan", filepath.Join(c.root, mutants.PlanFile(s.ID))}
+	}
+	args = append(args, "--out", page, "--mutant", s.ID, "--budget", c.budget.String(), "--workers", fmt.Sprint(c.workers))
+	run := exec.CommandContext(ctx, c.binary(s.ID), append([]string{"explain"}, args...)...)
 	if out, err := run.CombinedOutput(); run.ProcessState.ExitCode() != 1 { // the run must fail
 		return fmt.Errorf("explaining %s: %v\n%s", s.ID, err, out)
 	}

@@ -24,6 +24,7 @@ type mutant struct {
 	headlines []string // the guarantees whose violation is a catch; nil accepts any failure
 	profile   sim.Profile
 	recorded  uint64 // the seed that last caught it, or 0
+	plan      string // the text of its plan file, or ""
 }
 
 // campaign is one execution of the command.

@@ -120,6 +120,7 @@ func TestVerdictsOnCatalogMutants(t *testing.T) {
 		mutant, unmutated fakeBinary
 		flags             string
 		recorded          uint64
+		plan              string
 		passes            bool
 		want              string
 	}{
@@ -136,6 +137,10 @@ func TestVerdictsOnCatalogMutants(t *testing.T) {
 		"valid hint":           {mutant: failsAt(3, 7), recorded: 7, passes: true, want: "median 1,"},
 		"stale hint":           {mutant: failsAt(3), recorded: 7, passes: true, want: "--record updates"},
 		"hint above --seeds":   {mutant: failsAt(301), recorded: 301, want: "SURVIVED"},
+		"valid plan":           {mutant: failsAt(0, 7), recorded: 7, plan: "p", passes: true, want: "--plan sim/mutants/plans/a.plan --mutant a"},
+		"stale plan":           {mutant: failsAt(3), plan: "p", passes: true, want: "a.plan no longer catches it"},
+		"plan fails unmutated": {mutant: failsAt(0, 3), unmutated: failsAt(0), plan: "p", want: "left out: go run ./cmd/sqssim replay --plan"},
+		"plan and --profiles":  {mutant: failsAt(0, 3), plan: "p", flags: "--profiles lite", passes: true, want: "median 3,"},
 		"median missed":        {mutant: failsAt(200), recorded: 20, want: "exceeds --median"},
 		"headline comes later": {mutant: misleads(seeds(3), 50), passes: true, want: "at seed 3, want G13 or G1: G10 violated"},
 		"headline is too late": {mutant: misleads(seeds(3, 100), 204), want: "caught 0 of 1 in 203 runs"},
@@ -143,7 +148,7 @@ func TestVerdictsOnCatalogMutants(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := fakeCampaign(t, "--equivalent-after 10 "+test.flags, map[string]fakeBinary{"a": test.mutant, unmutatedName: test.unmutated})
-			c.selected[0].recorded = test.recorded
+			c.selected[0].recorded, c.selected[0].plan = test.recorded, test.plan
 			c.expect(t, test.passes, test.want)
 		})
 	}

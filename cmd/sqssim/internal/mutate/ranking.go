@@ -41,8 +41,8 @@ func (f *seedFacts) estimate(r runner.Result) {
 // take returns the most promising seed up to last that a search has not tried. It reports false if none is left that can reach the mutant.
 func (x seedIndex) take(s *search, last uint64) (best runner.Job, ok bool) {
 	var most [4]float64
-	for seed := uint64(1); seed <= last; seed++ {
-		j := jobFor(seed, s.profiles)
+	for seed := range last + 1 {
+		j := s.job(seed)
 		if rank := s.rank(j, x[j]); slices.Compare(rank[:], most[:]) > 0 {
 			best, most, ok = j, rank, true
 		}
@@ -57,10 +57,12 @@ func (x seedIndex) take(s *search, last uint64) (best runner.Job, ok bool) {
 
 // rank rates a seed, in lexical order. Zero excludes it. f is nil for a seed that was never scheduled.
 func (s *search) rank(j runner.Job, f *seedFacts) [4]float64 {
-	const unlikely, unknown, reaches, recorded = 1, 2, 3, 4
+	const unlikely, unknown, reaches, recorded, planned = 1, 2, 3, 4, 5
 	switch {
-	case s.tried[j.Seed], f != nil && f.exact && !s.isReachedBy(f):
+	case s.tried[j.Seed], j == runner.Job{}, f != nil && f.exact && !s.isReachedBy(f):
 		return [4]float64{}
+	case j.Plan != "":
+		return [4]float64{planned}
 	case j.Seed == s.hint:
 		return [4]float64{recorded}
 	case f == nil:

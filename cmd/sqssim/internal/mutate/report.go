@@ -59,16 +59,26 @@ func (c *campaign) printRow(s *search) {
 	seconds := fmt.Sprintf("%.1f", s.cpu.Seconds())
 	details := func(f *failure) string {
 		headline, _, _ := strings.Cut(f.Headline, "\n")
-		return headline + "\n    " + runner.WithMutant(runner.CommandLine("replay", f.job()), s.ID)
+		return headline + "\n    " + runner.WithMutant(s.replayCommand(f.job), s.ID)
 	}
 	if f := s.Catch; f != nil {
-		c.printf(rowFormat, s.ID, f.Seed, s.Runs, f.Guarantee, f.check, seconds, details(f))
+		c.printf(rowFormat, s.ID, f.source(), s.Runs, f.Guarantee, f.check, seconds, details(f))
 	} else {
 		c.printf(rowFormat, s.ID, "-", s.Runs, "-", "-", seconds, strings.ToUpper(s.verdict()))
 	}
 	for _, f := range s.Unexpected {
-		c.printf("    unexpected headline at seed %d, want %s: %s\n", f.Seed, strings.Join(s.headlines, " or "), details(f))
+		c.printf("    unexpected headline at seed %v, want %s: %s\n", f.source(), strings.Join(s.headlines, " or "), details(f))
 	}
+	if s.plan != "" && (s.Catch == nil || s.Catch.Seed != 0) {
+		c.printf("    %s no longer catches it\n", mutants.PlanFile(s.ID))
+	}
+}
+
+func (f *failure) source() any {
+	if f.Seed == 0 {
+		return "plan"
+	}
+	return f.Seed
 }
 
 // printVerdicts lists the mutants that the simulator has missed, by verdict.
@@ -108,7 +118,7 @@ func (c *campaign) printTotals() bool {
 		if runs, unexpected = runs+s.Runs, unexpected+len(s.Unexpected); s.Catch == nil {
 			continue
 		}
-		if toCatch = append(toCatch, s.Runs); s.Catch.Seed != s.hint {
+		if toCatch = append(toCatch, s.Runs); s.Catch.Seed != s.hint && s.Catch.Seed != 0 {
 			stale++
 		}
 		if c.shrink && s.Catch.check != "" {

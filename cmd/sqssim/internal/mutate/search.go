@@ -11,6 +11,7 @@ import (
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
 	"sqsd/sim"
+	"sqsd/sim/mutants"
 )
 
 // A search continues after a failure with an unexpected headline, up to these limits.
@@ -53,12 +54,13 @@ type failure struct {
 	Guarantee string      `json:"guarantee"` // "crash" or "limit" if the run did not finish
 	Headline  string      `json:"headline"`
 
+	job   runner.Job
 	check model.Checker // empty if the run did not finish
 }
 
 // failureOf returns nil if a run has passed.
 func failureOf(o runner.Outcome) *failure {
-	f := &failure{Seed: o.Job.Seed, Profile: o.Job.Profile, Guarantee: "crash"}
+	f := &failure{Seed: o.Job.Seed, Profile: o.Job.Profile, Guarantee: "crash", job: o.Job}
 	switch v := o.Result.Violation; {
 	case v != nil:
 		f.Guarantee, f.check, o.Err = string(v.Guarantee), v.Check, v
@@ -71,7 +73,21 @@ func failureOf(o runner.Outcome) *failure {
 	return f
 }
 
-func (f *failure) job() runner.Job { return runner.Job{Seed: f.Seed, Profile: f.Profile} }
+// job returns the run of a seed. Seed 0 stands for the mutant's plan.
+func (s *search) job(seed uint64) runner.Job {
+	if seed == 0 {
+		return runner.Job{Plan: s.plan}
+	}
+	return jobFor(seed, s.profiles)
+}
+
+// replayCommand returns the command that replays one of the search's jobs without the mutant.
+func (s *search) replayCommand(j runner.Job) string {
+	if j.Plan != "" {
+		return runner.PlanCommand(mutants.PlanFile(s.ID), false)
+	}
+	return runner.CommandLine("replay", j)
+}
 
 func (c *campaign) newSearch(m mutant) *search {
 	s := &search{
@@ -80,6 +96,8 @@ func (c *campaign) newSearch(m mutant) *search {
 	}
 	if s.profiles == nil {
 		s.profiles, s.hint = []sim.Profile{m.profile}, m.recorded
+	} else {
+		s.plan = "" // --profiles asks what the seeds catch
 	}
 	return s
 }
@@ -94,7 +112,7 @@ func (c *campaign) nextTrial(ctx context.Context, s *search) *trial {
 	t, ok := &trial{search: s, compare: c.seemsEquivalent(s), cpu: runner.RunLimit, ended: make(chan struct{})}, false
 	switch {
 	case t.compare && len(s.toCompare) > 0: // only now, so that a mutant that is caught earlier costs no baselines
-		t.job, s.toCompare, ok = jobFor(s.toCompare[0], s.profiles), s.toCompare[1:], true
+		t.job, s.toCompare, ok = s.job(s.toCompare[0]), s.toCompare[1:], true
 	case !t.compare && uint64(len(s.tried)) < s.maxRuns:
 		t.job, ok = c.known.take(s, c.seeds)
 	}
@@ -115,7 +133,7 @@ func (c *campaign) judge(ctx context.Context, t *trial) error {
 	<-t.ended
 	err := cmp.Or(context.Cause(ctx), t.err)
 	if err == nil && t.needsBaseline() {
-		err = c.learnBaseline(ctx, t.job)
+		err = c.learnBaseline(ctx, t.job, t.search.replayCommand(t.job))
 	}
 	if err != nil {
 		return err
