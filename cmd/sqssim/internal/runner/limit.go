@@ -103,6 +103,7 @@ func RunLimited(ctx context.Context, program string, j Job, cpu time.Duration) (
 		return o, err
 	}
 	o.Job = j
+	j.Alone = true
 	j.Limit = time.Hour // The limit on CPU time replaces the one on wall time.
 	o.CPU, o.Err = supervise(ctx, w.command.Process, cpu, func() (err error) {
 		o.Result, err = w.do(j)

@@ -31,6 +31,8 @@ type Job struct {
 	Limit time.Duration
 	// Other runs the job in a process with different values of GOMAXPROCS and GOGC.
 	Other bool
+	// Alone means that the process runs no further job.
+	Alone bool
 }
 
 // Result is a worker's report of a run.
@@ -72,6 +74,9 @@ func Work(in io.Reader, out io.Writer) error {
 				return err
 			}
 			continue
+		}
+		if !j.Other && !j.Alone {
+			tuneHeap()
 		}
 		hits := toggle.Count()
 		report := sim.Run(plan, sim.Options{Pebble: j.Pebble, Screen: j.Screen})
