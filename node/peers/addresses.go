@@ -40,14 +40,19 @@ func (t *Table) candidates() map[node.NodeID][]string {
 	for _, p := range t.identity.Addresses() {
 		add(p.Node, p.Address)
 	}
+	t.eachHint(add)
+	return all
+}
+
+// eachHint calls f with the addresses that do not come from an announcement, each node's best first.
+func (t *Table) eachHint(f func(id node.NodeID, address string)) {
 	for _, hints := range []cluster.Peers{t.discovered, t.cfg.Hints, t.cfg.Recorded} {
 		for id, address := range hints { // order: any
 			if !t.forgotten[id] {
-				add(id, address)
+				f(id, address)
 			}
 		}
 	}
-	return all
 }
 
 // Known returns the best address of every node that has one, including this node.
@@ -55,12 +60,14 @@ func (t *Table) Known() cluster.Peers {
 	t.mu.Lock()
 	defer t.unlock()
 	all := cluster.Peers{}
-	for id, addresses := range t.candidates() { // order: the result is a map
-		all[id] = addresses[0]
-	}
 	for _, p := range t.identity.Addresses() {
 		all[p.Node] = p.Address
 	}
+	t.eachHint(func(id node.NodeID, address string) {
+		if _, ok := all[id]; !ok && t.isOther(id, address) {
+			all[id] = address
+		}
+	})
 	return all
 }
 

@@ -105,7 +105,7 @@ func (m Members) IsMember(node NodeID) bool { return m.IsVoter(node) || m.IsLear
 
 // WasRemoved reports whether a node was a member and no longer is.
 func (m Members) WasRemoved(node NodeID) bool {
-	return !m.IsMember(node) && slices.ContainsFunc(m.Removed, isOf(node))
+	return slices.ContainsFunc(m.Removed, isOf(node)) && !m.IsMember(node)
 }
 
 // IsEmpty reports whether no voter is known, as on a joining node before its first snapshot.
