@@ -26,6 +26,21 @@ func checkFanOut(s *index) (vs []*model.Violation) {
 	return vs
 }
 
+func (p *published) matches(f wire.Filter) bool {
+	return memoize(&p.matched, f, func() bool { return spec.Matches(f, p.content) })
+}
+
+// memoize evaluates a policy once for each key, because every evaluation parses JSON.
+func memoize[K comparable](results *map[K]bool, key K, evaluate func() bool) bool {
+	if *results == nil {
+		*results = map[K]bool{}
+	}
+	if _, ok := (*results)[key]; !ok {
+		(*results)[key] = evaluate()
+	}
+	return (*results)[key]
+}
+
 // accepts reports whether some, and whether all, of the filters that the subscription may have had by an instant accept a message.
 func (b *subscriber) accepts(p *published, by int64) (some, all bool) {
 	all = true
@@ -33,7 +48,7 @@ func (b *subscriber) accepts(p *published, by int64) (some, all bool) {
 		for _, scope := range b.values(wire.AttrFilterPolicyScope, by) {
 			// A history does not show the format, which selects the rules. The specification checks that choice.
 			f := wire.Filter{Policy: policy, OnBody: scope != ""}
-			matches, matched := spec.Matches(f, p.content), spec.Matches(spec.LegacyFilter(f), p.content)
+			matches, matched := p.matches(f), p.matches(spec.LegacyFilter(f))
 			some, all = some || matches || matched, all && matches && matched
 		}
 	}
@@ -48,7 +63,7 @@ func (s *index) allows(queue, topic string) (some, all bool) {
 	}
 	all = true
 	for _, policy := range q.policies {
-		allows := spec.AllowsTopic(&s.h.Config, policy, queue, topic)
+		allows := memoize(&q.allows, [2]string{policy, topic}, func() bool { return spec.AllowsTopic(&s.h.Config, policy, queue, topic) })
 		if some, all = some || allows, all && allows; some && !all {
 			break
 		}

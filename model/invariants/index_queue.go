@@ -27,6 +27,8 @@ type queueIndex struct {
 	visibility, delay, retention, wait bounds
 	scopes                             scopes
 	policies                           []string // "" stands for none
+
+	allows map[[2]string]bool // by policy and topic
 }
 
 // scopes says which deduplication scopes a FIFO queue may have had.

@@ -19,6 +19,7 @@ type published struct {
 	ids     []string // that were acknowledged
 	unknown int      // requests without a response
 	copies  []*seenMessage
+	matched map[wire.Filter]bool
 }
 
 // times is how often the body may have been published.

@@ -45,15 +45,18 @@ func (q *queueState) isLeaving(group string) bool {
 // open are the messages that nothing before them in their group holds up, listed like walks. A move task takes the first ones.
 func (q *queueState) open(now wire.Time) [][]*message {
 	var all [][]*message
-	places := map[string]int{} // by group: its index in all
-	blocked := map[string]bool{}
+	const blocked = -1
+	places := map[string]int{} // by group: its index in all, or blocked
 	for _, m := range q.line() {
 		group := m.content.MessageGroupID
-		if blocked[group] || m.fate != stored || now < m.hiddenUntil() {
-			blocked[group] = true
+		i, ok := places[group]
+		if i == blocked {
 			continue
 		}
-		i, ok := places[group]
+		if m.fate != stored || now < m.hiddenUntil() {
+			places[group] = blocked
+			continue
+		}
 		if !ok {
 			i = len(all)
 			places[group] = i
