@@ -69,6 +69,8 @@ type shardActivities struct {
 	until    [Activities]time.Duration // of those that are seen only when they begin
 	expired  int                       // messages in the leader's current round of work
 	mayMove  bool                      // a move task may be running
+	hasTask  bool                      // one was running at listedAt
+	listedAt [2]uint64                 // a leader's term and applied index
 }
 
 // shardActivity is an activity in a shard.
@@ -139,7 +141,10 @@ func (t *activities) noteStatus(e event.Progress) {
 	s, leader := &t.shards[status.Shard], e.State
 	s.expired = 0
 	isRunning := func(task wire.MoveTaskResult) bool { return task.Status == wire.MoveTaskRunning }
-	s.mayMove = s.mayMove && slices.ContainsFunc(leader.MoveTasks(), isRunning)
+	if at := [2]uint64{status.Term, status.Applied}; s.mayMove && at != s.listedAt { // listing the tasks is slow
+		s.listedAt, s.hasTask = at, slices.ContainsFunc(leader.MoveTasks(), isRunning)
+	}
+	s.mayMove = s.mayMove && s.hasTask
 	s.reported.set(moveTask, s.mayMove)
 	s.reported.set(fanOut, status.PendingDeliveries > 0)
 	s.reported.set(rebalance, len(status.Members.Learners) > 0)

@@ -107,6 +107,7 @@ type member struct {
 	elections    io.Reader       // the stream of its election timeouts
 	scheduled    bool            // a call of Advance is on its way
 	advance      func()          // that call, kept to save an allocation per event
+	batching     engine.Random   // the stream of its delays
 	busyUntil    time.Duration   // its latest work takes until then
 	status       node.Status     // after its latest round of work
 	requested    []*event.Change // the membership changes that it has neither accepted nor rejected

@@ -185,12 +185,12 @@ func (p *process) advanceSoon(shard int) {
 		return
 	}
 	m.scheduled = true
-	d := max(p.world.Jitter("batching", int(p.id), shard).Duration(0, p.world.plan.batching), m.busyUntil-p.world.Now())
+	if m.advance == nil {
+		m.advance, m.batching = p.inThisBoot(func() { p.advance(shard, m) }), p.world.Jitter("batching", int(p.id), shard)
+	}
+	d := max(m.batching.Duration(0, p.world.plan.batching), m.busyUntil-p.world.Now())
 	if p.slowUntil > p.world.Now() {
 		d += p.slowBy
-	}
-	if m.advance == nil {
-		m.advance = p.inThisBoot(func() { p.advance(shard, m) })
 	}
 	p.world.After(d, m.advance)
 }

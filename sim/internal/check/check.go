@@ -8,7 +8,6 @@
 package check
 
 import (
-	"maps"
 	"time"
 
 	"sqsd/model"
@@ -102,24 +101,31 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	return r
 }
 
-// byReplica holds a check's state for each replica.
-type byReplica[T any] map[event.Replica]*T
+// byReplica holds a check's state for each replica, in one row of groups for each machine. Checks read it after every round of work,
+// for which a map is too slow.
+type byReplica[T any] []*T
+
+// row returns the states of a machine's replicas.
+func (m *byReplica[T]) row(machine node.NodeID) []*T {
+	first := int(machine) * Groups
+	if missing := first + Groups - len(*m); missing > 0 {
+		*m = append(*m, make([]*T, missing)...)
+	}
+	return (*m)[first : first+Groups]
+}
 
 // of returns the state of a replica, which starts as the zero value.
-func (m byReplica[T]) of(r event.Replica) *T {
-	state := m[r]
-	if state == nil {
-		state = new(T)
-		m[r] = state
+func (m *byReplica[T]) of(r event.Replica) *T {
+	state := &m.row(r.Machine)[r.Shard]
+	if *state == nil {
+		*state = new(T)
 	}
-	return state
+	return *state
 }
 
-func (m byReplica[T]) reset(r event.Replica) { delete(m, r) }
+func (m *byReplica[T]) reset(r event.Replica) { m.row(r.Machine)[r.Shard] = nil }
 
-func (m byReplica[T]) resetMachine(machine node.NodeID) {
-	maps.DeleteFunc(m, func(r event.Replica, _ *T) bool { return r.Machine == machine })
-}
+func (m *byReplica[T]) resetMachine(machine node.NodeID) { clear(m.row(machine)) }
 
 // Quorum returns the size of a majority. The oracle does not use the product's arithmetic, whose bugs it would share.
 func Quorum(voters int) int { return voters/2 + 1 }

@@ -37,7 +37,7 @@ func checkApplyBatches(env *env, findings *Findings) {
 		bytes, largest int
 	}
 	var encoded []byte
-	sizes, batches := map[model.Location]int{}, map[event.Replica]batch{}
+	sizes, batches := map[model.Location]int{}, byReplica[batch]{}
 	env.on.Committed.Subscribe(func(e event.Command) {
 		at := model.Location{Shard: uint32(e.Shard), Index: e.At.Index}
 		if encoded = queue.AppendCommand(encoded[:0], e.Request); e.At.Sub == 0 { // a recovery reuses indexes
@@ -45,20 +45,18 @@ func checkApplyBatches(env *env, findings *Findings) {
 		}
 		sizes[at] += len(encoded)
 	})
-	env.on.ReplicaOpening.Subscribe(func(r event.Replica) { delete(batches, r) })
+	env.on.ReplicaOpening.Subscribe(batches.reset)
 	env.on.Applying.Subscribe(func(e event.Entry) {
-		b, size := batches[e.Replica], sizes[model.Location{Shard: uint32(e.Shard), Index: e.Index}]
-		batches[e.Replica] = batch{b.hadLeader, b.bytes + size, max(b.largest, size)}
+		b, size := batches.of(e.Replica), sizes[model.Location{Shard: uint32(e.Shard), Index: e.Index}]
+		b.bytes, b.largest = b.bytes+size, max(b.largest, size)
 	})
 	env.on.Advanced.Subscribe(func(e event.Progress) {
-		b, follows := batches[e.Replica], e.Status.Leader != 0 && e.Status.Leader != e.Status.Member.Node()
+		b, follows := batches.of(e.Replica), e.Status.Leader != 0 && e.Status.Leader != e.Status.Member.Node()
 		// A completed log write can add a second batch.
 		if limit := 2 * max(env.MaxEntryBytes/16, 2<<10, b.largest); b.hadLeader && follows && b.bytes > limit {
 			findings.Unavailable("", "node %d applied %d bytes of the log of %v while its requests waited, want at most %d", e.Machine,
 				b.bytes, model.Shard(e.Shard), limit)
 		}
-		if next := (batch{hadLeader: follows}); b != next {
-			batches[e.Replica] = next
-		}
+		*b = batch{hadLeader: follows}
 	})
 }

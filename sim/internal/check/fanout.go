@@ -177,8 +177,8 @@ func (f *FanOut) noteSettled(e event.Command) {
 }
 
 func (f *FanOut) noteBacklog(e event.Progress) {
-	pending := e.Status.PendingDeliveries
-	if r := f.outboxes.of(e.Replica); r.isBusy != (pending > 0) {
+	pending, r := e.Status.PendingDeliveries, f.outboxes.of(e.Replica)
+	if r.isBusy != (pending > 0) {
 		if r.isBusy = !r.isBusy; r.isBusy {
 			r.steps = append(r.steps, outboxStep{f.env.Now(), model.NoShard})
 		}
@@ -186,8 +186,8 @@ func (f *FanOut) noteBacklog(e event.Progress) {
 	if pending > 0 {
 		f.pendingAt[e.Shard] = f.env.Now()
 	}
-	if steps := f.outboxes.of(e.Replica).steps; pending >= longBacklog {
-		f.outrunAt[e.Shard] = max(f.outrunAt[e.Shard], steps[len(steps)-1].at)
+	if pending >= longBacklog {
+		f.outrunAt[e.Shard] = max(f.outrunAt[e.Shard], r.steps[len(r.steps)-1].at)
 	}
 	if limit := f.env.MaxDeliveries; limit > 0 && pending >= uint64(limit) {
 		f.fullAt[e.Shard] = f.env.Now()

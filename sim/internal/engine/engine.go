@@ -16,12 +16,12 @@ type Engine struct {
 	Trace *Trace
 	// JitterSeed seeds the streams of [Engine.Jitter].
 	JitterSeed uint64
-	jitters    map[component]Random
+	jitters    map[uint64]Random // by their seeds
 }
 
 // New returns an engine at time 0. If text is not nil, it receives the lines of the trace.
 func New(text io.Writer) *Engine {
-	e := &Engine{jitters: map[component]Random{}}
+	e := &Engine{jitters: map[uint64]Random{}}
 	e.Trace = &Trace{clock: &e.Scheduler, digest: xxhash.New(), text: text}
 	return e
 }

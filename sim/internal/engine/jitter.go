@@ -10,26 +10,19 @@ import (
 // jitterWindow is the time for which one more or one less draw affects a component's later draws.
 const jitterWindow = 100 * time.Millisecond
 
-type component struct {
-	purpose string
-	ids     [3]int
-}
-
-// Jitter returns the stream for the frequent draws of one component, such as the delays of a link. Up to three IDs identify it.
+// Jitter returns the stream for the frequent draws of one component, such as the delays of a link. The IDs identify it.
 //
 // The stream is reseeded in each window of virtual time. Removing a step from a plan therefore changes neither the draws of other
 // components, nor those of later windows.
 func (e *Engine) Jitter(purpose string, ids ...int) Random {
-	c := component{purpose: purpose}
-	copy(c.ids[:len(ids)], ids)
-	r, ok := e.jitters[c]
+	seed := e.JitterSeed ^ xxhash.Sum64String(purpose)
+	for _, id := range ids {
+		seed = mix(seed, uint64(id))
+	}
+	r, ok := e.jitters[seed]
 	if !ok {
-		seed := e.JitterSeed ^ xxhash.Sum64String(purpose)
-		for _, id := range ids {
-			seed = mix(seed, uint64(id))
-		}
 		r = Random{rand.New(&windowedSource{clock: &e.Scheduler, seed: seed})}
-		e.jitters[c] = r
+		e.jitters[seed] = r
 	}
 	return r
 }

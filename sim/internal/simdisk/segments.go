@@ -63,7 +63,9 @@ func (s *segments) commit(writes []write) (err error) {
 		s.watermarkAt, err = now, s.log.SyncWatermark()
 		if s.random.Chance(20) {
 			for _, n := range s.files.names { // order: any
-				n.older = slices.Clone(n.data)
+				if !bytes.Equal(n.older, n.data) { // most segments are sealed
+					n.older = slices.Clone(n.data)
+				}
 			}
 		}
 	}
