@@ -69,6 +69,9 @@ func (m *Machine) deleteQueue(q *queue, _ *wire.DeleteQueueRequest) Result {
 	m.past.add(&q.Statistics)
 	m.removeQueue(q)
 	m.pruneTombstones()
+	if m.splitHistory != nil {
+		m.splitHistory.deleted[q.name] = true
+	}
 	if m.limits.DeletedQueueWindow > 0 {
 		t := tombstone{m.deletions, q.name, m.now}
 		m.deletions++

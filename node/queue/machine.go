@@ -87,7 +87,8 @@ type Machine struct {
 
 	emptyReceives uint64 // empty receives served by this replica; not replicated
 	recent        recentSends
-	replay        *Replay // nil except during a repair
+	replay        *Replay       // nil except during a repair
+	splitHistory  *splitHistory // likewise, but also set on an intact shard
 
 	// want is true if a client waits for the current command's result. departure covers the dead letters that the command
 	// has sent to another shard.

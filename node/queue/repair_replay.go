@@ -21,6 +21,7 @@ type Replay struct {
 	// SetAside, if set, receives the messages that the replay removes or does not store; see repair_aside.go.
 	SetAside func(Stray)
 
+	splits  splitHistory
 	carried extractor
 	written map[string]int // how often the current command has stored each body
 

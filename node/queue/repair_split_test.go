@@ -12,14 +12,13 @@ type splitRepair struct {
 	t      *testing.T
 	stores [2]*memoryStore
 	shards [2]*Machine
-	replay Replay
+	replay [2]Replay
 	aside  []string // the bodies that were set aside
 }
 
 // newSplitRepair creates queues whose two messages have the queue's name as their body, and announces the split.
 func newSplitRepair(t *testing.T, queues ...string) *splitRepair {
 	s := &splitRepair{t: t, stores: [2]*memoryStore{newMemoryStore(), newMemoryStore()}}
-	s.replay.SetAside = func(stray Stray) { s.aside = append(s.aside, stray.record.body) }
 	s.repair(0)
 	s.repair(1)
 	for _, name := range queues {
@@ -42,7 +41,9 @@ func (s *splitRepair) repair(shard uint32, lostKeys ...[]byte) {
 		return shard + 1
 	}
 	s.shards[shard], _ = repaired(s.t, s.stores[shard], Config{Shard: shard, ShardOf: func(string) uint32 { return 0 }, NextShard: next})
-	s.replay.Watch(s.shards[shard])
+	s.replay[shard] = Replay{SetAside: func(stray Stray) { s.aside = append(s.aside, stray.record.body) }}
+	s.replay[shard].Begin(s.shards[shard])
+	s.replay[shard].Watch(s.shards[shard])
 }
 
 func splitKey() []byte { return classKey(nil, shardKeyspace, classSplit) }
@@ -56,7 +57,7 @@ func (s *splitRepair) catalogKey(name string) []byte {
 func (s *splitRepair) redo(shard int, commands ...wire.Request) {
 	m := s.shards[shard]
 	for _, cmd := range commands {
-		s.replay.Note(m, Stamp{Time: 1000}, cmd)
+		s.replay[shard].Note(m, Stamp{Time: 1000}, cmd)
 		m.AlignTransfers(cmd)
 		if round(m, 1000, cmd); m.Err() != nil {
 			s.t.Fatalf("%s: %v", cmd.Action(), m.Err())
@@ -77,7 +78,7 @@ func (s *splitRepair) migrate(name string) {
 }
 
 func (s *splitRepair) reconcile() {
-	if err := ReconcileSplits(s.shards[:], func(uint32) uint32 { return 0 }); err != nil {
+	if err := ReconcileSplits(s.shards[:], []*Replay{&s.replay[0], &s.replay[1]}, func(uint32) uint32 { return 0 }); err != nil {
 		s.t.Fatal(err)
 	}
 }
@@ -163,4 +164,82 @@ func TestReconcileDoesNotReuseMigrationNumbers(t *testing.T) {
 		s.migrate("b")
 		s.want(1, 4, "a", "b")
 	}
+}
+
+// chunks freezes a queue and returns its copy with one key per chunk.
+func (s *splitRepair) chunks(name string) (all []*IngestCommand) {
+	round(s.shards[0], 1000, &CopyCommand{QueueName: name}, &FreezeCommand{})
+	for after := ""; len(all) == 0 || !all[len(all)-1].Last; after = all[len(all)-1].Until {
+		chunk, _ := s.shards[0].NextChunk(after, 1)
+		all = append(all, chunk)
+	}
+	return all
+}
+
+// A restart announces the split again, and the parent repeats the first chunk to find out how far the copy is.
+func TestReplayContinuesIngestBehindOtherCommandsWithoutSplitRecord(t *testing.T) {
+	for name, before := range map[string]func(s *splitRepair) wire.Request{
+		"announcement": func(*splitRepair) wire.Request { return &SplitCommand{Shards: 2} },
+		"shorter chunk": func(s *splitRepair) wire.Request {
+			chunk, _ := s.shards[0].NextChunk("", 1)
+			return chunk
+		},
+		"longer chunk": func(s *splitRepair) wire.Request {
+			chunk, _ := s.shards[0].NextChunk("", 1<<20)
+			chunk.Last, chunk.Catalog, chunk.Counts = false, "", ""
+			return chunk
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSplitRepair(t, "a")
+			send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "a"}, NewMessage: wire.NewMessage{MessageBody: "last"}}
+			round(s.shards[0], 1000, send)
+			chunks := s.chunks("a")
+			round(s.shards[1], 1000, chunks[0], chunks[1])
+			s.repair(1, splitKey())
+			s.redo(1, before(s))
+			for _, chunk := range chunks[2:] {
+				s.redo(1, chunk)
+			}
+			receive := &wire.ReceiveMessageRequest{QueueRef: send.QueueRef, MaxNumberOfMessages: wire.Int(10)}
+			got, _ := round(s.shards[1], 1000, receive).Response.(*wire.ReceiveMessageResponse)
+			if got == nil || len(got.Messages) == 0 || got.Messages[len(got.Messages)-1].Body != "last" {
+				t.Fatalf("received %+v from the migrated queue, want its last message", got)
+			}
+			for _, m := range got.Messages {
+				round(s.shards[1], 1000, &wire.DeleteMessageRequest{QueueRef: send.QueueRef, ReceiptHandle: m.ReceiptHandle})
+			}
+			s.want(1, 2, "a", "recovered-1-1")
+		})
+	}
+}
+
+func deletionOf(name string) wire.Request {
+	return &wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: name}}
+}
+
+func TestRepeatedIngestDoesNotReviveDeletedQueue(t *testing.T) {
+	for _, isLogged := range []bool{false, true} {
+		s := newSplitRepair(t, "a")
+		chunk := s.ingest("a")
+		if !isLogged {
+			round(s.shards[1], 1000, deletionOf("a"))
+		}
+		if s.repair(1, splitKey()); isLogged {
+			s.redo(1, deletionOf("a"))
+		}
+		s.redo(1, chunk)
+		s.want(1, 0)
+	}
+}
+
+// Without its split record, the parent cannot tell which queue the logged cutover removes.
+func TestReconcileSetsAsideStaleCopyOfDeletedQueue(t *testing.T) {
+	s := newSplitRepair(t, "a")
+	chunk := s.ingest("a")
+	s.repair(0, splitKey())
+	s.redo(0, &CutoverCommand{Number: chunk.Number})
+	round(s.shards[1], 1000, deletionOf("a"))
+	s.reconcile()
+	s.want(0, 0)
 }

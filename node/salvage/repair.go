@@ -99,15 +99,16 @@ func Rebuild(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backe
 // reconcileSplits sets aside the queues that a shard has kept although they have migrated.
 func reconcileSplits(all []*repairer, initial int) error {
 	var machines []*queue.Machine
+	var replays []*queue.Replay
 	for _, m := range all {
 		machine, err := queue.Open(m.state, m.cfg.Machine(nil)) // a second repair may have changed the state since the replay
 		if err != nil {
 			return fmt.Errorf("shard %d: %w", m.cfg.Shard, err)
 		}
 		m.Watch(machine)
-		machines = append(machines, machine)
+		machines, replays = append(machines, machine), append(replays, &m.Replay)
 	}
-	return queue.ReconcileSplits(machines, func(shard uint32) uint32 { return uint32(node.ParentOf(node.ShardID(shard), initial)) })
+	return queue.ReconcileSplits(machines, replays, func(shard uint32) uint32 { return uint32(node.ParentOf(node.ShardID(shard), initial)) })
 }
 
 // repairer builds the new state of one shard.
@@ -235,6 +236,7 @@ func (m *repairer) commit() { m.failed = errors.Join(m.failed, m.state.Commit(m.
 func (m *repairer) catchUp(prepare func() error) error {
 	machine, err := queue.Open(m.state, m.cfg.Machine(nil))
 	if m.machine = machine; err == nil {
+		m.Begin(machine)
 		err = prepare()
 	}
 	for err == nil && m.failed == nil && m.applied.Index < m.log.Last() {
