@@ -50,7 +50,6 @@ const (
 	ExcuseUnlabelledSend Excuse = "retry in format 1"
 	ExcuseForgottenSend  Excuse = "retry after a crash"
 	ExcuseSendInSnapshot Excuse = "retry after a snapshot"
-	ExcuseUnseenSplit    Excuse = "retry after a restart"
 	ExcuseLateTransfers  Excuse = "late transfers"
 	ExcuseLostZone       Excuse = "lost zone"
 	ExcuseLostVoter      Excuse = "voter dropped early"
@@ -133,7 +132,6 @@ func init() {
 		{ExcuseUnlabelledSend, missedRetry.precedesLabels, rare, rare, "a call timeout after the upgrade"},
 		{ExcuseForgottenSend, missedRetry.followsCrash, rare, rare, "one duplicate of each earlier send"},
 		{ExcuseSendInSnapshot, missedRetry.followsSnapshot, rare, rare, "the same, within a minute of a fault or admin command"},
-		{ExcuseUnseenSplit, missedRetry.followsUnseenSplit, rare, rare, "the same, if a split completed before its node had started"},
 		{ExcuseLateTransfers, lateTransfers.wereHindered, rare, rare, "a fault of their shards, and two call timeouts"},
 		{ExcuseLostZone, lostZone.hasCause, rare, rare, "12 s after a fault, or after a requested departure"},
 		{ExcuseLostVoter, lostVoter.hasCause, rare, rare, "a node that is lost or has a reason to leave"},

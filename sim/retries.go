@@ -239,13 +239,6 @@ func (m missedRetry) followsCrash() bool {
 	})
 }
 
-// followsUnseenSplit reports whether the retry reached a node that has started since the send, and took a recent split for an old one.
-func (m missedRetry) followsUnseenSplit() bool {
-	started := m.latest.node.startedAt
-	return started > m.first.since &&
-		slices.ContainsFunc(m.world.splits.settled, func(at time.Duration) bool { return m.first.since < at && at < started+settling })
-}
-
 func (m missedRetry) followsSnapshot() bool {
 	return m.world.causes.follows(catchingUp) &&
 		slices.ContainsFunc(m.deciders, func(p *process) bool { return p.restored[m.first.at.Shard] > m.first.since })

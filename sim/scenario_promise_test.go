@@ -2,12 +2,15 @@ package sim
 
 import (
 	"context"
+	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
 
 	"sqsd/node"
 	"sqsd/node/membership"
+	"sqsd/wire"
 )
 
 // beforeSplit returns a cluster whose only shard is on three nodes, and can be split once.
@@ -59,5 +62,29 @@ func TestKeyChangeReachesShardUnknownToItsNode(t *testing.T) {
 	}
 	if has := s.keys.applied[1].version; has != 1 {
 		t.Errorf("the new shard has version %d of the user database at the acknowledgement, want 1", has)
+	}
+}
+
+func TestNodeThatStartsJustAfterSplitRecognizesRetry(t *testing.T) {
+	s := beforeSplit(t, 3)
+	name := "q0"
+	for i := 1; s.plan.sharding().Owner(name, 2) != 1; i++ {
+		name = fmt.Sprintf("q%d", i)
+	}
+	s.call(t, &wire.CreateQueueRequest{QueueName: name})
+	send := func() wire.Request {
+		return &wire.SendMessageRequest{QueueRef: refTo(name), NewMessage: wire.NewMessage{MessageBody: "m-0-1"}}
+	}
+	first, sent, p := s.call(t, send()), s.Now(), s.machine(3)
+	first.Unknown = true // as if the response had been lost
+	s.faults.inject(FaultEvent{Kind: faultAddShards, Node: 1, Count: 2})
+	s.Until(sent+retryWindow, func() bool { return s.splits.settled[1] <= s.Now() })
+	s.faults.inject(FaultEvent{Kind: faultStop, Node: p.id, Duration: time.Second})
+	if !s.Until(sent+retryWindow, func() bool { return p.startedAt > s.splits.settled[1] && p.open && p.daemon.Host.Settled() == 2 }) {
+		t.Fatal("the node has not restarted within the retry window")
+	}
+	retry := s.client.perform(Step{Number: s.clients.numbers, Node: p.id, Attempt: 2, Of: first.ID, Request: send()}, func() {})
+	if s.Until(s.Now()+recoveryTime, func() bool { return retry.ended }); !reflect.DeepEqual(retry.Response, first.Response) {
+		t.Errorf("the retry got %+v, %v; want the first response, %+v", retry.Response, retry.Err, first.Response)
 	}
 }

@@ -23,6 +23,8 @@ type Registry struct {
 	AddedShards [][]node.NodeID `json:"laterShards,omitempty"`
 	// Settled is the number of shards that hold all their queues, because the splits that added them are complete. It may lag, or be 0.
 	Settled int `json:"settledShards,omitzero"`
+	// Settlements are the latest increases of Settled, oldest first. Releases up to 0.4.0 ignore and drop them.
+	Settlements []Settlement `json:"settlements,omitempty"`
 	// Format is the newest format that all nodes have supported at one time, if that is newer than format 3. It never decreases.
 	Format node.Format `json:"format,omitzero"`
 	// Control lists the initial voters of the control group, if the cluster has one. Only a recovery changes it once it is set.

@@ -198,3 +198,18 @@ func TestANodeThatLosesItsDiskJustAfterAMoveIsReplacedAtOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestEachSettlementHasItsOwnRetryWindow(t *testing.T) {
+	r, start := &Registry{}, time.Unix(1_800_000_000, 0)
+	if !r.Settle(2, 1, start) || !r.Settle(4, 1, start.Add(10*time.Second)) || r.Settle(4, 1, start.Add(15*time.Second)) {
+		t.Fatal("want only the two increases reported")
+	}
+	for after, want := range map[time.Duration]int{20 * time.Second: 1, 25 * time.Second: 2, 35 * time.Second: 4} {
+		if got := r.SettledForRetries(start.Add(after)); got != want {
+			t.Errorf("after %v retries are routed by %d shards, want %d", after, got, want)
+		}
+	}
+	if r.Settle(5, 1, start.Add(time.Hour)); len(r.Settlements) != 1 {
+		t.Errorf("settlements = %v, want only the latest", r.Settlements)
+	}
+}

@@ -2,8 +2,11 @@ package controller
 
 import (
 	"slices"
+	"time"
 
 	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/wire"
 )
 
 // A cluster may add shards after its bootstrap. The registry holds the target count and the initial voters of each added shard. Each of
@@ -22,6 +25,37 @@ func (r *Registry) AddShard(now *ClusterView, first int) bool {
 	}
 	r.AddedShards = append(r.AddedShards, parent.Voters)
 	return true
+}
+
+// Settlement records when splits were complete, for nodes that start too late to have seen it.
+type Settlement struct {
+	Before int       `json:"before"` // the number of settled shards until then
+	At     wire.Time `json:"at"`     // cluster time
+}
+
+// isRecent reports whether a send from before the settlement may still be retried. Two nodes' readings of cluster time can differ.
+func (s Settlement) isRecent(now time.Time) bool {
+	const clockError = 2 * time.Second
+	return now.Sub(time.UnixMilli(int64(s.At))) < queue.RetryWindow+clockError
+}
+
+// Settle records that the splits up to a shard count are complete, and reports whether that is new. first is the initial count.
+func (r *Registry) Settle(shards, first int, now time.Time) bool {
+	before := max(r.Settled, first)
+	if r.Settled = max(before, shards); shards <= before {
+		return false
+	}
+	recent := slices.DeleteFunc(slices.Clone(r.Settlements), func(s Settlement) bool { return !s.isRecent(now) })
+	r.Settlements = append(recent, Settlement{before, wire.Time(now.UnixMilli())})
+	return true
+}
+
+// SettledForRetries returns the number of shards that were settled one retry window ago.
+func (r *Registry) SettledForRetries(now time.Time) int {
+	if i := slices.IndexFunc(r.Settlements, func(s Settlement) bool { return s.isRecent(now) }); i >= 0 {
+		return r.Settlements[i].Before
+	}
+	return r.Settled
 }
 
 // HasLeader reports whether a shard's leader has responded.

@@ -78,7 +78,7 @@ func (r *Registry) Supersedes(other *Registry) bool {
 	return cmp.Or(cmp.Compare(r.Home(), other.Home()), cmp.Compare(r.Version, other.Version)) > 0
 }
 
-// Clone returns a copy that can be changed. The lists of initial voters are immutable, and shared.
+// Clone returns a copy that can be changed. The lists of initial voters and of settlements are immutable, and shared.
 func (r *Registry) Clone() *Registry {
 	c := *r
 	c.Nodes, c.AddedShards = slices.Clone(r.Nodes), slices.Clone(r.AddedShards)

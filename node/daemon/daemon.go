@@ -173,6 +173,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	d.Host, err = host.Open(d.running, host.Config{
 		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops, Tracer: d.cfg.Tracer,
 		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf, Informed: func() bool { return d.Members.IsInformed() },
+		SettledForRetries: func() int { return d.Members.SettledForRetries() },
 	})
 	if err != nil {
 		return err
@@ -185,7 +186,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	d.Members = membership.New(membership.Config{
 		Self: m.Node, Cluster: m.Cluster, Shards: m.Shards, Settings: d.Settings, OnLegacyVoter: d.fetchLegacyVote, Format: replica.Format,
 		Address: d.cfg.Address, Zone: d.cfg.Zone, ReplicationFactor: d.cfg.ReplicationFactor,
-		LowDisk: d.isLowOnDisk, Ready: d.readiness, Recall: d.Peers.Recall,
+		LowDisk: d.isLowOnDisk, Ready: d.readiness, Recall: d.Peers.Recall, Now: d.Now,
 		Missing: d.Peers.Missing, Lost: d.Peers.Lost, Members: d.Gather.Members, Replicas: d.Host, Network: connected,
 		CurrentCluster: d.Peers.Cluster, Runtime: d.rt, Logger: d.cfg.Logger,
 	})

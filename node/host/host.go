@@ -30,6 +30,9 @@ type Config struct {
 	Informed func() bool
 	// Tracer receives the routing decisions. It is nil in production.
 	Tracer node.Tracer
+	// SettledForRetries returns the number of shards that were settled one retry window ago, according to the registry. It may be nil.
+	// Settle does not call it, so its caller may hold the registry's lock.
+	SettledForRetries func() int
 }
 
 // Loops runs replicas on event loops. Except for Open, its methods only post an event and never block. The events of a shard run in order.

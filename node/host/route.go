@@ -50,7 +50,7 @@ func (h *Host) Execute(ctx context.Context, req wire.Request) (r node.Result) {
 // settlement records which splits are complete. Requests are routed directly to the shards that those splits added.
 type settlement struct {
 	shards int           // shards with an ID below this count hold all their queues
-	before *settlement   // routes retried sends during the retry window; nil if there is no window
+	before *settlement   // routes retried sends during the retry window; nil if the node has not seen the splits complete
 	until  time.Duration // end of the retry window, on the monotonic clock
 }
 
@@ -84,9 +84,15 @@ func (h *Host) AuthorizeDelivery(topic, queueName, policy string) bool {
 }
 
 // forRetries returns the count of one retry window ago. Each split has its own window, which later splits do not prolong.
-func (s *settlement) forRetries(rt task.Runtime) int {
-	for s.before != nil && rt.Elapsed() < s.until {
+// Only the registry knows the age of the splits that a node learns at startup. Their window still ends on the monotonic clock at the
+// latest, so that a wrong time of day cannot keep it open.
+func (h *Host) forRetries(s *settlement) int {
+	now := h.rt.Elapsed()
+	for s.before != nil && now < s.until {
 		s = s.before
+	}
+	if now < s.until && h.cfg.SettledForRetries != nil {
+		return min(s.shards, h.cfg.SettledForRetries())
 	}
 	return s.shards
 }
@@ -100,7 +106,7 @@ func (h *Host) route(req wire.Request) (first node.ShardID) {
 	}
 	by := req.By()
 	if by.Attempt.Number > 1 || by.Attempt.Number == 1 && (by.Proxied || by.Resubmitted) && !wire.IsFIFO(req.Resource().Name) {
-		return node.Route(req, h.InitialShards(), settled.forRetries(h.rt))
+		return node.Route(req, h.InitialShards(), h.forRetries(settled))
 	}
 	return node.Route(req, h.InitialShards(), settled.shards)
 }

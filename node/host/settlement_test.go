@@ -29,7 +29,7 @@ func TestRetryWindowOfASplitIsNotProlongedByLaterSplits(t *testing.T) {
 	}
 	for at, want := range map[time.Duration]int{window - 1: 1, window: 2, window + apart - 1: 2, window + apart: 3, window + 2*apart: 4} {
 		clock.now = at
-		if got := h.settled.Load().forRetries(clock); got != want {
+		if got := h.forRetries(h.settled.Load()); got != want {
 			t.Errorf("at %v retries are routed by %d shards, want %d", at, got, want)
 		}
 	}
@@ -44,8 +44,22 @@ func TestSplitsThatANodeLearnsAtStartupHaveNoRetryWindow(t *testing.T) {
 	h.Settle(3) // the control group's
 	informed = true
 	h.Settle(4)
-	if got := h.settled.Load().forRetries(clock); got != 3 {
+	if got := h.forRetries(h.settled.Load()); got != 3 {
 		t.Errorf("retries are routed by %d shards, want 3", got)
+	}
+}
+
+func TestRegistryDecidesTheWindowOfSplitsBeforeAStartForOneWindowAtMost(t *testing.T) {
+	clock := &manualClock{}
+	h := &Host{rt: clock, cfg: Config{SettledForRetries: func() int { return 2 }}}
+	h.shards.Store(3)
+	h.settled.Store(&settlement{shards: 1})
+	h.Settle(3)
+	for at, want := range map[time.Duration]int{queue.RetryWindow - 1: 2, queue.RetryWindow: 3} {
+		clock.now = at
+		if got := h.forRetries(h.settled.Load()); got != want {
+			t.Errorf("at %v retries are routed by %d shards, want %d", at, got, want)
+		}
 	}
 }
 

@@ -76,14 +76,14 @@ func (h *Host) traceRoute(req wire.Request, s *settlement, first *node.ShardID) 
 	if by := req.By(); h.Shards() > h.InitialShards() {
 		h.cfg.Tracer.Step(req, node.StepDecision, fmt.Sprintf(
 			"is routed to shard %d (attempt %d, proxied: %t, resubmitted: %t; shards: %d initial, %d open, %d settled, %d for retries)",
-			*first, by.Attempt.Number, by.Proxied, by.Resubmitted, h.InitialShards(), h.Shards(), s.shards, s.forRetries(h.rt)))
+			*first, by.Attempt.Number, by.Proxied, by.Resubmitted, h.InitialShards(), h.Shards(), s.shards, h.forRetries(s)))
 	}
 }
 
 func (h *Host) traceSettlement(s *settlement, isInformed bool) {
 	if h.cfg.Tracer != nil {
 		h.cfg.Tracer.Step(nil, node.StepDecision, fmt.Sprintf(
-			"routing: %d shards are settled, %d for retries in the next %v (first registry since the start: %t, has asked its peers: %t)",
-			s.shards, s.forRetries(h.rt), (s.until-h.rt.Elapsed()).Round(time.Millisecond), !h.hasRegistry, isInformed))
+			"routing: %d shards are settled; opens a full retry window: %t (first registry since the start: %t, has asked its peers: %t)",
+			s.shards, s.before != nil, !h.hasRegistry, isInformed))
 	}
 }

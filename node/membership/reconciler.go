@@ -49,6 +49,8 @@ type Config struct {
 	Ready func([]node.Status) error
 	// Recall undoes Network.Forget, and ignores nodes that are not forgotten. It may be nil.
 	Recall func(node.NodeID)
+	// Now returns cluster time. Nil selects the local clock.
+	Now func() time.Time
 	// Lost returns the nodes that a recovery has fenced, even if it has not updated the registry yet. It may be nil.
 	Lost     func() []node.NodeID
 	Replicas Replicas

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"sqsd/node"
 	"sqsd/node/cluster"
@@ -167,14 +168,22 @@ func (r *Reconciler) settleShards(ctx context.Context, rec *controller.Registry,
 			return err
 		}
 	}
-	rec, err := r.updateRegistry(ctx, func(rec *controller.Registry) bool {
-		before := max(rec.Settled, r.cfg.Shards)
-		rec.Settled = max(before, settled)
-		return settled > before
-	})
+	rec, err := r.updateRegistry(ctx, func(rec *controller.Registry) bool { return rec.Settle(settled, r.cfg.Shards, r.clusterNow()) })
 	if err == nil {
 		r.hear(rec)
 		r.lookAround(ctx)
 	}
 	return err
+}
+
+// SettledForRetries returns the number of shards that were settled one retry window ago, according to the registry.
+func (r *Reconciler) SettledForRetries() int {
+	return max(r.known().SettledForRetries(r.clusterNow()), r.cfg.Shards)
+}
+
+func (r *Reconciler) clusterNow() time.Time {
+	if r.cfg.Now == nil {
+		return r.rt.Now()
+	}
+	return r.cfg.Now()
 }

@@ -48,7 +48,7 @@ func TestPageLeadsWithDecisionsAndTheirInputs(t *testing.T) {
 		violation *model.Violation
 		want      string
 	}{
-		{violation("%d", model.OperationID(1)), `2 shards are settled, 1 for retries.*\nSettle \(.*is routed to shard . \(attempt .*\nroute \(`},
+		{violation("%d", model.OperationID(1)), `2 shards are settled; .*window: true.*\nSettle \(.*is routed to shard . \(attempt .*\nroute \(`},
 		{violation("%d", model.OperationID(2)), `as too slow \(size: 16384.*others wait: false\)\nabort .* < abortSlowTransfers `},
 		{violation("node 2 is ready"), `n2 at [^}]*readiness: ready \(2 shards.*IsPartitioned: false.*\nready \(node/daemon/`},
 		{violation("%v", model.Compare("Body", "a", "b")), `^\[\{Compared Body\} \{Expected "b"\} \{Actual "a"\}`},
