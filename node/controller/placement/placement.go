@@ -241,9 +241,10 @@ func (v *view) canSpare(voters []*member, m *member) bool {
 const restartTime = 15 * time.Second
 
 // isWorthAwaiting reports whether a voter may only be restarting, and its removal would cost a zone that another removal would not.
+// That includes an unknown zone: the registry lacks it if the node has been down since the bootstrap.
 func (v *view) isWorthAwaiting(voters []*member, m *member) bool {
 	sharesZone := func(other *member) bool { return neighbours(voters, other) > 0 }
-	return !m.live() && m.Unreachable < restartTime && v.holds(m) && m.Zone != "" && !sharesZone(m) && slices.ContainsFunc(voters, sharesZone)
+	return !m.live() && m.Unreachable < restartTime && v.holds(m) && !sharesZone(m) && slices.ContainsFunc(voters, sharesZone)
 }
 
 // worse orders the nodes of a shard by what it would rather do without: those that are gone, away for longest, or leave; then those with

@@ -463,6 +463,16 @@ func TestARepairAvoidsANodeWithoutDiskSpace(t *testing.T) {
 	}
 }
 
+// The node has been down since before the registry recorded the zones.
+func TestSurplusReplicaIsNotDroppedFromAnUnknownZoneForARestart(t *testing.T) {
+	w := newWorld(3, 1, "a", "a", "b", "")
+	w.found(4)
+	w.Nodes[3].Unreachable = time.Second
+	if got, found := w.Next(); found {
+		t.Errorf("got %+v, want no change while node 4 restarts", got)
+	}
+}
+
 func TestSurplusReplicaIsNotDroppedFromAZoneForARestart(t *testing.T) {
 	for _, c := range []struct {
 		down    node.NodeID
