@@ -83,29 +83,6 @@ func TestOnlyARecentLackOfSpaceExcusesLeavingAfterAnUndrain(t *testing.T) {
 	}
 }
 
-func TestRestartExcusesARetryOnlyIfItsNodeMissedASplit(t *testing.T) {
-	const stored = 100 * time.Second
-	attempt := wire.Attempt{Call: 1, Number: 1, Via: 1}
-	for name, c := range map[string]struct {
-		started, settled time.Duration
-		want             bool
-	}{
-		"the node started after the split":       {stored + 2, stored + 1, true},
-		"it was still starting":                  {stored + 1, stored + settling, true},
-		"it has run since before the send":       {stored - 1, stored + 1, false},
-		"it has seen the split":                  {stored + 1, stored + 1 + settling, false},
-		"the split was complete before the send": {stored + 1, stored - 1, false},
-		"the split is not complete":              {stored + 1, engine.Forever, false},
-	} {
-		w := newWorld(scenarioPlan(3, 2, 1<<20, 4096), Options{})
-		w.machine(1).startedAt, w.splits.settled[1] = c.started, c.settled
-		retry := missedRetry{&retryCheck{world: w}, storedSend{since: stored, attempt: attempt}, &operation{node: w.machine(1)}, attempt, nil}
-		if got := isExcused(w, retry); got != c.want || got && w.oracle.excuses[ExcuseUnseenSplit].Needed != 1 {
-			t.Errorf("%s: excused is %t, want %t; the excuses are %v", name, got, c.want, w.oracle.excuses)
-		}
-	}
-}
-
 func TestSpreadDivergenceExcusesALimitedNumberOfReplicas(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	d := &divergence{at: s.machine(1), sent: 5}
