@@ -183,12 +183,9 @@ func outagePhase(w *World) {
 	if r.Chance(30) {
 		w.After(r.Duration(0, outageLasts/2), func() { w.backups.start(nodes[len(nodes)-1]) })
 	}
-	if r.Chance(50) {
-		w.After(outageLasts-time.Second, func() {
-			if w.backups.running == 0 {
-				w.backups.run(nodes[len(nodes)-1], true)
-			}
-		})
+	if w.Until(end-time.Second, nil); r.Chance(50) && w.backups.running == 0 {
+		w.backups.run(nodes[len(nodes)-1], true)
+		w.Until(end+time.Minute, func() bool { return w.backups.running == 0 }) // once the nodes return, it need not leave anything out
 	}
 	w.Until(end, nil)
 	w.Until(end+recoveryTime, func() bool { return w.clients.open == 0 })
