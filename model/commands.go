@@ -42,6 +42,9 @@ func (*Accept) Action() string { return "Accept" }
 
 func (*Accept) Resource() wire.Resource { return wire.Resource{} }
 
+// IsImport reports whether a request comes from an import, which may restore the queues that it names later.
+func IsImport(req wire.Request) bool { return req.By().Identity == "/import" }
+
 // IsImport reports whether the transfers come from an import. Its source is a number outside the range of shards.
 func (a *Accept) IsImport() bool { return a.From >= 1<<31 }
 

@@ -14,7 +14,7 @@ func checkPolicies(s *index) (vs []*model.Violation) {
 		for _, o := range q.changes {
 			text, written := attributeIn(o.Request, wire.AttrRedrivePolicy)
 			target := targetOf(text)
-			if !o.Succeeded() || !written || target == "" || target == q.name || o.Call < s.h.RecoveredAt {
+			if !o.Succeeded() || !written || target == "" || target == q.name || o.Call < s.h.RecoveredAt || model.IsImport(o.Request) {
 				continue
 			}
 			if why := s.noTarget(q, target, o); why != "" {

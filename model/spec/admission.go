@@ -5,7 +5,6 @@ import (
 	"sort"
 
 	"sqsd/model"
-	"sqsd/wire"
 )
 
 // Nodes decide outside the log whether to admit a request, so the decision has no position. It must be right for one of the states that
@@ -132,6 +131,3 @@ func (a *admission) seenByLeader(w window, shard uint32, node uint64, during mod
 	}
 	return w
 }
-
-// isImport reports whether a request comes from an import, which may restore the queues that it names later.
-func isImport(req wire.Request) bool { return req.By().Identity == "/import" }

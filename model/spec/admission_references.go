@@ -107,7 +107,7 @@ func sameType(source, target string) requirement {
 
 // checkValid checks that each requirement of an accepted request held at some instant.
 func (a *admission) checkValid(req wire.Request, w window) *model.Violation {
-	if w.to >= a.rolledBack || isImport(req) {
+	if w.to >= a.rolledBack || model.IsImport(req) {
 		return nil
 	}
 	for _, r := range a.requirements(req, w) {
@@ -121,7 +121,7 @@ func (a *admission) checkValid(req wire.Request, w window) *model.Violation {
 // checkGathered checks a response that no position of a single log explains. Only the first unmet requirement justifies such an error.
 func (a *admission) checkGathered(o *model.Operation) *model.Violation {
 	_, listsSources := o.Request.(*wire.ListDeadLetterSourceQueuesRequest)
-	if o.Unknown || o.At != nil && !listsSources || isImport(o.Request) {
+	if o.Unknown || o.At != nil && !listsSources || model.IsImport(o.Request) {
 		return nil
 	}
 	var v *model.Violation
