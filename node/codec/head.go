@@ -1,9 +1,6 @@
 package codec
 
-import (
-	"encoding/binary"
-	"unsafe"
-)
+import "encoding/binary"
 
 // A short header record may precede a large payload that needs no decoding, such as forwarded commands. The functions in this file parse
 // such data without copying the payload.
@@ -13,16 +10,8 @@ const maxHead = 256
 
 // ReadHead decodes a record of at most 256 bytes from the start of data. It returns the remainder, which aliases data.
 func ReadHead(data []byte, r Record) (rest []byte, err error) {
-	return readHead(string(data[:min(len(data), maxHead)]), data, r)
-}
-
-// BorrowHead is like [ReadHead] without a copy of the header. The record's strings alias data.
-func BorrowHead(data []byte, r Record) (rest []byte, err error) {
-	return readHead(unsafe.String(unsafe.SliceData(data), min(len(data), maxHead)), data, r)
-}
-
-func readHead(head string, data []byte, r Record) (rest []byte, err error) {
-	c := Coder{in: head, reading: true}
+	head := data[:min(len(data), maxHead)]
+	c := Coder{in: string(head), reading: true}
 	if r.Code(&c); c.err != nil {
 		return nil, c.err
 	}

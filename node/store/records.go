@@ -160,12 +160,12 @@ func (a *Applied) Code(c *codec.Coder) {
 	c.Uints(&a.Index, &a.Term)
 }
 
-// readHead reads a record at the beginning of data and returns what follows it. The record must keep no string, which would alias data.
+// readHead reads a record at the beginning of data and returns what follows it.
 func readHead(data []byte, r codec.Record, newest codec.Format) (rest []byte, err error) {
 	if err := codec.CheckFormat(data, newest); err != nil {
 		return nil, err
 	}
-	return codec.BorrowHead(data, r)
+	return codec.ReadHead(data, r)
 }
 
 // Corrupt wraps a decoding error in disk.ErrCorrupt, unless the data merely has a newer format.
