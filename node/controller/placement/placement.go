@@ -243,7 +243,7 @@ const restartTime = 15 * time.Second
 // isWorthAwaiting reports whether a voter may only be restarting, and its removal would cost a zone that another removal would not.
 // That includes an unknown zone: the registry lacks it if the node has been down since the bootstrap.
 func (v *view) isWorthAwaiting(voters []*member, m *member) bool {
-	sharesZone := func(other *member) bool { return neighbours(voters, other) > 0 }
+	sharesZone := func(other *member) bool { return other.Zone != "" && neighbours(voters, other) > 0 }
 	return !m.live() && m.Unreachable < restartTime && v.holds(m) && !sharesZone(m) && slices.ContainsFunc(voters, sharesZone)
 }
 

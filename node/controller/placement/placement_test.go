@@ -473,6 +473,15 @@ func TestSurplusReplicaIsNotDroppedFromAnUnknownZoneForARestart(t *testing.T) {
 	}
 }
 
+func TestTwoUnknownZonesDoNotCountAsOne(t *testing.T) {
+	w := newWorld(3, 1, "a", "a", "b", "", "")
+	w.found(5)
+	w.Nodes[3].Unreachable, w.Nodes[4].Unreachable = time.Second, time.Second
+	if got, found := w.Next(); found {
+		t.Errorf("got %+v, want no change while nodes 4 and 5 restart", got)
+	}
+}
+
 func TestSurplusReplicaIsNotDroppedFromAZoneForARestart(t *testing.T) {
 	for _, c := range []struct {
 		down    node.NodeID
