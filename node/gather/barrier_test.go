@@ -15,7 +15,6 @@ import (
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/host"
 	"sqsd/node/task/goroutine"
-	"sqsd/wire"
 )
 
 // noReplicas are the loops of a node that is a member of no shard. The leaders respond to its reads at readIndex.
@@ -69,8 +68,9 @@ func TestBackupFailsIfAReplicaNeverReachesTheBarrier(t *testing.T) {
 }
 
 func TestBackupDoesNotTakeItsBarrierFromALaggingReplica(t *testing.T) {
-	if err, want := backUpFromStuckPeer(t, 1), wire.ReasonSurveyFailed.Err(0); err == nil || err.Error() != want.Error() {
-		t.Errorf("got %v, want %v", err, want)
+	err := backUpFromStuckPeer(t, 1)
+	if missing, ok := errors.AsType[*PartialError](err); !ok || !errors.Is(missing.Why[2], errStale) {
+		t.Errorf("got %v, want %v", err, errStale)
 	}
 }
 

@@ -138,12 +138,20 @@ var (
 
 // ask returns the results in shard order, and a [PartialError] if some are missing.
 func (q query[T]) ask(ctx context.Context, s *Gatherer, a arguments, from source) ([]shardResult[T], error) {
+	return q.askCurrent(ctx, s, a, from, func(shardResult[T]) bool { return false })
+}
+
+// askCurrent is ask without the results that are stale.
+func (q query[T]) askCurrent(ctx context.Context, s *Gatherer, a arguments, from source, isStale func(shardResult[T]) bool) (
+	[]shardResult[T], error,
+) {
 	shards := s.host.ShardIDs()
 	a.Shards = shards
 	all, err := q.here(s, &a, from.here)
 	if err != nil {
 		return nil, err
 	}
+	all = slices.DeleteFunc(all, isStale)
 	ctx, cancel := s.rt.WithTimeout(ctx, queryTimeout, nil)
 	defer cancel()
 	leaderWait, cancelWait := s.rt.WithTimeout(context.Background(), from.leaderWait, nil)
@@ -171,7 +179,9 @@ func (q query[T]) ask(ctx context.Context, s *Gatherer, a arguments, from source
 			missing.Why[r.from] = r.err
 		}
 		for _, a := range r.results {
-			if i, found := find(all, a.Shard); !found {
+			if isStale(a) {
+				missing.Why[r.from] = errStale
+			} else if i, found := find(all, a.Shard); !found {
 				a.from = r.from
 				all = slices.Insert(all, i, a)
 			}
@@ -239,7 +249,10 @@ func (q query[T]) others(ctx context.Context, s *Gatherer, a arguments, why map[
 	return sent
 }
 
-var errUnreachable = errors.New("unreachable")
+var (
+	errUnreachable = errors.New("unreachable")
+	errStale       = errors.New("its replica is catching up")
+)
 
 // at queries one node.
 func (q query[T]) at(ctx context.Context, s *Gatherer, id node.NodeID, a *arguments) (results []shardResult[T], err error) {

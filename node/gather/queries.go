@@ -1,11 +1,13 @@
 package gather
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 
 	"sqsd/node"
 	"sqsd/node/controller"
@@ -67,28 +69,26 @@ func withoutSources(results []shardResult[host.Total], err error) (all []host.To
 
 // currentTotals implements LeaderTotals. If partial is set, it omits unavailable shards instead of failing. A deposed leader or a lagging
 // follower may respond to a query, so each response is compared with a read index.
-func (s *Gatherer) currentTotals(ctx context.Context, partial bool) (current []shardResult[host.Total], _ error) {
+func (s *Gatherer) currentTotals(ctx context.Context, partial bool) ([]shardResult[host.Total], error) {
 	shards, reading := s.host.ShardIDs(), task.NewGroup(s.rt)
 	indexes, failures := make([]uint64, len(shards)), make([]*wire.Error, len(shards))
 	for _, shard := range shards {
 		reading.Go(func() { indexes[shard], failures[shard] = s.host.ReadIndex(ctx, shard) })
 	}
 	reading.Wait()
-	all, err := totals.ask(ctx, s, arguments{}, leaders)
+	if added := s.host.ShardIDs()[len(shards):]; len(added) > 0 {
+		return nil, wire.ReasonSurveyFailed.Err(added[0])
+	}
+	all, err := totals.askCurrent(ctx, s, arguments{}, leaders, func(a shardResult[host.Total]) bool {
+		return int(a.Shard) >= len(shards) || a.Is.Applied < indexes[a.Shard]
+	})
 	if _, isPartial := errors.AsType[*PartialError](err); err != nil && (!isPartial || !partial) {
-		return nil, err
+		return all, err
 	}
-	for _, a := range all {
-		switch {
-		case int(a.Shard) >= len(shards), a.Is.Applied < indexes[a.Shard]:
-			return nil, wire.ReasonSurveyFailed.Err(a.Shard)
-		case failures[a.Shard] == nil:
-			current = append(current, a)
-		case !partial:
-			return nil, failures[a.Shard]
-		}
+	if failed := cmp.Or(failures...); failed != nil && !partial {
+		return all, failed
 	}
-	return current, nil
+	return slices.DeleteFunc(all, func(a shardResult[host.Total]) bool { return failures[a.Shard] != nil }), nil
 }
 
 // TotalsAt returns the totals of all replicas on one node, including those of shards that this node has not heard of yet.
