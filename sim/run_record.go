@@ -115,7 +115,12 @@ func membersText(w *World, now node.Members) string {
 
 // ClientOperation returns the ID under which events and the trace have an operation of the history. The two differ for an attempt that the
 // node itself retried.
-func ClientOperation(id int) int { return id % serverRetries }
+func ClientOperation(id int) int {
+	if id >= importOperations {
+		return id
+	}
+	return id % serverRetries
+}
 
 // errorCode returns the code of an error response, or "" for nil.
 func errorCode(err *wire.Error) string {
