@@ -6,6 +6,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/hook"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -99,10 +100,14 @@ func (a *availability) meetsSlowStart(op *operation, q inquiry) bool {
 	return !q.resumes && !op.node.wasReady && op.node.control.slowUntil > max(op.node.startedAt, since)
 }
 
-// meetsShortLog reports whether a former leader lost the outcome of a request in a snapshot. The simulator keeps so little log that a
-// healthy replica needs one after a single slow sync; production keeps thousands of entries.
+// meetsShortLog reports whether a former leader lost the outcome of a request in a snapshot. Some plans keep so little log that a healthy
+// replica needs one after a single slow sync; production keeps thousands of entries.
 func (a *availability) meetsShortLog(op *operation, q inquiry) bool {
-	return saysSnapshot.matches(op.unavailable) && slices.ContainsFunc(a.shardsOf(op, q), func(shard int) bool {
+	const fewEntries = 30
+	plan := &a.world.plan
+	truncates := func(h enabledHook) bool { return h.point == hook.TruncateLog }
+	isShort := plan.cluster.keep <= fewEntries || slices.ContainsFunc(plan.hooks, truncates)
+	return isShort && saysSnapshot.matches(op.unavailable) && slices.ContainsFunc(a.shardsOf(op, q), func(shard int) bool {
 		return slices.ContainsFunc(a.world.causes.shards[shard].leaders, func(l leadership) bool {
 			return q.from <= l.to && l.to <= l.at.restored[shard]
 		})

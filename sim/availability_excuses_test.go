@@ -40,6 +40,21 @@ func TestRegistryStateExcusesOnlyARequestedDeparture(t *testing.T) {
 	expect("long after an undrain", controller.Active, false)
 }
 
+func TestSnapshotExcusesAnUnknownOutcomeOnlyWithAShortLog(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	op := s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
+	op.unavailable = wire.ReasonSnapshotInstalled.Err()
+	leader := s.causes.shards[0].leaders[0].at
+	s.causes.noteLeader(leader, 0, false)
+	leader.restored[0] = s.Now()
+	for keep, want := range map[uint64]bool{0: true, 1000: false} {
+		s.plan.cluster.keep, s.plan.hooks = keep, nil
+		if got := s.oracle.meetsShortLog(op, inquiry{from: time.Duration(op.Call), to: s.Now()}); got != want {
+			t.Errorf("with %d entries kept, excused: %t, want %t", keep, got, want)
+		}
+	}
+}
+
 func TestExcusedDelayIsCountedOncePerRequest(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	op := s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
