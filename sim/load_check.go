@@ -346,10 +346,12 @@ func (a *availability) isExplainedByLoad(op *operation) bool {
 		return w.clients.underPressure(op.node, now, now)
 	case !isRejection(op.unavailable):
 		return !op.Unknown && (a.competesWithLoad(op, since, now) || op.outrunsDelivery())
-	case saysLogBacklog.matches(op.unavailable) && a.offeredCommandBytes(op) > w.plan.pendingLimit():
+	case saysLogBacklog.matches(op.unavailable) && a.offeredCommandBytes(op)+w.plan.transferBytes() > w.plan.pendingLimit():
 		return true
 	case now-since < w.plan.cluster.callTimeout*2/5:
 		return false
+	case saysLogBacklog.matches(op.unavailable) && w.plan.commitTime(a.offeredCommandBytes(op)) > w.plan.cluster.callTimeout/2:
+		return true
 	case publishes: // the delivery window is the only pool that the clients of different nodes share
 		return a.competesWithLoad(op, now, now) || op.outrunsDelivery()
 	}
@@ -364,14 +366,25 @@ func (p *Plan) pendingLimit() int {
 	return p.cluster.maxPending
 }
 
-// offeredCommandBytes bounds the size of the commands that were pending at the leader that has rejected an operation.
+// transferBytes bounds a pending transfer or part of a split.
+func (p *Plan) transferBytes() int {
+	if c := &p.cluster; c.shards > 1 {
+		return max(c.maxEntry, c.chunk)
+	}
+	return 0
+}
+
+// commitTime is how long commands may take without pipelining, at a round trip and a sync for each entry. With tiny entries and a slow
+// network, ordinary clients can overload a shard.
+func (p *Plan) commitTime(bytes int) time.Duration {
+	return time.Duration(bytes/p.cluster.maxEntry) * p.promptness() / 5
+}
+
+// offeredCommandBytes bounds the size of the requests that were pending at the leader that has rejected an operation.
 func (a *availability) offeredCommandBytes(rejected *operation) int {
 	w, since := a.world, time.Duration(rejected.Call)
 	c, isLoaded := &w.plan.cluster, a.meetsLoadedShard(rejected, since, w.Now())
 	bytes := w.seen.FanOut.PendingBytes(since) + w.imports.pendingBytes(since)
-	if c.shards > 1 { // a transfer or a part of a split may be pending, too
-		bytes += max(c.maxEntry, c.chunk)
-	}
 	for _, op := range slices.Backward(w.clients.history) {
 		sent := time.Duration(op.Call)
 		if sent < since-time.Minute {
