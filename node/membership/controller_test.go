@@ -177,6 +177,17 @@ func (w *world) loseReplica() {
 	w.shards[1].says = slices.Repeat([]error{node.ErrBusy}, 20)
 }
 
+func TestANodeJoinsBeforeTheFirstRegistryUntilItVotesInAllShards(t *testing.T) {
+	r := &Reconciler{cfg: Config{Self: 4}, registry: &controller.Registry{}}
+	voter := node.Status{Format: node.NewestFormat, Members: node.Members{Voters: []node.NodeID{1, 2, 3, 4}}}
+	if !r.IsJoining([]node.Status{voter, {}}) {
+		t.Error("the node has joined without a replica of shard 1")
+	}
+	if r.IsJoining([]node.Status{voter, voter}) {
+		t.Error("the node still joins with all its replicas")
+	}
+}
+
 func TestANodeJoinsUntilAllShardsHaveTheirReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

@@ -168,7 +168,8 @@ func (r *Reconciler) IsJoining(all []node.Status) bool {
 		return !self.Replicated
 	}
 	votes := func(s node.Status) bool { return slices.Contains(s.Members.Voters, r.cfg.Self) }
-	if r.hasRegistry(all) { // this node has not received it since it started
+	// A voter of shard 0 would have seen the registry's first version. Until that, a new node gets a replica of every shard.
+	if r.hasRegistry(all) && (r.known().Version > 0 || !votes(all[0])) { // this node has not received it since it started
 		return !slices.ContainsFunc(all, votes)
 	}
 	return slices.ContainsFunc(all, func(s node.Status) bool { return !votes(s) })
