@@ -28,6 +28,7 @@ type gossip struct {
 	informed atomic.Bool                   // a peer has responded since this node started
 	worse    atomic.Int64                  // consecutive rounds in which a peer could serve more
 	alive    atomic.Pointer[[]node.NodeID] // the nodes that any responder to the latest look reached
+	leaders  atomic.Pointer[[]node.NodeID] // the responders to that look that led a shard
 }
 
 // Gossip exchanges the node registry and connection states with peers when necessary, until ctx ends.
@@ -108,8 +109,12 @@ func (r *Reconciler) IsLastResort(ctx context.Context) bool {
 	return hasLeader
 }
 
-// ReachesLeader reports whether this node is connected to the leader of any of some shards.
+// ReachesLeader reports whether this node is connected to the leader of any shard. A local replica that is not a member forgets its leader
+// between requests, so the latest look counts too.
 func (r *Reconciler) ReachesLeader(shards []node.Status) bool {
+	if leaders := r.gossip.leaders.Load(); leaders != nil && slices.ContainsFunc(*leaders, r.cfg.Network.Reaches) {
+		return true
+	}
 	return slices.ContainsFunc(shards, func(s node.Status) bool { return s.Leader != 0 && r.cfg.Network.Reaches(s.Leader) })
 }
 

@@ -82,6 +82,19 @@ func TestPartlyCutNodeDefersOnlyToAReadyPeerThatCanServeMore(t *testing.T) {
 	}
 }
 
+func TestNodeReachesALeaderThatItsReplicasHaveForgotten(t *testing.T) {
+	for leader, want := range map[node.NodeID]bool{2: true, 3: false} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, leader)
+			r := w.reconcilers[1]
+			r.cfg.Network = narrow{network{w, 1}, 2}
+			if r.gossipOnce(t.Context()); r.ReachesLeader([]node.Status{{}}) != want {
+				t.Errorf("node %d leads, and only node 2 is reachable: want %t", leader, want)
+			}
+		})
+	}
+}
+
 func TestNodeIsTheLastResortOnlyIfAShardHasALeaderAndNoPeerIsReady(t *testing.T) {
 	unready := errors.New("new")
 	for _, c := range []struct {

@@ -70,13 +70,17 @@ func (r *Reconciler) lookAround(ctx context.Context) map[node.NodeID]response {
 	}
 	asking.Wait()
 	all := map[node.NodeID]response{}
-	var alive []node.NodeID
+	var alive, leaders []node.NodeID
 	for i, a := range responses {
 		if a.Self != nil {
 			all[ids[i]], alive = a, append(alive, a.Reaches...)
 		}
+		if len(a.Leads) > 0 {
+			leaders = append(leaders, ids[i])
+		}
 	}
 	r.gossip.alive.Store(&alive)
+	r.gossip.leaders.Store(&leaders)
 	return all
 }
 
