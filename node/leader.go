@@ -138,12 +138,18 @@ func (r *Replica) transferToPreferred() {
 	if own != rankFit {
 		to = r.successor()
 	}
-	if to != r.cfg.Node && r.canLead(to) && (r.rankOf(to) == rankFit || r.rankOf(to) < own) {
+	if to != r.cfg.Node && r.canLead(to) && (r.rankOf(to) == rankFit || r.rankOf(to) < own) && r.mayReturnTo(to) {
 		r.probe(ProbeLeadershipToPreferred)
 		r.lead.transfers++
 		r.lead.since = r.elapsed()
 		r.transferLeadershipTo(to)
 	}
+}
+
+// mayReturnTo reports false for a voter that has just handed leadership over. A leader does that for its own removal, even to a drained or
+// slow node, and an immediate return would undo it. Only a leader that cannot serve does not wait.
+func (r *Replica) mayReturnTo(p NodeID) bool {
+	return r.elapsed() >= r.peer(p).keptUntil || r.space != SpaceOK || r.checksums.diverged
 }
 
 // transferPause returns the interval between the transfers of a leader of some rank. A leader cannot propose during a transfer, so it backs
@@ -193,6 +199,7 @@ func (r *Replica) receiveTimeoutNow(m *raftpb.Message) {
 	case r.shutdown.requested:
 		r.probe(ProbeLeadershipDeclinedShutdown)
 	case !r.checksums.diverged:
+		r.peer(MemberID(m.GetFrom()).Node()).keptUntil = r.elapsed() + 3*r.electionTimeout()
 		r.step(m) // raft declines too, for example until a membership change is applied
 	}
 	if r.raft.BasicStatus().GetTerm() == m.GetTerm() { // a campaign would have begun the next term

@@ -191,6 +191,7 @@ type peerState struct {
 	acked       peerAck       // what the peer has acknowledged under that member id
 	pinged      uint64        // the tick of the last ping that requested the peer's startState
 	eligibleAt  uint64        // the tick from which the peer may be offered leadership again, after it has declined
+	keptUntil   time.Duration // until when this replica keeps the leadership that the peer has handed to it; see mayReturnTo
 	has         uint64        // the last committed entry that the peer has, or will have from a snapshot; see retention.go
 	toldAt      uint64        // the tick at which the peer was last sent the members' positions
 	lastAppend  sentAppend

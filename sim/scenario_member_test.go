@@ -72,6 +72,23 @@ func TestALeaderThatIsToBeRemovedHandsLeadershipOver(t *testing.T) {
 	}
 }
 
+func TestADrainedSuccessorKeepsLeadershipForTheLeadersRemoval(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096)
+	leader, others := s.leaderAndOthers()
+	for _, p := range others {
+		p.setDrained(true)
+	}
+	s.Until(s.Now()+time.Second, nil)
+	elections := s.seen.Leaders.Elections
+	leader.event(0, func() {
+		leader.members[0].replica.ChangeMembers(node.MemberChange{Kind: node.RemoveMember, Member: node.MemberID(leader.id)}, func(error) {})
+	})
+	s.Until(s.Now()+time.Duration(2*s.plan.cluster.electionTicks)*s.plan.cluster.tick, nil)
+	if n := s.seen.Leaders.Elections - elections; n != 1 {
+		t.Errorf("%d elections, want 1", n)
+	}
+}
+
 func TestNobodyIsRemovedWhomAMajorityNeeds(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
