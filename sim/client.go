@@ -34,6 +34,7 @@ type clients struct {
 	history          []*operation
 	heavy            []*operation            // those of the history that send or ask for large messages
 	script           []Step                  // what has been done
+	skipped          map[int]string          // why steps of the plan were impossible, by number
 	answers          map[int]wire.Response   // with handles, that have reached a client, by number of the operation
 	inFlight         [][]*operation          // by node: handed to a replica of its current boot and not answered
 	sends            map[string][]*operation // by the body of their first message
@@ -68,7 +69,7 @@ type client struct {
 
 func newClients(w *World) *clients {
 	c := &clients{
-		world: w, answers: map[int]wire.Response{}, sends: map[string][]*operation{},
+		world: w, answers: map[int]wire.Response{}, sends: map[string][]*operation{}, skipped: map[int]string{},
 		inFlight: make([][]*operation, w.plan.cluster.nodes+w.plan.cluster.spares),
 	}
 	for id := range w.plan.work.clients {
@@ -202,6 +203,7 @@ func (c *client) playScript() {
 	c.steps = c.steps[1:]
 	c.wait(max(0, step.At-c.world.Now()), func() {
 		if !c.world.clients.stopped && c.perform(step, c.playScript) == nil {
+			c.world.clients.skipped[step.Number] = c.world.clients.skipReason(step)
 			c.playScript()
 		}
 	})

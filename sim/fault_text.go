@@ -76,11 +76,14 @@ func (e *FaultEvent) setting(name string) setting {
 func (e *FaultEvent) IsAdmin() bool { return e.Kind.admin && len(e.Side) == 0 }
 
 // line is the event's line in a script, without its time.
-func (e *FaultEvent) line() string {
+func (e *FaultEvent) line() string { return e.class() + " " + e.text() }
+
+// class is the first word of the event's line.
+func (e *FaultEvent) class() string {
 	if e.IsAdmin() {
-		return "admin " + e.text()
+		return "admin"
 	}
-	return "fault " + e.text()
+	return "fault"
 }
 
 // text is the fault without its time.
@@ -111,7 +114,7 @@ func parseFault(words []string) (e FaultEvent, err error) {
 	words = words[1:]
 	if !e.Kind.everyone {
 		if len(words) == 0 {
-			return e, fmt.Errorf("the fault names no node")
+			return e, fmt.Errorf("%s names no node", e.Kind.word())
 		}
 		if e.Node, err = parseNode(words[0]); err != nil {
 			return e, fmt.Errorf("node %q: %w", words[0], err)
@@ -126,7 +129,7 @@ func checkFaults(events []FaultEvent, p *Plan) error {
 	for i := range events {
 		e := &events[i]
 		if err := e.check(p); err != nil {
-			return lineError{fmt.Errorf("fault %s at %v: %w", e.Kind.word(), e.At, err), e.lineKey()}
+			return lineError{fmt.Errorf("%s %s at %v: %w", e.class(), e.Kind.word(), e.At, err), e.lineKey()}
 		}
 	}
 	return nil

@@ -193,7 +193,7 @@ func crashDuringRebalance(f *faults, on *events) {
 		for _, id := range voters {
 			p := w.byNode(id)
 			isNeighbor := func(other node.NodeID) bool {
-				return other != id && w.plan.zone(w.byNode(other).id) == w.plan.zone(p.id)
+				return other != id && w.plan.Zone(w.byNode(other).id) == w.plan.Zone(p.id)
 			}
 			if done = !slices.ContainsFunc(voters, isNeighbor) && !mayHaveFailed(p) && r.Chance(50); done {
 				f.injectAfter(0, FaultEvent{Kind: faultCrash, Node: p.id, Duration: r.Duration(time.Second, 4*time.Second)})

@@ -37,7 +37,7 @@ func checkZonesKept(w *World, e event.Members) {
 		if !w.isCurrent(id) {
 			return
 		}
-		zone := w.plan.zone(w.byNode(id).id)
+		zone := w.plan.Zone(w.byNode(id).id)
 		if before = append(before, zone); e.After.IsVoter(id) {
 			after = append(after, zone)
 		} else {
@@ -166,7 +166,7 @@ func misplacement(w *World) string {
 			if !w.isCurrent(id) {
 				return fmt.Sprintf("%v still has node %d, which is gone", model.Shard(shard), id)
 			}
-			zones = append(zones, w.plan.zone(w.byNode(id).id))
+			zones = append(zones, w.plan.Zone(w.byNode(id).id))
 		}
 		switch {
 		case len(m.Voters) != want || len(m.Learners) > 0:
@@ -190,7 +190,7 @@ func imbalance(w *World) string {
 	}
 	for _, p := range w.cluster() {
 		for _, q := range w.cluster() {
-			if w.plan.zone(p.id) == w.plan.zone(q.id) && count(p) > count(q)+1 && (count(q) == 0 || !w.plan.cluster.placement.large) {
+			if w.plan.Zone(p.id) == w.plan.Zone(q.id) && count(p) > count(q)+1 && (count(q) == 0 || !w.plan.cluster.placement.large) {
 				return fmt.Sprintf("node %d has %d shards, and node %d in the same zone has %d", p.id, count(p), q.id, count(q))
 			}
 		}
@@ -198,8 +198,8 @@ func imbalance(w *World) string {
 	return ""
 }
 
-// zone is the failure domain of a machine; empty in runs without zones.
-func (p *Plan) zone(machine node.NodeID) string {
+// Zone is the failure domain of a machine; empty in runs without zones.
+func (p *Plan) Zone(machine node.NodeID) string {
 	if zones := p.cluster.placement.zones; zones > 0 {
 		return string(rune('a' + int(machine)%zones))
 	}
@@ -208,7 +208,7 @@ func (p *Plan) zone(machine node.NodeID) string {
 
 func clusterZones(w *World) (all []string) {
 	for _, p := range w.cluster() {
-		all = append(all, w.plan.zone(p.id))
+		all = append(all, w.plan.Zone(p.id))
 	}
 	return all
 }

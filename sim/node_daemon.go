@@ -34,7 +34,7 @@ func (p *process) daemonConfig() daemon.Config {
 	w := p.world
 	c, own := &w.plan.cluster, p.ownSettings()
 	cfg := daemon.Config{
-		Account: own.Account, Region: own.Region, Zone: w.plan.zone(p.id), ReplicationFactor: p.ownReplicas(),
+		Account: own.Account, Region: own.Region, Zone: w.plan.Zone(p.id), ReplicationFactor: p.ownReplicas(),
 		ReplaceAfter: own.ReplaceAfter, MoveRate: moveRate, DiskSpace: p.diskSpace,
 		Runtime: &p.tasks, Ask: p.ask, Probe: p.sendProbe, AnswerProbes: p.answerProbes, Logger: slog.New(logHandler{p}), Fail: p.fail,
 		CPUTime: func() time.Duration { return p.cpuTime },

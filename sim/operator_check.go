@@ -202,7 +202,7 @@ func listMembers(_ context.Context, at *process) error {
 		return err
 	}
 	for _, p := range w.cluster() {
-		want := membership.MemberStatus{ID: p.marker.Node, Address: p.daemonConfig().Address, Zone: w.plan.zone(p.id)}
+		want := membership.MemberStatus{ID: p.marker.Node, Address: p.daemonConfig().Address, Zone: w.plan.Zone(p.id)}
 		for shard := range w.shards() {
 			if w.seen.Members.Of[shard].IsVoter(want.ID) {
 				want.Voter++

@@ -262,7 +262,7 @@ func (p *Plan) String() string {
 		run += fmt.Sprintf(", load on %v with a budget of %d KiB", p.load.heavy, p.cluster.budget>>10)
 	}
 	if p.Script != nil {
-		return fmt.Sprintf("%s, %d operations and %d faults", run, len(p.Script.Steps), len(p.Script.Faults))
+		return fmt.Sprintf("%s, %d operations and %d faults in the plan", run, len(p.Script.Steps), len(p.Script.Faults))
 	}
 	return fmt.Sprintf("%s, faults %v", run, p.faults.names())
 }

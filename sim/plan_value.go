@@ -159,10 +159,14 @@ func parseSettings(all []setting, words []string) error {
 			return lineError{err, settingAt(i)}
 		}
 	}
+	var missing []string
 	for _, s := range all {
 		if !given[s.name] && !s.omitEmpty {
-			return fmt.Errorf("%s is missing", s.name)
+			missing = append(missing, s.name)
 		}
+	}
+	if len(missing) > 0 {
+		return fmt.Errorf("missing settings: %s", strings.Join(missing, ", "))
 	}
 	return nil
 }

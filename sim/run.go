@@ -36,6 +36,8 @@ type Options struct {
 type Report struct {
 	// Plan is the run's plan with a script of all its requests and faults. Running it reproduces the trace.
 	Plan Plan
+	// Skipped lists the steps of the given script that did not run. A fault that is injected without effect is not among them.
+	Skipped []SkippedStep
 	// Hash is the digest of everything that happened. It is a function of seed, profile and code.
 	Hash uint64
 	// Violation is the violation that is closest to the cause, or nil if the run passed.
@@ -276,6 +278,7 @@ func (w *World) report(violation *model.Violation) *Report {
 			LeaderTime: w.faults.leaderTime,
 		},
 	}
+	r.Skipped = w.skippedSteps()
 	r.Plan.Script = &Script{Steps: w.clients.script, Faults: w.faults.script}
 	r.Plan.work.clients = len(w.clients.all) // a script does not distinguish those of a burst
 	w.on.reporting.Publish(r)

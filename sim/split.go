@@ -111,7 +111,8 @@ var faultAddShards = &faultKind{
 	fields: []string{"count"}, secondary: true, admin: true,
 	check: func(e *FaultEvent, p *Plan) error {
 		if e.Count <= p.cluster.first() || e.Count > p.cluster.shards {
-			return fmt.Errorf("the count is %d, want more than %d and at most %d", e.Count, p.cluster.first(), p.cluster.shards)
+			return fmt.Errorf("count %d needs the settings shards (the final number, now %d) and later-shards (how many of them are added, now %d) "+
+				"with shards - later-shards < count <= shards", e.Count, p.cluster.shards, p.cluster.later)
 		}
 		return nil
 	},

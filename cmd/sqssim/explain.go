@@ -41,6 +41,9 @@ func explainRun(args []string) (bool, error) {
 	if *out == "" {
 		*out = filepath.Join("out", from.stem()+".html")
 	}
+	if err := runner.CheckWritable(*out); err != nil {
+		return false, fmt.Errorf("--out needs a writable file: %w", err)
+	}
 	if *command == "" {
 		*command = from.replay(j)
 	}
@@ -48,10 +51,11 @@ func explainRun(args []string) (bool, error) {
 	var facts []explain.Fact
 	if *budget > 0 {
 		plan := (*out)[:len(*out)-len(filepath.Ext(*out))] + ".min.plan"
-		s, err := shrinkToFile(j, *workers, *budget, plan)
+		s, saved, err := shrinkToFile(j, *workers, *budget, plan)
 		if err != nil {
 			return false, err
 		}
+		defer fmt.Println(saved) // next to the page
 		if s.CutShort {
 			facts = append(facts, explain.Fact{Name: "Shrinking", Text: cutShortNote})
 		}

@@ -83,6 +83,11 @@ func (f *following) print(out io.Writer, report *sim.Report, recording *explain.
 	if !f.lists {
 		return nil
 	}
+	for _, s := range report.Skipped {
+		if s.Name == fmt.Sprintf("#%d", f.Operation) {
+			return fmt.Errorf("step %s did not run: %s", s.Name, s.Reason)
+		}
+	}
 	if err := recording.Check(f.Selection); err != nil {
 		return err
 	}

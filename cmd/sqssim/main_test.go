@@ -12,13 +12,46 @@ import (
 	"sqsd/cmd/sqssim/internal/sweep"
 )
 
-// TestMain lets the test binary act as a worker or as the mutants command.
+// TestMain lets the test binary act as a worker or as a command.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && (os.Args[1] == runner.WorkerCommand || os.Args[1] == "mutants") {
+	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		main()
 		return
 	}
 	os.Exit(m.Run())
+}
+
+// wantOutput runs sqssim in the current directory, and checks that it prints some texts.
+func wantOutput(t *testing.T, args string, texts ...string) string {
+	t.Helper()
+	program, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command(program, strings.Fields(args)...).CombinedOutput()
+	for _, want := range texts {
+		if !strings.Contains(string(out), want) {
+			t.Errorf("sqssim %s: %v; want %q in\n%s", args, err, want, out)
+		}
+	}
+	return string(out)
+}
+
+func writePlan(t *testing.T, file, plan string) {
+	t.Helper()
+	if err := runner.WriteFile(file, []byte(plan)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// manualPlan returns the example in the manual.
+func manualPlan(t *testing.T) string {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/plans.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Split(string(page), "```\n")[1]
 }
 
 func TestInterruptedCatalogLeavesNoFiles(t *testing.T) {

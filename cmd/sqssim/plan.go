@@ -93,6 +93,11 @@ func (s *source) stem() string {
 	return fmt.Sprintf("seed-%d", s.seed)
 }
 
+// shrunkName returns the name of the shrunk plan. Shrinking that plan again keeps the name.
+func (s *source) shrunkName() string {
+	return strings.TrimSuffix(strings.TrimSuffix(s.stem(), ".run"), ".min") + ".min.plan"
+}
+
 // replay is what a person types to see the run again.
 func (s *source) replay(j runner.Job) string {
 	if s.file != "" {

@@ -4,9 +4,11 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
@@ -42,8 +44,9 @@ func replay(args []string) (bool, error) {
 	}
 	report := sim.Run(plan, options)
 	fmt.Printf("trace %016x\n", report.Hash)
-	fmt.Printf("%d operations, %d commands, %d events, %v simulated, %s\n", report.Operations, report.Commands,
-		report.Events, report.Virtual, runtime.Version())
+	fmt.Printf("%d operations executed, including those of the final checks; %d commands, %d events, %v simulated, %s\n",
+		report.Operations, report.Commands, report.Events, report.Virtual, runtime.Version())
+	printSkipped(os.Stdout, report.Skipped)
 	if report.Inconclusive > 0 {
 		fmt.Printf("inconclusive: %s\n", runner.DescribeInconclusive(report.Inconclusive, report.Searches))
 	}
@@ -72,6 +75,28 @@ func replay(args []string) (bool, error) {
 		fmt.Printf("further violations: %d, listed on the failure page\n", n)
 	}
 	return false, writeFailure(stem, from.replay(j), j, report)
+}
+
+// listedSteps is the number of skipped steps that replay names per reason.
+const listedSteps = 10
+
+// printSkipped prints the steps that did not run, grouped by reason.
+func printSkipped(out io.Writer, skipped []sim.SkippedStep) {
+	var reasons []string
+	steps := map[string][]string{}
+	for _, s := range skipped {
+		if steps[s.Reason] == nil {
+			reasons = append(reasons, s.Reason)
+		}
+		steps[s.Reason] = append(steps[s.Reason], s.Name)
+	}
+	for _, reason := range reasons {
+		names := steps[reason]
+		if more := len(names) - listedSteps; more > 0 {
+			names = append(names[:listedSteps], fmt.Sprintf("and %d more", more))
+		}
+		fmt.Fprintf(out, "did not run: %s: %s\n", strings.Join(names, ", "), reason)
+	}
 }
 
 // writeTrace makes the run once more to see what happens in it, and writes that down. It says whether the same happened.

@@ -55,3 +55,30 @@ func TestReplayRejectsASelectionOutsideTheRun(t *testing.T) {
 		}
 	}
 }
+
+func TestThePlanInTheManualRunsCompletely(t *testing.T) {
+	plan := manualPlan(t)
+	t.Chdir(t.TempDir())
+	writePlan(t, "a.plan", plan)
+	out := wantOutput(t, "replay --plan a.plan --trace", "faults in the plan\n", "operations executed, including", "\npassed\n")
+	if strings.Contains(out, "did not run") {
+		t.Error(out)
+	}
+	holds(t, "out/a.run.trace", "fault crash n1", "admin add-shards")
+}
+
+func TestReplayNamesTheStepsThatDidNotRun(t *testing.T) {
+	plan := manualPlan(t) + `
+2s #20 client 0 -> n2 DeleteMessage {"QueueUrl":"q0","ReceiptHandle":"#1/1"}
+1m #21 client 0 -> n2 ListQueues {}
+1m #22 client 0 -> n2 ListQueues {}
+9s fault crash n2 for 1s
+`
+	t.Chdir(t.TempDir())
+	writePlan(t, "a.plan", plan)
+	wantOutput(t, "replay --plan a.plan --follow 20",
+		"did not run: #20: no response has supplied the handle #1/1\n",
+		"did not run: #21, #22: clients stop after chaos (8s) and settle (2s)\n",
+		"did not run: 9s fault crash n2 for 1s: chaos ended at 8s\n",
+		"step #20 did not run: no response")
+}

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqssim/internal/runner"
 )
 
@@ -24,7 +25,7 @@ func shrinkRun(args []string) error {
 	from.flagsFor(flags)
 	budget := flags.Duration("budget", time.Minute, "time limit; when it expires, or on an interrupt, the smallest plan so far is written")
 	workers := flags.Int("workers", runtime.NumCPU(), "number of parallel runs")
-	out := flags.String("out", "", "write the plan to this `file` (default out/seed-N.min.plan)")
+	out := flags.String("out", "", "write the plan to this `file` (default out/seed-N.min.plan, or out/NAME.min.plan for NAME.plan)")
 	if err := from.parse(flags, args); err != nil {
 		return err
 	}
@@ -33,18 +34,14 @@ func shrinkRun(args []string) error {
 		return err
 	}
 	if *out == "" {
-		plan, err := j.LoadPlan()
-		if err != nil {
-			return err
-		}
-		*out = filepath.Join("out", fmt.Sprintf("seed-%d.min.plan", plan.Seed))
+		*out = filepath.Join("out", from.shrunkName())
 	}
 	began := time.Now()
-	s, err := shrinkToFile(j, *workers, *budget, *out)
+	s, saved, err := shrinkToFile(j, *workers, *budget, *out)
 	if err != nil {
 		return err
 	}
-	fmt.Printf("shrunk to %s in %d runs and %.0f s, written: %s\n", s.Size(), s.Attempts, time.Since(began).Seconds(), *out)
+	fmt.Printf("shrunk to %s in %d runs and %.0f s, %s\n", s.Size(), s.Attempts, time.Since(began).Seconds(), saved)
 	if s.CutShort {
 		fmt.Println("shrinking", cutShortNote)
 	}
@@ -63,11 +60,12 @@ func replaceFile(file, content string) error {
 	return os.Rename(file+".tmp", file)
 }
 
-// shrinkToFile shrinks with this binary, until the budget ends or the user interrupts it. It saves each smaller plan at once.
-func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) (*runner.Shrinking, error) {
+// shrinkToFile shrinks with this binary, until the budget ends or the user interrupts it. It saves each smaller plan at once, unless the
+// file has an even smaller one for the same failure: then that is the result. outcome says which happened.
+func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) (s *runner.Shrinking, outcome string, err error) {
 	program, err := os.Executable()
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
@@ -76,13 +74,34 @@ func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) 
 	began := time.Now()
 	var saved string
 	var saveErr error
-	s, err := runner.Shrink(ctx, program, j, workers, budget, func(s *runner.Shrinking) {
-		if s.Best.Plan != saved {
+	earlier := runSaved(ctx, program, file, j.Pebble)
+	s, err = runner.Shrink(ctx, program, j, workers, budget, func(s *runner.Shrinking) {
+		if earlier != nil && !earlier.Beats(s) {
+			earlier = nil
+		}
+		if earlier == nil && s.Best.Plan != saved {
 			if saved, saveErr = s.Best.Plan, replaceFile(file, s.Best.Plan); saveErr != nil {
 				cancel()
 			}
 		}
 		line.Show("%s left after %d runs and %.0f s", s.Size(), s.Attempts, time.Since(began).Seconds())
 	})
-	return s, cmp.Or(err, saveErr)
+	if err == nil && earlier != nil {
+		s.Best, s.Failing = earlier.Best, earlier.Failing
+		return s, "kept: " + file + " (an earlier search found this smaller plan)", nil
+	}
+	return s, "written: " + file, cmp.Or(err, saveErr)
+}
+
+// runSaved runs the plan in a file, because the code may have changed since it was saved. It returns nil unless there is one that fails.
+func runSaved(ctx context.Context, program, file string, pebble bool) *runner.Shrinking {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	plan, err := text.ReadCommented(file, maxPlan)
+	if err != nil || plan == "" {
+		return nil
+	}
+	s, _ := runner.Shrink(ctx, program, runner.Job{Plan: plan, Pebble: pebble}, 1, 0, nil)
+	return s
 }

@@ -74,7 +74,7 @@ func TestShrinkingEndsWithItsBudget(t *testing.T) {
 
 func TestShrinkingSavesItsBestPlanWhenItIsCutShort(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "min.plan")
-	s, err := shrinkToFile(runner.Job{Plan: failingPlan(t)}, 1, 0, file)
+	s, _, err := shrinkToFile(runner.Job{Plan: failingPlan(t)}, 1, 0, file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,4 +91,47 @@ func TestARunThatPassesCannotBeShrunk(t *testing.T) {
 	if _, err := runner.Shrink(context.Background(), program, runner.Job{Seed: 2, Profile: sim.Lite}, 1, time.Minute, nil); err == nil {
 		t.Error("a run that passes is shrunk")
 	}
+}
+
+// slowDisks is a plan without steps that fails, and oneStep a step that it does not need.
+const (
+	slowDisks = "sqssim plan 3\nseed 2\nnodes 3\nclients 1\nqueues q\nchaos 1s\ntick 50ms\nelection-ticks 4\ndisk-latency 2s\n"
+	oneStep   = "1ms fault crash n1 for 1ms\n"
+)
+
+func TestShrinkingKeepsOnlyASmallerPlanOfTheSameFailure(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writePlan(t, "mine.plan", slowDisks+oneStep)
+	for earlier, outcome := range map[string]string{
+		slowDisks:                     "kept",
+		slowDisks + oneStep + oneStep: "written",
+		strings.Replace(slowDisks, "seed 2", "seed 3", 1):      "written",
+		strings.Replace(slowDisks, "disk-latency 2s\n", "", 1): "written", // it passes
+	} {
+		writePlan(t, "out/mine.min.plan", earlier)
+		wantOutput(t, "shrink --plan mine.plan --budget 1ns --workers 1", outcome+": out/mine.min.plan")
+		if now, err := os.ReadFile("out/mine.min.plan"); err != nil || (string(now) == earlier) != (outcome == "kept") {
+			t.Errorf("%v: want %s, but the file changed from\n%s\nto\n%s", err, outcome, earlier, now)
+		}
+	}
+}
+
+func TestAShrunkPlanIsNamedAfterItsSource(t *testing.T) {
+	for from, want := range map[source]string{
+		{seed: 7}: "seed-7.min.plan", {file: "a/mine.plan"}: "mine.min.plan", {file: "out/seed-7.min.plan"}: "seed-7.min.plan",
+	} {
+		if got := from.shrunkName(); got != want {
+			t.Errorf("%+v: got %s, want %s", from, got, want)
+		}
+	}
+}
+
+func TestExplainChecksItsOutputFirstAndListsItsFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writePlan(t, "in/mine.plan", slowDisks)
+	wantOutput(t, "explain --plan in/mine.plan --budget 1ns --out in", "--out needs a writable file")
+	if _, err := os.Stat("in.min.plan"); err == nil {
+		t.Error("explain has shrunk the plan, although it cannot write the page")
+	}
+	wantOutput(t, "explain --plan in/mine.plan --budget 1ns", "written: out/mine.run.html", "written: out/mine.run.min.plan")
 }

@@ -83,6 +83,9 @@ func (f *failure) cluster() (rows []ClusterRow) {
 		if e := s.assigned[id]; e != nil && e.Number != uint64(id) {
 			row.Name += fmt.Sprintf(" (ID %d)", e.Number)
 		}
+		if zone := f.report.Plan.Zone(id); zone != "" {
+			row.Name += " in zone " + zone
+		}
 		if e := s.health[id]; e != nil && s.process[id].Kind != sim.EventCrash {
 			row.Detail = healthText(e) + ", since " + since(e.At)
 			if start := s.process[id]; start.Kind == sim.EventStart && start.At > e.At {

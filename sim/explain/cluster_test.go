@@ -100,3 +100,12 @@ func TestPagesOfClusterFailures(t *testing.T) {
 		}
 	})
 }
+
+func TestTheClusterTableShowsZones(t *testing.T) {
+	plan, err := sim.ParsePlan("sqssim plan 3\nseed 1\nnodes 3\nzones 2\nclients 1\nqueues -\nchaos 1s\nelection-ticks 5")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := failure{report: &sim.Report{Plan: plan}, events: []sim.Event{{Kind: sim.EventStart, Node: 1}, {Kind: sim.EventCrash, Node: 2}}}
+	wantTexts(t, f.cluster(), "n1 in zone b up", "n2 in zone a down")
+}

@@ -69,3 +69,21 @@ func WriteFile(path string, content []byte) error {
 	}
 	return os.WriteFile(path, content, 0o644)
 }
+
+// CheckWritable reports whether WriteFile would fail, so that a command finds out before its long work. It changes no file.
+func CheckWritable(path string) error {
+	if _, err := os.Lstat(path); err != nil {
+		if err := WriteFile(path, nil); err != nil {
+			return err
+		}
+		return os.Remove(path)
+	}
+	if info, err := os.Stat(path); err != nil || !info.IsDir() && !info.Mode().IsRegular() {
+		return nil // closing a pipe would end its reader's input
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return file.Close()
+}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -149,6 +151,15 @@ func (s *Shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int
 		panic(fmt.Sprintf("unreachable: cannot parse the plan of a run: %v", err))
 	}
 	return first, s.Failing
+}
+
+// Beats reports whether s has a smaller plan than another search of the same seed and failure: fewer steps, or else fewer settings.
+func (s *Shrinking) Beats(other *Shrinking) bool {
+	size := func(p *sim.Plan) []int {
+		steps, faults := p.Size()
+		return []int{steps + faults, strings.Count(p.ShortText(""), "\n")}
+	}
+	return s.class == other.class && s.Best.Seed == other.Best.Seed && slices.Compare(size(&s.Failing.Plan), size(&other.Failing.Plan)) < 0
 }
 
 // Size says how much is left.

@@ -27,6 +27,8 @@ type summary struct {
 	Seeds    int           `json:"seeds"`
 	Passed   int           `json:"passed"`
 	Failed   int           `json:"failed"`
+	// Interrupted means that a signal ended the sweep, so that it covers only the seeds that had finished.
+	Interrupted bool `json:"interrupted"`
 	// Again and OtherStore count the seeds that were run again.
 	Again      int `json:"again"`
 	OtherStore int `json:"otherStore"`
@@ -71,7 +73,7 @@ type summaryProbe struct {
 func (s *sweeping) summary() *summary {
 	t, took := &s.total, s.now().Sub(s.began)
 	sum := &summary{
-		Commit: commit(), Go: runtime.Version(), Profiles: s.profiles, Start: s.start,
+		Commit: commit(), Go: runtime.Version(), Profiles: s.profiles, Start: s.start, Interrupted: s.interrupted,
 		Seeds: t.seeds, Passed: t.seeds - len(t.failed), Failed: len(t.failed), Again: t.again, OtherStore: t.otherStore,
 		Operations: t.operations, Commands: t.commands, Events: t.events,
 		Virtual: t.virtual.Round(time.Second).String(), Took: took.Round(time.Second).String(),
@@ -137,13 +139,13 @@ func (s *summary) printProbes(out io.Writer) {
 	s.printOverlaps(out)
 }
 
-// print prints the failures and totals.
+// print prints the excuses, failures and totals. The failures come late, so that they stay on the screen.
 func (s *summary) print(out io.Writer) {
+	s.printExcuses(out)
 	if len(s.Unknown) > 0 {
 		fmt.Fprintf(out, "%d seeds had inconclusive searches:\n  %s\n", len(s.Unknown), strings.Join(s.Unknown, "\n  "))
 	}
 	s.printGroups(out)
-	s.printExcuses(out)
 	reached, faults := 0, 0
 	for _, p := range s.Probes {
 		reached += min(p.Runs, 1)

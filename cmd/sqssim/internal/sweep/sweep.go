@@ -39,6 +39,8 @@ type sweeping struct {
 	end      context.CancelFunc
 	total    tally
 	progress runner.Progress
+
+	interrupted bool
 }
 
 // Run runs many seeds, and a sample of them again.
@@ -57,6 +59,14 @@ func Run(args []string) (bool, error) {
 	if err := finish(); err != nil {
 		return false, err
 	}
+	for _, output := range [][2]string{{"--summary", *file}, {"--hashes", *hashes}} {
+		if output[1] == "" {
+			continue
+		}
+		if err := runner.CheckWritable(output[1]); err != nil {
+			return false, fmt.Errorf("%s needs a writable file: %w", output[0], err)
+		}
+	}
 	var err error
 	if s.program, err = os.Executable(); err != nil {
 		return false, err
@@ -71,7 +81,7 @@ func Run(args []string) (bool, error) {
 		}
 	})
 	s.progress.End()
-	if interrupted.Err() != nil {
+	if s.interrupted {
 		fmt.Println("interrupted: the results cover only the seeds that finished")
 	}
 	if *hashes != "" {
@@ -153,6 +163,7 @@ func (s *sweeping) run(ctx context.Context, newKind func()) {
 			s.end()
 		}
 	}
+	s.interrupted = ctx.Err() != nil
 	newKind()
 }
 

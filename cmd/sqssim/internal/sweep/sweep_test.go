@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -176,5 +177,40 @@ func TestFirstSeed(t *testing.T) {
 	a, b := firstSeed("2026-11-25"), firstSeed("2026-11-26")
 	if a == b || a>>40 != 0 || b>>40 != 0 || a < 1<<20 {
 		t.Errorf("two days begin at %d and %d", a, b)
+	}
+}
+
+func TestAnUnwritableFileIsReportedBeforeTheSweep(t *testing.T) {
+	for _, flag := range []string{"--summary", "--hashes"} {
+		for _, file := range []string{t.TempDir(), filepath.Join(os.Args[0], "below-a-file")} {
+			_, err := Run([]string{"--count", "1", "--profiles", "lite", flag, file})
+			if err == nil || !strings.Contains(err.Error(), flag+" needs a writable file") {
+				t.Errorf("%s %s: got %v", flag, file, err)
+			}
+		}
+	}
+}
+
+func TestTheSummarySaysWhetherTheSweepWasInterrupted(t *testing.T) {
+	t.Setenv(dyingSeeds, "1")
+	ctx, interrupt := context.WithCancel(context.Background())
+	defer interrupt()
+	for _, want := range []string{`"interrupted":false`, `"interrupted":true`} {
+		s := newSweep(t, 1, sim.Lite)
+		var last []byte
+		s.run(ctx, func() { last, _ = json.Marshal(s.summary()) })
+		if !strings.Contains(string(last), want) {
+			t.Errorf("want %s in %.200s", want, last)
+		}
+		interrupt()
+	}
+}
+
+func TestFailuresArePrintedJustBeforeTheTotals(t *testing.T) {
+	s := summary{Operations: 1, Excuses: []summaryExcuse{{Name: "no quorum", Covered: 1}}, Failures: []summaryFailure{{Kind: "hung"}}}
+	var out strings.Builder
+	s.print(&out)
+	if !regexp.MustCompile(`(?s)no quorum.*cause 1 of 1.*\nseeds: `).MatchString(out.String()) {
+		t.Errorf("want excuses, failures and totals, got\n%s", &out)
 	}
 }
