@@ -318,6 +318,10 @@ func (a *availability) commandMayFail(c commandOutcome) bool {
 	if c.since < c.at.startedAt+settling || c.since < c.possible+settling && w.causes.mayHaveOldFormat() {
 		return true
 	}
+	// An import waits for a frozen queue like any request, and its own messages may have outpaced the copy.
+	if c.name == "sqsd import" && w.splits.cutovers.wasFrozen("", inquiry{from: w.Now() - w.plan.cluster.callTimeout, to: w.Now()}) {
+		return true
+	}
 	w.causes.update()
 	q := inquiry{from: c.since, to: w.Now(), entry: c.at, delay: true}
 	return w.causes.hindersCommand(c.name, c.since) || slices.ContainsFunc(w.groups(), func(g int) bool { return w.causes.find(g, q) != "" })

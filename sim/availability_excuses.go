@@ -125,7 +125,7 @@ func init() {
 		{ExcuseFaultDelay, faultDelay((*availability).mayBeDelayed), Band{7, 26}, Band{0, 1.5}, "that of the fault, cutover or leader change"},
 		{ExcuseEarlyLoad, earlyRequest((*availability).precedesUpgrade), Band{0, 0.6}, Band{0, 0.6}, "15 s after a fault"},
 		{ExcuseCommand, commandFault((*availability).commandMayFail), Band{0.05, 1.5}, Band{0, 1.5},
-			"5 s after a start, or a fault in any group"},
+			"5 s after a start, a fault in any group, or for an import a long cutover"},
 
 		{ExcuseLostRelease, missingRelease.wasPrevented, rare, rare, "a fault, exit or snapshot within a call timeout of the receive"},
 		{ExcuseAmbiguousRetry, missedRetry.isAmbiguous, rare, rare, "one call, whose attempts were reordered or already stored twice"},
