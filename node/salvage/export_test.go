@@ -168,6 +168,15 @@ func TestExportRunsNoFurtherExpiryStep(t *testing.T) {
 
 // The stores do not count their gaps, and each has lost another message of the first chunk.
 func TestExportMergesCorruptPartsOfIngestedQueue(t *testing.T) {
+	t.Run("the log ends with the ingest", func(t *testing.T) { exportCorruptIngest(t, func(*workload) {}) })
+	t.Run("a receive reads the lost records", func(t *testing.T) {
+		exportCorruptIngest(t, func(w *workload) {
+			do(t, w.r, &wire.ReceiveMessageRequest{QueueRef: refTo("q"), MaxNumberOfMessages: wire.Int(10), WaitTimeSeconds: wire.Int(0)})
+		})
+	})
+}
+
+func exportCorruptIngest(t *testing.T, afterwards func(*workload)) {
 	config := singleNodeConfig()
 	parent, err := queue.Open(store.NewState(newStore(), 0, 1), config.Machine(nil))
 	if err != nil {
@@ -190,7 +199,10 @@ func TestExportMergesCorruptPartsOfIngestedQueue(t *testing.T) {
 		w.upgradeFormat()
 		ingest(w)
 		ingest(w)
-	}, func(_, value string) bool { return strings.HasSuffix(value, "first") }, ingest)
+	}, func(_, value string) bool { return strings.HasSuffix(value, "first") }, func(w *workload) {
+		ingest(w)
+		afterwards(w)
+	})
 	a, b := Copy{Log: log, State: copyWithout(t, corrupt.Reader, "first")}, Copy{Log: log, State: copyWithout(t, corrupt.Reader, "second")}
 	wantBodies(t, export(t, a, b), "first", "second", "third")
 }

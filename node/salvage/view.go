@@ -88,8 +88,8 @@ func (r *replica) checkpoint() (generation uint64, applied store.Applied, err er
 // load repairs a checkpoint in memory, and applies the entries of h that follow it.
 func (r *replica) load(state disk.Reader, generation uint64, h history, applied uint64) (*view, error) {
 	v, err := r.loadWithLosses(state, generation, h, applied)
-	// A partly ingested queue has no counters yet, so the loss of its keys shows only once it is complete.
-	if err == nil && v.wasIngesting && !v.isLossy() && v.machine.Check() != nil {
+	// A partly ingested queue has no counters yet, so the loss of its keys shows only once it is complete, or fails a later command.
+	if v != nil && v.wasIngesting && !v.isLossy() && !isFatal(err) && (err != nil || v.machine.Check() != nil) {
 		return r.loadWithLosses(state, generation, h, applied, queue.Corruption{Lost: queue.Unknown})
 	}
 	return v, err
