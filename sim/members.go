@@ -201,7 +201,7 @@ func replayRemovals(f *faults, on *events) {
 		}
 	})
 	on.MembersChanged.Subscribe(func(e event.Members) {
-		if w.Now() >= f.staleUntil {
+		if w.Now() >= f.staleUntil || w.seen.Registry.Latest.Version == 0 { // only a controller sends these, and it needs a registry
 			return
 		}
 		for _, change := range requests[e.Shard] {
