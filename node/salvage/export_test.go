@@ -168,15 +168,16 @@ func TestExportRunsNoFurtherExpiryStep(t *testing.T) {
 
 // The stores do not count their gaps, and each has lost another message of the first chunk.
 func TestExportMergesCorruptPartsOfIngestedQueue(t *testing.T) {
-	t.Run("the log ends with the ingest", func(t *testing.T) { exportCorruptIngest(t, func(*workload) {}) })
-	t.Run("a receive reads the lost records", func(t *testing.T) {
-		exportCorruptIngest(t, func(w *workload) {
-			do(t, w.r, &wire.ReceiveMessageRequest{QueueRef: refTo("q"), MaxNumberOfMessages: wire.Int(10), WaitTimeSeconds: wire.Int(0)})
-		})
-	})
+	wantBodies(t, exportCorruptIngest(t, func(*workload) {}), "first", "second", "third")
 }
 
-func exportCorruptIngest(t *testing.T, afterwards func(*workload)) {
+// Dead-lettering reads the lost records. The repaired replay moves two messages, and their queue keeps them too, as it cannot be sure.
+func TestExportMergesIngestedQueueWhoseLossFailsTheReplay(t *testing.T) {
+	wantBodies(t, exportCorruptIngest(t, func(w *workload) { w.receive("q", false) }), "second", "third", "first", "second", "third")
+}
+
+func exportCorruptIngest(t *testing.T, afterwards func(*workload)) backup.Part {
+	const policy = `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:another","maxReceiveCount":1}`
 	config := singleNodeConfig()
 	parent, err := queue.Open(store.NewState(newStore(), 0, 1), config.Machine(nil))
 	if err != nil {
@@ -184,7 +185,9 @@ func exportCorruptIngest(t *testing.T, afterwards func(*workload)) {
 	}
 	parent.Begin(queue.Stamp{Time: 1_000_000, Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)})
 	for _, cmd := range []wire.Request{
-		&wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "first"), sendTo("q", "second"), sendTo("q", "third"),
+		&wire.CreateQueueRequest{QueueName: "q", Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: policy}}},
+		sendTo("q", "first"), sendTo("q", "second"), sendTo("q", "third"),
+		&wire.ReceiveMessageRequest{QueueRef: refTo("q"), MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(0)},
 		&queue.SplitCommand{Shards: 1 << 16, Migrate: true}, &queue.CopyCommand{QueueName: "q"}, &queue.FreezeCommand{},
 	} {
 		parent.Apply(cmd, false)
@@ -197,14 +200,17 @@ func exportCorruptIngest(t *testing.T, afterwards func(*workload)) {
 	}
 	_, _, log, corrupt := corruptAfter(t, func(w *workload) {
 		w.upgradeFormat()
-		ingest(w)
-		ingest(w)
+		for len(chunk.Keys) == 0 || !strings.HasSuffix(chunk.Keys[0].Value, "second") {
+			ingest(w)
+		}
 	}, func(_, value string) bool { return strings.HasSuffix(value, "first") }, func(w *workload) {
-		ingest(w)
+		for !chunk.Last {
+			ingest(w)
+		}
 		afterwards(w)
 	})
 	a, b := Copy{Log: log, State: copyWithout(t, corrupt.Reader, "first")}, Copy{Log: log, State: copyWithout(t, corrupt.Reader, "second")}
-	wantBodies(t, export(t, a, b), "first", "second", "third")
+	return export(t, a, b)
 }
 
 func TestRebuildSetsAsideWhatItsReplayRemoves(t *testing.T) {
