@@ -39,7 +39,7 @@ const (
 	partitionCause    // from at to peer
 	reversePartitionCause
 	clogCause
-	connectionCause // a lost handshake or a refused connection
+	connectionCause // a lost handshake, a refused connection or unknown addresses
 	stutterCause
 	slowCPUCause
 	slowDiskCause
@@ -275,6 +275,7 @@ func (c *causes) seeLink(p, q *process) {
 	see(max(there.CloggedUntil, back.CloggedUntil) > w.Now(), clogCause)
 	see(max(there.SlowUntil, back.SlowUntil) > w.Now(), slowLinkCause)
 	see(c.clocksAreApart(p, q), skewCause)
+	see(p.hasLostTrackOf(q), connectionCause)
 }
 
 // clocksAreApart allows for the error with which a node measures a peer's clock: half a round trip.

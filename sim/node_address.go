@@ -73,6 +73,12 @@ func (p *process) canFind(q *process) bool {
 	return p.knows(q) || q.knows(p)
 }
 
+// hasLostTrackOf reports whether two nodes have both moved, and all that know their new addresses are down.
+func (p *process) hasLostTrackOf(q *process) bool {
+	isBetween := func(other *process) bool { return other.open && other.canFind(p) && other.canFind(q) }
+	return p.moves > 0 && q.moves > 0 && !p.canFind(q) && !slices.ContainsFunc(p.world.processes, isBetween)
+}
+
 // knows reports whether a node has the address of another. A node that joins keeps only the addresses that it has used.
 func (p *process) knows(q *process) bool {
 	return p.metAddresses[q.id-1] == q.address() || !p.world.plan.joins(p.id) && p.toldAddresses[q.id-1] == q.address()
