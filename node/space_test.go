@@ -92,6 +92,22 @@ func TestPromotingTwoLearnersRejectsNoSend(t *testing.T) {
 	}
 }
 
+func TestFollowerForgetsAFullDiskOnceItHasSpace(t *testing.T) {
+	w := newWorld(t, 3)
+	follower, other := w.replicas[1], w.replicas[2]
+	other.SetSpace(SpaceLow)
+	w.run(2 * time.Second)
+	report := &follower.peer(other.cfg.Node).full
+	*report = true // from the time when it led
+	if w.run(5 * time.Second); !*report {
+		t.Error("the report is forgotten while the disk lacks space")
+	}
+	other.SetSpace(SpaceOK)
+	if w.run(5 * time.Second); *report {
+		t.Error("the disk would count as full once it is low again")
+	}
+}
+
 // The leader hears node 3, but node 3 receives no pings.
 func TestPromotionBesideAVoterThatNeverReportsItsSpace(t *testing.T) {
 	w := newWorld(t, 3)
