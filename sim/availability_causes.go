@@ -39,7 +39,7 @@ const (
 	partitionCause    // from at to peer
 	reversePartitionCause
 	clogCause
-	connectionCause // a lost handshake, a refused connection or unknown addresses
+	connectionCause // a lost handshake, a refused connection, unknown addresses or a frame from an ended process
 	stutterCause
 	slowCPUCause
 	slowDiskCause
@@ -301,6 +301,16 @@ func (c *causes) noteFrame(from, to node.NodeID, shard node.ShardID, frame []byt
 		if s := &c.shards[i]; i == int(shard) || concernsAll {
 			s.lost, s.lastNoise = append(s.lost, lost), until
 		}
+	}
+}
+
+// lateFrame is the delay from which a frame may outlive its sender's failover.
+const lateFrame = 500 * time.Millisecond
+
+// noteLateFrame records a raft message from a process that has ended. A late duplicate of a heartbeat postpones the election.
+func (c *causes) noteLateFrame(from *process, boot uint64, to *process, frame []byte) {
+	if (!from.alive || from.boot != boot) && node.RaftPayload(frame) != nil && !c.world.plan.faultFree {
+		c.note(from, to, connectionCause)
 	}
 }
 

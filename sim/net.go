@@ -58,8 +58,11 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 		return
 	}
 	w.follow.Left(frame)
-	id := target.marker.Node
+	id, sentAt := target.marker.Node, w.Now()
 	deliver := func() {
+		if w.Now()-sentAt > lateFrame {
+			w.causes.noteLateFrame(w.machine(from), boot, target, frame)
+		}
 		if target.marker.Node == id { // the connection was to that node
 			if w.follow != nil && target.accepts(from, boot) != 0 {
 				w.follow.Arrived(frame)
