@@ -28,6 +28,9 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 	}
 	links := moveLinks(log)
 	if !g.haveMoved() && !emptiesTarget(log, links) {
+		for _, link := range links { // a message that only the replay moves shifts the target's later messages, whose deletes then miss
+			l.mayRestore[link[1]] = l.mayRestore[link[1]] || diverged[link[0]]
+		}
 		return l
 	}
 	// A receive in a diverged queue may move other messages than it did originally, and the log identifies moves only by number.
