@@ -77,7 +77,7 @@ func TestPagesOfClusterFailures(t *testing.T) {
 	t.Run("a stall shows the last changes, however old", func(t *testing.T) {
 		page := pageOf(t, model.NewViolation(model.ByFinalCheck, model.Live, "", "", "%v is stuck", model.Shard(2)))
 		wantTexts(t, page.Facts, "When "+since(report.Virtual), "shard 2, led by n")
-		wantTexts(t, page.Cluster, "n5 (ID 4) up since 10.000 s ready", "split complete")
+		wantTexts(t, page.Cluster, "n5 (ID 4) in zone b up since 10.000 s ready", "split complete")
 		wantTexts(t, page.Background, "phase ")
 	})
 	t.Run("an acknowledged command shows at its subject", func(t *testing.T) {
