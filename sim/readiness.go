@@ -11,6 +11,7 @@ import (
 	"sqsd/node"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 )
 
 // The load balancer follows /health/ready as docs/deploy/haproxy.cfg does. It reaches every machine, whatever the partitions between them.
@@ -36,7 +37,8 @@ const (
 // balancer is the load balancer.
 type balancer struct {
 	world   *World
-	servers []server // by machine
+	servers []server      // by machine
+	chunkAt time.Duration // when a replica last stored a part of a snapshot
 }
 
 // server is what the load balancer knows of a node.
@@ -46,7 +48,9 @@ type server struct {
 }
 
 func newBalancer(w *World) *balancer {
-	return &balancer{world: w, servers: make([]server, w.plan.cluster.nodes+w.plan.cluster.spares)}
+	b := &balancer{world: w, servers: make([]server, w.plan.cluster.nodes+w.plan.cluster.spares)}
+	w.on.SnapshotWriting.Subscribe(func(event.Replica) { b.chunkAt = w.Now() })
+	return b
 }
 
 func (b *balancer) start() {
@@ -156,13 +160,13 @@ func (b *balancer) note(p *process, err error) time.Duration {
 	return checkEvery
 }
 
-// awaitReady waits until all nodes are ready.
+// awaitReady waits until all nodes are ready. A snapshot in tiny chunks may postpone that, up to the limit of any catch-up.
 func (b *balancer) awaitReady() {
 	w := b.world
-	for end := w.Now() + recoveryTime; !b.allReady(); w.Until(w.Now()+100*time.Millisecond, nil) {
-		if w.Now() > end {
+	for start := w.Now(); !b.allReady(); w.Until(w.Now()+100*time.Millisecond, nil) {
+		if w.Now() > min(max(start+recoveryTime, b.chunkAt+settling), start+catchingUp) {
 			p := w.cluster()[slices.IndexFunc(w.cluster(), func(p *process) bool { return !p.wasReady || !b.isUp(p) })]
-			engine.Violate(model.Live, "", "node %d is not ready %v after all faults ended", p.id, recoveryTime)
+			engine.Violate(model.Live, "", "node %d is not ready %v after all faults ended", p.id, (w.Now() - start).Round(time.Second))
 		}
 	}
 }
