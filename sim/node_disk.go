@@ -72,12 +72,15 @@ func (s *stateStore) Get(key []byte) ([]byte, error) {
 }
 
 func (s *stateStore) Apply(b *disk.Batch) error {
-	saves := false
+	saves, sets := false, false
 	b.Each(func(kind disk.OpKind, key, _ []byte) {
+		sets = sets || kind == disk.OpSet
 		saves = saves || kind == disk.OpSet && bytes.HasPrefix(key, s.generation)
 	})
 	if p := s.process; saves {
 		p.world.on.StateSaved.Publish(event.StateWrite{Replica: p.replica(s.shard), Writes: b.Len()})
+	} else if sets {
+		p.world.on.SnapshotChunk.Publish(p.replica(s.shard))
 	}
 	return s.Store.Apply(b)
 }

@@ -49,7 +49,7 @@ type server struct {
 
 func newBalancer(w *World) *balancer {
 	b := &balancer{world: w, servers: make([]server, w.plan.cluster.nodes+w.plan.cluster.spares)}
-	w.on.SnapshotWriting.Subscribe(func(event.Replica) { b.chunkAt = w.Now() })
+	w.on.SnapshotChunk.Subscribe(func(event.Replica) { b.chunkAt = w.Now() })
 	return b
 }
 

@@ -34,6 +34,7 @@ type Bus struct {
 	Applied           Feed[Command]
 	CallbacksRan      Feed[Callbacks]
 	StateSaved        Feed[StateWrite]
+	SnapshotChunk     Feed[Replica] // a replica stores a chunk of an incoming snapshot
 	SnapshotWriting   Feed[Replica] // a replica syncs a part of an incoming snapshot
 	SnapshotInstalled Feed[Snapshot]
 	Viewed            Feed[View]
