@@ -192,6 +192,10 @@ func checkQuorumIsLost(w *World, survivor *process, shard node.ShardID) {
 		return !w.seen.Members.Of[shard].IsVoter(id) && w.byNode(id).durableLog(shard).Last() == 0
 	}
 	isLost := func(id node.NodeID) bool { return !w.isCurrent(id) || w.byNode(id).isAbandoned() || hasLeft(id) }
+	committed := w.seen.Members.Of[shard].Voters // an election by the former voters would only reveal these
+	if len(slices.DeleteFunc(slices.Clone(committed), isLost)) < check.Quorum(len(committed)) {
+		return
+	}
 	if left := slices.DeleteFunc(slices.Clone(voters), isLost); len(left) >= check.Quorum(len(voters)) {
 		engine.Violate(model.Durable, "", "%v was recovered, although its voters %v of %v are not lost", model.Shard(shard), left, voters)
 	}
