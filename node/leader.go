@@ -266,7 +266,11 @@ func (r *Replica) successor() (found NodeID) {
 }
 
 // canLead reports whether a voter is live, has nearly caught up, has a clock within MaxSkew of the median, and has not just declined.
+// One that is being removed could only campaign in vain.
 func (r *Replica) canLead(p NodeID) bool {
+	if c := r.changes.pending; c != nil && c.removes == p {
+		return false
+	}
 	return r.caughtUp(p) && r.clockNear(p) && !r.env.Clocks.Clock(p).exited && r.clock.ticks >= r.peer(p).eligibleAt
 }
 

@@ -86,6 +86,7 @@ type requestedChange struct {
 type pendingChange struct {
 	done    func(error)
 	applied bool
+	removes NodeID // 0 unless it is a removal
 }
 
 // ChangeMembers requests a membership change. Only the leader makes changes, one at a time. A later Advance calls done exactly once: with
@@ -220,6 +221,9 @@ func (r *Replica) proposeChange(kind raftpb.ConfChangeType, id NodeID, by string
 		return ErrBusy // a leadership transfer is in progress, or too much of the log is uncommitted
 	}
 	r.changes.pending = &pendingChange{done: done}
+	if kind == raftpb.ConfChangeRemoveNode {
+		r.changes.pending.removes = id
+	}
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 	"testing"
+	"time"
 
 	"sqsd/node/codec"
 	"sqsd/node/disk/pebbledisk"
@@ -16,6 +17,17 @@ func (r *Replica) change(kind MemberChangeKind, id MemberID) (err error, done bo
 	r.Advance()
 	r.Advance() // process the completed sync
 	return err, done
+}
+
+func TestLeadershipIsNotOfferedToAVoterThatIsBeingRemoved(t *testing.T) {
+	w := newWorld(t, 3)
+	w.run(2 * time.Second)
+	leader := w.leader()
+	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
+	leader.change(RemoveMember, 2)
+	if leader.canLead(2) || !leader.canLead(3) {
+		t.Errorf("node 2 can lead: %t, node 3: %t; want only node 3", leader.canLead(2), leader.canLead(3))
+	}
 }
 
 func TestMemberChangeValidation(t *testing.T) {
