@@ -21,7 +21,7 @@ func explainRun(args []string) (bool, error) {
 	from.flagsFor(flags)
 	budget := flags.Duration("budget", time.Minute, "time limit for shrinking; 0 explains the run unshrunk")
 	workers := flags.Int("workers", runtime.NumCPU(), "number of parallel runs while shrinking")
-	out := flags.String("out", "", "write the page to this `file` (default out/seed-N.html, or out/NAME.run.html for NAME.plan)")
+	out := flags.String("out", "", "write the page to this `file` (default out/seed-N.html)")
 	command := flags.String("command", "", "replay `command` to show on the page (default: sqssim replay for this run)")
 	if err := from.parse(flags, args); err != nil {
 		return false, err
@@ -39,7 +39,7 @@ func explainRun(args []string) (bool, error) {
 		return true, nil
 	}
 	if *out == "" {
-		*out = filepath.Join("out", from.stem()+".html")
+		*out = filepath.Join("out", stem(report.Plan.Seed)+".html")
 	}
 	if err := runner.CheckWritable(*out); err != nil {
 		return false, fmt.Errorf("--out needs a writable file: %w", err)

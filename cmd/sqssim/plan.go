@@ -85,18 +85,8 @@ func withSuggestion(err error) string {
 	return err.Error()
 }
 
-// stem returns the name of the files about a run, without an extension. A plan's differ from its seed's, and from the plan file itself.
-func (s *source) stem() string {
-	if s.file != "" {
-		return strings.TrimSuffix(filepath.Base(s.file), ".plan") + ".run"
-	}
-	return fmt.Sprintf("seed-%d", s.seed)
-}
-
-// shrunkName returns the name of the shrunk plan. Shrinking that plan again keeps the name.
-func (s *source) shrunkName() string {
-	return strings.TrimSuffix(strings.TrimSuffix(s.stem(), ".run"), ".min") + ".min.plan"
-}
+// stem returns the name of the files about a run, without an extension. Scripts rely on it for plan files too.
+func stem(seed uint64) string { return fmt.Sprintf("seed-%d", seed) }
 
 // replay is what a person types to see the run again.
 func (s *source) replay(j runner.Job) string {

@@ -105,7 +105,7 @@ func TestPagesNameTheStoreOfTheirRun(t *testing.T) {
 			}
 		}
 		again := "go run ./cmd/sqssim replay --plan "
-		holds(t, filepath.Join(dir, "failing.run.html"), again+plan+c.flag+"<")
+		holds(t, filepath.Join(dir, "seed-2.html"), again+plan+c.flag+"<")
 		holds(t, page, again+plan+c.flag+"<", again+filepath.Join(dir, c.store+".min.plan")+c.flag+"<")
 	}
 }

@@ -60,7 +60,7 @@ func replay(args []string) (bool, error) {
 			return report.Violation == nil, err
 		}
 	}
-	stem := filepath.Join(*out, from.stem())
+	stem := filepath.Join(*out, stem(report.Plan.Seed))
 	if report.Violation == nil {
 		if !*trace {
 			return true, nil

@@ -37,11 +37,8 @@ func TestReplayOfAFailureWritesAllThatTheGuideNames(t *testing.T) {
 		t.Fatalf("%v, %v", ok, err)
 	}
 	for _, what := range []string{".html", ".trace", ".plan", ".history.jsonl"} {
-		if info, err := os.Stat(filepath.Join(dir, "seed-2.min.run"+what)); err != nil || info.Size() == 0 {
-			t.Errorf("seed-2.min.run%s: %v", what, err)
-		}
-		if _, err := os.Stat(filepath.Join(dir, "seed-2"+what)); err == nil {
-			t.Errorf("the replay of a plan has written the seed's file seed-2%s", what)
+		if info, err := os.Stat(filepath.Join(dir, "seed-2"+what)); err != nil || info.Size() == 0 {
+			t.Errorf("seed-2%s: %v", what, err)
 		}
 	}
 }
@@ -64,7 +61,8 @@ func TestThePlanInTheManualRunsCompletely(t *testing.T) {
 	if strings.Contains(out, "did not run") {
 		t.Error(out)
 	}
-	holds(t, "out/a.run.trace", "fault crash n1", "admin add-shards")
+	traces, _ := filepath.Glob("out/seed-*.trace") // the pattern is valid
+	holds(t, strings.Join(traces, ""), "fault crash n1", "admin add-shards")
 }
 
 func TestReplayNamesTheStepsThatDidNotRun(t *testing.T) {

@@ -25,7 +25,7 @@ func shrinkRun(args []string) error {
 	from.flagsFor(flags)
 	budget := flags.Duration("budget", time.Minute, "time limit; when it expires, or on an interrupt, the smallest plan so far is written")
 	workers := flags.Int("workers", runtime.NumCPU(), "number of parallel runs")
-	out := flags.String("out", "", "write the plan to this `file` (default out/seed-N.min.plan, or out/NAME.min.plan for NAME.plan)")
+	out := flags.String("out", "", "write the plan to this `file` (default out/seed-N.min.plan)")
 	if err := from.parse(flags, args); err != nil {
 		return err
 	}
@@ -34,7 +34,11 @@ func shrinkRun(args []string) error {
 		return err
 	}
 	if *out == "" {
-		*out = filepath.Join("out", from.shrunkName())
+		plan, err := j.LoadPlan()
+		if err != nil {
+			return err
+		}
+		*out = filepath.Join("out", stem(plan.Seed)+".min.plan")
 	}
 	began := time.Now()
 	s, saved, err := shrinkToFile(j, *workers, *budget, *out)
