@@ -122,14 +122,9 @@ func New(health Health, gate *startup.Gate, logger *slog.Logger) *Server {
 		}),
 		started: time.Now(),
 		shared:  http.NewServeMux(), all: http.NewServeMux(), scrape: http.NewServeMux(),
-		http: NewHTTPServer(logger), metricsHTTP: NewHTTPServer(logger),
+		http: NewHTTPServer(logger),
 	}
-	o.metricsHTTP.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		conn := limit.From(r.Context())
-		conn.Hold() // a scrape may outlast MetricsGrace
-		defer conn.Release(true)
-		o.route(o.scrape, w, r)
-	})
+	o.metricsHTTP = newMetricsServer(logger, func(w http.ResponseWriter, r *http.Request) { o.route(o.scrape, w, r) })
 	o.registerHealth(health)
 	o.all.Handle("/", o.shared)
 	all := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { o.route(o.all, w, r) })
@@ -152,6 +147,18 @@ func NewHTTPServer(logger *slog.Logger) *http.Server {
 		MaxHeaderBytes: maxHeaderBytes,
 		ErrorLog:       limit.ErrorLog(logger),
 	}
+}
+
+// newMetricsServer returns a server for a listener with [MetricsGrace].
+func newMetricsServer(logger *slog.Logger, handle http.HandlerFunc) *http.Server {
+	server := NewHTTPServer(logger)
+	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		conn := limit.From(r.Context())
+		conn.Hold() // a scrape may outlast MetricsGrace
+		defer conn.Release(true)
+		handle(w, r)
+	})
+	return server
 }
 
 // RejectAPIRequests tells SQS and SNS clients, in their own protocol, that they use the wrong port.

@@ -32,14 +32,14 @@ func ownsProcess(cmd *cobra.Command) bool { return cmd.ErrOrStderr() == os.Stder
 func textLogger(w io.Writer) *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }
 
 // reloadOnHangup makes SIGHUP reload the files that are watched with the returned context. The handler stays until the process exits, so
-// that a signal during a shutdown does not kill it.
-func reloadOnHangup(ctx context.Context, logger *slog.Logger) context.Context {
+// that a signal during a shutdown does not kill it. scope tells the log which files those are.
+func reloadOnHangup(ctx context.Context, logger *slog.Logger, scope string) context.Context {
 	ctx, watched := reload.WithGroup(ctx)
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	go func() {
 		for range hangups {
-			logger.Info("SIGHUP: reloading any certificates, credentials and encryption keys; changes to --config and --queues need a restart")
+			logger.Info("SIGHUP: reloading " + scope)
 			watched.Reload()
 		}
 	}()

@@ -25,9 +25,11 @@ import (
 
 type workerFlags struct {
 	worker.Config
+	service        serviceFlags
 	lambda         worker.Lambda
 	lambdaURL, url string
 	contentType    string
+	success        worker.Statuses
 	retryAfter     time.Duration
 }
 
@@ -43,10 +45,14 @@ nothing while the target is down, and finishes its calls on SIGTERM or Ctrl+C.
 The server and the credentials are chosen as for sqsd queue, but the worker never uses the admin socket. The consumer
 policy is sufficient.`,
 		Example: "  sqsd worker jobs --lambda http://127.0.0.1:9000 --report-batch-item-failures\n" +
-			"  sqsd worker jobs --url http://127.0.0.1:8000/jobs --concurrency 8",
+			"  sqsd worker jobs --url http://127.0.0.1:8000/jobs --concurrency 8\n" +
+			"  sqsd worker jobs --url https://example.org/jobs --success-status 200-299 --header-file jobs.headers",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: s.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runService(cmd, textLogger, func(logs *logbuffer.Buffer) error {
+			return runService(cmd, f.service.log.Logger, func(logs *logbuffer.Buffer) error {
+				if ownsProcess(cmd) {
+					cmd.SetContext(reloadOnHangup(cmd.Context(), logs.Logger, "any watched files; changes to flags need a restart"))
+				}
 				cmd.SetErr(logs)
 				f.Logger = logs.Logger
 				return s.runWorker(cmd, args, &f)
@@ -62,16 +68,21 @@ policy is sufficient.`,
 		"with --lambda: accept a response without a body, as serverless-offline sends")
 	flags.StringVar(&f.url, "url", "", "`URL` to post each message to")
 	flags.StringVar(&f.contentType, "content-type", "application/json", "with --url: media `type` of the bodies")
+	flags.Var(&f.success, "success-status", "with --url: HTTP `statuses` that delete a message, such as 200-299,404")
 	flags.IntVar(&f.Concurrency, "concurrency", 1, "`number` of concurrent calls")
 	durationVar(flags, &f.Timeout, "timeout", worker.DefaultTimeout, "time limit of a call")
 	durationVar(flags, &f.retryAfter, "retry-after", 0, "delay before a failed message is retried (default: the queue's visibility timeout)")
+	f.service.add(flags)
 	s.endpointFlag(flags)
 	s.caFlag(flags)
 	return cmd
 }
 
-func (s *session) runWorker(cmd *cobra.Command, args []string, f *workerFlags) error {
+func (s *session) runWorker(cmd *cobra.Command, args []string, f *workerFlags) (err error) {
 	if err := cmp.Or(checkText(cmd, args), f.checkLimits(), f.chooseTarget(cmd.Flags())); err != nil {
+		return seeHelp(cmd, err)
+	}
+	if f.Headers, err = f.service.watchHeaders(cmd.Context(), f.Logger); err != nil {
 		return seeHelp(cmd, err)
 	}
 	if err := s.openFor(cmd, args); err != nil {
@@ -82,6 +93,13 @@ func (s *session) runWorker(cmd *cobra.Command, args []string, f *workerFlags) e
 	}
 	f.SQS, f.QueueURL = withConnections(s.sqs, f.Concurrency), *s.queueURL(args[0])
 	f.Explain, f.Dial = s.explain, (&dial.Dialer{Timeout: worker.ConnectTimeout}).DialContext
+	f.Metrics = worker.NewMetrics(f.Concurrency)
+	stopMetrics, err := f.service.serveMetrics(args[0], f.Metrics, f.Logger)
+	if err != nil {
+		return err
+	}
+	defer stopMetrics()
+	defer notifySystemd(cmd.Context(), f.Timeout+settleMargin, f.Logger)()
 	return s.explain(worker.Run(cmd.Context(), f.Config))
 }
 
@@ -112,6 +130,8 @@ func (f *workerFlags) chooseTarget(flags *pflag.FlagSet) (err error) {
 		return errors.New("pass either --lambda URL or --url URL")
 	case f.url == "" && flags.Changed("content-type"):
 		return errors.New("--content-type requires --url: an event is always JSON")
+	case f.url == "" && flags.Changed("success-status"):
+		return errors.New("--success-status requires --url: the Invoke API reports success only with 200")
 	case f.url == "":
 		f.Protocol = f.lambda
 		if f.Target, err = parseTarget("--lambda", f.lambdaURL); err == nil && strings.Trim(f.Target.Path, "/") == "" {
@@ -123,7 +143,7 @@ func (f *workerFlags) chooseTarget(flags *pflag.FlagSet) (err error) {
 	case strings.Contains(f.url, "/2015-03-31/functions/"):
 		return errors.New("--url is Lambda's Invoke API, which responds with 200 even if the function fails: use --lambda")
 	}
-	f.Protocol, f.BatchSize = worker.Beanstalk{ContentType: f.contentType, Logger: f.Logger}, 1
+	f.Protocol, f.BatchSize = worker.Beanstalk{ContentType: f.contentType, Success: f.success, Logger: f.Logger}, 1
 	f.Target, err = parseTarget("--url", f.url)
 	return err
 }

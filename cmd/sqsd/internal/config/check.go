@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -43,11 +44,17 @@ func (s *Settings) check() error {
 	return s.checkTest()
 }
 
+// CheckListen validates the address of an optional listener.
+func CheckListen(setting, address string) error {
+	if _, err := splitAddress(address); err != nil && address != "" {
+		return fmt.Errorf("%s %q: %w", setting, address, err)
+	}
+	return nil
+}
+
 func (s *Settings) checkListen() error {
-	for _, a := range []struct{ setting, address string }{{"--admin-listen", s.AdminListen}, {"--metrics-listen", s.MetricsListen}} {
-		if _, err := splitAddress(a.address); err != nil && a.address != "" {
-			return fmt.Errorf("%s %q: %w", a.setting, a.address, err)
-		}
+	if err := cmp.Or(CheckListen("--admin-listen", s.AdminListen), CheckListen("--metrics-listen", s.MetricsListen)); err != nil {
+		return err
 	}
 	if (s.TLSCert == "") != (s.TLSKey == "") {
 		return errors.New("--tls-cert and --tls-key must be used together: set both, or neither for plain HTTP")

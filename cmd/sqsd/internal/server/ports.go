@@ -126,7 +126,7 @@ func (v *Server) openAdminPort(wait time.Duration) error {
 	port, err := listenWithin(wait, "--admin-listen", cmp.Or(v.cfg.AdminListen, DefaultAdminListen))
 	for _, next := range nextAdminListen {
 		if err != nil && v.cfg.AdminListen == "" {
-			port, err = listen("--admin-listen", next)
+			port, err = Listen("--admin-listen", next)
 		}
 	}
 	switch {
@@ -165,7 +165,8 @@ func (v *Server) closePorts() (err error) {
 	return err
 }
 
-func listen(setting, address string) (net.Listener, error) { return listenWithin(0, setting, address) }
+// Listen opens the listener of a setting. Its errors name the setting and the remedy.
+func Listen(setting, address string) (net.Listener, error) { return listenWithin(0, setting, address) }
 
 // listenWithin opens a listener. If the port is in use, it retries for the given time.
 func listenWithin(wait time.Duration, setting, address string) (net.Listener, error) {

@@ -83,17 +83,17 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 		ControlPath: testserver.ControlPath, Control: control, Console: mounted,
 		Flow: cfg.newFlow(logger),
 	})
-	if v.listener, err = listen("--listen", cfg.Listen); err != nil {
+	if v.listener, err = Listen("--listen", cfg.Listen); err != nil {
 		return nil, err
 	}
 	v.url = scheme + localAddress(v.listener)
 	logTriggers(logger, file, v.url)
 	if cfg.AdminListen != "" {
-		if v.adminPort, err = listen("--admin-listen", cfg.AdminListen); err != nil {
+		if v.adminPort, err = Listen("--admin-listen", cfg.AdminListen); err != nil {
 			return nil, err
 		}
 	} else if strings.HasSuffix(v.url, ":9324") { // where the CLI looks for it; other test servers must leave the port to regular ones
-		v.adminPort, _ = listen("--admin-listen", DefaultAdminListen)
+		v.adminPort, _ = Listen("--admin-listen", DefaultAdminListen)
 	}
 	if cfg.URLFile != "" {
 		file, text := outfile.File{Name: cfg.URLFile, Stdout: os.Stdout}, v.url

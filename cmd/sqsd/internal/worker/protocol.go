@@ -37,14 +37,15 @@ type response struct {
 	status int
 	header http.Header
 	body   []byte
+	sent   Headers // of the request
 }
 
 func (r *response) asError() error {
 	status := fmt.Sprintf("HTTP status %d", r.status)
-	if r.status != http.StatusOK && r.status < http.StatusBadRequest {
-		status += " (only 200 is a success)"
+	if r.status < http.StatusBadRequest {
+		status += " (with --url, --success-status can accept it)"
 	}
-	return errors.New(strings.TrimSuffix(fmt.Sprintf("%s: %.200s", status, bytes.TrimSpace(r.body)), ": "))
+	return errors.New(strings.TrimSuffix(status+": "+r.sent.quote(string(r.body)), ": "))
 }
 
 // isUnavailable reports whether the status is that of a server that is overloaded or starting, or of a proxy that cannot reach it.
@@ -78,7 +79,7 @@ func (l Lambda) results(batch []wire.Message, r *response) lambda.Results {
 	case isEmpty && !l.AllowEmptyResponse: // the emulator can respond like this if it is stopped during a call
 		err = errEmptyResponse
 	case !isEmpty && !json.Valid(r.body): // the emulator reports a timeout as 200 with plain text
-		err = fmt.Errorf("the response is not JSON: %.200s", r.body)
+		err = fmt.Errorf("the response is not JSON: %s", r.sent.quote(string(r.body)))
 	case l.ReportBatchItemFailures:
 		return lambda.BatchResults(batch, r.body)
 	case lambda.IsBatchResponse(r.body) && cmp.Or(lambda.BatchResults(batch, r.body)...) != nil:
@@ -100,12 +101,13 @@ func functionError(r *response) error {
 	if parts == nil && r.header.Values("X-Amz-Function-Error") == nil {
 		return nil
 	}
-	return fmt.Errorf("function error: %.200s", cmp.Or(strings.Join(parts, ": "), string(r.body)))
+	return fmt.Errorf("function error: %s", r.sent.quote(cmp.Or(strings.Join(parts, ": "), string(r.body))))
 }
 
 // Beanstalk posts one message at a time, as the daemon of an Elastic Beanstalk worker environment does.
 type Beanstalk struct {
 	ContentType string
+	Success     Statuses
 	Logger      *slog.Logger
 }
 
@@ -132,10 +134,12 @@ func (b Beanstalk) request(queueARN string, messages []wire.Message) *request {
 	return &request{messages[:1], header, []byte(m.Body)}
 }
 
-func (Beanstalk) isUnavailable(r *response) bool { return r.isUnavailable() }
+func (b Beanstalk) isUnavailable(r *response) bool {
+	return r.isUnavailable() && !b.Success.Has(r.status)
+}
 
-func (Beanstalk) results(_ []wire.Message, r *response) lambda.Results {
-	if r.status != http.StatusOK {
+func (b Beanstalk) results(_ []wire.Message, r *response) lambda.Results {
+	if !b.Success.Has(r.status) {
 		return lambda.Results{r.asError()}
 	}
 	return lambda.Results{nil}

@@ -33,6 +33,7 @@ type queue struct {
 	url     *string
 	explain func(error) error
 	outage  outage
+	metrics *Metrics
 
 	// Set by open.
 	arn        string
@@ -41,9 +42,15 @@ type queue struct {
 
 func newQueue(c *Config) *queue {
 	return &queue{
-		client: c.SQS, url: &c.QueueURL, explain: c.Explain,
+		client: c.SQS, url: &c.QueueURL, explain: c.Explain, metrics: c.Metrics,
 		outage: outage{logger: c.Logger, start: "the queue is unavailable; retrying", end: "the queue is available"},
 	}
+}
+
+// observe records the result of a request.
+func (q *queue) observe(err error) {
+	q.outage.observe(q.explain(err))
+	q.metrics.queueUp.Store(err == nil)
 }
 
 // isPermanent reports whether a retry would fail in the same way.
@@ -67,7 +74,7 @@ func (q *queue) open(ctx context.Context) error {
 		if isPermanent(err) || ctx.Err() != nil {
 			return err
 		}
-		if q.outage.observe(q.explain(err)); err == nil {
+		if q.observe(err); err == nil {
 			seconds, _ := strconv.Atoi(out.Attributes[wire.AttrVisibilityTimeout])
 			if q.arn, q.visibility = out.Attributes[wire.AttrQueueARN], time.Duration(seconds)*time.Second; q.arn == "" {
 				return errors.New("the endpoint did not return the queue's ARN: check that it is an SQS endpoint")
@@ -90,7 +97,7 @@ func (q *queue) receive(ctx context.Context, batchSize int) (*lease, error) {
 		MessageSystemAttributeNames: []types.MessageSystemAttributeName{"All"}, MessageAttributeNames: []string{"All"},
 	})
 	if ctx.Err() == nil {
-		q.outage.observe(q.explain(err))
+		q.observe(err)
 	}
 	if err != nil {
 		return nil, err

@@ -109,6 +109,7 @@ func (t *target) isUp() bool {
 	_, err, _ := t.probes.Do("", func() (any, error) {
 		started, err := time.Now(), t.probe()
 		t.down.observe(err)
+		t.Metrics.targetUp.Store(err == nil)
 		t.seen.Store(&observation{started, err == nil})
 		return nil, err
 	})
@@ -155,12 +156,15 @@ func (t *target) exchange(ctx context.Context, req *request) (*response, error) 
 	if err != nil {
 		return nil, err
 	}
+	defer t.Metrics.call()()
+	headers := t.Headers()
 	post.Header = req.header
+	headers.addTo(post)
 	resp, err := t.client.Do(post)
 	if err != nil {
 		return nil, errors.Unwrap(err) // without the URL, which may contain a secret
 	}
 	defer resp.Body.Close()
 	body, err := lambda.ReadResponse(resp.Body)
-	return &response{resp.StatusCode, resp.Header, body}, err
+	return &response{resp.StatusCode, resp.Header, body, headers}, err
 }

@@ -27,6 +27,9 @@ type Config struct {
 	Target   *url.URL
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
 	Protocol Protocol
+	// Headers returns the user's headers for the next call.
+	Headers func() Headers
+	Metrics *Metrics
 
 	BatchSize, Concurrency int
 	// Timeout limits one call to the target.
@@ -136,6 +139,7 @@ func (w *worker) process(ctx context.Context, l *lease) bool {
 		}
 		w.Logger.Warn("message failed", "id", m.MessageID, "receives", attribute(&m, "ApproximateReceiveCount"), "reason", err)
 	}
+	w.Metrics.settled(len(handled), len(failed), len(unsent))
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
 	defer cancel()
 	for i, err := range w.queue.delete(ctx, handled) {

@@ -237,7 +237,7 @@ func TestFIFOOrderUnderChaos(t *testing.T) {
 
 func TestBeanstalkRequest(t *testing.T) {
 	withQueue(t, "q", func(f *fixture) {
-		f.Protocol, f.BatchSize = Beanstalk{"text/plain", f.Logger}, 1
+		f.Protocol, f.BatchSize = Beanstalk{ContentType: "text/plain", Logger: f.Logger}, 1
 		f.must(f.SQS.SendMessage(f.Context(), &sqs.SendMessageInput{
 			QueueUrl: new("q"), MessageBody: new("a1"), MessageAttributes: map[string]types.MessageAttributeValue{
 				"city":  {DataType: new("String"), StringValue: new("Zürich")},
@@ -262,7 +262,7 @@ func TestBeanstalkRequest(t *testing.T) {
 
 func TestBeanstalkDeletesOnlyAfter200(t *testing.T) {
 	withQueue(t, "q", func(f *fixture) {
-		f.Protocol = Beanstalk{"text/plain", f.Logger}
+		f.Protocol = Beanstalk{ContentType: "text/plain", Logger: f.Logger}
 		f.send("a1")
 		f.start(respond(204, ""))
 		f.wantStored("a1:1")

@@ -38,6 +38,11 @@ func NotifyReady() error {
 	return notify("READY=1", nil)
 }
 
+// NotifyStopping tells systemd that a shutdown has begun, and keeps a unit's TimeoutStopSec from expiring within the given time.
+func NotifyStopping(within time.Duration) error {
+	return notify("STOPPING=1\nEXTEND_TIMEOUT_USEC="+strconv.FormatInt(within.Microseconds(), 10), nil)
+}
+
 // releasedVariable tells a re-executed process that systemd is still closing its listener.
 const releasedVariable = "_SQSD_LISTENER_RELEASED"
 

@@ -1,0 +1,62 @@
+package worker
+
+import (
+	"errors"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Statuses is a set of HTTP statuses, as inclusive ranges. The zero value contains only 200.
+type Statuses [][2]int
+
+// Has reports whether the set contains a status.
+func (s Statuses) Has(status int) bool {
+	return len(s) == 0 && status == http.StatusOK || slices.ContainsFunc(s, func(r [2]int) bool { return r[0] <= status && status <= r[1] })
+}
+
+// statusRange excludes 5xx: proxies send those for a target that is down, so its outage would delete the backlog.
+var statusRange = regexp.MustCompile(`^\s*(?:([2-4]\d\d)(?:\s*-\s*([2-4]\d\d))?|([2-4])(?:xx|XX))\s*$`)
+
+// Set adds a list such as "200-299,404" or "2xx". It is part of [pflag.Value], as are String and Type.
+func (s *Statuses) Set(list string) error {
+	for item := range strings.SplitSeq(list, ",") {
+		var low, high int
+		switch m := statusRange.FindStringSubmatch(item); {
+		case m == nil:
+		case m[3] != "":
+			low, _ = strconv.Atoi(m[3] + "00")
+			high = low + 99
+		default:
+			low, _ = strconv.Atoi(m[1])
+			if high = low; m[2] != "" {
+				high, _ = strconv.Atoi(m[2])
+			}
+		}
+		if low == 0 || high < low {
+			return errors.New("must list statuses and ascending ranges from 200 to 499, such as 200-299,404")
+		}
+		*s = append(*s, [2]int{low, high})
+	}
+	return nil
+}
+
+func (s Statuses) String() string {
+	if len(s) == 0 {
+		return strconv.Itoa(http.StatusOK)
+	}
+	var items []string
+	for _, r := range s {
+		item := strconv.Itoa(r[0])
+		if r[1] > r[0] {
+			item += "-" + strconv.Itoa(r[1])
+		}
+		items = append(items, item)
+	}
+	return strings.Join(items, ",")
+}
+
+// Type shows in the help.
+func (Statuses) Type() string { return "statuses" }
