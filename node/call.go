@@ -101,12 +101,15 @@ func (s *service) supports(req wire.Request) bool {
 	return Format(queue.MinFormat(req)) <= s.shardFormat()
 }
 
-func (s *service) isTooNew(c *Call) bool { return !s.isOutside() && !s.supports(c.Request) }
+func (s *service) isTooNew(c *Call) bool {
+	return !s.supports(c.Request) && (!s.isOutside() || queue.OlderMisapplies(c.Request))
+}
 
-// awaitsUpgrade reports whether a request for a topic should wait for a format upgrade instead of failing. A new cluster serves clients a
-// few ticks before it is upgraded.
+// awaitsUpgrade reports whether a client's request should wait for a format upgrade instead of failing. A new cluster serves clients a few
+// ticks before it is upgraded.
 func (s *service) awaitsUpgrade(c *Call) bool {
-	return c.Request.Resource().Kind == wire.TopicKind && (s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.CallTimeout/5)
+	waits := c.Request.Resource().Kind == wire.TopicKind || queue.OlderMisapplies(c.Request)
+	return waits && (s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.CallTimeout/5)
 }
 
 // longestWait returns an upper bound on a request's long-poll time. The queue's default is not known here, so the maximum is assumed.
@@ -121,6 +124,7 @@ func longestWait(req wire.Request) time.Duration {
 func (s *service) route(c *Call) {
 	switch {
 	case s.isTooNew(c) && s.awaitsUpgrade(c):
+		s.refreshFormat(c.Request)
 		s.park(c)
 	case s.isTooNew(c):
 		c.respond(s, Result{Err: wire.ReasonNeedsUpgrade.Err()})

@@ -226,9 +226,14 @@ func (r *Replica) shardFormat() Format { return max(r.applied.Format, r.leaderFo
 // KnownFormat returns the shard's format according to its leaders. Unlike the status, it is valid on a node without a replica.
 func (r *Replica) KnownFormat() Format { return r.shardFormat() }
 
-// refreshFormat asks the leader for a heartbeat if this node gets none otherwise, and the format may change how it evaluates filters.
+// refreshFormat asks the leader for a heartbeat if this node gets none otherwise, and the format decides how it evaluates filters, or
+// whether it may forward the request.
 func (s *service) refreshFormat(req wire.Request) {
-	if _, isPublish := req.(*wire.PublishRequest); isPublish && s.shardFormat() < codec.FormatRulerFilters && s.isOutside() {
+	if !s.isOutside() || s.lead.leader == 0 {
+		return
+	}
+	_, isPublish := req.(*wire.PublishRequest)
+	if isPublish && s.shardFormat() < codec.FormatRulerFilters || queue.OlderMisapplies(req) && !s.supports(req) {
 		s.ping(s.lead.leader)
 	}
 }

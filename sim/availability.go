@@ -118,11 +118,17 @@ func (a *availability) meetsRemovedNode(_ *operation, q inquiry) bool {
 	return q.entry != nil && a.world.causes.awaitsShutdown(q.entry)
 }
 
-// lacksFormat reports whether a request for a topic met a shard that had a reason not to support topics yet.
+// lacksFormat reports whether a request for a topic, a retry backoff or a pause met a shard that had a reason not to support it yet.
 func (a *availability) lacksFormat(op *operation, q inquiry) bool {
 	w := a.world
-	isOld := func(shard int) bool { return w.seen.Formats.Format4At[shard] > q.from-w.plan.failover() }
-	return op.Request.Resource().Kind == wire.TopicKind && slices.ContainsFunc(a.shardsOf(op, q), isOld) && w.causes.mayHaveOldFormat()
+	supported := &w.seen.Formats.Format4At
+	if needsBackoffFormat(op.Request) {
+		supported = &w.seen.Formats.UpgradedAt
+	} else if op.Request.Resource().Kind != wire.TopicKind {
+		return false
+	}
+	isOld := func(shard int) bool { return supported[shard] > q.from-w.plan.failover() }
+	return slices.ContainsFunc(a.shardsOf(op, q), isOld) && w.causes.mayHaveOldFormat()
 }
 
 // longestHold is how long a response may wait for dead letters or deliveries to arrive.

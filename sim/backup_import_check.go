@@ -97,6 +97,9 @@ func isDefinition(req wire.Request) bool {
 
 // keptAttributes returns the attributes that an import must restore. It may omit a redrive policy whose target is absent or restricted.
 func keptAttributes(file *model.Backup, want model.BackupQueue, of wire.Pairs) wire.Pairs {
+	if inspect.Attribute(want.Attributes, wire.AttrPaused) != "true" { // a timed pause may have ended; the specification checks when
+		of = of.Without(wire.AttrPaused)
+	}
 	policy := inspect.Attribute(want.Attributes, wire.AttrRedrivePolicy)
 	if slices.ContainsFunc(file.Queues, func(q model.BackupQueue) bool {
 		return strings.Contains(policy, arnOf(q.Name)+`"`) && inspect.Attribute(q.Attributes, wire.AttrRedriveAllowPolicy) == ""

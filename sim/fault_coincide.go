@@ -137,6 +137,9 @@ type urgentRequest struct {
 func (c *client) nextRequest() wire.Request {
 	all := c.world.clients
 	topics := &c.world.plan.work.topics
+	if req := c.backoffRequest(); req != nil {
+		return req
+	}
 	if len(all.urgent) == 0 && len(topics.names) > 0 && c.random.Chance(topics.share) && !c.readsCounters {
 		return c.topicRequest()
 	}

@@ -144,7 +144,10 @@ func (d *drainer) readCounters() {
 				d.empty = d.empty && p.Value == "0"
 			}
 		}
-		if !d.empty {
+		if _, paused := op.Response.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrPaused); paused {
+			d.empty = false
+			d.mustCall(pauseRequest(d.ref(), "false"), func(*operation) { d.readCounters() })
+		} else if !d.empty {
 			d.receive()
 		}
 	})

@@ -129,6 +129,7 @@ type workPlan struct {
 	foreign   int  // percent of deletes and changes that may use another client's delivery
 	targeted  bool // see client_targeted.go
 	unusual   bool // see client_unusual.go
+	backoff   bool // see backoff.go
 	sameSize  bool // all messages have uniformSize, which makes the sizes of queues exact
 	weights   []int
 	topics    topicPlan

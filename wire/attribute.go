@@ -66,6 +66,8 @@ var queueAttributes = map[string]queueAttribute{
 	AttrCreatedTimestamp:       {},
 	AttrLastModifiedTimestamp:  {},
 	AttrQueueARN:               {},
+	AttrPaused:                 {canonical: validPause},
+	AttrRetryBackoff:           {},
 }
 
 // DefaultAttributes returns the settable attributes of a queue created without any.
@@ -150,6 +152,8 @@ func canonicalAttributes(attributes Pairs, fifo bool) *Error {
 		p := &attributes[i]
 		a := queueAttributes[p.Name]
 		switch {
+		case p.Name == AttrRetryBackoff:
+			return Errorf(InvalidAttributeName, "The attribute %s is read-only. Set the queue's tag of that name.", p.Name)
 		case a.canonical == nil:
 			return UnknownAttribute(p.Name)
 		case a.fifo && !fifo:

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,7 +18,9 @@ func (r *TagQueueRequest) required() *Error {
 	return nil
 }
 
-func (r *TagQueueRequest) content() *Error { return checkTags("Tags", r.Tags) }
+func (r *TagQueueRequest) content() *Error {
+	return cmp.Or(checkBackoffTag(r.Tags), checkTags("Tags", r.Tags))
+}
 
 func (r *UntagQueueRequest) required() *Error {
 	if len(r.TagKeys) == 0 {
@@ -67,7 +70,7 @@ func checkTags(parameter string, tags Pairs) *Error {
 		if err := checkTagKey(parameter, tag.Name); err != nil {
 			return err
 		}
-		if utf8.RuneCountInString(tag.Value) > MaxTagValueLength || !isTagText(tag.Value) {
+		if !isTagValue(tag.Value) {
 			return BadValue(parameter, tag.Value, "A value can have 0 to "+strconv.Itoa(MaxTagValueLength)+tagRule)
 		}
 	}
@@ -92,6 +95,8 @@ func checkTagKey(parameter, key string) *Error {
 }
 
 const tagRule = " letters, digits, spaces and the characters _ . : / = + - @."
+
+func isTagValue(s string) bool { return utf8.RuneCountInString(s) <= MaxTagValueLength && isTagText(s) }
 
 func isTagText(s string) bool {
 	for _, r := range s {

@@ -34,30 +34,6 @@ func ValidateRequired(req Request) *Error { return req.(validator).required() }
 // ValidateContent is the second half of [Validate].
 func ValidateContent(req Request) *Error { return req.(validator).content() }
 
-// ValidateStored is [Validate] for the content of a backup. It accepts a message from a topic, and a policy that version 0.1.0 accepted.
-func ValidateStored(req Request) *Error {
-	var attributes *Pairs
-	switch req := req.(type) {
-	case *CreateQueueRequest:
-		attributes = &req.Attributes
-	case *SetQueueAttributesRequest:
-		attributes = &req.Attributes
-	case *SendMessageRequest:
-		send := *req
-		return cmp.Or(send.checkDelivered(), Validate(&send))
-	default:
-		return Validate(req)
-	}
-	text, _ := attributes.Get(AttrPolicy)
-	if !IsStoredPolicy(text) {
-		return Validate(req)
-	}
-	*attributes = attributes.With(AttrPolicy, "")
-	err := Validate(req)
-	*attributes = attributes.With(AttrPolicy, text)
-	return err
-}
-
 func (r *CreateQueueRequest) required() *Error { return requireText("QueueName", r.QueueName) }
 
 func (r *CreateQueueRequest) content() *Error {
@@ -72,6 +48,9 @@ func (r *CreateQueueRequest) content() *Error {
 	case !IsFIFO(r.QueueName) && fifo:
 		return BadValue("QueueName", r.QueueName, "The name of a FIFO queue must end in .fifo.")
 	}
+	if _, found := r.Attributes.Get(AttrPaused); found {
+		return Errorf(InvalidAttributeName, "Unknown Attribute %s. Only SetQueueAttributes can pause a queue.", AttrPaused)
+	}
 	if err := canonicalAttributes(r.Attributes, IsFIFO(r.QueueName)); err != nil {
 		if err.Code == OverLimit { // the API model does not list OverLimit for CreateQueue
 			err.Code = InvalidParameterValue
@@ -81,7 +60,7 @@ func (r *CreateQueueRequest) content() *Error {
 	if err := CheckAttributes(MergeAttributes(DefaultAttributes(IsFIFO(r.QueueName)), r.Attributes)); err != nil {
 		return err
 	}
-	return checkTags("tags", r.Tags)
+	return cmp.Or(checkBackoffTag(r.Tags), checkTags("tags", r.Tags))
 }
 
 // Difference describes the first mismatch between the request and an existing queue, such as "attribute DelaySeconds", or returns "" if

@@ -24,6 +24,7 @@
 //	fanout.go          every subscribed queue gets a published message once, in order
 //	lost.go            no acknowledged message is lost
 //	empty.go           no receive misses a visible message, and long polls return promptly
+//	pause.go           how long a queue may be paused, or a message may wait for a retry
 //	order.go           delivery order in standard queues
 //	groups.go          delivery order and sequence numbers in FIFO queues
 //	dedup.go           FIFO deduplication and retried receives

@@ -98,7 +98,7 @@ func (s *index) lookedAt(q *queueIndex, o *model.Operation) int64 {
 
 func (s *index) falselyEmpty(q *queueIndex, o *model.Operation, all []*visiblePeriod, longest []int) *model.Violation {
 	since := s.lookedAt(q, o)
-	if q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) && s.disturbedFrom(o, since) {
+	if q.resumedBy(o) > since || q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) && s.disturbedFrom(o, since) {
 		return nil
 	}
 	n, _ := slices.BinarySearchFunc(all, since+1, func(p *visiblePeriod, at int64) int { return cmp.Compare(p.from, at) })
@@ -118,16 +118,14 @@ func (s *index) late(q *queueIndex, p *visiblePeriod) *model.Violation {
 		return nil
 	}
 	o := p.next.op
-	if s.disturbedFrom(o, max(o.Call, p.from)) || !q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
-		return nil
-	}
-	if o.Return-max(o.Call, p.from) <= s.h.MaxPollLatency {
+	from := max(p.from, q.resumedBy(o))
+	since := max(o.Call, from)
+	if o.Return-since <= s.h.MaxPollLatency || s.disturbedFrom(o, since) || !q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
 		return nil
 	}
 	return violated(model.PromptDelivery, q.name, p.message.id,
 		"delivered late, at %v, to a long poll that started at %v; the message was visible from %v", model.TrueTime(o.Return),
-		model.TrueTime(o.Call),
-		model.TrueTime(p.from)).By(p.message.send.ID, o.ID)
+		model.TrueTime(o.Call), model.TrueTime(from)).By(p.message.send.ID, o.ID)
 }
 
 // disturbedFrom reports whether a fault could have delayed an operation when it started, or between an instant and its response.
@@ -226,7 +224,7 @@ func (r *receipt) heldAtMost() int64 {
 	at := int64(0)
 	for i, s := range settings {
 		if !s.replaced(settings[i+1:], model.Never) {
-			at = max(at, s.op.Return+s.timeout)
+			at = max(at, s.op.Return+s.timeout+r.backoff)
 		}
 	}
 	return at

@@ -81,6 +81,7 @@ type receipt struct {
 	count   int // ApproximateReceiveCount; 0 if it was not asked for
 	// least and most bound the visibility timeout, in ns.
 	least, most   int64
+	backoff       int64        // bounds the retry backoff that follows each visibility timeout, in ns
 	uses          []*handleUse // on the queue that the message came from, by call
 	usesElsewhere []*handleUse // on other queues
 }
@@ -129,6 +130,7 @@ func newIndex(h *model.History) *index {
 	}
 	for _, q := range s.queues {
 		q.finish()
+		s.findPauses(q)
 	}
 	for i := range h.Operations {
 		s.addSends(&h.Operations[i])

@@ -128,7 +128,7 @@ func (s *index) receiptsIn(o *model.Operation) []*receipt {
 	}
 	req := o.Request.(*wire.ReceiveMessageRequest)
 	timeouts := s.byQueue[req.Name].visibility
-	r := receipt{op: o, least: timeouts.least, most: timeouts.most}
+	r := receipt{op: o, least: timeouts.least, most: timeouts.most, backoff: s.byQueue[req.Name].longestBackoff}
 	if req.VisibilityTimeout.Set {
 		r.least = int64(req.VisibilityTimeout.Value) * second
 		r.most = r.least

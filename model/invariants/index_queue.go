@@ -27,6 +27,8 @@ type queueIndex struct {
 	visibility, delay, retention, wait bounds
 	scopes                             scopes
 	policies                           []string // "" stands for none
+	longestBackoff                     int64
+	pauses                             []model.Span // when the queue may have been paused
 
 	allows map[[2]string]bool // by policy and topic
 }
@@ -72,6 +74,7 @@ func (s *index) addToQueue(o *model.Operation) {
 	if outcomeOf(o) == Rejected {
 		return
 	}
+	q.addBackoff(o)
 	switch o.Request.(type) {
 	case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.DeleteQueueRequest:
 		q.changes = append(q.changes, o)

@@ -16,7 +16,7 @@ import (
 // nameState is the queues of one name as porcupine sees them: a register that holds attributes, or nothing.
 type nameState struct {
 	exists     bool
-	attributes string // those that can be set, as joinPairs writes them
+	attributes string // those that can be set, as joinPairs writes them; the extensions depend on time and format, so only spec checks them
 	tags       string // likewise
 	wasDeleted bool
 	// deletedFrom and deletedBy bound when the last one was deleted.
@@ -144,7 +144,7 @@ func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
 
 func (s *nameState) create(r *wire.CreateQueueRequest) {
 	s.exists = true
-	s.attributes = joinPairs(wire.MergeAttributes(wire.DefaultAttributes(wire.IsFIFO(r.QueueName)), r.Attributes))
+	s.attributes = joinPairs(wire.MergeAttributes(wire.DefaultAttributes(wire.IsFIFO(r.QueueName)), wire.WithoutExtensions(r.Attributes)))
 	tags, _ := wire.MergeTags(nil, r.Tags)
 	s.tags = joinPairs(tags)
 }
@@ -157,7 +157,7 @@ func (s *nameState) remove(in *nameInput) {
 
 func (s *nameState) set(attributes wire.Pairs) {
 	if s.exists {
-		s.attributes = joinPairs(wire.MergeAttributes(splitPairs(s.attributes), attributes))
+		s.attributes = joinPairs(wire.MergeAttributes(splitPairs(s.attributes), wire.WithoutExtensions(attributes)))
 	}
 }
 

@@ -66,7 +66,7 @@ func (d *delivery) intact(now wire.Time) bool {
 func (s *Spec) receiveAgain(before *attempt, timeout wire.Time, a reply) *model.Violation {
 	q := before.deliveries[0].message.queue
 	for _, d := range before.deliveries {
-		d.message.visibleAt = s.now + timeout
+		d.message.visibleAt = s.now + timeout + d.message.backoff()
 	}
 	result, v := accepted[*wire.ReceiveMessageResponse](a, model.Live, q.name, "ReceiveMessage")
 	if v != nil {

@@ -32,6 +32,7 @@ func (s *Spec) setAttributes(q *queueState, req *wire.SetQueueAttributesRequest,
 		return a.wantError(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
 	}
 	q.attributes = merged
+	q.settlePause(s.now)
 	q.modifiedAt = s.now
 	s.applyAttributes(q)
 	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())

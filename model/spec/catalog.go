@@ -29,6 +29,8 @@ func (s *Spec) createQueue(req *wire.CreateQueueRequest, a reply) *model.Violati
 	s.shards.created++
 	q := &queueState{name: name, serial: s.numbered, attributes: attributes, tags: tags, createdAt: s.now, modifiedAt: s.now,
 		origin: s.shards.created, fifo: newFIFO(name), lastTurn: map[turnGroup]int{}, handlesName: s.format >= formatNamedHandles}
+	s.applyBackoffTag(q, req, req.Tags)
+	q.settlePause(s.now)
 	i, _ := s.index(name)
 	s.queues = slices.Insert(s.queues, i, q)
 	return s.created(q, a)

@@ -28,6 +28,8 @@
 //	groups.go      ordering within FIFO message groups
 //	attempt.go     receives retried with a ReceiveRequestAttemptId
 //	handle.go      deletes and visibility changes
+//	backoff.go     retry backoff
+//	pause.go       paused queues
 //	peek.go        listing messages without receiving them
 //	discard.go     deleting listed messages by position
 //	redrive.go     redrive policies and dead-letter queues

@@ -26,5 +26,6 @@ const (
 	formatAllSizesKnown    = 5 // a queue tracks the size of every new message
 
 	formatSelectedFilterRules = 6 // a filter policy can ask for the rules of format 4
+	formatRetryBackoff        = 6 // a tag sets a queue's retry backoff
 	formatEntryShards         = 6 // a move starts at its queue's entry shard, even if the source is a later shard that has given the name away
 )

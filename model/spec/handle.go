@@ -104,7 +104,7 @@ func (s *Spec) change(q *queueState, handle string, timeout wire.OptInt, lapsed 
 	case s.now-d.at+hidden > MaxHeld:
 		return d, wire.InvalidParameterValue, model.Linearizable
 	}
-	d.message.visibleAt, d.changed = s.now+hidden, cmp.Or(d.changed, s.format, 1)
+	d.message.visibleAt, d.changed = s.now+hidden+d.message.backoff(), cmp.Or(d.changed, s.format, 1)
 	s.noteWaiting(q)
 	return d, 0, model.Linearizable
 }

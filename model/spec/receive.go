@@ -19,6 +19,9 @@ func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) 
 	} else if before != nil {
 		return s.receiveAgain(before, timeout, a)
 	}
+	if q.pauseEnd() > s.now {
+		return receiveWhilePaused(q, a)
+	}
 	limit := int(req.MaxNumberOfMessages.Or(1))
 	if s.config.MaxInFlight > 0 {
 		limit = max(0, min(limit, s.config.MaxInFlight-s.count(q).InFlight))
@@ -118,7 +121,7 @@ func (s *Spec) deliver(m *message, timeout wire.Time) {
 	if m.receives == 1 {
 		m.firstAt = s.now
 	}
-	m.visibleAt = s.now + timeout
+	m.visibleAt = s.now + timeout + m.backoff()
 	m.current = &delivery{message: m, at: s.now}
 	m.oldHandleUse, m.moveDenied = "", false
 }

@@ -44,6 +44,10 @@ func (s *Spec) overdueCounters(q *queueState, o *model.Operation, called wire.Ti
 	if !ok {
 		return nil
 	}
+	if _, shown := resp.Attributes.Get(wire.AttrPaused); shown && q.pauseEnd() <= called {
+		return violated(model.MonotonicTime, q.name, "", "stale read: the queue is paused as of %d, but the request started at %d or later, "+
+			"and the pause ended at %d", s.now, called, q.pauseEnd())
+	}
 	want := q.count(called, true)
 	for _, c := range []struct {
 		name string
@@ -63,7 +67,7 @@ func (s *Spec) overdueCounters(q *queueState, o *model.Operation, called wire.Ti
 // overdueMessage checks a receive that got nothing and is not in the log.
 func (s *Spec) overdueMessage(q *queueState, o *model.Operation, called, answered wire.Time) *model.Violation {
 	inFlight := q.count(called, true).InFlight
-	if limit := s.config.MaxInFlight; limit > 0 && inFlight >= limit {
+	if limit := s.config.MaxInFlight; limit > 0 && inFlight >= limit || q.pauseEnd() > called {
 		return nil
 	}
 	if o.Err != nil && o.Err.Code == wire.OverLimit {

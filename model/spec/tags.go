@@ -16,11 +16,15 @@ func (s *Spec) tagQueue(q *queueState, req *wire.TagQueueRequest, a reply) *mode
 		return a.wantError(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
 	}
 	q.tags = tags
+	s.applyBackoffTag(q, req, req.Tags)
 	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
 }
 
 func (s *Spec) untagQueue(q *queueState, req *wire.UntagQueueRequest, a reply) *model.Violation {
 	q.tags = wire.RemoveTags(q.tags, req.TagKeys)
+	if slices.Contains(req.TagKeys, wire.RetryBackoffTag) {
+		q.attributes = q.attributes.Without(wire.AttrRetryBackoff)
+	}
 	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
 }
 

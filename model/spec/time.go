@@ -20,6 +20,7 @@ func (s *Spec) advance(until wire.Time) {
 			break
 		}
 		s.now = max(s.now, next.due(s.now))
+		next.settlePause(s.now)
 		s.makeStep(next)
 		if t := next.active(); t != nil && t.due() <= s.now {
 			s.stepTask(next, t)
@@ -42,12 +43,15 @@ func (s *Spec) nextDue(until wire.Time) (next *queueState) {
 	return next
 }
 
-// due is when a message may expire next, the delay of one in a FIFO queue may end, a task continues, or one that it waits for becomes
-// visible.
+// due returns when a message may next expire, a delay in a FIFO queue or a pause may end, a move task continues, or a message that the
+// task waits for becomes visible.
 func (q *queueState) due(now wire.Time) wire.Time {
 	due := never
 	if !q.behind {
 		due = min(q.oldest+q.seconds(wire.AttrMessageRetentionPeriod), q.delayed+q.seconds(wire.AttrDelaySeconds))
+	}
+	if end := q.pauseEnd(); end != 0 {
+		due = min(due, end)
 	}
 	t := q.active()
 	if t == nil {

@@ -147,6 +147,10 @@ const (
 	FormatStoppingPongs = Format6
 	// FormatSettings adds a node's record of the cluster's settings. Older binaries never read it, so it is written in every format.
 	FormatSettings = Format6
+	// FormatRetryBackoff makes a queue's tag set its retry backoff.
+	FormatRetryBackoff = Format6
+	// FormatExtensionAttributes adds the queue attributes that SQS does not have: the pause, and the retry backoff in effect.
+	FormatExtensionAttributes = Format6
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +18,8 @@ type settings struct {
 	redrive                 redrive
 	// contentBased and perGroup are a FIFO queue's ContentBasedDeduplication and DeduplicationScope.
 	contentBased, perGroup bool
+	backoff                wire.Backoff
+	pauseEnd               wire.Time // 0 unless the queue is paused
 }
 
 func parseSettings(attributes wire.Pairs) (s settings, err *wire.Error) {
@@ -43,7 +46,20 @@ func parseSettings(attributes wire.Pairs) (s settings, err *wire.Error) {
 	contentBased, _ := attributes.Get(wire.AttrContentBasedDedup)
 	scope, _ := attributes.Get(wire.AttrDedupScope)
 	s.contentBased, s.perGroup = contentBased == "true", scope == "messageGroup"
-	return s, err
+	return s, cmp.Or(err, s.parseExtensions(attributes))
+}
+
+func (s *settings) parseExtensions(attributes wire.Pairs) *wire.Error {
+	var err error
+	backoff, _ := attributes.Get(wire.AttrRetryBackoff)
+	if s.backoff, err = wire.ParseBackoff(backoff); err != nil {
+		return wire.BadAttribute(wire.AttrRetryBackoff)
+	}
+	pause, _ := attributes.Get(wire.AttrPaused)
+	if s.pauseEnd, err = wire.PauseEnd(pause, 0); err != nil {
+		return wire.BadAttribute(wire.AttrPaused)
+	}
+	return nil
 }
 
 // setQueueAttributes changes attributes atomically. A new retention period or FIFO delay also applies to existing messages.
@@ -58,7 +74,7 @@ func (m *Machine) setQueueAttributes(q *queue, req *wire.SetQueueAttributesReque
 
 // changeAttributes stores new attributes, and leaves their effect on existing messages to the queue's next step.
 func (m *Machine) changeAttributes(q *queue, req *wire.SetQueueAttributesRequest) *wire.Error {
-	attributes := wire.MergeAttributes(q.attributes, req.Attributes)
+	attributes := m.withPauseEnd(wire.MergeAttributes(q.attributes, req.Attributes))
 	err := wire.CheckAttributes(attributes)
 	if err != nil {
 		return err
@@ -97,13 +113,23 @@ func (m *Machine) tagQueue(q *queue, req *wire.TagQueueRequest) Result {
 	if err != nil {
 		return rejected(err)
 	}
-	q.tags = tags
-	m.saveCatalog(q)
-	return done()
+	return m.setTags(q, tags, m.withBackoffOf(req, q.attributes))
 }
 
 func (m *Machine) untagQueue(q *queue, req *wire.UntagQueueRequest) Result {
-	q.tags = wire.RemoveTags(q.tags, req.TagKeys)
+	attributes := q.attributes
+	if slices.Contains(req.TagKeys, wire.RetryBackoffTag) {
+		attributes = attributes.Without(wire.AttrRetryBackoff)
+	}
+	return m.setTags(q, wire.RemoveTags(q.tags, req.TagKeys), attributes)
+}
+
+// setTags stores the tags of a queue or topic, together with the attributes that result from them.
+func (m *Machine) setTags(q *queue, tags, attributes wire.Pairs) Result {
+	if err := q.parseExtensions(attributes); err != nil {
+		return rejected(err)
+	}
+	q.tags, q.attributes = tags, attributes
 	m.saveCatalog(q)
 	return done()
 }

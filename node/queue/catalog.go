@@ -29,7 +29,7 @@ func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 			"You must wait %d seconds after deleting a queue before you can create another with the same name.",
 			m.limits.DeletedQueueWindow/1000))
 	}
-	attributes := wire.MergeAttributes(defaultAttributes[wire.IsFIFO(req.QueueName)], req.Attributes)
+	attributes := m.initialAttributes(req)
 	settings, err := parseSettings(attributes)
 	if err != nil {
 		return rejected(err)
@@ -45,6 +45,12 @@ func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 	m.saveCatalog(q)
 	m.touch(q)
 	return created(q)
+}
+
+// initialAttributes returns the attributes of the queue that a request creates.
+func (m *Machine) initialAttributes(req *wire.CreateQueueRequest) wire.Pairs {
+	attributes := wire.MergeAttributes(defaultAttributes[wire.IsFIFO(req.QueueName)], req.Attributes)
+	return m.withBackoffOf(req, m.withPauseEnd(attributes))
 }
 
 func created(q *queue) Result { return Result{Response: &wire.CreateQueueResponse{QueueURL: q.name}} }

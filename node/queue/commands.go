@@ -209,10 +209,23 @@ func MinFormat(req wire.Request) byte {
 	if _, ok := req.(*RememberCommand); ok && req.Resource().Kind == wire.TopicKind {
 		return byte(codec.FormatExtendedBackups)
 	}
+	if wire.SetsExtension(req) {
+		return byte(codec.FormatExtensionAttributes)
+	}
+	if _, found := wire.BackoffTagIn(req); found && !IsImport(req) { // an older format would store the tag without effect
+		return byte(codec.FormatRetryBackoff)
+	}
 	if c := commandOf(req); c != nil {
 		return byte(c.since)
 	}
 	return 0
+}
+
+// OlderMisapplies reports whether a release from before a request's [MinFormat] would accept it, but with a different effect. A node must
+// know the shard's format before it forwards such a request.
+func OlderMisapplies(req wire.Request) bool {
+	_, setsBackoff := wire.BackoffTagIn(req)
+	return setsBackoff || wire.SetsExtension(req)
 }
 
 // Downgrade removes the optional parts of a request that a shard in the given format cannot log.

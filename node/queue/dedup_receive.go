@@ -78,7 +78,7 @@ func (m *Machine) retryReceive(q *queue, a *attempt, until wire.Time) (taken []*
 	for _, o := range a.ordinals {
 		s := q.inFlight.find(o)
 		m.unhide(q, s)
-		s.until = until
+		s.until = until + m.backoffAfter(q, s)
 		m.hide(q, s)
 		taken = append(taken, s)
 	}

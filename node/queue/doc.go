@@ -30,7 +30,7 @@
 //	state      meaning                                index
 //	fresh      no group, no delay, never received     none: only ranges of ordinals are stored
 //	visible    available to receives                  by message group, then ordinal
-//	in flight  received; its visibility timeout runs  by ordinal; in memory also by deadline
+//	in flight  received; its timeout or backoff runs  by ordinal; in memory also by deadline
 //	delayed    its delay has not ended                by the end of the delay
 //
 // Most messages are fresh until their first receive, so a backlog normally needs neither memory nor an index.
@@ -111,7 +111,7 @@
 //
 //	core            queue.go, keys.go, machine.go, time.go, step.go, changes.go
 //	message state   message.go, state.go, fresh.go, group.go, in_flight.go, delay.go, expiry.go, reprieve.go, size.go, catch_up.go
-//	requests        catalog.go, attributes.go, send.go, receive.go, visibility.go, handle.go, read.go
+//	requests        catalog.go, attributes.go, send.go, receive.go, visibility.go, handle.go, read.go, backoff.go, pause.go
 //	retries         attempt.go, attempt_saved.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
 //	moves           deadletter.go, task.go, task_step.go, transfer.go, route.go, reroute.go, outbox.go, inbox.go
 //	topics          topic.go, subscription.go, publish.go, topic_status.go, topic_layouts.go, backup_topic.go

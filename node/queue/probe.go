@@ -14,6 +14,7 @@ var Probes = [...]string{
 	ProbeCancelling,
 	ProbeFreshPicked, ProbeWithdrawn, ProbeMigrated, ProbeMigrationAbandoned, ProbeArrived, ProbeForwarded,
 	ProbeDuplicatePublish, ProbeDeliveryForwarded, ProbeDeliveryDeadLettered, ProbeTransferHeld,
+	ProbeBackoff, ProbePausedReceive, ProbePauseEnded,
 }
 
 // The probes of the state machine.
@@ -29,6 +30,9 @@ const (
 	ProbeStepEnded         = "queue: changed attributes take effect in steps"
 	ProbeManySteps         = "queue: changed attributes take more than two steps"
 	ProbeGroupCacheCleared = "queue: message group cache cleared"
+	ProbeBackoff           = "queue: retry backoff added to a visibility timeout"
+	ProbePausedReceive     = "queue: receive from a paused queue"
+	ProbePauseEnded        = "queue: timed pause ended"
 
 	ProbeStaleHandle          = "queue: handle of an earlier delivery"
 	ProbeGoneHandle           = "queue: handle of a removed message"

@@ -91,14 +91,20 @@ func (r *catalog) Code(c *codec.Coder) {
 // stored returns the number of messages in the queue, excluding those in transfer to other shards.
 func (q *queue) stored() int { return int(q.visible+q.delayed.count) + q.inFlight.len() }
 
-// receivable returns the number of ready messages, capped by the in-flight limit.
-func (q *queue) receivable(maxInFlight int) int {
-	return max(0, min(int(q.ready), maxInFlight-q.inFlight.len()))
+// receivable returns the number of ready messages that receives may take now.
+func (q *queue) receivable(maxInFlight int) int { return min(int(q.ready), q.capacity(maxInFlight)) }
+
+// capacity returns how many more messages may go in flight: none while the queue is paused or at the in-flight limit.
+func (q *queue) capacity(maxInFlight int) int {
+	if q.isPaused() {
+		return 0
+	}
+	return max(0, maxInFlight-q.inFlight.len())
 }
 
 // nextDue returns when the queue's next timer fires, or never.
 func (q *queue) nextDue(r *Reprieve) wire.Time {
-	due := min(q.nextTimeout(), q.nextExpiry(r), q.nextSweep())
+	due := min(q.nextTimeout(), q.nextExpiry(r), q.nextSweep(), q.nextResume())
 	if t := q.activeTask(); t != nil {
 		due = min(due, t.due())
 	}

@@ -104,8 +104,8 @@ func (m *Machine) Policy(r wire.Resource) string {
 	return ""
 }
 
-// Visible returns the number of receivable messages. It is 0 at the in-flight limit and for a nonexistent queue. For a FIFO queue it is a
-// lower bound; see group.receivable.
+// Visible returns the number of receivable messages. It is 0 at the in-flight limit, and for a paused or nonexistent queue. For a FIFO
+// queue it is a lower bound; see group.receivable.
 func (m *Machine) Visible(id ID) int {
 	if q := m.queues[id]; q != nil {
 		return q.receivable(m.limits.MaxInFlight)
@@ -134,7 +134,9 @@ func (m *Machine) VisibilitySeconds(id ID) int32 {
 func (m *Machine) NextVisible(id ID) (wire.Time, bool) {
 	if q := m.queues[id]; q != nil {
 		at := q.nextVisible(&m.reprieve)
-		if q.behind && q.isFIFO && q.delayed.count > 0 { // the next step ends delays
+		if q.isPaused() {
+			at = q.pauseEnd
+		} else if q.behind && q.isFIFO && q.delayed.count > 0 { // the next step ends delays
 			at = min(at, q.endOfDelay(q.delayed.at(0)))
 		}
 		return at, at != never

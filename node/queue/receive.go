@@ -22,7 +22,7 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 				"The receiveRequestAttemptId is not valid anymore since the receive call is not retryable."))
 		}
 	}
-	limit := min(int(req.MaxNumberOfMessages.Or(1)), m.limits.MaxInFlight-q.inFlight.len())
+	limit := min(int(req.MaxNumberOfMessages.Or(1)), q.capacity(m.limits.MaxInFlight))
 	if limit <= 0 || q.ready == 0 {
 		return m.receiveNothing(q, req)
 	}
@@ -59,6 +59,7 @@ func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 			token := m.newToken(s.ordinal)
 			m.replay.noteReceive(m, s, token)
 			s.recordReceive(m.now, until, token)
+			s.until += m.backoffAfter(q, s)
 			taken = append(taken, s)
 		}
 		if q.isFIFO {
@@ -105,9 +106,11 @@ func (s *state) recordReceive(now, until wire.Time, token uint64) {
 }
 
 // receiveNothing returns the result of a receive that finds no message: an empty response, or OverLimit for a short poll of a standard
-// queue at the in-flight limit.
+// queue that is at the in-flight limit and not paused.
 func (m *Machine) receiveNothing(q *queue, req *wire.ReceiveMessageRequest) Result {
-	if q.inFlight.len() >= m.limits.MaxInFlight {
+	if q.isPaused() {
+		m.probe(ProbePausedReceive)
+	} else if q.inFlight.len() >= m.limits.MaxInFlight {
 		m.probe(ProbeInFlightLimit)
 		if !q.isFIFO && req.WaitTimeSeconds.Or(q.wait) == 0 {
 			return rejected(wire.Errorf(wire.OverLimit,

@@ -174,7 +174,7 @@ func (r *Rescue) AddEntry(from Source, at Stamp, commands []wire.Request) {
 func (r *Rescue) redefine(m *Machine, cmd wire.Request, isNewer bool) {
 	switch c := cmd.(type) {
 	case *wire.CreateQueueRequest:
-		attributes := wire.MergeAttributes(defaultAttributes[wire.IsFIFO(c.QueueName)], c.Attributes)
+		attributes := m.initialAttributes(c)
 		if _, err := parseSettings(attributes); err == nil {
 			r.define(m, catalog{name: c.QueueName, attributes: attributes, tags: c.Tags})
 		}

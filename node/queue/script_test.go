@@ -25,7 +25,7 @@ import (
 //	send NAME body=TEXT [delay=S] [times=N] [size=N]        send-batch NAME TEXT|!ERROR...
 //	receive NAME [max=N] [timeout=S] [wait=S] [quiet]       poll NAME [wait=S] (a read)
 //	delete NAME HANDLE...   change NAME HANDLE... timeout=S   release NAME HANDLE...   and delete-batch, change-batch
-//	(dlq=NAME:N is short for a RedrivePolicy)
+//	(dlq=NAME:N is short for a RedrivePolicy, and a comma stands for a space in a retry backoff)
 //	tag NAME K=V...   untag NAME K...   tags NAME   permit NAME LABEL ACTION... account=ID   revoke NAME LABEL
 //	sources NAME [max=N] [after=NAME]   the queues that have NAME as their dead-letter queue
 //	In a FIFO queue a message's group is the first letter of its body, and its deduplication ID is the body; a send may have
@@ -553,6 +553,8 @@ func (a scriptArgs) pairs() wire.Pairs {
 			policy := wire.RedrivePolicy{TargetARN: wire.QueueARN("local", wire.DefaultAccount, target)}
 			policy.MaxReceiveCount, _ = strconv.Atoi(count)
 			pairs[i] = wire.Pair{Name: wire.AttrRedrivePolicy, Value: policy.String()}
+		} else if strings.HasSuffix(pairs[i].Name, wire.RetryBackoffTag) {
+			pairs[i].Value = strings.ReplaceAll(pairs[i].Value, ",", " ")
 		}
 	}
 	slices.SortFunc(pairs, func(x, y wire.Pair) int { return strings.Compare(x.Name, y.Name) })

@@ -184,5 +184,5 @@ func (m *Machine) Deliverable(req wire.Request) (id ID, n int) {
 			count(&req.Entries[i].NewMessage)
 		}
 	}
-	return q.id, min(n, max(0, m.limits.MaxInFlight-q.inFlight.len()))
+	return q.id, min(n, q.capacity(m.limits.MaxInFlight))
 }

@@ -60,6 +60,11 @@ type Status struct {
 	Next uint64
 	// MaximumSize is the MaximumMessageSize. It is 0 in a sum, and from release 0.3.0.
 	MaximumSize int
+	// PauseEnd is when the queue's pause ends: 0 if it is not paused, and [wire.Forever] if it waits to be resumed. Backoff is the retry
+	// backoff in effect, and BackoffTag the value of the [wire.RetryBackoffTag], which has no effect if an earlier release stored it.
+	PauseEnd   wire.Time
+	Backoff    wire.Backoff
+	BackoffTag string
 	Statistics
 }
 
@@ -101,8 +106,9 @@ func (m *Machine) Total() (sum Status, queues int) {
 func (q *queue) status() Status {
 	policy, _ := q.attributes.Get(wire.AttrPolicy)
 	limit, _ := q.tags.Get(wire.SizeLimitTag)
+	backoffTag, _ := q.tags.Get(wire.RetryBackoffTag)
 	return Status{
-		Bytes: q.bytes(), SizeLimit: limit,
+		Bytes: q.bytes(), SizeLimit: limit, PauseEnd: q.pauseEnd, Backoff: q.backoff, BackoffTag: backoffTag,
 		Name: q.name, Visible: int(q.visible), InFlight: q.inFlight.len(), Delayed: int(q.delayed.count),
 		Retention: q.retention, DeadLetterQueue: q.redrive.target, Policy: policy,
 		EmptyReceives: q.emptyReceives, Statistics: q.Statistics,

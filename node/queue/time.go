@@ -8,7 +8,7 @@ import (
 const second wire.Time = 1000
 
 // never is later than every time.
-const never wire.Time = 1<<63 - 1
+const never = wire.Forever
 
 // Stamp holds the nondeterministic inputs of a log entry. The leader chooses them when it proposes the entry.
 type Stamp struct {
@@ -99,7 +99,7 @@ func (m *Machine) advance(target wire.Time) {
 			return
 		}
 		m.now = max(m.now, q.due)
-		transitions += m.endTimeouts(q) + m.step(q) + m.runTask(q) + m.sweepDedupRecords(q, target)
+		transitions += m.endPause(q) + m.endTimeouts(q) + m.step(q) + m.runTask(q) + m.sweepDedupRecords(q, target)
 		m.touch(q)
 	}
 }

@@ -121,10 +121,11 @@ func (m *Machine) removeTopicPermission(t *queue, req *wire.RemoveTopicPermissio
 }
 
 func (m *Machine) tagTopic(t *queue, req *wire.TagTopicRequest) Result {
-	if m.tagQueue(t, &wire.TagQueueRequest{Tags: req.Tags}).Err != nil {
+	tags, err := wire.MergeTags(t.tags, req.Tags)
+	if err != nil {
 		return rejected(wire.TooManyTopicTags())
 	}
-	return done()
+	return m.setTags(t, tags, t.attributes)
 }
 
 func (m *Machine) untagTopic(t *queue, req *wire.UntagTopicRequest) Result {

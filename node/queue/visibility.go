@@ -79,7 +79,7 @@ func (m *Machine) changeVisibilityBatch(q *queue, req *wire.ChangeMessageVisibil
 	return Result{Response: resp}
 }
 
-// setVisibility sets the visibility timeout of a message, whose handle must be current. Zero seconds make the message visible.
+// setVisibility sets the visibility timeout of a message, whose handle must be current. Zero seconds end the delivery.
 func (m *Machine) setVisibility(q *queue, text string, seconds int32, reject rejecter) *wire.Error {
 	s, w, err := m.resolve(q, text)
 	switch {
@@ -95,7 +95,7 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, reject rej
 		return wire.BadValue("VisibilityTimeout", strconv.Itoa(int(seconds)),
 			"Total VisibilityTimeout for the message is beyond the limit of 43200 seconds.")
 	}
-	m.setDeadline(q, s, until)
+	m.setDeadline(q, s, until+m.backoffAfter(q, s))
 	if q.inFlight.len() > m.limits.MaxInFlight {
 		m.probe(ProbeInFlightExceeded)
 	}

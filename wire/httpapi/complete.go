@@ -82,7 +82,7 @@ func (v *view) completePage(names []string, last string, maxResults wire.OptInt)
 }
 
 func (v *view) completeAttributes(req *wire.GetQueueAttributesRequest, r *wire.GetQueueAttributesResponse) {
-	r.Attributes = selectPairs(r.Attributes, req.AttributeNames)
+	r.Attributes = selectQueueAttributes(r.Attributes, req.AttributeNames)
 	for _, p := range r.Attributes {
 		value := p.Value
 		if p.Name == wire.AttrPolicy {

@@ -25,6 +25,13 @@ func selectPairs(all wire.Pairs, names ...wire.Names) wire.Pairs {
 	return kept
 }
 
+// selectQueueAttributes is selectPairs for a queue. "All" covers only the attributes that SQS has.
+func selectQueueAttributes(all wire.Pairs, names wire.Names) wire.Pairs {
+	return slices.DeleteFunc(slices.Clone(selectPairs(all, names)), func(p wire.Pair) bool {
+		return wire.IsExtension(p.Name) && !slices.Contains(names, p.Name)
+	})
+}
+
 // selectAttributes returns the message attributes that match any of the given names or patterns.
 func selectAttributes(all wire.MessageAttributes, names wire.Names) wire.MessageAttributes {
 	var kept wire.MessageAttributes

@@ -1,0 +1,149 @@
+package wire
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// RetryBackoffTag is the queue tag that sets a [Backoff]. It is a tag so that provisioning tools can set it, and so that their files still
+// deploy to AWS. Setting it copies its value to [AttrRetryBackoff], which is what takes effect.
+const RetryBackoffTag = "sqsd:retry-backoff"
+
+// MaxBackoff is the longest delay of a [Backoff].
+const MaxBackoff = MaxVisibilityTimeout * time.Second
+
+// Backoff is a queue's retry schedule. After its nth failed delivery, a message waits for Initial × Factor^(n−1), at most Max, less a share
+// of up to Jitter. The zero value is a queue without backoff.
+//
+// Replicas parse it when they apply the log, so its syntax and defaults are part of the data format.
+type Backoff struct {
+	Initial, Max   time.Duration // whole milliseconds
+	Factor, Jitter int           // in hundredths
+}
+
+// defaultBackoff has the values that a tag may omit. The maximum is at least the initial delay.
+var defaultBackoff = Backoff{Max: 15 * time.Minute, Factor: 200, Jitter: 20}
+
+var spacedEquals = regexp.MustCompile(`\s*=\s*`)
+
+// ParseBackoff parses the value of a [RetryBackoffTag], such as "10s" or "initial=10s factor=3 max=1h jitter=0.2". Tags cannot contain
+// commas or percent signs. "", "0" and "off" mean no backoff.
+func ParseBackoff(text string) (Backoff, error) {
+	words := strings.Fields(spacedEquals.ReplaceAllString(strings.ToLower(text), "="))
+	if len(words) == 0 || len(words) == 1 && (words[0] == "off" || words[0] == "0" || words[0] == "0s") {
+		return Backoff{}, nil
+	}
+	b, given := defaultBackoff, map[string]bool{}
+	for i, word := range words {
+		name, value, isNamed := strings.Cut(word, "=")
+		switch {
+		case !isNamed && i > 0:
+			return Backoff{}, fmt.Errorf("%q is not NAME=VALUE", word)
+		case !isNamed:
+			name, value = "initial", word
+		case given[name]:
+			return Backoff{}, fmt.Errorf("%s is given twice", name)
+		}
+		if err := b.set(name, value); err != nil {
+			return Backoff{}, err
+		}
+		given[name] = true
+	}
+	switch {
+	case !given["initial"]:
+		return Backoff{}, errors.New("the initial delay is missing")
+	case !given["max"]:
+		b.Max = max(b.Max, b.Initial)
+	case b.Max < b.Initial:
+		return Backoff{}, errors.New("max is shorter than the initial delay")
+	}
+	return b, nil
+}
+
+func (b *Backoff) set(name, value string) (err error) {
+	switch name {
+	case "initial":
+		b.Initial, err = backoffDelay(value)
+	case "max":
+		b.Max, err = backoffDelay(value)
+	case "factor":
+		b.Factor, err = hundredths(value, 1, 100)
+	case "jitter":
+		b.Jitter, err = hundredths(value, 0, 1)
+	default:
+		return fmt.Errorf("%q is not initial, factor, max or jitter", name)
+	}
+	if err != nil {
+		return fmt.Errorf("%s %w", name, err)
+	}
+	return nil
+}
+
+// backoffDelay parses a duration. A number without a unit is in seconds, as everywhere in SQS.
+func backoffDelay(text string) (time.Duration, error) {
+	d, ok := parseDuration(text)
+	if !ok {
+		d, ok = parseDuration(text + "s")
+	}
+	if !ok || d > MaxBackoff {
+		return 0, errors.New("must be a duration from 1ms to 12h, such as 30s or 5m")
+	}
+	return d, nil
+}
+
+var decimal = regexp.MustCompile(`^([0-9]+|[0-9]*\.[0-9]{1,2}0*)$`)
+
+func hundredths(text string, least, most float64) (int, error) {
+	n, err := strconv.ParseFloat(text, 64)
+	if err != nil || !decimal.MatchString(text) || n < least || n > most {
+		return 0, fmt.Errorf("must be a number from %v to %v, with at most two decimals", least, most)
+	}
+	return int(math.Round(n * 100)), nil
+}
+
+// String returns the canonical form, which names all values. It is empty for the zero value.
+func (b Backoff) String() string {
+	if b == (Backoff{}) {
+		return ""
+	}
+	return fmt.Sprintf("initial=%s factor=%v max=%s jitter=%v",
+		formatDuration(b.Initial), float64(b.Factor)/100, formatDuration(b.Max), float64(b.Jitter)/100)
+}
+
+// checkBackoffTag rejects an invalid [RetryBackoffTag] among a queue's new tags.
+func checkBackoffTag(tags Pairs) *Error {
+	text, _ := tags.Get(RetryBackoffTag)
+	if _, err := ParseBackoff(text); err != nil {
+		return BadValue(RetryBackoffTag, text, err.Error()+`. A valid value is "initial=10s factor=2 max=15m".`)
+	}
+	return nil
+}
+
+var leadingDays = regexp.MustCompile(`^([0-9]{1,4})d(.*)$`)
+
+// parseDuration parses a positive duration in whole milliseconds. It accepts Go's syntax, preceded by an optional number of days.
+func parseDuration(text string) (time.Duration, bool) {
+	days := 0
+	if m := leadingDays.FindStringSubmatch(text); m != nil {
+		days, _ = strconv.Atoi(m[1])
+		text = cmp.Or(m[2], "0")
+	}
+	rest, err := time.ParseDuration(text)
+	d := (time.Duration(days)*24*time.Hour + rest).Round(time.Millisecond)
+	return d, err == nil && rest >= 0 && d > 0
+}
+
+// formatDuration omits the trailing zero units of [time.Duration.String].
+func formatDuration(d time.Duration) string {
+	text := strings.Replace(d.String(), "m0s", "m", 1)
+	if hours, ok := strings.CutSuffix(text, "h0m"); ok {
+		return hours + "h"
+	}
+	return text
+}
