@@ -67,6 +67,14 @@ func TestWorkerRejectsInvalidArguments(t *testing.T) {
 		"--lambda URL --concurrency 0":    "from 1 to 1000",
 		"--lambda URL":                    "the queue does not exist",
 		"--url URL/2015-03-31/functions/": "use --lambda",
+
+		"--lambda URL --success-status 204":      "requires --url",
+		"--url URL --success-status 200-599":     "from 200 to 499",
+		"--url URL --header A:1 --header Bearer": `--header number 2 must have the form "Name: value"`,
+		"--url URL --header @headers":            "use --header-file",
+		"--url URL --header-file absent":         "--header-file: ",
+		"--url URL --log-format xml":             "must be text or json",
+		"--url URL --metrics-listen 9326":        "must be host:port",
 	} {
 		said, code := runCLI(t, strings.Fields(strings.ReplaceAll("worker jobs --endpoint URL "+args, "URL", p.endpoint))...)
 		if code != exitFailed || !strings.Contains(said, want) {

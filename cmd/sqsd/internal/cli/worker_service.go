@@ -93,12 +93,21 @@ const settleMargin = 90 * time.Second
 
 // notifySystemd reports the start at once, because a server or target that is down must not delay the boot. When ctx ends, it asks for the
 // time that the shutdown may take, so that the unit need not repeat --timeout.
-func notifySystemd(ctx context.Context, shutdown time.Duration, logger *slog.Logger) (stop func() bool) {
+func notifySystemd(ctx context.Context, shutdown time.Duration, logger *slog.Logger) (stop func()) {
 	report := func(err error) {
 		if err != nil {
 			logger.Warn("cannot notify systemd, which may kill this worker after a timeout", "error", err)
 		}
 	}
 	report(systemd.NotifyReady())
-	return context.AfterFunc(ctx, func() { report(systemd.NotifyStopping(shutdown)) })
+	notified := make(chan struct{})
+	cancel := context.AfterFunc(ctx, func() {
+		report(systemd.NotifyStopping(shutdown))
+		close(notified)
+	})
+	return func() {
+		if !cancel() {
+			<-notified
+		}
+	}
 }
