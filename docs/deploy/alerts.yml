@@ -284,3 +284,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} dropped at least {{ $value }} messages to repair data corruption; its log names the queues"
           runbook: docs/operations.md#alerts
+
+  - name: sqsd-workers
+    rules:
+      # The replicas of a worker share one alert, which outlasts their restarts. The average ignores a short recovery.
+      - alert: SqsdWorkerTargetDown
+        expr: min by (namespace, job, queue) (avg_over_time(sqsd_worker_target_up[2m])) < 0.5
+        for: 4m
+        labels: {severity: warning}
+        annotations:
+          summary: "A worker of queue {{ $labels.queue }} holds back messages because its target is down; its log has the reason"
+          runbook: docs/operations.md#alerts

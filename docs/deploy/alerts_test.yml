@@ -191,3 +191,17 @@ tests:
       - expr: count by (namespace, instance) (ALERTS{alertstate="firing", alertname="SqsdNodeDown"})
         eval_time: 5m
         exp_samples: [{labels: '{namespace="a", instance="q-1"}', value: 1}, {labels: '{namespace="b"}', value: 1}]
+  # The target of "mail" is down only for a deployment. That of "jobs" stays down, through a short recovery and a new worker pod.
+  - interval: 15s
+    input_series:
+      - {series: 'sqsd_worker_target_up{job="w", instance="a", queue="mail"}', values: 1x7 0x11 1x30}
+      - {series: 'sqsd_worker_target_up{job="w", instance="b", queue="jobs"}', values: 1x7 0x9 1 0x3 stale}
+      - {series: 'sqsd_worker_target_up{job="w", instance="c", queue="jobs"}', values: _x23 1 0x15 1x20}
+    promql_expr_test:
+      - expr: count(max_over_time(ALERTS{alertstate="firing", queue="mail"}[12m]))
+        eval_time: 12m
+      - expr: count by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{labels: '{alertname="SqsdWorkerTargetDown", queue="jobs"}', value: 1}]
+      - expr: count(ALERTS)
+        eval_time: 12m

@@ -85,11 +85,13 @@ else
 fi
 
 if command -v systemd-analyze >/dev/null; then
-	for unit in sqsd.service sqsd-backup{,-incremental}.{service,timer}; do
+	for unit in sqsd*.{service,timer}; do
 		sed 's|^ExecStart=.*|ExecStart=/bin/true|' "$unit" >"$work/$unit"
 		check "$unit" systemd-analyze verify "$work/$unit"
 	done
-	check "sqsd.service is hardened" systemd-analyze security --offline=true --threshold=20 "$work/sqsd.service"
+	for unit in sqsd.service sqsd-worker@.service; do
+		check "$unit is hardened" systemd-analyze security --offline=true --threshold=20 "$work/$unit"
+	done
 else
 	skip sqsd.service "no systemd"
 fi

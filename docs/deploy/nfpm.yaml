@@ -9,6 +9,8 @@ license: Apache-2.0
 contents:
   - {src: "${PROGRAM}", expand: true, dst: /usr/bin/sqsd, file_info: {mode: 0755}}
   - {src: docs/deploy/sqsd.service, dst: /usr/lib/systemd/system/sqsd.service, file_info: {mode: 0644}}
+  - {src: docs/deploy/sqsd-worker@.service, dst: /usr/lib/systemd/system/sqsd-worker@.service, file_info: {mode: 0644}}
+  - {dst: /etc/sqsd/workers, type: dir, file_info: {mode: 0755}}
   - {src: docs/deploy/sqsd-backup.service, dst: /usr/lib/systemd/system/sqsd-backup.service, file_info: {mode: 0644}}
   - {src: docs/deploy/sqsd-backup.timer, dst: /usr/lib/systemd/system/sqsd-backup.timer, file_info: {mode: 0644}}
   - src: docs/deploy/sqsd-backup-incremental.service

@@ -62,7 +62,7 @@ package_archive() {
 	step "packaging the archive"
 	local dir=${binary%/*}
 	cp LICENSE README.md CHANGELOG.md "$dir"
-	[ "$os" = windows ] || cp docs/deploy/sqsd.service docs/deploy/sqsd-backup* docs/deploy/sqsd.conf "$dir"
+	[ "$os" = windows ] || cp docs/deploy/sqsd*.{service,timer} docs/deploy/sqsd.conf "$dir"
 	tar -C "$work" --owner=0 --group=0 -czf "$out/${dir##*/}.tar.gz" "${dir##*/}"
 }
 

@@ -18,3 +18,7 @@ scrape_configs:
     metrics_path: /metrics/queues
     static_configs:
       - targets: ["node1:9320", "node2:9320", "node3:9320"]
+  # Workers with --metrics-listen. In the job "sqsd", the alerts would take them for nodes.
+  # - job_name: sqsd-workers
+  #   static_configs:
+  #     - targets: ["app1:9326"]

@@ -144,6 +144,58 @@ test_reload() {
 	eventually expect a 'journalctl -u sqsd' 'msg=.*SIGHUP'
 }
 
+# start_target serves a target that takes five seconds for a call, and records its headers.
+start_target() { # host
+	on "$1" 'cat >/disk/target.pl; systemd-run --quiet --unit target perl /disk/target.pl' <<-'END'
+		use IO::Socket::INET;
+		$| = 1;
+		my $port = IO::Socket::INET->new(LocalAddr => "127.0.0.1:8000", Listen => 9, ReuseAddr => 1);
+		while (my $call = $port->accept) {
+			local $/ = "\r\n\r\n";
+			print scalar(<$call>) // next;
+			sleep 5;
+			print $call "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n";
+			shutdown $call, 1;
+			1 while <$call>;
+		}
+	END
+}
+
+test_worker() {
+	start_target a
+	on a "$(
+		cat <<-'END'
+			cd /etc/sqsd/workers
+			sqsd queue create hook.fifo
+			sqsd user add hook
+			sqsd user policy hook consumer
+			sqsd key create hook | install -m 640 -g sqsd-worker /dev/stdin hook.credentials
+			echo 'Authorization: first' | install -m 640 -g sqsd-worker /dev/stdin hook.headers
+			install -m 644 /share/home/certs/ca.crt .
+			cat >hook.env <<EOF
+			QUEUE=hook.fifo
+			OPTIONS=--endpoint a.example.org:9324 --ca $PWD/ca.crt --url 127.0.0.1:8000 --success-status 2xx \
+				--header 'X-Tenant: a shop' --header-file $PWD/hook.headers --metrics-listen 127.0.0.1:9326
+			AWS_SHARED_CREDENTIALS_FILE=$PWD/hook.credentials
+			AWS_PROFILE=hook
+			EOF
+			printf '[Service]\nTimeoutStopSec=1\n' | systemctl edit --stdin sqsd-worker@hook
+			systemctl enable --now sqsd-worker@hook
+			echo 'Authorization: second' >hook.headers
+			systemctl reload sqsd-worker@hook
+		END
+	)"
+	eventually expect a 'journalctl -u sqsd-worker@hook' 'reloaded the headers'
+	eventually expect a 'curl -fsS 127.0.0.1:9326/health/ready' ready
+	on a 'sqsd queue send hook.fifo hello --group g --deduplication-id 1'
+	eventually expect a 'journalctl -u target' 'Authorization: second'
+	on a 'systemctl stop sqsd-worker@hook' # during the call, which outlasts TimeoutStopSec
+	expect a 'systemctl show --value -p Result sqsd-worker@hook' '^success$'
+	expect a 'journalctl -u target' 'X-Tenant: a shop'
+	expect a 'sqsd queue show hook.fifo -o json' '"ApproximateNumberOfMessagesNotVisible": "0"'
+	on a 'systemctl disable sqsd-worker@hook; systemctl stop target'
+}
+
 test_scale() {
 	under_load -- follow d -block 2 Install
 	expect_members 4
@@ -250,7 +302,7 @@ test_restore() {
 	client https://c.example.org:9324 -drain "$backlog" # with the first cluster's access key
 }
 
-for name in install reload_spares_the_old_release upgrade_and_roll_back cli reload scale replace_a_disk resize_a_disk \
+for name in install reload_spares_the_old_release upgrade_and_roll_back cli reload worker scale replace_a_disk resize_a_disk \
 	another_data_directory port_443 memory_limit crash power_cut stalled_journald back_up restore; do
 	step "${name//_/ }"
 	"test_$name"

@@ -82,6 +82,8 @@ func TestDashboardAndAlertsNameMetricsAndPagesThatExist(t *testing.T) {
 	createQueue(t, p.client(), "q")
 	createTopic(t, p.topics("any"), "news")
 	shown := p.metrics(t)
+	_, ofWorker := monitorOf(t, p.startWorker(t, "q", "--url", startTarget(t, nil), "--metrics-listen", "127.0.0.1:0")).get(t, "/metrics")
+	shown = append(shown, regexp.MustCompile(`(?m)^sqsd_worker_\w+`).FindAllString(ofWorker, -1)...)
 	var anchors []string
 	for _, page := range []string{"operations.md", "reference.md"} {
 		text, err := os.ReadFile("../../../docs/" + page)

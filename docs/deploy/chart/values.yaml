@@ -70,6 +70,36 @@ resources:
 # Lists and maps work too, as in `web-origins: [a, b]` and `queues-param: {Env: prod}`.
 settings: {}
 
+# Deployments of `sqsd worker`, by name; see docs/worker.md. Each has the keys of workerDefaults, and null removes one. They need an image
+# of release 0.5.0 or later, and are unready while their queue or target is down, which `helm upgrade --wait` reports as a failure.
+#   jobs: {url: "http://shop:8000/jobs", replicas: 2, credentialsSecret: jobs-key, settings: {concurrency: 8}}
+# Two more keys default to the worker's name: `queue`, and `profile`, which selects the key in credentialsSecret.
+# Without `replicas`, a worker starts with one pod, and upgrades leave the number to an autoscaler.
+workers: {}
+workerDefaults:
+  # The target. Choose one:
+  url: ""
+  lambda: ""
+  timeout: 180s # of a call; the grace period of the pods is 90 seconds longer
+  # Other flags from `sqsd worker --help`, without the leading dashes, as in {success-status: 200-299, log-format: json}.
+  settings: {}
+  headers: {} # that are no secrets, as in {X-Tenant: shop}
+  headersSecret: "" # a Secret whose key `headers` is the file for --header-file
+  credentialsSecret: "" # a Secret whose key `credentials` is the output of `sqsd key create`
+  caSecret: "" # a Secret whose key `ca.crt` verifies the certificate in tlsSecret; its other keys are not mounted
+  endpoint: "" # empty selects the release's Service; with tlsSecret, the certificate must be valid for this host
+  resources: # a worker's own value replaces this one
+    requests: {cpu: 100m, memory: 64Mi}
+  # As for the nodes. Workers also get podLabels, tolerations, priorityClassName and the other values for all pods.
+  podLabels: {}
+  podAnnotations:
+    prometheus.io/scrape: "true"
+    prometheus.io/port: "9325"
+  nodeSelector: {}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+
 # The Service for clients.
 service:
   type: ClusterIP
@@ -131,7 +161,7 @@ platformAssignsUser: false
 # [{namespaceSelector: {matchLabels: {team: shop}}}]; an empty list admits everyone.
 networkPolicy:
   enabled: false
-  clients: [] # port 9324
+  clients: [] # port 9324; the release's workers are always admitted
   metrics: [] # port 9325, which needs no credentials and reveals the names and sizes of queues
   extraIngress: [] # further rules
 

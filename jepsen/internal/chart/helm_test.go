@@ -29,6 +29,7 @@ const (
 	nodeContainer = nodePod + "containers 0 "
 	backupPod     = "CronJob sqsd-backup spec jobTemplate spec template spec "
 	restorePod    = "Deployment sqsd-restore spec template spec "
+	workerPod     = "Deployment sqsd-worker-jobs spec template spec "
 	ownPods       = "{matchLabels: {app.kubernetes.io/instance: sqsd}}"
 )
 

@@ -42,7 +42,7 @@ func TestValuesReachTheNodes(t *testing.T) {
 
 func TestPlatformValuesReachEveryPod(t *testing.T) {
 	o := everything(t)
-	for _, pod := range []string{nodePod, backupPod, restorePod} {
+	for _, pod := range []string{nodePod, backupPod, restorePod, workerPod} {
 		o.want(t, map[string]string{
 			pod + "imagePullSecrets":   "[{name: registry}]",
 			pod + "serviceAccountName": "sqsd",
@@ -94,7 +94,7 @@ func TestNoBackupRunsDuringARestoreFromItsClaim(t *testing.T) {
 func TestNetworkPolicyAdmitsOnlyNodesToThePeerPort(t *testing.T) {
 	everything(t).want(t, map[string]string{"NetworkPolicy sqsd spec ingress": `[
 		{ports: [{port: 7001}], from: [{podSelector: ` + ownPods + `}]},
-		{ports: [{port: 9324}], from: [{podSelector: {matchLabels: {app: shop}}}]},
+		{ports: [{port: 9324}], from: [{podSelector: {matchLabels: {app: shop}}}, {podSelector: {matchLabels: ` + workerLabels + `}}]},
 		{ports: [{port: 9325}], from: [{namespaceSelector: {matchLabels: {team: monitoring}}}]},
 		{ports: [{port: 9320}]}]`})
 }
@@ -172,6 +172,14 @@ func TestErrorsNameTheWrongValue(t *testing.T) {
 		"backup: {claim: a, pod: 4}":              "backup.pod is 4",
 		"settings: {account: 000000000123}":       "octal",
 		"prometheusRule: {enabled: true}":         "serviceMonitor.enabled=true",
+
+		"workers: {jobs: {}}":                                      "workers.jobs needs exactly one target",
+		"workers: {both: {url: a, lambda: b}}":                     "workers.both needs exactly one target",
+		"workers: {Jobs.fifo: {url: a}}":                           "Jobs.fifo",
+		"workers: {jobs: {url: a, replica: 2}}":                    "replica",
+		"workers: {jobs: {url: a, timeout: 180}}":                  "timeout",
+		"workers: {jobs: {url: a, settings: {concurency: 2}}}":     "concurency",
+		"{settings: {access: enforce}, workers: {jobs: {url: a}}}": "workers.jobs needs an access key",
 
 		"{serviceMonitor: {enabled: true}, prometheusRule: {enabled: true, disabled: [SqsdOld]}}": "has SqsdOld",
 	} {

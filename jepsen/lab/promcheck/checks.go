@@ -27,6 +27,7 @@ type cluster struct{ namespace, job string }
 func readChecks(dir string, c cluster) (checks []check, err error) {
 	var alerts struct {
 		Groups []struct {
+			Name  string
 			Rules []struct{ Alert, Expr string }
 		}
 	}
@@ -44,7 +45,10 @@ func readChecks(dir string, c cluster) (checks []check, err error) {
 	}
 	for _, group := range alerts.Groups {
 		for _, rule := range group.Rules {
-			checks = append(append(checks, check{rule.Alert, rule.Expr, true}), c.selectorChecks(rule.Alert, rule.Expr)...)
+			checks = append(checks, check{rule.Alert, rule.Expr, true})
+			if group.Name != "sqsd-workers" { // a cluster need not have workers
+				checks = append(checks, c.selectorChecks(rule.Alert, rule.Expr)...)
+			}
 		}
 	}
 	variables := strings.NewReplacer("$namespace", c.namespace, "$job", c.job, "$queue", ".*", "$topic", ".*", "$__rate_interval", "1m")

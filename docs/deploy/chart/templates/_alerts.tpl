@@ -3,12 +3,12 @@
 {{- if not .Values.serviceMonitor.enabled }}
 {{- fail "prometheusRule needs the labels that the ServiceMonitor gives the metrics: set serviceMonitor.enabled=true." }}
 {{- end }}
-{{- /* One series with the release's namespace and job, and the value 1. */}}
-{{- $release := printf `label_replace(label_replace(vector(1), "namespace", %q, "", ""), "job", %q, "", "")`
-  .Release.Namespace .Release.Name }}
 {{- $groups := (.Files.Get "files/alerts.yml" | fromYaml).groups }}
 {{- $unknown := .Values.prometheusRule.disabled }}
 {{- range $group := $groups }}
+{{- $job := print $.Release.Name (ternary "-workers" "" (eq $group.name "sqsd-workers")) }}
+{{- /* One series with the release's namespace and job, and the value 1. */}}
+{{- $release := printf `label_replace(label_replace(vector(1), "namespace", %q, "", ""), "job", %q, "", "")` $.Release.Namespace $job }}
 {{- $rules := list }}
 {{- range $group.rules }}
 {{- $unknown = without $unknown .alert }}

@@ -16,6 +16,14 @@ spec:
         - {action: replace, targetLabel: job, replacement: {{ .Release.Name }}}
         # A pod keeps its name across restarts, but not its address.
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+    {{- if include "sqsd.workers" . | fromYaml }}
+    # Workers have their own job, or the alerts and the dashboard would take them for nodes.
+    - port: worker-metrics
+      interval: {{ .Values.serviceMonitor.interval }}
+      relabelings:
+        - {action: replace, targetLabel: job, replacement: {{ .Release.Name }}-workers}
+        - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+    {{- end }}
 {{- end }}
 {{- if .Values.prometheusRule.enabled }}
 ---

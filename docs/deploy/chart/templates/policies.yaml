@@ -30,6 +30,10 @@ spec:
     - ports: [{port: 9324}]
       {{- with .Values.networkPolicy.clients }}
       from: {{- toYaml . | nindent 8 }}
+        {{- if include "sqsd.workers" $ | fromYaml }}
+        - podSelector:
+            matchLabels: {{ include "sqsd.workerSelector" $ }}
+        {{- end }}
       {{- end }}
     - ports: [{port: 9325}]
       {{- with .Values.networkPolicy.metrics }}

@@ -52,3 +52,23 @@ networkPolicy:
 serviceMonitor: {enabled: true, labels: {release: prometheus}, interval: 15s}
 prometheusRule: {enabled: true, labels: {release: prometheus}, disabled: [SqsdOldMessages]}
 dashboard: {enabled: true, annotations: {grafana_folder: Queues}}
+workerDefaults: {caSecret: web, settings: {log-format: json}}
+workers:
+  jobs:
+    queue: Jobs.fifo
+    url: http://shop:8000/jobs
+    replicas: 3
+    timeout: 1h30m
+    settings: {concurrency: 8, success-status: [200-299, 404], retry-after: null}
+    headers: {X-Tenant: 4711, X-Removed: null}
+    headersSecret: jobs-headers
+    credentialsSecret: jobs-key
+    profile: shop
+    resources: {limits: {memory: 256Mi}}
+    podLabels: {app: jobs, app.kubernetes.io/instance: sqsd}
+    podAnnotations: {prometheus.io/scrape: false}
+    nodeSelector: {pool: 2}
+    extraEnv: [{name: SSL_CERT_FILE, value: /trust/ca.crt}]
+    extraVolumes: [{name: trust, configMap: {name: trust}}]
+    extraVolumeMounts: [{name: trust, mountPath: /trust}]
+  mail: {lambda: "http://mail:8080", credentialsSecret: mail-key, endpoint: "https://sqs.example.org", settings: {log-format: text}}
