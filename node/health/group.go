@@ -63,7 +63,7 @@ func (s *Survey) findGroups(targets map[node.ShardID]uint64) {
 		g := s.groups[i]
 		g.ShardView, g.wanted = v, cmp.Or(g.wanted, len(v.Voters)) // without a registry, every node is a voter
 		g.target = cmp.Or(targets[g.Shard], g.latest())
-		if g.isLed() { // only a leader knows what is committed
+		if g.knowsCommitted() {
 			targets[g.Shard] = g.target
 		}
 	}
@@ -80,9 +80,18 @@ func (g *group) latest() (index uint64) {
 // isCaughtUp reports whether a node's replica is intact, follows the leader, and has everything that the group had applied when the
 // survey began.
 func (g *group) isCaughtUp(id node.NodeID) bool {
-	r := g.replicas[id]
-	return r.Leader != 0 && r.Leader == g.Leader && r.Applied >= g.target && !r.Diverged && !r.TakingOver
+	return g.follows(id) && g.replicas[id].Applied >= g.target
 }
+
+// follows reports whether a node's replica is intact, and follows the leader or serves as the leader.
+func (g *group) follows(id node.NodeID) bool {
+	r := g.replicas[id]
+	return r.Leader != 0 && r.Leader == g.Leader && !r.Diverged && !r.TakingOver
+}
+
+// knowsCommitted reports whether latest covers everything that was committed before the survey, which takes the leader's response. Under
+// load, a follower that responded later than the leader may be ahead of it.
+func (g *group) knowsCommitted() bool { return g.follows(g.Leader) }
 
 // isLed reports whether the group's leader has responded, and knows the current membership.
 func (g *group) isLed() bool { return g.isCaughtUp(g.Leader) }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sqsd/node"
@@ -50,12 +51,17 @@ func (c *cluster) kill(some ...node.NodeID) {
 	}
 }
 
-func (c *cluster) survey() *Survey {
-	known := func() ids { return ids{1, 2, 3, 4} }
+func (c *cluster) source() Source {
 	return Source{
-		Self: 1, InitialShards: 1, Runtime: goroutine.Runtime{}, Known: known, Registry: func() *controller.Registry { return &c.Registry },
-		Query: func(_ context.Context, id node.NodeID) *Node { return c.nodes[id] },
-	}.survey(context.Background(), known(), map[node.ShardID]uint64{})
+		Self: 1, InitialShards: 1, Runtime: goroutine.Runtime{}, Known: func() ids { return ids{1, 2, 3, 4} },
+		Registry: func() *controller.Registry { return &c.Registry },
+		Query:    func(_ context.Context, id node.NodeID) *Node { return c.nodes[id] },
+	}
+}
+
+func (c *cluster) survey() *Survey {
+	from := c.source()
+	return from.survey(context.Background(), from.Known(), map[node.ShardID]uint64{})
 }
 
 func ago(d time.Duration) wire.Time { return wire.Time(time.Now().Add(-d).UnixMilli()) }
@@ -157,6 +163,23 @@ func TestStoppingNeedsAQuorumOfSoundVoters(t *testing.T) {
 			t.Errorf("case %d: got %+v, %v, want %q", i, v, err, tc.reason)
 		}
 	}
+}
+
+// The leader's own response is the fastest, so under load its followers report later entries.
+func TestBusyLeaderFindsItsFollowersSafeToStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster()
+		from := c.source()
+		from.Query = func(_ context.Context, id node.NodeID) *Node {
+			if id != 4 {
+				c.replica(id).Applied += 100 + uint64(id)
+			}
+			return c.nodes[id]
+		}
+		if v, err := Collect(t.Context(), from).SafeToStop(2); err != nil || !v.Safe {
+			t.Errorf("got %+v, %v", v, err)
+		}
+	})
 }
 
 func TestAnUnknownNodeIsNotSafeToStop(t *testing.T) {

@@ -63,7 +63,7 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 	u.Reset()
 	u.outage = s.isOutage()
 	for _, g := range s.groups {
-		if g.isLed() {
+		if g.knowsCommitted() {
 			u.targets[g.Shard] = g.latest()
 		}
 	}

@@ -104,6 +104,17 @@ func TestStartupToleratesTheWritesSinceThePreviousCheck(t *testing.T) {
 	}
 }
 
+func TestStartupEndsAlthoughAFollowerRespondsAfterTheLeader(t *testing.T) {
+	c := newCluster()
+	u := c.startup()
+	c.replica(1).Applied, c.replica(2).Applied = 100, 101
+	u.Check(t.Context())
+	c.replica(1).Applied, c.replica(2).Applied, c.replica(3).Applied = 200, 201, 190
+	if got, _ := u.Check(t.Context()); got != "" {
+		t.Errorf("waits for %q", got)
+	}
+}
+
 func TestStartupEndsIfEveryNodeWouldWait(t *testing.T) {
 	for _, tc := range []struct {
 		peerIsStarting bool
