@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"sqsd/node/internal/catchup"
+	"sqsd/node/topology"
 )
 
 // leadership is the replica's view of its shard's leader. It is reset whenever the term or the leader changes.
@@ -201,6 +202,8 @@ func (r *Replica) receiveTimeoutNow(m *raftpb.Message) {
 		r.probe(ProbeLeadershipDeclinedClock)
 	case r.shutdown.requested:
 		r.probe(ProbeLeadershipDeclinedShutdown)
+	case !topology.HasQuorum(r.members.Voters, r.hasMet): // its vote requests would depose the leader, but not elect it
+		r.pingVoters(func(p NodeID) bool { return !r.hasMet(p) })
 	case !r.checksums.diverged:
 		r.peer(MemberID(m.GetFrom()).Node()).keptUntil = r.elapsed() + 3*r.electionTimeout()
 		r.step(m) // raft declines too, for example until a membership change is applied

@@ -140,6 +140,22 @@ func TestLeaderServesAfterDeclinedTransfer(t *testing.T) {
 	}
 }
 
+func TestVoterThatKnowsOnlyTheLeaderDeclinesTransferAndAcceptsTheNext(t *testing.T) {
+	w := newWorld(t, 4)
+	clocks := w.replicas[1].env.Clocks
+	leader, target := w.leader(), w.reconfigure(2, func(*Config) {})
+	target.env.Clocks = clocks // the node's other replicas have measured them
+	w.lose = func(p packet) bool { return p.from == 2 && p.to != 1 || p.to == 2 && p.from != 1 }
+	w.run(3 * leader.cfg.Tick)
+	w.lose = func(packet) bool { return false }
+	for _, want := range []*Replica{leader, target} {
+		leader.transferLeadershipTo(2)
+		if w.settle(); w.leader() != want {
+			t.Fatalf("node %d does not lead", want.cfg.Node)
+		}
+	}
+}
+
 func TestDepartingLeaderTriesNextVoterAfterDecline(t *testing.T) {
 	for reason, depart := range map[string]func(*Replica){
 		"shutdown":   func(r *Replica) { r.PrepareStop(func() {}) },

@@ -289,6 +289,10 @@ func (r *Replica) incarnationsMatch(from NodeID, incarnation, own uint64) bool {
 	return incarnation == p.incarnation && own == r.cfg.Incarnation
 }
 
+// hasMet reports whether a node's incarnation is known. Until then, it drops this replica's raft messages. Followers meet only through
+// pings, so a new voter may know only the leader.
+func (r *Replica) hasMet(id NodeID) bool { return id == r.cfg.Node || r.peer(id).incarnation != 0 }
+
 // noteAck records the vote or entries that a response acknowledges.
 func (r *Replica) noteAck(sender MemberID, m *raftpb.Message) {
 	vote, entries := m.GetType() == raftpb.MsgVoteResp, m.GetType() == raftpb.MsgAppResp
