@@ -177,6 +177,9 @@ type Config struct {
 	Flow *flow.Controller
 	// Post calls a function on the event loop of a shard's replica, and then lets the replica advance. It is required with Flow.
 	Post func(ShardID, func(*Replica))
+	// AwaitShard reports whether the node has yet to open an added shard. If so, it calls opened from a task if that happens soon. It does
+	// not block, and may be nil. It requires Post.
+	AwaitShard func(shard ShardID, opened func()) (waits bool)
 	// LogCacheBytes is the size of the in-memory cache of recent log entries, which always holds at least one. For followers
 	// that are further behind, entries are read from the disk.
 	LogCacheBytes int

@@ -54,7 +54,7 @@ func (s *service) callShard(calls *shardCalls, shard ShardID, req wire.Request, 
 		then(res)
 	}
 	f := crossCallFrame{s.boot, id, s.cfg.Shard, queue.AppendCommand(nil, req)}
-	s.env.Network.Send(s.cfg.Node, shard, newFrameWith(frameCrossCall, &f, f.raw))
+	s.sendToShard(shard, newFrameWith(frameCrossCall, &f, f.raw))
 }
 
 // queryShard calls a shard on behalf of a client's call. The callback does not run if c is abandoned first. Each response renews

@@ -173,7 +173,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	d.Host, err = host.Open(d.running, host.Config{
 		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops, Tracer: d.cfg.Tracer,
 		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf, Informed: func() bool { return d.Members.IsInformed() },
-		SettledForRetries: func() int { return d.Members.SettledForRetries() },
+		SettledForRetries: func() int { return d.Members.SettledForRetries() }, OnUnknownShard: func() { d.Members.RefreshRegistry(d.running) },
 	})
 	if err != nil {
 		return err

@@ -16,7 +16,8 @@ import (
 
 // Config configures a host. All fields except MoveRate are required.
 type Config struct {
-	// Replica is the configuration of every replica. Open fills in Shard, Settled, ClusterFormat, Post and, with MoveRate, Throttle.
+	// Replica is the configuration of every replica. Open fills in Shard, Settled, ClusterFormat, Post, AwaitShard and, with MoveRate,
+	// Throttle.
 	Replica node.Config
 	// MoveRate limits the bytes per second that all replicas together send for catch-ups and splits; 0 means no limit.
 	MoveRate int
@@ -28,6 +29,8 @@ type Config struct {
 	StateSize func(lo, hi []byte) uint64
 	// Informed reports whether the node has asked its peers for the node registry since it started. Nil means that it has.
 	Informed func() bool
+	// OnUnknownShard is called repeatedly while a request waits for a shard that this node has not heard of. It must not block, and may be nil.
+	OnUnknownShard func()
 	// Tracer receives the routing decisions. It is nil in production.
 	Tracer node.Tracer
 	// SettledForRetries returns the number of shards that were settled one retry window ago, according to the registry. It may be nil.
@@ -76,7 +79,7 @@ func Open(running context.Context, cfg Config) (*Host, error) {
 	h.settled.Store(&settlement{shards: cfg.Replica.Shards})
 	h.cfg.Replica.Settled = func() int { return h.settled.Load().shards }
 	h.cfg.Replica.ClusterFormat = h.ClusterFormat
-	h.cfg.Replica.Post = cfg.Loops.Run
+	h.cfg.Replica.Post, h.cfg.Replica.AwaitShard = cfg.Loops.Run, h.awaitShardInTask
 	if cfg.MoveRate > 0 {
 		h.cfg.Replica.Throttle = (&rateLimiter{rate: cfg.MoveRate, now: h.rt.Elapsed}).spend
 	}

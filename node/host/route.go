@@ -185,10 +185,26 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 func (h *Host) awaitShard(ctx context.Context, shard node.ShardID) bool {
 	const pause, timeout = 10 * time.Millisecond, 3 * time.Second
 	for end := h.rt.Elapsed() + timeout; int(shard) >= h.Shards(); {
+		if h.cfg.OnUnknownShard != nil {
+			h.cfg.OnUnknownShard()
+		}
 		if h.rt.Elapsed() > end || task.Sleep(ctx, h.rt, pause) != nil {
 			return false
 		}
 	}
+	return true
+}
+
+// awaitShardInTask implements node.Config.AwaitShard.
+func (h *Host) awaitShardInTask(shard node.ShardID, opened func()) (waits bool) {
+	if h.isOpen(shard) {
+		return false
+	}
+	h.rt.Go(func() {
+		if h.awaitShard(h.running, shard) {
+			opened()
+		}
+	})
 	return true
 }
 

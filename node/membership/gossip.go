@@ -26,6 +26,7 @@ const (
 // gossip is what the latest rounds have shown.
 type gossip struct {
 	informed atomic.Bool                   // a peer has responded since this node started
+	asking   atomic.Bool                   // see RefreshRegistry
 	worse    atomic.Int64                  // consecutive rounds in which a peer could serve more
 	alive    atomic.Pointer[[]node.NodeID] // the nodes that any responder to the latest look reached
 	leaders  atomic.Pointer[[]node.NodeID] // the responders to that look that led a shard
@@ -64,6 +65,19 @@ func (r *Reconciler) gossipOnce(ctx context.Context) {
 	} else {
 		r.gossip.worse.Store(0)
 	}
+}
+
+// RefreshRegistry asks the reachable peers for the node registry in the background, unless an earlier call has just done so. It is not
+// a round of gossip, because a partition must last for several of those.
+func (r *Reconciler) RefreshRegistry(ctx context.Context) {
+	if r.gossip.asking.Swap(true) {
+		return
+	}
+	r.rt.Go(func() {
+		defer r.gossip.asking.Store(false)
+		r.lookAround(ctx)
+		_ = task.Sleep(ctx, r.rt, minPause)
+	})
 }
 
 // hasAllLeaders reports whether the leaders of all shards have responded. No other node can then serve more than this one.
