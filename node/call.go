@@ -11,53 +11,34 @@ import (
 	"sqsd/wire"
 )
 
-// callState is the replica's bookkeeping for a call, from submission to response.
-type callState struct {
-	arrived    time.Duration // arrival time, on the monotonic clock
-	deadline   time.Duration // when the call times out
-	holder     holder        // the call's current owner; nil while it waits for a leader
-	emptyAt    Position      // where a leader last found the queue empty for this receive; zero if none has
-	barrier    uint64        // the highest barrier of the shards that have redirected the call
-	prev, next *Call         // links in callTable; non-nil exactly while the call is open
-}
+// This file follows a call from its arrival to its response, in six steps. The call waits in one stage at a time, and the file named
+// beside the stage holds it meanwhile. deadline.go decides how long it may wait.
 
-// holder is the current owner of a call: a local operation, a sentCall or shardCalls. It either completes the call or reroutes it.
-type holder interface {
-	// drop notifies the holder that the client has stopped waiting. The request may still execute.
-	drop(*service)
-}
+// stage is what a call waits for. The names appear in the JSON of /trace and must not change.
+type stage string
 
-// callTable holds the open calls in order of arrival. Deadlines are checked in this order.
-type callTable struct {
-	head    Call    // sentinel of a circular list
-	parked  []*Call // calls waiting for a leader
-	barrier uint64  // the highest barrier passed on behalf of a call; a non-member cannot read it from its state
-}
+const (
+	// Steps 1 and 2, on the replica that the call was submitted to.
+	stageBarrier     stage = "waits for a backup barrier" // split.go
+	stageOtherShards stage = "waits for other shards"     // multi_shard.go, shard_calls.go
+	stageParked      stage = "waits for a leader"         // call_table.go
+	stageForwarded   stage = "is at the leader"           // forward.go
 
-func (t *callTable) init() { t.head.prev, t.head.next = &t.head, &t.head }
+	// Steps 3 and 4, on the leader. Nothing before stageInLog has an effect, so those stages may decline the call.
+	stageSplit       stage = "waits while its queue changes its shard" // split.go, split_throttle.go
+	stageConfirming  stage = "waits until reads are safe"              // confirm.go
+	stagePolling     stage = "waits for messages"                      // polls.go
+	stageRoom        stage = "waits for room in a window"              // room.go
+	stageEnqueued    stage = "waits for its log entry"                 // propose.go
+	stageInLog       stage = "is in the log"                           // propose.go, apply.go
+	stageDeliveries  stage = "waits for its deliveries"                // publish.go
+	stageDeadLetters stage = "waits for dead letters to arrive"        // receive.go
 
-func (t *callTable) add(c *Call) {
-	c.prev, c.next = t.head.prev, &t.head
-	c.prev.next, c.next.prev = c, c
-}
+	// Step 6, on the first replica again.
+	stageAnswered stage = "is answered"
+)
 
-func (t *callTable) remove(c *Call) {
-	c.prev.next, c.next.prev = c.next, c.prev
-	c.prev, c.next = nil, nil
-}
-
-func (t *callTable) isEmpty() bool { return t.head.next == &t.head }
-
-// each calls f for every open call in order of arrival. f may complete the call that it is given.
-func (t *callTable) each(f func(*Call)) {
-	for c := t.head.next; c != &t.head; {
-		next := c.next
-		f(c)
-		c = next
-	}
-}
-
-func (c *Call) isOpen() bool { return c.next != nil }
+// Step 1: the replica opens the call, and consults other shards if the request involves them.
 
 // start opens and dispatches a call. A redirected call may first have to wait for a backup barrier.
 func (s *service) start(c *Call) {
@@ -67,18 +48,6 @@ func (s *service) start(c *Call) {
 		s.passBarrier(c)
 	default:
 		s.dispatchCall(c)
-	}
-}
-
-// dispatchCall routes an open call, after querying other shards if the request involves them.
-func (s *service) dispatchCall(c *Call) {
-	switch {
-	case listsAllShards(c.Request):
-		s.listAllShards(c)
-	case namesOtherQueues(c.Request) && !queue.IsImport(c.Request): // an import may restore the other queue later
-		s.checkOtherQueues(c)
-	default:
-		s.route(c)
 	}
 }
 
@@ -96,29 +65,19 @@ func (s *service) open(c *Call) bool {
 	return c.isOpen()
 }
 
-// supports reports whether the shard's format supports a request. A node outside the shard cannot tell, so the leader checks again.
-func (s *service) supports(req wire.Request) bool {
-	return Format(queue.MinFormat(req)) <= s.shardFormat()
-}
-
-func (s *service) isTooNew(c *Call) bool {
-	return !s.supports(c.Request) && (!s.isOutside() || queue.OlderMisapplies(c.Request))
-}
-
-// awaitsUpgrade reports whether a client's request should wait for a format upgrade instead of failing. A new cluster serves clients a few
-// ticks before it is upgraded.
-func (s *service) awaitsUpgrade(c *Call) bool {
-	waits := c.Request.Resource().Kind == wire.TopicKind || queue.OlderMisapplies(c.Request)
-	return waits && (s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.CallTimeout/5)
-}
-
-// longestWait returns an upper bound on a request's long-poll time. The queue's default is not known here, so the maximum is assumed.
-func longestWait(req wire.Request) time.Duration {
-	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
-		return time.Duration(r.WaitTimeSeconds.Or(wire.MaxWaitTimeSeconds)) * time.Second
+// dispatchCall routes an open call, after querying other shards if the request involves them.
+func (s *service) dispatchCall(c *Call) {
+	switch {
+	case listsAllShards(c.Request):
+		s.listAllShards(c)
+	case namesOtherQueues(c.Request) && !queue.IsImport(c.Request): // an import may restore the other queue later
+		s.checkOtherQueues(c)
+	default:
+		s.route(c)
 	}
-	return 0
 }
+
+// Step 2: the call travels to the leader, where it becomes an operation.
 
 // route sends a call to the leader, local or remote, or parks it while there is none.
 func (s *service) route(c *Call) {
@@ -144,17 +103,6 @@ func (s *service) route(c *Call) {
 	}
 }
 
-// encode encodes a request for the shard's leader. Older formats cannot carry every field, so the caller must know the leader, and with it
-// the shard's format. The result is scratch space, which the caller must copy.
-func (s *service) encode(req wire.Request) []byte {
-	if s.shardFormat() < codec.FormatSendAttempts && s.upgradeTerm != s.lead.term {
-		req.By().Attempt = wire.Attempt{}
-	}
-	queue.Downgrade(req, s.shardFormat())
-	s.encodeBuf = queue.AppendCommand(s.encodeBuf[:0], req)
-	return s.encodeBuf
-}
-
 func (s *service) park(c *Call) {
 	c.holder = nil
 	c.reached(s, stageParked)
@@ -175,26 +123,252 @@ func (s *service) retryParked() {
 	}
 }
 
+// forward sends a call to the leader.
+func (s *service) forward(c *Call) {
+	s.wake()
+	t := &s.forwards
+	t.id++
+	f := &sentCall{call: c, id: t.id, to: s.lead.leader, term: s.lead.term}
+	c.holder, t.sent[t.id] = f, f
+	c.reached(s, stageForwarded)
+	traceLink(s.Replica, c, forwardKey{s.boot, t.id})
+	t.order = append(t.order, t.id)
+	t.forget(s.elapsed())
+	s.send(f.to, newFrameWith(frameForward, &forwardFrame{
+		term: f.term, boot: s.boot, id: t.id, low: t.order[0],
+		age: uint64((s.elapsed() - c.arrived) / time.Millisecond), by: c.Request.By().Access,
+	}, s.encode(c.Request)))
+}
+
+// receiveForward handles a forwarded call. It executes the call only if this replica leads the term that the frame names.
+func (s *service) receiveForward(from NodeID, f forwardFrame) error {
+	req, err := queue.DecodeCommand(f.raw)
+	if err != nil {
+		return err
+	}
+	req.By().Access = f.by
+	sessions := s.sessions.in(f.term)
+	if sessions == nil {
+		// The records of that term are gone. This replica may have executed a duplicate of the call, so a rejection would be unsafe. Drop the
+		// frame and let the call time out.
+		s.probe(ProbeForwardStaleTerm)
+		s.tracef(forwardKey{f.boot, f.id}, StepDecision, "is dropped: this replica has no record of leading term %d", f.term)
+		return nil
+	}
+	seen := sessions.of(from, f.boot)
+	if seen.has(f.id) {
+		s.probe(ProbeForwardDuplicated)
+		s.tracef(forwardKey{f.boot, f.id}, StepInfo, "is ignored as a duplicate")
+		return nil
+	}
+	q := newOperation(request{
+		req: req, raw: f.raw, from: &forwardedCall{from, f.boot, f.id, seen},
+		arrived: s.elapsed() - time.Duration(f.age)*time.Millisecond,
+	})
+	seen.calls[f.id] = q
+	traceLink(s.Replica, forwardKey{f.boot, f.id}, q.base().from)
+	seen.forget(f.low, s.env.Hooks)
+	if !s.lead.leading || f.term != s.lead.term || longestWait(req) == 0 && s.env.Hooks.Fires(hook.RejectForward) {
+		s.probe(ProbeForwardToNonLeader)
+		s.decline(q)
+		return nil
+	}
+	s.accept(q)
+	return nil
+}
+
+// Step 3: the leader starts the operation. A read needs a confirmation, a command a log entry, and a receive either.
+
+// accept serves an operation as soon as the leader is ready.
+func (s *service) accept(q operation) {
+	switch {
+	case !s.lead.ready:
+		q.base().from.reached(s, stageParked)
+		s.awaitingReady = append(s.awaitingReady, q)
+	case q.base().canceled:
+		s.decline(q)
+	case !s.supports(q.base().req):
+		s.finish(q.base(), Result{Err: wire.ReasonNeedsUpgrade.Err()})
+	case s.divert(q):
+	default:
+		q.serve(s)
+	}
+}
+
+func (q *read) serve(s *service) { s.confirm(q) }
+
+func (q *command) serve(s *service) {
+	if err := s.admit(q.req); err != nil {
+		q.reject(s, err)
+		return
+	}
+	if queue.Grows(q.req) && s.throttle(q) {
+		return
+	}
+	s.barrier = max(s.barrier, queue.BarrierOf(q.req))
+	if !s.mayEnqueue(&q.request, q.raw) {
+		return
+	}
+	if window, _, bytes := s.deliveryRoom(q); window != nil {
+		since := s.clock.ticks
+		s.withRoom(window, q, bytes, nil, func(room *flow.Ticket) { s.enqueue(pending{q: q, raw: q.raw, room: room, since: since}) })
+		return
+	}
+	s.enqueue(pending{q: q, raw: q.raw})
+}
+
+func (q *receive) serve(s *service) {
+	if q.order == 0 {
+		s.polls.order++
+		q.order = s.polls.order
+	}
+	if s.authorize(&q.request) != nil || !s.tryReceive(q) {
+		s.confirm(q)
+	}
+}
+
+// Step 4: the operation resumes once a quorum has confirmed the leader, or its entry is applied.
+
+// confirmed responds from the applied state. If the response depends on time and a timer is due, it first waits for a tick command.
+func (q *read) confirmed(s *service) {
+	if s.divert(q) {
+		return
+	}
+	if due, any := s.machine.NextDue(); readsTime(q.req) && any && due <= s.now() {
+		q.asOf = s.now()
+		s.confirmations.timed = append(s.confirmations.timed, q)
+		s.enqueueTick()
+		return
+	}
+	q.respond(s)
+}
+
+// confirmed resumes a receive that found no messages. If the queue is still empty, a long poll starts waiting and a short poll returns.
+func (q *receive) confirmed(s *service) {
+	if s.divert(q) || s.tryReceive(q) {
+		return
+	}
+	if !s.mayWait(q) {
+		s.respondFromState(&q.request)
+		return
+	}
+	q.emptyAt = s.position()
+	s.startWaiting(q)
+}
+
+func (q *command) applied(s *service, res queue.Result, at Position) {
+	switch result := (Result{Response: res.Response, Err: res.Err, At: at}); {
+	case s.divertApplied(q, res):
+	case len(res.Deliveries) > 0:
+		s.holdPublish(q, result, res.Deliveries)
+	default:
+		s.finish(&q.request, result)
+	}
+}
+
+// applied responds to a receive, unless it is a long poll that got no messages. Such a poll resumes waiting, and resolves the queue name
+// again because the queue may have been deleted and recreated.
+func (q *receive) applied(s *service, got queue.Result, at Position) {
+	if s.divertApplied(q, got) {
+		return
+	}
+	if got.Transferred != (queue.OutboxPosition{}) {
+		q.deadLetters = got.Transferred
+	}
+	messages, ok := got.Response.(*wire.ReceiveMessageResponse)
+	if !ok || len(messages.Messages) > 0 || q.canceled || !s.lead.ready || !s.mayWait(q) {
+		s.respondToReceive(q, Result{Response: got.Response, Err: got.Err, At: at})
+		return
+	}
+	s.probe(ProbeReceiveOvertaken)
+	q.queueID, _ = s.machine.Lookup(q.req.Resource().Name)
+	q.emptyAt = at
+	s.startWaiting(q)
+	s.polls.recheck = append(s.polls.recheck, q.queueID) // more messages may follow those that it dead-lettered
+}
+
+// Step 5: the leader returns the operation to its requester, with a result or without any effect.
+
+// finish responds to a request. If the request was canceled, it releases any received messages instead.
+func (s *service) finish(q *request, res Result) {
+	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) == 0 && s.lead.ready {
+		s.machine.CountEmptyReceive(q.req.Resource().Name)
+	}
+	if q.canceled {
+		q.credit.Release()
+		s.release(q.req, res)
+		q.from.reroute(s, q.emptyAt)
+		return
+	}
+	if IsRedirect(res) && s.restartTimeout(q) {
+		return
+	}
+	s.charge(q, res)
+	q.from.deliver(s, res, q.credit)
+}
+
+// decline returns an operation to its requester for rerouting. The operation must have had no effect, and must be unable to have one later.
+func (s *service) decline(q operation) {
+	s.tracef(q.base().from, StepInfo, "is declined without effect")
+	if b := q.base(); !s.restartTimeout(b) {
+		b.from.reroute(s, b.emptyAt)
+	}
+}
+
+// deliver implements requester.
+func (f *forwardedCall) deliver(s *service, res Result, credit *flow.Ticket) {
+	s.traceResult(f, &res)
+	kind, size := frameReply, 62
+	if credit != nil {
+		kind = frameCreditedReply
+		s.lend(creditID{f.node, f.boot, f.id}, credit)
+	}
+	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok { // growing a large frame would copy it
+		size += flow.ResponseBytes(got) + messageFraming*len(got.Messages)
+	}
+	s.send(f.node, codec.Append(startFrame(kind, size), &replyFrame{boot: f.boot, id: f.id, result: res}))
+	f.seen.end(f.id)
+}
+
+// reroute implements requester: it sends a rejection, after which the forwarding replica may safely retry the call.
+func (f *forwardedCall) reroute(s *service, emptyAt Position) {
+	s.send(f.node, newFrame(frameReject, &rejectFrame{boot: f.boot, id: f.id, emptyAt: emptyAt}))
+	f.seen.end(f.id)
+}
+
+// receiveReply handles the leader's response to a forwarded call. It reports whether the response waits for memory; see holdResponse.
+func (s *service) receiveReply(a replyFrame, then func()) (waits bool) {
+	if a.boot != s.boot {
+		return false
+	}
+	f := s.forwards.take(a.id)
+	switch {
+	case f == nil:
+	case f.call.isOpen():
+		waits = s.holdResponse(f.call, a.result, then)
+		f.call.respond(s, a.result)
+	default:
+		s.release(f.call.Request, a.result)
+	}
+	return waits
+}
+
+// receiveReject reroutes a forwarded call. A rejection guarantees that its sender has not executed the call and never will.
+func (s *service) receiveReject(a rejectFrame) {
+	if a.boot != s.boot {
+		return
+	}
+	if f := s.forwards.take(a.id); f != nil {
+		f.call.reroute(s, a.emptyAt)
+	}
+}
+
 // deliver implements requester.
 func (c *Call) deliver(s *service, res Result, credit *flow.Ticket) {
 	if credit != nil && !s.holdResponse(c, res, credit.Release) {
 		credit.Release()
 	}
 	c.respond(s, res)
-}
-
-// respond completes a call.
-func (c *Call) respond(s *service, res Result) {
-	s.traceResult(c, &res)
-	if s.retryForRoom(c, res) {
-		return
-	}
-	c.reached(s, stageAnswered)
-	s.calls.remove(c)
-	if redirect, is := res.Response.(*queue.Redirect); is {
-		c.barrier = max(c.barrier, redirect.Barrier)
-	}
-	c.Done(res)
 }
 
 // reroute implements requester: the call goes to the next leader.
@@ -212,28 +386,18 @@ func (c *Call) reroute(s *service, emptyAt Position) {
 	}
 }
 
-// reached implements requester.
-func (c *Call) reached(s *service, stage string) {
-	s.traceStage(c, stage)
-	if c.Trace != nil {
-		*c.Trace = append(*c.Trace, Step{stage, s.elapsed()})
-	}
-}
+// Step 6: the call ends, with its result, at its deadline, or because its client has left.
 
-// cancel ends a call whose client has disconnected.
-func (s *service) cancel(c *Call) {
-	if c.isOpen() {
-		s.abandon(c, Result{Err: wire.ReasonDisconnected.Err()})
-	}
-}
-
-// abandon completes a call whose request may still execute.
-func (s *service) abandon(c *Call, res Result) {
+// respond completes a call.
+func (c *Call) respond(s *service, res Result) {
 	s.traceResult(c, &res)
+	if s.retryForRoom(c, res) {
+		return
+	}
+	c.reached(s, stageAnswered)
 	s.calls.remove(c)
-	c.Trace = nil // the caller owns the trace after Done
-	if c.holder != nil {
-		c.holder.drop(s)
+	if redirect, is := res.Response.(*queue.Redirect); is {
+		c.barrier = max(c.barrier, redirect.Barrier)
 	}
 	c.Done(res)
 }
@@ -258,40 +422,20 @@ func (s *service) expireCalls() {
 	s.forwards.forget(now)
 }
 
-// release makes the messages that were received for a disconnected client visible again. It skips a FIFO receive with a
-// ReceiveRequestAttemptId, because the client may have obtained the same messages by retrying.
-func (s *service) release(req wire.Request, res Result) {
-	got, ok := res.Response.(*wire.ReceiveMessageResponse)
-	if !ok || len(got.Messages) == 0 {
-		return
+// cancel ends a call whose client has disconnected.
+func (s *service) cancel(c *Call) {
+	if c.isOpen() {
+		s.abandon(c, Result{Err: wire.ReasonDisconnected.Err()})
 	}
-	receive := req.(*wire.ReceiveMessageRequest)
-	if wire.IsFIFO(receive.Name) && receive.ReceiveRequestAttemptID != "" {
-		s.probe(ProbeKeptForRetry)
-		return
-	}
-	s.probe(ProbeMessagesReleased)
-	cmd := &queue.ReleaseCommand{QueueName: receive.Name}
-	for _, m := range got.Messages {
-		cmd.Handles = append(cmd.Handles, m.ReceiptHandle)
-	}
-	s.submitRelease(cmd, releaseAttempts)
 }
 
-// releaseAttempts lets a release outlast a failover. The command is idempotent.
-const releaseAttempts = 3
-
-func (s *service) submitRelease(cmd *queue.ReleaseCommand, attempts int) {
-	s.start(&Call{Request: cmd, Done: func(res Result) {
-		if IsRedirect(res) {
-			s.callShard(&shardCalls{}, s.cfg.next(cmd, s.cfg.Shard), cmd, func(Result) {})
-		} else if res.Err != nil && res.Err.Code == wire.ServiceUnavailable && attempts > 1 {
-			s.submitRelease(cmd, attempts-1)
-		}
-	}})
-}
-
-// Release is for the host, when a receive's response has provably not reached its client. It makes the messages visible again.
-func (r *Replica) Release(req wire.Request, resp wire.Response) {
-	r.completions = append(r.completions, func() { r.service.release(req, Result{Response: resp}) })
+// abandon completes a call whose request may still execute.
+func (s *service) abandon(c *Call, res Result) {
+	s.traceResult(c, &res)
+	s.calls.remove(c)
+	c.Trace = nil // the caller owns the trace after Done
+	if c.holder != nil {
+		c.holder.drop(s)
+	}
+	c.Done(res)
 }

@@ -32,7 +32,7 @@ func (t *confirmationTable) takeAll() []operation {
 
 // confirm makes an operation wait for the next confirmation.
 func (s *service) confirm(q operation) {
-	q.base().from.reached(s, "waits until reads are safe")
+	q.base().from.reached(s, stageConfirming)
 	s.confirmations.waiting = append(s.confirmations.waiting, q)
 }
 

@@ -28,13 +28,10 @@
 //
 // # The life of a request
 //
-//  1. [Route] picks the shard from the queue name, and the host submits a [Call] to the local replica (call.go).
-//  2. A follower forwards the call to the leader and relays the response (forward.go, forwarded.go).
-//  3. The leader turns it into an operation (operation.go). A read waits for a ReadIndex confirmation (read.go, confirm.go). A write is
-//     authorized and joins the next log entry (command.go, propose.go). A receive is a write if messages are visible; otherwise it is a
-//     read, and then a long poll (receive.go, polls.go).
-//  4. Raft replicates the entry, and each replica syncs it to its log (advance.go).
-//  5. Once a quorum has the entry, every replica applies it, and the leader responds (apply.go).
+// [Route] picks the shard from the queue name, and the host submits a [Call] to the local replica. call.go follows it from there, step by
+// step: a follower forwards it to the leader, which turns it into an operation. A read waits for a ReadIndex confirmation. A write is
+// authorized and joins the next log entry; once a quorum has synced the entry, every replica applies it, and the leader responds. A receive
+// is a write if messages are visible; otherwise it is a read, and then a long poll.
 //
 // A command is proposed at most once. If it may have been proposed, the replica never retries it: the call ends with its result, or with
 // ServiceUnavailable if the outcome is not known in time. Only a call that was certainly not proposed moves on to the next leader.
@@ -87,8 +84,12 @@
 // Requests, on any replica:
 //
 //	service.go        the request layer on top of the raft loop
-//	call.go           a call from arrival to response
-//	forward.go        forwarding to the leader
+//	call.go           the stages of a call, from arrival to response
+//	deadline.go       how long a call may wait
+//	call_table.go     the open calls
+//	call_format.go    requests that the shard's format limits
+//	forward.go        finding the leader; calls that were forwarded to it
+//	release.go        releasing messages that no client has received
 //	credit.go         flow control of responses, from the leader to the client
 //	multi_shard.go    routing; requests that involve several shards
 //	shard_calls.go    calls to other shards
@@ -97,7 +98,7 @@
 // Requests, on the leader:
 //
 //	forwarded.go      forwarded calls and their deduplication
-//	operation.go      the stages that all requests share
+//	operation.go      the state that all requests share
 //	access.go         authorization
 //	read.go           linearizable reads
 //	confirm.go        ReadIndex confirmations

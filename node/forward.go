@@ -52,23 +52,6 @@ func (t *forwardTable) take(id uint64) *sentCall {
 	return f
 }
 
-// forward sends a call to the leader.
-func (s *service) forward(c *Call) {
-	s.wake()
-	t := &s.forwards
-	t.id++
-	f := &sentCall{call: c, id: t.id, to: s.lead.leader, term: s.lead.term}
-	c.holder, t.sent[t.id] = f, f
-	c.reached(s, "is at the leader")
-	traceLink(s.Replica, c, forwardKey{s.boot, t.id})
-	t.order = append(t.order, t.id)
-	t.forget(s.elapsed())
-	s.send(f.to, newFrameWith(frameForward, &forwardFrame{
-		term: f.term, boot: s.boot, id: t.id, low: t.order[0],
-		age: uint64((s.elapsed() - c.arrived) / time.Millisecond), by: c.Request.By().Access,
-	}, s.encode(c.Request)))
-}
-
 // seekLeader discovers the leader, and is called at every tick. A node outside the shard gets no heartbeats, so it pings the nodes that it
 // knows while it has open calls or still holds a former member's data. A member without a leader occasionally does the same: while it was
 // down, all members that it knows may have left the shard.
@@ -161,31 +144,4 @@ func (s *service) recallForwarded(after time.Duration, match func(*sentCall) boo
 			s.tracef(c, StepDecision, "has lost its leader, and gets %v for the response", after)
 		}
 	})
-}
-
-// receiveReply handles the leader's response to a forwarded call. It reports whether the response waits for memory; see holdResponse.
-func (s *service) receiveReply(a replyFrame, then func()) (waits bool) {
-	if a.boot != s.boot {
-		return false
-	}
-	f := s.forwards.take(a.id)
-	switch {
-	case f == nil:
-	case f.call.isOpen():
-		waits = s.holdResponse(f.call, a.result, then)
-		f.call.respond(s, a.result)
-	default:
-		s.release(f.call.Request, a.result)
-	}
-	return waits
-}
-
-// receiveReject reroutes a forwarded call. A rejection guarantees that its sender has not executed the call and never will.
-func (s *service) receiveReject(a rejectFrame) {
-	if a.boot != s.boot {
-		return
-	}
-	if f := s.forwards.take(a.id); f != nil {
-		f.call.reroute(s, a.emptyAt)
-	}
 }

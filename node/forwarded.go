@@ -2,13 +2,8 @@ package node
 
 import (
 	"slices"
-	"time"
 
-	"sqsd/node/codec"
-	"sqsd/node/flow"
 	"sqsd/node/hook"
-	"sqsd/node/queue"
-	"sqsd/wire"
 )
 
 // sessionTable deduplicates the calls that were forwarded to this replica in its most recent terms as leader. The network may duplicate
@@ -106,43 +101,6 @@ type forwardedCall struct {
 	seen *seenCalls
 }
 
-// receiveForward handles a forwarded call. It executes the call only if this replica leads the term that the frame names.
-func (s *service) receiveForward(from NodeID, f forwardFrame) error {
-	req, err := queue.DecodeCommand(f.raw)
-	if err != nil {
-		return err
-	}
-	req.By().Access = f.by
-	sessions := s.sessions.in(f.term)
-	if sessions == nil {
-		// The records of that term are gone. This replica may have executed a duplicate of the call, so a rejection would be unsafe. Drop the
-		// frame and let the call time out.
-		s.probe(ProbeForwardStaleTerm)
-		s.tracef(forwardKey{f.boot, f.id}, StepDecision, "is dropped: this replica has no record of leading term %d", f.term)
-		return nil
-	}
-	seen := sessions.of(from, f.boot)
-	if seen.has(f.id) {
-		s.probe(ProbeForwardDuplicated)
-		s.tracef(forwardKey{f.boot, f.id}, StepInfo, "is ignored as a duplicate")
-		return nil
-	}
-	q := newOperation(request{
-		req: req, raw: f.raw, from: &forwardedCall{from, f.boot, f.id, seen},
-		arrived: s.elapsed() - time.Duration(f.age)*time.Millisecond,
-	})
-	seen.calls[f.id] = q
-	traceLink(s.Replica, forwardKey{f.boot, f.id}, q.base().from)
-	seen.forget(f.low, s.env.Hooks)
-	if !s.lead.leading || f.term != s.lead.term || longestWait(req) == 0 && s.env.Hooks.Fires(hook.RejectForward) {
-		s.probe(ProbeForwardToNonLeader)
-		s.decline(q)
-		return nil
-	}
-	s.accept(q)
-	return nil
-}
-
 // receiveCancel cancels a forwarded call. If the cancellation has overtaken the call, it leaves a tombstone so that the call never
 // executes.
 func (s *service) receiveCancel(from NodeID, f cancelFrame) {
@@ -154,33 +112,5 @@ func (s *service) receiveCancel(from NodeID, f cancelFrame) {
 	}
 }
 
-// deliver implements requester.
-func (f *forwardedCall) deliver(s *service, res Result, credit *flow.Ticket) {
-	s.traceResult(f, &res)
-	kind, size := frameReply, 62
-	if credit != nil {
-		kind = frameCreditedReply
-		s.lend(creditID{f.node, f.boot, f.id}, credit)
-	}
-	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok { // growing a large frame would copy it
-		size += flow.ResponseBytes(got) + messageFraming*len(got.Messages)
-	}
-	s.send(f.node, codec.Append(startFrame(kind, size), &replyFrame{boot: f.boot, id: f.id, result: res}))
-	f.seen.end(f.id)
-}
-
 // messageFraming covers a received message's ID, handle and attribute names.
 const messageFraming = 320
-
-// reroute implements requester: it sends a rejection, after which the forwarding replica may safely retry the call.
-func (f *forwardedCall) reroute(s *service, emptyAt Position) {
-	s.send(f.node, newFrame(frameReject, &rejectFrame{boot: f.boot, id: f.id, emptyAt: emptyAt}))
-	f.seen.end(f.id)
-}
-
-// reached implements requester. Only the replica that a call was submitted to has its [Trace].
-func (f *forwardedCall) reached(s *service, stage string) {
-	if s.env.Tracer != nil {
-		s.env.Tracer.Step(f, StepWait, stage)
-	}
-}

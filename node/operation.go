@@ -41,7 +41,7 @@ type requester interface {
 	// reroute reports that the request has had no effect on this replica and never will, so it is safe to retry. See request.emptyAt.
 	reroute(s *service, emptyAt Position)
 	// reached records a stage in the request's trace.
-	reached(s *service, stage string)
+	reached(s *service, stage stage)
 }
 
 // internal is the requester of the leader's own commands. It discards the response.
@@ -49,7 +49,7 @@ type internal struct{}
 
 func (internal) deliver(*service, Result, *flow.Ticket) {}
 func (internal) reroute(*service, Position)             {}
-func (internal) reached(*service, string)               {}
+func (internal) reached(*service, stage)                {}
 
 func newOperation(q request) operation {
 	if queue.IsRead(q.req) {
@@ -59,48 +59,6 @@ func newOperation(q request) operation {
 		return &receive{request: q, heapIndex: -1}
 	}
 	return &command{q}
-}
-
-// accept serves an operation as soon as the leader is ready.
-func (s *service) accept(q operation) {
-	switch {
-	case !s.lead.ready:
-		q.base().from.reached(s, "waits for a leader")
-		s.awaitingReady = append(s.awaitingReady, q)
-	case q.base().canceled:
-		s.decline(q)
-	case !s.supports(q.base().req):
-		s.finish(q.base(), Result{Err: wire.ReasonNeedsUpgrade.Err()})
-	case s.divert(q):
-	default:
-		q.serve(s)
-	}
-}
-
-// decline returns an operation to its requester for rerouting. The operation must have had no effect, and must be unable to have one later.
-func (s *service) decline(q operation) {
-	s.tracef(q.base().from, StepInfo, "is declined without effect")
-	if b := q.base(); !s.restartTimeout(b) {
-		b.from.reroute(s, b.emptyAt)
-	}
-}
-
-// finish responds to a request. If the request was canceled, it releases any received messages instead.
-func (s *service) finish(q *request, res Result) {
-	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) == 0 && s.lead.ready {
-		s.machine.CountEmptyReceive(q.req.Resource().Name)
-	}
-	if q.canceled {
-		q.credit.Release()
-		s.release(q.req, res)
-		q.from.reroute(s, q.emptyAt)
-		return
-	}
-	if IsRedirect(res) && s.restartTimeout(q) {
-		return
-	}
-	s.charge(q, res)
-	q.from.deliver(s, res, q.credit)
 }
 
 func (q *request) base() *request { return q }

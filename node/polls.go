@@ -98,7 +98,7 @@ func (t *pollTable) drop(l *waitList) {
 
 // startWaiting inserts a receive into its queue's wait list. A receive that has waited before regains its position.
 func (s *service) startWaiting(q *receive) {
-	q.from.reached(s, "waits for messages")
+	q.from.reached(s, stagePolling)
 	q.delayed = false
 	l := s.polls.list(q.queueID)
 	at, _ := slices.BinarySearchFunc(l.waiting, q, compareArrival)

@@ -54,7 +54,7 @@ type ownEntry struct {
 // enqueue adds a command to the next log entry.
 func (s *service) enqueue(c pending) {
 	c.since = cmp.Or(c.since, s.clock.ticks)
-	c.q.base().from.reached(s, "waits for its log entry")
+	c.q.base().from.reached(s, stageEnqueued)
 	s.countPending(c.raw, 1)
 	s.proposer.waiting = append(s.proposer.waiting, c)
 }
@@ -261,7 +261,7 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 	}
 	for i, c := range commands {
 		traceLink(s.Replica, c.q.base().from, commandKey{header.Stamp.Seed, i})
-		c.q.base().from.reached(s, "is in the log")
+		c.q.base().from.reached(s, stageInLog)
 	}
 	s.logReprieve(header.Stamp.Reprieve)
 	p.inFlight = append(p.inFlight, ownEntry{s.lead.term, header.Stamp.Time, s.elapsed(), commands})

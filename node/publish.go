@@ -64,7 +64,7 @@ func (s *service) deliveryRoom(q *command) (window *flow.Pool, copies, bytes int
 }
 
 func (s *service) holdPublish(q *command, result Result, deliveries []queue.OutboxPosition) {
-	q.from.reached(s, "waits for its deliveries")
+	q.from.reached(s, stageDeliveries)
 	h := heldPublish{q: q, result: result, pending: deliveries}
 	if window, copies, bytes := s.deliveryRoom(q); window != nil {
 		h.room = window.Charge(q.req.Resource().Key(), bytes)

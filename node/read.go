@@ -13,22 +13,6 @@ type read struct {
 	asOf wire.Time // the queue time that the state must reach before the read executes
 }
 
-func (q *read) serve(s *service) { s.confirm(q) }
-
-// confirmed responds from the applied state. If the response depends on time and a timer is due, it first waits for a tick command.
-func (q *read) confirmed(s *service) {
-	if s.divert(q) {
-		return
-	}
-	if due, any := s.machine.NextDue(); readsTime(q.req) && any && due <= s.now() {
-		q.asOf = s.now()
-		s.confirmations.timed = append(s.confirmations.timed, q)
-		s.enqueueTick()
-		return
-	}
-	q.respond(s)
-}
-
 // respond executes the read. A peek returns messages, so it first waits for room.
 func (q *read) respond(s *service) {
 	peek, ok := q.req.(*wire.PeekRequest)

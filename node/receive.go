@@ -21,16 +21,6 @@ type receive struct {
 
 func (q *receive) message() *wire.ReceiveMessageRequest { return q.req.(*wire.ReceiveMessageRequest) }
 
-func (q *receive) serve(s *service) {
-	if q.order == 0 {
-		s.polls.order++
-		q.order = s.polls.order
-	}
-	if s.authorize(&q.request) != nil || !s.tryReceive(q) {
-		s.confirm(q)
-	}
-}
-
 // tryReceive enqueues a receive if its queue has visible messages, or if it retries an earlier attempt. If all visible messages are
 // reserved, or an earlier poll is waiting, a long poll waits instead. It returns false, without doing either,
 // if the queue is missing or empty.
@@ -84,44 +74,10 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 	return s.polls.reservedOf(q.queueID) - before
 }
 
-// confirmed resumes a receive that found no messages. If the queue is still empty, a long poll starts waiting and a short poll returns.
-func (q *receive) confirmed(s *service) {
-	if s.divert(q) || s.tryReceive(q) {
-		return
-	}
-	if !s.mayWait(q) {
-		s.respondFromState(&q.request)
-		return
-	}
-	q.emptyAt = s.position()
-	s.startWaiting(q)
-}
-
 // mayWait reports whether a receive's queue exists and its wait time has not elapsed.
 func (s *service) mayWait(q *receive) bool {
 	_, ok := s.machine.Lookup(q.req.Resource().Name)
 	return ok && s.elapsed() < q.end
-}
-
-// applied responds to a receive, unless it is a long poll that got no messages. Such a poll resumes waiting, and resolves the queue name
-// again because the queue may have been deleted and recreated.
-func (q *receive) applied(s *service, got queue.Result, at Position) {
-	if s.divertApplied(q, got) {
-		return
-	}
-	if got.Transferred != (queue.OutboxPosition{}) {
-		q.deadLetters = got.Transferred
-	}
-	messages, ok := got.Response.(*wire.ReceiveMessageResponse)
-	if !ok || len(messages.Messages) > 0 || q.canceled || !s.lead.ready || !s.mayWait(q) {
-		s.respondToReceive(q, Result{Response: got.Response, Err: got.Err, At: at})
-		return
-	}
-	s.probe(ProbeReceiveOvertaken)
-	q.queueID, _ = s.machine.Lookup(q.req.Resource().Name)
-	q.emptyAt = at
-	s.startWaiting(q)
-	s.polls.recheck = append(s.polls.recheck, q.queueID) // more messages may follow those that it dead-lettered
 }
 
 // drop implements holder.
@@ -150,7 +106,7 @@ func (s *service) respondToReceive(q *receive, res Result) {
 	}
 	s.probe(ProbeResponseHeld)
 	s.charge(&q.request, res)
-	q.from.reached(s, "waits for dead letters to arrive")
+	q.from.reached(s, stageDeadLetters)
 	s.held = append(s.held, heldResponse{q, res, s.holdUntil(q, res)})
 }
 

@@ -82,7 +82,7 @@ func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve fu
 		return
 	}
 	s.probe(ProbeRoomAwaited)
-	q.base().from.reached(s, "waits for room in a window")
+	q.base().from.reached(s, stageRoom)
 	w := &roomWait{q: q, line: line{window, name}, since: s.elapsed()}
 	if reserve != nil && !s.stalledLines[w.line] {
 		w.reserved = reserve()

@@ -8,9 +8,9 @@ import (
 // service is the request layer on top of a replica's raft loop. It reads the applied state, and uses raft only to propose entries and to
 // confirm leadership.
 //
-// On every replica, it tracks client calls (call.go) and forwards them to the leader (forward.go). On the leader, each local or forwarded
-// request becomes an operation (operation.go). The stage in which an operation waits owns the resources that it holds there: the proposer
-// owns its slot in the next entry, a wait list owns its long poll, and so on.
+// On every replica, it tracks client calls and forwards them to the leader, where each local or forwarded request becomes an operation
+// (call.go). The stage in which an operation waits owns the resources that it holds there: the proposer owns its slot in the next entry,
+// a wait list owns its long poll, and so on.
 type service struct {
 	*Replica
 

@@ -65,7 +65,7 @@ func (s *service) queryShard(c *Call, shard ShardID, req wire.Request, then func
 		calls = &shardCalls{}
 		c.holder = calls
 		traceLink(s.Replica, c, calls)
-		c.reached(s, "waits for other shards")
+		c.reached(s, stageOtherShards)
 	}
 	s.callShard(calls, shard, req, func(res Result) {
 		c.deadline = max(c.deadline, min(s.elapsed()+s.cfg.CallTimeout, c.arrived+3*s.cfg.CallTimeout))

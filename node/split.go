@@ -41,7 +41,7 @@ func (c *Config) next(req wire.Request, shard ShardID) ShardID {
 // depend on events after that barrier, so it must not become part of the backup.
 func (s *service) passBarrier(c *Call) {
 	barrier := c.barrier
-	s.traceStage(c, "waits for a backup barrier")
+	s.traceStage(c, stageBarrier)
 	s.start(&Call{Request: &queue.BarrierCommand{Number: barrier}, Done: func(res Result) {
 		if res.Err == nil {
 			s.calls.barrier = max(s.calls.barrier, barrier)
@@ -85,7 +85,7 @@ func (s *service) divert(q operation) bool {
 			break
 		}
 		s.probe(ProbeCutoverWait)
-		b.from.reached(s, "waits while its queue changes its shard")
+		b.from.reached(s, stageSplit)
 		s.splits.waiting = append(s.splits.waiting, q)
 	case s.hasMoved(b.req):
 		s.finish(b, Result{Response: s.machine.Redirect(), At: s.position()})

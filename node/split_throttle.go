@@ -50,7 +50,7 @@ func (s *service) throttle(q *command) bool {
 		return true
 	}
 	s.probe(ProbeSplitSendThrottled)
-	q.from.reached(s, "waits while its queue changes its shard")
+	q.from.reached(s, stageSplit)
 	s.splits.waiting = append(s.splits.waiting, q)
 	return true
 }

@@ -8,7 +8,7 @@ import (
 // Trace lists the stages that a call went through on the replica that it was submitted to.
 type Trace []Step
 
-// Step is a stage of a call and the monotonic time at which it began. Stage names appear in the JSON of /trace and must not change.
+// Step is a stage of a call and the monotonic time at which it began.
 type Step struct {
 	Stage string
 	At    time.Duration
@@ -45,8 +45,6 @@ type (
 	}
 )
 
-const stageAnswered, stageParked = "is answered", "waits for a leader"
-
 // traceLink is generic so that it allocates nothing without a tracer.
 func traceLink[A, B any](r *Replica, call A, next B) {
 	if r.env.Tracer != nil {
@@ -61,17 +59,18 @@ func (r *Replica) tracef(call any, kind StepKind, format string, args ...any) {
 	}
 }
 
-func (s *service) traceStage(c *Call, stage string) {
+func (s *service) traceStage(c *Call, stage stage) {
 	if s.env.Tracer == nil || stage == stageAnswered {
 		return
 	}
+	text := string(stage)
 	if f, ok := c.holder.(*sentCall); ok {
-		stage = fmt.Sprintf("is forwarded to node %d, the leader of term %d", f.to, f.term)
+		text = fmt.Sprintf("is forwarded to node %d, the leader of term %d", f.to, f.term)
 	} else if stage == stageParked {
-		stage += fmt.Sprintf(" (known leader: %d, is a member: %t, needs a newer format: %t)", s.lead.leader, !s.isOutside(),
+		text += fmt.Sprintf(" (known leader: %d, is a member: %t, needs a newer format: %t)", s.lead.leader, !s.isOutside(),
 			s.isTooNew(c))
 	}
-	s.tracef(c, StepWait, "%s; its deadline is in %v", stage, (c.deadline - s.elapsed()).Round(time.Millisecond))
+	s.tracef(c, StepWait, "%s; its deadline is in %v", text, (c.deadline - s.elapsed()).Round(time.Millisecond))
 }
 
 func (s *service) traceResult(call requester, res *Result) {
@@ -132,5 +131,20 @@ func (r *Replica) traceTick() (traceAbort func()) {
 		if to != 0 && r.raft.BasicStatus().LeadTransferee == 0 {
 			r.tracef(nil, StepInfo, "raft aborts the leadership transfer to node %d after an election timeout", to.Node())
 		}
+	}
+}
+
+// reached implements requester.
+func (c *Call) reached(s *service, stage stage) {
+	s.traceStage(c, stage)
+	if c.Trace != nil {
+		*c.Trace = append(*c.Trace, Step{string(stage), s.elapsed()})
+	}
+}
+
+// reached implements requester. Only the replica that a call was submitted to has its [Trace].
+func (f *forwardedCall) reached(s *service, stage stage) {
+	if s.env.Tracer != nil {
+		s.env.Tracer.Step(f, StepWait, string(stage))
 	}
 }

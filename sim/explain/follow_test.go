@@ -54,7 +54,7 @@ func TestFollowListsSteps(t *testing.T) {
 		anyOf       []Selection
 		want, never string
 	}{
-		{"forwarded send", sends, `arrives.*is forwarded to node.*@ forward \(node/forward.go:\d+\).*is in the log.*MsgApp.*responds to`,
+		{"forwarded send", sends, `arrives.*is forwarded to node.*@ forward \(node/call.go:\d+\).*is in the log.*MsgApp.*responds to`,
 			"MsgAppResp"},
 		{"first operation", []Selection{{Operation: 0}}, `\*[^\n]*CreateQueue.*succeeds`, `\*.*probe:`},
 		{"apply on every node", sends, `(is committed, and applied.*){3}`, "fails"},
