@@ -53,11 +53,8 @@ func (s *service) start(c *Call) {
 
 // open adds a call to the table and sets its deadline. It rejects the call and returns false if the shard's format does not support it.
 func (s *service) open(c *Call) bool {
-	if c.arrived == 0 { // a call redirected from another shard keeps its arrival time
-		c.arrived = s.elapsed()
-	}
+	s.startClock(c)
 	c.holder, c.emptyAt = nil, Position{}
-	c.deadline = max(c.deadline, c.arrived+s.cfg.CallTimeout+longestWait(c.Request)) // retryForRoom may have extended it
 	s.calls.add(c)
 	if s.isTooNew(c) && !s.awaitsUpgrade(c) {
 		c.respond(s, Result{Err: wire.ReasonNeedsUpgrade.Err()})
@@ -300,7 +297,7 @@ func (s *service) finish(q *request, res Result) {
 		q.from.reroute(s, q.emptyAt)
 		return
 	}
-	if IsRedirect(res) && s.restartTimeout(q) {
+	if IsRedirect(res) && s.endDelayedAttempt(q) {
 		return
 	}
 	s.charge(q, res)
@@ -310,9 +307,19 @@ func (s *service) finish(q *request, res Result) {
 // decline returns an operation to its requester for rerouting. The operation must have had no effect, and must be unable to have one later.
 func (s *service) decline(q operation) {
 	s.tracef(q.base().from, StepInfo, "is declined without effect")
-	if b := q.base(); !s.restartTimeout(b) {
+	if b := q.base(); !s.endDelayedAttempt(b) {
 		b.from.reroute(s, b.emptyAt)
 	}
+}
+
+// endDelayedAttempt is for a request that must move to another leader or shard. If it has waited long for room, a second wait there could
+// outlast its attempt. It then returns with noRoom, so that its first replica can begin another attempt, and the result is true.
+func (s *service) endDelayedAttempt(q *request) bool {
+	if !q.delayed || q.canceled {
+		return false
+	}
+	q.from.deliver(s, Result{Err: noRoom(q.req).Err()}, nil)
+	return true
 }
 
 // deliver implements requester.
@@ -388,10 +395,11 @@ func (c *Call) reroute(s *service, emptyAt Position) {
 
 // Step 6: the call ends, with its result, at its deadline, or because its client has left.
 
-// respond completes a call.
+// respond completes a call, unless it has found no room at the leader and may try again.
 func (c *Call) respond(s *service, res Result) {
 	s.traceResult(c, &res)
-	if s.retryForRoom(c, res) {
+	if res.Err.Reason() == noRoom(c.Request) && s.extend(c, delayNoRoom) {
+		s.park(c)
 		return
 	}
 	c.reached(s, stageAnswered)
@@ -406,10 +414,8 @@ func (c *Call) respond(s *service, res Result) {
 func (s *service) expireCalls() {
 	now := s.elapsed()
 	s.calls.each(func(c *Call) {
-		sent, isSent := c.holder.(*sentCall)
 		switch {
-		case now < c.deadline && !(isSent && sent.isOverdue(now) && !s.mayBeInTransit(sent, now)):
-		case isSent && s.mayAwaitRoom(sent, now):
+		case !s.hasExpired(c, now):
 		case c.holder == nil && c.emptyAt != (Position{}):
 			// The previous leader found the queue empty and no new leader has the call, so an empty response is still linearizable.
 			s.abandon(c, Result{Response: &wire.ReceiveMessageResponse{}, At: c.emptyAt})

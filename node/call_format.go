@@ -19,7 +19,7 @@ func (s *service) isTooNew(c *Call) bool {
 // ticks before it is upgraded.
 func (s *service) awaitsUpgrade(c *Call) bool {
 	waits := c.Request.Resource().Kind == wire.TopicKind || queue.OlderMisapplies(c.Request)
-	return waits && (s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.CallTimeout/5)
+	return waits && (s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.upgradeWait())
 }
 
 // encode encodes a request for the shard's leader. Older formats cannot carry every field, so the caller must know the leader, and with it

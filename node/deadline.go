@@ -3,8 +3,35 @@ package node
 import (
 	"time"
 
+	"sqsd/node/flow"
 	"sqsd/wire"
 )
+
+// This file decides how long a call may wait. A call consists of attempts, and each attempt has Config.CallTimeout to reach the leader and
+// return with a result. A silent leader is thus noticed within one timeout, while a call can wait much longer for a busy one.
+
+// patience is how long after its arrival a call may begin another attempt.
+func (c *Config) patience() time.Duration { return 2 * c.CallTimeout }
+
+// transitTime is how much longer an attempt waits for a live leader if the request or the response may be queued on a busy link.
+func (c *Config) transitTime() time.Duration { return c.CallTimeout / 2 }
+
+// These waits are parts of an attempt. The leader ends its own early enough for the response to arrive in time.
+
+// backlogWait bounds a wait for room, for the log or for the copy of a split. The other half of the attempt is for the commit and the link.
+func (c *Config) backlogWait() time.Duration { return c.CallTimeout / 2 }
+
+// briefWait is a wait for room after which the attempt still has time for a whole backlogWait elsewhere.
+func (c *Config) briefWait() time.Duration { return c.CallTimeout / 10 }
+
+// deliveryWait is the age of a Publish at which its response stops waiting for its deliveries.
+func (c *Config) deliveryWait() time.Duration { return c.CallTimeout * 3 / 5 }
+
+// deadLetterWait bounds the wait of a receive's response for its dead letters.
+func (c *Config) deadLetterWait() time.Duration { return c.CallTimeout / 5 }
+
+// upgradeWait is the age at which a request for a topic stops waiting for a format upgrade.
+func (c *Config) upgradeWait() time.Duration { return c.CallTimeout / 5 }
 
 // longestWait returns an upper bound on a request's long-poll time. The queue's default is not known here, so the maximum is assumed.
 func longestWait(req wire.Request) time.Duration {
@@ -12,4 +39,98 @@ func longestWait(req wire.Request) time.Duration {
 		return time.Duration(r.WaitTimeSeconds.Or(wire.MaxWaitTimeSeconds)) * time.Second
 	}
 	return 0
+}
+
+// startClock begins the first attempt. A call that another shard has redirected continues its attempt.
+func (s *service) startClock(c *Call) {
+	if c.deadline == 0 {
+		c.arrived = s.elapsed()
+		c.deadline = c.arrived + longestWait(c.Request) + s.cfg.CallTimeout
+	}
+}
+
+// delay is a reason for which a call asks for more time.
+type delay string
+
+const (
+	delayQuery     delay = "a query of another shard"
+	delayNoRoom    delay = "a lack of room at the leader"
+	delayRecall    delay = "its recall from a former leader"
+	delayNewLeader delay = "a change of leader"
+	delayTimeout   delay = "its timeout"
+)
+
+// extend decides whether a call gets more time after a delay, and moves its deadline if another attempt begins.
+func (s *service) extend(c *Call, why delay) (granted bool) {
+	defer s.traceExtension(c, why, &granted)
+	now, lastStart := s.elapsed(), c.arrived+s.cfg.patience()
+	f, _ := c.holder.(*sentCall)
+	switch why {
+	case delayQuery: // on a busy shard, the checks would otherwise leave a write too little time to learn its outcome
+		c.deadline = max(c.deadline, min(now, lastStart)+s.cfg.CallTimeout)
+		return true
+	case delayNoRoom:
+		if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
+			lastStart = max(lastStart, c.arrived+time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)
+		} else if wire.IsSend(c.Request) { // it may have waited for its admission already
+			lastStart = c.arrived + s.cfg.CallTimeout
+			if s.shutdown.requested { // a load balancer will soon close the connection, which would leave the outcome unknown
+				lastStart = c.arrived + s.cfg.backlogWait()
+			}
+		}
+	case delayRecall: // a peek may have waited for room, and the former leader can no longer say so
+		if _, isPeek := c.Request.(*wire.PeekRequest); !isPeek {
+			return false
+		}
+		lastStart += s.cfg.CallTimeout
+	case delayNewLeader: // a former leader may learn the outcome only from its successor's first commit
+		return s.respondsToPings(f.to) && now < f.until+s.cfg.transitTime() && (now < f.until+s.electionTimeout() || s.isLargeCall(c))
+	case delayTimeout:
+		return s.respondsToPings(f.to) && now < c.deadline+s.cfg.transitTime() && s.needsRoom(c)
+	}
+	if now >= lastStart {
+		return false
+	}
+	c.deadline = max(c.deadline, now+s.cfg.CallTimeout)
+	return true
+}
+
+// hasExpired reports whether a call must end without a result.
+func (s *service) hasExpired(c *Call, now time.Duration) bool {
+	isDue := now >= c.deadline
+	switch f, isSent := c.holder.(*sentCall); {
+	case !isSent:
+		return isDue
+	case f.isOverdue(now):
+		return isDue || !s.extend(c, delayNewLeader)
+	}
+	return isDue && !s.extend(c, delayTimeout)
+}
+
+// isLargeCall reports whether a call's request or response is likely to be queued on a busy link.
+func (s *service) isLargeCall(c *Call) bool {
+	bytes := flow.SendBytes(c.Request)
+	if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
+		if s.isOutside() { // it does not know the sizes
+			return true
+		}
+		id, _ := s.machine.Lookup(r.Name)
+		bytes = s.expectedBytes(id, int(r.MaxNumberOfMessages.Or(1)))
+	}
+	return bytes > s.cfg.MaxEntryBytes/32
+}
+
+// needsRoom reports whether a call may both wait for room at the leader and cross a busy link: a large Publish before that wait, or a
+// response with messages after it. Any such response may be large, because a replica that lags does not know the sizes.
+func (s *service) needsRoom(c *Call) bool {
+	if s.cfg.Flow == nil {
+		return false
+	}
+	switch req := c.Request.(type) {
+	case *wire.PublishRequest:
+		return flow.SendBytes(req) > s.cfg.Flow.SmallBody()
+	case *wire.ReceiveMessageRequest, *wire.PeekRequest:
+		return true
+	}
+	return false
 }

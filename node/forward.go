@@ -7,9 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/codec"
-	"sqsd/node/flow"
 	"sqsd/node/queue"
-	"sqsd/wire"
 )
 
 // forwardTable holds the calls that this replica has forwarded to the leader.
@@ -103,27 +101,6 @@ func (s *service) recheckForwarded(before uint64) {
 	}
 }
 
-// mayBeInTransit reports whether an overdue call should wait longer, because its former leader is alive. That node may learn the outcome
-// only from its successor's first commit. A large request or response gets more time still, because it may be queued on a busy link.
-func (s *service) mayBeInTransit(f *sentCall, now time.Duration) (waits bool) {
-	defer s.traceExtension(f.call, &waits)
-	if !s.respondsToPings(f.to) || now >= f.until+s.cfg.CallTimeout/2 {
-		return false
-	}
-	if now < f.until+s.electionTimeout() {
-		return true
-	}
-	bytes := flow.SendBytes(f.call.Request)
-	if r, ok := f.call.Request.(*wire.ReceiveMessageRequest); ok {
-		if s.isOutside() { // it does not know the sizes
-			return true
-		}
-		id, _ := s.machine.Lookup(r.Name)
-		bytes = s.expectedBytes(id, int(r.MaxNumberOfMessages.Or(1)))
-	}
-	return bytes > s.cfg.MaxEntryBytes/32
-}
-
 // recallForwarded makes the matching forwarded writes time out after the given delay. Matching reads are safe to retry, and are parked for
 // the next leader immediately.
 func (s *service) recallForwarded(after time.Duration, match func(*sentCall) bool) {
@@ -137,7 +114,7 @@ func (s *service) recallForwarded(after time.Duration, match func(*sentCall) boo
 		case !ok || !match(f):
 		case queue.IsRead(c.Request):
 			s.forwards.take(f.id)
-			s.extendRecalledPeek(c)
+			s.extend(c, delayRecall)
 			s.park(c)
 		default:
 			f.until = until

@@ -29,7 +29,7 @@ type request struct {
 	from     requester
 	arrived  time.Duration // when the call reached its first replica, on this replica's monotonic clock
 	canceled bool          // the requester has stopped waiting
-	delayed  bool          // it has spent part of its timeout waiting for room; see restartTimeout
+	delayed  bool          // it has waited for room for more than briefWait; see endDelayedAttempt
 	emptyAt  Position      // where a receive last found its queue empty; zero if it has not
 	credit   *flow.Ticket  // the response's charge to its window; nil until there is a response with messages
 }

@@ -96,7 +96,7 @@ func (s *service) shedSends() {
 	if s.proposer.bytes <= maxEntriesInFlight*s.cfg.MaxEntryBytes {
 		return
 	}
-	limit := uint64(s.cfg.CallTimeout / 2 / s.cfg.Tick)
+	limit := uint64(s.cfg.backlogWait() / s.cfg.Tick)
 	isStale := func(c pending) bool { return s.clock.ticks-c.since > limit && wire.IsSend(c.q.base().req) }
 	s.dropWaiting(isStale, func(q operation) { s.rejectBacklog(q.base()) })
 }

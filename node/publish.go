@@ -111,8 +111,7 @@ func (s *service) releasePublishes() {
 	for _, h := range held {
 		h.pending = s.stillAwaited(h.pending, s.isStalled, queue.Backlog.End)
 		h.owed = s.stillAwaited(h.owed, s.isDown, func(b queue.Backlog) queue.OutboxPosition { return s.owe(b.End(), h.copies) })
-		// The node that forwarded the request must get the response before its own timeout.
-		if h.q != nil && (len(h.pending) == 0 || h.q.canceled || s.elapsed() >= h.q.arrived+s.cfg.CallTimeout*3/5) {
+		if h.q != nil && (len(h.pending) == 0 || h.q.canceled || s.elapsed() >= h.q.arrived+s.cfg.deliveryWait()) {
 			s.finish(&h.q.request, h.result)
 			h.q = nil
 		}

@@ -110,10 +110,10 @@ func (s *service) respondToReceive(q *receive, res Result) {
 	s.held = append(s.held, heldResponse{q, res, s.holdUntil(q, res)})
 }
 
-// holdUntil returns the deadline of a held response: a fifth of Config.CallTimeout from now, or from the end of the receive's wait time if
+// holdUntil returns the deadline of a held response: deadLetterWait from now, or from the end of the receive's wait time if
 // that is earlier. The visibility timeout of the received messages is already running, so the delay is also capped at a tenth of it.
 func (s *service) holdUntil(q *receive, res Result) time.Duration {
-	until := min(s.elapsed(), q.end) + s.cfg.CallTimeout/5
+	until := min(s.elapsed(), q.end) + s.cfg.deadLetterWait()
 	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) > 0 {
 		timeout := q.message().VisibilityTimeout.Or(s.machine.VisibilitySeconds(q.queueID))
 		until = min(until, s.elapsed()+time.Duration(timeout)*time.Second/10)

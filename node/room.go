@@ -28,7 +28,7 @@ type line struct {
 	queue  string
 }
 
-// noRoom is the reason for rejecting a request that has waited too long. The responding node tries again for a while; see retryForRoom.
+// noRoom is the reason for rejecting a request that has waited too long. The responding node tries again for a while; see service.extend.
 func noRoom(req wire.Request) wire.Reason {
 	if wire.IsSend(req) {
 		return wire.ReasonDeliveryWindow
@@ -120,11 +120,11 @@ func (s *service) endRoomWaits() {
 		case w.q == nil:
 		case !s.lead.ready || w.q.base().canceled:
 			s.decline(s.endRoomWait(w))
-		case now-w.since >= s.cfg.CallTimeout/2: // the other half is for the way back
+		case now-w.since >= s.cfg.backlogWait():
 			q := s.endRoomWait(w).base()
 			s.finish(q, Result{Err: noRoom(q.req).Err()})
 		default:
-			w.q.base().delayed = w.q.base().delayed || now-w.since > s.cfg.CallTimeout/10
+			w.q.base().delayed = w.q.base().delayed || now-w.since > s.cfg.briefWait()
 			if now-w.since >= s.cfg.Tick {
 				s.polls.unreserve(w.reserved)
 				w.reserved, s.stalledLines[w.line] = reservation{}, true
@@ -139,62 +139,4 @@ func (s *service) endRoomWait(w *roomWait) (q operation) {
 	w.ticket.Release()
 	s.polls.unreserve(w.reserved)
 	return q
-}
-
-// restartTimeout is for a request that must move to another leader or shard. If it has waited long for room, a second wait there could
-// exceed its timeout. restartTimeout then returns it with noRoom, which renews the timeout, and reports true.
-func (s *service) restartTimeout(q *request) bool {
-	if !q.delayed || q.canceled {
-		return false
-	}
-	q.from.deliver(s, Result{Err: noRoom(q.req).Err()}, nil)
-	return true
-}
-
-// extendRecalledPeek renews the timeout of a peek that goes to the next leader before the previous one could respond with noRoom.
-func (s *service) extendRecalledPeek(c *Call) {
-	if _, isPeek := c.Request.(*wire.PeekRequest); isPeek && s.elapsed() < c.arrived+3*s.cfg.CallTimeout {
-		c.deadline = max(c.deadline, s.elapsed()+s.cfg.CallTimeout)
-	}
-}
-
-// mayAwaitRoom reports whether a call that has timed out may still be in progress at a live leader. The wait for room can take half of
-// the timeout. A large Publish has crossed a busy link before it, and a large response must cross one after it. Any response with messages
-// may be large: a replica that lags, or is outside the shard, does not know their sizes.
-func (s *service) mayAwaitRoom(f *sentCall, now time.Duration) (waits bool) {
-	defer s.traceExtension(f.call, &waits)
-	if s.cfg.Flow == nil || f.isOverdue(now) || !s.respondsToPings(f.to) || now >= f.call.deadline+s.cfg.CallTimeout/2 {
-		return false
-	}
-	switch req := f.call.Request.(type) {
-	case *wire.PublishRequest:
-		return flow.SendBytes(req) > s.cfg.Flow.SmallBody()
-	case *wire.ReceiveMessageRequest, *wire.PeekRequest:
-		return true
-	}
-	return false
-}
-
-// retryForRoom reports whether a call has found no room at the leader, and will be routed again. A call thus waits longer than one timeout,
-// while a leader that falls silent is still noticed within one.
-func (s *service) retryForRoom(c *Call, res Result) (retries bool) {
-	if res.Err.Reason() != noRoom(c.Request) {
-		return false
-	}
-	defer s.traceExtension(c, &retries)
-	patience := 2 * s.cfg.CallTimeout
-	if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
-		patience = max(patience, time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)
-	} else if wire.IsSend(c.Request) { // it may have waited for its admission already
-		patience = s.cfg.CallTimeout
-		if s.shutdown.requested { // a load balancer will soon close the connection, which would leave the outcome unknown
-			patience /= 2
-		}
-	}
-	if s.elapsed() >= c.arrived+patience {
-		return false
-	}
-	c.deadline = max(c.deadline, s.elapsed()+s.cfg.CallTimeout)
-	s.park(c)
-	return true
 }

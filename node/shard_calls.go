@@ -57,8 +57,7 @@ func (s *service) callShard(calls *shardCalls, shard ShardID, req wire.Request, 
 	s.sendToShard(shard, newFrameWith(frameCrossCall, &f, f.raw))
 }
 
-// queryShard calls a shard on behalf of a client's call. The callback does not run if c is abandoned first. Each response renews
-// c's timeout, up to three in all: on a busy shard, the checks would otherwise leave a write too little time to learn its outcome.
+// queryShard calls a shard on behalf of a client's call. The callback does not run if c is abandoned first.
 func (s *service) queryShard(c *Call, shard ShardID, req wire.Request, then func(Result)) {
 	calls, ok := c.holder.(*shardCalls)
 	if !ok {
@@ -68,7 +67,7 @@ func (s *service) queryShard(c *Call, shard ShardID, req wire.Request, then func
 		c.reached(s, stageOtherShards)
 	}
 	s.callShard(calls, shard, req, func(res Result) {
-		c.deadline = max(c.deadline, min(s.elapsed()+s.cfg.CallTimeout, c.arrived+3*s.cfg.CallTimeout))
+		s.extend(c, delayQuery)
 		then(res)
 	})
 }

@@ -81,7 +81,7 @@ func (s *service) divert(q operation) bool {
 	b := q.base()
 	switch {
 	case s.machine.Place(b.req) == queue.Frozen:
-		if s.restartTimeout(b) {
+		if s.endDelayedAttempt(b) {
 			break
 		}
 		s.probe(ProbeCutoverWait)

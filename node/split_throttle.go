@@ -45,7 +45,7 @@ func (s *service) throttle(q *command) bool {
 	case p.credit > 0:
 		p.credit -= queue.ChunkShare(q.req, len(q.raw), s.cfg.SnapshotChunkBytes)
 		return false
-	case now-q.arrived > timeout/2:
+	case now-q.arrived > s.cfg.backlogWait():
 		s.finish(&q.request, Result{Err: wire.ReasonSplitThrottle.Err()})
 		return true
 	}

@@ -86,7 +86,7 @@ func (s *service) traceResult(call requester, res *Result) {
 }
 
 // traceExtension must be deferred, so that the stack shows which return statement has decided.
-func (s *service) traceExtension(c *Call, granted *bool) {
+func (s *service) traceExtension(c *Call, why delay, granted *bool) {
 	if s.env.Tracer == nil {
 		return
 	}
@@ -94,8 +94,9 @@ func (s *service) traceExtension(c *Call, granted *bool) {
 	if *granted {
 		text = "is granted more time"
 	}
+	text += " after " + string(why)
 	if f, ok := c.holder.(*sentCall); ok {
-		text += fmt.Sprintf(" for the response of node %d (responds to pings: %t, last pong %v ago, still the leader: %t)", f.to,
+		text += fmt.Sprintf(" (node %d responds to pings: %t, last pong %v ago, still the leader: %t)", f.to,
 			s.respondsToPings(f.to), (s.elapsed() - s.env.Clocks.Clock(f.to).at).Round(time.Millisecond), f.to == s.lead.leader)
 	}
 	s.env.Tracer.Step(c, StepDecision, text)
