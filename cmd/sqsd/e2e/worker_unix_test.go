@@ -14,7 +14,8 @@ import (
 func TestWorkerFollowsItsHeaderFile(t *testing.T) {
 	p, file, calls := start(t, "--test"), filepath.Join(t.TempDir(), "headers"), make(chan string, 1)
 	url := createQueue(t, p.client(), "jobs")
-	must(t, os.WriteFile(file, []byte("\xff\xfeA\x00:\x00 \x00h\x00u\x00n\x00t\x00e\x00r\x001\x00\r\x00\n\x00"), 0o600)) // as PowerShell saves it
+	// PowerShell saves UTF-16.
+	must(t, os.WriteFile(file, []byte("\xff\xfeA\x00:\x00 \x00h\x00u\x00n\x00t\x00e\x00r\x001\x00\r\x00\n\x00"), 0o600))
 	target := startTarget(t, func(_ http.ResponseWriter, r *http.Request) { calls <- r.Header.Get("A") + " " + r.Header.Get("B") })
 	worker := p.startWorker(t, "jobs", "--url", target, "--header", "B: x, y", "--header-file", file, "--log-level", "debug")
 	wantCall := func(want string) {

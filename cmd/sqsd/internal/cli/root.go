@@ -160,7 +160,8 @@ func serve(cmd *cobra.Command, s *config.Settings) error {
 func serveNode(cmd *cobra.Command, s *config.Settings, logs *logbuffer.Buffer) error {
 	ctx := cmd.Context()
 	if ownsProcess(cmd) {
-		ctx = reloadOnHangup(ctx, logs.Logger, "any certificates, credentials and encryption keys; changes to --config and --queues need a restart")
+		ctx = reloadOnHangup(ctx, logs.Logger,
+			"any certificates, credentials and encryption keys; changes to --config and --queues need a restart")
 	}
 	running, err := server.Start(ctx, s.Config, logs)
 	if errors.Is(err, context.Canceled) { // before it has joined its cluster

@@ -11,4 +11,7 @@
 //	breaker.go   limits the receives that a target without responses can waste
 //	protocol.go  the requests and responses of Lambda and of Elastic Beanstalk
 //	retry.go     backoff, and the log lines of an outage
+//	header.go    the user's request headers, and the redaction of their secrets
+//	statuses.go  the statuses that mean success
+//	metrics.go   the metrics and the readiness check
 package worker

@@ -93,7 +93,7 @@ func (h Headers) addTo(r *http.Request) {
 	r.Host = cmp.Or(h.header.Get("Host"), r.Host)
 }
 
-// quote returns the start of a text from a response, for the log. It omits the secrets, because a target may echo the token that it rejects.
+// quote returns the start of a response's text for the log. It omits the secrets, because a target may echo the token that it rejects.
 func (h Headers) quote(text string) string {
 	for _, secret := range h.secrets {
 		text = strings.ReplaceAll(text, secret, "[redacted]")
