@@ -69,7 +69,7 @@ func explainRun(args []string) (bool, error) {
 	return false, writePage(*out, commands, report, recording, facts...)
 }
 
-// record makes a run and keeps everything that happens in it.
+// record executes a run and records all its events.
 func record(j runner.Job) (*sim.Report, *explain.Recording, error) {
 	plan, err := j.LoadPlan()
 	if err != nil {
@@ -81,7 +81,7 @@ func record(j runner.Job) (*sim.Report, *explain.Recording, error) {
 	return sim.Run(plan, options), recording, nil
 }
 
-// mostShown is how many operations and faults a plan has at most that is shown on a page.
+// mostShown is the maximum number of operations and faults in a plan that a page shows.
 const mostShown = 200
 
 // writePage writes the page of a failed run to a file.

@@ -81,7 +81,7 @@ func TestFlagsOfTheOtherKindOfMutantAreRejected(t *testing.T) {
 }
 
 // CI scripts written for 0.1.0 and 0.2.0 pass the older names and read the summary.
-func TestASweepAcceptsAndEchoesOlderNames(t *testing.T) {
+func TestSweepAcceptsAndEchoesOlderNames(t *testing.T) {
 	var hashes []string
 	for _, names := range [][2]string{{"--require-marks", "ruin"}, {"--require-probes", "corruption"}} {
 		dir := t.TempDir()
@@ -103,7 +103,7 @@ func TestASweepAcceptsAndEchoesOlderNames(t *testing.T) {
 	}
 }
 
-func TestASweepOfNoSeedsIsRejected(t *testing.T) {
+func TestSweepOfZeroSeedsIsRejected(t *testing.T) {
 	if _, err := sweep.Run([]string{"--count", "0"}); err == nil || !strings.Contains(err.Error(), "--count must be at least 1") {
 		t.Errorf("got %v", err)
 	}

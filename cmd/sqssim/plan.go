@@ -16,7 +16,7 @@ import (
 	"sqsd/sim"
 )
 
-// maxPlan bounds a file with a plan. That of a long run has some hundred KB.
+// maxPlan limits the size of a plan file. A long run's plan has a few hundred KB.
 const maxPlan = 16 << 20
 
 // source selects a run: by seed and profile, or by plan file.
@@ -37,8 +37,8 @@ func (s *source) flagsFor(flags *flag.FlagSet) {
 	flags.StringVar(&s.mutant, "mutant", "", "build the mutant with this `name` and run it instead of the correct code")
 }
 
-// parse reads the flags, and refuses what would make another run than is meant. With --mutant, the mutated binary runs the command, and
-// the error is its [mutate.ExitStatus].
+// parse reads the flags, and rejects combinations that would select an unintended run. With --mutant, the mutated binary runs the command,
+// and the error is its [mutate.ExitStatus].
 func (s *source) parse(flags *flag.FlagSet, args []string) error {
 	if err := runner.ParseFlags(flags, args); err != nil {
 		return err
@@ -56,7 +56,7 @@ func (s *source) parse(flags *flag.FlagSet, args []string) error {
 	return nil
 }
 
-// job is the run that is meant.
+// job returns the selected run.
 func (s *source) job() (j runner.Job, err error) {
 	if j.Pebble, err = runner.ParseStore(s.store); err != nil {
 		return j, err
@@ -88,7 +88,7 @@ func withSuggestion(err error) string {
 // stem returns the name of the files about a run, without an extension. Scripts rely on it for plan files too.
 func stem(seed uint64) string { return fmt.Sprintf("seed-%d", seed) }
 
-// replay is what a person types to see the run again.
+// replay returns the command that replays the run.
 func (s *source) replay(j runner.Job) string {
 	if s.file != "" {
 		return runner.WithMutant(runner.PlanCommand(s.file, j.Pebble), s.mutant)
@@ -96,7 +96,7 @@ func (s *source) replay(j runner.Job) string {
 	return runner.WithMutant(runner.CommandLine("replay", j), s.mutant)
 }
 
-// printPlan makes a run and writes down what clients did and what went wrong in it.
+// printPlan executes a run and prints its plan, with all requests and faults.
 func printPlan(args []string, out io.Writer) error {
 	var s source
 	flags := flag.NewFlagSet("plan", flag.ExitOnError)

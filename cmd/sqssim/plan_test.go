@@ -14,7 +14,7 @@ import (
 	"sqsd/sim"
 )
 
-func TestACommandRefusesWhatWouldMakeAnotherRun(t *testing.T) {
+func TestCommandRejectsAmbiguousRunSelection(t *testing.T) {
 	commands := map[string]func(args []string) error{
 		"replay":  func(args []string) error { _, err := replay(args); return err },
 		"plan":    func(args []string) error { return printPlan(args, io.Discard) },
@@ -42,7 +42,7 @@ func TestACommandRefusesWhatWouldMakeAnotherRun(t *testing.T) {
 	}
 }
 
-func TestACommandOfNoSingleRunRefusesArguments(t *testing.T) {
+func TestMultiRunCommandRejectsArguments(t *testing.T) {
 	for name, command := range map[string]func(args []string) (bool, error){
 		"sweep": sweep.Run, "mutants": mutate.Run, "cover": cover,
 	} {
@@ -52,7 +52,7 @@ func TestACommandOfNoSingleRunRefusesArguments(t *testing.T) {
 	}
 }
 
-func TestAPlanIsTheSameHoweverItWasSaved(t *testing.T) {
+func TestPlanParsingIgnoresBOMAndLineEndings(t *testing.T) {
 	saved, err := os.ReadFile("../../sim/testdata/astray.plan")
 	if err != nil {
 		t.Fatal(err)
@@ -77,7 +77,7 @@ func TestAPlanIsTheSameHoweverItWasSaved(t *testing.T) {
 	}
 }
 
-func TestSeedZeroIsASeed(t *testing.T) {
+func TestSeedZeroIsValid(t *testing.T) {
 	var s source
 	flags := flag.NewFlagSet("", flag.ContinueOnError)
 	s.flagsFor(flags)
@@ -110,7 +110,7 @@ func TestPagesNameTheStoreOfTheirRun(t *testing.T) {
 	}
 }
 
-// holds checks that a file has some texts in it.
+// holds checks that a file contains all the texts.
 func holds(t *testing.T, file string, texts ...string) {
 	t.Helper()
 	content, err := os.ReadFile(file)

@@ -16,7 +16,7 @@ import (
 	"sqsd/sim/explain"
 )
 
-// replay makes one run again and writes down what happened if it fails, or if it is asked to.
+// replay reruns one run, and writes its files if it fails or if they are requested.
 func replay(args []string) (bool, error) {
 	var from source
 	flags := flag.NewFlagSet("replay", flag.ExitOnError)
@@ -99,7 +99,7 @@ func printSkipped(out io.Writer, skipped []sim.SkippedStep) {
 	}
 }
 
-// writeTrace makes the run once more to see what happens in it, and writes that down. It says whether the same happened.
+// writeTrace repeats the run with recording enabled, writes the trace, and reports whether the hash is the same.
 func writeTrace(stem string, j runner.Job, report *sim.Report) (again *sim.Report, recording *explain.Recording, same bool, err error) {
 	if again, recording, err = record(j); err != nil {
 		return nil, nil, false, err
@@ -111,7 +111,7 @@ func writeTrace(stem string, j runner.Job, report *sim.Report) (again *sim.Repor
 	return again, recording, same, runner.WriteFile(stem+".trace", recording.Trace.Bytes())
 }
 
-// writeFailure writes everything that helps to understand why a run fails.
+// writeFailure writes the files that help to debug a failed run.
 func writeFailure(stem, command string, j runner.Job, report *sim.Report) error {
 	path := func(what string) string { return stem + what }
 	again, recording, _, err := writeTrace(stem, j, report)
@@ -131,7 +131,7 @@ func writeFailure(stem, command string, j runner.Job, report *sim.Report) error 
 	return err
 }
 
-// writeHistory writes operations and commits, one JSON object a line.
+// writeHistory writes operations and commits, one JSON object per line.
 func writeHistory(path string, h *model.History) error {
 	file, err := os.Create(path)
 	if err != nil {

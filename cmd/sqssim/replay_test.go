@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestReplayWritesTheTraceOfARunThatPassesIfAsked(t *testing.T) {
+func TestReplayWritesTraceOfPassingRunOnRequest(t *testing.T) {
 	var traces [][]byte
 	for _, more := range [][]string{{"--trace"}, {"--trace", "--store", "pebble"}, nil} {
 		dir := filepath.Join(t.TempDir(), "new")
@@ -27,7 +27,7 @@ func TestReplayWritesTheTraceOfARunThatPassesIfAsked(t *testing.T) {
 	}
 }
 
-func TestReplayOfAFailureWritesAllThatTheGuideNames(t *testing.T) {
+func TestReplayOfFailureWritesAllDocumentedFiles(t *testing.T) {
 	dir := t.TempDir()
 	plan := filepath.Join(dir, "seed-2.min.plan")
 	if err := os.WriteFile(plan, []byte(failingPlan(t)), 0o644); err != nil {
@@ -53,7 +53,7 @@ func TestReplayRejectsASelectionOutsideTheRun(t *testing.T) {
 	}
 }
 
-func TestThePlanInTheManualRunsCompletely(t *testing.T) {
+func TestPlanInManualRunsCompletely(t *testing.T) {
 	plan := manualPlan(t)
 	t.Chdir(t.TempDir())
 	writePlan(t, "a.plan", plan)

@@ -18,7 +18,7 @@ import (
 
 const cutShortNote = "stopped early, so some steps and settings may be irrelevant; run sqssim shrink on the plan to continue"
 
-// shrinkRun makes a failing run smaller and writes the plan.
+// shrinkRun shrinks a failing run and writes the resulting plan.
 func shrinkRun(args []string) error {
 	var from source
 	flags := flag.NewFlagSet("shrink", flag.ExitOnError)
@@ -65,7 +65,7 @@ func replaceFile(file, content string) error {
 }
 
 // shrinkToFile shrinks with this binary, until the budget ends or the user interrupts it. It saves each smaller plan at once, unless the
-// file has an even smaller one for the same failure: then that is the result. outcome says which happened.
+// file has an even smaller one for the same failure: then that is the result. outcome describes which happened.
 func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) (s *runner.Shrinking, outcome string, err error) {
 	program, err := os.Executable()
 	if err != nil {

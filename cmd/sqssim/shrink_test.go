@@ -12,7 +12,7 @@ import (
 	"sqsd/sim"
 )
 
-// failingPlan is one that fails because devices are too slow for clients' time limits. It needs no client for that.
+// failingPlan returns a plan that fails, even without clients, because its disks are too slow for the request timeouts.
 func failingPlan(t *testing.T) string {
 	t.Helper()
 	plan := sim.Run(sim.NewPlan(2, sim.Lite), sim.Options{}).Plan
@@ -26,7 +26,7 @@ func failingPlan(t *testing.T) string {
 	return strings.Join(lines, "")
 }
 
-func TestShrinkingIsTheSameWithAnyNumberOfWorkers(t *testing.T) {
+func TestShrinkingIsIndependentOfWorkerCount(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -55,7 +55,7 @@ func TestShrinkingIsTheSameWithAnyNumberOfWorkers(t *testing.T) {
 	}
 }
 
-func TestShrinkingEndsWithItsBudget(t *testing.T) {
+func TestShrinkingStopsAtTimeLimit(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func TestShrinkingEndsWithItsBudget(t *testing.T) {
 	}
 }
 
-func TestShrinkingSavesItsBestPlanWhenItIsCutShort(t *testing.T) {
+func TestShrinkingSavesBestPlanAtTimeLimit(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "min.plan")
 	s, _, err := shrinkToFile(runner.Job{Plan: failingPlan(t)}, 1, 0, file)
 	if err != nil {
@@ -83,7 +83,7 @@ func TestShrinkingSavesItsBestPlanWhenItIsCutShort(t *testing.T) {
 	}
 }
 
-func TestARunThatPassesCannotBeShrunk(t *testing.T) {
+func TestPassingRunCannotBeShrunk(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

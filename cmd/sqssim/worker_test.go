@@ -9,7 +9,7 @@ import (
 	"sqsd/sim"
 )
 
-func TestAWorkerSaysAllOfAFailure(t *testing.T) {
+func TestWorkerReportsWholeFailure(t *testing.T) {
 	text, err := json.Marshal(runner.Job{Plan: failingPlan(t)})
 	if err != nil {
 		t.Fatal(err)

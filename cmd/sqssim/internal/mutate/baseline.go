@@ -29,7 +29,7 @@ func (c *campaign) baseline(ctx context.Context, j runner.Job) (runner.Outcome, 
 	return run.(func() (runner.Outcome, error))()
 }
 
-// learnBaseline adds a job's baseline to the index, and leaves the seed out if that fails.
+// learnBaseline adds a job's baseline to the index, and excludes the seed if the baseline fails.
 func (c *campaign) learnBaseline(ctx context.Context, j runner.Job, command string) error {
 	o, err := c.baseline(ctx, j)
 	c.mu.Lock()

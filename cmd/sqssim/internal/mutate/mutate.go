@@ -36,12 +36,12 @@ type campaign struct {
 
 	root, dir string // the module, and a temporary directory for binaries
 	selected  []mutant
-	available int // mutants from which they were selected
+	available int // the number of mutants before selection
 	overlay   map[string]string
 
 	baselines sync.Map // runner.Job to the function that returns its outcome
 
-	mu       sync.Mutex // for the tasks of each; otherwise only the main goroutine uses these fields
+	mu       sync.Mutex // needed only by the tasks of each; otherwise only the main goroutine uses these fields
 	known    seedIndex
 	passing  int      // seeds that are known to pass without a mutant
 	leftOut  []string // seeds and tests that fail without a mutant

@@ -27,7 +27,7 @@ import (
 type fakeBinary struct {
 	fails, failsOtherwise, changes, dies, loops []uint64
 	reachedEvery                                uint64                        // 0 means every seed
-	hits                                        func(seed int) map[string]int // of other mutants
+	hits                                        func(seed int) map[string]int // the hit counts of other mutants
 }
 
 func (b fakeBinary) run(name string, j runner.Job) runner.Outcome {
@@ -125,7 +125,7 @@ func TestVerdictsOnCatalogMutants(t *testing.T) {
 		want              string
 	}{
 		"no effect":            {mutant: failsAt(90), want: "NO TRACE CHANGED"},
-		"no effect any longer": {recorded: 2, want: "NO TRACE CHANGED"},
+		"effect has ceased":    {recorded: 2, want: "NO TRACE CHANGED"},
 		"no equivalence":       {mutant: failsAt(90), flags: "--equivalent-after 0", passes: true},
 		"never reached":        {mutant: fakeBinary{reachedEvery: 5000}, want: "ran in 0 of 300 runs"},
 		"rarely reached":       {mutant: fakeBinary{reachedEvery: 10, fails: seeds(90)}, passes: true, want: "median 90,"},

@@ -13,7 +13,7 @@ type seedFacts struct {
 	// Outcome is the baseline if exact is set. Otherwise its hits, events and probes are estimates from runs with other mutants.
 	runner.Outcome
 	exact  bool
-	caught map[string]int // mutants, by class
+	caught map[string]int // the number of mutants caught, by class
 }
 
 // broken reports whether the seed fails without a mutant.

@@ -156,7 +156,7 @@ func median[T cmp.Ordered](values []T) T { return slices.Sorted(slices.Values(va
 
 // summary is the file of --summary. Scripts read it, so the keys never change.
 type summary struct {
-	Sites            int            `json:"sites"` // from which the sample was drawn
+	Sites            int            `json:"sites"` // the population from which the sample was drawn
 	Selected         int            `json:"selected"`
 	BaselineFailures []string       `json:"baselineFailures,omitempty"`
 	SampleSeed       uint64         `json:"sampleSeed"`

@@ -12,7 +12,7 @@ import (
 	"sqsd/cmd/sqssim/internal/runner"
 )
 
-// lookahead is the number of trials per worker that may be scheduled but not yet judged.
+// lookahead is the number of trials per worker that may be scheduled but not yet evaluated.
 const lookahead = 8
 
 // trial is one run of a search.
@@ -31,8 +31,8 @@ type trial struct {
 
 // searchAll runs the searches. They take turns, so a survivor delays no other mutant.
 //
-// Trials pass through a sliding window: they are judged in the order of scheduling, and each judgment makes room for another.
-// Workers therefore run ahead of a slow trial, but the choice of seeds does not depend on which worker is faster.
+// Trials pass through a sliding window: they are evaluated in the order of scheduling, and each evaluation admits another. Workers
+// therefore run ahead of a slow trial, but the choice of seeds does not depend on which worker is faster.
 func (c *campaign) searchAll(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	size, breadth := lookahead*c.workers, len(c.selected)
@@ -85,7 +85,7 @@ func (t *trial) cancelIfNeedless() bool {
 	return t.search.done
 }
 
-// work runs trials, and the baselines that their judgment will need.
+// work runs trials, and the baselines that their evaluation will need.
 func (c *campaign) work(ctx context.Context, queue <-chan *trial) {
 	for t := range queue {
 		if t.err = t.ctx.Err(); t.err == nil && !t.compare {

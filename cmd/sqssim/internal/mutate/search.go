@@ -37,17 +37,17 @@ type search struct {
 	triedProbes   map[string]int
 
 	maxRuns    uint64
-	pending    int               // trials that are not judged yet
+	pending    int               // trials that are not evaluated yet
 	reached    uint64            // runs that executed the mutated code
 	uncompared map[uint64]uint64 // their trace hashes by seed, until the baseline is known
-	toCompare  []uint64          // those seeds, until their baseline is scheduled
+	toCompare  []uint64          // the uncompared seeds whose baseline is not scheduled yet
 	done       bool
 
 	cpu        time.Duration
 	shrunkSize int // operations and faults
 }
 
-// failure is a run that fails.
+// failure describes a failed run.
 type failure struct {
 	Seed      uint64      `json:"seed"`
 	Profile   sim.Profile `json:"profile"`

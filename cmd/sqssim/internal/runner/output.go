@@ -24,7 +24,7 @@ func PlanCommand(file string, pebble bool) string {
 	return "go run ./cmd/sqssim replay --plan " + text.ShellQuote(file) + storeFlag(pebble)
 }
 
-// storeFlag ends a command.
+// storeFlag returns the --store suffix of a command, if it needs one.
 func storeFlag(pebble bool) string {
 	if pebble {
 		return " --store pebble"

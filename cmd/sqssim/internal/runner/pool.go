@@ -13,12 +13,11 @@ import (
 type Outcome struct {
 	Job    Job
 	Result Result
-	Err    error         // the run did not end
+	Err    error         // set if the run did not finish
 	CPU    time.Duration // set only by [RunLimited]
 }
 
-// RunJobs runs jobs in worker processes, several at a time, until there are no more or cancel is closed. The outcomes come in any
-// order.
+// RunJobs runs jobs in worker processes, several at a time, until jobs or cancel is closed. The outcomes arrive in any order.
 func RunJobs(program string, workers int, jobs <-chan Job, cancel <-chan struct{}) <-chan Outcome {
 	outcomes := make(chan Outcome)
 	var all sync.WaitGroup
@@ -46,7 +45,7 @@ func RunJobs(program string, workers int, jobs <-chan Job, cancel <-chan struct{
 	return outcomes
 }
 
-// slot runs one job at a time, in one of two processes: they have different settings of the runtime.
+// slot runs one job at a time, in one of two processes with different Go runtime settings.
 type slot struct {
 	program string
 	workers [2]*worker

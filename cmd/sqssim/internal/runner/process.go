@@ -17,9 +17,9 @@ import (
 const (
 	// RunLimit is the wall time after which a run counts as hung.
 	RunLimit = 5 * time.Minute
-	// keptStderr is how much of what a worker says on standard error when it dies is kept, in bytes.
+	// keptStderr is how many bytes of a crashed worker's standard error are kept.
 	keptStderr = 2000
-	// dumpLimit is how long a worker that hangs may take to say where.
+	// dumpLimit is how long a hung worker may take to dump its stacks.
 	dumpLimit = 10 * time.Second
 )
 
@@ -38,7 +38,7 @@ type worker struct {
 	stderr  stderrHead
 }
 
-// RuntimeSettings are those of the Go runtime that a worker gets in its environment.
+// RuntimeSettings returns the environment variables that configure a worker's Go runtime.
 func RuntimeSettings(other bool) []string {
 	if other {
 		return []string{"GOMAXPROCS=4", "GOGC=25"}
@@ -46,7 +46,7 @@ func RuntimeSettings(other bool) []string {
 	return []string{"GOMAXPROCS=1", "GOGC=600"}
 }
 
-// startWorker starts a process of the program at a path.
+// startWorker starts program as a worker process.
 func startWorker(program string, env []string) (*worker, error) {
 	w := &worker{command: exec.Command(program, WorkerCommand)}
 	w.command.Stderr = &w.stderr
@@ -68,7 +68,7 @@ func startWorker(program string, env []string) (*worker, error) {
 func (w *worker) do(j Job) (r Result, err error) {
 	limit := cmp.Or(j.Limit, RunLimit)
 	over := time.AfterFunc(limit, func() {
-		_ = w.command.Process.Signal(syscall.SIGQUIT) // the runtime says where it hangs, and ends
+		_ = w.command.Process.Signal(syscall.SIGQUIT) // the runtime dumps all stacks and exits
 	})
 	kill := time.AfterFunc(limit+dumpLimit, func() { _ = w.command.Process.Kill() })
 	defer kill.Stop()
@@ -89,11 +89,11 @@ func (w *worker) do(j Job) (r Result, err error) {
 
 // stop ends the process.
 func (w *worker) stop() {
-	_ = w.in.Close() // the worker ends when there are no more jobs
+	_ = w.in.Close() // the worker exits at the end of its input
 	_ = w.command.Wait()
 }
 
-// stderrHead keeps the beginning of what is written: a Go program that dies says why at first.
+// stderrHead keeps the beginning of its input, where a crashing Go program prints the cause.
 type stderrHead struct{ text []byte }
 
 func (t *stderrHead) Write(p []byte) (int, error) {
@@ -101,7 +101,7 @@ func (t *stderrHead) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// quote is the text as the end of a message, indented.
+// quote returns the text, indented, as a suffix for an error message.
 func (t *stderrHead) quote() string {
 	text := strings.TrimSpace(string(t.text))
 	if text == "" {

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// Progress is one line that is written over and over on a terminal, and now and then otherwise.
+// Progress is a status line. It is overwritten in place on a terminal, and printed periodically otherwise.
 type Progress struct {
 	out      *os.File
 	terminal bool
 	next     time.Time
-	width    int // of the line on the terminal
+	width    int // the length of the line on the terminal
 }
 
 // NewProgress returns a progress line on out.
@@ -21,7 +21,7 @@ func NewProgress(out *os.File) Progress {
 	return Progress{out: out, terminal: err == nil && info.Mode()&os.ModeCharDevice != 0}
 }
 
-// Show replaces the line, if it is time to.
+// Show replaces the line, subject to a rate limit.
 func (p *Progress) Show(format string, args ...any) {
 	now := time.Now()
 	if now.Before(p.next) {
@@ -46,7 +46,7 @@ func (p *Progress) Clear() {
 	}
 }
 
-// End leaves the line as it is and goes to the next one.
+// End keeps the current line and starts a new one.
 func (p *Progress) End() {
 	if p.width > 0 {
 		fmt.Fprintln(p.out)

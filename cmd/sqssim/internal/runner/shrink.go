@@ -15,15 +15,15 @@ import (
 	"sqsd/sim/shrink"
 )
 
-// Shrinking looks for a small plan whose run fails as a given one does.
+// Shrinking searches for a small plan that fails in the same way as a given run.
 type Shrinking struct {
-	Best     Result         // always of a complete run
-	Failing  shrink.Failing // the same
+	Best     Result         // always from a complete run
+	Failing  shrink.Failing // the same run as Best
 	Attempts int
-	CutShort bool // by the budget or an interrupt
+	CutShort bool // the budget or an interrupt ended the search
 
 	job      Job
-	class    string   // of the failure
+	class    string   // the failure's class
 	screens  bool     // a screened run exposes the failure
 	rejected sync.Map // the digests of candidates
 	slots    []slot
@@ -70,7 +70,7 @@ func Shrink(
 	return s, nil
 }
 
-// accept takes a run for the best so far.
+// accept makes r the best result so far.
 func (s *Shrinking) accept(r Result) error {
 	plan, err := sim.ParsePlan(r.Plan)
 	if err == nil {
@@ -162,7 +162,7 @@ func (s *Shrinking) Beats(other *Shrinking) bool {
 	return s.class == other.class && s.Best.Seed == other.Best.Seed && slices.Compare(size(&s.Failing.Plan), size(&other.Failing.Plan)) < 0
 }
 
-// Size says how much is left.
+// Size describes the size of the best plan.
 func (s *Shrinking) Size() string {
 	steps, faults := s.Failing.Plan.Size()
 	return fmt.Sprintf("%d operations and %d faults", steps, faults)

@@ -39,8 +39,8 @@ type Job struct {
 type Result struct {
 	Seed         uint64
 	Hash         uint64
-	Violation    *model.Violation // nil if it passes
-	Plan         string           // with a comment that says how it fails
+	Violation    *model.Violation // nil if the run passed
+	Plan         string           // includes a comment that describes the failure
 	FailedAt     time.Duration
 	BadPlan      string // why the job's plan was rejected
 	Searches     int
@@ -58,7 +58,7 @@ type Result struct {
 	Hits map[string]int
 }
 
-// Work runs jobs until there are no more.
+// Work runs jobs until the end of its input.
 func Work(in io.Reader, out io.Writer) error {
 	jobs, results := json.NewDecoder(in), json.NewEncoder(out)
 	for {

@@ -13,13 +13,13 @@ import (
 	"sqsd/cmd/sqssim/internal/runner"
 )
 
-// Variables of the environment with the seeds at which a worker of a test does not do its work, separated by commas.
+// These environment variables list, separated by commas, the seeds at which a test's worker crashes or hangs.
 const (
 	dyingSeeds   = "SQSSIM_TEST_DYING_SEEDS"
 	hangingSeeds = "SQSSIM_TEST_HANGING_SEEDS"
 )
 
-// TestMain makes the program of the tests a worker if it is started as one.
+// TestMain lets the test binary act as a worker.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 2 && os.Args[1] == runner.WorkerCommand {
 		if err := runner.Work(&disturbed{jobs: json.NewDecoder(os.Stdin)}, os.Stdout); err != nil {
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// disturbed reads jobs, but dies or hangs at some.
+// disturbed reads jobs, but crashes or hangs at selected seeds.
 type disturbed struct {
 	jobs *json.Decoder
 	line []byte

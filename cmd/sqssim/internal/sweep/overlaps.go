@@ -14,7 +14,7 @@ import (
 type summaryOverlap struct {
 	Activities [2]string `json:"activities"`
 	Runs       int       `json:"runs"`
-	Expected   float64   `json:"expected"`             // runs, at least
+	Expected   float64   `json:"expected"`             // the minimum expected number of runs
 	Impossible string    `json:"impossible,omitempty"` // the reason
 
 	pair sim.Pair

@@ -67,7 +67,7 @@ type summaryProbe struct {
 	Name     string  `json:"name"`
 	Runs     int     `json:"runs"`
 	Times    int     `json:"times"`
-	Expected float64 `json:"expected"` // runs, at least
+	Expected float64 `json:"expected"` // the minimum expected number of runs
 }
 
 func (s *sweeping) summary() *summary {
@@ -98,7 +98,7 @@ func (s *sweeping) summary() *summary {
 
 func (s *summary) tooManyInconclusive() bool { return len(s.Unknown) > s.MaxInconclusiveSeeds }
 
-// commit is what the program was built from, as far as the build knows.
+// commit returns the VCS revision of the binary, if the build recorded it.
 func commit() string {
 	name := "unknown"
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -114,7 +114,7 @@ func commit() string {
 	return name
 }
 
-// write replaces a file by the summary, as a whole.
+// write atomically replaces a file with the summary.
 func (s *summary) write(file string) error {
 	text, err := json.MarshalIndent(s, "", "  ")
 	if err != nil {

@@ -19,19 +19,19 @@ import (
 	"sqsd/sim"
 )
 
-// sweeping is a sweep: many seeds, and a sample of them again.
+// sweeping is a sweep, which runs many seeds and reruns a sample of them.
 type sweeping struct {
 	start           uint64
-	count           uint64        // of seeds; 0 if only time ends the sweep
-	lasts           time.Duration // 0 if only the count ends it
+	count           uint64        // the number of seeds; 0 for no limit
+	lasts           time.Duration // the time limit; 0 for none
 	profiles        []sim.Profile
 	pebble          bool
 	rerunEvery      uint64
 	limit           time.Duration // wall time of a run
-	maxKinds        int           // of failures, after which the sweep ends; 0 if nothing does
+	maxKinds        int           // the sweep stops after this many kinds of failure; 0 for no limit
 	maxInconclusive float64       // percentage of the seeds that may have a search without a verdict
 	workers         int
-	program         string // of the workers
+	program         string // the worker binary
 	now             func() time.Time
 
 	began    time.Time
@@ -43,7 +43,7 @@ type sweeping struct {
 	interrupted bool
 }
 
-// Run runs many seeds, and a sample of them again.
+// Run runs many seeds, and reruns a sample of them.
 func Run(args []string) (bool, error) {
 	flags := flag.NewFlagSet("sweep", flag.ExitOnError)
 	s, finish := sweepFlags(flags)
@@ -95,7 +95,7 @@ func Run(args []string) (bool, error) {
 	return len(s.total.failed) == 0 && !sum.tooManyInconclusive() && !(*requireProbes && len(sum.NotReached)+len(sum.OutOfBand) > 0), writing
 }
 
-// sweepFlags defines the flags of a sweep. finish reads what they say.
+// sweepFlags defines the flags of a sweep. Call finish after parsing to apply them.
 func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 	s = &sweeping{now: time.Now}
 	start := flags.String("start", "1", "first `seed`; any other text, such as a commit or a date, is hashed to a seed")
@@ -134,7 +134,7 @@ func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 	}
 }
 
-// firstSeed is the seed that a text stands for: its number, or one of 40 bits that another text is mixed into.
+// firstSeed parses text as a seed. Any text that is not a number is hashed to 40 bits.
 func firstSeed(text string) uint64 {
 	if n, err := strconv.ParseUint(text, 10, 64); err == nil {
 		return n
@@ -142,8 +142,8 @@ func firstSeed(text string) uint64 {
 	return xxhash.Sum64String(text) >> 24
 }
 
-// run makes the runs until there are no more, time is up, there are enough kinds of failures, or ctx ends. It calls newKind after
-// the first failure of each kind, and at the end.
+// run executes the jobs until none remain, the time limit or maxKinds is reached, or ctx ends. It calls newKind after the first failure of
+// each kind, and at the end.
 func (s *sweeping) run(ctx context.Context, newKind func()) {
 	s.began, s.total = s.now(), newTally()
 	s.over, s.end = context.WithCancel(ctx)
@@ -167,7 +167,7 @@ func (s *sweeping) run(ctx context.Context, newKind func()) {
 	newKind()
 }
 
-// plan sends the jobs: every seed, and of some seeds a second run in another process, or on the other store.
+// plan sends the jobs: every seed, and for some seeds a second run in another process or on the other store.
 func (s *sweeping) plan(jobs chan<- runner.Job) {
 	defer close(jobs)
 	send := func(j runner.Job) {
@@ -197,7 +197,7 @@ func (s *sweeping) profileOf(seed uint64) sim.Profile {
 	return s.profiles[seed%uint64(len(s.profiles))]
 }
 
-// addOutcome books the outcome of a run.
+// addOutcome records the outcome of a run.
 func (s *sweeping) addOutcome(o runner.Outcome) {
 	t := &s.total
 	for _, f := range t.add(o, o.Job.Pebble == s.pebble) {

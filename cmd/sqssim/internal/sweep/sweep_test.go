@@ -16,7 +16,7 @@ import (
 	"sqsd/sim"
 )
 
-// newSweep is a sweep of short runs in processes of this program.
+// newSweep returns a sweep of short runs whose workers are the test binary.
 func newSweep(t *testing.T, count uint64, profiles ...sim.Profile) *sweeping {
 	t.Helper()
 	program, err := os.Executable()
@@ -33,7 +33,7 @@ func newSweep(t *testing.T, count uint64, profiles ...sim.Profile) *sweeping {
 	}
 }
 
-func TestASweepRunsProfilesInTurn(t *testing.T) {
+func TestSweepRotatesProfiles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs a full-length seed on Pebble")
 	}
@@ -51,10 +51,10 @@ func TestASweepRunsProfilesInTurn(t *testing.T) {
 	}
 }
 
-func TestASweepEndsWhenItsTimeIsUp(t *testing.T) {
+func TestSweepStopsAtTimeLimit(t *testing.T) {
 	s := newSweep(t, 0, sim.Lite)
 	s.lasts = time.Hour
-	var minutes atomic.Int64 // each look at the clock takes a quarter of an hour
+	var minutes atomic.Int64 // each clock reading advances the time by 15 minutes
 	s.now = func() time.Time { return time.Unix(0, 0).Add(time.Duration(minutes.Add(15)) * time.Minute) }
 	s.run(context.Background(), func() {})
 	if n := s.total.seeds; n < 1 || n > 6 {
@@ -62,8 +62,8 @@ func TestASweepEndsWhenItsTimeIsUp(t *testing.T) {
 	}
 }
 
-// TestASweepOutlivesItsWorkers counts seeds whose worker ends or hangs: TestMain does that at seeds that a test names.
-func TestASweepOutlivesItsWorkers(t *testing.T) {
+// The sweep counts the seeds whose worker crashes or hangs, which TestMain causes at the seeds that the test names.
+func TestSweepSurvivesWorkerCrashes(t *testing.T) {
 	t.Setenv(dyingSeeds, "2,4")
 	s := newSweep(t, 5, sim.Lite)
 	kinds := 0
@@ -83,7 +83,7 @@ func TestASweepOutlivesItsWorkers(t *testing.T) {
 	}
 }
 
-func TestASweepEndsRunsThatHang(t *testing.T) {
+func TestSweepKillsHungRuns(t *testing.T) {
 	t.Setenv(hangingSeeds, "1,2,3")
 	s := newSweep(t, 3, sim.Lite)
 	s.limit = time.Millisecond
@@ -93,7 +93,7 @@ func TestASweepEndsRunsThatHang(t *testing.T) {
 	}
 }
 
-func TestASweepEndsAtEnoughKindsOfFailures(t *testing.T) {
+func TestSweepStopsAtMaxFailureKinds(t *testing.T) {
 	t.Setenv(dyingSeeds, "2")
 	s := newSweep(t, 0, sim.Lite)
 	s.maxKinds = 1
@@ -151,7 +151,7 @@ func TestTooManyInconclusiveSearchesFailTheSweep(t *testing.T) {
 	}
 }
 
-func TestProbesThatAreNotReachedInTimeAreMissing(t *testing.T) {
+func TestUnreachedRequiredProbesAreMissing(t *testing.T) {
 	name := sim.Probes[0]
 	within := sim.Rarity(name, sim.Default)
 	for _, c := range []struct {
@@ -180,7 +180,7 @@ func TestFirstSeed(t *testing.T) {
 	}
 }
 
-func TestAnUnwritableFileIsReportedBeforeTheSweep(t *testing.T) {
+func TestUnwritableFileIsReportedBeforeSweep(t *testing.T) {
 	for _, flag := range []string{"--summary", "--hashes"} {
 		for _, file := range []string{t.TempDir(), filepath.Join(os.Args[0], "below-a-file")} {
 			_, err := Run([]string{"--count", "1", "--profiles", "lite", flag, file})
@@ -191,7 +191,7 @@ func TestAnUnwritableFileIsReportedBeforeTheSweep(t *testing.T) {
 	}
 }
 
-func TestTheSummarySaysWhetherTheSweepWasInterrupted(t *testing.T) {
+func TestSummaryReportsInterruption(t *testing.T) {
 	t.Setenv(dyingSeeds, "1")
 	ctx, interrupt := context.WithCancel(context.Background())
 	defer interrupt()

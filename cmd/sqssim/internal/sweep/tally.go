@@ -12,10 +12,10 @@ import (
 	"sqsd/sim"
 )
 
-// tally is what the outcomes of a sweep add up to.
+// tally aggregates the outcomes of a sweep.
 type tally struct {
 	seeds, again, otherStore int
-	runs                     map[sim.Profile]int // of seeds, the first ones
+	runs                     map[sim.Profile]int // counts only each seed's first run
 	latest                   map[uint64]traced   // by seed
 	failed                   map[uint64]bool
 	byCause                  map[string][]failure
@@ -32,19 +32,19 @@ type tally struct {
 // probeCount counts the runs that reached a probe, and its hits.
 type probeCount struct{ runs, times int }
 
-// traced is a run that came to its end.
+// traced is a completed run.
 type traced struct {
 	job  runner.Job
-	hash uint64 // of its trace
+	hash uint64 // the trace hash
 }
 
-// failure is why a seed did not pass.
+// failure describes why a seed failed.
 type failure struct {
 	job      runner.Job
 	events   int
 	text     string
-	broken   *model.Violation // nil if the run did not end, or not as another one
-	commands []string         // that a person types to look into it
+	broken   *model.Violation // nil if the run did not finish or was not deterministic
+	commands []string         // the commands that investigate it
 }
 
 // notDeterministic is the kind of failure of a seed whose runs differ.
@@ -57,7 +57,7 @@ func newTally() tally {
 	}
 }
 
-// add books an outcome and returns the failures that it brings. usual says that the run was on the sweep's own store.
+// add records an outcome and returns the resulting failures. usual is set if the run used the sweep's own store.
 func (t *tally) add(o runner.Outcome, usual bool) (failures []failure) {
 	first := !o.Job.Other && usual
 	if first {
@@ -112,7 +112,7 @@ func (t *tally) add(o runner.Outcome, usual bool) (failures []failure) {
 	return failures
 }
 
-// errorKind is the kind of failure of a run that did not end.
+// errorKind classifies the error of a run that did not finish.
 func errorKind(err error) string {
 	for _, kind := range []error{runner.ErrHung, runner.ErrDied} {
 		if errors.Is(err, kind) {
@@ -122,12 +122,12 @@ func errorKind(err error) string {
 	return err.Error()
 }
 
-// String says what fails and what a person types to look into it.
+// String formats the failure and the commands that investigate it.
 func (f failure) String() string {
 	return fmt.Sprintf("FAIL seed %d: %s\n%s", f.job.Seed, f.text, runner.Indented(f.commands))
 }
 
-// compare is what a person types to see where two runs of a seed differ.
+// compare returns the commands that show where two runs of a seed differ.
 func compare(a, b runner.Job) []string {
 	traced := func(j runner.Job, dir string) string {
 		return strings.Join(runner.RuntimeSettings(j.Other), " ") + " " + runner.CommandLine("replay", j) + " --trace --out " + dir

@@ -12,7 +12,7 @@ import (
 	"sqsd/sim"
 )
 
-func TestCommandsOfAFailureCanBeCarriedOut(t *testing.T) {
+func TestFailureCommandsAreRunnable(t *testing.T) {
 	usual := runner.Job{Seed: 8, Profile: sim.Moves}
 	other, pebble := usual, usual
 	other.Other, pebble.Pebble = true, true
@@ -31,8 +31,8 @@ func TestCommandsOfAFailureCanBeCarriedOut(t *testing.T) {
 		{"a violation can be shrunk",
 			[]runner.Outcome{{Job: usual, Result: runner.Result{Seed: 8, Violation: &model.Violation{Guarantee: model.Durable}}}},
 			[]string{replay, "go run ./cmd/sqssim shrink --seed 8 --profile moves"}},
-		{"a run that does not end cannot", []runner.Outcome{{Job: usual, Err: runner.ErrHung}}, []string{replay}},
-		{"nor one that takes its process along", []runner.Outcome{{Job: usual, Err: errors.Join(runner.ErrDied)}}, []string{replay}},
+		{"a hung run cannot be shrunk", []runner.Outcome{{Job: usual, Err: runner.ErrHung}}, []string{replay}},
+		{"a crashed run cannot be shrunk", []runner.Outcome{{Job: usual, Err: errors.Join(runner.ErrDied)}}, []string{replay}},
 		{"two processes", []runner.Outcome{ran(usual, 1), ran(other, 2)}, []string{
 			"GOMAXPROCS=1 GOGC=600 " + replay + " --trace --out out/a",
 			"GOMAXPROCS=4 GOGC=25 " + replay + " --trace --out out/b", diff}},
@@ -53,7 +53,7 @@ func TestCommandsOfAFailureCanBeCarriedOut(t *testing.T) {
 	}
 }
 
-func TestASweepReportsOverlapsAndRequiresThePossibleOnes(t *testing.T) {
+func TestSweepReportsOverlapsAndRequiresPossibleOnes(t *testing.T) {
 	possible := slices.DeleteFunc(sim.Pairs(), func(p sim.Pair) bool { return p.Impossible() != "" })
 	s := &sweeping{now: time.Now, total: newTally()}
 	r := runner.Result{Probes: map[string]int{possible[0].Probe(): 3}}
