@@ -72,7 +72,7 @@ func hookText(e *sim.Event) string {
 	return fmt.Sprintf("shard %d: hook %s forces a rare branch", e.Shard, e.Text)
 }
 
-// eventText says what an event of the background is, or nothing if it does not belong there.
+// eventText describes a background event, or returns "" if the event should not be listed.
 func (f *failure) eventText(e *sim.Event) string {
 	switch e.Kind {
 	case sim.EventPhase:
@@ -149,7 +149,7 @@ func (f *failure) isStall() bool {
 	return v.Guarantee == model.Live && v.Queue == "" && len(v.Operations) == 0
 }
 
-// began is when the request was sent that failed or was late, or when the cluster last changed before a stall. For other violations it is
+// began returns when the failed or late request was sent, or when the cluster last changed before a stall. For other violations it returns
 // their time.
 func (f *failure) began() time.Duration {
 	at := f.brokenAt

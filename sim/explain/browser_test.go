@@ -12,8 +12,8 @@ import (
 	"golang.org/x/net/html"
 )
 
-// TestABrowserDrawsThePage opens the page of a failed run in Chromium and looks at what its script has drawn.
-func TestABrowserDrawsThePage(t *testing.T) {
+// TestBrowserRendersPage opens the page of a failed run in Chromium and looks at what its script has drawn.
+func TestBrowserRendersPage(t *testing.T) {
 	report, recording := recorded(t)
 	refuseDelete(t, report)
 	page, err := New(report, recording)

@@ -14,7 +14,7 @@ import (
 // clusterState is what the events up to an instant leave in effect.
 type clusterState struct {
 	process, health, assigned map[node.NodeID]*sim.Event  // the latest of each kind
-	members, splits           map[node.ShardID]*sim.Event // the same
+	members, splits           map[node.ShardID]*sim.Event // the latest of each kind
 	links                     *sim.Event
 	leading, faults           []*sim.Event
 }

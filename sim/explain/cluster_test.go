@@ -101,7 +101,7 @@ func TestPagesOfClusterFailures(t *testing.T) {
 	})
 }
 
-func TestTheClusterTableShowsZones(t *testing.T) {
+func TestClusterTableShowsZones(t *testing.T) {
 	plan, err := sim.ParsePlan("sqssim plan 3\nseed 1\nnodes 3\nzones 2\nclients 1\nqueues -\nchaos 1s\nelection-ticks 5")
 	if err != nil {
 		t.Fatal(err)

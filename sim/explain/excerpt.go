@@ -21,7 +21,7 @@ const maxRepeats = 3
 // routine matches the lines of requests and commands. While a request is pending, the excerpt has all other lines: the nodes' logs.
 var routine = regexp.MustCompile(`^ *\S+ \S+ +(applies |responds to |client \d+ )`)
 
-// excerpt picks the lines of a trace that are worth reading first.
+// excerpt selects the most relevant lines of a trace.
 func (f *failure) excerpt(trace []byte) []TraceLine {
 	lines := bytes.Split(bytes.TrimSuffix(trace, []byte("\n")), []byte("\n"))
 	broke := len(lines)
@@ -38,7 +38,7 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 			subject = append(subject, i)
 		}
 	}
-	last := 0 // of the lines that name the subject, the ones up to here come before it broke
+	last := 0 // the number of subject lines up to the end of the excerpt
 	for last < len(subject) && subject[last] < broke+linesAfter {
 		last++
 	}
@@ -65,7 +65,7 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 	return picked
 }
 
-// names are the texts by which the trace refers to what the violation names.
+// names returns the strings by which the trace refers to the violation's subjects.
 func (f *failure) names() [][]byte {
 	v := f.violation
 	names := [][]byte{fmt.Appendf(nil, " %s violated", v.Guarantee)}
@@ -96,7 +96,7 @@ func namesAny(line []byte, names [][]byte) bool {
 	return false
 }
 
-// timeOfLine is the time at the beginning of a line; texts of several lines have none on the others.
+// timeOfLine parses the time at the start of a line. Continuation lines have none.
 func timeOfLine(line []byte) (time.Duration, bool) {
 	fields := strings.Fields(string(line[:min(len(line), 20)]))
 	if len(fields) == 0 {

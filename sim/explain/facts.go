@@ -12,7 +12,7 @@ import (
 	"sqsd/wire"
 )
 
-// facts are where, when and by whom it was broken.
+// facts returns where and when the violation occurred, and which requests were involved.
 func (f *failure) facts() []Fact {
 	phase := cmp.Or(f.index.phase(f.brokenAt), "start")
 	facts := []Fact{{"When", fmt.Sprintf("%s, in the %s phase", since(f.brokenAt), phase)}}
@@ -28,7 +28,7 @@ func (f *failure) facts() []Fact {
 	return append(facts, Fact{"Found by", checkers[f.violation.Check]}, Fact{"Run", f.report.Plan.String()})
 }
 
-// checkers says who finds violations.
+// checkers describes each checker.
 var checkers = map[model.Checker]string{
 	model.ByReplay:     "replaying the log against the specification, after the run",
 	model.ByInvariants: "the invariant checks on the client history, after the run",
@@ -37,7 +37,7 @@ var checkers = map[model.Checker]string{
 	model.ByFinalCheck: "the simulator, after the run",
 }
 
-// where is the queue, the position in the log, and the leaders at that time.
+// where describes the queue, the log position, and the leaders at that time.
 func (f *failure) where() string {
 	var parts []string
 	if f.violation.Queue != "" {
@@ -54,7 +54,7 @@ func (f *failure) where() string {
 	return strings.Join(parts, "; ")
 }
 
-// describe is an operation in one line.
+// describe formats an operation on one line.
 func (f *failure) describe(o *model.Operation) string {
 	text := fmt.Sprintf("%s, %s (operation %d%s): sent at %s", f.client(o.Client), o.Request.Action(), o.ID, f.index.call(o).via(),
 		since(time.Duration(o.Call)))

@@ -14,7 +14,7 @@ import (
 	"sqsd/sim"
 )
 
-// failure is a failed run as the page sees it.
+// failure holds the data of a failed run from which the page is built.
 type failure struct {
 	report    *sim.Report
 	violation *model.Violation
@@ -22,16 +22,16 @@ type failure struct {
 	events    []sim.Event
 	index     *index
 	words     words
-	steps     []step // the story of the message or queue, in order of time
-	attribute string // that is wrong, empty if none is
+	steps     []step // the history of the message or queue, in chronological order
+	attribute string // the attribute with a wrong value, if any
 	homeQueue string // the queue that the message was sent to, or the queue that the page is about
 	broken    int    // index of the step that violated the guarantee; -1 if none did
 	brokenAt  time.Duration
-	shards    []int         // that the violation concerns, the most important first; empty if it concerns all
+	shards    []int         // the affected shards, most important first; empty if all are affected
 	byID      map[int]int   // indexes of the history's operations, by ID
 	drainers  map[int]bool  // clients that only drain queues at the end
-	end       time.Duration // of the run
-	clients   []int         // those that take part, the most important first
+	end       time.Duration // the end of the run
+	clients   []int         // the clients involved, most important first
 
 	published  *publication   // nil unless the message is from a topic
 	topicTexts map[int]string // see topicSteps
@@ -66,7 +66,7 @@ func newFailure(report *sim.Report, events []sim.Event) *failure {
 		drainers: map[int]bool{}, end: report.Virtual,
 	}
 	f.addUnservedEvidence()
-	first := map[int]time.Duration{} // call of each client
+	first := map[int]time.Duration{} // the time of each client's first call
 	for i := range f.history.Operations {
 		o := &f.history.Operations[i]
 		f.byID[o.ID] = i
@@ -152,7 +152,7 @@ func (f *failure) findBroken() {
 	if at := f.violation.Location; at != nil {
 		f.brokenAt = f.appliedAt(*at)
 	}
-	// The check of what clients saw names operations: the last one that had an answer showed it.
+	// The client history check names operations. The last one to get a response exposed the violation.
 	for _, id := range f.violation.Operations {
 		if o := f.operation(id); o != nil {
 			f.brokenAt = max(f.brokenAt, seen(o))
@@ -177,8 +177,7 @@ func (f *failure) appliedAt(at model.Location) time.Duration {
 	return f.committedAt(last)
 }
 
-// findBrokenStep takes the step that the violation names, of several the one that was answered last, for the one that broke the
-// promise.
+// findBrokenStep marks the step that the violation names as the violating one. If it names several, the last to get a response counts.
 func (f *failure) findBrokenStep() {
 	last := int64(-1)
 	for i := range f.steps {
@@ -196,7 +195,7 @@ func (f *failure) findBrokenStep() {
 	}
 }
 
-// operation finds an operation by its ID; nil if there is none.
+// operation returns the operation with an ID, or nil.
 func (f *failure) operation(id int) *model.Operation {
 	if i, ok := f.byID[id]; ok {
 		return &f.history.Operations[i]
@@ -204,12 +203,12 @@ func (f *failure) operation(id int) *model.Operation {
 	return nil
 }
 
-// isEvidence says that the violation names an operation.
+// isEvidence reports whether the violation names an operation.
 func (f *failure) isEvidence(o *model.Operation) bool {
 	return slices.Contains(f.violation.Operations, o.ID)
 }
 
-// client is a client by name.
+// client returns a client's display name.
 func (f *failure) client(id int) string {
 	if f.drainers[id] {
 		return fmt.Sprintf("drainer %d", id)
@@ -217,7 +216,7 @@ func (f *failure) client(id int) string {
 	return fmt.Sprintf("client %d", id)
 }
 
-// who did a step.
+// who returns the name of a step's actor.
 func (f *failure) who(s *step) string {
 	switch s.request().(type) {
 	case *model.Tick, *model.Release, *model.Accept, *model.Settle, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover,
@@ -230,11 +229,10 @@ func (f *failure) who(s *step) string {
 	return f.client(s.operation.Client)
 }
 
-// most is how many clients are drawn.
+// most is the maximum number of clients on the timeline.
 const most = 6
 
-// findClients finds the clients whose operations show what happened: those that the violation names, then those that
-// took part in the last steps before it broke.
+// findClients selects the clients to show: first those that the violation names, then those involved in the last steps before it.
 func (f *failure) findClients() {
 	add := func(client int) {
 		if len(f.clients) < most && !slices.Contains(f.clients, client) {
@@ -247,7 +245,7 @@ func (f *failure) findClients() {
 		}
 	}
 	if f.isStall() || f.isAvailability() && len(f.clients) > 0 {
-		return // the others were answered
+		return // the other clients got responses
 	}
 	last, first := f.lastStep(), 0
 	if f.violation.Message == "" {
@@ -258,7 +256,7 @@ func (f *failure) findClients() {
 			add(f.steps[i].operation.Client)
 		}
 	}
-	if f.violation.Queue == "" { // nothing to go by but what was under way
+	if f.violation.Queue == "" { // only the requests in flight can be relevant
 		for i := len(f.history.Operations) - 1; i >= 0; i-- {
 			if o := &f.history.Operations[i]; o.Call <= int64(f.brokenAt) {
 				add(o.Client)

@@ -12,7 +12,7 @@ import (
 	"sqsd/wire"
 )
 
-// recorded is a run that passes, as it was recorded.
+// recorded returns the report and recording of a passing run.
 func recorded(t *testing.T) (*sim.Report, *Recording) {
 	t.Helper()
 	for seed := range uint64(50) {
@@ -31,13 +31,13 @@ func recorded(t *testing.T) (*sim.Report, *Recording) {
 	return nil, nil
 }
 
-// deletes says that an operation is a delete in the log.
+// deletes reports whether an operation is a committed delete.
 func deletes(o model.Operation) bool {
 	_, ok := o.Request.(*wire.DeleteMessageRequest)
 	return ok && o.At != nil && o.Err == nil
 }
 
-// refuseDelete turns the answer to a delete into a refusal, and lets the checkers find it.
+// refuseDelete replaces the response to a delete with an error, and runs the checkers.
 func refuseDelete(t *testing.T, report *sim.Report) *model.Operation {
 	t.Helper()
 	h := &report.History
@@ -58,7 +58,7 @@ func refuseDelete(t *testing.T, report *sim.Report) *model.Operation {
 	return nil
 }
 
-func TestThePageOfAMessageTellsItsLife(t *testing.T) {
+func TestMessagePageShowsLifecycle(t *testing.T) {
 	report, recording := recorded(t)
 	o := refuseDelete(t, report)
 	page, err := New(report, recording)
@@ -107,7 +107,7 @@ func TestThePageOfAMessageTellsItsLife(t *testing.T) {
 	}
 }
 
-func TestThePageOfACounterTellsWhatChangedIt(t *testing.T) {
+func TestCounterPageShowsChanges(t *testing.T) {
 	report, recording := recorded(t)
 	damageRead(t, report)
 	page, err := New(report, recording)
@@ -126,7 +126,7 @@ func TestThePageOfACounterTellsWhatChangedIt(t *testing.T) {
 	}
 }
 
-// damageRead makes a counter wrong in the last answer to a read of attributes of a queue that saw messages.
+// damageRead corrupts a counter in the last GetQueueAttributes response for a queue that had messages.
 func damageRead(t *testing.T, report *sim.Report) {
 	t.Helper()
 	h := &report.History
@@ -143,7 +143,7 @@ func damageRead(t *testing.T, report *sim.Report) {
 	t.Fatal("the run has no read of attributes")
 }
 
-func TestThePageOfAStoppedRunHasNoLife(t *testing.T) {
+func TestStoppedRunPageHasNoLifecycle(t *testing.T) {
 	report, recording := recorded(t)
 	report.Violation = model.NewViolation(model.ByMonitor, model.NoSilentCorruption, "", "", "panic: %s\n%s", "out of luck",
 		"goroutine 1 [running]:")
@@ -171,7 +171,7 @@ func lanesOf(p *Page) (labels []string) {
 	return labels
 }
 
-func TestPlainTextsHaveTimesOfTheRunAndShortNames(t *testing.T) {
+func TestPlainTextUsesRunTimesAndShortNames(t *testing.T) {
 	const (
 		id     = "181a4f61-9f3b-4260-a6e4-26f94660dd5a"
 		handle = "AQAAAAAAAAADBrt7I-jNmRwAAAAAAAAAxP__________VgMhdLow0tdPYhsU"

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// The table shows so many steps before the one that violated the guarantee, and so many after it.
+// These are the numbers of steps that the table shows before and after the violating step.
 const (
 	stepsOfMessage = 40
 	stepsOfQueue   = 14
@@ -50,8 +50,8 @@ func (f *failure) violationRow() Row {
 	}
 }
 
-// lastStep is the step that violated the guarantee or, if none did, the last one before it was seen to be broken; -1 if there
-// is none.
+// lastStep returns the violating step or, if there is none, the last step before the violation was detected. It returns -1 if there is
+// neither.
 func (f *failure) lastStep() int {
 	last := f.broken
 	for i := 0; f.broken < 0 && i < len(f.steps) && f.steps[i].at <= f.brokenAt; i++ {
@@ -60,7 +60,7 @@ func (f *failure) lastStep() int {
 	return last
 }
 
-// window is the range of steps in the table, and the last one in it before the violation.
+// window returns the range of steps in the table, and the last of them before the violation.
 func (f *failure) window() (first, last, end int) {
 	last = f.lastStep()
 	before, after := stepsOfMessage, stepsAfter
@@ -85,7 +85,7 @@ func (f *failure) subject() string {
 	return "the cluster"
 }
 
-// setsAttribute says whether a request gives the attribute a value that is wrong in an answer.
+// setsAttribute reports whether a request sets the attribute that has a wrong value in a response.
 func (f *failure) setsAttribute(req wire.Request) bool {
 	var given wire.Pairs
 	switch r := req.(type) {

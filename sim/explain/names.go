@@ -10,14 +10,14 @@ import (
 	"sqsd/wire"
 )
 
-// since is an instant of virtual time in words.
+// since formats an instant of virtual time.
 func since(at time.Duration) string { return fmt.Sprintf("%.3f s", at.Seconds()) }
 
-// replicated is an instant of replicated time as time since the start of the run. Replicated time follows the clocks of
-// leaders, which may be wrong by a little.
+// replicated converts replicated time to time since the start of the run. Replicated time follows the leaders' clocks, which may be
+// slightly off.
 func replicated(at wire.Time) time.Duration { return time.Duration(at-sim.Epoch) * time.Millisecond }
 
-// short is a message id as it is written on the page.
+// short abbreviates a message ID for the page.
 func short(id string) string {
 	if first, _, found := strings.Cut(id, "-"); found {
 		return first
@@ -39,13 +39,13 @@ type delivery struct {
 	client string
 }
 
-// words makes the exact texts of the simulator easier to read.
+// words makes the simulator's raw texts easier to read.
 type words struct {
 	deliveries map[string]delivery // by receipt handle
-	names      *strings.Replacer   // of ids and handles
+	names      *strings.Replacer   // replaces IDs and handles
 }
 
-// learn makes ids of a run short, and handles what they stand for.
+// learn collects the short forms of a run's IDs and the descriptions of its handles.
 func (w *words) learn(h *model.History) {
 	pairs, known := []string{"AWS.SimpleQueueService.", ""}, map[string]bool{"": true}
 	replace := func(name string, by func(string) string) {
@@ -86,13 +86,13 @@ func (w *words) learn(h *model.History) {
 	w.names = strings.NewReplacer(pairs...)
 }
 
-// plain is a text with names that are easy to read.
+// plain replaces the IDs and handles in text with readable names.
 func (w *words) plain(text string) string { return w.names.Replace(text) }
 
-// phrase is the same for a phrase, with times as seconds of the run.
+// phrase is like plain for a phrase, and also formats times as seconds since the start of the run.
 func (w *words) phrase(p model.Phrase) string { return w.plain(p.Show(plainTime)) }
 
-// plainTime writes times as seconds of the run, and nothing else.
+// plainTime formats a time as seconds since the start of the run. It returns false for other values.
 func plainTime(value any) (text string, ok bool) {
 	switch at := value.(type) {
 	case model.TrueTime:
@@ -105,7 +105,7 @@ func plainTime(value any) (text string, ok bool) {
 	return "", false
 }
 
-// handle is what a receipt handle stands for.
+// handle describes a receipt handle.
 func (w *words) handle(handle string) string {
 	if d, known := w.deliveries[handle]; known {
 		return fmt.Sprintf("‹handle of delivery %d›", d.number)

@@ -10,10 +10,10 @@ import (
 	"sqsd/sim"
 )
 
-// nodeLane collects what one node does over time. Its rows are the process and what it leads, shard by shard.
+// nodeLane collects one node's activity over time. It has a row for the process, and one for each shard that the node leads.
 type nodeLane struct {
-	up, paused int         // bars of the process that are not closed; -1 if there is none
-	leads      map[int]int // by shard, the bar that is not closed
+	up, paused int         // the indexes of the open process bars, or -1
+	leads      map[int]int // by shard: the index of the open bar
 	process    Band
 	unready    Band   // when the load balancer does not use it
 	used       bool   // the load balancer uses it now
@@ -137,7 +137,7 @@ func (n *nodeLane) endUnready(at, end float64) {
 	}
 }
 
-// close ends everything that a crash ends.
+// close ends all bars that a crash ends.
 func (n *nodeLane) close(at float64) {
 	for _, open := range []*int{&n.up, &n.paused} {
 		if *open >= 0 {

@@ -16,16 +16,16 @@ type Page struct {
 	Title string
 	// Guarantee is the number of the violated guarantee, followed by its name and statement.
 	Guarantee, GuaranteeName, Statement string
-	// Sentence says what happened; Details, if any, is a longer text such as a stack.
+	// Sentence summarizes the failure; Details, if any, is a longer text such as a stack.
 	Sentence, Details string
 	// Also lists the other violations in the run.
 	Also []string
-	// Lead says what the failing request waited for, and where it failed.
+	// Lead describes what the failing request waited for, and where it failed.
 	Lead []Fact
 	// Steps are those of the failing request, or the latest ones of the shard. With FollowFlags, replay prints them.
 	Steps       []TraceLine
 	FollowFlags string
-	// Facts are where, when and who.
+	// Facts state where and when the violation occurred, and which requests were involved.
 	Facts []Fact
 	// Commands replay the run that the page shows and then, if it was shrunk, the original one.
 	Commands []string
@@ -36,22 +36,22 @@ type Page struct {
 	// Background lists the faults, admin commands and changes of the cluster before the violation.
 	Background []ClusterEvent
 	Timeline   Timeline
-	// Porcupine is porcupine's whole page of the offending part of the history, and PorcupineNote says what it shows.
+	// Porcupine is porcupine's complete page for the offending part of the history, and PorcupineNote describes it.
 	Porcupine     string
 	PorcupineNote string
 	// Plan is the text of the (shrunk) plan, empty if there is none.
 	Plan string
-	// Trace is the text of what happened around the violation.
+	// Trace is an excerpt of the trace around the violation.
 	Trace []TraceLine
 }
 
-// Fact is a line of the head.
+// Fact is a line of the page header.
 type Fact struct{ Name, Text string }
 
 // Lifecycle is the table of steps that affected a message or a queue.
 type Lifecycle struct {
 	Title string
-	// Note explains the table, Omitted counts the steps that were left out before the first row.
+	// Note explains the table, and Omitted counts the steps before the first row.
 	Note    string
 	Omitted int
 	Rows    []Row
@@ -59,13 +59,13 @@ type Lifecycle struct {
 
 // Row is one step of a lifecycle.
 type Row struct {
-	ID               int // of bars on the timeline that are the same step
+	ID               int // shared with the timeline bars of the same step
 	Time, Who, What  string
 	Response, State  string
-	Position         string // in the log
-	Full             string // request and answer in full
+	Position         string // the log position
+	Full             string // the full request and response
 	Broken, Evidence bool
-	Expected         string // what the specification says where it broke
+	Expected         string // what the specification requires, in the violating row
 }
 
 // ClusterRow is the state of a node, a shard or the network.
@@ -80,17 +80,17 @@ type ClusterEvent struct{ Time, Who, What string }
 // TraceLine is a line of the trace.
 type TraceLine struct {
 	Text string
-	// Subject says that the line names the message, the failing request or the failing entry, Gap that lines were left out before it.
+	// Subject is set if the line names the message, the failing request or the failing entry. Gap is set if lines were omitted before it.
 	Subject, Gap bool
 }
 
-// Timeline is what the script of the page draws. Times are in seconds.
+// Timeline is the data that the page's script draws. Times are in seconds.
 type Timeline struct {
-	End       float64    `json:"end"`    // of the run
-	From      float64    `json:"from"`   // of what is shown first
+	End       float64    `json:"end"`    // the end of the run
+	From      float64    `json:"from"`   // the start of the initial view
 	To        float64    `json:"to"`     //
 	Lifecycle [2]float64 `json:"life"`   // from the first to the last step of the lifecycle
-	Broken    float64    `json:"broken"` // when it broke
+	Broken    float64    `json:"broken"` // the time of the violation
 	Phases    []Bar      `json:"phases"`
 	Lanes     []Lane     `json:"lanes"`
 }
@@ -144,6 +144,6 @@ func (p *Page) Write(w io.Writer) error {
 		*Page
 		Style  template.CSS
 		Script template.JS
-		Inner  template.HTMLAttr // the template's own escaping would take a page's tags out of an attribute
+		Inner  template.HTMLAttr // the template's own escaping would strip tags from an attribute
 	}{p, template.CSS(style), template.JS(script), template.HTMLAttr(`srcdoc="` + html.EscapeString(p.Porcupine) + `"`)})
 }

@@ -10,10 +10,10 @@ import (
 	"golang.org/x/net/html"
 )
 
-// attack is what a message body may hold, to end an element or a string early.
+// attack is a message body that tries to end an element or a string early.
 const attack = `</script></pre><script>alert("1")</script>'"<b>&amp;`
 
-// samplePage is a small page with the attack wherever text of a run may stand.
+// samplePage returns a small page with attack in every field that can hold text from a run.
 func samplePage() *Page {
 	return &Page{
 		Title: "G2 broken " + attack, Guarantee: "G2", GuaranteeName: "one holder", Statement: "A promise. " + attack,
@@ -36,7 +36,7 @@ func samplePage() *Page {
 	}
 }
 
-// parsed is a page as a browser reads it.
+// parsed is a page parsed as HTML.
 type parsed struct{ root *html.Node }
 
 func render(t *testing.T, p *Page) parsed {
@@ -52,7 +52,7 @@ func render(t *testing.T, p *Page) parsed {
 	return parsed{root}
 }
 
-// all are the elements of a tag.
+// all returns the elements with a tag.
 func (p parsed) all(tag string) (list []*html.Node) {
 	for n := range p.root.Descendants() {
 		if n.Type == html.ElementNode && n.Data == tag {
@@ -81,12 +81,12 @@ func attribute(n *html.Node, name string) string {
 	return ""
 }
 
-func TestTextOfARunNeverBecomesMarkup(t *testing.T) {
+func TestRunTextIsEscaped(t *testing.T) {
 	page := render(t, samplePage())
 	if scripts := page.all("script"); len(scripts) != 2 {
 		t.Errorf("the page has %d scripts, want its data and its own", len(scripts))
 	}
-	if bold := page.all("b"); len(bold) != 2 { // the promise, and the line of the trace that names the message
+	if bold := page.all("b"); len(bold) != 2 { // the guarantee, and the trace line that names the message
 		t.Errorf("the page has %d bold elements, want 2", len(bold))
 	}
 	if got, want := strings.Count(text(page.root), attack), 17; got != want {
@@ -94,7 +94,7 @@ func TestTextOfARunNeverBecomesMarkup(t *testing.T) {
 	}
 }
 
-func TestThePageHoldsItsTimeLineAsData(t *testing.T) {
+func TestPageEmbedsTimelineData(t *testing.T) {
 	sample := samplePage()
 	var got Timeline
 	if err := json.Unmarshal([]byte(text(render(t, sample).all("script")[0])), &got); err != nil {
@@ -105,7 +105,7 @@ func TestThePageHoldsItsTimeLineAsData(t *testing.T) {
 	}
 }
 
-func TestThePageHoldsPorcupinesPage(t *testing.T) {
+func TestPageEmbedsPorcupinePage(t *testing.T) {
 	sample := samplePage()
 	frames := render(t, sample).all("iframe")
 	if len(frames) != 1 || attribute(frames[0], "srcdoc") != sample.Porcupine {
@@ -117,7 +117,7 @@ func TestThePageHoldsPorcupinesPage(t *testing.T) {
 	}
 }
 
-func TestThePageNeedsNothingElse(t *testing.T) {
+func TestPageIsSelfContained(t *testing.T) {
 	page := render(t, samplePage())
 	for _, tag := range []string{"link", "img", "object", "embed"} {
 		if len(page.all(tag)) > 0 {

@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// what says in a few words what a step does.
+// what briefly describes a step.
 func (f *failure) what(s *step) string {
 	if text := f.topicTexts[s.Commit]; text != "" {
 		return text
@@ -76,7 +76,7 @@ func (f *failure) what(s *step) string {
 	return clip(f.words.plain(s.RequestText), 90)
 }
 
-// by names the delivery whose handle is used, and says if the handle is stale.
+// by names the delivery whose handle is used, and notes if the handle is stale.
 func (f *failure) by(s *step, handle string) string {
 	text := fmt.Sprintf("the handle of delivery %d", f.words.deliveries[handle].number)
 	if queue := queueOf(s.request()); queue != f.homeQueue {
@@ -88,7 +88,7 @@ func (f *failure) by(s *step, handle string) string {
 	return text
 }
 
-// hides says what a change of visibility does.
+// hides describes a visibility change.
 func (f *failure) hides(s *step, timeout wire.OptInt, handle string) string {
 	if timeout.Value == 0 {
 		return "makes it visible with " + f.by(s, handle)
@@ -135,7 +135,7 @@ func content(o *wire.NewMessage) string {
 	return text
 }
 
-// batchContent is the content of the entry of a batch that became a message.
+// batchContent returns the content of the batch entry that became a message.
 func batchContent(r *wire.SendMessageBatchRequest, resp *wire.SendMessageBatchResponse, message string) string {
 	for i := range resp.Successful {
 		for j := range r.Entries {
@@ -147,7 +147,7 @@ func batchContent(r *wire.SendMessageBatchRequest, resp *wire.SendMessageBatchRe
 	return ""
 }
 
-// responseText says how a step ended for its client.
+// responseText describes the outcome of a step for its client.
 func (f *failure) responseText(s *step) string {
 	resp, err := s.response()
 	_, redirected := resp.(*model.Redirect)
@@ -180,7 +180,7 @@ func (f *failure) responseText(s *step) string {
 	return text + "; for the client: " + f.index.outcome(s.operation)
 }
 
-// state is what the specification has of the message or queue, in words.
+// state describes the specification's state of the message or queue.
 func (f *failure) state(s spec.State) string {
 	if !s.Known {
 		return ""
@@ -214,7 +214,7 @@ func (f *failure) holder(s spec.State) string {
 	return fmt.Sprintf("delivery %d (%s)", d.number, d.client)
 }
 
-// queueOf is the queue that a call names.
+// queueOf returns the queue that a request names.
 func queueOf(req wire.Request) string {
 	if r, ok := req.(wire.QueueRequest); ok {
 		return r.Ref().Name
@@ -222,12 +222,12 @@ func queueOf(req wire.Request) string {
 	return ""
 }
 
-// triple are the counters of a queue as they stand in the table and on the timeline.
+// triple formats a queue's counters for the table and the timeline.
 func triple(c spec.Counts) string {
 	return fmt.Sprintf("%d / %d / %d", c.Visible, c.InFlight, c.Delayed)
 }
 
-// counters are those of an answer, written like a triple.
+// counters formats the counters of a response as triple does.
 func counters(attributes wire.Pairs) string {
 	var all []string
 	for _, name := range []string{wire.AttrMessages, wire.AttrMessagesNotVisible, wire.AttrMessagesDelayed} {
@@ -240,7 +240,7 @@ func counters(attributes wire.Pairs) string {
 	return strings.Join(all, " / ")
 }
 
-// codeOf is an error's code, short.
+// codeOf returns an error's code without the service prefix.
 func codeOf(err *wire.Error) string {
 	return strings.TrimPrefix(err.Code.Query(), "AWS.SimpleQueueService.")
 }

@@ -33,7 +33,7 @@ func (f *failure) addPorcupine(page *Page) error {
 	return nil
 }
 
-// partition is the one to draw; nil if there is none.
+// partition returns the history partition to draw, or nil.
 func (f *failure) partition() *linearize.Partition {
 	for _, p := range f.report.Offending {
 		if p.Queue == f.violation.Queue && p.Message == f.violation.Message {
@@ -54,7 +54,7 @@ func (f *failure) partition() *linearize.Partition {
 	return nil
 }
 
-// notes are faults and changes of leaders for porcupine's page.
+// notes returns the faults and leader changes for porcupine's page.
 func (f *failure) notes(p *linearize.Partition) []linearize.Note {
 	from, to := p.Span()
 	var notes []linearize.Note

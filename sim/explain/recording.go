@@ -31,20 +31,20 @@ type position struct {
 	index      uint64
 }
 
-// call is the way of a client's operation.
+// call is the route and timing of a client's operation.
 type call struct {
 	operation *model.Operation
 	node      int           // 0 if the load balancer had none
 	balanced  bool          // it went through the load balancer
-	responded time.Duration // 0 if the node did not
+	responded time.Duration // 0 if the node did not respond
 	ended     time.Duration // 0 if it did not end
-	errorCode string        // of the node's response
+	errorCode string        // the error code of the node's response
 }
 
-// call returns the way of an operation of the history.
+// call returns the route and timing of an operation in the history.
 func (x *index) call(o *model.Operation) call { return x.calls[sim.ClientOperation(o.ID)] }
 
-// via names the way of a request, after a space.
+// via describes the route of a request, with a leading space.
 func (c call) via() string {
 	switch {
 	case c.balanced && c.node > 0:
@@ -57,7 +57,7 @@ func (c call) via() string {
 	return ""
 }
 
-// outcome says what became of an operation whose outcome its client does not know.
+// outcome describes what happened to an operation whose client does not know the result.
 func (x *index) outcome(o *model.Operation) string {
 	switch c := x.call(o); {
 	case sim.ClientOperation(o.ID) != o.ID:
@@ -73,12 +73,12 @@ func (x *index) outcome(o *model.Operation) string {
 	}
 }
 
-// index sorts events by what they are about.
+// index groups events by subject.
 type index struct {
 	applied    map[position][]time.Duration // when nodes applied a command
 	calls      map[int]call                 // by operation ID
 	phases     []sim.Event
-	violations map[*model.Violation]time.Duration // when they were seen, while the run happened
+	violations map[*model.Violation]time.Duration // when each was detected during the run
 }
 
 func newIndex(events []sim.Event) *index {
@@ -113,7 +113,7 @@ func newIndex(events []sim.Event) *index {
 	return x
 }
 
-// phase is the phase of the run at a time.
+// phase returns the phase of the run at a time.
 func (x *index) phase(at time.Duration) string {
 	name := ""
 	for _, p := range x.phases {

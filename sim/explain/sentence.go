@@ -10,10 +10,10 @@ import (
 	"sqsd/model/spec"
 )
 
-// longest is the most that a value may take in the sentence; requests and answers in full are longer.
+// longest is the maximum length of a value in the sentence. Full requests and responses are longer.
 const longest = 80
 
-// sentence says what happened in one sentence. Details are what does not fit into one, such as a stack.
+// sentence summarizes the failure in one sentence. details has the rest, such as a stack trace.
 func (f *failure) sentence() (sentence, details string) {
 	whole := f.words.phrase(f.violation.Text)
 	first, details, _ := strings.Cut(whole, "\n")
@@ -21,7 +21,7 @@ func (f *failure) sentence() (sentence, details string) {
 		return told, details
 	}
 	text, _, _ := strings.Cut(f.words.plain(f.violation.Text.Show(func(value any) (string, bool) {
-		if text, ok := value.(string); ok && len(text) > longest && !f.isAvailability() { // there the error is the point
+		if text, ok := value.(string); ok && len(text) > longest && !f.isAvailability() { // the error is essential there
 			return clip(text, longest), true
 		}
 		if m, ok := value.(*model.Mismatch); ok && m != nil { // the page leads with the values
@@ -50,7 +50,7 @@ func (f *failure) sentence() (sentence, details string) {
 		since(f.called(s))), details
 }
 
-// wrongDelivery is the sentence for a message that was handed out when it must not be; empty if that is not what happened.
+// wrongDelivery returns the sentence for a message that must not have been delivered, or "" for other failures.
 func (f *failure) wrongDelivery() string {
 	if f.broken < 0 || f.violation.Message == "" {
 		return ""
@@ -84,8 +84,7 @@ func (f *failure) wrongDelivery() string {
 	return ""
 }
 
-// wrongResponse is the sentence for an answer that is not the one that the specification wants; empty if that is not
-// what happened.
+// wrongResponse returns the sentence for a response that differs from the specification's, or "" for other failures.
 func (f *failure) wrongResponse() string {
 	if f.violation.Want == "" || f.broken < 0 || f.steps[f.broken].Violation == nil {
 		return ""

@@ -39,7 +39,7 @@ func (f *failure) addSteps() {
 		}
 	}
 	f.homeQueue = cmp.Or(f.homeQueue, f.violation.Queue)
-	// A read is answered late: it happened before the next step, but not before its call.
+	// A read's response arrives late. The read took effect before the next step, but not before its call.
 	for i := len(f.steps) - 2; i >= 0; i-- {
 		if s, next := &f.steps[i], &f.steps[i+1]; s.commit == nil && s.operation.At != nil && next.position() != nil {
 			s.at = max(time.Duration(s.operation.Call), min(s.at, next.at))
@@ -50,7 +50,7 @@ func (f *failure) addSteps() {
 	slices.SortStableFunc(f.steps, func(a, b step) int { return int(a.at - b.at) })
 }
 
-// story returns the story of the message or queue, with the command that the violation names, the message's way through a topic, and the
+// story returns the story of the message or queue, with the command that the violation names, the message's path through a topic, and the
 // rollbacks of the shards involved.
 func (f *failure) story() []spec.Step {
 	v := f.violation
@@ -74,7 +74,7 @@ func (f *failure) story() []spec.Step {
 	return story
 }
 
-// seen is when a client had its answer or, if there was none, when it called.
+// seen returns when a client received its response or, if there was none, when it sent the request.
 func seen(o *model.Operation) time.Duration {
 	if o.Unknown {
 		return time.Duration(o.Call)
@@ -82,7 +82,7 @@ func seen(o *model.Operation) time.Duration {
 	return time.Duration(o.Return)
 }
 
-// position is where the step is in a log; nil if it is not in any.
+// position returns the step's log position, or nil if it has none.
 func (s *step) position() *model.Position {
 	if s.commit != nil {
 		return &s.commit.At
@@ -90,7 +90,7 @@ func (s *step) position() *model.Position {
 	return s.operation.At
 }
 
-// addEvidence adds the operations that the violation names and that are no part of the story.
+// addEvidence adds the operations that the violation names and that are not part of the story.
 func (f *failure) addEvidence() {
 	told := map[int]bool{}
 	for i := range f.steps {
@@ -107,8 +107,8 @@ func (f *failure) addEvidence() {
 	}
 }
 
-// dropUnrelatedSteps leaves out steps that cannot have to do with a wrong attribute: for a counter those that leave all counters
-// as they are, for other attributes those that do not set any.
+// dropUnrelatedSteps removes the steps that cannot explain a wrong attribute: for a counter, those that change no counter; for other
+// attributes, those that set none.
 func (f *failure) dropUnrelatedSteps() {
 	f.attribute = f.violation.Attribute
 	if f.attribute == "" {
@@ -126,7 +126,7 @@ func (f *failure) dropUnrelatedSteps() {
 	})
 }
 
-// numberDeliveries gives the deliveries of the message numbers in the order of the story.
+// numberDeliveries numbers the message's deliveries in story order.
 func (f *failure) numberDeliveries() {
 	for _, s := range f.steps {
 		for _, m := range s.received() {
@@ -140,7 +140,7 @@ func (f *failure) numberDeliveries() {
 	}
 }
 
-// received are the messages that a step handed out.
+// received returns the messages that a step delivered.
 func (s *step) received() []wire.Message {
 	resp, _ := s.response()
 	if r, ok := resp.(*wire.ReceiveMessageResponse); ok {
@@ -149,7 +149,7 @@ func (s *step) received() []wire.Message {
 	return nil
 }
 
-// response is what the server answered, as far as it is known.
+// response returns the server's response, as far as it is known.
 func (s *step) response() (wire.Response, *wire.Error) {
 	if s.commit != nil {
 		return s.commit.Response, s.commit.Err

@@ -10,12 +10,12 @@ import (
 	"sqsd/wire"
 )
 
-// failureOf is the failure of a run that consists of some commands.
+// failureOf returns the failure of a run that consists of the given commands.
 func failureOf(v *model.Violation, events []sim.Event, commits ...model.Commit) *failure {
 	return &failure{violation: v, history: &model.History{Commits: commits}, index: newIndex(events)}
 }
 
-func TestACopyIsFollowedFromItsPublish(t *testing.T) {
+func TestCopyIsTracedFromItsPublish(t *testing.T) {
 	publish := &wire.PublishRequest{Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: "body"}}}}
 	published := &wire.PublishResponse{Messages: []wire.SendMessageResponse{{MessageID: "p"}}}
 	accept := model.Commit{Request: &model.Accept{Deliveries: true, Transfers: []model.Transfer{{Target: "q", MessageID: "p"}}}}
@@ -36,7 +36,7 @@ func TestACopyIsFollowedFromItsPublish(t *testing.T) {
 	}
 }
 
-func TestARollbackSeparatesTheCommandsOfOnePosition(t *testing.T) {
+func TestRollbackSeparatesCommandsAtSamePosition(t *testing.T) {
 	f := failureOf(nil, []sim.Event{{Kind: sim.EventApply, Number: 7, At: 1}, {Kind: sim.EventApply, Number: 7, At: 3}},
 		model.Commit{At: model.Position{Index: 7}},
 		model.Commit{At: model.Position{Era: 1, Index: 6}, Request: &model.Rollback{Kept: model.Position{Index: 6}, At: 2}},

@@ -41,7 +41,7 @@ func (f *failure) timeline() Timeline {
 
 func seconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1e6 }
 
-// focus is how many seconds before that are shown at first.
+// focus returns how many seconds before the violation the initial view shows.
 func (f *failure) focus() float64 {
 	const steps, least, most = 6, 0.12, 12.0
 	if f.isStall() {
@@ -55,11 +55,11 @@ func (f *failure) focus() float64 {
 		from = min(from, time.Duration(pending[len(pending)/2].operation.Call))
 	}
 	for _, id := range f.violation.Operations {
-		if o := f.operation(id); o != nil && actionClass(o.Request.Action()) != "receive" { // a poll may be called long before
+		if o := f.operation(id); o != nil && actionClass(o.Request.Action()) != "receive" { // a long poll may have started much earlier
 			from = min(from, time.Duration(o.Call))
 		}
 		if o := f.operation(id); o != nil && o.Unknown && f.isAvailability() {
-			return 1.1 * seconds(f.brokenAt-time.Duration(o.Call)) // all the time that it waited
+			return 1.1 * seconds(f.brokenAt-time.Duration(o.Call)) // its whole wait
 		}
 	}
 	return min(most, max(least, 1.15*seconds(f.brokenAt-from)))
@@ -77,7 +77,7 @@ func (f *failure) phases() []Bar {
 	return all
 }
 
-// subjectLane is what the specification holds of the message or queue over time.
+// subjectLane shows the specification's state of the message or queue over time.
 func (f *failure) subjectLane() (Lane, bool) {
 	lane := Lane{Label: f.subject(), Note: "visible / in flight / delayed", Kind: "message", Rows: make([]Band, 1)}
 	if f.violation.Message != "" {
@@ -101,14 +101,14 @@ func (f *failure) subjectLane() (Lane, bool) {
 			}
 		}
 		if i+1 == f.broken && s.After.Fate == spec.InFlight {
-			end = max(end, replicated(s.After.Until)) // what should have been
+			end = max(end, replicated(s.After.Until)) // the expected end
 		}
 		band.Bars = append(band.Bars, f.stateBars(s, i+1, end)...)
 	}
 	return lane, len(band.Bars) > 0
 }
 
-// stateBars are the states of the subject from a step to the next one: what is held becomes visible in between.
+// stateBars shows the subject's states from one step to the next. A hidden message may become visible in between.
 func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 	label := f.state(s.After)
 	class := "counts"
@@ -132,7 +132,7 @@ func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 	return []Bar{bar, {From: bar.To, To: seconds(end), Class: spec.Visible, Label: again, Title: again}}
 }
 
-// networkLane is when the network was partitioned.
+// networkLane shows when the network was partitioned.
 func (f *failure) networkLane() (Lane, bool) {
 	lane := Lane{Label: "network", Kind: "network", Rows: make([]Band, 1)}
 	band, open := &lane.Rows[0], -1
@@ -153,9 +153,9 @@ func (f *failure) networkLane() (Lane, bool) {
 	return lane, len(band.Bars) > 0
 }
 
-// clientLanes are the operations of the clients that take part.
+// clientLanes shows the operations of the clients involved.
 func (f *failure) clientLanes() []Lane {
-	rows := map[int]int{} // ID of the row of the lifecycle, by place of the operation
+	rows := map[int]int{} // lifecycle row IDs, by index of the operation
 	for i := range f.steps {
 		if f.steps[i].Operation >= 0 {
 			rows[f.steps[i].Operation] = i + 1
@@ -175,7 +175,7 @@ func (f *failure) clientLanes() []Lane {
 	return lanes
 }
 
-// operationBar is an operation from its call to the answer, or to where the client gave up.
+// operationBar spans an operation from its call to its response or timeout.
 func (f *failure) operationBar(o *model.Operation, row int) Bar {
 	bar := Bar{From: seconds(time.Duration(o.Call)), Class: actionClass(o.Request.Action()), Label: o.Request.Action(), Row: row}
 	end := f.end
@@ -236,5 +236,5 @@ func shortAction(action string) string {
 	return actionClass(action)
 }
 
-// nodeName is a node on the page.
+// nodeName returns a node's display name.
 func nodeName(id int) string { return fmt.Sprintf("n%d", id) }

@@ -18,7 +18,7 @@ import (
 type publication struct {
 	topic wire.Resource
 	body  string
-	ids   []string // that the topic gave it: several if a client retried
+	ids   []string // the IDs that the topic assigned; several if a client retried
 }
 
 // covers reports whether a request is for the publication's topic.
@@ -155,7 +155,7 @@ func (f *failure) fanOutSpan() (from, to time.Duration, ok bool) {
 	return from, to, from > 0 && f.published.body != "" && f.violation.Guarantee == model.FanOut
 }
 
-// copyNumber identifies a copy on its way between two shards.
+// copyNumber identifies a copy in transit between two shards.
 type copyNumber struct {
 	from, to uint32
 	number   uint64

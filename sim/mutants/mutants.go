@@ -44,7 +44,7 @@ type Mutant struct {
 	Class string
 	// Profile is the profile that must catch the mutant; empty for the default.
 	Profile string
-	// Description says what is wrong.
+	// Description explains the bug.
 	Description string
 	Edits       []Edit
 	// Headlines are the guarantees that may head the failure report, such as G4.

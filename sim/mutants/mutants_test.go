@@ -75,7 +75,7 @@ func nested() { if a { b() } else if c { switch { case d: e(); f(x) } } }
 	for _, c := range []struct {
 		name  string
 		edits []Edit
-		want  string // in the method, or in the error
+		want  string // expected in the method, or in the error
 	}{
 		{"white space and comments are ignored", []Edit{{"code", "Machine.do", "g(1, 2)", "h()"}},
 			"{\n\tmutantReached(); h()\n\tg(3, 4)\n\nreturn\n}"},

@@ -35,7 +35,7 @@ func itemsOf(p *sim.Plan) []item {
 	return list
 }
 
-// keeping is the plan with only some of its items. Steps that refer to a missing one are left out, too.
+// keeping returns the plan with only the items that keep accepts. It also drops steps that refer to a dropped one.
 func keeping(p *sim.Plan, keep func(i int, it item) bool) sim.Plan {
 	kept := *p
 	kept.Script = &sim.Script{}
@@ -61,7 +61,7 @@ func clone(p *sim.Plan) sim.Plan { return keeping(p, func(int, item) bool { retu
 // queues.
 func neededSteps(p *sim.Plan, wanted func(it item) bool) map[int]bool {
 	needed := map[int]bool{}
-	creation := map[string]int{} // number of the first step
+	creation := map[string]int{} // the number of the first creation step
 	for i := range p.Script.Steps {
 		step := &p.Script.Steps[i]
 		create, ok := step.Request.(*wire.CreateQueueRequest)
@@ -70,7 +70,7 @@ func neededSteps(p *sim.Plan, wanted func(it item) bool) map[int]bool {
 			needed[step.Number] = true
 		}
 	}
-	latest := map[string]bool{} // whether it is still to be found
+	latest := map[string]bool{} // whether the last creation is still to be found
 	for i := len(p.Script.Steps) - 1; i >= 0; i-- {
 		step := &p.Script.Steps[i]
 		queue := step.Request.Resource().Key()

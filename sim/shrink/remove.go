@@ -117,7 +117,7 @@ func (s *shrinker) remove(group grouping) {
 	})
 }
 
-// removePairs leaves out two items that can only go together.
+// removePairs removes pairs of items that can only be removed together.
 func (s *shrinker) removePairs() {
 	for {
 		n := len(itemsOf(&s.Plan))

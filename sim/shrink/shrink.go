@@ -16,7 +16,7 @@ import (
 
 // Failing is a plan whose run violates a guarantee.
 type Failing struct {
-	// Plan is that in the run's report.
+	// Plan is the plan from the run's report.
 	Plan sim.Plan
 	// Operations are those that expose the violation, if known.
 	Operations []int
@@ -24,13 +24,13 @@ type Failing struct {
 	At time.Duration
 }
 
-// Attempt runs candidates until it has found the first one that fails as it should. It returns the index of that one, or -1. The
-// result must not depend on how many runs it makes at a time. Candidates recur, so it should remember those that it has rejected.
+// Attempt runs candidates until it finds the first one that fails in the same way, and returns its index, or -1. The result must not depend
+// on the number of parallel runs. Candidates recur, so it should cache rejections.
 type Attempt func(candidates int, candidate func(i int) sim.Plan) (first int, failing Failing)
 
 const (
 	smallPlan       = 50 // steps and faults; the runs of such a plan are cheap enough to try each one
-	maxPaired       = 10 // steps and faults, of which every pair is tried
+	maxPaired       = 10 // steps and faults up to which every pair is tried
 	chunksPerEffort = 8
 	maxEffort       = 32
 	maxSmallEffort  = 4

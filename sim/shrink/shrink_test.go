@@ -12,7 +12,7 @@ import (
 	"sqsd/wire"
 )
 
-// failsIf is an Attempt for failures that are told by a function.
+// failsIf returns an Attempt whose failures a function decides.
 func failsIf(t *testing.T, fails func(p sim.Plan) (sim.Plan, bool)) Attempt {
 	return func(candidates int, candidate func(i int) sim.Plan) (int, Failing) {
 		for i := range candidates {
@@ -29,7 +29,7 @@ func failsIf(t *testing.T, fails func(p sim.Plan) (sim.Plan, bool)) Attempt {
 	}
 }
 
-// hasCrashAfterDelete is a failure that needs a receive, a delete of its message, and a crash behind that.
+// hasCrashAfterDelete is a failure that needs a receive, a delete of its message, and a crash after that.
 func hasCrashAfterDelete(p sim.Plan) (sim.Plan, bool) {
 	for _, s := range p.Script.Steps {
 		_, deletes := s.Request.(*wire.DeleteMessageRequest)
@@ -67,7 +67,7 @@ func TestShrinkingKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
 	}
 }
 
-func TestShrinkingBeginsWithACutAtTheViolation(t *testing.T) {
+func TestShrinkingFirstTruncatesAtViolation(t *testing.T) {
 	var first *sim.Plan
 	Minimize(Failing{Plan: busyPlan(t), At: time.Second}, func(_ int, candidate func(int) sim.Plan) (int, Failing) {
 		if first == nil {
@@ -80,7 +80,7 @@ func TestShrinkingBeginsWithACutAtTheViolation(t *testing.T) {
 	}
 }
 
-func TestShrinkingRetriesAFailureThatDependsOnChance(t *testing.T) {
+func TestShrinkingRetriesTimingDependentFailure(t *testing.T) {
 	small := Minimize(Failing{Plan: busyPlan(t)}, failsIf(t, func(p sim.Plan) (sim.Plan, bool) {
 		_, fails := hasCrashAfterDelete(p)
 		return p, fails && p.Timing >= 5
@@ -90,7 +90,7 @@ func TestShrinkingRetriesAFailureThatDependsOnChance(t *testing.T) {
 	}
 }
 
-func TestShrinkingEveryKindOfPlanGivesPlans(t *testing.T) {
+func TestShrinkingYieldsValidPlans(t *testing.T) {
 	seeds := uint64(2)
 	if testing.Short() {
 		seeds = 1
@@ -98,7 +98,7 @@ func TestShrinkingEveryKindOfPlanGivesPlans(t *testing.T) {
 	for _, profile := range []sim.Profile{sim.Default, sim.Moves} {
 		for seed := range seeds {
 			plan := sim.Run(sim.NewPlan(seed, profile), sim.Options{}).Plan
-			left := 150 // candidates that are looked at, of which every third fails
+			left := 150 // the candidates to examine, of which every third fails
 			attempt := failsIf(t, func(p sim.Plan) (sim.Plan, bool) {
 				left--
 				return p, left%3 == 0
@@ -110,7 +110,7 @@ func TestShrinkingEveryKindOfPlanGivesPlans(t *testing.T) {
 	}
 }
 
-func TestAShrunkPlanReachesTheSameOnItsOwn(t *testing.T) {
+func TestShrunkPlanReachesSameProbe(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs every candidate")
 	}
@@ -124,7 +124,7 @@ func TestAShrunkPlanReachesTheSameOnItsOwn(t *testing.T) {
 		t.Fatalf("the seed does not reach %q", probe)
 	}
 	small := Minimize(Failing{Plan: plan}, failsIf(t, reaches))
-	// To make a queue, send a message, and poll for it.
+	// The three steps create a queue, send a message, and poll for it.
 	if steps, faults := small.Size(); steps != 3 || faults != 0 {
 		t.Errorf("%d steps and %d faults are left:\n%s", steps, faults, small.Text(""))
 	}
@@ -133,7 +133,7 @@ func TestAShrunkPlanReachesTheSameOnItsOwn(t *testing.T) {
 	}
 }
 
-func TestAFailureInASplitShrinksToOneAdminStep(t *testing.T) {
+func TestSplitFailureShrinksToOneAdminStep(t *testing.T) {
 	drawn := sim.NewPlan(1, sim.Placement)
 	drawn.Script = &sim.Script{}
 	settings := regexp.MustCompile(`(?m)^(shards|later-shards|fault-free) .*\n`).ReplaceAllString(drawn.Text(""), "")

@@ -31,7 +31,7 @@ func (s *shrinker) configure(simplifications []func(*sim.Plan)) {
 	}, apply)
 }
 
-// simplifySteps leaves out losses, members of requests and entries of batches.
+// simplifySteps removes losses, request fields and batch entries.
 func (s *shrinker) simplifySteps() {
 	for i := 0; i < len(s.Plan.Script.Steps); i++ {
 		for from := 0; i < len(s.Plan.Script.Steps); {
@@ -40,7 +40,7 @@ func (s *shrinker) simplifySteps() {
 			chosen := s.try(1, len(simpler)-from, func(choice int) sim.Plan {
 				p := clone(&s.Plan)
 				p.Script.Steps[i] = simpler[from+choice]
-				// Steps that refer to something missing go, too.
+				// Also drop the steps that refer to a missing one.
 				return clone(&p)
 			})
 			if chosen < 0 {
@@ -86,7 +86,7 @@ func (s *shrinker) roundTimes() {
 	s.try(maxSmallEffort, len(units), func(i int) sim.Plan { return rounded(&s.Plan, units[i]) })
 }
 
-// rounded is the plan with its times rounded to a unit.
+// rounded returns the plan with its times rounded to a unit.
 func rounded(p *sim.Plan, unit time.Duration) sim.Plan {
 	r := clone(p)
 	for _, it := range itemsOf(&r) {

@@ -30,7 +30,7 @@ func checkEntrySizes(env *env, findings *Findings) {
 }
 
 // checkApplyBatches checks that a follower which catches up takes new events between short batches of entries. Requests at its node wait
-// for a batch, and simulated backlogs are mostly too short for them to be late.
+// for a batch, and simulated backlogs are usually too short for them to be late.
 func checkApplyBatches(env *env, findings *Findings) {
 	type batch struct {
 		hadLeader      bool

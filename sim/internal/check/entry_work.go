@@ -25,8 +25,8 @@ type entryWork struct {
 	rounds  byReplica[round]
 	hasTask [Groups]bool // a move task was started
 
-	// Timers that start at one queue time fire together, in the same shard or in the one that their queue moves to. Queue time may
-	// stand still for many entries after a leader whose clock was ahead.
+	// Timers that start at one queue time fire together, in the same shard or in the one that their queue moves to. Queue time may stay
+	// constant for many entries after a leader whose clock was ahead.
 	simultaneous    [Groups]int // the messages that may have changed at the latest queue time
 	maxSimultaneous int
 }
@@ -107,13 +107,13 @@ func (w *entryWork) changed(cmd wire.Request, result queue.Result) int {
 	case *wire.ChangeMessageVisibilityBatchRequest:
 		return len(c.Entries)
 	case *wire.ReceiveMessageRequest:
-		most := wire.MaxReceiveMessages // that it may move to a dead-letter queue
+		most := wire.MaxReceiveMessages // the most that it may move to a dead-letter queue
 		if got, ok := result.Response.(*wire.ReceiveMessageResponse); ok {
 			most += len(got.Messages)
 		}
 		return most
 	case *wire.StartMessageMoveTaskRequest:
-		return int(c.MaxNumberOfMessagesPerSecond.Or(wire.MaxMoveRate))/10 + 1 // in each step
+		return int(c.MaxNumberOfMessagesPerSecond.Or(wire.MaxMoveRate))/10 + 1 // per step
 	case *queue.ReleaseCommand:
 		return len(c.Handles)
 	case *queue.AcceptCommand:

@@ -6,7 +6,7 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// Findings are violations that do not end the run, because their consequences for clients may say more.
+// Findings are violations that do not end the run, because their consequences for clients may be more informative.
 type Findings struct {
 	// Difference is the first difference between replicas, or between the memory and the store of one.
 	Difference *model.Violation

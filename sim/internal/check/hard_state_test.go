@@ -29,7 +29,7 @@ func TestHardState(t *testing.T) {
 		{"a response in an earlier term", [][]byte{frame(grant, 2, 6, false), frame(accept, 3, 5, true)}, model.Durable},
 		{"one vote, sent twice", [][]byte{frame(grant, 2, 5, false), frame(grant, 2, 5, false)}, ""},
 		{"a vote and a rejection", [][]byte{frame(grant, 2, 5, false), frame(grant, 3, 5, true)}, ""},
-		{"votes in rising terms", [][]byte{frame(grant, 2, 5, false), frame(accept, 2, 6, false), frame(grant, 3, 7, false)}, ""},
+		{"votes in increasing terms", [][]byte{frame(grant, 2, 5, false), frame(accept, 2, 6, false), frame(grant, 3, 7, false)}, ""},
 		{"heartbeats need no sync", [][]byte{frame(raftpb.MsgHeartbeatResp, 2, 6, false), frame(grant, 3, 5, false)}, ""},
 		{"other frames", [][]byte{frame(grant, 2, 5, false), {0xf0}, {1, 2, 3}}, ""},
 	} {

@@ -21,7 +21,7 @@ type Log struct {
 	// All has the commands of all shards in the order in which they were first applied, including rollbacks and what they have discarded.
 	All       []model.Commit
 	AppliedAt []time.Duration // parallel to All
-	Rollbacks int             // of all groups
+	Rollbacks int             // the total over all groups
 
 	env      *env
 	findings *Findings

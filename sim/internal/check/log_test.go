@@ -36,10 +36,10 @@ func TestLogCommands(t *testing.T) {
 		{"two replicas that agree", []step{
 			{1, place(2, 0, 1), purge("a"), ok}, {2, place(2, 0, 1), purge("a"), ok}, {2, place(2, 1, 2), purge("b"), ok},
 		}, ""},
-		{"another command at the same place", []step{
+		{"different command at the same position", []step{
 			{1, place(2, 0, 1), purge("a"), ok}, {2, place(2, 0, 9), purge("b"), ok},
 		}, model.Durable},
-		{"a command left out", []step{
+		{"a skipped command", []step{
 			{1, place(2, 0, 1), purge("a"), ok}, {1, place(2, 1, 2), purge("b"), ok}, {1, place(3, 0, 3), purge("c"), ok},
 			{2, place(2, 0, 1), purge("a"), ok}, {2, place(3, 0, 3), purge("c"), ok},
 		}, model.Durable},
@@ -49,14 +49,14 @@ func TestLogCommands(t *testing.T) {
 		{"the same command at another time", []step{
 			{1, place(2, 0, 1), purge("a"), ok}, {2, late, purge("a"), ok},
 		}, model.Linearizable},
-		{"time stops within an entry for one of them", []step{
+		{"time stops within an entry on one replica", []step{
 			{1, node.Position{Index: 2, Time: epoch}, &queue.TickCommand{}, ok}, {2, place(2, 0, 1), purge("a"), ok}, {2, place(9, 0, 7),
 				purge("b"), ok},
 		}, model.Linearizable},
-		{"one proposal at two places", []step{
+		{"one proposal at two positions", []step{
 			{1, place(2, 0, 1), purge("a"), ok}, {1, place(3, 0, 1), purge("a"), ok},
 		}, model.AtMostOnce},
-		{"time that goes back", []step{
+		{"time goes backwards", []step{
 			{1, place(2, 0, 1), purge("a"), ok}, {1, early, purge("b"), ok},
 		}, model.MonotonicTime},
 	} {

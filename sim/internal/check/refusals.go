@@ -10,7 +10,7 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// The probes for what queues do with copies.
+// These probes record what queues do with copies.
 const (
 	ProbeRefusedCopy      node.Probe = "publish: copy refused by its queue's size limit"
 	ProbeLateCopy         node.Probe = "publish: late copy exceeds its queue's size limit"
@@ -23,12 +23,12 @@ const (
 	ProbeJudgedAgain      node.Probe = "publish: leader judges a resent copy differently"
 )
 
-// refusals checks that a size limit refuses a copy only if replicas have reported its queue as full. The specification checks each
-// decision in both directions, but has only bounds on the size of a queue whose messages differ in size.
+// refusals checks that a size limit rejects a copy only if replicas have reported its queue as full. The specification checks each decision
+// in both directions, but has only bounds on the size of a queue whose messages differ in size.
 type refusals struct {
 	env   *env
 	sizes *Sizes
-	// refused has the leader's first decision on each copy, and redirected the IDs of the messages that have a dead letter.
+	// refused holds the leader's first decision on each copy. redirected holds the IDs of the messages that have a dead letter.
 	refused    map[numberedCopy]bool
 	redirected map[string]bool
 	fanOut     *FanOut

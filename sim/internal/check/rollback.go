@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// The probes of what recoveries cost.
+// These probes record what recoveries lose.
 const (
 	ProbeLostWrites      node.Probe = "recovery: acknowledged writes discarded"
 	ProbeLostArrival     node.Probe = "recovery: arrival of a transfer discarded"

@@ -10,8 +10,7 @@ import (
 
 // Trace is the running hash of everything that happened, in order, and optionally its text.
 //
-// The input of the hash must be the same in every process: no addresses, no map order, nothing that the
-// implementation of a store decides.
+// The input of the hash must be the same in every process: no addresses, no map order, nothing that the implementation of a store decides.
 type Trace struct {
 	clock  *Scheduler
 	digest *xxhash.Digest

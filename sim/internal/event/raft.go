@@ -14,7 +14,7 @@ type RaftMessage struct {
 	To, From            node.MemberID
 	Term, Index, Commit uint64
 	Reject              bool
-	Transfer            bool // it requests a vote because the leader has handed over
+	Transfer            bool // it requests a vote because of a leadership transfer
 }
 
 // ReadRaftMessage reads a frame without decoding its entries, which would take a twentieth of a run's time. It returns false

@@ -34,7 +34,7 @@ type Step struct {
 	stack     []uintptr
 }
 
-// Frame is the way of a frame. It is decoded only if it is shown.
+// Frame records a frame's transit. The frame is decoded only if it is shown.
 type Frame struct {
 	Bytes         []byte
 	To            node.NodeID   // a machine; 0 if none has the addressed node ID

@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// Command describes an applied command. It names those that package model takes for a tick.
+// Command describes an applied command. It names those that package model treats as a tick.
 func Command(cmd wire.Request, commit *model.Commit) string {
 	if _, isTick := commit.Request.(*model.Tick); !isTick {
 		return Call(commit.Request, commit.Response, commit.Err)

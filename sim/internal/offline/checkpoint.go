@@ -186,7 +186,7 @@ func checkChecksum(config node.Config, open func() *store.State) {
 
 type checkpointRepair struct {
 	lost       lostRecords
-	messages   []memdisk.Record // of the intact checkpoint
+	messages   []memdisk.Record // the intact checkpoint's messages
 	want, got  shardContent
 	returning  int // see rejectTransfers
 	reported   []queue.Corruption

@@ -49,7 +49,7 @@ func checkGrowingBound(run Run, m *queue.Machine, c shardContent, r engine.Rando
 	}
 }
 
-// checkCopyBounds checks that a Publish would reserve room for all its copies.
+// checkCopyBounds checks that a Publish would reserve memory for all its copies.
 func checkCopyBounds(run Run, m *queue.Machine, c shardContent, r engine.Random) {
 	for _, t := range c.topics {
 		req, size, want := &wire.PublishRequest{TopicRef: wire.TopicRef{Name: t.Name}}, engine.OneOf(r, 10, 100_000), 0

@@ -17,7 +17,7 @@ import (
 type files struct {
 	vfs.FS
 	names, syncedNames map[string]*inode
-	operationsLeft     int    // before the process dies; negative if it does not
+	operationsLeft     int    // until the process dies; negative for no limit
 	onRead             func() // may be nil
 }
 

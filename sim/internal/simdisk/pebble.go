@@ -13,8 +13,8 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// pebbleMirror keeps the content of a volume on real Pebble over a memory file system. Timing and what a crash keeps
-// come from the volume, so a run on Pebble has the same trace as one in memory, or one of the two stores is wrong.
+// pebbleMirror keeps the content of a volume on real Pebble over a memory file system. The volume decides the timing and what survives a
+// crash, so a run on Pebble must have the same trace as one in memory. Otherwise one of the two stores is wrong.
 type pebbleMirror struct {
 	name string
 	role pebbledisk.Role
@@ -73,7 +73,7 @@ func (m *pebbleMirror) snapshot() disk.Snapshot {
 	return s
 }
 
-// pebbleSnapshot takes itself off the list of open ones when it is closed.
+// pebbleSnapshot removes itself from the list of open snapshots when it is closed.
 type pebbleSnapshot struct {
 	disk.Snapshot
 	mirror *pebbleMirror

@@ -113,7 +113,7 @@ func holds(log disk.Reader, want *memdisk.Content) bool {
 	return err == nil && equal && len(rest) == 0
 }
 
-// Damage is an accident that befalls a file.
+// Damage is a kind of file corruption.
 type Damage int
 
 // The kinds of damage, and their number.

@@ -19,7 +19,7 @@ type Volume struct {
 
 	disk        *Disk
 	name        string
-	base        *memdisk.Content // with synced, the durable data
+	base        *memdisk.Content // base plus synced is the durable data
 	synced      []write          // the durable writes that base lacks, in order
 	pending     []write          // the writes that are not durable yet, in order
 	lastWrite   uint64           // the number of the latest write

@@ -37,16 +37,16 @@ func TestLinkFaults(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		plan     Config
-		arrive   func(n int) bool // how many of the frames
+		arrive   func(n int) bool // accepts the number of frames that arrived
 		overtake bool
 	}{
 		{"a good link delivers everything in order", Config{Latency: time.Millisecond, Jitter: time.Millisecond, Ordered: true},
 			func(n int) bool { return n == frames }, false},
-		{"a link without order lets frames overtake", Config{Latency: time.Millisecond, Jitter: time.Millisecond},
+		{"an unordered link reorders frames", Config{Latency: time.Millisecond, Jitter: time.Millisecond},
 			func(n int) bool { return n == frames }, true},
-		{"a lossy link loses some", Config{Latency: time.Millisecond, Loss: 300, Ordered: true},
+		{"a lossy link drops frames", Config{Latency: time.Millisecond, Loss: 300, Ordered: true},
 			func(n int) bool { return n > frames/2 && n < frames*9/10 }, false},
-		{"a link duplicates some", Config{Latency: time.Millisecond, Duplication: 300, Ordered: true},
+		{"a link duplicates frames", Config{Latency: time.Millisecond, Duplication: 300, Ordered: true},
 			func(n int) bool { return n > frames*11/10 && n < frames*2 }, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {

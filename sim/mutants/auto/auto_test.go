@@ -117,7 +117,7 @@ func TestChangedLinesSelectSitesAndKeepOtherIDs(t *testing.T) {
 	}
 }
 
-func TestASampleDependsOnlyOnTheSeedAndTheIDs(t *testing.T) {
+func TestSampleDependsOnlyOnSeedAndIDs(t *testing.T) {
 	var sites []Site
 	for i := range 50 {
 		sites = append(sites, Site{ID: strconv.Itoa(i)})

@@ -14,8 +14,8 @@ import (
 type finder struct {
 	positions *token.FileSet
 	info      *types.Info
-	source    *source // of the current file
-	function  string  // the current one, as in an ID
+	source    *source // the current file
+	function  string  // the current function, named as in an ID
 	ordinals  map[string]int
 	covered   map[ast.Node]bool // nodes whose own mutants would repeat those of an enclosing node
 	sites     []Site
@@ -116,7 +116,7 @@ func (f *finder) guard(e ast.Expr) {
 	}
 	f.covered[e] = !logical(e)
 	f.add(e, "never", "treat "+f.quote(e)+" as false", rewrite{before: self + ".Force(", after: ", false)"})
-	if logical(e) || !strings.HasSuffix(types.ExprString(e), "err != nil") { // Failing every call is no plausible slip.
+	if logical(e) || !strings.HasSuffix(types.ExprString(e), "err != nil") { // Failing every call is not a plausible bug.
 		f.add(e, "always", "treat "+f.quote(e)+" as true", rewrite{before: self + ".Force(", after: ", true)"})
 	}
 }
