@@ -37,8 +37,8 @@ func checkAvailability(w *World) {
 	})
 }
 
-// checkRequest is called when a client has a response or has given up. A violation does not end the run, because what follows from
-// it may be worse.
+// checkRequest is called when a client has a response or has given up. A violation does not end the run, because its consequences may be
+// worse.
 func (a *availability) checkRequest(op *operation) {
 	w := a.world
 	q := op.inquiry(time.Duration(op.Call), w.Now())
@@ -336,7 +336,7 @@ func (a *availability) commandMayFail(c commandOutcome) bool {
 // checkElections checks that a fault-free run has few elections besides those that the operator causes, if its clocks are good enough.
 func (a *availability) checkElections() *model.Violation {
 	w := a.world
-	const first, perChange = 3, 8 // leaders of each shard: the first, the preferred one and one for luck; and while a node comes or goes
+	const first, perChange = 3, 8 // leaders per shard: the first, the preferred one and a margin; and for each node that joins or leaves
 	keepsLeaders := func(e FaultEvent) bool { return e.Kind == faultBackup || e.Kind == faultImport }
 	changes := len(slices.DeleteFunc(slices.Clone(w.faults.script), keepsLeaders))
 	upgrades := 2 * len(w.plan.cluster.old) // the run ends with a graceful restart of each old node, which gives up and regains its shards

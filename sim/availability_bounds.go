@@ -18,7 +18,7 @@ import (
 // follows reports whether a fault, a lost frame or an admin command was in effect within some time before now.
 func (c *causes) follows(within time.Duration) bool { return c.world.Now() <= c.disturbedAt+within }
 
-// isInjected reports whether a fault is the simulator's own doing and still concerns the cluster.
+// isInjected reports whether a fault was injected by the simulator and still concerns the cluster.
 func (c *causes) isInjected(f *cause) bool {
 	if f.what != downtime {
 		return f.kind() != lagging

@@ -11,16 +11,16 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// The fault record is what the simulator knows to have gone wrong: which machine or link, and when. The availability oracle
-// (availability.go) looks there for the cause of every failed or late request. What the product does by itself is no cause;
-// availability_bounds.go limits the consequences of faults that count.
+// The fault record lists the faults that the simulator knows of: which machine or link, and when. The availability oracle (availability.go)
+// searches it for the cause of every failed or late request. The product's own actions are not causes; availability_bounds.go limits which
+// consequences of faults count.
 
 // cause is a fault of a machine, or of the link between two.
 type cause struct {
 	what     causeType
 	at, peer *process   // peer is nil unless it is a link
-	shard    int        // of a lagging replica or a slow transfer
-	hold     hook.Point // of a holdCause
+	shard    int        // the shard of a lagging replica or a slow transfer
+	hold     hook.Point // the hook of a holdCause
 	graceful bool       // a downtime follows a complete shutdown
 	from, to time.Duration
 }
@@ -35,7 +35,7 @@ const (
 	missingKeyCause   // the node lacks the encryption key
 	tiedSettingsCause // a new cluster waits for a majority of the settings
 	peerWaitCause     // a restarted sole voter waits for its peers
-	jumpCause         // of the clock
+	jumpCause         // a clock jump
 	partitionCause    // from at to peer
 	reversePartitionCause
 	clogCause
@@ -50,7 +50,7 @@ const (
 	lagCause
 	recoveryCause
 	importWaitCause
-	slowTransferCause // of messages, or of a chunk of a split
+	slowTransferCause // messages or a split's chunk are delayed
 	controlCause      // slow tasks, broken streams or a failed call
 	holdCause
 )
@@ -76,7 +76,7 @@ type causeKind uint8
 
 const (
 	absent       causeKind = iota // the machine or link does nothing: the others fail over
-	slow                          // it works, but slowly or with a skewed clock: see slow.go for when it must hand over
+	slow                          // it works, but slowly or with a skewed clock: see slow.go for when it must transfer leadership
 	lowSpace                      // the machine does not count toward the quorum for sends
 	lagging                       // the replica does not count toward the quorum until it has caught up after a fault
 	ofShard                       // it concerns one shard on all machines
@@ -99,7 +99,7 @@ type lostFrame struct {
 	request   bool // see node.IsRequestFrame
 }
 
-// voters are those of a shard from an instant on.
+// voters is a shard's voter set from a point in time on.
 type voters struct {
 	from time.Duration
 	ids  []node.NodeID
@@ -118,8 +118,8 @@ type shardRecord struct {
 	voters     []voters
 	leaders    []leadership
 	splitVotes []time.Duration
-	candidate  node.NodeID // the only one of the latest campaign; 0 if there are several
-	term       uint64      // of the latest campaign
+	candidate  node.NodeID // the sole candidate of the latest campaign; 0 if there are several
+	term       uint64      // the term of the latest campaign
 	committed  uint64      // the last entry that was committed at the previous sample
 	lastNoise  time.Duration
 	offers     []offer
@@ -128,9 +128,9 @@ type shardRecord struct {
 // causes is the fault record.
 type causes struct {
 	world       *World
-	all         []*cause // in the order in which they began
+	all         []*cause // in start order
 	lasting     []*cause
-	seen        []cause // scratch of update
+	seen        []cause // scratch space for update
 	shards      []shardRecord
 	latest      []time.Duration        // by machine: the end of its latest fault so far
 	served      map[route][]*operation // the writes, in the order of their responses
@@ -283,7 +283,7 @@ func (c *causes) clocksAreApart(p, q *process) bool {
 	return abs(time.Duration(p.hardware.wall()-q.hardware.wall())*time.Millisecond) > c.world.plan.clock.maxSkew*4/5
 }
 
-// note records a fault of a link, or of a machine if q is nil, that takes no time.
+// note records an instantaneous fault of a link, or of a machine if q is nil.
 func (c *causes) note(p, q *process, what causeType) {
 	c.add(cause{what: what, at: p, peer: q, from: c.world.Now(), to: c.world.Now()})
 }

@@ -40,10 +40,10 @@ func (p phrase) matches(err *wire.Error) bool {
 // isQuotedBy reports whether the error of an admin command has the phrase.
 func (p phrase) isQuotedBy(err error) bool { return strings.Contains(err.Error(), string(p)) }
 
-// isRejection reports whether an error says that a request was not executed because of overload.
+// isRejection reports whether an error states that a request was not executed because of overload.
 func isRejection(err *wire.Error) bool { return saysOverload.matches(err) }
 
-// isDefinite reports whether an error is one of the 503s for which the manual says that the request had no effect.
+// isDefinite reports whether an error is a 503 that the manual documents as having had no effect.
 func isDefinite(err *wire.Error) bool {
 	return slices.ContainsFunc(definitePhrases, func(p phrase) bool { return p.matches(err) })
 }

@@ -23,10 +23,10 @@ type inquiry struct {
 	resumes  bool     // an earlier success through its node ends a failover
 	send     bool     // it needs disk space
 	local    bool     // it waits for no transfer or cutover
-	delay    bool     // any delay is to be explained, and not only one as long as a failover
+	delay    bool     // any delay needs a cause, not only one as long as a failover
 }
 
-// failover is how long a shard may be unavailable after a fault. The manual promises two seconds for an election timeout of 0.75 s, and
+// failover is how long a shard may be unavailable after a fault. The manual guarantees two seconds for an election timeout of 0.75 s, and
 // up to seven ticks more in an idle shard, on a fast network.
 func (p *Plan) failover() time.Duration {
 	c := &p.cluster
@@ -38,7 +38,7 @@ const (
 	idleTicks = 7
 	// balancerNotices is how long the load balancer may take to follow a change of readiness.
 	balancerNotices = fastCheckEvery + checkEvery + 2*checkTimeout
-	// partitionNoticed is how long a node that is partly cut off may stay ready.
+	// partitionNoticed is how long a node that is partially partitioned may stay ready.
 	partitionNoticed = beatTimeout + beatEvery + deferralNoticed
 	// deferralNoticed is how long a node may take to find that a peer can serve more.
 	deferralNoticed = 4 * time.Second
@@ -63,14 +63,14 @@ type search struct {
 	world    *World
 	shard    int
 	record   *shardRecord
-	horizon  time.Duration   // faults from then on are within the failover time
+	horizon  time.Duration   // later faults are within the failover time
 	since    time.Duration   // the same, or later if the shard has recovered
 	sets     [][]node.NodeID // the shard's voters in that time
 	members  []*process      // their machines
 	leaders  []*process
-	faults   []*cause // of the members, the entry node, and the links between them
+	faults   []*cause // the faults of the members, the entry node, and the links between them
 	graceful bool     // see hasOnlyShutdown
-	active   []*cause // those of the instant that lostQuorum examines
+	active   []*cause // the faults at the instant that lostQuorum examines
 }
 
 func (c *causes) newSearch(shard int, q inquiry) *search {
@@ -104,7 +104,7 @@ func (c *causes) newSearch(shard int, q inquiry) *search {
 	return s
 }
 
-// relevant returns those of some faults that concern the search.
+// relevant returns the faults that concern the search.
 func (s *search) relevant(all []*cause) (faults []*cause) {
 	concerns := func(p *process) bool { return p == nil || p == s.entry || slices.Contains(s.members, p) }
 	for _, f := range all {
@@ -153,8 +153,8 @@ func (s *search) hasOnlyShutdown() bool {
 	return len(s.faults) > 0 && s.resumes && s.entry != nil && !slices.ContainsFunc(s.faults, isOther) && len(s.lostFrames()) == 0
 }
 
-// isLatent reports whether nodes may yet act on a fault when they next exchange readings, so that a success does not show that it is over.
-// They change the leader, reject sends, or stop writing to a full disk.
+// isLatent reports whether nodes may yet act on a fault when they next exchange readings, so that a success does not show that it has
+// ended. They change the leader, reject sends, or stop writing to a full disk.
 func (s *search) isLatent(f *cause) bool {
 	switch f.what {
 	case lowDiskCause, fullDiskCause:
@@ -178,7 +178,7 @@ func (s *search) needsLaggingReplica() bool {
 	return !slices.ContainsFunc(s.faults, s.slowsLeader) && s.lostQuorum(nil, true)
 }
 
-// hasSlowLeader includes a leader that reaches its quorum only over slow links, which leads until it has handed over.
+// hasSlowLeader includes a leader that reaches its quorum only over slow links, which leads until it has transferred leadership.
 func (s *search) hasSlowLeader() bool {
 	isFar := func(leader *process) bool { return s.lostQuorum(leader, true) }
 	return slices.ContainsFunc(s.faults, s.slowsLeader) || slices.ContainsFunc(s.leaders, isFar)
@@ -257,8 +257,8 @@ func (s *search) isBypassed(f *cause) bool {
 	return f.isStall() && s.entry != nil && f.at != s.entry && s.world.causes.mustHaveYielded(f.at, s.since, s.to)
 }
 
-// isAvoidable reports whether the load balancer has had time to drop an entry node with a fault, and has a node that is not cut off.
-// A cut link makes a node unready only while its other end leads.
+// isAvoidable reports whether the load balancer has had time to drop an entry node with a fault, and has a node that is not partitioned. A
+// blocked link makes a node unready only while its other end leads.
 func (s *search) isAvoidable(f *cause) bool {
 	w := s.world
 	isNew := func(l leadership) bool {

@@ -12,7 +12,7 @@ import (
 )
 
 // Shard 0 has the voters n1 to n3, and n1 leads it. Shard 1 has n3 to n5. A request for shard 0 reaches n2 and fails within a second.
-func TestWhatExcusesAFailedRequest(t *testing.T) {
+func TestExcusesForFailedRequest(t *testing.T) {
 	const sent, old = 100 * time.Second, 10 * time.Second
 	const recent = sent - 100*time.Millisecond
 	var w *World
@@ -69,7 +69,7 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 		{"a quorum is low on space for a delete", func() { lasting(lowDiskCause, 1); lasting(lowDiskCause, 3) }, false},
 		{"a graceful shutdown of the leader", func() { fault(shutdownCause, recent, engine.Forever, 1); q.resumes = true }, false},
 		{"the same with packet loss", func() { fault(shutdownCause, recent, engine.Forever, 1); q.resumes = true; frames(1, 3, false) }, true},
-		{"the leader's clock is apart", func() { lasting(skewCause, 1, 2) }, true},
+		{"the leader's clock is skewed", func() { lasting(skewCause, 1, 2) }, true},
 		{"it has served a write nevertheless", func() { lasting(skewCause, 1, 2); served() }, false},
 		{"a delete after space was freed", func() { fault(fullDiskCause, old, sent-time.Second, 1); served() }, false},
 		{"a send after space was freed", func() { fault(fullDiskCause, old, sent-time.Second, 1); served(); q.send = true }, true},
@@ -97,7 +97,7 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 	}
 }
 
-func TestWhenAnExcuseEnds(t *testing.T) {
+func TestExcusesExpire(t *testing.T) {
 	const sent = 100 * time.Second
 	w := newWorld(scenarioPlan(3, 1, 1<<20, 4096), Options{})
 	n1, n2, n3 := w.machine(1), w.machine(2), w.machine(3)
@@ -124,11 +124,11 @@ func TestWhenAnExcuseEnds(t *testing.T) {
 	expect("after a new fault", n2, ExcuseFailover)
 }
 
-func TestARequestThatFailsWithoutAFaultViolatesLiveness(t *testing.T) {
+func TestFailureWithoutFaultViolatesLiveness(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.Until(s.Now()+5*time.Second, nil)
-	collect(s.World) // no frame arrives, and the fault record does not know it
+	collect(s.World) // no frame arrives, and the fault record has no entry for that
 	op := s.ask(&wire.PurgeQueueRequest{QueueRef: refTo("q")})
 	s.Until(s.Now()+recoveryTime, func() bool { return op.ended })
 	if v := s.findings.Outage; v == nil || v.Queue != "q" || !strings.Contains(v.Text.String(), "PurgeQueue") {

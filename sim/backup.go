@@ -50,7 +50,7 @@ var faultBackup = &faultKind{
 	},
 }
 
-// backupSteps draws when backups are made.
+// backupSteps draws the times of backups.
 func (p *Plan) backupSteps() (steps []FaultEvent) {
 	r := engine.NewRandom(p.environment(), "backups")
 	for at := time.Second; p.backups > 0; {
@@ -90,7 +90,7 @@ func (b *backups) submit(a model.Backup) { b.submitted = append(b.submitted, a) 
 
 func (b *backups) start(p *process) { b.run(p, false) }
 
-// repeatUntil makes backups until a condition holds or the run is over.
+// repeatUntil makes backups until a condition holds or the run ends.
 func (b *backups) repeatUntil(holds func() bool, then func()) {
 	w := b.world
 	switch {
@@ -104,7 +104,7 @@ func (b *backups) repeatUntil(holds func() bool, then func()) {
 	}
 }
 
-// run makes a backup and checks it. A partial one needs only its node, but may leave out only shards that have a cause.
+// run makes a backup and checks it. A partial one needs only its node, but may omit only shards that have a cause.
 func (b *backups) run(p *process, partial bool) {
 	w := b.world
 	var file bytes.Buffer
@@ -130,8 +130,8 @@ func (b *backups) run(p *process, partial bool) {
 // committedState is what a shard has committed when a backup begins.
 type committedState struct {
 	end       model.Position
-	upgraded  bool // to the newest format
-	rollbacks int  // of all shards
+	upgraded  bool // the shard has the newest format
+	rollbacks int  // the total over all shards
 }
 
 func (b *backups) committed() []committedState {
@@ -202,10 +202,10 @@ func (b *backups) check(by *process, barrier uint64, file []byte, began time.Dur
 	b.submit(a)
 }
 
-// probePartialBackup is the probe at which the specification gets a backup that leaves a shard out.
+// probePartialBackup is the probe at which the specification gets a backup that omits a shard.
 const probePartialBackup node.Probe = "backup: partial"
 
-// checkMissing checks that a shard had a cause to be left out.
+// checkMissing checks that a fault explains why a backup omits a shard.
 func (b *backups) checkMissing(by *process, a *model.Backup, shard int, began time.Duration) {
 	if b.world.causes.find(shard, inquiry{from: began, to: b.world.Now(), entry: by}) == "" {
 		engine.Violate(model.Live, "", "%s leaves out %v, which had a healthy quorum and no fault", a.Name, model.Shard(shard))
@@ -235,7 +235,7 @@ func (p *Plan) withAllShards(barrier []model.Position) []model.Position {
 func readBackup(file []byte) (a model.Backup, err error) {
 	_, err = backup.Read(bytes.NewReader(file), backup.Visitor{
 		Header: func(h backup.Header) error {
-			const sendsFormat, topicSendsFormat = 2, 3 // of the file
+			const sendsFormat, topicSendsFormat = 2, 3 // backup file formats
 			a.HasSends, a.HasTopicSends = h.Format >= sendsFormat, h.Format >= topicSendsFormat
 			return nil
 		},
@@ -272,7 +272,7 @@ func readBackup(file []byte) (a model.Backup, err error) {
 	return a, err
 }
 
-// readMachines reads what an export of the state machines of all shards holds.
+// readMachines exports the state machines of all shards, and returns the content of the export.
 func readMachines(all []*queue.Machine) (model.Backup, error) {
 	var file bytes.Buffer
 	parts := []backup.Part{backup.Local(all, nil)}
@@ -289,7 +289,7 @@ const probeBackupReuses node.Probe = "backup: an increment reuses records"
 // repositories holds the incremental backups of a run.
 type repositories struct {
 	byCluster map[cluster.ID]repository.Memory
-	files     map[string][]byte // what each point was extracted to at first, by backup ID
+	files     map[string][]byte // each point's first extraction, by backup ID
 	locked    bool
 	turn      int
 }
@@ -298,7 +298,7 @@ func newRepositories() repositories {
 	return repositories{byCluster: map[cluster.ID]repository.Memory{}, files: map[string][]byte{}}
 }
 
-// write makes a backup in one of the two ways.
+// write makes a full or an incremental backup.
 func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, req daemon.BackupRequest) (barrier uint64, err error) {
 	r, id := &b.repositories, at.daemon.Peers.Cluster()
 	if r.turn++; req.Partial || r.locked || r.turn%4 == 0 {

@@ -64,7 +64,7 @@ var faultImport = &faultKind{
 }
 
 const (
-	mostImports, mostImported = 3, 1000 // in a run, and messages in each
+	mostImports, mostImported = 3, 1000 // imports per run, and messages per import
 	importPrefix              = "import"
 	importRetryPause          = 300 * time.Millisecond
 )
@@ -114,7 +114,7 @@ func newImports(w *World) *imports {
 type importJob struct {
 	world   *World
 	step    FaultEvent // Count is the number of messages, Duration that of each upload, and Delay the time until all messages expire
-	prefix  string     // of its queue names
+	prefix  string     // the prefix of its queue names
 	file    []byte
 	content model.Backup
 	began   time.Duration
@@ -123,7 +123,7 @@ type importJob struct {
 	running   bool
 	attempts  int
 	reported  int              // messages that its attempts have reported as new
-	successes int              // the second one ends it
+	successes int              // the job ends after the second success
 	submitted time.Duration    // when an attempt last ended
 	complete  []model.Position // by shard: the end of the log at the latest success
 	forgot    bool             // an attempt has reported deduplication IDs that an old format cannot restore
@@ -223,7 +223,7 @@ func (all *imports) finish() {
 	})
 }
 
-// meetsSplit reports whether the last batches would meet the migration of their queue now, or no split is to come. Random timing would
+// meetsSplit reports whether the last batches would meet the migration of their queue now, or no split is pending. Random timing would
 // rarely hit one.
 func (i *importJob) meetsSplit() bool {
 	w := i.world
@@ -385,7 +385,7 @@ func (i *importJob) copyQueue(q queue.BackupQueue) queue.BackupQueue {
 
 func importedID(number int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", number) }
 
-// copyMessage gives a message an identity of its own, because the checkers tell messages apart by ID and body.
+// copyMessage gives a message a unique identity, because the checkers tell messages apart by ID and body.
 func (i *importJob) copyMessage(m queue.BackupMessage, number int, retention wire.Time) queue.BackupMessage {
 	if i.step.Delay > 0 {
 		m.Sent, m.FirstSent = i.world.machine(i.step.Node).hardware.wall()+wire.Time(i.step.Delay.Milliseconds())-retention, 0

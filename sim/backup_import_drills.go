@@ -105,7 +105,7 @@ func (i *importJob) rehearse(ctx context.Context, at *process) error {
 	return err
 }
 
-// tryWrongFiles imports each kind of file that lacks a waiting shard. The import must say so, and leave the shard waiting. So must an
+// tryWrongFiles imports each kind of file that lacks a waiting shard. The import must report that, and leave the shard waiting. So must an
 // import of one queue from the right file.
 func (r *restores) tryWrongFiles(ctx context.Context, at *process, right []byte) error {
 	shard, h := oneOf(r.random, r.waiting()...), headerOf(right)

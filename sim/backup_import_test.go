@@ -48,7 +48,7 @@ func (s *scenario) finishImport(t *testing.T, i *importJob, probes ...node.Probe
 	}
 }
 
-func TestAnImportResumesAtAnotherNode(t *testing.T) {
+func TestImportResumesAtAnotherNode(t *testing.T) {
 	s, i := importScenario(t, 0)
 	s.Until(s.Now()+recoveryTime, func() bool {
 		log := s.seen.Log.All
@@ -59,19 +59,19 @@ func TestAnImportResumesAtAnotherNode(t *testing.T) {
 	s.finishImport(t, i, probeImportResumed)
 }
 
-func TestAnImportFollowsItsQueuesThroughASplit(t *testing.T) {
+func TestImportFollowsQueuesThroughSplit(t *testing.T) {
 	s, i := importScenario(t, 1)
 	s.Until(s.Now()+time.Second, nil)
 	s.faults.inject(FaultEvent{Kind: faultAddShards, Node: 1, Count: 2})
 	s.finishImport(t, i, probeImportFollows)
 }
 
-func TestABackupThatDiffersFromAnImportIsAViolation(t *testing.T) {
+func TestBackupThatDiffersFromImportIsViolation(t *testing.T) {
 	s, i := importScenario(t, 0)
 	s.Until(s.Now()+time.Minute, func() bool { return i.verified })
 	right := s.backups.submitted[len(s.backups.submitted)-1]
 	at := slices.IndexFunc(right.Messages, func(m model.BackupMessage) bool { return isImported(m.Queue) })
-	for name, spoil := range map[string]func(a *model.Backup){ // order: only that of messages
+	for name, spoil := range map[string]func(a *model.Backup){ // order: affects only error messages
 		"missing":    func(a *model.Backup) { a.Messages = slices.Delete(a.Messages, at, at+1) },
 		"duplicated": func(a *model.Backup) { a.Messages = append(a.Messages, a.Messages[at]) },
 		"reordered":  func(a *model.Backup) { slices.Reverse(a.Messages[at : at+2]) },
@@ -85,7 +85,7 @@ func TestABackupThatDiffersFromAnImportIsAViolation(t *testing.T) {
 	}
 }
 
-func TestTheSpecificationChecksTheStateOfImportedMessages(t *testing.T) {
+func TestSpecificationChecksImportedMessageState(t *testing.T) {
 	s, i := importScenario(t, 0)
 	s.Until(s.Now()+time.Minute, func() bool { return i.verified })
 	i.content.Messages[0].Receives++
@@ -94,7 +94,7 @@ func TestTheSpecificationChecksTheStateOfImportedMessages(t *testing.T) {
 	}
 }
 
-func TestWrongCountsOfAnImportAreAViolation(t *testing.T) {
+func TestWrongImportCountsAreViolation(t *testing.T) {
 	w := newWorld(quietPlan(1, 3), Options{})
 	for _, c := range []struct {
 		attempts, successes int
@@ -118,7 +118,7 @@ func TestWrongCountsOfAnImportAreAViolation(t *testing.T) {
 	}
 }
 
-func TestAnImportNeedsACauseToFail(t *testing.T) {
+func TestImportFailureNeedsCause(t *testing.T) {
 	s, i := importScenario(t, 0)
 	s.Until(s.Now()+time.Minute, func() bool { return i.verified })
 	i.checkFailure(s.processes[1], s.Now(), errors.New("node 1 is low on disk space"))

@@ -17,7 +17,7 @@ import (
 // faults have ended, this can happen to all bootstrap members of a grown cluster at once. Their --join names the other nodes, which may be
 // paused, or down for less than the manual's limit; or it is empty, and another node's settings name one of them. One may crash meanwhile.
 //
-// They may first start while they are cut off from the cluster. Without --join they then begin a second cluster, and are rebuilt again
+// They may first start while they are partitioned from the cluster. Without --join they then begin a second cluster, and are rebuilt again
 // as soon as it has an ID, because the checks know only one cluster.
 //
 // Blind spots: no --join address is a load balancer, and no node derives its cluster ID as release 0.3.0 does.
@@ -46,7 +46,7 @@ func (p *Plan) machineSteps() (steps []FaultEvent) {
 	}
 	if !p.faultFree && p.cluster.spares >= max(1, p.cluster.placement.replicas) && r.Chance(30) {
 		steps = append(steps, FaultEvent{At: time.Second, Kind: faultRebuild})
-	} else if p.faults.weights[faultWipe.number()] > 0 { // random wipes mostly come before any node has joined
+	} else if p.faults.weights[faultWipe.number()] > 0 { // random wipes usually come before any node has joined
 		spare := node.NodeID(p.cluster.nodes + 1)
 		steps = append(steps, FaultEvent{At: time.Second, Kind: faultJoin, Node: spare},
 			FaultEvent{At: p.Chaos - time.Second, Kind: faultWipe, Node: spare})
@@ -210,8 +210,8 @@ func (b *bootstraps) noteID(p *process, id cluster.ID) {
 	}
 }
 
-// awaitSecond waits until rebuilt machines that are cut off begin a cluster. They cannot tell their situation from a first installation,
-// which must not need an operator.
+// awaitSecond waits until rebuilt machines that are partitioned bootstrap a cluster. They cannot tell their situation from a first
+// installation, which must not need an operator.
 func (b *bootstraps) awaitSecond() {
 	if w := b.world; !w.Until(w.Now()+longSilence+recoveryTime, func() bool { return b.second != cluster.ID{} }) {
 		engine.Violate(model.Live, "", "bootstrap members on empty disks did not bootstrap, although no cluster responded")

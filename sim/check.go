@@ -38,8 +38,8 @@ func (v clusterView) Voters(r event.Replica) []node.NodeID {
 	return v.world.machine(r.Machine).status(int(r.Shard)).Members.Voters
 }
 
-// checkEffectTimes checks that the replicated time of a call is near the true time between request and response: a node with a wrong
-// clock must not lead. A read does not move time, so that its time may be earlier.
+// checkEffectTimes checks that the replicated time of a call is near the true time between request and response: a node with a wrong clock
+// must not lead. A read does not advance the time, so its time may be earlier.
 func checkEffectTimes(w *World) {
 	w.on.finished.Subscribe(func(report func(*model.Violation)) { report(wrongEffectTime(w)) })
 }

@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestWorkOfAnEntryIsBounded(t *testing.T) {
+func TestWorkPerEntryIsBounded(t *testing.T) {
 	const due = 4
 	plain := &wire.SetQueueAttributesRequest{}
 	remember := &queue.RememberCommand{}
@@ -30,11 +30,11 @@ func TestWorkOfAnEntryIsBounded(t *testing.T) {
 		fine          bool
 	}{
 		{"little", plain, node.NewestFormat, 10, 10, true},
-		{"a walk that writes", plain, node.NewestFormat, 10, 500, false},
-		{"a walk that reads", plain, node.NewestFormat, 500, 10, false},
-		{"a walk of an entry that keeps its result", plain, oldest, 500, 500, true},
+		{"a scan that writes", plain, node.NewestFormat, 10, 500, false},
+		{"a scan that reads", plain, node.NewestFormat, 500, 10, false},
+		{"a scan in an entry of the oldest format", plain, oldest, 500, 500, true},
 		{"an import looks up its deduplication IDs", remember, node.NewestFormat, 100, 1, true},
-		{"an import walks", remember, node.NewestFormat, 500, 1, false},
+		{"an import scans", remember, node.NewestFormat, 500, 1, false},
 		{"a move task looks for messages", &wire.StartMessageMoveTaskRequest{}, node.NewestFormat, 500, 10, true},
 	} {
 		plan := quietPlan(1, 1)
@@ -55,7 +55,7 @@ func TestWorkOfAnEntryIsBounded(t *testing.T) {
 				_, _ = s.Get(append(shardstore.GenerationPrefix(0, 0), key(i)...))
 			}
 			o.Applied(node.Position{Index: 5, Time: Epoch}, c.format, c.command, queue.Result{Response: wire.Empty{}})
-			write(1, 500) // a chunk of a snapshot is not the work of an entry
+			write(1, 500) // a snapshot chunk does not count toward an entry's work
 			write(0, c.writes)
 		})
 		if (broken == nil) != c.fine {
@@ -64,8 +64,8 @@ func TestWorkOfAnEntryIsBounded(t *testing.T) {
 	}
 }
 
-// A changed delay concerns all messages of a FIFO queue that were sent lately.
-func TestAChangedDelayTakesEffectInSteps(t *testing.T) {
+// A changed delay applies to all recently sent messages of a FIFO queue.
+func TestChangedDelayTakesEffectInSteps(t *testing.T) {
 	const name = "a.fifo"
 	s := newScenario(t, 1, 1, 1<<20, 4, name)
 	ref := wire.QueueRef{QueueURL: name, Name: name}

@@ -11,8 +11,8 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// outboxCheck checks that only a fault stalls dead letters and copies on their way to a shard. A leader that rejected them for a limit
-// would leave no trace in any log, and the responses that wait for them would give up.
+// outboxCheck checks that only a fault stalls dead letters and copies in transit to a shard. A leader that rejected them for a limit would
+// leave no trace in any log, and the responses that wait for them would give up.
 //
 // It also checks that a transfer names the backup barrier that preceded it. A backup exposes that only if the transfer overtakes the
 // barrier's own command, and the fault that allows this excuses the failed backup.
@@ -31,7 +31,7 @@ type outbox struct {
 	source        string        // the queue or topic of the latest message
 	since         time.Duration // when it last made progress, or had an excuse
 	busySince     time.Duration // when it was last empty, or had an excuse
-	settledBefore uint64        // by then
+	settledBefore uint64        // the value of settled at busySince
 
 	barrier, afterBarrier uint64 // the source had passed this barrier before the transfers from this number on
 }
@@ -120,7 +120,7 @@ type lateTransfers struct {
 	since time.Duration
 }
 
-// wereHindered looks back by two call timeouts, after which a leader repeats a transfer that a fault has hit.
+// wereHindered looks back by two call timeouts, after which a leader retries a transfer that a fault has hit.
 func (l lateTransfers) wereHindered() bool {
 	w, o, target := l.world, l.box, queue.TargetShard(l.box.to)
 	w.causes.update()

@@ -31,7 +31,7 @@ func checkReleases(w *World) {
 // missingRelease is a receive whose messages have neither reached its client nor been released.
 type missingRelease struct {
 	world  *World
-	commit int        // in Log.All
+	commit int        // an index into Log.All
 	op     *operation // a request that may have caused it
 }
 

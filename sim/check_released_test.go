@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAnAbandonedReceiveMustReleaseOnlyWhatItGot(t *testing.T) {
+func TestAbandonedReceiveReleasesOnlyItsMessages(t *testing.T) {
 	for name, c := range map[string]struct {
 		response wire.Response
 		fine     bool

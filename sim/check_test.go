@@ -12,19 +12,19 @@ func TestCallsTakeEffectNearTheirTrueTime(t *testing.T) {
 	const second = int64(time.Second)
 	for _, c := range []struct {
 		name    string
-		at      wire.Time // ms after the start; the call is made at 10 s and answered at 11 s
+		at      wire.Time // ms after the start; the request is sent at 10 s and returns at 11 s
 		read    bool
 		strayed bool
 		want    model.Guarantee
 	}{
-		{"between call and answer", 10_500, false, false, ""},
-		{"within the bound of clocks before the call", 9_900, false, false, ""},
+		{"between request and response", 10_500, false, false, ""},
+		{"before the call, within the clock bound", 9_900, false, false, ""},
 		{"long before the call", 9_500, false, false, model.MonotonicTime},
-		{"long after the answer", 11_500, false, false, model.MonotonicTime},
+		{"long after the response", 11_500, false, false, model.MonotonicTime},
 		{"a read long before the call", 9_500, true, false, ""},
-		{"a read long after the answer", 11_500, true, false, model.MonotonicTime},
-		{"a clock went astray", 9_500, false, true, ""},
-		{"further off than one that went astray may lead", 9_000, false, true, model.MonotonicTime},
+		{"a read long after the response", 11_500, true, false, model.MonotonicTime},
+		{"a clock was wrong", 9_500, false, true, ""},
+		{"beyond the skew allowed for a leader", 9_000, false, true, model.MonotonicTime},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			plan := quietPlan(1, 3)

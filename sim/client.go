@@ -26,45 +26,45 @@ var clientWorkload = workload{
 	start: func(w *World) { w.clients.start() },
 }
 
-// clients are all clients of a run, with what they know together.
+// clients holds all clients of a run and their shared state.
 type clients struct {
 	world            *World
 	all              []*client
-	numbers          int // of operations so far
+	numbers          int // the number of operations so far
 	history          []*operation
-	heavy            []*operation            // those of the history that send or ask for large messages
-	script           []Step                  // what has been done
-	skipped          map[int]string          // why steps of the plan were impossible, by number
-	answers          map[int]wire.Response   // with handles, that have reached a client, by number of the operation
-	inFlight         [][]*operation          // by node: handed to a replica of its current boot and not answered
+	heavy            []*operation            // the operations that send or request large messages
+	script           []Step                  // the steps performed so far
+	skipped          map[int]string          // why plan steps were skipped, by step number
+	answers          map[int]wire.Response   // delivered responses that contain handles, by operation number
+	inFlight         [][]*operation          // by node: the operations that its current boot has yet to respond to
 	sends            map[string][]*operation // by the body of their first message
-	open             int                     // operations whose client waits
+	open             int                     // the number of operations that a client is waiting for
 	deliveries       []knownDelivery
-	firstDeliveries  []knownDelivery        // of the run, for handles that are used long after
-	fifoSends        []wire.NewMessage      // latest messages to FIFO queues
+	firstDeliveries  []knownDelivery        // the run's earliest deliveries, a source of stale handles
+	fifoSends        []wire.NewMessage      // the latest messages sent to FIFO queues
 	tasks            []string               // references to the latest move tasks
-	deadLetterQueues []string               // of the latest redrive policies
-	subscriptions    []wire.SubscriptionRef // the latest ones, with references for IDs
+	deadLetterQueues []string               // the targets of the latest redrive policies
+	subscriptions    []wire.SubscriptionRef // the latest subscriptions, with references in place of IDs
 	urgent           []urgentRequest
-	stopped          bool // no new operations
+	stopped          bool // clients start no new operations
 }
 
-// client does one operation at a time.
+// client performs one operation at a time.
 type client struct {
 	world   *World
 	id      int
-	steps   []Step        // of the script that are left
-	random  engine.Random // for what no script decides
+	steps   []Step        // the remaining script steps
+	random  engine.Random // for choices that the script does not fix
 	weights []int
 	think   time.Duration
 	sent    int
 	own     []knownDelivery
-	// attempts are the receive attempt ids of its latest receives, by queue.
+	// attempts holds the attempt IDs of the latest receives, by queue.
 	attempts      map[string]string
-	lastPeek      *operation // one that has returned messages
-	readsCounters bool       // reads counters and does nothing else
-	latest        *operation // that has ended; nil before the first
-	otherForms    int        // percent of requests for one message that it makes in their other form
+	lastPeek      *operation // a recent peek that returned messages
+	readsCounters bool       // the client only reads counters
+	latest        *operation // the latest completed operation, or nil
+	otherForms    int        // percent of single-message requests converted by otherForm
 }
 
 func newClients(w *World) *clients {
@@ -114,7 +114,7 @@ func newClient(w *World, id int) *client {
 	return c
 }
 
-// start begins the work of all clients. The first ones create the queues.
+// start starts all clients. The first ones create the queues.
 func (c *clients) start() {
 	ordinary := c.world.plan.work.clients
 	if len(c.all) > ordinary {
@@ -137,8 +137,7 @@ func (c *clients) start() {
 	}
 }
 
-// wait goes on after a while. What clients begin at one instant has a fixed order, so that it does not depend on whether they
-// follow a script.
+// wait calls then after d. Clients that act at the same instant run in a fixed order, whether or not they follow a script.
 func (c *client) wait(d time.Duration, then func()) { c.world.First(c.world.Now()+d, 1+c.id, then) }
 
 func (c *client) nextCall() {
@@ -194,7 +193,7 @@ func (c *client) pause() {
 	c.wait(think, c.nextCall)
 }
 
-// playScript makes the next call of the script that is possible, at its time or as soon as the client is free.
+// playScript performs the next feasible script step, at its scheduled time or as soon as the client is idle.
 func (c *client) playScript() {
 	if len(c.steps) == 0 {
 		return
@@ -209,7 +208,7 @@ func (c *client) playScript() {
 	})
 }
 
-// call sends a request to some node. It draws how long the client waits for the answer, and what gets lost on the way.
+// call sends a request to a random node. It draws the client's timeout and the network losses.
 func (c *client) call(req wire.Request, then func()) *operation {
 	if c.random.Chance(c.otherForms) {
 		req = otherForm(req)
@@ -230,7 +229,7 @@ func (c *client) begin(s Step, then func()) *operation {
 	w.clients.numbers++
 	if !p.healed && !w.clients.stopped {
 		if c.random.PerMille(w.plan.work.impatient) {
-			// Often so short that the call may still be on its way.
+			// The timeout is often so short that the call is still in flight.
 			s.Timeout = c.random.Duration(time.Millisecond, oneOf(c.random, 10*time.Millisecond, 1500*time.Millisecond))
 		}
 		if s.Attempt == 0 && c.straddlesSplit(s.Request) && c.random.Chance(30) {
@@ -248,8 +247,8 @@ func (c *client) begin(s Step, then func()) *operation {
 // balancerStarts is when the load balancer has checked the nodes of a new cluster.
 const balancerStarts = 3 * time.Second
 
-// chooseNode draws a node to call. If only the core is healthy, that is mostly one of the core. A suspended leader gets more
-// calls than others, because what it knows may be old.
+// chooseNode draws a node to call. If only the core is healthy, it favors the core. It also favors a suspended leader, whose state may be
+// stale.
 func (c *client) chooseNode() *process {
 	w := c.world
 	if w.faults.onlyCoreHealed && c.random.Chance(80) {
@@ -264,7 +263,7 @@ func (c *client) chooseNode() *process {
 	return oneOf(c.random, w.cluster()...)
 }
 
-// isSDK reports whether the client says that it has attempts left, so that a node may retry for it.
+// isSDK reports whether the client announces that it has attempts left, so that a node may retry for it.
 func (c *client) isSDK() bool { return c.id%3 != 0 }
 
 // labelsSends reports whether the client's sends have an invocation ID, which some older SDKs lack.
@@ -278,8 +277,8 @@ func (c *client) identity() string {
 	return fmt.Sprintf("client-%d", c.id)
 }
 
-// perform sends the request of a step. It calls then when the client has an answer or has given up, and returns nil if the
-// request refers to something unknown.
+// perform sends the request of a step. It calls then when the client has a response or has given up, and returns nil if the request refers
+// to something unknown.
 func (c *client) perform(s Step, then func()) *operation {
 	w := c.world
 	s, req, ok := w.clients.resolve(s)
@@ -350,7 +349,7 @@ func (c *clients) disconnect(p *process, why error) {
 	}
 }
 
-// remember keeps what later requests need of an answer.
+// remember records the parts of a response that later requests need.
 func (c *client) remember(op *operation) {
 	all := c.world.clients
 	switch r := op.step.Request.(type) {
@@ -405,7 +404,7 @@ func appendBounded[T any](list []T, d T, most int) []T {
 	return append(list, d)
 }
 
-// operations is the history for package model.
+// operations returns the history for package model.
 func (c *clients) operations() []model.Operation {
 	var ops []model.Operation
 	for _, op := range c.history {
@@ -419,7 +418,7 @@ func (c *clients) operations() []model.Operation {
 	return ops
 }
 
-// finish waits until every client has an answer or has given up, and no node has an open call.
+// finish waits until every client has a response or has given up, and no node has an open call.
 func (c *clients) finish() {
 	w := c.world
 	var longest time.Duration
@@ -442,5 +441,5 @@ func (c *clients) finish() {
 			}
 		}
 	}
-	w.Until(w.Now()+time.Second, nil) // the last answers reach their clients
+	w.Until(w.Now()+time.Second, nil) // let the last responses reach their clients
 }

@@ -29,13 +29,13 @@ type clientConn struct {
 	reused  bool
 }
 
-// exchange is what the front end knows of a request.
+// exchange is the front end's state of a request.
 type exchange struct {
 	phase   exchangePhase
 	since   time.Duration // the start of the phase
 	moved   int           // the bytes that a slow client has transferred
 	trusted bool          // it counts as authenticated before its body is read
-	watched bool          // the node has asked to be told of a hang-up
+	watched bool          // the node watches for a client disconnect
 }
 
 type exchangePhase int
@@ -123,7 +123,7 @@ func (op *operation) execute(ctx context.Context, account *flow.Client) bool {
 			op.checkReturned(resp)
 		}
 	}
-	if op.checkWatched(err); err != nil && op.result.Err == nil { // otherwise op.result has more
+	if op.checkWatched(err); err != nil && op.result.Err == nil { // otherwise op.result has more detail
 		op.result = node.Result{Err: err}
 	}
 	return true

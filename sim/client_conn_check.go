@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// checkConnections checks what flow control owes the front end: see "Slow clients" in docs/overload.md.
+// checkConnections checks the guarantees of flow control to the front end: see "Slow clients" in docs/overload.md.
 func checkConnections(w *World) {
 	w.on.aborted.Subscribe((*operation).checkAborted)
 	w.on.buffered.Subscribe(func(b buffer) {
@@ -27,7 +27,7 @@ func (op *operation) overloaded(format string, args ...any) {
 		append([]any{op.node.id, model.OperationID(op.ID)}, args...)...)
 }
 
-// stalls reports whether a client makes no progress for as long as it may take for a whole body.
+// stalls reports whether the client pauses for longer than the time allowed for a whole body.
 func (op *operation) stalls() bool {
 	return op.step.Slow/bodyParts > 4*op.client.world.plan.cluster.callTimeout
 }

@@ -30,7 +30,7 @@ func TestSlowReaderGetsItsResponse(t *testing.T) {
 	}
 }
 
-func TestStalledReaderLosesItsMessageUncounted(t *testing.T) {
+func TestStalledReaderReleasesMessageWithoutCountingReceive(t *testing.T) {
 	s, stalled := receiveSlowly(t, time.Hour)
 	got := inspect.Received(s.call(t, &wire.ReceiveMessageRequest{QueueRef: refTo("q"), WaitTimeSeconds: wire.Int(1)}).Response)
 	if !stalled.interrupted || len(got) != 1 || inspect.Attribute(got[0].Attributes, "ApproximateReceiveCount") != "1" {

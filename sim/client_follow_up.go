@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// beforeIdle is how long before an idle period clients mostly send, so that many messages expire in it.
+	// beforeIdle is how long before an idle period clients favor sends, so that many messages expire in it.
 	beforeIdle = 2 * time.Second
-	// afterIdle is how long after an idle period clients look for what has expired.
+	// afterIdle is how long after an idle period clients look for expired messages.
 	afterIdle = 2 * time.Second
 )
 
@@ -20,7 +20,7 @@ func (w *World) isBeforeIdle() bool {
 	return idle.until > 0 && w.Now() < idle.from && w.Now() >= idle.from-beforeIdle
 }
 
-// deletesTargets says that an idle period begins within a time, and that clients delete dead-letter queues before it.
+// deletesTargets reports whether clients should delete dead-letter queues because an idle period begins within the given time.
 func (w *World) deletesTargets(within time.Duration) bool {
 	return w.plan.Profile == Moves && w.isBeforeIdle() && w.Now() >= w.plan.idle.from-within
 }
@@ -30,14 +30,14 @@ func (w *World) isAfterIdle() bool {
 	return idle.until > 0 && w.Now() >= idle.until && w.Now() < idle.until+afterIdle
 }
 
-// isExpiring says that messages expire one after the other just now. Clients receive them one by one, so that some are asked for
-// in the very millisecond in which they expire.
+// isExpiring reports whether messages are currently expiring in sequence. Clients then receive them one at a time, so that some receives
+// arrive in the exact millisecond of an expiry.
 func (w *World) isExpiring() bool { return w.plan.idle.expiring && w.isAfterIdle() }
 
-// isPiling says that messages pile up, which a shorter retention expires later.
+// isPiling reports whether messages are accumulating, to be expired later by a shorter retention period.
 func (w *World) isPiling() bool { return w.plan.idle.piling && w.Now() < w.plan.idle.until }
 
-// isFaultFree says that faults have to wait, because most clients could not work while messages expire.
+// isFaultFree reports whether faults are suppressed, because they would block most clients while messages expire.
 func (w *World) isFaultFree() bool {
 	return w.plan.idle.expiring && w.Now() < w.plan.idle.until+afterIdle
 }
@@ -62,7 +62,7 @@ func (c *client) drawAction() action {
 	return action(c.random.Pick(c.weights))
 }
 
-// afterCall goes on after a call, sometimes with one that follows from it.
+// afterCall continues after a call, sometimes with a follow-up call.
 func (c *client) afterCall(op *operation) {
 	start, ok := op.Request.(*wire.StartMessageMoveTaskRequest)
 	if ok && !op.Unknown && op.Err == nil && start.Destination != "" && !c.world.isSolo() && !c.world.clients.stopped && c.random.Chance(60) {
@@ -80,8 +80,8 @@ func (c *client) afterCall(op *operation) {
 	c.pause()
 }
 
-// cancelAfterDelete deletes the destination of a new move task. It mostly cancels the task just when the first messages are sent
-// there: they are refused then.
+// cancelAfterDelete deletes the destination of a new move task. It usually cancels the task just as the first messages are sent there and
+// rejected.
 func (c *client) cancelAfterDelete(task int, r *wire.StartMessageMoveTaskRequest) {
 	first := c.world.Now() + time.Second/time.Duration(min(r.MaxNumberOfMessagesPerSecond.Or(10), 10))
 	c.call(&wire.DeleteQueueRequest{QueueRef: wire.QueueRef{QueueURL: r.Destination, Name: r.Destination}}, func() {
@@ -98,8 +98,8 @@ func (c *client) cancelAfterDelete(task int, r *wire.StartMessageMoveTaskRequest
 	})
 }
 
-// followUp is what a client calls at once after an answer, while messages are still on their way between queues. Mostly it is
-// nothing.
+// followUp returns a request to send immediately after a response, while messages are still in transit between queues. It usually returns
+// nil.
 func (c *client) followUp(op *operation) wire.Request {
 	if c.world.clients.stopped {
 		return nil
@@ -113,7 +113,7 @@ func (c *client) followUp(op *operation) wire.Request {
 	switch r := op.Request.(type) {
 	case *wire.ReceiveMessageRequest:
 		if op.Unknown && wire.IsFIFO(r.Name) && r.ReceiveRequestAttemptID != "" && c.random.Chance(50) {
-			again := *r // a repeated attempt must have the same answer
+			again := *r // a retried attempt must get the same response
 			return &again
 		}
 		return c.afterReceive(r)
@@ -151,8 +151,8 @@ func (c *client) afterPeek(op *operation) wire.Request {
 	return r
 }
 
-// afterPolicy deletes a dead-letter queue before an idle period. Messages that move there afterwards are refused and come back,
-// perhaps past their retention.
+// afterPolicy deletes a dead-letter queue before an idle period. Messages that move there afterwards are rejected and returned, possibly
+// after their retention period.
 func (c *client) afterPolicy(r *wire.SetQueueAttributesRequest) wire.Request {
 	name := inspect.RedriveTarget(r.Attributes)
 	if name == "" || !c.world.deletesTargets(beforeIdle/4) || !c.random.Chance(50) {
@@ -161,7 +161,7 @@ func (c *client) afterPolicy(r *wire.SetQueueAttributesRequest) wire.Request {
 	return &wire.DeleteQueueRequest{QueueRef: wire.QueueRef{QueueURL: name, Name: name}}
 }
 
-// afterReceive purges or deletes the queue. After an idle period it sets a retention that most messages are past.
+// afterReceive purges or deletes the queue. After an idle period it sets a retention period that most messages have exceeded.
 func (c *client) afterReceive(r *wire.ReceiveMessageRequest) wire.Request {
 	ref := wire.QueueRef{QueueURL: r.Name, Name: r.Name}
 	moving := c.world.plan.work.redriven > 0 && c.world.plan.cluster.shards > 1

@@ -16,7 +16,7 @@ import (
 	"sqsd/wire"
 )
 
-// operation is a call on its way between client and node, which share no memory.
+// operation is a call between a client and a node, which share no memory.
 type operation struct {
 	model.Operation
 	step    Step
@@ -24,36 +24,36 @@ type operation struct {
 	http    exchange
 	client  *client
 	node    *process // nil until the load balancer has chosen one
-	hangUp  func()   // tells the node that the client has gone; nil until the node has it
+	hangUp  func()   // signals a client disconnect to the node; nil until the request arrives
 	result  node.Result
-	submits int   // by the node, which may retry it
-	began   int64 // when the first attempt of a recognized send did; 0 for other operations
+	submits int   // how often the node has submitted it, including retries
+	began   int64 // the start of a recognized send's first attempt; otherwise 0
 	then    func()
 
-	neverArrived    bool          // the node was down
-	lost            bool          // the request or the response was lost between client and node
-	barred          bool          // it was rejected for its key, lack of space or overload, or never read, so it had no effect
-	interrupted     bool          // the connection was closed in the middle of a body
-	ended           bool          // the client has a response or has given up
-	settled         bool          // the node has responded, or has crashed
-	settledAt       time.Duration // when that was
-	unavailable     *wire.Error   // the ServiceUnavailable that has reached the client; the call may still take effect
-	abandoned       bool          // its node has given it up, and has to release what it receives
-	endedByShutdown bool          // the node was stopping, and returned no messages
-	outsideCluster  bool          // a fenced sole voter executed it
+	neverArrived    bool // the node was down
+	lost            bool // the request or the response was lost between client and node
+	barred          bool // it was rejected for its key, lack of space or overload, or never read, so it had no effect
+	interrupted     bool // the connection was closed in the middle of a body
+	ended           bool // the client has a response or has given up
+	settled         bool // the node has responded, or has crashed
+	settledAt       time.Duration
+	unavailable     *wire.Error // the ServiceUnavailable that the client received; the call may still take effect
+	abandoned       bool        // the node abandoned it and must release any messages it receives
+	endedByShutdown bool        // the node was stopping, and returned no messages
+	outsideCluster  bool        // a fenced sole voter executed it
 }
 
-// hops are the times that request, answer and hang-up travel.
+// hops holds the network delays of a request, its response and a client disconnect.
 type hops struct{ request, answer, hangUp time.Duration }
 
-// drawHops has a random stream for each operation, so that others may come or go without changing it.
+// drawHops uses a separate random stream for each operation, so that adding or removing other operations does not change the result.
 func (w *World) drawHops(operation int) hops {
 	r := engine.NewNumberedRandom(w.plan.environment(), "hops", operation)
 	hop := func() time.Duration { return 50*time.Microsecond + r.Spread(w.plan.work.hop) }
 	return hops{request: hop(), answer: hop(), hangUp: hop()}
 }
 
-// loses reports whether the network loses a message between client and node, and notes that.
+// loses reports whether the network drops a message between client and node, and records the loss.
 func (op *operation) loses(way Loss) bool {
 	healed := op.client.world.faults.stopped
 	if op.node != nil {
@@ -76,7 +76,7 @@ func (op *operation) arrive() {
 	}
 	p := op.node
 	if p == nil || !p.acceptsClients() {
-		// The connection is refused: nothing happened, and the history leaves the operation out.
+		// The connection is refused: nothing happened, and the history omits the operation.
 		op.neverArrived = true
 		w.After(op.hops.answer, op.end)
 		return
@@ -91,8 +91,8 @@ func (op *operation) arrive() {
 	}
 }
 
-// backend lies below the node's retries and filters and above its host, where the server has encryption. It shows the history what the
-// node submits, and messages as queues store them, without envelopes.
+// backend sits between the node's retries and filters and its host, where the server has its encryption layer. It records in the history
+// what the node submits, with messages as queues store them, without envelopes.
 type backend struct{ *process }
 
 func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
@@ -138,7 +138,7 @@ func (op *operation) forget() {
 	w.clients.inFlight[op.node.id-1] = slices.DeleteFunc(w.clients.inFlight[op.node.id-1], func(other *operation) bool { return other == op })
 }
 
-// respond reaches the client.
+// respond delivers the result to the client.
 func (op *operation) respond(result node.Result) {
 	if op.ended {
 		return
@@ -168,7 +168,7 @@ func (op *operation) respond(result node.Result) {
 	op.end()
 }
 
-// giveUp ends the wait at the client's timeout. The node may notice that it hangs up.
+// giveUp stops waiting at the client's timeout. The node may notice the disconnect.
 func (op *operation) giveUp() {
 	if op.ended {
 		return
@@ -186,7 +186,7 @@ func (op *operation) giveUp() {
 	op.end()
 }
 
-// cancel tells the node that the client has gone.
+// cancel signals a client disconnect to the node.
 func (op *operation) cancel() {
 	if !op.settled {
 		op.node.event(ofNode, op.hangUp)

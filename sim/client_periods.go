@@ -7,12 +7,12 @@ import (
 	"sqsd/wire"
 )
 
-// soloPlan is a period in which one client has a shard to itself. Every command moves the replicated time on, so that in a busy
-// shard nothing is overdue for long. Here a receive or a read must find by itself what is due.
+// soloPlan is a period in which one client has exclusive use of a shard. Every command advances the replicated time, so nothing stays
+// overdue for long in a busy shard. Here a receive or a read must detect due work itself.
 type soloPlan struct {
 	from, until time.Duration // both 0 if there is none
 	client      int
-	queue       string // that it receives from
+	queue       string // the queue that the client receives from
 	allShards   bool   // the other clients use no shard at all
 }
 
@@ -21,7 +21,7 @@ func (p *Plan) drawSolo(r engine.Random) {
 	h := soloPlan{client: r.IntN(4), queue: oneOf(r, p.work.queues...), allShards: r.Chance(50)}
 	length := r.Duration(2*time.Second, 5*time.Second)
 	switch {
-	case p.dense, p.idle.expiring, p.Profile == Placement: // whose splits move time on
+	case p.dense, p.idle.expiring, p.Profile == Placement: // splits advance the replicated time
 		return
 	case p.idle.until > 0:
 		h.from, h.until = max(p.idle.from, p.idle.until-retention/2), p.idle.until
@@ -38,10 +38,10 @@ func (p *Plan) drawSolo(r engine.Random) {
 
 func (w *World) isSolo() bool { return w.Now() >= w.plan.solo.from && w.Now() < w.plan.solo.until }
 
-// isSolo says that this client has the shard to itself now.
+// isSolo reports whether this client currently has exclusive use of the shard.
 func (c *client) isSolo() bool { return c.world.isSolo() && c.id == c.world.plan.solo.client }
 
-// disturbsSolo says that a request would move time on in a shard that one client has to itself.
+// disturbsSolo reports whether a request would advance the time of a shard that is reserved for the solo client.
 func (w *World) disturbsSolo(req wire.Request) bool {
 	h, sharding := &w.plan.solo, w.plan.sharding()
 	return w.isSolo() && (h.allShards || req.Resource().Name == "" || sharding.First(req.Resource().Key()) == sharding.First(h.queue))
@@ -55,7 +55,7 @@ func (w *World) waitBeforeSolo(seconds int32) int32 {
 	return min(seconds, int32(max(0, w.plan.solo.from-w.Now())/time.Second))
 }
 
-// goOnSolo receives until nothing is visible any more, and then now and then.
+// goOnSolo receives until no message is visible, and then at random intervals.
 func (c *client) goOnSolo() {
 	var op *operation
 	op = c.call(c.soloRequest(), func() {
@@ -72,8 +72,8 @@ func (op *operation) hasMessages() bool {
 	return ok && len(got.Messages) > 0
 }
 
-// soloRequest draws what the client calls in the solo period. If that is in an idle period, it holds messages until they expire:
-// that alone makes room at the limit of messages in flight.
+// soloRequest draws a request for the solo period. During an idle period the client holds messages until they expire, so that only expiry
+// frees capacity under the in-flight limit.
 func (c *client) soloRequest() wire.Request {
 	name, inLull := c.world.plan.solo.queue, c.world.plan.idle.until > 0
 	ref := wire.QueueRef{QueueURL: name, Name: name}
@@ -99,8 +99,8 @@ func (c *client) soloRequest() wire.Request {
 	}
 }
 
-// recreatePlan is a period in which a queue is deleted and created again and again, while clients receive from it and send to it.
-// They call at the same instants, so that a deletion and the next creation are often applied together.
+// recreatePlan is a period in which a queue is repeatedly deleted and recreated, while clients receive from it and send to it. They call at
+// the same instants, so that a deletion and the next creation are often applied together.
 type recreatePlan struct {
 	from, until time.Duration // both 0 if there is none
 	queue       string
@@ -115,7 +115,7 @@ func (p *Plan) drawRecreate(r engine.Random) {
 	}
 	from := r.Duration(2*time.Second, 3*time.Second)
 	if r.Chance(50) {
-		p.cluster.limits.DeletedQueueWindow = 0 // else few creations would succeed
+		p.cluster.limits.DeletedQueueWindow = 0 // otherwise few creations would succeed
 	}
 	p.recreate = recreatePlan{from: from, until: from + r.Duration(time.Second, 2*time.Second), queue: oneOf(r, p.work.queues...)}
 }
@@ -144,7 +144,7 @@ func (c *client) createRequest(name string) wire.Request {
 	return &wire.CreateQueueRequest{QueueName: name, Attributes: c.firstSettings(name)}
 }
 
-// createAgain creates a queue as soon as its name may be used again. It begins a little earlier, when that is still refused.
+// createAgain recreates a queue as soon as its name is reusable. It starts slightly early, while the request is still rejected.
 func (c *client) createAgain(name string, then func()) {
 	const early = 20 * time.Millisecond
 	window := time.Duration(c.world.plan.cluster.limits.DeletedQueueWindow) * time.Millisecond

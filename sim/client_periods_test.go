@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestInAHushOneClientAsks(t *testing.T) {
+func TestSoloPeriodHasOneClient(t *testing.T) {
 	plan := quietPlan(1, 3)
 	plan.work.queues, plan.work.weights = []string{"q0"}, drawWeights(engine.NewRandom(1, "test"))
 	plan.Chaos, plan.quiet, plan.idle, plan.recreate = 14*time.Second, 0, idlePlan{}, recreatePlan{}
@@ -36,7 +36,7 @@ func TestInAHushOneClientAsks(t *testing.T) {
 	}
 }
 
-func TestInASwapAQueueIsReplacedUnderReceivesInLine(t *testing.T) {
+func TestRecreatePeriodReplacesQueueUnderPendingReceives(t *testing.T) {
 	plan := quietPlan(1, 3)
 	plan.work.queues, plan.cluster.limits.DeletedQueueWindow = []string{"q0"}, 0
 	plan.Chaos, plan.quiet, plan.idle, plan.solo = 4*time.Second, 0, idlePlan{}, soloPlan{}

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// action numbers what a client can decide to do.
+// action enumerates the kinds of request that a client can draw.
 type action int
 
 const (
@@ -41,21 +41,21 @@ const (
 	actions
 )
 
-// knownDelivery is what clients remember of a message that one of them received.
+// knownDelivery is the clients' record of a received message.
 type knownDelivery struct {
 	queue, handle string
-	message       string        // id
-	at            time.Duration // when the client had it
+	message       string        // the message ID
+	at            time.Duration // when the client received it
 }
 
-// drawRequest draws a request. It returns nil if the client knows no delivery or task that it needs for it.
+// drawRequest draws a request. It returns nil if the request needs a delivery or a task and the client knows none.
 func (c *client) drawRequest(a action) wire.Request {
 	name := c.queueName()
 	ref := wire.QueueRef{QueueURL: name, Name: name}
 	switch a {
 	case actCreate:
 		r := &wire.CreateQueueRequest{QueueName: name, Attributes: c.creation(name, c.attributes(name, false))}
-		if c.random.Chance(70) { // it is refused while the dead-letter queue does not exist
+		if c.random.Chance(70) { // creation fails while the dead-letter queue does not exist
 			r.Attributes = r.Attributes.Without(wire.AttrRedrivePolicy)
 		}
 		if c.random.Chance(30) {
@@ -118,7 +118,7 @@ func (c *client) listing() wire.Request {
 		r.MaxResults = wire.Int(int32(c.random.Between(1, 3)))
 	}
 	if c.random.Chance(20) {
-		r.NextToken = c.queueName() // the front end makes tokens of names, and names of tokens
+		r.NextToken = c.queueName() // the front end converts between names and tokens
 		r.After = r.NextToken
 	}
 	return r
@@ -166,7 +166,7 @@ func (c *client) receive(ref wire.QueueRef, long bool) wire.Request {
 	return r
 }
 
-// withHandles draws a request about deliveries that clients know of.
+// withHandles draws a request that uses known receipt handles.
 func (c *client) withHandles(a action) wire.Request {
 	known, ok := c.delivery()
 	if !ok {
@@ -197,8 +197,8 @@ func (c *client) withHandles(a action) wire.Request {
 	}
 }
 
-// timeout draws a visibility timeout: mostly a few seconds. For old deliveries it may be twelve hours, which is refused. A new
-// one would be hidden beyond the end of the run.
+// timeout draws a visibility timeout, usually of a few seconds. Only old deliveries may get twelve hours, which is rejected for them. It
+// would hide a new delivery beyond the end of the run.
 func (c *client) timeout(d knownDelivery) int32 {
 	timeouts := []int32{0, 0, 1, 2, 3, 4, 7, 43200}
 	if c.world.Now()-d.at < 3*time.Second {
@@ -207,8 +207,8 @@ func (c *client) timeout(d knownDelivery) int32 {
 	return timeouts[c.random.IntN(len(timeouts))]
 }
 
-// delivery draws a delivery to delete or change. Mostly it is a recent one of this client. It may be an old one, that of another
-// client, or one with the name of another queue.
+// delivery draws a delivery to delete or change, usually a recent one of this client. It may also be old, belong to another client, or name
+// the wrong queue.
 func (c *client) delivery() (knownDelivery, bool) {
 	pool := c.own
 	if len(pool) == 0 || c.random.Chance(c.world.plan.work.foreign) {
@@ -234,7 +234,7 @@ func (c *client) delivery() (knownDelivery, bool) {
 	return d, true
 }
 
-// deliveries are up to ten of one queue, beginning with the given one. A third of the batches has a message twice.
+// deliveries draws up to ten deliveries of one queue, starting with first. A third of the batches contain a duplicate message.
 func (c *client) deliveries(first knownDelivery) []knownDelivery {
 	list := []knownDelivery{first}
 	for range c.random.Between(0, c.world.plan.work.batch-1) {
@@ -263,7 +263,7 @@ func (c *client) repeated(list []knownDelivery) []knownDelivery {
 	return slices.Insert(list, c.random.IntN(len(list)+1), oneOf(c.random, same...))
 }
 
-// newMessage draws a message to a queue. Its body is unique in the run, unless it is sent again.
+// newMessage draws a message for a queue. Its body is unique in the run, unless it is resent.
 func (c *client) newMessage(queue string) wire.NewMessage {
 	if wire.IsFIFO(queue) {
 		return c.fifoMessage()
@@ -281,7 +281,7 @@ func (c *client) newMessage(queue string) wire.NewMessage {
 	return c.withSharedIDs(out)
 }
 
-// fifoMessage draws a message to a FIFO queue. It may repeat an earlier one, or have the deduplication id of one.
+// fifoMessage draws a message for a FIFO queue. It may duplicate an earlier message or reuse its deduplication ID.
 func (c *client) fifoMessage() wire.NewMessage {
 	earlier := c.world.clients.fifoSends
 	again := len(earlier) > 0 && (c.random.Chance(c.world.plan.work.repeated) || c.world.isAfterIdle() && c.random.Chance(60))
@@ -296,7 +296,7 @@ func (c *client) fifoMessage() wire.NewMessage {
 	out.MessageGroupID = fmt.Sprintf("g%d", c.random.IntN(c.world.plan.work.groups))
 	switch both := before.MessageGroupID + before.MessageDeduplicationID; {
 	case again && before.MessageDeduplicationID != "" && len(both) <= wire.MaxGroupIDLength && c.random.Chance(20):
-		// group and id differ, but not when they are joined
+		// The group and the ID differ, but their concatenation is the same.
 		at := 1 + c.random.IntN(len(both)-1)
 		out.MessageGroupID, out.MessageDeduplicationID = both[:at], both[at:]
 	case again:
@@ -309,14 +309,14 @@ func (c *client) fifoMessage() wire.NewMessage {
 	return out
 }
 
-// plainMessage draws body and attributes.
+// plainMessage draws a body and attributes.
 func (c *client) plainMessage() wire.NewMessage { return c.sized(c.content()) }
 
 func (c *client) content() wire.NewMessage {
 	c.sent++
 	body := fmt.Sprintf("m-%d-%d", c.id, c.sent)
 	if c.random.Chance(5) && !c.world.plan.hasLoad() && !c.world.plan.work.sameSize {
-		// Sizes around the smallest limit that a queue may set. At the scale of a run with load, such a message would be load too.
+		// Draw sizes around the smallest MaximumMessageSize. At the scale of a run with load, such a message would itself be load.
 		body = fmt.Sprintf("%s-%0*d", body, 1000+c.random.IntN(30), 0)
 	}
 	out := wire.NewMessage{MessageBody: body}
@@ -338,8 +338,8 @@ func (c *client) sendBatch(ref wire.QueueRef) wire.Request {
 	r := &wire.SendMessageBatchRequest{QueueRef: ref}
 	for i := range c.random.Between(1, c.world.plan.work.batch) {
 		e := wire.SendMessageBatchEntry{ID: fmt.Sprintf("e%d", i), NewMessage: c.newMessage(ref.Name)}
-		if c.random.Chance(3) && !wire.IsFIFO(ref.Name) { // else the whole batch would be refused, and never come to a node
-			e.MessageBody += "\x01" // no such character is allowed
+		if c.random.Chance(3) && !wire.IsFIFO(ref.Name) { // else the whole batch would be rejected before it reaches a node
+			e.MessageBody += "\x01" // an invalid character
 		}
 		r.Entries = append(r.Entries, e)
 	}
@@ -350,10 +350,9 @@ func (c *client) sendBatch(ref wire.QueueRef) wire.Request {
 // validateEntries validates each batch entry as the front end does.
 func validateEntries(r wire.Request) { _ = wire.Validate(r) }
 
-// What is done to one message has two forms, a request for it alone and a batch of one. They mean the same, so some clients use
-// either.
+// A single-message request is equivalent to a batch of one, so some clients use both forms.
 
-// otherForm returns a request in its other form, or as it is if it has none.
+// otherForm converts between a single-message request and a batch of one. It returns other requests unchanged.
 func otherForm(req wire.Request) wire.Request {
 	const only = "only"
 	switch r := req.(type) {

@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestARequestForOneMessageHasTwoForms(t *testing.T) {
+func TestSingleMessageRequestHasBatchForm(t *testing.T) {
 	for _, req := range []wire.Request{
 		&wire.SendMessageRequest{QueueRef: refTo("q"), NewMessage: wire.NewMessage{MessageBody: "m", DelaySeconds: wire.Int(2)}},
 		&wire.DeleteMessageRequest{QueueRef: refTo("q"), ReceiptHandle: "#1/1"},

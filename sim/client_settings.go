@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-// settings are attributes with values that make things happen within seconds.
+// settings lists queue attributes, with values that take effect within seconds.
 var settings = []struct {
 	name   string
 	values []int
@@ -21,7 +21,7 @@ var settings = []struct {
 
 const longestQueueWait = 3 // seconds
 
-// attributes draws some settings of a queue; at least one if asked to.
+// attributes draws queue attributes, at least one if some is set.
 func (c *client) attributes(queue string, some bool) wire.Pairs {
 	var pairs wire.Pairs
 	for i, s := range settings {
@@ -38,7 +38,7 @@ func (c *client) attributes(queue string, some bool) wire.Pairs {
 	return c.withRedrive(queue, pairs)
 }
 
-// withDedup adds rules of deduplication to some settings.
+// withDedup adds random deduplication attributes.
 func (c *client) withDedup(pairs wire.Pairs) wire.Pairs {
 	if c.random.Chance(30) {
 		pairs = pairs.With(wire.AttrContentBasedDedup, oneOf(c.random, "true", "true", "false"))
@@ -52,20 +52,20 @@ func (c *client) withDedup(pairs wire.Pairs) wire.Pairs {
 	return pairs
 }
 
-// creation adds what a queue needs when it is created.
+// creation adds the attributes that CreateQueue requires.
 func (c *client) creation(queue string, pairs wire.Pairs) wire.Pairs {
 	if pairs = c.withPolicy(queue, pairs); !wire.IsFIFO(queue) {
 		return pairs
 	}
 	pairs = pairs.With(wire.AttrFIFOQueue, "true")
 	if wire.CheckAttributes(wire.MergeAttributes(wire.DefaultAttributes(true), pairs)) != nil {
-		pairs = pairs.Without(wire.AttrFIFOThroughputLimit) // the front end refuses it without its scope
+		pairs = pairs.Without(wire.AttrFIFOThroughputLimit) // the front end rejects it without the matching scope
 	}
 	return pairs
 }
 
-// withRedrive adds a redrive policy to some settings. It may name any queue, this one too, or one that never exists. Sometimes it
-// adds a redrive allow policy instead.
+// withRedrive may add a redrive policy, whose target is any queue, including this one or one that never exists. Sometimes it adds a redrive
+// allow policy instead.
 func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
 	if !c.random.Chance(c.world.plan.work.redriven) && !c.world.deletesTargets(beforeIdle) {
 		return pairs
@@ -79,7 +79,7 @@ func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
 	}
 	target, most := c.queueName(), c.random.Between(1, 3)
 	if target == queue || wire.IsFIFO(target) != wire.IsFIFO(queue) {
-		target = c.queueName() // most policies should be possible
+		target = c.queueName() // most policies should be valid
 	}
 	if c.random.Chance(20) {
 		target = c.neverCreated(queue)
@@ -93,7 +93,7 @@ func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
 	return pairs.With(wire.AttrRedrivePolicy, policy.String())
 }
 
-// neverCreated is the name of a queue that does not exist, of the same type.
+// neverCreated returns the name of a nonexistent queue of the same type.
 func (c *client) neverCreated(queue string) string {
 	name := oneOf(c.random, "never-created", "not-yet-created", "nowhere")
 	if wire.IsFIFO(queue) {
@@ -102,7 +102,7 @@ func (c *client) neverCreated(queue string) string {
 	return name
 }
 
-// elsewhere draws a queue of the same type in another shard; empty if there is none.
+// elsewhere draws a queue of the same type in another shard. It returns "" if there is none.
 func (c *client) elsewhere(queue string) string {
 	var others []string
 	for _, other := range c.world.plan.work.queues {
@@ -117,7 +117,7 @@ func (c *client) elsewhere(queue string) string {
 	return oneOf(c.random, others...)
 }
 
-// allowPolicy draws who may use a queue as a dead-letter queue.
+// allowPolicy draws a redrive allow policy.
 func (c *client) allowPolicy() string {
 	return oneOf(c.random, "", `{"redrivePermission":"allowAll"}`, `{"redrivePermission":"denyAll"}`,
 		`{"redrivePermission":"byQueue","sourceQueueArns":["`+arnOf(c.queueName())+`"]}`)
@@ -125,12 +125,12 @@ func (c *client) allowPolicy() string {
 
 func arnOf(queue string) string { return wire.QueueARN(region, account, queue) }
 
-// chanceBeforeIdle is true in percent of cases, but only before the idle period of a run.
+// chanceBeforeIdle returns true with the given probability before the run's idle period, and false otherwise.
 func (c *client) chanceBeforeIdle(percent int) bool {
 	return c.world.Now() < c.world.plan.idle.from && c.random.Chance(percent)
 }
 
-// firstSettings are the attributes that a queue starts a run with: timeouts that pass within the run.
+// firstSettings draws a queue's initial attributes, with timeouts that expire within the run.
 func (c *client) firstSettings(queue string) wire.Pairs {
 	var pairs wire.Pairs
 	if wire.IsFIFO(queue) {
@@ -168,7 +168,7 @@ func (c *client) labelRequest(a action, ref wire.QueueRef) wire.Request {
 	}
 }
 
-// startTask draws a move task from a queue, mostly a dead-letter queue. Sometimes the client peeks first, to choose messages.
+// startTask draws a move task from a queue, usually a dead-letter queue. Sometimes the client peeks first, to choose messages.
 func (c *client) startTask(source string) wire.Request {
 	if known := c.world.clients.deadLetterQueues; len(known) > 0 && c.random.Chance(80) {
 		source = oneOf(c.random, known...)
@@ -179,7 +179,7 @@ func (c *client) startTask(source string) wire.Request {
 	return c.taskFrom(source)
 }
 
-// taskFrom draws a move task from a queue: back to where the messages came from, or to another queue of the same type.
+// taskFrom draws a move task that returns messages to their source queues, or moves them to another queue of the same type.
 func (c *client) taskFrom(source string) *wire.StartMessageMoveTaskRequest {
 	r := &wire.StartMessageMoveTaskRequest{SourceARN: arnOf(source), Source: source}
 	to := c.queueName()
@@ -206,7 +206,7 @@ func (c *client) taskFrom(source string) *wire.StartMessageMoveTaskRequest {
 	return r
 }
 
-// cancelTask draws a task to cancel, mostly one that was started last. It returns nil if none is known.
+// cancelTask draws a task to cancel, usually the latest. It returns nil if none is known.
 func (c *client) cancelTask() wire.Request {
 	known := c.world.clients.tasks
 	if len(known) == 0 {

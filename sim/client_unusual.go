@@ -9,10 +9,10 @@ import (
 	"sqsd/wire"
 )
 
-// In some runs, clients also do what the manual allows but few programs do: they share identifiers, send equal messages, go to the limits,
-// and delete messages as an operator does.
+// In some runs, clients also send valid but unusual requests: they share identifiers, send identical messages, reach the limits, and delete
+// messages as an operator does.
 
-// unusually is true in percent of the cases in such a run, and draws nothing in others.
+// unusually returns true with the given probability in such a run. In other runs it consumes no randomness.
 func (c *client) unusually(percent int) bool {
 	return c.world.plan.work.unusual && c.random.Chance(percent)
 }

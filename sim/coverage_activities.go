@@ -22,15 +22,15 @@ type Activity uint8
 const (
 	splitCopy      Activity = iota // a queue is copied from or to the shard
 	rebalance                      // a new replica catches up
-	snapshot                       // the leader sends one
-	moveTask                       // one is running
+	snapshot                       // the leader is sending a snapshot
+	moveTask                       // a move task is running
 	bulkExpiry                     // the leader expires many messages at once
-	purging                        // replicas apply one
-	backingUp                      // the command is running
-	importing                      // the command is running
+	purging                        // replicas are applying a purge
+	backingUp                      // sqsd backup is running
+	importing                      // sqsd import is running
 	formatUpgrade                  // all nodes have been upgraded, but the shard has not
 	fullDisk                       // a member is low on disk space
-	leaderTransfer                 // the leader has begun one
+	leaderTransfer                 // the leader has started a transfer
 	sleep                          // the leader sends no heartbeats
 	fanOut                         // copies of messages from its topics are pending
 
@@ -59,17 +59,17 @@ var activityProbes = map[node.Probe]Activity{
 	node.ProbeLeaderSteppedDown:        leaderTransfer,
 }
 
-// manyExpired restored or moved messages that expire in one round of work are a bulk expiry.
+// manyExpired is how many restored or moved messages must expire in one round of work to count as a bulk expiry.
 const manyExpired = 10
 
 // shardActivities is what is in progress in one shard.
 type shardActivities struct {
 	current  activitySet
-	reported activitySet               // by the leader's latest status
-	until    [Activities]time.Duration // of those that are seen only when they begin
+	reported activitySet               // according to the leader's latest status
+	until    [Activities]time.Duration // when the activities whose end is not observed stop counting
 	expired  int                       // messages in the leader's current round of work
 	mayMove  bool                      // a move task may be running
-	hasTask  bool                      // one was running at listedAt
+	hasTask  bool                      // a move task was running at listedAt
 	listedAt [2]uint64                 // a leader's term and applied index
 }
 

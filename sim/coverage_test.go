@@ -6,7 +6,7 @@ import (
 )
 
 func TestRareProbesAreListed(t *testing.T) {
-	for name, runs := range rareProbes { // order: only that of messages
+	for name, runs := range rareProbes { // order: affects only error messages
 		if !slices.Contains(Probes, string(name)) {
 			t.Errorf("%q is declared to be rare, but is not listed", name)
 		}

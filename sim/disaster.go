@@ -57,17 +57,17 @@ var faultDisaster = &faultKind{
 // disaster is the loss of nodes in a run, and the operator's response.
 type disaster struct {
 	world      *World
-	strikes    int           // how many disasters there have been
-	struckAt   time.Duration // the latest one
+	strikes    int           // the number of disasters so far
+	struckAt   time.Duration // the time of the latest disaster
 	lost       []*process
-	ids        []node.NodeID // of the lost nodes
-	lasting    bool          // they do not return after the faults
-	backup     []byte        // the latest one before the loss
+	ids        []node.NodeID // the lost nodes
+	lasting    bool          // the lost nodes do not return after the faults
+	backup     []byte        // the latest backup before the loss
 	restorable restorable
-	declared   []node.NodeID  // lost, by a command that may have failed
-	confirmed  []node.NodeID  // as lost, by the latest command
+	declared   []node.NodeID  // nodes declared lost by a command that may have failed
+	confirmed  []node.NodeID  // nodes confirmed as lost by the latest command
 	running    bool           // the operator has not finished
-	importing  []node.ShardID // the operator repeats an import until it succeeds, with the same shards
+	importing  []node.ShardID // the shards of the import that the operator retries until it succeeds
 	waits      []*cause       // the periods in which shards waited for an import
 }
 
@@ -199,7 +199,7 @@ type fencedResponse struct {
 	shard int
 }
 
-// isFromSoleVoter believes the machine's own voter set only if the record has one that is at most one removal away.
+// isFromSoleVoter trusts the machine's own voter set only if the record has one that is at most one removal away.
 func (r fencedResponse) isFromSoleVoter() bool {
 	p, w, id := r.at, r.at.world, r.at.marker.Node
 	confirms := func(v voters) bool { return len(v.ids) <= 2 && slices.Contains(v.ids, id) }

@@ -33,7 +33,7 @@ func (p *Plan) drawDisaster(r engine.Random) {
 	p.extraSteps = p.controlSteps()
 }
 
-// awaitDisaster schedules the disaster of a run in the recovery profile. In a run with splits, it mostly strikes while a queue moves.
+// awaitDisaster schedules the disaster of a run in the recovery profile. In a run with splits, it usually strikes while a queue moves.
 func (f *faults) awaitDisaster() {
 	w, r := f.world, f.triggers.random
 	if w.plan.Profile != Recovery {

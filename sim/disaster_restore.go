@@ -21,9 +21,9 @@ import (
 )
 
 // The operator restores the shards that a recovery has restarted empty. Its first attempts are interrupted or have other flags, and each
-// may run at another node. It repeats the command that succeeds.
+// may run at another node. It runs the successful command again.
 
-const mostDetours = 3 // in a run
+const mostDetours = 3 // per run
 
 // restore takes the next step towards resuming the shards that wait.
 func (d *disaster) restore(ctx context.Context, at *process) error {
@@ -139,11 +139,11 @@ func (r *restores) run(ctx context.Context, at *process, file []byte, s backup.S
 	return got, nil
 }
 
-// A shard that a recovery has restarted empty must take nothing but an import until it resumes. Unless the operator gives its data up, it
-// must by then have its queues, topics and subscriptions of the backup, and each queue's messages once and in order. Together these keep
-// FIFO order across a restore. The check follows the shard's log, and trusts nothing that the import reports.
+// A shard that a recovery has restarted empty must accept only an import until it resumes. Unless the operator abandons its data, it must
+// by then have its queues, topics and subscriptions of the backup, and each queue's messages once and in order. Together these keep FIFO
+// order across a restore. The check follows the shard's log, and trusts nothing that the import reports.
 
-// restores are the waits for an import in a run.
+// restores tracks the shards that wait for an import.
 type restores struct {
 	world   *World
 	random  engine.Random
@@ -152,12 +152,12 @@ type restores struct {
 	givenUp []node.ShardID
 
 	triedWrongFiles bool
-	replaced        []node.ShardID    // by sqsd import --replace
-	subscribed      []subscribedQueue // those that no rollback can have discarded
+	replaced        []node.ShardID    // shards replaced by sqsd import --replace
+	subscribed      []subscribedQueue // the subscriptions that no rollback can have discarded
 }
 
 type subscribedQueue struct {
-	shard            node.ShardID // of the topic
+	shard            node.ShardID // the topic's shard
 	topic, id, queue string
 	since            time.Duration
 }

@@ -10,10 +10,10 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// Fault model: each run enables a random subset of the fault kinds, with random weights, and draws faults from it at random
-// intervals (fault_draw.go). A fault targets a node, often a leader, and ends after a while. Faults may overlap, but a new
-// partition replaces the previous one. All nodes may be down at once. A crash never loses synced data, so every node that suffers no data
-// loss keeps an intact copy. A fault that is impossible when its time comes is skipped. All faults end with the chaos phase.
+// Fault model: each run enables a random subset of the fault kinds, with random weights, and draws faults from it at random intervals
+// (fault_draw.go). A fault targets a node, often a leader, and ends after a while. Faults may overlap, but a new partition replaces the
+// previous one. All nodes may be down at once. A crash never loses synced data, so every node that suffers no data loss keeps an intact
+// copy. A fault that is impossible at its scheduled time is skipped. All faults end with the chaos phase.
 //
 // Fault kinds are defined with their feature, or in fault_*.go. Some wait for the moment at which they do most harm: see
 // fault_trigger.go and members_disturb.go.
@@ -37,44 +37,44 @@ const (
 	probeOldBinaryStops  node.Probe = "upgrade: old binary stops at the format upgrade"
 )
 
-// faultKind is a kind of fault: what it is called, which runs have it, and how it is drawn, checked and injected.
+// faultKind describes a kind of fault: its name, the runs that have it, and how it is drawn, validated and injected.
 type faultKind struct {
 	name  string
 	about string // its effect, for the page of a failed run
 	// formerly is the older name, if any. Plan files may still use it.
 	formerly string
 
-	// fields are what a script says behind the victim: see FaultEvent.settings.
+	// fields lists the settings that follow the victim in a script: see FaultEvent.settings.
 	fields []string
-	// everyone says that it hits all nodes and has no victim.
+	// everyone is set if the fault hits all nodes and has no victim.
 	everyone bool
-	// lite says that runs of that profile have it.
+	// lite is set if the lite profile includes the fault.
 	lite bool
-	// betweenNodes says that it needs several nodes.
+	// betweenNodes is set if the fault needs several nodes.
 	betweenNodes bool
 	// disconnects is set if the fault may make nodes unreachable.
 	disconnects bool
-	// rare says that few runs have it.
+	// rare is set if few runs have the fault.
 	rare bool
-	// ownDraw says that a separate draw turns it on, mostly together with something else that it needs.
+	// ownDraw is set if a separate draw enables the fault, usually together with a feature that it needs.
 	ownDraw bool
 
-	// secondary says that it only follows from another fault or from the plan.
+	// secondary is set if only another fault or the plan causes the fault.
 	secondary bool
-	// admin says that it is an operator's command, which fault-free runs have too.
+	// admin is set for an operator's command, which fault-free runs have too.
 	admin bool
 
-	// draw adds what only this kind has; it may be nil.
+	// draw sets the fields that are specific to this kind; it may be nil.
 	draw func(f *faults, e *FaultEvent)
-	// check refuses what is not possible in a plan; it may be nil.
+	// check rejects an event that is invalid in the plan; it may be nil.
 	check func(e *FaultEvent, p *Plan) error
-	// inject makes it happen, if it can. It calls happens just before.
+	// inject injects the fault if possible, and calls happens just before.
 	inject func(f *faults, e FaultEvent)
 	// subscribe lets the kind follow the events of every run, for example to end on Healed; it may be nil.
 	subscribe func(f *faults, on *events)
 }
 
-// faultKinds are all kinds. The order counts: traces have their numbers, and weights are drawn in it.
+// faultKinds lists all kinds. The order matters: traces contain the indexes, and weights are drawn in this order.
 var faultKinds = []*faultKind{
 	faultCrash, faultStop, faultPowerLoss, faultCrashLoop, faultPause, faultSuspend,
 	faultPartition, faultOneWay, faultIsolate, faultDeaf, faultMute, faultBridge, faultClog,
@@ -104,7 +104,7 @@ var faultKinds = []*faultKind{
 	faultOtherSettings,
 }
 
-// number is the place of the kind among all.
+// number returns the kind's index in faultKinds.
 func (k *faultKind) number() int { return slices.Index(faultKinds, k) }
 
 // probe is the name of the probe that counts faults of this kind.
@@ -130,21 +130,21 @@ type faults struct {
 	random engine.Random
 	triggers
 	coincidences   coincidences
-	events         []FaultEvent // of the plan's script that are left
-	script         []FaultEvent // all that were injected, possible or not
+	events         []FaultEvent // the remaining events of the plan's script
+	script         []FaultEvent // all attempted events, including skipped ones
 	stopped        bool
 	partitions     int           // number of the latest partition
-	wrongClock     *process      // whose clock is too far off to lead; nil if there is none
-	hadWrongClock  bool          // there has been one
-	majorityLostAt time.Duration // when most nodes had lost data; 0 if they have not
-	rolledBack     *process      // that runs on an older copy of its disk; no other fault happens until that is noticed
-	longestFreeze  time.Duration // the longest time that a clock stood still
-	echoes         *echoes       // nil in runs without
+	wrongClock     *process      // the node whose clock is too far off to lead, or nil
+	hadWrongClock  bool          // wrongClock has been set at some point
+	majorityLostAt time.Duration // when a majority had lost data, or 0
+	rolledBack     *process      // the rolled-back node; other faults wait until the rollback is detected
+	longestFreeze  time.Duration // the longest time that a clock was frozen
+	echoes         *echoes       // nil in runs without redelivery
 	divergence     *divergence   // nil until a replica diverges
 	formedAt       time.Duration // when all bootstrap members had met; 0 before that
 	staleUntil     time.Duration // see faultStaleRemovals
 	afterHealing   []func()      // inject the faults that wait for a healed cluster
-	addressesFixed bool          // no node moves on its own, so that settings stay right
+	addressesFixed bool          // no node changes its address by itself, so that settings stay valid
 	onlyCoreHealed bool
 	healedAt       time.Duration // when faults were last healed; 0 before that
 	stallsEnd      time.Duration // when the last slow sync completes
@@ -190,7 +190,7 @@ func (p *Plan) adminSteps() []FaultEvent {
 	return steps
 }
 
-// next draws a fault after a while, and so on.
+// next schedules the next random fault, and repeats.
 func (f *faults) next() {
 	if !f.plan.has(func(*faultKind) bool { return true }) {
 		return
@@ -209,7 +209,7 @@ func (f *faults) injectRandom(lasts time.Duration) {
 	if kind < 0 || f.world.isFaultFree() {
 		return
 	}
-	if faultKinds[kind].everyone && f.plan.calm > 0 { // these prolong what they are given, and would leave no calm period
+	if faultKinds[kind].everyone && f.plan.calm > 0 { // these extend the given duration, and would leave no calm period
 		lasts = min(lasts, (f.plan.burstLeft(f.world.Now())+overhang)/2)
 	}
 	if e := f.decideFor(faultKinds[kind], lasts); e.Node != 0 || e.Kind.everyone {
@@ -230,7 +230,7 @@ func (f *faults) play() {
 	})
 }
 
-// at runs something at an instant, before everything else that happens then, unless all faults have ended.
+// at schedules run before all other events of an instant, unless faults have stopped by then.
 func (f *faults) at(at time.Duration, run func()) {
 	f.world.First(at, 0, func() {
 		if !f.stopped {
@@ -239,7 +239,7 @@ func (f *faults) at(at time.Duration, run func()) {
 	})
 }
 
-// inject makes a fault happen, if it can. Script and hash have it in any case, so that a run of the script is the same.
+// inject injects a fault if possible. The script and the trace hash record it either way, so that a replay is identical.
 func (f *faults) inject(e FaultEvent) {
 	w := f.world
 	if f.rolledBack != nil {
@@ -252,7 +252,7 @@ func (f *faults) inject(e FaultEvent) {
 	w.on.injected.Publish(e)
 }
 
-// happens notes that a fault really happens.
+// happens records that a fault has taken effect.
 func (f *faults) happens(e FaultEvent) {
 	w := f.world
 	w.probe(e.Kind.probe())
@@ -260,7 +260,7 @@ func (f *faults) happens(e FaultEvent) {
 	w.record(Event{Kind: EventFault, Node: e.Node, Text: e.Kind.name, Step: e.line(), Until: w.Now() + e.Duration})
 }
 
-// happensOnce is happens for a fault that strikes several times: only the first one counts.
+// happensOnce returns a function that calls happens only once, for a fault that strikes repeatedly.
 func (f *faults) happensOnce(e FaultEvent) func() {
 	happened := false
 	return func() {
@@ -273,7 +273,7 @@ func (f *faults) happensOnce(e FaultEvent) func() {
 
 func (f *faults) victim(e FaultEvent) *process { return f.world.machine(e.Node) }
 
-// heal ends all faults of some nodes and of the links between them. From now on none begins.
+// heal ends all faults of the selected nodes and of the links between them. No new fault starts afterwards.
 func (f *faults) heal(nodes func(i int) bool) {
 	w, r := f.world, engine.NewRandom(f.world.plan.environment(), "heal")
 	f.stopped, f.wrongClock, f.rolledBack, f.healedAt = true, nil, nil, w.Now()

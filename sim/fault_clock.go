@@ -15,8 +15,8 @@ import (
 // time may be so skewed, by a second or by weeks, that its node must not lead; the node may restart with it. See node_clock.go for what a
 // node reads.
 //
-// A wrong clock meets every other fault, from the first boot on. It is corrected only if a shard is left with a sole voter, which may
-// have no other clock to read: phase_sole_voter.go covers that.
+// A wrong clock may overlap with every other fault, from the first boot on. It is corrected only if a shard is left with a sole voter,
+// which may have no other clock to read: phase_sole_voter.go covers that.
 
 // maxWrongClock bounds the offset of a wrong clock. It exceeds the longest retention period.
 const maxWrongClock = 30 * 24 * time.Hour
@@ -139,7 +139,7 @@ var faultStuck = &faultKind{
 	},
 }
 
-// checkMajority refuses a cluster that is too small to find out which clock is wrong.
+// checkMajority rejects a cluster that is too small to identify the wrong clock.
 func checkMajority(p *Plan) error {
 	if p.cluster.nodes < 3 {
 		return fmt.Errorf("detecting a skewed clock takes at least three nodes")
@@ -160,8 +160,8 @@ func abs[N int | time.Duration](n N) N { return max(n, -n) }
 // last measurement.
 const remeasured = 20
 
-// misset makes the clock of a node so wrong for a while that it must not lead. It returns false if another clock is, or was until
-// a moment ago.
+// misset temporarily skews a node's clock so far that the node must not lead. It returns false if another clock is wrong or was until
+// recently.
 func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 	w := f.world
 	if f.wrongClock != nil || w.hasSoleVoter() {

@@ -8,8 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// Fault model of coincidences: some runs draw a group of activities. When one of them begins in a shard, the others
-// are started there at once, by ordinary steps and faults. The script records those, so a run of the script needs no group.
+// Fault model of coincidences: some runs draw a group of activities. When one of them begins in a shard, the others are started there at
+// once, by ordinary steps and faults. The script records those, so a run of the script needs no group.
 
 const (
 	// Each activity triggers the others at most mostTriggers times, triggerPause apart, and not while the cluster starts.
@@ -17,7 +17,7 @@ const (
 	triggerPause = 1500 * time.Millisecond
 )
 
-// coincidences is how often and when each activity has triggered the others.
+// coincidences records how often and when each activity has triggered the others.
 type coincidences struct {
 	triggered [Activities]int
 	latest    [Activities]time.Duration
@@ -68,7 +68,7 @@ func (f *faults) seeActivity(begun Activity, shard int) {
 	}
 }
 
-// startActivity does what leads to an activity in a shard soonest. Nothing makes a shard sleep.
+// startActivity takes the quickest action that leads to an activity in a shard. No action can force a shard to sleep.
 func (f *faults) startActivity(a Activity, shard int) {
 	w, r := f.world, f.triggers.random
 	leader, anyNode := w.seen.Leaders.Latest[shard], oneOf(r, w.cluster()...).id
@@ -163,7 +163,7 @@ func (c *client) nextRequest() wire.Request {
 	return r
 }
 
-// queueIn draws one of some queues, if possible one that a shard is copying or has.
+// queueIn draws one of names, preferring a queue that the shard is copying or owns.
 func (c *client) queueIn(shard int, names []string) string {
 	w := c.world
 	if copied := w.splits.cutovers.copiedQueue(shard); slices.Contains(names, copied) {

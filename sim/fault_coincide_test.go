@@ -23,7 +23,7 @@ func coincidingPlan(group ...Activity) Plan {
 	return p
 }
 
-func TestAnActivityStartsTheOthersOfItsGroup(t *testing.T) {
+func TestActivityTriggersRestOfItsGroup(t *testing.T) {
 	report := Run(coincidingPlan(backingUp, purging, importing, fullDisk), Options{})
 	if report.Violation != nil {
 		t.Fatal(report.Violation)
@@ -35,13 +35,13 @@ func TestAnActivityStartsTheOthersOfItsGroup(t *testing.T) {
 	}
 }
 
-func TestAnActivityOutsideOfTheGroupStartsNothing(t *testing.T) {
+func TestActivityOutsideGroupTriggersNothing(t *testing.T) {
 	if report := Run(coincidingPlan(purging, importing), Options{}); len(report.Plan.Script.Faults) != 1 || len(report.Overlaps) > 0 {
 		t.Errorf("the faults are %v and the overlaps %v, want only the backup", report.Plan.Script.Faults, report.Overlaps)
 	}
 }
 
-func TestTheSavedPlanOfACoincidenceHasTheSameTrace(t *testing.T) {
+func TestSavedCoincidencePlanHasSameTrace(t *testing.T) {
 	first := Run(coincidingPlan(backingUp, purging, bulkExpiry, leaderTransfer), Options{})
 	saved, err := ParsePlan(first.Plan.Text(""))
 	if err != nil {

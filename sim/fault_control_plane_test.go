@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAControlPlaneFaultExcusesCommandsButNoRequests(t *testing.T) {
+func TestControlPlaneFaultExcusesCommandsButNotRequests(t *testing.T) {
 	for _, kind := range []*faultKind{faultSlowTasks, faultStallStreams, faultResetStreams} {
 		s := newScenario(t, 3, 1, 1<<20, 4096, "q0")
 		s.Until(2*settling, nil)
@@ -24,7 +24,7 @@ func TestAControlPlaneFaultExcusesCommandsButNoRequests(t *testing.T) {
 	}
 }
 
-func TestAStalledStreamResumes(t *testing.T) {
+func TestStalledStreamResumes(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q0")
 	s.operator.add(memberTask{add: 4})
 	s.faults.inject(FaultEvent{Kind: faultStallStreams, Node: 4, Duration: 5 * time.Second})

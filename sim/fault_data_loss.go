@@ -49,13 +49,13 @@ const (
 	probeRejoined        node.Probe = "data loss: node rejoined under a new ID"
 )
 
-// dataLoss is what the disk of a node has done.
+// dataLoss describes the data that a node has lost.
 type dataLoss struct {
-	expected      error // with which the node has to stop
+	expected      error // the error with which the node must stop
 	mustBeNoticed bool  // a peer that is up must notice it
 	noticed       bool  // the node has stopped because of it
-	abandoned     bool  // the cluster had given up the data before
-	rejoined      bool  // and has a new ID and an empty disk since
+	abandoned     bool  // the cluster had already abandoned the data
+	rejoined      bool  // the node has since rejoined with a new ID and an empty disk
 }
 
 var faultCorrupt = &faultKind{
@@ -113,7 +113,7 @@ var faultDiskLoss = &faultKind{
 
 func emptyDisk() *diskCopy { return &diskCopy{log: memdisk.New(), state: memdisk.New()} }
 
-// restore replaces what the stores of a node hold, which must be down.
+// restore replaces the contents of a stopped node's stores.
 func (p *process) restore(c *diskCopy) {
 	p.marker, p.staged, p.quarantined = c.marker, nil, false
 	p.files = directoryFaults{}
@@ -131,7 +131,7 @@ func (p Profile) maxLosses(nodes int) int {
 	return minority(nodes)
 }
 
-// checkLoss refuses data loss in a plan in which guarantees could be violated without a bug.
+// checkLoss rejects data loss in a plan in which guarantees could be violated without a bug.
 func checkLoss(_ *FaultEvent, p *Plan) error {
 	switch {
 	case p.Profile.maxLosses(p.cluster.nodes) == 0:
@@ -155,24 +155,24 @@ func (f *faults) nodesWithLoss() (n int) {
 	return n
 }
 
-// hasLostMajority says that so many nodes have lost data that the cluster may stop.
+// hasLostMajority reports whether so many nodes have lost data that the cluster may stop.
 func (f *faults) hasLostMajority() bool {
 	lost := f.nodesWithLoss()
-	return lost > 0 && lost > minority(len(f.world.cluster())) // it is asked after each event, and the first is quicker
+	return lost > 0 && lost > minority(len(f.world.cluster())) // runs after every event; the first test is cheaper
 }
 
-// shouldEndEarly ends the chaos phase soon after most nodes have lost data: checks cannot say much of many calls without an
-// answer.
+// shouldEndEarly reports whether to end the chaos phase because a majority has lost data. The checks learn little from many calls without a
+// response.
 func (f *faults) shouldEndEarly() bool {
 	return f.hasLostMajority() && f.world.Now() > f.majorityLostAt+3*time.Second
 }
 
-// allAdmitted says that every bootstrap member has met all others.
+// allAdmitted reports whether every bootstrap member has met all others.
 func (w *World) allAdmitted() bool {
 	return !slices.ContainsFunc(w.cluster(), func(p *process) bool { return !p.admitted && !w.plan.joins(p.id) })
 }
 
-// lose notes that a node loses data. It returns false if that is not possible now.
+// lose records that a node loses data. It returns false if the fault model does not allow that now.
 func (f *faults) lose(p *process, ends error) bool {
 	most := f.world.plan.Profile.maxLosses(len(f.world.cluster()))
 	if p.loss != nil || f.nodesWithLoss() >= most || !f.world.allAdmitted() {
@@ -185,12 +185,12 @@ func (f *faults) lose(p *process, ends error) bool {
 	return true
 }
 
-// hasLostData says that the node has forgotten something, so that it may break promises until its peers refuse it.
+// hasLostData reports whether the node has lost data, so that it may violate guarantees until its peers reject it.
 func (p *process) hasLostData() bool {
 	return p.loss != nil && !p.loss.rejoined && p.loss.expected != disk.ErrCorrupt
 }
 
-// isExpectedLoss says that a node stops with the error that belongs to its data loss.
+// isExpectedLoss reports whether err is the error that the node's data loss should cause.
 func (p *process) isExpectedLoss(err error) bool {
 	return p.loss != nil && !p.loss.rejoined && errors.Is(err, p.loss.expected) && (p.hasLostData() || p.readCorrupt)
 }
@@ -260,7 +260,7 @@ func (f *faults) awaitLossesNoticed() {
 }
 
 // Fault model of log damage (G15): a node crashes, and a file of its segment log is truncated, emptied, deleted, has a bit flipped or is
-// replaced by an older version. Other nodes may be down or cut off. Unless the damage is harmless, the node must rejoin.
+// replaced by an older version. Other nodes may be down or partitioned. Unless the damage is harmless, the node must rejoin.
 //
 // The fault is skipped while a shard cannot do without the node, as with two voters or during the repair of another node.
 

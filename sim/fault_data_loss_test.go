@@ -35,7 +35,7 @@ func (s *scenario) sendSome(t *testing.T) {
 	s.Until(s.Now()+time.Second, nil)
 }
 
-func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
+func TestNodeRejoinsUnderNewIDAfterDataLoss(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		lie  func(s *scenario, p *process, before *diskCopy)
@@ -53,7 +53,7 @@ func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
 			s.Until(s.Now()+2*time.Second, nil)
 			s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 1)
 		}, identity.ErrRolledBack},
-		{"log unreadable for good", func(s *scenario, p *process, _ *diskCopy) {
+		{"log permanently unreadable", func(s *scenario, p *process, _ *diskCopy) {
 			s.faults.inject(FaultEvent{Kind: faultCorrupt, Node: p.id, Last: 1000, Persistent: true})
 			p.crash("test")
 			p.start()
@@ -82,7 +82,7 @@ func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
 	}
 }
 
-func TestACopyThatLacksNothingGoesOn(t *testing.T) {
+func TestNodeContinuesAfterHarmlessRollback(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.Until(s.Now()+time.Second, nil)
@@ -96,7 +96,7 @@ func TestACopyThatLacksNothingGoesOn(t *testing.T) {
 	}
 }
 
-func TestDisksOfAMinorityLie(t *testing.T) {
+func TestProfileLimitsNodesWithDataLoss(t *testing.T) {
 	for profile, want := range map[Profile]int{Default: 1, Corruption: 2} {
 		s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 		s.plan.Profile = profile
@@ -109,7 +109,7 @@ func TestDisksOfAMinorityLie(t *testing.T) {
 	}
 }
 
-func TestDisksLieOnlyWhereOthersKnowBetter(t *testing.T) {
+func TestPlanAllowsDataLossOnlyIfDetectable(t *testing.T) {
 	for _, c := range []struct {
 		profile       Profile
 		nodes, spares int
@@ -134,7 +134,7 @@ func TestDisksLieOnlyWhereOthersKnowBetter(t *testing.T) {
 	}
 }
 
-func TestDamagedKeysAreNotRead(t *testing.T) {
+func TestCorruptKeysAreUnreadable(t *testing.T) {
 	_, p := bootless(quietPlan(1, 1))
 	s := p.disk.State.Open(p.storeOwner(0))
 	var b disk.Batch

@@ -33,7 +33,7 @@ var faultDiskError = &faultKind{
 			err = disk.ErrNoSpace
 		}
 		p := f.victim(e)
-		if p.alive || p.disk.FullUntil > f.world.Now() { // otherwise a restart makes it healthy
+		if p.alive || p.disk.FullUntil > f.world.Now() { // otherwise a restart clears the fault
 			f.happens(e)
 		}
 		p.disk.Fail(err, e.Duration)
@@ -79,7 +79,7 @@ func (e *FaultEvent) space() node.Space {
 	return node.SpaceLow
 }
 
-// shorten leaves a node so much space for a while.
+// shorten reduces a node's free space until the given time.
 func (p *process) shorten(s node.Space, until time.Duration) {
 	p.disk.Low, p.disk.LowSince, p.disk.LowUntil = s, p.world.Now(), until
 	p.reportSpace()

@@ -17,7 +17,7 @@ import (
 
 // Fault model of divergence: a node restarts with another checksum in one replica, as if it had once applied an entry differently. Its
 // responses stay correct, so all other checks still apply. The replica must be saved and replaced, and must propose nothing once it knows.
-// No other replica may be taken for diverged, unless a snapshot has spread the checksum before its sender knew. The replacement is a
+// No other replica may be reported as diverged, unless a snapshot has spread the checksum before its sender knew. The replacement is a
 // membership change, so the operator makes no other one meanwhile.
 //
 // Blind spots: a diverged replica differs only in its checksum, or in empty entries (phase_fork.go).
@@ -60,17 +60,17 @@ var faultDiverge = &faultKind{
 type divergence struct {
 	at         *process
 	shard      node.ShardID
-	generation uint64 // of its state
+	generation uint64 // the generation of the replica's state
 
 	noticedIn uint64 // the node's boot when it last noticed
-	last      uint64 // the end of the replica's log then
+	last      uint64 // the replica's last index at that time
 	sent      uint64 // its applied index when it last sent a snapshot without having noticed
-	spread    bool   // another replica has installed that, and the two can outvote a correct one
+	spread    bool   // another replica has installed that snapshot, so the two can outvote a correct one
 	forked    bool   // see forkLog
 	saved     bool
 	over      bool
 
-	outvoted []node.MemberID // the replicas that have been taken for diverged
+	outvoted []node.MemberID // the replicas that were reported as diverged
 }
 
 // generation returns the generation of a replica's state on the disk, or math.MaxUint64 if there is none.
@@ -118,7 +118,7 @@ func (d *divergence) isOver() bool {
 	return p.generation(d.shard) != d.generation && !s.Diverged
 }
 
-// checkNoticed names the cause if the operator has waited in vain because a running replica still takes its state for correct.
+// checkNoticed reports the root cause if the operator has timed out because a running replica has not detected its divergence.
 func (d *divergence) checkNoticed() {
 	if d != nil && !d.over && d.noticedIn == 0 && d.at.open {
 		engine.Violate(model.NoSilentCorruption, "", "node %d has not noticed that its replica of %v has diverged", d.at.id, model.Shard(d.shard))
@@ -145,7 +145,7 @@ func (d *divergence) noteState(r event.Replica, index uint64) {
 	}
 }
 
-// outvotedReplica is a replica that takes itself for diverged, although the simulator has not altered it.
+// outvotedReplica is a replica that considers itself diverged, although the simulator has not altered it.
 type outvotedReplica struct {
 	*divergence
 	shard int

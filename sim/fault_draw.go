@@ -8,10 +8,10 @@ import (
 	"sqsd/wire"
 )
 
-// faultPlan is what may go wrong in a run.
+// faultPlan configures the faults of a run.
 type faultPlan struct {
-	weights []int         // by number of the kind
-	every   time.Duration // mean time between faults: the more kinds there are, the more often one of them happens
+	weights []int         // by index in faultKinds
+	every   time.Duration // mean time between faults; shorter with more kinds
 	lasts   time.Duration // mean time until a fault ends
 	leaders int           // percent of faults aimed at a leader
 	schedule
@@ -42,7 +42,7 @@ func drawFaults(r engine.Random, profile Profile, nodes int) faultPlan {
 	return f
 }
 
-// has says whether the plan has one of some kinds.
+// has reports whether the plan enables a kind that matches the predicate.
 func (f *faultPlan) has(these func(k *faultKind) bool) bool {
 	for i, w := range f.weights {
 		if w > 0 && these(faultKinds[i]) {
@@ -136,7 +136,8 @@ func (w *World) isCalm() bool {
 	return !w.faults.stopped && w.plan.faults.burstLeft(w.Now()-2*overhang)+w.plan.faults.burstLeft(w.Now()) == 0
 }
 
-// isBusy reports whether a client sends more than usual. It does in a calm period, where requests are judged, unless they fail.
+// isBusy reports whether a client sends faster than usual. It does so in a calm period, where availability is checked, unless its requests
+// fail.
 func (c *client) isBusy() bool { return c.latest != nil && !c.latest.Unknown && c.world.isCalm() }
 
 // skipsPoll drops most long polls of a calm period, which would otherwise block most clients for all of it.

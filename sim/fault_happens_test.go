@@ -9,7 +9,7 @@ import (
 	"sqsd/node"
 )
 
-// told are the faults that the world counts and records from now on.
+// told returns the list of faults that the world records from now on.
 func (s *scenario) told() *[]string {
 	told := new([]string)
 	s.watch = func(e Event) {
@@ -68,7 +68,7 @@ func TestFaultsAreRecordedIfTheyHappen(t *testing.T) {
 		{down, FaultEvent{Kind: faultRollback, Duration: hour}, false},
 		{down, FaultEvent{Kind: faultUpgrade, Duration: hour}, false},
 		{down, FaultEvent{Kind: faultDowngrade, Duration: hour}, true},
-		{nil, FaultEvent{Kind: faultRemove}, false}, // three are left at least
+		{nil, FaultEvent{Kind: faultRemove}, false}, // at least three nodes must remain
 		{early, FaultEvent{Kind: faultReplace, Peer: 4}, false},
 		{nil, FaultEvent{Kind: faultReplace, Peer: 4}, true},
 	} {

@@ -84,7 +84,7 @@ var faultFlap = &faultKind{
 	fields: []string{"off", "times"}, lite: true, betweenNodes: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r := f.random
-		one := oneOf(r, f.world.processes...).id // a link, if it is not the victim itself
+		one := oneOf(r, f.world.processes...).id // a single link, unless this is the victim
 		for _, p := range f.world.processes {
 			if p.id != e.Node && (one == e.Node || p.id == one) {
 				e.Side = append(e.Side, p.id)
@@ -160,7 +160,7 @@ var faultBadFrame = &faultKind{
 // drawPeer draws the other end of a link.
 func drawPeer(f *faults, e *FaultEvent) { e.Peer = oneOf(f.random, f.world.cluster()...).id }
 
-// drawSide draws who is on the victim's side.
+// drawSide draws the nodes on the victim's side.
 func drawSide(f *faults, e *FaultEvent) {
 	for _, p := range f.world.cluster() {
 		if p.id != e.Node && f.random.Chance(50) {
@@ -169,7 +169,7 @@ func drawSide(f *faults, e *FaultEvent) {
 	}
 }
 
-// side says of each node, numbered from 0, whether it is on the victim's side.
+// side reports for each node, numbered from 0, whether it is on the victim's side.
 func (f *faults) side(e FaultEvent) []bool {
 	side := make([]bool, len(f.world.processes))
 	side[e.Node-1] = true

@@ -39,7 +39,7 @@ var faultStop = &faultKind{
 	},
 }
 
-// end ends a node that was told to stop.
+// end terminates a node that is shutting down.
 func (f *faults) end(p *process, boot uint64, e FaultEvent) {
 	f.at(f.world.Now()+e.Delay, func() {
 		switch {
@@ -152,7 +152,7 @@ var faultSlow = &faultKind{
 	},
 }
 
-// checkTimes refuses times that do not end as they begin.
+// checkTimes rejects an even number of times, which would end in the opposite state.
 func (e *FaultEvent) checkTimes(want string) error {
 	if len(e.Times)%2 != 1 {
 		return fmt.Errorf("want an odd number of times: %s", want)
@@ -170,7 +170,7 @@ func (f *faults) restart(p *process, d time.Duration) {
 	})
 }
 
-// flicker crashes a node, starts it after the first of some times, crashes it after the second, and so on.
+// flicker crashes a node, restarts it after times[0], crashes it after times[1], and so on.
 func (f *faults) flicker(p *process, times []time.Duration, happens func()) {
 	if p.alive {
 		happens()

@@ -19,7 +19,7 @@ var faultRedeliver = &faultKind{
 	name: "redeliver", formerly: "echo", about: "the node crashes, and receives old frames again after its restart",
 	fields: []string{"late", "for"}, betweenNodes: true, disconnects: true, ownDraw: true,
 	draw: func(f *faults, e *FaultEvent) {
-		// Soon enough, because the senders give up after an election.
+		// Keep the delays short, because the senders give up after an election.
 		e.Duration, e.Delay = f.random.Duration(0, 100*time.Millisecond), f.random.Duration(5*time.Millisecond, 400*time.Millisecond)
 	},
 	inject: func(f *faults, e FaultEvent) {
@@ -53,7 +53,7 @@ func (f *faultPlan) drawEcho(r engine.Random, profile Profile, nodes int) {
 const (
 	// mostEchoes is how many frames to a node are kept.
 	mostEchoes = 100
-	// echoAge is how old a frame is at most that arrives again.
+	// echoAge is the maximum age of a redelivered frame.
 	echoAge = 500 * time.Millisecond
 )
 
@@ -82,7 +82,7 @@ type echo struct {
 	frame []byte
 }
 
-// newEchoes listens to what the network delivers.
+// newEchoes intercepts the frames that the network delivers.
 func newEchoes(w *World) *echoes {
 	e := &echoes{world: w, deliver: w.network.deliver, latest: make([][]echo, len(w.network.Links))}
 	e.rejections = map[forwardedCall][]byte{}

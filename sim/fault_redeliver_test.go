@@ -8,8 +8,8 @@ import (
 	"sqsd/node"
 )
 
-// What a node got before its crash arrives again after its restart, but not what is older, and not what it sent to itself.
-func TestAnEchoOfFramesBeforeACrash(t *testing.T) {
+// Frames received shortly before a crash are redelivered after the restart. Older frames and frames to the node itself are not.
+func TestRedeliveryReplaysFramesFromBeforeCrash(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.faults.echoes = newEchoes(s.World)
 	victim := s.processes[1]

@@ -36,7 +36,7 @@ var faultRollback = &faultKind{
 	},
 }
 
-// diskCopy is what the stores of a node held at an instant.
+// diskCopy is a point-in-time copy of a node's stores.
 type diskCopy struct {
 	boot       uint64
 	at         time.Duration
@@ -44,10 +44,10 @@ type diskCopy struct {
 	log, state *memdisk.Content
 }
 
-// rollbackNotice is how long no other fault happens after a rollback that may lack nothing.
+// rollbackNotice is how long other faults are suppressed after a rollback that may have lost nothing.
 const rollbackNotice = 3 * time.Second
 
-// rollBack crashes the victim and starts it on an older copy, as soon as others would notice. It gives up after some tries.
+// rollBack crashes the victim and restarts it on an older copy, as soon as its peers could detect that. It gives up after the given tries.
 func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	w, p := f.world, f.victim(e)
 	e.Duration = min(e.Duration, time.Second)
@@ -80,7 +80,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	})
 }
 
-// startTwice restarts the node once more, often before it has met anybody. So it has as many incarnations as before the rollback.
+// startTwice restarts the node once more, often before its first handshake, so that it has as many incarnations as before the rollback.
 func (f *faults) startTwice(p *process, soon time.Duration) {
 	f.at(f.world.Now()+soon+20*time.Millisecond, func() {
 		if p.alive && p.failure == nil {
@@ -90,7 +90,7 @@ func (f *faults) startTwice(p *process, soon time.Duration) {
 	})
 }
 
-// othersKnowBetter says that all others are up and connected, and know what the node has done since the copy.
+// othersKnowBetter reports whether all peers are up and connected, and have seen the node's progress since the copy.
 func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 	w := f.world
 	if !p.isHealthy() || f.wrongClock != nil || !w.network.IsHealthy() {
@@ -118,7 +118,7 @@ func (p *process) isHealthy() bool {
 	return p.open && !p.paused && !p.stopping && p.disk.Failing == nil && p.disk.FullUntil <= p.world.Now()
 }
 
-// allFollow says that in every shard all nodes that run follow one leader.
+// allFollow reports whether, in every shard, all running nodes follow the same leader.
 func (f *faults) allFollow() bool {
 	w := f.world
 	for g := range w.shards() {

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAFlapEndsWhole(t *testing.T) {
+func TestFlappingPartitionEndsHealed(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	const ms = time.Millisecond
 	at := s.Now()
@@ -26,7 +26,7 @@ func TestAFlapEndsWhole(t *testing.T) {
 	}
 }
 
-func TestAFrozenWallClockIsRightAgain(t *testing.T) {
+func TestFrozenWallClockIsCorrected(t *testing.T) {
 	now := 10 * time.Second
 	c := hardwareClock{now: func() time.Duration { return now }}
 	c.freeze()
@@ -40,7 +40,7 @@ func TestAFrozenWallClockIsRightAgain(t *testing.T) {
 	}
 }
 
-func TestASlowNodeAnswersLate(t *testing.T) {
+func TestSlowNodeRespondsLate(t *testing.T) {
 	s := newScenario(t, 1, 1, 1<<20, 4096)
 	took := func() time.Duration {
 		at := s.Now()
@@ -58,7 +58,7 @@ func TestASlowNodeAnswersLate(t *testing.T) {
 	}
 }
 
-func TestAFullDeviceGetsSpaceAgain(t *testing.T) {
+func TestFullDeviceRegainsSpace(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q0")
 	s.faults.inject(FaultEvent{Kind: faultFull, Node: 1, Duration: 2 * time.Second})
 	p := s.processes[0]

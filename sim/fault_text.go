@@ -12,10 +12,10 @@ import (
 	"sqsd/sim/internal/simdisk"
 )
 
-// fastest is how many parts per million a clock can drift.
+// fastest is the maximum clock drift, in parts per million.
 const fastest = 500_000
 
-// settings are the fields of the fault's line behind the victim.
+// settings returns the fields that follow the victim in the fault's line.
 func (e *FaultEvent) settings() []setting {
 	var all []setting
 	for _, name := range e.Kind.fields {
@@ -72,7 +72,7 @@ func (e *FaultEvent) setting(name string) setting {
 	panic("unreachable: no fault has a field " + name)
 }
 
-// IsAdmin reports whether an operator does it on purpose, so that clients must not notice it.
+// IsAdmin reports whether the event is a deliberate operator action, which clients must not notice.
 func (e *FaultEvent) IsAdmin() bool { return e.Kind.admin && len(e.Side) == 0 }
 
 // line is the event's line in a script, without its time.
@@ -86,7 +86,7 @@ func (e *FaultEvent) class() string {
 	return "fault"
 }
 
-// text is the fault without its time.
+// text formats the fault without its time.
 func (e *FaultEvent) text() string {
 	words := []string{e.Kind.word()}
 	if e.Node != 0 {
@@ -101,7 +101,7 @@ func (e *FaultEvent) text() string {
 	return strings.Join(words, " ")
 }
 
-// parseFault reads what text wrote.
+// parseFault is the inverse of text.
 func parseFault(words []string) (e FaultEvent, err error) {
 	if len(words) == 0 {
 		return e, unknownWord("fault", "", faultKinds, (*faultKind).word)
@@ -124,7 +124,7 @@ func parseFault(words []string) (e FaultEvent, err error) {
 	return e, parseSettings(e.settings(), words)
 }
 
-// checkFaults refuses what cannot go wrong in a plan.
+// checkFaults rejects faults that are invalid in the plan.
 func checkFaults(events []FaultEvent, p *Plan) error {
 	for i := range events {
 		e := &events[i]
@@ -135,7 +135,7 @@ func checkFaults(events []FaultEvent, p *Plan) error {
 	return nil
 }
 
-// check refuses what cannot happen to the cluster.
+// check rejects a fault that is invalid for the cluster.
 func (e *FaultEvent) check(p *Plan) error {
 	for _, id := range append([]node.NodeID{e.Node, e.Peer}, e.Side...) {
 		if most := p.cluster.nodes + p.cluster.spares; int(id) > most {

@@ -20,30 +20,30 @@ type trigger int
 
 const (
 	atOnce         trigger = iota
-	onRead                 // a read has reached the leader, and all nodes hear each other
+	onRead                 // a read has reached the leader, and all nodes are connected
 	onSnapshot             // a leader begins to send a snapshot
-	onMemberChange         // the operator begins a change of the members
+	onMemberChange         // the operator begins a membership change
 	onCopy                 // a split begins to copy a queue
 	onCutover              // the new shard has all of a queue, but its parent has not deleted it yet
 	triggerKinds
 )
 
-// readTimeout is how long other faults are left out at most, so that the moment for the first suspended leader can come.
+// readTimeout bounds how long other faults are suppressed while the first leader suspension waits for its trigger.
 const readTimeout = 5 * time.Second
 
-// triggers are the faults that wait, and what they have found so far.
+// triggers holds the state of the faults that wait for a trigger.
 type triggers struct {
 	random         engine.Random
 	waiting        [triggerKinds]bool
-	hadExclusive   bool          // other faults have been left out once
-	exclusiveUntil time.Duration // until when no other fault happens
-	// suspendedLeader led when it was suspended, so that what it knows may be old.
+	hadExclusive   bool          // other faults have been suppressed once
+	exclusiveUntil time.Duration // other faults are suppressed until then
+	// suspendedLeader was a leader when it was suspended, so its state may be stale.
 	suspendedLeader *process
 	// snapshotReceiver is about to write a snapshot of snapshotShard to a slow disk.
 	snapshotReceiver *process
 	snapshotShard    int
 	memberChange     disturbedChange
-	nextDisturbance  time.Duration // of a change that the controller requests
+	nextDisturbance  time.Duration // the earliest time to disturb a change that the controller requests
 }
 
 func (f *faults) subscribeTriggers(on *events) {
@@ -71,8 +71,7 @@ func (f *faults) triggerOf(k *faultKind) trigger {
 	return atOnce
 }
 
-// injectOrDefer injects a fault, or lets it wait for its trigger. It leaves the fault out while another one has to be the only
-// one.
+// injectOrDefer injects a fault or defers it until its trigger. It drops the fault while other faults are suppressed.
 func (f *faults) injectOrDefer(e FaultEvent) {
 	switch m := f.triggerOf(e.Kind); {
 	case f.world.Now() < f.exclusiveUntil:
@@ -94,7 +93,7 @@ func (f *faults) injectOrDefer(e FaultEvent) {
 	}
 }
 
-// fires says whether a fault has waited for this moment. It waits no longer then.
+// fires reports whether a fault was waiting for the trigger, and clears the wait.
 func (f *faults) fires(m trigger) bool {
 	waited := f.waiting[m] && !f.stopped
 	f.waiting[m] = false
@@ -105,15 +104,15 @@ func (f *faults) injectAfter(d time.Duration, e FaultEvent) {
 	f.at(f.world.Now()+max(d, time.Microsecond), func() { f.inject(e) })
 }
 
-// drawTimeouts draws a time between two numbers of election timeouts.
+// drawTimeouts draws a duration between lo and hi election timeouts.
 func (f *faults) drawTimeouts(lo, hi int) time.Duration {
 	c := &f.world.plan.cluster
 	timeout := time.Duration(c.electionTicks) * c.tick
 	return f.triggers.random.Duration(time.Duration(lo)*timeout, time.Duration(hi)*timeout)
 }
 
-// seeCall sees every call that reaches a node. A leader that has to confirm a read may be suspended: the answers of the others
-// still reach it, and nothing that comes later.
+// seeCall observes every call that reaches a node. It may suspend a leader that has to confirm a read: the followers' responses still reach
+// that leader, but no later frame does.
 func (f *faults) seeCall(r event.Request) {
 	w := f.world
 	switch r.Op.Request.(type) {
@@ -130,7 +129,7 @@ func (f *faults) seeCall(r event.Request) {
 	f.exclusiveUntil, f.suspendedLeader = w.Now()+e.Duration, w.machine(r.Machine)
 }
 
-// isWhole says that all nodes are up and hear each other.
+// isWhole reports whether all nodes are up and connected.
 func (f *faults) isWhole() bool {
 	w := f.world
 	for _, p := range w.cluster() {
@@ -143,7 +142,7 @@ func (f *faults) isWhole() bool {
 	return true
 }
 
-// outdated is a leader that was suspended and does not know its successor; nil if there is none.
+// outdated returns a suspended leader that is unaware of its successor, or nil.
 func (f *faults) outdated() *process {
 	p := f.suspendedLeader
 	if p == nil || !p.alive || !p.paused || slices.Contains(f.world.seen.Leaders.Latest[:], p.id) {
@@ -152,8 +151,8 @@ func (f *faults) outdated() *process {
 	return p
 }
 
-// seeSnapshotSent sees that a leader begins to send a snapshot, probably to the node that is furthest behind. The disk of that
-// one may become slow.
+// seeSnapshotSent is called when a leader begins to send a snapshot. It may slow the disk of the likely receiver, the node that is furthest
+// behind.
 func (f *faults) seeSnapshotSent(leader *process, shard int) {
 	var to *process
 	var has uint64
@@ -195,7 +194,7 @@ func (f *faults) seeMarkerWrite(p *process) {
 	}
 }
 
-// mostDozeTicks is for how long a node may pause while the others still trust its clock.
+// mostDozeTicks is the longest pause after which peers still trust a node's clock.
 const mostDozeTicks = 20
 
 var faultShortPause = &faultKind{
@@ -210,7 +209,7 @@ var faultShortPause = &faultKind{
 	inject: func(f *faults, e FaultEvent) { f.pause(e) },
 }
 
-// pauseLeader lets a leader pause while the clock of another node is wrong.
+// pauseLeader pauses a leader while another node's clock is wrong.
 func (f *faults) pauseLeader(lasts time.Duration) {
 	w, r := f.world, f.triggers.random
 	leader := w.anyLeader(r)

@@ -8,10 +8,10 @@ import (
 	"sqsd/wire"
 )
 
-// leader is the node that was last seen to begin to lead shard 0.
+// leader returns the latest observed leader of shard 0.
 func (s *scenario) leader() *process { return s.processes[s.seen.Leaders.Latest[0]-1] }
 
-func TestALeaderIsSuspendedWithAReadToConfirm(t *testing.T) {
+func TestLeaderIsSuspendedWhileConfirmingRead(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.Until(s.Now()+5*time.Second, nil)
 	old := s.leader()
@@ -43,7 +43,7 @@ func TestALeaderIsSuspendedWithAReadToConfirm(t *testing.T) {
 	}
 }
 
-func TestTheSenderOfASnapshotHandsOverWhileItIsWritten(t *testing.T) {
+func TestSnapshotSenderTransfersLeadershipDuringWrite(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.Until(s.Now()+5*time.Second, nil)

@@ -35,7 +35,7 @@ var healthWorkload = workload{
 	probes: rarities{probeHealthy: common, probeUnhealthy: common, probeSafe: common, probeUnsafe: common},
 }
 
-// At these probes the simulator has required a certain verdict.
+// These probes record which verdict the simulator has required.
 const (
 	probeHealthy   node.Probe = "verdict: must be healthy"
 	probeUnhealthy node.Probe = "verdict: must not be healthy"
@@ -82,7 +82,7 @@ func (v *verdicts) surveyWithin(d time.Duration) {
 	}
 }
 
-// finish waits until a node reports no problem but those that only an operator can end.
+// finish waits until a node reports only problems that need an operator.
 func (v *verdicts) finish() {
 	w := v.world
 	if w.plan.surveys == 0 {
@@ -118,7 +118,7 @@ func (v *verdicts) awaitSurveyAt(at *process) string {
 	return wrong
 }
 
-// survey checks the verdicts of a node. If that responds, then gets a problem that the simulator cannot account for, or nil.
+// survey checks the verdicts of a node. If the node responds, it calls then with a problem that the simulator cannot account for, or nil.
 func (v *verdicts) survey(at *process, then func(unfounded *health.Problem)) {
 	w := v.world
 	w.operator.runAt(at, "doctor", commandTimeout, func(ctx context.Context, at *process) error {
@@ -231,7 +231,7 @@ const (
 // healthHistory follows the committed state of the groups.
 type healthHistory struct {
 	world       *World
-	changedAt   time.Duration // of the latest change of a membership, a format or the registry
+	changedAt   time.Duration // the time of the latest change to a membership, a format or the registry
 	signalledAt map[*process]time.Duration
 	groups      [groupIDs]struct {
 		format       node.Format
@@ -274,7 +274,7 @@ type healthFacts struct {
 	*healthHistory
 	from          time.Duration
 	committed     [groupIDs]uint64 // when the survey began
-	lasting, ever []defect         // at all samples, and at any
+	lasting, ever []defect         // the defects present in every sample, and in any
 	stopped       bool
 }
 
@@ -371,10 +371,10 @@ func (f *healthFacts) voterDefect(id node.NodeID, group int) (health.Kind, strin
 	return "", ""
 }
 
-// cutNoticed is how long two running nodes may take a blocked link for a connection.
+// cutNoticed is how long two running nodes may take to detect a blocked link.
 const cutNoticed = beatTimeout + 2*beatEvery
 
-// reached returns how many of some nodes a node may have believed to reach during the survey, itself included.
+// reached returns how many of ids a node may have considered reachable during the survey, including itself.
 func (f *healthFacts) reached(from node.NodeID, ids []node.NodeID) (n int) {
 	w := f.world
 	isCut := func(p, q *process) bool {
@@ -389,7 +389,7 @@ func (f *healthFacts) reached(from node.NodeID, ids []node.NodeID) (n int) {
 	return n
 }
 
-// mostConnected returns the most votes that one of some voters could get from them.
+// mostConnected returns the most votes that any of the voters could get from that set.
 func (f *healthFacts) mostConnected(voters []node.NodeID) (most int) {
 	for _, id := range voters {
 		most = max(most, f.reached(id, voters))

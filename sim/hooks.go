@@ -15,9 +15,8 @@ import (
 	"sqsd/wire"
 )
 
-// Hooks force legal but rare branches (package hook), hold tasks (hooks_hold.go) and fail their calls. A run
-// enables a random subset until its faults end. A forced branch is not a fault and excuses nothing, so those that cost time are
-// rate-limited.
+// Hooks force legal but rare branches (package hook), hold tasks (hooks_hold.go) and fail their calls. A run enables a random subset until
+// its faults end. A forced branch is not a fault and excuses nothing, so those that cost time are rate-limited.
 
 var hookWorkload = workload{
 	stream: "hooks", draw: (*Plan).drawHooks, probes: hookProbes(),
@@ -44,7 +43,7 @@ const (
 	costsTicks
 )
 
-// pipelineHooks are mostly enabled together, because a full pipeline behind a skipped entry needs several of them.
+// pipelineHooks are usually enabled together, because a full pipeline behind a skipped entry needs several of them.
 var pipelineHooks = []hookKind{
 	{point: hook.SkipEntry, most: 1, cost: costsRoundTrip},
 	{point: hook.ShortEntry, most: 3, cost: costsRoundTrip},
@@ -160,13 +159,13 @@ type hooks struct {
 	world   *World
 	enabled map[hook.Point]*hookState
 	latest  map[event.Replica]firing
-	failed  map[site]bool // by failCall
+	failed  map[site]bool // the sites that failCall has failed
 	holds
 }
 
 type hookState struct {
 	enabledHook
-	random engine.Random // its own, so that shrinking can remove other hooks
+	random engine.Random // a separate stream, so that shrinking can remove other hooks
 	recent map[node.ShardID][]time.Duration
 }
 
@@ -248,7 +247,7 @@ func (h *hooks) report(r event.Replica, text string) {
 }
 
 // Fault model of failed calls: any call that a background task or an admin command makes to a shard or a node may fail, before or after it
-// has taken effect. Most callers retry until their timeout, so that may pass too. Random faults mostly fail the first call of a sequence;
+// has taken effect. Most callers retry until their timeout, so that may pass too. Random faults usually fail the first call of a sequence;
 // this hook fails each call site at most once in a run, so that the retries of a command reach its later steps.
 //
 // A failed call is a fault of its node's control plane, which excuses no request.
@@ -257,7 +256,7 @@ const failCall = "fail-call"
 
 var errFailedCall = wire.Errorf(wire.ServiceUnavailable, "The service is not available: hook %s.", failCall)
 
-// callFailure says how a call fails.
+// callFailure describes how a call fails.
 type callFailure struct{ executes, timesOut bool }
 
 // failureOfCall decides whether the call that the running task is about to make fails.

@@ -56,8 +56,8 @@ func taskHold(pkg hook.Point, rarity int, awaits ...*conflict) hookKind {
 // conflict is a kind of operation that invalidates what a task has read.
 type conflict struct {
 	name       string
-	rarity     int                                       // of a hold that meets it
-	activities []Activity                                // lead to it
+	rarity     int                                       // the rarity of a hold that meets it
+	activities []Activity                                // the activities that lead to it
 	request    func(c *client, name string) wire.Request // causes it in a queue or topic; may be nil
 }
 
@@ -98,14 +98,14 @@ type holds struct {
 	heldOps    map[*operation]bool
 	sites      map[callStack]site
 	timesHeld  map[site]int
-	nextHold   time.Duration // of a task that serves no request
-	provoking  engine.Random // a run of a script does not draw from it
-	activities int           // that holds have started
+	nextHold   time.Duration // the earliest time to hold a task that serves no request
+	provoking  engine.Random // a scripted run does not draw from it
+	activities int           // how many activities holds have started
 }
 
 type hold struct {
 	awaits  *conflict // nil once it has completed
-	name    string    // of the queue or topic; "" for any
+	name    string    // the queue or topic; "" for any
 	release func()
 }
 

@@ -25,14 +25,14 @@ var keyWorkload = workload{
 	probes: rarities{probeKeyDenied: common, probeKeyDeniedLater: common, probeGroupRevoked: {Default: 50, Placement: 10}},
 }
 
-// keyRotation replaces a key again and again. It calls nodes with new and old ones, and so do clients now and then. The document of
-// users says which key is valid: key 7 is that in version 7 only. A revoked key must have no effect in a shard any more, also if the
-// call has waited since before, and a valid one must never be refused.
+// keyRotation repeatedly rotates an access key. It calls nodes with new and old keys, as clients sometimes do. The user database determines
+// the valid key: key 7 is valid in version 7 only. A revoked key must have no effect in a shard, even if the call was already waiting
+// before the revocation, and a valid key must never be denied.
 type keyRotation struct {
 	world   *World
 	random  engine.Random
-	latest  uint64           // version that was put last
-	valid   uint64           // version that all shards have
+	latest  uint64           // the latest version written
+	valid   uint64           // the version that all shards have
 	applied []keyPut         // by shard: the latest one in the canonical log
 	revoked *promise[uint64] // for the valid version
 	serves  [groupIDs]bool   // clients' requests may reach the shard
@@ -48,14 +48,14 @@ type keyPut struct {
 
 const keyPrefix = "key-"
 
-// keyOf is the number of the key that signed a request; 0 if it is none of these.
+// keyOf returns the number of the rotating key that signed a request, or 0 for any other key.
 func keyOf(req wire.Request) uint64 {
 	text, _ := strings.CutPrefix(req.By().Identity, keyPrefix)
 	number, _ := strconv.ParseUint(text, 10, 64)
 	return number
 }
 
-// checkKey is given to the node as Config.Authorize.
+// checkKey implements the node's Config.Authorize.
 func (p *process) checkKey(req wire.Request, _ string) *wire.Error {
 	if key := keyOf(req); key != 0 && key != p.users.Latest().Version {
 		return wire.InvalidToken()
@@ -233,7 +233,7 @@ func (l *keyRotation) later(mean time.Duration, then func()) {
 	})
 }
 
-// ask calls a shard through some node.
+// ask calls a shard through a random node.
 func (l *keyRotation) ask(shard int, req wire.Request, answered func(*process, node.Result)) {
 	p := oneOf(l.random, l.world.cluster()...)
 	p.submitTo(shard, req, func(r node.Result) { answered(p, r) })
@@ -246,10 +246,10 @@ func (p *process) submitTo(shard int, req wire.Request, done func(node.Result)) 
 	}
 }
 
-// signed is how many percent of clients' calls are signed with one of the latest keys.
+// signed is the percentage of client calls that are signed with one of the latest keys.
 const signed = 20
 
-// signer is the key that a client's call is signed with; empty if it is the client's own.
+// signer returns the key that signs a client's call, or "" for the client's own key.
 func (l *keyRotation) signer(operation int) string {
 	r := engine.NewNumberedRandom(l.world.plan.environment(), "signer", operation)
 	if l.latest == 0 || l.world.clients.stopped || !r.Chance(signed) {
@@ -262,7 +262,7 @@ func (l *keyRotation) oneOfLatest(r engine.Random) string {
 	return keyPrefix + strconv.FormatUint(l.latest-min(l.latest-1, uint64(r.Between(0, 2))), 10)
 }
 
-// isBarred says that a call was refused because of its key.
+// isBarred reports whether a call was denied because of its key.
 func isBarred(r node.Result) bool { return r.Err != nil && r.Err.Code == wire.UnrecognizedClient }
 
 // checkResponse checks that a request was served or denied correctly. valid is the access key that all shards accepted when the
@@ -272,7 +272,7 @@ func (l *keyRotation) checkResponse(p *process, req wire.Request, valid uint64, 
 	switch {
 	case key == 0:
 	case r.Err == nil && key < valid && r.At.Read && wire.IsSend(req):
-		// An earlier attempt may have had its effect before. If this one has had any, checkApplied sees it.
+		// An earlier attempt may have taken effect before the revocation. checkApplied detects any effect of this one.
 	case r.Err == nil && key < valid:
 		engine.Violate(model.Linearizable, req.Resource().Key(),
 			"node %d served %s with access key %d, which was revoked before the request arrived", p.id, req.Action(), key)

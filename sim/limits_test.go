@@ -10,7 +10,7 @@ import (
 )
 
 // Shard 1 was added by a complete split, and shard 2 by one that has just begun.
-func TestWhichListingsMustWaitForAnImport(t *testing.T) {
+func TestListingsWaitForImportOfRequiredShards(t *testing.T) {
 	for req, needed := range map[wire.Request]node.ShardID{
 		&wire.ListTopicsRequest{}: 1, &wire.ListSubscriptionsRequest{}: 1, &wire.ListQueuesRequest{}: 2,
 	} {

@@ -41,7 +41,7 @@ type loadPlan struct {
 	light []string // a queue in the same shard, with one small request at a time
 
 	topic                string        // half of the producers publish to it; "" if there is none
-	subscribers          int           // of the topic, besides the queue of the burst
+	subscribers          int           // the topic's subscribers, besides the queue of the burst
 	from                 time.Duration // when the producers start
 	backlog              bool          // the consumers start once the producers have finished, and not with them
 	ramp                 time.Duration // the mean delay of a consumer's start
@@ -75,13 +75,13 @@ func (p *Plan) addLoad(r engine.Random) {
 		producers: burstSends, consumers: 40, large: 100, entry: entry,
 	}
 	switch r.IntN(5) {
-	case 0: // the links
+	case 0: // saturate the links
 		l.entry = oneOf(r, 0, entry)
 		p.scaleDown(256<<20, 1)
-	case 1: // the response memory of one node
+	case 1: // saturate one node's response memory
 		l.slowReaders, l.ramp = 100, 500*time.Millisecond
 		p.scaleDown(32<<20, 0)
-	case 2: // its request memory
+	case 2: // saturate its request memory
 		l.slowSenders = 30
 		p.scaleDown(oneOf(r, 64<<20, 256<<20), 0)
 	default:
@@ -185,7 +185,7 @@ func startBurst(w *World, all []*client) {
 
 // startConsumers waits for the backlog, but not for the last slow producers or beyond the chaos phase.
 func (b *burst) startConsumers(consumers []*client) {
-	const receives = 2 // of each consumer
+	const receives = 2 // per consumer
 	if w := b.world; b.backlog && b.active > b.consumers+b.producers/10 && w.Now() < w.plan.Chaos-time.Second {
 		consumers[0].wait(100*time.Millisecond, func() { b.startConsumers(consumers) })
 		return

@@ -63,7 +63,7 @@ func (a *availability) checkMemory() {
 		p := b.op.node
 		allowance := 0
 		if p.ledAt > w.Now()-w.plan.cluster.callTimeout {
-			allowance = 2 * largestResponse // by which a leader's window for a peer may exceed its size
+			allowance = 2 * largestResponse // how far a leader's window for a peer may exceed its size
 		}
 		total := p.transport.owedBytes(allowance)
 		for _, op := range w.clients.inFlight[p.id-1] {

@@ -10,7 +10,7 @@ import (
 )
 
 // Load enters at n2 for shard 0, which n1 leads. Its dead-letter queue is in shard 4.
-func TestWhichRequestsLoadExcuses(t *testing.T) {
+func TestLoadExcusesOnlyCompetingRequests(t *testing.T) {
 	voters := [][]node.NodeID{{1, 2, 3}, {3, 4, 5}, {1, 4, 5}, {4, 5, 1}, {2, 3, 4}} // the leader first
 	queues := inShards(len(voters), "")
 	for _, c := range []struct {

@@ -107,10 +107,10 @@ var faultRejoin = &faultKind{
 	inject: func(f *faults, e FaultEvent) { f.world.operator.add(memberTask{back: e.Node, fault: &e}) },
 }
 
-// memberFaults are in runs with spare nodes.
+// memberFaults are enabled in runs with spare nodes.
 var memberFaults = []*faultKind{faultJoin, faultRemove, faultReplace, faultRejoin, faultDiverge}
 
-// drawMembers decides whether the members change in the run. They do not if nodes may lose data, see fault_data_loss.go.
+// drawMembers decides whether the membership changes during the run. It does not if nodes may lose data: see fault_data_loss.go.
 func (p *Plan) drawMembers(r engine.Random) {
 	if p.faultFree || p.Profile == Placement || r.Chance(50) {
 		return
@@ -130,7 +130,7 @@ func (p *Plan) drawMembers(r engine.Random) {
 	}
 }
 
-// drawPlacement lets each shard live on three nodes of up to seven.
+// drawPlacement gives each shard three replicas in a cluster of up to seven nodes.
 func (p *Plan) drawPlacement(r engine.Random) {
 	p.cluster.spares, p.cluster.placement = r.Between(6, 7)-p.cluster.nodes, placementPlan{
 		replicas: 3, zones: oneOf(r, 0, 2, 3), replaceAfter: oneOf(r, 500*time.Millisecond, 3*time.Second, 10*time.Second),
@@ -227,8 +227,8 @@ func (f *faults) requestLate(shard node.ShardID, change node.MemberChange) {
 	})
 }
 
-// A removal that a leader has accepted cannot be called back. Once it is committed, the voters that stay must do without the
-// removed one. So a majority of them must be alive at that moment, as far as the leader can know.
+// A removal that a leader has accepted cannot be revoked. Once it is committed, the remaining voters must work without the removed one, so
+// a majority of them must be alive at that moment, as far as the leader can know.
 
 func checkRemovals(w *World) {
 	w.on.ChangeAccepted.Subscribe(func(e event.Change) {
@@ -245,7 +245,7 @@ func checkRemovals(w *World) {
 	})
 }
 
-// checkRemoval checks that the shard can do without a voter that its leader is about to remove.
+// checkRemoval checks that the shard keeps a quorum without the voter that its leader is about to remove.
 func checkRemoval(w *World, leader *process, s *node.Status, id node.NodeID) {
 	var stay, alive []node.NodeID
 	for _, v := range s.Members.Voters {

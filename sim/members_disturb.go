@@ -37,7 +37,7 @@ func (f *faults) subscribeMemberChanges(on *events) {
 	on.ReplicaRemoved.Subscribe(func(r event.Replica) { f.removalKnown(w.machine(r.Machine)) })
 }
 
-// disturbance is how a change of the members is disturbed.
+// disturbance is a way to disturb a membership change.
 type disturbance int
 
 const (
@@ -49,15 +49,15 @@ const (
 	disturbances
 )
 
-// disturbedChange is the change under way.
+// disturbedChange is the membership change in progress.
 type disturbedChange struct {
 	how      disturbance
 	removed  node.NodeID // 0 if only a lost node is removed
-	isolated node.NodeID // will meet the removed node before it meets others; 0 if nobody will
+	isolated node.NodeID // the member that will meet the removed node before any other, or 0
 	members  []*process
 }
 
-// changeBegins is called when the operator begins a change of the nodes.
+// changeBegins is called when the operator begins a membership change.
 func (f *faults) changeBegins(t memberTask, staying []*process) {
 	if f.memberChange = (disturbedChange{}); f.fires(onMemberChange) {
 		f.disturb(cmp.Or(t.remove, t.back), t.lost, staying)
@@ -106,7 +106,7 @@ func (f *faults) disturb(removed, lost node.NodeID, members []*process) {
 	}
 }
 
-// takeDown lets nodes be down, or hear nobody, for long.
+// takeDown crashes nodes, or drops their incoming frames, for a long time.
 func (f *faults) takeDown(nodes []node.NodeID) {
 	for _, id := range nodes {
 		f.injectAfter(0, FaultEvent{Kind: oneOf(f.triggers.random, faultCrash, faultDeaf), Node: id, Duration: f.drawTimeouts(4, 16)})
@@ -131,7 +131,7 @@ func (f *faults) changeAccepted(leader *process) {
 	switch f.memberChange.how {
 	case leaderDown:
 		if f.world.plan.cluster.placement.replicas > 0 && f.triggers.random.Chance(30) {
-			if spare := f.world.operator.spare(); spare != 0 { // the others must know enough
+			if spare := f.world.operator.spare(); spare != 0 { // the leader's replacement needs a spare
 				f.injectAfter(f.triggers.random.Duration(0, 20*time.Millisecond), FaultEvent{Kind: faultReplace, Node: leader.id, Peer: spare})
 				f.memberChange.how = undisturbed
 				return
@@ -145,7 +145,7 @@ func (f *faults) changeAccepted(leader *process) {
 	}
 }
 
-// changeConfirmed is called when a node answers that a node is removed.
+// changeConfirmed is called when a node confirms a removal.
 func (f *faults) changeConfirmed(p *process) {
 	if f.memberChange.how == leaderDown {
 		f.injectAfter(0, FaultEvent{Kind: faultCrash, Node: p.id, Duration: f.triggers.random.Spread(100 * time.Millisecond)})

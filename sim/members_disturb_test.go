@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A node is removed, and what was drawn to happen then does.
-func TestWhatHappensWhenANodeKnowsThatItWasRemoved(t *testing.T) {
+// The drawn disturbance happens when the removed node learns of its removal.
+func TestDisturbanceFiresWhenNodeLearnsOfRemoval(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		way  disturbance
@@ -15,7 +15,7 @@ func TestWhatHappensWhenANodeKnowsThatItWasRemoved(t *testing.T) {
 		{"the members crash", membersCrash, func(s *scenario) bool {
 			return !s.processes[0].alive && !s.processes[1].alive && !s.processes[3].alive && s.processes[2].alive
 		}},
-		{"a member hears it alone", memberIsolated, func(s *scenario) bool {
+		{"an isolated member reaches only the removed node", memberIsolated, func(s *scenario) bool {
 			links := s.network.Links
 			return links[1][0].Blocked && links[0][1].Blocked && !links[1][2].Blocked && !links[2][1].Blocked
 		}},
@@ -39,7 +39,7 @@ func TestWhatHappensWhenANodeKnowsThatItWasRemoved(t *testing.T) {
 	}
 }
 
-func TestARemovalHasToWaitForNodesThatAreDown(t *testing.T) {
+func TestRemovalWaitsForDownNodes(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.plan.cluster.fewest = 2
 	s.leaderAndOthers()

@@ -26,7 +26,7 @@ func checkVoters(w *World) {
 	})
 }
 
-// checkZonesKept checks that a rebalance never gives up a zone. Only a node that leaves or fails may cost one.
+// checkZonesKept checks that a rebalance never loses a zone. Only a node that leaves or fails may cost one.
 func checkZonesKept(w *World, e event.Members) {
 	if w.plan.cluster.placement.zones == 0 || len(e.After.Voters) >= len(e.Before.Voters) {
 		return
@@ -73,10 +73,10 @@ func (l lostVoter) hasCause() bool {
 // staleDecision is how long after its reason has ended a decision of the controller may take effect.
 const staleDecision = calmTime + lateRequest
 
-// leavers records the nodes that have a reason to give up their replicas. A state in the node registry alone is none.
+// leavers records the nodes that have a reason to lose their replicas. A state in the node registry alone is not a reason.
 type leavers struct {
 	world *World
-	asked map[node.NodeID]bool          // to be emptied or removed
+	asked map[node.NodeID]bool          // nodes asked to be emptied or removed
 	until map[node.NodeID]time.Duration // when the node became active again, or engine.Forever
 
 	outgrown []node.NodeID // see noteMarker
@@ -121,7 +121,7 @@ func (l *leavers) mayLeave(id node.NodeID) bool {
 // restartTime is how long the controller waits for the only replica in a zone, unless --replace-after is shorter.
 const restartTime = 15 * time.Second
 
-// mayHaveFailed reports whether a controller can have taken a machine for failed, rather than for restarting.
+// mayHaveFailed reports whether a controller may have considered a machine failed rather than restarting.
 func mayHaveFailed(p *process) bool {
 	w := p.world
 	grace := min(restartTime, p.daemonConfig().ReplaceAfter) - 2*beatEvery // downtime counts from the last heartbeat to the next handshake
@@ -142,7 +142,7 @@ func checkVoterChange(w *World, e event.Members) {
 			engine.Violate(model.Live, "", "node %d became a voter of %v after the operator was told that it is removed", id, model.Shard(e.Shard))
 		}
 	}
-	// With a replication factor the new replica comes first. Only a replica that is gone anyway may be dropped before.
+	// With a replication factor, the new replica is added first. Only a replica that is already lost may be dropped earlier.
 	replicas := w.plan.cluster.placement.replicas
 	if len(e.After.Voters) < min(replicas, len(e.Before.Voters)) && e.Format >= codec.FormatRegistry {
 		for _, id := range e.Before.Voters {
@@ -153,7 +153,7 @@ func checkVoterChange(w *World, e event.Members) {
 	}
 }
 
-// misplacement returns what is wrong with the placement of a cluster at rest, or "".
+// misplacement describes a placement error in a cluster at rest, or returns "".
 func misplacement(w *World) string {
 	nodes := w.cluster()
 	if w.plan.needsControlGroup(len(nodes)) && !w.seen.Registry.HasControlGroup() {
@@ -198,7 +198,7 @@ func imbalance(w *World) string {
 	return ""
 }
 
-// Zone is the failure domain of a machine; empty in runs without zones.
+// Zone returns a machine's failure domain, or "" in runs without zones.
 func (p *Plan) Zone(machine node.NodeID) string {
 	if zones := p.cluster.placement.zones; zones > 0 {
 		return string(rune('a' + int(machine)%zones))

@@ -11,7 +11,7 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-func TestNobodyIsRemovedWhomADeafNodeWouldHaveToReplace(t *testing.T) {
+func TestRemovalIsRejectedIfQuorumNeedsDeafNode(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
 	s.network.partition(func(_, to int) bool { return to == int(others[1].id)-1 })
@@ -21,7 +21,7 @@ func TestNobodyIsRemovedWhomADeafNodeWouldHaveToReplace(t *testing.T) {
 	}
 }
 
-func TestARemovalIsCheckedAgainstTheNodesTheLeaderCanHaveHeard(t *testing.T) {
+func TestRemovalCheckUsesLeadersLastContact(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		goes func(s *scenario, p *process)
@@ -49,7 +49,7 @@ func TestARemovalIsCheckedAgainstTheNodesTheLeaderCanHaveHeard(t *testing.T) {
 	}
 }
 
-func TestALostNodeGoesFirstWhereItIsMissed(t *testing.T) {
+func TestLostNodeIsRemovedFirstIfQuorumNeedsIt(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.plan.cluster.fewest = 1
 	s.leaderAndOthers()

@@ -124,7 +124,7 @@ func (n *network) heal(machines func(i int) bool) {
 	n.world.causes.update()
 }
 
-// lastContact is when two nodes could last hear each other.
+// lastContact returns when two nodes could last communicate.
 func (n *network) lastContact(p, q *process) time.Duration {
 	last := n.world.Now()
 	if !q.isRunning() {

@@ -37,7 +37,7 @@ type transport struct {
 	process  *process
 	table    *peers.Table
 	cluster  cluster.ID             // as of the latest call of follow
-	outgoing []*connection          // by rising ID
+	outgoing []*connection          // in ascending ID order
 	accepted map[bootOf]node.NodeID // the IDs of the boots that may send frames
 }
 
@@ -152,7 +152,7 @@ func (t *transport) beat() {
 	p.after(beatEvery, t.beat)
 }
 
-// broken closes the connections to a process that has ended, and reports whether there was one.
+// broken closes the connections to a process that has exited, and returns its node ID, or 0 if there was no connection.
 func (t *transport) broken(peer *process) (id node.NodeID) {
 	for _, c := range t.outgoing {
 		if c.peer == peer {
@@ -273,7 +273,7 @@ func (p *process) checkRejection(peer *process, h peers.Hello, err error) {
 	}
 }
 
-// accepts returns the ID under which the node takes frames from a boot of a machine, or 0.
+// accepts returns the ID under which the node accepts frames from a boot of a machine, or 0.
 func (p *process) accepts(from node.NodeID, boot uint64) node.NodeID {
 	switch {
 	case !p.open || !p.reachable():
@@ -286,7 +286,7 @@ func (p *process) accepts(from node.NodeID, boot uint64) node.NodeID {
 	return p.transport.accepted[bootOf{from, boot}]
 }
 
-// deliver takes a frame from a boot of a machine.
+// deliver handles a frame from a boot of a machine.
 func (p *process) deliver(machine node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
 	from := p.accepts(machine, boot)
 	if from == 0 || shard != membership.FrameShard && p.member(int(shard)) == nil {
@@ -302,6 +302,6 @@ func (p *process) deliver(machine node.NodeID, boot uint64, shard node.ShardID, 
 		p.event(int(shard), func() { p.member(int(shard)).replica.Deliver(from, frame) })
 		return
 	}
-	p.member(int(shard)).replica.Deliver(from, frame) // most events of a run, so they do without a closure
+	p.member(int(shard)).replica.Deliver(from, frame) // the most frequent event, so it avoids a closure
 	p.afterEvent(int(shard))
 }

@@ -13,9 +13,9 @@ import (
 	"sqsd/node/task"
 )
 
-// Fault model of streams: join requests, scatter-gather queries and backups use connections of their own, which are reliable as TCP is.
-// Bytes arrive in order, after the link's latency, and wait while the link is blocked in either direction. When a process ends, the other
-// side's read fails. The bytes are not part of the trace, because gob numbers types differently in each process.
+// Fault model of streams: join requests, scatter-gather queries and backups use separate connections, which are reliable like TCP. Bytes
+// arrive in order, after the link's latency, and wait while the link is blocked in either direction. When a process ends, the other side's
+// read fails. The bytes are not part of the trace, because gob numbers types differently in each process.
 
 var (
 	errRefused = errors.New("connection refused")
@@ -25,14 +25,14 @@ var (
 const (
 	// retransmitEvery is how often bytes that wait for a blocked link are sent again.
 	retransmitEvery = 100 * time.Millisecond
-	// askTimeout is that of the server's transport.
+	// askTimeout matches the timeout of the server's transport.
 	askTimeout = 15 * time.Second
 )
 
 // pipe is one direction of a stream.
 type pipe struct {
 	from, to *process
-	boot     uint64          // of the reader
+	boot     uint64          // the reader's boot
 	ctx      context.Context // ends its reads
 	sent     []segment
 	arrived  *task.Mailbox[segment] // nil until the connection is accepted
@@ -41,7 +41,7 @@ type pipe struct {
 	opened   func() // is called when the first segment arrives; it may be nil
 }
 
-// segment is some bytes, or the error that follows them all.
+// segment is a chunk of bytes, or the error that ends the stream.
 type segment struct {
 	bytes []byte
 	err   error
@@ -62,7 +62,7 @@ func (s *pipe) Flush() error {
 	return err
 }
 
-// Close ends the bytes.
+// Close sends EOF.
 func (s *pipe) Close() error {
 	s.send(segment{err: io.EOF})
 	return nil
@@ -154,7 +154,7 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 		up.ctx, stopServing = peer.tasks.WithCancel(context.Background())
 		up.boot, up.arrived = peer.boot, task.NewMailbox[segment](&peer.tasks)
 		peer.tasks.begin(func() {
-			err := errReset // if the process ends
+			err := errReset // the result if the process exits
 			defer func() { down.send(segment{err: cmp.Or(err, io.EOF)}) }()
 			err = serve(up.ctx, peer, up, down)
 		})
@@ -214,7 +214,7 @@ func (t *transport) gather(ctx context.Context, id node.NodeID, path string, bod
 }
 
 // Fault model of probes: a hello and its reply travel like the bytes of a stream. A machine without a process refuses the connection. A
-// node that is paused, cut off or still opening its disk is silent, and the probe times out.
+// node that is paused, partitioned or still opening its disk is silent, and the probe times out.
 
 // probeTimeout is the handshake timeout of the server's transport.
 const probeTimeout = 5 * time.Second

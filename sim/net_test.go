@@ -33,7 +33,7 @@ func TestPartitionsAreDirectedAndDropFramesInFlight(t *testing.T) {
 	}
 }
 
-func TestANodeReachesItselfInAnyPartition(t *testing.T) {
+func TestNodeReachesItselfInAnyPartition(t *testing.T) {
 	plan := quietPlan(3, 3)
 	plan.link.Loss = 1000
 	w := newWorld(plan, Options{})
@@ -46,7 +46,7 @@ func TestANodeReachesItselfInAnyPartition(t *testing.T) {
 	}
 }
 
-func TestAClogHoldsFramesBackUntilItOpens(t *testing.T) {
+func TestCloggedLinkDelaysFrames(t *testing.T) {
 	w := newWorld(quietPlan(3, 2), Options{})
 	got := collect(w)
 	w.network.clog(0, 1, 500*time.Millisecond)
@@ -91,7 +91,7 @@ func TestBulkFramesWaitForANarrowLinkWhileRequestsPass(t *testing.T) {
 	}
 }
 
-func TestADiscardedResponseIsAViolation(t *testing.T) {
+func TestDiscardedResponseIsViolation(t *testing.T) {
 	s, _, _ := floodNarrowLink(t, 1_000_000, 33) // the outbox holds 30
 	v := s.report(s.guard(func() { s.Until(s.Now()+5*time.Second, nil) })).Violation
 	if v == nil || !strings.Contains(v.Error(), "discarded 3 requests or responses") {

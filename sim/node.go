@@ -24,7 +24,7 @@ import (
 // and its disk completes pending writes. A suspended node also loses incoming frames. A replica's work takes the time of its reads
 // and writes, and a slow node takes longer for each round.
 
-// process is a machine, and the node that runs on it through all its boots.
+// process is a machine and its node, across all boots.
 type process struct {
 	world *World
 	// id numbers the machine in plans and traces. It is also the ID of a bootstrap member; any other node's ID is in its marker.
@@ -32,46 +32,46 @@ type process struct {
 	hardware    hardwareClock
 	settings    nodeSettings
 	disk        *simdisk.Disk
-	marker      daemon.Marker  // of its data directory; zero if that is empty
+	marker      daemon.Marker  // the marker of its data directory; zero if the directory is empty
 	staged      *daemon.Marker // takes effect at the next start
 	quarantined bool           // the data directory has the data from before a rejoin
-	ids         []node.NodeID  // all that it has had
+	ids         []node.NodeID  // every node ID that it has had
 	files       directoryFaults
 	tasks       taskRuntime
 	control     controlFaults
 
-	moves         int      // to another address
+	moves         int      // the number of address changes
 	toldAddresses []string // by machine: its address when this node was new; empty if unknown
 	metAddresses  []string // by machine: its address when they last met
 
 	boot        uint64 // number of the latest start
 	alive       bool   // the process exists
 	paused      bool
-	staysFaulty bool          // it is outside of the core and stays as it is
-	healed      bool          // it has no faults any more, and no client loses requests or answers
+	staysFaulty bool          // it is outside the core, so its faults are not healed
+	healed      bool          // its faults have ended, and no requests or responses are lost
 	losesFrom   time.Duration // from then on a pause loses frames; 0 if it loses none
-	backlog     []func()      // events of the pause, in order
+	backlog     []func()      // events deferred by the pause, in order
 	cpuTime     time.Duration // the time that its replicas have worked
 	slowBy      time.Duration // how much longer a round of work takes
-	slowUntil   time.Duration // until then
-	silentSince time.Duration // since when it is down or paused, if it is
+	slowUntil   time.Duration // when slowBy ends
+	silentSince time.Duration // when it went down or paused
 	resumedAt   time.Duration
-	instance    // of this boot
+	instance    // the state of this boot
 
 	loss      *dataLoss     // nil if its disk has lost nothing
 	admitted  bool          // it has been admitted to the cluster
-	startedAt time.Duration // when the latest boot was
+	startedAt time.Duration // the start of the latest boot
 	openedAt  time.Duration
-	crashedAt time.Duration  // when a boot last ended without saving what it had in memory
+	crashedAt time.Duration  // when a boot last ended without saving its in-memory state
 	closedAt  map[int]uint64 // by shard: the applied index, if the latest boot ended cleanly
 	ledAt     time.Duration  // when it was last seen to lead a shard
 
 	joined   bool            // it is in the cluster or about to be
-	retired  bool            // it is out of the cluster for good
+	retired  bool            // it has left the cluster permanently
 	restored []time.Duration // by shard: when it last installed a snapshot; 0 if it never has
 }
 
-// instance is the memory of one boot.
+// instance is the in-memory state of one boot.
 type instance struct {
 	daemon        *daemon.Daemon
 	users         *users.Database
@@ -79,8 +79,8 @@ type instance struct {
 	api           wire.Backend
 	idleConns     []*clientConn
 	transport     *transport
-	members       []*member                     // by shard, as far as the node knows the shards
-	controlMember *member                       // of the control group; nil until the node knows of it
+	members       []*member                     // by shard, for the shards that the node knows
+	controlMember *member                       // the control group's replica; nil until the node knows of it
 	answerProbe   func(peers.Hello) peers.Hello // replies while the node waits to open, or is nil
 	opening       bool                          // its peer port is open, but not served yet
 	open          bool                          // the node serves its peers and clients
@@ -89,26 +89,26 @@ type instance struct {
 	wasReady      bool
 
 	readCorrupt    bool  // it has read a corrupt range
-	sawDeviceError bool  // it has seen an error of its device
-	failure        error // with which it has to stop
+	sawDeviceError bool  // it has seen a device error
+	failure        error // the error with which it must stop
 }
 
 // nodeSettings are the flags in which nodes may differ.
 type nodeSettings struct {
-	format   node.Format // the newest that its binary knows
+	format   node.Format // the newest format that its binary supports
 	mistakes mistakes
 	files    editedFiles
 }
 
-// member is a replica with what it was given.
+// member is a replica and its simulated environment.
 type member struct {
 	replica      *node.Replica
 	clock        *nodeClock
 	elections    io.Reader       // the stream of its election timeouts
-	scheduled    bool            // a call of Advance is on its way
-	advance      func()          // that call, kept to save an allocation per event
+	scheduled    bool            // a call to Advance is scheduled
+	advance      func()          // the scheduled call, cached to save an allocation per event
 	batching     engine.Random   // the stream of its delays
-	busyUntil    time.Duration   // its latest work takes until then
+	busyUntil    time.Duration   // when its latest work completes
 	status       node.Status     // after its latest round of work
 	requested    []*event.Change // the membership changes that it has neither accepted nor rejected
 	sawDiskError bool            // an operation of its stores has returned an error
@@ -146,10 +146,10 @@ func (p *process) printf(format string, args ...any) {
 	p.world.Trace.Printf(uint64(p.id), format, args...)
 }
 
-// inCluster says that the node takes part, even if it is down.
+// inCluster reports whether the node is a cluster member, even if it is down.
 func (p *process) inCluster() bool { return p.joined && !p.retired }
 
-// retire stops the node for good.
+// retire stops the node permanently.
 func (p *process) retire(why string) {
 	p.retired = true
 	p.crash(why)
@@ -161,7 +161,7 @@ func (p *process) leads(shard int) bool {
 
 func (p *process) acceptsClients() bool { return p.open && !p.closed }
 
-// status is that of a replica. It is zero if the node is down or does not know the shard.
+// status returns a replica's status. It is zero if the node is down or does not know the shard.
 func (p *process) status(shard int) node.Status {
 	if !p.open || p.member(shard) == nil {
 		return node.Status{}
@@ -269,7 +269,7 @@ func (p *process) exit() {
 	}
 }
 
-// newProcess makes a node that has not started yet.
+// newProcess returns a node that has not started yet.
 func newProcess(w *World, id node.NodeID) *process {
 	plan := &w.plan
 	p := &process{

@@ -35,7 +35,7 @@ func (w *World) byAddress(address string) *process {
 	return nil
 }
 
-// drawAddress gives a node that is about to start another address, or not.
+// drawAddress may move a node that is about to start to another address.
 func (p *process) drawAddress() {
 	w := p.world
 	if percent := w.plan.cluster.moving; percent == 0 || w.faults.addressesFixed || !w.allAdmitted() || !p.jitter("address").Chance(percent) {
@@ -49,7 +49,7 @@ func (p *process) drawAddress() {
 	p.printf("moves to address %s", p.address())
 }
 
-// allCanFind says that all nodes of the cluster will find each other, if some of them stay.
+// allCanFind reports whether all cluster members can find each other, given the nodes that stay.
 func (w *World) allCanFind(stay []*process) bool {
 	all := w.cluster()
 	for i, p := range all {
@@ -68,7 +68,7 @@ func (w *World) allCanFind(stay []*process) bool {
 	return true
 }
 
-// canFind says that one of two nodes knows the address of the other one.
+// canFind reports whether either of two nodes knows the other's address.
 func (p *process) canFind(q *process) bool {
 	return p.knows(q) || q.knows(p)
 }

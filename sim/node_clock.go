@@ -7,31 +7,30 @@ import (
 	"sqsd/wire"
 )
 
-// Fault model: the clock of a node starts with an offset and runs too fast or too slow. Its wall time may jump, or stand still
-// for a while. Elapsed time never jumps and never goes back. All that stays within the bounds of the plan, but a plan may let one
-// clock leave the cluster's MaxSkew.
+// Fault model: a node's clock starts with an offset and drifts. Its wall time may jump, or freeze for a while. Elapsed time is monotonic
+// and never jumps. All of this stays within the plan's bounds, but a plan may let one clock exceed the cluster's MaxSkew.
 
 // Epoch is the wall time at the start of every run: 2026-01-01T00:00:00Z.
 const Epoch wire.Time = engine.Epoch
 
-// hardwareClock is the clock of a machine, which goes on when the node crashes.
+// hardwareClock is a machine's clock, which keeps running when the node crashes.
 type hardwareClock struct {
 	now      func() time.Duration // true virtual time
 	since    time.Duration        // true time of the last change of drift
 	elapsed  time.Duration        // reading at since
 	drift    int64                // parts per million
-	offset   time.Duration        // of the wall reading
-	frozen   bool                 // the wall reading stands still
-	frozenAt wire.Time            // at this
+	offset   time.Duration        // the offset of the wall clock
+	frozen   bool                 // the wall clock is frozen
+	frozenAt wire.Time            // its reading while frozen
 }
 
-// read is the time since the machine started, as the machine sees it.
+// read returns the machine's uptime by its own clock.
 func (c *hardwareClock) read() time.Duration {
 	d := c.now() - c.since
 	return c.elapsed + d + millionths(d, c.drift)
 }
 
-// wall is the wall reading.
+// wall returns the wall clock reading.
 func (c *hardwareClock) wall() wire.Time {
 	if c.frozen {
 		return c.frozenAt
@@ -51,13 +50,13 @@ func (c *hardwareClock) setSkew(skew time.Duration) {
 	c.offset = c.now() + skew - c.read()
 }
 
-// freeze lets the wall reading stand still.
+// freeze stops the wall clock.
 func (c *hardwareClock) freeze() { c.frozen, c.frozenAt = true, c.wall() }
 
-// thaw lets it go on as if it had not stopped.
+// thaw resumes the wall clock as if it had never stopped.
 func (c *hardwareClock) thaw() { c.frozen = false }
 
-// wait is the true time that passes while the machine's elapsed time passes d, rounded up.
+// wait converts a duration on the machine's clock to true time, rounded up.
 func (c *hardwareClock) wait(d time.Duration) time.Duration {
 	const million = 1_000_000
 	if d <= 0 {
@@ -67,7 +66,7 @@ func (c *hardwareClock) wait(d time.Duration) time.Duration {
 	return d/per*million + d%per*million/per + 2*time.Microsecond
 }
 
-// millionths is ppm millionths of d.
+// millionths returns ppm millionths of d.
 func millionths(d time.Duration, ppm int64) time.Duration {
 	return time.Duration(int64(d) / 1000 * ppm / 1000)
 }
@@ -79,9 +78,9 @@ type nodeClock struct {
 	process  *process
 	shard    int
 	wanted   bool
-	wakeAt   time.Duration // elapsed time of the wanted wake-up
+	wakeAt   time.Duration // elapsed time of the requested wakeup
 	armed    bool
-	armedAt  time.Duration // elapsed time that the scheduled event aims at
+	armedAt  time.Duration // elapsed time of the scheduled event
 	request  uint64        // number of that event; older ones do nothing
 }
 

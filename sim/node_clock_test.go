@@ -7,7 +7,7 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-func TestElapsedTimeNeverGoesBackWhateverTheClockDoes(t *testing.T) {
+func TestElapsedTimeIsMonotonic(t *testing.T) {
 	var now time.Duration
 	c := hardwareClock{now: func() time.Duration { return now }}
 	r := engine.NewRandom(7, "test")
@@ -58,7 +58,7 @@ func TestWaitIsLongEnoughOnAnyClock(t *testing.T) {
 	}
 }
 
-func TestAClockGoesAstrayOnceTheLastOneIsMeasuredAnew(t *testing.T) {
+func TestNextBadClockWaitsUntilPreviousIsRemeasured(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	stray := func(p *process) bool { return s.faults.misset(p, 100*time.Millisecond, func() {}) }
 	if !stray(s.processes[0]) {

@@ -60,7 +60,7 @@ func (p *process) daemonConfig() daemon.Config {
 // moveRate makes snapshots wait between their chunks, for less time than a tick.
 const moveRate = 4 << 20
 
-// openDaemon takes the daemon through its start.
+// openDaemon runs the daemon's startup sequence.
 func (p *process) openDaemon() error {
 	w, d, ctx := p.world, p.daemon, context.Background()
 	dir := directory{p}
@@ -99,7 +99,7 @@ func (p *process) openDaemon() error {
 	return nil
 }
 
-// fail notes that the node has to stop. It does so at the end of the current event.
+// fail records that the node must stop, which it does at the end of the current event.
 func (p *process) fail(err error) {
 	p.printf("fails: %v", err)
 	p.failure = cmp.Or(p.failure, err)

@@ -11,7 +11,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestReadsAndWritesTakeTheirPrice(t *testing.T) {
+func TestReadsAndWritesTakeVirtualTime(t *testing.T) {
 	plan := quietPlan(1, 1)
 	plan.disk.busy = 9
 	_, p := bootless(plan)
@@ -42,8 +42,8 @@ func TestReadsAndWritesTakeTheirPrice(t *testing.T) {
 	}
 }
 
-// What one queue does holds up the others of its shard.
-func TestACallWaitsUntilItsShardIsFree(t *testing.T) {
+// One queue's work delays the other queues of its shard.
+func TestCallWaitsForBusyShard(t *testing.T) {
 	s := newScenario(t, 1, 1, 1<<20, 4096, "a", "b")
 	for _, name := range s.plan.work.queues {
 		s.call(t, &wire.CreateQueueRequest{QueueName: name})

@@ -79,7 +79,7 @@ func (l *loops) Cancel(shard node.ShardID, c *node.Call) {
 }
 
 func (l *loops) Run(shard node.ShardID, f func(*node.Replica)) {
-	if l.open { // and not while a crash unwinds the tasks
+	if l.open { // not while a crash unwinds the tasks
 		l.event(int(shard), func() { f(l.member(int(shard)).replica) })
 	}
 }
@@ -121,7 +121,7 @@ func (h replicaHost) Warnf(shard node.ShardID, format string, args ...any) {
 	h.Logf(shard, format, args...)
 }
 
-// after schedules something for this boot. A pause delays it.
+// after schedules run within this boot. A pause delays it.
 func (p *process) after(d time.Duration, run func()) { p.world.After(d, p.inThisBoot(run)) }
 
 // inThisBoot wraps run so that it waits for the end of a pause, and does nothing after a crash.
@@ -141,7 +141,7 @@ func (p *process) inThisBoot(run func()) func() {
 // ofNode is the shard number of events that concern the node and none of its replicas.
 const ofNode = -1
 
-// event runs something for a replica or the node, after the pause if there is one. It does not if the node crashes before.
+// event calls run for a replica or the node, after any pause has ended. A crash discards it.
 func (p *process) event(shard int, run func()) {
 	if p.paused {
 		p.backlog = append(p.backlog, func() { p.event(shard, run) })
@@ -161,7 +161,7 @@ func (p *process) reachable() bool {
 // wake is called by the replica's clock.
 func (p *process) wake(shard int) {
 	p.trace(engine.KindWake, uint64(shard))
-	p.event(shard, func() {}) // there is something due
+	p.event(shard, func() {}) // a timer is due
 }
 
 // afterEvent lets the replica advance soon, or stops the node if it has failed.
@@ -209,7 +209,7 @@ func (p *process) advance(shard int, m *member) {
 	}
 }
 
-// work lets a replica work. Its next work cannot begin before the time that this takes is over.
+// work runs do for a replica, and keeps the replica busy for the simulated duration of that work.
 func (p *process) work(m *member, do func()) {
 	before := p.world.disks.Work
 	engine.SwitchRaft(m.elections)

@@ -32,12 +32,12 @@ type coroutine struct {
 	stop   func()
 	yield  func(struct{}) bool
 	run    func()
-	op     *operation         // that the task serves, if any
-	until  [2]context.Context // end its wait
+	op     *operation         // the operation that the task serves, if any
+	until  [2]context.Context // the contexts that end its wait
 	woken  bool               // an event will resume it
 
 	checksHealth bool        // the task serves a health check
-	failure      callFailure // of the call that it waits for
+	failure      callFailure // the injected failure of its pending call
 }
 
 // killed unwinds a task.

@@ -10,11 +10,11 @@ import (
 	"sqsd/node/task"
 )
 
-func TestATaskSleepsOnItsNode(t *testing.T) {
+func TestTaskSleepIsSubjectToNodeFaults(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
 		name   string
-		fault  func(p *process, cancel func(error)) // 100 ms into a sleep of a second
+		fault  func(p *process, cancel func(error)) // runs 100 ms into a one-second sleep
 		steps  []string
 		endsAt time.Duration
 	}{
@@ -42,7 +42,7 @@ func TestATaskSleepsOnItsNode(t *testing.T) {
 	}
 }
 
-func TestADeferredCallCannotBlockDuringACrash(t *testing.T) {
+func TestDeferredCallCannotBlockDuringCrash(t *testing.T) {
 	w, p := bootless(quietPlan(1, 1))
 	sleep := func() { _ = task.Sleep(context.Background(), &p.tasks, time.Second) }
 	unwound := false
@@ -60,7 +60,7 @@ func TestADeferredCallCannotBlockDuringACrash(t *testing.T) {
 	w.Until(time.Minute, nil)
 }
 
-func TestAPanicInATaskIsReportedWithItsLine(t *testing.T) {
+func TestTaskPanicIsReportedWithLine(t *testing.T) {
 	w, p := bootless(quietPlan(1, 1))
 	v := w.guard(func() { p.tasks.begin(func() { panic("a bug") }) })
 	if v == nil || !strings.HasPrefix(v.Panic, "node_runtime_test.go:") {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestAPauseHoldsEventsBackInOrder(t *testing.T) {
+func TestPauseDelaysEventsInOrder(t *testing.T) {
 	w, p := bootless(quietPlan(1, 1))
 	var happened []int
 	p.pause(time.Second)
@@ -23,7 +23,7 @@ func TestAPauseHoldsEventsBackInOrder(t *testing.T) {
 	}
 }
 
-func TestACrashEndsWhatTheBootHadScheduled(t *testing.T) {
+func TestCrashCancelsScheduledEvents(t *testing.T) {
 	w, p := bootless(quietPlan(1, 1))
 	p.after(time.Millisecond, func() { t.Error("an event of a boot happens after its crash") })
 	p.crash("test")

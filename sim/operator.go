@@ -34,8 +34,8 @@ type operator struct {
 	drills      engine.Random
 	waiting     []memberTask
 	deferred    *memberTask   // a wipe that was impossible during other faults and changes; it runs last
-	running     int           // tasks and other commands
-	leaving     []*process    // that are being removed, emptied or restarted
+	running     int           // the number of running tasks and other commands
+	leaving     []*process    // the nodes being removed, emptied or restarted
 	tooFewUntil time.Duration // see keepsTooFew
 	retrying    string        // the latest failure of a command that is still being retried
 
@@ -43,17 +43,17 @@ type operator struct {
 	failingQuery map[*process]int     // which of a machine's next queries of its replicas times out; 0 if none does
 
 	undrains    map[*process]int           // the commands in progress that undrain a machine
-	undrainedAt map[*process]time.Duration // when the latest one ended
+	undrainedAt map[*process]time.Duration // when the latest undrain ended
 }
 
-// memberTask is a change of the cluster's nodes, which it names by their machines. Any of them may be 0.
+// memberTask is a membership change. It names nodes by machine number, and any of them may be 0.
 type memberTask struct {
 	add, remove node.NodeID
 	lost        node.NodeID // is lost permanently first, and removed last, as if the operator did not know yet
 	returns     bool        // the machine of the lost node joins again with an empty disk
 	back        node.NodeID // is emptied, and gets its replicas back
 	restart     node.NodeID // is restarted gracefully, with the newest binary
-	fault       *FaultEvent // that happens with it; nil if none does
+	fault       *FaultEvent // an accompanying fault, or nil
 }
 
 func (t *memberTask) removed() []node.NodeID {
@@ -67,7 +67,7 @@ func newOperator(w *World) *operator {
 	}
 }
 
-// staying returns the nodes that the operator has no plans for.
+// staying returns the nodes that are not being removed, emptied or restarted.
 func (o *operator) staying() []*process {
 	return slices.DeleteFunc(o.world.cluster(), func(p *process) bool { return slices.Contains(o.leaving, p) })
 }
@@ -79,7 +79,7 @@ func (o *operator) keepsTooFew() bool {
 		o.world.Now() < o.tooFewUntil
 }
 
-// spare is a node that can still be added; 0 if there is none.
+// spare returns a node that can still be added, or 0.
 func (o *operator) spare() node.NodeID {
 	for _, p := range o.world.processes {
 		if !p.joined && !slices.ContainsFunc(o.waiting, func(t memberTask) bool { return t.add == p.id }) {
@@ -96,7 +96,7 @@ func (o *operator) add(t memberTask) {
 
 func (o *operator) isIdle() bool { return o.running == 0 && len(o.waiting) == 0 }
 
-// next begins the waiting tasks whose turn it is, and skips those that are not possible.
+// next starts the waiting tasks that are due, and skips those that are impossible.
 func (o *operator) next() {
 	for len(o.waiting) > 0 {
 		t := o.waiting[0]
@@ -112,7 +112,7 @@ func (o *operator) next() {
 	}
 }
 
-// isPossible reports whether enough nodes stay, and whether the shards can do without one that is lost.
+// isPossible reports whether enough nodes stay, and whether the shards tolerate the loss of a node.
 func (o *operator) isPossible(t memberTask) bool {
 	w, c := o.world, &o.world.plan.cluster
 	if t.add != 0 && w.machine(t.add).joined {
@@ -259,7 +259,7 @@ func (o *operator) remove(machine node.NodeID, delay time.Duration) {
 	w.After(delay, remove)
 }
 
-// retire stops a removed node for good, gracefully in a fault-free run.
+// retire stops a removed node permanently, gracefully in a fault-free run.
 func (o *operator) retire(p *process, then func()) {
 	retire := func() {
 		p.retire("removed from the cluster")
@@ -360,7 +360,7 @@ func (o *operator) await(holds func() bool, then func()) {
 // adminCommand is an admin command. It runs as a task of the node that it was sent to.
 type adminCommand func(ctx context.Context, at *process) error
 
-// postcondition returns what a command that a node has acknowledged has not achieved, or "". It reads the simulator's own record.
+// postcondition describes what an acknowledged command has failed to achieve, or returns "". It reads the simulator's own record.
 type postcondition func(at *process) (unmet string)
 
 // ensure returns a command that checks a postcondition at the instant at which run reports success.
@@ -390,7 +390,7 @@ func (o *operator) try(name string, timeout time.Duration, run adminCommand, the
 	o.runAt(oneOf(o.random, o.world.cluster()...), name, timeout, run, then)
 }
 
-// insist runs a command until it succeeds.
+// insist retries a command until it succeeds.
 func (o *operator) insist(name string, run adminCommand, then func()) {
 	o.try(name, commandTimeout, run, func(err error) {
 		if o.retrying = ""; err == nil {
@@ -426,7 +426,7 @@ func (o *operator) runAt(p *process, name string, timeout time.Duration, run adm
 		w.probe(probeCommandInShutdown)
 	}
 	p.tasks.begin(func() {
-		err := errReset // if the process ends
+		err := errReset // the result if the process exits
 		defer func() { finish(err) }()
 		ctx, cancel := p.tasks.WithTimeout(context.Background(), timeout, nil)
 		defer cancel()
@@ -434,7 +434,7 @@ func (o *operator) runAt(p *process, name string, timeout time.Duration, run adm
 	})
 }
 
-// finish waits until the changes in progress are made and the shards are where they belong. No other change begins.
+// finish waits until the changes in progress are complete and all replicas are placed. No further change starts.
 func (o *operator) finish() {
 	o.waiting = nil
 	o.awaitIdle()
@@ -459,7 +459,7 @@ func (o *operator) awaitIdle() {
 	})
 }
 
-// awaitEnd waits until nothing is wrong any more.
+// awaitEnd waits until wrong returns "", and reports a liveness violation on timeout.
 func (o *operator) awaitEnd(wrong func() string) {
 	w := o.world
 	within := recoveryTime + time.Duration(w.plan.cluster.shards*len(w.processes))*catchingUp/8

@@ -15,8 +15,8 @@ import (
 	"sqsd/wire"
 )
 
-// In runs with drills the operator tests what commands promise. It leaves emptied and removed nodes running, makes new shards and replicas
-// appear while a node is drained, empty, low on space or shutting down, and tries the commands that the manual rejects.
+// In runs with drills the operator tests the guarantees of commands. It leaves emptied and removed nodes running, makes new shards and
+// replicas appear while a node is drained, empty, low on space or shutting down, and tries the commands that the manual rejects.
 
 // drillLasts is long enough for two rounds of the controller.
 const drillLasts = 7 * time.Second
@@ -28,7 +28,7 @@ func (o *operator) startDrills() {
 	}
 	o.disturbCommands()
 	o.tryInvalid()
-	if w.plan.Script != nil { // it has the steps
+	if w.plan.Script != nil { // the script already has these steps
 		return
 	}
 	r := engine.NewRandom(w.plan.environment(), "drill steps")
@@ -84,7 +84,7 @@ type invalidCommand struct {
 	run  adminCommand
 }
 
-// tryInvalid runs an invalid command now and then. The other checks notice if it has an effect.
+// tryInvalid runs an invalid command at random intervals. The other checks notice if it has an effect.
 func (o *operator) tryInvalid() {
 	w := o.world
 	w.After(o.drills.Spread(3*time.Second), func() {

@@ -16,7 +16,7 @@ import (
 
 // Some runs end with a follower that misses writes to a shard with a backlog. If it has missed much less than the backlog, it must catch up
 // from the log of any other replica. If it has missed much more, no replica may keep that log, and one snapshot must suffice whatever
-// happens meanwhile. The chaos phase cannot check this, because a replica that has been cut off may not know what its peers need.
+// happens meanwhile. The chaos phase cannot check this, because a replica that has been partitioned may not know what its peers need.
 //
 // Blind spots: only unit tests check the throttle of a replay, that stalled writes lift a throttle, and the pacing of a snapshot by the
 // disk. A node rarely rejoins because a snapshot does not fit, and few seeds hide the outcome of a proposal in a snapshot.
@@ -42,7 +42,7 @@ type absenceTrial struct {
 	*failoverTrial
 	shard          int
 	leader, absent *process
-	snapshots      int  // that the shard has begun since the follower left
+	snapshots      int  // snapshots that the shard has started since the follower left
 	throttled      bool // snapshots take slowCopy
 	halfFull       bool // the follower has no space for a second copy
 }
@@ -126,7 +126,7 @@ func (a *absenceTrial) awaitCaughtUp(when string, limit time.Duration) {
 func (a *absenceTrial) short(r engine.Random) {
 	w := a.world
 	a.miss(backlogMessages / 3)
-	w.Until(w.Now()+time.Second, nil) // for checkpoints
+	w.Until(w.Now()+time.Second, nil) // wait for checkpoints
 	if r.Chance(60) {
 		a.leader.crash("leaves the catch-up to another node")
 		defer a.leader.start()
@@ -162,7 +162,7 @@ func (a *absenceTrial) long(r engine.Random) {
 	w.probe(probeLongAbsence)
 }
 
-// disturb lets one thing happen during the throttled snapshot, and waits for its end.
+// disturb causes one disturbance during the throttled snapshot, and waits for the snapshot to end.
 func (a *absenceTrial) disturb(r engine.Random, others []*process) {
 	w, when := a.world, "of a burst of writes"
 	switch r.IntN(5) {

@@ -13,8 +13,7 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// catchingUp is the time within which a node that was down has caught up. Snapshots take long if queues are full and chunks
-// small.
+// catchingUp is the time limit for a restarted node to catch up. Snapshots are slow if queues are full and chunks are small.
 const catchingUp = 4 * recoveryTime
 
 // convergePhase waits until all replicas of a shard have applied the same entries and compares their states.
@@ -41,7 +40,7 @@ func convergePhase(w *World) {
 	w.Until(w.Now()+time.Millisecond, nil)
 }
 
-// checkForgotten waits until nodes without a replica of a shard have nothing of it any more, so that their disks have room for others.
+// checkForgotten waits until nodes without a replica of a shard have deleted its data, which frees space for other shards.
 func checkForgotten(w *World, shard int) {
 	has := func(p *process) bool {
 		return !w.seen.Members.Of[shard].IsMember(p.marker.Node) && p.status(shard).Applied > 0
@@ -75,8 +74,8 @@ func awaitUpgrade(w *World, shard int) {
 
 const inspections = 6
 
-// scheduleInspection compares replicas with their stores and with each other now and then. At the end nearly nothing is left that could
-// differ.
+// scheduleInspection compares replicas with their stores and with each other at random intervals. By the end of a run, too little state
+// remains to reveal a difference.
 func scheduleInspection(w *World, r engine.Random) {
 	wait := r.Spread(w.plan.Chaos / inspections)
 	if w.Now()+wait >= w.plan.Chaos {
@@ -100,7 +99,7 @@ func startInspections(w *World) {
 	})
 }
 
-// compareHealthy compares the replicas of all nodes that are up and whose disks are sound.
+// compareHealthy compares the replicas of all running nodes with intact disks.
 func compareHealthy(w *World) {
 	sound := w.sound()
 	for _, g := range w.groups() {
@@ -108,14 +107,14 @@ func compareHealthy(w *World) {
 	}
 }
 
-// compareStates notes the first difference between replicas at the same entry, or between memory and disk of one. The run
-// continues, because what clients lose by it says more.
+// compareStates records the first difference between replicas at the same index, or between a replica's memory and its disk. The run
+// continues, because the effect on clients is more informative.
 func compareStates(w *World, nodes []*process, shard int) {
 	type state struct {
 		of   node.NodeID
 		hash uint64
 	}
-	states := map[uint64]state{} // by entry
+	states := map[uint64]state{} // by applied index
 	for _, p := range nodes {
 		if p.member(shard) == nil || w.faults.divergence.isAt(p, shard) {
 			continue

@@ -13,12 +13,12 @@ import (
 	"sqsd/wire"
 )
 
-// recoveryTime is the time within which a cluster without faults answers everything (G10): a few elections, and the catching up of
-// nodes that were down.
+// recoveryTime is the time within which a fault-free cluster must serve all requests again (G10). It allows for a few elections and for
+// restarted nodes to catch up.
 const recoveryTime = 15 * time.Second
 
-// emptying is the time within which all queues can be drained: the longest delay or timeout, and time to receive what is stored. Of
-// that a queue may give only three messages at a time.
+// emptying returns the time limit for draining all queues: the longest delay or timeout, plus the time to receive the backlog. A queue may
+// return only three messages at a time.
 func (w *World) emptying() time.Duration {
 	return (beyondRetention+60)*time.Second + time.Duration(len(w.clients.history))*(100*time.Millisecond)
 }
@@ -28,7 +28,7 @@ func drainPhase(w *World) {
 	if !w.Until(w.Now()+recoveryTime, w.led) {
 		engine.Violate(model.Live, "", "a shard has no leader %v after all faults ended", recoveryTime)
 	}
-	convergePhase(w) // while there is something in the queues
+	convergePhase(w) // while the queues still hold messages
 	checkGathered(w)
 	awaitRejoin := forceRejoin(w)
 	var drainers []*drainer
@@ -38,7 +38,7 @@ func drainPhase(w *World) {
 		d.stopMoves()
 	}
 	awaitEmpty(w, drainers)
-	// By now messages have arrived that were on their way between queues.
+	// Wait for messages that are in transit between queues.
 	w.Until(w.Now()+recoveryTime, nil)
 	awaitDeliveries(w)
 	for _, d := range drainers {
@@ -109,7 +109,7 @@ type drainer struct {
 
 func (d *drainer) ref() wire.QueueRef { return wire.QueueRef{QueueURL: d.queue, Name: d.queue} }
 
-// mustCall repeats a request until it has a response. The availability oracle judges those that have none.
+// mustCall retries a request until it gets a response. The availability oracle checks the failed attempts.
 func (d *drainer) mustCall(req wire.Request, then func(op *operation)) {
 	var op *operation
 	op = d.client.call(req, func() {
@@ -127,7 +127,7 @@ func (d *drainer) stopMoves() {
 	d.mustCall(&wire.SetQueueAttributesRequest{QueueRef: d.ref(), Attributes: none}, func(*operation) { d.readCounters() })
 }
 
-// readCounters ends the work if the queue is empty, and receives otherwise.
+// readCounters finishes if the queue is empty, and receives otherwise.
 func (d *drainer) readCounters() {
 	d.mustCall(&wire.GetQueueAttributesRequest{QueueRef: d.ref(), AttributeNames: []string{"All"}}, func(op *operation) {
 		if op.Err != nil && op.Err.Code == wire.QueueDoesNotExist {

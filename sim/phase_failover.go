@@ -35,7 +35,7 @@ type failoverTrial struct {
 	client  *client
 	queue   string        // a name in the shard; no such queue exists
 	faultAt time.Duration // only later requests count
-	waiting []*process    // the nodes that have not served one yet
+	waiting []*process    // the nodes that have not served a write yet
 }
 
 // hasFailoverPhase is false in a run with load, because checkCapacity has filled the pools.

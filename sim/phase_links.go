@@ -67,7 +67,7 @@ func reachesAllLeaders(p *process, since time.Duration) bool {
 	return !slices.ContainsFunc(w.causes.shards[:w.shards()], func(s shardRecord) bool { return !slices.ContainsFunc(s.leaders, isSteady) })
 }
 
-// slowAllLinksButOne checks that a leader hands over if its quorum is far, however near one follower is.
+// slowAllLinksButOne checks that a leader transfers leadership if its quorum is far, however near one follower is.
 func slowAllLinksButOne(leader, near *process, shard int) {
 	w := leader.world
 	for _, p := range w.cluster() {

@@ -52,7 +52,7 @@ func (p *Plan) checkCore() error {
 	return nil
 }
 
-// corePhase ends the faults of the core and checks what stands at the head of this file.
+// corePhase heals the core and checks the requirements at the top of this file.
 func corePhase(w *World) {
 	w.phase("core")
 	w.faults.onlyCoreHealed = true
@@ -99,8 +99,8 @@ func demandEntries(w *World, shard int) {
 	}
 }
 
-// keepOut disables every node outside the core that is not already down, paused or partitioned. A disk without free space is enough
-// for that: the core must take messages all the same.
+// keepOut disables every node outside the core that is not already down, paused or partitioned. A full disk counts as disabled: the core
+// must still accept messages.
 func (f *faults) keepOut(inCore func(i int) bool) {
 	w, r := f.world, engine.NewRandom(f.world.plan.environment(), "core")
 	n := len(w.processes)
@@ -154,7 +154,7 @@ func (p *Plan) drawOutage(r engine.Random) {
 // outageLasts is long enough for the load balancer to notice a partition, and for a few requests after that.
 const outageLasts = partitionNoticed + balancerNotices + 2*time.Second
 
-// outagePhase lets some nodes of a cluster at rest fail, and keeps asking all others for every queue.
+// outagePhase fails some nodes of an idle cluster, and keeps sending requests for every queue to all other nodes.
 func outagePhase(w *World) {
 	if w.plan.outage == 0 {
 		return
@@ -185,7 +185,7 @@ func outagePhase(w *World) {
 	}
 	if w.Until(end-time.Second, nil); r.Chance(50) && w.backups.running == 0 {
 		w.backups.run(nodes[len(nodes)-1], true)
-		w.Until(end+time.Minute, func() bool { return w.backups.running == 0 }) // once the nodes return, it need not leave anything out
+		w.Until(end+time.Minute, func() bool { return w.backups.running == 0 }) // once the nodes return, a backup need not skip anything
 	}
 	w.Until(end, nil)
 	w.Until(end+recoveryTime, func() bool { return w.clients.open == 0 })
@@ -236,7 +236,8 @@ func (c *client) probe(queue string, nodes []*process, until time.Duration) {
 	}
 }
 
-// At these probes the other shards were repaired while shard 0 had no quorum, and a node has joined and left while some shard had none.
+// These probes record that other shards were repaired while shard 0 had no quorum, and that a node joined and left while some shard had
+// none.
 const (
 	probeRepairsInOutage node.Probe = "operator: shards repaired without shard 0"
 	probeJoinsInOutage   node.Probe = "operator: node joined and left beside a lost shard"

@@ -9,7 +9,7 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-func TestNodesOutsideOfTheCoreStayUselessToIt(t *testing.T) {
+func TestNodesOutsideCoreStayFaulty(t *testing.T) {
 	for seed := range scaled[uint64](40, 12) {
 		s := newScenario(t, 5, 1, 1<<20, 4096)
 		s.plan.Seed, s.plan.core = seed, []node.NodeID{1, 3, 4}
@@ -31,16 +31,16 @@ func TestNodesOutsideOfTheCoreStayUselessToIt(t *testing.T) {
 	}
 }
 
-func TestACoreThatCannotServeIsReported(t *testing.T) {
+func TestUnavailableCoreIsReported(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.plan.core = []node.NodeID{1, 2}
-	s.network.deliver = func(node.NodeID, node.NodeID, uint64, node.ShardID, []byte) {} // nobody hears anybody
+	s.network.deliver = func(node.NodeID, node.NodeID, uint64, node.ShardID, []byte) {} // drop all frames
 	if v := engine.Catch(func() { corePhase(s.World) }); v == nil || v.Guarantee != model.Live {
 		t.Errorf("a core whose nodes do not hear each other breaks %v, want %s", v, model.Live)
 	}
 }
 
-func TestACoreIsAMajority(t *testing.T) {
+func TestCoreIsMajority(t *testing.T) {
 	for _, c := range []struct {
 		core []node.NodeID
 		ok   bool

@@ -13,11 +13,11 @@ import (
 
 // restPhase checks a cluster that has converged and gets no more requests.
 func restPhase(w *World) {
-	undrainAll(w) // a request may have come after the operator had given it up
+	undrainAll(w) // a drain request may have arrived after the operator gave up on it
 	checkCommandsSucceed(w)
 	checkPreferredLeaders(w)
 	checkLogsTrimmed(w)
-	waits := func(op *operation) bool { return !op.ended } // for a response that was lost
+	waits := func(op *operation) bool { return !op.ended } // its response was lost
 	w.Until(w.Now()+time.Minute, func() bool { return !slices.ContainsFunc(w.clients.history, waits) })
 	checkCallsForgotten(w)
 	checkIdle(w)
@@ -28,8 +28,8 @@ func restPhase(w *World) {
 	checkCreditReturned(w)
 }
 
-// checkLogsTrimmed checks that logs do not grow without end. At the end they hold what is kept for nodes that lag, and what comes
-// between two checkpoints.
+// checkLogsTrimmed checks that logs are bounded. At the end they hold only the entries retained for lagging nodes, plus one checkpoint
+// interval.
 func checkLogsTrimmed(w *World) {
 	c := &w.plan.cluster
 	most := len(w.groups()) * (int(c.keep) + c.checkpoint/smallestEntry + logSlack)
@@ -44,7 +44,7 @@ func checkLogsTrimmed(w *World) {
 
 const (
 	smallestEntry = 16  // bytes
-	logSlack      = 150 // records of what is not durable yet, and of others than entries
+	logSlack      = 150 // records that are not durable yet, or are not entries
 )
 
 // checkContacts checks that every node could rejoin through any other one if it lost its log.
@@ -61,7 +61,7 @@ func checkContacts(w *World) {
 	}
 }
 
-// checkPreferredLeaders waits until every shard is led by its preferred node. So the work is spread over the nodes.
+// checkPreferredLeaders waits until every shard is led by its preferred node, which spreads the load.
 func checkPreferredLeaders(w *World) {
 	// A probation doubles with each relapse, up to five minutes, so it can last as long as the faults did.
 	timeout := catchingUp
@@ -93,11 +93,11 @@ func preferredLeader(w *World, shard int) *process {
 	return w.byNode(voters[shard%len(voters)])
 }
 
-// checkIdle checks that a cluster without calls does next to nothing: clocks tick, nodes ask each other for the time, leaders
-// send heartbeats. Whatever wakes up without end would keep a core busy.
+// checkIdle checks that an idle cluster does almost no work: only ticks, clock measurements and heartbeats. A wakeup loop would keep a core
+// busy.
 func checkIdle(w *World) {
 	const ticks = 20
-	const most = 10 // events for each pair of nodes in each shard and tick; a healthy cluster has less than three
+	const most = 10 // events per pair of nodes, shard and tick; a healthy cluster has fewer than three
 	c := &w.plan.cluster
 	w.Until(w.Now()+ticks*c.tick, nil)
 	before := w.Events()
@@ -111,7 +111,7 @@ func checkIdle(w *World) {
 
 // checkCallsForgotten checks that nodes forget a call some time after its client has given up.
 func checkCallsForgotten(w *World) {
-	const abandoned, released, late = 1, 1, 1 // call timeouts: of a call, of the release of what it got, and of their last answers
+	const abandoned, released, late = 1, 1, 1 // call timeouts for a call, the release of its messages, and their last responses
 	c := &w.plan.cluster
 	w.Until(w.Now()+(abandoned+released+late)*c.callTimeout+2*c.tick, nil)
 	for _, p := range w.cluster() {

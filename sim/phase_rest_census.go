@@ -34,7 +34,7 @@ var keptAtRest = []string{
 	"node.Replica.state", "node.Replica.appending", "node.Replica.coder",
 	// A cache of users' documents, which has its own limit.
 	"iam.Cache.policies",
-	// Records of the past.
+	// Historical records.
 	"node.checkpointer.logBytes", "node.checkpointer.entries", "node.checksumTable.rounds", "node.leadership.transfers",
 	"node.SharedTime.offset", "daemon.Daemon.dropped", "daemon.balancer.checks", "daemon.balancer.failures",
 	"fitness.probation.incidents", "fitness.Monitor.samples", "identity.Identity.incarnations",
@@ -97,7 +97,7 @@ func fieldOf(v reflect.Value, path ...string) reflect.Value {
 	return v
 }
 
-// note keeps the same one of several values, whatever the order of a map.
+// note keeps the largest value for a name, so that the result does not depend on map order.
 func (c *census) note(name string, excess int) {
 	if before, known := c.excess[name]; excess != 0 && (!known || excess > before) {
 		c.excess[name] = excess

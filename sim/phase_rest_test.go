@@ -9,8 +9,8 @@ import (
 	"sqsd/wire"
 )
 
-// newBrief is a scenario of three nodes whose logs are trimmed all the time, so that one that was away needs a snapshot, in many
-// small chunks. Node 3 has been away.
+// newBrief returns a three-node scenario with constant log truncation, so that a lagging node needs a snapshot in many small chunks. Node 3
+// has missed writes.
 func newBrief(t *testing.T) *scenario {
 	t.Helper()
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
@@ -20,7 +20,7 @@ func newBrief(t *testing.T) *scenario {
 		p.start()
 	}
 	s.Until(s.Now()+recoveryTime, s.led)
-	s.Until(s.Now()+5*time.Second, nil) // node 1 leads, as it should
+	s.Until(s.Now()+5*time.Second, nil) // the preferred node, 1, leads
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.isolate(true)
 	s.sendMany(t, 200)
@@ -54,7 +54,7 @@ func TestIdleShardReleasesTheLogOfAnAbandonedSnapshot(t *testing.T) {
 	s.begun(t)
 	s.isolate(true)
 	s.sendMany(t, 500)
-	s.call(t, &wire.PurgeQueueRequest{QueueRef: refTo("q")}) // little is left to do that would make a checkpoint
+	s.call(t, &wire.PurgeQueueRequest{QueueRef: refTo("q")}) // too little work remains to trigger a checkpoint
 	if !s.Until(s.Now()+2100*s.plan.cluster.tick, func() bool { return s.probes[node.ProbeSnapshotAbandoned] > 0 }) {
 		t.Fatal("the snapshot is never given up")
 	}
@@ -63,7 +63,7 @@ func TestIdleShardReleasesTheLogOfAnAbandonedSnapshot(t *testing.T) {
 	}
 }
 
-func TestANodeThatRestartsWithHalfASnapshotGetsAnotherOneAtOnce(t *testing.T) {
+func TestRestartDuringSnapshotGetsNewSnapshotPromptly(t *testing.T) {
 	s := newBrief(t)
 	s.isolate(false)
 	s.begun(t)

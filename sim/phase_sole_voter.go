@@ -22,7 +22,7 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// defaultRetention is that of the trial's queue.
+	// defaultRetention is the retention period of the trial's queue.
 	defaultRetention = 4 * day
 	// ntpDelay is the longest time for which the manual lets the only clock be ahead.
 	ntpDelay = 9 * time.Minute
@@ -167,7 +167,7 @@ func (t *soleVoterTrial) count() int {
 	return n
 }
 
-// checkKept counts the messages, which expire in the order of their sends. Clock errors below a minute are not made up for.
+// checkKept counts the messages, which expire in the order of their sends. Clock errors below a minute are not compensated.
 func (t *soleVoterTrial) checkKept() {
 	if lost := len(t.sentAt) - t.count(); lost > 0 && t.now-t.sentAt[lost-1] < defaultRetention-time.Minute {
 		engine.Violate(model.Durable, "", "a message expired within %v of its send: %s", t.now-t.sentAt[lost-1], t.story)

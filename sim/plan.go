@@ -31,15 +31,15 @@ type Plan struct {
 	work      workPlan
 	load      loadPlan
 	faults    faultPlan
-	faultFree bool          // nothing goes wrong between nodes: promptness is checked throughout
-	batching  time.Duration // how long a node collects events at most before it advances
-	Chaos     time.Duration // how long clients work while things go wrong
+	faultFree bool          // no faults between nodes; promptness is checked throughout
+	batching  time.Duration // the longest time that a node batches events before it advances
+	Chaos     time.Duration // how long clients run under faults
 	settle    time.Duration // how long they continue after everything has healed
 	core      []node.NodeID // the majority whose faults end first; empty if all end together
-	outage    int           // how many nodes fail for long once the cluster has recovered
+	outage    int           // how many nodes fail in the outage after the cluster has recovered
 	drills    bool          // see operator_drills.go
 	surveys   int           // how often the operator asks for the health verdicts at random times; 0 turns their checks off
-	quiet     time.Duration // how long nothing happens then, so that messages expire
+	quiet     time.Duration // a final idle period, in which messages expire
 	backups   time.Duration // mean time between two backups, if the script is drawn; 0 for none
 	keys      time.Duration // mean time until a key is replaced; 0 for none
 	idle      idlePlan
@@ -56,19 +56,19 @@ type Plan struct {
 	extraSteps []FaultEvent // imports and control plane faults, if the script is drawn
 }
 
-// clusterPlan is the cluster and its limits.
+// clusterPlan configures the cluster and its limits.
 type clusterPlan struct {
 	nodes, shards        int
-	later                int           // of the shards: they are added during the run
+	later                int           // how many of the shards are added during the run
 	maxQueue, smallQueue int           // node.Config.MaxQueueBytes and SmallQueueBytes
 	maxDeliveries        int           // node.Config.MaxPendingDeliveries; 0 for the default
 	enforces             bool          // queue policies decide deliveries, as with --access enforce
 	slowSplit            time.Duration // how long each chunk of a moving queue takes to reach the new shard
-	slowTransfer         time.Duration // of the messages that a parent shard transfers during a split; 0 if the split does not wait for one
+	slowTransfer         time.Duration // the delay of messages that a parent shard transfers during a split; 0 if no split waits for one
 	spares               int           // nodes that may be added
-	fewest               int           // voters that it keeps; 0 stands for those that it begins with, up to three
-	old                  []node.NodeID // those that begin with an old binary
-	oldFormat            node.Format   // the newest that it knows
+	fewest               int           // the minimum number of voters; 0 means the initial number, up to three
+	old                  []node.NodeID // the nodes that start with an old binary
+	oldFormat            node.Format   // the newest format of the old binary
 	tick                 time.Duration
 	electionTicks        int
 	callTimeout          time.Duration
@@ -83,48 +83,48 @@ type clusterPlan struct {
 	chunk                int
 	placement            placementPlan
 	moving               int // percent of restarts at another address
-	page                 int // keys, of the first node's pages; 0 if all nodes have the usual ones
+	page                 int // keys per page on the first node; 0 for the default on all nodes
 }
 
-// placementPlan is where the shards of a run live.
+// placementPlan configures replica placement.
 type placementPlan struct {
-	replicas     int           // of each shard; 0 if every node has every shard
-	zones        int           // 0 if no node has one
+	replicas     int           // the replication factor; 0 if every node has every shard
+	zones        int           // 0 if nodes have no zones
 	replaceAfter time.Duration // --replace-after
 	large        bool          // shards count as large, so that the controller also balances disk usage
 }
 
-// diskPlan is how the nodes' devices behave when they are healthy.
+// diskPlan describes healthy devices.
 type diskPlan struct {
 	latency time.Duration
 	late    bool // see simdisk.Env.Late
-	busy    int  // with so many others: reads and writes take that much longer
+	busy    int  // the number of competing users; reads and writes slow down in proportion
 }
 
 // clockPlan bounds the nodes' clocks.
 type clockPlan struct {
 	uptimes bool          // see drawUptime
-	maxSkew time.Duration // what the nodes are told
-	skew    time.Duration // offset and jumps of clocks stay within
+	maxSkew time.Duration // the limit that nodes are configured with
+	skew    time.Duration // bounds clock offsets and jumps
 	drift   int           // parts per million
 }
 
-// workPlan is what clients do.
+// workPlan configures the client workload.
 type workPlan struct {
 	clients   int
-	readers   int      // of them, those that only read counters
-	queues    []string // names, those that are used most first
-	batch     int      // most entries of a batch
+	readers   int      // how many of the clients only read counters
+	queues    []string // the names, most used first
+	batch     int      // the maximum entries per batch
 	groups    int      // message groups of a FIFO queue
 	grouped   int      // percent of messages to standard queues that have a message group id
 	repeated  int      // percent of sends and receives that repeat an earlier one
 	think     time.Duration
-	beat      time.Duration // clients that act together do so at multiples of it
+	beat      time.Duration // synchronized clients act at multiples of this interval
 	together  int           // percent of pauses that end at such an instant
 	hop       time.Duration
 	balanced  int  // percent of requests that go through the load balancer
-	loss      int  // per mille of requests, of answers and of hang-ups
-	impatient int  // per mille of operations given up early
+	loss      int  // per mille of requests, responses and disconnects
+	impatient int  // per mille of operations that time out early
 	redriven  int  // percent of settings with a redrive policy
 	foreign   int  // percent of deletes and changes that may use another client's delivery
 	targeted  bool // see client_targeted.go
@@ -135,18 +135,18 @@ type workPlan struct {
 	topics    topicPlan
 }
 
-// idlePlan is a pause of all clients in the middle of the chaos phase, long enough for messages to expire or for deduplication
-// ids to be forgotten. In such runs some timeouts and delays are longer than the shortest retention.
+// idlePlan is a pause of all clients in the middle of the chaos phase, long enough for messages to expire or for deduplication IDs to
+// expire. In such runs some timeouts and delays are longer than the shortest retention.
 type idlePlan struct {
 	from, until time.Duration // both 0 if there is none
-	expiring    bool          // it ends when the messages before it begin to expire
+	expiring    bool          // it ends as the earlier messages begin to expire
 	piling      bool          // many messages are sent before it, and all are older than the shortest retention when it ends
 }
 
 const (
-	retention       = 60 * time.Second // the shortest that a queue can have
+	retention       = 60 * time.Second // the minimum retention period
 	dedup           = 5 * time.Minute  // how long deduplication ids and receive attempts are remembered
-	beyondRetention = 70               // seconds, of delays and timeouts that outlast it
+	beyondRetention = 70               // seconds; for delays and timeouts that outlast the retention period
 )
 
 // Profile names a distribution of plans. A seed identifies a run only together with its profile.
@@ -154,7 +154,7 @@ type Profile string
 
 // The profiles.
 const (
-	// Default has mostly three nodes, all fault kinds, and a chaos phase of 12 to 26 simulated seconds.
+	// Default usually has three nodes, all fault kinds, and a chaos phase of 12 to 26 simulated seconds.
 	Default Profile = "default"
 	// Lite is short, three nodes, crashes and partitions only.
 	Lite Profile = "lite"
@@ -197,7 +197,7 @@ func (p *Plan) promptness() time.Duration {
 	return 10*way + 4*sync + 12*p.work.hop + work + p.transmission(largestResponse/2) + 20*time.Millisecond
 }
 
-// config has the limits of a machine's replicas.
+// config returns the limits of a machine's replicas.
 func (p *Plan) config(machine node.NodeID) node.Config {
 	c := &p.cluster
 	page := c.page
@@ -216,7 +216,7 @@ func (p *Plan) config(machine node.NodeID) node.Config {
 
 func (p *Plan) sharding() model.Sharding { return model.Sharding{Initial: p.cluster.first()} }
 
-// joins says that a node is added to the cluster, which has others at the beginning.
+// joins reports whether a node joins later instead of being a bootstrap member.
 func (p *Plan) joins(id node.NodeID) bool { return int(id) > p.cluster.nodes }
 
 func (p *Plan) nodes() (ids []node.NodeID) {

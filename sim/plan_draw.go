@@ -70,7 +70,7 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	}
 	if profile != Lite {
 		p.drawRecreate(engine.NewRandom(seed, "swap"))
-		if p.drawSolo(engine.NewRandom(seed, "hush")); p.solo.until == 0 { // backups and keys move time on
+		if p.drawSolo(engine.NewRandom(seed, "hush")); p.solo.until == 0 { // backups and key rotation advance the queue time
 			p.backups = oneOf(engine.NewRandom(seed, "backups"), 0, time.Second, 5*time.Second)
 			p.keys = oneOf(engine.NewRandom(seed, "keys"), 0, 100*time.Millisecond, 2*time.Second)
 		}
@@ -88,7 +88,7 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	return p
 }
 
-// drawChanges decides what changes about the nodes: their binaries, shards, members and addresses.
+// drawChanges draws the changes to the cluster: binaries, shards, members and addresses.
 func (p *Plan) drawChanges(seed uint64) {
 	if p.Profile == Recovery { // drawDisaster has decided the rest
 		p.drawSizes(engine.NewRandom(seed, "sizes"))
@@ -143,7 +143,7 @@ func (p *Plan) drawSplits(r engine.Random) {
 	}
 }
 
-// nameToLeave is a name like another one, of a queue that changes its shard.
+// nameToLeave returns a variant of a queue name that a split moves to another shard.
 func (c *clusterPlan) nameToLeave(like string) string {
 	for i := 0; ; i++ {
 		name := strings.Replace(like, "q", fmt.Sprintf("q%d-", i), 1)
@@ -153,7 +153,7 @@ func (c *clusterPlan) nameToLeave(like string) string {
 	}
 }
 
-// drawIdleTime lets an idle period end about when messages or deduplication IDs expire. The latter takes five minutes, which costs a
+// drawIdleTime draws an idle period that ends about when messages or deduplication IDs expire. The latter takes five minutes, which costs a
 // Placement run as much as five ordinary ones.
 func (p *Plan) drawIdleTime(r engine.Random) time.Duration {
 	chance := p.byDensity(50, 10)
@@ -166,14 +166,13 @@ func (p *Plan) drawIdleTime(r engine.Random) time.Duration {
 	return retention + r.Duration(-4*time.Second, 2*time.Second)
 }
 
-// drawExpiry makes some idle periods special for what expires at their ends.
+// drawExpiry tunes some idle periods to the expiry of messages.
 func (p *Plan) drawExpiry(seed uint64) {
 	p.drawExpiring(engine.NewRandom(seed, "edge"))
 	p.drawPiling(engine.NewRandom(seed, "pile"))
 }
 
-// drawExpiring lets some idle periods end when messages expire one after the other. It sees to it that there are many, and that
-// they can all be received.
+// drawExpiring ends some idle periods while messages expire in sequence. It ensures that there are many, and that all can be received.
 func (p *Plan) drawExpiring(r engine.Random) {
 	if p.dense || p.Profile == Moves || p.idle.until-p.idle.from > dedup/2 || !r.Chance(40) {
 		return
@@ -189,7 +188,7 @@ func (p *Plan) drawExpiring(r engine.Random) {
 	w.setThinkTime()
 }
 
-// drawPiling lets messages pile up before some idle periods. Clients set a shorter retention after them, which then takes many steps.
+// drawPiling builds a backlog before some idle periods. Clients then shorten the retention period, which takes many steps to apply.
 func (p *Plan) drawPiling(r engine.Random) {
 	if p.idle.expiring || !r.Chance(30) {
 		return
@@ -215,15 +214,15 @@ func drawUneven(l *simnet.Config, r engine.Random, c *clusterPlan) {
 	if l.Far == 0 {
 		return
 	}
-	// Each chunk of a snapshot and each entry takes a round trip. With tiny ones a snapshot would take a minute.
+	// Each snapshot chunk and each entry takes a round trip, so with tiny ones a snapshot would take a minute.
 	c.chunk, c.maxEntry = max(c.chunk, 2000), 1<<16
-	// A call that asks another shard first takes up to 16 ways.
+	// A call that first queries another shard takes up to 16 one-way trips.
 	c.callTimeout = 3 * time.Second
-	// A round trip takes a fifth of the shortest election timeout at most: nobody leads over a slower network.
+	// Limit a round trip to a fifth of the shortest election timeout. No leader would last on a slower network.
 	l.FarLatency = min(20*l.Latency, time.Duration(c.electionTicks)*c.tick/10)
 }
 
-// makeFaultFree removes everything that could delay an answer.
+// makeFaultFree removes everything that could delay a response.
 func (p *Plan) makeFaultFree(r engine.Random) {
 	p.faultFree = true
 	p.core = nil
@@ -302,7 +301,7 @@ func drawWork(r engine.Random, profile Profile) workPlan {
 	w.beat, w.together = oneOf(r, 100*time.Millisecond, 500*time.Millisecond), oneOf(r, 0, 20, 70)
 	w.weights = drawWeights(r)
 	if profile == Moves || profile == Recovery && r.Chance(70) {
-		// Messages are received until they move, and what they move to comes and goes.
+		// Messages are received until they are dead-lettered, and dead-letter queues are deleted and recreated.
 		w.weights[actDelete], w.weights[actDeleteBatch] = oneOf(r, 0, 5, 25), 0
 		w.weights[actDeleteQueue], w.weights[actCreate] = oneOf(r, 0, 1, 4), 12
 		w.weights[actStartTask], w.weights[actCancelTask] = oneOf(r, 3, 10), oneOf(r, 1, 5)
@@ -321,11 +320,11 @@ func (w *workPlan) setThinkTime() { w.think = time.Duration(w.clients) * 7 * tim
 
 const countersEvery = 300 * time.Millisecond
 
-// drawReaders adds clients that go on when all others wait for a slow node.
+// drawReaders adds clients that keep running while all others wait for a slow node.
 func (w *workPlan) drawReaders(r engine.Random) {
 	if w.readers = oneOf(r, 0, 0, 12); w.readers > 0 {
 		w.clients += w.readers
-		w.think = w.think * 5 / 4 // they do a fifth of all
+		w.think = w.think * 5 / 4 // readers send a fifth of all requests
 	}
 }
 
@@ -343,7 +342,7 @@ func drawQueues(r engine.Random, n int) []string {
 	return names
 }
 
-// drawWeights draws how often clients do what. Every run has sends, receives and deletes; any other action may be missing.
+// drawWeights draws the relative frequency of each action. Every run has sends, receives and deletes; any other action may be missing.
 func drawWeights(r engine.Random) []int {
 	weights := make([]int, actions)
 	usual := [actions]int{
@@ -358,7 +357,7 @@ func drawWeights(r engine.Random) []int {
 	for _, a := range []action{actSend, actReceive, actDelete} {
 		weights[a] = max(weights[a], usual[a])
 	}
-	// Queues that are deleted come back.
+	// Deleted queues must be recreated.
 	weights[actCreate] = max(weights[actCreate], 2*weights[actDeleteQueue])
 	return weights
 }

@@ -2,7 +2,7 @@ package sim
 
 import "testing"
 
-func TestEverySeedOfPlacesHasMovesAndSplits(t *testing.T) {
+func TestEveryPlacementSeedHasMovesAndSplits(t *testing.T) {
 	for seed := range uint64(200) {
 		p := NewPlan(seed, Placement)
 		if p.cluster.later == 0 || p.cluster.placement.replicas == 0 {

@@ -10,7 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// UnknownWordError reports a word of a plan that is none of those that may stand in its place.
+// UnknownWordError reports a word in a plan file that is not among the valid choices.
 type UnknownWordError struct {
 	Kind, Word string
 	Choices    []string

@@ -13,8 +13,8 @@ import (
 
 // Script lists the requests and faults of a run, with no random choice left.
 type Script struct {
-	Steps  []Step       // in the order in which they begin
-	Faults []FaultEvent // in the order of time
+	Steps  []Step       // in start order
+	Faults []FaultEvent // in chronological order
 }
 
 // Size is the number of steps and faults in a plan's script.
@@ -22,11 +22,11 @@ func (p *Plan) Size() (steps, faults int) { return len(p.Script.Steps), len(p.Sc
 
 // Step is one operation of a client.
 type Step struct {
-	// At is when it begins, unless the client is still busy then.
+	// At is the start time. The step starts later if the client is still busy.
 	At time.Duration
 	// Number names the step within its script. It is also the operation's ID in the history.
 	Number int
-	// Client is who does it, Node whom it calls: 0 for the load balancer.
+	// Client sends the request to Node, or to the load balancer if Node is 0.
 	Client int
 	Node   node.NodeID
 	// Loses is what the network drops between client and node, while the node has faults.
@@ -41,7 +41,7 @@ type Step struct {
 	Attempt, Of int
 	// Replay means that the load balancer repeats the HTTP request of step Of, which was a first attempt.
 	Replay bool
-	// Request is what the client asks for, with references in the place of handles: see reference.
+	// Request is the request, with references in place of handles: see reference.
 	Request wire.Request
 }
 
@@ -93,9 +93,9 @@ type FaultEvent struct {
 // Name returns the keyword of the fault's kind in a plan file.
 func (e *FaultEvent) Name() string { return e.Kind.word() }
 
-// References stand for handles in the requests of a script. "#17/2" is the receipt handle of the second message in the answer to
-// step 17, "#17/task" the handle of the task that step 17 started, and "#17/subscription" the ID of its subscription. A run may have
-// another answer, or none: then they stand for nothing. If step 17 is a peek, "#17/2" is the ID of its second message.
+// References replace handles in a script's requests. "#17/2" is the receipt handle of the second message in the response to step 17,
+// "#17/task" the handle of the task that step 17 started, and "#17/subscription" the ID of its subscription. If a run gets a different
+// response or none, the reference may not resolve. If step 17 is a peek, "#17/2" is the ID of its second message.
 
 func messageReference(step, message int) string { return fmt.Sprintf("#%d/%d", step, message) }
 
@@ -103,7 +103,7 @@ func taskReference(step int) string { return fmt.Sprintf("#%d/task", step) }
 
 func subscriptionReference(step int) string { return fmt.Sprintf("#%d/subscription", step) }
 
-// parseReference returns the step that a text refers to; ok is false if it is no reference.
+// parseReference returns the step that a text refers to; ok is false if it is not a reference.
 func parseReference(text string) (step int, ok bool) {
 	number, what, ok := strings.Cut(strings.TrimPrefix(text, "#"), "/")
 	if !ok || !strings.HasPrefix(text, "#") {
@@ -136,8 +136,8 @@ func (s *Step) KeepReferences(keep func(step int) bool) (kept Step, ok bool) {
 	return kept, ok
 }
 
-// mapHandles replaces the handles in a copy of a request. It leaves out entries of a batch for which there is none, and returns
-// false if nothing is left.
+// mapHandles replaces the handles in a copy of a request. It omits batch entries whose handle does not resolve, and returns false if the
+// request is then empty.
 func mapHandles(req wire.Request, of func(text string) (handle string, ok bool)) (wire.Request, bool) {
 	ok := true
 	switch r := req.(type) {
@@ -201,7 +201,7 @@ func completeTask(r *wire.CancelMessageMoveTaskRequest) {
 	}
 }
 
-// handle is what a reference stands for. Any other text stands for itself.
+// handle resolves a reference. It returns any other text unchanged.
 func (c *clients) handle(text string) (string, bool) {
 	step, ok := parseReference(text)
 	if !ok {
@@ -225,8 +225,8 @@ func (c *clients) handle(text string) (string, bool) {
 	return "", false
 }
 
-// resolve returns the step without references to something unknown, and its request with real handles. It returns false if
-// nothing is left of the request.
+// resolve returns the step without its unresolved references, and its request with real handles. It returns false if the request is then
+// empty.
 func (c *clients) resolve(s Step) (known Step, req wire.Request, ok bool) {
 	s.Request, ok = mapHandles(s.Request, func(text string) (string, bool) {
 		_, ok := c.handle(text)

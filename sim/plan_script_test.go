@@ -31,7 +31,7 @@ func replayed() (plans []Plan) {
 		first(Placement, func(p *Plan) bool { return p.outage > 1 && p.work.balanced > 0 }))
 }
 
-func TestARunFromItsScriptIsTheSameRun(t *testing.T) {
+func TestScriptReplayIsIdentical(t *testing.T) {
 	for _, drawn := range replayed() {
 		recorded := Run(drawn, Options{})
 		text := recorded.Plan.Text("")
@@ -54,7 +54,7 @@ func TestARunFromItsScriptIsTheSameRun(t *testing.T) {
 }
 
 // Each plan once violated a guarantee, or does so with a mutant; its comment describes the situation.
-func TestWhatWasFixedStaysFixed(t *testing.T) {
+func TestRegressionPlansPass(t *testing.T) {
 	files, err := filepath.Glob("testdata/fixed/*.plan")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no plans: %v", err)
@@ -72,7 +72,7 @@ func TestWhatWasFixedStaysFixed(t *testing.T) {
 	}
 }
 
-func TestReferencesStandForWhatAnswersSay(t *testing.T) {
+func TestReferencesResolveToResponseHandles(t *testing.T) {
 	task := wire.TaskHandle{TaskID: "12345678-1234-1234-1234-123456789012", SourceARN: wire.QueueARN(region, account, "q1")}
 	known := &clients{answers: map[int]wire.Response{
 		3: &wire.ReceiveMessageResponse{Messages: []wire.Message{{ReceiptHandle: "first"}, {ReceiptHandle: "second"}}},
@@ -93,14 +93,14 @@ func TestReferencesStandForWhatAnswersSay(t *testing.T) {
 	}{
 		{name: "a message", asks: &wire.DeleteMessageRequest{ReceiptHandle: second},
 			wants: &wire.DeleteMessageRequest{ReceiptHandle: "second"}},
-		{name: "a message too many", asks: &wire.DeleteMessageRequest{ReceiptHandle: third}},
+		{name: "message index out of range", asks: &wire.DeleteMessageRequest{ReceiptHandle: third}},
 		{name: "no answer", asks: &wire.ChangeMessageVisibilityRequest{ReceiptHandle: other}},
 		{name: "a message of a task", asks: &wire.DeleteMessageRequest{ReceiptHandle: messageReference(4, 1)}},
 		{name: "no reference", asks: &wire.DeleteMessageRequest{ReceiptHandle: "#/"},
 			wants: &wire.DeleteMessageRequest{ReceiptHandle: "#/"}},
 		{name: "a part of a batch", asks: entries(third, second, other, "#x"), known: entries(second, "#x"), wants: entries("second",
 			"#x")},
-		{name: "none of a batch", asks: entries(third, other)},
+		{name: "no entry of a batch", asks: entries(third, other)},
 		{
 			name: "a task", asks: &wire.CancelMessageMoveTaskRequest{TaskHandle: taskReference(4)},
 			wants: &wire.CancelMessageMoveTaskRequest{TaskHandle: task.Encode(), Task: task, Source: "q1"},

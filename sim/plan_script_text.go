@@ -29,13 +29,13 @@ import (
 // longest is the longest time in a script.
 const longest = 24 * time.Hour
 
-// losses are the names of what can get lost.
+// losses maps each Loss to its keyword.
 var losses = []struct {
 	way  Loss
 	name string
 }{{LoseRequest, "request"}, {LoseResponse, "response"}, {LoseHangUp, "hang-up"}}
 
-// loadBalancer stands in a step where a node would.
+// loadBalancer replaces the node name in a step that uses the load balancer.
 const loadBalancer = "lb"
 
 func entryText(id node.NodeID) string {
@@ -45,7 +45,7 @@ func entryText(id node.NodeID) string {
 	return nodeText(id)
 }
 
-// text is the step without its time.
+// text formats the step without its time.
 func (s *Step) text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "#%d client %d -> %s ", s.Number, s.Client, entryText(s.Node))
@@ -89,7 +89,7 @@ func (s *Step) lost() []string {
 	return names
 }
 
-// parseStep reads what text wrote.
+// parseStep is the inverse of text.
 func parseStep(line string) (s Step, err error) {
 	word := func() (word string) {
 		word, line, _ = strings.Cut(strings.TrimLeft(line, " "), " ")
@@ -161,7 +161,7 @@ names:
 	return ways, nil
 }
 
-// text is the script's lines in order of time.
+// text formats the script's lines in chronological order.
 func (s *Script) text() string {
 	type line struct {
 		at   time.Duration
@@ -182,7 +182,7 @@ func (s *Script) text() string {
 	return b.String()
 }
 
-// parseLine adds what a line says to the script, and returns its key for a [lineError].
+// parseLine adds a line's step or fault to the script, and returns its key for a [lineError].
 func (s *Script) parseLine(line string) (key any, err error) {
 	instant, rest, _ := strings.Cut(line, " ")
 	var at time.Duration
@@ -209,7 +209,7 @@ func (s *Script) sort() {
 	slices.SortStableFunc(s.Faults, func(a, b FaultEvent) int { return cmp.Compare(a.At, b.At) })
 }
 
-// check refuses what cannot happen in a plan.
+// check rejects steps and faults that are invalid in the plan.
 func (s *Script) check(p *Plan) error {
 	earlier := map[int]bool{}
 	for i := range s.Steps {
@@ -236,7 +236,7 @@ func (s *Step) check(p *Plan, earlier map[int]bool) error {
 	return checkReferences(s.Request, earlier)
 }
 
-// checkReferences refuses references to what is not earlier in the script.
+// checkReferences rejects references to steps that are not earlier in the script.
 func checkReferences(req wire.Request, earlier map[int]bool) (err error) {
 	mapHandles(req, func(text string) (string, bool) {
 		if step, ok := parseReference(text); ok && !earlier[step] {
@@ -247,8 +247,8 @@ func checkReferences(req wire.Request, earlier map[int]bool) (err error) {
 	return err
 }
 
-// parseRequest reads a request of a script and refuses what the front end would refuse. It is the JSON of the API, with the name
-// of a queue as its URL and as the token of a listing, and with references instead of handles.
+// parseRequest parses and validates a script's request as the front end would. The text is the API's JSON, with queue names in place of
+// URLs and listing tokens, and references in place of handles.
 func parseRequest(action, text string) (wire.Request, error) {
 	req, ok := newRequest(action, text)
 	if !ok {
@@ -267,7 +267,7 @@ func parseRequest(action, text string) (wire.Request, error) {
 	return req, nil
 }
 
-// newRequest returns an empty request for the text of one. An action that both services have is that of SNS if it names a topic.
+// newRequest returns an empty request for an action. An action that both services have belongs to SNS if the text names a topic.
 func newRequest(action, text string) (wire.Request, bool) {
 	if discard := new(wire.DiscardRequest); action == discard.Action() {
 		return discard, true
@@ -297,7 +297,7 @@ func validated(req wire.Request) wire.Request {
 	return canonical
 }
 
-// validateRequest refuses what the front end refuses.
+// validateRequest rejects the requests that the front end rejects.
 func validateRequest(req wire.Request) error {
 	if err := completeRequest(req); err != nil {
 		return err
@@ -333,7 +333,7 @@ func validateRequest(req wire.Request) error {
 	return nil
 }
 
-// takeSubject turns the attribute that stands for a subject in a script into the parameter.
+// takeSubject converts the attribute that represents a subject in a script into the Subject parameter.
 func takeSubject(e *wire.PublishEntry) {
 	if i := slices.IndexFunc(e.MessageAttributes, func(a wire.MessageAttribute) bool { return a.Name == spec.SubjectAttribute }); i >= 0 {
 		e.SetSubject(e.MessageAttributes[i].StringValue)

@@ -78,7 +78,7 @@ func switchesOff() (all []func(p *Plan)) {
 	return all
 }
 
-// onlyUsedQueues removes the queues that no step names, and the load if nothing is left of it.
+// onlyUsedQueues removes the queues that no step names, and the load if no step belongs to it.
 func (p *Plan) onlyUsedQueues() {
 	isUsed := func(name string) bool {
 		return slices.ContainsFunc(p.Script.Steps, func(s Step) bool { return s.Request.Resource().Key() == name })
@@ -130,7 +130,7 @@ func (p *Plan) laterShards(n int) {
 	p.Script.Faults = slices.DeleteFunc(p.Script.Faults, func(e FaultEvent) bool { return e.Kind == faultAddShards && n == 0 })
 }
 
-// onlyNodes leaves only some nodes in the cluster. They get the calls to the others.
+// onlyNodes shrinks the cluster to the given nodes, and redirects the other nodes' calls to them.
 func (p *Plan) onlyNodes(stay ...node.NodeID) {
 	if c := &p.cluster; c.spares > 0 || c.nodes <= len(stay) || c.placement.replicas > len(stay) || int(slices.Max(stay)) > c.nodes {
 		return
@@ -158,7 +158,7 @@ func (p *Plan) onlyNodes(stay ...node.NodeID) {
 	}
 }
 
-// onlyNodes changes the numbers of nodes in a fault. It returns false if nothing is left of it.
+// onlyNodes renumbers the nodes of a fault. It returns false if the fault no longer applies.
 func (e *FaultEvent) onlyNodes(number func(node.NodeID) node.NodeID, stay []node.NodeID) bool {
 	if e.Kind.everyone {
 		var times []time.Duration
@@ -186,7 +186,7 @@ func (e *FaultEvent) onlyNodes(number func(node.NodeID) node.NodeID, stay []node
 	return true
 }
 
-// renumbered are the new numbers of those nodes that stay.
+// renumbered returns the new numbers of the remaining nodes.
 func renumbered(nodes []node.NodeID, number func(node.NodeID) node.NodeID) []node.NodeID {
 	var stay []node.NodeID
 	for _, id := range nodes {
@@ -216,7 +216,7 @@ func (p *Plan) steadyClocks() {
 	p.Script.Faults = slices.DeleteFunc(p.Script.Faults, func(e FaultEvent) bool { return e.Kind == faultDrift })
 }
 
-// rightClocks lets clocks show the true time, except those with the fault bad-clock.
+// rightClocks removes all clock skew, except that of bad-clock faults.
 func (p *Plan) rightClocks() {
 	p.clock.skew = 0
 	p.Script.Faults = slices.DeleteFunc(p.Script.Faults, func(e FaultEvent) bool { return e.Kind == faultJump })
@@ -225,7 +225,7 @@ func (p *Plan) rightClocks() {
 	}
 }
 
-// noSpares takes out all changes of members.
+// noSpares removes all membership changes.
 func (p *Plan) noSpares() {
 	nodes := p.cluster.nodes
 	p.cluster.spares, p.cluster.fewest = 0, 0
@@ -282,7 +282,7 @@ func (s *Step) Simpler() []Step {
 // shortText is the length to which strings are truncated.
 const shortText = 24
 
-// simplerRequests are valid requests that lack a member or an element of the JSON, or have a shorter text.
+// simplerRequests returns valid variants of a request that lack a JSON member or element, or have a shorter string.
 func simplerRequests(req wire.Request) []wire.Request {
 	var list []wire.Request
 	var whole any

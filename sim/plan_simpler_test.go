@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestSimplificationsKeepAFaultOfAllNodes(t *testing.T) {
+func TestSimplificationsKeepClusterWideFault(t *testing.T) {
 	for i, simplify := range Simplifications {
 		p := quietPlan(1, 3)
 		p.cluster.spares, p.Script = 0, &Script{Faults: []FaultEvent{{Kind: faultAllLow, Duration: time.Second}}}

@@ -36,7 +36,7 @@ var olderKeywords = map[string]string{
 // keyword returns the current spelling of a word in a plan file.
 func keyword(word string) string { return cmp.Or(olderKeywords[word], word) }
 
-// settings are what a run with a script needs.
+// settings returns the settings that a scripted run needs.
 func (p *Plan) settings() []setting { return append(p.clusterSettings(), p.environmentSettings()...) }
 
 func (p *Plan) clusterSettings() []setting {
@@ -58,7 +58,7 @@ func (p *Plan) clusterSettings() []setting {
 		omitEmpty(nodeList("old", &c.old)),
 		omitEmpty(number("old-format", &c.oldFormat, 0, int(node.NewestFormat)-1)),
 		number("clients", &p.work.clients, 1, 10_000),
-		list("queues", &p.work.queues, strings.Clone, parseQueue), // that are drained at the end
+		list("queues", &p.work.queues, strings.Clone, parseQueue), // drained at the end of the run
 		omitEmpty(list("heavy-queues", &p.load.heavy, strings.Clone, parseQueue)),
 		omitEmpty(list("light-queues", &p.load.light, strings.Clone, parseQueue)),
 		boolean("fault-free", &p.faultFree),
@@ -132,7 +132,7 @@ func (p *Plan) environmentSettings() []setting {
 	}
 }
 
-// Text is the plan, with its script, as ParsePlan reads it. The comment may have several lines.
+// Text formats the plan and its script for ParsePlan. The comment may have several lines.
 func (p *Plan) Text(comment string) string {
 	return planHead(planHeader, comment) + p.settingsText(nil) + "\n" + p.Script.text()
 }
@@ -229,7 +229,7 @@ func parsePlan(text string, lines map[any]int) (Plan, error) {
 	return p, p.check()
 }
 
-// check refuses plans in which guarantees could be violated without a bug.
+// check rejects plans in which guarantees could be violated without a bug.
 func (p *Plan) check() error {
 	switch {
 	case p.clock.skew > p.clock.maxSkew:

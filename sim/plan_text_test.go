@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// golden are plans with every kind of line, as released versions wrote them. They must always be read, and be written back the same
-// except for the respelled keywords.
+// golden lists plans with every kind of line, as releases wrote them. They must always parse, and round-trip unchanged except for renamed
+// keywords.
 var golden = []string{
 	"testdata/all.plan", "testdata/astray.plan", "testdata/upgrade.plan", "testdata/members.plan", "testdata/clocks.plan",
 	"testdata/admin.plan", "testdata/recovery.plan", "testdata/topics.plan", "testdata/stutter.plan",
@@ -34,7 +34,7 @@ func readGolden(t testing.TB, file string) string {
 	return string(text)
 }
 
-func TestThePlanFormatStays(t *testing.T) {
+func TestPlanFormatIsStable(t *testing.T) {
 	seen := map[*faultKind]bool{}
 	for _, file := range golden {
 		text := readGolden(t, file)
@@ -61,7 +61,7 @@ func TestThePlanFormatStays(t *testing.T) {
 	}
 }
 
-func TestAShortTextHoldsAllOfAPlan(t *testing.T) {
+func TestShortTextRoundTripsPlan(t *testing.T) {
 	for _, file := range golden {
 		plan, err := ParsePlan(readGolden(t, file))
 		if err != nil {
@@ -73,7 +73,7 @@ func TestAShortTextHoldsAllOfAPlan(t *testing.T) {
 	}
 }
 
-func TestTheDefaultsOfShortPlansStay(t *testing.T) {
+func TestShortPlanDefaultsAreStable(t *testing.T) {
 	short := readGolden(t, "testdata/short.plan")
 	plan, err := ParsePlan(short)
 	if err != nil {
@@ -139,7 +139,7 @@ func TestOlderProfileNamesSelectTheSameRuns(t *testing.T) {
 	}
 }
 
-func TestATextHoldsAllOfAPlan(t *testing.T) {
+func TestTextRoundTripsPlan(t *testing.T) {
 	for seed := range uint64(200) {
 		drawn := NewPlan(seed, []Profile{Default, Placement}[seed%2])
 		drawn.Script = &Script{}
@@ -160,7 +160,7 @@ func TestATextHoldsAllOfAPlan(t *testing.T) {
 	}
 }
 
-func TestWhatIsWrongWithAPlanIsSaid(t *testing.T) {
+func TestParsePlanExplainsErrors(t *testing.T) {
 	text := readGolden(t, golden[0])
 	for _, c := range []struct{ old, new, want string }{
 		{"sqssim plan 1", "sqssim plan 4", `line 1 is "sqssim plan 4", want "sqssim plan 2"`},

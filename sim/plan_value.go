@@ -11,15 +11,15 @@ import (
 	"sqsd/wire"
 )
 
-// setting is a value with a name in the text of a plan.
+// setting is a named value in a plan file.
 type setting struct {
 	name      string
 	text      func() string
 	parse     func(text string) error
-	omitEmpty bool // it is left out if it is 0 or empty
+	omitEmpty bool // it is omitted if zero or empty
 }
 
-// value is a setting of any type.
+// value returns a setting of any type.
 func value[V any](name string, at *V, text func(V) string, parse func(string) (V, error)) setting {
 	return setting{name: name, text: func() string { return text(*at) }, parse: func(given string) error {
 		v, err := parse(given)
@@ -31,7 +31,7 @@ func value[V any](name string, at *V, text func(V) string, parse func(string) (V
 	}}
 }
 
-// number is an integer between two bounds.
+// number returns a bounded integer setting.
 func number[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](name string, at *N, least, most int) setting {
 	return value(name, at, func(n N) string { return strconv.Itoa(int(n)) }, func(text string) (N, error) {
 		n, err := strconv.Atoi(text)
@@ -42,7 +42,7 @@ func number[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](name string, at *N, le
 	})
 }
 
-// duration is a time between two bounds.
+// duration returns a bounded duration setting.
 func duration(name string, at *time.Duration, least, most time.Duration) setting {
 	return value(name, at, time.Duration.String, func(text string) (time.Duration, error) {
 		d, err := time.ParseDuration(text)
@@ -68,7 +68,7 @@ func seed(name string, at *uint64) setting {
 		})
 }
 
-// wanting replaces an error of package strconv, which does not say what would be right.
+// wanting replaces an error of package strconv, which does not name the valid values.
 func wanting(what string, err error) error {
 	if err != nil {
 		return fmt.Errorf("want %s", what)
@@ -88,7 +88,7 @@ func omitEmpty(s setting) setting {
 	return s
 }
 
-// isLeftOut says that the text of a plan does not have the setting.
+// isLeftOut reports whether a plan file omits the setting.
 func (s setting) isLeftOut() bool {
 	return s.omitEmpty && slices.Contains([]string{"0", "0s", "false", nothing}, s.text())
 }
@@ -140,7 +140,7 @@ func parseList[E any](text string, parse func(string) (E, error)) ([]E, error) {
 	return list, nil
 }
 
-// parseSettings sets all of the settings from names that are each followed by a value, in any order.
+// parseSettings parses name-value pairs, in any order, into the settings.
 func parseSettings(all []setting, words []string) error {
 	given := map[string]bool{}
 	for i := 0; i < len(words); i += 2 {

@@ -25,7 +25,7 @@ var promiseWorkload = workload{
 	},
 }
 
-// promise is a postcondition that lasts. It begins for a subject when a command is acknowledged or a condition sets in, and ends only when
+// promise is a postcondition that lasts. It begins for a subject when a command is acknowledged or a condition arises, and ends only when
 // something that the manual names revokes it. It is checked on events and not on a list of shards, so it also covers the shards, replicas
 // and leaders that appear later, and a violation that background repair would soon hide.
 type promise[S comparable] struct {

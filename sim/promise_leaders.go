@@ -19,7 +19,7 @@ type leaderPromises struct {
 	requests           map[drainRequest]*requestRecord
 	groups             [groupIDs]struct {
 		electedAt, changedAt time.Duration // the latest change of the leader, and request to change the members
-		transfers            int           // that the leader has attempted
+		transfers            int           // the number of transfers that the leader has attempted
 	}
 }
 
@@ -151,7 +151,7 @@ func (l *leaderPromises) wasWilling(p *process, since time.Duration) bool {
 	return l.undrained.since(p) < since && !p.stopping && (divergence == nil || divergence.over) && p.hadSpace(since)
 }
 
-// unlessYielded checks that a machine hands a group over to a willing voter within the failover time, plus its backoff after failed
+// unlessYielded checks that a machine transfers leadership to a willing voter within the failover time, plus its backoff after failed
 // transfers.
 func (l *leaderPromises) unlessYielded(p *process, since time.Duration, e event.Progress) string {
 	if e.Machine != p.id || !e.Status.Leading {
@@ -172,7 +172,7 @@ func (l *leaderPromises) unlessYielded(p *process, since time.Duration, e event.
 	return ""
 }
 
-// unlessSpared checks that no willing leader hands a group over to a machine, once it must know better.
+// unlessSpared checks that no willing leader transfers leadership to a machine once it must know that the machine is unfit.
 func (l *leaderPromises) unlessSpared(p *process, since time.Duration, m event.RaftMessage) string {
 	if m.Kind != raftpb.MsgTimeoutNow || m.To.Node() != p.marker.Node {
 		return ""

@@ -135,7 +135,7 @@ func uselessCampaign(w *World, m event.RaftMessage) string {
 	return ""
 }
 
-// balancingDuringSnapshot: a fit leader never hands over while it sends a snapshot, which its successor would start again.
+// balancingDuringSnapshot: a fit leader never transfers leadership while it sends a snapshot, which its successor would start again.
 func balancingDuringSnapshot(w *World, e event.Probe) string {
 	if e.Name != node.ProbeLeadershipToPreferred {
 		return ""

@@ -15,7 +15,7 @@ import (
 )
 
 // The load balancer follows /health/ready as docs/deploy/haproxy.cfg does. It reaches every machine, whatever the partitions between them.
-// It retries only refused connections: the clients' own retries stand for its others.
+// It retries only refused connections: the clients' own retries model HAProxy's other retries.
 //
 // Blind spots: readiness is sampled once a second, so few seeds see a node before it has found its leaders. Only unit tests have a follower
 // that always trails its leader, a cold start in which every node is behind, or a rollout whose catch-up runs out of disk space.
@@ -41,10 +41,10 @@ type balancer struct {
 	chunkAt time.Duration // when a replica last stored a part of a snapshot
 }
 
-// server is what the load balancer knows of a node.
+// server is the load balancer's state for a node.
 type server struct {
 	up, draining bool
-	failures     int // consecutive
+	failures     int // consecutive failed checks
 }
 
 func newBalancer(w *World) *balancer {
@@ -124,7 +124,7 @@ func (p *process) hasFailedReplica() bool {
 	return false
 }
 
-// note takes the result of a check, and returns the pause until the next one.
+// note records the result of a check, and returns the delay until the next one.
 func (b *balancer) note(p *process, err error) time.Duration {
 	w, s := b.world, &b.servers[p.id-1]
 	before := *s
@@ -290,7 +290,7 @@ func checkShutdowns(w *World) *promise[*process] {
 		// One of two other voters may be about to leave.
 		stopping.follow(p, slices.ContainsFunc(p.members, func(m *member) bool { return len(m.status.Members.Voters) > 2 }))
 	})
-	failed := map[*process]int{} // consecutive checks
+	failed := map[*process]int{} // consecutive failed checks
 	w.on.readiness.Subscribe(func(e readiness) {
 		if failed[e.machine]++; e.err == nil {
 			failed[e.machine] = 0

@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestTheLoadBalancerFollowsHealthChecks(t *testing.T) {
+func TestLoadBalancerFollowsHealthChecks(t *testing.T) {
 	failed, draining := errors.New("no quorum"), errors.New("this node is stopping")
 	for _, c := range []struct {
 		name         string
@@ -33,7 +33,7 @@ func TestTheLoadBalancerFollowsHealthChecks(t *testing.T) {
 	}
 }
 
-func TestTheLoadBalancerAvoidsAnIsolatedNode(t *testing.T) {
+func TestLoadBalancerAvoidsIsolatedNode(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.balancer.awaitReady()
 	s.isolate(true)

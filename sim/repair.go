@@ -57,7 +57,7 @@ func repairPhase(w *World) {
 func (p *process) positionOf(shard int, m *queue.Machine) (at model.Position, isCurrent bool) {
 	s, log := p.members[shard].replica.Status(), p.world.seen.Log.Commands[shard]
 	at = p.world.seen.Log.Position(node.Position{Shard: node.ShardID(shard), Index: s.Applied, Read: true, Time: s.Time})
-	// The times differ if the node has not heard yet that its disk has one entry more.
+	// The times differ if the node has not yet learned that one more entry is on its disk.
 	return at, s.Last == s.Applied && at.Index >= lastPosition(log).Index && m.Now() == s.Time
 }
 
@@ -127,7 +127,7 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		w.on.reporting.Subscribe(func(r *Report) { r.History.Repairs = append(r.History.Repairs, repair) })
 		return
 	}
-	repair.Name = fmt.Sprintf("the state that node %d rebuilt from its log", p.id) // and of a whole state, so that nothing may differ
+	repair.Name = fmt.Sprintf("the state that node %d rebuilt from its log", p.id) // the state is intact, so nothing may differ
 	w.backups.submit(repair.Backup)
 }
 
@@ -136,7 +136,7 @@ const (
 	probeRepairImpossible node.Probe = "repair: applied index unreadable"
 )
 
-// holed is a store of which some ranges cannot be read. It implements salvage.CorruptStore.
+// holed is a store with unreadable ranges. It implements salvage.CorruptStore.
 type holed struct {
 	*memdisk.Content
 	holes []*simdisk.Corruption
@@ -171,7 +171,7 @@ func (h *holed) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 
 var bodyPattern = regexp.MustCompile(`(\{"id":")?m-\d+-\d+`)
 
-// bodies are the beginnings of the messages that stand in what cannot be read.
+// bodies returns the body prefixes of the messages in the unreadable ranges.
 func (h *holed) bodies() (all []string) {
 	h.Tree.Scan(func(r memdisk.Record) bool {
 		if h.isLost(r.Key) {
@@ -250,7 +250,7 @@ func checkNothingDestroyed(config node.Config, log disk.Reader, old *holed, repa
 		if affected, _ := queue.Repair(s, config.Machine(nil), func() {}); len(affected) == 0 {
 			continue
 		}
-		m, _ := queue.Open(s, config.Machine(nil)) // likewise
+		m, _ := queue.Open(s, config.Machine(nil)) // the repair has opened it
 		if m.Copying() != "" {                     // a backup lists a migrating queue only in its new shard
 			continue
 		}
@@ -265,8 +265,8 @@ func checkNothingDestroyed(config node.Config, log disk.Reader, old *holed, repa
 	}
 }
 
-// checkBusyRepairs repairs copies of states that were saved during the chaos, above all those with several messages in transfer. The repair
-// phase rarely sees one.
+// checkBusyRepairs repairs copies of states that were saved during the chaos, especially those with several messages in transfer. The
+// repair phase rarely sees one.
 func checkBusyRepairs(w *World) {
 	if w.screen.isSet() {
 		return

@@ -22,7 +22,7 @@ type reportedLoss struct {
 	queue.Corruption
 	lost         map[string]string // see lostClasses
 	hasOtherLoss bool              // some unreadable record is in the keyspace of no reported queue
-	mayLackNames bool              // then the replay recreates the queues that it misses
+	mayLackNames bool              // if so, the replay recreates the missing queues
 }
 
 func checkReportedLosses(p *process, old *holed, log disk.Reader, report []queue.Corruption) {
@@ -78,7 +78,7 @@ func (h *holed) lostClasses(log disk.Reader, shards int) (lost map[string]string
 		meta, _ := store.ReadLogMeta(log, shard, node.NextFormat) // the repair has read it
 		corrupt := store.NewReadOnlyState(&holed{Content: h.Content, holes: h.holes}, shard, meta.Generation)
 		keyspaces, classes := map[string]uint64{}, map[uint64]string{}
-		_ = store.NewReadOnlyState(h.Content, shard, meta.Generation).Scan(nil, []byte{0xff}, func(key, value []byte) bool { // in memory
+		_ = store.NewReadOnlyState(h.Content, shard, meta.Generation).Scan(nil, []byte{0xff}, func(key, value []byte) bool { // cannot fail
 			keyspace, class := binary.BigEndian.Uint64(key), string(key[8:9])
 			if keyspace == 0 && class == "q" { // format, name, nonce, keyspace
 				length, n := binary.Uvarint(value[1:])

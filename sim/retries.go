@@ -16,8 +16,8 @@ import (
 	"sqsd/wire"
 )
 
-// An SDK repeats a send that has no answer: the same request, with the id of the call and the number of the attempt. Nodes recognize
-// it, and respond as to the first one, within the limits that docs/retries.md states under "Retried sends".
+// An SDK retries a send that gets no response: it sends the same request with the call's ID and the attempt number. Nodes recognize the
+// retry and return the original response, within the limits that docs/retries.md states under "Retried sends".
 
 var retryWorkload = workload{
 	setUp:  checkRetries,
@@ -26,10 +26,10 @@ var retryWorkload = workload{
 
 const probeServerRetry node.Probe = "retry: request retried by its node"
 
-// mostAttempts is how often a client sends a message at most.
+// mostAttempts is the maximum number of attempts per send.
 const mostAttempts = 4
 
-// withAttempt is a send that says which attempt of a call the step is, and has its size. Other requests say nothing.
+// withAttempt labels a send with the step's call and attempt number, and pads it to the step's size. Other requests are unchanged.
 func (s *Step) withAttempt(req wire.Request) wire.Request {
 	said := wire.Attempt{Call: uint64(s.Number) + 1, Number: 1}
 	if s.Attempt > 0 {
@@ -45,9 +45,8 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 	return req
 }
 
-// nextAttempt is what follows a send. Mostly a client or its proxy repeats one that has no answer. Rarely it sends a recorded
-// request again: that is a call of its own, but nobody can tell its attempts from those of the first one. ok is false if the client goes
-// on with something else.
+// nextAttempt returns the retry that follows a send, or false if there is none. Usually a client or its proxy retries a send that got no
+// response. Rarely it resends a recorded request: that is a separate call, but its attempts are indistinguishable from the first call's.
 func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 	sends := op.Request.By().Attempt != wire.Attempt{}
 	next = Step{Request: op.step.Request, Size: op.step.Size, Attempt: max(1, op.step.Attempt), Of: op.step.Of}
@@ -87,8 +86,8 @@ func (c *client) sendAgain(next Step) {
 	})
 }
 
-// findFirst finds out where a send that was recognized took effect: at the command of the same call with the same response. The
-// call began with its first attempt. If there is no such command, the message is lost.
+// findFirst locates the command at which a recognized send took effect: the one with the same call and the same response. The call began
+// with its first attempt. If there is no such command, the message is lost.
 func (op *operation) findFirst(at *model.Position) {
 	w := op.client.world
 	for _, c := range slices.Backward(w.seen.Log.Commands[at.Shard]) {
@@ -211,12 +210,12 @@ func (r *retryCheck) isInWindow(retry *operation, first storedSend) bool {
 	return !w.clients.repeats(retry.call()) && w.Now()-first.since <= retryWindow-w.faults.tolerance()
 }
 
-// missedRetry is a retry that its shard has taken for a new send.
+// missedRetry is a retry that its shard has treated as a new send.
 type missedRetry struct {
 	*retryCheck
 	first    storedSend
-	latest   *operation   // of the call
-	attempt  wire.Attempt // of the retry
+	latest   *operation   // the call's latest operation
+	attempt  wire.Attempt // the retry's label
 	deciders []*process   // one of them had to remember the first send
 }
 
@@ -232,7 +231,7 @@ func (m missedRetry) precedesLabels() bool {
 }
 
 func (m missedRetry) followsCrash() bool {
-	hasOldBinaries := len(m.world.plan.cluster.old) > 0 // those save no sends
+	hasOldBinaries := len(m.world.plan.cluster.old) > 0 // old binaries do not persist sends
 	return slices.ContainsFunc(m.deciders, func(p *process) bool {
 		restarted := p.startedAt > m.first.since || !p.open
 		return p.joined && (p.crashedAt >= m.first.since || restarted && (p.closedAt == nil || hasOldBinaries))
@@ -278,7 +277,7 @@ func (r *retryCheck) checkLeaderLoss(e failedRequest) {
 	}
 }
 
-// failedRequest is the error that a client is about to get. That in op.result is from the node's last attempt.
+// failedRequest is the error that a client is about to receive. The error in op.result is from the node's last attempt.
 type failedRequest struct {
 	op  *operation
 	err *wire.Error

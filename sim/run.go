@@ -44,7 +44,7 @@ type Report struct {
 	Violation *model.Violation
 	// FailedAt is the virtual time at which Violation was exposed.
 	FailedAt time.Duration
-	// Also are the other violations that the checkers found; they often follow from one cause.
+	// Also lists the other violations that the checkers found. They often share a cause.
 	Also []*model.Violation
 	// Searches counts the linearizability searches, and Inconclusive those that ended without a verdict.
 	Searches, Inconclusive int
@@ -52,7 +52,7 @@ type Report struct {
 	Offending []*linearize.Partition
 	// Virtual is the virtual time that the run took.
 	Virtual time.Duration
-	// Events, Operations and Commands count what happened: events of the queue, calls of clients, commands in the logs.
+	// Events, Operations and Commands count simulator events, client calls and log commands.
 	Events, Operations, Commands int
 	// Judged and Excused count the operations for which a failure would have been a violation, and those that a fault could have failed.
 	// Both are 0 in a fault-free run.
@@ -75,8 +75,8 @@ type World struct {
 	plan   Plan
 	screen Screen
 	on     events
-	watch  func(Event) // nil if Options.Watch is
-	follow *follow.Log // nil if Options.Follow is
+	watch  func(Event) // Options.Watch; may be nil
+	follow *follow.Log // Options.Follow; may be nil
 	probes map[node.Probe]int
 
 	// The simulated cluster.
@@ -106,13 +106,13 @@ type World struct {
 	outgrown   *process      // its own data fills its disk, until it rejoins: see forceRejoin
 	absence    *absenceTrial // nil unless that trial has begun
 
-	// What is known of the cluster.
+	// The observed state of the cluster.
 	seen     *check.Record
 	causes   *causes
 	oracle   *availability
 	leavers  *leavers
 	findings check.Findings
-	foundAt  map[*model.Violation]time.Duration // of the findings
+	foundAt  map[*model.Violation]time.Duration // when each finding was made
 }
 
 // events adds the feeds whose events have types of this package.
@@ -226,8 +226,8 @@ func (w *World) boot() {
 	w.balancer.start()
 }
 
-// healAndCheck ends all faults, those of the core first if there is one, and checks what must hold then: calls are answered,
-// nodes with data loss have stopped, queues can be drained, replicas agree.
+// healAndCheck ends all faults, those of the core first if there is one, and checks what must hold then: calls get responses, nodes with
+// data loss have stopped, queues can be drained, and replicas agree.
 func (w *World) healAndCheck() {
 	if len(w.plan.core) > 0 && w.allAdmitted() {
 		corePhase(w)

@@ -59,7 +59,7 @@ func (w *World) anyLeader(r engine.Random) node.NodeID {
 	return w.seen.Leaders.Latest[oneOf(r, groupsOf(w.plan.cluster.shards, w.seen.Registry.HasControlGroup())...)]
 }
 
-// cluster returns the nodes that take part, whether or not they are up.
+// cluster returns the cluster's members, whether or not they are up.
 func (w *World) cluster() []*process {
 	var list []*process
 	for _, p := range w.processes {
@@ -126,7 +126,7 @@ func (w *World) led() bool {
 	return true
 }
 
-// noticeTime is how long a leader may take a node for alive that it no longer hears.
+// noticeTime is how long a leader may consider a silent node alive.
 func (w *World) noticeTime() time.Duration {
 	c := &w.plan.cluster
 	return 2*time.Duration(c.electionTicks)*c.tick + w.plan.clock.maxSkew + w.faults.tolerance()

@@ -28,7 +28,7 @@ func phraseOf(text string) (p model.Phrase) {
 	return p
 }
 
-// panicked makes a violation of a panic. It must be called while that unwinds.
+// panicked converts a panic into a violation. It must be called while the panic unwinds the stack.
 func (w *World) panicked(why any) *model.Violation {
 	line, culprit := panicSite()
 	place, applying := model.NewPhrase("%s", culprit), ""
@@ -47,8 +47,8 @@ func (w *World) panicked(why any) *model.Violation {
 	return v
 }
 
-// panicSite returns the line that panics, and who ran it: the innermost function of the product, or the simulator. A library's panic is
-// its caller's.
+// panicSite returns the line that panicked and the component responsible: the innermost product function, or the simulator. A library's
+// panic is attributed to its caller.
 func panicSite() (line, culprit string) {
 	callers := make([]uintptr, 64)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])

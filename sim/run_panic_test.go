@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAPanicWhileACommandIsAppliedNamesCommandAndQueue(t *testing.T) {
+func TestPanicDuringApplyNamesCommandAndQueue(t *testing.T) {
 	s := newScenario(t, 1, 1, 1<<20, 4096, "jobs")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "jobs"})
 	p := s.processes[0]
@@ -47,7 +47,7 @@ func TestFailureClass(t *testing.T) {
 	}
 }
 
-func TestPanicsAreTheSameIfTheyAreAtTheSameLine(t *testing.T) {
+func TestPanicsAtSameLineShareFailureClass(t *testing.T) {
 	w := newWorld(quietPlan(1, 1), Options{})
 	panics := func(i int) string {
 		return FailureClass(w.guard(func() {
@@ -63,7 +63,7 @@ func TestPanicsAreTheSameIfTheyAreAtTheSameLine(t *testing.T) {
 	}
 }
 
-func TestAPanicOutsideAReplicaNamesItsCulprit(t *testing.T) {
+func TestPanicOutsideReplicaNamesComponent(t *testing.T) {
 	for want, panics := range map[string]func(){
 		"panic: node.(*Replica).": func() { (*node.Replica)(nil).Advance() },
 		"panic: the simulator":    func() { panic("a bug") },

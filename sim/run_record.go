@@ -16,17 +16,17 @@ type Event struct {
 	At   time.Duration
 	Kind EventKind
 	Node node.NodeID // a machine; 0 is the world, or the load balancer
-	// Shard is that of a replica. Number is a term, a boot, or the index of an entry; Sub is a command in it.
+	// Shard is the replica's shard. Number is a term, a boot, or an entry index; Sub is a command within that entry.
 	Shard  node.ShardID
 	Number uint64
 	Sub    uint32
 	// Operation is the ID of a client's operation.
 	Operation int
-	// Until is when a fault is to end, 0 if that is not known beforehand.
+	// Until is when a fault will end, or 0 if that is not known in advance.
 	Until time.Duration
-	// Text says more, in a few words.
+	// Text is a short description.
 	Text string
-	// Step is a fault or admin command as a plan file has it.
+	// Step is a fault or admin command in plan file syntax.
 	Step string
 	// Request is set for EventRequest. The history omits requests that had no effect.
 	Request *model.Operation
@@ -34,32 +34,32 @@ type Event struct {
 	Violation *model.Violation
 }
 
-// EventKind says what happened.
+// EventKind is the type of an [Event].
 type EventKind string
 
 // The kinds of events.
 const (
-	EventPhase     EventKind = "phase"     // of the run, Text names it
+	EventPhase     EventKind = "phase"     // the phase that Text names begins
 	EventStart     EventKind = "start"     // a node boots
-	EventCrash     EventKind = "crash"     // Text says why
-	EventPause     EventKind = "pause"     // a node does nothing Until
+	EventCrash     EventKind = "crash"     // Text is the reason
+	EventPause     EventKind = "pause"     // a node pauses until Until
 	EventResume    EventKind = "resume"    // a paused node resumes
-	EventFault     EventKind = "fault"     // Text names it
+	EventFault     EventKind = "fault"     // Text names the fault
 	EventHook      EventKind = "hook"      // a replica takes the rare branch that Text names
-	EventHold      EventKind = "hold"      // a hook holds a task; Text says which, and until what
+	EventHold      EventKind = "hold"      // a hook holds a task; Text names the task and what it waits for
 	EventLinks     EventKind = "links"     // Text lists the links that are blocked from now on; empty if none is
 	EventLeads     EventKind = "leads"     // a node leads a shard in term Number
-	EventFollows   EventKind = "follows"   // it leads the shard no longer
+	EventFollows   EventKind = "follows"   // a node stops leading a shard
 	EventRequest   EventKind = "call"      // a client sends a request
 	EventResponse  EventKind = "answer"    // the node responds; Text is the error code, if any. The response may be lost
-	EventEnd       EventKind = "end"       // the client waits no longer: it has a response, or timed out
+	EventEnd       EventKind = "end"       // the client stops waiting: it has a response, or timed out
 	EventApply     EventKind = "apply"     // a node applies a command; the first to do so shows that it is committed
 	EventRestore   EventKind = "restore"   // a replica's state is replaced by a snapshot at index Number
-	EventFail      EventKind = "fail"      // a replica stops permanently, Text says why
+	EventFail      EventKind = "fail"      // a replica stops permanently; Text is the reason
 	EventHealth    EventKind = "health"    // Text is a new readiness result; Number is 1 if the load balancer sends requests to the node
 	EventAssigned  EventKind = "assigned"  // a machine that joins or rejoins is assigned the node ID Number
 	EventMembers   EventKind = "members"   // Text lists the machines of a shard's voters and learners
-	EventSplit     EventKind = "split"     // Text says how far the split that adds a shard has come
+	EventSplit     EventKind = "split"     // Text is the progress of the split that adds a shard
 	EventManaged   EventKind = "managed"   // the "sqsd members" command in Text succeeds; Node is its subject
 	EventCommand   EventKind = "command"   // an admin command fails at a node; Text has its name and the error
 	EventViolation EventKind = "violation" // a violation is detected
@@ -72,7 +72,7 @@ func (w *World) record(e Event) {
 	}
 }
 
-// recordEvents passes events of the bus on to the trace and to Options.Watch.
+// recordEvents forwards bus events to the trace and to Options.Watch.
 func recordEvents(w *World) {
 	w.findings.Found.Subscribe(func(v *model.Violation) {
 		w.record(Event{Kind: EventViolation, Violation: v})

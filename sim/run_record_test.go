@@ -10,7 +10,7 @@ import (
 	"sqsd/sim/internal/follow"
 )
 
-func TestWatchingChangesNothing(t *testing.T) {
+func TestWatchingDoesNotChangeTrace(t *testing.T) {
 	for seed := range scaled[uint64](4, 1) {
 		plan := NewPlan(seed, Lite)
 		events := 0
@@ -24,7 +24,7 @@ func TestWatchingChangesNothing(t *testing.T) {
 	}
 }
 
-func TestEventsTellTheLivesOfNodesAndCalls(t *testing.T) {
+func TestEventsFollowNodeAndCallLifecycles(t *testing.T) {
 	seen := map[EventKind]int{}
 	for seed := range scaled[uint64](6, 3) {
 		l := &lives{t: t, seen: seen, up: map[node.NodeID]bool{}, leads: map[replicaName]bool{}, open: map[int]bool{}}
@@ -46,14 +46,14 @@ type replicaName struct {
 	shard node.ShardID
 }
 
-// lives follows a run by its events and reports what cannot follow on each other.
+// lives tracks a run's events and reports invalid sequences.
 type lives struct {
 	t     *testing.T
 	seen  map[EventKind]int
 	now   time.Duration
 	up    map[node.NodeID]bool
 	leads map[replicaName]bool
-	open  map[int]bool // operations
+	open  map[int]bool // by operation ID
 }
 
 func (l *lives) take(e Event) {

@@ -26,7 +26,7 @@ func TestSeedsPass(t *testing.T) {
 	}
 }
 
-func TestARunIsAFunctionOfItsSeed(t *testing.T) {
+func TestRunIsDeterministic(t *testing.T) {
 	hashes := map[uint64]uint64{}
 	for seed := range scaled[uint64](6, 1) {
 		plan := NewPlan(seed, scaled(Default, Lite))
@@ -65,10 +65,10 @@ func coroutines() int {
 	return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("created by iter.Pull"))
 }
 
-func TestALostWriteIsSeen(t *testing.T) {
+func TestLostWriteIsDetected(t *testing.T) {
 	plan := NewPlan(4, Lite)
 	w := newWorld(plan, Options{})
-	// Half way every node forgets its log: what was acknowledged before is gone.
+	// Halfway through, every node loses its log, including acknowledged writes.
 	w.After(plan.Chaos/2, func() {
 		for _, p := range w.processes {
 			p.crash("test")

@@ -22,7 +22,7 @@ func (r *Report) check(w *World) {
 	r.Searches, r.Inconclusive, r.Offending = found.Partitions, found.Unknown, found.Offending
 	explained := found.Violations[:len(found.Violations)-len(found.Offending)]
 	if len(explained) == 0 {
-		explained = found.Violations // porcupine, last in the list, can only say that there is no explanation
+		explained = found.Violations // porcupine, last in the list, can only report that no linearization exists
 	}
 	all := append(slices.Clip(explained), w.findings.LostByDifference(&r.History))
 	if r.Violation == nil {
@@ -75,7 +75,7 @@ func shownAt(v *model.Violation, h *model.History, appliedAt []time.Duration) (a
 	return at
 }
 
-// orderViolations sorts violations by time, except that wrong backups, repairs and statistics come last: they mostly reflect a state that
+// orderViolations sorts violations by time, except that wrong backups, repairs and statistics come last: they usually reflect a state that
 // was already wrong. Every wrong response violates linearizability, so a more specific violation of the same queue replaces it at the head.
 func orderViolations(all []*model.Violation, times map[*model.Violation]time.Duration) {
 	rank := func(v *model.Violation) int {

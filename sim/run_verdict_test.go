@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestTheOrderOfViolations(t *testing.T) {
+func TestViolationOrder(t *testing.T) {
 	backup := &model.Violation{Guarantee: model.AtomicMoves, Check: model.ByReplay, Queue: "q", Message: "m"}
 	counter := &model.Violation{Guarantee: model.Linearizable, Check: model.ByReplay, Queue: "q", Operations: []int{1}}
 	outage := &model.Violation{Guarantee: model.Live, Check: model.ByMonitor, Queue: "q"}
@@ -30,7 +30,7 @@ func TestTheOrderOfViolations(t *testing.T) {
 	}
 }
 
-func TestAStoppedRunIsHeadedByWhatClientsSawEarlier(t *testing.T) {
+func TestStoppedRunReportsEarlierClientViolationFirst(t *testing.T) {
 	plan := NewPlan(1, Lite)
 	defer engine.SeedRaft(plan.environment())()
 	w := newWorld(plan, Options{})

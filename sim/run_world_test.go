@@ -8,7 +8,7 @@ import (
 	"sqsd/sim/internal/simnet"
 )
 
-// quietPlan is a plan in which nothing goes wrong, for tests of single parts.
+// quietPlan returns a plan without faults, for tests of single components.
 func quietPlan(seed uint64, nodes int) Plan {
 	p := drawWithoutLoad(seed, Default, false)
 	p.cluster.nodes, p.cluster.shards, p.cluster.old, p.core = nodes, 1, nil, nil
@@ -30,7 +30,7 @@ func bootless(plan Plan) (*World, *process) {
 	return w, p
 }
 
-// closeLater ends the coroutines of a world with the test.
+// closeLater stops a world's coroutines when the test ends.
 func closeLater(t *testing.T, w *World) {
 	t.Cleanup(func() {
 		for _, p := range w.processes {
@@ -46,7 +46,7 @@ type arrival struct {
 	frame    string
 }
 
-// collect makes the network deliver to a list.
+// collect redirects all delivered frames to a list.
 func collect(w *World) *[]arrival {
 	list := new([]arrival)
 	w.network.deliver = func(to, from node.NodeID, _ uint64, _ node.ShardID, frame []byte) {

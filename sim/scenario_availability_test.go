@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAFullDiskTakesPartIfTheOtherVotersCannotReachEachOther(t *testing.T) {
+func TestVoterWithFullDiskParticipatesIfOthersArePartitioned(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.processes[2].shorten(node.SpaceFull, engine.Forever/2)
@@ -21,7 +21,7 @@ func TestAFullDiskTakesPartIfTheOtherVotersCannotReachEachOther(t *testing.T) {
 	}
 }
 
-func TestASplitIsNotCompleteWhileItsParentRejectsADeletedName(t *testing.T) {
+func TestSplitIsIncompleteWhileParentRejectsDeletedName(t *testing.T) {
 	plan := scenarioPlan(3, 2, 1<<20, 4096)
 	plan.cluster.later, plan.cluster.spares, plan.cluster.limits.DeletedQueueWindow = 1, 0, 60_000
 	name := plan.cluster.nameToLeave("q")

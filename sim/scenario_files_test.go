@@ -20,7 +20,7 @@ import (
 //	cluster nodes=N [shards=N] [pending=BYTES] [due=N] QUEUE...     a name may end in @G: then the queue lives in shard G;
 //	                                                        pending is node.Config.MaxPendingBytes
 //
-// and goes on with lines under "do". What a line printed stands under it; lines that printed nothing are left out.
+// and continues with lines under "do". Each line's output follows it; lines without output are omitted.
 //
 //	create QUEUE [Attribute=V]... [dlq=QUEUE:N]     set QUEUE Attribute=V... [dlq=QUEUE:N]     delete-queue QUEUE     purge QUEUE
 //	send QUEUE BODY [group=G] [dedup=D] [delay=S]
@@ -39,7 +39,7 @@ import (
 //	leads QUEUE NODE                   whether the node leads the queue's shard
 //	check                              heals, drains and checks the history: the end of every script
 //
-// A refused call prints its error code; a call without an answer prints "unknown".
+// A rejected call prints its error code; a call without a response prints "unknown".
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenario", func(t *testing.T, path string) {
 		var s *play
@@ -61,9 +61,9 @@ func TestScenarios(t *testing.T) {
 // play is a scenario with the names that a script uses.
 type play struct {
 	*scenario
-	names   map[string]string // of queues, as they are in the script
-	handles map[string]string // by queue and body, the latest
-	asked   []*operation      // without waiting
+	names   map[string]string // the real queue names, by their names in the script
+	handles map[string]string // the latest receipt handles, by queue and body
+	asked   []*operation      // the requests sent without waiting
 }
 
 func newPlay(t *testing.T, d *datadriven.TestData) *play {
@@ -157,7 +157,7 @@ func (s *play) shardOf(queue string) node.ShardID {
 	return node.ShardOf(s.names[queue], s.plan.cluster.shards)
 }
 
-// nodes are the processes that words name.
+// nodes returns the processes that words name.
 func (s *play) nodes(t *testing.T, words []string) (all []*process) {
 	for _, w := range words {
 		queue, leader := strings.CutPrefix(w, "leader:")
@@ -173,7 +173,7 @@ func (s *play) nodes(t *testing.T, words []string) (all []*process) {
 	return all
 }
 
-// change has the operator change who the nodes are, and waits for it.
+// change has the operator add or remove a node, and waits for completion.
 func (s *play) change(t *testing.T, verb string, id node.NodeID) {
 	t.Helper()
 	what := memberTask{add: id}
@@ -192,7 +192,7 @@ func (s *play) partition(some []*process) {
 	s.network.partition(func(from, to int) bool { return inside(from) != inside(to) })
 }
 
-// answers shows what was asked without waiting and has been answered since, in the order of asking.
+// answers formats the state of the requests that were sent without waiting, in request order.
 func (s *play) answers() string {
 	var all []string
 	for _, op := range s.asked {
@@ -206,7 +206,7 @@ func (s *play) answers() string {
 	return strings.Join(all, "\n")
 }
 
-// show is what a call printed, and remembers the handles that it brought.
+// show formats a call's result, and remembers its receipt handles.
 func (s *play) show(op *operation) string {
 	switch {
 	case op.Unknown:

@@ -9,10 +9,10 @@ import (
 	"sqsd/wire"
 )
 
-// Calls reach the leader and are executed, but it goes down before its answers arrive. Then the network delivers copies of
-// the calls to it. It must not say that it has not executed them.
-func TestCopyOfAForwardedCallIsNotGivenBack(t *testing.T) {
-	const forwarded, reply = 2, 3 // kinds of frames
+// The leader executes calls, but crashes before its responses arrive. The network then delivers duplicates of the calls to it. It must not
+// report them as not executed.
+func TestDuplicateForwardedCallIsNotReportedAsUnexecuted(t *testing.T) {
+	const forwarded, reply = 2, 3 // frame kinds
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q0")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q0"})
 	leader := s.seen.Leaders.Latest[0]

@@ -8,14 +8,14 @@ import (
 	"sqsd/wire"
 )
 
-// A client hangs up while its receive is being committed.
-func TestMessagesOfAClientThatHasGone(t *testing.T) {
+// A client disconnects while its receive is being committed.
+func TestMessagesOfDisconnectedClient(t *testing.T) {
 	for _, test := range []struct {
 		name, queue, attempt, next, again string
 		probe                             node.Probe
 	}{
-		{"of a standard queue go to the next one", "q", "", "m", "", node.ProbeMessagesReleased},
-		{"of a FIFO queue wait for its next attempt", "q.fifo", "a", "", "m", node.ProbeKeptForRetry},
+		{"standard queue releases them to the next client", "q", "", "m", "", node.ProbeMessagesReleased},
+		{"FIFO queue keeps them for the retry", "q.fifo", "a", "", "m", node.ProbeKeptForRetry},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := newScenario(t, 3, 1, 1<<20, 4096, test.queue)

@@ -11,8 +11,8 @@ import (
 	"sqsd/wire"
 )
 
-// A node that was suspended answers all heartbeats at once that came meanwhile.
-func TestANodeThatWasSuspendedIsNotSentItsEntriesForEveryHeartbeat(t *testing.T) {
+// After a suspend, a node responds at once to all the heartbeats that arrived meanwhile.
+func TestResumedNodeIsNotResentEntriesPerHeartbeat(t *testing.T) {
 	s := newScenario(t, 5, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.Until(s.Now()+5*time.Second, nil)
@@ -22,7 +22,7 @@ func TestANodeThatWasSuspendedIsNotSentItsEntriesForEveryHeartbeat(t *testing.T)
 	s.network.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
 		if m, _ := event.ReadRaftMessage(event.Replica{}, frame); to == p.id && m.Kind == raftpb.MsgApp {
 			if p.paused {
-				return // the leader has to ask how much of the log the node has
+				return // the leader must probe the node's log position
 			}
 			copies++
 		}

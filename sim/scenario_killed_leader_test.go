@@ -7,7 +7,7 @@ import (
 	"sqsd/node"
 )
 
-func TestAKilledLeaderIsReplacedBeforeTheElectionTimeout(t *testing.T) {
+func TestKilledLeaderIsReplacedBeforeElectionTimeout(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
 	leader.crash("test")
@@ -17,7 +17,7 @@ func TestAKilledLeaderIsReplacedBeforeTheElectionTimeout(t *testing.T) {
 	if !s.Until(s.Now()+4*s.plan.cluster.tick, s.led) {
 		t.Fatal("nobody leads")
 	}
-	// The new leader knows whom a majority needs now.
+	// The new leader knows which nodes its quorum needs.
 	next := s.leader()
 	if next == others[0] {
 		others[0] = others[1]
@@ -27,7 +27,7 @@ func TestAKilledLeaderIsReplacedBeforeTheElectionTimeout(t *testing.T) {
 	}
 }
 
-func TestALeaderStaysIfOneNodeAloneTakesItForDead(t *testing.T) {
+func TestLeaderStaysIfOnlyOneNodeSuspectsIt(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
 	term := leader.members[0].replica.Status().Term

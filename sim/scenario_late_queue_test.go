@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAQueueThatArrivesAfterTheNextSplitMigratesAgain(t *testing.T) {
+func TestQueueArrivingAfterNextSplitMigratesAgain(t *testing.T) {
 	plan := scenarioPlan(3, 4, 1<<20, 4096)
 	plan.cluster.later, plan.cluster.spares, plan.cluster.chunk = 3, 0, 200
 	plan.link.Latency = 20 * time.Millisecond // so that the first copy outlasts the next two splits

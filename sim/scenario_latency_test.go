@@ -21,7 +21,7 @@ func newZones(t *testing.T, oneWay, sync time.Duration) *scenario {
 			links[i].Latency = oneWay
 		}
 	}
-	s.Until(s.Now()+recoveryTime, nil) // for the format upgrade and the preferred leader
+	s.Until(s.Now()+recoveryTime, nil) // wait for the format upgrade and the preferred leader
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	return s
 }
@@ -38,7 +38,7 @@ func sendToQ() wire.Request {
 	return &wire.SendMessageRequest{QueueRef: refTo("q"), NewMessage: wire.NewMessage{MessageBody: "m"}}
 }
 
-func TestASecondClientDoesNotWaitForTheRoundTripOfTheFirst(t *testing.T) {
+func TestSecondClientDoesNotWaitForFirstRoundTrip(t *testing.T) {
 	median := func(clients int) time.Duration {
 		s := newZones(t, 1500*time.Microsecond, 400*time.Microsecond)
 		var all []time.Duration

@@ -8,7 +8,7 @@ import (
 	"sqsd/node"
 )
 
-func TestALeaderThatIsAboutToStopHandsOver(t *testing.T) {
+func TestStoppingLeaderTransfersLeadership(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		down int // nodes that are down already
@@ -33,7 +33,7 @@ func TestALeaderThatIsAboutToStopHandsOver(t *testing.T) {
 	}
 }
 
-func TestALeaderWithoutPeersDoesNotTransferLeadership(t *testing.T) {
+func TestLeaderWithoutPeersDoesNotTransferLeadership(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	p := s.processes[slices.IndexFunc(s.processes, func(p *process) bool { return p.leads(0) })]
 	for _, q := range s.processes[:s.plan.cluster.nodes] {
@@ -49,7 +49,7 @@ func TestALeaderWithoutPeersDoesNotTransferLeadership(t *testing.T) {
 	}
 }
 
-func TestANodeThatIsAboutToStopTakesNoLeadership(t *testing.T) {
+func TestStoppingNodeDeclinesLeadership(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	preferred := s.processes[0]
 	s.Until(s.Now()+recoveryTime, func() bool { return preferred.leads(0) })
@@ -64,7 +64,7 @@ func TestANodeThatIsAboutToStopTakesNoLeadership(t *testing.T) {
 	}
 }
 
-func TestADrainedNodeLeadsOnlyWhileNoOtherCan(t *testing.T) {
+func TestDrainedNodeLeadsOnlyIfNoOtherCan(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	preferred := s.processes[0]
 	leads := func() bool { return preferred.leads(0) }

@@ -9,15 +9,15 @@ import (
 	"sqsd/wire"
 )
 
-// TestAChangeOfMembersSurvivesACrash repeats changes of a cluster with a crash at many single events, from the question to
-// the answer for the last shard: the change is complete in the end, everywhere, and nothing is lost.
-func TestAChangeOfMembersSurvivesACrash(t *testing.T) {
+// TestMembershipChangeSurvivesCrash repeats membership changes with a crash at many different events, from the request to the response for
+// the last shard. The change must eventually complete on all nodes, without data loss.
+func TestMembershipChangeSurvivesCrash(t *testing.T) {
 	leader := func(s *scenario) []*process { return []*process{s.processes[s.seen.Leaders.Latest[0]-1]} }
 	all := func(s *scenario) []*process { return s.cluster() }
 	for _, c := range []struct {
 		name    string
 		nodes   int
-		first   []memberTask // is done before
+		first   []memberTask // runs before the change under test
 		change  memberTask
 		victims func(*scenario) []*process
 		want    []node.NodeID
@@ -30,9 +30,9 @@ func TestAChangeOfMembersSurvivesACrash(t *testing.T) {
 		{"two become one, leader crashes", 1, []memberTask{{add: 2}}, memberTask{remove: 2}, leader, []node.NodeID{1}},
 		{"two become one, all crash", 1, []memberTask{{add: 2}}, memberTask{remove: 1}, all, []node.NodeID{2}},
 		{"leader removed, all crash", 3, []memberTask{{add: 4}}, memberTask{remove: 1}, all, []node.NodeID{2, 3, 4}},
-		{"node comes back, it crashes", 3, nil, memberTask{back: 2}, func(s *scenario) []*process { return s.processes[1:2] },
+		{"node rejoins, it crashes", 3, nil, memberTask{back: 2}, func(s *scenario) []*process { return s.processes[1:2] },
 			[]node.NodeID{1, 2, 3}},
-		{"node comes back, all crash", 3, nil, memberTask{back: 2}, all, []node.NodeID{1, 2, 3}},
+		{"node rejoins, all crash", 3, nil, memberTask{back: 2}, all, []node.NodeID{1, 2, 3}},
 		{"node replaced, all crash", 3, nil, memberTask{add: 4, lost: 2}, all, []node.NodeID{1, 3, 4}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

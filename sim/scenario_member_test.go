@@ -13,7 +13,7 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// change asks a node for a change of shard 0 and lets the world go on until it is answered.
+// changeAt requests a membership change of shard 0 at a node, and runs the simulation until the node responds.
 func (s *scenario) changeAt(t *testing.T, p *process, kind node.MemberChangeKind, id node.NodeID) error {
 	t.Helper()
 	return s.changeKeeping(t, p, node.MemberChange{Kind: kind, Member: node.MemberID(id), By: fmt.Sprint("node ", id)})
@@ -38,7 +38,7 @@ func (s *scenario) changeKeeping(t *testing.T, p *process, change node.MemberCha
 	return answer
 }
 
-// leaderAndOthers are the nodes of a scenario of three, once the preferred one leads and clocks are known.
+// leaderAndOthers returns the nodes of a three-node scenario, once the preferred node leads and clocks are measured.
 func (s *scenario) leaderAndOthers() (leader *process, others []*process) {
 	s.Until(s.Now()+3*time.Second, nil)
 	for _, p := range s.cluster() {
@@ -60,7 +60,7 @@ func TestOnlyTheLeaderChangesMembers(t *testing.T) {
 	}
 }
 
-func TestALeaderThatIsToBeRemovedHandsLeadershipOver(t *testing.T) {
+func TestLeaderTransfersLeadershipBeforeItsRemoval(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, _ := s.leaderAndOthers()
 	elections := s.seen.Leaders.Elections
@@ -72,7 +72,7 @@ func TestALeaderThatIsToBeRemovedHandsLeadershipOver(t *testing.T) {
 	}
 }
 
-func TestADrainedSuccessorKeepsLeadershipForTheLeadersRemoval(t *testing.T) {
+func TestDrainedSuccessorKeepsLeadershipForLeaderRemoval(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
 	for _, p := range others {
@@ -89,7 +89,7 @@ func TestADrainedSuccessorKeepsLeadershipForTheLeadersRemoval(t *testing.T) {
 	}
 }
 
-func TestNobodyIsRemovedWhomAMajorityNeeds(t *testing.T) {
+func TestRemovalIsRejectedIfQuorumNeedsVoter(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
 	others[1].crash("test")
@@ -102,7 +102,7 @@ func TestNobodyIsRemovedWhomAMajorityNeeds(t *testing.T) {
 	}
 }
 
-func TestARemovalThatWasDecidedOfMoreVotersIsRefused(t *testing.T) {
+func TestRemovalBelowMinimumVotersIsRejected(t *testing.T) {
 	s := newScenario(t, 4, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
 	for i, want := range []error{nil, node.ErrTooFewVoters} {
@@ -113,7 +113,7 @@ func TestARemovalThatWasDecidedOfMoreVotersIsRefused(t *testing.T) {
 	}
 }
 
-func TestNobodyIsRemovedBeforeAllHaveMet(t *testing.T) {
+func TestOperatorRemovesNoNodeBeforeAllHaveMet(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.leaderAndOthers()
 	for _, formed := range []bool{true, false} {
@@ -124,7 +124,7 @@ func TestNobodyIsRemovedBeforeAllHaveMet(t *testing.T) {
 	}
 }
 
-func TestAnIsolatedLeaderDoesNotKnowWhatBecameOfAChange(t *testing.T) {
+func TestIsolatedLeaderReportsUnknownOutcomeOfChange(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, _ := s.leaderAndOthers()
 	s.network.partition(func(from, to int) bool { return from == int(leader.id)-1 || to == int(leader.id)-1 })
@@ -133,7 +133,7 @@ func TestAnIsolatedLeaderDoesNotKnowWhatBecameOfAChange(t *testing.T) {
 	}
 }
 
-func TestARemovalOfWhichTheLeaderAloneKnowsIsNotAnswered(t *testing.T) {
+func TestRemovalKnownOnlyToLeaderIsNotConfirmed(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
 	replica, removed := leader.members[0].replica, others[0].id
@@ -154,7 +154,7 @@ func TestARemovalOfWhichTheLeaderAloneKnowsIsNotAnswered(t *testing.T) {
 	}
 }
 
-func TestARemovedNodeLearnsThatItIs(t *testing.T) {
+func TestRemovedNodeLearnsOfRemoval(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
 	removed := others[0]

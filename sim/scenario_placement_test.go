@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// A cluster of three grows. Whatever its size, each node has its share of an even load: 3/N of all bytes in the logs and of all commands.
+// A three-node cluster grows. At every size N, each node has its share of an even load: 3/N of all log bytes and of all commands.
 func TestEachNodeHasItsShareOfAnEvenLoad(t *testing.T) {
 	if testing.Short() {
 		t.Skip("rebalances 64 shards")
@@ -19,7 +19,7 @@ func TestEachNodeHasItsShareOfAnEvenLoad(t *testing.T) {
 	sizes := []int{3, 5, 9, 15}
 	queues := inShards(shards, "")
 	plan := scenarioPlan(3, shards, 1<<20, 4096)
-	plan.cluster.tick, plan.cluster.checkpoint = 200*time.Millisecond, 1<<30 // idle shards are most of the work; and no log is trimmed
+	plan.cluster.tick, plan.cluster.checkpoint = 200*time.Millisecond, 1<<30 // idle ticks dominate the work; logs are never truncated
 	plan.cluster.spares, plan.cluster.placement = 12, placementPlan{replicas: 3, replaceAfter: time.Minute}
 	s := playScenario(t, plan)
 	commands := make([]int, len(s.processes))
@@ -38,7 +38,7 @@ func TestEachNodeHasItsShareOfAnEvenLoad(t *testing.T) {
 		if v := engine.Catch(s.operator.finish); v != nil {
 			t.Fatalf("%d nodes: %v", nodes, v)
 		}
-		s.Until(s.Now()+recoveryTime, nil) // nodes forget the shards that they have given up
+		s.Until(s.Now()+recoveryTime, nil) // nodes delete the replicas that have moved away
 		clear(commands)
 		before := s.logBytes()
 		for range 10 {
@@ -55,7 +55,7 @@ func TestEachNodeHasItsShareOfAnEvenLoad(t *testing.T) {
 	}
 }
 
-// checkShares checks that all nodes have the same share of something, but for 15 percent.
+// checkShares checks that all nodes have an equal share, within 15 percent.
 func checkShares(t *testing.T, what string, of []int) {
 	t.Helper()
 	sum := 0
@@ -70,7 +70,7 @@ func checkShares(t *testing.T, what string, of []int) {
 	}
 }
 
-// callAll calls all queues at once, by all nodes of the beginning, and waits for the answers.
+// callAll sends a request to every queue at once, spread over the initial nodes, and waits for the responses.
 func (s *scenario) callAll(queues []string, request func(queue string) wire.Request) {
 	var calls []*operation
 	for i, q := range queues {
@@ -79,7 +79,7 @@ func (s *scenario) callAll(queues []string, request func(queue string) wire.Requ
 	s.Until(s.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(calls, func(op *operation) bool { return !op.ended }) })
 }
 
-// logBytes are those in the log of each node.
+// logBytes returns the size of each node's log.
 func (s *scenario) logBytes() (bytes []int) {
 	for _, p := range s.processes {
 		sum := 0

@@ -11,7 +11,7 @@ import (
 	"sqsd/wire"
 )
 
-// nameQueue finds a name for a queue that puts it into the shard asked for.
+// nameQueue finds a queue name that maps to the requested shard.
 func (s *play) nameQueue(t *testing.T, text string, shards int) string {
 	short, shard, placed := strings.Cut(text, "@")
 	stem, isFIFO := strings.CutSuffix(short, ".fifo")
@@ -46,7 +46,7 @@ func mustDuration(t *testing.T, text string) time.Duration {
 	return d
 }
 
-// request makes the request that words describe.
+// request builds the request that words describe.
 func (s *play) request(t *testing.T, words []string) wire.Request {
 	name := s.names[words[1]]
 	if name == "" {
@@ -95,7 +95,7 @@ func (s *play) request(t *testing.T, words []string) wire.Request {
 	return nil
 }
 
-// options are the words of the form key=value, with dlq=QUEUE:N as a redrive policy.
+// options parses the words of the form key=value, and converts dlq=QUEUE:N to a redrive policy.
 func (s *play) options(words []string) (pairs wire.Pairs) {
 	for _, w := range words {
 		key, value, ok := strings.Cut(w, "=")

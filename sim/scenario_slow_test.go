@@ -47,7 +47,7 @@ func slowLinks(by time.Duration) slowness {
 	}
 }
 
-func TestSlowNodesHandOverUntilTheyRecover(t *testing.T) {
+func TestSlowNodesYieldLeadershipUntilRecovered(t *testing.T) {
 	for _, c := range []struct {
 		name, cause string
 		slow        slowness

@@ -13,14 +13,13 @@ import (
 	"sqsd/wire"
 )
 
-// scenario is a world in which nothing is drawn: a test says what its one client does and what goes wrong.
+// scenario is a world without random requests or faults: the test drives its one client and injects the faults.
 type scenario struct {
 	*World
 	client *client
 }
 
-// newScenario boots a healthy cluster and waits until it is led. pending is node.Config.MaxPendingBytes, due
-// queue.Limits.DueBatch.
+// newScenario boots a healthy cluster and waits for its leaders. pending is node.Config.MaxPendingBytes, and due is queue.Limits.DueBatch.
 func newScenario(t *testing.T, nodes, shards, pending, due int, queues ...string) *scenario {
 	t.Helper()
 	return playScenario(t, scenarioPlan(nodes, shards, pending, due, queues...))
@@ -59,14 +58,14 @@ func (s *scenario) ask(req wire.Request) *operation {
 	return s.askAt(max(0, at), req)
 }
 
-// askAt sends a request to the process of an index.
+// askAt sends a request to the process with the given index.
 func (s *scenario) askAt(process int, req wire.Request) *operation {
 	step := Step{Number: s.clients.numbers, Client: s.client.id, Node: s.processes[process].id, Request: req}
 	s.clients.numbers++
 	return s.client.perform(step, func() {})
 }
 
-// call sends a request and lets the world go on until it is answered.
+// call sends a request and runs the simulation until the response arrives.
 func (s *scenario) call(t *testing.T, req wire.Request) *operation {
 	t.Helper()
 	op := s.ask(req)
@@ -80,7 +79,7 @@ func (s *scenario) call(t *testing.T, req wire.Request) *operation {
 // finish heals and drains the world and checks what its client saw.
 func (s *scenario) finish() *model.Violation { return s.report(s.guard(s.healAndCheck)).Violation }
 
-// inShards names queues so that each lives in a shard of its own: the first in shard 0 and so on.
+// inShards returns one queue name for each shard, in shard order.
 func inShards(shards int, suffix string) []string {
 	var names []string
 	for g := range shards {
@@ -94,7 +93,7 @@ func inShards(shards int, suffix string) []string {
 	return names
 }
 
-// voters returns the machines of a shard's voters, in rising order.
+// voters returns the machines of a shard's voters, in ascending order.
 func (s *scenario) voters(shard node.ShardID) (machines []node.NodeID) {
 	for _, id := range s.seen.Members.Of[shard].Voters {
 		machines = append(machines, s.byNode(id).id)

@@ -10,9 +10,9 @@ import (
 	"sqsd/wire"
 )
 
-// A message moves from a queue of shard 0 to its dead-letter queue in shard 1. TestAMoveSurvivesACrashAtEveryStep repeats
-// that with a crash at each single event, from the receive that moves the message to the end of the transfer.
-func TestAMoveSurvivesACrashAtEveryStep(t *testing.T) {
+// A message moves from a queue in shard 0 to its dead-letter queue in shard 1. The test repeats that with a crash at each event, from the
+// receive that moves the message to the end of the transfer.
+func TestMoveSurvivesCrashAtEveryStep(t *testing.T) {
 	for _, suffix := range []string{"", ".fifo"} {
 		for name, victims := range map[string]func(*scenario) []*process{
 			"leader of the source": func(s *scenario) []*process { return []*process{s.processes[s.seen.Leaders.Latest[0]-1]} },
@@ -32,8 +32,8 @@ func TestAMoveSurvivesACrashAtEveryStep(t *testing.T) {
 	}
 }
 
-// moveWithCrash moves a message, crashes nodes after the given number of events, and checks that everything is in its
-// place afterwards. Without victims nothing crashes, and it returns how many events the move takes.
+// moveWithCrash moves a message, crashes nodes after the given number of events, and checks where the messages end up. Without victims
+// nothing crashes, and it returns how many events the move takes.
 func moveWithCrash(t *testing.T, suffix string, victims func(*scenario) []*process, step uint64) (steps uint64) {
 	t.Helper()
 	queues := inShards(2, suffix)
@@ -95,7 +95,7 @@ func prepareMove(t *testing.T, s *scenario, queues []string) (source wire.QueueR
 	return source
 }
 
-// drainedBodies are the bodies of what was received after everything had healed, in order.
+// drainedBodies returns the sorted bodies of the messages that were received after healing.
 func (s *scenario) drainedBodies() (bodies []string) {
 	for _, op := range s.clients.history {
 		if r, ok := op.Response.(*wire.ReceiveMessageResponse); ok && time.Duration(op.Call) >= s.faults.healedAt {

@@ -20,7 +20,7 @@ import (
 
 // Fault model of settings: one node restarts with wrong flags or files, and again with the right ones after a while. It is the same node
 // throughout a run, and any other fault may coincide. No result may change, and only a node without the encryption key may reject requests.
-// The fault needs a node that knows better: the settings of a cluster's only node are the cluster's.
+// The fault needs a correctly configured peer: the settings of a cluster's only node are the cluster's.
 //
 // Blind spots: the node keeps its zone and --shards, and no run changes a setting on all nodes. No new cluster is tied only on settings
 // that do not affect safety. Keys and credentials are only names: process tests cover their use.
@@ -110,7 +110,7 @@ func misconfiguration(name, what string, fixed mistakes) *faultKind {
 	}
 }
 
-// canBeOutvoted reports whether the cluster can tell that a node is wrong: it has run before and has another member, or it is about to be
+// canBeOutvoted reports whether the cluster can detect that a node is wrong: it has run before and has another member, or it is about to be
 // bootstrapped with two others.
 func (p *process) canBeOutvoted() bool {
 	w := p.world
@@ -140,7 +140,7 @@ func (f *faults) correctSettings(p *process) {
 	}
 }
 
-// isRejectedJoin reports whether the cluster has refused to add a node, and has named a setting that is indeed wrong.
+// isRejectedJoin reports whether the cluster has rejected a join, and named a setting that is indeed wrong.
 func (p *process) isRejectedJoin(err error) bool {
 	return p.hasMistake(wrongRegion) && strings.Contains(err.Error(), "the cluster has --region "+region) ||
 		p.hasMistake(wrongAccount) && strings.Contains(err.Error(), "the cluster has --account "+account)
@@ -177,7 +177,7 @@ func (p *Plan) rightSettings() nodesettings.Settings {
 	return s
 }
 
-// ownSettings returns what a node's flags and files say.
+// ownSettings returns the settings from a node's own flags and files.
 func (p *process) ownSettings() nodesettings.Settings {
 	s := p.world.plan.rightSettings()
 	p.settings.files.addTo(&s)

@@ -13,7 +13,7 @@ import (
 // Fault model of repeated stalls: a node alternates between a pause and normal work, as under CPU throttling or on a swapping host. All
 // nodes may share the stalls. A crash ends them.
 //
-// Blind spots: seeds require neither a handover for a slow disk nor a growing probation. Scenarios and unit tests do.
+// Blind spots: seeds require neither a leadership transfer for a slow disk nor a growing probation. Scenarios and unit tests do.
 
 var slowNodeWorkload = workload{
 	stream: "stutter", draw: (*Plan).drawStutter, start: checkSlowNodes,
@@ -116,11 +116,11 @@ func (p *Plan) isSteady() bool {
 	return p.cluster.spares == 0 && p.cluster.later == 0 && len(p.cluster.old) == 0 && p.load.from == 0
 }
 
-// "Slow nodes" of docs/internals/checks.md is checked in both directions: a node that stalls repeatedly hands over and stays out, and no
-// node declares itself slow without a fault of its own. The rest phase checks that leadership returns.
+// "Slow nodes" of docs/internals/checks.md is checked in both directions: a node that stalls repeatedly transfers leadership and does not
+// regain it, and no node declares itself slow without a fault of its own. The rest phase checks that leadership returns.
 
 const (
-	// minStall is the shortest stall that must be noticed, and the least time between two stalls in which a node must hand over.
+	// minStall is the shortest stall that must be noticed, and the least time between two stalls in which a node must transfer leadership.
 	minStall = 200 * time.Millisecond
 	// The manual's times, in ticks.
 	yieldTicks, probationTicks = 100, 60

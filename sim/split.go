@@ -32,13 +32,13 @@ var splitWorkload = workload{
 
 const probeShardAdded node.Probe = "operator: shard added"
 
-// splits is what the simulator has seen of the shards that come later.
+// splits tracks the shards that are added during a run.
 type splits struct {
 	world    *World
 	cutovers cutovers
 	promised *promise[int] // the shard counts that were acknowledged
 	wanted   int           // the shard count that the operator has asked for
-	// By shard: when the node registry first had it, and when it first had its split as complete. Both are forever before that.
+	// By shard: when the node registry first listed it, and first listed its split as complete. Both are engine.Forever until then.
 	added, settled []time.Duration
 	gives          []int         // by shard: the shard count up to which it was told to move its queues
 	froze          bool          // the replica that is advancing has frozen a queue
@@ -85,10 +85,10 @@ func newSplits(w *World) *splits {
 	return s
 }
 
-// first is how many shards the cluster begins with.
+// first returns the initial shard count.
 func (c *clusterPlan) first() int { return c.shards - c.later }
 
-// shards is how many the cluster has by now.
+// shards returns the current shard count.
 func (w *World) shards() int {
 	if n := slices.Index(w.splits.added, engine.Forever); n >= 0 {
 		return n
@@ -190,7 +190,7 @@ func (s *splits) isNext(shard node.ShardID) bool {
 	return latest >= s.world.plan.cluster.first() && s.world.plan.sharding().Parent(uint32(latest)) == uint32(shard)
 }
 
-// takeDelay is how much longer the frame takes that a node sends to itself now.
+// takeDelay returns and clears the extra delay of the next frame that a node sends to itself.
 func (s *splits) takeDelay() (d time.Duration) {
 	c := &s.world.plan.cluster
 	if s.slow > 0 {
@@ -212,7 +212,7 @@ func (s *splits) slowDown(d time.Duration) time.Duration {
 }
 
 // seeFreeze is called when a queue is frozen. Some runs then change the parent's leader, so that two leaders drive the same cutover.
-// Those without faults always do, because only there nothing excuses the requests that wait for it.
+// Fault-free runs always do, because only in them does nothing else excuse the requests that wait for it.
 func (s *splits) seeFreeze(shard node.ShardID) {
 	if w, r := s.world, s.world.faults.triggers.random; s.mayDisturb() && (w.plan.faultFree || r.Chance(30)) {
 		kind := faultDrain
@@ -297,7 +297,8 @@ func (s *splits) awaitUnderTraffic() {
 	}
 }
 
-// finish waits until all queues are where they belong. The time limit excludes the copy time, which grows with the size of the queues.
+// finish waits until all queues have reached their final shards. The time limit excludes the copy time, which grows with the size of the
+// queues.
 func (s *splits) finish() {
 	w := s.world
 	start, before := w.Now(), s.cutovers.copyTime

@@ -37,9 +37,9 @@ type cutover struct {
 	queue        string
 	shard        node.ShardID
 	from, to     time.Duration
-	parts        int            // that were copied in this period
-	backlog      int            // those of them that writes, load or a fault had left for the freeze
-	wasDisturbed bool           // at its start, so the freeze may have come before the copy was ready
+	parts        int            // the parts copied in this period
+	backlog      int            // the parts that writes, load or a fault had left for the freeze
+	wasDisturbed bool           // isDisturbed held at its start, so the freeze may have preceded the end of the copy
 	cursors      map[string]int // how many parts began at each key
 }
 

@@ -7,7 +7,7 @@ import (
 	"sqsd/node/queue"
 )
 
-func TestWhichCutoversExcuseAFailure(t *testing.T) {
+func TestCutoverExcusesFailureOnlyAfterOutpacedCopyOrFault(t *testing.T) {
 	for _, c := range []struct {
 		name, cursors string
 		changed       []string

@@ -25,7 +25,7 @@ const (
 	probeFullOutbox   node.Probe = "publish: rejected because too many deliveries are pending"
 )
 
-// topicPlan is what clients do with topics. Their subscribers are the queues of the run, which keep all their other traffic.
+// topicPlan configures the topic workload. The subscribers are the run's queues, which keep all their other traffic.
 type topicPlan struct {
 	names   []string // empty if the run has no topics
 	share   int      // percent of the requests
@@ -33,7 +33,7 @@ type topicPlan struct {
 	refuses bool     // see drawRefusals
 }
 
-// topicAction numbers what a client can do with a topic.
+// topicAction enumerates the kinds of topic request.
 type topicAction int
 
 const (
@@ -52,7 +52,8 @@ const (
 // mostSubscribers bounds the subscriptions of a topic: one for each queue of a run, and a few for queues that never exist.
 const mostSubscribers = 10
 
-// drawTopics gives some runs topics. Deliveries move time on, so they would disturb the solo period and the end of an idle period.
+// drawTopics gives some runs topics. Deliveries advance the queue time, so they would disturb the solo period and the end of an idle
+// period.
 func (p *Plan) drawTopics(r engine.Random) {
 	if p.Profile == Lite || p.solo.until != 0 || p.idle.expiring || !r.Chance(p.byDensity(30, 90)) {
 		return
@@ -265,7 +266,7 @@ func (c *client) withSubscription(a topicAction) wire.Request {
 	return &wire.SetSubscriptionAttributesRequest{SubscriptionRef: ref, SubscriptionChange: change}
 }
 
-// In some runs with topics, clients keep changing what makes a queue refuse copies: its policy, its size limit and its MaximumMessageSize.
+// In some runs with topics, clients keep changing what makes a queue reject copies: its policy, its size limit and its MaximumMessageSize.
 // Their subscriptions have dead-letter queues, which they redrive.
 
 // uniformSize divides most size limits, so that queues reach them exactly.
@@ -299,7 +300,7 @@ func (p *Plan) drawRefusals(r engine.Random) {
 	p.work.sameSize = c.maxQueue > 0 && r.Chance(80)
 }
 
-// restrict draws a change of what a queue refuses.
+// restrict draws a change to the copies that a queue rejects.
 func (c *client) restrict() wire.Request {
 	name, cluster := c.queueName(), &c.world.plan.cluster
 	ref := wire.QueueRef{QueueURL: name, Name: name}
@@ -371,7 +372,7 @@ func (c *clients) rememberDeadLetterQueue(attributes wire.Pairs) {
 	}
 }
 
-// returnDeadLetters selects the peeked messages that can return to their source, or returns nil. A task for the whole queue would mostly
+// returnDeadLetters selects the peeked messages that can return to their source, or returns nil. A task for the whole queue would usually
 // fail early, at a message that was sent there directly.
 func (c *client) returnDeadLetters(queue string, seen *wire.PeekResponse) wire.Request {
 	r := &wire.StartMessageMoveTaskRequest{SourceARN: arnOf(queue), Source: queue}

@@ -53,7 +53,7 @@ func (c *client) statement(effect, queue string) string {
 	return "{" + strings.Join(elements, ",") + "}"
 }
 
-// element draws an element or its negation, from values that mostly do and mostly do not cover a delivery.
+// element draws an element or its negation. The covering values usually match a delivery, and the others usually do not.
 func (c *client) element(name string, covering, others []string) string {
 	if c.random.Chance(20) {
 		name, covering, others = "Not"+name, others, covering

@@ -18,7 +18,6 @@ import (
 //
 // Blind spots: no learner has an old binary during a format upgrade.
 
-// oldest is the first format.
 const oldest node.Format = 1
 
 func (p *Plan) oldFormat() node.Format { return max(p.cluster.oldFormat, oldest) }
@@ -63,7 +62,7 @@ var faultDowngrade = &faultKind{
 	inject: func(f *faults, e FaultEvent) { f.startWith(f.world.plan.oldFormat(), e) },
 }
 
-// aimAt draws a victim among the nodes that fit, if there are any, and returns how many others there are.
+// aimAt draws a victim among the nodes that match fits, if any, and returns how many others match.
 func (f *faults) aimAt(e *FaultEvent, fits func(*process) bool) (others int) {
 	var list []*process
 	for _, p := range f.world.cluster() {
@@ -104,7 +103,7 @@ func (p *Plan) drawUpgrade(r engine.Random) {
 		return
 	}
 	if r.Chance(30) {
-		p.cluster.limits = queue.DefaultLimits() // log entries of newer formats leave these out
+		p.cluster.limits = queue.DefaultLimits() // log entries of newer formats omit the default limits
 	}
 	some := r.Chance(30)
 	p.cluster.oldFormat = oneOf(r, oldest, node.NewestFormat-1, node.Format(r.Between(1, int(node.NewestFormat)-1)))
@@ -114,7 +113,7 @@ func (p *Plan) drawUpgrade(r engine.Random) {
 		}
 	}
 	for _, k := range []*faultKind{faultCorrupt, faultDiskLoss, faultRollback} {
-		p.faults.weights[k.number()] = 0 // a shard is raised when all members know the format
+		p.faults.weights[k.number()] = 0 // a shard's format is upgraded once all members support it
 	}
 	others := 0
 	for _, weight := range p.faults.weights {
@@ -139,7 +138,7 @@ func (p *process) upgradeAfter(err error) {
 	p.world.faults.restart(p, 10*time.Millisecond)
 }
 
-// allNewest replaces the old binaries that are left: in a fault-free run by a rolling upgrade.
+// allNewest replaces the remaining old binaries. A fault-free run does so by a rolling upgrade.
 func (f *faults) allNewest() {
 	for _, p := range f.world.processes {
 		if p.isOld() && !f.world.plan.faultFree {

@@ -86,7 +86,7 @@ func TestNewestBinaryMustOpenItsData(t *testing.T) {
 	}
 }
 
-func TestOldNodesKeepTheirBinariesWhenNodesAreTakenOut(t *testing.T) {
+func TestOldNodesKeepTheirBinariesWhenClusterShrinks(t *testing.T) {
 	p := upgrades(t, []node.NodeID{1, 3}, "1s fault upgrade n3 for 100ms", "2s fault downgrade n2 for 100ms")
 	p.cluster.nodes = 5
 	p.onlyNodes(1, 3, 5)
@@ -98,7 +98,7 @@ func TestOldNodesKeepTheirBinariesWhenNodesAreTakenOut(t *testing.T) {
 	}
 }
 
-func TestAPlanIsRefusedWhoseOldNodesCannotBe(t *testing.T) {
+func TestPlanWithInvalidOldNodesIsRejected(t *testing.T) {
 	for _, spoil := range []func(*Plan){
 		func(p *Plan) { p.cluster.old = []node.NodeID{4} },
 		func(p *Plan) { p.cluster.oldFormat = node.NewestFormat },
