@@ -24,7 +24,7 @@ const (
 	onSnapshot             // a leader begins to send a snapshot
 	onMemberChange         // the operator begins a membership change
 	onCopy                 // a split begins to copy a queue
-	onCutover              // the new shard has all of a queue, but its parent has not deleted it yet
+	onCutover              // the new shard holds the whole queue, but its parent has not deleted it yet
 	triggerKinds
 )
 

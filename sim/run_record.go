@@ -113,8 +113,8 @@ func membersText(w *World, now node.Members) string {
 	return text
 }
 
-// ClientOperation returns the ID under which events and the trace have an operation of the history. The two differ for an attempt that the
-// node itself retried.
+// ClientOperation maps the ID of an operation in the history to its ID in events and the trace. The two differ for an attempt that the node
+// itself retried.
 func ClientOperation(id int) int {
 	if id >= importOperations {
 		return id

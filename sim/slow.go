@@ -192,7 +192,7 @@ func (p *Plan) hasUnevenLinks() bool {
 	return p.link.Far > 0 || p.link.Tail > 0 || p.link.Bandwidth > 0
 }
 
-// isRemote reports whether a machine is so far from most that share a group with it that it may count as slow permanently.
+// isRemote reports whether a machine is so far from most of its groups' other members that it may count as slow permanently.
 func isRemote(w *World, p *process) bool {
 	const margin = 40 * time.Millisecond
 	peers, near := 0, 0

@@ -10,7 +10,7 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// These probes record what queues do with copies.
+// These probes count the admission decisions on topics' copies.
 const (
 	ProbeRefusedCopy      node.Probe = "publish: copy refused by its queue's size limit"
 	ProbeLateCopy         node.Probe = "publish: late copy exceeds its queue's size limit"

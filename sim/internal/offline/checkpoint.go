@@ -303,7 +303,7 @@ func (c *checkpointRepair) checkOtherRecords() error {
 			return got.Name == want.Name && inspect.JSON(got.Subscriptions) == inspect.JSON(kept) &&
 				(c.lost.hasAny(counterKeys) || got.Published == want.Published && c.reportOf(key).Subscriptions == before-len(kept))
 		}
-		sharesIDs := slices.ContainsFunc(c.want.topics, func(t queue.BackupTopic) bool { return c.isImported(t.Name) }) // with its copy
+		sharesIDs := slices.ContainsFunc(c.want.topics, func(t queue.BackupTopic) bool { return c.isImported(t.Name) }) // with its imported copy
 		if !c.lost.hasName(key) && !(sharesIDs && len(kept) < before) && !slices.ContainsFunc(c.got.topics, isSame) {
 			return fmt.Errorf("topic %s lacks its sequence number or its %d readable subscriptions, or has a wrong report", want.Name, len(kept))
 		}
