@@ -18,7 +18,7 @@ var backoffWorkload = workload{stream: "backoff", draw: func(p *Plan, r engine.R
 }}
 
 // backoffs have delays that elapse within a run.
-var backoffs = []string{"300ms max=3s", "initial=1 factor=1.5 max=4 jitter=0", "100ms factor=3 max=2s jitter=1", "2s factor=1 max=2s", "off"}
+var backoffs = []string{"300ms max=3s", "1 factor=1.5 max=4 jitter=0", "100ms factor=3 max=2s jitter=1", "2s factor=1 max=2s", "off"}
 
 // backoffRequest sometimes draws a change of a queue's backoff or pause, and otherwise returns nil.
 func (c *client) backoffRequest() wire.Request {

@@ -85,6 +85,7 @@
 //	health.go, readiness.go, readings.go    verdicts, the load balancer and shutdowns, statistics
 //	load_*.go, limits.go, slow.go           bursts, size limits, stalling nodes
 //	topics_*.go, retries.go, hooks_*.go     topics and policies, SDK retries, forced branches
+//	backoff.go                              retry backoff and pauses
 //
 // All features share these:
 //

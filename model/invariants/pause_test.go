@@ -20,7 +20,7 @@ func TestPausesAndBackoffExcuseEmptyReceivesOnlyWhileTheyMayLast(t *testing.T) {
 	runCases(t, []Case{
 		{Name: "during a pause", Calls: sent(pause(2, "true"), empty(50))},
 		{Name: "during a timed pause", Calls: sent(pause(2, "5s"), empty(6))},
-		{Name: "a long poll returns at the resume", Calls: sent(pause(2, "true"), Completed(3, 6.1, Poll("q", 9).Got("m1#1")), pause(6, "false"))},
+		{Name: "a resume wakes a long poll", Calls: sent(pause(2, "true"), Completed(3, 6.1, Poll("q", 9).Got("m1#1")), pause(6, "false"))},
 		{Name: "during a backoff", Calls: Received(backoff, empty(40))},
 
 		{Name: "before a pause", Calls: sent(empty(2), pause(3, "true")), Violates: model.PromptDelivery},

@@ -29,7 +29,7 @@ type Config struct {
 	StateSize func(lo, hi []byte) uint64
 	// Informed reports whether the node has asked its peers for the node registry since it started. Nil means that it has.
 	Informed func() bool
-	// OnUnknownShard is called repeatedly while a request waits for a shard that this node has not heard of. It must not block, and may be nil.
+	// OnUnknownShard is called repeatedly while a request waits for a shard that this node does not know. It must not block, and may be nil.
 	OnUnknownShard func()
 	// Tracer receives the routing decisions. It is nil in production.
 	Tracer node.Tracer
