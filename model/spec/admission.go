@@ -7,11 +7,11 @@ import (
 	"sqsd/model"
 )
 
-// Nodes decide outside the log whether to admit a request, so the decision has no position. It must be right for one of the states that
-// the node can have seen during the request: a rejection needs a state in which its rule may apply, and an acceptance one in which it need
-// not. The replay records those states. Their clock is the number of commits in all shards.
+// Nodes decide outside the log whether to admit a request, so the decision has no position. It must be correct for one of the states that
+// the node may have seen during the request: a rejection needs a state in which its rule may apply, and an acceptance one in which it need
+// not. The replay records those states on a logical clock, the number of commits in all shards.
 
-// window is a closed interval of that clock.
+// window is a closed interval of the logical clock.
 type window struct{ from, to int }
 
 // timeline is the successive values of a part of the state. It starts with the zero value.
@@ -24,7 +24,7 @@ func (t timeline[T]) with(at int, value T) timeline[T] {
 	return timeline[T]{append(t.since, at), append(t.values, value)}
 }
 
-// during returns the values in a window, of which there is at least one.
+// during returns the values in a window. The result is never empty.
 func (t timeline[T]) during(w window) []T {
 	first, end := sort.SearchInts(t.since, w.from+1)-1, sort.SearchInts(t.since, w.to+1)
 	if first < 0 {
@@ -33,7 +33,7 @@ func (t timeline[T]) during(w window) []T {
 	return t.values[first:end]
 }
 
-// truth says whether a condition held at some instant of a window, and at every instant.
+// truth records whether a condition held at some instant of a window, and whether it held at every instant.
 type truth struct{ ever, always bool }
 
 func (t timeline[T]) holds(w window, condition func(T) bool) truth {
@@ -45,16 +45,16 @@ func (t timeline[T]) holds(w window, condition func(T) bool) truth {
 	return result
 }
 
-// admission checks those decisions.
+// admission checks the decisions that nodes make outside the log.
 type admission struct {
 	h           *model.History
 	m           *matching
 	levels      map[uint32]map[string]timeline[level] // by shard and resource key
 	definitions map[string]timeline[definition]       // by resource key
-	rolledBack  int                                   // when the first rollback made definitions invalid
+	rolledBack  int                                   // logical time of the first rollback, which invalidates definitions
 }
 
-// newAdmission returns nil if the history does not say what nodes can have seen.
+// newAdmission returns nil if the history has no admission data.
 func newAdmission(h *model.History, m *matching) *admission {
 	if h.Admission == nil {
 		return nil
@@ -62,7 +62,7 @@ func newAdmission(h *model.History, m *matching) *admission {
 	return &admission{h, m, map[uint32]map[string]timeline[level]{}, map[string]timeline[definition]{}, len(h.Commits) + 1}
 }
 
-// record follows the replay of a commit.
+// record must be called after each commit is replayed.
 func (a *admission) record(s *Spec, commit int) {
 	if a != nil {
 		a.recordLevels(s, commit+1)
@@ -70,7 +70,7 @@ func (a *admission) record(s *Spec, commit int) {
 	}
 }
 
-// check follows a complete replay. It returns the first violation of each kind.
+// check returns the first violation of each kind. The replay must be complete.
 func (a *admission) check() (vs []*model.Violation) {
 	if a == nil {
 		return nil
@@ -112,7 +112,7 @@ func (a *admission) checkAccepted(commit int) *model.Violation {
 	return nil
 }
 
-// windowOf returns the states that a linearizable read can see during a completed operation.
+// windowOf returns the states that a linearizable read may observe during a completed operation.
 func (a *admission) windowOf(o *model.Operation) window {
 	return window{a.h.Admission.CommitsBefore(o.Call), a.h.Admission.CommitsBefore(o.Return + 1)}
 }

@@ -7,10 +7,10 @@ import (
 	"sqsd/wire"
 )
 
-// level is what a leader admits sends, publishes and receives by. That of a missing queue or topic is zero.
+// level is the state by which a leader admits sends, publishes and receives. It is zero for a missing queue or topic.
 type level struct {
-	mayBeFull, isFull bool // they differ where a queue's size is an estimate
-	isCopied          bool // by a split
+	mayBeFull, isFull bool // these can differ because a queue's size is an estimate
+	isCopied          bool // a split is copying the queue
 	isDormant         bool // the queue has no message, and no move task of its shard can add one
 }
 
@@ -31,27 +31,27 @@ func (a *admission) recordLevels(s *Spec, at int) {
 			isCopied: s.split.copying && s.split.latest == q.name, isDormant: len(q.messages) == 0 && !mayMove,
 		})
 	}
-	for _, t := range s.topics { // order: each by itself
+	for _, t := range s.topics { // order: topics are independent
 		isFull := s.hasFullOutbox(t)
 		set(t.key(), level{mayBeFull: isFull, isFull: isFull})
 	}
 	if len(levels) == len(s.queues)+len(s.topics) {
 		return
 	}
-	for key := range levels { // order: each by itself
+	for key := range levels { // order: keys are independent
 		if r := wire.ResourceOf(key); s.queue(key) == nil && (r.Kind != wire.TopicKind || s.topics[r.Name] == nil) {
 			set(key, level{})
 		}
 	}
 }
 
-// hasFullOutbox reports whether too many copies wait for a shard through which those of a topic may pass.
+// hasFullOutbox reports whether too many copies are pending for a shard that the topic's copies may pass through.
 func (s *Spec) hasFullOutbox(t *topicState) bool {
-	for to, h := range s.deliveries { // order: any one will do
+	for to, h := range s.deliveries { // order: any match gives the same result
 		if limit := s.config.MaxPendingCopies; limit == 0 || len(h.copies)-h.settled < limit {
 			continue
 		}
-		for _, b := range t.subscriptions { // order: likewise
+		for _, b := range t.subscriptions { // order: any match gives the same result
 			if s.mayVisit(to, QueueOf(b.endpoint)) || s.mayVisit(to, QueueOf(wire.DeadLetterARN(b.Attributes))) {
 				return true
 			}

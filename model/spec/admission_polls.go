@@ -22,7 +22,7 @@ func (a *admission) checkPollOrder() *model.Violation {
 		if hasWaited {
 			waited = append(waited, o)
 		}
-		mayBeRetry := !hasWaited && o.Request.(*wire.ReceiveMessageRequest).ReceiveRequestAttemptID != "" // it gets its own messages again
+		mayBeRetry := !hasWaited && o.Request.(*wire.ReceiveMessageRequest).ReceiveRequestAttemptID != "" // a retry returns its original messages
 		if sentID(o.Response) != "" && !mayBeRetry {
 			served = append(served, o)
 		}

@@ -8,15 +8,15 @@ import (
 	"sqsd/wire"
 )
 
-// A node validates the other queues that a request names, and gathers listings, with one linearizable read after another. Each condition
-// may therefore have been evaluated at a different instant of the request.
+// A node validates the other queues that a request names, and gathers listings, with sequential linearizable reads. Each condition may
+// therefore have been evaluated at a different instant of the request.
 
-// definition is what those reads see of a queue or topic, in whichever shard.
+// definition is the state of a queue or topic that those reads observe, in any shard.
 type definition struct {
 	exists           bool
 	allowPolicy      string
-	deadLetterQueues []string // of the queue, or of the topic's subscriptions
-	subscriptions    []string // their keys in a listing
+	deadLetterQueues []string // targets of the queue's redrive policy, or of the topic's subscriptions
+	subscriptions    []string // subscription keys, as in a listing
 	filters          []wire.Filter
 }
 
@@ -118,7 +118,7 @@ func (a *admission) checkValid(req wire.Request, w window) *model.Violation {
 	return nil
 }
 
-// checkGathered checks a response that no position of a single log explains. Only the first unmet requirement justifies such an error.
+// checkGathered checks a response that no position in a single log explains. Only the first unmet requirement justifies an error.
 func (a *admission) checkGathered(o *model.Operation) *model.Violation {
 	_, listsSources := o.Request.(*wire.ListDeadLetterSourceQueuesRequest)
 	if o.Unknown || o.At != nil && !listsSources || model.IsImport(o.Request) {

@@ -11,13 +11,13 @@ import (
 // AttemptWindow is how long a receive can be retried with its ReceiveRequestAttemptId, in ms from the first attempt.
 const AttemptWindow = 300_000
 
-// attempt is a receive from a FIFO queue that can be repeated with its ReceiveRequestAttemptId.
+// attempt is a receive from a FIFO queue that can be retried with its ReceiveRequestAttemptId.
 type attempt struct {
 	at         wire.Time
 	deliveries []*delivery
 }
 
-// attempt remembers a receive, unless it took nothing.
+// attempt records a receive for later retries, unless it returned no messages.
 func (q *queueState) attempt(req *wire.ReceiveMessageRequest, taken []*message, now wire.Time) {
 	if q.fifo == nil || req.ReceiveRequestAttemptID == "" || len(taken) == 0 {
 		return
@@ -49,14 +49,13 @@ func (s *Spec) attempted(q *queueState, req *wire.ReceiveMessageRequest) (a *att
 	return a, false
 }
 
-// wasChanged says that the message of a delivery is gone, or had its visibility changed before anybody received it again. A change by an
-// entry
-// of the first format does not count.
+// wasChanged reports whether the delivered message was removed, or had its visibility changed and has not been received again. Visibility
+// changes in format 1 do not count.
 func (d *delivery) wasChanged() bool {
 	return d.message.fate != stored || d.message.current == d && d.changed >= formatStrictReceiveRetries
 }
 
-// intact says that a delivery still hides its message, and that its visibility was never changed.
+// intact reports whether the delivery still hides its message and never had its visibility changed.
 func (d *delivery) intact(now wire.Time) bool {
 	m := d.message
 	return m.fate == stored && m.current == d && d.changed == 0 && now < m.visibleAt

@@ -25,7 +25,7 @@ func (q *queueState) number(name string) int {
 	return n
 }
 
-// setAttributes changes all the given attributes, or none. Package wire knows what they mean.
+// setAttributes changes the given attributes atomically. Package wire merges and validates them.
 func (s *Spec) setAttributes(q *queueState, req *wire.SetQueueAttributesRequest, a reply) *model.Violation {
 	merged := wire.MergeAttributes(q.attributes, req.Attributes)
 	if err := wire.CheckAttributes(merged); err != nil {
@@ -38,7 +38,7 @@ func (s *Spec) setAttributes(q *queueState, req *wire.SetQueueAttributesRequest,
 	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
 }
 
-// applyAttributes applies another retention, and in a FIFO queue another delay, to the messages that are there.
+// applyAttributes applies a new retention period, and in a FIFO queue a new delay, to the stored messages.
 func (s *Spec) applyAttributes(q *queueState) {
 	q.behind = false
 	if q.fifo != nil {
@@ -54,10 +54,10 @@ func (s *Spec) getAttributes(q *queueState, a reply) *model.Violation {
 		return v
 	}
 	want := s.allAttributes(q)
-	if got, want := sumOfCounters(result.Attributes), sumOfCounters(want); got != want && q.exchanges() {
+	if got, want := sumOfCounters(result.Attributes), sumOfCounters(want); got != want && q.hasMovedMessages() {
 		return violated(model.AtomicMoves, q.name, "", "the queue counts %d messages, want %d including those moved from other queues", got,
 			want)
-	} else if got > want && q.purged { // the purge is only a suspect, so this is not G6
+	} else if got > want && q.purged { // the purge is only a possible cause, so do not report G6
 		return violated(model.Linearizable, q.name, "", "the queue counts %d messages, want %d: it was purged at %d", got, want, q.purgedAt)
 	}
 	for _, pair := range want {
@@ -86,8 +86,8 @@ func sumOfCounters(attributes wire.Pairs) (sum int) {
 	return sum
 }
 
-// exchanges says that messages of other queues are in the queue.
-func (q *queueState) exchanges() bool {
+// hasMovedMessages reports whether the queue holds messages that moved in from other queues.
+func (q *queueState) hasMovedMessages() bool {
 	return slices.ContainsFunc(q.messages, func(m *message) bool { return m.moved })
 }
 
@@ -104,17 +104,17 @@ func (s *Spec) allAttributes(q *queueState) wire.Pairs {
 
 // Counts holds the three message counters of a queue. Their sum is the number of stored messages.
 type Counts struct {
-	Visible  int // may be received now
-	InFlight int // received, and hidden
+	Visible  int // available to receive
+	InFlight int // received and not yet visible again
 	Delayed  int // never received, and not yet visible
 }
 
-// Counts returns the counters of a queue at the time reached; ok is false if it does not exist.
+// Counts returns a queue's counters at the current time; ok is false if the queue does not exist.
 func (s *Spec) Counts(queue string) (c Counts, ok bool) {
 	return s.countsAt(queue, s.now)
 }
 
-// countsAt is Counts at a time that may still come, if no command comes before.
+// countsAt is like Counts for a possibly future time, assuming no further commands.
 func (s *Spec) countsAt(queue string, at wire.Time) (c Counts, ok bool) {
 	q := s.queue(queue)
 	if q == nil {
@@ -125,12 +125,12 @@ func (s *Spec) countsAt(queue string, at wire.Time) (c Counts, ok bool) {
 
 func (s *Spec) count(q *queueState) Counts { return q.count(s.now, false) }
 
-// count counts at a time; if that is to come, without what expires until then.
-func (q *queueState) count(at wire.Time, isToCome bool) (c Counts) {
+// count returns the counters at the given time. If isFuture is set, it omits the messages that expire by then.
+func (q *queueState) count(at wire.Time, isFuture bool) (c Counts) {
 	period := q.seconds(wire.AttrMessageRetentionPeriod)
 	for _, m := range q.messages {
 		switch {
-		case isToCome && at >= m.sentAt+period:
+		case isFuture && at >= m.sentAt+period:
 		case at >= m.hiddenUntil():
 			c.Visible++
 		case m.current != nil:

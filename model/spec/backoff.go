@@ -20,12 +20,12 @@ func (m *message) backoff() wire.Time {
 	for range m.receives - 1 {
 		delay = min(b.Max, delay*time.Duration(b.Factor)/100)
 	}
-	share := (m.position + uint64(m.receives)) * 0x9e3779b9 % (1 << 32) / (1 << 22) // of 1024
+	share := (m.position + uint64(m.receives)) * 0x9e3779b9 % (1 << 32) / (1 << 22) // in 1024ths
 	ms := delay.Milliseconds()
 	return wire.Time(ms - ms*int64(b.Jitter)*int64(share)/102400)
 }
 
-// applyBackoffTag puts the retry backoff that a request's tags set into effect. An import restores tags and attributes as they were.
+// applyBackoffTag applies the retry backoff in a request's tags. It skips imports, which restore tags and attributes unchanged.
 func (s *Spec) applyBackoffTag(q *queueState, req wire.Request, tags wire.Pairs) {
 	text, found := tags.Get(wire.RetryBackoffTag)
 	if !found || s.format < formatRetryBackoff || model.IsImport(req) {

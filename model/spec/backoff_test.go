@@ -15,13 +15,13 @@ func TestRetryBackoff(t *testing.T) {
 	}
 	second := story(tagged(6), at(3000, Receive("q").Got("m1#2")))
 	runScenarios(t, []scenario{
-		{"a retry is early", story(tagged(6), at(2999, Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
-		{"a retry is late", story(tagged(6), at(3000, Receive("q").Got())), model.PromptDelivery},
-		{"the delay does not grow", story(second, at(7999, Receive("q").Got("m1#3"))), model.ExclusiveDelivery},
-		{"a visibility change skips the backoff",
+		{"retry is early", story(tagged(6), at(2999, Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
+		{"retry is late", story(tagged(6), at(3000, Receive("q").Got())), model.PromptDelivery},
+		{"delay does not grow", story(second, at(7999, Receive("q").Got("m1#3"))), model.ExclusiveDelivery},
+		{"visibility change skips the backoff",
 			story(tagged(6), at(1, ChangeVisibility("q", "m1#1", 0).OK(), Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
-		{"the delay doubles", story(second, at(7999, Receive("q").Got()), at(8000, Receive("q").Got("m1#3"))), ""},
-		{"a tag from format 5 has no effect", story(tagged(5), since(6, at(1000, Receive("q").Got("m1#2"))...)), ""},
+		{"delay doubles", story(second, at(7999, Receive("q").Got()), at(8000, Receive("q").Got("m1#3"))), ""},
+		{"tag from format 5 has no effect", story(tagged(5), since(6, at(1000, Receive("q").Got("m1#2"))...)), ""},
 	})
 }
 
@@ -31,10 +31,10 @@ func TestPause(t *testing.T) {
 	}
 	resume := SetAttributes("q", wire.AttrPaused, "false").OK()
 	runScenarios(t, []scenario{
-		{"a paused queue delivers", story(paused("true"), at(1, Receive("q").Got("m1#1"))), model.Linearizable},
-		{"a pause ends early", story(paused("2s"), at(1999, Receive("q").Got("m1#1"))), model.Linearizable},
-		{"a pause ends late", story(paused("2s"), at(2000, Receive("q").Got())), model.PromptDelivery},
-		{"a pause ends on time", story(paused("2s"), at(1999, Receive("q").Got()), at(2000, Receive("q").Got("m1#1"))), ""},
-		{"a queue is resumed", story(paused("true"), at(1, Receive("q").Got(), resume, Receive("q").Got("m1#1"))), ""},
+		{"paused queue delivers", story(paused("true"), at(1, Receive("q").Got("m1#1"))), model.Linearizable},
+		{"pause ends early", story(paused("2s"), at(1999, Receive("q").Got("m1#1"))), model.Linearizable},
+		{"pause ends late", story(paused("2s"), at(2000, Receive("q").Got())), model.PromptDelivery},
+		{"pause ends on time", story(paused("2s"), at(1999, Receive("q").Got()), at(2000, Receive("q").Got("m1#1"))), ""},
+		{"queue is resumed", story(paused("true"), at(1, Receive("q").Got(), resume, Receive("q").Got("m1#1"))), ""},
 	})
 }

@@ -29,7 +29,7 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 		for _, q := range s.withLeaving() {
 			queues = append(queues, model.BackupQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags})
 			if q == s.split.leaving && s.hasArrived() {
-				continue // the new shard has its messages
+				continue // the new shard already has its messages
 			}
 			s.addSends(q, sends)
 			for _, m := range g.withReturning(q, s, a) {
@@ -87,7 +87,7 @@ func checkSends(a *model.Backup, want map[model.BackupSend]*message) *model.Viol
 	return violated(model.AtMostOnce, first.Queue, want[first].id, "%s lacks deduplication ID %q", a.Name, first.DeduplicationID)
 }
 
-// inBackup is a message as a backup has it that belongs to a queue.
+// inBackup returns a message as a backup records it under the given queue.
 func (s *Spec) inBackup(m *message, queue string) model.BackupMessage {
 	a := model.BackupMessage{BackupState: model.BackupState{
 		Queue: queue, ID: m.id, Sent: m.sentAt, FirstSent: m.firstSent, FirstReceived: m.firstAt, Receives: m.receives,
@@ -101,7 +101,7 @@ func (s *Spec) inBackup(m *message, queue string) model.BackupMessage {
 	return a
 }
 
-// withReturning are the messages of a queue and those that will come back to it from their way to another shard, in send order.
+// withReturning returns a queue's messages, including those that will return from a transfer to another shard, in send order.
 func (g *cluster) withReturning(q *queueState, s *Spec, a *model.Backup) []*message {
 	all := slices.Clone(q.messages)
 	for to := range a.Barrier {
@@ -118,15 +118,15 @@ func (g *cluster) withReturning(q *queueState, s *Spec, a *model.Backup) []*mess
 	return all
 }
 
-// arrives says whether a message will be accepted by another shard as that is. Its task withdraws it if an earlier one was rejected.
-// Nothing arrives in a shard or a queue that the backup leaves out.
+// arrives reports whether the target shard, in its current state, will accept a transfer. A move task withdraws the transfer if an earlier
+// one was rejected. No transfer arrives in a shard or queue that the backup omits.
 func (h *outbox) arrives(number int, to *Spec, a *model.Backup) bool {
 	p, arrived := h.entries[number], to.arrived(&h.handover)
 	if len(a.Missing) > 0 && (slices.Contains(a.Missing, to.shard) ||
 		!slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == p.target })) {
 		return false
 	}
-	if number < arrived && h.outcomes[number] != forwarded || to.shards.queue(p.target) == nil || p.isToReturn() {
+	if number < arrived && h.outcomes[number] != forwarded || to.shards.queue(p.target) == nil || p.mustReturn() {
 		return false
 	}
 	for i := h.settled; i < min(number, arrived); i++ {
@@ -148,14 +148,14 @@ func (s *Spec) moving(to *Spec, backup *model.Backup) (all []*outboxEntry) {
 	return all
 }
 
-// eachMoving calls f with the messages on their way to queues of another shard.
+// eachMoving calls f for each message in transfer to another shard that will accept it.
 func (s *Spec) eachMoving(to *Spec, backup *model.Backup, f func(*Spec, *message, model.BackupMessage)) {
 	for _, p := range s.moving(to, backup) {
 		f(s, p.message, s.inTransfer(p))
 	}
 }
 
-// inTransfer is like inBackup for a message on its way to another shard.
+// inTransfer is like inBackup for a message in transfer to another shard.
 func (s *Spec) inTransfer(p *outboxEntry) model.BackupMessage {
 	a := s.inBackup(p.message, p.target)
 	if a.DeadLetterOf = p.message.queue.name; p.restored != nil {
@@ -167,7 +167,7 @@ func (s *Spec) inTransfer(p *outboxEntry) model.BackupMessage {
 	return a
 }
 
-// nextMoving expects the messages on their way out of a shard in the order in which they left, however far each has been forwarded.
+// nextMoving expects a shard's outgoing transfers in the order in which they started, regardless of how far each has been forwarded.
 func (c *backupCheck) nextMoving(s *Spec) {
 	var all []*outboxEntry
 	for to := range c.backup.Barrier {
@@ -179,20 +179,20 @@ func (c *backupCheck) nextMoving(s *Spec) {
 	}
 }
 
-// backupCheck compares messages in their order.
+// backupCheck compares a backup's messages with the expected ones, in order.
 type backupCheck struct {
 	backup    *model.Backup
 	left      []model.BackupMessage
-	moving    bool             // the messages in transfer are next
-	violation *model.Violation // the first one
+	moving    bool             // the check has reached the messages in transfer
+	violation *model.Violation // the first violation
 }
 
 func (c *backupCheck) next(s *Spec, m *message, want model.BackupMessage) {
 	if c.violation != nil {
 		return
 	}
-	// The stored messages of a queue come in their order, and so do those on their way to it from any one queue. The source of a message
-	// that a task moves is not recorded.
+	// A queue's stored messages appear in order, and so do the messages in transfer to it from any one queue. A backup does not record the
+	// source of a message that a task moves.
 	i := slices.IndexFunc(c.left, func(got model.BackupMessage) bool {
 		return got.Queue == want.Queue &&
 			(!c.moving || got.DeadLetterOf == want.DeadLetterOf && (got.DeadLetterOf != "" || got.Body == want.Body))

@@ -7,8 +7,8 @@ import (
 	. "sqsd/model/internal/modeltest"
 )
 
-// archiveOf is a history, and what an archive has at its end.
-func archiveOf(t *testing.T) (h *model.History, right model.Backup) {
+// backupOf returns a history and a correct backup of its final state.
+func backupOf(t *testing.T) (h *model.History, right model.Backup) {
 	t.Helper()
 	h = sequence(Create("q").Req, Send("q", "a").Req, ReceiveMax("q", 1).Req)
 	last := h.Commits[len(h.Commits)-1].At
@@ -29,19 +29,19 @@ func archiveOf(t *testing.T) (h *model.History, right model.Backup) {
 	return h, right
 }
 
-func TestAnArchiveHasWhatTheQueuesHad(t *testing.T) {
+func TestBackupMustMatchQueueContents(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*model.Backup)
 		want   model.Guarantee
 	}{
-		"right":                    {func(*model.Backup) {}, ""},
-		"a message is missing":     {func(a *model.Backup) { a.Messages = nil }, model.AtomicMoves},
-		"a message is there twice": {func(a *model.Backup) { a.Messages = append(a.Messages, a.Messages...) }, model.AtomicMoves},
-		"a receive is forgotten":   {func(a *model.Backup) { a.Messages[0].Receives = 0 }, model.AtomicMoves},
-		"a queue is missing":       {func(a *model.Backup) { a.Queues = nil }, model.AtomicMoves},
+		"correct":               {func(*model.Backup) {}, ""},
+		"message is missing":    {func(a *model.Backup) { a.Messages = nil }, model.AtomicMoves},
+		"duplicate message":     {func(a *model.Backup) { a.Messages = append(a.Messages, a.Messages...) }, model.AtomicMoves},
+		"receive count is lost": {func(a *model.Backup) { a.Messages[0].Receives = 0 }, model.AtomicMoves},
+		"queue is missing":      {func(a *model.Backup) { a.Queues = nil }, model.AtomicMoves},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, a := archiveOf(t)
+			h, a := backupOf(t)
 			c.change(&a)
 			h.Backups = []model.Backup{a}
 			WantViolation(t, Replay(h), c.want)
@@ -49,7 +49,7 @@ func TestAnArchiveHasWhatTheQueuesHad(t *testing.T) {
 	}
 }
 
-func TestARepairLosesOnlyWhatCouldNotBeRead(t *testing.T) {
+func TestRepairMayLoseOnlyUnreadableMessages(t *testing.T) {
 	twiceWithAmbiguous := func(queue string) func(*model.Repair) {
 		return func(r *model.Repair) {
 			r.Messages, r.Affected = append(r.Messages, r.Messages[0]), []model.AffectedQueue{{Name: queue, Ambiguous: true}}
@@ -59,15 +59,15 @@ func TestARepairLosesOnlyWhatCouldNotBeRead(t *testing.T) {
 		change func(*model.Repair)
 		want   model.Guarantee
 	}{
-		"right":                                  {func(*model.Repair) {}, ""},
-		"a message is gone":                      {func(r *model.Repair) { r.Messages = nil }, model.Durable},
-		"a message that nobody can read":         {func(r *model.Repair) { r.Messages, r.Unreadable = nil, []string{"a"} }, ""},
-		"a message is there twice":               {func(r *model.Repair) { r.Messages = append(r.Messages, r.Messages[0]) }, model.FinalDelete},
-		"twice in a queue reported as ambiguous": {twiceWithAmbiguous("q"), ""},
-		"twice, and another queue is ambiguous":  {twiceWithAmbiguous("other"), model.FinalDelete},
+		"correct":                             {func(*model.Repair) {}, ""},
+		"message is lost":                     {func(r *model.Repair) { r.Messages = nil }, model.Durable},
+		"unreadable message is lost":          {func(r *model.Repair) { r.Messages, r.Unreadable = nil, []string{"a"} }, ""},
+		"duplicate message":                   {func(r *model.Repair) { r.Messages = append(r.Messages, r.Messages[0]) }, model.FinalDelete},
+		"duplicate in an ambiguous queue":     {twiceWithAmbiguous("q"), ""},
+		"duplicate, other queue is ambiguous": {twiceWithAmbiguous("other"), model.FinalDelete},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, a := archiveOf(t)
+			h, a := backupOf(t)
 			r := model.Repair{Backup: a}
 			c.change(&r)
 			h.Repairs = []model.Repair{r}
@@ -76,8 +76,8 @@ func TestARepairLosesOnlyWhatCouldNotBeRead(t *testing.T) {
 	}
 }
 
-func TestABarrierIsNotBlamedForAReplayThatBlocksWithoutIt(t *testing.T) {
-	h, a := archiveOf(t)
+func TestBarrierIsNotBlamedForUnrelatedBlockedReplay(t *testing.T) {
+	h, a := backupOf(t)
 	at := h.Commits[len(h.Commits)-1].At
 	at.Index, at.Seq = 99, 99
 	extra := &model.Accept{Deliveries: true, Transfers: []model.Transfer{{Source: "t", Target: "q", MessageID: "extra"}}}

@@ -7,15 +7,15 @@ import (
 	"sqsd/wire"
 )
 
-// batch checks the results of a batch in the order of the request.
+// batch checks the results of a batch in request order.
 type batch[R any] struct {
 	queue, action string
 	successful    []R
 	failed        []wire.BatchResultError
-	violation     *model.Violation // the first one
+	violation     *model.Violation // the first violation
 }
 
-// openBatch takes the results out of a response of type T.
+// openBatch extracts the results from a response of type T.
 func openBatch[T wire.Response, R any](a reply, queue, action string, results func(T) ([]R, []wire.BatchResultError)) *batch[R] {
 	b := &batch[R]{queue: queue, action: action}
 	response, v := accepted[T](a, model.Live, queue, action)
@@ -27,7 +27,7 @@ func openBatch[T wire.Response, R any](a reply, queue, action string, results fu
 	return b
 }
 
-// accept takes the result of an entry that must have succeeded. It is nil after a violation.
+// accept consumes and returns the result of an entry that must have succeeded. It returns nil after a violation.
 func (b *batch[R]) accept(entry string, idOf func(*R) string) *R {
 	if b.violation != nil {
 		return nil
@@ -42,7 +42,7 @@ func (b *batch[R]) accept(entry string, idOf func(*R) string) *R {
 	return r
 }
 
-// reject takes the result of an entry that must have failed with a code.
+// reject consumes the result of an entry that must have failed with the given code.
 func (b *batch[R]) reject(entry string, code wire.Code, p model.Guarantee) {
 	if b.violation != nil {
 		return
@@ -61,7 +61,7 @@ func (b *batch[R]) reject(entry string, code wire.Code, p model.Guarantee) {
 	}
 }
 
-// close checks that nothing is left over.
+// close returns the first violation, and checks that no results remain.
 func (b *batch[R]) close() *model.Violation {
 	if b.violation == nil && len(b.successful)+len(b.failed) > 0 {
 		return violated(model.Linearizable, b.queue, "", "%s: the response has %d extra results and %d extra failures", b.action,
@@ -70,7 +70,7 @@ func (b *batch[R]) close() *model.Violation {
 	return b.violation
 }
 
-// plainBatch opens the results of a batch whose entries have no result but success.
+// plainBatch is openBatch for a batch whose successful entries carry no result.
 func plainBatch(a reply, queue, action string) *batch[wire.BatchResultEntry] {
 	return openBatch(a, queue, action, func(r *wire.BatchResponse) ([]wire.BatchResultEntry, []wire.BatchResultError) {
 		return r.Successful, r.Failed

@@ -50,7 +50,7 @@ func (s *Spec) deleteQueue(q *queueState, a reply) *model.Violation {
 	}
 	s.past.Add(&q.happened)
 	if t := q.active(); t != nil {
-		t.status = wire.MoveTaskFailed // it withdraws nothing: there is no queue to come back to
+		t.status = wire.MoveTaskFailed // the task withdraws nothing, because no queue is left to return messages to
 	}
 	i, _ := s.index(q.name)
 	s.queues = slices.Delete(s.queues, i, i+1)
@@ -85,7 +85,7 @@ func (s *Spec) listQueues(req *wire.ListQueuesRequest, a reply) *model.Violation
 	return checkPage(req.Action(), result.QueueURLs, result.NextToken, want, token)
 }
 
-// page is the first page of a listing, and the token for the next one. Without a maximum there is no next one.
+// page returns the first page of a listing and the token for the next. There is no token unless the request sets a maximum.
 func page(names []string, most wire.OptInt) (first []string, token string) {
 	limit := int(most.Or(MaxListed))
 	if len(names) <= limit {
@@ -106,7 +106,7 @@ func checkPage(action string, got []string, gotToken string, want []string, toke
 		gotToken, want, token)
 }
 
-// firstDifference is the first name in which two sorted lists differ.
+// firstDifference returns the first name that is in only one of two sorted lists, or "".
 func firstDifference(got, want []string) string {
 	for i, name := range want {
 		if i >= len(got) || got[i] > name {

@@ -11,16 +11,15 @@ import (
 func TestCatalog(t *testing.T) {
 	runScenarios(t, []scenario{
 		{"two creates with different attributes succeed", at(0, Created("q"), Created("q", "DelaySeconds", "1")), model.Linearizable},
-		{"the answer names another queue", at(0, Create("q").Result(&wire.CreateQueueResponse{QueueURL: "p"})), model.Linearizable},
-		{"a queue is refused without reason", at(0, Create("q").Rejected(wire.QueueNameExists)), model.Linearizable},
-		{"a deleted queue answers", at(0, Created("q"), DeleteQueue("q").OK(), Send("q", "a").Sent("m1")), model.AtomicPurge},
-		{"a deleted queue is created too soon", story(at(0, Created("q"), DeleteQueue("q").OK()), at(59_999, Created("q"))),
+		{"response names another queue", at(0, Create("q").Result(&wire.CreateQueueResponse{QueueURL: "p"})), model.Linearizable},
+		{"queue is rejected without reason", at(0, Create("q").Rejected(wire.QueueNameExists)), model.Linearizable},
+		{"deleted queue accepts a send", at(0, Created("q"), DeleteQueue("q").OK(), Send("q", "a").Sent("m1")), model.AtomicPurge},
+		{"deleted queue is recreated too soon", story(at(0, Created("q"), DeleteQueue("q").OK()), at(59_999, Created("q"))),
 			model.AtomicPurge},
-		{"an unknown queue answers", at(0, GetURL("q").Result(&wire.GetQueueURLResponse{QueueURL: "q"})), model.Linearizable},
-		{"a queue is not found", at(0, Created("q"), Send("q", "a").Rejected(wire.QueueDoesNotExist)), model.Linearizable},
-		{"a queue is missing in the list", at(0, Created("a"), Created("b"), List(wire.ListQueuesRequest{}, "",
-			"b")), model.Linearizable},
-		{"a deleted queue is listed", at(0, Created("a"), DeleteQueue("a").OK(), List(wire.ListQueuesRequest{}, "", "a")), model.Linearizable},
+		{"nonexistent queue has a URL", at(0, GetURL("q").Result(&wire.GetQueueURLResponse{QueueURL: "q"})), model.Linearizable},
+		{"queue is not found", at(0, Created("q"), Send("q", "a").Rejected(wire.QueueDoesNotExist)), model.Linearizable},
+		{"queue is missing from the listing", at(0, Created("a"), Created("b"), List(wire.ListQueuesRequest{}, "", "b")), model.Linearizable},
+		{"deleted queue is listed", at(0, Created("a"), DeleteQueue("a").OK(), List(wire.ListQueuesRequest{}, "", "a")), model.Linearizable},
 
 		{"create is idempotent in the attributes given", at(0, Created("q", "DelaySeconds", "1"), Created("q"),
 			Created("q", "DelaySeconds", "1")), ""},
@@ -28,15 +27,16 @@ func TestCatalog(t *testing.T) {
 			Create("q", "DelaySeconds", "1").Rejected(wire.QueueNameExists), Created("q", "DelaySeconds", "2")), ""},
 		{"create compares with defaults", at(0, Created("q"), Created("q", "VisibilityTimeout", "30"),
 			Create("q", "VisibilityTimeout", "31").Rejected(wire.QueueNameExists)), ""},
-		{"a deleted name is refused for a minute", story(at(0, Created("q")), at(5, DeleteQueue("q").OK()),
+		{"deleted name is rejected for a minute", story(at(0, Created("q")), at(5, DeleteQueue("q").OK()),
 			at(60_004, Create("q").Rejected(wire.QueueDeletedRecently)), at(60_005, Created("q"))), ""},
-		{"a queue created again starts anew", story(at(0, Created("q", "VisibilityTimeout", "9"), Send("q", "a").Sent("m1"),
-			DeleteQueue("q").OK()), at(60_000, Created("q"), Receive("q").Got(), GetAttributes("q").All("q", "CreatedTimestamp", "60",
-			"LastModifiedTimestamp", "60"))), ""},
-		{"every action needs the queue", at(0, DeleteQueue("q").Rejected(wire.QueueDoesNotExist), Purge("q").Rejected(wire.QueueDoesNotExist),
-			GetURL("q").Rejected(wire.QueueDoesNotExist), SetAttributes("q").Rejected(wire.QueueDoesNotExist),
-			GetAttributes("q").Rejected(wire.QueueDoesNotExist), Receive("q").Rejected(wire.QueueDoesNotExist),
-			DeleteMessage("q", "h").Rejected(wire.QueueDoesNotExist), ChangeVisibility("q", "h", 1).Rejected(wire.QueueDoesNotExist)), ""},
+		{"recreated queue starts empty with defaults",
+			story(at(0, Created("q", "VisibilityTimeout", "9"), Send("q", "a").Sent("m1"), DeleteQueue("q").OK()), at(60_000, Created("q"),
+				Receive("q").Got(), GetAttributes("q").All("q", "CreatedTimestamp", "60", "LastModifiedTimestamp", "60"))), ""},
+		{"every action fails on a missing queue",
+			at(0, DeleteQueue("q").Rejected(wire.QueueDoesNotExist), Purge("q").Rejected(wire.QueueDoesNotExist),
+				GetURL("q").Rejected(wire.QueueDoesNotExist), SetAttributes("q").Rejected(wire.QueueDoesNotExist),
+				GetAttributes("q").Rejected(wire.QueueDoesNotExist), Receive("q").Rejected(wire.QueueDoesNotExist),
+				DeleteMessage("q", "h").Rejected(wire.QueueDoesNotExist), ChangeVisibility("q", "h", 1).Rejected(wire.QueueDoesNotExist)), ""},
 		{"lists are in name order, by prefix, in pages", at(0, Created("b"), Created("ab"), Created("aa"), Created("ac"),
 			List(wire.ListQueuesRequest{}, "", "aa", "ab", "ac", "b"),
 			List(wire.ListQueuesRequest{QueueNamePrefix: "a"}, "", "aa", "ab", "ac"),
@@ -46,7 +46,7 @@ func TestCatalog(t *testing.T) {
 	})
 }
 
-func TestCreateQueueComparesTagsAndTheMeaningOfPolicies(t *testing.T) {
+func TestCreateQueueComparesTagsAndPolicySemantics(t *testing.T) {
 	policy := func(sid, action string) []string {
 		return []string{"Policy", `{"Statement":{"Sid":"` + sid + `","Effect":"Allow","Principal":"*","Action":"` + action + `"}}`}
 	}
@@ -56,14 +56,14 @@ func TestCreateQueueComparesTagsAndTheMeaningOfPolicies(t *testing.T) {
 	}
 	first := tagged(Created("q", policy("a", "sqs:SendMessage")...), "a")
 	runScenarios(t, []scenario{
-		{"other tags are accepted", at(0, since(formatCreateQueueComparison, first, tagged(Created("q"), "b"))...), model.Linearizable},
-		{"another name of a statement is refused", at(0, since(formatCreateQueueComparison, first,
+		{"different tags are accepted", at(0, since(formatCreateQueueComparison, first, tagged(Created("q"), "b"))...), model.Linearizable},
+		{"different statement ID is rejected", at(0, since(formatCreateQueueComparison, first,
 			Create("q", policy("b", "sqs:SendMessage")...).Rejected(wire.QueueNameExists))...), model.Linearizable},
 
-		{"only a difference is refused", at(0, since(formatCreateQueueComparison, first, Created("q"), tagged(Created("q"), "a"),
+		{"only a semantic difference is rejected", at(0, since(formatCreateQueueComparison, first, Created("q"), tagged(Created("q"), "a"),
 			tagged(Create("q"), "b").Rejected(wire.QueueNameExists), Created("q", policy("b", "SQS:sendmessage")...),
 			Create("q", policy("a", "sqs:PurgeQueue")...).Rejected(wire.QueueNameExists))...), ""},
-		{"format 1 compares no tags, and policies as JSON", at(0, first, tagged(Created("q"), "b"),
+		{"format 1 ignores tags and compares policies as JSON", at(0, first, tagged(Created("q"), "b"),
 			Create("q", policy("b", "sqs:SendMessage")...).Rejected(wire.QueueNameExists)), ""},
 	})
 }
@@ -72,18 +72,18 @@ func TestPurge(t *testing.T) {
 	three := at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"), SendDelayed("q", "c", 9).Sent("m3"),
 		ReceiveMax("q", 1).Got("m1#1"))
 	runScenarios(t, []scenario{
-		{"a delayed message survives", story(three, at(1, Purge("q").OK()), at(9000, Receive("q").Got("m3#1"))), model.AtomicPurge},
-		{"a message sent at its time, but after it, is taken too", story(three, at(1, Purge("q").OK(), Send("q", "d").Sent("m4"),
+		{"delayed message survives", story(three, at(1, Purge("q").OK()), at(9000, Receive("q").Got("m3#1"))), model.AtomicPurge},
+		{"later send in the same millisecond is purged", story(three, at(1, Purge("q").OK(), Send("q", "d").Sent("m4"),
 			Receive("q").Got())), model.AtomicPurge},
-		{"a message sent later is missing", story(three, at(1, Purge("q").OK()), at(2, Send("q", "d").Sent("m4"),
-			Receive("q").Got())), model.PromptDelivery},
-		{"a second purge is accepted too soon", story(three, at(1, Purge("q").OK()), at(60_000, Purge("q").OK())), model.Linearizable},
+		{"message sent later is missing", story(three, at(1, Purge("q").OK()), at(2, Send("q", "d").Sent("m4"), Receive("q").Got())),
+			model.PromptDelivery},
+		{"second purge is accepted too soon", story(three, at(1, Purge("q").OK()), at(60_000, Purge("q").OK())), model.Linearizable},
 
-		{"it removes visible, delayed and held messages", story(three, at(1, Purge("q").OK(), GetAttributes("q").All("q"))), ""},
-		{"a later send survives", story(three, at(1, Purge("q").OK(), Send("q", "d").Sent("m4"), Receive("q").Got("m4#1"))), ""},
-		{"it is refused for a minute", story(three, at(1, Purge("q").OK()), at(60_000, Purge("q").Rejected(wire.PurgeQueueInProgress)),
+		{"purge removes visible, delayed and in-flight messages", story(three, at(1, Purge("q").OK(), GetAttributes("q").All("q"))), ""},
+		{"later send survives", story(three, at(1, Purge("q").OK(), Send("q", "d").Sent("m4"), Receive("q").Got("m4#1"))), ""},
+		{"second purge is rejected for a minute", story(three, at(1, Purge("q").OK()), at(60_000, Purge("q").Rejected(wire.PurgeQueueInProgress)),
 			at(60_001, Purge("q").OK())), ""},
-		{"handles of purged messages are gone", story(three, at(1, Purge("q").OK(), DeleteMessage("q", "m1#1").OK(),
+		{"handles of purged messages have no effect", story(three, at(1, Purge("q").OK(), DeleteMessage("q", "m1#1").OK(),
 			ChangeVisibility("q", "m1#1", 1).Rejected(wire.InvalidParameterValue))), ""},
 	})
 }

@@ -31,7 +31,7 @@ func TestSearchAcceptsCorrectHistories(t *testing.T) {
 	}
 }
 
-func TestInvariantsWithALogSeeThroughUnknownOutcomes(t *testing.T) {
+func TestInvariantsUseLogToResolveUnknownOutcomes(t *testing.T) {
 	short := &wire.ReceiveMessageRequest{QueueRef: Ref("q"), VisibilityTimeout: wire.Int(1), MaxNumberOfMessages: wire.Int(10)}
 	h := spec.Sequence(Create("q").Req, Send("q", "a").Req, short, &model.Tick{}, Receive("q").Req, Purge("q").Req)
 	h.Operations[2].Unknown, h.Operations[2].At, h.Operations[2].Return = true, nil, model.Never

@@ -11,16 +11,16 @@ import (
 // DedupWindow is how long a FIFO queue deduplicates a send, in ms from the first one.
 const DedupWindow = 300_000
 
-// fifoState is what only FIFO queues have.
+// fifoState is the state specific to FIFO queues.
 type fifoState struct {
 	last      string // the greatest sequence number so far
 	sends     map[dedupKey]*message
 	attempts  map[string]*attempt
-	inTransit []*message // in transfer to other shards; they still hold up their message groups
-	leaving   []*message // the same, but the move task that sent them may send what is behind them
+	inTransit []*message // in transfer to other shards; they still block their message groups
+	leaving   []*message // like inTransit, but the move task that sent them may send their successors
 }
 
-// dedupKey identifies a send, in the scope that the queue had then.
+// dedupKey identifies a send within the deduplication scope that the queue had at the time.
 type dedupKey struct {
 	perGroup  bool
 	group, id string // group is empty if the scope was the queue
@@ -39,7 +39,7 @@ func (f *fifoState) forget() {
 	f.sends, f.attempts, f.inTransit, f.leaving = map[dedupKey]*message{}, map[string]*attempt{}, nil, nil
 }
 
-// lacksDedupID says that a FIFO queue cannot take a message, because it has no deduplication id.
+// lacksDedupID reports whether a FIFO queue must reject a message because it has no deduplication ID.
 func (q *queueState) lacksDedupID(o *wire.NewMessage) bool {
 	if q.fifo == nil {
 		return false
@@ -53,7 +53,7 @@ func (q *queueState) dedupIDOf(o *wire.NewMessage) string {
 	return id
 }
 
-// sentBefore are the messages that make a send a duplicate. There may be two after a change of the scope.
+// sentBefore returns the messages that a send duplicates. There may be two after a change of the deduplication scope.
 func (q *queueState) sentBefore(o *wire.NewMessage, now wire.Time) (originals []*message) {
 	if q.fifo == nil {
 		return nil
@@ -79,7 +79,7 @@ func (q *queueState) dedupKey(m *message) dedupKey {
 	return dedupKey{id: m.dedupID}
 }
 
-// checkDuplicate checks that a duplicate is answered with the ids of the original.
+// checkDuplicate checks that the response to a duplicate has the message ID and sequence number of the original.
 func (s *Spec) checkDuplicate(q *queueState, originals []*message, result *wire.SendMessageResponse) *model.Violation {
 	for _, m := range originals {
 		s.learnID(m, result.MessageID)
@@ -96,8 +96,8 @@ func (s *Spec) checkDuplicate(q *queueState, originals []*message, result *wire.
 		"deduplication ID %q belongs to message %s, but the duplicate was acknowledged with a different message ID", m.dedupID, m.id)
 }
 
-// learnSequence checks and keeps the sequence number of a message. In a FIFO queue it has 20 digits, does not start with zero,
-// and is greater than those before it. A standard queue gives none.
+// learnSequence checks and records a message's sequence number. In a FIFO queue it must have 20 digits, not start with zero, and exceed all
+// earlier ones. A standard queue must not return one.
 func (s *Spec) learnSequence(m *message, number string) *model.Violation {
 	q := m.queue
 	switch {

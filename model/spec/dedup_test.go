@@ -8,32 +8,32 @@ import (
 	"sqsd/wire"
 )
 
-func TestDeduplicationIsBroken(t *testing.T) {
+func TestDeduplicationViolations(t *testing.T) {
 	once := at(0, Created(FIFOQueue), SendTo("a", "x").Sent("m1"))
 	runScenarios(t, []scenario{
-		{"a duplicate is stored", story(once, at(1, SendTo("a", "x").Sent("m2"))), model.AtMostOnce},
-		{"a duplicate in another group is stored", story(once, at(1, SendTo("b", "x").Sent("m2"))), model.AtMostOnce},
-		{"a duplicate is stored at the end of the window", story(once, at(299_999, SendTo("a", "x").Sent("m2"))), model.AtMostOnce},
-		{"a duplicate extends the window", story(once, at(299_999, SendTo("a", "x").Duplicate("m1")),
+		{"duplicate is stored", story(once, at(1, SendTo("a", "x").Sent("m2"))), model.AtMostOnce},
+		{"duplicate in another group is stored", story(once, at(1, SendTo("b", "x").Sent("m2"))), model.AtMostOnce},
+		{"duplicate is stored at the end of the window", story(once, at(299_999, SendTo("a", "x").Sent("m2"))), model.AtMostOnce},
+		{"duplicate extends the window", story(once, at(299_999, SendTo("a", "x").Duplicate("m1")),
 			at(300_000, SendTo("a", "x").Duplicate("m1"))), model.AtMostOnce},
-		{"a duplicate is stored because the message was deleted",
+		{"duplicate is stored because the message was deleted",
 			story(once, at(1, Receive(FIFOQueue).Got("m1#1"), DeleteMessage(FIFOQueue, "m1#1").OK(),
 				SendTo("a", "x").Sent("m2"))), model.AtMostOnce},
-		{"a batch is stored without looking", story(once, at(1, BatchTo("a", "x").Results("x=m2"))), model.AtMostOnce},
-		{"the same id twice in a batch is stored twice", at(0, Created(FIFOQueue, "ContentBasedDeduplication", "true"),
+		{"batch skips deduplication", story(once, at(1, BatchTo("a", "x").Results("x=m2"))), model.AtMostOnce},
+		{"duplicate within a batch is stored", at(0, Created(FIFOQueue, "ContentBasedDeduplication", "true"),
 			sameBodies("x", "y").Results("x=m1", "y=m2")), model.AtMostOnce},
-		{"a duplicate has another sequence number", story(once, at(1, SendTo("a", "x").To(
+		{"duplicate has a different sequence number", story(once, at(1, SendTo("a", "x").To(
 			func(b *Ledger, _ wire.Time) (wire.Response, *wire.Error) {
 				resp := b.Acknowledge(&wire.NewMessage{MessageBody: "x"}, "m1")
 				resp.SequenceNumber = "10000000000000000009"
 				return resp, nil
 			}))), model.AtMostOnce},
-		{"a duplicate gets another message's ids", story(once, at(1, SendTo("a", "y").Sent("m2"),
+		{"duplicate gets another message's IDs", story(once, at(1, SendTo("a", "y").Sent("m2"),
 			SendTo("a", "x").Duplicate("m2"))), model.AtMostOnce},
-		{"a duplicate is delivered", story(once, at(1, SendTo("a", "x").Duplicate("m1"), Receive(FIFOQueue).Got("m1#1", "m2#1"))),
+		{"duplicate is delivered", story(once, at(1, SendTo("a", "x").Duplicate("m1"), Receive(FIFOQueue).Got("m1#1", "m2#1"))),
 			model.Linearizable},
-		{"another id in the window is swallowed", story(once, at(1, SendTo("a", "y").Duplicate("m1"))), model.AtMostOnce},
-		{"a send without an id is taken", at(0, Created(FIFOQueue), SendDedup("a", "x", "").Sent("m1")), model.Linearizable},
+		{"different ID in the window is deduplicated", story(once, at(1, SendTo("a", "y").Duplicate("m1"))), model.AtMostOnce},
+		{"send without a deduplication ID is accepted", at(0, Created(FIFOQueue), SendDedup("a", "x", "").Sent("m1")), model.Linearizable},
 	})
 }
 
@@ -43,34 +43,34 @@ func TestDeduplication(t *testing.T) {
 	content := at(0, Created(FIFOQueue, "ContentBasedDeduplication", "true"), SendDedup("a", "x", "").Sent("m1"))
 	const shaOfX = "2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"
 	runScenarios(t, []scenario{
-		{"a duplicate gets the ids of the first one and its own digests", story(once, at(299_999,
-			SendDedup("a", "other", "x").Duplicate("m1"), Receive(FIFOQueue).Got("m1#1"))), ""},
-		{"the window is over after five minutes", story(once, at(300_000, SendTo("a", "x").Sent("m2"))), ""},
-		{"the record outlives the message", story(once, at(1, Receive(FIFOQueue).Got("m1#1"), DeleteMessage(FIFOQueue, "m1#1").OK(),
+		{"duplicate gets the original's IDs and its own digests",
+			story(once, at(299_999, SendDedup("a", "other", "x").Duplicate("m1"), Receive(FIFOQueue).Got("m1#1"))), ""},
+		{"window ends after five minutes", story(once, at(300_000, SendTo("a", "x").Sent("m2"))), ""},
+		{"record outlives the message", story(once, at(1, Receive(FIFOQueue).Got("m1#1"), DeleteMessage(FIFOQueue, "m1#1").OK(),
 			SendTo("a", "x").Duplicate("m1"), Receive(FIFOQueue).Got())), ""},
-		{"a purge forgets", story(once, at(1, Purge(FIFOQueue).OK(), SendTo("a", "x").Sent("m2"))), ""},
+		{"purge clears deduplication IDs", story(once, at(1, Purge(FIFOQueue).OK(), SendTo("a", "x").Sent("m2"))), ""},
 		{"scope messageGroup keeps groups apart", story(perGroup, at(1, SendTo("b", "x").Sent("m2"),
 			SendTo("a", "x").Duplicate("m1"))), ""},
 		{"old records keep the scope of the queue", story(once, at(1, SetAttributes(FIFOQueue, "DeduplicationScope", "messageGroup").OK(),
 			SendTo("b", "x").Duplicate("m1"), SendTo("a", "y").Sent("m2"), SendTo("b", "y").Sent("m3"))), ""},
 		{"old records keep the scope of their group", story(perGroup, at(1, SetAttributes(FIFOQueue, "DeduplicationScope", "queue").OK(),
 			SendTo("a", "x").Duplicate("m1"), SendTo("b", "x").Sent("m2"), SendTo("c", "x").Duplicate("m2"))), ""},
-		{"content-based ids are the digest of the body", story(content, at(1, SendDedup("a", "x", "").Duplicate("m1"),
+		{"content-based IDs are the digest of the body", story(content, at(1, SendDedup("a", "x", "").Duplicate("m1"),
 			SendDedup("a", "other", shaOfX).Duplicate("m1"))), ""},
-		{"an explicit id wins over the content", story(content, at(1, SendDedup("a", "x", "mine").Sent("m2"))), ""},
-		{"content-based records stay when it is switched off",
+		{"explicit ID overrides the content", story(content, at(1, SendDedup("a", "x", "mine").Sent("m2"))), ""},
+		{"content-based records outlive the setting",
 			story(content, at(1, SetAttributes(FIFOQueue, "ContentBasedDeduplication", "false").OK(),
 				SendDedup("a", "y", shaOfX).Duplicate("m1"), SendDedup("a", "x", "").Rejected(wire.InvalidParameterValue))), ""},
-		{"a batch without an id is refused as a whole", at(0, Created(FIFOQueue), sameBodies("x", "y").Rejected(wire.InvalidParameterValue),
+		{"batch without an ID is rejected as a whole", at(0, Created(FIFOQueue), sameBodies("x", "y").Rejected(wire.InvalidParameterValue),
 			Receive(FIFOQueue).Got()), ""},
-		{"a duplicate within a batch", at(0, Created(FIFOQueue, "ContentBasedDeduplication", "true"),
+		{"duplicate within a batch", at(0, Created(FIFOQueue, "ContentBasedDeduplication", "true"),
 			sameBodies("x", "y").Results("x=m1", "y=m1"), Receive(FIFOQueue).Got("m1#1")), ""},
-		{"later entries go in after a refused one", at(0, Created(FIFOQueue), BatchTo("a", "x", "!y", "z").Results("x=m1", "y!", "z=m2"),
+		{"entries after a rejected one are stored", at(0, Created(FIFOQueue), BatchTo("a", "x", "!y", "z").Results("x=m1", "y!", "z=m2"),
 			Receive(FIFOQueue).Got("m1#1", "m2#1")), ""},
 	})
 }
 
-// sameBodies is a batch to one group whose entries all have the body x and no deduplication id.
+// sameBodies returns a batch for one group whose entries all have the body x and no deduplication ID.
 func sameBodies(entries ...string) Exchange {
 	st := BatchTo("a", entries...)
 	for i := range st.Req.(*wire.SendMessageBatchRequest).Entries {
@@ -83,37 +83,37 @@ func sameBodies(entries ...string) Exchange {
 func TestReceiveAttempts(t *testing.T) {
 	taken := story(abc(), at(0, Attempted("t").Got("a1#1", "a2#1")))
 	runScenarios(t, []scenario{
-		{"a repeated receive takes other messages", story(taken, at(1, Attempted("t").Got("b1#1", "b2#1"))), model.Linearizable},
-		{"a repeated receive gives new handles", story(taken, at(1, Attempted("t").Same("a1#2", "a2#2"))), model.Linearizable},
-		{"a repeated receive counts", story(taken, at(1, Attempted("t").Got("a1#1", "a2#1"))), model.Linearizable},
-		{"a repeated receive is empty", story(taken, at(1, Attempted("t").Got())), model.Linearizable},
-		{"a repeated receive does not start the timeouts again", story(taken, at(10_000, Attempted("t").Same("a1#1", "a2#1")),
+		{"retried receive returns different messages", story(taken, at(1, Attempted("t").Got("b1#1", "b2#1"))), model.Linearizable},
+		{"retried receive returns new handles", story(taken, at(1, Attempted("t").Same("a1#2", "a2#2"))), model.Linearizable},
+		{"retried receive increments the receive count", story(taken, at(1, Attempted("t").Got("a1#1", "a2#1"))), model.Linearizable},
+		{"retried receive is empty", story(taken, at(1, Attempted("t").Got())), model.Linearizable},
+		{"retried receive does not restart the timeouts", story(taken, at(10_000, Attempted("t").Same("a1#1", "a2#1")),
 			at(30_000, ReceiveMax(FIFOQueue, 1).Got("a1#2"))), model.ExclusiveDelivery},
 
-		{"a repeated receive has the same answer and starts the timeouts again", story(taken, at(10_000,
-			Attempted("t").Same("a1#1", "a2#1")), at(39_999, Receive(FIFOQueue).Got("b1#1", "b2#1"), DeleteMessage(FIFOQueue, "a1#1").OK()),
+		{"retried receive returns the same response and restarts the timeouts", story(taken, at(10_000, Attempted("t").Same("a1#1", "a2#1")),
+			at(39_999, Receive(FIFOQueue).Got("b1#1", "b2#1"), DeleteMessage(FIFOQueue, "a1#1").OK()),
 			at(40_000, Receive(FIFOQueue).Got("a2#2", "a3#1"))), ""},
-		{"it can be repeated while other receives go on", story(taken, at(1, Receive(FIFOQueue).Got("b1#1", "b2#1"),
+		{"retry succeeds between other receives", story(taken, at(1, Receive(FIFOQueue).Got("b1#1", "b2#1"),
 			Attempted("t").Same("a1#1", "a2#1"), Attempted("t").Same("a1#1", "a2#1"))), ""},
-		{"a change is a reason to refuse it", story(taken, since(formatStrictReceiveRetries, at(1, ChangeVisibility(FIFOQueue, "a2#1", 10).OK(),
-			Attempted("t").Rejected(wire.InvalidParameterValue))...)), ""},
-		{"a change in the first format is none in the second", story(taken, at(1, ChangeVisibility(FIFOQueue, "a2#1", 10).OK()),
+		{"retry is rejected after a visibility change", story(taken, since(formatStrictReceiveRetries,
+			at(1, ChangeVisibility(FIFOQueue, "a2#1", 10).OK(), Attempted("t").Rejected(wire.InvalidParameterValue))...)), ""},
+		{"format 2 does not reject a retry for a change in format 1", story(taken, at(1, ChangeVisibility(FIFOQueue, "a2#1", 10).OK()),
 			since(formatStrictReceiveRetries, at(2, Attempted("t").Got("b1#1", "b2#1"))...)), ""},
-		{"another attempt takes other messages", story(taken, at(1, Attempted("u").Got("b1#1", "b2#1"))), ""},
-		{"after a delete it is a fresh receive", story(taken, at(1, DeleteMessage(FIFOQueue, "a2#1").OK(), Attempted("t").Got("b1#1", "b2#1"),
+		{"different attempt ID returns different messages", story(taken, at(1, Attempted("u").Got("b1#1", "b2#1"))), ""},
+		{"retry after a delete is a new receive", story(taken, at(1, DeleteMessage(FIFOQueue, "a2#1").OK(), Attempted("t").Got("b1#1", "b2#1"),
 			Attempted("t").Same("b1#1", "b2#1"))), ""},
-		{"after a change of visibility it is a fresh receive", story(taken, at(1, ChangeVisibility(FIFOQueue, "a1#1", 60).OK(),
+		{"retry after a visibility change is a new receive", story(taken, at(1, ChangeVisibility(FIFOQueue, "a1#1", 60).OK(),
 			Attempted("t").Got("b1#1", "b2#1"))), ""},
-		{"after the timeout it is a fresh receive", story(taken, at(30_000, Attempted("t").Got("b1#1", "b2#1"))), ""},
-		{"after five minutes it is a fresh receive", story(taken, attempts(20_000, 280_000),
+		{"retry after the timeout is a new receive", story(taken, at(30_000, Attempted("t").Got("b1#1", "b2#1"))), ""},
+		{"retry after five minutes is a new receive", story(taken, attempts(20_000, 280_000),
 			at(300_000, Attempted("t").Got("b1#1", "b2#1"))), ""},
-		{"a purge forgets attempts", story(taken, at(1, Purge(FIFOQueue).OK(), Attempted("t").Got())), ""},
-		{"an empty receive is not remembered", at(0, Created(FIFOQueue), Attempted("t").Got(), SendTo("a", "a1").Sent("a1"),
+		{"purge clears attempt IDs", story(taken, at(1, Purge(FIFOQueue).OK(), Attempted("t").Got())), ""},
+		{"empty receive is not remembered", at(0, Created(FIFOQueue), Attempted("t").Got(), SendTo("a", "a1").Sent("a1"),
 			Attempted("t").Got("a1#1")), ""},
 	})
 }
 
-// attempts repeats the attempt t in time again and again until an end.
+// attempts retries attempt "t" at a fixed interval until end.
 func attempts(every, end wire.Time) (all []Exchange) {
 	for t := every; t <= end; t += every {
 		all = append(all, at(t, Attempted("t").Same("a1#1", "a2#1"))...)

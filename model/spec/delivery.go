@@ -9,17 +9,17 @@ import (
 	"sqsd/wire"
 )
 
-// topicCopy is a published message on its way to one queue. It visits the shards that have held the queue, from its entry shard on.
+// topicCopy is a published message in transit to one queue. It visits each shard that has held the queue, starting at the entry shard.
 type topicCopy struct {
 	*publication
 	serial                 int // in publishing order
 	queue, deadLetterQueue string
 	subscriptionID         string // empty for a raw delivery
 	refusedBy              string // the subscribed queue, if the copy is a dead letter that can be redriven
-	format                 byte   // of the entry that put it into its outbox
+	format                 byte   // format of the log entry that added the copy to its outbox
 }
 
-// deliveryOutbox is the copies from the topics of one shard to another shard, or to itself.
+// deliveryOutbox holds the copies from one shard's topics to a target shard, which may be the same shard.
 type deliveryOutbox struct {
 	copies []*topicCopy // by number
 	handover
@@ -45,7 +45,7 @@ func (s *Spec) forwardCopy(c topicCopy, from uint32) {
 	h.copies = slices.Insert(h.copies, len(h.copies)-h.held, &c)
 }
 
-// acceptDeliveries checks that a command has exactly the next copies, and gives each to its queue.
+// acceptDeliveries checks that a command carries exactly the next copies, and delivers each to its queue.
 func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 	h := s.shards.sender(req.From, req.First).deliveriesTo(s.shard)
 	unseen, v := s.unseenTransfers(&h.handover, req)
@@ -61,7 +61,7 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 				got.Source, model.Shard(s.shard), c.MessageID, c.topic, c.queue)
 		}
 		if s.isFrozen(c.queue) {
-			break // it waits for the cutover
+			break // the copy waits for the cutover
 		}
 		if s.isRedirected(c.queue) {
 			s.decide(&h.handover, forwarded)
@@ -134,7 +134,7 @@ func (s *Spec) storeCopy(c *topicCopy) {
 	s.append(m)
 }
 
-// settleDeliveries sends each copy that was not accepted on to its queue's next shard or to its dead-letter queue, or drops it.
+// settleDeliveries forwards each unaccepted copy to its queue's next shard, sends it to its dead-letter queue, or drops it.
 func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
 	h := s.deliveriesTo(req.To)
 	first, end := inEpoch(req.First), inEpoch(req.First)+len(req.Accepted)

@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-// discard deletes the stored messages that have the given positions and IDs, in any state. The response lists exactly those.
+// discard deletes the stored messages with the given positions and IDs, in any state. The response lists exactly those.
 func (s *Spec) discard(q *queueState, req *wire.DiscardRequest, a reply) *model.Violation {
 	result, v := accepted[*wire.BatchResponse](a, model.Linearizable, q.name, req.Action())
 	if v != nil {

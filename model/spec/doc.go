@@ -40,8 +40,8 @@
 //	subscription.go  their subscriptions
 //	filter.go      filter policies
 //	publish.go     publishing, and deduplication in FIFO topics
-//	delivery.go    the copies of published messages on their way to queues
-//	refusal.go     which copies a queue refuses, and how their subscriptions count them
+//	delivery.go    the delivery of published messages to queues
+//	refusal.go     which copies a queue rejects, and how their subscriptions count them
 //	policy.go      whether a queue's policy allows a topic
 //	size.go        size limits and late copies
 //	split.go       shard splits
@@ -51,7 +51,7 @@
 //	backup_*.go    the contents of a backup
 //	restore.go     messages that an import restores
 //	recovery.go    rollbacks and recoveries
-//	clone.go       the copies of the state that they return to
+//	clone.go       the state snapshots that rollbacks restore
 //	repair_*.go    the state after a repair
 //	replay_*.go    log replay: matching, overdue reads, unknown outcomes and stories
 package spec

@@ -7,10 +7,10 @@ import (
 	"sqsd/model"
 )
 
-// The generator of histories builds its server from the internals of the specification, so it lives in this package's tests. This
-// file hands its histories to the tests of the other checkers, which import this package.
+// The history generator builds its server from the specification's internals, so it lives in this package's tests. This file exports its
+// histories to the tests of the other checkers, which import this package.
 
-// Sequence is the history of requests that a correct server executes one after another.
+// Sequence returns the history of a correct server that executes the requests sequentially.
 var Sequence = sequence
 
 // CorrectHistories yields labelled histories of a correct server, for every kind of workload and the given number of seeds.

@@ -12,10 +12,10 @@ import (
 	"sqsd/wire"
 )
 
-// Matches reports whether a filter policy accepts a message. An empty policy accepts all.
+// Matches reports whether a filter policy accepts a message. An empty policy accepts every message.
 //
-// The matcher shares no code with the server's, so that it can tell which filter was applied. It knows no arrays in messages, and
-// panics on the operator cidr.
+// The matcher shares no code with the server's, so that it can tell which filter was applied. It does not support arrays in messages, and
+// panics on the cidr operator.
 func Matches(f wire.Filter, m *wire.NewMessage) bool {
 	if f.Policy == "" {
 		return true
@@ -28,7 +28,7 @@ func Matches(f wire.Filter, m *wire.NewMessage) bool {
 	return len(policy) == 0 || len(values) > 0 && matchesObject(policy, values)
 }
 
-// LegacyFilter returns a filter that means what the given one did in format 4, provided that only its wildcards have backslashes.
+// LegacyFilter returns a filter with the meaning that f had in format 4, provided that backslashes occur only in its wildcards.
 func LegacyFilter(f wire.Filter) wire.Filter {
 	f.Policy = strings.ReplaceAll(f.Policy, `\\`, `\\\\`)
 	return f

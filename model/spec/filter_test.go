@@ -7,7 +7,7 @@ import (
 	"sqsd/wire/filter"
 )
 
-func TestMatcherAgreesWithTheServers(t *testing.T) {
+func TestFilterMatcherAgreesWithServer(t *testing.T) {
 	messages := []wire.NewMessage{{MessageBody: "m"}, {MessageBody: `{"shade":"red"}`}, {MessageBody: `{"shade":"grey","count":1}`}}
 	others := wire.MessageAttributes{
 		{Name: "blob", DataType: "Binary", BinaryValue: []byte{1}}, {Name: "count", DataType: "Number", StringValue: "1"},

@@ -19,13 +19,13 @@ const (
 
 	formatUncountedRelease = 5 // a release undoes its receive, even after the visibility timeout
 	formatCatchUp          = 5 // the copies behind a late one are late too, and none of them counts toward a size limit
-	formatRefusalCauses    = 5 // refusals have causes, and subscriptions count their copies
+	formatRefusalCauses    = 5 // rejections have causes, and subscriptions count their copies
 	formatUncountedSubject = 5 // a copy's subject does not count toward MaximumMessageSize
 	formatCopyRedrive      = 5 // a subscription's dead letter has the subscribed queue as its source
 	formatWildcardEscapes  = 5 // a backslash in a filter's wildcard is an escape
 	formatAllSizesKnown    = 5 // a queue tracks the size of every new message
 
-	formatSelectedFilterRules = 6 // a filter policy can ask for the rules of format 4
+	formatSelectedFilterRules = 6 // a filter policy can select the rules of format 4
 	formatRetryBackoff        = 6 // a tag sets a queue's retry backoff
-	formatEntryShards         = 6 // a move starts at its queue's entry shard, even if the source is a later shard that has given the name away
+	formatEntryShards         = 6 // a move starts at its target's entry shard, even from a later shard that the name has since left
 )

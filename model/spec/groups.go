@@ -8,14 +8,14 @@ import (
 	"sqsd/wire"
 )
 
-// chooseGroups is choose for a FIFO queue. The groups take turns. Each is walked from its oldest message up to the first one
-// that is hidden.
+// chooseGroups implements choose for a FIFO queue. Groups are served round-robin,
+// each from its oldest message up to the first invisible one.
 func (s *Spec) chooseGroups(q *queueState, limit int) (want, dead []*message) {
-	goesOn := func() bool { return len(want) < limit && len(dead) < MaxDeadLetters }
-	for walks := q.walks(s.now); len(walks) > 0 && goesOn(); {
+	hasCapacity := func() bool { return len(want) < limit && len(dead) < MaxDeadLetters }
+	for walks := q.walks(s.now); len(walks) > 0 && hasCapacity(); {
 		next := q.takeTurn(firstOf(walks))
 		for _, m := range walks[next] {
-			if !goesOn() {
+			if !hasCapacity() {
 				break
 			}
 			if !s.isDead(m) {
@@ -24,7 +24,7 @@ func (s *Spec) chooseGroups(q *queueState, limit int) (want, dead []*message) {
 			}
 			dead = append(dead, m)
 			if !s.isLocal(s.deadLetters(q)) {
-				break // it holds up its group until it has arrived
+				break // the message blocks its group until its transfer is settled
 			}
 		}
 		walks = slices.Delete(walks, next, next+1)
@@ -32,8 +32,8 @@ func (s *Spec) chooseGroups(q *queueState, limit int) (want, dead []*message) {
 	return want, dead
 }
 
-// walks are the messages that can be received, one list for each group, in the order of their first ones. A group that a move task
-// is taking away gives nothing.
+// walks returns the receivable messages as one list per group, ordered by each group's first message.
+// It omits the groups that a move task is transferring.
 func (q *queueState) walks(now wire.Time) [][]*message {
 	return slices.DeleteFunc(q.open(now), func(walk []*message) bool { return q.isLeaving(walk[0].content.MessageGroupID) })
 }
@@ -42,7 +42,7 @@ func (q *queueState) isLeaving(group string) bool {
 	return slices.ContainsFunc(q.fifo.leaving, func(m *message) bool { return m.content.MessageGroupID == group })
 }
 
-// open are the messages that nothing before them in their group holds up, listed like walks. A move task takes the first ones.
+// open is like walks, but includes the groups that a move task is transferring. A move task takes the first message of each list.
 func (q *queueState) open(now wire.Time) [][]*message {
 	var all [][]*message
 	const blocked = -1
@@ -74,7 +74,7 @@ func firstOf(walks [][]*message) (first []*message) {
 	return first
 }
 
-// line is all that stands in message groups, in send order.
+// line returns the messages that hold a position in a message group, stored or in transfer, in send order.
 func (q *queueState) line() []*message {
 	if len(q.fifo.inTransit) == 0 {
 		return q.messages
@@ -84,7 +84,7 @@ func (q *queueState) line() []*message {
 	return all
 }
 
-// explainOrder says why a visible message must not be delivered as number i of a receive that is to take others.
+// explainOrder returns the violation for a visible message that was delivered at index i of a receive that should have returned want.
 func (s *Spec) explainOrder(m *message, want []*message, i int) *model.Violation {
 	q, group := m.queue, m.content.MessageGroupID
 	if q.fifo != nil {
@@ -102,14 +102,13 @@ func (s *Spec) explainOrder(m *message, want []*message, i int) *model.Violation
 		return violated(model.AtMostOnce, q.name, m.id, "delivered before the earlier message %s of group %s", want[i].id, group)
 	case i > 0 && want[i-1].content.MessageGroupID == next:
 		return violated(model.Linearizable, q.name, m.id, "delivered from group %s before message %s, which continues the turn of group %s",
-			group, want[i].id,
-			next)
+			group, want[i].id, next)
 	default:
 		return violated(model.Live, q.name, m.id, "delivered from group %s, but it is the turn of group %s", group, next)
 	}
 }
 
-// explainBlocked names a message that holds up the group of another one; it is nil if there is none.
+// explainBlocked returns a violation if another message blocks m's group, and nil otherwise.
 func (s *Spec) explainBlocked(m *message) *model.Violation {
 	if m.queue.isLeaving(m.content.MessageGroupID) {
 		return violated(model.AtMostOnce, m.queue.name, m.id,

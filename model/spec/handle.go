@@ -40,9 +40,9 @@ func (s *Spec) deleteBatch(q *queueState, req *wire.DeleteMessageBatchRequest, a
 	return b.close()
 }
 
-// delete deletes the message of a current handle. If the message is gone already, that succeeds without effect. An old handle has
-// no effect: a standard queue accepts it, and a FIFO queue rejects it, also after its timeout. The code of that is lapsed, which
-// is another one in a batch (sqs-semantics 3.7). The guarantee is the one that a wrong response breaks.
+// delete deletes the message of a current handle, and succeeds without effect if the message was already removed. A stale handle has no
+// effect: a standard queue accepts it, and a FIFO queue rejects it, as it does an expired handle. The error code is lapsed, which differs
+// in a batch (sqs-semantics 3.7). The returned guarantee is the one that a wrong response violates.
 func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery, wire.Code, model.Guarantee) {
 	d, code, p := s.delivery(q, handle)
 	switch {
@@ -86,8 +86,8 @@ func (s *Spec) changeBatch(q *queueState, req *wire.ChangeMessageVisibilityBatch
 	return b.close()
 }
 
-// change sets how long the current delivery hides its message from now on. In a standard queue it hides a visible message again.
-// For the results see delete.
+// change sets the visibility timeout of the current delivery, counting from now. In a standard queue it can hide a message that has become
+// visible again. The results are as for delete.
 func (s *Spec) change(q *queueState, handle string, timeout wire.OptInt, lapsed wire.Code) (*delivery, wire.Code, model.Guarantee) {
 	d, code, p := s.delivery(q, handle)
 	hidden := wire.Time(timeout.Value) * 1000
@@ -128,14 +128,14 @@ func (s *Spec) release(req *model.Release) {
 			}
 		}
 		if s.now < m.visibleAt {
-			m.visibleAt, d.changed = s.now, 0 // nobody has got it, so nobody has changed it
+			m.visibleAt, d.changed = s.now, 0 // no client got this delivery, so none has changed it
 			s.noteWaiting(q)
 		}
 	}
 }
 
-// delivery finds the delivery of a handle. Handles of other queues are invalid, and so are those of earlier queues of the same name:
-// these do not exist, which handles of the first format did not tell.
+// delivery looks up the delivery of a receipt handle. A handle from another queue is invalid. A handle from an earlier queue of the same
+// name gives QueueDoesNotExist, unless that queue was created in format 1, whose handles do not identify the name.
 func (s *Spec) delivery(q *queueState, handle string) (*delivery, wire.Code, model.Guarantee) {
 	d := s.shards.handles[handle]
 	switch {

@@ -16,18 +16,18 @@ type route struct {
 type handover struct {
 	route
 	base     uint64    // the first number of the source's epoch
-	settled  int       // how many transfers are settled
-	held     int       // how many of the latest transfers have no number yet (reroute.go)
-	outcomes []outcome // the latest that the target has reported for each transfer
+	settled  int       // number of settled transfers
+	held     int       // number of trailing transfers that have no number yet (reroute.go)
+	outcomes []outcome // the latest outcome that the target has reported for each transfer
 }
 
-// outcome is what the target shard has done with a transfer. That of a refused copy is its cause.
+// outcome is the target shard's decision on a transfer. For a rejected copy it is the cause.
 type outcome model.Cause
 
 const (
 	rejected          = outcome(model.UnknownCause)
-	taken     outcome = ""          // its queue has it
-	forwarded outcome = "forwarded" // its queue has migrated, and the source must send it on
+	taken     outcome = ""          // the queue accepted the message
+	forwarded outcome = "forwarded" // the queue has migrated, so the source must forward the message
 )
 
 func outcomeOf(isTaken bool) outcome {
@@ -48,7 +48,7 @@ func (b *inbox) next() uint64 { return b.first + uint64(len(b.accepted)) }
 // inEpoch returns the position of a transfer's number in its epoch.
 func inEpoch(number uint64) int { return int(number % model.NumbersPerEpoch) }
 
-// arrived returns how many transfers of a handover the target shard knows that it has seen.
+// arrived returns how many transfers of a handover the target shard has recorded as seen.
 func (s *Spec) arrived(h *handover) int {
 	in := s.inboxes[h.route]
 	return int(max(in.next(), h.base) - h.base)

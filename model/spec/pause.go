@@ -11,7 +11,7 @@ func (q *queueState) pauseEnd() wire.Time {
 	return end
 }
 
-// settlePause stores the end of a requested pause, and removes a pause that is over.
+// settlePause converts a requested pause to its end time, and removes a pause that has ended.
 func (q *queueState) settlePause(now wire.Time) {
 	text, found := q.attributes.Get(wire.AttrPaused)
 	if !found {

@@ -9,8 +9,8 @@ import (
 	"sqsd/wire"
 )
 
-// peek checks a list of stored messages, whatever their states. It has no gaps, and goes to the end of the queue unless it says
-// that there is more.
+// peek checks a listing of stored messages in any state.
+// The listing must have no gaps, and must reach the end of the queue unless More is set.
 func (s *Spec) peek(q *queueState, req *wire.PeekRequest, a reply) *model.Violation {
 	result, v := accepted[*wire.PeekResponse](a, model.Linearizable, q.name, req.Action())
 	if v != nil {

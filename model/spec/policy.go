@@ -16,7 +16,7 @@ import (
 
 // AllowsTopic reports whether a queue with a policy accepts a topic's copies: a statement must allow them, and none may deny them.
 //
-// Like [Matches], it shares no code with the server's evaluator, and knows only what simulated policies use.
+// Like [Matches], it shares no code with the server's evaluator, and supports only what simulated policies use.
 func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 	if !c.EnforcesPolicies || policy == "" {
 		return !c.EnforcesPolicies
@@ -30,7 +30,7 @@ func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 	if err != nil || !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, document.Version) {
 		return false // no statement can be evaluated
 	}
-	keys := map[string]string{ // the supported ones; a delivery lacks those that are empty
+	keys := map[string]string{ // the supported keys; "" means absent from a delivery
 		"aws:sourcearn": wire.TopicARN(c.Region, c.Account, topic), "aws:sourceaccount": c.Account, "aws:sourceowner": c.Account,
 		"aws:securetransport": "true", "aws:currenttime": roughlyNow, "aws:epochtime": roughlyNow,
 		"aws:principalaccount": "", "aws:principalarn": "", "aws:username": "", "aws:sourceip": "", "sns:protocol": "", "sns:endpoint": "",
@@ -41,7 +41,7 @@ func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 		isSupported := json.Unmarshal(text, &s, json.RejectUnknownMembers(true)) == nil && isWellFormed(&s)
 		applies := isSupported && coversDeliveriesTo(&s, wire.QueueARN(c.Region, c.Account, queue))
 		for operator, tests := range s.Condition { // order: all must hold
-			for key, patterns := range tests { // order: likewise
+			for key, patterns := range tests { // order: all must hold
 				value, isKnownKey := keys[strings.ToLower(key)]
 				holds, ok := evaluateCondition(operator, patterns, value)
 				applies, isSupported = applies && holds, isSupported && isKnownKey && ok
@@ -67,7 +67,7 @@ func isWellFormed(s *wire.PolicyStatement) bool {
 		(s.Resource == nil || s.NotResource == nil) && !slices.ContainsFunc(slices.Concat(s.Resource, s.NotResource), isInvalid)
 }
 
-// roughlyNow stands for the leader's wall clock, which the log does not have. Simulated policies have dates that are decades away.
+// roughlyNow stands in for the leader's wall clock, which the log does not record. Dates in simulated policies are decades away.
 const roughlyNow = "2030"
 
 func coversDeliveriesTo(s *wire.PolicyStatement, queueARN string) bool {

@@ -70,7 +70,7 @@ func (t *topicState) filters() (all []wire.Filter) {
 	return all
 }
 
-// checkFilters checks the response to a Publish that had no effect, because its node had evaluated other filters than the topic's.
+// checkFilters checks the response to a Publish that had no effect because its node had evaluated stale filters.
 func (t *topicState) checkFilters(req *wire.PublishRequest, got *wire.FiltersResponse) *model.Violation {
 	if want := t.filters(); !slices.Equal(got.Filters, want) || got.Digest == req.Filters {
 		return violated(model.FanOut, t.key(), "", "a Publish was turned back with the filters %v, but the topic has %v", got.Filters, want)
@@ -82,7 +82,7 @@ func (t *topicState) checkFilters(req *wire.PublishRequest, got *wire.FiltersRes
 func (s *Spec) record(t *topicState, p *publication) (isNew bool, v *model.Violation) {
 	if wire.IsFIFO(t.name) {
 		p.dedupID, _ = wire.DeduplicationID(p.content, true)
-		keys := []dedupKey{{id: p.dedupID}, {true, p.content.MessageGroupID, p.dedupID}} // there may be two after a change of the scope
+		keys := []dedupKey{{id: p.dedupID}, {true, p.content.MessageGroupID, p.dedupID}} // either may match after a change of scope
 		for _, key := range keys {
 			first := t.published[key]
 			if first == nil || s.now >= first.Published+DedupWindow {

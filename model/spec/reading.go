@@ -17,7 +17,7 @@ func (q *queueState) countMoved(byTask bool) {
 	}
 }
 
-// checkReading checks what an operator sees.
+// checkReading checks the statistics that a replica reports.
 func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	if r.At.Time < s.now {
 		return violated(model.MonotonicTime, "", "", "node %d reports time %d, but the shard had already reached %d", r.Node, r.At.Time, s.now).
@@ -25,7 +25,7 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	}
 	s.advance(r.At.Time)
 	if s.split.leaving != nil {
-		return nil // it may have gone on elsewhere
+		return nil // the frozen queue may already have resumed on its new shard
 	}
 	wrong := func(queue, what string, got, want any) *model.Violation {
 		m := &model.Mismatch{Path: what, Got: fmt.Sprint(got), Want: fmt.Sprint(want)}
@@ -66,7 +66,7 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	}
 	for i, got := range r.Tasks {
 		if tasks[i].TaskHandle == "" && tasks[i].Status == wire.MoveTaskRunning {
-			tasks[i].TaskHandle = got.TaskHandle // the response to its start was not observed
+			tasks[i].TaskHandle = got.TaskHandle // the start response was not observed
 		}
 		if got != tasks[i] {
 			return wrong("", "a move task", got, tasks[i])
@@ -75,15 +75,15 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	return nil
 }
 
-// mayHold reports whether an estimate of the queue's size is plausible: each message counts as an average of some that came to the queue.
-// A queue that was never sent to has no average for the messages that it does not track.
+// mayHold reports whether an estimate of the queue's size is plausible. Each message counts as the average size of some messages that the
+// queue has stored. A queue that was never sent to has no average for the messages whose size it does not track.
 func (q *queueState) mayHold(bytes uint64) bool {
 	n := uint64(len(q.messages))
 	size := q.bytes()
 	return size.least <= bytes && bytes <= size.most && (bytes >= n || q.happened.Sent == 0)
 }
 
-// reading is what an operator must see of a queue.
+// reading returns the expected statistics of a queue.
 func (s *Spec) reading(q *queueState) model.QueueReading {
 	c := s.count(q)
 	r := model.QueueReading{

@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestWhatOperatorsReadIsExact(t *testing.T) {
+func TestStatisticsReadingsMustBeExact(t *testing.T) {
 	h := sequence(Create("q").Req, Send("q", "abc").Req, Send("q", "d").Req, ReceiveMax("q", 1).Req)
 	last := h.Commits[len(h.Commits)-1].At
 	right := func() *model.Reading {
@@ -21,14 +21,14 @@ func TestWhatOperatorsReadIsExact(t *testing.T) {
 		change func(*model.Reading)
 		want   model.Guarantee
 	}{
-		"right":                             {func(*model.Reading) {}, ""},
-		"a queue's counter":                 {func(r *model.Reading) { r.Queues[0].Received = 2 }, model.Linearizable},
-		"a sum":                             {func(r *model.Reading) { r.Sum.Visible = 2 }, model.Linearizable},
-		"the oldest message":                {func(r *model.Reading) { r.Queues[0].Oldest++ }, model.Linearizable},
-		"the size":                          {func(r *model.Reading) { r.Queues[0].Bytes = 7 }, model.Linearizable},
-		"a queue is missing":                {func(r *model.Reading) { r.Queues = nil }, model.Linearizable},
-		"a task that nobody started":        {func(r *model.Reading) { r.Tasks = make([]wire.MoveTaskResult, 1) }, model.Linearizable},
-		"as of an entry before the receive": {func(r *model.Reading) { r.At.Index-- }, model.Linearizable},
+		"correct":                       {func(*model.Reading) {}, ""},
+		"wrong queue counter":           {func(r *model.Reading) { r.Queues[0].Received = 2 }, model.Linearizable},
+		"wrong total":                   {func(r *model.Reading) { r.Sum.Visible = 2 }, model.Linearizable},
+		"wrong oldest send time":        {func(r *model.Reading) { r.Queues[0].Oldest++ }, model.Linearizable},
+		"wrong size":                    {func(r *model.Reading) { r.Queues[0].Bytes = 7 }, model.Linearizable},
+		"queue is missing":              {func(r *model.Reading) { r.Queues = nil }, model.Linearizable},
+		"task that was never started":   {func(r *model.Reading) { r.Tasks = make([]wire.MoveTaskResult, 1) }, model.Linearizable},
+		"position precedes the receive": {func(r *model.Reading) { r.At.Index-- }, model.Linearizable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := right()

@@ -57,8 +57,8 @@ func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) 
 	return nil
 }
 
-// choose is which messages a receive takes, and which it moves to the dead-letter queue. The last move that a receive may
-// make ends it.
+// choose returns the messages that a receive delivers, and those that it moves to the dead-letter queue.
+// The receive ends after MaxDeadLetters moves.
 func (s *Spec) choose(q *queueState, limit int) (want, dead []*message) {
 	if q.fifo != nil {
 		return s.chooseGroups(q, limit)
@@ -76,7 +76,7 @@ func (s *Spec) choose(q *queueState, limit int) (want, dead []*message) {
 	return want, dead
 }
 
-// available are the visible messages in send order.
+// available returns the visible messages in send order.
 func (q *queueState) available(now wire.Time) []*message {
 	all := make([]*message, 0, len(q.messages))
 	for _, m := range q.messages {
@@ -87,20 +87,19 @@ func (q *queueState) available(now wire.Time) []*message {
 	return all
 }
 
-// hiddenUntil is when a message becomes visible. The delay of a FIFO queue can still be changed for messages that nobody has
-// received there.
+// hiddenUntil returns when a message becomes visible. In a FIFO queue, a change of the delay also affects messages not yet received there.
 func (m *message) hiddenUntil() wire.Time {
 	switch {
 	case m.delayed && m.queue.behind:
-		return never // until a step
+		return never // until the queue's next step
 	case m.delayed:
 		return m.delayEnds()
 	}
 	return m.visibleAt
 }
 
-// receiveNothing checks a receive at the limit of messages in flight: a short poll is rejected with OverLimit, a long one is
-// empty. If there is no message anyway, both are right for a short poll.
+// receiveNothing checks a receive at the in-flight limit: a short poll fails with OverLimit, and a long poll returns empty. If no message
+// is visible, a short poll may do either.
 func (s *Spec) receiveNothing(q *queueState, req *wire.ReceiveMessageRequest, a reply, visible int) *model.Violation {
 	long := int(req.WaitTimeSeconds.Or(int32(q.number(wire.AttrReceiveMessageWaitTime)))) > 0
 	result, ok := a.response.(*wire.ReceiveMessageResponse)
@@ -150,7 +149,7 @@ func (s *Spec) checkChoice(q *queueState, want, dead []*message, got []wire.Mess
 	return nil
 }
 
-// learnID gives a message its id, if that is not known yet.
+// learnID sets a message's ID if it is still unknown.
 func (s *Spec) learnID(m *message, id string) {
 	known := s.ids[id]
 	isTwin := known != nil && len(s.shards.discarded) > 0 && known.content == m.content && known.source != "" // a dead letter has returned
@@ -162,7 +161,7 @@ func (s *Spec) learnID(m *message, id string) {
 	s.ids[id] = m
 }
 
-// explainDelivery says why a message must not be delivered; nil if it may.
+// explainDelivery returns the violation caused by delivering a message, or nil if the message may be delivered.
 func (s *Spec) explainDelivery(q *queueState, id string, before []wire.Message) *model.Violation {
 	m := s.ids[id]
 	switch {
@@ -194,11 +193,10 @@ func (s *Spec) explainDelivery(q *queueState, id string, before []wire.Message) 
 			m.visibleAt, m.oldHandleUse)
 	}
 	return violated(model.ExclusiveDelivery, q.name, id, "delivered at %d, but delivery %d at %d keeps it in flight until %d", s.now,
-		m.receives,
-		m.current.at, m.visibleAt)
+		m.receives, m.current.at, m.visibleAt)
 }
 
-// explainMissing says that a visible message should have been delivered.
+// explainMissing returns the violation for a visible message that should have been delivered.
 func explainMissing(m *message, p model.Guarantee, how string) *model.Violation {
 	switch q := m.queue; {
 	case m.oldHandleUse != "":
@@ -217,7 +215,7 @@ func explainMissing(m *message, p model.Guarantee, how string) *model.Violation 
 		m.hiddenUntil(), how)
 }
 
-// checkDelivery checks a delivery and keeps its handle.
+// checkDelivery checks a delivery and records its receipt handle.
 func (s *Spec) checkDelivery(m *message, got *wire.Message) *model.Violation {
 	if s.shards.handles[got.ReceiptHandle] != nil || got.ReceiptHandle == "" {
 		return violated(model.StaleHandles, m.queue.name, m.id, "receipt handle %q is empty or was issued before", got.ReceiptHandle)
@@ -251,11 +249,11 @@ func SameAttribute(a, b wire.MessageAttribute) bool {
 	return a.Name == b.Name && a.DataType == b.DataType && a.StringValue == b.StringValue && bytes.Equal(a.BinaryValue, b.BinaryValue)
 }
 
-// checkSystemAttributes compares the attributes that the server gives a message. Those without a value may be absent.
+// checkSystemAttributes checks the attributes that the server sets on a message. Attributes without a value may be absent.
 func checkSystemAttributes(m *message, got wire.Pairs) *model.Violation {
 	dedupID := m.dedupID
 	if m.moved && m.queue.fifo != nil {
-		dedupID = m.id // it must never count as a duplicate
+		dedupID = m.id // a moved message must never count as a duplicate
 	}
 	want := []wire.Pair{
 		{Name: "ApproximateFirstReceiveTimestamp", Value: strconv.FormatInt(int64(m.firstAt), 10)},

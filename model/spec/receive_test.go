@@ -8,45 +8,44 @@ import (
 	"sqsd/wire"
 )
 
-func TestReceiveBreaksPromises(t *testing.T) {
+func TestReceiveViolations(t *testing.T) {
 	oneHeld := story(at(0, Created("q")), at(1, Send("q", "a").Sent("m1")), at(2, Receive("q").Got("m1#1")))
 	twice := story(oneHeld, at(30_002, Receive("q").Got("m1#2")))
 	runScenarios(t, []scenario{
-		{"a message is delivered while its timeout runs", story(oneHeld, at(30_001, Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
-		{"a message is delivered twice by one receive", story(at(0, Created("q"), Send("q", "a").Sent("m1"),
+		{"message is delivered while its timeout runs", story(oneHeld, at(30_001, Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
+		{"message is delivered twice by one receive", story(at(0, Created("q"), Send("q", "a").Sent("m1"),
 			Send("q", "b").Sent("m2"), Receive("q").Got("m1#1", "m1#2"))), model.ExclusiveDelivery},
-		{"a deleted message is delivered", story(oneHeld, at(3, DeleteMessage("q", "m1#1").OK()), at(99_000,
-			Receive("q").Got("m1#2"))), model.FinalDelete},
-		{"a purged message is delivered", story(oneHeld, at(3, Purge("q").OK()), at(99_000,
-			Receive("q").Got("m1#2"))), model.AtomicPurge},
-		{"a message of a deleted queue is delivered from the next one", story(oneHeld, at(3, DeleteQueue("q").OK()),
+		{"deleted message is delivered", story(oneHeld, at(3, DeleteMessage("q", "m1#1").OK()), at(99_000, Receive("q").Got("m1#2"))),
+			model.FinalDelete},
+		{"purged message is delivered", story(oneHeld, at(3, Purge("q").OK()), at(99_000, Receive("q").Got("m1#2"))), model.AtomicPurge},
+		{"deleted queue's message is delivered from the recreated queue", story(oneHeld, at(3, DeleteQueue("q").OK()),
 			at(60_003, Created("q"), Receive("q").Got("m1#2"))), model.AtomicPurge},
-		{"a message is delivered from another queue", story(oneHeld, at(3, Created("p"), Receive("p").Got("m1#2"))), model.AtomicMoves},
-		{"an expired message is delivered", story(oneHeld, at(345_600_001, Receive("q").Got("m1#2"))), model.MonotonicTime},
-		{"a delayed message is delivered early", story(at(0, Created("q"), SendDelayed("q", "a", 5).Sent("m1")),
+		{"message is delivered from another queue", story(oneHeld, at(3, Created("p"), Receive("p").Got("m1#2"))), model.AtomicMoves},
+		{"expired message is delivered", story(oneHeld, at(345_600_001, Receive("q").Got("m1#2"))), model.MonotonicTime},
+		{"delayed message is delivered early", story(at(0, Created("q"), SendDelayed("q", "a", 5).Sent("m1")),
 			at(4999, Receive("q").Got("m1#1"))), model.MonotonicTime},
-		{"a message that nobody sent is delivered", at(0, Created("q"), Receive("q").Got("m9#1")), model.Linearizable},
-		{"a receive is empty while a message is there", at(0, Created("q"), Send("q", "a").Sent("m1"), Receive("q").Got()),
+		{"message is delivered but was never sent", at(0, Created("q"), Receive("q").Got("m9#1")), model.Linearizable},
+		{"receive is empty while a message is visible", at(0, Created("q"), Send("q", "a").Sent("m1"), Receive("q").Got()),
 			model.PromptDelivery},
-		{"a later message is preferred", at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"),
+		{"later message is preferred", at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"),
 			ReceiveMax("q", 1).Got("m2#1")), model.Linearizable},
-		{"more is returned than asked for", at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"),
+		{"more messages are returned than requested", at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"),
 			ReceiveMax("q", 1).Got("m1#1", "m2#1")), model.Linearizable},
-		{"a handle is given twice", story(oneHeld, at(30_002, Receive("q").Got("m1#1"))), model.StaleHandles},
-		{"the body is another", at(0, Created("q"), Send("q", "a").Sent("m1"),
+		{"handle is issued twice", story(oneHeld, at(30_002, Receive("q").Got("m1#1"))), model.StaleHandles},
+		{"body differs", at(0, Created("q"), Send("q", "a").Sent("m1"),
 			Receive("q").GotWith("m1#1", func(m *wire.Message) { m.Body = "A" })), model.NoSilentCorruption},
-		{"the receive count does not go up", story(twice[:len(twice)-1], at(30_002,
+		{"receive count does not increase", story(twice[:len(twice)-1], at(30_002,
 			Receive("q").GotWith("m1#2", func(m *wire.Message) {
 				m.Attributes = m.Attributes.With("ApproximateReceiveCount", "1")
 			}))), model.Linearizable},
-		{"an old handle hides the message", story(twice, at(30_003, ChangeVisibility("q", "m1#1", 600).Rejected(wire.InvalidParameterValue)),
+		{"stale handle hides the message", story(twice, at(30_003, ChangeVisibility("q", "m1#1", 600).Rejected(wire.InvalidParameterValue)),
 			at(60_002, Receive("q").Got())), model.StaleHandles},
-		{"an old handle reveals the message", story(twice, at(30_003, ChangeVisibility("q", "m1#1", 0).Rejected(wire.InvalidParameterValue)),
+		{"stale handle reveals the message", story(twice, at(30_003, ChangeVisibility("q", "m1#1", 0).Rejected(wire.InvalidParameterValue)),
 			at(30_004, Receive("q").Got("m1#3"))), model.StaleHandles},
-		{"an old handle deletes the message", story(twice, at(30_003, DeleteMessage("q", "m1#1").OK()),
+		{"stale handle deletes the message", story(twice, at(30_003, DeleteMessage("q", "m1#1").OK()),
 			at(60_002, Receive("q").Got())), model.StaleHandles},
-		{"time goes back", story(oneHeld, at(1, Receive("q").Got())), model.MonotonicTime},
-		{"a message id is used again", at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "a").Sent("m1")), model.AtMostOnce},
+		{"time goes backwards", story(oneHeld, at(1, Receive("q").Got())), model.MonotonicTime},
+		{"message ID is reused", at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "a").Sent("m1")), model.AtMostOnce},
 	})
 }
 
@@ -56,26 +55,26 @@ func TestReceiveRules(t *testing.T) {
 	runScenarios(t, []scenario{
 		{"redelivery is due exactly when the timeout ends", story(oneHeld, at(30_001, Receive("q").Got()),
 			at(30_002, Receive("q").Got("m1#2"))), ""},
-		{"a delay ends at its second", story(at(0, Created("q"), SendDelayed("q", "a", 5).Sent("m1")),
+		{"delay ends exactly on time", story(at(0, Created("q"), SendDelayed("q", "a", 5).Sent("m1")),
 			at(4999, Receive("q").Got()), at(5000, Receive("q").Got("m1#1"))), ""},
-		{"the queue's delay is used where the message has none", story(at(0, Created("q", "DelaySeconds", "5"),
+		{"queue's delay is used where the message has none", story(at(0, Created("q", "DelaySeconds", "5"),
 			Send("q", "a").Sent("m1"), SendDelayed("q", "b", 0).Sent("m2"), Receive("q").Got("m2#1")),
 			at(5000, Receive("q").Got("m1#1"))), ""},
-		{"changing the queue's delay leaves stored messages alone", story(at(0, Created("q", "DelaySeconds", "5"),
+		{"changing the queue's delay does not affect stored messages", story(at(0, Created("q", "DelaySeconds", "5"),
 			Send("q", "a").Sent("m1"), SetAttributes("q", "DelaySeconds", "0").OK(), Receive("q").Got()),
 			at(5000, Receive("q").Got("m1#1"))), ""},
-		{"send order among the visible, and the limit", story(three, at(1, ReceiveMax("q", 2).Got("m1#1", "m2#1")),
+		{"visible messages are delivered in send order up to the limit", story(three, at(1, ReceiveMax("q", 2).Got("m1#1", "m2#1")),
 			at(2, ReceiveMax("q", 2).Got("m3#1")), at(30_001, Receive("q").Got("m1#2", "m2#2"))), ""},
-		{"one message without a maximum", story(three, at(0, Exchange{Req: &wire.ReceiveMessageRequest{QueueRef: Ref("q")}}.
+		{"maximum defaults to one message", story(three, at(0, Exchange{Req: &wire.ReceiveMessageRequest{QueueRef: Ref("q")}}.
 			Got("m1#1"))), ""},
 		{"timeout 0 delivers, counts, and leaves the message visible", story(three[:2], at(0, receiveFor("q", 0).Got("m1#1"),
 			Receive("q").Got("m1#2"), DeleteMessage("q", "m1#1").OK(), DeleteMessage("q", "m1#2").OK()), at(50_000, Receive("q").Got())), ""},
-		{"the timeout of the request wins over the queue's", story(three[:2], at(0, receiveFor("q", 5).Got("m1#1")),
+		{"request's timeout overrides the queue's", story(three[:2], at(0, receiveFor("q", 5).Got("m1#1")),
 			at(5000, Receive("q").Got("m1#2"))), ""},
-		{"a message is gone once its retention is over, in flight or not", story(at(0, Created("q", "MessageRetentionPeriod", "60"),
+		{"message expires after its retention period, even in flight", story(at(0, Created("q", "MessageRetentionPeriod", "60"),
 			Send("q", "a").Sent("m1")), at(59_999, Receive("q").Got("m1#1")), at(60_000, GetAttributes("q").Counters("q", 0, 0, 0))), ""},
-		{"lowering the retention applies to stored messages at once", story(three[:2], at(60_000,
-			SetAttributes("q", "MessageRetentionPeriod", "60").OK(), Receive("q").Got())), ""},
+		{"lowering the retention applies to stored messages at once",
+			story(three[:2], at(60_000, SetAttributes("q", "MessageRetentionPeriod", "60").OK(), Receive("q").Got())), ""},
 	})
 }
 
@@ -84,19 +83,19 @@ func TestInFlightLimit(t *testing.T) {
 		Send("q", "4").Sent("m4"), Send("q", "5").Sent("m5"), Send("q", "6").Sent("m6"),
 		Receive("q").Got("m1#1", "m2#1", "m3#1", "m4#1", "m5#1"))
 	aged := story(at(0, Created("q", "MessageRetentionPeriod", "60", "VisibilityTimeout", "100"), Send("q", "1").Sent("m1"),
-		Send("q", "2").Sent("m2"), Send("q", "3").Sent("m3"), Receive("q").Got("m1#1", "m2#1", "m3#1")), at(30_000,
-		Send("q", "4").Sent("m4"), Send("q", "5").Sent("m5"), Send("q", "6").Sent("m6")))
+		Send("q", "2").Sent("m2"), Send("q", "3").Sent("m3"), Receive("q").Got("m1#1", "m2#1", "m3#1")),
+		at(30_000, Send("q", "4").Sent("m4"), Send("q", "5").Sent("m5"), Send("q", "6").Sent("m6")))
 	runScenarios(t, []scenario{
-		{"a short poll is answered OverLimit", story(full, at(1, Receive("q").Rejected(wire.OverLimit))), ""},
-		{"a short poll is not answered", story(full, at(1, Receive("q").Got())), model.Linearizable},
-		{"a long poll is empty", story(full, at(1, Poll("q", 1).Got())), ""},
-		{"a long poll delivers", story(full, at(1, Poll("q", 1).Got("m6#1"))), model.Linearizable},
-		{"a deleted message makes room", story(full, at(1, DeleteMessage("q", "m3#1").OK(), Receive("q").Got("m6#1"))), ""},
-		{"a released message makes room for itself", story(full, at(1, ChangeVisibility("q", "m3#1", 0).OK(), Receive("q").Got("m3#2"))), ""},
-		{"what passed its retention in flight makes no room", story(aged, at(60_000, Receive("q").Got("m4#1", "m5#1"))), model.MonotonicTime},
-		{"what passed its retention in flight fills the limit", story(aged, at(30_001, Receive("q").Got("m4#1", "m5#1")),
+		{"short poll fails with OverLimit", story(full, at(1, Receive("q").Rejected(wire.OverLimit))), ""},
+		{"short poll returns empty", story(full, at(1, Receive("q").Got())), model.Linearizable},
+		{"long poll is empty", story(full, at(1, Poll("q", 1).Got())), ""},
+		{"long poll delivers", story(full, at(1, Poll("q", 1).Got("m6#1"))), model.Linearizable},
+		{"delete frees an in-flight slot", story(full, at(1, DeleteMessage("q", "m3#1").OK(), Receive("q").Got("m6#1"))), ""},
+		{"released message frees its own slot", story(full, at(1, ChangeVisibility("q", "m3#1", 0).OK(), Receive("q").Got("m3#2"))), ""},
+		{"expired in-flight messages keep their slots", story(aged, at(60_000, Receive("q").Got("m4#1", "m5#1"))), model.MonotonicTime},
+		{"expired in-flight messages cause OverLimit", story(aged, at(30_001, Receive("q").Got("m4#1", "m5#1")),
 			at(60_000, Receive("q").Rejected(wire.OverLimit))), model.MonotonicTime},
-		{"fewer than there is room for", story(aged, at(60_000, Receive("q").Got("m4#1"))), model.PromptDelivery},
+		{"fewer messages than the limit allows", story(aged, at(60_000, Receive("q").Got("m4#1"))), model.PromptDelivery},
 		{"OverLimit below the limit", at(0, Created("q"), Receive("q").Rejected(wire.OverLimit)), model.Live},
 	})
 }

@@ -51,10 +51,10 @@ func (s *Spec) handover(r route) *handover {
 }
 
 func (s *Spec) handovers() (all []*handover) {
-	for _, h := range s.outboxes { // order: callers treat each by itself
+	for _, h := range s.outboxes { // order: callers treat handovers independently
 		all = append(all, &h.handover)
 	}
-	for _, h := range s.deliveries { // order: likewise
+	for _, h := range s.deliveries { // order: callers treat handovers independently
 		all = append(all, &h.handover)
 	}
 	return all
@@ -63,7 +63,7 @@ func (s *Spec) handovers() (all []*handover) {
 // recover begins an epoch, which must be later than any that other shards may have seen.
 func (s *Spec) recover(req *model.Recover) *model.Violation {
 	s.base = max(uint64(req.Epoch)*model.NumbersPerEpoch, s.base+model.NumbersPerEpoch)
-	for used := range s.shards.discarded { // order: any one will do
+	for used := range s.shards.discarded { // order: any match is a violation
 		if used.shard == s.shard && used.base >= s.base {
 			return violated(model.AtomicMoves, "", "", "%v was recovered into epoch %d, which an earlier recovery had reached already",
 				model.Shard(s.shard), s.base/model.NumbersPerEpoch)
@@ -110,8 +110,8 @@ func (s *Spec) drop(q *queueState) {
 	s.queues = slices.DeleteFunc(s.queues, func(other *queueState) bool { return other == q })
 }
 
-// counterpart returns what a delivery from before a rollback means to the queue now. If the rollback has discarded the receive, the handle
-// is a stale one of whichever message has that position.
+// counterpart maps a delivery from before a rollback to the queue's current state. If the rollback discarded the receive, the handle is a
+// stale handle of the message that now has that position.
 func (q *queueState) counterpart(d *delivery) *delivery {
 	i := slices.IndexFunc(q.messages, func(m *message) bool { return m.position == d.message.position })
 	switch {

@@ -8,7 +8,7 @@ import (
 // MaxDeadLetters is how many messages one receive may move to the dead-letter queue. The last such move ends the receive.
 const MaxDeadLetters = wire.MaxReceiveMessages
 
-// redrivePolicy is a queue's redrive policy; ok is false if it has none.
+// redrivePolicy returns the queue's redrive policy; ok is false if it has none.
 func (q *queueState) redrivePolicy() (policy wire.RedrivePolicy, ok bool) {
 	text := q.attribute(wire.AttrRedrivePolicy)
 	if text == "" {
@@ -18,8 +18,7 @@ func (q *queueState) redrivePolicy() (policy wire.RedrivePolicy, ok bool) {
 	return policy, err == nil
 }
 
-// deadLetters is the dead-letter queue of a queue; empty if there is none. Whether a queue in another shard exists is known only
-// when it gets a message.
+// deadLetters returns the name of q's dead-letter queue, or "". For a queue in another shard, only a transfer reveals whether it exists.
 func (s *Spec) deadLetters(q *queueState) string {
 	policy, ok := q.redrivePolicy()
 	_, _, name, _ := wire.ParseARN(policy.TargetARN)
@@ -29,19 +28,19 @@ func (s *Spec) deadLetters(q *queueState) string {
 	return name
 }
 
-// isDead says that a receive moves a message to the dead-letter queue, because it was received too often.
+// isDead reports whether a receive must move a message to the dead-letter queue because it has reached maxReceiveCount.
 func (s *Spec) isDead(m *message) bool {
 	policy, ok := m.queue.redrivePolicy()
 	if !ok || m.receives < policy.MaxReceiveCount || m.deliverFirst {
 		return false
 	}
 	target := s.deadLetters(m.queue)
-	return target != "" && (!s.isLocal(target) || s.takesLetters(target, m.queue))
+	return target != "" && (!s.isLocal(target) || s.acceptsDeadLetters(target, m.queue))
 }
 
-// takesLetters says whether a queue of this shard exists and takes the dead letters of a source: its redrive allow policy may have changed
-// since it became the dead-letter queue. In entries of the first format nobody asked that.
-func (s *Spec) takesLetters(target string, source *queueState) bool {
+// acceptsDeadLetters reports whether a local queue exists and allows dead letters from source. Its redrive allow policy may have changed
+// since it became the dead-letter queue. Format 1 does not check that policy.
+func (s *Spec) acceptsDeadLetters(target string, source *queueState) bool {
 	q := s.queue(target)
 	if q == nil || s.format < formatRedriveAllowCheck {
 		return q != nil
@@ -63,15 +62,15 @@ func (s *Spec) moveDead(m *message) {
 	s.addMoved(s.queue(target), m)
 }
 
-// addMoved adds a message from another queue. It keeps id and receive count. In a standard queue it also keeps the time of its
-// send, so that it may expire at once; in a FIFO queue its retention starts again.
+// addMoved adds a dead letter from another queue, keeping its ID and receive count. In a standard queue it also keeps its send time, so it
+// may expire immediately. In a FIFO queue its retention period restarts.
 func (s *Spec) addMoved(q *queueState, from *message) {
 	m := &message{queue: q, id: from.id, content: from.content, sender: from.sender, sentAt: min(from.sentAt, s.now), visibleAt: s.now,
 		receives: from.receives,
 		firstAt:  from.firstAt, fate: stored, moved: true, source: s.arn(from.queue.name)}
 	if q.fifo != nil {
-		m.firstSent = from.firstSent                                                    // from an upgraded shard it also reaches older ones
-		if s.format >= formatOriginalSentTime && m.firstSent == 0 && m.sentAt < s.now { // it may have come in this millisecond
+		m.firstSent = from.firstSent                                                    // may reach an older shard from an upgraded one
+		if s.format >= formatOriginalSentTime && m.firstSent == 0 && m.sentAt < s.now { // the message may have arrived in this same millisecond
 			m.firstSent = m.sentAt
 		}
 		m.sentAt, m.sequenceFloor = s.now, q.fifo.last
@@ -79,8 +78,7 @@ func (s *Spec) addMoved(q *queueState, from *message) {
 	s.append(m)
 }
 
-// listSources checks which queues have a queue as their dead-letter queue. That may live in another shard, so that it need not be
-// known here.
+// listSources checks a listing of a dead-letter queue's sources. The dead-letter queue may be in another shard, and so unknown to this one.
 func (s *Spec) listSources(req *wire.ListDeadLetterSourceQueuesRequest, a reply) *model.Violation {
 	if s.queue(req.Name) == nil && a.err != nil && a.err.Code == wire.QueueDoesNotExist {
 		return nil

@@ -8,42 +8,41 @@ import (
 	"sqsd/wire"
 )
 
-// poisoned is a queue q with dead-letter queue d whose message m1 was received as often as allowed, and is visible again.
-// Behind it is m2.
+// poisoned sets up queue q with dead-letter queue d. Message m1 has reached maxReceiveCount and is visible again, followed by m2.
 func poisoned() []Exchange {
 	return at(0, Created("d"), Created("q", Redrive("d", "1")...), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"),
 		ReceiveMax("q", 1).Got("m1#1"), ChangeVisibility("q", "m1#1", 0).OK())
 }
 
-func TestDeadLetterMovesBreakPromises(t *testing.T) {
+func TestDeadLetterMoveViolations(t *testing.T) {
 	moved := story(poisoned(), at(1, ReceiveMax("q", 1).Got("m2#1")))
 	runScenarios(t, []scenario{
-		{"a message is delivered more often than allowed", story(poisoned(), at(1, Receive("q").Got("m1#2", "m2#1"))), model.Linearizable},
-		{"a message is moved before the limit", story(at(0, Created("d"), Created("q", Redrive("d", "2")...),
+		{"message is delivered more often than allowed", story(poisoned(), at(1, Receive("q").Got("m1#2", "m2#1"))), model.Linearizable},
+		{"message is moved before the limit", story(at(0, Created("d"), Created("q", Redrive("d", "2")...),
 			Send("q", "a").Sent("m1"), Receive("q").Got("m1#1"), ChangeVisibility("q", "m1#1", 0).OK(), Receive("q").Got())),
 			model.PromptDelivery},
-		{"a moved message is visible in both queues", story(moved, at(2, Receive("d").From("q", "m1#3")),
+		{"moved message is visible in both queues", story(moved, at(2, Receive("d").From("q", "m1#3")),
 			at(60_000, Receive("q").Got("m1#4", "m2#2"))), model.AtomicMoves},
-		{"a moved message is lost", story(moved, at(2, Receive("d").Got())), model.PromptDelivery},
-		{"a moved message is doubled", story(moved, at(2, Receive("d").To(func(b *Ledger, at wire.Time) (wire.Response, *wire.Error) {
+		{"moved message is lost", story(moved, at(2, Receive("d").Got())), model.PromptDelivery},
+		{"moved message is duplicated", story(moved, at(2, Receive("d").To(func(b *Ledger, at wire.Time) (wire.Response, *wire.Error) {
 			resp, err := Receive("d").From("q", "m1#3").Respond(b, at)
 			m := resp.(*wire.ReceiveMessageResponse).Messages[0]
 			m.ReceiptHandle = "m1#4"
 			resp.(*wire.ReceiveMessageResponse).Messages = append(resp.(*wire.ReceiveMessageResponse).Messages, m)
 			return resp, err
 		}))), model.ExclusiveDelivery},
-		{"the receive count starts again", story(moved, at(2, Receive("d").GotWith("m1#3", func(m *wire.Message) {
+		{"receive count restarts", story(moved, at(2, Receive("d").GotWith("m1#3", func(m *wire.Message) {
 			m.Attributes = m.Attributes.With("ApproximateReceiveCount", "1").With("DeadLetterQueueSourceArn", "arn:aws:sqs:here:1:q")
 		}))), model.Linearizable},
-		{"the source is not named", story(moved, at(2, Receive("d").Got("m1#3"))), model.Linearizable},
-		{"a handle of the source works on the dead-letter queue", story(moved, at(2, DeleteMessage("d", "m1#1").OK())), model.StaleHandles},
-		{"a handle of the source deletes the moved message", story(moved, at(2, DeleteMessage("q", "m1#1").OK(), Receive("d").Got())),
+		{"source ARN is missing", story(moved, at(2, Receive("d").Got("m1#3"))), model.Linearizable},
+		{"handle of the source works on the dead-letter queue", story(moved, at(2, DeleteMessage("d", "m1#1").OK())), model.StaleHandles},
+		{"handle of the source deletes the moved message", story(moved, at(2, DeleteMessage("q", "m1#1").OK(), Receive("d").Got())),
 			model.PromptDelivery},
-		{"a moved message is counted in the source", story(moved, at(2, GetAttributes("q").All("q", "ApproximateNumberOfMessages", "1",
+		{"moved message is counted in the source", story(moved, at(2, GetAttributes("q").All("q", "ApproximateNumberOfMessages", "1",
 			"ApproximateNumberOfMessagesNotVisible", "1", Redrive("d", "1")[0], Redrive("d", "1")[1]))), model.Linearizable},
-		{"a missing dead-letter queue blocks the source", story(poisoned(), at(1, DeleteQueue("d").OK(), Receive("q").Got("m2#1"))),
+		{"missing dead-letter queue blocks the source", story(poisoned(), at(1, DeleteQueue("d").OK(), Receive("q").Got("m2#1"))),
 			model.Linearizable},
-		{"a message of a missing dead-letter queue is dropped", story(poisoned(), at(1, DeleteQueue("d").OK(), Receive("q").Got())),
+		{"message is dropped when its dead-letter queue is missing", story(poisoned(), at(1, DeleteQueue("d").OK(), Receive("q").Got())),
 			model.PromptDelivery},
 	})
 }
@@ -51,39 +50,39 @@ func TestDeadLetterMovesBreakPromises(t *testing.T) {
 func TestDeadLetterMoves(t *testing.T) {
 	moved := story(poisoned(), at(1, ReceiveMax("q", 1).Got("m2#1")))
 	runScenarios(t, []scenario{
-		{"a message moves with the receive that would deliver it too often", story(moved, at(1, Receive("d").From("q", "m1#2"),
+		{"message moves with the receive that would deliver it too often", story(moved, at(1, Receive("d").From("q", "m1#2"),
 			DeleteMessage("d", "m1#2").OK()), at(60_000, Receive("d").Got(), ReceiveMax("q", 1).Got())), ""},
-		{"receives count whatever their timeout", story(at(0, Created("d"), Created("q", Redrive("d", "2")...),
+		{"receives count regardless of their timeout", story(at(0, Created("d"), Created("q", Redrive("d", "2")...),
 			Send("q", "a").Sent("m1"), receiveFor("q", 0).Got("m1#1"), receiveFor("q", 0).Got("m1#2"), Receive("q").Got(),
 			Receive("d").From("q", "m1#3"))), ""},
-		{"handles of the source are dead", story(moved, at(2, DeleteMessage("q", "m1#1").OK(),
+		{"handles from the source have no effect", story(moved, at(2, DeleteMessage("q", "m1#1").OK(),
 			ChangeVisibility("q", "m1#1", 1).Rejected(wire.InvalidParameterValue), Receive("d").From("q", "m1#2"))), ""},
-		{"the time of the send counts for the retention", story(at(0, Created("d", "MessageRetentionPeriod", "60"),
+		{"retention counts from the original send", story(at(0, Created("d", "MessageRetentionPeriod", "60"),
 			Created("q", Redrive("d", "1")...), Send("q", "a").Sent("m1"), receiveFor("q", 0).Got("m1#1")),
 			at(59_999, Receive("q").Got(), Receive("d").From("q", "m1#2")), at(60_000, Receive("d").Got())), ""},
-		{"what is too old for the dead-letter queue is gone at once", story(at(0, Created("d", "MessageRetentionPeriod", "60"),
+		{"message past the dead-letter queue's retention expires on arrival", story(at(0, Created("d", "MessageRetentionPeriod", "60"),
 			Created("q", Redrive("d", "1")...), Send("q", "a").Sent("m1"), receiveFor("q", 0).Got("m1#1")),
 			at(60_000, Receive("q").Got(), Receive("d").Got())), ""},
-		{"moved messages stand behind those that are there", story(at(0, Created("d"), Created("q", Redrive("d", "1")...),
+		{"moved messages follow existing ones", story(at(0, Created("d"), Created("q", Redrive("d", "1")...),
 			Send("q", "a").Sent("m1"), receiveFor("q", 0).Got("m1#1")), at(1, Send("d", "c").Sent("m3"), Receive("q").Got(),
 			ReceiveMax("d", 1).Got("m3#1"), ReceiveMax("d", 1).From("q", "m1#2"))), ""},
-		{"without its dead-letter queue a message is delivered as usual", story(poisoned(), at(1, DeleteQueue("d").OK(),
-			Receive("q").Got("m1#2", "m2#1"))), ""},
-		{"a queue that names itself has no dead-letter queue", at(0, Created("q", Redrive("q", "1")...), Send("q", "a").Sent("m1"),
+		{"without its dead-letter queue a message is delivered as usual",
+			story(poisoned(), at(1, DeleteQueue("d").OK(), Receive("q").Got("m1#2", "m2#1"))), ""},
+		{"queue that names itself has no dead-letter queue", at(0, Created("q", Redrive("q", "1")...), Send("q", "a").Sent("m1"),
 			receiveFor("q", 0).Got("m1#1"), Receive("q").Got("m1#2")), ""},
-		{"two queues that name each other deliver nothing", at(0, Created("d", Redrive("q", "1")...), Created("q",
-			Redrive("d", "1")...), Send("q", "a").Sent("m1"), receiveFor("q", 0).Got("m1#1"), Receive("q").Got(), Receive("d").Got(),
-			GetAttributes("q").All("q", "ApproximateNumberOfMessages", "1", Redrive("d", "1")[0], Redrive("d", "1")[1]),
-			Receive("q").Got(), Receive("d").Got()), ""},
-		{"a policy that was removed moves nothing", story(poisoned(), at(1, SetAttributes("q", "RedrivePolicy", "").OK(),
+		{"two queues that name each other deliver nothing", at(0, Created("d", Redrive("q", "1")...), Created("q", Redrive("d", "1")...),
+			Send("q", "a").Sent("m1"), receiveFor("q", 0).Got("m1#1"), Receive("q").Got(), Receive("d").Got(),
+			GetAttributes("q").All("q", "ApproximateNumberOfMessages", "1", Redrive("d", "1")[0], Redrive("d", "1")[1]), Receive("q").Got(),
+			Receive("d").Got()), ""},
+		{"policy that was removed moves nothing", story(poisoned(), at(1, SetAttributes("q", "RedrivePolicy", "").OK(),
 			Receive("q").Got("m1#2", "m2#1"))), ""},
-		{"a purge takes moved messages too", story(moved, at(2, Purge("d").OK(), Receive("d").Got())), ""},
-		{"the sources of a queue", story(poisoned(), at(1, Created("p", Redrive("d", "3")...), sources("d", "p", "q"),
+		{"purge removes moved messages", story(moved, at(2, Purge("d").OK(), Receive("d").Got())), ""},
+		{"source queues are listed", story(poisoned(), at(1, Created("p", Redrive("d", "3")...), sources("d", "p", "q"),
 			sources("q"), SetAttributes("p", "RedrivePolicy", "").OK(), sources("d", "q"))), ""},
 	})
 }
 
-func TestAReceiveMovesTenMessages(t *testing.T) {
+func TestReceiveDeadLettersAtMostTenMessages(t *testing.T) {
 	story := at(0, Created("d"), Created("q", Redrive("d", "1")...))
 	for i := range 12 {
 		id := string(rune('a' + i))
@@ -114,14 +113,15 @@ func TestFIFODeadLetterMoves(t *testing.T) {
 			With("SequenceNumber", "20000000000000000000").With("DeadLetterQueueSourceArn", "arn:aws:sqs:here:1:"+FIFOQueue)
 	}
 	runScenarios(t, []scenario{
-		{"the group hangs", story(poisoned, at(1, Receive(FIFOQueue).Got())), model.PromptDelivery},
-		{"the move comes with a successor that is held", story(moved, at(1001, Receive(FIFOQueue).Got("a2#2"))), model.ExclusiveDelivery},
-		{"the time of the send is kept", story(moved, at(1001, Receive(d).GotWith("a1#2", func(m *wire.Message) {
+		{"group stays blocked", story(poisoned, at(1, Receive(FIFOQueue).Got())), model.PromptDelivery},
+		{"in-flight successor is delivered again after the move", story(moved, at(1001, Receive(FIFOQueue).Got("a2#2"))),
+			model.ExclusiveDelivery},
+		{"send time is kept", story(moved, at(1001, Receive(d).GotWith("a1#2", func(m *wire.Message) {
 			arrived(m)
 			m.Attributes = m.Attributes.With("SentTimestamp", "0")
 		}))), model.Linearizable},
-		{"the move frees the group, and counts as a send", story(moved, at(1001, Receive(d).GotWith("a1#2", arrived))), ""},
-		{"the time of the first send stays when a message moves twice at once", since(formatOriginalSentTime, story(
+		{"move frees the group, and counts as a send", story(moved, at(1001, Receive(d).GotWith("a1#2", arrived))), ""},
+		{"original send time survives two moves in one millisecond", since(formatOriginalSentTime, story(
 			at(500, Created(d, Redrive(FIFOQueue, "1")...), Created(FIFOQueue, Redrive(d, "1")...), SendTo("a", "a1").Sent("a1"),
 				receiveFor(FIFOQueue, 0).Got("a1#1")),
 			at(1000, Receive(FIFOQueue).Got(), Receive(d).Got(), SetAttributes(FIFOQueue, "RedrivePolicy", "").OK(),

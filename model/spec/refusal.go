@@ -13,8 +13,8 @@ import (
 // SubjectAttribute is the message attribute in which a validated Publish carries its subject.
 const SubjectAttribute = "AWS.Subject"
 
-// refusal returns why a queue refuses a copy at this position of the log, or "". The leader's decision counts only where a size limit
-// allows both outcomes (size.go).
+// refusal returns the cause for which a queue rejects a copy at this log position, or "". The leader's decision counts only where a size
+// limit allows both outcomes (size.go).
 func (s *Spec) refusal(req *model.Accept, c *topicCopy, ahead []*topicCopy, leaderRefuses bool) model.Cause {
 	q := s.queue(c.queue)
 	switch {
@@ -31,7 +31,7 @@ func (s *Spec) refusal(req *model.Accept, c *topicCopy, ahead []*topicCopy, lead
 	return ""
 }
 
-// copySize returns what counts toward a queue's MaximumMessageSize. An envelope does not.
+// copySize returns the size that counts toward a queue's MaximumMessageSize, which excludes the envelope.
 func (s *Spec) copySize(c *topicCopy) int {
 	size := len(c.content.MessageBody)
 	for _, a := range c.content.MessageAttributes {
@@ -58,7 +58,7 @@ func causeAt(causes []model.Cause, i int) model.Cause {
 	return causes[i]
 }
 
-// checkRefusal checks the outcome of the copy with a number. checkOutcomes reports a response that lacks it.
+// checkRefusal checks the outcome of the copy with the given number. If the response lacks that outcome, checkOutcomes reports it.
 func (s *Spec) checkRefusal(c *topicCopy, number uint64, want model.Cause, a reply) *model.Violation {
 	response, ok := a.response.(*model.Outcomes)
 	if !ok || number-response.First >= uint64(len(response.Accepted)) {
@@ -84,7 +84,7 @@ func (s *Spec) checkRefusal(c *topicCopy, number uint64, want model.Cause, a rep
 		verdict(got), verdict(want), s.copySize(c), int(s.now-c.Published))
 }
 
-// countsOf returns the counters of the subscription that a copy's queue has now. If nothing counts the copy, they are a throwaway.
+// countsOf returns the counters of the current subscription of a copy's queue. If the copy is not counted, it returns a dummy value.
 func (s *Spec) countsOf(c *topicCopy) *model.CopyCounts {
 	if t := s.topics[c.topic]; t != nil && s.format >= formatRefusalCauses {
 		if b := t.subscriptionOf(cmp.Or(c.refusedBy, c.queue)); b != nil {
@@ -102,7 +102,7 @@ func (s *Spec) countAccepted(c *topicCopy) {
 	}
 }
 
-// refuse sends a refused copy to its dead-letter queue, or drops it.
+// refuse sends a rejected copy to its dead-letter queue, or drops it.
 func (s *Spec) refuse(c topicCopy, why model.Cause) {
 	n := s.countsOf(&c)
 	if c.refusedBy == "" {
@@ -122,7 +122,7 @@ func (s *Spec) refuse(c topicCopy, why model.Cause) {
 	s.sendCopy(c)
 }
 
-// checkSubscriptions checks the counts that an operator sees.
+// checkSubscriptions checks the subscription counters that a replica reports.
 func (s *Spec) checkSubscriptions(r *model.Reading) *model.Violation {
 	var all []model.SubscriptionReading
 	for _, name := range slices.Sorted(maps.Keys(s.topics)) {

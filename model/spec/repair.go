@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// checkRepair checks that a repair loses only unreadable messages, and neither duplicates a message nor brings a removed one back. It does
+// checkRepair checks that a repair loses only unreadable messages, and neither duplicates a message nor resurrects a removed one. It does
 // not check which queue holds a message or how often it was received. repair_limits.go has the exceptions.
 func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violation {
 	limits := g.repairLimits(r, log)
@@ -20,7 +20,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 	for _, m := range r.SetAside {
 		aside[m.Body] = true
 	}
-	want := map[string][]expected{} // by body, those that may be gone last
+	want := map[string][]expected{} // by body; messages that may be lost come last
 	g.eachAtBarrier(&r.Backup, func(s *Spec, m *message) {
 		same := want[m.content.MessageBody]
 		isAside := limits.maySetAside[m.queue.name] && aside[m.content.MessageBody]
@@ -44,7 +44,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 			return i >= 0
 		})
 	}
-	// A message that may be gone but has survived comes next. Otherwise a permitted duplicate in another queue could take its place.
+	// Next, match messages that could have been lost but survived. Otherwise a permitted duplicate in another queue could take their place.
 	var survivors, others []model.BackupMessage
 	for _, got := range changed {
 		isSame := func(m expected) bool { return m.id == got.ID && m.queue.name == got.Queue }
@@ -54,7 +54,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 			others = append(others, got)
 		}
 	}
-	for _, got := range append(survivors, others...) { // the log may also have moved some for the first time
+	for _, got := range append(survivors, others...) { // the replay may also have moved some for the first time
 		if left := want[got.Body]; len(left) > 0 {
 			want[got.Body] = left[1:]
 		} else if !limits.mayRestore[got.Queue] && g.haveSeen(&got) && !g.mayBeRepublished(r, log, &got) {
@@ -62,7 +62,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 		}
 	}
 	var gone *message
-	for _, left := range want { // order: the first by id
+	for _, left := range want { // order: selects the lowest ID
 		for _, m := range left {
 			if !m.mayBeGone && (gone == nil || m.id < gone.id) {
 				gone = m.message
@@ -85,7 +85,7 @@ func (g *cluster) eachAtBarrier(a *model.Backup, f func(*Spec, *message)) {
 		s := g.Spec(uint32(shard))
 		for _, q := range s.withLeaving() {
 			if q == s.split.leaving && s.hasArrived() {
-				continue // the new shard has its messages
+				continue // the new shard already has its messages
 			}
 			for _, m := range g.withReturning(q, s, a) {
 				f(s, m)
@@ -102,7 +102,8 @@ func (g *cluster) eachAtBarrier(a *model.Backup, f func(*Spec, *message)) {
 	}
 }
 
-// mayHaveLost says whether a message may be gone. One whose retention is over may wait for others to go first, which were corrupt.
+// mayHaveLost reports whether a repair may have lost a message.
+// An expired message may be lost too: its removal may have been waiting behind corrupt messages.
 func mayHaveLost(r *model.Repair, m *message, now wire.Time) bool {
 	return m.disputed || now >= m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod) ||
 		slices.ContainsFunc(r.Unreadable, func(body string) bool {
@@ -111,20 +112,20 @@ func mayHaveLost(r *model.Repair, m *message, now wire.Time) bool {
 		})
 }
 
-// haveSeen says whether there ever was this message in its queue. Another one may have got its id when the log was applied again, and
-// one that was rejected at first may have been taken: the reason may be lost, such as the deletion of the queue. In a FIFO queue that
-// may be an earlier message with its deduplication id, and the same body. One that has moved only now may come from a queue that was
-// deleted or purged later.
+// haveSeen reports whether the message was ever in its queue. The repair's replay may have given its ID to another message. The replay may
+// also have accepted a message that was originally rejected, if the reason, such as the queue's deletion, was lost. In a FIFO queue, that
+// may be an earlier message with the same deduplication ID and body.
+// A message that only the replay moved may come from a queue that was later deleted or purged.
 func (g *cluster) haveSeen(a *model.BackupMessage) bool {
 	is := func(m *message) bool { return m.content.MessageBody == a.Body && m.queue.name == a.Queue }
-	for _, s := range g.specs { // order: any one will do
+	for _, s := range g.specs { // order: any match gives the same result
 		if m := s.ids[a.ID]; m != nil && is(m) {
 			return true
 		}
 		if wire.IsFIFO(a.Queue) {
 			continue
 		}
-		for _, m := range s.ids { // order: any one will do
+		for _, m := range s.ids { // order: any match gives the same result
 			if is(m) {
 				return true
 			}

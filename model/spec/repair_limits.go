@@ -7,8 +7,8 @@ import (
 	"sqsd/wire"
 )
 
-// repairLimits names the queues in which a repair may set live messages aside or restore removed ones, as "A single-node server"
-// of docs/corruption.md states. A repair replays the end of the log on what is left of a checkpoint, where commands may have other results
+// repairLimits names the queues in which a repair may drop live messages or restore removed ones, as "A single-node server" of
+// docs/corruption.md states. A repair replays the end of the log on the remains of a checkpoint, so commands may have different results
 // than they had originally.
 type repairLimits struct {
 	maySetAside, mayRestore map[string]bool
@@ -33,7 +33,7 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 		}
 		return l
 	}
-	// A receive in a diverged queue may move other messages than it did originally, and the log identifies moves only by number.
+	// A receive in a diverged queue may move different messages than it did originally, and the log identifies moves only by number.
 	for spreads := true; spreads; {
 		spreads = false
 		for _, link := range links {
@@ -63,10 +63,10 @@ func (s *Spec) hasLostRecipient(r *model.Repair, m *message) bool {
 }
 
 // mayBeRepublished reports whether got may be a surplus copy from the replay. A corrupt topic may execute a Publish that it originally
-// deduplicated or turned back for stale filters. The log settles copies by number, so the surplus that remains in the outbox may also stem
+// deduplicated or rejected for stale filters. The log settles copies by number, so the surplus that remains in the outbox may also stem
 // from a later Publish in the same shard.
 func (g *cluster) mayBeRepublished(r *model.Repair, log []model.Commit, got *model.BackupMessage) bool {
-	for _, s := range g.specs { // order: any one will do
+	for _, s := range g.specs { // order: any match gives the same result
 		if s.ids[got.ID] != nil {
 			return false // a pending copy has a new ID
 		}
@@ -157,7 +157,7 @@ func emptiesTarget(log []model.Commit, links [][2]string) bool {
 // haveMoved reports whether messages have moved between queues, or a queue has left its shard. The replay may move a message into such a
 // queue for the first time, but the queue's new shard has the original copy.
 func (g *cluster) haveMoved() bool {
-	for _, s := range g.specs { // order: any one will do
+	for _, s := range g.specs { // order: any match gives the same result
 		all := s.past
 		for _, q := range s.queues {
 			all.Add(&q.happened)

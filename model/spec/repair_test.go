@@ -18,7 +18,7 @@ func TestRepairAttributesDuplicateToItsOwnQueue(t *testing.T) {
 		"duplicate in the intact queue": {[]string{"ambiguous", "q", "q"}, model.FinalDelete},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, a := archiveOf(t)
+			h, a := backupOf(t)
 			r := model.Repair{Backup: a, Unreadable: []string{"a"}, Affected: []model.AffectedQueue{{Name: "ambiguous", Ambiguous: true}}}
 			r.Messages = nil
 			for _, queue := range c.queues {

@@ -23,20 +23,20 @@ import (
 // that is the response to a read-only request. Replay takes O(n log n) time.
 func Replay(h *model.History) []*model.Violation { return replay(h, match(h), nil) }
 
-// replay also gives every step to a story, if there is one.
-func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violation {
+// replay is Replay with an optional story builder, which observes every step.
+func replay(h *model.History, m *matching, builder *storyBuilder) []*model.Violation {
 	vs := m.violations
 	vs = append(vs, realTimeOrder(h.Operations)...)
 	specs, admitted := newCluster(h.Config), newAdmission(h, m)
 	var all []*shardReplay
 	for _, shard := range m.shards {
-		all = append(all, &shardReplay{h: h, m: m, story: tell, admission: admitted, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})
+		all = append(all, &shardReplay{h: h, m: m, story: builder, admission: admitted, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})
 	}
 	wrong, blocked := replayBarriers(h, all)
 	replayTo(all, nil)
-	// A shard that has stopped leaves the others waiting. A wrong read stops none, and may follow from a command that waits in vain.
+	// A stopped shard blocks the others. A wrong read stops no shard, and may be caused by a command that is blocked permanently.
 	stopped := len(vs) > 0 || slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil })
-	// A barrier is at fault only if the replay completes without it.
+	// Blame a barrier only if the replay completes without it.
 	if !slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil || len(r.commits) > 0 }) {
 		wrong = slices.Concat(admitted.check(), blocked, wrong)
 	}
@@ -50,7 +50,7 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 	if stopped {
 		return append(vs, wrong...)
 	}
-	// Later commands may wait only because of the first one that does.
+	// Report only the first blocked command, because the later ones may be blocked by it.
 	if waiting := slices.DeleteFunc(slices.Clone(all), func(r *shardReplay) bool { return len(r.commits) == 0 }); len(waiting) > 0 {
 		all = []*shardReplay{slices.MinFunc(waiting, func(a, b *shardReplay) int { return a.commits[0] - b.commits[0] })}
 	}
@@ -144,22 +144,22 @@ type shardLog struct {
 	id      uint32
 	commits []int // indexes of History.Commits, in log order
 	reads   []int // indexes of History.Operations, in log order
-	// readings are in log order, too.
+	// readings are also in log order.
 	readings []*model.Reading
-	// kept has the state that each rollback returns to, or nil until the replay has reached it.
+	// kept maps each rollback to the state that it restores, which is nil until the replay reaches that state.
 	kept map[*model.Rollback]*Spec
 }
 
-// shardReplay goes through the log of one shard, as far as it can without the other shards.
+// shardReplay replays one shard's log, pausing where it depends on another shard.
 type shardReplay struct {
-	shardLog  // what is left of it
+	shardLog  // the part not yet replayed
 	h         *model.History
 	m         *matching
-	story     *storyBuilder // nil if nobody wants one
+	story     *storyBuilder // nil unless a story was requested
 	admission *admission
 	spec      *Spec
-	end       uint64           // it stops before this entry
-	last      int              // index in History.Commits of the last command of the story
+	end       uint64           // the replay stops before this entry
+	last      int              // index in History.Commits of the last command that the story observed
 	wrongRead *model.Violation // the first wrong response to a read-only request
 	violation *model.Violation
 }
@@ -180,7 +180,7 @@ func (r *shardReplay) reachCommit() bool {
 	if len(r.commits) > 0 {
 		next = min(next, r.h.Commits[r.commits[0]].At.Entry())
 	}
-	for r.violation == nil && r.look(next) {
+	for r.violation == nil && r.checkNextRead(next) {
 	}
 	return r.violation == nil && next < r.end && r.spec.isReady(r.h.Commits[r.commits[0]].Request)
 }
@@ -209,17 +209,17 @@ func (r *shardReplay) takeCommit() {
 	}
 }
 
-// keepBefore copies the state for the rollbacks that discard everything from a position on.
+// keepBefore snapshots the state for each rollback that discards the log from the given position.
 func (r *shardReplay) keepBefore(at *model.Position) {
-	for rollback, state := range r.kept { // order: each by itself
+	for rollback, state := range r.kept { // order: rollbacks are independent
 		if state == nil && rollback.Kept.Entry() < at.Entry() {
 			r.kept[rollback] = clone(r.spec)
 		}
 	}
 }
 
-// look evaluates the next read, or what an operator saw, if its place is before an entry. It returns false if there is none.
-func (r *shardReplay) look(before uint64) bool {
+// checkNextRead checks the next read or statistics reading that precedes the given entry, and reports whether there was one.
+func (r *shardReplay) checkNextRead(before uint64) bool {
 	switch {
 	case len(r.readings) > 0 && r.readings[0].At.Entry() < before &&
 		(len(r.reads) == 0 || r.readings[0].At.Entry() <= r.h.Operations[r.reads[0]].At.Entry()):
@@ -249,7 +249,7 @@ func (r *shardReplay) read() {
 	}
 }
 
-// unfinished reports a command that waits for a move which no shard made, or a move that did not end before the drain did.
+// unfinished reports a command that waits for a transfer which no shard started, or a transfer that is still unsettled after the drain.
 func (r *shardReplay) unfinished() *model.Violation {
 	if len(r.commits) > 0 {
 		c := &r.h.Commits[r.commits[0]]
@@ -264,7 +264,7 @@ func (r *shardReplay) unfinished() *model.Violation {
 	return r.spec.undelivered()
 }
 
-// commit takes one command.
+// commit applies and checks one command.
 func (s *Spec) commit(c *model.Commit) *model.Violation {
 	if s.format = c.Format; c.At.Sub == 0 {
 		s.viewSizes()
@@ -272,8 +272,7 @@ func (s *Spec) commit(c *model.Commit) *model.Violation {
 	return s.step(c.At.Time, c.Request, reply{response: c.Response, err: c.Err})
 }
 
-// read evaluates an operation that is not in the log. A listing is gathered from all shards, so it can only be checked if there
-// is one.
+// read checks an operation that is not in the log. Listings are gathered from all shards, so it checks them only in a single-shard cluster.
 func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 	switch o.Request.(type) {
 	case *wire.ListQueuesRequest, *wire.ListDeadLetterSourceQueuesRequest, *wire.ListTopicsRequest, *wire.ListSubscriptionsRequest:
@@ -301,7 +300,7 @@ func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 	return v
 }
 
-// realTimeOrder checks that an operation which was called after another one had returned does not come before it in the log.
+// realTimeOrder checks that log order respects real time: an operation that starts after another has returned must not precede it.
 func realTimeOrder(operations []model.Operation) []*model.Violation {
 	var placed []*model.Operation
 	for i := range operations {
@@ -314,7 +313,7 @@ func realTimeOrder(operations []model.Operation) []*model.Violation {
 	byReturn := placed
 	slices.SortFunc(byReturn, func(a, b *model.Operation) int { return cmp.Or(cmp.Compare(a.Return, b.Return), a.ID-b.ID) })
 	var vs []*model.Violation
-	last := map[uint32]*model.Operation{} // by shard, the furthest of those that have returned
+	last := map[uint32]*model.Operation{} // by shard: the completed operation with the latest position
 	for _, o := range byCall {
 		for len(byReturn) > 0 && byReturn[0].Return < o.Call {
 			r := byReturn[0]
@@ -347,7 +346,7 @@ func comparePositions(a, b *model.Position) int {
 	return cmp.Compare(a.Sub, b.Sub)
 }
 
-// sameResponse compares the response of a client with that of the state machine, without the texts of errors.
+// sameResponse reports whether a client got the state machine's response, ignoring error messages.
 func sameResponse(o *model.Operation, c *model.Commit) bool {
 	if o.Err != nil || c.Err != nil {
 		return o.Err != nil && c.Err != nil && o.Err.Code == c.Err.Code
@@ -358,7 +357,7 @@ func sameResponse(o *model.Operation, c *model.Commit) bool {
 	if reflect.TypeOf(o.Response) != reflect.TypeOf(c.Response) || IsEmpty(o.Response) {
 		return false
 	}
-	// Codecs do not tell empty lists from absent ones; neither does a printed value.
+	// Codecs do not distinguish empty lists from absent ones, so compare the printed values, which do not either.
 	return printed(o.Response) == printed(c.Response)
 }
 

@@ -10,12 +10,12 @@ import (
 	"sqsd/wire"
 )
 
-// matching says which operation is which commit.
+// matching pairs operations with commits.
 type matching struct {
 	shards []*shardLog
-	owner  map[int]int // index of the commit → index of the operation
-	// resolved are operations of unknown outcome that must be a commit, because nothing else asked for it.
-	resolved   map[int]int // index of the operation → index of the commit
+	owner  map[int]int // commit index → operation index
+	// resolved maps operations of unknown outcome to commits that no completed operation explains.
+	resolved   map[int]int // operation index → commit index
 	claims     []int       // indexes of the commits of completed operations
 	violations []*model.Violation
 	// earliestCall has, for each commit that a resolved operation owns, the first call of any operation that could own it instead.
@@ -97,7 +97,7 @@ func (m *matching) gather(h *model.History) {
 	}
 }
 
-// identify finds commits by their proposal. No proposal may be in the log twice.
+// identify indexes commits by proposal, and reports any proposal that is in the log twice.
 func (m *matching) identify(h *model.History) map[identity]int {
 	commits := map[identity]int{}
 	for i := range h.Commits {
@@ -158,8 +158,8 @@ func (m *matching) compare(o *model.Operation, c *model.Commit) {
 
 func (m *matching) report(v *model.Violation) { m.violations = append(m.violations, v) }
 
-// assign gives every other commit that changed something to an operation without a response, the earliest call first. Nobody has
-// asked for what is left over.
+// assign matches each remaining commit that changed the state to an operation without a response, earliest call first. A commit without a
+// match is a violation, because no client requested it.
 func (m *matching) assign(h *model.History) {
 	byCall := make([]int, 0, len(h.Operations))
 	for i := range h.Operations {
@@ -168,7 +168,7 @@ func (m *matching) assign(h *model.History) {
 		}
 	}
 	slices.SortStableFunc(byCall, func(a, b int) int { return cmp.Compare(h.Operations[a].Call, h.Operations[b].Call) })
-	waiting := map[string][]int{} // by request: indexes of History.Operations, by call
+	waiting := map[string][]int{} // by request key: indexes of History.Operations, in call order
 	for _, i := range byCall {
 		key := requestKey(h.Operations[i].Request)
 		waiting[key] = append(waiting[key], i)
@@ -189,8 +189,8 @@ func (m *matching) assign(h *model.History) {
 	}
 }
 
-// requestKey identifies what a request asks for. It leaves out the number of messages: a leader may propose a receive for fewer,
-// to serve others too.
+// requestKey returns a key that is equal for equivalent requests.
+// It omits MaxNumberOfMessages, which a leader may lower to serve other receives too.
 func requestKey(req wire.Request) string {
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
 		any := *r
@@ -200,7 +200,7 @@ func requestKey(req wire.Request) string {
 	return describe.Request(req)
 }
 
-// sameRequest says that a command in the log is what a client asked for.
+// sameRequest reports whether a logged command matches a client's request.
 func sameRequest(asked, logged wire.Request) bool {
 	if a, ok := asked.(*wire.ReceiveMessageRequest); ok {
 		l, ok := logged.(*wire.ReceiveMessageRequest)
@@ -211,7 +211,7 @@ func sameRequest(asked, logged wire.Request) bool {
 	return requestKey(asked) == requestKey(logged)
 }
 
-// mayHaveChanged says that a command of a client may have changed the state.
+// mayHaveChanged reports whether a commit is a client's command that may have changed the state.
 func mayHaveChanged(c *model.Commit) bool {
 	switch c.Response.(type) {
 	case *model.Redirect, *wire.FiltersResponse: // the node submits the request again
@@ -227,7 +227,7 @@ func mayHaveChanged(c *model.Commit) bool {
 	return !isReadOnly(c.Request)
 }
 
-// isReadOnly says that a request never changes anything.
+// isReadOnly reports whether a request never changes the state.
 func isReadOnly(req wire.Request) bool {
 	switch req.(type) {
 	case *wire.GetQueueAttributesRequest, *wire.GetQueueURLRequest, *wire.ListQueuesRequest, *wire.ListQueueTagsRequest,
@@ -239,7 +239,7 @@ func isReadOnly(req wire.Request) bool {
 	return false
 }
 
-// isFromClient says that a command came from a client rather than from the server itself.
+// isFromClient reports whether a command came from a client rather than from the server itself.
 func isFromClient(req wire.Request) bool {
 	switch req.(type) {
 	case *model.Release, *model.Accept, *model.Settle, *model.Split, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover,
@@ -249,7 +249,7 @@ func isFromClient(req wire.Request) bool {
 	return req.Action() != "Tick"
 }
 
-// unexplained explains a commit that changed something and belongs to no operation.
+// unexplained returns the violation for a commit that changed the state but matches no operation.
 func unexplained(h *model.History, c *model.Commit, key string) *model.Violation {
 	for i := range h.Operations {
 		o := &h.Operations[i]
@@ -267,7 +267,7 @@ func unexplained(h *model.History, c *model.Commit, key string) *model.Violation
 		"%s took effect at %v, but no client requested it", key, c.At.Location())
 }
 
-// sentID is the message that a response speaks of, if it speaks of one.
+// sentID returns the message ID in a send response, the first one in a receive response, or "".
 func sentID(resp wire.Response) string {
 	switch r := resp.(type) {
 	case *wire.SendMessageResponse:

@@ -8,15 +8,15 @@ import (
 	"sqsd/wire"
 )
 
-// overdue checks that a read shows what was due when it was called. Its position is behind a command that may be old, and time
-// goes on without commands.
+// overdue checks that a read reflects everything that was due when it was called. The read's position follows a command that may be old,
+// and time advances even without commands.
 func (s *Spec) overdue(o *model.Operation, leaderTime func(int64) (earliest, latest wire.Time)) *model.Violation {
 	q := s.queue(o.Request.Resource().Key())
 	if leaderTime == nil || q == nil || q.behind {
 		return nil
 	}
 	called, _ := leaderTime(o.Call)
-	_, answered := leaderTime(o.Return)
+	_, responded := leaderTime(o.Return)
 	var v *model.Violation
 	switch o.Request.(type) {
 	case *wire.GetQueueAttributesRequest:
@@ -24,8 +24,8 @@ func (s *Spec) overdue(o *model.Operation, leaderTime func(int64) (earliest, lat
 			v = s.overdueCounters(q, o, called)
 		}
 	case *wire.ReceiveMessageRequest:
-		if called > s.now && !s.movesBy(answered) {
-			v = s.overdueMessage(q, o, called, answered)
+		if called > s.now && !s.movesBy(responded) {
+			v = s.overdueMessage(q, o, called, responded)
 		}
 	}
 	if v != nil {
@@ -34,7 +34,7 @@ func (s *Spec) overdue(o *model.Operation, leaderTime func(int64) (earliest, lat
 	return v
 }
 
-// movesBy says that a task may move messages until a time. Which ones is known only afterwards.
+// movesBy reports whether a move task may move messages by the given time. Which messages it moves is known only afterwards.
 func (s *Spec) movesBy(at wire.Time) bool {
 	return slices.ContainsFunc(s.queues, func(q *queueState) bool { t := q.active(); return t != nil && t.due() <= at })
 }
@@ -64,8 +64,8 @@ func (s *Spec) overdueCounters(q *queueState, o *model.Operation, called wire.Ti
 	return nil
 }
 
-// overdueMessage checks a receive that got nothing and is not in the log.
-func (s *Spec) overdueMessage(q *queueState, o *model.Operation, called, answered wire.Time) *model.Violation {
+// overdueMessage checks an empty receive that is not in the log.
+func (s *Spec) overdueMessage(q *queueState, o *model.Operation, called, responded wire.Time) *model.Violation {
 	inFlight := q.count(called, true).InFlight
 	if limit := s.config.MaxInFlight; limit > 0 && inFlight >= limit || q.pauseEnd() > called {
 		return nil
@@ -75,7 +75,7 @@ func (s *Spec) overdueMessage(q *queueState, o *model.Operation, called, answere
 			"stale read: got %s for the in-flight limit as of %d, but the request started at %d or "+
 				"later, when %d messages were in flight", describe.Result(nil, o.Err), s.now, called, inFlight)
 	}
-	if m := q.lasting(called, answered); m != nil {
+	if m := q.receivableThroughout(called, responded); m != nil {
 		return violated(model.MonotonicTime, q.name, m.id,
 			"stale read: the receive was empty as of %d, but started at %d or later, and this message was visible from %d", s.now, called,
 			m.hiddenUntil())
@@ -83,14 +83,14 @@ func (s *Spec) overdueMessage(q *queueState, o *model.Operation, called, answere
 	return nil
 }
 
-// lasting is a message that can be received all the time between two instants; nil if there is none.
-func (q *queueState) lasting(from, until wire.Time) *message {
+// receivableThroughout returns a message that is receivable throughout an interval, or nil.
+func (q *queueState) receivableThroughout(from, until wire.Time) *message {
 	line := q.messages
 	if q.fifo != nil {
 		line = q.line()
 	}
 	period := q.seconds(wire.AttrMessageRetentionPeriod)
-	blocked := map[string]bool{} // groups of a FIFO queue
+	blocked := map[string]bool{} // by FIFO message group
 	for _, m := range line {
 		group := m.content.MessageGroupID
 		switch {

@@ -8,8 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// The last request of each is a read. What it reads is the same until something happens by time alone.
-func TestReadsShowWhatWasDueWhenTheyWereCalled(t *testing.T) {
+// Each case ends with a read, whose correct result changes only with the passage of time.
+func TestReadsReflectTimersDueAtCallTime(t *testing.T) {
 	short := Create("q", wire.AttrMessageRetentionPeriod, "60").Req
 	delayed := SendDelayed("q", "a", 10).Req
 	five := []wire.Request{short}
@@ -23,23 +23,23 @@ func TestReadsShowWhatWasDueWhenTheyWereCalled(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
 		reqs  []wire.Request
-		later wire.Time // the call is made at that time after its place in the log, or later
-		took  wire.Time // until the answer, at most
+		later wire.Time // minimum time from the read's log position to its call
+		took  wire.Time // maximum time from the call to the response
 		want  model.Guarantee
 	}{
 		{"counters, nothing was due", []wire.Request{short, delayed, GetAttributes("q").Req}, 9000, 0, ""},
-		{"counters, a delay was over", []wire.Request{short, delayed, GetAttributes("q").Req}, 10_000, 0, model.MonotonicTime},
-		{"counters, a retention was not over", []wire.Request{short, Send("q", "a").Req, GetAttributes("q").Req}, 59_000, 0, ""},
-		{"counters, a retention was over", []wire.Request{short, Send("q", "a").Req, GetAttributes("q").Req}, 60_000, 0, model.MonotonicTime},
-		{"counters, nothing is known of the time", []wire.Request{short, delayed, GetAttributes("q").Req}, 0, 0, ""},
+		{"counters, delay had ended", []wire.Request{short, delayed, GetAttributes("q").Req}, 10_000, 0, model.MonotonicTime},
+		{"counters, retention had not ended", []wire.Request{short, Send("q", "a").Req, GetAttributes("q").Req}, 59_000, 0, ""},
+		{"counters, retention had ended", []wire.Request{short, Send("q", "a").Req, GetAttributes("q").Req}, 60_000, 0, model.MonotonicTime},
+		{"counters, leader time is unknown", []wire.Request{short, delayed, GetAttributes("q").Req}, 0, 0, ""},
 
-		{"nothing received, a delay was not over", []wire.Request{short, delayed, Receive("q").Req}, 9000, long, ""},
-		{"nothing received, a delay was over", []wire.Request{short, delayed, Receive("q").Req}, 10_000, 0, model.MonotonicTime},
-		{"nothing received, the retention may have been over too", []wire.Request{short, delayed, Receive("q").Req}, 10_000, 50_000, ""},
-		{"nothing received, a timeout was over", []wire.Request{short, Send("q", "a").Req, receiveFor("q", 5).Req, Receive("q").Req}, 5000, 0,
+		{"empty receive, delay had not ended", []wire.Request{short, delayed, Receive("q").Req}, 9000, long, ""},
+		{"empty receive, delay had ended", []wire.Request{short, delayed, Receive("q").Req}, 10_000, 0, model.MonotonicTime},
+		{"empty receive, retention may also have ended", []wire.Request{short, delayed, Receive("q").Req}, 10_000, 50_000, ""},
+		{"empty receive, timeout had expired", []wire.Request{short, Send("q", "a").Req, receiveFor("q", 5).Req, Receive("q").Req}, 5000, 0,
 			model.MonotonicTime},
 		{"over the limit", full(5), 4000, long, ""},
-		{"over the limit, but timeouts were over", full(5), 5000, 0, model.MonotonicTime},
+		{"over the limit, but timeouts had expired", full(5), 5000, 0, model.MonotonicTime},
 		{"over the limit, but messages in flight had expired", full(70), 60_000, 0, model.MonotonicTime},
 	} {
 		h := sequence(tc.reqs...)

@@ -36,10 +36,10 @@ func Resolve(h *model.History) *model.History {
 	return &settled
 }
 
-// releasedReceives returns the deliveries that releases have undone, by the place of their receive in the log. A release has no effect
-// once another receive has taken the message.
+// releasedReceives returns the deliveries that releases have undone, by the log index of their receive. A release has no effect once
+// another receive has taken the message.
 func releasedReceives(log []model.Commit) map[int]*model.Released {
-	releases := map[string]*model.Position{} // by handle: the first one
+	releases := map[string]*model.Position{} // by handle: the first release
 	for i := range log {
 		if r, ok := log[i].Request.(*model.Release); ok && log[i].Format >= formatUncountedRelease {
 			for _, handle := range r.Handles {
@@ -66,7 +66,7 @@ func releasedReceives(log []model.Commit) map[int]*model.Released {
 	return released
 }
 
-// ends are, for each position in the log of a shard, the earliest return of an operation from there on.
+// ends holds, for each position in a shard's log, the earliest return time of any operation at or after it.
 type ends map[uint32][]placedEnd
 
 type placedEnd struct {
@@ -81,7 +81,7 @@ func newEnds(h *model.History) ends {
 			all[o.At.Shard] = append(all[o.At.Shard], placedEnd{o.At, o.Return})
 		}
 	}
-	for _, shard := range all { // order: each shard is sorted by itself
+	for _, shard := range all { // order: shards are sorted independently
 		slices.SortFunc(shard, func(a, b placedEnd) int { return cmp.Or(comparePositions(a.at, b.at), cmp.Compare(a.end, b.end)) })
 		for i := len(shard) - 2; i >= 0; i-- {
 			shard[i].end = min(shard[i].end, shard[i+1].end)
@@ -90,7 +90,7 @@ func newEnds(h *model.History) ends {
 	return all
 }
 
-// after is the earliest return of an operation behind a position; Never if there is none.
+// after returns the earliest return time of an operation at or after a position, or Never.
 func (e ends) after(at *model.Position) int64 {
 	shard := e[at.Shard]
 	i, _ := slices.BinarySearchFunc(shard, at, func(p placedEnd, at *model.Position) int { return comparePositions(p.at, at) })

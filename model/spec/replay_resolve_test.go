@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestSettle(t *testing.T) {
+func TestResolve(t *testing.T) {
 	const sending, purging = 1, 2
 	forget := func(h *model.History, i int) {
 		o := &h.Operations[i]
@@ -20,27 +20,27 @@ func TestSettle(t *testing.T) {
 		change func(h *model.History)
 		check  func(t *testing.T, h, settled *model.History)
 	}{
-		{"what is not in the log is left out", func(h *model.History) {
+		{"operation that is not in the log is dropped", func(h *model.History) {
 			h.Operations = append(h.Operations, model.Operation{ID: 9, Request: Send("q", "b").Req, Unknown: true, Return: model.Never})
 		}, func(t *testing.T, h, settled *model.History) {
 			if n := len(settled.Operations); n != len(h.Operations)-1 {
 				t.Errorf("%d operations are left of %d, want one less", n, len(h.Operations))
 			}
 		}},
-		{"what is in the log gets its answer and an end", func(h *model.History) { forget(h, sending) },
+		{"logged operation gets its response and a return time", func(h *model.History) { forget(h, sending) },
 			func(t *testing.T, h, settled *model.History) {
 				o := settled.Operations[sending]
 				if o.Unknown || !o.ResponseLost || o.Return != h.Operations[purging].Return || o.Response != h.Commits[sending].Response {
 					t.Errorf("got %+v, want the answer of the log, and the end of the operation after it", o)
 				}
 			}},
-		{"the end of what is last in the log is not known", func(h *model.History) { forget(h, purging) },
+		{"last operation in the log stays unknown", func(h *model.History) { forget(h, purging) },
 			func(t *testing.T, _, settled *model.History) {
 				if o := settled.Operations[purging]; !o.Unknown {
 					t.Errorf("got %+v, want it to stay unknown", o)
 				}
 			}},
-		{"without a log nothing is settled", func(h *model.History) { forget(h, sending); h.Commits = nil },
+		{"history without a log is unchanged", func(h *model.History) { forget(h, sending); h.Commits = nil },
 			func(t *testing.T, h, settled *model.History) {
 				if !reflect.DeepEqual(h, settled) {
 					t.Errorf("got %+v, want no change", settled)

@@ -11,13 +11,13 @@ import (
 
 // Step is one event in the story of a message or queue: a command, a read, or a request that is not in the log.
 type Step struct {
-	// Commit and Operation are indexes of the history; -1 if there is none.
+	// Commit and Operation are indexes into the history, or -1 if absent.
 	Commit, Operation int
 	// RequestText and ResponseText are the request and the server's response in one line each, even if the response never reached the client.
 	RequestText, ResponseText string
-	// Before and After are what the specification has before and after the step.
+	// Before and After are the specification's states around the step.
 	Before, After State
-	// Violation is what the specification finds wrong with the step. The replay stops there, unless the step is read-only.
+	// Violation is set if the step violates the specification. The replay stops there, unless the step is read-only.
 	Violation *model.Violation
 
 	after int // index in History.Commits of the last command of its shard
@@ -25,19 +25,19 @@ type Step struct {
 
 // State is the specification's view of a message or queue at a log position. Times are replicated time.
 type State struct {
-	// Known says whether the specification has come so far and knows the subject.
+	// Known is set if the replay has reached this position and the subject exists in the specification.
 	Known bool
 	Queue string
-	// Fate is [Visible], [InFlight] or [Delayed] for a stored message, and otherwise says how it was removed.
+	// Fate is [Visible], [InFlight] or [Delayed] for a stored message, and otherwise describes how it was removed.
 	Fate string
-	// Until is when a held or delayed message becomes visible.
+	// Until is when an in-flight or delayed message becomes visible.
 	Until wire.Time
-	// Since is when it ended.
+	// Since is when the message was removed.
 	Since wire.Time
-	// Delivery is the number of the last delivery, and Handle its receipt handle if somebody has seen it.
+	// Delivery is the number of the last delivery, and Handle is its receipt handle, if observed.
 	Delivery int
 	Handle   string
-	// Counts are those of the queue.
+	// Counts is set if the subject is a queue.
 	Counts Counts
 }
 
@@ -79,7 +79,7 @@ type storyBuilder struct {
 	included map[int]bool // by index of History.Commits
 }
 
-// observe lets a shard take a step, and adds it if it is about the subject or changes it. commit or operation may be -1.
+// observe runs one step of a shard, and records it if it concerns or changes the subject. commit or operation may be -1.
 func (t *storyBuilder) observe(r *shardReplay, commit, operation int, take func() *model.Violation) *model.Violation {
 	if t == nil {
 		return take()
@@ -138,7 +138,7 @@ func (t *storyBuilder) isAbout(s *Step) bool {
 	return t.subject.isAbout(o.Request, o.Response)
 }
 
-// addUnplaced adds what the specification has not come to, and operations without a position.
+// addUnplaced adds the commands that the replay did not reach, and the operations without a position.
 func (t *storyBuilder) addUnplaced(m *matching) {
 	placed := map[int]bool{}
 	for i := range t.h.Commits {

@@ -7,10 +7,10 @@ import (
 	"sqsd/wire"
 )
 
-// subject is what a story is about.
+// subject is the message or queue that a story follows.
 type subject struct {
 	queue, message string
-	handles        map[string]bool // of the message's deliveries
+	handles        map[string]bool // receipt handles of the message's deliveries
 }
 
 func newSubject(h *model.History, queue, message string) *subject {
@@ -24,7 +24,7 @@ func newSubject(h *model.History, queue, message string) *subject {
 	return s
 }
 
-// learn takes the handles of the message from a response.
+// learn collects the message's receipt handles from a response.
 func (s *subject) learn(resp wire.Response) {
 	if r, ok := resp.(*wire.ReceiveMessageResponse); ok && s.message != "" {
 		for i := range r.Messages {
@@ -35,7 +35,7 @@ func (s *subject) learn(resp wire.Response) {
 	}
 }
 
-// isAbout says that a call or a command is about the subject.
+// isAbout reports whether a request or command concerns the subject.
 func (s *subject) isAbout(req wire.Request, resp wire.Response) bool {
 	if s.message == "" {
 		return s.queue != "" && req.Resource().Key() == s.queue
@@ -71,7 +71,7 @@ func (s *subject) isAbout(req wire.Request, resp wire.Response) bool {
 	return false
 }
 
-// state is what the specification has of the subject at a time that it may not have reached yet.
+// state returns the subject's state at the given time, which may be ahead of the specification's.
 func (s *subject) state(spec *Spec, at wire.Time) State {
 	if s.message == "" {
 		counts, ok := spec.countsAt(s.queue, at)

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// sequence is a history of requests to a correct server, one after the other. Operation i is request i.
+// sequence returns the history of a correct server that executes the requests sequentially. Operation i is request i.
 func sequence(reqs ...wire.Request) *model.History {
 	w := newWorld(1, 0, false)
 	w.history.Operations, w.history.Commits = w.history.Operations[:0], nil
@@ -20,97 +20,97 @@ func sequence(reqs ...wire.Request) *model.History {
 	return &w.history
 }
 
-// brokenHistory is a correct sequence that was tampered with, and the promise that it then breaks, or none.
+// brokenHistory is a modification of a correct history, with the guarantee that it violates, if any.
 type brokenHistory struct {
-	name    string
-	change  func(h *model.History)
-	promise model.Guarantee
+	name      string
+	change    func(h *model.History)
+	guarantee model.Guarantee
 }
 
 func TestReplayFindsTampering(t *testing.T) {
 	sendA := Send("q", "a").Req
 	sent := func() *model.History { return sequence(Create("q").Req, sendA, GetAttributes("q").Req, Purge("q").Req) }
-	const creation, sending, reading, purging = 0, 1, 2, 3 // among operations
-	const purged = 3                                       // among commits; before it comes a tick
+	const creation, sending, reading, purging = 0, 1, 2, 3 // indexes of operations
+	const purged = 3                                       // index of the purge's commit, which follows a tick
 	for _, tc := range []brokenHistory{
-		{"an acknowledged send is not in the log", func(h *model.History) {
+		{"acknowledged send is not in the log", func(h *model.History) {
 			h.Commits = slices.Delete(h.Commits, sending, sending+1)
 		}, model.Durable},
-		{"a proposal is applied twice", func(h *model.History) {
+		{"proposal is applied twice", func(h *model.History) {
 			again := h.Commits[sending]
 			again.At.Index = 99
 			h.Commits = append(h.Commits, again)
 		}, model.AtMostOnce},
-		{"an acknowledged send is proposed again", func(h *model.History) {
+		{"acknowledged send is proposed again", func(h *model.History) {
 			again := h.Commits[sending]
 			again.At.Index, again.At.Seq = 99, 99
 			again.Response = &wire.SendMessageResponse{MessageID: "m99"}
 			h.Commits = append(h.Commits, again)
 		}, model.AtMostOnce},
-		{"an unknown send takes effect twice", func(h *model.History) {
+		{"unknown send takes effect twice", func(h *model.History) {
 			h.Operations[sending].Unknown, h.Operations[sending].At = true, nil
 			again := h.Commits[sending]
 			again.At.Index, again.At.Seq = 99, 99
 			again.Response = &wire.SendMessageResponse{MessageID: "m99"}
 			h.Commits = append(h.Commits, again)
 		}, model.AtMostOnce},
-		{"a command takes effect that nobody asked for",
+		{"unrequested command takes effect",
 			func(h *model.History) { h.Operations = slices.Delete(h.Operations, purging, purging+1) }, model.Linearizable},
-		{"a refused call takes effect", func(h *model.History) {
+		{"rejected request takes effect", func(h *model.History) {
 			o := &h.Operations[sending]
 			o.Response, o.Err, o.At = nil, wire.NoSuchQueue(), nil
 		}, model.Linearizable},
-		{"a read is older than a command that had returned", func(h *model.History) {
+		{"read is older than a command that had returned", func(h *model.History) {
 			h.Operations[reading].At.Index = h.Operations[creation].At.Index
 		}, model.Linearizable},
-		{"a read does not have the answer of its place", func(h *model.History) {
+		{"read's response does not match its position", func(h *model.History) {
 			h.Operations[reading].Response = &wire.GetQueueAttributesResponse{}
 		}, model.Linearizable},
-		{"a read delivers", func(h *model.History) {
+		{"read delivers a message", func(h *model.History) {
 			o := &h.Operations[reading]
 			o.Request, o.Response = Receive("q").Req, &wire.ReceiveMessageResponse{Messages: []wire.Message{{MessageID: "m1"}}}
 		}, model.ExclusiveDelivery},
-		{"a change is not in the log", func(h *model.History) {
+		{"change is not in the log", func(h *model.History) {
 			h.Operations[purging].At.Read = true
 			h.Commits = slices.Delete(h.Commits, purged, purged+1)
 		}, model.Durable},
-		{"the client got another answer than the state machine gave", func(h *model.History) {
+		{"client's response differs from the state machine's", func(h *model.History) {
 			h.Operations[sending].Response = &wire.SendMessageResponse{MessageID: "m2"}
 		}, model.Linearizable},
-		{"the log has another request than the client made", func(h *model.History) {
+		{"logged request differs from the client's", func(h *model.History) {
 			h.Commits[sending].Request = Send("q", "A").Req
 		}, model.NoSilentCorruption},
-		{"two calls have one effect", func(h *model.History) { h.Operations[purging].At = h.Operations[sending].At }, model.Linearizable},
-		{"a position is not the one that the command has", func(h *model.History) {
+		{"two requests share one command", func(h *model.History) { h.Operations[purging].At = h.Operations[sending].At }, model.Linearizable},
+		{"operation's position differs from its command's", func(h *model.History) {
 			at := *h.Operations[sending].At
 			at.Time++
 			h.Operations[sending].At = &at
 		}, model.Linearizable},
 		{"commands are applied out of order", func(h *model.History) { h.Commits[1], h.Commits[2] = h.Commits[2], h.Commits[1] },
 			model.AtMostOnce},
-		{"time goes back in the log", func(h *model.History) { h.Commits[sending].At.Time = 0 }, model.MonotonicTime},
-		{"the state machine breaks a rule", func(h *model.History) { h.Commits[purged].Err = wire.NoSuchQueue() }, model.Linearizable},
+		{"time goes backwards in the log", func(h *model.History) { h.Commits[sending].At.Time = 0 }, model.MonotonicTime},
+		{"state machine violates the specification", func(h *model.History) { h.Commits[purged].Err = wire.NoSuchQueue() }, model.Linearizable},
 
 		{"nothing is changed", func(*model.History) {}, ""},
-		{"an unknown send took effect", func(h *model.History) {
+		{"unknown send took effect", func(h *model.History) {
 			h.Operations[sending].Unknown, h.Operations[sending].At, h.Operations[sending].Response = true, nil, nil
 		}, ""},
-		{"an unknown send did not take effect", func(h *model.History) {
+		{"unknown send did not take effect", func(h *model.History) {
 			h.Operations = append(h.Operations, model.Operation{ID: 9, Call: 1, Return: model.Never, Request: Send("q", "b").Req, Unknown: true})
 		}, ""},
-		{"an answer without a position", func(h *model.History) { h.Operations[sending].At = nil }, ""},
-		{"a command that was refused as unavailable", func(h *model.History) {
+		{"response without a position", func(h *model.History) { h.Operations[sending].At = nil }, ""},
+		{"command that was rejected as unavailable", func(h *model.History) {
 			c := h.Commits[sending]
 			c.Request, c.Response, c.Err, c.At.Index, c.At.Seq = Send("q", "b").Req, nil, wire.Errorf(wire.ServiceUnavailable,
 				""), 99, 99
 			c.At.Time = h.Commits[len(h.Commits)-1].At.Time
 			h.Commits = append(h.Commits, c)
 		}, model.Live},
-		{"a read that was concurrent with a command is before it", func(h *model.History) {
+		{"read precedes a concurrent command", func(h *model.History) {
 			o := &h.Operations[reading]
 			o.Call, o.Return = h.Operations[purging].Call, h.Operations[purging].Return
 		}, ""},
-		{"an empty receive that a long poll tried and went on waiting", func(h *model.History) {
+		{"long poll logs an empty receive and keeps waiting", func(h *model.History) {
 			c := h.Commits[purged]
 			c.Request, c.Response = Poll("q", 9).Req, &wire.ReceiveMessageResponse{}
 			c.At.Index, c.At.Seq = 99, 99
@@ -120,7 +120,7 @@ func TestReplayFindsTampering(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			h := sent()
 			tc.change(h)
-			WantViolation(t, Replay(h), tc.promise)
+			WantViolation(t, Replay(h), tc.guarantee)
 		})
 	}
 }

@@ -11,12 +11,12 @@ func (s *Spec) entryShard(queue string) uint32 {
 	return s.config.Sharding.Owner(queue, max(int(s.split.settled), s.config.Sharding.Initial, 1))
 }
 
-// mayVisit reports whether a new transfer to a queue may pass a shard.
+// mayVisit reports whether a new transfer to a queue may pass through a shard.
 func (s *Spec) mayVisit(shard uint32, queue string) bool {
 	return s.mayHold(shard, queue) && shard >= s.entryShard(queue)
 }
 
-// awaitsForwarded reports whether a transfer that is on its way to an earlier shard may be forwarded to a route.
+// awaitsForwarded reports whether an unsettled transfer to an earlier shard may be forwarded to a route.
 func (s *Spec) awaitsForwarded(r route) bool {
 	return slices.ContainsFunc(s.handovers(), func(h *handover) bool {
 		follows := func(queue string) bool { return h.to < s.entryShard(queue) && s.mayHold(r.to, queue) }
@@ -32,14 +32,14 @@ func (s *Spec) awaitsForwarded(r route) bool {
 	})
 }
 
-// holdIfBehind follows the addition of a new transfer to a route.
+// holdIfBehind must be called after a new transfer is added to a route.
 func (s *Spec) holdIfBehind(h *handover) {
 	if h.held > 0 || s.split.settled > 0 && s.awaitsForwarded(h.route) {
 		h.held++
 	}
 }
 
-// releaseHeld follows a settlement.
+// releaseHeld must be called after transfers are settled.
 func (s *Spec) releaseHeld() {
 	for _, h := range s.handovers() {
 		if h.held > 0 && !s.awaitsForwarded(h.route) {

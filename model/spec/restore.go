@@ -39,7 +39,7 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 	}
 	switch {
 	case s.isRedirected(b.Queue):
-		m.queue = &queueState{} // it comes from no queue, and cannot return to one
+		m.queue = &queueState{} // the message has no source queue to return to
 		h := s.outbox(s.config.Sharding.Next(b.Queue, s.shard))
 		h.entries = append(h.entries, &outboxEntry{message: m, target: b.Queue, restored: b})
 		if h.held > 0 {

@@ -10,8 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// scenario is a story told to the specification: every step but the last must be right, the last one breaks a promise,
-// or none.
+// scenario is a sequence of steps for the specification. All but the last must be valid. The last violates the guarantee broken, if set.
 type scenario struct {
 	name   string
 	steps  []Exchange
@@ -26,7 +25,7 @@ func at(t wire.Time, steps ...Exchange) []Exchange {
 	return steps
 }
 
-// since makes steps entries of a format.
+// since sets the data format of steps.
 func since(format byte, steps ...Exchange) []Exchange {
 	for i := range steps {
 		steps[i].Format = format

@@ -19,8 +19,8 @@ func (s *Spec) sendMessage(q *queueState, req *wire.SendMessageRequest, a reply)
 	return s.sendAs(q, &req.NewMessage, result)
 }
 
-// sendBatch sends the entries in order. Each may fail alone, but a FIFO queue takes all or none. In entries of the first format it
-// rejected a whole batch only if one had no deduplication id.
+// sendBatch sends the entries in order. Entries fail individually, except that a FIFO queue accepts all or none. In format 1, a FIFO queue
+// rejects the whole batch only if an entry has no deduplication ID.
 func (s *Spec) sendBatch(q *queueState, req *wire.SendMessageBatchRequest, a reply) *model.Violation {
 	for i := range req.Entries {
 		e := &req.Entries[i]
@@ -49,7 +49,7 @@ func (s *Spec) sendBatch(q *queueState, req *wire.SendMessageBatchRequest, a rep
 	return b.close()
 }
 
-// rejects says why a queue does not take a message; 0 is no reason.
+// rejects returns the error code with which the queue rejects a message, or 0 if it accepts it.
 func (q *queueState) rejects(o *wire.NewMessage) wire.Code {
 	if err := wire.CheckMessageSize(o, q.number(wire.AttrMaximumMessageSize)); err != nil {
 		return err.Code
@@ -60,7 +60,7 @@ func (q *queueState) rejects(o *wire.NewMessage) wire.Code {
 	return 0
 }
 
-// rejectsEntry is rejects for an entry of a batch, which validation may have rejected already.
+// rejectsEntry is like rejects for a batch entry, which may already have failed validation.
 func (q *queueState) rejectsEntry(e *wire.SendMessageBatchEntry) wire.Code {
 	if e.Err != nil {
 		return e.Err.Code
@@ -71,7 +71,7 @@ func (q *queueState) rejectsEntry(e *wire.SendMessageBatchEntry) wire.Code {
 // sendAs stores a message, unless it is a duplicate, and checks the response.
 func (s *Spec) sendAs(q *queueState, o *wire.NewMessage, result *wire.SendMessageResponse) *model.Violation {
 	q.countSend(o)
-	q.largest = max(q.largest, uint64(wire.MessageSize(o))) // also of a duplicate
+	q.largest = max(q.largest, uint64(wire.MessageSize(o))) // duplicates count too
 	if originals := q.sentBefore(o, s.now); len(originals) > 0 {
 		q.happened.Duplicates++
 		return s.checkDuplicate(q, originals, result)
@@ -84,7 +84,7 @@ func (s *Spec) sendAs(q *queueState, o *wire.NewMessage, result *wire.SendMessag
 	return s.learnSequence(m, result.SequenceNumber)
 }
 
-// store puts a message at the end of the queue; it is hidden until its delay is over.
+// store appends a message to the queue. The message is invisible until its delay ends.
 func (s *Spec) store(q *queueState, o *wire.NewMessage, id string) *message {
 	m := &message{queue: q, id: id, content: o, sender: cmp.Or(s.caller, s.config.Account), sentAt: s.now, fate: stored}
 	if q.fifo == nil {
@@ -97,7 +97,7 @@ func (s *Spec) store(q *queueState, o *wire.NewMessage, id string) *message {
 	return m
 }
 
-// unseenPrefix starts the ids of messages whose id was never observed.
+// unseenPrefix starts the placeholder IDs of messages whose real ID has not been observed.
 const unseenPrefix = "unseen-"
 
 func (s *Spec) unseenID() string {

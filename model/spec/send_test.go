@@ -19,24 +19,24 @@ func TestSend(t *testing.T) {
 		MessageGroupID:          "tenant",
 	}}}
 	runScenarios(t, []scenario{
-		{"a message larger than the queue allows is taken", at(0, Created("q", "MaximumMessageSize", "1024"),
+		{"oversized message is accepted", at(0, Created("q", "MaximumMessageSize", "1024"),
 			Send("q", long+"y").Sent("m1")), model.Linearizable},
-		{"a standard queue numbers messages", at(0, Created("q"), Send("q", "a").Result(&wire.SendMessageResponse{MessageID: "m1",
-			SequenceNumber: "1"})), model.Linearizable},
-		{"an attribute is lost", at(0, Created("q"), rich.Sent("m1"), Receive("q").GotWith("m1#1", func(m *wire.Message) {
+		{"standard queue returns a sequence number",
+			at(0, Created("q"), Send("q", "a").Result(&wire.SendMessageResponse{MessageID: "m1", SequenceNumber: "1"})), model.Linearizable},
+		{"attribute is lost", at(0, Created("q"), rich.Sent("m1"), Receive("q").GotWith("m1#1", func(m *wire.Message) {
 			m.MessageAttributes = nil
 		})), model.NoSilentCorruption},
-		{"a system attribute is lost", at(0, Created("q"), rich.Sent("m1"), Receive("q").GotWith("m1#1", func(m *wire.Message) {
+		{"system attribute is lost", at(0, Created("q"), rich.Sent("m1"), Receive("q").GotWith("m1#1", func(m *wire.Message) {
 			m.Attributes = m.Attributes.Without("AWSTraceHeader")
 		})), model.Linearizable},
-		{"an attribute is made up", at(0, Created("q"), Send("q", "a").Sent("m1"),
+		{"unexpected attribute is returned", at(0, Created("q"), Send("q", "a").Sent("m1"),
 			Receive("q").GotWith("m1#1", func(m *wire.Message) {
 				m.Attributes = m.Attributes.With("SequenceNumber", "1")
 			})), model.Linearizable},
 
-		{"the size limit includes its value", at(0, Created("q", "MaximumMessageSize", "1024"), Send("q", long).Sent("m1"),
+		{"size limit is inclusive", at(0, Created("q", "MaximumMessageSize", "1024"), Send("q", long).Sent("m1"),
 			Send("q", long+"y").Rejected(wire.InvalidParameterValue)), ""},
-		{"attributes come back", at(0, Created("q"), rich.Sent("m1"), Receive("q").Got("m1#1")), ""},
+		{"attributes round-trip", at(0, Created("q"), rich.Sent("m1"), Receive("q").Got("m1#1")), ""},
 	})
 }
 
@@ -59,7 +59,7 @@ func TestBatches(t *testing.T) {
 		}
 		return Exchange{Req: req}
 	}
-	answer := func(failed []wire.BatchResultError, ids ...string) *wire.BatchResponse {
+	response := func(failed []wire.BatchResultError, ids ...string) *wire.BatchResponse {
 		resp := &wire.BatchResponse{Failed: failed}
 		for _, id := range ids {
 			resp.Successful = append(resp.Successful, wire.BatchResultEntry{ID: id})
@@ -68,27 +68,26 @@ func TestBatches(t *testing.T) {
 	}
 	invalid := []wire.BatchResultError{Failure("id-nonsense", wire.ReceiptHandleIsInvalid)}
 	runScenarios(t, []scenario{
-		{"an entry is missing in the answer", at(0, Created("q"), BatchSend("q", "a", "b").Results("a=m1")), model.Linearizable},
-		{"a refused entry is taken", at(0, Created("q"), BatchSend("q", "a", "!b").Results("a=m1", "b=m2")), model.Linearizable},
-		{"an entry is answered twice", at(0, Created("q"), BatchSend("q", "a").Results("a=m1", "a=m2")), model.Linearizable},
+		{"entry is missing from the response", at(0, Created("q"), BatchSend("q", "a", "b").Results("a=m1")), model.Linearizable},
+		{"invalid entry is accepted", at(0, Created("q"), BatchSend("q", "a", "!b").Results("a=m1", "b=m2")), model.Linearizable},
+		{"entry has two results", at(0, Created("q"), BatchSend("q", "a").Results("a=m1", "a=m2")), model.Linearizable},
 		{"results are out of order", at(0, Created("q"), BatchSend("q", "a", "b").Results("b=m2", "a=m1")), model.Linearizable},
-		{"the order of a batch is lost", story(at(0, Created("q"), BatchSend("q", "a", "b").Results("a=m1", "b=m2"),
+		{"order of a batch is lost", story(at(0, Created("q"), BatchSend("q", "a", "b").Results("a=m1", "b=m2"),
 			ReceiveMax("q", 1).Got("m2#1"))), model.Linearizable},
-		{"a bad handle is accepted in a batch", story(five, at(1, deletes("nonsense").Result(answer(nil,
-			"id-nonsense")))), model.Linearizable},
+		{"bad handle is accepted in a batch", story(five, at(1, deletes("nonsense").Result(response(nil, "id-nonsense")))), model.Linearizable},
 
-		{"a batch with a message twice leaves the first change", story(five, at(1, Changes("m1#1", 0, 5), Receive("q").Got("m1#2",
-			"m2#1"))), model.ExclusiveDelivery},
+		{"first of two changes to one message wins", story(five, at(1, Changes("m1#1", 0, 5), Receive("q").Got("m1#2", "m2#1"))),
+			model.ExclusiveDelivery},
 
-		{"a batch has its effects in order", story(five, at(1, Changes("m1#1", 5, 0), Receive("q").Got("m1#2", "m2#1"),
-			deletes("m1#1", "m1#2", "m1#1").Result(answer(nil, "id-m1#1", "id-m1#2", "id-m1#1")),
-			changeAll(0, "m1#2").Result(answer([]wire.BatchResultError{Failure("id-m1#2", wire.ReceiptHandleIsInvalid)})))), ""},
-		{"entries succeed and fail one by one", story(five, at(1, deletes("m1#1", "nonsense").Result(answer(invalid, "id-m1#1")),
-			Receive("q").Got("m2#1"), changeAll(0, "nonsense", "m2#1").Result(answer(invalid, "id-m2#1")),
+		{"entries apply in order", story(five, at(1, Changes("m1#1", 5, 0), Receive("q").Got("m1#2", "m2#1"),
+			deletes("m1#1", "m1#2", "m1#1").Result(response(nil, "id-m1#1", "id-m1#2", "id-m1#1")),
+			changeAll(0, "m1#2").Result(response([]wire.BatchResultError{Failure("id-m1#2", wire.ReceiptHandleIsInvalid)})))), ""},
+		{"entries succeed and fail independently", story(five, at(1, deletes("m1#1", "nonsense").Result(response(invalid, "id-m1#1")),
+			Receive("q").Got("m2#1"), changeAll(0, "nonsense", "m2#1").Result(response(invalid, "id-m2#1")),
 			Receive("q").Got("m2#2"))), ""},
-		{"a change of a deleted message is ReceiptHandleIsInvalid in a batch", story(five, at(1, DeleteMessage("q", "m1#1").OK(),
-			changeAll(1, "m1#1").Result(answer([]wire.BatchResultError{Failure("id-m1#1", wire.ReceiptHandleIsInvalid)})))), ""},
-		{"the twelve hours hold in a batch", story(five, at(1, changeAll(43_200, "m1#1").
-			Result(answer([]wire.BatchResultError{Failure("id-m1#1", wire.InvalidParameterValue)})))), ""},
+		{"change of a deleted message is ReceiptHandleIsInvalid in a batch", story(five, at(1, DeleteMessage("q", "m1#1").OK(),
+			changeAll(1, "m1#1").Result(response([]wire.BatchResultError{Failure("id-m1#1", wire.ReceiptHandleIsInvalid)})))), ""},
+		{"twelve-hour limit applies in a batch", story(five, at(1, changeAll(43_200, "m1#1").
+			Result(response([]wire.BatchResultError{Failure("id-m1#1", wire.InvalidParameterValue)})))), ""},
 	})
 }

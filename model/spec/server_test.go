@@ -12,32 +12,32 @@ import (
 	"sqsd/wire"
 )
 
-// server answers requests from the state of a Spec, and moves the Spec along with them: a correct server by
-// construction, until a test damages its state.
+// server responds to requests from the state of a Spec, and applies them to it.
+// It is correct by construction until a test corrupts its state.
 type server struct {
 	spec  *Spec
-	drawn int // ids and handles so far
-	// first is delivered by the next receive of its queue wherever it stands, if it is visible.
+	drawn int // number of IDs, handles and sequence numbers issued
+	// first, if visible, is delivered by the next receive from its queue, regardless of its position.
 	first *message
-	// locked is a group from which nothing is delivered.
+	// locked is a group whose messages are never delivered.
 	locked string
-	// forgetful is a server that does not look for duplicates in batches.
-	forgetful bool
+	// skipsBatchDedup disables deduplication in batches.
+	skipsBatchDedup bool
 }
 
 func newServer(config model.Config) *server { return &server{spec: New(config)} }
 
-// do carries out a request at a time.
+// do executes a request at the given time.
 func (s *server) do(at wire.Time, req wire.Request) (wire.Response, *wire.Error) {
 	if s.spec.step(at, &model.Tick{}, reply{}) != nil {
 		panic("time went back")
 	}
 	s.number()
-	resp, err := s.answer(req)
+	resp, err := s.respond(req)
 	if receive, ok := req.(*wire.ReceiveMessageRequest); ok && (s.first != nil || s.locked != "") {
-		s.deliver(receive, resp) // the specification would not
+		s.deliver(receive, resp) // the specification would reject this delivery
 	} else {
-		s.spec.step(at, req, reply{response: resp, err: err}) // a damaged server does not agree with itself
+		s.spec.step(at, req, reply{response: resp, err: err}) // ignore violations, which a corrupt server causes
 	}
 	s.number()
 	return resp, err
@@ -59,7 +59,7 @@ func (s *server) deliver(req *wire.ReceiveMessageRequest, resp wire.Response) {
 	}
 }
 
-// number gives sequence numbers and ids to messages that came from other queues.
+// number assigns sequence numbers and IDs to messages that moved in from other queues.
 func (s *server) number() {
 	for _, q := range s.spec.queues {
 		for _, m := range q.messages {
@@ -78,7 +78,7 @@ func (s *server) number() {
 	}
 }
 
-func (s *server) answer(req wire.Request) (wire.Response, *wire.Error) {
+func (s *server) respond(req wire.Request) (wire.Response, *wire.Error) {
 	switch r := req.(type) {
 	case *wire.CreateQueueRequest:
 		return s.create(r)
@@ -121,7 +121,7 @@ func (s *server) answer(req wire.Request) (wire.Response, *wire.Error) {
 	return wire.Empty{}, nil
 }
 
-// tasks answers requests about tasks.
+// tasks responds to move task requests.
 func (s *server) tasks(req wire.Request) (wire.Response, *wire.Error) {
 	q := s.spec.queue(req.Resource().Name)
 	if q == nil {
@@ -182,11 +182,11 @@ func (s *server) send(q *queueState, o *wire.NewMessage, lookForDuplicates bool)
 
 func (s *server) sendBatch(q *queueState, r *wire.SendMessageBatchRequest) wire.Response {
 	resp := &wire.SendMessageBatchResponse{}
-	earlier := map[string]*wire.SendMessageResponse{} // in the batch, by deduplication id
+	earlier := map[string]*wire.SendMessageResponse{} // earlier entries of the batch, by deduplication ID
 	for i := range r.Entries {
 		o := &r.Entries[i].NewMessage
-		sent := s.send(q, o, !s.forgetful)
-		if first := earlier[o.MessageDeduplicationID]; first != nil && o.MessageDeduplicationID != "" && !s.forgetful {
+		sent := s.send(q, o, !s.skipsBatchDedup)
+		if first := earlier[o.MessageDeduplicationID]; first != nil && o.MessageDeduplicationID != "" && !s.skipsBatchDedup {
 			sent.MessageID, sent.SequenceNumber = first.MessageID, first.SequenceNumber
 		}
 		earlier[o.MessageDeduplicationID] = sent
@@ -195,7 +195,7 @@ func (s *server) sendBatch(q *queueState, r *wire.SendMessageBatchRequest) wire.
 	return resp
 }
 
-// sequence is the next sequence number.
+// sequence returns the next sequence number.
 func (s *server) sequence() string {
 	s.drawn++
 	return strconv.FormatUint(1e19+uint64(s.drawn), 10)
@@ -217,7 +217,7 @@ func (s *server) receive(q *queueState, r *wire.ReceiveMessageRequest) (wire.Res
 	}
 	stamps, takings := maps.Clone(q.lastTurn), q.turns
 	want, _ := s.spec.choose(q, max(0, min(free, int(r.MaxNumberOfMessages.Or(1)))))
-	q.lastTurn, q.turns = stamps, takings // the specification chooses again
+	q.lastTurn, q.turns = stamps, takings // undo the turns, because the specification calls choose again
 	if f := s.first; f != nil && f.queue == q && f.fate == stored && f.hiddenUntil() <= s.spec.now {
 		want = []*message{f}
 	}
@@ -231,7 +231,7 @@ func (s *server) receive(q *queueState, r *wire.ReceiveMessageRequest) (wire.Res
 	return resp, nil
 }
 
-// delivered is a message as it is delivered for the given time.
+// delivered returns a message as it is delivered with the given receive count.
 func (s *server) delivered(m *message, handle string, receives int) wire.Message {
 	first := m.firstAt
 	if m.receives == 0 {
@@ -270,7 +270,7 @@ func (s *server) delete(q *queueState, r *wire.DeleteMessageRequest) (wire.Respo
 	return wire.Empty{}, nil
 }
 
-// isHeldBy says that a delivery hides its message.
+// isHeldBy reports whether a delivery still hides its message.
 func (s *server) isHeldBy(d *delivery) bool {
 	return d.message.current == d && s.spec.now < d.message.visibleAt
 }
@@ -286,7 +286,7 @@ func (s *server) change(q *queueState, r *wire.ChangeMessageVisibilityRequest) (
 	return wire.Empty{}, nil
 }
 
-// isRead says that a request with such an answer does not need the log.
+// isRead reports whether a request with the given response needs no log entry.
 func isRead(req wire.Request, resp wire.Response) bool {
 	switch r := resp.(type) {
 	case *wire.GetQueueAttributesResponse, *wire.GetQueueURLResponse, *wire.ListQueuesResponse, *wire.ListMessageMoveTasksResponse:

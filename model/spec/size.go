@@ -13,32 +13,32 @@ import (
 
 const (
 	lateAfter       = wire.Time(250) // the age at which a copy is overdue
-	entriesInFlight = 3              // at most, including the one that a leader proposes
+	entriesInFlight = 3              // upper bound, including the entry being proposed
 )
 
 // byteRange bounds an estimated size.
 type byteRange struct{ least, most uint64 }
 
-// backlog is the late copies of a queue.
+// backlog tracks the late copies in a queue.
 type backlog struct {
-	until wire.Time // when an overdue copy last arrived; those that were published by then have waited behind it
+	until wire.Time // when an overdue copy last arrived; copies published by then have waited behind it
 	bytes byteRange // deletes reduce the rest of the queue first
 }
 
-// sizeView is a queue between two log entries.
+// sizeView is a queue's size between two log entries.
 type sizeView struct {
 	bytes byteRange
 	late  backlog
 }
 
-// sizing is what decides whether a queue is at its size limit.
+// sizing is the state that determines whether a queue is at its size limit.
 type sizing struct {
-	smallest, largest uint64    // of the sizes that a message may count as
+	smallest, largest uint64    // bounds of the size that one message may count as
 	mayUndercount     bool      // an older format may have counted some messages as empty
 	grown             byteRange // the size after the latest addition
-	grownTo           uint64    // the number of messages then; 0 in an older format
+	grownTo           uint64    // the message count after that addition; 0 in an older format
 	late              backlog
-	views             []sizeView // before the latest entries; the leader saw one of them when it proposed the current entry
+	views             []sizeView // sizes before the latest entries; the leader saw one of them when it proposed the current entry
 }
 
 func (q *queueState) bytes() byteRange {
@@ -69,7 +69,7 @@ func (z *sizing) allowSize(size uint64) {
 	z.smallest, z.largest = min(cmp.Or(z.smallest, size), size), max(z.largest, size)
 }
 
-// grow precedes the addition of a message to its queue.
+// grow must be called before a message is added to its queue.
 func (s *Spec) grow(m *message) {
 	q, size := m.queue, uint64(wire.MessageSize(m.content))
 	now := q.bytes()
@@ -81,7 +81,7 @@ func (s *Spec) grow(m *message) {
 	}
 }
 
-// viewSizes precedes each log entry.
+// viewSizes must be called before each log entry.
 func (s *Spec) viewSizes() {
 	for _, q := range s.queues {
 		q.views = append(q.views[max(0, len(q.views)+1-entriesInFlight):], sizeView{q.bytes(), q.late})
@@ -103,7 +103,7 @@ func (s *Spec) sizeLimit(q *queueState) uint64 {
 	return limit
 }
 
-// isFullFor reports whether a queue's size limit may refuse a copy, and whether it must. ahead has the earlier copies of the same command.
+// isFullFor reports whether a queue may reject a copy for its size limit, and whether it must. ahead has the command's earlier copies.
 func (s *Spec) isFullFor(req *model.Accept, q *queueState, c *topicCopy, ahead []*topicCopy) (may, must bool) {
 	limit := s.sizeLimit(q)
 	if limit == 0 || s.age(req, c) >= lateAfter {
@@ -123,7 +123,7 @@ func (s *Spec) isFullFor(req *model.Accept, q *queueState, c *topicCopy, ahead [
 	return may, may && must
 }
 
-// countLate follows the addition of a copy to its queue.
+// countLate must be called after a copy is added to its queue.
 func (s *Spec) countLate(req *model.Accept, c *topicCopy) {
 	if s.format < formatCatchUp {
 		return

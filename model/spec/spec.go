@@ -27,22 +27,22 @@ type Spec struct {
 	inboxes     map[route]inbox
 	base        uint64 // the first transfer number of the epoch; 0 if the shard was never recovered
 	now         wire.Time
-	format      byte                 // of the latest log entry
-	caller      string               // of the current request
-	queues      []*queueState        // those that exist, by name
+	format      byte                 // format of the latest log entry
+	caller      string               // identity of the current request's caller
+	queues      []*queueState        // existing queues, sorted by name
 	deleted     map[string]wire.Time // when a queue of that name was last deleted
-	ids         map[string]*message  // every message ever, by id
-	unseen      int                  // messages so far without a known id
-	taskHandles map[string]bool      // all so far
-	numbered    int                  // queues so far
-	moves       int                  // messages so far that receives moved to other queues
-	past        model.Statistics     // in queues that were deleted
+	ids         map[string]*message  // all messages by ID, including removed ones
+	unseen      int                  // number of placeholder IDs issued
+	taskHandles map[string]bool      // all task handles issued
+	numbered    int                  // number of queues created or ingested
+	moves       int                  // number of messages that receives have dead-lettered
+	past        model.Statistics     // totals of deleted queues
 	split       splitState
 
 	topics       map[string]*topicState
 	deliveries   map[uint32]*deliveryOutbox // by target shard
 	publishedIDs map[string]bool
-	serials      int // the copies and transfers so far
+	serials      int // number of copies and transfers started
 	fanOutCounts model.FanOutCounts
 }
 
@@ -147,7 +147,7 @@ func (s *Spec) do(req wire.Request, a reply) *model.Violation {
 	return s.doQueue(q, r, a)
 }
 
-// queue is the queue of a name, nil if there is none.
+// queue returns the named queue, or nil.
 func (s *Spec) queue(name string) *queueState {
 	if i, ok := s.index(name); ok {
 		return s.queues[i]
@@ -155,7 +155,7 @@ func (s *Spec) queue(name string) *queueState {
 	return nil
 }
 
-// index is where the queue of a name is, or would be, in the list.
+// index returns the position of the named queue in s.queues, or its insertion point, and whether it exists.
 func (s *Spec) index(name string) (int, bool) {
 	return slices.BinarySearchFunc(s.queues, name, func(q *queueState, name string) int {
 		return strings.Compare(q.name, name)
@@ -204,7 +204,7 @@ func (s *Spec) doQueue(q *queueState, req wire.QueueRequest, a reply) *model.Vio
 	return violated(model.Linearizable, q.name, "", "the specification does not define the action %s", req.Action())
 }
 
-// remove takes a message out of its queue.
+// remove removes a message from its queue and records its fate.
 func (s *Spec) remove(m *message, f fate) {
 	i := slices.Index(m.queue.messages, m)
 	m.queue.messages = slices.Delete(m.queue.messages, i, i+1)
@@ -250,7 +250,7 @@ func (s *Spec) noQueue(req wire.QueueRequest, a reply) *model.Violation {
 	return a.wantError(wire.QueueDoesNotExist, model.Linearizable, name, req.Action(), "the queue was never created")
 }
 
-// wantError checks that a response is an error of a kind.
+// wantError checks that the reply is an error with the given code.
 func (a reply) wantError(code wire.Code, p model.Guarantee, queue, action, why string, values ...any) *model.Violation {
 	if a.err != nil && a.err.Code == code {
 		return nil

@@ -8,18 +8,18 @@ import (
 	"sqsd/wire"
 )
 
-// splitState is what a shard knows of splits.
+// splitState is a shard's view of splits.
 type splitState struct {
-	told    bool        // that the cluster has more shards than it began with
-	shards  uint32      // queues leave for those below this one
-	settled uint32      // the splits up to this shard count are complete
-	left    uint64      // number of the latest queue that has begun to leave
-	latest  string      // its name
-	copying bool        // it has not left yet
-	leaving *queueState // its state, while it is frozen
-	frozen  *queueState // a copy of that, for a migration that a rollback repeats
-	since   wire.Time
-	came    uint64
+	announced    bool        // a Split has announced that the cluster has grown
+	shards       uint32      // queues migrate to shards with numbers below this count
+	settled      uint32      // the splits up to this shard count are complete
+	left         uint64      // number of the latest migration started
+	latest       string      // name of that migration's queue
+	copying      bool        // the migration has not reached its cutover
+	leaving      *queueState // the queue's state while it is frozen
+	frozen       *queueState // a snapshot of leaving, in case a rollback repeats the migration
+	since        wire.Time
+	lastIngested uint64
 }
 
 // migration identifies a migration by its source shard.
@@ -32,7 +32,8 @@ func (s *Spec) isFrozen(name string) bool {
 	return s.split.leaving != nil && s.split.leaving.name == name
 }
 
-// isRedirected says whether the queue of a name is in a later shard or on its way there. A name that is rejected stays as long.
+// isRedirected reports whether the named queue is in a later shard or migrating there. A deleted name stays in this shard for as long as
+// recreating it is rejected.
 func (s *Spec) isRedirected(name string) bool {
 	if s.isFrozen(name) {
 		return true
@@ -42,7 +43,7 @@ func (s *Spec) isRedirected(name string) bool {
 	return s.split.shards > 0 && s.queue(name) == nil && !isRejected && s.config.Sharding.Next(name, s.shard) < s.split.shards
 }
 
-// shardFor is the shard that a message is sent to for a queue: this one if the queue is here, or nowhere.
+// shardFor returns the shard to which this shard sends messages for a queue. It may return this shard even if the queue does not exist.
 func (s *Spec) shardFor(name string) uint32 {
 	switch {
 	case s.queue(name) != nil:
@@ -60,7 +61,7 @@ func (s *Spec) mayHold(shard uint32, queue string) bool {
 
 func (s *Spec) isLocal(queue string) bool { return s.shardFor(queue) == s.shard }
 
-// checkRedirect checks whether a request must be made in another shard, and says whether it is.
+// checkRedirect reports whether the reply is a redirect, and checks that the request was redirected if and only if it had to be.
 func (s *Spec) checkRedirect(req wire.Request, a reply) (is bool, v *model.Violation) {
 	_, is = a.response.(*model.Redirect)
 	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Resource().Name == "" || listing ||
@@ -76,7 +77,7 @@ func (s *Spec) checkRedirect(req wire.Request, a reply) (is bool, v *model.Viola
 		model.Shard(s.shard), req.Action(), describeReply(a), model.Shard(s.config.Sharding.Next(req.Resource().Key(), s.shard)))
 }
 
-// doSplit carries out a command about splits, and says whether it is one.
+// doSplit applies a split or migration command, and reports whether req is one.
 func (s *Spec) doSplit(req wire.Request, a reply) (is bool, v *model.Violation) {
 	switch r := req.(type) {
 	case *model.Split:
@@ -84,7 +85,7 @@ func (s *Spec) doSplit(req wire.Request, a reply) (is bool, v *model.Violation) 
 			s.split.settled = max(s.split.settled, r.Shards)
 			break
 		}
-		s.split.told = true
+		s.split.announced = true
 		if r.Migrate {
 			s.split.shards = max(s.split.shards, r.Shards)
 		}
@@ -127,9 +128,9 @@ func (s *Spec) freeze(a reply) *model.Violation {
 	return nil
 }
 
-// hasTransfers says whether messages of a queue are in transfer.
+// hasTransfers reports whether any of a queue's messages are in transfer.
 func (s *Spec) hasTransfers(q *queueState) bool {
-	for _, h := range s.outboxes { // order: any one will do
+	for _, h := range s.outboxes { // order: any match gives the same result
 		if slices.ContainsFunc(h.entries[h.settled:], func(p *outboxEntry) bool { return p.message.queue == q }) {
 			return true
 		}
@@ -137,12 +138,12 @@ func (s *Spec) hasTransfers(q *queueState) bool {
 	return false
 }
 
-// parent is the shard that queues come from.
+// parent returns the shard from which queues migrate to this one.
 func (s *Spec) parent() *Spec { return s.shards.Spec(s.config.Sharding.Parent(s.shard)) }
 
 func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 	got, v := accepted[*model.Ingested](a, model.AtomicMoves, "", r.Action())
-	if v != nil || got.Number < r.Number || r.Number <= s.split.came {
+	if v != nil || got.Number < r.Number || r.Number <= s.split.lastIngested {
 		return v
 	}
 	from := s.shards.sender(s.parent().shard, r.Number)
@@ -164,7 +165,7 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 	if s.shards.ingested[id] {
 		q = clone(from.split.frozen)
 	}
-	s.split.came, s.shards.ingested[id] = r.Number, true
+	s.split.lastIngested, s.shards.ingested[id] = r.Number, true
 	if s.queue(q.name) != nil && from.base > 0 {
 		return nil // the queue continues here, and the recovered parent drops its old copy
 	} else if s.queue(q.name) != nil {
@@ -179,7 +180,7 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 	i, _ := s.index(q.name)
 	s.queues = slices.Insert(s.queues, i, q)
 	s.adopt(from, q)
-	s.advance(s.now) // what was due since
+	s.advance(s.now) // apply what became due while the queue was frozen
 	return nil
 }
 
@@ -231,9 +232,9 @@ func (s *Spec) migrates(req wire.Request) string {
 	return ""
 }
 
-// adopt takes over what another shard knows of the messages of a queue.
+// adopt copies a migrated queue's message IDs and task handles from its old shard.
 func (s *Spec) adopt(from *Spec, q *queueState) {
-	for id, m := range from.ids { // order: each by itself
+	for id, m := range from.ids { // order: entries are independent
 		if m.queue == q {
 			s.ids[id] = m
 		}
@@ -246,7 +247,8 @@ func (s *Spec) adopt(from *Spec, q *queueState) {
 	}
 }
 
-// forward follows the queue of a message to a later shard. If that is this one, the message may have arrived, and it says so.
+// forward redirects a transfer to the next shard of its target queue, and reports whether it did. If that is this shard, it delivers the
+// message locally and reports whether it was accepted.
 func (s *Spec) forward(p *outboxEntry, from uint32) (passed, arrived bool) {
 	to := s.config.Sharding.Next(p.target, from)
 	if to == s.shard {
@@ -262,7 +264,7 @@ func (s *Spec) forward(p *outboxEntry, from uint32) (passed, arrived bool) {
 	return true, false
 }
 
-// withLeaving are the queues that are here, also one that is leaving.
+// withLeaving returns the shard's queues, including one that is frozen for migration.
 func (s *Spec) withLeaving() []*queueState {
 	if s.split.leaving == nil {
 		return s.queues
@@ -271,12 +273,12 @@ func (s *Spec) withLeaving() []*queueState {
 	return slices.Insert(slices.Clone(s.queues), i, s.split.leaving)
 }
 
-// hasArrived says whether the queue that is leaving is complete in its new shard.
+// hasArrived reports whether the new shard has ingested the frozen queue.
 func (s *Spec) hasArrived() bool {
-	return s.shards.Spec(s.config.Sharding.Next(s.split.leaving.name, s.shard)).split.came >= s.split.left
+	return s.shards.Spec(s.config.Sharding.Next(s.split.leaving.name, s.shard)).split.lastIngested >= s.split.left
 }
 
-// queue returns the queue of a name in whichever shard has it, or nil.
+// queue returns the named queue from whichever shard has it, or nil.
 func (g *cluster) queue(name string) *queueState {
 	for _, s := range g.specs { // order: two shards that have it share its state
 		if s.isFrozen(name) {

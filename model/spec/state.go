@@ -9,30 +9,30 @@ import (
 type queueState struct {
 	name       string
 	origin     int        // identifies the incarnation in all shards, and in the copies that rollbacks make
-	serial     int        // in the order of creation
-	attributes wire.Pairs // those that can be set
+	serial     int        // in creation order
+	attributes wire.Pairs // settable attributes only
 	createdAt  wire.Time
 	modifiedAt wire.Time
 	purged     bool
 	purgedAt   wire.Time
 	tags       wire.Pairs
-	messages   []*message  // what is stored, in send order
-	positions  uint64      // how many were given to messages
+	messages   []*message  // stored messages, in send order
+	positions  uint64      // number of positions assigned
 	fifo       *fifoState  // nil for standard queues
-	tasks      []*moveTask // the last ones from this queue, the newest at the end
+	tasks      []*moveTask // the latest move tasks from this queue, oldest first
 	happened   model.Statistics
 	stepping
 	sizing
-	handlesName bool // its handles tell whose they are: it was created since the second format
+	handlesName bool // its receipt handles identify the queue name, because it was created in format 2 or later
 
-	// lastTurn says when each group was served last, by the number of the turn. Only groups with something to receive are in it,
-	// and only once there was more than one group.
+	// lastTurn maps each group to the turn in which it was last served. It has only groups with receivable messages, and is maintained only
+	// once takesTurns is set by the first message outside the default group.
 	takesTurns bool
 	lastTurn   map[turnGroup]int
 	turns      int
 }
 
-// fate is what became of a message.
+// fate records whether a message is stored, or how it was removed.
 type fate string
 
 const (
@@ -44,34 +44,34 @@ const (
 	redriven  fate = "in another queue"
 )
 
-// message is one message, stored or gone.
+// message is one message, stored or removed.
 type message struct {
 	queue     *queueState
-	position  uint64 // in the order in which messages came to the queue, from 1 on
-	id        string // starts with "unseen-" while it is not known
+	position  uint64 // in order of arrival in the queue, starting at 1
+	id        string // starts with unseenPrefix while the real ID is unknown
 	content   *wire.NewMessage
 	sender    string
-	sentAt    wire.Time // from which its retention counts
-	firstSent wire.Time // by a client, if that was before; only in a FIFO dead-letter queue
-	cameAt    wire.Time // into the queue
-	visibleAt wire.Time // hidden before
+	sentAt    wire.Time // start of the retention period
+	firstSent wire.Time // time of the original send, if earlier; FIFO dead-letter queues only
+	cameAt    wire.Time // time of arrival in this queue
+	visibleAt wire.Time
 	receives  int
-	firstAt   wire.Time // of the first delivery
-	current   *delivery // the last one
+	firstAt   wire.Time // time of the first delivery
+	current   *delivery // the latest delivery
 	fate      fate
 	fateAt    wire.Time
 	// dedupID and sequence are empty in standard queues, except after a redrive from a FIFO queue before formatCopyRedrive.
 	dedupID, sequence string
-	delayed           bool   // its delay in a FIFO queue is not over
+	delayed           bool   // its delay in a FIFO queue has not ended
 	moved             bool   // it came from another queue
 	returned          bool   // another shard rejected it, or a release undid its delivery
-	source            string // ARN of the queue whose dead letter it is
+	source            string // ARN of the source queue, if it is a dead letter
 	deliverFirst      bool   // its dead-letter queue rejected it, so it is delivered once more
 	sequenceFloor     string // the greatest sequence number when it was sent
-	// oldHandleUse is what was last tried with an old handle, to explain what is wrong afterwards.
+	// oldHandleUse is the latest operation attempted with a stale handle. It helps to explain a later violation.
 	oldHandleUse string
-	disputed     bool // somebody has tried to delete it by an old handle
-	moveDenied   bool // a move task lacked the permission to move it, and it has not been delivered since
+	disputed     bool // a client tried to delete it with a stale or expired handle
+	moveDenied   bool // a move task lacked permission to move it, and it has not been delivered since
 }
 
 // delivery is one receipt of a message.

@@ -9,23 +9,23 @@ import (
 	"sqsd/wire"
 )
 
-// A change of the retention period, or of the delay of a FIFO queue, can affect every message at once. From format 2 on, a queue handles at
-// most maxStep messages in one step. If any are left, the queue is behind and waits: whenever the time reaches a new multiple of
-// stepInterval, the queue that is furthest behind takes a step.
+// A change of the retention period, or of a FIFO queue's delay, can affect every message at once. From format 2 on, a queue processes at
+// most maxStep messages per step. If more are due, the queue is behind and waits: each time replicated time reaches a new multiple of
+// stepInterval, the queue that is furthest behind runs one step.
 const (
 	stepInterval wire.Time = 10
 	maxStep      int       = 256
 )
 
-// maxStepGrouped is how many of the messages that expire in one step may have a message group, from format 3 on.
+// maxStepGrouped limits the messages with a message group that expire in one step, from format 3 on.
 const maxStepGrouped = 96
 
-// stepping is how far a queue is with that.
+// stepping is a queue's progress through those steps.
 type stepping struct {
 	behind  bool
-	oldest  wire.Time // no message was sent before
-	delayed wire.Time // no message was sent before whose delay is not over
-	delayTo uint64    // a longer delay may hide messages again that have positions before it; 0 if there are none
+	oldest  wire.Time // lower bound on the send times of all messages
+	delayed wire.Time // lower bound on the arrival times of delayed messages
+	delayTo uint64    // a longer delay may still hide the messages before this position; 0 if there are none
 }
 
 func (s *Spec) stepSize() int {
@@ -35,7 +35,7 @@ func (s *Spec) stepSize() int {
 	return maxStepOf(&s.config)
 }
 
-// maxStepOf is how many messages a queue expires or delays in one step under the given configuration.
+// maxStepOf returns how many messages a queue expires or delays in one step under the given configuration.
 func maxStepOf(c *model.Config) int {
 	if c.DueBatch == 0 {
 		return maxStep
@@ -54,7 +54,7 @@ func CatchUpTime(c *model.Config, messages int, commit int64) int64 {
 	return int64(messages/min(maxStepOf(c), maxStepGrouped)+1) * (int64(stepInterval)*1e6 + commit)
 }
 
-// makeStep does what is due by now in a queue, the oldest first.
+// makeStep applies one step of a queue's due delays and expiries, oldest first.
 func (s *Spec) makeStep(q *queueState) {
 	if q.behind {
 		return
@@ -70,10 +70,10 @@ func (s *Spec) makeStep(q *queueState) {
 		}
 	}
 	q.behind = q.overdue() <= s.now
-	s.noteWaiting(q) // during the step, delays that it has left for the next one seemed to be over
+	s.noteWaiting(q) // during the step, delays deferred to the next step appeared to have ended
 }
 
-// stepBehind lets one queue go on that is behind.
+// stepBehind runs one step of the queue that is furthest behind, if time has reached a new multiple of stepInterval.
 func (s *Spec) stepBehind(before wire.Time) {
 	if s.now/stepInterval == before/stepInterval {
 		return
@@ -91,7 +91,7 @@ func (s *Spec) stepBehind(before wire.Time) {
 	}
 }
 
-// overdue is when the first thing was due that is still to be done.
+// overdue returns the due time of the queue's earliest pending work.
 func (q *queueState) overdue() wire.Time {
 	if q.delayTo != 0 {
 		return 0
@@ -106,10 +106,10 @@ func (q *queueState) overdue() wire.Time {
 	return since
 }
 
-// catchUp ends a queue's being behind if clients or a move task have taken what was left.
+// catchUp clears q.behind if clients or a move task have removed the overdue messages.
 func (q *queueState) catchUp(now wire.Time) { q.behind = q.behind && q.overdue() <= now }
 
-// delayEnds is the end of a message's delay in a FIFO queue. The delay of a restored message begins again.
+// delayEnds returns the end of a message's delay in a FIFO queue. The delay of a restored message restarts.
 func (m *message) delayEnds() wire.Time { return m.cameAt + m.queue.seconds(wire.AttrDelaySeconds) }
 
 func (s *Spec) endDelays(q *queueState) {
@@ -123,7 +123,7 @@ func (s *Spec) endDelays(q *queueState) {
 	s.noteWaiting(q)
 }
 
-// delayAgain hides messages of a FIFO queue that nobody has received there, if the delay is longer than it was. The latest ones go first.
+// delayAgain applies a longer delay to the messages of a FIFO queue that have not been received there, newest first.
 func (s *Spec) delayAgain(q *queueState) {
 	if q.delayTo == 0 {
 		return
@@ -145,8 +145,8 @@ func (s *Spec) delayAgain(q *queueState) {
 	s.noteWaiting(q)
 }
 
-// expire removes messages whose retention is over. In a standard queue those that came from other queues are first, by age. Those of a step
-// have maxStepBytes; the last one may go beyond.
+// expire removes messages whose retention period has ended. In a standard queue, messages moved from other queues expire first, oldest
+// first. A step removes up to maxStepBytes of bodies; its last message may exceed the limit.
 func (s *Spec) expire(q *queueState) {
 	var over []*message
 	for _, m := range q.messages {

@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// Tags and permissions. Package wire knows what a change means.
+// Package wire defines the effect of changes to tags and permissions.
 
 func (s *Spec) tagQueue(q *queueState, req *wire.TagQueueRequest, a reply) *model.Violation {
 	tags, err := wire.MergeTags(q.tags, req.Tags)

@@ -13,24 +13,24 @@ func TestTags(t *testing.T) {
 	base := at(0, Exchange{Req: &wire.CreateQueueRequest{QueueName: "q", Tags: Pairs("a", "1")}}.
 		Result(&wire.CreateQueueResponse{QueueURL: "q"}))
 	runScenarios(t, []scenario{
-		{"a tag is lost", story(base, at(1, Tagged("b", "2").OK(), Tags("b", "2"))), model.Linearizable},
-		{"a tag keeps its old value", story(base, at(1, Tagged("a", "2").OK(), Tags("a", "1"))), model.Linearizable},
-		{"a tag stays", story(base, at(1, untag.OK(), Tags("a", "1"))), model.Linearizable},
-		{"tags of a deleted queue are there again", story(base, at(1, DeleteQueue("q").OK()), at(60_001, Created("q"),
-			Tags("a", "1"))), model.Linearizable},
+		{"tag is lost", story(base, at(1, Tagged("b", "2").OK(), Tags("b", "2"))), model.Linearizable},
+		{"tag keeps its old value", story(base, at(1, Tagged("a", "2").OK(), Tags("a", "1"))), model.Linearizable},
+		{"removed tag remains", story(base, at(1, untag.OK(), Tags("a", "1"))), model.Linearizable},
+		{"tags survive queue deletion", story(base, at(1, DeleteQueue("q").OK()), at(60_001, Created("q"), Tags("a", "1"))), model.Linearizable},
 		{"tags are merged, overwritten and removed", story(base, at(1, Tagged("a", "2", "b", "").OK(), Tags("a", "2", "b", ""),
 			untag.OK(), Tags("b", ""))), ""},
-		{"tags of a second create do not count", story(base, at(1, Exchange{Req: &wire.CreateQueueRequest{QueueName: "q",
-			Tags: Pairs("z", "9")}}.Result(&wire.CreateQueueResponse{QueueURL: "q"}), Tags("a", "1"))), ""},
+		{"tags of a second create are ignored", story(base,
+			at(1, Exchange{Req: &wire.CreateQueueRequest{QueueName: "q", Tags: Pairs("z", "9")}}.Result(&wire.CreateQueueResponse{QueueURL: "q"}),
+				Tags("a", "1"))), ""},
 	})
 }
 
 func TestPermissions(t *testing.T) {
 	runScenarios(t, []scenario{
-		{"a label is used twice", at(0, Created("q"), Grant("x").OK(), Grant("x").OK()), model.Linearizable},
-		{"an unknown label is removed", at(0, Created("q"), Revoke("x").OK()), model.Linearizable},
-		{"a permission is lost", at(0, Created("q"), Grant("x").OK(), GetAttributes("q").All("q")), model.Linearizable},
-		{"permissions come and go", at(0, Created("q"), Grant("x").OK(), Grant("x").Rejected(wire.InvalidParameterValue),
+		{"label is used twice", at(0, Created("q"), Grant("x").OK(), Grant("x").OK()), model.Linearizable},
+		{"unknown label is removed", at(0, Created("q"), Revoke("x").OK()), model.Linearizable},
+		{"permission is lost", at(0, Created("q"), Grant("x").OK(), GetAttributes("q").All("q")), model.Linearizable},
+		{"permissions are added and removed", at(0, Created("q"), Grant("x").OK(), Grant("x").Rejected(wire.InvalidParameterValue),
 			GetAttributes("q").All("q", "Policy", PolicyOf("x")), Revoke("x").OK(), GetAttributes("q").All("q")), ""},
 	})
 }

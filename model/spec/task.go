@@ -8,37 +8,37 @@ import (
 )
 
 const (
-	// defaultRate is how many messages a task moves in a second at most if it was not given a rate.
+	// defaultRate is the maximum number of messages per second for a task without a requested rate.
 	defaultRate = wire.MaxMoveRate
-	// maxPending is how many messages may be on their way from a shard. It is less if a queue may have fewer in flight.
+	// maxPending limits the messages in transfer from a shard. A lower in-flight limit takes precedence.
 	maxPending = 1000
-	// maxStepBytes bounds the bodies that a task moves in a step, in bytes; the last one may go beyond.
+	// maxStepBytes limits the total body size that a task moves in one step. The last message may exceed it.
 	maxStepBytes = 4 << 20
 	// maxTasks is how many tasks a queue remembers.
 	maxTasks = wire.MaxMoveTaskResults
 )
 
-// Why tasks fail.
+// The failure reasons of move tasks.
 const (
 	noDestination = "AWS.SimpleQueueService.NonExistentQueue"
 	noSource      = "CouldNotDetermineMessageSource"
 	notPermitted  = "AccessDenied"
 )
 
-// moveTask moves messages out of a queue. They become new messages, whose ids are not known until they are received.
+// moveTask moves messages out of a queue. They become new messages, whose IDs are unknown until they are received.
 type moveTask struct {
 	request *wire.StartMessageMoveTaskRequest
-	handle  string // empty while it was never observed
+	handle  string // empty until observed
 	started wire.Time
-	last    uint64 // position of the last message that it may move
-	toMove  int    // messages that it is to move
+	last    uint64 // position of the last message that the task may move
+	toMove  int    // number of messages to move
 	status  string
-	failure string    // while it is active: why it fails when nothing of it is in transfer any more
-	step    wire.Time // when it goes on
-	waits   bool      // it waits until moves to other shards are settled
-	held    int       // in flight in its queue when only such messages were left; it goes on when their number changes
-	moved   int       // messages that have arrived
-	pending int       // messages in transfer to other shards
+	failure string    // failure reason; an active task fails once its transfers are settled
+	step    wire.Time // time of the next step
+	waits   bool      // the task is waiting for transfers to be settled
+	held    int       // in-flight count when only in-flight messages remained; the task resumes when the count changes
+	moved   int       // number of messages that have arrived
+	pending int       // number of messages in transfer to other shards
 }
 
 func (t *moveTask) isActive() bool {
@@ -57,7 +57,7 @@ func (t *moveTask) later(now wire.Time) {
 	t.waits, t.step = false, now+interval
 }
 
-// active is the running task of a queue; nil if there is none.
+// active returns the queue's running or cancelling task, or nil.
 func (q *queueState) active() *moveTask {
 	if n := len(q.tasks); n > 0 && q.tasks[n-1].isActive() {
 		return q.tasks[n-1]
@@ -76,8 +76,8 @@ func (t *moveTask) due() wire.Time {
 	return t.step
 }
 
-// stepTask moves the oldest messages, as many as the task moves in a step. A step that passes 2,000 others goes on in the next one, but
-// no queue of a simulated run has so many.
+// stepTask runs one step of a task, which moves the oldest messages up to the rate limit. The server also ends a step after skipping 2,000
+// messages, but no simulated queue is that long.
 func (s *Spec) stepTask(q *queueState, t *moveTask) {
 	count, _ := t.rateLimit()
 	t.later(s.now)
@@ -91,8 +91,8 @@ func (s *Spec) stepTask(q *queueState, t *moveTask) {
 	}
 }
 
-// taskNext is the message that the task moves next. If there is none left, the task waits for moves to other shards or for messages in
-// flight, or is complete. Entries of the first format left messages in flight where they were.
+// taskNext returns the next message to move. If there is none, it returns nil, and the task either completes or waits for transfers or
+// in-flight messages. In format 1, a task does not wait for in-flight messages.
 func (s *Spec) taskNext(q *queueState, t *moveTask) *message {
 	if !t.canStep() {
 		return nil
@@ -119,19 +119,19 @@ func (s *Spec) taskNext(q *queueState, t *moveTask) *message {
 
 func (m *message) isInFlight(now wire.Time) bool { return m.current != nil && now < m.hiddenUntil() }
 
-// resumeTask continues a task that waits for messages in flight, if there are more or fewer of them.
+// resumeTask resumes a task that waits for in-flight messages, if their number has changed.
 func (s *Spec) resumeTask(q *queueState) {
 	if t := q.active(); t != nil && t.held > 0 && t.held != s.count(q).InFlight {
 		t.held, t.step = 0, max(t.step, s.now+1)
 	}
 }
 
-// mayMove says whether a message is one of those that the task moves.
+// mayMove reports whether the task covers a message.
 func (t *moveTask) mayMove(m *message) bool {
 	return m.position <= t.last && (len(t.request.Positions) == 0 || slices.Contains(t.request.Positions, m.position))
 }
 
-// targetOf is the queue that a task moves a message to: its destination, or where the message came from.
+// targetOf returns the queue to which the task moves a message: the task's destination, or else the message's source queue.
 func (t *moveTask) targetOf(m *message) string {
 	arn := m.source
 	if t.request.DestinationARN != "" {
@@ -153,7 +153,7 @@ func (s *Spec) redrive(m *message, t *moveTask) {
 		s.failTask(t, notPermitted)
 	case local && s.queue(target) == nil:
 		s.failTask(t, noDestination)
-	case local && t.pending > 0 && s.split.told: // earlier ones may be on their way to this queue, by the shard that it has come from
+	case local && t.pending > 0 && s.split.announced: // earlier messages may still be in transfer to this queue through its previous shard
 		t.waits = true
 	case local:
 		waiting := m.queue.lastTurn
@@ -172,7 +172,7 @@ func (s *Spec) redrive(m *message, t *moveTask) {
 	}
 }
 
-// addRedriven adds a message to a queue as a new one. It is visible at once.
+// addRedriven adds a moved message to a queue as a new message, which is visible immediately.
 func (s *Spec) addRedriven(q *queueState, from *message) {
 	m := &message{queue: q, id: s.unseenID(), content: from.content, sender: from.sender, sentAt: s.now, visibleAt: s.now, fate: stored,
 		moved: true}
@@ -211,7 +211,7 @@ func (s *Spec) settleTask(p *outboxEntry, accepted bool) {
 	}
 }
 
-// failTask lets a task fail: at once in entries of the first format, and else when nothing of it is in transfer any more.
+// failTask fails a task once its transfers are settled, or immediately in format 1.
 func (s *Spec) failTask(t *moveTask, why string) {
 	t.failure = why
 	if t.status == wire.MoveTaskRunning && (t.pending == 0 || s.format < formatTaskGroupTransfers) {
@@ -219,7 +219,7 @@ func (s *Spec) failTask(t *moveTask, why string) {
 	}
 }
 
-// resumeTasks continues tasks that wait for moves, but not faster than their rate.
+// resumeTasks resumes the tasks that wait for transfers, subject to their rate limits.
 func (s *Spec) resumeTasks() {
 	for _, q := range s.queues {
 		if t := q.active(); t != nil && t.waits && t.status == wire.MoveTaskRunning {

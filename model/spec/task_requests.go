@@ -7,12 +7,12 @@ import (
 	"sqsd/wire"
 )
 
-// noTaskSource is the response to a request about the tasks of a queue that does not exist.
+// noTaskSource checks the response to a move task request whose source queue does not exist.
 func noTaskSource(a reply, queue, action string) *model.Violation {
 	return a.wantError(wire.ResourceNotFound, model.Linearizable, queue, action, "the source queue of the move task does not exist")
 }
 
-// startTask starts a task if none is running. The front has checked that the source is a dead-letter queue and that the
+// startTask starts a task unless one is active. The front end has already checked that the source is a dead-letter queue and that the
 // destination exists.
 func (s *Spec) startTask(req *wire.StartMessageMoveTaskRequest, a reply) *model.Violation {
 	q := s.queue(req.Source)
@@ -45,7 +45,7 @@ func (s *Spec) startTask(req *wire.StartMessageMoveTaskRequest, a reply) *model.
 	return nil
 }
 
-// cancelTask ends a running task as soon as none of its messages is on its way.
+// cancelTask cancels a running task. The cancellation completes once the task's transfers are settled.
 func (s *Spec) cancelTask(req *wire.CancelMessageMoveTaskRequest, a reply) *model.Violation {
 	q := s.queue(req.Source)
 	if q == nil {
@@ -95,7 +95,7 @@ func (s *Spec) listTasks(req *wire.ListMessageMoveTasksRequest, a reply) *model.
 	}
 	for i, got := range result.Results {
 		if want[i].Status == wire.MoveTaskRunning && want[i].TaskHandle == "" {
-			want[i].TaskHandle = got.TaskHandle // the response to its start was not observed
+			want[i].TaskHandle = got.TaskHandle // the start response was not observed
 		}
 		if got != want[i] {
 			return violated(model.AtomicMoves, q.name, "", "move task %d is %+v, want %+v", i, got, want[i])
@@ -104,7 +104,7 @@ func (s *Spec) listTasks(req *wire.ListMessageMoveTasksRequest, a reply) *model.
 	return nil
 }
 
-// result is what is told of a task.
+// result returns the task as ListMessageMoveTasks reports it.
 func (t *moveTask) result() wire.MoveTaskResult {
 	r := wire.MoveTaskResult{
 		Status: t.status, SourceARN: t.request.SourceARN, DestinationARN: t.request.DestinationARN,

@@ -8,10 +8,10 @@ import (
 	"sqsd/wire"
 )
 
-// never is after every time that comes.
+// never is later than any real time.
 const never wire.Time = math.MaxInt64 / 2
 
-// advance lets time pass. What is due happens in each queue at its own time.
+// advance moves the shard's time forward, and applies each queue's due work at its due time.
 func (s *Spec) advance(until wire.Time) {
 	defer s.stepBehind(s.now)
 	for {
@@ -33,7 +33,7 @@ func (s *Spec) advance(until wire.Time) {
 	s.now = until
 }
 
-// nextDue is the queue in which something happens next. Of several at one time it is the oldest queue.
+// nextDue returns the queue with the earliest work due by until, or nil. Ties go to the oldest queue.
 func (s *Spec) nextDue(until wire.Time) (next *queueState) {
 	for _, q := range s.queues {
 		if q.due(s.now) <= until && (next == nil || cmp.Or(cmp.Compare(q.due(s.now), next.due(s.now)), q.serial-next.serial) < 0) {
@@ -67,12 +67,12 @@ func (q *queueState) due(now wire.Time) wire.Time {
 	return min(due, t.due())
 }
 
-// explainLimit explains a receive that returned too little: expired messages may still count as in flight. It is nil if that is
-// not the reason.
+// explainLimit returns a violation if a receive returned too few messages because expired messages still counted as in flight,
+// and nil otherwise.
 func (s *Spec) explainLimit(q *queueState, got int) *model.Violation {
 	var first *message
 	gone := 0
-	for _, m := range s.ids { // order: the first one by place
+	for _, m := range s.ids { // order: selects the lowest position
 		if m.queue == q && m.fate == expired && m.current != nil && s.now < m.visibleAt {
 			gone++
 			if first == nil || m.position < first.position {

@@ -98,7 +98,7 @@ func (s *Spec) doExistingTopic(t *topicState, req wire.Request, a reply) *model.
 	return a.wantResult(req, err)
 }
 
-// wantResult checks that a request failed like err, or succeeded if that is nil.
+// wantResult checks that a request failed with the code of err, or succeeded if err is nil.
 func (a reply) wantResult(req wire.Request, err *wire.Error) *model.Violation {
 	if err != nil {
 		return a.wantError(err.Code, model.Linearizable, req.Resource().Key(), req.Action(), "%s", err.Text)

@@ -12,8 +12,8 @@ import (
 type cluster struct {
 	config  model.Config
 	specs   map[uint32]*Spec
-	handles map[string]*delivery // of all: a queue may change its shard
-	created int                  // queues so far
+	handles map[string]*delivery // shared by all shards, because queues migrate
+	created int                  // number of queues created
 	// discarded has the last state of each epoch that a rollback has ended, and ingested the migrations that their target has acknowledged.
 	discarded map[epochOf]*Spec
 	ingested  map[migration]bool
@@ -27,7 +27,7 @@ func newCluster(config model.Config) *cluster {
 	}
 }
 
-// Spec is the specification of one shard.
+// Spec returns the specification of a shard, creating it on first use.
 func (g *cluster) Spec(shard uint32) *Spec {
 	if g.specs[shard] == nil {
 		s := New(g.config)
@@ -37,22 +37,22 @@ func (g *cluster) Spec(shard uint32) *Spec {
 	return g.specs[shard]
 }
 
-// outbox is the moves from one shard to another.
+// outbox holds the transfers from one shard to another.
 type outbox struct {
 	entries []*outboxEntry // by number
 	handover
 }
 
-// outboxEntry is a move.
+// outboxEntry is one transfer.
 type outboxEntry struct {
 	message      *message
 	target       string
-	serial       int       // in the order in which they began
-	deliverFirst bool      // if the message comes back, it is delivered before it is moved again
+	serial       int       // in start order
+	deliverFirst bool      // if the message returns, it is delivered once before it moves again
 	task         *moveTask // nil if a redrive policy moves it
-	purged       bool      // its source was purged meanwhile
-	first        int       // of the accept that brought it: those before were settled when it was sent
-	withdrawn    bool      // it was sent to no queue
+	purged       bool      // the source queue was purged during the transfer
+	first        int       // first number of the Accept that carried it; earlier transfers were settled by then
+	withdrawn    bool      // it was sent without a target queue
 	// restored is set for a message of an import that follows its queue to a later shard.
 	restored *model.BackupMessage
 }
@@ -101,7 +101,7 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 				move.Source, number, model.Shard(req.From), len(h.entries))
 		}
 		if repeats && move.Redriven && s.format >= formatTaskGroupTransfers {
-			break // the sender did not know yet whether it has to withdraw this one
+			break // the sender did not yet know whether it must withdraw this transfer
 		}
 		p := h.entries[number]
 		from.learnID(p.message, move.MessageID)
@@ -109,16 +109,15 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 			Source: p.message.queue.name, Target: p.target, MessageID: p.message.id, Redriven: p.task != nil, Restored: p.restored,
 		}
 		p.first = inEpoch(req.First)
-		if p.withdrawn = move.Target == "" && p.task != nil && p.task.failure == noDestination; p.withdrawn { // its task may have ended since
+		if p.withdrawn = move.Target == "" && p.task != nil && p.task.failure == noDestination; p.withdrawn { // the task may have ended since
 			want.Target = ""
 		}
 		if *move != want {
 			return violated(model.AtomicMoves, move.Target, move.MessageID, "transfer %d of %v is %+v, want %+v", number, model.Shard(req.From),
-				*move,
-				want)
+				*move, want)
 		}
 		if s.isFrozen(want.Target) {
-			break // it waits for the cutover
+			break // the transfer waits for the cutover
 		}
 		if want.Target != "" && p.restored == nil && s.isRedirected(want.Target) {
 			s.decide(&h.handover, forwarded)
@@ -129,13 +128,13 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 	return s.checkOutcomes(&h.handover, req, a, model.AtomicMoves)
 }
 
-// acceptTransfer adds a message to its queue if that takes it.
+// acceptTransfer adds a transferred message to its target queue, and reports whether the queue accepted it.
 func (s *Spec) acceptTransfer(p *outboxEntry, target string) bool {
 	q := s.queue(target)
 	switch {
 	case p.restored != nil:
 		return s.restore(p.restored)
-	case q == nil || p.task == nil && !s.takesLetters(target, p.message.queue):
+	case q == nil || p.task == nil && !s.acceptsDeadLetters(target, p.message.queue):
 		return false
 	case p.task != nil:
 		s.addRedriven(q, p.message)
@@ -145,15 +144,15 @@ func (s *Spec) acceptTransfer(p *outboxEntry, target string) bool {
 	return true
 }
 
-// isToReturn says whether a message is to come back, because its task fails or would fail if it was not cancelled.
-func (p *outboxEntry) isToReturn() bool {
+// mustReturn reports whether a message must return to its source, because its task is failing or would fail had it not been cancelled.
+func (p *outboxEntry) mustReturn() bool {
 	return p.task != nil && p.task.isActive() && p.task.failure == noDestination
 }
 
-// rejectedBefore is a message of the same task that was known to be rejected when a message was sent; nil if there is none. Then that one
-// should have been withdrawn: its queue may exist by now, and would get the messages of a group in another order.
+// rejectedBefore returns a message of the same task that was known to be rejected when p was sent, or nil. In that case p should have been
+// withdrawn: the target queue may exist by now, and would get a group's messages out of order.
 func (h *outbox) rejectedBefore(p *outboxEntry) *message {
-	if p.withdrawn || !p.isToReturn() {
+	if p.withdrawn || !p.mustReturn() {
 		return nil
 	}
 	for i, before := range h.entries[:p.first] {
@@ -165,7 +164,7 @@ func (h *outbox) rejectedBefore(p *outboxEntry) *message {
 }
 
 func (s *Spec) settle(req *model.Settle) *model.Violation {
-	if req.First < s.base { // the shard sends the transfers of an earlier epoch again
+	if req.First < s.base { // the shard resends the transfers of an earlier epoch
 		return nil
 	}
 	defer s.releaseHeld()
@@ -212,14 +211,14 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 		s.noteWaiting(p.message.queue)
 		s.settleTask(p, accepted)
 	}
-	if len(req.Accepted) > 0 { // there are none while the first move waits for a queue that changes its shard
+	if len(req.Accepted) > 0 { // empty while the first transfer waits for a migrating queue
 		s.resumeTasks()
 	}
 	return nil
 }
 
-// returnMessage puts a message back to its position, unless the queue was purged or deleted meanwhile. It is visible at once, and
-// its old handles stay invalid.
+// returnMessage restores a message to its position, unless the queue has since been purged or deleted. The message is visible immediately,
+// and its old handles stay invalid.
 func (s *Spec) returnMessage(p *outboxEntry) {
 	m := p.message
 	switch {
@@ -245,16 +244,16 @@ func (s *Spec) returnMessage(p *outboxEntry) {
 
 // purgeOutboxes flags the messages of a queue that are in transfer.
 func (s *Spec) purgeOutboxes(q *queueState) {
-	for _, h := range s.outboxes { // order: each is flagged by itself
+	for _, h := range s.outboxes { // order: entries are flagged independently
 		for _, p := range h.entries[h.settled:] {
 			p.purged = p.purged || p.message.queue == q
 		}
 	}
 }
 
-// unsettled is a message that is still on its way, nil if there is none.
+// unsettled returns a message that is still in transfer, or nil.
 func (s *Spec) unsettled() *message {
-	for _, h := range s.outboxes { // order: any one will do
+	for _, h := range s.outboxes { // order: any unsettled message is a valid result
 		if h.settled < len(h.entries) {
 			return h.entries[h.settled].message
 		}
@@ -262,7 +261,8 @@ func (s *Spec) unsettled() *message {
 	return nil
 }
 
-// isReady says that other shards have done what a command depends on: the moves that it accepts, or the responses that it settles.
+// isReady reports whether other shards have reached the steps that a command depends on, such as the transfers that it accepts or the
+// outcomes that it settles.
 func (s *Spec) isReady(req wire.Request) bool {
 	switch r := req.(type) {
 	case *model.Accept:
@@ -276,14 +276,14 @@ func (s *Spec) isReady(req wire.Request) bool {
 		return r.First < s.base || inEpoch(r.First)+len(r.Accepted) <= len(s.handover(route{s.shard, r.To, r.Deliveries}).outcomes)
 	case *model.Ingest:
 		from := &s.shards.sender(s.parent().shard, r.Number).split
-		return r.Number < from.left || r.Number == from.left && (from.leaving != nil || r.Number <= s.split.came)
+		return r.Number < from.left || r.Number == from.left && (from.leaving != nil || r.Number <= s.split.lastIngested)
 	case *model.Cutover:
-		isStale := s.split.leaving == nil || r.Number < s.split.left // it has no effect
+		isStale := s.split.leaving == nil || r.Number < s.split.left // a stale cutover has no effect
 		return isStale || s.shards.ingested[migration{s.shard, r.Number}]
 	}
-	// What is asked of a name that is new here comes behind all that happened to it in the shards before.
+	// A request for a name that is new to this shard must follow all of that name's history in earlier shards.
 	name := req.Resource().Key()
 	isFirst := req.Resource().Name == "" || s.config.Sharding.First(name) == s.shard
 	return isFirst || s.queue(name) != nil || s.parent().isRedirected(name) ||
-		s.shards.discarded[epochOf{shard: s.parent().shard}] != nil // the parent may have forgotten that it gave the name up
+		s.shards.discarded[epochOf{shard: s.parent().shard}] != nil // a rollback may have undone the parent's redirect of the name
 }

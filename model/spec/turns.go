@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// Message groups take turns, and all messages without a group are one more group. The next turn belongs to the group that was
-// served longest ago. A group that becomes available goes behind those that are already waiting. In a standard queue a turn is
-// one message (fair queues), in a FIFO queue it is all that the group has.
+// Message groups are served round-robin, and all messages without a group form one more group. The least recently served group is next. A
+// group that becomes available queues behind those that are already waiting. A turn is one message in a standard queue (fair queues), and
+// all of the group's receivable messages in a FIFO queue.
 
-// turnGroup is the group with which a message takes turns. A message without a group that comes back takes turns by itself: one
-// that fails again and again does not keep the others waiting.
+// turnGroup returns the group in which a message is scheduled. A redelivered message without a group forms its own, so that a message that
+// fails repeatedly does not starve the others.
 func (m *message) turnGroup() turnGroup {
 	if m.content.MessageGroupID == "" && (m.current != nil || m.returned) {
 		return turnGroup{returned: true, position: m.position}
@@ -27,13 +27,13 @@ type turnGroup struct {
 
 func (m *message) hasTurnGroup() bool { return m.turnGroup() != turnGroup{} }
 
-// noteWaiting notes which groups have something to receive.
+// noteWaiting records which groups have receivable messages.
 func (q *queueState) noteWaiting(open []*message) {
 	waiting := make(map[turnGroup]int, len(q.lastTurn))
 	for i, m := range open {
 		group := m.turnGroup()
 		if i > 0 && group == open[i-1].turnGroup() {
-			continue // most are of one group
+			continue // fast path: most messages are in the same group
 		}
 		last, waited := q.lastTurn[group]
 		if !waited {
@@ -44,21 +44,20 @@ func (q *queueState) noteWaiting(open []*message) {
 	q.lastTurn = waiting
 }
 
-// takeTurn returns the index of the message that is received next: the first one of the group whose turn it is. The list is in
-// send order.
+// takeTurn returns the index of the next message to deliver: the first one of the group whose turn it is. open must be in send order.
 func (q *queueState) takeTurn(open []*message) int {
 	if q.takesTurns = q.takesTurns || slices.ContainsFunc(open, (*message).hasTurnGroup); !q.takesTurns {
 		return 0
 	}
 	q.noteWaiting(open)
-	longest := slices.Min(slices.Collect(maps.Values(q.lastTurn))) // order: the least is the same in any
+	longest := slices.Min(slices.Collect(maps.Values(q.lastTurn))) // order: a minimum
 	i := slices.IndexFunc(open, func(m *message) bool { return q.lastTurn[m.turnGroup()] == longest })
 	q.turns++
 	q.lastTurn[open[i].turnGroup()] = q.turns
 	return i
 }
 
-// noteWaiting is called when something can be received that could not before, or the other way round.
+// noteWaiting must be called whenever the set of receivable messages changes.
 func (s *Spec) noteWaiting(q *queueState) {
 	switch {
 	case !q.takesTurns:

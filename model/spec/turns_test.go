@@ -20,28 +20,28 @@ func TestFairTurns(t *testing.T) {
 	failed := at(0, Created("q"), Send("q", "a").Sent("bad"), Send("q", "b").Sent("good"), receiveFor("q", 0).Got("bad#1", "good#1"),
 		Send("q", "c").Sent("new"))
 	runScenarios(t, []scenario{
-		{"one that comes back keeps others waiting",
+		{"redelivered message starves the others",
 			story(failed, at(1, ReceiveMax("q", 1).Got("bad#2"), ChangeVisibility("q", "bad#2", 0).OK(), one("bad#3"))),
 			model.Linearizable},
-		{"each that comes back takes turns with the others",
+		{"redelivered messages take turns with the others",
 			story(failed, at(1, ReceiveMax("q", 1).Got("bad#2"), ChangeVisibility("q", "bad#2", 0).OK(),
 				one("good#2"), one("new#1"), one("bad#3"))), ""},
-		{"a tenant's backlog goes first", story(noisy, quiet, at(1, one("n1#1"), one("n2#1"))), model.Linearizable},
-		{"a backlog of what came back goes first", story(noisy, at(0, receiveFor("q", 0).Got("n1#1", "n2#1", "n3#1", "n4#1", "n5#1")),
+		{"tenant's backlog goes first", story(noisy, quiet, at(1, one("n1#1"), one("n2#1"))), model.Linearizable},
+		{"backlog of redeliveries goes first", story(noisy, at(0, receiveFor("q", 0).Got("n1#1", "n2#1", "n3#1", "n4#1", "n5#1")),
 			quiet, at(1, one("n1#2"), one("n2#2"))), model.Linearizable},
-		{"a tenant makes up for turns when it had nothing", story(noisy, at(0, one("n1#1"), one("n2#1"), one("n3#1")), quiet,
+		{"tenant gets extra turns after being idle", story(noisy, at(0, one("n1#1"), one("n2#1"), one("n3#1")), quiet,
 			at(1, one("n4#1"), one("q1#1"), one("q2#1"))), model.Linearizable},
-		{"messages without a group id are a tenant each", story(noisy, plain, at(1, one("n1#1"), one("p1#1"), one("p2#1"))),
+		{"each ungrouped message is treated as a tenant", story(noisy, plain, at(1, one("n1#1"), one("p1#1"), one("p2#1"))),
 			model.Linearizable},
-		{"a tenant's messages are not in send order", story(noisy, quiet, at(1, one("n2#1"))), model.Linearizable},
+		{"tenant's messages are not in send order", story(noisy, quiet, at(1, one("n2#1"))), model.Linearizable},
 
-		{"tenants take turns in one receive and from one to the next", story(noisy, quiet, plain,
+		{"tenants take turns within and across receives", story(noisy, quiet, plain,
 			at(1, ReceiveMax("q", 4).Got("n1#1", "q1#1", "p1#1", "n2#1"), Receive("q").Got("q2#1"))), ""},
-		{"one that begins is level with the one served last, and the older message decides", story(noisy, at(0, one("n1#1")), quiet,
+		{"new tenant ties with the last one served, and the older message wins", story(noisy, at(0, one("n1#1")), quiet,
 			at(1, one("n2#1"), one("q1#1"))), ""},
-		{"what came back waits for its tenant's turn", story(noisy, at(0, receiveFor("q", 1).Got("n1#1", "n2#1", "n3#1", "n4#1", "n5#1")),
+		{"redelivery waits for its tenant's turn", story(noisy, at(0, receiveFor("q", 1).Got("n1#1", "n2#1", "n3#1", "n4#1", "n5#1")),
 			quiet, at(1000, one("n1#2"), one("q1#1"), one("n2#2"), one("q2#1"), one("n3#2"))), ""},
-		{"one whose last message expires begins anew with the next", story(
+		{"tenant loses its position when its last message expires", story(
 			at(0, Created("q", "MessageRetentionPeriod", "60"), SendFor("A", "q", "a").Sent("a1")),
 			at(30_000, SendFor("B", "q", "b").Sent("b1"), SendFor("B", "q", "c").Sent("b2"), SendFor("C", "q", "d").Sent("c1"),
 				later, Exchange{Req: timeout0}.Got("a1#1"), one("b1#1"), one("c1#1")),
@@ -49,12 +49,12 @@ func TestFairTurns(t *testing.T) {
 	})
 }
 
-func TestAMoveWithinAQueueKeepsTheTurn(t *testing.T) {
+func TestMoveWithinQueueKeepsGroupTurn(t *testing.T) {
 	moved := at(0, Created("d"), SendFor("B", "d", "a").Sent("b1"), SendFor("A", "d", "b").Sent("a1"), SendFor("B", "d", "c").Sent("b2"),
 		ReceiveMax("d", 1).Got("b1#1"), StartTask("d", 1).Task("1"))
 	runScenarios(t, []scenario{
-		{"the group of the moved message is skipped", story(moved, at(1000, ReceiveMax("d", 1).Got("b2#1"))), model.Linearizable},
-		{"the group of the moved message is next", story(moved, at(1000, ReceiveMax("d", 1).GotWith("n1#1", func(m *wire.Message) {
+		{"group of the moved message is skipped", story(moved, at(1000, ReceiveMax("d", 1).Got("b2#1"))), model.Linearizable},
+		{"group of the moved message is next", story(moved, at(1000, ReceiveMax("d", 1).GotWith("n1#1", func(m *wire.Message) {
 			m.Body, m.MD5OfBody = "b", ""
 			m.Attributes = m.Attributes.With("MessageGroupId", "A").With("SentTimestamp", "1000")
 		}))), ""},

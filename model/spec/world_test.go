@@ -11,8 +11,8 @@ import (
 	"sqsd/wire"
 )
 
-// world generates histories: clients that call a server with random delays before and after each effect. Its clock is
-// true time in ms; the server's replicated time is up to skew ahead of it and changes its lead now and then.
+// world generates histories of clients that call a server, with random delays before and after each request takes effect. Its clock is true
+// time in ms. The server's replicated time is ahead of it by a varying offset of at most skew.
 type world struct {
 	random  *rand.Rand
 	server  *server
@@ -20,24 +20,24 @@ type world struct {
 	calls   int
 	faults  bool // some outcomes are unknown
 	kind    kind
-	// corrupt is tried before every effect in the last third of the calls, until it says that it has harmed a queue.
-	// Then nothing is purged any more, so that the harm can be seen.
+	// corrupt is called before each effect in the last third of the calls, until it returns the name of a corrupted queue. No queue is purged
+	// after that, so that the corruption stays observable.
 	corrupt   func(w *world) (queue string)
 	corrupted bool
 
-	now     int64 // ms
+	now     int64 // true time in ms
 	lead    int64
 	index   uint64
 	events  []event
 	bodies  int
-	handles []string // every handle that a client was given
+	handles []string // all receipt handles that clients have received
 	history model.History
 }
 
 // skew bounds how far replicated time is ahead of true time, in ms.
 const skew = 300
 
-// event is a moment in a client's call.
+// event is one stage of a client's call.
 type event struct {
 	at   int64
 	kind eventKind
@@ -52,15 +52,14 @@ const (
 	returned
 )
 
-// kind is what queues a world has, and whether messages of standard queues have message group ids.
+// kind selects a world's queue types and features. With tenants, messages in standard queues have message group IDs.
 type kind struct{ fifo, redrive, tasks, tenants bool }
 
 var kinds = []kind{{}, {fifo: true}, {redrive: true}, {fifo: true, redrive: true},
 	{redrive: true, tasks: true}, {fifo: true, redrive: true, tasks: true}, {tenants: true},
 	{redrive: true, tasks: true, tenants: true}}
 
-// queues are the world's queues. With redrive, messages of the first one go to the second one when they were received
-// twice.
+// queues returns the world's queue names. With redrive, the first dead-letters its messages to the second after two receives.
 func (k kind) queues() []string {
 	if k.fifo {
 		return []string{"figs.fifo", "kiwis.fifo"}
@@ -68,7 +67,7 @@ func (k kind) queues() []string {
 	return []string{"apples", "pears"}
 }
 
-// attributes are those that a queue is created with.
+// attributes returns the attributes with which a queue is created.
 func (k kind) attributes(queue string) wire.Pairs {
 	all := Pairs("VisibilityTimeout", "4")
 	if k.redrive && queue == k.queues()[0] {
@@ -77,18 +76,18 @@ func (k kind) attributes(queue string) wire.Pairs {
 	return all
 }
 
-// newWorld is a world of a seed, about to make a number of calls.
+// newWorld returns a seeded world that makes the given number of calls.
 func newWorld(seed uint64, calls int, faults bool) *world {
 	return newCorruptWorld(seed, calls, faults, kind{}, nil)
 }
 
-func newCorruptWorld(seed uint64, calls int, faults bool, k kind, damage func(*world) string) *world {
+func newCorruptWorld(seed uint64, calls int, faults bool, k kind, corrupt func(*world) string) *world {
 	config := DefaultConfig
 	config.DeletedQueueWindow, config.PurgeWindow = 500, 300
 	if seed%3 > 0 {
 		config.MaxInFlight = 1000
 	}
-	w := &world{random: rand.New(rand.NewPCG(seed, 1)), server: newServer(config), faults: faults, kind: k, corrupt: damage, now: 1000}
+	w := &world{random: rand.New(rand.NewPCG(seed, 1)), server: newServer(config), faults: faults, kind: k, corrupt: corrupt, now: 1000}
 	w.clients = 1 + w.random.IntN(8)
 	w.calls = calls
 	w.history = model.History{Config: config, Tolerance: (2*skew + 5) * 1e6, Operations: make([]model.Operation, 0, 2*calls+4000)}
@@ -145,7 +144,7 @@ func (w *world) harm(before event) {
 		switch e.op.Request.(type) {
 		case *wire.PurgeQueueRequest, *wire.DeleteQueueRequest:
 			if e.kind == effect {
-				return // it would cover the harm up
+				return // it would hide the corruption
 			}
 		}
 	}
@@ -167,7 +166,7 @@ func (w *world) schedule(e event) {
 	w.events = slices.Insert(w.events, i, e)
 }
 
-// call starts a call of a client.
+// call starts a client's next request.
 func (w *world) call(client int) {
 	o := w.add(client, w.request())
 	if w.faults && w.random.IntN(20) == 0 {
@@ -190,7 +189,7 @@ func (w *world) add(client int, req wire.Request) *model.Operation {
 	return &h.Operations[len(h.Operations)-1]
 }
 
-// take lets a call take effect and writes it down.
+// take applies an operation and records its response.
 func (w *world) take(o *model.Operation) {
 	resp, err := w.apply(o.Request, o)
 	if o.Unknown {
@@ -203,14 +202,14 @@ func (w *world) take(o *model.Operation) {
 	w.schedule(event{w.now + w.random.Int64N(30), returned, o})
 }
 
-// apply is one command or read of the server; o is nil for commands of the server itself.
+// apply executes one command or read on the server. o is nil for internal commands.
 func (w *world) apply(req wire.Request, o *model.Operation) (wire.Response, *wire.Error) {
 	if w.random.IntN(50) == 0 {
 		w.lead = w.random.Int64N(skew)
 	}
 	at := max(wire.Time(w.now+w.lead), w.server.spec.now)
 	if o != nil && isRead(req, nil) {
-		w.apply(&model.Tick{}, nil) // a read does not move time
+		w.apply(&model.Tick{}, nil) // a read does not advance time
 		at = w.server.spec.now
 	}
 	moves := w.server.spec.moves
@@ -238,7 +237,7 @@ func (w *world) finish(o *model.Operation) {
 	}
 }
 
-// run is a call with nothing beside it.
+// run executes a request with no concurrent operations.
 func (w *world) run(req wire.Request) wire.Response {
 	o := w.add(0, req)
 	w.now++
@@ -296,7 +295,7 @@ func (w *world) request() wire.Request {
 	return &wire.GetQueueAttributesRequest{QueueRef: queue}
 }
 
-// task draws a request about tasks that bring dead letters back.
+// task draws a move task request.
 func (w *world) task() wire.Request {
 	queues := w.kind.queues()
 	arn := w.server.spec.arn(queues[1])
@@ -324,7 +323,7 @@ func (w *world) outgoing() wire.NewMessage {
 	if w.kind.fifo {
 		n := w.bodies
 		if w.random.IntN(5) == 0 {
-			n = max(1, n-w.random.IntN(6)) // sent before, perhaps to the same queue
+			n = max(1, n-w.random.IntN(6)) // a duplicate, possibly for the same queue
 		}
 		return wire.NewMessage{MessageBody: fmt.Sprintf("body %d", n), MessageGroupID: fmt.Sprint("g", n%3),
 			MessageDeduplicationID: fmt.Sprint("d", n)}
@@ -343,7 +342,7 @@ func (w *world) handle() string {
 	return w.handles[len(w.handles)-1-w.random.IntN(min(len(w.handles), 6))]
 }
 
-// drain receives and deletes until a round in which everything must have been visible brings nothing.
+// drain receives and deletes messages until a round is empty although every remaining message must have been visible.
 func (w *world) drain() {
 	for empty := 0; empty < 2; {
 		empty++
