@@ -8,7 +8,7 @@ import (
 	"sqsd/model/linearize"
 )
 
-// runCases checks each case by the invariants and by search.
+// runCases checks each case with the invariants and the linearizability search.
 func runCases(t *testing.T, cases []Case) {
 	t.Helper()
 	for _, p := range cases {

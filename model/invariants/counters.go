@@ -8,18 +8,18 @@ import (
 	"sqsd/wire"
 )
 
-// counterBounds has sorted instants, so that the possible values of a counter at any time take two searches.
+// counterBounds holds sorted instants, so that two binary searches bound a counter at any time.
 type counterBounds struct {
-	sent, sentAcked             []int64 // calls of sends that may have taken effect; returns of those that did
-	removable, removed          []int64 // when messages may first have been removed (acked ones); when they certainly were
-	expired                     []int64 // the part of removed that was due then: a queue does that in steps, which wait for a leader
-	heldFrom, heldBefore        []int64 // ends of the periods in which a receipt certainly held its message
-	inFlightFrom, inFlightUntil []int64 // ends of the periods in which a message may have been held
-	delayedFrom, delayedUntil   []int64 // ends of the periods in which its delay may not have been over
+	sent, sentAcked             []int64 // call times of sends that may have taken effect; return times of acknowledged sends
+	removable, removed          []int64 // earliest removal times of acknowledged messages; latest removal times
+	expired                     []int64 // the expiries in removed; a queue applies them in steps, which need a leader
+	heldFrom, heldBefore        []int64 // bounds of the periods in which a message was certainly in flight
+	inFlightFrom, inFlightUntil []int64 // bounds of the periods in which a message may have been in flight
+	delayedFrom, delayedUntil   []int64 // bounds of the periods in which a message may have been delayed
 }
 
-// checkCounters checks that the counters of every read are possible. They need not be checked against each other: their
-// sum is what is stored.
+// checkCounters checks that the counters in every read are within their bounds.
+// Their sum is the number of stored messages, so they need no cross-check.
 func checkCounters(s *index) (vs []*model.Violation) {
 	counts := map[string]*counterBounds{}
 	for _, q := range s.queues {
@@ -68,7 +68,7 @@ func (c *counterBounds) add(s *index, m *seenMessage) {
 	}
 }
 
-// addUnseenCopies adds the copies of published messages that may have reached a queue, but no client.
+// addUnseenCopies adds the copies of published messages that may have reached a queue without any client receiving them.
 func (c *counterBounds) addUnseenCopies(s *index, q *queueIndex) {
 	for _, p := range s.publishes {
 		for range s.ways(p, q.name)*p.times() - len(p.copiesIn(q.name)) {
@@ -80,7 +80,7 @@ func (c *counterBounds) addUnseenCopies(s *index, q *queueIndex) {
 	}
 }
 
-// addPossible adds when a message may be counted as in flight or as delayed.
+// addPossible adds the periods in which a message may count as in flight or delayed.
 func (c *counterBounds) addPossible(s *index, m *seenMessage) {
 	from, until := int64(model.Never), int64(0)
 	for _, r := range m.receipts {
@@ -104,7 +104,7 @@ func (c *counterBounds) addPossible(s *index, m *seenMessage) {
 	}
 }
 
-// later is some time after another one, or never.
+// later returns at + by, saturating at Never.
 func later(at, by int64) int64 {
 	if at > model.Never-by {
 		return model.Never
@@ -112,7 +112,7 @@ func later(at, by int64) int64 {
 	return at + by
 }
 
-// heldAtLeast is a time until which a receipt certainly holds its message, unless that is removed.
+// heldAtLeast returns a time until which the receipt certainly keeps its message in flight, unless the message is removed.
 func (r *receipt) heldAtLeast() int64 {
 	until := r.op.Call + r.least
 	for _, u := range r.uses {
@@ -131,7 +131,7 @@ func (c *counterBounds) sort() {
 	}
 }
 
-// before counts the instants before a time.
+// before returns the number of instants earlier than at. The slice must be sorted.
 func before(all []int64, at int64) int {
 	n, _ := slices.BinarySearch(all, at)
 	return n

@@ -10,8 +10,8 @@ import (
 	"sqsd/wire"
 )
 
-// checkDedup checks that a deduplication id stores one message per window, and that a send which is answered with an earlier
-// message is a duplicate of it.
+// checkDedup checks that a queue stores one message per deduplication ID and window, and that only a duplicate send is acknowledged with
+// the ID of an earlier message.
 func checkDedup(s *index) (vs []*model.Violation) {
 	for _, q := range s.queues {
 		if !wire.IsFIFO(q.name) {
@@ -38,7 +38,7 @@ func checkDedup(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// stored bounds when a message was stored: after the first call that may have done it, and before anybody saw it.
+// stored bounds the time at which a message was stored: after the first call that may have stored it, and before any client saw it.
 func (m *seenMessage) stored() (from, by int64) {
 	by = m.send.End()
 	for _, r := range m.receipts {
@@ -47,8 +47,8 @@ func (m *seenMessage) stored() (from, by int64) {
 	return m.send.Call, by
 }
 
-// storedTwice reports two messages with one deduplication id that were certainly stored within one window, while nothing made the
-// queue forget the first.
+// storedTwice reports two messages with the same deduplication ID that were certainly stored within one window,
+// with no purge or queue deletion in between.
 func (s *index) storedTwice(q *queueIndex, a, b *seenMessage) *model.Violation {
 	if q.scopes.perGroup && (a.ambiguous || b.ambiguous || a.group() != b.group()) {
 		return nil
@@ -64,12 +64,12 @@ func (s *index) storedTwice(q *queueIndex, a, b *seenMessage) *model.Violation {
 		By(a.send.ID, b.send.ID)
 }
 
-// mayForget says that a purge or the end of the queue may have taken effect in a period.
+// mayForget reports whether a purge or a queue deletion may have taken effect in an interval.
 func (q *queueIndex) mayForget(from, to int64) bool {
 	return slices.ContainsFunc(q.clears, func(b *model.Operation) bool { return b.Call <= to && b.End() >= from })
 }
 
-// lateDuplicate reports a send that was taken for a duplicate although the window had certainly ended.
+// lateDuplicate reports a send that was deduplicated although the window had certainly ended.
 func (s *index) lateDuplicate(m *seenMessage) *model.Violation {
 	if !m.acked {
 		return nil
@@ -86,7 +86,7 @@ func (s *index) lateDuplicate(m *seenMessage) *model.Violation {
 	return nil
 }
 
-// checkAttempts checks that a repeated receive has the same response, as long as its messages are certainly hidden and unchanged.
+// checkAttempts checks that a retried receive returns the same response while its messages are certainly in flight and unchanged.
 func checkAttempts(s *index) (vs []*model.Violation) {
 	last := map[attemptName]*model.Operation{}
 	for i := range s.h.Operations {
@@ -118,7 +118,7 @@ func (s *index) retryDiffers(queue string, before, o *model.Operation) *model.Vi
 		handle := first.Messages[i].ReceiptHandle
 		r := s.receipts[handle]
 		if r == nil || r.op != before || len(r.uses) > 0 && !onlyBy(r.uses, o) {
-			return nil // repeated or changed before
+			return nil // the delivery was already retried or changed
 		}
 		if r.heldUntil(before) <= o.Return+s.h.Tolerance || s.removableFrom(r.of) <= o.Return {
 			return nil

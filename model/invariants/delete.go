@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-// checkDeletes checks that no message is received after it was deleted by its current handle.
+// checkDeletes checks that no message is received after a delete with its current receipt handle.
 func checkDeletes(s *index) (vs []*model.Violation) {
 	anomalies := map[string][]anomaly{} // by queue
 	for _, m := range s.messages {
@@ -47,7 +47,7 @@ func (s *index) deletedAndReceived(r *receipt, rest []*receipt) *model.Violation
 	return nil
 }
 
-// deleted is the first delete by this handle that succeeded; nil if there is none.
+// deleted returns the first successful delete with the receipt's handle, or nil.
 func (r *receipt) deleted() *handleUse {
 	for _, u := range r.uses {
 		if u.deleting && u.result == Succeeded {
@@ -57,11 +57,11 @@ func (r *receipt) deleted() *handleUse {
 	return nil
 }
 
-// wasCurrent says that a handle was certainly the current one when it was used. A later receipt shows that if its receive count
-// is the next one, unless a released receive came between. A caller that passes one must also check mayBeReplacedUnseen.
+// wasCurrent reports whether a handle was certainly current when it was used. A later receipt proves that if it has the next receive count,
+// unless a released receive came in between. A caller that passes a later receipt must also check mayBeReplacedUnseen.
 func (s *index) wasCurrent(r *receipt, u *handleUse, later *receipt) bool {
 	if r.heldUntil(u.op) <= u.op.Return+s.h.Tolerance && s.movableFrom(r.of) <= u.op.Return {
-		return false // it may have been moved away before
+		return false // the message may already have moved to another queue
 	}
 	if later != nil && r.count > 0 && later.count == r.count+1 && !r.mayBeReplacedByReleased(u) {
 		return true
@@ -69,7 +69,7 @@ func (s *index) wasCurrent(r *receipt, u *handleUse, later *receipt) bool {
 	return s.byQueue[r.of.queue].unknownReceivesBefore(u.op.Return) == 0 && !r.mayReplace(u.op.Return)
 }
 
-// checkStale checks the responses to handles that were certainly old.
+// checkStale checks the responses to requests whose receipt handle was certainly stale.
 func checkStale(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
 		for _, r := range m.receipts {
@@ -126,7 +126,7 @@ func (s *index) currentRejected(r *receipt, u *handleUse) *model.Violation {
 	if slices.ContainsFunc(s.byQueue[m.queue].removals, func(o *model.Operation) bool {
 		return o.Call < u.op.Return && o.End() > r.op.Call
 	}) {
-		return nil // the handle may have been one of an earlier queue by then
+		return nil // the queue may have been deleted and recreated by then
 	}
 	return violated(model.Linearizable, m.queue, m.id, "a delete with the current receipt handle was rejected")
 }

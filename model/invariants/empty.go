@@ -13,13 +13,13 @@ import (
 type visiblePeriod struct {
 	from, until int64
 	message     *seenMessage
-	next        *receipt // the receipt that ended it, if one did
-	first       bool     // nobody had received the message before
+	next        *receipt // the receipt that ended the period, if any
+	first       bool     // the message had never been received
 }
 
-// checkEmpty checks that no receive is empty while a message is certainly visible, and that long polls are answered soon after
-// one has come. While there are faults, a long poll may be empty at any time. Nothing is said where there may be too many
-// messages in flight, or where a receive may have moved as many messages to the dead-letter queue as it can.
+// checkEmpty checks that no receive is empty while a message is certainly visible, and that a long poll returns soon after a message
+// arrives. During faults, a long poll may return empty at any time. The check skips a receive if the queue may be at its in-flight limit,
+// or if the receive may have reached its limit of dead-letter moves.
 func checkEmpty(s *index) (vs []*model.Violation) {
 	for _, q := range s.queues {
 		mayBeFull := s.mayBeFull(q)
@@ -35,7 +35,7 @@ func checkEmpty(s *index) (vs []*model.Violation) {
 				vs = append(vs, v)
 			}
 			if moves.between(s.lookedAt(q, o), o.Return) >= spec.MaxDeadLetters {
-				continue // they may have ended the receive
+				continue // the moves may have ended the receive
 			}
 			if v := s.falselyEmpty(q, o, all, longest); v != nil {
 				vs = append(vs, v)
@@ -66,7 +66,7 @@ func (s *index) mayBeFull(q *queueIndex) func(*model.Operation) bool {
 	}
 }
 
-// longestPrefixes says for each index which of the periods up to there ends last.
+// longestPrefixes returns, for each i, the index of the period in all[:i+1] that ends last.
 func longestPrefixes(all []*visiblePeriod) []int {
 	longest := make([]int, len(all))
 	for i := range all {
@@ -78,7 +78,7 @@ func longestPrefixes(all []*visiblePeriod) []int {
 	return longest
 }
 
-// shortPoll reports a long poll that was answered with nothing before its time was up.
+// shortPoll reports a long poll that returned empty before its wait time had elapsed.
 func (s *index) shortPoll(q *queueIndex, o *model.Operation) *model.Violation {
 	wait := int64(o.Request.(*wire.ReceiveMessageRequest).WaitTimeSeconds.Or(0)) * second
 	if s.h.MaxPollLatency == 0 || s.disturbedFrom(o, o.Call) || o.Return-o.Call >= wait-wait/50 {
@@ -88,7 +88,7 @@ func (s *index) shortPoll(q *queueIndex, o *model.Operation) *model.Violation {
 		model.TrueTime(o.Call), model.TrueTime(o.Return), model.TrueTime(wait)).By(o.ID)
 }
 
-// lookedAt is from when on an empty receive must not have missed a message. A long poll may have begun long before.
+// lookedAt returns the time from which an empty receive must not have missed a message. A long poll may have started much earlier.
 func (s *index) lookedAt(q *queueIndex, o *model.Operation) int64 {
 	if s.h.MaxPollLatency > 0 && q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
 		return max(o.Call, o.Return-s.h.MaxPollLatency)
@@ -112,7 +112,7 @@ func (s *index) falselyEmpty(q *queueIndex, o *model.Operation, all []*visiblePe
 		By(p.message.send.ID, o.ID)
 }
 
-// late reports a long poll that went on waiting although there was a message.
+// late reports a long poll that kept waiting although a message was visible.
 func (s *index) late(q *queueIndex, p *visiblePeriod) *model.Violation {
 	if p.next == nil || p.next.op.ResponseLost || s.h.MaxPollLatency == 0 {
 		return nil
@@ -137,8 +137,7 @@ func (s *index) disturbed(o *model.Operation, from, to int64) bool {
 	return s.h.Disturbed != nil && s.h.Disturbed(o, from, to)
 }
 
-// findVisible finds the periods of all messages. A message of a FIFO queue counts as visible while it is certainly the first of
-// its group.
+// findVisible computes the visible periods of all messages. A FIFO message counts as visible only while it certainly heads its group.
 func (s *index) findVisible() {
 	s.visible = map[string][]*visiblePeriod{}
 	for _, m := range s.messages {
@@ -146,7 +145,7 @@ func (s *index) findVisible() {
 			s.visible[m.queue] = append(s.visible[m.queue], s.visiblePeriods(m)...)
 		}
 	}
-	unclear := map[groupName]bool{} // the order in the group is not known
+	unclear := map[groupName]bool{} // groups whose order is unknown
 	for _, m := range s.messages {
 		if _, known := s.hasPosition(m); m.id != "" && wire.IsFIFO(m.queue) && !known {
 			for _, group := range m.groups() {
@@ -158,7 +157,7 @@ func (s *index) findVisible() {
 		if unclear[groupName{group[0].queue, group[0].group()}] {
 			continue
 		}
-		alone := int64(0) // when all messages before the next one were certainly gone
+		alone := int64(0) // the time by which all earlier messages were certainly removed
 		for _, m := range group {
 			for _, p := range s.visiblePeriods(m) {
 				if p.from = max(p.from, alone); p.from < p.until || p.next != nil {
@@ -170,7 +169,7 @@ func (s *index) findVisible() {
 	}
 }
 
-// visiblePeriods are the periods after the send and after each receipt in which a message was certainly visible.
+// visiblePeriods returns the periods, after the send and after each receipt, in which a message was certainly visible.
 func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 	if m.send == nil {
 		return nil
@@ -178,7 +177,7 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 	q := s.byQueue[m.queue]
 	gone := s.removableFrom(m)
 	if len(q.unknownReceives) > 0 {
-		gone = min(gone, q.unknownReceives[0].Call) // from then on it may be held by a client that has no response
+		gone = min(gone, q.unknownReceives[0].Call) // from then on, a receive of unknown outcome may hold the message
 	}
 	if from := s.delayOverBy(m); m.acked && from != model.Never {
 		p := &visiblePeriod{from: from, until: gone, message: m, first: true}
@@ -187,7 +186,7 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 	}
 	for i, r := range m.receipts {
 		if i+1 < len(m.receipts) && !r.before(m.receipts[i+1]) {
-			break // which one was first is not known
+			break // the order of the two receipts is unknown
 		}
 		p := &visiblePeriod{from: r.heldAtMost() + s.h.Tolerance, until: gone, message: m}
 		p.endAt(m.receipts[i+1:])
@@ -196,8 +195,8 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 	return slices.DeleteFunc(all, func(p *visiblePeriod) bool { return p.from < 0 || p.from >= p.until && p.next == nil })
 }
 
-// endAt ends a period with the first call that may have received the message. The first receipt in order has done it, if it was
-// also called first.
+// endAt ends the period at the earliest call that may have received the message.
+// It sets p.next only if that call belongs to the first receipt.
 func (p *visiblePeriod) endAt(receipts []*receipt) {
 	for i, r := range receipts {
 		if r.op.Call < p.until {
@@ -209,7 +208,7 @@ func (p *visiblePeriod) endAt(receipts []*receipt) {
 	}
 }
 
-// heldAtMost is a time at which a receipt has certainly stopped holding its message; negative if that is not known.
+// heldAtMost returns a time by which the receipt has certainly stopped holding its message, or a negative value if there is no bound.
 func (r *receipt) heldAtMost() int64 {
 	settings := []setting{{r.op, r.most}}
 	for _, u := range r.uses {

@@ -38,7 +38,7 @@ type Event struct {
 	// MayBeLate means that a visibility change with the current handle may be rejected: in a FIFO queue after the visibility timeout,
 	// in any queue after twelve hours.
 	MayBeLate bool
-	Tolerance int64 // of the history, in ns
+	Tolerance int64 // the history's clock tolerance, in ns
 }
 
 // EventKind is the API action behind an [Event].

@@ -41,7 +41,7 @@ func memoize[K comparable](results *map[K]bool, key K, evaluate func() bool) boo
 	return (*results)[key]
 }
 
-// accepts reports whether some, and whether all, of the filters that the subscription may have had by an instant accept a message.
+// accepts reports whether some, and whether all, of the filters that the subscription may have had by the given time accept a message.
 func (b *subscriber) accepts(p *published, by int64) (some, all bool) {
 	all = true
 	for _, policy := range b.values(wire.AttrFilterPolicy, by) {
@@ -71,7 +71,7 @@ func (s *index) allows(queue, topic string) (some, all bool) {
 	return some, all
 }
 
-// ways is how many subscriptions may have given a queue a copy of a message.
+// ways returns the number of subscriptions that may have delivered a copy of a message to a queue.
 func (s *index) ways(p *published, queue string) (n int) {
 	if some, _ := s.allows(queue, p.topic); !some {
 		return 0
@@ -127,7 +127,7 @@ func (s *index) missingCopy(p *published) *model.Violation {
 	return nil
 }
 
-// mayBeDuplicate reports whether a FIFO topic may have taken a message for another one with its deduplication ID.
+// mayBeDuplicate reports whether a FIFO topic may have deduplicated a message against another with the same deduplication ID.
 func (s *index) mayBeDuplicate(p *published) bool {
 	id := p.content.MessageDeduplicationID
 	return id != "" && slices.ContainsFunc(s.publishes, func(other *published) bool {
@@ -139,9 +139,9 @@ func (s *index) mayBeDuplicate(p *published) bool {
 // reached from there has delivered it or may have discarded it.
 func (s *index) isLost(p *published, b *subscriber) bool {
 	first := []string{b.queue}
-	if !s.takesCopy(b.queue, p) {
-		mayRefuse := func(queue string) bool { return !s.takesCopy(queue, p) }
-		if slices.Contains(b.values(wire.AttrRedrivePolicy, model.Never), "") || slices.ContainsFunc(b.deadLetterQueues, mayRefuse) {
+	if !s.acceptsCopy(b.queue, p) {
+		mayReject := func(queue string) bool { return !s.acceptsCopy(queue, p) }
+		if slices.Contains(b.values(wire.AttrRedrivePolicy, model.Never), "") || slices.ContainsFunc(b.deadLetterQueues, mayReject) {
 			return false
 		}
 		first = append(first, b.deadLetterQueues...)
@@ -154,8 +154,8 @@ func (s *index) isLost(p *published, b *subscriber) bool {
 	})
 }
 
-// takesCopy reports whether a queue had no reason to refuse a copy, unless it was deleted after the Publish.
-func (s *index) takesCopy(queue string, p *published) bool {
+// acceptsCopy reports whether a queue had no reason to reject a copy, unless it was deleted after the Publish.
+func (s *index) acceptsCopy(queue string, p *published) bool {
 	q := s.byQueue[queue]
 	if q == nil || !q.existsFor(&p.publish) || s.h.Config.MaxQueueBytes > 0 || wire.MessageSize(p.content) > wire.MinMaximumMessageSize {
 		return false
@@ -205,7 +205,7 @@ func (p *published) precedes(other *published) bool {
 	return p.publish.End() < other.publish.Call || p.publish.ID == other.publish.ID && p.order < other.order
 }
 
-// precedes reports whether a receipt was certainly made before one of another message.
+// precedes reports whether a receipt certainly preceded a receipt of another message.
 func (r *receipt) precedes(other *receipt) bool {
 	if r.op != other.op {
 		return r.op.Return < other.op.Call

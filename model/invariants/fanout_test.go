@@ -55,7 +55,7 @@ func TestFanOut(t *testing.T) {
 	})
 }
 
-func TestOnlyCopiesThatALostReceiveCanTakeMayBeOvertaken(t *testing.T) {
+func TestReorderedCopiesRequireLostReceive(t *testing.T) {
 	// "b" overtakes "a" at second 10. "d" overtakes "c", which is published at the given time, at second 22.
 	swapped := func(name string, violates model.Guarantee, published float64, lost ...Timed) Case {
 		c := fanOutCase(name, "", violates, "b", "a")
@@ -72,7 +72,7 @@ func TestOnlyCopiesThatALostReceiveCanTakeMayBeOvertaken(t *testing.T) {
 	})
 }
 
-func TestRefusedCopyIsDeadLetteredAndRedriven(t *testing.T) {
+func TestRejectedCopyIsDeadLetteredAndRedriven(t *testing.T) {
 	const allow = `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage"}]}`
 	redrive := Completed(5, 5.1, Exchange{Req: &wire.StartMessageMoveTaskRequest{Source: "dead"}}.Task("1"))
 	for _, c := range []struct {

@@ -12,8 +12,8 @@ import (
 // groupName is a message group of a FIFO queue.
 type groupName struct{ queue, group string }
 
-// checkGroups checks that no message is received while an earlier one of its group is certainly there: a receive begins with the
-// oldest message and stops at the first hidden one. Sequence numbers tell the order.
+// checkGroups checks that no message is received while an earlier message of its group is certainly in the queue: a receive starts at the
+// oldest message and stops at the first invisible one. Sequence numbers define the order.
 func checkGroups(s *index) (vs []*model.Violation) {
 	for _, group := range s.groups() {
 		g := newGroupWalk(s, group)
@@ -29,13 +29,13 @@ func checkGroups(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// hasPosition says whether the position of a message in its group is known, and in which incarnation of the queue.
+// hasPosition reports whether a message's position in its group is known, and returns the incarnation of its queue.
 func (s *index) hasPosition(m *seenMessage) (incarnation int, ok bool) {
 	incarnation, ok = s.incarnation(m)
-	return incarnation, ok && m.sequence != "" && !m.ambiguous && !s.mayReturn(m) // to another position
+	return incarnation, ok && m.sequence != "" && !m.ambiguous && !s.mayReturn(m) // a message that returns gets a new position
 }
 
-// groups are the messages of every group in order, as far as that is known.
+// groups returns the messages of each group in order, omitting those whose position is unknown.
 func (s *index) groups() [][]*seenMessage {
 	var all [][]*seenMessage
 	type key struct {
@@ -63,7 +63,7 @@ func (s *index) groups() [][]*seenMessage {
 	return all
 }
 
-// group is the message group, from the send or, if nobody sent it, from a receipt.
+// group returns the message group ID from the send or, if there was no send, from the first receipt.
 func (m *seenMessage) group() string {
 	if m.content != nil {
 		return m.content.MessageGroupID
@@ -72,11 +72,11 @@ func (m *seenMessage) group() string {
 	return group
 }
 
-// groupOrder is a group with the times until which its messages are certainly there.
+// groupOrder holds the messages of a group, and the time until which each is certainly in the queue.
 type groupOrder struct {
 	messages []*seenMessage
 	until    []int64
-	latest   []int // by index: which of the messages before it is there longest; -1 for none
+	latest   []int // for each message, the index of the predecessor that stays longest, or -1
 	place    map[string]int
 }
 
@@ -94,7 +94,7 @@ func newGroupWalk(s *index, messages []*seenMessage) *groupOrder {
 	return g
 }
 
-// overtakes reports a receipt of a message while an earlier one was there, unless the same receive took that first.
+// overtakes reports a message that was received while an earlier one was in the queue, unless the same receive returned that one first.
 func (g *groupOrder) overtakes(place int, r *receipt) *model.Violation {
 	var taken []int
 	for _, before := range r.op.Response.(*wire.ReceiveMessageResponse).Messages {
@@ -137,14 +137,14 @@ func (g *groupOrder) overtaken(place, before int, r *receipt) *model.Violation {
 	return v
 }
 
-// checkSequence checks sequence numbers: they are well-formed, each belongs to one message, and they go up from send to send.
+// checkSequence checks that sequence numbers are well-formed, unique, and increasing in send order.
 func checkSequence(s *index) (vs []*model.Violation) {
 	type key struct {
 		queue       string
 		incarnation int
 	}
 	byIncarnation := map[key][]*seenMessage{}
-	var incarnations []key // in the order of appearance
+	var incarnations []key // in order of appearance
 	for _, m := range s.messages {
 		if !wire.IsFIFO(m.queue) {
 			continue
@@ -191,7 +191,7 @@ func (m *seenMessage) oneSequence() *model.Violation {
 	return nil
 }
 
-// sequencesOf are the sequence numbers that a send was answered with for a message.
+// sequencesOf returns the sequence numbers that a send's response gives for a message.
 func sequencesOf(o *model.Operation, id string) (all []string) {
 	switch r := o.Response.(type) {
 	case *wire.SendMessageResponse:
@@ -206,14 +206,13 @@ func sequencesOf(o *model.Operation, id string) (all []string) {
 	return all
 }
 
-// sequenceOrder checks that a message has a greater number than all that were sent before it, and than earlier entries of its
-// batch.
+// sequenceOrder checks that a message's sequence number exceeds those of all earlier sends, including earlier entries of its batch.
 func sequenceOrder(messages []*seenMessage) (vs []*model.Violation) {
 	messages = slices.DeleteFunc(messages, func(m *seenMessage) bool { return m.send == nil })
 	byCall, byReturn := slices.Clone(messages), slices.Clone(messages)
 	slices.SortStableFunc(byCall, func(a, b *seenMessage) int { return cmp.Compare(a.send.Call, b.send.Call) })
 	slices.SortStableFunc(byReturn, func(a, b *seenMessage) int { return cmp.Compare(a.send.End(), b.send.End()) })
-	var greatest *seenMessage // of those whose send had returned
+	var greatest *seenMessage // highest sequence number among the completed sends
 	for _, m := range byCall {
 		for len(byReturn) > 0 && byReturn[0].send.End() < m.send.Call {
 			if greatest == nil || byReturn[0].sequence > greatest.sequence {

@@ -18,14 +18,14 @@ func checkHolders(s *index) (vs []*model.Violation) {
 func (s *index) heldTwice(a, b *receipt) *model.Violation {
 	until := a.heldUntil(b.op)
 	tooEarly := until > b.op.Return+s.h.Tolerance
-	if tooEarly && !a.before(b) { // either may have been first
+	if tooEarly && !a.before(b) { // either receive may have been first
 		tooEarly = b.heldUntil(a.op) > a.op.Return+s.h.Tolerance
 	}
 	if !tooEarly {
 		return nil
 	}
 	m := a.of
-	if u := m.oldUse(a, b); u != nil {
+	if u := m.staleChange(a, b); u != nil {
 		return violated(model.StaleHandles, m.queue, m.id, "delivered again by %v, but in flight until %v: a stale receipt handle took effect",
 			model.TrueTime(b.op.Return), model.TrueTime(until)).By(a.op.ID, u.op.ID, b.op.ID)
 	}
@@ -34,8 +34,8 @@ func (s *index) heldTwice(a, b *receipt) *model.Violation {
 		model.TrueTime(until)).By(a.op.ID, b.op.ID)
 }
 
-// heldUntil is a time until which a receipt certainly holds the message against another receive. Of the settings of its timeout
-// that may have been the last one before that, the shortest counts.
+// heldUntil returns a time until which the receipt certainly hides its message from a rival receive. If several timeouts may have been the
+// last one set before that receive, it uses the earliest deadline.
 func (r *receipt) heldUntil(rival *model.Operation) int64 {
 	settings := []setting{{r.op, r.least}}
 	for _, u := range r.uses {
@@ -52,14 +52,13 @@ func (r *receipt) heldUntil(rival *model.Operation) int64 {
 	return until
 }
 
-// setting is an operation that sets how long a receipt is held, in ns.
+// setting is an operation that sets the visibility timeout of a receipt, in ns.
 type setting struct {
 	op      *model.Operation
 	timeout int64
 }
 
-// replaced says that a later setting had certainly replaced this one before a time. Nothing else happens between the entries of a
-// batch.
+// replaced reports whether a later setting had certainly replaced this one before the given time. The entries of a batch apply atomically.
 func (s setting) replaced(after []setting, at int64) bool {
 	for _, later := range after {
 		if !later.op.Unknown && (s.op == later.op || s.op.End() < later.op.Call && later.op.Return < at) {
@@ -69,8 +68,8 @@ func (s setting) replaced(after []setting, at int64) bool {
 	return false
 }
 
-// oldUse is a change of visibility by a handle that was old after receipt a, and that may have happened before receipt b.
-func (m *seenMessage) oldUse(a, b *receipt) *handleUse {
+// staleChange returns a visibility change that may have taken effect between receipts a and b with a handle from before a, or nil.
+func (m *seenMessage) staleChange(a, b *receipt) *handleUse {
 	for _, old := range m.receipts {
 		if old == a || !old.before(a) {
 			continue

@@ -8,68 +8,68 @@ import (
 	"sqsd/wire"
 )
 
-// second is a second of true time.
+// second is one second of true time, in ns.
 const second = int64(1e9)
 
 // index is a history organized by message and by queue.
 type index struct {
 	h        *model.History
 	lastCall int64          // when the last operation started
-	messages []*seenMessage // in the order of their sends; those that nobody sent, or that were moved, come last
+	messages []*seenMessage // in send order; messages that were moved or never sent come last
 	byID     map[idKey]*seenMessage
 	byBody   map[bodyKey][]*seenMessage
-	withID   map[string][]*seenMessage // in all queues
-	withBody map[string][]*seenMessage // in all queues
-	sameBody map[string][]*seenMessage // by body, a message in all its queues and under all its ids
+	withID   map[string][]*seenMessage // across all queues
+	withBody map[string][]*seenMessage // across all queues
+	sameBody map[string][]*seenMessage // by body: every occurrence of a message, in any queue and with any ID
 	routes   []route
-	byDedup  map[dedupName][]*seenMessage // of FIFO queues
-	receipts map[string]*receipt          // by handle
+	byDedup  map[dedupName][]*seenMessage // FIFO queues only
+	receipts map[string]*receipt          // by receipt handle
 	attempts map[attemptName][]*receipt
-	queues   []*queueIndex // in the order of appearance
+	queues   []*queueIndex // in order of appearance
 	byQueue  map[string]*queueIndex
-	visible  map[string][]*visiblePeriod // by queue, when messages were certainly visible
+	visible  map[string][]*visiblePeriod // by queue
 
 	publishes   []*published
 	published   map[string]*published // by body
 	subscribers []*subscriber
 }
 
-// idKey finds a message in a queue.
+// idKey identifies a message in a queue.
 type idKey struct{ queue, id string }
 
-// bodyKey finds the send of a message by its content; workloads give every message a body of its own.
+// bodyKey identifies a send by its content. Workloads give every message a unique body.
 type bodyKey struct{ queue, body string }
 
-// dedupName is what sends to a FIFO queue have in common if one may be a duplicate of the other.
+// dedupName is the key shared by FIFO sends that may be duplicates of each other.
 type dedupName struct{ queue, id string }
 
-// attemptName is what repeated receives have in common.
+// attemptName is the key shared by a receive and its retries.
 type attemptName struct{ queue, id string }
 
 // seenMessage is what clients saw of a message in one queue. A send without a response counts as a message that may exist.
 type seenMessage struct {
 	queue string
-	id    string // empty if the response to the send is unknown and the message was never received
-	// send has stored the message. If several sends may have done that, because they are duplicates in a FIFO queue, it is an
-	// operation from the first call to the first return.
+	id    string // empty if the send's outcome is unknown and the message was never received
+	// send is the operation that stored the message. If any of several duplicate FIFO sends may have stored it, send is a synthetic operation
+	// from their first call to their first return.
 	send     *model.Operation
-	sends    []*model.Operation // in a FIFO queue, all that were answered with the id, or may have stored the message
+	sends    []*model.Operation // FIFO only: the sends that returned this ID or may have stored the message
 	onlySend bool               // no other send may have stored it
 	content  *wire.NewMessage
-	// contents are what it may be in a FIFO queue, if it was sent there; unsure says that they differ and nobody received it.
+	// contents are the candidate contents of a message with duplicate sends. ambiguous is set if they differ and no client received it.
 	contents  []*wire.NewMessage
 	ambiguous bool
-	acked     bool // the send was answered with success
-	// movedFrom is the message in the queue where it got its id, if a redrive policy moved it here. Then send is made up: from
-	// when it may have come until it was received.
+	acked     bool // the send was acknowledged
+	// movedFrom is the message in the queue that assigned its ID, if a redrive policy moved it here. In that case send is synthetic, and spans
+	// from the earliest possible arrival to the first receipt.
 	movedFrom *seenMessage
-	// redrivenFrom is the message that it was before a move task gave it a new id. Then send is made up too.
+	// redrivenFrom is the message before a move task gave it a new ID. In that case send is also synthetic.
 	redrivenFrom *seenMessage
-	copyOf       *published // if a topic delivered it. Then send is made up too
-	tooEarly     bool       // it was received here before it may have been moved
-	// sequence is the sequence number in a FIFO queue; empty if it is not known.
+	copyOf       *published // set if a topic delivered the message; send is then also synthetic
+	tooEarly     bool       // the message was received here before it could have been moved
+	// sequence is the sequence number in a FIFO queue, or empty if unknown.
 	sequence string
-	// receipts are in the order of their receive counts, or of their calls where counts were not asked for.
+	// receipts are sorted by receive count, or by call time if the count was not requested.
 	receipts []*receipt
 }
 
@@ -78,11 +78,11 @@ type receipt struct {
 	of      *seenMessage
 	op      *model.Operation
 	message *wire.Message
-	count   int // ApproximateReceiveCount; 0 if it was not asked for
+	count   int // ApproximateReceiveCount; 0 if it was not requested
 	// least and most bound the visibility timeout, in ns.
 	least, most   int64
 	backoff       int64        // bounds the retry backoff that follows each visibility timeout, in ns
-	uses          []*handleUse // on the queue that the message came from, by call
+	uses          []*handleUse // on the queue that delivered the message, sorted by call time
 	usesElsewhere []*handleUse // on other queues
 }
 
@@ -90,31 +90,31 @@ func byCount(a, b *receipt) int {
 	return cmp.Or(compareCounts(a, b), cmp.Compare(a.op.Call, b.op.Call))
 }
 
-// attempt is the ReceiveRequestAttemptId that the receipt was made with.
+// attempt returns the ReceiveRequestAttemptId of the receive.
 func (r *receipt) attempt() string {
 	return r.op.Request.(*wire.ReceiveMessageRequest).ReceiveRequestAttemptID
 }
 
-// handleUse is one use of a receipt handle. A repeated receive counts too, because it starts the timeouts again.
+// handleUse is one use of a receipt handle. A retried receive counts as a use, because it restarts the visibility timeout.
 type handleUse struct {
 	op       *model.Operation
 	handle   string
 	deleting bool
-	timeout  int64 // of a change, in ns; the least that it may be
-	most     int64 // and the most
-	isRetry  bool  // it is a repeated receive
+	timeout  int64 // lower bound of the new visibility timeout, in ns
+	most     int64 // upper bound of the same timeout
+	isRetry  bool  // the use is a retried receive
 	result   Outcome
-	code     string // of a rejection, as batches spell it
+	code     string // error code of a rejection, in the form that batch results use
 }
 
-// Outcome is how an operation or a batch entry ended.
+// Outcome is the result of an operation or a batch entry.
 type Outcome int
 
 // The outcomes.
 const (
-	Succeeded Outcome = iota // answered with success
-	Rejected                 // answered with an error
-	Unknown                  // unknown
+	Succeeded Outcome = iota
+	Rejected
+	Unknown
 )
 
 func newIndex(h *model.History) *index {
@@ -215,8 +215,8 @@ func codeOf(o *model.Operation) string {
 	return o.Err.Code.Query()
 }
 
-// entryOutcome is the result of an entry of a batch. A FIFO queue has the same code there for an expired handle and for one of
-// another queue; it counts as the first, which says less.
+// entryOutcome returns the outcome and error code of a batch entry. In a batch, a FIFO queue returns the same code for an expired handle
+// and for another queue's handle. entryOutcome assumes an expired handle, which is the weaker claim.
 func entryOutcome(o *model.Operation, entry string) (Outcome, string) {
 	if resp, ok := o.Response.(*wire.BatchResponse); ok && !o.Unknown {
 		for _, f := range resp.Failed {
@@ -232,7 +232,7 @@ func entryOutcome(o *model.Operation, entry string) (Outcome, string) {
 	return outcomeOf(o), codeOf(o)
 }
 
-// before says that a receipt is certainly earlier than another one of its message.
+// before reports whether the receipt certainly precedes another receipt of the same message.
 func (r *receipt) before(other *receipt) bool {
 	if r.count > 0 && other.count > 0 {
 		return compareCounts(r, other) < 0
@@ -240,7 +240,7 @@ func (r *receipt) before(other *receipt) bool {
 	return r.op.Return < other.op.Call
 }
 
-// replacedBy is a later receipt that had certainly made this handle an old one before a time.
+// replacedBy returns a later receipt that had certainly made this handle stale before the given time, or nil.
 func (r *receipt) replacedBy(at int64) *receipt {
 	for _, later := range r.of.receipts {
 		if later != r && r.before(later) && later.op.Return < at {
@@ -250,7 +250,7 @@ func (r *receipt) replacedBy(at int64) *receipt {
 	return nil
 }
 
-// mayReplace says that another receipt may have made this handle an old one before a time.
+// mayReplace reports whether another receipt may have made this handle stale by the given time.
 func (r *receipt) mayReplace(at int64) bool {
 	for _, other := range r.of.receipts {
 		if other != r && !other.before(r) && other.op.Call <= at {

@@ -2,7 +2,7 @@ package invariants
 
 import "sqsd/wire"
 
-// Sends with the same deduplication id may have different contents, and clients cannot tell which one was first.
+// Sends with the same deduplication ID may differ in content, and clients cannot tell which one was stored.
 
 func (s *index) addContent(m *seenMessage, out *wire.NewMessage) {
 	known := false
@@ -18,11 +18,11 @@ func (s *index) addContent(m *seenMessage, out *wire.NewMessage) {
 	s.byBody[key] = append(s.byBody[key], m)
 }
 
-// closeContents decides what each message is: what was received or, if nobody received it, what all its sends have in common.
+// closeContents resolves each message's content from its first receipt. An unreceived message is ambiguous if its sends differ.
 func (s *index) closeContents() {
 	for _, m := range s.messages {
 		if len(m.receipts) > 0 {
-			m.become(m.receipts[0].message)
+			m.resolveContent(m.receipts[0].message)
 			continue
 		}
 		for _, c := range m.contents {
@@ -31,7 +31,7 @@ func (s *index) closeContents() {
 	}
 }
 
-func (m *seenMessage) become(got *wire.Message) {
+func (m *seenMessage) resolveContent(got *wire.Message) {
 	group, _ := got.Attributes.Get("MessageGroupId")
 	for _, c := range m.contents {
 		if c.MessageBody == got.Body && c.MessageGroupID == group {
@@ -41,7 +41,7 @@ func (m *seenMessage) become(got *wire.Message) {
 	}
 }
 
-// bodies are those that a message may have.
+// bodies returns the bodies that the message may have.
 func (m *seenMessage) bodies() []string {
 	if !m.ambiguous {
 		return []string{m.content.MessageBody}
@@ -53,7 +53,7 @@ func (m *seenMessage) bodies() []string {
 	return all
 }
 
-// groups are the message groups that a message may be of.
+// groups returns the message groups that the message may belong to.
 func (m *seenMessage) groups() []string {
 	if !m.ambiguous {
 		return []string{m.group()}
@@ -65,8 +65,8 @@ func (m *seenMessage) groups() []string {
 	return all
 }
 
-// incarnation is how often the queue had been deleted before a message came to it. ok is false if that is not certain. Sequence
-// numbers of different incarnations have nothing to do with each other.
+// incarnation returns how many times the queue had been deleted before the message arrived; ok is false if that is uncertain. Sequence
+// numbers of different incarnations are unrelated.
 func (s *index) incarnation(m *seenMessage) (n int, ok bool) {
 	if m.send == nil {
 		return 0, false

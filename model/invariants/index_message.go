@@ -68,7 +68,7 @@ func (m *seenMessage) dedupName() dedupName {
 	return dedupName{m.queue, id}
 }
 
-// widenSends makes the send of every message in a FIFO queue reach over all sends that may have stored it.
+// widenSends extends the send of each FIFO message to span all sends that may have stored it.
 func (s *index) widenSends() {
 	for _, m := range s.messages {
 		if m.sends == nil {
@@ -90,14 +90,14 @@ func (s *index) widenSends() {
 	}
 }
 
-// learnSequence takes the sequence number of a message from the first receipt that shows it.
+// learnSequence sets a message's sequence number from the first receipt that includes it.
 func (m *seenMessage) learnSequence(queue string, got *wire.Message) {
 	if number, _ := got.Attributes.Get("SequenceNumber"); m.sequence == "" && m.queue == queue {
 		m.sequence = number
 	}
 }
 
-// noteRetry notes a delivery that repeats an earlier one with the same attempt id; it returns false for any other.
+// noteRetry records a delivery as a retry if an earlier one has the same handle and attempt ID, and reports whether it did.
 func (s *index) noteRetry(again *receipt, handle string) bool {
 	r := s.receipts[handle]
 	if r == nil || again.attempt() == "" || r.attempt() != again.attempt() {
@@ -108,7 +108,7 @@ func (s *index) noteRetry(again *receipt, handle string) bool {
 	return true
 }
 
-// addUnseenRetries notes a receive without a response that may have repeated an earlier one.
+// addUnseenRetries records a receive of unknown outcome as a possible retry of earlier receives with its attempt ID.
 func (s *index) addUnseenRetries(o *model.Operation) {
 	req, ok := o.Request.(*wire.ReceiveMessageRequest)
 	if !ok || !o.Unknown || req.ReceiveRequestAttemptID == "" {
@@ -120,7 +120,7 @@ func (s *index) addUnseenRetries(o *model.Operation) {
 	}
 }
 
-// receiptsIn are the receipts in the response of an operation.
+// receiptsIn returns the receipts in an operation's response.
 func (s *index) receiptsIn(o *model.Operation) []*receipt {
 	resp, ok := o.Response.(*wire.ReceiveMessageResponse)
 	if !ok || o.Unknown {
@@ -134,7 +134,7 @@ func (s *index) receiptsIn(o *model.Operation) []*receipt {
 		r.most = r.least
 	}
 	if o.ResponseLost {
-		r.least = 0 // the server may have taken it back at once
+		r.least = 0 // the server may have released the delivery immediately
 	}
 	all := make([]*receipt, len(resp.Messages))
 	for i := range resp.Messages {
@@ -147,14 +147,14 @@ func (s *index) receiptsIn(o *model.Operation) []*receipt {
 	return all
 }
 
-// sortReceipts puts the receipts of each message, which are in the order of calls, into that of receive counts. The first one
-// shows where the message came from, and a long poll may have been called long before.
+// sortReceipts reorders the receipts of each message from call order to receive count order. The first receipt determines where the message
+// came from, and call order is misleading because a long poll may start long before it gets a message.
 func sortReceipts(all []*receipt) {
 	places := map[string][]int{}
 	for i, r := range all {
 		places[r.message.MessageID] = append(places[r.message.MessageID], i)
 	}
-	for _, at := range places { // order: each message by itself
+	for _, at := range places { // order: messages are sorted independently
 		own := make([]*receipt, len(at))
 		for i, place := range at {
 			own[i] = all[place]
@@ -180,7 +180,7 @@ func (s *index) addReceipt(r *receipt) {
 	}
 }
 
-// addID files a message by its id.
+// addID indexes a message by its ID.
 func (s *index) addID(m *seenMessage) {
 	key := idKey{m.queue, m.id}
 	if s.byID[key] == nil {
@@ -189,7 +189,7 @@ func (s *index) addID(m *seenMessage) {
 	}
 }
 
-// seenMessageOf finds a received message by its id or, if its send has no response, by its body.
+// seenMessageOf finds a received message by ID or, if the outcome of its send is unknown, by body.
 func (s *index) seenMessageOf(queue string, got *wire.Message) *seenMessage {
 	if m := s.byID[idKey{queue, got.MessageID}]; m != nil {
 		return m
@@ -210,7 +210,7 @@ func (s *index) seenMessageOf(queue string, got *wire.Message) *seenMessage {
 		return m
 	}
 	if all := s.withID[got.MessageID]; len(all) > 0 {
-		return all[0] // it cannot have come here
+		return all[0] // no route leads to this queue; checkOrigin reports that
 	}
 	m := &seenMessage{queue: queue, id: got.MessageID}
 	s.messages = append(s.messages, m)

@@ -7,11 +7,11 @@ import (
 	"sqsd/wire"
 )
 
-// route is a redrive policy or a move task, by which messages may have left a queue.
+// route is a redrive policy or a move task that may have moved messages out of a queue.
 type route struct {
-	from, to string // to is empty if it is not known: the message may have come to any queue
-	since    int64  // when it was opened at the earliest
-	receives int    // how many receipts a redrive policy asks for; 0 for a task
+	from, to string // to is empty for a move task without a destination; see ends
+	since    int64  // earliest time at which the route may have existed
+	receives int    // maxReceiveCount of a redrive policy; 0 for a move task
 }
 
 func (s *index) addRoutes(o *model.Operation) {
@@ -37,8 +37,8 @@ func (s *index) addPolicy(o *model.Operation, queue string, attributes wire.Pair
 	}
 }
 
-// mayMove says that messages of a queue may have come to another one, with the same id or, if tasks is true, with any. A task
-// without a destination returns messages to the queues whose dead letters they are.
+// mayMove reports whether messages may have moved from one queue to another through redrive policies, which keep IDs, or, if tasks is set,
+// also through move tasks. A task without a destination returns dead letters to their source queues.
 func (s *index) mayMove(from, to string, tasks bool) bool {
 	seen := []string{from}
 	for i := 0; i < len(seen); i++ {
@@ -59,7 +59,7 @@ func (s *index) mayMove(from, to string, tasks bool) bool {
 	return false
 }
 
-// mayChange says that messages of a queue may have come to another one with a change of their id.
+// mayChange reports whether messages may have moved from one queue to another through a move task, which changes their IDs.
 func (s *index) mayChange(from, to string) bool {
 	for _, r := range s.routes {
 		if r.receives > 0 || r.from != from && !s.mayMove(from, r.from, true) {
@@ -74,7 +74,7 @@ func (s *index) mayChange(from, to string) bool {
 	return false
 }
 
-// ends are the queues that a route may lead to.
+// ends returns the queues that a route may lead to.
 func (s *index) ends(r route) []string {
 	if r.to != "" {
 		return []string{r.to}
@@ -93,7 +93,7 @@ func (s *index) ends(r route) []string {
 	return all
 }
 
-// isTarget says that messages may have come to a queue from others.
+// isTarget reports whether messages may have moved to a queue from other queues.
 func (s *index) isTarget(queue string) bool {
 	return slices.ContainsFunc(s.routes, func(r route) bool { return slices.Contains(s.ends(r), queue) })
 }
@@ -104,12 +104,12 @@ func (s *index) mayHaveMoved(m *seenMessage) bool {
 	return m.movedFrom != nil || m.copyOf != nil && s.isTarget(m.queue)
 }
 
-// mayReturn says that redrive policies may have moved a message in a circle.
+// mayReturn reports whether a cycle of redrive policies may have returned a message to its queue.
 func (s *index) mayReturn(m *seenMessage) bool {
 	return s.movableFrom(m) < model.Never && s.mayMove(m.queue, m.queue, false)
 }
 
-// limit is the least number of receipts after which a message may have moved to a queue; 0 if there is no policy.
+// limit returns the lowest maxReceiveCount of the redrive policies that target a queue, or 0 if there are none.
 func (s *index) limit(to string) int {
 	least := 0
 	for _, r := range s.routes {
@@ -120,7 +120,7 @@ func (s *index) limit(to string) int {
 	return least
 }
 
-// movableFrom is the earliest time at which a message may have left its queue for another one; Never if it cannot.
+// movableFrom returns the earliest time at which a message may have moved to another queue, or Never.
 func (s *index) movableFrom(m *seenMessage) int64 {
 	from := int64(model.Never)
 	for _, r := range s.routes {
@@ -135,7 +135,7 @@ func (s *index) movableFrom(m *seenMessage) int64 {
 	return from
 }
 
-// receivedBy is the earliest time at which a message may have been received a number of times; Never if it was not.
+// receivedBy returns the earliest time at which a message may have reached a receive count, or Never.
 func (s *index) receivedBy(m *seenMessage, times int) int64 {
 	calls := make([]int64, 0, len(m.receipts))
 	for _, r := range m.receipts {
@@ -157,7 +157,7 @@ func (s *index) receivedBy(m *seenMessage, times int) int64 {
 	return at
 }
 
-// possibleMoves says when messages of a queue may have moved to others, and by when they certainly were gone.
+// possibleMoves holds the earliest times at which a queue's messages may have moved, and the times by which they had certainly left.
 type possibleMoves struct{ from, by []int64 }
 
 func (s *index) possibleMoves(queue string) (t possibleMoves) {
@@ -181,10 +181,10 @@ func (s *index) possibleMoves(queue string) (t possibleMoves) {
 	return t
 }
 
-// between is how many moves an operation may have made in a period.
+// between returns an upper bound on the number of moves in an interval.
 func (t possibleMoves) between(from, to int64) int { return before(t.from, to+1) - before(t.by, from) }
 
-// leftBy is a time by which a message had certainly left its queue, because it was received from another one.
+// leftBy returns a time by which a message had certainly left its queue, because another queue had delivered it.
 func (s *index) leftBy(m *seenMessage) int64 {
 	by := int64(model.Never)
 	for _, other := range s.withID[m.id] {
@@ -195,7 +195,7 @@ func (s *index) leftBy(m *seenMessage) int64 {
 	return by
 }
 
-// movedTo is the message as one that came from another queue; nil if it cannot have come from any.
+// movedTo records a received message as moved from another queue and returns it. It returns nil if no move can explain the message.
 func (s *index) movedTo(queue string, got *wire.Message) *seenMessage {
 	for _, m := range s.withID[got.MessageID] {
 		if m.root().send != nil && s.mayMove(m.queue, queue, false) {
@@ -211,7 +211,7 @@ func (s *index) movedTo(queue string, got *wire.Message) *seenMessage {
 		}
 	}
 	past := s.redrivenFrom(queue, got)
-	if past == nil { // perhaps it was never seen before the task
+	if past == nil { // no client may have seen the message before the move task
 		past = s.unseenRedrivenFrom(queue, got)
 	}
 	if past == nil {
@@ -220,7 +220,7 @@ func (s *index) movedTo(queue string, got *wire.Message) *seenMessage {
 	return s.arrive(&seenMessage{queue: queue, id: got.MessageID, redrivenFrom: past, content: past.content, contents: past.contents})
 }
 
-// redrivenFrom is a message that a task may have moved to a queue under the id of a received one; nil if there is none.
+// redrivenFrom returns a message that a move task may have moved to a queue under the received message's ID, or nil.
 func (s *index) redrivenFrom(queue string, got *wire.Message) *seenMessage {
 	for _, m := range s.withBody[got.Body] {
 		if m.id != "" && m.id != got.MessageID && s.mayChange(m.queue, queue) {
@@ -230,7 +230,7 @@ func (s *index) redrivenFrom(queue string, got *wire.Message) *seenMessage {
 	return nil
 }
 
-// unseenRedrivenFrom is a message of a send of unknown outcome that a task may have moved.
+// unseenRedrivenFrom is like redrivenFrom for messages whose send has an unknown outcome.
 func (s *index) unseenRedrivenFrom(queue string, got *wire.Message) *seenMessage {
 	for _, m := range s.withBody[got.Body] {
 		if m.id == "" && s.mayChange(m.queue, queue) {
@@ -247,7 +247,7 @@ func (s *index) arrive(m *seenMessage) *seenMessage {
 	return m
 }
 
-// closeArrivals bounds when messages came from other queues: after they may have left them, and before the first receipt.
+// closeArrivals bounds the arrival time of each moved message: after it may have left its source queue, and before its first receipt.
 func (s *index) closeArrivals() {
 	s.sameBody = map[string][]*seenMessage{}
 	for _, m := range s.messages {
@@ -264,7 +264,7 @@ func (s *index) closeArrivals() {
 			continue
 		}
 		from := s.movableFrom(m.root())
-		for _, other := range s.withBody[m.content.MessageBody] { // it may be that one too
+		for _, other := range s.withBody[m.content.MessageBody] { // any message with this body may be the source
 			if from = min(from, s.movableFrom(other)); other.queue == m.queue && !other.acked {
 				from = min(from, other.send.Call)
 			}
@@ -274,7 +274,7 @@ func (s *index) closeArrivals() {
 	}
 }
 
-// root is the seenMessage of the message as it was sent first.
+// root returns the message as it was originally sent.
 func (m *seenMessage) root() *seenMessage {
 	for m.movedFrom != nil || m.redrivenFrom != nil {
 		if m.movedFrom != nil {
@@ -286,7 +286,7 @@ func (m *seenMessage) root() *seenMessage {
 	return m
 }
 
-// sentFrom is from when on the retention of a message counts. A redrive policy does not change that in a standard queue.
+// sentFrom returns the earliest start of a message's retention period. Dead-lettering does not restart it in a standard queue.
 func (m *seenMessage) sentFrom() int64 {
 	if m.movedFrom != nil && !wire.IsFIFO(m.queue) {
 		return m.movedFrom.send.Call

@@ -10,33 +10,33 @@ import (
 	"sqsd/wire"
 )
 
-// queueIndex is what a history says about the queues of one name.
+// queueIndex holds the operations on all incarnations of one queue name. It omits rejected operations.
 type queueIndex struct {
 	name            string
-	creates         []*model.Operation // answered with success, or unknown
-	removals        []*model.Operation // DeleteQueue, answered with success, or unknown
-	changes         []*model.Operation // what may change attributes, answered with success, or unknown
-	clears          []*model.Operation // removals and purges, by call
-	discards        []*model.Operation // answered with success, or unknown
+	creates         []*model.Operation
+	removals        []*model.Operation // DeleteQueue operations
+	changes         []*model.Operation // operations that may change attributes
+	clears          []*model.Operation // removals and purges, sorted by call time
+	discards        []*model.Operation
 	peeked          map[string]string  // bodies, by message ID
-	emptyReceives   []*model.Operation // receives that were answered with nothing
-	reads           []*model.Operation // of attributes, answered with success
-	unknownReceives []*model.Operation // receives without a response, which may have taken messages, by call
-	sent, sentBytes int                // messages, and the total size of their bodies
-	// What the attributes may have been at any time, in ns.
+	emptyReceives   []*model.Operation // receives that returned no messages
+	reads           []*model.Operation // successful GetQueueAttributes operations
+	unknownReceives []*model.Operation // receives of unknown outcome, which may have taken messages, sorted by call time
+	sent, sentBytes int                // number of messages, and total size of their bodies
+	// Bounds of the attributes over the whole history, in ns.
 	visibility, delay, retention, wait bounds
 	scopes                             scopes
-	policies                           []string // "" stands for none
+	policies                           []string // "" means no policy
 	longestBackoff                     int64
 	pauses                             []model.Span // when the queue may have been paused
 
 	allows map[[2]string]bool // by policy and topic
 }
 
-// scopes says which deduplication scopes a FIFO queue may have had.
+// scopes records which deduplication scopes a FIFO queue may have had.
 type scopes struct{ whole, perGroup bool }
 
-// bounds are the least and the most that a value may have been.
+// bounds are the minimum and maximum that a value may have had.
 type bounds struct {
 	least, most int64
 	known       bool
@@ -161,7 +161,7 @@ func (q *queueIndex) delayOf(out *wire.NewMessage) bounds {
 	return q.delay
 }
 
-// mayWait says that a receive may have been a long poll.
+// mayWait reports whether a receive may have been a long poll.
 func (q *queueIndex) mayWait(req *wire.ReceiveMessageRequest) bool {
 	return req.WaitTimeSeconds.Or(0) > 0 || !req.WaitTimeSeconds.Set && q.wait.most > 0
 }

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestReceiptsOfAMessageAreReadInTheOrderOfTheirCounts(t *testing.T) {
+func TestSortReceiptsOrdersEachMessageByReceiveCount(t *testing.T) {
 	var all []*receipt
 	for _, r := range []struct {
 		id    string

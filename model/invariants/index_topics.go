@@ -8,28 +8,28 @@ import (
 	"sqsd/wire"
 )
 
-// published is a body that was published, and what clients saw of its copies.
+// published is a published message, identified by its body, with the copies that clients received.
 type published struct {
 	topic   string
 	content *wire.NewMessage
 	entry   *wire.PublishEntry
-	order   int // of its first request and its place in that
+	order   int // orders messages by their first request, then by their index in it
 	// publish spans the requests with this body, from the first call to the first acknowledgment.
 	publish model.Operation
-	ids     []string // that were acknowledged
-	unknown int      // requests without a response
+	ids     []string // acknowledged message IDs
+	unknown int      // number of requests of unknown outcome
 	copies  []*seenMessage
 	matched map[wire.Filter]bool
 }
 
-// times is how often the body may have been published.
+// times returns how many times the body may have been published.
 func (p *published) times() int { return len(p.ids) + p.unknown }
 
-// subscriber is the subscriptions of one queue to one topic, over the whole history.
+// subscriber combines all subscriptions of one queue to one topic over the whole history. It omits rejected operations.
 type subscriber struct {
 	topic, queue string
 	ids          []string
-	subscribes   []*model.Operation // that were not rejected, like the others
+	subscribes   []*model.Operation
 	changes      []*model.Operation
 	removals     []*model.Operation // Unsubscribe and DeleteTopic
 
@@ -76,7 +76,7 @@ func (s *index) addSubscribe(o *model.Operation) {
 	}
 }
 
-// addSubscriptionChange must follow addSubscribe for all operations.
+// addSubscriptionChange must be called after addSubscribe has seen all operations.
 func (s *index) addSubscriptionChange(o *model.Operation) {
 	for _, b := range s.subscribers {
 		if o.Request.Resource() != wire.Topic(b.topic) || outcomeOf(o) == Rejected {
@@ -97,7 +97,7 @@ func (s *index) addSubscriptionChange(o *model.Operation) {
 	}
 }
 
-// values returns what an attribute of the subscription may have been before an instant. An absent attribute is "".
+// values returns the values that a subscription attribute may have had by the given time. An absent attribute is "".
 func (b *subscriber) values(attribute string, by int64) (all []string) {
 	for _, o := range b.changes {
 		var value string
@@ -133,7 +133,7 @@ func (s *index) isRecipient(queue string) bool {
 	return slices.ContainsFunc(s.subscribers, func(b *subscriber) bool { return b.queue == queue || b.mayDeadLetter(queue) })
 }
 
-// copyOf returns a received message as a new copy of a published one, or nil if it is not. Its send spans the time in which it arrived.
+// copyOf records a received message as a new copy of a published one, or returns nil if it is not. The copy's send bounds its arrival.
 func (s *index) copyOf(queue string, got *wire.Message) *seenMessage {
 	p := s.published[got.Body]
 	if p == nil || len(s.withID[got.MessageID]) > 0 {

@@ -15,28 +15,28 @@ func Check(h *model.History) []*model.Violation {
 	}
 	s := newIndex(spec.Resolve(h))
 	for _, check := range []func(*index) []*model.Violation{
-		checkOrigin,      // nothing from nowhere
-		checkOneEffect,   // one send, one message
-		checkReceipts,    // receive counts
-		checkHolders,     // no two holders at once
+		checkOrigin,      // every delivered message was sent
+		checkOneEffect,   // a send stores one message
+		checkReceipts,    // receive counts are consistent
+		checkHolders,     // a message in flight is not delivered again
 		checkDeletes,     // no delivery after a delete
-		checkStale,       // old handles do nothing
+		checkStale,       // stale handles have no effect
 		checkTimes,       // delays and retention
 		checkClears,      // purges and deleted queues
 		checkMoves,       // dead-letter moves and tasks
 		checkFanOut,      // one copy for each subscription, in order
 		checkLost,        // no acknowledged send is lost
 		checkEmpty,       // no receive is falsely empty, long polls are prompt
-		checkOrder,       // send order among the visible
+		checkOrder,       // visible messages are delivered in send order
 		checkGroups,      // order within a message group
-		checkSequence,    // sequence numbers go up
-		checkDedup,       // one message per deduplication id and window
-		checkAttempts,    // a repeated receive has the same response
-		checkCounters,    // counters are possible
-		checkDeletedName, // a deleted queue answers nothing
-		checkListings,    // listings leave out nothing
-		checkPolicies,    // redrive policies name queues that permit them
-		checkTaskSources, // move tasks empty dead-letter queues
+		checkSequence,    // sequence numbers increase
+		checkDedup,       // one message per deduplication ID and window
+		checkAttempts,    // a retried receive returns the same response
+		checkCounters,    // counters are within bounds
+		checkDeletedName, // requests to a deleted queue fail
+		checkListings,    // listings are complete
+		checkPolicies,    // dead-letter queues allow their sources
+		checkTaskSources, // move tasks start from dead-letter queues
 	} {
 		vs = append(vs, check(s)...)
 	}

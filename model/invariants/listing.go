@@ -8,8 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// checkListings checks what listings say of queues that certainly existed, or certainly did not, from call to answer. A listing
-// is gathered from all shards, so that it need not show a single instant.
+// checkListings checks listings against the queues that certainly existed, or certainly did not, throughout the request. A listing is
+// gathered from all shards, so it need not reflect a single instant.
 func checkListings(s *index) (vs []*model.Violation) {
 	for i := range s.h.Operations {
 		o := &s.h.Operations[i]
@@ -40,7 +40,7 @@ func checkListings(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// listing is the response to a request for names.
+// listing is one page of queue names, with the paging parameters of its request.
 type listing struct {
 	o     *model.Operation
 	names []string
@@ -75,7 +75,7 @@ func (l *listing) check(s *index, belongs func(*queueIndex) (is, isNot bool)) *m
 	return nil
 }
 
-// covers says whether the listing is long enough to have the name.
+// covers reports whether the page extends far enough to include the name.
 func (l *listing) covers(name string, most int) bool {
 	truncated := l.next != "" || !l.most.Set && len(l.names) == most
 	return !truncated || name < l.names[len(l.names)-1]

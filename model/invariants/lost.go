@@ -6,8 +6,7 @@ import (
 	"sqsd/model"
 )
 
-// checkLost reports messages that are gone after all queues were drained, although nobody deleted or purged them and their
-// retention had not passed.
+// checkLost reports messages that are missing after all queues were drained, although they were not deleted, purged or expired.
 func checkLost(s *index) (vs []*model.Violation) {
 	if s.h.DrainedAt == 0 {
 		return nil
@@ -22,7 +21,7 @@ func checkLost(s *index) (vs []*model.Violation) {
 				model.TrueTime(m.send.Return)).By(m.send.ID))
 			continue
 		}
-		if u := m.oldDelete(); u != nil {
+		if u := m.staleDelete(); u != nil {
 			vs = append(vs, violated(model.StaleHandles, m.queue, m.id, "lost: the only delete used a stale receipt handle").
 				By(m.send.ID, u.op.ID))
 			continue
@@ -33,7 +32,7 @@ func checkLost(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// mayBeGone says that something may have removed a message by a time, from whatever queue it was in.
+// mayBeGone reports whether a message may have been removed by the given time, from any queue that it reached.
 func (s *index) mayBeGone(m *seenMessage, at int64) bool {
 	return slices.ContainsFunc(m.bodies(), func(body string) bool {
 		return slices.ContainsFunc(s.sameBody[body], func(each *seenMessage) bool {
@@ -42,7 +41,7 @@ func (s *index) mayBeGone(m *seenMessage, at int64) bool {
 	})
 }
 
-// mayBeGoneElsewhere says that a message may have been removed from another queue before anybody saw it there.
+// mayBeGoneElsewhere reports whether a message may have been removed from another queue before any client saw it there.
 func (s *index) mayBeGoneElsewhere(m *seenMessage, from string, at int64) bool {
 	return slices.ContainsFunc(s.queues, func(q *queueIndex) bool {
 		return s.mayMove(from, q.name, true) && (len(q.clears) > 0 || slices.ContainsFunc(m.bodies(), q.mayDiscard) ||
@@ -50,10 +49,10 @@ func (s *index) mayBeGoneElsewhere(m *seenMessage, from string, at int64) bool {
 	})
 }
 
-// removableFrom is the earliest time at which a message may have left its queue, or been removed.
+// removableFrom returns the earliest time at which a message may have been moved or removed.
 func (s *index) removableFrom(m *seenMessage) int64 { return min(s.endableFrom(m), s.movableFrom(m)) }
 
-// endableFrom is the earliest time at which something may have removed a message for good.
+// endableFrom returns the earliest time at which a message may have been permanently removed.
 func (s *index) endableFrom(m *seenMessage) int64 {
 	q := s.byQueue[m.queue]
 	from := m.sentFrom() + q.retention.least - s.h.Tolerance
@@ -75,7 +74,7 @@ func (s *index) endableFrom(m *seenMessage) int64 {
 	return from
 }
 
-// removedBy is a time by which a message was certainly removed; Never if there is none.
+// removedBy returns a time by which a message was certainly removed, or Never.
 func (s *index) removedBy(m *seenMessage) int64 {
 	q := s.byQueue[m.queue]
 	by := int64(model.Never)
@@ -99,13 +98,13 @@ func (s *index) removedBy(m *seenMessage) int64 {
 	return by
 }
 
-// expiredBy is when the retention of an acknowledged message is certainly over.
+// expiredBy returns a time by which the retention period of an acknowledged message has certainly ended.
 func (s *index) expiredBy(m *seenMessage) int64 {
 	return m.send.Return + s.byQueue[m.queue].retention.most + s.h.Tolerance
 }
 
-// oldDelete is a delete of the message by a handle that was certainly old.
-func (m *seenMessage) oldDelete() *handleUse {
+// staleDelete returns a delete of the message whose handle was certainly stale, or nil.
+func (m *seenMessage) staleDelete() *handleUse {
 	for _, r := range m.receipts {
 		for _, u := range r.uses {
 			if u.deleting && r.replacedBy(u.op.Call) != nil {

@@ -2,8 +2,8 @@ package invariants
 
 import "sqsd/model"
 
-// checkMoves checks that a redrive policy moves a message only after enough receives and while nobody holds it, and that it is
-// then gone from its old queue.
+// checkMoves checks that a redrive policy moves a message only after enough receives and while it is not in flight, and that a moved
+// message has left its source queue.
 func checkMoves(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
 		if len(m.receipts) == 0 {
@@ -32,7 +32,7 @@ func (s *index) wrongMove(m *seenMessage) *model.Violation {
 			first.count, home.queue, limit).By(first.op.ID)
 	}
 	if s.mayMove(m.queue, home.queue, false) {
-		return nil // it may have come back
+		return nil // the message may have moved back
 	}
 	for _, r := range home.receipts {
 		u := r.deleted()
@@ -52,13 +52,13 @@ func (s *index) wrongMove(m *seenMessage) *model.Violation {
 	return nil
 }
 
-// wrongReturn reports a message that is still received by its old id after a task has given it a new one.
+// wrongReturn reports a message that is delivered under its old ID after a move task has given it a new one.
 func (s *index) wrongReturn(m *seenMessage) *model.Violation {
 	if len(s.sameBody[m.content.MessageBody]) != 2 {
 		return nil
 	}
 	for _, r := range m.redrivenFrom.receipts {
-		if r.op.Call > m.send.Return && r.message.Body == m.content.MessageBody { // otherwise it was a duplicate with the content of m
+		if r.op.Call > m.send.Return && r.message.Body == m.content.MessageBody { // otherwise m's body came from a deduplicated send
 			return violated(model.AtomicMoves, r.of.queue, r.of.id,
 				"delivered to a receive that started at %v, but a move task had moved it to queue %s, "+
 					"which delivered it as %s by %v", model.TrueTime(r.op.Call), m.queue, m.id, model.TrueTime(m.send.Return)).

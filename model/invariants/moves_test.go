@@ -8,15 +8,14 @@ import (
 	"sqsd/wire"
 )
 
-// task is a task from one queue to another one.
+// task returns a request that starts a move task between two queues.
 func task(from, to string) Exchange {
 	return Exchange{Req: &wire.StartMessageMoveTaskRequest{SourceARN: ARN(from), Source: from,
 		DestinationARN: ARN(to), Destination: to}}
 }
 
-// Two sends of b and c with one deduplication id race in f. The answer to both is m1, so that a client cannot tell whose
-// content it has until m1 is received.
-func TestMessagesThatATaskMoved(t *testing.T) {
+// Sends of b and c race with the same deduplication ID. Both return m1, so clients cannot tell which body was stored until m1 is received.
+func TestRedrivenMessages(t *testing.T) {
 	const d, p = "d.fifo", "p.fifo"
 	raced := func(more ...Timed) []Timed {
 		return append([]Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(0.2, 0.3, Created(d)), Completed(0.4, 0.5, Created(p)),
@@ -31,11 +30,11 @@ func TestMessagesThatATaskMoved(t *testing.T) {
 	}
 	asC := func(m *wire.Message) { m.Body, m.MD5OfBody = "c", wire.BodyMD5("c") }
 	runCases(t, []Case{
-		{Name: "it is still where it was",
+		{Name: "message is still in its source queue",
 			Calls:    raced(Completed(3, 3.1, Receive(d).Moved("b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).Got("m1#1"))),
 			Violates: model.AtomicMoves},
 
-		{Name: "it had the other content, and the same body came from elsewhere", Calls: raced(
+		{Name: "message had the other body, and the moved one came from another queue", Calls: raced(
 			Completed(2.2, 2.3, to(p, SendDedup("a", "b", "y")).Sent("m2")), Completed(2.6, 2.7, task(p, d).Task("1")),
 			Completed(3, 3.1, Receive(d).Moved("b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).GotWith("m1#1", asC)))},
 	})
@@ -43,7 +42,7 @@ func TestMessagesThatATaskMoved(t *testing.T) {
 
 // A retried send is stored twice, in a queue to which both redrive policies and a task may return messages.
 func TestSecondCopyOfASendIsNotADeadLetter(t *testing.T) {
-	runCases(t, []Case{{Name: "it has never been received before", Calls: []Timed{
+	runCases(t, []Case{{Name: "second copy has receive count 1", Calls: []Timed{
 		Completed(0, 0.1, Created("q")), Completed(0.2, 0.3, Created("d", Redrive("q", "1")...)),
 		Lost(0.4, Create("q", Redrive("d", "1")...)), Lost(0.5, task("q", "d")),
 		Lost(1, Send("q", "a")), Completed(2, 2.1, Send("q", "a").Sent("m1")),

@@ -10,9 +10,8 @@ import (
 	"sqsd/wire"
 )
 
-// checkOrder checks that no message of a standard queue is received while an earlier one of the same message group is certainly
-// visible (fair queues). Messages without a group count as one group, but only when they are received for the first time:
-// afterwards each takes turns by itself.
+// checkOrder checks that no message of a standard queue is received while an earlier one of the same message group is certainly visible
+// (fair queues). Messages without a group form one group, but only for their first delivery: afterwards each is scheduled separately.
 func checkOrder(s *index) (vs []*model.Violation) {
 	for _, q := range s.queues {
 		if wire.IsFIFO(q.name) {
@@ -45,7 +44,7 @@ func checkTenant(periods []*visiblePeriod, receipts []*receipt) (vs []*model.Vio
 		for len(waiting) > 0 && waiting[0].until <= r.op.Call {
 			heap.Pop(&waiting)
 		}
-		// It is enough to look at the oldest message. It may have gone during the receive.
+		// Checking the oldest message is sufficient. It may have stopped being visible during the receive.
 		if len(waiting) == 0 || waiting[0].until <= r.op.Return {
 			continue
 		}
@@ -59,7 +58,7 @@ func checkTenant(periods []*visiblePeriod, receipts []*receipt) (vs []*model.Vio
 	return vs
 }
 
-// ownReceipts are the receipts of messages that were sent to a queue, by message group.
+// ownReceipts returns the receipts of a queue's messages by message group. For a message without a group it returns only the first.
 func (s *index) ownReceipts(queue string) map[string][]*receipt {
 	all := map[string][]*receipt{}
 	for _, m := range s.messages {
@@ -74,7 +73,7 @@ func (s *index) ownReceipts(queue string) map[string][]*receipt {
 	return all
 }
 
-// bySendTime is a heap of periods by the end of their message's send.
+// bySendTime is a min-heap of periods, ordered by the end of their message's send.
 type bySendTime []*visiblePeriod
 
 func (h bySendTime) Len() int { return len(h) }

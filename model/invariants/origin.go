@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// checkOrigin checks that received messages were sent before, to that queue and with that content.
+// checkOrigin checks that every received message was sent earlier, to that queue and with that content.
 func checkOrigin(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
 		for _, r := range m.receipts {
@@ -26,7 +26,7 @@ func (s *index) origin(m *seenMessage, r *receipt) *model.Violation {
 	got := r.message
 	switch {
 	case m.send == nil && len(s.byBody[bodyKey{queue, got.Body}]) > 0:
-		return nil // one send, two messages: checkOneEffect
+		return nil // checkOneEffect reports a send that stored two messages
 	case m.send == nil:
 		return violated(model.Linearizable, queue, m.id, "delivered, but never sent")
 	case m.queue != queue:
@@ -49,8 +49,8 @@ func (s *index) origin(m *seenMessage, r *receipt) *model.Violation {
 	return nil
 }
 
-// checkOneEffect checks that each send has one message of its own. It tells messages by their bodies, so it leaves out bodies
-// that were sent twice.
+// checkOneEffect checks that sends and messages correspond one to one.
+// It identifies messages by body, so it skips bodies that were sent more than once.
 func checkOneEffect(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
 		switch {
@@ -69,7 +69,7 @@ func checkOneEffect(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// checkReceipts checks receive counts: they go up, and clients have seen, or may have missed, all receives that they count.
+// checkReceipts checks that receive counts increase, and count only receives that clients observed or may have missed.
 func checkReceipts(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
 		if v := s.receiveCounts(m); v != nil {
@@ -81,12 +81,12 @@ func checkReceipts(s *index) (vs []*model.Violation) {
 
 func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 	if m.movedFrom != nil {
-		return nil // checked with those of its first queue
+		return nil // its receipts are checked with those of its first queue
 	}
 	receipts := m.receipts
 	unseen := s.byQueue[m.queue].unknownReceivesBefore
 	if s.movableFrom(m) < model.Never || s.mayHaveMoved(m) {
-		receipts, unseen = s.wholeLife(s.withID[m.id])
+		receipts, unseen = s.allReceipts(s.withID[m.id])
 	}
 	var calls, returns []int64
 	for _, r := range receipts {
@@ -99,7 +99,7 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 	}
 	slices.Sort(calls)
 	slices.Sort(returns)
-	var latest *receipt // the one with the latest call so far
+	var latest *receipt // the receipt with the latest call so far
 	for _, r := range receipts {
 		if latest != nil && r.op.Return < latest.op.Call {
 			return violated(model.Linearizable, m.queue, m.id, "delivered with receive count %d after a delivery with count %d", r.count,
@@ -108,8 +108,7 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 		isRepeat := latest != nil && latest.count == r.count && !latest.isReleased()
 		if isRepeat && latest.of != r.of {
 			return violated(model.AtomicMoves, m.queue, m.id, "delivered from both queue %s and queue %s with receive count %d", latest.of.queue,
-				r.of.queue,
-				r.count).By(latest.op.ID, r.op.ID)
+				r.of.queue, r.count).By(latest.op.ID, r.op.ID)
 		}
 		if isRepeat {
 			return violated(model.ExclusiveDelivery, m.queue, m.id, "delivered twice with receive count %d", r.count).By(latest.op.ID, r.op.ID)
@@ -127,15 +126,15 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 	return nil
 }
 
-// wholeLife are the receipts of a message in all its queues. Receive counts go on from queue to queue.
-func (s *index) wholeLife(all []*seenMessage) (receipts []*receipt, unseenBefore func(int64) int) {
+// allReceipts returns the receipts of a message across all its queues, because receive counts carry over between queues.
+func (s *index) allReceipts(all []*seenMessage) (receipts []*receipt, unseenBefore func(int64) int) {
 	for _, m := range all {
 		receipts = append(receipts, m.receipts...)
 	}
 	slices.SortStableFunc(receipts, byCount)
 	return receipts, func(at int64) (n int) {
 		for _, q := range s.queues {
-			n += q.unknownReceivesBefore(at) // it may have been in any of them in between
+			n += q.unknownReceivesBefore(at) // the message may have passed through any queue
 		}
 		return n
 	}

@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestPausesAndBackoffExcuseEmptyReceivesOnlyWhileTheyMayLast(t *testing.T) {
+func TestEmptyReceiveIsExcusedOnlyDuringPauseOrBackoff(t *testing.T) {
 	pause := func(at float64, value string) Timed {
 		return Completed(at, at+0.1, SetAttributes("q", wire.AttrPaused, value).OK())
 	}
@@ -20,13 +20,13 @@ func TestPausesAndBackoffExcuseEmptyReceivesOnlyWhileTheyMayLast(t *testing.T) {
 	runCases(t, []Case{
 		{Name: "during a pause", Calls: sent(pause(2, "true"), empty(50))},
 		{Name: "during a timed pause", Calls: sent(pause(2, "5s"), empty(6))},
-		{Name: "a resume wakes a long poll", Calls: sent(pause(2, "true"), Completed(3, 6.1, Poll("q", 9).Got("m1#1")), pause(6, "false"))},
+		{Name: "resume wakes a long poll", Calls: sent(pause(2, "true"), Completed(3, 6.1, Poll("q", 9).Got("m1#1")), pause(6, "false"))},
 		{Name: "during a backoff", Calls: Received(backoff, empty(40))},
 
 		{Name: "before a pause", Calls: sent(empty(2), pause(3, "true")), Violates: model.PromptDelivery},
 		{Name: "after a timed pause", Calls: sent(pause(2, "5s"), empty(9)), Violates: model.PromptDelivery},
 		{Name: "after a resume", Calls: sent(pause(2, "true"), pause(3, "false"), empty(4)), Violates: model.PromptDelivery},
-		{Name: "a resume wakes no long poll", Violates: model.PromptDelivery,
+		{Name: "resume wakes no long poll", Violates: model.PromptDelivery,
 			Calls: sent(pause(2, "true"), Completed(3, 11, Poll("q", 9).Got("m1#1")), pause(6, "false"))},
 		{Name: "after the longest backoff", Calls: Received(backoff, empty(44)), Violates: model.PromptDelivery},
 	})

@@ -17,7 +17,7 @@ func checkPolicies(s *index) (vs []*model.Violation) {
 			if !o.Succeeded() || !written || target == "" || target == q.name || o.Call < s.h.RecoveredAt || model.IsImport(o.Request) {
 				continue
 			}
-			if why := s.noTarget(q, target, o); why != "" {
+			if why := s.invalidTarget(q, target, o); why != "" {
 				vs = append(vs, violated(model.Linearizable, q.name, "", "%s accepted the redrive policy %s, but queue %s %s", o.Request.Action(),
 					text, target, why).By(o.ID))
 			}
@@ -44,7 +44,7 @@ func checkTaskSources(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// mayHaveTarget says that an operation may have found a redrive policy of the queue which names a target.
+// mayHaveTarget reports whether the queue's redrive policy may have named target during an operation.
 func (q *queueIndex) mayHaveTarget(target string, o *model.Operation) bool {
 	if policy, known := q.certain(wire.AttrRedrivePolicy, o); known && targetOf(policy) != target {
 		return false
@@ -55,8 +55,8 @@ func (q *queueIndex) mayHaveTarget(target string, o *model.Operation) bool {
 	})
 }
 
-// noTarget says why a queue could not be the dead-letter queue of another one during an operation; empty if it may have been.
-func (s *index) noTarget(q *queueIndex, target string, o *model.Operation) string {
+// invalidTarget returns the reason why target cannot have been q's dead-letter queue during an operation, or "" if it can.
+func (s *index) invalidTarget(q *queueIndex, target string, o *model.Operation) string {
 	t := s.byQueue[target]
 	switch {
 	case wire.IsFIFO(q.name) != wire.IsFIFO(target):
@@ -64,7 +64,7 @@ func (s *index) noTarget(q *queueIndex, target string, o *model.Operation) strin
 	case t != nil && t.removedFor(o) != nil:
 		return "had been deleted"
 	case len(s.h.Commits) > 0 && (t == nil || !slices.ContainsFunc(t.creates, func(c *model.Operation) bool { return c.Call <= o.Return })):
-		return "was never created" // a log begins with no queues
+		return "was never created" // a history with a log starts without queues
 	case t == nil:
 		return ""
 	}
@@ -76,7 +76,7 @@ func (s *index) noTarget(q *queueIndex, target string, o *model.Operation) strin
 	return ""
 }
 
-// targetOf is the name of the queue that a redrive policy names; empty for none.
+// targetOf returns the name of the dead-letter queue in a redrive policy, or "".
 func targetOf(text string) string {
 	policy, err := wire.ParseRedrivePolicy(text)
 	if err != nil {
@@ -86,7 +86,7 @@ func targetOf(text string) string {
 	return name
 }
 
-// existsFor says that a queue certainly existed during a whole operation.
+// existsFor reports whether the queue certainly existed throughout an operation.
 func (q *queueIndex) existsFor(o *model.Operation) bool { return existsFor(q.creates, q.removals, o) }
 
 func existsFor(creates, removals []*model.Operation, o *model.Operation) bool {
@@ -97,7 +97,7 @@ func existsFor(creates, removals []*model.Operation, o *model.Operation) bool {
 	})
 }
 
-// certain is the value that an attribute certainly had during a whole operation; known is false if that is not clear.
+// certain returns the value that an attribute had throughout an operation; known is false if the value is uncertain.
 func (q *queueIndex) certain(attribute string, o *model.Operation) (value string, known bool) {
 	for _, w := range q.changes {
 		value, ok := attributeIn(w.Request, attribute)
@@ -113,7 +113,7 @@ func (q *queueIndex) certain(attribute string, o *model.Operation) (value string
 	return "", false
 }
 
-// attributeIn is the value that a request gives to an attribute.
+// attributeIn returns the value that a request assigns to an attribute.
 func attributeIn(req wire.Request, name string) (value string, ok bool) {
 	switch r := req.(type) {
 	case *wire.CreateQueueRequest:
@@ -124,7 +124,7 @@ func attributeIn(req wire.Request, name string) (value string, ok bool) {
 	return "", false
 }
 
-// mayWrite says that a request may change an attribute of a queue: a new queue resets all of them.
+// mayWrite reports whether a request may change a queue attribute. Creating or deleting the queue resets all attributes.
 func mayWrite(req wire.Request, attribute string) bool {
 	_, sets := req.(*wire.SetQueueAttributesRequest)
 	_, ok := attributeIn(req, attribute)

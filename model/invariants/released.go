@@ -47,11 +47,11 @@ type anomaly struct {
 }
 
 // unexplained returns a violation if the queue has too few receives of unknown outcome for the anomalies. Each receive takes at most the
-// messages that it asked for, at one instant after its call, so disjoint spans need separate receives.
+// messages that it requested, at one instant after its call, so disjoint spans need separate receives.
 func (q *queueIndex) unexplained(all []anomaly) *model.Violation {
 	slices.SortStableFunc(all, func(a, b anomaly) int { return cmp.Compare(a.To, b.To) })
 	var receives, capacity, disjoint int
-	var end int64 // of the last disjoint span
+	var end int64 // end of the last disjoint span
 	for i, a := range all {
 		for ; receives < q.unknownReceivesBefore(a.To); receives++ {
 			capacity += int(q.unknownReceives[receives].Request.(*wire.ReceiveMessageRequest).MaxNumberOfMessages.Or(1))

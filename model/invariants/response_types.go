@@ -18,7 +18,7 @@ func CheckResponseTypes(h *model.History) (vs []*model.Violation) {
 	return vs
 }
 
-// fits says whether a response is of the kind that a request asks for.
+// fits reports whether a response has the type that the request calls for.
 func fits(req wire.Request, resp wire.Response) (ok bool) {
 	switch r := req.(type) {
 	case *wire.CreateQueueRequest:

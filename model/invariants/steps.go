@@ -8,8 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// A queue expires messages, and a FIFO queue ends their delays, in bounded steps. If more than one step is due at once, the rest is late.
-// This file bounds how late, by the section "Tolerances" of docs/internals/checks.md.
+// A queue expires messages, and a FIFO queue ends their delays, in bounded steps. If more work is due than fits in one step, the rest is
+// late. This file bounds the lag, as described under "Tolerances" in docs/internals/checks.md.
 
 // mayFallBehind reports whether a queue may have held more messages than it handles in one step.
 func (s *index) mayFallBehind(q *queueIndex) bool {
@@ -21,7 +21,7 @@ func (s *index) catchUpTime() int64 {
 	return spec.CatchUpTime(&s.h.Config, len(s.messages)+len(s.publishes)*len(s.subscribers), s.h.MaxPollLatency) + s.h.Tolerance
 }
 
-// doneBy returns a time by which a message's queue has certainly done what was due at the given time, or Never if there is none.
+// doneBy returns a time by which a message's queue has certainly completed the work due at the given time, or Never if there is none.
 func (s *index) doneBy(m *seenMessage, due int64) int64 {
 	if !s.mayFallBehind(s.byQueue[m.queue]) {
 		return due
@@ -47,8 +47,8 @@ func (s *index) delayOverBy(m *seenMessage) int64 {
 	return due
 }
 
-// lateExpiries returns how many expired messages a read may still count. Expiry is immediate unless more than one step of it is due
-// at once. That happens after a fault, because replicated time stops without a leader and then jumps.
+// lateExpiries returns how many expired messages a read may still count. Expiry is immediate unless more messages expire at once than fit
+// in one step. That happens after a fault, because replicated time stops without a leader and then jumps.
 func (c *counterBounds) lateExpiries(s *index, q *queueIndex, o *model.Operation) (late int) {
 	if !s.mayFallBehind(q) {
 		return 0

@@ -5,7 +5,7 @@ import (
 	"sqsd/wire"
 )
 
-// checkTimes checks that nothing is received before its delay has ended, or after its retention.
+// checkTimes checks that no message is received during its delay or after its retention period.
 func checkTimes(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
 		if m.send == nil || len(m.receipts) == 0 || s.mayHaveMoved(m) || m.redrivenFrom != nil {
@@ -30,15 +30,15 @@ func checkTimes(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// retentionMayRestart says that the retention of a message may have started again, as it does with every move in a FIFO queue.
+// retentionMayRestart reports whether a message's retention period may have restarted, as it does on every move between FIFO queues.
 func (s *index) retentionMayRestart(m *seenMessage) bool {
 	return wire.IsFIFO(m.queue) && s.mayReturn(m)
 }
 
-// checkClears checks that nothing is received after a purge, or after its queue was deleted.
+// checkClears checks that no message is received after its queue was purged or deleted.
 func checkClears(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
-		if m.send == nil || s.mayReturn(m) { // it may have been in another queue then
+		if m.send == nil || s.mayReturn(m) { // the message may have been in another queue at the time
 			continue
 		}
 		for _, r := range m.receipts {
@@ -54,7 +54,7 @@ func checkClears(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// clearBetween is a purge or queue deletion that certainly took effect after one operation and before another.
+// clearBetween returns a purge or queue deletion that certainly took effect between two operations, or nil.
 func (q *queueIndex) clearBetween(first, second *model.Operation) *model.Operation {
 	for _, b := range q.clears {
 		if !b.Unknown && first.End() < b.Call && b.Return < second.Call {
@@ -64,7 +64,7 @@ func (q *queueIndex) clearBetween(first, second *model.Operation) *model.Operati
 	return nil
 }
 
-// checkDeletedName checks that a deleted queue answers nothing, and is not created again too soon.
+// checkDeletedName checks that no request to a deleted queue succeeds, and that the queue is not recreated too soon.
 func checkDeletedName(s *index) (vs []*model.Violation) {
 	window := s.h.Config.DeletedQueueWindow * 1e6
 	for _, q := range s.queues {
@@ -94,7 +94,7 @@ func checkDeletedName(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// removedFor is a deletion of the queue that certainly took effect before an operation, if the queue was not created again since.
+// removedFor returns a deletion that certainly preceded an operation, or nil if there is none or the queue may have been recreated.
 func (q *queueIndex) removedFor(o *model.Operation) *model.Operation {
 	for _, removal := range q.removals {
 		if removal.Unknown || removal.Return >= o.Call {
