@@ -8,7 +8,7 @@ import (
 	"sqsd/model/invariants"
 )
 
-func TestAnOperationThatEndsBeforeItsCallIsDrawn(t *testing.T) {
+func TestWriteHTMLDrawsOperationThatEndsBeforeItsCall(t *testing.T) {
 	p, o := &Partition{model: messageModel}, &model.Operation{Call: 2, Return: 1}
 	p.add(o, invariants.Event{Op: o, Kind: invariants.Send})
 	var page strings.Builder

@@ -23,7 +23,7 @@ func DefaultSteps() Steps { return Steps{Partition: 50_000, Total: 5_000_000} }
 // Verdict is the result of a search.
 type Verdict string
 
-// The verdicts. A search that ran out of steps says nothing.
+// The verdicts. A search that runs out of steps is inconclusive.
 const (
 	Legal   Verdict = "legal"
 	Illegal Verdict = "illegal"
@@ -37,7 +37,7 @@ type Partition struct {
 
 	model      porcupine.Model
 	operations []porcupine.Operation
-	ids        []int // of the operations
+	ids        []int // operation IDs, parallel to operations
 	notes      []Note
 }
 
@@ -46,7 +46,7 @@ func (p *Partition) add(o *model.Operation, in any) {
 	p.ids = append(p.ids, o.ID)
 }
 
-// search asks porcupine for a linearization, within a number of steps, and returns how many it took.
+// search looks for a linearization within limit steps, sets the verdict, and returns the number of steps taken.
 func (p *Partition) search(limit int) (taken int) {
 	switch {
 	case porcupine.CheckOperations(p.bounded(limit, &taken), p.operations):
@@ -90,7 +90,7 @@ func (p *Partition) bounded(limit int, taken *int) porcupine.Model {
 
 // Note is an annotation in the visualization of a partition, such as a fault.
 type Note struct {
-	Tag      string // notes of one tag share a line
+	Tag      string // notes with the same tag share a row
 	From, To int64  // true time in ns
 	Text     string
 }

@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestSearchOfQueueNames(t *testing.T) {
+func TestQueueNameSearch(t *testing.T) {
 	shown := func(timeout string) Exchange {
 		return GetAttributes("q").Result(&wire.GetQueueAttributesResponse{Attributes: Pairs("VisibilityTimeout", timeout)})
 	}
@@ -21,44 +21,42 @@ func TestSearchOfQueueNames(t *testing.T) {
 	}{
 		{"two creates with different attributes succeed", Illegal, []Timed{Completed(0, 2, Created("q", "VisibilityTimeout", "6")),
 			Completed(1, 3, Created("q", "VisibilityTimeout", "5"))}},
-		{"an acknowledged change is lost", Illegal,
-			[]Timed{Completed(0, 1, Created("q")), Completed(2, 3, SetAttributes("q", "VisibilityTimeout",
-				"5").OK()), Completed(4, 5, shown("30"))}},
+		{"acknowledged change is lost", Illegal, []Timed{Completed(0, 1, Created("q")),
+			Completed(2, 3, SetAttributes("q", "VisibilityTimeout", "5").OK()), Completed(4, 5, shown("30"))}},
 		{"one of two concurrent changes is lost", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, SetAttributes("q",
 			"VisibilityTimeout", "5").OK()),
 			Completed(2, 3, SetAttributes("q", "DelaySeconds", "7").OK()),
 			Completed(4, 5, GetAttributes("q").Result(&wire.GetQueueAttributesResponse{
 				Attributes: Pairs("VisibilityTimeout", "30", "DelaySeconds", "7")}))}},
-		{"a read goes back", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(2, 9, SetAttributes("q", "VisibilityTimeout", "5").OK()),
-			Completed(3, 4, shown("5")),
-			Completed(5, 6, shown("30"))}},
-		{"a deleted queue is found", Illegal,
+		{"read returns an older value", Illegal, []Timed{Completed(0, 1, Created("q")),
+			Completed(2, 9, SetAttributes("q", "VisibilityTimeout", "5").OK()), Completed(3, 4, shown("5")), Completed(5, 6, shown("30"))}},
+		{"deleted queue is found", Illegal,
 			[]Timed{Completed(0, 1, Created("q")), Completed(2, 3, DeleteQueue("q").OK()), Completed(4, 5, url)}},
-		{"a queue is not found", Illegal,
+		{"queue is not found", Illegal,
 			[]Timed{Completed(0, 1, Created("q")), Completed(4, 5, GetURL("q").Rejected(wire.QueueDoesNotExist))}},
-		{"a send does not find the queue", Illegal,
+		{"send does not find the queue", Illegal,
 			[]Timed{Completed(0, 1, Created("q")), Completed(4, 5, Send("q", "a").Rejected(wire.QueueDoesNotExist))}},
-		{"a queue is not listed", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(4, 5, nothing)}},
-		{"a deleted queue is listed", Illegal,
+		{"queue is not listed", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(4, 5, nothing)}},
+		{"deleted queue is listed", Illegal,
 			[]Timed{Completed(0, 1, Created("q")), Completed(2, 3, DeleteQueue("q").OK()), Completed(4, 5, listed)}},
 		{"deleted twice", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, DeleteQueue("q").OK()),
 			Completed(2, 3, DeleteQueue("q").OK())}},
-		{"created again too soon", Illegal,
+		{"recreated too soon", Illegal,
 			[]Timed{Completed(0, 1, Created("q")), Completed(2, 3, DeleteQueue("q").OK()), Completed(4, 5, Created("q"))}},
-		{"refused for too long", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, DeleteQueue("q").OK()),
+		{"rejected for too long", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, DeleteQueue("q").OK()),
 			Completed(64, 65, Create("q").Rejected(wire.QueueDeletedRecently))}},
-		{"refused, but never deleted", Illegal, []Timed{Completed(0, 1, Create("q").Rejected(wire.QueueDeletedRecently)),
+		{"rejected, but never deleted", Illegal, []Timed{Completed(0, 1, Create("q").Rejected(wire.QueueDeletedRecently)),
 			Completed(2, 3, Created("q"))}},
 
-		{"a tag is lost", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, Tagged("a", "1").OK()), Completed(4, 5, Tags())}},
+		{"tag is lost", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, Tagged("a", "1").OK()), Completed(4, 5, Tags())}},
 		{"one of two concurrent tags is lost", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, Tagged("a", "1").OK()),
 			Completed(2, 3, Tagged("b", "2").OK()), Completed(4, 5, Tags("b", "2"))}},
-		{"two permissions get one label", Illegal,
+		{"two permissions have the same label", Illegal,
 			[]Timed{Completed(0, 1, Created("q")), Completed(2, 3, Grant("x").OK()), Completed(2, 3, Grant("x").OK())}},
-		{"a permission that was taken back is shown", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, Grant("x").OK()),
+		{"revoked permission is returned", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, Grant("x").OK()),
 			Completed(4, 5, Revoke("x").OK()), Completed(6, 7, GetAttributes("q").Result(&wire.GetQueueAttributesResponse{
 				Attributes: Pairs("Policy", PolicyOf("x"))}))}},
-		{"tags and permissions come and go", Legal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, Tagged("a", "1").OK()),
+		{"tags and permissions are added and removed", Legal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, Tagged("a", "1").OK()),
 			Lost(3.5, Tagged("b", "2")), Completed(4, 5, Tags("a", "1")), Completed(6, 7, Tags("a", "1", "b", "2")),
 			Completed(8, 9, Grant("x").OK()),
 			Completed(10, 11, Grant("x").Rejected(wire.InvalidParameterValue)), Completed(12, 13, GetAttributes("q").Result(
@@ -66,20 +64,20 @@ func TestSearchOfQueueNames(t *testing.T) {
 			Completed(14, 15, Revoke("x").OK()), Completed(16, 17, Revoke("x").Rejected(wire.InvalidParameterValue))}},
 		{"concurrent calls in any order", Legal, []Timed{Completed(0, 9, Created("q")), Completed(1, 2, nothing), Completed(3, 4, listed),
 			Completed(5, 8, SetAttributes("q", "VisibilityTimeout", "5").OK()), Completed(5.5, 6, shown("30")), Completed(6.5, 7, shown("5"))}},
-		{"an unknown create that happened", Legal, []Timed{Lost(0, Create("q")), Completed(1, 2, nothing), Completed(3, 4, listed)}},
-		{"an unknown create that did not happen", Legal, []Timed{Lost(0, Create("q")), Completed(1, 2, nothing), Completed(3, 4, Created("q",
-			"VisibilityTimeout", "5"))}},
-		{"an unknown delete that happened late", Legal, []Timed{Completed(0, 1, Created("q")), Lost(2, DeleteQueue("q")), Completed(3, 4, url),
+		{"unknown create that happened", Legal, []Timed{Lost(0, Create("q")), Completed(1, 2, nothing), Completed(3, 4, listed)}},
+		{"unknown create that did not happen", Legal,
+			[]Timed{Lost(0, Create("q")), Completed(1, 2, nothing), Completed(3, 4, Created("q", "VisibilityTimeout", "5"))}},
+		{"unknown delete that happened late", Legal, []Timed{Completed(0, 1, Created("q")), Lost(2, DeleteQueue("q")), Completed(3, 4, url),
 			Completed(5, 6, GetURL("q").Rejected(wire.QueueDoesNotExist)), Completed(7, 8, Create("q").Rejected(wire.QueueDeletedRecently)),
 			Completed(99, 100, Created("q"))}},
-		{"an unknown change that was overtaken", Legal,
+		{"unknown change that was overwritten", Legal,
 			[]Timed{Completed(0, 1, Created("q")), Lost(2, SetAttributes("q", "VisibilityTimeout", "5")),
 				Completed(3, 4, shown("5")), Completed(5, 6, SetAttributes("q", "VisibilityTimeout", "9").OK()), Completed(7, 8, shown("9"))}},
-		{"free again when the window ends", Legal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, DeleteQueue("q").OK()),
+		{"name is available when the window ends", Legal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, DeleteQueue("q").OK()),
 			Completed(61.9, 62.95, Create("q").Rejected(wire.QueueDeletedRecently)), Completed(63, 63.1, Created("q"))}},
-		{"a listing of another prefix says nothing", Legal, []Timed{Completed(0, 1, Created("q")),
+		{"listing of another prefix is ignored", Legal, []Timed{Completed(0, 1, Created("q")),
 			Completed(2, 3, List(wire.ListQueuesRequest{QueueNamePrefix: "p"}, ""))}},
-		{"a page before the name says nothing", Legal, []Timed{Completed(0, 1, Created("q")),
+		{"page that ends before the name is ignored", Legal, []Timed{Completed(0, 1, Created("q")),
 			Completed(2, 3, List(wire.ListQueuesRequest{MaxResults: wire.Int(1)}, "a", "a"))}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -93,7 +91,7 @@ func TestSearchOfQueueNames(t *testing.T) {
 	}
 }
 
-func TestAChangeByTheCurrentHandleIsRefusedOnlyBeyondTwelveHours(t *testing.T) {
+func TestCurrentHandleChangeIsRejectedOnlyBeyondTwelveHours(t *testing.T) {
 	for timeout, verdict := range map[int32]Verdict{5: Illegal, 43_200: Legal} {
 		p := Case{Calls: Received(Completed(3, 3.1, ChangeVisibility("q", "m1#1", timeout).Rejected(wire.InvalidParameterValue)))}
 		for _, part := range Check(p.History(), DefaultSteps()) {
@@ -104,7 +102,7 @@ func TestAChangeByTheCurrentHandleIsRefusedOnlyBeyondTwelveHours(t *testing.T) {
 	}
 }
 
-func TestASearchWithoutStepsIsUnknown(t *testing.T) {
+func TestExhaustedSearchIsUnknown(t *testing.T) {
 	p := Case{Calls: Received()}
 	parts := Check(p.History(), Steps{Partition: 1, Total: 9})
 	if len(parts) != 2 || parts[0].Verdict != Legal || parts[1].Verdict != Unknown {

@@ -11,20 +11,20 @@ import (
 	"sqsd/wire"
 )
 
-// messageState is a message as porcupine sees it: not sent, visible, held or gone. Porcupine knows no instants, so the state has
-// bounds: everything so far took effect at earliest or later, and a receipt holds the message until earliest plus its timeout at
-// least.
+// messageState is the porcupine state of a message: not sent, visible, in flight or removed. Porcupine has no notion of time, so the state
+// tracks lower bounds: the latest operation took effect no sooner than earliest, and a receipt keeps the message in flight until at least
+// earliest plus its timeout.
 type messageState struct {
 	sent bool
-	// deleted says that the last handle that clients know was used for a delete. That had no effect if a client without a response
-	// had received the message in between.
+	// deleted means that a delete used the latest handle known to clients.
+	// The delete had no effect if a receive of unknown outcome had taken the message in between.
 	deleted     bool
-	mayBeStale  bool   // that client's receive may have been released, so that the next receive count does not show it
-	released    bool   // the last receipt may not count
+	mayBeStale  bool   // that receive may have been released, in which case the next receive count omits it
+	released    bool   // the last receipt may not have increased the receive count
 	gone        bool   // purged, or its queue was deleted
-	queueGone   bool   // gone with its queue: handles are invalid
-	handle      string // of the last receipt
-	count       int    // of receipts
+	queueGone   bool   // its queue was deleted, so its handles are invalid
+	handle      string // handle of the last receipt
+	count       int    // receive count
 	earliest    int64
 	visibleFrom int64 // the earliest time at which the message may be received
 }
@@ -63,7 +63,7 @@ func (s *messageState) step(in *invariants.Event) bool {
 }
 
 func (s *messageState) receive(in *invariants.Event) bool {
-	if in.IsRetry && in.Handle == s.handle { // a repeated receive, or the first of the two
+	if in.IsRetry && in.Handle == s.handle { // a retry, or its original receive if the retry was linearized first
 		s.visibleFrom = s.earliest + in.Timeout
 		return s.sent && !s.gone && !s.deleted
 	}
@@ -71,8 +71,8 @@ func (s *messageState) receive(in *invariants.Event) bool {
 	if s.released && in.Count <= s.count {
 		fresh--
 	}
-	missed := s.mayBeStale || in.Count > fresh || in.Count == 0 && in.Unseen // a client that got no response has received it
-	if in.MayReturn {                                                        // it may have been in another queue meanwhile
+	missed := s.mayBeStale || in.Count > fresh || in.Count == 0 && in.Unseen // a receive whose response was lost took the message
+	if in.MayReturn {                                                        // the message may have been in another queue in the meantime
 		s.gone, s.queueGone = false, false
 	}
 	legal := s.sent && !s.gone && s.visibleFrom <= in.Op.End()+in.Tolerance
@@ -129,7 +129,7 @@ func describeEvent(in *invariants.Event) string {
 	return "delete queue: " + results[in.Result]
 }
 
-// String is the state for the page.
+// String describes the state for the visualization.
 func (s *messageState) String() string {
 	switch {
 	case !s.sent:

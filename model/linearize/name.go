@@ -13,27 +13,27 @@ import (
 	"sqsd/wire"
 )
 
-// nameState is the queues of one name as porcupine sees them: a register that holds attributes, or nothing.
+// nameState is the porcupine state of a queue name: a register that is empty or holds a queue's attributes.
 type nameState struct {
 	exists     bool
-	attributes string // those that can be set, as joinPairs writes them; the extensions depend on time and format, so only spec checks them
-	tags       string // likewise
+	attributes string // settable attributes, encoded by joinPairs; extensions depend on time and format, so only spec checks them
+	tags       string // encoded by joinPairs
 	wasDeleted bool
-	// deletedFrom and deletedBy bound when the last one was deleted.
+	// deletedFrom and deletedBy bound the time of the latest deletion.
 	deletedFrom, deletedBy int64
-	earliest               int64 // the latest change that was linearized has no earlier time
+	earliest               int64 // lower bound on the time of the latest linearized change
 }
 
-// nameInput is an operation on a name.
+// nameInput is an operation on a queue name.
 type nameInput struct {
 	op        *model.Operation
 	window    int64 // the deleted-queue window, in ns
 	tolerance int64
-	arn       string // of the queue, which its policy names; empty if the history does not say
-	listed    bool   // of a listing: the name is in it
+	arn       string // the queue's ARN, which appears in its policy; empty if the history has no account
+	listed    bool   // for a listing, whether it includes the name
 }
 
-// nameModel gives all states that may follow, because an operation of unknown outcome may have had no effect.
+// nameModel is nondeterministic, because an operation of unknown outcome may have had no effect.
 var nameModel = porcupine.NondeterministicModel{
 	Init: func() []any { return []any{nameState{}} },
 	Step: func(state, input, _ any) []any {
@@ -43,7 +43,7 @@ var nameModel = porcupine.NondeterministicModel{
 			s.earliest = max(s.earliest, in.op.Call)
 		}
 		if in.op.Unknown {
-			return s.perhaps(&in)
+			return s.possibleStates(&in)
 		}
 		if !s.step(&in) {
 			return nil
@@ -54,7 +54,7 @@ var nameModel = porcupine.NondeterministicModel{
 	DescribeState:     func(state any) string { s := state.(nameState); return s.String() },
 }
 
-// changes says that an operation may be a command, which never has a time before its call. A read may be of an earlier time.
+// changes reports whether an operation may be a command. A command's time never precedes its call, whereas a read's time may.
 func (in *nameInput) changes() bool {
 	switch in.op.Request.(type) {
 	case *wire.CreateQueueRequest, *wire.DeleteQueueRequest, *wire.SetQueueAttributesRequest, *wire.PurgeQueueRequest:
@@ -66,8 +66,8 @@ func (in *nameInput) changes() bool {
 // isRead reports whether an operation leaves every state unchanged, as reads and rejected requests do.
 func (in *nameInput) isRead() bool { return !in.op.Unknown && !in.changes() }
 
-// perhaps gives the states after an operation whose outcome is unknown.
-func (s nameState) perhaps(in *nameInput) []any {
+// possibleStates returns the states that may follow an operation of unknown outcome.
+func (s nameState) possibleStates(in *nameInput) []any {
 	after := s
 	switch r := in.op.Request.(type) {
 	case *wire.CreateQueueRequest:
@@ -136,7 +136,7 @@ func (s *nameState) rejects(in *nameInput) bool {
 	return true
 }
 
-// differences are those that a request has to the queue in the first format and in later ones. Clients do not know which is in use.
+// differences compares a request with the queue by the rules of format 1 and of later formats, because clients cannot tell which apply.
 func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
 	attributes, tags := splitPairs(s.attributes), splitPairs(s.tags)
 	return []string{r.Difference(attributes, tags, true), r.Difference(attributes, tags, false)}
@@ -161,11 +161,11 @@ func (s *nameState) set(attributes wire.Pairs) {
 	}
 }
 
-// optionalAttributes are shown only if they were set.
+// optionalAttributes are returned only if they were set.
 var optionalAttributes = []string{wire.AttrPolicy, wire.AttrRedrivePolicy, wire.AttrRedriveAllowPolicy, wire.AttrKMSMasterKeyID,
 	wire.AttrKMSReusePeriod}
 
-// shows compares the attributes that a client saw, of those that can be set, with the register.
+// shows reports whether the settable attributes in a response match the register.
 func (s *nameState) shows(in *nameInput) bool {
 	got, ok := in.op.Response.(*wire.GetQueueAttributesResponse)
 	if !ok {
@@ -184,7 +184,7 @@ func (s *nameState) shows(in *nameInput) bool {
 	return true
 }
 
-// joinPairs writes pairs as a text, so that states can be compared. splitPairs reads it.
+// joinPairs encodes pairs as a string, so that states are comparable. splitPairs decodes it.
 func joinPairs(pairs wire.Pairs) string {
 	var b strings.Builder
 	for _, p := range pairs {
@@ -201,7 +201,7 @@ func splitPairs(text string) (pairs wire.Pairs) {
 	return pairs
 }
 
-// String is the operation for the page.
+// String describes the operation for the visualization.
 func (in *nameInput) String() string {
 	o := in.op
 	if _, listing := o.Request.(*wire.ListQueuesRequest); listing {
@@ -213,7 +213,7 @@ func (in *nameInput) String() string {
 	return describe.Request(o.Request) + ": " + describe.Result(o.Response, o.Err)
 }
 
-// String is the state for the page.
+// String describes the state for the visualization.
 func (s *nameState) String() string {
 	switch {
 	case s.exists:
@@ -224,8 +224,8 @@ func (s *nameState) String() string {
 	return "never created"
 }
 
-// catalogPartitions makes a partition for every name that was created. Sends and receives are in it if they say that the queue does not
-// exist.
+// catalogPartitions returns one partition for each queue name that may have been created. Sends and receives are included only if they
+// failed with QueueDoesNotExist.
 func catalogPartitions(h *model.History) (all []*Partition) {
 	register := nameModel.ToModel()
 	byName := map[string]*Partition{}
@@ -255,7 +255,7 @@ func catalogPartitions(h *model.History) (all []*Partition) {
 	return all
 }
 
-// concernsCatalog says that an operation changes a name, or says something about it.
+// concernsCatalog reports whether an operation changes or observes the state of a queue name.
 func concernsCatalog(o *model.Operation) bool {
 	switch o.Request.(type) {
 	case *wire.CreateQueueRequest, *wire.DeleteQueueRequest, *wire.SetQueueAttributesRequest:
@@ -263,7 +263,7 @@ func concernsCatalog(o *model.Operation) bool {
 	case *wire.GetQueueURLRequest, *wire.GetQueueAttributesRequest, *wire.ListQueueTagsRequest:
 		return !o.Unknown
 	case *wire.DeleteMessageRequest, *wire.ChangeMessageVisibilityRequest:
-		return false // it may be the queue of the handle that does not exist, an earlier one of the name
+		return false // QueueDoesNotExist may refer to the handle's queue, an earlier one of the same name
 	}
 	if isEdit(o.Request) {
 		return true
@@ -271,10 +271,10 @@ func concernsCatalog(o *model.Operation) bool {
 	return !o.Unknown && o.Err != nil && o.Err.Code == wire.QueueDoesNotExist
 }
 
-// listedName says whether a listing has a name; ok is false if it does not reach so far.
+// listedName reports whether a listing includes a name; ok is false if the name is outside the range of the page.
 func listedName(req *wire.ListQueuesRequest, o *model.Operation, name string) (listed, ok bool) {
-	resp, answered := o.Response.(*wire.ListQueuesResponse)
-	if o.Unknown || !answered || !strings.HasPrefix(name, req.QueueNamePrefix) || name <= req.After && req.After != "" {
+	resp, hasResponse := o.Response.(*wire.ListQueuesResponse)
+	if o.Unknown || !hasResponse || !strings.HasPrefix(name, req.QueueNamePrefix) || name <= req.After && req.After != "" {
 		return false, false
 	}
 	if resp.NextToken != "" && name > resp.NextToken || len(resp.QueueURLs) >= spec.MaxListed {

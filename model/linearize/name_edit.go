@@ -2,7 +2,7 @@ package linearize
 
 import "sqsd/wire"
 
-// isEdit says that a request changes a queue's tags or permissions.
+// isEdit reports whether a request changes a queue's tags or permissions.
 func isEdit(req wire.Request) bool {
 	switch req.(type) {
 	case *wire.TagQueueRequest, *wire.UntagQueueRequest, *wire.AddPermissionRequest, *wire.RemovePermissionRequest:
@@ -11,7 +11,7 @@ func isEdit(req wire.Request) bool {
 	return false
 }
 
-// edit changes tags or permissions, or says why not. Other operations change nothing.
+// edit applies a change of tags or permissions, or returns the expected error. It ignores other operations.
 func (s *nameState) edit(in *nameInput) *wire.Error {
 	if !s.exists {
 		return nil
