@@ -36,7 +36,7 @@ func Run(h *model.History) *Report {
 // checkClients runs the checkers that use only what clients observed.
 func (r *Report) checkClients(e *era) {
 	for _, v := range invariants.Check(&e.History) {
-		if !e.forked[v.Queue] { // a subscription may still name one
+		if !e.forked[v.Queue] { // a subscription may still refer to a forked queue
 			r.Violations = append(r.Violations, v)
 		}
 	}

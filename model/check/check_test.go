@@ -10,7 +10,7 @@ import (
 	"sqsd/model/linearize"
 )
 
-func TestCheckReportsWhatItFound(t *testing.T) {
+func TestRunReportsViolationsAndOffendingPartition(t *testing.T) {
 	p := Case{Calls: Received(Completed(3, 3.1, DeleteMessage("q", "m1#1").OK()), Completed(40, 40.1, Receive("q").Got("m1#2")))}
 	r := Run(p.History())
 	if r.Partitions != 2 || r.Unknown != 0 || len(r.Offending) != 1 {

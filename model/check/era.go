@@ -7,13 +7,13 @@ import (
 	"sqsd/wire"
 )
 
-// The invariants and the linearizability search know nothing of recoveries. They check a history once for each era: up to a rollback or the
-// end, and as if the commands that earlier rollbacks have discarded had never been executed.
+// The invariants and the linearizability search do not model recoveries. They check a history once per era, up to a rollback or the end, as
+// if the commands discarded by earlier rollbacks had never been executed.
 
 // era is a history without rollbacks.
 type era struct {
 	model.History
-	// forked are the queues that the history leaves out, because only the specification can check them.
+	// forked are the queues that the history omits, because only the specification can check them.
 	forked map[string]bool
 }
 
@@ -32,7 +32,7 @@ func eras(h *model.History) (all []era) {
 	return append(all, newEra(h, h.Commits, model.Never))
 }
 
-// newEra returns the era that ends with a log, at a true time.
+// newEra returns the era that ends with the last command of log, at true time end.
 func newEra(h *model.History, log []model.Commit, end int64) era {
 	e, undone := era{History: *h}, rollbacksIn(log)
 	if len(undone) == 0 && end == model.Never {
@@ -60,7 +60,7 @@ func newEra(h *model.History, log []model.Commit, end int64) era {
 	return e
 }
 
-// readsOtherShards reports whether the position of an operation does not tell which state its response shows.
+// readsOtherShards reports whether an operation's response may reflect state that its log position does not determine.
 func readsOtherShards(o *model.Operation) bool {
 	_, listsSources := o.Request.(*wire.ListDeadLetterSourceQueuesRequest)
 	return o.At == nil || listsSources || o.Request.Resource().Name == ""

@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// recovered builds a history of one shard, with one entry per second. A recovery keeps the first exchanges and discards the second ones.
+// recovered builds a history of one shard, with one entry per second, and a recovery between discarded and after.
 func recovered(kept, discarded, after []Exchange) *model.History {
 	h, ledger, at := &model.History{Config: DefaultConfig}, NewLedger(), model.Position{Proposer: 1}
 	add := func(exchanges []Exchange) {
@@ -31,7 +31,7 @@ func recovered(kept, discarded, after []Exchange) *model.History {
 	return h
 }
 
-func TestRollbackExcusesOnlyWhatItDiscards(t *testing.T) {
+func TestRollbackExcusesOnlyDiscardedCommands(t *testing.T) {
 	type steps = []Exchange
 	create, send, purge := Created("q"), Send("q", "a").Sent("m1"), Purge("q").OK()
 	got, none := Receive("q").Got("m1#1"), Receive("q").Got()
@@ -40,14 +40,14 @@ func TestRollbackExcusesOnlyWhatItDiscards(t *testing.T) {
 		kept, discarded, after steps
 		isLegal                bool
 	}{
-		{"a discarded send is lost", steps{create}, steps{send}, steps{none}, true},
-		{"a discarded send is delivered", steps{create}, steps{send}, steps{got}, false},
-		{"a kept send is lost", steps{create, send}, nil, steps{none}, false},
-		{"a discarded purge is undone", steps{create, send}, steps{purge}, steps{got}, true},
-		{"a kept purge is undone", steps{create, send, purge}, nil, steps{got}, false},
-		{"a later purge has no effect", steps{create, send}, nil, steps{purge, got}, false},
-		{"a discarded response was wrong", steps{create, send}, steps{none}, nil, false},
-		{"a kept handle stays current", steps{create, send, got}, steps{purge}, steps{ChangeVisibility("q", "m1#1", 5).OK()}, true},
+		{"discarded send is lost", steps{create}, steps{send}, steps{none}, true},
+		{"discarded send is delivered", steps{create}, steps{send}, steps{got}, false},
+		{"kept send is lost", steps{create, send}, nil, steps{none}, false},
+		{"discarded purge is undone", steps{create, send}, steps{purge}, steps{got}, true},
+		{"kept purge is undone", steps{create, send, purge}, nil, steps{got}, false},
+		{"later purge has no effect", steps{create, send}, nil, steps{purge, got}, false},
+		{"discarded response was wrong", steps{create, send}, steps{none}, nil, false},
+		{"kept handle stays current", steps{create, send, got}, steps{purge}, steps{ChangeVisibility("q", "m1#1", 5).OK()}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			vs := Run(recovered(c.kept, c.discarded, c.after)).Violations

@@ -28,7 +28,7 @@ func forkedQueues(sharding model.Sharding, log []model.Commit, undone rollbacks)
 			}
 		case *model.Remember:
 			forked[r.QueueName] = true
-		case *wire.DeleteQueueRequest: // the queue returns, although its name may have moved on
+		case *wire.DeleteQueueRequest: // the rollback restores the queue, although its name may have moved to a later shard
 			if isDiscarded && sharding.Next(r.Name, shard) < done.shards {
 				forked[r.Name] = true
 			}
@@ -71,12 +71,12 @@ type migration struct {
 type completed struct {
 	transfers  map[transfer]bool
 	migrations map[migration]bool
-	shards     uint32 // the greatest number that a split has announced
+	shards     uint32 // the highest shard count that a split has announced
 }
 
 func completedSteps(log []model.Commit, undone rollbacks) completed {
 	done := completed{transfers: map[transfer]bool{}, migrations: map[migration]bool{}}
-	base := map[uint32]uint64{} // a shard ignores the numbers of its earlier epochs
+	base := map[uint32]uint64{} // a shard ignores numbers from its earlier epochs
 	for _, c := range log {
 		if undone.discard(&c.At) {
 			continue
