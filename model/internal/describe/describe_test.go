@@ -20,7 +20,7 @@ func TestReceivesWithDifferentEffectsHaveDifferentTexts(t *testing.T) {
 	}
 }
 
-func TestABinaryAttributeIsQuoted(t *testing.T) {
+func TestBinaryAttributeIsQuoted(t *testing.T) {
 	m := wire.NewMessage{MessageAttributes: wire.MessageAttributes{{Name: "b", DataType: "Binary", BinaryValue: []byte("a\x00\xff")}}}
 	if got, want := message(&m), `"" b:Binary="a\x00\xff"`; got != want {
 		t.Errorf("got %s, want %s", got, want)

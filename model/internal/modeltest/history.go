@@ -15,7 +15,7 @@ type Case struct {
 	Calls    []Timed
 	Drained  float64
 	Violates model.Guarantee
-	Searched bool // the search must find it too
+	Searched bool // the linearizability search must also find the violation
 }
 
 // Timed is an exchange with its call and return times.

@@ -10,11 +10,11 @@ import (
 
 // Ledger tracks the messages of a test, so that a receipt handle is enough to build a complete delivery.
 type Ledger struct {
-	messages map[string]*booked
-	numbers  int64 // sequence numbers so far
+	messages map[string]*ledgerEntry
+	numbers  int64 // count of sequence numbers issued
 }
 
-type booked struct {
+type ledgerEntry struct {
 	out      wire.NewMessage
 	sender   string
 	dedupID  string
@@ -25,11 +25,11 @@ type booked struct {
 }
 
 // NewLedger returns an empty ledger.
-func NewLedger() *Ledger { return &Ledger{messages: map[string]*booked{}} }
+func NewLedger() *Ledger { return &Ledger{messages: map[string]*ledgerEntry{}} }
 
-// enter writes a message down; one in a FIFO queue gets the next sequence number.
-func (b *Ledger) enter(ref *wire.QueueRef, o *wire.NewMessage, id string, at wire.Time) {
-	m := &booked{out: *o, sender: cmp.Or(ref.Identity, DefaultConfig.Account), sentAt: at}
+// record adds a message to the ledger. A message in a FIFO queue gets the next sequence number.
+func (b *Ledger) record(ref *wire.QueueRef, o *wire.NewMessage, id string, at wire.Time) {
+	m := &ledgerEntry{out: *o, sender: cmp.Or(ref.Identity, DefaultConfig.Account), sentAt: at}
 	if wire.IsFIFO(ref.Name) {
 		b.numbers++
 		m.sequence = strconv.FormatUint(1e19+uint64(b.numbers), 10)
@@ -52,7 +52,7 @@ func (b *Ledger) deliver(handle string, at wire.Time) wire.Message {
 	id, _, _ := strings.Cut(handle, "#")
 	m := b.messages[id]
 	if m == nil {
-		m = &booked{out: wire.NewMessage{MessageBody: "made up"}, sender: DefaultConfig.Account}
+		m = &ledgerEntry{out: wire.NewMessage{MessageBody: "made up"}, sender: DefaultConfig.Account}
 		b.messages[id] = m
 	}
 	m.receives++
@@ -64,7 +64,7 @@ func (b *Ledger) deliver(handle string, at wire.Time) wire.Message {
 	return delivered
 }
 
-// Shown is the message as a peek would show it now.
+// Shown returns the message as a peek would show it now.
 func (b *Ledger) Shown(id string) wire.Message {
 	m := b.messages[id]
 	attributes := wire.Pairs{

@@ -93,8 +93,8 @@ func (st Exchange) From(source, handle string) Exchange {
 }
 
 // To attaches a function that computes the response.
-func (st Exchange) To(answer func(b *Ledger, at wire.Time) (wire.Response, *wire.Error)) Exchange {
-	st.Respond = answer
+func (st Exchange) To(respond func(b *Ledger, at wire.Time) (wire.Response, *wire.Error)) Exchange {
+	st.Respond = respond
 	return st
 }
 
@@ -117,7 +117,7 @@ func (st Exchange) Result(resp wire.Response) Exchange {
 func (st Exchange) Sent(id string) Exchange {
 	return st.To(func(b *Ledger, at wire.Time) (wire.Response, *wire.Error) {
 		req := st.Req.(*wire.SendMessageRequest)
-		b.enter(req.Ref(), &req.NewMessage, id, at)
+		b.record(req.Ref(), &req.NewMessage, id, at)
 		return b.Acknowledge(&req.NewMessage, id), nil
 	})
 }
@@ -156,7 +156,7 @@ func (st Exchange) Results(results ...string) Exchange {
 			i := slices.IndexFunc(req.Entries, func(e wire.SendMessageBatchEntry) bool { return e.ID == entry })
 			o := &req.Entries[i].NewMessage
 			if b.messages[id] == nil {
-				b.enter(req.Ref(), o, id, at)
+				b.record(req.Ref(), o, id, at)
 			}
 			resp.Successful = append(resp.Successful,
 				wire.SendMessageBatchResult{ID: entry, SendMessageResponse: *b.Acknowledge(o, id)})
@@ -179,7 +179,7 @@ func (st Exchange) MovedSoFar(n int64) Exchange {
 func (st Exchange) Redriven(body, handle string, sentAt wire.Time) Exchange {
 	return st.To(func(b *Ledger, at wire.Time) (wire.Response, *wire.Error) {
 		id, _, _ := strings.Cut(handle, "#")
-		b.enter(&wire.QueueRef{}, &wire.NewMessage{MessageBody: body}, id, sentAt)
+		b.record(&wire.QueueRef{}, &wire.NewMessage{MessageBody: body}, id, sentAt)
 		return st.Got(handle).Respond(b, at)
 	})
 }
