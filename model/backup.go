@@ -9,24 +9,24 @@ type Backup struct {
 	Barrier []Position
 	Queues  []BackupQueue
 	Topics  []BackupTopic
-	// Messages are in the order of the file: the stored ones of each queue in send order, and then those in transfer.
+	// Messages are in file order: each queue's stored messages in send order, then the messages in transfer.
 	Messages []BackupMessage
-	// Sends are the deduplication IDs, if HasSends says that the backup includes them.
+	// Sends are the deduplication IDs. The backup includes them only if HasSends is set.
 	Sends    []BackupSend
 	HasSends bool
-	// HasTopicSends says the same of FIFO topics. Each also has a send without a deduplication ID, with its latest sequence number.
+	// HasTopicSends is HasSends for FIFO topics. Each topic has an extra send without a deduplication ID, for its latest sequence number.
 	HasTopicSends bool
-	// Missing are the shards that a partial backup leaves out.
+	// Missing are the shards that a partial backup omits.
 	Missing []uint32
 }
 
 // BackupSend is a deduplication ID in a backup.
 type BackupSend struct {
 	Queue, DeduplicationID string
-	Group                  string // empty if the queue was the scope
+	Group                  string // empty if the deduplication scope was the queue
 	Sent                   wire.Time
 	MessageID              string
-	Sequence               string // only for a topic, whose key is in Queue
+	Sequence               string // set only for a topic, whose key is in Queue
 }
 
 // BackupQueue is a queue in a backup.
@@ -39,7 +39,7 @@ type BackupQueue struct {
 type BackupTopic struct {
 	Name             string
 	Attributes, Tags wire.Pairs
-	Subscriptions    []BackupSubscription // by ID
+	Subscriptions    []BackupSubscription // sorted by ID
 }
 
 // BackupSubscription is a subscription in a backup.
@@ -57,14 +57,14 @@ type BackupMessage struct {
 // BackupState is the comparable part of a message in a backup.
 type BackupState struct {
 	Queue, ID       string
-	Sent, Due       wire.Time // Due is the end of its delay; 0 if that is over
-	FirstSent       wire.Time // if that was before Sent
+	Sent, Due       wire.Time // Due is the end of the delay, or 0 if the delay has elapsed
+	FirstSent       wire.Time // set if earlier than Sent
 	FirstReceived   wire.Time
 	Receives        int
 	Group           string
 	DeduplicationID string
 	Sender          string
-	DeadLetterOf    string // a queue
+	DeadLetterOf    string // name of the source queue
 	Body            string
 }
 

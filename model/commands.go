@@ -9,8 +9,8 @@ func (*Tick) Action() string { return "Tick" }
 
 func (*Tick) Resource() wire.Resource { return wire.Resource{} }
 
-// Release is the internal command that makes messages visible again whose delivery never reached the client. It ignores stale receipt
-// handles.
+// Release is the internal command that makes messages visible again if their delivery never reached the client.
+// It ignores stale receipt handles.
 type Release struct {
 	wire.Caller
 	QueueName string
@@ -28,7 +28,7 @@ func (r *Release) Resource() wire.Resource { return wire.Queue(r.QueueName) }
 // Accept is the internal command that delivers transfers to their target shard, which ignores any that it has already seen.
 type Accept struct {
 	wire.Caller
-	From      uint32     // shard
+	From      uint32     // source shard
 	First     uint64     // number of the first transfer; transfers are counted from 0 for each pair of shards
 	Transfers []Transfer `json:"Moves"`
 	// Deliveries means that the transfers are copies of published messages, which are numbered separately.
@@ -51,9 +51,9 @@ func (a *Accept) IsImport() bool { return a.From >= 1<<31 }
 // Transfer is a message in transfer to a queue on another shard.
 type Transfer struct {
 	Source, Target string // queue names; the source of a delivery is a topic
-	MessageID      string // in the source
-	Redriven       bool   // a move task sent it, so it becomes a new message in the target
-	Refused        bool   `json:",omitzero"` // the target's leader refuses a delivery, by its own settings
+	MessageID      string // ID in the source queue
+	Redriven       bool   // sent by a move task, so the target stores it as a new message
+	Refused        bool   `json:",omitzero"` // the target's leader rejects the delivery, based on its local settings
 	// Restored is the message as the imported backup has it, or nil if the message comes from a queue.
 	Restored *BackupMessage `json:"-"`
 }
@@ -65,10 +65,10 @@ type Outcomes struct {
 	Causes   []Cause `json:",omitempty"` // parallel to Accepted; empty if no rejection has a known cause
 }
 
-// Cause is why a queue refused a topic's copy, as the admin API names it. It is empty for a copy that was not refused.
+// Cause is the reason why a queue rejected a topic's copy, as the admin API names it. It is empty for an accepted copy.
 type Cause string
 
-// The causes. If several apply, the first one counts.
+// The causes. If several apply, the first one is reported.
 const (
 	TooManyAttributes Cause = "attributes"
 	MissingQueue      Cause = "missing-queue"
@@ -130,7 +130,7 @@ func (*Freeze) Resource() wire.Resource { return wire.Resource{} }
 type Ingest struct {
 	wire.Caller
 	Number uint64
-	Name   string // of the queue
+	Name   string // queue name
 }
 
 func (*Ingest) Action() string { return "Arrive" }

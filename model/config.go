@@ -12,9 +12,9 @@ type Config struct {
 	Sharding Sharding
 	// MaxInFlight limits the messages in flight per queue; 0 means no limit.
 	MaxInFlight int
-	// MaxQueueBytes is the size at which a queue refuses new messages; 0 means no limit.
+	// MaxQueueBytes is the size at which a queue rejects new messages; 0 means no limit.
 	MaxQueueBytes int
-	// MaxPendingCopies is the number of copies waiting for one shard at which its subscribers' topics reject messages; 0 means no limit.
+	// MaxPendingCopies limits the copies pending for one shard. At the limit, topics with subscribers there reject messages; 0 means no limit.
 	MaxPendingCopies int `json:",omitzero"`
 	// EnforcesPolicies means that a queue accepts a topic's copies only if its policy allows the topic.
 	EnforcesPolicies bool `json:",omitzero"`

@@ -27,7 +27,7 @@
 //	history.go      client operations and committed commands
 //	commands.go     log commands that do not come from clients: ticks, transfers and shard splits
 //	recovery.go     rollbacks, and the commands of recoveries and imports
-//	rejection.go    requests that a limit has rejected, and what leaders can have seen
+//	rejection.go    requests rejected by a limit, and the states that leaders may have seen
 //	config.go       the server settings that affect results
 //	sharding.go     the shard of each queue
 //	reading.go      statistics read through the admin API

@@ -36,7 +36,7 @@ type Operation struct {
 
 // Released is the part of a receive that the server has undone.
 type Released struct {
-	At      Position // of the receive
+	At      Position // position of the receive
 	Handles []string
 }
 
@@ -57,9 +57,9 @@ func (o *Operation) End() int64 {
 // Position is the point in a shard's log at which an operation took effect.
 type Position struct {
 	Shard uint32
-	Era   uint32 `json:",omitzero"` // how often the shard had been rolled back; see [Rollback]
-	Index uint64 // of the log entry
-	Sub   uint32 // of the command in the entry
+	Era   uint32 `json:",omitzero"` // number of earlier rollbacks of the shard; see [Rollback]
+	Index uint64 // index of the log entry
+	Sub   uint32 // index of the command in the entry
 	// Read means that the operation is not in the log, and took effect after the entry's last command.
 	Read bool
 	Time wire.Time // replicated time at this position
@@ -74,7 +74,7 @@ func (p Position) Entry() uint64 { return uint64(p.Era)<<48 | p.Index }
 // of this package, such as [*Tick].
 type Commit struct {
 	At       Position
-	Format   byte // of the log entry; some results depend on it
+	Format   byte // format of the log entry; some results depend on it
 	Request  wire.Request
 	Response wire.Response
 	Err      *wire.Error
@@ -87,7 +87,7 @@ type Span struct{ From, To int64 }
 func During(spans ...Span) func(o *Operation, from, to int64) bool {
 	spans = slices.SortedFunc(slices.Values(spans), func(a, b Span) int { return cmp.Compare(a.From, b.From) })
 	for i := 1; i < len(spans); i++ {
-		spans[i].To = max(spans[i].To, spans[i-1].To) // so the last span that starts in time decides
+		spans[i].To = max(spans[i].To, spans[i-1].To) // lets the search check only the last span that starts by the interval's end
 	}
 	return func(_ *Operation, from, to int64) bool {
 		started := sort.Search(len(spans), func(i int) bool { return spans[i].From > to })
@@ -123,7 +123,7 @@ type History struct {
 	MaxPollLatency int64
 	// DrainedAt is the true time at which all queues were known to be empty. If it is 0, lost messages cannot be detected.
 	DrainedAt int64
-	// RecoveredAt is the true time of the latest rollback whose discarded commands are left out of the history. An earlier request may have
+	// RecoveredAt is the true time of the latest rollback whose discarded commands are omitted from the history. An earlier request may have
 	// been validated against their effects. Package check sets it.
 	RecoveredAt int64
 }

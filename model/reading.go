@@ -6,9 +6,9 @@ import "sqsd/wire"
 type Reading struct {
 	Node   uint64
 	At     Position
-	Sum    Status // over all queues, also those that were deleted
+	Sum    Status // total over all queues, including deleted ones
 	Queues []QueueReading
-	Tasks  []wire.MoveTaskResult // the latest of each queue, in order of the queues' names
+	Tasks  []wire.MoveTaskResult // the latest task of each queue, sorted by queue name
 	FanOut FanOutCounts
 	// Subscriptions are sorted by topic and ID.
 	Subscriptions []SubscriptionReading `json:",omitempty"`
@@ -20,8 +20,8 @@ type SubscriptionReading struct {
 	CopyCounts
 }
 
-// CopyCounts counts each of a subscription's copies once, by its final outcome. It also describes the latest copy that the subscribed
-// queue refused, and the latest that was dropped.
+// CopyCounts counts each of a subscription's copies once, by its final outcome. It also describes the latest copy that the subscribed queue
+// rejected, and the latest that was dropped.
 type CopyCounts struct {
 	Delivered, Filtered, DeadLettered, Dropped uint64
 
@@ -30,7 +30,7 @@ type CopyCounts struct {
 	DroppedAsDeadLetter  bool
 }
 
-// FanOutCounts counts the messages of a shard's topics, and what has happened to their copies.
+// FanOutCounts counts the messages published to a shard's topics, and the outcomes of their copies.
 type FanOutCounts struct {
 	Published                                  uint64
 	Filtered, Delivered, DeadLettered, Dropped uint64
@@ -57,7 +57,7 @@ type Status struct {
 type Statistics struct {
 	Sent, SentBytes, Duplicates uint64
 	Received, Deleted, Expired  uint64
-	DeadLettered, Moved         uint64 // by redrive policies and by move tasks
+	DeadLettered, Moved         uint64 // moved by redrive policies and by move tasks, respectively
 }
 
 // Add adds the counts of other to h.

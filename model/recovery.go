@@ -24,7 +24,7 @@ type Recover struct {
 	wire.Caller
 	Epoch uint32
 	Empty bool     // no replica has survived, so the shard waits for an import
-	Moved []string // the queues that later shards have
+	Moved []string // the queues that have migrated to later shards
 }
 
 func (*Recover) Action() string { return "Recover" }

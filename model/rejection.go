@@ -17,12 +17,12 @@ type Rejection struct {
 	Limit Limit
 }
 
-// Admission is what the specification needs to check the decisions that nodes take outside the log.
+// Admission is what the specification needs to check the decisions that nodes make outside the log.
 type Admission struct {
 	Rejections []Rejection
 	// CommitsBefore returns how many of [History.Commits] any replica had applied before a true time in ns.
 	CommitsBefore func(at int64) int
-	// LeaderEntry returns the least [Position.Entry] that a serving leader of a shard had applied during a span, or the largest uint64 if
-	// there was none. Unless node is 0, only that node counts.
+	// LeaderEntry returns the lowest [Position.Entry] that a serving leader of a shard had applied during a span, or the largest uint64 if
+	// there was no leader. A non-zero node restricts the result to that node.
 	LeaderEntry func(shard uint32, node uint64, during Span) uint64
 }

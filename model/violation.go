@@ -21,14 +21,14 @@ type Violation struct {
 	Operations []int
 	// Attribute is the name of an attribute that is wrong.
 	Attribute string
-	// Want is the expected error code, or [Success], if the server responded otherwise. Why is the optional reason.
+	// Want is the expected error code, or [Success], if the server's response differed. Why is the optional reason.
 	Want string
 	Why  Phrase
 	// Mismatch has the actual and the expected value, if the check compares state.
 	Mismatch *Mismatch `json:",omitempty"`
 	// Panic is the line of code that panicked.
 	Panic string
-	// Text says what was observed and what was expected.
+	// Text describes the observed and the expected behavior.
 	Text Phrase
 }
 
@@ -50,9 +50,9 @@ const (
 // Location is a position in a shard's log, or a whole shard.
 type Location struct {
 	Shard uint32
-	Index uint64 // of the entry; 0 if the shard as a whole is concerned
-	Sub   uint32 // of the command in the entry
-	Read  bool   // after the entry's last command
+	Index uint64 // index of the log entry; 0 for the whole shard
+	Sub   uint32 // index of the command in the entry
+	Read  bool   // a read, which follows the entry's last command
 }
 
 // Shard returns the location of a whole shard.

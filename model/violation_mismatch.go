@@ -23,7 +23,7 @@ func Compare[T any](name string, got, want T) *Mismatch {
 	return compare(name, reflect.ValueOf(got), reflect.ValueOf(want))
 }
 
-// compare takes an invalid value for one that is absent.
+// compare treats an invalid reflect.Value as absent.
 func compare(path string, got, want reflect.Value) (m *Mismatch) {
 	switch kind := got.Kind(); {
 	case !got.IsValid() || !want.IsValid() || got.Type() != want.Type() || isBytes(got):

@@ -27,7 +27,7 @@ func TestCompareFindsTheFirstMismatch(t *testing.T) {
 	}
 }
 
-func TestAViolationTakesAWrappedMismatch(t *testing.T) {
+func TestNewViolationUnwrapsMismatch(t *testing.T) {
 	m := Compare("n", 1, 2)
 	if v := NewViolation(ByMonitor, Durable, "", "", "%v", fmt.Errorf("queue q: %w", m)); v.Mismatch != m {
 		t.Errorf("got %v", v.Mismatch)

@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestKindsOfViolations(t *testing.T) {
+func TestViolationKindIgnoresValues(t *testing.T) {
 	moved := func(message string, at wire.Time, why Phrase) *Violation {
 		return NewViolation(ByReplay, AtomicMoves, "q", message, "delivered at %d, but %v", at, why)
 	}
@@ -23,7 +23,7 @@ func TestKindsOfViolations(t *testing.T) {
 	}
 }
 
-func TestAViolationIsTheSameInAnotherProcess(t *testing.T) {
+func TestViolationJSONRoundTrip(t *testing.T) {
 	sent := NewViolation(ByReplay, FinalDelete, "q", "m", "%q is delivered at %v (%04d), but %v", "body", TrueTime(5), 7,
 		NewPhrase("operation %d deleted it at %v", 3, Location{Shard: 1, Index: 4})).By(3, 4).Of("DelaySeconds")
 	sent.At(&Position{Shard: 1, Index: 9, Sub: 2})

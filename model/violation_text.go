@@ -11,25 +11,25 @@ import (
 // Phrase is a format string and its values, kept apart so that a report can format the values in its own way. A value may be another
 // Phrase. Values must not be modified afterwards.
 type Phrase struct {
-	Words  string // with a verb of fmt for each value
+	Words  string // format string with one verb per value
 	Values []any
 }
 
 // TrueTime is an instant or a duration in ns on the test's own clock, as opposed to replicated time.
 type TrueTime int64
 
-// String is the time with its unit.
+// String formats the time with its unit.
 func (t TrueTime) String() string { return strconv.FormatInt(int64(t), 10) + " ns" }
 
 // NewPhrase returns a phrase from a format string and its values.
 func NewPhrase(words string, values ...any) Phrase {
 	if false {
-		_ = fmt.Sprintf(words, values...) // so that go vet holds values against verbs
+		_ = fmt.Sprintf(words, values...) // makes go vet check callers' arguments against the verbs
 	}
 	return Phrase{words, values}
 }
 
-// String is the whole text.
+// String returns the formatted text.
 func (p Phrase) String() string { return p.Show(unchanged) }
 
 func unchanged(any) (string, bool) { return "", false }
@@ -57,7 +57,7 @@ func (p Phrase) Fixed() string {
 	})
 }
 
-// write puts the text together. each writes a value, which has a verb with flags.
+// write formats the phrase, calling each with every value and its verb, including flags.
 func (p Phrase) write(each func(value any, verb string) string) string {
 	values := make([]any, len(p.Values))
 	for i, value := range p.Values {
@@ -68,19 +68,19 @@ func (p Phrase) write(each func(value any, verb string) string) string {
 	return fmt.Sprintf(p.Words, values...)
 }
 
-// formatFunc writes a value itself, whatever the verb is.
+// formatFunc adapts a function to fmt.Formatter.
 type formatFunc func(f fmt.State, verb rune)
 
 // Format implements fmt.Formatter.
 func (w formatFunc) Format(f fmt.State, verb rune) { w(f, verb) }
 
-// formattedValue is a value that was made text by another process.
+// formattedValue is a value that another process has already formatted.
 type formattedValue string
 
 // Format implements fmt.Formatter.
 func (w formattedValue) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, string(w)) }
 
-// phraseJSON is a phrase in JSON. Each value is a text or a phrase.
+// phraseJSON is the JSON encoding of a [Phrase]. Each value is a string or a nested phrase.
 type phraseJSON struct {
 	Words  string
 	Values []valueJSON
@@ -91,7 +91,7 @@ type valueJSON struct {
 	Phrase *Phrase `json:",omitempty"`
 }
 
-// MarshalJSON implements json.Marshaler. The reader has the words and the values apart, too.
+// MarshalJSON implements json.Marshaler. The encoding keeps the format string and the values separate.
 func (p Phrase) MarshalJSON() ([]byte, error) {
 	sent := phraseJSON{Words: p.Words}
 	p.write(func(value any, verb string) string {
