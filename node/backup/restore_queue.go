@@ -170,6 +170,9 @@ func (r *restorer) defineQueue(q *target) error {
 	if !q.listed {
 		attributes = impliedAttributes(q.Name)
 	}
+	if r.lacksExtensions(q) {
+		attributes = wire.WithoutExtensions(attributes)
+	}
 	if err := r.checkRedrive(q); hasCode(err, wire.InvalidParameterValue) {
 		q.unlinked, attributes = err, attributes.Without(wire.AttrRedrivePolicy)
 	} else if err != nil {
@@ -185,6 +188,12 @@ func (r *restorer) defineQueue(q *target) error {
 		_, err = r.call(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{managed}})
 	}
 	return err
+}
+
+// lacksExtensions reports whether a queue has a pause or a retry backoff that the cluster's format cannot restore.
+func (r *restorer) lacksExtensions(q *target) bool {
+	req := &wire.CreateQueueRequest{QueueName: q.Name, Attributes: q.Attributes}
+	return wire.SetsExtension(req) && !r.supports(req)
 }
 
 func (r *restorer) createOrUpdate(q *target, ref wire.QueueRef, attributes wire.Pairs) error {

@@ -82,12 +82,31 @@ func (r *restorer) tally() {
 		if report.Add(q.counts); q.counts != (Counts{Stored: q.counts.Stored}) {
 			report.ByQueue = append(report.ByQueue, QueueCounts{q.Name, q.counts})
 		}
-		r.reviewQueue(q)
+		if r.reviewQueue(q); q.located && q.isRestored() {
+			r.reviewExtensions(q)
+		}
 	}
 	for _, s := range r.shards {
 		if s.AwaitsImport && !slices.Contains(report.Resumed, s.Shard) {
 			report.Waiting = append(report.Waiting, s.Shard)
 		}
+	}
+}
+
+// reviewExtensions reports a pause that a restored queue gets or loses, and a retry backoff that it loses.
+func (r *restorer) reviewExtensions(q *target) {
+	text, _ := q.Attributes.Get(wire.AttrPaused)
+	switch end, _ := wire.PauseEnd(text, wire.Time(r.Runtime.Now().UnixMilli())); {
+	case end == 0:
+	case r.lacksExtensions(q):
+		r.problem("queue %s is paused in the backup, but consumers would receive from it: a pause needs format 6", q.Name)
+	case end == wire.Forever:
+		r.warn("queue %s is paused, as in the backup: run sqsd queue resume %[1]s", q.Name)
+	default:
+		r.warn("queue %s is paused until %s, as in the backup: to end that early, run sqsd queue resume %[1]s", q.Name, text)
+	}
+	if _, found := q.Attributes.Get(wire.AttrRetryBackoff); found && r.lacksExtensions(q) {
+		r.warn("queue %s gets no retry backoff, which needs format 6: after the upgrade, set its tag %s again", q.Name, wire.RetryBackoffTag)
 	}
 }
 

@@ -110,7 +110,7 @@ func (r *redo) recreate(machine *queue.Machine, name string, cmd wire.Request) {
 	}
 	req := &wire.CreateQueueRequest{QueueName: name}
 	if create, ok := cmd.(*wire.CreateQueueRequest); ok {
-		req.Attributes, req.Tags = create.Attributes, create.Tags
+		req.Caller, req.Attributes, req.Tags = create.Caller, create.Attributes, create.Tags // an import's backoff tag stays inactive
 	}
 	req.Attributes = permissive(name, req.Attributes)
 	if wire.IsFIFO(name) {
