@@ -78,8 +78,8 @@ func (s *Server) Invoke(ctx context.Context, queue string, batchSize int) (*Invo
 	}
 	v.Event, v.Size = lambda.Event(wire.QueueARN(s.cfg.Region, s.cfg.Account, of.Name), messages)
 	v.batch = messages[:v.Size]
-	for _, m := range messages[v.Size:] {
-		v.instance.Do(ctx, &wire.ChangeMessageVisibilityRequest{
+	for _, m := range messages[v.Size:] { // they did not fit the event, so they have not failed
+		v.instance.ChangeWithoutBackoff(ctx, &wire.ChangeMessageVisibilityRequest{
 			QueueRef: v.queue, ReceiptHandle: m.ReceiptHandle, VisibilityTimeout: wire.Int(0),
 		})
 	}
@@ -97,7 +97,7 @@ func (v *Invocation) Respond(ctx context.Context, body io.Reader, reportsFailure
 	}
 }
 
-// Fail records the handler's exception. The batch stays in flight until its visibility timeout expires.
+// Fail records the handler's exception. The batch stays in flight until its visibility timeout and any retry backoff end.
 func (v *Invocation) Fail(ctx context.Context, err error) {
 	v.settle(ctx, lambda.FailAll(v.batch, err))
 }

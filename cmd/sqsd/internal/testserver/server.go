@@ -53,7 +53,7 @@ func (s *Server) EndPolls() { s.current.Load().endPolls() }
 func (s *Server) Stop() { s.current.Load().stop() }
 
 // Reset returns the server to its initial state, including its clock. Waiting long polls return empty. With keepQueues, the existing
-// queues are created again with their attributes and tags, and so are the topics with their subscriptions.
+// queues are created again with their attributes and tags but without a pause, and so are the topics with their subscriptions.
 func (s *Server) Reset(ctx context.Context, keepQueues bool) error {
 	if !keepQueues {
 		return s.replace(ctx, nil)

@@ -164,14 +164,15 @@ func (in *Injector) DeliverTwice(ctx context.Context, id string) error {
 	return nil
 }
 
-// Expire ends the visibility timeout of a message that is in flight, or of every such copy of a published message.
+// Expire ends the visibility timeout of a message that is in flight, or of every such copy of a published message. Any retry backoff
+// follows, as after a real timeout.
 func (in *Injector) Expire(ctx context.Context, id string) error {
 	messages, err := in.find(id, func(s timeline.State) bool { return s.InFlight },
 		"is not in flight, so it has no visibility timeout to expire")
 	for _, m := range messages {
 		state := in.timelines.State(m)
 		in.recordAimed(m, expired, place{queue: state.Queue, action: "ReceiveMessage"}, "visibility timeout cut short")
-		in.release(ctx, state.Handle)
+		in.hide(ctx, state.Handle, 0)
 	}
 	return err
 }

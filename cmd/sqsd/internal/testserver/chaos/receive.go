@@ -164,6 +164,12 @@ func (c call) hold(m wire.Message) {
 
 // takeHeld returns the messages that were held back and are still available, latest first, and restarts their visibility timeouts.
 func (c call) takeHeld(ctx context.Context, req *wire.ReceiveMessageRequest) (got []wire.Message) {
+	c.mu.Lock()
+	holds := len(c.held[c.queue]) > 0
+	c.mu.Unlock()
+	if !holds || c.attribute(ctx, wire.AttrPaused) != "" {
+		return nil
+	}
 	for len(got) < int(req.MaxNumberOfMessages.Or(1)) {
 		c.mu.Lock()
 		held := c.held[c.queue]

@@ -99,7 +99,7 @@ export class Sqsd {
     };
   }
 
-  /** Advances the server's clock. Delays, visibility timeouts, retention, deduplication windows and long polls expire in order. */
+  /** Advances the server's clock. Delays, timeouts, backoffs, pauses, retention, deduplication windows and long polls end in order. */
   advance(seconds: number): Promise<void> {
     return this.post("advance", { seconds });
   }

@@ -118,7 +118,7 @@ class Sqsd:
         }
 
     def advance(self, seconds: float | timedelta) -> None:
-        """Advances the server's clock. Delays, visibility timeouts, retention, deduplication windows and long polls expire in order."""
+        """Advances the server's clock. Delays, timeouts, backoffs, pauses, retention, deduplication windows and long polls end in order."""
         self._control("POST", "advance", seconds=seconds.total_seconds() if isinstance(seconds, timedelta) else seconds)
 
     def purge(self) -> None:

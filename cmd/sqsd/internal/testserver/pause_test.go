@@ -1,0 +1,61 @@
+package testserver
+
+import (
+	"testing"
+	"time"
+
+	"sqsd/wire"
+)
+
+// withBackoff starts a server whose queue "q" has a visibility timeout of 30 s and a constant backoff of a minute.
+func withBackoff(t *testing.T) world {
+	w := start(t)
+	w.call(&wire.CreateQueueRequest{QueueName: "q", Tags: wire.Pairs{{Name: wire.RetryBackoffTag, Value: "1m factor=1 jitter=0"}}})
+	return w
+}
+
+func (w world) pause(value string) {
+	w.Helper()
+	w.call(&wire.SetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: "q"}, Attributes: wire.Pairs{{Name: wire.AttrPaused, Value: value}}})
+}
+
+func (w world) wantBackoff() {
+	w.Helper()
+	w.forward(80 * time.Second)
+	w.want(w.receives("q", 0), "")
+	w.forward(10 * time.Second)
+	w.want(w.receives("q", 0), "a")
+}
+
+func TestAdvanceEndsATimedPause(t *testing.T) {
+	w := withBackoff(t)
+	w.send("q", wire.NewMessage{MessageBody: "a"})
+	w.pause("1h")
+	w.forward(time.Hour - 10*time.Second)
+	w.want(w.receives("q", 0), "")
+	poll := w.receives("q", 20)
+	w.forward(10 * time.Second)
+	w.want(poll, "a")
+}
+
+func TestAResetEndsThePauseAndKeepsTheBackoff(t *testing.T) {
+	w := withBackoff(t)
+	w.pause("true")
+	if err := w.Reset(t.Context(), true); err != nil {
+		t.Fatal(err)
+	}
+	w.send("q", wire.NewMessage{MessageBody: "a"})
+	w.want(w.receives("q", 0), "a")
+	w.wantBackoff()
+}
+
+func TestADuplicateSkipsTheBackoffOnlyOnce(t *testing.T) {
+	w := withBackoff(t)
+	w.send("q", wire.NewMessage{MessageBody: "a"})
+	first, poll := <-w.receives("q", 0), w.receives("q", 20)
+	if err := w.Faults().DeliverTwice(t.Context(), first.Response.(*wire.ReceiveMessageResponse).Messages[0].MessageID); err != nil {
+		t.Fatal(err)
+	}
+	w.want(poll, "a")
+	w.wantBackoff()
+}
