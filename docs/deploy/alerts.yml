@@ -185,6 +185,7 @@ groups:
         expr: |
           max by (namespace, job, queue) (sqsd_queue_oldest_message_age_seconds) > 3600
             and max by (namespace, job, queue) (sqsd_queue_messages{state="visible"}) > 0
+            unless max by (namespace, job, queue) (sqsd_queue_paused) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -195,10 +196,22 @@ groups:
         expr: |
           max by (namespace, job, queue) (sqsd_queue_messages{state="visible"}) > 0
             unless sum by (namespace, job, queue) (rate(sqsd_queue_received_total[10m]) + rate(sqsd_queue_empty_receives_total[10m])) > 0
+            unless max by (namespace, job, queue) (sqsd_queue_paused) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} has {{ $value }} visible messages and no consumers"
+          runbook: docs/operations.md#alerts
+
+      - alert: SqsdPausedMessagesExpire
+        expr: |
+          max by (namespace, job, queue) (
+            (sqsd_queue_retention_seconds - sqsd_queue_oldest_message_age_seconds) < sqsd_queue_retention_seconds / 2
+              and sqsd_queue_paused > 0
+          )
+        labels: {severity: critical}
+        annotations:
+          summary: "Queue {{ $labels.queue }} is paused, and its oldest message expires in {{ $value | humanizeDuration }}"
           runbook: docs/operations.md#alerts
 
       # increase() would miss dead letters during a leader change, and a new queue's first ones. The last clause waits until the job has

@@ -89,6 +89,28 @@ tests:
           - {labels: '{alertname="SqsdNobodyReceives"}', value: 1}
           - {labels: '{alertname="SqsdQueuesWithoutMetrics"}', value: 1}
           - {labels: '{alertname="SqsdOverloaded"}', value: 2}
+  # Two paused queues and one that is not have old messages and no consumers. Only "late" is paused and past half its retention.
+  - interval: 1m
+    input_series:
+      - {series: 'sqsd_queue_paused{queue="early"}', values: 1x20}
+      - {series: 'sqsd_queue_paused{queue="late"}', values: 1x20}
+      - {series: 'sqsd_queue_paused{queue="open"}', values: 0x20}
+      - {series: 'sqsd_queue_retention_seconds{queue="early"}', values: 86400x20}
+      - {series: 'sqsd_queue_retention_seconds{queue="late"}', values: 86400x20}
+      - {series: 'sqsd_queue_retention_seconds{queue="open"}', values: 86400x20}
+      - {series: 'sqsd_queue_oldest_message_age_seconds{queue="early"}', values: 40000x20}
+      - {series: 'sqsd_queue_oldest_message_age_seconds{queue="late"}', values: 50000x20}
+      - {series: 'sqsd_queue_oldest_message_age_seconds{queue="open"}', values: 50000x20}
+      - {series: 'sqsd_queue_messages{queue="early", state="visible"}', values: 5x20}
+      - {series: 'sqsd_queue_messages{queue="late", state="visible"}', values: 5x20}
+      - {series: 'sqsd_queue_messages{queue="open", state="visible"}', values: 5x20}
+    promql_expr_test:
+      - expr: count by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="SqsdPausedMessagesExpire", queue="late"}', value: 1}
+          - {labels: '{alertname="SqsdOldMessages", queue="open"}', value: 1}
+          - {labels: '{alertname="SqsdNobodyReceives", queue="open"}', value: 1}
   # Node a never makes a backup. Node b makes one after an hour, and is lost soon after. Another cluster keeps making them.
   - interval: 1h
     input_series:

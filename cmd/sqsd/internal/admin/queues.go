@@ -89,7 +89,9 @@ var (
 		[]string{"shard"}, nil)
 	queueAge = prometheus.NewDesc("sqsd_queue_oldest_message_age_seconds", "Age of the oldest message; 0 if the queue is empty.",
 		[]string{"queue"}, nil)
-	queuesLeftOut = newDesc("sqsd_queues_left_out", "Queues in shards that this node leads whose metrics are omitted; see --metrics-queues.")
+	queueRetention = prometheus.NewDesc("sqsd_queue_retention_seconds", "Age at which messages expire.", []string{"queue"}, nil)
+	queuePaused    = prometheus.NewDesc("sqsd_queue_paused", "1 if the queue is paused, otherwise 0.", []string{"queue"}, nil)
+	queuesLeftOut  = newDesc("sqsd_queues_left_out", "Queues in shards that this node leads whose metrics are omitted; see --metrics-queues.")
 )
 
 // shardCollector reports the sums over the queues of each shard that this node leads. Only leaders report, so sums over the
@@ -159,7 +161,17 @@ func (c queueCollector) Collect(out chan<- prometheus.Metric) {
 	for _, s := range queues {
 		ofQueue.report(out, s.Name, &s)
 		out <- prometheus.MustNewConstMetric(queueAge, prometheus.GaugeValue, ageOf(&s, now).Seconds(), s.Name)
+		out <- prometheus.MustNewConstMetric(queueRetention, prometheus.GaugeValue, retentionOf(&s).Seconds(), s.Name)
+		paused := 0.0
+		if PauseOf(&s, now).Paused {
+			paused = 1
+		}
+		out <- prometheus.MustNewConstMetric(queuePaused, prometheus.GaugeValue, paused, s.Name)
 	}
+}
+
+func retentionOf(s *node.QueueStatus) time.Duration {
+	return time.Duration(s.Retention) * time.Millisecond
 }
 
 // ageOf is the age of a queue's oldest message; 0 if there is none.

@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node"
 	"sqsd/node/gather"
 	"sqsd/node/health"
@@ -108,6 +109,10 @@ type Queue struct {
 	Bytes      uint64 `json:"bytes,omitzero"`
 	MaxBytes   uint64 `json:"maxBytes,omitzero"`
 	LimitFault string `json:"limitFault,omitempty"`
+	Pause      `json:",inline"`
+	// RetryBackoff is the schedule in effect, and BackoffFault explains why the queue's tag is not.
+	RetryBackoff string `json:"retryBackoff,omitempty"`
+	BackoffFault string `json:"retryBackoffFault,omitempty"`
 }
 
 // MaxQueues is the default limit on the queues in the body of /queues.
@@ -215,9 +220,11 @@ func (n *NodeStatus) explain(failure error) {
 	}
 }
 
-// HandleQueues registers the route that lists the queues.
+// HandleQueues registers the routes that list the queues.
 func (n *Node) HandleQueues(mux *http.ServeMux, catalog Catalog) {
 	mux.Handle("GET /queues", limitListing(jsonHandler(func(r *http.Request) ([]Queue, error) { return n.queues(r, catalog) })))
+	summarize := func(r *http.Request) (QueueSummary, error) { return n.summarize(r, catalog) }
+	mux.Handle("GET /queues/summary", limitListing(jsonHandler(summarize)))
 }
 
 // queues lists the queues with their message counts. It fails if a shard has no reachable replica, unless the request has partial=true.
@@ -230,20 +237,30 @@ func (n *Node) queues(r *http.Request, catalog Catalog) ([]Queue, error) {
 	if _, some := errors.AsType[*gather.PartialError](err); some && r.FormValue("partial") == "true" {
 		err = nil
 	}
-	list, now := []Queue{}, time.Now()
-	if n.Test != nil {
-		now = time.UnixMilli(int64(n.Test.Now()))
-	}
-	for _, q := range all {
-		limit, fault := wire.SizeLimit(q.SizeLimit, n.MaxQueueBytes())
-		list = append(list, Queue{
-			Bytes: q.Bytes, MaxBytes: limit, LimitFault: fault,
-			Name: q.Name, Shard: q.Shard, Visible: q.Visible, InFlight: q.InFlight, Delayed: q.Delayed, Received: q.Received,
-			Age: ageOf(&q, now).Seconds(), Retention: (time.Duration(q.Retention) * time.Millisecond).Seconds(),
-			DeadLetterQueue: q.DeadLetterQueue, PolicyFault: n.Authorizer.PolicyWarning(wire.Queue(q.Name), q.Policy),
-		})
+	list, now := []Queue{}, n.Now()
+	for i := range all {
+		list = append(list, n.describe(&all[i], now))
 	}
 	return list, err
+}
+
+// Now returns the time on the clock of the queues, which tests can advance.
+func (n *Node) Now() time.Time {
+	if n.Test != nil {
+		return time.UnixMilli(int64(n.Test.Now()))
+	}
+	return time.Now()
+}
+
+func (n *Node) describe(q *node.QueueStatus, now time.Time) Queue {
+	limit, fault := wire.SizeLimit(q.SizeLimit, n.MaxQueueBytes())
+	return Queue{
+		Bytes: q.Bytes, MaxBytes: limit, LimitFault: fault,
+		Name: q.Name, Shard: q.Shard, Visible: q.Visible, InFlight: q.InFlight, Delayed: q.Delayed, Received: q.Received,
+		Age: ageOf(q, now).Seconds(), Retention: retentionOf(q).Seconds(),
+		DeadLetterQueue: q.DeadLetterQueue, PolicyFault: n.Authorizer.PolicyWarning(wire.Queue(q.Name), q.Policy),
+		Pause: PauseOf(q, now), RetryBackoff: q.Backoff.String(), BackoffFault: value.BackoffFault(q.Name, q.BackoffTag, q.Backoff.String()),
+	}
 }
 
 // jsonHandler responds with the result of find as JSON, or with its error as text.

@@ -35,6 +35,7 @@ func (s *Status) addTopics(shard *node.Status) {
 type Catalog interface {
 	Topics(context.Context) ([]queue.TopicStatus, error)
 	Queues(ctx context.Context, limit int, withAge bool) ([]node.QueueStatus, error)
+	Oldest(ctx context.Context, names []string) ([]wire.Time, error)
 }
 
 // HandleTopics registers the route that lists the topics, or the named one, with their counters and subscriptions. It handles unreachable

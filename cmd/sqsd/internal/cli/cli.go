@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"text/tabwriter"
 	"time"
 
@@ -28,6 +29,8 @@ type session struct {
 	sqs       *sqs.Client // nil for all but "sqsd queue", "sqsd topic" and "sqsd worker"
 	keyless   bool        // no credentials were found
 	viaSocket bool        // SQS and SNS requests use the admin socket
+	// lacksExtensions is set once the server has rejected the names of the attributes that SQS does not have.
+	lacksExtensions atomic.Bool
 
 	references map[wire.Resource]reference // the queues and topics that were given by URL or ARN
 	forTopics  bool                        // the command belongs to "sqsd topic"

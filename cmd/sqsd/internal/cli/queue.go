@@ -34,7 +34,7 @@ func (s *session) queue() *cobra.Command {
 		Short: "List, inspect and manage queues",
 		Long:  "Lists, inspects and manages queues.",
 	}, s.list(), s.show(), s.create(), s.set(), s.delete(), s.purge(), s.send(), s.peek(), s.redrive(),
-		s.deleteMessages(), s.apply(), s.exportQueues())
+		s.pauseQueue(), s.resumeQueue(), s.deleteMessages(), s.apply(), s.exportQueues())
 }
 
 // clientGroup makes a group of commands that are clients of the SQS endpoint.
@@ -162,10 +162,10 @@ func namesOf(urls []string) (names []string) {
 	return names
 }
 
-// attributes are all of a queue, with its counters.
-func (s *session) attributes(ctx context.Context, name string) (map[string]string, error) {
+// attributes returns a queue's SQS attributes and counters, and the named extensions.
+func (s *session) attributes(ctx context.Context, name string, extensions ...types.QueueAttributeName) (map[string]string, error) {
 	got, err := s.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
-		QueueUrl: s.queueURL(name), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
+		QueueUrl: s.queueURL(name), AttributeNames: append([]types.QueueAttributeName{types.QueueAttributeNameAll}, extensions...),
 	})
 	if err != nil {
 		return nil, err

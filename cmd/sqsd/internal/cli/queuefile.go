@@ -64,6 +64,9 @@ configuration.`,
 			if !dryRun && len(file.Subscriptions) > 0 {
 				report.warnOfSizeLimits(file)
 			}
+			if !dryRun {
+				s.warnOfIgnoredBackoff(cmd, file)
+			}
 			for _, t := range file.Triggers { // not on standard output, which is empty if nothing has changed
 				fmt.Fprintf(cmd.ErrOrStderr(), "To trigger function %s, run:\n  %s\n", text.Escape(t.Function), t.Command(s.endpoint))
 			}
@@ -78,6 +81,16 @@ configuration.`,
 	flags.StringVar(&options.Stage, "stage", "", "Serverless Framework `stage` (default: provider.stage, or dev)")
 	flags.StringVar(&accountID, "account", "", "account `ID`, for a server other than sqsd that has no queues yet")
 	return cmd
+}
+
+// warnOfIgnoredBackoff checks the first queue with a retry backoff, which stands for the others.
+func (s *session) warnOfIgnoredBackoff(cmd *cobra.Command, file *queuefile.File) {
+	for _, q := range file.Queues {
+		if _, found := q.Tags.Get(wire.RetryBackoffTag); found {
+			_ = s.checkBackoff(cmd, q.Queue, mapOf(q.Tags)) // it only warns
+			return
+		}
+	}
 }
 
 // exampleURL matches the example with which every version of sqsd rejects a malformed queue URL. Releases without STS reveal their account
@@ -166,7 +179,7 @@ func lastPart(arn string) string { return arn[strings.LastIndexByte(arn, ':')+1:
 
 // settings are the attributes and tags of a queue.
 func (s *session) settings(ctx context.Context, url *string) (attributes, tags wire.Pairs, err error) {
-	all, err := s.attributes(ctx, *url)
+	all, err := s.extendedAttributes(ctx, *url)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -65,6 +65,9 @@ func (a *apiServer) getQueue(ctx context.Context, d *queuefile.Definition) (err 
 		}
 	}
 	d.Attributes, d.Tags, err = a.settings(ctx, a.handles[d.ID])
+	if !a.lacksExtensions.Load() { // otherwise the backoff tag is like any other, and setting it again changes nothing
+		d.ResolveExtensions()
+	}
 	return err
 }
 

@@ -14,16 +14,21 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
+	"sqsd/cmd/internal/text"
 	"sqsd/wire"
 )
 
 // messageCounts is one row of "sqsd queue list".
 type messageCounts struct {
-	Name     string `json:"name"`
-	Visible  int    `json:"visible"`
-	InFlight int    `json:"inFlight"`
-	Delayed  int    `json:"delayed"`
+	Name         string `json:"name"`
+	Visible      int    `json:"visible"`
+	InFlight     int    `json:"inFlight"`
+	Delayed      int    `json:"delayed"`
+	pauseState   `json:",inline"`
+	RetryBackoff string `json:"retryBackoff,omitempty"`
 }
+
+func (c messageCounts) total() int { return c.Visible + c.InFlight + c.Delayed }
 
 const (
 	perPage = 100 // queues that are listed in one piece
@@ -75,15 +80,19 @@ func (s *session) count(ctx context.Context, names []string) ([]messageCounts, e
 }
 
 func (s *session) queueCounts(ctx context.Context, name string) (messageCounts, error) {
-	attributes, err := s.attributes(ctx, name)
+	attributes, err := s.extendedAttributes(ctx, name)
 	if err != nil {
 		return messageCounts{}, err
 	}
+	return countsIn(name, attributes), nil
+}
+
+func countsIn(name string, attributes map[string]string) messageCounts {
 	number := func(counter string) int {
 		n, _ := strconv.Atoi(attributes["ApproximateNumberOfMessages"+counter])
 		return n
 	}
-	return messageCounts{name, number(""), number("NotVisible"), number("Delayed")}, nil
+	return messageCounts{name, number(""), number("NotVisible"), number("Delayed"), pauseIn(attributes), attributes[wire.AttrRetryBackoff]}
 }
 
 func printCounts(w io.Writer, queues []messageCounts, heading bool) {
@@ -91,9 +100,17 @@ func printCounts(w io.Writer, queues []messageCounts, heading bool) {
 		fmt.Fprintf(w, "%-40s\tVISIBLE\tIN FLIGHT\tDELAYED\n", "QUEUE")
 	}
 	for _, q := range queues {
-		if q.Name != "" {
-			fmt.Fprintf(w, "%-40s\t%-7d\t%-9d\t%d\n", q.Name, q.Visible, q.InFlight, q.Delayed)
+		if q.Name == "" {
+			continue
 		}
+		last := fmt.Sprintf("%-7d", q.Delayed)
+		if q.Paused {
+			last += "  " + q.describe()
+		}
+		if q.RetryBackoff != "" {
+			last += "  retry backoff " + text.Escape(q.RetryBackoff)
+		}
+		fmt.Fprintf(w, "%-40s\t%-7d\t%-9d\t%s\n", q.Name, q.Visible, q.InFlight, strings.TrimSpace(last))
 	}
 }
 
@@ -103,7 +120,7 @@ func (s *session) show() *cobra.Command {
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
-			attributes, err := s.attributes(cmd.Context(), name)
+			attributes, err := s.extendedAttributes(cmd.Context(), name)
 			if err != nil {
 				return err
 			}
@@ -115,6 +132,7 @@ func (s *session) show() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			_ = s.checkBackoff(cmd, name, tags.Tags) // it only warns
 			links, _ := s.linksTo(cmd.Context(), name)
 			queue := struct {
 				Name       string            `json:"name"`
@@ -151,6 +169,9 @@ func (s *session) create() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := s.checkBackoff(cmd, args[0], tags); err != nil {
+				return err
+			}
 			links, _ := s.reportedLinks(cmd.Context(), args[0]) // subscriptions outlive their queue, but its policy does not
 			s.checkLinks(cmd, links)
 			return s.print(cmd, map[string]string{"url": url}, func(w io.Writer) { fmt.Fprintln(w, url) })
@@ -160,6 +181,7 @@ func (s *session) create() *cobra.Command {
 	flags.Var(resourceAttributes{attributes}, "set", "queue attributes, such as DelaySeconds=5 or MessageRetentionPeriod=7d")
 	flags.Var(tags, "tag", "queue tags, such as team=billing")
 	dead.addFlags(s, flags)
+	addBackoffFlag(flags, tags)
 	return cmd
 }
 
@@ -179,7 +201,7 @@ func (s *session) set() *cobra.Command {
 				return err
 			}
 			if len(attributes)+len(tags) == 0 {
-				return errors.New("nothing to set: give ATTRIBUTE=VALUE, --tag or --dead-letter-queue")
+				return errors.New("nothing to set: give ATTRIBUTE=VALUE, --tag, --retry-backoff or --dead-letter-queue")
 			}
 			err = s.setQueue(cmd.Context(), s.queueURL(args[0]), attributes, tags)
 			_, setsPolicy := attributes[wire.AttrPolicy]
@@ -187,31 +209,35 @@ func (s *session) set() *cobra.Command {
 				links, _ := s.linksTo(cmd.Context(), args[0])
 				s.checkLinks(cmd, links)
 			}
-			return err
+			if err != nil {
+				return err
+			}
+			return s.checkBackoff(cmd, args[0], tags)
 		},
 	}
 	cmd.Flags().Var(tags, "tag", "queue tags, such as team=billing or "+wire.SizeLimitTag+"=1GiB")
 	dead.addFlags(s, cmd.Flags())
+	addBackoffFlag(cmd.Flags(), tags)
 	return cmd
 }
 
 func (s *session) setQueue(ctx context.Context, url *string, attributes, tags map[string]string) (err error) {
 	if len(attributes) > 0 {
-		_, err = s.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: url, Attributes: attributes})
+		_, err = s.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: url, Attributes: attributes}, noWaitForUpgrade)
 	}
 	if len(tags) > 0 && err == nil {
-		_, err = s.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: url, Tags: tags})
+		_, err = s.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: url, Tags: tags}, noWaitForUpgrade)
 	}
-	return err
+	return formatError(err)
 }
 
 func (s *session) createQueue(ctx context.Context, name string, attributes, tags map[string]string) (url string, err error) {
 	if wire.IsFIFO(name) {
 		attributes["FifoQueue"] = "true"
 	}
-	made, err := s.sqs.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: tags})
+	made, err := s.sqs.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: tags}, noWaitForUpgrade)
 	if err != nil {
-		return "", err
+		return "", formatError(err)
 	}
 	return *made.QueueUrl, nil
 }
@@ -282,7 +308,7 @@ func (s *session) irreversible(
 				warnOf(cmd, args[0])
 			}
 			if err == nil && !yes {
-				err = confirm(cmd, args[0], fmt.Sprintf(loss, messageCount(h.Visible+h.InFlight+h.Delayed), s.serverName(s.endpoint)))
+				err = confirm(cmd, args[0], fmt.Sprintf(loss, messageCount(h.total()), s.serverName(s.endpoint)))
 			}
 			if err != nil {
 				return err

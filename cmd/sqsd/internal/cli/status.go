@@ -48,9 +48,13 @@ func (s *session) status() *cobra.Command {
 			}
 			all := struct {
 				admin.Status
+				admin.QueueSummary
 				Wrong []doctor.Finding `json:"wrong"`
-			}{f.Status, found}
-			return s.report(cmd, all, found, exitUnhealthy, func(w io.Writer) { printStatus(w, &f.Status, time.Now()) })
+			}{f.Status, s.queueSummary(cmd.Context(), f), found}
+			return s.report(cmd, all, found, exitUnhealthy, func(w io.Writer) {
+				printStatus(w, &f.Status, time.Now())
+				printQueueSummary(w, &all.QueueSummary)
+			})
 		},
 	}
 	s.addFlags(cmd.Flags())
@@ -76,6 +80,32 @@ func (s *session) clusterFacts(cmd *cobra.Command) *doctor.Facts {
 	f := &doctor.Facts{}
 	f.Err = s.admin.getJSON(cmd.Context(), "/status", &f.Status)
 	return f
+}
+
+// queueSummary fetches what the status lacks about queues. It is empty for release 0.4.0 and earlier, and while shards are unreachable,
+// when it would only delay the status.
+func (s *session) queueSummary(ctx context.Context, f *doctor.Facts) (summary admin.QueueSummary) {
+	if f.Queues > 0 && len(f.Unknown) == 0 {
+		ctx, cancel := context.WithTimeout(ctx, adviceTimeout)
+		defer cancel()
+		_ = s.admin.getJSON(ctx, "/queues/summary", &summary)
+	}
+	return summary
+}
+
+// maxRows limits each list in the status.
+const maxRows = 8
+
+func printQueueSummary(w io.Writer, s *admin.QueueSummary) {
+	if len(s.Paused) > 0 || s.WithBackoff > 0 {
+		fmt.Fprintf(w, "\n%s paused, %d with retry backoff\n", plural.Count(len(s.Paused), "queue"), s.WithBackoff)
+	}
+	for i := range s.Paused[:min(len(s.Paused), maxRows)] {
+		fmt.Fprintf(w, "%s: %s\n", s.Paused[i].Name, doctor.DescribePause(&s.Paused[i]))
+	}
+	if len(s.Paused) > maxRows {
+		fmt.Fprintf(w, "and %d more\n", len(s.Paused)-maxRows)
+	}
 }
 
 // printStatus fits on one screen.
@@ -121,7 +151,6 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 }
 
 func printCatchUps(w io.Writer, all []health.CatchUp) {
-	const maxRows = 8
 	if len(all) > 0 {
 		fmt.Fprintln(w, "\nSHARD\tNODE\tCATCHING UP")
 	}

@@ -3,6 +3,7 @@ package queuefile
 import (
 	"slices"
 
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node/iam"
 	"sqsd/wire"
 	"sqsd/wire/filter"
@@ -66,6 +67,15 @@ type Definition struct {
 	Attributes, Tags wire.Pairs
 	// External is set for a queue or topic of another stack, which a template only refers to.
 	External bool
+	// InactiveBackoff is set for a queue on a server whose [wire.RetryBackoffTag] is not in effect until it is set again.
+	InactiveBackoff bool
+}
+
+// ResolveExtensions removes from a server's queue the attributes that a file cannot set, and notes whether its backoff tag is in effect.
+func (d *Definition) ResolveExtensions() {
+	tag, found := d.Tags.Get(wire.RetryBackoffTag)
+	d.InactiveBackoff = found && value.BackoffFault(d.Queue, tag, d.Get(wire.AttrRetryBackoff)) != ""
+	d.Attributes = wire.WithoutExtensions(d.Attributes)
 }
 
 // Get returns the value of an attribute, or "".

@@ -74,6 +74,9 @@ func (f *queueFileLoader) Get(ctx context.Context, id queuefile.ID, withTags boo
 	if hasCode(err, wire.QueueDoesNotExist) || hasCode(err, wire.NotFound) {
 		return nil, nil
 	}
+	if id.IsQueue() {
+		d.ResolveExtensions()
+	}
 	return d, err
 }
 
@@ -90,7 +93,7 @@ func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) e
 	var req wire.Request
 	switch {
 	case d.IsQueue():
-		req = &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags}
+		req = f.creation(ctx, d)
 	case d.IsTopic():
 		req = &wire.CreateTopicRequest{Name: d.Topic, Attributes: d.Attributes, Tags: d.Tags}
 	default:
@@ -100,6 +103,34 @@ func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) e
 		return err
 	}
 	return nil
+}
+
+// creation returns the request that creates a queue. A retry backoff that the cluster's format lacks is left for setPostponedTags, so that
+// the queue and those after it in the file do not wait for the upgrade.
+func (f *queueFileLoader) creation(ctx context.Context, d *queuefile.Definition) *wire.CreateQueueRequest {
+	req := &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags}
+	backoff, found := d.Tags.Get(wire.RetryBackoffTag)
+	if !found {
+		return req
+	}
+	if _, err := f.backend.Do(ctx, req); err.Reason() != wire.ReasonNeedsUpgrade {
+		return req
+	}
+	f.about(d.ID).Warn("the retry backoff in the queue file waits for the upgrade to data format 6")
+	f.postponed = append(f.postponed, &wire.TagQueueRequest{
+		QueueRef: wire.QueueRef{QueueURL: d.Queue, Name: d.Queue}, Tags: wire.Pairs{{Name: wire.RetryBackoffTag, Value: backoff}},
+	})
+	return &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags.Without(wire.RetryBackoffTag)}
+}
+
+// setPostponedTags returns when the format has been upgraded and the tags are set, or ctx has ended.
+func (f *queueFileLoader) setPostponedTags(ctx context.Context) {
+	f.waiting = true // creation has logged the wait
+	for _, req := range f.postponed {
+		if _, err := f.do(ctx, req); err != nil && ctx.Err() == nil {
+			f.logger.Warn("cannot set the retry backoff from the queue file", "queue", req.Name, "error", err)
+		}
+	}
 }
 
 // Update sets attributes of a queue. Startup changes nothing else.

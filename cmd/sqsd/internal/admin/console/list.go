@@ -58,6 +58,7 @@ type row struct {
 	Oldest        wire.Time // when its oldest message was sent
 	Sent, Deleted float64   // a second
 	Trend         string
+	Pause         pauseView
 	DeadLetters   int  // messages in its dead-letter queue
 	Unavailable   bool // its shard has no leader
 	Sources       int  // queues whose dead letters come here
@@ -130,6 +131,7 @@ func queues(v *visit) page {
 		l.Rows = append(l.Rows, row{
 			QueueStatus: q, Oldest: oldest[i], Sent: sent, Deleted: deleted, Trend: backlogPath(trend), TopicSources: topicSources[q.Name],
 			DeadLetters: messagesIn(all, q.DeadLetterQueue), Sources: sources[q.Name], Unavailable: slices.Contains(now.Leaderless, q.Shard),
+			Pause: v.pauseOf(q, oldest[i]),
 		})
 	}
 	return p

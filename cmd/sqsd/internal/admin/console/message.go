@@ -157,6 +157,8 @@ type acts struct {
 	ID     string
 	Handle string
 	Held   bool // by a consumer
+	// HasBackoff is set if a released message waits for the queue's retry backoff.
+	HasBackoff bool
 
 	MaySend, MayRelease, MayDelete, MayRedrive bool
 }
@@ -164,7 +166,7 @@ type acts struct {
 // Acts are those of one of the queue's messages.
 func (h *queueHead) Acts(m message) acts {
 	to := cmp.Or(m.From, h.Name)
-	return acts{to, h.Name, m.Place, m.ID, m.Handle, m.State == wire.InFlight.String(),
+	return acts{to, h.Name, m.Place, m.ID, m.Handle, m.State == wire.InFlight.String(), h.HasBackoff(),
 		h.rights("SendMessage", to), h.May("ChangeMessageVisibility"), h.May("DeleteMessage"),
 		h.IsDeadLetterQueue && h.May("StartMessageMoveTask")}
 }
@@ -174,6 +176,9 @@ func (v *visit) act(h *queueHead) page {
 	name, handle := ref(h.Name), v.PostFormValue("handle")
 	p := page{template: "problem", title: h.Name, next: "queue?done=released&name=" + h.Name}
 	if v.PostFormValue("what") == "release" {
+		if h.HasBackoff() {
+			p.next = "queue?done=backing-off&name=" + h.Name
+		}
 		_, err := v.do(&wire.ChangeMessageVisibilityRequest{QueueRef: name, ReceiptHandle: handle, VisibilityTimeout: wire.Int(0)})
 		return p.withError(err)
 	}

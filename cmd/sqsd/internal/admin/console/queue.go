@@ -2,9 +2,9 @@ package console
 
 import (
 	"net/http"
-	"time"
 
 	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node"
 	"sqsd/wire"
 )
@@ -16,6 +16,7 @@ type queueHead struct {
 	Sources []string // queues whose dead letters come here
 	Tab     string   // which page of the queue it is
 	rights  rights   // of whoever looks at it
+	Pause   pauseView
 
 	Subscriptions     []topicLink // of this queue
 	TopicSources      []topicLink // subscriptions whose dead letters come here
@@ -27,6 +28,14 @@ func (h *queueHead) May(action string) bool { return h.rights(action, h.Name) }
 
 // Messages is how many there are, in all states.
 func (h *queueHead) Messages() int { return h.Visible + h.InFlight + h.Delayed }
+
+// HasBackoff reports whether a retry backoff is in effect.
+func (h *queueHead) HasBackoff() bool { return h.Backoff != wire.Backoff{} }
+
+// BackoffFault explains why the queue's backoff tag is not in effect.
+func (h *queueHead) BackoffFault() string {
+	return value.BackoffFault(h.Name, h.BackoffTag, h.Backoff.String())
+}
 
 // head finds the queue that a request names. A queue that was not there when the shards were asked is asked for.
 func (v *visit) head(tab string) (*queueHead, *wire.Error) {
@@ -52,6 +61,10 @@ func (v *visit) head(tab string) (*queueHead, *wire.Error) {
 		}
 	}
 	h.IsDeadLetterQueue = len(h.Sources) > 0
+	if tab == "queue" || tab == "pause" || h.PauseEnd != 0 {
+		h.Oldest = v.watch.oldest([]*node.QueueStatus{&h.QueueStatus})[0]
+	}
+	h.Pause = v.pauseOf(&h.QueueStatus, h.Oldest)
 	v.linkTopics(h)
 	return h, nil
 }
@@ -71,7 +84,6 @@ func noQueue(err *wire.Error) page {
 type queuePage struct {
 	queueHead
 	Charts   []chart
-	Expires  time.Duration // until the oldest message reaches the end of its retention
 	Messages *messageList
 }
 
@@ -81,10 +93,6 @@ func showQueue(v *visit) page {
 		return noQueue(err)
 	}
 	q := &queuePage{queueHead: *h, Charts: queueCharts(v.watch.trend(wire.Queue(h.Name)), &h.QueueStatus), Messages: v.messages(h)}
-	q.Oldest = v.watch.oldest([]*node.QueueStatus{&h.QueueStatus})[0]
-	if q.Oldest != 0 && q.Retention != 0 {
-		q.Expires = v.timeUntil(q.Oldest + q.Retention)
-	}
 	return page{template: "queue", title: h.Name, data: q}
 }
 

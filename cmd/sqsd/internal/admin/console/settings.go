@@ -173,10 +173,14 @@ func (v *visit) redrivePolicy(f redriveFields) (string, *wire.Error) {
 
 // saveTags sets the tags in the form and removes those that were taken out of it.
 func (v *visit) saveTags(s *settingsPage) *wire.Error {
+	current := s.Tags
 	s.Tags, s.TagsBefore = rowsOf(v.Request, "tag"), v.PostForm["had-tag"]
 	set := &wire.TagQueueRequest{QueueRef: ref(s.Name)}
 	for _, tag := range s.Tags {
-		set.Tags = set.Tags.With(tag.Name, tag.Value)
+		// Setting an inactive backoff tag again would activate it, which editing another tag must not do.
+		if tag.Name != wire.RetryBackoffTag || !slices.Contains(current, fact{Name: tag.Name, Value: tag.Value}) {
+			set.Tags = set.Tags.With(tag.Name, tag.Value)
+		}
 	}
 	gone := &wire.UntagQueueRequest{QueueRef: ref(s.Name)}
 	for _, key := range s.TagsBefore {

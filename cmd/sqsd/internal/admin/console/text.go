@@ -85,11 +85,7 @@ func (c *Console) timeWords() template.FuncMap {
 
 // timeUntil returns the time left until t on the clock of the queues, which tests can advance.
 func (c *Console) timeUntil(t wire.Time) time.Duration {
-	now := time.Now()
-	if c.cfg.Test != nil {
-		now = time.UnixMilli(int64(c.cfg.Test.Now()))
-	}
-	return time.UnixMilli(int64(t)).Sub(now)
+	return time.UnixMilli(int64(t)).Sub(c.cfg.Now())
 }
 
 // age is the time since t, or empty if t is 0.

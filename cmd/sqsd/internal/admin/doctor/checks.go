@@ -256,7 +256,8 @@ var checks = []check{
 	{"a queue rejects sends because it has reached its size limit",
 		"add consumers, or raise the limit with sqsd queue set QUEUE --tag " + wire.SizeLimitTag + "=SIZE", true,
 		queues(func(_ *Facts, q *admin.Queue) string {
-			return when(q.MaxBytes > 0 && q.Bytes >= q.MaxBytes, "%s", Size(q.Bytes))
+			resume := when(q.Paused, ", and paused: run sqsd queue resume %s", q.Name)
+			return when(q.MaxBytes > 0 && q.Bytes >= q.MaxBytes, "%s%s", Size(q.Bytes), resume)
 		})},
 	{"messages from topics are not reaching their queues",
 		"restore the shards that are unavailable or low on disk space: the messages then arrive", true, stalledDeliveries},
@@ -266,6 +267,11 @@ var checks = []check{
 	{"a subscription will drop copies once a queue reaches its size limit", refusalAdvice, false, refusals(delivery.IfFull)},
 	{"a queue's size limit is invalid, and therefore ignored", "correct the queue's tag " + wire.SizeLimitTag, false,
 		queues(func(_ *Facts, q *admin.Queue) string { return q.LimitFault })},
+	{"messages in a paused queue will expire during the pause, or soon", "run sqsd queue resume, or raise MessageRetentionPeriod", false,
+		pausedQueues(true)},
+	{"a queue's tag " + wire.RetryBackoffTag + " is not in effect",
+		"a tag that an earlier release stored takes effect only when it is set again, after the upgrade to format 6", false,
+		queues(func(_ *Facts, q *admin.Queue) string { return q.BackoffFault })},
 	{"a dead-letter queue does not exist",
 		"create it, or change the redrive policy: until then, messages are redelivered without limit", false,
 		queues(func(f *Facts, q *admin.Queue) string {
@@ -276,7 +282,8 @@ var checks = []check{
 		"inspect them with sqsd queue peek, then run sqsd queue redrive or sqsd queue purge", false, deadLetters},
 	{"a queue has a backlog and no active consumers", "start consumers", false,
 		queues(func(f *Facts, q *admin.Queue) string {
-			return when(f.Idle[q.Name] && !f.targets[q.Name], "%s, the oldest is %v old", plural.Count(q.Visible, "message"), age(q))
+			isIdle := f.Idle[q.Name] && !f.targets[q.Name] && !q.Paused
+			return when(isIdle, "%s, the oldest is %v old", plural.Count(q.Visible, "message"), age(q))
 		})},
 	{"messages are past half their retention period and may expire", "start more consumers, or raise MessageRetentionPeriod", false,
 		oldMessages},
@@ -349,7 +356,7 @@ func droppedLogs(r *admin.Report) string {
 
 // heldExpiry finds the nodes that hold expiry. That follows every long downtime, so it matters only if messages appear old.
 func heldExpiry(f *Facts) []string {
-	if len(oldMessages(f)) == 0 {
+	if !slices.ContainsFunc(f.QueueList, func(q admin.Queue) bool { return q.Age > q.Retention/2 }) {
 		return nil
 	}
 	return nodes(func(r *admin.Report) string {
@@ -359,7 +366,7 @@ func heldExpiry(f *Facts) []string {
 }
 
 var oldMessages = queues(func(_ *Facts, q *admin.Queue) string {
-	return when(q.Age > q.Retention/2, "the oldest is %v old, retention is %v", age(q), seconds(q.Retention))
+	return when(q.Age > q.Retention/2 && !q.Paused, "the oldest is %v old, retention is %v", age(q), seconds(q.Retention))
 })
 
 // nodes finds what a function says of the report of any node.

@@ -220,6 +220,10 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 	spoil["a topic's access policy does not work as written"] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 		f.TopicList[0].PolicyFault = "x"
 	}
+	spoil["messages in a paused queue will expire during the pause, or soon"] = func(_ *Facts, _ *admin.Report, q *admin.Queue) {
+		q.Paused, q.Age = true, 2000
+	}
+	spoil["a queue's tag sqsd:retry-backoff is not in effect"] = func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.BackoffFault = "x" }
 	for problem, condition := range map[string]delivery.When{
 		"a queue will refuse every message of a topic once policies are enforced": delivery.IfEnforced,
 		"a queue refuses the largest messages of a topic":                         delivery.IfLarge,

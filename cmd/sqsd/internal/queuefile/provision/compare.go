@@ -56,7 +56,11 @@ func Compare(current, wanted *queuefile.Definition) (all []Difference, change *q
 	}
 	orderFilter(current, wanted, change)
 	for _, p := range wanted.Tags {
-		if is, found := current.Tags.Get(p.Name); !found || is != p.Value {
+		is, found := current.Tags.Get(p.Name)
+		if p.Name == wire.RetryBackoffTag && current.InactiveBackoff {
+			is += " (not in effect)"
+		}
+		if !found || is != p.Value {
 			all, change.Tags = append(all, Difference{wanted.ID, p.Name, true, is, p.Value}), append(change.Tags, p)
 		}
 	}

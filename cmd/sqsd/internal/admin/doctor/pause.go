@@ -1,0 +1,24 @@
+package doctor
+
+import (
+	"fmt"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/node/plural"
+)
+
+// DescribePause describes a paused queue, with the time that its oldest message has left.
+func DescribePause(q *admin.Queue) string {
+	text := fmt.Sprintf("%v, %s", q.Pause, plural.Count(q.Visible+q.InFlight+q.Delayed, "message"))
+	return text + when(q.Age > 0, ", the oldest expires in %v", max(0, seconds(q.Retention)-age(q)))
+}
+
+// pausedQueues finds the paused queues whose messages are about to expire, or else the other paused queues.
+func pausedQueues(expiring bool) func(*Facts) []string {
+	return queues(func(_ *Facts, q *admin.Queue) string {
+		if !q.Paused || q.RisksExpiry(seconds(q.Age), seconds(q.Retention)) != expiring {
+			return ""
+		}
+		return DescribePause(q)
+	})
+}
