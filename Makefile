@@ -34,7 +34,7 @@ CONCURRENT_PACKAGES = $(shell go list -f '{{.ImportPath}} {{.Imports}} {{.TestIm
 export RAPID_SEED ?= 1
 
 .PHONY: run help test test-long test-all test-helm race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
-.PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker file-matrix backlog soak test-systemd
+.PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker worker-outage file-matrix backlog soak test-systemd
 
 run: ## start a single-node server
 	go run ./cmd/sqsd
@@ -116,10 +116,13 @@ file-matrix: ## damage each file of one real node in five ways: with its peers u
 test-systemd: ## docs/systemd.md under load on real systemd, from the latest release to this tree; needs root (see jepsen/lab/README.md)
 	jepsen/lab/test-systemd.sh
 
-worker: ## sqsd worker against AWS's Lambda emulator, with 20,000 messages under crashes, and beside a plain consumer; needs Linux
+worker: ## sqsd worker against AWS's Lambda emulator, with 20,000 messages under crashes, beside a plain consumer, and with bad messages; needs Linux
 	GOBIN=$(CURDIR)/bin go install $(EMULATOR)/cmd/aws-lambda-rie@$(EMULATOR_VERSION)
 	go test -count=1 -v -timeout 20m -run TestWorker -bench Worker -benchtime 7x ./cmd/sqsd/e2e \
 		-emulator $(CURDIR)/bin/aws-lambda-rie -worker-messages 20000
+
+worker-outage: ## sqsd worker with 10,000 messages and a target that is wrong for ten minutes, in four ways at once
+	go test -count=1 -v -timeout 20m -parallel 4 -run TestWorkerOutlastsOutage ./cmd/sqsd/e2e -worker-outage 10m
 
 tour: ## a new user's first steps: a server, a message in each language, and a three-node failover
 	docs/tour.sh

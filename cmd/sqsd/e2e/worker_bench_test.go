@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,10 +11,14 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/aws/aws-lambda-go/events"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
@@ -29,25 +34,39 @@ func BenchmarkWorker(b *testing.B) {
 	}
 }
 
-func benchmarkWorker(b *testing.B, protocol string, batchSize, concurrency int) {
-	check := func(_ any, err error) {
-		if b.Helper(); err != nil {
-			b.Fatal(err)
-		}
-	}
-	run := func(args ...string) *harness.Process {
-		p := harness.NewProcess(os.Args[0], args, os.DevNull)
-		p.Configure = func(cmd *exec.Cmd) { cmd.Env = append(os.Environ(), asServer+"="+thisVersion) }
-		check(nil, p.Start())
-		b.Cleanup(func() { _ = p.Kill() })
-		return p
-	}
+// workerBench is a durable node for benchmarks of workers.
+type workerBench struct {
+	*testing.B
+	process
+}
+
+func newWorkerBench(b *testing.B) *workerBench {
+	w := &workerBench{B: b}
 	addresses, err := harness.FreeAddresses(1)
-	check(nil, err)
-	run("--listen", addresses[0], "--admin-listen", "127.0.0.1:0", "--data-dir", b.TempDir())
-	server := &process{endpoint: "http://" + addresses[0]}
-	check(nil, harness.WaitReady(b.Context(), http.DefaultClient, server.endpoint))
-	client := server.client()
+	w.check(nil, err)
+	w.spawn("--listen", addresses[0], "--admin-listen", "127.0.0.1:0", "--data-dir", b.TempDir())
+	w.endpoint = "http://" + addresses[0]
+	w.check(nil, harness.WaitReady(b.Context(), http.DefaultClient, w.endpoint))
+	return w
+}
+
+func (w *workerBench) check(_ any, err error) {
+	if w.Helper(); err != nil {
+		w.Fatal(err)
+	}
+}
+
+func (w *workerBench) spawn(args ...string) *harness.Process {
+	p := harness.NewProcess(os.Args[0], args, os.DevNull)
+	p.Configure = func(cmd *exec.Cmd) { cmd.Env = append(os.Environ(), asServer+"="+thisVersion) }
+	w.check(nil, p.Start())
+	w.Cleanup(func() { _ = p.Kill() })
+	return p
+}
+
+func benchmarkWorker(b *testing.B, protocol string, batchSize, concurrency int) {
+	server := newWorkerBench(b)
+	client, check := server.client(), server.check
 	for _, queue := range []string{"plain", "worker"} {
 		check(client.CreateQueue(b.Context(), &sqs.CreateQueueInput{QueueName: &queue}))
 	}
@@ -59,7 +78,7 @@ func benchmarkWorker(b *testing.B, protocol string, batchSize, concurrency int) 
 		io.WriteString(w, "null")
 	}))
 	b.Cleanup(target.Close)
-	worker := run("worker", "worker", protocol, target.URL, "--concurrency", fmt.Sprint(concurrency), "--endpoint", server.endpoint)
+	worker := server.spawn("worker", "worker", protocol, target.URL, "--concurrency", fmt.Sprint(concurrency), "--endpoint", server.endpoint)
 	drain := func(queue string, start func()) float64 {
 		sendNumbers(b, client, queue, 1000*(1+batchSize), 1024)
 		began := time.Now()
@@ -100,5 +119,82 @@ func consumePlainly(ctx context.Context, c *sqs.Client, queue string, batchSize 
 			handled.Entries = append(handled.Entries, types.DeleteMessageBatchRequestEntry{Id: m.MessageId, ReceiptHandle: m.ReceiptHandle})
 		}
 		c.DeleteMessageBatch(ctx, handled)
+	}
+}
+
+// BenchmarkWorkerPoison compares the rate of good messages beside 1 % of bad ones with their rate alone, and reports the median ratio. The
+// target does nothing else, so the cost of a failure weighs most.
+func BenchmarkWorkerPoison(b *testing.B) {
+	for _, name := range []string{"url/500", "url/503", "url/reset", "lambda/500", "lambda/503", "lambda/reset", "lambda/listed"} {
+		for _, concurrency := range []int{1, 8} {
+			protocol, failure, _ := strings.Cut(name, "/")
+			b.Run(fmt.Sprint(name, "/", concurrency), func(b *testing.B) { benchmarkPoison(b, protocol, failure, concurrency) })
+		}
+	}
+}
+
+func benchmarkPoison(b *testing.B, protocol, failure string, concurrency int) {
+	server, round := newWorkerBench(b), 0
+	n, flags := 500, []string{"--concurrency", fmt.Sprint(concurrency), "--endpoint", server.endpoint}
+	if protocol == "lambda" {
+		n, flags = 3000, append(flags, "--report-batch-item-failures")
+	}
+	rate := func(failure string) float64 {
+		round++
+		queue, target := fmt.Sprint("q", round), &poisonTarget{failure: failure, isLambda: protocol == "lambda", done: make(chan time.Time, 1)}
+		good := n
+		if failure != "" {
+			good -= n / 100
+		}
+		target.left.Store(int64(good))
+		server.check(server.client().CreateQueue(b.Context(), &sqs.CreateQueueInput{QueueName: &queue}))
+		sendNumbers(b, server.client(), queue, n, 1024)
+		web := httptest.NewServer(target)
+		defer web.Close()
+		defer server.spawn(append([]string{"worker", queue, "--" + protocol, web.URL}, flags...)...).Kill()
+		ended := <-target.done
+		return float64(good) / ended.Sub(*target.began.Load()).Seconds()
+	}
+	var ratios []float64
+	for b.Loop() {
+		ratios = append(ratios, rate(failure)/rate(""))
+	}
+	slices.Sort(ratios)
+	b.ReportMetric(ratios[len(ratios)/2], "poisoned/clean")
+	b.Logf("ratios %.2f", ratios)
+}
+
+// poisonTarget fails one number in each hundred, unless its failure is "".
+type poisonTarget struct {
+	failure  string
+	isLambda bool
+	began    atomic.Pointer[time.Time]
+	left     atomic.Int64
+	done     chan time.Time
+}
+
+func (p *poisonTarget) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	p.began.CompareAndSwap(nil, new(time.Now()))
+	body, _ := io.ReadAll(r.Body)
+	event := events.SQSEvent{Records: []events.SQSMessage{{Body: string(body)}}}
+	if p.isLambda {
+		json.Unmarshal(body, &event)
+	}
+	var response events.SQSEventResponse
+	for _, m := range event.Records {
+		if p.failure != "" && strings.HasSuffix(m.Body, "55") {
+			response.BatchItemFailures = append(response.BatchItemFailures, events.SQSBatchItemFailure{ItemIdentifier: m.MessageId})
+		}
+	}
+	switch status, _ := strconv.Atoi(p.failure); {
+	case response.BatchItemFailures == nil || p.failure == "listed":
+		json.NewEncoder(w).Encode(response)
+		if good := int64(len(event.Records) - len(response.BatchItemFailures)); good > 0 && p.left.Add(-good) == 0 {
+			p.done <- time.Now()
+		}
+	case p.failure == "reset":
+		panic(http.ErrAbortHandler)
+	default:
+		w.WriteHeader(status)
 	}
 }

@@ -60,6 +60,9 @@ func (s *session) explain(err error) error {
 		return fmt.Errorf("cannot connect to the server at %s: %v", endpoint, unsent.Err)
 	case unsent != nil:
 		return fmt.Errorf("no response from %s (%v): %s", endpoint, unsent.Err, advice)
+	case response != nil && !isAPIResponse(response.Response.Response) && isGatewayError(response.HTTPStatusCode()):
+		return fmt.Errorf("the load balancer or proxy at %s has no ready server (HTTP status %d): check the nodes with sqsd status", endpoint,
+			response.HTTPStatusCode())
 	case response != nil && !isAPIResponse(response.Response.Response):
 		return fmt.Errorf("%s did not respond like an %s endpoint (HTTP status %d): %s", endpoint, call.Service(), response.HTTPStatusCode(),
 			advice)
@@ -77,6 +80,10 @@ func (s *session) socketAdvice() string {
 
 // isAPIResponse reports whether a response comes from the SQS or SNS API.
 func isAPIResponse(resp *http.Response) bool { return resp.Header.Get("X-Amzn-Requestid") != "" }
+
+func isGatewayError(status int) bool {
+	return status == http.StatusBadGateway || status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout
+}
 
 // parameterFlags maps words in the API's errors to the flag that corrects them. The first row whose flag a command has applies.
 var parameterFlags = []struct{ words, flag string }{

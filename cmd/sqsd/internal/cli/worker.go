@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"mime"
@@ -71,7 +72,7 @@ policy is sufficient.`,
 	flags.Var(&f.success, "success-status", "with --url: HTTP `statuses` that delete a message, such as 200-299,404")
 	flags.IntVar(&f.Concurrency, "concurrency", 1, "`number` of concurrent calls")
 	durationVar(flags, &f.Timeout, "timeout", worker.DefaultTimeout, "time limit of a call")
-	durationVar(flags, &f.retryAfter, "retry-after", 0, "delay before a failed message is retried (default: the queue's visibility timeout)")
+	durationVar(flags, &f.retryAfter, "retry-after", 0, "delay before a failed message is retried (default: the queue's backoff or visibility timeout)")
 	f.service.add(flags)
 	s.endpointFlag(flags)
 	s.caFlag(flags)
@@ -92,6 +93,7 @@ func (s *session) runWorker(cmd *cobra.Command, args []string, f *workerFlags) (
 		f.RetryAfter = &f.retryAfter
 	}
 	f.SQS, f.QueueURL = withConnections(s.sqs, f.Concurrency), *s.queueURL(args[0])
+	f.Reconnect = func(ctx context.Context) (*sqs.Client, error) { return s.reconnect(ctx, f.Concurrency) }
 	f.Explain, f.Dial = s.explain, (&dial.Dialer{Timeout: worker.ConnectTimeout}).DialContext
 	f.Metrics = worker.NewMetrics(f.Concurrency)
 	stopMetrics, err := f.service.serveMetrics(args[0], f.Metrics, f.Logger)

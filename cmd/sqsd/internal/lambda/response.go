@@ -36,6 +36,9 @@ var (
 	errListed   = errors.New("the function listed it in " + failuresKey)
 )
 
+// ErrInvalidResponse is the reason of every message if a partial batch response is invalid.
+var ErrInvalidResponse = errors.New("invalid batch response")
+
 // IsBatchResponse reports whether a response appears to be meant as a partial batch response, valid or not.
 func IsBatchResponse(response []byte) bool { return anySpelling.Match(response) }
 
@@ -43,7 +46,7 @@ func IsBatchResponse(response []byte) bool { return anySpelling.Match(response) 
 func BatchResults(batch []wire.Message, response []byte) Results {
 	ids, err := failedIDs(response)
 	if err != nil {
-		return FailAll(batch, fmt.Errorf("invalid batch response: %w", err))
+		return FailAll(batch, fmt.Errorf("%w: %w", ErrInvalidResponse, err))
 	}
 	results := make(Results, len(batch))
 	for _, id := range ids {
@@ -54,7 +57,7 @@ func BatchResults(batch []wire.Message, response []byte) Results {
 			}
 		}
 		if !known {
-			return FailAll(batch, fmt.Errorf("invalid batch response: itemIdentifier %.100q is not a messageId of the batch", id))
+			return FailAll(batch, fmt.Errorf("%w: itemIdentifier %.100q is not a messageId of the batch", ErrInvalidResponse, id))
 		}
 	}
 	return results

@@ -44,6 +44,7 @@ func withQueue(t *testing.T, name string, test func(f *fixture)) {
 			Protocol: Lambda{ReportBatchItemFailures: true, AllowEmptyResponse: true}, BatchSize: 10, Concurrency: 1, Timeout: DefaultTimeout,
 			Headers: func() Headers { return Headers{} }, Metrics: NewMetrics(1),
 		}
+		f.Reconnect = func(context.Context) (*sqs.Client, error) { return f.SQS, nil }
 		create := &sqs.CreateQueueInput{QueueName: &name}
 		if wire.IsFIFO(name) {
 			create.Attributes = map[string]string{"FifoQueue": "true", "ContentBasedDeduplication": "true"}

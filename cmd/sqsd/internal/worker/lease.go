@@ -1,70 +1,138 @@
 package worker
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"sqsd/wire"
 )
 
-// A lease lasts as long as the queue's visibility timeout, within these bounds. The lower one outlasts a failover, and the upper one keeps
-// extensions within maxDelivery.
+// An extension lasts as long as the queue's visibility timeout, within these bounds. The lower one outlasts a failover, and the upper one
+// keeps extensions within maxDelivery.
 const minLease, maxLease = 10 * time.Second, time.Hour
+
+// minFunctionLease is the lower bound until the first extension if the worker leaves a function's failures alone. They return when their
+// lease expires, which must not be much later than after the queue's visibility timeout.
+const minFunctionLease = 2 * time.Second
+
+// minHeldLease is the lower bound for held messages, which may be many.
+const minHeldLease = time.Minute
 
 // maxDelivery is how long SQS lets a message stay hidden after its receive, less a margin.
 const maxDelivery = 12*time.Hour - 2*settleTimeout
 
-// lease is a received batch. Its times are those at which requests were sent, so it never overestimates how long the batch stays hidden.
+// lease keeps the unsettled messages of a batch hidden. Its times are those at which requests were sent, so it never overestimates how long
+// they stay hidden.
 type lease struct {
-	queue     *queue
+	queue    *queue
+	received time.Time
+
+	mu        sync.Mutex
 	messages  []wire.Message
-	length    time.Duration
-	received  time.Time
-	extended  atomic.Pointer[time.Time]
-	extending sync.WaitGroup
+	set       time.Time     // when the visibility timeout was last set
+	length    time.Duration // to what
+	extension time.Duration // the length of the next extension
+	extending []chan struct{}
+	stop      func() // ends the extensions; nil before they start
 }
 
-// keep extends the lease until stop is called. Extensions may overlap, so that one that hangs does not delay the next.
-func (l *lease) keep() (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	extend := func() { _ = l.extend(requestTimeout) } // failures show in the lease's age
-	l.extending.Go(func() { repeat(ctx, l.length/5, func() { l.extending.Go(extend) }) })
-	return cancel
+// used reports whether more than the nth part of the lease has passed.
+func (l *lease) used(n time.Duration) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Since(l.set) > l.length/n
 }
 
-// age returns the time since the visibility timeout was last set.
-func (l *lease) age() time.Duration { return time.Since(*cmp.Or(l.extended.Load(), &l.received)) }
-
-func (l *lease) extend(timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	now := time.Now()
-	err := cmp.Or(l.queue.hide(ctx, l.messages, l.length)...)
-	if err == nil && time.Since(now) < l.age() {
-		l.extended.Store(&now)
-	}
-	return err
-}
-
-// confirm fails unless the batch is still hidden. Another consumer may be past it otherwise, and a call would break FIFO order.
+// confirm precedes each call. It fails unless the messages are still hidden: another consumer may be past them otherwise, and a call would
+// break FIFO order. It also extends early, because an extension during the call would replace a visibility timeout that the handler has set.
 func (l *lease) confirm() error {
-	if l.age() < l.length/2 {
-		return nil
+	if l.used(6) {
+		if err := l.extend(settleTimeout); err != nil {
+			return fmt.Errorf("cannot extend the visibility timeout of its batch: %w", err)
+		}
 	}
-	if err := l.extend(settleTimeout); err != nil {
-		return fmt.Errorf("cannot extend the visibility timeout of its batch: %w", err)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.stop == nil {
+		var ctx context.Context
+		ctx, l.stop = context.WithCancel(context.Background())
+		l.extension = max(l.extension, minLease)
+		go l.keep(ctx)
 	}
 	return nil
 }
 
-// release makes messages visible after a delay. If that fails, they become visible when the lease expires.
-func (l *lease) release(ctx context.Context, messages []wire.Message, delay time.Duration) {
-	if len(messages) > 0 {
-		l.extending.Wait() // a late extension would replace the delay
-		l.queue.hide(ctx, messages, min(delay, maxDelivery-time.Since(l.received)))
+// keep extends the lease after a third of it. Extensions may overlap, so that one that hangs does not delay the next.
+func (l *lease) keep(ctx context.Context) {
+	for pause := time.Duration(0); sleep(ctx, pause); {
+		l.mu.Lock()
+		if pause = time.Until(l.set.Add(l.length / 3)); pause <= 0 {
+			pause = max(l.length, minLease) / 5
+			go l.extend(requestTimeout) // failures show in the lease's age
+		}
+		l.mu.Unlock()
 	}
+}
+
+func (l *lease) extend(timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	l.mu.Lock()
+	messages, length, now, done := slices.Clone(l.messages), l.extension, time.Now(), make(chan struct{})
+	l.extending = append(l.extending, done)
+	l.mu.Unlock()
+
+	errs := l.queue.hide(ctx, messages, length)
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	close(done)
+	l.extending = slices.DeleteFunc(l.extending, func(c chan struct{}) bool { return c == done })
+	for i, err := range errs {
+		if err != nil && hasHandle(l.messages, messages[i]) {
+			return err
+		}
+	}
+	if now.After(l.set) {
+		l.set, l.length = now, length
+	}
+	return nil
+}
+
+// park makes extensions rarer.
+func (l *lease) park() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.extension = max(l.extension, minHeldLease)
+}
+
+// drop ends the extensions of messages.
+func (l *lease) drop(messages ...wire.Message) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.messages = slices.DeleteFunc(l.messages, func(m wire.Message) bool { return hasHandle(messages, m) })
+	if len(l.messages) == 0 && l.stop != nil {
+		l.stop()
+	}
+}
+
+// release makes dropped messages visible after a delay. If that fails, they become visible when the lease expires.
+func (l *lease) release(ctx context.Context, messages []wire.Message, delay time.Duration) {
+	if len(messages) == 0 {
+		return
+	}
+	l.mu.Lock()
+	extending := slices.Clone(l.extending)
+	l.mu.Unlock()
+	for _, done := range extending { // a late extension would replace the delay
+		<-done
+	}
+	l.queue.hide(ctx, messages, min(delay, maxDelivery-time.Since(l.received)))
+}
+
+func hasHandle(messages []wire.Message, m wire.Message) bool {
+	return slices.ContainsFunc(messages, func(other wire.Message) bool { return other.ReceiptHandle == m.ReceiptHandle })
 }

@@ -22,9 +22,7 @@ import (
 type Protocol interface {
 	// request encodes the first message, and as many further ones as fit.
 	request(queueARN string, messages []wire.Message) *request
-	// isUnavailable reports whether a response is about the target and not about the messages.
-	isUnavailable(*response) bool
-	results([]wire.Message, *response) lambda.Results
+	result([]wire.Message, *response) result
 }
 
 type request struct {
@@ -48,9 +46,21 @@ func (r *response) asError() error {
 	return errors.New(strings.TrimSuffix(status+": "+r.sent.quote(string(r.body)), ": "))
 }
 
-// isUnavailable reports whether the status is that of a server that is overloaded or starting, or of a proxy that cannot reach it.
-func (r *response) isUnavailable() bool {
-	return r.status == http.StatusTooManyRequests || r.status == http.StatusBadGateway || r.status == http.StatusServiceUnavailable
+// failAll returns the result of a status that is not a success.
+func (r *response) failAll(batch []wire.Message) result {
+	failed := result{outcome: crashed, errs: lambda.FailAll(batch, r.asError())}
+	switch r.status {
+	case http.StatusBadRequest, http.StatusConflict, http.StatusPreconditionFailed, http.StatusRequestEntityTooLarge,
+		http.StatusUnprocessableEntity, http.StatusRequestHeaderFieldsTooLarge:
+		failed.outcome = judged
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusTooManyRequests,
+		http.StatusBadGateway, http.StatusServiceUnavailable:
+		seconds, _ := strconv.ParseUint(r.header.Get("Retry-After"), 10, 16)
+		failed.outcome, failed.retryAfter = unavailable, time.Duration(seconds)*time.Second
+	case http.StatusGatewayTimeout:
+		failed.outcome = abandoned
+	}
+	return failed
 }
 
 // Lambda is the Invoke API of AWS Lambda, as an SQS trigger calls it.
@@ -61,31 +71,33 @@ func (Lambda) request(queueARN string, messages []wire.Message) *request {
 	return &request{messages[:n], http.Header{"Content-Type": {"application/json"}, "X-Amz-Invocation-Type": {"RequestResponse"}}, event}
 }
 
-// AWS's runtime interface emulator reports a function that exits as 502.
-func (Lambda) isUnavailable(r *response) bool { return r.isUnavailable() && functionError(r) == nil }
-
 var errEmptyResponse = errors.New("the response is empty, so the function may not have finished: if this target reports success that " +
 	"way, pass --allow-empty-response")
 
 var errUnexpectedFailures = errors.New("the response lists failures, so the whole batch failed: pass --report-batch-item-failures " +
 	"(without ReportBatchItemFailures, AWS would delete the batch)")
 
-func (l Lambda) results(batch []wire.Message, r *response) lambda.Results {
-	err, isEmpty := functionError(r), len(bytes.TrimSpace(r.body)) == 0
+func (l Lambda) result(batch []wire.Message, r *response) result {
+	err, isEmpty, errs := functionError(r), len(bytes.TrimSpace(r.body)) == 0, make(lambda.Results, len(batch))
 	switch {
-	case err != nil:
+	case err != nil: // with any status: the emulator reports a function that exits as 502
 	case r.status != http.StatusOK:
-		err = r.asError()
+		return r.failAll(batch)
 	case isEmpty && !l.AllowEmptyResponse: // the emulator can respond like this if it is stopped during a call
 		err = errEmptyResponse
 	case !isEmpty && !json.Valid(r.body): // the emulator reports a timeout as 200 with plain text
 		err = fmt.Errorf("the response is not JSON: %s", r.sent.quote(string(r.body)))
 	case l.ReportBatchItemFailures:
-		return lambda.BatchResults(batch, r.body)
+		if errs = lambda.BatchResults(batch, r.body); errors.Is(errs[0], lambda.ErrInvalidResponse) {
+			err = errs[0]
+		}
 	case lambda.IsBatchResponse(r.body) && cmp.Or(lambda.BatchResults(batch, r.body)...) != nil:
 		err = errUnexpectedFailures
 	}
-	return lambda.FailAll(batch, err)
+	if err != nil {
+		return result{outcome: raised, errs: lambda.FailAll(batch, err), functionRan: true}
+	}
+	return result{outcome: judged, errs: errs, functionRan: true}
 }
 
 // functionError returns the function's exception, if any. It reads the body too, because emulators omit the header.
@@ -134,13 +146,9 @@ func (b Beanstalk) request(queueARN string, messages []wire.Message) *request {
 	return &request{messages[:1], header, []byte(m.Body)}
 }
 
-func (b Beanstalk) isUnavailable(r *response) bool {
-	return r.isUnavailable() && !b.Success.Has(r.status)
-}
-
-func (b Beanstalk) results(_ []wire.Message, r *response) lambda.Results {
+func (b Beanstalk) result(batch []wire.Message, r *response) result {
 	if !b.Success.Has(r.status) {
-		return lambda.Results{r.asError()}
+		return r.failAll(batch)
 	}
-	return lambda.Results{nil}
+	return result{outcome: judged, errs: lambda.Results{nil}}
 }

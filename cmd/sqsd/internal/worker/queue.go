@@ -3,11 +3,14 @@ package worker
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -15,97 +18,160 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+	"golang.org/x/sync/singleflight"
 
 	"sqsd/wire"
 )
 
 const (
-	longPoll = 20 * time.Second
+	minPoll, longPoll = time.Second, 20 * time.Second
 	// requestTimeout ends a request to a node that hangs. An overloaded node responds within 15 seconds.
 	requestTimeout = 20 * time.Second
 	// settleTimeout limits the retries of a delete, and with them a shutdown while the server is down.
 	settleTimeout = time.Minute
 )
 
+// reconnectInterval limits how often keys and CAs are read while the server rejects them.
+const reconnectInterval = 2 * time.Second
+
 // queue is the worker's client of one queue.
 type queue struct {
-	client  *sqs.Client
-	url     *string
-	explain func(error) error
-	outage  outage
-	metrics *Metrics
+	*Config
+	outage     outage
+	attributes atomic.Pointer[queueAttributes] // set by open
 
-	// Set by open.
-	arn        string
-	visibility time.Duration
+	client      atomic.Pointer[sqs.Client]
+	reconnects  singleflight.Group
+	reconnected time.Time
+}
+
+type queueAttributes struct {
+	arn         string
+	visibility  time.Duration
+	maxReceives int
+	hasBackoff  bool
 }
 
 func newQueue(c *Config) *queue {
-	return &queue{
-		client: c.SQS, url: &c.QueueURL, explain: c.Explain, metrics: c.Metrics,
-		outage: outage{logger: c.Logger, start: "the queue is unavailable; retrying", end: "the queue is available"},
+	q := &queue{
+		Config: c,
+		outage: outage{logger: c.Logger, start: "the queue is unavailable; retrying", end: "the queue is available", explain: c.Explain},
 	}
+	q.client.Store(c.SQS)
+	return q
 }
 
 // observe records the result of a request.
 func (q *queue) observe(err error) {
-	q.outage.observe(q.explain(err))
-	q.metrics.queueUp.Store(err == nil)
+	q.outage.observe(err)
+	q.Metrics.queueUp.Store(err == nil)
+}
+
+func isUntrusted(err error) bool {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	_, unknownCA := errors.AsType[x509.UnknownAuthorityError](err) // package certs verifies a loopback host itself
+	return untrusted || unknownCA
 }
 
 // isPermanent reports whether a retry would fail in the same way.
 func isPermanent(err error) bool {
-	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
-		return true
-	}
 	resp, ok := errors.AsType[*smithyhttp.ResponseError](err)
-	return ok && resp.HTTPStatusCode()/100 == 4 && !retry.IsErrorThrottles(retry.DefaultThrottles).IsErrorThrottle(err).Bool()
+	return isUntrusted(err) ||
+		ok && resp.HTTPStatusCode()/100 == 4 && !retry.IsErrorThrottles(retry.DefaultThrottles).IsErrorThrottle(err).Bool()
+}
+
+// withCurrentKeys makes a request. If it is rejected, a key or a CA may have been rotated, so it is repeated once with a new client.
+func (q *queue) withCurrentKeys(ctx context.Context, request func(*sqs.Client) error) error {
+	client := q.client.Load()
+	err := request(client)
+	if !isPermanent(err) {
+		return err
+	}
+	_, _, _ = q.reconnects.Do("", func() (any, error) {
+		if time.Since(q.reconnected) < reconnectInterval {
+			return nil, nil
+		}
+		q.reconnected = time.Now()
+		if fresh, err := q.Reconnect(ctx); err == nil { // otherwise a file is being replaced
+			q.client.Store(fresh)
+		}
+		return nil, nil
+	})
+	if fresh := q.client.Load(); fresh != client {
+		return request(fresh)
+	}
+	return err
 }
 
 // open reads the queue's attributes. It waits for a server that is not up yet.
 func (q *queue) open(ctx context.Context) error {
 	var attempts backoff
 	for {
-		attempt, cancel := context.WithTimeout(ctx, requestTimeout)
-		out, err := q.client.GetQueueAttributes(attempt, &sqs.GetQueueAttributesInput{
-			QueueUrl: q.url, AttributeNames: []types.QueueAttributeName{wire.AttrQueueARN, wire.AttrVisibilityTimeout},
-		})
-		cancel()
-		if isPermanent(err) || ctx.Err() != nil {
+		err := q.readAttributes(ctx)
+		if isPermanent(err) || err == errNoARN || ctx.Err() != nil {
 			return err
 		}
 		if q.observe(err); err == nil {
-			seconds, _ := strconv.Atoi(out.Attributes[wire.AttrVisibilityTimeout])
-			if q.arn, q.visibility = out.Attributes[wire.AttrQueueARN], time.Duration(seconds)*time.Second; q.arn == "" {
-				return errors.New("the endpoint did not return the queue's ARN: check that it is an SQS endpoint")
-			}
 			return nil
 		}
 		attempts.wait(ctx)
 	}
 }
 
+var errNoARN = errors.New("the endpoint did not return the queue's ARN: check that it is an SQS endpoint")
+
+func (q *queue) readAttributes(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	get := func(names ...types.QueueAttributeName) (*sqs.GetQueueAttributesOutput, error) {
+		return q.client.Load().GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
+			QueueUrl: &q.QueueURL, AttributeNames: append(names, wire.AttrQueueARN, wire.AttrVisibilityTimeout, wire.AttrRedrivePolicy),
+		})
+	}
+	out, err := get(wire.AttrRetryBackoff)
+	if isPermanent(err) { // AWS and older releases reject the name
+		out, err = get()
+	}
+	if err != nil {
+		return err
+	}
+	a := &queueAttributes{arn: out.Attributes[wire.AttrQueueARN], hasBackoff: out.Attributes[wire.AttrRetryBackoff] != ""}
+	if a.arn == "" {
+		return errNoARN
+	}
+	var redrive struct{ MaxReceiveCount json.Number } // a number or a string
+	_ = json.Unmarshal([]byte(out.Attributes[wire.AttrRedrivePolicy]), &redrive)
+	a.maxReceives, _ = strconv.Atoi(redrive.MaxReceiveCount.String())
+	seconds, _ := strconv.Atoi(out.Attributes[wire.AttrVisibilityTimeout])
+	a.visibility = time.Duration(seconds) * time.Second
+	q.attributes.Store(a)
+	return nil
+}
+
 func seconds(d time.Duration) int32 { return int32(math.Ceil(d.Seconds())) }
 
-// receive makes one long poll.
-func (q *queue) receive(ctx context.Context, batchSize int) (*lease, error) {
-	l := &lease{queue: q, length: min(max(q.visibility, minLease), maxLease), received: time.Now()}
-	attempt, cancel := context.WithTimeout(ctx, longPoll+requestTimeout)
+// receive makes one long poll. After an error, the lease is empty.
+func (q *queue) receive(ctx context.Context, batchSize int, wait, shortestLease time.Duration) (*lease, error) {
+	now, length := time.Now(), min(max(q.attributes.Load().visibility, shortestLease), maxLease)
+	l := &lease{queue: q, received: now, set: now, length: length, extension: length}
+	attempt, cancel := context.WithTimeout(ctx, wait+requestTimeout)
 	defer cancel()
-	out, err := q.client.ReceiveMessage(attempt, &sqs.ReceiveMessageInput{
-		QueueUrl: q.url, MaxNumberOfMessages: int32(batchSize), WaitTimeSeconds: seconds(longPoll), VisibilityTimeout: seconds(l.length),
-		MessageSystemAttributeNames: []types.MessageSystemAttributeName{"All"}, MessageAttributeNames: []string{"All"},
+	err := q.withCurrentKeys(attempt, func(client *sqs.Client) error {
+		out, err := client.ReceiveMessage(attempt, &sqs.ReceiveMessageInput{
+			QueueUrl: &q.QueueURL, MaxNumberOfMessages: int32(batchSize), WaitTimeSeconds: seconds(wait), VisibilityTimeout: seconds(length),
+			MessageSystemAttributeNames: []types.MessageSystemAttributeName{"All"}, MessageAttributeNames: []string{"All"},
+		})
+		if err == nil {
+			for _, m := range out.Messages {
+				l.messages = append(l.messages, fromSDK(m))
+			}
+		}
+		return err
 	})
 	if ctx.Err() == nil {
 		q.observe(err)
 	}
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range out.Messages {
-		l.messages = append(l.messages, fromSDK(m))
-	}
-	return l, nil
+	return l, err
 }
 
 func fromSDK(in types.Message) wire.Message {
@@ -128,15 +194,15 @@ func fromSDK(in types.Message) wire.Message {
 type entry struct{ id, handle *string }
 
 // batchRequest sends a batch request, and returns its failed entries.
-type batchRequest func(context.Context, []entry) ([]types.BatchResultErrorEntry, error)
+type batchRequest func(context.Context, *sqs.Client, []entry) ([]types.BatchResultErrorEntry, error)
 
 func (q *queue) delete(ctx context.Context, messages []wire.Message) []error {
-	return q.retryBatch(ctx, messages, func(ctx context.Context, entries []entry) ([]types.BatchResultErrorEntry, error) {
-		in := &sqs.DeleteMessageBatchInput{QueueUrl: q.url}
+	return q.retryBatch(ctx, messages, func(ctx context.Context, c *sqs.Client, entries []entry) ([]types.BatchResultErrorEntry, error) {
+		in := &sqs.DeleteMessageBatchInput{QueueUrl: &q.QueueURL}
 		for _, e := range entries {
 			in.Entries = append(in.Entries, types.DeleteMessageBatchRequestEntry{Id: e.id, ReceiptHandle: e.handle})
 		}
-		out, err := q.client.DeleteMessageBatch(ctx, in)
+		out, err := c.DeleteMessageBatch(ctx, in)
 		if err != nil {
 			return nil, err
 		}
@@ -145,14 +211,14 @@ func (q *queue) delete(ctx context.Context, messages []wire.Message) []error {
 }
 
 func (q *queue) hide(ctx context.Context, messages []wire.Message, d time.Duration) []error {
-	return q.retryBatch(ctx, messages, func(ctx context.Context, entries []entry) ([]types.BatchResultErrorEntry, error) {
-		in := &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: q.url}
+	return q.retryBatch(ctx, messages, func(ctx context.Context, c *sqs.Client, entries []entry) ([]types.BatchResultErrorEntry, error) {
+		in := &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &q.QueueURL}
 		for _, e := range entries {
 			in.Entries = append(in.Entries, types.ChangeMessageVisibilityBatchRequestEntry{
 				Id: e.id, ReceiptHandle: e.handle, VisibilityTimeout: seconds(d),
 			})
 		}
-		out, err := q.client.ChangeMessageVisibilityBatch(ctx, in)
+		out, err := c.ChangeMessageVisibilityBatch(ctx, in)
 		if err != nil {
 			return nil, err
 		}
@@ -169,7 +235,11 @@ func (q *queue) retryBatch(ctx context.Context, messages []wire.Message, send ba
 	errs := make([]error, len(messages))
 	for attempts := new(backoff); len(pending) > 0; {
 		attempt, cancel := context.WithTimeout(ctx, requestTimeout)
-		failed, err := send(attempt, pending)
+		var failed []types.BatchResultErrorEntry
+		err := q.withCurrentKeys(attempt, func(c *sqs.Client) (err error) {
+			failed, err = send(attempt, c, pending)
+			return err
+		})
 		cancel()
 		pending = slices.DeleteFunc(pending, func(e entry) (done bool) {
 			i, _ := strconv.Atoi(*e.id)
@@ -179,7 +249,7 @@ func (q *queue) retryBatch(ctx context.Context, messages []wire.Message, send ba
 					return f.SenderFault
 				}
 			}
-			errs[i] = q.explain(err)
+			errs[i] = q.Explain(err)
 			return err == nil || isPermanent(err)
 		})
 		if len(pending) > 0 && !attempts.wait(ctx) {

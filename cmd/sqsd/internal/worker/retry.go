@@ -35,18 +35,37 @@ func repeat(ctx context.Context, interval time.Duration, f func()) {
 	}
 }
 
-// outage logs the start and the end of a series of failures, instead of each retry.
+// outage logs the start and the end of a series of failures, instead of each retry. It logs again when the cause turns into one that needs
+// an operator, or back.
 type outage struct {
 	logger     *slog.Logger
 	start, end string
-	ongoing    atomic.Bool
+	explain    func(error) error // optional
+	state      atomic.Int32
 }
 
+const (
+	noFailure = iota
+	temporaryFailure
+	permanentFailure
+)
+
+func (o *outage) isOngoing() bool { return o.state.Load() != noFailure }
+
 func (o *outage) observe(err error) {
-	switch was := o.ongoing.Swap(err != nil); {
-	case err != nil && !was:
-		o.logger.Warn(o.start, "reason", err)
-	case err == nil && was:
+	var state int32
+	if isPermanent(err) {
+		state = permanentFailure
+	} else if err != nil {
+		state = temporaryFailure
+	}
+	switch {
+	case o.state.Swap(state) == state:
+	case err == nil:
 		o.logger.Info(o.end)
+	case o.explain != nil:
+		o.logger.Warn(o.start, "reason", o.explain(err))
+	default:
+		o.logger.Warn(o.start, "reason", err)
 	}
 }

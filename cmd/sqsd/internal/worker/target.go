@@ -5,18 +5,19 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptrace"
 	"os"
-	"strconv"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
 
+	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/lambda"
 )
 
@@ -37,10 +38,13 @@ const (
 // target is the HTTP endpoint that handles messages.
 type target struct {
 	*Config
-	client     *http.Client
-	down, busy outage
-	probes     singleflight.Group
-	seen       atomic.Pointer[observation] // nil if the state is unknown
+	client   *http.Client
+	down     outage
+	changed  func() // called after down has changed
+	probes   singleflight.Group
+	isSilent atomic.Bool                   // the last call ended without a response
+	seen     atomic.Pointer[observation]   // nil if the state is unknown
+	cas      atomic.Pointer[x509.CertPool] // nil until a certificate is not trusted
 }
 
 type observation struct {
@@ -48,17 +52,10 @@ type observation struct {
 	up bool
 }
 
-// unavailableError reports that the target did not accept a request, which is no fault of its messages.
-type unavailableError struct {
-	error
-	retryAfter time.Duration
-}
-
-func newTarget(c *Config) *target {
+func newTarget(c *Config, changed func()) *target {
 	t := &target{
-		Config: c,
-		down:   outage{logger: c.Logger, start: "the target is down; not receiving until it is up", end: "the target is up"},
-		busy:   outage{logger: c.Logger, start: "the target rejects calls; retrying", end: "the target accepts calls"},
+		Config: c, changed: changed,
+		down: outage{logger: c.Logger, start: "the target is down; not receiving until it is up", end: "the target is up"},
 	}
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return t.connect(ctx) }
 	t.client = &http.Client{
@@ -79,8 +76,11 @@ func (t *target) connect(ctx context.Context) (net.Conn, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, ConnectTimeout)
 	defer cancel()
-	secure := tls.Client(conn, &tls.Config{ServerName: t.Target.Hostname()})
+	secure := tls.Client(conn, &tls.Config{ServerName: t.Target.Hostname(), RootCAs: t.cas.Load()})
 	if err := secure.HandshakeContext(ctx); err != nil {
+		if isUntrusted(err) {
+			t.cas.Store(certs.SystemCAs())
+		}
 		conn.Close()
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (t *target) isUp() bool {
 	_, err, _ := t.probes.Do("", func() (any, error) {
 		started, err := time.Now(), t.probe()
 		t.down.observe(err)
-		t.Metrics.targetUp.Store(err == nil)
+		t.changed()
 		t.seen.Store(&observation{started, err == nil})
 		return nil, err
 	})
@@ -125,7 +125,7 @@ func (t *target) waitUntilUp(ctx context.Context) bool {
 }
 
 // post makes one call, which a shutdown does not interrupt.
-func (t *target) post(req *request) (*response, error) {
+func (t *target) post(req *request) result {
 	ctx, cancel := context.WithTimeoutCause(context.Background(), t.Timeout, fmt.Errorf("no response within %v", t.Timeout))
 	defer cancel()
 	var connected atomic.Bool
@@ -133,22 +133,23 @@ func (t *target) post(req *request) (*response, error) {
 		GetConn: func(string) { connected.Store(false) }, // the transport tries again only if it has written nothing
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	}), req)
-	if err != nil {
-		if t.seen.Store(nil); !connected.Load() {
-			return nil, &unavailableError{error: err}
+	switch {
+	case err == nil:
+		if t.isSilent.Store(false); !t.down.isOngoing() { // only a probe ends an outage
+			t.seen.Store(&observation{time.Now(), true})
 		}
-		return nil, cmp.Or(context.Cause(ctx), fmt.Errorf("no valid response: %w", err))
+		return t.Protocol.result(req.messages, resp)
+	case !connected.Load():
+		t.seen.Store(nil)
+		return result{outcome: unsent, errs: lambda.FailAll(req.messages, err)}
+	case ctx.Err() != nil:
+		return result{outcome: abandoned, errs: lambda.FailAll(req.messages, context.Cause(ctx))}
 	}
-	t.seen.Store(&observation{time.Now(), true})
-	if resp.status == http.StatusGatewayTimeout { // like a timeout of our own: the handler may still run
-		return nil, resp.asError()
+	// A probe takes probeLinger, which is too long to follow each bad message. Only a second failure without a response prompts one.
+	if t.isSilent.Swap(true) {
+		t.seen.Store(nil)
 	}
-	if t.Protocol.isUnavailable(resp) {
-		seconds, _ := strconv.ParseUint(resp.header.Get("Retry-After"), 10, 16)
-		err = &unavailableError{resp.asError(), time.Duration(seconds) * time.Second}
-	}
-	t.busy.observe(err)
-	return resp, err
+	return result{outcome: crashed, errs: lambda.FailAll(req.messages, fmt.Errorf("no valid response: %w", err))}
 }
 
 func (t *target) exchange(ctx context.Context, req *request) (*response, error) {

@@ -2,7 +2,6 @@ package worker
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"net/url"
@@ -12,14 +11,15 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"sqsd/cmd/sqsd/internal/lambda"
 	"sqsd/wire"
 )
 
 // Config configures a worker.
 type Config struct {
-	SQS      *sqs.Client
-	QueueURL string
+	SQS *sqs.Client
+	// Reconnect returns a client with the current keys and CAs. It is called after a request was rejected.
+	Reconnect func(context.Context) (*sqs.Client, error)
+	QueueURL  string
 	// Explain rewords an error of the SDK for the log.
 	Explain func(error) error
 	Logger  *slog.Logger
@@ -34,7 +34,7 @@ type Config struct {
 	BatchSize, Concurrency int
 	// Timeout limits one call to the target.
 	Timeout time.Duration
-	// RetryAfter is how long a failed message stays hidden. If it is nil, the queue's visibility timeout applies.
+	// RetryAfter is how long a failed message stays hidden. If it is nil, the queue's retry backoff or visibility timeout applies.
 	RetryAfter *time.Duration
 }
 
@@ -45,69 +45,113 @@ const (
 	MaxConcurrency = 1000
 )
 
-// maxHold is how long a slot retries a batch at an unavailable target. Without a limit, one message that always gets a 503 would occupy the
-// slot forever.
-const maxHold = 2 * time.Minute
-
-var (
-	errStopping      = errors.New("the worker stopped while the target was unavailable")
-	errBehindFailure = errors.New("an earlier message of its group failed")
+const (
+	// refreshInterval is how often the queue's attributes are read.
+	refreshInterval = time.Minute
+	// minRedeliveryDelay keeps a message that always fails from occupying the worker if the retry delay is 0.
+	minRedeliveryDelay = time.Second
 )
 
 type worker struct {
 	Config
-	queue   *queue
-	target  *target
-	breaker breaker
+	queue  *queue
+	target *target
+
+	mu      sync.Mutex
+	policy  *policy
+	changed chan struct{} // closed when the policy's state changes; nil if no slot waits
+	failing outage
 }
 
-// Run works until ctx ends, and then finishes the batches in progress. It fails only if the server rejects its first request.
+// Run works until ctx ends, and then finishes the calls in progress. It fails only if the server rejects its first request.
 func Run(ctx context.Context, c Config) error {
-	w := &worker{Config: c, queue: newQueue(&c), target: newTarget(&c)}
+	w := &worker{
+		Config: c, queue: newQueue(&c),
+		failing: outage{logger: c.Logger, start: "the target fails every call; holding messages", end: "no longer holding messages back"},
+	}
+	w.target = newTarget(&c, func() { w.update(func(time.Time) {}) })
 	defer w.target.client.CloseIdleConnections()
 	if err := w.queue.open(ctx); ctx.Err() != nil {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	if w.RetryAfter == nil {
-		w.RetryAfter = &w.queue.visibility
-	}
-	c.Logger.Info("worker started", "queue", w.queue.arn, "target", c.Target.Host) // the rest of the URL may be a secret
-	var slots sync.WaitGroup
+	w.policy = newPolicy(w.settings())
+	c.Logger.Info("worker started", "queue", w.queue.attributes.Load().arn, "target", c.Target.Host) // the rest of the URL may be a secret
+	var running sync.WaitGroup
 	for range c.Concurrency {
-		slots.Go(func() { w.runSlot(ctx) })
+		running.Go(func() { w.runSlot(ctx) })
 	}
+	running.Go(func() { repeat(ctx, refreshInterval, func() { w.refresh(ctx) }) })
+	running.Go(func() { repeat(ctx, time.Second, func() { w.giveBack(w.policy.expire) }) })
 	<-ctx.Done()
 	c.Logger.Info("stopping after the calls in progress")
-	slots.Wait()
+	running.Wait()
+	w.giveBack(func(time.Time) []*job { return w.policy.held })
 	return nil
 }
 
+func (w *worker) settings() settings {
+	a := w.queue.attributes.Load()
+	s := settings{fifo: wire.IsFIFO(a.arn), batchSize: w.BatchSize, maxReceives: a.maxReceives, retryDelay: a.visibility}
+	if w.RetryAfter != nil {
+		s.retryDelay = *w.RetryAfter
+	}
+	return s
+}
+
+func (w *worker) refresh(ctx context.Context) {
+	if w.queue.readAttributes(ctx) == nil {
+		w.update(func(time.Time) { w.policy.settings = w.settings() })
+	}
+}
+
+// update changes the policy's state, and wakes the slots that wait.
+func (w *worker) update(change func(now time.Time)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change(time.Now())
+	if w.changed != nil {
+		close(w.changed)
+		w.changed = nil
+	}
+	w.Metrics.targetUp.Store(!w.target.down.isOngoing() && !w.failing.isOngoing())
+}
+
+func (w *worker) next() (step, <-chan struct{}) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s := w.policy.next(time.Now())
+	if s.call == nil && s.receive == 0 && w.changed == nil {
+		w.changed = make(chan struct{})
+	}
+	return s, w.changed
+}
+
 func (w *worker) runSlot(ctx context.Context) {
-	var failures backoff // slows a slot that achieves nothing
+	var failures backoff
 	for w.target.waitUntilUp(ctx) {
-		if w.takeBatch(ctx) {
-			failures = backoff{}
-		} else {
-			failures.wait(ctx)
+		switch s, changed := w.next(); {
+		case s.call != nil:
+			w.process(ctx, s.call)
+		case s.receive == 0:
+			select {
+			case <-changed:
+			case <-time.After(max(time.Until(s.until), time.Millisecond)):
+			case <-ctx.Done():
+			}
+		default:
+			if j, err := w.receive(ctx, s); err != nil {
+				failures.wait(ctx)
+			} else if failures = (backoff{}); j != nil {
+				w.process(ctx, j)
+			}
 		}
 	}
 }
 
-// takeBatch reports whether the slot should continue without a pause.
-func (w *worker) takeBatch(ctx context.Context) bool {
-	done, ok := w.breaker.admit()
-	if !ok {
-		return false
-	}
-	defer done()
-	l, err := w.receive(ctx)
-	return err == nil && (len(l.messages) == 0 || w.process(ctx, l))
-}
-
 // receive abandons its long poll if the target goes down.
-func (w *worker) receive(ctx context.Context) (*lease, error) {
+func (w *worker) receive(ctx context.Context, s step) (j *job, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go repeat(ctx, probeInterval, func() {
@@ -115,96 +159,103 @@ func (w *worker) receive(ctx context.Context) (*lease, error) {
 			cancel()
 		}
 	})
-	return w.queue.receive(ctx, w.BatchSize)
+	shortest := minLease
+	if _, isFunction := w.Protocol.(Lambda); isFunction && w.RetryAfter == nil {
+		shortest = minFunctionLease
+	}
+	l, err := w.queue.receive(ctx, s.receive, max(time.Until(s.until), minPoll), shortest)
+	w.update(func(now time.Time) { j = w.policy.admit(now, l.messages, l) })
+	return j, err
 }
 
-// process delivers and settles a batch. It reports whether any message was handled.
-func (w *worker) process(ctx context.Context, l *lease) bool {
-	stop := l.keep()
-	results := w.deliver(ctx, l)
-	if stop(); l.age() > l.length {
-		w.Logger.Warn("the visibility timeout of a batch expired during its call, so it may be handled twice", "id", l.messages[0].MessageID)
-	}
-	var handled, failed, unsent []wire.Message
-	for _, m := range l.messages {
-		err := results[m.ReceiptHandle]
-		switch err {
-		case nil:
-			handled = append(handled, m)
-			continue
-		case errStopping:
-			unsent = append(unsent, m)
-		default:
-			failed = append(failed, m)
+// process calls the target until each message of a job is settled or held. It deletes last, so that a split batch needs only one request.
+func (w *worker) process(ctx context.Context, j *job) {
+	var handled, returned []wire.Message
+	var failed []failure
+	l := j.lease
+	for j != nil {
+		if err := l.confirm(); err != nil {
+			failed = append(failed, j.failAll(err)...)
+			break
 		}
-		w.Logger.Warn("message failed", "id", m.MessageID, "receives", attribute(&m, "ApproximateReceiveCount"), "reason", err)
+		s := w.call(j)
+		handled, failed, j = append(handled, s.handled...), append(failed, s.failed...), s.next
+		if s.held {
+			l.park()
+		}
+		if j != nil && ctx.Err() != nil {
+			returned, j = j.messages, nil
+		}
 	}
-	w.Metrics.settled(len(handled), len(failed), len(unsent))
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
 	defer cancel()
+	w.settle(ctx, l, handled, failed, returned)
+}
+
+func (w *worker) call(j *job) (s settlement) {
+	r := w.target.post(w.Protocol.request(w.queue.attributes.Load().arn, j.front()))
+	if j.lease.used(1) {
+		w.Logger.Warn("the visibility timeout of a batch expired during its call, so it may be handled twice", "id", j.id())
+	}
+	w.update(func(now time.Time) {
+		if s = w.policy.finish(now, j, r); !w.policy.isDown() {
+			w.failing.observe(nil)
+		} else if s.held {
+			w.failing.observe(r.err())
+		}
+	})
+	return s
+}
+
+// giveBack releases jobs that it takes from the policy.
+func (w *worker) giveBack(take func(now time.Time) []*job) {
+	var jobs []*job
+	w.update(func(now time.Time) {
+		if jobs = take(now); len(jobs) > 0 && !w.policy.isDown() {
+			w.failing.observe(nil)
+		}
+	})
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
+	for _, j := range jobs {
+		if j.last.mayHaveRun() {
+			w.settle(ctx, j.lease, nil, j.failAll(j.last.err()), nil)
+		} else {
+			w.Logger.Info("returning held messages to the queue", "id", j.id(), "messages", len(j.messages), "reason", j.last.err())
+			w.settle(ctx, j.lease, nil, nil, j.messages)
+		}
+	}
+}
+
+// settle deletes the handled messages, releases the failed ones after their retry delay, and releases the returned ones at once.
+func (w *worker) settle(ctx context.Context, l *lease, handled []wire.Message, failed []failure, returned []wire.Message) {
+	var delayed []wire.Message
+	for _, f := range failed {
+		w.Logger.Warn("message failed", "id", f.MessageID, "receives", attribute(&f.Message, "ApproximateReceiveCount"), "reason", f.reason)
+		if l.drop(f.Message); !f.functionRan || w.RetryAfter != nil { // no request shows whether the function has set a timeout
+			delayed = append(delayed, f.Message)
+		}
+	}
+	l.drop(handled...)
+	l.drop(returned...)
+	w.Metrics.settled(len(handled), len(failed), len(returned))
 	for i, err := range w.queue.delete(ctx, handled) {
 		if err != nil {
 			w.Logger.Warn("cannot delete a handled message, so it may be delivered again", "id", handled[i].MessageID, "reason", err)
 		}
 	}
-	l.release(ctx, failed, *w.RetryAfter)
-	l.release(ctx, unsent, 0)
-	return len(handled) > 0
+	l.release(ctx, delayed, w.releaseDelay(delayed))
+	l.release(ctx, returned, 0)
 }
 
-// deliver passes a batch to the target, in several calls if it is too large for one. It returns the failures by receipt handle. In a FIFO
-// queue, a failure extends to the rest of its group, whatever the target says.
-func (w *worker) deliver(ctx context.Context, l *lease) map[string]error {
-	failures, failedGroups := map[string]error{}, map[string]bool{}
-	failIfBehind := func(m wire.Message) bool {
-		behind := wire.IsFIFO(w.queue.arn) && failedGroups[attribute(&m, "MessageGroupId")]
-		if behind {
-			failures[m.ReceiptHandle] = errBehindFailure
-		}
-		return behind
+// releaseDelay returns the visibility timeout for failed messages. The queue adds its retry backoff to any.
+func (w *worker) releaseDelay(failed []wire.Message) time.Duration {
+	delay := w.settings().retryDelay
+	switch {
+	case w.RetryAfter == nil && w.queue.attributes.Load().hasBackoff:
+		return 0
+	case slices.ContainsFunc(failed, isRedelivered):
+		return max(delay, minRedeliveryDelay)
 	}
-	for rest := slices.Clone(l.messages); len(rest) > 0; {
-		results := w.call(ctx, l, w.Protocol.request(w.queue.arn, rest))
-		for i, err := range results {
-			if m := rest[i]; err != nil {
-				failures[m.ReceiptHandle], failedGroups[attribute(&m, "MessageGroupId")] = err, true
-			} else {
-				failIfBehind(m)
-			}
-		}
-		rest = slices.DeleteFunc(rest[len(results):], failIfBehind)
-	}
-	return failures
-}
-
-// call sends a request, and retries it while the target is unavailable.
-func (w *worker) call(ctx context.Context, l *lease, req *request) lambda.Results {
-	hold, cancel := context.WithTimeout(ctx, maxHold)
-	defer cancel()
-	var attempts backoff
-	for {
-		if err := l.confirm(); err != nil {
-			return lambda.FailAll(req.messages, err)
-		}
-		resp, err := w.target.post(req)
-		switch down, unavailable := errors.AsType[*unavailableError](err); {
-		case err == nil:
-			w.breaker.reset()
-			return w.Protocol.results(req.messages, resp)
-		case !unavailable:
-			w.breaker.trip(0)
-		case sleep(hold, down.retryAfter) && attempts.wait(hold) && w.target.waitUntilUp(hold):
-			continue
-		case ctx.Err() != nil:
-			err = errStopping
-		default:
-			w.breaker.trip(down.retryAfter)
-		}
-		return lambda.FailAll(req.messages, err)
-	}
-}
-
-func attribute(m *wire.Message, name string) string {
-	value, _ := m.Attributes.Get(name)
-	return value
+	return delay
 }

@@ -150,22 +150,6 @@ func TestOutageDuringLongPollCostsNoExtraReceive(t *testing.T) {
 	}
 }
 
-func TestUnavailableTargetGetsSameBatchForLimitedTime(t *testing.T) {
-	withQueue(t, "q", func(f *fixture) {
-		f.BatchSize = 1
-		f.send("a1", "a2")
-		f.start(respond(503, "", "Retry-After", "50"))
-		f.advance(maxHold - 2*time.Second)
-		f.wantStored("a1:1 a2:0")
-		f.wantCalls(3)
-		f.advance(40 * time.Second)
-		f.wantLogged("message failed", 1)
-		f.wantCalls(3)
-		f.advance(15 * time.Second)
-		f.wantCalls(4)
-	})
-}
-
 func TestNoCallStartsAfterLeaseIsLost(t *testing.T) {
 	withQueue(t, "q.fifo", func(f *fixture) {
 		f.send("a1")
@@ -267,26 +251,6 @@ func TestBeanstalkDeletesOnlyAfter200(t *testing.T) {
 		f.start(respond(204, ""))
 		f.wantStored("a1:1")
 	})
-}
-
-func TestOutageBehindProxyWastesFewReceives(t *testing.T) {
-	for _, status := range []int{502, 504} {
-		withQueue(t, "q", func(f *fixture) {
-			f.BatchSize, f.Concurrency = 1, 8
-			f.send(slices.Repeat([]string{"a1"}, 100)...)
-			recovery := time.Now().Add(time.Hour)
-			f.start(func(w http.ResponseWriter, _ *http.Request) {
-				if time.Now().Before(recovery) {
-					w.WriteHeader(status)
-				}
-			})
-			f.advance(time.Hour + maxPause + time.Minute)
-			f.wantStored("")
-			if f.stop(); strings.Count(f.log.String(), "message failed") > 40 {
-				f.Errorf("status %d: more than 40 receives were wasted", status)
-			}
-		})
-	}
 }
 
 // delayFirstExtension holds the worker's first change of visibility.

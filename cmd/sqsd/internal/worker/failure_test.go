@@ -1,0 +1,281 @@
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-lambda-go/events"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"sqsd/wire"
+)
+
+func (f *fixture) set(name, value string) {
+	attributes := map[string]string{name: value}
+	f.must(f.SQS.SetQueueAttributes(f.Context(), &sqs.SetQueueAttributesInput{QueueUrl: &f.QueueURL, Attributes: attributes}))
+}
+
+// deadLetterAfter gives the queue the dead-letter queue "dead".
+func (f *fixture) deadLetterAfter(receives int) {
+	f.must(f.SQS.CreateQueue(f.Context(), &sqs.CreateQueueInput{QueueName: new("dead")}))
+	f.set("RedrivePolicy", fmt.Sprintf(`{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead","maxReceiveCount":%d}`, receives))
+}
+
+func (f *fixture) fill(n int, body string) {
+	for ; n > 0; n -= 10 {
+		batch := &sqs.SendMessageBatchInput{QueueUrl: &f.QueueURL}
+		for i := range min(n, 10) {
+			batch.Entries = append(batch.Entries, types.SendMessageBatchRequestEntry{Id: new(fmt.Sprint(i)), MessageBody: &body})
+		}
+		f.must(f.SQS.SendMessageBatch(f.Context(), batch))
+	}
+}
+
+func (f *fixture) useURL() {
+	f.Protocol, f.BatchSize = Beanstalk{ContentType: "text/plain", Logger: f.Logger}, 1
+}
+
+func reset(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
+
+// poisoned passes the requests that contain "bad!" to a handler, and accepts the others.
+func poisoned(fail http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), "bad!") {
+			fail(w, r)
+		}
+	}
+}
+
+func TestWrongTargetDoesNotDeadLetterBacklog(t *testing.T) {
+	const backlog = 10_000
+	for name, wrong := range map[string]http.HandlerFunc{
+		"refused": reset, "404": respond(404, ""), "401": respond(401, ""), "502": respond(502, ""), "500": respond(500, ""), "reset": reset,
+		"exception": respond(200, `{"errorType":"Runtime.ImportModuleError"}`),
+	} {
+		t.Run(name, func(t *testing.T) {
+			if testing.Short() && name != "404" {
+				t.Skip("the properties of the policy cover it")
+			}
+			withQueue(t, "q", func(f *fixture) {
+				var isBack atomic.Bool
+				f.Concurrency = 8
+				f.deadLetterAfter(3)
+				f.fill(backlog, "m")
+				f.refuses.Store(name == "refused")
+				f.start(func(w http.ResponseWriter, r *http.Request) {
+					if !isBack.Load() {
+						wrong(w, r)
+					}
+				})
+				if f.advance(10 * time.Minute); f.Metrics.Ready() == nil {
+					f.Error("the worker is ready during the outage")
+				}
+				isBack.Store(true)
+				f.refuses.Store(false)
+				if f.advance(10 * time.Second); len(f.server.Messages("q")) > backlog/10 || f.Metrics.Ready() != nil {
+					f.Errorf("work has not resumed: %v", f.Metrics.Ready())
+				}
+				f.advance(time.Minute)
+				if f.wantStored(""); len(f.server.Messages("dead")) > 0 {
+					f.Errorf("%d messages were dead-lettered", len(f.server.Messages("dead")))
+				}
+			})
+		})
+	}
+}
+
+func TestRestartDuringOutageLeavesEachMessageAReceive(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.fill(30, "m")
+		f.start(respond(401, ""))
+		f.deadLetterAfter(3) // the worker must notice it
+		f.advance(30 * time.Minute)
+		f.stop()
+		f.start(respond(200, ""))
+		if f.wantStored(""); len(f.server.Messages("dead")) > 0 {
+			f.Errorf("%d messages were dead-lettered", len(f.server.Messages("dead")))
+		}
+	})
+}
+
+func TestBadMessageDoesNotDelayItsBatch(t *testing.T) {
+	for _, fail := range []http.HandlerFunc{respond(500, ""), respond(503, ""), respond(404, ""), respond(413, ""), reset} {
+		withQueue(t, "q", func(f *fixture) {
+			f.send("a1", "bad!", "c1")
+			f.start(poisoned(fail))
+			f.wantStored("ba:1")
+		})
+	}
+}
+
+func TestBatchThatFailedAsAWholeReturnsOneByOne(t *testing.T) {
+	for _, fail := range []http.HandlerFunc{respond(200, `{"errorType":"KeyError"}`), respond(504, "")} {
+		withQueue(t, "q", func(f *fixture) {
+			f.send("a1", "bad!", "c1")
+			f.start(poisoned(fail))
+			f.wantStored("a1:1 ba:1 c1:1")
+			f.advance(30 * time.Second)
+			f.wantStored("ba:2")
+		})
+	}
+}
+
+func TestBadMessagesInQuietQueueDoNotPauseWorker(t *testing.T) {
+	for _, fail := range []http.HandlerFunc{reset, respond(503, ""), func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }} {
+		withQueue(t, "q", func(f *fixture) {
+			f.useURL()
+			f.Concurrency, f.Timeout = 8, time.Second
+			f.set("VisibilityTimeout", "2")
+			f.fill(3, "bad!")
+			f.start(poisoned(fail))
+			f.advance(2 * time.Minute)
+			f.fill(20, "good")
+			if f.advance(time.Second); len(f.server.Messages("q")) != 3 {
+				f.Errorf("%d messages are left", len(f.server.Messages("q")))
+			}
+		})
+	}
+}
+
+func TestRejectedMessagesDoNotDelayTheNext(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.useURL()
+		f.RetryAfter = new(time.Duration(0))
+		f.fill(45, "bad!")
+		f.send("good")
+		if f.start(poisoned(respond(422, ""))); len(f.server.Messages("q")) != 45 {
+			f.Error("the good message is left")
+		}
+	})
+}
+
+func TestRetryAfterDelaysOnlyItsMessage(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.useURL()
+		f.send("bad!", "a1")
+		f.start(poisoned(respond(503, "", "Retry-After", "50")))
+		f.advance(48 * time.Second)
+		f.wantStored("ba:1")
+		f.wantCalls(2)
+		f.advance(2 * time.Second)
+		f.wantCalls(3)
+	})
+}
+
+func TestRetryAfterForEveryMessagePausesWorker(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.useURL()
+		f.fill(50, "m")
+		f.start(respond(429, "", "Retry-After", "50"))
+		f.advance(48 * time.Second)
+		f.wantCalls(maxStreak + 1)
+	})
+}
+
+func TestVisibilityTimeoutSetByFunctionStays(t *testing.T) {
+	for _, response := range []string{`{"batchItemFailures":[{"itemIdentifier":"ID"}]}`, `{"errorType":"Later"}`} {
+		for _, visibility := range []string{"3", "30"} {
+			withQueue(t, "q", func(f *fixture) {
+				f.set("VisibilityTimeout", visibility)
+				f.start(func(w http.ResponseWriter, r *http.Request) {
+					var event events.SQSEvent
+					json.NewDecoder(r.Body).Decode(&event)
+					f.SQS.ChangeMessageVisibility(r.Context(), &sqs.ChangeMessageVisibilityInput{
+						QueueUrl: &f.QueueURL, ReceiptHandle: &event.Records[0].ReceiptHandle, VisibilityTimeout: 600,
+					})
+					time.Sleep(400 * time.Millisecond)
+					io.WriteString(w, strings.Replace(response, "ID", event.Records[0].MessageId, 1))
+				})
+				f.advance(9 * time.Second) // the long poll's start is all that the worker knows of its lease
+				f.send("a1")
+				f.advance(599 * time.Second)
+				f.wantCalls(1)
+				f.advance(2 * time.Second)
+				f.wantCalls(2)
+			})
+		}
+	}
+}
+
+func TestFailureOfFunctionReturnsAfterShortVisibilityTimeout(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.set("VisibilityTimeout", "3")
+		f.send("a1")
+		f.start(function(func(string) bool { return false }))
+		f.advance(2500 * time.Millisecond)
+		f.wantCalls(2)
+	})
+}
+
+func TestFailedMessageFollowsRetryBackoffOfQueue(t *testing.T) {
+	for _, test := range []struct {
+		retryAfter *time.Duration
+		fail       http.HandlerFunc
+		want       string
+	}{
+		{nil, respond(500, ""), "[4s 8s 16s]"},
+		{new(5 * time.Second), respond(500, ""), "[9s 13s 21s]"},
+		{nil, function(func(string) bool { return false }), "[34s 38s 46s]"},
+	} {
+		withQueue(t, "q", func(f *fixture) {
+			f.RetryAfter = test.retryAfter
+			f.must(f.SQS.TagQueue(f.Context(), &sqs.TagQueueInput{
+				QueueUrl: &f.QueueURL, Tags: map[string]string{wire.RetryBackoffTag: "4s jitter=0"},
+			}))
+			f.send("a1")
+			var gaps []time.Duration
+			last := time.Now()
+			f.start(func(w http.ResponseWriter, r *http.Request) {
+				gaps, last = append(gaps, time.Since(last).Round(time.Second)), time.Now()
+				test.fail(w, r)
+			})
+			f.advance(3 * time.Minute)
+			if f.stop(); fmt.Sprint(gaps[1:4]) != test.want {
+				f.Errorf("the calls were %v apart, want %s", gaps[1:], test.want)
+			}
+		})
+	}
+}
+
+func TestServerWithoutRetryBackoffIsAccepted(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.send("a1")
+		f.SQS = sqs.NewFromConfig(f.server.Config(), func(o *sqs.Options) {
+			o.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
+				body, _ := io.ReadAll(r.Body)
+				r.Body = io.NopCloser(strings.NewReader(strings.Replace(string(body), "sqsd:", "what:", 1)))
+				return f.server.HTTPClient().Do(r)
+			})
+		})
+		f.start(respond(200, ""))
+		f.wantStored("")
+	})
+}
+
+func TestKeyThatIsRevokedDuringCallIsReplacedBeforeDelete(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		var isRevoked atomic.Bool
+		f.send("a1")
+		f.Reconnect = func(context.Context) (*sqs.Client, error) { return sqs.NewFromConfig(f.server.Config()), nil }
+		f.SQS = sqs.NewFromConfig(f.server.Config(), func(o *sqs.Options) {
+			o.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
+				if isRevoked.Load() {
+					return &http.Response{StatusCode: http.StatusForbidden, Body: http.NoBody}, nil
+				}
+				return f.server.HTTPClient().Do(r)
+			})
+		})
+		f.start(func(http.ResponseWriter, *http.Request) { isRevoked.Store(true) })
+		f.wantStored("")
+		f.wantLogged("WARN", 0)
+	})
+}
