@@ -139,7 +139,8 @@ func TestWorkerFollowsRotatedCA(t *testing.T) {
 				t.Skip("the operating system verifies certificates")
 			}
 			p, accept := start(t, "--test"), func(http.ResponseWriter, *http.Request) {}
-			queue := createQueue(t, p.client(), "jobs")
+			queue := new("jobs")
+			doNow(t, "queue", "create", *queue, "--set", "VisibilityTimeout=1", "--endpoint", p.endpoint) // a rotation may reset a call
 			backend, err := url.Parse(p.endpoint)
 			must(t, err)
 			var handler http.Handler = httputil.NewSingleHostReverseProxy(backend)

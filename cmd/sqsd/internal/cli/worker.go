@@ -72,7 +72,8 @@ policy is sufficient.`,
 	flags.Var(&f.success, "success-status", "with --url: HTTP `statuses` that delete a message, such as 200-299,404")
 	flags.IntVar(&f.Concurrency, "concurrency", 1, "`number` of concurrent calls")
 	durationVar(flags, &f.Timeout, "timeout", worker.DefaultTimeout, "time limit of a call")
-	durationVar(flags, &f.retryAfter, "retry-after", 0, "delay before a failed message is retried (default: the queue's backoff or visibility timeout)")
+	durationVar(flags, &f.retryAfter, "retry-after", 0,
+		"delay before a failed message is retried (default: the queue's backoff or visibility timeout)")
 	f.service.add(flags)
 	s.endpointFlag(flags)
 	s.caFlag(flags)

@@ -77,7 +77,8 @@ func (j *job) front() []wire.Message {
 	return j.messages[:n]
 }
 
-// partition sorts the messages by the result of a call. In a FIFO queue, a failure extends to the rest of its group, whatever the target says.
+// partition sorts the messages by the result of a call. In a FIFO queue, a failure extends to the rest of its group, whatever the target
+// says.
 func (j *job) partition(r result, fifo bool) (handled []wire.Message, failed []failure, rest []wire.Message) {
 	var failedGroups []string
 	for i, m := range j.messages {

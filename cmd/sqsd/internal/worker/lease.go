@@ -47,7 +47,7 @@ func (l *lease) used(n time.Duration) bool {
 }
 
 // confirm precedes each call. It fails unless the messages are still hidden: another consumer may be past them otherwise, and a call would
-// break FIFO order. It also extends early, because an extension during the call would replace a visibility timeout that the handler has set.
+// break FIFO order. It extends early, because an extension during the call would replace a visibility timeout that the handler has set.
 func (l *lease) confirm() error {
 	if l.used(6) {
 		if err := l.extend(settleTimeout); err != nil {
