@@ -144,12 +144,17 @@ func createTagged(t *testing.T, c *sqs.Client) *string {
 func wantNoPause(t *testing.T, m *membership, nodes []*child, upgraded int) {
 	t.Helper()
 	for i, c := range nodes {
+		const oldFormat = "need data format 6"
 		cause := "runs release 0.4.0 or earlier"
 		if i < upgraded {
-			cause = "need data format 6"
+			cause = oldFormat
 		}
 		wantParts(t, c.runClient(t, exitFailed, "queue", "pause", "jobs", "--data-dir", m.Dirs[i]), cause)
-		wantParts(t, c.runClient(t, exitFailed, "queue", "set", "jobs", "--retry-backoff", "10s", "--data-dir", m.Dirs[i]), cause)
+		// An old node forwards the tag, which an upgraded leader rejects.
+		said := c.runClient(t, exitFailed, "queue", "set", "jobs", "--retry-backoff", "10s", "--data-dir", m.Dirs[i])
+		if !strings.Contains(said, oldFormat) {
+			wantParts(t, said, cause)
+		}
 		wantParts(t, c.runClient(t, exitOK, "queue", "list", "--data-dir", m.Dirs[i]), "jobs 0 0 0")
 	}
 }
