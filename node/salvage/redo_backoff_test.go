@@ -12,7 +12,11 @@ func TestRepairLeavesAnImportedBackoffTagInactive(t *testing.T) {
 	const name = "was-imported"
 	create := &wire.CreateQueueRequest{Caller: queue.Importer, QueueName: name, Tags: wire.Pairs{{Name: wire.RetryBackoffTag, Value: "10s"}}}
 	run := func(w *workload) { do(t, w.r, create) }
-	w := repairAfter(t, run, func(_, value string) bool { return strings.Contains(value, name) }, run)
+	before := func(w *workload) {
+		w.upgradeFormat()
+		run(w)
+	}
+	w := repairAfter(t, before, func(_, value string) bool { return strings.Contains(value, name) }, run)
 	for _, q := range w.r.Queues("", 100) {
 		if q.Name == name && q.BackoffTag == "10s" && q.Backoff == (wire.Backoff{}) {
 			return
