@@ -152,7 +152,7 @@ type Config struct {
 	Tick time.Duration
 	// ElectionTicks is the election timeout in ticks. Raft randomizes the actual timeout between 1 and 2 times this value.
 	ElectionTicks int
-	// CallTimeout is how long a call may wait beyond its WaitTimeSeconds before it fails with ServiceUnavailable.
+	// CallTimeout is how long one attempt of a call may wait beyond its WaitTimeSeconds. [Config.LongestRequest] has the total.
 	CallTimeout time.Duration
 	// MaxSkew is the maximum offset between a leader's clock and the median of the voters' clocks.
 	MaxSkew time.Duration
@@ -210,6 +210,8 @@ type Config struct {
 // Call is one client request. The caller fills in the exported fields and does not touch them afterwards.
 type Call struct {
 	Request wire.Request
+	// Waited is how long the request has already waited on this node, for admission or in earlier calls.
+	Waited time.Duration
 	// Done is called exactly once, on the replica's thread, unless the replica fails first.
 	Done func(Result)
 	// Trace, if not nil, records the call's stages until Done.

@@ -104,7 +104,7 @@ func (s *service) park(c *Call) {
 	c.holder = nil
 	c.reached(s, stageParked)
 	s.calls.parked = append(s.calls.parked, c)
-	if len(s.calls.parked) == 1 && s.isOutside() && s.elapsed()-c.arrived < s.cfg.Tick/2 { // a new call need not wait for the next tick
+	if len(s.calls.parked) == 1 && s.isOutside() && s.elapsed()-c.arrived-c.Waited < s.cfg.Tick/2 { // a new call need not wait for a tick
 		s.seekLeader()
 	}
 }
@@ -421,7 +421,7 @@ func (s *service) expireCalls() {
 			s.abandon(c, Result{Response: &wire.ReceiveMessageResponse{}, At: c.emptyAt})
 		default:
 			res := Result{Err: wire.ReasonLeaderTimeout.Err(s.cfg.Shard)}
-			res.Err.LeaderLost = now < c.deadline
+			res.Err.LeaderLost, res.Err.Waited = now < c.deadline, now-c.arrived
 			s.abandon(c, res)
 		}
 	})

@@ -4,8 +4,8 @@ import "time"
 
 // callState is the replica's bookkeeping for a call, from submission to response.
 type callState struct {
-	arrived    time.Duration // arrival time, on the monotonic clock
-	deadline   time.Duration // when the call times out
+	arrived    time.Duration // when its request reached the node, on the monotonic clock
+	deadline   time.Duration // when its attempt times out
 	holder     holder        // the call's current owner; nil while it waits for a leader
 	emptyAt    Position      // where a leader last found the queue empty for this receive; zero if none has
 	barrier    uint64        // the highest barrier of the shards that have redirected the call

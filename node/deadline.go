@@ -9,9 +9,27 @@ import (
 
 // This file decides how long a call may wait. A call consists of attempts, and each attempt has Config.CallTimeout to reach the leader and
 // return with a result. A silent leader is thus noticed within one timeout, while a call can wait much longer for a busy one.
+//
+// An attempt is never cut short, because its outcome would be unknown. The total is bounded by when the last attempt may begin. A request
+// has one clock for that, which also counts its waits for admission and its earlier calls (Call.Waited). With the default timeout:
+//
+//	patience     10 s    admission, attempts that found no room, rounds with stale filters, an attempt whose leader was lost
+//	CallTimeout   5 s    the last attempt
+//	transitTime   2.5 s  its response on a busy link
+//	total        17.5 s  for a send or Publish, within queue.RetryWindow; see Config.LongestRequest for the others
 
-// patience is how long after its arrival a call may begin another attempt.
-func (c *Config) patience() time.Duration { return 2 * c.CallTimeout }
+// LongestRequest bounds the time in which a ready node responds to a request, apart from the transfer of the bodies. Deadlines are checked
+// at ticks, so an attempt can end one tick late.
+func (c *Config) LongestRequest(req wire.Request) time.Duration {
+	attempt := c.CallTimeout + c.Tick
+	if wire.IsSend(req) { // flow control admits none after the patience
+		return c.patience() + attempt + c.transitTime()
+	}
+	return max(c.patience(), longestWait(req)) + 2*attempt + c.transitTime() // the loss of a leader adds an attempt
+}
+
+// patience is how long after its arrival a request may begin another attempt. Flow control applies it before there is a call.
+func (c *Config) patience() time.Duration { return flow.Patience(c.CallTimeout) }
 
 // transitTime is how much longer an attempt waits for a live leader if the request or the response may be queued on a busy link.
 func (c *Config) transitTime() time.Duration { return c.CallTimeout / 2 }
@@ -44,8 +62,9 @@ func longestWait(req wire.Request) time.Duration {
 // startClock begins the first attempt. A call that another shard has redirected continues its attempt.
 func (s *service) startClock(c *Call) {
 	if c.deadline == 0 {
-		c.arrived = s.elapsed()
-		c.deadline = c.arrived + longestWait(c.Request) + s.cfg.CallTimeout
+		now := s.elapsed()
+		c.arrived = now - c.Waited
+		c.deadline = max(now, c.arrived+longestWait(c.Request)) + s.cfg.CallTimeout
 	}
 }
 
@@ -67,16 +86,11 @@ func (s *service) extend(c *Call, why delay) (granted bool) {
 	f, _ := c.holder.(*sentCall)
 	switch why {
 	case delayQuery: // on a busy shard, the checks would otherwise leave a write too little time to learn its outcome
-		c.deadline = max(c.deadline, min(now, lastStart)+s.cfg.CallTimeout)
-		return true
 	case delayNoRoom:
 		if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
 			lastStart = max(lastStart, c.arrived+time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)
-		} else if wire.IsSend(c.Request) { // it may have waited for its admission already
-			lastStart = c.arrived + s.cfg.CallTimeout
-			if s.shutdown.requested { // a load balancer will soon close the connection, which would leave the outcome unknown
-				lastStart = c.arrived + s.cfg.backlogWait()
-			}
+		} else if wire.IsSend(c.Request) && s.shutdown.requested { // a load balancer will soon close the connection
+			lastStart = c.arrived + s.cfg.backlogWait()
 		}
 	case delayRecall: // a peek may have waited for room, and the former leader can no longer say so
 		if _, isPeek := c.Request.(*wire.PeekRequest); !isPeek {
@@ -88,11 +102,8 @@ func (s *service) extend(c *Call, why delay) (granted bool) {
 	case delayTimeout:
 		return s.respondsToPings(f.to) && now < c.deadline+s.cfg.transitTime() && s.needsRoom(c)
 	}
-	if now >= lastStart {
-		return false
-	}
-	c.deadline = max(c.deadline, now+s.cfg.CallTimeout)
-	return true
+	c.deadline = max(c.deadline, min(now, lastStart)+s.cfg.CallTimeout)
+	return now < lastStart
 }
 
 // hasExpired reports whether a call must end without a result.

@@ -27,7 +27,7 @@ type request struct {
 	req      wire.Request
 	raw      []byte // the encoding of req
 	from     requester
-	arrived  time.Duration // when the call reached its first replica, on this replica's monotonic clock
+	arrived  time.Duration // when the request reached its first node, on this replica's monotonic clock
 	canceled bool          // the requester has stopped waiting
 	delayed  bool          // it has waited for room for more than briefWait; see endDelayedAttempt
 	emptyAt  Position      // where a receive last found its queue empty; zero if it has not

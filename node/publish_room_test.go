@@ -114,7 +114,7 @@ func TestPublishWithoutRoomIsRejectedAfterASlowLink(t *testing.T) {
 		}
 		return isLarge
 	}
-	c := submit(w.replicas[1], largeNews())
+	c := submitAfter(w.replicas[1], leader.cfg.CallTimeout, largeNews())
 	w.run(leader.cfg.CallTimeout * 3 / 4)
 	leader.Deliver(delayed.from, delayed.frame)
 	if w.run(leader.cfg.CallTimeout); !c.res.Err.Reason().IsOverload() {

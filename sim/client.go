@@ -410,7 +410,7 @@ func (c *clients) operations() []model.Operation {
 	for _, op := range c.history {
 		if !op.neverArrived && !op.barred {
 			by := op.Request.By()
-			by.Retries, by.LastAttempt, by.Proxied, by.Resubmitted = false, false, false, false // as in the log
+			by.Retries, by.LastAttempt, by.Proxied, by.Resubmitted, by.Waited = false, false, false, false, 0 // as in the log
 			ops = append(ops, op.Operation)
 			ops[len(ops)-1].Call = cmp.Or(op.began, op.Call)
 		}

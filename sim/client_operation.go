@@ -174,7 +174,7 @@ func (op *operation) giveUp() {
 		return
 	}
 	w := op.client.world
-	left := time.Duration(op.Call) + 4*w.plan.cluster.callTimeout - w.Now() // it may wait for admission, as in a run with load
+	left := time.Duration(op.Call) + w.plan.cluster.callTimeout + w.plan.overloadDelay() - w.Now() // as in a run with load
 	if left > 0 && op.step.Timeout == 0 && op.outrunsDelivery() {
 		w.After(left, op.giveUp)
 		return

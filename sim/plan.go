@@ -240,11 +240,14 @@ const (
 	region  = "us-east-1"
 )
 
-// clientTimeout is how long a client waits for the response to a step. Under load, a request may wait three call timeouts for admission.
+// overloadDelay is how much docs/overload.md lets load add to a request's timeout: 10 s of waiting and 2.5 s on a link, to 5 s.
+func (p *Plan) overloadDelay() time.Duration { return p.cluster.callTimeout * 5 / 2 }
+
+// clientTimeout is how long a client waits for the response to a step.
 func (p *Plan) clientTimeout(s *Step) time.Duration {
 	timeout := p.cluster.callTimeout + time.Second + longestWait(s.Request) + min(s.Slow, p.longestTransfer())
 	if p.hasLoad() {
-		timeout += 3 * p.cluster.callTimeout
+		timeout += p.overloadDelay()
 	}
 	return timeout
 }

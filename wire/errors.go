@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"strings"
+	"time"
 	"unicode/utf8"
 )
 
@@ -129,6 +130,8 @@ type Error struct {
 	// LeaderLost is set on ServiceUnavailable if the leader that had the request is gone. The request may have been executed, and a new
 	// leader will be elected. Clients do not see this field.
 	LeaderLost bool
+	// Waited is the age of the request if LeaderLost is set. It becomes Caller.Waited of a retry.
+	Waited time.Duration
 	// RetryImmediately is set on ServiceUnavailable if clients may retry without waiting.
 	RetryImmediately bool
 }

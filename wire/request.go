@@ -1,6 +1,9 @@
 package wire
 
-import "net/netip"
+import (
+	"net/netip"
+	"time"
+)
 
 // Request is a decoded and validated API call. It is implemented by pointers to the …Request structs of this package, which must not be
 // modified after validation.
@@ -22,13 +25,15 @@ type Caller struct {
 	// Attempt is set only for sends and publishes.
 	Attempt Attempt `json:"-"`
 	// Retries is set if the SDK has attempts left, and LastAttempt if it has none. Neither is set if the client states no limit. These
-	// fields and the next two stay on the node that received the request.
+	// fields and the following ones stay on the node that received the request.
 	Retries     bool `json:"-"`
 	LastAttempt bool `json:"-"`
 	// Proxied is set if a proxy has given the request an X-Request-Id, and may replay it at another node.
 	Proxied bool `json:"-"`
 	// Resubmitted is set if this node has submitted the same Attempt before.
 	Resubmitted bool `json:"-"`
+	// Waited is how long the request has already waited on this node. Each layer that waits or submits it again passes the sum on.
+	Waited time.Duration `json:"-"`
 }
 
 // Access is the request context against which policies are evaluated.

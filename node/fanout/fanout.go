@@ -20,7 +20,8 @@ type Backend struct {
 	Hooks hook.Func // set only by the simulator
 	// Format returns the format of a request's shard. It may be nil if all shards have the newest format.
 	Format func(wire.Request) (codec.Format, error)
-	// Elapsed returns the monotonic time. If it is nil, the filters of deleted topics stay cached until the cache is full.
+	// Elapsed returns the monotonic time. If it is nil, the filters of deleted topics stay cached until the cache is full, and the rounds
+	// of a Publish do not count towards its deadline.
 	Elapsed func() time.Duration
 
 	cache cache
@@ -79,11 +80,13 @@ func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (resp w
 	if filters != nil && b.Hooks.Fires(hook.FilterMiss) {
 		filters = nil
 	}
+	arrived := b.now() - req.Waited // all rounds share the request's clock
 	for range maxRounds {
 		var filtered *wire.PublishRequest
 		if filtered, err = filters.apply(ctx, req); err != nil {
 			return nil, err
 		}
+		filtered.Waited = b.now() - arrived
 		resp, err = b.Next.Do(ctx, filtered)
 		current, isStale := resp.(*wire.FiltersResponse)
 		if !isStale {
@@ -92,8 +95,16 @@ func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (resp w
 		if filters, err = b.adoptFilters(req, current); err != nil {
 			return nil, err
 		}
+		req.Waited = b.now() - arrived
 	}
 	return nil, wire.ReasonFiltersChanging.Err()
+}
+
+func (b *Backend) now() time.Duration {
+	if b.Elapsed == nil {
+		return 0
+	}
+	return b.Elapsed()
 }
 
 func parse(resp *wire.FiltersResponse, rules filter.Rules) (*filterSet, *wire.Error) {
@@ -128,7 +139,7 @@ func (s *filterSet) apply(ctx context.Context, req *wire.PublishRequest) (*wire.
 	if s == nil || len(s.policies) == 0 {
 		return req, nil
 	}
-	memory, err := flow.ClientOf(ctx).AdmitFilters(ctx, req.Resource().Key(), s.inputBytes(req))
+	memory, err := flow.ClientOf(ctx).AdmitFiltersAfter(ctx, req.Waited, req.Resource().Key(), s.inputBytes(req))
 	if err != nil {
 		return nil, err
 	}

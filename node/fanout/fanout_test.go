@@ -112,6 +112,26 @@ func TestCanceledPublishIsNotSubmitted(t *testing.T) {
 	l.wantEvaluated(t)
 }
 
+// slowLeader takes a second for each round, after which its filters have changed.
+type slowLeader struct {
+	now    time.Duration
+	waited []time.Duration
+}
+
+func (l *slowLeader) Do(_ context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	l.now, l.waited = l.now+time.Second, append(l.waited, req.By().Waited/time.Second)
+	return &wire.FiltersResponse{Digest: uint64(l.now), Filters: []wire.Filter{{Policy: simplePolicy}}}, nil
+}
+
+func TestRoundsOfAPublishShareOneClock(t *testing.T) {
+	l, req := &slowLeader{now: time.Hour}, newPublish()
+	req.Waited = 3 * time.Second
+	(&Backend{Next: l, Elapsed: func() time.Duration { return l.now }}).Do(t.Context(), req)
+	if want := []time.Duration{3, 4, 5, 6, 7}; !slices.Equal(l.waited, want) {
+		t.Errorf("the rounds had waited for %d seconds, want %d", l.waited, want)
+	}
+}
+
 func TestCacheEvictsFiltersAndGrants(t *testing.T) {
 	var c cache
 	req, filters := newPublish(), &filterSet{bytes: maxCachedBytes - 10*entryBytes}

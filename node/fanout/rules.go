@@ -1,8 +1,6 @@
 package fanout
 
 import (
-	"time"
-
 	"sqsd/node/codec"
 	"sqsd/wire"
 	"sqsd/wire/filter"
@@ -60,11 +58,7 @@ func (b *Backend) adoptFilters(req *wire.PublishRequest, current *wire.FiltersRe
 			return nil, err
 		}
 	}
-	var now time.Duration
-	if b.Elapsed != nil {
-		now = b.Elapsed()
-	}
-	b.cache.grant(req, filters, now)
+	b.cache.grant(req, filters, b.now())
 	return filters, nil
 }
 

@@ -29,7 +29,8 @@ type Client struct {
 	quota                     *Ticket // of an unauthenticated request
 	queue                     string  // of the response
 	undeliver                 func()
-	transfer                  *transfer // nil unless a large body is being read or written
+	waited                    time.Duration // for the admission of the body
+	transfer                  *transfer     // nil unless a large body is being read or written
 }
 
 // NewClient returns the account of a new connection.
@@ -60,7 +61,7 @@ func (c *Client) Admit(ctx context.Context, key string, bytes int) (err *wire.Er
 	if bytes <= c.c.SmallBody() {
 		return nil
 	}
-	if c.request, err = c.acquire(ctx, c.c.requests, key, bytes, c.c.admitTime()); err == nil {
+	if c.request, err = c.acquire(ctx, c.c.requests, key, bytes); err == nil {
 		c.transfer = c.c.startTransfer(c.conn, bytes, c.c.requests)
 	}
 	return err
@@ -72,11 +73,10 @@ func (c *Client) AdmitUnauthenticated(ctx context.Context, address string, bytes
 	if bytes <= c.c.SmallBody() {
 		return nil
 	}
-	deadline := c.c.rt.Elapsed() + c.c.admitTime()
-	if c.quota, err = c.acquire(ctx, c.c.unauthenticated, address, bytes, c.c.admitTime()); err != nil {
+	if c.quota, err = c.acquire(ctx, c.c.unauthenticated, address, bytes); err != nil {
 		return err
 	}
-	if c.request, err = c.acquire(ctx, c.c.requests, "unauthenticated clients", bytes, max(0, deadline-c.c.rt.Elapsed())); err != nil {
+	if c.request, err = c.acquire(ctx, c.c.requests, "unauthenticated clients", bytes); err != nil {
 		c.quota.Release()
 		return err
 	}
@@ -84,21 +84,36 @@ func (c *Client) AdmitUnauthenticated(ctx context.Context, address string, bytes
 	return nil
 }
 
-func (c *Controller) admitTime() time.Duration { return 2 * c.cfg.CallTimeout }
+// Waited returns how long the current request has waited for the admission of its body. The client may be nil.
+func (c *Client) Waited() time.Duration {
+	if c == nil {
+		return 0
+	}
+	return c.waited
+}
 
-func (c *Client) acquire(ctx context.Context, p *Pool, key string, bytes int, limit time.Duration) (*Ticket, *wire.Error) {
+func (c *Client) acquire(ctx context.Context, p *Pool, key string, bytes int) (*Ticket, *wire.Error) {
 	if t := p.Try(key, requestCopies*bytes); t != nil {
 		return t, nil
 	}
 	c.conn.Watch()
-	return c.c.await(ctx, p, key, requestCopies*bytes, limit, wire.ReasonRequestMemory.Err())
+	since := c.c.rt.Elapsed()
+	t, err := c.c.await(ctx, p, key, requestCopies*bytes, c.waited, wire.ReasonRequestMemory.Err())
+	c.waited += c.c.rt.Elapsed() - since
+	return t, err
 }
 
 // filterGrowth is how much larger than its text a decoded and indexed JSON value can be.
 const filterGrowth = 48
 
-// AdmitFilters waits until there is memory to evaluate a topic's filters on the given amount of text. The client and the ticket may be nil.
+// AdmitFilters is AdmitFiltersAfter for a request that has not waited yet.
 func (c *Client) AdmitFilters(ctx context.Context, topic string, bytes int) (*Ticket, *wire.Error) {
+	return c.AdmitFiltersAfter(ctx, 0, topic, bytes)
+}
+
+// AdmitFiltersAfter waits until there is memory to evaluate a topic's filters on the given amount of text. waited is the request's
+// [wire.Caller.Waited]. The client and the ticket may be nil.
+func (c *Client) AdmitFiltersAfter(ctx context.Context, waited time.Duration, topic string, bytes int) (*Ticket, *wire.Error) {
 	if c == nil || bytes <= c.c.SmallBody() {
 		return nil, nil
 	}
@@ -106,7 +121,7 @@ func (c *Client) AdmitFilters(ctx context.Context, topic string, bytes int) (*Ti
 		return t, nil
 	}
 	c.conn.Watch()
-	return c.c.await(ctx, c.c.filters, topic, filterGrowth*bytes, c.c.cfg.CallTimeout, wire.ReasonFilterMemory.Err())
+	return c.c.await(ctx, c.c.filters, topic, filterGrowth*bytes, waited, wire.ReasonFilterMemory.Err())
 }
 
 // SizeIsLimit reports that the admitted size is only an upper bound, from which no pace follows. While others wait, the body must then

@@ -172,35 +172,39 @@ func (c *Controller) sendWindow(shard topology.ShardID, class trafficClass) *Poo
 	return p
 }
 
-// AdmitSend waits until the window of a shard's leader has room for a send, and reports whether it had to wait.
+// Patience is how long a request may wait in total before its last attempt begins. All its waits for admission share this time.
+// The file deadline.go of package node has the rest of a request's timeline.
+func Patience(callTimeout time.Duration) time.Duration { return 2 * callTimeout }
+
+// AdmitSend waits until the window of a shard's leader has room for a send, and reports whether it had to wait. It rejects a send whose
+// [Patience] is over even if there is room, because the client's retry might then come too late to be deduplicated.
 func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req wire.Request) (t *Ticket, waited bool, err *wire.Error) {
 	class, why := sendTraffic, wire.ReasonSendWindow
 	if req.Resource().Kind == wire.TopicKind {
 		class, why = publishTraffic, wire.ReasonPublishWindow
 	}
 	p, queue, bytes := c.sendWindow(shard, class), req.Resource().Key(), SendBytes(req)
+	if req.By().Waited > Patience(c.cfg.CallTimeout) {
+		return nil, false, c.reject(p, why.Err(shard.Name()))
+	}
 	if t = p.Try(queue, bytes); t != nil {
 		return t, false, nil
 	}
 	if client := ClientOf(ctx); client != nil {
 		client.conn.Watch()
 	}
-	limit := c.cfg.CallTimeout
-	if bytes <= c.SmallBody() { // it has not waited for memory
-		limit = c.admitTime()
-	}
-	t, err = c.await(ctx, p, queue, bytes, limit, why.Err(shard.Name()))
+	t, err = c.await(ctx, p, queue, bytes, req.By().Waited, why.Err(shard.Name()))
 	return t, true, err
 }
 
 // EndWaits rejects the requests that wait for admission, now or later. The node calls it at shutdown, so that their outcome is known.
 func (c *Controller) EndWaits() { c.endWaits(nil) }
 
-// await blocks until a ticket is granted. It rejects the request if that takes too long, or if the client leaves.
+// await blocks until a ticket is granted. It rejects the request at the end of its [Patience], or if the client leaves.
 func (c *Controller) await(
-	ctx context.Context, p *Pool, queue string, bytes int, limit time.Duration, overload *wire.Error,
+	ctx context.Context, p *Pool, queue string, bytes int, waited time.Duration, overload *wire.Error,
 ) (*Ticket, *wire.Error) {
-	waiting, cancel := c.rt.WithTimeout(ctx, limit, nil)
+	waiting, cancel := c.rt.WithTimeout(ctx, max(0, Patience(c.cfg.CallTimeout)-waited), nil)
 	defer cancel()
 	granted := c.rt.NewSignal()
 	t := p.Wait(queue, bytes, granted.Notify)
@@ -214,12 +218,17 @@ func (c *Controller) await(
 	if c.patient.Err() != nil { // not an overload, so that a load balancer retries it on another node
 		return nil, wire.ReasonShuttingDown.Err()
 	}
+	return nil, c.reject(p, overload)
+}
+
+// reject counts a rejection, and returns its error.
+func (c *Controller) reject(p *Pool, overload *wire.Error) *wire.Error {
 	c.mu.Lock()
 	defer c.unlock()
 	if c.stats.Rejections++; !p.quiet {
 		c.noteOverload()
 	}
-	return nil, overload
+	return overload
 }
 
 // Rejection returns the error for a request that is rejected for overload, before it has had any effect.

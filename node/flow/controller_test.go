@@ -25,6 +25,39 @@ func TestSendIsRejectedAfterItsWait(t *testing.T) {
 	})
 }
 
+func TestWaitsForAdmissionShareThePatience(t *testing.T) {
+	const earlier = 3 * time.Second
+	for name, wait := range map[string]func(context.Context, *Controller) *wire.Error{
+		"window": func(ctx context.Context, c *Controller) *wire.Error {
+			fill(c.sendWindow(0, sendTraffic), "q")
+			send := *smallSend
+			send.Waited = earlier
+			_, _, err := c.AdmitSend(ctx, 0, &send)
+			return err
+		},
+		"filters": func(ctx context.Context, c *Controller) *wire.Error {
+			fill(c.filters, "~t")
+			_, err := c.NewClient(&abortRecorder{}).AdmitFiltersAfter(ctx, earlier, "~t", 1<<20)
+			return err
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			since := time.Now()
+			if err := wait(t.Context(), newController()); !err.Reason().IsOverload() || earlier+time.Since(since) != Patience(callTimeout) {
+				t.Errorf("%s: got %v after another %v", name, err, time.Since(since))
+			}
+		})
+	}
+}
+
+func TestSendIsRejectedAfterItsPatienceDespiteRoom(t *testing.T) {
+	send := *smallSend
+	send.Waited = Patience(callTimeout) + 1
+	if _, _, err := newController().AdmitSend(t.Context(), 0, &send); !err.Reason().IsOverload() {
+		t.Errorf("got %v, want a rejection", err)
+	}
+}
+
 func TestShardWithoutALeaderIsNotReportedAsOverload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newController()

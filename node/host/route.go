@@ -22,11 +22,12 @@ func (h *Host) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 
 // Execute submits a request to the local replica of its queue's shard, which executes or forwards it.
 func (h *Host) Execute(ctx context.Context, req wire.Request) (r node.Result) {
-	shard, control := h.route(req), h.cfg.Replica.Flow
+	shard, control, age := h.route(req), h.cfg.Replica.Flow, req.By().Waited
 	if control == nil {
-		return h.execute(ctx, shard, req)
+		return h.execute(ctx, shard, req, age)
 	}
 	if wire.IsSend(req) {
+		since := h.rt.Elapsed()
 		ticket, waited, err := control.AdmitSend(ctx, shard, req)
 		if err != nil {
 			return node.Result{Err: err}
@@ -38,10 +39,10 @@ func (h *Host) Execute(ctx context.Context, req wire.Request) (r node.Result) {
 			ticket.Release()
 		}()
 		if waited { // a cancellation would free the congested window while the send still occupies the link
-			ctx = context.Background()
+			ctx, age = context.Background(), age+h.rt.Elapsed()-since
 		}
 	}
-	if r = h.execute(ctx, shard, req); r.Err.Reason().IsOverload() {
+	if r = h.execute(ctx, shard, req, age); r.Err.Reason().IsOverload() {
 		control.CountRejection()
 	}
 	return r
@@ -157,10 +158,10 @@ func (c *call) handOver(ctx context.Context) node.Result {
 }
 
 // execute submits a request to a shard, and follows its queue to later shards.
-func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request) node.Result {
+func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request, waited time.Duration) node.Result {
 	c := &call{host: h, shard: shard, responded: h.rt.NewSignal()}
-	c.Request, c.Done = req, c.done
-	trace := h.startTrace(&c.Call)
+	c.Request, c.Waited, c.Done = req, waited, c.done
+	arrived, trace := h.rt.Elapsed()-waited, h.startTrace(&c.Call)
 	until := h.running
 	if mayPoll(req) {
 		until = h.polling
@@ -175,16 +176,17 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 			trace.end()
 			return c.handOver(ctx)
 		}
-		if c.shard = node.NextShard(req.Resource().Key(), h.InitialShards(), c.shard); !h.awaitShard(ctx, c.shard) {
+		c.shard = node.NextShard(req.Resource().Key(), h.InitialShards(), c.shard)
+		if !h.awaitShard(ctx, c.shard, arrived+h.cfg.Replica.LongestRequest(req)) {
 			return node.Result{Err: wire.ReasonUnknownShard.Err()}
 		}
 	}
 }
 
 // awaitShard waits until this node has opened an added shard. A node that has just started learns of it from its peers.
-func (h *Host) awaitShard(ctx context.Context, shard node.ShardID) bool {
+func (h *Host) awaitShard(ctx context.Context, shard node.ShardID, deadline time.Duration) bool {
 	const pause, timeout = 10 * time.Millisecond, 3 * time.Second
-	for end := h.rt.Elapsed() + timeout; int(shard) >= h.Shards(); {
+	for end := min(h.rt.Elapsed()+timeout, deadline); int(shard) >= h.Shards(); {
 		if h.cfg.OnUnknownShard != nil {
 			h.cfg.OnUnknownShard()
 		}
@@ -201,7 +203,7 @@ func (h *Host) awaitShardInTask(shard node.ShardID, opened func()) (waits bool) 
 		return false
 	}
 	h.rt.Go(func() {
-		if h.awaitShard(h.running, shard) {
+		if h.awaitShard(h.running, shard, math.MaxInt64) {
 			opened()
 		}
 	})
@@ -242,7 +244,7 @@ func (h *Host) DoIn(ctx context.Context, shard node.ShardID, cmd wire.Request) (
 	if !h.isOpen(shard) {
 		return nil, wire.ReasonNoReplica.Err(shard.Name())
 	}
-	r := h.execute(ctx, shard, cmd)
+	r := h.execute(ctx, shard, cmd, 0)
 	return r.Response, r.Err
 }
 
@@ -272,6 +274,6 @@ func retryUnavailable(ctx context.Context, rt task.Runtime, attempt func() (wire
 
 // ReadIndex returns a log index of a shard at which every command that completed before the call has been applied.
 func (h *Host) ReadIndex(ctx context.Context, shard node.ShardID) (uint64, *wire.Error) {
-	r := h.execute(ctx, shard, &queue.GetUsersCommand{After: math.MaxUint64}) // the cheapest read
+	r := h.execute(ctx, shard, &queue.GetUsersCommand{After: math.MaxUint64}, 0) // the cheapest read
 	return r.At.Index, r.Err
 }

@@ -6,6 +6,7 @@ package retry
 import (
 	"context"
 
+	"sqsd/node/flow"
 	"sqsd/wire"
 )
 
@@ -18,9 +19,10 @@ type Backend struct {
 // New returns a backend that passes requests to next.
 func New(next wire.Backend) *Backend { return &Backend{next: next} }
 
-// Do implements wire.Backend. It may replace the Attempt of a send.
+// Do implements wire.Backend. It sets Caller.Waited, and may replace the Attempt of a send.
 func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	by := req.By()
+	by.Waited = flow.ClientOf(ctx).Waited()
 	if !isNumberedSend(req) || by.Proxied { // a proxy's replay must look the same at every node
 		return b.submit(ctx, req)
 	}
@@ -40,6 +42,7 @@ func (b *Backend) submit(ctx context.Context, req wire.Request) (wire.Response, 
 	resp, err := b.next.Do(ctx, req)
 	if err != nil && err.LeaderLost && req.By().Retries {
 		if next := retryOf(req); next != nil {
+			next.By().Waited = err.Waited
 			// A rejection of the retry may state that nothing was stored, which would hide the unknown outcome of the first attempt.
 			if resp, again := b.next.Do(ctx, next); again == nil || again.Code != wire.ServiceUnavailable {
 				return resp, again

@@ -3,6 +3,7 @@ package retry
 import (
 	"context"
 	"testing"
+	"time"
 
 	"sqsd/wire"
 )
@@ -53,6 +54,16 @@ func TestRetryAfterLeaderLoss(t *testing.T) {
 		if by := *next.got[len(next.got)-1].By(); by != c.by {
 			t.Errorf("%s: submitted by %+v", c.name, by)
 		}
+	}
+}
+
+func TestRetryContinuesTheClockOfTheLostAttempt(t *testing.T) {
+	next := &recorder{err: &wire.Error{Code: wire.ServiceUnavailable, LeaderLost: true, Waited: time.Second}}
+	req := &wire.ReceiveMessageRequest{}
+	req.By().Retries = true
+	New(next).Do(t.Context(), req)
+	if got := next.got[1].By().Waited; got != time.Second {
+		t.Errorf("the retry had waited for %v, want 1s", got)
 	}
 }
 

@@ -25,7 +25,7 @@ import (
 )
 
 // Time limits of the HTTP server. A request's body is at most a few megabytes, which a slow client gets half a minute
-// for. The answer may take a long poll's 20 s and the replica's timeout on top, and then half a minute to be sent.
+// for. The response may take node.Config.LongestRequest, and then half a minute to be sent.
 const (
 	readHeaderTimeout = 10 * time.Second
 	readTimeout       = 40 * time.Second

@@ -1,0 +1,81 @@
+package node
+
+import (
+	"testing"
+	"time"
+
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// submitAfter submits a request that has already waited on its node.
+func submitAfter(r *Replica, waited time.Duration, req wire.Request) *clientCall {
+	c := submit(r, req)
+	c.Waited = waited
+	return c
+}
+
+func TestLongestSendFitsInTheRetryWindow(t *testing.T) {
+	c := DefaultConfig()
+	for _, req := range []wire.Request{&wire.SendMessageRequest{}, &wire.SendMessageBatchRequest{}, &wire.PublishRequest{}} {
+		if longest := c.LongestRequest(req); longest >= queue.RetryWindow {
+			t.Errorf("%s can take %v, but its retry is deduplicated for %v", req.Action(), longest, queue.RetryWindow)
+		}
+	}
+}
+
+// The leader has no room, and from some instant on its responses are lost, so that the last attempt takes as long as it may.
+func TestCallEndsWithinItsBound(t *testing.T) {
+	c := DefaultConfig()
+	for _, req := range []wire.Request{largeNews(), receiveAll("q"), longPoll("q"), &wire.PeekRequest{QueueRef: refTo("q")}} {
+		w, leader := newFanOutWorld(t)
+		follower := w.replicas[1]
+		w.do(leader, sendTo("q", "m"))
+		leader.cfg.Flow.DeliveryWindow(0).Charge(req.Resource().Key(), 1<<20)
+		for _, heavy := range []string{"q", "a", "b"} {
+			leader.cfg.Flow.ResponseWindow(follower.cfg.Node).Charge(heavy, 1<<20)
+		}
+		var longest time.Duration
+		for lostFrom := c.patience() - c.CallTimeout; lostFrom <= c.patience()+2*c.CallTimeout; lostFrom += c.CallTimeout / 2 {
+			const waited = 2 * time.Second
+			arrived, call := w.now-waited, submitAfter(follower, waited, req)
+			w.lose = func(p packet) bool { return frameKind(p.frame[1]) == frameReply && w.now >= arrived+lostFrom }
+			for !call.ended && w.now-arrived < time.Minute {
+				w.run(c.Tick)
+			}
+			longest = max(longest, w.now-arrived)
+		}
+		if bound := c.LongestRequest(req); longest > bound || longest < c.patience()+c.CallTimeout {
+			t.Errorf("%s took up to %v, want more than its patience and one attempt, and at most %v", req.Action(), longest, bound)
+		}
+	}
+}
+
+func TestCallThatHasWaitedGetsOneWholeAttempt(t *testing.T) {
+	w, leader := newFanOutWorld(t)
+	release := w.hold(func(p packet) bool { return frameKind(p.frame[1]) == frameReply })
+	c := submitAfter(w.replicas[1], leader.cfg.patience(), sendTo("q", "m"))
+	w.run(leader.cfg.CallTimeout - 2*leader.cfg.Tick)
+	release()
+	if w.settle(); !c.ended || c.res.Err != nil {
+		t.Errorf("ended %t with %v, want success", c.ended, c.res.Err)
+	}
+}
+
+func TestPublishThatHasWaitedDoesNotWaitForDeliveries(t *testing.T) {
+	w := newTopicWorld(t, func(*Config) {})
+	w.lose = isCrossShard
+	c := submitAfter(w.replicas[1], w.leader().cfg.deliveryWait(), publishNews())
+	if w.settle(); !c.ended || c.res.Err != nil {
+		t.Errorf("ended %t with %v, want success", c.ended, c.res.Err)
+	}
+}
+
+func TestLostLeaderReportsTheAgeOfTheRequest(t *testing.T) {
+	w, leader := newFanOutWorld(t)
+	w.lose = func(p packet) bool { return p.from == leader.cfg.Node || p.to == leader.cfg.Node }
+	c := submitAfter(w.replicas[1], time.Minute, sendTo("q", "m"))
+	if w.run(leader.cfg.CallTimeout); !c.res.Err.LeaderLost || c.res.Err.Waited <= time.Minute {
+		t.Errorf("got %#v, want a lost leader after more than a minute", c.res.Err)
+	}
+}
