@@ -95,7 +95,9 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, reject rej
 		return wire.BadValue("VisibilityTimeout", strconv.Itoa(int(seconds)),
 			"Total VisibilityTimeout for the message is beyond the limit of 43200 seconds.")
 	}
-	m.setDeadline(q, s, until+m.backoffAfter(q, s))
+	backoff := m.backoffAfter(q, s)
+	m.emit(q, s.ordinal, Event{Kind: VisibilityChanged, Until: until + backoff, Backoff: backoff})
+	m.setDeadline(q, s, until+backoff)
 	if q.inFlight.len() > m.limits.MaxInFlight {
 		m.probe(ProbeInFlightExceeded)
 	}
@@ -104,7 +106,6 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, reject rej
 
 // setDeadline changes the visibility deadline of a message. A message that is and remains visible keeps its position.
 func (m *Machine) setDeadline(q *queue, s *state, until wire.Time) {
-	m.emit(q, s.ordinal, Event{Kind: VisibilityChanged, Until: until})
 	if s.until <= m.now {
 		if until <= m.now {
 			return
@@ -141,6 +142,7 @@ func (m *Machine) release(q *queue, cmd *ReleaseCommand) Result {
 		} else if s, w, _ := m.resolve(q, text); w == current && s.until > m.now {
 			m.probe(ProbeReleased)
 			s.attempt = 0 // a release is not a client's change, so a retry counts as a new receive
+			m.emit(q, s.ordinal, Event{Kind: VisibilityChanged, Until: m.now})
 			m.setDeadline(q, s, m.now)
 		}
 	}

@@ -18,7 +18,7 @@ type Observed struct {
 	Queue, Topic string
 	// Subscriber is the queue of the subscription that the request is about, if it is known.
 	Subscriber string
-	// Changes lists the names of the attributes that the request sets.
+	// Changes lists the names of the attributes that the request sets. That of a pause has its value, which tells it from a resume.
 	Changes []string
 	// Messages is the number of messages that a Discard names.
 	Messages int
@@ -84,6 +84,9 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 		set = req.Attributes
 	}
 	for _, p := range set {
+		if p.Name == wire.AttrPaused {
+			p.Name += "=" + p.Value
+		}
 		o.Changes = append(o.Changes, wire.Truncate(p.Name, maxObserved))
 	}
 	return o

@@ -76,7 +76,8 @@ func TestAQueueIsPausedAndResumedInTheConsole(t *testing.T) {
 	g.sees("pause?name=jobs", formOf(t, "duration=5d"), http.StatusOK, `class="paused problem"`) // longer than the retention
 	g.sees("pause?name=jobs", formOf(t, "duration="), http.StatusOK, "The queue is paused until resumed.")
 	g.sees("pause?name=jobs", formOf(t, "what=resume"), http.StatusOK, "The queue was resumed.")
-	p.waitLogs(t, "action=SetQueueAttributes queue=jobs changes=[sqsd:paused]", 4) // startPaused and three forms
+	p.waitLogs(t, "sqsd:paused=true]", 2) // startPaused and one form
+	p.waitLogs(t, "sqsd:paused=false]", 1)
 	handle := *receive(t, p.client(), url, 1)[0].ReceiptHandle
 	g.sees("message?name=jobs&place=1", map[string][]string{"what": {"release"}, "handle": {handle}}, http.StatusOK, "visible after the queue")
 }

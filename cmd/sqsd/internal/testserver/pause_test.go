@@ -1,6 +1,7 @@
 package testserver
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -47,6 +48,18 @@ func TestAResetEndsThePauseAndKeepsTheBackoff(t *testing.T) {
 	w.send("q", wire.NewMessage{MessageBody: "a"})
 	w.want(w.receives("q", 0), "a")
 	w.wantBackoff()
+}
+
+func TestTimelineTellsTheBackoffFromTheTimeout(t *testing.T) {
+	w := withBackoff(t)
+	w.send("q", wire.NewMessage{MessageBody: "a"})
+	m := (<-w.receives("q", 0)).Response.(*wire.ReceiveMessageResponse).Messages[0]
+	w.call(&wire.ChangeMessageVisibilityRequest{
+		QueueRef: wire.QueueRef{Name: "q"}, ReceiptHandle: m.ReceiptHandle, VisibilityTimeout: wire.Int(5),
+	})
+	if body := w.mustControl("GET timelines?message=" + m.MessageID); !strings.Contains(body, "to 5s, then a retry backoff of 1m0s") {
+		t.Errorf("the timeline is %s", body)
+	}
 }
 
 func TestADuplicateSkipsTheBackoffOnlyOnce(t *testing.T) {

@@ -172,7 +172,7 @@ func (r *Recorder) change(q *resourceLog, m *Message, e *queue.Event) {
 		m.add(Event{Time: e.At, Kind: Released, Detail: "(response not delivered)"})
 	case queue.VisibilityChanged:
 		if m.state.InFlight = e.Until > e.At; !m.muted {
-			m.add(Event{Time: e.At, Kind: VisibilityChanged, Detail: "to " + between(e.At, e.Until).String()})
+			m.add(Event{Time: e.At, Kind: VisibilityChanged, Detail: newTimeout(e)})
 		}
 	case queue.VisibilityExpired:
 		m.state.InFlight = false
@@ -188,6 +188,14 @@ func (r *Recorder) change(q *resourceLog, m *Message, e *queue.Event) {
 	case queue.Redriven:
 		r.moving = r.remove(q, e.Position, Event{Time: e.At, Kind: Redriven, Detail: "to " + e.Target})
 	}
+}
+
+func newTimeout(e *queue.Event) string {
+	text := "to " + between(e.At, e.Until-e.Backoff).String()
+	if e.Backoff > 0 {
+		text += ", then a retry backoff of " + between(e.Until-e.Backoff, e.Until).String()
+	}
+	return text
 }
 
 func (r *Recorder) clear(q *resourceLog, e *queue.Event) {
