@@ -21,6 +21,8 @@ func TestQueueNameSearch(t *testing.T) {
 	}{
 		{"two creates with different attributes succeed", Illegal, []Timed{Completed(0, 2, Created("q", "VisibilityTimeout", "6")),
 			Completed(1, 3, Created("q", "VisibilityTimeout", "5"))}},
+		{"import repeats its create of a paused queue", Legal, []Timed{Completed(0, 1, Created("q", wire.AttrPaused, "true")),
+			Completed(2, 3, Created("q", wire.AttrPaused, "true"))}},
 		{"acknowledged change is lost", Illegal, []Timed{Completed(0, 1, Created("q")),
 			Completed(2, 3, SetAttributes("q", "VisibilityTimeout", "5").OK()), Completed(4, 5, shown("30"))}},
 		{"one of two concurrent changes is lost", Illegal, []Timed{Completed(0, 1, Created("q")), Completed(2, 3, SetAttributes("q",

@@ -137,9 +137,11 @@ func (s *nameState) rejects(in *nameInput) bool {
 }
 
 // differences compares a request with the queue by the rules of format 1 and of later formats, because clients cannot tell which apply.
+// The state has no extensions, so those of an import's request may or may not match.
 func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
-	attributes, tags := splitPairs(s.attributes), splitPairs(s.tags)
-	return []string{r.Difference(attributes, tags, true), r.Difference(attributes, tags, false)}
+	attributes, tags, plain := splitPairs(s.attributes), splitPairs(s.tags), *r
+	plain.Attributes = wire.WithoutExtensions(r.Attributes)
+	return []string{plain.Difference(attributes, tags, true), plain.Difference(attributes, tags, false), r.Difference(attributes, tags, false)}
 }
 
 func (s *nameState) create(r *wire.CreateQueueRequest) {
