@@ -129,6 +129,7 @@ func (r *Rescue) define(m *Machine, c catalog) (*Machine, *queue) {
 		return m, q
 	}
 	c.keyspace, c.purged = m.newNumber(), never
+	c.attributes = m.withPauseEnd(c.attributes) // the source may be older than m, and have a pause that has ended since
 	c, settings, err := m.decodeCatalog(string(codec.Append(nil, &c)))
 	m.check(err)
 	q := newQueue(ID(m.newNumber()), c, settings)

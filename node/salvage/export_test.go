@@ -144,6 +144,17 @@ func TestExportAddsOnlyTheForkedPartOfACopy(t *testing.T) {
 	wantBodies(t, export(t, withoutEntries(t, common), withoutEntries(t, newer), withoutEntries(t, older)), "a", "b", "c", "d", "e")
 }
 
+func TestExportAddsAQueueWhosePauseHasEndedSinceItsCopy(t *testing.T) {
+	common := continued(t, saved(t), 1_000_001, (*workload).upgradeFormat)
+	older := continued(t, common, 1_020_000, func(w *workload) {
+		w.create("paused")
+		do(t, w.r, &wire.SetQueueAttributesRequest{QueueRef: refTo("paused"), Attributes: wire.Pairs{{Name: wire.AttrPaused, Value: "1s"}}})
+		w.sendAll("paused", "a")
+	})
+	newer := continued(t, common, 1_030_000, func(w *workload) { w.sendAll("q", "b") })
+	wantBodies(t, export(t, withoutEntries(t, newer), withoutEntries(t, older)), "a", "b")
+}
+
 func TestExportMergesCorruptStatesInOrder(t *testing.T) {
 	_, _, log, corrupt := corruptAfter(t, func(w *workload) {
 		w.create("q.fifo")
