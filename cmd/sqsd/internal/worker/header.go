@@ -93,10 +93,15 @@ func (h Headers) addTo(r *http.Request) {
 	r.Host = cmp.Or(h.header.Get("Host"), r.Host)
 }
 
-// quote returns the start of a response's text for the log. It omits the secrets, because a target may echo the token that it rejects.
-func (h Headers) quote(text string) string {
+// redact removes the secrets from a response's text, because a target may echo the token that it rejects.
+func (h Headers) redact(text string) string {
 	for _, secret := range h.secrets {
 		text = strings.ReplaceAll(text, secret, "[redacted]")
 	}
-	return fmt.Sprintf("%.200s", strings.TrimSpace(text))
+	return text
+}
+
+// quote returns the start of a response's text for the log.
+func (h Headers) quote(text string) string {
+	return fmt.Sprintf("%.200s", strings.TrimSpace(h.redact(text)))
 }

@@ -84,6 +84,8 @@ func TestTheLogOmitsASecretThatTheTargetEchoes(t *testing.T) {
 		"status":         respond(http.StatusUnauthorized, "wrong token "+secret),
 		"not JSON":       respond(http.StatusOK, "wrong token Bearer "+secret),
 		"function error": respond(http.StatusOK, `{"errorMessage": "wrong token `+secret+`"}`),
+		"not an object":  respond(http.StatusOK, `"wrong token `+secret+`"`),
+		"unknown ID":     respond(http.StatusOK, `{"batchItemFailures": [{"itemIdentifier": "wrong token `+secret+`"}]}`),
 	} {
 		t.Run(name, func(t *testing.T) {
 			withQueue(t, "jobs", func(f *fixture) {

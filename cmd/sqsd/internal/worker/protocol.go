@@ -89,7 +89,8 @@ func (l Lambda) result(batch []wire.Message, r *response) result {
 		err = fmt.Errorf("the response is not JSON: %s", r.sent.quote(string(r.body)))
 	case l.ReportBatchItemFailures:
 		if errs = lambda.BatchResults(batch, r.body); errors.Is(errs[0], lambda.ErrInvalidResponse) {
-			err = errs[0]
+			// The error quotes and truncates the body, so the secrets must be removed first.
+			err = cmp.Or(lambda.BatchResults(batch, []byte(r.sent.redact(string(r.body))))[0], lambda.ErrInvalidResponse)
 		}
 	case lambda.IsBatchResponse(r.body) && cmp.Or(lambda.BatchResults(batch, r.body)...) != nil:
 		err = errUnexpectedFailures
