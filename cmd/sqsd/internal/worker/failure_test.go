@@ -206,6 +206,70 @@ func TestVisibilityTimeoutSetByFunctionStays(t *testing.T) {
 	}
 }
 
+// startOneByOne redelivers a batch, so that its messages get one slow call each.
+func (f *fixture) startOneByOne(handle func(events.SQSMessage) (ok bool), bodies ...string) {
+	f.send(bodies...)
+	f.must(f.SQS.ReceiveMessage(f.Context(), &sqs.ReceiveMessageInput{QueueUrl: &f.QueueURL, MaxNumberOfMessages: 10}))
+	f.advance(30 * time.Second)
+	f.start(func(w http.ResponseWriter, r *http.Request) {
+		var event events.SQSEvent
+		json.NewDecoder(r.Body).Decode(&event)
+		if time.Sleep(6 * time.Second); !handle(event.Records[0]) {
+			io.WriteString(w, `{"errorType":"Later"}`)
+		}
+	})
+}
+
+func TestVisibilityTimeoutSetByFunctionOutlastsTheRestOfItsBatch(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.startOneByOne(func(m events.SQSMessage) bool {
+			f.SQS.ChangeMessageVisibility(f.Context(), &sqs.ChangeMessageVisibilityInput{
+				QueueUrl: &f.QueueURL, ReceiptHandle: &m.ReceiptHandle, VisibilityTimeout: 600,
+			})
+			return false
+		}, "a1", "b1", "c1")
+		f.advance(599 * time.Second)
+		f.wantCalls(3)
+	})
+}
+
+func TestMessageDeletedByFunctionDoesNotFailTheRestOfItsBatch(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.startOneByOne(func(m events.SQSMessage) bool {
+			_, err := f.SQS.DeleteMessage(f.Context(), &sqs.DeleteMessageInput{QueueUrl: &f.QueueURL, ReceiptHandle: &m.ReceiptHandle})
+			return err == nil
+		}, "a1", "b1", "c1")
+		f.advance(20 * time.Second)
+		f.wantStored("")
+		f.wantLogged("WARN", 0)
+	})
+}
+
+func TestWorkerIsReadyOnceItsHeldMessagesAreGone(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.send("a1")
+		f.start(respond(503, ""))
+		if f.advance(10 * time.Second); f.Metrics.Ready() == nil {
+			f.Fatal("the worker is ready during the outage")
+		}
+		f.must(f.SQS.PurgeQueue(f.Context(), &sqs.PurgeQueueInput{QueueUrl: &f.QueueURL}))
+		f.advance(time.Minute)
+		f.must(nil, f.Metrics.Ready())
+	})
+}
+
+func TestFailureOfFunctionReturnsAfterLongVisibilityTimeout(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.set("VisibilityTimeout", "5400")
+		f.send("a1")
+		f.start(function(func(string) bool { return false }))
+		f.advance(5398 * time.Second)
+		f.wantCalls(1)
+		f.advance(2 * time.Second)
+		f.wantCalls(2)
+	})
+}
+
 func TestFailureOfFunctionReturnsAfterShortVisibilityTimeout(t *testing.T) {
 	withQueue(t, "q", func(f *fixture) {
 		f.set("VisibilityTimeout", "3")

@@ -14,8 +14,8 @@ import (
 // keeps extensions within maxDelivery.
 const minLease, maxLease = 10 * time.Second, time.Hour
 
-// minFunctionLease is the lower bound until the first extension if the worker leaves a function's failures alone. They return when their
-// lease expires, which must not be much later than after the queue's visibility timeout.
+// minFunctionLease is the only bound until the first extension if the worker leaves a function's failures alone. They return when their
+// lease expires, which must be close to the queue's visibility timeout.
 const minFunctionLease = 2 * time.Second
 
 // minHeldLease is the lower bound for held messages, which may be many.
@@ -32,9 +32,10 @@ type lease struct {
 
 	mu        sync.Mutex
 	messages  []wire.Message
-	set       time.Time     // when the visibility timeout was last set
-	length    time.Duration // to what
-	extension time.Duration // the length of the next extension
+	handled   []wire.Message // those that only await their deletion
+	set       time.Time      // when the visibility timeout was last set
+	length    time.Duration  // to what
+	extension time.Duration  // the length of the next extension
 	extending []chan struct{}
 	stop      func() // ends the extensions; nil before they start
 }
@@ -92,7 +93,7 @@ func (l *lease) extend(timeout time.Duration) error {
 	close(done)
 	l.extending = slices.DeleteFunc(l.extending, func(c chan struct{}) bool { return c == done })
 	for i, err := range errs {
-		if err != nil && hasHandle(l.messages, messages[i]) {
+		if err != nil && hasHandle(l.messages, messages[i]) && !hasHandle(l.handled, messages[i]) {
 			return err
 		}
 	}
@@ -107,6 +108,13 @@ func (l *lease) park() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.extension = max(l.extension, minHeldLease)
+}
+
+// markHandled makes the extensions of messages optional, because a function may have deleted them itself.
+func (l *lease) markHandled(messages []wire.Message) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.handled = append(l.handled, messages...)
 }
 
 // drop ends the extensions of messages.

@@ -151,9 +151,9 @@ func (q *queue) readAttributes(ctx context.Context) error {
 func seconds(d time.Duration) int32 { return int32(math.Ceil(d.Seconds())) }
 
 // receive makes one long poll. After an error, the lease is empty.
-func (q *queue) receive(ctx context.Context, batchSize int, wait, shortestLease time.Duration) (*lease, error) {
-	now, length := time.Now(), min(max(q.attributes.Load().visibility, shortestLease), maxLease)
-	l := &lease{queue: q, received: now, set: now, length: length, extension: length}
+func (q *queue) receive(ctx context.Context, batchSize int, wait, length time.Duration) (*lease, error) {
+	now := time.Now()
+	l := &lease{queue: q, received: now, set: now, length: length, extension: min(length, maxLease)}
 	attempt, cancel := context.WithTimeout(ctx, wait+requestTimeout)
 	defer cancel()
 	err := q.withCurrentKeys(attempt, func(client *sqs.Client) error {

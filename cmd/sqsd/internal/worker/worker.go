@@ -159,14 +159,22 @@ func (w *worker) receive(ctx context.Context, s step) (j *job, err error) {
 			cancel()
 		}
 	})
-	shortest := minLease
-	if _, isFunction := w.Protocol.(Lambda); isFunction && w.RetryAfter == nil {
-		shortest = minFunctionLease
-	}
-	l, err := w.queue.receive(ctx, s.receive, max(time.Until(s.until), minPoll), shortest)
+	l, err := w.queue.receive(ctx, s.receive, max(time.Until(s.until), minPoll), w.firstLease())
 	w.update(func(now time.Time) { j = w.policy.admit(now, l.messages, l) })
 	return j, err
 }
+
+// firstLease returns the visibility timeout of a receive.
+func (w *worker) firstLease() time.Duration {
+	visibility := w.queue.attributes.Load().visibility
+	if _, isFunction := w.Protocol.(Lambda); isFunction && w.RetryAfter == nil {
+		return max(visibility, minFunctionLease)
+	}
+	return min(max(visibility, minLease), maxLease)
+}
+
+// leavesAlone reports whether a failed message keeps its visibility timeout. No request shows whether the function has set it.
+func (w *worker) leavesAlone(f failure) bool { return f.functionRan && w.RetryAfter == nil }
 
 // process calls the target until each message of a job is settled or held. It deletes last, so that a split batch needs only one request.
 func (w *worker) process(ctx context.Context, j *job) {
@@ -176,10 +184,17 @@ func (w *worker) process(ctx context.Context, j *job) {
 	for j != nil {
 		if err := l.confirm(); err != nil {
 			failed = append(failed, j.failAll(err)...)
+			w.update(func(time.Time) { w.reviewOutage() })
 			break
 		}
 		s := w.call(j)
 		handled, failed, j = append(handled, s.handled...), append(failed, s.failed...), s.next
+		l.markHandled(s.handled)
+		for _, f := range s.failed {
+			if w.leavesAlone(f) { // also by the extensions for the rest of the batch
+				l.drop(f.Message)
+			}
+		}
 		if s.held {
 			l.park()
 		}
@@ -207,12 +222,19 @@ func (w *worker) call(j *job) (s settlement) {
 	return s
 }
 
+// reviewOutage follows a job that leaves without a call. Nothing else would end the outage if that job was the last. It needs w.mu.
+func (w *worker) reviewOutage() {
+	if !w.policy.isDown() {
+		w.failing.observe(nil)
+	}
+}
+
 // giveBack releases jobs that it takes from the policy.
 func (w *worker) giveBack(take func(now time.Time) []*job) {
 	var jobs []*job
 	w.update(func(now time.Time) {
-		if jobs = take(now); len(jobs) > 0 && !w.policy.isDown() {
-			w.failing.observe(nil)
+		if jobs = take(now); len(jobs) > 0 {
+			w.reviewOutage()
 		}
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
@@ -232,7 +254,7 @@ func (w *worker) settle(ctx context.Context, l *lease, handled []wire.Message, f
 	var delayed []wire.Message
 	for _, f := range failed {
 		w.Logger.Warn("message failed", "id", f.MessageID, "receives", attribute(&f.Message, "ApproximateReceiveCount"), "reason", f.reason)
-		if l.drop(f.Message); !f.functionRan || w.RetryAfter != nil { // no request shows whether the function has set a timeout
+		if l.drop(f.Message); !w.leavesAlone(f) {
 			delayed = append(delayed, f.Message)
 		}
 	}
