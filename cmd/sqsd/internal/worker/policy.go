@@ -117,7 +117,8 @@ func (p *policy) next(now time.Time) step {
 		s.receive = 1
 	}
 	isStarved := s.receive > 0 && p.receiving == 0 && now.Sub(p.lastReceive) >= maxRetryPause // by slow retries
-	if due >= 0 && !isStarved {
+	// A worker whose target was down has not been busy with retries.
+	if due >= 0 && (!isStarved || p.held[due].last.outcome == unsent) {
 		j := p.held[due]
 		p.held = slices.Delete(p.held, due, due+1)
 		p.nextProbe = now.Add(min(max(now.Sub(p.lastSuccess)/2, minProbePause), maxProbePause))
