@@ -113,7 +113,7 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		repair.Barrier = append(repair.Barrier, at)
 	}
 	if len(hit) > 0 {
-		offline.CheckCorruptExport(config, log, old, all, hit)
+		offline.CheckCorruptExport(config, log, old, offline.Repaired{Shards: all, Affected: hit, SetAside: aside}, w.seen.Log.Commands[:])
 	}
 	repair.Barrier = w.plan.withAllShards(repair.Barrier)
 	for _, d := range hit {

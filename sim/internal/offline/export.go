@@ -44,12 +44,19 @@ func CheckLostStores(config node.Config, log, state *memdisk.Content) {
 	}
 }
 
+// Repaired is the result of a repair of all shards.
+type Repaired struct {
+	Shards   []*queue.Machine
+	Affected []queue.Corruption
+	SetAside []model.BackupMessage
+}
+
 // CheckCorruptExport checks that an export of a corrupt state has the same content as its repair, if both report the same losses. They need
-// not, because only a repair knows where keys are unreadable.
-func CheckCorruptExport(config node.Config, log, state disk.Reader, repaired []*queue.Machine, reported []queue.Corruption) {
+// not, because only a repair knows where keys are unreadable. commits are the commands of the run, by shard.
+func CheckCorruptExport(config node.Config, log, state disk.Reader, repaired Repaired, commits [][]model.Commit) {
 	var all []*queue.Machine
 	var affected []queue.Corruption
-	for shard := range repaired {
+	for shard := range repaired.Shards {
 		config.Shard = node.ShardID(shard)
 		m, some, err := salvage.Read(config, log, state)
 		if err != nil {
@@ -59,21 +66,43 @@ func CheckCorruptExport(config node.Config, log, state disk.Reader, repaired []*
 	}
 	for shard, m := range all {
 		isHit := func(d queue.Corruption) bool { _, found := m.Lookup(d.Queue); return found }
-		if !slices.Equal(affected, reported) || !slices.ContainsFunc(reported, isHit) {
-			continue
+		if slices.Equal(affected, repaired.Affected) && slices.ContainsFunc(affected, isHit) {
+			compareExport(config.Shards, shard, all, repaired, commits)
 		}
-		got := contentOf(m).messages
-		for later := max(shard+1, config.Shards); later < len(all); later++ { // an export omits a queue that a split has moved
-			for _, name := range all[later].Summary().Queues {
-				if int(node.OwnerOf(name, config.Shards, later+1)) == later {
-					delete(got, name)
-				}
+	}
+}
+
+// compareExport compares one shard of an export with its repair.
+func compareExport(initialShards, shard int, exported []*queue.Machine, repaired Repaired, commits [][]model.Commit) {
+	got, want := contentOf(exported[shard]).messages, contentOf(repaired.Shards[shard]).messages
+	for later := max(shard+1, initialShards); later < len(exported); later++ {
+		isOwner := func(name string) bool { return int(node.OwnerOf(name, initialShards, later+1)) == later }
+		for _, name := range exported[later].Summary().Queues {
+			if isOwner(name) { // an export omits a queue that a split has moved
+				delete(got, name)
 			}
 		}
-		if want := contentOf(repaired[shard]).messages; !reflect.DeepEqual(got, want) {
-			engine.Violate(model.Durable, "", "the export and the repair of a corrupt state have different messages in %v: %v", model.Shard(shard),
-				model.Compare("the export", got, want))
+		// A corrupt shard may keep or recreate a queue that the later shard has deleted. A repair that finds the deletion sets this stale
+		// copy aside, and an export includes what a repair sets aside.
+		for _, c := range commits[later] {
+			if req, ok := c.Request.(*wire.DeleteQueueRequest); ok && c.Err == nil && isOwner(req.Name) && want[req.Name] == nil {
+				dropSetAside(got, req.Name, repaired.SetAside)
+			}
 		}
+	}
+	if !reflect.DeepEqual(got, want) {
+		engine.Violate(model.Durable, "", "the export and the repair of a corrupt state have different messages in %v: %v", model.Shard(shard),
+			model.Compare("the export", got, want))
+	}
+}
+
+// dropSetAside removes the messages of a queue that the repair has set aside.
+func dropSetAside(messages map[string][]wire.PeekedMessage, name string, aside []model.BackupMessage) {
+	messages[name] = slices.DeleteFunc(messages[name], func(m wire.PeekedMessage) bool {
+		return slices.ContainsFunc(aside, func(a model.BackupMessage) bool { return a.Queue == name && a.ID == m.Message.MessageID })
+	})
+	if len(messages[name]) == 0 {
+		delete(messages, name)
 	}
 }
 
