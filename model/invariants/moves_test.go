@@ -49,3 +49,21 @@ func TestSecondCopyOfASendIsNotADeadLetter(t *testing.T) {
 		Completed(3, 3.1, Receive("q").Moved("a", "n1#1")),
 	}}})
 }
+
+// Dead letter m1 arrives in d after m2 was sent there, and is delivered first. The dead-letter queue of d is gone.
+func TestDeadLetterTakesItsOwnTurnAfterARejectedMove(t *testing.T) {
+	overtakes := func(attributes ...string) []Timed {
+		return []Timed{
+			Completed(0, 0.1, Created("gone")), Completed(0.2, 0.3, Created("d", attributes...)),
+			Completed(0.4, 0.5, Created("q", Redrive("d", "1")...)), Completed(0.6, 0.7, DeleteQueue("gone").OK()),
+			Completed(1, 1.1, Send("q", "a").Sent("m1")), Completed(1.2, 1.3, Send("d", "b").Sent("m2")),
+			Completed(2, 2.1, Receive("q").Got("m1#1")), Completed(33, 33.1, Receive("q").Got()),
+			Completed(34, 34.1, ReceiveMax("d", 1).From("q", "m1#2")),
+		}
+	}
+	runCases(t, []Case{
+		{Name: "it arrives at the receive limit", Calls: overtakes(Redrive("gone", "1")...)},
+		{Name: "it arrives below the receive limit", Calls: overtakes(Redrive("gone", "2")...), Violates: model.Linearizable},
+		{Name: "its queue has no redrive policy", Calls: overtakes(), Violates: model.Linearizable},
+	})
+}

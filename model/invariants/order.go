@@ -65,12 +65,21 @@ func (s *index) ownReceipts(queue string) map[string][]*receipt {
 		if m.queue == queue && m.send != nil && m.content != nil {
 			receipts := m.receipts
 			if m.group() == "" {
-				receipts = receipts[:min(1, len(receipts))]
+				receipts = slices.DeleteFunc(slices.Clone(receipts[:min(1, len(receipts))]), s.mayFollowRejectedMove)
 			}
 			all[m.group()] = append(all[m.group()], receipts...)
 		}
 	}
 	return all
+}
+
+// mayFollowRejectedMove reports whether a message may have been over its queue's maxReceiveCount. A dead letter keeps its receive count, so
+// it can be moved again before its first delivery from this queue. If that move is rejected, it returns like a redelivered message.
+func (s *index) mayFollowRejectedMove(r *receipt) bool {
+	return slices.ContainsFunc(s.routes, func(out route) bool {
+		isPolicy := out.from == r.of.queue && out.receives > 0 && out.since <= r.op.Return
+		return isPolicy && (r.count > out.receives || r.count == 0 && s.mayHaveMoved(r.of))
+	})
 }
 
 // bySendTime is a min-heap of periods, ordered by the end of their message's send.
