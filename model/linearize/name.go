@@ -141,7 +141,11 @@ func (s *nameState) rejects(in *nameInput) bool {
 func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
 	attributes, tags, plain := splitPairs(s.attributes), splitPairs(s.tags), *r
 	plain.Attributes = wire.WithoutExtensions(r.Attributes)
-	return []string{plain.Difference(attributes, tags, true), plain.Difference(attributes, tags, false), r.Difference(attributes, tags, false)}
+	if _, found := wire.BackoffTagIn(r); !found {
+		tags = tags.Without(wire.RetryBackoffTag)
+	}
+	return []string{plain.Difference(attributes, tags, true), plain.Difference(attributes, tags, false),
+		r.Difference(attributes, splitPairs(s.tags), false)}
 }
 
 func (s *nameState) create(r *wire.CreateQueueRequest) {

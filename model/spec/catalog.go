@@ -14,7 +14,11 @@ const MaxListed = 1000
 func (s *Spec) createQueue(req *wire.CreateQueueRequest, a reply) *model.Violation {
 	name := req.QueueName
 	if q := s.queue(name); q != nil {
-		if difference := req.Difference(q.attributes, q.tags, s.format < formatCreateQueueComparison); difference != "" {
+		tags := q.tags
+		if _, found := req.Tags.Get(wire.RetryBackoffTag); !found && s.format >= formatRetryBackoff {
+			tags = tags.Without(wire.RetryBackoffTag)
+		}
+		if difference := req.Difference(q.attributes, tags, s.format < formatCreateQueueComparison); difference != "" {
 			return a.wantError(wire.QueueNameExists, model.Linearizable, name, req.Action(), "the existing queue has a different value for %s",
 				difference)
 		}

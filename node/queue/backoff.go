@@ -34,6 +34,15 @@ func jitterShare(s *state) int64 {
 	return int64((uint32(s.ordinal) + s.receives) * 0x9e3779b9 >> 22)
 }
 
+// tagsToCompare returns the tags of an existing queue that a CreateQueue must match. A program that creates its queue with tags at every
+// start keeps working after an operator has added a backoff.
+func (m *Machine) tagsToCompare(q *queue, req *wire.CreateQueueRequest) wire.Pairs {
+	if _, found := wire.BackoffTagIn(req); found || m.format < codec.FormatRetryBackoff {
+		return q.tags
+	}
+	return q.tags.Without(wire.RetryBackoffTag)
+}
+
 // withBackoffOf returns a queue's attributes after a request has set its tags. A tag takes effect only through this copy, so one that an
 // earlier release stored stays inactive. An import restores the attribute as it was in the backup.
 func (m *Machine) withBackoffOf(req wire.Request, attributes wire.Pairs) wire.Pairs {

@@ -13,7 +13,7 @@ var defaultAttributes = map[bool]wire.Pairs{false: wire.DefaultAttributes(false)
 // createQueue creates a queue. It also succeeds if the queue already exists and matches the request.
 func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 	if q, ok := m.names.Get(req.QueueName); ok && !m.isFrozen(q) {
-		if difference := req.Difference(q.attributes, q.tags, m.format < codec.FormatCreateQueueComparison); difference != "" {
+		if difference := req.Difference(q.attributes, m.tagsToCompare(q, req), m.format < codec.FormatCreateQueueComparison); difference != "" {
 			return rejected(wire.Errorf(wire.QueueNameExists, "A queue already exists with the same name and a different value for %s.",
 				difference))
 		}
