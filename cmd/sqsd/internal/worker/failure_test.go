@@ -59,6 +59,7 @@ func TestWrongTargetDoesNotDeadLetterBacklog(t *testing.T) {
 	const backlog = 10_000
 	for name, wrong := range map[string]http.HandlerFunc{
 		"refused": reset, "404": respond(404, ""), "401": respond(401, ""), "502": respond(502, ""), "500": respond(500, ""), "reset": reset,
+		"400":       respond(400, ""),
 		"exception": respond(200, `{"errorType":"Runtime.ImportModuleError"}`),
 	} {
 		t.Run(name, func(t *testing.T) {

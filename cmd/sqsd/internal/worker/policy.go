@@ -10,9 +10,9 @@ import (
 const (
 	// maxStreak is how many different messages may fail without a success before the target is blamed.
 	maxStreak = 10
-	// samplePause is added to the pause between samples with each one that fails. Their number then grows with the square root of an outage's
-	// duration: about 160 in ten minutes. A run of 45 bad messages takes half a minute.
-	samplePause = 50 * time.Millisecond
+	// samplePause is added to the pause between samples with each one that fails, up to maxSamplePause. A run of 45 bad messages takes half
+	// a minute, and a longer one a second for each further message.
+	samplePause, maxSamplePause = 50 * time.Millisecond, time.Second
 	// A probe follows the last after half the time since the last success, within these bounds.
 	minProbePause, maxProbePause = 25 * time.Millisecond, 2 * time.Second
 	// The pause before a held job is retried doubles within these bounds.
@@ -164,7 +164,7 @@ func (p *policy) admit(now time.Time, messages []wire.Message, l *lease) *job {
 		slices.SortStableFunc(j.messages, func(a, b wire.Message) int { return receiveCount(a) - receiveCount(b) })
 	}
 	if p.blamesTarget() && p.failures.last(j.id()) == 0 { // messages that return must not use up the samples
-		p.nextSample = latest(p.nextSample, now.Add(time.Duration(len(p.streak)-maxStreak)*samplePause))
+		p.nextSample = latest(p.nextSample, now.Add(min(time.Duration(len(p.streak)-maxStreak)*samplePause, maxSamplePause)))
 	}
 	return p.start(j)
 }

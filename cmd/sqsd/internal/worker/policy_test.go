@@ -165,7 +165,7 @@ func TestRunOfBadMessagesDelaysTheNextBriefly(t *testing.T) {
 		w.fill(1, fault{})
 		limit := time.Duration(2*n)*w.latency + time.Second
 		if excess := time.Duration(max(n-maxStreak, 0)); poison.outcome != judged {
-			limit += excess * (excess + 1) / 2 * samplePause * 11 / 10
+			limit += min(excess*(excess+1)/2*samplePause, excess*maxSamplePause) * 11 / 10
 		}
 		if !w.run(limit, w.hasPassedGood) {
 			t.Fatalf("%v", w)

@@ -40,7 +40,7 @@ type response struct {
 
 func (r *response) asError() error {
 	status := fmt.Sprintf("HTTP status %d", r.status)
-	if r.status < http.StatusBadRequest {
+	if r.status < http.StatusMultipleChoices { // a redirect, as to a login page, has not handled the message
 		status += " (with --url, --success-status can accept it)"
 	}
 	return errors.New(strings.TrimSuffix(status+": "+r.sent.quote(string(r.body)), ": "))
@@ -50,8 +50,9 @@ func (r *response) asError() error {
 func (r *response) failAll(batch []wire.Message) result {
 	failed := result{outcome: crashed, errs: lambda.FailAll(batch, r.asError())}
 	switch r.status {
-	case http.StatusBadRequest, http.StatusConflict, http.StatusPreconditionFailed, http.StatusRequestEntityTooLarge,
-		http.StatusUnprocessableEntity, http.StatusRequestHeaderFieldsTooLarge:
+	// 400 is not among these: servers also respond with it to a wrong scheme or Host header, whatever the message.
+	case http.StatusConflict, http.StatusPreconditionFailed, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity,
+		http.StatusRequestHeaderFieldsTooLarge:
 		failed.outcome = judged
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusTooManyRequests,
 		http.StatusBadGateway, http.StatusServiceUnavailable:
