@@ -39,12 +39,17 @@ func ParseBackoff(text string) (Backoff, error) {
 	if len(words) == 0 || len(words) == 1 && (words[0] == "off" || words[0] == "0" || words[0] == "0s") {
 		return Backoff{}, nil
 	}
+	if strings.Contains(text, ",") {
+		return Backoff{}, errors.New("a tag cannot contain commas: separate the values with spaces")
+	}
 	b, given := defaultBackoff, map[string]bool{}
 	for i, word := range words {
 		name, value, isNamed := strings.Cut(word, "=")
 		switch {
 		case !isNamed && i > 0:
 			return Backoff{}, fmt.Errorf("%q is not NAME=VALUE", word)
+		case !isNamed && !strings.ContainsAny(word, "0123456789"):
+			return Backoff{}, fmt.Errorf("%q is neither a duration nor off", word)
 		case !isNamed:
 			name, value = "initial", word
 		case given[name]:

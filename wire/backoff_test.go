@@ -28,7 +28,7 @@ func TestParseBackoff(t *testing.T) {
 
 func TestParseBackoffNamesTheFault(t *testing.T) {
 	for text, want := range map[string]string{
-		"true": "initial must be a duration", "-1s": "initial must be a duration", "13h": "initial must be a duration",
+		"1s, max=1m": "commas", "none": "nor off", "-1s": "initial must be a duration", "13h": "initial must be a duration",
 		"1s max=1d": "max must be a duration", "1m max=1s": "max is shorter", "factor=2": "initial delay is missing",
 		"10 s": `"s" is not NAME=VALUE`, "1s initial=2s": "given twice", "1s base=2": `"base" is not`, "1s factor=0.5": "from 1 to 100",
 		"1s factor=nan": "from 1 to 100", "1s factor=1.001": "two decimals", "1s jitter=20": "from 0 to 1",

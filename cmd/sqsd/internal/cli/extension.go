@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -72,9 +75,22 @@ func addBackoffFlag(flags *pflag.FlagSet, tags pairs) {
 	})
 }
 
+// warnOfUnknownTags warns of tags that look like settings of sqsd, but are not.
+func warnOfUnknownTags(cmd *cobra.Command, tags map[string]string) {
+	for _, key := range slices.Sorted(maps.Keys(tags)) {
+		switch {
+		case key == wire.AttrPaused:
+			warn(cmd, "the tag "+key+" has no effect: use sqsd queue pause")
+		case strings.HasPrefix(strings.ToLower(key), "sqsd:") && key != wire.RetryBackoffTag && key != wire.SizeLimitTag:
+			warn(cmd, fmt.Sprintf("the tag %q has no effect: sqsd knows only %s and %s", key, wire.RetryBackoffTag, wire.SizeLimitTag))
+		}
+	}
+}
+
 // checkBackoff reports a backoff tag among a queue's new tags that has no effect. Other servers store it like any tag, which is an error
 // only for --retry-backoff.
 func (s *session) checkBackoff(cmd *cobra.Command, queue string, tags map[string]string) error {
+	warnOfUnknownTags(cmd, tags)
 	tag, isSet := tags[wire.RetryBackoffTag]
 	if !isSet {
 		return nil

@@ -39,7 +39,7 @@ Pausing a paused queue replaces the end of its pause.`,
 
 func (s *session) resumeQueue() *cobra.Command {
 	return &cobra.Command{
-		Use: "resume QUEUE", Short: "Resume a paused queue", Args: cobra.ExactArgs(1),
+		Use: "resume QUEUE", Aliases: []string{"unpause"}, Short: "Resume a paused queue", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return s.setPause(cmd, args[0], "false", 0) },
 	}
 }

@@ -32,6 +32,13 @@ func (s *fileServer) wantSaid(t *testing.T, succeeds bool, command, part string)
 	}
 }
 
+func TestMisspelledTagsAreReported(t *testing.T) {
+	s := startFileServer(t)
+	s.wantSaid(t, true, "queue create jobs --tag team=a --tag sqsd:max-bytes=1GiB", "!no effect")
+	s.wantSaid(t, true, "queue set jobs --tag sqsd:paused=true", "use sqsd queue pause")
+	s.wantSaid(t, true, "queue set jobs --tag SQSD:Retry-Backoff=10s", "sqsd knows only sqsd:retry-backoff")
+}
+
 func TestCommandsShowAPauseUntilItIsResumed(t *testing.T) {
 	s := startFileServer(t)
 	s.wantSaid(t, true, "queue create jobs", "jobs")

@@ -116,7 +116,8 @@ func (f *queueFileLoader) creation(ctx context.Context, d *queuefile.Definition)
 	if _, err := f.backend.Do(ctx, req); err.Reason() != wire.ReasonNeedsUpgrade {
 		return req
 	}
-	f.about(d.ID).Warn("the retry backoff in the queue file waits for the upgrade to data format 6")
+	f.about(d.ID).Warn("the retry backoff in the queue file waits for the upgrade to data format 6; " +
+		"if this node restarts before that, set it with sqsd queue apply")
 	f.postponed = append(f.postponed, &wire.TagQueueRequest{
 		QueueRef: wire.QueueRef{QueueURL: d.Queue, Name: d.Queue}, Tags: wire.Pairs{{Name: wire.RetryBackoffTag, Value: backoff}},
 	})
