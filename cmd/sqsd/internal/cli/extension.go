@@ -82,7 +82,7 @@ func warnOfUnknownTags(cmd *cobra.Command, tags map[string]string) {
 		case key == wire.AttrPaused:
 			warn(cmd, "the tag "+key+" has no effect: use sqsd queue pause")
 		case strings.HasPrefix(strings.ToLower(key), "sqsd:") && key != wire.RetryBackoffTag && key != wire.SizeLimitTag:
-			warn(cmd, fmt.Sprintf("the tag %q has no effect: sqsd knows only %s and %s", key, wire.RetryBackoffTag, wire.SizeLimitTag))
+			warn(cmd, fmt.Sprintf("the tag %q has no effect: the known ones are %s and %s", key, wire.RetryBackoffTag, wire.SizeLimitTag))
 		}
 	}
 }

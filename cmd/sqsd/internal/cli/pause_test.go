@@ -36,7 +36,7 @@ func TestMisspelledTagsAreReported(t *testing.T) {
 	s := startFileServer(t)
 	s.wantSaid(t, true, "queue create jobs --tag team=a --tag sqsd:max-bytes=1GiB", "!no effect")
 	s.wantSaid(t, true, "queue set jobs --tag sqsd:paused=true", "use sqsd queue pause")
-	s.wantSaid(t, true, "queue set jobs --tag SQSD:Retry-Backoff=10s", "sqsd knows only sqsd:retry-backoff")
+	s.wantSaid(t, true, "queue set jobs --tag SQSD:Retry-Backoff=10s", "known ones are sqsd:retry-backoff")
 }
 
 func TestCommandsShowAPauseUntilItIsResumed(t *testing.T) {
@@ -90,7 +90,7 @@ func TestInvalidPausesAndSchedulesAreRejected(t *testing.T) {
 	s.wantSaid(t, false, "queue pause jobs --for 0s", "from 1ms to 365d")
 	s.wantSaid(t, false, "queue create jobs --retry-backoff 13h", "from 1ms to 12h")
 	for content, want := range map[string]string{
-		"- {name: jobs, tags: {'sqsd:retry-backoff': soon}}": "initial must be a duration",
+		"- {name: jobs, tags: {'sqsd:retry-backoff': soon}}": "neither a duration nor off",
 		"- {name: jobs, attributes: {'sqsd:paused': true}}":  "Only SetQueueAttributes can pause",
 	} {
 		succeeded(0, os.WriteFile(s.file, []byte(content), 0o600))
