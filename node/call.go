@@ -92,7 +92,7 @@ func (s *service) route(c *Call) {
 		q := newOperation(request{req: c.Request, raw: bytes.Clone(s.encode(c.Request)), from: c, arrived: c.arrived})
 		c.holder = q
 		s.accept(q)
-	case s.lead.leader != 0:
+	case s.lead.leader != 0 && !s.awaitsFormat(c):
 		s.refreshFormat(c.Request)
 		s.forward(c)
 	default:

@@ -22,6 +22,13 @@ func (s *service) awaitsUpgrade(c *Call) bool {
 	return waits && (s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.upgradeWait())
 }
 
+// awaitsFormat reports whether a call must wait for the leader's next message before it may lose its visibility mode. A node outside the
+// shard hears from the leader only while it has open calls, so it may have missed an upgrade long ago.
+func (s *service) awaitsFormat(c *Call) bool {
+	change, ok := c.Request.(*wire.ChangeMessageVisibilityBatchRequest)
+	return ok && change.Mode != "" && s.shardFormat() < codec.FormatVisibilityModes && s.isOutside() && s.formatHeard <= c.arrived
+}
+
 // encode encodes a request for the shard's leader. Older formats cannot carry every field, so the caller must know the leader, and with it
 // the shard's format. The result is scratch space, which the caller must copy.
 func (s *service) encode(req wire.Request) []byte {

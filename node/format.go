@@ -140,6 +140,7 @@ func rawField(m *raftpb.Message, field protowire.Number, kind protowire.Type) (v
 func (r *Replica) noteFormat(from NodeID, m *raftpb.Message) {
 	if isFromLeader(m) {
 		r.leaderFormat = max(r.leaderFormat, announcedFormat(m))
+		r.formatHeard = r.elapsed()
 		if r.leaderFormat < codec.FormatSendAttempts && varintField(m, upgradeField) != 0 {
 			r.upgradeTerm = max(r.upgradeTerm, m.GetTerm())
 		}

@@ -54,3 +54,20 @@ func TestNonMemberLearnsOfUpgradeBeforeItRejectsExtensions(t *testing.T) {
 		}
 	}
 }
+
+// A leader of an older release cannot decode a mode, and a node outside the shard may have missed the upgrade.
+func TestNonMemberForwardsVisibilityModeFromItsFormatOn(t *testing.T) {
+	for format, want := range map[Format]bool{codec.Format5: false, codec.Format6: true} {
+		w := newConfiguredWorld(t, 3, func(c *Config) { c.Format = format })
+		outside, forwarded := w.openNonMember(), false
+		outside.leaderFormat = codec.Format5
+		w.lose = func(p packet) bool {
+			forwarded = forwarded || bytes.Contains(p.frame, []byte(wire.VisibilityRelease))
+			return false
+		}
+		call := submit(outside, &wire.ChangeMessageVisibilityBatchRequest{QueueRef: refTo("q"), Mode: wire.VisibilityRelease})
+		if w.run(3 * outside.cfg.Tick); !call.ended || call.res.Err != nil || forwarded != want {
+			t.Errorf("format %d: got %+v; the mode was forwarded: %t", format, call.res, forwarded)
+		}
+	}
+}

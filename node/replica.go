@@ -58,8 +58,9 @@ type Replica struct {
 	lead         leadership
 	lostLeader   NodeID // the leader that exited or fell silent, until the next one is known
 	formats      formatTable
-	leaderFormat Format // the shard's format according to its leaders; 0 before the first message from one
-	upgradeTerm  uint64 // the latest term whose leader was elected with an unapplied upgrade from format 1 in its log
+	leaderFormat Format        // the shard's format according to its leaders; 0 before the first message from one
+	formatHeard  time.Duration // when a leader last reported the format
+	upgradeTerm  uint64        // the latest term whose leader was elected with an unapplied upgrade from format 1 in its log
 	namespaces   namespaceTable
 	clock        replicaClock
 	clusterTime  clusterTime

@@ -55,6 +55,9 @@ func (r *DeleteMessageBatchRequest) content() *Error {
 func (r *ChangeMessageVisibilityBatchRequest) required() *Error { return nil }
 
 func (r *ChangeMessageVisibilityBatchRequest) content() *Error {
+	if err := r.Mode.Check(); err != nil {
+		return err
+	}
 	for i := range r.Entries {
 		e := &r.Entries[i]
 		single := ChangeMessageVisibilityRequest{ReceiptHandle: e.ReceiptHandle, VisibilityTimeout: e.VisibilityTimeout}

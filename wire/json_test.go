@@ -35,7 +35,7 @@ func sampleRequests() []Request {
 		&DeleteMessageRequest{ref, "h"},
 		&DeleteMessageBatchRequest{ref, []DeleteMessageBatchEntry{{ID: "1", ReceiptHandle: "h"}}},
 		&ChangeMessageVisibilityRequest{ref, "h", Int(5)},
-		&ChangeMessageVisibilityBatchRequest{ref, []ChangeMessageVisibilityBatchEntry{{ID: "1", ReceiptHandle: "h"}}},
+		&ChangeMessageVisibilityBatchRequest{ref, []ChangeMessageVisibilityBatchEntry{{ID: "1", ReceiptHandle: "h"}}, ""},
 		&ListDeadLetterSourceQueuesRequest{QueueRef: ref, MaxResults: Int(1), NextToken: "t"},
 		&TagQueueRequest{ref, Pairs{{"a", ""}, {"k", "v"}}},
 		&UntagQueueRequest{ref, Names{"a", "k"}},

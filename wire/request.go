@@ -200,6 +200,7 @@ type ChangeMessageVisibilityRequest struct {
 type ChangeMessageVisibilityBatchRequest struct {
 	QueueRef
 	Entries Batch[ChangeMessageVisibilityBatchEntry]
+	Mode    VisibilityMode `json:"-"`
 }
 
 // ChangeMessageVisibilityBatchEntry is one visibility change in a batch.

@@ -27,5 +27,6 @@ const (
 
 	formatSelectedFilterRules = 6 // a filter policy can select the rules of format 4
 	formatRetryBackoff        = 6 // a tag sets a queue's retry backoff
+	formatVisibilityModes     = 6 // a batch of visibility changes has a mode
 	formatEntryShards         = 6 // a move starts at its target's entry shard, even from a later shard that the name has since left
 )

@@ -62,7 +62,7 @@ func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery
 }
 
 func (s *Spec) changeVisibility(q *queueState, req *wire.ChangeMessageVisibilityRequest, a reply) *model.Violation {
-	d, code, p := s.change(q, req.ReceiptHandle, req.VisibilityTimeout, wire.InvalidParameterValue)
+	d, code, p := s.change(q, req.ReceiptHandle, req.VisibilityTimeout, "", wire.InvalidParameterValue)
 	if code != 0 {
 		return a.wantError(code, p, q.name, req.Action(), "%v", s.describeHandle(q, req.ReceiptHandle))
 	}
@@ -77,7 +77,7 @@ func (s *Spec) changeBatch(q *queueState, req *wire.ChangeMessageVisibilityBatch
 			b.reject(e.ID, e.Err.Code, model.Linearizable)
 			continue
 		}
-		if _, code, p := s.change(q, e.ReceiptHandle, e.VisibilityTimeout, wire.ReceiptHandleIsInvalid); code != 0 {
+		if _, code, p := s.change(q, e.ReceiptHandle, e.VisibilityTimeout, req.Mode, wire.ReceiptHandleIsInvalid); code != 0 {
 			b.reject(e.ID, code, p)
 		} else {
 			b.accept(e.ID, entryOf)
@@ -88,7 +88,12 @@ func (s *Spec) changeBatch(q *queueState, req *wire.ChangeMessageVisibilityBatch
 
 // change sets the visibility timeout of the current delivery, counting from now. In a standard queue it can hide a message that has become
 // visible again. The results are as for delete.
-func (s *Spec) change(q *queueState, handle string, timeout wire.OptInt, lapsed wire.Code) (*delivery, wire.Code, model.Guarantee) {
+func (s *Spec) change(
+	q *queueState, handle string, timeout wire.OptInt, mode wire.VisibilityMode, lapsed wire.Code,
+) (*delivery, wire.Code, model.Guarantee) {
+	if s.format < formatVisibilityModes {
+		mode = ""
+	}
 	d, code, p := s.delivery(q, handle)
 	hidden := wire.Time(timeout.Value) * 1000
 	switch {
@@ -101,10 +106,19 @@ func (s *Spec) change(q *queueState, handle string, timeout wire.OptInt, lapsed 
 	case d.message.current != d, q.fifo != nil && s.now >= d.message.visibleAt:
 		d.message.oldHandleUse = staleChange
 		return d, lapsed, model.StaleHandles
+	case mode == wire.VisibilityRelease:
+		s.release(&model.Release{QueueName: q.name, Handles: []string{handle}})
+		return d, 0, model.Linearizable
 	case s.now-d.at+hidden > MaxHeld:
 		return d, wire.InvalidParameterValue, model.Linearizable
 	}
-	d.message.visibleAt, d.changed = s.now+hidden+d.message.backoff(), cmp.Or(d.changed, s.format, 1)
+	if mode != wire.VisibilityExact {
+		hidden += d.message.backoff()
+	}
+	if mode == wire.VisibilityExtend {
+		hidden = max(hidden, d.message.visibleAt-s.now)
+	}
+	d.message.visibleAt, d.changed = s.now+hidden, cmp.Or(d.changed, s.format, 1)
 	s.noteWaiting(q)
 	return d, 0, model.Linearizable
 }

@@ -147,6 +147,8 @@ const (
 	FormatStoppingPongs = Format6
 	// FormatSettings adds a node's record of the cluster's settings. Older binaries never read it, so it is written in every format.
 	FormatSettings = Format6
+	// FormatVisibilityModes adds the mode of a batch of visibility changes.
+	FormatVisibilityModes = Format6
 	// FormatRetryBackoff makes a queue's tag set its retry backoff.
 	FormatRetryBackoff = Format6
 	// FormatExtensionAttributes adds the queue attributes that SQS does not have: the pause, and the retry backoff in effect.

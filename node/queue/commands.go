@@ -248,6 +248,10 @@ func Downgrade(req wire.Request, format codec.Format) {
 		if format < codec.FormatPermittedSources {
 			req.Permitted = nil
 		}
+	case *wire.ChangeMessageVisibilityBatchRequest:
+		if format < codec.FormatVisibilityModes {
+			req.Mode = ""
+		}
 	}
 }
 

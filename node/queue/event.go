@@ -20,6 +20,8 @@ type Event struct {
 	Cause  Cause                   // for Undelivered
 	Filter wire.Filter             // for Undelivered: the subscription's
 	System *wire.MessageAttributes // for Published: the copy's system attributes; a pointer, so that events are comparable
+	// ByConsumer is set if a message was Released at its consumer's request, and not because a response was lost.
+	ByConsumer bool
 }
 
 // EventKind is the type of an [Event].

@@ -234,6 +234,9 @@ func goldenCommands() []wire.Request {
 		&wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref, Entries: []wire.ChangeMessageVisibilityBatchEntry{
 			{ID: "1", ReceiptHandle: "handle", VisibilityTimeout: wire.Int(-1)}, {ID: "2", Err: entryError},
 		}},
+		&wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref, Mode: wire.VisibilityExtend},
+		&wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref, Mode: wire.VisibilityRelease},
+		&wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref, Mode: wire.VisibilityExact},
 		&TickCommand{},
 		&BarrierCommand{Number: 300},
 		&PutUsersCommand{Users: Users{Version: 300, Document: "who"}},

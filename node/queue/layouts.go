@@ -108,6 +108,9 @@ func layoutChangeBatch(c *codec.Coder, r *wire.ChangeMessageVisibilityBatchReque
 			c.OptInt(&e.VisibilityTimeout)
 		})
 	})
+	if c.Rest((*string)(&r.Mode)); r.Mode.Check() != nil { // empty below codec.FormatVisibilityModes
+		c.Fail(codec.ErrNumber)
+	}
 }
 
 func layoutTick(*codec.Coder, *TickCommand) {}

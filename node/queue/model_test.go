@@ -435,6 +435,9 @@ func (p *pair) change(t *rapid.T) {
 
 func (p *pair) changeBatch(t *rapid.T) {
 	req := &wire.ChangeMessageVisibilityBatchRequest{QueueRef: p.queueRef(t)}
+	modes := []wire.VisibilityMode{"", wire.VisibilityExtend, wire.VisibilityRelease, wire.VisibilityExact}
+	req.Mode = rapid.SampledFrom(modes).Draw(t, "mode")
+	Downgrade(req, codec.Format(p.format))
 	for i := range rapid.IntRange(1, 10).Draw(t, "entries") {
 		req.Entries = append(req.Entries, wire.ChangeMessageVisibilityBatchEntry{
 			ID: strconv.Itoa(i), ReceiptHandle: p.handle(t), VisibilityTimeout: timeout(t),

@@ -24,7 +24,7 @@ import (
 //	delete-queue NAME     purge NAME     list [prefix=P] [max=N] [after=NAME]
 //	send NAME body=TEXT [delay=S] [times=N] [size=N]        send-batch NAME TEXT|!ERROR...
 //	receive NAME [max=N] [timeout=S] [wait=S] [quiet]       poll NAME [wait=S] (a read)
-//	delete NAME HANDLE...   change NAME HANDLE... timeout=S   release NAME HANDLE...   and delete-batch, change-batch
+//	delete NAME HANDLE...   change NAME HANDLE... timeout=S   release NAME HANDLE...   and delete-batch, change-batch [mode=M]
 //	(dlq=NAME:N is short for a RedrivePolicy, and a comma stands for a space in a retry backoff)
 //	tag NAME K=V...   untag NAME K...   tags NAME   permit NAME LABEL ACTION... account=ID   revoke NAME LABEL
 //	sources NAME [max=N] [after=NAME]   the queues that have NAME as their dead-letter queue
@@ -308,7 +308,7 @@ func (s *script) request(verb string, args scriptArgs) wire.Request {
 		}
 		return c
 	case "change-batch":
-		c := &wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref}
+		c := &wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref, Mode: wire.VisibilityMode(args.text("mode"))}
 		for _, word := range args.words[1:] {
 			c.Entries = append(c.Entries, wire.ChangeMessageVisibilityBatchEntry{
 				ID: word, ReceiptHandle: s.handle(ref.Name, word), VisibilityTimeout: timeout, Err: entryError(word),

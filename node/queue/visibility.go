@@ -60,7 +60,7 @@ func (m *Machine) delete(q *queue, text string, reject rejecter) *wire.Error {
 }
 
 func (m *Machine) changeVisibility(q *queue, req *wire.ChangeMessageVisibilityRequest) Result {
-	if err := m.setVisibility(q, req.ReceiptHandle, req.VisibilityTimeout.Value, rejectRequest); err != nil {
+	if err := m.setVisibility(q, req.ReceiptHandle, req.VisibilityTimeout.Value, "", rejectRequest); err != nil {
 		return rejected(err)
 	}
 	return done()
@@ -72,7 +72,7 @@ func (m *Machine) changeVisibilityBatch(q *queue, req *wire.ChangeMessageVisibil
 		e := &req.Entries[i]
 		err := e.Err
 		if err == nil {
-			err = m.setVisibility(q, e.ReceiptHandle, e.VisibilityTimeout.Value, rejectEntry)
+			err = m.setVisibility(q, e.ReceiptHandle, e.VisibilityTimeout.Value, req.Mode, rejectEntry)
 		}
 		addResult(resp, e.ID, err)
 	}
@@ -80,7 +80,7 @@ func (m *Machine) changeVisibilityBatch(q *queue, req *wire.ChangeMessageVisibil
 }
 
 // setVisibility sets the visibility timeout of a message, whose handle must be current. Zero seconds end the delivery.
-func (m *Machine) setVisibility(q *queue, text string, seconds int32, reject rejecter) *wire.Error {
+func (m *Machine) setVisibility(q *queue, text string, seconds int32, mode wire.VisibilityMode, reject rejecter) *wire.Error {
 	s, w, err := m.resolve(q, text)
 	switch {
 	case w == foreign:
@@ -89,15 +89,25 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, reject rej
 		return reject(text, hasExpired)
 	case w != current: // the message was removed or received again
 		return reject(text, isNotAvailable)
+	case mode == wire.VisibilityRelease:
+		m.undoReceive(q, s, true)
+		return nil
 	}
 	until := m.now + wire.Time(seconds)*second
 	if until-s.last > wire.MaxVisibilityTimeout*second {
 		return wire.BadValue("VisibilityTimeout", strconv.Itoa(int(seconds)),
 			"Total VisibilityTimeout for the message is beyond the limit of 43200 seconds.")
 	}
-	backoff := m.backoffAfter(q, s)
-	m.emit(q, s.ordinal, Event{Kind: VisibilityChanged, Until: until + backoff, Backoff: backoff})
-	m.setDeadline(q, s, until+backoff)
+	var backoff wire.Time
+	if mode != wire.VisibilityExact {
+		backoff = m.backoffAfter(q, s)
+	}
+	if until += backoff; mode == wire.VisibilityExtend && until < s.until {
+		until = s.until
+	} else {
+		m.emit(q, s.ordinal, Event{Kind: VisibilityChanged, Until: until, Backoff: backoff})
+	}
+	m.setDeadline(q, s, until)
 	if q.inFlight.len() > m.limits.MaxInFlight {
 		m.probe(ProbeInFlightExceeded)
 	}
@@ -138,7 +148,7 @@ func (c *ReleaseCommand) Resource() wire.Resource { return wire.Queue(c.QueueNam
 func (m *Machine) release(q *queue, cmd *ReleaseCommand) Result {
 	for _, text := range cmd.Handles {
 		if m.format >= codec.FormatUncountedRelease {
-			m.undoReceive(q, text)
+			m.undoReceive(q, m.latestReceive(q, text), false)
 		} else if s, w, _ := m.resolve(q, text); w == current && s.until > m.now {
 			m.probe(ProbeReleased)
 			s.attempt = 0 // a release is not a client's change, so a retry counts as a new receive
@@ -149,15 +159,14 @@ func (m *Machine) release(q *queue, cmd *ReleaseCommand) Result {
 	return done()
 }
 
-// undoReceive makes a message visible and takes back its latest receive, if that issued the handle. A message that is already visible keeps
-// its position. The handles of earlier receives stay stale.
-func (m *Machine) undoReceive(q *queue, text string) {
-	s := m.latestReceive(q, text)
+// undoReceive makes a message visible and takes back its latest receive. A message that is already visible keeps its position. The handles
+// of earlier receives stay stale.
+func (m *Machine) undoReceive(q *queue, s *state, byConsumer bool) {
 	if s == nil || s.receives == 0 {
 		return
 	}
 	m.probe(ProbeReleased)
-	m.emit(q, s.ordinal, Event{Kind: Released})
+	m.emit(q, s.ordinal, Event{Kind: Released, ByConsumer: byConsumer})
 	g := m.detach(q, s)
 	if s.receives--; s.receives == 0 {
 		s.first = 0

@@ -33,6 +33,8 @@ func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 		if req.QueueOwnerAWSAccountID != "" && req.QueueOwnerAWSAccountID != h.config.Account {
 			return wire.NoSuchQueue()
 		}
+	case *wire.ChangeMessageVisibilityBatchRequest:
+		req.Mode = wire.VisibilityMode(Field(r.Header, wire.VisibilityModeHeader))
 	case *wire.SendMessageRequest:
 		inheritTraceHeader(r, &req.NewMessage)
 	case *wire.SendMessageBatchRequest:

@@ -1,0 +1,31 @@
+package wire
+
+// VisibilityModeHeader is the HTTP request header that sets the [VisibilityMode] of a ChangeMessageVisibilityBatch. SQS and clusters below
+// format 6 ignore it and make an ordinary change, so each entry needs a valid timeout in every mode.
+const VisibilityModeHeader = "X-Sqsd-Visibility"
+
+// VisibilityMode selects a variant of a visibility change. The zero value is the ordinary change of SQS.
+type VisibilityMode string
+
+// The values appear in the header and in the log.
+const (
+	// VisibilityExtend never moves a deadline earlier.
+	VisibilityExtend VisibilityMode = "extend"
+	// VisibilityRelease ignores the timeout and undoes the receive: the message is visible at once, its receive count is decremented, and
+	// the receipt handle becomes stale.
+	VisibilityRelease VisibilityMode = "release"
+	// VisibilityExact skips the queue's retry backoff.
+	VisibilityExact VisibilityMode = "exact"
+)
+
+// String returns the value of the [VisibilityModeHeader].
+func (m VisibilityMode) String() string { return string(m) }
+
+// Check returns an error if the mode is unknown.
+func (m VisibilityMode) Check() *Error {
+	switch m {
+	case "", VisibilityExtend, VisibilityRelease, VisibilityExact:
+		return nil
+	}
+	return BadValue(VisibilityModeHeader, string(m), "Must be extend, release or exact.")
+}
