@@ -290,8 +290,9 @@ func TestANewNodeKeepsTheNumberThatItGotBeforeTheRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		w := placed(ctx, t, 0, 1)
+		w := fiveNodes(t, 0, 1)
 		w.shards[0].Learners, w.shards[0].Claims = []node.NodeID{6}, []node.Claim{{Node: 6, By: "f:6"}}
+		w.runControllers(ctx)
 		time.Sleep(time.Second + minPause)
 		if got := w.apply(t, JoinRequest{Address: "f:6", Account: "1", Region: "here"}); got.Node != 6 {
 			t.Errorf("admitted with %+v", got)
@@ -328,10 +329,11 @@ func TestTheLogSaysThatReplicasWaitForTheFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		w := placed(ctx, t, 3, 1)
+		w := fiveNodes(t, 3, 1)
 		w.format = 2
-		var log strings.Builder
+		var log sharedLog
 		w.reconcilers[1].cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		w.runControllers(ctx)
 		go w.reconcilers[1].Watch(ctx)
 		for _, want := range []int{1, 2} {
 			time.Sleep(warnEvery)
@@ -387,8 +389,9 @@ func TestADelayedJoinRequestAddsNoSecondMember(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
-				w := placed(ctx, t, 0, 1)
+				w := fiveNodes(t, 0, 1)
 				w.format = format
+				w.runControllers(ctx)
 				time.Sleep(time.Second + minPause)
 				leader := w.reconcilers[1]
 				var sent [][]byte
@@ -405,7 +408,9 @@ func TestADelayedJoinRequestAddsNoSecondMember(t *testing.T) {
 				}
 				join("f:6", 6)
 				// The node starts, and is unreachable when its requests arrive again.
+				w.mu.Lock()
 				w.shards[0].Claims = nil
+				w.mu.Unlock()
 				if _, err := leader.updateRegistry(ctx, func(rec *controller.Registry) bool {
 					n := rec.Node(6)
 					if n != nil {
