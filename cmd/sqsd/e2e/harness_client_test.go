@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"sqsd/cmd/sqsd/internal/sdkfix"
 	"sqsd/node"
 	"sqsd/wire"
 )
@@ -23,6 +24,7 @@ func (p *process) client(options ...func(*sqs.Options)) *sqs.Client {
 	if p.http.Transport != nil {
 		o.HTTPClient = &http.Client{Transport: p.http.Transport}
 	}
+	o.APIOptions = append(o.APIOptions, sdkfix.KeepResponses)
 	return sqs.New(o, options...)
 }
 

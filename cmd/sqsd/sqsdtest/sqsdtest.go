@@ -30,6 +30,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"sqsd/cmd/sqsd/internal/sdkfix"
 	"sqsd/cmd/sqsd/internal/testserver"
 	"sqsd/node/retry"
 	"sqsd/wire"
@@ -147,6 +148,7 @@ func (s *Server) Config() aws.Config {
 			return aws.Credentials{AccessKeyID: "test", SecretAccessKey: "test"}, nil
 		}),
 	}
+	config.APIOptions = append(config.APIOptions, sdkfix.KeepResponses)
 	if s.client != nil {
 		config.HTTPClient = s.client
 	}

@@ -15,6 +15,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"github.com/spf13/cobra"
 
+	"sqsd/cmd/sqsd/internal/sdkfix"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -92,6 +93,7 @@ func (s *session) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	settings.APIOptions = append(settings.APIOptions, sdkfix.KeepResponses)
 	configured := aws.ToString(sqs.NewFromConfig(settings).Options().BaseEndpoint)
 	forSNS := aws.ToString(sns.NewFromConfig(settings).Options().BaseEndpoint)
 	if s.forTopics {
