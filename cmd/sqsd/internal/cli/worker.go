@@ -74,6 +74,8 @@ policy is sufficient.`,
 	durationVar(flags, &f.Timeout, "timeout", worker.DefaultTimeout, "time limit of a call")
 	durationVar(flags, &f.retryAfter, "retry-after", 0,
 		"delay before a failed message is retried (default: the queue's backoff or visibility timeout)")
+	durationVar(flags, &f.MaxHold, "max-hold", worker.MaxTimeout,
+		"how long a failing message is kept from the dead-letter queue while no other message succeeds")
 	f.service.add(flags)
 	s.endpointFlag(flags)
 	s.caFlag(flags)
@@ -119,6 +121,8 @@ func (f *workerFlags) checkLimits() error {
 		return fmt.Errorf("--timeout must be above 0s and at most %v, not %v", worker.MaxTimeout, f.Timeout)
 	case f.retryAfter < 0 || f.retryAfter > worker.MaxTimeout:
 		return fmt.Errorf("--retry-after must be from 0s to %v, not %v", worker.MaxTimeout, f.retryAfter)
+	case f.MaxHold < 0 || f.MaxHold > worker.MaxTimeout:
+		return fmt.Errorf("--max-hold must be from 0s to %v, not %v", worker.MaxTimeout, f.MaxHold)
 	}
 	if _, _, err := mime.ParseMediaType(f.contentType); err != nil || !strings.Contains(f.contentType, "/") ||
 		!httpguts.ValidHeaderFieldValue(f.contentType) {

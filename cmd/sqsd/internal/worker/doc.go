@@ -4,6 +4,7 @@
 //	policy.go    the state machine that tells a bad message from a bad target, and decides when to call, receive and release
 //	job.go       the messages that the policy schedules together, and the result of a call
 //	worker.go    the loop of a slot, which carries out the policy's decisions
+//	settle.go    deletes messages, or returns them to the queue
 //	queue.go     the calls to SQS, with their retries
 //	lease.go     keeps received messages hidden until they are settled
 //	target.go    the HTTP client, and whether the target accepts connections

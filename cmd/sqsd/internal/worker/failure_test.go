@@ -55,8 +55,9 @@ func poisoned(fail http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
+// The outage outlasts three deliveries. The properties of the policy and "make worker-outage" have longer ones.
 func TestWrongTargetDoesNotDeadLetterBacklog(t *testing.T) {
-	const backlog = 10_000
+	const backlog = 2 * maxHeldMessages
 	for name, wrong := range map[string]http.HandlerFunc{
 		"refused": reset, "404": respond(404, ""), "401": respond(401, ""), "502": respond(502, ""), "500": respond(500, ""), "reset": reset,
 		"400":       respond(400, ""),
@@ -77,7 +78,7 @@ func TestWrongTargetDoesNotDeadLetterBacklog(t *testing.T) {
 						wrong(w, r)
 					}
 				})
-				if f.advance(10 * time.Minute); f.Metrics.Ready() == nil {
+				if f.advance(2 * time.Minute); f.Metrics.Ready() == nil {
 					f.Error("the worker is ready during the outage")
 				}
 				isBack.Store(true)
@@ -106,6 +107,43 @@ func TestRestartDuringOutageLeavesEachMessageAReceive(t *testing.T) {
 			f.Errorf("%d messages were dead-lettered", len(f.server.Messages("dead")))
 		}
 	})
+}
+
+func TestRestartsDuringOutageCostNoReceives(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.deadLetterAfter(1)
+		f.send("a1", "b1")
+		for range 3 {
+			f.start(respond(404, ""))
+			f.stop()
+		}
+		f.wantStored("a1:0 b1:0")
+	})
+}
+
+func TestPauseReturnsHeldMessages(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.send("a1")
+		f.start(respond(503, ""))
+		f.set(wire.AttrPaused, "true")
+		f.advance(2 * time.Second)
+		calls := f.calls.Load()
+		f.advance(time.Minute)
+		f.wantCalls(calls)
+		f.wantStored("a1:0")
+	})
+}
+
+func TestMessagesBehindBadOneKeepTheirReceives(t *testing.T) {
+	for status, wait := range map[int]time.Duration{500: 40 * time.Second, 503: 11 * time.Minute} {
+		withQueue(t, "q.fifo", func(f *fixture) {
+			f.send("bad!", "b2")
+			f.start(poisoned(respond(status, "")))
+			f.advance(wait)
+			f.stop()
+			f.wantStored("ba:2 b2:0")
+		})
+	}
 }
 
 func TestBadMessageDoesNotDelayItsBatch(t *testing.T) {
@@ -193,7 +231,7 @@ func TestVisibilityTimeoutSetByFunctionStays(t *testing.T) {
 					f.SQS.ChangeMessageVisibility(r.Context(), &sqs.ChangeMessageVisibilityInput{
 						QueueUrl: &f.QueueURL, ReceiptHandle: &event.Records[0].ReceiptHandle, VisibilityTimeout: 600,
 					})
-					time.Sleep(400 * time.Millisecond)
+					time.Sleep(15 * time.Second) // the worker extends its lease meanwhile
 					io.WriteString(w, strings.Replace(response, "ID", event.Records[0].MessageId, 1))
 				})
 				f.advance(9 * time.Second) // the long poll's start is all that the worker knows of its lease

@@ -42,7 +42,7 @@ func withQueue(t *testing.T, name string, test func(f *fixture)) {
 			SQS: sqs.NewFromConfig(f.server.Config()), QueueURL: name, Explain: func(err error) error { return err },
 			Logger: slog.New(slog.NewTextHandler(f, nil)), Target: &url.URL{Scheme: "http", Host: "target.invalid", Path: "/secret"},
 			Protocol: Lambda{ReportBatchItemFailures: true, AllowEmptyResponse: true}, BatchSize: 10, Concurrency: 1, Timeout: DefaultTimeout,
-			Headers: func() Headers { return Headers{} }, Metrics: NewMetrics(1),
+			Headers: func() Headers { return Headers{} }, Metrics: NewMetrics(1), MaxHold: MaxTimeout,
 		}
 		f.Reconnect = func(context.Context) (*sqs.Client, error) { return f.SQS, nil }
 		create := &sqs.CreateQueueInput{QueueName: &name}

@@ -79,21 +79,33 @@ func (j *job) front() []wire.Message {
 
 // partition sorts the messages by the result of a call. In a FIFO queue, a failure extends to the rest of its group, whatever the target
 // says.
-func (j *job) partition(r result, fifo bool) (handled []wire.Message, failed []failure, rest []wire.Message) {
+func (j *job) partition(r result, fifo bool) (handled []wire.Message, failed []failure, untried, rest []wire.Message) {
 	var failedGroups []string
 	for i, m := range j.messages {
-		switch group := attribute(&m, "MessageGroupId"); {
-		case i < len(r.errs) && r.errs[i] != nil:
-			failed, failedGroups = append(failed, failure{m, r.errs[i], r.functionRan}), append(failedGroups, group)
-		case fifo && slices.Contains(failedGroups, group):
-			failed = append(failed, failure{m, errBehindFailure, r.functionRan})
-		case i < len(r.errs):
-			handled = append(handled, m)
-		default:
+		group := attribute(&m, "MessageGroupId")
+		switch isBehind := fifo && slices.Contains(failedGroups, group); {
+		case i >= len(r.errs) && isBehind:
+			untried = append(untried, m)
+		case i >= len(r.errs):
 			rest = append(rest, m)
+		case r.errs[i] != nil:
+			failed, failedGroups = append(failed, failure{m, r.errs[i], r.functionRan}), append(failedGroups, group)
+		case isBehind:
+			failed = append(failed, failure{m, errBehindFailure, r.functionRan})
+		default:
+			handled = append(handled, m)
 		}
 	}
-	return handled, failed, rest
+	return handled, failed, untried, rest
+}
+
+// tried splits a held job into the messages that its last call passed to the target, and the others.
+func (j *job) tried() (tried, untried []wire.Message) {
+	if j.last.outcome == unsent {
+		return nil, j.messages
+	}
+	n := min(len(j.last.errs), len(j.messages))
+	return j.messages[:n], j.messages[n:]
 }
 
 // part returns a job for some of the messages, without a history.
@@ -101,15 +113,23 @@ func (j *job) part(messages []wire.Message) *job {
 	return &job{messages: messages, lease: j.lease, received: j.received, alone: j.alone}
 }
 
-// failAll gives up all messages for one reason.
-func (j *job) failAll(reason error) (failed []failure) {
-	for _, m := range j.messages {
+// fail gives up some of the messages for one reason.
+func (j *job) fail(messages []wire.Message, reason error) (failed []failure) {
+	for _, m := range messages {
 		failed = append(failed, failure{m, reason, j.last.functionRan})
 	}
 	return failed
 }
 
 func (j *job) id() string { return j.messages[0].MessageID }
+
+// weigh returns the totals of held jobs.
+func weigh(jobs []*job) (messages, bytes int) {
+	for _, j := range jobs {
+		messages, bytes = messages+len(j.messages), bytes+j.bytes
+	}
+	return messages, bytes
+}
 
 func size(messages []wire.Message) (n int) {
 	for _, m := range messages {

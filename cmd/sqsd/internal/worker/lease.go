@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
 	"sqsd/wire"
 )
 
@@ -48,7 +50,7 @@ func (l *lease) used(n time.Duration) bool {
 }
 
 // confirm precedes each call. It fails unless the messages are still hidden: another consumer may be past them otherwise, and a call would
-// break FIFO order. It extends early, because an extension during the call would replace a visibility timeout that the handler has set.
+// break FIFO order. It extends early, because on AWS an extension during the call replaces a timeout that the handler has set.
 func (l *lease) confirm() error {
 	if l.used(6) {
 		if err := l.extend(settleTimeout); err != nil {
@@ -86,7 +88,7 @@ func (l *lease) extend(timeout time.Duration) error {
 	l.extending = append(l.extending, done)
 	l.mu.Unlock()
 
-	errs := l.queue.hide(ctx, messages, length)
+	errs := l.queue.hide(ctx, messages, length, withMode(wire.VisibilityExtend))
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -128,7 +130,7 @@ func (l *lease) drop(messages ...wire.Message) {
 }
 
 // release makes dropped messages visible after a delay. If that fails, they become visible when the lease expires.
-func (l *lease) release(ctx context.Context, messages []wire.Message, delay time.Duration) {
+func (l *lease) release(ctx context.Context, messages []wire.Message, delay time.Duration, options ...func(*sqs.Options)) {
 	if len(messages) == 0 {
 		return
 	}
@@ -138,7 +140,7 @@ func (l *lease) release(ctx context.Context, messages []wire.Message, delay time
 	for _, done := range extending { // a late extension would replace the delay
 		<-done
 	}
-	l.queue.hide(ctx, messages, min(delay, maxDelivery-time.Since(l.received)))
+	l.queue.hide(ctx, messages, min(delay, maxDelivery-time.Since(l.received)), options...)
 }
 
 func hasHandle(messages []wire.Message, m wire.Message) bool {

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -32,6 +33,7 @@ var (
 const (
 	modelTimeout    = 5 * time.Second
 	modelVisibility = 30 * time.Second
+	maxGroups       = 15               // unless each message has its own
 	roundTrip       = time.Millisecond // of a request to the queue
 )
 
@@ -62,6 +64,7 @@ type world struct {
 	slots       []modelSlot
 	nextExpiry  time.Time
 	calls       int
+	emptyUntil  time.Time // saves the other slots from scanning an unchanged queue
 }
 
 type modelSlot struct {
@@ -73,7 +76,7 @@ type modelSlot struct {
 }
 
 func (w *world) begin(t interface{ Fatalf(string, ...any) }) *world {
-	w.retryDelay, w.lastOfGroup = modelVisibility, map[int]*modelMessage{}
+	w.retryDelay, w.maxHold, w.lastOfGroup = modelVisibility, cmp.Or(w.maxHold, MaxTimeout), map[int]*modelMessage{}
 	w.t, w.policy, w.start = t, newPolicy(w.settings), time.Unix(1e9, 0)
 	w.now, w.slots = w.start, slices.Repeat([]modelSlot{{at: w.start}}, w.concurrency)
 	if w.target == nil {
@@ -120,10 +123,13 @@ func (w *world) wait(d time.Duration) { w.run(d, func() bool { return false }) }
 
 // receive returns the oldest available messages, or else the time at which to look again.
 func (w *world) receive(n int) (batch []wire.Message, again time.Time) {
+	if w.now.Before(w.emptyUntil) {
+		return nil, w.emptyUntil
+	}
 	for len(w.stored) > 0 && isSettled(w.stored[0]) {
 		w.stored = w.stored[1:]
 	}
-	locked, again := map[int]bool{}, w.now.Add(time.Hour)
+	locked, again := make([]bool, len(w.all)+maxGroups), w.now.Add(time.Hour)
 	for _, m := range w.stored {
 		switch {
 		case len(batch) == n:
@@ -140,6 +146,9 @@ func (w *world) receive(n int) (batch []wire.Message, again time.Time) {
 			batch = append(batch, wire.Message{MessageID: strconv.Itoa(m.id), Attributes: wire.Pairs{}.
 				With("ApproximateReceiveCount", strconv.Itoa(m.receives)).With("MessageGroupId", strconv.Itoa(m.group))})
 		}
+	}
+	if batch == nil {
+		w.emptyUntil = again
 	}
 	return batch, again
 }
@@ -180,9 +189,13 @@ func (w *world) settle(s settlement) {
 	for _, f := range s.failed {
 		w.lookUp(f.Message).visible = w.now.Add(modelVisibility)
 	}
+	for _, m := range s.untried { // as on AWS, which counts their receive
+		w.lookUp(m).visible = w.now
+	}
 }
 
 func (w *world) wake() {
+	w.emptyUntil = w.now
 	for i := range w.slots {
 		if s := &w.slots[i]; s.waiting {
 			s.at = earliest(s.at, w.now.Add(roundTrip))

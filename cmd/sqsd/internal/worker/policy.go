@@ -10,6 +10,8 @@ import (
 const (
 	// maxStreak is how many different messages may fail without a success before the target is blamed.
 	maxStreak = 10
+	// maxRejections is how many different messages the target may reject without a success before its rejections count as other failures do.
+	maxRejections = 100
 	// samplePause is added to the pause between samples with each one that fails, up to maxSamplePause. A run of 45 bad messages takes half
 	// a minute, and a longer one a second for each further message.
 	samplePause, maxSamplePause = 50 * time.Millisecond, time.Second
@@ -21,8 +23,6 @@ const (
 
 	// shortHold limits how long a message is kept from other workers, whose targets may be healthy, and from the dead-letter queue.
 	shortHold = 5 * time.Minute
-	// longHold applies instead while the target is blamed, to a message that has no receives to spare. SQS allows 12 hours.
-	longHold = 10 * time.Hour
 	// The worker receives nothing while it holds this much.
 	maxHeldMessages, maxHeldBytes = 1000, 64 << 20
 
@@ -47,6 +47,7 @@ type settings struct {
 	batchSize   int
 	maxReceives int           // 0 without a dead-letter queue
 	retryDelay  time.Duration // the usual interval between the deliveries of a message that fails
+	maxHold     time.Duration // replaces shortHold while the target is blamed, for a message that has no receives to spare
 }
 
 // policy tells a bad message from a bad target. It has no clock, goroutines or I/O.
@@ -69,6 +70,7 @@ type policy struct {
 	streak      map[string]bool // the IDs of the messages that failed since such a success, without the bad ones
 	failures    memory
 	misses      int // consecutive failed calls, without those of bad messages
+	rejections  int // different messages that the target has rejected since the last success
 	lastSuccess time.Time
 	lastReceive time.Time // the end of a receive
 	lastEmpty   time.Time // the end of one without messages
@@ -92,8 +94,9 @@ type step struct {
 type settlement struct {
 	handled []wire.Message
 	failed  []failure
-	held    bool // the policy has taken the job
-	next    *job // the rest of the batch, which the slot calls at once
+	untried []wire.Message // behind a failure in their FIFO group
+	held    bool           // the policy has taken the job
+	next    *job           // the rest of the batch, which the slot calls at once
 }
 
 func (p *policy) blamesTarget() bool { return len(p.streak) > maxStreak }
@@ -146,10 +149,7 @@ func (p *policy) nextRetry(now time.Time) (due int, at time.Time) {
 }
 
 func (p *policy) isFull() bool {
-	messages, bytes := 0, 0
-	for _, j := range p.held {
-		messages, bytes = messages+len(j.messages), bytes+j.bytes
-	}
+	messages, bytes := weigh(p.held)
 	return messages >= maxHeldMessages || bytes >= maxHeldBytes
 }
 
@@ -188,7 +188,7 @@ func (p *policy) finish(now time.Time, j *job, r result) (s settlement) {
 			return settlement{next: p.start(j.part(j.messages))}
 		}
 	}
-	handled, failed, rest := j.partition(r, p.fifo)
+	handled, failed, untried, rest := j.partition(r, p.fifo)
 	if s.handled = handled; len(handled) > 0 {
 		p.succeed(now, j, handled)
 	}
@@ -199,8 +199,9 @@ func (p *policy) finish(now time.Time, j *job, r result) (s settlement) {
 		for _, f := range failed {
 			j.messages = append(j.messages, f.Message)
 		}
-		if s.held = p.fail(now, j, r); !s.held {
-			s.failed = failed
+		j.messages = append(j.messages, untried...)
+		if s.held = p.fail(now, j, failed); !s.held {
+			s.failed, s.untried = failed, untried
 		}
 	}
 	return s
@@ -220,7 +221,7 @@ func (p *policy) succeed(now time.Time, j *job, handled []wire.Message) {
 		}
 		p.failures.forget(m.MessageID)
 	}
-	p.misses, p.lastSuccess, p.nextProbe, p.nextSample = 0, now, now, now
+	p.misses, p.rejections, p.lastSuccess, p.nextProbe, p.nextSample = 0, 0, now, now, now
 	if j.tries > 0 { // the target was at fault, and may be overloaded: the streak shrinks only as the held messages pass
 		delete(p.streak, j.id())
 		return
@@ -230,7 +231,8 @@ func (p *policy) succeed(now time.Time, j *job, handled []wire.Message) {
 }
 
 // fail weighs a failure, and reports whether the job is now held.
-func (p *policy) fail(now time.Time, j *job, r result) (held bool) {
+func (p *policy) fail(now time.Time, j *job, failed []failure) (held bool) {
+	r := j.last
 	if j.tries == 0 {
 		j.failed = p.failures.last(j.id())
 	}
@@ -238,18 +240,24 @@ func (p *policy) fail(now time.Time, j *job, r result) (held bool) {
 	if isWitnessed && !p.blamesTarget() {
 		j.strikes++
 	}
-	if r.outcome == judged || isWitnessed && (p.flakyFor == 0 || j.strikes >= flakyStrikes) {
+	if isWitnessed && (r.outcome == judged || p.flakyFor == 0 || j.strikes >= flakyStrikes) {
 		p.failures.record(j.id(), beginning)
 		return false
+	}
+	// A misconfigured target can reject every message. A long run of bad messages still passes at full speed while it has receives to spare.
+	if r.outcome == judged {
+		if p.countRejections(failed); p.rejections <= maxRejections || p.canSpareReceive(j) {
+			return false
+		}
 	}
 	j.failed, p.streak[j.id()] = p.events, true
 	if p.misses++; len(r.errs) == 1 {
 		p.failures.record(j.id(), j.failed)
 	}
 
-	limit := shortHold
+	limit := min(shortHold, p.maxHold)
 	if p.blamesTarget() && !p.canSpareReceive(j) {
-		limit = longHold
+		limit = p.maxHold
 	}
 	if now.Sub(j.received) >= limit || r.mayHaveRun() && j.tries == 0 && !p.blamesTarget() {
 		return false
@@ -269,12 +277,21 @@ func (p *policy) fail(now time.Time, j *job, r result) (held bool) {
 	return true
 }
 
+func (p *policy) countRejections(failed []failure) {
+	for _, f := range failed {
+		if f.reason != errBehindFailure && p.failures.last(f.MessageID) == 0 {
+			p.failures.record(f.MessageID, p.events)
+			p.rejections++
+		}
+	}
+}
+
 func (p *policy) hold(j *job, notBefore time.Time) {
 	j.notBefore, j.bytes, p.held = notBefore, size(j.messages), append(p.held, j)
 }
 
-// canSpareReceive reports whether a job may be released without evidence against it. Its last receive is kept for after a restart of the
-// worker, which is how a wrong URL is corrected.
+// canSpareReceive reports whether a job may be released without evidence against it. Its last receive is kept for after a crash of the
+// worker, or a restart against a server that counts returned messages.
 func (p *policy) canSpareReceive(j *job) bool {
 	return p.maxReceives == 0 || !slices.ContainsFunc(j.messages, func(m wire.Message) bool { return receiveCount(m)+1 >= p.maxReceives })
 }
@@ -290,6 +307,12 @@ func (p *policy) expire(now time.Time) (expired []*job) {
 		return true
 	})
 	return expired
+}
+
+// takeAll gives up all held jobs.
+func (p *policy) takeAll(time.Time) (held []*job) {
+	held, p.held = p.held, nil
+	return held
 }
 
 // memory has the last failure of each recent message, by ID. Its two generations bound its size.

@@ -65,6 +65,37 @@ func TestOutageDeadLettersNothingAndEndsWithinTenSeconds(t *testing.T) {
 	})
 }
 
+func TestTargetThatRejectsEverythingDoesNotDeadLetterBacklog(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		w := drawWorld(t)
+		w.target = during(0, 3*time.Minute, rapid.SampledFrom([]fault{status422, listed}).Draw(t, "outage"))
+		w.begin(t).fill(rapid.IntRange(2*maxRejections, 3*maxRejections).Draw(t, "backlog"), fault{})
+		if !w.run(5*time.Minute, w.isDrained) || w.count(isDead) > 0 {
+			t.Fatalf("%v", w)
+		}
+	})
+}
+
+func TestLongRunOfRejectedMessagesDoesNotDelayTheNext(t *testing.T) {
+	w := &world{settings: settings{batchSize: 1, maxReceives: 3}, concurrency: 1, latency: time.Millisecond}
+	w.begin(t).fill(10*maxRejections, status422)
+	if w.fill(1, fault{}); !w.run(3*time.Second, w.hasPassedGood) || !w.run(4*modelVisibility, w.isDrained) {
+		t.Error(w)
+	}
+}
+
+// No other message can show whether the target works.
+func TestMaxHoldBoundsRunOfBadMessagesInOnlyGroup(t *testing.T) {
+	w := &world{settings: settings{fifo: true, batchSize: 1, maxReceives: 1, maxHold: time.Minute}, concurrency: 1, latency: time.Millisecond}
+	w.begin(t)
+	for range maxStreak + 2 {
+		w.send(0, status500)
+	}
+	if w.send(0, fault{}); !w.run(10*time.Minute, w.hasPassedGood) {
+		t.Error(w)
+	}
+}
+
 func TestNightLongOutageDeadLettersNothing(t *testing.T) {
 	for _, outage := range []fault{status503, refused, status500} {
 		w := &world{settings: settings{batchSize: 1, maxReceives: 3}, concurrency: 2, latency: time.Millisecond}
@@ -83,7 +114,7 @@ func TestNightLongOutageDeadLettersNothing(t *testing.T) {
 
 func TestOutageWithFewMessagesOrGroupsDeadLettersNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w, groups := drawWorld(t), rapid.IntRange(1, 15).Draw(t, "groups")
+		w, groups := drawWorld(t), rapid.IntRange(1, maxGroups).Draw(t, "groups")
 		w.target = during(time.Millisecond, 10*time.Minute, rapid.SampledFrom([]fault{refused, status503}).Draw(t, "outage"))
 		w.begin(t)
 		for i := range rapid.IntRange(1, 60).Draw(t, "messages") {
@@ -188,7 +219,7 @@ func TestQueueWithOnlyBadMessagesStillTakesAGoodOne(t *testing.T) {
 
 func TestQueueWithOnlyBadMessagesDrains(t *testing.T) {
 	for _, poison := range []fault{status503, status500, status422} {
-		for n, limit := range map[int]time.Duration{maxStreak: 4 * shortHold, 30: 2*longHold + time.Hour} {
+		for n, limit := range map[int]time.Duration{maxStreak: 4 * shortHold, 30: 2*MaxTimeout + time.Hour} {
 			w := &world{settings: settings{batchSize: 10, maxReceives: 3}, concurrency: 1, latency: time.Millisecond}
 			if w.begin(t).fill(n, poison); !w.run(limit, w.isDrained) {
 				t.Errorf("%d times %s: %v", n, poison.name, w)

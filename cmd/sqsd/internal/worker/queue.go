@@ -50,6 +50,8 @@ type queueAttributes struct {
 	visibility  time.Duration
 	maxReceives int
 	hasBackoff  bool
+
+	canPause, isPaused bool
 }
 
 func newQueue(c *Config) *queue {
@@ -128,14 +130,18 @@ func (q *queue) readAttributes(ctx context.Context) error {
 			QueueUrl: &q.QueueURL, AttributeNames: append(names, wire.AttrQueueARN, wire.AttrVisibilityTimeout, wire.AttrRedrivePolicy),
 		})
 	}
-	out, err := get(wire.AttrRetryBackoff)
-	if isPermanent(err) { // AWS and older releases reject the name
+	out, err := get(wire.AttrRetryBackoff, wire.AttrPaused)
+	canPause := err == nil
+	if isPermanent(err) { // AWS and older releases reject these names
 		out, err = get()
 	}
 	if err != nil {
 		return err
 	}
-	a := &queueAttributes{arn: out.Attributes[wire.AttrQueueARN], hasBackoff: out.Attributes[wire.AttrRetryBackoff] != ""}
+	a := &queueAttributes{
+		arn: out.Attributes[wire.AttrQueueARN], hasBackoff: out.Attributes[wire.AttrRetryBackoff] != "",
+		canPause: canPause, isPaused: out.Attributes[wire.AttrPaused] != "",
+	}
 	if a.arn == "" {
 		return errNoARN
 	}
@@ -210,7 +216,12 @@ func (q *queue) delete(ctx context.Context, messages []wire.Message) []error {
 	})
 }
 
-func (q *queue) hide(ctx context.Context, messages []wire.Message, d time.Duration) []error {
+// withMode selects a variant of a visibility change. AWS and older releases ignore the header, and make an ordinary change.
+func withMode(mode wire.VisibilityMode) func(*sqs.Options) {
+	return sqs.WithAPIOptions(smithyhttp.SetHeaderValue(wire.VisibilityModeHeader, mode.String()))
+}
+
+func (q *queue) hide(ctx context.Context, messages []wire.Message, d time.Duration, options ...func(*sqs.Options)) []error {
 	return q.retryBatch(ctx, messages, func(ctx context.Context, c *sqs.Client, entries []entry) ([]types.BatchResultErrorEntry, error) {
 		in := &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &q.QueueURL}
 		for _, e := range entries {
@@ -218,7 +229,7 @@ func (q *queue) hide(ctx context.Context, messages []wire.Message, d time.Durati
 				Id: e.id, ReceiptHandle: e.handle, VisibilityTimeout: seconds(d),
 			})
 		}
-		out, err := c.ChangeMessageVisibilityBatch(ctx, in)
+		out, err := c.ChangeMessageVisibilityBatch(ctx, in, options...)
 		if err != nil {
 			return nil, err
 		}

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
-	"slices"
 	"sync"
 	"time"
 
@@ -36,6 +35,8 @@ type Config struct {
 	Timeout time.Duration
 	// RetryAfter is how long a failed message stays hidden. If it is nil, the queue's retry backoff or visibility timeout applies.
 	RetryAfter *time.Duration
+	// MaxHold is how long a message that keeps failing is held while no other message succeeds.
+	MaxHold time.Duration
 }
 
 // Defaults and limits of a [Config].
@@ -83,17 +84,17 @@ func Run(ctx context.Context, c Config) error {
 		running.Go(func() { w.runSlot(ctx) })
 	}
 	running.Go(func() { repeat(ctx, refreshInterval, func() { w.refresh(ctx) }) })
-	running.Go(func() { repeat(ctx, time.Second, func() { w.giveBack(w.policy.expire) }) })
+	running.Go(func() { repeat(ctx, time.Second, func() { w.reviewHeld(ctx) }) })
 	<-ctx.Done()
 	c.Logger.Info("stopping after the calls in progress")
 	running.Wait()
-	w.giveBack(func(time.Time) []*job { return w.policy.held })
+	w.returnHeld("the worker is stopping")
 	return nil
 }
 
 func (w *worker) settings() settings {
 	a := w.queue.attributes.Load()
-	s := settings{fifo: wire.IsFIFO(a.arn), batchSize: w.BatchSize, maxReceives: a.maxReceives, retryDelay: a.visibility}
+	s := settings{fifo: wire.IsFIFO(a.arn), batchSize: w.BatchSize, maxReceives: a.maxReceives, retryDelay: a.visibility, maxHold: w.MaxHold}
 	if w.RetryAfter != nil {
 		s.retryDelay = *w.RetryAfter
 	}
@@ -101,8 +102,12 @@ func (w *worker) settings() settings {
 }
 
 func (w *worker) refresh(ctx context.Context) {
-	if w.queue.readAttributes(ctx) == nil {
-		w.update(func(time.Time) { w.policy.settings = w.settings() })
+	if w.queue.readAttributes(ctx) != nil {
+		return
+	}
+	w.update(func(time.Time) { w.policy.settings = w.settings() })
+	if w.queue.attributes.Load().isPaused {
+		w.returnHeld("the queue is paused")
 	}
 }
 
@@ -183,12 +188,12 @@ func (w *worker) process(ctx context.Context, j *job) {
 	l := j.lease
 	for j != nil {
 		if err := l.confirm(); err != nil {
-			failed = append(failed, j.failAll(err)...)
+			failed = append(failed, j.fail(j.messages, err)...)
 			w.update(func(time.Time) { w.reviewOutage() })
 			break
 		}
 		s := w.call(j)
-		handled, failed, j = append(handled, s.handled...), append(failed, s.failed...), s.next
+		handled, failed, returned, j = append(handled, s.handled...), append(failed, s.failed...), append(returned, s.untried...), s.next
 		l.markHandled(s.handled)
 		for _, f := range s.failed {
 			if w.leavesAlone(f) { // also by the extensions for the rest of the batch
@@ -199,7 +204,7 @@ func (w *worker) process(ctx context.Context, j *job) {
 			l.park()
 		}
 		if j != nil && ctx.Err() != nil {
-			returned, j = j.messages, nil
+			returned, j = append(returned, j.messages...), nil
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
@@ -227,57 +232,4 @@ func (w *worker) reviewOutage() {
 	if !w.policy.isDown() {
 		w.failing.observe(nil)
 	}
-}
-
-// giveBack releases jobs that it takes from the policy.
-func (w *worker) giveBack(take func(now time.Time) []*job) {
-	var jobs []*job
-	w.update(func(now time.Time) {
-		if jobs = take(now); len(jobs) > 0 {
-			w.reviewOutage()
-		}
-	})
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
-	for _, j := range jobs {
-		if j.last.mayHaveRun() {
-			w.settle(ctx, j.lease, nil, j.failAll(j.last.err()), nil)
-		} else {
-			w.Logger.Info("returning held messages to the queue", "id", j.id(), "messages", len(j.messages), "reason", j.last.err())
-			w.settle(ctx, j.lease, nil, nil, j.messages)
-		}
-	}
-}
-
-// settle deletes the handled messages, releases the failed ones after their retry delay, and releases the returned ones at once.
-func (w *worker) settle(ctx context.Context, l *lease, handled []wire.Message, failed []failure, returned []wire.Message) {
-	var delayed []wire.Message
-	for _, f := range failed {
-		w.Logger.Warn("message failed", "id", f.MessageID, "receives", attribute(&f.Message, "ApproximateReceiveCount"), "reason", f.reason)
-		if l.drop(f.Message); !w.leavesAlone(f) {
-			delayed = append(delayed, f.Message)
-		}
-	}
-	l.drop(handled...)
-	l.drop(returned...)
-	w.Metrics.settled(len(handled), len(failed), len(returned))
-	for i, err := range w.queue.delete(ctx, handled) {
-		if err != nil {
-			w.Logger.Warn("cannot delete a handled message, so it may be delivered again", "id", handled[i].MessageID, "reason", err)
-		}
-	}
-	l.release(ctx, delayed, w.releaseDelay(delayed))
-	l.release(ctx, returned, 0)
-}
-
-// releaseDelay returns the visibility timeout for failed messages. The queue adds its retry backoff to any.
-func (w *worker) releaseDelay(failed []wire.Message) time.Duration {
-	delay := w.settings().retryDelay
-	switch {
-	case w.RetryAfter == nil && w.queue.attributes.Load().hasBackoff:
-		return 0
-	case slices.ContainsFunc(failed, isRedelivered):
-		return max(delay, minRedeliveryDelay)
-	}
-	return delay
 }

@@ -97,7 +97,7 @@ func TestLargeBatchIsSplitAndSkipsFailedGroups(t *testing.T) {
 			seen += body[:2]
 			return body[:2] != "a2"
 		}))
-		if f.wantStored("a2:1 a3:1"); seen != "a1a2b1" {
+		if f.wantStored("a2:1 a3:0"); seen != "a1a2b1" {
 			f.Errorf("the function got %s", seen)
 		}
 	})
