@@ -79,7 +79,7 @@ func eachFork(t *testing.T, test func(*testing.T, *world)) {
 	}
 }
 
-func TestForkedFollowerIsNoCopy(t *testing.T) {
+func TestForkedFollowerDoesNotCountAsACopy(t *testing.T) {
 	eachFork(t, func(t *testing.T, w *world) {
 		send := submit(w.leader(), sendTo("q", "new"))
 		if w.run(time.Second); send.ended && send.res.Err == nil {

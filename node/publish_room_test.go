@@ -86,7 +86,7 @@ func TestWaitingTransferMovesToTheWindowOfTheNextLeader(t *testing.T) {
 	}
 }
 
-func TestPublishKeepsItsRoomWhileTheLeaderOfASubscriberIsSought(t *testing.T) {
+func TestPublishKeepsItsRoomDuringSubscriberLeaderDiscovery(t *testing.T) {
 	w, leader := newFanOutWorld(t)
 	for _, heavy := range []string{"a", "b"} {
 		leader.cfg.Flow.TransferWindow(0).Charge(heavy, 1<<20)

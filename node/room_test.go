@@ -91,7 +91,7 @@ func TestCongestedNodeDelaysNoOther(t *testing.T) {
 	w.do(w.replicas[2], receiveAll("q"))
 }
 
-func TestReceiveBehindALineGetsFewerMessages(t *testing.T) {
+func TestReceiveBehindWaitersGetsFewerMessages(t *testing.T) {
 	w, _, follower := newBacklogWorld(t)
 	first, _, third := submit(follower, receiveAll("q")), submit(follower, receiveAll("q")), submit(follower, receiveAll("q"))
 	if w.settle(); len(first.bodies(t)) != 10 || len(third.bodies(t)) != 1 {

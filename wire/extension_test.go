@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestOnlyABackupMayHoldWhatTheServerSets(t *testing.T) {
+func TestServerSetExtensionsAreValidOnlyInBackups(t *testing.T) {
 	ref, stale := QueueRef{QueueURL: "q", Name: "q"}, Pairs{{RetryBackoffTag, "some day"}}
 	backoff, paused := Pairs{{AttrDelaySeconds, "1"}, {AttrRetryBackoff, "1s"}}, Pairs{{AttrPaused, "true"}}
 	for _, req := range []Request{

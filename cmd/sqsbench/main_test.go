@@ -15,7 +15,7 @@ import (
 	"sqsd/cmd/sqsbench/internal/null"
 )
 
-// asSqsbench in the environment makes the test binary sqsbench itself, as which a null server starts its followers.
+// asSqsbench is the environment variable that makes the test binary act as sqsbench, so that a null server can start its followers.
 const asSqsbench = "TEST_AS_SQSBENCH"
 
 func TestMain(m *testing.M) {
@@ -38,7 +38,7 @@ func TestFlagsComeFromArgumentsAndEnvironment(t *testing.T) {
 	}
 }
 
-func TestBadCommandLinesAreRefused(t *testing.T) {
+func TestBadCommandLinesAreRejected(t *testing.T) {
 	for _, test := range []struct {
 		run  command
 		args []string
@@ -70,7 +70,7 @@ func TestBadCommandLinesAreRefused(t *testing.T) {
 }
 
 // The test data is docs/benchmarks.json of release 0.1.0, reduced to four rows.
-func TestPageIsMadeFromTheResultsOfTheFirstRelease(t *testing.T) {
+func TestPageRendersResultsOfFirstRelease(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata/results")); err != nil {
 		t.Fatal(err)
@@ -102,7 +102,7 @@ func TestPageIsMadeFromTheResultsOfTheFirstRelease(t *testing.T) {
 	}
 }
 
-func TestAMajorityOfANullServersLogsHasWhatWasSent(t *testing.T) {
+func TestNullServerLogsSendsOnQuorum(t *testing.T) {
 	t.Setenv(asSqsbench, "1")
 	wal := filepath.Join(t.TempDir(), "wal")
 	log, err := openLog(wal, 2)

@@ -22,17 +22,17 @@ type neighbours struct {
 	queues   int // so far
 }
 
-// backlog is a dead-letter queue with many messages, and the queues beside it, by URL.
+// backlog is a dead-letter queue with many messages, and its related queues, by URL.
 type backlog struct {
 	failed        string
-	queue         string // has it as its dead-letter queue
-	far           string // is in another shard
+	queue         string // the dead-letter queue's source
+	far           string // a queue in another shard
 	beside        string // name of the queue that gets the sends
 	filled        time.Time
 	latencyBefore string
 }
 
-// largeWork is something that a server does with all messages of a backlog. begin returns what ends it, if it does not end by itself.
+// largeWork is a bulk operation on a whole backlog. begin returns a function that stops it, unless it ends by itself.
 type largeWork struct {
 	name   string
 	begin  func(c *client.Client, b *backlog) (end func() error, err error)
@@ -43,7 +43,7 @@ type largeWork struct {
 var largeWorks = []largeWork{
 	{"redrive within the shard", redrive(func(b *backlog) string { return b.queue }), time.Minute, false},
 	{"redrive to another shard", redrive(func(b *backlog) string { return b.far }), time.Minute, false},
-	// They do by themselves, five minutes after their sends. Those of the last sends are measured.
+	// The IDs expire by themselves five minutes after their sends. The measurement covers those of the last sends.
 	{"deduplication ids expire", func(*client.Client, *backlog) (func() error, error) { return nil, nil }, 290 * time.Second, false},
 	{"shorter retention", func(c *client.Client, b *backlog) (func() error, error) {
 		return nil, setAttribute(c, b.failed, "MessageRetentionPeriod", "60")
@@ -118,7 +118,7 @@ func neighbourCommand(ctx context.Context, args []string) error {
 	return nil
 }
 
-// fill makes a backlog, and measures sends beside it.
+// fill builds a backlog, and measures sends to the neighbouring queue.
 func (n *neighbours) fill(ctx context.Context, c *client.Client) (*backlog, error) {
 	b := &backlog{beside: n.name("beside", "", true)}
 	name := n.name("failed", ".fifo", true)
@@ -163,7 +163,7 @@ func (n *neighbours) measure(ctx context.Context, c *client.Client, work largeWo
 	if err != nil {
 		return err
 	}
-	c.Close() // a server closes what is idle for minutes; the next call connects again
+	c.Close() // servers close connections that idle for minutes; the next call reconnects
 	time.Sleep(time.Until(b.filled.Add(work.after)))
 	var end func() error
 	begun := make(chan error)

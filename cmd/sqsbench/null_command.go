@@ -57,7 +57,7 @@ func openLog(path string, replicas int) (*null.Log, error) {
 	}
 	var followers []net.Conn
 	for i := range replicas {
-		// It ends by itself when its connection does.
+		// A follower exits when its connection closes.
 		follower := exec.Command(program, "null", "-follow", listener.Addr().String(), "-wal", fmt.Sprintf("%s.%d", path, i+1))
 		follower.Stderr = os.Stderr
 		if err := follower.Start(); err != nil {

@@ -103,7 +103,7 @@ func TestRestoredTopicGetsNoGrantThatTheBackupLacks(t *testing.T) {
 	}
 }
 
-func TestRestoredTopicNamesAQueueThatIsGone(t *testing.T) {
+func TestRestoredTopicReportsMissingQueue(t *testing.T) {
 	file, c := linkedShards(t).backup(whole, 0, 1), newTestCluster(t, 2)
 	wantNote(t, c.restore(file, onlyNews).Warnings, "queue "+failed+", which does not exist: create it or restore it with --queue")
 	got := c.restore(file, Selection{Topics: []string{news}, Queues: []string{failed}})

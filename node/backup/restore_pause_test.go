@@ -18,7 +18,7 @@ func pausedBackup(t *testing.T) (file []byte, content string) {
 	return source.backup(whole, 0, 1), source.content(0, 1)
 }
 
-func TestAnImportReportsTheQueuesThatItPauses(t *testing.T) {
+func TestImportReportsTheQueuesThatItPauses(t *testing.T) {
 	file, content := pausedBackup(t)
 	c := newTestCluster(t, 2)
 	got := c.restore(file, Selection{})
@@ -27,7 +27,7 @@ func TestAnImportReportsTheQueuesThatItPauses(t *testing.T) {
 	}
 }
 
-func TestAnOlderFormatImportsAQueueWithoutItsPauseAndBackoff(t *testing.T) {
+func TestOlderFormatImportsAQueueWithoutItsPauseAndBackoff(t *testing.T) {
 	file, _ := pausedBackup(t)
 	c := newTestCluster(t, 2)
 	c.format = codec.Format5

@@ -20,7 +20,7 @@ func clusterIn(zones string, replicas int) (*Registry, *ClusterView) {
 	return r, now
 }
 
-func TestWhenAClusterGetsAControlGroup(t *testing.T) {
+func TestControlGroupCreationConditions(t *testing.T) {
 	for _, c := range []struct {
 		name, zones string
 		replicas    int
@@ -42,7 +42,7 @@ func TestWhenAClusterGetsAControlGroup(t *testing.T) {
 	}
 }
 
-func TestTheFifthNodeIsReadyOnceTheControlGroupHasALeader(t *testing.T) {
+func TestFifthNodeIsReadyOnceTheControlGroupHasALeader(t *testing.T) {
 	r, now := clusterIn("aaaaa", 3)
 	if r.Reconcile(now, nil); r.Node(5).Replicated {
 		t.Error("the node is ready before the group has started")
@@ -53,7 +53,7 @@ func TestTheFifthNodeIsReadyOnceTheControlGroupHasALeader(t *testing.T) {
 	}
 }
 
-func TestTheControlGroupsVotersFollowTheNodes(t *testing.T) {
+func TestControlGroupVotersFollowMembership(t *testing.T) {
 	const replaceAfter = time.Minute
 	for _, c := range []struct {
 		name, zones string
@@ -88,7 +88,7 @@ func TestTheControlGroupsVotersFollowTheNodes(t *testing.T) {
 	}
 }
 
-func TestANodeIsNotRetiredWhileItMayBeInTheControlGroup(t *testing.T) {
+func TestNodeIsNotRetiredWhileItMayBeInTheControlGroup(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		group   ShardView

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// third is a record with all that format 3 has, and thirdText how shard 0 stores it. That must be read for ever.
+// third is a registry with every field of format 3, and thirdText is its encoding in shard 0, which must always stay readable.
 var third = &Registry{
 	Version: 7, Shards: 10, AddedShards: [][]node.NodeID{{1, 2, 4}},
 	Nodes: []Node{
@@ -27,7 +27,7 @@ var fourth = &Registry{Version: 9, Nodes: []Node{{ID: 1, State: Active}}, Format
 
 const fourthText = `{"version":9,"nodes":[{"id":1,"state":"stays"}],"format":4,"control":[1,2,3,5,8]}`
 
-// written is the text that a change to a record stores.
+// written returns the text that an update stores for a registry.
 func written(t *testing.T, r Registry) (text string) {
 	t.Helper()
 	execute := func(_ node.ShardID, req wire.Request) (wire.Response, error) {
@@ -37,7 +37,7 @@ func written(t *testing.T, r Registry) (text string) {
 		}
 		return has, nil
 	}
-	r.Version-- // the change counts
+	r.Version-- // Update increments it
 	if _, err := Update(execute, &Registry{}, func(now *Registry) bool { *now = r; return true }); err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +55,7 @@ func TestGoldenRecord(t *testing.T) {
 	}
 }
 
-// What can be read is written so that it is read as the same.
+// Every registry that decodes must survive a round trip.
 func FuzzRecord(f *testing.F) {
 	f.Add(thirdText)
 	f.Add(fourthText)

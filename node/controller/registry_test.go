@@ -8,8 +8,8 @@ import (
 	"sqsd/node"
 )
 
-// A rolling restart with another setting must not move shards to and fro.
-func TestTheLargestNumberOfReplicasCounts(t *testing.T) {
+// A rolling restart with another setting must not move shards back and forth.
+func TestLargestReplicationFactorWins(t *testing.T) {
 	r := Registry{Nodes: []Node{
 		{ID: 1, State: Active}, {ID: 2, State: Active, Self: Self{Replicas: 3}}, {ID: 3, State: Active, Self: Self{Replicas: 5}},
 		{ID: 4, State: Removed, Self: Self{Replicas: 7}},
@@ -19,7 +19,7 @@ func TestTheLargestNumberOfReplicasCounts(t *testing.T) {
 	}
 }
 
-func TestShardsChangeBesideEachOther(t *testing.T) {
+func TestShardsChangeConcurrently(t *testing.T) {
 	r, now := &Registry{}, NewClusterView(2)
 	for id := node.NodeID(1); id <= 4; id++ {
 		r.Nodes = append(r.Nodes, Node{ID: id, State: Active, Started: true, Self: Self{Replicas: 3}})
@@ -40,10 +40,10 @@ func TestShardsChangeBesideEachOther(t *testing.T) {
 	}
 }
 
-func TestWhatWasWantedOfANodeLastCounts(t *testing.T) {
+func TestSetStateRejectsStaleChanges(t *testing.T) {
 	for _, c := range []struct {
 		is      State
-		since   uint64 // when the version in which the node got its state was 5
+		since   uint64 // the version that the request is based on; the node's state dates from version 5
 		want    State
 		changed bool
 		fails   bool
@@ -52,7 +52,7 @@ func TestWhatWasWantedOfANodeLastCounts(t *testing.T) {
 		{Active, 4, Leaving, false, true},
 		{Leaving, 4, Active, false, true},
 		{Leaving, 4, Leaving, false, false},
-		{Active, 5, Active, true, false}, // so that a change that was given up comes too late
+		{Active, 5, Active, true, false}, // makes an abandoned change stale
 		{Removed, 5, Leaving, false, false},
 		{Removed, 5, Active, false, true},
 	} {
@@ -63,7 +63,7 @@ func TestWhatWasWantedOfANodeLastCounts(t *testing.T) {
 	}
 }
 
-func TestANodeIsGoneOnlyIfItCannotHaveGotAShardAgain(t *testing.T) {
+func TestNodeIsRemovedOnlyIfItCannotHaveRegainedAShard(t *testing.T) {
 	now := NewClusterView(1)
 	now.Observe(ShardView{Leader: 1, Voters: []node.NodeID{1}, Reporter: 1})
 	for _, c := range []struct {
@@ -86,7 +86,7 @@ func TestANodeIsGoneOnlyIfItCannotHaveGotAShardAgain(t *testing.T) {
 	}
 }
 
-func TestOnlyLearnersThatStayArePromoted(t *testing.T) {
+func TestOnlyLearnersOnActiveNodesArePromoted(t *testing.T) {
 	r := &Registry{Nodes: []Node{{ID: 1, State: Active}, {ID: 2, State: Leaving}, {ID: 3, State: Removed}, {ID: 4, State: Active}}}
 	now := NewClusterView(1)
 	now.Observe(ShardView{Leader: 1, Voters: []node.NodeID{1}, Learners: []node.NodeID{2, 3, 4}, Reporter: 1})
@@ -96,8 +96,8 @@ func TestOnlyLearnersThatStayArePromoted(t *testing.T) {
 	}
 }
 
-// It may have given up the parent since the view was gathered, and be stopped.
-func TestNoShardBeginsOnANodeThatLeaves(t *testing.T) {
+// The node may have left the parent shard and been stopped since the view was gathered.
+func TestNewShardIsNotPlacedOnLeavingNode(t *testing.T) {
 	now := NewClusterView(1)
 	now.Observe(ShardView{Leader: 1, Voters: []node.NodeID{1, 2}, Reporter: 1})
 	now.Nodes[1], now.Nodes[2] = &Self{}, &Self{}
@@ -109,8 +109,8 @@ func TestNoShardBeginsOnANodeThatLeaves(t *testing.T) {
 	}
 }
 
-// A node that had come by --join cannot say who it was when its disk is empty.
-func TestANodeIsReplacedAtOnceIfANewOneHasItsAddress(t *testing.T) {
+// A node that was added with --join does not know its former ID once its disk is empty.
+func TestNodeIsReplacedAtOnceIfANewOneHasItsAddress(t *testing.T) {
 	unreachable := func(id node.NodeID) time.Duration { return map[node.NodeID]time.Duration{3: time.Second}[id] }
 	for fourth, replaced := range map[string]bool{"c:1": true, "d:1": false} {
 		r, now := &Registry{}, NewClusterView(1)
@@ -134,7 +134,7 @@ func TestOnlyANodeThatJoinedIsNewInTheFirstRegistry(t *testing.T) {
 	}
 }
 
-func TestALeavingNodeWaitsForANodeThatHasJoinedButNotStarted(t *testing.T) {
+func TestLeavingNodeWaitsForANodeThatHasJoinedButNotStarted(t *testing.T) {
 	for replicas, waits := range map[int]bool{3: true, 0: false} {
 		r, now := clusterIn("aaa", replicas)
 		r.Node(3).State = Leaving
@@ -145,7 +145,7 @@ func TestALeavingNodeWaitsForANodeThatHasJoinedButNotStarted(t *testing.T) {
 	}
 }
 
-func TestTheLearnersOfLostShardsDelayNoRepair(t *testing.T) {
+func TestLearnersOfLostShardsDelayNoRepair(t *testing.T) {
 	r, now := clusterIn("aaaaaa", 3)
 	lost := ShardView{Voters: []node.NodeID{1, 5, 6}, Learners: []node.NodeID{2}, Reporter: 1}
 	now.Shards[0].Voters, now.Down = []node.NodeID{1, 2}, []node.NodeID{5, 6}
@@ -158,7 +158,7 @@ func TestTheLearnersOfLostShardsDelayNoRepair(t *testing.T) {
 	}
 }
 
-func TestASurvivorThatTheRegistryLacksIsNotTakenForRemoved(t *testing.T) {
+func TestUnregisteredSurvivorIsNotTreatedAsRemoved(t *testing.T) {
 	recovered := ShardView{Leader: 1, Reporter: 1, Voters: []node.NodeID{1}, Removed: []node.MemberID{2, 3}}
 	var r Registry
 	r.Reconcile(&ClusterView{Shards: []ShardView{recovered}, Fenced: []node.NodeID{2}}, nil)
@@ -168,7 +168,7 @@ func TestASurvivorThatTheRegistryLacksIsNotTakenForRemoved(t *testing.T) {
 	}
 }
 
-func TestALaggingFollowerDoesNotRegisterARemovedNode(t *testing.T) {
+func TestLaggingFollowerDoesNotRegisterARemovedNode(t *testing.T) {
 	now := NewClusterView(2)
 	now.Observe(ShardView{Leader: 1, Reporter: 1, Voters: []node.NodeID{1, 2}, Removed: []node.MemberID{3}})
 	now.Observe(ShardView{Shard: 1, Reporter: 2, Voters: []node.NodeID{1, 2, 3}})
@@ -178,7 +178,7 @@ func TestALaggingFollowerDoesNotRegisterARemovedNode(t *testing.T) {
 	}
 }
 
-func TestANodeThatLosesItsDiskJustAfterAMoveIsReplacedAtOnce(t *testing.T) {
+func TestNodeThatLosesItsDiskJustAfterAMoveIsReplacedAtOnce(t *testing.T) {
 	for address, want := range map[string]bool{"d:1": true, "elsewhere:1": false, "": false} {
 		r, now := &Registry{}, NewClusterView(1)
 		for i, at := range []string{"a:1", "b:1", "c:1", "d:1"} {

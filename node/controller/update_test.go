@@ -40,7 +40,7 @@ func TestShard0StoresTheDocumentsVersionAsRelease020Expects(t *testing.T) {
 	}
 }
 
-func TestTheControlGroupContinuesFromTheLastVersionOfShard0(t *testing.T) {
+func TestControlGroupContinuesFromTheLastVersionOfShard0(t *testing.T) {
 	s := stores{}
 	moved := s.update(t, s.update(t, &Registry{}, grow), move)
 	s.update(t, moved, keep)

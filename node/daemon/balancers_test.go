@@ -10,13 +10,13 @@ import (
 	"sqsd/node/task/goroutine"
 )
 
-// Each case has a balancer that asks at regular times while the node is ready, and then, as it leaves, some more times.
-func TestANodeThatLeavesWaitsUntilBalancersHaveNoticed(t *testing.T) {
+// In each case a load balancer checks the node's health periodically while it is ready, and a few more times during its shutdown.
+func TestShutdownWaitsForLoadBalancers(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		every       time.Duration
-		asks, after int           // before the node leaves, and then
-		takes       time.Duration // until it need not wait any more
+		asks, after int           // health checks before and during the shutdown
+		takes       time.Duration // how long the node must wait
 		balancers   bool
 	}{
 		{"three refusals", time.Second, 10, 5, 3 * time.Second, true},

@@ -25,7 +25,7 @@ func TestSendIsRejectedAfterItsWait(t *testing.T) {
 	})
 }
 
-func TestWaitsForAdmissionShareThePatience(t *testing.T) {
+func TestAdmissionWaitsShareOneTimeout(t *testing.T) {
 	const earlier = 3 * time.Second
 	for name, wait := range map[string]func(context.Context, *Controller) *wire.Error{
 		"window": func(ctx context.Context, c *Controller) *wire.Error {
@@ -50,7 +50,7 @@ func TestWaitsForAdmissionShareThePatience(t *testing.T) {
 	}
 }
 
-func TestSendIsRejectedAfterItsPatienceDespiteRoom(t *testing.T) {
+func TestSendIsRejectedAfterTimeoutDespiteCapacity(t *testing.T) {
 	send := *smallSend
 	send.Waited = Patience(callTimeout) + 1
 	if _, _, err := newController().AdmitSend(t.Context(), 0, &send); !err.Reason().IsOverload() {
@@ -90,7 +90,7 @@ func TestLargeMessagesAreFilteredOneAtATime(t *testing.T) {
 	})
 }
 
-func TestSendOfADisconnectedClientLeavesTheLine(t *testing.T) {
+func TestSendOfDisconnectedClientStopsWaiting(t *testing.T) {
 	c := newController()
 	fill(c.sendWindow(0, sendTraffic), "q")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -148,7 +148,7 @@ func TestSlowReaders(t *testing.T) {
 	}
 }
 
-func TestBodyOfUnknownSizeHasTheSameTimeAsAnyOther(t *testing.T) {
+func TestBodyOfUnknownSizeGetsTheUsualTimeout(t *testing.T) {
 	for _, test := range []struct {
 		name               string
 		perSecond, seconds int

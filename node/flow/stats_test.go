@@ -15,7 +15,7 @@ func loggingController() (*Controller, *strings.Builder) {
 	return New(Config{CallTimeout: time.Second, Runtime: rt, Logger: slog.New(slog.NewTextHandler(log, nil))}), log
 }
 
-func TestTheOverloadWarningNamesOnlyHeavyQueuesAndTopics(t *testing.T) {
+func TestOverloadWarningNamesOnlyHeavyQueuesAndTopics(t *testing.T) {
 	c, log := loggingController()
 	for _, d := range []Demand{
 		{"jobs", 2 << 20}, {wire.Topic("news").Key(), 3 << 20}, {"light", 100},

@@ -43,7 +43,7 @@ var first = map[string]any{
 	}}}},
 }
 
-func TestTheFirstVersionIsStillUnderstood(t *testing.T) {
+func TestFirstEncodingsStillDecode(t *testing.T) {
 	for name, want := range first {
 		f, err := os.Open("testdata/" + name + ".gob")
 		if err != nil {

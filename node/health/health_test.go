@@ -66,7 +66,7 @@ func (c *cluster) survey() *Survey {
 
 func ago(d time.Duration) wire.Time { return wire.Time(time.Now().Add(-d).UnixMilli()) }
 
-func TestTheVerdictNamesExactlyWhatIsWrong(t *testing.T) {
+func TestVerdictReportsExactlyTheProblems(t *testing.T) {
 	for want, change := range map[string]func(*cluster){
 		"":               func(c *cluster) { c.replica(1).DroppedAt = ago(2 * RecentDrop) },
 		"dropped-copies": func(c *cluster) { c.replica(1).DroppedAt = ago(time.Minute) },
@@ -101,7 +101,7 @@ func TestTheVerdictNamesExactlyWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestARepairSaysWhatItWaitsFor(t *testing.T) {
+func TestRepairReportsWhatItWaitsFor(t *testing.T) {
 	for want, change := range map[string]func(*cluster){
 		"grace-period: node 3 is replaced in 9m0s": func(*cluster) {},
 		"spare-node: no spare node":                func(c *cluster) { c.kill(4) },
@@ -123,7 +123,7 @@ func TestARepairSaysWhatItWaitsFor(t *testing.T) {
 	}
 }
 
-func TestStoppingNeedsAQuorumOfSoundVoters(t *testing.T) {
+func TestStoppingNeedsAQuorumOfHealthyVoters(t *testing.T) {
 	for i, tc := range []struct {
 		stop   ids
 		reason string // empty if it is safe
@@ -182,7 +182,7 @@ func TestBusyLeaderFindsItsFollowersSafeToStop(t *testing.T) {
 	})
 }
 
-func TestAnUnknownNodeIsNotSafeToStop(t *testing.T) {
+func TestUnknownNodeIsNotSafeToStop(t *testing.T) {
 	if v, err := newCluster().survey().SafeToStop(9); err == nil || v.Safe {
 		t.Errorf("got %+v, %v", v, err)
 	}

@@ -40,7 +40,7 @@ func dropReplica(c *cluster) {
 	c.nodes[3].Shards, c.replica(1).Members.Removed = nil, []node.MemberID{3}
 }
 
-func TestStartupWaitsOnlyForWhatEndsByItself(t *testing.T) {
+func TestStartupWaitsOnlyForTransientConditions(t *testing.T) {
 	for name, tc := range map[string]struct {
 		want   string
 		change func(*cluster)

@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-// inlineLoop runs the replica of a single-node server in the caller's goroutine, and is its environment. Time stands still.
+// inlineLoop runs the replica of a single-node server in the caller's goroutine, and is its environment. Its clock is frozen.
 type inlineLoop struct {
 	Loops
 	node.Network

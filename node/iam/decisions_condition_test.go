@@ -1,6 +1,6 @@
 package iam
 
-// allowIf is a queue's policy that lets everyone send on a condition, and denyIf one that keeps everyone from sending.
+// allowIf returns a queue policy that allows all sends on a condition, and denyIf one that denies them.
 func allowIf(condition string) string {
 	return `{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage","Condition":{` + condition + `}}`
 }

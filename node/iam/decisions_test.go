@@ -12,17 +12,17 @@ import (
 // home is the account of the tests.
 var home = Account{ID: "111122223333", Region: "us-east-2"}
 
-// rule is something that AWS documents, with policies that show it and decisions that follow from it.
+// rule is a rule that AWS documents, with example policies and the expected decisions.
 type rule struct {
-	title string // of the page, and of the section behind the colon
+	title string // "page: section"
 	user  string // statements of the caller's policy
 	queue string // statements of the queue's policy
-	// decisions are lines of caller, action, queue, perhaps more of the call, and what is decided: allow, deny (by a statement), or
-	// none (nothing allows it). The caller "anyone" has not signed. More of a call is tls, from=ADDRESS and at=TIME.
+	// decisions has one line per call: caller, action, queue, options, and the expected result. That is allow, deny (explicit) or none
+	// (implicit deny). The caller "anyone" is unsigned. The options are tls, from=ADDRESS and at=TIME.
 	decisions string
 }
 
-// policy reads statements, which may be none.
+// policy parses a list of statements, which may be empty.
 func policy(t *testing.T, statements string, read func(string) (*Policy, error)) *Policy {
 	t.Helper()
 	if statements == "" {
@@ -35,7 +35,7 @@ func policy(t *testing.T, statements string, read func(string) (*Policy, error))
 	return p
 }
 
-// call reads a call, and what is to be decided about it.
+// call parses a call and its expected decision.
 func call(t *testing.T, line string) (c *Request, want Effect) {
 	t.Helper()
 	words := strings.Fields(line)
@@ -68,7 +68,7 @@ func call(t *testing.T, line string) (c *Request, want Effect) {
 	return c, want
 }
 
-func TestDecisionsAreThoseThatAWSDocuments(t *testing.T) {
+func TestDecisionsMatchAWSDocumentation(t *testing.T) {
 	count := 0
 	for _, r := range append(elementRules, conditionRules...) {
 		t.Run(r.title, func(t *testing.T) {

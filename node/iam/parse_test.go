@@ -11,7 +11,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestWhatIsNotUnderstoodIsRefused(t *testing.T) {
+func TestUnsupportedPolicyIsRejected(t *testing.T) {
 	of := func(statement string) string { return `{"Statement":[` + statement + `]}` }
 	for _, c := range []struct{ text, says string }{
 		{"", "invalid policy document"},
@@ -65,7 +65,7 @@ func TestWhatIsNotUnderstoodIsRefused(t *testing.T) {
 	}
 }
 
-func TestAPolicyThatWasSetWithoutBeingUnderstoodDeniesEverything(t *testing.T) {
+func TestStoredPolicyWithUnsupportedDenyDeniesEverything(t *testing.T) {
 	p := NewCache(home).Policy(`{"Statement":{"Effect":"Deny","Principal":"*","Action":"sqs:*","Condition":{"New":{"aws:new":"1"}}}}`)
 	got := p.Evaluate(&Request{Permission: Permission{Action: "SendMessage", Name: "jobs"}, By: &wire.Access{}})
 	if got.Effect != Deny || !strings.Contains(got.Statement, "the condition key aws:new is not supported") {
@@ -73,7 +73,7 @@ func TestAPolicyThatWasSetWithoutBeingUnderstoodDeniesEverything(t *testing.T) {
 	}
 }
 
-// drawn are statements of a queue's policy, of which many apply to the same calls.
+// drawn generates queue policy statements, many of which match the same calls.
 var drawn = rapid.Custom(func(t *rapid.T) string {
 	pick := func(name string, of ...string) string { return rapid.SampledFrom(of).Draw(t, name) }
 	return `{"Effect":` + pick("effect", `"Allow"`, `"Deny"`) +
@@ -101,7 +101,7 @@ func find(t *rapid.T, statements []string, c *Request) Effect {
 	return p.Evaluate(c).Effect
 }
 
-func TestStatementsAddUp(t *testing.T) {
+func TestStatementsCombineMonotonicallyInAnyOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		statements, c := rapid.SliceOfN(drawn, 0, 6).Draw(t, "statements"), drawnCall.Draw(t, "call")
 		before := find(t, statements, c)
@@ -138,7 +138,7 @@ func FuzzQueuePolicy(f *testing.F) {
 	})
 }
 
-func TestAStoredPolicyThatNamesWhatCannotExistStaysInForceAndSaysSo(t *testing.T) {
+func TestStoredPolicyWithImpossibleNamesAppliesWithWarning(t *testing.T) {
 	const text = `{"Statement":[{"Effect":"Deny","Principal":{"AWS":["arn:aws:iam::111122223333:users/web","*"]},"Action":"*"}]}`
 	p := NewCache(home).Policy(text)
 	if p.Warning == nil || !strings.Contains(p.Warning.Error(), "users/web") {

@@ -33,7 +33,7 @@ func TestOnlyAnSNSActionAllowsATopic(t *testing.T) {
 	}
 }
 
-func TestTheDefaultTopicPolicyGrantsNothing(t *testing.T) {
+func TestDefaultTopicPolicyGrantsNothing(t *testing.T) {
 	p, err := topicAccount.QueuePolicy(wire.DefaultTopicPolicy(wire.TopicARN(topicAccount.Region, topicAccount.ID, "news")))
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +44,7 @@ func TestTheDefaultTopicPolicyGrantsNothing(t *testing.T) {
 	}
 }
 
-func TestAQueuePolicyMustAllowADelivery(t *testing.T) {
+func TestQueuePolicyMustAllowADelivery(t *testing.T) {
 	const fromNews = `,"Condition":{"ArnEquals":{"aws:SourceArn":"arn:aws:sns:us-east-2:111122223333:news"}}`
 	for elements, want := range map[string][2]bool{ // from the topics news and other
 		`"Principal":{"Service":"sns.amazonaws.com"}` + fromNews: {true, false},
@@ -61,7 +61,7 @@ func TestAQueuePolicyMustAllowADelivery(t *testing.T) {
 	}
 }
 
-func TestThePoliciesOfCommonToolsAllowOnlyTheirTopic(t *testing.T) {
+func TestPoliciesOfCommonToolsAllowOnlyTheirTopic(t *testing.T) {
 	const service, news = `{"Service":"sns.amazonaws.com"}`, `"arn:aws:sns:us-east-2:111122223333:news"`
 	const source = `{"aws:SourceArn":` + news + `}`
 	for tool, c := range map[string]struct{ principal, condition string }{
@@ -113,7 +113,7 @@ func TestOnlyASubscribeHasAnEndpointAndAProtocol(t *testing.T) {
 	}
 }
 
-func TestATopicPolicyGetsAWarningOnlyForAMistake(t *testing.T) {
+func TestTopicPolicyGetsAWarningOnlyForAMistake(t *testing.T) {
 	deny := func(rest string) string {
 		return `{"Statement":{"Effect":"Deny","Principal":"*","Action":` + rest + `}}`
 	}

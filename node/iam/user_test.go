@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestReadyMadePoliciesPermitWhatTheirNamesSay(t *testing.T) {
+func TestBuiltInPoliciesMatchTheirNames(t *testing.T) {
 	every := strings.Fields("AddPermission CancelMessageMoveTask ChangeMessageVisibility CreateQueue DeleteMessage DeleteQueue " +
 		"GetQueueAttributes GetQueueUrl ListDeadLetterSourceQueues ListMessageMoveTasks ListQueueTags ListQueues PurgeQueue ReceiveMessage " +
 		"RemovePermission SendMessage SetQueueAttributes StartMessageMoveTask TagQueue UntagQueue")
@@ -44,7 +44,7 @@ func TestAdminsOwnTheAccount(t *testing.T) {
 	}
 }
 
-func TestSeveralPoliciesOfAUserCountTogether(t *testing.T) {
+func TestUserPoliciesAreCombined(t *testing.T) {
 	read := func(string) (string, error) {
 		return `{"Statement":{"Sid":"no","Effect":"Deny","Action":"sqs:Delete*","Resource":"*"}}`, nil
 	}
@@ -66,7 +66,7 @@ func TestSeveralPoliciesOfAUserCountTogether(t *testing.T) {
 	}
 }
 
-func TestMoveTasksAndBatchesNeedWhatAWSAsks(t *testing.T) {
+func TestMoveTasksAndBatchesNeedSamePermissionsAsOnAWS(t *testing.T) {
 	task := func(own, more string) string {
 		return own + " dead, ReceiveMessage dead, DeleteMessage dead, GetQueueAttributes dead" + more
 	}
@@ -107,7 +107,7 @@ func TestMoveTasksAndBatchesNeedWhatAWSAsks(t *testing.T) {
 	}
 }
 
-func TestRefusalsSayWhyInTheWordsOfAWS(t *testing.T) {
+func TestDenialMessagesMatchAWS(t *testing.T) {
 	const queue = "sqs:SendMessage on resource: arn:aws:sqs:us-east-2:111122223333:jobs "
 	for want, c := range map[string]struct {
 		caller string
@@ -129,7 +129,7 @@ func TestRefusalsSayWhyInTheWordsOfAWS(t *testing.T) {
 	}
 }
 
-// BenchmarkDecide is the decision on a usual call: the policies of its caller, then that of the queue.
+// BenchmarkDecide measures the authorization of a typical call: the caller's policies, and then the queue's.
 func BenchmarkDecide(b *testing.B) {
 	u, err := home.User("web", []string{"producer", "consumer"}, nil)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"sqsd/node/topology"
 )
 
-// wantFound checks where a node believes another one to be.
+// wantFound checks the address that one node has for another.
 func (m *meeting) wantFound(by, id topology.NodeID, want string) {
 	m.t.Helper()
 	got := ""
@@ -22,7 +22,7 @@ func (m *meeting) wantFound(by, id topology.NodeID, want string) {
 	}
 }
 
-func TestNodesThatHaveMovedFindEachOtherThroughAThird(t *testing.T) {
+func TestMovedNodesFindEachOtherThroughThirdNode(t *testing.T) {
 	m := newMeeting(t, 1, 2, 3)
 	m.move(1, "a:1")
 	m.move(2, "b:1")
@@ -51,8 +51,8 @@ func (m *meeting) move(id topology.NodeID, address string) {
 	m.start(id)
 }
 
-// That is where it can ask for another number.
-func TestANodeThatHasLostItsDataLearnsWhereTheOthersAre(t *testing.T) {
+// The node needs these addresses to request a new ID.
+func TestNodeWithLostDataLearnsPeerAddresses(t *testing.T) {
 	m := newMeeting(t, 1, 2)
 	m.move(1, "a:1")
 	if err := m.meet(1, 2); err != nil {
@@ -66,7 +66,7 @@ func TestANodeThatHasLostItsDataLearnsWhereTheOthersAre(t *testing.T) {
 	m.wantFound(2, 1, "a:1")
 }
 
-func TestAnAddressBookIsBounded(t *testing.T) {
+func TestAddressBookIsBounded(t *testing.T) {
 	var b AddressBook
 	for id := range topology.NodeID(2 * maxAddresses) {
 		b = b.with(AddressBook{{id + 1, fmt.Sprint("a:", id), 1}})

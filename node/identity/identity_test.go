@@ -16,7 +16,7 @@ import (
 // newStore returns an empty store whose syncs complete before Sync returns.
 func newStore() disk.Store { return memdisk.Open(func(done func()) { done() }).Log }
 
-// meeting is two or three nodes whose identities meet in memory.
+// meeting holds two or three nodes that perform their handshakes in memory.
 type meeting struct {
 	t      *testing.T
 	nodes  map[topology.NodeID]*Identity
@@ -41,10 +41,10 @@ func newMeeting(t *testing.T, ids ...topology.NodeID) *meeting {
 	return m
 }
 
-// start begins the next incarnation of a node on what its store has.
+// start starts a node's next incarnation on its existing store.
 func (m *meeting) start(id topology.NodeID) { m.open(id, len(m.stores), false) }
 
-// open starts a node of a cluster that begins with some, numbered from 1.
+// open starts a node of a cluster whose bootstrap members are numbered from 1.
 func (m *meeting) open(id topology.NodeID, nodes int, join bool) {
 	m.t.Helper()
 	if err := m.try(id, nodes, join); err != nil {
@@ -67,7 +67,7 @@ func (m *meeting) try(id topology.NodeID, nodes int, join bool) error {
 	return err
 }
 
-// copyOf is a store with what a node's store has now.
+// copyOf returns a copy of a node's store.
 func (m *meeting) copyOf(id topology.NodeID) disk.Store {
 	m.t.Helper()
 	var b disk.Batch
@@ -88,7 +88,7 @@ func (m *meeting) greet(from, to topology.NodeID) (err error) {
 	return err
 }
 
-// meet lets one node greet another, which answers unless it must stop, and notes the first when that has confirmed.
+// meet performs a handshake: a sends its hello, b responds unless it must stop, and b records a once a has confirmed.
 func (m *meeting) meet(a, b topology.NodeID) error {
 	greeting := m.nodes[a].Hello(b)
 	self, err := m.nodes[b].Verify(a, greeting)
@@ -101,7 +101,7 @@ func (m *meeting) meet(a, b topology.NodeID) error {
 	return err
 }
 
-// meetAll lets three nodes meet.
+// meetAll performs the handshakes between all three nodes.
 func (m *meeting) meetAll() {
 	m.t.Helper()
 	if err := errors.Join(m.meet(1, 2), m.meet(2, 3), m.meet(3, 1)); err != nil {
@@ -123,7 +123,7 @@ func (m *meeting) wantRefused(err error, part string) {
 	}
 }
 
-func TestANodeThatJoinsIsKnownLikeTheOthers(t *testing.T) {
+func TestJoiningNodeIsTrackedLikeBootstrapMembers(t *testing.T) {
 	m := newMeeting(t, 1, 2)
 	m.stores[3] = newStore()
 	m.open(3, 2, true)
@@ -142,7 +142,7 @@ func TestANodeThatJoinsIsKnownLikeTheOthers(t *testing.T) {
 	m.wantStopped(3, ErrDataLost)
 }
 
-func TestANewClusterTakesPartWhenAllHaveMet(t *testing.T) {
+func TestBootstrapMembersAreAdmittedAfterAllHandshakes(t *testing.T) {
 	m := newMeeting(t, 1, 2, 3)
 	for _, pair := range [][2]topology.NodeID{{1, 2}, {1, 3}} {
 		if m.nodes[1].Admitted() {
@@ -155,7 +155,7 @@ func TestANewClusterTakesPartWhenAllHaveMet(t *testing.T) {
 	if !m.nodes[1].Admitted() || m.nodes[2].Admitted() {
 		t.Errorf("admitted: node 1 %t, node 2 %t; want true, false", m.nodes[1].Admitted(), m.nodes[2].Admitted())
 	}
-	// Node 2 starts anew before it has met node 3, and node 1, which has taken part, knows it.
+	// Node 2 restarts before its handshake with node 3. Node 1, which is already admitted, knows it.
 	m.start(2)
 	if err := errors.Join(m.meet(1, 2), m.meet(2, 3)); err != nil || !m.nodes[2].Admitted() {
 		t.Errorf("node 2 does not take part: %v", err)
@@ -166,7 +166,7 @@ func TestANewClusterTakesPartWhenAllHaveMet(t *testing.T) {
 	}
 }
 
-// Two nodes have lost their disks. Together they are a majority, but the third has what was acknowledged.
+// Two nodes have lost their disks. Together they are a majority, but the third has the acknowledged data.
 func TestNodesWithLostDisksDoNotStartANewCluster(t *testing.T) {
 	m := newMeeting(t, 1, 2, 3)
 	if err := errors.Join(m.meet(1, 2), m.meet(2, 3), m.meet(3, 1)); err != nil {
@@ -187,8 +187,8 @@ func TestNodesWithLostDisksDoNotStartANewCluster(t *testing.T) {
 	}
 }
 
-// A new node may meet the others one after the other, in several incarnations.
-func TestANewNodeRemembersWhoItHasMet(t *testing.T) {
+// A new node's handshakes with its peers may span several incarnations.
+func TestNewNodeRemembersHandshakes(t *testing.T) {
 	m := newMeeting(t, 1, 2, 3)
 	if got := m.nodes[2].Missing(); !slices.Equal(got, []topology.NodeID{1, 3}) {
 		t.Errorf("node 2 waits for %v", got)
@@ -205,7 +205,7 @@ func TestANewNodeRemembersWhoItHasMet(t *testing.T) {
 	}
 }
 
-func TestARestartAndALateGreetingAreNoRollback(t *testing.T) {
+func TestRestartWithDelayedHelloIsNotARollback(t *testing.T) {
 	m := newMeeting(t, 1, 2)
 	late := m.nodes[2].Hello(1)
 	if err := m.meet(1, 2); err != nil {
@@ -221,7 +221,7 @@ func TestARestartAndALateGreetingAreNoRollback(t *testing.T) {
 	}
 }
 
-func TestAStoreThatHasLostItsIdentityIsCorrupt(t *testing.T) {
+func TestStoreThatHasLostItsIdentityIsCorrupt(t *testing.T) {
 	m := newMeeting(t, 1)
 	var b disk.Batch
 	b.Set([]byte("log"), []byte("entry"))

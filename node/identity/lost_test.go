@@ -11,7 +11,7 @@ func (m *meeting) declareLost(at topology.NodeID, lost ...topology.NodeID) (err 
 	return err
 }
 
-func TestALostNodeIsFencedWhicheverSideDials(t *testing.T) {
+func TestLostNodeIsFencedWhicheverSideDials(t *testing.T) {
 	for _, dial := range [][2]topology.NodeID{{1, 3}, {3, 1}} {
 		m := newMeeting(t, 1, 2, 3)
 		m.meetAll()
@@ -28,7 +28,7 @@ func TestALostNodeIsFencedWhicheverSideDials(t *testing.T) {
 	}
 }
 
-func TestANodeThatHearsOfItsOwnLossFencesItself(t *testing.T) {
+func TestNodeThatLearnsOfItsOwnLossFencesItself(t *testing.T) {
 	m := newMeeting(t, 1, 2, 3)
 	m.wantRefused(m.declareLost(3, 2, 3), "sqsd recover")
 	m.wantStopped(3, ErrDeclaredLost)

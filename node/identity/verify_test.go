@@ -9,24 +9,24 @@ import (
 	"sqsd/node/topology"
 )
 
-func TestAnOlderCopyIsRefused(t *testing.T) {
+func TestOlderCopyIsRejected(t *testing.T) {
 	m := newMeeting(t, 1, 2)
 	before := m.copyOf(2)
 	m.start(2)
 	if err := m.meet(1, 2); err != nil {
 		t.Fatal(err)
 	}
-	m.start(1) // what it knows is durable
+	m.start(1) // its knowledge of its peers is durable
 	m.stores[2] = before
-	m.start(2) // in a second incarnation again
+	m.start(2) // reuses incarnation number 2
 	m.wantRefused(m.greet(2, 1), "node 2 has an older copy of the data and cannot take part in the cluster: "+
 		"it was last seen in incarnation 2, and it is now in another incarnation 2")
 	m.wantRefused(m.greet(1, 2), "node 1 last saw it in incarnation 2")
 	m.wantStopped(2, ErrRolledBack)
 }
 
-// A new node names another cluster than its own if the list of nodes that it is started with has changed.
-func TestANodeThatLostItsDataIsToldByStrangers(t *testing.T) {
+// A new node claims a different cluster ID if its list of bootstrap members has changed.
+func TestDataLossIsDetectedDespiteClusterMismatch(t *testing.T) {
 	m := newMeeting(t, 1, 2)
 	if err := m.meet(1, 2); err != nil {
 		t.Fatal(err)
@@ -65,15 +65,15 @@ func TestNodesOfTwoClustersDoNotStopEachOther(t *testing.T) {
 			t.Errorf("node 2 on node 1: %t, %v", self, err)
 		}
 	}
-	indifferent(m.nodes[1], m.nodes[2]) // new, with lists that differ
+	indifferent(m.nodes[1], m.nodes[2]) // new nodes with different member lists
 	if err := m.meet(1, 2); err != nil {
 		t.Fatal(err)
 	}
 	indifferent(stranger, m.nodes[2])
 }
 
-// A copy that is started again and again gets ahead of the number that the others know.
-func TestAnOlderCopyIsRefusedHoweverOftenItIsStarted(t *testing.T) {
+// A copy that restarts repeatedly overtakes the incarnation number that its peers know.
+func TestOlderCopyIsRejectedDespiteRestarts(t *testing.T) {
 	for _, starts := range []int{1, 2, 3} {
 		for _, dials := range []bool{true, false} {
 			m := newMeeting(t, 1, 2)
@@ -87,7 +87,7 @@ func TestAnOlderCopyIsRefusedHoweverOftenItIsStarted(t *testing.T) {
 			}
 			m.stores[2] = before
 			for range starts {
-				m.start(2) // and ends before it meets anybody
+				m.start(2) // and stops before any handshake
 			}
 			known := m.nodes[1].Hello(2).Peer
 			a, b := topology.NodeID(1), topology.NodeID(2)
@@ -104,7 +104,7 @@ func TestAnOlderCopyIsRefusedHoweverOftenItIsStarted(t *testing.T) {
 	}
 }
 
-func TestANodeThatWasRefusedDoesNotStartAgain(t *testing.T) {
+func TestRejectedNodeDoesNotRestart(t *testing.T) {
 	for _, want := range []error{ErrDataLost, ErrRolledBack, ErrDeclaredLost} {
 		m := newMeeting(t, 1, 2)
 		m.nodes[2].Fence(fmt.Errorf("%w: as a replica of it says", want))
@@ -121,7 +121,7 @@ func TestANodeThatWasRefusedDoesNotStartAgain(t *testing.T) {
 	}
 }
 
-func TestLivesThatAPeerMayKnowAreRemembered(t *testing.T) {
+func TestIncarnationsThatAPeerMayKnowAreRetained(t *testing.T) {
 	m := newMeeting(t, 1, 2)
 	if err := m.meet(1, 2); err != nil {
 		t.Fatal(err)
@@ -153,8 +153,8 @@ func TestLivesThatAPeerMayKnowAreRemembered(t *testing.T) {
 	}
 }
 
-// A node that belongs to another time is refused, and what it knows of the others is no news to them.
-func TestAPeerThatIsRefusedDoesNotStopAHealthyNode(t *testing.T) {
+// A node with stale data is rejected, and its peers ignore what it claims about them.
+func TestRejectedPeerDoesNotStopHealthyNode(t *testing.T) {
 	m := newMeeting(t, 1, 2, 3)
 	m.meetAll()
 	stale := m.stores[3]

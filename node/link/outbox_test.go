@@ -132,7 +132,7 @@ func TestBytesCountUntilTheyAreWritten(t *testing.T) {
 	}
 }
 
-func TestTheBacklogSurvivesOnlyAShortDisconnection(t *testing.T) {
+func TestBacklogSurvivesOnlyAShortDisconnection(t *testing.T) {
 	for _, c := range []struct {
 		down time.Duration
 		want int
@@ -158,7 +158,7 @@ func TestSteadyTrafficDoesNotAllocate(t *testing.T) {
 	}
 }
 
-func TestAConnectedPeerGetsAllThatItsWindowsAdmit(t *testing.T) {
+func TestConnectedPeerGetsAllThatItsWindowsAdmit(t *testing.T) {
 	send := linktest.Frame(node.RequestFrame, wire.MaxMessageBytes)
 	response := linktest.Frame(node.RequestFrame, wire.MaxReceiveMessages*wire.MaxMessageBytes)
 	for _, budget := range []int{32 << 20, 40 << 20, 64 << 20, flow.DefaultBudget, 1 << 30} {

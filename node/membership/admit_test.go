@@ -23,7 +23,7 @@ func TestJoinRejectsOldReleaseAfterRecovery(t *testing.T) {
 	})
 }
 
-func TestAJoiningNodeDoesNotAddItselfToAnAddedShard(t *testing.T) {
+func TestJoiningNodeDoesNotAddItselfToAnAddedShard(t *testing.T) {
 	w := newWorld(t, 1, 1)
 	r := w.reconcilers[1]
 	r.cfg.Shards = 1

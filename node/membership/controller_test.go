@@ -17,7 +17,7 @@ import (
 	"sqsd/node/queue"
 )
 
-// placed is a world of five nodes with the record, whose reconcilers place shards until ctx ends.
+// placed returns a world of five nodes with a registry, whose reconcilers place shards until ctx ends.
 func placed(ctx context.Context, t *testing.T, wanted int, leaders ...node.NodeID) *world {
 	w := fiveNodes(t, wanted, leaders...)
 	w.runControllers(ctx)
@@ -49,7 +49,7 @@ func (w *world) runControllers(ctx context.Context) {
 	}
 }
 
-// wantShards wants that all shards live on so many nodes, and returns how many each node has.
+// wantShards checks the replica count of every shard, and returns the shard count of each node.
 func (w *world) wantShards(t *testing.T, replicas int) map[node.NodeID]int {
 	t.Helper()
 	w.mu.Lock()
@@ -66,7 +66,7 @@ func (w *world) wantShards(t *testing.T, replicas int) map[node.NodeID]int {
 	return has
 }
 
-func TestShardsFollowTheRecordOfNodes(t *testing.T) {
+func TestShardsFollowNodeRegistry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -79,7 +79,7 @@ func TestShardsFollowTheRecordOfNodes(t *testing.T) {
 			if err := w.reconcilers[2].change(t.Context(), change, id, func(text string) { last = text }); err != nil {
 				return err.Error()
 			}
-			time.Sleep(time.Minute) // other shards may move on
+			time.Sleep(time.Minute) // other shards may still be moving
 			return last
 		}
 		if said := ask(empty, 4); said != "node 4 is empty" || w.wantShards(t, 3)[4] != 0 {
@@ -101,8 +101,8 @@ func TestShardsFollowTheRecordOfNodes(t *testing.T) {
 	})
 }
 
-// It transfers leadership, and would lead again before the next controller's first round.
-func TestTheControllerCanGiveUpItsOwnShard(t *testing.T) {
+// The controller transfers leadership, and would lead again before the next controller's first round.
+func TestControllerCanGiveUpItsOwnShard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -112,8 +112,8 @@ func TestTheControllerCanGiveUpItsOwnShard(t *testing.T) {
 	})
 }
 
-// Whoever had sent the requests has given up, and somebody has wanted the node to stay since.
-func TestALateRequestDoesNotEmptyANode(t *testing.T) {
+// The sender has abandoned the requests, and the node has been undrained since.
+func TestStaleRequestDoesNotEvacuateNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -138,8 +138,8 @@ func TestALateRequestDoesNotEmptyANode(t *testing.T) {
 	})
 }
 
-// It has taken the node out of shard 0 before there was a record, and goes on with the next shard.
-func TestARemovalThatBeganBeforeTheRecordEndsInIt(t *testing.T) {
+// The removal took the node out of shard 0 before the registry existed, and continues with the next shard.
+func TestRemovalThatPredatesRegistryCompletesInIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -156,7 +156,7 @@ func TestARemovalThatBeganBeforeTheRecordEndsInIt(t *testing.T) {
 	})
 }
 
-func TestWithoutASettingAllNodesHaveAllShards(t *testing.T) {
+func TestDefaultReplicatesAllShardsToAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -169,7 +169,7 @@ func TestWithoutASettingAllNodesHaveAllShards(t *testing.T) {
 	})
 }
 
-// loseReplica has a shard lack a replica, and be too busy for a while to get another one.
+// loseReplica removes a replica from a shard, and keeps the shard too busy to replace it for a while.
 func (w *world) loseReplica() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -177,7 +177,7 @@ func (w *world) loseReplica() {
 	w.shards[1].says = slices.Repeat([]error{node.ErrBusy}, 20)
 }
 
-func TestANodeJoinsBeforeTheFirstRegistryUntilItVotesInAllShards(t *testing.T) {
+func TestNodeJoinsBeforeTheFirstRegistryUntilItVotesInAllShards(t *testing.T) {
 	r := &Reconciler{cfg: Config{Self: 4}, registry: &controller.Registry{}}
 	voter := node.Status{Format: node.NewestFormat, Members: node.Members{Voters: []node.NodeID{1, 2, 3, 4}}}
 	if !r.IsJoining([]node.Status{voter, {}}) {
@@ -188,14 +188,14 @@ func TestANodeJoinsBeforeTheFirstRegistryUntilItVotesInAllShards(t *testing.T) {
 	}
 }
 
-func TestANodeJoinsUntilAllShardsHaveTheirReplicas(t *testing.T) {
+func TestNodeJoinsUntilAllShardsHaveTheirReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		w := placed(ctx, t, 3, 1, 2)
 		w.loseReplica()
 		w.mu.Lock()
-		w.shards[0].Claims = []node.Claim{{Node: 5, By: "e:5"}} // it is no bootstrap member
+		w.shards[0].Claims = []node.Claim{{Node: 5, By: "e:5"}} // not a bootstrap member
 		w.mu.Unlock()
 		joins := func() bool {
 			all, err := w.reconcilers[5].cfg.Replicas.Status()
@@ -217,7 +217,7 @@ func TestANodeJoinsUntilAllShardsHaveTheirReplicas(t *testing.T) {
 	})
 }
 
-func TestTheLogSaysThatANodeHasJoinedWhenItIsReady(t *testing.T) {
+func TestJoinIsLoggedWhenNodeIsReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -239,7 +239,7 @@ func TestTheLogSaysThatANodeHasJoinedWhenItIsReady(t *testing.T) {
 	})
 }
 
-func TestANodeWithoutAShardDoesNotSayThatThisHasNoLeader(t *testing.T) {
+func TestNonMemberDoesNotReportShardAsLeaderless(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2)
 		w.reconcilers[1].cfg.Replicas = newcomer{replicas{w, 1}}
@@ -262,7 +262,7 @@ func (n newcomer) Status() (all []node.Status, err error) {
 	return all, nil
 }
 
-func TestEachNewsOfAChangeHasWords(t *testing.T) {
+func TestProgressReportsAreNeverEmpty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -285,8 +285,8 @@ func TestEachNewsOfAChangeHasWords(t *testing.T) {
 	})
 }
 
-// It had asked for a number just before there was a record, and the answer was lost.
-func TestANewNodeKeepsTheNumberThatItGotBeforeTheRecord(t *testing.T) {
+// The node requested an ID just before the registry was created, and the response was lost.
+func TestNewNodeKeepsIDAssignedBeforeRegistry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -300,7 +300,7 @@ func TestANewNodeKeepsTheNumberThatItGotBeforeTheRecord(t *testing.T) {
 	})
 }
 
-func TestANewNodeIsEnteredInTheRecord(t *testing.T) {
+func TestNewNodeIsRegistered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -325,7 +325,7 @@ func TestANewNodeIsEnteredInTheRecord(t *testing.T) {
 	})
 }
 
-func TestTheLogSaysThatReplicasWaitForTheFormat(t *testing.T) {
+func TestReplicasWaitingForFormatAreLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -365,7 +365,7 @@ func (c controlLeader) Registry(shard node.ShardID) (*queue.Nodes, error) {
 }
 
 // Any node may write the registry, and does not announce that.
-func TestTheControllerReadsTheControlGroupIfItAlsoLeadsShard0(t *testing.T) {
+func TestControllerReadsTheControlGroupIfItAlsoLeadsShard0(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.format = 4
@@ -383,7 +383,7 @@ func TestTheControllerReadsTheControlGroupIfItAlsoLeadsShard0(t *testing.T) {
 	})
 }
 
-func TestADelayedJoinRequestAddsNoSecondMember(t *testing.T) {
+func TestDelayedJoinRequestAddsNoSecondMember(t *testing.T) {
 	for name, format := range map[string]node.Format{"without a registry": 2, "with a registry": 3} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

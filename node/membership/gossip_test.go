@@ -20,7 +20,7 @@ type narrow struct {
 func (n narrow) Reaches(id node.NodeID) bool      { return id == n.peer }
 func (narrow) Downtime(node.NodeID) time.Duration { return time.Minute }
 
-func TestAShardIsNotLostWhileAPeerReachesItsVoters(t *testing.T) {
+func TestShardIsNotLostWhileAPeerReachesItsVoters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3)
 		r, shard := w.reconcilers[1], node.Status{Members: node.Members{Voters: []node.NodeID{1, 3, 4}}}
@@ -56,7 +56,7 @@ func TestFormerNodesDoNotCountAgainstAMajority(t *testing.T) {
 	}
 }
 
-func TestPartlyCutNodeDefersOnlyToAReadyPeerThatCanServeMore(t *testing.T) {
+func TestPartlyPartitionedNodeDefersOnlyToReadyPeerThatCanServeMore(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		leader node.NodeID // of the second shard

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestAJoinSaysWhatItWaitsFor(t *testing.T) {
+func TestJoinReportsWhatItWaitsFor(t *testing.T) {
 	var response, why string
 	ask := ExplainJoin(func(context.Context, string, []byte) ([]byte, error) {
 		if response == "" {

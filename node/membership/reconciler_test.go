@@ -23,20 +23,20 @@ import (
 	"sqsd/wire"
 )
 
-// world is a cluster of three nodes whose shards obey at once.
+// world is a cluster of three nodes whose shards apply changes immediately.
 type world struct {
 	mu          sync.Mutex
 	shards      []*shard
 	reconcilers map[node.NodeID]*Reconciler
-	lose        int // messages that get lost from now on
-	changes     int // that were made
+	lose        int // number of upcoming messages to drop
+	changes     int // number of changes applied
 	places      cluster.Peers
-	dead        node.NodeID // that nobody reaches
+	dead        node.NodeID // an unreachable node
 	format      node.Format // of all shards
 	record      queue.Nodes // in shard 0
 }
 
-// shard is a shard's members and what its leader says to the next changes.
+// shard holds a shard's members, and its leader's responses to the next changes.
 type shard struct {
 	leader node.NodeID
 	node.Members
@@ -72,7 +72,7 @@ func (w *world) members(context.Context) (all []controller.ShardView) {
 	return all
 }
 
-// replicas are those of one node of a world.
+// replicas are the replicas of one node in a world.
 type replicas struct {
 	*world
 	self node.NodeID
@@ -142,7 +142,7 @@ func (r replicas) ChangeMembers(_ context.Context, id node.ShardID, change node.
 		g.Learners, g.Claims = append(slices.Clone(g.Learners), id), append(slices.Clone(g.Claims), node.Claim{Node: id, By: change.By})
 	case change.Kind == node.AddMember:
 		g.Learners = append(slices.Clone(g.Learners), id)
-	case change.Kind == node.PromoteMember: // it has learnt fast
+	case change.Kind == node.PromoteMember: // the learner has already caught up
 		g.Voters = append(slices.Clone(g.Voters), id)
 		g.Learners = slices.DeleteFunc(slices.Clone(g.Learners), func(l node.NodeID) bool { return l == id })
 		return nil
@@ -160,7 +160,7 @@ func (r replicas) ChangeMembers(_ context.Context, id node.ShardID, change node.
 	return nil
 }
 
-// handBack lets a node lead again, as a real shard does with the one that it prefers.
+// handBack returns leadership to a node, as a real shard does to its preferred leader.
 func (w *world) handBack(s *shard, id node.NodeID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -169,7 +169,7 @@ func (w *world) handBack(s *shard, id node.NodeID) {
 	}
 }
 
-// network is a node's way to the others. Node 4 does not exist.
+// network connects a node to its peers. Node 4 does not exist.
 type network struct {
 	*world
 	self node.NodeID
@@ -204,7 +204,7 @@ func (n network) Reaches(id node.NodeID) bool {
 
 func (n network) Forget(node.NodeID) {}
 
-// reconcile has node 1 do it and returns what it reports.
+// reconcile runs the reconciler of node 1, and returns its progress reports.
 func (w *world) reconcile(t *testing.T, within time.Duration, want desired, id node.NodeID) (reports []string, err error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), within)
@@ -213,7 +213,7 @@ func (w *world) reconcile(t *testing.T, within time.Duration, want desired, id n
 	return reports, err
 }
 
-func TestANodeGetsItsDesiredStateInAllShardsWhoeverLeads(t *testing.T) {
+func TestNodeReachesDesiredStateInAllShardsUnderAnyLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 2, 2)
 		w.lose = 1 // a request
@@ -221,7 +221,7 @@ func TestANodeGetsItsDesiredStateInAllShardsWhoeverLeads(t *testing.T) {
 			if reports, err := w.reconcile(t, time.Minute, vote, 4); err != nil || reports[len(reports)-1] != "node 4 is a voter" {
 				t.Errorf("%v; reported %q", err, reports)
 			}
-			w.lose = 2 // an answer, too
+			w.lose = 2 // and a response
 			if reports, err := w.reconcile(t, time.Minute, remove, 3); err != nil || reports[len(reports)-1] != "node 3 is removed" {
 				t.Errorf("%v; reported %q", err, reports)
 			}
@@ -237,8 +237,8 @@ func TestANodeGetsItsDesiredStateInAllShardsWhoeverLeads(t *testing.T) {
 	})
 }
 
-// The shard has the node for the second time.
-func TestALateRemovalLeavesANodeThatHasComeBack(t *testing.T) {
+// The node has left the shard and rejoined it.
+func TestStaleRemovalSparesRejoinedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.shards[0].Removed = []node.MemberID{3}
@@ -252,7 +252,7 @@ func TestALateRemovalLeavesANodeThatHasComeBack(t *testing.T) {
 	})
 }
 
-func TestANodeIsDrainedByItself(t *testing.T) {
+func TestDrainIsExecutedByTargetNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, 2, 3)
 		w.lose = 1
@@ -278,12 +278,12 @@ func TestANodeIsDrainedByItself(t *testing.T) {
 	})
 }
 
-func TestWhatALeaderSaysDecidesWhatHappensNext(t *testing.T) {
+func TestLeaderResponseDeterminesNextStep(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		state desired
 		says  error
-		want  string // reported last if it is done, else part of the error
+		want  string // the last progress report on success, otherwise part of the error
 		fine  bool
 	}{
 		{"under way", vote, node.ErrChangeInProgress, "node 4 is a voter", true},
@@ -311,7 +311,7 @@ func TestWhatALeaderSaysDecidesWhatHappensNext(t *testing.T) {
 	}
 }
 
-// apply has node 2 answer the application of a new node, twice if it comes to nothing.
+// apply sends a join request to node 2, and retries once if no ID is assigned.
 func (w *world) apply(t *testing.T, a JoinRequest) (got JoinResponse) {
 	t.Helper()
 	question, err := json.Marshal(a)
@@ -325,7 +325,7 @@ func (w *world) apply(t *testing.T, a JoinRequest) (got JoinResponse) {
 	return got
 }
 
-func TestANewNodeGetsTheNextNumberHoweverOftenItAsks(t *testing.T) {
+func TestNewNodeGetsNextIDDespiteRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 2)
 		w.places = cluster.Peers{1: "a:1", 2: "b:2", 3: "c:3"}
@@ -340,7 +340,7 @@ func TestANewNodeGetsTheNextNumberHoweverOftenItAsks(t *testing.T) {
 		if got := w.apply(t, JoinRequest{Address: "f:6", Account: "1", Region: "here", Shards: 2}); got.Node != 6 {
 			t.Errorf("the next one is admitted with %+v", got)
 		}
-		e.FormerIDs = []node.NodeID{5} // it has lost its data before it has voted
+		e.FormerIDs = []node.NodeID{5} // it lost its data before it became a voter
 		if got := w.apply(t, e); got.Node != 7 {
 			t.Errorf("without its data it is admitted with %+v", got)
 		}
@@ -356,7 +356,7 @@ func TestANewNodeGetsTheNextNumberHoweverOftenItAsks(t *testing.T) {
 	})
 }
 
-func TestApplicationsAreWrittenSo(t *testing.T) {
+func TestJoinMessagesKeepTheirEncoding(t *testing.T) {
 	for want, v := range map[string]any{
 		`{"address":"e:5","cluster":"02000000000000000000000000000000","account":"1","region":"here","shards":2,"was":[3]}`: JoinRequest{
 			Address: "e:5", Cluster: cluster.ID{2}, Account: "1", Region: "here", Shards: 2, FormerIDs: []node.NodeID{3}},
@@ -370,7 +370,7 @@ func TestApplicationsAreWrittenSo(t *testing.T) {
 	}
 }
 
-func TestANodeThatContradictsTheClusterIsRefused(t *testing.T) {
+func TestJoinWithConflictingSettingsIsRejected(t *testing.T) {
 	w := newWorld(t, 1)
 	for says, a := range map[string]JoinRequest{
 		"the cluster has --account 1, not 2":       {Address: "e:5", Account: "2", Region: "here"},
@@ -384,7 +384,7 @@ func TestANodeThatContradictsTheClusterIsRefused(t *testing.T) {
 	}
 }
 
-func TestANewNodeReplacesTheOneAtItsAddress(t *testing.T) {
+func TestNewNodeReplacesTheOneAtItsAddress(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		was, before []node.NodeID
@@ -425,7 +425,7 @@ func TestANewNodeReplacesTheOneAtItsAddress(t *testing.T) {
 	}
 }
 
-func TestTheErrorAfterTheTimeLimitNamesShardAndReason(t *testing.T) {
+func TestTimeoutErrorNamesShardAndReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.shards[1].says = slices.Repeat([]error{node.ErrWouldLoseQuorum}, 10)
@@ -480,7 +480,7 @@ type forgetful struct{ network }
 func (forgetful) Reaches(node.NodeID) bool           { return false }
 func (forgetful) Downtime(node.NodeID) time.Duration { return 0 }
 
-func TestARemovedNodeIsUnreachableAfterItsAddressIsForgotten(t *testing.T) {
+func TestRemovedNodeIsUnreachableAfterItsAddressIsForgotten(t *testing.T) {
 	w := newWorld(t, 1)
 	r := w.reconcilers[1]
 	r.cfg.Network = forgetful{network{w, 1}}

@@ -42,7 +42,7 @@ func TestFilterPoliciesOfATopicAreLimited(t *testing.T) {
 	}
 }
 
-func TestUpgradeTurnsBackAPublishEvaluatedByOlderRules(t *testing.T) {
+func TestUpgradeRejectsPublishEvaluatedByOlderRules(t *testing.T) {
 	m, err := Open(newMemoryStore(), new(fanOutCluster).config(0))
 	if err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ func voter(id node.NodeID, index uint64, voters ...node.NodeID) replica {
 
 func outside(id node.MemberID) replica { return replica{Member: id, Removed: true} }
 
-func TestAGroupIsLostUnlessASurvivorCanWinAnElection(t *testing.T) {
+func TestGroupIsLostUnlessASurvivorCanWinAnElection(t *testing.T) {
 	for name, test := range map[string]struct {
 		group
 		lost bool
@@ -32,7 +32,7 @@ func TestAGroupIsLostUnlessASurvivorCanWinAnElection(t *testing.T) {
 	}
 }
 
-func TestTheBestReplicaHasTheMostUpToDateLog(t *testing.T) {
+func TestBestReplicaHasTheMostUpToDateLog(t *testing.T) {
 	laterTerm, diverged := voter(3, 4), voter(2, 9)
 	laterTerm.End.Term, diverged.Diverged = 3, true
 	for name, test := range map[string]struct {
@@ -51,7 +51,7 @@ func TestTheBestReplicaHasTheMostUpToDateLog(t *testing.T) {
 	}
 }
 
-func TestEveryNodeGetsAMemberIDThatItHasNeverHad(t *testing.T) {
+func TestEveryNodeGetsAFreshMemberID(t *testing.T) {
 	third := node.MemberID(4).Next().Next()
 	survivor := voter(1, 5, 1, 2, 3)
 	survivor.Members.Removed = []node.MemberID{4}

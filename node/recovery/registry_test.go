@@ -7,7 +7,7 @@ import (
 	"sqsd/node/controller"
 )
 
-func TestAnEmptyShard0StillNamesTheControlGroup(t *testing.T) {
+func TestEmptyShard0StillNamesTheControlGroup(t *testing.T) {
 	s := survey{registry: &controller.Registry{Version: 7, Control: []node.NodeID{1, 2, 3, 4, 5}}}
 	got, err := controller.DecodeRegistry(new(s.initialRegistry(group{outside(1)})))
 	if err != nil || got.Home() != node.ControlShard {

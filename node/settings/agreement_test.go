@@ -90,7 +90,7 @@ func (c *testCluster) want(want Settings) {
 	}
 }
 
-func TestAWrongNodeIsOutvotedInEverySettingWhileAnotherIsDown(t *testing.T) {
+func TestWrongNodeIsOutvotedInEverySettingWhileAnotherIsDown(t *testing.T) {
 	c := startCluster(t, right, right, right)
 	clear(c.up)
 	c.restart(3, wrong)
@@ -101,7 +101,7 @@ func TestAWrongNodeIsOutvotedInEverySettingWhileAnotherIsDown(t *testing.T) {
 	}
 }
 
-func TestTheFirstAgreementWaitsForTheNodeThatBreaksATie(t *testing.T) {
+func TestFirstAgreementWaitsForTheNodeThatBreaksATie(t *testing.T) {
 	c := startCluster(t, wrong, right)
 	if v := c.up[1].View(); v.Confirmed || v.EntryAccess() != Enforced {
 		t.Errorf("a node serves with %+v", v)
@@ -110,7 +110,7 @@ func TestTheFirstAgreementWaitsForTheNodeThatBreaksATie(t *testing.T) {
 	c.want(right)
 }
 
-func TestASettingWithoutAMajorityStaysLocal(t *testing.T) {
+func TestSettingWithoutAMajorityStaysLocal(t *testing.T) {
 	own := []Settings{right, right, right}
 	own[1].PurgeWindow, own[2].PurgeWindow = 1, 2
 	for id, a := range startCluster(t, own...).up {
@@ -120,7 +120,7 @@ func TestASettingWithoutAMajorityStaysLocal(t *testing.T) {
 	}
 }
 
-func TestARollingChangeNeedsAMajorityAndForTheNamespaceAllNodes(t *testing.T) {
+func TestRollingChangeNeedsAMajorityAndForTheNamespaceAllNodes(t *testing.T) {
 	c, halfway := startCluster(t, right, right, right), wrong
 	halfway.Account, halfway.Region = right.Account, right.Region
 	for i, want := range []Settings{right, halfway, wrong} {
@@ -129,7 +129,7 @@ func TestARollingChangeNeedsAMajorityAndForTheNamespaceAllNodes(t *testing.T) {
 	}
 }
 
-func TestANodeThatMissedAChangeWaitsForAPeer(t *testing.T) {
+func TestNodeThatMissedAChangeWaitsForAPeer(t *testing.T) {
 	open := right
 	open.Access = Unsigned
 	c := startCluster(t, open, open, open)
@@ -144,7 +144,7 @@ func TestANodeThatMissedAChangeWaitsForAPeer(t *testing.T) {
 	c.want(right)
 }
 
-func TestAKeyRotationLeavesNoNodeWithoutTheActiveKey(t *testing.T) {
+func TestKeyRotationLeavesNoNodeWithoutTheActiveKey(t *testing.T) {
 	c, next := startCluster(t, right, right, right), right
 	next.Keys, next.ActiveKey = []string{"a", "b", "c"}, "b"
 	for id := range topology.NodeID(3) {
@@ -159,7 +159,7 @@ func TestAKeyRotationLeavesNoNodeWithoutTheActiveKey(t *testing.T) {
 	c.want(next)
 }
 
-func TestAQueueFileIsAgreedOnlyWhileAMajorityHasIt(t *testing.T) {
+func TestQueueFileIsAgreedOnlyWhileAMajorityHasIt(t *testing.T) {
 	none := right
 	none.QueueFile = ""
 	c := startCluster(t, right, none, none)
@@ -171,7 +171,7 @@ func TestAQueueFileIsAgreedOnlyWhileAMajorityHasIt(t *testing.T) {
 	}
 }
 
-func TestAnIdleClusterSendsNothing(t *testing.T) {
+func TestIdleClusterSendsNothing(t *testing.T) {
 	c := startCluster(t, right, right, wrong)
 	c.asks = 0
 	if c.run(); c.asks > 0 {
@@ -195,7 +195,7 @@ func TestMismatchesNameProfilesWithoutTheirHashes(t *testing.T) {
 	}
 }
 
-func TestATieBlocksOnlyIfItAffectsSafetyAndIsThenNamed(t *testing.T) {
+func TestTieBlocksOnlyIfItAffectsSafetyAndIsThenNamed(t *testing.T) {
 	harmless := []string{"auto-create-queues", "deleted-queue-window", "purge-window", "replace-after", "queues"}
 	for name, value := range wrong.values() {
 		if value == present { // the elements of a set cannot tie
@@ -211,7 +211,7 @@ func TestATieBlocksOnlyIfItAffectsSafetyAndIsThenNamed(t *testing.T) {
 	}
 }
 
-func TestAKeyRotationOnEarlierReleasesIsNoticed(t *testing.T) {
+func TestKeyRotationOnEarlierReleasesIsNoticed(t *testing.T) {
 	c := startCluster(t, right, right, right)
 	a, keys := c.up[1], ""
 	a.cfg.Ask = func(to topology.NodeID, round uint64, _ Message) {
@@ -225,7 +225,7 @@ func TestAKeyRotationOnEarlierReleasesIsNoticed(t *testing.T) {
 	}
 }
 
-func TestEarlierReleasesOutvoteANodeInWhatTheyReport(t *testing.T) {
+func TestEarlierReleasesOutvoteNodeOnReportedSettings(t *testing.T) {
 	old := LegacyVote([]byte(`{"namespace":{"account":"000000000000","region":"us-east-1"},"access":"enforce","sealKeys":"a of [a b]"}`))
 	want := wrong
 	want.Account, want.Region, want.Access = right.Account, right.Region, right.Access
@@ -237,6 +237,6 @@ func TestEarlierReleasesOutvoteANodeInWhatTheyReport(t *testing.T) {
 
 var examples = []codectest.Example{codectest.Record("settings", &Record{7, right.values()}, func() codec.Record { return &Record{} })}
 
-func TestTheRecordMatchesItsGoldenFile(t *testing.T) { codectest.Check(t, examples) }
+func TestRecordMatchesItsGoldenFile(t *testing.T) { codectest.Check(t, examples) }
 
 func FuzzRecord(f *testing.F) { codectest.Fuzz(f, examples) }

@@ -26,7 +26,7 @@ func viewOf(own Settings, r Record) *View {
 	return a.View()
 }
 
-func TestAProfileThatTheClusterNeverHadIsLocal(t *testing.T) {
+func TestProfileThatTheClusterNeverHadIsLocal(t *testing.T) {
 	for _, peers := range [][]Settings{{right}, {right, right}} {
 		c := startCluster(t, append([]Settings{withProfiles("mine:1", "shop:1")}, peers...)...)
 		wantValid(t, c.up[1].View(), "shop:1", "mine:1")
@@ -37,7 +37,7 @@ func TestAProfileThatTheClusterNeverHadIsLocal(t *testing.T) {
 	}
 }
 
-func TestAStaleFileRevivesNoProfile(t *testing.T) {
+func TestStaleFileRevivesNoProfile(t *testing.T) {
 	stale := withProfiles("old:1", "shop:0")
 	c := startCluster(t, stale, stale, stale)
 	c.restart(1, right)
@@ -52,7 +52,7 @@ func TestAStaleFileRevivesNoProfile(t *testing.T) {
 	}
 }
 
-func TestAMajorityCanRestoreARevokedProfile(t *testing.T) {
+func TestMajorityCanRestoreARevokedProfile(t *testing.T) {
 	c := startCluster(t, right, right, right)
 	for _, own := range []Settings{withProfiles(), right} {
 		c.restart(1, own)
@@ -66,7 +66,7 @@ func TestNodesThatJoinASingleNodeLeaveItsProfilesLocal(t *testing.T) {
 	wantValid(t, viewOf(right, Record{}.tally([]Values{first}, 1).tally([]Values{first, joined, joined}, 3)), "shop:1")
 }
 
-func TestTheRecordForgetsTheOldestRevokedKey(t *testing.T) {
+func TestRecordForgetsTheOldestRevokedKey(t *testing.T) {
 	var many []string
 	for i := range maxRevoked {
 		many = append(many, fmt.Sprintf("key%d:1", i))
@@ -80,7 +80,7 @@ func TestTheRecordForgetsTheOldestRevokedKey(t *testing.T) {
 	}
 }
 
-func TestAVoteWithoutASetRemovesNoElement(t *testing.T) {
+func TestVoteWithoutASetRemovesNoElement(t *testing.T) {
 	lacking := withProfiles()
 	lacking.Keys = []string{"a"}
 	r := Record{}.tally([]Values{right.values(), right.values()}, 3)
@@ -92,7 +92,7 @@ func TestAVoteWithoutASetRemovesNoElement(t *testing.T) {
 	}
 }
 
-func TestAnUndecidedProfileWorksDuringAnUpgrade(t *testing.T) {
+func TestUndecidedProfileWorksDuringAnUpgrade(t *testing.T) {
 	old := LegacyVote([]byte(`{"namespace":{"account":"000000000000","region":"us-east-1"},"access":"enforce","sealKeys":"a of [a b]"}`))
 	for _, votes := range [][]Values{{right.values(), old}, {right.values(), withProfiles().values(), old}} {
 		v := viewOf(right, Record{}.tally(votes, 3))

@@ -6,7 +6,7 @@ import (
 	"sqsd/node/topology"
 )
 
-func TestARolloutThatWaitsForReadinessChangesProfilesAndProxyTrust(t *testing.T) {
+func TestRolloutThatWaitsForReadinessChangesProfilesAndProxyTrust(t *testing.T) {
 	trusting := right
 	trusting.TrustForwarded = true
 	for name, next := range map[string]Settings{

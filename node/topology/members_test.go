@@ -15,7 +15,7 @@ func change(kind raftpb.ConfChangeType, id MemberID, by string) *raftpb.ConfChan
 	return &raftpb.ConfChangeV2{Changes: []*raftpb.ConfChangeSingle{{Type: kind.Enum(), NodeId: new(uint64(id))}}, Context: []byte(by)}
 }
 
-func TestANodeJoinsLeavesAndRejoinsAsANewMember(t *testing.T) {
+func TestNodeJoinsLeavesAndRejoinsAsANewMember(t *testing.T) {
 	m := FirstMembers([]uint64{1, 3})
 	for _, step := range []struct {
 		change *raftpb.ConfChangeV2

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// citation is a way to cite docs/sqs-semantics.md, with the places there that can be cited so.
+// citation is a form of reference to docs/sqs-semantics.md, with its valid targets.
 type citation struct{ cited, places *regexp.Regexp }
 
 var citations = []citation{
@@ -19,11 +19,11 @@ var citations = []citation{
 
 var (
 	number = regexp.MustCompile(`\d+(\.\d+)?`)
-	// lineBreak is what may stand in the middle of a citation in a comment.
+	// lineBreak matches a line break inside a citation in a comment.
 	lineBreak = regexp.MustCompile(`\s*\n\s*(//|#)?\s*`)
 )
 
-func TestCitedRulesOfSQSExist(t *testing.T) {
+func TestCitedSQSRulesExist(t *testing.T) {
 	texts := map[string]string{} // by path
 	for _, path := range files(t, ".go", ".md", ".txt") {
 		texts[path] = lineBreak.ReplaceAllString(read(t, path), " ")

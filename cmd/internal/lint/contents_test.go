@@ -60,13 +60,13 @@ func TestTablesOfContentsHaveEveryFile(t *testing.T) {
 	}
 }
 
-// names says whether a line is about a file. name.go belongs to the family name_*.go.
+// names reports whether a line refers to a file. name.go belongs to the family name_*.go.
 func names(line, file string) bool {
 	family, isFamily := strings.CutSuffix(line, "_*.go")
 	return line == file || isFamily && (file == family+".go" || strings.HasPrefix(file, family+"_"))
 }
 
-// allOf are the first groups of all matches, in order.
+// allOf returns the first group of every match, in order.
 func allOf(pattern *regexp.Regexp, text string) (all []string) {
 	for _, m := range pattern.FindAllStringSubmatch(text, -1) {
 		all = append(all, m[1])

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestEveryModuleThatIsAskedForHasAReason(t *testing.T) {
+func TestDirectDependenciesHaveReasons(t *testing.T) {
 	asked := regexp.MustCompile(`(?m)^\t(\S+) v\S+(.*)$`).FindAllStringSubmatch(read(t, root+"/go.mod"), -1)
 	if len(asked) < 10 {
 		t.Errorf("only %d modules were found", len(asked))

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// simulated are the directories that the simulator runs, and exempt those in them that it does not.
+// simulated lists the directories that the simulator runs, and exempt the subdirectories that it does not.
 var (
 	simulated = []string{"model", "sim", "node"}
 	exempt    = []string{
@@ -20,7 +20,7 @@ var (
 	}
 )
 
-// forbiddenImports are packages without a place in deterministic code.
+// forbiddenImports are the packages that deterministic code must not import.
 var forbiddenImports = []string{"os", "os/exec", "os/signal", "net/http", "hash/maphash", "math/rand", "log", "testing"}
 
 // restricted are packages of which deterministic code may use only these names. A lock never blocks in the simulator, because no task
@@ -109,7 +109,7 @@ func (s *source) nondeterminism() []string {
 	return findings
 }
 
-// excused are the lines with a comment that says why the order of a map does not show.
+// excused returns the lines with a comment that explains why map order does not matter.
 func (s *source) excused(file *ast.File) map[int]bool {
 	lines := map[int]bool{}
 	for _, group := range file.Comments {
@@ -122,7 +122,7 @@ func (s *source) excused(file *ast.File) map[int]bool {
 	return lines
 }
 
-// called is the package function that is called, such as "maps.Keys", or empty.
+// called returns the name of the called package-level function, such as "maps.Keys", or "".
 func (s *source) called(call *ast.CallExpr) string {
 	if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
 		if pkg := s.packageOf(selector); pkg != "" {
@@ -132,7 +132,7 @@ func (s *source) called(call *ast.CallExpr) string {
 	return ""
 }
 
-// packageOf is the path of the package that a selector selects from, or empty.
+// packageOf returns the import path of a selector's package, or "".
 func (s *source) packageOf(selector *ast.SelectorExpr) string {
 	if id, ok := selector.X.(*ast.Ident); ok {
 		if name, ok := s.info.Uses[id].(*types.PkgName); ok {

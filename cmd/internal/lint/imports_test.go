@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// mayImport says which directories of the repository a package may import, by the longest prefix of its own.
+// mayImport lists the directories that a package may import. The longest prefix of the package's path selects the entry.
 var mayImport = map[string][]string{
 	"wire":                 {"wire/filter"},
 	"wire/filter":          {},
@@ -80,8 +80,8 @@ func rule(p *goPackage) (allowed []string, known bool) {
 	}
 }
 
-// Whoever tests with sqsdtest has these in his build.
-func TestTheServerInTestsNeedsFewModules(t *testing.T) {
+// Every user of sqsdtest compiles these modules.
+func TestSqsdtestNeedsFewModules(t *testing.T) {
 	few := []string{
 		"github.com/aws/aws-sdk-go-v2", "github.com/aws/smithy-go", "github.com/go-json-experiment/json", "github.com/tidwall/btree",
 		"go.etcd.io/raft/v3", "google.golang.org/protobuf", "github.com/aws/aws-lambda-go",

@@ -7,14 +7,14 @@ import (
 )
 
 var (
-	// symptom is the first cell of a row, and said what it quotes: more than one word in backquotes.
+	// symptom matches the first cell of a row, and said a quoted message in it: several words in backquotes.
 	symptom = regexp.MustCompile(`(?m)^\| ([^|]+) \|`)
 	said    = regexp.MustCompile("`([^` ]+ [^`]+)`")
-	// joint is where a text goes on in the next line of the source.
+	// joint matches the point at which a string continues on the next source line.
 	joint = regexp.MustCompile(`" ?\+\n\s*"`)
 )
 
-func TestTroubleshootingQuotesWhatSqsdSays(t *testing.T) {
+func TestTroubleshootingQuotesMatchSource(t *testing.T) {
 	var source strings.Builder
 	for _, path := range files(t, ".go", ".html") {
 		if !strings.HasSuffix(path, "_test.go") {

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// The limits of style: what is longer hides more than one subject.
+// Size limits. Longer code usually has more than one subject.
 const (
 	maxFileLines     = 500
 	maxFunctionLines = 70

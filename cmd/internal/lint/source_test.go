@@ -20,7 +20,7 @@ import (
 
 const root = "../../.."
 
-// files are the repository's files whose names have one of the extensions.
+// files returns the repository's files whose names have one of the extensions.
 func files(t *testing.T, extensions ...string) (paths []string) {
 	t.Helper()
 	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
@@ -40,7 +40,7 @@ func files(t *testing.T, extensions ...string) (paths []string) {
 	return paths
 }
 
-// goPackage is what go list says of a package.
+// goPackage is a package in the output of "go list".
 type goPackage struct {
 	ImportPath string
 	Name, Doc  string
@@ -54,10 +54,10 @@ type goPackage struct {
 	}
 }
 
-// own says that the package is one of this repository.
+// own reports whether the package belongs to this repository.
 func (p *goPackage) own() bool { return p.Module != nil && p.Module.Main }
 
-// inside says that the package is, or is below, one of the directories of the repository.
+// inside reports whether the package is in or below one of the given directories.
 func (p *goPackage) inside(dirs ...string) bool {
 	path := strings.TrimPrefix(p.ImportPath, "sqsd/")
 	for _, dir := range dirs {
@@ -68,7 +68,7 @@ func (p *goPackage) inside(dirs ...string) bool {
 	return false
 }
 
-// list returns what go list says with the given flags and patterns.
+// list runs "go list" with the given flags and patterns.
 func list(t *testing.T, args ...string) map[string]*goPackage {
 	t.Helper()
 	command := exec.Command("go", append([]string{"list", "-json=ImportPath,Name,Doc,Dir,Export,GoFiles,Imports,Module"}, args...)...)
@@ -117,7 +117,7 @@ func load(t *testing.T, p *goPackage, all map[string]*goPackage) *source {
 	return s
 }
 
-// at is a place for a message: file and line.
+// at formats a position as file and line.
 func (s *source) at(pos token.Pos) string {
 	p := s.fset.Position(pos)
 	return filepath.Base(filepath.Dir(p.Filename)) + "/" + filepath.Base(p.Filename) + ":" + strconv.Itoa(p.Line)

@@ -22,7 +22,7 @@ import (
 // File is a destination named on the command line.
 type File struct {
 	Name       string
-	Stdout     io.Writer // where "-" leads
+	Stdout     io.Writer // the destination for "-"
 	NoTerminal bool      // reject a terminal, because the data is large or secret
 }
 

@@ -27,7 +27,7 @@ func TestOverlappingWritesDoNotMix(t *testing.T) {
 	}
 }
 
-func TestAWriteErrorIsReportedEvenIfTheCallerHidesIt(t *testing.T) {
+func TestWriteErrorIsReportedEvenIfTheCallerHidesIt(t *testing.T) {
 	r, w := io.Pipe()
 	r.Close()
 	for _, size := range []int{1, 1 << 20} {

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// PeerUser returns the OS user that opened a connection, if the system says so.
+// PeerUser returns the OS user that opened a connection, if the system reports it.
 func PeerUser(conn *net.UnixConn) (uid int, known bool) {
 	raw, err := conn.SyscallConn()
 	if err != nil {

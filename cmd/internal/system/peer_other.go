@@ -4,5 +4,5 @@ package system
 
 import "net"
 
-// PeerUser returns the OS user that opened a connection, if the system says so.
+// PeerUser returns the OS user that opened a connection, if the system reports it.
 func PeerUser(*net.UnixConn) (uid int, known bool) { return 0, false }

@@ -51,7 +51,7 @@ func isTerminal(fd uintptr) bool {
 	return err == nil
 }
 
-// TryLock locks a file until it is closed, and returns false if another lock is in the way.
+// TryLock locks a file until it is closed, and returns false if a conflicting lock is held.
 func TryLock(file *os.File, exclusive bool) (bool, error) {
 	how := unix.LOCK_SH
 	if exclusive {

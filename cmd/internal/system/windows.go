@@ -49,7 +49,7 @@ func isTerminal(fd uintptr) bool {
 	return windows.GetConsoleMode(windows.Handle(fd), &mode) == nil
 }
 
-// TryLock locks a file until it is closed, and returns false if another lock is in the way.
+// TryLock locks a file until it is closed, and returns false if a conflicting lock is held.
 func TryLock(file *os.File, exclusive bool) (bool, error) {
 	flags := uint32(windows.LOCKFILE_FAIL_IMMEDIATELY)
 	if exclusive {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestEscapeReplacesOnlyWhatControlsATerminal(t *testing.T) {
+func TestEscapeReplacesOnlyTerminalControls(t *testing.T) {
 	const ordinary = "größe 日本 👩\u200d💻 C:\\x \ufffd"
 	for given, want := range map[string]string{
 		ordinary:             ordinary,
@@ -34,7 +34,7 @@ func TestJSONKeepsItsMeaningThroughAnEscapingWriter(t *testing.T) {
 	}
 }
 
-func TestAShellReadsAQuotedPathAsOneLiteralArgument(t *testing.T) {
+func TestShellReadsAQuotedPathAsOneLiteralArgument(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil || runtime.GOOS == "windows" {
 		t.Skip("needs bash on Unix")
 	}

@@ -80,7 +80,7 @@ func fieldNames(t reflect.Type) (names []string) {
 	return names
 }
 
-// wanted is what people call a value of a type.
+// wanted returns a type's name for error messages.
 func wanted(t reflect.Type) string {
 	switch {
 	case t == reflect.TypeFor[time.Time]():

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestAMistakeInJSONIsFoundInItsLine(t *testing.T) {
+func TestJSONErrorsNameTheirLine(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "file.json")
 	type file struct {
 		Users []struct {

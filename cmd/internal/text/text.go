@@ -26,7 +26,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// bom is the byte order mark, with which Windows begins files in UTF-8.
+// bom is the byte order mark, which Windows writes at the start of UTF-8 files.
 const bom = "\ufeff"
 
 // ReadFile returns a file's content as UTF-8, without a byte order mark. It rejects content longer than most bytes.
@@ -67,7 +67,7 @@ func firstInvalid(content string) int {
 	return len(content)
 }
 
-// decode reads UTF-8, and UTF-16 as Windows saves it, which may take twice as much.
+// decode reads UTF-8, or UTF-16 as Windows saves it, which may need twice as many bytes.
 func decode(in io.Reader, most int) (string, error) {
 	raw, err := io.ReadAll(io.LimitReader(in, 2*int64(most)+4))
 	if err != nil {

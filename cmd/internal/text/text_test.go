@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// inUTF16 is a text as Windows saves it, with its byte order mark.
+// inUTF16 encodes a text as Windows does, with a byte order mark.
 func inUTF16(content string, littleEndian bool) []byte {
 	var raw []byte
 	for _, unit := range utf16.Encode([]rune("\ufeff" + content)) {
@@ -26,7 +26,7 @@ func inUTF16(content string, littleEndian bool) []byte {
 	return raw
 }
 
-func TestATextIsTheSameInAllEncodings(t *testing.T) {
+func TestEncodingsDecodeToSameText(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		content := rapid.StringOf(rapid.Rune().Filter(func(r rune) bool { return r != 0 && r != '\ufeff' && r != '\ufffd' })).Draw(t, "content")
 		for _, raw := range [][]byte{[]byte(content), []byte("\ufeff" + content), inUTF16(content, true), inUTF16(content, false)} {
@@ -37,7 +37,7 @@ func TestATextIsTheSameInAllEncodings(t *testing.T) {
 	})
 }
 
-func TestWhatIsNoTextIsRefused(t *testing.T) {
+func TestNonTextInputIsRejected(t *testing.T) {
 	for raw, says := range map[string]string{
 		"a\x00b\x00":                "contains NUL bytes",
 		"\xff\xfea\x00b":            "has a UTF-16 byte order mark but is not valid UTF-16",
@@ -55,7 +55,7 @@ func TestWhatIsNoTextIsRefused(t *testing.T) {
 	}
 }
 
-func TestLinesEndAsOnAnySystem(t *testing.T) {
+func TestLinesAcceptsAnyLineEnding(t *testing.T) {
 	for _, content := range []string{"a\n\nb\n", "a\r\n\r\nb", "a\r\rb\r", "\ufeffa\n \n\ufeff\tb "} {
 		var got []string
 		for number, line := range Lines(content) {

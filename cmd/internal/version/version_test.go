@@ -22,7 +22,7 @@ func TestOnlyAnUnmodifiedReleaseHasAPlainVersion(t *testing.T) {
 	}
 }
 
-func TestTheChangelogAndTheChartAgreeWithTheVersion(t *testing.T) {
+func TestChangelogAndTheChartAgreeWithTheVersion(t *testing.T) {
 	heading := number
 	if strings.HasSuffix(number, "-dev") {
 		heading = "Unreleased"

@@ -31,7 +31,7 @@ func (m *meter) PublishAsync(subject string, data []byte, options ...nats.PubOpt
 	return m.JetStreamContext.PublishAsync(subject, data, options...)
 }
 
-func TestTheWindowIsTheNumberOfMessagesInFlight(t *testing.T) {
+func TestWindowIsTheNumberOfMessagesInFlight(t *testing.T) {
 	options := server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), NoSigs: true}
 	s, err := server.NewServer(&options)
 	if err != nil {
@@ -58,7 +58,7 @@ func TestTheWindowIsTheNumberOfMessagesInFlight(t *testing.T) {
 }
 
 // Each of the three modes runs against real nats-server processes, one of them against a cluster behind the relay.
-func TestTheSuiteComparesSqsdWithNATS(t *testing.T) {
+func TestSuiteComparesSqsdWithNATS(t *testing.T) {
 	dir := t.TempDir()
 	run := func(in string, words ...string) {
 		t.Helper()

@@ -46,14 +46,14 @@ var choices = map[string][]ref{
 	},
 	"43": {"wire/httpapi TestQueueURLBase", "cmd/sqsd/e2e TestQueueURLsBeginWithThePublicURL"},
 	"48": {"cmd/sqsd/e2e TestErrorsWithoutALeader", "cmd/sqsd/e2e TestShutdownEndsLongPollsEmpty"},
-	"49": {"cmd/sqsd/internal/eventloop TestAFullDiskStopsTheNodeAndAcknowledgesNothing"},
+	"49": {"cmd/sqsd/internal/eventloop TestFullDiskStopsTheNodeAndAcknowledgesNothing"},
 	"50": {
 		script("attributes"), "wire TestQueueAttributeValues/KmsMasterKeyId",
 		"wire TestKMSKeyConflictsWithManagedSSE",
 	},
 	"51": {
-		script("permissions"), "wire TestPolicyIsStoredVerbatim", "node/iam TestDecisionsAreThoseThatAWSDocuments",
-		"node/iam TestWhatIsNotUnderstoodIsRefused", "cmd/sqsd/e2e TestAQueuesPolicyIsInForceAtEveryNodeFromTheAnswerOn",
+		script("permissions"), "wire TestPolicyIsStoredVerbatim", "node/iam TestDecisionsMatchAWSDocumentation",
+		"node/iam TestUnsupportedPolicyIsRejected", "cmd/sqsd/e2e TestAQueuesPolicyIsInForceAtEveryNodeFromTheAnswerOn",
 	},
 	"52": {
 		"wire TestPageTokenFormat", "wire/httpapi TestListQueuesPagination",

@@ -69,7 +69,7 @@ func TestSleepInABubbleEndsAVisibilityTimeout(t *testing.T) {
 	})
 }
 
-func TestALongPollInABubbleWaitsForItsMessage(t *testing.T) {
+func TestLongPollInABubbleWaitsForItsMessage(t *testing.T) {
 	inBubble(t, func(q *queue) {
 		q.send(sqs.SendMessageInput{MessageBody: aws.String("a"), DelaySeconds: 7})
 		began := time.Now()
@@ -96,7 +96,7 @@ func TestFailNextHitsOnlyItsCalls(t *testing.T) {
 	})
 }
 
-func TestTheRetryOfASendWhoseResponseWasLostIsStoredAgain(t *testing.T) {
+func TestRetryOfASendWhoseResponseWasLostIsStoredAgain(t *testing.T) {
 	inBubble(t, func(q *queue) {
 		q.server.LoseNextResponse(sqsdtest.Calls{Action: "SendMessage"})
 		q.put("a")
@@ -104,7 +104,7 @@ func TestTheRetryOfASendWhoseResponseWasLostIsStoredAgain(t *testing.T) {
 	})
 }
 
-func TestALostReceiveLeavesItsMessageInFlight(t *testing.T) {
+func TestLostReceiveLeavesItsMessageInFlight(t *testing.T) {
 	inBubble(t, func(q *queue) {
 		q.server.LoseNextResponse(sqsdtest.Calls{Action: "ReceiveMessage"})
 		q.want() // does not count
@@ -116,7 +116,7 @@ func TestALostReceiveLeavesItsMessageInFlight(t *testing.T) {
 	})
 }
 
-func TestAMessageIsDeliveredTwiceAlthoughItIsDeleted(t *testing.T) {
+func TestMessageIsDeliveredTwiceAlthoughItIsDeleted(t *testing.T) {
 	for name, inFlight := range map[string]bool{"visible": false, "in flight": true} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(q *queue) {
@@ -153,7 +153,7 @@ func TestExpireVisibilityHitsOneMessage(t *testing.T) {
 	})
 }
 
-func TestASendIsStoredTwiceUnderANewID(t *testing.T) {
+func TestSendIsStoredTwiceUnderANewID(t *testing.T) {
 	inBubble(t, func(q *queue) {
 		q.server.StoreNextSendTwice("jobs")
 		id := q.put("a")
@@ -165,7 +165,7 @@ func TestASendIsStoredTwiceUnderANewID(t *testing.T) {
 	})
 }
 
-func TestATimelineFollowsAMessageThroughItsDeadLetterQueue(t *testing.T) {
+func TestTimelineFollowsAMessageThroughItsDeadLetterQueue(t *testing.T) {
 	inBubble(t, func(q *queue) {
 		dead := q.addDeadLetterQueue()
 		id := q.put("a")
@@ -205,7 +205,7 @@ func (q *queue) addDeadLetterQueue() string {
 	return arn
 }
 
-func TestResetRemovesQueuesFaultsAndTheClocksLead(t *testing.T) {
+func TestResetRemovesQueuesFaultsAndClockOffset(t *testing.T) {
 	inBubble(t, func(q *queue) {
 		q.put("a")
 		q.server.Advance(time.Hour)
@@ -272,7 +272,7 @@ func TestResetMessagesKeepsTheQueuesAsTheyAre(t *testing.T) {
 	})
 }
 
-func TestALongPollThatIsAlreadyWaitingGetsTheFaultsOfANewPlan(t *testing.T) {
+func TestLongPollThatIsAlreadyWaitingGetsTheFaultsOfANewPlan(t *testing.T) {
 	inBubble(t, func(q *queue) {
 		go q.client.ReceiveMessage(q.Context(), &sqs.ReceiveMessageInput{QueueUrl: q.url, WaitTimeSeconds: 20})
 		synctest.Wait()

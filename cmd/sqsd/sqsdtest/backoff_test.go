@@ -30,7 +30,7 @@ func TestInvokeRetriesAFailureAfterTheBackoff(t *testing.T) {
 	})
 }
 
-func TestTheRestOfALargeBatchSkipsTheBackoff(t *testing.T) {
+func TestRestOfALargeBatchSkipsTheBackoff(t *testing.T) {
 	inBubble(t, func(q *queue) {
 		q.setBackoff("1m")
 		for range 7 {

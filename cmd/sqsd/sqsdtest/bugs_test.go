@@ -10,7 +10,7 @@ import (
 	"sqsd/cmd/sqsd/sqsdtest"
 )
 
-// bugs are those that chaos must show.
+// bugs lists the bugs that fault injection must reveal.
 var bugs = map[string]bug{
 	"does a job twice": notIdempotent, "deletes first": deletesFirst, "trusts the visibility timeout": trustsTimeout,
 	"ignores failed entries": ignoresFailed, "trusts the order": trustsOrder, "trusts the counters": trustsCounters,
@@ -20,11 +20,11 @@ var bugs = map[string]bug{
 
 const items, changes = 4, 3
 
-// tryOut lets a worker with a bug empty a queue. It returns what is wrong afterwards, or nothing.
+// tryOut drains a queue with a buggy worker, and describes the resulting problem, if any.
 func tryOut(t *testing.T, b bug, misbehave func(*sqsdtest.Server)) (wrong string) {
 	t.Helper()
 	s := sqsdtest.Start(t)
-	client := sqs.NewFromConfig(s.Config(), func(o *sqs.Options) { o.RetryMaxAttempts = 1 }) // so that workers meet the errors
+	client := sqs.NewFromConfig(s.Config(), func(o *sqs.Options) { o.RetryMaxAttempts = 1 }) // so that the workers see the errors
 	w := &worker{bug: b, server: s, client: client, database: &database{map[string]state{}, map[string]int{}, map[string]int{}}}
 	for name, url := range map[string]**string{"orders": &w.orders, "receipts": &w.receipts} {
 		made, err := client.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &name})
@@ -43,7 +43,7 @@ func tryOut(t *testing.T, b bug, misbehave func(*sqsdtest.Server)) (wrong string
 			jobs = append(jobs, job)
 		}
 	}
-	if b != trustsOrder { // which only one who is alone does
+	if b != trustsOrder { // only a sole worker would rely on order
 		colleague := *w
 		w.colleague = &colleague
 	}
@@ -54,7 +54,7 @@ func tryOut(t *testing.T, b bug, misbehave func(*sqsdtest.Server)) (wrong string
 	return w.database.wrong(jobs, s)
 }
 
-// wrong says which job did not have its effect once, has no receipt, or is still in its queue.
+// wrong reports a job that did not take effect exactly once, has no receipt, or is still in its queue.
 func (d *database) wrong(jobs []string, s *sqsdtest.Server) string {
 	receipts := map[string]bool{}
 	for _, m := range s.Messages("receipts") {
@@ -83,7 +83,7 @@ func chaos(seed int) func(*sqsdtest.Server) {
 	return func(s *sqsdtest.Server) { s.Chaos(uint64(seed), sqsdtest.Rates{}) }
 }
 
-func TestChaosShowsWhatAServerThatBehavesHides(t *testing.T) {
+func TestChaosRevealsBugsThatFaultFreeServerHides(t *testing.T) {
 	for name, b := range bugs {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -103,7 +103,7 @@ func TestChaosShowsWhatAServerThatBehavesHides(t *testing.T) {
 	}
 }
 
-func TestAWorkerWithoutBugsSurvivesChaos(t *testing.T) {
+func TestWorkerWithoutBugsSurvivesChaos(t *testing.T) {
 	for seed := range chaosSeeds() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

@@ -41,7 +41,7 @@ type Plan struct {
 	By Scheme
 }
 
-// Scheme says what a seed's faults follow from.
+// Scheme selects what determines a seed's faults.
 type Scheme string
 
 // The schemes. With ByBody and ByOrder, a seed injects the same faults into the same messages, whatever the queues are named and however

@@ -11,7 +11,7 @@ import (
 )
 
 func Example() {
-	_ = func(t *testing.T) { // TestAFailedJobIsTriedAgain
+	_ = func(t *testing.T) { // TestFailedJobIsRetried
 		s := sqsdtest.Start(t)
 		client := sqs.NewFromConfig(s.Config())
 		queue, err := client.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: aws.String("jobs")})
@@ -25,7 +25,7 @@ func Example() {
 
 		receive := &sqs.ReceiveMessageInput{QueueUrl: queue.QueueUrl}
 		if _, err := client.ReceiveMessage(t.Context(), receive); err != nil {
-			t.Fatal(err) // it is received, and nobody deletes it
+			t.Fatal(err) // the message is received but not deleted
 		}
 		s.Advance(31 * time.Second)
 		if again, err := client.ReceiveMessage(t.Context(), receive); err != nil || len(again.Messages) != 1 {

@@ -146,7 +146,7 @@ func (f *fleet) faults() map[string]string {
 	return all
 }
 
-func TestASeedRepeatsWithFourConsumersAndRandomQueueNames(t *testing.T) {
+func TestSeedRepeatsWithFourConsumersAndRandomQueueNames(t *testing.T) {
 	t.Parallel()
 	often := sqsdtest.Rates{
 		Twice: .3, Undeleted: .3, Reordered: .3, Empty: .1, Lost: .2, Partial: .2, Unavailable: .1, Throttled: .1, Resent: .2,
@@ -172,7 +172,7 @@ func chaosSeeds() int {
 	return 20
 }
 
-func TestACorrectFleetSurvivesChaos(t *testing.T) {
+func TestCorrectFleetSurvivesChaos(t *testing.T) {
 	for seed := range uint64(chaosSeeds()) {
 		for _, suffix := range []string{"", ".fifo"} {
 			t.Run(fmt.Sprint(seed, suffix), func(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestAnotherModuleTakesThePackageFromAGitServer does what docs/testing.md tells.
-func TestAnotherModuleTakesThePackageFromAGitServer(t *testing.T) {
+// TestAnotherModuleFetchesPackageFromGitServer follows the instructions in docs/testing.md.
+func TestAnotherModuleFetchesPackageFromGitServer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the package and its dependencies anew")
 	}
@@ -20,7 +20,7 @@ func TestAnotherModuleTakesThePackageFromAGitServer(t *testing.T) {
 	dir := t.TempDir()
 	server, module := filepath.Join(dir, "server"), filepath.Join(dir, "module")
 	m := &elsewhere{T: t, dir: module, env: append(os.Environ(),
-		// The URLs of a git server that does not exist lead to the directory.
+		// Redirect the URLs of a fictitious Git server to the directory.
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+server+"/.insteadOf", "GIT_CONFIG_VALUE_0=https://git.invalid/",
 		"GOPRIVATE=git.invalid", "GOSUMDB=off", "GOFLAGS=-modcacherw -trimpath", "GOWORK=off",
 	)}
@@ -34,7 +34,7 @@ func TestAnotherModuleTakesThePackageFromAGitServer(t *testing.T) {
 	m.run("git", append(repository, "-C", root, "add", "-A")...)
 	m.run("git", append(repository, "commit", "-q", "-m", "as it is here")...)
 
-	// What is in the module cache need not come from the network. The package itself is new each time.
+	// Cached dependencies need no network access. The package itself is fetched each time.
 	cache := strings.TrimSpace(m.run("go", "env", "GOMODCACHE"))
 	proxy := strings.TrimSpace(m.run("go", "env", "GOPROXY"))
 	m.env = append(m.env, "GOMODCACHE="+filepath.Join(dir, "cache"), "GOPROXY=file://"+cache+"/cache/download,"+proxy)

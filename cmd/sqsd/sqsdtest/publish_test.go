@@ -69,7 +69,7 @@ func (p topic) wantReport(want string) {
 	}
 }
 
-func TestTheReportShowsWhatBecameOfEachCopy(t *testing.T) {
+func TestReportShowsOutcomeOfEachCopy(t *testing.T) {
 	withTopic(t, "news", func(p topic) {
 		p.subscribe("audit", "FilterPolicy", "{\n  \"kind\": [\"big\"]\n}")
 		p.subscribe("gone", "RedrivePolicy", `{"deadLetterTargetArn":"`+p.addDeadLetterQueue()+`"}`)
@@ -85,7 +85,7 @@ func TestTheReportShowsWhatBecameOfEachCopy(t *testing.T) {
 	})
 }
 
-func TestARefusedCopyWithoutADeadLetterQueueIsDropped(t *testing.T) {
+func TestRefusedCopyWithoutADeadLetterQueueIsDropped(t *testing.T) {
 	withTopic(t, "news", func(p topic) {
 		p.subscribe("gone", "RawMessageDelivery", "true")
 		if got := p.server.Timeline(p.publish("a")); got.Topic != "news" || got.Copies[0].Events[1].Kind != "dropped" {
@@ -149,7 +149,7 @@ func TestSeededFaultsHitEachEntryOfAPublishBatch(t *testing.T) {
 	})
 }
 
-func TestASeedHitsTheSamePublishesInAnyOrder(t *testing.T) {
+func TestSeedHitsTheSamePublishesInAnyOrder(t *testing.T) {
 	withTopic(t, "news", func(p topic) {
 		run := func(bodies string) (faults []string) {
 			p.server.ResetMessages()
@@ -170,7 +170,7 @@ func TestASeedHitsTheSamePublishesInAnyOrder(t *testing.T) {
 	})
 }
 
-func TestThePublishedIDAimsAtEveryCopy(t *testing.T) {
+func TestPublishedIDAimsAtEveryCopy(t *testing.T) {
 	withTopic(t, "news", func(p topic) {
 		id := p.publish("a")
 		p.take()
@@ -188,7 +188,7 @@ func TestThePublishedIDAimsAtEveryCopy(t *testing.T) {
 	})
 }
 
-func TestAFIFOTopicDeduplicatesUntilAReset(t *testing.T) {
+func TestFIFOTopicDeduplicatesUntilAReset(t *testing.T) {
 	withTopic(t, "news.fifo", func(p topic) {
 		for range 2 {
 			p.server.StartChaos(sqsdtest.Plan{Rates: sqsdtest.Rates{Resent: 1}})
@@ -201,7 +201,7 @@ func TestAFIFOTopicDeduplicatesUntilAReset(t *testing.T) {
 	})
 }
 
-func TestAnUnfiredFaultIsReportedWithItsReason(t *testing.T) {
+func TestUnfiredFaultIsReportedWithItsReason(t *testing.T) {
 	withTopic(t, "news", func(p topic) {
 		for calls, want := range map[sqsdtest.Calls]string{
 			{Action: "SendMessage", Queue: "jbos"}:        `fail SendMessage for "jbos" never fired: no queue has that name (did you mean jobs?)`,

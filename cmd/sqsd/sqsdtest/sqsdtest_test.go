@@ -10,7 +10,7 @@ import (
 	"sqsd/cmd/sqsd/sqsdtest"
 )
 
-// queue is a queue of a server of its own.
+// queue is a queue on a dedicated server.
 type queue struct {
 	*testing.T
 	server *sqsdtest.Server
@@ -60,7 +60,7 @@ func (q *queue) want(bodies ...string) {
 	}
 }
 
-func TestAVisibilityTimeoutEnds(t *testing.T) {
+func TestVisibilityTimeoutExpires(t *testing.T) {
 	q := newQueue(t, "jobs", nil)
 	q.send(sqs.SendMessageInput{MessageBody: aws.String("a")})
 	q.want("a")
@@ -91,7 +91,7 @@ func TestFaultInjectionStops(t *testing.T) {
 	}
 }
 
-func TestADelayEnds(t *testing.T) {
+func TestDelayExpires(t *testing.T) {
 	q := newQueue(t, "jobs", nil)
 	q.send(sqs.SendMessageInput{MessageBody: aws.String("a"), DelaySeconds: 900})
 	q.server.Advance(899 * time.Second)
@@ -114,7 +114,7 @@ func TestMessagesExpire(t *testing.T) {
 	q.want()
 }
 
-func TestADeduplicationIDIsForgotten(t *testing.T) {
+func TestDeduplicationIDExpires(t *testing.T) {
 	q := newQueue(t, "jobs.fifo", map[string]string{"FifoQueue": "true", "VisibilityTimeout": "0"})
 	again := sqs.SendMessageInput{MessageBody: aws.String("a"), MessageGroupId: aws.String("g"), MessageDeduplicationId: aws.String("1")}
 	q.send(again)
@@ -126,7 +126,7 @@ func TestADeduplicationIDIsForgotten(t *testing.T) {
 	q.want("a", "a")
 }
 
-func TestALongPollEnds(t *testing.T) {
+func TestLongPollEnds(t *testing.T) {
 	q := newQueue(t, "jobs", nil)
 	began, answered := time.Now(), make(chan int)
 	go func() {

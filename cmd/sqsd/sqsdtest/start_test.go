@@ -14,8 +14,8 @@ import (
 	"sqsd/cmd/sqsd/sqsdtest"
 )
 
-// TestNothingIsLeft has a client that still polls when the test ends.
-func TestNothingIsLeft(t *testing.T) {
+// TestCleanupLeaksNothing has a client that still polls when the test ends.
+func TestCleanupLeaksNothing(t *testing.T) {
 	polled := make(chan error)
 	t.Run("", func(t *testing.T) {
 		q := &queue{T: t, server: sqsdtest.Start(t)}

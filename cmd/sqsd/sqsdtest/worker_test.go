@@ -12,9 +12,9 @@ import (
 	"sqsd/cmd/sqsd/sqsdtest"
 )
 
-// worker empties the queue "orders" and ends. Each order changes the price of an item, and gets a receipt in the queue "receipts".
+// worker drains the queue "orders" and exits. Each order changes the price of an item, and gets a receipt in the queue "receipts".
 //
-// A colleague works beside it. Its time is that of the server: it sleeps by moving it on.
+// A second worker, its colleague, shares the queue. A worker sleeps by advancing the server's clock.
 type worker struct {
 	bug       bug
 	server    *sqsdtest.Server
@@ -28,19 +28,19 @@ type worker struct {
 // bug is the one mistake that a worker makes, or none.
 type bug int
 
-// People report these.
+// These bugs are commonly reported.
 const (
 	noBug           bug = iota
-	notIdempotent       // does a job again when it comes again
+	notIdempotent       // repeats a job when it is redelivered
 	deletesFirst        // deletes a message before its work is done
-	trustsTimeout       // believes that nobody has its message before it is done, as if the visibility timeout made sure of that
-	ignoresFailed       // looks at the status of a batch, and not at its entries
-	trustsOrder         // takes what comes last for the newest
-	trustsCounters      // ends when the queue says once that it has no messages
-	stopsAtEmpty        // ends when a receive finds nothing
-	givesUp             // ends when a call fails
-	skipsDone           // leaves a message alone whose work is done, and so meets it for ever
-	remembersUndone     // undoes its work when a delete fails, and still takes it for done
+	trustsTimeout       // assumes that the visibility timeout guarantees exclusive access to its message
+	ignoresFailed       // checks the status of a batch, but not its entries
+	trustsOrder         // assumes that the last message received is the newest
+	trustsCounters      // exits as soon as the queue reports no messages
+	stopsAtEmpty        // exits after an empty receive
+	givesUp             // exits when a call fails
+	skipsDone           // does not delete a message whose job is done, and so receives it forever
+	remembersUndone     // rolls back its work when a delete fails, but still records it as done
 )
 
 // database is what workers share.
@@ -60,7 +60,7 @@ const (
 
 const timeout = 30 * time.Second // the visibility timeout
 
-// run works until the queue is empty. It returns false if it is not after so many receives that something must be wrong.
+// run works until the queue is empty. It returns false if that takes implausibly many receives.
 func (w *worker) run(ctx context.Context) bool {
 	empty := 0
 	for range 100 {
@@ -77,10 +77,10 @@ func (w *worker) run(ctx context.Context) bool {
 			empty = 0
 			continue
 		}
-		w.server.Advance(timeout) // what failed comes again
+		w.server.Advance(timeout) // failed messages become visible again
 		if !w.isEmpty(ctx) {
 			empty = 0
-		} else if empty++; empty == 2 { // one count may be that of an earlier time
+		} else if empty++; empty == 2 { // a single count may be stale
 			return true
 		}
 	}
@@ -93,7 +93,7 @@ func (w *worker) isEmpty(ctx context.Context) bool {
 	return err == nil && got.Attributes[string(names[0])] == "0" && got.Attributes[string(names[1])] == "0"
 }
 
-// turn handles what one receive finds.
+// turn handles the messages of one receive.
 func (w *worker) turn(ctx context.Context) (found int, err error) {
 	got, err := w.client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: w.orders, MaxNumberOfMessages: 10})
 	if err != nil || len(got.Messages) == 0 {
@@ -140,15 +140,15 @@ func (w *worker) handle(ctx context.Context, job string) bool {
 	switch {
 	case w.bug == notIdempotent:
 	case d.jobs[job] == begun:
-		return false // if the other one fails, the message comes again
+		return false // if the other worker fails, the message is redelivered
 	case d.jobs[job] == done:
 		return w.bug != skipsDone
 	}
 	if w.bug != trustsTimeout {
 		d.jobs[job] = begun
 	}
-	if w.colleague != nil { // this takes a while, in which others work
-		_, _ = w.colleague.turn(ctx) // what fails comes again
+	if w.colleague != nil { // the job takes time, during which other workers run
+		_, _ = w.colleague.turn(ctx) // failed messages are redelivered
 	}
 	var item string
 	var change int

@@ -261,7 +261,7 @@ func TestPruneDeletesNothingBesideAnUnreadablePoint(t *testing.T) {
 	}
 }
 
-func TestAddCountsUnchangedTopicsToo(t *testing.T) {
+func TestAddCountsUnchangedTopics(t *testing.T) {
 	s := newShard(t)
 	for i, name := range []string{"a", "b"} {
 		s.do(&wire.CreateTopicRequest{Name: name})

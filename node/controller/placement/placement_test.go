@@ -11,11 +11,11 @@ import (
 	"sqsd/node"
 )
 
-// world is a cluster that carries out each change at once.
+// world is a cluster that applies each change immediately.
 type world struct {
 	Cluster
-	added int  // replicas that were made
-	slow  bool // replicas learn while anything else is left to do
+	added int  // number of replicas created
+	slow  bool // learners are promoted only when no other change is left
 }
 
 const replaceAfter = 10 * time.Minute
@@ -32,7 +32,7 @@ func (w *world) add(zone string) {
 	w.Nodes = append(w.Nodes, Node{ID: node.NodeID(len(w.Nodes) + 1), Zone: zone})
 }
 
-// found puts all shards on the first nodes, as a cluster begins.
+// found bootstraps the cluster with all shards on the first nodes.
 func (w *world) found(nodes int) {
 	for i := range w.Shards {
 		for _, n := range w.Nodes[:nodes] {
@@ -54,10 +54,10 @@ func (w *world) live(ids []node.NodeID) (n int) {
 	return n
 }
 
-// majority says that a shard can change.
+// majority reports whether a shard has a live quorum.
 func (w *world) majority(s Shard) bool { return w.live(s.Voters) > len(s.Voters)/2 }
 
-// settle carries out changes until there are none, or as many as a limit says, and checks each.
+// settle applies and checks changes until none is left or the limit is reached.
 func (w *world) settle(t rapid.TB, limit int) {
 	bound := 2 * (len(w.Shards) + 1) * (len(w.Nodes) + 1) * 2
 	for step := 0; step < limit; step++ {
@@ -78,7 +78,7 @@ func (w *world) settle(t rapid.TB, limit int) {
 	}
 }
 
-// learn makes learners voters where that is possible, and says whether it was.
+// learn promotes learners where possible, and reports whether it promoted any.
 func (w *world) learn() (some bool) {
 	for i := range w.Shards {
 		s := &w.Shards[i]
@@ -134,7 +134,7 @@ func (w *world) staying() (n int) {
 	return n
 }
 
-// loads are the shards of each node that is there and stays.
+// loads returns the shard count of each reachable, active node.
 func (w *world) loads() map[node.NodeID]int {
 	load := map[node.NodeID]int{}
 	for _, n := range w.Nodes {
@@ -160,7 +160,7 @@ func (w *world) largest() (size uint64) {
 	return size
 }
 
-// spread returns the fewest and the most shards of some nodes.
+// spread returns the minimum and maximum shard count among some nodes.
 func (w *world) spread(of func(Node) bool) (least, most int) {
 	least = len(w.Shards) + 1
 	for id, n := range w.loads() {
@@ -171,7 +171,7 @@ func (w *world) spread(of func(Node) bool) (least, most int) {
 	return least, most
 }
 
-// check looks at a cluster that has settled and whose nodes are all there, leave or are gone.
+// check verifies a settled cluster in which every node is reachable, leaving or removed.
 func (w *world) check(t rapid.TB) {
 	loads, zones := w.loads(), map[string]bool{}
 	for id := range loads {
@@ -211,8 +211,8 @@ func drawWorld(t *rapid.T) *world {
 	return w
 }
 
-// Nodes go away and come back, leave, are lost and join, in the middle of changes.
-func TestShardsFindTheirPlacesFromAnywhere(t *testing.T) {
+// Nodes go down, recover, leave, fail permanently and join while changes are in progress.
+func TestPlacementConvergesFromAnyState(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
 		w.slow = rapid.Bool().Draw(t, "slow")
@@ -241,8 +241,8 @@ func TestShardsFindTheirPlacesFromAnywhere(t *testing.T) {
 	})
 }
 
-// Of 64 shards each node of a cluster that has grown to N has its 3/N, and none is to lead much more than others.
-func TestSharesAreEven(t *testing.T) {
+// After a cluster grows to N nodes, each must hold 3/N of the 64 shards, and lead about as many as the others.
+func TestReplicasAndLeadersAreBalanced(t *testing.T) {
 	for _, c := range []struct{ nodes, founders int }{{3, 3}, {5, 3}, {5, 5}, {9, 3}, {15, 3}, {15, 15}} {
 		w := newWorld(3, 64, make([]string, c.nodes)...)
 		w.found(c.founders)
@@ -263,7 +263,7 @@ func TestSharesAreEven(t *testing.T) {
 	}
 }
 
-func TestANewNodeGetsItsShareAndNothingElseMoves(t *testing.T) {
+func TestNewNodeGetsItsShareAndNothingElseMoves(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(3, rapid.IntRange(1, 20).Draw(t, "shards"), make([]string, rapid.IntRange(3, 12).Draw(t, "nodes"))...)
 		w.found(3)
@@ -285,7 +285,7 @@ func (w *world) grow(sizes map[int]uint64) {
 	}
 }
 
-// gigabytes are on the disk of each node.
+// gigabytes returns the disk usage of each node.
 func (w *world) gigabytes() []uint64 {
 	on := make([]uint64, len(w.Nodes))
 	for _, s := range w.Shards {
@@ -296,7 +296,7 @@ func (w *world) gigabytes() []uint64 {
 	return on
 }
 
-// Three nodes have become six. Some shards have more than all others.
+// The cluster has grown from three nodes to six. Some shards are larger than all others.
 func TestDisksFillEvenly(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -322,7 +322,7 @@ func TestDisksFillEvenly(t *testing.T) {
 	}
 }
 
-func TestLargeShardsPartWhenTheyHaveGrown(t *testing.T) {
+func TestLargeShardsAreSeparatedAfterGrowth(t *testing.T) {
 	w := newWorld(3, 16, make([]string, 6)...)
 	w.found(3)
 	w.settle(t, 1<<30)
@@ -340,8 +340,8 @@ func TestLargeShardsPartWhenTheyHaveGrown(t *testing.T) {
 	}
 }
 
-// Six nodes have the shards of three after a third of the time that it would take one after another.
-func TestShardsMoveSideBySide(t *testing.T) {
+// Growing from three nodes to six takes a third of the time that sequential moves would.
+func TestShardsMoveConcurrently(t *testing.T) {
 	w := newWorld(3, 64, make([]string, 6)...)
 	w.found(3)
 	rounds := 0
@@ -366,7 +366,7 @@ func TestShardsMoveSideBySide(t *testing.T) {
 	}
 }
 
-func TestALostNodeIsReplacedAfterAWhileAndLittleElseMoves(t *testing.T) {
+func TestLostNodeIsReplacedAfterDelayWithFewMoves(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(3, rapid.IntRange(1, 20).Draw(t, "shards"), make([]string, rapid.IntRange(4, 12).Draw(t, "nodes"))...)
 		w.found(3)
@@ -414,7 +414,7 @@ func TestRebalancingWaitsWhileHalfOfTheNodesAreDown(t *testing.T) {
 	}
 }
 
-func TestWhatComesFirst(t *testing.T) {
+func TestPlacementPriorities(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		shards []Shard
@@ -451,7 +451,7 @@ func TestWhatComesFirst(t *testing.T) {
 
 func ids(all ...node.NodeID) []node.NodeID { return all }
 
-func TestARepairAvoidsANodeWithoutDiskSpace(t *testing.T) {
+func TestRepairAvoidsANodeWithoutDiskSpace(t *testing.T) {
 	for _, learners := range [][]node.NodeID{nil, {3}} {
 		c := Cluster{
 			Replicas: 3, Nodes: []Node{{ID: 1}, {ID: 2}, {ID: 3, LowDisk: true}, {ID: 4}},

@@ -277,7 +277,7 @@ func (f *crashFile) WriteAt(p []byte, at int64) (int, error) {
 	defer f.fs.mu.Unlock()
 	failed := f.fs.begin(int(at)+len(p) > f.inode.size, "write %s at %d, %d bytes", f.path, at, len(p))
 	if failed != nil {
-		p = p[:f.fs.rng.IntN(len(p)+1)] // may have got this far
+		p = p[:f.fs.rng.IntN(len(p)+1)] // a partial write
 	}
 	f.inode.write(int(at), p)
 	if n, err := f.File.WriteAt(p, at); err != nil {

@@ -58,7 +58,7 @@ func TestThrottleDelaysOnlyWhatAMemberGains(t *testing.T) {
 	}
 }
 
-func TestStallCountsOnlyWhileEntriesWaitInVain(t *testing.T) {
+func TestStallCountsOnlyWhilePendingEntriesMakeNoProgress(t *testing.T) {
 	var s Stall
 	for _, step := range []struct {
 		commit, last uint64

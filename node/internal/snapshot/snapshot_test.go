@@ -28,7 +28,7 @@ func (all keys) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	return nil
 }
 
-// link has a sender of one key per chunk, and the chunks on their way.
+// link has a sender of one key per chunk, and the chunks in flight.
 type link struct {
 	*Sender
 	source keys

@@ -23,7 +23,7 @@ const patience = time.Minute
 
 const queue = "http://host/1/q"
 
-// connect makes a client of a server whose answers are written by handler.
+// connect returns a client of a server that runs handler.
 func connect(t *testing.T, handler http.HandlerFunc) *Client {
 	t.Helper()
 	server := httptest.NewServer(handler)
@@ -42,7 +42,7 @@ func connectTo(t *testing.T, endpoint string, signer *Signer) *Client {
 	return c
 }
 
-// answer checks the operation and the payload of one request and answers it.
+// answer checks the operation and the payload of one request and responds to it.
 func answer(t *testing.T, operation, payload, reply string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
@@ -71,7 +71,7 @@ func TestSendWritesBodyAndGroupAndReadsID(t *testing.T) {
 	}
 }
 
-func TestMessagesToAFIFOQueueHaveIDsOfTheirOwn(t *testing.T) {
+func TestFIFOMessagesHaveUniqueDeduplicationIDs(t *testing.T) {
 	ids := map[string]bool{}
 	c := connect(t, func(w http.ResponseWriter, r *http.Request) {
 		var sent struct {
@@ -93,7 +93,7 @@ func TestMessagesToAFIFOQueueHaveIDsOfTheirOwn(t *testing.T) {
 	}
 }
 
-func TestABatchReturnsAcceptedAndReportsRefused(t *testing.T) {
+func TestBatchReturnsAcceptedAndReportsRejected(t *testing.T) {
 	c := connect(t, answer(t, "SendMessageBatch",
 		`{"QueueUrl":"http://host/1/q","Entries":[{"Id":"0","MessageBody":"a"},{"Id":"1","MessageBody":"b"}]}`,
 		`{"Successful":[{"Id":"1","MessageId":"m1"}],"Failed":[{"Id":"0","Code":"InternalFailure","SenderFault":false}]}`))
@@ -107,7 +107,7 @@ func TestABatchReturnsAcceptedAndReportsRefused(t *testing.T) {
 	}
 }
 
-func TestEntriesThatABatchLeavesOutAreRefused(t *testing.T) {
+func TestEntriesMissingFromBatchResponseCountAsRejected(t *testing.T) {
 	c := connect(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `{"SendMessageBatchResultEntry":[]}`) })
 	_, err := c.Send(queue, "", []string{"a", "b"})
 	if failure, ok := errors.AsType[*BatchFailure](err); !ok || failure.Failed != 2 {
@@ -115,7 +115,7 @@ func TestEntriesThatABatchLeavesOutAreRefused(t *testing.T) {
 	}
 }
 
-func TestReceiveAsksForAllAndReadsMessages(t *testing.T) {
+func TestReceiveSendsAllParametersAndReadsMessages(t *testing.T) {
 	c := connect(t, answer(t, "ReceiveMessage",
 		`{"QueueUrl":"http://host/1/q","MaxNumberOfMessages":10,"WaitTimeSeconds":2,"VisibilityTimeout":30}`,
 		`{"Messages":[{"MessageId":"m1","ReceiptHandle":"h\u0031","Body":"}]"},{"ReceiptHandle":"h2","MessageId":"m2"}]}`))
@@ -132,7 +132,7 @@ func TestDeleteAcceptsEmptyBody(t *testing.T) {
 	}
 }
 
-func TestSeveralDeletesAreABatch(t *testing.T) {
+func TestMultipleDeletesAreBatched(t *testing.T) {
 	c := connect(t, answer(t, "DeleteMessageBatch",
 		`{"QueueUrl":"http://host/1/q","Entries":[{"Id":"0","ReceiptHandle":"h1"},{"Id":"1","ReceiptHandle":"h2"}]}`,
 		`{"Successful":[{"Id":"0"},{"Id":"1"}]}`))
@@ -141,7 +141,7 @@ func TestSeveralDeletesAreABatch(t *testing.T) {
 	}
 }
 
-func TestRefusalCarriesCodeStatusAndText(t *testing.T) {
+func TestErrorCarriesCodeStatusAndText(t *testing.T) {
 	for _, test := range []struct{ name, header, body, code string }{
 		{"header", "AWS.SimpleQueueService.NonExistentQueue;Sender", `{"__type":"com.amazonaws.sqs#QueueDoesNotExist","message":"gone"}`,
 			"AWS.SimpleQueueService.NonExistentQueue"},
@@ -165,7 +165,7 @@ func TestRefusalCarriesCodeStatusAndText(t *testing.T) {
 	}
 }
 
-func TestTimeoutClosesTheConnectionAndIsNamed(t *testing.T) {
+func TestTimeoutClosesConnectionAndIsClassified(t *testing.T) {
 	release := make(chan struct{})
 	first := true
 	c := connect(t, func(w http.ResponseWriter, r *http.Request) {
@@ -216,7 +216,7 @@ func TestConnectionIsKeptAlive(t *testing.T) {
 	}
 }
 
-func TestRefusedConnectionIsNamed(t *testing.T) {
+func TestRefusedConnectionIsClassified(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -229,7 +229,7 @@ func TestRefusedConnectionIsNamed(t *testing.T) {
 	}
 }
 
-func TestTLSRefusesAnUnknownAuthority(t *testing.T) {
+func TestTLSRejectsUnknownCA(t *testing.T) {
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	server.Config.ErrorLog = nil
 	server.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
@@ -241,7 +241,7 @@ func TestTLSRefusesAnUnknownAuthority(t *testing.T) {
 	}
 }
 
-// A signature is right if the server computes the same from the request as it arrived.
+// A signature is correct if the server computes the same one from the request that it received.
 func TestSignatureMatchesTheRequestAsSent(t *testing.T) {
 	credentials := aws.Credentials{AccessKeyID: "AKID", SecretAccessKey: "secret", SessionToken: "token"}
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)

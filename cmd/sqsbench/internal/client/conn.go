@@ -23,8 +23,8 @@ const (
 	maxIdle   = time.Minute
 )
 
-// Client is one HTTP/1.1 connection to an SQS server. It dials when first used and again after a failure, and never repeats a request
-// by itself: after an error the outcome is unknown. It is not safe for concurrent use.
+// Client is one HTTP/1.1 connection to an SQS server. It dials when first used and again after a failure, and never retries a request by
+// itself: after an error the outcome is unknown. It is not safe for concurrent use.
 type Client struct {
 	// Timeout bounds each call beyond the time that the call itself asks to wait.
 	Timeout time.Duration
@@ -46,7 +46,7 @@ func New(endpoint *url.URL, signer *Signer, timeout time.Duration) *Client {
 	return &Client{Timeout: timeout, endpoint: endpoint, signer: signer}
 }
 
-// ParseEndpoints reads URLs of servers with commas between. A path is refused: JSON requests go to "/".
+// ParseEndpoints parses comma-separated server URLs. It rejects paths, because JSON requests go to "/".
 func ParseEndpoints(text string) (all []*url.URL, err error) {
 	for part := range strings.SplitSeq(text, ",") {
 		u, err := url.Parse(strings.TrimSpace(part))
@@ -82,7 +82,7 @@ func sqsProtocol(operation string) protocol {
 	return protocol{"sqs", "application/x-amz-json-1.0", operation}
 }
 
-// post sends the payload. The answer's body is in c.in then.
+// post sends the payload, and leaves the response body in c.in.
 func (c *Client) post(p protocol, timeout time.Duration) (*http.Response, error) {
 	if err := c.Connect(); err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestAConnectionThatWaitedTooLongForItsFirstRequestIsReplaced(t *testing.T) {
+func TestUnusedConnectionIsReplacedBeforeServerTimeout(t *testing.T) {
 	server, accepted := httptest.NewUnstartedServer(http.NotFoundHandler()), make(chan net.Conn, 2)
 	server.Config.ConnState = func(conn net.Conn, state http.ConnState) {
 		if state == http.StateNew {

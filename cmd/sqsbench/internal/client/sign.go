@@ -15,7 +15,7 @@ import (
 
 // Signer signs requests with AWS Signature Version 4. It may be shared between connections.
 //
-// It signs only what a [Client] sends, and so does less than the SDK's signer: a load often shares its cores with the server.
+// It signs only what a [Client] sends, and so does less than the SDK's signer: a load generator often shares its cores with the server.
 type Signer struct {
 	credentials aws.Credentials
 	region      string
@@ -23,7 +23,7 @@ type Signer struct {
 	latest      atomic.Pointer[second]
 }
 
-// second is what the signatures of one second have in common.
+// second caches the parts that all signatures within one second share.
 type second struct {
 	unix                 int64
 	date, scope, service string
@@ -44,7 +44,7 @@ func SignerFromEnv() (*Signer, error) {
 	return NewSigner(credentials, cmp.Or(os.Getenv("AWS_REGION"), "us-east-1")), nil
 }
 
-// NewSigner signs with an access key.
+// NewSigner returns a signer for an access key.
 func NewSigner(credentials aws.Credentials, region string) *Signer {
 	return &Signer{credentials: credentials, region: region, now: time.Now}
 }

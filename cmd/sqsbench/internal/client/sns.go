@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// snsResponse has the members of all SNS responses that are read.
+// snsResponse has the members that the client reads from SNS responses.
 type snsResponse struct {
 	TopicARN string `xml:"CreateTopicResult>TopicArn"`
 	Code     string `xml:"Error>Code"`

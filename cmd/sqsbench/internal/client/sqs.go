@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// request has the members of all requests, and entry those that an entry of a batch has, too.
+// request has the members of all requests, and entry those that batch entries share.
 type request struct {
 	QueueName           string            `json:",omitzero"`
 	Attributes          map[string]string `json:",omitzero"`
@@ -32,7 +32,7 @@ type entry struct {
 	ReceiptHandle          string `json:",omitzero"`
 }
 
-// response has the members of all answers that are read.
+// response has the members that the client reads from responses.
 type response struct {
 	QueueURL   string `json:"QueueUrl"`
 	MessageID  string `json:"MessageId"`
@@ -102,7 +102,7 @@ func (c *Client) Delete(queue string, messages []Delivery) error {
 	return err
 }
 
-// each calls an operation for one entry, or its batch for several.
+// each calls an operation for one entry, or its batch variant for several.
 func (c *Client) each(operation, queue string, entries []entry) (response, error) {
 	if len(entries) == 1 {
 		return c.call(operation, &request{QueueURL: queue, entry: entries[0]})
@@ -126,7 +126,7 @@ func (c *Client) call(operation string, r *request) (out response, err error) {
 	return out, err
 }
 
-// Do calls any operation. The request has the members that SQS names, and so has the answer, a pointer or nil.
+// Do calls any operation. The request and the response use the member names of SQS. The response is a pointer, or nil.
 func (c *Client) Do(operation string, request map[string]any, answer any) error {
 	return c.ask(operation, request, answer, 0)
 }
@@ -143,7 +143,7 @@ func (c *Client) ask(operation string, request, out any, wait time.Duration) err
 	if answer.StatusCode != 200 {
 		return parseError(answer.StatusCode, answer.Header.Get("x-amzn-query-error"), c.in.Bytes())
 	}
-	if c.in.Len() == 0 || out == nil { // the answer has no members
+	if c.in.Len() == 0 || out == nil { // the response has no members
 		return nil
 	}
 	if err := json.Unmarshal(c.in.Bytes(), out); err != nil {

@@ -25,7 +25,7 @@ type Comparison struct {
 // Summary has the medians of all rounds of a side.
 type Summary struct {
 	MessagesPerSecond float64 `json:"messages_per_second,omitzero"` // 0 for a rate-limited workload
-	// P50 and P99 are of the call that stands for the run, in microseconds; 0 if they were not measured.
+	// P50 and P99 are the latencies of the run's main operation, in microseconds; 0 if they were not measured.
 	P50 float64 `json:"p50_us,omitzero"`
 	P99 float64 `json:"p99_us,omitzero"`
 	// SlowestRate and P999 are reported only for long runs; see [Report.SlowestRate].
@@ -34,7 +34,7 @@ type Summary struct {
 	// Written is per node and Allocated is of all nodes, both in bytes per byte of payload; 0 if unknown.
 	Written   float64 `json:"written_per_byte,omitzero"`
 	Allocated float64 `json:"allocated_per_byte,omitzero"`
-	// ServerCPU is what the servers spent on a message, in microseconds; 0 if unknown.
+	// ServerCPU is the servers' CPU time per message, in microseconds; 0 if unknown.
 	ServerCPU float64 `json:"server_cpu_us,omitzero"`
 	// ServerMemory is the peak of any server process, in bytes.
 	ServerMemory int64 `json:"server_memory,omitzero"`
@@ -95,7 +95,7 @@ func (r *Report) speed(by Metric) float64 {
 	return r.MessagesPerSecond
 }
 
-// main is the latency that stands for the run.
+// main returns the latency of the run's main operation.
 func (r *Report) main() Latency {
 	op := opSend
 	switch {

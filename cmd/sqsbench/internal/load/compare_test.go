@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestSidesTakeTurnsAndTheFirstIsHeldAgainstTheOther(t *testing.T) {
+func TestCompareAlternatesSidesAndRatesFirstAgainstBaselines(t *testing.T) {
 	var order []string
 	side := func(name string, rates ...float64) Side {
 		return Side{name, func(_ context.Context, round int) (Report, error) {
@@ -40,7 +40,7 @@ func TestSidesTakeTurnsAndTheFirstIsHeldAgainstTheOther(t *testing.T) {
 	}
 }
 
-func TestWithARateTheTimesOfMessagesAreCompared(t *testing.T) {
+func TestRateLimitedRunsCompareLatency(t *testing.T) {
 	side := func(p50 int64) Side {
 		return Side{"", func(context.Context, int) (Report, error) {
 			return Report{Rate: 5, MessagesPerSecond: 5, Latencies: map[operation]Latency{"dwell": {P50: p50}}}, nil
@@ -64,7 +64,7 @@ func TestMedianLatencyIgnoresThroughput(t *testing.T) {
 	}
 }
 
-func TestAFailedSideIsNamed(t *testing.T) {
+func TestCompareErrorNamesFailedSide(t *testing.T) {
 	broken := Side{"broken", func(context.Context, int) (Report, error) { return Report{}, errors.New("no disk") }}
 	if _, err := Compare(t.Context(), 1, func(string) {}, Throughput, broken, broken); err == nil || err.Error() != "broken: no disk" {
 		t.Errorf("got %v", err)

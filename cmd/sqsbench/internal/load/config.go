@@ -27,15 +27,15 @@ type Config struct {
 	MessageGroups int
 	// Mode is one of [Modes].
 	Mode string
-	// Clients is the number of connections; in cycle of those that send, and Consumers of those that receive.
+	// Clients is the number of connections. In cycle mode it counts the senders, and Consumers the receivers.
 	Clients, Consumers int
-	// Rate is how many calls a second each connection begins; 0 is for as many as it can.
+	// Rate limits the calls per second of each connection; 0 means no limit.
 	Rate float64
 	// Body is the size of message bodies, in bytes.
 	Body int
 	// Batch is the number of messages per call, 1 to 10.
 	Batch int
-	// Duration bounds the measured part; 0 is for no limit. Warmup precedes it without a pause and is not measured.
+	// Duration bounds the measured part; 0 means no limit. Warmup precedes it without a pause and is not measured.
 	Duration, Warmup time.Duration
 	// Count, if not 0, ends the run after that many messages; there is no warm-up then.
 	Count int64
@@ -52,7 +52,7 @@ type Config struct {
 	Fresh bool
 	// ServerUsage, if not nil, returns the resources that the servers have used.
 	ServerUsage func() Usage
-	// Progress, if not nil, is called about every second with a line for people.
+	// Progress, if not nil, is called about every second with a status line.
 	Progress func(line string)
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// mode is a way to put load on a queue.
+// mode is a type of workload.
 type mode struct {
 	does     string
 	measures operation // the operation whose messages are the run's throughput
@@ -31,7 +31,7 @@ func Modes() string {
 	return b.String()
 }
 
-// each makes one worker per connection, numbered from first, that does work.
+// each creates one worker per connection, numbered from first. Each runs work.
 func (r *run) each(first, n int, work func(*worker)) []func() {
 	all := make([]func(), n)
 	for i := range all {
@@ -50,7 +50,7 @@ func (r *run) senders() []func() {
 	})
 }
 
-// loopers send, receive as many and delete them. A receive may return what another connection sent.
+// loopers send messages, receive the same number and delete them. A receive may return what another connection sent.
 func (r *run) loopers() []func() {
 	return r.each(0, r.cfg.Clients, func(w *worker) {
 		for n := w.next(); n > 0; n = w.next() {
@@ -75,7 +75,7 @@ func (c *Config) rampUp() time.Duration {
 	return min(c.Wait, time.Duration(c.Consumers)*perConsumer)
 }
 
-// cyclers are producers and consumers apart; a producer waits while the backlog is full.
+// cyclers are separate producers and consumers; a producer waits while the backlog is full.
 func (r *run) cyclers() []func() {
 	slots := make(chan struct{}, r.cfg.Backlog)
 	for range r.cfg.Backlog {

@@ -7,7 +7,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// operation is what a latency is of.
+// operation identifies what a latency measures.
 type operation string
 
 const (
@@ -16,7 +16,7 @@ const (
 	opReceive operation = "receive"
 	opDelete  operation = "delete"
 	opLoop    operation = "loop"  // send, receive and delete of one iteration together
-	opDwell   operation = "dwell" // from the call of a message's send to the answer of its first receive
+	opDwell   operation = "dwell" // from the start of a message's send to the response of its first receive
 )
 
 // Latencies are kept from 1 µs to 10 minutes with three significant digits.
@@ -33,8 +33,8 @@ type recorder struct {
 	empty  int64
 }
 
-// calls are those of one operation. A histogram takes 170 KB, which thousands of mostly idle receivers would allocate while they are
-// measured. So the first latencies are kept in a list.
+// calls holds the measurements of one operation. A histogram takes 170 KB, which thousands of mostly idle receivers would allocate while
+// they are measured. So the first latencies are kept in a list.
 type calls struct {
 	first     []int64
 	latencies *hdrhistogram.Histogram // nil while first has all latencies
@@ -69,7 +69,7 @@ func (c *calls) slowestRate(seconds int) *float64 {
 	return new(float64(least) / slowWindow)
 }
 
-// maxFirst is the most latencies in calls.first.
+// maxFirst is the maximum number of latencies in calls.first.
 const maxFirst = 256
 
 func (c *calls) record(micros int64) {
@@ -112,7 +112,7 @@ func (r *recorder) done(op operation, d time.Duration, n int) {
 	c.messages += int64(n)
 }
 
-// add merges what another recorder has.
+// add merges the measurements of another recorder.
 func (r *recorder) add(other *recorder) {
 	for op, more := range other.calls {
 		c := r.of(op)

@@ -22,11 +22,11 @@ type Report struct {
 	Consumers int      `json:"consumers,omitzero"`
 	BodyBytes int      `json:"body_bytes"`
 	Batch     int      `json:"batch"`
-	// Rate is how many calls a second each client was to begin; 0 if there was no limit.
+	// Rate is each client's target in calls per second; 0 if there was no limit.
 	Rate float64 `json:"rate,omitzero"`
 	// Seconds is the length of the measured part.
 	Seconds float64 `json:"seconds"`
-	// Messages went through in it: sent, or for modes that delete, deleted.
+	// Messages counts the messages sent in that time or, in modes that delete, those deleted.
 	Messages          int64                 `json:"messages"`
 	MessagesPerSecond float64               `json:"messages_per_second"`
 	Latencies         map[operation]Latency `json:"latencies"`
@@ -39,7 +39,7 @@ type Report struct {
 	Tally *Tally `json:"tally,omitzero"`
 	// ClientCPUSeconds is the CPU time of the load generator itself.
 	ClientCPUSeconds float64 `json:"client_cpu_seconds"`
-	// ServerCPUSeconds is that of the servers, if the suite started them.
+	// ServerCPUSeconds is the CPU time of the servers, if the suite started them.
 	ServerCPUSeconds float64 `json:"server_cpu_seconds,omitzero"`
 	// ServerBytesWritten is per node, and ServerBytesAllocated is of all nodes, if the suite started them.
 	ServerBytesWritten   int64 `json:"server_bytes_written,omitzero"`

@@ -12,7 +12,7 @@ import (
 	"sqsd/cmd/sqsbench/internal/client"
 )
 
-// run is one measurement under way.
+// run is one measurement in progress.
 type run struct {
 	cfg       Config
 	mode      mode
@@ -20,14 +20,14 @@ type run struct {
 	topic     *topic   // nil unless the mode publishes
 	bodies    *bodies
 	tracker   *tracker         // nil if messages are not tracked
-	clients   []*client.Client // by the numbers of their connections, which last from the warm-up to the end
+	clients   []*client.Client // by connection number; each lasts from the warm-up to the end
 	start     time.Time
 	messages  atomic.Int64 // so far, of the operation that the mode measures
 	errors    atomic.Int64 // so far
-	uncertain atomic.Int64 // when a receive last failed after the call, in nanoseconds since start; 0 if never
+	uncertain atomic.Int64 // time of the last receive with an unknown outcome, in nanoseconds since start; 0 if none
 
 	// These belong to the current phase: the load, or the draining after it.
-	ctx      context.Context // ends at the deadline, at a failure, or when the caller says so
+	ctx      context.Context // ends at the deadline, at a failure, or when the caller cancels
 	fail     context.CancelCauseFunc
 	begin    time.Time    // end of the warm-up
 	deadline time.Time    // zero if there is none
@@ -36,8 +36,8 @@ type run struct {
 	workers  []*worker
 }
 
-// Run puts the load on the endpoints and reports what happened. The error says why there was no measurement; errors
-// of single calls are in the report.
+// Run runs the workload against the endpoints. It returns an error only if there is no measurement; the errors of individual calls are in
+// the report.
 func Run(ctx context.Context, cfg Config) (Report, error) {
 	if err := cfg.check(); err != nil {
 		return Report{}, err
@@ -153,7 +153,7 @@ func (r *run) connect() {
 	all.Wait()
 }
 
-// client is that of connection i; it dials when first used.
+// client returns the client of connection i; it dials when first used.
 func (r *run) client(i int) *client.Client {
 	for n := len(r.clients); n <= i; n++ {
 		endpoint := r.cfg.Endpoints[n%len(r.cfg.Endpoints)]
@@ -164,8 +164,8 @@ func (r *run) client(i int) *client.Client {
 	return r.clients[i]
 }
 
-// settle receives what the run left in the queue until nothing is missing, so that whatever is still missing when it is empty is lost.
-// Messages whose receive failed after the call may be hidden: it waits for their timeout.
+// settle drains the queue until no message is missing. Those still missing once it is empty are lost. A receive with an unknown outcome may
+// have left messages in flight, so settle waits for their visibility timeout.
 func (r *run) settle(ctx context.Context) error {
 	const limit = 2 * time.Minute
 	r.ctx, r.fail = context.WithCancelCause(ctx)

@@ -21,7 +21,7 @@ import (
 	"sqsd/cmd/sqsbench/internal/null"
 )
 
-// serve starts a null server behind a filter, which may answer a request itself by returning true.
+// serve starts a null server behind a filter, which may handle a request itself by returning true.
 func serve(t *testing.T, filter func(w http.ResponseWriter, r *http.Request) bool) []*url.URL {
 	t.Helper()
 	handler, err := null.NewHandler(nil)
@@ -57,7 +57,7 @@ func mustRun(t *testing.T, cfg Config) Report {
 	return report
 }
 
-func TestModesMoveTheMessagesTheyAreAskedTo(t *testing.T) {
+func TestModesProcessRequestedMessageCount(t *testing.T) {
 	for _, test := range []struct {
 		mode  string
 		batch int
@@ -88,7 +88,7 @@ func TestModesMoveTheMessagesTheyAreAskedTo(t *testing.T) {
 	}
 }
 
-func TestClientsGoRoundAllQueuesAndGroups(t *testing.T) {
+func TestClientsCycleThroughQueuesAndGroups(t *testing.T) {
 	sends := map[string]int{} // by queue and group
 	cfg := config(serve(t, func(_ http.ResponseWriter, r *http.Request) bool {
 		if r.Header.Get("X-Amz-Target") == "AmazonSQS.SendMessage" {
@@ -115,7 +115,7 @@ func TestClientsGoRoundAllQueuesAndGroups(t *testing.T) {
 	}
 }
 
-func TestARateIsKept(t *testing.T) {
+func TestRateLimitIsRespected(t *testing.T) {
 	cfg := config(serve(t, nil), "cycle")
 	cfg.Clients, cfg.Rate, cfg.Count = 2, 100, 20
 	if report := mustRun(t, cfg); report.Seconds < 0.08 || report.speed(Throughput) < 10 {
@@ -135,7 +135,7 @@ func TestTimedRunStopsAtItsDeadline(t *testing.T) {
 	}
 }
 
-func TestLossAndDuplicateAreFound(t *testing.T) {
+func TestLossAndDuplicateAreDetected(t *testing.T) {
 	var receives atomic.Int64
 	const twice = `{"Messages":[{"MessageId":"twice","ReceiptHandle":"h","Body":"x","MD5OfBody":"y"}]}`
 	endpoints := serve(t, func(w http.ResponseWriter, r *http.Request) bool {
@@ -168,7 +168,7 @@ func TestDeadServerEndsTheRun(t *testing.T) {
 	}
 }
 
-func TestCancelledRunSaysSo(t *testing.T) {
+func TestCancelledRunReportsCancellation(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var calls atomic.Int64
 	endpoints := serve(t, func(http.ResponseWriter, *http.Request) bool {
@@ -197,7 +197,7 @@ func TestFreshRunLeavesNoQueue(t *testing.T) {
 	}
 }
 
-func TestNonsenseIsRefused(t *testing.T) {
+func TestInvalidConfigIsRejected(t *testing.T) {
 	for name, spoil := range map[string]func(*Config){
 		"mode":                      func(c *Config) { c.Mode = "sned" },
 		"no endpoint":               func(c *Config) { c.Endpoints = nil },
@@ -226,7 +226,7 @@ func TestNonsenseIsRefused(t *testing.T) {
 	}
 }
 
-func TestAPublishRunCountsCopiesThatTheQueuesLackAsLost(t *testing.T) {
+func TestPublishRunCountsMissingCopiesAsLost(t *testing.T) {
 	cfg := config(serve(t, func(w http.ResponseWriter, r *http.Request) bool {
 		if strings.HasSuffix(r.Header.Get("X-Amz-Target"), "GetQueueAttributes") {
 			fmt.Fprint(w, `{"Attributes":{"ApproximateNumberOfMessages":"0"}}`)

@@ -39,7 +39,7 @@ func (s *Summary) cells() (cells [5]string) {
 	if s.P50 > 0 {
 		cells[1] = fmt.Sprintf("%.2f / %.2f", s.P50/1000, s.P99/1000)
 	}
-	if s.ServerCPU > 0 && s.MessagesPerSecond > 0 { // where messages are few it says nothing
+	if s.ServerCPU > 0 && s.MessagesPerSecond > 0 { // meaningless at a low message rate
 		cells[2] = fmt.Sprintf("%.0f", s.ServerCPU)
 	}
 	if s.ServerMemory > 0 {
@@ -51,11 +51,11 @@ func (s *Summary) cells() (cells [5]string) {
 	return cells
 }
 
-// rounded has the three digits that such a measurement can tell.
+// rounded rounds to three significant digits, the precision of such a measurement.
 func rounded(rate float64) string {
 	n, err := strconv.ParseFloat(strconv.FormatFloat(rate, 'e', 2, 64), 64)
 	if err != nil {
-		panic(err) // it was just written
+		panic(err) // the number was just formatted
 	}
 	return Thousands(int(n))
 }

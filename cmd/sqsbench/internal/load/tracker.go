@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// tracker follows every message by its id, to find out in the end whether each acknowledged one was delivered and none
-// twice while it was held or after it was deleted. Times are since the start of the run, by this process's clock.
+// tracker tracks messages by ID, to verify that each acknowledged one is delivered, and none is redelivered while in flight or after its
+// deletion. Times are relative to the start of the run, on this process's clock.
 //
 // Ids are kept as 64-bit hashes: among ten million messages two share one with a probability of 3 in a million.
 type tracker struct {
@@ -19,33 +19,32 @@ type tracker struct {
 	sum      Tally
 }
 
-// Tally is what became of the messages.
+// Tally counts the outcomes of the messages.
 type Tally struct {
-	// Duplicates counts deliveries of a message that somebody held or that was deleted.
+	// Duplicates counts deliveries of a message that was in flight or deleted.
 	Duplicates int64 `json:"duplicates"`
 	// Lost counts messages that were acknowledged and never delivered.
 	Lost int64 `json:"lost"`
-	// Foreign counts delivered messages without an acknowledged send in this run: older ones, or those whose send's
-	// answer was lost.
+	// Foreign counts delivered messages without an acknowledged send in this run: older ones, or those whose acknowledgement was lost.
 	Foreign int64 `json:"foreign"`
 }
 
-// fate is what is known of a message.
+// fate is the recorded history of a message.
 type fate struct {
 	acknowledged bool
 	delivered    bool
-	sent         time.Duration // call of the send
-	// start and end are the call and the answer of the latest receive that returned it.
+	sent         time.Duration // start of the send
+	// start and end are the request and response times of the latest receive that returned it.
 	start, end time.Duration
-	deleted    time.Duration // answer of the delete; 0 if there was none
+	deleted    time.Duration // when the delete was acknowledged; 0 if it was not
 }
 
 func newTracker(visibility time.Duration) *tracker {
 	return &tracker{visibility: visibility, seed: maphash.MakeSeed(), messages: make(map[uint64]fate)}
 }
 
-// sent notes that a send was acknowledged that was called at a time. If the message was delivered already it returns how long that
-// took, from the call of the send to the answer of the receive; else 0.
+// sent records an acknowledged send and its start time. If the message was already delivered, it returns the time from that start to the
+// receive's response, and otherwise 0.
 func (t *tracker) sent(id string, call time.Duration) (dwell time.Duration) {
 	t.update(id, func(m *fate) {
 		m.acknowledged, m.sent = true, call
@@ -59,12 +58,11 @@ func (t *tracker) sent(id string, call time.Duration) (dwell time.Duration) {
 	return dwell
 }
 
-// received notes a delivery by a receive that was called at start and answered at end. If it is the first one and the send was
-// acknowledged already it returns how long that took, else 0.
+// received records a delivery by a receive that ran from start to end. For the first delivery of an already acknowledged send it returns
+// the end-to-end latency, and otherwise 0.
 //
-// The server hid the message at some time between start and end, so another delivery is a repeat beyond doubt only if
-// it was answered before the earlier call's start plus the timeout. A delivery after a delete is one if it was called
-// after the delete's answer.
+// The server hid the message between start and end, so another delivery is certainly a duplicate only if it completed before the earlier
+// receive's start plus the timeout, or if it started after a delete was acknowledged.
 func (t *tracker) received(id string, start, end time.Duration) (dwell time.Duration) {
 	t.update(id, func(m *fate) {
 		if m.deleted != 0 && start > m.deleted || m.delivered && max(end, m.end) < min(start, m.start)+t.visibility {
@@ -85,7 +83,7 @@ func (t *tracker) received(id string, start, end time.Duration) (dwell time.Dura
 	return dwell
 }
 
-// deletedAt notes that a delete was acknowledged.
+// deletedAt records that a delete was acknowledged.
 func (t *tracker) deletedAt(id string, at time.Duration) {
 	t.update(id, func(m *fate) { m.deleted = at })
 }

@@ -67,7 +67,7 @@ func TestTally(t *testing.T) {
 	}
 }
 
-func TestDwellIsFromTheSendsCallToTheFirstReceivesAnswer(t *testing.T) {
+func TestDwellSpansSendStartToFirstReceiveResponse(t *testing.T) {
 	tracker := newTracker(30 * s)
 	if got := tracker.sent("a", 1*s); got != 0 {
 		t.Errorf("before the delivery: %v", got)

@@ -9,8 +9,7 @@ import (
 	"sqsd/cmd/sqsbench/internal/client"
 )
 
-// After an error a worker pauses, so that a dead server is not called in a tight loop; after so many in a row the
-// run is given up.
+// After an error a worker pauses, so that a dead server is not called in a tight loop. Too many consecutive errors abort the run.
 const (
 	errorPause = 20 * time.Millisecond
 	maxErrors  = 500
@@ -21,7 +20,7 @@ type worker struct {
 	run      *run
 	client   *client.Client
 	rec      *recorder
-	call     int       // number of the next call among those of all workers, which says its queue and group
+	call     int       // index of the next call across all workers, which selects its queue and group
 	queue    string    // its URL
 	group    string    // empty if there are no message groups
 	due      time.Time // of the next call, if there is a rate
@@ -38,14 +37,14 @@ func (r *run) newWorker(i int) *worker {
 	return w
 }
 
-// next waits until the worker may send again, goes on to the next queue and group, and returns how many messages to send: 0 when the
-// run is over.
+// next waits until the worker may send again, advances to the next queue and group, and returns how many messages to send: 0 when the run
+// is over.
 func (w *worker) next() int {
 	cfg := &w.run.cfg
 	if cfg.Rate > 0 {
 		interval := time.Duration(float64(time.Second) / cfg.Rate)
 		if w.due.IsZero() {
-			w.due = time.Now().Add(rand.N(interval)) // workers do not keep step
+			w.due = time.Now().Add(rand.N(interval)) // jitter keeps the workers out of lockstep
 		}
 		w.sleep(time.Until(w.due))
 		w.due = w.due.Add(interval)
@@ -58,7 +57,7 @@ func (w *worker) next() int {
 	return w.run.claim(cfg.Batch)
 }
 
-// claim takes up to n of the messages that the run may still send; 0 says that the run is over.
+// claim takes up to n of the messages that the run may still send; 0 means that the run is over.
 func (r *run) claim(n int) int {
 	if r.ctx.Err() != nil {
 		return 0
@@ -70,7 +69,7 @@ func (r *run) claim(n int) int {
 	return max(0, min(n, n+int(left)))
 }
 
-// sleep waits, unless the run ends before.
+// sleep waits, unless the run ends first.
 func (w *worker) sleep(d time.Duration) {
 	select {
 	case <-w.run.ctx.Done():
@@ -141,7 +140,7 @@ func (w *worker) send(n int) int {
 	return len(ids)
 }
 
-// dwelt records how long a message was under way from a sender to a receiver, if that is known.
+// dwelt records a message's latency from sender to receiver, if it is known.
 func (w *worker) dwelt(d time.Duration) {
 	if d > 0 && w.run.isWarm(time.Now()) {
 		w.rec.done(opDwell, d, 1)

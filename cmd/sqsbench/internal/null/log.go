@@ -20,19 +20,19 @@ type file interface {
 
 // Log appends records to one growing file and syncs them by group commit. Its methods may be called from many goroutines.
 type Log struct {
-	writing chan struct{} // has one value while somebody writes, who alone uses the next three
+	writing chan struct{} // a lock that the current writer holds; it guards the next three fields
 	file    file
 	failed  error
-	spare   []byte // of the batch before, to be used again
+	spare   []byte // the previous batch's buffer, for reuse
 
 	mu   sync.Mutex
-	next *batch // gathers records while the one before is written
+	next *batch // collects records while the previous batch is written
 }
 
-// batch is what is written and synced together.
+// batch holds the records of one group commit.
 type batch struct {
 	records []byte
-	synced  chan struct{} // closed when err says what became of it
+	synced  chan struct{} // closed once err holds the result
 	err     error
 }
 
@@ -52,8 +52,8 @@ func newLog(f file) *Log { return &Log{writing: make(chan struct{}, 1), file: f,
 
 func newBatch(spare []byte) *batch { return &batch{records: spare[:0], synced: make(chan struct{})} }
 
-// Append returns once messages, or their deletions, which have no bodies, are on stable storage. After a failure all that follow fail
-// as well.
+// Append returns once messages, or their deletions, which have no bodies, are on stable storage. After a failure all later calls fail as
+// well.
 func (l *Log) Append(messages ...wire.Message) error {
 	l.mu.Lock()
 	b := l.next
@@ -62,7 +62,7 @@ func (l *Log) Append(messages ...wire.Message) error {
 		b.records = appendRecord(b.records, m.MessageID, m.Body)
 	}
 	l.mu.Unlock()
-	if first { // it writes for all who join
+	if first { // the first caller writes the whole batch
 		l.write(b)
 	}
 	<-b.synced

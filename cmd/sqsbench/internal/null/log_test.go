@@ -26,7 +26,7 @@ func (f *scriptedFile) Write(b []byte) (int, error) {
 func (f *scriptedFile) Sync() error  { return <-f.release }
 func (f *scriptedFile) Close() error { return nil }
 
-func TestSendsAndDeletesAreAnsweredAfterTheSync(t *testing.T) {
+func TestSendsAndDeletesAreAcknowledgedAfterSync(t *testing.T) {
 	for _, req := range []wire.Request{
 		&wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: "a"}},
 		&wire.DeleteMessageRequest{QueueRef: ref, ReceiptHandle: "1"},
@@ -44,7 +44,7 @@ func TestSendsAndDeletesAreAnsweredAfterTheSync(t *testing.T) {
 				if answered || f.written.Len() == 0 {
 					t.Errorf("answered %v before the sync, when %d bytes were written", answered, f.written.Len())
 				}
-				w.expectBodies(w.receive(0)) // which nothing keeps waiting
+				w.expectBodies(w.receive(0)) // a receive does not wait for the sync
 				f.release <- nil
 				synctest.Wait()
 				if !answered {
@@ -55,7 +55,7 @@ func TestSendsAndDeletesAreAnsweredAfterTheSync(t *testing.T) {
 	}
 }
 
-func TestRecordsGatherWhileASyncRuns(t *testing.T) {
+func TestRecordsAreBatchedDuringSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &scriptedFile{release: make(chan error)}
 		w := newWorld(t, newLog(f))
@@ -63,7 +63,7 @@ func TestRecordsGatherWhileASyncRuns(t *testing.T) {
 			go w.send("a")
 		}
 		synctest.Wait()
-		for f.writes < 2 { // one has what came first, the other all the rest
+		for f.writes < 2 { // one write for the first records, and one for the rest
 			f.release <- nil
 			synctest.Wait()
 		}
@@ -75,7 +75,7 @@ func TestRecordsGatherWhileASyncRuns(t *testing.T) {
 	})
 }
 
-func TestAFailedSyncFailsThisAndAllLaterSends(t *testing.T) {
+func TestFailedSyncFailsCurrentAndLaterSends(t *testing.T) {
 	f := &scriptedFile{release: make(chan error, 1)}
 	f.release <- errors.New("disk on fire")
 	w := newWorld(t, newLog(f))
@@ -88,7 +88,7 @@ func TestAFailedSyncFailsThisAndAllLaterSends(t *testing.T) {
 	w.expectBodies(w.receive(0))
 }
 
-func TestTheFileHoldsTheMessages(t *testing.T) {
+func TestFileHoldsTheMessages(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	log, err := OpenLog(path)
 	if err != nil {

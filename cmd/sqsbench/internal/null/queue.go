@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// queue has the messages that nobody has received yet, oldest first.
+// queue holds the undelivered messages, oldest first.
 type queue struct {
 	mu       sync.Mutex
 	more     sync.Cond // receives wait here
@@ -54,7 +54,7 @@ func (q *queue) take(ctx context.Context, limit int, wait time.Duration) []wire.
 	return got
 }
 
-// wakeAll lets those see it whose time is over.
+// wakeAll wakes the waiting receives, so that they notice an expired wait.
 func (q *queue) wakeAll() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"sync"
 )
 
-// replicated is a file of which followers keep copies. It is synced when a majority of all copies is, this one included.
+// replicated is a file that is replicated to followers. A sync needs a majority of all copies, including this one.
 type replicated struct {
 	file
 	followers []net.Conn
@@ -19,7 +19,7 @@ type replicated struct {
 	mu      sync.Mutex
 	changed sync.Cond
 	synced  []int // how many writes each follower has synced
-	lost    error // why a follower is gone
+	lost    error // the error of a failed follower
 }
 
 func newReplicated(f file, followers []net.Conn) *replicated {
@@ -71,7 +71,7 @@ func (r *replicated) hasMajority() bool {
 	return copies > (1+len(r.followers))/2
 }
 
-// listen counts what a follower has synced: it answers each write with a byte.
+// listen counts a follower's synced writes. The follower acknowledges each with one byte.
 func (r *replicated) listen(i int) {
 	answers := make([]byte, 64)
 	for {
@@ -89,7 +89,7 @@ func (r *replicated) listen(i int) {
 	}
 }
 
-// Close lets the followers go.
+// Close disconnects the followers.
 func (r *replicated) Close() error {
 	for _, f := range r.followers {
 		f.Close()
@@ -97,7 +97,7 @@ func (r *replicated) Close() error {
 	return r.file.Close()
 }
 
-// Follow keeps a copy of the log in a file that a leader sends to those who connect to its address, until the leader is gone.
+// Follow connects to the leader at address, and copies its log to a file until the leader disconnects.
 func Follow(address, path string) error {
 	f, err := os.Create(path)
 	if err != nil {
@@ -132,7 +132,7 @@ func follow(leader io.ReadWriter, f file) error {
 		}
 		answers = append(answers, 0)
 		if in.Buffered() > 0 {
-			continue // what is there already shares the sync
+			continue // buffered writes share one sync
 		}
 		if err := f.Sync(); err != nil {
 			return err

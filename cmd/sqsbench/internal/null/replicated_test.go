@@ -32,7 +32,7 @@ func newCopies() copies {
 	return c
 }
 
-// put writes and syncs; the result comes when that is done.
+// put writes and syncs, and delivers the result asynchronously.
 func (c copies) put(text string) chan error {
 	done := make(chan error, 1)
 	go func() {
@@ -52,7 +52,7 @@ func expectWaiting(t *testing.T, done chan error) {
 	}
 }
 
-func TestAReplicatedWriteIsSyncedOnceAMajorityIs(t *testing.T) {
+func TestReplicatedSyncWaitsForQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCopies()
 		for first, text := range []string{"one", "two"} {
@@ -76,7 +76,7 @@ func TestAReplicatedWriteIsSyncedOnceAMajorityIs(t *testing.T) {
 	})
 }
 
-func TestALostFollowerIsAnErrorAndNoEndlessWait(t *testing.T) {
+func TestLostFollowerFailsInsteadOfHanging(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCopies()
 		done := c.put("one")
@@ -91,7 +91,7 @@ func TestALostFollowerIsAnErrorAndNoEndlessWait(t *testing.T) {
 	})
 }
 
-func TestAFollowerKeepsItsCopyInAFile(t *testing.T) {
+func TestFollowerKeepsItsCopyInAFile(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -15,13 +15,13 @@ import (
 	"sqsd/wire/httpapi"
 )
 
-// Serve answers SQS requests on a listener until ctx ends. With a log, sends and deletes are in it before they are answered.
+// Serve serves SQS requests on a listener until ctx ends. With a log, sends and deletes are logged before they are acknowledged.
 func Serve(ctx context.Context, listener net.Listener, log *Log) error {
 	handler, err := NewHandler(log)
 	if err != nil {
 		return err
 	}
-	// sqsd has time limits too: they cost time on every request.
+	// sqsd also sets timeouts, which add a cost to every request.
 	server := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 40 * time.Second,
 		WriteTimeout: 100 * time.Second}
 	defer context.AfterFunc(ctx, func() { server.Close() })()
@@ -148,7 +148,7 @@ func failedEntry(id string, err *wire.Error) wire.BatchResultError {
 	return wire.BatchResultError{ID: id, SenderFault: err.Code.SenderFault(), Code: err.Code.Query(), Message: err.Text}
 }
 
-// logged gives the answer once the log has the messages, if there is one.
+// logged returns the response once the messages are in the log, if there is one.
 func (s *server) logged(answer wire.Response, messages ...wire.Message) (wire.Response, *wire.Error) {
 	if s.log != nil && len(messages) > 0 {
 		if err := s.log.Append(messages...); err != nil {

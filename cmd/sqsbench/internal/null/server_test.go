@@ -55,7 +55,7 @@ func (w world) expectBodies(got []wire.Message, want ...string) {
 	}
 }
 
-func TestMessagesComeOnceInTheirOrder(t *testing.T) {
+func TestMessagesAreDeliveredOnceInOrder(t *testing.T) {
 	w := newWorld(t, nil)
 	w.send("a")
 	w.send("b")
@@ -67,7 +67,7 @@ func TestMessagesComeOnceInTheirOrder(t *testing.T) {
 	w.expectBodies(w.receive(0))
 }
 
-func TestALongPollEndsEmptyAfterItsWait(t *testing.T) {
+func TestLongPollEndsEmptyAfterItsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		start := time.Now()
@@ -103,7 +103,7 @@ func TestEverySendWakesOneWaitingReceiver(t *testing.T) {
 	})
 }
 
-func TestAReceiverThatLeftTakesNoMessage(t *testing.T) {
+func TestDisconnectedReceiverTakesNoMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		ctx, leave := context.WithCancel(t.Context())
@@ -120,7 +120,7 @@ func TestAReceiverThatLeftTakesNoMessage(t *testing.T) {
 	})
 }
 
-func TestBatchesAnswerEntryByEntry(t *testing.T) {
+func TestBatchesReturnResultPerEntry(t *testing.T) {
 	w := newWorld(t, nil)
 	bad := wire.Missing("MessageBody")
 	sends := w.do(&wire.SendMessageBatchRequest{QueueRef: ref, Entries: []wire.SendMessageBatchEntry{
@@ -138,7 +138,7 @@ func TestBatchesAnswerEntryByEntry(t *testing.T) {
 	}
 }
 
-func TestWhatItDoesNotDoIsRefused(t *testing.T) {
+func TestUnsupportedRequestsAreRejected(t *testing.T) {
 	w := newWorld(t, nil)
 	for _, test := range []struct {
 		req  wire.Request

@@ -13,11 +13,11 @@ import (
 	"sqsd/jepsen/harness"
 )
 
-// What a send may cost in relation to the null server's: today it is 0.9 to 1.1 times the CPU and 0.91 times the allocations.
+// Limits on the cost of a send relative to the null server. The measured ratios are 0.9 to 1.1 for CPU time and 0.91 for allocations.
 const mostCPU, mostAllocations = 1.5, 1.1
 
-// The null server does what every server must. So it does not matter how fast the machine is, nor what else it does.
-func TestASendCostsNotMuchMoreThanTheNullServers(t *testing.T) {
+// The null server does only the work that every server must, so the ratios do not depend on the machine's speed or load.
+func TestSendCostStaysCloseToNullServer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds sqsd")
 	}
@@ -48,7 +48,7 @@ func TestASendCostsNotMuchMoreThanTheNullServers(t *testing.T) {
 		ours.add(t, sqsd, sqsd.endpoints[0].Host)
 		theirs.add(t, null, metrics[0])
 		cpu, allocations = ours.cpu/theirs.cpu, ours.allocations/theirs.allocations
-		if round >= 3 && cpu <= mostCPU && allocations <= mostAllocations { // else more rounds tell chance from growth
+		if round >= 3 && cpu <= mostCPU && allocations <= mostAllocations { // more rounds separate noise from a regression
 			t.Logf("%.2f times the CPU, %.2f times the allocations", cpu, allocations)
 			return
 		}
@@ -57,10 +57,10 @@ func TestASendCostsNotMuchMoreThanTheNullServers(t *testing.T) {
 		cpu, allocations, mostCPU, mostAllocations)
 }
 
-// cost is the CPU time that a server has spent, in seconds, and how often it has allocated memory.
+// cost is a server's CPU time in seconds, and its number of allocations.
 type cost struct{ cpu, allocations float64 }
 
-// add adds what some sends cost a server, which says at an address what it has spent.
+// add adds the cost of some sends, which it reads from the server's metrics address.
 func (c *cost) add(t *testing.T, s *servers, metrics string) {
 	t.Helper()
 	cfg := load.Default()
@@ -76,7 +76,7 @@ func (c *cost) add(t *testing.T, s *servers, metrics string) {
 	c.allocations += after.allocations - before.allocations
 }
 
-// spent reads what a process says of itself in the format of Prometheus.
+// spent reads a process's resource usage from its Prometheus metrics.
 func spent(t *testing.T, address string) cost {
 	t.Helper()
 	answer, err := http.Get("http://" + address + "/metrics")

@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// cpuOf is the CPU time that a process and those that it has started have used, user and system; 0 if the system does not say.
+// cpuOf returns the user and system CPU time of a process and its children, or 0 if the system does not report it.
 func cpuOf(pid string) time.Duration {
-	const tick = 10 * time.Millisecond // in which the system counts
+	const tick = 10 * time.Millisecond // the kernel's unit
 	var user, system, sum time.Duration
-	// They are the fields 12 and 13 behind the name, which may have anything in it.
+	// The times are fields 12 and 13 after the name, which may contain any character.
 	if fields := strings.Fields(lineOf("/proc/"+pid+"/stat", ") ")); len(fields) > 12 {
 		if _, err := fmt.Sscan(fields[11]+" "+fields[12], &user, &system); err == nil {
 			sum = (user + system) * tick
@@ -34,7 +34,7 @@ func thisMachine() string {
 		lineOf("/proc/sys/kernel/osrelease", ""), runtime.Version())
 }
 
-// lineOf is what follows a prefix in a file, up to the end of the line.
+// lineOf returns the rest of the line after a prefix in a file.
 func lineOf(file, prefix string) string {
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 // Programs are the paths of the binaries. The suite skips the NATS baseline unless NATSServer and NATSLoad exist.
 type Programs struct{ Sqsd, Sqsbench, NATSServer, NATSLoad string }
 
-// servers are processes that serve together, with data in a directory.
+// servers are the processes of one deployment, with their data directory.
 type servers struct {
 	dir       string
 	started   time.Time
@@ -43,7 +43,7 @@ func (p *Programs) start(s side, dir string, nodes int) (*servers, error) {
 	}
 	switch s.name {
 	case nullServer:
-		// Its log has as many copies as there are nodes.
+		// The null server's log has as many copies as there are nodes.
 		err = running.add(n.Clients[0], p.Sqsbench, "null", "--listen", n.Clients[0], "--wal", filepath.Join(dir, "wal"),
 			"--replicas", fmt.Sprint(nodes-1))
 	case natsServer:
@@ -93,7 +93,7 @@ func (s *servers) connect(i int, timeout time.Duration) *client.Client {
 	return c
 }
 
-// await waits until every node has answered an SQS call with success.
+// await waits until every node has served an SQS call successfully.
 func (s *servers) await(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -19,7 +19,7 @@ import (
 	"sqsd/cmd/sqsbench/internal/null"
 )
 
-// childVariable makes the test binary all programs of a suite. Its value is the address at which the child tells what it has spent.
+// childVariable makes the test binary stand in for every binary of a suite. Its value is the child's metrics address.
 const childVariable = "SQSBENCH_CHILD"
 
 func TestMain(m *testing.M) {
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// beChild serves SQS at the address behind --listen, with a log if there is --wal.
+// beChild serves SQS at the --listen address, with a log if --wal is set.
 func beChild(args []string) error {
 	value := func(name string) string { return args[slices.Index(args, name)+1] }
 	listener, err := net.Listen("tcp", value("--listen"))
@@ -47,7 +47,7 @@ func beChild(args []string) error {
 	return null.Serve(context.Background(), listener, log)
 }
 
-func TestRowsAreMeasuredAndThoseThatFailAreNamed(t *testing.T) {
+func TestRunMeasuresRowsAndReportsFailures(t *testing.T) {
 	t.Setenv(childVariable, "127.0.0.1:1")
 	plan := Plan{Programs: Programs{Sqsd: os.Args[0], Sqsbench: os.Args[0]}, Dir: t.TempDir(), Rounds: 2, Load: load.Default(), Smaller: 1000,
 		Only: []string{"1: loop"}, Progress: func(string) {}}
@@ -84,7 +84,7 @@ func TestAnotherBuildReplacesOrJoinsTheBaselines(t *testing.T) {
 	}
 }
 
-func TestAServerThatEndsIsReportedWithWhatItSaid(t *testing.T) {
+func TestServerExitIsReportedWithItsOutput(t *testing.T) {
 	t.Setenv(childVariable, "127.0.0.1:1")
 	s := &servers{dir: t.TempDir()}
 	if err := s.add("127.0.0.1:1", os.Args[0], "--listen", "nowhere"); err != nil {
@@ -104,7 +104,7 @@ func resultsOf(ratio float64, baselines ...string) (r Results) {
 	return r
 }
 
-func TestAMeasuredRowTakesThePlaceOfTheOlderOne(t *testing.T) {
+func TestMeasuredRowReplacesOlderRow(t *testing.T) {
 	old, measured := resultsOf(1, "a", "stays"), resultsOf(2, "a", "b")
 	all := Results{Rows: []Result{measured.Rows[0], old.Rows[1], measured.Rows[1]}}
 	for keep, want := range map[bool]Results{true: all, false: measured} {
@@ -137,7 +137,7 @@ func TestInvalidResultsAreRejected(t *testing.T) {
 	}
 }
 
-func TestThePageHasOnlyRowsThatAreMeasured(t *testing.T) {
+func TestPageHasOnlyMeasuredRows(t *testing.T) {
 	page, err := os.ReadFile("../../../../docs/performance.md")
 	if err != nil {
 		t.Fatal(err)

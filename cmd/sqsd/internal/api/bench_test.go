@@ -28,7 +28,7 @@ import (
 	"sqsd/wire/sigv4"
 )
 
-// replay is a connection whose client has sent calls ahead, and a listener that accepts it.
+// replay is a connection whose client has pipelined its requests, and a listener that accepts it.
 type replay struct {
 	net.Conn
 	calls    [][]byte
@@ -65,7 +65,7 @@ func (r *replay) SetWriteDeadline(time.Time) error { return nil }
 func (r *replay) Accept() (net.Conn, error)        { return <-r.accepted, nil }
 func (r *replay) Addr() net.Addr                   { return r.RemoteAddr() }
 
-// sends are calls as an SDK makes them.
+// sends returns send requests as an SDK encodes them.
 func sends(b *testing.B, signed bool) (all [][]byte) {
 	key := aws.Credentials{AccessKeyID: "WORKER", SecretAccessKey: "secret"}
 	body := `{"QueueUrl":"http://127.0.0.1/000000000000/jobs","MessageBody":"` + strings.Repeat("x", 1024) + `"}`
@@ -101,7 +101,7 @@ func (stored) Do(context.Context, wire.Request) (wire.Response, *wire.Error) {
 	return &wire.SendMessageResponse{MessageID: "0f8fad5b-d9cb-469f-a165-708672895000"}, nil
 }
 
-// BenchmarkSend is what the front end spends on a SendMessage, without the system's calls.
+// BenchmarkSend measures the front end's cost for a SendMessage, excluding system calls.
 func BenchmarkSend(b *testing.B) {
 	keys := filepath.Join(b.TempDir(), "keys")
 	const profile = "[worker]\naws_access_key_id = WORKER\naws_secret_access_key = secret\npolicy = producer\n"

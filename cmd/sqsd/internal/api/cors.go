@@ -45,11 +45,11 @@ func allowOrigin(answer http.Header, r *http.Request, origin string) {
 	}
 }
 
-// isFromPage says whether a page may have sent a request. No page is served here, so whatever names an origin comes from another site. For
-// a GET browsers leave that out, and for plain HTTP to another machine also the site: then any browser may have been told by a page.
+// isFromPage reports whether a web page may have sent a request. This endpoint serves no pages, so any Origin is another site. Browsers
+// omit Origin from a GET, and also Sec-Fetch-Site over plain HTTP to another machine. Any browser's GET may then come from a page.
 func isFromPage(r *http.Request) bool {
 	switch httpapi.Field(r.Header, "Sec-Fetch-Site") {
-	case "none": // somebody has typed the address
+	case "none": // the user typed the address
 		return httpapi.Field(r.Header, "Origin") != ""
 	case "":
 		return httpapi.Field(r.Header, "Origin") != "" || r.Method == http.MethodGet && strings.HasPrefix(r.UserAgent(), "Mozilla/")

@@ -11,12 +11,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-func TestWebPagesMayNotCallWhereNobodySigns(t *testing.T) {
+func TestCORSDeniesWebPagesWithAuthOff(t *testing.T) {
 	for _, c := range []struct {
 		name, method  string
 		header, value string
 		trusted       bool
-		signed        bool // the endpoint wants signatures
+		signed        bool // the endpoint requires signatures
 		refused       bool
 	}{
 		{name: "a client", method: http.MethodPost},
@@ -49,7 +49,7 @@ func TestWebPagesMayNotCallWhereNobodySigns(t *testing.T) {
 	}
 }
 
-func TestBrowsersShowAnswersToPagesThatMayCall(t *testing.T) {
+func TestCORSExposesResponsesToAllowedOrigins(t *testing.T) {
 	const site = "http://localhost:3000"
 	for _, c := range []struct {
 		name    string
@@ -94,7 +94,7 @@ func TestBrowsersShowAnswersToPagesThatMayCall(t *testing.T) {
 	}
 }
 
-func TestUnsignedExtensionsAreOnlyForTrustedPrograms(t *testing.T) {
+func TestUnsignedExtensionsAreOnlyForTrustedClients(t *testing.T) {
 	for name, c := range map[string]struct {
 		origin                  string
 		signed, trusted, served bool

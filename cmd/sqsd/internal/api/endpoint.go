@@ -32,7 +32,7 @@ const (
 	writeTimeout      = 100 * time.Second
 	idleTimeout       = 3 * time.Minute
 	maxHeaderBytes    = 64 << 10
-	// shutdownTimeout is how long requests under way have to end. It is longer than the replicas' call timeout.
+	// shutdownTimeout is how long requests in progress have to finish. It is longer than the replicas' call timeout.
 	shutdownTimeout = 10 * time.Second
 )
 
@@ -113,7 +113,7 @@ func (e *Endpoint) Serve(l net.Listener, backend wire.Backend, operations http.H
 	return e.http.Serve(fast)
 }
 
-// mayWait says whether a request may be a long poll. In the Query protocol only the body says so.
+// mayWait reports whether a request may be a long poll. In the Query protocol only the body says so.
 func mayWait(r *http.Request) bool {
 	target := httpapi.Field(r.Header, "X-Amz-Target")
 	return target == "" || strings.HasSuffix(target, ".ReceiveMessage")
@@ -149,7 +149,7 @@ func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 	// SQS requests are not routed by a mux, which would clean their paths.
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer e.abortOnPanic(r)
-		// A proxy may see another end of a request in chunks. What follows such a one is not read.
+		// A proxy may disagree about where a chunked request ends, so nothing after one is read.
 		if e.leaving.Load() || len(r.TransferEncoding) > 0 || !r.ProtoAtLeast(1, 1) {
 			w.Header().Set("Connection", "close")
 		}

@@ -27,8 +27,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// A client that keeps its connection asks again and again. It must not do so just when the server closes.
-func TestClientsAreToldThatTheirConnectionsEnd(t *testing.T) {
+// A keep-alive client sends requests continuously. It must not send one just as the server closes the connection.
+func TestShutdownAnnouncesConnectionClose(t *testing.T) {
 	e := New(Config{
 		Flow: newFlow(0, time.Hour), MaxConnections: 100, Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
 	})
@@ -60,7 +60,7 @@ func TestClientsAreToldThatTheirConnectionsEnd(t *testing.T) {
 	clients.Wait()
 }
 
-func TestAPanicOfTheFrontEndIsLoggedAndCutsTheConnection(t *testing.T) {
+func TestFrontEndPanicIsLoggedAndClosesConnection(t *testing.T) {
 	log := new(strings.Builder)
 	e := New(Config{Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.NewTextHandler(log, nil))})
 	front := httptest.NewServer(e.handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("a bug") }), nil, nil))

@@ -19,7 +19,7 @@ func (poll) Do(ctx context.Context, _ wire.Request) (wire.Response, *wire.Error)
 	return &wire.ReceiveMessageResponse{}, nil
 }
 
-func TestOneClientLeavesPlacesToOthers(t *testing.T) {
+func TestOneClientCannotTakeAllSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(strings.Builder)
 		counter := limit.NewLoggedCounter(slog.New(slog.NewTextHandler(log, nil)), "refused")

@@ -14,7 +14,7 @@ import (
 	"sqsd/wire/httpapi"
 )
 
-// Forwarded says what an endpoint does with the X-Forwarded-* headers.
+// Forwarded selects how an endpoint treats the X-Forwarded-* headers.
 type Forwarded uint8
 
 // The treatments of the headers.
@@ -40,12 +40,11 @@ func (e *Endpoint) forwarded(next http.Handler) http.Handler {
 	})
 }
 
-// forwardedHost is what a Host header can be: a name or an address, perhaps with a port.
+// forwardedHost matches a valid Host header: a name or an address, with an optional port.
 var forwardedHost = regexp.MustCompile(`^([A-Za-z0-9_.-]{1,253}|\[[0-9A-Fa-f:.]{2,45}\])(:[0-9]{1,5})?$`)
 
-// trustForwarded lets a proxy say by X-Forwarded-Proto and X-Forwarded-Host how its client addressed it: queue URLs
-// begin with that, and the signed host is that one. Values that make no sense, and lists, which come from several proxies
-// in a row, are ignored. X-Forwarded-For says who the client is.
+// trustForwarded takes the scheme and host that a proxy's client used from X-Forwarded-Proto and X-Forwarded-Host. They determine queue
+// URLs and the signed host. It ignores invalid values, and lists, which come from chained proxies. X-Forwarded-For identifies the client.
 func trustForwarded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		scheme, host := r.Header.Get("X-Forwarded-Proto"), r.Header.Get("X-Forwarded-Host")
@@ -65,7 +64,7 @@ func trustForwarded(next http.Handler) http.Handler {
 			seen.URL.Scheme = scheme
 		}
 		if scheme == "http" {
-			seen.TLS = nil // that is the proxy's
+			seen.TLS = nil // it describes the proxy's connection
 		}
 		if _, err := url.Parse("http://" + host); err == nil && forwardedHost.MatchString(host) { // brackets need an address
 			seen.Host = host
@@ -74,8 +73,8 @@ func trustForwarded(next http.Handler) http.Handler {
 	})
 }
 
-// forwardedFor is the last address of a list, perhaps with a port. That one the proxy has seen itself; those before it are what the client
-// has sent.
+// forwardedFor returns the last address of a list, which may have a port. The proxy observed that address itself; the client supplied the
+// earlier ones.
 func forwardedFor(list string) (client netip.Addr, ok bool) {
 	last := strings.TrimSpace(list[strings.LastIndexByte(list, ',')+1:])
 	if with, err := netip.ParseAddrPort(last); err == nil {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestForwardedHeadersSayHowTheClientAddressedTheProxy(t *testing.T) {
+func TestForwardedHeadersSetSchemeAndHost(t *testing.T) {
 	for _, c := range []struct {
 		name, proto, host  string
 		wantScheme, wantAs string
@@ -40,11 +40,11 @@ func TestForwardedHeadersSayHowTheClientAddressedTheProxy(t *testing.T) {
 	}
 }
 
-func TestTheClientIsWhomTheLastProxyHasSeen(t *testing.T) {
+func TestClientAddressIsLastForwardedFor(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		by   []string
-		want string // empty if the request is refused
+		want string // empty if the request is rejected
 	}{
 		{"no proxy has said it", nil, "192.0.2.1:1234"},
 		{"one address", []string{"203.0.113.9"}, "203.0.113.9"},
@@ -68,7 +68,7 @@ func TestTheClientIsWhomTheLastProxyHasSeen(t *testing.T) {
 	}
 }
 
-// FuzzForwarded sends what a proxy may forward from any client: queue URLs are made of it.
+// FuzzForwarded fuzzes the headers that a proxy may forward from any client, because queue URLs are built from them.
 func FuzzForwarded(f *testing.F) {
 	f.Add("https", "queues.example.org:8443", "2001:db8::1")
 	f.Add("javascript", "a/b?c#d", "10.0.0.1, 10.0.0.2")

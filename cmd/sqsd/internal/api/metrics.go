@@ -15,7 +15,7 @@ import (
 	"sqsd/wire/httpapi"
 )
 
-// metrics are what the endpoint counts.
+// metrics holds the endpoint's metrics.
 type metrics struct {
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
@@ -76,7 +76,7 @@ func (m *metrics) startAtZero() {
 	m.seconds.WithLabelValues("Publish")
 }
 
-// observe counts and times a call, and notes it in the logs that have it.
+// observe counts and times a call, and writes it to the applicable logs.
 func (e *Endpoint) observe(r *http.Request, c *httpapi.Observed) {
 	action, outcome := cmp.Or(c.Action, unknownAction), c.Outcome()
 	s := e.metrics.seriesOf(action, c)

@@ -58,7 +58,7 @@ func isSet(value string) bool { return value == "1" || strings.EqualFold(value, 
 // peekBackend is a backend that turns a receive into a peek.
 type peekBackend struct {
 	backend         wire.Backend
-	hidden, delayed bool // messages in flight and delayed ones are wanted, too
+	hidden, delayed bool // also include in-flight and delayed messages
 	// turn lets one peek at a time collect pages, because flow control accounts for them only once the response is complete.
 	turn chan struct{}
 }
@@ -95,7 +95,7 @@ func (o *peekBackend) Do(ctx context.Context, req wire.Request) (wire.Response, 
 	}
 }
 
-// show adds a message to an answer if it is wanted.
+// show adds a message to a response if its state was requested.
 func (o *peekBackend) show(answer *wire.ReceiveMessageResponse, seen *wire.PeekedMessage) {
 	if seen.State == wire.InFlight && !o.hidden || seen.State == wire.Delayed && !o.delayed {
 		return

@@ -12,7 +12,7 @@ import (
 	"sqsd/wire"
 )
 
-// recorder is a backend that notes what it is asked.
+// recorder is a backend that records its requests.
 type recorder struct{ asked []string }
 
 func (r *recorder) Do(_ context.Context, req wire.Request) (wire.Response, *wire.Error) {
@@ -20,7 +20,7 @@ func (r *recorder) Do(_ context.Context, req wire.Request) (wire.Response, *wire
 	return &wire.GetQueueAttributesResponse{}, nil
 }
 
-func TestWhoMayNotStartAMoveMakesNobodySearchAllShards(t *testing.T) {
+func TestDeniedMoveTaskDoesNotQueryAllShards(t *testing.T) {
 	shards := &recorder{}
 	account := iam.Account{ID: "000000000000"}
 	g := New(Config{
@@ -35,7 +35,7 @@ func TestWhoMayNotStartAMoveMakesNobodySearchAllShards(t *testing.T) {
 }
 
 // A Deny with a mistake in its Resource would not deny. A template may attach one policy to several queues, with a statement for each.
-func TestAPolicyThatCoversOnlyOtherQueuesIsAcceptedWithAWarning(t *testing.T) {
+func TestPolicyThatCoversOnlyOtherQueuesIsAcceptedWithAWarning(t *testing.T) {
 	const statement = `{"Effect":"Deny","Principal":"*","Action":"sqs:*","Resource":"arn:aws:sqs:us-east-1:000000000000:`
 	account := iam.Account{ID: "000000000000", Region: "us-east-1"}
 	g := New(Config{Mode: Enforce, Unsigned: true, Policies: iam.NewCache(account), Backend: &recorder{}})

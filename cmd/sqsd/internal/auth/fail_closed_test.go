@@ -65,7 +65,7 @@ func operatorRegistry(t *testing.T) *users.Registry {
 	return registry
 }
 
-func TestARedriveStartsOnlyIfEveryDestinationWasChecked(t *testing.T) {
+func TestRedriveStartsOnlyIfEveryDestinationWasChecked(t *testing.T) {
 	var sources []string
 	for i := range 2*wire.MaxListResults + 1 {
 		sources = append(sources, fmt.Sprintf("source-%04d", i))
@@ -100,7 +100,7 @@ func TestARedriveStartsOnlyIfEveryDestinationWasChecked(t *testing.T) {
 
 // A key can be removed between the signature check and authorization. Its holder must not continue as an anonymous client, to whom
 // the Deny statements that name the user do not apply.
-func TestAKeyThatIsNoLongerValidIsRejected(t *testing.T) {
+func TestKeyThatIsNoLongerValidIsRejected(t *testing.T) {
 	backend := &redriveBackend{}
 	a := New(Config{Mode: Enforce, Policies: iam.NewCache(testAccount), Backend: backend, Users: operatorRegistry(t)})
 	req := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "jobs"}}
@@ -110,7 +110,7 @@ func TestAKeyThatIsNoLongerValidIsRejected(t *testing.T) {
 	}
 }
 
-func TestTheLeaderDeniesWhatAUsersPoliciesMightDeny(t *testing.T) {
+func TestLeaderDeniesWhatAUsersPoliciesMightDeny(t *testing.T) {
 	const (
 		allow = `{"Statement":{"Effect":"Allow","Action":"sqs:*","Resource":"*"}}`
 		deny  = `{"Statement":{"Effect":"Deny","Action":"sqs:*","Resource":"*"}}`

@@ -10,7 +10,7 @@ import (
 	"sqsd/node/task/goroutine"
 )
 
-func TestABackupIsReadAsEditorsSaveIt(t *testing.T) {
+func TestReadAcceptsBackupSavedByEditors(t *testing.T) {
 	var b strings.Builder
 	want, err := backup.Write(&b, backup.NewHeader(goroutine.Runtime{}, "000000000000", "us-east-1"), nil, backup.Options{QueuesOnly: true})
 	if err != nil {

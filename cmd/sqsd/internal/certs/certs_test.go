@@ -23,7 +23,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// newNode makes an authority, and a certificate of it that was made some years ago.
+// newNode creates a CA, and a node certificate that it issued some years ago.
 func newNode(t *testing.T, years int) (dir string) {
 	t.Helper()
 	authority := t.TempDir()
@@ -40,7 +40,7 @@ func open(t *testing.T, dir string) *Pair {
 	return p
 }
 
-// greet connects two nodes. Each says hello, and the errors are those of hearing the other one.
+// greet connects two nodes, each of which sends a hello. It returns their read errors.
 func greet(t *testing.T, dials, answers *Pair) (dialler, answerer error) {
 	t.Helper()
 	plain, err := net.Listen("tcp", "127.0.0.1:0")
@@ -68,7 +68,7 @@ func greet(t *testing.T, dials, answers *Pair) (dialler, answerer error) {
 	return hear(dials.Client(conn)), <-heard
 }
 
-func TestNodesTalkToThoseOfTheirAuthorityAlone(t *testing.T) {
+func TestNodesAcceptOnlyPeersOfTheirCA(t *testing.T) {
 	dir := newNode(t, 0)
 	us, them, old := open(t, dir), open(t, newNode(t, 0)), open(t, newNode(t, 3))
 	if dialler, answerer := greet(t, us, open(t, dir)); dialler != nil || answerer != nil {
@@ -83,7 +83,7 @@ func TestNodesTalkToThoseOfTheirAuthorityAlone(t *testing.T) {
 	}
 }
 
-func TestFilesThatWouldLockANodeOutChangeNothing(t *testing.T) {
+func TestReloadIgnoresFilesThatWouldLockNodeOut(t *testing.T) {
 	dir, other := newNode(t, 0), newNode(t, 0)
 	read := func(dir, name string) string {
 		content, err := os.ReadFile(filepath.Join(dir, name))
@@ -105,7 +105,7 @@ func TestFilesThatWouldLockANodeOutChangeNothing(t *testing.T) {
 	must(t, p.use([]string{certificate, key, read(other, caFile) + read(dir, caFile)}))
 }
 
-func TestAllCertificatesOfAFileAreReadHoweverTheyWereSaved(t *testing.T) {
+func TestCertificatesLoadDespiteFileFormatting(t *testing.T) {
 	dir, other := newNode(t, 0), newNode(t, 0)
 	read := func(dir, name string) string {
 		content, err := os.ReadFile(filepath.Join(dir, name))
@@ -135,7 +135,7 @@ func TestAllCertificatesOfAFileAreReadHoweverTheyWereSaved(t *testing.T) {
 	}
 }
 
-func TestKeysAreForTheirOwnerAndNeverOverwritten(t *testing.T) {
+func TestKeysArePrivateAndNeverOverwritten(t *testing.T) {
 	dir := newNode(t, 0)
 	for _, name := range []string{filepath.Join(dir, keyFile), filepath.Join(dir, "..", caKeyFile)} {
 		info, err := os.Stat(name)
@@ -151,10 +151,10 @@ func TestKeysAreForTheirOwnerAndNeverOverwritten(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	}
-	open(t, dir) // it is as it was
+	open(t, dir) // the files are unchanged
 }
 
-func TestANodeIsCalledByANameOrAnAddress(t *testing.T) {
+func TestNewNodeRejectsInvalidHosts(t *testing.T) {
 	authority := filepath.Dir(newNode(t, 0))
 	for _, host := range []string{"", "..", "../a", "a:9325", "a b"} {
 		if _, err := NewNode(authority, []string{host}, time.Now()); err == nil || errors.Is(err, os.ErrNotExist) {
@@ -163,7 +163,7 @@ func TestANodeIsCalledByANameOrAnAddress(t *testing.T) {
 	}
 }
 
-func TestALogWarnsWhenTheCertificateOfItsNodeExpires(t *testing.T) {
+func TestNodeCertificateExpiryLogsWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		authority := t.TempDir()
 		must(t, NewCA(authority, time.Now()))
@@ -183,7 +183,7 @@ func TestALogWarnsWhenTheCertificateOfItsNodeExpires(t *testing.T) {
 	})
 }
 
-func TestABundleMayHaveACertificateThatGoDoesNotSupport(t *testing.T) {
+func TestBundleMayHaveACertificateThatGoDoesNotSupport(t *testing.T) {
 	ours, err := os.ReadFile(filepath.Join(newNode(t, 0), caFile))
 	must(t, err)
 	block, _ := pem.Decode(ours)

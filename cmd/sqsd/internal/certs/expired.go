@@ -26,7 +26,7 @@ func (e *ExpiredError) Error() string {
 // Unwrap returns the error from package x509.
 func (e *ExpiredError) Unwrap() error { return e.CertificateInvalidError }
 
-// asExpired makes an error of package x509 an [ExpiredError] if the certificate has expired.
+// asExpired converts an x509 error to an [ExpiredError] if the certificate has expired.
 func asExpired(err error) error {
 	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
 	if invalid.Reason == x509.Expired && invalid.Cert != nil && time.Now().After(invalid.Cert.NotAfter) {
@@ -47,7 +47,7 @@ func (p *Pair) Explain(err error) error {
 	return err
 }
 
-// watch warns once the certificate has expired, unless there is another one by then.
+// watch warns once the certificate has expired, unless it has been replaced by then.
 func (p *Pair) watch(h *held) {
 	if p.latest.Load() != h {
 		return

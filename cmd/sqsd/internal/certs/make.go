@@ -23,9 +23,9 @@ import (
 
 const (
 	caYears = 10
-	// nodeYears is as long as browsers accept.
+	// nodeYears is the longest validity that browsers accept.
 	nodeYears = 2
-	// early is how far the clocks of other machines may be behind.
+	// early backdates certificates, to allow for clock skew.
 	early = time.Hour
 
 	caKeyFile = "ca.key"
@@ -41,7 +41,7 @@ func NewCA(dir string, now time.Time) error {
 	return save(authority, nil, dir, caFile, caKeyFile)
 }
 
-// hostPattern is a name in DNS, which may begin with *.
+// hostPattern matches a DNS name, which may begin with *.
 var hostPattern = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_-][A-Za-z0-9_.-]*$`)
 
 // NewNode issues a node certificate from the CA in dir. It writes ca.crt, tls.crt and tls.key to a subdirectory named after the first host,
@@ -85,8 +85,8 @@ func NewNode(dir string, hosts []string, now time.Time) (made string, err error)
 	return made, os.WriteFile(filepath.Join(made, caFile), []byte(public), 0o644)
 }
 
-// save has a certificate signed by a CA, or self-signed if by is nil, and writes it and its new key into a directory. It overwrites
-// no key.
+// save signs a certificate with a CA, or self-signs it if by is nil, and writes it and its new key into a directory. It never overwrites a
+// key.
 func save(c *x509.Certificate, by *tls.Certificate, dir, certificate, private string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"sqsd/cmd/sqsd/internal/config/reload"
 )
 
-// The files that a node needs to be one.
+// The files of a node's certificate directory.
 const (
 	caFile          = "ca.crt"
 	certificateFile = "tls.crt"
@@ -31,7 +31,7 @@ type Pair struct {
 	latest atomic.Pointer[held]
 }
 
-// held is what the files said when they were last good.
+// held is the last valid content of the files.
 type held struct {
 	tls.Certificate
 	authorities *x509.CertPool // of nodes; nil if clients need no certificate
@@ -40,7 +40,7 @@ type held struct {
 // Open loads a server certificate, and reloads it on changes until ctx ends.
 func Open(ctx context.Context, certificate, key string, logger *slog.Logger) (*Pair, error) {
 	p := &Pair{file: certificate, logger: logger}
-	// HTTP/2 is not offered: it would put any number of clients into one connection, and connections are what is bounded.
+	// HTTP/2 is not offered: multiplexing would bypass the connection limit.
 	p.config = &tls.Config{GetCertificate: p.toClient}
 	return p, reload.Watch(ctx, logger, reload.All(p.use, reload.File{Name: certificate}, reload.File{Name: key, Secret: true}))
 }
@@ -50,7 +50,7 @@ func OpenNode(ctx context.Context, dir string, logger *slog.Logger) (*Pair, erro
 	p := &Pair{file: filepath.Join(dir, certificateFile), logger: logger}
 	p.config = &tls.Config{
 		MinVersion: tls.VersionTLS13, GetCertificate: p.toClient, GetClientCertificate: p.toServer,
-		// Each side checks the other one's certificate in the same way, and every time.
+		// Both sides verify the peer's certificate in the same way, on every connection.
 		ClientAuth: tls.RequireAnyClientCert, InsecureSkipVerify: true, SessionTicketsDisabled: true,
 		VerifyConnection: func(c tls.ConnectionState) error { return verify(c.PeerCertificates, p.latest.Load().authorities) },
 	}
@@ -66,7 +66,7 @@ func (p *Pair) toServer(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	return &p.latest.Load().Certificate, nil
 }
 
-// use puts what the files say in the place of what they said before.
+// use replaces the current certificates with those in the files.
 func (p *Pair) use(contents []string) (err error) {
 	h := &held{}
 	if h.Certificate, err = keyPair(contents[0], contents[1]); err != nil {
@@ -78,7 +78,7 @@ func (p *Pair) use(contents []string) (err error) {
 		}
 		err := h.fits()
 		invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
-		// A node whose certificate has expired may start: it takes a new one when that is there.
+		// A node may start with an expired certificate, and loads a new one when it appears.
 		if starts := p.latest.Load() == nil; err != nil && !(starts && invalid.Reason == x509.Expired) {
 			return err
 		}

@@ -18,7 +18,7 @@ import (
 func wholePEM(content string) ([]byte, error) {
 	const begin = "-----BEGIN "
 	var whole, part strings.Builder
-	begun := 0 // the line in which the part begins; 0 before the first one
+	begun := 0 // first line of the current block; 0 before the first block
 	end := func() error {
 		if block, _ := pem.Decode([]byte(part.String())); begun > 0 && block == nil {
 			return fmt.Errorf("the PEM block that begins on line %d is truncated or corrupt", begun)
@@ -29,7 +29,7 @@ func wholePEM(content string) ([]byte, error) {
 	}
 	for number, joined := range text.Lines(content) {
 		for line := range strings.SplitSeq(strings.ReplaceAll(joined, "-----"+begin, "-----\n"+begin), "\n") {
-			line = strings.Trim(line, `"'`) // as variables have it
+			line = strings.Trim(line, `"'`) // quotes left over from an environment variable
 			if strings.HasPrefix(line, begin) {
 				if err := end(); err != nil {
 					return nil, err

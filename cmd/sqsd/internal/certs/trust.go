@@ -27,7 +27,7 @@ func ClientConfig(file, host string) (*tls.Config, error) {
 	}
 	c := &tls.Config{RootCAs: authorities}
 	if cluster.IsLoopback(host) {
-		c.InsecureSkipVerify = true // the name; the rest is checked here
+		c.InsecureSkipVerify = true // skips only the name; the chain is verified here
 		c.VerifyConnection = func(s tls.ConnectionState) error { return verify(s.PeerCertificates, authorities) }
 	}
 	return c, nil

@@ -143,7 +143,7 @@ func (s *Settings) checkPeerNetwork() error {
 	return nil
 }
 
-// splitAddress checks an address to listen at and returns its host.
+// splitAddress checks a listen address and returns its host.
 func splitAddress(address string) (host string, err error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"sqsd/cmd/sqsd/internal/config/value"
 )
 
-// setting is a setting as a flag has it. Its text becomes a value in Set and nowhere else, whether the text comes from the command line,
-// the environment or the configuration file. What parse gets is [value.Clean], unless it is a path.
+// setting is the flag value of a setting. Only Set parses its text, whether that comes from the command line, the environment or the
+// configuration file. The text passes through [value.Clean] before parse, unless it is a path.
 type setting struct {
 	text     string
 	parse    func(text string) error
@@ -85,7 +85,7 @@ func anyText(target *string) func(string) error {
 	}
 }
 
-// parsed is a value that a function reads.
+// parsed returns a setter that parses its value with a function.
 func parsed[T any](target *T, parse func(string) (T, error)) func(string) error {
 	return func(text string) (err error) {
 		*target, err = parse(text)
@@ -93,7 +93,7 @@ func parsed[T any](target *T, parse func(string) (T, error)) func(string) error 
 	}
 }
 
-// count is a whole number from 1 to most.
+// count parses an integer from 1 to most.
 func count[N ~int | ~uint8](target *N, most N) func(string) error {
 	return func(text string) error {
 		n, err := strconv.Atoi(text)
@@ -121,7 +121,7 @@ func oneOf[S ~string](target *S, choices ...S) func(string) error {
 
 const maxWindow = 24 * time.Hour
 
-// window is how long something stays refused.
+// window parses the duration for which an operation is rejected.
 func window(target *time.Duration) func(string) error {
 	return func(text string) error {
 		d, err := value.Duration(text)
@@ -133,7 +133,7 @@ func window(target *time.Duration) func(string) error {
 	}
 }
 
-// rate is a number of bytes a second. With fewer, a large message would keep others waiting for long.
+// rate parses bytes per second. Below its minimum, a large message would delay others for too long.
 func rate(target *int) func(string) error {
 	return func(text string) error {
 		n, err := value.Size(text)
@@ -148,7 +148,7 @@ func rate(target *int) func(string) error {
 	}
 }
 
-// size takes a number of bytes.
+// size parses a number of bytes.
 func size(target *uint64) func(string) error {
 	return func(text string) error {
 		n, err := value.Size(text)
@@ -157,7 +157,7 @@ func size(target *uint64) func(string) error {
 	}
 }
 
-// label takes a name that stands in tables.
+// label parses a name that is shown in tables.
 func label(target *string, maxLength int) func(string) error {
 	return func(text string) error {
 		if len(text) > maxLength || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestTheMachineIsTheHostExceptOnLoopback(t *testing.T) {
+func TestMachineDefaultsToHostNameExceptOnLoopback(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
 		t.Skip(err)

@@ -38,7 +38,7 @@ func TestEverySettingIsClassifiedAsClusterWideOrLocal(t *testing.T) {
 	}
 }
 
-func TestTheChartsSchemaListsEverySetting(t *testing.T) {
+func TestChartSchemaListsEverySetting(t *testing.T) {
 	text, err := os.ReadFile("../../../../docs/deploy/chart/values.schema.json")
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +59,7 @@ func TestTheChartsSchemaListsEverySetting(t *testing.T) {
 	}
 }
 
-func TestTheManualListsEveryClusterWideSetting(t *testing.T) {
+func TestManualListsEveryClusterWideSetting(t *testing.T) {
 	page, err := os.ReadFile("../../../../docs/reference.md")
 	if err != nil {
 		t.Fatal(err)

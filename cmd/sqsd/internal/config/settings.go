@@ -186,7 +186,7 @@ func (s *Settings) setConsole(text string) error {
 	return nil
 }
 
-// setPublicURL leaves it to package wire to say which URLs are possible.
+// setPublicURL leaves the validation of the URL to package wire.
 func (s *Settings) setPublicURL(text string) error {
 	s.SQS.PublicURL = text
 	if text == "" {
@@ -217,7 +217,7 @@ func (s *Settings) setWebOrigins(text string) error {
 // Logger returns a logger with the configured level and format.
 func (s *Settings) Logger(w io.Writer) *slog.Logger {
 	var level slog.Level
-	_ = level.UnmarshalText([]byte(s.logLevel)) // it knows the four
+	_ = level.UnmarshalText([]byte(s.logLevel)) // accepts all four level names
 	options := &slog.HandlerOptions{Level: level}
 	if s.logFormat == "json" {
 		return slog.New(slog.NewJSONHandler(text.EscapingWriter(w), options)) // unlike the text handler, it leaves C1 controls unescaped

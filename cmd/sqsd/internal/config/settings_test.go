@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestTheMemoryBudgetAcceptsCommonSpellings(t *testing.T) {
+func TestMemoryBudgetAcceptsCommonSpellings(t *testing.T) {
 	for _, typed := range []string{"512MiB", "512 mib", "512Mi", "0.5Gi", "536870912", `"512MiB"`} {
 		t.Setenv("SQSD_MEMORY_BUDGET", typed)
 		if s, err := parseSettings(nil); err != nil || s.MemoryBudget != 512<<20 {
@@ -14,7 +14,7 @@ func TestTheMemoryBudgetAcceptsCommonSpellings(t *testing.T) {
 	}
 }
 
-func TestAnInvalidMemoryBudgetIsRejectedWithAdvice(t *testing.T) {
+func TestInvalidMemoryBudgetIsRejectedWithAdvice(t *testing.T) {
 	for typed, want := range map[string]string{
 		"0": "omit the setting", "256": "such as 256MiB", "31MiB": "from 32MiB", "65GiB": "to 64GiB", "512MB": "write 512MiB",
 		"25%": "number of bytes",

@@ -76,7 +76,7 @@ func (s *Settings) readEnvironment() error {
 	return nil
 }
 
-// maxConfig bounds a configuration file.
+// maxConfig limits the size of a configuration file.
 const maxConfig = 1 << 20
 
 // readFile reads the settings that are not set yet. Of several lines with one setting, only the last is parsed.

@@ -25,7 +25,7 @@ func parseSettings(args []string) (*Settings, error) {
 	return s, s.Complete()
 }
 
-func TestFlagsHaveOneDashOrTwo(t *testing.T) {
+func TestFlagsAcceptOneOrTwoDashes(t *testing.T) {
 	for _, args := range []string{
 		"--region x --open-access", "-region x -open-access", "--region=x --open-access=true", "-region=x -open-access=1",
 		"-region y -open-access=F -region x -open-access=T", "-listen 127.0.0.1:1 --region x -open-access",
@@ -54,7 +54,7 @@ func TestSettingsComeFromFlagsThenEnvironmentThenFile(t *testing.T) {
 	}
 }
 
-func TestErrorsOfAConfigurationFileSayWhere(t *testing.T) {
+func TestConfigurationFileErrorsNameTheirLine(t *testing.T) {
 	for line, says := range map[string]string{
 		"data_dir /var/lib/sqsd": `unknown setting "data_dir" (did you mean data-dir?): write each line as "name value"`,
 		"region=eu-west-1":       `unknown setting "region=eu-west-1": write each line as "name value"`,
@@ -72,7 +72,7 @@ func TestErrorsOfAConfigurationFileSayWhere(t *testing.T) {
 	}
 }
 
-func TestTheLaterOfTwoLinesAppliesWithAWarning(t *testing.T) {
+func TestLaterOfTwoLinesAppliesWithAWarning(t *testing.T) {
 	t.Chdir(t.TempDir())
 	must(t, os.WriteFile("sqsd.conf", []byte("region ${REGION}\nlog-level warn\nregion eu-west-1\n"), 0o600))
 	s, err := parseSettings([]string{"--config", "sqsd.conf"})
@@ -84,7 +84,7 @@ func TestTheLaterOfTwoLinesAppliesWithAWarning(t *testing.T) {
 	}
 }
 
-func TestASettingIsTheSameHoweverItWasSaved(t *testing.T) {
+func TestSettingIsIndependentOfFileFormatting(t *testing.T) {
 	t.Chdir(t.TempDir())
 	wantDir := func(name string, args ...string) {
 		t.Helper()
@@ -105,8 +105,8 @@ func TestASettingIsTheSameHoweverItWasSaved(t *testing.T) {
 	wantDir("variables in quotes", "--region", " eu-west-1\r")
 }
 
-// A server that made a directory of such a name has its messages there.
-func TestAnOddDataDirectoryThatIsThereStaysInUse(t *testing.T) {
+// A server that has already created a directory with such a name stores its messages there.
+func TestExistingDataDirectoryWithSuspiciousNameStaysInUse(t *testing.T) {
 	t.Chdir(t.TempDir())
 	must(t, os.WriteFile("sqsd.conf", []byte("data-dir = x\n"), 0o600))
 	if _, err := parseSettings([]string{"--config", "sqsd.conf"}); err == nil ||
@@ -122,7 +122,7 @@ func TestAnOddDataDirectoryThatIsThereStaysInUse(t *testing.T) {
 	}
 }
 
-func TestMisspeltVariablesOfTheEnvironmentAreWarnedAbout(t *testing.T) {
+func TestMisspeltEnvironmentVariablesLogWarning(t *testing.T) {
 	for entry, says := range map[string]string{
 		"SQSD_DATADIR=/data":     "variable (did you mean SQSD_DATA_DIR?)\" variable=SQSD_DATADIR",
 		"SQSD_data_dir=/data":    "variable (did you mean SQSD_DATA_DIR?)\" variable=SQSD_data_dir",
@@ -145,7 +145,7 @@ func TestMisspeltVariablesOfTheEnvironmentAreWarnedAbout(t *testing.T) {
 	}
 }
 
-func TestNodesThatStartAClusterAndThoseThatJoinItMayHaveTheSameSettings(t *testing.T) {
+func TestBootstrapAndJoiningNodesCanShareSettings(t *testing.T) {
 	const all = "--peers 1=a:1,2=b:1,3=c:1 --join a:1,e:1 --insecure-peers --peer-address "
 	for address, want := range map[string]string{"b:1": "node 2 of 3, joins 2", "d:1": "node 0 of 0, joins 4"} {
 		s, err := parseSettings(strings.Fields(all + address))

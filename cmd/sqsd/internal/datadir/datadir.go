@@ -171,7 +171,7 @@ func (d *Dir) compare(c Claim, grows bool) error {
 		d.path, strings.Join(differences, ", "))
 }
 
-// checkEmpty refuses a directory that holds something other than the beginnings of a data directory.
+// checkEmpty rejects a directory that holds anything but a partially initialized data directory.
 func (d *Dir) checkEmpty() error {
 	entries, err := os.ReadDir(d.path)
 	if err != nil {
@@ -205,7 +205,7 @@ func (d *Dir) write(file string, m Marker) error {
 // WriteFile atomically and durably replaces a file with the output of write.
 func WriteFile(name string, mode os.FileMode, write func(io.Writer) error) error {
 	part := name + ".new"
-	os.Remove(part) // one that is there may be open to others
+	os.Remove(part) // a leftover file may have wider permissions
 	f, err := os.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"sqsd/node/cluster"
 )
 
-func TestANewDataDirectoryIsItsUsersOnly(t *testing.T) {
+func TestNewDataDirectoryIsPrivate(t *testing.T) {
 	parent := t.TempDir()
 	there := filepath.Join(parent, "there")
 	must(t, os.Mkdir(there, 0o750))
@@ -28,7 +28,7 @@ func TestANewDataDirectoryIsItsUsersOnly(t *testing.T) {
 	}
 }
 
-func TestAFileWithSecretsIsItsUsersOnlyWhateverWasThere(t *testing.T) {
+func TestSecretFileIsPrivateDespiteExistingFile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "users.json")
 	must(t, os.WriteFile(name+".new", []byte("of a command that broke off"), 0o644))
 	must(t, WriteFile(name, 0o600, Bytes([]byte("secret"))))
@@ -39,11 +39,11 @@ func TestAFileWithSecretsIsItsUsersOnlyWhateverWasThere(t *testing.T) {
 	}
 }
 
-// A server may be killed at any moment while a directory gets another marker.
-func TestWhatIsOfNoUseIsSetAsideWhole(t *testing.T) {
+// A server may be killed at any moment while it replaces the marker.
+func TestUnusableDataIsQuarantinedCompletely(t *testing.T) {
 	alone := Claim{Address: "c:1"}
 	joined := daemon.Marker{Node: 4, Shards: 8, Cluster: cluster.New(somePeers, 8), FormerIDs: []node.NodeID{3}}
-	for moved := range 4 { // files, when the server is killed
+	for moved := range 4 { // files moved before the server is killed
 		path := t.TempDir()
 		d, err := Open(path)
 		must(t, err)
@@ -63,7 +63,7 @@ func TestWhatIsOfNoUseIsSetAsideWhole(t *testing.T) {
 		d, err = Open(path)
 		must(t, err)
 		must(t, d.Claim(alone))
-		must(t, d.Claim(Claim{Node: 3, Address: "c:1"})) // as the settings may still say
+		must(t, d.Claim(Claim{Node: 3, Address: "c:1"})) // the settings may be unchanged
 		if d.Node != 4 {
 			t.Errorf("it is the directory of node %d", d.Node)
 		}

@@ -18,7 +18,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
-// somePeers start the cluster of these tests.
+// somePeers are the bootstrap members in these tests.
 var somePeers = cluster.Peers{1: "a.example.org:9325", 2: "b.example.org:9325", 3: "c.example.org:9325"}
 
 func must(t *testing.T, err error) {
@@ -28,7 +28,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func TestTheMarkerFormatIsFixed(t *testing.T) {
+func TestMarkerFormatIsFixed(t *testing.T) {
 	joined := daemon.Marker{Node: 5, Shards: 16, Cluster: cluster.New(somePeers, 16), Peers: somePeers, FormerIDs: []node.NodeID{3, 4},
 		Predecessors:   []node.NodeID{3},
 		KeepQuarantine: true}
@@ -78,7 +78,7 @@ func TestTheMarkerFormatIsFixed(t *testing.T) {
 	}
 }
 
-func TestABadMarkerIsRefused(t *testing.T) {
+func TestBadMarkerIsRejected(t *testing.T) {
 	for _, c := range []struct{ name, marker, says string }{
 		{"no JSON", `{`, "is corrupt"},
 		{"newer", `{"format":3,"node":1,"shards":8}`, "has format 3, but this sqsd supports formats up to 2"},

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func TestEachFaultOfTheHostHasItsRemedy(t *testing.T) {
+func TestHostFaultsHaveRemedies(t *testing.T) {
 	for cause, want := range map[syscall.Errno]string{
 		syscall.EROFS: "read-write", syscall.EACCES: "must belong", syscall.ENOSPC: "free space", syscall.EDQUOT: "free space",
 		syscall.EMFILE: "open file limit", syscall.ENOLCK: "file locks", syscall.ENOSYS: "file locks",
@@ -22,7 +22,7 @@ func TestEachFaultOfTheHostHasItsRemedy(t *testing.T) {
 	}
 }
 
-func TestALockFileThatCannotBeCreatedBlamesNoOtherProcess(t *testing.T) {
+func TestLockFileThatCannotBeCreatedBlamesNoOtherProcess(t *testing.T) {
 	dir := t.TempDir()
 	err := errors.Join(os.Mkdir(filepath.Join(dir, lockName), 0o700), os.WriteFile(filepath.Join(dir, markerName), nil, 0o600))
 	if err != nil {
@@ -35,7 +35,7 @@ func TestALockFileThatCannotBeCreatedBlamesNoOtherProcess(t *testing.T) {
 	}
 }
 
-func TestADanglingLinkIsNamed(t *testing.T) {
+func TestDanglingLinkIsReported(t *testing.T) {
 	link := filepath.Join(t.TempDir(), "data")
 	if err := os.Symlink("unmounted/sqsd", link); err != nil {
 		t.Fatal(err)

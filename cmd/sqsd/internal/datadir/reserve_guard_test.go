@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-func TestAGuardedCopyStopsBeforeTheReserve(t *testing.T) {
+func TestGuardedCopyStopsBeforeTheReserve(t *testing.T) {
 	const total, room = 100 << 20, 10 << 20
 	var stored bytes.Buffer
 	g := &ReserveGuard{Reader: bytes.NewReader(make([]byte, 2*room)), usage: func(string) (vfs.DiskUsage, error) {

@@ -22,14 +22,14 @@ const (
 	reservePart = 4
 	minReserve  = 16 << 20
 	maxReserve  = 2 << 30
-	// maxBallast is enough to replay the log of all shards, and minBallast while there is hardly any.
+	// maxBallast is enough to replay the log of all shards, and minBallast while the log is nearly empty.
 	minBallast = 16 << 20
 	maxBallast = 256 << 20
-	// interval is how often the free space is looked up. A fast producer fills some ten megabytes meanwhile. Where much more is free than
-	// the reserve, it is looked up every idleInterval.
+	// interval is how often free space is checked; a fast producer writes about ten megabytes in that time. While free space far exceeds the
+	// reserve, idleInterval applies instead.
 	interval     = 100 * time.Millisecond
 	idleInterval = time.Second
-	// much is what nobody writes in idleInterval.
+	// much is more than any workload writes in idleInterval.
 	much = 4 << 30
 
 	ballastName = "ballast"
@@ -48,7 +48,7 @@ type Space struct {
 	reserve uint64
 	left    atomic.Uint32 // a node.Space
 	free    atomic.Uint64
-	kept    uint64 // size of the ballast that is there, or cannot be made; only Watch uses it
+	kept    uint64 // size of the ballast that exists or could not be created; only Watch uses it
 }
 
 // OpenSpace measures the file system that holds dir. If it is full, OpenSpace deletes the ballast file so that the node can start.
@@ -81,7 +81,7 @@ func (s *Space) look() error {
 	return nil
 }
 
-// mostBallast is how large that file can become.
+// mostBallast returns the maximum size of the ballast file.
 func (s *Space) mostBallast() uint64 { return min(s.reserve/2, maxBallast) }
 
 // Total, Free and Reserve return the size of the file system, its free space, and the space that messages may not use.
@@ -114,7 +114,7 @@ func (s *Space) Watch(ctx context.Context, stored func() uint64, report func(nod
 	}
 }
 
-// spaceText says what each kind of space means, to the log.
+// spaceText has the log message for each level.
 var spaceText = map[node.Space]string{
 	node.SpaceOK: "the disk has enough free space again",
 	node.SpaceLow: "low on disk space: this node leads only if no other node can, and sends are accepted only while a quorum has free " +

@@ -9,14 +9,14 @@ import (
 	"sqsd/node"
 )
 
-func TestTheReserveIsTouchedAndIsThereAgain(t *testing.T) {
+func TestSpaceLevelFollowsFreeSpaceWithHysteresis(t *testing.T) {
 	s := &Space{dir: t.TempDir(), logger: slog.New(slog.DiscardHandler), reserve: 100}
 	for i, step := range []struct {
 		free uint64
 		left node.Space
 	}{
 		{150, node.SpaceOK}, {99, node.SpaceLow}, {50, node.SpaceLow},
-		{110, node.SpaceLow}, // not at the first byte, or it would go to and fro
+		{110, node.SpaceLow}, // hysteresis prevents flapping
 		{125, node.SpaceOK}, {100, node.SpaceOK},
 		{49, node.SpaceFull}, {60, node.SpaceFull}, {63, node.SpaceLow}, {10, node.SpaceFull}, {200, node.SpaceOK},
 	} {
@@ -28,7 +28,7 @@ func TestTheReserveIsTouchedAndIsThereAgain(t *testing.T) {
 	}
 }
 
-func TestTheBallastIsKeptWhileThereIsRoom(t *testing.T) {
+func TestBallastIsKeptWhileSpaceIsFree(t *testing.T) {
 	s := &Space{dir: t.TempDir(), logger: slog.New(slog.DiscardHandler), reserve: 1 << 20}
 	ballast, nothing := filepath.Join(s.dir, ballastName), func() uint64 { return 0 }
 	s.free.Store(s.reserve)
@@ -43,7 +43,7 @@ func TestTheBallastIsKeptWhileThereIsRoom(t *testing.T) {
 	}
 }
 
-func TestTheBallastGrowsWithWhatIsStored(t *testing.T) {
+func TestBallastGrowsWithStoredData(t *testing.T) {
 	s := &Space{dir: t.TempDir(), logger: slog.New(slog.DiscardHandler), reserve: 200 << 20}
 	s.free.Store(2 * s.reserve)
 	for _, step := range []struct{ stored, size uint64 }{

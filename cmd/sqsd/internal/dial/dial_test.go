@@ -83,14 +83,14 @@ func (n *network) expect(t *testing.T, ip string, wantErr error, after time.Dura
 	}
 }
 
-func TestTheTimeoutExcludesTheLookup(t *testing.T) {
+func TestTimeoutExcludesTheLookup(t *testing.T) {
 	inNetwork(t, func(t *testing.T, n *network) {
 		n.answer(slowLookup, nil, silent)
 		n.expect(t, "", context.DeadlineExceeded, slowLookup+timeout)
 	})
 }
 
-func TestALookupServesTheRetryOfADialThatGaveUp(t *testing.T) {
+func TestLookupServesRetryOfAbandonedDial(t *testing.T) {
 	inNetwork(t, func(t *testing.T, n *network) {
 		n.answer(slowLookup, nil, up)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -102,7 +102,7 @@ func TestALookupServesTheRetryOfADialThatGaveUp(t *testing.T) {
 	})
 }
 
-func TestThePreviousAddressStandsInForASlowOrFailedLookup(t *testing.T) {
+func TestPreviousAddressStandsInForASlowOrFailedLookup(t *testing.T) {
 	failed, notFound := &net.DNSError{Err: "server misbehaving"}, &net.DNSError{Err: "no such host", IsNotFound: true}
 	for name, c := range map[string]struct {
 		previous   string

@@ -12,12 +12,12 @@ import (
 	"sqsd/wire"
 )
 
-// line is a key as a file has it, made of a letter.
+// line returns a line of a key file, derived from a letter.
 func line(letter string) string {
 	return base64.StdEncoding.EncodeToString([]byte(strings.Repeat(letter, secretLength))) + "\n"
 }
 
-// keysOf are the keys of a file with one line for each letter.
+// keysOf returns the keys of a file with one line for each letter.
 func keysOf(t testing.TB, letters string) *Keys {
 	t.Helper()
 	text := ""
@@ -33,7 +33,7 @@ func keysOf(t testing.TB, letters string) *Keys {
 	return k
 }
 
-// send is what a queue gets of a message.
+// send returns a message as a queue would store it.
 func (k *Keys) send(queueName, body, dedup string) wire.NewMessage {
 	req := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: queueName}}
 	req.MessageBody, req.MessageDeduplicationID, req.MessageAttributes = body, dedup, given
@@ -44,14 +44,14 @@ var given = wire.MessageAttributes{
 	{Name: "binary", DataType: "Binary", BinaryValue: []byte{0, 1}}, {Name: "text", DataType: "String.x", StringValue: "value"},
 }
 
-// answer is a backend that gives it to every request.
+// answer is a backend that returns the same response to every request.
 type answer struct{ wire.Response }
 
 func (a answer) Do(context.Context, wire.Request) (wire.Response, *wire.Error) {
 	return a.Response, nil
 }
 
-// receive is what a client gets of messages that a queue has.
+// receive returns stored messages as a client would receive them.
 func (k *Keys) receive(queueName string, messages ...wire.Message) ([]wire.Message, *wire.Error) {
 	backend := &Backend{answer{&wire.ReceiveMessageResponse{Messages: messages}}, k}
 	resp, err := backend.Do(context.Background(), &wire.ReceiveMessageRequest{QueueRef: wire.QueueRef{Name: queueName}})
@@ -65,7 +65,7 @@ func in(group, body string) wire.Message {
 	return wire.Message{MessageID: "m", Body: body, Attributes: wire.Pairs{{Name: "MessageGroupId", Value: group}}}
 }
 
-func TestNodesWithAndWithoutTheNextKeyOpenWhatEachSeals(t *testing.T) {
+func TestNodesWithAndWithoutNextKeyDecryptEachOthersMessages(t *testing.T) {
 	for _, files := range [][2]string{{"a", "ab"}, {"ab", "abc"}, {"abc", "abcd"}} {
 		before, after := keysOf(t, files[0]), keysOf(t, files[1])
 		for _, pair := range [][2]*Keys{{before, after}, {after, before}} {
@@ -81,7 +81,7 @@ func TestNodesWithAndWithoutTheNextKeyOpenWhatEachSeals(t *testing.T) {
 	}
 }
 
-func TestANewKeySealsOnceThereIsANextOne(t *testing.T) {
+func TestNewKeyEncryptsOnceItHasASuccessor(t *testing.T) {
 	for file, sealing := range map[string]string{"a": "a", "ab": "a", "abc": "b"} {
 		o := keysOf(t, file).send("q", "body", "")
 		if _, err := keysOf(t, sealing).receive("q", in("", o.MessageBody)); err != nil {
@@ -90,12 +90,12 @@ func TestANewKeySealsOnceThereIsANextOne(t *testing.T) {
 	}
 }
 
-func TestAQueueKnowsTheSizeOfAMessageAndByWhatItIsADuplicate(t *testing.T) {
+func TestEncryptionPreservesSizeAndDeduplication(t *testing.T) {
 	plain := wire.NewMessage{MessageBody: "body", MessageAttributes: given}
 	known, _ := wire.DeduplicationID(&plain, true)
 	want := ""
 	for _, file := range []string{"a", "ab", "abc"} {
-		for _, own := range []string{"", known} { // clients may make the id themselves
+		for _, own := range []string{"", known} { // clients may compute the ID themselves
 			o := keysOf(t, file).send("q.fifo", "body", own)
 			id, _ := wire.DeduplicationID(&o, true)
 			if want == "" {
@@ -117,7 +117,7 @@ func TestAQueueKnowsTheSizeOfAMessageAndByWhatItIsADuplicate(t *testing.T) {
 	}
 }
 
-func TestAMessageThatCannotBeOpenedHoldsNothingButItsGroup(t *testing.T) {
+func TestUndecryptableMessageBlocksOnlyItsGroup(t *testing.T) {
 	k := keysOf(t, "a")
 	good, bad := k.send("q", "good", "").MessageBody, keysOf(t, "b").send("q", "bad", "").MessageBody
 	for queueName, want := range map[string]int{"q": 3, "q.fifo": 2} {
@@ -135,7 +135,7 @@ func TestAMessageThatCannotBeOpenedHoldsNothingButItsGroup(t *testing.T) {
 	}
 }
 
-func TestNobodyCanChangeAnythingOfASealedMessage(t *testing.T) {
+func TestTamperedMessageFailsToDecrypt(t *testing.T) {
 	k := keysOf(t, "a")
 	body := k.send("q.fifo", "body", "").MessageBody
 	for at := range body {
@@ -147,7 +147,7 @@ func TestNobodyCanChangeAnythingOfASealedMessage(t *testing.T) {
 	}
 }
 
-func TestAMessageThatIsLookedAtSaysWhyItStaysSealed(t *testing.T) {
+func TestPeekExplainsDecryptionFailure(t *testing.T) {
 	messages := []wire.PeekedMessage{
 		{Message: in("", keysOf(t, "a").send("q", "good", "").MessageBody)}, {Message: in("", keysOf(t, "b").send("q", "bad", "").MessageBody)},
 	}
@@ -162,7 +162,7 @@ func TestAMessageThatIsLookedAtSaysWhyItStaysSealed(t *testing.T) {
 	}
 }
 
-func TestOfABatchWhatIsRefusedStaysAsItIs(t *testing.T) {
+func TestEncryptSkipsRejectedBatchEntries(t *testing.T) {
 	refused := wire.SendMessageBatchEntry{
 		ID: "b", NewMessage: wire.NewMessage{MessageBody: "\x01\xff\xff\xff\xff\x00"}, Err: wire.Missing("x"),
 	}
@@ -175,7 +175,7 @@ func TestOfABatchWhatIsRefusedStaysAsItIs(t *testing.T) {
 	}
 }
 
-func TestAFileWithTheLineOffOpensOnly(t *testing.T) {
+func TestKeyFileWithOffOnlyDecrypts(t *testing.T) {
 	k := keysOf(t, "a")
 	o := k.send("q", "body", "")
 	r, err := parse("# a comment\noff\n\n" + line("a"))
@@ -189,7 +189,7 @@ func TestAFileWithTheLineOffOpensOnly(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoKeyIsRefusedAndNotRepeated(t *testing.T) {
+func TestInvalidKeyIsRejectedWithoutQuotingIt(t *testing.T) {
 	for text, says := range map[string]string{"": "no key", "off": "no key", line("a") + "c2VjcmV0": "line 2", line("a") + "secret!": "line 2",
 		line("a") + "off\n" + line("b"): "line 3 has a key after \"off\" on line 2"} {
 		if _, err := parse(text); err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "ecret") {
@@ -210,7 +210,7 @@ func BenchmarkSealAndOpen(b *testing.B) {
 	}
 }
 
-func TestAFailureToDecryptIsReportedUntilTheKeysChange(t *testing.T) {
+func TestDecryptionFailureIsReportedUntilKeysChange(t *testing.T) {
 	k := keysOf(t, "a")
 	good, bad := k.send("q", "good", ""), keysOf(t, "b").send("q", "bad", "")
 	if _, err := k.receive("q", in("", bad.MessageBody), in("", good.MessageBody)); err != nil {

@@ -14,8 +14,8 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
-// A sealed message never looks the same twice, so this opens one of the file and does not make it again.
-func TestTheFormatOfASealedMessageIsFixed(t *testing.T) {
+// Encryption is randomized, so the test decrypts the golden message instead of reproducing it.
+func TestEncryptedMessageFormatIsFixed(t *testing.T) {
 	const golden = "testdata/sealed.hex"
 	k := keysOf(t, "a")
 	if *rewrite {
@@ -42,7 +42,7 @@ func TestTheFormatOfASealedMessageIsFixed(t *testing.T) {
 	}
 }
 
-// FuzzOpen gives what is behind a head, and what is in a sealed message, to those who read it.
+// FuzzOpen fuzzes the decoders of the data after a header, and of a decrypted message.
 func FuzzOpen(f *testing.F) {
 	k := keysOf(f, "a")
 	f.Add(k.send("q", "body", "").MessageBody, "\x00body")

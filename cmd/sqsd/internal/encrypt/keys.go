@@ -70,7 +70,7 @@ func (k *Keys) String() string {
 	return fmt.Sprintf("%s of %v", r.activeKey(), r.keys)
 }
 
-// ring is what a file says.
+// ring is a parsed key file.
 type ring struct {
 	keys    []*key
 	off     bool // decrypt only
@@ -80,7 +80,7 @@ type ring struct {
 const secretLength = 32
 
 func parse(content string) (*ring, error) {
-	r, first, off := &ring{}, 0, 0 // and the lines of the first key and of the word off
+	r, first, off := &ring{}, 0, 0 // first and off are the line numbers of the first key and of the word off
 	for number, line := range text.Lines(content) {
 		line = value.Unquote(line)
 		secret, err := base64.StdEncoding.DecodeString(line)
@@ -119,7 +119,7 @@ func (r *ring) activeKey() *key {
 
 // key is a line of the file.
 type key struct {
-	id     string // by which messages name it
+	id     string // identifies the key in messages
 	secret []byte
 }
 
@@ -131,7 +131,7 @@ func newKey(secret []byte) *key {
 	return k
 }
 
-// String is the id as a person reads it.
+// String returns the ID in printable form.
 func (k *key) String() string {
 	if k == nil {
 		return settings.NoKey
@@ -139,7 +139,7 @@ func (k *key) String() string {
 	return fmt.Sprintf("%x", k.id)
 }
 
-// derive makes 32 bytes of the key for a purpose, from which nobody can find the key or those for other purposes.
+// derive derives a 32-byte subkey for a purpose. It reveals neither the key nor other subkeys.
 func (k *key) derive(purpose, of string) []byte {
 	h := hmac.New(sha256.New, k.secret)
 	io.WriteString(h, purpose+":"+of)

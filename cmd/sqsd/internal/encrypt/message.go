@@ -30,7 +30,7 @@ const saltLength = 16
 // nonce may be the same for all messages, because no two have the same key.
 var nonce [12]byte
 
-// cipher is that of the message with a salt.
+// cipher returns the cipher for the message with the given salt.
 func (k *key) cipher(salt string) cipher.AEAD {
 	block, _ := aes.NewCipher(k.derive("message", salt)) // the length is right
 	aead, _ := cipher.NewGCM(block)
@@ -42,7 +42,7 @@ func (c choice) encrypt(o *wire.NewMessage, fifo bool) {
 	k, head := c.active, wire.EncryptedHeader{Size: wire.ContentSize(o)}
 	if fifo && isDeduplicatedByContent(o) {
 		head.ContentID = c.dedup.contentID(o.MessageBody)
-		if o.MessageDeduplicationID != "" { // a bare hash would tell who can guess the body that it is right
+		if o.MessageDeduplicationID != "" { // a plain hash would let an attacker confirm a guessed body
 			o.MessageDeduplicationID = head.ContentID
 		}
 	}
@@ -114,9 +114,9 @@ func isDeduplicatedByContent(m *wire.NewMessage) bool {
 	return m.MessageDeduplicationID == "" || m.MessageDeduplicationID == contentID(m.MessageBody)
 }
 
-// contentID is the deduplication id that clients know of a content, and that of a key what queues know instead.
+// contentID returns the content-based deduplication ID that clients see. [key.contentID] returns the one that queues store.
 func contentID(body string) string {
-	id, _ := wire.DeduplicationID(&wire.NewMessage{MessageBody: body}, true) // refuses nothing if content will do
+	id, _ := wire.DeduplicationID(&wire.NewMessage{MessageBody: body}, true) // cannot fail with content-based deduplication
 	return id
 }
 

@@ -41,7 +41,7 @@ func (s *Loops) deliverLocal(self node.NodeID, f transport.Frame) {
 	}
 }
 
-// deliver adds those of the frames whose shards live here. It returns the inbox's throttled bytes if it added to them, and otherwise 0.
+// deliver adds the frames for this loop's shards. It returns the inbox's throttled bytes if it added to them, and otherwise 0.
 func (l *loop) deliver(from node.NodeID, frames []transport.Frame, all *members, mayWait bool) (throttled int) {
 	added := false
 	l.mu.Lock()

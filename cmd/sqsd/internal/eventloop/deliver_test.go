@@ -30,7 +30,7 @@ func deliverMany(ctx context.Context, s *Loops, class node.FrameClass, count int
 	return done
 }
 
-func TestAFullInboxBlocksTheConnectionAndDropsNothing(t *testing.T) {
+func TestFullInboxBlocksTheConnectionAndDropsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, l := stuckLoop()
 		deliverMany(t.Context(), s, node.RequestFrame, 25)
@@ -55,7 +55,7 @@ func TestControlAndLocalFramesPassAFullInboxUpToTheirOwnLimit(t *testing.T) {
 	})
 }
 
-func TestAnEndedLoopReleasesConnectionsAndKeepsNoMoreFrames(t *testing.T) {
+func TestStoppedLoopReleasesConnectionsAndDropsFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, l := stuckLoop()
 		done := deliverMany(t.Context(), s, node.RequestFrame, 25)

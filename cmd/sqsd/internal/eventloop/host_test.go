@@ -26,7 +26,7 @@ import (
 	"sqsd/wire"
 )
 
-// timeout bounds waits for what must happen.
+// timeout limits the wait for an expected event.
 const timeout = 20 * time.Second
 
 // nowhere loses all frames.
@@ -34,7 +34,7 @@ type nowhere struct{}
 
 func (nowhere) Send(node.NodeID, []transport.Frame) {}
 
-// testNode is a node alone, with a disk in memory that can be made to fail.
+// testNode is a single-node server with an in-memory disk that can be made to fail.
 type testNode struct {
 	*host.Host
 	*Loops
@@ -107,7 +107,7 @@ func (n *testNode) receive(wait int32) (*wire.ReceiveMessageResponse, *wire.Erro
 	return got, err
 }
 
-// waitPolls waits until so many receives are in line.
+// waitPolls waits until the given number of long polls are waiting.
 func (n *testNode) waitPolls(t *testing.T, want int) {
 	t.Helper()
 	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); {
@@ -140,7 +140,7 @@ func TestQueuesOfAllShardsAreServed(t *testing.T) {
 	}
 }
 
-func TestALongPollIsWokenByASend(t *testing.T) {
+func TestLongPollIsWokenByASend(t *testing.T) {
 	n := startNode(t, 1)
 	n.do(t, &wire.CreateQueueRequest{QueueName: "q"})
 	got := make(chan *wire.ReceiveMessageResponse)
@@ -160,7 +160,7 @@ func TestALongPollIsWokenByASend(t *testing.T) {
 	}
 }
 
-func TestEndingPollsAnswersThemEmpty(t *testing.T) {
+func TestEndedPollsReturnEmpty(t *testing.T) {
 	n := startNode(t, 1)
 	n.do(t, &wire.CreateQueueRequest{QueueName: "q"})
 	type outcome struct {
@@ -191,7 +191,7 @@ func TestEndingPollsAnswersThemEmpty(t *testing.T) {
 	}
 }
 
-func TestAClientThatGoesLeavesTheLine(t *testing.T) {
+func TestDisconnectCancelsLongPoll(t *testing.T) {
 	n := startNode(t, 1)
 	n.do(t, &wire.CreateQueueRequest{QueueName: "q"})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -208,7 +208,7 @@ func TestAClientThatGoesLeavesTheLine(t *testing.T) {
 	n.waitPolls(t, 0)
 }
 
-func TestAFullDiskStopsTheNodeAndAcknowledgesNothing(t *testing.T) {
+func TestFullDiskStopsTheNodeAndAcknowledgesNothing(t *testing.T) {
 	n := startNode(t, 1)
 	n.do(t, &wire.CreateQueueRequest{QueueName: "q"})
 	n.full.Store(true)
@@ -230,7 +230,7 @@ func TestAFullDiskStopsTheNodeAndAcknowledgesNothing(t *testing.T) {
 	}
 }
 
-func TestAPanicWhileACommandIsAppliedNamesCommandAndQueue(t *testing.T) {
+func TestPanicDuringApplyNamesCommandAndQueue(t *testing.T) {
 	n := startNode(t, 1)
 	n.do(t, &wire.CreateQueueRequest{QueueName: "jobs"})
 	n.post(0, event{submit: &node.Call{
@@ -248,7 +248,7 @@ func TestAPanicWhileACommandIsAppliedNamesCommandAndQueue(t *testing.T) {
 	}
 }
 
-func TestAReplicaThatPanicsEndsTheService(t *testing.T) {
+func TestReplicaPanicStopsAllLoops(t *testing.T) {
 	n := startNode(t, 3)
 	n.do(t, &wire.CreateQueueRequest{QueueName: "q"})
 	broken := n.replicas.Load().of(1)
@@ -263,7 +263,7 @@ func TestAReplicaThatPanicsEndsTheService(t *testing.T) {
 		t.Fatal("OnFail was not called")
 	}
 	for _, l := range n.loops {
-		<-l.ended // also the loops of sound replicas
+		<-l.ended // the loops of healthy replicas stop too
 	}
 	for name := range 20 {
 		_, err := n.Do(t.Context(), &wire.CreateQueueRequest{QueueName: strings.Repeat("q", name+1)})
@@ -273,7 +273,7 @@ func TestAReplicaThatPanicsEndsTheService(t *testing.T) {
 	}
 }
 
-func TestTotalsSayHowLargeShardsAre(t *testing.T) {
+func TestTotalsReportShardSizes(t *testing.T) {
 	n := startNode(t, 1)
 	n.do(t, &wire.CreateQueueRequest{QueueName: "q"})
 	body := make([]byte, 200_000)
@@ -299,7 +299,7 @@ func TestTotalsSayHowLargeShardsAre(t *testing.T) {
 	}
 }
 
-func TestAnAddedShardRunsOnAnIdleLoop(t *testing.T) {
+func TestAddedShardRunsOnAnIdleLoop(t *testing.T) {
 	n := startNode(t, 1)
 	if err := n.AddShards([][]node.NodeID{{1}}); err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-// loop is one thread with the replicas that live on it.
+// loop is one thread with the replicas that run on it.
 type loop struct {
 	budget  int // see Config.Budget
 	members []*member
@@ -21,7 +21,7 @@ type loop struct {
 	ended   chan struct{}
 	wake    chan struct{} // holds a token while the inbox may not be empty
 
-	working  *member // the replica that does something just now
+	working  *member // the replica that is currently running
 	peers    Sender
 	outgoing []outgoing // frames to peers, sent when all replicas have advanced
 
@@ -54,7 +54,7 @@ type event struct {
 	frame  []byte
 	from   node.NodeID // of frame
 	run    func()
-	look   func() // at replicas of the loop, which have nothing to do after it; there is no member
+	look   func() // inspects the loop's replicas without advancing them; such an event has no member
 }
 
 // elapsed is the monotonic clock, which the replicas share with the node's tasks.
@@ -84,8 +84,8 @@ func (l *loop) rouse() {
 	}
 }
 
-// run pumps events until stop or failed is closed. A panic is a broken invariant of the replica at work: it goes to
-// broken, and no replica of this loop does anything more.
+// run processes events until stop or failed is closed. A panic means that the running replica has violated an invariant: run reports it to
+// broken, and all replicas of this loop stop.
 func (l *loop) run(failed <-chan struct{}, broken func(m *member, p any, stack []byte)) {
 	defer close(l.ended)
 	defer func() {
@@ -107,8 +107,8 @@ func (l *loop) run(failed <-chan struct{}, broken func(m *member, p any, stack [
 		case <-failed:
 			return
 		case <-l.wake:
-			// Whoever woke the loop is often one of many that are about to: let them put in what they have first, so
-			// that one log entry serves them all. With nobody else to run this returns at once.
+			// The goroutine that woke the loop is often one of many with an event to post. Yield to them, so that they share one log entry. This
+			// returns immediately if no other goroutine is runnable.
 			runtime.Gosched()
 		case <-timer.C:
 		}
@@ -124,7 +124,7 @@ func (l *loop) run(failed <-chan struct{}, broken func(m *member, p any, stack [
 	}
 }
 
-// send keeps a frame until flush, so that a peer gets all frames of one turn in one piece.
+// send buffers a frame until flush, so that a peer gets all frames of one turn in one batch.
 func (l *loop) send(to node.NodeID, f transport.Frame) {
 	for i := range l.outgoing {
 		if o := &l.outgoing[i]; o.to == to {
@@ -175,7 +175,7 @@ func (e *event) dispatch() {
 	m.touched = true
 }
 
-// advance lets the replicas work that got an event or whose clock has come.
+// advance runs the replicas that have received an event or whose timer is due.
 func (l *loop) advance() {
 	now := elapsed()
 	for _, m := range l.members {

@@ -60,7 +60,7 @@ func TestLinesKeepTheirOrderAcrossStreams(t *testing.T) {
 	})
 }
 
-func TestAStalledReaderLosesTheOldestLinesAndLearnsHowMany(t *testing.T) {
+func TestStalledReaderLosesTheOldestLinesAndLearnsHowMany(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, r, resume := newStalled()
 		flood(b.Logger)

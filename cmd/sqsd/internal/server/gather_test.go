@@ -35,7 +35,7 @@ import (
 	"sqsd/wire"
 )
 
-// timeout bounds waits for what must happen.
+// timeout limits the wait for an expected event.
 const timeout = 20 * time.Second
 
 const (
@@ -50,7 +50,7 @@ type testNode struct {
 	self  node.NodeID
 	host  *host.Host
 	stop  func()
-	hangs atomic.Bool // it answers no questions
+	hangs atomic.Bool // the node does not respond to queries
 }
 
 func startNodes(t *testing.T) (all []*testNode) {
@@ -131,7 +131,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// eventually waits until something is so.
+// eventually waits until a condition holds.
 func eventually(t *testing.T, what string, is func() error) {
 	t.Helper()
 	var err error
@@ -185,8 +185,8 @@ func fill(t *testing.T, n *testNode) {
 	}
 }
 
-// Nodes 1 and 2 go on alone. They have all shards but two.
-func TestWhatCannotBeLearnedIsNamed(t *testing.T) {
+// Only nodes 1 and 2 stay up. They have replicas of all shards but two.
+func TestUnreachableShardsAreReported(t *testing.T) {
 	nodes := startNodes(t)
 	fill(t, nodes[0])
 	for _, n := range nodes[2:] {
@@ -221,7 +221,7 @@ func TestWhatCannotBeLearnedIsNamed(t *testing.T) {
 	}
 }
 
-func TestANodeThatHangsKeepsNobodyWaiting(t *testing.T) {
+func TestHungNodeDoesNotDelayQueries(t *testing.T) {
 	nodes := startNodes(t)
 	nodes[1].hangs.Store(true)
 	began := time.Now()
@@ -231,7 +231,7 @@ func TestANodeThatHangsKeepsNobodyWaiting(t *testing.T) {
 	}
 }
 
-func TestEachNodeKnowsTheWholeClusterThoughItHasAPart(t *testing.T) {
+func TestNodeWithSomeShardsReportsWholeCluster(t *testing.T) {
 	nodes := startNodes(t)
 	fill(t, nodes[0])
 	for _, n := range nodes {
@@ -239,7 +239,7 @@ func TestEachNodeKnowsTheWholeClusterThoughItHasAPart(t *testing.T) {
 		if err != nil || len(held) != testShards*3/testNodes {
 			t.Fatalf("node %d holds %v, %v", n.self, held, err)
 		}
-		eventually(t, "what is known", func() error { // a follower hears a moment later what was done
+		eventually(t, "what is known", func() error { // followers lag slightly
 			totals, err := n.Totals(t.Context())
 			messages := 0
 			for _, s := range totals {

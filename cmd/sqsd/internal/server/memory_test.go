@@ -2,7 +2,7 @@ package server
 
 import "testing"
 
-func TestTheDefaultBudgetIsAQuarterOfTheContainerWithinBounds(t *testing.T) {
+func TestDefaultBudgetIsAQuarterOfTheContainerWithinBounds(t *testing.T) {
 	for container, want := range map[uint64]int{0: 256, 64: 32, 512: 128, 1024: 256, 2048: 512, 65536: 1024} {
 		if got := defaultBudget(container << 20); got != want<<20 {
 			t.Errorf("in %d MiB the budget is %d MiB, want %d", container, got>>20, want)
@@ -18,7 +18,7 @@ func TestBlockCacheGrowsWithTheContainer(t *testing.T) {
 	}
 }
 
-func TestTheSoftLimitFollowsLiveMemoryWithinTheContainer(t *testing.T) {
+func TestSoftLimitFollowsLiveMemoryWithinTheContainer(t *testing.T) {
 	for name, c := range map[string]struct{ live, container, want uint64 }{
 		"idle":                      {10, 0, 320},
 		"full block cache":          {220, 0, 380},

@@ -96,7 +96,7 @@ func (v *Server) openPorts() (err error) {
 // DefaultAdminListen is the default address of the admin endpoint.
 const DefaultAdminListen = "127.0.0.1:9320"
 
-// nextAdminListen are tried if that is taken.
+// nextAdminListen are the fallback addresses if the default is in use.
 var nextAdminListen = []string{"127.0.0.1:9321", "127.0.0.1:9322", "127.0.0.1:9323"}
 
 // divideFiles divides the process's file descriptors, and warns if they do not suffice for --max-connections.

@@ -81,7 +81,7 @@ func warnOfPolicy(logger *slog.Logger, account iam.Account, r wire.Resource, att
 	}
 }
 
-// makeQueues makes the queues of --queues before clients are served, unless that takes long. It goes on until ctx ends.
+// makeQueues creates the queues of --queues before clients are served, unless that takes long. It continues until ctx ends.
 func (v *Server) makeQueues(ctx context.Context) {
 	v.queues.backend, v.queues.logger = &fanout.Backend{Next: v.daemon.Host, Format: v.daemon.Host.FormatFor}, v.logger
 	made := make(chan struct{})

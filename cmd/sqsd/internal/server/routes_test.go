@@ -39,7 +39,7 @@ func TestRoutesMatchTheGoldenFile(t *testing.T) {
 	}
 }
 
-func TestRoutesOfAnotherTimeAreIgnored(t *testing.T) {
+func TestRoutesOutsideTheirLifetimeAreIgnored(t *testing.T) {
 	for _, age := range []time.Duration{2 * maxRoutesAge, -2 * maxRoutesAge} {
 		if got := decodeRoutes(goldenRoutes, goldenTime.Add(age)); got != nil {
 			t.Errorf("at the age of %v: got %v", age, got)

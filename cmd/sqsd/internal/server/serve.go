@@ -39,7 +39,7 @@ func (v *Server) Announce(w io.Writer) {
 		}
 		operators = fmt.Sprintf("%s and metrics are at %s\n", what, v.localURL(v.adminPort))
 	}
-	if v.cfg.Signed() && v.users.IsEmpty() && !v.dir.Joined() { // a node that joins hears of the users later
+	if v.cfg.Signed() && v.users.IsEmpty() && !v.dir.Joined() { // a joining node gets the users later
 		dir, _ := filepath.Abs(v.cfg.DataDir)
 		operators += fmt.Sprintf(`
 Requests must be signed, but no access key exists yet. Create the first one as the user that runs sqsd, or with sudo:
@@ -56,7 +56,7 @@ Requests must be signed, but no access key exists yet. Create the first one as t
 `, endpoint, operators, environment, text.ShellQuote(endpoint), agreed.Region, signing)
 }
 
-// publicURL returns the URL of the SQS endpoint for a client whose request does not say how it got here.
+// publicURL returns the URL of the SQS endpoint for a client whose request does not reveal the address that it used.
 func (v *Server) publicURL() string { return cmp.Or(v.cfg.SQS.PublicURL, v.localURL(v.listener)) }
 
 func (v *Server) localURL(l net.Listener) string {
@@ -133,7 +133,7 @@ func (v *Server) reclaimSpace(ctx context.Context) {
 		start := time.Now()
 		if v.space.Level() != node.SpaceOK {
 			if v.disk.Compact(ctx, v.space.Free) != nil {
-				return // the node stops, or the store has failed and says so itself
+				return // the node is stopping, or the store has failed and reports that itself
 			}
 		}
 		if !task.Pause(ctx, goroutine.Runtime{}, time.Second+(5*time.Since(start)).Round(time.Second)) {

@@ -199,7 +199,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	return nil
 }
 
-// openReplicas opens the replicas and what connects them with those of other nodes.
+// openReplicas opens the replicas and their transport.
 func (v *Server) openReplicas(ctx context.Context) error {
 	d := v.daemon
 	detach := context.AfterFunc(ctx, d.Stop)

@@ -15,7 +15,7 @@ func discardedLogs() *logbuffer.Buffer {
 	return logbuffer.New(io.Discard, func(io.Writer) *slog.Logger { return slog.New(slog.DiscardHandler) })
 }
 
-func TestAFailureEndsTheServer(t *testing.T) {
+func TestFailureStopsServer(t *testing.T) {
 	v, err := Start(t.Context(), Config{
 		DataDir: t.TempDir(), Listen: "127.0.0.1:0", MaxConnections: 1, MaxFormat: node.NewestFormat, Access: auth.Off,
 	}, discardedLogs())

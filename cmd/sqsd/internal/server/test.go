@@ -79,7 +79,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	v.endpoint = api.New(api.Config{
 		SQS: cfg.SQS, TrustForwarded: cfg.TrustForwarded, WebOrigins: cfg.WebOrigins, MaxConnections: v.files.SQS, Certificate: tls,
 		Trusts: (&admin.Node{OpenAccess: cfg.OpenAccess}).Trusts, Metrics: prometheus.NewRegistry(), Logger: logger,
-		Audit:       func(*http.Request, *httpapi.Observed) {}, // who made a queue does not matter here
+		Audit:       func(*http.Request, *httpapi.Observed) {}, // test mode has no audit log
 		ControlPath: testserver.ControlPath, Control: control, Console: mounted,
 		Flow: cfg.newFlow(logger),
 	})

@@ -27,7 +27,7 @@ func (w world) mustControl(call string) string {
 	return body
 }
 
-func TestAWrongParameterIsRejectedWithItsCause(t *testing.T) {
+func TestWrongParameterIsRejectedWithItsCause(t *testing.T) {
 	w := start(t)
 	w.create("q")
 	w.send("q", wire.NewMessage{MessageBody: "a"})
@@ -51,7 +51,7 @@ func TestAWrongParameterIsRejectedWithItsCause(t *testing.T) {
 	}
 }
 
-func TestTheReportNamesThePlanAndTheAimedFaults(t *testing.T) {
+func TestReportNamesThePlanAndTheAimedFaults(t *testing.T) {
 	w := start(t)
 	w.create("q")
 	if report := w.mustControl("GET report"); report != "" {
@@ -89,7 +89,7 @@ sqsd: deliver twice for message TWO never fired: no consumer received the duplic
 // pauses appear in timelines on a slow machine.
 var pauses = regexp.MustCompile(`\+\w+s `)
 
-func TestALongReportIsCutUnlessAllIsAsked(t *testing.T) {
+func TestLongReportIsTruncatedUnlessAllIsRequested(t *testing.T) {
 	w := start(t)
 	w.create("q")
 	w.mustControl("POST store-twice?count=20")

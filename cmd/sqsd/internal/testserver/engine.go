@@ -42,7 +42,7 @@ func startEngine(account, region string, onEvent func(queue.Event), logger *slog
 	c.Account, c.Region = account, region
 	c.Tick, c.OnEvent = tick, onEvent
 	c.Limits.DeletedQueueWindow, c.Limits.PurgeWindow = 0, 0
-	c.CheckpointBytes, c.KeepEntries, c.KeepBytes = 1<<20, 0, 0 // nobody else needs the log
+	c.CheckpointBytes, c.KeepEntries, c.KeepBytes = 1<<20, 0, 0 // no follower needs the log
 	var err error
 	e.replica, err = node.Open(c, node.Env{Clock: e, Network: e, Host: e, Random: rand.Reader, Disk: memdisk.Open(e.post)})
 	if err != nil {
@@ -63,7 +63,7 @@ func (e *engine) enter(event func()) {
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			crash(p) // an HTTP server would go on after the panic
+			crash(p) // an HTTP server would recover from the panic
 		}
 	}()
 	e.now = max(e.now, time.Since(e.start)+e.ahead)
@@ -79,7 +79,7 @@ func crash(why any) {
 	select {}
 }
 
-// work lets the replica advance until there is nothing more to do.
+// work advances the replica until it is idle.
 func (e *engine) work() {
 	for again := true; again; again = len(e.events) > 0 {
 		events := e.events
@@ -106,7 +106,7 @@ func (e *engine) advance(d time.Duration) {
 	})
 }
 
-// passUntil lets time pass, from one moment at which something is due to the next.
+// passUntil advances the clock from one due timer to the next.
 func (e *engine) passUntil(end time.Duration) {
 	for e.wakeAt <= end {
 		e.now = max(e.now, e.wakeAt)
@@ -115,7 +115,7 @@ func (e *engine) passUntil(end time.Duration) {
 	e.now = end
 }
 
-// stop ends the replica's work. What still waits is not answered.
+// stop stops the replica. Pending calls get no response.
 func (e *engine) stop() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -132,7 +132,7 @@ func (e *engine) Elapsed() time.Duration { return e.now }
 
 func (e *engine) WakeAt(t time.Duration) { e.wakeAt = t }
 
-// Send implements node.Network. The replica is alone.
+// Send implements node.Network. The replica has no peers.
 func (e *engine) Send(to node.NodeID, _ node.ShardID, frame []byte) {
 	e.post(func() { e.replica.Deliver(to, frame) })
 }

@@ -51,7 +51,7 @@ func (in replicaBackend) Do(ctx context.Context, req wire.Request) (wire.Respons
 	call := &node.Call{Request: req, Done: func(r node.Result) { result <- r }}
 	in.engine.enter(func() { in.engine.replica.Submit(call) })
 	select {
-	case r := <-result: // as nearly always
+	case r := <-result: // the common case
 		return r.Response, r.Err
 	default:
 	}

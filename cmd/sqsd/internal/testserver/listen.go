@@ -11,7 +11,7 @@ type Web struct {
 	URL string
 
 	http  http.Server
-	ended sync.WaitGroup // its connections, and itself
+	ended sync.WaitGroup // counts the server and its connections
 }
 
 // Listen starts serving h.

@@ -39,7 +39,7 @@ func TestAdvanceEndsATimedPause(t *testing.T) {
 	w.want(poll, "a")
 }
 
-func TestAResetEndsThePauseAndKeepsTheBackoff(t *testing.T) {
+func TestResetEndsThePauseAndKeepsTheBackoff(t *testing.T) {
 	w := withBackoff(t)
 	w.pause("true")
 	if err := w.Reset(t.Context(), true); err != nil {
@@ -50,7 +50,7 @@ func TestAResetEndsThePauseAndKeepsTheBackoff(t *testing.T) {
 	w.wantBackoff()
 }
 
-func TestTimelineTellsTheBackoffFromTheTimeout(t *testing.T) {
+func TestTimelineDistinguishesBackoffFromTimeout(t *testing.T) {
 	w := withBackoff(t)
 	w.send("q", wire.NewMessage{MessageBody: "a"})
 	m := (<-w.receives("q", 0)).Response.(*wire.ReceiveMessageResponse).Messages[0]
@@ -62,7 +62,7 @@ func TestTimelineTellsTheBackoffFromTheTimeout(t *testing.T) {
 	}
 }
 
-func TestADuplicateSkipsTheBackoffOnlyOnce(t *testing.T) {
+func TestDuplicateSkipsTheBackoffOnlyOnce(t *testing.T) {
 	w := withBackoff(t)
 	w.send("q", wire.NewMessage{MessageBody: "a"})
 	first, poll := <-w.receives("q", 0), w.receives("q", 20)

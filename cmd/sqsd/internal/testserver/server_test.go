@@ -52,7 +52,7 @@ func (w world) forward(d time.Duration) {
 	}
 }
 
-// receives returns an open call, which is with the replica when this returns.
+// receives starts a receive. The replica has accepted the call by the time it returns.
 func (w world) receives(queue string, waits int32) <-chan node.Result {
 	answer := make(chan node.Result, 1)
 	call := &node.Call{
@@ -80,7 +80,7 @@ func (w world) want(answer <-chan node.Result, bodies string) {
 	}
 }
 
-func TestALongPollGetsWhatBecomesVisibleOnTheWay(t *testing.T) {
+func TestLongPollGetsMessageThatBecomesVisibleDuringAdvance(t *testing.T) {
 	w := start(t)
 	w.create("q")
 	w.send("q", wire.NewMessage{MessageBody: "a", DelaySeconds: wire.Int(10)})
@@ -90,7 +90,7 @@ func TestALongPollGetsWhatBecomesVisibleOnTheWay(t *testing.T) {
 	w.want(second, "")
 }
 
-func TestTimeMovesInOrder(t *testing.T) {
+func TestAdvanceFiresTimersInOrder(t *testing.T) {
 	w := start(t)
 	dead := fmt.Sprintf(`{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:%s:dead","maxReceiveCount":"1"}`, wire.DefaultAccount)
 	w.create("dead")
@@ -106,7 +106,7 @@ func TestTimeMovesInOrder(t *testing.T) {
 	w.want(w.receives("dead", 0), "a")
 }
 
-func TestMuchThatIsDueAtOnceHappens(t *testing.T) {
+func TestAdvanceFiresManySimultaneousTimers(t *testing.T) {
 	w := start(t)
 	w.create("q")
 	const messages = 20_000 // several log entries' worth
@@ -121,7 +121,7 @@ func TestMuchThatIsDueAtOnceHappens(t *testing.T) {
 	}
 }
 
-func TestTheClockIsThatOfTheMachineAtFirst(t *testing.T) {
+func TestClockStartsAtWallTime(t *testing.T) {
 	w := start(t)
 	w.create("q")
 	before := wire.Time(time.Now().UnixMilli())

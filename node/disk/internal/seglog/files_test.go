@@ -42,7 +42,7 @@ func (f limitedFile) Close() error {
 	return f.File.Close()
 }
 
-func TestALongLogKeepsFewFilesOpen(t *testing.T) {
+func TestLongLogKeepsFewFilesOpen(t *testing.T) {
 	fs := limitedFS{vfs.NewMem(), new(atomic.Int32)}
 	fs.left.Store(10)
 	o := testOptions(fs)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Conn is a connection that has a place. One that is nil came by another way and is not bounded.
+// Conn is a connection that holds a slot. A nil Conn stands for a connection from another listener, which is not limited.
 type Conn struct {
 	net.Conn
 	listener *Listener
@@ -17,9 +17,9 @@ type Conn struct {
 	close    sync.Once
 
 	// Guarded by listener.mu.
-	line  *list.List // in which it is, of its listener's; nil while something is under way
+	line  *list.List // the listener's idle list that holds it; nil while a request is in progress
 	place *list.Element
-	gone  bool // it is closed, or will be at once
+	gone  bool // closed, or about to be
 }
 
 // Of returns the connection of a [Listener] that underlies conn, through TLS and any other wrappers.
@@ -38,13 +38,13 @@ func Context(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, Of(conn))
 }
 
-// From is the connection of a request with a context.
+// From returns the connection in a request's context.
 func From(ctx context.Context) *Conn {
 	c, _ := ctx.Value(connKey{}).(*Conn)
 	return c
 }
 
-// Client is who has made the connection, see the function of that name.
+// Client returns the key of the connection's client; see the function [Client].
 func (c *Conn) Client() string {
 	if c == nil {
 		return ""
@@ -94,7 +94,7 @@ func (c *Conn) leaveLine() {
 	}
 }
 
-// Close closes the connection and gives its place back.
+// Close closes the connection and releases its slot.
 func (c *Conn) Close() error {
 	c.close.Do(func() {
 		c.listener.mu.Lock()

@@ -23,7 +23,7 @@ func NewLoggedCounter(logger *slog.Logger, text string) *LoggedCounter {
 }
 
 const (
-	// noticeEvery is the least time between two lines of one kind in the log.
+	// noticeEvery is the minimum interval between two log lines of one kind.
 	noticeEvery = time.Minute
 	// maxKinds limits the lines in that time.
 	maxKinds = 10
@@ -45,7 +45,7 @@ func (n *LoggedCounter) AddKind(kind string, about ...any) {
 	}
 }
 
-// Count is how often it has happened.
+// Count returns the number of events.
 func (n *LoggedCounter) Count() uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()

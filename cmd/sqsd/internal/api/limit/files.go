@@ -15,7 +15,8 @@ type Files struct {
 	Other int
 }
 
-// With an ample limit a node has all that is of use. The least suffices for a small cluster under the traditional limit of 1,024.
+// An ample limit gives a node all the descriptors that it can use. The minimum suffices for a small cluster under the traditional limit of
+// 1,024.
 var (
 	mostFiles  = Files{Admin: 1000, Socket: 256, Metrics: 16, Peer: 1000, PeerRequests: 256, Store: 512, Other: 500}
 	leastFiles = Files{Admin: 48, Socket: 32, Metrics: 16, Peer: 80, PeerRequests: 32, Store: 80, Other: 144}

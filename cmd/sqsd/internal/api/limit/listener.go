@@ -22,13 +22,13 @@ type Listener struct {
 	failed *LoggedCounter
 	places chan struct{} // one token for each connection
 	closed chan struct{}
-	rested chan struct{} // has a token after a connection has come back into a line
+	rested chan struct{} // holds a token after a connection has become idle
 	once   sync.Once
 	open   atomic.Int64 // connections
 
 	mu          sync.Mutex
 	idleUnknown list.List // idle connections of unauthenticated clients, longest idle first
-	idle        list.List // the same of known clients
+	idle        list.List // the same for authenticated clients
 }
 
 // Listen limits the number of connections of l.
@@ -41,10 +41,10 @@ func Listen(l net.Listener, connections int, logger *slog.Logger) *Listener {
 	}
 }
 
-// Connections is how many there are.
+// Connections returns the number of open connections.
 func (l *Listener) Connections() int64 { return l.open.Load() }
 
-// Accept waits for a connection, then for a place. It is called by one goroutine, and fails only once the listener is closed.
+// Accept waits for a connection, then for a slot. It is called by one goroutine, and fails only once the listener is closed.
 func (l *Listener) Accept() (net.Conn, error) {
 	conn, err := l.accept()
 	if err != nil {
@@ -66,7 +66,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 // RetryPause is how long to wait after a failure to accept a connection.
 const RetryPause = 20 * time.Millisecond
 
-// accept outlasts a lack of file descriptors or memory, against which it closes idle connections.
+// accept retries while file descriptors or memory are exhausted, and closes idle connections to free them.
 func (l *Listener) accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
@@ -95,7 +95,7 @@ func Client(from netip.Addr) string {
 	return from.String()
 }
 
-// takePlace waits for a place. It returns false when the listener is closed.
+// takePlace waits for a slot. It returns false when the listener is closed.
 func (l *Listener) takePlace() bool {
 	select {
 	case l.places <- struct{}{}:
@@ -106,7 +106,7 @@ func (l *Listener) takePlace() bool {
 	for {
 		if c := l.dispensable(); c != nil {
 			c.Close()
-			l.places <- struct{}{} // the place that it has just freed; the select below might instead evict another connection
+			l.places <- struct{}{} // the slot that it has just freed; the select below might instead evict another connection
 			return true
 		}
 		select {
@@ -115,7 +115,7 @@ func (l *Listener) takePlace() bool {
 		case <-l.closed:
 			return false
 		case <-l.rested:
-		case <-time.After(l.Grace / 10): // one may be old enough then
+		case <-time.After(l.Grace / 10): // a connection may be old enough to evict by then
 		}
 	}
 }
@@ -123,7 +123,8 @@ func (l *Listener) takePlace() bool {
 // grace is the default of Listener.Grace: the time for a distant client to complete a TLS handshake and authenticate.
 const grace = 500 * time.Millisecond
 
-// dispensable takes the connection out of its line that is to make room. It is nil while that is too young.
+// dispensable removes the next connection to evict from its idle list. It returns nil if there is none, or if it is within its grace
+// period.
 func (l *Listener) dispensable() *Conn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -137,7 +138,7 @@ func (l *Listener) dispensable() *Conn {
 	return c
 }
 
-// Close also ends an Accept that waits for a place.
+// Close also ends an Accept that waits for a slot.
 func (l *Listener) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return l.Listener.Close()

@@ -22,7 +22,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// street is a listener to which the test brings clients. A nil client makes Accept fail.
+// street is a listener whose connections the test supplies. A nil client makes Accept fail.
 type street struct {
 	net.Listener
 	clients chan net.Conn
@@ -84,7 +84,7 @@ func open(t *testing.T, connections int) *port {
 	return p
 }
 
-// come lets a client connect. It returns the client's end.
+// come connects a client, and returns the client's end.
 func (p *port) come(address string) net.Conn {
 	server, client := net.Pipe()
 	p.clients = append(p.clients, client)
@@ -92,7 +92,7 @@ func (p *port) come(address string) net.Conn {
 	return client
 }
 
-func TestStrangersMakeRoomFirstAndThenThoseWhoWereIdleLongest(t *testing.T) {
+func TestEvictionPrefersUnauthenticatedThenLongestIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := open(t, 4)
 		names := []string{"busy", "known", "known, and back late", "unauthenticated"}
@@ -126,7 +126,7 @@ func TestStrangersMakeRoomFirstAndThenThoseWhoWereIdleLongest(t *testing.T) {
 	})
 }
 
-func TestANewConnectionEvictsOnlyOne(t *testing.T) {
+func TestNewConnectionEvictsOnlyOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const places = 4
 		p := open(t, places)
@@ -141,7 +141,7 @@ func TestANewConnectionEvictsOnlyOne(t *testing.T) {
 	})
 }
 
-func TestAShortGraceDrainsABacklogOfLeakedConnectionsSooner(t *testing.T) {
+func TestShortGraceDrainsABacklogOfLeakedConnectionsSooner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const slots, leaked = 16, 320
 		s := street{clients: make(chan net.Conn, leaked+1)}
@@ -160,7 +160,7 @@ func TestAShortGraceDrainsABacklogOfLeakedConnectionsSooner(t *testing.T) {
 	})
 }
 
-func TestClientsWhoKeepAskingMakeRoomToo(t *testing.T) {
+func TestActiveClientsAreEvictedBetweenRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := open(t, 2)
 		var asking sync.WaitGroup
@@ -208,7 +208,7 @@ func TestNewConnectionsWaitWhileAllAreBusy(t *testing.T) {
 	})
 }
 
-func TestNobodyMakesRoomBeforeSomebodyComes(t *testing.T) {
+func TestEvictionWaitsForNewConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := open(t, 2)
 		clients := []net.Conn{p.come("192.0.2.1"), p.come("192.0.2.1")}
@@ -221,7 +221,7 @@ func TestNobodyMakesRoomBeforeSomebodyComes(t *testing.T) {
 	})
 }
 
-func TestWhoeverWaitsForAPlaceIsSentAwayWhenTheListenerCloses(t *testing.T) {
+func TestCloseDisconnectsClientWaitingForSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := open(t, 1)
 		p.come("192.0.2.1")
@@ -235,7 +235,7 @@ func TestWhoeverWaitsForAPlaceIsSentAwayWhenTheListenerCloses(t *testing.T) {
 	})
 }
 
-func TestAFullListenerIsCountedEachTimeAndLoggedOnceAMinute(t *testing.T) {
+func TestFullListenerIsCountedEachTimeAndLoggedOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := open(t, 1)
 		for i := range 5 {
@@ -253,7 +253,7 @@ func TestAFullListenerIsCountedEachTimeAndLoggedOnceAMinute(t *testing.T) {
 	})
 }
 
-func TestAFailureToAcceptClosesAnIdleConnectionAndIsRetried(t *testing.T) {
+func TestAcceptFailureClosesIdleConnectionAndIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := open(t, 4)
 		idle := p.come("192.0.2.1")
@@ -273,7 +273,7 @@ func TestAFailureToAcceptClosesAnIdleConnectionAndIsRetried(t *testing.T) {
 	})
 }
 
-func TestOnlyARejectedCertificateIsAWarningOfTheHTTPServer(t *testing.T) {
+func TestErrorLogWarnsOnlyOfRejectedCertificate(t *testing.T) {
 	var out strings.Builder
 	errorLog := ErrorLog(slog.New(slog.NewTextHandler(&out, nil)))
 	for _, cause := range []string{"EOF", "client sent an HTTP request to an HTTPS server", "remote error: tls: bad certificate"} {
@@ -286,7 +286,7 @@ func TestOnlyARejectedCertificateIsAWarningOfTheHTTPServer(t *testing.T) {
 	}
 }
 
-func TestANetworkOfAddressesIsOneClient(t *testing.T) {
+func TestIPv6NetworkCountsAsOneClient(t *testing.T) {
 	for address, want := range map[string]string{
 		"192.0.2.1": "192.0.2.1", "::ffff:192.0.2.1": "192.0.2.1", "2001:db8::1": "2001:db8::/64", "2001:db8::ffff:0:0:2": "2001:db8::/64",
 	} {

@@ -10,7 +10,7 @@ type Shares struct {
 	taken map[string]int // by client
 }
 
-// NewShares makes an amount.
+// NewShares returns the shares of a resource of the given size.
 func NewShares(amount int) *Shares { return &Shares{left: amount, taken: map[string]int{}} }
 
 // Take acquires one unit for a client, unless that exceeds its share.

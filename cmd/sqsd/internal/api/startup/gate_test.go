@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestARequestWaitsUntilStartupEndsOrTakesTooLong(t *testing.T) {
+func TestRequestWaitsForStartupOrTimesOut(t *testing.T) {
 	for name, c := range map[string]struct {
 		decide   func(*Gate)
 		waits    time.Duration

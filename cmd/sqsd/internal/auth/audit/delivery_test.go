@@ -35,7 +35,7 @@ func TestDeniedDeliveriesDoNotFloodTheLog(t *testing.T) {
 	})
 }
 
-func TestAStalledLogDoesNotBlockDeliveries(t *testing.T) {
+func TestStalledLogDoesNotBlockDeliveries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unread, w := io.Pipe()
 		defer unread.Close()

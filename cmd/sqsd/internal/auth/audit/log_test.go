@@ -12,7 +12,7 @@ import (
 	"sqsd/wire/httpapi"
 )
 
-func TestRefusedCallersDoNotFillTheAuditLog(t *testing.T) {
+func TestRejectedCallersDoNotFloodAuditLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		l := New(slog.New(slog.NewTextHandler(&log, nil)))

@@ -20,13 +20,13 @@ import (
 type Change struct {
 	Do       string   `json:"do"` // one of changes
 	User     string   `json:"user,omitempty"`
-	Key      string   `json:"key,omitempty"` // its id, or the name of its user if that has no other one
+	Key      string   `json:"key,omitempty"` // the key's ID, or the name of a user with only one valid key
 	Policies []Policy `json:"policies,omitempty"`
 	Users    []*User  `json:"users,omitempty"` // with their keys, from another cluster
 	// For is the lifetime of a new key, such as 1h; empty means no expiry. For a rotation it is how long the old key stays valid.
 	For string `json:"for,omitempty"`
 
-	made *Key // that the change adds
+	made *Key // the key that the change adds
 }
 
 // String is for the audit log.
@@ -56,13 +56,13 @@ var changes = map[string]func(*draft, *Change) error{
 	"RevokeKey":   (*draft).revokeKey,
 }
 
-// maxDocument bounds all users together, as every shard has them.
+// maxDocument limits the size of the user database, because every shard stores it.
 const maxDocument = 1 << 20
 
-// forgotten is how long after its end a key is listed.
+// forgotten is how long an expired or revoked key stays listed.
 const forgotten = time.Hour
 
-// check refuses what no node could read.
+// check rejects a change whose result nodes could not read.
 func (c *Change) check(account iam.Account) error {
 	lacks := func(k *Key) bool { return k.Secret == "" && !k.Ended(time.Now()) }
 	for i, u := range c.Users {
@@ -84,7 +84,7 @@ func (c *Change) check(account iam.Account) error {
 	return err
 }
 
-// next is the document that follows another one when the change is made.
+// next returns the document that results from applying the change.
 func (c *Change) next(before queue.Users, now time.Time) (after queue.Users, err error) {
 	d := draft{now: now.UTC().Truncate(time.Second)}
 	if d.Document, err = parse(before.Document); err != nil {
@@ -94,7 +94,7 @@ func (c *Change) next(before queue.Users, now time.Time) (after queue.Users, err
 	if change == nil {
 		return after, fmt.Errorf("unknown user operation %q", c.Do)
 	}
-	if c.made == nil || !d.has(c.made.ID) { // else it is made, and the answer was lost
+	if c.made == nil || !d.has(c.made.ID) { // otherwise the change was applied, but its response was lost
 		if err := change(&d, c); err != nil {
 			return after, err
 		}
@@ -118,7 +118,7 @@ func (d *draft) user(name string) (*User, error) {
 	return nil, fmt.Errorf("user %q does not exist", name)
 }
 
-// key finds the key that a change is about, and has the change name it from then on.
+// key finds the key that a change refers to, and stores its ID and user in the change.
 func (d *draft) key(c *Change) (*User, *Key, error) {
 	for _, u := range d.Users {
 		var found []*Key
@@ -138,7 +138,7 @@ func (d *draft) key(c *Change) (*User, *Key, error) {
 	return nil, nil, fmt.Errorf("access key %q does not exist", c.Key)
 }
 
-// userPattern is what AWS allows.
+// userPattern matches the user names that AWS allows.
 var userPattern = regexp.MustCompile(`^[A-Za-z0-9_+=,.@-]{1,64}$`)
 
 func (d *draft) addUser(c *Change) error {
@@ -225,7 +225,7 @@ func (d *draft) revokeKey(c *Change) error {
 	return err
 }
 
-// life is how long a key is to be good; 0 if nothing is said.
+// life returns the requested lifetime of a key, or 0 if there is none.
 func (c *Change) life() (time.Duration, error) {
 	if c.For == "" {
 		return 0, nil
@@ -237,7 +237,7 @@ func (c *Change) life() (time.Duration, error) {
 	return life, nil
 }
 
-// add gives a user a new key, which is the same one if the change has to be made again.
+// add gives a user a new key. A retry of the change adds the same key.
 func (d *draft) add(u *User, c *Change, life time.Duration) {
 	if c.made == nil {
 		c.made = newKey(d.now, life)
@@ -245,7 +245,7 @@ func (d *draft) add(u *User, c *Change, life time.Duration) {
 	u.Keys = append(u.Keys, c.made)
 }
 
-// revoke ends the key at once, whatever the clocks of nodes say.
+// revoke invalidates the key immediately, regardless of the nodes' clocks.
 func (k *Key) revoke(now time.Time) {
 	k.Secret, k.Token = "", ""
 	if !k.Ended(now) {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// keysOf says how the keys of a user are: good, ended, or good until when.
+// keysOf describes each key of a user: valid, expired, or valid until some time.
 func keysOf(t *testing.T, r *Registry) string {
 	t.Helper()
 	d, err := parse(r.db.Latest().Document)
@@ -30,7 +30,7 @@ func keysOf(t *testing.T, r *Registry) string {
 	return strings.Join(all, " ")
 }
 
-func TestKeysEndWhenTheyAreToEnd(t *testing.T) {
+func TestKeysExpireOnSchedule(t *testing.T) {
 	run(t, func(t *testing.T, ctx context.Context, c *cluster) {
 		r := c.node(ctx)
 		change(t, r, Change{Do: "AddUser", User: "shop"})
@@ -63,7 +63,7 @@ func TestKeysEndWhenTheyAreToEnd(t *testing.T) {
 	})
 }
 
-func TestAChangeThatMakesNoSenseIsRefused(t *testing.T) {
+func TestInvalidChangeIsRejected(t *testing.T) {
 	run(t, func(t *testing.T, ctx context.Context, c *cluster) {
 		r := c.node(ctx)
 		change(t, r, Change{Do: "AddUser", User: "shop"})

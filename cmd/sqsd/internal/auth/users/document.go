@@ -35,22 +35,22 @@ type Policy struct {
 type Key struct {
 	ID      string    `json:"id"`
 	Secret  string    `json:"secret,omitempty"` // empty once it is revoked
-	Token   string    `json:"token,omitempty"`  // of a temporary one
+	Token   string    `json:"token,omitempty"`  // session token of a temporary key
 	Created time.Time `json:"created"`
-	Ends    time.Time `json:"ends,omitzero"` // or when it has ended
+	Ends    time.Time `json:"ends,omitzero"` // time of expiry or revocation
 
-	// The day on which it was last used is told in lists, or from which day on it was surely not. The document of all nodes has neither.
+	// Listings report the day of the key's last use, or the day since which it is certainly unused. The replicated document has neither.
 	LastUsed    string `json:"lastUsed,omitempty"`
 	UnusedSince string `json:"unusedSince,omitempty"`
 }
 
-// prefix begins the access keys of these users.
+// prefix starts the access keys of replicated users.
 const prefix = "SQSD"
 
 // IsReplicatedKey reports whether an access key has the prefix of replicated users. It does not check that the key exists.
 func IsReplicatedKey(accessKey string) bool { return strings.HasPrefix(accessKey, prefix) }
 
-// newKey makes a key pair as long as those of AWS, since some programs check that. One that ends has a session token.
+// newKey generates credentials of the same length as AWS's, which some clients check. A temporary key also gets a session token.
 func newKey(now time.Time, life time.Duration) *Key {
 	k := &Key{ID: prefix + rand.Text()[:16], Secret: (rand.Text() + rand.Text())[:40], Created: now}
 	if life > 0 {
@@ -70,7 +70,7 @@ func parse(text string) (d Document, err error) {
 	return d, err
 }
 
-// public is the document without what is secret.
+// public returns the document without its secrets.
 func (d *Document) public() *Document {
 	all := &Document{Users: []*User{}}
 	for _, u := range d.Users {

@@ -25,7 +25,7 @@ func newFixture() *fixture {
 	return x
 }
 
-// save changes a text and has all be read again.
+// save changes a file and reloads all of them.
 func (x *fixture) save(name, text string) error {
 	x.texts[name] = text
 	return x.useFile("keys.ini", func(f reload.File) (string, error) {
@@ -41,7 +41,7 @@ func aProfile(secret string) string {
 	return "[a]\naws_access_key_id = A\naws_secret_access_key = " + secret + "\n"
 }
 
-func TestABrokenFileKeepsTheOldKeysAndTheLogHasNoSecrets(t *testing.T) {
+func TestBrokenFileKeepsTheOldKeysAndTheLogHasNoSecrets(t *testing.T) {
 	x := newFixture()
 	if err := x.save("keys.ini", aProfile("sesame")); err != nil {
 		t.Fatal(err)
@@ -57,7 +57,7 @@ func TestABrokenFileKeepsTheOldKeysAndTheLogHasNoSecrets(t *testing.T) {
 	}
 }
 
-func TestPoliciesStandBesideTheKeys(t *testing.T) {
+func TestPolicyFilesLoadFromCredentialsDirectory(t *testing.T) {
 	x := newFixture()
 	may := func(action string) bool {
 		u := x.User("A")

@@ -9,7 +9,7 @@ import (
 	"sqsd/node/iam"
 )
 
-func TestAPolicyIsRejectedWhileSomeNodeCannotParseIt(t *testing.T) {
+func TestPolicyIsRejectedWhileSomeNodeCannotParseIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := New(iam.Account{}, slog.New(slog.DiscardHandler))
 		for condition, needs := range map[string]codec.Format{

@@ -16,13 +16,13 @@ import (
 type profile struct {
 	name      string // for logs; it means nothing to clients
 	accessKey string
-	policy    string // names of policies with commas between them; empty for all rights
+	policy    string // comma-separated policy names; empty for full access
 	sigv4.Credential
 
-	line int // where it begins
+	line int // its first line
 }
 
-// policies are the names of the profile's policies. Who has none may do everything.
+// policies returns the names of the profile's policies. A profile without any has full access.
 func (p *profile) policies() []string {
 	if p.policy == "" {
 		return []string{"admin"}
@@ -60,10 +60,9 @@ var (
 	policyPattern    = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9_.-]*( *, *[A-Za-z0-9_-][A-Za-z0-9_.-]*)*$`)
 )
 
-// parseProfiles reads a credentials file: profiles in brackets, each with an access key, a secret and, if the
-// key pair is temporary, a session token and the RFC 3339 time when it expires, and names of policies. Lines that begin with #
-// or ; are comments. It refuses whatever it does not understand and says in which line that is, never what the line says: it may
-// be a secret.
+// parseProfiles parses a credentials file. Each profile has a name in brackets, an access key, a secret and policy names. Temporary
+// credentials also have a session token and an RFC 3339 expiry time. Lines that begin with # or ; are comments. Anything else is rejected.
+// Errors give the line number but never the content, which may be a secret.
 func parseProfiles(content string) ([]profile, error) {
 	p := parser{names: map[string]int{}, keys: map[string]int{}}
 	for number, line := range text.Lines(content) {
@@ -81,16 +80,16 @@ func parseProfiles(content string) ([]profile, error) {
 	return p.profiles, nil
 }
 
-// parser is what is known after some lines.
+// parser holds the state between lines.
 type parser struct {
 	line     int
 	profiles []profile       // the last one is being read
 	given    map[string]bool // its settings
-	names    map[string]int  // of profiles, to their lines
+	names    map[string]int  // maps profile names to line numbers
 	keys     map[string]int  // access key to line of its profile
 }
 
-// read takes one line without the space around it.
+// read parses one trimmed line.
 func (p *parser) read(text string) error {
 	switch {
 	case text == "" || text[0] == '#' || text[0] == ';':
@@ -113,7 +112,7 @@ func (p *parser) startProfile(text string) error {
 		return err
 	}
 	header := strings.TrimSpace(strings.TrimSuffix(text[1:], "]"))
-	name := value.Unquote(strings.TrimPrefix(header, "profile ")) // as ~/.aws/config has it
+	name := value.Unquote(strings.TrimPrefix(header, "profile ")) // the syntax of ~/.aws/config
 	if !strings.HasSuffix(text, "]") || name == "" || strings.ContainsAny(name, "[]") {
 		return p.errorf("a profile header must have the form [name]")
 	}
@@ -129,7 +128,7 @@ func (p *parser) startProfile(text string) error {
 	return nil
 }
 
-// set takes one setting of the profile that is being read.
+// set applies one setting to the current profile.
 func (p *parser) set(name, given string) error {
 	if p.given[name] {
 		return p.errorf("the profile already has this setting")
@@ -177,7 +176,7 @@ func check(value string, pattern *regexp.Regexp, limit int, want string) error {
 	return nil
 }
 
-// endProfile refuses a profile that is not a whole key pair, or has another one's access key.
+// endProfile rejects a profile with incomplete credentials or a duplicate access key.
 func (p *parser) endProfile() error {
 	if len(p.profiles) == 0 {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire/sigv4"
 )
 
-func TestProfilesAreKeyPairs(t *testing.T) {
+func TestProfilesParseToCredentials(t *testing.T) {
 	pairs, err := parseProfiles(strings.ReplaceAll(`
 # who may call
 [web]
@@ -43,7 +43,7 @@ policy = producer, ci.json
 	}
 }
 
-func TestWhatIsNotUnderstoodIsRefusedWithItsLine(t *testing.T) {
+func TestInvalidProfileIsRejectedWithLineNumber(t *testing.T) {
 	const pair = "aws_access_key_id = AKIA\naws_secret_access_key = sesame\n"
 	for _, c := range []struct{ name, text, says string }{
 		{"nothing", "", "no credentials"},
@@ -86,7 +86,7 @@ func TestWhatIsNotUnderstoodIsRefusedWithItsLine(t *testing.T) {
 	}
 }
 
-func TestASecretIsTakenLiterally(t *testing.T) {
+func TestSecretIsTakenLiterally(t *testing.T) {
 	for secret, quoted := range map[string]bool{`"sesame"`: true, `'sesame'`: true, `<k7!x%Q>`: false} {
 		profiles, err := parseProfiles("[a]\naws_access_key_id = A\naws_secret_access_key = " + secret)
 		if err != nil || profiles[0].Secret != secret || profiles[0].isQuoted() != quoted {
@@ -111,7 +111,7 @@ func manyProfiles(n int) string {
 	return b.String()
 }
 
-func TestAFileMayHaveAsManyProfilesAsTheLimitSays(t *testing.T) {
+func TestFileAcceptsProfilesUpToLimit(t *testing.T) {
 	if pairs, err := parseProfiles(manyProfiles(maxProfiles)); err != nil || len(pairs) != maxProfiles {
 		t.Errorf("got %d pairs, %v", len(pairs), err)
 	}

@@ -115,7 +115,7 @@ func (r *Registry) PolicyWarnings() (all []string) {
 // IsEmpty reports whether this node knows no usable access key.
 func (r *Registry) IsEmpty() bool { return len(*r.replicated.Load())+len(*r.file.Load()) == 0 }
 
-// holder finds who has an access key, as far as this node knows.
+// holder looks up an access key in this node's view.
 func (r *Registry) holder(accessKey string) (h holder, known bool) {
 	if IsReplicatedKey(accessKey) {
 		h, known = (*r.replicated.Load())[accessKey]

@@ -58,7 +58,7 @@ func change(t *testing.T, r *Registry, c Change) *Key {
 	return made
 }
 
-func TestOnlyWhomNoPolicyBindsMayChangeUsers(t *testing.T) {
+func TestOnlyAdministratorsMayChangeUsers(t *testing.T) {
 	run(t, func(t *testing.T, ctx context.Context, c *cluster) {
 		r := c.node(ctx)
 		change(t, r, Change{Do: "AddUser", User: "root"})
@@ -76,7 +76,7 @@ func TestOnlyWhomNoPolicyBindsMayChangeUsers(t *testing.T) {
 	})
 }
 
-func TestAListIsSortedAndIncludesChangesOfOtherNodes(t *testing.T) {
+func TestListIsSortedAndIncludesChangesOfOtherNodes(t *testing.T) {
 	run(t, func(t *testing.T, ctx context.Context, c *cluster) {
 		change(t, c.node(ctx), Change{Do: "AddUser", User: "b"})
 		change(t, c.node(ctx), Change{Do: "AddUser", User: "a"})
@@ -100,7 +100,7 @@ func TestLookupFindsAKeyThatAnotherNodeJustCreated(t *testing.T) {
 	})
 }
 
-func TestKeysExpireByTheRegistrysClock(t *testing.T) {
+func TestKeysExpireByRegistryClock(t *testing.T) {
 	run(t, func(t *testing.T, ctx context.Context, c *cluster) {
 		r, h := c.node(ctx), holder{}
 		h.Expires = time.Now().Add(time.Hour)

@@ -22,15 +22,15 @@ import (
 // Usage records the UTC day on which each access key was last used. Each node tracks its own requests in a local file and merges the
 // records of its peers. Usage therefore costs no log entry, and little is lost when a node leaves permanently.
 type Usage struct {
-	// Since is the day from which on no use is missing. Versions that do not note them say nothing.
+	// Since is the day from which the record is complete. Releases that do not track usage report nothing.
 	Since string            `json:"since"`
 	Days  map[string]string `json:"days"` // by access key
 }
 
-// usesFormat is the version of the file. One without it was written before it had one, and is the same.
+// usesFormat is the file's version. Files that predate the version field have the same format.
 const usesFormat = 1
 
-// usesFile is what the file has.
+// usesFile is the content of the usage file.
 type usesFile struct {
 	Format int `json:"format"`
 	Usage
@@ -43,7 +43,7 @@ func (u Usage) checksum() uint32 {
 	return crc32.ChecksumIEEE(text)
 }
 
-// read takes over what the file says.
+// read loads the usage from the file.
 func (u *uses) read() error {
 	text, err := os.ReadFile(u.cfg.File)
 	if err != nil {
@@ -69,7 +69,7 @@ const UsageQuery = "when were keys used?"
 const (
 	// always is before the first day of any cluster.
 	always = "1970-01-01"
-	// noteEvery is how long a use may be known to the memory alone, and learnEvery to one node alone.
+	// noteEvery is the interval at which usage is saved, and learnEvery the interval at which it is fetched from peers.
 	noteEvery, learnEvery = 5 * time.Second, time.Minute
 )
 
@@ -82,18 +82,18 @@ type UsageConfig struct {
 	Others func(context.Context) (answers [][]byte)
 }
 
-// uses are those that a node knows.
+// uses is the key usage known to this node.
 type uses struct {
 	cfg UsageConfig
 
 	mu    sync.Mutex
 	known Usage
-	saved bool // the file has all of it
+	saved bool // the file is up to date
 }
 
 func today() string { return time.Now().UTC().Format(time.DateOnly) }
 
-// tomorrow is the next whole day: if uses are missing now, it is the first one of which all may be known.
+// tomorrow returns the next UTC day. If usage is missing now, that is the first day whose record can be complete.
 func tomorrow() string { return time.Now().UTC().AddDate(0, 0, 1).Format(time.DateOnly) }
 
 // OpenUsage loads the usage file.
@@ -130,7 +130,7 @@ func (r *Registry) TrackUsage(ctx context.Context) {
 	}
 }
 
-// noteUses takes over which keys have signed a request since it was called last.
+// noteUses records the keys that have signed a request since its last call.
 func (r *Registry) noteUses(holders map[string]holder) {
 	if r.uses.cfg.Unsigned {
 		r.uses.merge(Usage{Since: tomorrow()})
@@ -143,7 +143,7 @@ func (r *Registry) noteUses(holders map[string]holder) {
 	}
 }
 
-// learnUses asks other nodes.
+// learnUses fetches the usage of other nodes.
 func (r *Registry) learnUses(ctx context.Context) {
 	if r.uses.cfg.Others == nil {
 		return
@@ -151,7 +151,7 @@ func (r *Registry) learnUses(ctx context.Context) {
 	for _, answer := range r.uses.cfg.Others(ctx) {
 		var u Usage
 		if json.Unmarshal(answer, &u) != nil || u.Since == "" {
-			u = Usage{Since: tomorrow()} // its calls are not noted yet
+			u = Usage{Since: tomorrow()} // the peer does not track usage yet
 		}
 		r.uses.merge(u)
 	}
@@ -176,11 +176,11 @@ func (r *Registry) UsageResponse() []byte {
 	r.noteUses(*r.replicated.Load())
 	r.uses.mu.Lock()
 	defer r.uses.mu.Unlock()
-	answer, _ := json.Marshal(r.uses.known) // which can always be written
+	answer, _ := json.Marshal(r.uses.known) // cannot fail
 	return answer
 }
 
-// saveUses writes the file if there is something new: once a day for each key. Keys that are gone are left out.
+// saveUses writes the file if usage has changed, which happens once a day per key. It omits deleted keys.
 func (r *Registry) saveUses() {
 	u := &r.uses
 	u.mu.Lock()
@@ -192,7 +192,7 @@ func (r *Registry) saveUses() {
 		maps.DeleteFunc(u.known.Days, func(key, _ string) bool { return !d.has(key) })
 	}
 	text, err := json.Marshal(usesFile{usesFormat, u.known, u.known.checksum()}, json.Deterministic(true))
-	u.saved = true // if that fails, it is tried again when there is something new
+	u.saved = true // a failed write is retried at the next change
 	u.mu.Unlock()  // others need not wait for the disk
 	if err == nil {
 		err = datadir.WriteFile(u.cfg.File, 0o600, datadir.Bytes(text))
@@ -202,14 +202,14 @@ func (r *Registry) saveUses() {
 	}
 }
 
-// has says whether there is a key.
+// has reports whether a key exists.
 func (d *Document) has(accessKey string) bool {
 	return slices.ContainsFunc(d.Users, func(u *User) bool {
 		return slices.ContainsFunc(u.Keys, func(k *Key) bool { return k.ID == accessKey })
 	})
 }
 
-// tell adds to keys when they were used.
+// tell annotates keys with their usage.
 func (u *uses) tell(all *Document) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -227,7 +227,7 @@ func (k *Key) Use() string {
 	switch {
 	case k.LastUsed != "":
 		return k.LastUsed
-	case k.UnusedSince == "": // nobody knows
+	case k.UnusedSince == "": // usage is unknown
 		return "-"
 	case k.UnusedSince <= k.Created.UTC().Format(time.DateOnly):
 		return "never"

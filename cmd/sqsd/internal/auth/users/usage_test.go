@@ -12,8 +12,8 @@ import (
 	"sqsd/node/iam"
 )
 
-// A key may only be called unused if no node can have been called with it.
-func TestAKeyIsNotCalledUnusedForDaysOfWhichNobodyKnows(t *testing.T) {
+// A key may be reported as unused only if no node can have served a request with it.
+func TestKeyIsNotReportedUnusedForUntrackedDays(t *testing.T) {
 	const first, second = "2026-12-01", "2026-12-10"
 	created, _ := time.Parse(time.DateOnly, "2026-12-05")
 	for _, c := range []struct {
@@ -39,7 +39,7 @@ func TestAKeyIsNotCalledUnusedForDaysOfWhichNobodyKnows(t *testing.T) {
 	}
 }
 
-func TestTheFileOfUsesHasAVersion(t *testing.T) {
+func TestUsageFileIsVersioned(t *testing.T) {
 	for _, c := range []struct{ file, since string }{
 		{`{"since":"2026-12-01"}`, "2026-12-01"},
 		{`{"format":1,"since":"2026-12-01"}`, "2026-12-01"},
@@ -57,7 +57,7 @@ func TestTheFileOfUsesHasAVersion(t *testing.T) {
 	}
 }
 
-func TestUsesAreKeptFromStartToStartAndLearntFromOthers(t *testing.T) {
+func TestUsageSurvivesRestartAndMergesFromPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "uses")
 		start := func(isNew bool, answers ...string) (known Usage) {

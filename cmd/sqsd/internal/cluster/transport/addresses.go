@@ -41,7 +41,7 @@ func (t *Transport) follow() {
 	}
 }
 
-// newSender makes the sender for a peer that follows another one, if there was one.
+// newSender returns a sender for a peer. before is the sender that it replaces, or nil.
 func (t *Transport) newSender(id node.NodeID, addresses []string, before *sender) *sender {
 	s := &sender{
 		transport: t, to: id, addresses: addresses, outbox: newOutbox(t.cfg.Budget), logger: t.logger.With("peer", id),

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	askTimeout       = 15 * time.Second // for a question and its answer
+	askTimeout       = 15 * time.Second // for a request and its response
 	maxQuestionBytes = 64 << 10
 )
 
@@ -29,7 +29,7 @@ func Ask(ctx context.Context, d *dial.Dialer, as *certs.Pair, address string, qu
 	return answer, err
 }
 
-// askBy returns also the connection by which it has asked. That is to be closed.
+// askBy is like Ask, but also returns the connection, which the caller must close.
 func askBy(ctx context.Context, d *dial.Dialer, as *certs.Pair, address string, question []byte) (net.Conn, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -37,7 +37,7 @@ func askBy(ctx context.Context, d *dial.Dialer, as *certs.Pair, address string, 
 	if err != nil {
 		return nil, nil, err
 	}
-	stop := context.AfterFunc(ctx, func() { conn.Close() }) // may run when this has returned: conn must not be a result with a name
+	stop := context.AfterFunc(ctx, func() { conn.Close() }) // may run after the return, so conn must not be a named result
 	answer, err := exchange(conn, question)
 	if !stop() && err == nil {
 		err = ctx.Err()
@@ -56,7 +56,7 @@ func exchange(conn net.Conn, question []byte) (answer []byte, err error) {
 	if _, err := readOpening(conn); err != nil {
 		return nil, err
 	}
-	f, err := readFrame(bufio.NewReader(conn), maxFrameBytes) // nothing follows until this side has spoken again
+	f, err := readFrame(bufio.NewReader(conn), maxFrameBytes) // the peer sends nothing more until this side writes
 	return f.Body, unexpected(err)
 }
 
@@ -102,7 +102,7 @@ func connect(ctx context.Context, d *dial.Dialer, as *certs.Pair, address string
 	return as.Client(conn), nil
 }
 
-// serveRequest answers the question with which a connection has opened.
+// serveRequest responds to the request that opened a connection.
 func (t *Transport) serveRequest(ctx context.Context, conn net.Conn) error {
 	f, err := readFrame(bufio.NewReader(conn), maxQuestionBytes)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 // Frame is what one replica of a shard sends to another.
 type Frame = link.Frame
 
-// maxFrameBytes bounds the body of one frame. The largest that a replica makes is a raft message with entries: a megabyte of
-// commands and one command more, a batch of messages.
+// maxFrameBytes limits the body of a frame. The largest is a raft message with a megabyte of commands plus one more command, which may be a
+// batch of messages.
 const maxFrameBytes = 16 << 20
 
 // A frame on the wire: length of the body, checksum of shard and body, shard, body. Integers are little endian.
@@ -62,7 +62,7 @@ func readFrame(r *bufio.Reader, limit uint32) (Frame, error) {
 	return Frame{Shard: node.ShardID(binary.LittleEndian.Uint32(h[8:])), Body: body}, nil
 }
 
-// buffered says whether a whole frame can be read without waiting.
+// buffered reports whether a whole frame can be read without waiting.
 func buffered(r *bufio.Reader) bool {
 	if r.Buffered() < frameHeader {
 		return false

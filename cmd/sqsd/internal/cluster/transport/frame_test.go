@@ -46,7 +46,7 @@ func TestWireFormatIsFixed(t *testing.T) {
 	}
 }
 
-func TestFramesComeOutAsTheyWentIn(t *testing.T) {
+func TestFramesRoundTrip(t *testing.T) {
 	bodies := [][]byte{nil, []byte("x"), bytes.Repeat([]byte("long"), 1<<20), []byte("after")}
 	var stream []byte
 	for i, body := range bodies {
@@ -64,7 +64,7 @@ func TestFramesComeOutAsTheyWentIn(t *testing.T) {
 	}
 }
 
-func TestDamagedFramesAreRefused(t *testing.T) {
+func TestCorruptFramesAreRejected(t *testing.T) {
 	good := appendFrame(nil, Frame{Shard: 3, Body: []byte("body")})
 	for _, c := range []struct {
 		name   string

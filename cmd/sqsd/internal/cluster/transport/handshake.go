@@ -16,7 +16,7 @@ import (
 	"sqsd/node/peers"
 )
 
-// version is that of the handshake and of the frames that follow it.
+// version is the protocol version of the handshake and of the frames that follow it.
 const version = 1
 
 // helloHead is the fixed-size part of an encoded [peers.Hello], in little-endian order. The encoding is the opening, a helloHead, the
@@ -30,12 +30,12 @@ type helloHead struct {
 	AddressBytes uint16
 }
 
-// opening is what a connection begins with, and the answer to it: a text that says what follows, and the version of that.
+// opening is the preamble that each side sends first: a text that identifies what follows, and its version.
 type opening string
 
 const (
 	peerOpening opening = "sqsd-peer\n" // a hello
-	askOpening  opening = "sqsd-join\n" // a question, see Ask
+	askOpening  opening = "sqsd-join\n" // a request, see Ask
 
 	openingBytes = len(peerOpening) + 2
 	// tlsHandshake begins the first record of a TLS client.
@@ -68,7 +68,7 @@ var (
 	errOtherVersion  = errors.New("incompatible peer protocol version")
 )
 
-// brokenOff explains a handshake that could not be read to its end. Silence does not show who is at the other side.
+// brokenOff explains a truncated handshake. Silence does not reveal what is at the other end.
 func brokenOff(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return fmt.Errorf("handshake timed out: the remote process is hung, overloaded or not sqsd: %w", err)
@@ -81,7 +81,7 @@ const confirmation = '!'
 
 func encodeHello(h peers.Hello) []byte {
 	addresses := codec.Append(nil, &h.Addresses)
-	b, _ := binary.Append(peerOpening.encode(), binary.LittleEndian, // which can write all that has a fixed size
+	b, _ := binary.Append(peerOpening.encode(), binary.LittleEndian, // cannot fail for fixed-size data
 		helloHead{h.Cluster, h.From, h.To, h.Self, h.New, h.Peer, uint16(len(addresses))})
 	b = append(b, addresses...)
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))

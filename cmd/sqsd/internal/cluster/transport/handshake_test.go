@@ -9,7 +9,7 @@ import (
 	"testing/iotest"
 )
 
-func TestASlowPeerIsNotCalledAStranger(t *testing.T) {
+func TestSlowPeerIsNotReportedAsForeign(t *testing.T) {
 	for _, said := range [][]byte{nil, peerOpening.encode()} {
 		_, err := readHello(io.MultiReader(bytes.NewReader(said), iotest.ErrReader(os.ErrDeadlineExceeded)))
 		if !errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, errNotPeer) {

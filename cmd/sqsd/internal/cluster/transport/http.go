@@ -16,13 +16,13 @@ import (
 	"sqsd/node"
 )
 
-// What nodes ask each other often, and what has long answers, they ask by HTTP. A connection for it opens like one for a question, so that
-// a node that does not know of it refuses in words. It is kept for the next request.
+// Nodes use HTTP for frequent requests and large responses. Such a connection opens like one for [Ask], so that a node without HTTP support
+// rejects it with an error message. Connections are reused.
 
 const (
 	httpQuestion = "HTTP"
 	httpAnswer   = "HTTP follows"
-	httpIdle     = time.Minute // for a connection that nobody uses
+	httpIdle     = time.Minute // timeout of an idle connection
 )
 
 // errOldVersion means that a peer's version does not support a request.
@@ -30,7 +30,7 @@ var errOldVersion = errors.New("the node runs an older version that does not sup
 
 // Request sends an HTTP request to a peer; body may be nil. The caller must close the returned response body.
 func (t *Transport) Request(ctx context.Context, id node.NodeID, path string, body io.Reader) (io.ReadCloser, error) {
-	method := http.MethodGet // which is repeated if the connection was just closed
+	method := http.MethodGet // net/http retries a GET if the connection was just closed
 	if body != nil {
 		method = http.MethodPost
 	}
@@ -71,7 +71,7 @@ func (b releasingBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// dialHTTP connects to the peer whose number is the host of an address.
+// dialHTTP connects to the peer whose node ID is the host of an address.
 func (t *Transport) dialHTTP(ctx context.Context, _, address string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -92,7 +92,7 @@ func (t *Transport) dialHTTP(ctx context.Context, _, address string) (net.Conn, 
 	return conn, nil
 }
 
-// serveHTTP answers the requests that come on a connection, until that ends.
+// serveHTTP serves the requests on a connection until it closes.
 func (t *Transport) serveHTTP(conn net.Conn) error {
 	if _, err := conn.Write(appendFrame(askOpening.encode(), Frame{Body: []byte(httpAnswer)})); err != nil {
 		return err
@@ -108,7 +108,7 @@ func (t *Transport) serveHTTP(conn net.Conn) error {
 	return err
 }
 
-// onlyConn is a connection, and a listener that has no other one.
+// onlyConn is both a connection and a listener that accepts only that connection.
 type onlyConn struct {
 	net.Conn
 	accepted bool
@@ -116,7 +116,7 @@ type onlyConn struct {
 	closed   chan struct{}
 }
 
-// Accept returns the connection, and waits for its end when it is called again.
+// Accept returns the connection. A second call blocks until the connection closes.
 func (c *onlyConn) Accept() (net.Conn, error) {
 	if !c.accepted {
 		c.accepted = true
@@ -129,7 +129,7 @@ func (c *onlyConn) Accept() (net.Conn, error) {
 // Addr implements net.Listener.
 func (c *onlyConn) Addr() net.Addr { return c.LocalAddr() }
 
-// Close ends both.
+// Close closes the connection and the listener.
 func (c *onlyConn) Close() error {
 	c.close.Do(func() { close(c.closed) })
 	return c.Conn.Close()

@@ -32,7 +32,7 @@ func startHTTP(t *testing.T, h http.Handler) (asks *Transport) {
 	return asks
 }
 
-func TestPeersTalkWhileARequestGoesOn(t *testing.T) {
+func TestPeersExchangeDataDuringRequest(t *testing.T) {
 	asks := startHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn := http.NewResponseController(w)
 		conn.EnableFullDuplex()
@@ -41,7 +41,7 @@ func TestPeersTalkWhileARequestGoesOn(t *testing.T) {
 			io.WriteString(w, strings.ToUpper(lines.Text())+"\n")
 		}
 	}))
-	for range 2 { // the second time by the same connection
+	for range 2 { // the second request reuses the connection
 		told, tell := io.Pipe()
 		body, err := asks.Request(t.Context(), 1, "/talk", told)
 		if err != nil {
@@ -59,7 +59,7 @@ func TestPeersTalkWhileARequestGoesOn(t *testing.T) {
 	}
 }
 
-func TestARequestBeyondTheLimitWaits(t *testing.T) {
+func TestRequestBeyondTheLimitWaits(t *testing.T) {
 	asks := startHTTP(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	first, err := asks.Request(t.Context(), 1, "/", nil)
 	if err != nil {
@@ -76,7 +76,7 @@ func TestARequestBeyondTheLimitWaits(t *testing.T) {
 	}
 }
 
-func TestARequestFailsWithWhatThePeerSays(t *testing.T) {
+func TestRequestReturnsPeerError(t *testing.T) {
 	asks := startHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "not today", http.StatusServiceUnavailable)
 	}))
@@ -88,11 +88,11 @@ func TestARequestFailsWithWhatThePeerSays(t *testing.T) {
 	}
 }
 
-func TestAnOldVersionIsNamedAsTheReason(t *testing.T) {
+func TestRequestErrorNamesOldPeerVersion(t *testing.T) {
 	newer := startHTTP(t, http.NotFoundHandler())
 	l := listenLocal(t)
 	defer l.Close()
-	go func() { // as a node that does not know of HTTP
+	go func() { // acts as a node without HTTP support
 		for {
 			conn, err := l.Accept()
 			if err != nil {

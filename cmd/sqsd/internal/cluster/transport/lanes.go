@@ -15,8 +15,8 @@ import (
 const (
 	// keepaliveEvery is how often an idle lane sends an empty frame, which all releases ignore, to prevent the receiver's idleTimeout.
 	keepaliveEvery = idleTimeout / 4
-	// writeBytes is the most of a body that one write takes, and stallTimeout limits that write. It is generous because a busy receiver
-	// pauses its reads; missing beats reveal a dead one much sooner.
+	// writeBytes is the maximum size of one write of a body, and stallTimeout limits that write. It is generous because a busy receiver pauses
+	// its reads; missing heartbeats reveal a dead one much sooner.
 	writeBytes   = 256 << 10
 	stallTimeout = 30 * time.Second
 	// copyBytes is the largest body that is copied, to share a write with other frames.

@@ -31,7 +31,7 @@ func await[T any](t *testing.T, c <-chan T) (value T) {
 	return value
 }
 
-func TestABlockedBulkLaneDelaysNoOtherLaneAndLosesNothing(t *testing.T) {
+func TestBlockedBulkLaneDelaysNoOtherLaneAndLosesNothing(t *testing.T) {
 	const responses, size = 64, 1 << 20
 	l, bulk, others := listenLocal(t), make(chan Frame), make(chan Frame)
 	b := New(Config{
@@ -135,7 +135,7 @@ func TestOnlyALackOfProgressTimesOut(t *testing.T) {
 	})
 }
 
-func TestAnIdleLaneOutlastsTheIdleTimeout(t *testing.T) {
+func TestIdleLaneOutlastsTheIdleTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		ctx, cancel := context.WithTimeout(t.Context(), 10*idleTimeout)

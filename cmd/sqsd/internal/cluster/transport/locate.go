@@ -25,7 +25,7 @@ import (
 // that handshake verifies the peer as always. The name has a head start, so that a proxy to which it leads stays in the path.
 
 const (
-	// whereQuestion, followed by a node ID, asks for the route to that node. Earlier releases reject it with a text that is no address.
+	// whereQuestion, followed by a node ID, asks for the route to that node. Earlier releases reject it with a text that is not an address.
 	whereQuestion = "WHERE "
 	whereTimeout  = time.Second
 	// maxLocatePause is long because a peer that returns makes itself known.

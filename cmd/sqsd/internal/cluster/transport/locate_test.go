@@ -26,7 +26,7 @@ type pods struct {
 	names map[string]string // what DNS says; a lookup of any other name never ends
 	// hidden makes all connections seem to come from one address, as behind NAT.
 	hidden string
-	// older is the address of a node that does not know the question for routes.
+	// older is the address of a node that does not support the route query.
 	older string
 
 	mu        sync.Mutex
@@ -123,7 +123,7 @@ func (c podConn) RemoteAddr() net.Addr {
 	return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(c.remote))
 }
 
-// toOlderNode replaces the question for routes with another, to which the node responds with its ID.
+// toOlderNode replaces the route query with another, to which the node responds with its ID.
 type toOlderNode struct{ net.Conn }
 
 func (c toOlderNode) Write(b []byte) (int, error) {
@@ -154,7 +154,7 @@ func (e endpoint) expectAt(t *testing.T, id node.NodeID, ip string) {
 	}
 }
 
-func TestAPeerIsFoundWhereItsConnectionCameFrom(t *testing.T) {
+func TestPeerIsFoundAtItsSourceAddress(t *testing.T) {
 	for name, names := range map[string]map[string]string{
 		"old address":     {"n1.test": ipOf(1), "n2.test": oldIP},
 		"another node's":  {"n1.test": ipOf(1), "n2.test": ipOf(1)},
@@ -197,7 +197,7 @@ func TestPeersThatMovedTogetherFindEachOtherThroughAThird(t *testing.T) {
 	c.expectAt(t, 2, ipOf(2))
 }
 
-func TestAPeerOfAnOlderReleasePreventsGuesses(t *testing.T) {
+func TestPeerOfAnOlderReleasePreventsGuesses(t *testing.T) {
 	for older, want := range map[string]bool{"": true, ipOf(3): false} {
 		t.Run("older node at "+older, func(t *testing.T) {
 			p := newPods(t, map[string]string{"n1.test": ipOf(1), "n2.test": oldIP, "n3.test": ipOf(3)})
@@ -215,7 +215,7 @@ func TestAPeerOfAnOlderReleasePreventsGuesses(t *testing.T) {
 	}
 }
 
-func TestTheRoutesOfThePreviousRunNeedNoDNS(t *testing.T) {
+func TestRoutesOfThePreviousRunNeedNoDNS(t *testing.T) {
 	p := newPods(t, nil)
 	a := p.start(1)
 	b := p.start(2, func(c *Config) { c.Routes = Routes{1: netip.MustParseAddrPort(ipOf(1) + ":7001")} })
@@ -223,7 +223,7 @@ func TestTheRoutesOfThePreviousRunNeedNoDNS(t *testing.T) {
 	a.expectAt(t, 2, ipOf(2))
 }
 
-func TestAGuessThatLeadsToAnotherClusterHasNoEffect(t *testing.T) {
+func TestGuessThatLeadsToAnotherClusterHasNoEffect(t *testing.T) {
 	p := newPods(t, map[string]string{"n1.test": ipOf(1), "n2.test": ""})
 	other := p.startAt(oldIP, cluster.ID{9}, 2, nil)
 	p.hidden = oldIP

@@ -35,7 +35,7 @@ func (t *Transport) accept(ctx context.Context, listener net.Listener) {
 	}
 }
 
-// serve receives frames from one connection until it ends, or answers the question that it is for.
+// serve receives frames from one connection until it ends, or serves its single request.
 func (t *Transport) serve(ctx context.Context, conn net.Conn) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
@@ -72,7 +72,7 @@ func (t *Transport) noteFailure(from node.NodeID, opened time.Duration) (first b
 	return first
 }
 
-// open returns who opens a connection, or 0 after somebody has asked a question.
+// open reads a connection's opening, and returns the peer's ID, or 0 after it has served a single request.
 func (t *Transport) open(ctx context.Context, conn net.Conn) (node.NodeID, error) {
 	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return 0, err
@@ -84,7 +84,7 @@ func (t *Transport) open(ctx context.Context, conn net.Conn) (node.NodeID, error
 	}
 	o, err := readOpening(conn)
 	if errors.Is(err, errOtherVersion) {
-		conn.Write(peerOpening.encode()) // it sees the version
+		conn.Write(peerOpening.encode()) // tells the dialer this node's version
 	}
 	if err != nil {
 		return 0, markProbe(err)
@@ -173,7 +173,7 @@ func (r *idleReader) Read(b []byte) (int, error) {
 
 var oneBeat = []byte{'.'}
 
-// beat tells the sender that this side is there.
+// beat sends heartbeats to the sender.
 func beat(ctx context.Context, conn net.Conn) {
 	for task.Pause(ctx, goroutine.Runtime{}, beatEvery) {
 		if err := conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {

@@ -17,7 +17,7 @@ import (
 // probeError is the failure of a connection that shows no sign of coming from a node: a health check, a port scan or a browser.
 type probeError struct{ error }
 
-// markProbe classifies a failure of the TLS handshake or of the opening. A node with the wrong CA, or without TLS, is no probe.
+// markProbe classifies a failure of the TLS handshake or of the opening. A node with the wrong CA, or without TLS, is not a probe.
 func markProbe(err error) error {
 	record, isNotTLS := errors.AsType[tls.RecordHeaderError](err)
 	op, _ := errors.AsType[*net.OpError](err)

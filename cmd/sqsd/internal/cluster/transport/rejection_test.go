@@ -16,13 +16,13 @@ import (
 	"sqsd/node/peers"
 )
 
-func TestStrangersAreRefused(t *testing.T) {
+func TestForeignNodesAreRejected(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		cluster cluster.ID
 		self    node.NodeID
-		dials   node.NodeID // who the stranger believes to find
-		says    string      // the stranger's log
+		dials   node.NodeID // the node that the dialer expects
+		says    string      // the dialer's log
 		hears   string      // the node's log
 	}{
 		{"another cluster", cluster.ID{9}, 2, 1, "another cluster", "another cluster"},
@@ -42,7 +42,7 @@ func TestStrangersAreRefused(t *testing.T) {
 	}
 }
 
-func TestASenderThatIsRefusedSaysSoOnceAndDialsLessAndLess(t *testing.T) {
+func TestRejectedSenderLogsOnceAndBacksOff(t *testing.T) {
 	la := listenLocal(t)
 	a := startEndpoint(t, cluster.ID{1}, 1, la, nil)
 	began := time.Now()
@@ -109,7 +109,7 @@ func TestProbesAreSilentAndEachMisconfigurationIsLoggedOnce(t *testing.T) {
 			for range 3 {
 				knock(t, l, "")
 				knock(t, l, "GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n")
-				knock(t, l, tlsHandshake+"\x01\x02") // broken off
+				knock(t, l, tlsHandshake+"\x01\x02") // truncated
 				for _, pair := range c.wrong {
 					Probe(t.Context(), NewDialer(), pair, l.Addr().String(), peers.Anonymous())
 				}

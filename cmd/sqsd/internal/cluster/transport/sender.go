@@ -18,8 +18,7 @@ import (
 const (
 	dialTimeout  = 2 * time.Second
 	writeTimeout = 5 * time.Second
-	// beatEvery is how often a receiver tells the sender that it is there; a sender that hears nothing for beatTimeout
-	// redials.
+	// beatEvery is the receiver's heartbeat interval. A sender that gets no heartbeat for beatTimeout redials.
 	beatEvery   = time.Second
 	beatTimeout = 4 * time.Second
 	minBackoff  = 50 * time.Millisecond
@@ -30,7 +29,7 @@ const (
 type sender struct {
 	transport *Transport
 	to        node.NodeID
-	// addresses are where the peer may be. The first one is where it was when it was last heard of.
+	// addresses are the peer's candidate addresses, starting with the last known one.
 	addresses []string
 	outbox    *outbox
 	logger    *slog.Logger
@@ -39,15 +38,15 @@ type sender struct {
 	trail     trail
 
 	connected atomic.Bool
-	failure   atomic.Pointer[error] // why it is not, or was not when it was last tried
-	heard     atomic.Int64          // when the peer last showed that it is there, or this node was started: monotonic time
+	failure   atomic.Pointer[error] // the error of the last failed connection
+	heard     atomic.Int64          // monotonic time of the last contact with the peer, or of this node's start
 }
 
 // run dials and writes until ctx ends.
 func (s *sender) run(ctx context.Context) {
 	backoff := minBackoff
-	silent, expired := false, false // the log says why the peer cannot be reached, and that its certificate has expired
-	broken := false                 // there was a connection, and Gone has not been told why there is none
+	silent, expired := false, false // whether the connection failure and the certificate's expiry have been logged
+	broken := false                 // a connection has broken, and OnPeerDown has not been called yet
 	for failures := 0; ctx.Err() == nil; {
 		address := s.addresses[failures%len(s.addresses)]
 		attempt, target := s.trail.begin(ctx, address)
@@ -58,7 +57,7 @@ func (s *sender) run(ctx context.Context) {
 			silent, expired, backoff = false, false, minBackoff
 		})
 		switch {
-		case accepted: // the peer is likely to come back where it was
+		case accepted: // the peer will probably return at the same address
 			broken = true
 		case !s.trail.failed(attempt):
 			continue
@@ -100,7 +99,7 @@ func (s *sender) dial(ctx, handshake context.Context, address string) (net.Conn,
 	return conn, nil
 }
 
-// shake returns when the peer has said that it takes frames.
+// shake performs the handshake, and returns once the peer accepts frames.
 func (s *sender) shake(conn net.Conn) error {
 	h, err := exchangeHellos(conn, s.transport.cfg.Table.Hello(s.to))
 	if err != nil {
@@ -123,10 +122,10 @@ func (s *sender) shake(conn net.Conn) error {
 	return conn.SetDeadline(time.Time{})
 }
 
-// hear notes that the peer is there.
+// hear records contact with the peer.
 func (s *sender) hear() { s.heard.Store(int64(elapsed())) }
 
-// watchBeats reads the receiver's beats until they stop.
+// watchBeats reads the receiver's heartbeats until they stop.
 func (s *sender) watchBeats(conn net.Conn) error {
 	var b [16]byte
 	for {

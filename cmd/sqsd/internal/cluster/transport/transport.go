@@ -58,8 +58,8 @@ type Transport struct {
 	cancel   context.CancelFunc
 	rejected *limit.LoggedCounter // incoming connections, other than probes
 	requests *semaphore.Weighted  // see Config.MaxRequests
-	client   http.Client          // of the peers
-	http     http.Server          // for them
+	client   http.Client          // for requests to peers
+	http     http.Server          // for requests from peers
 
 	mu        sync.RWMutex
 	listener  net.Listener // nil until Start
@@ -96,8 +96,7 @@ func (t *Transport) Start(listener net.Listener) {
 	t.follow()
 }
 
-// Send queues frames for a peer, which may lose them. Their bodies are the transport's from now on. A node that is not
-// admitted sends none.
+// Send queues frames for unreliable delivery to a peer, and takes ownership of their bodies. A node that is not admitted sends none.
 func (t *Transport) Send(to node.NodeID, frames []Frame) {
 	if !t.cfg.Table.Admitted() {
 		return
@@ -125,7 +124,7 @@ func (t *Transport) record(h peers.Hello) error {
 	return <-done
 }
 
-// level is that of the log for a handshake that failed. That this node has to stop is told when it does.
+// level returns the log level for a failed handshake. An error that stops this node is reported when it stops.
 func level(err error) slog.Level {
 	if identity.IsFenced(err) || errors.Is(err, peers.ErrBootstrapping) {
 		return slog.LevelDebug
@@ -133,7 +132,7 @@ func level(err error) slog.Level {
 	return slog.LevelWarn
 }
 
-// isExpired says whether a peer is refused because its certificate has expired.
+// isExpired reports whether a peer was rejected because its certificate has expired.
 func isExpired(err error) bool {
 	_, is := errors.AsType[*certs.ExpiredError](err)
 	return is
@@ -156,7 +155,7 @@ func (t *Transport) Stats() Stats {
 // Close ends all connections.
 func (t *Transport) Close() {
 	t.mu.Lock()
-	t.cancel() // nothing more is begun
+	t.cancel() // prevents new work
 	if t.listener != nil {
 		t.listener.Close()
 	}

@@ -25,7 +25,7 @@ import (
 	"sqsd/node/task/goroutine"
 )
 
-// patience bounds waits for what must happen; a test fails when it runs out.
+// patience is how long a test waits for an expected event before it fails.
 const patience = 20 * time.Second
 
 type received struct {
@@ -61,13 +61,13 @@ func (l *logBuffer) Write(p []byte) (int, error) {
 	return l.b.Write(p)
 }
 
-// waitFor waits until the log says something.
+// waitFor waits until the log contains a text.
 func (l *logBuffer) waitFor(t *testing.T, part string) {
 	t.Helper()
 	l.waitForSome(t, part, 1)
 }
 
-// waitForSome waits until the log says something some times, and returns it.
+// waitForSome waits until the log contains a text a number of times, and returns the log.
 func (l *logBuffer) waitForSome(t *testing.T, part string, times int) string {
 	t.Helper()
 	deadline := time.After(patience)
@@ -184,7 +184,7 @@ func TestLargeFramesArrive(t *testing.T) {
 	a.log.waitFor(t, "dropped a frame that exceeds the size limit")
 }
 
-func TestASenderReconnectsToARestartedPeer(t *testing.T) {
+func TestSenderReconnectsToARestartedPeer(t *testing.T) {
 	la, lb := listenLocal(t), listenLocal(t)
 	address := lb.Addr().String()
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: address})
@@ -205,7 +205,7 @@ func TestASenderReconnectsToARestartedPeer(t *testing.T) {
 	second.expect(t, received{1, 0, "after"})
 }
 
-func TestAPeerIsFoundThroughAnotherOneWhereverItMoves(t *testing.T) {
+func TestMovedPeerIsFoundThroughAnotherPeer(t *testing.T) {
 	lb := listenLocal(t)
 	b := startEndpoint(t, cluster.ID{1}, 2, lb, nil)
 	toB := map[node.NodeID]string{2: lb.Addr().String()}
@@ -233,7 +233,7 @@ func TestAPeerIsFoundThroughAnotherOneWhereverItMoves(t *testing.T) {
 	}
 }
 
-func TestAQuestionNeedsNoPeer(t *testing.T) {
+func TestAskNeedsNoMembership(t *testing.T) {
 	l := listenLocal(t)
 	e := endpoint{log: &logBuffer{changed: make(chan struct{}, 1)}}
 	e.Transport = New(Config{
@@ -249,7 +249,7 @@ func TestAQuestionNeedsNoPeer(t *testing.T) {
 	}
 }
 
-func TestItIsKnownSinceWhenAPeerIsAway(t *testing.T) {
+func TestPeerDowntimeIsTracked(t *testing.T) {
 	la, lb := listenLocal(t), listenLocal(t)
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: lb.Addr().String()})
 	b := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
@@ -266,9 +266,9 @@ func TestItIsKnownSinceWhenAPeerIsAway(t *testing.T) {
 	}
 }
 
-func TestAPeerThatRefusesConnectionsAfterItTookThemHasGone(t *testing.T) {
+func TestPeerThatStartsRefusingConnectionsIsReportedDown(t *testing.T) {
 	la, lb, absent := listenLocal(t), listenLocal(t), listenLocal(t)
-	absent.Close() // node 3 was never there
+	absent.Close() // node 3 never ran
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: lb.Addr().String(), 3: absent.Addr().String()})
 	b := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
 	a.Send(2, []Frame{{Body: []byte("hello")}})
@@ -284,8 +284,8 @@ func TestAPeerThatRefusesConnectionsAfterItTookThemHasGone(t *testing.T) {
 	}
 }
 
-// A node whose disk was replaced comes back under its number, whoever dials first.
-func TestANodeThatHasLostItsDataIsRefusedAndTold(t *testing.T) {
+// A node whose disk was replaced returns with its old ID. Either side may dial first.
+func TestNodeWithLostDataIsRejectedAndNotified(t *testing.T) {
 	la, lb := listenLocal(t), listenLocal(t)
 	address := lb.Addr().String()
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: address})
@@ -314,8 +314,8 @@ func TestANodeThatHasLostItsDataIsRefusedAndTold(t *testing.T) {
 	}
 }
 
-// A new node shakes hands, so that all meet, but takes no part.
-func TestANodeThatIsNotAdmittedSendsAndTakesNoFrames(t *testing.T) {
+// A new node performs handshakes, so that bootstrap can complete, but does not participate yet.
+func TestUnadmittedNodeExchangesNoFrames(t *testing.T) {
 	la, lb := listenLocal(t), listenLocal(t)
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: lb.Addr().String()})
 	outside := identity.Config{Node: 2, Peers: []node.NodeID{1, 2, 3}} // node 3 never connects

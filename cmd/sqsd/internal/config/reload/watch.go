@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// every is how often the files are looked at.
+	// every is the polling interval.
 	every = time.Second
 	// retryInterval is the interval between attempts to load unchanged, invalid files. They can become valid: a certificate has a start time.
 	retryInterval = time.Minute
@@ -64,11 +64,11 @@ type watcher struct {
 	requests chan struct{}          // see Group.Reload; one for each watcher, so that a hung mount delays only its own files
 	invalid  atomic.Pointer[string] // see Group.Failed
 
-	files      []File        // that were read last
-	read, seen []fs.FileInfo // of them, when they were read and at the last look; nil for one that was not there
-	complaint  string        // the last one logged since the last good reading
-	failed     time.Time     // when the last reading did; zero if it was good
-	again      bool          // files are read that were there before, so all has been said about them
+	files      []File        // those of the last load
+	read, seen []fs.FileInfo // their state at the last load and at the last poll; nil for a missing file
+	complaint  string        // the last error logged since the last successful load
+	failed     time.Time     // when the last load failed; zero if it succeeded
+	again      bool          // unchanged files are being reloaded, so their warnings are already logged
 }
 
 func (w *watcher) run(ctx context.Context) {
@@ -89,8 +89,8 @@ func (w *watcher) run(ctx context.Context) {
 	}
 }
 
-// look reads files that have changed once they look the same twice in a row, so that what is still being written is left alone. Those
-// that were of no use it reads again later.
+// look reloads changed files once two consecutive polls agree, which skips files that are still being written. It retries invalid files
+// later.
 func (w *watcher) look() {
 	var now []fs.FileInfo
 	for _, f := range w.files {
@@ -113,7 +113,7 @@ func (w *watcher) logFailure(err error) {
 	w.logger.Error("reload failed; keeping the previous configuration", "error", err)
 }
 
-// same says whether a file looks unchanged.
+// same reports whether a file looks unchanged.
 func same(a, b fs.FileInfo) bool {
 	if a == nil || b == nil {
 		return a == nil && b == nil
@@ -121,7 +121,7 @@ func same(a, b fs.FileInfo) bool {
 	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime()) && a.Mode() == b.Mode()
 }
 
-// load lets the files be read. If that fails, those that were watched before still are.
+// load loads the files. If that fails, the previously watched files stay watched.
 func (w *watcher) load() error {
 	before := w.files
 	w.files, w.read = nil, nil

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// fixture is two files that the test changes, what they were last taken to say, and what was logged.
+// fixture holds two files that the test changes, their last loaded content, and the log.
 type fixture struct {
 	*watcher
 	both  []File
@@ -22,7 +22,7 @@ type fixture struct {
 	saves int
 }
 
-// newFixture has files that say "one first" and "two first". They belong together if their second words are the same.
+// newFixture creates files that contain "one first" and "two first". They are valid together if their second words are the same.
 func newFixture(t *testing.T, mode os.FileMode) *fixture {
 	t.Helper()
 	dir, x := t.TempDir(), &fixture{}
@@ -46,7 +46,7 @@ func newFixture(t *testing.T, mode os.FileMode) *fixture {
 	return x
 }
 
-// save writes a file in place. Every time is another, however coarse the file system's clock is.
+// save writes a file in place. Each write gets a new modification time, however coarse the file system's clock is.
 func (x *fixture) save(t *testing.T, file int, text string, mode os.FileMode) {
 	t.Helper()
 	x.saves++
@@ -56,7 +56,7 @@ func (x *fixture) save(t *testing.T, file int, text string, mode os.FileMode) {
 	}
 }
 
-// want looks at the files some times and checks what they are taken to say then.
+// want polls the files a number of times, and checks the loaded content.
 func (x *fixture) want(t *testing.T, looks int, says string, errors int) {
 	t.Helper()
 	for range looks {
@@ -77,7 +77,7 @@ func TestChangedFilesAreReadOnceTheyHaveSettled(t *testing.T) {
 	x.want(t, 1, "second", 0)
 }
 
-func TestAFilePutInPlaceOfTheOldOneIsRead(t *testing.T) {
+func TestReplacedFileIsReloaded(t *testing.T) {
 	x := newFixture(t, 0o600)
 	for i, text := range []string{"one other", "two other"} {
 		before, err := os.Stat(x.both[i].Name)
@@ -94,7 +94,7 @@ func TestAFilePutInPlaceOfTheOldOneIsRead(t *testing.T) {
 	x.want(t, 2, "other", 0)
 }
 
-func TestFilesThatDoNotFitChangeNothingAndThatIsSaidOnce(t *testing.T) {
+func TestMismatchedFilesAreIgnoredAndLoggedOnce(t *testing.T) {
 	x := newFixture(t, 0o600)
 	x.save(t, 0, "one second", 0o644)
 	x.want(t, 5, "first", 1)
@@ -102,7 +102,7 @@ func TestFilesThatDoNotFitChangeNothingAndThatIsSaidOnce(t *testing.T) {
 	x.want(t, 2, "second", 1)
 }
 
-func TestATriggerReloadsAtOnceAndDespiteAHungWatcher(t *testing.T) {
+func TestTriggerReloadsAtOnceAndDespiteAHungWatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := newFixture(t, 0o600)
 		ctx, group := WithGroup(t.Context())
@@ -125,7 +125,7 @@ func TestATriggerReloadsAtOnceAndDespiteAHungWatcher(t *testing.T) {
 	})
 }
 
-func TestAGroupNamesInvalidFilesUntilTheyLoad(t *testing.T) {
+func TestGroupNamesInvalidFilesUntilTheyLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := newFixture(t, 0o600)
 		ctx, group := WithGroup(t.Context())
@@ -143,7 +143,7 @@ func TestAGroupNamesInvalidFilesUntilTheyLoad(t *testing.T) {
 	})
 }
 
-func TestFilesThatAreOfNoUseYetAreReadAgainLater(t *testing.T) {
+func TestInvalidFilesAreRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := newFixture(t, 0o604)
 		use, begins := x.use, time.Now().Add(150*time.Second)
@@ -162,13 +162,13 @@ func TestFilesThatAreOfNoUseYetAreReadAgainLater(t *testing.T) {
 			time.Sleep(retryInterval)
 		}
 		x.want(t, 1, "second", 1)
-		if warned := strings.Count(x.log.String(), "level=WARN"); warned != 2 { // once for each time that it has changed
+		if warned := strings.Count(x.log.String(), "level=WARN"); warned != 2 { // once per change
 			t.Errorf("%d warnings of the file that everyone may open:\n%s", warned, &x.log)
 		}
 	})
 }
 
-func TestWhatAnAbsentFileSaidStaysUntilItIsBack(t *testing.T) {
+func TestMissingFileKeepsPreviousConfiguration(t *testing.T) {
 	x := newFixture(t, 0o600)
 	if err := os.Remove(x.both[1].Name); err != nil {
 		t.Fatal(err)
@@ -179,7 +179,7 @@ func TestWhatAnAbsentFileSaidStaysUntilItIsBack(t *testing.T) {
 	x.want(t, 2, "second", 1)
 }
 
-func TestASecretThatEveryoneMayReadIsWarnedOf(t *testing.T) {
+func TestWorldReadableSecretLogsWarning(t *testing.T) {
 	for mode, warned := range map[os.FileMode]bool{0o600: false, 0o640: false, 0o644: true, 0o602: true} {
 		if x := newFixture(t, mode); strings.Contains(x.log.String(), "level=WARN") != warned {
 			t.Errorf("mode %v: want a warning: %v, the log says %q", mode, warned, &x.log)
@@ -187,7 +187,7 @@ func TestASecretThatEveryoneMayReadIsWarnedOf(t *testing.T) {
 	}
 }
 
-func TestTheFirstReadingRefusesWhatIsNoGoodFile(t *testing.T) {
+func TestFirstLoadRejectsInvalidFile(t *testing.T) {
 	dir := t.TempDir()
 	long := filepath.Join(dir, "long")
 	if err := os.WriteFile(long, bytes.Repeat([]byte("#"), maxBytes+1), 0o600); err != nil {

@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 )
 
-// quotes are those that stand around values: of shells, and of programs that make them typographic.
+// quotes are the characters that may enclose a value: shell quotes and typographic quotes.
 var quotes = map[rune]rune{'"': '"', '\'': '\'', '“': '”', '‘': '’', '„': '“', '«': '»'}
 
 // Unquote strips surrounding spaces and quotes. Docker keeps the quotes in an --env-file, and users add them in other files.
@@ -30,7 +30,7 @@ func Unquote(text string) string {
 	}
 }
 
-// ending is what stood behind a value where it was copied from.
+// ending matches a comment, separator or line continuation that was copied along with a value.
 var ending = regexp.MustCompile(` [#;]|[,;]$| \\$`)
 
 // Clean unquotes a value. It rejects unexpanded shell syntax, stray punctuation and invisible characters.
@@ -63,7 +63,7 @@ func Clean(text string) (string, error) {
 // ideographicSpace is what the space bar types in Chinese and Japanese input modes.
 const ideographicSpace = '\u3000'
 
-// joins says whether a character says how the letters beside it are written, as in Persian.
+// joins reports whether r is a zero-width joiner or non-joiner, as used in Persian.
 func joins(r rune) bool { return r == '\u200c' || r == '\u200d' }
 
 // Path cleans a file system path. The part of it that exists is taken literally, whatever its name.

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestWhatSurroundsAValueIsNoPartOfIt(t *testing.T) {
+func TestCleanStripsQuotesAndSpaces(t *testing.T) {
 	for text, want := range map[string]string{
 		"/data": "/data", " /data\r": "/data", `"/data"`: "/data",
 		`'"/my data" '`: "/my data", "“/data”": "/data", "": "", `""`: "", "a=b#c": "a=b#c",
@@ -20,7 +20,7 @@ func TestWhatSurroundsAValueIsNoPartOfIt(t *testing.T) {
 	}
 }
 
-func TestWhatAShellOrNobodyUnderstandsIsRefused(t *testing.T) {
+func TestShellSyntaxAndStrayCharactersAreRejected(t *testing.T) {
 	for text, says := range map[string]string{
 		"= /data": "begins with a stray '='", "=/data": "begins with a stray '='",
 		": /data": "begins with a stray ':'", "~/data": "only a shell expands",
@@ -38,7 +38,7 @@ func TestWhatAShellOrNobodyUnderstandsIsRefused(t *testing.T) {
 	}
 }
 
-func TestAPathThatIsThereIsTakenAsItStands(t *testing.T) {
+func TestExistingPathIsTakenLiterally(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := os.Mkdir(`"old"`, 0o700); err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func TestDurationsHaveUnits(t *testing.T) {
 	}
 }
 
-func TestSizesThatMayMeanTwoThingsAreRefused(t *testing.T) {
+func TestAmbiguousSizesAreRejected(t *testing.T) {
 	for text, want := range map[string]int64{"262144": 262144, "256KiB": 262144, "0.25 MiB": 262144, "1 mib": 1 << 20, "10B": 10} {
 		if got, err := Size(text); err != nil || got != want {
 			t.Errorf("%q is read as %d, %v; want %d", text, got, err, want)
@@ -83,7 +83,7 @@ func TestSizesThatMayMeanTwoThingsAreRefused(t *testing.T) {
 	}
 }
 
-func TestSitesAreNamedAsBrowsersDo(t *testing.T) {
+func TestOriginsAreNormalizedAsInBrowsers(t *testing.T) {
 	for text, want := range map[string]string{
 		"http://localhost:3000": "http://localhost:3000", "HTTPS://App.Example.org:443/": "https://app.example.org", "http://a:80": "http://a",
 		"http://a:443": "http://a:443", "http://localhost:03000": "http://localhost:3000",

@@ -17,7 +17,7 @@ import (
 	"sqsd/node/salvage"
 )
 
-// The directories in that of a node, see doc.go.
+// The subdirectories of a data directory; see doc.go.
 const (
 	logDir     = "log"
 	stateDir   = "state"
@@ -30,7 +30,7 @@ const (
 func Run(dir string, cfg node.Config, free uint64) (*Result, error) {
 	state, next, damaged := filepath.Join(dir, stateDir), filepath.Join(dir, newDir), filepath.Join(dir, damagedDir)
 	if _, err := os.Stat(state); errors.Is(err, fs.ErrNotExist) && exists(next) {
-		if err := move(dir, next, state); err != nil { // the process has ended between the two moves below
+		if err := move(dir, next, state); err != nil { // the process exited between the two moves below
 			return nil, err
 		}
 		return read(damaged), nil
@@ -58,7 +58,7 @@ func Run(dir string, cfg node.Config, free uint64) (*Result, error) {
 	return r, err
 }
 
-// unusedName appends the lowest number to a path with which it does not exist.
+// unusedName appends the lowest number that makes a path unused.
 func unusedName(path string) string {
 	for n := 1; ; n++ {
 		if name := fmt.Sprintf("%s.%d", path, n); !exists(name) {
@@ -72,7 +72,7 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// move renames a directory, for good when it returns.
+// move renames a directory durably.
 func move(dir, from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
@@ -100,9 +100,9 @@ func checkSpace(state string, free uint64) error {
 	return err
 }
 
-// makeState makes a state from the log and from what can be read of the old one. That must say how far it has come. If it does not, an
-// earlier content of the old state will do to which the log reaches back, best one that is whole; and if the log reaches back to the
-// beginning, none.
+// makeState rebuilds the state from the log and the readable part of the old store, which must include its applied index. Otherwise it
+// falls back to an earlier version of the old store that the log reaches back to, preferably an intact one. A log that was never truncated
+// needs no old state.
 func makeState(dir string, cfg node.Config) ([]queue.Corruption, error) {
 	log, err := openLog(dir)
 	if err != nil {
@@ -138,7 +138,7 @@ func makeState(dir string, cfg node.Config) ([]queue.Corruption, error) {
 	return hit, err
 }
 
-// makeFrom makes a state from one content of the old one.
+// makeFrom rebuilds the state from one version of the old store.
 func makeFrom(fs vfs.FS, dir string, cfg node.Config, log disk.Reader, mayBeCorrupt bool) ([]queue.Corruption, error) {
 	old, err := openState(fs, dir)
 	if err != nil {

@@ -20,7 +20,7 @@ func newDataDir(t *testing.T) string {
 	return dir
 }
 
-func TestARepairWithoutSpaceStaysScheduled(t *testing.T) {
+func TestRepairWithoutSpaceStaysScheduled(t *testing.T) {
 	dir := newDataDir(t)
 	if _, err := Run(dir, node.Config{}, 0); !errors.Is(err, disk.ErrNoSpace) {
 		t.Errorf("the repair returned %v, want %v", err, disk.ErrNoSpace)
@@ -30,7 +30,7 @@ func TestARepairWithoutSpaceStaysScheduled(t *testing.T) {
 	}
 }
 
-func TestARepairThatCrashedBetweenItsRenamesIsCompleted(t *testing.T) {
+func TestRepairThatCrashedBetweenItsRenamesIsCompleted(t *testing.T) {
 	dir := newDataDir(t)
 	state := filepath.Join(dir, stateDir)
 	if err := errors.Join(os.Mkdir(filepath.Join(dir, newDir), 0o700), os.Rename(state, filepath.Join(dir, damagedDir))); err != nil {
@@ -45,7 +45,7 @@ func TestARepairThatCrashedBetweenItsRenamesIsCompleted(t *testing.T) {
 	}
 }
 
-func TestTheCorruptStoreStaysAtTheNextStart(t *testing.T) {
+func TestCorruptStoreIsKeptAtNextStart(t *testing.T) {
 	dir := t.TempDir()
 	damaged := filepath.Join(dir, damagedDir)
 	if err := errors.Join(os.Mkdir(filepath.Join(dir, stateDir), 0o700), os.Mkdir(damaged, 0o700)); err != nil {

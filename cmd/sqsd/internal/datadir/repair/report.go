@@ -34,7 +34,7 @@ func (r *Result) write(state string) error {
 	return err
 }
 
-// read returns the report in a state, or nil if there is none. One that cannot be read is one, too.
+// read returns the report in a state store's directory, or nil if there is none. An unreadable file also counts as a report.
 func read(state string) *Result {
 	name := filepath.Join(state, reportName)
 	if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) { // the store reports the latter

@@ -77,7 +77,7 @@ func TestCorruptionInTruncatedEntriesIsAttributedToTheLog(t *testing.T) {
 	}
 }
 
-func TestCheckCallsNoStoreIntactThatItCouldNotVerify(t *testing.T) {
+func TestCheckDoesNotReportUnverifiedStoreAsIntact(t *testing.T) {
 	for _, store := range []string{logDir, stateDir} {
 		dir, _ := newTruncatedLog(t)
 		manifests, err := filepath.Glob(filepath.Join(dir, store, "MANIFEST-*"))

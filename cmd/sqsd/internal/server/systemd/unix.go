@@ -113,7 +113,7 @@ func notify(state string, rights []byte) error {
 	if name == "" {
 		return nil
 	}
-	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{}) // package net sends no files over one that is connected
+	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{}) // package net cannot pass descriptors over a connected socket
 	if err != nil {
 		return err
 	}

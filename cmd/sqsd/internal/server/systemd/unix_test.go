@@ -32,7 +32,7 @@ func listenAsSystemd(t *testing.T) *net.UnixConn {
 	return manager
 }
 
-func TestAStoredListenerReachesSystemdAndStaysNonBlocking(t *testing.T) {
+func TestStoredListenerReachesSystemdAndStaysNonBlocking(t *testing.T) {
 	manager := listenAsSystemd(t)
 	t.Setenv("FDSTORE", "1")
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -58,7 +58,7 @@ func TestAStoredListenerReachesSystemdAndStaysNonBlocking(t *testing.T) {
 	}
 }
 
-func TestANotificationGivesUpOnAStalledSystemd(t *testing.T) {
+func TestNotificationGivesUpOnAStalledSystemd(t *testing.T) {
 	listenAsSystemd(t)
 	var err error
 	for err == nil { // until the socket's queue is full

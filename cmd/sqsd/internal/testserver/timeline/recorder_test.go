@@ -24,7 +24,7 @@ func TestOnlyTheLatestEndedTimelinesAreKept(t *testing.T) {
 	}
 }
 
-func TestALongTimelineKeepsItsEndsAndItsFaults(t *testing.T) {
+func TestLongTimelineKeepsItsEndsAndItsFaults(t *testing.T) {
 	r := newRecorder()
 	r.Apply(queue.Event{Kind: queue.Stored, Queue: "q", ID: "id", Body: strings.Repeat("€", maxBody)})
 	for i := range 1000 {
@@ -53,7 +53,7 @@ func TestReleaseUndoesReceive(t *testing.T) {
 	}
 }
 
-func TestAPublishedMessageIsKeptAsLongAsItsCopy(t *testing.T) {
+func TestPublishedMessageIsKeptAsLongAsItsCopy(t *testing.T) {
 	r := newRecorder()
 	publish := func(prefix string, n int) {
 		for i := range n {

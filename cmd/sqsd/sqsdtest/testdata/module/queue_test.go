@@ -1,4 +1,4 @@
-// Package module is one of another module, which tests with sqsdtest.
+// Package module belongs to a separate module that uses sqsdtest.
 package module
 
 import (
@@ -35,8 +35,8 @@ func retry(t *testing.T) {
 	}
 }
 
-func TestAHundredServersAtOnceLeaveNothing(t *testing.T) {
-	t.Run("first", retry) // and what stays for ever is there
+func TestHundredConcurrentServersLeakNothing(t *testing.T) {
+	t.Run("first", retry) // completes one-time initialization
 	memory, goroutines := heap(), runtime.NumGoroutine()
 	t.Run("all", func(t *testing.T) {
 		for range 100 {
@@ -59,12 +59,12 @@ func TestAHundredServersAtOnceLeaveNothing(t *testing.T) {
 func heap() uint64 {
 	var m runtime.MemStats
 	runtime.GC()
-	runtime.GC() // pools live through the first
+	runtime.GC() // pools survive the first collection
 	runtime.ReadMemStats(&m)
 	return m.HeapAlloc
 }
 
-func TestAServerStartsAndEndsWithin30Milliseconds(t *testing.T) {
+func TestServerStartsAndStopsWithin30Milliseconds(t *testing.T) {
 	var took []time.Duration
 	for range 101 {
 		began := time.Now()
