@@ -19,6 +19,14 @@ func (r *Replay) Watch(m *Machine) {
 	}
 }
 
+// unwatched returns the store for deleting a record that only changes its key.
+func (m *Machine) unwatched() Store {
+	if s, ok := m.store.Store.(*watchedStore); ok {
+		return s.Store
+	}
+	return m.store.Store
+}
+
 // Apply applies a command to a watched machine, and sets aside the command's messages that the machine does not store.
 func (r *Replay) Apply(m *Machine, cmd wire.Request) {
 	r.written = map[string]int{}

@@ -20,7 +20,10 @@ type Replay struct {
 	Recreated []string
 	// SetAside, if set, receives the messages that the replay removes or does not store; see repair_aside.go.
 	SetAside func(Stray)
+	// EachAccept, if set, visits the AcceptCommands in another shard's log; see repair_outbox.go.
+	EachAccept func(shard uint32, visit func(*AcceptCommand))
 
+	sources map[uint32]map[uint64]string // caches sourcesOf
 	splits  splitHistory
 	carried extractor
 	written map[string]int // how often the current command has stored each body

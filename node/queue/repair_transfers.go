@@ -25,7 +25,9 @@ func (m *Machine) AlignTransfers(cmd wire.Request) {
 		if first > out.first {
 			m.renumber(out, first)
 		}
-		if end := first + uint64(len(cmd.Outcomes)); end > out.next {
+		if end := first + uint64(len(cmd.Outcomes)); m.replay != nil && !out.hasDeliveries() {
+			m.replay.alignOutbox(m, cmd.To, end)
+		} else if end > out.next {
 			m.skipTo(out, end)
 		}
 	}

@@ -40,8 +40,10 @@ func (c *chainCluster) body(queues ...string) string {
 
 func (c *chainCluster) publish() { c.apply(0, publishOf(c.body("near", "far"))) }
 
-func (c *chainCluster) deadLetter() {
-	own, policy := wire.QueueRef{Name: "own"}, `{"deadLetterTargetArn":"arn:aws:sqs:r:000000000000:far","maxReceiveCount":1}`
+func (c *chainCluster) deadLetter() { c.deadLetterFrom("own") }
+
+func (c *chainCluster) deadLetterFrom(source string) {
+	own, policy := wire.QueueRef{Name: source}, `{"deadLetterTargetArn":"arn:aws:sqs:r:000000000000:far","maxReceiveCount":1}`
 	c.apply(0, &wire.SetQueueAttributesRequest{QueueRef: own, Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: policy}}})
 	c.apply(0, &wire.SendMessageRequest{QueueRef: own, NewMessage: wire.NewMessage{MessageBody: c.body("far")}})
 	for range 2 {

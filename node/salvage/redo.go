@@ -1,9 +1,14 @@
 package salvage
 
 import (
+	"math"
 	"slices"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/node/store"
 	"sqsd/wire"
@@ -48,6 +53,21 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 		}
 	}
 	r.Apply(machine, cmd)
+}
+
+// acceptsIn returns the value of [queue.Replay.EachAccept] for a node's log store. It ignores errors, which the shard's own replay reports.
+func acceptsIn(log disk.Reader, newest codec.Format) func(uint32, func(*queue.AcceptCommand)) {
+	return func(shard uint32, visit func(*queue.AcceptCommand)) {
+		_ = store.ScanReadable(log, node.ShardID(shard), 0, math.MaxUint64, newest, func(e *raftpb.Entry) bool {
+			_, commands := decode(e, newest)
+			for _, cmd := range commands {
+				if accept, ok := cmd.(*queue.AcceptCommand); ok {
+					visit(accept)
+				}
+			}
+			return true
+		})
+	}
 }
 
 // noteLostNames completes the report for a state with unreadable keys. If they are queue records, or belong to no known queue, a queue

@@ -150,6 +150,7 @@ func (m *repairer) run(log disk.Reader, to store.Backend) error {
 	if err := m.catchUp(func() error { return m.prepareRedo(log) }); err != nil {
 		return err
 	}
+	m.AlignPending(m.machine)
 	m.SetAsideTransfers(m.machine)
 	if found, err := m.ApplyMissedDeletes(m.state); err != nil || !found {
 		return err
@@ -183,6 +184,7 @@ func (m *repairer) prepareRedo(log disk.Reader) error {
 		return true
 	})
 	m.Watch(m.machine)
+	m.EachAccept = acceptsIn(log, m.cfg.Format)
 	return cmp.Or(err, m.findSkipped(m.log, m.applied.Index, m.cfg.Format))
 }
 

@@ -127,6 +127,7 @@ func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history
 	isCorrupt := len(v.Corrupt) > 0 && applied < h.Last()
 	if isCorrupt {
 		v.Watch(v.machine)
+		v.EachAccept = acceptsIn(r.Log, r.cfg.Format)
 		err = v.findSkipped(h, applied, r.cfg.Format)
 	}
 	if err == nil {
