@@ -28,10 +28,11 @@ type target struct {
 
 	entry      node.ShardID // gets its streams, unless it waits; set when the first one is open
 	counts     Counts
-	bytes      uint64 // of the new messages
-	deferred   int    // messages from a selected shard that are left for the import of its own
-	unreadable error  // why a message cannot be decrypted
-	unlinked   error  // why the redrive policy is omitted
+	bytes      uint64   // of the new messages
+	deferred   int      // messages from a selected shard that are left for the import of its own
+	unreadable error    // why a message cannot be decrypted
+	unlinked   error    // why the redrive policy is omitted
+	excessTags []string // the keys of the tags that are omitted
 }
 
 // isRestored reports whether the queue gets its definition and its stored messages. Others get at most messages that were on their way.
@@ -198,12 +199,15 @@ func (r *restorer) lacksExtensions(q *target) bool {
 
 func (r *restorer) createOrUpdate(q *target, ref wire.QueueRef, attributes wire.Pairs) error {
 	err := r.change(&wire.CreateQueueRequest{QueueName: q.Name, Attributes: attributes, Tags: q.Tags})
-	if !hasCode(err, wire.QueueNameExists) {
+	if hasCode(err, wire.QueueNameExists) {
+		err = r.change(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: attributes.Without(wire.AttrFIFOQueue)})
+	} else if !r.selection.DryRun || !q.current.exists() {
 		return err
 	}
-	err = r.change(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: attributes.Without(wire.AttrFIFOQueue)})
 	if err == nil && len(q.Tags) > 0 {
-		err = r.change(&wire.TagQueueRequest{QueueRef: ref, Tags: q.Tags})
+		q.excessTags, err = r.addTags(q.Tags, &wire.ListQueueTagsRequest{QueueRef: ref}, func(tags wire.Pairs) wire.Request {
+			return &wire.TagQueueRequest{QueueRef: ref, Tags: tags}
+		})
 	}
 	return err
 }

@@ -115,6 +115,7 @@ func (r *restorer) reviewQueue(q *target) {
 	if q.unlinked != nil {
 		r.report.Unlinked = append(r.report.Unlinked, q.unlinked.Error())
 	}
+	r.warnOfOmittedTags(wire.ResourceOf(q.Name), q.excessTags)
 	if q.unreadable != nil {
 		r.problem("queue %s: a message cannot be decrypted: %v", q.Name, q.unreadable)
 	}

@@ -37,12 +37,22 @@ type subscription struct {
 	absent []string // the queues that it names and that will not exist
 }
 
+// restoredTopic is a topic to restore.
+type restoredTopic struct {
+	*queue.BackupTopic
+	excessTags []string // the keys of the tags that are omitted
+}
+
 func (r *restorer) defineTopics() error {
 	kept, err := r.keepSubscriptions()
 	if err != nil {
 		return err
 	}
-	if err := forEach(r.Runtime, r.topics, r.defineTopic); err != nil {
+	var topics []*restoredTopic
+	for _, t := range r.topics {
+		topics = append(topics, &restoredTopic{BackupTopic: t})
+	}
+	if err := forEach(r.Runtime, topics, r.defineTopic); err != nil {
 		return err
 	}
 	r.report.Topics = len(r.topics)
@@ -50,7 +60,8 @@ func (r *restorer) defineTopics() error {
 		return err
 	}
 	var all []*subscription
-	for _, t := range r.topics {
+	for _, t := range topics {
+		r.warnOfOmittedTags(wire.Topic(t.Name), t.excessTags)
 		for _, s := range t.Subscriptions {
 			if !kept[s.ID] {
 				all = append(all, &subscription{BackupSubscription: s})
@@ -90,17 +101,20 @@ func (r *restorer) warnOfChangedFilter(s *subscription) {
 }
 
 // defineTopic creates a topic, or gives an existing one the backup's attributes and tags.
-func (r *restorer) defineTopic(t *queue.BackupTopic) (err error) {
+func (r *restorer) defineTopic(t *restoredTopic) (err error) {
 	create, ref := &wire.CreateTopicRequest{Name: t.Name}, wire.TopicRef{Name: t.Name}
 	if wire.IsFIFO(t.Name) {
 		create.Attributes = wire.Pairs{{Name: wire.AttrFIFOTopic, Value: "true"}}
 	}
-	requests := []wire.Request{create, &wire.TagTopicRequest{TopicRef: ref, Tags: t.Tags}}
-	for _, a := range r.withClusterARNs(t.Attributes) {
-		requests = append(requests, &wire.SetTopicAttributesRequest{TopicRef: ref, Attribute: a})
+	if err := r.change(create); err != nil {
+		return err
 	}
-	for _, req := range requests {
-		if err := r.change(req); err != nil {
+	tag := func(tags wire.Pairs) wire.Request { return &wire.TagTopicRequest{TopicRef: ref, Tags: tags} }
+	if t.excessTags, err = r.addTags(t.Tags, &wire.ListTopicTagsRequest{TopicRef: ref}, tag); err != nil {
+		return err
+	}
+	for _, a := range r.withClusterARNs(t.Attributes) {
+		if err := r.change(&wire.SetTopicAttributesRequest{TopicRef: ref, Attribute: a}); err != nil {
 			return err
 		}
 	}
