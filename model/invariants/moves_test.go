@@ -50,12 +50,14 @@ func TestSecondCopyOfASendIsNotADeadLetter(t *testing.T) {
 	}}})
 }
 
-// Dead letter m1 arrives in d after m2 was sent there, and is delivered first. The dead-letter queue of d is gone.
+// Dead letter m1 arrives in d after m2 was sent there, and is delivered first.
 func TestDeadLetterTakesItsOwnTurnAfterARejectedMove(t *testing.T) {
 	overtakes := func(attributes ...string) []Timed {
 		return []Timed{
+			Completed(0, 0.1, Created("open")), Completed(0, 0.1, Created("closed")),
 			Completed(0, 0.1, Created("gone")), Completed(0.2, 0.3, Created("d", attributes...)),
 			Completed(0.4, 0.5, Created("q", Redrive("d", "1")...)), Completed(0.6, 0.7, DeleteQueue("gone").OK()),
+			Completed(0.8, 0.9, SetAttributes("closed", "RedriveAllowPolicy", `{"redrivePermission":"denyAll"}`).OK()),
 			Completed(1, 1.1, Send("q", "a").Sent("m1")), Completed(1.2, 1.3, Send("d", "b").Sent("m2")),
 			Completed(2, 2.1, Receive("q").Got("m1#1")), Completed(33, 33.1, Receive("q").Got()),
 			Completed(34, 34.1, ReceiveMax("d", 1).From("q", "m1#2")),
@@ -63,6 +65,8 @@ func TestDeadLetterTakesItsOwnTurnAfterARejectedMove(t *testing.T) {
 	}
 	runCases(t, []Case{
 		{Name: "it arrives at the receive limit", Calls: overtakes(Redrive("gone", "1")...)},
+		{Name: "the next queue denies it", Calls: overtakes(Redrive("closed", "1")...)},
+		{Name: "the next queue cannot reject it", Calls: overtakes(Redrive("open", "1")...), Violates: model.Linearizable},
 		{Name: "it arrives below the receive limit", Calls: overtakes(Redrive("gone", "2")...), Violates: model.Linearizable},
 		{Name: "its queue has no redrive policy", Calls: overtakes(), Violates: model.Linearizable},
 	})

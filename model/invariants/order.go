@@ -78,7 +78,17 @@ func (s *index) ownReceipts(queue string) map[string][]*receipt {
 func (s *index) mayFollowRejectedMove(r *receipt) bool {
 	return slices.ContainsFunc(s.routes, func(out route) bool {
 		isPolicy := out.from == r.of.queue && out.receives > 0 && out.since <= r.op.Return
-		return isPolicy && (r.count > out.receives || r.count == 0 && s.mayHaveMoved(r.of))
+		return isPolicy && (r.count > out.receives || r.count == 0 && s.mayHaveMoved(r.of)) &&
+			s.mayRejectDeadLetter(out.to, &model.Operation{Call: max(out.since, r.of.send.Call), Return: r.op.Return})
+	})
+}
+
+// mayRejectDeadLetter reports whether a queue may have been absent during an operation, or may have had a redrive allow policy.
+func (s *index) mayRejectDeadLetter(queue string, during *model.Operation) bool {
+	q := s.byQueue[queue]
+	return q == nil || !q.existsFor(during) || slices.ContainsFunc(q.changes, func(o *model.Operation) bool {
+		policy, _ := attributeIn(o.Request, wire.AttrRedriveAllowPolicy)
+		return policy != "" && o.Call <= during.Return
 	})
 }
 
