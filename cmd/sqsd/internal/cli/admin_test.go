@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/cli/admincmd"
 )
 
 func TestAChangeThatFailsSaysWhetherItMayBeMade(t *testing.T) {
@@ -29,7 +31,7 @@ func TestAChangeThatFailsSaysWhetherItMayBeMade(t *testing.T) {
 				"shards 2": "check with sqsd shards", "user add shop": "check with sqsd user list", "members drain 2": "retry the command",
 			} {
 				root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
-				root.AddCommand(subcommands(node.Listener.Addr().String())...)
+				root.AddCommand(admincmd.Commands(node.Listener.Addr().String())...)
 				root.SetArgs(append(strings.Fields(command), "--admin", node.URL))
 				root.SetOut(io.Discard)
 				err := root.Execute()

@@ -7,6 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"sqsd/cmd/sqsd/internal/backupfile"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/node/backup/repository"
 )
 
 // twoPoints returns a directory of incremental backups, and its files.
@@ -67,7 +71,8 @@ func TestPruneDeletesOnlyIfTheRetainedPointsAreIntact(t *testing.T) {
 		}
 		var said strings.Builder
 		code := Run(t.Context(), []string{"backups", "prune", "--keep", "1", dir}, io.Discard, &said)
-		if (code == exitFailed) != corrupt || isPoint(points[0]) != corrupt {
+		kept, _ := repository.IsPoint(backupfile.Directory(""), points[0])
+		if (code == exitFailed) != corrupt || kept != corrupt {
 			t.Errorf("corrupt %t: exited with %d: %s", corrupt, code, &said)
 		}
 	}
@@ -81,7 +86,7 @@ func TestInterruptedExtractLeavesNoFile(t *testing.T) {
 	var said strings.Builder
 	args := []string{"backups", "extract", points[1], filepath.Join(out, "backup.jsonl")}
 	code := Run(ctx, args, io.Discard, &said)
-	if left, _ := os.ReadDir(out); code != exitFailed || len(left) > 0 || !strings.Contains(said.String(), errInterrupted.Error()) {
+	if left, _ := os.ReadDir(out); code != exitFailed || len(left) > 0 || !strings.Contains(said.String(), cmdkit.ErrInterrupted.Error()) {
 		t.Errorf("exited with %d and left %v: %s", code, left, &said)
 	}
 }

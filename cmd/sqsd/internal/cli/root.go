@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"strings"
@@ -12,7 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/cli/admincmd"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/cli/queuecmd"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/logbuffer"
 	"sqsd/cmd/sqsd/internal/server"
@@ -21,10 +24,9 @@ import (
 
 // Exit codes.
 const (
-	exitOK     = 0
-	exitFailed = 1 // the server stopped on an error, or a command failed
-	exitUsage  = 2 // the server did not start: settings, data directory or port
-	exitAgain  = 3 // systemd must restart the server
+	exitFailed = cmdkit.ExitFailed // the server stopped on an error, or a command failed
+	exitUsage  = 2                 // the server did not start: settings, data directory or port
+	exitAgain  = 3                 // systemd must restart the server
 
 	again = -1 // internal: Main must restart the process
 )
@@ -74,25 +76,18 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	command, err := root.ExecuteContextC(ctx)
-	return reportOutcome(command, stderr, err)
+	return int(reportOutcome(command, stderr, err))
 }
 
 // reportOutcome prints a command's error, if it has one, and returns its exit code.
-func reportOutcome(command *cobra.Command, stderr io.Writer, err error) int {
-	found, isFinding := errors.AsType[exitStatus](err)
+func reportOutcome(command *cobra.Command, stderr io.Writer, err error) cmdkit.ExitStatus {
 	switch {
-	case err == nil:
-		return exitOK
-	case isFinding:
-		return int(found)
 	case errors.Is(err, server.ErrRestart):
 		return again
+	case !command.HasParent() && !errors.Is(err, errStopped):
+		return cmdkit.Report(command, stderr, err, exitUsage)
 	}
-	fmt.Fprintf(text.EscapingWriter(stderr), "%s: %v\n", command.CommandPath(), err)
-	if !command.HasParent() && !errors.Is(err, errStopped) {
-		return exitUsage
-	}
-	return exitFailed
+	return cmdkit.Report(command, stderr, err, exitFailed)
 }
 
 // Root returns the command tree. The root command runs the server.
@@ -124,7 +119,8 @@ Flags override environment variables, which override the file.`,
 	root.Flags().SetInterspersed(false)
 	root.Flags().SetNormalizeFunc(s.Flags.GetNormalizeFunc())
 	root.Flags().AddFlagSet(s.Flags)
-	root.AddCommand(subcommands(server.DefaultAdminListen)...)
+	root.AddCommand(queuecmd.Commands(server.DefaultAdminListen)...)
+	root.AddCommand(admincmd.Commands(server.DefaultAdminListen)...)
 	explainArguments(root)
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate(), s))
 	return root
@@ -143,24 +139,24 @@ var errStopped = errors.New("stopped")
 
 func serve(cmd *cobra.Command, s *config.Settings) error {
 	invalid := s.Complete()
-	return runService(cmd, s.Logger, func(logs *logbuffer.Buffer) error {
+	return cmdkit.RunService(cmd, s.Logger, func(logs *logbuffer.Buffer) error {
 		s.WarnUnknownVariables(logs.Logger, os.Environ())
 		s.WarnDuplicates(logs.Logger)
 		s.WarnSuspiciousDataDir(logs.Logger)
 		switch {
 		case invalid != nil:
-			return seeHelp(cmd, invalid)
+			return reportOutcome(cmd, logs, cmdkit.SeeHelp(cmd, invalid))
 		case s.Test:
-			return serveTest(cmd, s, logs)
+			return reportOutcome(cmd, logs, serveTest(cmd, s, logs))
 		}
-		return serveNode(cmd, s, logs)
+		return reportOutcome(cmd, logs, serveNode(cmd, s, logs))
 	})
 }
 
 func serveNode(cmd *cobra.Command, s *config.Settings, logs *logbuffer.Buffer) error {
 	ctx := cmd.Context()
-	if ownsProcess(cmd) {
-		ctx = reloadOnHangup(ctx, logs.Logger,
+	if cmdkit.OwnsProcess(cmd) {
+		ctx = cmdkit.ReloadOnHangup(ctx, logs.Logger,
 			"any certificates, credentials and encryption keys; changes to --config and --queues need a restart")
 	}
 	running, err := server.Start(ctx, s.Config, logs)
@@ -189,3 +185,5 @@ func serveTest(cmd *cobra.Command, s *config.Settings, logs *logbuffer.Buffer) e
 	}
 	return nil
 }
+
+func textLogger(w io.Writer) *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }

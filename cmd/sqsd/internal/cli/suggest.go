@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"sqsd/cmd/internal/spelling"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/node/plural"
 )
@@ -116,7 +117,7 @@ func explainArguments(cmd *cobra.Command) {
 			if err := check(cmd, args); err == nil || !cobraCountError.MatchString(err.Error()) {
 				return err
 			}
-			return seeHelp(cmd, fmt.Errorf("got %s, but the usage is: %s", plural.Count(len(args), "argument"), cmd.UseLine()))
+			return cmdkit.SeeHelp(cmd, fmt.Errorf("got %s, but the usage is: %s", plural.Count(len(args), "argument"), cmd.UseLine()))
 		}
 	}
 	for _, sub := range cmd.Commands() {
@@ -129,7 +130,7 @@ func rejectCommand(parent *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	return seeHelp(parent, fmt.Errorf("unknown command %q%s", args[0], suggestCommand(parent, args)))
+	return cmdkit.SeeHelp(parent, fmt.Errorf("unknown command %q%s", args[0], suggestCommand(parent, args)))
 }
 
 func suggestCommand(parent *cobra.Command, args []string) string {
@@ -197,7 +198,7 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		}
 		err = fmt.Errorf("unknown flag %s%s%s", dashes, name, suggestFlag(cmd, name))
 	}
-	return seeHelp(cmd, err)
+	return cmdkit.SeeHelp(cmd, err)
 }
 
 func suggestFlag(cmd *cobra.Command, name string) string {
@@ -220,8 +221,4 @@ func suggestFlag(cmd *cobra.Command, name string) string {
 		return ""
 	}
 	return spelling.DidYouMean("--", name, config.Names(cmd.Flags()))
-}
-
-func seeHelp(cmd *cobra.Command, err error) error {
-	return fmt.Errorf("%w\nsee %s -h", err, cmd.CommandPath())
 }

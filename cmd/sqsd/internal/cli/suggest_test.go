@@ -55,9 +55,4 @@ func TestSuggestedFlagsExist(t *testing.T) {
 			t.Errorf("flagSynonyms: no command has --%s", row.flag)
 		}
 	}
-	for _, row := range parameterFlags {
-		if !treeHasFlag(root, row.flag) {
-			t.Errorf("parameterFlags: no command has --%s", row.flag)
-		}
-	}
 }

@@ -14,7 +14,7 @@ func TestVersionIsPrintedAndNothingStarted(t *testing.T) {
 		var out strings.Builder
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel() // a server would stop
-		if code := Run(ctx, []string{flag}, &out, io.Discard); code != exitOK || !want.MatchString(out.String()) {
+		if code := Run(ctx, []string{flag}, &out, io.Discard); code != 0 || !want.MatchString(out.String()) {
 			t.Errorf("%s exits with %d and prints %q", flag, code, &out)
 		}
 	}

@@ -1,0 +1,292 @@
+package admincmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/backupfile"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/datadir/repair"
+	"sqsd/node/backup"
+	"sqsd/node/plural"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// backup is the command "sqsd backup".
+func (s *session) backup() *cobra.Command {
+	var queuesOnly, partial bool
+	cmd := &cobra.Command{
+		Use: "backup FILE", Short: "Back up all queues and messages of a running cluster",
+		Long: `Writes a consistent, point-in-time backup of all queues and messages, from any node, while the cluster keeps serving
+requests. The format is JSON Lines, one line per queue and per message, compressed with gzip if FILE ends in .gz.
+
+` + outputHelp + `
+
+The exit code is 0 only if the backup is complete. With --partial, it is also 0 if shards without a leader are left
+out; the file and the summary name them and their queues.
+
+For periodic backups use --incremental, which writes only what a directory does not have yet. See sqsd backups.`,
+		Example: `  sqsd backup sqsd.jsonl.gz
+  sqsd backup - | zstd > sqsd.jsonl.zst
+  sqsd backup --incremental --keep 60 --keep-hourly 48 /mnt/backups`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			query := url.Values{"sends": {"true"}, "extended": {"true"}, "partial": {strconv.FormatBool(partial)}}
+			if queuesOnly {
+				query.Set("only", "queues")
+			}
+			var got backup.Summary
+			var found contents
+			out, shown := newOutput(cmd, args[0]), newProgress(cmd.ErrOrStderr(), "backed up")
+			err := writeBackup(out, func(w io.Writer) error {
+				resp, err := s.admin.Request(cmd.Context(), http.MethodGet, "/archive?"+query.Encode(), nil)
+				if err != nil {
+					return err
+				}
+				defer resp.Body.Close()
+				got, err = backupfile.Read(io.TeeReader(resp.Body, io.MultiWriter(w, shown)), found.visitor())
+				return err
+			})
+			shown.end()
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(out.summary, "wrote %s to %s\n", found.describe(got), out)
+			found.print(out.summary)
+			if !queuesOnly && len(found.Shards) == 0 {
+				s.confirmBackup(cmd)
+			}
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&queuesOnly, "only-queues", false, "back up queue definitions only, without messages")
+	cmd.Flags().BoolVar(&partial, "partial", false, "leave out unavailable shards instead of failing")
+	s.admin.AddFlags(cmd.Flags())
+	return interruptible(s.incremental(rotating(cmd)))
+}
+
+// confirmBackup tells the node that a complete backup is stored, which only the client knows. A failure does not affect the backup: older
+// releases lack the route, and otherwise the alert on the age of backups reports it.
+func (s *session) confirmBackup(cmd *cobra.Command) {
+	if resp, err := s.admin.Request(cmd.Context(), http.MethodPost, "/archive/stored", nil); err == nil {
+		resp.Body.Close()
+	}
+}
+
+// contents is what the summary of a backup does not say.
+type contents struct {
+	omissions
+	topics int
+}
+
+func (c *contents) visitor() backup.Visitor {
+	v := c.omissions.visitor()
+	v.Topic = func(*queue.BackupTopic) error { c.topics++; return nil }
+	return v
+}
+
+func (c *contents) describe(s backup.Summary) string {
+	text := plural.Count(s.Queues, "queue") + " and " + plural.Count(s.Messages, "message")
+	if c.topics > 0 {
+		text = plural.Count(c.topics, "topic") + ", " + text
+	}
+	return text
+}
+
+// omissions are what a backup lacks.
+type omissions struct {
+	QueuesOnly bool                  `json:"queuesOnly,omitzero"`
+	Shards     []backup.MissingShard `json:"missing,omitempty"`
+	Unreadable []backup.Lost         `json:"unreadable,omitempty"`
+}
+
+// visitor returns a visitor that collects the omissions.
+func (o *omissions) visitor() backup.Visitor {
+	return backup.Visitor{
+		Header:  func(h backup.Header) error { o.QueuesOnly = h.QueuesOnly; return nil },
+		Missing: func(m backup.MissingShard) { o.Shards = append(o.Shards, m) },
+		Lost:    func(l backup.Lost) { o.Unreadable = append(o.Unreadable, l) },
+	}
+}
+
+func (o *omissions) print(w io.Writer) {
+	if o.QueuesOnly {
+		fmt.Fprintln(w, "the backup has only queue definitions, and omits all messages")
+	}
+	for _, m := range o.Shards {
+		what := "its queues are unknown"
+		if len(m.Queues) > 0 {
+			what = "queues " + someNames(m.Queues)
+		} else if m.Queues != nil {
+			what = "it had no queues"
+		}
+		if len(m.Topics) > 0 {
+			what += "; topics " + someNames(m.Topics)
+		}
+		fmt.Fprintf(w, "the backup is partial: shard %d is missing (%s)\n", m.Shard, what)
+	}
+	for _, l := range o.Unreadable {
+		fmt.Fprintf(w, "the backup is partial: %q was corrupt, and lacks at least %s\n", l.Queue, plural.Count(l.Messages, "message"))
+	}
+}
+
+func someNames(names []string) string {
+	const limit = 10
+	if len(names) > limit {
+		return fmt.Sprintf("%q and %d more", names[:limit], len(names)-limit)
+	}
+	return fmt.Sprintf("%q", names)
+}
+
+// writeBackup calls write to fill out, and compresses the data if the file name ends in .gz.
+func writeBackup(out output, write func(io.Writer) error) error {
+	if !strings.HasSuffix(out.Name, ".gz") {
+		return out.Write(write)
+	}
+	return out.Write(func(w io.Writer) error {
+		compressed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // fails only for an invalid level
+		if err := write(compressed); err != nil {
+			return err // without the gzip trailer, so that a reader of the stream also sees the failure
+		}
+		return compressed.Close()
+	})
+}
+
+// check is the command "sqsd check".
+func (s *session) check() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "check DIR|FILE", Short: "Verify a backup, or the data directory of a stopped server",
+		Long: `Reads the whole data directory of a stopped server without modifying it, and reports any corruption, the affected
+queues and what to do next. For a backup or an export, verifies the checksum and names what the file lacks and the
+encryption keys that it needs. The exit code is 1 if anything is corrupt.
+
+` + inputHelp,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			checkBackup := func(in io.Reader) error { return s.checkBackup(cmd, in) }
+			switch info, err := os.Stat(args[0]); {
+			case isPoint(args[0]):
+				return readPoint(cmd, args[0], checkBackup)
+			case hasPoints(args[0]):
+				return s.listPoints(cmd, backupfile.Directory(args[0]), true)
+			case args[0] == "-" || err == nil && !info.IsDir():
+				return readInput(cmd, args[0], checkBackup)
+			}
+			found, err := repair.Check(args[0])
+			if err != nil {
+				return err
+			}
+			err = s.output.Print(cmd, found, func(w io.Writer) {
+				log, state := found.Verdicts()
+				fmt.Fprintf(w, "log\t%s\nstate\t%s\n", log, state)
+				if found.Marker != "" {
+					fmt.Fprintf(w, "marker\t%s\n", found.Marker)
+				}
+				for _, d := range found.Queues {
+					fmt.Fprintf(w, "queue %s\t%s\n", d.Queue, d)
+				}
+				fmt.Fprintf(w, "next step\t%s\n", found.Next)
+			})
+			if err == nil && !found.IsIntact() {
+				err = errors.New("the data is corrupt")
+			}
+			return err
+		},
+	}
+	s.output.AddFlag(cmd.Flags())
+	return interruptible(cmd)
+}
+
+func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
+	var found contents
+	keys, v := map[string]int{}, found.visitor()
+	v.Message = func(m *queue.BackupMessage) error {
+		if m.Sealed != nil {
+			keys[wire.EncryptionKeyID(string(m.Sealed))]++
+		}
+		return nil
+	}
+	got, err := backupfile.Read(in, v)
+	if err != nil {
+		return err
+	}
+	verdict := "intact"
+	if len(found.Shards) > 0 || len(found.Unreadable) > 0 {
+		verdict = "partial, with a valid checksum"
+	}
+	result := struct {
+		backup.Summary `json:",inline"`
+		Omissions      omissions      `json:"omits,omitzero"`
+		Keys           map[string]int `json:"encryptionKeys,omitempty"` // the number of messages, by key ID
+	}{got, found.omissions, keys}
+	return s.output.Print(cmd, result, func(w io.Writer) {
+		fmt.Fprintf(w, "%s: %s\n", verdict, found.describe(got))
+		for _, id := range slices.Sorted(maps.Keys(keys)) {
+			fmt.Fprintf(w, "needs encryption key %s for %s\n", id, plural.Count(keys[id], "message"))
+		}
+		found.print(w)
+	})
+}
+
+// export is the command "sqsd export".
+func export() *cobra.Command {
+	var account, region string
+	cmd := &cobra.Command{
+		Use: "export DIR... FILE", Short: "Export queues and messages from the data directories of stopped servers",
+		Long: `Writes all readable queues and messages in the data directory of a stopped server to a file for sqsd import, and
+reports what is missing. The directory is not modified. A cluster node may not hold every shard: in that case, specify
+the directories of several nodes. Their copies complete each other, including those in set-aside. The command fails if
+it finds no shard.
+
+` + outputHelp,
+		Args: cobra.MinimumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			dirs, out := args[:len(args)-1], newOutput(cmd, args[len(args)-1])
+			var got *repair.ExportResult
+			if err := writeBackup(out, func(w io.Writer) (err error) {
+				got, err = repair.Export(dirs, account, region, w)
+				return err
+			}); err != nil {
+				return err
+			}
+			w := out.summary
+			fmt.Fprintf(w, "wrote %s and %s to %s\n", plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "message"), out)
+			if len(got.Missing) > 0 {
+				fmt.Fprintf(w, "shards %v are missing: add the data directories of other nodes, if there are any\n", got.Missing)
+			}
+			if len(got.Stale) > 0 {
+				fmt.Fprintf(w, "shards %v come from removed replicas and may be stale: add the data directories of other nodes\n", got.Stale)
+			}
+			for _, dir := range slices.Sorted(maps.Keys(got.Rescued)) {
+				fmt.Fprintf(w, "rescued %s from damaged, forked or old data in %s: some may be duplicates or have been deleted\n",
+					plural.Count(got.Rescued[dir], "message"), dir)
+			}
+			for _, file := range got.Backups {
+				fmt.Fprintf(w, "%s may have other messages: import it separately\n", file)
+			}
+			if !got.Until.IsZero() {
+				fmt.Fprintf(w, "changes after %s may be missing\n", got.Until.Format(time.RFC3339))
+			}
+			for _, d := range got.Corruption {
+				fmt.Fprintln(w, d)
+			}
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&account, "account", wire.DefaultAccount, "account `ID` that the server was started with, for data before format 4")
+	cmd.Flags().StringVar(&region, "region", cmdkit.DefaultRegion, "`region` that the server was started with, for data before format 4")
+	return interruptible(cmd)
+}

@@ -1,0 +1,159 @@
+package admincmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/node/health"
+	"sqsd/node/plural"
+)
+
+// exitFindings is the exit code of sqsd doctor if it finds a problem.
+const exitFindings cmdkit.ExitStatus = 1
+
+// doctor is the command "sqsd doctor".
+func (s *session) doctor() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "doctor", Short: "Diagnose current and upcoming problems; exit code 1 if any are found",
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			f := s.clusterFacts(cmd)
+			if errors.Is(f.Err, adminclient.ErrTestMode) {
+				return s.examineTestServer(cmd)
+			}
+			if f.Err == nil {
+				// Release 0.2.0 lists no queues while shards are unreachable, which is a finding of its own.
+				if err := errors.Join(s.lookIntoQueues(cmd, f), s.listAllTopics(cmd, f)); len(f.Unknown) == 0 {
+					f.Err = err
+				}
+			}
+			found := doctor.Examine(f)
+			return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
+				if !hasProblems(found) {
+					fmt.Fprintf(w, "no problems found in %s and %s\n", plural.Count(len(f.Nodes), "node"), plural.Count(len(f.QueueList), "queue"))
+				}
+			})
+		},
+	}
+	s.addFlags(cmd.Flags())
+	return cmd
+}
+
+// testServerFacts returns what a server in test mode has: queues and topics, but no nodes or shards.
+func (s *session) testServerFacts(ctx context.Context) (*doctor.Facts, error) {
+	f := &doctor.Facts{Status: admin.Status{Health: &health.Verdict{Healthy: true}}}
+	err := s.admin.GetJSON(ctx, fmt.Sprint("/queues?limit=", math.MaxInt32), &f.QueueList)
+	if err == nil {
+		err = s.admin.GetJSON(ctx, "/topics", &f.TopicList)
+	}
+	f.Queues, f.Topics = len(f.QueueList), len(f.TopicList)
+	for _, q := range f.QueueList {
+		f.Visible, f.InFlight, f.Delayed = f.Visible+q.Visible, f.InFlight+q.InFlight, f.Delayed+q.Delayed
+	}
+	return f, err
+}
+
+func (s *session) examineTestServer(cmd *cobra.Command) error {
+	f, err := s.testServerFacts(cmd.Context())
+	if err != nil {
+		return err
+	}
+	found := doctor.Examine(f)
+	return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
+		if fmt.Fprintln(w, testModeNote); !hasProblems(found) {
+			fmt.Fprintf(w, "no problems found in %s and %s\n", plural.Count(f.Queues, "queue"), plural.Count(f.Topics, "topic"))
+		}
+	})
+}
+
+const testModeNote = "the server runs in test mode (--test), so it has no nodes, shards or disks to check"
+
+// watchTime is how long queues are watched in which messages have waited for long.
+const watchTime = 2 * time.Second
+
+// lookIntoQueues asks what queues hold. If messages have waited in some for long it looks again, to see whether anybody receives them.
+func (s *session) lookIntoQueues(cmd *cobra.Command, f *doctor.Facts) error {
+	if err := s.listAllQueues(cmd, f); err != nil {
+		return err
+	}
+	f.Idle = map[string]bool{}
+	received := map[string]uint64{} // of queues in which messages wait
+	for _, q := range f.QueueList {
+		if q.Visible > 0 && q.Age > doctor.LongWait.Seconds() {
+			received[q.Name] = q.Received
+		}
+	}
+	if len(received) == 0 || !cmdkit.Sleep(cmd.Context(), watchTime) {
+		return nil
+	}
+	if err := s.listAllQueues(cmd, f); err != nil {
+		return err
+	}
+	for _, q := range f.QueueList {
+		before, waited := received[q.Name]
+		f.Idle[q.Name] = waited && q.Visible > 0 && q.Received == before
+	}
+	return nil
+}
+
+// listAllQueues fetches every queue of the reachable shards, allowing for some that were created since the status.
+func (s *session) listAllQueues(cmd *cobra.Command, f *doctor.Facts) error {
+	return s.admin.GetJSON(cmd.Context(), fmt.Sprintf("/queues?partial=true&limit=%d", f.Queues+admin.MaxQueues), &f.QueueList)
+}
+
+// listAllTopics fetches the topics of the reachable shards. A server that reports none may predate the route.
+func (s *session) listAllTopics(cmd *cobra.Command, f *doctor.Facts) error {
+	if f.Topics == 0 {
+		return nil
+	}
+	return s.admin.GetJSON(cmd.Context(), "/topics?partial=true", &f.TopicList)
+}
+
+// report prints what a command has looked at, and then what is wrong, which decides on the exit code.
+func (s *session) report(cmd *cobra.Command, all any, found []doctor.Finding, code cmdkit.ExitStatus, write func(w io.Writer)) error {
+	err := s.output.Print(cmd, all, func(w io.Writer) {
+		write(w)
+		for _, f := range found {
+			printFinding(w, f)
+		}
+	})
+	if err != nil || !hasProblems(found) {
+		return err
+	}
+	return code
+}
+
+func hasProblems(found []doctor.Finding) bool {
+	return slices.ContainsFunc(found, func(f doctor.Finding) bool { return !f.Notice })
+}
+
+// printFinding lists a finding's locations in one line, or in a line each if they have several clauses.
+func printFinding(w io.Writer, f doctor.Finding) {
+	first, separator := " ", "; "
+	var places []string
+	for _, place := range f.Shown() {
+		if places = append(places, text.Escape(place)); len(f.Where) > 1 && strings.Contains(place, "; ") {
+			first, separator = "\n    ", "\n    "
+		}
+	}
+	if more := f.More(); more > 0 {
+		places = append(places, fmt.Sprintf("and %d more", more))
+	}
+	if f.Notice {
+		f.Problem = "notice: " + f.Problem
+	}
+	fmt.Fprintf(w, "\n%s:%s%s\n  %s\n", f.Problem, first, strings.Join(places, separator), f.Advice)
+}

@@ -1,0 +1,16 @@
+package admincmd
+
+import (
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/node/health"
+)
+
+func TestHeldFormatIsOnlyANotice(t *testing.T) {
+	verdict := &health.Verdict{Problems: []health.Problem{{Kind: health.Upgrading, Detail: "format 4 of 6"}}}
+	if found := doctor.Examine(&doctor.Facts{Status: admin.Status{Health: verdict}}); len(found) != 1 || hasProblems(found) {
+		t.Errorf("got %+v, want one notice", found)
+	}
+}

@@ -1,0 +1,38 @@
+package admincmd
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/node"
+	"sqsd/node/backup"
+)
+
+func TestInterruptedRequestSaysSo(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { interrupt(); <-r.Context().Done() }))
+	defer server.Close()
+	c := adminclient.Client{URL: server.URL, Target: &adminclient.Target{}}
+	for _, want := range []string{"interrupted; the change may still take effect: retry", "interrupted"} { // the second is never sent
+		if _, err := c.Change(ctx, "/archive", nil, "retry"); err == nil || err.Error() != want {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestAgainIsAdvisedOnlyWhereItHelps(t *testing.T) {
+	for _, again := range []string{"", "label"} {
+		for _, resumed := range [][]node.ShardID{nil, {3}} {
+			i := importCommand{choice: backup.Selection{Again: again}}
+			got := i.againAdvice(&backup.Restored{Resumed: resumed})
+			if strings.Contains(got, "use --again") != (again == "" && resumed == nil) {
+				t.Errorf("--again=%s, resuming %v: got %q", again, resumed, got)
+			}
+		}
+	}
+}

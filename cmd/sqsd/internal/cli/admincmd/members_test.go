@@ -1,0 +1,70 @@
+package admincmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/node"
+	"sqsd/node/membership"
+)
+
+func TestANameSelectsOnlyOneNode(t *testing.T) {
+	nodes := []membership.MemberStatus{
+		{ID: 1, Address: "sqsd-1.sqsd-nodes.default.svc:7001"}, {ID: 4, Address: "sqsd-10.sqsd-nodes.default.svc:7001"},
+		{ID: 5, Address: "10.0.0.7:7001"}, {ID: 6, Address: "10.0.0.7:7002"}, {ID: 7},
+	}
+	for name, want := range map[string]string{
+		"sqsd-1":                         "1 <nil>",
+		"sqsd-10.sqsd-nodes.default.svc": "4 <nil>",
+		"SQSD-1":                         "1 <nil>",
+		"10.0.0.7:7002":                  "6 <nil>",
+		"10.0.0.7":                       "0 nodes [5 6] are all at",
+		"sqsd":                           "0 no node",
+	} {
+		if got := fmt.Sprintln(nodeAt(nodes, name)); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestANodeThatDoesNotExistIsNotUnreachable(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		json.MarshalWrite(w, membership.ClusterStatus{Nodes: []membership.MemberStatus{{ID: 2}}})
+	}))
+	defer server.Close()
+	s := session{admin: adminclient.Client{URL: server.URL, Target: &adminclient.Target{}}}
+	for id, want := range map[node.NodeID]string{2: "node 2 is unreachable", 127: "there is no node 127"} {
+		if err := s.explainAbsence(t.Context(), id, fmt.Errorf("node %d is unreachable", id)); !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("got %q, want %q", err, want)
+		}
+	}
+}
+
+func TestWhyThereIsNoMoreNewsOfAChange(t *testing.T) {
+	interrupted, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	for says, c := range map[string]struct {
+		ctx  context.Context
+		body io.Reader
+	}{
+		"the server stopped":     {t.Context(), strings.NewReader(`{"text":"x"}` + "\n")},
+		"interrupted":            {interrupted, iotest.ErrReader(context.Canceled)},
+		"lost the connection":    {t.Context(), iotest.ErrReader(errors.New("broken"))},
+		"late":                   {t.Context(), strings.NewReader(`{"end":true,"error":"late"}`)},
+		"interrupted before the": {interrupted, strings.NewReader("")},
+	} {
+		if err := follow(c.ctx, io.Discard, c.body); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("got %v, want %q", err, says)
+		}
+	}
+}

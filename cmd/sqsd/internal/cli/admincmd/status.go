@@ -1,0 +1,237 @@
+package admincmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/node/health"
+	"sqsd/node/plural"
+)
+
+// status is the command "sqsd status".
+func (s *session) status() *cobra.Command {
+	var wait time.Duration
+	cmd := &cobra.Command{
+		Use: "status", Short: "Show cluster status; exit code 10 if there is a problem",
+		Example: "  sqsd status --watch\n  sqsd status --wait 30s && echo healthy",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			ctx, cancel := context.WithTimeout(cmd.Context(), wait)
+			defer cancel()
+			f := s.clusterFacts(cmd)
+			found := doctor.Urgent(doctor.Examine(f))
+			for len(found) > 0 && !errors.Is(f.Err, adminclient.ErrTestMode) && cmdkit.Sleep(ctx, cmdkit.PollInterval) {
+				f = s.clusterFacts(cmd)
+				found = doctor.Urgent(doctor.Examine(f))
+			}
+			if errors.Is(f.Err, adminclient.ErrTestMode) {
+				if f, err = s.testServerFacts(cmd.Context()); err != nil {
+					return err
+				}
+				found = nil
+			}
+			if len(f.Leaderless) > 0 && s.listAllQueues(cmd, f) == nil { // to name the unavailable queues and topics
+				_ = s.listAllTopics(cmd, f) // their shards are reported in any case
+				found = doctor.Urgent(doctor.Examine(f))
+			}
+			all := struct {
+				admin.Status
+				admin.QueueSummary
+				Wrong []doctor.Finding `json:"wrong"`
+			}{f.Status, s.queueSummary(cmd.Context(), f), found}
+			return s.report(cmd, all, found, cmdkit.ExitUnhealthy, func(w io.Writer) {
+				printStatus(w, &f.Status, time.Now())
+				printQueueSummary(w, &all.QueueSummary)
+			})
+		},
+	}
+	s.addFlags(cmd.Flags())
+	cmdkit.DurationVar(cmd.Flags(), &wait, "wait", 0, "wait up to this long for the cluster to become healthy")
+	return cmdkit.Watched(cmd)
+}
+
+// clusterFacts fetches the cluster status for the doctor's checks.
+func (s *session) clusterFacts(cmd *cobra.Command) *doctor.Facts {
+	f := &doctor.Facts{}
+	f.Err = s.admin.GetJSON(cmd.Context(), "/status", &f.Status)
+	return f
+}
+
+// queueSummary fetches what the status lacks about queues. It is empty for release 0.4.0 and earlier, and while shards are unreachable,
+// when it would only delay the status.
+func (s *session) queueSummary(ctx context.Context, f *doctor.Facts) (summary admin.QueueSummary) {
+	if f.Queues > 0 && len(f.Unknown) == 0 {
+		ctx, cancel := context.WithTimeout(ctx, cmdkit.AdviceTimeout)
+		defer cancel()
+		_ = s.admin.GetJSON(ctx, "/queues/summary", &summary)
+	}
+	return summary
+}
+
+// maxRows limits each list in the status.
+const maxRows = 8
+
+func printQueueSummary(w io.Writer, s *admin.QueueSummary) {
+	if len(s.Paused) > 0 || s.WithBackoff > 0 {
+		fmt.Fprintf(w, "\n%s paused, %d with retry backoff\n", plural.Count(len(s.Paused), "queue"), s.WithBackoff)
+	}
+	for i := range s.Paused[:min(len(s.Paused), maxRows)] {
+		fmt.Fprintf(w, "%s: %s\n", s.Paused[i].Name, doctor.DescribePause(&s.Paused[i]))
+	}
+	if len(s.Paused) > maxRows {
+		fmt.Fprintf(w, "and %d more\n", len(s.Paused)-maxRows)
+	}
+}
+
+// printStatus fits on one screen.
+func printStatus(w io.Writer, now *admin.Status, at time.Time) {
+	if len(now.Nodes) == 0 && now.Health == nil {
+		return
+	}
+	fmt.Fprintf(w, "queues %d, messages: %d visible, %d in flight, %d delayed\n", now.Queues, now.Visible, now.InFlight, now.Delayed)
+	if len(now.Nodes) == 0 {
+		fmt.Fprintln(w, testModeNote)
+		return
+	}
+	fmt.Fprintf(w, "shards %d, %d without a leader", now.Shards, len(now.Leaderless))
+	if len(now.Unknown) > 0 {
+		fmt.Fprintf(w, ", %d unreachable (their queues are not counted)", len(now.Unknown))
+	}
+	if n := len(now.ShardsIn(admin.UnderReplicated)); n > 0 {
+		fmt.Fprintf(w, ", %d under-replicated", n)
+	}
+	if n := len(now.AwaitingImport()); n > 0 {
+		fmt.Fprintf(w, ", %d waiting for an import", n)
+	}
+	if now.ToMove > 0 {
+		fmt.Fprintf(w, ", %s left to move to new shards%s", plural.Count(now.ToMove, "queue"), splitBytes(now.BytesToMove, now.BytesCopied))
+	}
+	if g := now.ControlGroup; g != nil {
+		fmt.Fprintf(w, "\ncontrol group %s", g.State)
+	}
+	fmt.Fprint(w, "\n\n")
+	zone := optionalColumn(slices.ContainsFunc(now.Nodes, func(n admin.NodeStatus) bool { return n.Zone != "" }))
+	machine := optionalColumn(slices.ContainsFunc(now.Nodes, func(n admin.NodeStatus) bool { return n.Machine() != "" }))
+	fmt.Fprintf(w, "NODE%s\tLEADER\tUPTIME\tCLOCK SKEW\tDATA\tDISK FREE\tVERSION%s\n", zone("ZONE"), machine("MACHINE"))
+	for _, n := range now.Nodes {
+		if n.Report == nil {
+			fmt.Fprintf(w, "%d%s\t%d\tdown\t-\t-\t-\t-%s\n", n.ID, zone(n.Zone), n.Leads, machine(""))
+			continue
+		}
+		r := n.Report
+		fmt.Fprintf(w, "%d%s\t%d\t%v\t%+.3f s\t%s\t%s\t%s%s\n", n.ID, zone(n.Zone), n.Leads, at.Sub(r.Started).Round(time.Second),
+			r.ClockAhead, doctor.Size(r.DataSize), doctor.Size(r.DiskFree), r.Version, machine(r.Machine))
+	}
+	printCatchUps(w, now.CatchUps)
+}
+
+func printCatchUps(w io.Writer, all []health.CatchUp) {
+	if len(all) > 0 {
+		fmt.Fprintln(w, "\nSHARD\tNODE\tCATCHING UP")
+	}
+	for _, c := range all[:min(len(all), maxRows)] {
+		fmt.Fprintf(w, "%d\t%d\t%s\n", c.Shard, c.Node, c.Progress())
+	}
+	if len(all) > maxRows {
+		fmt.Fprintf(w, "and %d more\n", len(all)-maxRows)
+	}
+}
+
+// optionalColumn returns a function that formats a cell of a column, which a table omits if no row has a value.
+func optionalColumn(shown bool) func(cell string) string {
+	if !shown {
+		return func(string) string { return "" }
+	}
+	return func(cell string) string { return "\t" + cmp.Or(cell, "-") }
+}
+
+// health is the command "sqsd health", for containers, which have no other program.
+func (s *session) health() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "health", Short: "Check that a node is ready to serve requests; exit code 1 if it is not",
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s.admin.Endpoint = adminclient.DefaultEndpoint // a container asks its own node, whatever server its environment names
+			resp, err := s.admin.Request(cmd.Context(), http.MethodGet, "/health/ready", nil)
+			if err != nil {
+				return err
+			}
+			defer resp.Body.Close()
+			_, err = io.Copy(cmd.OutOrStdout(), resp.Body)
+			return err
+		},
+	}
+	s.admin.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// trace is the command "sqsd trace".
+func (s *session) trace() *cobra.Command {
+	var every uint32
+	var long time.Duration
+	cmd := &cobra.Command{
+		Use: "trace", Short: "Show a node's request latency by stage",
+		Long: `Samples the API requests that a node receives for a while, and shows how long they spent in each stage.
+The times exclude decoding the request and writing the response.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			query := url.Values{"every": {strconv.Itoa(int(every))}, "for": {long.String()}} // every release understands "every"
+			var traces []admin.ActionTrace
+			if err := s.admin.GetJSON(cmd.Context(), "/trace?"+query.Encode(), &traces); err != nil {
+				return err
+			}
+			return s.output.Print(cmd, traces, func(w io.Writer) { printTraces(w, traces) })
+		},
+	}
+	s.addFlags(cmd.Flags())
+	cmd.Flags().Uint32Var(&every, "sample", 10, "trace one in `N` requests")
+	cmdkit.AliasFlag(cmd.Flags(), "every", "sample")
+	cmdkit.DurationVar(cmd.Flags(), &long, "for", 5*time.Second, "how long to trace, up to 30s")
+	return cmd
+}
+
+// stageLabels maps the stage names in the JSON of /trace, which are a stable interface, to the labels in the table.
+var stageLabels = map[string]string{
+	"waits for the event loop":                "event loop wait",
+	"waits for a leader":                      "leader election wait",
+	"is at the leader":                        "forwarded to leader",
+	"waits for its log entry":                 "proposal wait",
+	"is in the log":                           "commit and apply",
+	"waits until reads are safe":              "read confirmation",
+	"waits for messages":                      "long poll",
+	"waits for dead letters to arrive":        "dead-letter transfer",
+	"waits for other shards":                  "cross-shard request",
+	"waits while its queue changes its shard": "shard split cutover",
+	"is answered":                             "response wait",
+}
+
+func printTraces(w io.Writer, traces []admin.ActionTrace) {
+	if len(traces) == 0 {
+		fmt.Fprintln(w, "No requests were sampled.")
+		return
+	}
+	fmt.Fprintln(w, "ACTION\tREQUESTS\tMEDIAN\tP99\tSHARE")
+	for _, trace := range traces {
+		row := func(name string, s admin.Span) {
+			fmt.Fprintf(w, "%s\t%d\t%.2f ms\t%.2f ms\t%.0f %%\n", name, s.Requests, 1000*s.Median, 1000*s.P99, 100*s.Sum/max(trace.Total.Sum, 1e-9))
+		}
+		row(trace.Action, trace.Total)
+		for _, s := range trace.Stages {
+			row("  "+cmp.Or(stageLabels[s.Stage], s.Stage), s)
+		}
+	}
+}

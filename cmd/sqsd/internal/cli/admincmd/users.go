@@ -1,0 +1,267 @@
+package admincmd
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/url"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/node/iam"
+	"sqsd/node/plural"
+	"sqsd/wire"
+)
+
+// user is the command "sqsd user".
+func (s *session) user() *cobra.Command {
+	root := cmdkit.Group(&cobra.Command{Use: "user", Short: "Manage the cluster's users and their policies"},
+		s.listUsers(), s.setPolicies(), s.exportUsers(), s.importUsers(),
+		s.changeUser("add", "AddUser", "Add a user, who has no permissions until it has a policy"),
+		s.changeUser("disable", "DisableUser", "Disable a user: all its requests are denied"),
+		s.changeUser("enable", "EnableUser", "Enable a disabled user"),
+		s.changeUser("remove", "RemoveUser", "Remove a user and all its access keys"))
+	s.addFlags(root.PersistentFlags())
+	return root
+}
+
+func (s *session) changeUser(use, do, short string) *cobra.Command {
+	return &cobra.Command{
+		Use: use + " NAME", Short: short, Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return s.changeUsers(cmd, users.Change{Do: do, User: args[0]})
+		},
+	}
+}
+
+func (s *session) setPolicies() *cobra.Command {
+	return &cobra.Command{
+		Use: "policy NAME [POLICY]...", Short: "Replace a user's policies",
+		Long: `Replaces all policies of a user. Each POLICY is an IAM policy file or the name of a built-in policy:
+` + strings.Join(iam.BuiltInNames(), ", ") + ". Without POLICY, the user loses all its policies.",
+		Example: "  sqsd user policy shop producer reports.json", Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c := users.Change{Do: "SetPolicies", User: args[0]}
+			for _, name := range args[1:] {
+				p := users.Policy{Name: filepath.Base(name)}
+				if _, ready := iam.BuiltIn(name); !ready {
+					var err error
+					if p.Text, err = text.ReadFile(name, maxPolicy); err != nil {
+						return fmt.Errorf("%s is neither a built-in policy nor a readable file: %w; the built-in policies are %s", name, err,
+							strings.Join(iam.BuiltInNames(), ", "))
+					}
+					if p.Text == "" { // the server would take it for a built-in policy with the file's name
+						return fmt.Errorf("policy file %s is empty", name)
+					}
+					if written, err := wire.ReadPolicy(p.Text); err == nil && written.Lint() != nil {
+						cmdkit.Warn(cmd, fmt.Sprintf("policy %s does not work as written: %v", name, written.Lint()))
+					}
+				}
+				c.Policies = append(c.Policies, p)
+			}
+			return s.changeUsers(cmd, c)
+		},
+	}
+}
+
+// changeUsers has a node make a change, and prints the key that is made, if there is one. It fails unless the change is in force
+// everywhere.
+func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
+	body, err := json.Marshal(c)
+	if err != nil {
+		return err
+	}
+	var now admin.Users
+	resp, err := s.admin.Change(cmd.Context(), "/users", bytes.NewReader(body), "check with sqsd user list and sqsd key list")
+	if err := adminclient.ReadJSON(resp, err, &now); err != nil {
+		return err
+	}
+	if now.NewKey != nil {
+		if err := s.printKey(cmd, now.User, now.NewKey); err != nil {
+			return err
+		}
+	}
+	return checkInForce(cmd, &now)
+}
+
+// checkInForce fails if shards still have the users of before.
+func checkInForce(cmd *cobra.Command, now *admin.Users) error {
+	if now.Open {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Authentication is off on this node: enable it with --access enforce or --credentials.")
+	}
+	if len(now.StaleShards) > 0 {
+		return fmt.Errorf("%s; shards are updated as soon as they are reachable: check with sqsd user list", users.DescribeStale(now.StaleShards))
+	}
+	return nil
+}
+
+func (s *session) listUsers() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List users and their policies", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return s.showUsers(cmd, func(w io.Writer, all []*users.User) {
+				fmt.Fprintln(w, "USER\tSTATE\tPOLICIES")
+				for _, u := range all {
+					state, policies := "enabled", []string{}
+					if u.Disabled {
+						state = "disabled"
+					}
+					for _, p := range u.Policies {
+						policies = append(policies, text.Escape(p.Name))
+					}
+					fmt.Fprintf(w, "%s\t%s\t%s\n", u.Name, state, strings.Join(policies, ", "))
+				}
+			})
+		},
+	}
+}
+
+// showUsers prints the users as JSON, or by text.
+func (s *session) showUsers(cmd *cobra.Command, text func(io.Writer, []*users.User)) error {
+	var now admin.Users
+	if err := s.admin.GetJSON(cmd.Context(), "/users", &now); err != nil {
+		return err
+	}
+	if err := s.output.Print(cmd, now, func(w io.Writer) { text(w, now.All) }); err != nil {
+		return err
+	}
+	return checkInForce(cmd, &now)
+}
+
+// userFile is what a file of users has.
+type userFile struct {
+	Warning string `json:"warning"`
+	admin.Users
+	ignored []string // unknown fields
+}
+
+// All users of a cluster have a MiB together with their policies, without the spaces that a file of them has.
+const (
+	maxPolicy = 1 << 20
+	maxUsers  = 4 << 20
+)
+
+func (s *session) exportUsers() *cobra.Command {
+	return interruptible(&cobra.Command{
+		Use: "export FILE", Short: "Export all users and their access keys, which backups do not include", Args: cobra.ExactArgs(1),
+		Long: `Writes all users with their policies and access keys to a file for sqsd user import. The file contains secret keys:
+anyone who can read it can act as these users. The command also works on a node whose cluster has lost quorum.
+
+` + outputHelp,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var now admin.Users
+			out := newOutput(cmd, args[0])
+			err := out.Write(func(w io.Writer) error {
+				if err := s.admin.GetJSON(cmd.Context(), "/users/secrets", &now); err != nil {
+					return err
+				}
+				saved := userFile{Warning: "this file contains secret keys: anyone who can read it can act as these users"}
+				saved.All = now.All
+				return json.MarshalWrite(w, saved, jsontext.Multiline(true))
+			})
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(out.summary, "wrote %s and their secret keys to %s: store it securely\n", plural.Count(len(now.All), "user"), out)
+			if len(now.StaleShards) > 0 {
+				fmt.Fprintln(cmd.ErrOrStderr(), "Warning: this node could not reach the other nodes, so recent changes may be missing.")
+			}
+			return nil
+		},
+	})
+}
+
+func (s *session) importUsers() *cobra.Command {
+	return interruptible(&cobra.Command{
+		Use: "import FILE", Short: "Import users and their access keys from a file written by sqsd user export", Args: cobra.ExactArgs(1),
+		Long: "Adds the users in a file written by sqsd user export. Existing users are not changed.\n\n" + inputHelp,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var saved userFile
+			name := inputName(args[0])
+			if err := readInput(cmd, args[0], func(in io.Reader) error { return saved.read(name, in) }); err != nil {
+				return err
+			}
+			for _, field := range saved.ignored {
+				cmdkit.Warn(cmd, fmt.Sprintf("%s: ignoring the unknown field %q", name, field))
+			}
+			if err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All}); err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "the cluster now has the %s from %s\n", plural.Count(len(saved.All), "user"), name)
+			return nil
+		},
+	})
+}
+
+func (f *userFile) read(name string, in io.Reader) error {
+	content, err := text.Read(in, maxUsers)
+	if err != nil {
+		return fmt.Errorf("%s %w", name, err)
+	}
+	if f.ignored, err = text.DecodeJSON(name, content, f); err != nil {
+		return fmt.Errorf("not a file written by sqsd user export: %w", err)
+	}
+	if f.All == nil && f.Warning == "" {
+		return fmt.Errorf("%s has no users: not a file written by sqsd user export", name)
+	}
+	return nil
+}
+
+// access is the command "sqsd access".
+func (s *session) access() *cobra.Command {
+	root := cmdkit.Group(&cobra.Command{Use: "access", Short: "Inspect authorization decisions"}, s.testAccess())
+	s.addFlags(root.PersistentFlags())
+	return root
+}
+
+func (s *session) testAccess() *cobra.Command {
+	var key, action, queue, topic, from string
+	var tls bool
+	cmd := &cobra.Command{
+		Use:   "test --action ACTION [--queue NAME] [--topic NAME] [--key KEY]",
+		Short: "Show which policy statement allows or denies an action",
+		Long: `Evaluates the user's policies and the queue's or topic's access policy for a request, without executing it.
+Without --key, the request is treated as unsigned. With both --topic and --queue, the action Subscribe tests
+subscribing that queue, and SendMessage tests the topic's deliveries to it.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			query := url.Values{
+				"key": {key}, "action": {action}, "queue": {queue}, "topic": {topic}, "from": {from}, "tls": {strconv.FormatBool(tls)},
+			}
+			var found auth.Explanation
+			if err := s.admin.GetJSON(cmd.Context(), "/access?"+query.Encode(), &found); err != nil {
+				return err
+			}
+			return s.output.Print(cmd, found, func(w io.Writer) {
+				word := "denied"
+				if found.Allowed {
+					word = "allowed"
+				}
+				fmt.Fprintf(w, "%s: %s\n", word, text.Escape(found.Reason))
+				if found.Access != auth.Enforce {
+					fmt.Fprintf(w, "note: this node does not enforce policies: --access is %s\n", found.Access)
+				}
+			})
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&key, "key", "", "access key `ID` of the caller")
+	flags.StringVar(&action, "action", "", "`name` of the API action, such as SendMessage")
+	s.references.NameVar(flags, wire.QueueKind, &queue, "queue", "`name`, URL or ARN of the queue")
+	s.references.NameVar(flags, wire.TopicKind, &topic, "topic", "`name` or ARN of the topic")
+	flags.StringVar(&from, "from", "", "source IP `address` of the request")
+	flags.BoolVar(&tls, "tls", false, "treat the request as sent over TLS")
+	cmd.MarkFlagRequired("action")
+	return cmd
+}

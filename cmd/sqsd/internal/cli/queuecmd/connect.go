@@ -1,0 +1,151 @@
+package queuecmd
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/sdkfix"
+	"sqsd/wire"
+	"sqsd/wire/httpapi"
+)
+
+// openFor makes the clients for a command, and replaces the URLs and ARNs among its arguments with names.
+func (s *session) openFor(cmd *cobra.Command, args []string) error {
+	s.forExport, s.forWorker = cmd.Name() == "export", cmd.Name() == "worker"
+	s.admin.URLFromFlag = cmd.Flags().Changed("admin") && s.admin.URL != ""
+	if s.forTopics = cmd.Parent().Name() == "topic"; s.forTopics {
+		arn := first(args)
+		if topic, ok := cmdkit.TopicOfSubscription(arn); ok {
+			arn = topic
+		}
+		s.region, _, _, _ = wire.ParseTopicARN(arn)
+	}
+	if err := s.resolveArguments(cmd, args); err != nil {
+		return err
+	}
+	return s.open(cmd.Context())
+}
+
+// open makes the clients.
+func (s *session) open(ctx context.Context) error {
+	// Without this the SDK looks for keys at the metadata service of a cloud, which takes seconds where there is none.
+	settings, err := config.LoadDefaultConfig(ctx, config.WithRegion(s.region), config.WithDefaultRegion(cmdkit.DefaultRegion),
+		config.WithEC2IMDSClientEnableState(imds.ClientDisabled))
+	if err != nil {
+		return err
+	}
+	settings.APIOptions = append(settings.APIOptions, sdkfix.KeepResponses)
+	configured := aws.ToString(sqs.NewFromConfig(settings).Options().BaseEndpoint)
+	forSNS := aws.ToString(sns.NewFromConfig(settings).Options().BaseEndpoint)
+	if s.forTopics {
+		configured = cmp.Or(configured, forSNS)
+	}
+	if !s.forWorker {
+		s.admin.Route = chooseRoute(choices{
+			endpointFlag: s.Endpoint != "", dataDirFlag: s.admin.DataDir != "", adminFlag: s.admin.URLFromFlag,
+			endpointVariable: configured != "", adminVariable: s.admin.URL != "", nodeVariable: s.admin.NamesNode(),
+			clientSettings: hasCredentials(settings) || s.CA != "" || forSNS != "",
+		})
+	}
+	if s.admin.Route.Socket {
+		if found, err := s.openLocal(ctx, settings, configured); found || err != nil {
+			return err
+		}
+	}
+	return s.openEndpoints(ctx, settings)
+}
+
+// openEndpoints makes clients that call the SQS and SNS endpoints.
+func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err error) {
+	hasEndpointFlag := s.Endpoint != ""
+	var isChosen bool // the endpoint of SQS is no default
+	s.sqs = sqs.NewFromConfig(settings, func(o *sqs.Options) {
+		isChosen = hasEndpointFlag || os.Getenv("AWS_ENDPOINT_URL_SQS") != "" ||
+			aws.ToString(o.BaseEndpoint) != aws.ToString(settings.BaseEndpoint)
+		if s.Endpoint != "" {
+			o.BaseEndpoint = &s.Endpoint
+		} else if o.BaseEndpoint == nil {
+			o.BaseEndpoint = aws.String(adminclient.DefaultEndpoint)
+		}
+		s.Endpoint = adminclient.WithScheme(*o.BaseEndpoint)
+		o.BaseEndpoint = &s.Endpoint
+		o.APIOptions = append(o.APIOptions, smithyhttp.SetHeaderValue(httpapi.NoAutoCreateHeader, "true")) // a typo must not create a queue
+		o.APIOptions = append(o.APIOptions, s.guard(&s.Endpoint))
+		o.HTTPClient = withDialer(o.HTTPClient)
+		// The SDK knows the CAs of the system and the environment.
+		if s.CA != "" {
+			o.HTTPClient, err = s.Reach(&s.Endpoint)
+		}
+		if _, err := settings.Credentials.Retrieve(ctx); err != nil {
+			s.keyless, o.Credentials = true, placeholderKey
+		}
+	})
+	if err != nil {
+		return err
+	}
+	s.admin.SQSClient = s.sqs.Options().HTTPClient
+	// A topic of sqsd delivers only to that server's queues, so an endpoint for SQS also selects the server of topics.
+	err = s.openSNS(settings, hasEndpointFlag || isChosen && !s.forExport && !awsHost.MatchString(s.Endpoint))
+	if err == nil && s.forTopics && !isChosen && s.snsEndpoint != snsEndpointBeside(s.Endpoint) {
+		s.Endpoint = s.snsEndpoint // a topic's queues are on its own server
+		return s.openEndpoints(ctx, settings)
+	}
+	return err
+}
+
+// hasCredentials reports whether the user has chosen an identity. Credentials that are set but unusable count: the command must fail
+// instead of acting as an administrator.
+func hasCredentials(settings aws.Config) bool {
+	isLastResort := aws.IsCredentialsProvider(settings.Credentials, (*ec2rolecreds.Provider)(nil))
+	return !isLastResort || cmp.Or(os.Getenv("AWS_PROFILE"), os.Getenv("AWS_ACCESS_KEY_ID")) != ""
+}
+
+// openLocal makes clients that call the local node through its admin socket, and reports whether it has. It has not if the node's own SQS
+// endpoint is the configured one and the user has credentials for it, whose policies then apply.
+func (s *session) openLocal(ctx context.Context, settings aws.Config, configured string) (bool, error) {
+	endpoint, err := s.admin.UseLocalNode(ctx)
+	if endpoint == nil {
+		return false, err
+	}
+	at := adminclient.ServerAt(adminclient.WithScheme(cmp.Or(configured, adminclient.DefaultEndpoint)))
+	isOwn := at == adminclient.ServerAt(endpoint.URL) && configured != "" || strings.HasSuffix(at, "://"+endpoint.Address)
+	if isOwn && hasCredentials(settings) {
+		s.Endpoint = cmp.Or(configured, adminclient.DefaultEndpoint)
+		return false, nil
+	}
+	s.viaSocket = true
+	s.Endpoint, s.snsEndpoint = endpoint.URL, endpoint.URL
+	settings.Region = cmp.Or(s.region, endpoint.Region, settings.Region)
+	client, base := s.admin.SocketAPI() // base is not in settings, where a variable for one service would override it
+	settings.HTTPClient, settings.Credentials = client, placeholderKey
+	s.sqs = sqs.NewFromConfig(settings, func(o *sqs.Options) { o.BaseEndpoint = &base })
+	s.sns = sns.NewFromConfig(settings, func(o *sns.Options) { o.BaseEndpoint = &base })
+	return true, nil
+}
+
+// withDialer applies [adminclient.UseDialer] to the SDK's own client.
+func withDialer(client aws.HTTPClient) aws.HTTPClient {
+	if own, ok := client.(*awshttp.BuildableClient); ok {
+		return own.WithTransportOptions(adminclient.UseDialer)
+	}
+	return client
+}
+
+// placeholderKey signs requests to a server that ignores signatures, but takes the region from them.
+var placeholderKey = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
+	return aws.Credentials{AccessKeyID: "none", SecretAccessKey: "none"}, nil
+})

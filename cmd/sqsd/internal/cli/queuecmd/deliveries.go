@@ -1,0 +1,153 @@
+package queuecmd
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/node/iam"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// subscription holds the attributes of a subscription, as GetSubscriptionAttributes returns them.
+type subscription map[string]string
+
+func (a subscription) arn() string             { return a["SubscriptionArn"] }
+func (a subscription) queue() string           { return lastPart(a[wire.AttrEndpoint]) }
+func (a subscription) deadLetterQueue() string { return lastPart(wire.DeadLetterARN(pairsOf(a))) }
+
+// targets returns the queues that can get the subscription's copies. A name is empty if there is no such queue.
+func (a subscription) targets() []string { return []string{a.queue(), a.deadLetterQueue()} }
+
+// settings returns the attributes that clients can set and that are not at their default.
+func (a subscription) settings() map[string]string {
+	settings := map[string]string{}
+	for name, value := range a {
+		set := &wire.SetSubscriptionAttributesRequest{}
+		if set.Attributes = (wire.Pairs{{Name: name, Value: value}}); wire.ValidateContent(set) == nil && set.Attributes[0].Value != "" {
+			settings[name] = value
+		}
+	}
+	return settings
+}
+
+func (a subscription) status() queue.SubscriptionStatus {
+	return queue.SubscriptionStatus{
+		ID: lastPart(a.arn()), Queue: a.queue(), DeadLetterQueue: a.deadLetterQueue(), Raw: a[wire.AttrRawDelivery] == "true",
+		FilterPolicy: a[wire.AttrFilterPolicy], FiltersBody: a[wire.AttrFilterPolicyScope] == scopeBody,
+	}
+}
+
+// readSubscriptions reads the subscriptions with the given ARNs, and omits those that have ended meanwhile.
+func (s *session) readSubscriptions(ctx context.Context, arns ...*string) ([]subscription, error) {
+	all, client := make([]subscription, len(arns)), s.sns
+	calls, ctx := errgroup.WithContext(ctx)
+	calls.SetLimit(atOnce)
+	for i, arn := range arns {
+		calls.Go(func() error {
+			got, err := client.GetSubscriptionAttributes(ctx, &sns.GetSubscriptionAttributesInput{SubscriptionArn: arn})
+			if err == nil {
+				all[i] = got.Attributes
+			} else if !hasCode(err, wire.NotFound.Query()) {
+				return err
+			}
+			return nil
+		})
+	}
+	err := calls.Wait()
+	return slices.DeleteFunc(all, func(a subscription) bool { return a == nil }), err
+}
+
+// subscriptionsOf reads all subscriptions of a topic.
+func (s *session) subscriptionsOf(ctx context.Context, topic *string) ([]subscription, error) {
+	arns, err := subscriptionARNs(ctx, s.sns, topic)
+	if err != nil {
+		return nil, err
+	}
+	return s.readSubscriptions(ctx, slices.Collect(maps.Values(arns))...)
+}
+
+// reportedTopics returns the admin API's view of the topics that a parameter selects. Release 0.3.0 returns all.
+func (s *session) reportedTopics(ctx context.Context, parameter, name string) (all []delivery.Topic, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, cmdkit.AdviceTimeout)
+	defer cancel()
+	if err := s.admin.GetJSON(ctx, "/topics?partial=true&"+parameter+"="+url.QueryEscape(name), &all); err != nil {
+		return nil, err
+	}
+	return all, nil
+}
+
+// deliveries describes some subscriptions of a topic. Only the admin API knows their counts, the access mode and the sizes of queues;
+// isComplete reports whether it was available. The IDs of the subscriptions show that it belongs to the same server.
+func (s *session) deliveries(ctx context.Context, topic *string, subscriptions []subscription) (_ delivery.Topic, isComplete bool) {
+	byID := map[string]queue.SubscriptionStatus{}
+	for _, a := range subscriptions {
+		byID[lastPart(a.arn())] = a.status()
+	}
+	topics, _ := s.reportedTopics(ctx, "name", lastPart(*topic))
+	isOld := false
+	for _, t := range topics {
+		var selected []delivery.Subscription
+		for _, reported := range t.Subscriptions {
+			isOld = isOld || reported.ID == "" // release 0.3.0
+			if own, found := byID[reported.ID]; found {
+				reported.FilterPolicy, reported.FiltersBody = own.FilterPolicy, own.FiltersBody // the admin API omits them
+				selected = append(selected, reported)
+			}
+		}
+		if t.Subscriptions = selected; t.Name == lastPart(*topic) && len(selected) == len(byID) {
+			return t, true
+		}
+	}
+	inferred := s.inferDeliveries(ctx, topic, slices.Collect(maps.Values(byID)))
+	inferred.OldFormat = isOld
+	return inferred, false
+}
+
+// inferDeliveries describes subscriptions from the attributes and tags that the caller may read.
+func (s *session) inferDeliveries(ctx context.Context, topic *string, subscriptions []queue.SubscriptionStatus) delivery.Topic {
+	region, account, name, _ := wire.ParseTopicARN(*topic)
+	status := queue.TopicStatus{Name: name, Subscriptions: subscriptions}
+	if attributes, err := s.topicAttributes(ctx, topic); err == nil {
+		status.MaximumSize = delivery.TopicSize(pairsOf(attributes))
+	}
+	rules := delivery.Rules{Policies: iam.NewCache(iam.Account{ID: account, Region: region}), Enforcement: delivery.Possible}
+	if s.keyless { // the server has accepted made-up credentials
+		rules.Enforcement = delivery.Unenforced
+	}
+	return rules.Describe(status, func(name string) (*queue.Status, bool) {
+		attributes, err := s.attributes(ctx, name)
+		if err != nil {
+			return nil, isMissing(err)
+		}
+		var tags map[string]string
+		if tagged, err := s.sqs.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: s.queueURL(name)}); err == nil {
+			tags = tagged.Tags
+		}
+		return delivery.QueueOf(pairsOf(attributes), pairsOf(tags)), false
+	})
+}
+
+// warnOfRefusals warns of whatever will make some subscriptions of a topic refuse copies.
+func (s *session) warnOfRefusals(cmd *cobra.Command, topic *string, subscriptions ...subscription) {
+	t, _ := s.deliveries(cmd.Context(), topic, subscriptions)
+	for _, each := range t.Subscriptions {
+		warnOfProblems(cmd, t.Name, each.Problems)
+	}
+}
+
+func warnOfProblems(cmd *cobra.Command, topic string, problems []delivery.Problem) {
+	for _, p := range problems {
+		cmdkit.Warn(cmd, fmt.Sprintf("topic %s: %v", topic, p))
+	}
+}

@@ -1,0 +1,122 @@
+package queuecmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/node/plural"
+	"sqsd/wire"
+)
+
+// prediction is the output of "sqsd topic publish --dry-run".
+type prediction struct {
+	Verdicts []delivery.Verdict `json:"subscriptions"`
+	Complete bool               `json:"complete"` // the admin API was available
+
+	topic      delivery.Topic // its subscriptions are in the order of the verdicts
+	hasSubject bool
+}
+
+// predictPublish prints what each subscription would do with a message. It fails if the server would reject the message.
+func (s *session) predictPublish(cmd *cobra.Command, in *sns.PublishInput, attributes messageAttributes) error {
+	ctx := cmd.Context()
+	subscriptions, err := s.subscriptionsOf(ctx, in.TopicArn)
+	if err != nil {
+		return err
+	}
+	req, rejected := publishRequest(in, attributes)
+	if rejected != nil {
+		return errors.New(rejected.Text)
+	}
+	read := func(r wire.Resource) wire.Pairs {
+		var attributes map[string]string
+		if r.Kind == wire.TopicKind {
+			attributes, _ = s.topicAttributes(ctx, in.TopicArn)
+		} else {
+			attributes, _ = s.attributes(ctx, r.Name)
+		}
+		return pairsOf(attributes)
+	}
+	p := prediction{hasSubject: aws.ToString(in.Subject) != ""}
+	p.topic, p.Complete = s.deliveries(ctx, in.TopicArn, subscriptions)
+	if p.Verdicts, err = p.topic.DryRun(ctx, req, read); err != nil {
+		return err
+	}
+	return s.output.Print(cmd, p, p.write)
+}
+
+// publishRequest validates a message as the server would.
+func publishRequest(in *sns.PublishInput, attributes messageAttributes) (*wire.PublishRequest, *wire.Error) {
+	var e wire.PublishEntry
+	e.MessageBody, e.MessageGroupID = *in.Message, aws.ToString(in.MessageGroupId)
+	e.MessageDeduplicationID = aws.ToString(in.MessageDeduplicationId)
+	e.SetSubject(aws.ToString(in.Subject))
+	for _, name := range slices.Sorted(maps.Keys(attributes)) {
+		e.MessageAttributes = append(e.MessageAttributes, attributes[name])
+	}
+	req := &wire.PublishRequest{TopicRef: wire.TopicRef{Name: lastPart(*in.TopicArn)}, Entries: []wire.PublishEntry{e}}
+	return req, wire.ValidateContent(req)
+}
+
+func (p *prediction) write(w io.Writer) {
+	if len(p.Verdicts) == 0 {
+		fmt.Fprintf(w, "%s\nNothing was published.\n", noSubscribers(p.topic.Name))
+		return
+	}
+	delivered := 0
+	fmt.Fprintln(w, "QUEUE\tOUTCOME\tDETAILS")
+	for i, v := range p.Verdicts {
+		outcome := string(v.Outcome)
+		if !p.Complete && v.Outcome != delivery.Dropped && slices.ContainsFunc(v.Reasons, dependsOnAccess) {
+			outcome = "depends on --access"
+		} else if v.Outcome == delivery.Delivered {
+			delivered++
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\n", v.Queue, outcome, strings.Join(details(&v, &p.topic.Subscriptions[i]), "\n\t\t"))
+	}
+	fmt.Fprintf(w, "\n%d of %s would get the message. Nothing was published.\n", delivered, plural.Count(len(p.Verdicts), "subscribed queue"))
+	if wire.IsFIFO(p.topic.Name) {
+		fmt.Fprintln(w, "Not checked: whether the topic would discard it as a duplicate of a message from the last five minutes.")
+	}
+	if !p.Complete && !p.topic.OldFormat && p.hasSubject {
+		fmt.Fprintln(w, "Not checked: the subject, which counts towards a queue's MaximumMessageSize before data format 5.")
+	}
+	if !p.Complete {
+		fmt.Fprintln(w, "Not checked: full queues, and queues that you may not read. "+whyIncomplete(&p.topic))
+	}
+}
+
+func dependsOnAccess(p delivery.Problem) bool { return p.When == delivery.IfEnforced }
+
+// details returns the lines that explain a verdict.
+func details(v *delivery.Verdict, s *delivery.Subscription) (lines []string) {
+	const shownFilterBytes = 300
+	for _, reason := range v.Reasons {
+		if lines = append(lines, text.Escape(reason.Text)); v.Outcome == delivery.Filtered {
+			policy := jsontext.Value(s.FilterPolicy)
+			_ = policy.Compact() // on failure it stays as it is
+			lines = append(lines, "  filter: "+text.Escape(wire.Truncate(string(policy), shownFilterBytes)))
+		}
+		lines = append(lines, "  fix: "+text.Escape(reason.Remedy))
+	}
+	switch {
+	case v.Outcome == delivery.DeadLettered:
+		return append(lines, "the copy would go to "+v.DeadLetterQueue)
+	case len(lines) > 0:
+		return lines
+	case s.Raw:
+		return []string{"as a raw message"}
+	}
+	return []string{"in an envelope"}
+}

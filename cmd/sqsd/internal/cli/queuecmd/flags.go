@@ -1,0 +1,112 @@
+package queuecmd
+
+import (
+	"encoding/csv"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"sqsd/cmd/sqsd/internal/config/value"
+)
+
+// pairs is a flag of names with values. It may be given several times, or have several with commas between them.
+type pairs map[string]string
+
+// Set is part of [pflag.Value], as are the other methods.
+func (p pairs) Set(text string) error {
+	list, err := csv.NewReader(strings.NewReader(text)).Read()
+	if err != nil || !isList(text, list) {
+		list = []string{text}
+	}
+	for _, pair := range list {
+		name, value, found := strings.Cut(pair, "=")
+		if name = strings.TrimSpace(name); name == "" || !found {
+			return fmt.Errorf("%q must have the form name=value, such as kind=order", pair)
+		}
+		p[name] = value
+	}
+	return nil
+}
+
+// isList distinguishes a=1,b=2 from one value that contains commas and equals signs, such as url=http://x/?a=1,b=2, or has several lines.
+// Quotes around a pair also indicate a list.
+func isList(text string, list []string) bool {
+	if strings.HasPrefix(text, `"`) {
+		return true
+	}
+	if strings.ContainsAny(text, "\r\n") {
+		return false
+	}
+	for i, pair := range list {
+		if n := strings.Count(pair, "="); n == 0 || i == 0 && n > 1 {
+			return false
+		}
+	}
+	return true
+}
+
+func (p pairs) String() string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(p)) {
+		all = append(all, name+"="+p[name])
+	}
+	return "[" + strings.Join(all, ",") + "]"
+}
+
+// Type shows in the help.
+func (p pairs) Type() string { return "name=value" }
+
+// resourceAttributes is a flag of attributes of a queue or topic. Durations and sizes may have units.
+type resourceAttributes struct{ pairs }
+
+// Set is part of [pflag.Value].
+func (q resourceAttributes) Set(text string) error {
+	given := pairs{}
+	if err := given.Set(text); err != nil {
+		return err
+	}
+	for name, text := range given {
+		plain, err := value.NormalizeAttribute(name, text)
+		if err != nil {
+			return fmt.Errorf("%s: %q %w", name, text, err)
+		}
+		given[name] = plain
+	}
+	maps.Copy(q.pairs, given)
+	return nil
+}
+
+// parseAssignments parses attributes that are given as arguments, like example.
+func parseAssignments(args []string, example string) (attributes map[string]string, err error) {
+	attributes = map[string]string{}
+	for _, arg := range args {
+		name, text, ok := strings.Cut(arg, "=")
+		if !ok {
+			return nil, fmt.Errorf("%q must have the form ATTRIBUTE=VALUE, such as %s", arg, example)
+		}
+		if attributes[name], err = value.NormalizeAttribute(name, text); err != nil {
+			return nil, fmt.Errorf("%s %w", arg, err)
+		}
+	}
+	return attributes, nil
+}
+
+// checkText rejects arguments and flag values that are not valid UTF-8, which SQS requires.
+func checkText(cmd *cobra.Command, args []string) (err error) {
+	for i, arg := range args {
+		if !utf8.ValidString(arg) {
+			return fmt.Errorf("argument %d of %s is not valid UTF-8: %q", i+1, cmd.CommandPath(), arg)
+		}
+	}
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if !utf8.ValidString(f.Value.String()) {
+			err = fmt.Errorf("--%s is not valid UTF-8", f.Name)
+		}
+	})
+	return err
+}

@@ -1,0 +1,197 @@
+package queuecmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+	"github.com/go-json-experiment/json"
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/admin/triage"
+	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/wire"
+	"sqsd/wire/httpapi"
+)
+
+// inspection reads the messages of a queue, and deletes or redrives a selection. It uses the admin API, which every release has and which
+// needs no credentials, or sqsd's extensions of the SQS endpoint, in the order of the [adminclient.Route]. The first page decides, so
+// that a change goes to the server that has shown its preview.
+type inspection struct {
+	*session
+	cmd    *cobra.Command
+	queue  string
+	viaSQS bool
+}
+
+func (s *session) inspect(cmd *cobra.Command, queue string) *inspection {
+	return &inspection{session: s, cmd: cmd, queue: queue}
+}
+
+func (i *inspection) peeker() triage.Peek {
+	viaAdmin, isFirst := i.adminPeeker(i.cmd, i.queue), true
+	return func(after uint64, limit int32) (*wire.PeekResponse, error) {
+		peek := func() (*wire.PeekResponse, error) {
+			if i.viaSQS {
+				return i.peekViaSQS(after, limit)
+			}
+			return viaAdmin(after, limit)
+		}
+		if !isFirst {
+			return peek()
+		}
+		if isFirst = false; i.admin.Route.EndpointFirst && !i.admin.UseTestServer(i.cmd.Context()) {
+			return i.startAtEndpoint(peek)
+		}
+		return i.startAtAdmin(peek)
+	}
+}
+
+// startAtEndpoint reads the first page at the SQS endpoint, or through the admin API if the server is too old or denies the request.
+func (i *inspection) startAtEndpoint(peek func() (*wire.PeekResponse, error)) (*wire.PeekResponse, error) {
+	i.viaSQS = true
+	page, err := peek()
+	if err == nil || errors.Is(err, errNoQueue) {
+		return page, err
+	}
+	i.viaSQS = false
+	if page, failed := peek(); failed == nil {
+		return page, nil
+	}
+	i.viaSQS = true
+	return page, err
+}
+
+// startAtAdmin reads the first page through the admin API, or at the SQS endpoint if that API denies the request or was only a guess.
+func (i *inspection) startAtAdmin(peek func() (*wire.PeekResponse, error)) (*wire.PeekResponse, error) {
+	page, err := peek()
+	isNamed := i.admin.IsChosen()
+	rejected, isRejected := errors.AsType[adminclient.Rejection](err)
+	_, isUnavailable := errors.AsType[adminclient.UnknownOutcome](err)
+	isForbidden, isUnreachable := isRejected && rejected.Status == http.StatusForbidden, err != nil && !isRejected && !isUnavailable
+	if i.viaSQS = (isForbidden || isUnreachable && !isNamed) && i.cmd.Context().Err() == nil; !i.viaSQS {
+		return page, err
+	}
+	page, failed := peek()
+	if _, isUnavailable = errors.AsType[adminclient.UnknownOutcome](failed); isUnavailable || errors.Is(failed, errNoExtensions) ||
+		failed != nil && i.keyless && !errors.Is(failed, errNoQueue) {
+		failed = fmt.Errorf("%w; at the SQS endpoint: %v", err, failed)
+	}
+	return page, failed
+}
+
+// server describes the server that has returned the first page.
+func (i *inspection) server() string {
+	if i.viaSQS {
+		return i.serverName(i.Endpoint)
+	}
+	return i.admin.Name()
+}
+
+func (i *inspection) peekViaSQS(after uint64, limit int32) (*wire.PeekResponse, error) {
+	page, req := &wire.PeekResponse{}, &wire.PeekRequest{After: after, MaxResults: wire.Int(limit)}
+	req.QueueURL = *i.queueURL(i.queue)
+	return page, i.callExtension(i.cmd.Context(), req.Action(), req, page)
+}
+
+// delete deletes a confirmed selection, and returns how many of its messages were still in the queue.
+func (i *inspection) delete(messages []wire.MessageRef) (int, error) {
+	if i.viaSQS {
+		deleted, failed := triage.Do(i.do).Delete(i.queue, messages)
+		return deleted, textOf(failed)
+	}
+	var result admin.Deleted
+	err := i.post("/delete", admin.Selection{Messages: messages}, &result)
+	return result.Count, err
+}
+
+// redrive starts a move task for a confirmed selection.
+func (i *inspection) redrive(req *wire.StartMessageMoveTaskRequest, messages []wire.MessageRef) error {
+	if i.viaSQS {
+		return textOf(triage.Do(i.do).Redrive(req, messages))
+	}
+	selection := admin.Selection{Messages: messages, To: req.Destination, Rate: req.MaxNumberOfMessagesPerSecond.Or(0)}
+	return i.post("/redrive", selection, &struct{}{})
+}
+
+func (i *inspection) post(route string, selection admin.Selection, result any) error {
+	body, err := json.Marshal(selection)
+	if err != nil {
+		return err
+	}
+	resp, err := i.admin.Change(i.cmd.Context(), queuePath(i.queue)+route, bytes.NewReader(body), "check with sqsd queue peek")
+	return adminclient.ReadJSON(resp, err, result)
+}
+
+// do implements [triage.Do] at the SQS endpoint. Its errors have only a meaningful text.
+func (i *inspection) do(req wire.Request) (resp wire.Response, _ *wire.Error) {
+	var body any = req
+	switch req := req.(type) {
+	case *wire.PeekRequest:
+		resp = &wire.PeekResponse{}
+	case *wire.DiscardRequest:
+		resp = &wire.BatchResponse{}
+	case *wire.StartMessageMoveTaskRequest:
+		body, resp = httpapi.SelectedMove{StartMessageMoveTaskRequest: req, Positions: req.Positions}, &wire.StartMessageMoveTaskResponse{}
+	}
+	if err := i.callExtension(i.cmd.Context(), req.Action(), body, resp); err != nil {
+		return nil, &wire.Error{Code: wire.InternalFailure, Text: err.Error()}
+	}
+	return resp, nil
+}
+
+func textOf(failed *wire.Error) error {
+	if failed == nil {
+		return nil
+	}
+	return errors.New(failed.Text)
+}
+
+var errNoExtensions = errors.New("the server is too old to show messages at its SQS endpoint: upgrade it, or use --admin or --data-dir")
+
+// callExtension calls an operation of [httpapi.ExtensionPrefix]. It replaces the request and the response of an operation that the SDK
+// knows, so that the SDK signs it, retries it and decodes its errors.
+func (s *session) callExtension(ctx context.Context, action string, request, response any) error {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	encode := middleware.SerializeMiddlewareFunc("Extension", func(ctx context.Context, in middleware.SerializeInput,
+		next middleware.SerializeHandler,
+	) (out middleware.SerializeOutput, meta middleware.Metadata, err error) {
+		req := in.Request.(*smithyhttp.Request)
+		req.Header.Set("X-Amz-Target", httpapi.ExtensionPrefix+action)
+		if in.Request, err = req.SetStream(bytes.NewReader(body)); err != nil {
+			return out, meta, err
+		}
+		return next.HandleSerialize(ctx, in)
+	})
+	decode := middleware.DeserializeMiddlewareFunc("Extension", func(ctx context.Context, in middleware.DeserializeInput,
+		next middleware.DeserializeHandler,
+	) (middleware.DeserializeOutput, middleware.Metadata, error) {
+		out, meta, err := next.HandleDeserialize(ctx, in)
+		if resp, _ := out.RawResponse.(*smithyhttp.Response); err == nil && resp.StatusCode == http.StatusOK {
+			err = adminclient.ReadJSON(resp.Response, nil, response)
+			resp.Body = io.NopCloser(strings.NewReader("{}"))
+		}
+		return out, meta, err
+	})
+	_, err = s.sqs.ListQueues(ctx, &sqs.ListQueuesInput{}, sqs.WithAPIOptions(func(stack *middleware.Stack) error {
+		return errors.Join(stack.Serialize.Add(encode, middleware.After), stack.Deserialize.Add(decode, middleware.After))
+	}))
+	switch {
+	case hasCode(err, wire.UnknownOperation.Query()):
+		return errNoExtensions
+	case err != nil && !isClientFault(err):
+		return adminclient.UnknownOutcome{Err: s.explain(err)}
+	}
+	return s.explain(err)
+}

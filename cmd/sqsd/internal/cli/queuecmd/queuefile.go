@@ -1,0 +1,214 @@
+package queuecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/cmd/sqsd/internal/queuefile/provision"
+	"sqsd/node/iam"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+func (s *session) apply() *cobra.Command {
+	var dryRun bool
+	var accountID string
+	var options queuefile.Options
+	cmd := &cobra.Command{
+		Use: "apply FILE", Short: "Create or update queues and topics to match a queue file",
+		Long: `Creates the queues, topics and subscriptions that FILE declares, and updates those that differ from it. Attributes and
+tags that the file does not mention are left unchanged, and nothing is deleted. FILE is a queue list as written by
+sqsd queue export, a CloudFormation, SAM or CDK template, a Serverless Framework file, or an ElasticMQ
+configuration.`,
+		Example: "  sqsd queue apply queues.yaml --dry-run\n  sqsd queue apply template.yaml --stack-name shop --param Env=test\n" +
+			"  sqsd queue apply serverless.yml --stage local",
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			account, fromQueue, err := s.account(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if accountID != "" && account.ID != "" && accountID != account.ID {
+				return fmt.Errorf("--account is %s, but the server's account is %s", accountID, account.ID)
+			}
+			known := cmp.Or(account.ID, accountID)
+			account.ID = cmp.Or(known, wire.DefaultAccount)
+			file, err := queuefile.Read(args[0], account, options)
+			if err != nil {
+				return err
+			}
+			if known == "" && file.UsesAccount {
+				return fmt.Errorf("%s uses the account ID, which this server does not reveal while it has no queues: pass --account", args[0])
+			}
+			for _, warning := range file.Warnings {
+				fmt.Fprintln(cmd.ErrOrStderr(), text.Escape(warning))
+			}
+			server, report := s.apiServer(account, !fromQueue), applyReport{s, cmd, map[string]bool{}}
+			err = provision.Apply(cmd.Context(), file, server, report, provision.Options{
+				DryRun: dryRun, AllSubscriptions: server.allSubscriptions,
+				Rules: delivery.Rules{Policies: iam.NewCache(account), Enforcement: delivery.Possible},
+			})
+			if err != nil {
+				return err
+			}
+			if !dryRun && len(file.Subscriptions) > 0 {
+				report.warnOfSizeLimits(file)
+			}
+			if !dryRun {
+				s.warnOfIgnoredBackoff(cmd, file)
+			}
+			for _, t := range file.Triggers { // not on standard output, which is empty if nothing has changed
+				fmt.Fprintf(cmd.ErrOrStderr(), "To trigger function %s, run:\n  %s\n", text.Escape(t.Function), t.Command(s.Endpoint))
+			}
+			return nil
+		},
+	}
+	flags := cmd.Flags()
+	flags.BoolVar(&dryRun, "dry-run", false, "show the changes without applying them")
+	flags.Func("param", "`NAME=VALUE` of a template parameter; repeat it, or separate pairs with commas", options.Params.Set)
+	flags.Func("import-value", "`NAME=VALUE` of an Fn::ImportValue or another value from AWS; repeatable like --param", options.Imports.Set)
+	flags.StringVar(&options.StackName, "stack-name", "", "`name` of the CloudFormation stack (default: from the file)")
+	flags.StringVar(&options.Stage, "stage", "", "Serverless Framework `stage` (default: provider.stage, or dev)")
+	flags.StringVar(&accountID, "account", "", "account `ID`, for a server other than sqsd that has no queues yet")
+	return cmd
+}
+
+// warnOfIgnoredBackoff checks the first queue with a retry backoff, which stands for the others.
+func (s *session) warnOfIgnoredBackoff(cmd *cobra.Command, file *queuefile.File) {
+	for _, q := range file.Queues {
+		if _, found := q.Tags.Get(wire.RetryBackoffTag); found {
+			_ = s.checkBackoff(cmd, q.Queue, mapOf(q.Tags)) // it only warns
+			return
+		}
+	}
+}
+
+// exampleURL matches the example with which every version of sqsd rejects a malformed queue URL. Releases without STS reveal their account
+// in no other way.
+var exampleURL = regexp.MustCompile(`have this form: \S*/(\d{12})/`)
+
+// account returns the server's account and region without changing anything. fromQueue reports that both come from the ARN of an existing
+// queue. Otherwise the region is the client's, and the ID is empty unless the server is sqsd.
+func (s *session) account(ctx context.Context) (account iam.Account, fromQueue bool, err error) {
+	account.Region = s.sqs.Options().Region
+	page, err := s.sqs.ListQueues(ctx, &sqs.ListQueuesInput{MaxResults: aws.Int32(1)})
+	if err != nil {
+		return account, false, err
+	}
+	for _, url := range page.QueueUrls {
+		attributes, _ := s.attributes(ctx, url) // the queue may be gone, or the caller may not be allowed to read it
+		if region, id, _, ok := wire.ParseARN(attributes[wire.AttrQueueARN]); ok {
+			return iam.Account{ID: id, Region: region}, true, nil
+		}
+	}
+	if _, err := s.attributes(ctx, "/no account/no queue"); err != nil {
+		if match := exampleURL.FindStringSubmatch(err.Error()); match != nil {
+			account.ID = match[1]
+		}
+	}
+	return account, false, nil
+}
+
+// applyReport implements [provision.Reporter].
+type applyReport struct {
+	*session
+	cmd    *cobra.Command
+	warned map[string]bool
+}
+
+func labelOf(id queuefile.ID) string { return strings.TrimPrefix(id.String(), "queue ") }
+
+func (r applyReport) line(id queuefile.ID, change string) {
+	fmt.Fprintf(r.cmd.OutOrStdout(), "%s: %s\n", labelOf(id), text.Escape(change))
+}
+
+func (r applyReport) Created(id queuefile.ID)        { r.line(id, "new") }
+func (r applyReport) Differs(d provision.Difference) { r.line(d.Of, d.String()) }
+
+func (r applyReport) Warn(text string) {
+	if !r.warned[text] {
+		r.warned[text] = true
+		cmdkit.Warn(r.cmd, text)
+	}
+}
+
+// warnOfSizeLimits adds what only the admin API knows about a file's subscriptions: the default size limit, and full queues.
+func (r applyReport) warnOfSizeLimits(file *queuefile.File) {
+	declared := map[queuefile.ID]bool{}
+	for _, s := range file.Subscriptions {
+		declared[s.ID] = true
+	}
+	topics, _ := r.reportedTopics(r.cmd.Context(), "name", "")
+	for _, t := range topics {
+		for _, s := range t.Subscriptions {
+			for _, p := range s.Problems {
+				if p.Cause == queue.Full && declared[queuefile.ID{Topic: t.Name, Queue: s.Queue}] {
+					r.Warn(fmt.Sprintf("topic %s: %v", t.Name, p))
+				}
+			}
+		}
+	}
+}
+
+func (r applyReport) Granted(queue string, topics []string) {
+	for _, topic := range topics {
+		r.line(queuefile.ID{Queue: queue}, "new permission for topic "+topic+" to send")
+	}
+}
+
+// Failed skips topics if the server has none or the caller no permission, so that a template with topics still serves for its queues.
+func (r applyReport) Failed(d *queuefile.Definition, err error) error {
+	if d.External || !d.IsQueue() && hasCode(err, "InvalidAction", "AuthorizationError", "SignatureDoesNotMatch", "NotFound") {
+		fmt.Fprintf(r.cmd.ErrOrStderr(), "skipping %s: %v\n", d.ID, r.explain(err))
+		return nil
+	}
+	return fmt.Errorf("%s: %w", labelOf(d.ID), r.explain(err))
+}
+
+func lastPart(arn string) string { return arn[strings.LastIndexByte(arn, ':')+1:] }
+
+// settings are the attributes and tags of a queue.
+func (s *session) settings(ctx context.Context, url *string) (attributes, tags wire.Pairs, err error) {
+	all, err := s.extendedAttributes(ctx, *url)
+	if err != nil {
+		return nil, nil, err
+	}
+	tagged, err := s.sqs.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: url})
+	if err != nil {
+		return nil, nil, err
+	}
+	return pairsOf(all), pairsOf(tagged.Tags), nil
+}
+
+func pairsOf(m map[string]string) (all wire.Pairs) {
+	for name, value := range m {
+		all = all.With(name, value)
+	}
+	return all
+}
+
+func mapOf(all wire.Pairs) map[string]string {
+	m := map[string]string{}
+	for _, p := range all {
+		m[p.Name] = p.Value
+	}
+	return m
+}
+
+func first(args []string) string {
+	if len(args) == 0 {
+		return ""
+	}
+	return args[0]
+}

@@ -1,0 +1,190 @@
+package queuecmd
+
+import (
+	"context"
+	"errors"
+
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/node/iam"
+	"sqsd/wire"
+)
+
+// apiServer implements provision.Server with the public APIs of SQS and SNS, so it works with any server.
+type apiServer struct {
+	*session
+	account iam.Account
+	// assumed is set if the account and region do not come from an ARN.
+	assumed bool
+	// handles holds the known URLs of queues and ARNs of topics.
+	handles       map[queuefile.ID]*string
+	subscriptions map[string]map[string]*string // their ARNs, by topic and queue
+}
+
+func (s *session) apiServer(account iam.Account, assumed bool) *apiServer {
+	return &apiServer{s, account, assumed, map[queuefile.ID]*string{}, map[string]map[string]*string{}}
+}
+
+func (a *apiServer) arnOf(topic string) *string {
+	if arn := a.handles[queuefile.ID{Topic: topic}]; arn != nil {
+		return arn
+	}
+	return new(wire.TopicARN(a.account.Region, a.account.ID, topic))
+}
+
+func (a *apiServer) Get(ctx context.Context, id queuefile.ID, withTags bool) (_ *queuefile.Definition, err error) {
+	d := &queuefile.Definition{ID: id}
+	switch {
+	case id.IsQueue():
+		err = a.getQueue(ctx, d)
+	case id.IsTopic():
+		err = a.getTopic(ctx, d, withTags)
+	default:
+		err = a.getSubscription(ctx, d)
+	}
+	switch {
+	case err == nil:
+		return d, nil
+	case isMissing(err), hasCode(err, wire.NotFound.Query()):
+		return nil, nil
+	}
+	return nil, err
+}
+
+func (a *apiServer) getQueue(ctx context.Context, d *queuefile.Definition) (err error) {
+	if a.handles[d.ID] == nil {
+		found, err := a.sqs.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &d.Queue}) // other servers know queues by their URL alone
+		if err != nil {
+			return err
+		}
+		if a.handles[d.ID] = found.QueueUrl; found.QueueUrl == nil {
+			return errors.New("the server's response to GetQueueUrl has no URL")
+		}
+	}
+	d.Attributes, d.Tags, err = a.settings(ctx, a.handles[d.ID])
+	if !a.lacksExtensions.Load() { // otherwise the backoff tag is like any other, and setting it again changes nothing
+		d.ResolveExtensions()
+	}
+	return err
+}
+
+func (a *apiServer) getTopic(ctx context.Context, d *queuefile.Definition, withTags bool) error {
+	got, err := a.sns.GetTopicAttributes(ctx, &sns.GetTopicAttributesInput{TopicArn: a.arnOf(d.Topic)})
+	if err != nil {
+		return err
+	}
+	var tags map[string]string
+	if withTags {
+		tags, err = topicTags(ctx, a.sns, a.arnOf(d.Topic))
+	}
+	d.Attributes, d.Tags = pairsOf(got.Attributes), pairsOf(tags)
+	return err
+}
+
+func (a *apiServer) getSubscription(ctx context.Context, d *queuefile.Definition) (err error) {
+	if a.subscriptions[d.Topic] == nil {
+		if a.subscriptions[d.Topic], err = subscriptionARNs(ctx, a.sns, a.arnOf(d.Topic)); err != nil {
+			return err
+		}
+	}
+	arn := a.subscriptions[d.Topic][d.Queue]
+	if arn == nil {
+		return &snstypes.NotFoundException{}
+	}
+	got, err := a.sns.GetSubscriptionAttributes(ctx, &sns.GetSubscriptionAttributesInput{SubscriptionArn: arn})
+	if err == nil {
+		d.Attributes = pairsOf(got.Attributes)
+	}
+	return err
+}
+
+func (a *apiServer) Create(ctx context.Context, d *queuefile.Definition) (err error) {
+	attributes := mapOf(wire.SetAttributes(nil, d.Attributes...))
+	switch {
+	case d.IsQueue():
+		if err := a.confirmDeadLetterARN(ctx, attributes); err != nil {
+			return err
+		}
+		var url string
+		if url, err = a.createQueue(ctx, d.Queue, attributes, mapOf(d.Tags)); err == nil {
+			a.handles[d.ID] = &url
+		}
+	case d.IsTopic():
+		if wire.IsFIFO(d.Topic) {
+			attributes[wire.AttrFIFOTopic] = "true"
+		}
+		if _, err = a.sns.CreateTopic(ctx, &sns.CreateTopicInput{Name: &d.Topic, Attributes: attributes, Tags: tagList(d.Tags)}); err == nil {
+			a.subscriptions[d.Topic] = map[string]*string{}
+		}
+	default:
+		endpoint := wire.QueueARN(a.account.Region, a.account.ID, d.Queue)
+		_, err = a.sns.Subscribe(ctx, &sns.SubscribeInput{
+			TopicArn: a.arnOf(d.Topic), Protocol: new("sqs"), Endpoint: &endpoint, Attributes: attributes,
+		}, allowComplexity(d))
+	}
+	return err
+}
+
+// confirmDeadLetterARN replaces the assumed ARN in a queue's redrive policy with the real one.
+func (a *apiServer) confirmDeadLetterARN(ctx context.Context, attributes map[string]string) error {
+	policy, none := wire.ParseRedrivePolicy(attributes[wire.AttrRedrivePolicy])
+	url := a.handles[queuefile.ID{Queue: lastPart(policy.TargetARN)}]
+	if none != nil || !a.assumed || url == nil {
+		return nil
+	}
+	target, err := a.attributes(ctx, *url)
+	policy.TargetARN = target[wire.AttrQueueARN]
+	attributes[wire.AttrRedrivePolicy] = policy.String()
+	return err
+}
+
+func (a *apiServer) Update(ctx context.Context, change *queuefile.Definition) (err error) {
+	if change.IsQueue() {
+		return a.explain(a.updateQueue(ctx, a.handles[change.ID], mapOf(change.Attributes), mapOf(change.Tags)))
+	}
+	topic := a.arnOf(change.Topic)
+	for _, p := range change.Attributes {
+		if change.IsTopic() {
+			_, err = a.sns.SetTopicAttributes(ctx, &sns.SetTopicAttributesInput{TopicArn: topic, AttributeName: &p.Name, AttributeValue: &p.Value})
+		} else {
+			_, err = a.sns.SetSubscriptionAttributes(ctx, &sns.SetSubscriptionAttributesInput{
+				SubscriptionArn: a.subscriptions[change.Topic][change.Queue], AttributeName: &p.Name, AttributeValue: &p.Value,
+			}, allowComplexity(change))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if len(change.Tags) > 0 {
+		_, err = a.sns.TagResource(ctx, &sns.TagResourceInput{ResourceArn: topic, Tags: tagList(change.Tags)})
+	}
+	return err
+}
+
+func (a *apiServer) updateQueue(ctx context.Context, url *string, attributes, tags map[string]string) error {
+	if err := a.confirmDeadLetterARN(ctx, attributes); err != nil {
+		return err
+	}
+	return a.setQueue(ctx, url, attributes, tags)
+}
+
+func (a *apiServer) allSubscriptions(ctx context.Context) (all []queuefile.ID, _ error) {
+	links, err := a.listLinks(ctx)
+	if isClientFault(err) && !hasCode(err, "AuthorizationError") { // the server has no topics
+		err = nil
+	}
+	for _, l := range links {
+		all = append(all, queuefile.ID{Topic: l.Topic, Queue: l.Queue})
+	}
+	return all, err
+}
+
+func tagList(tags wire.Pairs) (all []snstypes.Tag) {
+	for _, tag := range tags {
+		all = append(all, snstypes.Tag{Key: &tag.Name, Value: &tag.Value})
+	}
+	return all
+}

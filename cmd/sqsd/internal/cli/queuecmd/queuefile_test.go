@@ -1,0 +1,129 @@
+package queuecmd
+
+import (
+	"strings"
+	"testing"
+
+	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
+
+	"sqsd/cmd/sqsd/internal/cli/adminclient"
+)
+
+func TestApplyPredictsRefusals(t *testing.T) {
+	s := startFileServer(t)
+	const subscribed = "- {topic: orders, subscriptions: [{queue: mail, deadLetters: failed}]}"
+	if _, warnings := s.apply(t, subscribed); warnings != "" {
+		t.Errorf("a working subscription causes %s", warnings)
+	}
+	for file, want := range map[string]string{
+		"- {name: mail, attributes: {MaximumMessageSize: 1KiB}}":                      "topic orders: queue mail refuses messages above",
+		"- {name: failed, attributes: {Policy: ''}}":                                  "topic orders: dead-letter queue failed has no policy",
+		"- {topic: news, subscriptions: [{queue: mail, grant: false}]}":               "topic news: queue mail has no policy",
+		"[{name: q, tags: {'sqsd:max-bytes': 1MiB}}, {topic: t, subscriptions: [q]}]": "topic t: queue q drops copies once",
+
+		"Resources: {T: {Type: AWS::SNS::Topic, Properties: {Subscription: [{Protocol: sqs, Endpoint: '" +
+			localQueue + "mail'}]}}}": "topic T: queue mail has no policy",
+	} {
+		if _, warnings := s.apply(t, file, "--dry-run"); !strings.Contains(warnings, want) {
+			t.Errorf("%s: got %q, want %q", file, warnings, want)
+		}
+	}
+}
+
+func TestStacksApplyInEitherOrder(t *testing.T) {
+	const (
+		owner    = "- {topic: orders, attributes: {DisplayName: Orders}}"
+		consumer = "Resources: {Mail: {Type: AWS::SQS::Queue}, Link: {Type: AWS::SNS::Subscription, Properties: " +
+			"{TopicArn: !ImportValue 'shop:orders', Protocol: sqs, Endpoint: !GetAtt Mail.Arn}}}"
+	)
+	s := startFileServer(t)
+	for _, files := range [][]string{{owner, consumer}, {consumer, owner}} {
+		s.build(nil)
+		for _, file := range files {
+			s.apply(t, file, "--import-value", "shop:orders="+localTopic+"orders")
+		}
+		if state := s.state(); state["topic orders"]["DisplayName"] != "Orders" || state[stateKey("orders", "Mail")] == nil {
+			t.Errorf("got %v", state)
+		}
+	}
+}
+
+func TestSNSEndpointPrecedence(t *testing.T) {
+	general := startFileServer(t).Endpoint
+	for _, c := range []struct{ flag, sqs, sns, want string }{
+		{"", "", "", general},
+		{"", "http://127.0.0.1:1", "", "http://127.0.0.1:1"},
+		{"", "http://127.0.0.1:1", "http://127.0.0.1:2", "http://127.0.0.1:1"},
+		{"", general, "http://127.0.0.1:2", general},
+		{"", "", "http://127.0.0.1:2", "http://127.0.0.1:2"},
+		{"127.0.0.1:3", "http://127.0.0.1:1", "http://127.0.0.1:2", "http://127.0.0.1:3"},
+	} {
+		t.Setenv("AWS_ENDPOINT_URL_SQS", c.sqs)
+		t.Setenv("AWS_ENDPOINT_URL_SNS", c.sns)
+		s := &session{Target: adminclient.Target{Endpoint: c.flag}}
+		if err := s.open(t.Context()); err != nil || s.snsEndpoint != c.want { // open sends no request
+			t.Errorf("%+v: got %s, %v", c, s.snsEndpoint, err)
+		}
+	}
+	if got := snsEndpointBeside("https://sqs.eu-west-1.amazonaws.com"); got != "https://sns.eu-west-1.amazonaws.com" {
+		t.Errorf("got %s for AWS", got)
+	}
+}
+
+func TestForeignSubscriptionsAreExplained(t *testing.T) {
+	for _, c := range []struct{ protocol, endpoint, arn, want string }{
+		{"sqs", localQueue + "q", localTopic + "t:1", ""},
+		{"sqs", localQueue + "q", "PendingConfirmation", "is not confirmed"},
+		{"sqs", "arn:aws:sqs:us-east-1:111111111111:q", localTopic + "t:1", "another account"},
+		{"https", "https://user:secret@example.org/token", localTopic + "t:1", "https://example.org has the protocol https"},
+	} {
+		got := whyForeign(localTopic+"t", snstypes.Subscription{Protocol: &c.protocol, Endpoint: &c.endpoint, SubscriptionArn: &c.arn})
+		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+func TestAGrantReportsTheTopicsThatThePolicyLacks(t *testing.T) {
+	const want = "topic lost: queue mail has no policy"
+	s := startFileServer(t)
+	s.apply(t, "[{topic: a}, {topic: lost, subscriptions: [{queue: mail, grant: false}]}]")
+	var out strings.Builder
+	if Run(s.ctx, []string{"topic", "subscribe", "a", "mail"}, &out, &out); !strings.Contains(out.String(), want) {
+		t.Errorf("subscribe printed %s", &out)
+	}
+	if _, warnings := s.apply(t, "- {topic: b, subscriptions: [mail]}"); !strings.Contains(warnings, want) {
+		t.Errorf("apply printed %s", warnings)
+	}
+}
+
+func TestTheRemedyForASizeLimitIsACommand(t *testing.T) {
+	s := startFileServer(t)
+	s.apply(t, "- {topic: news, subscriptions: [mail]}")
+	_, warnings := s.run(t, "set", "mail", "--tag", "sqsd:max-bytes=1KiB")
+	if !strings.Contains(warnings, "1024 bytes; remove the limit with sqsd queue set mail --tag sqsd:max-bytes=0") {
+		t.Errorf("got %q", warnings)
+	}
+}
+
+func TestQueueFileMayExceedWildcardComplexity(t *testing.T) {
+	s := startFileServer(t)
+	for _, key := range []string{"created", "updated"} {
+		policy := `{"` + key + `":[` + strings.Repeat(`{"wildcard":"*a*"},`, 5) + `"b"]}`
+		_, warnings := s.apply(t, "- {topic: t, subscriptions: [{queue: q, attributes: {FilterPolicy: '"+policy+"'}}]}")
+		if got := s.state()[stateKey("t", "q")]["FilterPolicy"]; got != policy || !strings.Contains(warnings, "AWS would reject") {
+			t.Errorf("stored %s with the warnings %q, want %s", got, warnings, policy)
+		}
+	}
+}
+
+func TestExportReadsTopicsFromTheSNSEndpoint(t *testing.T) {
+	queues := startFileServer(t).Endpoint
+	s := startFileServer(t)
+	s.apply(t, "- {topic: orders}")
+	t.Setenv("AWS_ENDPOINT_URL", "")
+	t.Setenv("AWS_ENDPOINT_URL_SQS", queues)
+	if list, _ := s.run(t, "export"); !strings.Contains(list, "orders") {
+		t.Errorf("the topic is missing in %q", list)
+	}
+}

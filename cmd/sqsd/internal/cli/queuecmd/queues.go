@@ -1,0 +1,322 @@
+package queuecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"golang.org/x/sync/errgroup"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/wire"
+)
+
+// messageCounts is one row of "sqsd queue list".
+type messageCounts struct {
+	Name         string `json:"name"`
+	Visible      int    `json:"visible"`
+	InFlight     int    `json:"inFlight"`
+	Delayed      int    `json:"delayed"`
+	pauseState   `json:",inline"`
+	RetryBackoff string `json:"retryBackoff,omitempty"`
+}
+
+func (c messageCounts) total() int { return c.Visible + c.InFlight + c.Delayed }
+
+const (
+	perPage = 100 // queues that are listed in one piece
+	atOnce  = 16  // how many of them are asked for their counters at a time
+)
+
+func (s *session) list() *cobra.Command {
+	return cmdkit.Watched(&cobra.Command{
+		Use:     "list [PREFIX]",
+		Short:   "List queues and their message counts",
+		Example: "  sqsd queue list --watch\n  sqsd queue list jobs- --output json",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			prefix := strings.Join(args, "")
+			// Each page is printed at once, so that the first queues show soon.
+			pages := sqs.NewListQueuesPaginator(s.sqs, &sqs.ListQueuesInput{QueueNamePrefix: &prefix, MaxResults: aws.Int32(perPage)})
+			for first := true; pages.HasMorePages(); first = false {
+				page, err := pages.NextPage(cmd.Context())
+				if err != nil {
+					return err
+				}
+				queues, err := s.count(cmd.Context(), namesOf(page.QueueUrls))
+				if err != nil {
+					return err
+				}
+				if err := s.output.Print(cmd, queues, func(w io.Writer) { printCounts(w, queues, first) }); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+	})
+}
+
+// count asks what queues hold. One that is deleted meanwhile stays empty.
+func (s *session) count(ctx context.Context, names []string) ([]messageCounts, error) {
+	queues := make([]messageCounts, len(names))
+	calls, ctx := errgroup.WithContext(ctx)
+	calls.SetLimit(atOnce)
+	for i, name := range names {
+		calls.Go(func() (err error) {
+			if queues[i], err = s.queueCounts(ctx, name); isMissing(err) {
+				return nil
+			}
+			return err
+		})
+	}
+	return queues, calls.Wait()
+}
+
+func (s *session) queueCounts(ctx context.Context, name string) (messageCounts, error) {
+	attributes, err := s.extendedAttributes(ctx, name)
+	if err != nil {
+		return messageCounts{}, err
+	}
+	return countsIn(name, attributes), nil
+}
+
+func countsIn(name string, attributes map[string]string) messageCounts {
+	number := func(counter string) int {
+		n, _ := strconv.Atoi(attributes["ApproximateNumberOfMessages"+counter])
+		return n
+	}
+	return messageCounts{name, number(""), number("NotVisible"), number("Delayed"), pauseIn(attributes), attributes[wire.AttrRetryBackoff]}
+}
+
+func printCounts(w io.Writer, queues []messageCounts, heading bool) {
+	if heading {
+		fmt.Fprintf(w, "%-40s\tVISIBLE\tIN FLIGHT\tDELAYED\n", "QUEUE")
+	}
+	for _, q := range queues {
+		if q.Name == "" {
+			continue
+		}
+		last := fmt.Sprintf("%-7d", q.Delayed)
+		if q.Paused {
+			last += "  " + q.describe()
+		}
+		if q.RetryBackoff != "" {
+			last += "  retry backoff " + text.Escape(q.RetryBackoff)
+		}
+		fmt.Fprintf(w, "%-40s\t%-7d\t%-9d\t%s\n", q.Name, q.Visible, q.InFlight, strings.TrimSpace(last))
+	}
+}
+
+func (s *session) show() *cobra.Command {
+	return &cobra.Command{
+		Use: "show QUEUE", Short: "Show a queue's attributes, message counts, tags and topics",
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name := args[0]
+			attributes, err := s.extendedAttributes(cmd.Context(), name)
+			if err != nil {
+				return err
+			}
+			tags, err := s.sqs.ListQueueTags(cmd.Context(), &sqs.ListQueueTagsInput{QueueUrl: s.queueURL(name)})
+			if err != nil {
+				return err
+			}
+			sources, err := s.sqs.ListDeadLetterSourceQueues(cmd.Context(), &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: s.queueURL(name)})
+			if err != nil {
+				return err
+			}
+			_ = s.checkBackoff(cmd, name, tags.Tags) // it only warns
+			links, _ := s.linksTo(cmd.Context(), name)
+			queue := struct {
+				Name       string            `json:"name"`
+				Attributes map[string]string `json:"attributes"`
+				Tags       map[string]string `json:"tags"`
+				// Sources are the queues whose dead letters come here.
+				Sources       []string    `json:"deadLetterSources"`
+				Subscriptions []topicLink `json:"subscriptions"`
+			}{name, attributes, tags.Tags, namesOf(sources.QueueUrls), links}
+			return s.output.Print(cmd, queue, func(w io.Writer) {
+				printSorted(w, "", queue.Attributes)
+				printSorted(w, "tag ", queue.Tags)
+				for _, source := range queue.Sources {
+					fmt.Fprintf(w, "dead-letter queue for\t%s\n", source)
+				}
+				printLinks(w, name, links)
+			})
+		},
+	}
+}
+
+func (s *session) create() *cobra.Command {
+	attributes, tags := pairs{}, pairs{}
+	var dead deadLetters
+	cmd := &cobra.Command{
+		Use: "create QUEUE", Short: "Create a queue; a name that ends in .fifo creates a FIFO queue",
+		Example: "  sqsd queue create jobs --dead-letter-queue jobs-failed --set VisibilityTimeout=120",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := s.addRedrivePolicy(cmd, args[0], dead, attributes); err != nil {
+				return err
+			}
+			url, err := s.createQueue(cmd.Context(), args[0], attributes, tags)
+			if err != nil {
+				return err
+			}
+			if err := s.checkBackoff(cmd, args[0], tags); err != nil {
+				return err
+			}
+			links, _ := s.reportedLinks(cmd.Context(), args[0]) // subscriptions outlive their queue, but its policy does not
+			s.checkLinks(cmd, links)
+			return s.output.Print(cmd, map[string]string{"url": url}, func(w io.Writer) { fmt.Fprintln(w, url) })
+		},
+	}
+	flags := cmd.Flags()
+	flags.Var(resourceAttributes{attributes}, "set", "queue attributes, such as DelaySeconds=5 or MessageRetentionPeriod=7d")
+	flags.Var(tags, "tag", "queue tags, such as team=billing")
+	dead.addFlags(s, flags)
+	addBackoffFlag(flags, tags)
+	return cmd
+}
+
+func (s *session) set() *cobra.Command {
+	tags := pairs{}
+	var dead deadLetters
+	cmd := &cobra.Command{
+		Use: "set QUEUE [ATTRIBUTE=VALUE]...", Short: "Set attributes and tags of a queue, leaving the others unchanged",
+		Example: "  sqsd queue set jobs VisibilityTimeout=60 DelaySeconds=5\n  sqsd queue set jobs --dead-letter-queue jobs-failed",
+		Args:    cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			attributes, err := parseAssignments(args[1:], "VisibilityTimeout=60")
+			if err != nil {
+				return err
+			}
+			if err := s.addRedrivePolicy(cmd, args[0], dead, attributes); err != nil {
+				return err
+			}
+			if len(attributes)+len(tags) == 0 {
+				return errors.New("nothing to set: give ATTRIBUTE=VALUE, --tag, --retry-backoff or --dead-letter-queue")
+			}
+			err = s.setQueue(cmd.Context(), s.queueURL(args[0]), attributes, tags)
+			_, setsPolicy := attributes[wire.AttrPolicy]
+			if err == nil && (setsPolicy || attributes[wire.AttrMaximumMessageSize] != "" || tags[wire.SizeLimitTag] != "") {
+				links, _ := s.linksTo(cmd.Context(), args[0])
+				s.checkLinks(cmd, links)
+			}
+			if err != nil {
+				return err
+			}
+			return s.checkBackoff(cmd, args[0], tags)
+		},
+	}
+	cmd.Flags().Var(tags, "tag", "queue tags, such as team=billing or "+wire.SizeLimitTag+"=1GiB")
+	dead.addFlags(s, cmd.Flags())
+	addBackoffFlag(cmd.Flags(), tags)
+	return cmd
+}
+
+func (s *session) setQueue(ctx context.Context, url *string, attributes, tags map[string]string) (err error) {
+	if len(attributes) > 0 {
+		_, err = s.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: url, Attributes: attributes}, noWaitForUpgrade)
+	}
+	if len(tags) > 0 && err == nil {
+		_, err = s.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: url, Tags: tags}, noWaitForUpgrade)
+	}
+	return formatError(err)
+}
+
+func (s *session) createQueue(ctx context.Context, name string, attributes, tags map[string]string) (url string, err error) {
+	if wire.IsFIFO(name) {
+		attributes["FifoQueue"] = "true"
+	}
+	made, err := s.sqs.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: tags}, noWaitForUpgrade)
+	if err != nil {
+		return "", formatError(err)
+	}
+	return *made.QueueUrl, nil
+}
+
+// deadLetters says where messages go that are received too often.
+type deadLetters struct {
+	queue       string // empty if they stay
+	maxReceives int
+}
+
+func (d *deadLetters) addFlags(s *session, flags *pflag.FlagSet) {
+	s.references.NameVar(flags, wire.QueueKind, &d.queue, "dead-letter-queue", "dead-letter `queue`, which is created if it does not exist")
+	cmdkit.AliasFlag(flags, "dead-letters", "dead-letter-queue")
+	flags.IntVar(&d.maxReceives, "max-receives", 5, "number of receives after which a message moves to the dead-letter queue")
+}
+
+// addRedrivePolicy adds the attribute that sends a queue's dead letters to theirs.
+func (s *session) addRedrivePolicy(cmd *cobra.Command, queue string, d deadLetters, attributes map[string]string) error {
+	if d.queue == "" {
+		return nil
+	}
+	if wire.IsFIFO(queue) != wire.IsFIFO(d.queue) {
+		return fmt.Errorf("%s and %s must be of the same type: either both names end in .fifo or neither does", queue, d.queue)
+	}
+	arn, err := s.ensureDeadLetterQueue(cmd, d.queue)
+	attributes["RedrivePolicy"] = wire.RedrivePolicy{TargetARN: arn, MaxReceiveCount: d.maxReceives}.String()
+	return err
+}
+
+// ensureDeadLetterQueue creates a queue unless it exists, and returns its ARN.
+func (s *session) ensureDeadLetterQueue(cmd *cobra.Command, name string) (arn string, _ error) {
+	attributes, err := s.attributes(cmd.Context(), name)
+	if isMissing(err) && !isForeign(err) {
+		if _, err = s.createQueue(cmd.Context(), name, map[string]string{}, nil); err == nil {
+			fmt.Fprintf(cmd.ErrOrStderr(), "created dead-letter queue %s\n", name)
+			attributes, err = s.attributes(cmd.Context(), name)
+		}
+	}
+	return attributes[wire.AttrQueueARN], err
+}
+
+func (s *session) delete() *cobra.Command {
+	return s.irreversible("delete QUEUE", "Delete a queue and all its messages", "The queue and its %s will be deleted permanently on %s.",
+		s.warnOfOrphans, func(ctx context.Context, url *string) error {
+			_, err := s.sqs.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: url})
+			return err
+		})
+}
+
+func (s *session) purge() *cobra.Command {
+	return s.irreversible("purge QUEUE", "Delete all messages in a queue", "%s will be deleted permanently on %s.",
+		nil, func(ctx context.Context, url *string) error {
+			_, err := s.sqs.PurgeQueue(ctx, &sqs.PurgeQueueInput{QueueUrl: url})
+			return err
+		})
+}
+
+// irreversible is a command that deletes messages: it asks first, and says how many. warnOf, unless nil, names other consequences.
+func (s *session) irreversible(
+	use, short, loss string, warnOf func(cmd *cobra.Command, queue string), act func(ctx context.Context, url *string) error,
+) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use: use, Short: short, Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			h, err := s.queueCounts(cmd.Context(), args[0])
+			if err == nil && warnOf != nil {
+				warnOf(cmd, args[0])
+			}
+			if err == nil && !yes {
+				err = cmdkit.Confirm(cmd, args[0], fmt.Sprintf(loss, messageCount(h.total()), s.serverName(s.Endpoint)))
+			}
+			if err != nil {
+				return err
+			}
+			return act(cmd.Context(), s.queueURL(args[0]))
+		},
+	}
+	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
+	return cmd
+}

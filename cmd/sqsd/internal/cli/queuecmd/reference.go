@@ -1,0 +1,90 @@
+package queuecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/wire"
+)
+
+// placeholder returns the word that stands for an argument in a command's usage line.
+func placeholder(cmd *cobra.Command, index int) string {
+	if words := strings.Fields(cmd.Use)[1:]; index < len(words) {
+		return strings.Trim(words[index], "[]()")
+	}
+	return ""
+}
+
+// resolveArguments replaces the arguments that the usage line calls QUEUE, TOPIC or PREFIX with names.
+func (s *session) resolveArguments(cmd *cobra.Command, args []string) (err error) {
+	if len(args) == 1 && strings.Contains(cmd.Use, "SUBSCRIPTION-ARN") {
+		return nil
+	}
+	for i := 0; i < len(args) && err == nil; i++ {
+		switch placeholder(cmd, i) {
+		case "QUEUE":
+			args[i], err = s.references.Resolve(wire.QueueKind, args[i])
+		case "TOPIC":
+			args[i], err = s.references.Resolve(wire.TopicKind, args[i])
+		case "PREFIX":
+			if ref, err := cmdkit.ParseReference(wire.QueueKind, args[i]); err == nil {
+				args[i] = ref.Name
+			}
+		}
+	}
+	return err
+}
+
+// completeName completes an argument that the usage line calls QUEUE or TOPIC.
+func (s *session) completeName(cmd *cobra.Command, args []string, prefix string) (names []string, _ cobra.ShellCompDirective) {
+	switch word := placeholder(cmd, len(args)); {
+	case word == "FILE":
+		return nil, cobra.ShellCompDirectiveDefault
+	case s.openFor(cmd, args) != nil:
+	case word == "QUEUE":
+		if page, err := s.sqs.ListQueues(cmd.Context(), &sqs.ListQueuesInput{QueueNamePrefix: &prefix}); err == nil {
+			names = namesOf(page.QueueUrls)
+		}
+	case word == "TOPIC":
+		arns, _ := s.topicARNs(cmd.Context(), prefix)
+		for _, arn := range arns {
+			names = append(names, lastPart(arn))
+		}
+	}
+	return names, cobra.ShellCompDirectiveNoFileComp
+}
+
+// queueURL returns the QueueUrl parameter for a queue's name.
+func (s *session) queueURL(name string) *string {
+	ref := s.references[wire.Queue(name)]
+	if ref.ARN != "" {
+		return new(wire.QueueURL(strings.TrimSuffix(s.Endpoint, "/"), ref.Account, name))
+	}
+	return new(cmp.Or(ref.URL, name))
+}
+
+// topicARN returns the ARN for a topic's name. Unless the user gave the ARN, that needs the permission to list topics.
+func (s *session) topicARN(ctx context.Context, name string) (*string, error) {
+	if ref, given := s.references[wire.Topic(name)]; given {
+		return &ref.ARN, nil
+	}
+	page, err := s.sns.ListTopics(ctx, &sns.ListTopicsInput{})
+	switch {
+	case hasCode(err, "AuthorizationError"):
+		return nil, errors.New("you may not list topics, so give the topic's ARN in place of its name")
+	case err != nil:
+		return nil, err
+	case len(page.Topics) == 0 || !wire.IsTopicName(name):
+		return nil, errNoTopic
+	}
+	region, account, _, _ := wire.ParseTopicARN(aws.ToString(page.Topics[0].TopicArn))
+	return new(wire.TopicARN(region, account, name)), nil
+}

@@ -1,0 +1,167 @@
+package queuecmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"sqsd/cmd/sqsd/internal/admin/triage"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/node/plural"
+)
+
+// filterFlags are the flags that select messages.
+type filterFlags struct {
+	find, state string
+	ids         []string
+}
+
+func (f *filterFlags) add(flags *pflag.FlagSet) {
+	flags.Var(singleValue{&f.find}, "find",
+		"select messages with this `text` in the body, an attribute (name=value), the subject or the group ID")
+	flags.StringSliceVar(&f.ids, "id", nil, "select messages by `ID` or published ID; repeat the flag or separate IDs with commas")
+}
+
+func (f *filterFlags) addState(flags *pflag.FlagSet) {
+	flags.Var(singleValue{&f.state}, "state", "select messages in this `state`: visible, in-flight or delayed")
+}
+
+// parse returns the filter. An empty value is an error, because an unset shell variable must not select all messages.
+func (f *filterFlags) parse(cmd *cobra.Command) (triage.Filter, error) {
+	ids := strings.Fields(strings.Join(f.ids, " "))
+	for _, flag := range [][2]string{{"find", f.find}, {"id", strings.Join(ids, "")}, {"state", f.state}} {
+		if cmd.Flags().Changed(flag[0]) && strings.TrimSpace(flag[1]) == "" {
+			return triage.Filter{}, fmt.Errorf("--%s is empty", flag[0])
+		}
+	}
+	filter, rejected := triage.NewFilter(f.find, ids, f.state)
+	if rejected != nil {
+		return filter, errors.New(rejected.Text)
+	}
+	return filter, nil
+}
+
+// singleValue is a string flag that rejects a second value. Ignoring the first one could select more messages than intended.
+type singleValue struct{ value *string }
+
+// Set is part of [pflag.Value], as are the other methods.
+func (v singleValue) Set(text string) error {
+	if *v.value != "" {
+		return errors.New("the flag can be given only once")
+	}
+	*v.value = text
+	return nil
+}
+
+func (v singleValue) String() string { return *v.value }
+
+// Type shows in the help.
+func (v singleValue) Type() string { return "string" }
+
+// approval are the flags of a command that previews a change and asks for confirmation.
+type approval struct{ dryRun, yes bool }
+
+func (a *approval) add(flags *pflag.FlagSet) {
+	flags.BoolVar(&a.dryRun, "dry-run", false, "show the selected messages and change nothing")
+	flags.BoolVar(&a.yes, "yes", false, "skip the confirmation prompt")
+}
+
+// approve prints a plan and reports whether to carry it out. verb says what happens to the selected messages.
+func (i *inspection) approve(a approval, plan *triage.Plan, verb string) (bool, error) {
+	cmd, queue := i.cmd, i.queue
+	if len(plan.Missing) > 0 {
+		return false, fmt.Errorf("nothing was changed, because %s has no message with ID %s", queue, strings.Join(plan.Missing, ", "))
+	}
+	if err := i.output.Print(cmd, plan, func(w io.Writer) { printSelection(w, plan) }); err != nil {
+		return false, err
+	}
+	if i.output.IsJSON() {
+		cmd.SetOut(cmd.ErrOrStderr()) // standard output remains one JSON document
+	}
+	count := messageCount(len(plan.Selected))
+	switch {
+	case len(plan.Selected) == 0 && len(plan.Skipped) > 0:
+		return false, errors.New("none of the matching messages can be moved")
+	case len(plan.Selected) == 0:
+		return false, errors.New("no message matches")
+	case plan.More:
+		cmdkit.Warn(cmd, fmt.Sprintf("only the oldest %s are selected; repeat the command afterwards to select the others", count))
+	}
+	switch {
+	case a.dryRun:
+		fmt.Fprintf(cmd.OutOrStdout(), "%s would be %s on %s.\n", count, verb, i.server())
+		return false, nil
+	case a.yes:
+		return true, nil
+	}
+	err := cmdkit.Confirm(cmd, queue, fmt.Sprintf("%s will be %s on %s.", count, verb, i.server()))
+	return err == nil, err
+}
+
+func printSelection(w io.Writer, plan *triage.Plan) {
+	for i, e := range slices.Concat(plan.Selected, plan.Skipped) {
+		if i == 0 {
+			fmt.Fprintln(w, "POSITION\tID\tACTION\tCONTENT")
+		}
+		action, content := "delete ("+e.State.String()+")", highlight(e.Excerpt)
+		if e.Reason != "" {
+			action = "stays: " + e.Reason
+		} else if e.Destination != "" {
+			action = "move to " + e.Destination
+		}
+		if e.Excerpt.Field != "body" {
+			content = e.Excerpt.Field + ": " + content
+		}
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", e.Position, e.ID, action, content)
+	}
+}
+
+func messageCount(n int) string { return plural.Count(n, "message") }
+
+func (s *session) deleteMessages() *cobra.Command {
+	var flags filterFlags
+	var approval approval
+	cmd := &cobra.Command{
+		Use: "delete-messages QUEUE", Short: "Delete messages by ID or by filter, after a preview",
+		Long: `Lists the messages that match, asks for confirmation, and deletes exactly those, in any state. Messages that arrive
+after the preview are not affected.`,
+		Example: "  sqsd queue delete-messages jobs-dlq --find kind=test --dry-run\n" +
+			"  sqsd queue delete-messages jobs --id 0f8fad5b-d9cb-469f-a165-70867728950e",
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			filter, err := flags.parse(cmd)
+			if err != nil {
+				return err
+			}
+			if filter.IsEmpty() {
+				return errors.New("select messages with --find, --id or --state, or run sqsd queue purge to delete all")
+			}
+			queue := s.inspect(cmd, args[0])
+			plan, err := queue.peeker().PlanDelete(filter)
+			if err != nil {
+				return err
+			}
+			if ok, err := queue.approve(approval, plan, "deleted permanently"); !ok {
+				return err
+			}
+			deleted, err := queue.delete(plan.Selection())
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "%d of %d deleted\n", deleted, len(plan.Selected))
+			if gone := len(plan.Selected) - deleted; gone > 0 {
+				cmdkit.Warn(cmd, messageCount(gone)+" had already left the queue")
+			}
+			return nil
+		},
+	}
+	flags.add(cmd.Flags())
+	flags.addState(cmd.Flags())
+	approval.add(cmd.Flags())
+	return cmd
+}

@@ -1,0 +1,132 @@
+package queuecmd
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/wire"
+)
+
+// messageFlags are the flags that describe a message to a queue or topic.
+type messageFlags struct {
+	group, dedup string
+	attributes   messageAttributes
+}
+
+// addTo registers the flags. kind is "queues" or "topics".
+func (m *messageFlags) addTo(cmd *cobra.Command, kind string) {
+	m.attributes = messageAttributes{}
+	cmd.Flags().StringVar(&m.group, "group", "", "message group `ID` (required for FIFO "+kind+")")
+	cmd.Flags().StringVar(&m.dedup, "deduplication-id", "", "message deduplication `ID` (FIFO "+kind+" only)")
+	cmd.Flags().Var(m.attributes, "attribute",
+		`message attributes, such as kind=order, price:Number=5, key:Binary=aGk= or 'tags:String.Array=["a","b"]'`)
+}
+
+// bodyOf returns the second argument, or else standard input.
+func bodyOf(cmd *cobra.Command, args []string) (*string, error) {
+	if len(args) == 2 {
+		return &args[1], nil
+	}
+	body, err := text.Read(cmd.InOrStdin(), wire.MaxMessageBytes)
+	if err != nil {
+		return nil, fmt.Errorf("the message %w", err)
+	}
+	return &body, nil
+}
+
+// optional returns nil for the empty text.
+func optional(text string) *string {
+	if text == "" {
+		return nil
+	}
+	return &text
+}
+
+func (s *session) printMessageID(cmd *cobra.Command, id *string) error {
+	return s.output.Print(cmd, map[string]string{"messageId": *id}, func(w io.Writer) { fmt.Fprintln(w, *id) })
+}
+
+func (s *session) send() *cobra.Command {
+	var m messageFlags
+	var delay int32
+	cmd := &cobra.Command{
+		Use: "send QUEUE [BODY]", Short: "Send a message; without BODY, read it from standard input",
+		Example: "  sqsd queue send jobs '{\"id\": 7}'\n  sqsd queue send orders.fifo --group customer-3 < order.json",
+		Args:    cobra.RangeArgs(1, 2),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			in := &sqs.SendMessageInput{
+				QueueUrl: s.queueURL(args[0]), DelaySeconds: delay, MessageGroupId: optional(m.group), MessageDeduplicationId: optional(m.dedup),
+				MessageAttributes: map[string]types.MessageAttributeValue{},
+			}
+			if in.MessageBody, err = bodyOf(cmd, args); err != nil {
+				return err
+			}
+			for name, a := range m.attributes {
+				in.MessageAttributes[name] = types.MessageAttributeValue{
+					DataType: &a.DataType, StringValue: optional(a.StringValue), BinaryValue: a.BinaryValue,
+				}
+			}
+			sent, err := s.sqs.SendMessage(cmd.Context(), in)
+			if err != nil {
+				return err
+			}
+			return s.printMessageID(cmd, sent.MessageId)
+		},
+	}
+	m.addTo(cmd, "queues")
+	cmd.Flags().Int32Var(&delay, "delay", 0, "delivery delay in `seconds`")
+	return cmd
+}
+
+func (s *session) publish() *cobra.Command {
+	var m messageFlags
+	var subject string
+	var dryRun bool
+	cmd := &cobra.Command{
+		Use: "publish TOPIC [MESSAGE]", Short: "Publish a message; without MESSAGE, read it from standard input",
+		Long: `Publishes a message; without MESSAGE, it reads standard input.
+
+--dry-run publishes nothing. It shows for each subscription whether its queue would get the message, and otherwise the
+filter key, policy or limit that stops it. It needs the permission to read the subscriptions, and does not check the
+permission to publish: see sqsd access test.`,
+		Example: "  sqsd topic publish orders '{\"id\": 7}' --attribute kind=created\n" +
+			"  sqsd topic publish orders --attribute total:Number=250 --dry-run < order.json",
+		Args: cobra.RangeArgs(1, 2),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			in := &sns.PublishInput{
+				Subject: optional(subject), MessageGroupId: optional(m.group), MessageDeduplicationId: optional(m.dedup),
+				MessageAttributes: map[string]snstypes.MessageAttributeValue{},
+			}
+			if in.TopicArn, err = s.topicARN(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			if in.Message, err = bodyOf(cmd, args); err != nil {
+				return err
+			}
+			if dryRun {
+				return s.predictPublish(cmd, in, m.attributes)
+			}
+			for name, a := range m.attributes {
+				in.MessageAttributes[name] = snstypes.MessageAttributeValue{
+					DataType: &a.DataType, StringValue: optional(a.StringValue), BinaryValue: a.BinaryValue,
+				}
+			}
+			published, err := s.sns.Publish(cmd.Context(), in)
+			if err != nil {
+				return err
+			}
+			return s.printMessageID(cmd, published.MessageId)
+		},
+	}
+	m.addTo(cmd, "topics")
+	cmd.Flags().StringVar(&subject, "subject", "", "subject `text` in the envelope")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show which queues would get the message, and why the others would not")
+	return cmd
+}

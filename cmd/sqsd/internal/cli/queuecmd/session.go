@@ -1,0 +1,47 @@
+package queuecmd
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/testserver/timeline"
+)
+
+// session holds the clients and the output format of a command.
+type session struct {
+	adminclient.Target
+	output cmdkit.Output
+
+	admin     adminclient.Client
+	sqs       *sqs.Client
+	keyless   bool // no credentials were found
+	viaSocket bool // SQS and SNS requests use the admin socket
+	// lacksExtensions is set once the server has rejected the names of the attributes that SQS does not have.
+	lacksExtensions atomic.Bool
+
+	references cmdkit.References
+	forTopics  bool   // the command belongs to "sqsd topic"
+	forExport  bool   // the command reads from servers that need not be sqsd
+	forWorker  bool   // the command is an application, which never uses the admin socket
+	region     string // of the topic's ARN, if given: SNS rejects a request that is signed for another
+
+	sns         *sns.Client
+	snsEndpoint string
+
+	// What peeks have learned from a server in test mode.
+	clockLead time.Duration
+	timelines map[string]timeline.Timeline // by message ID
+}
+
+// Commands returns sqsd queue, sqsd topic and sqsd worker. defaultAdmin is the default address of the admin endpoint.
+func Commands(defaultAdmin string) []*cobra.Command {
+	s := &session{references: cmdkit.References{}}
+	s.admin = adminclient.New(&s.Target, defaultAdmin)
+	return []*cobra.Command{s.queue(), s.topic(), s.worker()}
+}

@@ -1,0 +1,34 @@
+package queuecmd
+
+import (
+	"encoding/json"
+	"os"
+	"slices"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/config"
+)
+
+func TestTheChartsSchemaListsEveryWorkerFlag(t *testing.T) {
+	text, err := os.ReadFile("../../../../../docs/deploy/chart/values.schema.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var schema struct {
+		Definitions struct {
+			Worker struct {
+				Properties struct {
+					Settings struct{ PropertyNames struct{ Enum []string } }
+				}
+			}
+		}
+	}
+	if err := json.Unmarshal(text, &schema); err != nil {
+		t.Fatal(err)
+	}
+	setByChart := []string{"ca", "endpoint", "header", "header-file", "lambda", "metrics-listen", "timeout", "url"}
+	want := slices.DeleteFunc(config.Names(new(session).worker().Flags()), func(name string) bool { return slices.Contains(setByChart, name) })
+	if got := schema.Definitions.Worker.Properties.Settings.PropertyNames.Enum; !slices.Equal(got, want) {
+		t.Errorf("the schema has the settings\n%q, want\n%q", got, want)
+	}
+}
