@@ -29,3 +29,9 @@ func (m VisibilityMode) Check() *Error {
 	}
 	return BadValue(VisibilityModeHeader, string(m), "Must be extend, release or exact.")
 }
+
+// Request returns a batch that changes the visibility of one message in this mode.
+func (m VisibilityMode) Request(queue QueueRef, handle string, seconds int32) *ChangeMessageVisibilityBatchRequest {
+	entry := ChangeMessageVisibilityBatchEntry{ID: "only", ReceiptHandle: handle, VisibilityTimeout: Int(seconds)}
+	return &ChangeMessageVisibilityBatchRequest{QueueRef: queue, Entries: []ChangeMessageVisibilityBatchEntry{entry}, Mode: m}
+}

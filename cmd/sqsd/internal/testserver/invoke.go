@@ -79,9 +79,7 @@ func (s *Server) Invoke(ctx context.Context, queue string, batchSize int) (*Invo
 	v.Event, v.Size = lambda.Event(wire.QueueARN(s.cfg.Region, s.cfg.Account, of.Name), messages)
 	v.batch = messages[:v.Size]
 	for _, m := range messages[v.Size:] { // they did not fit the event, so they have not failed
-		v.instance.ChangeWithoutBackoff(ctx, &wire.ChangeMessageVisibilityRequest{
-			QueueRef: v.queue, ReceiptHandle: m.ReceiptHandle, VisibilityTimeout: wire.Int(0),
-		})
+		v.instance.Do(ctx, wire.VisibilityRelease.Request(v.queue, m.ReceiptHandle, 0))
 	}
 	return v, nil
 }

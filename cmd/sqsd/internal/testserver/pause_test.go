@@ -72,3 +72,17 @@ func TestDuplicateSkipsTheBackoffOnlyOnce(t *testing.T) {
 	w.want(poll, "a")
 	w.wantBackoff()
 }
+
+func TestTimelineShowsAReleaseButNoIneffectiveExtension(t *testing.T) {
+	w := withBackoff(t)
+	w.send("q", wire.NewMessage{MessageBody: "a"})
+	m := (<-w.receives("q", 0)).Response.(*wire.ReceiveMessageResponse).Messages[0]
+	for _, mode := range []wire.VisibilityMode{wire.VisibilityExtend, wire.VisibilityRelease} {
+		w.call(mode.Request(wire.QueueRef{Name: "q"}, m.ReceiptHandle, 0))
+	}
+	body := w.mustControl("GET timelines?message=" + m.MessageID)
+	if !strings.Contains(body, "by its consumer") || strings.Contains(body, "backoff") {
+		t.Errorf("the timeline is %s", body)
+	}
+	w.want(w.receives("q", 0), "a")
+}

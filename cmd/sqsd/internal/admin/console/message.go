@@ -157,8 +157,6 @@ type acts struct {
 	ID     string
 	Handle string
 	Held   bool // by a consumer
-	// HasBackoff is set if a released message waits for the queue's retry backoff.
-	HasBackoff bool
 
 	MaySend, MayRelease, MayDelete, MayRedrive bool
 }
@@ -166,20 +164,20 @@ type acts struct {
 // Acts are those of one of the queue's messages.
 func (h *queueHead) Acts(m message) acts {
 	to := cmp.Or(m.From, h.Name)
-	return acts{to, h.Name, m.Place, m.ID, m.Handle, m.State == wire.InFlight.String(), h.HasBackoff(),
+	return acts{to, h.Name, m.Place, m.ID, m.Handle, m.State == wire.InFlight.String(),
 		h.rights("SendMessage", to), h.May("ChangeMessageVisibility"), h.May("DeleteMessage"),
 		h.IsDeadLetterQueue && h.May("StartMessageMoveTask")}
 }
 
-// act releases or deletes a message as its consumer would. If somebody has received it since, that has no effect.
+// act deletes a message, or makes it visible without a retry backoff. If somebody has received it since, that has no effect.
 func (v *visit) act(h *queueHead) page {
 	name, handle := ref(h.Name), v.PostFormValue("handle")
 	p := page{template: "problem", title: h.Name, next: "queue?done=released&name=" + h.Name}
 	if v.PostFormValue("what") == "release" {
-		if h.HasBackoff() {
-			p.next = "queue?done=backing-off&name=" + h.Name
+		resp, err := v.do(wire.VisibilityExact.Request(name, handle, 0))
+		if batch, ok := resp.(*wire.BatchResponse); ok && len(batch.Failed) > 0 {
+			err = wire.Errorf(wire.InvalidParameterValue, "%s", batch.Failed[0].Message)
 		}
-		_, err := v.do(&wire.ChangeMessageVisibilityRequest{QueueRef: name, ReceiptHandle: handle, VisibilityTimeout: wire.Int(0)})
 		return p.withError(err)
 	}
 	p.next = "queue?done=dropped&name=" + h.Name

@@ -78,7 +78,6 @@ var notices = map[string]string{
 	"unsubscribed":     "The queue was unsubscribed.",
 	grantsRemain:       "A queue's access policy could not be updated, and may still allow the topic.",
 	"released":         "The message is visible again.",
-	"backing-off":      "The message was released, and becomes visible after the queue's retry backoff.",
 	"paused":           "The queue was paused.",
 	"resumed":          "The queue was resumed.",
 	"dropped":          "The message was deleted.",

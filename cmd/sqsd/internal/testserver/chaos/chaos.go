@@ -14,8 +14,6 @@ type Node interface {
 	wire.Backend
 	// Resources returns all queues and topics.
 	Resources() []wire.Resource
-	// ChangeWithoutBackoff changes a visibility timeout as if the queue had no retry backoff.
-	ChangeWithoutBackoff(context.Context, *wire.ChangeMessageVisibilityRequest) *wire.Error
 }
 
 // Injector is a wire.Backend that injects faults into the requests to another backend. It injects none until it is told to.

@@ -52,28 +52,24 @@ func (in *Injector) releaseIfOwed(ctx context.Context, handle string) {
 
 // release makes a message visible now. A duplicate is not the retry of a failed delivery, so it does not wait for the retry backoff.
 func (in *Injector) release(ctx context.Context, handle string) bool {
-	return in.change(handle, 0, func(req *wire.ChangeMessageVisibilityRequest) *wire.Error {
-		return in.node.ChangeWithoutBackoff(ctx, req)
-	})
+	return in.change(ctx, handle, 0, wire.VisibilityExact)
 }
 
 // hide changes the visibility timeout of a message, which any retry backoff follows.
 func (in *Injector) hide(ctx context.Context, handle string, seconds int32) bool {
-	return in.change(handle, seconds, func(req *wire.ChangeMessageVisibilityRequest) *wire.Error {
-		_, err := in.node.Do(ctx, req)
-		return err
-	})
+	return in.change(ctx, handle, seconds, "")
 }
 
 // change runs a visibility change that is part of a fault. It fails if the message is gone or was received again.
-func (in *Injector) change(handle string, seconds int32, do func(*wire.ChangeMessageVisibilityRequest) *wire.Error) (ok bool) {
+func (in *Injector) change(ctx context.Context, handle string, seconds int32, mode wire.VisibilityMode) (ok bool) {
 	m := in.timelines.ByHandle(handle)
 	if m == nil {
 		return false
 	}
-	req := &wire.ChangeMessageVisibilityRequest{
-		QueueRef: wire.QueueRef{Name: in.timelines.State(m).Queue}, ReceiptHandle: handle, VisibilityTimeout: wire.Int(seconds),
-	}
-	in.timelines.Muted(m, func() { ok = do(req) == nil })
+	req := mode.Request(wire.QueueRef{Name: in.timelines.State(m).Queue}, handle, seconds)
+	in.timelines.Muted(m, func() {
+		resp, err := in.node.Do(ctx, req)
+		ok = err == nil && len(resp.(*wire.BatchResponse).Failed) == 0
+	})
 	return ok
 }

@@ -169,7 +169,11 @@ func (r *Recorder) change(q *resourceLog, m *Message, e *queue.Event) {
 		delete(r.byHandle, m.state.Handle)
 		m.state.Handle, m.state.InFlight = "", false
 		m.state.Receives--
-		m.add(Event{Time: e.At, Kind: Released, Detail: "(response not delivered)"})
+		detail := "(response not delivered)"
+		if e.ByConsumer {
+			detail = "by its consumer"
+		}
+		m.add(Event{Time: e.At, Kind: Released, Detail: detail})
 	case queue.VisibilityChanged:
 		if m.state.InFlight = e.Until > e.At; !m.muted {
 			m.add(Event{Time: e.At, Kind: VisibilityChanged, Detail: newTimeout(e)})
