@@ -30,7 +30,7 @@ type Operation struct {
 	At *Position
 	// ResponseLost means that the client never got the response: Response and Err were recovered from the log.
 	ResponseLost bool `json:"-"`
-	// Released is set for a receive with a lost response if a release in the log has undone any of its deliveries.
+	// Released is set for a receive if the log has undone any of its deliveries, because the response was lost or a consumer asked for it.
 	Released *Released `json:"-"`
 }
 

@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// Clients set and remove retry backoffs, and pause and resume queues. The specification checks the effects.
+// Clients set and remove retry backoffs, pause and resume queues, and use visibility modes. The specification checks the effects.
 //
 // Blind spot: a simulated old binary rejects a backoff tag, whereas a release stores it without effect. The scripts of package queue and
 // the upgrade tests cover such tags.
@@ -45,6 +45,13 @@ func (c *client) backoffRequest() wire.Request {
 		return pauseRequest(ref, c.random.Duration(time.Millisecond, 3*time.Second).Round(time.Millisecond).String())
 	}
 	return pauseRequest(ref, oneOf(c.random, "", "false"))
+}
+
+// drawVisibilityMode gives most batches of visibility changes a mode.
+func (c *client) drawVisibilityMode(req wire.Request) {
+	if r, ok := req.(*wire.ChangeMessageVisibilityBatchRequest); ok && c.world.plan.work.backoff {
+		r.Mode = oneOf(c.random, "", wire.VisibilityExtend, wire.VisibilityRelease, wire.VisibilityExact)
+	}
 }
 
 func pauseRequest(ref wire.QueueRef, value string) wire.Request {

@@ -213,6 +213,7 @@ func (c *client) call(req wire.Request, then func()) *operation {
 	if c.random.Chance(c.otherForms) {
 		req = otherForm(req)
 	}
+	c.drawVisibilityMode(req)
 	return c.begin(Step{Request: req}, then)
 }
 

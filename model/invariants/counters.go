@@ -116,7 +116,7 @@ func later(at, by int64) int64 {
 func (r *receipt) heldAtLeast() int64 {
 	until := r.op.Call + r.least
 	for _, u := range r.uses {
-		if !u.deleting && u.result != Rejected {
+		if !u.deleting && u.result != Rejected && u.mode != wire.VisibilityExtend {
 			until = min(until, u.op.Call+u.timeout)
 		}
 	}

@@ -60,6 +60,9 @@ func (r *receipt) deleted() *handleUse {
 // wasCurrent reports whether a handle was certainly current when it was used. A later receipt proves that if it has the next receive count,
 // unless a released receive came in between. A caller that passes a later receipt must also check mayBeReplacedUnseen.
 func (s *index) wasCurrent(r *receipt, u *handleUse, later *receipt) bool {
+	if r.mayBeReleasedBy(u.op.Return) {
+		return false
+	}
 	if r.heldUntil(u.op) <= u.op.Return+s.h.Tolerance && s.movableFrom(r.of) <= u.op.Return {
 		return false // the message may already have moved to another queue
 	}
@@ -96,6 +99,9 @@ func (s *index) staleUse(r *receipt, u *handleUse) *model.Violation {
 		if !removal.Unknown && r.op.Return < removal.Call && removal.Return < u.op.Call && u.result == Succeeded {
 			return violated(model.StaleHandles, m.queue, m.id, "a receipt handle from an earlier queue of the same name was accepted")
 		}
+	}
+	if !u.deleting && u.result == Succeeded && r.wasReleasedBefore(u.op.Call) {
+		return violated(model.StaleHandles, m.queue, m.id, "a receipt handle was accepted after its consumer had released the message")
 	}
 	later := r.replacedBy(u.op.Call)
 	if later == nil {

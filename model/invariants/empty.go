@@ -210,7 +210,7 @@ func (p *visiblePeriod) endAt(receipts []*receipt) {
 
 // heldAtMost returns a time by which the receipt has certainly stopped holding its message, or a negative value if there is no bound.
 func (r *receipt) heldAtMost() int64 {
-	settings := []setting{{r.op, r.most}}
+	settings := []setting{{op: r.op, timeout: r.most + r.backoff}}
 	for _, u := range r.uses {
 		if u.deleting || u.result == Rejected {
 			continue
@@ -218,12 +218,16 @@ func (r *receipt) heldAtMost() int64 {
 		if u.op.Unknown {
 			return -model.Never
 		}
-		settings = append(settings, setting{u.op, u.most})
+		s := setting{u.op, u.most, u.mode == wire.VisibilityExtend}
+		if u.mode == "" || s.extends {
+			s.timeout += r.backoff
+		}
+		settings = append(settings, s)
 	}
 	at := int64(0)
 	for i, s := range settings {
 		if !s.replaced(settings[i+1:], model.Never) {
-			at = max(at, s.op.Return+s.timeout+r.backoff)
+			at = max(at, s.op.Return+s.timeout)
 		}
 	}
 	return at

@@ -21,6 +21,7 @@ type Event struct {
 	Handle  string
 	Count   int   // ApproximateReceiveCount of a delivery; 0 if it was not requested
 	Timeout int64 // lower bound of the visibility timeout or the delay, in ns
+	Mode    wire.VisibilityMode
 	Result  Outcome
 	Code    string // error code of a rejected operation
 	// IsRetry means that another receive with the same ReceiveRequestAttemptId returned the same delivery.
@@ -105,7 +106,7 @@ func Messages(h *model.History) (all []Message) {
 }
 
 func (u *handleUse) event() Event {
-	in := Event{Kind: ChangeVisibility, Handle: u.handle, Timeout: u.timeout, Result: u.result, Code: u.code}
+	in := Event{Kind: ChangeVisibility, Handle: u.handle, Timeout: u.timeout, Mode: u.mode, Result: u.result, Code: u.code}
 	if u.deleting {
 		in.Kind = Delete
 	}

@@ -1,6 +1,11 @@
 package invariants
 
-import "sqsd/model"
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
 
 // checkHolders checks that no message is received while an earlier receipt certainly holds it.
 func checkHolders(s *index) (vs []*model.Violation) {
@@ -37,17 +42,24 @@ func (s *index) heldTwice(a, b *receipt) *model.Violation {
 // heldUntil returns a time until which the receipt certainly hides its message from a rival receive. If several timeouts may have been the
 // last one set before that receive, it uses the earliest deadline.
 func (r *receipt) heldUntil(rival *model.Operation) int64 {
-	settings := []setting{{r.op, r.least}}
+	settings := []setting{{op: r.op, timeout: r.least}}
 	for _, u := range r.uses {
 		if !u.deleting && u.result != Rejected && u.op.Call < rival.Return {
-			settings = append(settings, setting{u.op, u.timeout})
+			settings = append(settings, setting{u.op, u.timeout, u.mode == wire.VisibilityExtend})
 		}
 	}
 	until := int64(model.Never)
 	for i, s := range settings {
-		if !s.replaced(settings[i+1:], rival.Call) {
-			until = min(until, s.op.Call+s.timeout)
+		if s.extends || s.replaced(settings[i+1:], rival.Call) {
+			continue
 		}
+		deadline := s.op.Call + s.timeout
+		for _, later := range settings[i+1:] {
+			if later.extends && s.precedes(later, rival.Call) {
+				deadline = max(deadline, later.op.Call+later.timeout)
+			}
+		}
+		until = min(until, deadline)
 	}
 	return until
 }
@@ -56,16 +68,17 @@ func (r *receipt) heldUntil(rival *model.Operation) int64 {
 type setting struct {
 	op      *model.Operation
 	timeout int64
+	extends bool // it keeps a later deadline
 }
 
-// replaced reports whether a later setting had certainly replaced this one before the given time. The entries of a batch apply atomically.
+// replaced reports whether a later setting had certainly replaced this one before the given time.
 func (s setting) replaced(after []setting, at int64) bool {
-	for _, later := range after {
-		if !later.op.Unknown && (s.op == later.op || s.op.End() < later.op.Call && later.op.Return < at) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(after, func(later setting) bool { return !later.extends && s.precedes(later, at) })
+}
+
+// precedes reports whether a later setting certainly applied between this one and the given time. The entries of a batch apply atomically.
+func (s setting) precedes(later setting, at int64) bool {
+	return !later.op.Unknown && (s.op == later.op || s.op.End() < later.op.Call && later.op.Return < at)
 }
 
 // staleChange returns a visibility change that may have taken effect between receipts a and b with a handle from before a, or nil.

@@ -103,6 +103,7 @@ type handleUse struct {
 	timeout  int64 // lower bound of the new visibility timeout, in ns
 	most     int64 // upper bound of the same timeout
 	isRetry  bool  // the use is a retried receive
+	mode     wire.VisibilityMode
 	result   Outcome
 	code     string // error code of a rejection, in the form that batch results use
 }
@@ -178,7 +179,10 @@ func (s *index) addUses(o *model.Operation) {
 		}
 	case *wire.ChangeMessageVisibilityBatchRequest:
 		for i := range r.Entries {
-			u := &handleUse{op: o, timeout: int64(r.Entries[i].VisibilityTimeout.Value) * second}
+			u := &handleUse{op: o, mode: r.Mode}
+			if r.Mode != wire.VisibilityRelease {
+				u.timeout = int64(r.Entries[i].VisibilityTimeout.Value) * second
+			}
 			u.most = u.timeout
 			u.result, u.code = entryOutcome(o, r.Entries[i].ID)
 			s.addUse(r.Entries[i].ReceiptHandle, u)

@@ -58,7 +58,7 @@ func (s *index) endableFrom(m *seenMessage) int64 {
 	from := m.sentFrom() + q.retention.least - s.h.Tolerance
 	for _, r := range m.receipts {
 		for _, u := range r.uses {
-			if u.deleting && u.result != Rejected && r.replacedBy(u.op.Call) == nil {
+			if u.deleting && u.result != Rejected && r.replacedBy(u.op.Call) == nil && !r.wasReleasedBefore(u.op.Call) {
 				from = min(from, u.op.Call)
 			}
 		}

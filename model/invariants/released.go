@@ -9,9 +9,23 @@ import (
 )
 
 // A server may release a receive whose response reached no client. The receive then does not count, so the next one has the same receive
-// count, but it has still made the earlier receipt handles stale.
+// count, but it has still made the earlier receipt handles stale. A consumer's release has the same effects.
 
 func (r *receipt) isReleased() bool { return r.op.Released.Has(r.message.ReceiptHandle) }
+
+// mayBeReleasedBy reports whether a consumer may have released the delivery by the given time.
+func (r *receipt) mayBeReleasedBy(at int64) bool {
+	return slices.ContainsFunc(r.uses, func(u *handleUse) bool {
+		return u.mode == wire.VisibilityRelease && u.result != Rejected && u.op.Call <= at
+	})
+}
+
+// wasReleasedBefore reports whether a consumer had certainly released the delivery before the given time.
+func (r *receipt) wasReleasedBefore(at int64) bool {
+	return slices.ContainsFunc(r.uses, func(u *handleUse) bool {
+		return u.mode == wire.VisibilityRelease && u.result == Succeeded && u.op.Return < at
+	})
+}
 
 // compareCounts orders the receipts of a message by receive count. Among equal counts the released ones come first, in log order.
 func compareCounts(a, b *receipt) int {

@@ -48,3 +48,21 @@ func TestUnseenReleaseExplainsOnlyOneDeleteOfAMessage(t *testing.T) {
 		{Name: "one receive", Calls: calls(Lost(33, Receive("q"))), Violates: model.FinalDelete},
 	})
 }
+
+func TestVisibilityModes(t *testing.T) {
+	change := func(at float64, mode wire.VisibilityMode, timeout int32) Timed {
+		e := Changes("m1#1", timeout)
+		e.Req.(*wire.ChangeMessageVisibilityBatchRequest).Mode = mode
+		return Completed(at, at+0.1, e)
+	}
+	again := func(at float64) Timed { return Completed(at, at+0.1, Receive("q").Got("m1#2")) }
+	short, long, release := change(3, wire.VisibilityExtend, 1), change(3, wire.VisibilityExtend, 60), change(3, wire.VisibilityRelease, 60)
+	empty := Completed(10, 10.1, Receive("q").Got())
+	runCases(t, []Case{
+		{Name: "extension keeps the deadline", Calls: Received(short, empty, again(40))},
+		{Name: "extension shortens", Calls: Received(short, again(10)), Violates: model.ExclusiveDelivery, Searched: true},
+		{Name: "extension is ignored", Calls: Received(long, again(40)), Violates: model.ExclusiveDelivery, Searched: true},
+		{Name: "release hides", Calls: Received(release, empty), Violates: model.PromptDelivery},
+		{Name: "release keeps the handle", Calls: Received(release, change(4, "", 1)), Violates: model.StaleHandles, Searched: true},
+	})
+}

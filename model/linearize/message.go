@@ -105,7 +105,13 @@ func (s *messageState) change(in *invariants.Event) bool {
 		return !invalid || !current || in.Unseen || in.MayExpire || in.MayMove || s.deleted || s.gone
 	}
 	effective := current && s.sent && !s.gone && !s.deleted
-	if effective {
+	switch {
+	case !effective:
+	case in.Mode == wire.VisibilityRelease:
+		s.handle, s.count, s.released, s.visibleFrom = "", s.count-1, false, s.earliest
+	case in.Mode == wire.VisibilityExtend:
+		s.visibleFrom = max(s.visibleFrom, s.earliest+in.Timeout)
+	default:
 		s.visibleFrom = s.earliest + in.Timeout
 	}
 	return effective || in.Result == invariants.Unknown

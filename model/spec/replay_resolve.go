@@ -18,8 +18,10 @@ func Resolve(h *model.History) *model.History {
 	settled := *h
 	settled.Operations = make([]model.Operation, 0, len(h.Operations))
 	ends, released := newEnds(h), releasedReceives(h.Commits)
+	byConsumers := consumerReleases(h.Commits)
 	for i := range h.Operations {
 		o := h.Operations[i]
+		at := o.At
 		if o.Unknown {
 			place, ok := m.resolved[i]
 			if !ok {
@@ -28,7 +30,15 @@ func Resolve(h *model.History) *model.History {
 			c := &h.Commits[place]
 			if end := ends.after(&c.At); end != model.Never {
 				o.Unknown, o.ResponseLost, o.Return = false, true, end
-				o.Response, o.Err, o.Released = c.Response, c.Err, released[place]
+				o.Response, o.Err, o.Released, at = c.Response, c.Err, released[place], &c.At
+			}
+		}
+		if got, ok := o.Response.(*wire.ReceiveMessageResponse); ok && at != nil {
+			for _, m := range got.Messages {
+				if byConsumers[m.ReceiptHandle] && !o.Released.Has(m.ReceiptHandle) {
+					o.Released = cmp.Or(o.Released, &model.Released{At: *at})
+					o.Released.Handles = append(o.Released.Handles, m.ReceiptHandle)
+				}
 			}
 		}
 		settled.Operations = append(settled.Operations, o)
@@ -36,7 +46,25 @@ func Resolve(h *model.History) *model.History {
 	return &settled
 }
 
-// releasedReceives returns the deliveries that releases have undone, by the log index of their receive. A release has no effect once
+// consumerReleases returns the receipt handles that consumers have released successfully.
+func consumerReleases(log []model.Commit) map[string]bool {
+	handles := map[string]bool{}
+	for i := range log {
+		req, isChange := log[i].Request.(*wire.ChangeMessageVisibilityBatchRequest)
+		resp, ok := log[i].Response.(*wire.BatchResponse)
+		if !isChange || !ok || req.Mode != wire.VisibilityRelease {
+			continue
+		}
+		for _, e := range req.Entries {
+			if slices.Contains(resp.Successful, wire.BatchResultEntry{ID: e.ID}) {
+				handles[e.ReceiptHandle] = true
+			}
+		}
+	}
+	return handles
+}
+
+// releasedReceives returns the deliveries that the server has undone, by the log index of their receive. A release has no effect once
 // another receive has taken the message.
 func releasedReceives(log []model.Commit) map[int]*model.Released {
 	releases := map[string]*model.Position{} // by handle: the first release

@@ -55,7 +55,11 @@ func (f *failure) what(s *step) string {
 	case *wire.ChangeMessageVisibilityBatchRequest:
 		for i := range r.Entries {
 			if e := &r.Entries[i]; f.words.deliveries[e.ReceiptHandle].number > 0 {
-				return f.hides(s, e.VisibilityTimeout, e.ReceiptHandle) + ", in a batch"
+				text := f.hides(s, e.VisibilityTimeout, e.ReceiptHandle) + ", in a batch"
+				if r.Mode != "" {
+					text += " with mode " + r.Mode.String()
+				}
+				return text
 			}
 		}
 	case *model.Release:

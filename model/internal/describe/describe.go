@@ -43,7 +43,7 @@ func Request(req wire.Request) string {
 		return fmt.Sprintf("ChangeMessageVisibility(%s, %s%s)", r.Name, r.ReceiptHandle, option(" to", r.VisibilityTimeout))
 	case *wire.ChangeMessageVisibilityBatchRequest:
 		return entries(r, r.Entries, func(e *wire.ChangeMessageVisibilityBatchEntry) string {
-			return e.ID + ": " + e.ReceiptHandle + option(" to", e.VisibilityTimeout)
+			return e.ID + ": " + e.ReceiptHandle + option(" to", e.VisibilityTimeout) + text(" mode", r.Mode.String())
 		})
 	case *wire.StartMessageMoveTaskRequest:
 		return fmt.Sprintf("StartMessageMoveTask(%s%s%s%s)", r.Source, text(" to", r.Destination),

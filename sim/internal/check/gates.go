@@ -20,7 +20,7 @@ func checkGates(env *env) {
 				e.Request.Action(), e.Commit.At.Location(), int(need), int(e.Commit.Format))
 		}
 	})
-	checkPermittedQueues(env)
+	checkOptionalParts(env)
 }
 
 // leastFormat returns the format of the first release that can decode a command.
@@ -39,6 +39,10 @@ func leastFormat(e event.Command) byte {
 	case *wire.StartMessageMoveTaskRequest:
 		if len(r.Permitted) > 0 {
 			return 5
+		}
+	case *wire.ChangeMessageVisibilityBatchRequest:
+		if r.Mode != "" {
+			return 6
 		}
 	case *model.Remember:
 		if isTopic {
@@ -68,9 +72,20 @@ func leastFormat(e event.Command) byte {
 	return 1
 }
 
-// checkPermittedQueues checks that a move task keeps its caller's restriction if its node had the shard in format 5. The specification
-// takes the restriction from the log.
-func checkPermittedQueues(env *env) {
+// optionalPart returns what a node drops from a request below a format, and the guarantee that depends on it.
+func optionalPart(req wire.Request) (part []string, since node.Format, g model.Guarantee) {
+	switch r := req.(type) {
+	case *wire.StartMessageMoveTaskRequest:
+		return r.Permitted, 5, model.AtomicMoves
+	case *wire.ChangeMessageVisibilityBatchRequest:
+		return []string{r.Mode.String()}, 6, model.Linearizable
+	}
+	return nil, 0, ""
+}
+
+// checkOptionalParts checks that a request keeps its optional part if its node had the shard in a format that can log it. The other checks
+// see the request only as it was logged.
+func checkOptionalParts(env *env) {
 	formats, want, got := byReplica[node.Format]{}, map[*model.Operation][]string{}, map[node.Position][]string{}
 	env.on.Advanced.Subscribe(func(e event.Progress) { *formats.of(e.Replica) = e.Status.Format })
 	env.on.Crashed.Subscribe(formats.resetMachine)
@@ -78,20 +93,21 @@ func checkPermittedQueues(env *env) {
 		return node.ShardID(env.Sharding.First(op.Request.Resource().Key()))
 	}
 	env.on.Arrived.Subscribe(func(e event.Request) {
-		r, ok := e.Op.Request.(*wire.StartMessageMoveTaskRequest)
-		if ok && *formats.of(event.Replica{Machine: e.Machine, Shard: shardOf(e.Op)}) >= 5 {
-			want[e.Op] = r.Permitted
+		part, since, _ := optionalPart(e.Op.Request)
+		if since != 0 && *formats.of(event.Replica{Machine: e.Machine, Shard: shardOf(e.Op)}) >= since {
+			want[e.Op] = part
 		}
 	})
 	env.on.Committed.Subscribe(func(e event.Command) {
-		if r, ok := e.Request.(*wire.StartMessageMoveTaskRequest); ok {
-			got[e.At] = r.Permitted
+		if part, since, _ := optionalPart(e.Request); since != 0 {
+			got[e.At] = part
 		}
 	})
 	env.on.Responded.Subscribe(func(e event.Response) {
 		logged, ok := got[e.Result.At]
 		if ok && want[e.Op] != nil && e.Result.At.Shard == shardOf(e.Op) && !slices.Equal(logged, want[e.Op]) {
-			engine.Violate(model.AtomicMoves, e.Op.Request.Resource().Key(), "operation %d may move messages only to %q, but its task has %q",
+			_, _, g := optionalPart(e.Op.Request)
+			engine.Violate(g, e.Op.Request.Resource().Key(), "operation %d has the permitted queues or visibility mode %q, but the log has %q",
 				model.OperationID(e.Op.ID), want[e.Op], logged)
 		}
 	})

@@ -43,7 +43,7 @@ func JSON(v any) string {
 }
 
 // WithPositions adds to a request's JSON what scripts have and clients of the API do not: a move task's positions and permitted queues,
-// and the page size of an SNS listing.
+// a visibility mode, and the page size of an SNS listing.
 func WithPositions(req any) any {
 	switch r := req.(type) {
 	case *wire.StartMessageMoveTaskRequest:
@@ -52,6 +52,11 @@ func WithPositions(req any) any {
 			Places    *[]uint64 `json:",omitempty"`
 			Permitted *[]string `json:",omitempty"`
 		}{r, &r.Positions, &r.Permitted}
+	case *wire.ChangeMessageVisibilityBatchRequest:
+		return &struct {
+			*wire.ChangeMessageVisibilityBatchRequest
+			Mode *wire.VisibilityMode `json:",omitempty"`
+		}{r, &r.Mode}
 	case *wire.ListTopicsRequest:
 		return &struct {
 			*wire.ListTopicsRequest
