@@ -10,6 +10,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"sqsd/node"
 	"sqsd/node/codec"
@@ -79,7 +80,26 @@ func TestAQueueIsPausedAndResumedInTheConsole(t *testing.T) {
 	p.waitLogs(t, "sqsd:paused=true]", 2) // startPaused and one form
 	p.waitLogs(t, "sqsd:paused=false]", 1)
 	handle := *receive(t, p.client(), url, 1)[0].ReceiptHandle
-	g.sees("message?name=jobs&place=1", map[string][]string{"what": {"release"}, "handle": {handle}}, http.StatusOK, "visible after the queue")
+	g.sees("message?name=jobs&place=1", map[string][]string{"what": {"release"}, "handle": {handle}}, http.StatusOK, "is visible again")
+}
+
+func TestAReleaseSkipsTheBackoffAndDoesNotCount(t *testing.T) {
+	p := startPaused(t)
+	c, url := p.client(), new("jobs")
+	p.guest(t).sees("pause?name=jobs", formOf(t, "what=resume"), http.StatusOK, "The queue was resumed.")
+	send(t, c, url, "m")
+	entries := []types.ChangeMessageVisibilityBatchRequestEntry{
+		{Id: new("1"), ReceiptHandle: receive(t, c, url, 1)[0].ReceiptHandle, VisibilityTimeout: 60},
+	}
+	_, err := c.ChangeMessageVisibilityBatch(t.Context(), &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: url, Entries: entries},
+		sqs.WithAPIOptions(smithyhttp.SetHeaderValue("X-Sqsd-Visibility", "release")))
+	must(t, err)
+	got, err := c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{
+		QueueUrl: url, MessageSystemAttributeNames: []types.MessageSystemAttributeName{"All"},
+	})
+	if must(t, err); len(got.Messages) != 1 || got.Messages[0].Attributes["ApproximateReceiveCount"] != "1" {
+		t.Errorf("got %+v, want a first receive", got.Messages)
+	}
 }
 
 func TestAQueueFileSetsItsBackoffAfterTheFormatUpgrade(t *testing.T) {
