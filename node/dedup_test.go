@@ -280,7 +280,7 @@ func TestDedupAcrossGracefulRestarts(t *testing.T) {
 // pausingClock simulates a pause of a minute before one of its readings.
 type pausingClock struct {
 	Clock
-	readings int // that are left before the pause
+	readings int // readings left before the pause
 }
 
 func (c *pausingClock) Now() wire.Time {

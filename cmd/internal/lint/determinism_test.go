@@ -46,7 +46,7 @@ var seeded = []string{"New", "NewPCG", "NewChaCha8", "NewZipf"}
 func TestSimulatedCodeIsDeterministic(t *testing.T) {
 	all := list(t, "-export", "-deps", "./model/...", "./sim/...", "./node/...")
 	checked := 0
-	for _, p := range all { // order: only the order of messages
+	for _, p := range all { // order: affects only the order of failures
 		if !p.own() || !p.inside(simulated...) || p.inside(exempt...) || len(p.GoFiles) == 0 {
 			continue
 		}

@@ -39,7 +39,7 @@ var mayImport = map[string][]string{
 func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 	all := list(t, "./...")
 	checked := 0
-	for _, p := range all { // order: only the order of messages
+	for _, p := range all { // order: affects only the order of failures
 		if !p.own() {
 			continue
 		}
@@ -86,7 +86,7 @@ func TestSqsdtestNeedsFewModules(t *testing.T) {
 		"github.com/aws/aws-sdk-go-v2", "github.com/aws/smithy-go", "github.com/go-json-experiment/json", "github.com/tidwall/btree",
 		"go.etcd.io/raft/v3", "google.golang.org/protobuf", "github.com/aws/aws-lambda-go",
 	}
-	for _, p := range list(t, "-deps", "./cmd/sqsd/sqsdtest") { // order: only the order of messages
+	for _, p := range list(t, "-deps", "./cmd/sqsd/sqsdtest") { // order: affects only the order of failures
 		if p.Module != nil && !p.own() && !slices.Contains(few, p.Module.Path) {
 			t.Errorf("sqsdtest needs %s, and may only need %v", p.ImportPath, few)
 		}

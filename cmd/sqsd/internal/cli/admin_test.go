@@ -12,7 +12,7 @@ import (
 	"sqsd/cmd/sqsd/internal/cli/admincmd"
 )
 
-func TestAChangeThatFailsSaysWhetherItMayBeMade(t *testing.T) {
+func TestFailedChangeReportsWhetherItMayHaveTakenEffect(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		answer http.HandlerFunc

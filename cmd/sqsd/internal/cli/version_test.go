@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestVersionIsPrintedAndNothingStarted(t *testing.T) {
+func TestVersionFlagPrintsWithoutStartingServer(t *testing.T) {
 	want := regexp.MustCompile(`^sqsd \d+\.\d+\.\d+.*; writes data format \d+, reads formats 1 to \d+\n$`)
 	for _, flag := range []string{"--version", "-version"} {
 		var out strings.Builder

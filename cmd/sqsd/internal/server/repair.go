@@ -60,7 +60,7 @@ func (v *Server) abandon() {
 	closed := make(chan struct{})
 	go func() {
 		v.stopReplicas()
-		v.disk.Close() // the failure is known
+		v.disk.Close() // the failure is already reported
 		close(closed)
 	}()
 	select {

@@ -86,7 +86,7 @@ func (s *session) confirmBackup(cmd *cobra.Command) {
 	}
 }
 
-// contents is what the summary of a backup does not say.
+// contents holds the details that a backup's summary omits.
 type contents struct {
 	omissions
 	topics int

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func TestRotationToleratesAConcurrentOne(t *testing.T) {
+func TestRotationToleratesConcurrentRotation(t *testing.T) {
 	dir := t.TempDir()
 	oldest := filepath.Join(dir, rotatedName)
 	if err := os.WriteFile(oldest, nil, 0o600); err != nil {

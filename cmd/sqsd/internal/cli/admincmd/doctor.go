@@ -81,10 +81,10 @@ func (s *session) examineTestServer(cmd *cobra.Command) error {
 
 const testModeNote = "the server runs in test mode (--test), so it has no nodes, shards or disks to check"
 
-// watchTime is how long queues are watched in which messages have waited for long.
+// watchTime is how long doctor observes queues with old messages.
 const watchTime = 2 * time.Second
 
-// lookIntoQueues asks what queues hold. If messages have waited in some for long it looks again, to see whether anybody receives them.
+// lookIntoQueues fetches the queues' statistics. If some have old messages, it samples them again to detect whether they have consumers.
 func (s *session) lookIntoQueues(cmd *cobra.Command, f *doctor.Facts) error {
 	if err := s.listAllQueues(cmd, f); err != nil {
 		return err
@@ -122,7 +122,7 @@ func (s *session) listAllTopics(cmd *cobra.Command, f *doctor.Facts) error {
 	return s.admin.GetJSON(cmd.Context(), "/topics?partial=true", &f.TopicList)
 }
 
-// report prints what a command has looked at, and then what is wrong, which decides on the exit code.
+// report prints what a command has checked, and then its findings, which determine the exit code.
 func (s *session) report(cmd *cobra.Command, all any, found []doctor.Finding, code cmdkit.ExitStatus, write func(w io.Writer)) error {
 	err := s.output.Print(cmd, all, func(w io.Writer) {
 		write(w)

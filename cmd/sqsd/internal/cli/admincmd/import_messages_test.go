@@ -12,7 +12,7 @@ import (
 	"sqsd/node/backup"
 )
 
-func TestInterruptedRequestSaysSo(t *testing.T) {
+func TestInterruptedRequestReportsInterruption(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { interrupt(); <-r.Context().Done() }))

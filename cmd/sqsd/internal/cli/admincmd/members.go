@@ -132,7 +132,7 @@ func nodeAt(nodes []membership.MemberStatus, name string) (node.NodeID, error) {
 	return 0, fmt.Errorf("nodes %v are all at %q: specify one by its ID", found, name)
 }
 
-// confirmLoss asks whether a node is to leave the cluster, if it is there.
+// confirmLoss asks for confirmation before a node is removed, unless the server would reject the removal.
 func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 	var now membership.ClusterStatus
 	if err := s.admin.GetJSON(cmd.Context(), "/members", &now); err != nil {
@@ -153,7 +153,7 @@ func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 		"The cluster will then lose quorum if %d of them fail.", id, stay, topology.FaultTolerance(stay)+1))
 }
 
-// follow prints news until the change has ended.
+// follow prints progress updates until the change has ended.
 func follow(ctx context.Context, w io.Writer, body io.Reader) error {
 	lines := bufio.NewScanner(body)
 	for lines.Scan() {
@@ -177,7 +177,7 @@ func follow(ctx context.Context, w io.Writer, body io.Reader) error {
 	return errors.New("the server stopped before the change was complete: retry the command")
 }
 
-// printMembers shows what a node knows of its cluster.
+// printMembers prints a node's view of its cluster.
 func printMembers(w io.Writer, now *membership.ClusterStatus) {
 	if now.Cluster == (cluster.ID{}) {
 		fmt.Fprintf(w, "node %d is a single-node server with %s\n", now.Node, plural.Count(now.Shards, "shard"))

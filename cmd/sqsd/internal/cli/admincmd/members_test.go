@@ -18,7 +18,7 @@ import (
 	"sqsd/node/membership"
 )
 
-func TestANameSelectsOnlyOneNode(t *testing.T) {
+func TestNameSelectsOnlyOneNode(t *testing.T) {
 	nodes := []membership.MemberStatus{
 		{ID: 1, Address: "sqsd-1.sqsd-nodes.default.svc:7001"}, {ID: 4, Address: "sqsd-10.sqsd-nodes.default.svc:7001"},
 		{ID: 5, Address: "10.0.0.7:7001"}, {ID: 6, Address: "10.0.0.7:7002"}, {ID: 7},
@@ -37,7 +37,7 @@ func TestANameSelectsOnlyOneNode(t *testing.T) {
 	}
 }
 
-func TestANodeThatDoesNotExistIsNotUnreachable(t *testing.T) {
+func TestNonexistentNodeIsNotReportedAsUnreachable(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		json.MarshalWrite(w, membership.ClusterStatus{Nodes: []membership.MemberStatus{{ID: 2}}})
 	}))
@@ -50,7 +50,7 @@ func TestANodeThatDoesNotExistIsNotUnreachable(t *testing.T) {
 	}
 }
 
-func TestWhyThereIsNoMoreNewsOfAChange(t *testing.T) {
+func TestFollowExplainsWhyProgressEnded(t *testing.T) {
 	interrupted, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	for says, c := range map[string]struct {

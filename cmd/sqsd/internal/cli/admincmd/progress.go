@@ -9,7 +9,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 )
 
-// progress reports the number of bytes written to it. On a terminal it updates one line; elsewhere, as in a log, it adds one now and then.
+// progress reports the number of bytes written to it. On a terminal it updates one line; elsewhere, as in a log, it adds one periodically.
 type progress struct {
 	out      io.Writer
 	terminal bool

@@ -63,7 +63,7 @@ The command only reports progress: the split continues if the command is interru
 	return cmd
 }
 
-// shardsNow is how far a cluster is with its shards.
+// shardsNow describes a cluster's progress in adding shards.
 type shardsNow struct {
 	Shards      int           `json:"shards"`
 	ToMove      int           `json:"queuesToMove"`
@@ -105,7 +105,7 @@ func (s *session) shardsNow(cmd *cobra.Command) (shardsNow, error) {
 	return shardsNow{now.Shards, now.ToMove, now.TargetShards, now.SplitWaitsFor(), now.BytesToMove, now.BytesCopied, now.Splitting}, err
 }
 
-// awaitShards shows how the cluster gets its shards, until all queues are where they belong.
+// awaitShards shows the progress of adding shards, until all queues have migrated.
 func (s *session) awaitShards(cmd *cobra.Command, wanted int) error {
 	for said, saidAt := "", time.Now(); ; {
 		now, err := s.shardsNow(cmd)

@@ -159,7 +159,7 @@ func optionalColumn(shown bool) func(cell string) string {
 	return func(cell string) string { return "\t" + cmp.Or(cell, "-") }
 }
 
-// health is the command "sqsd health", for containers, which have no other program.
+// health is the command "sqsd health", for containers, which have no other binary.
 func (s *session) health() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "health", Short: "Check that a node is ready to serve requests; exit code 1 if it is not",

@@ -75,8 +75,7 @@ func (s *session) setPolicies() *cobra.Command {
 	}
 }
 
-// changeUsers has a node make a change, and prints the key that is made, if there is one. It fails unless the change is in force
-// everywhere.
+// changeUsers sends a change to a node, and prints the new key, if any. It fails unless the change is in effect on all shards.
 func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 	body, err := json.Marshal(c)
 	if err != nil {
@@ -95,7 +94,7 @@ func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 	return checkInForce(cmd, &now)
 }
 
-// checkInForce fails if shards still have the users of before.
+// checkInForce fails if shards still have the previous user database.
 func checkInForce(cmd *cobra.Command, now *admin.Users) error {
 	if now.Open {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Authentication is off on this node: enable it with --access enforce or --credentials.")
@@ -127,7 +126,7 @@ func (s *session) listUsers() *cobra.Command {
 	}
 }
 
-// showUsers prints the users as JSON, or by text.
+// showUsers prints the users as JSON, or by calling text.
 func (s *session) showUsers(cmd *cobra.Command, text func(io.Writer, []*users.User)) error {
 	var now admin.Users
 	if err := s.admin.GetJSON(cmd.Context(), "/users", &now); err != nil {
@@ -139,14 +138,14 @@ func (s *session) showUsers(cmd *cobra.Command, text func(io.Writer, []*users.Us
 	return checkInForce(cmd, &now)
 }
 
-// userFile is what a file of users has.
+// userFile is the content of a user export file.
 type userFile struct {
 	Warning string `json:"warning"`
 	admin.Users
 	ignored []string // unknown fields
 }
 
-// All users of a cluster have a MiB together with their policies, without the spaces that a file of them has.
+// The user database, including policies, is limited to 1 MiB. A file of it also contains whitespace.
 const (
 	maxPolicy = 1 << 20
 	maxUsers  = 4 << 20

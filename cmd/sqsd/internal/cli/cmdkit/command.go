@@ -24,7 +24,7 @@ func Watched(cmd *cobra.Command) *cobra.Command {
 	show := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		for watch {
-			fmt.Fprint(cmd.OutOrStdout(), "\x1b[H\x1b[2J") // the top left of an empty screen
+			fmt.Fprint(cmd.OutOrStdout(), "\x1b[H\x1b[2J") // move the cursor home and clear the screen
 			if err := show(cmd, args); err != nil && err != ExitUnhealthy {
 				return err
 			}

@@ -42,7 +42,7 @@ func (s *session) openFor(cmd *cobra.Command, args []string) error {
 
 // open makes the clients.
 func (s *session) open(ctx context.Context) error {
-	// Without this the SDK looks for keys at the metadata service of a cloud, which takes seconds where there is none.
+	// Otherwise the SDK queries the instance metadata service for credentials, which takes seconds outside a cloud.
 	settings, err := config.LoadDefaultConfig(ctx, config.WithRegion(s.region), config.WithDefaultRegion(cmdkit.DefaultRegion),
 		config.WithEC2IMDSClientEnableState(imds.ClientDisabled))
 	if err != nil {
@@ -72,7 +72,7 @@ func (s *session) open(ctx context.Context) error {
 // openEndpoints makes clients that call the SQS and SNS endpoints.
 func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err error) {
 	hasEndpointFlag := s.Endpoint != ""
-	var isChosen bool // the endpoint of SQS is no default
+	var isChosen bool // the SQS endpoint is not the default
 	s.sqs = sqs.NewFromConfig(settings, func(o *sqs.Options) {
 		isChosen = hasEndpointFlag || os.Getenv("AWS_ENDPOINT_URL_SQS") != "" ||
 			aws.ToString(o.BaseEndpoint) != aws.ToString(settings.BaseEndpoint)

@@ -53,7 +53,7 @@ func foundIn(dir, address string) func(*session) {
 	return func(s *session) { s.admin.Usual = adminclient.Places{DataDirs: []string{dir}, Address: address} }
 }
 
-func TestWhichCommandsUseTheAdminSocket(t *testing.T) {
+func TestAdminSocketSelection(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -115,7 +115,7 @@ func TestWhichCommandsUseTheAdminSocket(t *testing.T) {
 	}
 }
 
-func TestAConfigurationFileDoesNotRedirectACommandForAnotherServer(t *testing.T) {
+func TestConfigurationFileDoesNotRedirectACommandForAnotherServer(t *testing.T) {
 	t.Setenv("SQSD_DATA_DIR", "")
 	t.Setenv("SQSD_CONFIG", fileWith(t, "data-dir \""+fakeNode(t, "")+"\"\n"))
 	c := adminclient.Client{Target: &adminclient.Target{Endpoint: localURL}}

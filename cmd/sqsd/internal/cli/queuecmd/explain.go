@@ -27,7 +27,7 @@ var (
 	errNoTopic = errors.New("the topic does not exist; run sqsd topic list to see the existing topics")
 )
 
-// explain says what an error of an SQS or SNS call means, without the words of the SDK around it. Other errors stay as they are.
+// explain describes the error of an SQS or SNS call without the SDK's wrapping. It returns other errors unchanged.
 func (s *session) explain(err error) error {
 	call, ok := errors.AsType[*smithy.OperationError](err)
 	if !ok {

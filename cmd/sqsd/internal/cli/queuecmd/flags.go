@@ -14,7 +14,7 @@ import (
 	"sqsd/cmd/sqsd/internal/config/value"
 )
 
-// pairs is a flag of names with values. It may be given several times, or have several with commas between them.
+// pairs is a flag of name=value pairs. It may be repeated, or hold a comma-separated list.
 type pairs map[string]string
 
 // Set is part of [pflag.Value], as are the other methods.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func TestPairsAreCutAtTheirFirstEqualsSign(t *testing.T) {
+func TestPairsSplitAtFirstEqualsSign(t *testing.T) {
 	for text, want := range map[string]pairs{
 		"kind=x":                    {"kind": "x"},
 		"a=1,b=2":                   {"a": "1", "b": "2"},
@@ -31,7 +31,7 @@ func TestPairsAreCutAtTheirFirstEqualsSign(t *testing.T) {
 	}
 }
 
-func TestAttributesOfQueuesMayHaveUnits(t *testing.T) {
+func TestQueueAttributesAcceptUnits(t *testing.T) {
 	got := resourceAttributes{pairs{}}
 	if err := got.Set("MessageRetentionPeriod=7d,DelaySeconds=5,MaximumMessageSize=256KiB"); err != nil {
 		t.Fatal(err)

@@ -23,7 +23,7 @@ type topicLink struct {
 	DeadLetterQueue string `json:"deadLetterQueue,omitempty"`
 
 	arn      string             // if SNS has listed the subscription
-	problems []delivery.Problem // if the admin API has
+	problems []delivery.Problem // if the admin API has reported it
 }
 
 // reportedLinks asks the admin API for the subscriptions that send copies to a queue.

@@ -153,7 +153,7 @@ func checkFewer(t *testing.T, property func(*rapid.T)) {
 	rapid.Check(t, property)
 }
 
-func TestApplyGetsFromAnyStateToAnyFile(t *testing.T) {
+func TestApplyConvergesFromAnyStateToAnyFile(t *testing.T) {
 	s := startFileServer(t)
 	checkFewer(t, func(t *rapid.T) {
 		s.build(drawList(t))

@@ -56,7 +56,7 @@ func (a *apiServer) Get(ctx context.Context, id queuefile.ID, withTags bool) (_ 
 
 func (a *apiServer) getQueue(ctx context.Context, d *queuefile.Definition) (err error) {
 	if a.handles[d.ID] == nil {
-		found, err := a.sqs.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &d.Queue}) // other servers know queues by their URL alone
+		found, err := a.sqs.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &d.Queue}) // other servers identify queues only by URL
 		if err != nil {
 			return err
 		}

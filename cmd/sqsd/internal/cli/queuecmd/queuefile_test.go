@@ -84,7 +84,7 @@ func TestForeignSubscriptionsAreExplained(t *testing.T) {
 	}
 }
 
-func TestAGrantReportsTheTopicsThatThePolicyLacks(t *testing.T) {
+func TestGrantReportsTheTopicsThatThePolicyLacks(t *testing.T) {
 	const want = "topic lost: queue mail has no policy"
 	s := startFileServer(t)
 	s.apply(t, "[{topic: a}, {topic: lost, subscriptions: [{queue: mail, grant: false}]}]")
@@ -97,7 +97,7 @@ func TestAGrantReportsTheTopicsThatThePolicyLacks(t *testing.T) {
 	}
 }
 
-func TestTheRemedyForASizeLimitIsACommand(t *testing.T) {
+func TestRemedyForASizeLimitIsACommand(t *testing.T) {
 	s := startFileServer(t)
 	s.apply(t, "- {topic: news, subscriptions: [mail]}")
 	_, warnings := s.run(t, "set", "mail", "--tag", "sqsd:max-bytes=1KiB")

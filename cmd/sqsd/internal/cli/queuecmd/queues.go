@@ -32,8 +32,8 @@ type messageCounts struct {
 func (c messageCounts) total() int { return c.Visible + c.InFlight + c.Delayed }
 
 const (
-	perPage = 100 // queues that are listed in one piece
-	atOnce  = 16  // how many of them are asked for their counters at a time
+	perPage = 100 // queues per page
+	atOnce  = 16  // concurrent requests for their counters
 )
 
 func (s *session) list() *cobra.Command {
@@ -64,7 +64,7 @@ func (s *session) list() *cobra.Command {
 	})
 }
 
-// count asks what queues hold. One that is deleted meanwhile stays empty.
+// count fetches the message counts of queues. A queue that is deleted meanwhile appears empty.
 func (s *session) count(ctx context.Context, names []string) ([]messageCounts, error) {
 	queues := make([]messageCounts, len(names))
 	calls, ctx := errgroup.WithContext(ctx)
@@ -139,7 +139,7 @@ func (s *session) show() *cobra.Command {
 				Name       string            `json:"name"`
 				Attributes map[string]string `json:"attributes"`
 				Tags       map[string]string `json:"tags"`
-				// Sources are the queues whose dead letters come here.
+				// Sources are the queues that use this one as their dead-letter queue.
 				Sources       []string    `json:"deadLetterSources"`
 				Subscriptions []topicLink `json:"subscriptions"`
 			}{name, attributes, tags.Tags, namesOf(sources.QueueUrls), links}
@@ -243,9 +243,9 @@ func (s *session) createQueue(ctx context.Context, name string, attributes, tags
 	return *made.QueueUrl, nil
 }
 
-// deadLetters says where messages go that are received too often.
+// deadLetters holds a queue's dead-letter settings.
 type deadLetters struct {
-	queue       string // empty if they stay
+	queue       string // empty for no dead-letter queue
 	maxReceives int
 }
 
@@ -255,7 +255,7 @@ func (d *deadLetters) addFlags(s *session, flags *pflag.FlagSet) {
 	flags.IntVar(&d.maxReceives, "max-receives", 5, "number of receives after which a message moves to the dead-letter queue")
 }
 
-// addRedrivePolicy adds the attribute that sends a queue's dead letters to theirs.
+// addRedrivePolicy adds the attribute that sends a queue's dead letters to its dead-letter queue.
 func (s *session) addRedrivePolicy(cmd *cobra.Command, queue string, d deadLetters, attributes map[string]string) error {
 	if d.queue == "" {
 		return nil
@@ -296,7 +296,8 @@ func (s *session) purge() *cobra.Command {
 		})
 }
 
-// irreversible is a command that deletes messages: it asks first, and says how many. warnOf, unless nil, names other consequences.
+// irreversible is a command that deletes messages: it shows their number and asks for confirmation. warnOf, unless nil, names other
+// consequences.
 func (s *session) irreversible(
 	use, short, loss string, warnOf func(cmd *cobra.Command, queue string), act func(ctx context.Context, url *string) error,
 ) *cobra.Command {

@@ -43,7 +43,7 @@ func TestFlagsOverrideTheEnvironmentAndTheDefaults(t *testing.T) {
 	}
 }
 
-func TestWhichAddressesCountAsOneServer(t *testing.T) {
+func TestSameServerDetection(t *testing.T) {
 	serve := func(started, nodes string) string {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/status" {

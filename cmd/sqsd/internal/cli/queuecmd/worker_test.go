@@ -9,7 +9,7 @@ import (
 	"sqsd/cmd/sqsd/internal/config"
 )
 
-func TestTheChartsSchemaListsEveryWorkerFlag(t *testing.T) {
+func TestChartSchemaListsEveryWorkerFlag(t *testing.T) {
 	text, err := os.ReadFile("../../../../../docs/deploy/chart/values.schema.json")
 	if err != nil {
 		t.Fatal(err)
