@@ -112,8 +112,8 @@ func (s *service) hasExpired(c *Call, now time.Duration) bool {
 	switch f, isSent := c.holder.(*sentCall); {
 	case !isSent:
 		return isDue
-	case f.isOverdue(now):
-		return isDue || !s.extend(c, delayNewLeader)
+	case f.isOverdue(now) && !s.extend(c, delayNewLeader):
+		return true
 	}
 	return isDue && !s.extend(c, delayTimeout)
 }

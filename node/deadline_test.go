@@ -79,3 +79,18 @@ func TestLostLeaderReportsTheAgeOfTheRequest(t *testing.T) {
 		t.Errorf("got %#v, want a lost leader after more than a minute", c.res.Err)
 	}
 }
+
+func TestLeadershipTransferLeavesAResponseItsTransitTime(t *testing.T) {
+	w, leader, follower := newBacklogWorld(t)
+	release := w.hold(func(p packet) bool { return frameKind(p.frame[1]) == frameCreditedReply })
+	req := receiveAll("q")
+	req.WaitTimeSeconds = wire.Int(0)
+	c := submit(follower, req)
+	w.run(leader.cfg.CallTimeout - leader.electionTimeout())
+	leader.Drain(true)
+	w.run(2 * leader.electionTimeout())
+	release()
+	if w.settle(); w.leader() == leader || !c.ended || c.res.Err != nil {
+		t.Errorf("node %d leads, and the call ended %t with %v, want success", w.leader().cfg.Node, c.ended, c.res.Err)
+	}
+}
