@@ -67,7 +67,7 @@ func (s *service) dispatchCall(c *Call) {
 	switch {
 	case listsAllShards(c.Request):
 		s.listAllShards(c)
-	case namesOtherQueues(c.Request) && !queue.IsImport(c.Request): // an import may restore the other queue later
+	case namesOtherQueues(c.Request) && !c.redirected && !queue.IsImport(c.Request): // an import may restore the other queue later
 		s.checkOtherQueues(c)
 	default:
 		s.route(c)
@@ -405,7 +405,7 @@ func (c *Call) respond(s *service, res Result) {
 	c.reached(s, stageAnswered)
 	s.calls.remove(c)
 	if redirect, is := res.Response.(*queue.Redirect); is {
-		c.barrier = max(c.barrier, redirect.Barrier)
+		c.redirected, c.barrier = true, max(c.barrier, redirect.Barrier)
 	}
 	c.Done(res)
 }

@@ -8,6 +8,7 @@ type callState struct {
 	deadline   time.Duration // when its attempt times out
 	holder     holder        // the call's current owner; nil while it waits for a leader
 	emptyAt    Position      // where a leader last found the queue empty for this receive; zero if none has
+	redirected bool          // an earlier shard has routed the call, and so has checked the other queues that it names
 	barrier    uint64        // the highest barrier of the shards that have redirected the call
 	prev, next *Call         // links in callTable; non-nil exactly while the call is open
 }

@@ -31,3 +31,33 @@ func TestRedirectCarriesBarrier(t *testing.T) {
 		t.Errorf("the new shard passed barrier %d and returned %+v, want barrier 5 and success", barrier, call.res)
 	}
 }
+
+// nameInShard returns a queue name that belongs to a shard once one shard has split into two.
+func nameInShard(name string, shard ShardID) string {
+	for OwnerOf(name, 1, 2) != shard {
+		name += "-"
+	}
+	return name
+}
+
+func createWithRedrive(name, target string) *wire.CreateQueueRequest {
+	policy := `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:` + target + `","maxReceiveCount":1}`
+	return &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{}.With(wire.AttrRedrivePolicy, policy)}
+}
+
+func TestRedirectedCallDoesNotCheckOtherQueuesAgain(t *testing.T) {
+	parent, later, dead := newWorld(t, 1), newWorld(t, 1), nameInShard("dead", 0)
+	for _, w := range []*world{parent, later} {
+		w.run(DefaultConfig().CallTimeout) // wait for the format upgrade
+	}
+	parent.do(parent.leader(), &wire.CreateQueueRequest{QueueName: dead}, &queue.SplitCommand{Shards: 2, Migrate: true})
+	call := submit(parent.leader(), createWithRedrive(nameInShard("q", 1), dead))
+	if parent.settle(); !IsRedirect(call.res) {
+		t.Fatalf("the parent returned %+v, want a redirect", call.res)
+	}
+	later.lose = isCrossShard
+	later.leader().Submit(&call.Call)
+	if later.settle(); call.res.Err != nil || IsRedirect(call.res) {
+		t.Errorf("got %+v, want success without a query", call.res)
+	}
+}
