@@ -151,8 +151,10 @@ func (s *service) continueSplit() {
 	case part.IsPrecopy() && s.nodeWithoutSpace() != 0: // the disks would have to hold both copies
 	case part.IsPrecopy() && (part.Last || s.copyStalled()) && s.machine.CanFreeze():
 		s.submitSplitStep(&queue.FreezeCommand{})
-	case !part.IsPrecopy() || !part.Last: // otherwise the cutover waits for transfers, whose messages may return
+	case !part.IsPrecopy() || !part.Last:
 		s.sendPart(part, ShardID(to))
+	case part.Until != part.After: // the cutover waits for transfers, whose messages may return
+		s.sendChanges(part, ShardID(to))
 	}
 	s.machineOK()
 }
@@ -204,6 +206,22 @@ func (s *service) sendPart(part *queue.IngestCommand, to ShardID) {
 		default:
 			t.next = s.elapsed() + s.cfg.Tick
 		}
+	})
+}
+
+// sendChanges keeps a complete copy up to date, once per tick, so that each step reads only the changes since the previous one. Such a
+// copy has no backlog, and therefore does not throttle sends.
+func (s *service) sendChanges(part *queue.IngestCommand, to ShardID) {
+	t, due := &s.splits, s.elapsed()+s.cfg.Tick
+	if size, _ := part.Size(s.cfg.SnapshotChunkBytes); s.cfg.Throttle != nil {
+		due += s.cfg.Throttle(size)
+	}
+	t.next, part.Last = s.elapsed()+s.cfg.CallTimeout, false // the last chunk would complete the migration
+	s.callShard(&t.calls, to, part, func(res Result) {
+		if has, ok := res.Response.(*queue.IngestResponse); ok {
+			t.after = has.After
+		}
+		t.next = due
 	})
 }
 

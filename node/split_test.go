@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"testing"
 
 	"sqsd/node/queue"
@@ -59,5 +60,37 @@ func TestRedirectedCallDoesNotCheckOtherQueuesAgain(t *testing.T) {
 	later.leader().Submit(&call.Call)
 	if later.settle(); call.res.Err != nil || IsRedirect(call.res) {
 		t.Errorf("got %+v, want success without a query", call.res)
+	}
+}
+
+func TestCopyKeepsUpWhileItsCutoverWaitsForTransfers(t *testing.T) {
+	w, name, dead := newWorld(t, 1), nameInShard("q", 1), nameInShard("dead", 1)
+	w.run(DefaultConfig().CallTimeout) // wait for the format upgrade
+	r := w.leader()
+	w.do(r, &wire.CreateQueueRequest{QueueName: dead})
+	w.do(r, createWithRedrive(name, dead))
+	w.do(r, sendTo(name, "m"))
+	receive := receiveAll(name)
+	receive.VisibilityTimeout, receive.WaitTimeSeconds = wire.Int(0), wire.Int(0)
+	w.do(r, receive)
+
+	// The world's only shard also ingests the chunks. Transfers are lost, so the dead letter stays in the outbox.
+	w.lose = func(p packet) bool { return isCrossShard(p) && bytes.Contains(p.frame, []byte(dead)) }
+	for _, req := range []wire.Request{
+		&queue.SplitCommand{Shards: 2, Migrate: true}, &queue.CopyCommand{QueueName: dead}, &queue.FreezeCommand{},
+		&queue.CutoverCommand{Number: 1}, &queue.CopyCommand{QueueName: name}, receive,
+	} {
+		submit(r, req)
+	}
+	for range 3 {
+		w.do(r, sendTo(name, "m"))
+		w.run(3 * r.cfg.Tick)
+		part, _ := r.machine.NextChunk(r.service.splits.after, r.cfg.SnapshotChunkBytes)
+		if part == nil || r.Transfers() != 1 || !part.IsPrecopy() {
+			t.Fatalf("the next chunk is %+v with %d transfers, want a copy that waits for one", part, r.Transfers())
+		}
+		if len(part.Keys) > 0 {
+			t.Fatalf("every tick reads %d keys again", len(part.Keys))
+		}
 	}
 }
