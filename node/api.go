@@ -210,7 +210,7 @@ type Config struct {
 // Call is one client request. The caller fills in the exported fields and does not touch them afterwards.
 type Call struct {
 	Request wire.Request
-	// Waited is how long the request has already waited on this node, for admission or in earlier calls.
+	// Waited is how long the request has already waited on this node, for admission or in earlier calls. It may grow after a redirect.
 	Waited time.Duration
 	// Done is called exactly once, on the replica's thread, unless the replica fails first.
 	Done func(Result)

@@ -59,13 +59,13 @@ func longestWait(req wire.Request) time.Duration {
 	return 0
 }
 
-// startClock begins the first attempt. A call that another shard has redirected continues its attempt.
+// startClock begins the first attempt. A call that another shard has redirected continues its attempt, unless it has waited for
+// admission since.
 func (s *service) startClock(c *Call) {
 	if c.deadline == 0 {
-		now := s.elapsed()
-		c.arrived = now - c.Waited
-		c.deadline = max(now, c.arrived+longestWait(c.Request)) + s.cfg.CallTimeout
+		c.arrived = s.elapsed() - c.Waited
 	}
+	c.deadline = max(c.deadline, c.arrived+max(c.Waited, longestWait(c.Request))+s.cfg.CallTimeout)
 }
 
 // delay is a reason for which a call asks for more time.

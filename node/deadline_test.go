@@ -94,3 +94,15 @@ func TestLeadershipTransferLeavesAResponseItsTransitTime(t *testing.T) {
 		t.Errorf("node %d leads, and the call ended %t with %v, want success", w.leader().cfg.Node, c.ended, c.res.Err)
 	}
 }
+
+func TestRedirectedCallGetsAWholeAttemptOnlyAfterAWait(t *testing.T) {
+	w, leader := newQueueWorld(t, func(*Config) {})
+	c, timeout := &Call{Request: sendTo("q", "m")}, leader.cfg.CallTimeout
+	leader.service.startClock(c)
+	w.run(time.Second)
+	for _, c.Waited = range []time.Duration{0, time.Second} {
+		if leader.service.startClock(c); c.deadline-c.arrived != c.Waited+timeout {
+			t.Errorf("after a wait of %v, the call times out at an age of %v", c.Waited, c.deadline-c.arrived)
+		}
+	}
+}

@@ -34,6 +34,7 @@ type operation struct {
 	lost            bool // the request or the response was lost between client and node
 	barred          bool // it was rejected for its key, lack of space or overload, or never read, so it had no effect
 	interrupted     bool // the connection was closed in the middle of a body
+	redirected      bool // a shard has returned it, and the node has yet to submit it to the next
 	ended           bool // the client has a response or has given up
 	settled         bool // the node has responded, or has crashed
 	settledAt       time.Duration
@@ -112,6 +113,16 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 		op.abandoned = true
 	}
 	return copyMessages(op.result.Response, func(*wire.Message) {}), op.result.Err // package fanout would rewrite those of the history
+}
+
+// trackRedirect is called whenever the node submits the operation to a shard.
+func (op *operation) trackRedirect(c *node.Call) {
+	op.redirected = false
+	done := c.Done
+	c.Done = func(r node.Result) {
+		op.redirected = node.IsRedirect(r)
+		done(r)
+	}
 }
 
 // serverRetries is added to the ID of an operation for the attempt that the node has retried.

@@ -104,7 +104,7 @@ func (a *availability) checkSendsInFlight() {
 		submitted[op] = inspect.SentBytes(op.Request)
 		total, resource := 0, op.Request.Resource()
 		for _, other := range w.clients.inFlight[op.node.id-1] {
-			if other.Request.Resource() == resource {
+			if other.Request.Resource() == resource && !other.redirected {
 				total += submitted[other]
 			}
 		}

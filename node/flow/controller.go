@@ -179,12 +179,16 @@ func Patience(callTimeout time.Duration) time.Duration { return 2 * callTimeout 
 // AdmitSend waits until the window of a shard's leader has room for a send, and reports whether it had to wait. It rejects a send whose
 // [Patience] is over even if there is room, because the client's retry might then come too late to be deduplicated.
 func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req wire.Request) (t *Ticket, waited bool, err *wire.Error) {
-	class, why := sendTraffic, wire.ReasonSendWindow
-	if req.Resource().Kind == wire.TopicKind {
-		class, why = publishTraffic, wire.ReasonPublishWindow
-	}
+	return c.AdmitSendAfter(ctx, req.By().Waited, shard, req)
+}
+
+// AdmitSendAfter is AdmitSend for a request of the given age.
+func (c *Controller) AdmitSendAfter(
+	ctx context.Context, age time.Duration, shard topology.ShardID, req wire.Request,
+) (t *Ticket, waited bool, err *wire.Error) {
+	class, why := classOf(req)
 	p, queue, bytes := c.sendWindow(shard, class), req.Resource().Key(), SendBytes(req)
-	if req.By().Waited > Patience(c.cfg.CallTimeout) {
+	if age > Patience(c.cfg.CallTimeout) {
 		return nil, false, c.reject(p, why.Err(shard.Name()))
 	}
 	if t = p.Try(queue, bytes); t != nil {
@@ -193,8 +197,22 @@ func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req 
 	if client := ClientOf(ctx); client != nil {
 		client.conn.Watch()
 	}
-	t, err = c.await(ctx, p, queue, bytes, req.By().Waited, why.Err(shard.Name()))
+	t, err = c.await(ctx, p, queue, bytes, age, why.Err(shard.Name()))
 	return t, true, err
+}
+
+// Covers reports whether a send's ticket is in the window of a shard's leader. The ticket may be nil.
+func (c *Controller) Covers(t *Ticket, shard topology.ShardID, req wire.Request) bool {
+	class, _ := classOf(req)
+	return t != nil && t.pool == c.sendWindow(shard, class)
+}
+
+// classOf returns the class of a send, and the reason for its rejection by a full window.
+func classOf(req wire.Request) (trafficClass, wire.Reason) {
+	if req.Resource().Kind == wire.TopicKind {
+		return publishTraffic, wire.ReasonPublishWindow
+	}
+	return sendTraffic, wire.ReasonSendWindow
 }
 
 // EndWaits rejects the requests that wait for admission, now or later. The node calls it at shutdown, so that their outcome is known.

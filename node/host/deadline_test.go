@@ -8,6 +8,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/flow"
+	"sqsd/node/queue"
 	"sqsd/node/retry"
 	"sqsd/node/task/goroutine"
 	"sqsd/wire"
@@ -55,6 +56,56 @@ func TestCallCountsItsWaitsForAdmission(t *testing.T) {
 		client.Received()
 		if _, err := retry.New(h).Do(flow.WithClient(t.Context(), client), send); err != nil || loops.waited != 3*time.Second {
 			t.Errorf("got %v, and the call had waited for %v, want 3s", err, loops.waited)
+		}
+	})
+}
+
+// scriptedLoops completes each call with the result of a function.
+type scriptedLoops struct {
+	Loops
+	result func(node.ShardID, *node.Call) wire.Response
+}
+
+func (l scriptedLoops) Submit(shard node.ShardID, c *node.Call) {
+	c.Done(node.Result{Response: l.result(shard, c)})
+}
+
+// newScriptedHost returns a host whose only shard is splitting into two. It must run in a synctest bubble.
+func newScriptedHost(t *testing.T, result func(node.ShardID, *node.Call) wire.Response) *Host {
+	rt, cfg := bubbleRuntime{start: time.Now()}, node.DefaultConfig()
+	cfg.Shards = 1
+	cfg.Flow = flow.New(flow.Config{Budget: 1 << 20, CallTimeout: cfg.CallTimeout, Runtime: rt, Logger: slog.New(slog.DiscardHandler)})
+	h := &Host{cfg: Config{Loops: scriptedLoops{result: result}, Replica: cfg}, rt: rt, running: t.Context()}
+	h.shards.Store(2)
+	h.settled.Store(&settlement{shards: 1})
+	return h
+}
+
+func TestRedirectedSendMovesToTheWindowOfItsNewLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var waited time.Duration
+		h := newScriptedHost(t, func(shard node.ShardID, c *node.Call) wire.Response {
+			if waited = c.Waited; shard == 0 {
+				return &queue.Redirect{}
+			}
+			return wire.Empty{}
+		})
+		control, send := h.cfg.Replica.Flow, &wire.SendMessageRequest{NewMessage: wire.NewMessage{MessageBody: string(make([]byte, 1<<20))}}
+		for send.Name = "q"; node.NextShard(send.Name, 1, 0) != 1; {
+			send.Name += "-"
+		}
+		control.SetLeader(0, 1)
+		control.SetLeader(1, 2)
+		full, _, _ := control.AdmitSend(t.Context(), 1, send)
+		if _, err := h.Do(t.Context(), send); err.Reason() != wire.ReasonSendWindow {
+			t.Errorf("got %v from a full window, want a rejection", err)
+		}
+		time.AfterFunc(time.Second, full.Release)
+		if _, err := h.Do(t.Context(), send); err != nil || waited != time.Second {
+			t.Errorf("got %v, and the call had waited for %v, want 1s", err, waited)
+		}
+		if s := control.Stats(); s.WindowBytes != 0 || s.Rejections != 1 {
+			t.Errorf("the windows hold %d bytes after %d rejections, want 0 and 1", s.WindowBytes, s.Rejections)
 		}
 	})
 }

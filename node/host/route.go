@@ -22,30 +22,7 @@ func (h *Host) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 
 // Execute submits a request to the local replica of its queue's shard, which executes or forwards it.
 func (h *Host) Execute(ctx context.Context, req wire.Request) (r node.Result) {
-	shard, control, age := h.route(req), h.cfg.Replica.Flow, req.By().Waited
-	if control == nil {
-		return h.execute(ctx, shard, req, age)
-	}
-	if wire.IsSend(req) {
-		since := h.rt.Elapsed()
-		ticket, waited, err := control.AdmitSend(ctx, shard, req)
-		if err != nil {
-			return node.Result{Err: err}
-		}
-		defer func() {
-			if r.Err == nil && !r.At.Read {
-				ticket.Replicated()
-			}
-			ticket.Release()
-		}()
-		if waited { // a cancellation would free the congested window while the send still occupies the link
-			ctx, age = context.Background(), age+h.rt.Elapsed()-since
-		}
-	}
-	if r = h.execute(ctx, shard, req, age); r.Err.Reason().IsOverload() {
-		control.CountRejection()
-	}
-	return r
+	return h.execute(ctx, h.route(req), req, h.cfg.Replica.Flow)
 }
 
 // settlement records which splits are complete. Requests are routed directly to the shards that those splits added.
@@ -117,6 +94,7 @@ type call struct {
 	node.Call
 	host      *Host
 	shard     node.ShardID
+	room      *flow.Ticket // of a send, in the window of the shard's leader
 	result    node.Result
 	responded task.Signal
 	// ended is set when the replica responds, and when the task stops waiting. If both happen, the later one disposes of the response.
@@ -157,30 +135,61 @@ func (c *call) handOver(ctx context.Context) node.Result {
 	return c.result
 }
 
-// execute submits a request to a shard, and follows its queue to later shards.
-func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request, waited time.Duration) node.Result {
+// admit reserves room for a send in the window of its current shard's leader, and reports whether it had to wait. A redirected send
+// first leaves its previous window, so that windows cannot deadlock.
+func (c *call) admit(ctx context.Context, control *flow.Controller, arrived time.Duration) (waited bool, err *wire.Error) {
+	if control == nil || !wire.IsSend(c.Request) || control.Covers(c.room, c.shard, c.Request) {
+		return false, nil
+	}
+	c.room.Release()
+	rt := c.host.rt
+	if c.room, waited, err = control.AdmitSendAfter(ctx, rt.Elapsed()-arrived, c.shard, c.Request); waited {
+		c.Waited = rt.Elapsed() - arrived
+	}
+	return waited, err
+}
+
+// execute submits a request to a shard, and follows its queue to later shards. control is nil if the request bypasses flow control.
+func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request, control *flow.Controller) node.Result {
 	c := &call{host: h, shard: shard, responded: h.rt.NewSignal()}
-	c.Request, c.Waited, c.Done = req, waited, c.done
-	arrived, trace := h.rt.Elapsed()-waited, h.startTrace(&c.Call)
-	until := h.running
+	c.Request, c.Waited, c.Done = req, req.By().Waited, c.done
+	defer func() { c.room.Release() }()
+	arrived, attempt, until := h.rt.Elapsed()-c.Waited, ctx, h.running
 	if mayPoll(req) {
 		until = h.polling
 	}
+	var trace *Traced
 	for {
+		switch waited, err := c.admit(ctx, control, arrived); {
+		case err != nil:
+			return node.Result{Err: err}
+		case waited: // a cancellation would free the congested window while the send still occupies the link
+			attempt = context.Background()
+		}
+		if c.shard == shard {
+			trace = h.startTrace(&c.Call)
+		}
 		c.ended.Store(false)
 		h.cfg.Loops.Submit(c.shard, &c.Call)
-		if !c.responded.Wait(ctx, until) {
-			return h.cancel(ctx, c)
+		if !c.responded.Wait(attempt, until) {
+			return h.cancel(attempt, c)
 		}
 		if !node.IsRedirect(c.result) {
-			trace.end()
-			return c.handOver(ctx)
+			break
 		}
 		c.shard = node.NextShard(req.Resource().Key(), h.InitialShards(), c.shard)
 		if !h.awaitShard(ctx, c.shard, arrived+h.cfg.Replica.LongestRequest(req)) {
 			return node.Result{Err: wire.ReasonUnknownShard.Err()}
 		}
 	}
+	trace.end()
+	switch r := &c.result; {
+	case r.Err == nil && !r.At.Read:
+		c.room.Replicated()
+	case control != nil && r.Err.Reason().IsOverload():
+		control.CountRejection()
+	}
+	return c.handOver(ctx)
 }
 
 // awaitShard waits until this node has opened an added shard. A node that has just started learns of it from its peers.
@@ -244,7 +253,7 @@ func (h *Host) DoIn(ctx context.Context, shard node.ShardID, cmd wire.Request) (
 	if !h.isOpen(shard) {
 		return nil, wire.ReasonNoReplica.Err(shard.Name())
 	}
-	r := h.execute(ctx, shard, cmd, 0)
+	r := h.execute(ctx, shard, cmd, nil)
 	return r.Response, r.Err
 }
 
@@ -274,6 +283,6 @@ func retryUnavailable(ctx context.Context, rt task.Runtime, attempt func() (wire
 
 // ReadIndex returns a log index of a shard at which every command that completed before the call has been applied.
 func (h *Host) ReadIndex(ctx context.Context, shard node.ShardID) (uint64, *wire.Error) {
-	r := h.execute(ctx, shard, &queue.GetUsersCommand{After: math.MaxUint64}, 0) // the cheapest read
+	r := h.execute(ctx, shard, &queue.GetUsersCommand{After: math.MaxUint64}, nil) // the cheapest read
 	return r.At.Index, r.Err
 }
