@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/fanout"
 	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/node/retry"
@@ -108,4 +109,20 @@ func TestRedirectedSendMovesToTheWindowOfItsNewLeader(t *testing.T) {
 			t.Errorf("the windows hold %d bytes after %d rejections, want 0 and 1", s.WindowBytes, s.Rejections)
 		}
 	})
+}
+
+func TestSlowRoundsOfAPublishEndWithinItsBound(t *testing.T) {
+	for round := time.Second; round <= 7500*time.Millisecond; round += time.Second / 2 {
+		synctest.Test(t, func(t *testing.T) {
+			h := newScriptedHost(t, func(node.ShardID, *node.Call) wire.Response {
+				<-time.After(round)
+				return &wire.FiltersResponse{}
+			})
+			req := &wire.PublishRequest{TopicRef: wire.TopicRef{Name: "news"}}
+			_, err := (&fanout.Backend{Next: h, Elapsed: h.rt.Elapsed}).Do(t.Context(), req)
+			if took, bound := h.rt.Elapsed(), h.cfg.Replica.LongestRequest(req); took > bound || !err.Reason().HadNoEffect() {
+				t.Errorf("with rounds of %v, got %v after %v, want a rejection within %v", round, err, took, bound)
+			}
+		})
+	}
 }
