@@ -109,10 +109,51 @@ func (d *Daemon) readiness(groups []node.Status) error {
 }
 
 // ready is like readiness, but ignores whether the node has caught up. A last resort needs no leader in its own shards.
-func (d *Daemon) ready(groups []node.Status, isLastResort bool) (err error) {
+func (d *Daemon) ready(groups []node.Status, isLastResort bool) error {
 	all, control := host.SplitControl(groups)
+	f := readyFacts{
+		groups: groups, lastResort: isLastResort, started: d.health.started.Load(), stopping: d.health.stopping.Load(),
+		left: d.Members.HasLeft(all), joining: d.Members.IsJoining(all), informed: d.isInformed(all, control),
+		reachesMajority: d.Members.ReachesMajority(), reachesLeader: d.Members.ReachesLeader(all), partitioned: d.Members.IsPartitioned(),
+		settingsErr: d.Settings.Ready(), timeErr: d.checkTime(),
+	}
+	for _, s := range groups {
+		if isLeaderless(s) && d.Members.IsLost(s) {
+			f.lost = append(f.lost, s.Shard)
+		}
+	}
+	return f.verdict(d.cfg.Tracer)
+}
+
+// isInformed reports whether the node need not wait for a peer's node registry. The only voter of the registry's home has the latest
+// version, and may have no peer left to ask. That of another shard stops waiting for its peers, because no other node can serve the shard.
+func (d *Daemon) isInformed(all []node.Status, control *node.Status) bool {
 	home := cmp.Or(control, &all[0])
-	members, led := 0, 0
+	leadsAlone := func(s node.Status) bool { return s.Leading && s.Members.IsOnly(d.Marker.Node) }
+	return d.Members.IsInformed() || leadsAlone(*home) || d.uptime() > informTimeout && slices.ContainsFunc(all, leadsAlone)
+}
+
+// readyFacts are the inputs of the decision about readiness.
+type readyFacts struct {
+	groups     []node.Status  // the local replicas, including that of the control group
+	lost       []node.ShardID // the groups of this node that have too few voters up to elect a leader
+	lastResort bool
+
+	started, stopping                           bool // see healthChecks
+	left, joining, informed                     bool
+	reachesMajority, reachesLeader, partitioned bool
+	settingsErr, timeErr                        error
+}
+
+func isLeaderless(s node.Status) bool { return host.IsMember(s) && s.Leader == 0 }
+
+func (f *readyFacts) isElecting(s node.Status) bool {
+	return isLeaderless(s) && !slices.Contains(f.lost, s.Shard)
+}
+
+// count returns the number of shards, of those that have this node as a member, and of those among them that have a leader.
+func (f *readyFacts) count() (shards, members, led int) {
+	all, _ := host.SplitControl(f.groups)
 	for _, s := range all {
 		if !host.IsMember(s) {
 			continue
@@ -121,37 +162,37 @@ func (d *Daemon) ready(groups []node.Status, isLastResort bool) (err error) {
 			led++
 		}
 	}
-	if isLastResort {
+	return len(all), members, led
+}
+
+// verdict returns why the node is not ready, or nil. It depends on the facts alone. tracer may be nil.
+func (f *readyFacts) verdict(tracer node.Tracer) (err error) {
+	if tracer != nil {
+		defer f.traceVerdict(tracer, &err)
+	}
+	shards, members, led := f.count()
+	if f.lastResort {
 		led++
 	}
-	isElecting := func(s node.Status) bool { return host.IsMember(s) && s.Leader == 0 && !d.Members.IsLost(s) }
-	// The only voter of the registry's home has the latest version, and may have no peer left to ask. That of another shard stops waiting
-	// for its peers, because no other node can serve the shard.
-	leadsAlone := func(s node.Status) bool { return s.Leading && s.Members.IsOnly(d.Marker.Node) }
-	isInformed := d.Members.IsInformed() || leadsAlone(*home) || d.uptime() > informTimeout && slices.ContainsFunc(all, leadsAlone)
-	if d.cfg.Tracer != nil {
-		defer d.traceReady(groups, isLastResort, isInformed, &err)
-	}
 	switch {
-	case d.health.stopping.Load():
+	case f.stopping:
 		return errStopping
-	case d.Members.HasLeft(all): // it still forwards requests until it is stopped
+	case f.left: // it still forwards requests until it is stopped
 		return errRemoved
-	case d.Members.IsJoining(all): // it forwards requests, but a rolling restart must wait for it
+	case f.joining: // it forwards requests, but a rolling restart must wait for it
 		return errNew
-	case members > 0 && led == 0 && members < len(all) && d.Members.ReachesMajority(),
-		led == 0 && !d.Members.ReachesMajority() && d.Members.ReachesLeader(all):
+	case members > 0 && led == 0 && members < shards && f.reachesMajority, led == 0 && !f.reachesMajority && f.reachesLeader:
 		return errForwardsOnly
 	case members > 0 && led == 0:
 		return errNoLeader
-	case !d.health.started.Load() && slices.ContainsFunc(groups, isElecting): // a rolling restart waits until all replicas follow a leader
+	case !f.started && slices.ContainsFunc(f.groups, f.isElecting): // a rolling restart waits until all replicas follow a leader
 		return errJustStarted
-	case d.Members.IsPartitioned():
+	case f.partitioned:
 		return errPartitioned
-	case !isInformed, members == 0 && !d.Members.ReachesMajority():
+	case !f.informed, members == 0 && !f.reachesMajority:
 		return errUnreachable
 	}
-	return cmp.Or(d.Settings.Ready(), d.checkTime())
+	return cmp.Or(f.settingsErr, f.timeErr)
 }
 
 const (

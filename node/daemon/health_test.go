@@ -49,3 +49,35 @@ func TestRestartedNodeKeepsItsConnectionsDuringAnElection(t *testing.T) {
 		t.Errorf("got %v, want a missing leader that drains this node", err)
 	}
 }
+
+func TestReadinessVerdict(t *testing.T) {
+	noLeaders := func(f *readyFacts) { f.groups[0].Leader, f.groups[1].Leader = 0, 0 }
+	for name, c := range map[string]struct {
+		change func(*readyFacts)
+		want   error
+	}{
+		"healthy":                  {func(*readyFacts) {}, nil},
+		"removed":                  {func(f *readyFacts) { f.left = true }, errRemoved},
+		"removed and stopping":     {func(f *readyFacts) { f.left, f.stopping = true, true }, errStopping},
+		"joining":                  {func(f *readyFacts) { f.joining = true }, errNew},
+		"one election":             {func(f *readyFacts) { f.groups[1].Leader = 0 }, nil},
+		"one election at startup":  {func(f *readyFacts) { f.groups[1].Leader, f.started = 0, false }, errJustStarted},
+		"lost shard at startup":    {func(f *readyFacts) { f.groups[1].Leader, f.started, f.lost = 0, false, []node.ShardID{1} }, nil},
+		"no leader":                {noLeaders, errNoLeader},
+		"leaders only elsewhere":   {func(f *readyFacts) { noLeaders(f); f.reachesMajority = false }, errForwardsOnly},
+		"last resort":              {func(f *readyFacts) { noLeaders(f); f.reachesMajority, f.lastResort = false, true }, nil},
+		"partitioned":              {func(f *readyFacts) { f.partitioned = true }, errPartitioned},
+		"waiting for the registry": {func(f *readyFacts) { f.informed = false }, errUnreachable},
+		"waiting for the time":     {func(f *readyFacts) { f.timeErr = errTimeUnconfirmed }, errTimeUnconfirmed},
+	} {
+		f := readyFacts{groups: make([]node.Status, 2), started: true, informed: true, reachesMajority: true, reachesLeader: true}
+		for i := range f.groups {
+			s := &f.groups[i]
+			s.Shard, s.Member, s.Leader, s.Members.Voters = node.ShardID(i), 1, 2, []node.NodeID{1, 2, 3}
+		}
+		c.change(&f)
+		if got := f.verdict(nil); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}

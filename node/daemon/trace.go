@@ -27,24 +27,22 @@ func (d *Daemon) traceCheck(err *error) {
 		d.health.stopping.Load(), readinessText(d.checkCaughtUp()))
 }
 
-func (d *Daemon) traceReady(groups []node.Status, isLastResort, isInformed bool, err *error) {
-	topic, leaders, m := "readiness", map[node.ShardID]node.NodeID{}, d.Members
-	if isLastResort {
+func (f *readyFacts) traceVerdict(tracer node.Tracer, err *error) {
+	topic, leaders := "readiness", map[node.ShardID]node.NodeID{}
+	if f.lastResort {
 		topic += " as a last resort"
 	}
-	var lost []node.ShardID
-	for _, s := range groups {
+	for _, s := range f.groups {
 		if host.IsMember(s) {
-			if leaders[s.Shard] = s.Leader; s.Leader == 0 && m.IsLost(s) {
-				lost = append(lost, s.Shard)
-			}
+			leaders[s.Shard] = s.Leader
 		}
 	}
-	all, _ := host.SplitControl(groups)
-	d.traceDecision("%s: %s (%d shards, leaders of its replicas: %v, IsLost: %v, has been ready: %t, informed: %t, HasLeft: %t, "+
+	shards, _, _ := f.count()
+	text := fmt.Sprintf("%s: %s (%d shards, leaders of its replicas: %v, IsLost: %v, has been ready: %t, informed: %t, HasLeft: %t, "+
 		"IsJoining: %t, ReachesMajority: %t, ReachesLeader: %t, IsPartitioned: %t, Settings.Ready: %s, checkTime: %s)", topic,
-		readinessText(*err), len(all), leaders, lost, d.health.started.Load(), isInformed, m.HasLeft(all), m.IsJoining(all),
-		m.ReachesMajority(), m.ReachesLeader(all), m.IsPartitioned(), readinessText(d.Settings.Ready()), readinessText(d.checkTime()))
+		readinessText(*err), shards, leaders, f.lost, f.started, f.informed, f.left, f.joining,
+		f.reachesMajority, f.reachesLeader, f.partitioned, readinessText(f.settingsErr), readinessText(f.timeErr))
+	tracer.Step(nil, node.StepDecision, text)
 }
 
 func (d *Daemon) traceLastResort(isLast bool, err error) {
