@@ -16,6 +16,23 @@ import (
 )
 
 // Marker identifies the owner of a data directory. It is the content of sqsd.json.
+//
+// Under one node ID, a marker only moves forward. [Daemon.Rejoin] replaces it with that of a member with a new ID:
+//
+//	bootstrap --> Provisional --finds a running cluster--> Existing --> rejoin
+//	                   |                                      ^
+//	            agrees on an ID                               | before it is admitted
+//	                   v                                      |
+//	join, rejoin --> member ----------------------------------+
+//	                   |--needs space for a snapshot--> Leaving --> rejoin
+//	                   +--is fenced, or its data is corrupt--> rejoin
+//
+// A rejoin quarantines the old data. The first row that applies says when that is deleted:
+//
+//	EmptyQuarantine  at the next start
+//	KeepQuarantine   only by an operator; a recovery can set this later
+//	HandedOver       at the first review, unless a recovery has bypassed it
+//	none of them     once every shard has had a quorum without it; see quarantine.go
 type Marker struct {
 	Format int         `json:"format"`
 	Node   node.NodeID `json:"node"`
