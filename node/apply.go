@@ -163,12 +163,12 @@ func (r *Replica) applyCommand(cmd wire.Request, own []pending, at Position, for
 	}
 	if own != nil {
 		c := own[at.Sub]
-		room := c.room // others get it only after the result has been charged in its place
-		c.room = nil
+		ticket := c.ticket // others get it only after the result has been charged in its place
+		c.ticket = nil
 		r.service.retire(c)
 		c.q.applied(&r.service, res, at)
-		room.Replicated()
-		room.Release()
+		ticket.Replicated()
+		ticket.Release()
 		if o, ok := r.env.Observer.(ResponseObserver); ok {
 			o.Responded(r.cfg.Shard)
 		}

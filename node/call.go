@@ -208,7 +208,7 @@ func (q *command) serve(s *service) {
 	}
 	if window, _, bytes := s.deliveryRoom(q); window != nil {
 		since := s.clock.ticks
-		s.withRoom(window, q, bytes, nil, func(room *flow.Ticket) { s.enqueue(pending{q: q, raw: q.raw, room: room, since: since}) })
+		s.withRoom(window, q, bytes, nil, func(ticket *flow.Ticket) { s.enqueue(pending{q: q, raw: q.raw, ticket: ticket, since: since}) })
 		return
 	}
 	s.enqueue(pending{q: q, raw: q.raw})
@@ -292,7 +292,7 @@ func (s *service) finish(q *request, res Result) {
 		s.machine.CountEmptyReceive(q.req.Resource().Name)
 	}
 	if q.canceled {
-		q.credit.Release()
+		q.ticket.Release()
 		s.release(q.req, res)
 		q.from.reroute(s, q.emptyAt)
 		return
@@ -301,7 +301,7 @@ func (s *service) finish(q *request, res Result) {
 		return
 	}
 	s.charge(q, res)
-	q.from.deliver(s, res, q.credit)
+	q.from.deliver(s, res, q.ticket)
 }
 
 // decline returns an operation to its requester for rerouting. The operation must have had no effect, and must be unable to have one later.
@@ -323,12 +323,12 @@ func (s *service) endDelayedAttempt(q *request) bool {
 }
 
 // deliver implements requester.
-func (f *forwardedCall) deliver(s *service, res Result, credit *flow.Ticket) {
+func (f *forwardedCall) deliver(s *service, res Result, ticket *flow.Ticket) {
 	s.traceResult(f, &res)
 	kind, size := frameReply, 62
-	if credit != nil {
+	if ticket != nil {
 		kind = frameCreditedReply
-		s.lend(creditID{f.node, f.boot, f.id}, credit)
+		s.lend(creditID{f.node, f.boot, f.id}, ticket)
 	}
 	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok { // growing a large frame would copy it
 		size += flow.ResponseBytes(got) + messageFraming*len(got.Messages)
@@ -371,9 +371,9 @@ func (s *service) receiveReject(a rejectFrame) {
 }
 
 // deliver implements requester.
-func (c *Call) deliver(s *service, res Result, credit *flow.Ticket) {
-	if credit != nil && !s.holdResponse(c, res, credit.Release) {
-		credit.Release()
+func (c *Call) deliver(s *service, res Result, ticket *flow.Ticket) {
+	if ticket != nil && !s.holdResponse(c, res, ticket.Release) {
+		ticket.Release()
 	}
 	c.respond(s, res)
 }

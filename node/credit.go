@@ -47,12 +47,12 @@ func (f *creditFrame) Code(c *codec.Coder) {
 
 // charge charges a response to its window, unless that is done already.
 func (s *service) charge(q *request, res Result) {
-	if q.credit != nil {
+	if q.ticket != nil {
 		return
 	}
 	if bytes := flow.ResponseBytes(res.Response); bytes > 0 {
 		if window := s.responseWindow(q); window != nil {
-			q.credit = window.Charge(q.req.Resource().Name, bytes)
+			q.ticket = window.Charge(q.req.Resource().Name, bytes)
 		}
 	}
 }

@@ -31,13 +31,13 @@ type request struct {
 	canceled bool          // the requester has stopped waiting
 	delayed  bool          // it has waited for room for more than briefWait; see endDelayedAttempt
 	emptyAt  Position      // where a receive last found its queue empty; zero if it has not
-	credit   *flow.Ticket  // the response's charge to its window; nil until there is a response with messages
+	ticket   *flow.Ticket  // the response's charge to its window; nil until there is a response with messages
 }
 
 // requester waits for the response to a request: a client's [Call], another replica's [forwardedCall], or [internal].
 type requester interface {
 	// deliver responds. It takes over the credit, which may be nil.
-	deliver(s *service, res Result, credit *flow.Ticket)
+	deliver(s *service, res Result, ticket *flow.Ticket)
 	// reroute reports that the request has had no effect on this replica and never will, so it is safe to retry. See request.emptyAt.
 	reroute(s *service, emptyAt Position)
 	// reached records a stage in the request's trace.

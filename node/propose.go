@@ -33,7 +33,7 @@ type pending struct {
 	q           operation
 	raw         []byte
 	reserved    reservation  // zero unless the command is a receive
-	room        *flow.Ticket // for a receive's response or a Publish's copies; may be nil
+	ticket      *flow.Ticket // for a receive's response or a Publish's copies; may be nil
 	since       uint64       // the tick at which it began to wait
 	anticipated bool         // waiting receives have been proposed for its messages
 }
@@ -108,7 +108,7 @@ func (s *service) retire(c pending) {
 		s.proposer.ticking = false
 	}
 	s.polls.unreserve(c.reserved)
-	c.room.Release()
+	c.ticket.Release()
 }
 
 // takeWaiting removes and returns the operations that have not been proposed.

@@ -28,8 +28,8 @@ type heldPublish struct {
 	q       *command // nil once it has been responded to
 	result  Result
 	pending []queue.OutboxPosition // what the response waits for
-	room    *flow.Ticket
-	owed    []queue.OutboxPosition // what the room waits for
+	ticket  *flow.Ticket
+	owed    []queue.OutboxPosition // what the ticket waits for
 	copies  uint64                 // the most in one outbox
 }
 
@@ -67,7 +67,7 @@ func (s *service) holdPublish(q *command, result Result, deliveries []queue.Outb
 	q.from.reached(s, stageDeliveries)
 	h := heldPublish{q: q, result: result, pending: deliveries}
 	if window, copies, bytes := s.deliveryRoom(q); window != nil {
-		h.room = window.Charge(q.req.Resource().Key(), bytes)
+		h.ticket = window.Charge(q.req.Resource().Key(), bytes)
 		for _, end := range deliveries {
 			n := min(s.extendOutbox(end), uint64(copies))
 			h.owed, h.copies = append(h.owed, s.owe(end, n)), max(h.copies, n)
@@ -116,10 +116,10 @@ func (s *service) releasePublishes() {
 			h.q = nil
 		}
 		if len(h.owed) == 0 {
-			h.room.Release()
-			h.room = nil
+			h.ticket.Release()
+			h.ticket = nil
 		}
-		if h.q != nil || h.room != nil {
+		if h.q != nil || h.ticket != nil {
 			t.held = append(t.held, h)
 		}
 	}

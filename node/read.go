@@ -22,11 +22,11 @@ func (q *read) respond(s *service) {
 	}
 	id, _ := s.machine.Lookup(peek.Name)
 	bytes := min(s.expectedBytes(id, int(peek.MaxResults.Or(10))), 2*wire.MaxMessageBytes)
-	s.withRoom(s.responseWindow(&q.request), q, bytes, nil, func(room *flow.Ticket) {
+	s.withRoom(s.responseWindow(&q.request), q, bytes, nil, func(ticket *flow.Ticket) {
 		if !s.divert(q) {
 			s.respondFromState(&q.request)
 		}
-		room.Release()
+		ticket.Release()
 	})
 }
 

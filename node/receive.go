@@ -68,8 +68,8 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 		return 0
 	}
 	before, reserve := s.polls.reservedOf(q.queueID), func() reservation { return s.polls.reserve(q.queueID, n) }
-	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(room *flow.Ticket) {
-		s.enqueue(pending{q: q, raw: raw, reserved: reserve(), room: room})
+	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(ticket *flow.Ticket) {
+		s.enqueue(pending{q: q, raw: raw, reserved: reserve(), ticket: ticket})
 	})
 	return s.polls.reservedOf(q.queueID) - before
 }

@@ -21,7 +21,7 @@ type transferTable map[uint32]*transfer
 // transfer is one batch of messages in flight to another shard.
 type transfer struct {
 	calls    shardCalls
-	room     *flow.Ticket  // in the transfer window, until the target responds
+	ticket   *flow.Ticket  // in the transfer window, until the target responds
 	awaits   *flow.Pool    // the window in which it waits for room, if any
 	since    time.Duration // when it was sent, or began to wait
 	accepted bool          // only its settlement remains
@@ -64,15 +64,15 @@ func (s *service) mustRestart(to uint32, h *transfer) bool {
 
 // reserveTransfer reports whether a batch has room. If not, the transfer starts again once it has, and holds no messages meanwhile.
 func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
-	if s.cfg.Flow == nil || h.room != nil {
+	if s.cfg.Flow == nil || h.ticket != nil {
 		return true
 	}
 	window, key := s.cfg.Flow.TransferWindow(ShardID(queue.TargetShard(to))), fmt.Sprint(s.cfg.Shard, " to ", to)
-	if h.room = s.tryPool(hook.FullWindow, window, key, bytes); h.room != nil {
+	if h.ticket = s.tryPool(hook.FullWindow, window, key, bytes); h.ticket != nil {
 		return true
 	}
 	h.awaits = window
-	h.room = window.Wait(key, bytes, s.later(func() {
+	h.ticket = window.Wait(key, bytes, s.later(func() {
 		if h.awaits = nil; s.transfers[to] == h && slices.Contains(s.machine.TransferTargets(), to) {
 			s.startTransfer(to, h, min(bytes, s.cfg.MaxEntryBytes))
 		} else {
@@ -122,8 +122,8 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 			s.offsets[to] = cmd.Timing.NextOffset(res.At.Time, s.now())
 		}
 		h.accepted = true
-		h.room.Replicated()
-		h.room.Release()
+		h.ticket.Replicated()
+		h.ticket.Release()
 		s.warnOfDrops(cmd, accepted)
 		settle := &queue.SettleCommand{To: to, Barrier: accepted.Barrier, First: accepted.First, Outcomes: accepted.Outcomes}
 		s.start(&Call{Request: settle, Done: func(Result) {
@@ -137,7 +137,7 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 func (s *service) endTransfer(to uint32, h *transfer) {
 	if h != nil && s.transfers[to] == h {
 		h.calls.drop(s)
-		h.room.Release()
+		h.ticket.Release()
 		delete(s.transfers, to)
 	}
 }

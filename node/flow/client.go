@@ -30,7 +30,7 @@ type Client struct {
 	queue                     string  // of the response
 	undeliver                 func()
 	waited                    time.Duration // for the admission of the body
-	transfer                  *transfer     // nil unless a large body is being read or written
+	body                      *largeBody    // nil unless a large body is being read or written
 }
 
 // NewClient returns the account of a new connection.
@@ -62,7 +62,7 @@ func (c *Client) Admit(ctx context.Context, key string, bytes int) (err *wire.Er
 		return nil
 	}
 	if c.request, err = c.acquire(ctx, c.c.requests, key, bytes); err == nil {
-		c.transfer = c.c.startTransfer(c.conn, bytes, c.c.requests)
+		c.body = c.c.startBody(c.conn, bytes, c.c.requests)
 	}
 	return err
 }
@@ -80,7 +80,7 @@ func (c *Client) AdmitUnauthenticated(ctx context.Context, address string, bytes
 		c.quota.Release()
 		return err
 	}
-	c.transfer = c.c.startTransfer(c.conn, bytes, c.c.requests, c.c.unauthenticated)
+	c.body = c.c.startBody(c.conn, bytes, c.c.requests, c.c.unauthenticated)
 	return nil
 }
 
@@ -127,10 +127,10 @@ func (c *Client) AdmitFiltersAfter(ctx context.Context, waited time.Duration, to
 // SizeIsLimit reports that the admitted size is only an upper bound, from which no pace follows. While others wait, the body must then
 // arrive without pauses, and within the same time as any other, and it keeps only the memory that its pace can fill.
 func (c *Client) SizeIsLimit() {
-	if t := c.transfer; t != nil {
+	if b := c.body; b != nil {
 		c.c.mu.Lock()
 		defer c.c.unlock()
-		t.dueAt = t.progressAt + c.c.transferTime()
+		b.dueAt = b.progressAt + c.c.bodyTime()
 	}
 }
 
@@ -158,21 +158,21 @@ func (t *Ticket) shrink(bytes int) {
 
 // Progress reports that more bytes of a body were read or written.
 func (c *Client) Progress(bytes int) {
-	t := c.transfer
-	if t == nil || bytes <= 0 {
+	b := c.body
+	if b == nil || bytes <= 0 {
 		return
 	}
-	needed := c.c.advanceTransfer(t, bytes)
+	needed := c.c.advanceBody(b, bytes)
 	switch {
-	case needed < t.covered:
+	case needed < b.covered:
 		c.Shrink(c.c.SmallBody() + needed) // the start of the body precedes its admission
-	case needed > t.covered && !(regrow(&c.quota, needed) && regrow(&c.request, needed)):
+	case needed > b.covered && !(regrow(&c.quota, needed) && regrow(&c.request, needed)):
 		c.c.mu.Lock()
 		defer c.c.unlock()
-		c.c.abort(t)
-		c.transfer = nil
+		c.c.abort(b)
+		c.body = nil
 	}
-	t.covered = needed
+	b.covered = needed
 }
 
 // regrow exchanges a shrunk ticket, which may be nil, for that of a larger body. It cannot wait, because the client holds memory.
@@ -190,12 +190,12 @@ func regrow(t **Ticket, bytes int) bool {
 }
 
 // Received reports that the request's body has been read.
-func (c *Client) Received() { c.endTransfer() }
+func (c *Client) Received() { c.endBody() }
 
-func (c *Client) endTransfer() {
-	if c.transfer != nil {
-		c.c.endTransfer(c.transfer)
-		c.transfer = nil
+func (c *Client) endBody() {
+	if c.body != nil {
+		c.c.endBody(c.body)
+		c.body = nil
 	}
 }
 
@@ -209,7 +209,7 @@ func (c *Client) Hold(queue string, memory *Ticket, undeliver func()) {
 // Respond reports that the front end starts to write a response that occupies the given memory. Envelopes and encoding may have made it
 // larger than what Hold has covered.
 func (c *Client) Respond(bytes int) {
-	c.endTransfer()
+	c.endBody()
 	c.request.Release()
 	c.quota.Release()
 	if bytes <= c.c.SmallBody() {
@@ -222,12 +222,12 @@ func (c *Client) Respond(bytes int) {
 	if growth > 0 {
 		c.growth = c.c.responses.Charge(c.queue, growth)
 	}
-	c.transfer = c.c.startTransfer(c.conn, bytes, c.c.responses)
+	c.body = c.c.startBody(c.conn, bytes, c.c.responses)
 }
 
 // End releases the request's memory. delivered must be true unless the client provably lacks part of the response.
 func (c *Client) End(delivered bool) {
-	c.endTransfer()
+	c.endBody()
 	if !delivered && c.undeliver != nil {
 		c.undeliver()
 	}

@@ -49,7 +49,7 @@ type Controller struct {
 	responseWindows map[topology.NodeID]*Pool
 	deliveryWindows map[topology.ShardID]*Pool
 	leaders         map[topology.ShardID]topology.NodeID
-	transfers       transferList
+	bodies          bodyList
 	stats           Stats
 	overload        overload
 	callbacks       []func() // unlock runs them after releasing mu

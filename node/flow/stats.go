@@ -110,10 +110,10 @@ func (c *Controller) noteOverload() {
 func (c *Controller) noteSlowClient() {
 	c.stats.SlowClients++
 	now, total := c.rt.Elapsed(), c.stats.SlowClients
-	if now < c.transfers.quietUntil {
+	if now < c.bodies.quietUntil {
 		return
 	}
-	c.transfers.quietUntil = now + warnInterval
+	c.bodies.quietUntil = now + warnInterval
 	heaviest := describe(c.heaviest())
 	c.callbacks = append(c.callbacks, func() {
 		c.cfg.Logger.Warn("disconnected a client that was too slow to send its request or read its response", "heaviest", heaviest,
