@@ -105,7 +105,7 @@ soak: ## an hour of mixed load with restarts: resource use must reach a plateau;
 	go run ./jepsen/soak $(SOAK)
 
 spread: ## six nodes rebalance 64 shards while nodes lose their data, fail and are emptied; needs an idle machine
-	go test -tags interop -count=1 -v -run 'TestSixNodes|TestClientsSeeNothingOfShards' -timeout 20m ./cmd/sqsd/e2e
+	go test -tags interop -count=1 -v -run 'TestSixNodes|TestShardMovesCauseNoClientErrors' -timeout 20m ./cmd/sqsd/e2e
 
 disaster: ## six nodes behind HAProxy lose two or three permanently, and the runbook restores the cluster; needs an idle machine
 	go test -tags interop -count=1 -v -run TestDisaster -timeout 20m ./cmd/sqsd/e2e

@@ -27,7 +27,7 @@ func (h *Host) SafetyAlarms() (all []error) {
 	lines := bufio.NewReader(log)
 	for {
 		line, err := lines.ReadString('\n')
-		if err != nil { // the last line is not whole yet
+		if err != nil { // the last line is incomplete
 			return all
 		}
 		h.logRead += int64(len(line))

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestASafetyAlarmIsReportedOnce(t *testing.T) {
+func TestSafetyAlarmIsReportedOnce(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	h := &Host{Node: &Node{ID: 1, Process: NewProcess("", nil, log)}}
 	text := "level=INFO msg=\"rejecting node 2, whose disk was rolled back: it had acknowledged {1}, but restarted with {}\" shard=1\n"

@@ -11,10 +11,10 @@ import (
 	"sqsd/sim/mutants"
 )
 
-// programName is a name of its own, so that somebody on the machine who ends servers by name does not end those of a test.
+// programName differs from sqsd, so that killing servers by name does not hit a test's nodes.
 const programName = "jepsen-node"
 
-// Build compiles cmd/sqsd into a directory and returns the path of the program.
+// Build compiles cmd/sqsd into a directory and returns the binary's path.
 func Build(dir string) (string, error) {
 	return buildAs(harness.Build, dir, programName)
 }
@@ -27,7 +27,7 @@ func buildAs(build func(dir string, commands ...string) error, dir, name string)
 	return binary, os.Rename(filepath.Join(dir, "sqsd"), binary)
 }
 
-// The clock of a node is read in one place. It is the system's, and those of a test add to it what the file named by clockVariable says.
+// A node reads the system clock in one place. Test builds add the offset in the file that clockVariable names.
 const (
 	clockSource   = "cmd/sqsd/internal/eventloop/loop.go"
 	clockRead     = "time.Now().UnixMilli()"
@@ -42,7 +42,7 @@ import (
 	"unsafe"
 )
 
-// ahead is how many milliseconds this node's clock is ahead, in a file that somebody else writes.
+// ahead is this node's clock offset in milliseconds, in a file that the test writes.
 var ahead = func() *atomic.Int64 {
 	file, err := os.Open(os.Getenv("` + clockVariable + `"))
 	if err != nil {
@@ -68,7 +68,7 @@ func BuildFaulty(dir, bug string) (string, error) {
 	changed := map[string]string{}
 	name := programName
 	if bug != "" {
-		name = bug // by which the program knows it
+		name = bug // the mutant's name in the binary
 		all, err := mutants.All()
 		if err != nil {
 			return "", err

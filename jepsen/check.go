@@ -10,8 +10,8 @@ import (
 	"sqsd/wire"
 )
 
-// tolerance is how far replicated time may be from the clock of the clients. All nodes share this machine's clock, but
-// a node that waits for a processor stamps late.
+// tolerance is how far replicated time may differ from the clients' clock. All nodes share this machine's clock, but a node that waits for
+// a CPU assigns late timestamps.
 const tolerance = time.Second
 
 // maxPollLatency is how long a long poll may take once a message is available. It is half of the clients' wait time, so a lost wake-up
@@ -58,9 +58,8 @@ func stalls(attempts []*Attempt) (spans []model.Span) {
 	return spans
 }
 
-// wrongStatuses describes the attempts that ended in a way that a client must never see: anything
-// but 200, 503 and a connection without an answer, or a batch of which only a part was done. What has a stale handle may
-// be refused with 400 and 404: a change of visibility, and in a FIFO queue a delete.
+// wrongStatuses describes the attempts with an outcome that clients must never see: anything but 200, 503 or no response, or a partly
+// failed batch. With a stale handle, a visibility change or a FIFO delete may also be rejected with 400 or 404.
 func wrongStatuses(attempts []*Attempt) []error {
 	var wrong []error
 	for _, a := range attempts {

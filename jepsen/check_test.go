@@ -12,7 +12,7 @@ import (
 	"sqsd/wire"
 )
 
-// scripted starts a node that gives one answer after the other to whatever it is asked.
+// scripted starts a fake node that returns the given responses in order, whatever the requests.
 func scripted(t *testing.T, answers ...string) *Node {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -27,7 +27,7 @@ func scripted(t *testing.T, answers ...string) *Node {
 	return &Node{ID: 1, Endpoint: server.URL}
 }
 
-// What clients record must be enough for the model to see a violation in it.
+// The recorded history must be sufficient for the model to detect a violation.
 func TestCheckFindsViolations(t *testing.T) {
 	const (
 		sent     = `{"MessageId":"m","MD5OfMessageBody":"0cc175b9c0f1b6a831c399e269772661"}`

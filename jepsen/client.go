@@ -17,12 +17,12 @@ import (
 	"sqsd/wire"
 )
 
-// retryPause is how long a client waits before it turns to the next node.
+// retryPause is how long a client waits before it tries the next node.
 const retryPause = 10 * time.Millisecond
 
 // Client sends requests to the nodes of a cluster and records each in a history. It is not safe for concurrent use.
 type Client struct {
-	// Timeout bounds one request beyond the time that it asks to wait.
+	// Timeout limits one request, in addition to its long-poll wait time.
 	Timeout time.Duration
 
 	// Progress, if not nil, counts every completed request.
@@ -30,17 +30,17 @@ type Client struct {
 
 	id      int
 	nodes   []*Node
-	next    int // the node to ask
+	next    int // the node for the next request
 	http    *http.Client
 	sdk     *sdk
 	usesSDK bool
 	history *History
 }
 
-// DefaultTimeout is a client's timeout unless it is given another.
+// DefaultTimeout is the default of [Client.Timeout].
 const DefaultTimeout = 5 * time.Second
 
-// NewClient makes a client that asks the node with that index first.
+// NewClient returns a client that starts with the node at index first.
 func NewClient(id int, nodes []*Node, first int, history *History) *Client {
 	c := &Client{Timeout: DefaultTimeout, id: id, nodes: nodes, next: first % len(nodes),
 		http: &http.Client{Transport: &http.Transport{}}, history: history}
@@ -54,8 +54,8 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 // ErrRejected reports an error response that is not retryable.
 var ErrRejected = errors.New("rejected")
 
-// Call sends a request to one node after the other until it is answered. Every attempt is an operation of its own in
-// the history, since each may have taken effect. The error is ErrRejected, or says that ctx ended.
+// Call tries the nodes in turn until one responds. Each attempt is a separate operation in the history, because each may have taken effect.
+// It fails with ErrRejected, or when ctx ends.
 func (c *Client) Call(ctx context.Context, req wire.Request) (wire.Response, error) {
 	for {
 		answer := c.Attempt(ctx, req)
@@ -77,7 +77,7 @@ func (c *Client) Call(ctx context.Context, req wire.Request) (wire.Response, err
 	}
 }
 
-// Attempt sends a request once, to the node whose turn it is, and records what came of it.
+// Attempt sends a request once, to the current node, and records the outcome.
 func (c *Client) Attempt(ctx context.Context, req wire.Request) Attempt {
 	node := c.nodes[c.next]
 	limit := c.Timeout
@@ -118,7 +118,7 @@ func (c *Client) exchange(ctx context.Context, endpoint string, a *Attempt) {
 	c.carry(req, a)
 }
 
-// carry sends an HTTP request and fills in the attempt's outcome. The answer is nil if there was none.
+// carry sends an HTTP request and fills in the attempt's outcome. The response is nil if none arrived.
 func (c *Client) carry(req *http.Request, a *Attempt) (resp *http.Response, body []byte) {
 	resp, err := c.http.Do(req)
 	if err == nil {
@@ -140,7 +140,7 @@ func (c *Client) carry(req *http.Request, a *Attempt) (resp *http.Response, body
 	return nil, nil
 }
 
-// read takes the outcome from an answer.
+// read derives the outcome from a response.
 func (a *Attempt) read(header http.Header, body []byte) {
 	switch a.Status {
 	case http.StatusOK:
@@ -168,7 +168,7 @@ func (a *Attempt) read(header http.Header, body []byte) {
 	}
 }
 
-// newResponse makes the response to be read as the answer to a request.
+// newResponse returns an empty response of the type that matches a request.
 func newResponse(req wire.Request) wire.Response {
 	switch req.(type) {
 	case *wire.CreateQueueRequest:

@@ -11,7 +11,7 @@ import (
 	"sqsd/wire"
 )
 
-// fake starts a node that answers every request the same way.
+// fake starts a node that returns the same response to every request.
 func fake(t *testing.T, id int, status int, code, body string) *Node {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -74,7 +74,7 @@ func TestAttemptReadsItsOutcome(t *testing.T) {
 	}
 }
 
-func TestCallTurnsToTheNextNodeAndRecordsEveryAttempt(t *testing.T) {
+func TestCallFailsOverAndRecordsEveryAttempt(t *testing.T) {
 	history := NewHistory()
 	nodes := []*Node{dead(t, 1), fake(t, 2, 503, "ServiceUnavailable", "{}"), fake(t, 3, 200, "", `{"MessageId":"m"}`)}
 	c := NewClient(0, nodes, 0, history)
@@ -95,7 +95,7 @@ func TestCallTurnsToTheNextNodeAndRecordsEveryAttempt(t *testing.T) {
 	}
 }
 
-func TestCallEndsAtARefusal(t *testing.T) {
+func TestCallStopsOnRejection(t *testing.T) {
 	c := NewClient(0, []*Node{fake(t, 1, 404, "ReceiptHandleIsInvalid", "{}")}, 0, NewHistory())
 	defer c.Close()
 	_, err := c.Call(withWaitLimit(t), &wire.DeleteMessageRequest{QueueRef: ref("q"), ReceiptHandle: "h"})

@@ -25,7 +25,7 @@ type Node struct {
 	// Endpoint is the URL of its SQS API.
 	Endpoint string
 
-	link *Link // before its peer port; nil if the node has a host of its own
+	link *Link // the proxy for its peer port; nil if the node has its own host
 }
 
 // Cluster is a number of sqsd processes on this machine that form one cluster.
@@ -33,8 +33,7 @@ type Cluster struct {
 	Nodes []*Node
 }
 
-// NewCluster prepares n nodes, which keep their data and their logs in those directories, and starts nothing but the
-// links between them.
+// NewCluster prepares n nodes with the given data and log directories. It starts only the links between them.
 func NewCluster(binary, dataDir, logDir string, n int) (*Cluster, error) {
 	layout, err := harness.NewCluster(dataDir, n)
 	if err != nil {
@@ -66,7 +65,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 	return c.WaitReady(ctx)
 }
 
-// WaitReady waits until every node says that it is ready.
+// WaitReady waits until every node reports that it is ready.
 func (c *Cluster) WaitReady(ctx context.Context) error {
 	for _, n := range c.Nodes {
 		if err := n.WaitReady(ctx); err != nil {
@@ -76,7 +75,7 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 	return nil
 }
 
-// Isolate sets the links between a node and all its peers: what it sends, and what is sent to it.
+// Isolate sets the state of a node's outgoing and incoming links with all its peers.
 func (c *Cluster) Isolate(n *Node, from, to LinkState) {
 	for _, peer := range c.Nodes {
 		if peer != n {
@@ -93,7 +92,7 @@ func (c *Cluster) Heal() {
 	}
 }
 
-// Err is why a node ended by itself, if one did, or why its link is of no use.
+// Err reports a node that exited unexpectedly, or a link that has failed.
 func (c *Cluster) Err() error {
 	var all []error
 	for _, n := range c.Nodes {
@@ -108,7 +107,7 @@ func (c *Cluster) Err() error {
 	return errors.Join(all...)
 }
 
-// Close kills all nodes and ends the links.
+// Close kills all nodes and closes the links.
 func (c *Cluster) Close() error {
 	var all []error
 	for _, n := range c.Nodes {

@@ -7,11 +7,11 @@ import (
 	"sqsd/wire"
 )
 
-// deadLetterPairs is how many queues have a dead-letter queue, each its own.
+// deadLetterPairs is the number of queues that each have their own dead-letter queue.
 const deadLetterPairs = 3
 
-// While redrive policies move messages to queues of other shards, and the leaders of the one shard and the other are
-// killed: no message is lost or doubled, and none is in two queues.
+// Redrive policies move messages across shards while the leaders of both shards are killed. No message may be lost, duplicated or in two
+// queues.
 func TestDeadLettersGoToOtherShards(t *testing.T) {
 	s := newScenario(t)
 	sources, err1 := s.cluster.OneQueuePerShard("queue")
@@ -38,7 +38,7 @@ func TestDeadLettersGoToOtherShards(t *testing.T) {
 	c := s.newClient(0)
 	s.drain(c)
 	for _, queue := range load.Queues {
-		if err := c.receiveAndDelete(withWaitLimit(t), queue, drainVisibility, 0); err != nil { // what was on its way comes within the second
+		if err := c.receiveAndDelete(withWaitLimit(t), queue, drainVisibility, 0); err != nil { // moves in transit take under a second
 			t.Error(err)
 		}
 	}
@@ -51,7 +51,7 @@ func TestDeadLettersGoToOtherShards(t *testing.T) {
 	s.check(drained)
 }
 
-// moved counts the messages that were received where a redrive policy had moved them.
+// moved counts the messages that were received from a dead-letter queue.
 func (s *scenario) moved() int {
 	ids := map[string]bool{}
 	for _, a := range s.history.Attempts() {

@@ -27,8 +27,8 @@ func Drain(ctx context.Context, c *Client, queues []string, visibility int32) (i
 	return c.history.Now(), nil
 }
 
-// receiveAndDelete receives up to ten messages, waiting for those that are hidden, and deletes them. It has what it received before
-// it asked again, if the answer was lost, by an attempt id.
+// receiveAndDelete long-polls for up to ten messages and deletes them. In a FIFO queue it sets an attempt ID, so that a retry gets the
+// messages of a lost response.
 func (c *Client) receiveAndDelete(ctx context.Context, queue string, visibility int32, turn int) error {
 	req := receive(queue, 10, visibility)
 	if wire.IsFIFO(queue) {
@@ -49,7 +49,7 @@ func (c *Client) receiveAndDelete(ctx context.Context, queue string, visibility 
 	return err
 }
 
-// receive asks for up to n messages with all that is known of them, waiting a second for the first.
+// receive returns a request for up to n messages with all attributes, and a wait time of one second.
 func receive(queue string, n, visibility int32) *wire.ReceiveMessageRequest {
 	return &wire.ReceiveMessageRequest{QueueRef: ref(queue), MaxNumberOfMessages: wire.Int(n),
 		WaitTimeSeconds: wire.Int(1), VisibilityTimeout: wire.Int(visibility),

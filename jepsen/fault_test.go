@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Whatever happens: every acknowledged send is delivered, no message is delivered twice within its timeout, no
-// acknowledged delete comes back, and clients see 200 and 503 and nothing else. scenario.finish checks that.
+// Under every fault, scenario.finish checks that each acknowledged send is delivered, no message is delivered twice within its visibility
+// timeout or after an acknowledged delete, and clients see no status but 200 and 503.
 
 func TestLeaderKill(t *testing.T) {
 	s := newScenario(t)
 	s.begin(s.loadOfAllShards(DefaultTimeout))
 	for i := range *kills {
-		// The leader of one shard after another: the preferred leaders of successive shards are different nodes.
+		// Rotate over the shards, because successive shards prefer different leaders.
 		queue := s.load.Queues[i%len(s.load.Queues)]
 		leader := s.leaderOf(queue)
 		outage := s.disturb("kill -9 of the leader of "+queue, leader.Kill, leader.Start)
@@ -60,7 +60,7 @@ func TestFaultsInTurn(t *testing.T) {
 	}
 }
 
-// killAll kills all nodes before the first is started again.
+// killAll kills all nodes before it restarts any.
 func (s *scenario) killAll() error {
 	for _, n := range s.cluster.Nodes {
 		if err := n.Kill(); err != nil {

@@ -14,10 +14,9 @@ import (
 	"sqsd/model"
 )
 
-// In one FIFO group, while other clients send to other groups of the queue, receive from those, tag the queue and read
-// its attributes, and while the leader of the queue is killed: sequence numbers go up in the order of the sends, the
-// messages come back in that order, and each once, also if its send had to be repeated or two clients sent it at the
-// same time. What happens in the other groups is checked by package model.
+// These tests check one FIFO group while the queue's leader is killed, and other clients use other groups, tag the queue and read its
+// attributes. Sequence numbers must increase in send order. Messages must arrive in that order and exactly once, even if a send was retried
+// or two clients made it concurrently. Package model checks the other groups.
 
 var (
 	sends     = flag.Int("sends", 200, "messages sent to a FIFO group, one by one and in batches; 10000 is the long form")
@@ -89,9 +88,8 @@ func repeat(n int, work func() error) error {
 	return nil
 }
 
-// underKills does work and meanwhile kills the leader of the queue, so that the kills part the calls of the work
-// evenly. The work goes on with a node down before that is started again. However fast it is, it is not over before the
-// last kill: it is held up while the leader is looked for, and the kill comes into the next call.
+// underKills runs work and kills the queue's leader at even intervals of its calls. The work continues while the node is down, before the
+// restart. It cannot finish before the last kill: it is paused during the search for the leader, and the kill hits its next call.
 func (s *scenario) underKills(name string, kills, calls int, clients []*Client, work func(context.Context) error) {
 	s.Helper()
 	threshold := func(kill int) int {
@@ -123,7 +121,7 @@ func (s *scenario) underKills(name string, kills, calls int, clients []*Client, 
 		}
 		at := pace.Steps()
 		pace.Allow(threshold(i + 1))
-		reach(at + 2) // the first of them may have been answered before
+		reach(at + 2) // the first may have completed before the kill
 		if err := errors.Join(leader.Start(), s.cluster.WaitReady(withWaitLimit(s.T))); err != nil {
 			s.Fatal(err)
 		}
@@ -153,7 +151,7 @@ func (s *scenario) finishSequence(q *Sequence) {
 		s.Fatal(err)
 	}
 	var drained int64
-	// For ten messages there are at least a receive and a delete.
+	// Ten messages need at least one receive and one delete.
 	s.underKills("drain", min(*fifoKills, 1), left/5, []*Client{drainer}, func(context.Context) error {
 		drained = s.drain(drainer)
 		return nil

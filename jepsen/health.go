@@ -16,10 +16,10 @@ import (
 // probes are short requests to nodes that may be dead or paused.
 var probes = http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 
-// leadership is the answer of /health/leader.
+// leadership is the body of /health/leader.
 type leadership struct {
 	Shards int            `json:"shards"`
-	Led    int            `json:"led"`   // by the node that answers
+	Led    int            `json:"led"`   // by the responding node
 	Leads  []node.ShardID `json:"leads"` // the shards that it leads
 }
 
@@ -28,7 +28,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	return harness.WaitReady(ctx, &probes, n.Endpoint)
 }
 
-// Leader waits until every shard has one leader among the nodes that answer, and returns the node that leads most.
+// Leader waits until every shard has one leader among the reachable nodes, and returns the node that leads the most shards.
 func (c *Cluster) Leader(ctx context.Context) (*Node, error) {
 	var leader *Node
 	err := harness.Until(ctx, func() bool {
@@ -51,7 +51,7 @@ func (c *Cluster) Leader(ctx context.Context) (*Node, error) {
 	return leader, nil
 }
 
-// LeaderOf waits until exactly one of the nodes that answer leads a queue's shard, and returns that node.
+// LeaderOf waits until exactly one reachable node leads a queue's shard, and returns that node.
 func (c *Cluster) LeaderOf(ctx context.Context, queue string) (*Node, error) {
 	var leader *Node
 	err := harness.Until(ctx, func() bool {
@@ -71,8 +71,7 @@ func (c *Cluster) LeaderOf(ctx context.Context, queue string) (*Node, error) {
 	return leader, nil
 }
 
-// OneQueuePerShard returns as many queue names as the cluster has shards, each in a shard of its own, in order of the
-// shards: so whichever node fails, it led the shard of some queue if it led any. The names begin with a prefix.
+// OneQueuePerShard returns a queue name with the prefix for each shard, in shard order, so that the failure of any leader affects a queue.
 func (c *Cluster) OneQueuePerShard(prefix string) ([]string, error) {
 	l, err := c.Nodes[0].leadership()
 	if err != nil {

@@ -12,19 +12,19 @@ import (
 type Outcome int
 
 const (
-	// Succeeded is an answer with status 200.
+	// Succeeded is a response with status 200.
 	Succeeded Outcome = iota + 1
-	// Unavailable is an answer with status 503.
+	// Unavailable is a response with status 503.
 	Unavailable
-	// Broken is a connection that was refused, or that ended before the answer.
+	// Broken is a connection that was refused, or closed before the response.
 	Broken
-	// TimedOut is an answer that did not come in time.
+	// TimedOut is a request that got no response in time.
 	TimedOut
-	// Abandoned is a request that the client gave up because its work was over.
+	// Abandoned is a request that the client cancelled because its workload ended.
 	Abandoned
 	// Rejected is a response with any other status.
 	Rejected
-	// Malformed is an answer that makes no sense.
+	// Malformed is an invalid response.
 	Malformed
 )
 
@@ -40,11 +40,11 @@ type Attempt struct {
 	model.Operation
 	Node    int
 	Outcome Outcome
-	Status  int   // of the HTTP answer; 0 if there was none
-	Problem error // what was wrong if there was no sensible answer
+	Status  int   // the HTTP status; 0 without a response
+	Problem error // why there was no valid response
 }
 
-// History is what all clients asked and saw. It may be used by many goroutines.
+// History records the requests and responses of all clients. It is safe for concurrent use.
 type History struct {
 	start time.Time
 
@@ -72,7 +72,7 @@ func (h *History) Add(a *Attempt) {
 	}
 }
 
-// SentSince says whether a send to the queue that was called after t has succeeded.
+// SentSince reports whether a send to the queue that started after t has succeeded.
 func (h *History) SentSince(queue string, t int64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -86,7 +86,7 @@ func (h *History) Attempts() []*Attempt {
 	return h.attempts[:len(h.attempts):len(h.attempts)]
 }
 
-// Operations returns the attempts in the form that package model checks: one whose outcome is unknown has no end.
+// Operations converts the attempts for package model. An operation with an unknown outcome has no end time.
 func (h *History) Operations() []model.Operation {
 	var all []model.Operation
 	for _, a := range h.Attempts() {

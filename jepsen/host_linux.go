@@ -15,28 +15,28 @@ import (
 	"sqsd/jepsen/disk"
 )
 
-// diskSize is that of a host. A quarter of it is the reserve of its node, and an eighth its ballast.
+// diskSize is the size of a host's disk. The node's reserve is a quarter of it, and its ballast an eighth.
 const diskSize = 4 << 30
 
-// Host is a node on a machine of its own: with an address, and a disk and a clock that can fail.
+// Host is a node on its own emulated machine, with an address, and a disk and a clock that can fail.
 type Host struct {
 	*Node
 	disk    *disk.Disk
 	at      string // where the disk is mounted
-	clock   string // file that says how far the node's clock is ahead
+	clock   string // the file with the node's clock offset
 	unmount func() error
 	logRead int64 // how much of the log SafetyAlarms has seen
 
-	// busy is held by who has stopped the node, or is about to.
+	// busy is held by the fault that has stopped the node, or is about to.
 	busy     sync.Mutex
 	program  string
-	cluster  []string // settings that say how the node comes to its cluster
-	settings []string // all others
-	number   int      // in the cluster, when it was last asked; only the faults of members use it
+	cluster  []string // the flags for bootstrapping or joining
+	settings []string // all other flags
+	number   int      // the last known node ID; only membership faults use it
 }
 
-// NewHosts makes the hosts of a network, with a node on each, and starts nothing. The nodes found a cluster together. Their disks are
-// mounted in a directory, and their logs are written to another one.
+// NewHosts creates a network's hosts, each with a bootstrap member of one cluster, and starts nothing. It mounts their disks in dir, and
+// their logs go to logDir.
 func NewHosts(network *Network, program, dir, logDir string, settings ...string) (hosts []*Host, err error) {
 	var peers []string
 	for i := 1; i <= network.hosts; i++ {
@@ -65,7 +65,7 @@ func peerAddress(host int) string { return Address(host) + ":7000" }
 
 func (h *Host) data() string { return filepath.Join(h.at, "data") }
 
-// arrange has the next start of the node use the program and the settings as they are now.
+// arrange applies the current binary and flags to the node's next start.
 func (h *Host) arrange() {
 	h.SetCommand(On(h.ID, "env", slices.Concat([]string{clockVariable + "=" + h.clock, h.program}, h.cluster, h.settings)...))
 }
@@ -77,7 +77,7 @@ func (h *Host) mount() (err error) {
 	return err
 }
 
-// LosePower kills the node. Of what it had not synced, only a part is there afterwards.
+// LosePower kills the node and drops a random part of its unsynced writes.
 func (h *Host) LosePower(random *rand.Rand) error {
 	if err := errors.Join(h.Kill(), h.unmount()); err != nil {
 		return err
@@ -86,7 +86,7 @@ func (h *Host) LosePower(random *rand.Rand) error {
 	return h.mount()
 }
 
-// SetClock makes the node's clock so far ahead from now on.
+// SetClock sets the node's clock offset.
 func (h *Host) SetClock(ahead time.Duration) error {
 	file, err := os.OpenFile(h.clock, os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {

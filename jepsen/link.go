@@ -13,7 +13,7 @@ import (
 type LinkState int
 
 const (
-	// Healthy passes everything on.
+	// Healthy forwards all traffic.
 	Healthy LinkState = iota
 	// Refusing closes connections at once: both ends see the failure.
 	Refusing
@@ -22,9 +22,8 @@ const (
 	Blackhole
 )
 
-// Link is a TCP proxy before one node's peer port. It tells the connections of different nodes apart by how they open,
-// so that each can be treated in its own way. When the state for a node changes, its connections are closed: bytes that
-// were lost on the way must not be followed by later ones.
+// Link is a TCP proxy in front of one node's peer port. It identifies the sender of a connection by the handshake, so each peer can have
+// its own state. A state change closes that peer's connections, because a stream must not continue after dropped bytes.
 type Link struct {
 	target   string
 	listener net.Listener
@@ -35,10 +34,10 @@ type Link struct {
 	conns      map[net.Conn]int  // sending node; 0 until it is known
 	limits     map[int]duplex    // by sending node; absent is unlimited
 	down       bool
-	badOpening error // a connection that did not open as a peer's does
+	badOpening error // set after an invalid peer handshake
 }
 
-// NewLink starts a proxy on a free loopback port that passes connections on to target.
+// NewLink starts a proxy on a free loopback port that forwards connections to target.
 func NewLink(target string) (*Link, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -52,7 +51,7 @@ func NewLink(target string) (*Link, error) {
 // Addr is where the proxy listens.
 func (l *Link) Addr() string { return l.listener.Addr().String() }
 
-// Set changes what happens to connections from a node, and closes those that it has.
+// Set sets the state for connections from a node, and closes the existing ones.
 func (l *Link) Set(from int, state LinkState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,14 +63,14 @@ func (l *Link) Set(from int, state LinkState) {
 	}
 }
 
-// Err is a connection that did not open as a peer does: then links cannot tell nodes apart.
+// Err reports an invalid peer handshake, which means that the link cannot identify senders.
 func (l *Link) Err() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.badOpening
 }
 
-// Close ends the proxy and its connections.
+// Close closes the proxy and its connections.
 func (l *Link) Close() {
 	l.listener.Close()
 	l.mu.Lock()
@@ -116,7 +115,7 @@ func (l *Link) serve(from net.Conn) {
 		return
 	}
 	defer l.closeConn(to)
-	// If the state has changed since from was entered, from is closed by now and the copies below end at once.
+	// If the state has changed since from was registered, from is already closed and the copies below end at once.
 	if _, ok := l.addConn(to, sender); !ok {
 		return
 	}
@@ -134,9 +133,8 @@ func (l *Link) serve(from net.Conn) {
 	back.Wait()
 }
 
-// A peer's connection opens with a magic text, a version, the cluster's identity and the number of the sending node
-// (cmd/sqsd/internal/cluster/transport, type hello). One with a question has another text, and does not say who asks: it is always let
-// through.
+// A peer's handshake has a magic string, a version, the cluster ID and the sender's node ID (cmd/sqsd/internal/cluster/transport, type
+// hello). A connection for a single request has another magic string and no sender, and is always forwarded.
 const (
 	openingMagic  = "sqsd-peer\n"
 	askingMagic   = "sqsd-join\n"
@@ -146,7 +144,7 @@ const (
 
 var errBadOpening = errors.New("invalid peer handshake")
 
-// readOpening reads how a connection opens and which node it is from; 0 if that is not said.
+// readOpening reads a connection's handshake, and returns it with the sender's ID, or 0 if it has none.
 func readOpening(r io.Reader) (opening []byte, sender int, err error) {
 	opening = make([]byte, openingLength)
 	magic := opening[:len(openingMagic)]
@@ -174,7 +172,7 @@ func (l *Link) noteBadOpening(err error) {
 	}
 }
 
-// addConn registers a connection and says how to treat it; false says that the link is closed.
+// addConn registers a connection and returns its state, or false if the link is closed.
 func (l *Link) addConn(c net.Conn, sender int) (LinkState, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -59,7 +59,7 @@ func dial(t *testing.T, address string) net.Conn {
 	return conn
 }
 
-// openAs7 opens a connection as node 7 does.
+// openAs7 sends the handshake of node 7.
 func openAs7(t *testing.T, conn net.Conn) []byte {
 	t.Helper()
 	opening := make([]byte, openingLength)
@@ -71,7 +71,7 @@ func openAs7(t *testing.T, conn net.Conn) []byte {
 	return opening
 }
 
-// dialAs7 opens a connection as node 7 does, and reads the opening that the echo server sends back.
+// dialAs7 connects as node 7, and reads the echoed handshake.
 func dialAs7(t *testing.T, address string) (net.Conn, error) {
 	t.Helper()
 	conn := dial(t, address)
@@ -86,7 +86,7 @@ func dialAs7(t *testing.T, address string) (net.Conn, error) {
 	return conn, nil
 }
 
-// says sends a line and returns what comes back.
+// says sends a line and returns the reply.
 func says(conn net.Conn, line string) (string, error) {
 	if _, err := io.WriteString(conn, line+"\n"); err != nil {
 		return "", err
@@ -103,7 +103,7 @@ func mustDialAs7(t *testing.T, address string) net.Conn {
 	return conn
 }
 
-func TestHealthyLinkPassesEverythingOn(t *testing.T) {
+func TestHealthyLinkForwardsAllTraffic(t *testing.T) {
 	conn := mustDialAs7(t, newLink(t, echo(t)).Addr())
 	for _, line := range []string{"one", "two"} {
 		if got, err := says(conn, line); got != line+"\n" || err != nil {
@@ -112,7 +112,7 @@ func TestHealthyLinkPassesEverythingOn(t *testing.T) {
 	}
 }
 
-func TestChangeOfStateClosesTheNodesConnections(t *testing.T) {
+func TestStateChangeClosesTheNodesConnections(t *testing.T) {
 	l := newLink(t, echo(t))
 	conn := mustDialAs7(t, l.Addr())
 	l.Set(8, Blackhole)
@@ -133,7 +133,7 @@ func TestRefusingLinkClosesAtOnce(t *testing.T) {
 	}
 }
 
-func TestSwallowingLinkTakesAndGivesNothing(t *testing.T) {
+func TestBlackholeLinkDropsAllTraffic(t *testing.T) {
 	l := newLink(t, echo(t))
 	l.Set(7, Blackhole)
 	conn := dial(t, l.Addr())
@@ -156,7 +156,7 @@ func TestHealedLinkWorksAgain(t *testing.T) {
 	}
 }
 
-func TestLinkToNobodyClosesTheConnection(t *testing.T) {
+func TestLinkToUnreachableTargetClosesTheConnection(t *testing.T) {
 	addresses, err := harness.FreeAddresses(1)
 	if err != nil {
 		t.Fatal(err)
@@ -166,7 +166,7 @@ func TestLinkToNobodyClosesTheConnection(t *testing.T) {
 	}
 }
 
-func TestConnectionThatIsNoPeersIsReported(t *testing.T) {
+func TestInvalidHandshakeIsReported(t *testing.T) {
 	l := newLink(t, echo(t))
 	if got, err := says(dial(t, l.Addr()), strings.Repeat("GET / HTTP/1.1", 5)); err == nil {
 		t.Errorf("it was passed on: %q", got)

@@ -15,15 +15,15 @@ import (
 // maxReceives is the maxReceiveCount of all redrive policies.
 const maxReceives = 2
 
-// groupsOfProducer is how many groups a producer sends to: a delivery that is left to expire stops its group for long.
+// groupsOfProducer is the number of groups per producer. It needs several, because a delivery that is left to expire blocks its group.
 const groupsOfProducer = 16
 
-// Load is what the clients do, until they are told to stop.
+// Load describes a workload, which runs until it is stopped.
 type Load struct {
 	// Queues are the names of the queues; they are created first. In a FIFO queue each producer has groups of its own.
 	Queues []string
-	// DeadLetters says, by queue, where its messages go that were received maxReceives times. Consumers of such a queue
-	// delete only about every other delivery. A dead-letter queue comes in Queues before those that use it.
+	// DeadLetters maps a queue to the queue that gets its messages after maxReceives receives. Consumers of a source queue delete only about
+	// half of their deliveries. A dead-letter queue must precede its sources in Queues.
 	DeadLetters map[string]string
 	// MetadataQueues are empty queues that the metadata clients use instead of Queues, if there are any. They have no timers, so a deposed
 	// leader could serve a stale read of them without noticing.
@@ -34,17 +34,17 @@ type Load struct {
 	Bursts Bursts
 	// Producers, Consumers and MetadataClients are numbers of clients. Metadata clients tag queues and read tags and attributes.
 	Producers, Consumers, MetadataClients int
-	// Pause is how long a client rests between its calls.
+	// Pause is the delay between a client's calls.
 	Pause time.Duration
-	// Visibility is the timeout that receives ask for, in seconds. It is short, so that deliveries expire.
+	// Visibility is the visibility timeout of receives, in seconds. It is short, so that deliveries expire.
 	Visibility int32
 	// Timeout is the clients' timeout.
 	Timeout time.Duration
-	// SDK says that the clients use the AWS SDK for Go.
+	// SDK makes the clients use the AWS SDK for Go.
 	SDK bool
 }
 
-// Running is a load under way.
+// Running is a load in progress.
 type Running struct {
 	load    Load
 	cluster *Cluster
@@ -90,7 +90,7 @@ func (l Load) Begin(ctx context.Context, cluster *Cluster, history *History) (*R
 	return r, nil
 }
 
-// createQueue creates a queue, a FIFO queue if its name says so, and with a redrive policy if deadLetters is not empty.
+// createQueue creates a standard or FIFO queue, depending on its name, with a redrive policy unless deadLetters is empty.
 func (c *Client) createQueue(ctx context.Context, name, deadLetters string) error {
 	req := &wire.CreateQueueRequest{QueueName: name}
 	if wire.IsFIFO(name) {
@@ -105,7 +105,7 @@ func (c *Client) createQueue(ctx context.Context, name, deadLetters string) erro
 	return err
 }
 
-// clients is how many clients a load has. It numbers them from 1 to that.
+// clients returns the number of clients, whose IDs start at 1.
 func (l Load) clients() int {
 	return l.Producers + l.Consumers + l.MetadataClients + l.Bursts.Clients + len(l.Topics)
 }
@@ -118,7 +118,7 @@ func (l Load) messageQueues() []string {
 	return append(slices.Clip(l.Queues), l.Bursts.Queue)
 }
 
-// End stops the clients and returns what went wrong beyond unavailability.
+// End stops the clients and returns their errors other than unavailability.
 func (r *Running) End() error {
 	r.stop()
 	r.done.Wait()
@@ -173,9 +173,8 @@ func (r *Running) produce(ctx context.Context, c *Client) error {
 	}
 }
 
-// consume receives and mostly deletes. Of twenty deliveries, or of four if the queue has a dead-letter queue, one is
-// left to expire and deleted much later, under a handle that is stale by then; one is given back at once; one is kept
-// for longer before it is deleted.
+// consume receives messages and deletes most of them. Of every twenty deliveries, or four with a dead-letter queue, one expires and is
+// deleted much later with its stale handle, one is released at once, and one is extended before its deletion.
 func (r *Running) consume(ctx context.Context, c *Client) error {
 	random := rand.New(rand.NewPCG(uint64(c.id), 0))
 	choices := 20
@@ -223,12 +222,12 @@ const (
 	clientsPerMetadataQueue = 5
 	// metadataTimeout is short because a deposed leader serves reads for less than a second, and the queue must be tagged within that time.
 	metadataTimeout = 200 * time.Millisecond
-	// tagsKept is for how many rounds a tag stays.
+	// tagsKept is the number of rounds for which a tag is kept.
 	tagsKept = 10
 )
 
-// administer tags its queue, reads the tags and the attributes, and takes tags away again. Metadata queues have clients for each part. Each
-// time they ask another node, also one that did not answer before: a leader that was deposed meanwhile must not answer from what it has.
+// administer tags its queue, reads the tags and attributes, and removes old tags. Metadata queues have separate writers and readers.
+// Clients rotate over all nodes, including unresponsive ones, to check that a deposed leader serves no stale reads.
 func (r *Running) administer(ctx context.Context, c *Client) error {
 	queue, writes, reads := r.queue(c), true, true
 	if n := len(r.load.MetadataQueues); n > 0 {
@@ -236,7 +235,7 @@ func (r *Running) administer(ctx context.Context, c *Client) error {
 		writes = c.id/n%clientsPerMetadataQueue == 0
 		reads, c.Timeout = !writes, metadataTimeout
 	}
-	key := func(i int) string { return fmt.Sprintf("client-%d-%d", c.id, i) } // a new one: what became of the last one may not be known
+	key := func(i int) string { return fmt.Sprintf("client-%d-%d", c.id, i) } // unique, because the previous write's outcome may be unknown
 	for i := 0; ; i++ {
 		var round []wire.Request
 		if writes {
@@ -262,7 +261,7 @@ func (r *Running) administer(ctx context.Context, c *Client) error {
 	}
 }
 
-// delete deletes a message. A FIFO queue refuses that if the delivery has expired.
+// delete deletes a message. A FIFO queue rejects the request if the delivery has expired.
 func (r *Running) delete(ctx context.Context, c *Client, handle string) error {
 	_, err := c.Call(ctx, &wire.DeleteMessageRequest{QueueRef: r.queue(c), ReceiptHandle: handle})
 	if errors.Is(err, ErrRejected) && wire.IsFIFO(r.queue(c).Name) {
@@ -271,8 +270,8 @@ func (r *Running) delete(ctx context.Context, c *Client, handle string) error {
 	return err
 }
 
-// change changes a delivery's timeout. It is refused if the delivery has expired and somebody else has the message by
-// now, or nobody any more.
+// change changes a delivery's visibility timeout. The request is rejected if the delivery has expired, whether or not another consumer now
+// holds the message.
 func (r *Running) change(ctx context.Context, c *Client, handle string, seconds int32) error {
 	_, err := c.Call(ctx, &wire.ChangeMessageVisibilityRequest{QueueRef: r.queue(c), ReceiptHandle: handle,
 		VisibilityTimeout: wire.Int(seconds)})

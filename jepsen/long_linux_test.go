@@ -32,7 +32,7 @@ const (
 	longReplicas = 3
 )
 
-// TestLong is for hours: seven nodes on hosts of their own, clients with an SDK, and all kinds of faults at once.
+// TestLong is meant to run for hours: seven nodes on separate hosts, SDK clients, and all kinds of faults at once.
 func TestLong(t *testing.T) {
 	if *long == 0 {
 		t.Skip("takes -long, such as 60m")
@@ -48,7 +48,7 @@ func TestLong(t *testing.T) {
 	}
 	t.Logf("-seed %d", *seed)
 	l := newLongRun(t)
-	ctx, stop := context.WithCancel(t.Context()) // at the first failure
+	ctx, stop := context.WithCancel(t.Context()) // cancelled at the first failure
 	defer stop()
 	check := func(err error) {
 		if err != nil && ctx.Err() == nil {
@@ -81,7 +81,7 @@ func TestLong(t *testing.T) {
 	t.Logf("%d requests succeeded, %d per second", l.page.Succeeded, l.page.Rate())
 }
 
-// died waits until a node has ended that should run, or until ctx ends.
+// died waits until a node exits unexpectedly, or ctx ends.
 func (c *Cluster) died(ctx context.Context) (err error) {
 	_ = harness.Until(ctx, func() bool {
 		err = c.Err()
@@ -130,7 +130,7 @@ func newLongRun(t *testing.T) *longRun {
 			}
 		}
 		if t.Failed() {
-			tellLogs(t, l.cluster)
+			printLogs(t, l.cluster)
 		}
 	})
 	if err := l.cluster.Start(withWaitLimit(t)); err != nil {
@@ -143,7 +143,7 @@ func newLongRun(t *testing.T) *longRun {
 	return l
 }
 
-// buildUnless builds a program unless there is one.
+// buildUnless builds a binary unless one is given.
 func buildUnless(t *testing.T, program string, build func(dir string) (string, error)) string {
 	t.Helper()
 	if program != "" {

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// beChild answers health probes at an address for ever; it does not serve at all if the address is "exit".
+// beChild serves health probes at an address until it is killed. It returns at once if the address is "exit".
 func beChild(address string) error {
 	if address == "exit" {
 		return fmt.Errorf("told to exit")

@@ -16,7 +16,7 @@ import (
 	"sqsd/jepsen/harness"
 )
 
-// drawMember draws a node that is drained, emptied or replaced, or that loses its disk.
+// drawMember draws a membership fault: a node is drained, emptied or replaced, or loses its disk.
 func (n *Nemesis) drawMember(random *rand.Rand) (what string, begin, end func(context.Context) error) {
 	h := n.Hosts[random.IntN(len(n.Hosts))]
 	nothing := func(context.Context) error { return nil }
@@ -36,7 +36,7 @@ func (n *Nemesis) drawMember(random *rand.Rand) (what string, begin, end func(co
 	return fmt.Sprintf("node %d loses its disk", h.ID), func(ctx context.Context) error { return n.loseDisk(ctx, h) }, nothing
 }
 
-// loseDisk has a node come back on an empty disk. Its old number counts as a voter until that is removed.
+// loseDisk restarts a node on an empty disk. Its old ID counts as a voter until it is removed.
 func (n *Nemesis) loseDisk(ctx context.Context, h *Host) error {
 	if err := h.learnNumber(ctx); err != nil {
 		return err
@@ -47,7 +47,7 @@ func (n *Nemesis) loseDisk(ctx context.Context, h *Host) error {
 	return errors.Join(n.change(ctx, "remove", h.number, "--yes"), n.waitFull(ctx))
 }
 
-// addresses are those of all other nodes.
+// addresses returns the addresses of all other nodes.
 func (n *Nemesis) addresses(but *Host) string {
 	var all []string
 	for _, h := range n.Hosts {
@@ -58,7 +58,7 @@ func (n *Nemesis) addresses(but *Host) string {
 	return strings.Join(all, ",")
 }
 
-// renew starts a node on an empty disk, and waits until all shards have all their replicas again: until then no other disk may be lost.
+// renew starts a node on an empty disk, and waits until all shards are fully replicated. No other disk may be lost before that.
 func (n *Nemesis) renew(ctx context.Context, h *Host, cluster ...string) error {
 	n.others.RLock()
 	h.busy.Lock()
@@ -74,7 +74,7 @@ func (n *Nemesis) renew(ctx context.Context, h *Host, cluster ...string) error {
 	return errors.Join(err, h.WaitReady(ctx), n.waitFull(ctx))
 }
 
-// members has a change made of the node on a host.
+// members returns a function that applies a membership change to a host's node.
 func (n *Nemesis) members(h *Host, change string, more ...string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if h.number == 0 || change != "undrain" {
@@ -86,10 +86,10 @@ func (n *Nemesis) members(h *Host, change string, more ...string) func(context.C
 	}
 }
 
-// change has a change made of the node with a number, by whatever node can do it.
+// change applies a membership change to a node ID, through any available node.
 func (n *Nemesis) change(ctx context.Context, change string, number int, more ...string) error {
 	words := append([]string{"members", change, fmt.Sprint(number), "--timeout", "20s"}, more...)
-	return insist(ctx, func() (err error) {
+	return retryUntilDone(ctx, func() (err error) {
 		for _, by := range n.Hosts {
 			if _, err = by.do(ctx, words...); err == nil {
 				break
@@ -99,8 +99,8 @@ func (n *Nemesis) change(ctx context.Context, change string, number int, more ..
 	})
 }
 
-// insist tries something until it goes well or ctx ends.
-func insist(ctx context.Context, try func() error) error {
+// retryUntilDone retries a function until it succeeds or ctx ends.
+func retryUntilDone(ctx context.Context, try func() error) error {
 	var last error
 	err := harness.Until(ctx, func() bool {
 		last = try()
@@ -109,7 +109,7 @@ func insist(ctx context.Context, try func() error) error {
 	return errors.Join(err, last)
 }
 
-// do runs a command of sqsd on the host.
+// do runs an sqsd command on the host.
 func (h *Host) do(ctx context.Context, words ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -121,9 +121,9 @@ func (h *Host) do(ctx context.Context, words ...string) ([]byte, error) {
 	return out, err
 }
 
-// learnNumber asks the node for its number in the cluster, until it answers.
+// learnNumber requests the node's ID, retrying until the node responds.
 func (h *Host) learnNumber(ctx context.Context) error {
-	return insist(ctx, func() error {
+	return retryUntilDone(ctx, func() error {
 		out, err := h.do(ctx, "members", "--output", "json")
 		if err != nil {
 			return err
@@ -141,7 +141,7 @@ func (h *Host) learnNumber(ctx context.Context) error {
 
 var shardVoters = regexp.MustCompile(`(?m)^sqsd_shard_voters\{shard="(\d+)"\} (\d+)$`)
 
-// waitFull waits until each shard has as many replicas as it should.
+// waitFull waits until all shards are fully replicated.
 func (n *Nemesis) waitFull(ctx context.Context) error {
 	full := map[string]bool{}
 	if err := harness.Until(ctx, func() bool {

@@ -17,17 +17,17 @@ import (
 type Nemesis struct {
 	Hosts   []*Host
 	Network *Network
-	// Upgrade comes before members change, if it is not nil.
+	// Upgrade, if not nil, runs before the membership faults.
 	Upgrade *Upgrade
-	// Shards is how many there are, and Replicas how many each has when all is well.
+	// Shards is the number of shards, and Replicas the replication factor.
 	Shards, Replicas int
 	Seed             uint64
-	// Start is the time from which faults are counted.
+	// Start is the origin of the faults' times.
 	Start time.Time
 	// Logf reports the start and the end of each fault.
 	Logf func(format string, args ...any)
 
-	// others is held for reading while a node, its disk or its network has a fault, and by a fault of a clock that bears none.
+	// others is read-locked during process, disk and network faults, and write-locked by a clock fault that must not overlap with them.
 	others sync.RWMutex
 
 	mu     sync.Mutex
@@ -35,13 +35,13 @@ type Nemesis struct {
 	active map[string]time.Duration // by kind: when the fault in progress started
 }
 
-// kind is a kind of faults.
+// kind is a category of faults.
 type kind struct {
 	name string
-	// draw chooses the next fault: what it is called, what begins it and what ends it.
+	// draw chooses the next fault, and returns its description and the functions that inject and heal it.
 	draw func(n *Nemesis, random *rand.Rand) (what string, begin, end func(context.Context) error)
-	// calm is how long there is none on average, and lasts the longest time that a fault lasts.
-	calm, lasts time.Duration
+	// meanGap is the mean time between faults, and lasts their maximum duration.
+	meanGap, lasts time.Duration
 }
 
 var kinds = []kind{
@@ -52,10 +52,10 @@ var kinds = []kind{
 	{"members", (*Nemesis).drawMember, 20 * time.Second, 8 * time.Second},
 }
 
-// patienceOfOperators is how long a change may take at most while other things go wrong.
-const patienceOfOperators = 5 * time.Minute
+// operatorTimeout limits the duration of an operator's change while other faults are active.
+const operatorTimeout = 5 * time.Minute
 
-// Run disturbs the cluster for so long, or until a fault fails, and then ends all faults. If ctx ends, it leaves everything as it is.
+// Run injects faults for the given duration, or until an injection fails, and then heals them all. If ctx ends, it heals nothing.
 func (n *Nemesis) Run(ctx context.Context, lasts time.Duration) error {
 	disturbing, end := context.WithTimeout(ctx, lasts)
 	defer end()
@@ -64,7 +64,7 @@ func (n *Nemesis) Run(ctx context.Context, lasts time.Duration) error {
 	for i, k := range kinds {
 		random := rand.New(rand.NewPCG(n.Seed, uint64(i)))
 		all.Go(func() {
-			defer end() // a fault that fails ends all others
+			defer end() // a failed injection ends all other faults
 			if k.name == "members" && n.Upgrade != nil {
 				if ended[i] = n.upgrade(disturbing, random); ended[i] != nil {
 					return
@@ -79,10 +79,10 @@ func (n *Nemesis) Run(ctx context.Context, lasts time.Duration) error {
 
 func (n *Nemesis) disturb(ctx, disturbing context.Context, k kind, random *rand.Rand) error {
 	for {
-		calm := time.Duration(random.Int64N(int64(2 * k.calm)))
+		meanGap := time.Duration(random.Int64N(int64(2 * k.meanGap)))
 		lasts := time.Duration(random.Int64N(int64(k.lasts)))
 		what, begin, end := k.draw(n, random)
-		if !sleep(disturbing, calm) {
+		if !sleep(disturbing, meanGap) {
 			return nil
 		}
 		if err := n.fault(ctx, k, what, lasts, begin, end); err != nil {
@@ -91,15 +91,15 @@ func (n *Nemesis) disturb(ctx, disturbing context.Context, k kind, random *rand.
 	}
 }
 
-// fault has one fault happen, from its beginning to its end.
+// fault injects one fault, waits and heals it.
 func (n *Nemesis) fault(ctx context.Context, k kind, what string, lasts time.Duration, begin, end func(context.Context) error) error {
-	if k.name != "clocks" && k.name != "members" { // which hold it themselves while they must
+	if k.name != "clocks" && k.name != "members" { // these take the lock themselves when needed
 		n.others.RLock()
 		defer n.others.RUnlock()
 	}
 	defer n.record(k.name, what)()
 	n.Logf("%s: %s, for %v", k.name, what, lasts.Round(time.Millisecond))
-	ctx, cancel := context.WithTimeout(ctx, lasts+2*patienceOfOperators)
+	ctx, cancel := context.WithTimeout(ctx, lasts+2*operatorTimeout)
 	defer cancel()
 	err := begin(ctx)
 	sleep(ctx, lasts)
@@ -139,14 +139,14 @@ func (n *Nemesis) Disturbed(since time.Time) (spans []model.Span) {
 	return spans
 }
 
-// Faults are those that have ended, in order of their beginnings.
+// Faults returns the completed faults, ordered by start time.
 func (n *Nemesis) Faults() []Fault {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.SortedFunc(slices.Values(n.faults), func(a, b Fault) int { return cmp.Compare(a.From, b.From) })
 }
 
-// sleep waits; false says that ctx ended first.
+// sleep waits for d, and returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
@@ -156,7 +156,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// some draws mostly one node, sometimes several, and rarely all.
+// some draws the victims: usually one node, sometimes several, and rarely all.
 func (n *Nemesis) some(random *rand.Rand) (names string, victims []*Host) {
 	count := 1
 	switch random.IntN(12) {
@@ -172,7 +172,7 @@ func (n *Nemesis) some(random *rand.Rand) (names string, victims []*Host) {
 	return "node" + names, victims
 }
 
-// each does something to several hosts at once.
+// each returns a function that applies do to the hosts concurrently.
 func each(hosts []*Host, do func(*Host) error) func(context.Context) error {
 	return func(context.Context) error {
 		var all sync.WaitGroup
@@ -185,7 +185,7 @@ func each(hosts []*Host, do func(*Host) error) func(context.Context) error {
 	}
 }
 
-// drawProcess draws processes that hang, are killed, or lose their machine's power.
+// drawProcess draws a process fault: a pause, a kill or a power failure.
 func (n *Nemesis) drawProcess(random *rand.Rand) (what string, begin, end func(context.Context) error) {
 	names, victims := n.some(random)
 	var stop, start func(*Host) error
@@ -195,7 +195,7 @@ func (n *Nemesis) drawProcess(random *rand.Rand) (what string, begin, end func(c
 	case 1:
 		what, stop, start = "kill -9 of ", (*Host).Kill, (*Host).Start
 	default:
-		if random.IntN(4) == 0 { // more often than other faults it hits all that is in a room
+		if random.IntN(4) == 0 { // a power failure hits all nodes more often than other faults do
 			names, victims = "all nodes", n.Hosts
 		}
 		chances := map[*Host]*rand.Rand{}
@@ -213,11 +213,11 @@ func (n *Nemesis) drawProcess(random *rand.Rand) (what string, begin, end func(c
 		})
 }
 
-// reserve is the free space below which a disk counts as nearly full. One without any stops its node, which is as it should be, but a fault
-// of its own.
+// reserve is the free space below which a disk counts as nearly full. leastFree always remains, because a completely full disk stops its
+// node by design, which is a different fault.
 const reserve, leastFree = diskSize / 4, 64 << 20
 
-// drawDisk draws disks that are slow or nearly full.
+// drawDisk draws a disk fault: high latency or low space.
 func (n *Nemesis) drawDisk(random *rand.Rand) (what string, begin, end func(context.Context) error) {
 	names, victims := n.some(random)
 	if random.IntN(2) == 0 {
@@ -234,11 +234,11 @@ func (n *Nemesis) drawDisk(random *rand.Rand) (what string, begin, end func(cont
 	return fmt.Sprintf("%d MiB are free at %s", free>>20, names), set(free), set(-1)
 }
 
-// smallSkew is by how much clocks may differ without harm: less than the half second for which nodes trust each other.
+// smallSkew is a harmless clock offset. It keeps clocks within the half second that nodes tolerate.
 const smallSkew = 200 * time.Millisecond
 
-// drawClock draws clocks that are a little wrong, or one that is quite wrong. That one must not lead. But of two clocks that disagree
-// nobody knows which is right, so there all others have to be heard.
+// drawClock draws a small offset for some clocks, or a large one for a single clock, whose node must not lead. Two nodes cannot tell which
+// of their clocks is right, so a large offset needs all other nodes to be reachable.
 func (n *Nemesis) drawClock(random *rand.Rand) (what string, begin, end func(context.Context) error) {
 	names, victims := n.some(random)
 	ahead := time.Duration(random.Int64N(int64(2*smallSkew))) - smallSkew
@@ -252,7 +252,7 @@ func (n *Nemesis) drawClock(random *rand.Rand) (what string, begin, end func(con
 	victims = victims[:1]
 	begin = func(ctx context.Context) error {
 		n.others.Lock()
-		soon, cancel := context.WithTimeout(ctx, patienceWithNodes)
+		soon, cancel := context.WithTimeout(ctx, readyTimeout)
 		defer cancel()
 		for _, h := range n.Hosts {
 			if h.WaitReady(soon) != nil {
@@ -272,8 +272,8 @@ func (n *Nemesis) drawClock(random *rand.Rand) (what string, begin, end func(con
 }
 
 const (
-	// measured is how long it takes nodes at most to compare their clocks.
+	// measured is the longest time that nodes need to compare their clocks.
 	measured = 2 * time.Second
-	// patienceWithNodes is how long all of them may take to be ready before a clock is set wrong. Else that is left out.
-	patienceWithNodes = 10 * time.Second
+	// readyTimeout limits the wait for all nodes to be ready before a clock fault. After it, the fault is skipped.
+	readyTimeout = 10 * time.Second
 )

@@ -12,10 +12,10 @@ type Network struct {
 	lost  map[route]bool
 }
 
-// route is the way from one host to another.
+// route is one direction between two hosts.
 type route struct{ from, to int }
 
-// NewNetwork makes the hosts 1 to n. It works in a sandbox only.
+// NewNetwork creates the hosts 1 to n. It works only in a sandbox.
 func NewNetwork(n int) (*Network, error) {
 	commands := []string{"ip link add switch type bridge", "ip link set switch up", "ip addr add 10.0.0.254/24 dev switch"}
 	for i := 1; i <= n; i++ {
@@ -35,8 +35,8 @@ func Address(host int) string { return fmt.Sprintf("10.0.0.%d", host) }
 
 func hardware(host int) string { return fmt.Sprintf("02:00:00:00:00:%02x", host) }
 
-// nobody is a hardware address that no host has: the switch takes what is sent there, and it is lost in silence.
-const nobody = "02:00:00:00:ff:ff"
+// blackholeMAC is a MAC address that no host has, so frames to it are dropped silently.
+const blackholeMAC = "02:00:00:00:ff:ff"
 
 // Drop drops all packets between the hosts for which lost returns true, and restores all other routes.
 func (n *Network) Drop(lost func(from, to int) bool) error {
@@ -50,7 +50,7 @@ func (n *Network) Drop(lost func(from, to int) bool) error {
 			n.lost[way] = !n.lost[way]
 			next := hardware(to)
 			if n.lost[way] {
-				next = nobody
+				next = blackholeMAC
 			}
 			fmt.Fprintf(&changes, "neigh replace %s lladdr %s dev eth0 nud permanent\n", Address(to), next)
 		}
@@ -66,7 +66,7 @@ func (n *Network) Drop(lost func(from, to int) bool) error {
 	return nil
 }
 
-// On is the command line that runs a program on a host.
+// On returns the command line that runs a program on a host.
 func On(host int, program string, args ...string) (string, []string) {
 	return "ip", append([]string{"netns", "exec", fmt.Sprintf("host%d", host), program}, args...)
 }

@@ -17,8 +17,7 @@ type Outage struct {
 	Gap   time.Duration
 }
 
-// WorstOutage is the longest time without a successful send to one of the queues, among the times that began before to
-// and ended after from.
+// WorstOutage returns the longest gap between successful sends to one of the queues that overlaps the interval between from and to.
 func WorstOutage(attempts []*Attempt, queues []string, from, to int64) Outage {
 	var worst Outage
 	for _, queue := range queues {

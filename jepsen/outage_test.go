@@ -8,7 +8,7 @@ import (
 	"sqsd/model"
 )
 
-// sentAt is a successful send to a queue that was answered at that time.
+// sentAt returns a send that was acknowledged at the given time.
 func sentAt(queue string, at time.Duration) *Attempt {
 	return &Attempt{Outcome: Succeeded, Operation: model.Operation{Return: int64(at), Request: send(queue, "")}}
 }
@@ -39,7 +39,7 @@ func TestWorstOutage(t *testing.T) {
 	}
 }
 
-func TestCensusCountsByActionAndOutcome(t *testing.T) {
+func TestSummaryCountsByActionAndOutcome(t *testing.T) {
 	got := SummarizeAttempts([]*Attempt{sentAt("a", 1), sentAt("a", 2), {Outcome: Broken, Operation: model.Operation{Request: send("a", "")}}})
 	if !strings.Contains(got, "2 SendMessage succeeded") || !strings.Contains(got, "1 SendMessage connection") {
 		t.Errorf("got\n%s", got)

@@ -30,7 +30,7 @@ type Page struct {
 	counts []count // by second
 }
 
-// Fault is something that went wrong. The times are since the start of the run.
+// Fault is an injected fault. Its times are relative to the start of the run.
 type Fault struct {
 	Kind, What string
 	From, To   time.Duration
@@ -48,13 +48,13 @@ type Step struct {
 	IsEvidence                              bool // of the violation
 }
 
-// count is how many calls ended within a second.
+// count is the number of calls that completed in one second.
 type count struct{ answered, failed int }
 
-// NewPage begins the page of a run that starts now.
+// NewPage returns the report for a run that starts now.
 func NewPage(title string) *Page { return &Page{Title: title, start: time.Now()} }
 
-// Add adds a wave with what is wrong in it. Faults must be up to date.
+// Add adds a wave and its violations. Faults must be up to date.
 func (p *Page) Add(w *Wave, j *Verdict) {
 	offset := w.History.start.Sub(p.start)
 	attempts := w.History.Attempts()
@@ -87,10 +87,10 @@ func (p *Page) Add(w *Wave, j *Verdict) {
 	}
 }
 
-// maxSteps bounds the life of a message on the page.
+// maxSteps limits the steps that the page shows for one message.
 const maxSteps = 60
 
-// life are the calls that are about a message, in order of time, and those that show the breach.
+// life returns the calls that concern a message or are evidence of the violation, in chronological order.
 func (p *Page) life(attempts []*Attempt, v *model.Violation, offset time.Duration) (steps []Step) {
 	names := []string{cmp.Or(v.Message, "no message")}
 	for _, a := range attempts {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The drawing of a page has a lane for each kind of faults, for the waves and for the load. Sizes are in pixels.
+// The page's timeline has a lane for each kind of fault, one for the waves and one for the load. Sizes are in pixels.
 const (
 	secondWidth = 4
 	laneLeft    = 90
@@ -22,10 +22,10 @@ type lane struct {
 	Y    int
 }
 
-// TextY is where the name stands.
+// TextY returns the vertical position of the label.
 func (l lane) TextY() int { return l.Y + 15 }
 
-// bar is something that lasted, or a number.
+// bar shows an interval or a count.
 type bar struct {
 	Class, Text         string
 	X, Y, Width, Height int
@@ -37,7 +37,7 @@ func newBar(class string, from, to time.Duration, text string) bar {
 	return bar{Class: class, Text: text, X: place(from), Width: max(2, place(to)-place(from)), Height: laneHeight - 6}
 }
 
-// Lanes are the rows, from above.
+// Lanes returns the rows, from top to bottom.
 func (p *Page) Lanes() (lanes []lane) {
 	for _, f := range p.Faults {
 		i := slices.IndexFunc(lanes, func(l lane) bool { return l.Name == f.Kind })
@@ -58,7 +58,7 @@ func (p *Page) Lanes() (lanes []lane) {
 	return append(lanes, p.load(laneTop+len(lanes)*laneHeight))
 }
 
-// load is how many calls ended in each second.
+// load returns the lane of completed calls per second.
 func (p *Page) load(y int) lane {
 	l, most := lane{Name: "calls", Y: y}, 1
 	for _, c := range p.counts {
@@ -74,22 +74,22 @@ func (p *Page) load(y int) lane {
 	return l
 }
 
-// Height and Width are those of the drawing.
+// Height returns the height of the drawing.
 func (p *Page) Height() int {
 	lanes := p.Lanes()
 	return lanes[len(lanes)-1].Y + loadHeight + 4
 }
 
-// Width of the drawing.
+// Width returns the width of the drawing.
 func (p *Page) Width() int { return place(time.Duration(len(p.counts)+10) * time.Second) }
 
-// tick is a time on the drawing.
+// tick is a mark on the time axis.
 type tick struct {
 	X    int
 	Text string
 }
 
-// Ticks are the half minutes.
+// Ticks returns a tick for every 30 seconds.
 func (p *Page) Ticks() (all []tick) {
 	for t := time.Duration(0); t < time.Duration(len(p.counts))*time.Second; t += 30 * time.Second {
 		all = append(all, tick{place(t), t.String()})
@@ -97,5 +97,5 @@ func (p *Page) Ticks() (all []tick) {
 	return all
 }
 
-// Rate is how many calls were answered a second.
+// Rate returns the successful calls per second.
 func (p *Page) Rate() int { return p.Succeeded / max(1, int(p.Lasted/time.Second)) }

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestThePageTellsTheLifeOfAMessage(t *testing.T) {
+func TestPageShowsAMessagesHistory(t *testing.T) {
 	w := &Wave{Name: "wave0", History: NewHistory()}
 	got := wire.Message{MessageID: "m-1", ReceiptHandle: "handle-1", Body: "a"}
 	for i, op := range []model.Operation{

@@ -8,7 +8,7 @@ import (
 
 // drawPartition draws a partition topology. Packets are dropped silently.
 func (n *Nemesis) drawPartition(random *rand.Rand) (what string, begin, end func(context.Context) error) {
-	order := random.Perm(n.Network.hosts) // place[i] is where host i+1 stands in the shape
+	order := random.Perm(n.Network.hosts) // the hosts' positions in the topology
 	place := func(host int) int { return order[host-1] }
 	first := 1
 	for place(first) != 0 {

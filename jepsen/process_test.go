@@ -12,7 +12,7 @@ import (
 	"sqsd/jepsen/harness"
 )
 
-// child prepares a process that answers health probes, as a node.
+// child prepares a fake node that responds to health probes.
 func child(t *testing.T) *Node {
 	t.Helper()
 	t.Setenv(childVariable, "1")
@@ -30,7 +30,7 @@ func child(t *testing.T) *Node {
 	return n
 }
 
-func TestKilledProcessIsGoneAndStartsAgain(t *testing.T) {
+func TestKilledProcessExitsAndRestarts(t *testing.T) {
 	n := child(t)
 	for range 2 {
 		if err := n.Start(); err != nil {
@@ -51,7 +51,7 @@ func TestKilledProcessIsGoneAndStartsAgain(t *testing.T) {
 	}
 }
 
-func TestPausedProcessAnswersOnlyWhenResumed(t *testing.T) {
+func TestPausedProcessRespondsOnlyWhenResumed(t *testing.T) {
 	n := child(t)
 	if err := n.Start(); err != nil {
 		t.Fatal(err)
@@ -78,7 +78,7 @@ func TestPausedProcessAnswersOnlyWhenResumed(t *testing.T) {
 	}
 }
 
-func TestProcessThatEndsByItselfIsReportedWithItsLog(t *testing.T) {
+func TestUnexpectedExitIsReportedWithItsLog(t *testing.T) {
 	t.Setenv(childVariable, "1")
 	log := filepath.Join(t.TempDir(), "log")
 	p := NewProcess(os.Args[0], []string{"exit"}, log)

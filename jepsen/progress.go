@@ -14,10 +14,10 @@ type Progress struct {
 	last  time.Time
 	worst time.Duration
 	limit int
-	moved sync.Cond // on mu: the limit is another
+	moved sync.Cond // uses mu; signalled when the limit changes
 }
 
-// NewProgress starts to count now. After limit calls the next one waits for Allow.
+// NewProgress starts counting. After limit calls, the next one waits for Allow.
 func NewProgress(limit int) *Progress {
 	now := time.Now()
 	p := &Progress{start: now, last: now, limit: limit}
@@ -35,7 +35,7 @@ func (p *Progress) step() {
 	}
 }
 
-// Allow lets the work go on until limit calls have been answered. The time for which it was held up is no gap.
+// Allow resumes the workload until limit calls have completed. The pause does not count as a gap.
 func (p *Progress) Allow(limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -43,21 +43,21 @@ func (p *Progress) Allow(limit int) {
 	p.moved.Broadcast()
 }
 
-// Steps is how many calls were answered.
+// Steps returns the number of completed calls.
 func (p *Progress) Steps() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.steps
 }
 
-// Idle is how long no call has been answered.
+// Idle returns the time since the last completed call.
 func (p *Progress) Idle() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return time.Since(p.last)
 }
 
-// Took is the time from the start to the last answer, and the longest time without one in between.
+// Took returns the time from the start to the last response, and the longest gap between responses.
 func (p *Progress) Took() (all, worst time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

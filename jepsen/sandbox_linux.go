@@ -11,15 +11,14 @@ import (
 	"syscall"
 )
 
-// sandboxVariable is set in a process that has namespaces of its own.
+// sandboxVariable is an environment variable that is set inside the sandbox.
 const sandboxVariable = "SQSD_JEPSEN_SANDBOX"
 
-// Sandboxed runs this program once more, with the same arguments, in namespaces of its own for networks, mounts and processes. Whatever is
-// made there is gone when it ends, however it ends. In that process Sandboxed returns true at once. A machine that does not allow it is an
-// error.
+// Sandboxed re-executes this binary with the same arguments in new network, mount and PID namespaces, which disappear however it exits. In
+// that process Sandboxed returns true at once. It returns an error if the machine forbids the namespaces.
 func Sandboxed(out io.Writer) (inside bool, err error) {
 	if os.Getenv(sandboxVariable) != "" {
-		return true, run("mount --make-rprivate /", "mount --make-rshared /", // hosts see what is mounted and unmounted later
+		return true, run("mount --make-rprivate /", "mount --make-rshared /", // propagates later mounts and unmounts to the hosts
 			"mount -t proc proc /proc", "mount -t tmpfs tmpfs /run", "ip link set lo up")
 	}
 	program, err := os.Executable()
@@ -32,12 +31,12 @@ func Sandboxed(out io.Writer) (inside bool, err error) {
 	again.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL,
 	}
-	if os.Getuid() != 0 { // the user is root in there
+	if os.Getuid() != 0 { // map the user to root in the sandbox
 		again.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
 		again.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}
 		again.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}}
 	}
-	runtime.LockOSThread() // the death of this thread counts as that of the parent
+	runtime.LockOSThread() // Pdeathsig fires when this thread exits
 	defer runtime.UnlockOSThread()
 	err = again.Run()
 	if _, ran := errors.AsType[*exec.ExitError](err); err != nil && !ran {
@@ -46,7 +45,7 @@ func Sandboxed(out io.Writer) (inside bool, err error) {
 	return false, err
 }
 
-// run runs commands, whose words have no spaces, until one fails.
+// run runs commands until one fails. Arguments must not contain spaces.
 func run(commands ...string) error {
 	for _, c := range commands {
 		words := strings.Fields(c)

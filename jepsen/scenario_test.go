@@ -25,9 +25,9 @@ var (
 )
 
 const (
-	// pause is how long the clients of a load rest between their calls.
+	// pause is the delay between a client's calls.
 	pause = 5 * time.Millisecond
-	// drainTime bounds the drain at the end, and drainVisibility, in seconds, is the timeout that it receives with.
+	// drainTime limits the final drain, and drainVisibility is its visibility timeout in seconds.
 	drainTime       = 5 * time.Minute
 	drainVisibility = 30
 )
@@ -42,7 +42,7 @@ type scenario struct {
 	disturbed []model.Span
 }
 
-// sqsd builds the program once for all tests.
+// sqsd builds the binary once for all tests.
 var sqsd = sync.OnceValues(func() (string, error) {
 	if *program != "" {
 		return filepath.Abs(*program)
@@ -58,7 +58,7 @@ var sqsd = sync.OnceValues(func() (string, error) {
 // buildDir is removed when all tests are over.
 var buildDir string
 
-// newScenario starts a cluster that nobody uses yet.
+// newScenario starts a cluster without load.
 func newScenario(t *testing.T) *scenario {
 	t.Helper()
 	if testing.Short() {
@@ -77,7 +77,7 @@ func newScenario(t *testing.T) *scenario {
 			t.Error(err)
 		}
 		if t.Failed() {
-			tellLogs(t, cluster)
+			printLogs(t, cluster)
 		}
 	})
 	if err := cluster.Start(withWaitLimit(t)); err != nil {
@@ -86,7 +86,7 @@ func newScenario(t *testing.T) *scenario {
 	return &scenario{T: t, cluster: cluster, history: NewHistory()}
 }
 
-// begin starts the load and waits until it is under way.
+// begin starts the load and waits until it makes progress.
 func (s *scenario) begin(load Load) {
 	s.Helper()
 	var err error
@@ -107,7 +107,7 @@ func (s *scenario) loadOfAllShards(timeout time.Duration) Load {
 	return Load{Queues: queues, Producers: len(queues), Consumers: len(queues), Pause: pause, Visibility: 3, Timeout: timeout}
 }
 
-// carryOn lets the load go on until at least twenty more messages have been sent to every queue.
+// carryOn waits until the load has sent at least twenty more messages to every queue.
 func (s *scenario) carryOn(when string) {
 	s.Helper()
 	for range 20 {
@@ -115,7 +115,7 @@ func (s *scenario) carryOn(when string) {
 	}
 }
 
-// served waits until a send to every queue that was called from now on has succeeded.
+// served waits until every queue has acknowledged a send that started after this call.
 func (s *scenario) served(when string) {
 	s.Helper()
 	now := s.history.Now()
@@ -127,9 +127,8 @@ func (s *scenario) served(when string) {
 	}
 }
 
-// disturb injects a fault, waits until the service is back and works for a while with the fault still there, repairs what
-// it broke, waits until all nodes are ready and the service has worked for another while, and returns how long the
-// service was away.
+// disturb injects a fault, and waits until service resumes and runs for a while. It then heals the fault, and waits until all nodes are
+// ready and the load has run for another while. It returns the outage.
 func (s *scenario) disturb(name string, fault, repair func() error) Outage {
 	s.Helper()
 	from := s.history.Now()
@@ -182,14 +181,14 @@ func (s *scenario) finish() {
 	s.check(s.drain(s.newClient(0)))
 }
 
-// newClient makes a client that is none of the load's.
+// newClient returns a client that is not part of the load.
 func (s *scenario) newClient(i int) *Client {
 	c := NewClient(1+s.load.clients()+i, s.cluster.Nodes, i, s.history)
 	s.Cleanup(c.Close)
 	return c
 }
 
-// drain empties the queues and returns when they were empty.
+// drain empties the queues, and returns the time at which they were empty.
 func (s *scenario) drain(c *Client) int64 {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), drainTime)
@@ -219,8 +218,8 @@ func (s *scenario) check(drained int64) {
 	}
 }
 
-// tellLogs shows the end of each node's log.
-func tellLogs(t *testing.T, cluster *Cluster) {
+// printLogs prints the tail of each node's log.
+func printLogs(t *testing.T, cluster *Cluster) {
 	const enough = 4 << 10
 	for _, n := range cluster.Nodes {
 		log, err := os.ReadFile(n.LogPath())
@@ -232,7 +231,7 @@ func tellLogs(t *testing.T, cluster *Cluster) {
 	}
 }
 
-// keep writes the history beside the logs, one attempt a line, and porcupine's pages of what it found illegal.
+// keep saves the history beside the logs, one attempt per line, with porcupine's visualizations of the violations.
 func (s *scenario) keep(attempts []*Attempt, verdict Verdict) {
 	s.Helper()
 	err := s.write("history.txt", func(out io.Writer) error {

@@ -18,17 +18,17 @@ import (
 	"sqsd/wire"
 )
 
-// sdk is the AWS SDK for Go as a client uses it. It makes one attempt of each call: what the SDK repeats, and what nodes then repeat in its
-// place, may take effect twice, and nobody outside can tell.
+// sdk adapts the AWS SDK for Go to a Client. Retries are disabled: a request that the SDK retries, or that nodes then retry on its behalf,
+// may take effect twice without the history showing it.
 type sdk struct {
 	client   *sqs.Client
 	topics   *sns.Client
 	by       *Client
-	endpoint string   // of the node to ask
-	attempt  *Attempt // that is under way
+	endpoint string   // the target node
+	attempt  *Attempt // in progress
 }
 
-// UseSDK makes the client send its SQS requests with the AWS SDK for Go. It always sends SNS requests so.
+// UseSDK makes the client send its SQS requests with the AWS SDK for Go. SNS requests always use it.
 func (c *Client) UseSDK() { c.usesSDK = true }
 
 const region = "us-east-1"
@@ -58,7 +58,7 @@ func (s *sdk) exchange(ctx context.Context, endpoint string, a *Attempt) {
 	}
 }
 
-// Do is the SDK's HTTP client.
+// Do implements the SDK's HTTP client.
 func (s *sdk) Do(r *http.Request) (*http.Response, error) {
 	to, err := url.Parse(s.endpoint)
 	if err != nil {
@@ -73,7 +73,7 @@ func (s *sdk) Do(r *http.Request) (*http.Response, error) {
 	return answer, nil
 }
 
-// ask has the SDK make the call of the same name, with the same members.
+// ask calls the SDK method that is named after the request's action, with the same fields.
 func (s *sdk) ask(ctx context.Context, a *Attempt) error {
 	req := a.Request
 	if req.Resource().Kind == wire.TopicKind {
@@ -85,7 +85,7 @@ func (s *sdk) ask(ctx context.Context, a *Attempt) error {
 	}
 	call := reflect.ValueOf(s.client).MethodByName(req.Action())
 	input := reflect.New(call.Type().In(1).Elem())
-	// Its members have the names of the protocol but for their case, which encoding/json does not mind.
+	// The input's field names match the protocol's except for case, which encoding/json ignores.
 	if err := stdjson.Unmarshal(text, input.Interface()); err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestCallsOfTheSDKAreInTheHistory(t *testing.T) {
+func TestSDKCallsAreRecordedInTheHistory(t *testing.T) {
 	history := NewHistory()
 	nodes := []*Node{dead(t, 1), fake(t, 2, 200, "", `{"MessageId":"m","MD5OfMessageBody":"0cc175b9c0f1b6a831c399e269772661"}`)}
 	c := NewClient(3, nodes, 0, history)
@@ -22,7 +22,7 @@ func TestCallsOfTheSDKAreInTheHistory(t *testing.T) {
 	}
 }
 
-func TestAnAnswerThatTheSDKRefusesIsNoSuccess(t *testing.T) {
+func TestResponseThatTheSDKRejectsIsNotASuccess(t *testing.T) {
 	c := NewClient(0, []*Node{fake(t, 1, 200, "", `{"MessageId":"m","MD5OfMessageBody":"wrong"}`)}, 0, NewHistory())
 	defer c.Close()
 	c.UseSDK()

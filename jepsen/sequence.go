@@ -9,18 +9,18 @@ import (
 )
 
 const (
-	// One call in hangUpEvery is made twice: first by a client that hangs up after hangUpAfter, when the send is likely
-	// to have happened and not to have been answered.
+	// One call in hangUpEvery is made twice. The first attempt disconnects after hangUpAfter, when the send has probably taken effect but has
+	// not been acknowledged.
 	hangUpEvery = 10
 	hangUpAfter = time.Millisecond
 	// lockTime is the longest visibility timeout, in seconds.
 	lockTime = wire.MaxVisibilityTimeout
 )
 
-// Sequence is the messages that a client sends to one group of a FIFO queue, each call after the answer to the one
-// before. A send of unknown outcome is sent again, to another node, with the same deduplication id.
+// Sequence sends messages to one group of a FIFO queue, one call at a time. It retries a send with an unknown outcome on another node, with
+// the same deduplication ID.
 type Sequence struct {
-	// Sent are the messages as their sends were answered.
+	// Sent lists the acknowledged messages in order.
 	Sent []Sent
 
 	client       *Client
@@ -29,16 +29,15 @@ type Sequence struct {
 	lock         string // receipt handle
 }
 
-// Sent is a message with what its send was answered.
+// Sent is a message with the result of its send.
 type Sent struct{ Body, MessageID, Number string }
 
-// NewSequence begins with nothing sent. Sequences of one queue and group have the same bodies and deduplication ids.
+// NewSequence returns an empty sequence. Sequences of the same queue and group use the same bodies and deduplication IDs.
 func NewSequence(c *Client, queue, group string) *Sequence {
 	return &Sequence{client: c, queue: queue, group: group}
 }
 
-// Lock sends the first message and receives it, so that nobody receives from the group until Unlock. The queue must be
-// empty.
+// Lock sends and receives the first message, which blocks the group until Unlock. The queue must be empty.
 func (q *Sequence) Lock(ctx context.Context) error {
 	if err := q.Send(ctx); err != nil {
 		return err
@@ -55,7 +54,7 @@ func (q *Sequence) Lock(ctx context.Context) error {
 	return nil
 }
 
-// Unlock gives the first message back.
+// Unlock releases the first message.
 func (q *Sequence) Unlock(ctx context.Context) error {
 	_, err := q.client.Call(ctx, &wire.ChangeMessageVisibilityRequest{QueueRef: ref(q.queue), ReceiptHandle: q.lock,
 		VisibilityTimeout: wire.Int(0)})
@@ -96,7 +95,7 @@ func (q *Sequence) SendBatch(ctx context.Context, n int) error {
 	return nil
 }
 
-// next is the message that comes after so many more.
+// next returns the unsent message at the given offset.
 func (q *Sequence) next(more int) wire.NewMessage {
 	name := fmt.Sprintf("%s-%d", q.group, len(q.Sent)+more)
 	return wire.NewMessage{MessageBody: name, MessageGroupID: q.group, MessageDeduplicationID: name}
@@ -116,7 +115,7 @@ func (q *Sequence) sent(message *wire.NewMessage, answer *wire.SendMessageRespon
 	q.Sent = append(q.Sent, Sent{message.MessageBody, answer.MessageID, answer.SequenceNumber})
 }
 
-// Received is the messages of the group that a client received, in order.
+// Received returns the group's messages that a client received, in order.
 func (q *Sequence) Received(attempts []*Attempt, client int) (all []Sent) {
 	for _, a := range attempts {
 		response, ok := a.Response.(*wire.ReceiveMessageResponse)
@@ -134,8 +133,7 @@ func (q *Sequence) Received(attempts []*Attempt, client int) (all []Sent) {
 	return all
 }
 
-// Faults says what is wrong with the sequence numbers that the sends were answered with, and with what was received: it
-// must be what was sent, each once, in that order.
+// Faults checks the sequence numbers of the sends, and that the sent messages were received exactly once and in order.
 func (q *Sequence) Faults(received []Sent) (faults []error) {
 	say := func(format string, args ...any) {
 		if len(faults) < maxFailures {

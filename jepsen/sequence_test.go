@@ -13,7 +13,7 @@ func numbered(body, number string) Sent {
 	return Sent{body, "id-" + body, "0000000000000000000" + number}
 }
 
-func TestFaultsOfASequence(t *testing.T) {
+func TestSequenceReportsViolations(t *testing.T) {
 	a, b, c := numbered("a", "1"), numbered("b", "2"), numbered("c", "3")
 	other := b
 	other.MessageID = "other"
@@ -45,8 +45,8 @@ func TestFaultsOfASequence(t *testing.T) {
 	}
 }
 
-// A sender that hung up asks again with the same deduplication id, so that the server can tell.
-func TestSequenceRepeatsAfterHangingUp(t *testing.T) {
+// A sender that disconnected retries with the same deduplication ID, so that the server can detect the duplicate.
+func TestSequenceRetriesAfterDisconnect(t *testing.T) {
 	history := NewHistory()
 	c := NewClient(1, []*Node{fake(t, 1, 200, "", `{"MessageId":"m","SequenceNumber":"1"}`)}, 0, history)
 	defer c.Close()
@@ -90,7 +90,7 @@ func TestReceivedPicksTheGroupInOrder(t *testing.T) {
 	}
 }
 
-func TestPaceRemembersTheLongestGap(t *testing.T) {
+func TestProgressTracksTheLongestGap(t *testing.T) {
 	p := NewProgress(3)
 	p.last = p.last.Add(-harness.WaitLimit)
 	p.step()
@@ -101,7 +101,7 @@ func TestPaceRemembersTheLongestGap(t *testing.T) {
 	}
 }
 
-func TestPaceHoldsWorkUpAtItsLimit(t *testing.T) {
+func TestProgressPausesWorkAtItsLimit(t *testing.T) {
 	p := NewProgress(2)
 	done := make(chan int)
 	go func() {

@@ -7,11 +7,11 @@ import (
 	"sqsd/wire"
 )
 
-// tagged is when a tag was certainly there: from the answer to TagQueue to the first call of UntagQueue.
+// tagged is the interval in which a tag certainly existed: from the response to TagQueue until the first UntagQueue request.
 type tagged struct{ from, to int64 }
 
-// staleLists finds lists of tags that lack one which was certainly there: they are from a node that did not know of it. Clients use each
-// key once. A search for an order of all calls would find that too, but gives up where many outcomes are unknown.
+// staleLists finds stale reads: tag listings that lack a tag which certainly existed. Clients use each key once. A linearizability search
+// would find them too, but gives up when many outcomes are unknown.
 func staleLists(attempts []*Attempt) (wrong []error) {
 	tags := map[string]map[string]*tagged{} // by queue and key
 	tag := func(queue, key string) *tagged {

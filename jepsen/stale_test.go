@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAListWithoutATagThatIsThereIsStale(t *testing.T) {
+func TestListingWithoutAnExistingTagIsStale(t *testing.T) {
 	at := func(call, end int64, outcome Outcome, req wire.Request, resp wire.Response) *Attempt {
 		return &Attempt{Operation: model.Operation{Call: call, Return: end, Request: req, Response: resp}, Outcome: outcome}
 	}

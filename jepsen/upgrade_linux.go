@@ -15,13 +15,13 @@ func BuildRelease(dir string) (string, error) {
 	return buildAs(harness.Releases[0].Build, dir, "jepsen-release")
 }
 
-// Upgrade is what nodes run after the program that they were started with.
+// Upgrade is the binary that nodes are upgraded to, with its flags.
 type Upgrade struct {
 	Program  string
-	Settings []string // besides those that they have
+	Settings []string // additional flags
 }
 
-// upgrade has one node after the other run the next program, while the cluster is in use and things go wrong.
+// upgrade performs a rolling upgrade under load and faults.
 func (n *Nemesis) upgrade(ctx context.Context, random *rand.Rand) error {
 	for _, i := range random.Perm(len(n.Hosts)) {
 		if !sleep(ctx, time.Duration(random.Int64N(int64(5*time.Second)))) {

@@ -24,11 +24,11 @@ type Wave struct {
 	cluster *Cluster
 }
 
-// settling bounds how long the queues of a wave may take to come, and its messages may be on their way after its end: a hand-over between
-// shards waits for both.
+// settling limits the time to create a wave's queues, and the time for which its messages may be in transit after its end: a cross-shard
+// move needs both shards to be available.
 const settling = 2 * time.Minute
 
-// BeginWave creates the queues of a wave, whose names begin with its own, and starts its clients.
+// BeginWave creates a wave's queues, whose names start with the wave's, and starts its clients.
 func BeginWave(ctx context.Context, name string, cluster *Cluster, load Load) (*Wave, error) {
 	w := &Wave{Name: name, Load: load, History: NewHistory(), cluster: cluster}
 	ctx, w.stop = context.WithCancel(ctx)
@@ -64,7 +64,7 @@ func mayBeOnItsWay(v *model.Violation) bool {
 	return v.Guarantee == model.AtomicMoves || v.Guarantee == model.FanOut
 }
 
-// drain empties each queue with a client of its own, and returns when all were empty. It waits a second for dead letters.
+// drain empties each queue with a separate client, and returns the time at which all were empty. It waits a second for dead letters.
 func (w *Wave) drain(ctx context.Context, visibility int32) (at int64, err error) {
 	var all sync.WaitGroup
 	queues := w.Load.messageQueues()
@@ -99,7 +99,7 @@ func (w *Wave) deleteAll(ctx context.Context) error {
 	}
 	for _, queue := range slices.Concat(w.Load.messageQueues(), w.Load.MetadataQueues) {
 		_, err := c.Call(ctx, &wire.DeleteQueueRequest{QueueRef: ref(queue)})
-		if err != nil && !errors.Is(err, ErrRejected) { // it is gone already
+		if err != nil && !errors.Is(err, ErrRejected) { // a rejection means that it is already deleted
 			return err
 		}
 	}

@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// Disk is a disk with a file system. What it has stays when it is not mounted.
+// Disk is a disk with a file system. Its contents persist while it is unmounted.
 type Disk struct {
 	size int64
 	// slowness is how long each write and each sync takes.
 	slowness atomic.Int64
 
-	mu    sync.Mutex // for all below, and for all files
+	mu    sync.Mutex // guards the fields below and all files
 	root  *file
 	files uint64
 	taken int64
 }
 
-// New makes an empty disk of a size in bytes.
+// New returns an empty disk of the given size in bytes.
 func New(size int64) *Disk {
 	d := &Disk{size: size}
 	d.root = d.create(0o755, true)
@@ -33,7 +33,7 @@ func (d *Disk) create(mode uint32, isDirectory bool) *file {
 	return newFile(d.files, mode, isDirectory)
 }
 
-// SetLatency makes each write and each sync take so long from now on.
+// SetLatency sets the latency of each later write and sync.
 func (d *Disk) SetLatency(each time.Duration) { d.slowness.Store(int64(each)) }
 
 func (d *Disk) wait() {
@@ -52,10 +52,10 @@ func (d *Disk) SetFree(free int64) {
 	}
 }
 
-// free is what is left.
+// free returns the free space in bytes.
 func (d *Disk) free() int64 { return max(0, d.size-d.taken-d.root.whole()) }
 
-// whole is the space that a file takes with all in it.
+// whole returns the space that a file or a directory tree uses.
 func (f *file) whole() int64 {
 	sum := f.space()
 	for _, entry := range f.entries {
@@ -64,7 +64,7 @@ func (f *file) whole() int64 {
 	return sum
 }
 
-// LoseUnsynced is a power failure. The disk must not be mounted.
+// LoseUnsynced simulates a power failure. The disk must not be mounted.
 func (d *Disk) LoseUnsynced(random *rand.Rand) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -73,7 +73,7 @@ func (d *Disk) LoseUnsynced(random *rand.Rand) {
 
 func sorted(entries map[string]*file) []string { return slices.Sorted(maps.Keys(entries)) }
 
-// Wipe leaves an empty disk. It must not be mounted.
+// Wipe erases the disk, which must not be mounted.
 func (d *Disk) Wipe() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

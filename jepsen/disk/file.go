@@ -11,14 +11,14 @@ const pageSize = 4096
 type file struct {
 	ino  uint64
 	mode uint32
-	// entries are those of a directory, and nil for other files.
+	// entries is nil unless the file is a directory.
 	entries, syncedEntries map[string]*file
 
-	pages    map[int64][]byte // absent ones have zeros
+	pages    map[int64][]byte // absent pages read as zeros
 	size     int64
-	reserved int64 // space that was allocated ahead
+	reserved int64 // preallocated space
 
-	// unsynced are the pages that were written since the last sync, as they were then; nil if they were not there.
+	// unsynced has the last synced content of each page that was written since, or nil for a new page.
 	unsynced           map[int64][]byte
 	syncedSize         int64
 	reservedWhenSynced int64
@@ -34,10 +34,10 @@ func newFile(ino uint64, mode uint32, isDirectory bool) *file {
 	return f
 }
 
-// space is what the file takes on the disk.
+// space returns the disk space that the file uses.
 func (f *file) space() int64 { return max(f.reserved, (f.size+pageSize-1)/pageSize*pageSize) }
 
-// read fills b from a place on and returns how much of it the file has.
+// read fills b from an offset, and returns the number of bytes read.
 func (f *file) read(b []byte, from int64) int {
 	n := int(max(0, min(int64(len(b)), f.size-from)))
 	for done := 0; done < n; {
@@ -61,7 +61,7 @@ func (f *file) write(b []byte, to int64) {
 	f.size = max(f.size, to+int64(len(b)))
 }
 
-// change returns a page that may be written.
+// change returns a writable page.
 func (f *file) change(number int64) []byte {
 	page := f.pages[number]
 	if _, changed := f.unsynced[number]; changed && page != nil {
@@ -92,14 +92,14 @@ func (f *file) truncate(size int64) {
 	f.size = size
 }
 
-// sync makes what the file has stay.
+// sync makes the file's contents durable.
 func (f *file) sync() {
 	f.syncedEntries = maps.Clone(f.entries)
 	clear(f.unsynced)
 	f.syncedSize, f.reservedWhenSynced = f.size, f.reserved
 }
 
-// crash loses what was not synced, or keeps it, of this file and of all in it.
+// crash randomly drops or keeps the unsynced changes of this file and of each file below it.
 func (f *file) crash(random *rand.Rand, seen map[*file]bool) {
 	if seen[f] {
 		return
@@ -114,7 +114,7 @@ func (f *file) crash(random *rand.Rand, seen map[*file]bool) {
 	}
 }
 
-// revert brings back what was synced.
+// revert restores the last synced state.
 func (f *file) revert() {
 	if f.entries != nil {
 		f.entries = maps.Clone(f.syncedEntries)

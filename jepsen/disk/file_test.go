@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-// contents is all that a file has.
+// contents reads a whole file.
 func contents(f *file) []byte {
 	b := make([]byte, f.size+10)
 	return b[:f.read(b, 0)]
 }
 
-func TestAFileHasWhatWasWritten(t *testing.T) {
+func TestFileReadsBackItsWrites(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	f := newFile(1, 0, false)
 	var want []byte
@@ -35,7 +35,7 @@ func TestAFileHasWhatWasWritten(t *testing.T) {
 	}
 }
 
-func TestAPowerFailureLeavesWhatWasSynced(t *testing.T) {
+func TestPowerFailureKeepsSyncedData(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	f := newFile(1, 0, false)
 	kept, lost := 0, 0
@@ -63,7 +63,7 @@ func TestAPowerFailureLeavesWhatWasSynced(t *testing.T) {
 	}
 }
 
-func TestAPowerFailureLeavesNamesThatWereSynced(t *testing.T) {
+func TestPowerFailureKeepsSyncedDirectoryEntries(t *testing.T) {
 	d := New(1 << 30)
 	old, young := d.create(0, false), d.create(0, false)
 	d.root.entries["old"] = old
@@ -76,7 +76,7 @@ func TestAPowerFailureLeavesNamesThatWereSynced(t *testing.T) {
 	}
 }
 
-func TestADiskIsAsFullAsItIsTold(t *testing.T) {
+func TestDiskHasTheConfiguredFreeSpace(t *testing.T) {
 	d := New(1 << 30)
 	f := d.create(0, false)
 	d.root.entries["f"] = f

@@ -12,11 +12,11 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// Mount mounts the disk at a directory. The function that it returns takes it away again; no process may use it by then.
+// Mount mounts the disk at a directory. The returned function unmounts it, and requires that no process uses it.
 func (d *Disk) Mount(at string) (unmount func() error, err error) {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	forever := 24 * time.Hour // nobody changes anything behind the kernel's back
+	forever := 24 * time.Hour // all changes go through the kernel
 	server, err := fs.Mount(at, &node{disk: d, file: d.root}, &fs.Options{
 		EntryTimeout: &forever, AttrTimeout: &forever, RootStableAttr: &fs.StableAttr{Ino: d.root.ino},
 		MountOptions: fuse.MountOptions{DirectMountStrict: true, DisableXAttrs: true, FsName: "jepsen", Name: "jepsen", MaxWrite: 1 << 20},
@@ -27,8 +27,8 @@ func (d *Disk) Mount(at string) (unmount func() error, err error) {
 	return server.Unmount, keepDevices()
 }
 
-// keepDevices keeps processes that are started later from having the connections to the kernel as well. They would hold them open when this
-// process has ended, and whoever waits for an answer would wait for ever.
+// keepDevices prevents later child processes from inheriting the FUSE connections. They would keep them open after this process exits, and
+// pending requests would hang.
 func keepDevices() error {
 	const own = "/proc/self/fd"
 	open, err := os.ReadDir(own)
@@ -79,7 +79,7 @@ func (n *node) lock() (unlock func()) {
 	return n.disk.mu.Unlock
 }
 
-// Statfs says how much space there is.
+// Statfs reports the total and free space.
 func (n *node) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 	defer n.lock()()
 	out.Bsize, out.Frsize, out.NameLen = pageSize, pageSize, 255
@@ -102,7 +102,7 @@ func (n *node) child(ctx context.Context, f *file, out *fuse.EntryOut) *fs.Inode
 	return n.NewInode(ctx, child, fs.StableAttr{Mode: f.mode & syscall.S_IFMT, Ino: f.ino})
 }
 
-// add makes a file in this directory.
+// add creates a file in this directory.
 func (n *node) add(ctx context.Context, name string, mode uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
 	defer n.lock()()
 	if n.file.entries[name] != nil {
@@ -134,17 +134,17 @@ func (n *node) Readdir(context.Context) (fs.DirStream, syscall.Errno) {
 	return fs.NewListDirStream(list), 0
 }
 
-// Mkdir makes a directory.
+// Mkdir creates a directory.
 func (n *node) Mkdir(ctx context.Context, name string, mode uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
 	return n.add(ctx, name, mode|syscall.S_IFDIR, out)
 }
 
-// Mknod makes a socket, or a file.
+// Mknod creates a socket or a file.
 func (n *node) Mknod(ctx context.Context, name string, mode, _ uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
 	return n.add(ctx, name, mode, out)
 }
 
-// Create makes a file and opens it.
+// Create creates and opens a file.
 func (n *node) Create(
 	ctx context.Context, name string, _, mode uint32, out *fuse.EntryOut,
 ) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
@@ -152,7 +152,7 @@ func (n *node) Create(
 	return inode, nil, fuse.FOPEN_KEEP_CACHE, errno
 }
 
-// Link gives a file one more name.
+// Link creates a hard link.
 func (n *node) Link(ctx context.Context, target fs.InodeEmbedder, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
 	defer n.lock()()
 	f := target.(*node).file
@@ -160,7 +160,7 @@ func (n *node) Link(ctx context.Context, target fs.InodeEmbedder, name string, o
 	return n.child(ctx, f, out), 0
 }
 
-// Unlink takes a name away.
+// Unlink removes a directory entry.
 func (n *node) Unlink(_ context.Context, name string) syscall.Errno {
 	defer n.lock()()
 	delete(n.file.entries, name)
@@ -177,7 +177,7 @@ func (n *node) Rmdir(_ context.Context, name string) syscall.Errno {
 	return 0
 }
 
-// Rename gives a file another name, in place of whatever has that.
+// Rename renames a file, replacing any existing target.
 func (n *node) Rename(_ context.Context, name string, to fs.InodeEmbedder, newName string, flags uint32) syscall.Errno {
 	if flags != 0 {
 		return syscall.EINVAL
@@ -192,7 +192,7 @@ func (n *node) Rename(_ context.Context, name string, to fs.InodeEmbedder, newNa
 	return 0
 }
 
-// Getattr says what is known of the file.
+// Getattr returns the file's attributes.
 func (n *node) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	defer n.lock()()
 	n.attributes(&out.Attr)
@@ -217,13 +217,13 @@ func (n *node) Open(context.Context, uint32) (fs.FileHandle, uint32, syscall.Err
 	return nil, fuse.FOPEN_KEEP_CACHE, 0
 }
 
-// Read reads.
+// Read reads from an offset.
 func (n *node) Read(_ context.Context, _ fs.FileHandle, b []byte, from int64) (fuse.ReadResult, syscall.Errno) {
 	defer n.lock()()
 	return fuse.ReadResultData(b[:n.file.read(b, from)]), 0
 }
 
-// Write writes, if there is room.
+// Write writes at an offset, unless the disk is full.
 func (n *node) Write(_ context.Context, _ fs.FileHandle, b []byte, to int64) (uint32, syscall.Errno) {
 	n.disk.wait()
 	defer n.lock()()
@@ -237,7 +237,7 @@ func (n *node) Write(_ context.Context, _ fs.FileHandle, b []byte, to int64) (ui
 // keepSize is the mode of an allocation that does not change the file's size.
 const keepSize = 1
 
-// Allocate keeps space for a file.
+// Allocate preallocates space for a file.
 func (n *node) Allocate(_ context.Context, _ fs.FileHandle, from, length uint64, mode uint32) syscall.Errno {
 	if mode&^keepSize != 0 {
 		return syscall.EOPNOTSUPP
@@ -254,7 +254,7 @@ func (n *node) Allocate(_ context.Context, _ fs.FileHandle, from, length uint64,
 	return 0
 }
 
-// Fsync makes what a file or a directory has stay.
+// Fsync makes a file's or a directory's contents durable.
 func (n *node) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
 	n.disk.wait()
 	defer n.lock()()

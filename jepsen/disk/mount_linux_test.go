@@ -31,8 +31,8 @@ func mounted(t *testing.T, d *Disk, dir string) (unmount func()) {
 	}
 }
 
-// A real store writes, syncs, loses its disk's power in between, and finds what it had synced.
-func TestPebbleFindsWhatItHasSynced(t *testing.T) {
+// A real store loses power between its writes and syncs, and must recover all synced data.
+func TestPebbleRecoversSyncedWrites(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	d, dir := New(1<<30), t.TempDir()
 	last := byte(0)
@@ -64,7 +64,7 @@ func TestPebbleFindsWhatItHasSynced(t *testing.T) {
 			t.Fatal(err)
 		}
 		d.mu.Lock()
-		left := d.root.copy() // what Close writes comes too late
+		left := d.root.copy() // excludes the writes of Close
 		d.mu.Unlock()
 		if err := db.Close(); err != nil {
 			t.Fatal(err)
@@ -75,7 +75,7 @@ func TestPebbleFindsWhatItHasSynced(t *testing.T) {
 	}
 }
 
-// copy copies a file with all in it.
+// copy returns a deep copy.
 func (f *file) copy() *file {
 	c := *f
 	c.pages, c.unsynced = copyPages(f.pages), copyPages(f.unsynced)
@@ -108,7 +108,7 @@ func (quiet) Infof(string, ...any)  {}
 func (quiet) Errorf(string, ...any) {}
 func (quiet) Fatalf(string, ...any) {}
 
-func TestAFullDiskRefusesAndASocketWorks(t *testing.T) {
+func TestFullDiskRejectsWritesAndSocketsWork(t *testing.T) {
 	d, dir := New(1<<30), t.TempDir()
 	defer mounted(t, d, dir)()
 	d.SetFree(100 << 10)

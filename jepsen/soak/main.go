@@ -105,7 +105,7 @@ func run() error {
 	return os.RemoveAll(dir)
 }
 
-// soak runs the load on a started cluster, and judges the result.
+// soak runs the load on a started cluster, and checks the result.
 func soak(ctx context.Context, c *cluster) error {
 	l, err := newLoad(ctx, c)
 	if err != nil {

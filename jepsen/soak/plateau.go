@@ -21,7 +21,7 @@ const (
 	metricSeries
 	diskUse
 	files
-	shardsLed // describes the load, and is not judged; it must be last
+	shardsLed // describes the load, and need not reach a plateau; it must be last
 )
 
 // figures has the name of each figure, and by how much its median may grow from the middle third of a run to the last. The counts allow

@@ -53,7 +53,7 @@ func TestRuleTellsLeaksFromPlateaus(t *testing.T) {
 	}
 }
 
-func TestRestartedNodesAreJudgedByTheirDisks(t *testing.T) {
+func TestRestartedNodesAreCheckedByDiskUse(t *testing.T) {
 	for figure, want := range map[int]bool{diskUse: true, files: true, liveHeap: false} {
 		if err := hour(nodes, figure, func(m float64) float64 { return 10 * m }).check(); (err != nil) != want {
 			t.Errorf("%s: got %v, want a leak: %v", figures[figure].name, err, want)

@@ -1,12 +1,11 @@
 package compatibility
 
-// choices are the points on which SQS leaves a choice: the rows of the last table of docs/sqs-semantics.md, with the tests
-// that show them. Scripts name the rows.
+// choices maps each behaviour that SQS leaves open, from the last table of docs/sqs-semantics.md, to its tests. Scripts cite the rows.
 var choices = map[string][]ref{
 	"1":  {script("handles")},
 	"2":  {script("handles"), "cmd/sqsd/e2e TestErrors/JSON/ChangeMessageVisibility/InvalidParameterValue/received_again"},
 	"3":  {script("fifo-handles"), "cmd/sqsd/e2e TestErrors/JSON/DeleteMessage/InvalidParameterValue/expired_in_a_FIFO_queue"},
-	"5":  {script("recreate"), "cmd/sqsd/e2e TestAHandleOfADeletedQueueIsOfNoQueue"},
+	"5":  {script("recreate"), "cmd/sqsd/e2e TestHandleOfADeletedQueueGivesQueueDoesNotExist"},
 	"6":  {script("visibility")},
 	"7":  {script("visibility"), script("fifo-visibility")},
 	"8":  {script("visibility")},
@@ -18,7 +17,7 @@ var choices = map[string][]ref{
 		"wire TestRedrivePoliciesCompareAsJSON",
 	},
 	"12": {"wire/httpapi TestRejections/JSON/SendMessageBatch"},
-	"15": {script("fifo-dedup"), "cmd/sqsd/e2e TestADuplicateIsAnsweredWithTheDigestOfWhatWasSent"},
+	"15": {script("fifo-dedup"), "cmd/sqsd/e2e TestDuplicateSendReturnsTheDigestOfItsOwnBody"},
 	"16": {script("fifo-dedup")},
 	"17": {script("fifo-dedup-scope")},
 	"18": {script("fifo-dedup")},
@@ -30,16 +29,16 @@ var choices = map[string][]ref{
 	"24": {script("fifo-order")},
 	"25": {script("delay"), script("visibility")},
 	"26": {script("fair"), "node/queue TestSpecFairQueues"},
-	"27": {script("dlq-local"), script("dlq-transfer"), "cmd/sqsd/e2e TestADeadLetterIsThereWhenTheReceiveIsAnswered"},
-	"28": {script("dlq-missing"), script("dlq-refused"), script("dlq-denied"), "cmd/sqsd/e2e TestADeniedDeadLetterIsDeliveredFromItsSource"},
+	"27": {script("dlq-local"), script("dlq-transfer"), "cmd/sqsd/e2e TestDeadLetterArrivesBeforeTheReceiveReturns"},
+	"28": {script("dlq-missing"), script("dlq-refused"), script("dlq-denied"), "cmd/sqsd/e2e TestDeniedDeadLetterIsDeliveredFromItsSource"},
 	"29": {script("dlq-local")},
 	"31": {script("move-task"), script("move-task-fifo")},
 	"32": {script("move-task-cancel"), "cmd/sqsd/e2e TestErrors/JSON/CancelMessageMoveTask/AWS.SimpleQueueService.UnsupportedOperation"},
 	"33": {script("move-task")},
-	"37": {"wire TestMalformedTraceHeaderIsDropped", "cmd/sqsd/e2e TestNumbersAndTraceHeadersComeBackAsFromAWS"},
+	"37": {"wire TestMalformedTraceHeaderIsDropped", "cmd/sqsd/e2e TestNumbersAndTraceHeadersRoundTripAsInAWS"},
 	"39": {"wire TestIntegersInJSON", "wire/httpapi TestRejections/JSON/SendMessage/MalformedInput/protocol:_number_for_a_string"},
 	"40": {"wire TestJSONIgnoresNullAndUnknown"},
-	"41": {"cmd/sqsd/e2e TestTenOfTheLargestMessagesComeInOneAnswer"},
+	"41": {"cmd/sqsd/e2e TestTenMaximumSizeMessagesFitInOneResponse"},
 	"42": {
 		"wire/httpapi TestCommonRejections/JSON/SendMessage/AWS.SimpleQueueService.NonExistentQueue/no_QueueUrl",
 		"wire/httpapi TestCommonRejections/Query/SendMessage/InvalidAddress/no_QueueUrl",
@@ -53,7 +52,7 @@ var choices = map[string][]ref{
 	},
 	"51": {
 		script("permissions"), "wire TestPolicyIsStoredVerbatim", "node/iam TestDecisionsMatchAWSDocumentation",
-		"node/iam TestUnsupportedPolicyIsRejected", "cmd/sqsd/e2e TestAQueuesPolicyIsInForceAtEveryNodeFromTheAnswerOn",
+		"node/iam TestUnsupportedPolicyIsRejected", "cmd/sqsd/e2e TestQueuePolicyAppliesOnEveryNodeOnceAcknowledged",
 	},
 	"52": {
 		"wire TestPageTokenFormat", "wire/httpapi TestListQueuesPagination",
@@ -63,5 +62,5 @@ var choices = map[string][]ref{
 	"55": {script("throttle")},
 }
 
-// script is the test of a script of package queue.
+// script returns the test that runs a script of package queue.
 func script(name string) ref { return "node/queue TestScripts/" + ref(name) }

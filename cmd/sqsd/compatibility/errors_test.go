@@ -16,14 +16,14 @@ var errorTests = []ref{
 }
 
 const (
-	// listed has a case for each error that the API lists for an action, named in the same way. A backend refuses the calls: that
-	// does not show how to come by the errors.
+	// listed has a case, named in the same way, for each error that the API lists for an action. A fake backend returns the errors, so it does
+	// not show how to provoke them.
 	listed ref = "wire/httpapi TestActionErrors"
-	// unlimited shows that no rates are limited.
+	// unlimited shows that there are no rate limits.
 	unlimited ref = "node/queue TestQuotas/FIFO_rate"
 )
 
-// unsentTests show, with some of those above, why an error is not sent.
+// unsentTests, together with some of the tests above, show why sqsd never returns an error.
 var unsentTests = []ref{listed, works, unlimited}
 
 // caseName is the part of a test's name that says what it provokes.
@@ -53,13 +53,13 @@ func checkErrors(t *testing.T, found evidence) {
 	}
 }
 
-// unsent names the test that shows why a call of an action never gets an error.
+// unsent returns the test that shows why an action never returns an error.
 func unsent(protocol, action, code string) ref {
 	of := func(r ref, more string) ref { return r + ref("/"+protocol+"/"+action+more) }
 	switch {
 	case code == "RequestThrottled":
 		return unlimited
-	case code == "InternalFailure": // only a bug would be one
+	case code == "InternalFailure": // only a bug causes it
 		return of(listed, "/"+code)
 	case code == "InvalidAddress" && strings.Contains(wiretest.Calls[action], `"QueueUrl"`): // of a JSON call: the queue does not exist
 		return of("wire/httpapi TestCommonRejections", "/AWS.SimpleQueueService.NonExistentQueue")
@@ -68,7 +68,7 @@ func unsent(protocol, action, code string) ref {
 	case code == "MissingParameter" && action == "SendMessageBatch":
 		return of("wire/httpapi TestBatchMarksInvalidEntries", "/EmptyValue")
 	case code == "InvalidAddress", code == "MissingParameter", code == "AWS.SimpleQueueService.UnsupportedOperation":
-		return of(works, "") // the call needs no such parameter, and nothing of it is left out
+		return of(works, "") // the action requires no such parameter, so none can be missing
 	}
 	return ""
 }

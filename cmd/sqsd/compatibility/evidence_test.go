@@ -12,7 +12,7 @@ import (
 
 const root = "../../.."
 
-// evidence is the tests that ran and passed, in the order in which they ended, by package.
+// evidence lists the tests that passed, by package and in order of completion.
 type evidence map[string][]string
 
 // collect runs the named test functions in some packages. If they have run already, as in CI, TEST_LOG names the output of "go test -v".
@@ -54,8 +54,7 @@ func parseLog(out string) evidence {
 	return found
 }
 
-// dependOn looks at the files that a package's tests are made of. Otherwise go test would not know that the answer of this
-// test, if it has kept one, depends on them.
+// dependOn accesses the files of a package's tests, so that go test invalidates this test's cached result when they change.
 func dependOn(t *testing.T, path string) {
 	t.Helper()
 	for _, pattern := range []string{"*.go", "testdata/script/*"} {
@@ -71,7 +70,7 @@ func dependOn(t *testing.T, path string) {
 	}
 }
 
-// ref names a test: the package, a space, and the test or the beginning of the names of several, up to a slash.
+// ref names tests: a package, a space, and a test's name or a prefix of it that ends at a slash.
 type ref string
 
 func (r ref) split() (path, name string) {
@@ -79,14 +78,14 @@ func (r ref) split() (path, name string) {
 	return path, name
 }
 
-// function is the test function that the ref is a test of.
+// function returns the ref's top-level test function.
 func (r ref) function() string {
 	_, name := r.split()
 	function, _, _ := strings.Cut(name, "/")
 	return function
 }
 
-// cases are the names of the tests that passed below a test function.
+// cases returns the names of a test function's passed subtests.
 func (e evidence) cases(r ref) (names []string) {
 	path, function := r.split()
 	for _, name := range e[path] {
@@ -97,7 +96,7 @@ func (e evidence) cases(r ref) (names []string) {
 	return names
 }
 
-// has says whether a test, or tests whose names begin so, ran and passed.
+// has reports whether the test, or subtests with that prefix, passed.
 func (e evidence) has(r ref) bool {
 	path, name := r.split()
 	return slices.ContainsFunc(e[path], func(passed string) bool {
@@ -105,7 +104,7 @@ func (e evidence) has(r ref) bool {
 	})
 }
 
-// need reports refs that no test answers to. A script must say in a comment that it is about the row.
+// need reports the refs that match no passed test. A script must also cite the row in a comment.
 func (e evidence) need(t *testing.T, row string, refs ...ref) {
 	t.Helper()
 	if len(refs) == 0 {
@@ -124,7 +123,7 @@ func (e evidence) need(t *testing.T, row string, refs ...ref) {
 	}
 }
 
-// comments are those of a script, each in one line.
+// comments returns a script's comments, one per line.
 func comments(t *testing.T, script string) string {
 	t.Helper()
 	text, err := os.ReadFile(script)

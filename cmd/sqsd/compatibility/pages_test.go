@@ -12,7 +12,7 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-func TestWhatThePagesSayIsTested(t *testing.T) {
+func TestDocumentedClaimsAreTested(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs the tests of other packages again")
 	}
@@ -30,8 +30,8 @@ func TestWhatThePagesSayIsTested(t *testing.T) {
 	checkRows(t, found, "row ", choices, table(t, "sqs-semantics.md", "| row | point | sqsd | why |"))
 }
 
-// TestThePageOfErrorsHasThemAll holds the table against the codes of package wire, which give errors their names and statuses.
-func TestThePageOfErrorsHasThemAll(t *testing.T) {
+// TestErrorPageListsEveryCode compares the table with the codes of package wire, which define the errors' names and statuses.
+func TestErrorPageListsEveryCode(t *testing.T) {
 	var want, got []string
 	for code := wire.Code(1); code.Known(); code++ {
 		_, shape, _ := strings.Cut(code.Shape(), "#")
@@ -76,7 +76,7 @@ func checkRows(t *testing.T, found evidence, prefix string, tests map[string][]r
 	}
 }
 
-// table returns the cells of a table in docs, whose first line is head, without that line.
+// table returns the cells of the table in docs that has the header line head, without the header.
 func table(t *testing.T, page, head string) (rows [][]string) {
 	t.Helper()
 	_, rest, found := strings.Cut(read(t, page), "\n"+head+"\n")

@@ -33,7 +33,7 @@ var quotas = map[string][]ref{
 	"FIFO rate, normal mode":                    {"node/queue TestQuotas/FIFO_rate"},
 	"high-throughput FIFO":                      {"node/queue TestQuotas/FIFO_rate", "wire TestFIFOAttributePairs"},
 	"ListQueues, ListDeadLetterSourceQueues page": {
-		"wire/httpapi TestQuotas/ListQueues,_ListDeadLetterSourceQueues_page", "cmd/sqsd/e2e TestAPageOfAListingHasAtMost1000Queues",
+		"wire/httpapi TestQuotas/ListQueues,_ListDeadLetterSourceQueues_page", "cmd/sqsd/e2e TestListingPageHasAtMost1000Queues",
 	},
 	"purge interval, delete-recreate interval": {
 		"node/queue TestScripts/purge", "node/queue TestScripts/recreate", "cmd/sqsd/e2e TestWindowsAreOnByDefault",
@@ -48,7 +48,7 @@ var quotas = map[string][]ref{
 	"clock skew": {
 		"wire/sigv4 TestClockSkewAtLimit", "wire/sigv4 TestSignatureRejections/JSON/SignatureDoesNotMatch/clock_skew,_old",
 		"wire/sigv4 TestSignatureRejections/JSON/SignatureDoesNotMatch/clock_skew,_ahead",
-		"cmd/sqsd/e2e TestSignaturesFarFromTheServersClockAreRefused"},
+		"cmd/sqsd/e2e TestSignaturesFarFromTheServersClockAreRejected"},
 }
 
 func checkQuotas(t *testing.T, found evidence) {

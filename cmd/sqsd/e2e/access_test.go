@@ -20,7 +20,7 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-// teamFile has a profile for each ready-made policy, whose name is the access key and the secret.
+// teamFile writes a credentials file with a profile for each built-in policy. The policy's name is both access key and secret.
 func teamFile(t *testing.T) (file string) {
 	t.Helper()
 	var text strings.Builder
@@ -49,7 +49,7 @@ func (p *process) callAs(t *testing.T, name, protocol, action, parameters string
 	must(t, err)
 	sent, err := io.ReadAll(body)
 	must(t, err)
-	key, err := keyPair(name, name, "")(t.Context())
+	key, err := staticKey(name, name, "")(t.Context())
 	must(t, err)
 	must(t, v4.NewSigner().SignHTTP(t.Context(), key, r, payloadHash(string(sent)), "sqs", "us-east-1", time.Now()))
 	a := exchange(r)
@@ -68,7 +68,7 @@ func setPolicy(t *testing.T, c *sqs.Client, queue *string, statements string) er
 	return err
 }
 
-func TestProfilesMayDoWhatTheirPoliciesSay(t *testing.T) {
+func TestProfilePoliciesAreEnforced(t *testing.T) {
 	p, queue := startTeam(t)
 	send(t, p.member("admin"), queue, "a")
 	state := func() string {
@@ -116,17 +116,17 @@ func TestProfilesMayDoWhatTheirPoliciesSay(t *testing.T) {
 	}
 }
 
-func TestAQueuesPolicyIsInForceAtEveryNodeFromTheAnswerOn(t *testing.T) {
+func TestQueuePolicyAppliesOnEveryNodeOnceAcknowledged(t *testing.T) {
 	skipIfShort(t)
 	nodes := startCluster(t, "--credentials", teamFile(t))
-	const guest = `"Principal":{"AWS":"arn:aws:iam::000000000000:user/readonly"},"Action":"sqs:SendMessage"}`
+	const consoleClient = `"Principal":{"AWS":"arn:aws:iam::000000000000:user/readonly"},"Action":"sqs:SendMessage"}`
 	queue := createQueue(t, nodes[0].member("admin"), "q")
 	for round := range 6 {
-		must(t, setPolicy(t, nodes[round%3].member("admin"), queue, `{"Effect":"Allow",`+guest))
+		must(t, setPolicy(t, nodes[round%3].member("admin"), queue, `{"Effect":"Allow",`+consoleClient))
 		for _, p := range nodes {
 			send(t, p.member("readonly"), queue, "a")
 		}
-		must(t, setPolicy(t, nodes[round%3].member("admin"), queue, `{"Effect":"Deny",`+guest))
+		must(t, setPolicy(t, nodes[round%3].member("admin"), queue, `{"Effect":"Deny",`+consoleClient))
 		for _, p := range nodes {
 			_, err := p.member("readonly").SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: queue, MessageBody: new("a")})
 			wantRefused(t, err, "AccessDenied")
@@ -135,7 +135,7 @@ func TestAQueuesPolicyIsInForceAtEveryNodeFromTheAnswerOn(t *testing.T) {
 	wantCounters(t, nodes[1].member("consumer"), queue, 18, 0)
 }
 
-func TestCallersWhoDoNotSignMayDoWhatAQueueAllowsToEveryone(t *testing.T) {
+func TestAnonymousCallersGetAQueuesPublicPermissions(t *testing.T) {
 	p, queue := startTeam(t)
 	call := func(action string) answer { return p.call(t, "Query", action, wiretest.Calls[action]) }
 	call("SendMessage").wantError(t, wire.AccessDenied)
@@ -149,7 +149,7 @@ func TestCallersWhoDoNotSignMayDoWhatAQueueAllowsToEveryone(t *testing.T) {
 	p.waitLog(t, "outcome=AccessDenied caller=anonymous")
 }
 
-func TestAnAdminRepairsAPolicyThatLocksEverybodyOut(t *testing.T) {
+func TestAdminRepairsALockoutPolicy(t *testing.T) {
 	p, queue := startTeam(t)
 	must(t, setPolicy(t, p.member("operator"), queue, `{"Effect":"Deny","Principal":"*","Action":"sqs:*"}`))
 	wantRefused(t, setPolicy(t, p.member("operator"), queue, ""), "AccessDenied")
@@ -157,7 +157,7 @@ func TestAnAdminRepairsAPolicyThatLocksEverybodyOut(t *testing.T) {
 	send(t, p.member("operator"), queue, "a")
 }
 
-func TestAPolicyIsRefusedThatIsNotUnderstoodUnlessNoneIsAsked(t *testing.T) {
+func TestUnsupportedPolicyIsRejectedUnlessAccessControlIsOff(t *testing.T) {
 	const unknown = `{"Effect":"Deny","Principal":"*","Action":"sqs:*","Condition":{"StringNotEquals":{"aws:SourceVpce":"vpce-1"}}}`
 	p, queue := startTeam(t)
 	err := setPolicy(t, p.member("admin"), queue, unknown)
@@ -180,7 +180,7 @@ func TestPoliciesCanBeTriedBeforeTheyAreEnforced(t *testing.T) {
 	p.call(t, "JSON", "ReceiveMessage", wiretest.Calls["ReceiveMessage"]).wantError(t, wire.AccessDenied)
 }
 
-func TestMovesNeedThePermissionToSendWhereMessagesGo(t *testing.T) {
+func TestMovesNeedSendPermissionOnTheDestination(t *testing.T) {
 	p, _ := startTeam(t)
 	const dead = "arn:aws:sqs:us-east-1:000000000000:dead"
 	createQueue(t, p.member("admin"), "dead")
@@ -194,14 +194,14 @@ func TestMovesNeedThePermissionToSendWhereMessagesGo(t *testing.T) {
 		DestinationArn: new(strings.Replace(dead, "dead", "q", 1))})
 	must(t, err)
 
-	g := p.guest(t)
+	g := p.consoleClient(t)
 	g.sees("login", url.Values{"key": {"operator"}, "secret": {"operator"}}, http.StatusOK, "<bdi>operator</bdi>")
 	g.sees("moves", nil, http.StatusOK, "name=dead")
 	must(t, setPolicy(t, p.member("admin"), new("dead"), `{"Effect":"Deny","Principal":"*","Action":"sqs:ListMessageMoveTasks"}`))
 	g.misses("moves", "name=dead")
 }
 
-func TestADecisionIsExplained(t *testing.T) {
+func TestAccessDecisionIsExplained(t *testing.T) {
 	p, queue := startTeam(t)
 	must(t, setPolicy(t, p.member("admin"), queue, `{"Sid":"home","Effect":"Deny","Principal":"*","Action":"sqs:PurgeQueue",
 		"Condition":{"NotIpAddress":{"aws:SourceIp":"10.0.0.0/8"}}}`))
@@ -225,7 +225,7 @@ func TestADecisionIsExplained(t *testing.T) {
 	}
 }
 
-func TestTheConsoleShowsWhatItsCallerMayDo(t *testing.T) {
+func TestConsoleOffersOnlyPermittedActions(t *testing.T) {
 	p, queue := startTeam(t)
 	send(t, p.member("admin"), queue, "secret")
 	for _, c := range []struct{ name, page, shows, hides string }{
@@ -239,12 +239,12 @@ func TestTheConsoleShowsWhatItsCallerMayDo(t *testing.T) {
 		{"consumer", "", "<b>1</b> queue", "Create queue"},
 		{"operator", "", "Create queue", "not authorized"},
 	} {
-		g := p.guest(t)
+		g := p.consoleClient(t)
 		g.sees("login", url.Values{"key": {c.name}, "secret": {c.name}}, http.StatusOK, "<bdi>"+c.name+"</bdi>")
 		g.sees(c.page, nil, http.StatusOK, c.shows)
 		g.misses(c.page, c.hides)
 	}
-	g := p.guest(t)
+	g := p.consoleClient(t)
 	g.sees("login", url.Values{"key": {"consumer"}, "secret": {"consumer"}}, http.StatusOK, "Log out")
 	g.sees("send?name=q", url.Values{"body": {"b"}}, http.StatusForbidden, "not authorized to perform: sqs:SendMessage")
 	g.sees("leave?node=1", nil, http.StatusForbidden, "can manage the cluster")
@@ -254,8 +254,8 @@ func TestTheConsoleShowsWhatItsCallerMayDo(t *testing.T) {
 	wantCounters(t, p.member("admin"), queue, 1, 0)
 }
 
-// misses opens a page and wants that it does not have a text.
-func (g *guest) misses(path, text string) {
+// misses opens a page and checks that it does not contain a text.
+func (g *consoleClient) misses(path, text string) {
 	g.t.Helper()
 	resp, err := g.Get(g.console + path)
 	must(g.t, err)

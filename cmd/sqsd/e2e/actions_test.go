@@ -24,7 +24,7 @@ func TestActions(t *testing.T) {
 	}
 }
 
-// fit makes a call of package wiretest one that succeeds on the queue.
+// fit adapts a request of package wiretest so that it succeeds on the queue.
 func (q *preparation) fit(action, parameters string) string {
 	q.t.Helper()
 	fitted := strings.NewReplacer(

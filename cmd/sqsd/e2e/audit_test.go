@@ -9,7 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-func TestTheAuditLogSaysWhoChangedWhatAndKeepsValuesToItself(t *testing.T) {
+func TestAuditLogRecordsCallerAndChangeWithoutValues(t *testing.T) {
 	p, _ := startSigned(t)
 	worker := p.as("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", "")
 	url := createQueue(t, worker, "q")

@@ -23,7 +23,7 @@ func TestBackupKeepsTheNewestFiles(t *testing.T) {
 	if err != nil || len(files) != 4 || files[0].Name() != "notes.txt" || files[1].Name() != "sqsd-20200102T000000Z.jsonl.gz" {
 		t.Fatalf("the directory has %v: %v", files, err)
 	}
-	doNow(t, "check", filepath.Join(dir, files[2].Name()))
+	runCurrent(t, "check", filepath.Join(dir, files[2].Name()))
 }
 
 func TestOnlyStoredCompleteBackupsAreRecorded(t *testing.T) {
@@ -55,21 +55,21 @@ func TestAnyRetainedPointCanBeImported(t *testing.T) {
 	p.waitReady(t)
 	createQueue(t, p.client(), "jobs")
 	for range 3 {
-		p.wantSaid(t, nil, "send", "jobs", "hello")
+		p.wantQueueOutput(t, nil, "send", "jobs", "hello")
 		p.wantOutput(t, "backup --incremental "+dir, exitOK, "1 queue")
 	}
-	doNow(t, "backups", "prune", "--keep", "2", dir)
+	runCurrent(t, "backups", "prune", "--keep", "2", dir)
 	points, _ := filepath.Glob(filepath.Join(dir, "*.point"))
 	if len(points) != 2 {
 		t.Fatalf("the directory has the points %v", points)
 	}
 	file := filepath.Join(shortDir(t), "backup.jsonl.gz")
-	doNow(t, "backups", "extract", points[0], file)
+	runCurrent(t, "backups", "extract", points[0], file)
 	p.wantOutput(t, "import "+dir, exitFailed, "sqsd backups list")
 	p.wantOutput(t, "import "+points[0], exitOK, "2 new messages")
 	p.wantOutput(t, "import "+file, exitOK, "2 messages were skipped")
-	doNow(t, "backups", "prune", "--keep", "1", dir)
-	if said := doNow(t, "backups", "verify", dir); !strings.Contains(said, "intact: 1 restore point") {
+	runCurrent(t, "backups", "prune", "--keep", "1", dir)
+	if said := runCurrent(t, "backups", "verify", dir); !strings.Contains(said, "intact: 1 restore point") {
 		t.Error(said)
 	}
 	p.wantOutput(t, "import "+points[1], exitOK, "3 new messages")
@@ -86,7 +86,7 @@ func TestIncrementalBackupNeverPrunesTheLastIntactPoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	older, _ := filepath.Glob(filepath.Join(dir, "*.pack"))
-	p.wantSaid(t, nil, "send", "jobs", "hello")
+	p.wantQueueOutput(t, nil, "send", "jobs", "hello")
 	p.wantOutput(t, "backup --incremental "+dir, exitOK)
 	packs, _ := filepath.Glob(filepath.Join(dir, "*.pack"))
 	pack := slices.DeleteFunc(packs, func(name string) bool { return slices.Contains(older, name) })[0]
@@ -99,6 +99,6 @@ func TestIncrementalBackupNeverPrunesTheLastIntactPoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.wantOutput(t, "backup --incremental --keep 1 "+dir, exitFailed, "nothing was pruned")
-	doNow(t, "check", intact)
+	runCurrent(t, "check", intact)
 	p.wantOutput(t, "backup --incremental --full --keep 1 "+dir, exitOK, "pruned 3 restore points")
 }

@@ -20,11 +20,11 @@ import (
 	"sqsd/node/queue"
 )
 
-// ledger is what clients know of messages: when they were acknowledged, and when somebody began and ended to delete them.
+// ledger records when each message was acknowledged, and when its deletion started and finished.
 type ledger struct {
 	mu                      sync.Mutex
 	sent, deleting, deleted map[string]time.Time
-	enough                  chan struct{} // closed when there is something to save
+	enough                  chan struct{} // closed once there is enough data for a backup
 	calls                   atomic.Int64
 }
 
@@ -37,9 +37,9 @@ func (l *ledger) note(list map[string]time.Time, body string) {
 	}
 }
 
-// TestABackupUnderLoadHasEverythingOnce has a node make a backup that has a third of the shards, while messages are sent, deleted and moved
-// to a dead-letter queue of another shard. It imports that twice into a node alone, and into seven nodes.
-func TestABackupUnderLoadHasEverythingOnce(t *testing.T) {
+// TestBackupUnderLoadHasEachMessageOnce takes a backup through a node that holds a third of the shards, while messages are sent, deleted
+// and moved to a dead-letter queue in another shard. It imports the backup twice into a single-node server, and into seven nodes.
+func TestBackupUnderLoadHasEachMessageOnce(t *testing.T) {
 	skipIfShort(t)
 	_, nodes := startPlaced(t, 9, 9, "--admin-listen", "127.0.0.1:0")
 	c := nodes[0].client()
@@ -94,12 +94,12 @@ func TestABackupUnderLoadHasEverythingOnce(t *testing.T) {
 		}
 		l.check(t, again, begun, ended)
 	}
-	other.wantSaid(t, []string{`"maxReceiveCount":1`, "tag team"}, "show", "jobs")
+	other.wantQueueOutput(t, []string{`"maxReceiveCount":1`, "tag team"}, "show", "jobs")
 
 	data, err := os.ReadFile(again)
 	must(t, err)
 	changed := bytes.Clone(data)
-	changed[bytes.Index(data, []byte(`"body":"`))+len(`"body":"`)] ^= 1 // a digit becomes another one
+	changed[bytes.Index(data, []byte(`"body":"`))+len(`"body":"`)] ^= 1 // changes one digit
 	for name, damaged := range map[string][]byte{"is incomplete": data[:len(data)/2], "is corrupt": changed} {
 		must(t, os.WriteFile(again, damaged, 0o600))
 		if said, code := other.archiveCommand(t, "import", again); code == exitOK || !strings.Contains(said, name) {
@@ -133,8 +133,8 @@ func (l *ledger) work(t *testing.T, c *sqs.Client, body string) {
 	}
 }
 
-// check holds an archive against what clients know: what was acknowledged before the backup began and not deleted is in it once, and
-// what was deleted before is not.
+// check compares a backup with the ledger. A message that was acknowledged before the backup began and not deleted must appear once, and
+// one that was deleted before must not appear.
 func (l *ledger) check(t *testing.T, file string, begun, ended time.Time) {
 	t.Helper()
 	f, err := os.Open(file)
@@ -166,8 +166,8 @@ func (l *ledger) check(t *testing.T, file string, begun, ended time.Time) {
 	}
 }
 
-// TestWhatOneNodeHasMakesANewCluster loses two nodes of three for good, and brings what the third one has into a new cluster.
-func TestWhatOneNodeHasMakesANewCluster(t *testing.T) {
+// TestSurvivorsDataSeedsANewCluster loses two of three nodes permanently, and imports the third node's data into a new cluster.
+func TestSurvivorsDataSeedsANewCluster(t *testing.T) {
 	skipIfShort(t)
 	nodes := startCluster(t)
 	c := nodes[0].client()
@@ -199,7 +199,7 @@ func TestWhatOneNodeHasMakesANewCluster(t *testing.T) {
 	}
 }
 
-// savedQueues is a backup of the queue jobs with 20 messages, and of the queue other with one.
+// savedQueues returns a backup of the queue "jobs" with 20 messages, and of the queue "other" with one.
 func savedQueues(t *testing.T) (file string) {
 	t.Helper()
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
@@ -215,7 +215,7 @@ func savedQueues(t *testing.T) (file string) {
 	return file
 }
 
-func TestAnImportSaysWhatIsNewAndMayBeMadeAgain(t *testing.T) {
+func TestImportCountsNewMessagesAndIsIdempotent(t *testing.T) {
 	file := savedQueues(t)
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
 	p.wantImport(t, file, 2, 21, 0)
@@ -226,12 +226,12 @@ func TestAnImportSaysWhatIsNewAndMayBeMadeAgain(t *testing.T) {
 	wantCounters(t, p.client(), new("jobs"), 60, 0)
 }
 
-func TestAnImportMayBeOfSomeQueues(t *testing.T) {
+func TestImportCanSelectQueues(t *testing.T) {
 	file := savedQueues(t)
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
 	p.wantImport(t, file, 1, 20, 0, "--queue", "jobs")
 	p.wantImport(t, file, 1, 0, 20, "--queue", "jobs", "--queue", "jobs")
-	p.wantSaid(t, []string{"jobs"}, "list")
+	p.wantQueueOutput(t, []string{"jobs"}, "list")
 	if said, code := p.queueCommand(t, "show", "other"); code == exitOK {
 		t.Errorf("the other queue came, too: %s", said)
 	}
@@ -241,11 +241,11 @@ func TestAnImportMayBeOfSomeQueues(t *testing.T) {
 	}
 }
 
-func TestAQueueComesBackWithoutItsDeadLetterQueue(t *testing.T) {
+func TestQueueIsRestoredWithoutItsDeadLetterQueue(t *testing.T) {
 	old := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
-	old.wantSaid(t, nil, "create", "jobs", "--dead-letters", "failed")
-	old.wantSaid(t, nil, "send", "jobs", "x")
-	old.wantSaid(t, nil, "delete", "failed", "--yes")
+	old.wantQueueOutput(t, nil, "create", "jobs", "--dead-letters", "failed")
+	old.wantQueueOutput(t, nil, "send", "jobs", "x")
+	old.wantQueueOutput(t, nil, "delete", "failed", "--yes")
 	file := filepath.Join(t.TempDir(), "backup.jsonl")
 	if said, code := old.archiveCommand(t, "backup", file); code != exitOK {
 		t.Fatal(said)
@@ -257,7 +257,7 @@ func TestAQueueComesBackWithoutItsDeadLetterQueue(t *testing.T) {
 	}
 }
 
-func TestAnImportThatBrokeOffGoesOnWhereItStopped(t *testing.T) {
+func TestInterruptedImportResumes(t *testing.T) {
 	file := savedQueues(t)
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
 	data, err := os.ReadFile(file)

@@ -58,7 +58,7 @@ func openTab(t *testing.T) *tab {
 	return nil
 }
 
-// installScript returns a script of a package of npm.
+// installScript returns a script from an npm package.
 func installScript(t *testing.T, pkg, file string) string {
 	t.Helper()
 	dir := "../../../out/browser"
@@ -74,10 +74,10 @@ func installScript(t *testing.T, pkg, file string) string {
 	return string(text)
 }
 
-// object is one of JSON.
+// object is a JSON object.
 type object map[string]any
 
-// do gives a command and reads its result.
+// do sends a DevTools command and reads its result.
 func (b *tab) do(t *testing.T, method string, params object, result any) {
 	t.Helper()
 	b.last++
@@ -121,7 +121,7 @@ func (b *tab) run(t *testing.T, script string, value any) {
 	}
 }
 
-// open shows a page and waits until it is there.
+// open navigates to a page and waits until it has loaded.
 func (b *tab) open(t *testing.T, url string) {
 	t.Helper()
 	b.do(t, "Page.navigate", object{"url": url}, nil)
@@ -141,7 +141,7 @@ func (b *tab) navigate(t *testing.T, action func()) {
 	}
 }
 
-// click fills in form fields by name, clicks the link or button with a label, and wants a text on the next page.
+// click fills in form fields by name, clicks the link or button with a label, and expects a text on the next page.
 func (b *tab) click(t *testing.T, label string, fields object, want string) {
 	t.Helper()
 	for name, value := range fields {
@@ -156,7 +156,7 @@ func (b *tab) click(t *testing.T, label string, fields object, want string) {
 	}
 }
 
-// picture is the whole page as a PNG.
+// picture returns a PNG screenshot of the whole page.
 func (b *tab) picture(t *testing.T) []byte {
 	t.Helper()
 	var shot struct{ Data []byte }

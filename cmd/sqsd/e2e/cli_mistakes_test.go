@@ -30,7 +30,7 @@ func TestCommandsTakeAURLOrARNOfTheirOwnAccountAndKind(t *testing.T) {
 	run("queue show arn:aws:sqs:jobs", 1, "is not the name, URL or ARN of a queue")
 }
 
-func TestAnErrorOfTheAPINamesTheFlag(t *testing.T) {
+func TestAPIErrorNamesTheFlag(t *testing.T) {
 	run := startWithTopics(t).terminal(t, "any")
 	run("queue create q.fifo", 0)
 	run("topic create t.fifo", 0)

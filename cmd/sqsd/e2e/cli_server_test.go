@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestAFlagSelectsTheServerWhateverTheEnvironmentNames(t *testing.T) {
+func TestServerFlagOverridesTheEnvironment(t *testing.T) {
 	a := start(t, "--data-dir", shortDir(t), "--shards", "1", "--admin-listen", "127.0.0.1:0")
 	b := startChild(t, "--data-dir", shortDir(t), "--shards", "1")
 	send(t, a.client(), createQueue(t, a.client(), "q"), "order-a")

@@ -22,7 +22,7 @@ func (p *process) terminal(t *testing.T, user string) func(line string, code int
 	}
 }
 
-func TestASubscriptionFromTheCLIHasItsGrantsForAsLongAsItNeedsThem(t *testing.T) {
+func TestCLISubscriptionKeepsItsGrantsOnlyWhileNeeded(t *testing.T) {
 	p, _ := startTeam(t)
 	run := p.terminal(t, "admin")
 	wantGrant := func(queue string, want bool) {
@@ -74,7 +74,7 @@ func TestSubscribingAgainChangesOnlyTheGivenSettings(t *testing.T) {
 	run("topic publish news m --attribute k=v --dry-run", 0, "jobs delivered")
 }
 
-func TestADryRunPredictsWhatAPublishDoes(t *testing.T) {
+func TestDryRunPredictsWhatAPublishDoes(t *testing.T) {
 	run := startWithTopics(t).terminal(t, "any")
 	for _, queue := range []string{"big", "gone", "small --set MaximumMessageSize=1KiB"} {
 		run("queue create "+queue, 0)
@@ -91,7 +91,7 @@ func TestADryRunPredictsWhatAPublishDoes(t *testing.T) {
 	run("topic show news", 0, "1 message published", "big 1 0 0 0 gone 0 0 0 1 jobs 0 1 0 0 small 0 0 1 0", "Problem: queue gone")
 }
 
-func TestTheCLIRedrivesSelectedDeadLettersOfASubscription(t *testing.T) {
+func TestCLIRedrivesSelectedDeadLettersOfASubscription(t *testing.T) {
 	run := startWithTopics(t).terminal(t, "any")
 	run("queue delete jobs --yes", 0, "will be sent to dead")
 	run("topic publish news hello --attribute kind=x", 0)
@@ -103,7 +103,7 @@ func TestTheCLIRedrivesSelectedDeadLettersOfASubscription(t *testing.T) {
 func TestTopicCommandsNeedOnlyTheSNSEndpoint(t *testing.T) {
 	t.Setenv("AWS_ENDPOINT_URL_SNS", startWithTopics(t).endpoint)
 	t.Setenv("AWS_ENDPOINT_URL", start(t, "--test").endpoint)
-	wantParts(t, doNow(t, "topic", "subscribe", "orders.fifo", "jobs"), "allowed topic orders.fifo")
+	wantParts(t, runCurrent(t, "topic", "subscribe", "orders.fifo", "jobs"), "allowed topic orders.fifo")
 }
 
 func TestTopicShowKeepsTheDropsOfAFormerSubscription(t *testing.T) {

@@ -17,13 +17,13 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// pictures is where the tour puts what it has seen, below the repository's ignored directory.
+// pictures is the directory for the tour's screenshots. Git ignores it.
 const pictures = "../../../out/console"
 
-// axe finds what keeps people out who see, hear or move otherwise.
+// axe is the accessibility checker.
 const axe = "axe-core@4.14.1"
 
-// looks are ways in which people see pages.
+// looks are the display configurations in which pages are checked.
 var looks = []struct {
 	name, scheme string
 	width        int
@@ -33,7 +33,7 @@ var looks = []struct {
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
-// inspect looks at a page in all ways: it must fit, and axe must find nothing serious.
+// inspect checks a page in every display configuration: it must fit the screen, and axe must find no serious violation.
 func (b *tab) inspect(t *testing.T, console, path, axe string) {
 	t.Helper()
 	b.inspectAs(t, cmp.Or(path, "queues"), axe, func() { b.open(t, console+"/console/"+path) })
@@ -56,14 +56,14 @@ func (b *tab) inspectAs(t *testing.T, title, axe string, show func()) {
 		for _, f := range found {
 			t.Errorf("%s: %s", name, f)
 		}
-		var width int // that of the window is no measure, as that of a phone grows with the page
+		var width int // the window's width is unusable, because on a phone it grows with the page
 		if b.run(t, "document.documentElement.scrollWidth", &width); width > l.width {
 			t.Errorf("%s: the page is %d wide", name, width)
 		}
 	}
 }
 
-// becomes is a script that waits until something is true of the page.
+// becomes returns a script that waits until a condition holds on the page.
 func becomes(condition string) string {
 	return `new Promise(done => {
 		const look = () => (` + condition + `) && done();
@@ -72,17 +72,17 @@ func becomes(condition string) string {
 	})`
 }
 
-// A page follows the queue, and leaves alone what its reader does.
-func TestAPageOfTheConsoleStaysLiveInABrowser(t *testing.T) {
+// A page tracks the queue's state without disturbing the user's interaction.
+func TestConsolePageRefreshesInABrowser(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
-	furnish(t, p)
+	populate(t, p)
 	b := openTab(t)
 	b.open(t, p.admin(t).endpoint+"/console/queue?name=jobs")
 	b.run(t, `document.querySelector("details").open = true;
 		document.querySelector("input[type=search]").focus();
 		document.activeElement.value = "typed";
 		getSelection().selectAllChildren(document.querySelector("details pre"))`, nil)
-	p.wantSaid(t, nil, "send", "jobs", "news")
+	p.wantQueueOutput(t, nil, "send", "jobs", "news")
 	b.run(t, becomes(`document.querySelector("#m-4")`), nil)
 	var kept bool
 	b.run(t, `document.querySelector("details").open && document.activeElement.value === "typed" &&
@@ -98,7 +98,7 @@ func TestAPageOfTheConsoleStaysLiveInABrowser(t *testing.T) {
 	b.run(t, becomes(`document.querySelector("#m-1.gone details[open]")`), nil)
 }
 
-func TestTheListOfManyQueuesIsPaintedSoonInABrowser(t *testing.T) {
+func TestLongQueueListRendersQuicklyInABrowser(t *testing.T) {
 	const queues, workers = 10_000, 16
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
 	c := p.client()
@@ -130,14 +130,14 @@ func TestTheListOfManyQueuesIsPaintedSoonInABrowser(t *testing.T) {
 	}
 }
 
-// The tour goes through the console of one node of a cluster. In the middle third of the way another node is away, and clients work.
-func TestEveryPageOfTheConsoleIsForEveryBrowserWhileANodeDiesAndReturns(t *testing.T) {
+// The tour visits the console of one cluster node. During its middle third another node is down, and clients are active.
+func TestConsolePagesAreReadableInEveryBrowserDuringANodeOutage(t *testing.T) {
 	m := newMembership(t, 3)
 	nodes := m.start(t, 8, "--admin-listen", "127.0.0.1:0")
 	p := &nodes[0].process
-	furnish(t, p)
+	populate(t, p)
 	must(t, os.MkdirAll(pictures, 0o755))
-	script, b, g, console := installScript(t, axe, "axe-core/axe.min.js"), openTab(t), p.guest(t), p.admin(t).endpoint
+	script, b, g, console := installScript(t, axe, "axe-core/axe.min.js"), openTab(t), p.consoleClient(t), p.admin(t).endpoint
 	const away = `document.querySelector("#cluster tbody tr:nth-child(3).away")`
 	var l *load
 	for i, s := range tour {
@@ -162,21 +162,21 @@ func TestEveryPageOfTheConsoleIsForEveryBrowserWhileANodeDiesAndReturns(t *testi
 	b.inspect(t, signed.admin(t).endpoint, "login", script)
 }
 
-func TestTheLossOfAQuorumIsReadableInEveryBrowser(t *testing.T) {
+func TestQuorumLossIsReadableInEveryBrowser(t *testing.T) {
 	nodes := newMembership(t, 3).start(t, 2, "--admin-listen", "127.0.0.1:0")
-	furnish(t, &nodes[0].process)
+	populate(t, &nodes[0].process)
 	nodes[1].end(t, os.Kill)
 	nodes[2].end(t, os.Kill)
 	must(t, os.MkdirAll(pictures, 0o755))
-	script, b, g := installScript(t, axe, "axe-core/axe.min.js"), openTab(t), nodes[0].guest(t)
+	script, b, g := installScript(t, axe, "axe-core/axe.min.js"), openTab(t), nodes[0].consoleClient(t)
 	nodes[0].recoveryPlan(t)
-	for _, s := range []sight{{"?quorum=lost", "Review the recovery plan"}, {"recovery", "sqsd recover --lost 2,3 --yes"}} {
+	for _, s := range []tourPage{{"?quorum=lost", "Review the recovery plan"}, {"recovery", "sqsd recover --lost 2,3 --yes"}} {
 		g.visits(s)
 		b.inspect(t, nodes[0].admin(t).endpoint, s.path, script)
 	}
 }
 
-func TestTheTopicPagesAreReadableInEveryBrowser(t *testing.T) {
+func TestTopicPagesAreReadableInEveryBrowser(t *testing.T) {
 	p, g := startFurnishedTopics(t)
 	must(t, os.MkdirAll(pictures, 0o755))
 	script, b := installScript(t, axe, "axe-core/axe.min.js"), openTab(t)
@@ -197,12 +197,12 @@ func TestTheTopicPagesAreReadableInEveryBrowser(t *testing.T) {
 	b.run(t, becomes(`document.querySelector("#s-missing .dropped").textContent === "2"`), nil)
 }
 
-func TestATopicIsManagedInABrowserWithoutJavaScript(t *testing.T) {
+func TestTopicIsManagedInABrowserWithoutJavaScript(t *testing.T) {
 	p := start(t, "--test")
 	createQueue(t, p.client(), "mail")
 	b := openTab(t)
 	b.do(t, "Emulation.setScriptExecutionDisabled", object{"value": true}, nil)
-	b.navigate(t, func() { b.do(t, "Page.navigate", object{"url": p.testGuest(t).console + "topics"}, nil) })
+	b.navigate(t, func() { b.do(t, "Page.navigate", object{"url": p.testModeConsole(t).console + "topics"}, nil) })
 	b.click(t, "Create topic", nil, "Name")
 	b.click(t, "Create topic", object{"name": "orders"}, "The topic was created.")
 	b.click(t, "Subscribe a queue", nil, "Filter policy")

@@ -13,7 +13,7 @@ import (
 var confirmAction = regexp.MustCompile(`<form class="fields" method="post" action="([^"]*)"`)
 
 // confirms submits the form of a page that asks for a confirmation, as a browser would.
-func (g *guest) confirms(page, typed string, status int, shows string) {
+func (g *consoleClient) confirms(page, typed string, status int, shows string) {
 	g.t.Helper()
 	form, action := hiddenFields(page), confirmAction.FindStringSubmatch(page)
 	if action == nil {
@@ -23,9 +23,9 @@ func (g *guest) confirms(page, typed string, status int, shows string) {
 	g.sees(html.UnescapeString(action[1]), form, status, shows)
 }
 
-func TestEveryDestructiveActionOfTheConsoleNeedsAConfirmation(t *testing.T) {
+func TestDestructiveConsoleActionsNeedConfirmation(t *testing.T) {
 	p := start(t, "--data-dir", shortDir(t), "--shards", "1", "--admin-listen", "127.0.0.1:0")
-	queue, g := createQueue(t, p.client(), "jobs"), p.guest(t)
+	queue, g := createQueue(t, p.client(), "jobs"), p.consoleClient(t)
 	send(t, p.client(), queue, "held")
 	handle := url.QueryEscape(*receive(t, p.client(), queue, 1)[0].ReceiptHandle)
 	send(t, p.client(), queue, "poison")

@@ -18,14 +18,14 @@ import (
 	"sqsd/cmd/sqsd/internal/certs"
 )
 
-// sight is a page of the console, and something that it shows.
-type sight struct{ path, shows string }
+// tourPage is a console page and a text that it must show.
+type tourPage struct{ path, shows string }
 
-// longName is that of a queue, as long as some are.
+// longName is a realistically long queue name.
 const longName = "orders-that-the-warehouse-has-refused-three-times-as-no-shelf-has-room.fifo"
 
-// tour are the pages of a server that furnish has prepared.
-var tour = []sight{
+// tour lists the pages to check on a server that populate has prepared.
+var tour = []tourPage{
 	{"", "has 1 source queue"},
 	{"?find=none", "No queue name contains"},
 	{"create", "Create queue"},
@@ -50,28 +50,28 @@ var tour = []sight{
 	{"queue?name=none", "The queue does not exist"},
 }
 
-// furnish prepares a server for the tour.
-func furnish(t *testing.T, p *process) {
+// populate prepares a server for the tour.
+func populate(t *testing.T, p *process) {
 	t.Helper()
-	furnishQueues(t, p)
-	furnishTopics(t, p)
+	populateQueues(t, p)
+	populateTopics(t, p)
 }
 
-// furnishQueues makes some queues with messages in some states, in which they stay.
-func furnishQueues(t *testing.T, p *process) {
+// populateQueues creates queues with messages in various stable states.
+func populateQueues(t *testing.T, p *process) {
 	t.Helper()
-	p.wantSaid(t, nil, "create", "failed")
-	p.wantSaid(t, nil, "create", "jobs", "--dead-letters", "failed", "--max-receives", "1", "--tag", "team=a")
-	p.wantSaid(t, nil, "create", longName)
-	p.wantSaid(t, nil, "create", "orders.fifo", "--dead-letters", longName)
-	p.wantSaid(t, nil, "send", "jobs", `{"id": 7, "to": "مرحبا"}`, "--attribute", "kind=x")
-	p.wantSaid(t, nil, "send", "jobs", "ستصل هذه الرسالة بعد ربع ساعة", "--delay", "900")
-	p.wantSaid(t, nil, "send", "failed", "<b>not bold</b>")
-	p.wantSaid(t, nil, "redrive", "failed", "--to", "jobs")
+	p.wantQueueOutput(t, nil, "create", "failed")
+	p.wantQueueOutput(t, nil, "create", "jobs", "--dead-letters", "failed", "--max-receives", "1", "--tag", "team=a")
+	p.wantQueueOutput(t, nil, "create", longName)
+	p.wantQueueOutput(t, nil, "create", "orders.fifo", "--dead-letters", longName)
+	p.wantQueueOutput(t, nil, "send", "jobs", `{"id": 7, "to": "مرحبا"}`, "--attribute", "kind=x")
+	p.wantQueueOutput(t, nil, "send", "jobs", "ستصل هذه الرسالة بعد ربع ساعة", "--delay", "900")
+	p.wantQueueOutput(t, nil, "send", "failed", "<b>not bold</b>")
+	p.wantQueueOutput(t, nil, "redrive", "failed", "--to", "jobs")
 	p.users(t, "user add shop")
 	p.users(t, "user policy shop producer")
 	p.users(t, "key create shop --for 8h")
-	p.wantSaid(t, nil, "send", "orders.fifo", "an order", "--group", "customer-3", "--deduplication-id", "1")
+	p.wantQueueOutput(t, nil, "send", "orders.fifo", "an order", "--group", "customer-3", "--deduplication-id", "1")
 	got, err := p.client().ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new("orders.fifo"), VisibilityTimeout: 3600})
 	must(t, err)
 	if len(got.Messages) != 1 {
@@ -79,21 +79,21 @@ func furnishQueues(t *testing.T, p *process) {
 	}
 }
 
-// guest is somebody with a browser.
-type guest struct {
+// consoleClient is an HTTP client of the console that acts like a browser.
+type consoleClient struct {
 	t       *testing.T
 	console string
 	http.Client
 }
 
-func (p *process) guest(t *testing.T) *guest {
+func (p *process) consoleClient(t *testing.T) *consoleClient {
 	jar, err := cookiejar.New(nil)
 	must(t, err)
-	return &guest{t, p.admin(t).endpoint + "/console/", http.Client{Jar: jar}}
+	return &consoleClient{t, p.admin(t).endpoint + "/console/", http.Client{Jar: jar}}
 }
 
-// sees opens a page, or sends a form to it if there is one, and wants a status and a text. It returns the page.
-func (g *guest) sees(path string, form url.Values, status int, text string) string {
+// sees gets a page, or posts the form to it if there is one, and checks the status and a text. It returns the page.
+func (g *consoleClient) sees(path string, form url.Values, status int, text string) string {
 	g.t.Helper()
 	var resp *http.Response
 	var err error
@@ -114,7 +114,7 @@ func (g *guest) sees(path string, form url.Values, status int, text string) stri
 }
 
 // visits opens a page of the tour.
-func (g *guest) visits(s sight) {
+func (g *consoleClient) visits(s tourPage) {
 	g.t.Helper()
 	status := http.StatusOK
 	if strings.Contains(s.path, "name=none") || strings.Contains(s.path, "place=99") {
@@ -123,15 +123,15 @@ func (g *guest) visits(s sight) {
 	g.sees(s.path, nil, status, s.shows)
 }
 
-// Whatever changes a queue, a message or a count of what has happened is an entry in the log of its shard. So nothing has changed if
-// no shard has a new entry. The record of nodes comes by itself, a second after the start.
-func TestLookingAtTheConsoleChangesNothing(t *testing.T) {
+// Every change to a queue, a message or a counter is an entry in its shard's log, so nothing has changed if no shard has a new entry. The
+// node registry is written automatically, a second after startup.
+func TestConsoleViewsChangeNothing(t *testing.T) {
 	skipIfShort(t)
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
-	furnish(t, p)
-	waitRecord(t, p.dir)
-	p.waitReady(t) // and it is complete
-	g := p.guest(t)
+	populate(t, p)
+	waitRegistry(t, p.dir)
+	p.waitReady(t) // the registry is then complete
+	g := p.consoleClient(t)
 	shards := func() string {
 		_, table, _ := strings.Cut(g.sees("cluster", nil, http.StatusOK, "Applied index</th>"), "<caption>Shards")
 		return table
@@ -145,7 +145,7 @@ func TestLookingAtTheConsoleChangesNothing(t *testing.T) {
 	}
 }
 
-// formOf is a form as it is sent.
+// formOf parses a URL-encoded form.
 func formOf(t *testing.T, text string) url.Values {
 	t.Helper()
 	form, err := url.ParseQuery(text)
@@ -153,9 +153,9 @@ func formOf(t *testing.T, text string) url.Values {
 	return form
 }
 
-func TestFormsOfTheConsoleDoWhatTheySay(t *testing.T) {
+func TestConsoleFormsTakeEffect(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
-	g := p.guest(t)
+	g := p.consoleClient(t)
 	for _, c := range []struct{ path, form, shows string }{
 		{"create", "name=failed", "The queue was created."},
 		{"create", "name=jobs&dead-letters=failed&receives=2", "The dead-letter queue is"},
@@ -170,9 +170,9 @@ func TestFormsOfTheConsoleDoWhatTheySay(t *testing.T) {
 	}
 }
 
-func TestDeadLettersWithATextAreSentBackFromTheConsole(t *testing.T) {
+func TestConsoleRedrivesDeadLettersThatMatchAText(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
-	c, g := p.client(), p.guest(t)
+	c, g := p.client(), p.consoleClient(t)
 	g.sees("create", formOf(t, "name=failed"), http.StatusOK, "The queue was created.")
 	g.sees("create", formOf(t, "name=jobs&dead-letters=failed&receives=1"), http.StatusOK, "The queue was created.")
 	for _, body := range []string{"a bug", "a timeout", "another bug"} {
@@ -187,9 +187,9 @@ func TestDeadLettersWithATextAreSentBackFromTheConsole(t *testing.T) {
 	g.sees("queue?name=failed&find=timeout", nil, http.StatusOK, "No matches in 2 messages.")
 }
 
-func TestAMessageThatWasReceivedCanBeReleasedAndDeletedInTheConsole(t *testing.T) {
+func TestConsoleReleasesAndDeletesAReceivedMessage(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
-	c, g := p.client(), p.guest(t)
+	c, g := p.client(), p.consoleClient(t)
 	queue := createQueue(t, c, "jobs")
 	send(t, c, queue, "work")
 	receive := func() string {
@@ -211,10 +211,10 @@ func TestAMessageThatWasReceivedCanBeReleasedAndDeletedInTheConsole(t *testing.T
 	g.sees(page, nil, http.StatusNotFound, "no longer in the queue")
 }
 
-func TestANodeIsDrainedAndRemovedInTheConsole(t *testing.T) {
+func TestNodeIsDrainedAndRemovedInTheConsole(t *testing.T) {
 	skipIfShort(t)
 	nodes := startCluster(t)
-	g := nodes[0].guest(t)
+	g := nodes[0].consoleClient(t)
 	g.sees("drain", formOf(t, "node=3&change=drain"), http.StatusOK, "<small>drained</small>")
 	if _, body := nodes[2].get(t, "/health/leader"); !strings.Contains(body, `"led":0`) {
 		t.Errorf("the drained node leads: %s", body)
@@ -227,22 +227,22 @@ func TestANodeIsDrainedAndRemovedInTheConsole(t *testing.T) {
 	nodes[0].waitLog(t, `action="RemoveNode 3"`)
 }
 
-func TestTheFirstPageOfTheConsoleSaysWhatToSeeTo(t *testing.T) {
-	authority := newAuthority(t)
-	certs, err := certs.NewNode(authority, []string{"old"}, time.Now().AddDate(-2, 0, 7)) // it ends in a week
+func TestConsoleOverviewShowsWarnings(t *testing.T) {
+	authority := newCA(t)
+	certs, err := certs.NewNode(authority, []string{"old"}, time.Now().AddDate(-2, 0, 7)) // expires in a week
 	must(t, err)
 	m := newMembership(t, 1)
 	p := start(t, m.BootstrapArgs(1, 1, "--peer-certs", certs, "--admin-listen", "127.0.0.1:0")...)
 	p.waitReady(t)
-	g := p.guest(t)
+	g := p.consoleClient(t)
 	g.sees("", nil, http.StatusOK, "<b>A certificate expires within 30 days</b>: node 1: ")
 	g.misses("moves", "A certificate expires")
 	g.sees("cluster", nil, http.StatusOK, "<td>"+m.Peers[0]+"</td>")
 }
 
-func TestTheConsoleExplainsWhatItRefusesAndKeepsTheInput(t *testing.T) {
+func TestConsoleExplainsARejectionAndKeepsTheInput(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
-	g := p.guest(t)
+	g := p.consoleClient(t)
 	g.sees("create", formOf(t, "name=q"), http.StatusOK, "The queue was created.")
 	for _, c := range []struct{ path, form, why, kept string }{
 		{"create", "name=a+b", "It can have 1 to 80 letters", `value="a b"`},
@@ -261,9 +261,9 @@ func TestTheConsoleExplainsWhatItRefusesAndKeepsTheInput(t *testing.T) {
 	}
 }
 
-func TestAStrangerSeesNothingInTheConsole(t *testing.T) {
+func TestConsoleShowsNothingToUnauthenticatedClients(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
-	g := p.guest(t)
+	g := p.consoleClient(t)
 	g.sees("create", formOf(t, "name=secret-plans"), http.StatusOK, "secret-plans")
 	for name, foreign := range map[string]func(*http.Request){
 		"through a proxy":              func(r *http.Request) { r.Header.Set("X-Forwarded-For", "192.0.2.1") },
@@ -286,13 +286,13 @@ func TestAStrangerSeesNothingInTheConsole(t *testing.T) {
 	}
 }
 
-func TestWhoHasAKeyPairLogsInToTheConsoleBehindAProxy(t *testing.T) {
+func TestConsoleLoginWorksBehindAProxy(t *testing.T) {
 	p, _ := startSigned(t, "--admin-listen", "127.0.0.1:0", "--console", "read-only")
 	node, err := url.Parse(p.admin(t).endpoint)
 	must(t, err)
 	proxy := httptest.NewServer(http.StripPrefix("/ops", httputil.NewSingleHostReverseProxy(node)))
 	defer proxy.Close()
-	g := p.guest(t)
+	g := p.consoleClient(t)
 	g.console = proxy.URL + "/ops/console/"
 	g.sees("", nil, http.StatusOK, "Log in")
 	g.sees("create", formOf(t, "name=q"), http.StatusOK, "Log in")

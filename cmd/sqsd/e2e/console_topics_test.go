@@ -14,8 +14,8 @@ import (
 	"sqsd/wire"
 )
 
-// topicTour lists the pages that show what furnishTopics has prepared.
-var topicTour = []sight{
+// topicTour lists the pages that show what populateTopics has prepared.
+var topicTour = []tourPage{
 	{"?drops", "<b>Queue missing does not exist.</b> Run <code>sqsd queue create missing</code>"},
 	{"topics", "(1 failing)"},
 	{"create-topic", "Create topic"},
@@ -35,8 +35,8 @@ var topicTour = []sight{
 // longStory exceeds the MaximumMessageSize of the queue "pager".
 var longStory = strings.Repeat("A long story. ", 80)
 
-// furnishTopics publishes a message that is delivered, filtered, dead-lettered and dropped.
-func furnishTopics(t *testing.T, p *process) {
+// populateTopics publishes a message that is delivered, filtered, dead-lettered and dropped.
+func populateTopics(t *testing.T, p *process) {
 	t.Helper()
 	c := p.topics("any")
 	for _, name := range []string{"archive", "mail", "pager", "refused"} {
@@ -55,42 +55,42 @@ func furnishTopics(t *testing.T, p *process) {
 }
 
 // submits posts a form that must succeed.
-func (g *guest) submits(path, form, shows string) string {
+func (g *consoleClient) submits(path, form, shows string) string {
 	g.t.Helper()
 	return g.sees(path, formOf(g.t, form), http.StatusOK, shows)
 }
 
-func (g *guest) shows(path, text string) string {
+func (g *consoleClient) shows(path, text string) string {
 	g.t.Helper()
 	return g.sees(path, nil, http.StatusOK, text)
 }
 
 // logIn opens a session for an access key whose secret is its name.
-func (p *process) logIn(t *testing.T, name string) *guest {
-	g := p.guest(t)
+func (p *process) logIn(t *testing.T, name string) *consoleClient {
+	g := p.consoleClient(t)
 	g.sees("login", url.Values{"key": {name}, "secret": {name}}, http.StatusOK, "Log out")
 	return g
 }
 
-// testGuest visits the console of a server in test mode.
-func (p *process) testGuest(t *testing.T) *guest {
-	return &guest{t: t, console: p.endpoint + "/_sqsd/console/"}
+// testModeConsole returns a client for the console of a server in test mode.
+func (p *process) testModeConsole(t *testing.T) *consoleClient {
+	return &consoleClient{t: t, console: p.endpoint + "/_sqsd/console/"}
 }
 
-func startFurnishedTopics(t *testing.T) (*process, *guest) {
+func startFurnishedTopics(t *testing.T) (*process, *consoleClient) {
 	p := start(t, "--test")
-	furnishTopics(t, p)
-	return p, p.testGuest(t)
+	populateTopics(t, p)
+	return p, p.testModeConsole(t)
 }
 
-func TestTheTopicPagesWorkInTestMode(t *testing.T) {
+func TestTopicPagesWorkInTestMode(t *testing.T) {
 	_, g := startFurnishedTopics(t)
 	for _, s := range topicTour {
 		g.visits(s)
 	}
 }
 
-func TestADryRunInTheConsolePredictsTheCountsOfAPublish(t *testing.T) {
+func TestDryRunInTheConsolePredictsTheCountsOfAPublish(t *testing.T) {
 	_, g := startFurnishedTopics(t)
 	wantParts(t, g.submits("publish?name=news", "dry-run&attribute=kind&attribute-value=<i>&body="+longStory, "nothing was published"),
 		"<b>1 dropped</b>, <b>1 dead-lettered</b>, <b>1 filtered</b>, <b>1 delivered</b>",
@@ -102,7 +102,7 @@ func TestADryRunInTheConsolePredictsTheCountsOfAPublish(t *testing.T) {
 	}
 }
 
-func TestTheFirstPageShowsADropUntilItIsCorrectedAndOld(t *testing.T) {
+func TestOverviewShowsADropUntilItIsCorrectedAndOld(t *testing.T) {
 	p, g := startFurnishedTopics(t)
 	p.ask(t, http.MethodPost, "advance?seconds=7200")
 	g.shows("", "1 dropped, most recently 2 h ago")
@@ -113,7 +113,7 @@ func TestTheFirstPageShowsADropUntilItIsCorrectedAndOld(t *testing.T) {
 	g.misses("", "dropped")
 }
 
-func TestTheFirstPageExplainsTheDropOfALargeMessage(t *testing.T) {
+func TestOverviewExplainsTheDropOfALargeMessage(t *testing.T) {
 	_, g := startFurnishedTopics(t)
 	g.submits("subscription?name=news&queue=pager", "was-dead-letters=refused", "saved")
 	g.misses("", "MaximumMessageSize")
@@ -121,7 +121,7 @@ func TestTheFirstPageExplainsTheDropOfALargeMessage(t *testing.T) {
 	g.shows("", "MaximumMessageSize of 1024 bytes.</b> Run <code>sqsd queue set pager")
 }
 
-func TestTheConsoleRedrivesTheDeadLettersOfASubscription(t *testing.T) {
+func TestConsoleRedrivesTheDeadLettersOfASubscription(t *testing.T) {
 	p, g := startFurnishedTopics(t)
 	g.submits("settings?name=pager", "MaximumMessageSize=262144", "saved")
 	g.shows("queue?name=refused&find=story", "Redrive matching messages")
@@ -131,7 +131,7 @@ func TestTheConsoleRedrivesTheDeadLettersOfASubscription(t *testing.T) {
 	}
 }
 
-func TestTheConsolePublishesTypedAttributesToAnEditedFilter(t *testing.T) {
+func TestConsolePublishesTypedAttributesToAnEditedFilter(t *testing.T) {
 	_, g := startFurnishedTopics(t)
 	const edit = "subscription?name=news&queue=mail"
 	g.submits(edit, `FilterPolicyScope=MessageBody&FilterPolicy={"a":{"b":[1]}}`, "<option selected>MessageBody")
@@ -145,7 +145,7 @@ func TestTheConsolePublishesTypedAttributesToAnEditedFilter(t *testing.T) {
 	wantParts(t, g.shows("message?name=mail&place=1", "<bdi>Typed</bdi>"), "<td>Number</td>", "<td>String.Array</td>")
 }
 
-func TestTheTopicFormsExplainARejectionAndKeepTheInput(t *testing.T) {
+func TestTopicFormsExplainARejectionAndKeepTheInput(t *testing.T) {
 	_, g := startFurnishedTopics(t)
 	g.submits("create", "name=q", "created")
 	for _, c := range []struct{ path, form, why, kept string }{
@@ -164,7 +164,7 @@ func TestTheTopicFormsExplainARejectionAndKeepTheInput(t *testing.T) {
 	g.misses("settings?name=q", "sns.amazonaws.com")
 }
 
-func TestTheLargestTopicShowsItsFailingSubscriptionFirst(t *testing.T) {
+func TestLargestTopicShowsItsFailingSubscriptionFirst(t *testing.T) {
 	var queues, subscriptions strings.Builder
 	for i := range wire.MaxSubscriptions {
 		fmt.Fprintf(&queues, "- name: q%03d\n", i)
@@ -172,7 +172,7 @@ func TestTheLargestTopicShowsItsFailingSubscriptionFirst(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "queues.yaml")
 	must(t, os.WriteFile(file, []byte(queues.String()+"- topic: news\n  subscriptions:\n"+subscriptions.String()), 0o600))
-	g := start(t, "--test", "--queues", file).testGuest(t)
+	g := start(t, "--test", "--queues", file).testModeConsole(t)
 	g.submits("remove?name=q777", "typed=q777&what=queue", "deleted")
 	wantParts(t, g.shows("topic?name=news", "Queue q777 does not exist"), "1 to 50 of", `href="?name=news&amp;page=2"`)
 	g.shows("topic?name=news&page=20", "q999")
@@ -180,7 +180,7 @@ func TestTheLargestTopicShowsItsFailingSubscriptionFirst(t *testing.T) {
 	g.submits("publish?name=news", "dry-run&body=m", "<b>1 dropped</b>, <b>999 delivered</b>")
 }
 
-func TestTheConsoleGrantsATopicExactlyTheQueuesThatItUses(t *testing.T) {
+func TestConsoleGrantsATopicExactlyTheQueuesThatItUses(t *testing.T) {
 	p, _ := startTeam(t)
 	createTopic(t, p.topics("admin"), "first") // succeeds once the shards have a format with topics
 	g := p.logIn(t, "admin")
@@ -225,8 +225,8 @@ var topicChanges = []struct{ path, form string }{
 	{"delete-topic?name=news", "typed=news"},
 }
 
-func TestAReadOnlyConsoleAllowsOnlyTheDryRun(t *testing.T) {
-	g := startWithTopics(t, "--console", "read-only").testGuest(t)
+func TestReadOnlyConsoleAllowsOnlyTheDryRun(t *testing.T) {
+	g := startWithTopics(t, "--console", "read-only").testModeConsole(t)
 	for _, c := range topicChanges {
 		g.sees(c.path, formOf(t, c.form), http.StatusForbidden, "read-only")
 	}
@@ -234,8 +234,8 @@ func TestAReadOnlyConsoleAllowsOnlyTheDryRun(t *testing.T) {
 	g.submits("publish?name=news", "dry-run&body=m", "<b>1 filtered</b>")
 }
 
-func TestTheTopicFormsRejectOtherSites(t *testing.T) {
-	g := startWithTopics(t).testGuest(t)
+func TestTopicFormsRejectOtherSites(t *testing.T) {
+	g := startWithTopics(t).testModeConsole(t)
 	for _, c := range topicChanges {
 		req, err := http.NewRequest(http.MethodPost, g.console+c.path, strings.NewReader(c.form))
 		must(t, err)
@@ -292,8 +292,8 @@ func TestPoliciesLimitTheTopicPages(t *testing.T) {
 
 func TestFormat4HasNoCountsPerSubscriptionAndCountsTheSubject(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--max-format", "4")
-	furnishTopics(t, p)
-	g, admin := p.guest(t), "--admin="+p.admin(t).endpoint
+	populateTopics(t, p)
+	g, admin := p.consoleClient(t), "--admin="+p.admin(t).endpoint
 	g.submits("publish?name=news", "dry-run&subject=Long&body="+longStory[:1024], "<b>1 dead-lettered</b>")
 	g.submits("publish?name=news", "subject=Long&body="+longStory[:1024], "<dt>Dead-lettered</dt><dd>2<")
 	g.shows("subscription?name=news&queue=pager&done=saved", "need data format 5")
@@ -302,14 +302,14 @@ func TestFormat4HasNoCountsPerSubscriptionAndCountsTheSubject(t *testing.T) {
 	g.shows("?done=saved", "2 dropped in total")
 }
 
-func TestATopicShowsTheFaultOfItsPolicy(t *testing.T) {
+func TestTopicShowsTheFaultOfItsPolicy(t *testing.T) {
 	p, g := startFurnishedTopics(t)
 	p.runClient(t, exitOK, "topic", "set", "news", `Policy={"Statement":{"Effect":"Allow","Principal":"*","Action":"sns:Pubilsh"}}`)
 	g.shows("topic?name=news", "does not work as written")
 	wantParts(t, p.runClient(t, exitOK, "topic", "show", "news"), "does not work as written")
 }
 
-func TestTheConsoleRejectsASubscribedQueueAsItsOwnDeadLetterQueue(t *testing.T) {
+func TestConsoleRejectsASubscribedQueueAsItsOwnDeadLetterQueue(t *testing.T) {
 	_, g := startFurnishedTopics(t)
 	g.sees("subscription?name=news&queue=mail", formOf(t, "dead-letters=mail"), http.StatusBadRequest, "must differ")
 }

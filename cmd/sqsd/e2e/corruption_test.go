@@ -22,8 +22,8 @@ import (
 	"sqsd/node/codec"
 )
 
-// spoil changes a byte in the middle of every file of a directory whose name matches.
-func spoil(t *testing.T, dir, pattern string) {
+// corruptFiles changes a byte in the middle of every matching file in a directory.
+func corruptFiles(t *testing.T, dir, pattern string) {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, pattern))
 	must(t, err)
@@ -68,11 +68,11 @@ func corruptBody(t *testing.T, dir string, bodies []string) {
 	t.Fatalf("the messages are in none of %q", names)
 }
 
-// spoilLog corrupts the log store of a stopped node, whether or not it has been migrated to segments.
-func spoilLog(t *testing.T, dir string) {
+// corruptLog corrupts the log store of a stopped node, whether or not it has been migrated to segments.
+func corruptLog(t *testing.T, dir string) {
 	t.Helper()
 	if hasLogFile(dir, "MANIFEST-*") {
-		spoil(t, filepath.Join(dir, "log"), "MANIFEST-*")
+		corruptFiles(t, filepath.Join(dir, "log"), "MANIFEST-*")
 	}
 	segments, err := filepath.Glob(filepath.Join(dir, "log", "*.seg"))
 	must(t, err)
@@ -81,7 +81,7 @@ func spoilLog(t *testing.T, dir string) {
 	}
 }
 
-// change changes the content of a file, or removes it if there is none left.
+// change rewrites a file, or removes it if no content remains.
 func change(t *testing.T, name string, how func([]byte) []byte) {
 	t.Helper()
 	data, err := os.ReadFile(name)
@@ -109,7 +109,7 @@ func truncate(data []byte) []byte { return data[:len(data)/2] }
 
 func remove([]byte) []byte { return nil }
 
-// copyData copies a data directory, without what is only there to take space.
+// copyData copies a data directory without its ballast.
 func copyData(t *testing.T, to, from string) {
 	t.Helper()
 	if err := os.Remove(filepath.Join(from, "ballast")); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -121,7 +121,7 @@ func copyData(t *testing.T, to, from string) {
 // The messages of stoppedNode.
 const smallMessages, largeMessages = 400, 10
 
-// stoppedNode makes the data of a node alone that has served for a while: its log does not go back to the beginning.
+// stoppedNode returns the data directory of a single-node server that has run long enough to truncate its log.
 //
 // The last checkpoint must truncate the log before the final restart. Otherwise that restart does, and leaves an sstable that only a
 // background compaction reads, at an unpredictable time. Package repair tests that case.
@@ -184,14 +184,14 @@ func fillNode(t *testing.T, format node.Format, laterSends int) (dir string) {
 	return dir
 }
 
-// TestDamageEndsInServiceOfTheRestOrInAdvice has one row for each kind of damage to the files of a node alone. -v shows what becomes
-// of each.
-func TestDamageEndsInServiceOfTheRestOrInAdvice(t *testing.T) {
+// TestCorruptSingleNodeServesIntactDataOrGivesAdvice has a case for each kind of corruption in the files of a single-node server. -v shows
+// each outcome.
+func TestCorruptSingleNodeServesIntactDataOrGivesAdvice(t *testing.T) {
 	skipIfShort(t)
 	current, withPebbleLog := stoppedNode(t, node.NewestFormat), stoppedNode(t, codec.FormatSegmentLog-1)
 	for _, c := range []struct {
 		name, file string
-		which      func(t *testing.T, names []string) []string // of the files that match
+		which      func(t *testing.T, names []string) []string // selects among the matching files
 		how        func([]byte) []byte
 	}{
 		{"nothing", "state/*.sst", largest, func(data []byte) []byte { return data }},
@@ -267,14 +267,14 @@ func size(t *testing.T, name string) int64 {
 	return info.Size()
 }
 
-// startDamaged starts a node on damaged data and receives everything, or finds out why it does not serve. It says whether nothing was
-// missing.
+// startDamaged starts a node on corrupt data and receives all messages, or determines why it does not serve. It reports whether all
+// messages survived.
 func startDamaged(t *testing.T, dir string) (outcome string, all bool) {
 	t.Helper()
 	c := launch(t, "--data-dir", dir, "--listen", freeAddresses(t, 1)[0])
 	if !c.waitServing(t) {
 		state := c.end(t)
-		if !c.says("sqsd export") && !c.says("recreate it as") || state.ExitCode() != exitUsage {
+		if !c.hasLogged("sqsd export") && !c.hasLogged("recreate it as") || state.ExitCode() != exitUsage {
 			t.Errorf("%v without advice: %s", state, c.stderr)
 		}
 		var exported strings.Builder
@@ -298,8 +298,8 @@ func startDamaged(t *testing.T, dir string) (outcome string, all bool) {
 	return fmt.Sprintf("served %d of %d messages", got, sent), got == sent
 }
 
-// The log of a young node has everything, so nothing is lost.
-func TestANodeAloneThatMeetsDamageWhileItServesStartsAgainAndGoesOn(t *testing.T) {
+// A new node has not truncated its log yet, so nothing is lost.
+func TestSingleNodeRestartsAndRecoversFromCorruptionAtRuntime(t *testing.T) {
 	args := []string{"--data-dir", t.TempDir(), "--listen", freeAddresses(t, 1)[0]}
 	c := startChild(t, append(args, "--shards", "1")...)
 	orders := createQueue(t, c.client(), "orders")
@@ -311,11 +311,11 @@ func TestANodeAloneThatMeetsDamageWhileItServesStartsAgainAndGoesOn(t *testing.T
 		t.Errorf("%d messages were received: %s", n, c.stderr)
 	}
 	c.waitLog(t, "queue orders: corrupt data on disk")
-	wantCounters(t, c.client(), orders, 0, 10) // those that the first receive got, which was not answered
+	wantCounters(t, c.client(), orders, 0, 10) // taken by the first receive, which got no response
 	c.wantStop(t)
 }
 
-// drainAll receives and deletes all messages of a queue, if there is one. The server may start again meanwhile.
+// drainAll receives and deletes all messages of a queue, if it exists. The server may restart meanwhile.
 func drainAll(t *testing.T, c *child, name string) (n int) {
 	t.Helper()
 	client := c.client()
@@ -348,7 +348,7 @@ func TestLogThatIsLostBeforeAnyCheckpointStopsTheServer(t *testing.T) {
 	})
 	c.end(t, os.Kill)
 	must(t, os.RemoveAll(filepath.Join(dir, "log")))
-	if c = launch(t, "--data-dir", dir); c.waitServing(t) || !c.says("corrupt") {
+	if c = launch(t, "--data-dir", dir); c.waitServing(t) || !c.hasLogged("corrupt") {
 		t.Errorf("the server did not report the loss: %s", c.stderr)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"sqsd/wire"
 )
 
-// A program that receives a message once too often and then looks into the dead-letter queue finds it there at once, whichever
-// shards the two queues live in.
-func TestADeadLetterIsThereWhenTheReceiveIsAnswered(t *testing.T) {
+// An application whose receive exceeds maxReceiveCount finds the message in the dead-letter queue immediately, even if that queue is in
+// another shard.
+func TestDeadLetterArrivesBeforeTheReceiveReturns(t *testing.T) {
 	const shards, times = 4, 10
 	p := start(t, "--data-dir", t.TempDir(), "--shards", fmt.Sprint(shards))
 	c := p.client()
@@ -47,11 +47,11 @@ func TestADeadLetterIsThereWhenTheReceiveIsAnswered(t *testing.T) {
 	}
 }
 
-// A dead-letter queue may come to deny what it took when it was linked. The message stays and is delivered on, also to short polls, until
-// it is allowed again.
-func TestADeniedDeadLetterIsDeliveredFromItsSource(t *testing.T) {
-	p := startRaised(t, 4)
-	for range 4 { // most of the pairs live in two shards
+// A dead-letter queue may later deny a source that it allowed when they were linked. The source then keeps delivering the message, even to
+// short polls, until the move is allowed again.
+func TestDeniedDeadLetterIsDeliveredFromItsSource(t *testing.T) {
+	p := startAtNewestFormat(t, 4)
+	for range 4 { // most pairs span two shards
 		dead, q := newPreparation(t, p), newPreparation(t, p)
 		q.set(wire.AttrRedrivePolicy, policyTo(dead.name))
 		q.set("VisibilityTimeout", "0")
@@ -68,7 +68,7 @@ func TestADeniedDeadLetterIsDeliveredFromItsSource(t *testing.T) {
 			}
 		}
 		dead.set(wire.AttrRedriveAllowPolicy, "")
-		for take(q) != "" { // once more if it came back just now
+		for take(q) != "" { // again, if it has just become visible
 		}
 		if got := take(dead); got != "stuck" {
 			t.Errorf("the dead-letter queue of %s has %q", q.name, got)
@@ -76,9 +76,9 @@ func TestADeniedDeadLetterIsDeliveredFromItsSource(t *testing.T) {
 	}
 }
 
-// Nobody else calls the queues meanwhile: the leader itself sees to it that the task goes on.
-func TestAMoveTaskBringsBackWhatWasInFlight(t *testing.T) {
-	p := startRaised(t, 4)
+// No client uses the queues meanwhile, so the leader must advance the task by itself.
+func TestMoveTaskRedrivesMessagesThatWereInFlight(t *testing.T) {
+	p := startAtNewestFormat(t, 4)
 	q := newPreparation(t, p)
 	q.source()
 	target := newPreparation(t, p)

@@ -39,7 +39,7 @@ func TestElasticMQsURLsAndHealthCheckWork(t *testing.T) {
 	}
 }
 
-func TestAQueueIsCreatedOnFirstUse(t *testing.T) {
+func TestQueueIsCreatedOnFirstUse(t *testing.T) {
 	p := start(t, "--test", "--auto-create-queues")
 	c := p.client()
 	send(t, c, new(p.endpoint+"/queue/sent"), "hello")

@@ -34,7 +34,7 @@ func (p *process) wantMissingKey(t *testing.T, id string) {
 
 func TestKeyThatIsRemovedWhileANodeRunsIsReportedUntilItIsBack(t *testing.T) {
 	skipIfShort(t)
-	old, rest := newSealKey(), newSealKey()
+	old, rest := newEncryptionKey(), newEncryptionKey()
 	p, file, id := startEncrypting(t, old+rest)
 	replaceKeys(t, file, rest)
 	p.wantMissingKey(t, id)
@@ -44,8 +44,8 @@ func TestKeyThatIsRemovedWhileANodeRunsIsReportedUntilItIsBack(t *testing.T) {
 }
 
 func TestKeyThatIsRemovedWhileANodeIsDownIsReported(t *testing.T) {
-	rest := newSealKey()
-	p, file, id := startEncrypting(t, newSealKey()+rest)
+	rest := newEncryptionKey()
+	p, file, id := startEncrypting(t, newEncryptionKey()+rest)
 	p.stop(t)
 	replaceKeys(t, file, rest)
 	for _, settings := range [][]string{{"--encryption-keys", file}, nil} {
@@ -56,10 +56,10 @@ func TestKeyThatIsRemovedWhileANodeIsDownIsReported(t *testing.T) {
 }
 
 func TestCheckNamesTheKeysThatABackupNeeds(t *testing.T) {
-	p, _, id := startEncrypting(t, newSealKey()+newSealKey())
+	p, _, id := startEncrypting(t, newEncryptionKey()+newEncryptionKey())
 	backup := filepath.Join(t.TempDir(), "backup")
 	p.users(t, "backup "+backup)
-	if got, want := doNow(t, "check", backup), "intact: 1 queue and 1 message\nneeds encryption key "+id+" for 1 message\n"; got != want {
+	if got, want := runCurrent(t, "check", backup), "intact: 1 queue and 1 message\nneeds encryption key "+id+" for 1 message\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -20,14 +20,14 @@ import (
 	"sqsd/wire"
 )
 
-// newSealKey is a line for the file of --encryption-keys, as openssl makes it.
-func newSealKey() string {
+// newEncryptionKey returns a line for the --encryption-keys file, like one that openssl generates.
+func newEncryptionKey() string {
 	var secret [32]byte
 	rand.Read(secret[:])
 	return base64.StdEncoding.EncodeToString(secret[:]) + "\n"
 }
 
-// finds says which texts are in any file below a directory.
+// finds returns the texts that occur in any file below a directory.
 func finds(t *testing.T, dir string, texts ...string) (found []string) {
 	t.Helper()
 	must(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -54,7 +54,7 @@ func (p *process) query(t *testing.T, action string, parameters url.Values) stri
 	return body(t, resp)
 }
 
-// secrets are texts that nobody has used before, in the places where a message can have them.
+// secrets are unique texts, one for each part of a message that can hold user data.
 type secrets struct{ body, name, value, query, batch string }
 
 func (s secrets) all() []string {
@@ -62,7 +62,7 @@ func (s secrets) all() []string {
 	return []string{s.body, s.name, s.value, s.query, s.batch, fmt.Sprintf("%x", hash), string(hash[:])}
 }
 
-// sendSecrets sends messages to the queue jobs in both protocols, and one to a FIFO queue that makes deduplication ids from contents.
+// sendSecrets sends messages to the queue "jobs" in both protocols, and one to a FIFO queue with content-based deduplication.
 func (p *process) sendSecrets(t *testing.T) secrets {
 	t.Helper()
 	c, s := p.client(), secrets{rand.Text(), rand.Text(), rand.Text(), rand.Text(), rand.Text()}
@@ -90,7 +90,7 @@ func (p *process) sendSecrets(t *testing.T) secrets {
 	return s
 }
 
-func TestNoDiskAndNoLogHasWhatASealedMessageSays(t *testing.T) {
+func TestEncryptionLeavesNoPlaintextOnDiskOrInLogs(t *testing.T) {
 	skipIfShort(t)
 	dir := t.TempDir()
 	plain := start(t, "--data-dir", dir)
@@ -100,7 +100,7 @@ func TestNoDiskAndNoLogHasWhatASealedMessageSays(t *testing.T) {
 		t.Fatalf("without keys only these were found, so the search is no good: %q", found)
 	}
 
-	file, keys := filepath.Join(t.TempDir(), "seal.keys"), newSealKey()+newSealKey()
+	file, keys := filepath.Join(t.TempDir(), "seal.keys"), newEncryptionKey()+newEncryptionKey()
 	must(t, os.WriteFile(file, []byte(keys), 0o600))
 	nodes := newMembership(t, 2).startInProcess(t, "--encryption-keys", file, "--log-level", "debug")
 	s = nodes[0].sendSecrets(t)
@@ -124,14 +124,14 @@ func TestNoDiskAndNoLogHasWhatASealedMessageSays(t *testing.T) {
 	if said, code := other.archiveCommand(t, "import", backup); code != exitOK {
 		t.Fatal(said)
 	}
-	other.wantSaid(t, []string{s.body, s.name + " (String): " + s.value}, "peek", "failed")
+	other.wantQueueOutput(t, []string{s.body, s.name + " (String): " + s.value}, "peek", "failed")
 }
 
-// seesSecrets looks at the messages in all ways that there are, receives them, and sends one again that is a duplicate.
+// seesSecrets inspects the messages through every interface, receives them, and sends a duplicate.
 func (p *process) seesSecrets(t *testing.T, s secrets) {
 	t.Helper()
-	p.wantSaid(t, []string{s.body, s.name + " (String): " + s.value, s.query, s.batch}, "peek", "jobs")
-	p.guest(t).sees("queue?name=jobs&find="+s.name+"%3D"+s.value, nil, http.StatusOK, s.body)
+	p.wantQueueOutput(t, []string{s.body, s.name + " (String): " + s.value, s.query, s.batch}, "peek", "jobs")
+	p.consoleClient(t).sees("queue?name=jobs&find="+s.name+"%3D"+s.value, nil, http.StatusOK, s.body)
 	if _, page := p.get(t, "/_aws/sqs/messages?QueueUrl=jobs"); !strings.Contains(page, s.body) {
 		t.Errorf("a look at the queue shows %s", page)
 	}
@@ -162,9 +162,9 @@ func (p *process) seesSecrets(t *testing.T, s secrets) {
 	}
 }
 
-func TestSealingTakesNothingOfWhatAMessageMayHave(t *testing.T) {
+func TestEncryptionDoesNotReduceMessageLimits(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "seal.keys")
-	must(t, os.WriteFile(file, []byte(newSealKey()), 0o600))
+	must(t, os.WriteFile(file, []byte(newEncryptionKey()), 0o600))
 	c := start(t, "--data-dir", t.TempDir(), "--encryption-keys", file).client()
 	createQueue(t, c, "jobs")
 	waiting := make(chan []types.Message)
@@ -188,7 +188,7 @@ func TestSealingTakesNothingOfWhatAMessageMayHave(t *testing.T) {
 	}
 }
 
-func TestSealKeysComeAndGoWithoutARestart(t *testing.T) {
+func TestEncryptionKeysRotateWithoutARestart(t *testing.T) {
 	skipIfShort(t)
 	dir := t.TempDir()
 	before := start(t, "--data-dir", dir)
@@ -199,7 +199,7 @@ func TestSealKeysComeAndGoWithoutARestart(t *testing.T) {
 	send(t, before.client(), new("jobs"), "never-sealed")
 	before.stop(t)
 
-	first, file := newSealKey(), filepath.Join(t.TempDir(), "seal.keys")
+	first, file := newEncryptionKey(), filepath.Join(t.TempDir(), "seal.keys")
 	must(t, os.WriteFile(file, []byte(first), 0o600))
 	p := start(t, "--data-dir", dir, "--encryption-keys", file)
 	c := p.client(func(o *sqs.Options) { o.RetryMaxAttempts = 1 })
@@ -212,7 +212,7 @@ func TestSealKeysComeAndGoWithoutARestart(t *testing.T) {
 		must(t, os.Rename(file+".new", file))
 		p.waitLogs(t, "loaded encryption keys", readings)
 	}
-	second := newSealKey() + newSealKey()
+	second := newEncryptionKey() + newEncryptionKey()
 	replace(first + second)
 	send(t, c, new("jobs"), "by-the-second")
 	replace("off\n" + second)
@@ -233,6 +233,6 @@ func TestSealKeysComeAndGoWithoutARestart(t *testing.T) {
 	p.stop(t)
 
 	without := start(t, "--data-dir", dir, "--admin-listen", "127.0.0.1:0")
-	without.wantSaid(t, []string{"never-sealed", "is encrypted with key"}, "peek", "jobs")
-	without.guest(t).sees("send?name=jobs&place=2", nil, http.StatusServiceUnavailable, "is encrypted with key")
+	without.wantQueueOutput(t, []string{"never-sealed", "is encrypted with key"}, "peek", "jobs")
+	without.consoleClient(t).sees("send?name=jobs&place=2", nil, http.StatusServiceUnavailable, "is encrypted with key")
 }

@@ -11,8 +11,8 @@ import (
 	"sqsd/wire"
 )
 
-// stateError is a call that the state of a queue, which parameters brings about, refuses. Its name begins with "entry" if
-// not the call but the only entry of its batch is refused.
+// stateError is a request that fails because of the queue's state, which parameters sets up. Its name starts with "entry" if the only entry
+// of its batch fails instead of the request.
 type stateError struct {
 	action, name string
 	want         wire.Code
@@ -148,7 +148,7 @@ var stateErrors = []stateError{
 	}},
 }
 
-// preparation is a queue of its own for a case, and what can be done to it first.
+// preparation is a test case's own queue, with methods that set up its state.
 type preparation struct {
 	t    *testing.T
 	p    *process
@@ -166,7 +166,7 @@ func newPreparation(t *testing.T, p *process) *preparation {
 	return q
 }
 
-// fifo goes on with a FIFO queue.
+// fifo switches to a FIFO queue.
 func (q *preparation) fifo() *preparation {
 	q.t.Helper()
 	q.name += ".fifo"
@@ -178,7 +178,7 @@ func (q *preparation) fifo() *preparation {
 	return q
 }
 
-// with is the parameters of a call to the queue, besides its URL.
+// with returns request parameters with the queue's URL and the given members.
 func (q *preparation) with(members string) string {
 	if members != "" {
 		members = "," + members
@@ -261,7 +261,7 @@ func (q *preparation) source() {
 	}))
 }
 
-// startTask starts a task that moves the queue's messages to another one, so slowly that it goes on for a second.
+// startTask starts a move task to another queue, at a rate that keeps it running for a second.
 func (q *preparation) startTask() (handle string) {
 	q.t.Helper()
 	target := newPreparation(q.t, q.p)

@@ -25,10 +25,9 @@ import (
 
 var protocols = []string{"JSON", "Query"}
 
-// TestErrors provokes on a running server what only the state of its queues can refuse. Cases are named by protocol,
-// action and query code.
+// TestErrors provokes the errors that depend on queue state, on a running server. Cases are named by protocol, action and query code.
 func TestErrors(t *testing.T) {
-	p := startRaised(t, 4)
+	p := startAtNewestFormat(t, 4)
 	for _, c := range stateErrors {
 		for _, protocol := range protocols {
 			t.Run(protocol+"/"+c.action+"/"+c.want.Query()+"/"+c.name, func(t *testing.T) {
@@ -79,7 +78,7 @@ func TestErrorsWithoutALeader(t *testing.T) {
 			c := call{protocol + "/" + action, make(chan answer, 1)}
 			calls = append(calls, c)
 			r := p.request(t, protocol, action, parameters)
-			go func() { c.answer <- exchange(r) }() // all at once: each waits for a leader as long as it may
+			go func() { c.answer <- exchange(r) }() // concurrently, because each waits for a leader until it times out
 		}
 	}
 	for _, c := range calls {
@@ -105,7 +104,7 @@ func TestErrorsAtTheInFlightLimit(t *testing.T) {
 	}
 }
 
-// startWithInFlightLimit starts a node whose standard queues may have so many messages in flight.
+// startWithInFlightLimit starts a node with the given in-flight limit for standard queues.
 func startWithInFlightLimit(t *testing.T, limit int) *process {
 	t.Helper()
 	d, err := pebbledisk.OpenDisk(pebbledisk.Settings{Dir: "disk", FS: vfs.NewMem(), CacheBytes: 1 << 20})
@@ -114,7 +113,7 @@ func startWithInFlightLimit(t *testing.T, limit int) *process {
 	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = 1, 1, 1, []node.NodeID{1}, wire.DefaultAccount, "us-east-1"
 	c.Limits.MaxInFlight = limit
 	loops := eventloop.New(eventloop.Config{
-		Count: 1, Disk: d.Shard, Peers: nobody{}, OnFail: func(err error) { t.Error(err) }, Logger: slog.New(slog.DiscardHandler),
+		Count: 1, Disk: d.Shard, Peers: noPeers{}, OnFail: func(err error) { t.Error(err) }, Logger: slog.New(slog.DiscardHandler),
 	})
 	h, err := host.Open(t.Context(), host.Config{
 		Replica: c, Runtime: goroutine.Runtime{}, Loops: loops, Log: d.Shard(func(func()) {}).Log, StateSize: d.StateSizeOf,
@@ -132,12 +131,12 @@ func startWithInFlightLimit(t *testing.T, limit int) *process {
 	return &process{endpoint: server.URL}
 }
 
-// nobody are the peers of a node alone.
-type nobody struct{}
+// noPeers stands in for the peers of a single-node server.
+type noPeers struct{}
 
-func (nobody) Send(node.NodeID, []transport.Frame) {}
+func (noPeers) Send(node.NodeID, []transport.Frame) {}
 
-// answer is what a call in a protocol got.
+// answer is the response to a request in one protocol.
 type answer struct {
 	protocol string
 	status   int
@@ -184,7 +183,7 @@ func exchange(r *http.Request) (a answer) {
 	return a
 }
 
-// wantError checks that the call was refused.
+// wantError checks that the request was rejected.
 func (a answer) wantError(t *testing.T, want wire.Code) {
 	t.Helper()
 	var code, mark string

@@ -26,7 +26,7 @@ func TestLeakedConnectionsLeaveDescriptorsForTheRestOfTheNode(t *testing.T) {
 	c.waitLog(t, "the open file limit is too low for --max-connections")
 	listeners := []struct {
 		name, network, address string
-		places                 int
+		connectionLimit        int
 		client                 *process
 	}{
 		{"sqs", "tcp", c.endpoint, files.SQS, &c.process},
@@ -34,7 +34,7 @@ func TestLeakedConnectionsLeaveDescriptorsForTheRestOfTheNode(t *testing.T) {
 		{"socket", "unix", admin.Socket(dir), files.Socket, c.atSocket()},
 	}
 	for _, l := range listeners {
-		for range l.places + 20 {
+		for range l.connectionLimit + 20 {
 			conn, err := net.Dial(l.network, strings.TrimPrefix(l.address, "http://"))
 			must(t, err)
 			defer conn.Close()
@@ -43,7 +43,7 @@ func TestLeakedConnectionsLeaveDescriptorsForTheRestOfTheNode(t *testing.T) {
 	}
 	for _, l := range listeners {
 		status, metrics := l.client.get(t, "/metrics")
-		if full := fmt.Sprintf("sqsd_listener_connections{listener=%q} %d\n", l.name, l.places); status != http.StatusOK ||
+		if full := fmt.Sprintf("sqsd_listener_connections{listener=%q} %d\n", l.name, l.connectionLimit); status != http.StatusOK ||
 			!strings.Contains(metrics, full) {
 			t.Errorf("/metrics responds with %d, and lacks %s", status, full)
 		}

@@ -107,7 +107,7 @@ func (c *matrixCell) launch(t *testing.T, nodes ...int) {
 // runWithPeerDown lets the victim and the stale node meet first. They must serve, or the victim must say why it does not.
 func (c *matrixCell) runWithPeerDown(t *testing.T) {
 	c.launch(t, victimNode, staleNode)
-	c.sendReplicated(t, func() bool { return c.nodes[victimNode].says(rejoinMessage) })
+	c.sendReplicated(t, func() bool { return c.nodes[victimNode].hasLogged(rejoinMessage) })
 	c.runCluster(t)
 }
 
@@ -117,7 +117,7 @@ func (c *matrixCell) runCluster(t *testing.T) {
 	must(t, c.sent.consume(t, c.nodes[staleNode]))
 	waitHealed(t, c.nodes)
 	c.sendReplicated(t, func() bool { return false })
-	t.Logf("rejoined: %t", c.nodes[victimNode].says(rejoinMessage))
+	t.Logf("rejoined: %t", c.nodes[victimNode].hasLogged(rejoinMessage))
 }
 
 // sendReplicated sends a message to each shard, unless giveUp holds first. Two nodes must have it when it is acknowledged.
@@ -159,9 +159,9 @@ func (c *matrixCell) runSingleNode(t *testing.T) {
 		t.Log("kept everything")
 	case code == exitOK:
 		t.Errorf("%v\nsqsd check had found nothing: %s", lost, said)
-	case server.Err() != nil && server.says("sqsd export"):
+	case server.Err() != nil && server.hasLogged("sqsd export"):
 		t.Log("refused to start")
-	case server.Err() == nil && server.says("corruption affected a queue"):
+	case server.Err() == nil && server.hasLogged("corruption affected a queue"):
 		t.Log("reported a loss")
 	default:
 		t.Error(lost)

@@ -23,11 +23,11 @@ type roundTrip func(*http.Request) (*http.Response, error)
 
 func (f roundTrip) Do(r *http.Request) (*http.Response, error) { return f(r) }
 
-func TestQueueURLsAreAsTheClientAddressedTheServer(t *testing.T) {
+func TestQueueURLsUseTheAddressThatTheClientUsed(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		args      []string
-		want      func(p *process) string // what the queue's URL begins with
+		want      func(p *process) string // the expected prefix of the queue URL
 		forwarded bool
 	}{
 		{"by Host", nil, func(p *process) string { return p.endpoint }, false},

@@ -27,10 +27,10 @@ import (
 	"sqsd/wire"
 )
 
-// haproxy is a proxy with the configuration of the documentation. Its clients try again as often as those of an SDK do.
+// haproxy is a proxy with the documented configuration. Its clients use the SDK's default retries.
 type haproxy struct{ process }
 
-// startHAProxy starts it with a node at each of the endpoints, and with other changes to the file: what is replaced, and by what.
+// startHAProxy starts HAProxy with a backend for each endpoint. changes are pairs of old and new text for its configuration.
 func startHAProxy(t *testing.T, endpoints []string, changes ...string) *haproxy {
 	t.Helper()
 	program, err := exec.LookPath("haproxy")
@@ -45,7 +45,7 @@ func startHAProxy(t *testing.T, endpoints []string, changes ...string) *haproxy 
 	port, err := front.(*net.TCPListener).File()
 	must(t, err)
 	defer port.Close()
-	// The name of the inner socket is one for the whole machine.
+	// The internal socket's name must be unique on the machine.
 	changes = append(changes, "bind :9324", "bind fd@3", "sqsd-nodes", "sqsd-"+front.Addr().String())
 	settings, _, _ := strings.Cut(strings.NewReplacer(changes...).Replace(string(text)), "    server node1 ")
 	for i, e := range endpoints {
@@ -63,8 +63,8 @@ func (h *haproxy) client(options ...func(*sqs.Options)) *sqs.Client {
 	return h.process.client(append(options, func(o *sqs.Options) { o.RetryMaxAttempts = 3 })...)
 }
 
-// startPolls has one client wait for messages of an empty queue many times at once, as a program with many idle workers does. An SDK
-// repeats only some 35 failed calls of a client.
+// startPolls starts many concurrent long polls on an empty queue from one client, like an application with many idle workers. An SDK
+// client's retry quota covers only about 35 failed calls.
 func (h *haproxy) startPolls(t *testing.T, l *load) {
 	t.Helper()
 	client := h.client()
@@ -83,7 +83,7 @@ func (h *haproxy) startPolls(t *testing.T, l *load) {
 	t.Cleanup(ended.Wait)
 }
 
-func TestClientsBehindHAProxySeeNothingOfNodesThatComeAndGo(t *testing.T) {
+func TestHAProxyHidesNodeOutagesFromClients(t *testing.T) {
 	o := newOutages(t)
 	l := startLoad(t, []*haproxy{o.proxy})
 	o.proxy.startPolls(t, l)
@@ -94,7 +94,7 @@ func TestClientsBehindHAProxySeeNothingOfNodesThatComeAndGo(t *testing.T) {
 	}
 }
 
-func TestClientsBehindHAProxyWaitForANodeAlone(t *testing.T) {
+func TestHAProxyHoldsRequestsWhileASingleNodeRestarts(t *testing.T) {
 	args := []string{"--data-dir", t.TempDir(), "--listen", freeAddresses(t, 1)[0]}
 	node := startChild(t, args...)
 	h := startHAProxy(t, []string{node.endpoint + " no-check"})
@@ -113,7 +113,7 @@ func TestClientsBehindHAProxyWaitForANodeAlone(t *testing.T) {
 }
 
 func TestHAProxyReachesNodesWithTLS(t *testing.T) {
-	authority := newAuthority(t)
+	authority := newCA(t)
 	node := start(t, append(secured(filepath.Join(authority, "node")), "--data-dir", t.TempDir(), "--trust-forwarded")...)
 	h := startHAProxy(t, []string{node.endpoint}, "#default-server", "default-server", "/etc/haproxy/ca.crt",
 		filepath.Join(authority, "ca.crt"))

@@ -98,7 +98,7 @@ func (c *child) end(t *testing.T, signals ...os.Signal) *os.ProcessState {
 	return state
 }
 
-// wantStop ends the process with a signal, and it must have run until then.
+// wantStop stops the process with a signal, and fails if it had already exited.
 func (c *child) wantStop(t *testing.T) {
 	t.Helper()
 	if state := c.end(t, syscall.SIGTERM); state.ExitCode() != exitOK {

@@ -15,7 +15,7 @@ import (
 )
 
 // runCLI runs a command of this version, and returns its combined output and exit code.
-func runCLI(t *testing.T, args ...string) (said string, code int) {
+func runCLI(t *testing.T, args ...string) (printed string, code int) {
 	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	out := newOutput()
@@ -23,13 +23,13 @@ func runCLI(t *testing.T, args ...string) (said string, code int) {
 	return out.String(), code
 }
 
-// askShards runs "sqsd shards" at a node.
-func askShards(t *testing.T, dir string, words ...string) (code int, said string) {
-	said, code = runCLI(t, append([]string{"shards", "--data-dir", dir}, words...)...)
-	return code, said
+// runShards runs "sqsd shards" at a node.
+func runShards(t *testing.T, dir string, words ...string) (code int, printed string) {
+	printed, code = runCLI(t, append([]string{"shards", "--data-dir", dir}, words...)...)
+	return code, printed
 }
 
-// try runs sqsd with arguments that it should refuse, and returns its exit code and what it said.
+// try runs sqsd with arguments that it should reject, and returns its exit code and standard error.
 func try(t *testing.T, args ...string) (code int, stderr string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
@@ -38,94 +38,94 @@ func try(t *testing.T, args ...string) (code int, stderr string) {
 	return cli.Run(ctx, args, io.Discard, out), out.String()
 }
 
-// doNow is the doer of this version.
-func doNow(t *testing.T, words ...string) string {
+// runCurrent is the commandRunner for this version.
+func runCurrent(t *testing.T, words ...string) string {
 	t.Helper()
-	said, code := runCLI(t, words...)
+	printed, code := runCLI(t, words...)
 	if code != exitOK {
-		t.Fatalf("sqsd %s: exit code %d: %s", strings.Join(words, " "), code, said)
+		t.Fatalf("sqsd %s: exit code %d: %s", strings.Join(words, " "), code, printed)
 	}
-	return said
+	return printed
 }
 
-func (p *process) tryUsers(t *testing.T, words string) (said string, code int) {
+func (p *process) tryUsers(t *testing.T, words string) (printed string, code int) {
 	t.Helper()
 	return runCLI(t, append(strings.Fields(words), "--data-dir", p.dir)...)
 }
 
-// users runs "sqsd user" or "sqsd key" at a node, which must succeed, and returns what it says.
+// users runs "sqsd user" or "sqsd key" against a node, and returns the output. The command must succeed.
 func (p *process) users(t *testing.T, words string) string {
 	t.Helper()
-	said, code := p.tryUsers(t, words)
+	printed, code := p.tryUsers(t, words)
 	if code != exitOK {
-		t.Fatalf("sqsd %s: exit code %d: %s", words, code, said)
+		t.Fatalf("sqsd %s: exit code %d: %s", words, code, printed)
 	}
-	return said
+	return printed
 }
 
 // wantOutput runs an admin command at a node, and checks its exit code and parts of its output, which it returns.
 func (p *process) wantOutput(t *testing.T, words string, wantCode int, parts ...string) string {
 	t.Helper()
-	said, code := p.tryUsers(t, words)
-	if missing := slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(said, part) }); missing || code != wantCode {
-		t.Fatalf("sqsd %s: want exit code %d and %q, got %d and:\n%s", words, wantCode, parts, code, said)
+	printed, code := p.tryUsers(t, words)
+	if missing := slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(printed, part) }); missing || code != wantCode {
+		t.Fatalf("sqsd %s: want exit code %d and %q, got %d and:\n%s", words, wantCode, parts, code, printed)
 	}
-	return said
+	return printed
 }
 
 // queueCommand runs "sqsd queue" against a server and returns what it prints and its exit code.
-func (p *process) queueCommand(t *testing.T, words ...string) (said string, code int) {
+func (p *process) queueCommand(t *testing.T, words ...string) (printed string, code int) {
 	t.Helper()
 	t.Setenv("AWS_ENDPOINT_URL_SQS", p.endpoint)
 	return runCLI(t, append([]string{"queue", "--admin", p.admin(t).endpoint}, words...)...)
 }
 
-func (p *process) wantSaid(t *testing.T, parts []string, words ...string) {
+func (p *process) wantQueueOutput(t *testing.T, parts []string, words ...string) {
 	t.Helper()
-	said, code := p.queueCommand(t, words...)
+	printed, code := p.queueCommand(t, words...)
 	if code != exitOK {
-		t.Errorf("sqsd queue %s: exit code %d\n%s", strings.Join(words, " "), code, said)
+		t.Errorf("sqsd queue %s: exit code %d\n%s", strings.Join(words, " "), code, printed)
 	}
 	for _, part := range parts {
-		if !strings.Contains(said, part) {
-			t.Errorf("sqsd queue %s: want %q in\n%s", strings.Join(words, " "), part, said)
+		if !strings.Contains(printed, part) {
+			t.Errorf("sqsd queue %s: want %q in\n%s", strings.Join(words, " "), part, printed)
 		}
 	}
 }
 
-// archiveCommand runs a command that talks to a node's listener for operators.
-func (p *process) archiveCommand(t *testing.T, command, file string, flags ...string) (said string, code int) {
+// archiveCommand runs a command that uses a node's admin endpoint.
+func (p *process) archiveCommand(t *testing.T, command, file string, flags ...string) (printed string, code int) {
 	t.Helper()
 	return runCLI(t, append([]string{command, "--admin", p.admin(t).endpoint, file}, flags...)...)
 }
 
-// wantImport imports a file, which must bring in some new messages and skip others.
+// wantImport imports a file, and checks the numbers of added and skipped messages.
 func (p *process) wantImport(t *testing.T, file string, queues, added, skipped int, flags ...string) {
 	t.Helper()
 	want := fmt.Sprintf("restored %s and %s from %s\n", plural.Count(queues, "queue"), plural.Count(added, "new message"), file)
 	if skipped > 0 {
 		want += plural.Count(skipped, "message") + plural.Pick(skipped, " was", " were") + " skipped"
 	}
-	said, code := p.archiveCommand(t, "import", file, flags...)
-	if code != exitOK || !strings.HasPrefix(said, want) || strings.Contains(said, "skipped") != (skipped > 0) {
-		t.Errorf("sqsd import %v: exit code %d, want %q in\n%s", flags, code, want, said)
+	printed, code := p.archiveCommand(t, "import", file, flags...)
+	if code != exitOK || !strings.HasPrefix(printed, want) || strings.Contains(printed, "skipped") != (skipped > 0) {
+		t.Errorf("sqsd import %v: exit code %d, want %q in\n%s", flags, code, want, printed)
 	}
 }
 
 // runClient runs a command that is a client of the SQS endpoint, and returns its output.
 func (p *process) runClient(t *testing.T, wantCode int, args ...string) string {
 	t.Helper()
-	said, code := runCLI(t, append(args, "--endpoint", p.endpoint)...)
+	printed, code := runCLI(t, append(args, "--endpoint", p.endpoint)...)
 	if code != wantCode {
-		t.Fatalf("sqsd %v: exit code %d: %s", args, code, said)
+		t.Fatalf("sqsd %v: exit code %d: %s", args, code, printed)
 	}
-	return said
+	return printed
 }
 
 // shardList runs "sqsd shards" with flags that list shards.
 func (p *process) shardList(t *testing.T, flags ...string) (shards []admin.ShardStatus) {
 	t.Helper()
-	out := doNow(t, append([]string{"shards", "--admin", p.admin(t).endpoint, "-o", "json"}, flags...)...)
+	out := runCurrent(t, append([]string{"shards", "--admin", p.admin(t).endpoint, "-o", "json"}, flags...)...)
 	must(t, json.Unmarshal([]byte(out), &shards))
 	return shards
 }
@@ -148,7 +148,7 @@ func (p *process) recoveryPlan(t *testing.T) (plan admin.RecoveryPlan) {
 	return plan
 }
 
-// makeKey runs a command that makes a key.
+// makeKey runs a command that creates an access key.
 func (p *process) makeKey(t *testing.T, words string) (k pair) {
 	t.Helper()
 	must(t, json.Unmarshal([]byte(p.users(t, words+" --output json")), &k))

@@ -18,9 +18,9 @@ import (
 	"sqsd/wire"
 )
 
-// client is an SDK client as an application would make it.
+// client returns an SDK client that is configured like an application's.
 func (p *process) client(options ...func(*sqs.Options)) *sqs.Client {
-	o := sqs.Options{BaseEndpoint: aws.String(p.endpoint), Region: "us-east-1", Credentials: keyPair("any", "any", "")}
+	o := sqs.Options{BaseEndpoint: aws.String(p.endpoint), Region: "us-east-1", Credentials: staticKey("any", "any", "")}
 	if p.http.Transport != nil {
 		o.HTTPClient = &http.Client{Transport: p.http.Transport}
 	}
@@ -28,25 +28,25 @@ func (p *process) client(options ...func(*sqs.Options)) *sqs.Client {
 	return sqs.New(o, options...)
 }
 
-func keyPair(accessKey, secret, token string) aws.CredentialsProviderFunc {
+func staticKey(accessKey, secret, token string) aws.CredentialsProviderFunc {
 	return func(context.Context) (aws.Credentials, error) {
 		return aws.Credentials{AccessKeyID: accessKey, SecretAccessKey: secret, SessionToken: token}, nil
 	}
 }
 
-// as is a client with a key pair.
+// as returns a client with the given credentials.
 func (p *process) as(accessKey, secret, token string, options ...func(*sqs.Options)) *sqs.Client {
-	options = append(options, func(o *sqs.Options) { o.Credentials = keyPair(accessKey, secret, token) })
+	options = append(options, func(o *sqs.Options) { o.Credentials = staticKey(accessKey, secret, token) })
 	return p.client(options...)
 }
 
-// member is the client of a profile of teamFile.
+// member returns a client for a profile of teamFile.
 func (p *process) member(name string) *sqs.Client { return p.as(name, name, "") }
 
-// pair is a key that a command has made.
+// pair is an access key that a command has created.
 type pair struct{ AccessKeyId, SecretAccessKey, SessionToken string }
 
-// by is the client of a key.
+// by returns a client that signs with a key.
 func (p *process) by(k pair) *sqs.Client {
 	return p.as(k.AccessKeyId, k.SecretAccessKey, k.SessionToken)
 }
@@ -73,7 +73,7 @@ func receive(t *testing.T, c *sqs.Client, url *string, n int32) []types.Message 
 	return out.Messages
 }
 
-// bodies are those of messages, with spaces between.
+// bodies joins the bodies of messages with spaces.
 func bodies(messages []types.Message) string {
 	var all []string
 	for _, m := range messages {
@@ -82,7 +82,7 @@ func bodies(messages []types.Message) string {
 	return strings.Join(all, " ")
 }
 
-// visible is how many messages of a queue can be received.
+// visible returns the number of visible messages in a queue.
 func visible(t *testing.T, c *sqs.Client, queue string) string {
 	t.Helper()
 	name := types.QueueAttributeNameApproximateNumberOfMessages
@@ -108,7 +108,7 @@ func wantCounters(t *testing.T, c *sqs.Client, url *string, visible, inFlight in
 	}
 }
 
-// stored is how many messages a queue has.
+// stored returns a queue's ApproximateNumberOfMessages.
 func (p *process) stored(t *testing.T, url *string) string {
 	t.Helper()
 	const name = types.QueueAttributeNameApproximateNumberOfMessages
@@ -123,7 +123,7 @@ func queueARN(name string) string { return "arn:aws:sqs:us-east-1:000000000000:"
 
 // topics returns an SNS client. It retries through a failover.
 func (p *process) topics(key string) *sns.Client {
-	return sns.New(sns.Options{BaseEndpoint: &p.endpoint, Region: "us-east-1", Credentials: keyPair(key, key, ""), RetryMaxAttempts: 10})
+	return sns.New(sns.Options{BaseEndpoint: &p.endpoint, Region: "us-east-1", Credentials: staticKey(key, key, ""), RetryMaxAttempts: 10})
 }
 
 func createTopic(t *testing.T, c *sns.Client, name string) *string {

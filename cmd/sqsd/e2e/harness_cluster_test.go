@@ -90,10 +90,10 @@ func startCluster(t *testing.T, args ...string) []*process {
 // ask runs "sqsd members" at a node.
 func (m *membership) ask(t *testing.T, id int, words ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	return askMembers(t, m.Dirs[id-1], words...)
+	return runMembers(t, m.Dirs[id-1], words...)
 }
 
-func askMembers(t *testing.T, dir string, words ...string) (code int, stdout, stderr string) {
+func runMembers(t *testing.T, dir string, words ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
@@ -102,7 +102,7 @@ func askMembers(t *testing.T, dir string, words ...string) (code int, stdout, st
 	return code, out.String(), err.String()
 }
 
-// want runs "sqsd members" at a node, which must succeed and print something.
+// want runs "sqsd members" against a node. The command must succeed and print part.
 func (m *membership) want(t *testing.T, id int, words, part string) string {
 	t.Helper()
 	code, out, stderr := m.ask(t, id, strings.Fields(words)...)
@@ -112,8 +112,8 @@ func (m *membership) want(t *testing.T, id int, words, part string) string {
 	return out
 }
 
-// refuse runs "sqsd members" at a node, which must fail and say why.
-func (m *membership) refuse(t *testing.T, id int, words string, parts ...string) {
+// wantFailure runs "sqsd members" against a node. The command must fail with the given reasons.
+func (m *membership) wantFailure(t *testing.T, id int, words string, parts ...string) {
 	t.Helper()
 	code, out, stderr := m.ask(t, id, strings.Fields(words)...)
 	for _, part := range parts {
@@ -123,7 +123,7 @@ func (m *membership) refuse(t *testing.T, id int, words string, parts ...string)
 	}
 }
 
-// waitNodes waits until the table of nodes that "sqsd members" prints is as wanted: connections take a moment.
+// waitNodes waits until "sqsd members" prints the expected table, because nodes take a moment to connect.
 func (m *membership) waitNodes(t *testing.T, asked int, want string) {
 	t.Helper()
 	table := regexp.MustCompile(want)
@@ -133,7 +133,7 @@ func (m *membership) waitNodes(t *testing.T, asked int, want string) {
 	})
 }
 
-// waitMembers waits until a node knows that some nodes vote in all shards, and others are no members.
+// waitMembers waits until a node reports the given nodes as voters in all shards, and no other members.
 func (m *membership) waitMembers(t *testing.T, asked int, shards int, want ...int) {
 	t.Helper()
 	var last string
@@ -161,13 +161,13 @@ func (m *membership) waitMembers(t *testing.T, asked int, shards int, want ...in
 	t.Fatalf("the members are never %d, but %s", want, last)
 }
 
-// waitPlaced waits until each shard lives on three nodes, and all nodes that are to have some have the same number but for one.
+// waitPlaced waits until each shard has three replicas, and the replica counts of the given nodes differ by at most one.
 func (m *membership) waitPlaced(t *testing.T, asked, shards int, nodes ...int) {
 	t.Helper()
-	var said string
+	var printed string
 	defer func() {
 		if t.Failed() {
-			t.Logf("at last node %d says %s", asked, said)
+			t.Logf("at last node %d says %s", asked, printed)
 		}
 	}()
 	eventually(t, func() bool {
@@ -175,7 +175,7 @@ func (m *membership) waitPlaced(t *testing.T, asked, shards int, nodes ...int) {
 			Nodes []struct{ ID, Voter, Learner int }
 		}
 		code, out, stderr := m.ask(t, asked, "--output", "json")
-		said = out + stderr
+		printed = out + stderr
 		if code != exitOK {
 			return false
 		}
@@ -207,13 +207,13 @@ func (m *membership) waitControlGroup(t *testing.T, asked int) {
 	})
 }
 
-// waitRecord waits until the cluster of a node has its record of nodes, and could get more shards.
-func waitRecord(t *testing.T, dir string) {
+// waitRegistry waits until the cluster has written its node registry, which a shard split needs.
+func waitRegistry(t *testing.T, dir string) {
 	t.Helper()
 	eventually(t, func() bool {
-		_, said := askShards(t, dir)
-		number, _, _ := strings.Cut(said, " ")
-		code, _ := askShards(t, dir, number)
+		_, printed := runShards(t, dir)
+		number, _, _ := strings.Cut(printed, " ")
+		code, _ := runShards(t, dir, number)
 		return code == exitOK
 	})
 }

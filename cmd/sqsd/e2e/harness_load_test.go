@@ -18,8 +18,8 @@ import (
 	"sqsd/node"
 )
 
-// load is some clients that send messages to a queue, half of them with a delay, and receive with long polls, while nodes come
-// and go. A call that fails is made again at the next node.
+// load is a set of clients that send to a queue, half of the messages with a delay, and receive with long polls while nodes stop and start.
+// They retry a failed request on the next node.
 type load struct {
 	nodes []*sqs.Client
 	url   *string
@@ -29,25 +29,25 @@ type load struct {
 	history
 	stopping bool
 	publish  func(body string) error // nil until addTopic
-	pace     <-chan time.Time        // for each round of a worker; nil for as many as there can be
-	// ids are those of the messages that were received, by body. Where shards move a send that a proxy repeats may be stored twice, and a copy
-	// has an id of its own; nil where that must not be.
+	pace     <-chan time.Time        // one tick per round of a worker; nil for no rate limit
+	// ids maps received bodies to message IDs. While shards move, a send that a proxy retries may be stored twice, with different IDs. It is
+	// nil if duplicates are not allowed.
 	ids map[string]string
 }
 
-// history is what clients have seen of their messages, and which of their calls have failed.
+// history records the messages that clients have observed, and their failed requests.
 type history struct {
 	mu       sync.Mutex
 	sent     int
 	missing  map[string]bool // acknowledged, and not received yet
 	received map[string]bool
 	resent   map[string]bool
-	once     bool                 // there is one of each, also of what was sent again; else there may be two
-	deleted  map[string]time.Time // when that was acknowledged
+	once     bool                 // retried sends must not create duplicates
+	deleted  map[string]time.Time // when the delete was acknowledged
 	twice    []string             // received after it was deleted
-	failed   []error              // the calls that had to be made again
-	slowest  time.Duration        // until a send succeeded
-	first    time.Time            // when a send succeeded
+	failed   []error              // the requests that had to be retried
+	slowest  time.Duration        // the longest send, including retries
+	first    time.Time            // the first successful send
 	progress chan struct{}        // has a token after a message was received
 }
 
@@ -56,7 +56,7 @@ func newHistory() history {
 		progress: make(chan struct{}, 1)}
 }
 
-func (l *history) hasSent(body string, took time.Duration, again bool) {
+func (l *history) recordSent(body string, took time.Duration, again bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.sent++; l.sent == 1 {
@@ -71,8 +71,8 @@ func (l *history) hasSent(body string, took time.Duration, again bool) {
 	}
 }
 
-// hasReceived takes messages that came in answer to a call that was made at some time.
-func (l *history) hasReceived(bodies []string, asked time.Time) {
+// recordReceived records the messages of a receive that started at the given time.
+func (l *history) recordReceived(bodies []string, asked time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, body := range bodies {
@@ -88,7 +88,7 @@ func (l *history) hasReceived(bodies []string, asked time.Time) {
 	}
 }
 
-func (l *history) hasDeleted(bodies []string, at time.Time) {
+func (l *history) recordDeleted(bodies []string, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, body := range bodies {
@@ -96,20 +96,20 @@ func (l *history) hasDeleted(bodies []string, at time.Time) {
 	}
 }
 
-func (l *history) hasFailed(err error) {
+func (l *history) recordFailure(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.failed = append(l.failed, err)
 }
 
-// time begins to measure anew how long the slowest send takes.
+// time restarts the measurement of the slowest send.
 func (l *history) time() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.slowest = 0
 }
 
-// wantNoFailure wants that no call has failed since it was asked last.
+// wantNoFailure checks that no request has failed since the previous check.
 func (l *history) wantNoFailure(t *testing.T, when string) {
 	t.Helper()
 	l.mu.Lock()
@@ -120,8 +120,8 @@ func (l *history) wantNoFailure(t *testing.T, when string) {
 	l.failed = nil
 }
 
-// balance checks that each message was received, and none after it was deleted, unless there may be two of it.
-func (l *history) balance(t *testing.T) {
+// verifyDeliveries checks that each message was received, and none after its deletion, except for allowed duplicates.
+func (l *history) verifyDeliveries(t *testing.T) {
 	t.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -149,7 +149,7 @@ func startLoad[S interface {
 	return startLoadOn(t, clients, "load", 4, 4*waitLimit, nil)
 }
 
-// startLoadOn starts so many clients with a queue of their own, which end after a while at the latest.
+// startLoadOn starts workers on a new queue, with a time limit.
 func startLoadOn(t *testing.T, nodes []*sqs.Client, queue string, workers int, within time.Duration, pace <-chan time.Time) *load {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), within)
@@ -159,7 +159,7 @@ func startLoadOn(t *testing.T, nodes []*sqs.Client, queue string, workers int, w
 	}
 	if !l.ask(0, func(c *sqs.Client) error {
 		out, err := c.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &queue, Attributes: map[string]string{
-			"VisibilityTimeout": "2", // what was received in an answer that is lost comes soon again
+			"VisibilityTimeout": "2", // redelivers the messages of a lost response soon
 		}})
 		if err == nil {
 			l.url = out.QueueUrl
@@ -196,7 +196,7 @@ func (l *load) addTopic(t *testing.T, p *process, shards int) {
 	eventually(t, published.Load)
 }
 
-// work sends and receives until the load is to end and nothing is missing.
+// work sends and receives until the load is stopped and no message is missing.
 func (l *load) work(worker int) {
 	for i := 0; ; i++ {
 		l.mu.Lock()
@@ -211,7 +211,7 @@ func (l *load) work(worker int) {
 			}
 			if body := fmt.Sprintf("%d published by worker %d", i, worker); publish != nil {
 				if began := time.Now(); l.succeeds(publish(body)) {
-					l.hasSent(body, time.Since(began), false)
+					l.recordSent(body, time.Since(began), false)
 				}
 			}
 		}
@@ -222,8 +222,8 @@ func (l *load) work(worker int) {
 	}
 }
 
-// ask calls one node after another until one answers, or time is up.
-func (l *load) ask(first int, call func(*sqs.Client) error) (answered bool) {
+// ask tries the nodes in turn until one responds or the load times out.
+func (l *load) ask(first int, call func(*sqs.Client) error) (responded bool) {
 	for n := first; l.ctx.Err() == nil; n++ {
 		if l.succeeds(call(l.nodes[n%len(l.nodes)])) {
 			return true
@@ -234,7 +234,7 @@ func (l *load) ask(first int, call func(*sqs.Client) error) (answered bool) {
 
 func (l *load) succeeds(err error) bool {
 	if err != nil && l.ctx.Err() == nil {
-		l.hasFailed(err)
+		l.recordFailure(err)
 	}
 	return err == nil
 }
@@ -251,7 +251,7 @@ func (l *load) send(first int, body string, delay int32) {
 		again = calls > 1 || len(attempts.Results) > 1
 		return nil
 	}) {
-		l.hasSent(body, time.Since(began), again)
+		l.recordSent(body, time.Since(began), again)
 	}
 }
 
@@ -265,23 +265,23 @@ func (l *load) receive(first int) {
 		var entries []types.DeleteMessageBatchRequestEntry
 		var bodies []string
 		for i, m := range out.Messages {
-			l.noteCopy(*m.Body, *m.MessageId)
+			l.recordDuplicate(*m.Body, *m.MessageId)
 			bodies = append(bodies, *m.Body)
 			entries = append(entries, types.DeleteMessageBatchRequestEntry{Id: new(strconv.Itoa(i)), ReceiptHandle: m.ReceiptHandle})
 		}
-		l.hasReceived(bodies, began)
-		// What a failed call does not delete is received once more.
+		l.recordReceived(bodies, began)
+		// If the delete fails, the messages are redelivered.
 		gone, err := c.DeleteMessageBatch(l.ctx, &sqs.DeleteMessageBatchInput{QueueUrl: l.url, Entries: entries})
-		// Later somebody else may have received it, and then the delete was too late.
+		// A later delete may have no effect, because another worker may have received the message.
 		if inTime := time.Since(began) < time.Second; l.succeeds(err) && inTime && len(gone.Failed) == 0 {
-			l.hasDeleted(bodies, time.Now())
+			l.recordDeleted(bodies, time.Now())
 		}
 		return nil
 	})
 }
 
-// noteCopy takes down that there are two messages with a body.
-func (l *load) noteCopy(body, id string) {
+// recordDuplicate records a duplicate if a body arrives with a second message ID.
+func (l *load) recordDuplicate(body, id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if first := l.ids[body]; first != "" && first != id {
@@ -315,12 +315,12 @@ func (l *history) waitProgress(t *testing.T) {
 	}
 }
 
-// finish ends the sending, and waits until all that was acknowledged was received.
+// finish stops sending, and waits until every acknowledged message has been received.
 func (l *load) finish(t *testing.T) {
 	t.Helper()
 	l.mu.Lock()
 	l.stopping = true
 	l.mu.Unlock()
 	l.ended.Wait()
-	l.balance(t)
+	l.verifyDeliveries(t)
 }

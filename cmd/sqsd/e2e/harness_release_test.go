@@ -48,10 +48,10 @@ func eachReleaseSince(t *testing.T, format int, test func(t *testing.T, r *relea
 
 func (r *release) program() string { return filepath.Join(r.dir, "sqsd") }
 
-// doer carries out a command, which must succeed, and returns what it prints.
-type doer func(t *testing.T, words ...string) string
+// commandRunner runs a command, which must succeed, and returns its output.
+type commandRunner func(t *testing.T, words ...string) string
 
-// do is the doer of the release.
+// do is the commandRunner for the release.
 func (r *release) do(t *testing.T, words ...string) string {
 	t.Helper()
 	out, err := harness.Output(r.program(), words...)
@@ -59,7 +59,7 @@ func (r *release) do(t *testing.T, words ...string) string {
 	return string(out)
 }
 
-// wantKept wants everything that the release has to be there now.
+// wantKept checks that this version still has every item that the release had.
 func (r *release) wantKept(t *testing.T, before, now []string) {
 	t.Helper()
 	if len(before) == 0 {

@@ -19,17 +19,17 @@ import (
 	"sqsd/jepsen/harness"
 )
 
-// process is a run of the whole program inside the test.
+// process is a complete server that runs inside the test's process.
 type process struct {
 	endpoint       string
-	dir            string      // with its data
-	http           http.Client // of the test
+	dir            string      // the data directory
+	http           http.Client // the test's own client
 	cancel         context.CancelFunc
 	exited         chan int
 	stdout, stderr *output
 }
 
-// output collects what the program prints.
+// output collects the server's output.
 type output struct {
 	mu      sync.Mutex
 	b       bytes.Buffer
@@ -56,7 +56,7 @@ func (o *output) String() string {
 
 var endpointPattern = regexp.MustCompile(`at (https?://\S+)`)
 
-// start runs sqsd with the given arguments on a port of its own and waits until it has said where it is.
+// start runs sqsd with the given arguments on a free port, and waits until it prints its endpoint.
 func start(t *testing.T, args ...string) *process {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -89,13 +89,13 @@ func (p *process) readEndpoint() bool {
 	return m != nil
 }
 
-// dataDir is the directory that arguments name.
+// dataDir returns the data directory in a list of arguments.
 func dataDir(args []string) string {
 	i := slices.Index(args, "--data-dir")
 	return append(args, "")[i+1]
 }
 
-// stop shuts the process down gracefully and checks that it ends well. A second call does nothing.
+// stop shuts the process down gracefully and checks that it exits cleanly. It is idempotent.
 func (p *process) stop(t *testing.T) {
 	t.Helper()
 	if p.exited == nil {
@@ -134,13 +134,13 @@ func (p *process) waitHealth(t *testing.T, path string, good func(status int, bo
 	}
 }
 
-// waitLog waits until the log says something.
+// waitLog waits until the log contains a text.
 func (p *process) waitLog(t *testing.T, text string) {
 	t.Helper()
 	p.waitLogs(t, text, 1)
 }
 
-// waitLogs waits until the log has said something some times.
+// waitLogs waits until the log contains a text the given number of times.
 func (p *process) waitLogs(t *testing.T, text string, times int) {
 	t.Helper()
 	for deadline := time.After(waitLimit); strings.Count(p.stderr.String(), text) < times; {
@@ -166,12 +166,12 @@ func (p *process) get(t *testing.T, path string) (status int, body string) {
 	return resp.StatusCode, string(b)
 }
 
-// says tells whether the process has logged a text so far.
-func (p *process) says(text string) bool { return strings.Contains(p.stderr.String(), text) }
+// hasLogged reports whether the process has logged a text so far.
+func (p *process) hasLogged(text string) bool { return strings.Contains(p.stderr.String(), text) }
 
 var adminPattern = regexp.MustCompile(`metrics are at (https?://\S+)`)
 
-// admin is the node as operators reach it.
+// admin returns a client for the node's admin endpoint.
 func (p *process) admin(t *testing.T) *process {
 	t.Helper()
 	m := adminPattern.FindStringSubmatch(p.stdout.String())
@@ -181,7 +181,7 @@ func (p *process) admin(t *testing.T) *process {
 	return &process{endpoint: m[1], http: p.http}
 }
 
-// atSocket is the process as its own user reaches it.
+// atSocket returns a client for the node's admin socket.
 func (p *process) atSocket() *process {
 	return &process{endpoint: "http://localhost", http: http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -190,8 +190,8 @@ func (p *process) atSocket() *process {
 	}}}
 }
 
-// startRaised starts a new server and waits until its shards write the newest format, on which some answers depend.
-func startRaised(t *testing.T, shards int, flags ...string) *process {
+// startAtNewestFormat starts a new server and waits until its shards write the newest format, on which some responses depend.
+func startAtNewestFormat(t *testing.T, shards int, flags ...string) *process {
 	t.Helper()
 	p := start(t, append(flags, "--data-dir", t.TempDir(), "--shards", strconv.Itoa(shards), "--log-level", "debug")...)
 	p.waitReady(t)

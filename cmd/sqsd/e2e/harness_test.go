@@ -25,7 +25,7 @@ const (
 	thisVersion = "this"
 )
 
-// markerName is a file of a data directory.
+// markerName is the name of a data directory's marker file.
 const markerName = "sqsd.json"
 
 // buildDir holds the binaries that tests build.

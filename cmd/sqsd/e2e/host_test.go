@@ -56,7 +56,7 @@ func (c *child) overflowLog(t *testing.T) {
 
 var droppedAuditLines = regexp.MustCompile(`sqsd_log_lines_dropped_total\{kind="audit"\} [1-9]`)
 
-func TestAStalledLogReaderStopsNeitherRequestsNorTheShutdown(t *testing.T) {
+func TestStalledLogReaderStopsNeitherRequestsNorTheShutdown(t *testing.T) {
 	skipIfShort(t) // the shutdown waits two seconds for the reader
 	c, _ := startPiped(t)
 	c.http.Timeout = waitLimit
@@ -79,7 +79,7 @@ func TestDroppedLogLinesAreReported(t *testing.T) {
 	c.waitLog(t, "dropped log lines because standard error was blocked or failed")
 }
 
-func TestAServerOutlivesItsLogReader(t *testing.T) {
+func TestServerOutlivesItsLogReader(t *testing.T) {
 	c, log := startPiped(t)
 	must(t, log.Close())
 	createQueue(t, c.client(), "q")
@@ -87,7 +87,7 @@ func TestAServerOutlivesItsLogReader(t *testing.T) {
 	c.wantStop(t)
 }
 
-func TestACommandEndsQuietlyWithItsReader(t *testing.T) {
+func TestCommandEndsQuietlyWithItsReader(t *testing.T) {
 	r, w, err := os.Pipe()
 	must(t, err)
 	defer w.Close()
@@ -99,7 +99,7 @@ func TestACommandEndsQuietlyWithItsReader(t *testing.T) {
 	}
 }
 
-func TestAHangupReloadsFilesThatLookUnchanged(t *testing.T) {
+func TestSIGHUPReloadsFilesThatLookUnchanged(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "keys.ini")
 	must(t, os.WriteFile(file, []byte(keysFile), 0o600))
 	c := startChild(t, "--data-dir", t.TempDir(), "--shards", "1", "--credentials", file)
@@ -123,7 +123,7 @@ func TestDoctorNamesAFileThatFailedToReload(t *testing.T) {
 	}
 }
 
-func TestAReadOnlyDataDirectoryIsNamedAsSuch(t *testing.T) {
+func TestReadOnlyDataDirectoryIsReported(t *testing.T) {
 	code, stderr := try(t, "--data-dir", smallDisk(t, "1m,ro"), "--listen", "127.0.0.1:0")
 	if code != exitUsage {
 		t.Errorf("exit code %d, want %d", code, exitUsage)

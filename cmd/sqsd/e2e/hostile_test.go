@@ -24,21 +24,21 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// attackTime makes the test a measurement: ATTACK_TIME=10s go test -count=1 -v -run UnderAttack ./cmd/sqsd
+// attackTime makes the test a measurement: ATTACK_TIME=10s go test -count=1 -v -run UnderAttack ./cmd/sqsd/e2e
 func attackTime() time.Duration {
 	d, _ := time.ParseDuration(os.Getenv("ATTACK_TIME"))
 	return d
 }
 
-// places is how many connections the attacked server has. Attackers want more.
-func places() int {
+// connectionLimit returns the connection limit of the server under attack. Attackers exceed it.
+func connectionLimit() int {
 	if attackTime() > 0 {
 		return 200
 	}
 	return 20
 }
 
-// attack is what somebody does over one connection, until it is closed, who can reach the server and has no key pair.
+// attack is the behaviour of an unauthenticated client on one connection, until that is closed.
 type attack struct {
 	name   string
 	attack func(conn net.Conn)
@@ -64,17 +64,17 @@ var attacks = []attack{
 	}},
 }
 
-// pace is the time between two things that an attacker does over a connection. The processor is shared with the attacked.
+// pace is the interval between an attacker's writes on a connection, because it shares the CPU with the server.
 const pace = 50 * time.Millisecond
 
-// drip sends a text, then another one again and again.
+// drip sends one text, and then another repeatedly.
 func drip(conn net.Conn, first, then string) {
 	for _, err := io.WriteString(conn, first); err == nil; _, err = io.WriteString(conn, then) {
 		time.Sleep(pace)
 	}
 }
 
-// repeat makes the same request again and again.
+// repeat sends the same request repeatedly.
 func repeat(conn net.Conn, header, body string) {
 	for answers := bufio.NewReader(conn); ; time.Sleep(pace) {
 		if _, err := fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: x\r\n%sContent-Length: %d\r\n\r\n%s", header, len(body), body); err != nil {
@@ -88,13 +88,12 @@ func repeat(conn net.Conn, header, body string) {
 	}
 }
 
-// asAttacker in the environment makes the test binary attack the address that it says, in the way of its first argument.
+// asAttacker is an environment variable with the address for the test binary to attack. The first argument names the attack.
 const asAttacker = "TEST_AS_ATTACKER"
 
-// besiege attacks a server over more connections than it has, from a process of its own: attackers have machines of their own, so it
-// gets what the attacked and its client leave of the processor. Without a name of an attack it talks to itself alone. It returns how to
-// end that.
-func besiege(t *testing.T, address, name string) (end func()) {
+// startAttack attacks a server with more connections than it allows, and returns a function that stops the attack. Real attackers use their
+// own machines, so it runs a separate process at the lowest CPU priority. With an empty name, that process only generates background load.
+func startAttack(t *testing.T, address, name string) (end func()) {
 	t.Helper()
 	cmd := exec.Command("nice", "-n", "19", os.Args[0], name)
 	cmd.Env = append(os.Environ(), asAttacker+"="+address)
@@ -105,13 +104,13 @@ func besiege(t *testing.T, address, name string) (end func()) {
 	}
 }
 
-// attackForever opens connections to a server, each again when it is closed.
+// attackForever opens connections to a server, and reopens each when it is closed.
 func attackForever(address, name string) {
 	i := slices.IndexFunc(attacks, func(a attack) bool { return a.name == name })
 	if i < 0 {
-		talkToItself()
+		backgroundLoad()
 	}
-	for range places() + places()/5 {
+	for range connectionLimit() + connectionLimit()/5 {
 		go func() {
 			for {
 				if conn, err := net.Dial("tcp", address); err == nil {
@@ -124,8 +123,8 @@ func attackForever(address, name string) {
 	select {}
 }
 
-// talkToItself keeps the processor and its network busy.
-func talkToItself() {
+// backgroundLoad keeps the CPU and the network stack busy.
+func backgroundLoad() {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		panic(err)
@@ -145,14 +144,14 @@ func talkToItself() {
 	}
 }
 
-// customer is a client that does nothing wrong.
+// customer is a well-behaved client.
 type customer struct {
 	*sqs.Client
 	url  *string
 	sent int
 }
 
-// work sends and looks for a while, at least ten times, and returns the 99th percentile of the times that a call took.
+// work sends and reads for a while, at least ten times, and returns the 99th percentile of the request latency.
 func (c *customer) work(t *testing.T) time.Duration {
 	t.Helper()
 	var took []time.Duration
@@ -169,39 +168,39 @@ func (c *customer) work(t *testing.T) time.Duration {
 	return took[int(math.Ceil(0.99*float64(len(took))))-1]
 }
 
-func TestAClientIsServedUnderAttack(t *testing.T) {
+func TestClientIsServedUnderAttack(t *testing.T) {
 	skipIfShort(t)
 	file := filepath.Join(t.TempDir(), "keys.ini")
 	must(t, os.WriteFile(file, []byte(keysFile), 0o600))
-	p := startChild(t, "--data-dir", t.TempDir(), "--shards", "2", "--credentials", file, "--max-connections", strconv.Itoa(places()),
+	p := startChild(t, "--data-dir", t.TempDir(), "--shards", "2", "--credentials", file, "--max-connections", strconv.Itoa(connectionLimit()),
 		"--admin-listen", "127.0.0.1:0")
 	p.waitReady(t)
 	worker := &customer{Client: p.as("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", "")}
 	worker.url = createQueue(t, worker.Client, "q")
 	address := strings.TrimPrefix(p.endpoint, "http://")
 	t.Logf("%-35s p99 %v", "in peace", worker.work(t))
-	end := besiege(t, address, "")
+	end := startAttack(t, address, "")
 	normal := worker.work(t)
 	end()
 	t.Logf("%-35s p99 %v", "beside a busy program", normal)
 	for _, a := range attacks {
-		end := besiege(t, address, a.name)
+		end := startAttack(t, address, a.name)
 		p.waitBusy(t)
 		p99 := worker.work(t)
 		end()
-		t.Logf("%-35s p99 %v, %d MB", a.name, p99, p.mostMemory(t)>>20)
+		t.Logf("%-35s p99 %v, %d MB", a.name, p99, p.peakMemory(t)>>20)
 		if attackTime() > 0 && p99 > 2*normal {
 			t.Errorf("%s make a client wait", a.name)
 		}
 	}
-	if most := p.mostMemory(t); most > 512<<20 {
+	if most := p.peakMemory(t); most > 512<<20 {
 		t.Errorf("the server took %d MB of memory", most>>20)
 	}
 	wantCounters(t, worker.Client, worker.url, worker.sent, 0)
 }
 
-func TestAClientWithManyPollsLeavesConnectionsToOthers(t *testing.T) {
-	p, _ := startSigned(t, "--max-connections", strconv.Itoa(places()), "--admin-listen", "127.0.0.1:0")
+func TestClientWithManyPollsLeavesConnectionsToOthers(t *testing.T) {
+	p, _ := startSigned(t, "--max-connections", strconv.Itoa(connectionLimit()), "--admin-listen", "127.0.0.1:0")
 	worker := p.as("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", "")
 	queue := createQueue(t, worker, "q")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -209,7 +208,7 @@ func TestAClientWithManyPollsLeavesConnectionsToOthers(t *testing.T) {
 	defer pollers.Wait()
 	defer cancel()
 	greedy := p.as("ASIAVISITOR", "visit", "token/+=", func(o *sqs.Options) { o.RetryMaxAttempts = 1 })
-	for range 2 * places() {
+	for range 2 * connectionLimit() {
 		pollers.Go(func() {
 			_, _ = greedy.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 20})
 		})
@@ -223,7 +222,7 @@ func TestAClientWithManyPollsLeavesConnectionsToOthers(t *testing.T) {
 	p.waitLog(t, "the client exceeds its share of concurrent requests")
 }
 
-// waitBusy waits until attackers have taken all places.
+// waitBusy waits until attackers hold all connection slots.
 func (c *child) waitBusy(t *testing.T) {
 	t.Helper()
 	before := ""
@@ -234,8 +233,8 @@ func (c *child) waitBusy(t *testing.T) {
 	})
 }
 
-// mostMemory is the most that the process has had, or 0 where the system does not tell.
-func (c *child) mostMemory(t *testing.T) int {
+// peakMemory returns the process's peak memory, or 0 if the OS does not report it.
+func (c *child) peakMemory(t *testing.T) int {
 	t.Helper()
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.PID()))
 	if m := regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindSubmatch(status); m != nil {

@@ -23,7 +23,7 @@ func withoutAWSSettings(t *testing.T) {
 
 // startLockedDown starts a server with TLS, enforced policies and no users, which only the environment of a container names.
 func startLockedDown(t *testing.T) *process {
-	authority := newAuthority(t)
+	authority := newCA(t)
 	node := filepath.Join(authority, "node")
 	p := start(t, "--data-dir", shortDir(t), "--shards", "1", "--admin-listen", "127.0.0.1:0", "--access", "enforce", "--region", "eu-west-1",
 		"--tls-cert", filepath.Join(node, "tls.crt"), "--tls-key", filepath.Join(node, "tls.key"), "--log-level", "debug")
@@ -54,23 +54,23 @@ func TestCommandsOnANodeNeedNoKeyCAOrEndpoint(t *testing.T) {
 		{"queue purge jobs --yes", ""},
 		{"import " + saved, "restored 2 queues"},
 	} {
-		wantParts(t, doNow(t, strings.Fields(step[0])...), step[1])
+		wantParts(t, runCurrent(t, strings.Fields(step[0])...), step[1])
 	}
 }
 
-func TestTheAuditLogNamesTheUserOfTheAdminSocket(t *testing.T) {
+func TestAuditLogNamesTheUserOfTheAdminSocket(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux reports the user")
 	}
 	p := startLockedDown(t)
-	doNow(t, "queue", "create", "jobs")
+	runCurrent(t, "queue", "create", "jobs")
 	p.waitLog(t, fmt.Sprintf("msg=audit outcome=OK caller=operator remote=uid:%d request=", os.Geteuid()))
 }
 
-func TestAnOperatorCannotSetAPolicyThatSqsdCannotEvaluate(t *testing.T) {
+func TestOperatorCannotSetAPolicyThatSqsdCannotEvaluate(t *testing.T) {
 	startLockedDown(t)
 	const policy = `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"sqs:*","Condition":{"StringEquals":{"a":"b"}}}]}`
-	doNow(t, "queue", "create", "jobs")
+	runCurrent(t, "queue", "create", "jobs")
 	code, said := try(t, "queue", "set", "jobs", "Policy="+policy)
 	if code != exitFailed || !strings.Contains(said, "key a is not supported") {
 		t.Errorf("exit code %d: %s", code, said)

@@ -11,8 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// An SDK repeats only some 35 calls that fail together.
-func TestReceivesThroughAnotherNodeOutliveTheLeader(t *testing.T) {
+// An SDK's retry quota covers only about 35 concurrent failures.
+func TestForwardedReceivesSurviveLeaderLoss(t *testing.T) {
 	skipIfShort(t)
 	const receives = 100
 	nodes := newMembership(t, 3).start(t, 1)

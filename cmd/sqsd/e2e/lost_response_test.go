@@ -16,8 +16,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// lossy is a client to whom the answer to the first attempt of each send is lost. Then lost is called, and says where the next attempt
-// goes.
+// lossy returns a client that loses the response to the first attempt of each send. It then calls lost, which selects the node for the
+// retry.
 func (p *process) lossy(lost func() (next *process)) *sqs.Client {
 	return p.client(func(o *sqs.Options) {
 		o.HTTPClient = roundTrip(func(r *http.Request) (*http.Response, error) {
@@ -34,9 +34,9 @@ func (p *process) lossy(lost func() (next *process)) *sqs.Client {
 	})
 }
 
-// startRecognising starts a cluster and waits until it recognises repeated sends: it begins with format 1, as version 0.1.0 has it.
+// startDeduplicating starts a cluster and waits until it deduplicates retried sends, which its initial format 1 (release 0.1.0) does not.
 // It returns the leader and another node.
-func startRecognising(t *testing.T, more ...string) (leader, other *child) {
+func startDeduplicating(t *testing.T, more ...string) (leader, other *child) {
 	t.Helper()
 	nodes := newMembership(t, 3).start(t, 1, more...)
 	leader, other = nodes[0], nodes[1]
@@ -51,11 +51,11 @@ func startRecognising(t *testing.T, more ...string) (leader, other *child) {
 	return leader, other
 }
 
-func TestASendWhoseAnswerIsLostWithItsLeaderIsStoredOnce(t *testing.T) {
+func TestSendRetriedAfterLeaderLossIsStoredOnce(t *testing.T) {
 	skipIfShort(t)
 	keys := filepath.Join(t.TempDir(), "keys")
-	must(t, os.WriteFile(keys, []byte(newSealKey()), 0o600)) // the message is encrypted anew for each attempt
-	leader, other := startRecognising(t, "--encryption-keys", keys)
+	must(t, os.WriteFile(keys, []byte(newEncryptionKey()), 0o600)) // each attempt encrypts the message again
+	leader, other := startDeduplicating(t, "--encryption-keys", keys)
 	url := createQueue(t, leader.client(), "q")
 	send(t, leader.lossy(func() *process {
 		leader.end(t, syscall.SIGKILL)
@@ -66,11 +66,11 @@ func TestASendWhoseAnswerIsLostWithItsLeaderIsStoredOnce(t *testing.T) {
 	}
 }
 
-// An SDK repeats only some 35 calls that fail together.
-func TestSendsThroughAnotherNodeOutliveTheLeader(t *testing.T) {
+// An SDK's retry quota covers only about 35 concurrent failures.
+func TestForwardedSendsSurviveLeaderLoss(t *testing.T) {
 	skipIfShort(t)
 	const senders, after = 100, 2000
-	leader, other := startRecognising(t)
+	leader, other := startDeduplicating(t)
 	client := other.client()
 	url := createQueue(t, client, "q")
 	var sent atomic.Int64

@@ -11,7 +11,7 @@ import (
 	"sqsd/cmd/sqsd/internal/cli"
 )
 
-// manualCommands are the lines of the README and of the pages in docs that call sqsd, as words. source is where the repository is.
+// manualCommands returns the sqsd command lines in the README and docs, split into words. source is the repository's root.
 func manualCommands(t *testing.T, source string) (all [][]string) {
 	t.Helper()
 	pages, err := filepath.Glob(filepath.Join(source, "docs/*.md"))
@@ -23,7 +23,7 @@ func manualCommands(t *testing.T, source string) (all [][]string) {
 	if i := slices.Index(pages, filepath.Join(source, "docs/backup.md")); i >= 0 {
 		pages = slices.Concat(pages[:i], pages[i+1:], pages[i:i+1])
 	}
-	// TestTheTutorialWorks runs the tutorial, which is a shell session with its own cluster. TestWorkerManual runs worker.md.
+	// TestTutorialWorks runs the tutorial, which is a shell session with its own cluster. TestWorkerManual runs worker.md.
 	// "make test-helm" runs kubernetes.md.
 	// "make test-systemd" runs systemd.md.
 	ownTest := []string{"tutorial.md", "worker.md", "systemd.md", "kubernetes.md"}
@@ -54,7 +54,7 @@ func manualCommands(t *testing.T, source string) (all [][]string) {
 
 func TestEveryCommandOfTheManualWorks(t *testing.T) { followManual(t, "../../..") }
 
-// followManual carries out the commands in their order against a server, and reads the settings of those that start one.
+// followManual runs the commands in order against a server. For commands that start a server, it only parses the settings.
 func followManual(t *testing.T, source string) {
 	t.Helper()
 	all := manualCommands(t, source)

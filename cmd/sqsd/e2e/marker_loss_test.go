@@ -22,8 +22,8 @@ func stoppedWithQueues(t *testing.T, initial, final int) (dir string, queues []s
 	}
 	waitSegments(t, p.dir)
 	if final > initial {
-		waitRecord(t, p.dir)
-		doNow(t, "shards", "--data-dir", p.dir, fmt.Sprint(final))
+		waitRegistry(t, p.dir)
+		runCurrent(t, "shards", "--data-dir", p.dir, fmt.Sprint(final))
 	}
 	p.stop(t)
 	return p.dir, queues

@@ -11,8 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// The commands are those of docs/cluster.md. No node is started twice.
-func TestAClusterUnderLoadGetsANodeAndLosesOne(t *testing.T) {
+// The commands come from docs/cluster.md. No node is restarted.
+func TestClusterAddsAndRemovesANodeUnderLoad(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 4)
 	nodes := m.start(t, 2)
@@ -25,7 +25,7 @@ func TestAClusterUnderLoadGetsANodeAndLosesOne(t *testing.T) {
 	m.want(t, 1, "undrain 2", `^node 2 can lead shards again\n$`)
 	nodes[2].end(t, os.Kill)
 	l.wantProgress(t)
-	for range 2 { // repeating changes nothing
+	for range 2 { // the command is idempotent
 		m.want(t, 1, "remove 3 --yes", `shard 1: node 3 (is|was) removed\n$`)
 	}
 	m.waitMembers(t, 1, 2, 1, 2, 4)
@@ -34,12 +34,12 @@ func TestAClusterUnderLoadGetsANodeAndLosesOne(t *testing.T) {
 	l.finish(t)
 	nodes[3].waitReady(t)
 	nodes[3].wantStop(t)
-	startChild(t, m.Args(4, "--peer-address", m.Peers[3])...).waitReady(t) // it knows the others
+	startChild(t, m.Args(4, "--peer-address", m.Peers[3])...).waitReady(t) // it remembers its peers
 	nodes[0].end(t, os.Kill)
-	m.refuse(t, 2, "remove 2 --yes --timeout 1s", "shard 0: ", "not complete within 1s", "safe to retry")
+	m.wantFailure(t, 2, "remove 2 --yes --timeout 1s", "shard 0: ", "not complete within 1s", "safe to retry")
 }
 
-func TestANodeThatMovesIsFoundAgain(t *testing.T) {
+func TestNodeIsFoundAfterAnAddressChange(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 4)
 	nodes := m.start(t, 1)
@@ -48,19 +48,19 @@ func TestANodeThatMovesIsFoundAgain(t *testing.T) {
 	moved.waitReady(t)
 	m.waitNodes(t, 1, `\n3 +`+m.Peers[3]+` .+ -\n`)
 	nodes[0].end(t, os.Kill)
-	url := createQueue(t, moved.client(), "q") // the other two need each other
+	url := createQueue(t, moved.client(), "q") // the quorum needs both remaining nodes
 	send(t, nodes[1].client(), url, "x")
 }
 
-func TestARemovedNodeSaysSoAndPassesOnCalls(t *testing.T) {
+func TestRemovedNodeReportsItsRemovalAndForwardsRequests(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 2)
-	m.refuse(t, 1, "remove 9", "there is no node 9 in this cluster")
+	m.wantFailure(t, 1, "remove 9", "there is no node 9 in this cluster")
 	if _, asked, _ := m.ask(t, 1, "remove", "3"); !strings.Contains(asked, "lose quorum if 1 of them fail") {
 		t.Errorf("before the removal it says %q", asked)
 	}
-	m.waitMembers(t, 3, 2, 1, 2, 3) // nobody has confirmed it
+	m.waitMembers(t, 3, 2, 1, 2, 3) // the removal was not confirmed
 	m.want(t, 3, "remove 3 --yes", `shard 1: node 3 is removed\n$`)
 	nodes[2].waitLog(t, "this node has been removed from the cluster: stop it")
 	if status, body := nodes[2].get(t, "/health/ready"); status != http.StatusServiceUnavailable {
@@ -76,7 +76,7 @@ func TestARemovedNodeSaysSoAndPassesOnCalls(t *testing.T) {
 	}
 }
 
-func TestANodeThatDoesNotFitIsRefused(t *testing.T) {
+func TestIncompatibleNodeIsRejected(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	start(t, m.BootstrapArgs(1, 1, "--shards", "1")...).waitReady(t)
@@ -104,7 +104,7 @@ func TestANodeThatDoesNotFitIsRefused(t *testing.T) {
 	})
 }
 
-func TestABootstrapMemberJoinsTheClusterThatItFinds(t *testing.T) {
+func TestBootstrapMemberJoinsTheClusterThatItFinds(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 2)
 	start(t, m.BootstrapArgs(1, 1, "--shards", "1")...).waitReady(t)
@@ -112,20 +112,20 @@ func TestABootstrapMemberJoinsTheClusterThatItFinds(t *testing.T) {
 	m.waitMembers(t, 1, 1, 1, 2)
 }
 
-func TestANodeAloneHasNoMembers(t *testing.T) {
+func TestSingleNodeServerHasNoMembers(t *testing.T) {
 	dir := shortDir(t)
 	start(t, "--data-dir", dir, "--shards", "2")
-	if code, out, stderr := askMembers(t, dir); code != exitOK || !strings.Contains(out, "node 1 is a single-node server with 2 shards") {
+	if code, out, stderr := runMembers(t, dir); code != exitOK || !strings.Contains(out, "node 1 is a single-node server with 2 shards") {
 		t.Errorf("sqsd members exits with %d: %s%s", code, out, stderr)
 	}
 	for id, says := range map[string]string{"1": "not part of a cluster", "2": "not part of a cluster", "0": "from 1 to 65535"} {
-		if code, _, stderr := askMembers(t, dir, "remove", id); code != exitFailed || !strings.Contains(stderr, says) {
+		if code, _, stderr := runMembers(t, dir, "remove", id); code != exitFailed || !strings.Contains(stderr, says) {
 			t.Errorf("sqsd members remove %s exits with %d: %s", id, code, stderr)
 		}
 	}
 }
 
-func TestAPathTooLongForASocketIsNoReasonNotToServe(t *testing.T) {
+func TestServerStartsIfItsSocketPathIsTooLong(t *testing.T) {
 	dir := filepath.Join(shortDir(t), strings.Repeat("long", 30))
 	p := start(t, "--data-dir", dir, "--shards", "1")
 	p.waitLog(t, "sqsd members will not work with this server")

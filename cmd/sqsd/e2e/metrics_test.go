@@ -45,7 +45,7 @@ func TestMetricsCountRequestsByActionAndCode(t *testing.T) {
 	}
 }
 
-func TestClientsWhoTakeAllConnectionsDoNotHideTheNodeFromOperators(t *testing.T) {
+func TestAdminEndpointRespondsWhenClientsExhaustConnections(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--max-connections", "1")
 	for range 2 {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(p.endpoint, "http://"))
@@ -90,7 +90,7 @@ func TestMetricsShowWhatEachQueueHolds(t *testing.T) {
 	}
 }
 
-func TestTheMetricsEndpointServesAllMetricsAndNothingElse(t *testing.T) {
+func TestMetricsEndpointServesAllMetricsAndNothingElse(t *testing.T) {
 	address := freeAddresses(t, 1)[0]
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0", "--metrics-listen", address)
 	createQueue(t, p.client(), "jobs")
@@ -104,7 +104,7 @@ func TestTheMetricsEndpointServesAllMetricsAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestTheErrorCodesThatAlertsSelectStartAtZero(t *testing.T) {
+func TestErrorCodesThatAlertsSelectStartAtZero(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
 	_, metrics := p.get(t, "/metrics")
 	selectors := regexp.MustCompile(`code=~"([^"]+)"`).FindAllStringSubmatch(readDoc(t, "deploy/alerts.yml"), -1)

@@ -9,7 +9,7 @@ import (
 	"sqsd/cmd/sqsd/internal/cli"
 )
 
-func TestANodeRestartedWithoutItsRegionIsReportedAndBacksUpTheClustersRegion(t *testing.T) {
+func TestNodeRestartedWithoutItsRegionIsReportedAndBacksUpTheClustersRegion(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1, "--region", "eu-west-1", "--log-level", "debug")
@@ -34,9 +34,9 @@ func TestANodeRestartedWithoutItsRegionIsReportedAndBacksUpTheClustersRegion(t *
 		}
 		must(t, os.Remove(file))
 	}
-	doNow(t, "backup", "--data-dir", m.Dirs[2], file)
+	runCurrent(t, "backup", "--data-dir", m.Dirs[2], file)
 	wantRegion("backup")
 	odd.wantStop(t)
-	doNow(t, "export", m.Dirs[2], file)
+	runCurrent(t, "export", m.Dirs[2], file)
 	wantRegion("export")
 }

@@ -46,7 +46,7 @@ var buildNextVersion = sync.OnceValues(func() (string, error) {
 	return program, mutants.Build(root, "./cmd/sqsd", program, overlay)
 })
 
-// touch calls the operation that the next version has.
+// touch calls the action that the next version adds.
 func (p *process) touch(t *testing.T, queue string) (status int, answer string) {
 	t.Helper()
 	req, err := http.NewRequest(http.MethodPost, p.endpoint, strings.NewReader(`{"QueueUrl":"`+queue+`"}`))
@@ -58,7 +58,7 @@ func (p *process) touch(t *testing.T, queue string) (status int, answer string) 
 	return resp.StatusCode, body(t, resp)
 }
 
-// waitTouch waits until a node carries out the new operation.
+// waitTouch waits until a node executes the new action.
 func (p *process) waitTouch(t *testing.T, queue string) {
 	t.Helper()
 	eventually(t, func() bool {
@@ -67,55 +67,55 @@ func (p *process) waitTouch(t *testing.T, queue string) {
 	})
 }
 
-// raised is what a node logs when a shard goes over to a newer format.
-var raised = fmt.Sprintf("to %d; older binaries can no longer open this data", node.NextFormat)
+// formatUpgradeLog is what a node logs when a shard upgrades its format.
+var formatUpgradeLog = fmt.Sprintf("to %d; older binaries can no longer open this data", node.NextFormat)
 
-// waitRaised waits until a node has raised all its shards, and returns how often it has said so to operators. The node must
-// log all that it does.
-func waitRaised(t *testing.T, p *process, shards int) (told int) {
+// waitFormatUpgrade waits until a node has upgraded the format of all shards, and returns how often it has announced that to operators. The
+// node must log at debug level.
+func waitFormatUpgrade(t *testing.T, p *process, shards int) (told int) {
 	t.Helper()
 	p.waitLogs(t, `msg="format upgraded"`, shards)
 	for line := range strings.Lines(p.stderr.String()) {
-		if strings.Contains(line, raised) && !strings.Contains(line, "level=DEBUG") {
+		if strings.Contains(line, formatUpgradeLog) && !strings.Contains(line, "level=DEBUG") {
 			told++
 		}
 	}
 	return told
 }
 
-func TestAClusterGoesOverToANewFormatWhenAllNodesHaveTheNextVersion(t *testing.T) {
+func TestFormatAdvancesOnceAllNodesRunTheNextVersion(t *testing.T) {
 	next := nextVersion(t)
 	m := newMembership(t, 3)
-	nodes := m.start(t, 1) // the first node is to lead
+	nodes := m.start(t, 1) // the first node is the preferred leader
 	l := startLoad(t, nodes)
 	for i, old := range nodes {
 		l.wantProgress(t)
 		old.wantStop(t)
-		if !old.says("transferred leadership of all shards") {
+		if !old.hasLogged("transferred leadership of all shards") {
 			t.Errorf("node %d stopped without handing over what it led", i+1)
 		}
 		for _, c := range nodes[:i] {
 			if status, answer := c.touch(t, "load"); status != http.StatusServiceUnavailable || !strings.Contains(answer, "all nodes are upgraded") {
 				t.Errorf("while node %d has the old version, the new operation is answered with %d %s", i+1, status, answer)
 			}
-			if c.says(raised) {
+			if c.hasLogged(formatUpgradeLog) {
 				t.Errorf("a node went over to the new format while node %d had the old version: %s", i+1, c.stderr)
 			}
 		}
 		nodes[i] = startProgram(t, next, m.BootstrapArgs(i+1, 3)...)
 		nodes[i].waitReady(t)
-		if i == 0 { // the next version leads two nodes of this one
+		if i == 0 { // a leader of the next version has two followers of this one
 			nodes[0].waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"led":1`) })
 		}
 	}
 	for _, c := range nodes {
-		c.waitLog(t, raised)
+		c.waitLog(t, formatUpgradeLog)
 		c.waitTouch(t, "load")
 	}
 	l.wantProgress(t)
 	l.finish(t)
 
-	// Nothing but a tick ends the delay now.
+	// Only a tick can end the delay now.
 	url := createQueue(t, nodes[0].client(), "late")
 	_, err := nodes[1].client().SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: new("late"), DelaySeconds: 1})
 	must(t, err)
@@ -127,7 +127,7 @@ func TestAClusterGoesOverToANewFormatWhenAllNodesHaveTheNextVersion(t *testing.T
 	}
 }
 
-func TestGoingBackIsPossibleUntilTheFormatIsRaised(t *testing.T) {
+func TestRollbackIsPossibleUntilTheFormatAdvances(t *testing.T) {
 	next := nextVersion(t)
 	dir := t.TempDir()
 	p := start(t, "--data-dir", dir, "--shards", "3")
@@ -138,7 +138,7 @@ func TestGoingBackIsPossibleUntilTheFormatIsRaised(t *testing.T) {
 	held := startProgram(t, next, "--data-dir", dir, "--max-format", fmt.Sprint(node.NextFormat-1))
 	send(t, held.client(), url, "b")
 	held.wantStop(t)
-	if held.says(raised) {
+	if held.hasLogged(formatUpgradeLog) {
 		t.Error("a node that is to hold its format has raised it")
 	}
 	p = start(t, "--data-dir", dir)
@@ -146,7 +146,7 @@ func TestGoingBackIsPossibleUntilTheFormatIsRaised(t *testing.T) {
 	p.stop(t)
 
 	newer := startProgram(t, next, "--data-dir", dir, "--log-level", "debug")
-	if told := waitRaised(t, &newer.process, 3); told != 1 {
+	if told := waitFormatUpgrade(t, &newer.process, 3); told != 1 {
 		t.Errorf("that there is no way back is told %d times: %s", told, newer.stderr)
 	}
 	send(t, newer.client(), url, "d")
@@ -168,16 +168,16 @@ func TestGoingBackIsPossibleUntilTheFormatIsRaised(t *testing.T) {
 	}
 }
 
-// At a first start there is no older program that one could go back to.
-func TestAFirstStartSaysNothingOfOlderBinaries(t *testing.T) {
+// A new cluster has no older binary to roll back to.
+func TestFirstStartDoesNotWarnAboutOlderBinaries(t *testing.T) {
 	next := nextVersion(t)
 	m := newMembership(t, 3)
 	start := func(id int) *child {
 		return startProgram(t, next, m.BootstrapArgs(id, 3, "--shards", "2", "--log-level", "debug")...)
 	}
-	start(1).wantStop(t) // and is started again when the others come
+	start(1).wantStop(t) // it restarts together with the others
 	for i, c := range []*child{start(1), start(2), start(3)} {
-		if told := waitRaised(t, &c.process, 2); told > 0 {
+		if told := waitFormatUpgrade(t, &c.process, 2); told > 0 {
 			t.Errorf("node %d of a new cluster says %d times that it cannot go back", i+1, told)
 		}
 	}

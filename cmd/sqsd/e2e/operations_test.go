@@ -12,8 +12,7 @@ import (
 	"sqsd/cmd/sqsd/internal/config"
 )
 
-// rows are the first two cells of those rows of the tables in a page of docs whose first cell matches a pattern
-// with one group.
+// rows returns the first two cells of each table row in a docs page whose first cell matches a pattern with one group.
 func rows(t *testing.T, page, first string) map[string]string {
 	t.Helper()
 	text := readDoc(t, page)
@@ -25,7 +24,7 @@ func rows(t *testing.T, page, first string) map[string]string {
 	return cells
 }
 
-func TestTheReferenceListsEveryFlagWithItsDefault(t *testing.T) {
+func TestReferenceListsEveryFlagWithItsDefault(t *testing.T) {
 	listed := rows(t, "reference.md", "--([a-z-]+)")
 	inUsage := regexp.MustCompile(`\(default ([^ )]+)\)`)
 	config.New().Flags.VisitAll(func(f *pflag.Flag) {
@@ -43,14 +42,14 @@ func TestTheReferenceListsEveryFlagWithItsDefault(t *testing.T) {
 	}
 }
 
-func TestTheReferenceListsEveryMetric(t *testing.T) {
+func TestReferenceListsEveryMetric(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
-	createQueue(t, p.client(), "q") // metrics by action show once there was one
+	createQueue(t, p.client(), "q") // per-action metrics appear after the first request
 	createTopic(t, p.topics("any"), "t")
 	_, queues := p.admin(t).get(t, "/metrics/queues")
 	var shown, listed []string
 	for _, m := range p.metrics(t) {
-		// A sum over the queues of a shard has the name that the figure of a queue has.
+		// A shard's total is named after the per-queue metric.
 		name := strings.Replace(m, "sqsd_shard_", "sqsd_queue_", 1)
 		if name == m || !strings.Contains(queues, "# TYPE "+name+" ") {
 			shown = append(shown, m)
@@ -66,7 +65,7 @@ func TestTheReferenceListsEveryMetric(t *testing.T) {
 	}
 }
 
-// metrics are the names of all that a node shows of its own.
+// metrics returns the names of a node's sqsd metrics.
 func (p *process) metrics(t *testing.T) (names []string) {
 	t.Helper()
 	_, body := p.admin(t).get(t, "/metrics")

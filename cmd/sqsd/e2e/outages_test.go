@@ -11,14 +11,14 @@ import (
 	"testing"
 )
 
-// outages are what happens to the nodes of a cluster behind HAProxy, of which clients must notice nothing.
+// outages disrupts the nodes of a cluster behind HAProxy. Clients must see no errors.
 type outages struct {
 	*membership
 	proxy *haproxy
-	nodes []*child // by place
+	nodes []*child // by slot
 }
 
-const joiner = 4 // the place of the node that joins later
+const joiner = 4 // the slot of the node that joins later
 
 func newOutages(t *testing.T) *outages {
 	t.Helper()
@@ -27,11 +27,11 @@ func newOutages(t *testing.T) *outages {
 		o.start(t, place, "--shards", "2")
 	}
 	o.proxy = startHAProxy(t, o.Clients)
-	o.proxy.waitLog(t, "node4 is DOWN") // until it has asked, it believes in all
+	o.proxy.waitLog(t, "node4 is DOWN") // HAProxy assumes that a node is up until it has checked
 	return o
 }
 
-// start starts the node at a place, always with the same settings.
+// start starts the node in a slot, always with the same settings.
 func (o *outages) start(t *testing.T, place int, more ...string) {
 	t.Helper()
 	args := append(more, "--trust-forwarded")
@@ -43,7 +43,7 @@ func (o *outages) start(t *testing.T, place int, more ...string) {
 	o.nodes[place-1] = startChild(t, args...)
 }
 
-// leader is the place of a node that leads a shard, but not one of some places.
+// leader returns the slot of a node that leads a shard, excluding the given slots.
 func (o *outages) leader(t *testing.T, but ...int) (place int) {
 	t.Helper()
 	eventually(t, func() bool {
@@ -59,7 +59,7 @@ func (o *outages) leader(t *testing.T, but ...int) (place int) {
 	return place
 }
 
-// run lets one thing happen after another. Meanwhile clients go on, and none of their calls may fail.
+// run causes the outages in turn. The clients keep running, and none of their requests may fail.
 func (o *outages) run(t *testing.T, clients ...*history) {
 	t.Helper()
 	defer func() {
@@ -69,7 +69,7 @@ func (o *outages) run(t *testing.T, clients ...*history) {
 	}()
 	lost := o.leader(t)
 	removed := lost%3 + 1
-	kept := removed%3 + 1 // these are the founders
+	kept := removed%3 + 1 // one of the bootstrap members
 	for _, outage := range []struct {
 		name string
 		do   func()

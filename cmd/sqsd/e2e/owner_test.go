@@ -10,7 +10,7 @@ import (
 	"sqsd/cmd/sqsd/internal/cli"
 )
 
-func TestWhereRequestsMustBeSignedOnlyTheNodesUserNeedsNoKey(t *testing.T) {
+func TestAuthenticationExemptsOnlyTheNodesOSUser(t *testing.T) {
 	p, _ := startTeam(t)
 	info, err := os.Stat(admin.Socket(p.dir))
 	must(t, err)
@@ -30,7 +30,7 @@ func TestWhereRequestsMustBeSignedOnlyTheNodesUserNeedsNoKey(t *testing.T) {
 	}
 	r, err := http.NewRequest(http.MethodGet, "http://localhost/users", nil)
 	must(t, err)
-	r.Host = "evil.example.org" // a page of another site, through a tunnel of an operator
+	r.Host = "evil.example.org" // a cross-site page, through an operator's tunnel
 	resp, err := p.atSocket().http.Do(r)
 	must(t, err)
 	if said := body(t, resp); resp.StatusCode != http.StatusForbidden {
@@ -38,7 +38,7 @@ func TestWhereRequestsMustBeSignedOnlyTheNodesUserNeedsNoKey(t *testing.T) {
 	}
 }
 
-func TestACommandFindsTheNodeOfThisMachine(t *testing.T) {
+func TestCommandFindsTheLocalNode(t *testing.T) {
 	p, _ := startTeam(t)
 	t.Setenv("SQSD_DATA_DIR", p.dir)
 	for words, want := range map[string]string{
@@ -53,7 +53,7 @@ func TestACommandFindsTheNodeOfThisMachine(t *testing.T) {
 	}
 }
 
-func TestANodeThatJoinsWithoutAccessControlIsNamed(t *testing.T) {
+func TestNodeThatJoinsWithoutAccessControlIsReported(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 2)
 	first := start(t, m.BootstrapArgs(1, 1, "--shards", "1", "--access", "enforce")...)

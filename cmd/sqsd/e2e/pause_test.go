@@ -38,7 +38,7 @@ func backoffFile(t *testing.T) string {
 func startPaused(t *testing.T) *process {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--queues", backoffFile(t))
 	eventually(t, func() bool { return attributesOf(t, p.client(), "jobs", backoffTag)[backoffTag] != "" })
-	p.wantSaid(t, []string{"jobs is paused"}, "pause", "jobs")
+	p.wantQueueOutput(t, []string{"jobs is paused"}, "pause", "jobs")
 	return p
 }
 
@@ -53,7 +53,7 @@ func TestAllOmitsThePauseAndTheBackoff(t *testing.T) {
 	}
 }
 
-func TestTheAdminAPIAndMetricsShowAPause(t *testing.T) {
+func TestAdminAPIAndMetricsShowAPause(t *testing.T) {
 	p := startPaused(t).admin(t)
 	for path, parts := range map[string][]string{
 		"/queues":         {`"paused":true`, `"retryBackoff":"` + tenSeconds},
@@ -67,9 +67,9 @@ func TestTheAdminAPIAndMetricsShowAPause(t *testing.T) {
 	}
 }
 
-func TestAQueueIsPausedAndResumedInTheConsole(t *testing.T) {
+func TestQueueIsPausedAndResumedInTheConsole(t *testing.T) {
 	p := startPaused(t)
-	g, url := p.guest(t), new("jobs")
+	g, url := p.consoleClient(t), new("jobs")
 	send(t, p.client(), url, "m")
 	g.sees("queue?name=jobs", nil, http.StatusOK, "<code>"+tenSeconds)
 	g.sees("./", nil, http.StatusOK, "<small>paused</small>")
@@ -83,10 +83,10 @@ func TestAQueueIsPausedAndResumedInTheConsole(t *testing.T) {
 	g.sees("message?name=jobs&place=1", map[string][]string{"what": {"release"}, "handle": {handle}}, http.StatusOK, "is visible again")
 }
 
-func TestAReleaseSkipsTheBackoffAndDoesNotCount(t *testing.T) {
+func TestReleaseSkipsTheBackoffAndDoesNotCount(t *testing.T) {
 	p := startPaused(t)
 	c, url := p.client(), new("jobs")
-	p.guest(t).sees("pause?name=jobs", formOf(t, "what=resume"), http.StatusOK, "The queue was resumed.")
+	p.consoleClient(t).sees("pause?name=jobs", formOf(t, "what=resume"), http.StatusOK, "The queue was resumed.")
 	send(t, c, url, "m")
 	entries := []types.ChangeMessageVisibilityBatchRequestEntry{
 		{Id: new("1"), ReceiptHandle: receive(t, c, url, 1)[0].ReceiptHandle, VisibilityTimeout: 60},
@@ -102,7 +102,7 @@ func TestAReleaseSkipsTheBackoffAndDoesNotCount(t *testing.T) {
 	}
 }
 
-func TestAQueueFileSetsItsBackoffAfterTheFormatUpgrade(t *testing.T) {
+func TestQueueFileSetsItsBackoffAfterTheFormatUpgrade(t *testing.T) {
 	skipIfShort(t)
 	m, file := newMembership(t, 3), backoffFile(t)
 	args := func(n int, more ...string) []string {
@@ -136,8 +136,8 @@ func TestUpgradeLeavesABackoffTagInactiveUntilItIsSetAgain(t *testing.T) {
 		p, dir := &nodes[0].process, m.Dirs[0]
 		p.waitLog(t, fmt.Sprintf("to %d; older binaries", node.NewestFormat))
 		tags := "form=tags&tag=team&tag-value=a&tag=" + backoffTag + "&tag-value=10s" // saving another tag must not activate it
-		p.guest(t).sees("settings?name=jobs", formOf(t, tags), http.StatusOK, "The changes were saved.")
-		p.guest(t).sees("queue?name=jobs", nil, http.StatusOK, "is not in effect")
+		p.consoleClient(t).sees("settings?name=jobs", formOf(t, tags), http.StatusOK, "The changes were saved.")
+		p.consoleClient(t).sees("queue?name=jobs", nil, http.StatusOK, "is not in effect")
 		send(t, p.client(), url, "m")
 		for range 2 { // the visibility timeout is 0, and no backoff follows
 			if got := bodies(receive(t, p.client(), url, 1)); got != "m" {

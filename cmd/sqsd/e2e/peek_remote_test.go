@@ -9,7 +9,7 @@ import (
 )
 
 func TestOperatorInspectsAQueueThroughTheSQSEndpoint(t *testing.T) {
-	authority := newAuthority(t)
+	authority := newCA(t)
 	node := filepath.Join(authority, "node")
 	p := start(t, "--tls-cert", filepath.Join(node, "tls.crt"), "--tls-key", filepath.Join(node, "tls.key"), "--access", "enforce",
 		"--data-dir", shortDir(t), "--shards", "1", "--admin-listen", "127.0.0.1:0")

@@ -8,8 +8,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// Test suites look into queues where LocalStack lets them, by a plain GET or with an SDK.
-func TestTestsLookIntoQueuesAsInLocalStack(t *testing.T) {
+// Test suites peek at queues through LocalStack's path, with a plain GET or an SDK.
+func TestPeekIsCompatibleWithLocalStack(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir())
 	c := p.client()
 	queue := createQueue(t, c, "jobs")
@@ -42,7 +42,7 @@ func TestTestsLookIntoQueuesAsInLocalStack(t *testing.T) {
 	}
 	page, err := http.NewRequest(http.MethodGet, p.endpoint+"/_aws/sqs/messages?QueueUrl=jobs", nil)
 	must(t, err)
-	page.Header.Set("Sec-Fetch-Site", "same-origin") // its own name leads here
+	page.Header.Set("Sec-Fetch-Site", "same-origin") // DNS rebinding: the page's own host name resolves to this server
 	resp, err := p.http.Do(page)
 	must(t, err)
 	if said := body(t, resp); resp.StatusCode != http.StatusForbidden {

@@ -11,7 +11,7 @@ import (
 )
 
 // A shard of 5 MiB takes five seconds.
-func TestAMoveIsLimitedAndShown(t *testing.T) {
+func TestReplicaMoveIsRateLimitedAndReported(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 4)
 	nodes := m.start(t, 1, "--move-rate", "1MiB")
@@ -35,7 +35,7 @@ func TestAMoveIsLimitedAndShown(t *testing.T) {
 	}
 }
 
-// Five nodes have the shards of a cluster, then one is killed and replaced, one is emptied, and one joins.
+// In a five-node cluster, one node is killed and replaced, one is emptied, and one joins.
 func TestShardsMoveUnderLoad(t *testing.T) {
 	skipIfShort(t)
 	const shards = 5
@@ -62,8 +62,8 @@ func TestShardsMoveUnderLoad(t *testing.T) {
 	l.finish(t)
 }
 
-// It does not know its old number, so it cannot say that this is gone.
-func TestANodeThatHadJoinedAndLostItsDiskGetsItsShardsAgainAtOnce(t *testing.T) {
+// The node has lost its old ID, so it cannot report that member as gone.
+func TestJoinedNodeRegainsItsShardsPromptlyAfterDiskLoss(t *testing.T) {
 	skipIfShort(t)
 	const shards = 4
 	m := newMembership(t, 4)

@@ -21,7 +21,7 @@ import (
 func startDeadLetters(t *testing.T, bodies ...string) *process {
 	t.Helper()
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
-	p.wantSaid(t, nil, "create", "jobs", "--dead-letter-queue", "failed")
+	p.wantQueueOutput(t, nil, "create", "jobs", "--dead-letter-queue", "failed")
 	eventually(t, func() bool { // a new shard upgrades its format at its first tick, and has a namespace from then on
 		_, status := p.admin(t).get(t, "/status")
 		return strings.Contains(status, `"namespaces"`)
@@ -45,27 +45,29 @@ func (p *process) wantBodies(t *testing.T, queue, want string) {
 	}
 }
 
-func TestTheCLIFindsAndRedrivesAnEncodedMessage(t *testing.T) {
+func TestCLIFindsAndRedrivesAnEncodedMessage(t *testing.T) {
 	task := base64.StdEncoding.EncodeToString([]byte(`{"args":[4711,"\u001b[2J\u009b"]}`))
 	p := startDeadLetters(t, "fine", task)
-	p.wantSaid(t, []string{`match in body: {"args": [«4711», "\u001b[2J\u009b"]}`, "decoded from base64"}, "peek", "failed", "--find", "4711")
-	p.wantSaid(t, []string{`"DecodedBody"`, `"match": "4711"`, task}, "peek", "failed", "--find", "4711", "-o", "json")
+	p.wantQueueOutput(t, []string{`match in body: {"args": [«4711», "\u001b[2J\u009b"]}`, "decoded from base64"},
+		"peek", "failed", "--find", "4711")
+	p.wantQueueOutput(t, []string{`"DecodedBody"`, `"match": "4711"`, task}, "peek", "failed", "--find", "4711", "-o", "json")
 	redrive := []string{"redrive", "failed", "--to", "jobs", "--find", "4711"}
-	p.wantSaid(t, []string{`move to jobs  {"args": [«4711», "\u001b[2J\u009b"]}`, "1 message would be moved"}, append(redrive, "--dry-run")...)
+	p.wantQueueOutput(t, []string{`move to jobs  {"args": [«4711», "\u001b[2J\u009b"]}`, "1 message would be moved"},
+		append(redrive, "--dry-run")...)
 	p.wantBodies(t, "failed", "fine, "+task)
-	p.wantSaid(t, []string{"1 of 1 moved"}, append(redrive, "--yes")...)
+	p.wantQueueOutput(t, []string{"1 of 1 moved"}, append(redrive, "--yes")...)
 	p.wantBodies(t, "failed", "fine")
 	p.wantBodies(t, "jobs", task)
 }
 
 func TestDeletingAPoisonMessageUnblocksItsGroup(t *testing.T) {
 	p := startDeadLetters(t)
-	p.wantSaid(t, nil, "create", "q.fifo", "--set", "ContentBasedDeduplication=true")
-	p.wantSaid(t, nil, "send", "q.fifo", "poison", "--group", "g")
-	p.wantSaid(t, nil, "send", "q.fifo", "next", "--group", "g")
+	p.wantQueueOutput(t, nil, "create", "q.fifo", "--set", "ContentBasedDeduplication=true")
+	p.wantQueueOutput(t, nil, "send", "q.fifo", "poison", "--group", "g")
+	p.wantQueueOutput(t, nil, "send", "q.fifo", "next", "--group", "g")
 	got, err := p.client().ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new("q.fifo"), VisibilityTimeout: 3600})
 	must(t, err)
-	p.wantSaid(t, []string{
+	p.wantQueueOutput(t, []string{
 		"delete (in flight)  poison", "1 of 1 deleted",
 	}, "delete-messages", "q.fifo", "--id", *got.Messages[0].MessageId, "--yes")
 	if next := receive(t, p.client(), new("q.fifo"), 10); len(next) != 1 || *next[0].Body != "next" {
@@ -74,7 +76,7 @@ func TestDeletingAPoisonMessageUnblocksItsGroup(t *testing.T) {
 	p.waitLog(t, `action="DeleteMessages q.fifo 1"`)
 }
 
-func TestAnUnclearSelectionChangesNothing(t *testing.T) {
+func TestUnclearSelectionChangesNothing(t *testing.T) {
 	const id = "0f8fad5b-d9cb-469f-a165-70867728950e"
 	p := startDeadLetters(t, "poison")
 	for words, says := range map[string]string{
@@ -133,11 +135,11 @@ func hiddenFields(page string) url.Values {
 	return form
 }
 
-func TestTheConsoleChangesOnlyWhatItPreviewed(t *testing.T) {
+func TestConsoleChangesOnlyWhatItPreviewed(t *testing.T) {
 	for path, button := range map[string]string{"redrive": "Redrive 1 message<", "discard": "Delete 1 message permanently"} {
 		t.Run(path, func(t *testing.T) {
 			p := startDeadLetters(t, "fine", "<b>poison")
-			g, page := p.guest(t), path+"?name=failed"
+			g, page := p.consoleClient(t), path+"?name=failed"
 			g.sees("queue?name=failed&find=b>poi", nil, http.StatusOK, "&lt;<mark>b&gt;poi</mark>son")
 			form := hiddenFields(g.sees(page+"&to=jobs&find=poison", nil, http.StatusOK, button))
 			send(t, p.client(), new("failed"), "late poison")

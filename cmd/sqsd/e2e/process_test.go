@@ -16,7 +16,7 @@ import (
 	"sqsd/jepsen/harness"
 )
 
-func TestWhatWasAcknowledgedSurvivesAKill(t *testing.T) {
+func TestAcknowledgedWritesSurviveAKill(t *testing.T) {
 	dir := t.TempDir()
 	c := startChild(t, "--data-dir", dir)
 	url := createQueue(t, c.client(), "q")
@@ -36,13 +36,13 @@ func TestWhatWasAcknowledgedSurvivesAKill(t *testing.T) {
 	}
 }
 
-func TestATermSignalShutsDownGracefully(t *testing.T) {
+func TestSIGTERMShutsDownGracefully(t *testing.T) {
 	c := startChild(t, "--data-dir", t.TempDir())
 	c.waitReady(t)
 	c.wantStop(t)
 }
 
-func TestASecondSignalEndsAtOnce(t *testing.T) {
+func TestSecondSignalExitsImmediately(t *testing.T) {
 	c := startChild(t, "--data-dir", t.TempDir())
 	c.waitReady(t)
 	// A request whose body never comes keeps the graceful shutdown waiting for ten seconds.
@@ -63,7 +63,7 @@ func TestASecondSignalEndsAtOnce(t *testing.T) {
 	}
 }
 
-func TestATestServerExitsWhenItsParentIsKilled(t *testing.T) {
+func TestServerInTestModeExitsWhenItsParentIsKilled(t *testing.T) {
 	output, w, err := os.Pipe()
 	must(t, err)
 	defer output.Close()

@@ -13,7 +13,7 @@ import (
 // corruptState makes a stopped node's state store unusable. Its log still has every entry, so an export finds all messages.
 func corruptState(t *testing.T, dir string) {
 	t.Helper()
-	spoil(t, filepath.Join(dir, "state"), "MANIFEST-*")
+	corruptFiles(t, filepath.Join(dir, "state"), "MANIFEST-*")
 }
 
 // waitFinding waits until sqsd doctor reports a finding.

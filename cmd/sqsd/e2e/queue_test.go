@@ -10,22 +10,22 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-func TestAPersonWorksWithQueuesAtATerminal(t *testing.T) {
+func TestQueueCommandsWorkEndToEnd(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
-	p.wantSaid(t, []string{"created dead-letter queue failed", "/jobs"},
+	p.wantQueueOutput(t, []string{"created dead-letter queue failed", "/jobs"},
 		"create", "jobs", "--dead-letter-queue", "failed", "--max-receives", "1", "--tag", "team=a")
-	p.wantSaid(t, nil, "send", "jobs", `{"id": 7}`, "--attribute", "kind=x")
-	p.wantSaid(t, nil, "send", "jobs", "later", "--delay", "60")
-	p.wantSaid(t, []string{"jobs                                      1        0          1"}, "list")
-	p.wantSaid(t, []string{`"visible": 1`}, "list", "jo", "--output", "json")
-	p.wantSaid(t, []string{"VisibilityTimeout", `"maxReceiveCount":1`, "tag team"}, "show", "jobs")
-	p.wantSaid(t, []string{"dead-letter queue for"}, "show", "failed")
-	p.wantSaid(t, nil, "set", "jobs", "VisibilityTimeout=77", "DelaySeconds=0")
-	p.wantSaid(t, []string{"77", `"maxReceiveCount":1`}, "show", "jobs")
-	p.wantSaid(t, []string{"1  visible, received 0 times", `{"id": 7}`, "kind (String): x", "2  delayed for"}, "peek", "jobs")
-	p.wantSaid(t, []string{`"State": "delayed"`}, "peek", "jobs", "--after", "1", "-o", "json")
+	p.wantQueueOutput(t, nil, "send", "jobs", `{"id": 7}`, "--attribute", "kind=x")
+	p.wantQueueOutput(t, nil, "send", "jobs", "later", "--delay", "60")
+	p.wantQueueOutput(t, []string{"jobs                                      1        0          1"}, "list")
+	p.wantQueueOutput(t, []string{`"visible": 1`}, "list", "jo", "--output", "json")
+	p.wantQueueOutput(t, []string{"VisibilityTimeout", `"maxReceiveCount":1`, "tag team"}, "show", "jobs")
+	p.wantQueueOutput(t, []string{"dead-letter queue for"}, "show", "failed")
+	p.wantQueueOutput(t, nil, "set", "jobs", "VisibilityTimeout=77", "DelaySeconds=0")
+	p.wantQueueOutput(t, []string{"77", `"maxReceiveCount":1`}, "show", "jobs")
+	p.wantQueueOutput(t, []string{"1  visible, received 0 times", `{"id": 7}`, "kind (String): x", "2  delayed for"}, "peek", "jobs")
+	p.wantQueueOutput(t, []string{`"State": "delayed"`}, "peek", "jobs", "--after", "1", "-o", "json")
 
-	// A second receive finds the message received too often.
+	// The second receive exceeds maxReceiveCount.
 	c, url := p.client(), "jobs"
 	got, err := c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &url})
 	must(t, err)
@@ -35,11 +35,11 @@ func TestAPersonWorksWithQueuesAtATerminal(t *testing.T) {
 	must(t, err)
 	_, err = c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &url})
 	must(t, err)
-	p.wantSaid(t, []string{"DeadLetterQueueSourceArn"}, "peek", "failed")
-	p.wantSaid(t, []string{"1 of 1 moved"}, "redrive", "failed")
-	p.wantSaid(t, []string{`{"id": 7}`}, "peek", "jobs", "--after", "2")
-	p.wantSaid(t, nil, "purge", "jobs", "--yes")
-	p.wantSaid(t, nil, "delete", "jobs", "--yes")
+	p.wantQueueOutput(t, []string{"DeadLetterQueueSourceArn"}, "peek", "failed")
+	p.wantQueueOutput(t, []string{"1 of 1 moved"}, "redrive", "failed")
+	p.wantQueueOutput(t, []string{`{"id": 7}`}, "peek", "jobs", "--after", "2")
+	p.wantQueueOutput(t, nil, "purge", "jobs", "--yes")
+	p.wantQueueOutput(t, nil, "delete", "jobs", "--yes")
 }
 
 func TestStandardAndOlderNamesHaveTheSameEffect(t *testing.T) {
@@ -49,14 +49,14 @@ func TestStandardAndOlderNamesHaveTheSameEffect(t *testing.T) {
 		send(t, p.client(), queue, "m")
 	}
 	for _, name := range []string{"limit", "most"} {
-		p.wantSaid(t, []string{"more: --after 2\n"}, "peek", "q", "--"+name, "2")
+		p.wantQueueOutput(t, []string{"more: --after 2\n"}, "peek", "q", "--"+name, "2")
 		if _, body := p.admin(t).get(t, "/queues/q/messages?"+name+"=2"); strings.Count(body, `"MessageId"`) != 2 {
 			t.Errorf("%s=2 returns %s", name, body)
 		}
 	}
 	for _, name := range []string{"dead-letter-queue", "dead-letters"} {
-		p.wantSaid(t, nil, "set", "q", "--"+name, name)
-		p.wantSaid(t, []string{":" + name + `"`}, "show", "q")
+		p.wantQueueOutput(t, nil, "set", "q", "--"+name, name)
+		p.wantQueueOutput(t, []string{":" + name + `"`}, "show", "q")
 	}
 	for _, path := range []string{"/corruption", "/damage", "/trace?sample=1&for=1ms", "/trace?every=1&for=1ms"} {
 		if status, body := p.admin(t).get(t, path); status != http.StatusOK {
@@ -68,7 +68,7 @@ func TestStandardAndOlderNamesHaveTheSameEffect(t *testing.T) {
 	}
 }
 
-func TestMistakesAtATerminalAreExplained(t *testing.T) {
+func TestCLIMistakesAreExplained(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
 	createQueue(t, p.client(), "q")
 	for _, c := range []struct{ words, says string }{
@@ -90,7 +90,7 @@ func TestMistakesAtATerminalAreExplained(t *testing.T) {
 	}
 }
 
-func TestACommandAsksNoOtherServersOperators(t *testing.T) {
+func TestCommandDoesNotUseAnotherServersAdminEndpoint(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
 	createQueue(t, p.client(), "q")
 	t.Setenv("AWS_ENDPOINT_URL_SQS", p.endpoint)
@@ -105,7 +105,7 @@ func TestACommandAsksNoOtherServersOperators(t *testing.T) {
 	}
 }
 
-func TestWhoHasNoKeysIsToldHowToNameThem(t *testing.T) {
+func TestMissingCredentialsErrorExplainsHowToSetThem(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--access", "enforce")
 	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_PROFILE"} {
 		t.Setenv(name, "")
@@ -121,8 +121,8 @@ func TestWhoHasNoKeysIsToldHowToNameThem(t *testing.T) {
 func TestUsersTextCannotForgeOutput(t *testing.T) {
 	const forged = "a\r\nforged\tb\u009b2J\u202e"
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
-	p.wantSaid(t, nil, "create", "q", "--set", "KmsMasterKeyId="+forged)
-	p.wantSaid(t, nil, "send", "q", forged, "--attribute", "kind="+forged)
+	p.wantQueueOutput(t, nil, "create", "q", "--set", "KmsMasterKeyId="+forged)
+	p.wantQueueOutput(t, nil, "send", "q", forged, "--attribute", "kind="+forged)
 	for _, command := range []string{"peek q", "show q", "peek q -o json", "show q -o json"} {
 		said, _ := p.queueCommand(t, strings.Fields(command)...)
 		if !strings.Contains(said, `forged\tb\u009b2J\u202e`) || strings.ContainsAny(said, "\r\u009b\u202e") ||

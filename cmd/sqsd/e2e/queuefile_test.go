@@ -17,48 +17,49 @@ func writeQueues(t *testing.T, content string) (file string) {
 	return file
 }
 
-func TestNodesThatStartTogetherMakeTheQueuesOfAFile(t *testing.T) {
+func TestNodesStartedTogetherApplyTheQueueFile(t *testing.T) {
 	skipIfShort(t)
 	file := writeQueues(t, "- {name: jobs, deadLetters: failed, attributes: {VisibilityTimeout: 60}, tags: {team: shop}}\n"+
 		"- name: more.fifo\n- {topic: news, subscriptions: [jobs]}\n")
 	for _, p := range startCluster(t, "--queues", file) {
-		p.wantSaid(t, []string{"failed ", "jobs ", "more.fifo "}, "list") // a client that comes at once waits for them
-		p.wantSaid(t, []string{"SqsdSubscriptions"}, "show", "jobs")
+		p.wantQueueOutput(t, []string{"failed ", "jobs ", "more.fifo "}, "list") // an early client waits until they exist
+		p.wantQueueOutput(t, []string{"SqsdSubscriptions"}, "show", "jobs")
 	}
 }
 
-func TestAQueueThatExistsChangesOnlyWhenSomebodyAppliesTheFile(t *testing.T) {
+func TestExistingQueueChangesOnlyOnExplicitApply(t *testing.T) {
 	dir, file := t.TempDir(), writeQueues(t, "- {name: jobs, attributes: {VisibilityTimeout: 60}, tags: {team: shop}}\n")
 	p := start(t, "--data-dir", dir, "--admin-listen", "127.0.0.1:0", "--queues", file)
-	p.wantSaid(t, nil, "set", "jobs", "VisibilityTimeout=7", "DelaySeconds=3")
+	p.wantQueueOutput(t, nil, "set", "jobs", "VisibilityTimeout=7", "DelaySeconds=3")
 	p.stop(t)
 	p = start(t, "--data-dir", dir, "--admin-listen", "127.0.0.1:0", "--queues", file)
-	p.wantSaid(t, []string{"VisibilityTimeout                      7"}, "show", "jobs")
+	p.wantQueueOutput(t, []string{"VisibilityTimeout                      7"}, "show", "jobs")
 	p.waitLog(t, "queue=jobs setting=VisibilityTimeout actual=7 wanted=60")
-	if p.says("setting=DelaySeconds") {
+	if p.hasLogged("setting=DelaySeconds") {
 		t.Errorf("the log names a setting that the file does not specify: %s", p.stderr)
 	}
-	p.wantSaid(t, []string{`jobs: VisibilityTimeout is "7", but the file specifies "60"`}, "apply", file, "--dry-run")
-	p.wantSaid(t, []string{`jobs: VisibilityTimeout is "7", but the file specifies "60"`}, "apply", file)
+	p.wantQueueOutput(t, []string{`jobs: VisibilityTimeout is "7", but the file specifies "60"`}, "apply", file, "--dry-run")
+	p.wantQueueOutput(t, []string{`jobs: VisibilityTimeout is "7", but the file specifies "60"`}, "apply", file)
 	if said, code := p.queueCommand(t, "apply", file); said != "" || code != exitOK {
 		t.Errorf("there is something left to change: %s", said)
 	}
-	p.wantSaid(t, []string{"- name: jobs\n  attributes:\n    DelaySeconds: 3\n    VisibilityTimeout: 60\n  tags:\n    team: shop\n"}, "export")
+	p.wantQueueOutput(t, []string{"- name: jobs\n  attributes:\n    DelaySeconds: 3\n    VisibilityTimeout: 60\n  tags:\n    team: shop\n"},
+		"export")
 }
 
-func TestAFileIsAppliedToAnEmptyServerOfAnotherAccount(t *testing.T) {
+func TestFileIsAppliedToAnEmptyServerOfAnotherAccount(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--region", "eu-west-1", "--account", "123456789012")
-	p.wantSaid(t, []string{"failed: new\njobs: new\n"}, "apply", writeQueues(t, "- {name: jobs, deadLetters: failed}\n"))
-	p.wantSaid(t, []string{":123456789012:failed"}, "show", "jobs")
+	p.wantQueueOutput(t, []string{"failed: new\njobs: new\n"}, "apply", writeQueues(t, "- {name: jobs, deadLetters: failed}\n"))
+	p.wantQueueOutput(t, []string{":123456789012:failed"}, "show", "jobs")
 }
 
-func TestAServerForTestsHasTheQueuesOfAFile(t *testing.T) {
+func TestQueueFileIsAppliedInTestMode(t *testing.T) {
 	p := start(t, "--test", "--queues", writeQueues(t, "- name: jobs\n"))
 	_, err := p.client().GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: aws.String("jobs")})
 	must(t, err)
 }
 
-func TestAServerDoesNotStartWithAFileThatIsWrong(t *testing.T) {
+func TestInvalidQueueFilePreventsStartup(t *testing.T) {
 	code, stderr := try(t, "--data-dir", t.TempDir(), "--queues", writeQueues(t, "- name: jobs\n- nam: more\n"))
 	if code != exitUsage || !strings.Contains(stderr, `queues.yaml: line 2: unknown key "nam"`) {
 		t.Errorf("exit code %d: %s", code, stderr)
@@ -75,14 +76,14 @@ func TestApplyLearnsTheAccountOfAnEmptyServerWithoutCreatingAQueue(t *testing.T)
 	}
 }
 
-func TestTheServerAndApplyTakeParametersStackNameAndStage(t *testing.T) {
+func TestServerAndApplyTakeParametersStackNameAndStage(t *testing.T) {
 	file := writeQueues(t, `service: shop
 resources: {Resources: {Q: {Type: AWS::SQS::Queue, Properties: {QueueName: !Sub "${AWS::StackName}-${sls:stage}-${param:a}${param:b}"}}}}
 `)
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0",
 		"--queues", file, "--queues-stack-name", "one", "--queues-stage", "ci", "--queues-param", "a=1,b=2")
-	p.wantSaid(t, nil, "apply", file, "--stack-name", "two", "--stage", "qa", "--param", "a=3", "--param", "b=4")
-	p.wantSaid(t, []string{"one-ci-12 ", "two-qa-34 "}, "list")
+	p.wantQueueOutput(t, nil, "apply", file, "--stack-name", "two", "--stage", "qa", "--param", "a=3", "--param", "b=4")
+	p.wantQueueOutput(t, []string{"one-ci-12 ", "two-qa-34 "}, "list")
 }
 
 func TestListedSubscriptionsDeliverUnderEnforcement(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAPageOfAListingHasAtMost1000Queues(t *testing.T) {
+func TestListingPageHasAtMost1000Queues(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "4")
 	p.waitReady(t)
 	c := p.client()
@@ -76,7 +76,7 @@ func wantPage(t *testing.T, action string, urls []string, token *string, n int, 
 	}
 }
 
-func TestTenOfTheLargestMessagesComeInOneAnswer(t *testing.T) {
+func TestTenMaximumSizeMessagesFitInOneResponse(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	c := p.client()
 	url := createQueue(t, c, "q")

@@ -43,7 +43,7 @@ func TestOneOfThreeNodesRecoversTheCluster(t *testing.T) {
 
 	t.Run("status and the console name the queues and the command", func(t *testing.T) {
 		survivor.wantOutput(t, "status", exitUnhealthy, "nodes 2, 3 are down", "jobs: shard", "run sqsd recover")
-		g, login := survivor.guest(t), url.Values{"key": {key.AccessKeyId}, "secret": {key.SecretAccessKey}}
+		g, login := survivor.consoleClient(t), url.Values{"key": {key.AccessKeyId}, "secret": {key.SecretAccessKey}}
 		g.sees("login", login, http.StatusOK, "2 of 2 shards have lost their quorum")
 		g.sees("recovery", nil, http.StatusOK, source)
 		g.sees("recovery", nil, http.StatusOK, "this node may be isolated")
@@ -99,7 +99,7 @@ func TestRecoverRejectsInvalidUse(t *testing.T) {
 	}
 }
 
-func TestAnImportByShardRestoresOnlyItsQueues(t *testing.T) {
+func TestImportByShardRestoresOnlyItsQueues(t *testing.T) {
 	from, to := start(t, "--data-dir", shortDir(t), "--shards", "1"), start(t, "--data-dir", shortDir(t), "--shards", "2")
 	for _, name := range []string{"a", "b"} { // which hash to shards 0 and 1
 		send(t, from.client(), createQueue(t, from.client(), name), "for "+name)

@@ -26,7 +26,7 @@ func adminRoutes(t *testing.T) map[string]string {
 }
 
 // A ServeMux cannot list its patterns, so this test finds them in the source.
-func TestTheReferenceListsEveryAdminRoute(t *testing.T) {
+func TestReferenceListsEveryAdminRoute(t *testing.T) {
 	files, err := filepath.Glob("../internal/admin/*.go")
 	must(t, err)
 	pattern := regexp.MustCompile(`"([A-Z]+ /[^" ]*)"`)

@@ -10,9 +10,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// A node of a cluster whose data is of no use gets it from the others, and nobody has to do anything but start it as ever. Each time
-// it has another number, and its old one is gone.
-func TestANodeWithoutUsefulDataComesBackByItself(t *testing.T) {
+// A cluster node with unusable data rebuilds it from its peers after a normal start. Each time it gets a new ID, and its old one is
+// removed.
+func TestNodeWithUnusableDataRejoinsAutomatically(t *testing.T) {
 	skipIfShort(t)
 	const shards = 2
 	m := newMembership(t, 3)
@@ -25,11 +25,11 @@ func TestANodeWithoutUsefulDataComesBackByItself(t *testing.T) {
 		name string
 		lose func(t *testing.T)
 	}{
-		{"the state is damaged", func(t *testing.T) { spoil(t, filepath.Join(dir, "state"), "*.sst") }},
-		{"the log is damaged", func(t *testing.T) { spoilLog(t, dir) }},
+		{"the state is damaged", func(t *testing.T) { corruptFiles(t, filepath.Join(dir, "state"), "*.sst") }},
+		{"the log is damaged", func(t *testing.T) { corruptLog(t, dir) }},
 		{"the marker and its copy are damaged", func(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(dir, markerName), []byte("{"), 0o600))
-			spoilLog(t, dir)
+			corruptLog(t, dir)
 		}},
 		{"only the state is left", func(t *testing.T) {
 			must(t, os.Remove(filepath.Join(dir, markerName)))
@@ -61,8 +61,8 @@ func TestANodeWithoutUsefulDataComesBackByItself(t *testing.T) {
 	}
 }
 
-// At last nobody knows the number that the first node begins with, nor has anybody one that it looks for.
-func TestAFounderComesBackWhenAllNodesHaveOtherNumbers(t *testing.T) {
+// In the last round no member knows the first node's initial ID, or has one of the IDs that it looks for.
+func TestBootstrapMemberRejoinsAfterAllIDsHaveChanged(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
@@ -86,7 +86,7 @@ func waitGone(t *testing.T, name string) {
 	t.Errorf("%s is still there", name)
 }
 
-func TestANodeAloneBecomesTheFirstOneOfACluster(t *testing.T) {
+func TestSingleNodeServerGrowsIntoACluster(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	alone := startChild(t, m.Args(1, "--shards", "2")...)
@@ -104,13 +104,13 @@ func TestANodeAloneBecomesTheFirstOneOfACluster(t *testing.T) {
 }
 
 // A cluster grew from node 1, which loses its disk and is started as it was at first. The others find it, and it rejoins.
-func TestARebuiltSoleBootstrapMemberRejoins(t *testing.T) {
+func TestRebuiltSoleBootstrapMemberRejoins(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	first := startChild(t, m.BootstrapArgs(1, 1, "--shards", "1")...)
 	first.waitReady(t)
 	others := []*child{startChild(t, m.JoinArgs(2, 1)...), startChild(t, m.JoinArgs(3, 1)...)}
-	m.waitMembers(t, 3, 1, 1, 2, 3) // who leads may know it alone at first
+	m.waitMembers(t, 3, 1, 1, 2, 3) // at first only the leader may know of the change
 	first.end(t, os.Kill)
 	must(t, os.RemoveAll(m.Dirs[0]))
 	startChild(t, m.BootstrapArgs(1, 1, "--shards", "1")...)
@@ -120,14 +120,14 @@ func TestARebuiltSoleBootstrapMemberRejoins(t *testing.T) {
 	createQueue(t, others[1].client(), "q")
 }
 
-// Nobody could give them the data. What they have stays where it is.
-func TestNodesThatAreTheMajorityKeepTheirDamagedData(t *testing.T) {
+// No quorum could restore their data, so they leave it in place.
+func TestCorruptMajorityKeepsItsData(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
 	for i := range 2 {
 		nodes[i].end(t, os.Kill)
-		spoilLog(t, m.Dirs[i])
+		corruptLog(t, m.Dirs[i])
 	}
 	ports := freeAddresses(t, 2)
 	for i := range 2 {
@@ -148,7 +148,7 @@ func TestNodesThatAreTheMajorityKeepTheirDamagedData(t *testing.T) {
 	}
 }
 
-func TestANodeThatMeetsDamageWhileItServesComesBack(t *testing.T) {
+func TestNodeRejoinsAfterCorruptionAtRuntime(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
@@ -160,7 +160,7 @@ func TestANodeThatMeetsDamageWhileItServesComesBack(t *testing.T) {
 	client := nodes[1].client()
 	eventually(t, func() bool { // node 1 reads the messages once it leads again
 		_, _ = client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: url, MaxNumberOfMessages: 10, VisibilityTimeout: 1})
-		return nodes[0].says("corrupt data on disk")
+		return nodes[0].hasLogged("corrupt data on disk")
 	})
 	m.waitMembers(t, 2, 1, 2, 3, 4)
 	nodes[0].waitLog(t, "queue orders: corrupt data on disk")

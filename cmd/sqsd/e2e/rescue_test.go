@@ -38,15 +38,15 @@ func TestSingleNodeWithCorruptLogIsRestoredFromItsExport(t *testing.T) {
 			segments, err := filepath.Glob(filepath.Join(dir, "log", "*.seg"))
 			must(t, err)
 			change(t, segments[0], func(data []byte) []byte { return row.damage(data, bytes.Index(data, []byte("damaged"))) })
-			if c := launch(t, "--data-dir", dir); c.waitServing(t) || !c.says("sqsd export "+dir) {
+			if c := launch(t, "--data-dir", dir); c.waitServing(t) || !c.hasLogged("sqsd export "+dir) {
 				t.Fatalf("the server did not ask for an export: %s", c.stderr)
 			}
 			if code, _ := try(t, "check", dir); code == exitOK {
 				t.Error("sqsd check found no corruption")
 			}
-			doNow(t, "export", dir, file)
+			runCurrent(t, "export", dir, file)
 			c := startChild(t, "--data-dir", fresh, "--shards", "1")
-			doNow(t, "import", "--data-dir", fresh, file)
+			runCurrent(t, "import", "--data-dir", fresh, file)
 			got := bodies(receive(t, c.client(), url, 10))
 			for _, body := range row.want {
 				if !strings.Contains(got, body) {
@@ -71,14 +71,14 @@ func TestRepairSetsReplayedDeletesAsideForImport(t *testing.T) {
 	c = startChild(t, "--data-dir", dir)
 	drainAll(t, c, "small")
 	c.end(t, os.Kill) // only the log has the deletes
-	spoil(t, filepath.Join(dir, "state"), "*.blob")
+	corruptFiles(t, filepath.Join(dir, "state"), "*.blob")
 	must(t, repair.Schedule(dir, errors.New("a value is corrupt")))
 	c = startChild(t, "--data-dir", dir)
 	file := filepath.Join(dir, "state.damaged", "set-aside.jsonl")
-	if c.waitLog(t, "repaired the state store"); !c.says(file) {
+	if c.waitLog(t, "repaired the state store"); !c.hasLogged(file) {
 		t.Fatalf("the log does not name the file: %s", c.stderr)
 	}
-	doNow(t, "import", "--data-dir", dir, file)
+	runCurrent(t, "import", "--data-dir", dir, file)
 	if n := drainAll(t, c, "small"); n != smallMessages {
 		t.Errorf("the import restored %d of %d messages", n, smallMessages)
 	}

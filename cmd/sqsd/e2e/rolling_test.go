@@ -14,28 +14,27 @@ import (
 	"sqsd/jepsen/harness"
 )
 
-// balancer is a load balancer of the usual kind. It asks the nodes again and again whether they are ready, and sends clients to those
-// that are. It makes no call twice.
+// balancer is a typical load balancer. It polls the nodes' readiness, routes requests to ready nodes, and never retries.
 type balancer struct {
-	process // as clients see it
+	process // the endpoint for clients
 	nodes   []*url.URL
 
 	mu       sync.Mutex
 	next     int
-	refusals []int         // of each node, in a row
-	asked    chan struct{} // has a token after each question to the last node
+	refusals []int         // consecutive failed health checks, by node
+	asked    chan struct{} // has a token after each health check of the last node
 }
 
 const (
-	askEvery = 100 * time.Millisecond
-	turnAway = 3 // refusals in a row, and a balancer sends nobody to a node
-	// regularly is how often somebody has to ask a node to count as a balancer.
-	regularly = 4
+	askEvery           = 100 * time.Millisecond
+	unhealthyThreshold = 3 // consecutive failed checks that take a node out of rotation
+	// balancerChecks is the number of health checks after which a node treats their sender as a load balancer.
+	balancerChecks = 4
 )
 
 func startBalancer(t *testing.T, nodes []*child) *balancer {
 	t.Helper()
-	b := &balancer{refusals: make([]int, len(nodes)), asked: make(chan struct{}, regularly)}
+	b := &balancer{refusals: make([]int, len(nodes)), asked: make(chan struct{}, balancerChecks)}
 	for _, c := range nodes {
 		node, err := url.Parse(c.endpoint)
 		must(t, err)
@@ -62,14 +61,14 @@ func startBalancer(t *testing.T, nodes []*child) *balancer {
 	return b
 }
 
-// pick chooses the next node that takes clients, or if none does the one that has refused for the shortest time.
+// pick chooses the next node in rotation or, if there is none, the one that has been unready for the shortest time.
 func (b *balancer) pick() *url.URL {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	best := b.next
 	for range b.nodes {
 		b.next = (b.next + 1) % len(b.nodes)
-		if b.refusals[b.next] < turnAway {
+		if b.refusals[b.next] < unhealthyThreshold {
 			return b.nodes[b.next]
 		}
 		if b.refusals[b.next] < b.refusals[best] {
@@ -106,7 +105,7 @@ func (b *balancer) watch(node int, done <-chan struct{}) {
 	}
 }
 
-func TestClientsBehindABalancerSeeNothingOfARollingRestart(t *testing.T) {
+func TestLoadBalancerHidesARollingRestart(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
@@ -133,13 +132,13 @@ func TestClientsBehindABalancerSeeNothingOfARollingRestart(t *testing.T) {
 	t.Logf("after the leader was killed, clients could not send for %v", l.slowest)
 }
 
-func TestClientsBehindABalancerSeeNothingOfARemoval(t *testing.T) {
+func TestLoadBalancerHidesANodeRemoval(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 2)
 	b := startBalancer(t, nodes)
 	l := startLoad(t, []*balancer{b})
-	for range regularly {
+	for range balancerChecks {
 		<-b.asked // by now the nodes know that there is a balancer
 	}
 	m.want(t, 1, "remove 3 --yes", `shard 1: node 3 (is|was) removed\n$`)

@@ -24,7 +24,7 @@ func (m manager) await(t *testing.T, texts ...string) string {
 	}
 }
 
-func TestACatchUpIsShownWithItsProgress(t *testing.T) {
+func TestCatchUpIsShownWithItsProgress(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 2)
 	leader := m.bootstrap(t, os.Args[0], 1, 1, "--move-rate", "1MiB", "--admin-listen", "127.0.0.1:0")[0]
@@ -38,15 +38,15 @@ func TestACatchUpIsShownWithItsProgress(t *testing.T) {
 	})
 	leader.wantOutput(t, "status --wait 10s", exitOK, "CATCHING UP", "snapshot, ", "MiB/s")
 	leader.wantOutput(t, "status --wait 10s --output json", exitOK, `"catchUps"`, `"bytesRemaining"`)
-	leader.guest(t).sees("cluster", nil, http.StatusOK, "MiB/s")
+	leader.consoleClient(t).sees("cluster", nil, http.StatusOK, "MiB/s")
 }
 
 // An exit before READY=1 would fail "systemctl start".
-func TestARebuiltNodeRejoinsWithinOneSystemdStart(t *testing.T) {
+func TestRebuiltNodeRejoinsWithinOneSystemdStart(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
-	waitRecord(t, m.Dirs[0])
+	waitRegistry(t, m.Dirs[0])
 	old := nodes[2]
 	old.end(t, os.Kill)
 	must(t, os.RemoveAll(old.dir))

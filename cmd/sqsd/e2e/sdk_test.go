@@ -12,7 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-func TestAnSDKClientGoesThroughAQueuesLife(t *testing.T) {
+func TestSDKClientRunsAQueueLifecycle(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir())
 	p.waitReady(t)
 	queueLife(t, p.client(), "life")
@@ -78,7 +78,7 @@ func queueLife(t *testing.T, c *sqs.Client, name string) {
 	}
 }
 
-func TestWhatWasAcknowledgedSurvivesARestart(t *testing.T) {
+func TestAcknowledgedWritesSurviveARestart(t *testing.T) {
 	dir := t.TempDir()
 	p := start(t, "--data-dir", dir)
 	c := p.client()
@@ -145,7 +145,7 @@ func TestThreeNodesServeOneQueue(t *testing.T) {
 	for i, p := range nodes {
 		queueLife(t, p.client(), fmt.Sprintf("life-%d", i))
 	}
-	// Every node takes calls for every queue, whoever leads it.
+	// Every node accepts requests for every queue, whichever node leads its shard.
 	url := createQueue(t, nodes[0].client(), "shared")
 	for i, p := range nodes {
 		send(t, p.client(), url, fmt.Sprint(i))
@@ -159,7 +159,7 @@ func TestThreeNodesServeOneQueue(t *testing.T) {
 	}
 }
 
-func TestTwoOfThreeNodesGoOn(t *testing.T) {
+func TestTwoOfThreeNodesStayAvailable(t *testing.T) {
 	skipIfShort(t)
 	nodes := startCluster(t)
 	url := createQueue(t, nodes[0].client(), "q")

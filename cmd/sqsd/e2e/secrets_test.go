@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// Everything that is secret in this test contains this word.
+// Every secret in this test contains this word.
 const planted = "PLANTED"
 
 const plantedKeys = `
@@ -28,8 +28,8 @@ aws_secret_access_key = PLANTED-visit
 aws_session_token = PLANTED-token
 `
 
-// The log at its most talkative, metrics, the state, errors and the command line are seen by people who may not see messages or keys.
-func TestNoSecretIsToldToAnybody(t *testing.T) {
+// Debug logs, metrics, status, errors and the command line are visible to people who may not see messages or keys.
+func TestSecretsDoNotLeak(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "keys.ini")
 	must(t, os.WriteFile(file, []byte(plantedKeys), 0o600))
 	p := startChild(t, "--data-dir", shortDir(t), "--shards", "2", "--credentials", file, "--log-level", "debug", "--admin-listen",
@@ -41,7 +41,7 @@ func TestNoSecretIsToldToAnybody(t *testing.T) {
 			t.Errorf("%s succeeded", name)
 		}
 	}
-	p.mistakeInTheConsole(t, told)
+	p.logInAfterTypo(t, told)
 	p.importSecrets(t, told)
 	secrets := append(p.useKey(t, told), planted)
 	for _, path := range []string{"/metrics", "/metrics/queues", "/status", "/queues", "/damage"} {
@@ -99,7 +99,7 @@ func (c *child) useSecrets(t *testing.T) map[string]error {
 	return failed
 }
 
-// useKey makes a key that all nodes know, and calls with it. It returns what is secret of it.
+// useKey creates a cluster-wide access key and signs requests with it. It returns the key's secrets.
 func (c *child) useKey(t *testing.T, told map[string]string) []string {
 	t.Helper()
 	c.users(t, "user add ci")
@@ -115,10 +115,10 @@ func (c *child) useKey(t *testing.T, told map[string]string) []string {
 	return []string{k.SecretAccessKey, k.SessionToken}
 }
 
-// mistakeInTheConsole logs in, and mistakes the secret first.
-func (c *child) mistakeInTheConsole(t *testing.T, told map[string]string) {
+// logInAfterTypo logs in to the console, first with a wrong secret.
+func (c *child) logInAfterTypo(t *testing.T, told map[string]string) {
 	t.Helper()
-	g := c.guest(t)
+	g := c.consoleClient(t)
 	for _, secret := range []string{"PLANTED-guess", "PLANTED-secret"} {
 		resp, err := g.PostForm(g.console+"login", url.Values{"key": {"AKIAWORKER"}, "secret": {secret}})
 		must(t, err)
@@ -126,7 +126,7 @@ func (c *child) mistakeInTheConsole(t *testing.T, told map[string]string) {
 	}
 }
 
-// importSecrets brings back a backup, and two that are damaged.
+// importSecrets imports a valid backup and two corrupt ones.
 func (c *child) importSecrets(t *testing.T, told map[string]string) {
 	t.Helper()
 	owner := c.atSocket()

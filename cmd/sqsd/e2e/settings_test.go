@@ -44,7 +44,7 @@ func privateFile(t *testing.T, text string) string {
 
 func oneAttempt(o *sqs.Options) { o.RetryMaxAttempts = 1 }
 
-func TestANodeWithoutAccessControlAndWithAnotherRegionEnforcesTheClustersPolicies(t *testing.T) {
+func TestNodeWithoutAccessControlAndWithAnotherRegionEnforcesTheClustersPolicies(t *testing.T) {
 	c := startOneWrong(t, "--access", "enforce")
 	good := c.nodes[0]
 	good.users(t, "user add shop")
@@ -70,7 +70,7 @@ func TestANodeWithoutAccessControlAndWithAnotherRegionEnforcesTheClustersPolicie
 	wantParts(t, said, "node 3: ", "--access is off, but the cluster uses enforce")
 }
 
-func TestACredentialsFileOnOneNodeAddsOnlyLocalUsers(t *testing.T) {
+func TestCredentialsFileOnOneNodeAddsOnlyLocalUsers(t *testing.T) {
 	file := teamFile(t)
 	c := startOneWrong(t, "--credentials", file)
 	queue := createQueue(t, c.nodes[0].member("admin"), "q")
@@ -88,13 +88,13 @@ func TestACredentialsFileOnOneNodeAddsOnlyLocalUsers(t *testing.T) {
 	wantParts(t, said, "differs from the cluster in profile readonly", "profile local (access key ...ocal): only on node 3")
 }
 
-func TestTheConsoleShowsOnlyStatusBeforeTheSettingsAreConfirmed(t *testing.T) {
+func TestConsoleShowsOnlyStatusBeforeTheSettingsAreConfirmed(t *testing.T) {
 	c := startOneWrong(t, "--credentials", teamFile(t))
 	createQueue(t, c.nodes[2].member("admin"), "q")
 	for _, p := range c.nodes {
 		p.stop(t)
 	}
-	g := start(t, c.BootstrapArgs(3, 3, "--credentials", teamFile(t), "--admin-listen", "127.0.0.1:0")...).guest(t)
+	g := start(t, c.BootstrapArgs(3, 3, "--credentials", teamFile(t), "--admin-listen", "127.0.0.1:0")...).consoleClient(t)
 	g.sees("login", formOf(t, "key=admin&secret=admin"), http.StatusOK, "quorum")
 	g.sees("create", formOf(t, "name=new"), http.StatusServiceUnavailable, "has not confirmed")
 	for _, page := range []string{"users", "topics", "subscription"} {
@@ -102,7 +102,7 @@ func TestTheConsoleShowsOnlyStatusBeforeTheSettingsAreConfirmed(t *testing.T) {
 	}
 }
 
-func TestAProxyHeaderThatOneNodeTrustsSatisfiesNoPolicy(t *testing.T) {
+func TestProxyHeaderThatOneNodeTrustsSatisfiesNoPolicy(t *testing.T) {
 	c := startOneWrong(t, "--credentials", teamFile(t))
 	admin := c.nodes[0].member("admin")
 	must(t, setPolicy(t, admin, createQueue(t, admin, "q"), `{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage",
@@ -112,14 +112,14 @@ func TestAProxyHeaderThatOneNodeTrustsSatisfiesNoPolicy(t *testing.T) {
 	exchange(r).wantError(t, wire.ServiceUnavailable)
 }
 
-func TestAQueueFileThatOneNodeHasInsteadOfTheClustersIsNotApplied(t *testing.T) {
+func TestQueueFileThatDiffersFromTheClustersIsNotApplied(t *testing.T) {
 	c := startOneWrong(t, "--queues", privateFile(t, "- name: right\n"))
 	odd := c.restart(t, "--queues", privateFile(t, "- name: wrong\n"))
 	odd.waitReady(t)
 	wantQueues(t, odd.client(), "right")
 }
 
-func TestAQueueFileConnectsExistingResourcesOnlyWithAMajority(t *testing.T) {
+func TestQueueFileConnectsExistingResourcesOnlyWithAMajority(t *testing.T) {
 	c := startOneWrong(t)
 	restart := func(id int, file string) *process {
 		c.nodes[id-1].stop(t)
@@ -134,7 +134,7 @@ func TestAQueueFileConnectsExistingResourcesOnlyWithAMajority(t *testing.T) {
 			QueueUrl: new(strings.TrimSuffix(*old, "old") + name), AttributeNames: []types.QueueAttributeName{"Policy"},
 		})
 		must(t, err)
-		list := doNow(t, "queue", "export", "--endpoint", *c.nodes[0].client().Options().BaseEndpoint)
+		list := runCurrent(t, "queue", "export", "--endpoint", *c.nodes[0].client().Options().BaseEndpoint)
 		if policy := got.Attributes["Policy"]; strings.Contains(policy, "news") != want || strings.Contains(list, "queue: "+name) != want {
 			t.Errorf("queue %s: want a grant and a subscription: %t; got the policy %q and\n%s", name, want, policy, list)
 		}
@@ -147,7 +147,7 @@ func TestAQueueFileConnectsExistingResourcesOnlyWithAMajority(t *testing.T) {
 	restart(3, file).waitLogs(t, "most nodes lack this queue file", 5) // a topic, two grants and two subscriptions
 	wantConnected("added", false)
 	wantConnected("old", false)
-	if list := doNow(t, "topic", "list", "--endpoint", c.nodes[0].endpoint); strings.Contains(list, "fresh") {
+	if list := runCurrent(t, "topic", "list", "--endpoint", c.nodes[0].endpoint); strings.Contains(list, "fresh") {
 		t.Errorf("a topic that cannot deliver was created:\n%s", list)
 	}
 
@@ -158,19 +158,19 @@ func TestAQueueFileConnectsExistingResourcesOnlyWithAMajority(t *testing.T) {
 	wantConnected("added", true)
 }
 
-func TestAKeyThatOneNodeHasEncryptsNothing(t *testing.T) {
-	shared := newSealKey()
+func TestKeyOnOnlyOneNodeEncryptsNothing(t *testing.T) {
+	shared := newEncryptionKey()
 	c := startOneWrong(t, "--encryption-keys", privateFile(t, shared))
 	queue := createQueue(t, c.nodes[0].client(), "q")
-	send(t, c.restart(t, "--encryption-keys", privateFile(t, shared+newSealKey()+newSealKey())).client(), queue, "a")
+	send(t, c.restart(t, "--encryption-keys", privateFile(t, shared+newEncryptionKey()+newEncryptionKey())).client(), queue, "a")
 	wantFirstReceive(t, c.nodes[0], queue)
 }
 
-func TestANodeWithoutTheActiveKeyLeavesMessagesToItsPeers(t *testing.T) {
-	c := startOneWrong(t, "--encryption-keys", privateFile(t, newSealKey()))
+func TestNodeWithoutTheActiveKeyLeavesMessagesToItsPeers(t *testing.T) {
+	c := startOneWrong(t, "--encryption-keys", privateFile(t, newEncryptionKey()))
 	queue := createQueue(t, c.nodes[0].client(), "q")
 	send(t, c.nodes[0].client(), queue, "a")
-	for _, flags := range [][]string{nil, {"--encryption-keys", privateFile(t, newSealKey())}} {
+	for _, flags := range [][]string{nil, {"--encryption-keys", privateFile(t, newEncryptionKey())}} {
 		odd := c.restart(t, flags...)
 		odd.call(t, "Query", "SendMessage", wiretest.Calls["SendMessage"]).wantError(t, wire.ServiceUnavailable)
 		wantLacksKey(t, odd, queue)
@@ -178,8 +178,8 @@ func TestANodeWithoutTheActiveKeyLeavesMessagesToItsPeers(t *testing.T) {
 	wantFirstReceive(t, c.nodes[0], queue)
 }
 
-func TestANodeWithoutAnOldKeyUndoesItsReceive(t *testing.T) {
-	old, later := newSealKey(), newSealKey()+newSealKey()
+func TestNodeWithoutAnOldKeyUndoesItsReceive(t *testing.T) {
+	old, later := newEncryptionKey(), newEncryptionKey()+newEncryptionKey()
 	file := privateFile(t, old)
 	c := startOneWrong(t, "--encryption-keys", file)
 	queue := createQueue(t, c.nodes[0].client(), "q")

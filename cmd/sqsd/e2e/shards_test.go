@@ -9,31 +9,31 @@ import (
 	"sqsd/node"
 )
 
-func TestANodeAloneGetsMoreShards(t *testing.T) {
+func TestSingleNodeServerSplitsShards(t *testing.T) {
 	skipIfShort(t)
 	p := start(t, "--data-dir", shortDir(t), "--shards", "1")
-	waitRecord(t, p.dir)
-	if code, said := askShards(t, p.dir, "2"); code != exitOK || !strings.HasSuffix("\n"+said, "\n2 shards\n") {
+	waitRegistry(t, p.dir)
+	if code, said := runShards(t, p.dir, "2"); code != exitOK || !strings.HasSuffix("\n"+said, "\n2 shards\n") {
 		t.Errorf("sqsd shards 2 exits with %d and says\n%s", code, said)
 	}
 }
 
-func TestMoreShardsThatNobodyConfirmsMayStillCome(t *testing.T) {
+func TestShardSplitWithoutQuorumReportsAnUnknownOutcome(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
-	waitRecord(t, m.Dirs[0])
+	waitRegistry(t, m.Dirs[0])
 	for _, c := range nodes[1:] {
 		c.end(t, os.Kill)
 	}
-	if code, said := askShards(t, m.Dirs[0], "2"); code != exitFailed ||
+	if code, said := runShards(t, m.Dirs[0], "2"); code != exitFailed ||
 		!strings.Contains(said, "may still take effect: check with sqsd shards") {
 		t.Errorf("without a majority sqsd shards 2 exits with %d and says\n%s", code, said)
 	}
 }
 
-// A queue goes from shard to shard while clients use it. A node is away when more shards are wanted, and they come when it is back.
-func TestAClusterUnderLoadGetsMoreShards(t *testing.T) {
+// A queue moves between shards while clients use it. One node is down when the split is requested, and the split completes once it is back.
+func TestClusterSplitsShardsUnderLoad(t *testing.T) {
 	skipIfShort(t)
 	const wanted = 8
 	m := newMembership(t, 3)
@@ -47,7 +47,7 @@ func TestAClusterUnderLoadGetsMoreShards(t *testing.T) {
 	if before == 0 {
 		t.Fatal("the queue stays where it is")
 	}
-	waitRecord(t, m.Dirs[0])
+	waitRegistry(t, m.Dirs[0])
 	l.wantProgress(t)
 	nodes[2].end(t, os.Kill)
 	var restarted sync.WaitGroup
@@ -56,11 +56,11 @@ func TestAClusterUnderLoadGetsMoreShards(t *testing.T) {
 		startChild(t, m.BootstrapArgs(3, 3)...)
 	})
 	defer restarted.Wait()
-	if code, out := askShards(t, m.Dirs[0], "8"); code != exitOK || !strings.HasSuffix("\n"+out, "\n8 shards\n") {
+	if code, out := runShards(t, m.Dirs[0], "8"); code != exitOK || !strings.HasSuffix("\n"+out, "\n8 shards\n") {
 		t.Errorf("sqsd shards 8 exits with %d and prints\n%s", code, out)
 	}
 	l.wantProgress(t)
-	if code, _ := askShards(t, m.Dirs[0], "4"); code == exitOK {
+	if code, _ := runShards(t, m.Dirs[0], "4"); code == exitOK {
 		t.Error("there may be fewer shards again")
 	}
 	l.finish(t)

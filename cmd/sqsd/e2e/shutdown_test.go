@@ -39,7 +39,7 @@ func TestShutdownEndsLongPollsEmpty(t *testing.T) {
 	}
 }
 
-func TestHealthTellsLiveReadyAndLeaders(t *testing.T) {
+func TestHealthReportsLivenessReadinessAndLeadership(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "3")
 	p.waitReady(t)
 	if status, body := p.get(t, "/health/live"); status != http.StatusOK {
@@ -58,7 +58,7 @@ func TestHealthTellsLiveReadyAndLeaders(t *testing.T) {
 	}
 }
 
-func TestANodeWithoutItsClusterIsLiveButNotReady(t *testing.T) {
+func TestNodeWithoutItsClusterIsLiveButNotReady(t *testing.T) {
 	addresses := freeAddresses(t, 3)
 	peers := "1=" + addresses[0] + ",2=" + addresses[1] + ",3=" + addresses[2]
 	p := start(t, "--data-dir", t.TempDir(), "--id", "2", "--peers", peers)
@@ -70,7 +70,7 @@ func TestANodeWithoutItsClusterIsLiveButNotReady(t *testing.T) {
 	}
 }
 
-func TestANodeThatWaitsToJoinIsLiveAndHoldsRequests(t *testing.T) {
+func TestNodeThatWaitsToJoinIsLiveAndHoldsRequests(t *testing.T) {
 	skipIfShort(t)
 	at := freeAddresses(t, 4)
 	sqsPort, adminPort, own, founder := at[0], at[1], at[2], at[3]

@@ -47,7 +47,7 @@ func startSigned(t *testing.T, args ...string) (p *process, file string) {
 	return p, file
 }
 
-// wantRefused checks the code of an error, which the SDK takes from the header with the code of the Query protocol.
+// wantRefused checks an error's code, which the SDK reads from the Query compatibility header.
 func wantRefused(t *testing.T, err error, want string) {
 	t.Helper()
 	var refused smithy.APIError
@@ -71,7 +71,7 @@ func TestSignedRequestsAreServed(t *testing.T) {
 	}
 }
 
-func TestRequestsThatNobodyKnownSignedAreRefused(t *testing.T) {
+func TestRequestsWithoutAValidSignatureAreRejected(t *testing.T) {
 	p, _ := startSigned(t)
 	for _, c := range []struct {
 		name, accessKey, secret, token, want string
@@ -96,11 +96,11 @@ func TestRequestsThatNobodyKnownSignedAreRefused(t *testing.T) {
 	}
 	resp, err := http.Post(p.endpoint, "application/x-www-form-urlencoded", strings.NewReader("Action=ListQueues"))
 	must(t, err)
-	wantAnswer(t, resp, http.StatusForbidden, "<Code>AccessDenied</Code>")
+	wantResponse(t, resp, http.StatusForbidden, "<Code>AccessDenied</Code>")
 }
 
-// wantAnswer checks a raw answer.
-func wantAnswer(t *testing.T, resp *http.Response, status int, says string) {
+// wantResponse checks a raw HTTP response.
+func wantResponse(t *testing.T, resp *http.Response, status int, says string) {
 	t.Helper()
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
@@ -110,7 +110,7 @@ func wantAnswer(t *testing.T, resp *http.Response, status int, says string) {
 	}
 }
 
-func TestTheRegionThatRequestsAreSignedForIsTheServers(t *testing.T) {
+func TestSigningRegionMustMatchTheServers(t *testing.T) {
 	p, _ := startSigned(t, "--region", "eu-west-1")
 	c := p.as("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", "", func(o *sqs.Options) { o.Region = "eu-west-1" })
 	createQueue(t, c, "q")
@@ -119,7 +119,7 @@ func TestTheRegionThatRequestsAreSignedForIsTheServers(t *testing.T) {
 }
 
 // The SDK corrects its clock when it is told of its skew, so these requests are signed by hand.
-func TestSignaturesFarFromTheServersClockAreRefused(t *testing.T) {
+func TestSignaturesFarFromTheServersClockAreRejected(t *testing.T) {
 	p, _ := startSigned(t)
 	for _, c := range []struct {
 		name   string
@@ -137,12 +137,12 @@ func TestSignaturesFarFromTheServersClockAreRefused(t *testing.T) {
 			r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, p.endpoint+"/", strings.NewReader(body))
 			must(t, err)
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-			key, err := keyPair("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", "")(t.Context())
+			key, err := staticKey("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", "")(t.Context())
 			must(t, err)
 			must(t, v4.NewSigner().SignHTTP(t.Context(), key, r, payloadHash(body), "sqs", "us-east-1", time.Now().Add(c.skew)))
 			resp, err := http.DefaultClient.Do(r)
 			must(t, err)
-			wantAnswer(t, resp, c.status, c.says)
+			wantResponse(t, resp, c.status, c.says)
 		})
 	}
 }
@@ -152,10 +152,10 @@ func payloadHash(body string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-func TestAPresignedURLIsServedUntilItExpires(t *testing.T) {
+func TestPresignedURLIsServedUntilItExpires(t *testing.T) {
 	p, _ := startSigned(t)
 	createQueue(t, p.as("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", ""), "q")
-	key, err := keyPair("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", "")(t.Context())
+	key, err := staticKey("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", "")(t.Context())
 	must(t, err)
 	presign := func(at time.Time) string {
 		const query = "/?Action=ListQueues&Version=2012-11-05&X-Amz-Expires=60"
@@ -176,13 +176,13 @@ func TestAPresignedURLIsServedUntilItExpires(t *testing.T) {
 	} {
 		resp, err := http.Get(url)
 		must(t, err)
-		wantAnswer(t, resp, want.status, want.says)
+		wantResponse(t, resp, want.status, want.says)
 	}
 }
 
-func TestAProxysClientsSignForTheNameThatTheyKnow(t *testing.T) {
+func TestProxiedClientsSignForTheProxysHost(t *testing.T) {
 	p, _ := startSigned(t, "--trust-forwarded")
-	// The client signs for the proxy's name; the proxy connects to the server and lets it know that name.
+	// The client signs for the proxy's host name, which the proxy forwards to the server.
 	c := p.as("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", "", func(o *sqs.Options) {
 		inner := strings.TrimPrefix(p.endpoint, "http://")
 		o.BaseEndpoint = new("http://queues.example.org")
@@ -198,7 +198,7 @@ func TestAProxysClientsSignForTheNameThatTheyKnow(t *testing.T) {
 	}
 }
 
-func TestKeyPairsComeAndGoWithTheFile(t *testing.T) {
+func TestAccessKeysFollowTheCredentialsFile(t *testing.T) {
 	skipIfShort(t)
 	p, file := startSigned(t)
 	createQueue(t, p.as("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", ""), "q")
@@ -239,7 +239,7 @@ func (p *process) waitServed(t *testing.T, c *sqs.Client) {
 	}
 }
 
-func TestWithCredentialsAnyAddressIsListenedAt(t *testing.T) {
+func TestCredentialsAllowAnyListenAddress(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "keys.ini")
 	must(t, os.WriteFile(file, []byte(keysFile), 0o600))
 	p := start(t, "--data-dir", t.TempDir(), "--credentials", file, "--listen", "0.0.0.0:0")
@@ -254,7 +254,7 @@ func TestWithCredentialsAnyAddressIsListenedAt(t *testing.T) {
 	}
 }
 
-func TestABrokenCredentialsFileIsRefusedAtTheStart(t *testing.T) {
+func TestInvalidCredentialsFileIsRejectedAtStartup(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "keys.ini")
 	must(t, os.WriteFile(file, []byte("[worker]\naws_access_key_id = A\n"), 0o600))
 	code, stderr := try(t, "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0", "--credentials", file)

@@ -25,7 +25,7 @@ func fill(t *testing.T, c *sqs.Client, url *string) (accepted int) {
 	return accepted
 }
 
-func TestATagOverridesTheDefaultSizeLimit(t *testing.T) {
+func TestTagOverridesTheDefaultSizeLimit(t *testing.T) {
 	c := start(t, "--data-dir", t.TempDir(), "--max-queue-bytes", "4KiB").client()
 	for name, q := range map[string]struct {
 		tag  string
@@ -39,7 +39,7 @@ func TestATagOverridesTheDefaultSizeLimit(t *testing.T) {
 	}
 }
 
-func TestADeleteMakesRoomInAFullQueue(t *testing.T) {
+func TestDeleteMakesRoomInAFullQueue(t *testing.T) {
 	c := start(t, "--data-dir", t.TempDir(), "--max-queue-bytes", "4KiB").client()
 	url := createQueue(t, c, "q")
 	fill(t, c, url)
@@ -50,7 +50,7 @@ func TestADeleteMakesRoomInAFullQueue(t *testing.T) {
 	}
 }
 
-func TestAFullQueueAcceptsDeadLetters(t *testing.T) {
+func TestFullQueueAcceptsDeadLetters(t *testing.T) {
 	c := start(t, "--data-dir", t.TempDir(), "--max-queue-bytes", "1KiB").client()
 	failed := createQueue(t, c, "failed")
 	fill(t, c, failed)

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// A proxy and the server must agree where a request ends, or a client can hide a second one in the first. Where they may not, the server
-// answers once, and reads no further.
-func TestNoRequestIsHiddenInAnother(t *testing.T) {
+// A proxy and the server must agree where a request ends, or a client can smuggle a second request in the first. If the framing is
+// ambiguous, the server responds once and stops reading.
+func TestRequestSmugglingIsPrevented(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	const hidden = "GET /health/live HTTP/1.1\r\nHost: hidden\r\n\r\n"
 	for _, c := range []struct {

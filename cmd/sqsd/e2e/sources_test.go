@@ -10,7 +10,7 @@ import (
 	"sqsd/cmd/sqsd/internal/config"
 )
 
-// parseSettings is what a server is told by arguments, and by its environment and configuration file.
+// parseSettings returns a server's settings from its arguments, environment and configuration file.
 func parseSettings(args []string) (*config.Settings, error) {
 	s := config.New()
 	if err := s.Flags.Parse(config.LongFlags(s.Flags, args)); err != nil {
@@ -39,11 +39,11 @@ func TestHelpListsEverySetting(t *testing.T) {
 	}
 }
 
-func TestExitCodesAndWhereACommandPrints(t *testing.T) {
+func TestExitCodesAndOutputStreams(t *testing.T) {
 	for _, c := range []struct {
 		args           string
 		code           int
-		stdout, stderr string // what is printed begins so
+		stdout, stderr string // expected prefixes
 	}{
 		{"-help", exitOK, "sqsd serves", ""},
 		{"queue", exitOK, "Lists, inspects and manages queues", ""},
@@ -67,7 +67,7 @@ func TestExitCodesAndWhereACommandPrints(t *testing.T) {
 	}
 }
 
-func TestAWrongFlagIsAnsweredInTwoLines(t *testing.T) {
+func TestInvalidFlagPrintsTwoLines(t *testing.T) {
 	const want = "sqsd: unknown flag --lisen (did you mean --listen?)\nsee sqsd -h\n"
 	out := newOutput()
 	if code := cli.Run(t.Context(), []string{"--lisen", "127.0.0.1:0"}, out, out); code != exitUsage || out.String() != want {
@@ -75,7 +75,7 @@ func TestAWrongFlagIsAnsweredInTwoLines(t *testing.T) {
 	}
 }
 
-func TestAWrongValueInTheEnvironmentIsRefused(t *testing.T) {
+func TestInvalidEnvironmentVariableIsRejected(t *testing.T) {
 	t.Setenv("SQSD_OPEN_ACCESS", "yes")
 	const want = `SQSD_OPEN_ACCESS: invalid argument "yes" for "--open-access" flag: must be true or false`
 	if code, stderr := try(t); code != exitUsage || !strings.Contains(stderr, want) {
@@ -83,8 +83,8 @@ func TestAWrongValueInTheEnvironmentIsRefused(t *testing.T) {
 	}
 }
 
-// The warning is most useful to whoever sees the server refuse to start.
-func TestMisspeltVariablesAreSeenWhenTheServerDoesNotStart(t *testing.T) {
+// The warning matters most when the server fails to start.
+func TestMisspeltVariablesAreReportedWhenStartupFails(t *testing.T) {
 	t.Setenv("SQSD_OPENACCESS", "true")
 	if _, stderr := try(t, "--listen", "0.0.0.0:0"); !strings.Contains(stderr, "did you mean SQSD_OPEN_ACCESS?") {
 		t.Errorf("sqsd said only: %s", stderr)

@@ -21,7 +21,7 @@ import (
 	"sqsd/jepsen/harness"
 )
 
-// smallDisk is a directory on a file system of its own. It takes a right that not every test has.
+// smallDisk returns a directory on its own file system. Mounting needs a privilege that the test may lack.
 func smallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -39,7 +39,7 @@ func noise() *string {
 	return aws.String(base64.StdEncoding.EncodeToString(b))
 }
 
-// diskUse is how much of a disk the files in a directory take.
+// diskUse returns the disk space that the files in a directory use.
 func diskUse(t *testing.T, dir string) (bytes int64) {
 	t.Helper()
 	must(t, filepath.WalkDir(dir, func(path string, _ os.DirEntry, err error) error {
@@ -53,7 +53,7 @@ func diskUse(t *testing.T, dir string) (bytes int64) {
 	return bytes
 }
 
-func TestANewNodeTakesLittleOfTheDisk(t *testing.T) {
+func TestNewNodeUsesLittleDiskSpace(t *testing.T) {
 	dir := t.TempDir()
 	p := startChild(t, "--data-dir", dir)
 	p.waitReady(t)
@@ -67,8 +67,8 @@ func TestANewNodeTakesLittleOfTheDisk(t *testing.T) {
 	}
 }
 
-// Producers are refused while the disk is nearly full, consumers make room, and producers go on, all without a restart.
-func TestANearlyFullDiskRefusesMessagesAndNothingElse(t *testing.T) {
+// Sends are rejected while the disk is nearly full, and resume without a restart once consumers have freed space.
+func TestNearlyFullDiskRejectsOnlySends(t *testing.T) {
 	skipIfShort(t)
 	p := startChild(t, "--data-dir", filepath.Join(smallDisk(t, "64m"), "alone"), "--shards", "1")
 	p.waitReady(t)
@@ -111,7 +111,7 @@ func drain(t *testing.T, client *sqs.Client, url *string, messages int) {
 	}
 }
 
-// fillDisk leaves nothing of a file system free.
+// fillDisk uses up all free space of a file system.
 func fillDisk(t *testing.T, dir string) {
 	t.Helper()
 	f, err := os.Create(filepath.Join(dir, "other"))
@@ -125,7 +125,7 @@ func fillDisk(t *testing.T, dir string) {
 	}
 }
 
-func TestANodeStartsOnAFullDisk(t *testing.T) {
+func TestNodeStartsOnAFullDisk(t *testing.T) {
 	skipIfShort(t)
 	const messages = 60
 	disk := smallDisk(t, "512m")
@@ -150,8 +150,8 @@ func TestANodeStartsOnAFullDisk(t *testing.T) {
 	drain(t, p.client(), url, messages)
 }
 
-// A node with a full disk is no more trouble than one that is down, and comes back when the others have less than it.
-func TestAFullNodeStopsNoSendsAndComesBack(t *testing.T) {
+// A node with a full disk does no more harm than one that is down, and rejoins once the cluster's data fits on its disk.
+func TestFullNodeBlocksNoSendsAndRejoins(t *testing.T) {
 	skipIfShort(t)
 	const shards, messages = 1, 400 // twice what fits on the small disk
 	m := newMembership(t, 3)
@@ -167,13 +167,13 @@ func TestAFullNodeStopsNoSendsAndComesBack(t *testing.T) {
 	}
 	nodes[2].waitLog(t, "the disk is full")
 	drain(t, nodes[0].client(), url, messages)
-	m.waitMembers(t, 2, shards, 1, 2, 4) // which must know it before the next one is lost
+	m.waitMembers(t, 2, shards, 1, 2, 4) // node 2 must know the new member before the next node is lost
 	nodes[0].end(t, os.Kill)
-	nodes[1].waitSends(t, nodes[1].client(), url) // which takes both of those that are left
+	nodes[1].waitSends(t, nodes[1].client(), url) // this needs both remaining nodes
 }
 
-// Leaders of release 0.1.0 refuse all messages while a node answers them whose disk is nearly full.
-func TestWhileAClusterIsUpgradedAFullNodeStopsNoSends(t *testing.T) {
+// Leaders of release 0.1.0 reject all sends while a reachable node has a nearly full disk.
+func TestFullNodeBlocksNoSendsDuringAnUpgrade(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		m := newMembership(t, 3)
 		small := smallDisk(t, "64m")
@@ -192,7 +192,7 @@ func TestWhileAClusterIsUpgradedAFullNodeStopsNoSends(t *testing.T) {
 	})
 }
 
-// waitSends waits until a message is taken, and takes it back.
+// waitSends waits until a send succeeds, and then removes the message.
 func (p *child) waitSends(t *testing.T, client *sqs.Client, url *string) {
 	t.Helper()
 	for deadline := time.Now().Add(waitLimit); ; {

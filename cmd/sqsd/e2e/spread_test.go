@@ -21,16 +21,16 @@ import (
 	"sqsd/jepsen/harness"
 )
 
-// These tests show what it is like to run a cluster whose shards live on three of its nodes each. They take minutes: make spread.
+// These tests operate a cluster in which each shard has replicas on only three of the nodes. They take minutes: make spread.
 
 const (
 	spreadShards = 64
 	spreadQueues = 48
-	// recovery is how long a node has that comes back without its data, until all shards are in order again.
+	// recovery limits the time from a node's return without data until all shards are healthy.
 	recovery = 60 * time.Second
 )
 
-// startSpread starts nodes whose shards live on three of them, and waits until these are in their places.
+// startSpread starts a cluster with three replicas per shard, and waits until they are placed.
 func startSpread(t *testing.T, nodes int, more ...string) (*membership, []*child) {
 	t.Helper()
 	m := newMembership(t, nodes)
@@ -43,7 +43,7 @@ func (m *membership) spread(id int, more ...string) []string {
 	return m.BootstrapArgs(id, len(m.Dirs), append(more, "--shards", fmt.Sprint(spreadShards), "--replicas", "3")...)
 }
 
-// waitSpread waits until so many nodes share the shards evenly, and returns how long it took. No node has any besides them.
+// waitSpread waits until the replicas are spread evenly over exactly that many nodes, and returns how long that took.
 func (m *membership) waitSpread(t *testing.T, asked, nodes int, within time.Duration) time.Duration {
 	t.Helper()
 	began, out := time.Now(), ""
@@ -77,10 +77,10 @@ func (m *membership) waitSpread(t *testing.T, asked, nodes int, within time.Dura
 	return 0
 }
 
-// paces are clients with a queue each and an even load, together on most shards.
-type paces []*load
+// pacedLoads are rate-limited loads with one queue each, which together cover most shards.
+type pacedLoads []*load
 
-func startPaces(t *testing.T, client *sqs.Client) (all paces) {
+func startPaces(t *testing.T, client *sqs.Client) (all pacedLoads) {
 	t.Helper()
 	for i := range spreadQueues {
 		ticker := time.NewTicker(time.Second)
@@ -90,8 +90,8 @@ func startPaces(t *testing.T, client *sqs.Client) (all paces) {
 	return all
 }
 
-// wantNoFailure wants that no call has failed since it was asked last, and returns how long the slowest send took.
-func (all paces) wantNoFailure(t *testing.T, when string) (slowest time.Duration) {
+// wantNoFailure checks that no request has failed since the previous check, and returns the latency of the slowest send.
+func (all pacedLoads) wantNoFailure(t *testing.T, when string) (slowest time.Duration) {
 	t.Helper()
 	for _, l := range all {
 		l.forgetProgress()
@@ -107,7 +107,7 @@ func (all paces) wantNoFailure(t *testing.T, when string) (slowest time.Duration
 	return slowest
 }
 
-func (all paces) finish(t *testing.T) {
+func (all pacedLoads) finish(t *testing.T) {
 	t.Helper()
 	for _, l := range all {
 		l.mu.Lock()
@@ -119,10 +119,10 @@ func (all paces) finish(t *testing.T) {
 	}
 }
 
-// work is what a node has done.
+// work is a node's resource usage.
 type work struct{ cpu, written float64 } // seconds, bytes
 
-// cpu is how many seconds a process has had.
+// cpu returns the process's CPU time in seconds.
 func (c *child) cpu(t *testing.T) (seconds float64) {
 	t.Helper()
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", c.PID()))
@@ -136,8 +136,8 @@ func (c *child) cpu(t *testing.T) (seconds float64) {
 	return seconds
 }
 
-// written is what the disk of the tests has written. What Linux counts for a process is far more: pages that lie together count as
-// written when one of them is.
+// written returns the bytes written to the tests' block device. Linux's per-process count is far higher, because it counts a group of
+// adjacent pages as written when one of them is.
 func written(t *testing.T) float64 {
 	t.Helper()
 	var dir unix.Stat_t
@@ -149,7 +149,7 @@ func written(t *testing.T) float64 {
 	return 512 * sectors
 }
 
-// measure is what a node does on average for some work.
+// measure returns the mean resource usage per node while do runs.
 func measure(t *testing.T, nodes []*child, do func()) (mean work) {
 	t.Helper()
 	sum := func(sign float64) {
@@ -165,14 +165,14 @@ func measure(t *testing.T, nodes []*child, do func()) (mean work) {
 	return mean
 }
 
-// Each of 16 clients sends messages of 1 KiB ten times a second, receives and deletes them, in one of 256 queues after the other.
+// Each of 16 clients sends, receives and deletes 1 KiB messages ten times per second, rotating over 256 queues.
 //
-// Single messages take as many syncs and wake-ups as batches do, and a node of six has fewer calls to share these among. So their figures
-// are only told.
+// Single messages need as many syncs and wake-ups as batches, and each of six nodes has fewer requests to amortize them over. Their figures
+// are therefore only logged.
 func TestSixNodesHaveHalfTheWorkOfThree(t *testing.T) {
 	bench := filepath.Join(t.TempDir(), "sqsbench")
 	must(t, harness.Build(filepath.Dir(bench), "sqsbench"))
-	seen := map[int][]work{} // by the size of batches
+	seen := map[int][]work{} // by batch size
 	for _, nodes := range []int{3, 6} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			m, all := startSpread(t, nodes)
@@ -184,7 +184,7 @@ func TestSixNodesHaveHalfTheWorkOfThree(t *testing.T) {
 					t.Fatalf("%v: %s", err, out)
 				}
 			}
-			load(1, 5) // leaders go to their places meanwhile
+			load(1, 5) // leadership is rebalanced meanwhile
 			for _, batch := range []int{1, 10} {
 				did := measure(t, all, func() { load(batch, 15) })
 				t.Logf("a node of %d, %d at a time: %+v", nodes, batch, did)
@@ -204,8 +204,8 @@ func TestSixNodesHaveHalfTheWorkOfThree(t *testing.T) {
 	}
 }
 
-// Clients are behind HAProxy, and have an SDK with its defaults. Each node in turn loses its data.
-func TestClientsSeeNothingOfShardsThatMove(t *testing.T) {
+// Clients use an SDK with default settings, through HAProxy. Each node in turn loses its data.
+func TestShardMovesCauseNoClientErrors(t *testing.T) {
 	const nodes = 6
 	more := []string{"--replace-after", "10s", "--trust-forwarded"}
 	m, all := startSpread(t, nodes, more...)
@@ -224,15 +224,15 @@ func TestClientsSeeNothingOfShardsThatMove(t *testing.T) {
 		if place%2 == 0 {
 			m.waitSpread(t, (place+1)%nodes+1, nodes, recovery)
 		} else {
-			all[place].waitReady(t) // whoever restarts nodes in turn looks at nothing else
+			all[place].waitReady(t) // a rolling restart checks only readiness
 		}
 		said(fmt.Sprintf("node %d comes back without its data", place+1), time.Since(began))
 	}
 	all[0].end(t, syscall.SIGKILL)
 	said("a node stays away", m.waitSpread(t, 2, nodes-1, recovery))
 	began := time.Now()
-	eventually(t, func() bool { // which may take longer than a test waits for a command
-		code, _, _ := m.ask(t, 3, "drain", "8", "--empty") // the second one, by its new number
+	eventually(t, func() bool { // the drain may outlast the timeout of one command
+		code, _, _ := m.ask(t, 3, "drain", "8", "--empty") // the second node's new ID
 		return code == exitOK
 	})
 	m.waitSpread(t, 3, nodes-2, recovery)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestBadSettingsAreRefused(t *testing.T) {
+func TestBadSettingsAreRejected(t *testing.T) {
 	const peers = "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3"
 	for _, c := range []struct {
 		args string
@@ -80,7 +80,7 @@ func TestBadSettingsAreRefused(t *testing.T) {
 	}
 }
 
-func TestAPortInUseIsRefused(t *testing.T) {
+func TestPortInUseIsRejected(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	defer l.Close()
@@ -94,7 +94,7 @@ func TestAPortInUseIsRefused(t *testing.T) {
 	}
 }
 
-func TestALockedDataDirectoryIsRefused(t *testing.T) {
+func TestLockedDataDirectoryIsRejected(t *testing.T) {
 	dir := t.TempDir()
 	start(t, "--data-dir", dir)
 	code, stderr := try(t, "--data-dir", dir, "--listen", "127.0.0.1:0")
@@ -103,7 +103,7 @@ func TestALockedDataDirectoryIsRefused(t *testing.T) {
 	}
 }
 
-func TestAForeignDirectoryIsRefused(t *testing.T) {
+func TestForeignDirectoryIsRejected(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "thesis.tex"), nil, 0o644))
 	code, stderr := try(t, "--data-dir", dir, "--listen", "127.0.0.1:0")
@@ -117,14 +117,14 @@ func TestAForeignDirectoryIsRefused(t *testing.T) {
 	}
 }
 
-func TestANumberAloneMakesNoNodeOfACluster(t *testing.T) {
+func TestNodeIDWithoutPeersIsRejected(t *testing.T) {
 	code, stderr := try(t, "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0", "--id", "2")
 	if code != exitUsage || !strings.Contains(stderr, "--id 2 is given without --peers") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
 
-func TestADataDirectoryKeepsItsSettings(t *testing.T) {
+func TestDataDirectoryKeepsItsSettings(t *testing.T) {
 	dir := t.TempDir()
 	start(t, "--data-dir", dir, "--shards", "3").stop(t)
 	for _, c := range []struct {
@@ -144,11 +144,11 @@ func TestADataDirectoryKeepsItsSettings(t *testing.T) {
 			}
 		})
 	}
-	p := start(t, "--data-dir", dir, "--id", "1") // without --shards it keeps what it has
+	p := start(t, "--data-dir", dir, "--id", "1") // without --shards it keeps its shard count
 	p.waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"shards":3`) })
 }
 
-func TestADamagedDataDirectoryIsRefused(t *testing.T) {
+func TestCorruptDataDirectoryIsRejected(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		damage func(t *testing.T, dir string)

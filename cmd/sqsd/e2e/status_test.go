@@ -8,14 +8,14 @@ import (
 	"sqsd/cmd/sqsd/internal/cli"
 )
 
-func TestAnyNodeTellsHowTheClusterIs(t *testing.T) {
+func TestAnyNodeReportsClusterStatus(t *testing.T) {
 	skipIfShort(t)
 	nodes := startCluster(t)
 	dead := createQueue(t, nodes[0].client(), "dead")
 	send(t, nodes[0].client(), dead, "letter")
-	nodes[0].wantSaid(t, nil, "create", "jobs", "--dead-letters", "dead")
+	nodes[0].wantQueueOutput(t, nil, "create", "jobs", "--dead-letters", "dead")
 	admin := nodes[1].admin(t)
-	admin.waitHealth(t, "/queues", func(_ int, body string) bool { // a follower hears a moment later what was done
+	admin.waitHealth(t, "/queues", func(_ int, body string) bool { // a follower may lag briefly
 		return strings.Contains(body, `"visible":1`) && strings.Contains(body, `"deadLetterQueue":"dead"`)
 	})
 	ask := func(want int, parts []string, words ...string) {
@@ -35,5 +35,5 @@ func TestAnyNodeTellsHowTheClusterIs(t *testing.T) {
 	nodes[2].stop(t)
 	ask(10, []string{"NOT safe to stop node 2", "node 3 is not responding"}, "safe-to-stop", "2")
 	ask(10, []string{`"problem": "nodes are unreachable"`, `"node 3 for `}, "status", "-o", "json")
-	nodes[1].guest(t).sees("", nil, http.StatusOK, "<b>Nodes are unreachable</b>: node 3 for ")
+	nodes[1].consoleClient(t).sees("", nil, http.StatusOK, "<b>Nodes are unreachable</b>: node 3 for ")
 }

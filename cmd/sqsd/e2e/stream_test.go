@@ -87,7 +87,7 @@ func TestURLFileMayBeASymlink(t *testing.T) {
 	}
 }
 
-func TestATruncatedBackupFailsAndKeepsTheOldFile(t *testing.T) {
+func TestTruncatedBackupFailsAndKeepsTheOldFile(t *testing.T) {
 	data, err := os.ReadFile(savedQueues(t))
 	must(t, err)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(data[:len(data)/2]) }))
@@ -117,7 +117,7 @@ func TestImportAndCheckReadStreams(t *testing.T) {
 	wantCounters(t, p.client(), new("jobs"), 80, 0)
 }
 
-func TestASignalEndsACommandThatWaitsForAReader(t *testing.T) {
+func TestSignalEndsACommandThatWaitsForAReader(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	must(t, syscall.Mkfifo(pipe, 0o600))
 	ctx, cancel := context.WithCancel(t.Context())

@@ -14,7 +14,7 @@ import (
 // callerIdentity returns the account, ARN and user ID that the STS client gets.
 func (p *process) callerIdentity(t *testing.T, region string, k pair) (string, error) {
 	client := sts.New(sts.Options{
-		BaseEndpoint: &p.endpoint, Region: region, Credentials: keyPair(k.AccessKeyId, k.SecretAccessKey, k.SessionToken),
+		BaseEndpoint: &p.endpoint, Region: region, Credentials: staticKey(k.AccessKeyId, k.SecretAccessKey, k.SessionToken),
 	})
 	got, err := client.GetCallerIdentity(t.Context(), nil)
 	if err != nil {
@@ -44,7 +44,7 @@ func TestWithoutAuthenticationEveryCallerIsTheRootUser(t *testing.T) {
 	if want := "123456789012 arn:aws:iam::123456789012:root 123456789012"; got != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
-	wantAnswer(t, p.postForm(t, "/", "Action=GetCallerIdentity", ""), http.StatusOK, "<Account>123456789012</Account>")
+	wantResponse(t, p.postForm(t, "/", "Action=GetCallerIdentity", ""), http.StatusOK, "<Account>123456789012</Account>")
 }
 
 func TestGetCallerIdentityNamesTheUserWhoSigned(t *testing.T) {
@@ -60,19 +60,19 @@ func TestGetCallerIdentityNamesTheUserWhoSigned(t *testing.T) {
 	}
 	_, err := p.callerIdentity(t, "eu-west-1", pair{key.AccessKeyId, "wrong", ""})
 	wantRefused(t, err, "SignatureDoesNotMatch")
-	wantAnswer(t, p.postForm(t, "/", "Action=GetCallerIdentity", ""), http.StatusForbidden, "requires a signed request")
+	wantResponse(t, p.postForm(t, "/", "Action=GetCallerIdentity", ""), http.StatusForbidden, "requires a signed request")
 	p.users(t, "user disable shop")
 	_, err = p.callerIdentity(t, "eu-west-1", key)
 	wantRefused(t, err, "InvalidClientTokenId")
 }
 
-func TestASignatureForSTSIsNotValidForSQS(t *testing.T) {
+func TestSignatureForSTSIsNotValidForSQS(t *testing.T) {
 	p, _ := startTeam(t)
-	wantAnswer(t, p.postForm(t, "/", "Action=GetCallerIdentity", "sts"), http.StatusOK, ":user/admin</Arn>")
-	wantAnswer(t, p.postForm(t, "/", "Action=ListQueues", "sts"), http.StatusForbidden, "scoped to a valid service: sqs")
+	wantResponse(t, p.postForm(t, "/", "Action=GetCallerIdentity", "sts"), http.StatusOK, ":user/admin</Arn>")
+	wantResponse(t, p.postForm(t, "/", "Action=ListQueues", "sts"), http.StatusForbidden, "scoped to a valid service: sqs")
 }
 
-func TestARequestForAnotherServiceIsRejectedWithItsName(t *testing.T) {
+func TestRequestForAnotherServiceIsRejectedWithItsName(t *testing.T) {
 	p := start(t, "--test")
-	wantAnswer(t, p.postForm(t, "/", "Action=GetUser&Version=2010-05-08", ""), http.StatusBadRequest, "GetUser belongs to AWS IAM")
+	wantResponse(t, p.postForm(t, "/", "Action=GetUser&Version=2010-05-08", ""), http.StatusBadRequest, "GetUser belongs to AWS IAM")
 }

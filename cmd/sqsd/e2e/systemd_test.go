@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// manager is the socket at which a service manager hears of its services.
+// manager is a service manager's notification socket.
 type manager struct{ *net.UnixConn }
 
 func startManager(t *testing.T) manager {
@@ -28,7 +28,7 @@ func startManager(t *testing.T) manager {
 	return manager{socket}
 }
 
-// next is what the manager hears next, with the file that comes with it.
+// next returns the next notification and its attached file.
 func (m manager) next(t *testing.T) (state string, file *os.File) {
 	t.Helper()
 	must(t, m.SetReadDeadline(time.Now().Add(waitLimit)))
@@ -45,13 +45,13 @@ func (m manager) next(t *testing.T) (state string, file *os.File) {
 	return string(said[:n]), file
 }
 
-// keptPort is a port that a service has given to the manager.
+// keptPort is a listener that a service has stored with the manager.
 type keptPort struct {
 	*os.File
 	name string
 }
 
-// keep waits until the manager gets the port of a service.
+// keep waits until the service stores its listener.
 func (m manager) keep(t *testing.T) keptPort {
 	t.Helper()
 	said, port := m.next(t)
@@ -63,14 +63,14 @@ func (m manager) keep(t *testing.T) keptPort {
 	return keptPort{port, name}
 }
 
-// start starts the service as the manager does that keeps its port.
+// start starts the service with the stored listener, as systemd does.
 func (k keptPort) start(t *testing.T, args ...string) *child {
 	t.Helper()
 	args = append([]string{"-c", `LISTEN_PID=$$ exec "$0" "$@"`, os.Args[0]}, args...)
 	return spawn(t, "sh", args, []*os.File{k.File}, "LISTEN_FDS=1", "LISTEN_FDNAMES="+k.name)
 }
 
-func TestSystemdHearsWhenTheServerTakesConnections(t *testing.T) {
+func TestSystemdIsNotifiedWhenTheServerAcceptsConnections(t *testing.T) {
 	m := startManager(t)
 	start(t, "--data-dir", t.TempDir())
 	if said, _ := m.next(t); !strings.HasPrefix(said, "READY=1") {
@@ -78,7 +78,7 @@ func TestSystemdHearsWhenTheServerTakesConnections(t *testing.T) {
 	}
 }
 
-func TestACallWaitsWhileSystemdRestartsAKilledServer(t *testing.T) {
+func TestCallWaitsWhileSystemdRestartsAKilledServer(t *testing.T) {
 	m := startManager(t)
 	t.Setenv("FDSTORE", "1")
 	args := []string{"--data-dir", t.TempDir(), "--listen", freeAddresses(t, 1)[0]}
@@ -87,18 +87,18 @@ func TestACallWaitsWhileSystemdRestartsAKilledServer(t *testing.T) {
 	createQueue(t, c.client(), "q")
 	c.end(t, syscall.SIGKILL)
 
-	answered := make(chan error, 1)
+	responded := make(chan error, 1)
 	go func() {
 		_, err := c.client().GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: new("q")}, func(o *sqs.Options) { o.RetryMaxAttempts = 1 })
-		answered <- err
+		responded <- err
 	}()
 	port.start(t, args...)
-	must(t, <-answered)
+	must(t, <-responded)
 }
 
 // The server and systemd share one open file description of the listener. In blocking mode, an idle server waits in accept(2), which
 // closing the listener does not interrupt.
-func TestAnIdleServerStopsWhenSystemdStoresItsListener(t *testing.T) {
+func TestIdleServerStopsWhenSystemdStoresItsListener(t *testing.T) {
 	m := startManager(t)
 	t.Setenv("FDSTORE", "1")
 	args := []string{"--data-dir", t.TempDir(), "--listen", freeAddresses(t, 1)[0]}
@@ -125,7 +125,7 @@ func (k keptPort) wantNonblocking(t *testing.T) {
 	}
 }
 
-func TestTheServerWaitsUntilSystemdReleasesThePortOfAnEarlierAddress(t *testing.T) {
+func TestServerWaitsUntilSystemdReleasesThePortOfAnEarlierAddress(t *testing.T) {
 	m := startManager(t)
 	t.Setenv("FDSTORE", "1")
 	address, dir := freeAddresses(t, 1)[0], t.TempDir()

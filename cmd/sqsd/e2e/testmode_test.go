@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// ask calls what a server for tests has beside SQS.
+// ask calls a control route of a server in test mode.
 func (p *process) ask(t *testing.T, method, path string) (status int, body string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, p.endpoint+"/_sqsd/"+path, nil)
@@ -29,7 +29,7 @@ func (p *process) ask(t *testing.T, method, path string) (status int, body strin
 	return resp.StatusCode, string(b)
 }
 
-func TestATestMovesTheTimeOfItsServer(t *testing.T) {
+func TestClockCanBeAdvancedInTestMode(t *testing.T) {
 	p := start(t, "--test")
 	url := createQueue(t, p.client(), "q")
 	send(t, p.client(), url, "a")
@@ -49,7 +49,7 @@ func TestATestMovesTheTimeOfItsServer(t *testing.T) {
 	}
 }
 
-func TestATestSeesAndRemovesAllMessages(t *testing.T) {
+func TestMessagesCanBeListedAndRemovedInTestMode(t *testing.T) {
 	p := start(t, "--test")
 	url := createQueue(t, p.client(), "q")
 	send(t, p.client(), url, "a")
@@ -62,7 +62,7 @@ func TestATestSeesAndRemovesAllMessages(t *testing.T) {
 			t.Errorf("the messages of %s are %s", queue, body)
 		}
 	}
-	for range 2 { // at AWS the second one is refused
+	for range 2 { // AWS would reject the second one
 		if status, body := p.ask(t, "POST", "purge"); status != http.StatusNoContent {
 			t.Errorf("purge answers %d %s", status, body)
 		}
@@ -72,7 +72,7 @@ func TestATestSeesAndRemovesAllMessages(t *testing.T) {
 	}
 }
 
-func TestAServerForTestsMisbehavesAsAsked(t *testing.T) {
+func TestFaultsCanBeInjectedInTestMode(t *testing.T) {
 	p := start(t, "--test", "--chaos", "7,twice=1")
 	url := createQueue(t, p.client(), "q")
 	send(t, p.client(), url, "a")
@@ -89,7 +89,7 @@ func TestAServerForTestsMisbehavesAsAsked(t *testing.T) {
 	}
 }
 
-func TestAServerForTestsWritesDownWhereItIs(t *testing.T) {
+func TestURLFileIsWrittenInTestMode(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "url")
 	p := start(t, "--test", "--url-file", file)
 	if written, err := os.ReadFile(file); err != nil || string(written) != p.endpoint {
@@ -97,7 +97,7 @@ func TestAServerForTestsWritesDownWhereItIs(t *testing.T) {
 	}
 }
 
-func TestNoOtherServerHasWhatIsForTests(t *testing.T) {
+func TestControlRoutesExistOnlyInTestMode(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir())
 	p.waitReady(t)
 	url := createQueue(t, p.client(), "q")
@@ -117,7 +117,7 @@ func TestNoOtherServerHasWhatIsForTests(t *testing.T) {
 	}
 }
 
-func TestSettingsThatDoNotGoWithTestsAreRefused(t *testing.T) {
+func TestSettingsIncompatibleWithTestModeAreRejected(t *testing.T) {
 	for _, args := range []string{
 		"--test --access enforce", "--test --encryption-keys x", "--test --peers 1=127.0.0.1:1 --id 1", "--url-file x", "--chaos 7",
 		"--exit-with-parent",
@@ -128,7 +128,7 @@ func TestSettingsThatDoNotGoWithTestsAreRefused(t *testing.T) {
 	}
 }
 
-func TestAResetRestoresTheQueuesOfTheQueueFile(t *testing.T) {
+func TestResetRestoresTheQueuesOfTheQueueFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "elasticmq.conf")
 	must(t, os.WriteFile(file, []byte("queues { declared { } }"), 0o600))
 	p := start(t, "--test", "--queues", file)
@@ -169,10 +169,10 @@ func TestPeekShowsTheTimelineOnTheTestServersClock(t *testing.T) {
 	}
 }
 
-func TestTheConsoleOfATestServerShowsTimelinesAndMeetsNoFaults(t *testing.T) {
+func TestConsoleInTestModeShowsTimelinesAndBypassesFaults(t *testing.T) {
 	p, id := startWithTimeline(t)
-	g := &guest{t: t, console: p.endpoint + "/_sqsd/console/"}
-	for _, s := range []sight{
+	g := &consoleClient{t: t, console: p.endpoint + "/_sqsd/console/"}
+	for _, s := range []tourPage{
 		{"", "test mode"}, {"queue?name=q", "1 h"}, {"message?name=q&place=1", "<b>[expired: "}, {"settings?name=q", "Visibility timeout"},
 		{"moves", "Move tasks"}, {"message?name=q&place=99&id=" + id, "[expired: "}, {"timelines", id},
 	} {

@@ -15,21 +15,21 @@ import (
 	"sqsd/cmd/sqsd/internal/cli"
 )
 
-// newAuthority makes an authority with a certificate for a node, which is called "node".
-func newAuthority(t *testing.T) (dir string) {
+// newCA creates a CA and a certificate for a node named "node".
+func newCA(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	doNow(t, "cert", "ca", dir)
-	doNow(t, "cert", "node", dir, "--host", "node")
+	runCurrent(t, "cert", "ca", dir)
+	runCurrent(t, "cert", "node", dir, "--host", "node")
 	return dir
 }
 
-// secured are settings with which clients, operators and nodes see the certificate in a directory.
+// secured returns the flags that enable TLS on the SQS, admin and peer endpoints with the certificate in a directory.
 func secured(dir string) []string {
 	return []string{"--peer-certs", dir, "--tls-cert", filepath.Join(dir, "tls.crt"), "--tls-key", filepath.Join(dir, "tls.key")}
 }
 
-// trust lets the test's clients believe some authorities alone, on connections of their own.
+// trust makes the test's clients trust only the given CAs, on new connections.
 func (p *process) trust(t *testing.T, authorities ...string) {
 	t.Helper()
 	roots := x509.NewCertPool()
@@ -42,7 +42,7 @@ func (p *process) trust(t *testing.T, authorities ...string) {
 }
 
 func TestClientsAndOperatorsUseHTTPS(t *testing.T) {
-	authority := newAuthority(t)
+	authority := newCA(t)
 	node := filepath.Join(authority, "node")
 	p := start(t, append(secured(node), "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")...)
 	p.trust(t, authority)
@@ -70,8 +70,8 @@ func TestClientsAndOperatorsUseHTTPS(t *testing.T) {
 	}
 }
 
-func TestOnlyNodesGetAnythingFromANode(t *testing.T) {
-	authority, other, expired := newAuthority(t), newAuthority(t), t.TempDir()
+func TestPeerPortRequiresAValidNodeCertificate(t *testing.T) {
+	authority, other, expired := newCA(t), newCA(t), t.TempDir()
 	must(t, os.CopyFS(expired, os.DirFS(authority)))
 	must(t, os.RemoveAll(filepath.Join(expired, "node")))
 	_, err := certs.NewNode(expired, []string{"node"}, time.Now().AddDate(-3, 0, 0))
@@ -104,8 +104,8 @@ func TestOnlyNodesGetAnythingFromANode(t *testing.T) {
 	}
 }
 
-func TestANodeWithAnExpiredCertificateIsToldFromADeadOne(t *testing.T) {
-	authority := newAuthority(t)
+func TestExpiredCertificateIsDistinguishedFromADeadNode(t *testing.T) {
+	authority := newCA(t)
 	expired, err := certs.NewNode(authority, []string{"second"}, time.Now().AddDate(-3, 0, 0))
 	must(t, err)
 	m := newMembership(t, 2)
@@ -127,11 +127,11 @@ func TestANodeWithAnExpiredCertificateIsToldFromADeadOne(t *testing.T) {
 	}
 }
 
-// The steps are those of docs/security.md.
+// The steps come from docs/security.md.
 func TestAllCertificatesAreReplacedWithoutAFailedCall(t *testing.T) {
 	skipIfShort(t)
-	before, after := newAuthority(t), newAuthority(t)
-	m, certs := newMembership(t, 4), t.TempDir() // all nodes have the same ones
+	before, after := newCA(t), newCA(t)
+	m, certs := newMembership(t, 4), t.TempDir() // all nodes share the certificates
 	must(t, os.CopyFS(certs, os.DirFS(filepath.Join(before, "node"))))
 	var nodes []*child
 	for id := range 3 {
@@ -169,7 +169,7 @@ func TestAllCertificatesAreReplacedWithoutAFailedCall(t *testing.T) {
 	}
 	l.mu.Unlock()
 
-	// Who knows nothing of the old authority is served, and can join.
+	// Clients and joining nodes no longer need the old CA.
 	joined := startChild(t, m.JoinArgs(4, 1, secured(filepath.Join(after, "node"))...)...)
 	joined.trust(t, after)
 	joined.waitReady(t)

@@ -73,7 +73,7 @@ func TestBuiltInPoliciesSufficeForTheTopicCommands(t *testing.T) {
 	wantParts(t, run(publisher, exitFailed, "topic delete orders --yes"), "not authorized")
 	wantParts(t, run(publisher, exitFailed, "queue send q x"), "not authorized")
 
-	g := p.guest(t)
+	g := p.consoleClient(t)
 	g.sees("login", url.Values{"key": {publisher.AccessKeyId}, "secret": {publisher.SecretAccessKey}}, http.StatusOK, "Log out")
 	g.sees("topic?name=orders", nil, http.StatusOK, ">Publish</a>")
 }

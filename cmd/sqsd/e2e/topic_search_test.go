@@ -13,7 +13,7 @@ import (
 func startWithRestoredCopies(t *testing.T) *process {
 	t.Helper()
 	keys, file := filepath.Join(t.TempDir(), "keys"), filepath.Join(t.TempDir(), "backup")
-	must(t, os.WriteFile(keys, []byte(newSealKey()), 0o600))
+	must(t, os.WriteFile(keys, []byte(newEncryptionKey()), 0o600))
 	args := []string{"--admin-listen", "127.0.0.1:0", "--encryption-keys", keys, "--shards", "1", "--data-dir"}
 	source, target := start(t, append(args, t.TempDir())...), start(t, append(args, t.TempDir())...)
 	source.waitReady(t)
@@ -41,11 +41,11 @@ func startWithRestoredCopies(t *testing.T) *process {
 
 func TestListsShowThePayloadOfAnEnvelope(t *testing.T) {
 	p := startWithRestoredCopies(t)
-	p.wantSaid(t, []string{":news, published id", "subject: Order", "kind (String): paid", `{"event":"paid"}`}, "peek", "failed")
-	p.wantSaid(t, []string{"UnsubscribeURL", `"Message": "{\"event\":\"paid\"}"`}, "peek", "failed", "-o", "json")
+	p.wantQueueOutput(t, []string{":news, published id", "subject: Order", "kind (String): paid", `{"event":"paid"}`}, "peek", "failed")
+	p.wantQueueOutput(t, []string{"UnsubscribeURL", `"Message": "{\"event\":\"paid\"}"`}, "peek", "failed", "-o", "json")
 	_, page := p.admin(t).get(t, "/queues/failed/messages?unwrap=true")
 	wantParts(t, page, "UnsubscribeURL", `"Message":"{\"event\":\"paid\"}"`)
-	g := p.guest(t)
+	g := p.consoleClient(t)
 	g.sees("queue?name=failed", nil, http.StatusOK, "<bdi>kind</bdi>")
 	g.misses("queue?name=failed", "UnsubscribeURL")
 	g.sees("message?name=failed&place=1", nil, http.StatusOK, "UnsubscribeURL")
@@ -53,9 +53,9 @@ func TestListsShowThePayloadOfAnEnvelope(t *testing.T) {
 
 func TestSelectionsMatchThePayloadOfAnEnvelope(t *testing.T) {
 	p := startWithRestoredCopies(t)
-	p.guest(t).sees("queue?name=failed&find=amazonaws", nil, http.StatusOK, "No matches in 3 messages")
-	p.wantSaid(t, []string{"1 of 1 deleted"}, "delete-messages", "failed", "--find", "unsubscribe", "--yes")
-	p.wantSaid(t, []string{"1 of 1 moved"}, "redrive", "failed", "--find", "kind=paid", "--yes")
-	p.wantSaid(t, []string{`{«"event": "paid"»}`}, "peek", "jobs", "--find", `"event":"paid"`)
+	p.consoleClient(t).sees("queue?name=failed&find=amazonaws", nil, http.StatusOK, "No matches in 3 messages")
+	p.wantQueueOutput(t, []string{"1 of 1 deleted"}, "delete-messages", "failed", "--find", "unsubscribe", "--yes")
+	p.wantQueueOutput(t, []string{"1 of 1 moved"}, "redrive", "failed", "--find", "kind=paid", "--yes")
+	p.wantQueueOutput(t, []string{`{«"event": "paid"»}`}, "peek", "jobs", "--find", `"event":"paid"`)
 	wantCounters(t, p.client(), new("failed"), 1, 0)
 }

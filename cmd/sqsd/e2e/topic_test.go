@@ -17,7 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-func TestAFilterChangeAppliesAtOnceOnEveryNode(t *testing.T) {
+func TestFilterChangeAppliesAtOnceOnEveryNode(t *testing.T) {
 	nodes := startCluster(t)
 	c, queue := nodes[0].topics("any"), createQueue(t, nodes[0].client(), "jobs")
 	topic := createTopic(t, c, "news")
@@ -80,7 +80,7 @@ func TestSubscribersGetEachMessageOnceWhileNodesAreKilled(t *testing.T) {
 
 func TestEncryptedTopicsSurviveABackup(t *testing.T) {
 	keys, file, dir := filepath.Join(t.TempDir(), "keys"), filepath.Join(t.TempDir(), "backup"), t.TempDir()
-	must(t, os.WriteFile(keys, []byte(newSealKey()), 0o600))
+	must(t, os.WriteFile(keys, []byte(newEncryptionKey()), 0o600))
 	args := []string{"--admin-listen", "127.0.0.1:0", "--encryption-keys", keys, "--shards", "2", "--data-dir"}
 	source, message, subject, value := start(t, append(args, dir)...), rand.Text(), rand.Text(), rand.Text()
 	source.waitReady(t)
@@ -151,13 +151,13 @@ func TestPoliciesGovernPublishingAndDelivery(t *testing.T) {
 	}
 }
 
-func TestASignatureIsValidOnlyForItsService(t *testing.T) {
+func TestSignatureIsValidOnlyForItsService(t *testing.T) {
 	p, _ := startTeam(t)
-	wantAnswer(t, p.postForm(t, "/", "Action=ListTopics&Version=2010-03-31", "sqs"), http.StatusForbidden, "scoped to a valid service")
-	wantAnswer(t, p.postForm(t, "/", "Action=ListQueues", "sns"), http.StatusForbidden, "scoped to a valid service")
+	wantResponse(t, p.postForm(t, "/", "Action=ListTopics&Version=2010-03-31", "sqs"), http.StatusForbidden, "scoped to a valid service")
+	wantResponse(t, p.postForm(t, "/", "Action=ListQueues", "sns"), http.StatusForbidden, "scoped to a valid service")
 }
 
-func TestAResetThatKeepsQueuesKeepsTheirSubscriptions(t *testing.T) {
+func TestResetThatKeepsQueuesKeepsTheirSubscriptions(t *testing.T) {
 	p := start(t, "--test")
 	queue, topic := createQueue(t, p.client(), "jobs"), createTopic(t, p.topics("any"), "news")
 	subscribe(t, p.topics("any"), topic, "jobs", rawDelivery)
@@ -173,7 +173,7 @@ func TestAResetThatKeepsQueuesKeepsTheirSubscriptions(t *testing.T) {
 	}
 }
 
-func TestAQueueFileCreatesAndUpdatesTopics(t *testing.T) {
+func TestQueueFileCreatesAndUpdatesTopics(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "queues.yaml")
 	write := func(filter string) {
 		const list = "- topic: news\n  subscriptions: [{queue: jobs, attributes: {RawMessageDelivery: true, %s}}]\n"
@@ -196,13 +196,13 @@ func TestAQueueFileCreatesAndUpdatesTopics(t *testing.T) {
 	wantCounters(t, p.client(), new("mail"), 1, 0)
 }
 
-func TestAMissingTopicIsReportedBeforeAnInvalidMessage(t *testing.T) {
+func TestMissingTopicIsReportedBeforeAnInvalidMessage(t *testing.T) {
 	c := start(t, "--test").topics("any")
 	_, err := c.Publish(t.Context(), &sns.PublishInput{TopicArn: new("arn:aws:sns:us-east-1:000000000000:none"), Message: new("")})
 	wantRefused(t, err, "NotFound")
 }
 
-func TestANewServerAcceptsATopicAtTheFirstAttempt(t *testing.T) {
+func TestNewServerAcceptsATopicAtTheFirstAttempt(t *testing.T) {
 	c := start(t, "--data-dir", t.TempDir(), "--shards", "1").topics("any")
 	_, err := c.CreateTopic(t.Context(), &sns.CreateTopicInput{Name: new("news")}, func(o *sns.Options) { o.RetryMaxAttempts = 1 })
 	must(t, err)

@@ -38,7 +38,7 @@ func startWithTopics(t *testing.T, args ...string) *process {
 	return start(t, append([]string{"--test", "--queues", file}, args...)...)
 }
 
-func TestTheCLIListsShowsAndPublishes(t *testing.T) {
+func TestCLIListsShowsAndPublishes(t *testing.T) {
 	p := startWithTopics(t)
 	wantParts(t, p.runClient(t, exitOK, "topic", "list"), "news 1 jobs", "orders.fifo 0")
 	wantParts(t, p.runClient(t, exitOK, "topic", "show", "news"), "DisplayName News", "tag team a", "subscription jobs arn:", `{"kind":["x"]}`)
@@ -50,13 +50,13 @@ func TestTheCLIListsShowsAndPublishes(t *testing.T) {
 	wantParts(t, p.runClient(t, 1, "topic", "publish", "none", "m"), "the topic does not exist")
 }
 
-func TestAnExportHasTheTopicsOfItsQueueFile(t *testing.T) {
+func TestExportHasTheTopicsOfItsQueueFile(t *testing.T) {
 	if got := startWithTopics(t).runClient(t, exitOK, "queue", "export"); got != topicFile {
 		t.Errorf("got\n%swant\n%s", got, topicFile)
 	}
 }
 
-func TestOperatorsSeeTheCopiesThatAQueueRefuses(t *testing.T) {
+func TestOperatorsSeeTheCopiesThatAQueueRejects(t *testing.T) {
 	p, _ := startTeam(t)
 	topic := createTopic(t, p.topics("admin"), "news")
 	subscribe(t, p.topics("admin"), topic, "q", nil)
@@ -82,7 +82,7 @@ func TestAccessTestExplainsATopicPolicy(t *testing.T) {
 	wantParts(t, p.users(t, "access test --key operator --action ListTopics"), "denied: no policy allows sns:ListTopics")
 }
 
-func TestAnAimedFaultHitsAPublish(t *testing.T) {
+func TestTargetedFaultHitsAPublish(t *testing.T) {
 	p := startWithTopics(t)
 	topic := createTopic(t, p.topics("any"), "alerts")
 	subscribe(t, p.topics("any"), topic, "jobs", rawDelivery)

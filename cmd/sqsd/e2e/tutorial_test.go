@@ -17,8 +17,8 @@ import (
 // tutorialBuild is the only command of the tutorial that the test skips: the test binary stands in for its result.
 const tutorialBuild = "go build -o bin/ ./cmd/sqsd\n"
 
-// TestTheTutorialWorks runs the sh blocks of docs/tutorial.md in one shell, and expects the output that its text blocks show.
-func TestTheTutorialWorks(t *testing.T) {
+// TestTutorialWorks runs the sh blocks of docs/tutorial.md in one shell, and expects the output that its text blocks show.
+func TestTutorialWorks(t *testing.T) {
 	page := withFreePorts(t, readDoc(t, "tutorial.md"))
 	script, found := strings.CutPrefix(fencedBlocks(page, "sh"), tutorialBuild)
 	if !found {

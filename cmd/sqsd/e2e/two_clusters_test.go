@@ -40,7 +40,7 @@ func TestSignalDuringSearchBootstrapsNothing(t *testing.T) {
 	defer silent.Close()
 	n := launch(t, newMembership(t, 1).BootstrapArgs(1, 1, "--join", silent.Addr().String())...)
 	n.waitLog(t, "looking for an existing cluster")
-	if n.wantStop(t); n.says("bootstrapping a new one") {
+	if n.wantStop(t); n.hasLogged("bootstrapping a new one") {
 		t.Error(n.stderr)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"sqsd/node/plural"
 )
 
-func TestTheLossOfTwoNodesStopsOnlyTheShardsThatTheyShare(t *testing.T) {
+func TestLossOfTwoNodesStopsOnlyTheShardsThatTheyShare(t *testing.T) {
 	skipIfShort(t)
 	m, nodes := startPlaced(t, 5, 5, "--admin-listen", "127.0.0.1:0", "--replace-after", "2s")
 	const queues = 20

@@ -10,9 +10,9 @@ import (
 	"sqsd/node"
 )
 
-// TestAClusterIsUpgradedNodeByNodeUnderLoad has its clients behind a load balancer, as it should be: then they see nothing of it.
-func TestAClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
-	authority := newAuthority(t)
+// TestClusterIsUpgradedNodeByNodeUnderLoad puts its clients behind a load balancer, as recommended, so they must see no errors.
+func TestClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
+	authority := newCA(t)
 	eachRelease(t, func(t *testing.T, r *release) {
 		for name, more := range map[string][]string{
 			"with certificates":    {"--peer-certs", filepath.Join(authority, "node")},
@@ -40,8 +40,8 @@ func TestAClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 	})
 }
 
-// The cluster is upgraded under load, grows, and is spread out.
-func TestAnUpgradedClusterGrowsAndLosesNothing(t *testing.T) {
+// The cluster is upgraded under load, grows, and rebalances its replicas.
+func TestUpgradedClusterGrowsAndLosesNothing(t *testing.T) {
 	const shards = 5
 	eachRelease(t, func(t *testing.T, r *release) {
 		m := newMembership(t, 5)
@@ -84,8 +84,8 @@ func TestUpgradeKeepsTheControlGroup(t *testing.T) {
 	})
 }
 
-// TestWhileAClusterIsUpgradedCommandsOfBothVersionsWork gives commands of each version to nodes of each.
-func TestWhileAClusterIsUpgradedCommandsOfBothVersionsWork(t *testing.T) {
+// TestCommandsOfBothVersionsWorkDuringAnUpgrade runs each version's commands against nodes of both versions.
+func TestCommandsOfBothVersionsWorkDuringAnUpgrade(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		m := newMembership(t, 3)
 		nodes := m.bootstrap(t, r.program(), 3, 2)
@@ -100,15 +100,15 @@ func TestWhileAClusterIsUpgradedCommandsOfBothVersionsWork(t *testing.T) {
 		send(t, nodes[0].client(), createQueue(t, nodes[0].client(), "jobs"), "x")
 		for i, c := range nodes[:2] {
 			t.Setenv("AWS_ENDPOINT_URL_SQS", c.endpoint)
-			for name, do := range map[string]doer{"old": r.do, "new": doNow} {
+			for name, do := range map[string]commandRunner{"old": r.do, "new": runCurrent} {
 				t.Run(fmt.Sprintf("%s commands at node %d", name, i+1), func(t *testing.T) { operate(t, c, do) })
 			}
 		}
 	})
 }
 
-// operate does with a node of three what operators do.
-func operate(t *testing.T, c *child, do doer) {
+// operate runs typical admin commands against one of three nodes.
+func operate(t *testing.T, c *child, do commandRunner) {
 	file := filepath.Join(t.TempDir(), "backup")
 	for _, command := range []struct{ words, says string }{
 		{"health", "ready"}, {"status --wait 30s", "queues 1, "}, {"members", "\n3 "}, {"members drain 3", "node 3 is drained"},

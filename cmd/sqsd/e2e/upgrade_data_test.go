@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-func TestAfterAnUpgradeADataDirectoryIsWhole(t *testing.T) {
+func TestUpgradeKeepsTheDataDirectoryIntact(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		t.Run("of a server that was stopped", func(t *testing.T) { takeOver(t, leaveFixture(t, r, syscall.SIGTERM)) })
 		t.Run("of a server that was killed", func(t *testing.T) { takeOver(t, leaveFixture(t, r, syscall.SIGKILL)) })
@@ -58,7 +58,7 @@ func takeOver(t *testing.T, e *fixture) {
 	})
 }
 
-func TestAfterAnUpgradeAnOldBackupIsImported(t *testing.T) {
+func TestUpgradeKeepsOldBackupsImportable(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		e := leaveFixture(t, r, syscall.SIGTERM)
 		p := start(t, "--data-dir", shortDir(t), "--admin-listen", "127.0.0.1:0", "--shards", "3")
@@ -87,7 +87,7 @@ func (p *process) importWhole(t *testing.T, file string) {
 	})
 }
 
-// wantLines wants nothing to have changed.
+// wantLines checks that no line has changed.
 func wantLines(t *testing.T, before, now []string) {
 	t.Helper()
 	if len(before) != len(now) {
@@ -113,21 +113,21 @@ func archived(t *testing.T, file string, kinds ...string) (lines []string) {
 	return lines
 }
 
-// fixture is what a server of a release leaves in its data directory.
+// fixture is the data directory that a release's server leaves behind.
 type fixture struct {
 	dir     string
 	admin   pair
 	backup  string                 // a file, made before messages were moved
-	whole   []string               // what fixtureLines says of it
+	whole   []string               // the result of fixtureLines
 	flying  []types.Message        // received from jobs, and neither deleted nor visible
 	order   *sqs.SendMessageOutput // to orders.fifo, with a deduplication id
 	attempt []types.Message        // received from orders.fifo with a receive attempt id
 }
 
-// settled are the queues in which nothing moves by itself.
+// settled lists the queues whose state does not change by itself.
 var settled = []string{"jobs", "failed", "orders.fifo"}
 
-// leaveFixture fills a data directory with a server of the release, and ends that with a signal.
+// leaveFixture fills a data directory through the release's server, and stops the server with a signal.
 func leaveFixture(t *testing.T, r *release, end os.Signal) *fixture {
 	t.Helper()
 	e := &fixture{dir: shortDir(t), backup: filepath.Join(t.TempDir(), "backup.jsonl")}
@@ -162,7 +162,7 @@ func (e *fixture) args() []string {
 	return []string{"--data-dir", e.dir, "--admin-listen", "127.0.0.1:0", "--access", "enforce"}
 }
 
-// makeQueues makes those that are settled, of which failed has a dead letter, and the queue parked, whose messages can be moved to retried.
+// makeQueues creates the settled queues, with a dead letter in "failed", and the queue "parked", whose messages can be moved to "retried".
 func (e *fixture) makeQueues(t *testing.T, c *sqs.Client) {
 	t.Helper()
 	createQueue(t, c, "failed")
@@ -210,7 +210,7 @@ func order(t *testing.T, c *sqs.Client, id string) *sqs.SendMessageOutput {
 	return out
 }
 
-// attempt receives one order, always in the same attempt.
+// attempt receives one order, always with the same attempt ID.
 func attempt(t *testing.T, c *sqs.Client) []types.Message {
 	t.Helper()
 	out, err := c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new("orders.fifo"), ReceiveRequestAttemptId: new("one")})
@@ -218,7 +218,7 @@ func attempt(t *testing.T, c *sqs.Client) []types.Message {
 	return out.Messages
 }
 
-// fixtureLines have all attributes, tags, messages and counters of the settled queues, and all users and keys.
+// fixtureLines lists all attributes, tags, messages and counters of the settled queues, and all users and keys.
 func fixtureLines(t *testing.T, c *child, client *sqs.Client) (lines []string) {
 	t.Helper()
 	socket := c.atSocket()
@@ -246,5 +246,5 @@ func fixtureLines(t *testing.T, c *child, client *sqs.Client) (lines []string) {
 	return append(lines, lastUse.ReplaceAllString(users, ""))
 }
 
-// lastUse is what is said of a key's last use, which is not stored with it, and which release 0.1.0 does not tell.
+// lastUse matches a key's last use, which is not stored with the key, and which release 0.1.0 does not report.
 var lastUse = regexp.MustCompile(`,"(lastUsed|unusedSince)":"[^"]*"`)

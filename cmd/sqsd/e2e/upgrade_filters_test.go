@@ -81,7 +81,7 @@ func TestChangedFiltersAreNamedUntilTheyAreSetAgain(t *testing.T) {
 	dir, file := t.TempDir(), filepath.Join(t.TempDir(), "backup")
 	old := start(t, "--data-dir", dir, "--shards", "1", "--max-format", "4")
 	topic := subscribeChanged(t, old)
-	doNow(t, "backup", file, "--data-dir", dir)
+	runCurrent(t, "backup", file, "--data-dir", dir)
 	old.stop(t)
 
 	p := start(t, "--data-dir", dir)

@@ -14,11 +14,11 @@ import (
 	"sqsd/cmd/sqsd/internal/cli"
 )
 
-// TestAfterAnUpgradeEveryCommandAndFlagIsThere looks up everything that the help of a release lists.
-func TestAfterAnUpgradeEveryCommandAndFlagIsThere(t *testing.T) {
+// TestUpgradeKeepsEveryCommandAndFlag looks up everything that the help of a release lists.
+func TestUpgradeKeepsEveryCommandAndFlag(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		had := commandLine(t, r.do, "sqsd")
-		r.wantKept(t, had, append(commandLine(t, doNow, "sqsd"), hiddenFlags(had)...))
+		r.wantKept(t, had, append(commandLine(t, runCurrent, "sqsd"), hiddenFlags(had)...))
 	})
 }
 
@@ -45,8 +45,8 @@ var (
 	flagDefault = regexp.MustCompile(`\(default "?([^ ")]+)"?\)`)
 )
 
-// commandLine lists a command, its flags with their defaults, and the same of the commands below it, from their help.
-func commandLine(t *testing.T, do doer, name string) (all []string) {
+// commandLine lists a command and its subcommands with their flags and defaults, from their help.
+func commandLine(t *testing.T, do commandRunner, name string) (all []string) {
 	t.Helper()
 	help := do(t, append(strings.Fields(name)[1:], "-h")...)
 	all = append(flagsInHelp(name, help), name)
@@ -78,11 +78,11 @@ func flagsInHelp(name, help string) (all []string) {
 	return all
 }
 
-// TestAfterAnUpgradeEverySettingIsRead starts servers with the defaults of a release as variables, in a file, and as flags.
-func TestAfterAnUpgradeEverySettingIsRead(t *testing.T) {
+// TestUpgradeKeepsEverySetting starts servers with a release's defaults as environment variables, in a file, and as flags.
+func TestUpgradeKeepsEverySetting(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		var lines, flags []string
-		t.Setenv("SQSD_NONE", "x") // shows that a server complains
+		t.Setenv("SQSD_NONE", "x") // proves that the server warns of unknown variables
 		for _, line := range commandLine(t, r.do, "sqsd") {
 			setting, ours := strings.CutPrefix(line, "sqsd --")
 			if !ours || setting == "help" || setting == "version" {
@@ -106,12 +106,12 @@ func TestAfterAnUpgradeEverySettingIsRead(t *testing.T) {
 	})
 }
 
-// TestAfterAnUpgradeTheOldManualIsStillRight carries out the commands in the README and the docs of a release.
-func TestAfterAnUpgradeTheOldManualIsStillRight(t *testing.T) {
+// TestUpgradeKeepsTheOldManualValid runs the commands in a release's README and docs.
+func TestUpgradeKeepsTheOldManualValid(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) { followManual(t, r.source) })
 }
 
-// startPair starts a server of the release and one of this version, in which the same has happened.
+// startPair starts a server of the release and one of this version, and sends both the same requests.
 func startPair(t *testing.T, r *release) (before, now *child) {
 	t.Helper()
 	args := func() []string {
@@ -121,15 +121,15 @@ func startPair(t *testing.T, r *release) (before, now *child) {
 	for _, c := range []*child{before, now} {
 		c.waitReady(t)
 		if r.Format >= topicsFormat {
-			furnish(t, &c.process)
+			populate(t, &c.process)
 		} else {
-			furnishQueues(t, &c.process)
+			populateQueues(t, &c.process)
 		}
 	}
 	return before, now
 }
 
-func TestAfterAnUpgradeEveryMetricIsThere(t *testing.T) {
+func TestUpgradeKeepsEveryMetric(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		before, now := startPair(t, r)
 		for _, path := range []string{"/metrics", "/metrics/queues"} {
@@ -161,9 +161,9 @@ func metrics(text string) (all []string) {
 	return all
 }
 
-// TestAfterAnUpgradeEveryPathAnswersTheSame asks both ports for all paths that the source of a release names, and for the pages of its
-// console. Values may differ; what an answer consists of may only grow.
-func TestAfterAnUpgradeEveryPathAnswersTheSame(t *testing.T) {
+// TestUpgradeKeepsEveryRoute requests every path in a release's source, and its console pages, on both ports. Values may
+// differ, but a response must keep all its fields.
+func TestUpgradeKeepsEveryRoute(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		before, now := startPair(t, r)
 		paths := append(r.paths(t), pages(t, before.admin(t))...)
@@ -171,7 +171,7 @@ func TestAfterAnUpgradeEveryPathAnswersTheSame(t *testing.T) {
 	})
 }
 
-// paths are those that the source of a release registers, and each of them can be asked for.
+// paths returns a valid request path for each route that the release's source registers.
 func (r *release) paths(t *testing.T) (all []string) {
 	t.Helper()
 	route := regexp.MustCompile(`\.Handle(?:Func)?\("(?:[A-Z]+ )?(/[^"]*)"`)
@@ -182,14 +182,14 @@ func (r *release) paths(t *testing.T) (all []string) {
 		text, err := os.ReadFile(file)
 		for _, m := range route.FindAllStringSubmatch(string(text), -1) {
 			path := strings.NewReplacer("{name}", "jobs", "{change}", "drain", "{node}", "1").Replace(m[1])
-			all = append(all, path+"?every=1&for=1ms&seconds=1") // some measure for a while
+			all = append(all, path+"?every=1&for=1ms&seconds=1") // some routes sample for a duration
 		}
 		return err
 	}))
 	return all
 }
 
-// pages are those that can be reached from the first one of the console.
+// pages returns the console pages that are reachable from the overview.
 func pages(t *testing.T, admin *process) (all []string) {
 	t.Helper()
 	link, number := regexp.MustCompile(`(?:href|src|action)="([^"#]+)"`), regexp.MustCompile(`=\d+`)
@@ -208,7 +208,7 @@ func pages(t *testing.T, admin *process) (all []string) {
 	return all
 }
 
-// answers says how a server answers where it has something.
+// answers describes the status, headers and structure of the response for each path that exists.
 func answers(t *testing.T, c *child, paths []string) (all []string) {
 	t.Helper()
 	for port, p := range map[string]*process{"clients": &c.process, "operators": c.admin(t)} {
@@ -229,7 +229,7 @@ func answers(t *testing.T, c *child, paths []string) (all []string) {
 	return all
 }
 
-// members lists what a JSON value consists of. What is wrong with a node comes and goes.
+// members lists the paths and types in a JSON value. It skips a node's problems, which are transient.
 func members(path string, value any) (all []string) {
 	switch v := value.(type) {
 	case map[string]any:

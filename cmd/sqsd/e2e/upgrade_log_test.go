@@ -56,7 +56,7 @@ func TestUpgradeMigratesLogOnlyAfterRollbackEnds(t *testing.T) {
 
 		nodes[1].wantStop(t)
 		old := spawn(t, r.program(), onAnyPort(m.BootstrapArgs(2, 3)), nil)
-		if state := old.end(t); state.ExitCode() != exitUsage || !old.says("has format 2") || hasLogFile(m.Dirs[1], "MANIFEST-*") {
+		if state := old.end(t); state.ExitCode() != exitUsage || !old.hasLogged("has format 2") || hasLogFile(m.Dirs[1], "MANIFEST-*") {
 			t.Errorf("the release ended with %v on a migrated directory: %s", state, old.stderr)
 		}
 	})

@@ -19,8 +19,8 @@ import (
 	"sqsd/jepsen/harness"
 )
 
-// TestAfterAnUpgradeTheToolsStillWork holds what CI scripts rely on in sqssim and sqsbench.
-func TestAfterAnUpgradeTheToolsStillWork(t *testing.T) {
+// TestUpgradeKeepsToolInterfaces checks the interfaces of sqssim and sqsbench that CI scripts rely on.
+func TestUpgradeKeepsToolInterfaces(t *testing.T) {
 	skipIfShort(t)
 	now := t.TempDir()
 	must(t, harness.Build(now, "sqssim", "sqsbench"))
@@ -134,7 +134,7 @@ func jsonKeys(t *testing.T, text []byte) []string {
 	return members("", value)
 }
 
-func TestAfterAnUpgradeTheAPIOfSqsdtestIsThere(t *testing.T) {
+func TestUpgradeKeepsTheSqsdtestAPI(t *testing.T) {
 	const path = "cmd/sqsd/sqsdtest"
 	eachRelease(t, func(t *testing.T, r *release) {
 		if r.Version == "0.1.0" {

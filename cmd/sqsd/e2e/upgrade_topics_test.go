@@ -98,7 +98,7 @@ func TestUpgradeKeepsTopics(t *testing.T) {
 		old.wantStop(t)
 		check := func(t *testing.T, p *process) {
 			again := filepath.Join(t.TempDir(), "new")
-			doNow(t, "backup", again, "--data-dir", p.dir)
+			runCurrent(t, "backup", again, "--data-dir", p.dir)
 			records := func(file string) []string {
 				lines := archived(t, file, "topic", "subscription", "message")
 				for i := range lines { // a topic has this field once the shards have upgraded their format, a tick after the start

@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// startUsers starts three nodes that know their users from each other. They have an admin and a queue "q".
+// startUsers starts three nodes with replicated users, an admin and a queue "q".
 func startUsers(t *testing.T) (nodes []*process, admin pair, queue *string) {
 	t.Helper()
 	nodes = startCluster(t, "--access", "enforce")
@@ -23,7 +23,7 @@ func startUsers(t *testing.T) (nodes []*process, admin pair, queue *string) {
 	return nodes, admin, createQueue(t, nodes[2].by(admin), "q")
 }
 
-// refuses wants a node to refuse a send and a listing of queues.
+// refuses checks that a node denies SendMessage and ListQueues.
 func (p *process) refuses(t *testing.T, k pair, code string) {
 	t.Helper()
 	_, err := p.by(k).SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: new("q"), MessageBody: new("a")})
@@ -32,7 +32,7 @@ func (p *process) refuses(t *testing.T, k pair, code string) {
 	wantRefused(t, err, code)
 }
 
-func TestAKeysLastUseIsKnownWhicheverNodeWasCalled(t *testing.T) {
+func TestKeyLastUseIsTrackedAcrossNodes(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	var nodes []*process
@@ -66,10 +66,10 @@ func TestAKeysLastUseIsKnownWhicheverNodeWasCalled(t *testing.T) {
 	nodes[0] = begin(1)
 	nodes[0].waitReady(t)
 	wants("after a restart, while the other node is away")
-	nodes[0].guest(t).sees("login", url.Values{"key": {used.AccessKeyId}, "secret": {used.SecretAccessKey}}, http.StatusOK, "Log out")
+	nodes[0].consoleClient(t).sees("login", url.Values{"key": {used.AccessKeyId}, "secret": {used.SecretAccessKey}}, http.StatusOK, "Log out")
 }
 
-func TestAKeyIsGoodAtEveryNodeFromItsAnswerOnUntilItIsRevoked(t *testing.T) {
+func TestKeyIsValidOnEveryNodeFromCreationToRevocation(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	var nodes []*process
@@ -106,7 +106,7 @@ func TestAKeyIsGoodAtEveryNodeFromItsAnswerOnUntilItIsRevoked(t *testing.T) {
 	wantCounters(t, nodes[1].by(kept), queue, 21, 0)
 }
 
-func TestWhatAUserMayDoChangesAtAllNodesAtOnce(t *testing.T) {
+func TestPermissionChangesApplyOnAllNodesAtOnce(t *testing.T) {
 	skipIfShort(t)
 	nodes, admin, queue := startUsers(t)
 	nodes[0].users(t, "user add shop")
@@ -136,7 +136,7 @@ func TestWhatAUserMayDoChangesAtAllNodesAtOnce(t *testing.T) {
 	wantCounters(t, nodes[1].by(admin), queue, 18, 0)
 }
 
-func TestAReceiveThatWaitsGetsNothingOnceItsKeyIsRevoked(t *testing.T) {
+func TestLongPollGetsNothingOnceItsKeyIsRevoked(t *testing.T) {
 	skipIfShort(t)
 	nodes, admin, queue := startUsers(t)
 	nodes[0].users(t, "user add worker")
@@ -165,7 +165,7 @@ func TestAReceiveThatWaitsGetsNothingOnceItsKeyIsRevoked(t *testing.T) {
 	wantCounters(t, nodes[1].by(admin), queue, 3, 0)
 }
 
-func TestAKeyCanEndByItself(t *testing.T) {
+func TestKeyExpires(t *testing.T) {
 	skipIfShort(t)
 	nodes, _, queue := startUsers(t)
 	nodes[0].users(t, "user add ci")
@@ -181,7 +181,7 @@ func TestAKeyCanEndByItself(t *testing.T) {
 	wantRefused(t, err, "ExpiredToken")
 }
 
-func TestUsersOfAFileAndThoseOfAllNodesAreThereTogether(t *testing.T) {
+func TestFileUsersAndClusterUsersCoexist(t *testing.T) {
 	p, queue := startTeam(t)
 	p.users(t, "user add shop")
 	p.users(t, "user policy shop producer")
@@ -198,10 +198,10 @@ func TestUsersOfAFileAndThoseOfAllNodesAreThereTogether(t *testing.T) {
 	wantCounters(t, p.member("admin"), queue, 2, 0)
 }
 
-func TestAServerThatNobodyCanCallSaysHowToMakeTheFirstKey(t *testing.T) {
+func TestServerWithoutUsersExplainsHowToCreateTheFirstKey(t *testing.T) {
 	p := start(t, "--data-dir", shortDir(t), "--shards", "2", "--access", "enforce", "--admin-listen", "127.0.0.1:0")
 	p.waitReady(t)
-	g := p.guest(t)
+	g := p.consoleClient(t)
 	g.sees("login", nil, http.StatusOK, "sqsd key create root")
 	said := regexp.MustCompile(`(?m)^  sqsd (user add .+)\n  sqsd (user policy .+)\n  sqsd (key create .+)$`).
 		FindStringSubmatch(p.stdout.String())
@@ -214,7 +214,7 @@ func TestAServerThatNobodyCanCallSaysHowToMakeTheFirstKey(t *testing.T) {
 	g.misses("login", "sqsd key create root")
 }
 
-func TestUsersComeIntoANewClusterWithTheKeysThatTheyHad(t *testing.T) {
+func TestUsersKeepTheirKeysWhenImportedIntoANewCluster(t *testing.T) {
 	skipIfShort(t)
 	old, admin, _ := startUsers(t)
 	file := filepath.Join(t.TempDir(), "users.json")
@@ -232,7 +232,7 @@ func TestUsersComeIntoANewClusterWithTheKeysThatTheyHad(t *testing.T) {
 	p.waitReady(t)
 	p.users(t, "user add gone")
 	p.users(t, "user disable gone")
-	for range 2 { // repeating changes nothing
+	for range 2 { // the import is idempotent
 		p.users(t, "user import "+file)
 	}
 	createQueue(t, p.by(admin), "q")
@@ -248,7 +248,7 @@ func TestAdminsChangeUsersInTheConsole(t *testing.T) {
 	p.users(t, "user policy root admin")
 	admin := p.makeKey(t, "key create root")
 	queue := createQueue(t, p.by(admin), "q")
-	g := p.guest(t)
+	g := p.consoleClient(t)
 	g.sees("login", url.Values{"key": {admin.AccessKeyId}, "secret": {admin.SecretAccessKey}}, http.StatusOK, `href="users"`)
 	g.sees("users", formOf(t, "do=AddUser&user=shop"), http.StatusOK, "The changes were saved.")
 	g.sees("users", formOf(t, "do=AddUser&user=a+b"), http.StatusBadRequest, "a user name must be")
@@ -263,7 +263,7 @@ func TestAdminsChangeUsersInTheConsole(t *testing.T) {
 	send(t, p.by(shop), queue, "a")
 	g.misses("users", shop.SecretAccessKey)
 	g.sees("users?action=PurgeQueue&queue=q&key="+shop.AccessKeyId, nil, http.StatusOK, "<b>Denied</b>: no policy allows sqs:PurgeQueue")
-	other := p.guest(t)
+	other := p.consoleClient(t)
 	other.sees("login", url.Values{"key": {shop.AccessKeyId}, "secret": {shop.SecretAccessKey}}, http.StatusOK, "Log out")
 	other.sees("users", formOf(t, "do=SetPolicies&user=shop&policy=admin"), http.StatusForbidden, "Only administrators")
 	g.sees("users", formOf(t, "do=RevokeKey&key="+shop.AccessKeyId+"&typed="+shop.AccessKeyId), http.StatusOK, "The changes were saved.")

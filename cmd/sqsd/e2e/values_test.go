@@ -11,7 +11,7 @@ import (
 )
 
 // The SDK checks the digests of bodies by itself.
-func TestADuplicateIsAnsweredWithTheDigestOfWhatWasSent(t *testing.T) {
+func TestDuplicateSendReturnsTheDigestOfItsOwnBody(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	q := newPreparation(t, p).fifo()
 	send := func(body string) *sqs.SendMessageOutput {
@@ -30,7 +30,7 @@ func TestADuplicateIsAnsweredWithTheDigestOfWhatWasSent(t *testing.T) {
 }
 
 // The SDK checks the digests here, too.
-func TestNumbersAndTraceHeadersComeBackAsFromAWS(t *testing.T) {
+func TestNumbersAndTraceHeadersRoundTripAsInAWS(t *testing.T) {
 	const trace = "Root=1-5759e988-bd862e3fe1be46a994272793;Parent=53995c3f42cd8ad8;Sampled=1"
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	q := newPreparation(t, p)
@@ -63,8 +63,8 @@ func TestNumbersAndTraceHeadersComeBackAsFromAWS(t *testing.T) {
 	}
 }
 
-func TestAHandleOfADeletedQueueIsOfNoQueue(t *testing.T) {
-	p := startRaised(t, 1, "--deleted-queue-window", "0s")
+func TestHandleOfADeletedQueueGivesQueueDoesNotExist(t *testing.T) {
+	p := startAtNewestFormat(t, 1, "--deleted-queue-window", "0s")
 	q := newPreparation(t, p)
 	q.send("old")
 	handle := q.receive()

@@ -14,7 +14,7 @@ import (
 	"sqsd/cmd/sqsd/internal/cli"
 )
 
-// Each of five nodes has a part of the shards, and shows the whole cluster.
+// Each of five nodes holds only some shards, but reports on the whole cluster.
 func TestEachNodeShowsShardsThatItDoesNotHave(t *testing.T) {
 	skipIfShort(t)
 	const queues = 20
@@ -28,20 +28,20 @@ func TestEachNodeShowsShardsThatItDoesNotHave(t *testing.T) {
 			"/health/ready": "ready", "/status": fmt.Sprintf(`"withoutLeader":[],"queues":%d,"visible":%d`, queues, queues),
 			"/queues/q7/messages": "m7",
 		} {
-			admin.waitHealth(t, path, func(status int, body string) bool { // a follower hears a moment later what was done
+			admin.waitHealth(t, path, func(status int, body string) bool { // a follower may lag briefly
 				return status == http.StatusOK && strings.Contains(body, want)
 			})
 		}
 		if _, list := admin.get(t, "/queues"); strings.Count(list, `"visible":1`) != queues {
 			t.Errorf("node %d lists %s", i+1, list)
 		}
-		p.guest(t).sees("", nil, http.StatusOK, fmt.Sprintf("<b>%d</b> queues", queues))
-		p.guest(t).sees("cluster", nil, http.StatusOK, `<th scope="row">4</th>`)
+		p.consoleClient(t).sees("", nil, http.StatusOK, fmt.Sprintf("<b>%d</b> queues", queues))
+		p.consoleClient(t).sees("cluster", nil, http.StatusOK, `<th scope="row">4</th>`)
 		listed, err := p.client().ListQueues(t.Context(), &sqs.ListQueuesInput{})
 		if err != nil || len(listed.QueueUrls) != queues {
 			t.Errorf("node %d lists %v, %v", i+1, listed, err)
 		}
-		if code, out := askShards(t, m.Dirs[i], "5"); code != exitOK {
+		if code, out := runShards(t, m.Dirs[i], "5"); code != exitOK {
 			t.Errorf("sqsd shards 5 at node %d: exit code %d, %s", i+1, code, out)
 		}
 		said, code := p.archiveCommand(t, "backup", filepath.Join(t.TempDir(), "backup.jsonl.gz"))
@@ -50,7 +50,7 @@ func TestEachNodeShowsShardsThatItDoesNotHave(t *testing.T) {
 		}
 	}
 	visible := regexp.MustCompile(`sqsd_shard_messages{.*state="visible"} (\d+)`)
-	eventually(t, func() bool { // leaders may just be moving
+	eventually(t, func() bool { // a leadership transfer may be in progress
 		sum := 0
 		for _, p := range nodes {
 			_, metrics := p.get(t, "/metrics")

@@ -91,7 +91,7 @@ func crashWorker(t *testing.T, protocol, queue string, batchSize int) {
 	const kills = 9
 	nodes, dir, address := newMembership(t, 3).start(t, 1), t.TempDir(), freeAddresses(t, 1)[0]
 	via := nodes[1]
-	doNow(t, "queue", "create", queue, "--set", "VisibilityTimeout=1", "--endpoint", via.endpoint)
+	runCurrent(t, "queue", "create", queue, "--set", "VisibilityTimeout=1", "--endpoint", via.endpoint)
 	sendNumbers(t, via.client(), queue, *workerMessages, 0)
 	worker := via.startWorker(t, queue, protocol, address+"/handled", "--concurrency", "4")
 	target := spawn(t, os.Args[0], []string{dir}, nil, asServer+"=", asTarget+"="+address)

@@ -42,7 +42,7 @@ func TestWorkerOutlastsOutage(t *testing.T) {
 
 func outlastOutage(t *testing.T, p *process, queue string, status int) {
 	const backlog = 10_000
-	doNow(t, "queue", "create", queue, "--dead-letter-queue", queue+"-dead", "--max-receives", "3", "--endpoint", p.endpoint)
+	runCurrent(t, "queue", "create", queue, "--dead-letter-queue", queue+"-dead", "--max-receives", "3", "--endpoint", p.endpoint)
 	sendNumbers(t, p.client(), queue, backlog, 0)
 	var isBack atomic.Bool
 	var handled, failed atomic.Int64
@@ -111,8 +111,8 @@ func rotatingServer(t *testing.T, handler http.Handler) (address, caFile string,
 	server, caFile := httptest.NewUnstartedServer(handler), filepath.Join(t.TempDir(), "ca.crt")
 	rotate = func() {
 		dir := t.TempDir()
-		doNow(t, "cert", "ca", dir)
-		doNow(t, "cert", "node", dir, "--host", "127.0.0.1")
+		runCurrent(t, "cert", "ca", dir)
+		runCurrent(t, "cert", "node", dir, "--host", "127.0.0.1")
 		pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "127.0.0.1", "tls.crt"), filepath.Join(dir, "127.0.0.1", "tls.key"))
 		must(t, err)
 		must(t, os.Rename(filepath.Join(dir, "ca.crt"), caFile))
@@ -140,7 +140,7 @@ func TestWorkerFollowsRotatedCA(t *testing.T) {
 			}
 			p, accept := start(t, "--test"), func(http.ResponseWriter, *http.Request) {}
 			queue := new("jobs")
-			doNow(t, "queue", "create", *queue, "--set", "VisibilityTimeout=1", "--endpoint", p.endpoint) // a rotation may reset a call
+			runCurrent(t, "queue", "create", *queue, "--set", "VisibilityTimeout=1", "--endpoint", p.endpoint) // a rotation may reset a call
 			backend, err := url.Parse(p.endpoint)
 			must(t, err)
 			var handler http.Handler = httputil.NewSingleHostReverseProxy(backend)

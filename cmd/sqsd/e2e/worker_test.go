@@ -39,7 +39,7 @@ func TestWorkerManual(t *testing.T) {
 	for _, line := range regexp.MustCompile(`(?m)^sqsd (queue|topic|worker) .*`).FindAllString(text, -1) {
 		words := strings.Fields(strings.ReplaceAll(line, "'", ""))[1:]
 		if words[0] != "worker" {
-			doNow(t, append(words, "--endpoint", p.endpoint)...)
+			runCurrent(t, append(words, "--endpoint", p.endpoint)...)
 			continue
 		}
 		worker := p.startWorker(t, words[1:]...)

@@ -37,7 +37,7 @@ func TestWorkerFollowsItsHeaderFile(t *testing.T) {
 	must(t, os.WriteFile(file, []byte("hunter3\n"), 0o600))
 	worker.waitLog(t, "keeping the previous configuration")
 	wantCall("hunter2 x, y")
-	if worker.wantStop(t); worker.says("hunter") {
+	if worker.wantStop(t); worker.hasLogged("hunter") {
 		t.Errorf("the log has a secret: %s", worker.stderr)
 	}
 }

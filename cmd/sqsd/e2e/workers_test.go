@@ -20,16 +20,15 @@ import (
 	"sqsd/cmd/sqsd/interop/install"
 )
 
-// worker is a program of package interop with an SDK's defaults, which sends and receives.
+// worker is a client program from package interop that sends and receives with an SDK's default settings.
 type worker struct {
 	name   string
 	seen   history
 	input  io.Closer
-	silent chan struct{} // closed when it sends no more
+	silent chan struct{} // closed when it has stopped sending
 }
 
-// startWorkers starts one for each SDK, with a queue of its own. Each waits for messages many times at once, and has some senders with two
-// messages a second.
+// startWorkers starts a worker with its own queue for each SDK. Each runs concurrent long polls, and senders of two messages per second.
 func startWorkers(t *testing.T, p *process, polls, senders int) (all []*worker) {
 	t.Helper()
 	for _, w := range []struct {
@@ -48,7 +47,7 @@ func startWorkers(t *testing.T, p *process, polls, senders int) (all []*worker) 
 		must(t, err)
 		must(t, install.Copy(dir, filepath.Join(w.name, w.command[1])))
 		queue, err := p.client().CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &w.name, Attributes: map[string]string{
-			"VisibilityTimeout": "10", // what was received in an answer that is lost comes soon again
+			"VisibilityTimeout": "10", // redelivers the messages of a lost response soon
 		}})
 		must(t, err)
 		cmd := install.Command(t.Context(), dir, w.command)
@@ -73,7 +72,7 @@ func startWorkers(t *testing.T, p *process, polls, senders int) (all []*worker) 
 	return all
 }
 
-// read takes down what the worker sees.
+// read records the events that the worker prints.
 func (w *worker) read(output io.Reader) {
 	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 	at := func(s float64) time.Time { return time.UnixMicro(int64(math.Round(s * 1e6))) }
@@ -85,24 +84,24 @@ func (w *worker) read(output io.Reader) {
 			Received, Deleted []string
 		}
 		if err := json.Unmarshal(lines.Bytes(), &s); err != nil {
-			w.seen.hasFailed(err)
+			w.seen.recordFailure(err)
 		}
 		switch {
 		case s.Failed != "":
-			w.seen.hasFailed(errors.New(w.name + ": " + s.Failed))
+			w.seen.recordFailure(errors.New(w.name + ": " + s.Failed))
 		case s.Sent != "":
-			w.seen.hasSent(s.Sent, seconds(s.Took), s.Again)
+			w.seen.recordSent(s.Sent, seconds(s.Took), s.Again)
 		case s.Received != nil:
-			w.seen.hasReceived(s.Received, at(s.Asked))
-		case s.Deleted != nil && s.Took < 5: // later somebody else may have received it, and then the delete was too late
-			w.seen.hasDeleted(s.Deleted, at(s.At))
+			w.seen.recordReceived(s.Received, at(s.Asked))
+		case s.Deleted != nil && s.Took < 5: // a later delete may have no effect, because the message may have been redelivered
+			w.seen.recordDeleted(s.Deleted, at(s.At))
 		case s.Stopped:
 			close(w.silent)
 		}
 	}
 }
 
-// finish ends the sending, and waits until all that was acknowledged was received.
+// finish stops sending, and waits until every acknowledged message has been received.
 func (w *worker) finish(t *testing.T) {
 	t.Helper()
 	must(t, w.input.Close())
@@ -112,11 +111,11 @@ func (w *worker) finish(t *testing.T) {
 		defer w.seen.mu.Unlock()
 		return len(w.seen.missing) == 0
 	})
-	w.seen.balance(t)
+	w.seen.verifyDeliveries(t)
 	w.seen.wantNoFailure(t, "at the end")
 }
 
-func TestSDKsBehindHAProxySeeNothingOfNodesThatComeAndGo(t *testing.T) {
+func TestSDKsBehindHAProxySurviveNodeOutages(t *testing.T) {
 	o := newOutages(t)
 	workers := startWorkers(t, &o.proxy.process, 240, 40)
 	var seen []*history
@@ -129,8 +128,8 @@ func TestSDKsBehindHAProxySeeNothingOfNodesThatComeAndGo(t *testing.T) {
 	}
 }
 
-// An SDK repeats some 35 calls that fail at the same time.
-func TestSDKsSeeNothingOfANodeAloneThatIsKilled(t *testing.T) {
+// An SDK's retry quota covers about 35 concurrent failures.
+func TestSDKsSurviveASingleNodeCrash(t *testing.T) {
 	m := startManager(t)
 	t.Setenv("FDSTORE", "1")
 	args := []string{"--data-dir", t.TempDir(), "--listen", freeAddresses(t, 1)[0]}

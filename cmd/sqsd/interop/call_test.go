@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// call is what a request asks for, and how.
+// call is a request's protocol and action.
 type call struct{ protocol, action string }
 
 type callKey struct{}
 
-// withCall is the request's context with its call.
+// withCall returns the request's context with its call attached.
 func withCall(r *http.Request, body []byte) context.Context {
 	c := call{protocol: "JSON"}
 	_, c.action, _ = strings.Cut(r.Header.Get("X-Amz-Target"), ".")

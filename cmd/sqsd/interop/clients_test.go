@@ -18,10 +18,10 @@ import (
 // sessionTime bounds a client's session.
 const sessionTime = 5 * time.Minute
 
-// program is a client that runs as a process of its own, in the directory of its packages.
+// program is a client that runs as a separate process, in the directory of its packages.
 type program struct {
 	name     string
-	protocol string // that it must call every action in; empty: no matter what it calls
+	protocol string // it must call every action in this protocol; empty disables the check
 	packages install.Packages
 	sources  []string
 	commands [][]string
@@ -80,7 +80,7 @@ func TestClients(t *testing.T) {
 	}
 }
 
-// TestLibraries lets libraries that are built on the clients publish, process, fail and give up jobs.
+// TestLibraries has libraries that are built on the SDKs publish, process, fail and abandon jobs.
 func TestLibraries(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, signed(t)...)
@@ -112,7 +112,7 @@ func goClient(endpoint, key, secret string) *sqs.Client {
 	})
 }
 
-// run runs the program, and fails the test if it ends badly or leaves something out.
+// run runs the program, and fails the test if the program fails or its coverage is incomplete.
 func (p program) run(t *testing.T, server string) {
 	t.Helper()
 	began := time.Now()
@@ -137,10 +137,10 @@ func (p program) run(t *testing.T, server string) {
 	}
 }
 
-// queuePrefix begins the names of a client's queues. No client's prefix begins another's: sessions list and delete by it.
+// queuePrefix returns the prefix of a client's queue names. No prefix starts with another, because sessions list and delete by prefix.
 func queuePrefix(client string) string { return client + "_" }
 
-// environment is all that programs are told of the server: what any SDK reads.
+// environment returns the standard SDK environment variables, which are the programs' only configuration.
 func environment(dir, endpoint string) []string {
 	return append(os.Environ(),
 		"PATH="+filepath.Join(dir, "bin")+string(os.PathListSeparator)+os.Getenv("PATH"),

@@ -17,8 +17,7 @@ var actions = []string{
 	"UntagQueue",
 }
 
-// exceptions are the errors that every session provokes and checks the types of, as the legacy codes that the server
-// gives with them.
+// exceptions lists the legacy codes of the errors that every session provokes and checks by type.
 var exceptions = []string{
 	"AWS.SimpleQueueService.BatchEntryIdsNotDistinct", "AWS.SimpleQueueService.BatchRequestTooLong",
 	"AWS.SimpleQueueService.EmptyBatchRequest", "AWS.SimpleQueueService.InvalidBatchEntryId",
@@ -29,8 +28,7 @@ var exceptions = []string{
 	"ReceiptHandleIsInvalid", "ResourceNotFoundException", "SignatureDoesNotMatch",
 }
 
-// expectEverything fails the test for actions that the client did not call with success, for other protocols, and for
-// errors that it did not meet.
+// expectEverything fails the test unless the client called every action successfully, used no other protocol, and got every expected error.
 func (r *recorder) expectEverything(t *testing.T, protocol string) {
 	t.Helper()
 	r.mu.Lock()
@@ -52,7 +50,7 @@ func (r *recorder) expectEverything(t *testing.T, protocol string) {
 	}
 }
 
-// covered says in a few words how much the client did.
+// covered summarizes the client's coverage.
 func (r *recorder) covered(protocol string) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

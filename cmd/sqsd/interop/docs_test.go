@@ -19,7 +19,7 @@ import (
 
 const (
 	page     = "../../../docs/clients.md"
-	pageHost = "127.0.0.1:9324" // where the page says that the server is
+	pageHost = "127.0.0.1:9324" // the server's address in the page
 )
 
 // exampleTime bounds an example.
@@ -29,10 +29,10 @@ const exampleTime = 2 * time.Minute
 var examples = []struct {
 	section  string
 	packages install.Packages
-	name     string // of the packages
-	file     string // that the section says to write; empty if it has commands alone. A Go program has its own directory
-	queue    string // that must exist
-	prints   string // what the program prints when it has done its work; it may then go on forever
+	name     string // the name of its package set
+	file     string // the file to write; empty if the section has only commands. A Go program has its own directory
+	queue    string // a queue that must exist
+	prints   string // the output that signals success; the program may keep running afterwards
 }{
 	{"AWS CLI", install.Python("cli"), "cli", "", "", `"VisibilityTimeout": "30"`},
 	{"Python", install.Python("python"), "python", "jobs.py", "", "done: job 9"},
@@ -84,7 +84,7 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// fenced are the contents of the fenced blocks of a text.
+// fenced returns the contents of a text's fenced code blocks.
 func fenced(text string) []string {
 	var blocks []string
 	for i, part := range strings.Split("\n"+text, "\n```") {
@@ -96,7 +96,7 @@ func fenced(text string) []string {
 	return blocks
 }
 
-// runUntil runs a shell script until it has printed something, and then ends it.
+// runUntil runs a shell script until it prints the given text, and then kills it.
 func runUntil(t *testing.T, dir, programs, script, prints string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), exampleTime)

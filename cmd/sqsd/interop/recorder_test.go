@@ -16,9 +16,8 @@ import (
 	"testing"
 )
 
-// recorder stands between one client and the server. It notes which actions succeeded in which protocol and which
-// errors were answered. Paths below /damage/ lead to the server too, but a digest in its answers is damaged; those of
-// trouble lead there.
+// recorder is a proxy between one client and the server. It records the successful actions by protocol, and the errors. Below /damage/ it
+// corrupts a digest in the server's responses. The function trouble serves its own paths.
 type recorder struct {
 	*httptest.Server
 	proxy     *httputil.ReverseProxy
@@ -35,7 +34,7 @@ func record(t *testing.T, server string) *recorder {
 	}
 	r := &recorder{succeeded: map[string][]string{}}
 	r.proxy = &httputil.ReverseProxy{
-		// The host stays as the client named it: it is signed, and it makes the queue URLs.
+		// The Host header is preserved, because it is signed and determines the queue URLs.
 		Rewrite:        func(p *httputil.ProxyRequest) { p.SetURL(target); p.Out.Host = p.In.Host },
 		ModifyResponse: r.note,
 		ErrorHandler:   func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
@@ -45,7 +44,7 @@ func record(t *testing.T, server string) *recorder {
 	return r
 }
 
-// pass hands a request on to the server.
+// pass forwards a request to the server.
 func (r *recorder) pass(w http.ResponseWriter, req *http.Request) {
 	body, err := io.ReadAll(req.Body)
 	if err != nil {
@@ -56,7 +55,7 @@ func (r *recorder) pass(w http.ResponseWriter, req *http.Request) {
 	r.proxy.ServeHTTP(w, req.WithContext(withCall(req, body)))
 }
 
-// note is called with the server's answer.
+// note records the server's response.
 func (r *recorder) note(resp *http.Response) error {
 	body, err := io.ReadAll(resp.Body)
 	if err != nil {
@@ -80,7 +79,7 @@ func (r *recorder) note(resp *http.Response) error {
 
 var xmlCode = regexp.MustCompile(`<Code>([^<]*)</Code>`)
 
-// codeOf is the legacy code of an error: a header says it in JSON, an element in Query.
+// codeOf returns an error's legacy code, from a header in the JSON protocol or an element in Query.
 func codeOf(header http.Header, body []byte) string {
 	if m := xmlCode.FindSubmatch(body); m != nil {
 		return string(m[1])

@@ -16,8 +16,9 @@ import (
 	"sqsd/jepsen/harness"
 )
 
-// TestWorkersGoOnWhenTheServerRestarts kills the server whenever the program asks for it by a line. The workers' SDK has its defaults.
-func TestWorkersGoOnWhenTheServerRestarts(t *testing.T) {
+// TestWorkersSurviveServerRestarts kills the server whenever the program prints a line that requests it. The workers use the SDK's
+// defaults.
+func TestWorkersSurviveServerRestarts(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
 	dir := ready(t, install.Python("dramatiq"), "dramatiq")

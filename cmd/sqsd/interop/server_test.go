@@ -20,7 +20,7 @@ const (
 	secretKey = "interop/secret+key"
 )
 
-// signed are the settings of a server that checks signatures.
+// signed returns the flags of a server that verifies signatures.
 func signed(t *testing.T) []string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "credentials")
@@ -31,7 +31,7 @@ func signed(t *testing.T) []string {
 	return []string{"--region", region, "--credentials", file}
 }
 
-// build makes the server's binary, once.
+// build compiles the server once.
 var build = sync.OnceValues(func() (string, error) {
 	binary, err := filepath.Abs(filepath.Join(install.Cache, "sqsd"))
 	if err != nil {

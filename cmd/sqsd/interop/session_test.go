@@ -19,7 +19,7 @@ import (
 	"github.com/aws/smithy-go"
 )
 
-// session is the Go client's session; the other languages' sessions tell the same story.
+// session is the Go client's session. The sessions in other languages follow the same steps.
 type session struct {
 	*sqs.Client
 	t                *testing.T
@@ -212,7 +212,7 @@ func bodies(messages []types.Message) string {
 	return strings.Join(all, ",")
 }
 
-// waitUntil asks again and again until something holds.
+// waitUntil polls until a condition holds.
 func (s *session) waitUntil(what string, holds func() bool) {
 	s.t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); !holds(); time.Sleep(100 * time.Millisecond) {
@@ -222,7 +222,7 @@ func (s *session) waitUntil(what string, holds func() bool) {
 	}
 }
 
-// ok returns what a call answered; the test ends if the call failed.
+// ok returns a call's result, or ends the test if the call failed.
 func ok[T any](out T, err error) func(*testing.T) T {
 	return func(t *testing.T) T {
 		t.Helper()
@@ -256,7 +256,7 @@ func fails[E smithy.APIError](t *testing.T, err error, code string) {
 	}
 }
 
-// increasing says whether texts are in strictly ascending order.
+// increasing reports whether texts are in strictly ascending order.
 func increasing(texts []string) bool {
 	return slices.IsSorted(texts) && len(slices.Compact(slices.Clone(texts))) == len(texts)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/aws/smithy-go"
 )
 
-// strangers are callers that the server does not know.
+// strangers checks that the server rejects invalid credentials.
 func (s *session) strangers() {
 	for code, stranger := range map[string]*sqs.Client{
 		"InvalidClientTokenId":  goClient(s.endpoint, "AKIDSTRANGER", secretKey),
@@ -32,7 +32,7 @@ func (s *session) atItsOwnAddress(jobs *string) {
 	same(s.t, len(ok(there.ListQueueTags(s.ctx, &sqs.ListQueueTagsInput{QueueUrl: jobs}))(s.t).Tags), 0)
 }
 
-// digests checks that the client notices a body that is not the one of its digest.
+// digests checks that the client detects a body that does not match its digest.
 func (s *session) digests(jobs *string) {
 	damaged := func(member string) *sqs.Client { return goClient(s.endpoint+"/damage/"+member, accessKey, secretKey) }
 	notices := func(err error) {
@@ -52,8 +52,7 @@ func (s *session) digests(jobs *string) {
 	notices(err)
 }
 
-// trouble checks that the client tries again without a word when no leader is there, and with the server's time when
-// its own is wrong.
+// trouble checks that the client retries transparently when there is no leader, and corrects its clock skew.
 func (s *session) trouble() {
 	for _, path := range []string{"/busy", "/ahead"} {
 		ok(goClient(s.endpoint+path, accessKey, secretKey).ListQueues(s.ctx, &sqs.ListQueuesInput{}))(s.t)

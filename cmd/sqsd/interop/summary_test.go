@@ -16,7 +16,7 @@ import (
 	"sqsd/cmd/sqsd/interop/install"
 )
 
-// summary says at the end what ran and what did not.
+// summary collects the final report of the tests that ran or were skipped.
 var summary struct {
 	mu    sync.Mutex
 	lines []string
@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// ran adds a test that ran, with how long the packages of its client took to install and its session.
+// ran adds a test to the summary, with the durations of its installation and its session.
 func ran(t *testing.T, install, session time.Duration, covered string) {
 	outcome := "passed"
 	if t.Failed() {
@@ -43,7 +43,7 @@ func ran(t *testing.T, install, session time.Duration, covered string) {
 	say(t, "%.1f s\t%.1f s\t%s %s", install.Seconds(), session.Seconds(), outcome, covered)
 }
 
-// ready returns the directory with some packages. Where they cannot be had it skips the test of their client.
+// ready returns the directory of the installed packages, or skips the test if they are unavailable.
 func ready(t *testing.T, p install.Packages, name string) string {
 	t.Helper()
 	dir, err := p.Ready(name)

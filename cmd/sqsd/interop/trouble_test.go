@@ -17,8 +17,8 @@ import (
 	"sqsd/wire/sigv4"
 )
 
-// trouble is what clients must get over: at /busy and at /ahead is the front end of the server with a backend that
-// fails every other call, at /busy for whoever calls, at /ahead with a clock that is an hour ahead of the client's.
+// trouble serves faults from which clients must recover. /busy and /ahead are the server's front end with a backend that fails every other
+// request. /busy accepts any caller, and /ahead verifies signatures with a clock that is an hour ahead.
 func trouble(t *testing.T, elsewhere http.HandlerFunc) http.Handler {
 	t.Helper()
 	ahead := func() time.Time { return time.Now().Add(time.Hour) }
@@ -56,7 +56,7 @@ func trouble(t *testing.T, elsewhere http.HandlerFunc) http.Handler {
 	})
 }
 
-// busyBackend has no leader for every first of two calls, and lists no queues for the second.
+// busyBackend alternates between a no-leader error and an empty list of queues.
 type busyBackend struct{ calls atomic.Int64 }
 
 func (b *busyBackend) Do(context.Context, wire.Request) (wire.Response, *wire.Error) {
@@ -66,7 +66,7 @@ func (b *busyBackend) Do(context.Context, wire.Request) (wire.Response, *wire.Er
 	return new(wire.ListQueuesResponse), nil
 }
 
-// damage changes the first digit of every digest of a name in the body of an answer.
+// damage changes the first digit of every digest with the given name in a response body.
 func damage(body []byte, member string) []byte {
 	digest := regexp.MustCompile(regexp.QuoteMeta(member) + `("?[>:]"?)[0-9a-f]`)
 	return digest.ReplaceAllFunc(body, func(m []byte) []byte {

@@ -15,7 +15,7 @@ const (
 	oneWorker       = `workers: {jobs: {url: "http://shop"}}`
 )
 
-func TestAWorkerNeedsOnlyItsTarget(t *testing.T) {
+func TestWorkerNeedsOnlyItsTarget(t *testing.T) {
 	render(t, current, minimal, oneWorker).want(t, map[string]string{
 		workerContainer + "args": `[worker, "--endpoint=http://sqsd.shop.svc:9324", "--url=http://shop", --timeout=180s,
 			"--metrics-listen=0.0.0.0:9325", --, jobs]`,
@@ -55,12 +55,12 @@ func TestValuesReachTheWorkers(t *testing.T) {
 	})
 }
 
-func TestAWorkerCanBeStopped(t *testing.T) {
+func TestWorkerCanBeStopped(t *testing.T) {
 	o := render(t, current, minimal, oneWorker, "{workerDefaults: {replicas: 2}, workers: {jobs: {replicas: 0}}}")
 	o.want(t, map[string]string{"Deployment sqsd-worker-jobs spec replicas": "0"})
 }
 
-func TestARemovedWorkerLeavesNothing(t *testing.T) {
+func TestRemovedWorkerLeavesNothing(t *testing.T) {
 	const values = "{serviceMonitor: {enabled: true}, networkPolicy: {enabled: true, clients: [{podSelector: {}}]}}"
 	if got := render(t, current, minimal, values, "workers: {jobs: null}"); !reflect.DeepEqual(got, render(t, current, minimal, values)) {
 		t.Errorf("got %v", got)

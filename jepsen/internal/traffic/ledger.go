@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Counts is what did not succeed on a queue.
+// Counts counts the failures on a queue.
 type Counts struct {
 	Rejected, Unknown, Stranded, Phantom int
 	Errors                               map[string]int // by action and text, for one phase

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestSelectorsAreToldFromLabelsFunctionsAndKeywords(t *testing.T) {
+func TestSelectorsAreDistinguishedFromLabelsFunctionsAndKeywords(t *testing.T) {
 	got := selectors(`sum by (job) (rate(a_total{code=~"x|}"}[1m] offset 5m)) / ignoring (code) group_left b > 1e3 or label_replace(up, "c")`)
 	if want := []selector{{"a_total", `code=~"x|}"`}, {"b", ""}, {"up", ""}}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

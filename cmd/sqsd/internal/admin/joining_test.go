@@ -10,7 +10,7 @@ import (
 	"sqsd/node/task/goroutine"
 )
 
-func TestANodeThatWaitsToJoinSaysWhyAndStaysLive(t *testing.T) {
+func TestJoiningNodeReportsWhyItWaitsAndStaysLive(t *testing.T) {
 	o := New(daemon.New(daemon.Config{Runtime: goroutine.Runtime{}}), nil, slog.New(slog.DiscardHandler))
 	o.all.HandleFunc("/status", func(http.ResponseWriter, *http.Request) {})
 	for _, c := range []struct {

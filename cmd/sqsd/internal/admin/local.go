@@ -76,7 +76,7 @@ func Socket(dir string) string { return filepath.Join(dir, datadir.SocketName) }
 // ListenAtSocket creates the admin socket, replacing a stale one.
 func ListenAtSocket(dir string) (net.Listener, error) {
 	name := Socket(dir)
-	// The data directory is locked, so the socket is that of a server that has ended.
+	// This process holds the data directory's lock, so an existing socket is stale.
 	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ func (n *Node) wantShards(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	err = n.Members.GrowShards(r.Context(), wanted)
-	if open, ok := errors.AsType[*wire.Error](err); ok { // the shard with the record may still write it
+	if open, ok := errors.AsType[*wire.Error](err); ok { // the group that stores the node registry may still commit it
 		http.Error(w, open.Text, open.Code.Status())
 	} else if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -65,10 +65,10 @@ func streamProgress(w http.ResponseWriter, r *http.Request, change func(r *http.
 	ctx, cancel := context.WithTimeoutCause(r.Context(), timeout, fmt.Errorf("not complete within %v; it may still be in progress", timeout))
 	defer cancel()
 	conn := http.NewResponseController(w)
-	conn.SetReadDeadline(time.Time{}) // there may be no news for long
+	conn.SetReadDeadline(time.Time{}) // progress reports may be far apart
 	conn.SetWriteDeadline(time.Time{})
 	write := func(news membership.Progress) {
-		// A client that has gone ends ctx.
+		// A client's disconnect cancels ctx.
 		json.MarshalWrite(w, news)
 		w.Write([]byte{'\n'})
 		conn.Flush()

@@ -17,7 +17,7 @@ import (
 	"sqsd/node/membership"
 )
 
-// nodeCollector reads the state of the node when it is asked.
+// nodeCollector reads the node's state on each scrape.
 type nodeCollector struct{ Node }
 
 var (

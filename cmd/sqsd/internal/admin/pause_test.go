@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAPauseEndsOnTimeAlthoughTheStatusLags(t *testing.T) {
+func TestPauseEndsOnTimeAlthoughTheStatusLags(t *testing.T) {
 	for end, want := range map[wire.Time]string{
 		0: "", 60_000: "", 61_000: "paused until 1970-01-01 00:01:01 UTC", wire.Forever: "paused until resumed",
 	} {

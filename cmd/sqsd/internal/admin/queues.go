@@ -10,8 +10,7 @@ import (
 	"sqsd/node/host"
 )
 
-// measure is a figure that every queue has, and so every shard as the sum of its queues. The names are the words that SQS
-// users know from CloudWatch.
+// measure is a per-queue metric, which each shard also reports as the sum over its queues. The names follow the CloudWatch metrics of SQS.
 type measure struct {
 	name, help string
 	kind       prometheus.ValueType
@@ -41,7 +40,7 @@ var measures = []measure{
 		func(s *node.QueueStatus) uint64 { return s.Moved }},
 }
 
-// states are where messages are.
+// states lists the message states.
 var states = []struct {
 	name string
 	of   func(*node.QueueStatus) int

@@ -140,7 +140,7 @@ func (o *Server) report(all []node.Status) Report {
 	}
 }
 
-// skewOf is the clock's offset from the cluster's median, of the shard that sees most of it.
+// skewOf returns the largest offset from the cluster's median clock that any shard has measured.
 func skewOf(all []node.Status) (skew time.Duration) {
 	for _, s := range all {
 		if s.Skew.Abs() > skew.Abs() {
@@ -150,8 +150,7 @@ func skewOf(all []node.Status) (skew time.Duration) {
 	return skew
 }
 
-// quantile is a value that a part of what a histogram has counted does not exceed; 0 if it has counted nothing. It is the lower end of
-// a bucket.
+// quantile returns the lower bound of the histogram bucket that contains a quantile, or 0 if the histogram is empty.
 func quantile(h prometheus.Histogram, part float64) (value float64) {
 	var m dto.Metric
 	if h.Write(&m) != nil {

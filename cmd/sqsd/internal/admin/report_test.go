@@ -12,7 +12,7 @@ import (
 	"sqsd/node/health"
 )
 
-// Nodes of different versions tell each other these reports: see Report.
+// Nodes of different versions exchange these reports: see Report.
 func TestReportsStayReadable(t *testing.T) {
 	const text = `{"messagesSetAside":4,"drained":true,"diskShort":true,"version":"v1.2.3","format":1,"started":"2026-03-01T09:14:07Z",` +
 		`"clockAheadSeconds":-0.002,"diskFreeBytes":3,` +

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestAListingBeyondTheLimitWaitsForASlot(t *testing.T) {
+func TestListingBeyondTheLimitWaitsForASlot(t *testing.T) {
 	for name, c := range map[string]struct {
 		busyFor time.Duration
 		at      net.Addr

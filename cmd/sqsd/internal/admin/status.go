@@ -118,7 +118,7 @@ type Queue struct {
 // MaxQueues is the default limit on the queues in the body of /queues.
 const MaxQueues = 10_000
 
-// Status finds out how the cluster is.
+// Status gathers the cluster's status.
 func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	own, err := o.node.Host.Status()
 	if err != nil {
@@ -158,7 +158,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 		members = slices.Concat(members, t.Members.Voters, t.Members.Learners)
 	}
 	zones := map[node.NodeID]string{}
-	for _, n := range standing.Nodes { // also those without a shard
+	for _, n := range standing.Nodes { // including nodes without a shard
 		members, zones[n.ID] = append(members, n.ID), n.Zone
 	}
 	slices.Sort(members)

@@ -1,5 +1,5 @@
-// Command roundtrip uses the pub/sub package of the Go Cloud Development Kit: jobs are done once, a job that was given
-// back comes again, one that is always given back ends in the dead-letter queue. Run by the tests of package interop.
+// Command roundtrip tests the pub/sub package of the Go Cloud Development Kit: jobs are processed once, a nacked job is redelivered, and
+// one that is always nacked ends in the dead-letter queue. The tests of package interop run it.
 package main
 
 import (
@@ -72,7 +72,7 @@ func publish(ctx context.Context, client *sqs.Client, queue string) error {
 	return topic.Shutdown(ctx)
 }
 
-// process runs the jobs until the last dead letter is there, and checks how often each ran.
+// process runs the jobs until the last dead letter arrives, and checks how often each ran.
 func process(ctx context.Context, client *sqs.Client, queue, dead string) error {
 	subscription := awssnssqs.OpenSubscription(ctx, client, queue, nil)
 	want := map[string]int{"0": 3, "1": 2}
@@ -97,7 +97,7 @@ func process(ctx context.Context, client *sqs.Client, queue, dead string) error 
 			m.Ack()
 		}
 	}
-	// A receive moves what was delivered often enough: a consumer goes on receiving.
+	// Only a receive moves a message that has reached maxReceiveCount, so a consumer keeps receiving.
 	again := make(chan error, 1)
 	go func() {
 		m, err := subscription.Receive(ctx)

@@ -1,6 +1,6 @@
 //go:build interop
 
-// Package install puts the packages that clients of other languages need where tests can run them.
+// Package install installs the packages that the tests' clients in other languages need.
 package install
 
 import (
@@ -19,7 +19,7 @@ import (
 	"time"
 )
 
-// source has the pins, a directory for each client; packages are installed in Cache, which git ignores.
+// source has a directory of pinned versions for each client. Packages are installed in Cache, which git ignores.
 var source, Cache = func() (string, string) {
 	top := "."
 	for range 5 { // from the directory of any package that has tests
@@ -34,8 +34,8 @@ var source, Cache = func() (string, string) {
 // installTime bounds the installation of one client's packages.
 const installTime = 3 * time.Minute
 
-// unavailable is what installers say when they do not reach their registry, or when the machine has a Python without
-// ensurepip or a PHP without the library. Other failures, such as a pin that does not exist, are failures of the test.
+// unavailable matches an installer's output if its registry is unreachable, Python lacks ensurepip or PHP lacks the library. Other errors,
+// such as a pinned version that does not exist, fail the test.
 var unavailable = regexp.MustCompile(`(?i)ensurepip is not|name resolution|getaddrinfo|no such host|unknown ?host|` +
 	`connection (was )?(refused|reset|broken)|connection error|connect timed out|read timed out|network is unreachable|` +
 	`failed opening required|ECONNREFUSED|ECONNRESET|ENOTFOUND|EAI_AGAIN|ETIMEDOUT|i/o timeout|TLS handshake timeout|` +
@@ -67,10 +67,10 @@ func Node(dir string) Packages {
 	}
 }
 
-// copyDependencies is the goal of Maven, named in full: with its short name Maven does not say why it cannot be had.
+// copyDependencies is the fully qualified Maven goal. With the short name, Maven does not report why the plugin is unavailable.
 const copyDependencies = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
 
-// Maven collects what a pom.xml depends on in target/dependency.
+// Maven copies the dependencies of a pom.xml to target/dependency.
 func Maven(dir string) Packages {
 	return Packages{
 		needs: []string{"java", "javac", "mvn"}, pins: []string{dir + "/pom.xml"},
@@ -78,7 +78,7 @@ func Maven(dir string) Packages {
 	}
 }
 
-// PHP uses libraries that the system has, as Debian packages them. It only looks whether they are there.
+// PHP uses the system's libraries, as Debian packages them. It only checks that they are installed.
 func PHP(libraries ...string) Packages {
 	p := Packages{needs: []string{"php"}}
 	for _, library := range libraries {
@@ -95,8 +95,8 @@ func Module(dir string) Packages {
 	}
 }
 
-// Ready installs the packages, unless they are there from an earlier run with the same pins, and returns the directory
-// that they are in. Where they cannot be had the error is [ErrUnavailable].
+// Ready installs the packages, unless an earlier run has with the same pins, and returns their directory. It returns [ErrUnavailable] if
+// they are unavailable.
 func (p Packages) Ready(name string) (dir string, err error) {
 	for _, program := range p.needs {
 		if _, err := exec.LookPath(program); err != nil {
@@ -114,10 +114,10 @@ func (p Packages) Ready(name string) (dir string, err error) {
 	return dir, once.(func() error)()
 }
 
-// installs are functions that install, by directory.
+// installs maps each directory to its installation function.
 var installs sync.Map
 
-// ErrUnavailable says that the machine lacks a language, or does not reach the registry of its packages.
+// ErrUnavailable means that the machine lacks a language, or cannot reach its package registry.
 var ErrUnavailable = errors.New("cannot be had here")
 
 func (p Packages) installIn(dir string) error {
@@ -158,7 +158,7 @@ func (p Packages) fingerprint() (string, error) {
 	return hex.EncodeToString(hash.Sum(nil)[:6]), nil
 }
 
-// Copy puts files of the clients' directories into one directory.
+// Copy copies files from the clients' directories into dir.
 func Copy(dir string, files ...string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -175,8 +175,7 @@ func Copy(dir string, files ...string) error {
 	return nil
 }
 
-// Command runs in a directory; a first word with a slash is a program in it. When it is cut short, all that it started
-// is killed with it.
+// Command returns a command that runs in dir. A program name with a slash is relative to dir. Cancellation also kills its children.
 func Command(ctx context.Context, dir string, words []string) *exec.Cmd {
 	name := words[0]
 	if strings.Contains(name, "/") {

@@ -4,8 +4,8 @@ package install
 
 import "testing"
 
-// What installers really say.
-func TestOnlyWhatCannotBeHadIsSkipped(t *testing.T) {
+// The cases are real installer output.
+func TestOnlyUnavailablePackagesAreSkipped(t *testing.T) {
 	for _, c := range []struct {
 		says    string
 		skipped bool

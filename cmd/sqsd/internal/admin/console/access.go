@@ -23,18 +23,18 @@ const (
 	Admin
 )
 
-// caller is who asks, and what they may do.
+// caller is the identity and the rights behind a request.
 type caller struct {
-	wire.Caller        // with the access key that they have logged in with; empty if access is open
-	Name        string // of the user who has that key
+	wire.Caller        // has the session's access key; empty if access is open
+	Name        string // the user who owns that key
 	Rights      Rights
 }
 
-// Owns says whether the caller may change the cluster and its users.
+// Owns reports whether the caller may change the cluster and its users.
 func (c caller) Owns() bool { return c.Rights >= Admin }
 
-// caller finds out who asks. Without credentials those on the node's own machine may do everything, and others nothing, unless access
-// is open.
+// caller identifies the sender of a request. When authentication is off, local clients have all rights, and remote clients have none unless
+// access is open.
 func (c *Console) caller(r *http.Request) caller {
 	var by wire.Caller
 	if c.cfg.Unsigned() {
@@ -55,7 +55,7 @@ func (c *Console) caller(r *http.Request) caller {
 	return caller{by, name, c.cfg.Rights}
 }
 
-// may says whether the console is for such requests of the caller. Policies are asked when they are carried out.
+// may reports whether the caller's access level permits a request. Policies are evaluated when it is executed.
 func (c caller) may(req wire.Request) bool {
 	return c.Rights >= ReadWrite || c.Rights >= ReadOnly && queue.IsRead(req)
 }
@@ -91,10 +91,10 @@ func (v *visit) rightsOn(queueName string) (rights, *wire.Error) {
 	if !v.cfg.Authorizer.Restricts(&v.caller.Caller) {
 		return v.rightsFor(wire.Queue(queueName), ""), nil
 	}
-	ctx, cancel := context.WithTimeout(v.Context(), lookTime)
+	ctx, cancel := context.WithTimeout(v.Context(), leaderTimeout)
 	defer cancel()
 	policy, err := v.cfg.Authorizer.PolicyOf(ctx, wire.Queue(queueName))
-	return v.rightsFor(wire.Queue(queueName), policy), inTime(ctx, err)
+	return v.rightsFor(wire.Queue(queueName), policy), explainTimeout(ctx, err)
 }
 
 // maySeeTopic reports whether the caller may see a topic and its subscriptions.

@@ -21,7 +21,7 @@ type setting struct {
 type attributeForm struct {
 	Settings []setting
 	Values   map[string]string // by attribute
-	Before   map[string]string // as the form began. Only what differs is set, which preserves concurrent changes
+	Before   map[string]string // the initial values. Only differences are set, which preserves concurrent changes
 }
 
 func newAttributeForm(settings []setting, current wire.Pairs) attributeForm {
@@ -42,7 +42,7 @@ func newAttributeForm(settings []setting, current wire.Pairs) attributeForm {
 func (f *attributeForm) read(r *http.Request) (changed wire.Pairs) {
 	f.Values, f.Before = map[string]string{}, map[string]string{}
 	for _, s := range f.Settings {
-		now, before := plainLines(r.PostFormValue(s.Attribute)), plainLines(r.PostFormValue("was-"+s.Attribute))
+		now, before := normalizeNewlines(r.PostFormValue(s.Attribute)), normalizeNewlines(r.PostFormValue("was-"+s.Attribute))
 		f.Values[s.Attribute], f.Before[s.Attribute] = now, before
 		if now != before {
 			changed = changed.With(s.Attribute, strings.TrimSpace(now))

@@ -33,7 +33,7 @@ func create(v *visit) page {
 	return p.withError(err)
 }
 
-// removePage asks for the name of the queue before anything is lost.
+// removePage asks the user to type the queue's name before it destroys data.
 type removePage struct {
 	queueHead
 	Confirmation confirmation
@@ -42,7 +42,7 @@ type removePage struct {
 func remove(v *visit) page {
 	h, err := v.head("remove")
 	if err != nil {
-		return noQueue(err)
+		return queueErrorPage(err)
 	}
 	f := &removePage{*h, confirmationOf(wire.Queue(h.Name), "", "")}
 	p := page{template: "remove", title: h.Name, data: f}

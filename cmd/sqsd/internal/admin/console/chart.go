@@ -7,33 +7,33 @@ import (
 	"strings"
 )
 
-// Charts are drawn into a field of this size, which the page stretches. A chart begins where the oldest sample that there may be stands.
+// The size of a chart's coordinate system, which the page scales. The left edge is the oldest sample that a trend can hold.
 const (
 	chartWidth  = trendSamples - 1
 	chartHeight = 100
 )
 
-// chart is some lines over the same time. It says in words what it shows, for those who do not see it.
+// chart is a set of lines on one time axis, with a text description for screen readers.
 type chart struct {
 	Title string
-	Top   string // what stands at the upper edge
+	Top   string // the label of the upper edge
 	Lines []line
 }
 
-// line is one of them.
+// line is one series of a chart.
 type line struct {
 	Name       string
 	Now, Range string
-	Path       string // of an SVG
+	Path       string // SVG path data
 }
 
-// values are what a line shows, the latest last.
+// values are the data points of a line, oldest first.
 type values struct {
 	name string
 	of   []float64
 }
 
-// newChart draws lines to one scale.
+// newChart draws lines on a common scale.
 func newChart(title string, write func(float64) string, all ...values) chart {
 	top := 1.0
 	for _, v := range all {
@@ -52,7 +52,7 @@ func newChart(title string, write func(float64) string, all ...values) chart {
 	return c
 }
 
-// ceiling is the next number that is 1, 2 or 5 with zeros.
+// ceiling rounds up to 1, 2 or 5 times a power of ten.
 func ceiling(n float64) float64 {
 	if n <= 0 {
 		return 0
@@ -66,7 +66,7 @@ func ceiling(n float64) float64 {
 	return 10 * unit
 }
 
-// path draws values so that now is at the right edge. What lies between two equal ones is left out.
+// path returns an SVG path with the latest value at the right edge. It omits the inner points of a run of equal values.
 func path(of []float64, top float64) string {
 	var b strings.Builder
 	for i, n := range of {

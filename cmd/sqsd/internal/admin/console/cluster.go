@@ -17,8 +17,8 @@ type clusterPage struct {
 	Moves     []node.ReplicaMove // in progress
 	CatchUps  []health.CatchUp
 	Shards    []shardRow
-	MayChange bool   // whoever looks at it
-	Address   string // where a new node finds this one; empty if it is alone
+	MayChange bool   // the caller may change the cluster
+	Address   string // the address at which new nodes join; empty on a single-node server
 
 	Unavailable, UnderReplicated int    // numbers of shards
 	ControlGroup                 string // its state and members; empty if there is none
@@ -37,26 +37,26 @@ func (c *clusterPage) HasMachines() bool {
 // nodeRow is one node.
 type nodeRow struct {
 	admin.NodeStatus
-	Address       string // for other nodes; empty if it is alone
+	Address       string // the peer address; empty on a single-node server
 	Self          bool
-	Leaves        string // how its removal goes on, if one was asked for here
-	Votes, Learns int    // in numbers of shards
-	Lag           uint64 // entries that it lacks of shards led here
+	Leaves        string // the progress of a removal that was started in this console
+	Votes, Learns int    // numbers of shards
+	Lag           uint64 // in log entries, over the shards that the local node leads
 }
 
-// Drained says that others lead in the place of the node.
+// Drained reports whether the node is drained of leadership.
 func (n *nodeRow) Drained() bool { return n.Report != nil && n.Report.Drained }
 
-// shardRow is one shard, with what each node is there.
+// shardRow is one shard, with each node's role in it.
 type shardRow struct {
 	host.Total
 	Roles []role // by node, as in the table above
 }
 
-// role is what a node is in a shard.
+// role is a node's role in a shard.
 type role struct {
 	Name string // leader, follower, learner, unreachable, or empty; also a CSS class
-	Lag  uint64 // entries that it lacks; only the leader knows
+	Lag  uint64 // in log entries; known only on the leader
 }
 
 func showCluster(v *visit) page {
@@ -65,7 +65,7 @@ func showCluster(v *visit) page {
 	p := page{template: "cluster", title: "Cluster", data: c}
 	now, err := v.cfg.Status(v.Context())
 	if err != nil {
-		return p // the frame says that the node does not answer
+		return p // the layout reports that the node does not respond
 	}
 	c.Unavailable, c.UnderReplicated = len(now.ShardsIn(admin.Unavailable)), len(now.ShardsIn(admin.UnderReplicated))
 	c.CatchUps = now.CatchUps
@@ -77,7 +77,7 @@ func showCluster(v *visit) page {
 		leaves, _ := removal.(string)
 		c.Nodes = append(c.Nodes, nodeRow{NodeStatus: n, Address: addresses[n.ID], Self: n.ID == now.Node, Leaves: leaves})
 	}
-	for _, s := range now.All { // the frame names those that are missing
+	for _, s := range now.All { // the layout lists the missing shards
 		r := shardRow{Total: s}
 		for n := range c.Nodes {
 			r.Roles = append(r.Roles, c.Nodes[n].in(&s.Status))
@@ -88,7 +88,7 @@ func showCluster(v *visit) page {
 	return p
 }
 
-// in finds out what a node is in a shard, and counts it.
+// in returns the node's role in a shard, and adds it to the node's totals.
 func (n *nodeRow) in(s *node.Status) (r role) {
 	for _, lag := range s.Lags {
 		if lag.Node == n.ID {

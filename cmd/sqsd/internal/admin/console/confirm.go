@@ -30,7 +30,7 @@ func (v *visit) confirm(c confirmation) *wire.Error {
 	if c.Typed = v.PostFormValue(typedField); c.Typed == c.Name && c.Name != "" {
 		return nil
 	}
-	v.asks = &c
+	v.missingConfirmation = &c
 	return wire.Errorf(wire.InvalidParameterValue, "Nothing was changed. To confirm, type the %s: %s.", c.What, c.Name)
 }
 
@@ -65,7 +65,7 @@ type confirmPage struct {
 
 // askToConfirm returns the page for the confirmation that the visit lacks.
 func (v *visit) askToConfirm() page {
-	f := &confirmPage{*v.asks, strings.TrimPrefix(v.URL.Path, "/console/") + "?" + v.URL.Query().Encode(), v.PostForm}
+	f := &confirmPage{*v.missingConfirmation, strings.TrimPrefix(v.URL.Path, "/console/") + "?" + v.URL.Query().Encode(), v.PostForm}
 	p := page{template: "confirm", title: f.Action, data: f}.withError(v.confirm(f.confirmation))
 	if f.Form.Del(typedField); f.Typed == "" {
 		p.problem = "" // the user has not been asked yet

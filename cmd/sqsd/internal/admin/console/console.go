@@ -26,10 +26,10 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// Catalog answers the questions that concern all queues or topics. On a regular node it is a *gather.Gatherer.
+// Catalog serves the queries that span all queues or topics. On a regular node it is a *gather.Gatherer.
 type Catalog interface {
 	Totals(ctx context.Context) ([]host.Total, error)
-	Queues(ctx context.Context, most int, aged bool) ([]node.QueueStatus, error)
+	Queues(ctx context.Context, limit int, aged bool) ([]node.QueueStatus, error)
 	Oldest(ctx context.Context, names []string) ([]wire.Time, error)
 	MoveTasks(ctx context.Context) ([]wire.MoveTaskResult, error)
 	Topics(ctx context.Context) ([]queue.TopicStatus, error)
@@ -38,18 +38,18 @@ type Catalog interface {
 
 // Console is the HTTP handler of the web console.
 type Console struct {
-	cfg       Config
-	templates map[string]*template.Template
-	sessions  *sessions
-	watch     *watch
-	checkup   *checkup
-	removals  sync.Map // node ID to progress text, for removals started in this console
-	pages     admin.Slots
-	previews  admin.Slots
-	http      http.Handler
+	cfg         Config
+	templates   map[string]*template.Template
+	sessions    *sessions
+	watch       *watch
+	statusCache *statusCache
+	removals    sync.Map // node ID to progress text, for removals started in this console
+	pages       admin.Slots
+	previews    admin.Slots
+	http        http.Handler
 }
 
-// maxFormBytes bounds what is sent by a form: the largest message, in which each byte may be written as three.
+// maxFormBytes limits a form's body. It fits the largest message with every byte percent-encoded.
 const maxFormBytes = 4 * wire.MaxMessageBytes
 
 // These limit concurrent requests. A preview scans a whole queue, so previews must leave slots for other pages.
@@ -59,7 +59,7 @@ const maxPages, maxPreviews = 8, 2
 func New(cfg Config) *Console {
 	now := func() time.Time { return cfg.Users.Now() }
 	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup, now), watch: newWatch(cfg.Catalog),
-		checkup: &checkup{status: cfg.Status}, pages: make(admin.Slots, maxPages), previews: make(admin.Slots, maxPreviews)}
+		statusCache: &statusCache{status: cfg.Status}, pages: make(admin.Slots, maxPages), previews: make(admin.Slots, maxPreviews)}
 	mux := http.NewServeMux()
 	mux.Handle("GET /console/static/", http.StripPrefix("/console/", http.FileServerFS(files)))
 	mux.HandleFunc("GET /console/login", c.showLogin)
@@ -78,7 +78,7 @@ func New(cfg Config) *Console {
 	} {
 		mux.Handle("/console/"+path, c.serve(ReadWrite, render))
 	}
-	c.http, c.templates = mux, parseTemplates(c.timeWords())
+	c.http, c.templates = mux, parseTemplates(c.timeFuncs())
 	if cfg.Test != nil { // it has neither a cluster nor users
 		mux.Handle("/console/timelines", c.serve(ReadOnly, showTimelines))
 		return c
@@ -112,8 +112,8 @@ type visit struct {
 	caller caller
 	// unconfirmed is set if the caller is trusted by settings or a clock that the cluster has not confirmed. It then sees only status pages,
 	// which the last survivor's operator needs for a recovery.
-	unconfirmed *wire.Error
-	asks        *confirmation // what a destructive action lacks; see confirm.go
+	unconfirmed         *wire.Error
+	missingConfirmation *confirmation // what a destructive action lacks; see confirm.go
 }
 
 // statusPages are the only pages that an unconfirmed caller may read.
@@ -133,7 +133,7 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 				c.write(w, v, failed(err.Code.Status(), err.Text))
 				return
 			}
-			v.caller = c.caller(r) // by the users as they are now
+			v.caller = c.caller(r) // authenticate again, against the current users
 		}
 		switch {
 		case v.caller.Rights >= needed:
@@ -144,7 +144,7 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 			c.write(w, v, failed(http.StatusForbidden, readOnlyText))
 			return
 		case !c.cfg.Unsigned():
-			goTo(w, "login")
+			redirect(w, "login")
 			return
 		default:
 			c.write(w, v, page{template: "denied", title: "Remote access denied", status: http.StatusForbidden})
@@ -161,11 +161,11 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 			return
 		}
 		p := render(v)
-		if v.asks != nil {
+		if v.missingConfirmation != nil {
 			p = v.askToConfirm()
 		}
 		if p.next != "" {
-			goTo(w, p.next)
+			redirect(w, p.next)
 			return
 		}
 		c.write(w, v, p)
@@ -180,13 +180,13 @@ func (c *Console) checkConfirmed(ctx context.Context) *wire.Error {
 	case c.cfg.Unsigned() && !c.cfg.Settings.View().Confirmed:
 		return nodesettings.Unavailable(nodesettings.ErrUnconfirmed)
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTime)
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	return c.cfg.AwaitConfirmed(ctx)
 }
 
-// goTo sends a browser to another page of the console. The address is relative, unlike those of http.Redirect.
-func goTo(w http.ResponseWriter, address string) {
+// redirect redirects to another page of the console. Unlike http.Redirect, it keeps the URL relative.
+func redirect(w http.ResponseWriter, address string) {
 	w.Header().Set("Location", address)
 	w.WriteHeader(http.StatusSeeOther)
 }
@@ -210,7 +210,7 @@ func (v *visit) do(req wire.Request) (wire.Response, *wire.Error) {
 		return nil, err
 	}
 	if queue.IsRead(req) {
-		return v.look(req)
+		return v.doRead(req)
 	}
 	if err := v.confirmRequest(req); err != nil {
 		return nil, err
@@ -221,21 +221,21 @@ func (v *visit) do(req wire.Request) (wire.Response, *wire.Error) {
 	return resp, err
 }
 
-// lookTime is how long a page waits for a shard without leader.
-const lookTime = 2 * time.Second
+// leaderTimeout is how long a page waits for a shard that has no leader.
+const leaderTimeout = 2 * time.Second
 
-func (v *visit) look(req wire.Request) (wire.Response, *wire.Error) {
-	ctx, cancel := context.WithTimeout(v.Context(), lookTime)
+func (v *visit) doRead(req wire.Request) (wire.Response, *wire.Error) {
+	ctx, cancel := context.WithTimeout(v.Context(), leaderTimeout)
 	defer cancel()
 	resp, err := v.cfg.Authorizer.Do(ctx, req)
 	if _, peeks := req.(*wire.PeekRequest); peeks && err == nil {
 		v.cfg.Audit.Request(v.Request, httpapi.ObserveRequest(req, nil))
 	}
-	return resp, inTime(ctx, err)
+	return resp, explainTimeout(ctx, err)
 }
 
-// inTime is an error of the backend in words for people if it took too long.
-func inTime(ctx context.Context, err *wire.Error) *wire.Error {
+// explainTimeout replaces a backend error with a readable message if the request timed out.
+func explainTimeout(ctx context.Context, err *wire.Error) *wire.Error {
 	if err != nil && ctx.Err() != nil {
 		return wire.ReasonConsoleTimeout.Err()
 	}

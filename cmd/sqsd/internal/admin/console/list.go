@@ -11,10 +11,10 @@ import (
 	"sqsd/wire"
 )
 
-// column is one of the list of queues, which can be sorted by it: the largest values come first.
+// column is a sortable column of the queue list. The order is descending.
 type column struct {
 	Key, Title string
-	Class      string // "wide" where a phone has no place for it
+	Class      string // "wide" hides the column on narrow screens
 	values     func(*watch, []*node.QueueStatus) []float64
 }
 
@@ -40,7 +40,7 @@ func each(value func(*watch, *node.QueueStatus) float64) func(*watch, []*node.Qu
 	}
 }
 
-// ages are the larger the older the oldest message of a queue is.
+// ages returns sort keys that increase with the age of each queue's oldest message.
 func ages(w *watch, queues []*node.QueueStatus) (values []float64) {
 	for _, sent := range w.oldest(queues) {
 		if sent == 0 {
@@ -56,13 +56,13 @@ func ages(w *watch, queues []*node.QueueStatus) (values []float64) {
 type row struct {
 	*node.QueueStatus
 	Oldest        wire.Time // when its oldest message was sent
-	Sent, Deleted float64   // a second
+	Sent, Deleted float64   // per second
 	Trend         string
 	Pause         pauseView
 	DeadLetters   int  // messages in its dead-letter queue
 	Unavailable   bool // its shard has no leader
-	Sources       int  // queues whose dead letters come here
-	TopicSources  int  // subscriptions whose dead letters come here
+	Sources       int  // queues that use it as their dead-letter queue
+	TopicSources  int  // subscriptions that use it as their dead-letter queue
 }
 
 // queueList is the page of all queues.
@@ -71,23 +71,23 @@ type queueList struct {
 	Sort                       string
 	Columns                    []column
 	Rows                       []row
-	Visible, InFlight, Delayed int // of those that match
-	ToMove                     int // queues that are to go to new shards
+	Visible, InFlight, Delayed int // totals over the matching queues
+	ToMove                     int // queues that have yet to move to new shards
 	BytesToMove, BytesCopied   uint64
 	MayCreate                  bool
 	Outage                     *outage
-	Import                     []node.ShardID // that wait for an import
+	Import                     []node.ShardID // shards that wait for an import
 	Drops                      []drop
 	MoreDrops                  int
 }
 
-// queues lists the queues that match, one page of them.
+// queues lists one page of the matching queues.
 func queues(v *visit) page {
 	l := &queueList{Sort: v.FormValue("sort"), Columns: columns}
 	p := page{template: "queues", title: "Queues", data: l}
 	all, err := v.watch.queues.get(v.Context())
 	p.problem = incomplete(err)
-	now, _ := v.checkup.look(v.Context())
+	now, _ := v.statusCache.get(v.Context())
 	l.ToMove, l.BytesToMove, l.BytesCopied = now.ToMove, now.BytesToMove, now.BytesCopied
 	l.MayCreate = v.rightsFor(wire.Queue(""), "")("CreateQueue", "")
 	if v.caller.Rights < Admin {
@@ -150,7 +150,7 @@ func (v *visit) maySee(q *node.QueueStatus) bool {
 	return v.rightsFor(wire.Queue(q.Name), q.Policy)("GetQueueAttributes", q.Name)
 }
 
-// messagesIn is how many messages a queue has, in all states.
+// messagesIn returns the number of messages in a queue, in all states.
 func messagesIn(all []node.QueueStatus, queueName string) int {
 	if i, found := admin.FindQueue(all, queueName); found {
 		return all[i].Visible + all[i].InFlight + all[i].Delayed
@@ -158,7 +158,7 @@ func messagesIn(all []node.QueueStatus, queueName string) int {
 	return 0
 }
 
-// sort puts the queues with the largest values of a column first. They come in order of name, and stay so where values are the same.
+// sort orders the queues by a column, descending. The sort is stable, so ties stay in name order.
 func (l *queueList) sort(w *watch, found []*node.QueueStatus) {
 	i := slices.IndexFunc(columns, func(c column) bool { return c.Key == l.Sort })
 	if i < 0 {
@@ -172,16 +172,16 @@ func (l *queueList) sort(w *watch, found []*node.QueueStatus) {
 	slices.SortStableFunc(found, func(a, b *node.QueueStatus) int { return cmp.Compare(values[b], values[a]) })
 }
 
-// backlogPath draws how many messages a queue had, in all states. One that was empty all the time has no line.
+// backlogPath draws a queue's total message count over time. A queue that was always empty has no line.
 func backlogPath(samples []sample) string {
 	var backlog []float64
-	most := 0.0
+	limit := 0.0
 	for _, s := range samples {
 		n := float64(s.of[queueVisible]) + float64(s.of[queueInFlight]) + float64(s.of[queueDelayed])
-		backlog, most = append(backlog, n), max(most, n)
+		backlog, limit = append(backlog, n), max(limit, n)
 	}
-	if most == 0 {
+	if limit == 0 {
 		return ""
 	}
-	return path(backlog, most)
+	return path(backlog, limit)
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestTheFirstPageSaysHowManyQueuesGoToNewShards(t *testing.T) {
+func TestOverviewCountsQueuesLeftToMove(t *testing.T) {
 	for toMove, want := range map[int]string{0: "", 1: "1 queue left to move", 12: "12 queues left to move"} {
 		var b strings.Builder
 		if err := New(Config{}).templates["queues"].Execute(&b, view{Template: "queues", Data: &queueList{ToMove: toMove}}); err != nil {

@@ -9,9 +9,9 @@ import (
 	"sqsd/node/gather"
 )
 
-// restPerItem is how long a listing stays valid for each queue, topic or subscription in it: about a hundred times the cost of fetching
+// ttlPerItem is how long a listing stays valid for each queue, topic or subscription in it: about a hundred times the cost of fetching
 // the item. Open pages therefore put a bounded load on the shards, and a short listing is always current.
-const restPerItem = 200 * time.Microsecond
+const ttlPerItem = 200 * time.Microsecond
 
 // listing caches the result of a query over all shards.
 type listing[T any] struct {
@@ -30,7 +30,7 @@ func (l *listing[T]) get(ctx context.Context) ([]T, error) {
 	if now := time.Now(); now.After(l.expires) {
 		all, items, err := l.fetch(context.WithoutCancel(ctx)) // other requests share the result
 		if l.err = err; err == nil || isPartial(err) {
-			l.all, l.expires = all, now.Add(time.Duration(items)*restPerItem)
+			l.all, l.expires = all, now.Add(time.Duration(items)*ttlPerItem)
 		}
 	}
 	return l.all, l.err

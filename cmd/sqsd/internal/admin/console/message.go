@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-// message is one as a person reads it.
+// message is a message prepared for display.
 type message struct {
 	Place    uint64
 	State    string
@@ -27,20 +27,20 @@ type message struct {
 	Size     int // of the body, in bytes
 	Received int
 	Sent     wire.Time
-	From     string // the queue that it came from as a dead letter
+	From     string // the source queue of a dead letter
 	Topic    string // the topic that its envelope names
 	TopicARN string
 	Group    string
-	Handle   string // by which it can be released and deleted; empty before its first receive
-	Facts    []fact // what else is known of it
-	Given    []fact // attributes that its sender gave it
+	Handle   string       // the receipt handle, to release or delete it; empty before the first receive
+	Facts    []namedValue // other system attributes
+	Given    []namedValue // the sender's message attributes
 }
 
-// fact is something with a name.
-type fact struct{ Name, Kind, Value string }
+// namedValue is a named value, such as an attribute or a tag.
+type namedValue struct{ Name, Kind, Value string }
 
-// facts are the system attributes that have no place of their own, with words for them.
-var facts = []struct{ attribute, name string }{
+// systemAttributeLabels lists the system attributes that have no dedicated field, with their labels.
+var systemAttributeLabels = []struct{ attribute, name string }{
 	{"MessageDeduplicationId", "Message deduplication ID"}, {"SequenceNumber", "Sequence number"}, {"SenderId", "Sender ID"},
 	{"AWSTraceHeader", "Trace header"},
 }
@@ -57,12 +57,12 @@ func (c *Console) newMessage(m *triage.Message) message {
 	if n := m.Notification; n != nil {
 		shown.Envelope, shown.TopicARN = m.Message.Body, n.TopicARN
 		_, _, shown.Topic, _ = wire.ParseTopicARN(n.TopicARN)
-		shown.Facts = []fact{{Name: "Published ID", Value: n.MessageID}}
+		shown.Facts = []namedValue{{Name: "Published ID", Value: n.MessageID}}
 		if n.Subject != "" {
-			shown.Facts = append(shown.Facts, fact{Name: "Subject", Value: n.Subject})
+			shown.Facts = append(shown.Facts, namedValue{Name: "Subject", Value: n.Subject})
 		}
 		if n.Added != "" {
-			shown.Facts = append(shown.Facts, fact{Name: "Added to the envelope", Value: n.Added})
+			shown.Facts = append(shown.Facts, namedValue{Name: "Added to the envelope", Value: n.Added})
 		}
 	}
 	if m.State != wire.Visible {
@@ -72,9 +72,9 @@ func (c *Console) newMessage(m *triage.Message) message {
 	sent, _ := strconv.ParseInt(get("SentTimestamp"), 10, 64)
 	shown.Sent = wire.Time(sent)
 	_, _, shown.From, _ = wire.ParseARN(get("DeadLetterQueueSourceArn"))
-	for _, f := range facts {
+	for _, f := range systemAttributeLabels {
 		if value := get(f.attribute); value != "" {
-			shown.Facts = append(shown.Facts, fact{Name: f.name, Value: value})
+			shown.Facts = append(shown.Facts, namedValue{Name: f.name, Value: value})
 		}
 	}
 	for _, a := range m.PayloadAttributes() {
@@ -82,33 +82,33 @@ func (c *Console) newMessage(m *triage.Message) message {
 		if a.IsBinary() {
 			value = hex.Dump(a.BinaryValue)
 		}
-		shown.Given = append(shown.Given, fact{a.Name, a.DataType, value})
+		shown.Given = append(shown.Given, namedValue{a.Name, a.DataType, value})
 	}
 	return shown
 }
 
-// maxLook limits the body that a list shows of a message. The message's own page has all of it.
-const maxLook = 4000
+// maxListedBodyBytes limits the part of a body that a list shows. The message's own page shows all of it.
+const maxListedBodyBytes = 4000
 
-// Class is the state as one word.
+// Class returns the state as a CSS class.
 func (m *message) Class() string { return strings.ReplaceAll(m.State, " ", "-") }
 
 // Start returns the beginning of the body, and IsTruncated reports whether there is more.
-func (m *message) Start() string     { start, _ := truncate(m.Body, maxLook); return start }
-func (m *message) IsTruncated() bool { _, more := truncate(m.Body, maxLook); return more }
+func (m *message) Start() string     { start, _ := truncate(m.Body, maxListedBodyBytes); return start }
+func (m *message) IsTruncated() bool { _, more := truncate(m.Body, maxListedBodyBytes); return more }
 
 // truncate shortens text to a number of bytes, at a character boundary.
-func truncate(text string, most int) (start string, more bool) {
-	if len(text) <= most {
+func truncate(text string, limit int) (start string, more bool) {
+	if len(text) <= limit {
 		return text, false
 	}
-	for most > 0 && !utf8.RuneStart(text[most]) {
-		most--
+	for limit > 0 && !utf8.RuneStart(text[limit]) {
+		limit--
 	}
-	return text[:most], true
+	return text[:limit], true
 }
 
-// messagePage is one message, wherever it is at the moment.
+// messagePage shows one message, in any state.
 type messagePage struct {
 	queueHead
 	Message message
@@ -117,15 +117,15 @@ type messagePage struct {
 func showMessage(v *visit) page {
 	h, err := v.head("queue")
 	if err != nil {
-		return noQueue(err)
+		return queueErrorPage(err)
 	}
 	if v.Method == http.MethodPost {
-		return v.act(h)
+		return v.releaseOrDelete(h)
 	}
 	m, err := v.message(h.Name)
 	switch {
 	case err != nil:
-		return noQueue(err)
+		return queueErrorPage(err)
 	case m == nil:
 		gone := &messagePage{*h, message{ID: v.FormValue("id")}}
 		return page{template: "gone", title: h.Name, status: http.StatusNotFound, data: gone}
@@ -134,43 +134,45 @@ func showMessage(v *visit) page {
 	return page{template: "message", title: h.Name, data: &messagePage{*h, v.newMessage(&decoded)}}
 }
 
-// message looks at the one that the request names by its place; nil if it is not there any more.
+// message peeks at the message at the request's position. It returns nil if the message is gone.
 func (v *visit) message(queueName string) (*wire.PeekedMessage, *wire.Error) {
-	place, err := strconv.ParseUint(v.FormValue("place"), 10, 63)
-	if err != nil || place == 0 {
+	position, err := strconv.ParseUint(v.FormValue("place"), 10, 63)
+	if err != nil || position == 0 {
 		return nil, nil
 	}
-	resp, rejected := v.do(&wire.PeekRequest{QueueRef: ref(queueName), After: place - 1, MaxResults: wire.Int(1)})
+	resp, rejected := v.do(&wire.PeekRequest{QueueRef: ref(queueName), After: position - 1, MaxResults: wire.Int(1)})
 	if rejected != nil {
 		return nil, rejected
 	}
-	if seen := resp.(*wire.PeekResponse).Messages; len(seen) == 1 && seen[0].Position == place {
+	if seen := resp.(*wire.PeekResponse).Messages; len(seen) == 1 && seen[0].Position == position {
 		return &seen[0], nil
 	}
 	return nil, nil
 }
 
-// acts are what a person may do with a message: send it again, with changes, to the queue that it came from, release and delete it.
-type acts struct {
+// messageActions are the operations that the caller may perform on a message: edit and resend it to its source queue, release it, or delete
+// it.
+type messageActions struct {
 	To, Of string
 	Place  uint64
 	ID     string
 	Handle string
-	Held   bool // by a consumer
+	Held   bool // in flight
 
 	MaySend, MayRelease, MayDelete, MayRedrive bool
 }
 
-// Acts are those of one of the queue's messages.
-func (h *queueHead) Acts(m message) acts {
+// Acts returns the permitted operations for one of the queue's messages.
+func (h *queueHead) Acts(m message) messageActions {
 	to := cmp.Or(m.From, h.Name)
-	return acts{to, h.Name, m.Place, m.ID, m.Handle, m.State == wire.InFlight.String(),
+	return messageActions{to, h.Name, m.Place, m.ID, m.Handle, m.State == wire.InFlight.String(),
 		h.rights("SendMessage", to), h.May("ChangeMessageVisibility"), h.May("DeleteMessage"),
 		h.IsDeadLetterQueue && h.May("StartMessageMoveTask")}
 }
 
-// act deletes a message, or makes it visible without a retry backoff. If somebody has received it since, that has no effect.
-func (v *visit) act(h *queueHead) page {
+// releaseOrDelete deletes a message, or makes it visible without a retry backoff. It has no effect if the message has been received
+// again since.
+func (v *visit) releaseOrDelete(h *queueHead) page {
 	name, handle := ref(h.Name), v.PostFormValue("handle")
 	p := page{template: "problem", title: h.Name, next: "queue?done=released&name=" + h.Name}
 	if v.PostFormValue("what") == "release" {

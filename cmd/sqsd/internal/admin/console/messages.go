@@ -14,24 +14,24 @@ import (
 const (
 	// messagesPerPage is how many messages are listed at once.
 	messagesPerPage = 50
-	// searchTime bounds the work of one request that looks for messages. The next one goes on behind what it has seen.
-	searchTime = 500 * time.Millisecond
+	// searchTimeout limits the duration of one search request. The next request resumes where it stopped.
+	searchTimeout = 500 * time.Millisecond
 )
 
-// messageList is some messages of a queue, in the order in which they were sent.
+// messageList is a page of a queue's messages, in send order.
 type messageList struct {
 	queue       string
 	Find, State string
 	Messages    []message
-	Problem     string // why there may be more
-	After       uint64 // place behind which the list begins
-	Seen        uint64 // place of the last message that was looked at
-	Looked      int    // at how many messages
-	More        bool   // there are messages behind these
-	Newest      uint64 // place behind which the newest ones are, 0 if one list has all
+	Problem     string // why the list may be incomplete
+	After       uint64 // position after which the list starts
+	Seen        uint64 // position of the last message scanned
+	Looked      int    // number of messages scanned
+	More        bool   // more messages follow
+	Newest      uint64 // position after which the newest page starts; 0 if there is only one page
 }
 
-// messages looks into a queue, from a place on. Nothing is received by that.
+// messages lists a queue's messages after a position, without receiving them.
 func (v *visit) messages(h *queueHead) *messageList {
 	l := &messageList{queue: h.Name, Find: strings.TrimSpace(v.FormValue("find")), State: v.FormValue("state")}
 	l.After, _ = strconv.ParseUint(v.FormValue("after"), 10, 63)
@@ -43,7 +43,7 @@ func (v *visit) messages(h *queueHead) *messageList {
 		l.Problem = rejected.Text
 		return l
 	}
-	found, err := triage.Do(v.do).Peek(h.Name).Search(filter, l.After, messagesPerPage, time.Now().Add(searchTime))
+	found, err := triage.Do(v.do).Peek(h.Name).Search(filter, l.After, messagesPerPage, time.Now().Add(searchTimeout))
 	if rejected, ok := err.(*wire.Error); ok {
 		l.Problem = rejected.Text
 	}
@@ -54,19 +54,19 @@ func (v *visit) messages(h *queueHead) *messageList {
 	return l
 }
 
-// States are those that one may look for.
+// States returns the states that a search can filter by.
 func (l *messageList) States() []wire.MessageState {
 	return []wire.MessageState{wire.Visible, wire.InFlight, wire.Delayed}
 }
 
-// From is the address of the list behind another place.
-func (l *messageList) From(place uint64) template.URL {
-	q := url.Values{"name": {l.queue}, "after": {strconv.FormatUint(place, 10)}}
+// From returns the URL of the list that starts after a position.
+func (l *messageList) From(position uint64) template.URL {
+	q := url.Values{"name": {l.queue}, "after": {strconv.FormatUint(position, 10)}}
 	if l.Searches() {
 		q["find"], q["state"] = []string{l.Find}, []string{l.State}
 	}
 	return template.URL("?" + q.Encode())
 }
 
-// Searches says whether not all messages are wanted.
+// Searches reports whether a filter is set.
 func (l *messageList) Searches() bool { return l.Find != "" || l.State != "" }

@@ -13,26 +13,26 @@ import (
 // move is a move task.
 type move struct {
 	wire.MoveTaskResult
-	From, To  string // To is empty if each message goes back to where it came from
+	From, To  string // To is empty if each message returns to its source queue
 	MayCancel bool
 }
 
-// IsActive says whether it goes on.
+// IsActive reports whether the task is in progress.
 func (m move) IsActive() bool {
 	return m.Status == wire.MoveTaskRunning || m.Status == wire.MoveTaskCancelling
 }
 
-// Word is the status as a person says it.
+// Word returns the status in lower case.
 func (m move) Word() string { return strings.ToLower(m.Status) }
 
-// Most is what the progress of a task is measured by.
+// Most returns the maximum of the task's progress bar.
 func (m move) Most() int64 {
 	return max(m.ApproximateNumberOfMessagesToMove, m.ApproximateNumberOfMessagesMoved, 1)
 }
 
-// movesFrom are the latest moves from a queue, or from all if it has no name. Those that go on come first, then the newest.
+// movesFrom returns the latest move tasks of a queue, or of all queues if the name is empty. Active tasks come first, then the newest.
 func (v *visit) movesFrom(queueName string) (all []move) {
-	tasks, _ := v.cfg.Catalog.MoveTasks(v.Context()) // the frame says what cannot be learned
+	tasks, _ := v.cfg.Catalog.MoveTasks(v.Context()) // the layout reports unreachable shards
 	for _, t := range tasks {
 		_, _, from, _ := wire.ParseARN(t.SourceARN)
 		_, _, to, _ := wire.ParseARN(t.DestinationARN)
@@ -55,7 +55,7 @@ func (v *visit) movesFrom(queueName string) (all []move) {
 	return all
 }
 
-// moves lists those of all queues, and cancels one.
+// moves lists the move tasks of all queues, or cancels one.
 func moves(v *visit) page {
 	p := page{template: "moves", title: "Move tasks"}
 	if v.Method == http.MethodPost {
@@ -67,7 +67,7 @@ func moves(v *visit) page {
 	return p
 }
 
-// redrivePage is the form for a move task, as it was filled in, and the latest tasks of the queue.
+// redrivePage is the form for a move task, with the user's input and the queue's latest tasks.
 type redrivePage struct {
 	queueHead
 	Selection selection
@@ -78,7 +78,7 @@ type redrivePage struct {
 func redrive(v *visit) page {
 	h, err := v.head("redrive")
 	if err != nil {
-		return noQueue(err)
+		return queueErrorPage(err)
 	}
 	f := &redrivePage{*h, v.selection(), v.PostFormValue("rate"), v.movesFrom(h.Name)}
 	p, s := page{template: "redrive", title: h.Name, data: f}, &f.Selection

@@ -10,8 +10,8 @@ import (
 	"sqsd/node/cluster"
 )
 
-// leaveTime is how long a node may take to leave its cluster. Its removal may be asked for again.
-const leaveTime = 10 * time.Minute
+// removalTimeout limits the removal of a node. A removal that times out can be retried.
+const removalTimeout = 10 * time.Minute
 
 func leave(v *visit) page {
 	f := confirmation{
@@ -36,9 +36,9 @@ func leave(v *visit) page {
 	return p
 }
 
-// remove removes a node while its page is long gone.
+// remove removes a node in the background, and records the progress for the cluster page.
 func (c *Console) remove(r *http.Request, id node.NodeID) {
-	ctx, cancel := context.WithTimeout(r.Context(), leaveTime)
+	ctx, cancel := context.WithTimeout(r.Context(), removalTimeout)
 	defer cancel()
 	err := c.cfg.ChangeMember(r.WithContext(ctx), "remove", id, func(text string) { c.removals.Store(id, "Removal in progress: "+text) })
 	if err != nil {
@@ -48,19 +48,19 @@ func (c *Console) remove(r *http.Request, id node.NodeID) {
 	c.removals.Store(id, "Removed")
 }
 
-// drainTime is how long a page waits until a node has handed over what it leads.
-const drainTime = 10 * time.Second
+// drainTimeout is how long a page waits for a node to transfer its leaderships.
+const drainTimeout = 10 * time.Second
 
 var errSlowDrain = errors.New("the drain is still in progress")
 
-// drain lets others lead in the place of a node, or ends that.
+// drain drains a node of leadership, or ends the drain.
 func drain(v *visit) page {
 	id, err := cluster.ParseNode(v.PostFormValue("node"))
 	change := v.PostFormValue("change")
 	if err != nil || change != "drain" && change != "undrain" {
 		return failed(http.StatusNotFound, "The node does not exist.")
 	}
-	ctx, cancel := context.WithTimeoutCause(v.Context(), drainTime, errSlowDrain)
+	ctx, cancel := context.WithTimeoutCause(v.Context(), drainTimeout, errSlowDrain)
 	defer cancel()
 	if err := v.cfg.ChangeMember(v.Request.WithContext(ctx), change, id, func(string) {}); err != nil {
 		p := showCluster(v)

@@ -18,9 +18,9 @@ import (
 //go:embed frame pages static
 var files embed.FS
 
-// parseTemplates returns the pages by name, each in the frame that all have in common.
-func parseTemplates(timeWords template.FuncMap) map[string]*template.Template {
-	frame := template.Must(template.New("frame.html").Funcs(words).Funcs(timeWords).ParseFS(files, "frame/*.html"))
+// parseTemplates returns the page templates by name, each inside the shared layout.
+func parseTemplates(timeFuncs template.FuncMap) map[string]*template.Template {
+	frame := template.Must(template.New("frame.html").Funcs(formatFuncs).Funcs(timeFuncs).ParseFS(files, "frame/*.html"))
 	names, _ := fs.Glob(files, "pages/*.html")
 	all := map[string]*template.Template{}
 	for _, name := range names {
@@ -30,18 +30,18 @@ func parseTemplates(timeWords template.FuncMap) map[string]*template.Template {
 	return all
 }
 
-// page is what a request is answered with: a template with its data, or the address of another page.
+// page is the response to a request: a template with its data, or a redirect.
 type page struct {
 	template, title string
 	status          int    // 200 if 0
-	problem         string // what went wrong, for the person who asked
+	problem         string // the error message for the user
 	data            any
-	next            string   // relative
+	next            string   // the relative URL of a redirect
 	covers          []string // problems that the page presents itself, in place of the doctor's findings
 	warns           bool     // the page also shows the findings that are not urgent
 }
 
-// failed is a page that has nothing but a problem.
+// failed returns a page that shows only an error.
 func failed(status int, problem string) page {
 	return page{template: "problem", title: "Request failed", status: status, problem: problem}
 }
@@ -59,12 +59,12 @@ func asAPIError(err error) *wire.Error {
 	if rejected, ok := errors.AsType[*wire.Error](err); ok {
 		return rejected
 	}
-	return wire.Errorf(wire.InvalidParameterValue, "%s.", sentence(err.Error()))
+	return wire.Errorf(wire.InvalidParameterValue, "%s.", capitalize(err.Error()))
 }
 
 const grantsRemain = "grants-remain"
 
-// notices are what a page says first after something was done. They are named in the address, so that nobody can make up others.
+// notices are the banners that confirm an action. A URL carries only the key, so a link cannot inject text.
 var notices = map[string]string{
 	"created":          "The queue was created.",
 	"deleted":          "The queue was deleted.",
@@ -87,7 +87,7 @@ var notices = map[string]string{
 	"canceled":         "The move task was canceled. Messages that were already moved stay in the destination queue.",
 }
 
-// view is what the frame of a page shows.
+// view is the data of the shared layout.
 type view struct {
 	Title, Problem string
 	Notices        []string
@@ -95,8 +95,8 @@ type view struct {
 	Node           node.NodeID
 	IsTest         bool
 	Caller         caller
-	Trouble        []doctor.Finding // now
-	Later          []doctor.Finding // what will make trouble; the first page has it
+	Trouble        []doctor.Finding // urgent findings
+	Later          []doctor.Finding // other findings, which the overview shows
 	Data           any
 }
 

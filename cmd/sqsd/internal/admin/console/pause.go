@@ -37,7 +37,7 @@ type pausePage struct {
 func pauseQueue(v *visit) page {
 	h, err := v.head("pause")
 	if err != nil {
-		return noQueue(err)
+		return queueErrorPage(err)
 	}
 	f := &pausePage{*h, strings.TrimSpace(v.PostFormValue("duration"))}
 	p := page{template: "pause", title: h.Name, data: f}

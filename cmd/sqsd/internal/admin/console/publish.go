@@ -36,7 +36,7 @@ func publish(v *visit, h *topicHead) page {
 	p := page{template: "publish", title: h.Name, data: f}
 	if v.Method != http.MethodPost {
 		if h.FIFO {
-			f.Dedup = rand.Text() // so that the message is no duplicate
+			f.Dedup = rand.Text() // prevents deduplication
 		}
 		return p
 	}
@@ -70,7 +70,7 @@ func (v *visit) dryRun(f *publishPage, req *wire.PublishRequest) *wire.Error {
 	if err := v.readFilters(f.topicHead); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(v.Context(), planTime)
+	ctx, cancel := context.WithTimeout(v.Context(), previewTimeout)
 	defer cancel()
 	verdicts, err := f.DryRun(ctx, req, v.attributesOf)
 	if err != nil {

@@ -9,24 +9,24 @@ import (
 	"sqsd/wire"
 )
 
-// queueHead is what every page of one queue begins with.
+// queueHead is the header that all pages of a queue share.
 type queueHead struct {
 	node.QueueStatus
 	FIFO    bool
-	Sources []string // queues whose dead letters come here
-	Tab     string   // which page of the queue it is
-	rights  rights   // of whoever looks at it
+	Sources []string // queues that use it as their dead-letter queue
+	Tab     string   // the active tab
+	rights  rights   // the caller's
 	Pause   pauseView
 
 	Subscriptions     []topicLink // of this queue
-	TopicSources      []topicLink // subscriptions whose dead letters come here
-	IsDeadLetterQueue bool        // also if the caller may not see the source
+	TopicSources      []topicLink // subscriptions that use it as their dead-letter queue
+	IsDeadLetterQueue bool        // even if the caller may not see the source
 }
 
-// May says whether whoever looks at the queue may do something to it.
+// May reports whether the caller may perform an action on the queue.
 func (h *queueHead) May(action string) bool { return h.rights(action, h.Name) }
 
-// Messages is how many there are, in all states.
+// Messages returns the number of messages in all states.
 func (h *queueHead) Messages() int { return h.Visible + h.InFlight + h.Delayed }
 
 // HasBackoff reports whether a retry backoff is in effect.
@@ -37,7 +37,7 @@ func (h *queueHead) BackoffFault() string {
 	return value.BackoffFault(h.Name, h.BackoffTag, h.Backoff.String())
 }
 
-// head finds the queue that a request names. A queue that was not there when the shards were asked is asked for.
+// head finds the queue that a request names. If the cached listing lacks the queue, it checks with GetQueueUrl.
 func (v *visit) head(tab string) (*queueHead, *wire.Error) {
 	name := v.FormValue("name")
 	all, _ := v.watch.queues.get(v.Context())
@@ -72,15 +72,15 @@ func (v *visit) head(tab string) (*queueHead, *wire.Error) {
 // ref addresses a queue.
 func ref(name string) wire.QueueRef { return wire.QueueRef{QueueURL: name, Name: name} }
 
-// noQueue is the page in the place of one of a queue that cannot be shown.
-func noQueue(err *wire.Error) page {
+// queueErrorPage returns the error page for a queue that cannot be shown.
+func queueErrorPage(err *wire.Error) page {
 	if err.Code == wire.QueueDoesNotExist || err.Code == wire.InvalidParameterValue {
 		return failed(http.StatusNotFound, "The queue does not exist. It may have been deleted.")
 	}
 	return failed(err.Code.Status(), err.Text)
 }
 
-// queuePage is a queue: what it holds and what happens in it.
+// queuePage shows a queue's messages and activity.
 type queuePage struct {
 	queueHead
 	Charts   []chart
@@ -90,14 +90,13 @@ type queuePage struct {
 func showQueue(v *visit) page {
 	h, err := v.head("queue")
 	if err != nil {
-		return noQueue(err)
+		return queueErrorPage(err)
 	}
 	q := &queuePage{queueHead: *h, Charts: queueCharts(v.watch.trend(wire.Queue(h.Name)), &h.QueueStatus), Messages: v.messages(h)}
 	return page{template: "queue", title: h.Name, data: q}
 }
 
-// queueCharts show what a queue held and what happened in it. The latest sample may be some seconds old, so what it holds now takes its
-// place.
+// queueCharts returns the charts of a queue's backlog and rates. The current backlog replaces the latest sample, which may be seconds old.
 func queueCharts(samples []sample, now *node.QueueStatus) []chart {
 	rates := newChart("Messages per second", rateText,
 		queueSent.rates("sent", samples), queueReceived.rates("received", samples), queueDeleted.rates("deleted", samples))

@@ -16,12 +16,12 @@ var outageProblems = []string{doctor.NodesUnreachable, doctor.ShardsUnreachable,
 // maxOutageQueues limits the queues that an outage summary names.
 const maxOutageQueues = 20
 
-// outage summarizes the loss of a quorum on the first page.
+// outage summarizes the loss of a quorum on the overview.
 type outage struct {
 	Shards, Unlisted []node.ShardID // without a quorum; those of them without a reachable replica
 	AllShards        int
-	Nodes            []nodeRow // that are down
-	Queues           []string  // the first of those that are unavailable
+	Nodes            []nodeRow // the nodes that are down
+	Queues           []string  // the first of the unavailable queues
 	MoreQueues       int
 }
 

@@ -11,8 +11,8 @@ import (
 	"sqsd/wire"
 )
 
-// planTime limits the scan for a preview, so that the page is written within the admin endpoint's write timeout.
-const planTime = 30 * time.Second
+// previewTimeout limits the scan for a preview, so that the page is written within the admin endpoint's write timeout.
+const previewTimeout = 30 * time.Second
 
 // selection is the part of the redrive and delete forms that filters messages and previews the result.
 type selection struct {
@@ -79,7 +79,7 @@ func (s *selection) preview(v *visit, queue string, plan planner) (*triage.Plan,
 		return nil, err
 	}
 	defer v.previews.Release()
-	deadline := time.Now().Add(planTime)
+	deadline := time.Now().Add(previewTimeout)
 	limited := triage.Do(func(req wire.Request) (wire.Response, *wire.Error) {
 		if time.Now().After(deadline) {
 			return nil, wire.ReasonPreviewTimeout.Err()
@@ -110,7 +110,7 @@ type discardPage struct {
 func discard(v *visit) page {
 	h, err := v.head("discard")
 	if err != nil {
-		return noQueue(err)
+		return queueErrorPage(err)
 	}
 	f := &discardPage{*h, v.selection()}
 	p := page{template: "discard", title: h.Name, data: f}

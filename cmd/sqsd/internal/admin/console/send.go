@@ -19,19 +19,19 @@ type sendPage struct {
 	messageForm
 }
 
-// messageForm is the fields of a message, as they were filled in.
+// messageForm holds the user's input for a message.
 type messageForm struct {
 	Body, Delay, Group, Dedup string
-	CRLF                      bool   // lines of the body end as on Windows, which a browser cannot tell
-	Given                     []fact // attributes; binary ones as base64
+	CRLF                      bool         // the body has CRLF line endings, which a form submission cannot convey
+	Given                     []namedValue // attributes; binary ones as base64
 	ForTopic                  bool
 }
 
-// spareRows is how many empty rows a form has for more.
+// spareRows is the number of empty rows that a form offers for new entries.
 const spareRows = 2
 
-// Rows are the attributes with empty ones to fill in.
-func (s *messageForm) Rows() []fact { return withSpare(s.Given, s.MaxAttributes()) }
+// Rows returns the attributes, followed by empty rows.
+func (s *messageForm) Rows() []namedValue { return withSpare(s.Given, s.MaxAttributes()) }
 
 // MaxAttributes returns how many attributes the message can have.
 func (s *messageForm) MaxAttributes() int {
@@ -41,19 +41,19 @@ func (s *messageForm) MaxAttributes() int {
 	return wire.MaxMessageAttributes
 }
 
-func withSpare(rows []fact, most int) []fact {
-	return append(rows[:len(rows):len(rows)], make([]fact, max(0, min(spareRows, most-len(rows))))...)
+func withSpare(rows []namedValue, limit int) []namedValue {
+	return append(rows[:len(rows):len(rows)], make([]namedValue, max(0, min(spareRows, limit-len(rows))))...)
 }
 
 func send(v *visit) page {
 	h, err := v.head("send")
 	if err != nil {
-		return noQueue(err)
+		return queueErrorPage(err)
 	}
 	s := &sendPage{queueHead: *h}
 	p := page{template: "send", title: h.Name, data: s}
 	if v.Method != http.MethodPost {
-		return p.withError(v.sendAgain(s))
+		return p.withError(v.prefillResend(s))
 	}
 	if isComplete := s.read(v.Request); !isComplete {
 		return p
@@ -66,10 +66,10 @@ func send(v *visit) page {
 	return p.withError(err)
 }
 
-// sendAgain fills the form with the message that a request names, if it names one.
-func (v *visit) sendAgain(s *sendPage) *wire.Error {
+// prefillResend prefills the form with the message that the request names, if any.
+func (v *visit) prefillResend(s *sendPage) *wire.Error {
 	if s.FIFO {
-		s.Dedup = rand.Text() // so that it is no duplicate
+		s.Dedup = rand.Text() // prevents deduplication
 	}
 	if v.FormValue("place") == "" {
 		return nil
@@ -91,39 +91,39 @@ func (v *visit) sendAgain(s *sendPage) *wire.Error {
 		if a.IsBinary() {
 			value = base64.StdEncoding.EncodeToString(a.BinaryValue)
 		}
-		s.Given = append(s.Given, fact{a.Name, a.DataType, value})
+		s.Given = append(s.Given, namedValue{a.Name, a.DataType, value})
 	}
 	return nil
 }
 
-// read takes what was filled in. It returns false if the user only asks for more rows.
+// read parses the submitted form. It returns false if the user only asks for more rows.
 func (s *messageForm) read(r *http.Request) (isComplete bool) {
 	s.Delay, s.Group, s.Dedup = r.PostFormValue("delay"), r.PostFormValue("group"), r.PostFormValue("dedup")
 	s.Body, s.CRLF = r.PostFormValue("body"), r.PostFormValue("crlf") != ""
 	if !s.CRLF {
-		s.Body = plainLines(s.Body)
+		s.Body = normalizeNewlines(s.Body)
 	}
 	s.Given = rowsOf(r, "attribute")
 	if r.PostForm.Has("more") { // the empty rows stay, so that each click adds some
-		s.Given = append(s.Given, make([]fact, max(0, min(len(r.PostForm["attribute"]), s.MaxAttributes())-len(s.Given)))...)
+		s.Given = append(s.Given, make([]namedValue, max(0, min(len(r.PostForm["attribute"]), s.MaxAttributes())-len(s.Given)))...)
 		return false
 	}
 	return true
 }
 
-// plainLines undoes what browsers do to the ends of lines.
-func plainLines(text string) string { return strings.ReplaceAll(text, "\r\n", "\n") }
+// normalizeNewlines converts the CRLF line endings that browsers submit to LF.
+func normalizeNewlines(text string) string { return strings.ReplaceAll(text, "\r\n", "\n") }
 
-// rowsOf reads the rows of a form that have something in them.
-func rowsOf(r *http.Request, field string) (rows []fact) {
+// rowsOf returns the non-empty rows of a form.
+func rowsOf(r *http.Request, field string) (rows []namedValue) {
 	kinds, values := r.PostForm[field+"-kind"], r.PostForm[field+"-value"]
 	for i, name := range r.PostForm[field] {
-		row := fact{Name: strings.TrimSpace(name)}
+		row := namedValue{Name: strings.TrimSpace(name)}
 		if i < len(kinds) {
 			row.Kind = kinds[i]
 		}
 		if i < len(values) {
-			row.Value = plainLines(values[i])
+			row.Value = normalizeNewlines(values[i])
 		}
 		if row.Name != "" || row.Value != "" {
 			rows = append(rows, row)
@@ -132,7 +132,7 @@ func rowsOf(r *http.Request, field string) (rows []fact) {
 	return rows
 }
 
-// message is the message that was filled in.
+// message builds the message from the form's input.
 func (s *messageForm) message() (*wire.NewMessage, *wire.Error) {
 	m := &wire.NewMessage{MessageBody: s.Body, MessageGroupID: s.Group, MessageDeduplicationID: s.Dedup}
 	var err *wire.Error
@@ -150,11 +150,11 @@ func (s *messageForm) message() (*wire.NewMessage, *wire.Error) {
 		}
 		m.MessageAttributes = append(m.MessageAttributes, a)
 	}
-	return m, inOrder(m.MessageAttributes)
+	return m, sortAttributes(m.MessageAttributes)
 }
 
-// inOrder sorts attributes by name, and rejects duplicate names.
-func inOrder(attributes wire.MessageAttributes) *wire.Error {
+// sortAttributes sorts attributes by name, and rejects duplicate names.
+func sortAttributes(attributes wire.MessageAttributes) *wire.Error {
 	slices.SortFunc(attributes, func(a, b wire.MessageAttribute) int { return strings.Compare(a.Name, b.Name) })
 	for i := 1; i < len(attributes); i++ {
 		if name := attributes[i].Name; name == attributes[i-1].Name {
@@ -164,7 +164,7 @@ func inOrder(attributes wire.MessageAttributes) *wire.Error {
 	return nil
 }
 
-// number reads an optional one.
+// number parses an optional integer.
 func number(name, text string) (wire.OptInt, *wire.Error) {
 	if text = strings.TrimSpace(text); text == "" {
 		return wire.OptInt{}, nil

@@ -19,15 +19,15 @@ import (
 	"sqsd/wire/sigv4"
 )
 
-// sessionTime is how long a login lasts.
-const sessionTime = 12 * time.Hour
+// sessionLifetime is how long a login lasts.
+const sessionLifetime = 12 * time.Hour
 
-// sessions are the logins of people. Nothing is kept of them: a cookie says who it is and until when, signed with a key that lasts as
-// long as the process, and with the secret, so that a key pair which is changed or removed ends its sessions.
+// sessions manages logins without server-side state. A cookie holds the access key and an expiry. It is signed with a per-process key and
+// with the secret key, so changing or removing an access key ends its sessions.
 type sessions struct {
 	now    func() time.Time
 	keys   keys
-	cookie string // its name. Nodes on one machine share their cookies, so each needs its own
+	cookie string // the cookie's name. Browsers share cookies between the ports of a host, so each node needs its own
 	signer [sha256.Size]byte
 }
 
@@ -40,29 +40,29 @@ func newSessions(id node.NodeID, keys keys, now func() time.Time) *sessions {
 	return s
 }
 
-// lookup finds a key pair that can log in now. One with a session token cannot.
-func (s *sessions) lookup(ctx context.Context, accessKey string) (pair sigv4.Credential, ok bool) {
-	pair, err := s.keys(ctx, accessKey)
-	return pair, err == nil && pair.Secret != "" && pair.SessionToken == "" && !pair.Expired(s.now())
+// lookup returns the credentials of an access key that may log in now. Keys with a session token may not.
+func (s *sessions) lookup(ctx context.Context, accessKey string) (credential sigv4.Credential, ok bool) {
+	credential, err := s.keys(ctx, accessKey)
+	return credential, err == nil && credential.Secret != "" && credential.SessionToken == "" && !credential.Expired(s.now())
 }
 
-// start logs somebody in who knows the secret.
+// start starts a session if the secret is correct.
 func (s *sessions) start(w http.ResponseWriter, r *http.Request, accessKey, secret string) bool {
 	right, ok := s.lookup(r.Context(), accessKey)
 	if !ok || subtle.ConstantTimeCompare([]byte(right.Secret), []byte(secret)) == 0 {
 		return false
 	}
 	right.MarkUsed()
-	end := s.now().Add(sessionTime)
+	end := s.now().Add(sessionLifetime)
 	until := strconv.FormatInt(end.Unix(), 10)
-	s.set(w, r, until+"."+s.sign(until, accessKey, right.Secret)+"."+accessKey, int(sessionTime.Seconds()))
+	s.set(w, r, until+"."+s.sign(until, accessKey, right.Secret)+"."+accessKey, int(sessionLifetime.Seconds()))
 	return true
 }
 
-// end logs somebody out.
+// end logs the user out.
 func (s *sessions) end(w http.ResponseWriter, r *http.Request) { s.set(w, r, "", -1) }
 
-// set leaves the path to the browser, which takes that of the console, wherever a proxy has put it.
+// set writes the cookie without a path, so the browser defaults to the console's, wherever a proxy mounts it.
 func (s *sessions) set(w http.ResponseWriter, r *http.Request, value string, seconds int) {
 	http.SetCookie(w, &http.Cookie{
 		Name: s.cookie, Value: value, MaxAge: seconds, HttpOnly: true, SameSite: http.SameSiteStrictMode,
@@ -70,7 +70,7 @@ func (s *sessions) set(w http.ResponseWriter, r *http.Request, value string, sec
 	})
 }
 
-// find is the access key of whoever has sent a request.
+// find returns the access key of a request's session.
 func (s *sessions) find(r *http.Request) (accessKey string, ok bool) {
 	cookie, err := r.Cookie(s.cookie)
 	if err != nil {
@@ -81,11 +81,11 @@ func (s *sessions) find(r *http.Request) (accessKey string, ok bool) {
 		return "", false
 	}
 	until, err := strconv.ParseInt(part[0], 10, 64)
-	pair, known := s.lookup(r.Context(), part[2])
-	if err != nil || !known || s.now().Unix() >= until || !hmac.Equal([]byte(part[1]), []byte(s.sign(part[0], part[2], pair.Secret))) {
+	credential, known := s.lookup(r.Context(), part[2])
+	if err != nil || !known || s.now().Unix() >= until || !hmac.Equal([]byte(part[1]), []byte(s.sign(part[0], part[2], credential.Secret))) {
 		return part[2], false
 	}
-	pair.MarkUsed()
+	credential.MarkUsed()
 	return part[2], true
 }
 
@@ -95,18 +95,18 @@ func (s *sessions) sign(until, accessKey, secret string) string {
 	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// showLogin asks who it is.
-func (c *Console) showLogin(w http.ResponseWriter, r *http.Request) { c.askForKeys(w, r, "", "") }
+// showLogin shows the login form.
+func (c *Console) showLogin(w http.ResponseWriter, r *http.Request) { c.renderLogin(w, r, "", "") }
 
-// loginPage asks for a key pair.
+// loginPage asks for an access key and its secret.
 type loginPage struct {
-	Key     string // that was tried
-	NoUsers bool   // has one yet
+	Key     string // the access key of the failed attempt
+	NoUsers bool   // no user has a key yet
 }
 
-func (c *Console) askForKeys(w http.ResponseWriter, r *http.Request, key, problem string) {
+func (c *Console) renderLogin(w http.ResponseWriter, r *http.Request, key, problem string) {
 	if c.cfg.Unsigned() {
-		goTo(w, "./")
+		redirect(w, "./")
 		return
 	}
 	p := page{template: "login", title: "Log in", problem: problem, data: loginPage{key, c.cfg.Users.IsEmpty()}}
@@ -116,22 +116,22 @@ func (c *Console) askForKeys(w http.ResponseWriter, r *http.Request, key, proble
 	c.write(w, &visit{Request: r, Console: c}, p)
 }
 
-// maxLoginBytes bounds what is read of somebody who may be anybody.
+// maxLoginBytes limits the body of a login request, which is unauthenticated.
 const maxLoginBytes = 4 << 10
 
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
 	if !c.cfg.Unsigned() && c.sessions.start(w, r, r.FormValue("key"), r.FormValue("secret")) {
-		goTo(w, "./")
+		redirect(w, "./")
 		return
 	}
 	denied := wire.Errorf(wire.UnrecognizedClient,
 		"Invalid access key ID or secret. Expired keys and keys with a session token cannot log in.")
 	c.cfg.Audit.Request(r, &httpapi.Observed{Caller: r.FormValue("key"), Err: denied})
-	c.askForKeys(w, r, r.FormValue("key"), denied.Text)
+	c.renderLogin(w, r, r.FormValue("key"), denied.Text)
 }
 
 func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
 	c.sessions.end(w, r)
-	goTo(w, "login")
+	redirect(w, "login")
 }

@@ -12,13 +12,13 @@ import (
 	"sqsd/wire/sigv4"
 )
 
-// FuzzCookie sends cookies of strangers: only one that the console has set is a login.
+// FuzzCookie checks that only a cookie that the console has issued is accepted as a session.
 func FuzzCookie(f *testing.F) {
-	s := newSessions(1, func(_ context.Context, accessKey string) (pair sigv4.Credential, _ *wire.Error) {
+	s := newSessions(1, func(_ context.Context, accessKey string) (credential sigv4.Credential, _ *wire.Error) {
 		if accessKey == "AKIA" {
-			pair.Secret = "secret"
+			credential.Secret = "secret"
 		}
-		return pair, nil
+		return credential, nil
 	}, time.Now)
 	w := httptest.NewRecorder()
 	if !s.start(w, httptest.NewRequest(http.MethodPost, "/", nil), "AKIA", "secret") {

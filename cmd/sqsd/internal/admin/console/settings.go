@@ -37,32 +37,32 @@ var queueSettings = []setting{
 			wire.MaxPolicyBytes)},
 }
 
-// settingsPage are the forms of a queue's attributes and tags, as they were filled in.
+// settingsPage has the forms for a queue's attributes and tags, with the user's input.
 type settingsPage struct {
 	queueHead
 	attributeForm
 	DeadLetters redriveFields
 	DeadBefore  redriveFields
-	Tags        []fact
+	Tags        []namedValue
 	TagsBefore  []string
 	ARN         string
 	current     wire.Pairs // the queue's attributes
 }
 
-// redriveFields are a redrive policy as it is filled in.
+// redriveFields are the form fields of a redrive policy.
 type redriveFields struct{ Queue, Receives string }
 
-// Rows are the tags with empty ones to fill in.
-func (s *settingsPage) Rows() []fact { return withSpare(s.Tags, wire.MaxTags) }
+// Rows returns the tags, followed by empty rows.
+func (s *settingsPage) Rows() []namedValue { return withSpare(s.Tags, wire.MaxTags) }
 
 func settings(v *visit) page {
 	h, err := v.head("settings")
 	if err != nil {
-		return noQueue(err)
+		return queueErrorPage(err)
 	}
 	s := &settingsPage{queueHead: *h}
 	if err := v.readSettings(s); err != nil {
-		return noQueue(err)
+		return queueErrorPage(err)
 	}
 	p := page{template: "settings", title: h.Name, data: s}
 	if v.Method != http.MethodPost {
@@ -77,7 +77,7 @@ func settings(v *visit) page {
 	return p.withError(err)
 }
 
-// readSettings fills the forms with what the queue has.
+// readSettings fills the forms with the queue's current settings.
 func (v *visit) readSettings(s *settingsPage) *wire.Error {
 	resp, err := v.do(&wire.GetQueueAttributesRequest{QueueRef: ref(s.Name)})
 	if err != nil {
@@ -94,13 +94,13 @@ func (v *visit) readSettings(s *settingsPage) *wire.Error {
 		return err
 	}
 	for _, tag := range resp.(*wire.ListQueueTagsResponse).Tags {
-		s.Tags = append(s.Tags, fact{Name: tag.Name, Value: tag.Value})
+		s.Tags = append(s.Tags, namedValue{Name: tag.Name, Value: tag.Value})
 		s.TagsBefore = append(s.TagsBefore, tag.Name)
 	}
 	return nil
 }
 
-// saveAttributes sets those that were changed in the form.
+// saveAttributes sets the attributes that the user has changed.
 func (v *visit) saveAttributes(s *settingsPage) *wire.Error {
 	req := &wire.SetQueueAttributesRequest{QueueRef: ref(s.Name), Attributes: s.read(v.Request)}
 	s.DeadLetters = redriveFields{v.PostFormValue("dead-letters"), v.PostFormValue("receives")}
@@ -141,7 +141,7 @@ func (s *settingsPage) losses(changed wire.Pairs) (all []string) {
 	return all
 }
 
-// redriveOf is the redrive policy among attributes.
+// redriveOf extracts the redrive policy from a queue's attributes.
 func redriveOf(attributes wire.Pairs) redriveFields {
 	text, _ := attributes.Get(wire.AttrRedrivePolicy)
 	policy, err := wire.ParseRedrivePolicy(text)
@@ -152,7 +152,7 @@ func redriveOf(attributes wire.Pairs) redriveFields {
 	return redriveFields{name, strconv.Itoa(policy.MaxReceiveCount)}
 }
 
-// redrivePolicy is the value of the attribute; it is empty for none.
+// redrivePolicy returns the value of the RedrivePolicy attribute, or "" for no policy.
 func (v *visit) redrivePolicy(f redriveFields) (string, *wire.Error) {
 	name := strings.TrimSpace(f.Queue)
 	if name == "" {
@@ -171,20 +171,20 @@ func (v *visit) redrivePolicy(f redriveFields) (string, *wire.Error) {
 	return wire.RedrivePolicy{TargetARN: v.arn(name), MaxReceiveCount: int(receives.Value)}.String(), nil
 }
 
-// saveTags sets the tags in the form and removes those that were taken out of it.
+// saveTags sets the tags in the form, and removes the tags that the user has cleared.
 func (v *visit) saveTags(s *settingsPage) *wire.Error {
 	current := s.Tags
 	s.Tags, s.TagsBefore = rowsOf(v.Request, "tag"), v.PostForm["had-tag"]
 	set := &wire.TagQueueRequest{QueueRef: ref(s.Name)}
 	for _, tag := range s.Tags {
 		// Setting an inactive backoff tag again would activate it, which editing another tag must not do.
-		if tag.Name != wire.RetryBackoffTag || !slices.Contains(current, fact{Name: tag.Name, Value: tag.Value}) {
+		if tag.Name != wire.RetryBackoffTag || !slices.Contains(current, namedValue{Name: tag.Name, Value: tag.Value}) {
 			set.Tags = set.Tags.With(tag.Name, tag.Value)
 		}
 	}
 	gone := &wire.UntagQueueRequest{QueueRef: ref(s.Name)}
 	for _, key := range s.TagsBefore {
-		if !slices.ContainsFunc(s.Tags, func(tag fact) bool { return tag.Name == key }) {
+		if !slices.ContainsFunc(s.Tags, func(tag namedValue) bool { return tag.Name == key }) {
 			gone.TagKeys = append(gone.TagKeys, key)
 		}
 	}

@@ -28,7 +28,7 @@ type subscriptionPage struct {
 	*topicHead
 	attributeForm
 	Queue    string
-	Grant    bool                   // the queues' policies are to allow the topic
+	Grant    bool                   // grant the topic access in the queues' policies
 	Existing *delivery.Subscription // nil for a new one
 }
 
@@ -51,7 +51,7 @@ func (f *subscriptionPage) address() string {
 	return "subscription?name=" + f.Name + "&queue=" + f.Queue
 }
 
-// grants returns the queues whose policies are to allow the topic.
+// grants returns the queues whose policies must grant the topic access.
 func (f *subscriptionPage) grants() []string {
 	if !f.Grant {
 		return nil

@@ -16,11 +16,11 @@ import (
 	"sqsd/wire"
 )
 
-// words are the functions of the templates: how figures are written for people.
-var words = template.FuncMap{
+// formatFuncs are the template functions that format values for display.
+var formatFuncs = template.FuncMap{
 	"count": count[int], "places": count[uint64], "total": count[uint64], "moved": count[int64], "plural": plural, "rate": rateText,
-	"span": span, "since": since, "until": until, "works": works, "rows": textRows, "commands": markCommands,
-	"sentence": sentence, "size": size[int], "space": size[uint64], "moment": moment, "clock": clock, "percent": percent,
+	"span": span, "since": since, "until": until, "works": isKeyValid, "rows": textRows, "commands": markCommands,
+	"sentence": capitalize, "size": size[int], "space": size[uint64], "moment": timestamp, "clock": clock, "percent": percent,
 	"shards": func(ids []node.ShardID) string { return doctor.Named("shard", ids) }, "importCommand": doctor.ImportCommand,
 }
 
@@ -35,16 +35,16 @@ func markCommands(remedy string) template.HTML {
 // textRows returns the height of a text area for a text.
 func textRows(text string) int { return min(max(strings.Count(text, "\n")+1, 3), 20) }
 
-// percent writes a part of 1.
+// percent formats a fraction as a percentage.
 func percent(part float64) string { return fmt.Sprintf("%.0f %%", 100*part) }
 
-// sentence begins with a capital.
-func sentence(text string) string {
+// capitalize capitalizes the first letter.
+func capitalize(text string) string {
 	first, length := utf8.DecodeRuneInString(text)
 	return string(unicode.ToUpper(first)) + text[length:]
 }
 
-// count writes a number with a thin space between thousands, which is no comma and no point to anybody.
+// count formats a number with thin spaces between thousands, which no locale reads as a decimal separator.
 func count[N int | int64 | uint64](n N) string {
 	digits := strconv.FormatInt(int64(n), 10)
 	var b strings.Builder
@@ -57,7 +57,7 @@ func count[N int | int64 | uint64](n N) string {
 	return b.String()
 }
 
-// plural is a number with its noun.
+// plural formats a number with the singular or plural noun.
 func plural(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one
@@ -65,7 +65,7 @@ func plural(n int, one, many string) string {
 	return count(n) + " " + many
 }
 
-// rateText is short for small rates, and exact enough.
+// rateText formats a rate with a precision that suits its size.
 func rateText(perSecond float64) string {
 	switch {
 	case perSecond == 0:
@@ -78,9 +78,9 @@ func rateText(perSecond float64) string {
 	return count(int(math.Round(perSecond)))
 }
 
-// timeWords are the template functions that depend on the clock of the queues.
-func (c *Console) timeWords() template.FuncMap {
-	return template.FuncMap{"age": c.age, "about": c.about, "timeline": c.timeline}
+// timeFuncs are the template functions that depend on the clock of the queues.
+func (c *Console) timeFuncs() template.FuncMap {
+	return template.FuncMap{"age": c.age, "about": c.roughAge, "timeline": c.timeline}
 }
 
 // timeUntil returns the time left until t on the clock of the queues, which tests can advance.
@@ -96,37 +96,37 @@ func (c *Console) age(t wire.Time) string {
 	return span(-c.timeUntil(t))
 }
 
-// about is an age in its largest unit.
-func (c *Console) about(t wire.Time) string {
-	words := strings.Fields(c.age(t))
-	return strings.Join(words[:min(len(words), 2)], " ")
+// roughAge formats an age in its largest unit.
+func (c *Console) roughAge(t wire.Time) string {
+	formatFuncs := strings.Fields(c.age(t))
+	return strings.Join(formatFuncs[:min(len(formatFuncs), 2)], " ")
 }
 
 func since(t time.Time) string { return span(time.Since(t)) }
 func until(t time.Time) string { return span(time.Until(t)) }
 
-// span is a time in its two largest units.
+// span formats a duration in its two largest units.
 func span(d time.Duration) string {
 	s := int64(max(0, d) / time.Second)
 	switch {
 	case s < 60:
 		return fmt.Sprintf("%d s", s)
 	case s < 3600:
-		return pair(s/60, "min", s%60, "s")
+		return credential(s/60, "min", s%60, "s")
 	case s < 86400:
-		return pair(s/3600, "h", s/60%60, "min")
+		return credential(s/3600, "h", s/60%60, "min")
 	}
-	return pair(s/86400, "d", s/3600%24, "h")
+	return credential(s/86400, "d", s/3600%24, "h")
 }
 
-func pair(large int64, unit string, small int64, smaller string) string {
+func credential(large int64, unit string, small int64, smaller string) string {
 	if small == 0 {
 		return fmt.Sprintf("%d %s", large, unit)
 	}
 	return fmt.Sprintf("%d %s %d %s", large, unit, small, smaller)
 }
 
-// size writes a number of bytes.
+// size formats a number of bytes.
 func size[N int | uint64](bytes N) string {
 	value, units := float64(bytes), []string{"bytes", "KB", "MB", "GB", "TB"}
 	for value >= 1000 && len(units) > 1 {
@@ -138,12 +138,12 @@ func size[N int | uint64](bytes N) string {
 	return fmt.Sprintf("%.1f %s", value, units[0])
 }
 
-// moment is a time of day with its date, the same for everybody.
-func moment(t wire.Time) string {
+// timestamp formats a date and time in UTC.
+func timestamp(t wire.Time) string {
 	return time.UnixMilli(int64(t)).UTC().Format("2006-01-02 15:04:05 UTC")
 }
 
-// clock is how far one is ahead, from seconds.
+// clock formats a clock offset that is given in seconds.
 func clock(ahead float64) string {
 	if ms := int(math.Round(1000 * ahead)); ms < 0 {
 		return count(-ms) + " ms behind"

@@ -11,7 +11,7 @@ import (
 	"sqsd/wire"
 )
 
-// topicHead is what every page of one topic begins with.
+// topicHead is the header that all pages of a topic share.
 type topicHead struct {
 	delivery.Topic
 	inspector
@@ -30,7 +30,7 @@ func (h *topicHead) ref() wire.TopicRef { return wire.TopicRef{TopicARN: h.ARN, 
 func onTopic(tab string, render func(*visit, *topicHead) page) func(*visit) page {
 	return func(v *visit) page {
 		name := v.FormValue("name")
-		all, _ := v.topics() // the frame names unreachable shards
+		all, _ := v.topics() // the layout reports unreachable shards
 		i := slices.IndexFunc(all, func(t queue.TopicStatus) bool { return t.Name == name })
 		if i < 0 {
 			return failed(http.StatusNotFound, "The topic does not exist, its shard is unreachable, or you do not have permission to view it.")

@@ -31,7 +31,7 @@ type inspector struct {
 
 func (v *visit) inspector() inspector {
 	queues, err := v.watch.queues.get(v.Context())
-	cluster, _ := v.checkup.look(v.Context())
+	cluster, _ := v.statusCache.get(v.Context())
 	isComplete := err == nil && len(queues) < maxQueues && len(cluster.Unknown) == 0 && len(cluster.AwaitingImport()) == 0
 	return inspector{v.cfg.Authorizer.DeliveryRules(v.cfg.MaxQueueBytes()), func(name string) (*queue.Status, bool) {
 		i, exists := admin.FindQueue(queues, name)
@@ -79,7 +79,7 @@ type topicLink struct{ Topic, Queue string }
 
 // linkTopics finds the subscriptions that use a queue.
 func (v *visit) linkTopics(h *queueHead) {
-	all, _ := v.watch.topics.get(v.Context()) // the frame names unreachable shards
+	all, _ := v.watch.topics.get(v.Context()) // the layout reports unreachable shards
 	for i, t := range all {
 		for _, s := range t.Subscriptions {
 			if s.Queue == h.Name && v.maySeeTopic(&all[i]) {
@@ -94,7 +94,7 @@ func (v *visit) linkTopics(h *queueHead) {
 	}
 }
 
-// maxDrops limits the subscriptions that the first page names.
+// maxDrops limits the subscriptions that the overview names.
 const maxDrops = 5
 
 // drop is a subscription that has dropped copies. Before format 5 it may be a whole topic, with the possible causes.

@@ -11,7 +11,7 @@ const (
 	// sampleEvery is how often a sample is taken, and trendSamples how many are kept: the last ten minutes.
 	sampleEvery  = 5 * time.Second
 	trendSamples = 120
-	// rateSamples is over how many samples a rate of now is taken.
+	// rateSamples is the number of samples over which the current rate is averaged.
 	rateSamples = 3
 )
 
@@ -48,7 +48,7 @@ func topicCounts(f queue.FanOut) counts {
 
 // sample is the counts of a queue or topic at one moment.
 type sample struct {
-	at uint32 // number of the sample, from 1 on
+	at uint32 // sequence number, from 1
 	of counts
 }
 
@@ -68,7 +68,7 @@ func (t *trend) add(s sample) {
 	}
 }
 
-// all are the samples up to a moment, with those that were left out. There are fewer for a queue that is younger than a trend.
+// all returns the samples up to now, including the omitted repeats. A recently created queue has fewer.
 func (t trend) all(now uint32) (all []sample) {
 	for i, s := range t {
 		end := now + 1
@@ -112,7 +112,7 @@ func (s series) latestRate(all []sample) float64 {
 	return rate(all[last-span].of[s], all[last].of[s], span)
 }
 
-// rate is what was counted between two samples, a second. A queue that was made anew counts from 0 again.
+// rate returns a counter's increase per second between two samples. The counters of a recreated queue restart at 0.
 func rate(from, to uint32, samples int) float64 {
 	return float64(max(0, int32(to-from))) / (float64(samples) * sampleEvery.Seconds())
 }

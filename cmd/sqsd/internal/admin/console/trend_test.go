@@ -2,7 +2,7 @@ package console
 
 import "testing"
 
-func TestATrendKeepsWhatChangesAndTellsAll(t *testing.T) {
+func TestTrendStoresOnlyChangesAndReturnsAllSamples(t *testing.T) {
 	var kept trend
 	for at := uint32(1); at <= 300; at++ {
 		s := sample{at, counts{queueVisible: 7}}
@@ -26,7 +26,7 @@ func TestATrendKeepsWhatChangesAndTellsAll(t *testing.T) {
 	}
 }
 
-func TestATrendBoundsWhatItKeeps(t *testing.T) {
+func TestTrendSizeIsBounded(t *testing.T) {
 	var kept trend
 	for at := uint32(1); at <= 1000; at++ {
 		kept.add(sample{at, counts{queueVisible: at % 100, queueSent: at * 1000}})

@@ -15,18 +15,18 @@ import (
 	"sqsd/wire/httpapi"
 )
 
-// usersPage shows whom all nodes know, what each may do, and why.
+// usersPage shows the cluster's users and their permissions, and explains access decisions.
 type usersPage struct {
 	Users    []userRow
-	Behind   []node.ShardID // that could not be reached
-	Unsigned bool           // nobody has to sign
+	Behind   []node.ShardID // unreachable shards
+	Unsigned bool           // authentication is off
 
-	Made *users.Key // a key that was just made: its secret is shown this once
-	For  string     // whose it is
+	Made *users.Key // a key that was just created; its secret is shown only once
+	For  string     // the owner of Made
 
 	Actions, TopicActions     []string
-	Key, Action, Queue, Topic string            // of a question
-	Decision                  *auth.Explanation // to it
+	Key, Action, Queue, Topic string            // the input of an access test
+	Decision                  *auth.Explanation // its result
 }
 
 // userRow is one user.
@@ -65,8 +65,8 @@ func showUsers(v *visit) page {
 	}
 	if u.Action != "" && v.Method != http.MethodPost {
 		by := &wire.Caller{Identity: u.Key, Access: httpapi.NewAccess(v.Request)}
-		answer, err := v.cfg.Authorizer.Explain(v.Context(), by, u.Action, u.Queue, u.Topic)
-		if u.Decision = &answer; err != nil {
+		decision, err := v.cfg.Authorizer.Explain(v.Context(), by, u.Action, u.Queue, u.Topic)
+		if u.Decision = &decision; err != nil {
 			u.Decision = nil
 			p = p.withError(err)
 		}
@@ -74,7 +74,7 @@ func showUsers(v *visit) page {
 	return p
 }
 
-// changeUsers makes the change that a form asks for.
+// changeUsers applies the change that a form requests.
 func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 	c := &users.Change{Do: v.PostFormValue("do"), User: v.PostFormValue("user"), Key: v.PostFormValue("key"), For: v.PostFormValue("for")}
 	var current []users.Policy
@@ -137,7 +137,7 @@ func chosen(current []users.Policy, names []string) (policies []users.Policy) {
 	return policies
 }
 
-// policiesOf are those of a user, and the ready-made ones.
+// policiesOf returns a user's policies and the built-in ones.
 func policiesOf(u *users.User) (all []policyRow) {
 	for _, p := range u.Policies {
 		all = append(all, policyRow{p.Name, rulesOf(p), true})
@@ -160,8 +160,8 @@ func rulesOf(p users.Policy) string {
 	return "All actions, including cluster and user management. Queue policies do not restrict an admin."
 }
 
-// works says whether a key can sign.
-func works(k *users.Key) bool { return !k.Ended(time.Now()) }
+// isKeyValid reports whether a key can still sign requests.
+func isKeyValid(k *users.Key) bool { return !k.Ended(time.Now()) }
 
 // Stale describes the shards that are behind.
 func (u *usersPage) Stale() string { return users.DescribeStale(u.Behind) }

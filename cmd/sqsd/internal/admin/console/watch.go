@@ -114,13 +114,13 @@ func (w *watch) changed() {
 	w.topics.invalidate()
 }
 
-// oldest is when the oldest message of each queue was sent; 0 if there is none, or if that cannot be learned.
+// oldest returns the send time of each queue's oldest message, or 0 if the queue is empty or the time is unavailable.
 func (w *watch) oldest(queues []*node.QueueStatus) []wire.Time {
 	names := make([]string, len(queues))
 	for i, q := range queues {
 		names[i] = q.Name
 	}
-	sent, _ := w.catalog.Oldest(context.Background(), names) // which does not wait for long
+	sent, _ := w.catalog.Oldest(context.Background(), names) // it has its own short timeout
 	return sent
 }
 

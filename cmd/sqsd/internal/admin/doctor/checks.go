@@ -27,13 +27,13 @@ type check struct {
 }
 
 const (
-	// maxSkew is how far a clock may be off for its node to lead, and goodSkew how far those are that NTP sets.
+	// maxSkew is the largest clock offset at which a node may lead, and goodSkew the largest that is expected with NTP.
 	maxSkew, goodSkew = 500 * time.Millisecond, 100 * time.Millisecond
 	// maxLead is how far queue time may be ahead of the clocks, for example after NTP has stepped them back.
 	maxLead = time.Minute
-	// slowSync is a log write that clients feel.
+	// slowSync is the log sync latency at which clients notice a slowdown.
 	slowSync = 100 * time.Millisecond
-	// renewal is how long before its end a certificate should have a successor.
+	// renewal is how long before its expiry a certificate should be renewed.
 	renewal = 30 * 24 * time.Hour
 	// recentOverload is how long an overload is reported after it has ended.
 	recentOverload = 10 * time.Minute
@@ -369,7 +369,7 @@ var oldMessages = queues(func(_ *Facts, q *admin.Queue) string {
 	return when(q.Age > q.Retention/2 && !q.Paused, "the oldest is %v old, retention is %v", age(q), seconds(q.Retention))
 })
 
-// nodes finds what a function says of the report of any node.
+// nodes returns a check that applies a function to each node's report.
 func nodes(wrong func(*admin.Report) string) func(*Facts) []string {
 	return func(f *Facts) (found []string) {
 		for _, n := range f.Nodes {
@@ -383,7 +383,7 @@ func nodes(wrong func(*admin.Report) string) func(*Facts) []string {
 	}
 }
 
-// queues finds what a function says of any queue.
+// queues returns a check that applies a function to each queue.
 func queues(wrong func(*Facts, *admin.Queue) string) func(*Facts) []string {
 	return func(f *Facts) (found []string) {
 		for i := range f.QueueList {
@@ -395,7 +395,7 @@ func queues(wrong func(*Facts, *admin.Queue) string) func(*Facts) []string {
 	}
 }
 
-// differences finds all nodes that say something if they are not alike in it.
+// differences returns a check that lists the nodes' non-empty descriptions, unless they are all equal.
 func differences(describe func(*admin.Report) string) func(*Facts) []string {
 	return func(f *Facts) []string {
 		different := map[string]bool{}

@@ -23,7 +23,7 @@ var (
 	america = queue.Namespace{Account: "000000000000", Region: "us-east-1"}
 )
 
-// well is a cluster in which nothing is wrong.
+// well returns the facts of a healthy cluster.
 func well() *Facts {
 	f := &Facts{
 		Status: admin.Status{Shards: 8, InitialShards: 8, Queues: 2, ControlGroup: &admin.ControlStatus{State: admin.Healthy}},
@@ -47,7 +47,7 @@ func well() *Facts {
 	return f
 }
 
-func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
+func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 	if found := Examine(well()); len(found) > 0 {
 		t.Errorf("in a cluster that is well: %v", found)
 	}
@@ -262,7 +262,7 @@ func TestExpiryHoldWithoutOldMessagesIsNoProblem(t *testing.T) {
 	}
 }
 
-func TestARegionMismatchNamesTheFlagAndBothValues(t *testing.T) {
+func TestRegionMismatchNamesTheFlagAndBothValues(t *testing.T) {
 	f := well()
 	f.Nodes[0].Report.Namespace, f.Nodes[1].Report.Namespace = europe, america // the third node runs an older version
 	want := []string{"node 1: --account 000000000000 --region eu-west-1", "node 2: --account 000000000000 --region us-east-1"}
@@ -276,7 +276,7 @@ func TestARegionMismatchNamesTheFlagAndBothValues(t *testing.T) {
 	}
 }
 
-func TestAShardWithoutALeaderIsNamedWithItsNodesThatAreDown(t *testing.T) {
+func TestLeaderlessShardIsReportedWithItsDownNodes(t *testing.T) {
 	f := well()
 	f.Nodes[0].UnreachableSince, f.Nodes[2].UnreachableSince, f.ShardList[7].Queues = time.Now(), time.Now(), 4
 	want := []string{"shard 7 (queues: 4, nodes 1, 3 are down)"}
@@ -294,7 +294,7 @@ func TestStalledDeliveriesNameTheSubscribersShards(t *testing.T) {
 	}
 }
 
-func TestAClusterInOneZoneGetsNoWarning(t *testing.T) {
+func TestClusterInOneZoneGetsNoWarning(t *testing.T) {
 	f := well()
 	for i := range f.Nodes {
 		f.Nodes[i].Zone = "only"
@@ -304,7 +304,7 @@ func TestAClusterInOneZoneGetsNoWarning(t *testing.T) {
 	}
 }
 
-func TestARecentOverloadNamesItsCausesToThoseWhoMaySeeThem(t *testing.T) {
+func TestRecentOverloadShowsItsCausesOnlyToAuthorizedReaders(t *testing.T) {
 	f := well() // the third node runs an older version
 	f.Nodes[0].Report.Overload = &admin.Overload{Age: 90.2, Heaviest: []string{"queue jobs", "topic news"}, Rejections: 7}
 	f.Nodes[1].Report.Overload = &admin.Overload{Age: 601, Heaviest: []string{"queue jobs"}}
@@ -323,7 +323,7 @@ func waitingFor(reason health.Wait) *health.Verdict {
 	return &health.Verdict{Problems: []health.Problem{{Kind: health.RepairWaits, WaitsFor: reason}}}
 }
 
-func TestTheAdviceFitsWhatARepairWaitsFor(t *testing.T) {
+func TestRepairAdviceMatchesTheWaitReason(t *testing.T) {
 	remedies := map[health.Wait]string{
 		health.ForQuorum: "sqsd recover", health.ForRegistry: "--max-format", health.ForSpareNode: "--join",
 		health.ForGracePeriod: "members remove", health.ForTarget: "members remove", health.ForDiskSpace: "enlarge the disk",
@@ -341,7 +341,7 @@ func TestTheAdviceFitsWhatARepairWaitsFor(t *testing.T) {
 	}
 }
 
-func TestARecentDecryptFailureNamesItsQueueToThoseWhoMaySeeIt(t *testing.T) {
+func TestRecentDecryptFailureShowsItsQueueOnlyToAuthorizedReaders(t *testing.T) {
 	f := well()
 	f.Nodes[1].Report.DecryptFailure = &admin.DecryptFailure{Age: 601}
 	f.Nodes[2].Report.DecryptFailure = &admin.DecryptFailure{Age: 5, Queue: "jobs", Reason: "no key"}
@@ -353,7 +353,7 @@ func TestARecentDecryptFailureNamesItsQueueToThoseWhoMaySeeIt(t *testing.T) {
 	}
 }
 
-func TestARecoveryPlanNamesAnotherCluster(t *testing.T) {
+func TestRecoveryPlanNamesAnotherCluster(t *testing.T) {
 	if got := OtherClusterWarning([]peers.OtherCluster{{Address: "b:1"}}); !strings.Contains(got, `at "b:1"`) {
 		t.Errorf("got %q", got)
 	}
@@ -362,7 +362,7 @@ func TestARecoveryPlanNamesAnotherCluster(t *testing.T) {
 	}
 }
 
-func TestAReplicaReplacementIsNotATwoNodeCluster(t *testing.T) {
+func TestReplicaReplacementIsNotATwoNodeCluster(t *testing.T) {
 	f := well()
 	f.Nodes[2].Votes, f.ShardList[0].State = 0, admin.UnderReplicated
 	if found := Examine(f); len(found) != 1 || found[0].Problem != "shards are under-replicated" {

@@ -47,7 +47,7 @@ func TestOnlyARecentDropIsAttributedToItsSubscription(t *testing.T) {
 	}
 }
 
-func TestASubscriptionsDeadLettersAreReportedWithTheirCause(t *testing.T) {
+func TestSubscriptionsDeadLettersAreReportedWithTheirCause(t *testing.T) {
 	f := well()
 	f.QueueList[0].DeadLetterQueue, f.QueueList[1].Visible, f.Idle["dead"] = "", 1, true
 	got := examineCopies(t, f, queue.Copies{DeadLettered: 1, Refusal: queue.Full})

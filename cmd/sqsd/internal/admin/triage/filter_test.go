@@ -10,7 +10,7 @@ import (
 )
 
 // The message list and the filtered redrive share this filter, so an accidental match moves a message.
-func TestAMessageFilterIgnoresGeneratedValues(t *testing.T) {
+func TestMessageFilterIgnoresGeneratedValues(t *testing.T) {
 	const id = "0f8f4711-d9cb-469f-a165-708672894711"
 	m := &wire.PeekedMessage{State: wire.Visible, Message: wire.Message{
 		MessageID: id, Body: "Payment timed out",
@@ -59,7 +59,7 @@ func matches(t *testing.T, find string, m *wire.PeekedMessage) bool {
 	return ok
 }
 
-func TestAMatchIsShownInItsContext(t *testing.T) {
+func TestMatchIsShownInItsContext(t *testing.T) {
 	long := strings.Repeat("ü", 200)
 	for _, c := range []struct{ body, find, want string }{
 		{`{"order":{"id":4711}}`, `"id": 4711`, `body: {"order": {<"id": 4711>}}`},

@@ -52,7 +52,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func TestARedrivePlanSelectsOnlyWhatCanMove(t *testing.T) {
+func TestRedrivePlanSelectsOnlyWhatCanMove(t *testing.T) {
 	q := &fakeQueue{}
 	q.add("poison", "a")
 	q.add("fine", "a")
@@ -81,7 +81,7 @@ func TestARedrivePlanSelectsOnlyWhatCanMove(t *testing.T) {
 	}
 }
 
-func TestAPlanReportsMissingIDs(t *testing.T) {
+func TestPlanReportsMissingIDs(t *testing.T) {
 	q := &fakeQueue{}
 	q.add("mentions "+idOf(2), "")
 	q.add("b", "")
@@ -91,7 +91,7 @@ func TestAPlanReportsMissingIDs(t *testing.T) {
 	}
 }
 
-func TestAPlanReportsMatchesBeyondItsLimit(t *testing.T) {
+func TestPlanReportsMatchesBeyondItsLimit(t *testing.T) {
 	q := &fakeQueue{}
 	for range MaxSelected {
 		q.add("poison", "")
@@ -104,7 +104,7 @@ func TestAPlanReportsMatchesBeyondItsLimit(t *testing.T) {
 	}
 }
 
-func TestARedriveMovesOnlyPreviewedMessages(t *testing.T) {
+func TestRedriveMovesOnlyPreviewedMessages(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*fakeQueue)
@@ -129,7 +129,7 @@ func TestARedriveMovesOnlyPreviewedMessages(t *testing.T) {
 	}
 }
 
-func TestASearchContinuesWhereItStopped(t *testing.T) {
+func TestSearchContinuesWhereItStopped(t *testing.T) {
 	q := &fakeQueue{}
 	for i := range 250 {
 		q.add([]string{"poison", "fine"}[i%2], "")
@@ -157,7 +157,7 @@ func TestEndTakesFewPeeks(t *testing.T) {
 	}
 }
 
-func TestAPageOfLargeMessagesEndsEarly(t *testing.T) {
+func TestPageOfLargeMessagesEndsEarly(t *testing.T) {
 	q, body := &fakeQueue{}, strings.Repeat("!", maxResultBytes/4)
 	for range 6 {
 		q.add(body, "")
@@ -169,7 +169,7 @@ func TestAPageOfLargeMessagesEndsEarly(t *testing.T) {
 
 func isGone(queue string) bool { return queue == "gone" }
 
-func TestAMessageStaysIfItsSourceQueueIsMissing(t *testing.T) {
+func TestMessageStaysIfItsSourceQueueIsMissing(t *testing.T) {
 	q := &fakeQueue{}
 	q.add("poison", "").Message.Attributes = wire.Pairs{{Name: "DeadLetterQueueSourceArn", Value: arnOf("gone")}}
 	q.add("poison", "")

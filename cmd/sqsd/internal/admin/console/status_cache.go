@@ -9,8 +9,8 @@ import (
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 )
 
-// checkup caches the cluster's status for a second, so that many open pages query the other nodes no more often than one.
-type checkup struct {
+// statusCache caches the cluster's status for a second, so that many open pages query the other nodes no more often than one.
+type statusCache struct {
 	status func(context.Context) (admin.Status, error)
 
 	mu  sync.Mutex
@@ -19,8 +19,8 @@ type checkup struct {
 	err error
 }
 
-// look returns the cluster's status.
-func (c *checkup) look(ctx context.Context) (admin.Status, error) {
+// get returns the cluster's status.
+func (c *statusCache) get(ctx context.Context) (admin.Status, error) {
 	if c.status == nil { // test mode
 		return admin.Status{}, nil
 	}
@@ -36,6 +36,6 @@ func (c *checkup) look(ctx context.Context) (admin.Status, error) {
 // findings returns the problems of nodes and shards. Those of queues are in the queue list, which shows only what the caller may see.
 func (v *visit) findings() []doctor.Finding {
 	f := &doctor.Facts{HideNames: v.cfg.Authorizer.Restricts(&v.caller.Caller)}
-	f.Status, f.Err = v.checkup.look(v.Context())
+	f.Status, f.Err = v.statusCache.get(v.Context())
 	return doctor.Examine(f)
 }
