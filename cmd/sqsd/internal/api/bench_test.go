@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -133,5 +134,47 @@ func BenchmarkSend(b *testing.B) {
 			client.accepted <- client
 			<-client.closed
 		})
+	}
+}
+
+// BenchmarkHTTPServers compares the fast path with net/http on loopback. Both results include the client and the system calls, so their
+// difference is what the fast path saves per SendMessage. Run it with -cpu 1, so that the time is CPU time.
+func BenchmarkHTTPServers(b *testing.B) {
+	b.Run("fastpath", func(b *testing.B) { benchmarkConnection(b, "") })
+	b.Run("nethttp", func(b *testing.B) { benchmarkConnection(b, "Pragma: no-cache\r\n") }) // moves the connection to net/http permanently
+}
+
+// benchmarkConnection sends requests on one connection, after an untimed one that has an extra header.
+func benchmarkConnection(b *testing.B, firstHeader string) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		b.Fatal(err)
+	}
+	e := New(Config{
+		SQS: httpapi.Config{Region: "us-east-1"}, Flow: newFlow(0, time.Hour), MaxConnections: 10,
+		Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
+	})
+	go e.Serve(l, stored{}, nil)
+	defer e.Shutdown(0)
+	conn, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer conn.Close()
+	requests, responses := sends(b, false), bufio.NewReader(conn)
+	send := func(request []byte) {
+		if _, err := conn.Write(request); err != nil {
+			b.Fatal(err)
+		}
+		resp, err := http.ReadResponse(responses, nil)
+		if err != nil || resp.StatusCode != http.StatusOK {
+			b.Fatal(resp, err)
+		}
+		resp.Body.Close()
+	}
+	send(bytes.Replace(requests[0], []byte("\r\n"), []byte("\r\n"+firstHeader), 1))
+	b.ReportAllocs()
+	for i := 0; b.Loop(); i++ {
+		send(requests[i%len(requests)])
 	}
 }
