@@ -121,6 +121,22 @@ func TestRestartsDuringOutageCostNoReceives(t *testing.T) {
 	})
 }
 
+func TestTargetThatStaysDownDoesNotStrandHeldMessages(t *testing.T) {
+	for maxReceives, wait := range map[int]time.Duration{2: shortHold, 1: 2 * shortHold} {
+		withQueue(t, "q", func(f *fixture) {
+			f.MaxHold = 2 * shortHold
+			f.deadLetterAfter(maxReceives)
+			f.send("a1")
+			f.start(respond(503, "", "Connection", "close"))
+			f.refuses.Store(true)
+			f.advance(wait - 10*time.Second)
+			f.wantStored("a1:1")
+			f.advance(20 * time.Second)
+			f.wantStored("a1:0")
+		})
+	}
+}
+
 func TestPauseReturnsHeldMessages(t *testing.T) {
 	withQueue(t, "q", func(f *fixture) {
 		f.send("a1")

@@ -292,21 +292,35 @@ func (p *policy) hold(j *job, notBefore time.Time) {
 
 // canSpareReceive reports whether a job may be released without evidence against it. Its last receive is kept for after a crash of the
 // worker, or a restart against a server that counts returned messages.
-func (p *policy) canSpareReceive(j *job) bool {
-	return p.maxReceives == 0 || !slices.ContainsFunc(j.messages, func(m wire.Message) bool { return receiveCount(m)+1 >= p.maxReceives })
+func (p *policy) canSpareReceive(j *job) bool { return p.hasReceivesLeft(j, 2) }
+
+func (p *policy) hasReceivesLeft(j *job, n int) bool {
+	return p.maxReceives == 0 || !slices.ContainsFunc(j.messages, func(m wire.Message) bool { return receiveCount(m)+n > p.maxReceives })
 }
 
 // expire gives up the jobs that were held for shortHold and can spare a receive. The others are given up only when they fail again.
-func (p *policy) expire(now time.Time) (expired []*job) {
-	p.held = slices.DeleteFunc(p.held, func(j *job) bool {
+func (p *policy) expire(now time.Time) []*job {
+	return p.take(func(j *job) bool {
 		isWaiting := j.last.retryAfter > 0 && j.notBefore.After(now)
-		if now.Sub(j.received) < shortHold || isWaiting || !p.canSpareReceive(j) {
+		return now.Sub(j.received) >= shortHold && !isWaiting && p.canSpareReceive(j)
+	})
+}
+
+// takeStranded gives up jobs that cannot fail again, because the target stays down. One on its last receive is kept for maxHold, because a
+// server that counts returned messages would dead-letter it.
+func (p *policy) takeStranded(now time.Time) []*job {
+	return p.take(func(j *job) bool { return p.hasReceivesLeft(j, 1) || now.Sub(j.received) >= p.maxHold })
+}
+
+func (p *policy) take(match func(*job) bool) (taken []*job) {
+	p.held = slices.DeleteFunc(p.held, func(j *job) bool {
+		if !match(j) {
 			return false
 		}
-		expired = append(expired, j)
+		taken = append(taken, j)
 		return true
 	})
-	return expired
+	return taken
 }
 
 // takeAll gives up all held jobs.

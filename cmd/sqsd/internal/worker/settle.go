@@ -50,6 +50,11 @@ func (w *worker) releaseDelay(failed []wire.Message) time.Duration {
 // reviewHeld releases the held messages whose time is up, or all if the queue was paused. A pause by itself stops only receives.
 func (w *worker) reviewHeld(ctx context.Context) {
 	w.giveUp(w.policy.expire, w.settleExpired)
+	if !w.target.down.isOngoing() {
+		w.lastUp = time.Now()
+	} else if time.Since(w.lastUp) >= shortHold { // any sooner, a message that crashes the target would escape the dead-letter queue
+		w.returnHeld(w.policy.takeStranded, "the target is still down")
+	}
 	w.mu.Lock()
 	isHolding := len(w.policy.held) > 0
 	w.mu.Unlock()
@@ -72,9 +77,9 @@ func (w *worker) settleExpired(ctx context.Context, j *job) {
 	w.settle(ctx, j.lease, nil, nil, untried)
 }
 
-// returnHeld returns all held messages without blame.
-func (w *worker) returnHeld(why string) {
-	jobs := w.giveUp(w.policy.takeAll, func(ctx context.Context, j *job) { w.settle(ctx, j.lease, nil, nil, j.messages) })
+// returnHeld returns held messages without blame.
+func (w *worker) returnHeld(take func(now time.Time) []*job, why string) {
+	jobs := w.giveUp(take, func(ctx context.Context, j *job) { w.settle(ctx, j.lease, nil, nil, j.messages) })
 	if messages, _ := weigh(jobs); messages > 0 {
 		w.Logger.Info(why+"; returned the held messages", "messages", messages, "reason", jobs[len(jobs)-1].last.err())
 	}

@@ -57,6 +57,7 @@ type worker struct {
 	Config
 	queue  *queue
 	target *target
+	lastUp time.Time // when reviewHeld last found the target up
 
 	mu      sync.Mutex
 	policy  *policy
@@ -67,7 +68,7 @@ type worker struct {
 // Run works until ctx ends, and then finishes the calls in progress. It fails only if the server rejects its first request.
 func Run(ctx context.Context, c Config) error {
 	w := &worker{
-		Config: c, queue: newQueue(&c),
+		Config: c, queue: newQueue(&c), lastUp: time.Now(),
 		failing: outage{logger: c.Logger, start: "the target fails every call; holding messages", end: "no longer holding messages back"},
 	}
 	w.target = newTarget(&c, func() { w.update(func(time.Time) {}) })
@@ -88,7 +89,7 @@ func Run(ctx context.Context, c Config) error {
 	<-ctx.Done()
 	c.Logger.Info("stopping after the calls in progress")
 	running.Wait()
-	w.returnHeld("the worker is stopping")
+	w.returnHeld(w.policy.takeAll, "the worker is stopping")
 	return nil
 }
 
@@ -107,7 +108,7 @@ func (w *worker) refresh(ctx context.Context) {
 	}
 	w.update(func(time.Time) { w.policy.settings = w.settings() })
 	if w.queue.attributes.Load().isPaused {
-		w.returnHeld("the queue is paused")
+		w.returnHeld(w.policy.takeAll, "the queue is paused")
 	}
 }
 
