@@ -261,6 +261,31 @@ func TestVisibilityTimeoutSetByFunctionStays(t *testing.T) {
 	}
 }
 
+func TestHeldMessageThatItsFunctionReleasedIsNotRetried(t *testing.T) {
+	withQueue(t, "q.fifo", func(f *fixture) {
+		f.BatchSize, f.RetryAfter = 1, new(3*time.Second)
+		for i := range maxStreak + 1 {
+			f.send(fmt.Sprintf("%c1", 'a'+i))
+		}
+		var isOvertaken atomic.Bool
+		f.start(func(w http.ResponseWriter, r *http.Request) {
+			var event events.SQSEvent
+			json.NewDecoder(r.Body).Decode(&event)
+			io.WriteString(w, `{"errorType":"Later"}`)
+			switch m := event.Records[0]; {
+			case m.Body[0] != 'a'+maxStreak: // only the last one is held
+			case isOvertaken.Swap(true):
+				f.Error("the function got a message that another consumer has")
+			default:
+				f.SQS.ChangeMessageVisibility(r.Context(), &sqs.ChangeMessageVisibilityInput{QueueUrl: &f.QueueURL, ReceiptHandle: &m.ReceiptHandle})
+				f.SQS.ReceiveMessage(r.Context(), &sqs.ReceiveMessageInput{QueueUrl: &f.QueueURL})
+			}
+		})
+		f.advance(5 * time.Second)
+		f.wantLogged("cannot extend", 1)
+	})
+}
+
 // startOneByOne redelivers a batch, so that its messages get one slow call each.
 func (f *fixture) startOneByOne(handle func(events.SQSMessage) (ok bool), bodies ...string) {
 	f.send(bodies...)

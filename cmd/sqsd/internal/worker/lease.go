@@ -51,8 +51,9 @@ func (l *lease) used(n time.Duration) bool {
 
 // confirm precedes each call. It fails unless the messages are still hidden: another consumer may be past them otherwise, and a call would
 // break FIFO order. It extends early, because on AWS an extension during the call replaces a timeout that the handler has set.
-func (l *lease) confirm() error {
-	if l.used(6) {
+// If a function has had the receipt handles, it may have released the messages, so the lease's age proves nothing.
+func (l *lease) confirm(functionRan bool) error {
+	if functionRan || l.used(6) {
 		if err := l.extend(settleTimeout); err != nil {
 			return fmt.Errorf("cannot extend the visibility timeout of its batch: %w", err)
 		}

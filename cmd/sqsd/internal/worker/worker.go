@@ -188,7 +188,7 @@ func (w *worker) process(ctx context.Context, j *job) {
 	var failed []failure
 	l := j.lease
 	for j != nil {
-		if err := l.confirm(); err != nil {
+		if err := l.confirm(j.last.functionRan); err != nil {
 			failed = append(failed, j.fail(j.messages, err)...)
 			w.update(func(time.Time) { w.reviewOutage() })
 			break
