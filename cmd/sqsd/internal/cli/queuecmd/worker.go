@@ -77,7 +77,7 @@ policy is sufficient.`,
 	cmdkit.DurationVar(flags, &f.retryAfter, "retry-after", 0,
 		"delay before a failed message is retried (default: the queue's backoff or visibility timeout)")
 	cmdkit.DurationVar(flags, &f.MaxHold, "max-hold", worker.MaxTimeout,
-		"how long a failing message is kept from the dead-letter queue while no other message succeeds")
+		"how long a failing message is held on each of its last two receives while no other message succeeds")
 	f.service.add(flags)
 	s.AddEndpointFlag(flags)
 	s.AddCAFlag(flags)
