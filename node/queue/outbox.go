@@ -231,6 +231,9 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 			return stopped()
 		}
 		m.removeOldest(cmd.To)
+		if m.replay != nil && outcome == Forwarded && o.Target == "" { // a filler has no next shard
+			continue
+		}
 		if box.hasDeliveries() {
 			m.settleDelivery(&o, cmd.To, box.first-1, outcome)
 			box = m.outbox(cmd.To)

@@ -62,3 +62,74 @@ func TestReplayKeepsTheNumbersOfAnIntactQueuesTransfers(t *testing.T) {
 		})
 	}
 }
+
+// replayOf returns a replay in which the logs of other shards have one command.
+func replayOf(accept *AcceptCommand) *Replay {
+	return &Replay{EachAccept: func(shard uint32, visit func(*AcceptCommand)) {
+		if shard == TargetShard(accept.To) {
+			visit(accept)
+		}
+	}}
+}
+
+func (c *chainCluster) replaySettle(r *Replay, to uint32, outcomes ...Outcome) {
+	settle := &SettleCommand{To: to, Outcomes: outcomes}
+	r.Note(c.shards[0], Stamp{}, settle)
+	c.shards[0].AlignTransfers(settle)
+	c.apply(0, settle)
+}
+
+// Only the original run or only the replay has a copy from a corrupt topic. One of the intact topic's four copies has arrived.
+func TestReplayKeepsTheNumbersOfAnIntactTopicsCopies(t *testing.T) {
+	const to = 1 | deliveryLane
+	run := func(hasCopy bool) *chainCluster {
+		c, subscribe, publish := newChainCluster(t), subscriptionOf("other"), publishOf("0")
+		if subscribe.Name, publish.Name = "corrupt", "corrupt"; hasCopy {
+			c.apply(0, &wire.CreateTopicRequest{Name: "corrupt"})
+			c.apply(0, subscribe)
+			c.apply(0, publish)
+		}
+		c.publish()
+		c.publish()
+		return c
+	}
+	copies := func(all []Transfer) (intact []string) {
+		for _, v := range all {
+			if v.Source == fanOutTopic.Name {
+				intact = append(intact, v.Target+v.Body())
+			}
+		}
+		return intact
+	}
+	for isSurplus, arrived := range map[bool]int{true: 1, false: 2} {
+		for _, settled := range []int{0, arrived} {
+			accept, c := run(!isSurplus).shards[0].NextTransfers(to, 1<<20), run(isSurplus)
+			m, r, want := c.shards[0], replayOf(accept), copies(accept.Transfers[arrived:])
+			accept.Transfers = accept.Transfers[:arrived]
+			c.replaySettle(r, to, slices.Repeat([]Outcome{Accepted}, settled)...)
+			r.AlignPending(m)
+			if got, err := copies(m.NextTransfers(to, 1<<20).Transfers[arrived-settled:]), m.Check(); err != nil || !slices.Equal(got, want) {
+				t.Errorf("surplus %t, %d settled: %q will arrive, want %q; error %v", isSurplus, settled, got, want, err)
+			}
+		}
+	}
+}
+
+func TestMissingTransferReleasesNoHeldOne(t *testing.T) {
+	c := newChainCluster(t)
+	c.deadLetter()
+	c.apply(0, &RerouteCommand{Settled: 4})
+	c.deadLetter()
+	c.replaySettle(replayOf(&AcceptCommand{To: 3, Transfers: []Transfer{{Source: "corrupt"}}}), 3, Accepted)
+	if c.shards[0].held(3) != 1 {
+		t.Error("the second dead letter overtakes the first")
+	}
+}
+
+func TestReplayForwardsNoFiller(t *testing.T) {
+	c := newChainCluster(t)
+	c.replaySettle(replayOf(&AcceptCommand{To: 1, Transfers: []Transfer{{Source: "corrupt"}}}), 1, Forwarded)
+	if m := c.shards[0]; m.Transfers() > 0 {
+		t.Errorf("the outboxes are %+v", m.outboxes.boxes)
+	}
+}

@@ -23,7 +23,8 @@ type Replay struct {
 	// EachAccept, if set, visits the AcceptCommands in another shard's log; see repair_outbox.go.
 	EachAccept func(shard uint32, visit func(*AcceptCommand))
 
-	sources map[uint32]map[uint64]string // caches sourcesOf
+	originals map[uint32]map[uint64]fingerprint // caches originalsOf
+
 	splits  splitHistory
 	carried extractor
 	written map[string]int // how often the current command has stored each body

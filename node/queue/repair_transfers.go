@@ -25,7 +25,7 @@ func (m *Machine) AlignTransfers(cmd wire.Request) {
 		if first > out.first {
 			m.renumber(out, first)
 		}
-		if end := first + uint64(len(cmd.Outcomes)); m.replay != nil && !out.hasDeliveries() {
+		if end := first + uint64(len(cmd.Outcomes)); m.replay != nil {
 			m.replay.alignOutbox(m, cmd.To, end)
 		} else if end > out.next {
 			m.skipTo(out, end)
