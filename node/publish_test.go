@@ -122,3 +122,23 @@ func TestRejectedDeliveryIsCountedAndLogged(t *testing.T) {
 		})
 	}
 }
+
+// The target's checkpoint may truncate the only other record of the transfer's number.
+func TestSingleNodeSavesATransferBeforeSendingIt(t *testing.T) {
+	w, req, name := newConfiguredWorld(t, 1, func(c *Config) { c.Shards = 2 }), publishNews(), "a"
+	for ShardOf(name, 2) != 1 {
+		name = string(name[0] + 1)
+	}
+	for req.Name = "a"; ShardOf(req.Resource().Key(), 2) != 0; {
+		req.Name = string(req.Name[0] + 1)
+	}
+	w.run(DefaultConfig().CallTimeout) // wait for the format upgrade
+	r := w.leader()
+	w.do(r, &wire.CreateTopicRequest{Name: req.Name})
+	w.do(r, &wire.SubscribeRequest{TopicRef: req.TopicRef, Endpoint: "arn:aws:sqs:us-east-1:000000000000:" + name})
+	w.lose = isCrossShard
+	submit(r, req)
+	if w.settle(); len(r.service.transfers) != 1 || r.state.Dirty() {
+		t.Errorf("%d transfers are in flight, and unsaved is %t; want 1 and false", len(r.service.transfers), r.state.Dirty())
+	}
+}

@@ -94,7 +94,24 @@ func (s *service) isTransferring(to uint32) bool {
 	return hasLeader && (h.awaits != nil || age < s.cfg.CallTimeout*3/5)
 }
 
+// saveOutbox reports whether an outbox may be sent now. The repair of a single-node server needs each transfer's number from this shard's
+// state or from the target's log. The target syncs the shared state store before it truncates its log, so a write without a sync suffices.
+func (s *service) saveOutbox(to uint32) bool {
+	if !s.members.IsOnly(s.cfg.Node) || ShardID(queue.TargetShard(to)) == s.cfg.Shard {
+		return true
+	}
+	if s.applying.entry != 0 { // half an entry must not be saved; apply starts the transfer afterwards
+		return false
+	}
+	s.Save()
+	return s.failed == nil
+}
+
 func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
+	if !s.saveOutbox(to) {
+		s.endTransfer(to, h)
+		return
+	}
 	cmd := s.machine.NextTransfers(to, maxBytes)
 	if cmd == nil || !s.machineOK() {
 		s.endTransfer(to, h)
