@@ -106,7 +106,9 @@ func (r *restorer) locate(q *target) (err error) {
 	q.waits = slices.ContainsFunc(route, func(shard node.ShardID) bool { return shard <= q.current.shard && r.waits(shard) })
 	switch hasMoved := q.current.shard != route[0]; {
 	case !q.waits:
-		q.survived = q.current.exists() && r.mayWait(q.Name)
+		if q.survived = q.current.exists() && r.mayWait(q.Name); q.current.exists() && !q.survived {
+			q.survived, err = r.isMarkedAsSurvivor(q)
+		}
 	case q.current.messages() > 0:
 		return r.identifyMessages(q, hasMoved)
 	case hasMoved:

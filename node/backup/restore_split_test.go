@@ -141,3 +141,22 @@ func TestImportSkipsTheOldShardOfASettledSplit(t *testing.T) {
 		}
 	}
 }
+
+// An operator repeats an import whose last response was lost, although the shard has resumed.
+func TestRepeatedImportLeavesTheSurvivorOfASplitAlone(t *testing.T) {
+	for lost, name := range map[node.ShardID]string{0: moved, 2: staying} {
+		before, c := splitShards(t)
+		q := wire.QueueRef{Name: name}
+		before.do(&wire.TagQueueRequest{QueueRef: q, Tags: wire.Pairs{{Name: "outdated"}}})
+		c.loseDuringSplit(lost)
+		file, s := before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}}
+		c.restore(file, s)
+		for _, s := range []Selection{s, {}, {Again: "again"}} {
+			got, want := c.restore(file, s), s.Again != ""
+			tags := c.do(&wire.ListQueueTagsRequest{QueueRef: q}).(*wire.ListQueueTagsResponse).Tags
+			if len(tags) > 0 != want || got.Messages > 0 != want {
+				t.Errorf("shard %d lost, %+v: restored %d messages and the tags %v", lost, s, got.Messages, tags)
+			}
+		}
+	}
+}

@@ -135,8 +135,24 @@ func (r *restorer) claimSession(q *target) uint32 {
 	return uint32(queue.ImportRoute(id.Sum32()))
 }
 
-// markRestored completes the sessions that the same command would use once no shard waits, so that repeating it then duplicates nothing.
-func (r *restorer) markRestored(q *target) error {
+// survivorSession returns the session that records that a queue has survived a split, which nothing else shows once the shard has resumed.
+func (r *restorer) survivorSession(q *target) uint32 {
+	return r.session(q.streams[0], r.selection.Again+" survived")
+}
+
+// isMarkedAsSurvivor reports whether an earlier run of the same command has spared a queue. It asks only if a split and a recovery have
+// affected the queue, because shards keep every session.
+func (r *restorer) isMarkedAsSurvivor(q *target) (bool, error) {
+	chain := r.lineage(node.OwnerOf(q.Name, r.Shards, len(r.shards)))
+	if !r.known || len(chain) == 1 || !slices.ContainsFunc(chain, func(shard node.ShardID) bool { return r.shards[shard].Epoch > 0 }) {
+		return false, nil
+	}
+	next, err := r.fill(r.survivorSession(q), node.ShardOf(q.Name, r.Shards), probed)
+	return next >= begun, err
+}
+
+// markRestored completes the sessions that the same command would use once no shard waits, so that repeating it then changes nothing.
+func (r *restorer) markRestored(q *target) (err error) {
 	for _, s := range q.streams {
 		if s.length > begun && (q.survived || q.waits && r.selection.Again != "") {
 			if _, err := r.fill(r.session(s, r.selection.Again), node.ShardOf(q.Name, r.Shards), s.length); err != nil {
@@ -144,7 +160,10 @@ func (r *restorer) markRestored(q *target) error {
 			}
 		}
 	}
-	return nil
+	if q.survived && q.selected {
+		_, err = r.fill(r.survivorSession(q), node.ShardOf(q.Name, r.Shards), begun)
+	}
+	return err
 }
 
 // readLegacyProgress reads how many of the selected messages release 0.3.0 or an earlier one has imported, by initial shard. Those releases
