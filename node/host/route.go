@@ -94,7 +94,7 @@ type call struct {
 	node.Call
 	host      *Host
 	shard     node.ShardID
-	room      *flow.Ticket // of a send, in the window of the shard's leader
+	ticket    *flow.Ticket // of a send, in the window of the shard's leader
 	result    node.Result
 	responded task.Signal
 	// ended is set when the replica responds, and when the task stops waiting. If both happen, the later one disposes of the response.
@@ -138,12 +138,12 @@ func (c *call) handOver(ctx context.Context) node.Result {
 // admit reserves room for a send in the window of its current shard's leader, and reports whether it had to wait. A redirected send
 // first leaves its previous window, so that windows cannot deadlock.
 func (c *call) admit(ctx context.Context, control *flow.Controller, arrived time.Duration) (waited bool, err *wire.Error) {
-	if control == nil || !wire.IsSend(c.Request) || control.Covers(c.room, c.shard, c.Request) {
+	if control == nil || !wire.IsSend(c.Request) || control.Covers(c.ticket, c.shard, c.Request) {
 		return false, nil
 	}
-	c.room.Release()
+	c.ticket.Release()
 	rt := c.host.rt
-	if c.room, waited, err = control.AdmitSendAfter(ctx, rt.Elapsed()-arrived, c.shard, c.Request); waited {
+	if c.ticket, waited, err = control.AdmitSendAfter(ctx, rt.Elapsed()-arrived, c.shard, c.Request); waited {
 		c.Waited = rt.Elapsed() - arrived
 	}
 	return waited, err
@@ -153,7 +153,7 @@ func (c *call) admit(ctx context.Context, control *flow.Controller, arrived time
 func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request, control *flow.Controller) node.Result {
 	c := &call{host: h, shard: shard, responded: h.rt.NewSignal()}
 	c.Request, c.Waited, c.Done = req, req.By().Waited, c.done
-	defer func() { c.room.Release() }()
+	defer func() { c.ticket.Release() }()
 	arrived, attempt, until := h.rt.Elapsed()-c.Waited, ctx, h.running
 	if mayPoll(req) {
 		until = h.polling
@@ -185,7 +185,7 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 	trace.end()
 	switch r := &c.result; {
 	case r.Err == nil && !r.At.Read:
-		c.room.Replicated()
+		c.ticket.Replicated()
 	case control != nil && r.Err.Reason().IsOverload():
 		control.CountRejection()
 	}
