@@ -298,11 +298,12 @@ func (p *policy) hasReceivesLeft(j *job, n int) bool {
 	return p.maxReceives == 0 || !slices.ContainsFunc(j.messages, func(m wire.Message) bool { return receiveCount(m)+n > p.maxReceives })
 }
 
-// expire gives up the jobs that were held for shortHold and can spare a receive. The others are given up only when they fail again.
+// expire gives up the jobs that were held for shortHold and can spare a receive, and the others after maxHold.
 func (p *policy) expire(now time.Time) []*job {
 	return p.take(func(j *job) bool {
 		isWaiting := j.last.retryAfter > 0 && j.notBefore.After(now)
-		return now.Sub(j.received) >= shortHold && !isWaiting && p.canSpareReceive(j)
+		age := now.Sub(j.received)
+		return !isWaiting && (age >= p.maxHold || age >= shortHold && p.canSpareReceive(j))
 	})
 }
 

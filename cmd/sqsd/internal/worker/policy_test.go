@@ -96,6 +96,13 @@ func TestMaxHoldBoundsRunOfBadMessagesInOnlyGroup(t *testing.T) {
 	}
 }
 
+func TestMaxHoldDoesNotWaitForProbes(t *testing.T) {
+	w := &world{settings: settings{batchSize: 1, maxReceives: 1, maxHold: 5 * time.Second}, concurrency: 1, latency: time.Millisecond}
+	if w.begin(t).fill(40, status500); !w.run(time.Minute, w.isDrained) {
+		t.Error(w)
+	}
+}
+
 func TestNightLongOutageDeadLettersNothing(t *testing.T) {
 	for _, outage := range []fault{status503, refused, status500} {
 		w := &world{settings: settings{batchSize: 1, maxReceives: 3}, concurrency: 2, latency: time.Millisecond}

@@ -49,11 +49,13 @@ func (w *worker) releaseDelay(failed []wire.Message) time.Duration {
 
 // reviewHeld releases the held messages whose time is up, or all if the queue was paused. A pause by itself stops only receives.
 func (w *worker) reviewHeld(ctx context.Context) {
-	w.giveUp(w.policy.expire, w.settleExpired)
 	if !w.target.down.isOngoing() {
 		w.lastUp = time.Now()
-	} else if time.Since(w.lastUp) >= shortHold { // any sooner, a message that crashes the target would escape the dead-letter queue
+	}
+	if time.Since(w.lastUp) >= shortHold { // any sooner, a message that crashes the target would escape the dead-letter queue
 		w.returnHeld(w.policy.takeStranded, "the target is still down")
+	} else {
+		w.giveUp(w.policy.expire, w.settleExpired)
 	}
 	w.mu.Lock()
 	isHolding := len(w.policy.held) > 0
