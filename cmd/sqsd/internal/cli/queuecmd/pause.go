@@ -82,7 +82,7 @@ func (s *session) setPause(cmd *cobra.Command, queue, value string, length time.
 		if state.Paused {
 			fmt.Fprintf(w, "%s is %s\n", queue, state.describe())
 		} else {
-			fmt.Fprintf(w, "%s is not paused\n", queue)
+			fmt.Fprintf(w, "%s delivers messages\n", queue)
 		}
 	})
 }

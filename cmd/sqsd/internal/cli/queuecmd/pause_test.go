@@ -50,7 +50,7 @@ func TestCommandsShowAPauseUntilItIsResumed(t *testing.T) {
 	for command, part := range views {
 		s.wantSaid(t, true, command, part)
 	}
-	s.wantSaid(t, true, "queue resume jobs", "jobs is not paused")
+	s.wantSaid(t, true, "queue resume jobs", "jobs delivers messages")
 	for command, part := range views {
 		s.wantSaid(t, true, command, "!"+part)
 	}
