@@ -16,7 +16,7 @@ func (r *restorer) addTags(tags wire.Pairs, list wire.Request, tag func(wire.Pai
 		return nil, err
 	}
 	res, err := r.call(list)
-	if err != nil && !hasCode(err, wire.NotFound) && !hasCode(err, wire.QueueDoesNotExist) { // a dry run has not created it
+	if err != nil && !hasCode(err, wire.ResourceNotFound) && !hasCode(err, wire.QueueDoesNotExist) { // a dry run has not created it
 		return nil, err
 	}
 	var current wire.Pairs

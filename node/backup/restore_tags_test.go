@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAnImportOmitsAndReportsTagsOverTheLimit(t *testing.T) {
+func TestImportOmitsAndReportsTagsOverTheLimit(t *testing.T) {
 	q, topic := wire.QueueRef{Name: "q"}, wire.TopicRef{Name: "news"}
 	tagged := func(messages int, tags wire.Pairs) *testCluster {
 		c := newTestCluster(t, 2)
@@ -36,5 +36,13 @@ func TestAnImportOmitsAndReportsTagsOverTheLimit(t *testing.T) {
 		if want := existing.With("k0", "old").With(wire.SizeLimitTag, "1000000"); fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("the tags are %v, want %v", got, want)
 		}
+	}
+}
+
+func TestDryRunAcceptsTagsOfMissingTopic(t *testing.T) {
+	source := newTestCluster(t, 2)
+	source.do(&wire.CreateTopicRequest{Name: "news", Tags: wire.Pairs{{Name: "a"}}})
+	if got := newTestCluster(t, 2).restore(source.backup(whole, 0, 1), Selection{DryRun: true}); got.Topics != 1 {
+		t.Errorf("reported %+v", got)
 	}
 }
