@@ -155,10 +155,13 @@ func (f *faults) nodesWithLoss() (n int) {
 	return n
 }
 
-// hasLostMajority reports whether so many nodes have lost data that the cluster may stop.
+// hasLostMajority reports whether so many nodes have lost data that the cluster may stop. A minority that has rejoined does not become a
+// majority when the cluster shrinks.
 func (f *faults) hasLostMajority() bool {
 	lost := f.nodesWithLoss()
-	return lost > 0 && lost > minority(len(f.world.cluster())) // runs after every event; the first test is cheaper
+	isPending := func(p *process) bool { return p.loss != nil && !p.loss.rejoined }
+	return lost > 0 && lost > minority(len(f.world.cluster())) && // runs after every event; the first test is cheaper
+		(f.majorityLostAt != 0 || slices.ContainsFunc(f.world.cluster(), isPending))
 }
 
 // shouldEndEarly reports whether to end the chaos phase because a majority has lost data. The checks learn little from many calls without a
