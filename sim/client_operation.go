@@ -34,14 +34,14 @@ type operation struct {
 	lost            bool // the request or the response was lost between client and node
 	barred          bool // it was rejected for its key, lack of space or overload, or never read, so it had no effect
 	interrupted     bool // the connection was closed in the middle of a body
-	redirected      bool // a shard has returned it, and the node has yet to submit it to the next
 	ended           bool // the client has a response or has given up
 	settled         bool // the node has responded, or has crashed
 	settledAt       time.Duration
-	unavailable     *wire.Error // the ServiceUnavailable that the client received; the call may still take effect
-	abandoned       bool        // the node abandoned it and must release any messages it receives
-	endedByShutdown bool        // the node was stopping, and returned no messages
-	outsideCluster  bool        // a fenced sole voter executed it
+	submittedTo     *node.ShardID // nil before the first shard, and between a redirect and the next
+	unavailable     *wire.Error   // the ServiceUnavailable that the client received; the call may still take effect
+	abandoned       bool          // the node abandoned it and must release any messages it receives
+	endedByShutdown bool          // the node was stopping, and returned no messages
+	outsideCluster  bool          // a fenced sole voter executed it
 }
 
 // hops holds the network delays of a request, its response and a client disconnect.
@@ -115,12 +115,14 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 	return copyMessages(op.result.Response, func(*wire.Message) {}), op.result.Err // package fanout would rewrite those of the history
 }
 
-// trackRedirect is called whenever the node submits the operation to a shard.
-func (op *operation) trackRedirect(c *node.Call) {
-	op.redirected = false
+// trackShard is called whenever the node submits the operation to a shard.
+func (op *operation) trackShard(shard node.ShardID, c *node.Call) {
+	op.submittedTo = &shard
 	done := c.Done
 	c.Done = func(r node.Result) {
-		op.redirected = node.IsRedirect(r)
+		if node.IsRedirect(r) {
+			op.submittedTo = nil
+		}
 		done(r)
 	}
 }

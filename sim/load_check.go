@@ -94,7 +94,8 @@ func (a *availability) checkMemory() {
 
 // checkSendsInFlight checks that excess sends wait where a rejection is still definite. A node of a fault-free run may have submitted two
 // full windows of a queue's sends, for its leader and a successor, and a few messages by which windows overshoot. Under a stable
-// leader it has only one window, whose size follows from its throughput.
+// leader it has only one window, whose size follows from its throughput. After a split, retries pass through the old shard, whose leader
+// has another window.
 func (a *availability) checkSendsInFlight() {
 	w, submitted := a.world, map[*operation]int{}
 	w.on.submitted.Subscribe(func(op *operation) {
@@ -104,7 +105,7 @@ func (a *availability) checkSendsInFlight() {
 		submitted[op] = inspect.SentBytes(op.Request)
 		total, resource := 0, op.Request.Resource()
 		for _, other := range w.clients.inFlight[op.node.id-1] {
-			if other.Request.Resource() == resource && !other.redirected {
+			if other.Request.Resource() == resource && other.submittedTo != nil && *other.submittedTo == *op.submittedTo {
 				total += submitted[other]
 			}
 		}

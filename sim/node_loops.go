@@ -60,7 +60,7 @@ func (l *loops) Open(cfg node.Config) (err error) {
 func (l *loops) Submit(shard node.ShardID, c *node.Call) {
 	l.world.hooks.beforeSubmit(l.process, shard)
 	if task := l.world.task; task != nil && task.op != nil {
-		task.op.trackRedirect(c)
+		task.op.trackShard(shard, c)
 		l.world.on.submitted.Publish(task.op)
 		task.op.crossResponse(c)
 		if l.world.follow != nil {
