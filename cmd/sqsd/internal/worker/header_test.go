@@ -78,7 +78,7 @@ func TestHeadersReplaceThoseOfTheProtocol(t *testing.T) {
 	})
 }
 
-func TestTheLogOmitsASecretThatTheTargetEchoes(t *testing.T) {
+func TestLogOmitsASecretThatTheTargetEchoes(t *testing.T) {
 	secret := strings.Repeat("hunter2", 40) // longer than an excerpt
 	for name, handler := range map[string]http.HandlerFunc{
 		"status":         respond(http.StatusUnauthorized, "wrong token "+secret),

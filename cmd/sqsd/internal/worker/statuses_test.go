@@ -37,7 +37,7 @@ func TestStatusesContainExactlyWhatIsListed(t *testing.T) {
 	})
 }
 
-func TestASuccessStatusOverridesItsUsualMeaning(t *testing.T) {
+func TestSuccessStatusOverridesItsUsualMeaning(t *testing.T) {
 	for _, status := range []int{http.StatusNoContent, http.StatusFound, http.StatusNotFound, http.StatusTooManyRequests} {
 		withQueue(t, "jobs", func(f *fixture) {
 			f.Protocol, f.BatchSize = Beanstalk{Success: Statuses{{status, status}}, Logger: f.Logger}, 1

@@ -12,7 +12,7 @@ func (w *world) withBackoff() *world {
 	return w
 }
 
-func TestAnIgnoredDeleteSkipsTheBackoff(t *testing.T) {
+func TestIgnoredDeleteSkipsTheBackoff(t *testing.T) {
 	w := start(t, "q", "1,undeleted=1").withBackoff()
 	for _, m := range w.receive(10) {
 		w.delete(m)
@@ -20,7 +20,7 @@ func TestAnIgnoredDeleteSkipsTheBackoff(t *testing.T) {
 	w.want(w.receive(10), "a b")
 }
 
-func TestTheBackoffFollowsAnExpiredTimeout(t *testing.T) {
+func TestBackoffFollowsAnExpiredTimeout(t *testing.T) {
 	w := start(t, "q", "1,twice=0").withBackoff()
 	w.server.Faults().Stop()
 	if err := w.server.Faults().Expire(t.Context(), w.receive(10)[0].MessageID); err != nil {
@@ -33,7 +33,7 @@ func TestTheBackoffFollowsAnExpiredTimeout(t *testing.T) {
 	w.want(w.receive(10), "a")
 }
 
-func TestAPausedQueueKeepsAMessageThatWasHeldBack(t *testing.T) {
+func TestPausedQueueKeepsAMessageThatWasHeldBack(t *testing.T) {
 	w := start(t, "q", "1,reordered=1")
 	w.want(w.receive(1), "b")
 	w.do(&wire.SetQueueAttributesRequest{QueueRef: w.ref(), Attributes: wire.Pairs{{Name: wire.AttrPaused, Value: "10s"}}})

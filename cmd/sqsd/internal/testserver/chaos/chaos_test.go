@@ -76,14 +76,14 @@ func (w *world) delete(m wire.Message) {
 	w.do(&wire.DeleteMessageRequest{QueueRef: w.ref(), ReceiptHandle: m.ReceiptHandle})
 }
 
-func TestAMessageIsDeliveredTwice(t *testing.T) {
+func TestMessageIsDeliveredTwice(t *testing.T) {
 	w := start(t, "q", "1,twice=1")
 	w.want(w.receive(10), "a b")
 	w.want(w.receive(10), "a")
 	w.want(w.receive(10), "")
 }
 
-func TestADeletedMessageIsDeliveredOnceMore(t *testing.T) {
+func TestDeletedMessageIsDeliveredOnceMore(t *testing.T) {
 	w := start(t, "q", "1,undeleted=1")
 	for _, m := range w.receive(10) {
 		w.delete(m)
@@ -102,7 +102,7 @@ func TestADeletedMessageIsDeliveredOnceMore(t *testing.T) {
 	}
 }
 
-func TestABatchOfDeletesIsAnsweredInItsOrder(t *testing.T) {
+func TestDeleteBatchResultsKeepRequestOrder(t *testing.T) {
 	for seed := range 20 {
 		w := start(t, "q", fmt.Sprintf("%d,undeleted=0.5,partial=0.2", seed))
 		batch := &wire.DeleteMessageBatchRequest{QueueRef: w.ref()}
@@ -123,7 +123,7 @@ func TestMessagesComeOutOfOrder(t *testing.T) {
 	w.want(w.receive(1), "")
 }
 
-func TestAMessageThatWasHeldBackIsNotReceivedAfterAPurge(t *testing.T) {
+func TestMessageThatWasHeldBackIsNotReceivedAfterAPurge(t *testing.T) {
 	w := start(t, "q", "1,reordered=1")
 	w.want(w.receive(1), "b")
 	if err := w.server.Purge(t.Context()); err != nil {
@@ -132,7 +132,7 @@ func TestAMessageThatWasHeldBackIsNotReceivedAfterAPurge(t *testing.T) {
 	w.want(w.receive(1), "")
 }
 
-func TestAShortPollFindsNothing(t *testing.T) {
+func TestShortPollFindsNothing(t *testing.T) {
 	w := start(t, "q", "1,empty=1")
 	w.want(w.receive(10), "")
 	long := &wire.ReceiveMessageRequest{QueueRef: w.ref(), WaitTimeSeconds: wire.Int(1)}
@@ -182,7 +182,7 @@ func TestCountsLag(t *testing.T) {
 	}
 }
 
-func TestASeedBringsTheSameAgain(t *testing.T) {
+func TestSeedRepeatsItsFaults(t *testing.T) {
 	run := func(seed int) (seen string) {
 		w := start(t, "q", fmt.Sprint(seed))
 		for range 30 {
@@ -224,7 +224,7 @@ func TestWhatIsNoPlanIsRefused(t *testing.T) {
 	}
 }
 
-func TestAFailedFIFOEntryTakesTheRestOfItsGroupWithIt(t *testing.T) {
+func TestFailedFIFOEntryFailsTheRestOfItsGroup(t *testing.T) {
 	for seed := range 40 {
 		w := start(t, "q.fifo", fmt.Sprintf("%d,partial=0.3,by=%s", seed, []string{"call", "body"}[seed%2]))
 		batch := &wire.SendMessageBatchRequest{QueueRef: w.ref()}
@@ -283,7 +283,7 @@ func TestByBodyNoFaultDeadLettersAMessage(t *testing.T) {
 	}
 }
 
-func TestAPlanIsPrintedAsItIsParsed(t *testing.T) {
+func TestPlanIsPrintedAsItIsParsed(t *testing.T) {
 	for _, text := range []string{"7", "7,by=body", "7,twice=1,resent=0.5", "18446744073709551615,by=order,lost=0.25"} {
 		if plan, err := chaos.Parse(text); err != nil || plan.String() != text {
 			t.Errorf("%q is printed as %v, %v", text, plan, err)
@@ -291,7 +291,7 @@ func TestAPlanIsPrintedAsItIsParsed(t *testing.T) {
 	}
 }
 
-func TestAReleasedSeedKeepsItsResult(t *testing.T) {
+func TestReleasedSeedKeepsItsResult(t *testing.T) {
 	const want = "ab.cdeefg.!hjilkmonnpq.rts!uvw!yx.sz..............." // from sqsd 0.2.0: "." is an empty receive, "!" an error
 	w := start(t, "q", "7,twice=0")
 	for body := 'c'; body <= 'z'; body++ {
