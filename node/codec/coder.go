@@ -212,6 +212,18 @@ func (c *Coder) String(v *string) {
 	*v = c.take(int(n))
 }
 
+// Marker codes an optional byte that announces further fields, and reports whether it is present. The field that follows otherwise must
+// never begin with that byte.
+func (c *Coder) Marker(b byte, present bool) bool {
+	if c.reading {
+		present = c.in != "" && c.in[0] == b
+	}
+	if present {
+		c.Byte(&b)
+	}
+	return present
+}
+
 // Rest codes a string without a length prefix. It must be the record's last field.
 func (c *Coder) Rest(v *string) {
 	if !c.reading {

@@ -101,16 +101,19 @@ func layoutChange(c *codec.Coder, r *wire.ChangeMessageVisibilityRequest) {
 }
 
 func layoutChangeBatch(c *codec.Coder, r *wire.ChangeMessageVisibilityBatchRequest) {
+	const modeFollows = 0x7f // no batch has this many entries
 	c.String(&r.Name)
+	if c.Marker(modeFollows, r.Mode != "") { // from codec.FormatVisibilityModes
+		if c.String((*string)(&r.Mode)); r.Mode == "" || r.Mode.Check() != nil {
+			c.Fail(codec.ErrNumber)
+		}
+	}
 	codec.List(c, &r.Entries, minEntry, wire.MaxBatchEntries, func(c *codec.Coder, e *wire.ChangeMessageVisibilityBatchEntry) {
 		layoutEntry(c, &e.ID, &e.Err, func() {
 			c.String(&e.ReceiptHandle)
 			c.OptInt(&e.VisibilityTimeout)
 		})
 	})
-	if c.Rest((*string)(&r.Mode)); r.Mode.Check() != nil { // empty below codec.FormatVisibilityModes
-		c.Fail(codec.ErrNumber)
-	}
 }
 
 func layoutTick(*codec.Coder, *TickCommand) {}
