@@ -49,8 +49,8 @@ func TestPageLeadsWithDecisionsAndTheirInputs(t *testing.T) {
 		want      string
 	}{
 		{violation("%d", model.OperationID(1)), `2 shards are settled; .*window: true.*\nSettle \(.*is routed to shard . \(attempt .*\nroute \(`},
-		{violation("%d", model.OperationID(2)), `as too slow \(size: 16384.*others wait: false\)\nabort .* < abortSlowTransfers `},
-		{violation("node 2 is ready"), `n2 at [^}]*readiness: ready \(2 shards.*IsPartitioned: false.*\nready \(node/daemon/`},
+		{violation("%d", model.OperationID(2)), `as too slow \(size: 16384.*others wait: false\)\nabort .* < abortSlowBodies `},
+		{violation("node 2 is ready"), `n2 at [^}]*readiness: ready \(2 shards.*IsPartitioned: false.*\nverdict \(node/daemon/`},
 		{violation("%v", model.Compare("Body", "a", "b")), `^\[\{Compared Body\} \{Expected "b"\} \{Actual "a"\}`},
 	} {
 		report.Violation = c.violation
