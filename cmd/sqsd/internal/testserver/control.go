@@ -68,6 +68,7 @@ func (s *Server) Control() *http.ServeMux {
 			if err == nil {
 				result, err = route.do(s, r)
 			}
+			_, _ = io.Copy(io.Discard, r.Body) // most clients read no response until they have sent the body
 			respond(w, result, err)
 		})
 	}

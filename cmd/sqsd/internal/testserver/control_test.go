@@ -1,12 +1,14 @@
 package testserver
 
 import (
+	"bytes"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
 
+	"sqsd/cmd/sqsd/internal/lambda"
 	"sqsd/wire"
 )
 
@@ -48,6 +50,25 @@ func TestWrongParameterIsRejectedWithItsCause(t *testing.T) {
 	}
 	if status, body := w.control("POST chaos", `{"seed":7}`); status != http.StatusBadRequest {
 		t.Errorf("a plan in JSON: %d %s", status, body)
+	}
+}
+
+// The HTTP server closes a connection with unread input, which resets it while the client is still sending.
+func TestControlRouteReadsUnusedBodyBeforeResponding(t *testing.T) {
+	w := start(t)
+	w.create("q")
+	w.send("q", wire.NewMessage{MessageBody: "a"})
+	v, err := w.Invoke(t.Context(), "q", 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.instance.invocations.Store("known", v)
+	for _, path := range []string{"respond?id=known", "respond?id=unknown", "respond?typo=1"} {
+		body := bytes.NewReader(make([]byte, 2*lambda.MaxPayloadBytes))
+		w.Control().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, ControlPath+path, body))
+		if body.Len() > 0 {
+			t.Errorf("%s: %d bytes are unread", path, body.Len())
+		}
 	}
 }
 
