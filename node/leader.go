@@ -25,6 +25,7 @@ type leadership struct {
 	ready bool
 	// since is when the leader change was observed, or when transferToPreferred last started a leadership transfer.
 	since        time.Duration
+	superseded   bool          // a new term has directly ended that of a known leader; see awaitsSuccessor
 	needed       bool          // follower only: the last heartbeat reported that no quorum has disk space
 	heard        time.Duration // follower only: when the leader's last message arrived
 	offer        snapshotOffer // follower only: from the last heartbeat
@@ -52,6 +53,7 @@ func (r *Replica) observeLeader() {
 	if l.term == old.term && l.leader == old.leader && l.leading == old.leading {
 		return
 	}
+	l.superseded = old.leader != 0 && l.term > old.term
 	if l.leader != old.leader && l.leader != 0 {
 		logf := r.env.Host.Logf
 		if l.leading && len(r.members.Voters) == 1 { // a sole voter's election is routine
@@ -78,6 +80,12 @@ func (r *Replica) observeLeader() {
 	if l.leader != 0 {
 		r.service.retryParked()
 	}
+}
+
+// awaitsSuccessor reports whether the replica is between two leaders. A candidate begins a term only at the leader's request or after a
+// successful pre-vote, so the next leader is normally one round trip away.
+func (r *Replica) awaitsSuccessor() bool {
+	return r.lead.leader == 0 && r.lead.superseded && r.elapsed()-r.lead.since < r.electionTimeout()
 }
 
 // forgetSilentLeader forgets an unresponsive leader on a follower that may not campaign. Such a follower does not tick raft, so its

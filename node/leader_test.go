@@ -156,6 +156,22 @@ func TestVoterThatKnowsOnlyTheLeaderDeclinesTransferAndAcceptsTheNext(t *testing
 	}
 }
 
+func TestReplicasAwaitSuccessorForAtMostAnElectionTimeout(t *testing.T) {
+	w := newWorld(t, 3)
+	leader := w.leader()
+	w.lose = func(p packet) bool { return raftMessage(p.frame).GetType() == raftpb.MsgVoteResp }
+	leader.transferLeadershipTo(2)
+	w.settle()
+	for _, want := range []bool{true, false} {
+		for _, r := range w.replicas {
+			if s := r.Status(); s.Leader != 0 || s.AwaitsSuccessor != want {
+				t.Errorf("node %d: leader %d, AwaitsSuccessor %t, want none and %t", r.cfg.Node, s.Leader, s.AwaitsSuccessor, want)
+			}
+		}
+		w.run(leader.electionTimeout())
+	}
+}
+
 func TestDepartingLeaderTriesNextVoterAfterDecline(t *testing.T) {
 	for reason, depart := range map[string]func(*Replica){
 		"shutdown":   func(r *Replica) { r.PrepareStop(func() {}) },

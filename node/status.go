@@ -22,6 +22,8 @@ type Status struct {
 	Applied uint64
 	Time    wire.Time // queue time as of Applied
 	Format  Format    // the shard's format as of Applied
+	// AwaitsSuccessor means that Leader is 0 only because the next leader is being elected, as in every leadership transfer.
+	AwaitsSuccessor bool
 	// Namespace is the replicated account and region. It is zero before format 4.
 	Namespace queue.Namespace
 	Polls     int // number of waiting long polls
@@ -109,7 +111,7 @@ func (r *Replica) BasicStatus() Status {
 		Topics: topics, FanOut: fanOut, PendingDeliveries: pending, DroppedAt: r.machine.DroppedAt(),
 		DeliveryStall: r.service.deliveryStall(), StalledBy: r.service.stalledTargets(),
 		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
-		Applied: r.applied.Index,
+		Applied: r.applied.Index, AwaitsSuccessor: r.awaitsSuccessor(),
 		Time:    r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
 		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
 		Asleep: r.lead.quiesced, Copying: r.machine.Copying() != "", Diverged: r.checksums.diverged, Failed: r.failed,

@@ -152,13 +152,14 @@ func (f *readyFacts) isElecting(s node.Status) bool {
 }
 
 // count returns the number of shards, of those that have this node as a member, and of those among them that have a leader.
+// A leadership transfer counts as a leader: a load balancer whose checks happen to hit two of them would abort the node's requests.
 func (f *readyFacts) count() (shards, members, led int) {
 	all, _ := host.SplitControl(f.groups)
 	for _, s := range all {
 		if !host.IsMember(s) {
 			continue
 		}
-		if members++; s.Leader != 0 {
+		if members++; s.Leader != 0 || s.AwaitsSuccessor {
 			led++
 		}
 	}

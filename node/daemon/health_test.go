@@ -64,6 +64,7 @@ func TestReadinessVerdict(t *testing.T) {
 		"one election at startup":  {func(f *readyFacts) { f.groups[1].Leader, f.started = 0, false }, errJustStarted},
 		"lost shard at startup":    {func(f *readyFacts) { f.groups[1].Leader, f.started, f.lost = 0, false, []node.ShardID{1} }, nil},
 		"no leader":                {noLeaders, errNoLeader},
+		"leadership transfer":      {func(f *readyFacts) { noLeaders(f); f.groups[1].AwaitsSuccessor = true }, nil},
 		"leaders only elsewhere":   {func(f *readyFacts) { noLeaders(f); f.reachesMajority = false }, errForwardsOnly},
 		"last resort":              {func(f *readyFacts) { noLeaders(f); f.reachesMajority, f.lastResort = false, true }, nil},
 		"partitioned":              {func(f *readyFacts) { f.partitioned = true }, errPartitioned},
