@@ -92,11 +92,18 @@ func (s *Status) ShardsIn(state ShardState) []ShardStatus {
 	return slices.DeleteFunc(slices.Clone(s.ShardList), func(shard ShardStatus) bool { return shard.State != state })
 }
 
-// WithoutQuorum returns the unavailable shards that no election can bring back, because too few of their voters are reachable.
-func (s *Status) WithoutQuorum() []ShardStatus {
-	return slices.DeleteFunc(s.ShardsIn(Unavailable), func(shard ShardStatus) bool {
-		return !topology.LosesQuorum(shard.Voters, s.Down(shard.Voters))
-	})
+// WithoutQuorum returns the shards that no election can bring back, because too few of their voters respond.
+func (s *Status) WithoutQuorum() (ids []node.ShardID) {
+	if s.Health != nil {
+		return WithoutControlGroup(s.Health.Shards(health.NoQuorum, health.NoReplica))
+	}
+	// Release 0.3.0 supports "sqsd import --shard" but has no verdict, and its Leaderless includes shards that are only electing.
+	for _, shard := range s.ShardsIn(Unavailable) {
+		if topology.LosesQuorum(shard.Voters, s.Down(shard.Voters)) {
+			ids = append(ids, shard.ID)
+		}
+	}
+	return ids
 }
 
 // AwaitingImport returns the shards that wait for an import.

@@ -27,10 +27,7 @@ type outage struct {
 
 // outage returns nil if all shards have a quorum. queues are those that the caller may see.
 func (v *visit) outage(now *admin.Status, queues []node.QueueStatus) *outage {
-	o := &outage{Unlisted: now.Unknown, AllShards: now.Shards}
-	for _, s := range now.WithoutQuorum() {
-		o.Shards = append(o.Shards, s.ID)
-	}
+	o := &outage{Shards: now.WithoutQuorum(), Unlisted: now.Unknown, AllShards: now.Shards}
 	for _, n := range now.Nodes {
 		if n.Report == nil {
 			o.Nodes = append(o.Nodes, nodeRow{NodeStatus: n, Address: v.cfg.Peers.Known()[n.ID]})

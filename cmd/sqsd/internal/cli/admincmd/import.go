@@ -132,7 +132,7 @@ func (s *session) importableShards(cmd *cobra.Command, values []string) (shards 
 		shards = append(shards, node.ShardID(id))
 	}
 	if down := now.WithoutQuorum(); len(down) > 0 {
-		return nil, fmt.Errorf("shard %d has no quorum: start its nodes or run sqsd recover, and then import", down[0].ID)
+		return nil, fmt.Errorf("shard %d has no quorum: start its nodes or run sqsd recover, and then import", down[0])
 	}
 	return shards, nil
 }
