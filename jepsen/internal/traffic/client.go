@@ -1,4 +1,8 @@
-// Package traffic has the inexpensive clients of "make overload" and "make backlog", and a ledger that audits messages.
+// Package traffic has the inexpensive clients of "make overload" and "make backlog", and a ledger that audits their messages and those of
+// "make soak".
+//
+// The client and the tracker of sqsbench do not fit these tests. That client keeps copies of a request and its response, which would take
+// gigabytes under overload. That tracker knows messages by the server's ID, so it cannot tell that a rejected send was delivered.
 package traffic
 
 import (
