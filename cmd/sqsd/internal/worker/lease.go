@@ -54,7 +54,7 @@ func (l *lease) used(n time.Duration) bool {
 // If a function has had the receipt handles, it may have released the messages, so the lease's age proves nothing.
 func (l *lease) confirm(functionRan bool) error {
 	if functionRan || l.used(6) {
-		if err := l.extend(settleTimeout); err != nil {
+		if err := l.extend(settleTimeout, isFinal); err != nil {
 			return fmt.Errorf("cannot extend the visibility timeout of its batch: %w", err)
 		}
 	}
@@ -75,13 +75,14 @@ func (l *lease) keep(ctx context.Context) {
 		l.mu.Lock()
 		if pause = time.Until(l.set.Add(l.length / 3)); pause <= 0 {
 			pause = max(l.length, minLease) / 5
-			go l.extend(requestTimeout) // failures show in the lease's age
+			// Failures show in the lease's age. The next extension tries new keys, so that many held leases do not flood the server.
+			go l.extend(requestTimeout, isPermanent)
 		}
 		l.mu.Unlock()
 	}
 }
 
-func (l *lease) extend(timeout time.Duration) error {
+func (l *lease) extend(timeout time.Duration, givesUp func(error) bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	l.mu.Lock()
@@ -89,7 +90,7 @@ func (l *lease) extend(timeout time.Duration) error {
 	l.extending = append(l.extending, done)
 	l.mu.Unlock()
 
-	errs := l.queue.hide(ctx, messages, length, withMode(wire.VisibilityExtend))
+	errs := l.queue.hide(ctx, messages, length, givesUp, withMode(wire.VisibilityExtend))
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,7 +142,7 @@ func (l *lease) release(ctx context.Context, messages []wire.Message, delay time
 	for _, done := range extending { // a late extension would replace the delay
 		<-done
 	}
-	l.queue.hide(ctx, messages, min(delay, maxDelivery-time.Since(l.received)), options...)
+	l.queue.hide(ctx, messages, min(delay, maxDelivery-time.Since(l.received)), isFinal, options...)
 }
 
 func hasHandle(messages []wire.Message, m wire.Message) bool {

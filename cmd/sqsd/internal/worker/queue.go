@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"golang.org/x/sync/singleflight"
 
@@ -80,6 +81,14 @@ func isPermanent(err error) bool {
 	resp, ok := errors.AsType[*smithyhttp.ResponseError](err)
 	return isUntrusted(err) ||
 		ok && resp.HTTPStatusCode()/100 == 4 && !retry.IsErrorThrottles(retry.DefaultThrottles).IsErrorThrottle(err).Bool()
+}
+
+// isFinal reports whether a retry would fail in the same way even with other keys and CAs. A rotation may reach the server before
+// the worker's files.
+func isFinal(err error) bool {
+	keyCodes := []string{wire.UnrecognizedClient.Query(), wire.InvalidSignature.Query(), wire.ExpiredToken.Query()}
+	rejected, ok := errors.AsType[smithy.APIError](err)
+	return isPermanent(err) && !isUntrusted(err) && !(ok && slices.Contains(keyCodes, rejected.ErrorCode()))
 }
 
 // withCurrentKeys makes a request. If it is rejected, a key or a CA may have been rotated, so it is repeated once with a new client.
@@ -203,7 +212,7 @@ type entry struct{ id, handle *string }
 type batchRequest func(context.Context, *sqs.Client, []entry) ([]types.BatchResultErrorEntry, error)
 
 func (q *queue) delete(ctx context.Context, messages []wire.Message) []error {
-	return q.retryBatch(ctx, messages, func(ctx context.Context, c *sqs.Client, entries []entry) ([]types.BatchResultErrorEntry, error) {
+	send := func(ctx context.Context, c *sqs.Client, entries []entry) ([]types.BatchResultErrorEntry, error) {
 		in := &sqs.DeleteMessageBatchInput{QueueUrl: &q.QueueURL}
 		for _, e := range entries {
 			in.Entries = append(in.Entries, types.DeleteMessageBatchRequestEntry{Id: e.id, ReceiptHandle: e.handle})
@@ -213,7 +222,8 @@ func (q *queue) delete(ctx context.Context, messages []wire.Message) []error {
 			return nil, err
 		}
 		return out.Failed, nil
-	})
+	}
+	return q.retryBatch(ctx, messages, send, isFinal)
 }
 
 // withMode selects a variant of a visibility change. AWS and older releases ignore the header, and make an ordinary change.
@@ -221,8 +231,10 @@ func withMode(mode wire.VisibilityMode) func(*sqs.Options) {
 	return sqs.WithAPIOptions(smithyhttp.SetHeaderValue(wire.VisibilityModeHeader, mode.String()))
 }
 
-func (q *queue) hide(ctx context.Context, messages []wire.Message, d time.Duration, options ...func(*sqs.Options)) []error {
-	return q.retryBatch(ctx, messages, func(ctx context.Context, c *sqs.Client, entries []entry) ([]types.BatchResultErrorEntry, error) {
+func (q *queue) hide(
+	ctx context.Context, messages []wire.Message, d time.Duration, givesUp func(error) bool, options ...func(*sqs.Options),
+) []error {
+	send := func(ctx context.Context, c *sqs.Client, entries []entry) ([]types.BatchResultErrorEntry, error) {
 		in := &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &q.QueueURL}
 		for _, e := range entries {
 			in.Entries = append(in.Entries, types.ChangeMessageVisibilityBatchRequestEntry{
@@ -234,11 +246,13 @@ func (q *queue) hide(ctx context.Context, messages []wire.Message, d time.Durati
 			return nil, err
 		}
 		return out.Failed, nil
-	})
+	}
+	return q.retryBatch(ctx, messages, send, givesUp)
 }
 
-// retryBatch repeats a request for the entries that fail temporarily, until ctx ends. It returns the last error of each message.
-func (q *queue) retryBatch(ctx context.Context, messages []wire.Message, send batchRequest) []error {
+// retryBatch repeats a request for the entries that fail temporarily, until ctx ends or givesUp accepts the request's error. It returns the
+// last error of each message.
+func (q *queue) retryBatch(ctx context.Context, messages []wire.Message, send batchRequest, givesUp func(error) bool) []error {
 	var pending []entry
 	for i := range messages {
 		pending = append(pending, entry{new(strconv.Itoa(i)), &messages[i].ReceiptHandle})
@@ -261,7 +275,7 @@ func (q *queue) retryBatch(ctx context.Context, messages []wire.Message, send ba
 				}
 			}
 			errs[i] = q.Explain(err)
-			return err == nil || isPermanent(err)
+			return err == nil || givesUp(err)
 		})
 		if len(pending) > 0 && !attempts.wait(ctx) {
 			break
