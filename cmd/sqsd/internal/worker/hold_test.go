@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-lambda-go/events"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
@@ -62,5 +63,24 @@ func TestDeniedDeleteIsNotRetried(t *testing.T) {
 		isDenied := f.intercept(forbidden("AccessDenied"))
 		f.start(func(http.ResponseWriter, *http.Request) { isDenied.Store(true) })
 		f.wantLogged("cannot delete", 1)
+	})
+}
+
+func TestLostMessageDoesNotDeadLetterTheRestOfItsBatch(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.RetryAfter = new(time.Second)
+		f.deadLetterAfter(2)
+		f.startOneByOne(func(m events.SQSMessage) bool {
+			if m.Body == "a1" {
+				f.SQS.ChangeMessageVisibility(f.Context(), &sqs.ChangeMessageVisibilityInput{QueueUrl: &f.QueueURL, ReceiptHandle: &m.ReceiptHandle})
+				f.SQS.ReceiveMessage(f.Context(), &sqs.ReceiveMessageInput{QueueUrl: &f.QueueURL})
+			}
+			return m.Body != "a1"
+		}, "a1", "b1", "c1")
+		f.advance(time.Minute)
+		f.wantCalls(3)
+		if f.wantStored(""); len(f.server.Messages("dead")) != 1 {
+			f.Errorf("%d messages were dead-lettered, want 1", len(f.server.Messages("dead")))
+		}
 	})
 }

@@ -189,7 +189,9 @@ func (w *worker) process(ctx context.Context, j *job) {
 	l := j.lease
 	for j != nil {
 		if err := l.confirm(j.last.functionRan); err != nil {
-			failed = append(failed, j.fail(j.messages, err)...)
+			// The cause may be another message of the batch, so it is no evidence against these.
+			w.Logger.Warn("returning messages without a call", "id", j.id(), "messages", len(j.messages), "reason", err)
+			returned = append(returned, j.messages...)
 			w.update(func(time.Time) { w.reviewOutage() })
 			break
 		}
