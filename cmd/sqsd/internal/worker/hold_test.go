@@ -84,3 +84,16 @@ func TestLostMessageDoesNotDeadLetterTheRestOfItsBatch(t *testing.T) {
 		}
 	})
 }
+
+func TestShortMaxHoldKeepsRetryDelay(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.MaxHold = 8 * time.Second // between two retries
+		f.deadLetterAfter(3)
+		f.send("a1")
+		f.start(respond(503, ""))
+		f.advance(35 * time.Second)
+		f.wantStored("a1:1")
+		f.advance(5 * time.Second)
+		f.wantStored("a1:2")
+	})
+}

@@ -66,9 +66,10 @@ func (w *worker) reviewHeld(ctx context.Context) {
 }
 
 // settleExpired counts the receive of the messages that have failed, so that a bad one reaches the dead-letter queue without a witness.
+// Only a hold of shortHold replaces the retry delay: a low MaxHold would otherwise use up all receives within seconds.
 func (w *worker) settleExpired(ctx context.Context, j *job) {
 	tried, untried := j.tried()
-	if j.last.mayHaveRun() {
+	if j.last.mayHaveRun() || len(tried) > 0 && time.Since(j.received) < shortHold {
 		w.settle(ctx, j.lease, nil, j.fail(tried, j.last.err()), untried)
 		return
 	}
