@@ -197,7 +197,7 @@ func checkReadiness(w *World) {
 	})
 }
 
-// unlessReady checks that a member stays ready while one of its shards has a leader, whatever nodes are down.
+// unlessReady checks that a member stays ready while one of its shards has a leader or transfers leadership, whatever nodes are down.
 func unlessReady(p *process, _ time.Duration, e readiness) string {
 	if e.machine != p || e.err == nil || p.stopping {
 		return ""
@@ -211,11 +211,9 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 		return ""
 	}
 	for shard := range w.shards() {
-		isSteady := func(l leadership) bool { // in a transfer, a follower may hear of the next term before the leader does
-			return l.from < from && l.to == engine.Forever && l.at.status(shard).Term >= w.causes.shards[shard].term
-		}
-		if w.seen.Members.Of[shard].IsVoter(n.ID) && slices.ContainsFunc(w.causes.shards[shard].leaders, isSteady) &&
-			w.wasConnected(node.ShardID(shard), from) && w.machine(w.seen.Leaders.Latest[shard]).leads(shard) {
+		ledThen := func(l leadership) bool { return l.from < from && from < l.to } // without a fault, only a transfer can have ended it
+		if w.seen.Members.Of[shard].IsVoter(n.ID) && slices.ContainsFunc(w.causes.shards[shard].leaders, ledThen) &&
+			w.wasConnected(node.ShardID(shard), from) {
 			if isExcused(w, e) {
 				break
 			}
