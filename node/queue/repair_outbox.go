@@ -1,65 +1,119 @@
 package queue
 
-import "slices"
+import (
+	"encoding/binary"
+	"slices"
+
+	"sqsd/wire"
+)
 
 // All queues and topics of a shard share its outboxes, and the log settles transfers by number. In a replay, a corrupt one may start more
-// or fewer transfers than it did originally, which would give those of intact ones the wrong outcomes, or none. The replay therefore
-// restores the numbering from the target's log. A single-node server saves its state before it sends a transfer, so one that is no longer
-// in that log is in the checkpoint, under its original number.
+// or fewer transfers than it did originally, and a detour may then release held ones at other times. That would give the transfers of
+// intact ones the wrong outcomes, or none. So only the numbers in the checkpoint are trusted, and the replay restores the others from the
+// target's log. A single-node server saves its state before it sends a transfer, so each number that was sent is in one of the two.
 
-// fingerprint is what a transfer in the replay has in common with its original. Message IDs may differ, and a corrupt queue may move
-// other messages, so a move has only its source.
-type fingerprint struct{ source, target, body string }
+// numbering is what a replay knows about the original numbers of its transfers.
+type numbering struct {
+	saved     map[uint32]uint64                 // by route: the end of the checkpoint's outbox
+	isLost    bool                              // the outboxes may have had entries beyond those ends
+	originals map[uint32]map[uint64]fingerprint // caches originalsOf
+}
+
+// NoteOutboxes must precede the [Repair] of a checkpoint, which may release held transfers. gaps counts its unreadable key ranges so far.
+func (r *Replay) NoteOutboxes(checkpoint Store, gaps func() int) {
+	m, before := newMachine(checkpoint, Config{}), gaps() // Repair reports the errors
+	r.numbering.saved = map[uint32]uint64{}
+	if m.get(classKey(nil, shardKeyspace, classOutboxes), &m.outboxes) {
+		for _, b := range m.outboxes.boxes {
+			r.numbering.saved[b.to] = b.next
+		}
+		return
+	}
+	r.numbering.isLost = gaps() > before
+	m.eachShardKey(classOutboxEntry, func(key, _ []byte) error {
+		r.numbering.saved[binary.BigEndian.Uint32(key[prefixLen:])] = lastNumber(key) + 1
+		return nil
+	})
+}
+
+// fingerprint is what a transfer in the replay has in common with its original. Message IDs may differ.
+type fingerprint struct {
+	source, target, body string
+	sent                 wire.Time
+}
 
 func (v *Transfer) fingerprint() fingerprint {
-	if v.Reason == Delivery {
-		return fingerprint{v.Source, v.Target, v.record.body}
+	return fingerprint{v.Source, v.Target, v.record.body, v.record.sent}
+}
+
+// matches reports whether v is the original transfer. One that was withdrawn has no target in the log.
+func (original fingerprint) matches(v *Transfer) bool {
+	if original.target == "" {
+		original.target = v.Target
 	}
-	return fingerprint{source: v.Source}
+	return original == v.fingerprint()
 }
 
 // originalsOf returns the transfers of an outbox that the target's log still has, by the numbers in that log.
 func (r *Replay) originalsOf(m *Machine, to uint32) map[uint64]fingerprint {
-	if r.originals[to] == nil && r.EachAccept != nil {
-		if r.originals == nil {
-			r.originals = map[uint32]map[uint64]fingerprint{}
+	n := &r.numbering
+	if n.originals[to] == nil && r.EachAccept != nil {
+		if n.originals == nil {
+			n.originals = map[uint32]map[uint64]fingerprint{}
 		}
-		r.originals[to] = map[uint64]fingerprint{}
+		n.originals[to] = map[uint64]fingerprint{}
 		r.EachAccept(TargetShard(to), func(cmd *AcceptCommand) {
 			for i := 0; cmd.From == m.config.Shard|Route(to).lane() && i < len(cmd.Transfers); i++ {
-				r.originals[to][cmd.First+uint64(i)] = cmd.Transfers[i].fingerprint()
+				n.originals[to][cmd.First+uint64(i)] = cmd.Transfers[i].fingerprint()
 			}
 		})
 	}
-	return r.originals[to]
+	return n.originals[to]
 }
 
-// AlignPending must follow the replay. It aligns the transfers that have reached their target, but are not settled yet.
-func (r *Replay) AlignPending(m *Machine) {
+// eachTarget calls f with each outbox of m whose target is among the shards, and with a copy of the target's inbox for it.
+func (m *Machine) eachTarget(shards []*Machine, f func(b outbox, target *Machine, in inbox)) {
 	for _, b := range slices.Clone(m.outboxes.boxes) {
-		if b.isHolding() || b.len()+m.held(b.to) == 0 {
-			continue
+		i := slices.IndexFunc(shards, func(other *Machine) bool { return other.config.Shard == TargetShard(b.to) })
+		if i >= 0 && !b.isHolding() {
+			f(b, shards[i], shards[i].inboxFrom(m.config.Shard|Route(b.to).lane()))
 		}
-		end := b.first
-		for seen := range r.originalsOf(m, b.to) { // order: a maximum
-			if epochOf(seen) == m.recovery.epoch {
-				end = max(end, seen-m.recovery.base()+1)
+	}
+}
+
+// AlignPending must follow the replay of all shards. It aligns m's unsettled transfers with the numbers that their targets have seen.
+func (r *Replay) AlignPending(m *Machine, shards []*Machine) {
+	m.eachTarget(shards, func(b outbox, target *Machine, in inbox) {
+		first, current := m.outboxNumber(in.first)
+		if !current || b.len()+m.held(b.to) == 0 {
+			return
+		}
+		r.alignOutbox(m, b.to, first, first+uint64(len(in.outcomes)))
+		for i, outcome := range in.outcomes {
+			var o outboxEntry
+			if outcome == Forwarded && m.get(outboxEntryKey(nil, b.to, first+uint64(i)), &o) && o.Target == "" {
+				target.inbox(in.from).outcomes[i] = Rejected // a filler has no next shard
+				target.put(shardKey(nil, classInbox, in.from), target.inbox(in.from))
+				target.changes.shard = true
 			}
 		}
-		r.alignOutbox(m, b.to, end)
 		m.changes.shard = true // it has the checksum of the writes
-	}
+		target.Flush()
+	})
 	m.Flush()
 }
 
-// alignOutbox gives each number below end to the oldest transfer that matches its original, or to a filler. Surplus transfers stay pending.
-func (r *Replay) alignOutbox(m *Machine, to uint32, end uint64) {
-	originals, first := r.originalsOf(m, to), m.outboxTo(to).first
+// alignOutbox gives each number in [first, end), which the target has seen, to the oldest transfer that matches its original, or to a
+// filler. Surplus transfers stay pending. If the original is unknown, the oldest transfer is the likeliest, unless entries may be missing.
+func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
+	m.renumber(m.outbox(to), first)
+	originals := r.originalsOf(m, to)
+	first = max(m.outboxTo(to).first, r.numbering.saved[to])
 	var aligned, surplus []*outboxEntry
 	unread, previous := first, fillerTransfer()
 	for n := first; n < end; n++ {
 		original, isKnown := originals[m.recovery.base()+n]
-		fits := func(o *outboxEntry) bool { return !isKnown || o.fingerprint() == original || o.Target == "" } // a filler stands for a lost entry
+		fits := func(o *outboxEntry) bool { return original.matches(&o.Transfer) || !isKnown && !r.numbering.isLost }
 		i := slices.IndexFunc(surplus, fits)
 		for ; i < 0 && (unread < m.outboxTo(to).next || m.releaseUpTo(to, fits)); unread++ {
 			entry, _ := m.outboxEntry(to, unread)

@@ -28,6 +28,7 @@ func TestReplayKeepsTheNumbersOfAnIntactQueuesTransfers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cluster, to := newChainCluster(t), uint32(1)
+			started := map[string]Transfer{"corrupt": {Source: "corrupt", Reason: DeadLetter}}
 			for _, source := range c.replayed {
 				if source == reroute {
 					cluster.apply(0, &RerouteCommand{Settled: 4})
@@ -35,19 +36,21 @@ func TestReplayKeepsTheNumbersOfAnIntactQueuesTransfers(t *testing.T) {
 				} else {
 					cluster.apply(0, &wire.CreateQueueRequest{QueueName: source})
 					cluster.deadLetterFrom(source)
+					started[source] = cluster.newestTransfer(to)
 				}
 			}
 			m, settle := cluster.shards[0], &SettleCommand{To: to, Outcomes: c.outcomes}
 			r := Replay{EachAccept: func(shard uint32, visit func(*AcceptCommand)) {
 				for i := 0; shard == to && i < len(c.original); i++ {
-					visit(&AcceptCommand{First: uint64(i), Transfers: []Transfer{{Source: c.original[i]}}})
-					visit(&AcceptCommand{From: 2, First: uint64(i), Transfers: []Transfer{{Source: "other"}}})
+					visit(&AcceptCommand{First: uint64(i), Transfers: []Transfer{started[c.original[i]]}})
+					visit(&AcceptCommand{From: 2, First: uint64(i), Transfers: []Transfer{{Source: "other", Reason: DeadLetter}}})
 				}
 			}}
 			r.Note(m, Stamp{}, settle)
 			m.AlignTransfers(settle)
 			cluster.apply(0, settle)
-			r.AlignPending(m)
+			r.EachAccept(to, func(accept *AcceptCommand) { cluster.apply(to, accept) })
+			r.AlignPending(m, cluster.shards[:])
 
 			var pending []string
 			if next := m.NextTransfers(to, 1<<20); next != nil {
@@ -61,6 +64,15 @@ func TestReplayKeepsTheNumbersOfAnIntactQueuesTransfers(t *testing.T) {
 			}
 		})
 	}
+}
+
+func (c *chainCluster) newestTransfer(to uint32) Transfer {
+	m := c.shards[0]
+	if m.held(to) > 0 {
+		to |= holdingFlag
+	}
+	o, _ := m.outboxEntry(to, m.outboxTo(to).next-1)
+	return o.Transfer
 }
 
 // replayOf returns a replay in which the logs of other shards have one command.
@@ -106,12 +118,23 @@ func TestReplayKeepsTheNumbersOfAnIntactTopicsCopies(t *testing.T) {
 			accept, c := run(!isSurplus).shards[0].NextTransfers(to, 1<<20), run(isSurplus)
 			m, r, want := c.shards[0], replayOf(accept), copies(accept.Transfers[arrived:])
 			accept.Transfers = accept.Transfers[:arrived]
+			c.apply(TargetShard(to), accept)
 			c.replaySettle(r, to, slices.Repeat([]Outcome{Accepted}, settled)...)
-			r.AlignPending(m)
+			r.AlignPending(m, c.shards[:])
 			if got, err := copies(m.NextTransfers(to, 1<<20).Transfers[arrived-settled:]), m.Check(); err != nil || !slices.Equal(got, want) {
 				t.Errorf("surplus %t, %d settled: %q will arrive, want %q; error %v", isSurplus, settled, got, want, err)
 			}
 		}
+	}
+}
+
+func TestReplaySettlesAWithdrawnTransfer(t *testing.T) {
+	c := newChainCluster(t)
+	c.deadLetter()
+	accept := c.shards[0].NextTransfers(1, 1<<20)
+	accept.Transfers[0].Target = ""
+	if c.replaySettle(replayOf(accept), 1, Rejected); c.shards[0].Transfers() > 0 {
+		t.Error("the transfer has not returned")
 	}
 }
 

@@ -23,7 +23,7 @@ type Replay struct {
 	// EachAccept, if set, visits the AcceptCommands in another shard's log; see repair_outbox.go.
 	EachAccept func(shard uint32, visit func(*AcceptCommand))
 
-	originals map[uint32]map[uint64]fingerprint // caches originalsOf
+	numbering numbering
 
 	splits  splitHistory
 	carried extractor

@@ -21,13 +21,10 @@ func (m *Machine) AlignTransfers(cmd wire.Request) {
 		if !current {
 			return
 		}
-		out := m.outbox(cmd.To)
-		if first > out.first {
-			m.renumber(out, first)
-		}
-		if end := first + uint64(len(cmd.Outcomes)); m.replay != nil {
-			m.replay.alignOutbox(m, cmd.To, end)
-		} else if end > out.next {
+		out, end := m.outbox(cmd.To), first+uint64(len(cmd.Outcomes))
+		if m.replay != nil {
+			m.replay.alignOutbox(m, cmd.To, first, end)
+		} else if m.renumber(out, first); end > out.next {
 			m.skipTo(out, end)
 		}
 	}
@@ -43,12 +40,15 @@ func (m *Machine) outboxNumber(seen uint64) (number uint64, current bool) {
 	return seen - m.recovery.base(), epochOf(seen) == m.recovery.epoch
 }
 
-// renumber shifts the entries of an outbox to higher numbers, starting at first.
+// renumber shifts the entries of an outbox so that none has a number below first.
 func (m *Machine) renumber(b *outbox, first uint64) {
+	if first <= b.first {
+		return
+	}
 	for n := b.next; n > b.first; n-- {
 		var o outboxEntry
 		m.get(outboxEntryKey(nil, b.to, n-1), &o)
-		m.store.Delete(outboxEntryKey(nil, b.to, n-1))
+		m.unwatched().Delete(outboxEntryKey(nil, b.to, n-1))
 		m.put(outboxEntryKey(nil, b.to, n-1+first-b.first), &o)
 	}
 	b.first, b.next = first, b.next+first-b.first

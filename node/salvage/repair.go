@@ -79,7 +79,7 @@ func Rebuild(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backe
 		}
 	}
 	if len(affected) > 0 {
-		if err := reconcileSplits(all, cfg.Shards); err != nil {
+		if err := reconcile(all, cfg.Shards); err != nil {
 			return nil, namespace, err
 		}
 	}
@@ -96,8 +96,8 @@ func Rebuild(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backe
 	return affected, namespace, err
 }
 
-// reconcileSplits sets aside the queues that a shard has kept although they have migrated.
-func reconcileSplits(all []*repairer, initial int) error {
+// reconcile aligns the pending transfers of corrupt shards, and sets aside the queues that a shard has kept although they have migrated.
+func reconcile(all []*repairer, initial int) error {
 	var machines []*queue.Machine
 	var replays []*queue.Replay
 	for _, m := range all {
@@ -107,6 +107,11 @@ func reconcileSplits(all []*repairer, initial int) error {
 		}
 		m.Watch(machine)
 		machines, replays = append(machines, machine), append(replays, &m.Replay)
+	}
+	for i, m := range all {
+		if len(m.Corrupt) > 0 {
+			m.AlignPending(machines[i], machines)
+		}
 	}
 	return queue.ReconcileSplits(machines, replays, func(shard uint32) uint32 { return uint32(node.ParentOf(node.ShardID(shard), initial)) })
 }
@@ -142,6 +147,7 @@ func (m *repairer) run(log disk.Reader, to store.Backend) error {
 	if m.from.Gaps() == gaps {
 		return m.catchUp(func() error { return nil })
 	}
+	m.NoteOutboxes(m.old(), m.from.Gaps)
 	queue.RecoverLatest(m.state, m.old().Get)
 	if m.Corrupt, err = m.repair(); err != nil {
 		return err
@@ -150,7 +156,6 @@ func (m *repairer) run(log disk.Reader, to store.Backend) error {
 	if err := m.catchUp(func() error { return m.prepareRedo(log) }); err != nil {
 		return err
 	}
-	m.AlignPending(m.machine)
 	m.SetAsideTransfers(m.machine)
 	if found, err := m.ApplyMissedDeletes(m.state); err != nil || !found {
 		return err

@@ -117,6 +117,8 @@ func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history
 		from = Unreadable{}
 	}
 	gaps := from.Gaps()
+	v.EachAccept = acceptsIn(r.Log, r.cfg.Format)
+	v.NoteOutboxes(s, from.Gaps)
 	if v.Corrupt, err = repair(); err != nil {
 		return nil, err
 	}
@@ -127,7 +129,6 @@ func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history
 	isCorrupt := len(v.Corrupt) > 0 && applied < h.Last()
 	if isCorrupt {
 		v.Watch(v.machine)
-		v.EachAccept = acceptsIn(r.Log, r.cfg.Format)
 		err = v.findSkipped(h, applied, r.cfg.Format)
 	}
 	if err == nil {

@@ -1,0 +1,128 @@
+package salvage
+
+import (
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// wantOnce checks that each message exists once. An unreadable one may be missing.
+func (n *splitNode) wantOnce(counts map[string]int, lost ...string) {
+	n.t.Helper()
+	n.wantAll(counts, lost...)
+	if slices.ContainsFunc(n.sent, func(body string) bool { return counts[body] > 1 }) {
+		n.t.Errorf("a message is duplicated: %v", counts)
+	}
+}
+
+func (n *splitNode) wantAll(counts map[string]int, lost ...string) {
+	n.t.Helper()
+	if slices.ContainsFunc(n.sent, func(body string) bool { return counts[body] == 0 && !slices.Contains(lost, body) }) {
+		n.t.Errorf("a readable message of %q is missing: %v", n.sent, counts)
+	}
+}
+
+// detourNode has a checkpoint with one dead letter on the detour through the old shard, and others held behind it.
+func detourNode(t *testing.T, held ...string) *splitNode {
+	n := newSplitNode(t)
+	n.deadLetter(sourceQueues[0])
+	n.reroute()
+	for _, source := range held {
+		n.deadLetter(source)
+	}
+	n.checkpoint()
+	return n
+}
+
+func TestRepairGivesNoHeldTransferTheNumberOfALostOne(t *testing.T) {
+	n := detourNode(t, sourceQueues[0])
+	n.transfer(oldShard)
+	n.transfer(newShard)
+	n.wantOnce(n.repair("<0>"), "<0>")
+}
+
+// The filler of a held transfer waits for no detour.
+func TestRepairGivesNoFillerTheNumberOfAForwardedTransfer(t *testing.T) {
+	n := newSplitNode(t)
+	n.deadLetter(sourceQueues[0])
+	n.deadLetter(sourceQueues[0])
+	n.reroute()
+	n.deadLetter(sourceQueues[1])
+	n.checkpoint()
+	n.transfer(oldShard)
+	n.transfer(oldShard)
+	n.drain()
+	n.wantOnce(n.repair("<2>"), "<2>")
+}
+
+func TestRepairLeavesNoFillerToBeForwarded(t *testing.T) {
+	n := detourNode(t)
+	n.send(oldShard)
+	n.wantOnce(n.repair("<0>"), "<0>")
+}
+
+// usedNode has settled three transfers through both shards. In its checkpoint, one is on the detour and one is held.
+func usedNode(t *testing.T) *splitNode {
+	n := newSplitNode(t)
+	for range 3 {
+		n.deadLetter(sourceQueues[0])
+	}
+	n.drain()
+	n.deadLetter(sourceQueues[0])
+	n.reroute()
+	n.deadLetter(sourceQueues[1])
+	n.checkpoint()
+	return n
+}
+
+func TestRepairReleasesHeldTransfersUnderUnusedNumbers(t *testing.T) {
+	n := usedNode(t)
+	n.wantOnce(n.repair(outboxesRecord, "<3>"), "<3>")
+}
+
+func TestRepairForwardsTransfersUnderUnusedNumbers(t *testing.T) {
+	n := usedNode(t)
+	n.transfer(oldShard)
+	n.wantOnce(n.repair(outboxesRecord))
+}
+
+// The only record of the first transfer is its settlement.
+func TestRepairSettlesNoNewTransferInPlaceOfALostOne(t *testing.T) {
+	n := newSplitNode(t)
+	n.deadLetter(sourceQueues[0])
+	n.transfer(oldShard)
+	settle := n.send(newShard)
+	n.checkpoint()
+	n.deadLetter(sourceQueues[0])
+	n.transfer(oldShard)
+	n.apply(0, settle)
+	n.wantOnce(n.repair(outboxesRecord, "<0>"))
+}
+
+func TestRepairKeepsTransfersAtAnyPointOfADetour(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		n, source := newSplitNode(t), rapid.SampledFrom(sourceQueues[:])
+		transfer := func(t *rapid.T) {
+			if targets := n.shards[0].TransferTargets(); len(targets) > 0 {
+				if settle := n.send(rapid.SampledFrom(targets).Draw(t, "outbox")); rapid.IntRange(0, 3).Draw(t, "settle") < 3 {
+					n.apply(0, settle)
+				}
+			}
+		}
+		t.Repeat(map[string]func(*rapid.T){
+			"exhaust":    func(t *rapid.T) { n.exhaust(source.Draw(t, "source")) },
+			"receive":    func(t *rapid.T) { n.receive(source.Draw(t, "source")) },
+			"publish":    func(*rapid.T) { n.publish() },
+			"reroute":    func(*rapid.T) { n.reroute() },
+			"checkpoint": func(*rapid.T) { n.checkpointTargets() },
+			"transfer":   transfer, "transfer more": transfer,
+		})
+		lost := rapid.SliceOfN(rapid.SampledFrom(append(slices.Clone(n.sent), outboxesRecord)), 1, 4).Draw(t, "lost")
+		if slices.Contains(lost, outboxesRecord) { // it also says which splits are settled, so the replay may choose other routes
+			n.wantAll(n.repair(lost...), lost...)
+		} else {
+			n.wantOnce(n.repair(lost...), lost...)
+		}
+	})
+}
