@@ -103,6 +103,23 @@ func (r *Replay) AlignPending(m *Machine, shards []*Machine) {
 	m.Flush()
 }
 
+// EachUnproven calls f with the unsettled transfers of m that a [Backup] of the shards may omit without proof of their arrival: the target
+// has seen their numbers, but perhaps with other messages. That happens even on an intact state, if its last entries were never committed.
+func (r *Replay) EachUnproven(m *Machine, shards []*Machine, f func(Stray)) {
+	m.eachTarget(shards, func(b outbox, _ *Machine, in inbox) {
+		base := m.recovery.base()
+		for n := b.first; n < b.next && base+n < in.next(); n++ {
+			if n < r.numbering.saved[b.to] && epochOf(in.first) == m.recovery.epoch {
+				continue
+			}
+			o, _ := m.outboxEntry(b.to, n)
+			if s, ok := m.strayTransfer(b.to, n); ok && !r.originalsOf(m, b.to)[base+n].matches(&o.Transfer) {
+				f(s)
+			}
+		}
+	})
+}
+
 // alignOutbox gives each number in [first, end), which the target has seen, to the oldest transfer that matches its original, or to a
 // filler. Surplus transfers stay pending. If the original is unknown, the oldest transfer is the likeliest, unless entries may be missing.
 func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {

@@ -100,7 +100,7 @@ func countShards(cfg node.Config, copies []Copy) node.ShardID {
 func readShard(cfg node.Config, copies []Copy, hasShard func(Copy) bool) (s Shard, err error) {
 	for i, c := range copies {
 		if hasShard(c) {
-			r, err := openReplica(cfg, c, i)
+			r, err := openReplica(cfg, copies, i)
 			if err != nil {
 				return s, err
 			}
@@ -148,6 +148,8 @@ func (e *Exported) rescue() (err error) {
 		if s.Machine != nil {
 			lost := s.newest.losses(s.Machine)
 			s.rescueStates(r, lost)
+			from := queue.Source{Number: s.newest.replica.number, Shard: s.Machine, Lost: lost}
+			s.newest.EachUnproven(s.Machine, e.Machines(), func(stray queue.Stray) { r.AddStray(from, stray) })
 			err = cmp.Or(err, s.rescueEntries(r, lost))
 		}
 	}

@@ -102,16 +102,18 @@ func (e entry) read() (found *raftpb.Entry, err error) {
 // replica is what is left of one node's copy of a shard.
 type replica struct {
 	Copy
-	number  int // of the copy
+	number  int    // of the copy
+	copies  []Copy // of all nodes, which may have other shards
 	cfg     node.Config
 	meta    store.LogMeta // zero if it is lost
 	entries history       // the position before the log, if it is known, and all readable entries
 	err     error         // why the log is incomplete
 }
 
-func openReplica(cfg node.Config, c Copy, number int) (*replica, error) {
+func openReplica(cfg node.Config, copies []Copy, number int) (*replica, error) {
+	c := copies[number]
 	cfg.Node = c.Node
-	r := &replica{Copy: c, number: number, cfg: cfg}
+	r := &replica{Copy: c, number: number, copies: copies, cfg: cfg}
 	_, found, err := store.OpenLog(cfg.Shard, c.Log, 0, cfg.Format)
 	if isFatal(err) {
 		return nil, err

@@ -8,7 +8,6 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/codec"
-	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/node/store"
 	"sqsd/wire"
@@ -55,18 +54,21 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	r.Apply(machine, cmd)
 }
 
-// acceptsIn returns the value of [queue.Replay.EachAccept] for a node's log store. It ignores errors, which the shard's own replay reports.
-func acceptsIn(log disk.Reader, newest codec.Format) func(uint32, func(*queue.AcceptCommand)) {
+// acceptsIn returns the value of [queue.Replay.EachAccept] for the logs of some nodes. It ignores errors, which the shard's own replay
+// reports. Even an uncommitted entry has the right numbers, because a source sends only committed transfers.
+func acceptsIn(copies []Copy, newest codec.Format) func(uint32, func(*queue.AcceptCommand)) {
 	return func(shard uint32, visit func(*queue.AcceptCommand)) {
-		_ = store.ScanReadable(log, node.ShardID(shard), 0, math.MaxUint64, newest, func(e *raftpb.Entry) bool {
-			_, commands := decode(e, newest)
-			for _, cmd := range commands {
-				if accept, ok := cmd.(*queue.AcceptCommand); ok {
-					visit(accept)
+		for _, c := range copies {
+			_ = store.ScanReadable(c.Log, node.ShardID(shard), 0, math.MaxUint64, newest, func(e *raftpb.Entry) bool {
+				_, commands := decode(e, newest)
+				for _, cmd := range commands {
+					if accept, ok := cmd.(*queue.AcceptCommand); ok {
+						visit(accept)
+					}
 				}
-			}
-			return true
-		})
+				return true
+			})
+		}
 	}
 }
 

@@ -189,7 +189,7 @@ func (m *repairer) prepareRedo(log disk.Reader) error {
 		return true
 	})
 	m.Watch(m.machine)
-	m.EachAccept = acceptsIn(log, m.cfg.Format)
+	m.EachAccept = acceptsIn([]Copy{{Log: log}}, m.cfg.Format)
 	return cmp.Or(err, m.findSkipped(m.log, m.applied.Index, m.cfg.Format))
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -153,6 +154,12 @@ func (n *splitNode) copyOf(from disk.Reader, keep func(key []byte) bool) disk.St
 	return to
 }
 
+// replicasOf returns the stores of a crashed cluster node that holds only some shards.
+func (n *splitNode) replicasOf(shards ...node.ShardID) Copy {
+	keep := func(key []byte) bool { return slices.Contains(shards, node.ShardID(binary.BigEndian.Uint32(key[1:]))) }
+	return Copy{Log: n.copyOf(n.log, keep), State: n.copyOf(n.synced, keep)}
+}
+
 func (n *splitNode) newBody() string {
 	n.sent = append(n.sent, fmt.Sprintf("<%d>", len(n.sent)))
 	return n.sent[len(n.sent)-1]
@@ -224,6 +231,13 @@ func (n *splitNode) repair(lose ...string) map[string]int {
 	n.open(repaired)
 	n.drain()
 	return countBodies([]*queue.Machine{n.shards[0].Machine, n.shards[newShard].Machine})
+}
+
+// export returns the number of copies of each body in an export.
+func (n *splitNode) export(copies ...Copy) map[string]int {
+	e, err := Export(n.cfg, copies)
+	n.check(err)
+	return countBodies(e.Machines())
 }
 
 func countBodies(machines []*queue.Machine) map[string]int {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"sqsd/node/queue"
 )
 
 // wantOnce checks that each message exists once. An unreadable one may be missing.
@@ -100,7 +102,55 @@ func TestRepairSettlesNoNewTransferInPlaceOfALostOne(t *testing.T) {
 	n.wantOnce(n.repair(outboxesRecord, "<0>"))
 }
 
-func TestRepairKeepsTransfersAtAnyPointOfADetour(t *testing.T) {
+func TestExportKeepsHeldTransfersWhoseNumbersAreLost(t *testing.T) {
+	n := usedNode(t)
+	n.wantAll(n.export(Copy{Log: n.log, State: n.corrupt(outboxesRecord, "<3>")}), "<3>")
+}
+
+// A deposed leader's log ends with a transfer that was never committed. Its successor has given the number to another message.
+func TestExportKeepsAnUncommittedTransfer(t *testing.T) {
+	for _, isTruncated := range []bool{false, true} {
+		deposed, successor := newSplitNode(t), newSplitNode(t)
+		for i, n := range []*splitNode{deposed, successor} {
+			n.reroute()
+			n.exhaust(sourceQueues[0])
+			n.exhaust(sourceQueues[1])
+			n.checkpoint()
+			n.receive(sourceQueues[i])
+		}
+		if successor.send(newShard); isTruncated {
+			successor.checkpointTargets()
+		}
+		deposed.wantAll(deposed.export(deposed.replicasOf(0), successor.replicasOf(oldShard, 2, newShard)))
+	}
+}
+
+// The survivor of the source shard had not started the first transfer, and the export lacks that node.
+func TestExportKeepsATransferThatARecoveryForgot(t *testing.T) {
+	lost, survivor := newSplitNode(t), newSplitNode(t)
+	for _, n := range []*splitNode{lost, survivor} {
+		n.reroute()
+		n.exhaust(sourceQueues[0])
+	}
+	lost.receive(sourceQueues[0])
+	lost.checkpoint()
+	survivor.apply(0, &queue.RecoverCommand{Epoch: 1})
+	survivor.deadLetter(sourceQueues[1])
+	survivor.send(newShard)
+	lost.wantAll(lost.export(lost.replicasOf(0), survivor.replicasOf(oldShard, 2, newShard)))
+}
+
+func TestExportListsAnArrivedTransferOnce(t *testing.T) {
+	n := newSplitNode(t)
+	n.reroute()
+	n.deadLetter(sourceQueues[0])
+	n.send(newShard)
+	n.wantOnce(n.export(n.replicasOf(0), n.replicasOf(oldShard, 2, newShard))) // the target's log has the number
+	n.checkpointTargets()
+	n.wantOnce(n.export(n.replicasOf(0), n.replicasOf(oldShard, 2, newShard))) // the source's checkpoint has it
+}
+
+func TestRepairAndExportKeepTransfersAtAnyPointOfADetour(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n, source := newSplitNode(t), rapid.SampledFrom(sourceQueues[:])
 		transfer := func(t *rapid.T) {
@@ -119,6 +169,7 @@ func TestRepairKeepsTransfersAtAnyPointOfADetour(t *testing.T) {
 			"transfer":   transfer, "transfer more": transfer,
 		})
 		lost := rapid.SliceOfN(rapid.SampledFrom(append(slices.Clone(n.sent), outboxesRecord)), 1, 4).Draw(t, "lost")
+		n.wantAll(n.export(Copy{Log: n.log, State: n.corrupt(lost...)}), lost...)
 		if slices.Contains(lost, outboxesRecord) { // it also says which splits are settled, so the replay may choose other routes
 			n.wantAll(n.repair(lost...), lost...)
 		} else {

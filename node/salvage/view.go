@@ -117,7 +117,7 @@ func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history
 		from = Unreadable{}
 	}
 	gaps := from.Gaps()
-	v.EachAccept = acceptsIn(r.Log, r.cfg.Format)
+	v.EachAccept = acceptsIn(r.copies, r.cfg.Format)
 	v.NoteOutboxes(s, from.Gaps)
 	if v.Corrupt, err = repair(); err != nil {
 		return nil, err
