@@ -19,17 +19,19 @@ type sizes struct {
 }
 
 type size struct {
-	bytes uint64
-	at    time.Duration
+	bytes, term uint64
+	at          time.Duration
 }
 
-func (h *Host) sizeOf(shard node.ShardID) uint64 {
+// sizeOf estimates a shard's size. Each term gets a new estimate, because the controller rebalances by the leader's: an older one, perhaps
+// of an incomplete copy, would make it undo the move that has just changed the leader.
+func (h *Host) sizeOf(shard node.ShardID, term uint64) uint64 {
 	s := &h.sizes
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	cached, known := s.known[shard]
-	if now := h.rt.Elapsed(); !s.stopped && (!known || now-cached.at > sizeMaxAge) {
-		cached = size{h.cfg.StateSize(store.StateRange(shard)), now}
+	if now := h.rt.Elapsed(); !s.stopped && (!known || cached.term != term || now-cached.at > sizeMaxAge) {
+		cached = size{h.cfg.StateSize(store.StateRange(shard)), term, now}
 		s.known[shard] = cached
 	}
 	return cached.bytes

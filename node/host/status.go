@@ -106,7 +106,7 @@ func (h *Host) Totals(shards []node.ShardID) ([]Total, error) {
 		return t
 	})
 	for i := range all {
-		all[i].Bytes = h.sizeOf(all[i].Shard)
+		all[i].Bytes = h.sizeOf(all[i].Shard, all[i].Term)
 	}
 	return all, err
 }
