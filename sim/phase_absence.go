@@ -59,7 +59,8 @@ func (p *Plan) drawRetention(r engine.Random) {
 func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 	w, c := t.world, &t.world.plan.cluster
 	r := engine.NewRandom(w.plan.environment(), "absence")
-	mayBeReplaced := c.placement.replicas > 0 && c.placement.replaceAfter < 10*slowCopy
+	// Where shards count as large, the backlog itself makes the controller move replicas.
+	mayBeReplaced := c.placement.replicas > 0 && (c.placement.replaceAfter < 10*slowCopy || c.placement.large)
 	if !w.plan.trials || c.retain < 1000 || c.checkpoint > 4000 || c.keep > 0 || mayBeReplaced || !w.operator.isRedundant() ||
 		leader.status(shard).Format < node.NewestFormat {
 		return false
