@@ -112,7 +112,7 @@ func (r *Replica) BasicStatus() Status {
 		DeliveryStall: r.service.deliveryStall(), StalledBy: r.service.stalledTargets(),
 		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
 		Applied: r.applied.Index, AwaitsSuccessor: r.awaitsSuccessor(),
-		Time:    r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
+		Time: r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
 		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
 		Asleep: r.lead.quiesced, Copying: r.machine.Copying() != "", Diverged: r.checksums.diverged, Failed: r.failed,
 		Crowded: r.elapsed() < r.snapshots.rejectUntil, AwaitsImport: r.machine.AwaitsImport(), Epoch: r.machine.Epoch(),
