@@ -125,7 +125,7 @@ func (s *service) forward(c *Call) {
 	s.wake()
 	t := &s.forwards
 	t.id++
-	f := &sentCall{call: c, id: t.id, to: s.lead.leader, term: s.lead.term}
+	f := &sentCall{call: c, id: t.id, to: s.lead.leader, term: s.lead.term, at: s.elapsed()}
 	c.holder, t.sent[t.id] = f, f
 	c.reached(s, stageForwarded)
 	traceLink(s.Replica, c, forwardKey{s.boot, t.id})
@@ -365,7 +365,11 @@ func (s *service) receiveReject(a rejectFrame) {
 	if a.boot != s.boot {
 		return
 	}
-	if f := s.forwards.take(a.id); f != nil {
+	switch f := s.forwards.take(a.id); {
+	case f == nil:
+	case f.call.isOpen() && s.wasQueued(f) && !s.extend(f.call, delayBusyLink):
+		f.call.respond(s, Result{Err: flow.RejectSend(s.cfg.Shard, f.call.Request)})
+	default:
 		f.call.reroute(s, a.emptyAt)
 	}
 }

@@ -13,7 +13,7 @@ import (
 // An attempt is never cut short, because its outcome would be unknown. The total is bounded by when the last attempt may begin. A request
 // has one clock for that, which also counts its waits for admission and its earlier calls (Call.Waited). With the default timeout:
 //
-//	patience     10 s    admission, attempts that found no room, rounds with stale filters, an attempt whose leader was lost
+//	patience     10 s    admission, attempts that found no room or a former leader, rounds with stale filters
 //	CallTimeout   5 s    the last attempt
 //	transitTime   2.5 s  its response on a busy link
 //	total        17.5 s  for a send or Publish, within queue.RetryWindow; see Config.LongestRequest for the others
@@ -39,7 +39,7 @@ func (c *Config) transitTime() time.Duration { return c.CallTimeout / 2 }
 // backlogWait bounds a wait for room, for the log or for the copy of a split. The other half of the attempt is for the commit and the link.
 func (c *Config) backlogWait() time.Duration { return c.CallTimeout / 2 }
 
-// briefWait is a wait for room after which the attempt still has time for a whole backlogWait elsewhere.
+// briefWait is a wait for room or on a link after which the attempt still has time for a whole backlogWait elsewhere.
 func (c *Config) briefWait() time.Duration { return c.CallTimeout / 10 }
 
 // deliveryWait is the age of a Publish at which its response stops waiting for its deliveries.
@@ -74,6 +74,7 @@ type delay string
 const (
 	delayQuery     delay = "a query of another shard"
 	delayNoRoom    delay = "a lack of room at the leader"
+	delayBusyLink  delay = "a slow trip to a former leader"
 	delayRecall    delay = "its recall from a former leader"
 	delayNewLeader delay = "a change of leader"
 	delayTimeout   delay = "its timeout"
@@ -86,7 +87,7 @@ func (s *service) extend(c *Call, why delay) (granted bool) {
 	f, _ := c.holder.(*sentCall)
 	switch why {
 	case delayQuery: // on a busy shard, the checks would otherwise leave a write too little time to learn its outcome
-	case delayNoRoom:
+	case delayNoRoom, delayBusyLink:
 		if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
 			lastStart = max(lastStart, c.arrived+time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)
 		} else if wire.IsSend(c.Request) && s.shutdown.requested { // a load balancer will soon close the connection
@@ -129,6 +130,11 @@ func (s *service) isLargeCall(c *Call) bool {
 		bytes = s.expectedBytes(id, int(r.MaxNumberOfMessages.Or(1)))
 	}
 	return bytes > s.cfg.MaxEntryBytes/32
+}
+
+// wasQueued reports whether a large send has spent so much of its attempt on a busy link that the rest may not suffice for another leader.
+func (s *service) wasQueued(f *sentCall) bool {
+	return s.cfg.Flow != nil && wire.IsSend(f.call.Request) && s.isLargeCall(f.call) && s.elapsed()-f.at > s.cfg.briefWait()
 }
 
 // needsRoom reports whether a call may both wait for room at the leader and cross a busy link: a large Publish before that wait, or a

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -92,6 +93,34 @@ func TestLeadershipTransferLeavesAResponseItsTransitTime(t *testing.T) {
 	release()
 	if w.settle(); w.leader() == leader || !c.ended || c.res.Err != nil {
 		t.Errorf("node %d leads, and the call ended %t with %v, want success", w.leader().cfg.Node, c.ended, c.res.Err)
+	}
+}
+
+// A large send spends most of its attempt on the way to a leader that has just been replaced. The way to the next one takes as long.
+func TestSendThatAFormerLeaderDeclinesLateHasAKnownOutcome(t *testing.T) {
+	for name, isPatient := range map[string]bool{"another attempt": true, "rejection": false} {
+		t.Run(name, func(t *testing.T) {
+			w, leader := newFanOutWorld(t)
+			isLarge := func(p packet) bool { return frameKind(p.frame[1]) == frameForward && len(p.frame) > 32<<10 }
+			release, transit := w.hold(isLarge), leader.cfg.CallTimeout*3/5
+			c := submit(w.replicas[2], sendTo("q", strings.Repeat("x", 32<<10)))
+			if !isPatient {
+				c.Waited = leader.cfg.patience()
+			}
+			w.run(transit - leader.electionTimeout())
+			leader.Drain(true)
+			leader.transferLeadershipTo(2)
+			w.run(leader.electionTimeout())
+			release()
+			w.settle()
+			release = w.hold(isLarge)
+			w.run(transit)
+			release()
+			w.settle()
+			if !c.ended || isPatient && c.res.Err != nil || !isPatient && c.res.Err.Reason() != wire.ReasonSendWindow {
+				t.Errorf("ended %t with %v", c.ended, c.res.Err)
+			}
+		})
 	}
 }
 

@@ -23,6 +23,7 @@ type sentCall struct {
 	id   uint64
 	to   NodeID
 	term uint64
+	at   time.Duration // when it was sent
 	// until is when to stop waiting for the response, or 0 if only the call's deadline applies. It is set when the leader changes or exits,
 	// and when the call is abandoned. An abandoned call is retained so that the messages in a late response can be released.
 	until time.Duration

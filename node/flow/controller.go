@@ -207,6 +207,12 @@ func (c *Controller) Covers(t *Ticket, shard topology.ShardID, req wire.Request)
 	return t != nil && t.pool == c.sendWindow(shard, class)
 }
 
+// RejectSend returns the error for a send that has not reached its shard's leader within its [Patience].
+func RejectSend(shard topology.ShardID, req wire.Request) *wire.Error {
+	_, why := classOf(req)
+	return why.Err(shard.Name())
+}
+
 // classOf returns the class of a send, and the reason for its rejection by a full window.
 func classOf(req wire.Request) (trafficClass, wire.Reason) {
 	if req.Resource().Kind == wire.TopicKind {
