@@ -158,8 +158,9 @@ type Config struct {
 	MaxSkew time.Duration
 	// MaxEntryBytes bounds the total size of the commands in a log entry, apart from one larger command and a few small ones.
 	MaxEntryBytes int
-	// MaxPendingBytes bounds the commands that wait to be proposed or applied; further calls are rejected. A single larger command is still
-	// accepted when nothing else is pending. The send windows keep a shard below it, except under load from nodes that have none.
+	// MaxPendingBytes bounds the commands that wait to be proposed or applied; further calls are rejected. One command may exceed it: any
+	// when nothing else is pending, or another shard's batch. The send windows keep a shard below it, except under load from nodes that
+	// have none.
 	MaxPendingBytes int
 	// MaxQueueBytes is the size at which a queue rejects sends, unless its wire.SizeLimitTag sets another. 0 means no limit.
 	MaxQueueBytes uint64

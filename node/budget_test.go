@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -60,6 +61,22 @@ func TestLargeSendsLeaveBudgetForSmallCommands(t *testing.T) {
 	submit(w.leader(), sendTo("q", strings.Repeat("x", 600<<10)))
 	if accepted := flood(w, 3); accepted != 3 {
 		t.Errorf("%d small sends were accepted behind a large one, want 3", accepted)
+	}
+}
+
+func TestTransferNeedsOnlyABacklogBelowTheLimit(t *testing.T) {
+	w := shardsOn(t, &Budget{PendingBytes: 64 << 10}, 1)[0]
+	flood(w, 3)
+	s, batch := w.leader().service, make([]byte, 64<<10)
+	for _, c := range []struct {
+		req  wire.Request
+		want bool
+	}{{&queue.AcceptCommand{}, true}, {&queue.IngestCommand{}, true}, {sendTo("q", "m"), false}} {
+		call := &Call{Request: c.req, Done: func(Result) {}}
+		s.open(call)
+		if got := s.mayEnqueue(&request{req: c.req, from: call}, batch); got != c.want {
+			t.Errorf("%T: admitted %t, want %t", c.req, got, c.want)
+		}
 	}
 }
 

@@ -74,11 +74,15 @@ func (s *service) isLarge(raw []byte) bool { return len(raw) > s.cfg.MaxEntryByt
 // mayEnqueue reports whether a command fits within the limit on pending bytes. If not, it rejects the request. Large commands do not
 // count against small ones, so that a backlog of large sends does not fail deletes, releases and light queues.
 func (s *service) mayEnqueue(q *request, raw []byte) bool {
-	ahead := s.proposer.bytes
+	ahead, needed := s.proposer.bytes, len(raw)
 	if !s.isLarge(raw) {
 		ahead -= s.proposer.large
 	}
-	if ahead > 0 && ahead+len(raw) > s.cfg.pendingLimit() {
+	switch q.req.(type) {
+	case *queue.AcceptCommand, *queue.IngestCommand:
+		needed = 1 // smaller commands would take all room before a whole batch fits; its sender has only one in flight
+	}
+	if ahead > 0 && ahead+needed > s.cfg.pendingLimit() {
 		s.probe(ProbePendingBytesLimit)
 		s.rejectBacklog(q)
 		return false
