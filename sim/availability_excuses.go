@@ -51,6 +51,7 @@ const (
 	ExcuseForgottenSend  Excuse = "retry after a crash"
 	ExcuseSendInSnapshot Excuse = "retry after a snapshot"
 	ExcuseLateTransfers  Excuse = "late transfers"
+	ExcuseOldRoute       Excuse = "backlog on an old route"
 	ExcuseLostZone       Excuse = "lost zone"
 	ExcuseLostVoter      Excuse = "voter dropped early"
 	ExcuseUnreadyMember  Excuse = "joining or leaving node"
@@ -133,6 +134,7 @@ func init() {
 		{ExcuseForgottenSend, missedRetry.followsCrash, rare, rare, "one duplicate of each earlier send"},
 		{ExcuseSendInSnapshot, missedRetry.followsSnapshot, rare, rare, "the same, within a minute of a fault or admin command"},
 		{ExcuseLateTransfers, lateTransfers.wereHindered, rare, rare, "a fault of their shards, and two call timeouts"},
+		{ExcuseOldRoute, lateTransfers.followOldRoute, rare, rare, "while the transfers from before a split keep moving"},
 		{ExcuseLostZone, lostZone.hasCause, rare, rare, "12 s after a fault, or after a requested departure"},
 		{ExcuseLostVoter, lostVoter.hasCause, rare, rare, "a node that is lost or has a reason to leave"},
 		{ExcuseUnreadyMember, readiness.isJoiningOrLeaving, rare, rare, "a minute after a fault or command, or a requested departure"},

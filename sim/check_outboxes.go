@@ -34,6 +34,9 @@ type outbox struct {
 	settledBefore uint64        // the value of settled at busySince
 
 	barrier, afterBarrier uint64 // the source had passed this barrier before the transfers from this number on
+
+	switchEnd uint64        // the value of end when the source last learned of a complete split
+	drainedAt time.Duration // when a transfer from before then was last settled
 }
 
 func (a *availability) checkOutboxes() {
@@ -55,7 +58,17 @@ func (c *outboxCheck) follow(e event.Command) {
 	}
 	if settle, ok := e.Request.(*queue.SettleCommand); ok {
 		if o, end := c.outbox(e.Shard, settle.To), settle.First%transfersPerEpoch+uint64(len(settle.Outcomes)); end > o.settled {
+			if o.settled < o.switchEnd {
+				o.drainedAt = w.Now()
+			}
 			o.settled, o.since = end, w.Now()
+		}
+	}
+	if split, ok := e.Commit.Request.(*model.Split); ok && split.Settled {
+		for _, o := range c.outboxes {
+			if o.from == e.Shard {
+				o.switchEnd = o.end
+			}
 		}
 	}
 	for _, end := range append([]queue.OutboxPosition{e.Result.Transferred}, e.Result.Deliveries...) {
@@ -118,6 +131,19 @@ type lateTransfers struct {
 	*outboxCheck
 	box   *outbox
 	since time.Duration
+}
+
+// followOldRoute reports whether they have kept their order behind transfers from before a split, whose pace is checked too.
+func (l lateTransfers) followOldRoute() bool {
+	plan, lane := &l.world.plan, l.box.to-queue.TargetShard(l.box.to)
+	for shard := queue.TargetShard(l.box.to); int(shard) >= plan.cluster.first(); {
+		shard = plan.sharding().Parent(shard)
+		isDraining := func(o *outbox) bool { return o.from == l.box.from && o.to == shard+lane && o.drainedAt > l.since }
+		if slices.ContainsFunc(l.outboxes, isDraining) {
+			return true
+		}
+	}
+	return false
 }
 
 // wereHindered looks back by two call timeouts, after which a leader retries a transfer that a fault has hit.
