@@ -136,9 +136,10 @@ type lateTransfers struct {
 // followOldRoute reports whether they have kept their order behind transfers from before a split, whose pace is checked too.
 func (l lateTransfers) followOldRoute() bool {
 	plan, lane := &l.world.plan, l.box.to-queue.TargetShard(l.box.to)
+	recently := max(l.since, l.world.Now()-plan.failover())
 	for shard := queue.TargetShard(l.box.to); int(shard) >= plan.cluster.first(); {
 		shard = plan.sharding().Parent(shard)
-		isDraining := func(o *outbox) bool { return o.from == l.box.from && o.to == shard+lane && o.drainedAt > l.since }
+		isDraining := func(o *outbox) bool { return o.from == l.box.from && o.to == shard+lane && o.drainedAt > recently }
 		if slices.ContainsFunc(l.outboxes, isDraining) {
 			return true
 		}
