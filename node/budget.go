@@ -5,7 +5,7 @@ import "sync/atomic"
 // Budget bounds the memory and log space that the replicas of one node use together, however many shards splits add. The per-shard limits
 // in [Config] apply as well. A nil Budget has no limits. It is safe for concurrent use, and lasts for one incarnation of the node.
 type Budget struct {
-	// PendingBytes bounds the commands that wait to be proposed or applied. A shard with nothing pending may exceed it by one command.
+	// PendingBytes bounds the commands that wait to be proposed or applied. A shard may exceed it as it may MaxPendingBytes.
 	PendingBytes int
 	// CheckpointBytes and KeepBytes are divided evenly among the replicas, and lower the limits of the same names in Config.
 	CheckpointBytes, KeepBytes int
