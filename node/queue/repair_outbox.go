@@ -1,8 +1,10 @@
 package queue
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"slices"
+	"strings"
 
 	"sqsd/wire"
 )
@@ -38,20 +40,19 @@ func (r *Replay) NoteOutboxes(checkpoint Store, gaps func() int) {
 
 // fingerprint is what a transfer in the replay has in common with its original. Message IDs may differ.
 type fingerprint struct {
-	source, target, body string
-	sent                 wire.Time
+	source, target string
+	body           [sha256.Size]byte // an export has the fingerprints of whole logs in memory
+	sent           wire.Time
 }
 
 func (v *Transfer) fingerprint() fingerprint {
-	return fingerprint{v.Source, v.Target, v.record.body, v.record.sent}
+	return fingerprint{strings.Clone(v.Source), strings.Clone(v.Target), sha256.Sum256([]byte(v.record.body)), v.record.sent}
 }
 
 // matches reports whether v is the original transfer. One that was withdrawn has no target in the log.
 func (original fingerprint) matches(v *Transfer) bool {
-	if original.target == "" {
-		original.target = v.Target
-	}
-	return original == v.fingerprint()
+	return original.sent == v.record.sent && original.source == v.Source && (original.target == "" || original.target == v.Target) &&
+		original.body == v.fingerprint().body
 }
 
 // originalsOf returns the transfers of an outbox that the target's log still has, by the numbers in that log.
@@ -113,6 +114,11 @@ func (r *Replay) EachUnproven(m *Machine, shards []*Machine, f func(Stray)) {
 				continue
 			}
 			o, _ := m.outboxEntry(b.to, n)
+			if base+n >= in.first {
+				if outcome := in.outcomes[base+n-in.first]; outcome == Forwarded || outcome.IsRejected() && o.Reason != Delivery {
+					continue // the backup has it
+				}
+			}
 			if s, ok := m.strayTransfer(b.to, n); ok && !r.originalsOf(m, b.to)[base+n].matches(&o.Transfer) {
 				f(s)
 			}

@@ -150,6 +150,15 @@ func TestExportListsAnArrivedTransferOnce(t *testing.T) {
 	n.wantOnce(n.export(n.replicasOf(0), n.replicasOf(oldShard, 2, newShard))) // the source's checkpoint has it
 }
 
+func TestExportListsAForwardedTransferOnce(t *testing.T) {
+	n := newSplitNode(t)
+	n.deadLetter(sourceQueues[0])
+	source := n.replicasOf(0)
+	n.send(oldShard)
+	n.checkpointTargets() // neither that copy's checkpoint nor the target's log has the number
+	n.wantOnce(n.export(source, n.replicasOf(oldShard, 2, newShard)))
+}
+
 func TestRepairAndExportKeepTransfersAtAnyPointOfADetour(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n, source := newSplitNode(t), rapid.SampledFrom(sourceQueues[:])
