@@ -134,7 +134,7 @@ func (m *Machine) VisibilitySeconds(id ID) int32 {
 func (m *Machine) NextVisible(id ID) (wire.Time, bool) {
 	if q := m.queues[id]; q != nil {
 		at := q.nextVisible(&m.reprieve)
-		if q.isPaused() {
+		if q.isPaused() && q.stored() > 0 {
 			at = q.pauseEnd
 		} else if q.behind && q.isFIFO && q.delayed.count > 0 { // the next step ends delays
 			at = min(at, q.endOfDelay(q.delayed.at(0)))
