@@ -2,6 +2,7 @@
 
 TEST_FLAGS    ?=
 SIM_SEEDS     ?= 1000
+SIM_FLAGS     ?=
 COVER_SEEDS   ?= 800
 COVER_LEAST   ?= 80
 NIGHTLY_TIME  ?= 8h
@@ -131,7 +132,7 @@ test-helm: ## docs/kubernetes.md under load on real Kubernetes, from the latest 
 	jepsen/lab/test-helm.sh
 
 sim: ## sweep SIM_SEEDS seeds, rerun a sample in another process and on Pebble, and require the coverage probes
-	go run ./cmd/sqssim sweep --count $(SIM_SEEDS) --profiles default,default,default,moves,corruption,placement,recovery --require-probes
+	go run ./cmd/sqssim sweep --count $(SIM_SEEDS) --profiles default,default,default,moves,corruption,placement,recovery --require-probes $(SIM_FLAGS)
 
 sim-nightly: ## sweep all profiles for NIGHTLY_TIME from a seed derived from NIGHTLY_START; writes out/nightly.json
 	go build -o bin/sqssim ./cmd/sqssim
