@@ -158,9 +158,8 @@ func (m *Machine) Begin(s Stamp) {
 	if m.err != nil {
 		return
 	}
-	m.seed, m.command = s.key(), 0
-	m.random.Seed(m.seed)
-	m.format = codec.Format(s.Format)
+	m.seed, m.command, m.format = s.key(), 0, codec.Format(s.Format)
+	seedCommand(m.random, m.seed, m.format, 0)
 	m.changes.shard = true
 	m.barrier = max(m.barrier, s.Barrier)
 	if !s.Namespace.IsZero() {
@@ -188,6 +187,7 @@ func (m *Machine) Apply(cmd wire.Request, want bool) Result {
 	if m.replay == nil { // Replay.Note numbers the commands of a replay, which adds and skips some
 		m.command++
 	}
+	seedCommand(m.random, m.seed, m.format, m.command)
 	m.want, m.departure = want, OutboxPosition{}
 	result := m.run(cmd)
 	if m.err != nil {

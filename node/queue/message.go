@@ -3,6 +3,7 @@ package queue
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"math/rand/v2"
 
 	"sqsd/node/codec"
 	"sqsd/wire"
@@ -158,6 +159,19 @@ func (m *Machine) writeMessage(q *queue, ordinal uint64, r *message) {
 type messageID [16]byte
 
 func (m *Machine) newMessageID() messageID { return newUUID(m.random.Uint64(), m.random.Uint64()) }
+
+// seedCommand prepares the random numbers for a command of an entry, or for the timers before them as command 0. Before format 6 they
+// share one sequence. A repair's replay, in which a corrupt queue draws fewer or more numbers, then gives the messages of intact queues
+// other IDs, and a logged Discard misses them.
+func seedCommand(random *rand.ChaCha8, seed [32]byte, format codec.Format, command int) {
+	switch {
+	case format >= codec.FormatCommandSeeds:
+		binary.LittleEndian.PutUint64(seed[24:], uint64(command-1)) // in the padding; see Stamp.key
+		random.Seed(seed)
+	case command == 0:
+		random.Seed(seed)
+	}
+}
 
 func newUUID(high, low uint64) (id messageID) {
 	binary.BigEndian.PutUint64(id[:], high)

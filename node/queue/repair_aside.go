@@ -36,7 +36,7 @@ func (r *Replay) Apply(m *Machine, cmd wire.Request) {
 	if r.SetAside == nil {
 		return
 	}
-	for _, s := range r.carried.extract(m, cmd) {
+	for _, s := range r.carried.extract(m, m.command, cmd) {
 		if r.written[s.record.body]--; r.written[s.record.body] < 0 {
 			r.SetAside(s)
 		}
@@ -47,8 +47,8 @@ func (r *Replay) Apply(m *Machine, cmd wire.Request) {
 func (r *Replay) SetAsideEntry(m *Machine, at Stamp, commands []wire.Request, lost func(queueName string) bool) {
 	x := extractor{wants: lost}
 	x.beginEntry(at)
-	for _, cmd := range commands {
-		for _, s := range x.extract(m, cmd) {
+	for i, cmd := range commands {
+		for _, s := range x.extract(m, i+1, cmd) {
 			r.SetAside(s)
 		}
 	}

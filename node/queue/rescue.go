@@ -156,7 +156,7 @@ func (r *Rescue) AddEntry(from Source, at Stamp, commands []wire.Request) {
 	m, wants := from.Shard, func(key string) bool { return from.wants(key, at.Time) }
 	r.carried.beginEntry(at)
 	r.carried.wants, m.random, m.format = wants, r.carried.random, max(m.format, codec.Format(at.Format))
-	for _, cmd := range commands {
+	for i, cmd := range commands {
 		if c, ok := cmd.(*IngestCommand); ok && c.IsFinal() && wants(c.QueueName()) {
 			var arrived catalog
 			m.check(m.coder.Read(c.Catalog, &arrived))
@@ -165,7 +165,7 @@ func (r *Rescue) AddEntry(from Source, at Stamp, commands []wire.Request) {
 		} else if wants(cmd.Resource().Key()) {
 			r.redefine(m, cmd, at.Time >= m.now)
 		}
-		for _, s := range r.carried.extract(m, cmd) {
+		for _, s := range r.carried.extract(m, i+1, cmd) {
 			r.add(from, s)
 		}
 	}

@@ -95,7 +95,8 @@ func digestOf(parts ...any) digest {
 type extractor struct {
 	now    wire.Time
 	format codec.Format
-	// random yields the original message IDs, unless an earlier command of the entry was rejected or drew numbers for another purpose.
+	seed   [32]byte
+	// random yields the original message IDs, unless an earlier message in its sequence was rejected, or a number had another purpose.
 	random *rand.ChaCha8
 	seen   map[digest]wire.Time
 	wants  func(queueName string) bool // nil for all queues
@@ -103,13 +104,14 @@ type extractor struct {
 }
 
 func (x *extractor) beginEntry(at Stamp) {
-	x.now, x.format, x.random = at.Time, codec.Format(at.Format), rand.NewChaCha8(at.key())
+	x.now, x.format, x.seed, x.random = at.Time, codec.Format(at.Format), at.key(), rand.NewChaCha8(at.key())
 }
 
 func (x *extractor) newID() messageID { return newUUID(x.random.Uint64(), x.random.Uint64()) }
 
-// extract returns the messages in the next command of the entry. m supplies delays and subscriptions.
-func (x *extractor) extract(m *Machine, cmd wire.Request) []Stray {
+// extract returns the messages in the next command of the entry, whose number counts from 1. m supplies delays and subscriptions.
+func (x *extractor) extract(m *Machine, number int, cmd wire.Request) []Stray {
+	seedCommand(x.random, x.seed, x.format, number)
 	x.found = nil
 	switch c := cmd.(type) {
 	case *wire.SendMessageRequest:

@@ -117,8 +117,8 @@ func TestRedoDeleteAfterAbandonedEntry(t *testing.T) {
 }
 
 // The send draws a message ID only in the original run, because the replay lacks its queue.
-func TestRedoIssuesOriginalHandlesInNewQueue(t *testing.T) {
-	handleAfter := func(first string) string {
+func TestRedoIssuesOriginalIDsAndHandlesInNewQueue(t *testing.T) {
+	receiveAfter := func(first string) [2]string {
 		config := singleNodeConfig()
 		m, err := queue.Open(store.NewState(newStore(), 0, 1), config.Machine(nil))
 		if err != nil {
@@ -130,9 +130,10 @@ func TestRedoIssuesOriginalHandlesInNewQueue(t *testing.T) {
 		m.Apply(&wire.CreateQueueRequest{QueueName: "new"}, false)
 		m.Apply(sendTo("new", "m"), false)
 		res := m.Apply(&wire.ReceiveMessageRequest{QueueRef: refTo("new")}, true)
-		return res.Response.(*wire.ReceiveMessageResponse).Messages[0].ReceiptHandle
+		got := res.Response.(*wire.ReceiveMessageResponse).Messages[0]
+		return [2]string{got.MessageID, got.ReceiptHandle}
 	}
-	if original, replayed := handleAfter("damaged"), handleAfter("other"); replayed != original {
-		t.Errorf("the replay issues handle %s, but logged deletes have %s", replayed, original)
+	if original, replayed := receiveAfter("damaged"), receiveAfter("other"); replayed != original {
+		t.Errorf("the replay issues the ID and handle %s, but logged discards and deletes have %s", replayed, original)
 	}
 }
