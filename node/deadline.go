@@ -13,7 +13,7 @@ import (
 // An attempt is never cut short, because its outcome would be unknown. The total is bounded by when the last attempt may begin. A request
 // has one clock for that, which also counts its waits for admission and its earlier calls (Call.Waited). With the default timeout:
 //
-//	patience     10 s    admission, attempts that found no room or a former leader, rounds with stale filters
+//	patience     10 s    admission, rounds with stale filters, and attempts that found no room or whose leader was lost or replaced
 //	CallTimeout   5 s    the last attempt
 //	transitTime   2.5 s  its response on a busy link
 //	total        17.5 s  for a send or Publish, within queue.RetryWindow; see Config.LongestRequest for the others
