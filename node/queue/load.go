@@ -16,7 +16,7 @@ func (m *Machine) loadQueues() {
 	m.scanAll(func(q *queue) bool {
 		if !m.isFrozen(q) {
 			m.loadQueue(q)
-		} else if m.loadQueueAt(q, m.split.since); m.err == nil {
+		} else if m.loadFrozen(q, m.split.since, m.loadQueue); m.err == nil {
 			m.freeze(q)
 		}
 		return m.err == nil

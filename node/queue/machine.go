@@ -34,6 +34,9 @@ type Config struct {
 	Probe func(name string)
 	// RepairFormat is the shard's format, for [Repair], which has no log entry to take it from. It is zero in all other uses.
 	RepairFormat codec.Format
+	// VerifyIngests stops the machine with [ErrCorruptIngest] if a migrating queue is inconsistent once its final chunk is stored. A partly
+	// ingested queue has no counters, so [Repair] cannot tell whether it has lost keys.
+	VerifyIngests bool
 }
 
 // defaultPageKeys is the default of Config.PageKeys.

@@ -241,17 +241,3 @@ func (r *Replay) ApplyMissedDeletes(store Store) (found bool, err error) {
 	}
 	return found, m.err
 }
-
-// repairIngested rebuilds a queue that was frozen at the given time if any of its keys are missing, since its first chunks may predate
-// the corruption. It reports whether a rebuild was needed.
-func (r *Replay) repairIngested(m *Machine, q *queue, since wire.Time) bool {
-	one, now := repair{Machine: m, commit: func() {}}, m.now // nothing may be committed within an entry
-	m.now = since
-	err := one.verifyQueue(q)
-	if err != nil {
-		one.rebuild(q)
-		r.Corrupt = append(r.Corrupt, one.losses...)
-	}
-	m.now = now
-	return err != nil
-}

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"encoding/binary"
+	"errors"
 
 	"sqsd/node/codec"
 	"sqsd/wire"
@@ -68,8 +69,8 @@ func (a *arrival) code(c *codec.Coder) {
 	c.String(&a.after)
 }
 
-// IsIngesting reports whether the shard holds part of a migrating queue.
-func (m *Machine) IsIngesting() bool { return m.split.arriving.number != 0 }
+// ErrCorruptIngest is the result of Config.VerifyIngests.
+var ErrCorruptIngest = errors.New("a migrating queue has lost keys")
 
 func (m *Machine) ingest(cmd *IngestCommand) Result {
 	s := &m.split
@@ -150,8 +151,8 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 		m.put(taskKey(m.key[:0], classTask, q.id, t.number), t)
 		m.appendTask(q, t)
 	}
-	if m.replay == nil || !m.replay.repairIngested(m, q, cmd.Since) {
-		m.loadQueueAt(q, cmd.Since)
+	if m.loadFrozen(q, cmd.Since, m.loadIngested); m.err != nil {
+		return
 	}
 	if m.format < codec.FormatLargestMessage { // the parent may have upgraded first
 		q.sizes.dropBounds()
@@ -163,10 +164,24 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 	m.advance(m.now) // fire the timers that became due during the freeze
 }
 
-// loadQueueAt is loadQueue for a queue that was frozen at the given time.
-func (m *Machine) loadQueueAt(q *queue, since wire.Time) {
+// loadIngested loads a queue whose final chunk is stored. In a repair or an export, its first chunks may predate the corruption.
+func (m *Machine) loadIngested(q *queue) {
+	one := repair{Machine: m, commit: func() {}} // nothing may be committed within an entry
+	switch {
+	case m.replay == nil && !m.config.VerifyIngests, one.verifyQueue(q) == nil:
+		m.loadQueue(q)
+	case m.replay == nil:
+		m.check(ErrCorruptIngest)
+	default:
+		one.rebuild(q)
+		m.replay.Corrupt = append(m.replay.Corrupt, one.losses...)
+	}
+}
+
+// loadFrozen calls load at the time when the queue was frozen.
+func (m *Machine) loadFrozen(q *queue, since wire.Time, load func(*queue)) {
 	now := m.now
 	m.now = since
-	m.loadQueue(q)
+	load(q)
 	m.now = now
 }

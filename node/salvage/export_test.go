@@ -177,6 +177,48 @@ func TestExportRunsNoFurtherExpiryStep(t *testing.T) {
 	wantBodies(t, export(t, Copy{Log: log, State: corrupt}), "first", "second", "third")
 }
 
+// migrating returns a parent shard that has run the commands and then frozen the queue q.
+func migrating(t *testing.T, commands ...wire.Request) *queue.Machine {
+	config := singleNodeConfig()
+	parent, err := queue.Open(store.NewState(newStore(), 0, 1), config.Machine(nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	parent.Begin(queue.Stamp{Time: 1_000_000, Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)})
+	freeze := []wire.Request{&queue.SplitCommand{Shards: 1 << 16, Migrate: true}, &queue.CopyCommand{QueueName: "q"}, &queue.FreezeCommand{}}
+	for _, cmd := range append(commands, freeze...) {
+		parent.Apply(cmd, false)
+	}
+	parent.Flush()
+	return parent
+}
+
+// The store does not count its gaps, and the log goes on with a receive, which relies on the queue's indexes.
+func TestExportSurvivesLossOfAnyKeyOfIngestedQueue(t *testing.T) {
+	grouped := func(body string) wire.Request {
+		req := sendTo("q", body)
+		req.MessageGroupID = strings.ToUpper(body)
+		return req
+	}
+	peek := &wire.ReceiveMessageRequest{QueueRef: refTo("q"), VisibilityTimeout: wire.Int(0)}
+	parent := migrating(t, &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "first"), peek, sendTo("q", "second"), grouped("third"), grouped("fourth"))
+	final, _ := parent.NextChunk("", 1<<20)
+	first := &queue.IngestCommand{Number: final.Number, Since: final.Since, Until: final.Until, Keys: final.Keys}
+	final.After, final.Keys = final.Until, nil
+	all := []string{"first", "second", "third", "fourth"}
+	for _, lost := range first.Keys {
+		_, _, log, corrupt := corruptAfter(t, func(w *workload) {
+			w.upgradeFormat()
+			do(t, w.r, first)
+		}, func(key, _ string) bool { return strings.HasSuffix(key, lost.Key) }, func(w *workload) {
+			do(t, w.r, final)
+			do(t, w.r, &wire.ReceiveMessageRequest{QueueRef: refTo("q"), MaxNumberOfMessages: wire.Int(10)})
+		})
+		want := slices.DeleteFunc(slices.Clone(all), func(body string) bool { return strings.HasSuffix(lost.Value, body) })
+		wantBodies(t, export(t, Copy{Log: log, State: copyWithout(t, corrupt)}), want...)
+	}
+}
+
 // The stores do not count their gaps, and each has lost another message of the first chunk.
 func TestExportMergesCorruptPartsOfIngestedQueue(t *testing.T) {
 	wantBodies(t, exportCorruptIngest(t, func(*workload) {}), "first", "second", "third")
@@ -189,21 +231,9 @@ func TestExportMergesIngestedQueueWhoseLossFailsTheReplay(t *testing.T) {
 
 func exportCorruptIngest(t *testing.T, afterwards func(*workload)) backup.Part {
 	const policy = `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:another","maxReceiveCount":1}`
-	config := singleNodeConfig()
-	parent, err := queue.Open(store.NewState(newStore(), 0, 1), config.Machine(nil))
-	if err != nil {
-		t.Fatal(err)
-	}
-	parent.Begin(queue.Stamp{Time: 1_000_000, Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)})
-	for _, cmd := range []wire.Request{
-		&wire.CreateQueueRequest{QueueName: "q", Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: policy}}},
+	parent := migrating(t, &wire.CreateQueueRequest{QueueName: "q", Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: policy}}},
 		sendTo("q", "first"), sendTo("q", "second"), sendTo("q", "third"),
-		&wire.ReceiveMessageRequest{QueueRef: refTo("q"), MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(0)},
-		&queue.SplitCommand{Shards: 1 << 16, Migrate: true}, &queue.CopyCommand{QueueName: "q"}, &queue.FreezeCommand{},
-	} {
-		parent.Apply(cmd, false)
-	}
-	parent.Flush()
+		&wire.ReceiveMessageRequest{QueueRef: refTo("q"), MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(0)})
 	chunk := &queue.IngestCommand{}
 	ingest := func(w *workload) {
 		chunk, _ = parent.NextChunk(chunk.Until, 1)

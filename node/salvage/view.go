@@ -18,9 +18,8 @@ type view struct {
 	machine *queue.Machine
 	history history // what the machine has applied; empty if that is unknown
 	redo
-	aside        []queue.Stray
-	err          error // why the view may lack changes
-	wasIngesting bool  // at the checkpoint
+	aside []queue.Stray
+	err   error // why the view may lack changes
 }
 
 // origin is the position of a new shard's empty state.
@@ -88,8 +87,7 @@ func (r *replica) checkpoint() (generation uint64, applied store.Applied, err er
 // load repairs a checkpoint in memory, and applies the entries of h that follow it.
 func (r *replica) load(state disk.Reader, generation uint64, h history, applied uint64) (*view, error) {
 	v, err := r.loadWithLosses(state, generation, h, applied)
-	// A partly ingested queue has no counters yet, so the loss of its keys shows only once it is complete, or fails a later command.
-	if v != nil && v.wasIngesting && !v.isLossy() && !isFatal(err) && (err != nil || v.machine.Check() != nil) {
+	if errors.Is(err, queue.ErrCorruptIngest) {
 		return r.loadWithLosses(state, generation, h, applied, queue.Corruption{Lost: queue.Unknown})
 	}
 	return v, err
@@ -106,9 +104,11 @@ func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history
 	if last := h.last(); last.boot != 0 {
 		s.NoteLeader(last.term, last.boot)
 	}
+	config := r.cfg.Machine(nil)
+	config.VerifyIngests = true
 	repair := func() (affected []queue.Corruption, err error) {
-		if affected, err = queue.Repair(s, r.cfg.Machine(nil), func() {}); err == nil {
-			v.machine, err = queue.Open(s, r.cfg.Machine(nil))
+		if affected, err = queue.Repair(s, config, func() {}); err == nil {
+			v.machine, err = queue.Open(s, config)
 		}
 		return affected, err
 	}
@@ -122,7 +122,7 @@ func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history
 	if v.Corrupt, err = repair(); err != nil {
 		return nil, err
 	}
-	v.Corrupt, v.wasIngesting = append(v.Corrupt, known...), v.machine.IsIngesting()
+	v.Corrupt = append(v.Corrupt, known...)
 	if from.Gaps() > gaps {
 		v.noteLostNames(from, r.cfg.Shard, generation)
 	}
