@@ -177,6 +177,6 @@ func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outco
 			o.record.source = o.Target // where a redrive moves it
 		}
 		o.Target, o.deadLetterQueue = o.deadLetterQueue, ""
-		m.addTransfer(o, m.entryShard(o.Target)|deliveryLane)
+		m.addTransfer(o, m.originalRoute(&o.Transfer, m.entryShard(o.Target)|deliveryLane))
 	}
 }

@@ -111,7 +111,7 @@ func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 	default:
 		g.block(s.ordinal)
 	}
-	to := m.shardFor(o.Target)
+	to := m.originalRoute(&o.Transfer, m.shardFor(o.Target))
 	m.addTransfer(&o, to)
 	m.outboxes.transfers++
 	if o.Reason == DeadLetter {

@@ -128,6 +128,7 @@ func (m *Machine) recipients(t *queue, e *wire.PublishEntry, id messageID) []*su
 
 // fanOut appends the deliveries of one message, and adds the shards on which their arrival depends to a list.
 func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wire.Notification, shards []uint32) []uint32 {
+	m.onOriginalRoutes(t, recipients, r)
 	slices.SortStableFunc(recipients, func(a, b *subscription) int { return cmp.Compare(a.shard, b.shard) })
 	last := -1 // index of the last recipient on the current shard
 	for i, s := range recipients {

@@ -12,8 +12,10 @@ import (
 // The log names the targets of commands by position, so a replay on a repaired state cannot prove that it removes or rejects the same
 // messages as the original run. It therefore sets all of them aside. Watching the store covers every command, timer and step alike.
 
-// Watch passes each message that m removes from now on to r.SetAside.
+// Watch passes each message that m removes from now on to r.SetAside. It also begins the replay, because timers and move tasks may run
+// before the first command.
 func (r *Replay) Watch(m *Machine) {
+	m.replay = r
 	if r.SetAside != nil {
 		m.store.Store = &watchedStore{Store: m.store.Store, machine: m, replay: r}
 	}

@@ -19,6 +19,7 @@ type numbering struct {
 	saved     map[uint32]uint64                 // by route: the end of the checkpoint's outbox
 	isLost    bool                              // the outboxes may have had entries beyond those ends
 	originals map[uint32]map[uint64]fingerprint // caches originalsOf
+	sent      map[uint32]map[fingerprint]bool   // caches wasSent
 }
 
 // NoteOutboxes must precede the [Repair] of a checkpoint, which may release held transfers. gaps counts its unreadable key ranges so far.
@@ -70,6 +71,49 @@ func (r *Replay) originalsOf(m *Machine, to uint32) map[uint64]fingerprint {
 		})
 	}
 	return n.originals[to]
+}
+
+// wasSent reports whether the log of a route's target has a transfer.
+func (r *Replay) wasSent(m *Machine, to uint32, v fingerprint) bool {
+	n := &r.numbering
+	if n.sent[to] == nil {
+		if n.sent == nil {
+			n.sent = map[uint32]map[fingerprint]bool{}
+		}
+		n.sent[to] = map[fingerprint]bool{}
+		for _, original := range r.originalsOf(m, to) { // order: it fills a set
+			n.sent[to][original] = true
+		}
+	}
+	withdrawn := v
+	withdrawn.target = ""
+	return n.sent[to][v] || n.sent[to][withdrawn]
+}
+
+// hasLostRoutes reports whether m is in a replay that may have forgotten complete splits, because the record of the outboxes has them.
+func (m *Machine) hasLostRoutes() bool { return m.replay != nil && m.replay.numbering.isLost }
+
+// originalRoute returns the route on which a new transfer starts, given the one that m has chosen. If m has lost its routes, the original
+// run may have used a later shard. The log settles the transfer only there, so it would arrive a second time through the earlier one.
+func (m *Machine) originalRoute(v *Transfer, to uint32) uint32 {
+	if m.hasLostRoutes() && m.config.NextShard != nil {
+		lane, transfer := Route(to).lane(), v.fingerprint()
+		for shard := TargetShard(to); shard < holdingFlag; shard = m.config.NextShard(v.Target, shard) {
+			if m.replay.wasSent(m, shard|lane, transfer) {
+				return shard | lane
+			}
+		}
+	}
+	return to
+}
+
+// onOriginalRoutes applies originalRoute to the recipients of a message. It changes no subscription.
+func (m *Machine) onOriginalRoutes(t *queue, recipients []*subscription, r *message) {
+	for i := 0; m.hasLostRoutes() && i < len(recipients); i++ {
+		s := *recipients[i]
+		s.shard = TargetShard(m.originalRoute(&Transfer{Source: t.resource().Name, Target: s.queue, record: *r}, s.shard|deliveryLane))
+		recipients[i] = &s
+	}
 }
 
 // eachTarget calls f with each outbox of m whose target is among the shards, and with a copy of the target's inbox for it.

@@ -28,6 +28,7 @@ type splitNode struct {
 	synced     disk.Store // the state that survives a crash
 	shards     [4]loggedShard
 	now        wire.Time
+	limits     queue.Limits
 	sent       []string
 }
 
@@ -56,7 +57,7 @@ func nameIn(shard node.ShardID, name, keyPrefix string) string {
 }
 
 func newSplitNode(t rapid.TB) *splitNode {
-	n := &splitNode{t: t, cfg: singleNodeConfig(), log: newStore(), now: 1_000_000}
+	n := &splitNode{t: t, cfg: singleNodeConfig(), log: newStore(), now: 1_000_000, limits: queue.DefaultLimits()}
 	n.cfg.Shards, n.cfg.Format = 2, node.NewestFormat
 	n.open(newStore())
 	n.apply(oldShard, &queue.SplitCommand{Shards: 4, Migrate: true})
@@ -96,21 +97,26 @@ func (n *splitNode) open(state disk.Store) {
 	}
 }
 
-// apply logs a command and applies it.
-func (n *splitNode) apply(shard uint32, cmd wire.Request) (result queue.Result) {
+// apply logs an entry and applies it. It returns the result of the last command.
+func (n *splitNode) apply(shard uint32, commands ...wire.Request) (result queue.Result) {
 	n.now++
-	s, encoded := &n.shards[shard], queue.AppendCommand(nil, cmd)
-	stamp := queue.Stamp{Time: n.now, Limits: queue.DefaultLimits()}
+	s := &n.shards[shard]
+	stamp := queue.Stamp{Time: n.now, Limits: n.limits}
 	binary.BigEndian.PutUint64(stamp.Seed[:], uint64(n.now))
-	h := store.EntryHeader{Format: n.cfg.Format, Seq: uint64(n.now), Count: 1, Stamp: stamp}
-	entries := []*raftpb.Entry{{Index: new(s.log.Last() + 1), Term: new(uint64(1)), Data: codec.AppendBytes(codec.Append(nil, &h), encoded)}}
+	h := store.EntryHeader{Format: n.cfg.Format, Seq: uint64(n.now), Count: len(commands), Stamp: stamp}
+	data, encoded := codec.Append(nil, &h), make([][]byte, len(commands))
+	for i, cmd := range commands {
+		encoded[i] = queue.AppendCommand(nil, cmd)
+		data = codec.AppendBytes(data, encoded[i])
+	}
+	entries := []*raftpb.Entry{{Index: new(s.log.Last() + 1), Term: new(uint64(1)), Data: data}}
 	var b disk.Batch
 	s.log.Append(&b, entries)
 	n.check(n.log.Apply(&b))
 	s.log.Appended(entries)
-	_, err := h.Run(s.Machine, [][]byte{encoded}, func(_ int, cmd wire.Request) { result = s.Apply(cmd, true) })
+	_, err := h.Run(s.Machine, encoded, func(_ int, cmd wire.Request) { result = s.Apply(cmd, true) })
 	if s.Flush(); cmp.Or(err, s.Err()) != nil || result.Err != nil {
-		n.t.Fatalf("%s: %v, %v", cmd.Action(), cmp.Or(err, s.Err()), result.Err)
+		n.t.Fatalf("%+v: %v, %v", commands, cmp.Or(err, s.Err()), result.Err)
 	}
 	return result
 }
@@ -183,6 +189,23 @@ func (n *splitNode) deadLetter(source string) {
 func (n *splitNode) publish() {
 	entry := wire.PublishEntry{NewMessage: wire.NewMessage{MessageBody: n.newBody()}}
 	n.apply(0, &wire.PublishRequest{TopicRef: sourceTopic, Entries: []wire.PublishEntry{entry}})
+}
+
+// startTask starts a task that moves one message per step to the far queue.
+func (n *splitNode) startTask(source string) wire.TaskHandle {
+	arn := func(name string) string { return wire.QueueARN(n.cfg.Region, n.cfg.Account, name) }
+	started := n.apply(0, &wire.StartMessageMoveTaskRequest{
+		Source: source, SourceARN: arn(source), Destination: farQueue, DestinationARN: arn(farQueue),
+		MaxNumberOfMessagesPerSecond: wire.Int(1),
+	})
+	handle, _ := wire.ParseTaskHandle(started.Response.(*wire.StartMessageMoveTaskResponse).TaskHandle)
+	return handle
+}
+
+// step runs the tasks of shard 0 in an entry without commands.
+func (n *splitNode) step() {
+	n.now += 1000
+	n.apply(0)
 }
 
 func (n *splitNode) reroute() { n.apply(0, &queue.RerouteCommand{Settled: 4}) }

@@ -89,6 +89,32 @@ func TestRepairForwardsTransfersUnderUnusedNumbers(t *testing.T) {
 	n.wantOnce(n.repair(outboxesRecord))
 }
 
+// The record of the outboxes also says which splits are complete, and so where a transfer starts.
+func TestRepairStartsTransfersOnTheirOriginalRoutes(t *testing.T) {
+	for name, start := range map[string]func(*splitNode){
+		"dead letter": func(n *splitNode) { n.deadLetter(sourceQueues[0]) },
+		"copy":        (*splitNode).publish,
+		"move task":   (*splitNode).step, // it precedes the first command of the replay
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newSplitNode(t)
+			n.reroute()
+			if name == "move task" {
+				n.apply(0, sendTo(sourceQueues[0], n.newBody()))
+				n.startTask(sourceQueues[0])
+			}
+			n.checkpoint()
+			start(n)
+			settle := n.send(n.shards[0].TransferTargets()[0])
+			unsettled := *n
+			unsettled.log = n.copyOf(n.log, func([]byte) bool { return true })
+			n.apply(0, settle)
+			n.wantOnce(n.repair(outboxesRecord))
+			n.wantOnce(unsettled.repair(outboxesRecord))
+		})
+	}
+}
+
 // The only record of the first transfer is its settlement.
 func TestRepairSettlesNoNewTransferInPlaceOfALostOne(t *testing.T) {
 	n := newSplitNode(t)
@@ -179,10 +205,6 @@ func TestRepairAndExportKeepTransfersAtAnyPointOfADetour(t *testing.T) {
 		})
 		lost := rapid.SliceOfN(rapid.SampledFrom(append(slices.Clone(n.sent), outboxesRecord)), 1, 4).Draw(t, "lost")
 		n.wantAll(n.export(Copy{Log: n.log, State: n.corrupt(lost...)}), lost...)
-		if slices.Contains(lost, outboxesRecord) { // it also says which splits are settled, so the replay may choose other routes
-			n.wantAll(n.repair(lost...), lost...)
-		} else {
-			n.wantOnce(n.repair(lost...), lost...)
-		}
+		n.wantOnce(n.repair(lost...), lost...)
 	})
 }
