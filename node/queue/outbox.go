@@ -112,6 +112,7 @@ func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 		g.block(s.ordinal)
 	}
 	to := m.originalRoute(&o.Transfer, m.shardFor(o.Target))
+	m.replay.noteMove(m, &o.Transfer, to)
 	m.addTransfer(&o, to)
 	m.outboxes.transfers++
 	if o.Reason == DeadLetter {

@@ -20,6 +20,7 @@ type numbering struct {
 	isLost    bool                              // the outboxes may have had entries beyond those ends
 	originals map[uint32]map[uint64]fingerprint // caches originalsOf
 	sent      map[uint32]map[fingerprint]bool   // caches wasSent
+	unsent    uint64                            // the moves that the replay has started, but that no target's log has
 }
 
 // NoteOutboxes must precede the [Repair] of a checkpoint, which may release held transfers. gaps counts its unreadable key ranges so far.
@@ -114,6 +115,23 @@ func (m *Machine) onOriginalRoutes(t *queue, recipients []*subscription, r *mess
 		s.shard = TargetShard(m.originalRoute(&Transfer{Source: t.resource().Name, Target: s.queue, record: *r}, s.shard|deliveryLane))
 		recipients[i] = &s
 	}
+}
+
+// noteMove must be called with each transfer that a queue starts.
+func (r *Replay) noteMove(m *Machine, v *Transfer, to uint32) {
+	if r != nil && !r.wasSent(m, to, v.fingerprint()) {
+		r.numbering.unsent++
+	}
+}
+
+// exemptMoves returns how many pending moves do not count against the limit that a task's next transfer must meet. The log never settles
+// surplus transfers, so the task would keep a message that its target has accepted, and move it again after the repair. Surplus transfers
+// look like those that the original run had yet to send, so they still hold back a message that has not arrived.
+func (r *Replay) exemptMoves(m *Machine, v *Transfer) uint64 {
+	if r == nil || r.numbering.unsent == 0 || !r.wasSent(m, m.originalRoute(v, m.shardFor(v.Target)), v.fingerprint()) {
+		return 0
+	}
+	return r.numbering.unsent
 }
 
 // eachTarget calls f with each outbox of m whose target is among the shards, and with a copy of the target's inbox for it.

@@ -120,7 +120,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		_, _, to, _ = wire.ParseARN(t.destination)
 	}
 	target, _ := m.names.Get(to)
-	local := m.isLocal(to)
+	local, move := m.isLocal(to), Transfer{Source: q.name, Target: to, Reason: Redrive, record: r}
 	switch {
 	case to == "":
 		m.failTask(q, t, failedNoSource)
@@ -134,7 +134,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 	case local && t.pending > 0 && m.split != split{}:
 		t.waits = true // the target may have migrated here, so a local move could overtake pending transfers
 		return 0
-	case !local && m.outboxes.pending() >= uint64(min(maxPending, m.limits.MaxInFlight)):
+	case !local && m.outboxes.pending() >= uint64(min(maxPending, m.limits.MaxInFlight))+m.replay.exemptMoves(m, &move):
 		m.probe(ProbeTaskWaits)
 		t.waits = true
 		return 0
@@ -158,7 +158,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		m.sendAsNew(target, &r)
 		t.moved++
 	} else {
-		m.startTransfer(q, g, s, outboxEntry{bounced: s.bounced, task: t.number, Transfer: Transfer{Target: to, Reason: Redrive, record: r}})
+		m.startTransfer(q, g, s, outboxEntry{bounced: s.bounced, task: t.number, Transfer: move})
 		t.pending++
 	}
 	m.updateGroup(q, g)

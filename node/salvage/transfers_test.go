@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsd/node/queue"
+	"sqsd/wire"
 )
 
 // wantOnce checks that each message exists once. An unreadable one may be missing.
@@ -126,6 +127,47 @@ func TestRepairSettlesNoNewTransferInPlaceOfALostOne(t *testing.T) {
 	n.transfer(oldShard)
 	n.apply(0, settle)
 	n.wantOnce(n.repair(outboxesRecord, "<0>"))
+}
+
+// Without its first message, the corrupt queue's task moves the second. The log never settles that transfer.
+func TestSurplusTransferStallsNoMoveTask(t *testing.T) {
+	n := newSplitNode(t)
+	n.limits.MaxInFlight = 1
+	n.reroute()
+	for _, source := range []int{0, 0, 1, 1} {
+		n.apply(0, sendTo(sourceQueues[source], n.newBody()))
+	}
+	n.checkpoint()
+	task := n.startTask(sourceQueues[0])
+	n.step()
+	n.apply(0, &wire.CancelMessageMoveTaskRequest{Task: task, Source: sourceQueues[0]})
+	n.drain()
+	n.startTask(sourceQueues[1])
+	for range 2 {
+		n.step()
+		n.drain()
+	}
+	n.wantOnce(n.repair("<0>"))
+}
+
+// The intact queue's task waits for a transfer that only a later entry settles. Meanwhile, a consumer takes its next message.
+func TestMoveTaskWaitsInAReplayAsItDidOriginally(t *testing.T) {
+	n := newSplitNode(t)
+	n.limits.MaxInFlight = 1
+	n.reroute()
+	for _, source := range []int{0, 1, 1, 1} {
+		n.apply(0, sendTo(sourceQueues[source], n.newBody()))
+	}
+	n.checkpoint()
+	n.startTask(sourceQueues[1])
+	n.step()
+	n.step()
+	n.apply(0, &wire.ReceiveMessageRequest{QueueRef: refTo(sourceQueues[1]), VisibilityTimeout: wire.Int(5)})
+	for range 7 {
+		n.drain()
+		n.step()
+	}
+	n.wantOnce(n.repair("<0>"), "<0>")
 }
 
 func TestExportKeepsHeldTransfersWhoseNumbersAreLost(t *testing.T) {
