@@ -38,7 +38,7 @@ func (s *source) flagsFor(flags *flag.FlagSet) {
 }
 
 // parse reads the flags, and rejects combinations that would select an unintended run. With --mutant, the mutated binary runs the command,
-// and the error is its [mutate.ExitStatus].
+// and the error is its [mutate.ExitStatus]. It checks --out first, because that build and the run can take minutes.
 func (s *source) parse(flags *flag.FlagSet, args []string) error {
 	if err := runner.ParseFlags(flags, args); err != nil {
 		return err
@@ -50,8 +50,31 @@ func (s *source) parse(flags *flag.FlagSet, args []string) error {
 		return errors.New("--profile cannot be combined with --plan: the plan file sets the profile")
 	case s.mutant != "" && runner.IsSet(flags, "break"):
 		return errors.New("--break cannot be combined with --mutant, which runs in another process: apply the change to the source instead")
-	case s.mutant != "" && s.mutant != filepath.Base(os.Args[0]):
+	}
+	if err := checkOut(flags); err != nil {
+		return err
+	}
+	if s.mutant != "" && s.mutant != filepath.Base(os.Args[0]) {
 		return mutate.Delegate(s.mutant, append([]string{flags.Name()}, args...))
+	}
+	return nil
+}
+
+// checkOut checks a given --out, whose usage says whether it is a file or a directory.
+func checkOut(flags *flag.FlagSet) error {
+	if !runner.IsSet(flags, "out") {
+		return nil
+	}
+	out := flags.Lookup("out")
+	file := out.Value.String()
+	kind, _ := flag.UnquoteUsage(out)
+	if kind == "directory" {
+		file = filepath.Join(file, ".writable")
+	} else if file == "" {
+		return nil // selects the default
+	}
+	if err := runner.CheckWritable(file); err != nil {
+		return fmt.Errorf("--out needs a writable %s: %w", kind, err)
 	}
 	return nil
 }

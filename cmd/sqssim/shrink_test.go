@@ -116,6 +116,26 @@ func TestShrinkingKeepsOnlyASmallerPlanOfTheSameFailure(t *testing.T) {
 	}
 }
 
+// The run passes and the mutant does not exist, so only a check that precedes both can report the output.
+func TestUnusableOutputIsRejectedBeforeAnyWork(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writePlan(t, "in/mine.plan", strings.Replace(slowDisks, "disk-latency 2s\n", "", 1))
+	for args, kind := range map[string]string{
+		"shrink --out in":                  "file",
+		"shrink --out new/":                "file",
+		"shrink --out in/mine.plan/x":      "file",
+		"shrink --out in --mutant unknown": "file",
+		"explain --out in":                 "file",
+		"replay --out in/mine.plan":        "directory",
+	} {
+		wantOutput(t, args+" --plan in/mine.plan", "--out needs a writable "+kind)
+	}
+	wantOutput(t, "replay --plan in/mine.plan --trace --out in", "written: in/seed-2.trace")
+	if files, err := os.ReadDir("in"); err != nil || len(files) != 2 {
+		t.Errorf("the directory has %v (%v), want the plan and the trace", files, err)
+	}
+}
+
 func TestExplainChecksItsOutputFirstAndListsItsFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writePlan(t, "in/mine.plan", slowDisks)
