@@ -4,10 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/controller"
 	"sqsd/node/daemon"
+	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
 
@@ -96,6 +99,45 @@ func TestOnlyARecentLackOfSpaceExcusesLeavingAfterAnUndrain(t *testing.T) {
 	if s.leavers.noteMarker(p, decision); s.unlessActive(2) != "" {
 		t.Error("a node with a full disk may not leave")
 	}
+}
+
+// A split takes queues from shard 1 to shard 3. Shard 0 has two transfers on the old route when it learns of that, and adds a third.
+func TestOldRouteExcusesOnlyWhileItsEarlierTransfersMove(t *testing.T) {
+	plan := scenarioPlan(3, 4, 1<<20, 4096, "q")
+	plan.cluster.later, plan.cluster.spares = 2, 0
+	s := playScenario(t, plan)
+	c := &outboxCheck{availability: s.oracle}
+	settle := func(number uint64) {
+		s.Until(s.Now()+time.Millisecond, nil)
+		cmd := &queue.SettleCommand{To: 1, First: number, Outcomes: []queue.Outcome{queue.Forwarded}}
+		c.follow(event.Command{Request: cmd, Commit: &model.Commit{}})
+	}
+	expect := func(when string, box outbox, want bool) {
+		t.Helper()
+		if got := (lateTransfers{c, &box, box.since}).followOldRoute(); got != want {
+			t.Errorf("%s: excused is %t, want %t", when, got, want)
+		}
+	}
+	const copies = 1 << 30 // see queue.Route
+	old := c.outbox(0, 1)
+	old.end = 2
+	c.follow(event.Command{Request: &queue.RerouteCommand{Settled: 4}, Commit: &model.Commit{Request: &model.Split{Settled: true}}})
+	old.end++
+	expect("before the old route moves", outbox{to: 3}, false)
+	settle(0)
+	expect("while it moves", outbox{to: 3}, true)
+	expect("if the delay began later", outbox{to: 3, since: s.Now()}, false)
+	expect("on the old route itself", outbox{to: 1}, false)
+	expect("to another shard's child", outbox{to: 2}, false)
+	expect("from another shard", outbox{from: 2, to: 3}, false)
+	expect("in the other lane", outbox{to: 3 | copies}, false)
+	settle(1)
+	old.since = s.Now() + time.Hour // keeps the old route's own pace out of the test
+	old.busySince = old.since
+	s.Until(s.Now()+s.plan.failover()-time.Millisecond, nil)
+	expect("just after it has drained", outbox{to: 3}, true)
+	settle(2)
+	expect("a failover later, although a newer transfer has moved", outbox{to: 3}, false)
 }
 
 func TestSpreadDivergenceExcusesALimitedNumberOfReplicas(t *testing.T) {
