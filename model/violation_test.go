@@ -35,8 +35,8 @@ func TestViolationJSONRoundTrip(t *testing.T) {
 	if err := json.Unmarshal(text, &got); err != nil {
 		t.Fatal(err)
 	}
-	const want = `G3 violated, queue q, message m: "body" is delivered at 5 ns (0007), but operation 3 deleted it at index 4.0 of shard 1 ` +
-		`(index 9.2 of shard 1) (operations [3 4])`
+	const want = `G3 violated, queue q, message m: "body" is delivered at 0.000000005 s (0007), but operation 3 deleted it at index 4.0 ` +
+		`of shard 1 (index 9.2 of shard 1) (operations [3 4])`
 	if sent.Error() != want || got.Error() != want {
 		t.Errorf("sent\n%v\nreceived\n%v\nwant\n%s", sent, &got, want)
 	}

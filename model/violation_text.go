@@ -18,8 +18,8 @@ type Phrase struct {
 // TrueTime is an instant or a duration in ns on the test's own clock, as opposed to replicated time.
 type TrueTime int64
 
-// String formats the time with its unit.
-func (t TrueTime) String() string { return strconv.FormatInt(int64(t), 10) + " ns" }
+// String formats the time in seconds, as traces and failure pages do, without rounding.
+func (t TrueTime) String() string { return strconv.FormatFloat(float64(t)/1e9, 'f', -1, 64) + " s" }
 
 // NewPhrase returns a phrase from a format string and its values.
 func NewPhrase(words string, values ...any) Phrase {
