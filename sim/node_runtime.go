@@ -10,6 +10,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/task"
+	"sqsd/sim/calls"
 	"sqsd/sim/internal/engine"
 )
 
@@ -38,6 +39,9 @@ type coroutine struct {
 
 	checksHealth bool        // the task serves a health check
 	failure      callFailure // the injected failure of its pending call
+
+	machine node.NodeID
+	calls   *calls.Frame // its recorded stack while it is blocked
 }
 
 // killed unwinds a task.
@@ -114,8 +118,10 @@ func (rt *taskRuntime) serve(c *coroutine, yield func(struct{}) bool) {
 
 func (rt *taskRuntime) enter(c *coroutine) {
 	w := rt.process.world
-	w.task = c
+	w.task, c.machine = c, rt.process.id
+	outer := w.calls.Switch(c.calls)
 	c.resume()
+	c.calls = w.calls.Switch(outer)
 	w.task = nil
 	rt.process.afterEvent(ofNode)
 }
@@ -142,7 +148,9 @@ func (c *coroutine) isOver() bool { return c.until[0].Err() != nil || c.until[1]
 func (rt *taskRuntime) kill() {
 	rt.killing = true
 	for _, c := range slices.Concat(rt.blocked, rt.idle) {
+		outer := rt.process.world.calls.Switch(c.calls)
 		c.stop()
+		rt.process.world.calls.Switch(outer)
 	}
 	rt.blocked, rt.idle, rt.killing = nil, nil, false
 }

@@ -10,6 +10,7 @@ import (
 	"sqsd/model"
 	"sqsd/model/linearize"
 	"sqsd/node"
+	"sqsd/sim/calls"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -26,6 +27,8 @@ type Options struct {
 	Watch func(Event)
 	// Follow is set by package explain.
 	Follow *follow.Log
+	// Calls is set by package explain too.
+	Calls *calls.Recorder
 	// Pebble keeps the nodes' stores on real Pebble over a memory file system.
 	Pebble bool
 	// Screen, if set, may end the run early and omit checks.
@@ -75,8 +78,9 @@ type World struct {
 	plan   Plan
 	screen Screen
 	on     events
-	watch  func(Event) // Options.Watch; may be nil
-	follow *follow.Log // Options.Follow; may be nil
+	watch  func(Event)     // Options.Watch; may be nil
+	follow *follow.Log     // Options.Follow; may be nil
+	calls  *calls.Recorder // Options.Calls; may be nil
 	probes map[node.Probe]int
 
 	// The simulated cluster.
@@ -166,7 +170,8 @@ func Run(plan Plan, options Options) *Report {
 
 func newWorld(plan Plan, options Options) *World {
 	w := &World{
-		Engine: engine.New(options.Trace), plan: plan, watch: options.Watch, follow: options.Follow, probes: map[node.Probe]int{},
+		Engine: engine.New(options.Trace), plan: plan, watch: options.Watch, follow: options.Follow, calls: options.Calls,
+		probes: map[node.Probe]int{},
 	}
 	w.JitterSeed, w.screen = plan.environment()^engine.Vary(0, plan.Timing<<16), options.Screen
 	w.disks = &simdisk.Env{

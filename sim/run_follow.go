@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"sqsd/model"
 	"sqsd/node"
@@ -12,6 +13,7 @@ import (
 	"sqsd/node/membership"
 	"sqsd/node/queue"
 	"sqsd/node/salvage"
+	"sqsd/sim/calls"
 	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/follow"
 	"sqsd/sim/internal/inspect"
@@ -19,6 +21,9 @@ import (
 
 // startFollowing adds to Options.Follow what neither the replicas nor the trace report.
 func startFollowing(w *World) {
+	if w.calls != nil {
+		w.calls.Now = w.placeOfCall
+	}
 	if w.follow == nil {
 		return
 	}
@@ -40,6 +45,16 @@ func startFollowing(w *World) {
 	w.on.Probed.Subscribe(func(e event.Probe) {
 		w.follow.Add(follow.Step{Machine: e.Machine, Shard: int(e.Shard), Operation: follow.NoOperation, Text: "probe: " + string(e.Name)})
 	})
+}
+
+func (w *World) placeOfCall() (time.Duration, uint64, calls.Place) {
+	place := calls.Place{Shard: follow.NoShard}
+	if w.advancing.Machine != 0 {
+		place = calls.Place{Machine: int(w.advancing.Machine), Shard: int(w.advancing.Shard)}
+	} else if w.task != nil {
+		place.Machine = int(w.task.machine)
+	}
+	return w.Now(), w.Events(), place
 }
 
 func describeRegistry(r *controller.Registry) string {

@@ -23,6 +23,7 @@ func explainRun(args []string) (bool, error) {
 	workers := flags.Int("workers", runtime.NumCPU(), "number of parallel runs while shrinking")
 	out := flags.String("out", "", "write the page to this `file` (default out/seed-N.html)")
 	command := flags.String("command", "", "replay `command` to show on the page (default: sqssim replay for this run)")
+	flags.BoolVar(&from.noCalls, "no-calls", false, noCallsUsage)
 	if err := from.parse(flags, args); err != nil {
 		return false, err
 	}
@@ -59,14 +60,14 @@ func explainRun(args []string) (bool, error) {
 		if s.CutShort {
 			facts = append(facts, explain.Fact{Name: "Shrinking", Text: cutShortNote})
 		}
-		small := runner.Job{Pebble: j.Pebble, Plan: s.Best.Plan}
-		if report, recording, err = record(small); err != nil {
+		j = runner.Job{Pebble: j.Pebble, Plan: s.Best.Plan}
+		if report, recording, err = record(j); err != nil {
 			return false, err
 		}
 		commands = []string{runner.WithMutant(runner.PlanCommand(plan, j.Pebble), from.mutant), *command}
 	}
 	fmt.Printf("FAIL %v\n", report.Violation)
-	return false, writePage(*out, commands, report, recording, facts...)
+	return false, from.writePage(*out, commands, j, report, recording, facts...)
 }
 
 // record executes a run and records all its events.
@@ -85,13 +86,23 @@ func record(j runner.Job) (*sim.Report, *explain.Recording, error) {
 const mostShown = 200
 
 // writePage writes the page of a failed run to a file.
-func writePage(path string, commands []string, report *sim.Report, recording *explain.Recording, facts ...explain.Fact) error {
+func (s *source) writePage(path string, commands []string, j runner.Job, report *sim.Report, recording *explain.Recording,
+	facts ...explain.Fact) error {
 	page, err := explain.New(report, recording)
 	if err != nil {
 		return err
 	}
 	page.Commands, page.Facts = commands, append(page.Facts, facts...)
 	printFacts(os.Stdout, page.Lead)
+	if !s.noCalls {
+		if page.Calls, err = listCalls(callsRequest{j, page.CallQuery, report.Hash}, s.mutant); err != nil {
+			fmt.Printf("no calls: %v\n", err) // the rest of the page needs neither the source nor a compiler
+		} else {
+			fmt.Println("functions that match the violation best, with their latest calls:")
+			printLines(os.Stdout, page.Calls)
+			fmt.Printf("calls: %s %s\n", commands[0], page.CallFlags)
+		}
+	}
 	fmt.Printf("steps: %s %s\n", commands[0], page.FollowFlags)
 	if steps, faults := report.Plan.Size(); steps+faults <= mostShown {
 		page.Plan = report.Plan.ShortText("")

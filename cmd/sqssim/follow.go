@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
@@ -17,8 +19,10 @@ import (
 // following holds the flags with which replay prints a part of a run instead of writing files.
 type following struct {
 	explain.Selection
-	breakAt uint64
-	lists   bool
+	breakAt  uint64
+	lists    bool
+	calls    string
+	machines []int
 }
 
 func (f *following) flagsFor(flags *flag.FlagSet) {
@@ -42,6 +46,18 @@ func (f *following) flagsFor(flags *flag.FlagSet) {
 	})
 	selects("from", "print the events from this `time` of the run, such as 3.25s", setInstant(&f.From))
 	selects("to", "print the events up to this `time` of the run", setInstant(&f.To))
+	flags.Func("calls", "print the latest calls of the functions whose name or file matches this `regexp`", func(text string) error {
+		_, err := regexp.Compile(text)
+		f.calls = text
+		return err
+	})
+	flags.Func("node", "with --calls, print only those on this `machine`; may be repeated", func(text string) error {
+		machine, err := strconv.Atoi(strings.TrimPrefix(text, "n"))
+		if f.machines = append(f.machines, machine); err != nil || machine < 1 {
+			return errors.New("want the number of a machine, such as 2 for n2")
+		}
+		return nil
+	})
 	flags.BoolVar(&f.Frames, "frames", false, "also print the raft messages and other frames of the selected shards")
 	flags.Uint64Var(&f.breakAt, "break", 0, "stop in the debugger before the `event` with this number, and at each of its steps")
 }
@@ -64,7 +80,13 @@ func (f *following) watch(options *sim.Options) (*explain.Recording, error) {
 	if f.To != 0 && f.To < f.From {
 		return nil, fmt.Errorf("--to %v is before --from %v", f.To, f.From)
 	}
-	if f.lists = f.lists || f.Frames; !f.lists && f.breakAt == 0 {
+	switch {
+	case f.calls == "" && f.machines != nil:
+		return nil, errors.New("--node needs --calls")
+	case f.calls != "" && (f.Operation != explain.NoOperation || f.Frames || f.breakAt != 0):
+		return nil, errors.New("--calls cannot be combined with --follow, --frames or --break: select a time with --from and --to")
+	}
+	if f.lists = f.lists || f.Frames; !f.lists && f.breakAt == 0 || f.calls != "" {
 		return nil, nil
 	}
 	recording := &explain.Recording{}
@@ -74,6 +96,10 @@ func (f *following) watch(options *sim.Options) (*explain.Recording, error) {
 		recording.BreakAt(f.breakAt, runtime.Breakpoint)
 	}
 	return recording, nil
+}
+
+func (f *following) callQuery(report *sim.Report) explain.CallQuery {
+	return explain.CallQuery{Pattern: f.calls, From: f.From, To: cmp.Or(f.To, report.Virtual), Machines: f.machines, Shards: f.Shards}
 }
 
 func (f *following) print(out io.Writer, report *sim.Report, recording *explain.Recording) error {
@@ -95,9 +121,7 @@ func (f *following) print(out io.Writer, report *sim.Report, recording *explain.
 	if f.Operation != explain.NoOperation {
 		printFacts(out, recording.Waits(f.Operation))
 	}
-	for _, line := range lines {
-		fmt.Fprintln(out, line.Text)
-	}
+	printLines(out, lines)
 	return err
 }
 

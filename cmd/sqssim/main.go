@@ -32,6 +32,7 @@ Examples:
   sqssim sweep --count 1000 --profiles default,moves,corruption --require-probes
   sqssim replay --seed 7 --profile moves
   sqssim replay --seed 7 --follow 12 --frames
+  sqssim replay --seed 7 --calls checkReady --node 2 --to 3s
   sqssim shrink --seed 7 --profile moves
   sqssim replay --plan out/seed-7.min.plan
   sqssim mutants --since main
@@ -71,6 +72,8 @@ func main() {
 		ok, err = mutate.Run(args)
 	case "cover":
 		ok, err = cover(args)
+	case callsCommand:
+		ok, err = true, serveCalls(os.Stdin, os.Stdout)
 	case runner.WorkerCommand:
 		ok, err = true, runner.Work(os.Stdin, os.Stdout)
 	default:

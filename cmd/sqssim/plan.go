@@ -26,6 +26,7 @@ type source struct {
 	file    string
 	store   string
 	mutant  string
+	noCalls bool
 }
 
 // flagsFor defines the flags of a source.

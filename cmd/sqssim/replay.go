@@ -25,6 +25,7 @@ func replay(args []string) (bool, error) {
 	follow.flagsFor(flags)
 	out := flags.String("out", "out", "write the trace, plan, history and failure page to this `directory`")
 	trace := flags.Bool("trace", false, "write the trace even if the run passes")
+	flags.BoolVar(&from.noCalls, "no-calls", false, noCallsUsage)
 	if err := from.parse(flags, args); err != nil {
 		return false, err
 	}
@@ -55,6 +56,11 @@ func replay(args []string) (bool, error) {
 	} else {
 		fmt.Printf("FAIL %v\n", report.Violation)
 	}
+	if follow.calls != "" {
+		lines, err := listCalls(callsRequest{j, follow.callQuery(report), report.Hash}, from.mutant)
+		printLines(os.Stdout, lines)
+		return report.Violation == nil, err
+	}
 	if recording != nil {
 		if err := follow.print(os.Stdout, report, recording); err != nil || !*trace {
 			return report.Violation == nil, err
@@ -74,7 +80,7 @@ func replay(args []string) (bool, error) {
 	if n := len(report.Also); n > 0 {
 		fmt.Printf("further violations: %d, listed on the failure page\n", n)
 	}
-	return false, writeFailure(stem, from.replay(j), j, report)
+	return false, from.writeFailure(stem, j, report)
 }
 
 // listedSteps is the number of skipped steps that replay names per reason.
@@ -112,7 +118,7 @@ func writeTrace(stem string, j runner.Job, report *sim.Report) (again *sim.Repor
 }
 
 // writeFailure writes the files that help to debug a failed run.
-func writeFailure(stem, command string, j runner.Job, report *sim.Report) error {
+func (s *source) writeFailure(stem string, j runner.Job, report *sim.Report) error {
 	path := func(what string) string { return stem + what }
 	again, recording, _, err := writeTrace(stem, j, report)
 	if err != nil {
@@ -125,7 +131,7 @@ func writeFailure(stem, command string, j runner.Job, report *sim.Report) error 
 		return err
 	}
 	if again.Violation != nil {
-		err = writePage(path(".html"), []string{command}, again, recording)
+		err = s.writePage(path(".html"), []string{s.replay(j)}, j, again, recording)
 	}
 	fmt.Printf("written: %s, %s, %s\n", path(".trace"), path(".plan"), path(".history.jsonl"))
 	return err

@@ -5,10 +5,12 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim"
 	"sqsd/sim/internal/follow"
 )
 
@@ -51,6 +53,7 @@ func (r *Recording) decisionsOf(machine node.NodeID, at time.Duration, selects f
 }
 
 // readiness returns the state and the decisions of the nodes that were not ready at the violation, and of those that it names.
+// If it names any, the others' decisions would only distract.
 func (f *failure) readiness(r *Recording) (facts []Fact) {
 	latest := map[node.NodeID]follow.Step{}
 	for _, step := range r.log.Steps {
@@ -58,12 +61,58 @@ func (f *failure) readiness(r *Recording) (facts []Fact) {
 			latest[step.Machine] = step
 		}
 	}
+	named := f.namedMachines()
 	for _, id := range slices.Sorted(maps.Keys(latest)) {
-		isNamed := regexp.MustCompile(fmt.Sprintf(`\bnode %d\b`, id)).MatchString(f.violation.Text.String())
-		if step := latest[id]; step.Text != "is ready" || isNamed {
+		step, isNamed := latest[id], slices.Contains(named, int(id))
+		isSpare := !slices.ContainsFunc(r.log.Steps, func(s follow.Step) bool { // it has never started
+			return s.Machine == id && s.At <= f.brokenAt && s.Kind == node.StepDecision
+		}) && strings.HasSuffix(step.Text, "connection refused")
+		if isNamed || step.Text != "is ready" && !isSpare {
 			facts = append(facts, Fact{"Readiness", fmt.Sprintf("n%d at %s %s", id, since(step.At), step.Text)})
-			facts = append(facts, r.decisionsOf(id, f.brokenAt, func(topic string) bool { return topic != routing })...)
+		}
+		if isNamed || step.Text != "is ready" && named == nil {
+			facts = append(facts, r.decisionsOf(id, f.brokenAt, isAboutReadiness)...)
 		}
 	}
 	return facts
+}
+
+func isAboutReadiness(topic string) bool { return topic != routing }
+
+var nodeNumber = regexp.MustCompile(`\bnode (\d+)`)
+
+// namedMachines returns the machines that the violation names.
+func (f *failure) namedMachines() (machines []int) {
+	text, _, _ := strings.Cut(f.violation.Text.String(), "\n")
+	for _, m := range nodeNumber.FindAllStringSubmatch(text, -1) {
+		id, _ := strconv.Atoi(m[1]) // digits
+		machines = append(machines, id)
+	}
+	return machines
+}
+
+// otherRoutes returns the routes of the violation's operations other than the followed one, such as a retry that took another route.
+func (f *failure) otherRoutes(r *Recording) (facts []Fact) {
+	for _, id := range f.evidence()[1:] {
+		for _, fact := range r.Waits(id) {
+			if strings.Contains(fact.Text, ": is routed") {
+				facts = append(facts, fact)
+			}
+		}
+	}
+	return facts
+}
+
+// evidence returns the followed operation, and then the others that the violation names.
+func (f *failure) evidence() []int {
+	ids := []int{f.followed()}
+	if len(f.violation.Operations) > most { // porcupine names all operations of its partition
+		return ids
+	}
+	for _, id := range f.violation.Operations {
+		if id = sim.ClientOperation(id); !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }

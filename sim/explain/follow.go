@@ -318,7 +318,7 @@ func (f *failure) addFollowed(page *Page, r *Recording) {
 	s, end := Selection{Operation: f.followed()}, f.brokenAt
 	var stall []Fact
 	if s.Operation != NoOperation {
-		page.Lead, page.FollowFlags = r.Waits(s.Operation), fmt.Sprintf("--follow %d", s.Operation)
+		page.Lead, page.FollowFlags = append(r.Waits(s.Operation), f.otherRoutes(r)...), fmt.Sprintf("--follow %d", s.Operation)
 	} else {
 		if f.violation.Guarantee == model.Live {
 			end, stall = r.stall(end)

@@ -25,6 +25,10 @@ type Page struct {
 	// Steps are those of the failing request, or the latest ones of the shard. With FollowFlags, replay prints them.
 	Steps       []TraceLine
 	FollowFlags string
+	// Calls are those that CallQuery selects. They need another binary, so the caller of [New] adds them. With CallFlags, replay prints more.
+	Calls     []TraceLine
+	CallQuery CallQuery
+	CallFlags string
 	// Facts state where and when the violation occurred, and which requests were involved.
 	Facts []Fact
 	// Commands replay the run that the page shows and then, if it was shrunk, the original one.

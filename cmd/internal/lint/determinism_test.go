@@ -16,7 +16,7 @@ var (
 	exempt    = []string{
 		"model/internal/modeltest", "node/disk/pebbledisk", "node/disk/disktest", "node/codec/codectest", "node/task/goroutine",
 		"node/disk/internal/fsutil", "node/disk/internal/seglog", "node/disk/internal/watermark",
-		"sim/mutants", "sim/explain",
+		"sim/mutants", "sim/explain", "sim/calls",
 	}
 )
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"sqsd/sim/calls/instrument"
 	"sqsd/sim/mutants"
 )
 
@@ -68,4 +70,27 @@ func Delegate(name string, args []string) error {
 		}
 		return ExitStatus(run.ProcessState.ExitCode())
 	})
+}
+
+// RunInstrumented builds a binary that records function calls, with the named mutant if any, and returns the output of a command in it.
+func RunInstrumented(name string, in io.Reader, args ...string) (out []byte, err error) {
+	c := &campaign{options: options{only: name}, overlay: map[string]string{}}
+	if name == "" {
+		c.root, err = mutants.SourceRoot()
+	} else {
+		err = c.load()
+	}
+	if err == nil {
+		err = instrument.Overlay(c.root, c.overlay)
+	}
+	if err != nil {
+		return nil, err
+	}
+	err = c.withBinaries(func(ctx context.Context) (err error) {
+		run := exec.CommandContext(ctx, c.binary(cmp.Or(name, unmutatedName)), args...)
+		run.Stdin, run.Stderr = in, os.Stderr
+		out, err = run.Output()
+		return err
+	})
+	return out, err
 }
