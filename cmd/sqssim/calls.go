@@ -18,7 +18,7 @@ import (
 // callsCommand is the hidden command with which an instrumented binary serves a callsRequest.
 const callsCommand = "calls-worker"
 
-const noCallsUsage = "omit the function calls from a failure's report, and so the build that they need"
+const suspectsUsage = "add the functions that match a failure best to its report, with their latest calls; needs the source and Go"
 
 type callsRequest struct {
 	Job   runner.Job
@@ -38,7 +38,7 @@ func listCalls(request callsRequest, mutant string) (lines []explain.TraceLine, 
 	if err != nil {
 		return nil, err
 	}
-	fmt.Fprintln(os.Stderr, "building sqssim with a record of function calls; --no-calls skips this")
+	fmt.Fprintln(os.Stderr, "building sqssim with a record of function calls, which takes minutes the first time")
 	out, err := mutate.RunInstrumented(mutant, bytes.NewReader(in), callsCommand)
 	if err != nil {
 		return nil, err

@@ -23,7 +23,7 @@ func explainRun(args []string) (bool, error) {
 	workers := flags.Int("workers", runtime.NumCPU(), "number of parallel runs while shrinking")
 	out := flags.String("out", "", "write the page to this `file` (default out/seed-N.html)")
 	command := flags.String("command", "", "replay `command` to show on the page (default: sqssim replay for this run)")
-	flags.BoolVar(&from.noCalls, "no-calls", false, noCallsUsage)
+	flags.BoolVar(&from.suspects, "suspects", false, suspectsUsage)
 	if err := from.parse(flags, args); err != nil {
 		return false, err
 	}
@@ -94,14 +94,14 @@ func (s *source) writePage(path string, commands []string, j runner.Job, report 
 	}
 	page.Commands, page.Facts = commands, append(page.Facts, facts...)
 	printFacts(os.Stdout, page.Lead)
-	if !s.noCalls {
-		if page.Calls, err = listCalls(callsRequest{j, page.CallQuery, report.Hash}, s.mutant); err != nil {
-			fmt.Printf("no calls: %v\n", err) // the rest of the page needs neither the source nor a compiler
-		} else {
-			fmt.Println("functions that match the violation best, with their latest calls:")
-			printLines(os.Stdout, page.Calls)
-			fmt.Printf("calls: %s %s\n", commands[0], page.CallFlags)
-		}
+	if !s.suspects {
+		fmt.Printf("suspects: %s --suspects\n", commands[0])
+	} else if page.Calls, err = listCalls(callsRequest{j, page.CallQuery, report.Hash}, s.mutant); err != nil {
+		fmt.Printf("no suspects: %v\n", err) // the rest of the page needs neither the source nor a compiler
+	} else {
+		fmt.Println("functions that match the violation best, with their latest calls:")
+		printLines(os.Stdout, page.Calls)
+		fmt.Printf("calls: %s %s\n", commands[0], page.CallFlags)
 	}
 	fmt.Printf("steps: %s %s\n", commands[0], page.FollowFlags)
 	if steps, faults := report.Plan.Size(); steps+faults <= mostShown {

@@ -21,12 +21,12 @@ const maxPlan = 16 << 20
 
 // source selects a run: by seed and profile, or by plan file.
 type source struct {
-	seed    uint64
-	profile string
-	file    string
-	store   string
-	mutant  string
-	noCalls bool
+	seed     uint64
+	profile  string
+	file     string
+	store    string
+	mutant   string
+	suspects bool
 }
 
 // flagsFor defines the flags of a source.

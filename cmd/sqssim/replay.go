@@ -25,7 +25,7 @@ func replay(args []string) (bool, error) {
 	follow.flagsFor(flags)
 	out := flags.String("out", "out", "write the trace, plan, history and failure page to this `directory`")
 	trace := flags.Bool("trace", false, "write the trace even if the run passes")
-	flags.BoolVar(&from.noCalls, "no-calls", false, noCallsUsage)
+	flags.BoolVar(&from.suspects, "suspects", false, suspectsUsage)
 	if err := from.parse(flags, args); err != nil {
 		return false, err
 	}

@@ -33,7 +33,7 @@ func TestReplayOfFailureWritesAllDocumentedFiles(t *testing.T) {
 	if err := os.WriteFile(plan, []byte(failingPlan(t)), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if ok, err := replay([]string{"--plan", plan, "--out", dir, "--no-calls"}); ok || err != nil {
+	if ok, err := replay([]string{"--plan", plan, "--out", dir}); ok || err != nil {
 		t.Fatalf("%v, %v", ok, err)
 	}
 	for _, what := range []string{".html", ".trace", ".plan", ".history.jsonl"} {

@@ -57,7 +57,7 @@ func (c *campaign) explainCatch(ctx context.Context, s *search) error {
 		args = []string{"--plan", filepath.Join(c.root, mutants.PlanFile(s.ID))}
 	}
 	args = append(args, "--out", page, "--mutant", s.ID, "--budget", c.budget.String(), "--workers", fmt.Sprint(c.workers))
-	run := exec.CommandContext(ctx, c.binary(s.ID), append([]string{"explain", "--no-calls"}, args...)...)
+	run := exec.CommandContext(ctx, c.binary(s.ID), append([]string{"explain"}, args...)...)
 	if out, err := run.CombinedOutput(); run.ProcessState.ExitCode() != 1 { // the run must fail
 		return fmt.Errorf("explaining %s: %v\n%s", s.ID, err, out)
 	}
