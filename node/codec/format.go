@@ -143,8 +143,8 @@ const (
 	FormatLargeImports = Format6
 	// FormatDerivedNonces derives the nonce of a new queue independently of the entry's other commands.
 	FormatDerivedNonces = Format6
-	// FormatCommandSeeds gives each command of an entry its own random numbers.
-	FormatCommandSeeds = Format6
+	// FormatDerivedIDs derives the ID of a new message independently of the entry's other messages.
+	FormatDerivedIDs = Format6
 	// FormatStoppingPongs lets a node tell its peers that it is shutting down.
 	FormatStoppingPongs = Format6
 	// FormatSettings adds a node's record of the cluster's settings. Older binaries never read it, so it is written in every format.

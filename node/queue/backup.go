@@ -264,7 +264,7 @@ func (a *Backup) addEntries(m *Machine, b outbox, in inbox, failing map[uint64]b
 		failing[o.task] = o.task != 0 && m.queues[o.origin] != nil && (outcome == Rejected || failing[o.task] || m.isWithdrawn(&o))
 		if a.has(o.Target) && outcome != Rejected && !failing[o.task] {
 			a.moving = append(a.moving, key)
-		} else if q := m.queues[o.origin]; q != nil && o.serial >= q.purgedTransfers {
+		} else if q := m.returnsTo(&o); q != nil {
 			a.returning[q] = append(a.returning[q], key)
 		}
 	}

@@ -135,13 +135,13 @@ func (v *Transfer) deliveredTo(queueName string) message {
 
 // acceptDelivery stores a delivery as a new message. A FIFO queue does not deduplicate it again: after an outage, messages that were
 // published far apart arrive together.
-func (m *Machine) acceptDelivery(q *queue, v *Transfer, timing Timing) Outcome {
+func (m *Machine) acceptDelivery(q *queue, v *Transfer, timing Timing, key idKey) Outcome {
 	if why := m.refusalOf(q, v); why != NoCause {
 		return m.refuse(why)
 	}
 	r := v.deliveredTo(q.name)
 	size := wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes})
-	r.id, r.header = m.newMessageID(), header{group: strings.Clone(r.group), sent: m.now, due: m.now}
+	r.id, r.header = m.messageIDFor(key), header{group: strings.Clone(r.group), sent: m.now, due: m.now}
 	if !q.isFIFO {
 		r.due += wire.Time(q.delay) * second
 	}

@@ -61,7 +61,7 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 		outcome := Forwarded
 		switch {
 		case place == Here, cmd.Transfers[i].Target == "":
-			outcome = m.acceptTransfer(&cmd.Transfers[i], cmd.Timing)
+			outcome = m.acceptTransfer(&cmd.Transfers[i], cmd.Timing, keyOfTransfer(i))
 		case cmd.Transfers[i].Reason == Restored: // an import stays with the shard that has its progress, so forward on its behalf
 			m.addTransfer(&outboxEntry{Transfer: cmd.Transfers[i]}, m.config.next(cmd.Transfers[i].Target))
 			outcome = Accepted
@@ -101,18 +101,18 @@ func (m *Machine) targetQueue(move *Transfer) *queue {
 }
 
 // acceptTransfer adds a transferred message to its target queue, or rejects it.
-func (m *Machine) acceptTransfer(move *Transfer, timing Timing) Outcome {
+func (m *Machine) acceptTransfer(move *Transfer, timing Timing, key idKey) Outcome {
 	q := m.targetQueue(move)
 	if q == nil {
 		m.probe(ProbeMoveRejected)
 	}
 	switch r := move.record; {
 	case move.Reason == Delivery:
-		return m.acceptDelivery(q, move, timing)
+		return m.acceptDelivery(q, move, timing, key)
 	case q == nil:
 		return Rejected
 	case move.Reason == Redrive:
-		m.sendAsNew(q, &r)
+		m.sendAsNew(q, &r, key)
 	case move.Reason == Restored:
 		m.restore(q, move)
 	default:

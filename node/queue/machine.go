@@ -54,6 +54,7 @@ type Machine struct {
 	format  codec.Format // the format of the current entry
 	seed    [32]byte     // the random seed of the current entry
 	command int          // the 1-based index of the current command in its entry
+	lastID  idKey        // of the current command's latest message
 
 	shard
 	queues map[ID]*queue
@@ -161,8 +162,8 @@ func (m *Machine) Begin(s Stamp) {
 	if m.err != nil {
 		return
 	}
-	m.seed, m.command, m.format = s.key(), 0, codec.Format(s.Format)
-	seedCommand(m.random, m.seed, m.format, 0)
+	m.seed, m.command, m.lastID, m.format = s.key(), 0, 0, codec.Format(s.Format)
+	m.random.Seed(m.seed)
 	m.changes.shard = true
 	m.barrier = max(m.barrier, s.Barrier)
 	if !s.Namespace.IsZero() {
@@ -190,8 +191,7 @@ func (m *Machine) Apply(cmd wire.Request, want bool) Result {
 	if m.replay == nil { // Replay.Note numbers the commands of a replay, which adds and skips some
 		m.command++
 	}
-	seedCommand(m.random, m.seed, m.format, m.command)
-	m.want, m.departure = want, OutboxPosition{}
+	m.want, m.departure, m.lastID = want, OutboxPosition{}, 0
 	result := m.run(cmd)
 	if m.err != nil {
 		return stopped()

@@ -158,19 +158,32 @@ func (m *Machine) writeMessage(q *queue, ordinal uint64, r *message) {
 // messageID is a random UUID (version 4).
 type messageID [16]byte
 
-func (m *Machine) newMessageID() messageID { return newUUID(m.random.Uint64(), m.random.Uint64()) }
+// idKey distinguishes the new messages of one command, or of the timers that precede an entry's commands. It must not depend on other
+// queues: in a repair's replay, a corrupt one creates fewer or more messages, and a logged Discard would miss an intact queue's message.
+type idKey uint64
 
-// seedCommand prepares the random numbers for a command of an entry, or for the timers before them as command 0. Before format 6 they
-// share one sequence. A repair's replay, in which a corrupt queue draws fewer or more numbers, then gives the messages of intact queues
-// other IDs, and a logged Discard misses them.
-func seedCommand(random *rand.ChaCha8, seed [32]byte, format codec.Format, command int) {
-	switch {
-	case format >= codec.FormatCommandSeeds:
-		binary.LittleEndian.PutUint64(seed[24:], uint64(command-1)) // in the padding; see Stamp.key
-		random.Seed(seed)
-	case command == 0:
-		random.Seed(seed)
+// keyOfTransfer returns the key for the transfer at an index of an AcceptCommand or a SettleCommand.
+func keyOfTransfer(index int) idKey { return ^idKey(index) }
+
+// keyOfMove returns the key for a message that a task moves within the shard.
+func keyOfMove(source *queue, ordinal uint64) idKey { return idKey(source.nonce ^ ordinal) }
+
+// next counts the messages of a command that concerns one queue or topic.
+func (k *idKey) next() idKey { *k++; return *k }
+
+func (m *Machine) newMessageID() messageID { return m.messageIDFor(m.lastID.next()) }
+
+func (m *Machine) messageIDFor(key idKey) messageID {
+	return drawID(m.random, &m.seed, m.format, m.command, key)
+}
+
+// drawID returns the ID of a new message. Before format 6, all of an entry's IDs come from one sequence.
+func drawID(random *rand.ChaCha8, seed *[32]byte, format codec.Format, command int, key idKey) messageID {
+	if format < codec.FormatDerivedIDs {
+		return newUUID(random.Uint64(), random.Uint64())
 	}
+	half := func(i int) uint64 { return deriveToken(seed, ^(2*command + i), uint64(key)) } // no token has a negative command
+	return newUUID(half(0), half(1))
 }
 
 func newUUID(high, low uint64) (id messageID) {

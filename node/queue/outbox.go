@@ -241,7 +241,7 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 			continue
 		}
 		if outcome == Forwarded {
-			outcome = m.forward(&o, cmd.To)
+			outcome = m.forward(&o, cmd.To, keyOfTransfer(i))
 			if box = m.outbox(cmd.To); outcome == Forwarded { // forward may have reallocated the outboxes
 				continue
 			}
@@ -303,6 +303,14 @@ func (m *Machine) settleTransfer(q *queue, o *outboxEntry, outcome Outcome) {
 	}
 }
 
+// returnsTo returns the queue that takes a transfer back if it is rejected, or nil if that queue was deleted or purged.
+func (m *Machine) returnsTo(o *outboxEntry) *queue {
+	if q := m.queues[o.origin]; q != nil && o.serial >= q.purgedTransfers {
+		return q
+	}
+	return nil
+}
+
 // returnTransfer puts a rejected message back under its ordinal. Its old receipt handles stay invalid.
 func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 	r := &o.record
@@ -310,8 +318,11 @@ func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 		q.oldest = position{o.ordinal, uint64(r.enqueued)}
 	}
 	q.oldestFrom = min(q.oldestFrom, o.ordinal)
-	s := &state{
-		ordinal: o.ordinal, group: r.group, first: o.first, receives: o.receives, bounced: o.bounced, token: m.random.Uint64(),
+	s := &state{ordinal: o.ordinal, group: r.group, first: o.first, receives: o.receives, bounced: o.bounced}
+	if m.format < codec.FormatDerivedIDs {
+		s.token = m.random.Uint64()
+	} else {
+		s.token = m.newToken(o.ordinal)
 	}
 	m.writeMessage(q, o.ordinal, r)
 	m.indexAge(q, r, s)

@@ -177,7 +177,8 @@ func (r *Replay) EachUnproven(m *Machine, shards []*Machine, f func(Stray)) {
 			}
 			o, _ := m.outboxEntry(b.to, n)
 			if base+n >= in.first {
-				if outcome := in.outcomes[base+n-in.first]; outcome == Forwarded || outcome.IsRejected() && o.Reason != Delivery {
+				outcome := in.outcomes[base+n-in.first]
+				if outcome == Forwarded || outcome.IsRejected() && o.Reason != Delivery && m.returnsTo(&o) != nil {
 					continue // the backup has it
 				}
 			}

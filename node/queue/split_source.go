@@ -304,12 +304,12 @@ func (m *Machine) isCuttingOver(to uint32) bool {
 
 // forward reroutes a transfer whose target queue has migrated to a later shard. If the queue is now on this shard, forward applies the
 // transfer and returns its outcome. Otherwise it appends the transfer to another outbox and returns [Forwarded].
-func (m *Machine) forward(o *outboxEntry, from uint32) Outcome {
+func (m *Machine) forward(o *outboxEntry, from uint32, key idKey) Outcome {
 	m.probe(ProbeForwarded)
 	to := m.config.NextShard(o.Target, from)
 	if to == m.config.Shard {
 		if m.place(o.Target) == Here {
-			return m.acceptTransfer(&o.Transfer, Timing{})
+			return m.acceptTransfer(&o.Transfer, Timing{}, key)
 		}
 		to = m.config.next(o.Target)
 	}

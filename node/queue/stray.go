@@ -93,10 +93,12 @@ func digestOf(parts ...any) digest {
 
 // extractor finds the messages that logged commands carry, without executing the commands. It omits retries.
 type extractor struct {
-	now    wire.Time
-	format codec.Format
-	seed   [32]byte
-	// random yields the original message IDs, unless an earlier message in its sequence was rejected, or a number had another purpose.
+	now     wire.Time
+	format  codec.Format
+	seed    [32]byte
+	command int
+	lastID  idKey
+	// Before format 6, random yields the original IDs unless an earlier command of the entry was rejected or drew other numbers.
 	random *rand.ChaCha8
 	seen   map[digest]wire.Time
 	wants  func(queueName string) bool // nil for all queues
@@ -107,12 +109,13 @@ func (x *extractor) beginEntry(at Stamp) {
 	x.now, x.format, x.seed, x.random = at.Time, codec.Format(at.Format), at.key(), rand.NewChaCha8(at.key())
 }
 
-func (x *extractor) newID() messageID { return newUUID(x.random.Uint64(), x.random.Uint64()) }
+func (x *extractor) newID(key idKey) messageID {
+	return drawID(x.random, &x.seed, x.format, x.command, key)
+}
 
 // extract returns the messages in the next command of the entry, whose number counts from 1. m supplies delays and subscriptions.
 func (x *extractor) extract(m *Machine, number int, cmd wire.Request) []Stray {
-	seedCommand(x.random, x.seed, x.format, number)
-	x.found = nil
+	x.command, x.lastID, x.found = number, 0, nil
 	switch c := cmd.(type) {
 	case *wire.SendMessageRequest:
 		x.send(m, c.Name, &c.Caller, &c.NewMessage)
@@ -128,7 +131,7 @@ func (x *extractor) extract(m *Machine, number int, cmd wire.Request) []Stray {
 		}
 	case *AcceptCommand:
 		for i := range c.Transfers {
-			x.accept(&c.Transfers[i], c.First+uint64(i))
+			x.accept(&c.Transfers[i], c.First+uint64(i), keyOfTransfer(i))
 		}
 	case *IngestCommand:
 		for _, k := range c.Keys {
@@ -161,7 +164,7 @@ func (x *extractor) add(s Stray, retryKey ...any) {
 
 func (x *extractor) newMessage(o *wire.NewMessage, isFIFO bool) *message {
 	r := &message{
-		header: header{group: o.MessageGroupID, enqueued: x.now, sent: x.now, due: x.now}, id: x.newID(),
+		header: header{group: o.MessageGroupID, enqueued: x.now, sent: x.now, due: x.now}, id: x.newID(x.lastID.next()),
 		attributes: o.MessageAttributes, system: o.MessageSystemAttributes, body: o.MessageBody,
 	}
 	if isFIFO {
@@ -211,16 +214,16 @@ func (x *extractor) publish(m *Machine, req *wire.PublishRequest, e *wire.Publis
 	}
 }
 
-func (x *extractor) accept(v *Transfer, number uint64) {
+func (x *extractor) accept(v *Transfer, number uint64, key idKey) {
 	if v.Target == "" || v.IsRefused() {
 		return
 	}
 	r, retryKey := v.deliveredTo(v.Target), []any{v.record.id, number}
 	switch r.enqueued = x.now; v.Reason {
 	case Delivery:
-		r.id, r.sent, retryKey = x.newID(), x.now, retryKey[:1] // the same key as in publish
+		r.id, r.sent, retryKey = x.newID(key), x.now, retryKey[:1] // the same key as in publish
 	case Redrive:
-		r.id, r.sent, r.firstSent, r.source = x.newID(), x.now, 0, ""
+		r.id, r.sent, r.firstSent, r.source = x.newID(key), x.now, 0, ""
 	case DeadLetter:
 		if r.source = v.Source; wire.IsFIFO(v.Target) {
 			r.sent, r.firstSent = x.now, cmp.Or(r.firstSent, r.sent)

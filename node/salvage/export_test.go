@@ -201,7 +201,8 @@ func TestExportSurvivesLossOfAnyKeyOfIngestedQueue(t *testing.T) {
 		return req
 	}
 	peek := &wire.ReceiveMessageRequest{QueueRef: refTo("q"), VisibilityTimeout: wire.Int(0)}
-	parent := migrating(t, &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "first"), peek, sendTo("q", "second"), grouped("third"), grouped("fourth"))
+	parent := migrating(t, &wire.CreateQueueRequest{QueueName: "q"},
+		sendTo("q", "first"), peek, sendTo("q", "second"), grouped("third"), grouped("fourth"))
 	final, _ := parent.NextChunk("", 1<<20)
 	first := &queue.IngestCommand{Number: final.Number, Since: final.Since, Until: final.Until, Keys: final.Keys}
 	final.After, final.Keys = final.Until, nil

@@ -137,3 +137,44 @@ func TestRedoIssuesOriginalIDsAndHandlesInNewQueue(t *testing.T) {
 		t.Errorf("the replay issues the ID and handle %s, but logged discards and deletes have %s", replayed, original)
 	}
 }
+
+// In a replay, a corrupt queue may be missing or have fewer messages.
+func TestRedoIssuesOriginalIDsToMessagesThatMoveBesideOthers(t *testing.T) {
+	config := singleNodeConfig()
+	arn := func(name string) string { return wire.QueueARN(config.Region, config.Account, name) }
+	redrive := func(source, target string) wire.Request {
+		return &wire.StartMessageMoveTaskRequest{Source: source, SourceARN: arn(source), DestinationARN: arn(target)}
+	}
+	create := func(name string) wire.Request { return &wire.CreateQueueRequest{QueueName: name} }
+	accept := &queue.AcceptCommand{From: 1, Transfers: []queue.Transfer{
+		{Source: "far", Target: "corrupt", Reason: queue.Redrive}, {Source: "far", Target: "target", Reason: queue.Redrive},
+	}}
+	for name, c := range map[string]struct{ before, lost, after []wire.Request }{
+		"one command": {[]wire.Request{create("target")}, []wire.Request{create("corrupt")}, []wire.Request{accept}},
+		"move tasks": {
+			[]wire.Request{create("target"), create("other"), create("corrupt"), create("intact"), sendTo("intact", "m"), sendTo("corrupt", "m")},
+			[]wire.Request{sendTo("corrupt", "lost")}, []wire.Request{redrive("corrupt", "other"), redrive("intact", "target")},
+		},
+	} {
+		idAfter := func(entries ...[]wire.Request) string {
+			m, err := queue.Open(store.NewState(newStore(), 0, 1), config.Machine(nil))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i, commands := range append(entries, nil, nil) { // the tasks run in the empty entries
+				m.Begin(queue.Stamp{
+					Time: wire.Time(i+1) * 1000, Seed: [16]byte{byte(i)}, Limits: queue.DefaultLimits(), Format: byte(codec.FormatDerivedIDs),
+				})
+				for _, cmd := range commands {
+					m.Apply(cmd, false)
+				}
+				m.Flush()
+			}
+			res := m.Apply(&wire.ReceiveMessageRequest{QueueRef: refTo("target")}, true)
+			return res.Response.(*wire.ReceiveMessageResponse).Messages[0].MessageID
+		}
+		if original, replayed := idAfter(c.before, c.lost, c.after), idAfter(c.before, nil, c.after); replayed != original {
+			t.Errorf("%s: the replay issues the ID %s, but logged discards have %s", name, replayed, original)
+		}
+	}
+}
