@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -72,11 +73,17 @@ func WriteFile(path string, content []byte) error {
 
 // CheckWritable reports whether WriteFile would fail, so that a command finds out before its long work. It changes no file.
 func CheckWritable(path string) error {
-	if _, err := os.Lstat(path); err != nil {
-		if err := WriteFile(path, nil); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
+		probe, err := os.CreateTemp(filepath.Dir(path), ".writable-") // another process may be checking or writing path itself
+		if err != nil {
 			return err
 		}
-		return os.Remove(path)
+		return errors.Join(probe.Close(), os.Remove(probe.Name()))
+	} else if err != nil {
+		return err
 	}
 	if info, err := os.Stat(path); err != nil || !info.IsDir() && !info.Mode().IsRegular() {
 		return nil // closing a pipe would end its reader's input
