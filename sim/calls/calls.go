@@ -1,11 +1,13 @@
 // Package calls (unstable) records which functions of the product a run calls, and how they end. The product has no code for this:
 // package instrument adds it to a copy of the source, from which sqssim builds a second binary when it explains a failure.
 //
-// Formatting every call would take minutes. So a first run only sorts the calls into outcomes, and a second one, which is identical,
-// captures the latest call of the outcomes that will be shown.
+// Formatting every call would take minutes. So a first run only sorts the calls into outcomes, and a second one captures the latest
+// call of the outcomes that will be shown. Both have the same trace, but not always the same calls: the product loops over maps where the
+// order does not affect the trace. Within one event, the order of such calls varies, and so does which of them is the latest.
 package calls
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -48,13 +50,19 @@ type Outcome struct {
 	Count        int
 	First, Last  time.Duration
 	Began, Ended uint64 // the events of the latest call
-	Order        uint64 // of the ends of the latest calls
 	Callers      [3]*Function
 	Error        string // of the first call
 	// Call is the latest call, after [Recorder.Capture].
 	Call *Call
 
 	receiver any
+}
+
+// LatestFirst compares outcomes by their latest calls. Within one event it uses their keys, because the order of calls may vary there.
+func LatestFirst(a, b *Outcome) int {
+	return cmp.Or(cmp.Compare(b.Last, a.Last), cmp.Compare(b.Ended, a.Ended), cmp.Compare(b.Began, a.Began),
+		cmp.Compare(a.File, b.File), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Machine, b.Machine), cmp.Compare(a.Shard, b.Shard),
+		cmp.Compare(a.Line, b.Line), cmp.Compare(a.flags, b.flags), cmp.Compare(a.path, b.path))
 }
 
 // Call is a captured call, or an assignment if it has no Function.
@@ -76,7 +84,6 @@ type Recorder struct {
 
 	top     *Frame
 	free    []*Frame
-	order   uint64
 	event   uint64 // of the latest call
 	inFocus bool
 	owners  map[any]Place // by receiver, for the calls that checks make
@@ -187,7 +194,7 @@ func (c *Frame) Args(values ...any) {
 // Results captures the results.
 func (c *Frame) Results(values ...any) { c.call.Results = formatAll(nil, values) }
 
-// Return records the line of a return statement. c may be nil.
+// Return records the line of a return statement, once its results are evaluated. c may be nil.
 func (c *Frame) Return(line int) {
 	if c != nil {
 		c.key.Line = line
@@ -207,8 +214,8 @@ func (c *Frame) Assigns(field string, hash uint) bool {
 }
 
 // Value captures an assignment.
-func (c *Frame) Value(field string, value any) {
-	c.call.add(&Call{Args: field, Results: formatAll(nil, []any{value}), Count: 1})
+func (c *Frame) Value(field string, read func() any) {
+	c.call.add(&Call{Args: field, Results: formatField(read), Count: 1})
 }
 
 // add appends a callee, in place of an earlier one with the same key.
@@ -268,8 +275,7 @@ func (c *Frame) Exit(err error, flags ...bool) {
 		if o.Count++; o.Count == 1 {
 			o.First, o.Error = at, errorText(err)
 		}
-		r.order++
-		o.Last, o.Ended, o.Order, o.Began, o.Callers = at, event, r.order, c.began, [3]*Function{}
+		o.Last, o.Ended, o.Began, o.Callers = at, event, c.began, [3]*Function{}
 		for i, caller := 0, c.caller; caller != nil && i < len(o.Callers); i, caller = i+1, caller.caller {
 			o.Callers[i] = caller.key.Function
 		}

@@ -48,6 +48,22 @@ func formatAll(names []string, values []any) string {
 	return strings.Join(texts, ", ")
 }
 
+// formatField formats a field after its assignment, or the value in it if it is an atomic.
+func formatField(read func() any) (text string) {
+	defer func() {
+		if recover() != nil { // the statement has also cleared a pointer on the way to the field, such as an embedded one
+			text = opaque
+		}
+	}()
+	value := read()
+	if v := reflect.Indirect(reflect.ValueOf(value)); v.IsValid() && v.Type().PkgPath() == "sync/atomic" {
+		addressable := reflect.New(v.Type())
+		addressable.Elem().Set(v)
+		value = addressable.MethodByName("Load").Call(nil)[0].Interface()
+	}
+	return formatAll(nil, []any{value})
+}
+
 const opaque = "…"
 
 // format shows the data in a value, without addresses, which would differ between runs.

@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -45,9 +44,7 @@ func Calls(plan func() sim.Plan, q CallQuery) (lines []TraceLine, hash uint64, e
 	run := func() { hash = sim.Run(plan(), sim.Options{Calls: r}).Hash }
 	r.Record(run)
 	all := slices.DeleteFunc(slices.Collect(maps.Values(r.Outcomes)), func(o *calls.Outcome) bool { return o.Count == 0 })
-	slices.SortFunc(all, func(a, b *calls.Outcome) int {
-		return cmp.Or(cmp.Compare(b.Last, a.Last), cmp.Compare(b.Order, a.Order))
-	})
+	slices.SortFunc(all, calls.LatestFirst)
 	if q.Pattern == "" {
 		c := checkOf(q.Text)
 		shown := q.rank(all, c)

@@ -24,6 +24,8 @@ var (
 	muted   = regexp.MustCompile(`^(trace[A-Zf]|(String|Error|probe|reached)$)`)
 	// field matches the targets of assignments that can be read again without a side effect.
 	field = regexp.MustCompile(`^\w+(\.\w+)+$`)
+	// qualified matches what may be a type of another package, which cannot be read.
+	qualified = regexp.MustCompile(`^\w+\.[A-Z]\w*$`)
 )
 
 // Overlay adds the instrumented files of the module in root to changed, which has file contents by path. It starts from the contents that
@@ -117,7 +119,13 @@ func (f *file) function(d *ast.FuncDecl) {
 	f.insert(d.Body.Lbrace+1, "_c := _calls.Enter(&%s, %s); if _c != nil { if _c.Captures() { _c.Args(%s) }; "+
 		"defer func() { if _c.Captures() { _c.Results(%s) }; _c.Exit(%s) }() }; ",
 		variable, receiver, strings.Join(params, ", "), strings.Join(results, ", "), strings.Join(ends, ", "))
-	f.statements(d.Body)
+	// A return statement is evaluated into copies of the results, because their names and those of their types may be shadowed there.
+	var copies []string
+	for i, result := range results {
+		copies = append(copies, fmt.Sprintf("_returned%d", i))
+		f.insert(d.Body.Lbrace+1, "%s := %s; _ = %[1]s; ", copies[i], result)
+	}
+	f.statements(d.Body, strings.Join(copies, ", "))
 	if len(results) == 0 {
 		f.insert(d.Body.Rbrace, "; _c.Return(%d)", f.positions.Position(d.Body.Rbrace).Line)
 	}
@@ -152,14 +160,19 @@ func (f *file) nameResults(list *ast.FieldList) (names, ends []string) {
 }
 
 // statements instruments the returns and the assignments of fields. It skips function literals, which may outlive the call.
-func (f *file) statements(body *ast.BlockStmt) {
+func (f *file) statements(body *ast.BlockStmt, copies string) {
 	ast.Inspect(body, func(n ast.Node) bool {
 		var list []ast.Stmt
 		switch n := n.(type) {
 		case *ast.FuncLit:
 			return false
 		case *ast.ReturnStmt:
-			f.insert(n.Pos(), "_c.Return(%d); ", f.positions.Position(n.Pos()).Line)
+			if line := f.positions.Position(n.Pos()).Line; n.Results == nil {
+				f.insert(n.Pos(), "_c.Return(%d); ", line)
+			} else { // the call has not returned if an expression panics, which is also how a task is killed
+				f.insertions = append(f.insertions, insertion{n.Pos(), "{ " + copies + " =", len("return")})
+				f.insert(n.End(), "; _c.Return(%d); return %s }", line, copies)
+			}
 		case *ast.BlockStmt:
 			list = n.List
 		case *ast.CaseClause:
@@ -174,14 +187,14 @@ func (f *file) statements(body *ast.BlockStmt) {
 
 func (f *file) assignments(s ast.Stmt) {
 	var targets []ast.Expr
-	read := ""
 	switch s := s.(type) {
 	case *ast.AssignStmt:
 		targets = s.Lhs
 	case *ast.ExprStmt:
 		if call, ok := s.X.(*ast.CallExpr); ok && len(call.Args) == 1 {
-			if method, ok := call.Fun.(*ast.SelectorExpr); ok && method.Sel.Name == "Store" { // of an atomic
-				targets, read = []ast.Expr{method.X}, ".Load()"
+			method, ok := call.Fun.(*ast.SelectorExpr)
+			if ok && method.Sel.Name == "Store" && !qualified.MatchString(types.ExprString(method.X)) { // usually of an atomic
+				targets = []ast.Expr{method.X}
 			}
 		}
 	}
@@ -190,7 +203,9 @@ func (f *file) assignments(s ast.Stmt) {
 		name := types.ExprString(target)
 		isMoved := slices.ContainsFunc(targets, func(other ast.Expr) bool { return strings.HasPrefix(name, types.ExprString(other)+".") })
 		if field.MatchString(name) && !isMoved {
-			f.insert(s.End(), "; if _c.Assigns(%q, %d) { _c.Value(%[1]q, %[1]s%[3]s) }", name, xxhash.Sum64String(name)%64, read)
+			// A variable may be named "any".
+			f.insert(s.End(), "; if _c.Assigns(%q, %d) { _c.Value(%[1]q, func() interface{} { return %[1]s }) }",
+				name, xxhash.Sum64String(name)%64)
 		}
 	}
 }

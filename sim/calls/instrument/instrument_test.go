@@ -35,6 +35,8 @@ const driver = `package main
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"sqsd/sim/calls"
@@ -49,10 +51,11 @@ func main() {
 	r.Record(once)
 	var wanted []*calls.Outcome
 	for _, o := range r.Outcomes {
-		if o.Name == "door.open" {
+		if strings.HasPrefix(o.Name, "door.") {
 			wanted = append(wanted, o)
 		}
 	}
+	slices.SortFunc(wanted, calls.LatestFirst)
 	r.Capture(wanted, 2, once)
 	for _, o := range wanted {
 		fmt.Printf("%d times from %s, line %d: %s -> %s", o.Count, o.Callers[0].Name, o.Line, o.Call.Args, o.Call.Results)
@@ -64,7 +67,9 @@ func main() {
 }
 `
 
-func TestInstrumentedCodeReportsTheLatestCallOfEachPath(t *testing.T) {
+// wantCalls runs a program with the driver, and checks that it prints some texts.
+func wantCalls(t *testing.T, program string, texts ...string) {
+	t.Helper()
 	text, err := File("door.go", program)
 	if err != nil {
 		t.Fatal(err)
@@ -76,12 +81,52 @@ func TestInstrumentedCodeReportsTheLatestCallOfEachPath(t *testing.T) {
 		}
 	}
 	out, err := exec.Command("go", args...).CombinedOutput()
-	for _, want := range []string{
-		"2 times from run, line 9: code: 3 -> false, \"wrong code\"; code: 3 -> false\n",
-		"3 times from run, line 12: code: 4 -> true, nil; code: 4 -> true; d.isOpen -> true\n",
-	} {
+	for _, want := range texts {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("got %v and\n%s\nwant %s", err, out, want)
 		}
 	}
+}
+
+func TestInstrumentedCodeReportsTheLatestCallOfEachPath(t *testing.T) {
+	wantCalls(t, program,
+		"2 times from run, line 9: code: 3 -> false, \"wrong code\"; code: 3 -> false\n",
+		"3 times from run, line 12: code: 4 -> true, nil; code: 4 -> true; d.isOpen -> true\n")
+}
+
+func TestCallThatPanicsInItsReturnStatementHasNotReturned(t *testing.T) {
+	wantCalls(t, `package main
+type door struct{}
+func (door) key(keys []int) (int, error) { return keys[3], nil }
+func (door) shadow(door int) (n int, _ *door) {
+	if n := door + 1; n > 0 { goto end } else { return n, nil }
+end:
+	return pair(door)
+}
+func pair(n int) (int, *door) {return n, nil}
+func never() int { for {} }
+func run() { defer func() { recover() }(); door{}.shadow(5); door{}.key(nil) }
+`, "line 0: keys: []", "line 7: door: 5 -> 5, nil")
+}
+
+func TestAssignmentsOfAnyFieldAreSafeToRecord(t *testing.T) {
+	wantCalls(t, `package main
+import "sync/atomic"
+type cache struct{}
+func (cache) Store(int) {}
+type lock struct{ turns int }
+type door struct {
+	*lock
+	cache  cache
+	opened atomic.Int32
+	shared *atomic.Bool
+}
+func (d *door) use() {
+	d.cache.Store(1)
+	d.opened.Store(2)
+	d.shared.Store(true)
+	d.lock, d.turns = nil, 0
+}
+func run() { (&door{lock: &lock{}, shared: new(atomic.Bool)}).use() }
+`, "; d.opened -> 2; d.shared -> true; d.lock -> nil; d.turns -> …\n")
 }
