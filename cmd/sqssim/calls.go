@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -28,9 +27,6 @@ type callsRequest struct {
 
 // listCalls returns the selected calls of a run. Unless this binary is instrumented, it builds one that is.
 func listCalls(request callsRequest, mutant string) (lines []explain.TraceLine, err error) {
-	if request.Job.Pebble {
-		return nil, errors.New("calls cannot be recorded with --store pebble, which has goroutines")
-	}
 	if calls.Instrumented {
 		return request.list()
 	}

@@ -95,7 +95,9 @@ func (s *source) writePage(path string, commands []string, j runner.Job, report 
 	page.Commands, page.Facts = commands, append(page.Facts, facts...)
 	printFacts(os.Stdout, page.Lead)
 	if !s.suspects {
-		fmt.Printf("suspects: %s --suspects\n", commands[0])
+		if !j.Pebble {
+			fmt.Printf("suspects: %s --suspects\n", commands[0])
+		}
 	} else if page.Calls, err = listCalls(callsRequest{j, page.CallQuery, report.Hash}, s.mutant); err != nil {
 		fmt.Printf("no suspects: %v\n", err) // the rest of the page needs neither the source nor a compiler
 	} else {

@@ -75,19 +75,27 @@ func setInstant(at *time.Duration) func(string) error {
 	}
 }
 
-// watch returns the recording that the flags need, or nil if none is set.
-func (f *following) watch(options *sim.Options) (*explain.Recording, error) {
-	if f.To != 0 && f.To < f.From {
-		return nil, fmt.Errorf("--to %v is before --from %v", f.To, f.From)
-	}
+// check rejects flags that conflict with each other, or with --trace and --suspects.
+func (f *following) check(trace, suspects bool) error {
 	switch {
+	case f.To != 0 && f.To < f.From:
+		return fmt.Errorf("--to %v is before --from %v", f.To, f.From)
 	case f.calls == "" && f.machines != nil:
-		return nil, errors.New("--node needs --calls")
+		return errors.New("--node needs --calls")
 	case f.calls != "" && (f.Operation != explain.NoOperation || f.Frames || f.breakAt != 0):
-		return nil, errors.New("--calls cannot be combined with --follow, --frames or --break: select a time with --from and --to")
+		return errors.New("--calls cannot be combined with --follow, --frames or --break: select a time with --from and --to")
+	case f.calls != "" && (trace || suspects):
+		return errors.New("--calls cannot be combined with --trace or --suspects: it writes no files")
+	case suspects && !trace && (f.lists || f.Frames || f.breakAt != 0):
+		return errors.New("--suspects adds to the failure report, which --follow, --shard, --from, --to, --frames and --break replace")
 	}
-	if f.lists = f.lists || f.Frames; !f.lists && f.breakAt == 0 || f.calls != "" {
-		return nil, nil
+	return nil
+}
+
+// watch returns the recording that the flags need, or nil if they need none.
+func (f *following) watch(options *sim.Options) *explain.Recording {
+	if f.lists = f.lists || f.Frames; !f.lists && f.breakAt == 0 {
+		return nil
 	}
 	recording := &explain.Recording{}
 	recording.Watch(options)
@@ -95,7 +103,7 @@ func (f *following) watch(options *sim.Options) (*explain.Recording, error) {
 		fmt.Printf("stopping at event %d; without a debugger, that ends the process\n", f.breakAt)
 		recording.BreakAt(f.breakAt, runtime.Breakpoint)
 	}
-	return recording, nil
+	return recording
 }
 
 func (f *following) callQuery(report *sim.Report) explain.CallQuery {
@@ -113,9 +121,6 @@ func (f *following) print(out io.Writer, report *sim.Report, recording *explain.
 		if s.Name == fmt.Sprintf("#%d", f.Operation) {
 			return fmt.Errorf("step %s did not run: %s", s.Name, s.Reason)
 		}
-	}
-	if err := recording.Check(f.Selection); err != nil {
-		return err
 	}
 	lines, err := recording.Follow(f.Selection)
 	if f.Operation != explain.NoOperation {

@@ -39,8 +39,9 @@ func (s *source) flagsFor(flags *flag.FlagSet) {
 }
 
 // parse reads the flags, and rejects combinations that would select an unintended run. With --mutant, the mutated binary runs the command,
-// and the error is its [mutate.ExitStatus]. It checks --out first, because that build and the run can take minutes.
-func (s *source) parse(flags *flag.FlagSet, args []string) error {
+// and the error is its [mutate.ExitStatus]. It checks --out and the command's own flags first, because that build and the run can take
+// minutes.
+func (s *source) parse(flags *flag.FlagSet, args []string, checks ...func() error) error {
 	if err := runner.ParseFlags(flags, args); err != nil {
 		return err
 	}
@@ -51,6 +52,13 @@ func (s *source) parse(flags *flag.FlagSet, args []string) error {
 		return errors.New("--profile cannot be combined with --plan: the plan file sets the profile")
 	case s.mutant != "" && runner.IsSet(flags, "break"):
 		return errors.New("--break cannot be combined with --mutant, which runs in another process: apply the change to the source instead")
+	case s.store == "pebble" && (s.suspects || runner.IsSet(flags, "calls")):
+		return errors.New("--calls and --suspects cannot be combined with --store pebble, which has goroutines")
+	}
+	for _, check := range checks {
+		if err := check(); err != nil {
+			return err
+		}
 	}
 	if err := checkOut(flags); err != nil {
 		return err

@@ -26,7 +26,7 @@ func replay(args []string) (bool, error) {
 	out := flags.String("out", "out", "write the trace, plan, history and failure page to this `directory`")
 	trace := flags.Bool("trace", false, "write the trace even if the run passes")
 	flags.BoolVar(&from.suspects, "suspects", false, suspectsUsage)
-	if err := from.parse(flags, args); err != nil {
+	if err := from.parse(flags, args, func() error { return follow.check(*trace, from.suspects) }); err != nil {
 		return false, err
 	}
 	j, err := from.job()
@@ -39,10 +39,7 @@ func replay(args []string) (bool, error) {
 	}
 	fmt.Println(plan.String())
 	options := sim.Options{Pebble: j.Pebble}
-	recording, err := follow.watch(&options)
-	if err != nil {
-		return false, err
-	}
+	recording := follow.watch(&options)
 	report := sim.Run(plan, options)
 	fmt.Printf("trace %016x\n", report.Hash)
 	fmt.Printf("%d operations executed, including those of the final checks; %d commands, %d events, %v simulated, %s\n",
@@ -55,6 +52,11 @@ func replay(args []string) (bool, error) {
 		fmt.Println("passed")
 	} else {
 		fmt.Printf("FAIL %v\n", report.Violation)
+	}
+	if recording != nil {
+		if err := recording.Check(follow.Selection); err != nil { // before --calls builds a binary
+			return false, err
+		}
 	}
 	if follow.calls != "" {
 		lines, err := listCalls(callsRequest{j, follow.callQuery(report), report.Hash}, from.mutant)

@@ -43,9 +43,29 @@ func TestReplayOfFailureWritesAllDocumentedFiles(t *testing.T) {
 	}
 }
 
+func TestReplayRejectsConflictingFlagsBeforeItBuildsOrRuns(t *testing.T) {
+	for args, want := range map[string]string{
+		"--suspects --follow 1":     "--suspects adds to the failure report",
+		"--suspects --from 1s":      "--suspects adds to the failure report",
+		"--suspects --shard 0":      "--suspects adds to the failure report",
+		"--suspects --calls f":      "--calls cannot be combined with --trace or --suspects",
+		"--trace --calls f":         "--calls cannot be combined with --trace or --suspects",
+		"--store pebble --calls f":  "cannot be combined with --store pebble",
+		"--store pebble --suspects": "cannot be combined with --store pebble",
+		"--node 1":                  "--node needs --calls",
+	} {
+		// Any later check would fail on the mutant instead.
+		if _, err := replay(strings.Fields("--seed 2 --mutant unknown " + args)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", args, err, want)
+		}
+	}
+}
+
 func TestReplayRejectsASelectionOutsideTheRun(t *testing.T) {
+	t.Setenv("PATH", "") // an attempt to build fails at once
 	for args, want := range map[string]string{
 		"--shard 9": "no shard 9: want one of [0", "--from 10h": "no steps from 10h0m0s on: its last one",
+		"--calls f --shard 9": "no shard 9", "--calls f --from 10h": "no steps from 10h0m0s on",
 	} {
 		if _, err := replay(strings.Fields("--seed 2 --profile lite " + args)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", args, err, want)
