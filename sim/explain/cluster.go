@@ -117,6 +117,26 @@ func (f *failure) cluster() (rows []ClusterRow) {
 	return rows
 }
 
+// activeFaults summarizes the faults in effect at the violation, for the text report, which lacks the page's table of the cluster.
+func (f *failure) activeFaults() []Fact {
+	s := f.stateAt(f.brokenAt)
+	var all []string
+	if s.links.Text != "" {
+		all = append(all, fmt.Sprintf("partitioned since %s (blocked: %s)", since(s.links.At), clip(s.links.Text, 60)))
+	}
+	// A network fault has a further event for each link, without a description. The state of a process shows a pause.
+	s.faults = slices.DeleteFunc(s.faults, func(e *sim.Event) bool { return sim.FaultDescription(e.Text) == "" || e.Text == "pause" })
+	for _, id := range slices.Sorted(maps.Keys(s.process)) {
+		if text := strings.TrimPrefix(s.processText(id), "up since "+since(s.process[id].At)); text != "" {
+			all = append(all, nodeName(int(id))+" "+strings.TrimPrefix(text, "; "))
+		}
+	}
+	if all == nil {
+		return nil
+	}
+	return []Fact{{"Faults in effect", clip(strings.Join(all, "; "), 240)}}
+}
+
 func (s *clusterState) processText(id node.NodeID) string {
 	e := s.process[id]
 	text := "up since " + since(e.At)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"sqsd/model"
 	"sqsd/model/spec"
@@ -108,4 +109,20 @@ func TestClusterTableShowsZones(t *testing.T) {
 	}
 	f := failure{report: &sim.Report{Plan: plan}, events: []sim.Event{{Kind: sim.EventStart, Node: 1}, {Kind: sim.EventCrash, Node: 2}}}
 	wantTexts(t, f.cluster(), "n1 in zone b up", "n2 in zone a down")
+}
+
+func TestPageLeadsWithFaultsThatAreStillInEffect(t *testing.T) {
+	report := &sim.Report{Virtual: 30 * time.Second, Violation: model.NewViolation(model.ByFinalCheck, model.Live, "", "", "stuck")}
+	page, err := New(report, &Recording{Events: []sim.Event{
+		{Kind: sim.EventStart, Node: 1}, {Kind: sim.EventStart, Node: 2}, {Kind: sim.EventStart, Node: 3},
+		{At: time.Second, Kind: sim.EventFault, Node: 3, Text: "slow", Until: 2 * time.Second},
+		{At: 2 * time.Second, Kind: sim.EventFault, Node: 1, Text: "stall", Until: time.Minute},
+		{At: 3 * time.Second, Kind: sim.EventCrash, Node: 2, Text: "power loss"},
+		{At: 10 * time.Second, Kind: sim.EventLinks, Text: "n1>n3"},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantTexts(t, page.Lead,
+		"{Faults in effect partitioned since 10.000 s (blocked: n1>n3); n1 stall since 2.000 s; n2 down since 3.000 s (power loss)}")
 }

@@ -53,6 +53,7 @@ func New(report *sim.Report, recording *Recording) (*Page, error) {
 		page.Lead = append([]Fact{{"Compared", m.Path}, {"Expected", m.Want}, {"Actual", m.Got}}, page.Lead...)
 	}
 	page.CallQuery = f.callQuery(page, recording)
+	page.Lead = append(page.Lead, f.activeFaults()...) // after the query, which would rank functions by the names of faults
 	page.CallFlags = fmt.Sprintf("--to %.3f --calls FUNCTION", (page.CallQuery.To + time.Millisecond).Seconds())
 	for _, v := range report.Also {
 		page.Also = append(page.Also, clip(f.words.plain(v.Show(plainTime)), 300))
