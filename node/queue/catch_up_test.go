@@ -115,3 +115,9 @@ func TestSlowRoundTripKeepsTheOffset(t *testing.T) {
 		t.Errorf("the offset is %d, want 40", got)
 	}
 }
+
+func TestOffsetIgnoresSendTimeFromBeforeAClockCorrection(t *testing.T) {
+	if got := (Timing{Sent: 1200, Offset: 40}).NextOffset(1050, 1010); got != 40 {
+		t.Errorf("the offset is %d, want 40", got)
+	}
+}
