@@ -48,7 +48,7 @@ type Recovery struct {
 	// Namespace is the cluster's namespace, or zero if no shard has one yet.
 	Namespace queue.Namespace
 	Users     queue.Users // the newest version that any node knows
-	Nodes     queue.Nodes // the node registry, if shard 0 has none
+	Nodes     queue.Nodes // the node registry, if shard 0 has none or must name the control group
 	Gives     int         // queues may already have moved to the shards below this number
 
 	// These are the fields of the queue.RecoverCommand.

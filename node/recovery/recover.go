@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -154,7 +155,7 @@ func (c *Coordinator) recoverGroup(ctx context.Context, s *survey, g group) erro
 		From: best.End, Term: g.nextTerm(len(s.fenced)), Members: g.latestMembers(), Namespace: s.namespace, Users: s.users,
 		Epoch: s.epoch(), Empty: g.isEmpty() && g.id() != node.ControlShard,
 	}
-	rec.Nodes = s.initialRegistry(g)
+	rec.Nodes = s.registryFor(g)
 	heirs := c.heirs(s, g.id())
 	for _, heir := range heirs {
 		if node.ParentOf(heir.id(), c.cfg.Host.InitialShards()) == g.id() {
@@ -184,13 +185,19 @@ func (s *survey) epoch() uint32 {
 	return uint32(len(s.fenced)) + uint32(slices.Max(ids))
 }
 
-// initialRegistry returns the registry for a shard 0 that has none. A restarted node looks there, even if only to learn that it has moved.
-func (s *survey) initialRegistry(g group) queue.Nodes {
-	if g.id() != 0 || s.registry.Version > 0 && !g.isEmpty() {
+// registryFor returns the registry for a shard 0 that has none, or may not name the control group. A restarted node looks there, and would
+// write there unless it learns that the registry has moved.
+func (s *survey) registryFor(g group) queue.Nodes {
+	hasMoved := s.registry.Home() != 0
+	if g.id() != 0 || s.registry.Version > 0 && !g.isEmpty() && !hasMoved {
 		return queue.Nodes{}
 	}
 	document, _ := json.Marshal(s.latestRegistry()) // cannot fail
-	return queue.Nodes{Version: 1, Document: string(document)}
+	record := queue.Nodes{Version: 1, Document: string(document)}
+	if hasMoved {
+		record.Version = math.MaxUint64 // it must replace any record in the unapplied entries, and shard 0 stores no later one
+	}
+	return record
 }
 
 // latestRegistry returns a copy of the surveyed registry, or a first version. A controller that created that would take the other survivors
@@ -212,6 +219,7 @@ func (c *Coordinator) moveRegistry(ctx context.Context, s *survey, control group
 		r.Control = []node.NodeID{control.best().node()}
 	}
 	c.cfg.Members.Adopt(r)
+	s.registry = r // a recovered shard 0 must name the control group
 	return c.cfg.Members.UpdateRegistry(ctx, func(*controller.Registry) {})
 }
 
