@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/go-json-experiment/json"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node"
@@ -64,13 +63,17 @@ func initialRange(stored int, registry controller.Registry, isLatest bool) Shard
 
 // readRegistry returns the newest readable version of the registry, and whether all places that may hold one were readable.
 func readRegistry(cfg node.Config, c Copy) (registry controller.Registry, complete bool) {
-	var newest queue.Nodes
-	note := func(n *queue.Nodes) {
-		if n != nil && n.Version > newest.Version {
-			newest = *n
+	complete = true
+	note := func(n *queue.Nodes) { // the versions of records in different groups are not comparable, unlike those of their documents
+		if n == nil {
+			return
+		}
+		if r, err := controller.DecodeRegistry(n); err != nil {
+			complete = false
+		} else if r.Supersedes(&registry) {
+			registry = *r
 		}
 	}
-	complete = true
 	for _, cfg.Shard = range []node.ShardID{0, node.ControlShard} {
 		complete = visitShard(cfg, c, func(m *queue.Machine) {
 			saved, _ := m.Read(&queue.GetNodesCommand{}).Response.(*queue.Nodes)
@@ -80,9 +83,6 @@ func readRegistry(cfg node.Config, c Copy) (registry controller.Registry, comple
 				note(&put.Nodes)
 			}
 		}) && complete
-	}
-	if newest.Version > 0 && json.Unmarshal([]byte(newest.Document), &registry) != nil {
-		return controller.Registry{}, false
 	}
 	return registry, complete
 }

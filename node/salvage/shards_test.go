@@ -5,6 +5,8 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/controller"
+	"sqsd/node/disk"
+	"sqsd/node/queue"
 )
 
 func TestInitialRangeHoldsTheTrueCountThroughoutGrowth(t *testing.T) {
@@ -21,5 +23,22 @@ func TestInitialRangeHoldsTheTrueCountThroughoutGrowth(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestControlGroupSupersedesShard0DespiteALowerRecordVersion(t *testing.T) {
+	cfg, d := singleNodeConfig(), disk.Disk{Log: newStore(), State: newStore()}
+	for shard, record := range map[node.ShardID]queue.Nodes{
+		0:                 {Version: 5, Document: `{"version":5,"control":[1]}`},
+		node.ControlShard: {Version: 1, Document: `{"version":6,"control":[1]}`},
+	} {
+		cfg.Shard = shard
+		w := &workload{server: &server{t: t}}
+		w.open(cfg, d, 1000)
+		w.upgradeFormat()
+		do(t, w.r, &queue.PutNodesCommand{Nodes: record})
+	}
+	if got, complete := readRegistry(cfg, Copy{Log: d.Log, State: d.State}); got.Version != 6 || !complete {
+		t.Errorf("read version %d, complete %t; want version 6", got.Version, complete)
 	}
 }
