@@ -27,10 +27,11 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 			s.addPublishes(sends)
 		}
 		for _, q := range s.withLeaving() {
-			queues = append(queues, model.BackupQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags})
-			if q == s.split.leaving && s.hasArrived() {
-				continue // the new shard already has its messages
+			if q == s.split.leaving && s.hasArrived() { // the new shard already has its messages, and may have changed its attributes
+				queues = append(queues, s.split.frozen.inBackup())
+				continue
 			}
+			queues = append(queues, q.inBackup())
 			s.addSends(q, sends)
 			for _, m := range g.withReturning(q, s, a) {
 				stored.next(s, m, s.inBackup(m, q.name))
@@ -56,6 +57,10 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 		return violated(model.AtomicMoves, "", "", "%s contains the queues %s, want %s", a.Name, fmt.Sprint(a.Queues), fmt.Sprint(queues))
 	}
 	return cmp.Or(g.checkTopics(a), stored.end(), checkSends(a, sends))
+}
+
+func (q *queueState) inBackup() model.BackupQueue {
+	return model.BackupQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags}
 }
 
 // addSends adds the sends that a queue still deduplicates, without their message IDs, which no client may have seen.
