@@ -15,7 +15,7 @@ import (
 // Formats checks that a group is upgraded only when all nodes support the new format, that all replicas switch at the same entry, and
 // that an old binary does not open an upgraded replica.
 type Formats struct {
-	UpgradedAt [Groups]time.Duration // when a replica was first seen in the newest format, or engine.Forever
+	UpgradedAt [Groups]time.Duration // when a replica was first seen in the newest format since the last recovery, or engine.Forever
 	Format4At  [Groups]time.Duration // the same for format 4 or later; from then on an old format excuses no failed request
 	Format5At  [Groups]time.Duration // the same for format 5 or later
 
@@ -29,8 +29,8 @@ type Formats struct {
 
 func checkFormats(env *env, registry *Registry) *Formats {
 	f := &Formats{env: env, registry: registry, isOld: map[node.NodeID]bool{}, wasNew: map[node.NodeID]bool{}, upgraded: byReplica[bool]{}}
-	for group := range f.UpgradedAt {
-		f.UpgradedAt[group], f.Format4At[group], f.Format5At[group] = engine.Forever, engine.Forever, engine.Forever
+	for group := range node.ShardID(Groups) {
+		f.forget(group)
 	}
 	env.on.Started.Subscribe(func(e event.Start) {
 		f.isOld[e.Machine] = e.Format < node.NewestFormat
@@ -40,12 +40,15 @@ func checkFormats(env *env, registry *Registry) *Formats {
 		if f.from[e.Shard] > e.Kept {
 			f.from[e.Shard] = 0
 		}
+		f.forget(e.Shard) // the recovery may undo an upgrade
 	})
 	env.on.Wiped.Subscribe(f.upgraded.resetMachine)
 	env.on.ReplicaOpened.Subscribe(f.checkOpened)
 	env.on.Advanced.Subscribe(func(e event.Progress) {
-		// A failed replica may have stopped within an entry, and a fenced one may be in a discarded branch of the log.
-		if e.Status.Failed == nil && !env.HasLostData(e.Machine) {
+		if env.HasLostData(e.Machine) { // a fenced replica may be in a discarded branch of the log
+			return
+		}
+		if e.Status.Failed == nil { // a failed one may have stopped within an entry
 			f.checkSwitch(e)
 		}
 		if e.Status.Format >= codec.FormatTopics {
@@ -59,6 +62,10 @@ func checkFormats(env *env, registry *Registry) *Formats {
 		}
 	})
 	return f
+}
+
+func (f *Formats) forget(group node.ShardID) {
+	f.UpgradedAt[group], f.Format4At[group], f.Format5At[group] = engine.Forever, engine.Forever, engine.Forever
 }
 
 func (f *Formats) checkOpened(e event.Progress) {
