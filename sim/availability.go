@@ -94,10 +94,11 @@ func (*availability) isClientsFault(op *operation, _ inquiry) bool {
 	return !isRejected && (op.neverArrived || op.step.Timeout != 0 && op.Unknown || op.lost || op.interrupted)
 }
 
-// meetsSlowStart reports whether slow tasks have delayed the entry node's startup until the load balancer disconnected it.
+// meetsSlowStart reports whether slow or held tasks have delayed the entry node's startup until the load balancer disconnected it.
 func (a *availability) meetsSlowStart(op *operation, q inquiry) bool {
-	since := q.from - a.world.plan.failover() - balancerNotices
-	return !q.resumes && !op.node.wasReady && op.node.control.slowUntil > max(op.node.startedAt, since)
+	since := max(op.node.startedAt, q.from-a.world.plan.failover()-balancerNotices)
+	isHold := func(f *cause) bool { return f.what == holdCause && f.at == op.node && f.to > since }
+	return !q.resumes && !op.node.wasReady && (op.node.control.slowUntil > since || slices.ContainsFunc(a.world.causes.all, isHold))
 }
 
 // meetsShortLog reports whether a former leader lost the outcome of a request in a snapshot. Some plans keep so little log that a healthy

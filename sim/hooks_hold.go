@@ -22,7 +22,7 @@ import (
 // before it submits a call. It then provokes a conflicting operation, and ends once that has completed. The product needs no code for this.
 //
 // A request is held once, and so briefly that it needs no excuse. Any other task is held for longer. That is a fault of its node's control
-// plane for exactly that time, which excuses no request.
+// plane for exactly that time, which excuses a request only if it delays the node's first readiness (see meetsSlowStart).
 //
 // Blind spots: long polls are never held, and fault-free runs hold only requests. Runs with load have only the hooks that cost no time.
 
