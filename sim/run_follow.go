@@ -92,7 +92,9 @@ type nodeTracer struct {
 func (t *nodeTracer) Link(_, _ any) {}
 
 func (t *nodeTracer) Decide(conn flow.Conn, text string) {
-	conn.(*clientConn).op.follow(node.StepDecision, text)
+	if c, isClient := conn.(*clientConn); isClient {
+		c.op.follow(node.StepDecision, text)
+	}
 }
 
 func (t *nodeTracer) Step(call any, kind node.StepKind, text string) {

@@ -9,6 +9,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/sim"
+	"sqsd/sim/explain"
 	"sqsd/sim/mutants"
 	"sqsd/sim/mutants/auto/toggle"
 )
@@ -29,7 +30,7 @@ type Job struct {
 	Screen sim.Screen
 	// Limit is the wall time after which the run counts as hung; 0 is RunLimit.
 	Limit time.Duration
-	// Other runs the job in a process with different values of GOMAXPROCS and GOGC.
+	// Other runs the job in a process with different values of GOMAXPROCS and GOGC, and records it as a replay does.
 	Other bool
 	// Alone means that the process runs no further job.
 	Alone bool
@@ -79,7 +80,11 @@ func Work(in io.Reader, out io.Writer) error {
 			tuneHeap()
 		}
 		hits := toggle.Count()
-		report := sim.Run(plan, sim.Options{Pebble: j.Pebble, Screen: j.Screen})
+		options := sim.Options{Pebble: j.Pebble, Screen: j.Screen}
+		if j.Other {
+			new(explain.Recording).Watch(&options)
+		}
+		report := sim.Run(plan, options)
 		r := Result{
 			Seed: plan.Seed, Hash: report.Hash, Probes: report.Probes, Virtual: report.Virtual,
 			Violation: report.Violation, Events: report.Events, Operations: report.Operations, Commands: report.Commands,
