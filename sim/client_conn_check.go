@@ -76,7 +76,7 @@ func (op *operation) awaitAbort() {
 func (op *operation) checkWatched(err *wire.Error) {
 	switch err.Reason() {
 	case wire.ReasonRequestMemory, wire.ReasonFilterMemory, wire.ReasonSendWindow, wire.ReasonPublishWindow, wire.ReasonWaitAbandoned:
-		if !op.http.watched {
+		if !op.http.watched && err != op.shardErr { // a replica gives the same reasons to a send that it has admitted without a wait
 			op.overloaded("the request waited without watching its connection")
 		}
 	}

@@ -38,6 +38,7 @@ type operation struct {
 	settled         bool // the node has responded, or has crashed
 	settledAt       time.Duration
 	submittedTo     *node.ShardID // nil before the first shard, and between a redirect and the next
+	shardErr        *wire.Error   // the error of its latest call to a shard
 	unavailable     *wire.Error   // the ServiceUnavailable that the client received; the call may still take effect
 	abandoned       bool          // the node abandoned it and must release any messages it receives
 	endedByShutdown bool          // the node was stopping, and returned no messages
@@ -123,6 +124,7 @@ func (op *operation) trackShard(shard node.ShardID, c *node.Call) {
 		if node.IsRedirect(r) {
 			op.submittedTo = nil
 		}
+		op.shardErr = r.Err
 		done(r)
 	}
 }
