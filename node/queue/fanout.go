@@ -141,7 +141,7 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer, timing Timing, key idKey
 	}
 	r := v.deliveredTo(q.name)
 	size := wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes})
-	r.id, r.header = m.messageIDFor(key), header{group: strings.Clone(r.group), sent: m.now, due: m.now}
+	r.id, r.header = m.newMessageID(key), header{group: strings.Clone(r.group), sent: m.now, due: m.now}
 	if !q.isFIFO {
 		r.due += wire.Time(q.delay) * second
 	}

@@ -112,7 +112,7 @@ func (m *Machine) acceptTransfer(move *Transfer, timing Timing, key idKey) Outco
 	case q == nil:
 		return Rejected
 	case move.Reason == Redrive:
-		m.sendAsNew(q, &r, key)
+		m.sendAsNew(q, &r, m.newMessageID(key))
 	case move.Reason == Restored:
 		m.restore(q, move)
 	default:

@@ -54,7 +54,6 @@ type Machine struct {
 	format  codec.Format // the format of the current entry
 	seed    [32]byte     // the random seed of the current entry
 	command int          // the 1-based index of the current command in its entry
-	lastID  idKey        // of the current command's latest message
 
 	shard
 	queues map[ID]*queue
@@ -162,7 +161,7 @@ func (m *Machine) Begin(s Stamp) {
 	if m.err != nil {
 		return
 	}
-	m.seed, m.command, m.lastID, m.format = s.key(), 0, 0, codec.Format(s.Format)
+	m.seed, m.command, m.format = s.key(), 0, codec.Format(s.Format)
 	m.random.Seed(m.seed)
 	m.changes.shard = true
 	m.barrier = max(m.barrier, s.Barrier)
@@ -191,7 +190,7 @@ func (m *Machine) Apply(cmd wire.Request, want bool) Result {
 	if m.replay == nil { // Replay.Note numbers the commands of a replay, which adds and skips some
 		m.command++
 	}
-	m.want, m.departure, m.lastID = want, OutboxPosition{}, 0
+	m.want, m.departure = want, OutboxPosition{}
 	result := m.run(cmd)
 	if m.err != nil {
 		return stopped()

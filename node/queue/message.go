@@ -158,23 +158,26 @@ func (m *Machine) writeMessage(q *queue, ordinal uint64, r *message) {
 // messageID is a random UUID (version 4).
 type messageID [16]byte
 
-// idKey distinguishes the new messages of one command, or of the timers that precede an entry's commands. It must not depend on other
-// queues: in a repair's replay, a corrupt one creates fewer or more messages, and a logged Discard would miss an intact queue's message.
+// idKey distinguishes the new messages of one command. It must not depend on the state: in a repair's replay, a corrupt queue creates
+// fewer or more messages, and a logged Discard would miss an intact queue's message. An export finds IDs without any state.
 type idKey uint64
+
+// keyOfEntry returns the key for the entry at an index of a batch. A request without a batch has only index 0.
+func keyOfEntry(index int) idKey { return idKey(index + 1) }
 
 // keyOfTransfer returns the key for the transfer at an index of an AcceptCommand or a SettleCommand.
 func keyOfTransfer(index int) idKey { return ^idKey(index) }
 
-// keyOfMove returns the key for a message that a task moves within the shard.
-func keyOfMove(source *queue, ordinal uint64) idKey { return idKey(source.nonce ^ ordinal) }
-
-// next counts the messages of a command that concerns one queue or topic.
-func (k *idKey) next() idKey { *k++; return *k }
-
-func (m *Machine) newMessageID() messageID { return m.messageIDFor(m.lastID.next()) }
-
-func (m *Machine) messageIDFor(key idKey) messageID {
+func (m *Machine) newMessageID(key idKey) messageID {
 	return drawID(m.random, &m.seed, m.format, m.command, key)
+}
+
+// movedMessageID returns the new ID of a message that a task moves within the shard. The task takes the place of the log entry, because
+// the timers of other queues decide in which entry the message moves.
+func (m *Machine) movedMessageID(source *queue, t *task, ordinal uint64) messageID {
+	var seed [32]byte
+	copy(seed[:], t.id[:])
+	return drawID(m.random, &seed, m.format, 0, idKey(source.nonce^ordinal))
 }
 
 // drawID returns the ID of a new message. Before format 6, all of an entry's IDs come from one sequence.

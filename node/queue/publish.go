@@ -31,9 +31,9 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 		}
 		n, isNew := wire.Notification{TopicARN: cmp.Or(req.TopicARN, m.topicARN(t)), Published: m.now}, true
 		if t.isFIFO {
-			n.SequenceNumber, isNew = m.publishOnce(t, &r, e)
+			n.SequenceNumber, isNew = m.publishOnce(t, &r, e, keyOfEntry(i))
 		} else {
-			r.id, n.SignatureVersion = m.newMessageID(), cmp.Or(version, "1")
+			r.id, n.SignatureVersion = m.newMessageID(keyOfEntry(i)), cmp.Or(version, "1")
 			m.rememberID(req.Attempt, r.id)
 		}
 		m.emitAcknowledged(t, &r)
@@ -82,7 +82,7 @@ func (t *queue) filters(format codec.Format) *wire.FiltersResponse {
 }
 
 // publishOnce assigns the ID and sequence number of a message to a FIFO topic. A duplicate gets those of its original.
-func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry) (sequence string, isNew bool) {
+func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry, key idKey) (sequence string, isNew bool) {
 	id, _ := wire.DeduplicationID(&e.NewMessage, true) // validatePublish has checked it
 	r.dedup = strings.Clone(id)
 	before := m.priorSends(t, r)
@@ -91,7 +91,7 @@ func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry) (seque
 		r.id = first.id
 		return sequenceNumber(first.ordinal), false
 	}
-	r.id = m.newMessageID()
+	r.id = m.newMessageID(key)
 	ordinal := t.next
 	t.next++
 	m.rememberSend(t, r, ordinal, &before)

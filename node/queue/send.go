@@ -14,7 +14,7 @@ func (m *Machine) sendMessage(q *queue, req *wire.SendMessageRequest) Result {
 		return rejected(err)
 	}
 	m.remember(q, req)
-	resp := m.send(q, &req.Caller, &req.NewMessage)
+	resp := m.send(q, &req.Caller, &req.NewMessage, keyOfEntry(0))
 	return Result{Response: &resp}
 }
 
@@ -30,7 +30,7 @@ func (m *Machine) sendMessageBatch(q *queue, req *wire.SendMessageBatchRequest) 
 			resp.Failed = append(resp.Failed, failed(e.ID, err))
 			continue
 		}
-		if sent := m.send(q, &req.Caller, &e.NewMessage); m.want {
+		if sent := m.send(q, &req.Caller, &e.NewMessage, keyOfEntry(i)); m.want {
 			resp.Successful = slices.Grow(resp.Successful, len(req.Entries)-i)
 			resp.Successful = append(resp.Successful, wire.SendMessageBatchResult{ID: e.ID, SendMessageResponse: sent})
 		}
@@ -81,7 +81,7 @@ func (q *queue) checkDedupID(o *wire.NewMessage) *wire.Error {
 }
 
 // send stores a validated message. The response is complete only if m.want is set.
-func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage) (resp wire.SendMessageResponse) {
+func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage, key idKey) (resp wire.SendMessageResponse) {
 	// Clone the strings that may be cached, because a substring would pin the whole log entry in memory.
 	r := &message{
 		header: header{group: strings.Clone(o.MessageGroupID), sent: m.now, due: m.now},
@@ -90,9 +90,9 @@ func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage) (resp wire
 	q.Sent++
 	q.SentBytes += uint64(wire.MessageSize(o))
 	if q.isFIFO {
-		resp.SequenceNumber = sequenceNumber(m.sendOnce(q, r, o))
+		resp.SequenceNumber = sequenceNumber(m.sendOnce(q, r, o, key))
 	} else {
-		r.id = m.newMessageID()
+		r.id = m.newMessageID(key)
 		m.rememberID(by.Attempt, r.id)
 		r.due += wire.Time(o.DelaySeconds.Or(q.delay)) * second
 		m.insert(q, r, nil)
@@ -105,7 +105,7 @@ func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage) (resp wire
 
 // sendOnce stores a message in a FIFO queue unless it is a duplicate. For a duplicate, it sets r.id to the original's ID and returns the
 // original's ordinal.
-func (m *Machine) sendOnce(q *queue, r *message, o *wire.NewMessage) (ordinal uint64) {
+func (m *Machine) sendOnce(q *queue, r *message, o *wire.NewMessage, key idKey) (ordinal uint64) {
 	id, _ := wire.DeduplicationID(o, true) // cannot fail with content-based deduplication allowed
 	r.dedup = strings.Clone(id)
 	before := m.priorSends(q, r)
@@ -115,7 +115,7 @@ func (m *Machine) sendOnce(q *queue, r *message, o *wire.NewMessage) (ordinal ui
 		r.id = first.id
 		return first.ordinal
 	}
-	r.id = m.newMessageID()
+	r.id = m.newMessageID(key)
 	ordinal = m.insert(q, r, nil)
 	m.rememberSend(q, r, ordinal, &before)
 	return ordinal

@@ -97,7 +97,6 @@ type extractor struct {
 	format  codec.Format
 	seed    [32]byte
 	command int
-	lastID  idKey
 	// Before format 6, random yields the original IDs unless an earlier command of the entry was rejected or drew other numbers.
 	random *rand.ChaCha8
 	seen   map[digest]wire.Time
@@ -115,19 +114,19 @@ func (x *extractor) newID(key idKey) messageID {
 
 // extract returns the messages in the next command of the entry, whose number counts from 1. m supplies delays and subscriptions.
 func (x *extractor) extract(m *Machine, number int, cmd wire.Request) []Stray {
-	x.command, x.lastID, x.found = number, 0, nil
+	x.command, x.found = number, nil
 	switch c := cmd.(type) {
 	case *wire.SendMessageRequest:
-		x.send(m, c.Name, &c.Caller, &c.NewMessage)
+		x.send(m, c.Name, &c.Caller, &c.NewMessage, keyOfEntry(0))
 	case *wire.SendMessageBatchRequest:
 		for i := range c.Entries {
 			if e := &c.Entries[i]; e.Err == nil {
-				x.send(m, c.Name, &c.Caller, &e.NewMessage)
+				x.send(m, c.Name, &c.Caller, &e.NewMessage, keyOfEntry(i))
 			}
 		}
 	case *wire.PublishRequest:
 		for i := range c.Entries {
-			x.publish(m, c, &c.Entries[i])
+			x.publish(m, c, &c.Entries[i], keyOfEntry(i))
 		}
 	case *AcceptCommand:
 		for i := range c.Transfers {
@@ -162,9 +161,9 @@ func (x *extractor) add(s Stray, retryKey ...any) {
 	x.found = append(x.found, s)
 }
 
-func (x *extractor) newMessage(o *wire.NewMessage, isFIFO bool) *message {
+func (x *extractor) newMessage(o *wire.NewMessage, isFIFO bool, key idKey) *message {
 	r := &message{
-		header: header{group: o.MessageGroupID, enqueued: x.now, sent: x.now, due: x.now}, id: x.newID(x.lastID.next()),
+		header: header{group: o.MessageGroupID, enqueued: x.now, sent: x.now, due: x.now}, id: x.newID(key),
 		attributes: o.MessageAttributes, system: o.MessageSystemAttributes, body: o.MessageBody,
 	}
 	if isFIFO {
@@ -173,8 +172,8 @@ func (x *extractor) newMessage(o *wire.NewMessage, isFIFO bool) *message {
 	return r
 }
 
-func (x *extractor) send(m *Machine, name string, by *wire.Caller, o *wire.NewMessage) {
-	r := x.newMessage(o, wire.IsFIFO(name))
+func (x *extractor) send(m *Machine, name string, by *wire.Caller, o *wire.NewMessage, key idKey) {
+	r := x.newMessage(o, wire.IsFIFO(name), key)
 	if r.sender = by.Identity; wire.IsFIFO(name) {
 		x.add(newStray(name, noOrdinal, r), r.group, r.dedup)
 		return
@@ -188,12 +187,12 @@ func (x *extractor) send(m *Machine, name string, by *wire.Caller, o *wire.NewMe
 }
 
 // publish adds a copy for each subscription that is known to accept the message.
-func (x *extractor) publish(m *Machine, req *wire.PublishRequest, e *wire.PublishEntry) {
+func (x *extractor) publish(m *Machine, req *wire.PublishRequest, e *wire.PublishEntry, key idKey) {
 	t, ok := m.topics.Get(req.Name)
 	if !ok {
 		return
 	}
-	r, isJudged, filters := x.newMessage(&e.NewMessage, t.isFIFO), t.filterDigest(x.format) == req.Filters, uint32(0)
+	r, isJudged, filters := x.newMessage(&e.NewMessage, t.isFIFO, key), t.filterDigest(x.format) == req.Filters, uint32(0)
 	n := wire.Notification{TopicARN: cmp.Or(req.TopicARN, m.topicARN(t)), Published: x.now, MessageID: r.id.String()}
 	if version, _ := t.attributes.Get(wire.AttrSignatureVersion); !t.isFIFO {
 		n.SignatureVersion = cmp.Or(version, "1")

@@ -230,7 +230,7 @@ func (m *Machine) startMoveTask(q *queue, req *wire.StartMessageMoveTaskRequest)
 			"allowed for a source queue arn at a given time."))
 	}
 	t := &task{
-		id: m.newMessageID(), sourceARN: req.SourceARN, destination: req.DestinationARN,
+		id: m.newMessageID(keyOfEntry(0)), sourceARN: req.SourceARN, destination: req.DestinationARN,
 		rate: req.MaxNumberOfMessagesPerSecond, started: m.now, end: q.next,
 		toMove: q.visible, positions: req.Positions, permitted: req.Permitted,
 	}

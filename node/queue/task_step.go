@@ -155,7 +155,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		if m.format >= codec.FormatLargestMessage { // the target may be q itself, and countBytes needs its exact count
 			q.countVisible(g)
 		}
-		m.sendAsNew(target, &r, keyOfMove(q, s.ordinal))
+		m.sendAsNew(target, &r, m.movedMessageID(q, t, s.ordinal))
 		t.moved++
 	} else {
 		m.startTransfer(q, g, s, outboxEntry{bounced: s.bounced, task: t.number, Transfer: move})
@@ -186,8 +186,8 @@ func (m *Machine) endSettled(q *queue, t *task) {
 
 // sendAsNew sends the content of a message as a new message. In a FIFO queue the new message ID is also the deduplication ID, so it is
 // never a duplicate.
-func (m *Machine) sendAsNew(q *queue, r *message, key idKey) {
-	r.id, r.sent, r.firstSent, r.due, r.source = m.messageIDFor(key), m.now, 0, m.now, ""
+func (m *Machine) sendAsNew(q *queue, r *message, id messageID) {
+	r.id, r.sent, r.firstSent, r.due, r.source = id, m.now, 0, m.now, ""
 	if q.isFIFO {
 		r.dedup = r.id.String()
 	} else if r.dedup != "" && m.format >= codec.FormatRefusals { // a standard subscriber may have a FIFO dead-letter queue

@@ -156,14 +156,18 @@ func TestRedoIssuesOriginalIDsToMessagesThatMoveBesideOthers(t *testing.T) {
 			[]wire.Request{sendTo("corrupt", "lost")}, []wire.Request{redrive("corrupt", "other"), redrive("intact", "target")},
 		},
 	} {
-		idAfter := func(entries ...[]wire.Request) string {
+		idAfter := func(emptyEntry byte, entries ...[]wire.Request) string {
 			m, err := queue.Open(store.NewState(newStore(), 0, 1), config.Machine(nil))
 			if err != nil {
 				t.Fatal(err)
 			}
-			for i, commands := range append(entries, nil, nil) { // the tasks run in the empty entries
+			for i, commands := range append(entries, nil, nil) {
+				seed := [16]byte{byte(i)}
+				if i >= len(entries) { // the tasks run here, and a corrupt queue's timers can shift that to another entry
+					seed[1] = emptyEntry
+				}
 				m.Begin(queue.Stamp{
-					Time: wire.Time(i+1) * 1000, Seed: [16]byte{byte(i)}, Limits: queue.DefaultLimits(), Format: byte(codec.FormatDerivedIDs),
+					Time: wire.Time(i+1) * 1000, Seed: seed, Limits: queue.DefaultLimits(), Format: byte(codec.FormatDerivedIDs),
 				})
 				for _, cmd := range commands {
 					m.Apply(cmd, false)
@@ -173,7 +177,7 @@ func TestRedoIssuesOriginalIDsToMessagesThatMoveBesideOthers(t *testing.T) {
 			res := m.Apply(&wire.ReceiveMessageRequest{QueueRef: refTo("target")}, true)
 			return res.Response.(*wire.ReceiveMessageResponse).Messages[0].MessageID
 		}
-		if original, replayed := idAfter(c.before, c.lost, c.after), idAfter(c.before, nil, c.after); replayed != original {
+		if original, replayed := idAfter(1, c.before, c.lost, c.after), idAfter(2, c.before, nil, c.after); replayed != original {
 			t.Errorf("%s: the replay issues the ID %s, but logged discards have %s", name, replayed, original)
 		}
 	}
