@@ -195,7 +195,8 @@ func (s *survey) registryFor(g group) queue.Nodes {
 	document, _ := json.Marshal(s.latestRegistry()) // cannot fail
 	record := queue.Nodes{Version: 1, Document: string(document)}
 	if hasMoved {
-		record.Version = math.MaxUint64 // it must replace any record in the unapplied entries, and shard 0 stores no later one
+		// It replaces any record in the unapplied entries, whose changes a recovery may undo. Shard 0 stores no later one.
+		record.Version = math.MaxUint64
 	}
 	return record
 }
