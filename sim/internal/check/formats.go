@@ -15,7 +15,7 @@ import (
 // Formats checks that a group is upgraded only when all nodes support the new format, that all replicas switch at the same entry, and
 // that an old binary does not open an upgraded replica.
 type Formats struct {
-	UpgradedAt [Groups]time.Duration // when a replica was first seen in the newest format since the last recovery, or engine.Forever
+	UpgradedAt [Groups]time.Duration // when a replica was first seen in the newest format, or engine.Forever
 	Format4At  [Groups]time.Duration // the same for format 4 or later; from then on an old format excuses no failed request
 	Format5At  [Groups]time.Duration // the same for format 5 or later
 
@@ -25,12 +25,27 @@ type Formats struct {
 	wasNew   map[node.NodeID]bool // by machine: it has run the newest binary
 	from     [Groups]uint64       // every replica must be past the old format at this entry; 0 if none is yet
 	upgraded byReplica[bool]      // the replica was seen past the old format
+
+	milestones []*milestone
+}
+
+// milestone records when each group was first seen in a format, and at which entry, because a recovery may undo the upgrade.
+type milestone struct {
+	format node.Format
+	at     *[Groups]time.Duration
+	index  [Groups]uint64
 }
 
 func checkFormats(env *env, registry *Registry) *Formats {
 	f := &Formats{env: env, registry: registry, isOld: map[node.NodeID]bool{}, wasNew: map[node.NodeID]bool{}, upgraded: byReplica[bool]{}}
-	for group := range node.ShardID(Groups) {
-		f.forget(group)
+	f.milestones = []*milestone{
+		{format: codec.FormatTopics, at: &f.Format4At}, {format: codec.FormatResponseCredit, at: &f.Format5At},
+		{format: node.NewestFormat, at: &f.UpgradedAt},
+	}
+	for _, m := range f.milestones {
+		for group := range m.at {
+			m.at[group] = engine.Forever
+		}
 	}
 	env.on.Started.Subscribe(func(e event.Start) {
 		f.isOld[e.Machine] = e.Format < node.NewestFormat
@@ -40,7 +55,11 @@ func checkFormats(env *env, registry *Registry) *Formats {
 		if f.from[e.Shard] > e.Kept {
 			f.from[e.Shard] = 0
 		}
-		f.forget(e.Shard) // the recovery may undo an upgrade
+		for _, m := range f.milestones {
+			if m.index[e.Shard] > e.Kept {
+				m.at[e.Shard] = engine.Forever
+			}
+		}
 	})
 	env.on.Wiped.Subscribe(f.upgraded.resetMachine)
 	env.on.ReplicaOpened.Subscribe(f.checkOpened)
@@ -51,21 +70,13 @@ func checkFormats(env *env, registry *Registry) *Formats {
 		if e.Status.Failed == nil { // a failed one may have stopped within an entry
 			f.checkSwitch(e)
 		}
-		if e.Status.Format >= codec.FormatTopics {
-			f.Format4At[e.Shard] = min(f.Format4At[e.Shard], env.Now())
-		}
-		if e.Status.Format >= codec.FormatResponseCredit {
-			f.Format5At[e.Shard] = min(f.Format5At[e.Shard], env.Now())
-		}
-		if e.Status.Format == node.NewestFormat {
-			f.UpgradedAt[e.Shard] = min(f.UpgradedAt[e.Shard], env.Now())
+		for _, m := range f.milestones {
+			if e.Status.Format >= m.format && m.at[e.Shard] == engine.Forever {
+				m.at[e.Shard], m.index[e.Shard] = env.Now(), e.Status.Applied
+			}
 		}
 	})
 	return f
-}
-
-func (f *Formats) forget(group node.ShardID) {
-	f.UpgradedAt[group], f.Format4At[group], f.Format5At[group] = engine.Forever, engine.Forever, engine.Forever
 }
 
 func (f *Formats) checkOpened(e event.Progress) {
