@@ -171,7 +171,7 @@ func (s *index) addReceipt(r *receipt) {
 	if s.noteRetry(r, r.message.ReceiptHandle) {
 		return
 	}
-	r.of = s.seenMessageOf(req.Name, r.message)
+	r.of = s.seenMessageOf(req.Name, r.message, r.count)
 	r.of.learnSequence(req.Name, r.message)
 	r.of.receipts = append(r.of.receipts, r)
 	s.receipts[r.message.ReceiptHandle] = r
@@ -190,7 +190,7 @@ func (s *index) addID(m *seenMessage) {
 }
 
 // seenMessageOf finds a received message by ID or, if the outcome of its send is unknown, by body.
-func (s *index) seenMessageOf(queue string, got *wire.Message) *seenMessage {
+func (s *index) seenMessageOf(queue string, got *wire.Message, count int) *seenMessage {
 	if m := s.byID[idKey{queue, got.MessageID}]; m != nil {
 		return m
 	}
@@ -206,7 +206,7 @@ func (s *index) seenMessageOf(queue string, got *wire.Message) *seenMessage {
 			}
 		}
 	}
-	if m := s.movedTo(queue, got); m != nil {
+	if m := s.movedTo(queue, got, count); m != nil {
 		return m
 	}
 	if all := s.withID[got.MessageID]; len(all) > 0 {

@@ -120,6 +120,11 @@ func (s *index) limit(to string) int {
 	return least
 }
 
+// isTooFewReceives reports whether a receive count, which is 0 if it is unknown, is too low for a dead letter in a queue.
+func (s *index) isTooFewReceives(queue string, count int) bool {
+	return count > 0 && count <= s.limit(queue)
+}
+
 // movableFrom returns the earliest time at which a message may have moved to another queue, or Never.
 func (s *index) movableFrom(m *seenMessage) int64 {
 	from := int64(model.Never)
@@ -196,23 +201,24 @@ func (s *index) leftBy(m *seenMessage) int64 {
 }
 
 // movedTo records a received message as moved from another queue and returns it. It returns nil if no move can explain the message.
-func (s *index) movedTo(queue string, got *wire.Message) *seenMessage {
+func (s *index) movedTo(queue string, got *wire.Message, count int) *seenMessage {
 	for _, m := range s.withID[got.MessageID] {
 		if m.root().send != nil && s.mayMove(m.queue, queue, false) {
-			return s.arrive(&seenMessage{queue: queue, id: m.id, movedFrom: m, content: m.content, contents: m.contents})
-		}
-	}
-	for _, m := range s.withBody[got.Body] {
-		// A send to this queue is no evidence of a move, even if redrive policies form a cycle.
-		if !m.acked && m.id == "" && m.queue != queue && s.mayMove(m.queue, queue, false) {
-			m.id = got.MessageID
-			s.addID(m)
 			return s.arrive(&seenMessage{queue: queue, id: m.id, movedFrom: m, content: m.content, contents: m.contents})
 		}
 	}
 	past := s.redrivenFrom(queue, got)
 	if past == nil { // no client may have seen the message before the move task
 		past = s.unseenRedrivenFrom(queue, got)
+	}
+	needsTask := past != nil && s.isTooFewReceives(queue, count)
+	for _, m := range s.withBody[got.Body] {
+		// A send to this queue is no evidence of a move, even if redrive policies form a cycle.
+		if !needsTask && !m.acked && m.id == "" && m.queue != queue && s.mayMove(m.queue, queue, false) {
+			m.id = got.MessageID
+			s.addID(m)
+			return s.arrive(&seenMessage{queue: queue, id: m.id, movedFrom: m, content: m.content, contents: m.contents})
+		}
 	}
 	if past == nil {
 		return nil

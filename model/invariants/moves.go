@@ -25,11 +25,10 @@ func checkMoves(s *index) (vs []*model.Violation) {
 
 func (s *index) wrongMove(m *seenMessage) *model.Violation {
 	home, first := m.movedFrom, m.receipts[0]
-	limit := s.limit(m.queue)
-	if m.tooEarly || first.count > 0 && first.count <= limit {
+	if m.tooEarly || s.isTooFewReceives(m.queue, first.count) {
 		return violated(model.AtomicMoves, m.queue, m.id,
 			"delivered with receive count %d, but queue %s may dead-letter it only after %d receives",
-			first.count, home.queue, limit).By(first.op.ID)
+			first.count, home.queue, s.limit(m.queue)).By(first.op.ID)
 	}
 	if s.mayMove(m.queue, home.queue, false) {
 		return nil // the message may have moved back

@@ -50,6 +50,14 @@ func TestSecondCopyOfASendIsNotADeadLetter(t *testing.T) {
 	}}})
 }
 
+func TestMovedMessageIsNotADeadLetterOfAnUnacknowledgedSend(t *testing.T) {
+	runCases(t, []Case{{Name: "moved message has receive count 1", Calls: []Timed{
+		Completed(0, 0.1, Created("d")), Completed(0.2, 0.3, Created("q", Redrive("d", "1")...)),
+		Lost(1, Send("q", "a")), Completed(2, 2.1, Send("q", "a").Sent("m1")), Lost(2.5, task("q", "d")),
+		Completed(3, 3.1, Receive("d").Moved("a", "n1#1")),
+	}}})
+}
+
 // Dead letter m1 arrives in d after m2 was sent there, and is delivered first.
 func TestDeadLetterTakesItsOwnTurnAfterARejectedMove(t *testing.T) {
 	overtakes := func(attributes ...string) []Timed {
