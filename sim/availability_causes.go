@@ -123,6 +123,7 @@ type shardRecord struct {
 	committed  uint64      // the last entry that was committed at the previous sample
 	lastNoise  time.Duration
 	offers     []offer
+	skips      []time.Duration // when its leaders skipped an entry because too many timers were due
 }
 
 // causes is the fault record.
@@ -155,6 +156,11 @@ func newCauses(w *World) *causes {
 		}
 	})
 	w.on.LeaderChanged.Subscribe(func(e event.Progress) { c.noteLeader(w.machine(e.Machine), int(e.Shard), e.Status.Leading) })
+	w.on.Probed.Subscribe(func(e event.Probe) {
+		if e.Name == node.ProbeEntrySkipped && e.Machine == w.seen.Leaders.Latest[e.Shard] {
+			c.shards[e.Shard].skips = append(c.shards[e.Shard].skips, w.Now())
+		}
+	})
 	w.on.MembersChanged.Subscribe(func(e event.Members) {
 		if !slices.Equal(e.Before.Voters, e.After.Voters) {
 			c.noteVoters(e.Shard, e.After.Voters)

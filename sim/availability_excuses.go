@@ -36,6 +36,7 @@ const (
 	// These exempt a request only from the checks of prompt delivery, and are counted only if such a check asks.
 	ExcuseUntimed    Excuse = "held or slow response"
 	ExcuseLoadDelay  Excuse = "delay by load"
+	ExcuseTimerDelay Excuse = "delay by timers"
 	ExcuseFaultDelay Excuse = "delay by a fault"
 	// ExcuseEarlyLoad exempts a request only from the checks of memory and of the light queue.
 	ExcuseEarlyLoad Excuse = "load before an upgrade"
@@ -123,6 +124,7 @@ func init() {
 		{ExcuseBriefDelay, briefDelay((*availability).isBrieflyLate), Band{0.05, 1.2}, Band{0, 1.2}, "the failover time"},
 		{ExcuseUntimed, pollDelay((*availability).isUntimed), Band{0, 0.5}, Band{0, 0.3}, "one response"},
 		{ExcuseLoadDelay, pollDelay((*availability).meetsLoad), Band{0.2, 5}, Band{0, 3}, "the offered load and a call timeout"},
+		{ExcuseTimerDelay, pollDelay((*availability).meetsTimerBacklog), rare, rare, "a round of replication for each entry of timers"},
 		{ExcuseFaultDelay, faultDelay((*availability).mayBeDelayed), Band{7, 26}, Band{0, 1.5}, "that of the fault, cutover or leader change"},
 		{ExcuseEarlyLoad, earlyRequest((*availability).precedesUpgrade), Band{0, 0.6}, Band{0, 0.6}, "15 s after a fault"},
 		{ExcuseCommand, commandFault((*availability).commandMayFail), Band{0.05, 1.5}, Band{0, 1.5},

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -54,6 +55,21 @@ func TestSnapshotExcusesAnUnknownOutcomeOnlyWithAShortLog(t *testing.T) {
 		s.plan.cluster.keep, s.plan.hooks = keep, nil
 		if got := s.oracle.meetsShortLog(op, inquiry{from: time.Duration(op.Call), to: s.Now()}); got != want {
 			t.Errorf("with %d entries kept, excused: %t, want %t", keep, got, want)
+		}
+	}
+}
+
+func TestSkippedEntriesExcuseOnlyAProportionalDelay(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	op := s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
+	q := inquiry{from: s.Now(), to: s.Now() + 2*s.plan.promptness()}
+	for _, c := range []struct {
+		dueBatch, skips int
+		want            bool
+	}{{4, 4, true}, {4, 3, false}, {4096, 4, false}} {
+		s.plan.cluster.limits.DueBatch, s.causes.shards[0].skips = c.dueBatch, slices.Repeat([]time.Duration{q.from}, c.skips)
+		if got := s.oracle.meetsTimerBacklog(op, q); got != c.want {
+			t.Errorf("%+v: excused: %t", c, got)
 		}
 	}
 }
