@@ -26,9 +26,12 @@ func (t *Timing) code(c *codec.Coder) {
 
 // NextOffset returns the offset for the next batch, given when the target applied this one and when the source had the response. It
 // changes the offset only as far as the round trip disproves it, so a delay is never mistaken for an offset. If the source's clock was set
-// back meanwhile, the two bounds may conflict, and only the one from the response is current.
+// back meanwhile, the round trip proves nothing: the target's clock may have been corrected too, before or after it applied the batch.
 func (t Timing) NextOffset(applied, responded wire.Time) wire.Time {
-	return max(min(t.Offset, applied-t.Sent), applied-responded)
+	if responded < t.Sent {
+		return t.Offset
+	}
+	return min(max(t.Offset, applied-responded), applied-t.Sent)
 }
 
 // published returns when a copy that arrives now was published, in the target's time. It is at least as old as when its source sent it.

@@ -116,8 +116,10 @@ func TestSlowRoundTripKeepsTheOffset(t *testing.T) {
 	}
 }
 
-func TestOffsetIgnoresSendTimeFromBeforeAClockCorrection(t *testing.T) {
-	if got := (Timing{Sent: 1200, Offset: 40}).NextOffset(1050, 1010); got != 40 {
-		t.Errorf("the offset is %d, want 40", got)
+func TestOffsetIgnoresARoundTripAcrossAClockCorrection(t *testing.T) {
+	for _, applied := range []wire.Time{1050, 1240} { // after and before the correction
+		if got := (Timing{Sent: 1200, Offset: 40}).NextOffset(applied, 1010); got != 40 {
+			t.Errorf("applied at %d: the offset is %d, want 40", applied, got)
+		}
 	}
 }
