@@ -79,6 +79,9 @@ func (r *Registry) cluster(now *ClusterView, unreachable func(node.NodeID) time.
 		is := placement.Node{ID: n.ID, Zone: n.Zone, Leaving: n.State == Leaving, Removed: n.State == Removed, Unreachable: unreachable(n.ID)}
 		is.LowDisk = slices.Contains(now.LowDisk, n.ID)
 		succeeded := is.Unreachable > 0 && r.hasSuccessor(n)
+		if n.Started && n.Self == (Self{}) && now.Nodes[n.ID] == nil { // it is connected at best, and its zone is unknown
+			is.Unreachable = max(is.Unreachable, 1)
+		}
 		if succeeded {
 			is.Unreachable = max(is.Unreachable, replaceAfter)
 		}

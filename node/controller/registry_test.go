@@ -213,3 +213,16 @@ func TestEachSettlementHasItsOwnRetryWindow(t *testing.T) {
 		t.Errorf("settlements = %v, want only the latest", r.Settlements)
 	}
 }
+
+// Node 4 is connected, but has not responded since the bootstrap. It may be in any zone.
+func TestSurplusReplicaIsNotDroppedInFavourOfAnUnknownZone(t *testing.T) {
+	r, now := &Registry{}, NewClusterView(2)
+	for i, self := range []Self{{Zone: "a", Replicas: 3}, {Zone: "b", Replicas: 3}, {Zone: "c", Replicas: 3}, {}} {
+		r.Nodes = append(r.Nodes, Node{ID: node.NodeID(i + 1), State: Active, Started: true, Self: self})
+	}
+	now.Observe(ShardView{Shard: 0, Leader: 1, Voters: []node.NodeID{1, 2, 3}, Reporter: 1})
+	now.Observe(ShardView{Shard: 1, Leader: 1, Voters: []node.NodeID{1, 2, 3, 4}, Reporter: 1})
+	if next, _ := NextChange(r, now, func(node.NodeID) time.Duration { return 0 }, time.Minute); next.Member.Node() != 4 {
+		t.Errorf("got %+v, want the removal of node 4", next)
+	}
+}
