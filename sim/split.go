@@ -61,6 +61,7 @@ func newSplits(w *World) *splits {
 	enforce(s.promised, &w.on.RegistryChanged, func(count int, _ time.Duration, _ *controller.Registry) string { return s.unlessAimed(count) })
 	w.on.RegistryChanged.Subscribe(s.noteRegistry)
 	w.on.Committed.Subscribe(s.cutovers.note)
+	w.on.RolledBack.Subscribe(s.cutovers.rollBack)
 	repeatCutovers(w)
 	w.on.Applied.Subscribe(s.noteCommand)
 	w.on.Advanced.Subscribe(s.checkFrozen)

@@ -37,6 +37,7 @@ type cutover struct {
 	queue        string
 	shard        node.ShardID
 	from, to     time.Duration
+	first, last  uint64         // the log entries that began and ended it
 	parts        int            // the parts copied in this period
 	backlog      int            // the parts that writes, load or a fault had left for the freeze
 	wasDisturbed bool           // isDisturbed held at its start, so the freeze may have preceded the end of the copy
@@ -44,9 +45,10 @@ type cutover struct {
 }
 
 // newCutover begins a period for the queue that is leaving a shard.
-func (c *cutovers) newCutover(shard node.ShardID) cutover {
+func (c *cutovers) newCutover(shard node.ShardID, index uint64) cutover {
 	return cutover{
-		queue: c.copying[shard], shard: shard, from: c.world.Now(), to: engine.Forever, cursors: map[string]int{}, wasDisturbed: c.isDisturbed(),
+		queue: c.copying[shard], shard: shard, from: c.world.Now(), to: engine.Forever, first: index,
+		cursors: map[string]int{}, wasDisturbed: c.isDisturbed(),
 	}
 }
 
@@ -86,11 +88,11 @@ func (c *cutovers) note(e event.Command) {
 		if c.copying[shard] == "" {
 			c.copying[shard] = cmd.QueueName
 			c.world.faults.seeCopy(shard, cmd.QueueName)
-			c.copies = append(c.copies, c.newCutover(shard))
+			c.copies = append(c.copies, c.newCutover(shard, e.At.Index))
 		}
 	case *queue.FreezeCommand:
 		if e.Result.Err == nil {
-			c.frozen = append(c.frozen, c.newCutover(shard))
+			c.frozen = append(c.frozen, c.newCutover(shard, e.At.Index))
 			c.world.splits.seeFreeze(shard)
 		}
 	case *queue.IngestCommand:
@@ -106,10 +108,34 @@ func (c *cutovers) note(e event.Command) {
 			c.copying[shard], c.done[shard] = "", cmd.Number
 			c.world.splits.noteCutover()
 			for _, f := range c.inProgress(shard) {
-				f.to = c.world.Now()
+				f.to, f.last = c.world.Now(), e.At.Index
 			}
 		} else if c.copying[shard] != "" {
 			c.world.probe(probeStaleCutover)
+		}
+	}
+}
+
+// rollBack ends a shard's periods, and begins those again that were in progress at the last entry that a recovery has kept.
+func (c *cutovers) rollBack(e event.Rollback) {
+	if e.Shard == node.ControlShard {
+		return
+	}
+	c.copying[e.Shard] = ""
+	for _, all := range []*[]cutover{&c.copies, &c.frozen} {
+		for i := range *all {
+			f := &(*all)[i]
+			if f.shard != e.Shard {
+				continue
+			}
+			continues := f.first <= e.Kept && (f.to == engine.Forever || f.last > e.Kept)
+			if f.to = min(f.to, c.world.Now()); f.last > e.Kept {
+				f.last = 0 // the entry is gone
+			}
+			if continues {
+				c.copying[e.Shard] = f.queue
+				*all = append(*all, c.newCutover(e.Shard, f.first))
+			}
 		}
 	}
 }
