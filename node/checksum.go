@@ -33,6 +33,7 @@ type checksumTable struct {
 	others   []dissent // the voters that reported a different checksum, at most once each
 	diverged bool
 	forked   bool // it has diverged because the leader lacks entries that it has committed; see fork.go
+	saved    bool // it has forked, and package daemon has saved it
 	warned   bool
 }
 

@@ -5,14 +5,16 @@ import (
 	"fmt"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
 
+	"sqsd/node/codec"
 	"sqsd/node/store"
 )
 
 // Raft assumes that a leader has every committed entry, so a follower acknowledges its commit index without comparing the logs. That
 // assumption fails if a node votes on an older copy of its whole disk while the only peer that could tell is down. The log then forks, and
 // the returning peer holds the only copy of the forgotten entries. It must not count toward the leader's quorums, and must not be
-// overwritten before package daemon has saved it.
+// overwritten or deleted before package daemon has saved it.
 
 // rejectsFork reports whether a message must be dropped because the logs of its sender and this replica have forked.
 func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
@@ -31,17 +33,66 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 
 // rejectsForkedSnapshot reports whether a received snapshot must not be installed, because it lacks this replica's last applied entry.
 func (r *Replica) rejectsForkedSnapshot(in *incomingSnapshot, m *raftpb.Message) bool {
-	snapshot := store.NewState(r.env.Disk.State, r.cfg.Shard, in.generation)
-	excluded, err := snapshot.Excludes(r.applied.Term, r.applied.Index)
-	if err == nil && !excluded {
-		excluded, err = snapshot.HasOtherLeader(r.state)
-	}
-	if err != nil {
-		r.fail(fmt.Errorf("read a snapshot: %w", err))
-	} else if excluded {
+	if history := r.historyOf(store.NewState(r.env.Disk.State, r.cfg.Shard, in.generation)); r.contradicts(&history) {
 		r.markForked(m)
 	}
-	return err != nil || r.checksums.forked
+	return r.failed != nil || r.checksums.forked
+}
+
+// rejectsForkedDeletion reports whether this removed replica must ignore a leader that tells it to delete its data. It gets no entries or
+// snapshots that it could compare, so it waits for the leader's history, which comes in response to its pings.
+func (r *Replica) rejectsForkedDeletion(m *raftpb.Message) bool {
+	if r.applied.Index == 0 || r.checksums.saved || announcedFormat(m) < codec.FormatTermHistory {
+		return r.checksums.forked && !r.checksums.saved
+	}
+	r.noteRemoved()
+	var leader leaderHistory
+	if encoded, _ := protowire.ConsumeBytes(rawField(m, historyField, protowire.BytesType)); codec.Read(encoded, &leader) != nil {
+		return true
+	}
+	// A recovery gives up entries on purpose. The terms do not matter, because even a deposed leader's history is committed.
+	if leader.epoch == r.machine.Epoch() && r.contradicts(&leader.terms) {
+		r.markForked(&raftpb.Message{From: m.From, To: new(uint64(r.member)), Term: new(max(m.GetTerm(), r.raft.BasicStatus().GetTerm()))})
+	}
+	return r.failed != nil || r.checksums.forked
+}
+
+// MarkSaved allows the deletion of a forked replica, once it has been saved.
+func (r *Replica) MarkSaved() { r.checksums.saved = r.checksums.forked }
+
+// leaderHistory is the value of historyField.
+type leaderHistory struct {
+	epoch uint32
+	terms store.History
+}
+
+// Code implements codec.Record.
+func (h *leaderHistory) Code(c *codec.Coder) {
+	c.Format(byte(codec.FormatTermHistory))
+	c.Uint32(&h.epoch)
+	h.terms.Code(c)
+}
+
+// attachHistory adds historyField to a message.
+func (r *Replica) attachHistory(m *raftpb.Message) {
+	r.Save()
+	encoded := codec.Append(nil, &leaderHistory{r.machine.Epoch(), r.historyOf(r.state)})
+	m.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, historyField, protowire.BytesType), encoded))
+}
+
+// contradicts reports whether another state's history lacks this replica's last applied entry.
+func (r *Replica) contradicts(other *store.History) bool {
+	own := r.historyOf(r.state)
+	return r.failed == nil && (other.Excludes(r.applied.Term, r.applied.Index) || other.HasOtherLeader(&own))
+}
+
+// historyOf reads a state's history. An error stops the replica.
+func (r *Replica) historyOf(state *store.State) store.History {
+	history, err := state.History()
+	if err != nil {
+		r.fail(fmt.Errorf("read the term history: %w", err))
+	}
+	return history
 }
 
 // markForked reacts to a leader's message that contradicts this replica's log, unless that leader has been deposed.

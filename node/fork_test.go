@@ -27,7 +27,7 @@ func copyStore(t *testing.T, from disk.Store, role pebbledisk.Role) disk.Store {
 const forgottenSends = 5
 
 // forkedWorld returns a cluster in which node 2 leads on an older copy of its disk, and has committed some other sends with node 3. Node 1
-// has crashed with the only copy of the forgotten sends, and has just returned. Node 3 is down.
+// has crashed with the only copy of the forgotten sends, and is still unreachable.
 func forkedWorld(t *testing.T, otherSends int, truncated, sameTerm bool) *world {
 	w := newWorld(t, 3)
 	isolate := func(id NodeID) { w.lose = func(p packet) bool { return p.from == id || p.to == id } }
@@ -60,10 +60,12 @@ func forkedWorld(t *testing.T, otherSends int, truncated, sameTerm bool) *world 
 	if r := w.leader(); truncated && r.log.TrimTo(r.applied.Index) != nil {
 		t.Fatal("cannot truncate the log")
 	}
+	return w
+}
+
+func (w *world) reconnect() {
 	w.lose = func(packet) bool { return false }
 	w.run(time.Second)
-	isolate(3)
-	return w
 }
 
 func eachFork(t *testing.T, test func(*testing.T, *world)) {
@@ -81,6 +83,8 @@ func eachFork(t *testing.T, test func(*testing.T, *world)) {
 
 func TestForkedFollowerDoesNotCountTowardQuorum(t *testing.T) {
 	eachFork(t, func(t *testing.T, w *world) {
+		w.reconnect()
+		w.lose = func(p packet) bool { return p.from == 3 || p.to == 3 }
 		send := submit(w.leader(), sendTo("q", "new"))
 		if w.run(time.Second); send.ended && send.res.Err == nil {
 			t.Error("a send was acknowledged with one copy")
@@ -90,9 +94,31 @@ func TestForkedFollowerDoesNotCountTowardQuorum(t *testing.T) {
 
 func TestForkedFollowerKeepsEveryAcknowledgedSend(t *testing.T) {
 	eachFork(t, func(t *testing.T, w *world) {
-		r := w.replicas[0]
-		if total, _ := r.Total(); !r.Status().Forked || total.Visible != forgottenSends {
-			t.Errorf("forked: %t, with %d messages", r.Status().Forked, total.Visible)
-		}
+		w.reconnect()
+		wantForgottenSends(t, w.replicas[0])
 	})
+}
+
+func wantForgottenSends(t *testing.T, r *Replica) {
+	t.Helper()
+	if total, _ := r.Total(); !r.Status().Forked || total.Visible != forgottenSends {
+		t.Errorf("forked: %t, with %d messages", r.Status().Forked, total.Visible)
+	}
+}
+
+func TestRemovedForkedReplicaIsDeletedOnlyOnceSaved(t *testing.T) {
+	for _, addedAgain := range []bool{false, true} {
+		eachFork(t, func(t *testing.T, w *world) {
+			if w.changeMembers(RemoveMember, 1); addedAgain {
+				w.changeMembers(AddMember, MemberID(1).Next())
+			}
+			w.reconnect()
+			r := w.replicas[0]
+			wantForgottenSends(t, r)
+			r.MarkSaved()
+			if w.run(time.Second); r.Status().Forked || r.member != MemberID(1).Next() {
+				t.Errorf("the saved replica was not deleted: %+v", r.Status())
+			}
+		})
+	}
 }

@@ -64,6 +64,8 @@ const (
 	// snapshotIndexField and snapshotBytesField are in heartbeats to a member that is being sent a snapshot; see snapshotOffer.
 	snapshotIndexField protowire.Number = 1007
 	snapshotBytesField protowire.Number = 1008
+	// historyField is in the heartbeats that tell a removed member to delete its replica, from format 6 on; see leaderHistory.
+	historyField protowire.Number = 1009
 )
 
 // appendFields appends the additional fields of a message. Every message that reveals the leader carries the shard's format, because the

@@ -78,13 +78,16 @@ func (s *service) seekLeader() {
 // the node was removed, the heartbeat addresses the node's next member id, which makes it delete its replica and free the disk space.
 func (s *service) announceLeader(to MemberID) {
 	if s.lead.leading && !s.members.Has(to) {
+		m := &raftpb.Message{
+			Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(s.member)), To: new(uint64(to)), Term: &s.lead.term, Commit: new(uint64(0)),
+		}
 		if next := s.members.ID(to.Node()); to < next && s.applied.Format >= codec.FormatReplicaCleanup && !s.changeInProgress() {
-			to = next
+			if m.To = new(uint64(next)); s.applied.Format >= codec.FormatTermHistory {
+				s.attachHistory(m)
+			}
 		}
 		s.probe(ProbeLeaderAnnounced)
-		s.sendRaft(&raftpb.Message{
-			Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(s.member)), To: new(uint64(to)), Term: &s.lead.term, Commit: new(uint64(0)),
-		})
+		s.sendRaft(m)
 	}
 }
 

@@ -31,7 +31,7 @@ func (r *Replica) rejoin(id MemberID, m *raftpb.Message) {
 			Type: raftpb.MsgHeartbeat.Enum(), From: m.From, To: new(uint64(r.member)), Term: m.Term, Commit: new(uint64(0)),
 		})
 		return
-	case r.isWriting():
+	case r.isWriting(), r.rejectsForkedDeletion(m):
 		return
 	}
 	r.probe(ProbeRejoined)

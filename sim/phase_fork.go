@@ -21,9 +21,8 @@ const probeForkSaved node.Probe = "trial: replica with forgotten entries saved"
 func (t *failoverTrial) forkLog(p *process, shard int) bool {
 	w, id := p.world, node.ShardID(shard)
 	r := engine.NewRandom(w.plan.environment(), "fork")
-	replacesSoon := w.plan.cluster.placement.replicas > 0 && w.plan.cluster.placement.replaceAfter < recoveryTime // as a node that is down
 	truncates := w.plan.cluster.checkpoint <= 1000 && w.plan.cluster.keep <= 3 && r.Chance(40)
-	if !w.plan.trials || !truncates && !r.Chance(10) || w.faults.divergence != nil || !w.operator.isRedundant() || replacesSoon {
+	if !w.plan.trials || !truncates && !r.Chance(10) || w.faults.divergence != nil || !w.operator.isRedundant() {
 		return false
 	}
 	common := p.status(shard)

@@ -17,7 +17,11 @@ import (
 // rebuildDiverged saves each replica that diverges for inspection, and then removes it from its shard. Only that replica is replaced, not
 // the node: replicas of different shards may diverge on different nodes at once.
 func (d *Daemon) rebuildDiverged(ctx context.Context) {
-	dropped := map[node.ShardID]node.MemberID{} // a replica learns of its removal only later
+	type divergence struct {
+		member node.MemberID
+		forked bool // the replica may find that out after it was saved, and then has more entries
+	}
+	dropped := map[node.ShardID]divergence{} // a replica learns of its removal only later
 	for d.diverged.Wait(ctx, d.running) {
 		all, err := d.Host.GroupStatus()
 		if err != nil { // an event loop is busy
@@ -25,7 +29,7 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 			task.Pause(ctx, d.rt, ReportTimeout)
 		}
 		for _, s := range all {
-			if !s.Diverged || !host.IsMember(s) || dropped[s.Shard] == s.Member {
+			if !s.Diverged || !s.Forked && !host.IsMember(s) || dropped[s.Shard] == (divergence{s.Member, s.Forked}) {
 				continue
 			}
 			if err := d.dir.KeepDiverged(s.Shard, s.Applied, func(out io.Writer) error { return d.export(ctx, s, out) }); err != nil {
@@ -36,8 +40,11 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 					continue
 				}
 			}
+			if s.Forked {
+				d.Host.MarkSaved(s.Shard)
+			}
 			if err := d.Members.DropReplica(ctx, s.Shard, s.Member); err == nil {
-				dropped[s.Shard] = s.Member
+				dropped[s.Shard] = divergence{s.Member, s.Forked}
 			} else if ctx.Err() == nil {
 				d.cfg.Logger.Error("cannot remove the diverged replica", "shard", s.Shard, "reason", err)
 			}

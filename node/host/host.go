@@ -199,6 +199,9 @@ func (h *Host) Wake() { h.each(func(*node.Replica) {}) }
 // Post calls a function on an event loop, unless the loops have stopped.
 func (h *Host) Post(f func()) { h.cfg.Loops.Run(0, func(*node.Replica) { f() }) }
 
+// MarkSaved allows the deletion of a shard's forked replica; see [node.Replica.MarkSaved].
+func (h *Host) MarkSaved(shard node.ShardID) { h.cfg.Loops.Run(shard, (*node.Replica).MarkSaved) }
+
 // PeerDown tells all replicas that a peer's process appears to have exited.
 func (h *Host) PeerDown(id node.NodeID) { h.each(func(r *node.Replica) { r.PeerExited(id) }) }
 

@@ -165,7 +165,9 @@ func (s *Shard) rescueStates(r *queue.Rescue, lost func(string) bool) {
 		from := queue.Source{Number: v.replica.number, Shard: s.Machine, Lost: lost}
 		if v != s.newest {
 			from.Since = v.history.divergesAt(s.newest.history)
-			if forked, _ := v.state.HasOtherLeader(s.newest.state); forked && from.Since == endOfTime { // unreadable records prove nothing
+			own, _ := v.state.History() // unreadable records prove nothing
+			newest, _ := s.newest.state.History()
+			if own.HasOtherLeader(&newest) && from.Since == endOfTime {
 				from.Since = 0
 			}
 			r.AddCopy(from, v.machine)

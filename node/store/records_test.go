@@ -34,6 +34,7 @@ func examples() []codectest.Example {
 		{Name: "key-applied", Data: appliedKey(5, 2)},
 		{Name: "key-sends", Data: sendsKey(5)},
 		{Name: "key-term", Data: NewState(nil, 5, 2).termKey(7)},
+		{Name: "history", Data: codec.Append(nil, &History{[rememberedTerms]termFact{7: {7, 41}}, [rememberedTerms]termFact{7: {7, 99}}})},
 		codectest.Record("record-term", &termFact{7, 41}, func() codec.Record { return &termFact{} }),
 		{Name: "key-members", Data: membersKey(5, 2)},
 		codectest.Record("record-meta", &LogMeta{Generation: 2, Index: 40, Term: 6, Voters: []uint64{1, 2, 3}}, meta),

@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"slices"
 
 	"sqsd/node/codec"
 )
@@ -55,29 +56,35 @@ func (s *State) NoteLeader(term, boot uint64) {
 	}
 }
 
-// Excludes reports whether the committed records prove that an entry is not part of this state's history.
-func (s *State) Excludes(term, index uint64) (excluded bool, err error) {
-	starts, err := s.facts(startRing)
-	for _, start := range starts {
-		excluded = excluded || (start.term > term) != (start.value > index)
+// History is what a state remembers about its recent terms.
+type History struct{ starts, leaders [rememberedTerms]termFact }
+
+// Code implements codec.Record.
+func (h *History) Code(c *codec.Coder) {
+	for i := range rememberedTerms {
+		c.Uints(&h.starts[i].term, &h.starts[i].value, &h.leaders[i].term, &h.leaders[i].value)
 	}
-	return excluded, err
 }
 
-// HasOtherLeader reports whether two states have applied the entries of different leaders in one term, which a forgotten vote allows.
-func (s *State) HasOtherLeader(other *State) (differs bool, err error) {
-	own, ownErr := s.leaders()
-	theirs, err := other.leaders()
-	for i, f := range own {
-		differs = differs || f.term == theirs[i].term && f != theirs[i]
-	}
-	return differs, errors.Join(ownErr, err)
-}
-
-func (s *State) leaders() ([rememberedTerms]termFact, error) {
-	all, err := s.facts(leaderRing)
+// History reads the committed records, and the latest leader.
+func (s *State) History() (History, error) {
+	starts, startsErr := s.facts(startRing)
+	leaders, err := s.facts(leaderRing)
 	if s.leader.term != 0 {
-		all[s.leader.term%rememberedTerms] = s.leader
+		leaders[s.leader.term%rememberedTerms] = s.leader
 	}
-	return all, err
+	return History{starts, leaders}, errors.Join(startsErr, err)
+}
+
+// Excludes reports whether the records prove that an entry is not part of this history.
+func (h *History) Excludes(term, index uint64) bool {
+	return slices.ContainsFunc(h.starts[:], func(start termFact) bool { return (start.term > term) != (start.value > index) })
+}
+
+// HasOtherLeader reports whether two histories have the entries of different leaders in one term, which a forgotten vote allows.
+func (h *History) HasOtherLeader(other *History) (differs bool) {
+	for i, f := range h.leaders {
+		differs = differs || f.term == other.leaders[i].term && f != other.leaders[i]
+	}
+	return differs
 }
