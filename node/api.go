@@ -86,6 +86,12 @@ type ResponseObserver interface {
 	Responded(shard ShardID)
 }
 
+// SnapshotObserver is an optional extension of [Observer].
+type SnapshotObserver interface {
+	// SendingSnapshot is called when a leader starts a snapshot for a member, or starts it again.
+	SendingSnapshot(shard ShardID, to MemberID)
+}
+
 // Env holds a replica's dependencies. Clocks, Observer, Hooks and Tracer may be nil; the other fields are required.
 type Env struct {
 	Clock    Clock

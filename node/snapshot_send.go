@@ -73,6 +73,9 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 		return
 	}
 	r.probe(ProbeSnapshotSent)
+	if observer, ok := r.env.Observer.(SnapshotObserver); ok {
+		observer.SendingSnapshot(r.cfg.Shard, to)
+	}
 	if old := r.outgoingTo(to.Node()); old != nil {
 		r.releaseOutgoing(old)
 	}

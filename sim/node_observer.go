@@ -52,6 +52,12 @@ func (o replicaObserver) Responded(shard node.ShardID) {
 	}
 }
 
+var _ node.SnapshotObserver = replicaObserver{}
+
+func (o replicaObserver) SendingSnapshot(shard node.ShardID, to node.MemberID) {
+	o.world.on.SnapshotStarted.Publish(event.SnapshotStart{Replica: o.replica(int(shard)), To: to})
+}
+
 func (o replicaObserver) Restored(shard node.ShardID, index uint64) {
 	w := o.world
 	o.restored[shard] = w.Now()

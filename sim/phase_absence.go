@@ -42,8 +42,7 @@ type absenceTrial struct {
 	*failoverTrial
 	shard          int
 	leader, absent *process
-	snapshots      int  // snapshots that the shard has started since the follower left
-	othersCopy     bool // another follower has lagged enough for a snapshot, which that count includes
+	snapshots      int  // snapshots that were started for the follower since it left
 	throttled      bool // snapshots take slowCopy
 	halfFull       bool // the follower has no space for a second copy
 }
@@ -74,13 +73,10 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 	if a.do(&wire.CreateQueueRequest{QueueName: t.queue}, 1) == 1 && a.do(send, backlogMessages) == backlogMessages {
 		a.awaitCaughtUp("before its absence", recoveryTime)
 		w.Until(w.Now()+10*c.tick, nil) // heartbeats spread its position
-		w.on.Probed.Subscribe(func(e event.Probe) {
-			if e.Name == node.ProbeSnapshotSent && int(e.Shard) == shard {
+		w.on.SnapshotStarted.Subscribe(func(e event.SnapshotStart) {
+			if int(e.Shard) == shard && e.To.Node() == a.absent.marker.Node {
 				a.snapshots++
 			}
-		})
-		w.on.SnapshotChunk.Subscribe(func(e event.Replica) {
-			a.othersCopy = a.othersCopy || int(e.Shard) == shard && e.Machine != a.absent.id
 		})
 		a.absent.crash("misses writes")
 		if r.Chance(50) {
@@ -161,7 +157,7 @@ func (a *absenceTrial) long(r engine.Random) {
 	a.absent.start()
 	w.Until(w.Now()+recoveryTime, func() bool { return a.snapshots > 0 })
 	term := a.leader.status(a.shard).Term
-	if a.disturb(r, others); a.snapshots > 1 && !a.othersCopy && a.leader.status(a.shard).Term == term {
+	if a.disturb(r, others); a.snapshots > 1 && a.leader.status(a.shard).Term == term {
 		engine.Violate(model.Live, "", "the snapshot of %v for node %d was started %d times", model.Shard(a.shard), a.absent.id, a.snapshots)
 	}
 	w.probe(probeLongAbsence)

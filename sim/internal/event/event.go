@@ -34,6 +34,7 @@ type Bus struct {
 	Applied           Feed[Command]
 	CallbacksRan      Feed[Callbacks]
 	StateSaved        Feed[StateWrite]
+	SnapshotStarted   Feed[SnapshotStart]
 	SnapshotChunk     Feed[Replica] // a replica stores a chunk of an incoming snapshot
 	SnapshotWriting   Feed[Replica] // a replica syncs a part of an incoming snapshot
 	SnapshotInstalled Feed[Snapshot]
@@ -119,6 +120,12 @@ type Callbacks struct {
 type StateWrite struct {
 	Replica
 	Writes int
+}
+
+// SnapshotStart is a snapshot that a leader has begun to send.
+type SnapshotStart struct {
+	Replica
+	To node.MemberID
 }
 
 // Snapshot is a snapshot that has replaced a replica's state.
