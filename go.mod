@@ -21,7 +21,7 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7 // the storage engine: snapshots and range deletes, in pure Go unlike RocksDB
 	github.com/go-json-experiment/json v1.27.2 // strict JSON as SQS parses it: case-sensitive, no duplicate names, valid UTF-8
 	github.com/hanwen/go-fuse/v2 v2.12.1 // tests: slow and full disks that lose unsynced writes
-	github.com/klauspost/compress v1.20.1 // zstd and faster gzip for backups; Pebble already depends on it
+	github.com/klauspost/compress v1.21.0 // zstd and faster gzip for backups; Pebble already depends on it
 	github.com/peterbourgon/ff/v3 v3.4.0 // sqsbench: flags from environment variables
 	github.com/prometheus/client_golang v1.25.0 // Prometheus metrics
 	github.com/prometheus/client_model v0.6.3 // "sqsd doctor" reads a Prometheus histogram

@@ -25,7 +25,7 @@
 //   - restore.go has its steps and decides which shards resume; restore_cluster.go has its requests, and restore_report.go its result.
 //   - restore_queue.go and restore_topic.go restore definitions, and restore_subscriber.go adds the queues that surviving topics need.
 //   - restore_grant.go lets a topic that is restored alone deliver to its queues again.
-//   - restore_replace.go discards an unfinished import.
+//   - restore_replace.go discards an unfinished import, and restore_checksum.go verifies the backup.
 //   - restore_message.go sends messages, and restore_stream.go numbers them, so that each arrives once.
 //   - compat.go adapts the Go API of release 0.3.0.
 package backup

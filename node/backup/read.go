@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 
 	"github.com/go-json-experiment/json"
@@ -37,8 +38,15 @@ type Visitor struct {
 
 // Read passes all records of a backup to v and verifies the backup. The records are known to be intact only if Read returns nil.
 func Read(in io.Reader, v Visitor) (Summary, error) {
+	sum := sha256.New()
+	end, err := read(in, v, sum)
+	return end, cmp.Or(err, end.checkSum(sum))
+}
+
+// read is [Read], but leaves the checksum to its caller. It passes the lines that the checksum covers to sum.
+func read(in io.Reader, v Visitor, sum io.Writer) (Summary, error) {
 	lines := bufio.NewReaderSize(in, 64<<10)
-	sum, counted, last := sha256.New(), Summary{}, 0
+	counted, last := Summary{}, 0
 	var raw []byte
 	for n := 1; ; n++ {
 		var err error
@@ -66,7 +74,8 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 			} else if err != io.EOF {
 				return counted, fmt.Errorf("the backup ends on line %d, but more data follows: remove that data, or pass one backup at a time", n)
 			}
-			return *l.End, l.End.check(counted, hex.EncodeToString(sum.Sum(nil)))
+			counted.SHA256 = l.End.SHA256
+			return *l.End, l.End.check(counted)
 		}
 		if err == nil {
 			err = v.visit(&l, &counted)
@@ -200,8 +209,14 @@ func sendRequest(a *queue.BackupMessage) *wire.SendMessageRequest {
 	return send
 }
 
-func (s Summary) check(counted Summary, sum string) error {
-	if counted.SHA256 = sum; s != counted {
+func (s Summary) checkSum(sum hash.Hash) error {
+	counted := s
+	counted.SHA256 = hex.EncodeToString(sum.Sum(nil))
+	return s.check(counted)
+}
+
+func (s Summary) check(counted Summary) error {
+	if s != counted {
 		return fmt.Errorf("the backup is corrupt: its last line declares %+v, but it contains %+v", s, counted)
 	}
 	return nil

@@ -25,6 +25,8 @@ type Selection struct {
 	Replace bool
 	// Topics are restored with the subscriptions that they lack. Their queues and messages are not, unless Queues names them.
 	Topics []string
+	// Verified is the [Restored.Checksum] of a dry run, or empty. It replaces the backup's own checksum, which is much slower to compute.
+	Verified string
 }
 
 // isByName reports whether the selection is limited to named queues and topics.
@@ -91,7 +93,7 @@ type restorer struct {
 }
 
 func (r *restorer) run(in io.Reader) (err error) {
-	r.end, err = Read(in, Visitor{
+	err = r.readVerified(in, Visitor{
 		Header: r.begin, Queue: r.collectQueue, Topic: r.collectTopic, Subscription: r.collectSubscription, Send: r.remember, Message: r.add,
 		Missing: func(m MissingShard) { r.missing = append(r.missing, m) }, Lost: func(Lost) { r.hasLosses = true },
 	})

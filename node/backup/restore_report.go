@@ -35,6 +35,8 @@ type Restored struct {
 	Waiting []node.ShardID `json:"waiting,omitempty"`
 	// Complete means that the backup omits no shard or message, and has all selected queues and topics.
 	Complete bool `json:"complete,omitzero"`
+	// Checksum is the CRC-32C of the verified backup; see [Selection.Verified].
+	Checksum string `json:"checksum,omitzero"`
 }
 
 // Counts says what became of the messages of a backup.

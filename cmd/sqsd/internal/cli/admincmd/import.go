@@ -166,6 +166,7 @@ func (i *importCommand) query() string {
 		query.Set("queue", "") // a node that ignores topic then restores nothing, instead of everything
 	}
 	query.Set("replace", strconv.FormatBool(i.choice.Replace))
+	query.Set("verified", i.choice.Verified)
 	return query.Encode()
 }
 
@@ -190,6 +191,7 @@ func (i *importCommand) run(file rereadable) (err error) {
 	if err := i.review(&plan); err != nil || i.choice.DryRun {
 		return err
 	}
+	i.choice.Verified = plan.Checksum
 	return file(i.restore)
 }
 
