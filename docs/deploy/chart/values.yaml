@@ -109,7 +109,7 @@ service:
 commonLabels: {}
 # Labels for all pods.
 podLabels: {}
-# Annotations for the nodes' pods. For per-queue metrics, scrape port 9325 over plain HTTP, and set settings.metrics-listen=0.0.0.0:9325.
+# Annotations for the nodes' pods. For per-queue metrics, scrape port 9325 over plain HTTP; see "Monitor" in docs/kubernetes.md.
 podAnnotations: # with tlsSecret and port 9324, add prometheus.io/scheme: https
   prometheus.io/scrape: "true"
   prometheus.io/port: "9324"

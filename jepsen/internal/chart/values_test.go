@@ -112,9 +112,16 @@ func TestMetricsAreExposedButNotTheAdminEndpoint(t *testing.T) {
 	}
 }
 
-func TestQueueNamesAreNotServedByDefault(t *testing.T) {
-	if text := fmt.Sprint(at(render(t, current, minimal), nodeContainer)); strings.Contains(text, "0.0.0.0:9325") {
-		t.Errorf("the container has %s", text)
+func TestQueueNamesAreServedByDefaultOnlyIfAnyoneCanListThem(t *testing.T) {
+	for values, want := range map[string]bool{
+		minimal:                               true,
+		minimal + "credentialsSecret: keys\n": false,
+		minimal + "networkPolicy: {enabled: true, clients: [{podSelector: {}}]}\n": false,
+		"insecurePeers: true\nsettings: {access: enforce}\n":                       false,
+	} {
+		if text := fmt.Sprint(at(render(t, current, values), nodeContainer)); strings.Contains(text, "0.0.0.0:9325") != want {
+			t.Errorf("with the values %q, the container has %s", values, text)
+		}
 	}
 }
 

@@ -64,7 +64,9 @@ spec:
             - name: SQSD_MACHINE
               valueFrom:
                 fieldRef: {fieldPath: spec.nodeName}
-            {{- if .Values.serviceMonitor.enabled }}
+            {{- /* Where everyone can list the queues anyway, the port reveals nothing more. */}}
+            {{- $public := and .Values.openAccess (not .Values.credentialsSecret) (not .Values.networkPolicy.enabled) }}
+            {{- if or $public .Values.serviceMonitor.enabled }}
             # Serves /metrics together with the series of /metrics/queues, and nothing else. The admin endpoint stays on loopback.
             - {name: SQSD_METRICS_LISTEN, value: "0.0.0.0:9325"}
             {{- end }}
