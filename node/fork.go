@@ -33,7 +33,8 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 
 // rejectsForkedSnapshot reports whether a received snapshot must not be installed, because it lacks this replica's last applied entry.
 func (r *Replica) rejectsForkedSnapshot(in *incomingSnapshot, m *raftpb.Message) bool {
-	if history := r.historyOf(store.NewState(r.env.Disk.State, r.cfg.Shard, in.generation)); r.contradicts(&history) {
+	snapshot := store.NewState(r.env.Disk.State, r.cfg.Shard, in.generation)
+	if history := r.historyOf(snapshot); r.contradicts(&history, LogEnd{in.Term, in.Index}) {
 		r.markForked(m)
 	}
 	return r.failed != nil || r.checksums.forked
@@ -50,8 +51,9 @@ func (r *Replica) rejectsForkedDeletion(m *raftpb.Message) bool {
 	if encoded, _ := protowire.ConsumeBytes(rawField(m, historyField, protowire.BytesType)); codec.Read(encoded, &leader) != nil {
 		return true
 	}
-	// A recovery gives up entries on purpose. The terms do not matter, because even a deposed leader's history is committed.
-	if leader.epoch == r.machine.Epoch() && r.contradicts(&leader.terms) {
+	// A recovery gives up entries on purpose. The message's term may be lower than this replica's: even a deposed leader's history is
+	// committed, and a removed member cannot force an election.
+	if leader.epoch == r.machine.Epoch() && r.contradicts(&leader.terms, leader.applied) {
 		r.markForked(&raftpb.Message{From: m.From, To: new(uint64(r.member)), Term: new(max(m.GetTerm(), r.raft.BasicStatus().GetTerm()))})
 	}
 	return r.failed != nil || r.checksums.forked
@@ -62,28 +64,32 @@ func (r *Replica) MarkSaved() { r.checksums.saved = r.checksums.forked }
 
 // leaderHistory is the value of historyField.
 type leaderHistory struct {
-	epoch uint32
-	terms store.History
+	epoch   uint32
+	applied LogEnd
+	terms   store.History
 }
 
 // Code implements codec.Record.
 func (h *leaderHistory) Code(c *codec.Coder) {
 	c.Format(byte(codec.FormatTermHistory))
 	c.Uint32(&h.epoch)
+	c.Uints(&h.applied.Term, &h.applied.Index)
 	h.terms.Code(c)
 }
 
 // attachHistory adds historyField to a message.
 func (r *Replica) attachHistory(m *raftpb.Message) {
 	r.Save()
-	encoded := codec.Append(nil, &leaderHistory{r.machine.Epoch(), r.historyOf(r.state)})
+	encoded := codec.Append(nil, &leaderHistory{r.machine.Epoch(), LogEnd{r.applied.Term, r.applied.Index}, r.historyOf(r.state)})
 	m.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, historyField, protowire.BytesType), encoded))
 }
 
-// contradicts reports whether another state's history lacks this replica's last applied entry.
-func (r *Replica) contradicts(other *store.History) bool {
+// contradicts reports whether this replica's state and another one, which ends at the given entry, cannot be from the same log.
+func (r *Replica) contradicts(other *store.History, end LogEnd) bool {
+	r.Save()
 	own := r.historyOf(r.state)
-	return r.failed == nil && (other.Excludes(r.applied.Term, r.applied.Index) || other.HasOtherLeader(&own))
+	return r.failed == nil &&
+		(other.Excludes(r.applied.Term, r.applied.Index) || own.Excludes(end.Term, end.Index) || other.HasOtherLeader(&own))
 }
 
 // historyOf reads a state's history. An error stops the replica.

@@ -24,25 +24,31 @@ func copyStore(t *testing.T, from disk.Store, role pebbledisk.Role) disk.Store {
 	return to
 }
 
+func copyDisk(t *testing.T, r *Replica) disk.Disk {
+	return disk.Disk{Log: copyStore(t, r.env.Disk.Log, pebbledisk.Log), State: copyStore(t, r.env.Disk.State, pebbledisk.State)}
+}
+
+func (w *world) isolate(id NodeID) {
+	w.lose = func(p packet) bool { return p.from == id || p.to == id }
+}
+
+func (w *world) restartOn(id NodeID, d disk.Disk) *Replica {
+	w.replicas[id-1].env.Disk = d
+	r := w.reconfigure(id, func(*Config) {})
+	w.run(3 * r.cfg.Tick)
+	return r
+}
+
 const forgottenSends = 5
 
 // forkedWorld returns a cluster in which node 2 leads on an older copy of its disk, and has committed some other sends with node 3. Node 1
 // has crashed with the only copy of the forgotten sends, and is still unreachable.
 func forkedWorld(t *testing.T, otherSends int, truncated, sameTerm bool) *world {
 	w := newWorld(t, 3)
-	isolate := func(id NodeID) { w.lose = func(p packet) bool { return p.from == id || p.to == id } }
-	copyDisk := func(r *Replica) disk.Disk {
-		return disk.Disk{Log: copyStore(t, r.env.Disk.Log, pebbledisk.Log), State: copyStore(t, r.env.Disk.State, pebbledisk.State)}
-	}
-	restartOn := func(id NodeID, d disk.Disk) {
-		w.replicas[id-1].env.Disk = d
-		w.reconfigure(id, func(*Config) {})
-		w.run(3 * DefaultConfig().Tick)
-	}
 	w.run(2 * time.Second) // for the format upgrade
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
-	older := copyDisk(w.replicas[1])
-	if isolate(3); sameTerm { // node 2 will forget this vote
+	older := copyDisk(t, w.replicas[1])
+	if w.isolate(3); sameTerm { // node 2 will forget this vote
 		r := w.reconfigure(1, func(*Config) {})
 		w.run(3 * r.cfg.Tick)
 		w.elect(r)
@@ -50,9 +56,9 @@ func forkedWorld(t *testing.T, otherSends int, truncated, sameTerm bool) *world 
 	for range forgottenSends {
 		w.do(w.leader(), sendTo("q", "forgotten"))
 	}
-	isolate(1)
-	restartOn(1, copyDisk(w.replicas[0]))
-	restartOn(2, older)
+	w.isolate(1)
+	w.restartOn(1, copyDisk(t, w.replicas[0]))
+	w.restartOn(2, older)
 	w.elect(w.replicas[1])
 	for range otherSends {
 		w.do(w.leader(), sendTo("q", "other"))
@@ -84,7 +90,7 @@ func eachFork(t *testing.T, test func(*testing.T, *world)) {
 func TestForkedFollowerDoesNotCountTowardQuorum(t *testing.T) {
 	eachFork(t, func(t *testing.T, w *world) {
 		w.reconnect()
-		w.lose = func(p packet) bool { return p.from == 3 || p.to == 3 }
+		w.isolate(3)
 		send := submit(w.leader(), sendTo("q", "new"))
 		if w.run(time.Second); send.ended && send.res.Err == nil {
 			t.Error("a send was acknowledged with one copy")
@@ -121,4 +127,25 @@ func TestRemovedForkedReplicaIsDeletedOnlyOnceSaved(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The others repeat node 1's terms, because node 2 has an older disk, and propose no command in them.
+func TestRemovedReplicaNoticesForkWithoutCommands(t *testing.T) {
+	w := newWorld(t, 3)
+	w.run(2 * time.Second) // for the format upgrade
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
+	older := copyDisk(t, w.replicas[1])
+	w.isolate(3)
+	for range 2 {
+		w.elect(w.restartOn(1, w.replicas[0].env.Disk))
+	}
+	for range forgottenSends {
+		w.do(w.leader(), sendTo("q", "forgotten"))
+	}
+	w.isolate(1)
+	w.restartOn(1, copyDisk(t, w.replicas[0]))
+	w.run(3 * w.restartOn(2, older).electionTimeout())
+	w.changeMembers(RemoveMember, 1)
+	w.reconnect()
+	wantForgottenSends(t, w.replicas[0])
 }

@@ -86,8 +86,10 @@ func (s *service) announceLeader(to MemberID) {
 				s.attachHistory(m)
 			}
 		}
-		s.probe(ProbeLeaderAnnounced)
-		s.sendRaft(m)
+		if s.failed == nil { // an incomplete history would contradict nothing
+			s.probe(ProbeLeaderAnnounced)
+			s.sendRaft(m)
+		}
 	}
 }
 

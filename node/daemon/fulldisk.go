@@ -61,10 +61,12 @@ func (d *Daemon) awaitFullDisk(ctx context.Context) bool {
 	return false
 }
 
-// lacksSnapshotSpace reports whether this node cannot catch up because its disk is full or has no space for a snapshot.
+// lacksSnapshotSpace reports whether this node cannot catch up because its disk is full or has no space for a snapshot. A forked
+// replica rules out the rejoin, because the peers lack some of its messages.
 func (d *Daemon) lacksSnapshotSpace() bool {
 	all, err := d.Host.Status()
-	return err == nil && (d.disk.Usage().Space == node.SpaceFull || slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }))
+	return err == nil && !slices.ContainsFunc(all, func(s node.Status) bool { return s.Forked }) &&
+		(d.disk.Usage().Space == node.SpaceFull || slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }))
 }
 
 func (d *Daemon) isLowOnDisk() bool { return d.disk.Usage().Space != node.SpaceOK }

@@ -81,10 +81,12 @@ func (h *History) Excludes(term, index uint64) bool {
 	return slices.ContainsFunc(h.starts[:], func(start termFact) bool { return (start.term > term) != (start.value > index) })
 }
 
-// HasOtherLeader reports whether two histories have the entries of different leaders in one term, which a forgotten vote allows.
+// HasOtherLeader reports whether two histories have the entries of different leaders in one term, which a forgotten vote allows. A
+// leader without commands shows only in where its term starts.
 func (h *History) HasOtherLeader(other *History) (differs bool) {
-	for i, f := range h.leaders {
-		differs = differs || f.term == other.leaders[i].term && f != other.leaders[i]
+	conflict := func(a, b termFact) bool { return a.term == b.term && a != b }
+	for i := range rememberedTerms {
+		differs = differs || conflict(h.leaders[i], other.leaders[i]) || conflict(h.starts[i], other.starts[i])
 	}
 	return differs
 }
