@@ -86,8 +86,10 @@ type ResponseObserver interface {
 	Responded(shard ShardID)
 }
 
-// SnapshotObserver is an optional extension of [Observer].
-type SnapshotObserver interface {
+// LeaderObserver is an optional extension of [Observer].
+type LeaderObserver interface {
+	// Balancing is called when a leader starts to transfer leadership to a better node, which may first have to catch up.
+	Balancing(shard ShardID, to NodeID)
 	// SendingSnapshot is called when a leader starts a snapshot for a member, or starts it again.
 	SendingSnapshot(shard ShardID, to MemberID)
 }

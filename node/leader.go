@@ -152,6 +152,9 @@ func (r *Replica) transferToPreferred() {
 	}
 	if to != r.cfg.Node && r.canLead(to) && (r.rankOf(to) == rankFit || r.rankOf(to) < own) && r.mayReturnTo(to) {
 		r.probe(ProbeLeadershipToPreferred)
+		if observer, ok := r.env.Observer.(LeaderObserver); ok {
+			observer.Balancing(r.cfg.Shard, to)
+		}
 		r.lead.transfers++
 		r.lead.since = r.elapsed()
 		r.transferLeadershipTo(to)

@@ -73,7 +73,7 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 		return
 	}
 	r.probe(ProbeSnapshotSent)
-	if observer, ok := r.env.Observer.(SnapshotObserver); ok {
+	if observer, ok := r.env.Observer.(LeaderObserver); ok {
 		observer.SendingSnapshot(r.cfg.Shard, to)
 	}
 	if old := r.outgoingTo(to.Node()); old != nil {

@@ -78,7 +78,7 @@ func (c *causes) noteCampaign(m event.RaftMessage) {
 
 // offer is a leader's request that a follower take over. If the follower has just failed, the leader waits for an election timeout.
 type offer struct {
-	to *process // nil at the start of a transfer to the preferred node, when the leader may still wait for the follower's log
+	to *process
 	at time.Duration
 }
 
@@ -92,7 +92,7 @@ func (c *causes) noteOffer(m event.RaftMessage) {
 func (s *search) hitsOffer(f *cause) bool {
 	round := s.world.plan.electionRound()
 	return slices.ContainsFunc(s.record.offers, func(o offer) bool {
-		return (o.to == nil || f.involves(o.to)) && (o.at-f.from).Abs() <= round && o.at <= s.to && s.from <= o.at+round
+		return f.involves(o.to) && (o.at-f.from).Abs() <= round && o.at <= s.to && s.from <= o.at+round
 	})
 }
 

@@ -157,12 +157,12 @@ func newCauses(w *World) *causes {
 	})
 	w.on.LeaderChanged.Subscribe(func(e event.Progress) { c.noteLeader(w.machine(e.Machine), int(e.Shard), e.Status.Leading) })
 	w.on.Probed.Subscribe(func(e event.Probe) {
-		switch {
-		case e.Name == node.ProbeEntrySkipped && e.Machine == w.seen.Leaders.Latest[e.Shard]:
+		if e.Name == node.ProbeEntrySkipped && e.Machine == w.seen.Leaders.Latest[e.Shard] {
 			c.shards[e.Shard].skips = append(c.shards[e.Shard].skips, w.Now())
-		case e.Name == node.ProbeLeadershipToPreferred:
-			c.shards[e.Shard].offers = append(c.shards[e.Shard].offers, offer{at: w.Now()})
 		}
+	})
+	w.on.Balancing.Subscribe(func(e event.Transfer) { // writes wait from here on, although a lagging follower gets no MsgTimeoutNow
+		c.shards[e.Shard].offers = append(c.shards[e.Shard].offers, offer{w.byNode(e.To), w.Now()})
 	})
 	w.on.MembersChanged.Subscribe(func(e event.Members) {
 		if !slices.Equal(e.Before.Voters, e.After.Voters) {

@@ -54,7 +54,6 @@ func TestExcusesForFailedRequest(t *testing.T) {
 		{"a lost quorum in another shard", func() { lasting(pauseCause, 4); lasting(pauseCause, 5) }, false},
 		{"an old fault of a follower", func() { lasting(pauseCause, 3) }, false},
 		{"a follower fails as it is offered leadership", func() { offered(3, recent, recent) }, true},
-		{"it fails as a transfer starts", func() { offered(3, recent, recent); w.causes.shards[0].offers[0].to = nil }, true},
 		{"it fails as another one is offered leadership", func() { offered(2, recent, recent) }, false},
 		{"it had failed long before the offer", func() { offered(3, sent, sent-round-1) }, false},
 		{"the offer had expired before the request", func() { offered(3, sent-round-1, recent) }, false},

@@ -52,7 +52,11 @@ func (o replicaObserver) Responded(shard node.ShardID) {
 	}
 }
 
-var _ node.SnapshotObserver = replicaObserver{}
+var _ node.LeaderObserver = replicaObserver{}
+
+func (o replicaObserver) Balancing(shard node.ShardID, to node.NodeID) {
+	o.world.on.Balancing.Publish(event.Transfer{Replica: o.replica(int(shard)), To: to})
+}
 
 func (o replicaObserver) SendingSnapshot(shard node.ShardID, to node.MemberID) {
 	o.world.on.SnapshotStarted.Publish(event.SnapshotStart{Replica: o.replica(int(shard)), To: to})

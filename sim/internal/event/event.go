@@ -27,6 +27,7 @@ type Bus struct {
 	ReplicaOpening    Feed[Replica] // precedes all other events of the replica in this boot
 	ReplicaOpened     Feed[Progress]
 	Advanced          Feed[Progress] // a replica has finished a round of work
+	Balancing         Feed[Transfer]
 	LeaderChanged     Feed[Progress] // it has begun or ceased to lead
 	Probed            Feed[Probe]
 	RaftSent          Feed[RaftMessage]
@@ -120,6 +121,12 @@ type Callbacks struct {
 type StateWrite struct {
 	Replica
 	Writes int
+}
+
+// Transfer is a leadership transfer that has begun.
+type Transfer struct {
+	Replica
+	To node.NodeID
 }
 
 // SnapshotStart is a snapshot that a leader has begun to send.
