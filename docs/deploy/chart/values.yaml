@@ -167,7 +167,7 @@ networkPolicy:
 
 # Objects for the Prometheus Operator. Their labels must match the selectors of your Prometheus.
 serviceMonitor:
-  enabled: false # also opens port 9325, which restarts the nodes; see networkPolicy.metrics
+  enabled: false # also opens port 9325 if it is closed, which restarts the nodes; see networkPolicy.metrics
   labels: {}
   interval: 5s # lets the urgent alerts fire within 30 seconds; the rules need 15s or less
 prometheusRule: # docs/deploy/alerts.yml, limited to this release; needs serviceMonitor

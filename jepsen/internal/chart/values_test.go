@@ -117,7 +117,7 @@ func TestQueueNamesAreServedByDefaultOnlyIfAnyoneCanListThem(t *testing.T) {
 		minimal:                               true,
 		minimal + "credentialsSecret: keys\n": false,
 		minimal + "networkPolicy: {enabled: true, clients: [{podSelector: {}}]}\n": false,
-		"insecurePeers: true\nsettings: {access: enforce}\n":                       false,
+		minimal + "settings: {access: enforce}\n":                                  false,
 	} {
 		if text := fmt.Sprint(at(render(t, current, values), nodeContainer)); strings.Contains(text, "0.0.0.0:9325") != want {
 			t.Errorf("with the values %q, the container has %s", values, text)

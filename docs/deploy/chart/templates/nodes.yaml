@@ -65,7 +65,7 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: spec.nodeName}
             {{- /* Where everyone can list the queues anyway, the port reveals nothing more. */}}
-            {{- $public := and .Values.openAccess (not .Values.credentialsSecret) (not .Values.networkPolicy.enabled) }}
+            {{- $public := and .Values.openAccess (not (or .Values.credentialsSecret .Values.settings.access .Values.networkPolicy.enabled)) }}
             {{- if or $public .Values.serviceMonitor.enabled }}
             # Serves /metrics together with the series of /metrics/queues, and nothing else. The admin endpoint stays on loopback.
             - {name: SQSD_METRICS_LISTEN, value: "0.0.0.0:9325"}
