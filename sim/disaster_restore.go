@@ -51,6 +51,7 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 	if w := d.world; w.plan.drills && r.detours > 0 && r.replaced == nil && len(w.imports.jobs) == 0 && r.random.Chance(50) {
 		whole.Replace, r.replaced = true, slices.Clone(d.importing) // only once, because a split may forbid it
 	}
+	whole.Verified = plan.Checksum
 	if _, err := r.run(ctx, at, d.backup, whole); err != nil {
 		return err
 	}

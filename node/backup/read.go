@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"sqsd/node/plural"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -69,12 +70,9 @@ func read(in io.Reader, v Visitor, sum io.Writer) (Summary, error) {
 			err = errors.New("the record is invalid or out of order")
 		}
 		if err == nil && l.End != nil {
-			if _, err := readLine(lines, nil); err == errIncomplete {
+			if err := checkEnd(lines, n); err != nil {
 				return counted, err
-			} else if err != io.EOF {
-				return counted, fmt.Errorf("the backup ends on line %d, but more data follows: remove that data, or pass one backup at a time", n)
 			}
-			counted.SHA256 = l.End.SHA256
 			return *l.End, l.End.check(counted)
 		}
 		if err == nil {
@@ -85,6 +83,20 @@ func read(in io.Reader, v Visitor, sum io.Writer) (Summary, error) {
 		}
 		sum.Write(raw)
 		last = kind
+	}
+}
+
+// checkEnd fails unless the input ends after line n. Only here can a decompressor report a wrong checksum.
+func checkEnd(lines *bufio.Reader, n int) error {
+	switch _, err := readLine(lines, nil); err {
+	case io.EOF:
+		return nil
+	case errIncomplete:
+		return err
+	case nil:
+		return fmt.Errorf("the backup ends on line %d, but more data follows: remove that data, or pass one backup at a time", n)
+	default:
+		return fmt.Errorf("the backup is corrupt, or other data follows it: %w", err)
 	}
 }
 
@@ -210,14 +222,21 @@ func sendRequest(a *queue.BackupMessage) *wire.SendMessageRequest {
 }
 
 func (s Summary) checkSum(sum hash.Hash) error {
-	counted := s
-	counted.SHA256 = hex.EncodeToString(sum.Sum(nil))
-	return s.check(counted)
-}
-
-func (s Summary) check(counted Summary) error {
-	if s != counted {
-		return fmt.Errorf("the backup is corrupt: its last line declares %+v, but it contains %+v", s, counted)
+	if got := hex.EncodeToString(sum.Sum(nil)); got != s.SHA256 {
+		return fmt.Errorf("the backup is corrupt: its last line declares the SHA-256 checksum %q, but its content has %q", s.SHA256, got)
 	}
 	return nil
+}
+
+// check compares the counts.
+func (s Summary) check(counted Summary) error {
+	if counted.SHA256 = s.SHA256; s != counted {
+		return fmt.Errorf("the backup is corrupt: its last line declares %s, but it contains %s", s.counts(), counted.counts())
+	}
+	return nil
+}
+
+func (s Summary) counts() string {
+	return fmt.Sprintf("%s, %s, %s and %s", plural.Count(s.Queues, "queue"), plural.Count(s.Messages, "message"),
+		plural.Count(s.Lost, "lost message"), plural.Count(s.Missing, "missing shard"))
 }

@@ -26,9 +26,12 @@ func TestReadAcceptsBackupSavedByEditors(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", name, got, err)
 		}
 	}
+	flipped := packed(t, whole)
+	flipped[len(flipped)-8] ^= 1
 	for name, c := range map[string]struct{ text, says string }{
 		"two of them":     {whole + whole, "the backup ends on line 2, but more data follows"},
 		"packed and cut":  {string(packed(t, whole)[:len(packed(t, whole))-4]), "is incomplete"},
+		"wrong gzip sum":  {string(flipped), "is corrupt"},
 		"packed twice":    {string(packed(t, string(packed(t, whole)))), "does not begin with a backup header"},
 		"a list":          {"[" + strings.ReplaceAll(strings.TrimSpace(whole), "\n", ",") + "]", "does not begin with a backup header"},
 		"UTF-16, no mark": {strings.Join(strings.Split(whole, ""), "\x00") + "\x00", "does not begin with a backup header"},
