@@ -76,7 +76,8 @@ func (op *operation) awaitAbort() {
 func (op *operation) checkWatched(err *wire.Error) {
 	switch err.Reason() {
 	case wire.ReasonRequestMemory, wire.ReasonFilterMemory, wire.ReasonSendWindow, wire.ReasonPublishWindow, wire.ReasonWaitAbandoned:
-		if !op.http.watched && err != op.shardErr { // a replica gives the same reasons to a send that it has admitted without a wait
+		// A send gets the same reasons without such a wait if it has spent its time in a shard.
+		if !op.http.watched && op.waitedAtNode {
 			op.overloaded("the request waited without watching its connection")
 		}
 	}

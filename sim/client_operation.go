@@ -38,7 +38,8 @@ type operation struct {
 	settled         bool // the node has responded, or has crashed
 	settledAt       time.Duration
 	submittedTo     *node.ShardID // nil before the first shard, and between a redirect and the next
-	shardErr        *wire.Error   // the error of its latest call to a shard
+	inShard         bool          // a call to a shard is in progress
+	waitedAtNode    bool          // its task last blocked for something other than such a call
 	unavailable     *wire.Error   // the ServiceUnavailable that the client received; the call may still take effect
 	abandoned       bool          // the node abandoned it and must release any messages it receives
 	endedByShutdown bool          // the node was stopping, and returned no messages
@@ -108,6 +109,7 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 		first.ID, first.ended, first.settled, first.settledAt = op.ID+serverRetries, true, true, w.Now()
 		w.clients.history, op.Request, op.abandoned = append(w.clients.history, &first), req, false
 	}
+	op.waitedAtNode = false
 	op.result = b.daemon.Host.Execute(ctx, req)
 	op.outsideCluster = op.result.At != (node.Position{}) && b.isFencedSoleVoter(op.result.At.Shard)
 	if op.result.Err != nil && op.result.Err.Code == wire.ServiceUnavailable {
@@ -118,15 +120,23 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 
 // trackShard is called whenever the node submits the operation to a shard.
 func (op *operation) trackShard(shard node.ShardID, c *node.Call) {
-	op.submittedTo = &shard
+	op.submittedTo, op.inShard = &shard, true
 	done := c.Done
 	c.Done = func(r node.Result) {
 		if node.IsRedirect(r) {
 			op.submittedTo = nil
 		}
-		op.shardErr = r.Err
+		op.inShard = false
 		done(r)
 	}
+}
+
+// noteBlock is called when the task of an operation blocks. op may be nil.
+func (op *operation) noteBlock() {
+	if op != nil {
+		op.waitedAtNode = !op.inShard
+	}
+	op.followBlock()
 }
 
 // serverRetries is added to the ID of an operation for the attempt that the node has retried.

@@ -187,7 +187,7 @@ func (s *signal) wait(ctx, other context.Context) bool {
 	c := rt.process.world.task
 	if c.until = [2]context.Context{ctx, other}; !s.notified && !c.isOver() {
 		s.waiting, c.woken, rt.blocked = c, false, append(rt.blocked, c)
-		c.op.followBlock()
+		c.op.noteBlock()
 		if !c.yield(struct{}{}) {
 			s.waiting = nil
 			panic(killed{})
