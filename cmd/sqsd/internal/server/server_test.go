@@ -22,6 +22,12 @@ func TestFailureStopsServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { // a failed server leaves this to the exit of its process, and would still write to the directory
+		v.stopReplicas()
+		if err := errors.Join(v.disk.Close(), v.dir.Close()); err != nil {
+			t.Error(err)
+		}
+	})
 	broken := errors.New("the disk is gone")
 	v.fail(broken)
 	v.fail(errors.New("a consequence"))
