@@ -135,7 +135,7 @@ func TestPolicyOfDeposedLeaderIsIgnored(t *testing.T) {
 	w.setAuthorizer(denyIfPolicySet)
 	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "q"})
 	w.do(w.replicas[0], setPolicy("q", "no"))
-	w.lose = func(f packet) bool { return f.from == 1 || f.to == 1 }
+	w.isolate(1)
 	call := submit(w.replicas[0], asGuest(sendTo("q", "a")))
 	w.elect(w.replicas[1])
 	w.do(w.replicas[1], setPolicy("q", ""))

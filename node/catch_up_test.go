@@ -108,7 +108,7 @@ func TestCatchUpIsThrottledUntilTheQuorumNeedsIt(t *testing.T) {
 	} {
 		t.Run(source+", silent voter", func(t *testing.T) {
 			w := begin(t)
-			w.lose = func(p packet) bool { return p.from == 2 || p.to == 2 }
+			w.isolate(2)
 			if w.run(2 * time.Second); w.replicas[2].applied.Index != w.leader().applied.Index {
 				t.Error("node 3 has not caught up, although the quorum needs it")
 			}

@@ -92,7 +92,7 @@ func TestClockJumpDoesNotExpireLaterSends(t *testing.T) {
 func withWrongClock(t *testing.T, off time.Duration) *world {
 	w := newConfiguredWorld(t, 3, func(c *Config) { c.Time = &SharedTime{} })
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
-	w.lose = func(p packet) bool { return p.from == 3 || p.to == 3 }
+	w.isolate(3)
 	w.run(5 * time.Second)
 	w.wrongClocks = map[NodeID]time.Duration{1: off}
 	return w

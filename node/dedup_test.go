@@ -63,7 +63,7 @@ func TestDedupAcrossLeaderChange(t *testing.T) {
 			w := newDedupWorld(t, "q")
 			first := submit(w.replicas[1], attempt(1, c.send()))
 			w.settle()
-			w.lose = func(f packet) bool { return f.from == 1 || f.to == 1 }
+			w.isolate(1)
 			w.elect(w.replicas[1])
 			larger := wire.Pairs{{Name: wire.AttrMaximumMessageSize, Value: "2048"}} // the oversized entry would now be accepted
 			w.do(w.replicas[1], &wire.SetQueueAttributesRequest{QueueRef: refTo("q"), Attributes: larger})

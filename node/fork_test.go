@@ -28,10 +28,6 @@ func copyDisk(t *testing.T, r *Replica) disk.Disk {
 	return disk.Disk{Log: copyStore(t, r.env.Disk.Log, pebbledisk.Log), State: copyStore(t, r.env.Disk.State, pebbledisk.State)}
 }
 
-func (w *world) isolate(id NodeID) {
-	w.lose = func(p packet) bool { return p.from == id || p.to == id }
-}
-
 func (w *world) restartOn(id NodeID, d disk.Disk) *Replica {
 	w.replicas[id-1].env.Disk = d
 	r := w.reconfigure(id, func(*Config) {})

@@ -187,7 +187,7 @@ func (w *world) wantForwarded(outside *Replica) {
 	w.t.Helper()
 	for _, leader := range w.replicas[:2] {
 		if leader != w.leader() {
-			w.lose = func(f packet) bool { return f.from == 1 || f.to == 1 }
+			w.isolate(1)
 			w.elect(leader)
 		}
 		call := submit(outside, &wire.CreateQueueRequest{QueueName: "q"})

@@ -108,7 +108,7 @@ func TestLeadershipTransferTriesEveryVoter(t *testing.T) {
 func TestElectionTieAvoidsSplitVote(t *testing.T) {
 	w := newWorld(t, 3)
 	term := w.leader().Status().Term
-	w.lose = func(f packet) bool { return f.from == 1 || f.to == 1 }
+	w.isolate(1)
 	for _, r := range w.replicas[1:] {
 		if err := r.raft.Campaign(); err != nil {
 			t.Fatal(err)

@@ -125,7 +125,7 @@ func TestNamespaceChangesWhenAllAgree(t *testing.T) {
 func TestNamespaceChangeWaitsForDownMember(t *testing.T) {
 	w := newWorld(t, 3)
 	w.run(agreeTime)
-	w.lose = func(f packet) bool { return f.from == 3 || f.to == 3 }
+	w.isolate(3)
 	w.reconfigure(1, inOther)
 	w.reconfigure(2, inOther)
 	w.run(2 * agreeTime)

@@ -60,7 +60,7 @@ func TestQuiescedLeaderFailover(t *testing.T) {
 	w := newWorld(t, 3)
 	w.quiesce()
 	term := w.leader().Status().Term
-	w.lose = func(f packet) bool { return f.from == 1 || f.to == 1 }
+	w.isolate(1)
 	w.run(10 * time.Second) // allow for several split votes
 	if s := w.replicas[1].Status(); s.Leader <= 1 || s.Term == term {
 		t.Errorf("node %d leads term %d, want a new leader in a later term", s.Leader, s.Term)

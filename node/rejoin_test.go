@@ -109,7 +109,7 @@ func TestRemovedReplicaDeletedAfterShardMoves(t *testing.T) {
 	for _, r := range w.replicas {
 		r.cfg.KnownNodes = func() []NodeID { return []NodeID{1, 2, 3, 4} }
 	}
-	w.lose = func(f packet) bool { return f.from == 3 || f.to == 3 }
+	w.isolate(3)
 	w.changeMembers(AddMember, 4)
 	w.changeMembers(PromoteMember, 4)
 	w.changeMembers(RemoveMember, 3)

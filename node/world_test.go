@@ -160,6 +160,11 @@ func (w *world) run(d time.Duration) {
 	}
 }
 
+// isolate drops all frames from and to a node.
+func (w *world) isolate(id NodeID) {
+	w.lose = func(p packet) bool { return p.from == id || p.to == id }
+}
+
 // hold delays the matching frames until release is called.
 func (w *world) hold(match func(packet) bool) (release func()) {
 	var held []packet
