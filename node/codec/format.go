@@ -141,6 +141,8 @@ const (
 	FormatCopyTiming = Format6
 	// FormatLargeImports raises the number of messages that an import restores with one command.
 	FormatLargeImports = Format6
+	// FormatSortedImports omits the age index for messages that an import restores in the order of their send times.
+	FormatSortedImports = Format6
 	// FormatDerivedNonces derives the nonce of a new queue independently of the entry's other commands.
 	FormatDerivedNonces = Format6
 	// FormatDerivedIDs derives the ID of a new message independently of the entry's other messages.

@@ -85,7 +85,11 @@ func (m *Machine) restore(q *queue, move *Transfer) {
 	if m.isExpired(q, r.sent) {
 		return
 	}
-	ordinal := m.insert(q, &r, &state{first: move.first, receives: move.receives})
+	var history *state // a message without one can be fresh
+	if isSorted := m.extendSorted(q, r.sent); !isSorted || move.receives > 0 {
+		history = &state{first: move.first, receives: move.receives}
+	}
+	ordinal := m.insert(q, &r, history)
 	if q.isFIFO && r.sent > m.now-dedupInterval {
 		before := m.priorSends(q, &r)
 		m.rememberSend(q, &r, ordinal, &before)

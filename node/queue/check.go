@@ -228,7 +228,7 @@ func (c *queueCheck) checkMessages() error {
 	n := 0
 	c.eachStored(c.queue, 0, c.next, func(at stored) bool {
 		n++
-		if !c.find(&at) || at.ordinal < c.oldest.first || at.enqueued < wire.Time(c.oldest.second) {
+		if !c.find(&at) || at.ordinal < c.oldest.first || c.orderTime(at.ordinal, &at.header) < wire.Time(c.oldest.second) {
 			c.failInvariant("message %+v is in no index, or precedes the recorded oldest message %v", at, c.oldest)
 		}
 		return true

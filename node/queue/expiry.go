@@ -9,6 +9,40 @@ import (
 
 // A message expires at the end of the retention period, whatever its state. Ordinals follow arrival order, so messages normally expire in
 // ordinal order. A message moved from another queue may be older than its predecessors; queue.ages indexes such messages by send time.
+// An import into an empty queue needs no such index for as long as its messages arrive in send order.
+
+// sortedImport describes the messages that an import has restored in send order. They precede all other messages of the queue.
+type sortedImport struct {
+	end      uint64    // the ordinal after the last of them, or 0
+	lastSent wire.Time // the send time of the last
+}
+
+// extendSorted adds the queue's next message to q.sorted, if all messages before it are there too and none was sent later. A message in
+// transfer counts, because it may return.
+func (m *Machine) extendSorted(q *queue, sent wire.Time) (ok bool) {
+	follows := q.sorted.end == q.next && q.sorted.lastSent <= sent
+	if ok = m.format >= codec.FormatSortedImports && (follows || q.stored() == 0 && !m.outboxes.hasMoves()); ok {
+		m.probe(ProbeImportSorted)
+		q.sorted = sortedImport{q.next + 1, sent}
+	}
+	return ok
+}
+
+// orderTime returns the time by which a message expires in ordinal order. Invariant: it never decreases with the ordinal.
+func (q *queue) orderTime(ordinal uint64, h *header) wire.Time {
+	if ordinal < q.sorted.end {
+		return h.sent
+	}
+	return h.enqueued
+}
+
+// isOutOfOrder reports whether a message belongs in queue.ages.
+func (q *queue) isOutOfOrder(ordinal uint64, h *header) bool { return h.sent < q.orderTime(ordinal, h) }
+
+// setOldest records that no message precedes the given one.
+func (q *queue) setOldest(ordinal uint64, h *header) {
+	q.oldest = position{ordinal, uint64(q.orderTime(ordinal, h))}
+}
 
 // age is the entry of a moved message in queue.ages.
 type age struct {
@@ -24,16 +58,6 @@ func (a *age) parseKey(key []byte) { p := lastPosition(key); *a = age{wire.Time(
 
 // Code implements codec.Record.
 func (a *age) Code(c *codec.Coder) { c.Format(1) }
-
-// nextOrdinal allocates the ordinal of a new message.
-func (m *Machine) nextOrdinal(q *queue) (ordinal uint64) {
-	if q.stored() == 0 {
-		q.oldest = position{q.next, uint64(m.now)}
-	}
-	ordinal = q.next
-	q.next++
-	return ordinal
-}
 
 // nextExpiry returns when the expiry timer is due. The timer is off while the queue is behind (step.go).
 func (q *queue) nextExpiry(r *Reprieve) wire.Time {
@@ -78,7 +102,7 @@ func (m *Machine) expire(q *queue) (n int) {
 	return n + m.expireOldest(q, limit, &left)
 }
 
-// expireOldest deletes the messages enqueued at or before limit, in ordinal order, and returns the number of transitions.
+// expireOldest deletes the messages whose orderTime is at or before limit, in ordinal order, and returns the number of transitions.
 func (m *Machine) expireOldest(q *queue, limit wire.Time, left *budget) (n int) {
 	old := expiryScan{Machine: m, queue: q}
 	var fresh run // the current run, which counts as one transition
@@ -87,10 +111,11 @@ func (m *Machine) expireOldest(q *queue, limit wire.Time, left *budget) (n int) 
 		if m.err != nil {
 			return n
 		}
-		if !fresh.has(at.ordinal) || at.enqueued > limit {
-			q.oldest = position{at.ordinal, uint64(at.enqueued)}
+		isLive := q.orderTime(at.ordinal, &at.header) > limit
+		if !fresh.has(at.ordinal) || isLive {
+			q.setOldest(at.ordinal, &at.header)
 		}
-		if at.enqueued > limit {
+		if isLive {
 			break
 		}
 		left.spend(at.group, at.size)

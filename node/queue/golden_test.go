@@ -119,6 +119,8 @@ func goldenRecords() []codec.Record {
 	bounded := newQueue(1, catalog{}, settings{})
 	bounded.sizes = segments{{1, 7, 2, 300, 0}, {9, 10, 1, 5, 300}}
 	bounded.catchUp = catchUp{until: goldenSent, bytes: 300}
+	imported := newQueue(1, catalog{}, settings{})
+	imported.sorted = sortedImport{300, goldenSent}
 	return slices.Concat([]codec.Record{
 		&shard{now: goldenSent, limits: goldenLimits, numbers: 5, deletions: 2, barrier: 3, past: Statistics{Sent: 300, Moved: 1}},
 		&catalog{
@@ -145,7 +147,7 @@ func goldenRecords() []codec.Record {
 		&Namespace{"123456789012", "eu-west-1"},
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
 	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}, &outboxes{fanOut: FanOut{Dropped: 1}, droppedAt: goldenSent}},
-		goldenRefusalRecords(), []codec.Record{&Reprieve{goldenSent, goldenSent + 1, 300}, goldenSavedSends()})
+		goldenRefusalRecords(), []codec.Record{&Reprieve{goldenSent, goldenSent + 1, 300}, goldenSavedSends(), countsRecord{imported}})
 }
 
 func goldenSavedSends() *SavedSends {

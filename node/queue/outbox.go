@@ -315,7 +315,7 @@ func (m *Machine) returnsTo(o *outboxEntry) *queue {
 func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 	r := &o.record
 	if q.stored() == 0 || o.ordinal < q.oldest.first {
-		q.oldest = position{o.ordinal, uint64(r.enqueued)}
+		q.setOldest(o.ordinal, &r.header)
 	}
 	q.oldestFrom = min(q.oldestFrom, o.ordinal)
 	s := &state{ordinal: o.ordinal, group: r.group, first: o.first, receives: o.receives, bounced: o.bounced}

@@ -137,7 +137,8 @@ func dueBefore(a, b *queue) bool { return a.due < b.due || a.due == b.due && a.i
 // counts are the counters of a queue. They are saved at the end of each round that has changed the queue.
 type counts struct {
 	next   uint64   // ordinal of the next message
-	oldest position // lower bounds on the ordinal and the enqueue time of all messages
+	oldest position // lower bounds on the ordinal and the orderTime of all messages
+	sorted sortedImport
 	freshCounts
 	visible   uint64 // messages that are neither in flight nor delayed
 	ready     uint64 // visible messages that are receivable; ready <= visible
@@ -159,7 +160,9 @@ type counts struct {
 type countsRecord struct{ *queue }
 
 // countsLayouts are the formats that introduced a layout of countsRecord.
-var countsLayouts = []codec.Format{codec.Format1, codec.FormatBoundedSteps, codec.FormatQueueSizes, codec.FormatLargestMessage}
+var countsLayouts = []codec.Format{
+	codec.Format1, codec.FormatBoundedSteps, codec.FormatQueueSizes, codec.FormatLargestMessage, codec.FormatSortedImports,
+}
 
 // Code implements codec.Record.
 func (q countsRecord) Code(c *codec.Coder) {
@@ -173,7 +176,10 @@ func (q countsRecord) Code(c *codec.Coder) {
 	if q.hasFormat5Fields() {
 		format = codec.FormatLargestMessage
 	}
-	if c.FormatUpTo((*byte)(&format), byte(codec.FormatLargestMessage)); !slices.Contains(countsLayouts, format) {
+	if q.sorted.end != 0 {
+		format = codec.FormatSortedImports
+	}
+	if c.FormatUpTo((*byte)(&format), byte(codec.FormatSortedImports)); !slices.Contains(countsLayouts, format) {
 		c.Fail(codec.ErrNumber)
 	}
 	for _, n := range [...]*uint64{
@@ -210,7 +216,13 @@ func (q countsRecord) Code(c *codec.Coder) {
 		if q.catchUp.code(c); q.isTopic() {
 			codec.List(c, &q.copies, minCopiesBytes, wire.MaxSubscriptions, layoutCopies)
 		}
-		if !q.hasFormat5Fields() || uint64(len(q.copies)) != q.subscribed {
+		if !q.hasFormat5Fields() && format < codec.FormatSortedImports || uint64(len(q.copies)) != q.subscribed {
+			c.Fail(codec.ErrNumber)
+		}
+	}
+	if format >= codec.FormatSortedImports {
+		c.Uint(&q.sorted.end)
+		if c.Time(&q.sorted.lastSent); q.sorted.end == 0 {
 			c.Fail(codec.ErrNumber)
 		}
 	}

@@ -29,7 +29,7 @@ func (r *repair) rebuild(q *queue) {
 		r.check(r.coder.Read(value, &m))
 		ordinal := lastNumber([]byte(key))
 		if q.stored() == 0 {
-			q.oldest = position{ordinal, uint64(m.enqueued)}
+			q.setOldest(ordinal, &m.header)
 		}
 		q.next = max(q.next, ordinal+1)
 		r.storeMessage(q, ordinal, &m, known(&stored{ordinal, m.header}))

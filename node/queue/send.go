@@ -129,7 +129,10 @@ func sequenceNumber(ordinal uint64) string { return strconv.FormatUint(sequenceB
 // insert appends a message to a queue. s is the state carried over from its source queue, or nil for a new message.
 func (m *Machine) insert(q *queue, r *message, s *state) (ordinal uint64) {
 	r.enqueued = m.now
-	ordinal = m.nextOrdinal(q)
+	ordinal = q.next
+	if q.next++; q.stored() == 0 {
+		q.setOldest(ordinal, &r.header)
+	}
 	m.emitStored(q, ordinal, r)
 	m.storeMessage(q, ordinal, r, s)
 	return ordinal
@@ -139,7 +142,7 @@ func (m *Machine) insert(q *queue, r *message, s *state) (ordinal uint64) {
 // according to r and s.
 func (m *Machine) storeMessage(q *queue, ordinal uint64, r *message, s *state) {
 	m.writeMessage(q, ordinal, r)
-	if s == nil && !q.isFIFO && r.group == "" && r.due <= m.now && r.sent >= r.enqueued {
+	if s == nil && !q.isFIFO && r.group == "" && r.due <= m.now && !q.isOutOfOrder(ordinal, &r.header) {
 		m.addFresh(q, ordinal)
 		return
 	}
@@ -156,9 +159,9 @@ func (m *Machine) storeMessage(q *queue, ordinal uint64, r *message, s *state) {
 	}
 }
 
-// indexAge adds a message to queue.ages if it was sent before it entered this queue.
+// indexAge adds a message to queue.ages unless it expires in ordinal order.
 func (m *Machine) indexAge(q *queue, r *message, s *state) {
-	if r.sent < r.enqueued {
+	if q.isOutOfOrder(s.ordinal, &r.header) {
 		s.sent = r.sent
 		q.ages.add(m, q.keyspace, &age{r.sent, s.ordinal})
 	}

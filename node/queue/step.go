@@ -98,7 +98,7 @@ func (m *Machine) overdue(q *queue) wire.Time {
 	}
 	if at := q.firstExpiry(&m.reprieve); at <= m.now && at == m.reprieve.expiry(q, wire.Time(q.oldest.second)) && m.err == nil {
 		s := m.mustBeStored(q, q.oldest.first) // q.oldest is only a lower bound, so tighten it
-		q.oldest = position{s.ordinal, uint64(s.enqueued)}
+		q.setOldest(s.ordinal, &s.header)
 	}
 	return min(since, q.firstExpiry(&m.reprieve))
 }

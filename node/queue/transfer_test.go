@@ -54,6 +54,7 @@ func (w *twoShards) actions() map[string]func(*rapid.T) {
 	return map[string]func(*rapid.T){
 		"": w.checkPlaces, "send": w.send, "receive": w.receive, "again": w.receive, "delete": w.deleteMessage, "gone": w.deleteQueue,
 		"create": w.create, "task": w.task, "advance": w.advance, "restart": w.restart, "pack": w.pack, "accept": w.accept, "settle": w.settle,
+		"restore": w.restore,
 	}
 }
 
