@@ -25,7 +25,7 @@ func (m *Machine) visit(q *queue, from uint64, f func(wire.PeekedMessage) (more 
 	m.eachMessage(q, max(from, q.oldest.first, q.oldestFrom), func(at *stored, r *message) bool {
 		s, now := m.locate(q, at)
 		seen := wire.PeekedMessage{Position: at.ordinal, State: now, Message: m.describe(q, r, s)}
-		if now != wire.InFlight && (q.isFIFO || !s.hasHistory()) {
+		if now != wire.InFlight && (q.isFIFO || s.receives == 0 && s.token == 0) {
 			seen.Message.ReceiptHandle = ""
 		}
 		if now != wire.Visible {

@@ -65,3 +65,11 @@ func TestPeekPagination(t *testing.T) {
 		}
 	}
 }
+
+func TestPeekHasNoHandleForImportedMessageThatWasNeverReceived(t *testing.T) {
+	m := restored(t, 1000, []BackupQueue{{Name: "q"}}, []BackupMessage{{Queue: "q", ID: goldenID.String(), Sent: 1, Body: "x"}})
+	got := m.Read(&wire.PeekRequest{QueueRef: wire.QueueRef{Name: "q"}}).Response.(*wire.PeekResponse).Messages
+	if len(got) != 1 || got[0].Message.ReceiptHandle != "" {
+		t.Errorf("got %+v, want one message without a receipt handle", got)
+	}
+}
