@@ -87,7 +87,10 @@ func ReconcileSplits(shards []*Machine, replays []*Replay, parentOf func(shard u
 			parent.skipMigrations(used)
 		}
 	}
-	for _, m := range shards {
+	for i, m := range shards {
+		if m.split.keyspace != 0 && len(replays[i].Corrupt) > 0 { // the keys that were copied may have changed, so the copy starts again
+			m.skipMigrations(m.split.migration + 1)
+		}
 		if m.Flush(); m.err != nil {
 			return m.err
 		}

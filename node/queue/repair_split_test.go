@@ -40,8 +40,9 @@ func (s *splitRepair) repair(shard uint32, lostKeys ...[]byte) {
 		}
 		return shard + 1
 	}
-	s.shards[shard], _ = repaired(s.t, s.stores[shard], Config{Shard: shard, ShardOf: func(string) uint32 { return 0 }, NextShard: next})
-	s.replay[shard] = Replay{SetAside: func(stray Stray) { s.aside = append(s.aside, stray.record.body) }}
+	m, losses := repaired(s.t, s.stores[shard], Config{Shard: shard, ShardOf: func(string) uint32 { return 0 }, NextShard: next})
+	s.shards[shard] = m
+	s.replay[shard] = Replay{Corrupt: losses, SetAside: func(stray Stray) { s.aside = append(s.aside, stray.record.body) }}
 	s.replay[shard].Begin(s.shards[shard])
 	s.replay[shard].Watch(s.shards[shard])
 }
@@ -164,6 +165,21 @@ func TestReconcileDoesNotReuseMigrationNumbers(t *testing.T) {
 		s.migrate("b")
 		s.want(1, 4, "a", "b")
 	}
+}
+
+func TestReconcileRestartsCopyOfRepairedQueue(t *testing.T) {
+	s := newSplitRepair(t, "a")
+	chunks := s.chunks("a")
+	round(s.shards[1], 1000, chunks[0])
+	q, _ := s.shards[0].names.Get("a")
+	s.repair(0, numberKey(nil, q.keyspace, classMessage, 1))
+	s.reconcile()
+	for after, done := chunks[0].Until, false; !done; {
+		chunk, _ := s.shards[0].NextChunk(after, 1)
+		has := round(s.shards[1], 1000, chunk).Response.(*IngestResponse)
+		after, done = has.After, has.Ingested == chunk.Number || s.shards[1].Err() != nil
+	}
+	s.want(1, 1, "a")
 }
 
 // chunks freezes a queue and returns its copy with one key per chunk.
