@@ -21,8 +21,8 @@ type sortedImport struct {
 // transfer counts, because it may return.
 func (m *Machine) extendSorted(q *queue, sent wire.Time) (ok bool) {
 	follows := q.sorted.end == q.next && q.sorted.lastSent <= sent
-	if ok = m.format >= codec.FormatSortedImports && (follows || q.stored() == 0 && !m.outboxes.hasMoves()); ok {
-		m.probe(ProbeImportSorted)
+	isEmpty := q.next == 1 || q.stored() == 0 && !m.outboxes.hasMoves()
+	if ok = m.format >= codec.FormatSortedImports && (follows || isEmpty); ok {
 		q.sorted = sortedImport{q.next + 1, sent}
 	}
 	return ok
@@ -44,7 +44,7 @@ func (q *queue) setOldest(ordinal uint64, h *header) {
 	q.oldest = position{ordinal, uint64(q.orderTime(ordinal, h))}
 }
 
-// age is the entry of a moved message in queue.ages.
+// age is the entry of a moved or imported message in queue.ages.
 type age struct {
 	sent    wire.Time
 	ordinal uint64

@@ -7,7 +7,7 @@ var Probes = [...]string{
 	ProbeStaleHandle, ProbeGoneHandle, ProbeForeignHandle, ProbeInFlightLimit, ProbeInFlightExceeded, ProbeHiddenAgain,
 	ProbeOvertakes, ProbeExpiredInFlight, ProbeExpiredDelayed, ProbeExpiredBulk, ProbeTimeStopped,
 	ProbePurgedInFlight, ProbeNameRejected, ProbeRecreated, ProbeReleased, ProbeExpiredMoved,
-	ProbeExpiredLetter, ProbeExpiredLetterInGroup, ProbeRejectedCancelled, ProbeImportSorted,
+	ProbeExpiredLetter, ProbeExpiredLetterInGroup, ProbeRejectedCancelled,
 	ProbeDeadLetter, ProbeDeadLetterExpired, ProbeNoDeadLetterQueue, ProbeDeadLetterDenied, ProbeMovesEndReceive,
 	ProbeTransferStarted, ProbeMoveRejected, ProbeDuplicateAccept, ProbeDuplicateSettle,
 	ProbeReturned, ProbeReturnDeleted, ProbeReturnPurged, ProbeReturnExpired, ProbeTaskWaits, ProbeTaskWaitsForFlight, ProbeTaskFailed,
@@ -77,7 +77,6 @@ const (
 	ProbeForwarded            = "queue: transfer forwarded to a later shard"
 	ProbeTransferHeld         = "queue: transfer held behind those that pass an old shard"
 	ProbeExpiredMoved         = "queue: moved message expired by its original send time"
-	ProbeImportSorted         = "queue: message imported in send order"
 
 	ProbeDuplicatePublish     = "topic: duplicate message"
 	ProbeDeliveryForwarded    = "topic: copy forwarded to a later shard"

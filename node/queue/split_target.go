@@ -154,7 +154,7 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 	if m.loadFrozen(q, cmd.Since, m.loadIngested); m.err != nil {
 		return
 	}
-	if m.format < codec.FormatLargestMessage { // the parent may have upgraded first
+	if m.format < codec.FormatLargestMessage { // the parent may have upgraded first; q.sorted stays, because expiry depends on it
 		q.sizes.dropBounds()
 		q.catchUp = catchUp{}
 	}
