@@ -76,6 +76,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetArgs(config.LongFlags(root.Flags(), args))
 	root.SetOut(stdout)
 	root.SetErr(stderr)
+	checkHelpArguments(root)
 	var unknown error // cobra shows the help before it checks the arguments, and a help function cannot fail
 	showHelp := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {

@@ -153,6 +153,18 @@ func checkHelpTopic(cmd *cobra.Command) error {
 	return rejectCommand(cmd, args)
 }
 
+// checkHelpArguments makes "sqsd help" reject an unknown command too. cobra would show the help of its parent.
+func checkHelpArguments(root *cobra.Command) {
+	root.InitDefaultHelpCmd()
+	help, _, _ := root.Find([]string{"help"})
+	help.Args = func(_ *cobra.Command, args []string) error {
+		if found, rest, _ := root.Find(args); found.HasSubCommands() {
+			return rejectCommand(found, rest)
+		}
+		return nil
+	}
+}
+
 func suggestCommand(parent *cobra.Command, args []string) string {
 	word := strings.ToLower(args[0])
 	var known []string

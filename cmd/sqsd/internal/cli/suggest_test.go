@@ -91,6 +91,7 @@ func TestInvalidFlagValuesAreExplained(t *testing.T) {
 func TestHelpForAnUnknownCommandGetsASuggestion(t *testing.T) {
 	for typed, isUnknown := range map[string]bool{
 		"queue lst --help": true, "queue --help": false, "queue --help list": false, "queue show q --help": false, "help queue": false,
+		"help queue lst": true, "help queue show q": false, "help": false,
 	} {
 		var out strings.Builder
 		code := Run(t.Context(), strings.Fields(typed), &out, &out)
