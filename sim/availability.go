@@ -96,6 +96,9 @@ func (*availability) isClientsFault(op *operation, _ inquiry) bool {
 
 // meetsSlowStart reports whether slow or held tasks have delayed the entry node's startup until the load balancer disconnected it.
 func (a *availability) meetsSlowStart(op *operation, q inquiry) bool {
+	if op.node == nil {
+		return false
+	}
 	since := max(op.node.startedAt, q.from-a.world.plan.failover()-balancerNotices)
 	isHold := func(f *cause) bool {
 		return (f.hold == "hold-membership" || f.hold == "hold-daemon") && f.at == op.node && f.from >= op.node.startedAt && f.to > since
