@@ -27,6 +27,8 @@ type Startup struct {
 	// pausedUntil is when the node stops waiting for a peer's paused copy, or for a removal. It is 0 until either is observed.
 	pausedUntil     time.Duration
 	leaving, outage bool
+	// mostWereStarting means that the previous survey had responses from a majority, all of which were starting.
+	mostWereStarting bool
 }
 
 // NewStartup returns the Startup of the node from.Self, which may have rejoined under a new ID.
@@ -62,6 +64,7 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 	s := u.from.survey(ctx, sorted(u.from.Known(), []node.NodeID{u.from.Self}), u.targets)
 	u.Reset()
 	u.outage = s.isOutage()
+	isColdStart := u.detectColdStart(s)
 	for _, g := range s.groups {
 		if g.knowsCommitted() {
 			u.targets[g.Shard] = g.latest()
@@ -90,7 +93,7 @@ func (u *Startup) Check(ctx context.Context) (pending string, mayProgress bool) 
 		}
 		return needed, needed != ""
 	}
-	if now >= u.lowUntil || s.areAllStarting() {
+	if now >= u.lowUntil || isColdStart {
 		return "", false
 	}
 	shown := groups[max(0, slices.IndexFunc(groups, func(g *group) bool { return g.progress(s.self) != "" }))]
@@ -147,11 +150,15 @@ func (s *Survey) works(g *group) bool { return g.Leader != 0 || !s.lacksQuorum(g
 
 func (s *Survey) isOutage() bool { return !slices.ContainsFunc(s.groups[:len(s.view.Shards)], s.works) }
 
-// areAllStarting reports whether every node has just started and is behind in some group. That is no rollout, and if they all waited, a
-// load balancer would have no node for the healthy shards. A node that is down does not count, but a slow one may be serving.
-func (s *Survey) areAllStarting() bool {
+// detectColdStart reports whether every node has just started and is behind in some group. That is no rollout, and if they all waited, a
+// load balancer would have no node for the healthy shards. A node that is down does not count, but a slow one may be serving. It may also
+// never respond, so a majority suffices in two consecutive surveys: no rollout restarts that many nodes at once.
+func (u *Startup) detectColdStart(s *Survey) bool {
 	canServe := func(id node.NodeID) bool { return !s.nodes[id].Starting || len(s.waitingFor(id)) == 0 }
-	return len(s.nodes) > 1 && !s.lacksEvidence() && !slices.ContainsFunc(s.responders(), canServe)
+	areStarting := len(s.nodes) > 1 && !slices.ContainsFunc(s.responders(), canServe)
+	before := u.mostWereStarting
+	u.mostWereStarting = areStarting && 2*len(s.nodes) > len(s.members)
+	return areStarting && !s.lacksEvidence() || before && u.mostWereStarting
 }
 
 func (s *Survey) waitingFor(id node.NodeID) []*group {

@@ -258,3 +258,19 @@ func TestSafeToStopShowsTheProgressOfALearner(t *testing.T) {
 		t.Errorf("got %+v, %v", v, err)
 	}
 }
+
+func TestColdStartDoesNotWaitForeverForAnUnresponsiveLeader(t *testing.T) {
+	for starting, ends := range map[int]bool{2: false, 3: true} { // of four nodes
+		c := newCluster()
+		c.place(ids{1, 2, 3, 4})
+		c.nodes[1], c.nodes[3].Reaches = nil, ids{1, 2, 3, 4}
+		if c.nodes[2].Starting, c.nodes[3].Starting, c.nodes[4].Starting = true, true, true; starting == 2 {
+			c.nodes[4] = nil
+		}
+		u := c.startup()
+		first, _ := u.Check(t.Context())
+		if second, _ := u.Check(t.Context()); first == "" || (second == "") != ends {
+			t.Errorf("%d starting nodes wait for %q, and then for %q", starting, first, second)
+		}
+	}
+}
