@@ -79,18 +79,15 @@ func ReconcileSplits(shards []*Machine, replays []*Replay, parentOf func(shard u
 				}
 			}
 		}
-		if used := m.split.ingested; used > 0 {
+		if used := max(m.split.ingested, m.split.arriving.number); used > 0 {
 			parent := shards[parentOf(m.config.Shard)]
-			if parent.split.keyspace != 0 { // the copy in progress starts again
+			if parent.split.keyspace != 0 { // the copy in progress starts again, because the repair may have changed its keys
 				used++
 			}
 			parent.skipMigrations(used)
 		}
 	}
-	for i, m := range shards {
-		if m.split.keyspace != 0 && len(replays[i].Corrupt) > 0 { // the keys that were copied may have changed, so the copy starts again
-			m.skipMigrations(m.split.migration + 1)
-		}
+	for _, m := range shards {
 		if m.Flush(); m.err != nil {
 			return m.err
 		}

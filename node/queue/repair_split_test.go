@@ -40,9 +40,8 @@ func (s *splitRepair) repair(shard uint32, lostKeys ...[]byte) {
 		}
 		return shard + 1
 	}
-	m, losses := repaired(s.t, s.stores[shard], Config{Shard: shard, ShardOf: func(string) uint32 { return 0 }, NextShard: next})
-	s.shards[shard] = m
-	s.replay[shard] = Replay{Corrupt: losses, SetAside: func(stray Stray) { s.aside = append(s.aside, stray.record.body) }}
+	s.shards[shard], _ = repaired(s.t, s.stores[shard], Config{Shard: shard, ShardOf: func(string) uint32 { return 0 }, NextShard: next})
+	s.replay[shard] = Replay{SetAside: func(stray Stray) { s.aside = append(s.aside, stray.record.body) }}
 	s.replay[shard].Begin(s.shards[shard])
 	s.replay[shard].Watch(s.shards[shard])
 }
