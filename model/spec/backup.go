@@ -44,7 +44,7 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 		}
 	}
 	stored.moving = true
-	for shard := range a.Barrier {
+	for shard := range slices.Backward(a.Barrier) { // of an import that several shards relay, the last has the earliest messages
 		if !slices.Contains(a.Missing, uint32(shard)) {
 			stored.nextMoving(g.Spec(uint32(shard)))
 		}

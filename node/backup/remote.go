@@ -23,6 +23,8 @@ type section struct {
 	Lines    int                  `json:"lines"`              // number of queues or messages in the section
 	// Increments is the format of increments that the node can write. Release 0.4.0 has none, and always sends its whole part.
 	Increments int `json:"increments,omitzero"`
+	// Sources, in the second section, describes the start of the third. Release 0.4.0 omits it.
+	Sources []queue.TransferSource `json:"sources,omitempty"`
 }
 
 // sectionPrefix starts every section record, and no record of the backup itself.
@@ -47,7 +49,7 @@ func (p *remote) queues(w *writer) []queue.ShardSummary {
 	return s.Arrivals
 }
 
-func (p *remote) messages(w *writer, otherShards []queue.ShardSummary) {
+func (p *remote) messages(w *writer, otherShards []queue.ShardSummary) []queue.TransferSource {
 	if w.err == nil {
 		w.fail(json.MarshalWrite(p.out, otherShards))
 		if w.base != nil && p.increments >= w.base.Format {
@@ -55,7 +57,16 @@ func (p *remote) messages(w *writer, otherShards []queue.ShardSummary) {
 		}
 		w.fail(p.out.Close())
 	}
-	w.end.Messages += p.copy(w).Lines
+	s := p.copy(w)
+	w.end.Messages += s.Lines
+	return s.Sources
+}
+
+// nextMoving leaves the count to inTransfer, which reads the end of the section.
+func (p *remote) nextMoving(w *writer, n int) {
+	for ; n > 0 && w.err == nil; n-- {
+		w.fail(noEOF(copyLine(&w.out, p.in)))
+	}
 }
 
 func (p *remote) inTransfer(w *writer) { w.end.Messages += p.copy(w).Lines }
@@ -112,7 +123,7 @@ func SendPart(out io.Writer, in io.Reader, all []*queue.Machine, o Options) erro
 		w.flush()
 	}
 	arrivals := p.queues(w)
-	end(section{arrivals, w.end.Queues, delta.Format})
+	end(section{Arrivals: arrivals, Lines: w.end.Queues, Increments: delta.Format})
 	var otherShards []queue.ShardSummary
 	reply := jsontext.NewDecoder(in)
 	if err := json.UnmarshalDecode(reply, &otherShards); errors.Is(err, io.EOF) {
@@ -126,8 +137,8 @@ func SendPart(out io.Writer, in io.Reader, all []*queue.Machine, o Options) erro
 	if _, err := reply.ReadToken(); w.err != nil || !errors.Is(err, io.EOF) {
 		return cmp.Or(w.err, err, errors.New("unexpected data after the backup request"))
 	}
-	p.messages(w, otherShards)
-	end(section{Lines: w.end.Messages})
+	sources := p.messages(w, otherShards)
+	end(section{Lines: w.end.Messages, Sources: sources})
 	before := w.end.Messages
 	p.inTransfer(w)
 	end(section{Lines: w.end.Messages - before})

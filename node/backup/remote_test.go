@@ -2,6 +2,7 @@ package backup
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -45,5 +46,21 @@ func TestBaseIsSentOnlyToNodesThatSupportIncrementalBackup(t *testing.T) {
 		if err != nil || reply.String() != want {
 			t.Errorf("after %s: got %s, %v; want %s", first, reply, err, want)
 		}
+	}
+}
+
+func TestMovingMessagesOfLaterShardsComeFirst(t *testing.T) {
+	part := func(sources string, lines ...string) Part {
+		stream := `{"part":{"lines":0}}` + "\n" + `{"part":{"lines":0,"sources":` + sources + "}}\n" + strings.Join(lines, "\n") + "\n"
+		return Remote(strings.NewReader(stream+fmt.Sprintf(`{"part":{"lines":%d}}`, len(lines))+"\n"), &replyBuffer{})
+	}
+	var out strings.Builder
+	end, err := Write(&out, Header{}, []Part{
+		part(`[{"shard":3,"messages":1},{"shard":0,"messages":1}]`, "first of shard 3", "first of shard 0", "a topic's copy"),
+		part(`[{"shard":1,"messages":2}]`, "first of shard 1", "second of shard 1"),
+	}, Options{})
+	want := "first of shard 3\nfirst of shard 1\nsecond of shard 1\nfirst of shard 0\na topic's copy\n"
+	if err != nil || end.Messages != 5 || !strings.Contains(out.String(), want) {
+		t.Errorf("got %+v, %v:\n%s", end, err, &out)
 	}
 }

@@ -41,13 +41,16 @@ func (s *Spool) queues(w *writer) []queue.ShardSummary {
 	return nil
 }
 
-func (s *Spool) messages(w *writer, _ []queue.ShardSummary) {
+func (s *Spool) messages(w *writer, _ []queue.ShardSummary) []queue.TransferSource {
 	w.fail(s.err)
 	for in, left := jsontext.NewDecoder(s.in), s.count; left > 0 && w.err == nil; left-- {
 		var m queue.BackupMessage
 		w.fail(json.UnmarshalDecode(in, &m))
 		w.message(&m)
 	}
+	return nil
 }
+
+func (*Spool) nextMoving(*writer, int) {}
 
 func (*Spool) inTransfer(*writer) {}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -64,6 +65,7 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 		w.fail(o.checkEmptied(arrivals[i]))
 	}
 	if !o.QueuesOnly {
+		var sources []partSource
 		for i, p := range parts {
 			var otherShards []queue.ShardSummary
 			for _, m := range o.Missing {
@@ -74,11 +76,11 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 					otherShards = append(otherShards, a...)
 				}
 			}
-			p.messages(w, otherShards)
+			for _, s := range p.messages(w, otherShards) {
+				sources = append(sources, partSource{p, s})
+			}
 		}
-		for _, p := range parts { // messages in transfer must follow the stored messages of their target queues
-			p.inTransfer(w)
-		}
+		w.inTransfer(parts, sources) // they must follow the stored messages of their target queues
 	}
 	for _, m := range o.Missing {
 		if w.end.Missing++; !w.extended {
@@ -95,6 +97,22 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 	w.line(line{End: &w.end})
 	w.flush()
 	return w.end, w.err
+}
+
+type partSource struct {
+	part Part
+	queue.TransferSource
+}
+
+// inTransfer writes the messages in transfer. It merges the parts, so that the order of [queue.Backup.Sources] holds across nodes.
+func (w *writer) inTransfer(parts []Part, sources []partSource) {
+	slices.SortFunc(sources, func(a, b partSource) int { return cmp.Compare(b.Shard, a.Shard) })
+	for _, s := range sources {
+		s.part.nextMoving(w, s.Messages)
+	}
+	for _, p := range parts {
+		p.inTransfer(w)
+	}
 }
 
 func (o *Options) checkEmptied(shards []queue.ShardSummary) error {
@@ -140,12 +158,14 @@ func (w *writer) fail(err error) {
 	}
 }
 
-// Part is the content of some shards at a barrier. Its methods are called once each, in this order.
+// Part is the content of some shards at a barrier. Its methods are called in this order.
 type Part interface {
 	// queues writes the queues, and returns the summaries that the other parts need.
 	queues(*writer) []queue.ShardSummary
-	// messages writes the stored messages, and inTransfer writes those in transfer between shards.
-	messages(w *writer, otherShards []queue.ShardSummary)
+	// messages writes the stored messages, and returns the sources of those that are moving between shards.
+	messages(w *writer, otherShards []queue.ShardSummary) []queue.TransferSource
+	// nextMoving writes the messages of the next source, and inTransfer all that remain in transfer.
+	nextMoving(w *writer, n int)
 	inTransfer(*writer)
 }
 
@@ -187,7 +207,7 @@ func (p *local) queues(w *writer) (arrivals []queue.ShardSummary) {
 	return arrivals
 }
 
-func (p *local) messages(w *writer, otherShards []queue.ShardSummary) {
+func (p *local) messages(w *writer, otherShards []queue.ShardSummary) []queue.TransferSource {
 	var err error
 	p.archive, err = queue.NewBackup(p.all, otherShards...)
 	if errors.Is(err, queue.ErrBarrierMismatch) && p.onMismatch != nil {
@@ -216,6 +236,11 @@ func (p *local) messages(w *writer, otherShards []queue.ShardSummary) {
 		}
 		w.fail(m.Err())
 	}
+	return p.archive.Sources()
+}
+
+func (p *local) nextMoving(w *writer, n int) {
+	p.archive.NextMoving(n, func(a *queue.BackupMessage) { w.message(a) })
 }
 
 func (p *local) inTransfer(w *writer) {

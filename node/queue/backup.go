@@ -101,7 +101,7 @@ func (m *Machine) restore(q *queue, move *Transfer) {
 // queue, unless that queue is missing or has rejected it; then it appears at the position in the source queue to which it would return.
 type Backup struct {
 	returning  map[*queue][]transferKey // transfers that will return to each source queue, sorted by ordinal
-	moving     []transferKey            // transfers that their target queue will accept
+	moving     []transferKey            // transfers that their target queue will accept, in the order of [Backup.Sources]
 	deliveries []pendingDelivery
 	others     []ShardSummary // summaries of all shards in the backup
 	missing    []uint32       // the shards that it lacks
@@ -204,7 +204,7 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 	}
 	others = slices.DeleteFunc(others, func(o ShardSummary) bool { return o.Missing })
 	a.others = others
-	for _, m := range all {
+	for _, m := range slices.SortedFunc(slices.Values(all), func(a, b *Machine) int { return cmp.Compare(b.config.Shard, a.config.Shard) }) {
 		start := len(a.moving)
 		for i := range others {
 			for _, lane := range lanes {
@@ -312,9 +312,35 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 	}
 }
 
-// InTransfer calls f with every message in transfer that its target queue will accept.
-func (a *Backup) InTransfer(f func(*BackupMessage)) {
+// TransferSource counts the messages that are moving out of a shard.
+type TransferSource struct {
+	Shard    uint32 `json:"shard"`
+	Messages int    `json:"messages"`
+}
+
+// Sources lists the shards that have moving messages, in descending order. An import is relayed through ascending shards during splits, so
+// a later shard has its earlier messages.
+func (a *Backup) Sources() (all []TransferSource) {
 	for _, key := range a.moving {
+		if shard := key.from.config.Shard; len(all) == 0 || all[len(all)-1].Shard != shard {
+			all = append(all, TransferSource{Shard: shard})
+		}
+		all[len(all)-1].Messages++
+	}
+	return all
+}
+
+// InTransfer calls f with every message in transfer that its target queue will accept, except those that [Backup.NextMoving] has listed.
+func (a *Backup) InTransfer(f func(*BackupMessage)) {
+	a.NextMoving(len(a.moving), f)
+	a.pendingDeliveries(f)
+}
+
+// NextMoving calls f with the next n of the messages that [Backup.Sources] counts.
+func (a *Backup) NextMoving(n int, f func(*BackupMessage)) {
+	next := a.moving[:n]
+	a.moving = a.moving[n:]
+	for _, key := range next {
 		o, ok := key.from.outboxEntry(key.to, key.number)
 		if !ok {
 			return
@@ -329,5 +355,4 @@ func (a *Backup) InTransfer(f func(*BackupMessage)) {
 		}
 		f(got)
 	}
-	a.pendingDeliveries(f)
 }
