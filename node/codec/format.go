@@ -15,7 +15,7 @@ const (
 	Format3 Format = 3 // release 0.2.0
 	Format4 Format = 4 // release 0.3.0
 	Format5 Format = 5 // release 0.4.0
-	Format6 Format = 6 // unreleased
+	Format6 Format = 6 // release 0.5.0
 
 	// OldestFormat is the oldest format that this binary reads.
 	OldestFormat = Format1
