@@ -1,9 +1,9 @@
 // Command release releases the commit that is checked out in the current directory, in two steps. It pushes nothing.
 //
-//	go run ./cmd/internal/release               # makes the release commit and its tag
+//	go run ./cmd/internal/release               # makes the release commit
 //	go run ./cmd/internal/release NEXT-VERSION  # records the release, and opens the next version and data format
 //
-// The release is tested and built between the steps.
+// The release is tested and built between the steps. Its commit identifies it, because a clone or mirror may lack tags.
 package main
 
 import (
@@ -50,21 +50,17 @@ func release(next string, now time.Time) error {
 		t := &tree{dryRun: dryRun, files: map[string]string{}}
 		version, isDev := strings.CutSuffix(t.find(versionFile, `const number = "(.*)"`), "-dev")
 		format, _ := strconv.Atoi(t.find(formatFile, `NextFormat = Format(\d+)`))
-		switch status, tags := t.git("status", "--porcelain"), t.git("tag", "--list", "v"+version); {
+		switch status := t.git("status", "--porcelain"); {
 		case t.err != nil:
 			return t.err
 		case status != "":
 			return errors.New("commit or remove these changes first:\n" + status)
 		case isDev && next != "":
 			return fmt.Errorf("%s is not released yet; run this command without an argument first", version)
-		case isDev && tags != "":
-			return fmt.Errorf("the tag %s already exists", tags)
 		case isDev:
 			t.finish(version, format, now)
 		case slices.Compare(parseVersion(next), parseVersion(version)) <= 0:
 			return fmt.Errorf("%s is released; the argument must be the version after it, as MAJOR.MINOR.PATCH, not %q", version, next)
-		case tags == "":
-			return fmt.Errorf("the tag v%s is missing: fetch it, or tag the released commit", version)
 		default:
 			t.open(version, next, format)
 		}
@@ -84,28 +80,30 @@ func parseVersion(text string) []int {
 	return []int{major, minor, patch}
 }
 
-// finish makes the release commit and its tag.
+// finish makes the release commit.
 func (t *tree) finish(version string, format int, now time.Time) {
 	t.setVersion(version+"-dev", version)
 	t.replace(formatFile, `// unreleased`, "// release "+version)
 	t.replace(changelog, `## Unreleased\n\nBuilds .*`,
-		fmt.Sprintf("## %s (%s)\n\nTag `v%[1]s`. Writes data format %[3]d.", version, now.UTC().Format(time.DateOnly), format))
-	if t.commit("Release "+version, fmt.Sprintf("Data format %d is final.", format)); !t.dryRun {
-		t.git("tag", "--annotate", "--message", "sqsd "+version, "v"+version)
-	}
+		fmt.Sprintf("## %s (%s)\n\nWrites data format %d.", version, now.UTC().Format(time.DateOnly), format))
+	t.commit("Release "+version, fmt.Sprintf("Data format %d is final.", format))
 }
 
 // open records the release, and starts the next version and format.
 func (t *tree) open(version, next string, format int) {
 	quoted := regexp.QuoteMeta(version)
-	commit := t.git("rev-parse", "--verify", "v"+version+"^{commit}")
+	commit := t.git("log", "-1", "--format=%H", "--grep", "^Release "+quoted+"$", "--", versionFile)
+	if commit == "" {
+		t.err = cmp.Or(t.err, fmt.Errorf(`the history has no commit "Release %s": in a shallow clone, run git fetch --unshallow`, version))
+		return
+	}
 	t.setVersion(version, next+"-dev")
 	t.replace(releasesFile, `var Releases = .*\n(\t.*\n)+`, fmt.Sprintf("${0}\t{%q, %q, %d},\n", version, commit, format))
 	t.replace(formatFile, `// release `+quoted+`\n`, fmt.Sprintf("${0}\tFormat%d Format = %[1]d // unreleased\n", format+1))
 	t.replace(formatFile, `NextFormat = Format\d+`, fmt.Sprint("NextFormat = Format", format+1))
 	t.replace(statesFile, fmt.Sprintf(`(?s)states format %d(\n.*)`, format), fmt.Sprintf("${0}\nstates format %d${1}", format+1))
 	t.replace(reference, "(`--max-format` . `)[0-9]+", fmt.Sprint("${1}", format+1))
-	t.replace(changelog, `## `+quoted+` \(`, fmt.Sprintf(unreleased, next, format+1, version, format)+"${0}")
+	t.replace(changelog, `## `+quoted+` \(.*\n\n`, fmt.Sprintf(unreleased, next, format+1, version, format)+"${0}Commit `"+commit[:8]+"`. ")
 	t.commit(fmt.Sprintf("Open version %s and format %d", next, format+1), "The upgrade tests now also start from "+version+".")
 }
 

@@ -49,34 +49,31 @@ func enterCopy(t *testing.T) (git func(...string) string) {
 	git("config", "user.name", "Test")
 	git("config", "user.email", "test@example.org")
 	git("add", ".")
-	git("commit", "--message", "Start")
+	git("commit", "--message", "Release "+version.Current().Number)
 	if strings.HasSuffix(version.Current().Number, "-dev") {
 		must(t, release("", time.Now()))
-	} else {
-		git("tag", "v"+version.Current().Number)
 	}
 	must(t, release("98.0.0", time.Now()))
 	return git
 }
 
-func TestReleaseIsTaggedRecordedAndRepeatable(t *testing.T) {
+func TestReleaseIsRecordedAndRepeatable(t *testing.T) {
 	git, day, format := enterCopy(t), time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC), codec.NextFormat
 	must(t, release("", day))
-	if head, tag := git("rev-parse", "HEAD"), git("rev-parse", "v98.0.0^{commit}"); head != tag {
-		t.Errorf("HEAD is %s, want the release %s", head, tag)
-	}
+	released := git("rev-parse", "HEAD")
+	git("commit", "--allow-empty", "--message", "A later change")
 	must(t, release("99.0.0", day))
 	for file, want := range map[string]string{
-		"v98.0.0:" + versionFile:  `const number = "98.0.0"`,
-		"v98.0.0:" + versioned[1]: "appVersion: 98.0.0\n",
-		"v98.0.0:" + versioned[2]: " 98.0.0\n",
-		"v98.0.0:" + changelog:    fmt.Sprintf("## 98.0.0 (2030-01-02)\n\nTag `v98.0.0`. Writes data format %d.", format),
-		"HEAD:" + versionFile:     `const number = "99.0.0-dev"`,
-		"HEAD:" + changelog:       fmt.Sprintf("to 98.0.0\n  possible, start at least one node with `--max-format %d`.\n\n## 98.0.0", format),
-		"HEAD:" + releasesFile:    fmt.Sprintf("{\"98.0.0\", %q, %d},\n}", git("rev-parse", "v98.0.0^{commit}"), format),
-		"HEAD:" + formatFile:      fmt.Sprintf("%d // release 98.0.0\n\tFormat%d Format = %[2]d // unreleased", format, format+1),
-		"HEAD:" + statesFile:      fmt.Sprintf("\n\nstates format %d\n----\n", format+1),
-		"HEAD:" + reference:       fmt.Sprintf("`--max-format` | `%d`", format+1),
+		released + ":" + versionFile:  `const number = "98.0.0"`,
+		released + ":" + versioned[1]: "appVersion: 98.0.0\n",
+		released + ":" + versioned[2]: " 98.0.0\n",
+		released + ":" + changelog:    fmt.Sprintf("## 98.0.0 (2030-01-02)\n\nWrites data format %d.", format),
+		"HEAD:" + versionFile:         `const number = "99.0.0-dev"`,
+		"HEAD:" + changelog:           fmt.Sprintf("to 98.0.0\n  possible, start at least one node with `--max-format %d`.\n\n## 98.0.0", format),
+		"HEAD:" + releasesFile:        fmt.Sprintf("{\"98.0.0\", %q, %d},\n}", released, format),
+		"HEAD:" + formatFile:          fmt.Sprintf("%d // release 98.0.0\n\tFormat%d Format = %[2]d // unreleased", format, format+1),
+		"HEAD:" + statesFile:          fmt.Sprintf("\n\nstates format %d\n----\n", format+1),
+		"HEAD:" + reference:           fmt.Sprintf("`--max-format` | `%d`", format+1),
 	} {
 		if !strings.Contains(git("show", file)+"\n", want) {
 			t.Errorf("%s lacks %q", file, want)
@@ -94,9 +91,6 @@ func TestFailedReleaseChangesNothing(t *testing.T) {
 		}
 	}
 	wantFailure("99.0.0", "not released yet")
-	git("tag", "v98.0.0")
-	wantFailure("", "already exists")
-	git("tag", "--delete", "v98.0.0")
 	must(t, release("", time.Now()))
 	wantFailure("", "is released")
 	wantFailure("0.1.0", "the version after")
@@ -105,4 +99,7 @@ func TestFailedReleaseChangesNothing(t *testing.T) {
 	wantFailure("99.0.0", "commit or remove")
 	git("commit", "--all", "--message", "Empty a file")
 	wantFailure("99.0.0", "has no match")
+	git("checkout", "--orphan", "shallow")
+	git("commit", "--message", "Lose the history")
+	wantFailure("99.0.0", "has no commit")
 }
