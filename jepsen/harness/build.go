@@ -49,6 +49,7 @@ var Releases = []Release{
 	{"0.2.0", "7eef093c449f9fcb7c8db7da885921d7a7a27139", 3},
 	{"0.3.0", "9d61425323b9eab2d73f428986aa488d39847d41", 4},
 	{"0.4.0", "e2456170df2f822cb2acca52b1d96360ff15d166", 5},
+	{"0.5.0", "8a57367c76d1df058ca5d2831f33e2ab94ffa080", 6},
 }
 
 // ErrNoHistory reports a source tree that cannot provide releases, such as an unpacked archive.
