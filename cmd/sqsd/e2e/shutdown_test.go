@@ -3,8 +3,10 @@ package e2e
 import (
 	"bufio"
 	"errors"
+	"io"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -36,6 +38,30 @@ func TestShutdownEndsLongPollsWithEmptyResponse(t *testing.T) {
 	}
 	if o := <-ended; o.err != nil || o.messages != 0 {
 		t.Errorf("the poll ended with %+v, want an empty answer", o)
+	}
+}
+
+func TestShutdownDuringBackupsIsClean(t *testing.T) {
+	skipIfShort(t)
+	p := start(t, "--data-dir", shortDir(t), "--shards", "1", "--log-level", "warn", "--admin-listen", "127.0.0.1:0")
+	c := p.client()
+	for i := range 300 { // an aborted backup still visits the remaining queues
+		send(t, c, createQueue(t, c, "q"+strconv.Itoa(i)), strings.Repeat("x", 8000))
+	}
+	var stalled []io.Reader
+	for range 8 {
+		resp, err := p.atSocket().http.Get("http://localhost/archive")
+		must(t, err)
+		defer resp.Body.Close()
+		stalled = append(stalled, resp.Body)
+	}
+	if p.stop(t); p.hasLogged("level=ERROR") || p.hasLogged("panic") {
+		t.Errorf("the log has errors: %s", p.stderr)
+	}
+	for _, backup := range stalled {
+		if _, err := io.Copy(io.Discard, backup); err == nil {
+			t.Error("an interrupted backup ended without an error")
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/bits"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -39,6 +40,10 @@ type DB struct {
 	deleted chan struct{}
 	// reclaiming is set while the reclaimer compacts.
 	reclaiming atomic.Bool
+	// callers covers snapshots and sizes, which are used outside the event loops.
+	callers callers
+	// snapshots has each open *pebble.Snapshot as a key.
+	snapshots sync.Map
 }
 
 // Open opens or creates a Pebble store. An error wraps ErrLocked or one of the errors of package disk. A node's log store needs [OpenLog].
@@ -111,9 +116,6 @@ func (db *DB) Get(key []byte) ([]byte, error) { return get(db.fail, db.db, key) 
 func (db *DB) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	return scan(db.fail, db.db, lo, hi, f)
 }
-
-// Snapshot returns a point-in-time view of the store.
-func (db *DB) Snapshot() disk.Snapshot { return &snapshot{fail: db.fail, s: db.db.NewSnapshot()} }
 
 // Apply writes b without syncing.
 func (db *DB) Apply(b *disk.Batch) error {
@@ -261,7 +263,7 @@ func fill(p *pebble.Batch, b *disk.Batch) (rangeDeletions int64) {
 // Err returns the error that stopped the store, or nil.
 func (db *DB) Err() error { return db.fail.get() }
 
-// Close makes all writes durable and closes the store. The caller must close all snapshots first. A failed store is abandoned and leaks
+// Close makes all writes durable and closes the store and its snapshots, which may still be in use. A failed store is abandoned and leaks
 // its memory, because Pebble may be deadlocked. It can no longer modify files, so reopening the directory is safe.
 func (db *DB) Close() error {
 	err := guardBlocking(db.fail, func() error {
@@ -270,23 +272,13 @@ func (db *DB) Close() error {
 				return err
 			}
 		}
+		if err := db.closeSnapshots(); err != nil {
+			return err
+		}
 		return mapError(db.db.Close())
 	})
 	return errors.Join(err, db.lock.Close())
 }
-
-type snapshot struct {
-	fail *failure
-	s    *pebble.Snapshot
-}
-
-func (s *snapshot) Get(key []byte) ([]byte, error) { return get(s.fail, s.s, key) }
-
-func (s *snapshot) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
-	return scan(s.fail, s.s, lo, hi, f)
-}
-
-func (s *snapshot) Close() error { return mapError(s.s.Close()) }
 
 func get(f *failure, r pebble.Reader, key []byte) (value []byte, err error) {
 	err = guard(f, func() error {

@@ -114,6 +114,10 @@ func (d *Disk) Size() uint64 { return d.log.Size() + d.StateSize() }
 func (d *Disk) StateSize() uint64 { return d.state.size() }
 
 func (db *DB) size() uint64 {
+	if !db.callers.enter() {
+		return 0
+	}
+	defer db.callers.leave()
 	m := db.db.Metrics()
 	m.BlobFiles.Local.LiveSize = m.BlobFiles.LiveSize
 	return m.DiskSpaceUsage()
@@ -121,6 +125,10 @@ func (db *DB) size() uint64 {
 
 // StateSizeOf estimates the disk usage of a key range in the state store, including values. It may read from disk, and returns 0 on error.
 func (d *Disk) StateSizeOf(lo, hi []byte) (size uint64) {
+	if !d.state.callers.enter() {
+		return 0
+	}
+	defer d.state.callers.leave()
 	_ = guard(d.state.fail, func() (err error) {
 		size, err = d.state.db.EstimateDiskUsage(lo, hi)
 		return err
@@ -138,7 +146,9 @@ func (d *Disk) upgrade() {
 	_ = d.log.Migrate()
 }
 
-// Close waits for in-flight syncs, posts their callbacks, and closes the stores. The Disk must not be used afterwards.
+// Close waits for in-flight syncs, posts their callbacks, and closes the stores. The event loops and Compact must have ended.
+// Other goroutines may still use snapshots of the state, a TaskLog and the sizes: their calls finish or fail, and sizes become 0. Close
+// waits for a scan's callback, so the caller must first close any connection on which that may block.
 func (d *Disk) Close() error {
 	d.log.closing.Store(true)
 	d.upgrading.Wait()

@@ -20,6 +20,7 @@ type LogDB struct {
 	lock    io.Closer
 	fail    *failure // shared with the Pebble store
 	closing atomic.Bool
+	callers callers
 
 	mu      sync.RWMutex // writes hold it shared, and the steps of a migration exclusively
 	engine  logEngine
@@ -92,6 +93,10 @@ func (l *LogDB) acquire() (e logEngine, release func()) {
 
 // Get implements disk.Reader.
 func (l *LogDB) Get(key []byte) ([]byte, error) {
+	if !l.callers.enter() {
+		return nil, errClosed
+	}
+	defer l.callers.leave()
 	e, release := l.acquire()
 	defer release()
 	return e.Get(key)
@@ -99,6 +104,10 @@ func (l *LogDB) Get(key []byte) ([]byte, error) {
 
 // Scan implements disk.Reader.
 func (l *LogDB) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
+	if !l.callers.enter() {
+		return errClosed
+	}
+	defer l.callers.leave()
 	e, release := l.acquire()
 	defer release()
 	return e.Scan(lo, hi, f)
@@ -122,6 +131,10 @@ func (s logSnapshot) Close() error {
 
 // Size returns the disk usage in bytes.
 func (l *LogDB) Size() uint64 {
+	if !l.callers.enter() {
+		return 0
+	}
+	defer l.callers.leave()
 	e, release := l.acquire()
 	defer release()
 	return e.Size()
@@ -137,6 +150,10 @@ func (l *LogDB) VerifyTables() error {
 
 // Apply writes b without syncing.
 func (l *LogDB) Apply(b *disk.Batch) error {
+	if !l.callers.enter() {
+		return errClosed
+	}
+	defer l.callers.leave()
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	l.writeMirror(b)
@@ -146,6 +163,11 @@ func (l *LogDB) Apply(b *disk.Batch) error {
 // Sync writes b, and calls done once b and all earlier batches are durable. Callbacks run in order on another goroutine, and must not call
 // into the store.
 func (l *LogDB) Sync(b *disk.Batch, done func(error)) {
+	if !l.callers.enter() {
+		go done(errClosed)
+		return
+	}
+	defer l.callers.leave()
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	l.writeMirror(b)
@@ -158,8 +180,11 @@ func (l *LogDB) writeMirror(b *disk.Batch) {
 	}
 }
 
-// Close makes all writes durable, calls their callbacks, and closes the store. No other call may be running, and no snapshot open.
-func (l *LogDB) Close() error { return errors.Join(l.engine.Close(), l.lock.Close()) }
+// Close makes all writes durable, calls their callbacks, and closes the store. Later reads and writes fail. No snapshot may be open.
+func (l *LogDB) Close() error {
+	l.callers.close(l.fail)
+	return errors.Join(l.engine.Close(), l.lock.Close())
+}
 
 // Salvaged is what is left of a corrupt store. Unreadable keys are absent.
 type Salvaged struct {
