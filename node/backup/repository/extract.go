@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
 	"github.com/go-json-experiment/json"
@@ -92,13 +93,25 @@ type Verifier struct {
 }
 
 // Verify checks that everything that a point refers to exists and has its checksum.
-func (v *Verifier) Verify(p *Point) error {
+func (v *Verifier) Verify(p *Point) error { return v.verify(p, func(string) bool { return true }) }
+
+// VerifyPresent is like Verify, but trusts the packs that a listing shows with the right size. If it shows all, nothing is read. Reading
+// decides for the others, because the point may not need what a pack has lost.
+func (v *Verifier) VerifyPresent(p *Point, l *Listing) error {
+	inDoubt := func(pack string) bool { return l.sizes[pack] != p.Packs[pack] }
+	if !slices.ContainsFunc(slices.Sorted(maps.Keys(p.Packs)), inDoubt) {
+		return nil
+	}
+	return v.verify(p, inDoubt)
+}
+
+func (v *Verifier) verify(p *Point, inDoubt func(pack string) bool) error {
 	if v.intact == nil {
 		v.intact = map[chunk]bool{}
 	}
 	return p.walk(v.Storage, func(s *storedSeries) error {
 		for _, e := range s.Extents {
-			if !v.intact[e.Chunk] {
+			if inDoubt(e.Chunk.Pack) && !v.intact[e.Chunk] {
 				if err := e.each(v.Storage, func(uint64, []byte) error { return nil }); err != nil {
 					return err
 				}

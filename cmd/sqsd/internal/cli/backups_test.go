@@ -40,6 +40,38 @@ func TestFullBackupsAreListedButNotVerified(t *testing.T) {
 	}
 }
 
+func TestListReportsExactlyThePointsThatAnIncompleteCopyBreaks(t *testing.T) {
+	for name, damage := range map[string]func(path string, size int64) error{
+		"missing":        func(path string, _ int64) error { return os.Remove(path) },
+		"empty":          func(path string, _ int64) error { return os.Truncate(path, 0) },
+		"half":           func(path string, size int64) error { return os.Truncate(path, size/2) },
+		"one byte short": func(path string, size int64) error { return os.Truncate(path, size-1) },
+	} {
+		for i := range 2 {
+			dir, points, packs := twoPoints(t)
+			info, err := os.Stat(packs[i])
+			if err == nil {
+				err = damage(packs[i], info.Size())
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			var said strings.Builder
+			if code := Run(t.Context(), []string{"backups", "list", dir}, &said, io.Discard); code != exitFailed {
+				t.Errorf("pack %d is %s: exited with %d", i, name, code)
+			}
+			for _, point := range points {
+				_, row, _ := strings.Cut(said.String(), point)
+				row, _, _ = strings.Cut(row, "\n")
+				broken := Run(t.Context(), []string{"check", point}, io.Discard, io.Discard) != 0
+				if strings.Contains(row, filepath.Base(packs[i])) != broken {
+					t.Errorf("pack %d is %s: %s is broken: %t, but listed as %q", i, name, point, broken, row)
+				}
+			}
+		}
+	}
+}
+
 func TestCommandsDoNotOverwriteIncrementalBackupFiles(t *testing.T) {
 	_, points, packs := twoPoints(t)
 	empty := t.TempDir()

@@ -95,6 +95,8 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 			if err == nil {
 				if row.Made, row.Queues, row.Messages, row.Added = p.Header.Made, p.Summary.Queues, p.Summary.Messages, p.Added; verify {
 					err = verifier.Verify(p)
+				} else {
+					err = verifier.VerifyPresent(p, l)
 				}
 			}
 			if err != nil {
@@ -126,8 +128,8 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 		}
 	})
 	if err == nil && broken > 0 {
-		err = fmt.Errorf("%s cannot be restored: if the newest is one of them, run sqsd backup --incremental --full",
-			plural.Count(broken, "restore point"))
+		err = fmt.Errorf("%s cannot be restored: if this directory is a copy, copy it again; otherwise, "+
+			"if the newest is one of them, run sqsd backup --incremental --full", plural.Count(broken, "restore point"))
 	}
 	return err
 }
