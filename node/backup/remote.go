@@ -77,11 +77,14 @@ func (p *remote) copy(w *writer) section {
 		prefix, err := p.in.Peek(len(sectionPrefix))
 		if string(prefix) == sectionPrefix {
 			text, err := p.in.ReadBytes('\n')
-			l := line{Part: &section{}}
+			var l line
 			if err == nil {
 				err = json.Unmarshal(text, &l)
 			}
-			w.fail(noEOF(err))
+			if err != nil || l.Part == nil {
+				w.fail(cmp.Or(noEOF(err), errors.New("another node has sent an invalid section of the backup")))
+				break
+			}
 			return *l.Part
 		}
 		if err == nil {
