@@ -25,8 +25,8 @@ func manualCommands(t *testing.T, source string) (all [][]string) {
 	}
 	// TestTutorialWorks runs the tutorial, which is a shell session with its own cluster. TestWorkerManual runs worker.md.
 	// "make test-helm" runs kubernetes.md.
-	// "make test-systemd" runs systemd.md.
-	ownTest := []string{"tutorial.md", "worker.md", "systemd.md", "kubernetes.md"}
+	// "make test-systemd" runs systemd.md. TestOffsiteRunbookBringsUpASecondSite runs offsite-backups.md.
+	ownTest := []string{"tutorial.md", "worker.md", "systemd.md", "kubernetes.md", "offsite-backups.md"}
 	pages = slices.DeleteFunc(pages, func(page string) bool { return slices.Contains(ownTest, filepath.Base(page)) })
 	program := regexp.MustCompile(`^(\$ )?(sqsd|bin/sqsd|go run \./cmd/sqsd)( |$)`)
 	word := regexp.MustCompile(`'[^']*'|\S+`)
