@@ -171,16 +171,28 @@ func (d *Dir) compare(c Claim, grows bool) error {
 		d.path, strings.Join(differences, ", "))
 }
 
+// systemFiles are the names without a leading dot, in lower case, that appear in a directory which its user considers empty.
+var systemFiles = []string{
+	"lost+found", "aquota.user", "aquota.group", // Linux
+	"icon\r",                                                                // macOS
+	"desktop.ini", "thumbs.db", "$recycle.bin", "system volume information", // Windows
+	"@eadir", "#recycle", "#snapshot", "@recycle", "~snapshot", // file servers
+}
+
+// isSystemFile reports whether an entry of the directory belongs to the operating system, the volume or a tool. sqsd never touches it.
+func isSystemFile(name string) bool {
+	return strings.HasPrefix(name, ".") || slices.Contains(systemFiles, strings.ToLower(name))
+}
+
 // checkEmpty rejects a directory that holds anything but a partially initialized data directory.
 func (d *Dir) checkEmpty() error {
 	entries, err := os.ReadDir(d.path)
 	if err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
+	own := []string{lockName, SocketName, markerName + ".new", nextName, nextName + ".new", QuarantineDir}
 	for _, e := range entries {
-		switch e.Name() {
-		case lockName, SocketName, markerName + ".new", nextName, nextName + ".new", QuarantineDir, "lost+found":
-		default:
+		if !slices.Contains(own, e.Name()) && !isSystemFile(e.Name()) {
 			return fmt.Errorf("data directory %q contains %q but no %s, so it does not belong to sqsd: choose another --data-dir",
 				d.path, e.Name(), markerName)
 		}

@@ -124,3 +124,24 @@ func TestKeepDivergedNeverOverwrites(t *testing.T) {
 		t.Errorf("the first file has %q (%v), and the directory keeps %q", got, err, kept)
 	}
 }
+
+func TestSystemFilesAreLeftAlone(t *testing.T) {
+	d, err := Open(t.TempDir())
+	must(t, err)
+	defer d.Close()
+	names := []string{
+		".DS_Store", "._LOCK", ".fseventsd", ".Trash-1000", ".snapshot", ".zfs", ".nfs0001", ".gitkeep", ".bashrc",
+		"lost+found", "Thumbs.db", "Desktop.ini", "$RECYCLE.BIN", "System Volume Information", "@eaDir",
+	}
+	for _, name := range names {
+		must(t, os.WriteFile(filepath.Join(d.path, name), nil, 0o600))
+	}
+	must(t, d.Claim(Claim{Shards: 1}))
+	must(t, d.StageMarker(d.Marker))
+	must(t, d.CommitMarker())
+	for _, name := range names {
+		if _, err := os.Stat(filepath.Join(d.path, name)); err != nil {
+			t.Errorf("after a rejoin: %v", err)
+		}
+	}
+}

@@ -91,9 +91,9 @@ func (d *Dir) CommitMarker() error {
 	if err == nil {
 		err = pebbledisk.MakeDir(vfs.Default, d.quarantineDir())
 	}
-	stay := []string{nextName, QuarantineDir, lockName, SocketName, ballastName, "lost+found"}
+	stay := []string{nextName, QuarantineDir, lockName, SocketName, ballastName}
 	for _, e := range entries {
-		if err == nil && !slices.Contains(stay, e.Name()) && !isKept(e.Name()) {
+		if err == nil && !slices.Contains(stay, e.Name()) && !isKept(e.Name()) && !isSystemFile(e.Name()) {
 			err = os.Rename(filepath.Join(d.path, e.Name()), filepath.Join(d.quarantineDir(), e.Name()))
 		}
 	}
