@@ -141,5 +141,5 @@ func (c *connection) admit(timeout time.Duration, admission func() *wire.Error) 
 // Abort implements flow.Conn. It bypasses TLS, whose Close would write to the client.
 func (c *connection) Abort() {
 	socket.ResetOnClose(c.tcp())
-	c.Close()
+	c.CloseNow()
 }

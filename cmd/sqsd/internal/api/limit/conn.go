@@ -17,9 +17,11 @@ type Conn struct {
 	close    sync.Once
 
 	// Guarded by listener.mu.
-	line  *list.List // the listener's idle list that holds it; nil while a request is in progress
-	place *list.Element
-	gone  bool // closed, or about to be
+	line      *list.List // the listener's idle list that holds it; nil while a request is in progress
+	place     *list.Element
+	gone      bool // closed, or about to be
+	isHTTP    bool
+	lingering bool
 }
 
 // Of returns the connection of a [Listener] that underlies conn, through TLS and any other wrappers.
@@ -33,9 +35,15 @@ func Of(conn net.Conn) *Conn {
 
 type connKey struct{}
 
-// Context is for http.Server.ConnContext, so that requests know their connection.
+// Context is for http.Server.ConnContext, so that requests know their connection. It also makes [Conn.Close] linger.
 func Context(ctx context.Context, conn net.Conn) context.Context {
-	return context.WithValue(ctx, connKey{}, Of(conn))
+	c := Of(conn)
+	if c != nil {
+		c.listener.mu.Lock()
+		defer c.listener.mu.Unlock()
+		c.isHTTP = true
+	}
+	return context.WithValue(ctx, connKey{}, c)
 }
 
 // From returns the connection in a request's context.
@@ -94,8 +102,46 @@ func (c *Conn) leaveLine() {
 	}
 }
 
-// Close closes the connection and releases its slot.
+// A lingering connection is closed after lingerIdle without input, and after lingerLimit at the latest.
+const (
+	lingerIdle  = 2 * time.Second
+	lingerLimit = 10 * time.Second
+)
+
+// Close closes an HTTP connection in stages (RFC 9112, section 9.6), without blocking. A client whose request was rejected early may still
+// be sending it. Input at a closed socket causes a TCP reset, and the client would report that instead of the response. The connection
+// keeps its slot meanwhile, and can be evicted.
+//
+// Other connections, and all those of a closed listener, are closed at once.
 func (c *Conn) Close() error {
+	half, canHalfClose := c.Conn.(interface{ CloseWrite() error })
+	c.listener.mu.Lock()
+	lingers, isFirst := c.isHTTP && canHalfClose && !c.gone && !c.listener.isClosed(), !c.lingering
+	c.lingering = lingers
+	c.listener.mu.Unlock()
+	if !lingers || isFirst && half.CloseWrite() != nil {
+		return c.CloseNow()
+	}
+	if isFirst {
+		c.Release(false)
+		go c.linger()
+	}
+	return nil
+}
+
+// linger discards input until the client closes its side.
+func (c *Conn) linger() {
+	defer c.CloseNow()
+	defer time.AfterFunc(lingerLimit, func() { c.CloseNow() }).Stop()
+	for discarded := make([]byte, 4<<10); c.SetReadDeadline(time.Now().Add(lingerIdle)) == nil; {
+		if _, err := c.Read(discarded); err != nil {
+			return
+		}
+	}
+}
+
+// CloseNow closes the connection and releases its slot.
+func (c *Conn) CloseNow() error {
 	c.close.Do(func() {
 		c.listener.mu.Lock()
 		c.leaveLine()

@@ -75,7 +75,7 @@ func (l *Listener) accept() (net.Conn, error) {
 		}
 		l.failed.Add("address", l.Addr(), "error", err)
 		if c := l.dispensable(); c != nil {
-			c.Close()
+			c.CloseNow()
 		}
 		select {
 		case <-l.closed:
@@ -105,7 +105,7 @@ func (l *Listener) takePlace() bool {
 	}
 	for {
 		if c := l.dispensable(); c != nil {
-			c.Close()
+			c.CloseNow()
 			l.places <- struct{}{} // the slot that it has just freed; the select below might instead evict another connection
 			return true
 		}
@@ -142,4 +142,13 @@ func (l *Listener) dispensable() *Conn {
 func (l *Listener) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return l.Listener.Close()
+}
+
+func (l *Listener) isClosed() bool {
+	select {
+	case <-l.closed:
+		return true
+	default:
+		return false
+	}
 }
