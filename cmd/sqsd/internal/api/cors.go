@@ -1,10 +1,12 @@
 package api
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
+	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
 
@@ -23,15 +25,27 @@ func (e *Endpoint) cors(next http.Handler) http.Handler {
 				return
 			}
 		case !isSigned && (isFromPage(r) || r.Method == http.MethodGet && !e.cfg.Trusts(r)):
-			http.Error(w, WebPagesDenied, http.StatusForbidden)
+			http.Error(w, WebPagesDenied+": "+remedyFor(r), http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// WebPagesDenied is the response to a request that a web page may have sent without permission.
-const WebPagesDenied = "requests from web pages are denied: enable authentication or add the origin to --web-origins"
+// WebPagesDenied starts the response to a request that a web page may have sent without permission.
+const WebPagesDenied = "requests from web pages are denied"
+
+// remedyFor says how a denied request can be served. --web-origins helps only a request that has an origin.
+func remedyFor(r *http.Request) string {
+	switch {
+	case httpapi.Field(r.Header, "Origin") != "":
+		return "enable authentication or add the origin to --web-origins"
+	case isFromPage(r):
+		return "this one has a browser's User-Agent or Sec-Fetch-Site header, and no Origin; send a POST, or enable authentication"
+	}
+	return fmt.Sprintf("a GET for the host %q may come from one; send a POST, address localhost without a proxy, "+
+		"or run the node with --open-access or authentication", wire.Clip(r.Host))
+}
 
 // allowOrigin sets the CORS response headers, including those of a preflight request.
 func allowOrigin(answer http.Header, r *http.Request, origin string) {

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"sqsd/wire/sigv4"
@@ -117,6 +118,22 @@ func TestUnsignedExtensionsAreOnlyForTrustedClients(t *testing.T) {
 		New(cfg).handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served = true }), nil, nil).ServeHTTP(w, r)
 		if served != c.served || !served && w.Code != http.StatusForbidden {
 			t.Errorf("%s: served: %t, with status %d", name, served, w.Code)
+		}
+	}
+}
+
+func TestCORSDenialNamesARemedyThatApplies(t *testing.T) {
+	cfg := Config{Trusts: func(*http.Request) bool { return false }, Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler)}
+	h := New(cfg).cors(nil)
+	for _, c := range []struct{ header, value, want, useless string }{
+		{"Origin", "http://localhost:3000", "--web-origins", "--open-access"},
+		{"User-Agent", "curl/8", "--open-access", "--web-origins"},
+		{"User-Agent", "Mozilla/5.0 PowerShell/7", "send a POST", "--"},
+	} {
+		r, w := httptest.NewRequest(http.MethodGet, "/?Action=ListQueues", nil), httptest.NewRecorder()
+		r.Header.Set(c.header, c.value)
+		if h.ServeHTTP(w, r); !strings.Contains(w.Body.String(), c.want) || strings.Contains(w.Body.String(), c.useless) {
+			t.Errorf("%s: got %s", c.value, w.Body)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (c *Client) failure(resp *http.Response) error {
 	}
 	reason := cmp.Or(strings.TrimSpace(string(body)), resp.Status)
 	switch {
-	case IsAPIResponse(resp) || reason == api.WebPagesDenied:
+	case IsAPIResponse(resp) || strings.HasPrefix(reason, api.WebPagesDenied):
 		return Rejection{fmt.Errorf("%s %w: set --admin to the node's --admin-listen address (by default %s), or use --data-dir",
 			c.URL, errSQSEndpoint, c.defaultURL), resp.StatusCode}
 	case strings.HasPrefix(reason, "Client sent an HTTP request to an HTTPS server"): // from net/http
