@@ -118,10 +118,13 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	defer func() { flow.End(written) }()
 	c, resp, apiErr := h.do(w, r, flow, protocol, id)
-	header["Content-Type"] = protocol.contentType()
 	if h.config.Observe != nil {
 		h.config.Observe(r, c.observed(id, apiErr))
 	}
+	if apiErr != nil && c.req == nil {
+		protocol, apiErr = forOtherService(r, protocol, apiErr)
+	}
+	header["Content-Type"] = protocol.contentType()
 	out := responder{w, flow, protocol, id}
 	var err error
 	if apiErr != nil {
@@ -140,6 +143,7 @@ func Reject(w http.ResponseWriter, r *http.Request, e *wire.Error) {
 	id, protocol := randomUUID(), new(Handler).codecOf(r)
 	start, _ := io.ReadAll(io.LimitReader(r.Body, startBytes))
 	protocol.guessService(r, start)
+	protocol, e = forOtherService(r, protocol, e)
 	w.Header()["X-Amzn-Requestid"], w.Header()["Content-Type"] = []string{id}, protocol.contentType()
 	_ = responder{w, unlimited{}, protocol, id}.writeError(e)
 }
