@@ -146,8 +146,11 @@ func (f *queueFileLoader) Created(id queuefile.ID) {
 }
 
 func (f *queueFileLoader) Differs(d provision.Difference) {
-	f.about(d.Of).Warn("a setting differs from the queue file and is left unchanged: run sqsd queue apply to update it",
-		"setting", d.What(), "actual", d.Is, "wanted", d.Wanted)
+	details := []any{"setting", d.What(), "actual", d.Is, "wanted", d.Wanted}
+	if d.Deletes != "" {
+		details = append(details, "applyDeletes", d.Deletes)
+	}
+	f.about(d.Of).Warn("a setting differs from the queue file and is left unchanged: run sqsd queue apply to update it", details...)
 }
 
 func (f *queueFileLoader) Granted(queue string, topics []string) {

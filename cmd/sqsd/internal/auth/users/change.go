@@ -62,20 +62,30 @@ const maxDocument = 1 << 20
 // forgotten is how long an expired or revoked key stays listed.
 const forgotten = time.Hour
 
-// check rejects a change whose result nodes could not read.
-func (c *Change) check(account iam.Account) error {
+// CheckImport rejects a list of users with invalid names or keys. Only the server can check their policies.
+func CheckImport(all []*User) error {
 	lacks := func(k *Key) bool { return k.Secret == "" && !k.Ended(time.Now()) }
-	for i, u := range c.Users {
+	for i, u := range all {
 		if u == nil || !userPattern.MatchString(u.Name) ||
 			slices.ContainsFunc(u.Keys, func(k *Key) bool { return k == nil || !IsReplicatedKey(k.ID) }) {
 			return errors.New("invalid user list: each user needs a name, and only access keys that sqsd generated can be imported")
 		}
-		if slices.ContainsFunc(c.Users[:i], func(o *User) bool { return o.Name == u.Name && !reflect.DeepEqual(o, u) }) {
+		if slices.ContainsFunc(all[:i], func(o *User) bool { return o.Name == u.Name && !reflect.DeepEqual(o, u) }) {
 			return fmt.Errorf("user %s is listed twice, with differences: remove one entry", u.Name)
 		}
 		if slices.ContainsFunc(u.Keys, lacks) {
 			return fmt.Errorf("user %s has an access key without its secret: import the output of sqsd user export, not of sqsd user list", u.Name)
 		}
+	}
+	return nil
+}
+
+// check rejects a change whose result nodes could not read.
+func (c *Change) check(account iam.Account) error {
+	if err := CheckImport(c.Users); err != nil {
+		return err
+	}
+	for _, u := range c.Users {
 		if _, err := rights(account, u.Name, u.Policies); err != nil {
 			return fmt.Errorf("user %s: %w", u.Name, err)
 		}

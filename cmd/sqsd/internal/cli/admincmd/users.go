@@ -181,42 +181,6 @@ anyone who can read it can act as these users. The command also works on a node 
 	})
 }
 
-func (s *session) importUsers() *cobra.Command {
-	return interruptible(&cobra.Command{
-		Use: "import FILE", Short: "Import users and their access keys from a file written by sqsd user export", Args: cobra.ExactArgs(1),
-		Long: "Adds the users in a file written by sqsd user export. Existing users are not changed.\n\n" + inputHelp,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			var saved userFile
-			name := inputName(args[0])
-			if err := readInput(cmd, args[0], func(in io.Reader) error { return saved.read(name, in) }); err != nil {
-				return err
-			}
-			for _, field := range saved.ignored {
-				cmdkit.Warn(cmd, fmt.Sprintf("%s: ignoring the unknown field %q", name, field))
-			}
-			if err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All}); err != nil {
-				return err
-			}
-			fmt.Fprintf(cmd.OutOrStdout(), "the cluster now has the %s from %s\n", plural.Count(len(saved.All), "user"), name)
-			return nil
-		},
-	})
-}
-
-func (f *userFile) read(name string, in io.Reader) error {
-	content, err := text.Read(in, maxUsers)
-	if err != nil {
-		return fmt.Errorf("%s %w", name, err)
-	}
-	if f.ignored, err = text.DecodeJSON(name, content, f); err != nil {
-		return fmt.Errorf("not a file written by sqsd user export: %w", err)
-	}
-	if f.All == nil && f.Warning == "" {
-		return fmt.Errorf("%s has no users: not a file written by sqsd user export", name)
-	}
-	return nil
-}
-
 // access is the command "sqsd access".
 func (s *session) access() *cobra.Command {
 	root := cmdkit.Group(&cobra.Command{Use: "access", Short: "Inspect authorization decisions"}, s.testAccess())

@@ -29,9 +29,12 @@ func (s *session) apply() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "apply FILE", Short: "Create or update queues and topics to match a queue file",
 		Long: `Creates the queues, topics and subscriptions that FILE declares, and updates those that differ from it. Attributes and
-tags that the file does not mention are left unchanged, and nothing is deleted. FILE is a queue list as written by
-sqsd queue export, a CloudFormation, SAM or CDK template, a Serverless Framework file, or an ElasticMQ
-configuration.`,
+tags that the file does not mention are left unchanged, and no queue, topic or subscription is deleted. A warning,
+also in a dry run, names what an update deletes: the messages beyond a shorter retention period, policy statements,
+or an attribute.
+
+FILE is a queue list as written by sqsd queue export, a CloudFormation, SAM or CDK template, a Serverless Framework
+file, or an ElasticMQ configuration.`,
 		Example: "  sqsd queue apply queues.yaml --dry-run\n  sqsd queue apply template.yaml --stack-name shop --param Env=test\n" +
 			"  sqsd queue apply serverless.yml --stage local",
 		Args: cobra.ExactArgs(1),
@@ -153,8 +156,13 @@ func (r *applyReport) summary(dryRun bool) string {
 	return "Applied " + plural.Count(r.changes, "change") + "."
 }
 
-func (r *applyReport) Created(id queuefile.ID)        { r.line(id, "new") }
-func (r *applyReport) Differs(d provision.Difference) { r.line(d.Of, d.String()) }
+func (r *applyReport) Created(id queuefile.ID) { r.line(id, "new") }
+
+func (r *applyReport) Differs(d provision.Difference) {
+	if r.line(d.Of, d.String()); d.Deletes != "" {
+		r.Warn(fmt.Sprintf("%s: applying the file deletes %s", d.Of, d.Deletes))
+	}
+}
 
 func (r *applyReport) Warn(text string) {
 	if !r.warned[text] {

@@ -147,3 +147,39 @@ func TestApplyEndsWithASummary(t *testing.T) {
 		}
 	}
 }
+
+func TestApplySaysWhatItDeletes(t *testing.T) {
+	const (
+		allow = `{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage","Resource":"*"}`
+		deny  = `{"Sid":"Keep","Effect":"Deny","Principal":"*","Action":"sqs:PurgeQueue","Resource":"*"}`
+	)
+	queue := func(attributes string) string { return "- {name: q, attributes: {" + attributes + "}}" }
+	policy := func(statements string) string { return queue(`Policy: '{"Statement":[` + statements + `]}'`) }
+	filter := func(attributes string) string {
+		return "- {topic: t, subscriptions: [{queue: q, attributes: {" + attributes + "}}]}"
+	}
+	s := startFileServer(t)
+	for _, c := range []struct{ before, after, want string }{
+		{queue(""), queue("MessageRetentionPeriod: 1h"), "every message older than 3600 seconds (the queue has 1 message in all)"},
+		{queue(""), queue("MessageRetentionPeriod: 14d"), ""},
+		{policy(allow + "," + deny), policy(allow), "1 statement of its current Policy (Deny Keep)"},
+		{policy(allow), policy(deny), "1 statement of its current Policy (Allow #1)"},
+		{policy(allow), policy(deny + "," + allow), ""},
+		{policy(allow), queue("Policy: ''"), "its Policy"},
+		{"- {name: q, deadLetters: dead}", queue("RedrivePolicy: ''"), "its RedrivePolicy"},
+		{queue("KmsMasterKeyId: key"), queue("SqsManagedSseEnabled: true"), "its KmsMasterKeyId"},
+		{filter(`FilterPolicyScope: MessageBody, FilterPolicy: '{"a":{"b":[1]}}'`), filter("FilterPolicyScope: MessageAttributes"),
+			"its FilterPolicy"},
+		{"[{name: q, tags: {a: b}}, {topic: t, subscriptions: [q]}]", "[{name: q, tags: {c: d}}, {topic: t}]", ""},
+	} {
+		s.build(nil)
+		s.apply(t, c.before)
+		s.run(t, "send", "q", "order")
+		for _, flag := range []string{"--dry-run", "--dry-run=false"} {
+			_, warnings := s.apply(t, c.after, flag)
+			if _, got, _ := strings.Cut(strings.TrimSpace(warnings), "applying the file deletes "); got != c.want {
+				t.Errorf("%s %s: got %q, want %q", c.after, flag, warnings, c.want)
+			}
+		}
+	}
+}

@@ -62,7 +62,7 @@ type applier struct {
 	redrives []*queuefile.Definition // changes that wait for their dead-letter queues
 }
 
-// Apply makes a server match a file, which it does not modify. It deletes nothing, and is idempotent.
+// Apply makes a server match a file, which it does not modify. It is idempotent, and deletes only what a [Difference] announces.
 func Apply(ctx context.Context, file *queuefile.File, server Server, report Reporter, options Options) error {
 	a := &applier{
 		Options: options, file: file, server: server, report: report, state: map[queuefile.ID]*queuefile.Definition{},

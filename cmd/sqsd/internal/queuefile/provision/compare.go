@@ -16,6 +16,7 @@ type Difference struct {
 	Name       string // of the attribute or tag
 	IsTag      bool
 	Is, Wanted string
+	Deletes    string // what the update would delete, if anything
 }
 
 // What names the attribute or tag for display.
@@ -48,7 +49,8 @@ func Compare(current, wanted *queuefile.Definition) (all []Difference, change *q
 	for _, p := range withDependents(current, wanted) {
 		is := cmp.Or(current.Get(p.Name), snsDefaults[p.Name])
 		if p.Value = cmp.Or(p.Value, snsDefaults[p.Name]); !agrees(current, is, p) {
-			all, change.Attributes = append(all, Difference{wanted.ID, p.Name, false, is, p.Value}), append(change.Attributes, p)
+			all = append(all, Difference{wanted.ID, p.Name, false, is, p.Value, lossOf(current, p)})
+			change.Attributes = append(change.Attributes, p)
 		}
 	}
 	if period := wanted.Get(wire.AttrKMSReusePeriod); period != "" && len(all) > 0 { // turning KMS off would reset it
@@ -61,7 +63,7 @@ func Compare(current, wanted *queuefile.Definition) (all []Difference, change *q
 			is += " (not in effect)"
 		}
 		if !found || is != p.Value {
-			all, change.Tags = append(all, Difference{wanted.ID, p.Name, true, is, p.Value}), append(change.Tags, p)
+			all, change.Tags = append(all, Difference{wanted.ID, p.Name, true, is, p.Value, ""}), append(change.Tags, p)
 		}
 	}
 	return all, change

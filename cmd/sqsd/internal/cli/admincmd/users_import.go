@@ -1,0 +1,115 @@
+package admincmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/node/plural"
+)
+
+func (s *session) importUsers() *cobra.Command {
+	var dryRun bool
+	cmd := interruptible(&cobra.Command{
+		Use: "import FILE", Short: "Import users and their access keys from a file written by sqsd user export", Args: cobra.ExactArgs(1),
+		Long: "Adds the users in a file written by sqsd user export. Existing users are not changed, and nothing is deleted.\n\n" + inputHelp,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var saved userFile
+			name := inputName(args[0])
+			if err := readInput(cmd, args[0], func(in io.Reader) error { return saved.read(name, in) }); err != nil {
+				return err
+			}
+			for _, field := range saved.ignored {
+				cmdkit.Warn(cmd, fmt.Sprintf("%s: ignoring the unknown field %q", name, field))
+			}
+			if err := users.CheckImport(saved.All); err != nil {
+				return err
+			}
+			var now admin.Users
+			if err := s.admin.GetJSON(cmd.Context(), "/users", &now); err != nil {
+				return err
+			}
+			if dryRun {
+				printUserPlan(cmd.OutOrStdout(), saved.All, now.All)
+				fmt.Fprintln(cmd.ErrOrStderr(), "Dry run: nothing was changed.")
+				return nil
+			}
+			printUserPlan(cmd.ErrOrStderr(), saved.All, now.All) // scripts may parse standard output
+			if err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All}); err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "the cluster now has the %s from %s\n", plural.Count(len(saved.All), "user"), name)
+			return nil
+		},
+	})
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show which users would be added, and change nothing")
+	return cmd
+}
+
+func (f *userFile) read(name string, in io.Reader) error {
+	content, err := text.Read(in, maxUsers)
+	if err != nil {
+		return fmt.Errorf("%s %w", name, err)
+	}
+	if f.ignored, err = text.DecodeJSON(name, content, f); err != nil {
+		return fmt.Errorf("not a file written by sqsd user export: %w", err)
+	}
+	if f.All == nil && f.Warning == "" {
+		return fmt.Errorf("%s has no users: not a file written by sqsd user export", name)
+	}
+	return nil
+}
+
+// printUserPlan says what an import does with each user of a file.
+func printUserPlan(w io.Writer, saved, current []*users.User) {
+	existing := map[string]*users.User{}
+	for _, u := range current {
+		existing[u.Name] = u
+	}
+	for _, u := range saved {
+		outcome := "exists and is left unchanged"
+		if existing[u.Name] == nil {
+			existing[u.Name], outcome = u, "new, with "+plural.Count(len(validKeys(u)), "access key")
+		} else if skipped := notImported(u, existing[u.Name]); len(skipped) > 0 {
+			outcome += "; not imported: " + strings.Join(skipped, ", ")
+		}
+		fmt.Fprintf(w, "%s: %s\n", u.Name, text.Escape(outcome))
+	}
+	fmt.Fprintln(w, "The import deletes no user, policy or access key.")
+}
+
+// notImported lists what a file says about an existing user, and the cluster does not.
+func notImported(saved, current *users.User) (all []string) {
+	if saved.Disabled != current.Disabled {
+		all = append(all, fmt.Sprint("disabled=", saved.Disabled))
+	}
+	if !slices.EqualFunc(saved.Policies, current.Policies, func(a, b users.Policy) bool {
+		return a.Name == b.Name && (a.Text == b.Text || a.Text == "") // the server may add the text of a built-in policy
+	}) {
+		all = append(all, "different policies")
+	}
+	kept := validKeys(current)
+	for _, id := range validKeys(saved) {
+		if !slices.Contains(kept, id) {
+			all = append(all, "access key "+id)
+		}
+	}
+	return all
+}
+
+func validKeys(u *users.User) (ids []string) {
+	for _, k := range u.Keys {
+		if !k.Ended(time.Now()) {
+			ids = append(ids, k.ID)
+		}
+	}
+	return ids
+}
