@@ -125,9 +125,23 @@ func TestSingleNodeServerHasNoMembers(t *testing.T) {
 	}
 }
 
-func TestServerStartsIfItsSocketPathIsTooLong(t *testing.T) {
+func TestCommandsWorkWithALongDataDirectory(t *testing.T) {
 	dir := filepath.Join(shortDir(t), strings.Repeat("long", 30))
 	p := start(t, "--data-dir", dir, "--shards", "1")
+	p.waitReady(t)
+	withoutAWSSettings(t)
+	for _, words := range []string{"queue create q", "user add shop", "user export -", "backup -"} {
+		p.users(t, words)
+	}
+	p.stop(t)
+	p.wantOutput(t, "user list", exitFailed, "no node is running", filepath.Join(dir, "admin.sock"), "no such file")
+}
+
+func TestServerStartsWithoutItsSocket(t *testing.T) {
+	dir := shortDir(t)
+	must(t, os.MkdirAll(filepath.Join(dir, "admin.sock", "obstacle"), 0o700))
+	p := start(t, "--data-dir", dir, "--shards", "1")
 	p.waitLog(t, "sqsd members will not work with this server")
+	p.wantOutput(t, "user list", exitFailed, "could not create its admin socket")
 	createQueue(t, p.client(), "q")
 }

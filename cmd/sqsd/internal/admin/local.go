@@ -1,17 +1,10 @@
 package admin
 
 import (
-	"errors"
-	"io/fs"
 	"net"
 	"net/http"
-	"os"
-	"path/filepath"
-	"strconv"
 
-	"sqsd/cmd/internal/system"
 	"sqsd/cmd/sqsd/internal/api/limit"
-	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node/cluster"
 	"sqsd/node/settings"
 )
@@ -68,49 +61,6 @@ func isLocal(r *http.Request) bool {
 	return (isAtSocket(r) || cluster.IsLoopback(from)) && cluster.IsLoopback(to) &&
 		r.Header.Get("X-Forwarded-For") == "" && r.Header.Get("Forwarded") == ""
 }
-
-// Socket returns the path of the admin socket in a data directory. The socket serves the whole admin API without credentials, and only
-// the node's OS user and root can open it.
-func Socket(dir string) string { return filepath.Join(dir, datadir.SocketName) }
-
-// ListenAtSocket creates the admin socket, replacing a stale one.
-func ListenAtSocket(dir string) (net.Listener, error) {
-	name := Socket(dir)
-	// This process holds the data directory's lock, so an existing socket is stale.
-	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	l, err := net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: name})
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Chmod(name, 0o600); err != nil {
-		return nil, errors.Join(err, l.Close())
-	}
-	return socketListener{l}, nil
-}
-
-// socketListener gives each connection the caller's OS user as its remote address, which audit lines show.
-type socketListener struct{ *net.UnixListener }
-
-func (l socketListener) Accept() (net.Conn, error) {
-	conn, err := l.AcceptUnix()
-	if err != nil {
-		return nil, err
-	}
-	caller := datadir.SocketName
-	if uid, known := system.PeerUser(conn); known {
-		caller = "uid:" + strconv.Itoa(uid)
-	}
-	return socketConn{conn, &net.UnixAddr{Net: "unix", Name: caller}}, nil
-}
-
-type socketConn struct {
-	*net.UnixConn
-	caller net.Addr
-}
-
-func (c socketConn) RemoteAddr() net.Addr { return c.caller }
 
 // APIPath is the path at which the admin socket serves the SQS and SNS APIs.
 const APIPath = "/api/"

@@ -144,9 +144,6 @@ func (v *Server) openAdminPort(wait time.Duration) error {
 func (v *Server) openSocket() {
 	var err error
 	if v.socket, err = admin.ListenAtSocket(v.cfg.DataDir); err != nil {
-		if errors.Is(err, syscall.EINVAL) {
-			err = fmt.Errorf("%w: its path is limited to about 100 bytes", err)
-		}
 		v.logger.Warn("cannot create the admin socket in the data directory; sqsd members will not work with this server, nor will "+
 			"sqsd user if requests must be signed", "error", err)
 		return

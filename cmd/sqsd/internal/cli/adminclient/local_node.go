@@ -10,6 +10,8 @@ import (
 	"os"
 	"slices"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/config/value"
@@ -56,7 +58,7 @@ func (c *Client) NamesNode() bool {
 func dialNode(ctx context.Context, dirs []string) (conn net.Conn, dir string, err error) {
 	err = os.ErrNotExist
 	for _, dir := range dirs {
-		if conn, err = new(net.Dialer).DialContext(ctx, "unix", admin.Socket(dir)); err == nil {
+		if conn, err = admin.DialSocket(ctx, dir); err == nil {
 			return conn, dir, nil
 		}
 	}
@@ -99,7 +101,7 @@ func (c *Client) UseLocalNode(ctx context.Context) (*admin.Endpoint, error) {
 }
 
 // SocketAPI returns the HTTP client and the base URL for SQS and SNS requests to the node that [Client.UseLocalNode] has found.
-func (c *Client) SocketAPI() (*http.Client, string) { return c.http, socketURL + admin.APIPath }
+func (c *Client) SocketAPI() (aws.HTTPClient, string) { return c.http, socketURL + admin.APIPath }
 
 func isListening(ctx context.Context, address string) bool {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
