@@ -1,10 +1,13 @@
 package admin
 
 import (
+	"cmp"
+	"crypto/rand"
 	"net"
 	"net/http"
 
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/daemon"
 	"sqsd/node/host"
 )
@@ -14,6 +17,12 @@ type Health interface {
 	Live() error
 	Ready(from string) error
 }
+
+// ClusterHeader has the cluster ID in the response to /health/live. It tells a client whether two addresses belong to one server.
+const ClusterHeader = "Sqsd-Cluster-Id"
+
+// StandaloneID returns a new ID for a server that has no cluster. It is not stored, so a copy of the data directory is another server.
+func StandaloneID() cluster.ID { return cluster.ID{}.Unique(rand.Reader) }
 
 // leaderReport is the body of /health/leader.
 type leaderReport struct {
@@ -42,7 +51,15 @@ func healthHandler(word string, check func(from string) error) http.HandlerFunc 
 //	/health/ready   see [daemon.Daemon.Ready]
 //	/health/leader  the number of shards and the shards that this node leads, as JSON
 func (o *Server) registerHealth(h Health) {
-	o.shared.Handle("GET /health/live", healthHandler("live", func(string) error { return h.Live() }))
+	live, standalone := healthHandler("live", func(string) error { return h.Live() }), StandaloneID()
+	o.shared.HandleFunc("GET /health/live", func(w http.ResponseWriter, r *http.Request) {
+		if o.gate.IsOpen() {
+			if id := cmp.Or(o.node.Peers.Cluster(), standalone); !id.IsProvisional() {
+				w.Header().Set(ClusterHeader, id.String())
+			}
+		}
+		live(w, r)
+	})
 	o.shared.Handle("GET /health/ready", healthHandler("ready", h.Ready))
 	o.shared.HandleFunc("GET /health/leader", jsonHandler(func(*http.Request) (leaderReport, error) {
 		if !o.gate.IsOpen() {

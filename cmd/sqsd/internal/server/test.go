@@ -73,6 +73,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	control, mounted := v.queues.Control(), http.StripPrefix(strings.TrimSuffix(testserver.ControlPath, "/"), v.admin)
 	control.Handle(testserver.ControlPath+"queues", mounted)
 	control.Handle(testserver.ControlPath+"queues/", mounted)
+	control.Handle(testserver.ControlPath+"health/live", mounted)
 	control.Handle(testserver.ControlPath+"topics", mounted)
 	control.Handle(testserver.ControlPath+"console", mounted)
 	v.files = limit.DivideFiles(system.MaxFiles(), cfg.MaxConnections) // without a warning, which every test run would print
@@ -117,8 +118,11 @@ func (v *TestServer) openAdmin() {
 	n.Authorizer = auth.New(auth.Config{
 		Mode: auth.Off, Policies: policies, Users: n.Users, Unsigned: true, Backend: v.queues.WithoutFaults(), Audit: n.Audit,
 	})
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /health/", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("ready\n")) })
+	mux, id := http.NewServeMux(), admin.StandaloneID()
+	mux.HandleFunc("GET /health/", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(admin.ClusterHeader, id.String())
+		w.Write([]byte("ready\n"))
+	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("%s %q", admin.NotInTestMode, r.URL.Path), http.StatusNotFound)
 	})

@@ -37,11 +37,12 @@ type Client struct {
 	// Only queue and topic commands set these.
 	URLFromFlag bool // URL comes from --admin
 	Route       Route
-	SQSClient   aws.HTTPClient // reaches the SQS endpoint, for [Client.Compare]
+	SQSClient   aws.HTTPClient // reaches the SQS endpoint, and trusts its CA
 
 	defaultURL string
-	http       *http.Client // nil until the first request
-	foreign    error        // why the admin API must not be used
+	http       aws.HTTPClient // nil until the first request
+	foreign    error          // why the admin API must not be used
+	match      Match
 }
 
 // New returns a client that looks for a local node in the usual places, and otherwise uses the admin endpoint at defaultAdmin.
@@ -59,7 +60,7 @@ func (c *Client) AddFlags(flags *pflag.FlagSet) {
 }
 
 // connect creates the HTTP client. It prefers the admin socket of a local node, because only the socket serves every route.
-func (c *Client) connect(ctx context.Context) (*http.Client, error) {
+func (c *Client) connect(ctx context.Context) (aws.HTTPClient, error) {
 	dirs, err := c.dataDirs()
 	if err != nil {
 		return nil, err
@@ -106,9 +107,16 @@ func (c *Client) checkEndpoint() error {
 }
 
 // reachTestServer connects to a local server in test mode. For any other server it returns the given error.
-func (c *Client) reachTestServer(ctx context.Context, otherwise error) (*http.Client, error) {
-	endpoint, client := WithScheme(c.sqsEndpoint()), &http.Client{}
-	if u, err := url.Parse(endpoint); err != nil || !cluster.IsLoopback(u.Hostname()) || !c.selectTestServer(ctx, client, u) {
+func (c *Client) reachTestServer(ctx context.Context, otherwise error) (aws.HTTPClient, error) {
+	u, err := url.Parse(WithScheme(c.sqsEndpoint()))
+	if err != nil || !cluster.IsLoopback(u.Hostname()) {
+		return nil, otherwise
+	}
+	client := c.SQSClient
+	if client == nil && u.Scheme == "http" { // a TLS handshake without the user's CA would make the node log a warning
+		client = &http.Client{}
+	}
+	if client == nil || !c.selectTestServer(ctx, client, u) {
 		return nil, otherwise
 	}
 	return client, nil
@@ -124,7 +132,7 @@ func (c *Client) UseTestServer(ctx context.Context) bool {
 
 // selectTestServer reports whether an SQS endpoint belongs to a server in test mode, which also serves the admin API there. If so, later
 // requests go to it.
-func (c *Client) selectTestServer(ctx context.Context, client *http.Client, endpoint *url.URL) bool {
+func (c *Client) selectTestServer(ctx context.Context, client aws.HTTPClient, endpoint *url.URL) bool {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	control := endpoint.Scheme + "://" + endpoint.Host + testserver.ControlPath
@@ -172,7 +180,7 @@ func (c *Client) Request(ctx context.Context, method, path string, body io.Reade
 			return nil, err
 		}
 		if c.http = client; c.Route.CheckAdmin {
-			c.foreign = c.Compare(ctx, c.Endpoint)
+			c.match, c.foreign = c.Compare(ctx, c.Endpoint)
 		}
 	}
 	if c.foreign != nil {
@@ -197,7 +205,7 @@ func (c *Client) Request(ctx context.Context, method, path string, body io.Reade
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("the admin socket requires the node's OS user or root: run the command as that user or with sudo: %w", err)
 	case err != nil && c.DataDir != "":
-		return nil, fmt.Errorf("no node is running on %s, or it is still starting: %w", c.DataDir, err)
+		return nil, fmt.Errorf("no node is running on %s, or it is still starting or could not create its admin socket: %w", c.DataDir, err)
 	case err != nil:
 		return nil, fmt.Errorf("cannot reach the admin endpoint at %s: specify the node's --admin-listen address with --admin, "+
 			"or its data directory with --data-dir: %w", c.URL, err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/admin"
 )
 
 // Route says how a command reaches its server. A server has two addresses, and the user usually names only one: the other comes from a
@@ -20,6 +21,7 @@ type Route struct {
 	EndpointFirst bool // messages are inspected at the SQS endpoint, and through the admin API only if that fails
 	CheckEndpoint bool // the SQS endpoint is compared with the admin API before it is used
 	CheckAdmin    bool // and the other way round
+	BothNamed     bool // flags name both addresses, so neither replaces the other if they belong to different servers
 }
 
 // compareTimeout limits the comparison of two addresses.
@@ -28,45 +30,101 @@ const compareTimeout = 5 * time.Second
 // OtherServer is the error of a command that would use the addresses of two servers.
 type OtherServer struct{ error }
 
-// Compare returns an error if an SQS endpoint is known to belong to another server than the admin API. That is known only for a single
-// node: the endpoint of a cluster may be a load balancer or another node.
-func (c *Client) Compare(ctx context.Context, endpoint string) error {
+// Match says how certain it is that the SQS endpoint and the admin API belong to one server.
+type Match int
+
+// The results of [Client.Compare].
+const (
+	Unknown   Match = iota // one address does not respond, or not as sqsd
+	Plausible              // both are sqsd, but one is too old to have a cluster ID
+	Certain
+)
+
+// Match returns the result of the comparison that [Route.CheckAdmin] asks for, once the client has connected.
+func (c *Client) Match() Match { return c.match }
+
+// Compare compares an SQS endpoint with the admin API. The error is an [OtherServer].
+func (c *Client) Compare(ctx context.Context, endpoint string) (Match, error) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	own, other := startTime(c.Request(ctx, http.MethodGet, "/metrics", nil)), ""
 	endpoint = strings.TrimSuffix(endpoint, "/")
-	if req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+"/metrics", nil); err == nil && own != "" {
-		other = startTime(c.SQSClient.Do(req))
+	var own, other identity
+	ask := func(path string) {
+		own.learn(c.Request(ctx, http.MethodGet, path, nil))
+		if req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+path, nil); err == nil && own.isSQSD {
+			other.learn(c.SQSClient.Do(req))
+		}
+	}
+	ask("/health/live")
+	haveIDs := own.cluster != "" && other.cluster != ""
+	if !haveIDs {
+		ask("/metrics")
 	}
 	isTestServer := c.DataDir == "" && strings.HasPrefix(c.URL+"/", endpoint+"/")
-	if other == "" || other == own || isTestServer || !c.isSingleNode(ctx) {
-		return nil
+	switch {
+	case haveIDs && own.cluster == other.cluster:
+		return Certain, nil
+	case haveIDs:
+	case isTestServer, own.started != "" && own.started == other.started:
+		return Certain, nil
+	case !other.isSQSD:
+		return Unknown, nil
+	case own.started == "", other.started == "", c.mayHavePeer(ctx, other):
+		return Plausible, nil
 	}
-	return OtherServer{fmt.Errorf("%s and %s are different servers: specify the SQS endpoint with --endpoint, "+
-		"and the node with --data-dir or --admin", ServerAt(endpoint), c.Name())}
+	return Unknown, OtherServer{fmt.Errorf("%s and %s are different servers: specify the SQS endpoint with --endpoint, "+
+		"and a node of the same server with --data-dir or --admin", ServerAt(endpoint), c.Name())}
 }
 
-// startMetric identifies a process. Every release has it, at the SQS endpoint as well as in the admin API.
-var startMetric = regexp.MustCompile(`(?ms)^process_start_time_seconds (\S+)$.*^sqsd_`)
+// identity is what the public routes reveal about a server. Releases up to 0.5.0 have no cluster ID, but their metrics identify a process.
+type identity struct {
+	isSQSD                    bool
+	cluster, started, version string
+}
 
-// startTime returns the start time in a response with the metrics of sqsd, or "" for any other outcome.
-func startTime(resp *http.Response, err error) string {
+var (
+	sqsdResponse  = regexp.MustCompile(`\A(live|ready)\n\z|\nsqsd_`)
+	startMetric   = regexp.MustCompile(`(?m)^process_start_time_seconds (\S+)$`)
+	versionMetric = regexp.MustCompile(`(?m)^sqsd_build_info\{version="(.+)"\}`)
+)
+
+// learn reads and closes the response to a health check or a request for metrics.
+func (id *identity) learn(resp *http.Response, err error) {
 	if err != nil {
-		return ""
+		return
 	}
 	defer resp.Body.Close()
-	metrics, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	if found := startMetric.FindSubmatch(metrics); found != nil {
-		return string(found[1])
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
+	if id.cluster = resp.Header.Get(admin.ClusterHeader); !sqsdResponse.Match(body) {
+		return
 	}
-	return ""
+	id.isSQSD = true
+	if found := startMetric.FindSubmatch(body); found != nil {
+		id.started = string(found[1])
+	}
+	if found := versionMetric.FindSubmatch(body); found != nil {
+		id.version = string(found[1])
+	}
 }
 
-func (c *Client) isSingleNode(ctx context.Context) bool {
+// mayHavePeer reports whether a process can be another node of the admin API's cluster.
+func (c *Client) mayHavePeer(ctx context.Context, process identity) bool {
 	var status struct {
-		Nodes []struct{} `json:"nodes"`
+		Nodes []struct {
+			Report struct {
+				Version string `json:"version"`
+			} `json:"report"`
+		} `json:"nodes"`
 	}
-	return c.GetJSON(ctx, "/status", &status) == nil && len(status.Nodes) == 1
+	if c.GetJSON(ctx, "/status", &status) != nil {
+		return true
+	}
+	for _, n := range status.Nodes {
+		if version := n.Report.Version; version == process.version || version == "" || process.version == "" {
+			return len(status.Nodes) > 1
+		}
+	}
+	return len(status.Nodes) == 0
 }
 
 // Name describes the node of the admin API, once the client has connected.
@@ -87,5 +145,5 @@ func ServerAt(address string) string {
 
 // IsChosen reports whether the client has connected to a node that was named or found, as opposed to guessing the default address.
 func (c *Client) IsChosen() bool {
-	return c.foreign == nil && (c.URLFromFlag || c.DataDir != "" || c.URL != c.defaultURL)
+	return c.Route.BothNamed || c.foreign == nil && (c.URLFromFlag || c.DataDir != "" || c.URL != c.defaultURL)
 }

@@ -18,6 +18,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/triage"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -30,6 +31,8 @@ type inspection struct {
 	cmd    *cobra.Command
 	queue  string
 	viaSQS bool
+	// doubt is why the messages must not be changed: they may be those of another server than the user has chosen.
+	doubt error
 }
 
 func (s *session) inspect(cmd *cobra.Command, queue string) *inspection {
@@ -64,10 +67,24 @@ func (i *inspection) startAtEndpoint(peek func() (*wire.PeekResponse, error)) (*
 	}
 	i.viaSQS = false
 	if page, failed := peek(); failed == nil {
+		i.noteFallback(err)
 		return page, nil
 	}
 	i.viaSQS = true
 	return page, err
+}
+
+// noteFallback warns if the admin API, which replaces an SQS endpoint that has failed, may belong to another server.
+func (i *inspection) noteFallback(failure error) {
+	if i.admin.Match() == adminclient.Certain {
+		return
+	}
+	endpoint, node := i.serverName(i.Endpoint), i.admin.Name()
+	cmdkit.Warn(i.cmd, fmt.Sprintf("using %s, which may be another server than %s, where the request failed: %v", node, endpoint, failure))
+	if i.admin.Match() == adminclient.Unknown {
+		i.doubt = fmt.Errorf("nothing was changed, because %s did not report its cluster ID: to use %s, name it with --admin or --data-dir",
+			endpoint, node)
+	}
 }
 
 // startAtAdmin reads the first page through the admin API, or at the SQS endpoint if that API denies the request or was only a guess.

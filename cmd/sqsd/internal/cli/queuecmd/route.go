@@ -24,7 +24,7 @@ func chooseRoute(c choices) adminclient.Route {
 	nodeFlag := c.dataDirFlag || c.adminFlag
 	switch {
 	case c.endpointFlag && nodeFlag:
-		return adminclient.Route{}
+		return adminclient.Route{CheckAdmin: true, BothNamed: true}
 	case c.endpointFlag, c.endpointVariable && !nodeFlag:
 		return adminclient.Route{EndpointFirst: true, CheckAdmin: true}
 	case nodeFlag:
@@ -45,7 +45,7 @@ func (s *session) guard(endpoint *string) func(*middleware.Stack) error {
 		next middleware.InitializeHandler,
 	) (middleware.InitializeOutput, middleware.Metadata, error) {
 		if s.admin.Route.CheckEndpoint {
-			once.Do(func() { err = s.admin.Compare(ctx, *endpoint) })
+			once.Do(func() { _, err = s.admin.Compare(ctx, *endpoint) })
 		}
 		if err != nil {
 			return middleware.InitializeOutput{}, middleware.Metadata{}, err

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 )
 
@@ -29,8 +30,8 @@ func TestFlagsOverrideTheEnvironmentAndTheDefaults(t *testing.T) {
 		{"--data-dir $endpoint", adminclient.Route{Socket: true, CheckEndpoint: true}},
 		{"--admin $dir", adminclient.Route{CheckEndpoint: true}},
 		{"--admin $endpoint", adminclient.Route{CheckEndpoint: true}},
-		{"--endpoint --data-dir $endpoint", adminclient.Route{}},
-		{"--endpoint --admin $dir", adminclient.Route{}},
+		{"--endpoint --data-dir $endpoint", adminclient.Route{CheckAdmin: true, BothNamed: true}},
+		{"--endpoint --admin $dir", adminclient.Route{CheckAdmin: true, BothNamed: true}},
 	} {
 		has := func(word string) bool { return strings.Contains(c.given, word) }
 		got := chooseRoute(choices{
@@ -44,30 +45,48 @@ func TestFlagsOverrideTheEnvironmentAndTheDefaults(t *testing.T) {
 }
 
 func TestSameServerDetection(t *testing.T) {
-	serve := func(started, nodes string) string {
+	// The first version is the node's own. Without any, the server is not sqsd.
+	serve := func(cluster, started string, versions ...string) string {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/status" {
-				fmt.Fprintf(w, `{"nodes":[%s]}`, nodes)
-			} else if started != "" {
-				fmt.Fprintf(w, "process_start_time_seconds %s\nsqsd_disk_short 0\n", started)
+			switch {
+			case len(versions) == 0:
+				http.NotFound(w, r)
+			case r.URL.Path == "/health/live":
+				w.Header().Set(admin.ClusterHeader, cluster)
+				fmt.Fprintln(w, "live")
+			case r.URL.Path == "/status":
+				fmt.Fprintf(w, `{"nodes":[{"report":{"version":"%s"}}]}`, strings.Join(versions, `"}},{"report":{"version":"`))
+			case started != "":
+				fmt.Fprintf(w, "process_start_time_seconds %s\nsqsd_build_info{version=%q} 1\n", started, versions[0])
 			}
 		}))
 		t.Cleanup(server.Close)
 		return server.URL
 	}
-	single, cluster := serve("1", "{}"), serve("1", "{},{}")
+	const different adminclient.Match = -1
+	cluster, oldSingle, oldNode := serve("a", "1", "new", "new"), serve("", "1", "old"), serve("", "2", "old")
 	for name, c := range map[string]struct {
 		admin, endpoint string
-		accepted        bool
+		want            adminclient.Match
 	}{
-		"one process":              {single, serve("1", ""), true},
-		"another server":           {single, serve("2", ""), false},
-		"perhaps the same cluster": {cluster, serve("2", ""), true},
-		"no metrics":               {single, serve("", ""), true},
+		"another node":                {cluster, serve("a", "2", "new"), adminclient.Certain},
+		"another cluster":             {cluster, serve("b", "1", "new"), different},
+		"not sqsd":                    {cluster, serve("", ""), adminclient.Unknown},
+		"a version that no node runs": {cluster, oldNode, different},
+		"a rolling upgrade":           {serve("a", "1", "new", "old"), oldNode, adminclient.Plausible},
+		"an unreachable node":         {serve("a", "1", "new", ""), oldNode, adminclient.Plausible},
+		"an old cluster":              {serve("", "1", "old", "old"), oldNode, adminclient.Plausible},
+		"one old process":             {oldSingle, serve("", "1", "old"), adminclient.Certain},
+		"two old servers":             {oldSingle, oldNode, different},
+		"hidden metrics":              {oldSingle, serve("", "", "old"), adminclient.Plausible},
 	} {
 		node := adminclient.Client{URL: c.admin, Target: &adminclient.Target{}, SQSClient: http.DefaultClient}
-		if err := node.Compare(t.Context(), c.endpoint); (err == nil) != c.accepted {
-			t.Errorf("%s: got %v", name, err)
+		got, err := node.Compare(t.Context(), c.endpoint)
+		if err != nil {
+			got = different
+		}
+		if got != c.want {
+			t.Errorf("%s: got %d (%v), want %d", name, got, err, c.want)
 		}
 	}
 }

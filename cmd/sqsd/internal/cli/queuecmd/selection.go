@@ -96,6 +96,8 @@ func (i *inspection) approve(a approval, plan *triage.Plan, verb string) (bool, 
 	case a.dryRun:
 		fmt.Fprintf(cmd.OutOrStdout(), "%s would be %s on %s.\n", count, verb, i.server())
 		return false, nil
+	case i.doubt != nil:
+		return false, i.doubt
 	case a.yes:
 		return true, nil
 	}
