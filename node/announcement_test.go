@@ -81,6 +81,7 @@ func TestAnnouncementsAreScopedToTerm(t *testing.T) {
 	r := &Replica{env: Env{Clock: manualEnv{elapsed: &now}}, lead: leadership{term: 7, leading: true}, machine: &queue.Machine{}}
 	r.applied.Format = NewestFormat // in format 1, startLeadership would read the log
 	r.service.init(r)
+	r.time.SharedTime = &SharedTime{}
 	r.tickClusterTime()
 	r.startLeadership()
 	deliver := func(term uint64, supported Format) {
@@ -109,6 +110,7 @@ func TestAnnouncementsAreScopedToTerm(t *testing.T) {
 			t.Errorf("step %d: recorded format %d, want %d", i, got, step.want)
 		}
 	}
+	r.time.SharedTime = &SharedTime{}
 	r.tickClusterTime()
 	r.startLeadership()
 	if len(r.formats.announced) > 0 {

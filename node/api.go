@@ -124,8 +124,8 @@ type Config struct {
 	Peers []NodeID
 	// Join is set if the node joins an existing shard. Until the leader has sent it a snapshot, the replica only forwards calls.
 	Join bool
-	// KnownNodes lists all nodes of the cluster. The replica uses it to find the leader after every member that it knows has left the shard.
-	// It may be nil.
+	// KnownNodes lists all nodes of the cluster. The replica uses it to find the leader after every member that it knows has left the shard,
+	// and to compare all their clocks. It may be nil.
 	KnownNodes func() []NodeID
 	// MayBeFenced reports whether a peer may be about to tell this node that it was declared lost. A sole voter, which needs no peer to lead,
 	// serves nothing meanwhile. It may be nil.
@@ -162,8 +162,12 @@ type Config struct {
 	ElectionTicks int
 	// CallTimeout is how long one attempt of a call may wait beyond its WaitTimeSeconds. [Config.LongestRequest] has the total.
 	CallTimeout time.Duration
-	// MaxSkew is the maximum offset between a leader's clock and the median of the voters' clocks.
+	// MaxSkew is how far the local clock may be from cluster time and still stamp entries. It also bounds the round trip of a clock reading.
 	MaxSkew time.Duration
+	// HoldExpiry postpones the expiry of messages for that long after the node's start, in the shards that it leads.
+	HoldExpiry time.Duration
+	// TrustClock makes a single-node server expire messages by its clock at once, even after a long downtime or a step.
+	TrustClock bool
 	// MaxEntryBytes bounds the total size of the commands in a log entry, apart from one larger command and a few small ones.
 	MaxEntryBytes int
 	// MaxPendingBytes bounds the commands that wait to be proposed or applied; further calls are rejected. One command may exceed it: any
@@ -176,7 +180,7 @@ type Config struct {
 	MaxPendingDeliveries uint64
 	// SmallQueueBytes is the size below which a queue accepts sends while disks are low on space, but not full.
 	SmallQueueBytes uint64
-	// Time receives cluster time from all replicas of the node. It may be nil.
+	// Time is shared by all replicas of the node. It may be nil.
 	Time *SharedTime
 	// Budget is shared by all replicas of the node. It may be nil.
 	Budget *Budget

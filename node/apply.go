@@ -58,6 +58,7 @@ func (r *Replica) saveIfFull() bool {
 // Close saves the state, so that it is complete without the log, and releases the replica's store snapshots. A host calls it after the last
 // Advance, before it closes the disk.
 func (r *Replica) Close() {
+	r.logExpired(true)
 	r.saveSends()
 	r.Save()
 	r.abandonSnapshots()
@@ -137,6 +138,7 @@ func (r *Replica) applyEntry(e *raftpb.Entry) error {
 	if err != nil {
 		return err
 	}
+	r.countExpired(header.Boot == r.boot)
 	if r.env.Observer != nil && (!ran || header.Count == 0) { // the entry only fired timers, so report it as a tick
 		at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Time: r.machine.Now()}
 		r.env.Observer.Applied(at, header.Format, &queue.TickCommand{}, queue.Result{Response: wire.Empty{}})

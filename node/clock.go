@@ -1,7 +1,6 @@
 package node
 
 import (
-	"slices"
 	"time"
 
 	"sqsd/node/topology"
@@ -10,12 +9,13 @@ import (
 
 // replicaClock counts raft ticks and generates the timestamps that a leader puts on entries.
 //
-// A leader's time is cluster time (cluster_time.go), except that it never goes back. A node does not lead if it knows the clocks of a
-// quorum and its own is more than MaxSkew from their median.
+// A leader's time is cluster time (cluster_time.go), except that it never goes back. It does not depend on
+// the local wall clock being right, so a node with a wrong one may lead.
 type replicaClock struct {
 	ticks    uint64
 	nextTick time.Duration
 	opened   time.Duration // when the replica was opened
+	ledSince time.Duration // when it last became leader
 
 	// base and at anchor the leader's time, which is base + (elapsed - at).
 	base wire.Time
@@ -23,10 +23,6 @@ type replicaClock struct {
 
 	// own is ownOffset at the last tick. If that has changed since, the wall clock has jumped.
 	own time.Duration
-	// skewed is true if, at the last tick, the wall clock was more than MaxSkew from the median.
-	skewed bool
-
-	buffer []time.Duration // scratch space for offsets
 }
 
 func (r *Replica) startClock() {
@@ -40,7 +36,10 @@ func (r *Replica) startClock() {
 }
 
 // startLeadership initializes the leader's time.
-func (c *replicaClock) startLeadership(r *Replica) { c.base, c.at = r.clusterNow(), r.elapsed() }
+func (c *replicaClock) startLeadership(r *Replica) {
+	c.base, c.at = r.clusterNow(), r.elapsed()
+	c.ledSince = c.at
+}
 
 // now returns the leader's time, which is the timestamp of the next entry. It is never behind queue time.
 func (r *Replica) now() wire.Time {
@@ -71,56 +70,7 @@ func (r *Replica) checkWallClock() {
 	}
 }
 
-// offsets returns how far the recently measured clocks of some nodes are ahead of this node's, in ascending order. own is a reading of
-// ownOffset. The slice is valid until the next call.
-func (c *replicaClock) offsets(r *Replica, nodes []NodeID, own time.Duration) []time.Duration {
-	offsets, now := c.buffer[:0], r.elapsed()
-	for _, id := range nodes {
-		if id == r.cfg.Node {
-			offsets = append(offsets, 0)
-		} else if p := r.env.Clocks.Clock(id); p.at != 0 && now-p.at <= freshTicks*r.cfg.Tick {
-			offsets = append(offsets, p.offset-own)
-		}
-	}
-	slices.Sort(offsets)
-	c.buffer = offsets
-	return offsets
-}
-
-// skew returns how far this node's clock is ahead of the median of the known clocks, and whether those form a majority of the voters. With
-// an even number of clocks, it uses the median nearer to this node's clock.
-func (c *replicaClock) skew(r *Replica) (ahead time.Duration, majority bool) {
-	offsets := c.offsets(r, r.members.Voters, r.ownOffset())
-	n := len(offsets)
-	if n == 0 {
-		return 0, false
-	}
-	low, high := -offsets[n/2], -offsets[(n-1)/2]
-	ahead = low
-	if high.Abs() < low.Abs() {
-		ahead = high
-	}
-	return ahead, n >= topology.Quorum(len(r.members.Voters))
-}
-
-// mayLead reports whether this node's clock allows it to remain leader. Unlike mayCampaign, it tolerates missing measurements.
-func (c *replicaClock) mayLead(r *Replica) bool {
-	ahead, majority := c.skew(r)
-	return !majority || ahead.Abs() <= r.cfg.MaxSkew
-}
-
-// mayCampaign reports whether this node's clock allows it to become leader: it must know cluster time and a quorum's clocks, and be within
-// MaxSkew of their median.
-func (c *replicaClock) mayCampaign(r *Replica) bool {
-	ahead, majority := c.skew(r)
-	return r.clusterNow() != 0 && majority && ahead.Abs() <= r.cfg.MaxSkew
-}
-
-// reportedSkew returns how far this node's clock is ahead of the median. Cluster time shows that even if two clocks disagree.
-func (r *Replica) reportedSkew() time.Duration {
-	if c := &r.clusterTime; c.witnessed && (c.own-c.offset).Abs() > r.cfg.MaxSkew {
-		return c.own - c.offset
-	}
-	ahead, _ := r.clock.skew(r)
-	return ahead
+// knowsTime reports whether the replica knows cluster time, and has recently read the clocks of a quorum.
+func (r *Replica) knowsTime() bool {
+	return r.clusterNow() != 0 && topology.HasQuorum(r.members.Voters, r.knowsClockOf)
 }

@@ -1,10 +1,12 @@
 package node
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"sqsd/node/codec"
+	"sqsd/node/internal/clocks"
 	"sqsd/node/task"
 	"sqsd/wire"
 )
@@ -90,7 +92,7 @@ func TestClockJumpDoesNotExpireLaterSends(t *testing.T) {
 
 // withWrongClock returns a world with one message, in which node 3 is down and the clock of node 1 has just gone wrong.
 func withWrongClock(t *testing.T, off time.Duration) *world {
-	w := newConfiguredWorld(t, 3, func(c *Config) { c.Time = &SharedTime{} })
+	w := newWorld(t, 3)
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
 	w.isolate(3)
 	w.run(5 * time.Second)
@@ -107,7 +109,7 @@ func (w *world) checkServesRightTime() {
 	}
 }
 
-var wrongOffsets = []time.Duration{5 * 24 * time.Hour, -5 * 24 * time.Hour, 2 * time.Second}
+var wrongOffsets = []time.Duration{5 * 24 * time.Hour, -5 * 24 * time.Hour, 20 * time.Second}
 
 func TestClockDisagreementAtBootBlocksElectionUntilThirdNodeResponds(t *testing.T) {
 	for _, off := range wrongOffsets {
@@ -147,7 +149,7 @@ func TestSharedTimeIgnoresAWrongClock(t *testing.T) {
 		w := withWrongClock(t, off)
 		w.run(time.Second)
 		r := w.replicas[0]
-		if got, want := r.cfg.Time.Now(clockRuntime{clock: r.env.Clock}).UnixMilli(), int64(nodeEnv{world: w}.Now()); got != want {
+		if got, want := r.time.Now(clockRuntime{clock: r.env.Clock}).UnixMilli(), int64(nodeEnv{world: w}.Now()); got != want {
 			t.Errorf("off by %v: got %d, want %d", off, got, want)
 		}
 	}
@@ -155,12 +157,9 @@ func TestSharedTimeIgnoresAWrongClock(t *testing.T) {
 
 func TestSharedTimeIsUnconfirmedWhileTwoClocksDisagree(t *testing.T) {
 	w := withWrongClock(t, -time.Hour)
-	for _, r := range w.replicas {
-		*r.cfg.Time = SharedTime{}
-	}
 	w.restart()
 	for _, want := range []bool{false, true} {
-		if w.run(5 * time.Second); w.replicas[0].cfg.Time.IsConfirmed() != want {
+		if w.run(5 * time.Second); w.replicas[0].time.IsConfirmed() != want {
 			t.Errorf("IsConfirmed is not %t with the wrong clocks %v", want, w.wrongClocks)
 		}
 		w.wrongClocks = nil
@@ -175,7 +174,7 @@ func TestSingleNodeWarnsAndReportsSkewAfterBootWithClockAhead(t *testing.T) {
 	w.restart()
 	w.clockJump = 0
 	w.run(time.Second)
-	if got := w.leader().Status().TimeAhead; got != ahead || len(w.warnings) != 1 {
+	if got := w.leader().Status().TimeAhead; got != ahead || len(w.warnings) != 2 {
 		t.Errorf("queue time is %v ahead, with warnings %q", got, w.warnings)
 	}
 }
@@ -208,17 +207,47 @@ func TestExpiryHoldDoesNotOverrideMaxFormat(t *testing.T) {
 }
 
 func TestExpiryHoldIsReportedUntilItEnds(t *testing.T) {
-	for name, end := range map[string]func(*world){
-		"timeout":    func(w *world) { w.now += syncGrace },
-		"correction": func(w *world) { w.clockJump = 0 },
-	} {
-		w := bootedAhead(t, NewestFormat, NewestFormat)
-		before := w.leader().Status().ExpiryHold
-		end(w)
-		w.run(time.Second)
-		if after := w.leader().Status().ExpiryHold; before.Round(time.Minute) != syncGrace || after != 0 {
-			t.Errorf("the hold is %v before the %s, and %v after it", before, name, after)
+	w := bootedAhead(t, NewestFormat, NewestFormat)
+	before := w.leader().Status().ExpiryHold
+	w.now += clocks.SyncGrace
+	w.run(time.Second)
+	if after := w.leader().Status().ExpiryHold; before.Round(time.Minute) != clocks.SyncGrace || after != 0 {
+		t.Errorf("the hold is %v at first, and %v after its end", before, after)
+	}
+}
+
+func TestTrustedClockExpiresMessagesAtStartAndWarns(t *testing.T) {
+	w := newConfiguredWorld(t, 1, func(c *Config) { c.TrustClock = true })
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
+	for range massExpiry {
+		w.do(w.leader(), sendTo("q", "a"))
+	}
+	w.clockJump = 7 * 24 * time.Hour
+	w.restart()
+	if got := w.receiveNow(30); len(got) != 0 || len(w.warnings) != 1 || !strings.Contains(w.warnings[0], "retention period: 100") {
+		t.Errorf("received %q, with warnings %q", got, w.warnings)
+	}
+}
+
+func TestLeaderWithWrongClockKeepsServingByClusterTime(t *testing.T) {
+	for _, off := range append(wrongOffsets, 2*time.Second) {
+		w := newWorld(t, 3)
+		w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
+		w.quiesce()
+		w.wrongClocks = map[NodeID]time.Duration{1: off}
+		if w.checkServesRightTime(); w.leader() != w.replicas[0] {
+			t.Errorf("off by %v: the leader has changed", off)
 		}
+	}
+}
+
+func TestQuorumRestartsWithSecondsOfSkewAndReportsIt(t *testing.T) {
+	w := withWrongClock(t, 3*time.Second)
+	w.reconfigure(1, func(*Config) {})
+	w.reconfigure(2, func(*Config) {})
+	w.checkServesRightTime()
+	if got := w.replicas[0].Status().Skew; got != 3*time.Second {
+		t.Errorf("the skew is %v", got)
 	}
 }
 
@@ -228,7 +257,7 @@ func TestPersistentClockJumpIsAdoptedWithoutExpiringMessages(t *testing.T) {
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
 	w.clockJump = 365 * 24 * time.Hour
 	w.run(time.Second)
-	w.now += syncGrace
+	w.now += clocks.SyncGrace
 	w.checkServesRightTime()
 }
 
@@ -240,6 +269,7 @@ func TestAddedShardInheritsExpiryPostponement(t *testing.T) {
 	parent.clockJump = 48 * time.Hour
 	parent.run(2 * time.Second)
 
+	shared.decided.Store(nil) // the two worlds have different clocks
 	child := newConfiguredWorld(t, 3, func(c *Config) { c.Time, c.Shard = shared, 1 })
 	child.run(2 * time.Second)
 	for range 2 {

@@ -126,9 +126,10 @@
 //	rank.go           which nodes are fit to lead
 //	failover.go       fast election after the leader's process exits
 //	quiesce.go        quiescing idle shards
-//	clock.go          the leader's time, and clock skew
-//	cluster_time.go   the time that other nodes' clocks have confirmed
+//	clock.go          the leader's time
+//	cluster_time.go   the node's time, from the clocks of all nodes
 //	reprieve.go       postponing expiry while the time is in doubt
+//	expiry_log.go     logging expired messages
 //	ping.go           peer liveness and clock offsets
 //	space.go          behavior when disk space is low
 //

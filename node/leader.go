@@ -134,7 +134,7 @@ func PreferredLeader(shard ShardID, voters []NodeID) NodeID { return voters[int(
 const maxTransferDoublings = 3
 
 // transferToPreferred transfers leadership to the preferred node once that node has nearly the whole log, if it is fit. If this
-// node is not fit, it transfers immediately to a voter of a better rank. The target may decline, for example because of its clock.
+// node is not fit, it transfers immediately to a voter of a better rank. The target may decline, for example if it is shutting down.
 func (r *Replica) transferToPreferred() {
 	if !r.lead.ready || r.shutdown.requested {
 		return
@@ -209,7 +209,7 @@ func (r *Replica) abortTransfer() { r.raft.TransferLeader(uint64(r.member)) }
 // an election timeout. The replica therefore sends a heartbeat response with Reject set, which releases up to 0.3.0 take for a plain one.
 func (r *Replica) receiveTimeoutNow(m *raftpb.Message) {
 	switch {
-	case !r.clock.mayCampaign(r):
+	case !r.knowsTime():
 		r.probe(ProbeLeadershipDeclinedClock)
 	case r.shutdown.requested:
 		r.probe(ProbeLeadershipDeclinedShutdown)
@@ -282,13 +282,14 @@ func (r *Replica) successor() (found NodeID) {
 	return found
 }
 
-// canLead reports whether a voter is live, has nearly caught up, has a clock within MaxSkew of the median, and has not just declined.
+// canLead reports whether a voter is live, has nearly caught up, has responded to a ping, and has not just declined.
 // One that is being removed could only campaign in vain.
 func (r *Replica) canLead(p NodeID) bool {
 	if c := r.changes.pending; c != nil && c.removes == p {
 		return false
 	}
-	return r.caughtUp(p) && r.clockNear(p) && !r.env.Clocks.Clock(p).exited && r.clock.ticks >= r.peer(p).eligibleAt
+	pong := r.env.Clocks.Clock(p)
+	return r.caughtUp(p) && pong.at != 0 && !pong.exited && r.clock.ticks >= r.peer(p).eligibleAt
 }
 
 // caughtUpLag is how many applied entries a member may lack and still count as caught up.

@@ -15,7 +15,7 @@ func TestElectionWithIneligibleFollower(t *testing.T) {
 	w := newWorld(t, 3)
 	w.lose = func(f packet) bool { return f.to == 3 && frameKind(f.frame[1]) == framePong }
 	w.run((freshTicks + 1) * DefaultConfig().Tick)
-	if w.replicas[2].clock.mayCampaign(w.replicas[2]) {
+	if w.replicas[2].knowsTime() {
 		t.Fatal("node 3 may still campaign")
 	}
 	before := w.lose
@@ -53,14 +53,9 @@ func TestElectionAfterMissedRemoval(t *testing.T) {
 	}
 }
 
-// fastClock is a wall clock that is 5 seconds ahead.
-type fastClock struct{ Clock }
-
-func (c fastClock) Now() wire.Time { return c.Clock.Now() + 5000 }
-
-// A leader with a skewed clock does not tick raft, so a lost leadership transfer never times out. The followers must elect a new leader,
+// A leader that must not lead does not tick raft, so a lost leadership transfer never times out. The followers must elect a new leader,
 // and ReadIndex heartbeats for their reads must not prevent that.
-func TestSkewedLeaderIsReplacedDespiteReads(t *testing.T) {
+func TestDivergedLeaderIsReplacedDespiteReads(t *testing.T) {
 	w := newWorld(t, 3)
 	leader, other := w.replicas[0], w.replicas[1]
 	w.do(leader, &wire.CreateQueueRequest{QueueName: "empty"})
@@ -69,7 +64,7 @@ func TestSkewedLeaderIsReplacedDespiteReads(t *testing.T) {
 		m := raftMessage(f.frame)
 		return m != nil && m.GetType() == raftpb.MsgTimeoutNow
 	}
-	leader.env.Clock = fastClock{leader.env.Clock}
+	leader.checksums.diverged = true
 	for range 20 * leader.cfg.ElectionTicks { // votes may be split a few times
 		submit(other, &wire.ReceiveMessageRequest{QueueRef: refTo("empty")})
 		w.run(leader.cfg.Tick)
@@ -123,7 +118,7 @@ func TestElectionTieAvoidsSplitVote(t *testing.T) {
 func TestLeaderServesAfterDeclinedTransfer(t *testing.T) {
 	for reason, prepare := range map[string]func(*Replica){
 		"shutdown":     func(r *Replica) { r.PrepareStop(func() {}) },
-		"clock":        func(r *Replica) { r.env.Clock = fastClock{r.env.Clock} },
+		"clock":        func(r *Replica) { r.env.Clocks = ClockTable{} },
 		"divergence":   func(r *Replica) { r.checksums.diverged = true },
 		"own pre-vote": func(r *Replica) { _ = r.raft.Campaign() },
 	} {

@@ -120,7 +120,7 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 		}
 		r.send(from, r.coder.Append(startFrameOf(r.member, kind, 62), &clockFrame{
 			pong: true, sent: f.sent, wall: r.env.Clock.Now(), incarnation: r.cfg.Incarnation, startState: r.startState,
-			lowOnDisk: r.space != SpaceOK, drained: r.avoidsLeadership() || r.shutdown.requested || r.nodeStalled() || r.clock.skewed,
+			lowOnDisk: r.space != SpaceOK, drained: r.avoidsLeadership() || r.shutdown.requested || r.nodeStalled(),
 		}))
 		r.reportFitness(from)
 		r.service.announceLeader(sender)
@@ -139,9 +139,7 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 	r.env.Clocks.SetClock(from, PeerClock{
 		offset: offset, at: r.elapsed(), lowOnDisk: f.lowOnDisk, drained: f.drained, stopping: f.stopping,
 	})
-	if r.seeksTimeForNode() { // clients may be waiting
-		r.compareClocks(r.ownOffset())
-	}
+	r.decideTime()
 }
 
 // respondsToPings reports whether a node has responded to a ping within two election timeouts, which proves recent connectivity in both
@@ -161,13 +159,6 @@ func (r *Replica) heard(p NodeID) time.Duration {
 func (r *Replica) isActive(id NodeID) bool {
 	heard := r.heard(id)
 	return id == r.cfg.Node || heard != 0 && r.elapsed()-heard < 2*r.electionTimeout()
-}
-
-// clockNear reports whether a peer's clock was last measured within Config.MaxSkew of the median of the known clocks.
-func (r *Replica) clockNear(p NodeID) bool {
-	c := r.env.Clocks.Clock(p)
-	ahead, _ := r.clock.skew(r)
-	return c.at != 0 && (c.offset-r.ownOffset()+ahead).Abs() <= r.cfg.MaxSkew
 }
 
 // ownOffset returns the local equivalent of PeerClock.offset. Subtracting it from a peer's offset gives how far the peer is ahead now,

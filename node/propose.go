@@ -218,9 +218,9 @@ func (s *service) dropWaiting(match func(pending) bool, then func(operation)) bo
 // mayPropose reports whether this replica serves as leader and can propose an entry now.
 func (s *service) mayPropose() bool { return s.lead.ready && s.mayAppend() }
 
-// mayAppend reports whether the pipeline has room, and the leader knows the time and has neither a skewed clock nor a diverged state.
+// mayAppend reports whether the pipeline has room, and the leader knows the time and has not diverged.
 func (s *service) mayAppend() bool {
-	return s.pipelineHasRoom() && s.clusterNow() != 0 && s.clock.mayLead(s.Replica) && !s.checksums.diverged
+	return s.pipelineHasRoom() && s.clusterNow() != 0 && !s.checksums.diverged
 }
 
 // claimTurn is mayAppend for an entry that is tried only at ticks. Sustained load may keep the pipeline full at every tick.

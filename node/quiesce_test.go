@@ -115,16 +115,6 @@ func TestQuiesceWaitsForLaggingVoter(t *testing.T) {
 	}
 }
 
-func TestQuiescedLeaderStepsDownOnSkew(t *testing.T) {
-	w := newWorld(t, 3)
-	w.quiesce()
-	w.replicas[0].env.Clock = fastClock{w.replicas[0].env.Clock}
-	w.run(5 * time.Second)
-	if w.leader() == w.replicas[0] {
-		t.Error("node 1 is still the leader")
-	}
-}
-
 func TestQuiescedLeaderStepsDownForRemoval(t *testing.T) {
 	w := newWorld(t, 3)
 	w.quiesce()

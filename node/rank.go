@@ -13,7 +13,7 @@ const (
 	rankFit      rank = iota
 	rankUnstable      // it has failed repeatedly as a leader, or does not respond to pings; only its peers know
 	rankSlow          // it stalls, or is much slower than its peers
-	rankAvoiding      // see avoidsLeadership; peers also report a shutdown, a hung disk or a skewed clock this way
+	rankAvoiding      // see avoidsLeadership; peers also report a shutdown or a hung disk this way
 )
 
 func (r *Replica) rankOf(id NodeID) rank {

@@ -63,7 +63,8 @@ type Replica struct {
 	upgradeTerm  uint64        // the latest term whose leader was elected with an unapplied upgrade from format 1 in its log
 	namespaces   namespaceTable
 	clock        replicaClock
-	clusterTime  clusterTime
+	time         timeKeeper
+	expired      expiryLog
 	snapshots    snapshotTable
 	checkpoints  checkpointer
 	catchUps     map[NodeID]*catchUp // only on the leader
@@ -97,6 +98,9 @@ func Open(cfg Config, env Env) (*Replica, error) {
 	r := &Replica{cfg: cfg, env: env}
 	if env.Clocks == nil {
 		r.env.Clocks = ClockTable{}
+	}
+	if r.time.SharedTime = cfg.Time; cfg.Time == nil {
+		r.time.SharedTime = &SharedTime{}
 	}
 	if cfg.Fitness == nil {
 		r.cfg.Fitness = fitness.New(fitness.Config{Self: cfg.Node, Tick: cfg.Tick, Elapsed: r.elapsed})

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
 
+	"sqsd/node/internal/clocks"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -33,6 +34,8 @@ type Status struct {
 	Skew time.Duration
 	// ExpiryHold is how much longer expiry is held because the clock may be ahead.
 	ExpiryHold time.Duration
+	// MinorityTime is set while the node serves by a time that no majority of the cluster's clocks has confirmed.
+	MinorityTime bool
 	// ClockDispute is the disagreement between clocks for which the shard is waiting, and TimeAhead how far queue time is ahead of them.
 	ClockDispute, TimeAhead time.Duration
 	Drained                 bool // see Replica.Drain
@@ -89,11 +92,13 @@ type CatchUp struct {
 // Status reports the replica's state. It may be called between Advances.
 func (r *Replica) Status() Status {
 	s := r.BasicStatus()
-	s.Skew, s.ClockDispute, s.ExpiryHold = r.reportedSkew(), r.clockDispute(), r.remainingHold()
-	if c := &r.clusterTime; c.known {
-		s.TimeAhead = max(0, durationOf(s.Time)-c.offset-r.elapsed())
+	t := r.time.get()
+	s.MinorityTime = t.Source == clocks.Minority
+	s.Skew, s.ClockDispute, s.ExpiryHold = t.Skew, r.clockDispute(), r.remainingHold()
+	if t.Source != clocks.Unknown {
+		s.TimeAhead = max(0, durationOf(s.Time)-t.Offset-r.elapsed())
 		if r.lead.leading { // an idle shard's time is that of its next entry
-			s.TimeAhead = max(s.TimeAhead, durationOf(r.clock.base)-r.clock.at-c.offset)
+			s.TimeAhead = max(s.TimeAhead, durationOf(r.clock.base)-r.clock.at-t.Offset)
 		}
 	}
 	s.Lags = r.lags()

@@ -22,7 +22,6 @@ func (r *Replica) runClock() {
 		c.ticks++
 		r.checkWallClock()
 		r.tickClusterTime()
-		c.skewed = !c.mayLead(r)
 		r.onTick()
 	}
 	r.continueSnapshots()
@@ -49,8 +48,9 @@ func (r *Replica) onTick() {
 		r.appending, r.service.encodeBuf = disk.Batch{}, nil
 	}
 	r.keepClocksFresh()
-	r.pingWitnesses()
-	r.recordClockStep()
+	r.pingOtherNodes()
+	r.updateReprieve()
+	r.logExpired(false)
 	r.reportDiskStall()
 	r.tickFollower()
 	if r.lead.leading {
@@ -101,12 +101,12 @@ func (r *Replica) onTick() {
 
 // mayCampaign reports whether this replica may ask for votes on its own initiative.
 func (r *Replica) mayCampaign() bool {
-	return r.clock.mayCampaign(r) && !r.shutdown.requested && !r.ignoresLeader() && !r.isOutside() && !r.checksums.diverged
+	return r.knowsTime() && !r.shutdown.requested && !r.ignoresLeader() && !r.isOutside() && !r.checksums.diverged
 }
 
-// mustNotLead reports whether this replica must give up leadership, because of its clock, a disk stall or divergence.
+// mustNotLead reports whether this replica must give up leadership, because of an unknown time, a disk stall or divergence.
 func (r *Replica) mustNotLead() bool {
-	return r.clock.skewed || !r.clusterTime.known || r.diskStalled() || r.checksums.diverged
+	return !r.time.IsConfirmed() || r.diskStalled() || r.checksums.diverged
 }
 
 // tickIfDue enqueues a tick command once the time from nextDue is reached.

@@ -35,7 +35,6 @@ const (
 	missingKeyCause   // the node lacks the encryption key
 	tiedSettingsCause // a new cluster waits for a majority of the settings
 	peerWaitCause     // a restarted sole voter waits for its peers
-	jumpCause         // a clock jump
 	partitionCause    // from at to peer
 	reversePartitionCause
 	clogCause
@@ -289,7 +288,7 @@ func (c *causes) seeLink(p, q *process) {
 
 // clocksAreApart allows for the error with which a node measures a peer's clock: half a round trip.
 func (c *causes) clocksAreApart(p, q *process) bool {
-	return abs(time.Duration(p.hardware.wall()-q.hardware.wall())*time.Millisecond) > c.world.plan.clock.maxSkew*4/5
+	return abs(time.Duration(p.hardware.wall()-q.hardware.wall())*time.Millisecond) > agreement-c.world.plan.clock.maxSkew
 }
 
 // note records an instantaneous fault of a link, or of a machine if q is nil.

@@ -159,7 +159,7 @@ func (s *search) isLatent(f *cause) bool {
 	switch f.what {
 	case lowDiskCause, fullDiskCause:
 		return !s.isSteady() || s.send || f.what == fullDiskCause && f.to >= s.since
-	case skewCause, jumpCause:
+	case skewCause:
 		return !s.isSteady() || f.to >= s.since
 	}
 	return false

@@ -134,8 +134,10 @@ type faults struct {
 	script         []FaultEvent // all attempted events, including skipped ones
 	stopped        bool
 	partitions     int           // number of the latest partition
-	wrongClock     *process      // the node whose clock is too far off to lead, or nil
+	wrongClock     *process      // the node whose clock is wrong, or nil
 	hadWrongClock  bool          // wrongClock has been set at some point
+	bootError      time.Duration // see noteBootError
+	allSkewedAt    time.Duration // the start of ordinary skew, or 0
 	majorityLostAt time.Duration // when a majority had lost data, or 0
 	rolledBack     *process      // the rolled-back node; other faults wait until the rollback is detected
 	longestFreeze  time.Duration // the longest time that a clock was frozen
@@ -310,7 +312,7 @@ func (f *faults) healNode(p *process, skew time.Duration) {
 	p.hardware.thaw()
 	p.hardware.setDrift(0)
 	if !f.world.plan.faultFree {
-		f.setSkew(p, skew)
+		p.hardware.setSkew(skew)
 	}
 	p.start()
 	p.resume()

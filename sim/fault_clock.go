@@ -12,7 +12,7 @@ import (
 )
 
 // Fault model of clocks: wall clocks jump and drift within bounds. A wall clock may stop for a while and then be corrected. One clock at a
-// time may be so skewed, by a second or by weeks, that its node must not lead; the node may restart with it. See node_clock.go for what a
+// time may be wrong, by a second or by weeks, and its node may restart with it. See node_clock.go for what a
 // node reads.
 //
 // A wrong clock may overlap with every other fault, from the first boot on. It is corrected only if a shard is left with a sole voter,
@@ -20,6 +20,9 @@ import (
 
 // maxWrongClock bounds the offset of a wrong clock. It exceeds the longest retention period.
 const maxWrongClock = 30 * 24 * time.Hour
+
+// agreement is how far apart the manual lets two clocks be without any effect on service.
+const agreement = 10 * time.Second
 
 var faultJump = &faultKind{
 	name: "jump", about: "the wall clock jumps",
@@ -32,17 +35,9 @@ var faultJump = &faultKind{
 	inject: func(f *faults, e FaultEvent) {
 		if p := f.victim(e); p != f.wrongClock {
 			f.happens(e)
-			f.setSkew(p, e.Skew)
+			p.hardware.setSkew(e.Skew)
 		}
 	},
-}
-
-// setSkew steps a clock. A node whose clock has jumped may not lead until it has compared it with the others.
-func (f *faults) setSkew(p *process, skew time.Duration) {
-	before := p.hardware.wall()
-	if p.hardware.setSkew(skew); abs(time.Duration(p.hardware.wall()-before)*time.Millisecond) > f.world.plan.clock.maxSkew/3 {
-		f.world.causes.note(p, nil, jumpCause)
-	}
 }
 
 var faultDrift = &faultKind{
@@ -65,7 +60,7 @@ var faultDrift = &faultKind{
 }
 
 var faultBadClock = &faultKind{
-	name: "bad clock", formerly: "astray", about: "the wall clock is too skewed for the node to lead",
+	name: "bad clock", formerly: "astray", about: "the wall clock is wrong",
 	fields: []string{"skew", "for", "then"}, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r, clock := f.random, &f.world.plan.clock
@@ -90,7 +85,7 @@ var faultBadClock = &faultKind{
 }
 
 var faultClockRestart = &faultKind{
-	name: "clock restart", about: "the node crashes and restarts while its wall clock is too skewed for it to lead",
+	name: "clock restart", about: "the node crashes and restarts while its wall clock is wrong",
 	fields: []string{"for"}, secondary: true, betweenNodes: true,
 	inject: func(f *faults, e FaultEvent) {
 		if f.victim(e) == f.wrongClock {
@@ -124,7 +119,7 @@ var faultFreeze = &faultKind{
 }
 
 var faultStuck = &faultKind{
-	name: "stuck", about: "the wall clock stops until it is too skewed for the node to lead",
+	name: "stuck", about: "the wall clock stops until it is wrong",
 	fields: []string{"for"}, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
 		e.Duration = f.random.Duration(1, 5)*f.world.plan.clock.maxSkew + f.random.Duration(0, time.Second)
@@ -160,8 +155,7 @@ func abs[N int | time.Duration](n N) N { return max(n, -n) }
 // last measurement.
 const remeasured = 20
 
-// misset temporarily skews a node's clock so far that the node must not lead. It returns false if another clock is wrong or was until
-// recently.
+// misset makes a node's clock wrong for a while. It returns false if another clock is wrong or was until recently.
 func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 	w := f.world
 	if f.wrongClock != nil || w.hasSoleVoter() {
@@ -176,6 +170,7 @@ func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 func (f *faults) correctClock(p *process, at time.Duration, right func()) {
 	w := f.world
 	w.After(min(sampleEvery, at-w.Now()), func() {
+		f.noteBootError(p)
 		switch {
 		case f.wrongClock != p:
 		case w.Now() < at && !w.hasSoleVoter():
@@ -189,6 +184,17 @@ func (f *faults) correctClock(p *process, at time.Duration, right func()) {
 			})
 		}
 	})
+}
+
+// noteBootError records a limit of G11. A node that starts and reads only two clocks, which agree, takes the earlier. Its time is then
+// behind by as much as the wrong clock.
+func (f *faults) noteBootError(wrong *process) {
+	w := f.world
+	behind := w.Now() - time.Duration(wrong.hardware.wall()-Epoch)*time.Millisecond
+	isStarting := func(p *process) bool { return p.joined && w.Now()-p.startedAt < 10*time.Second }
+	if behind < agreement+w.plan.clock.maxSkew && slices.ContainsFunc(w.processes, isStarting) {
+		f.bootError = max(f.bootError, behind)
+	}
 }
 
 func (w *World) hasSoleVoter() bool {
@@ -258,7 +264,7 @@ func (f *faults) tolerance() time.Duration {
 	if f.hadWrongClock {
 		skew = max(skew, w.plan.clock.maxSkew)
 	}
-	return 2*skew + millionths(w.Now(), 2*int64(w.plan.clock.drift)) + 5*time.Millisecond
+	return 2*skew + f.bootError + millionths(w.Now(), 2*int64(w.plan.clock.drift)) + 5*time.Millisecond
 }
 
 // leaderTime bounds the clock of a leader at a true time.
@@ -273,7 +279,10 @@ func (f *faults) clockError(at time.Duration) time.Duration {
 	w := f.world
 	off := w.plan.clock.skew + f.longestFreeze + millionths(at, int64(w.plan.clock.drift)) + 5*time.Millisecond
 	if f.hadWrongClock {
-		off += w.plan.clock.maxSkew * 3 / 2
+		off += w.plan.clock.maxSkew*3/2 + f.bootError
+	}
+	if f.allSkewedAt != 0 && at >= f.allSkewedAt {
+		off += ordinarySkew + w.plan.clock.maxSkew
 	}
 	return off
 }

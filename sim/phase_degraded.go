@@ -36,9 +36,6 @@ func (t *failoverTrial) degrade(leader *process, shard int) bool {
 		engine.Violate(model.Live, "", "%v serves no write through node %d, %v into the only fault (%s)", model.Shard(shard), t.waiting[0].id,
 			(w.Now() - e.At).Round(time.Millisecond), e.text())
 	}
-	if w.faults.wrongClock == leader && leader.leads(shard) {
-		engine.Violate(model.MonotonicTime, "", "node %d still leads %v, although its clock is off by %v", leader.id, model.Shard(shard), e.Skew)
-	}
 	w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
 	return true
 }

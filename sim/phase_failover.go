@@ -64,7 +64,7 @@ func failoverPhase(w *World) {
 	if t.missWrites(leader, shard) || degradeLinks(leader, shard) {
 		return
 	}
-	if t.forkLog(leader, shard) || t.rollOut(shard) {
+	if t.forkLog(leader, shard) || t.rollOut(shard) || t.skewAllClocks(leader) {
 		return
 	}
 	if t.degrade(leader, shard) || cutOneLink(w, voters) {

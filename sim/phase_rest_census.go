@@ -36,7 +36,7 @@ var keptAtRest = []string{
 	"iam.Cache.policies",
 	// Historical records.
 	"node.checkpointer.logBytes", "node.checkpointer.entries", "node.checksumTable.rounds", "node.leadership.transfers",
-	"node.SharedTime.offset", "daemon.Daemon.dropped", "daemon.balancer.checks", "daemon.balancer.failures",
+	"daemon.Daemon.dropped", "daemon.balancer.checks", "daemon.balancer.failures",
 	"fitness.probation.incidents", "fitness.Monitor.samples", "identity.Identity.incarnations",
 	"node.service.sessions", // only later calls remove its tombstones
 	"node.Replica.log",      // see countLog

@@ -2,7 +2,9 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"sqsd/model"
@@ -28,20 +30,24 @@ const (
 	ntpDelay = 9 * time.Minute
 )
 
-type soleVoterTrial struct {
+type clockTrial struct {
 	random   engine.Random
 	now      time.Duration // true time
-	wrong    time.Duration // the error of the voter's clock
-	cutOff   bool
-	nodes    []*trialNode // the first is the voter
+	wrong    time.Duration // the error of the quorum's clocks
+	quorum   node.NodeID   // the nodes up to this one are a quorum of the voters
+	cutOff   bool          // the quorum reaches no other node
+	nodes    []*trialNode
 	inFlight []func()
 	sentAt   []time.Duration
 	story    string
+
+	servedAlone  bool // the quorum has served by its own clocks, so queue time may stay wrong
+	loggedExpiry bool
 }
 
 // trialNode is the environment of a replica.
 type trialNode struct {
-	trial   *soleVoterTrial
+	trial   *clockTrial
 	config  node.Config
 	disk    disk.Disk
 	replica *node.Replica
@@ -57,7 +63,7 @@ func soleVoterPhase(w *World) {
 	if nodes == 1 && downtime > 0 && r.Chance(50) { // the start with the wrong clock is also an upgrade
 		format = codec.FormatReprieve - 1
 	}
-	t := newSoleVoterTrial(r, nodes, format)
+	t := newClockTrial(r, nodes, 1, format)
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
 	if format >= codec.FormatSavedSends {
 		t.checkRetryAfterRestart()
@@ -83,33 +89,60 @@ func soleVoterPhase(w *World) {
 	if r.Chance(50) {
 		t.nodes[0].start()
 	}
-	t.cutOff = false
+	if t.cutOff = false; wrong > 0 && r.Chance(50) {
+		t.bootWrongAgain(wrong)
+	}
+	t.checkRetention(max(0, wrong))
+}
+
+// bootWrongAgain is the next boot of a machine whose hardware clock is always ahead.
+func (t *clockTrial) bootWrongAgain(wrong time.Duration) {
+	t.story += ", and again at a later boot"
+	t.run(time.Second)
+	t.now += time.Hour
+	t.send()
+	t.wrong = wrong
+	t.nodes[0].start()
+	t.checkKept()
+	t.wrong = 0
+}
+
+// checkRetention checks that the messages last for their retention period, and at most late beyond it.
+func (t *clockTrial) checkRetention(late time.Duration) {
 	for range 8 {
 		t.checkKept()
-		t.now += r.Duration(0, day)
+		t.now += t.random.Duration(0, day)
 	}
-	if t.now += defaultRetention + max(0, wrong); t.count() > 0 {
+	if t.now += defaultRetention + late; t.count() > 0 {
 		engine.Violate(model.MonotonicTime, "", "messages never expire: %s", t.story)
 	}
 }
 
-func newSoleVoterTrial(r engine.Random, nodes int, format node.Format) *soleVoterTrial {
-	t := &soleVoterTrial{random: r, now: time.Second}
-	ids := []node.NodeID{1, 2, 3}[:nodes]
+func newClockTrial(r engine.Random, nodes, voters int, format node.Format) *clockTrial {
+	t := &clockTrial{random: r, now: time.Second, quorum: node.NodeID(voters/2 + 1)}
+	ids := []node.NodeID{1, 2, 3, 4, 5}[:nodes]
 	for _, id := range ids {
 		c := node.DefaultConfig()
-		c.Node, c.Shards, c.Peers, c.Join, c.Account, c.Region = id, 1, ids[:1], id != 1, account, region
+		c.Node, c.Shards, c.Peers, c.Join, c.Account, c.Region = id, 1, ids[:voters], int(id) > voters, account, region
 		c.Format = format
 		c.KnownNodes = func() []node.NodeID { return ids }
 		n := &trialNode{trial: t, config: c, disk: memdisk.Open(func(done func()) { t.inFlight = append(t.inFlight, done) })}
 		t.nodes = append(t.nodes, n)
 		n.start()
 	}
+	t.awaitLeader()
 	t.run(2 * time.Second) // the format upgrade
 	return t
 }
 
-func (t *soleVoterTrial) run(d time.Duration) {
+func (t *clockTrial) awaitLeader() {
+	leads := func(n *trialNode) bool { return n.replica.Status().Leading }
+	for end := t.now + recoveryTime; t.now < end && !slices.ContainsFunc(t.nodes, leads); {
+		t.run(time.Second)
+	}
+}
+
+func (t *clockTrial) run(d time.Duration) {
 	for end := t.now + d; t.now < end; t.now += t.nodes[0].config.Tick {
 		for busy := true; busy; busy = len(t.inFlight) > 0 {
 			events := t.inFlight
@@ -124,7 +157,7 @@ func (t *soleVoterTrial) run(d time.Duration) {
 	}
 }
 
-func (t *soleVoterTrial) call(req wire.Request) (result node.Result) {
+func (t *clockTrial) call(req wire.Request) (result node.Result) {
 	t.nodes[0].replica.Submit(&node.Call{Request: req, Done: func(r node.Result) { result = r }})
 	if t.run(2 * time.Second); result.Response == nil {
 		engine.Violate(model.Live, "", "%s is not served (%v): %s", req.Action(), result.Err, t.story)
@@ -132,16 +165,17 @@ func (t *soleVoterTrial) call(req wire.Request) (result node.Result) {
 	return result
 }
 
-func (t *soleVoterTrial) send() {
+func (t *clockTrial) send() {
 	t.sentAt = append(t.sentAt, t.now)
 	at := t.call(trialSend()).At
-	if off := time.Duration(at.Time-Epoch)*time.Millisecond - t.now; len(t.nodes) > 1 && !t.cutOff && abs(off) > 3*time.Second {
-		engine.Violate(model.OneBadNode, "", "queue time is off by %v, although two clocks are right: %s", off, t.story)
+	t.servedAlone = t.servedAlone || t.cutOff || len(t.nodes) == 1
+	if off := time.Duration(at.Time-Epoch)*time.Millisecond - t.now; !t.servedAlone && abs(off) > 3*time.Second {
+		engine.Violate(model.OneBadNode, "", "queue time is off by %v, although most clocks are right: %s", off, t.story)
 	}
 }
 
 // checkRetryAfterRestart sends the first message. In a cluster, a retry seldom reaches a leader that has restarted since its send.
-func (t *soleVoterTrial) checkRetryAfterRestart() {
+func (t *clockTrial) checkRetryAfterRestart() {
 	t.sentAt = append(t.sentAt, t.now)
 	for number := range uint8(3) {
 		send := trialSend()
@@ -160,7 +194,7 @@ func trialSend() wire.Request {
 	return &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: "m"}}
 }
 
-func (t *soleVoterTrial) count() int {
+func (t *clockTrial) count() int {
 	resp := t.call(&wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: "q"}}).Response
 	text, _ := resp.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrMessages)
 	n, _ := strconv.Atoi(text)
@@ -168,7 +202,7 @@ func (t *soleVoterTrial) count() int {
 }
 
 // checkKept counts the messages, which expire in the order of their sends. Clock errors below a minute are not compensated.
-func (t *soleVoterTrial) checkKept() {
+func (t *clockTrial) checkKept() {
 	if lost := len(t.sentAt) - t.count(); lost > 0 && t.now-t.sentAt[lost-1] < defaultRetention-time.Minute {
 		engine.Violate(model.Durable, "", "a message expired within %v of its send: %s", t.now-t.sentAt[lost-1], t.story)
 	}
@@ -187,14 +221,14 @@ func (n *trialNode) start() {
 }
 
 func (n *trialNode) Now() wire.Time {
-	if n.config.Join {
+	if n.config.Node > n.trial.quorum {
 		return Epoch + wire.Time(n.trial.now.Milliseconds())
 	}
 	return Epoch + wire.Time((n.trial.now + n.trial.wrong).Milliseconds())
 }
 
 func (n *trialNode) Send(to node.NodeID, _ node.ShardID, frame []byte) {
-	if t := n.trial; !t.cutOff {
+	if t := n.trial; !t.cutOff || (to > t.quorum) == (n.config.Node > t.quorum) {
 		t.inFlight = append(t.inFlight, func() { t.nodes[to-1].replica.Deliver(n.config.Node, frame) })
 	}
 }
@@ -203,9 +237,12 @@ func (n *trialNode) Fail(_ node.ShardID, err error) {
 	engine.Violate(model.NoSilentCorruption, "", "a replica failed with %q: %s", err, n.trial.story)
 }
 
+func (n *trialNode) Logf(_ node.ShardID, format string, _ ...any) {
+	n.trial.loggedExpiry = n.trial.loggedExpiry || strings.HasPrefix(format, "deleted messages at the end of their retention period")
+}
+
 func (n *trialNode) Elapsed() time.Duration            { return n.trial.now }
 func (*trialNode) WakeAt(time.Duration)                {}
 func (*trialNode) Warnf(node.ShardID, string, ...any)  {}
-func (*trialNode) Logf(node.ShardID, string, ...any)   {}
 func (*trialNode) Debugf(node.ShardID, string, ...any) {}
 func (*trialNode) Probe(string)                        {}

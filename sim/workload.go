@@ -42,7 +42,7 @@ var workloads = []workload{
 	{setUp: checkRestarts}, {setUp: checkFallbacks}, {setUp: checkCreditTaken},
 
 	// These need a cluster that the others have finished with.
-	outageWorkload, {end: importTrialPhase}, failoverWorkload, settingsWorkload, {end: soleVoterPhase},
+	outageWorkload, {end: importTrialPhase}, failoverWorkload, settingsWorkload, clockWorkload,
 }
 
 // runStage runs one stage of all workloads.

@@ -158,6 +158,9 @@ const (
 	FormatRetryBackoff = Format6
 	// FormatExtensionAttributes adds the queue attributes that SQS does not have: the pause, and the retry backoff in effect.
 	FormatExtensionAttributes = Format6
+
+	// FormatUnconfirmedTime records in a shard's reprieve that a minority of the clocks stamps its entries.
+	FormatUnconfirmedTime = Format7
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

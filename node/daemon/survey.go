@@ -79,6 +79,7 @@ func (d *Daemon) healthReport() health.Report {
 	for _, s := range all {
 		r.ClockDispute = max(r.ClockDispute, int64(math.Ceil(s.ClockDispute.Seconds())))
 		r.ExpiryHold = max(r.ExpiryHold, int64(s.ExpiryHold.Seconds()))
+		r.MinorityTime = r.MinorityTime || s.MinorityTime
 		r.QueueTimeAhead = max(r.QueueTimeAhead, int64(s.TimeAhead.Seconds()))
 		if s.Leader == 0 && !s.Removed && (s.Members.Has(s.Member) || s.Applied < s.Last) {
 			r.Leaderless = append(r.Leaderless, s.Shard)

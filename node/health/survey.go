@@ -37,6 +37,8 @@ type Report struct {
 	QueueTimeAhead int64 `json:"queueTimeAheadSeconds,omitzero"`
 	// ExpiryHold is how many more seconds a shard holds expiry because the clock may be ahead.
 	ExpiryHold int64 `json:"expiryHoldSeconds,omitzero"`
+	// MinorityTime is set while no majority of the clocks has confirmed the time by which the node serves.
+	MinorityTime bool `json:"minorityTime,omitzero"`
 	// Starting means that the node has not caught up since its start, and is not ready.
 	Starting bool `json:"starting,omitzero"`
 	// Incomplete means that some replicas did not respond, so the report may omit problems.

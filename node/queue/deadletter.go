@@ -114,7 +114,7 @@ func (m *Machine) addDeadLetter(q *queue, r *message, first wire.Time, receives 
 		r.sent, r.dedup = m.now, r.id.String()
 	} else if m.isExpired(q, r.sent) {
 		m.probe(ProbeDeadLetterExpired)
-		m.emit(q, 0, Event{Kind: RetentionExpired})
+		m.noteExpired(q, 0)
 		if m.format >= codec.FormatExpiredDeadLetters {
 			q.Expired++
 			m.touch(q)

@@ -128,7 +128,7 @@ func (m *Machine) expireOldest(q *queue, limit wire.Time, left *budget) (n int) 
 			n++
 			fresh = q.firstRun
 		}
-		m.emit(q, at.ordinal, Event{Kind: RetentionExpired})
+		m.noteExpired(q, at.ordinal)
 		q.Expired++
 		m.takeFresh(q, 1)
 		old.remove(&q.ungrouped)
@@ -207,6 +207,20 @@ func (b *expiryScan) end() {
 	}
 }
 
+// noteExpired reports an expired message to Config.OnEvent and TakeExpired.
+func (m *Machine) noteExpired(q *queue, ordinal uint64) {
+	m.emit(q, ordinal, Event{Kind: RetentionExpired})
+	m.countExpired(q)
+}
+
+func (m *Machine) countExpired(q *queue) { m.expired, m.expiredIn = m.expired+1, q.name }
+
+// TakeExpired returns how many messages have expired since the previous call, and the queue of the last.
+func (m *Machine) TakeExpired() (n uint64, queueName string) {
+	n, m.expired = m.expired, 0
+	return n, m.expiredIn
+}
+
 // mustBeStored is like storedFrom, but stops the machine if it finds no message.
 func (m *Machine) mustBeStored(q *queue, ordinal uint64) stored {
 	s, ok := m.storedFrom(q, ordinal)
@@ -218,7 +232,7 @@ func (m *Machine) mustBeStored(q *queue, ordinal uint64) stored {
 
 // removeExpired removes an expired message from its index and returns its group. The caller must delete the record and update the group.
 func (m *Machine) removeExpired(q *queue, at *stored, isDeadLetter bool) *group {
-	m.emit(q, at.ordinal, Event{Kind: RetentionExpired})
+	m.noteExpired(q, at.ordinal)
 	q.Expired++
 	if isDeadLetter && q.isFIFO {
 		m.probe(ProbeExpiredLetterInGroup)

@@ -147,7 +147,7 @@ func goldenRecords() []codec.Record {
 		&Namespace{"123456789012", "eu-west-1"},
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
 	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}, &outboxes{fanOut: FanOut{Dropped: 1}, droppedAt: goldenSent}},
-		goldenRefusalRecords(), []codec.Record{&Reprieve{goldenSent, goldenSent + 1, 300}, goldenSavedSends(), countsRecord{imported}})
+		goldenRefusalRecords(), []codec.Record{&Reprieve{goldenSent, goldenSent + 1, 300, false}, goldenSavedSends(), countsRecord{imported}})
 }
 
 func goldenSavedSends() *SavedSends {

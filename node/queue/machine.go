@@ -89,6 +89,8 @@ type Machine struct {
 	singletons singletons
 
 	emptyReceives uint64 // empty receives served by this replica; not replicated
+	expired       uint64 // see TakeExpired; not replicated
+	expiredIn     string
 	recent        recentSends
 	replay        *Replay       // nil except during a repair
 	splitHistory  *splitHistory // likewise, but also set on an intact shard

@@ -293,6 +293,7 @@ func (m *Machine) settleTransfer(q *queue, o *outboxEntry, outcome Outcome) {
 		m.probe(ProbeReturnPurged)
 	case m.isExpired(q, r.sent):
 		m.probe(ProbeReturnExpired)
+		m.countExpired(q)
 		q.Expired++
 	default:
 		m.probe(ProbeReturned)

@@ -10,7 +10,7 @@ import (
 // Reprieve postpones the expiry of a shard's messages while its time is in doubt. It is set by [Stamp.Reprieve], and the zero value
 // postpones nothing.
 type Reprieve struct {
-	// HeldAt is when the shard resumed after a long gap by an unconfirmed clock, which may be ahead. Nothing expires for [ExpiryHold] from
+	// HeldAt is when the leader last doubted the time, which may be ahead; 0 once the doubt has ended. Nothing expires for [ExpiryHold] from
 	// then, or for the retention period if that is shorter.
 	HeldAt wire.Time
 	// RestartedAt is when the clock stepped forward. The age of earlier messages is unknown, so they count as sent then.
@@ -18,14 +18,25 @@ type Reprieve struct {
 	// Lead is how far queue time is ahead of the clock. It is added to every retention period, because a message may have been stamped
 	// before the lead arose, or by another shard.
 	Lead wire.Time
+	// Unconfirmed tells the next leader that a minority of the clocks, which may be behind, has stamped the latest entries.
+	Unconfirmed bool
 }
 
 // ExpiryHold is how long NTP may take to correct a clock. It is part of the data format.
 const ExpiryHold = 10 * time.Minute
 
-// Code implements codec.Record.
+// Code implements codec.Record. The first byte also encodes Unconfirmed.
 func (r *Reprieve) Code(c *codec.Coder) {
-	c.Format(byte(codec.FormatReprieve))
+	layout := codec.FormatReprieve
+	if r.Unconfirmed {
+		layout = codec.FormatUnconfirmedTime
+	}
+	if c.FormatUpTo((*byte)(&layout), byte(codec.FormatUnconfirmedTime)); layout < codec.FormatReprieve {
+		c.Fail(codec.ErrNumber)
+	}
+	if c.Reading() {
+		r.Unconfirmed = layout >= codec.FormatUnconfirmedTime
+	}
 	c.Time(&r.HeldAt)
 	c.Time(&r.RestartedAt)
 	c.Time(&r.Lead)

@@ -121,7 +121,7 @@ func oneOf[S ~string](target *S, choices ...S) func(string) error {
 
 const maxWindow = 24 * time.Hour
 
-// window parses the duration for which an operation is rejected.
+// window parses the duration for which an operation is rejected or postponed.
 func window(target *time.Duration) func(string) error {
 	return func(text string) error {
 		d, err := value.Duration(text)

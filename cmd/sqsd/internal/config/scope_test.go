@@ -14,12 +14,12 @@ import (
 )
 
 // guarded settings concern the whole cluster, but a rule of their own makes a mismatch harmless.
-var guarded = []string{"shards", "replicas", "max-format", "peers", "id"}
+var guarded = []string{"shards", "replicas", "max-format", "peers", "id", "hold-expiry"}
 
 // local settings affect neither stored data nor who may access it through a cluster that requires signatures.
 var local = strings.Fields(`config data-dir listen public-url max-connections memory-budget open-access tls-cert tls-key web-origins join
 	peer-address peer-listen peer-certs insecure-peers zone move-rate admin-listen console metrics-queues log-level log-format
-	machine metrics-listen test url-file chaos exit-with-parent`)
+	machine trust-clock metrics-listen test url-file chaos exit-with-parent`)
 
 // queueFileOptions are voted on as part of the queue file's digest.
 var queueFileOptions = []string{"queues-param", "queues-import-value", "queues-stack-name", "queues-stage"}

@@ -147,6 +147,10 @@ func (s *Settings) addSQSSettings() {
 	s.add("max-queue-bytes", size(&s.MaxQueueBytes), "0",
 		"`bytes` of messages at which a queue rejects sends, unless its tag "+wire.SizeLimitTag+" sets another limit; 0 for no limit")
 	s.add("purge-window", window(&s.PurgeWindow), "60s", "minimum `duration` between two purges of a queue; 0s disables the wait")
+	s.add("hold-expiry", window(&s.HoldExpiry), "0s",
+		"`duration` after the start for which messages are kept past their retention period; set it on all nodes after a long downtime")
+	s.addSwitch("trust-clock", &s.TrustClock,
+		"on a single-node server, expire messages at once after a downtime or a suspend, instead of allowing for a wrong clock")
 }
 
 func (s *Settings) addMonitoringSettings() {

@@ -75,6 +75,8 @@ type Config struct {
 	MaxQueueBytes  uint64 // default size limit of queues; 0 for none
 	DeletedWindow  time.Duration
 	PurgeWindow    time.Duration
+	HoldExpiry     time.Duration
+	TrustClock     bool
 	MaxFormat      node.Format
 	Test           bool        // test mode, see TestServer
 	URLFile        string      // test mode: file that receives the endpoint URL
@@ -273,6 +275,7 @@ func (v *Server) replicaConfig() node.Config {
 	v.setAuthorizers(&c)
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()
+	c.HoldExpiry, c.TrustClock = v.cfg.HoldExpiry, v.cfg.TrustClock
 	c.MaxQueueBytes, c.SmallQueueBytes = v.cfg.MaxQueueBytes, v.space.Reserve()/smallQueuesPerReserve
 	c.Budget = &node.Budget{PendingBytes: v.flow.Budget() / 2, CheckpointBytes: v.sizes.checkpoint, KeepBytes: v.sizes.keep}
 	return c

@@ -27,8 +27,8 @@ type check struct {
 }
 
 const (
-	// maxSkew is the largest clock offset at which a node may lead, and goodSkew the largest that is expected with NTP.
-	maxSkew, goodSkew = 500 * time.Millisecond, 100 * time.Millisecond
+	// maxSkew is the largest offset at which two clocks agree, and goodSkew the largest that is expected with NTP.
+	maxSkew, goodSkew = 10 * time.Second, 100 * time.Millisecond
 	// maxLead is how far queue time may be ahead of the clocks, for example after NTP has stepped them back.
 	maxLead = time.Minute
 	// slowSync is the log sync latency at which clients notice a slowdown.
@@ -84,14 +84,16 @@ var checks = []check{
 	}},
 	{InMinority, "run sqsd status on the other machines before you change anything", true, problems(health.Minority)},
 	{NodesUnreachable, "restart them, or replace lost nodes once the shards have a quorum: see sqsd members", true, unreachable},
-	{"shards wait because the clocks of the reachable nodes disagree", "correct the wrong clock, or start another node", true,
+	{"shards wait because the clocks of the reachable nodes disagree", "correct the wrong clock, or start a node that is down", true,
 		nodes(func(r *admin.Report) string {
 			return when(r.ClockDispute > 0, "by %v", time.Duration(r.ClockDispute)*time.Second)
 		})},
-	{"a node cannot confirm the time", "correct the wrong clock, or start another node", true,
+	{"a node cannot confirm the time", "correct the wrong clock, or start a node that is down", true,
 		nodes(func(r *admin.Report) string { return when(r.AwaitsTime && r.ClockDispute == 0, "it rejects requests") })},
+	{"no majority of the clocks has confirmed a node's time", "start the nodes that are down, and correct the wrong clocks", false,
+		nodes(func(r *admin.Report) string { return when(r.MinorityTime, "messages can expire late") })},
 	{"expiry is on hold because a node was down for long, or its clock is ahead",
-		"check its clock now, and correct it if it is wrong: overdue messages are deleted when the hold ends", false, heldExpiry},
+		"correct its clock if it is wrong, or raise MessageRetentionPeriod: overdue messages are deleted when the hold ends", false, heldExpiry},
 	{"nodes cannot reach each other", "check the network and the firewalls between them", false, problems(health.Disconnected)},
 	{"a recovery is not complete", "if sqsd recover is no longer running, run it again", true, problems(health.Recovering)},
 	{ShardsUnreachable, quorumAdvice, true, shardsWith(health.NoReplica)},
@@ -120,7 +122,7 @@ var checks = []check{
 		}
 		return lowDisk(f)
 	}},
-	{"a node cannot lead shards because of clock skew", "synchronize its clock with NTP", true,
+	{"a node's clock is wrong", "synchronize it with NTP: otherwise shards can stop if nodes restart while another is down", true,
 		nodes(func(r *admin.Report) string { return when(skew(r) > maxSkew, "%+.3f s", r.ClockAhead) })},
 	{"a node stalls or is much slower than its peers, so it avoids leadership",
 		"repair or replace it, and send clients to other nodes: see \"Slow nodes\" in docs/monitoring.md", true, slowNodes},
@@ -198,7 +200,7 @@ var checks = []check{
 			ahead := time.Duration(r.QueueTimeAhead) * time.Second
 			return when(ahead > maxLead, "by %v", ahead)
 		})},
-	{"a node's clock is skewed", "synchronize its clock with NTP: a node with more than 0.5 s of skew cannot lead shards", false,
+	{"a node's clock is skewed", "synchronize its clock with NTP: beyond 10 s, a restart can stop shards", false,
 		nodes(func(r *admin.Report) string {
 			return when(skew(r) > goodSkew && skew(r) <= maxSkew, "%+.3f s", r.ClockAhead)
 		})},
@@ -360,6 +362,9 @@ func heldExpiry(f *Facts) []string {
 		return nil
 	}
 	return nodes(func(r *admin.Report) string {
+		if r.MinorityTime {
+			return when(r.ExpiryHold > 0, "the hold ends when a majority of the nodes confirms the time")
+		}
 		return when(r.ExpiryHold > 0, "it started at %s UTC by its clock, and the hold ends within %v",
 			r.Started.UTC().Format(time.DateTime), time.Duration(r.ExpiryHold)*time.Second)
 	})(f)

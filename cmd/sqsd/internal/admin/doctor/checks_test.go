@@ -106,7 +106,8 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		"expiry is on hold because a node was down for long, or its clock is ahead": func(_ *Facts, r *admin.Report, q *admin.Queue) {
 			r.ExpiryHold, q.Age = 590, 2*q.Retention
 		},
-		"a node cannot lead shards because of clock skew": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -0.6 },
+		"a node's clock is wrong":                               func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -11 },
+		"no majority of the clocks has confirmed a node's time": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.MinorityTime = true },
 		"a node stalls or is much slower than its peers, so it avoids leadership": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[2].Slow = "disk"
 		},

@@ -1,0 +1,108 @@
+package clocks
+
+import (
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+const (
+	second = time.Second
+	day    = 24 * time.Hour
+)
+
+// read returns the readings of a node whose own clock is the first.
+func read(nodes int, clocks ...time.Duration) Readings {
+	return Readings{At: time.Hour, Own: clocks[0], Peers: clocks[1:], Nodes: nodes, Precision: second / 2, SoleVoter: nodes == 1}
+}
+
+func TestDecide(t *testing.T) {
+	confirmed := Decide(Time{}, read(3, 0, 0, 0))
+	for name, c := range map[string]struct {
+		before       Time
+		readings     Readings
+		source       Source
+		offset, skew time.Duration
+	}{
+		"single node":                     {Time{}, read(1, day), OnlyClock, day, 0},
+		"no peer responds":                {Time{}, read(3, day), Unknown, 0, 0},
+		"small skew is shown":             {Time{}, read(3, second/5, 0), Majority, second / 5, second / 5},
+		"two clocks seconds apart":        {Time{}, read(3, 3*second, 0), Majority, 0, 3 * second},
+		"two against two":                 {Time{}, read(4, second, second, 0, 0), Majority, 0, second},
+		"two clocks days apart":           {Time{}, read(3, day, 0), Unknown, 0, day},
+		"three clocks days apart":         {Time{}, read(3, day, 0, -day), Majority, 0, day},
+		"two wrong clocks of five":        {Time{}, read(5, 5*day, 9*day, 0, 0, 0), Majority, 0, 5 * day},
+		"only two of five":                {Time{}, read(5, day, day), Minority, day, 0},
+		"two against one of five":         {Time{}, read(5, day, day, 0), Minority, day, 0},
+		"confirmed, then a minority":      {confirmed, read(5, day, day), Majority, 0, day},
+		"confirmed, then one clock slips": {confirmed, read(3, -3*second, 0), Majority, 0, -3 * second},
+	} {
+		if got := Decide(c.before, c.readings); got.Source != c.source || got.Offset != c.offset || got.Skew != c.skew {
+			t.Errorf("%s: got %+v, want source %d, offset %v and skew %v", name, got, c.source, c.offset, c.skew)
+		}
+	}
+}
+
+func between(t *rapid.T, low, high time.Duration) time.Duration {
+	return time.Duration(rapid.Int64Range(low.Milliseconds(), high.Milliseconds()).Draw(t, "ms")) * time.Millisecond
+}
+
+func TestSecondsOfSkewAlwaysYieldATime(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		clocks := make([]time.Duration, rapid.IntRange(2, 7).Draw(t, "reachable"))
+		for i := range clocks {
+			clocks[i] = between(t, 0, Agreement)
+		}
+		if got := Decide(Time{}, read(rapid.IntRange(len(clocks), 9).Draw(t, "nodes"), clocks...)); got.Source == Unknown {
+			t.Fatalf("no time from %v", clocks)
+		}
+	})
+}
+
+func TestMinorityNeverConfirmsAWrongTime(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		nodes, now := rapid.IntRange(3, 8).Draw(t, "nodes"), Time{}
+		for range 5 {
+			clocks := make([]time.Duration, nodes)
+			for i := range (nodes - 1) / 2 {
+				clocks[i] = between(t, -day, day)
+			}
+			clocks = rapid.Permutation(clocks).Draw(t, "clocks")[:rapid.IntRange(1, nodes).Draw(t, "reachable")]
+			if now = Decide(now, read(nodes, clocks...)); now.Source == Majority && (now.Offset.Abs() > Agreement || now.Latest < 0) {
+				t.Fatalf("confirmed %+v from %v", now, clocks)
+			}
+		}
+	})
+}
+
+func TestPostponeAfterDowntime(t *testing.T) {
+	const written = 1000 * day
+	ms := func(d time.Duration) wire.Time { return wire.Time(d.Milliseconds()) }
+	for name, c := range map[string]struct {
+		source   Source
+		policy   Policy
+		old      queue.Reprieve
+		downtime time.Duration
+		held     bool
+	}{
+		"cluster":                  {source: Majority, downtime: 7 * day},
+		"cluster with a hold":      {source: Majority, policy: Policy{Hold: time.Hour}, downtime: 7 * day, held: true},
+		"majority ends a hold":     {source: Majority, old: queue.Reprieve{HeldAt: ms(written)}},
+		"minority":                 {source: Minority, downtime: 2 * time.Minute, held: true},
+		"minority is not trusted":  {source: Minority, policy: Policy{TrustOnlyClock: true}, downtime: day, held: true},
+		"single node":              {source: OnlyClock, downtime: 7 * day, held: true},
+		"single node reboots":      {source: OnlyClock, downtime: 5 * time.Minute},
+		"single node is trusted":   {source: OnlyClock, policy: Policy{TrustOnlyClock: true}, downtime: 7 * day},
+		"the same wrong clock too": {source: OnlyClock, old: queue.Reprieve{Lead: ms(5 * day)}, held: true},
+	} {
+		now := written + c.downtime
+		got := Postpone(Time{Source: c.source, Offset: now}, c.policy, Shard{Reprieve: c.old, Previous: ms(written), Next: ms(now)})
+		if (got.HeldAt != 0) != c.held || got.RestartedAt != 0 || got.Lead != 0 {
+			t.Errorf("%s: got %+v, want a hold: %t", name, got, c.held)
+		}
+	}
+}
