@@ -43,7 +43,7 @@ var importWorkload = workload{
 
 var faultImport = &faultKind{
 	name: "import", about: "the operator imports a copy of the latest backup at the node",
-	fields: []string{"count", "for", "expiring"}, secondary: true, admin: true,
+	fields: []string{"count", "for", "expiring", "repeated"}, secondary: true, admin: true,
 	check: func(e *FaultEvent, _ *Plan) error {
 		if e.Count > mostImported {
 			return fmt.Errorf("the count is %d, want at most %d", e.Count, mostImported)
@@ -55,6 +55,10 @@ var faultImport = &faultKind{
 			f.happens(e)
 			i := &importJob{world: w, step: e, prefix: fmt.Sprintf("%s%d-", importPrefix, len(w.imports.jobs)+1)}
 			w.imports.jobs = append(w.imports.jobs, i)
+			if i.isRepeated() {
+				repeatImport(i, f.victim(e))
+				return
+			}
 			w.backups.repeatUntil(func() bool { return w.backups.latest != nil }, func() {
 				i.copyBackup(w.backups.latest)
 				i.run(f.victim(e))
@@ -120,6 +124,8 @@ type importJob struct {
 	began   time.Duration
 	expired int // messages that had expired long before
 
+	restarted restorable // see restartedMessage
+
 	running   bool
 	attempts  int
 	reported  int              // messages that its attempts have reported as new
@@ -131,6 +137,9 @@ type importJob struct {
 }
 
 func (i *importJob) isDone() bool { return i.successes == 2 }
+
+// isRepeated reports whether the step is the operation of ordinary_import.go.
+func (i *importJob) isRepeated() bool { return i.step.State }
 
 // isDrill reports whether the import uses the files of backup_import_drills.go. One that is timed to meet an expiry does not.
 func (i *importJob) isDrill() bool { return i.world.plan.drills && i.step.Delay == 0 }
@@ -170,6 +179,7 @@ func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Resto
 		if i.successes == 0 {
 			in.pause, in.mayEnd = i.step.Duration/uploadPieces, i.meetsSplit
 		}
+		selection.OverwriteSettings = i.isDrill() // some queues exist with other settings
 		got, err := at.daemon.Restore(ctx, in, selection, nil)
 		sum.Queues += got.Queues
 		sum.Forgotten += got.Forgotten

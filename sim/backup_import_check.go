@@ -52,6 +52,9 @@ func (all *imports) restoredMessage(t *queue.Transfer) *model.BackupMessage {
 	if i := all.jobOf(t.Target); i != nil {
 		for n := range i.content.Messages {
 			if m := &i.content.Messages[n]; m.ID == id && m.Queue == t.Target {
+				if i.isRepeated() && m.FirstSent != 0 {
+					return i.restartedMessage(*m, t)
+				}
 				return m
 			}
 		}
@@ -89,7 +92,7 @@ func (all *imports) requests() (ops []model.Operation) {
 func isDefinition(req wire.Request) bool {
 	switch req.(type) {
 	case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.TagQueueRequest,
-		*wire.CreateTopicRequest, *wire.SetTopicAttributesRequest, *wire.TagTopicRequest, *wire.SubscribeRequest:
+		*wire.CreateTopicRequest, *wire.SetTopicAttributesRequest, *wire.TagTopicRequest, *wire.SubscribeRequest, *wire.UnsubscribeRequest:
 		return true
 	}
 	return false

@@ -126,3 +126,10 @@ func TestUnexplainedImportFailureIsViolation(t *testing.T) {
 		t.Errorf("the violation is %v, want one about the import", s.findings.Outage)
 	}
 }
+
+func TestRepeatedImportKeepsChangedSettingsAndLiveMessages(t *testing.T) {
+	s := playScenario(t, scenarioPlan(3, 2, 1<<20, 4096, "q0"))
+	s.Until(s.Now()+settling, nil)
+	s.faults.inject(FaultEvent{Kind: faultImport, Node: 2, Count: 6, State: true})
+	s.finishImport(t, s.imports.jobs[0], probeRepeatedImport)
+}

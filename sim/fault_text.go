@@ -46,7 +46,7 @@ func (e *FaultEvent) setting(name string) setting {
 		return duration(name, &e.Age, 0, longest)
 	case "state":
 		return boolean(name, &e.State)
-	case "corrupt", "rebuilt":
+	case "corrupt", "rebuilt", "repeated":
 		return omitEmpty(boolean(name, &e.State))
 	case "lasting":
 		return boolean(name, &e.Persistent)

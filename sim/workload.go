@@ -33,6 +33,7 @@ var workloads = []workload{
 	{stream: "uptimes", draw: func(p *Plan, r engine.Random) { p.clock.uptimes = r.Chance(70) }},
 	{stream: "fault schedule", draw: (*Plan).drawSchedule},
 	repairWorkload, splitWorkload, bootstrapWorkload, keyWorkload, operatorWorkload, backupWorkload, importWorkload, disasterWorkload,
+	repeatedImportWorkload,
 	activityWorkload, healthWorkload, hookWorkload,
 
 	// These only observe.

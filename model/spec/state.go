@@ -52,7 +52,7 @@ type message struct {
 	content   *wire.NewMessage
 	sender    string
 	sentAt    wire.Time // start of the retention period
-	firstSent wire.Time // time of the original send, if earlier; FIFO dead-letter queues only
+	firstSent wire.Time // time of the original send, if earlier; FIFO dead-letter queues and imports only
 	cameAt    wire.Time // time of arrival in this queue
 	visibleAt wire.Time
 	receives  int

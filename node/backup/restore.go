@@ -27,6 +27,11 @@ type Selection struct {
 	Topics []string
 	// Verified is the [Restored.Checksum] of a dry run, or empty. It replaces the backup's own checksum, which is much slower to compute.
 	Verified string
+	// OverwriteSettings gives existing queues and topics the backup's attributes, tags and subscriptions. That can expire their messages and
+	// bring back access that was withdrawn.
+	OverwriteSettings bool
+	// RestartRetention begins the retention period of every restored message again, so that none has expired.
+	RestartRetention bool
 }
 
 // isByName reports whether the selection is limited to named queues and topics.
@@ -40,7 +45,7 @@ func (s *Selection) names(key string) bool {
 	return slices.Contains(s.Queues, key)
 }
 
-// Restore imports the queues, topics and messages of a backup into a cluster. Existing queues get the backup's attributes and tags. Its
+// Restore imports the queues, topics and messages of a backup into a cluster. Existing queues and topics keep their settings. Its
 // last step resumes the waiting shards that it has restored in full.
 //
 // Restore can be retried after any failure, at any node and with any selection: each message is imported once. It reads the backup in one
@@ -69,8 +74,7 @@ type restorer struct {
 	shards    []node.Status        // as of the start, indexed by ID
 	blocked   map[string]wire.Time // see Cluster.BlockedNames
 	report    Restored
-	// maxTransfers bounds a batch. A queue has one in flight, so this and the commit latency limit its rate.
-	maxTransfers int
+	format    codec.Format // the oldest among the shards
 
 	header    Header
 	arns      *strings.Replacer // rewrites the backup's ARNs to the cluster's account and region
@@ -78,11 +82,12 @@ type restorer struct {
 	hasLosses bool
 	end       Summary
 
-	queues  []*target // all queues of the backup, selected or not
-	byName  map[string]*target
-	topics  []*queue.BackupTopic  // the selected ones
-	defined bool                  // the queues and topics have been created
-	touched map[node.ShardID]bool // the waiting shards that get messages
+	queues     []*target // all queues of the backup, selected or not
+	byName     map[string]*target
+	topics     []*restoredTopic      // the selected ones
+	topicCount uint32                // the number of topics so far, selected or not
+	defined    bool                  // the queues and topics have been created
+	touched    map[node.ShardID]bool // the waiting shards that get messages
 
 	sends   *queue.RememberCommand // buffered deduplication IDs of one queue or topic, or nil
 	streams uint32                 // the number of streams so far
@@ -119,8 +124,7 @@ func (r *restorer) begin(h Header) error {
 	if err := r.survey(format); err != nil {
 		return err
 	}
-	oldest := slices.MinFunc(r.shards, func(a, b node.Status) int { return cmp.Compare(a.Format, b.Format) })
-	r.maxTransfers = queue.ImportBatch(oldest.Format)
+	r.format = slices.MinFunc(r.shards, func(a, b node.Status) int { return cmp.Compare(a.Format, b.Format) }).Format
 	if r.selection.Replace {
 		if err := r.replace(); err != nil {
 			return err

@@ -7,33 +7,33 @@ import (
 	"sqsd/wire"
 )
 
-// The CLI and the console revoke a queue's grant when they delete a topic or a subscription. A topic that is restored without its queues
-// must get those grants back, or the queues refuse its copies. Nothing else in their policies changes.
+// The CLI and the console revoke a queue's grant when they delete a topic or a subscription. An operator names a topic to undo that, so
+// each subscription that returns gets its grant back. Nothing else in the policy changes. Other imports only warn of a missing grant.
 
-// grantee is a queue that is not selected, with the selected topics that deliver to it.
+// grantee is a queue that does not get the backup's policy, with the restored topics that deliver to it.
 type grantee struct {
 	Subscriber
 	granted, denied []string // topics
 }
 
-// restoreGrants prepares the queues of the topics that are selected by name.
+// restoreGrants prepares the queues of the subscriptions that are about to be restored.
 func (r *restorer) restoreGrants() error {
-	if len(r.selection.Topics) == 0 {
-		return nil
-	}
 	var topics []queue.TopicStatus
 	for _, t := range r.topics {
 		status := queue.TopicStatus{Name: t.Name}
-		for _, s := range t.Subscriptions {
-			_, _, name, _ := wire.ParseARN(s.Endpoint)
-			_, _, deadLetterQueue, _ := wire.ParseARN(wire.DeadLetterARN(s.Attributes))
+		subscriptions := t.pending
+		if r.selection.OverwriteSettings {
+			subscriptions = t.Subscriptions
+		}
+		for _, s := range subscriptions {
+			name, deadLetterQueue := queueOf(s.Endpoint), queueOf(wire.DeadLetterARN(s.Attributes))
 			status.Subscriptions = append(status.Subscriptions, queue.SubscriptionStatus{Queue: name, DeadLetterQueue: deadLetterQueue})
 		}
 		topics = append(topics, status)
 	}
 	var all []*grantee
 	for _, s := range Subscribers(topics) {
-		if !r.selects(s.Queue) {
+		if q := r.byName[s.Queue]; q == nil || !q.takesSettings() {
 			all = append(all, &grantee{Subscriber: s})
 		}
 	}
@@ -64,7 +64,7 @@ func (r *restorer) restoreGrant(g *grantee) error {
 	arns, before := wire.GrantedTopics(policy), wire.GrantedTopics(saved)
 	var added []string
 	for _, topic := range g.Topics {
-		if grants(before, topic) && !grants(arns, topic) {
+		if slices.Contains(r.selection.Topics, topic) && grants(before, topic) && !grants(arns, topic) {
 			arns, added = append(arns, wire.TopicARN(ns.Region, ns.Account, topic)), append(added, topic)
 		}
 	}

@@ -121,35 +121,25 @@ func TestRestoredTopicDoesNotResumeItsShard(t *testing.T) {
 	}
 }
 
-func TestSelectedTopicKeepsAndReportsSubscriptionsThatDiffer(t *testing.T) {
-	ref, raw := wire.TopicRef{Name: news}, wire.SubscriptionChange{Attributes: wire.Pairs{{Name: wire.AttrRawDelivery, Value: "true"}}}
-	subscribe := func(c *testCluster, name string) {
-		arn := wire.QueueARN("r", wire.DefaultAccount, name)
-		c.do(&wire.SubscribeRequest{TopicRef: ref, Protocol: "sqs", Endpoint: arn, SubscriptionChange: raw})
+func TestWholeImportWarnsOfRevokedGrantOfDeletedTopic(t *testing.T) {
+	c := linkedShards(t)
+	c.grant(failed, news)
+	file := c.backup(whole, 0, 1)
+	c.deleteNews()
+	c.grant(failed)
+	if wantNote(t, c.restore(file, Selection{}).Warnings, "does not allow topic "+news); c.policy(failed) != "" {
+		t.Errorf("the policy has become %s", c.policy(failed))
 	}
-	for note, change := range map[string]func(*testCluster, wire.SubscriptionRef){
-		"":                       func(*testCluster, wire.SubscriptionRef) {},
-		"which the backup lacks": func(c *testCluster, _ wire.SubscriptionRef) { subscribe(c, jobs) },
-		"in RawMessageDelivery:": func(c *testCluster, s wire.SubscriptionRef) {
-			c.do(&wire.SetSubscriptionAttributesRequest{SubscriptionRef: s, SubscriptionChange: raw})
-		},
-		"in RawMessageDelivery, SubscriptionArn:": func(c *testCluster, s wire.SubscriptionRef) {
-			c.do(&wire.UnsubscribeRequest{SubscriptionRef: s})
-			subscribe(c, failed)
-		},
-	} {
-		c := linkedShards(t)
-		file := c.backup(whole, 0, 1)
-		before, _ := c.topics(t.Context())
-		change(c, wire.SubscriptionRef{TopicRef: ref, ID: before[0].Subscriptions[0].ID})
-		before, _ = c.topics(t.Context())
+}
 
-		plan, got := c.restore(file, Selection{Topics: []string{news}, DryRun: true}), c.restore(file, onlyNews)
-		if wantNote(t, got.Warnings, note); len(got.Warnings) != min(len(note), 1) || !reflect.DeepEqual(plan, got) {
-			t.Errorf("%q: the dry run expected %+v, got %+v", note, plan, got)
-		}
-		if after, _ := c.topics(t.Context()); !reflect.DeepEqual(after[0].Subscriptions, before[0].Subscriptions) {
-			t.Errorf("%q: the subscriptions %+v have become %+v", note, before[0].Subscriptions, after[0].Subscriptions)
+func TestGrantOfExistingSubscriptionReturnsOnlyWithOverwrite(t *testing.T) {
+	c := linkedShards(t)
+	c.grant(failed, news)
+	file := c.backup(whole, 0, 1)
+	c.grant(failed)
+	for _, overwrite := range []bool{false, true} {
+		if c.restore(file, Selection{Topics: []string{news}, OverwriteSettings: overwrite}); (c.policy(failed) != "") != overwrite {
+			t.Errorf("overwrite %t: the policy is %q", overwrite, c.policy(failed))
 		}
 	}
 }

@@ -15,6 +15,9 @@ const defaultWindowBytes = 1 << 20
 // batchBytes bounds a batch. A larger message is sent alone.
 func batchBytes(windowBytes int) int { return windowBytes / 4 * 3 }
 
+// maxTransfers bounds a batch. A queue has one in flight, so this and the commit latency limit its rate.
+func (r *restorer) maxTransfers() int { return queue.ImportBatch(r.format) }
+
 // window holds the next messages to send. Queues proceed concurrently, and each queue's batches in order.
 type window struct {
 	queues  []*target
@@ -81,7 +84,7 @@ func (r *restorer) add(a *queue.BackupMessage) error {
 		route := r.route(q.Name)
 		r.touched[route[slices.IndexFunc(route, r.waits)]] = true
 	}
-	if r.window.add(q, s, t, r.maxTransfers, batchBytes(r.WindowBytes)); r.window.bytes >= r.WindowBytes {
+	if r.window.add(q, s, t, r.maxTransfers(), batchBytes(r.WindowBytes)); r.window.bytes >= r.WindowBytes {
 		r.flush()
 	}
 	return context.Cause(r.ctx)
@@ -101,6 +104,9 @@ func (r *restorer) transfer(q *target, a *queue.BackupMessage) (queue.Transfer, 
 		a.Body, a.Attributes, a.DeduplicationID = o.MessageBody, o.MessageAttributes, o.MessageDeduplicationID
 	case q.unreadable == nil:
 		q.unreadable = r.Keys.Verify(string(a.Sealed))
+	}
+	if r.selection.RestartRetention {
+		r.restartRetention(q, a)
 	}
 	return a.Transfer()
 }

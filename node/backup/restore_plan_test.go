@@ -66,7 +66,7 @@ func TestImportKeepsOrReportsTheGrantsOfNewerSubscriptions(t *testing.T) {
 		c.do(&wire.SetQueueAttributesRequest{
 			QueueRef: wire.QueueRef{QueueURL: name, Name: name}, Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: policy}},
 		})
-		warnings := c.restore(file, Selection{}).Warnings
+		warnings := c.restore(file, Selection{OverwriteSettings: true}).Warnings
 		if policy != granted {
 			wantNote(t, warnings, "does not allow topic "+news)
 		} else if got := wire.GrantedTopics(c.machines[1].Policy(wire.Queue(name))); len(got) != 2 {

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -24,19 +23,23 @@ type target struct {
 	current  queueState
 	waits    bool // clients cannot reach it until a shard is resumed
 	survived bool // a split has kept it out of the shard that was lost
+	keeps    bool // it exists, and its settings stay
 	mixed    bool // it waits, and holds messages that are not from this backup
 
 	entry      node.ShardID // gets its streams, unless it waits; set when the first one is open
 	counts     Counts
-	bytes      uint64   // of the new messages
-	deferred   int      // messages from a selected shard that are left for the import of its own
-	unreadable error    // why a message cannot be decrypted
-	unlinked   error    // why the redrive policy is omitted
-	excessTags []string // the keys of the tags that are omitted
+	bytes      uint64 // of the new messages
+	deferred   int    // messages from a selected shard that are left for the import of its own
+	unreadable error  // why a message cannot be decrypted
+	unlinked   error  // why the redrive policy is omitted
+	comparison
 }
 
 // isRestored reports whether the queue gets its definition and its stored messages. Others get at most messages that were on their way.
 func (q *target) isRestored() bool { return q.selected && !q.survived }
+
+// takesSettings reports whether the queue gets the backup's attributes and tags.
+func (q *target) takesSettings() bool { return q.isRestored() && !q.keeps }
 
 // queueState is a queue as the cluster has it.
 type queueState struct {
@@ -55,17 +58,6 @@ func number(attributes wire.Pairs, name string) int {
 	text, _ := attributes.Get(name)
 	n, _ := strconv.Atoi(text)
 	return n
-}
-
-var defaultRetention = number(wire.DefaultAttributes(false), wire.AttrMessageRetentionPeriod)
-
-// retention returns the queue's retention period after the import.
-func (q *target) retention() time.Duration {
-	seconds := number(q.current.attributes, wire.AttrMessageRetentionPeriod)
-	if q.isRestored() {
-		seconds = cmp.Or(number(q.Attributes, wire.AttrMessageRetentionPeriod), seconds)
-	}
-	return time.Duration(cmp.Or(seconds, defaultRetention)) * time.Second
 }
 
 func (r *restorer) target(name string) *target {
@@ -102,7 +94,7 @@ func (r *restorer) locate(q *target) (err error) {
 		return err
 	}
 	route := r.route(q.Name)
-	q.located = true
+	q.located, q.keeps = true, r.keepsSettings(q)
 	q.waits = slices.ContainsFunc(route, func(shard node.ShardID) bool { return shard <= q.current.shard && r.waits(shard) })
 	switch hasMoved := q.current.shard != route[0]; {
 	case !q.waits:
@@ -115,6 +107,10 @@ func (r *restorer) locate(q *target) (err error) {
 		_, err = r.start(r.claimSession(q), q.current.shard)
 	}
 	return err
+}
+
+func (r *restorer) keepsSettings(q *target) bool {
+	return q.current.exists() && !r.overwrites(q.current.shard)
 }
 
 // identifyMessages finds out whether the messages in a waiting queue are from this backup, are from another, or have survived.
@@ -138,6 +134,9 @@ func (r *restorer) defineQueues(all []*target) error {
 	if err := r.checkNames(all); err != nil {
 		return err
 	}
+	if err := forEach(r.Runtime, all, r.checkRedrive); err != nil {
+		return err
+	}
 	r.protectSubscriptions(all)
 	return forEach(r.Runtime, all, r.defineQueue)
 }
@@ -154,97 +153,6 @@ func (r *restorer) checkNames(all []*target) (err error) {
 		}
 	}
 	return err
-}
-
-// impliedAttributes returns the attributes that a queue's name requires.
-func impliedAttributes(name string) wire.Pairs {
-	if wire.IsFIFO(name) {
-		return wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}
-	}
-	return nil
-}
-
-// defineQueue creates a queue, or gives an existing one the backup's attributes and tags.
-func (r *restorer) defineQueue(q *target) error {
-	if !q.isRestored() || !q.listed && q.current.exists() {
-		return nil
-	}
-	attributes, ref := slices.Clone(q.Attributes), wire.QueueRef{QueueURL: q.Name, Name: q.Name}
-	if !q.listed {
-		attributes = impliedAttributes(q.Name)
-	}
-	if r.lacksExtensions(q) {
-		attributes = wire.WithoutExtensions(attributes)
-	}
-	if err := r.checkRedrive(q); hasCode(err, wire.InvalidParameterValue) {
-		q.unlinked, attributes = err, attributes.Without(wire.AttrRedrivePolicy)
-	} else if err != nil {
-		return err
-	}
-	managed := wire.Pair{Name: wire.AttrManagedSSE, Value: "true"}
-	if key, _ := attributes.Get(wire.AttrKMSMasterKeyID); key == "" || !slices.Contains(attributes, managed) {
-		return r.createOrUpdate(q, ref, attributes)
-	}
-	// Version 0.1.0 kept the KMS key when managed encryption was enabled. No single request sets both, and validation would remove the key.
-	err := r.createOrUpdate(q, ref, attributes.Without(managed.Name))
-	if err == nil && !r.selection.DryRun {
-		_, err = r.call(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{managed}})
-	}
-	return err
-}
-
-// lacksExtensions reports whether a queue has a pause or a retry backoff that the cluster's format cannot restore.
-func (r *restorer) lacksExtensions(q *target) bool {
-	req := &wire.CreateQueueRequest{QueueName: q.Name, Attributes: q.Attributes}
-	return wire.SetsExtension(req) && !r.supports(req)
-}
-
-func (r *restorer) createOrUpdate(q *target, ref wire.QueueRef, attributes wire.Pairs) error {
-	err := r.change(&wire.CreateQueueRequest{QueueName: q.Name, Attributes: attributes, Tags: q.Tags})
-	if hasCode(err, wire.QueueNameExists) {
-		err = r.change(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: attributes.Without(wire.AttrFIFOQueue)})
-	} else if !r.selection.DryRun || !q.current.exists() {
-		return err
-	}
-	if err == nil && len(q.Tags) > 0 {
-		q.excessTags, err = r.addTags(q.Tags, &wire.ListQueueTagsRequest{QueueRef: ref}, func(tags wire.Pairs) wire.Request {
-			return &wire.TagQueueRequest{QueueRef: ref, Tags: tags}
-		})
-	}
-	return err
-}
-
-// checkRedrive validates a queue's redrive policy. The shards cannot, because the dead-letter queue may be restored later.
-func (r *restorer) checkRedrive(q *target) error {
-	text, _ := q.Attributes.Get(wire.AttrRedrivePolicy)
-	if text == "" {
-		return nil
-	}
-	policy, invalid := wire.ParseRedrivePolicy(text)
-	if invalid == nil {
-		_, _, name, _ := wire.ParseARN(policy.TargetARN)
-		attributes, err := r.eventualAttributes(name)
-		if err != nil {
-			return err
-		}
-		invalid = queue.CheckRedriveTarget(policy, r.namespace().ARN(q.Name), attributes)
-	}
-	if invalid != nil {
-		return fmt.Errorf("queue %s: %w", q.Name, invalid)
-	}
-	return nil
-}
-
-// eventualAttributes returns what is known of a queue's attributes once no shard waits, or nil if the queue will not exist.
-func (r *restorer) eventualAttributes(name string) (wire.Pairs, error) {
-	switch q := r.byName[name]; {
-	case q != nil && q.selected:
-		return append(wire.Pairs{}, q.Attributes...), nil
-	case r.mayWait(name):
-		return wire.Pairs{}, nil
-	}
-	s, err := r.readQueue(name)
-	return s.attributes, err
 }
 
 // forwardPause is how long a queue's old shard gets to forward another batch of messages.

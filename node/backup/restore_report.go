@@ -3,10 +3,10 @@ package backup
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"sqsd/node"
 	"sqsd/node/plural"
-	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -17,13 +17,15 @@ type Restored struct {
 	Counts `json:",inline"`
 	// ByQueue has the counts of the queues for which the backup has messages.
 	ByQueue []QueueCounts `json:"byQueue,omitempty"`
+	// Differences lists every setting in which an existing queue or topic differs from the backup.
+	Differences []Difference `json:"differences,omitempty"`
 	// Forgotten counts deduplication IDs that the cluster's format cannot restore.
 	Forgotten int `json:"forgottenSends,omitzero"`
 	// Unlinked lists the redrive policies that were not restored, with the reasons.
 	Unlinked []string `json:"unlinked,omitempty"`
 	// Subscribers are the queues that the backup lacks, and that were created for the copies of surviving topics.
 	Subscribers []Subscriber `json:"subscribers,omitempty"`
-	// Granted are the queues that were not selected, and whose policies allow some restored topics again.
+	// Granted are the queues that keep their settings, except that their policies allow some restored topics again.
 	Granted []Subscriber `json:"granted,omitempty"`
 	// Replaced are the shards whose unfinished imports were discarded.
 	Replaced []node.ShardID `json:"replaced,omitempty"`
@@ -73,7 +75,7 @@ func (r *restorer) tally() {
 	report := &r.report
 	lacksQueue := func(name string) bool { return r.byName[name] == nil || !r.byName[name].listed }
 	lacksTopic := func(name string) bool {
-		return !slices.ContainsFunc(r.topics, func(t *queue.BackupTopic) bool { return t.Name == name })
+		return !slices.ContainsFunc(r.topics, func(t *restoredTopic) bool { return t.Name == name })
 	}
 	report.Complete = !r.header.QueuesOnly && len(r.missing) == 0 && !r.hasLosses &&
 		!slices.ContainsFunc(r.selection.Queues, lacksQueue) && !slices.ContainsFunc(r.selection.Topics, lacksTopic)
@@ -84,14 +86,57 @@ func (r *restorer) tally() {
 		if report.Add(q.counts); q.counts != (Counts{Stored: q.counts.Stored}) {
 			report.ByQueue = append(report.ByQueue, QueueCounts{q.Name, q.counts})
 		}
-		if r.reviewQueue(q); q.located && q.isRestored() {
+		if r.reviewQueue(q); q.located && q.takesSettings() {
 			r.reviewExtensions(q)
+			r.reviewRetention(q)
 		}
 	}
+	report.Warnings = slices.Concat(r.keptWarning(), r.orderWarning(), report.Warnings) // the CLI prints only the first ones
 	for _, s := range r.shards {
 		if s.AwaitsImport && !slices.Contains(report.Resumed, s.Shard) {
 			report.Waiting = append(report.Waiting, s.Shard)
 		}
+	}
+}
+
+// keptWarning counts the backup's settings that were not applied. It is all that an older CLI prints of the differences.
+func (r *restorer) keptWarning() []string {
+	kept := 0
+	for _, d := range r.report.Differences {
+		if !d.Applied && d.Backup != nil {
+			kept++
+		}
+	}
+	if kept == 0 || r.selection.OverwriteSettings {
+		return nil
+	}
+	return []string{fmt.Sprintf("existing queues and topics do not get %s of the backup: --overwrite-settings applies %s, "+
+		"which can expire messages and bring back withdrawn access", plural.Count(kept, "setting"), plural.Pick(kept, "it", "them"))}
+}
+
+// orderWarning names the FIFO queues that serve while they get messages. Rejecting their sends would turn an abandoned import into an
+// outage. Message counts cannot show whether a send came first, because a consumer may have deleted it.
+func (r *restorer) orderWarning() []string {
+	serving := slices.DeleteFunc(slices.Clone(r.queues), func(q *target) bool {
+		return !wire.IsFIFO(q.Name) || q.waits || q.counts.Messages == 0
+	})
+	if len(serving) == 0 {
+		return nil
+	}
+	which := "queue " + serving[0].Name
+	if len(serving) > 1 {
+		which += " and " + plural.Count(len(serving)-1, "other FIFO queue")
+	}
+	return []string{fmt.Sprintf("in %s, messages sent before the import ends can overtake restored ones: "+
+		"FIFO order holds only if producers are stopped until then", which)}
+}
+
+// reviewRetention reports a shorter retention period for a queue that holds messages.
+func (r *restorer) reviewRetention(q *target) {
+	seconds := int(q.retention() / time.Second)
+	if held := q.current.messages(); held > 0 && seconds < number(q.current.attributes, wire.AttrMessageRetentionPeriod) {
+		r.warn("queue %s gets a shorter retention period: of its %s, any older than %d s are deleted", q.Name,
+			plural.Count(held, "message"), seconds)
 	}
 }
 
@@ -117,7 +162,7 @@ func (r *restorer) reviewQueue(q *target) {
 	if q.unlinked != nil {
 		r.report.Unlinked = append(r.report.Unlinked, q.unlinked.Error())
 	}
-	r.warnOfOmittedTags(wire.ResourceOf(q.Name), q.excessTags)
+	r.reportComparison(wire.Queue(q.Name), &q.comparison)
 	if q.unreadable != nil {
 		r.problem("queue %s: a message cannot be decrypted: %v", q.Name, q.unreadable)
 	}

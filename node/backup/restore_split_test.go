@@ -152,6 +152,7 @@ func TestRetriedImportDoesNotModifyQueueThatSurvivedSplit(t *testing.T) {
 		file, s := before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}}
 		c.restore(file, s)
 		for _, s := range []Selection{s, {}, {Again: "again"}} {
+			s.OverwriteSettings = true
 			got, want := c.restore(file, s), s.Again != ""
 			tags := c.do(&wire.ListQueueTagsRequest{QueueRef: q}).(*wire.ListQueueTagsResponse).Tags
 			if len(tags) > 0 != want || got.Messages > 0 != want {

@@ -40,7 +40,7 @@ func Subscribers(topics []queue.TopicStatus) (all []Subscriber) {
 func (r *restorer) protectSubscriptions(all []*target) {
 	changed := map[string]*target{}
 	for _, q := range all {
-		if !q.isRestored() || !q.current.exists() {
+		if !q.takesSettings() || !q.current.exists() {
 			continue
 		}
 		if r.keepGrants(q); q.changes(wire.AttrPolicy) || q.changes(wire.AttrMaximumMessageSize) {
@@ -135,7 +135,7 @@ func (r *restorer) defineSubscribers(resuming []node.ShardID) error {
 
 // defineSubscriber creates a subscriber that the backup lacks. It never widens the policy of one that the backup has.
 func (r *restorer) defineSubscriber(s *subscriber) error {
-	if q := r.byName[s.Queue]; q != nil && q.isRestored() {
+	if q := r.byName[s.Queue]; q != nil && q.takesSettings() {
 		policy, _ := q.Attributes.Get(wire.AttrPolicy)
 		for _, topic := range s.Topics {
 			if r.AuthorizeDelivery != nil && !r.AuthorizeDelivery(topic, s.Queue, policy) {

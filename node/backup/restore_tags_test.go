@@ -24,7 +24,7 @@ func TestImportOmitsAndReportsTagsOverTheLimit(t *testing.T) {
 	file := tagged(1, wire.Pairs{{Name: "a"}, {Name: "k0", Value: "old"}, {Name: wire.SizeLimitTag, Value: "1000000"}}).backup(whole, 0, 1)
 	c := tagged(0, existing)
 	for _, dryRun := range []bool{true, false} {
-		got := c.restore(file, Selection{DryRun: dryRun})
+		got := c.restore(file, Selection{DryRun: dryRun, OverwriteSettings: true})
 		if got.Messages != 1 || strings.Count(fmt.Sprint(got.Warnings), `does not get the backup's tags ["a"]`) != 2 {
 			t.Errorf("dry run %t: reported %+v", dryRun, got)
 		}

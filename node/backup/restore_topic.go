@@ -3,19 +3,19 @@ package backup
 import (
 	"fmt"
 
+	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/wire"
-	"sqsd/wire/filter"
 )
 
 // collectTopic notes a topic if it is selected.
 func (r *restorer) collectTopic(t *queue.BackupTopic) error {
-	switch {
+	switch r.topicCount++; {
 	case !r.selects(wire.Topic(t.Name).Key()):
 	case !r.supports(&wire.CreateTopicRequest{Name: t.Name}):
 		return fmt.Errorf("topic %s needs format 4: finish the upgrade of all nodes, or select queues with --queue", t.Name)
 	default:
-		r.topics = append(r.topics, t)
+		r.topics = append(r.topics, &restoredTopic{BackupTopic: t, index: r.topicCount})
 	}
 	return nil
 }
@@ -31,28 +31,42 @@ func (r *restorer) collectSubscription(s *queue.BackupSubscription) error {
 	return nil
 }
 
-// subscription is a subscription to restore.
-type subscription struct {
-	queue.BackupSubscription
-	absent []string // the queues that it names and that will not exist
-}
-
 // restoredTopic is a topic to restore.
 type restoredTopic struct {
 	*queue.BackupTopic
-	excessTags []string // the keys of the tags that are omitted
+	index    uint32                     // among the topics of the backup, from 1
+	progress uint64                     // of its session; 0 if that was not read
+	pending  []queue.BackupSubscription // the subscriptions to create or replace
+	comparison
+}
+
+func (t *restoredTopic) ref() wire.TopicRef { return wire.TopicRef{Name: t.Name} }
+
+func (r *restorer) shardOf(t *restoredTopic) node.ShardID {
+	return node.ShardOf(wire.Topic(t.Name).Key(), r.Shards)
+}
+
+// A topic and its subscriptions take several requests, so a retry must tell a subscription that was never restored from one that was
+// removed since. Each topic of a backup has a session for that. Its progress advances by one before an import creates the topic, and again
+// once the topic is complete.
+
+func (t *restoredTopic) isUnfinished() bool { return t.progress >= begun && (t.progress-begun)%2 == 0 }
+
+// advance raises the progress of a topic's session. These sessions precede the backup's own, whereas those of the streams follow it.
+func (r *restorer) advance(t *restoredTopic, to uint64) (err error) {
+	t.progress, err = r.fill(r.session(&stream{index: -t.index}, ""), r.shardOf(t), to)
+	return err
+}
+
+func (r *restorer) setUnfinished(t *restoredTopic, unfinished bool) error {
+	if r.selection.DryRun || t.isUnfinished() == unfinished {
+		return nil
+	}
+	return r.advance(t, t.progress+1)
 }
 
 func (r *restorer) defineTopics() error {
-	kept, err := r.keepSubscriptions()
-	if err != nil {
-		return err
-	}
-	var topics []*restoredTopic
-	for _, t := range r.topics {
-		topics = append(topics, &restoredTopic{BackupTopic: t})
-	}
-	if err := forEach(r.Runtime, topics, r.defineTopic); err != nil {
+	if err := forEach(r.Runtime, r.topics, r.defineTopic); err != nil {
 		return err
 	}
 	r.report.Topics = len(r.topics)
@@ -60,85 +74,98 @@ func (r *restorer) defineTopics() error {
 		return err
 	}
 	var all []*subscription
-	for _, t := range topics {
-		r.warnOfOmittedTags(wire.Topic(t.Name), t.excessTags)
-		for _, s := range t.Subscriptions {
-			if !kept[s.ID] {
-				all = append(all, &subscription{BackupSubscription: s})
-			}
+	for _, t := range r.topics {
+		r.reportComparison(wire.Topic(t.Name), &t.comparison)
+		for _, s := range t.pending {
+			all = append(all, &subscription{BackupSubscription: s})
 		}
 		if cmd := t.Sequence(); cmd != nil && !r.supports(cmd) {
 			r.warn("topic %s restarts its sequence numbers: keeping them needs format 5", t.Name)
 		}
 	}
-	err = forEach(r.Runtime, all, r.subscribe)
+	if err := forEach(r.Runtime, all, r.subscribe); err != nil {
+		return err
+	}
 	for _, s := range all {
 		r.warnOfChangedFilter(s)
-		for _, name := range s.absent {
-			advice := "create it"
-			if q := r.byName[name]; q != nil && q.listed {
-				advice += " or restore it with --queue"
-			}
-			r.warn("a subscription of topic %s names queue %s, which does not exist: %s, or its copies are dropped", s.Topic, name, advice)
-		}
+		r.warnOfAbsentQueues(s)
 	}
-	return err
+	return forEach(r.Runtime, r.topics, func(t *restoredTopic) error { return r.setUnfinished(t, false) })
 }
 
-// warnOfChangedFilter names a filter policy that had another meaning when the backup was made.
-func (r *restorer) warnOfChangedFilter(s *subscription) {
-	if r.header.Format >= extendedFormat {
-		return
-	}
-	policy, _ := s.Attributes.Get(wire.AttrFilterPolicy)
-	_, onBody := s.Attributes.Get(wire.AttrFilterPolicyScope)
-	if change := filter.Change(policy, onBody); change != "" {
-		_, _, name, _ := wire.ParseARN(s.Endpoint)
-		r.warn("from data format 5, the filter policy of queue %s in topic %s matches other messages than in release 0.3.0: %s; "+
-			"to keep its old meaning, run sqsd topic subscribe %[2]s %[1]s --filter with %[4]s",
-			name, s.Topic, change, filter.WithLegacyMember(policy))
-	}
-}
-
-// defineTopic creates a topic, or gives an existing one the backup's attributes and tags.
+// defineTopic creates a topic, or reconciles an existing one with the backup.
 func (r *restorer) defineTopic(t *restoredTopic) (err error) {
-	create, ref := &wire.CreateTopicRequest{Name: t.Name}, wire.TopicRef{Name: t.Name}
-	if wire.IsFIFO(t.Name) {
-		create.Attributes = wire.Pairs{{Name: wire.AttrFIFOTopic, Value: "true"}}
-	}
-	if err := r.change(create); err != nil {
-		return err
-	}
-	tag := func(tags wire.Pairs) wire.Request { return &wire.TagTopicRequest{TopicRef: ref, Tags: tags} }
-	if t.excessTags, err = r.addTags(t.Tags, &wire.ListTopicTagsRequest{TopicRef: ref}, tag); err != nil {
-		return err
-	}
-	for _, a := range r.withClusterARNs(t.Attributes) {
-		if err := r.change(&wire.SetTopicAttributesRequest{TopicRef: ref, Attribute: a}); err != nil {
+	if r.known {
+		if err := r.advance(t, probed); err != nil {
 			return err
 		}
 	}
-	if cmd := t.Sequence(); cmd != nil && r.supports(cmd) && !r.selection.DryRun {
+	if r.assumesEmpty(r.shardOf(t)) {
+		return r.createTopic(t)
+	}
+	if err = r.reconcileTopic(t); hasCode(err, wire.NotFound) || hasCode(err, wire.ResourceNotFound) {
+		err = r.createTopic(t)
+	}
+	if cmd := t.Sequence(); err == nil && cmd != nil && r.supports(cmd) && !r.selection.DryRun {
 		_, err = r.call(cmd)
 	}
 	return err
 }
 
-// subscribe creates a subscription. It keeps its ID, so that its ARN stays valid.
-func (r *restorer) subscribe(s *subscription) error {
-	for _, arn := range []string{s.Endpoint, wire.DeadLetterARN(s.Attributes)} {
-		if _, _, name, _ := wire.ParseARN(arn); name != "" {
-			if attributes, err := r.eventualAttributes(name); err != nil {
-				return err
-			} else if attributes == nil {
-				s.absent = append(s.absent, name)
-			}
+// createTopic creates a topic with its attributes and tags in one request, so that it never serves without its policy.
+func (r *restorer) createTopic(t *restoredTopic) error {
+	req := &wire.CreateTopicRequest{Name: t.Name, Attributes: r.withClusterARNs(t.Attributes), Tags: t.Tags}
+	if wire.IsFIFO(t.Name) {
+		req.Attributes = req.Attributes.With(wire.AttrFIFOTopic, "true")
+	}
+	if invalid := wire.ValidateStored(req); invalid != nil {
+		return fmt.Errorf("%s: %w", req.Resource(), invalid)
+	}
+	if err := r.setUnfinished(t, true); err != nil {
+		return err
+	}
+	var err error
+	if t.comparison = (comparison{}); !r.selection.DryRun {
+		_, err = r.call(req)
+	}
+	if !hasCode(err, wire.InvalidParameterValue) {
+		t.pending = t.Subscriptions
+		return err
+	}
+	if err := r.setUnfinished(t, false); err != nil { // a client has just created it with other settings
+		return err
+	}
+	return r.reconcileTopic(t)
+}
+
+// reconcileTopic compares an existing topic with the backup, and overwrites its settings unless it keeps them.
+func (r *restorer) reconcileTopic(t *restoredTopic) error {
+	of, keep := wire.Topic(t.Name), !r.overwrites(r.shardOf(t))
+	res, err := r.call(&wire.GetTopicAttributesRequest{TopicRef: t.ref()})
+	if err != nil {
+		return err
+	}
+	current := res.Response.(*wire.PairsResponse).Pairs.Without("SubscriptionsConfirmed")
+	saved, after := r.withClusterARNs(t.Attributes), current
+	for _, a := range saved {
+		if keep || agree(current, saved, a.Name) {
+			continue
+		}
+		if err := r.change(&wire.SetTopicAttributesRequest{TopicRef: t.ref(), Attribute: a}); err != nil {
+			return err
+		}
+		after = wire.SetAttributes(after, a)
+	}
+	t.compare(of, "", current, saved, after)
+	if res, err = r.call(&wire.ListTopicTagsRequest{TopicRef: t.ref()}); err != nil {
+		return err
+	}
+	if set, _ := t.compareTags(of, res.Response.(*wire.PairsResponse).Pairs, t.Tags, keep); len(set) > 0 {
+		if err := r.change(&wire.TagTopicRequest{TopicRef: t.ref(), Tags: set}); err != nil {
+			return err
 		}
 	}
-	return r.change(&wire.SubscribeRequest{
-		TopicRef: wire.TopicRef{Name: s.Topic}, ID: s.ID, Protocol: "sqs", Endpoint: r.arns.Replace(s.Endpoint),
-		SubscriptionChange: wire.SubscriptionChange{Attributes: r.withClusterARNs(s.Attributes)},
-	})
+	return r.compareSubscriptions(t, keep)
 }
 
 // withClusterARNs rewrites the ARNs in attributes. A filter policy describes messages, which are not rewritten, so it stays as it is.

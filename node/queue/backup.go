@@ -21,7 +21,7 @@ type BackupMessage struct {
 	Queue           string                 `json:"queue"`
 	ID              string                 `json:"id"`
 	Sent            wire.Time              `json:"sent"`               // Unix milliseconds, like all times here
-	FirstSent       wire.Time              `json:"firstSent,omitzero"` // original send time, if a FIFO dead-letter queue reset Sent
+	FirstSent       wire.Time              `json:"firstSent,omitzero"` // original send time, if dead-lettering or an import reset Sent
 	Due             wire.Time              `json:"due,omitzero"`       // end of the delay, if the message is still delayed
 	FirstReceived   wire.Time              `json:"firstReceived,omitzero"`
 	Receives        uint32                 `json:"receives,omitzero"`

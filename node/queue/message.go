@@ -31,7 +31,7 @@ type header struct {
 	due wire.Time
 	// group is the message group ID.
 	group string
-	// firstSent is the original send time if a move to a FIFO dead-letter queue has reset sent, and otherwise 0.
+	// firstSent is the original send time if a move to a FIFO dead-letter queue or an import has reset sent, and otherwise 0.
 	firstSent wire.Time
 }
 

@@ -44,7 +44,7 @@ func TestTopicImportDoesNotOverwriteNewerSubscription(t *testing.T) {
 	p.runClient(t, exitOK, "topic", "unsubscribe", "orders", "q")
 	p.runClient(t, exitOK, "topic", "subscribe", "orders", "q", "--raw")
 	for _, flag := range []string{"--dry-run", "", "--dry-run"} {
-		p.wantOutput(t, "import --topic orders "+file+" "+flag, exitOK, "queue q keeps", "in FilterPolicy, RawMessageDelivery, SubscriptionArn")
+		p.wantOutput(t, "import --topic orders "+file+" "+flag, exitOK, "q FilterPolicy at (none)", "q RawMessageDelivery at true")
 	}
 	p.waitLog(t, "action=Import topics=[orders]")
 
@@ -55,6 +55,9 @@ func TestTopicImportDoesNotOverwriteNewerSubscription(t *testing.T) {
 
 func TestTopicImportIntoOldReleaseHasNoEffect(t *testing.T) {
 	eachReleaseSince(t, topicsFormat, func(t *testing.T, r *release) {
+		if r.Format >= 6 {
+			t.Skip("the release has --topic")
+		}
 		old, file := startProgram(t, r.program(), "--data-dir", shortDir(t), "--shards", "1"), filepath.Join(t.TempDir(), "old")
 		createTopic(t, old.topics("any"), "orders")
 		send(t, old.client(), createQueue(t, old.client(), "q"), "a")

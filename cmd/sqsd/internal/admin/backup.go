@@ -101,7 +101,8 @@ func (n *Node) readBase(r *http.Request, body *idleTimeoutStream) (*backup.Base,
 }
 
 // restore imports the backup in the request body, or the selected queues, topics or shards of it, and responds with a summary.
-// A dry run has its own route, because an older node would ignore a parameter.
+// A dry run has its own route, because an older node would ignore a parameter. Likewise, /archive/restore is /archive under a name that
+// fails on the releases that always overwrite settings.
 func restore(n Node, dryRun bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		shards, err := n.selectedShards(r)
@@ -115,6 +116,7 @@ func restore(n Node, dryRun bool) http.HandlerFunc {
 		selection := backup.Selection{
 			Queues: asked["queue"], Topics: asked["topic"], Shards: shards, Again: asked.Get("again"), DryRun: dryRun,
 			Replace: asked.Get("replace") == "true", Verified: asked.Get("verified"),
+			OverwriteSettings: asked.Get("overwriteSettings") == "true", RestartRetention: asked.Get("restartRetention") == "true",
 		}
 		if len(selection.Topics) > 0 { // an empty name keeps release 0.4.0, which ignores topic, from restoring everything
 			selection.Queues = slices.DeleteFunc(selection.Queues, func(name string) bool { return name == "" })
@@ -126,7 +128,8 @@ func restore(n Node, dryRun bool) http.HandlerFunc {
 			ahead.Close()
 		}
 		if !dryRun {
-			n.Audit.Operator(r, "Import", err, "topics", selection.Topics, "queues", selection.Queues, "shards", selection.Shards)
+			n.Audit.Operator(r, "Import", err, "topics", selection.Topics, "queues", selection.Queues, "shards", selection.Shards,
+				"overwrite_settings", selection.OverwriteSettings, "restart_retention", selection.RestartRetention)
 		}
 		s.conn.SetWriteDeadline(time.Now().Add(streamIdleTimeout))
 		if err != nil {

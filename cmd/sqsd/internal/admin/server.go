@@ -194,6 +194,7 @@ func (o *Server) Open(n Node) {
 	all.Handle("POST /archive", n.trusted(restore(n, false)))
 	all.Handle("POST /archive/increment", n.trusted(serveBackup(n)))
 	all.Handle("POST /archive/plan", n.trusted(restore(n, true)))
+	all.Handle("POST /archive/restore", n.trusted(restore(n, false)))
 	all.Handle("POST /archive/stored", n.trusted(http.HandlerFunc(n.recordBackup)))
 	all.Handle("GET /access", n.trusted(jsonHandler(n.explain)))
 	all.Handle("GET /debug/pprof/", n.trusted(profiles()))

@@ -9,13 +9,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/node"
@@ -34,18 +31,17 @@ type importCommand struct {
 	force   bool
 	lacks   omissions
 	planned bool // the node supports dry runs, and reports what its queues hold
+	legacy  bool // the node runs release 0.5.0 or earlier, and always overwrites settings
 }
 
-// importFile is the command "sqsd import".
-func (s *session) importFile() *cobra.Command {
-	i := &importCommand{session: s}
-	choice := &i.choice
-	var shards []string
-	cmd := &cobra.Command{
-		Use: "import FILE", Short: "Restore queues and messages from a backup or an export",
-		Long: `Verifies FILE, then restores its queues and messages into a cluster of any size. Messages keep their IDs and are
-visible immediately unless they are delayed; old receipt handles are invalid. Existing queues get the attributes and
-tags from the file. FILE may also be a restore point in a directory of incremental backups.
+const importHelp = `Verifies FILE, then restores its queues and messages into a cluster of any size. Messages keep their IDs and are
+visible immediately unless they are delayed; old receipt handles are invalid. FILE may also be a restore point in a
+directory of incremental backups. Stop the producers of FIFO queues first: their sends would overtake restored messages.
+
+Existing queues and topics keep their attributes, tags and subscriptions, and the command lists those that differ from
+the file. --overwrite-settings applies them, which can expire messages and bring back access that was withdrawn.
+
+Messages older than their queue's retention period are left out. --restart-retention restores them too.
 
 It first checks the file against the cluster, and imports nothing if it finds a problem, such as a missing encryption
 key. --dry-run prints that plan.
@@ -54,15 +50,23 @@ The command is idempotent, so it is safe to retry after any failure, also with o
 by an earlier import of the same file. It does not detect messages that reached the cluster in another way: if the
 queues still hold the messages in the backup, those messages are duplicated.
 
---topic restores a topic's attributes, tags and missing subscriptions, and no messages. Existing subscriptions stay,
-with a warning for each that differs from the file. Its queues change only if they have lost the grant that lets the
-topic deliver to them. An import without --topic replaces existing subscriptions with those of the file.
+--topic restores a topic without messages. It adds the missing subscriptions even to an existing topic, and gives their
+queues back the grants that let the topic deliver to them.
 
 After sqsd recover has restarted shards empty, --shard restores only those. They serve again once all their data is back.
 If you began with the wrong file, add --replace.
 
 ` + inputHelp + ` A stream is first copied to a temporary file in $TMPDIR or, if that is
-not writable, in the data directory of the local node.`,
+not writable, in the data directory of the local node.`
+
+// importFile is the command "sqsd import".
+func (s *session) importFile() *cobra.Command {
+	i := &importCommand{session: s}
+	choice := &i.choice
+	var shards []string
+	cmd := &cobra.Command{
+		Use: "import FILE", Short: "Restore queues and messages from a backup or an export",
+		Long: importHelp,
 		Example: `  sqsd import sqsd.jsonl.gz
   sqsd import /mnt/backups/00000042-20260301T090000Z.point
   sqsd import --dry-run sqsd.jsonl.gz
@@ -95,6 +99,8 @@ not writable, in the data directory of the local node.`,
 	flags.Lookup("again").NoOptDefVal = randomLabel
 	flags.BoolVar(&choice.DryRun, "dry-run", false, "print what the import would do, and change nothing")
 	flags.BoolVar(&choice.Replace, "replace", false, "with --shard: first discard the unfinished import of a waiting shard")
+	flags.BoolVar(&choice.OverwriteSettings, "overwrite-settings", false, "give existing queues and topics the settings in the file")
+	flags.BoolVar(&choice.RestartRetention, "restart-retention", false, "give every restored message a new retention period")
 	flags.BoolVar(&i.force, "force", false, "import despite problems; a shard that the file lacks keeps waiting")
 	s.admin.AddFlags(flags)
 	cmd.MarkFlagsMutuallyExclusive("topic", "shard")
@@ -167,6 +173,8 @@ func (i *importCommand) query() string {
 	}
 	query.Set("replace", strconv.FormatBool(i.choice.Replace))
 	query.Set("verified", i.choice.Verified)
+	query.Set("overwriteSettings", strconv.FormatBool(i.choice.OverwriteSettings))
+	query.Set("restartRetention", strconv.FormatBool(i.choice.RestartRetention))
 	return query.Encode()
 }
 
@@ -176,8 +184,13 @@ func (i *importCommand) hasOnlyTopics() bool {
 
 // run checks the backup and imports it. The node's plan verifies the file too, so the command parses it only to explain what is wrong.
 func (i *importCommand) run(file rereadable) (err error) {
+	if i.legacy = !i.hasRoute(restoreRoute); i.legacy {
+		if err := i.checkLegacy(file); err != nil {
+			return err
+		}
+	}
 	var plan backup.Restored
-	if i.planned = i.supportsPlans(); i.planned {
+	if i.planned = !i.legacy || i.hasRoute("/archive/plan"); i.planned {
 		err = file(func(in io.Reader) error { return i.plan(in, &plan) })
 	}
 	if !plan.Complete && i.cmd.Context().Err() == nil {
@@ -195,9 +208,12 @@ func (i *importCommand) run(file rereadable) (err error) {
 	return file(i.restore)
 }
 
-// supportsPlans tries the route with an empty, invalid request, because an older node would close the connection during an upload.
-func (i *importCommand) supportsPlans() bool {
-	resp, err := i.admin.Request(i.cmd.Context(), http.MethodPost, "/archive/plan?shard=", nil)
+// restoreRoute exists only on nodes that keep existing settings, so an import does no harm even if a proxy takes it to an older one.
+const restoreRoute = "/archive/restore"
+
+// hasRoute tries a route with an empty, invalid request, because an older node would close the connection during an upload.
+func (i *importCommand) hasRoute(route string) bool {
+	resp, err := i.admin.Request(i.cmd.Context(), http.MethodPost, route+"?shard=", nil)
 	if err == nil {
 		resp.Body.Close()
 	}
@@ -237,24 +253,15 @@ func (i *importCommand) review(plan *backup.Restored) error {
 	return nil
 }
 
-// skipPlan checks what it can for a node of release 0.3.0 or earlier.
-func (i *importCommand) skipPlan() error {
-	if i.choice.DryRun || i.choice.Replace {
-		return errors.New("the server is too old for --dry-run and --replace: upgrade it")
-	}
-	for _, m := range i.lacks.Shards {
-		if slices.Contains(i.choice.Shards, m.Shard) {
-			return fmt.Errorf("%s lacks shard %d: use a backup from before the shard was lost; nothing was imported", i.name, m.Shard)
-		}
-	}
-	return nil
-}
-
 // restore uploads a backup to a node, which restores the selected queues.
 func (i *importCommand) restore(in io.Reader) error {
 	var got backup.Restored
+	route := restoreRoute
+	if i.legacy {
+		route = "/archive"
+	}
 	err := i.upload(in, "uploaded", &got, func(body io.Reader) (*http.Response, error) {
-		return i.admin.Change(i.cmd.Context(), "/archive?"+i.query(), body, "retry the import, which is idempotent")
+		return i.admin.Change(i.cmd.Context(), route+"?"+i.query(), body, "retry the import, which is idempotent")
 	})
 	if err != nil && i.choice.Again != "" {
 		return fmt.Errorf("%w; resume this import with --again=%s", err, i.choice.Again)
@@ -266,94 +273,4 @@ func (i *importCommand) restore(in io.Reader) error {
 		return fmt.Errorf("%s could not be restored, because queues were deleted during the import", plural.Count(got.Orphaned, "message"))
 	}
 	return nil
-}
-
-// printResult prints what an import did, or what it would do.
-func (i *importCommand) printResult(got *backup.Restored) {
-	w := i.cmd.OutOrStdout()
-	tense := func(done, planned string) string {
-		if i.choice.DryRun {
-			return planned
-		}
-		return done
-	}
-	restored := tense("restored", "would restore")
-	were := func(n int) string { return tense(plural.Pick(n, "was", "were"), "would be") }
-	if len(got.Replaced) > 0 {
-		fmt.Fprintf(w, "%s what earlier imports restored in %s\n", tense("discarded", "would discard"), doctor.Named("shard", got.Replaced))
-	}
-	if !i.hasOnlyTopics() {
-		fmt.Fprintf(w, "%s %s and %s from %s\n", restored, plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "new message"), i.name)
-	}
-	if got.Topics > 0 {
-		which := plural.Pick(got.Topics, "its", "their")
-		if len(i.choice.Topics) > 0 {
-			which = "any missing"
-		}
-		fmt.Fprintf(w, "%s %s with %s subscriptions\n", restored, plural.Count(got.Topics, "topic"), which)
-	}
-	if got.Skipped > 0 {
-		fmt.Fprintf(w, "%s %s skipped: an earlier import of this file handled %s%s\n", plural.Count(got.Skipped, "message"), were(got.Skipped),
-			plural.Pick(got.Skipped, "it", "them"), i.againAdvice(got))
-	}
-	if got.Expired > 0 {
-		fmt.Fprintf(w, "%s %s left out: older than the queue's MessageRetentionPeriod\n", plural.Count(got.Expired, "expired message"),
-			were(got.Expired))
-	}
-	if got.Forgotten > 0 {
-		fmt.Fprintf(w, "%s %s restored: that needs format 4, and for topics format 5\n", plural.Count(got.Forgotten, "deduplication ID"),
-			tense(plural.Pick(got.Forgotten, "was", "were")+" not", "would not be"))
-	}
-	if i.planned && !i.hasOnlyTopics() {
-		fmt.Fprintf(w, "these queues %s %s\n", tense("now hold", "would hold"), plural.Count(got.Stored, "message"))
-	}
-	if i.choice.DryRun && len(got.ByQueue) > 0 {
-		table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(table, "QUEUE\tNEW\tSKIPPED\tEXPIRED\tTOTAL AFTER")
-		for _, q := range got.ByQueue {
-			fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\n", text.Escape(q.Queue), q.Messages, q.Skipped, q.Expired, q.Stored)
-		}
-		table.Flush()
-	}
-	for _, policy := range got.Unlinked {
-		fmt.Fprintf(w, "a policy %s restored: %s\n", tense("was not", "would not be"), text.Escape(policy))
-	}
-	for _, s := range got.Subscribers {
-		fmt.Fprintf(w, "%s queue %s, which the file lacks, with default attributes and a policy that allows its topics\n",
-			tense("created", "would create"), describeSubscriber(s))
-	}
-	for _, g := range got.Granted {
-		fmt.Fprintf(w, "%s the grant of queue %s for %s\n", restored, text.Escape(g.Queue), text.Escape(strings.Join(g.Topics, ", ")))
-	}
-	i.printNotes(w, "warning", got.Warnings)
-	if len(got.Resumed) > 0 {
-		fmt.Fprintf(w, "%s %s\n", tense("resumed", "would resume"), doctor.Named("shard", got.Resumed))
-	}
-	if len(got.Waiting) > 0 {
-		fmt.Fprintf(w, "still waiting for an import: %s; run %s, or give up the rest with sqsd recover --no-backup\n",
-			doctor.Named("shard", got.Waiting), doctor.ImportCommand(got.Waiting))
-	}
-}
-
-// againAdvice says how to restore skipped messages, where that can help. A waiting shard still has them.
-func (i *importCommand) againAdvice(got *backup.Restored) string {
-	switch waited, again := len(got.Resumed)+len(got.Waiting) > 0, i.choice.Again != ""; {
-	case waited && again:
-		return "; --again does not apply to a waiting shard, which still has them"
-	case waited, again:
-		return ""
-	}
-	return "; use --again to restore them again"
-}
-
-// printNotes prints problems or warnings. There may be one for each queue, so only a dry run prints them all.
-func (i *importCommand) printNotes(w io.Writer, kind string, notes []string) {
-	const limit = 20
-	for n, note := range notes {
-		if n == limit && !i.choice.DryRun {
-			fmt.Fprintf(w, "and %d more\n", len(notes)-n)
-			return
-		}
-		fmt.Fprintf(w, "%s: %s\n", kind, text.Escape(note))
-	}
 }

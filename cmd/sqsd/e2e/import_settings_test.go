@@ -1,0 +1,52 @@
+package e2e
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestImportOverwritesSettingsOnlyWithFlag(t *testing.T) {
+	p, file := start(t, "--data-dir", shortDir(t), "--shards", "1"), ancientBackup(t)
+	createQueue(t, p.client(), "jobs")
+	p.wantOutput(t, "import "+file, exitOK, "queue jobs: kept MessageRetentionPeriod at 345600; the file has 600", "--overwrite-settings")
+	p.wantOutput(t, "import --overwrite-settings --dry-run "+file, exitOK, "would change MessageRetentionPeriod from 345600 to 600")
+	p.wantOutput(t, "import --overwrite-settings "+file, exitOK, "changed MessageRetentionPeriod from 345600 to 600")
+}
+
+func TestImportNamesTheFlagsThatRestoreExpiredMessages(t *testing.T) {
+	const flags = "--restart-retention --again --queue jobs"
+	p, file := start(t, "--data-dir", shortDir(t), "--shards", "1"), ancientBackup(t)
+	p.wantOutput(t, "import --dry-run "+file, exitOK, "add --restart-retention")
+	p.wantOutput(t, "import "+file, exitOK, "1 expired message", flags)
+	p.wantOutput(t, "import "+flags+" "+file, exitOK, "1 new message")
+	if got := bodies(receive(t, p.client(), new("jobs"), 1)); got != "old" {
+		t.Errorf("received %q", got)
+	}
+}
+
+func TestImportIntoOldReleaseNeedsFlagToOverwriteSettings(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) {
+		if r.Format > 6 {
+			t.Skip("the release keeps settings")
+		}
+		old, file := startProgram(t, r.program(), "--data-dir", shortDir(t), "--shards", "1"), ancientBackup(t)
+		createQueue(t, old.client(), "jobs")
+		old.wantOutput(t, "import "+file, exitFailed, "those of queue jobs differ")
+		old.wantOutput(t, "import --restart-retention "+file, exitFailed, "too old for --restart-retention")
+		old.wantOutput(t, "import --overwrite-settings "+file, exitOK, "too old to list")
+	})
+}
+
+// ancientBackup returns a file with the queue "jobs", which has a retention of ten minutes and a message from 2020.
+func ancientBackup(t *testing.T) string {
+	lines := []byte(`{"archive":{"format":1,"id":"a","made":"2020-09-14T00:00:00Z","account":"000000000000","region":"us-east-1"}}
+{"queue":{"name":"jobs","attributes":{"MessageRetentionPeriod":"600"}}}
+{"message":{"queue":"jobs","id":"00000000-0000-4000-8000-000000000001","sent":1600000000000,"body":"old"}}
+`)
+	file := filepath.Join(t.TempDir(), "backup.jsonl")
+	must(t, os.WriteFile(file, fmt.Appendf(lines, `{"end":{"queues":1,"messages":1,"sha256":"%x"}}`+"\n", sha256.Sum256(lines)), 0o600))
+	return file
+}

@@ -1,0 +1,37 @@
+package backup
+
+import (
+	"cmp"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+var defaultRetention = number(wire.DefaultAttributes(false), wire.AttrMessageRetentionPeriod)
+
+// retention returns the queue's retention period after the import.
+func (q *target) retention() time.Duration {
+	seconds := number(q.current.attributes, wire.AttrMessageRetentionPeriod)
+	if q.takesSettings() {
+		seconds = cmp.Or(number(q.Attributes, wire.AttrMessageRetentionPeriod), seconds)
+	}
+	return time.Duration(cmp.Or(seconds, defaultRetention)) * time.Second
+}
+
+const dedupInterval = 5 * time.Minute
+
+// restartRetention makes a message's retention period begin again. Its SentTimestamp stays, as in a FIFO dead-letter queue.
+func (r *restorer) restartRetention(q *target, m *queue.BackupMessage) {
+	start := r.Runtime.Now()
+	if wire.IsFIFO(q.Name) && q.retention() >= 2*dedupInterval {
+		start = start.Add(-dedupInterval) // otherwise the queue would drop a new send that reuses the old deduplication ID
+	}
+	sent := wire.Time(start.UnixMilli())
+	if sent > m.Sent && r.shards[node.ShardOf(q.Name, r.Shards)].Format >= codec.FormatOriginalSentTime {
+		m.FirstSent = cmp.Or(m.FirstSent, m.Sent)
+	}
+	m.Sent = max(m.Sent, sent)
+}

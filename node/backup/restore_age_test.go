@@ -1,0 +1,72 @@
+package backup
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsd/node"
+	"sqsd/wire"
+)
+
+const day = 24 * time.Hour
+
+func (c *testCluster) sendOrder() {
+	c.do(&wire.SendMessageRequest{
+		QueueRef:   wire.QueueRef{Name: "orders.fifo"},
+		NewMessage: wire.NewMessage{MessageBody: "x", MessageGroupID: "g", MessageDeduplicationID: "d"},
+	})
+}
+
+// agedBackup has a standard and a FIFO queue with one message each.
+func agedBackup(t *testing.T, age time.Duration, retention string) (file []byte, sent int64) {
+	c, attributes := newTestCluster(t, 2), pairs(wire.AttrMessageRetentionPeriod, retention)
+	c.now = c.now.Add(-age)
+	c.fill(jobs, 1, attributes...)
+	c.fill("orders.fifo", 0, attributes...)
+	c.sendOrder()
+	return c.backup(whole, 0, 1), c.now.UnixMilli()
+}
+
+func TestLongerRetentionOfExistingQueueAdmitsOldMessages(t *testing.T) {
+	file, _ := agedBackup(t, 5*day, "345600")
+	c := newTestCluster(t, 2)
+	c.fill(jobs, 0, pairs(wire.AttrMessageRetentionPeriod, "1209600")...)
+	if got := c.restore(file, Selection{}); got.Counts != (Counts{Messages: 1, Expired: 1, Stored: 1}) {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestRestartedRetentionRestoresOldMessagesWithTheirSendTime(t *testing.T) {
+	for _, retention := range []string{"60", "600", "1209600"} {
+		file, sent := agedBackup(t, 400*day, retention)
+		c := newTestCluster(t, 2)
+		got := c.restore(file, Selection{RestartRetention: true})
+		if got.Counts != (Counts{Messages: 2, Stored: 2}) || strings.Count(c.content(0, 1), fmt.Sprint(`"firstSent":`, sent)) != 2 {
+			t.Errorf("retention %s: got %+v and %s", retention, got, c.content(0, 1))
+		}
+	}
+}
+
+func TestRestartedRetentionDoesNotRenewDeduplicationIDs(t *testing.T) {
+	file, _ := agedBackup(t, 20*day, "345600")
+	c := newTestCluster(t, 2)
+	c.restore(file, Selection{RestartRetention: true})
+	c.now = time.Now()
+	if c.sendOrder(); strings.Count(c.content(0, 1), `"body":"x"`) != 2 {
+		t.Errorf("the new send was dropped: %s", c.content(0, 1))
+	}
+}
+
+func TestImportWarnsOfFIFOOrderUnlessTheQueueWaits(t *testing.T) {
+	file, _ := agedBackup(t, 0, "345600")
+	for _, waiting := range [][]node.ShardID{nil, allLost} {
+		for _, dryRun := range []bool{true, false} {
+			got := newTestCluster(t, 2, waiting...).restore(file, Selection{DryRun: dryRun}).Warnings
+			if strings.Contains(fmt.Sprint(got), "in queue orders.fifo, messages sent before") != (waiting == nil) {
+				t.Errorf("waiting shards %v, dry run %t: got %q", waiting, dryRun, got)
+			}
+		}
+	}
+}

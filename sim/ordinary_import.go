@@ -1,0 +1,202 @@
+package sim
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/backup"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
+)
+
+// A repeated import is an ordinary operation. The operator restores a month-old backup of a queue and a topic, at the second attempt. It
+// then raises the retention period, withdraws all access, and adds messages that the old period would expire. Importing the old backup once
+// more must list those settings, and a later backup must show that nothing has changed.
+
+const probeRepeatedImport node.Probe = "ordinary: repeated import"
+
+var repeatedImportWorkload = workload{
+	stream: "repeated imports",
+	draw: func(p *Plan, r engine.Random) {
+		if p.faultFree && p.Profile != Lite && p.solo.until == 0 && r.Chance(50) {
+			at := min(p.drawActiveTime(r), p.drawActiveTime(r)) // early enough for a later backup
+			e := FaultEvent{At: at, Kind: faultImport, Node: oneOf(r, p.nodes()...), Count: r.Between(2, 20), State: true}
+			p.extraSteps = append(p.extraSteps, e)
+		}
+	},
+	probes: rarities{probeRepeatedImport: {Default: 200}},
+}
+
+type repeatedImport struct {
+	*importJob   // its file is the old backup, and its content what must remain
+	queue, topic string
+	subscription string
+	newer        []byte // a backup with the changed settings and the added messages
+}
+
+const importedPolicy = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*"}]}`
+
+var (
+	changedAttributes = wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: "1209600"}, {Name: wire.AttrPolicy}}
+	changedTags       = wire.Pairs{{Name: "team", Value: "new"}}
+)
+
+// repeatImport runs an import step that has the setting "repeated", unless the cluster is too old for topics.
+func repeatImport(i *importJob, at *process) {
+	w := i.world
+	if slices.Contains(w.seen.Formats.Format4At[:w.plan.cluster.first()], engine.Forever) {
+		return
+	}
+	name := "jobs"
+	if i.step.Count%2 == 0 { // so that a plan can choose
+		name += ".fifo"
+	}
+	r := &repeatedImport{importJob: i, queue: i.rename(name), topic: i.prefix + "news.fifo"}
+	r.restarted = restorable{}
+	r.writeFiles(at.hardware.wall())
+	r.runSteps(at, r.interrupt, r.complete, r.changeSettings, r.addMessages, r.repeat)
+}
+
+func (r *repeatedImport) writeFiles(now wire.Time) {
+	const day = wire.Time(24 * time.Hour / time.Millisecond)
+	first, half := slices.Index(r.world.imports.jobs, r.importJob)*mostImported, (r.step.Count+1)/2
+	r.subscription = importedID(first)
+	messages := func(from int, sent, firstSent wire.Time) (lines []byte) {
+		for n := from; n < from+half; n++ {
+			m := queue.BackupMessage{Queue: r.queue, ID: importedID(n), Sent: sent, FirstSent: firstSent}
+			if m.Body = fmt.Sprintf("m-%d-%d", importClient, n); wire.IsFIFO(r.queue) {
+				m.Group, m.DeduplicationID = "g", m.ID
+			}
+			lines = append(lines, backupLine("message", m)...)
+		}
+		return lines
+	}
+	file := func(id string, messages int, lines ...[]byte) []byte {
+		header := backupLine("archive", backup.Header{Format: 2, ID: r.prefix + id, Account: account, Region: region})
+		return sealBackup(append(header, slices.Concat(lines...)...), backup.Summary{Queues: 1, Messages: messages})
+	}
+	attributes := wire.DefaultAttributes(wire.IsFIFO(r.queue)).With(wire.AttrMessageRetentionPeriod, "3600")
+	tags := wire.Pairs{{Name: "team", Value: "old"}}
+	r.file = file("old", half,
+		backupLine("queue", queue.BackupQueue{Name: r.queue, Attributes: attributes.With(wire.AttrPolicy, importedPolicy), Tags: tags}),
+		backupLine("topic", queue.BackupTopic{Name: r.topic, Attributes: wire.Pairs{}.With(wire.AttrPolicy, importedPolicy), Tags: tags}),
+		backupLine("subscription", queue.BackupSubscription{Topic: r.topic, ID: r.subscription, Endpoint: arnOf(r.queue)}),
+		messages(first, now-30*day, 0))
+	changed := slices.Concat(
+		backupLine("queue", queue.BackupQueue{Name: r.queue, Attributes: wire.MergeAttributes(attributes, changedAttributes), Tags: changedTags}),
+		backupLine("topic", queue.BackupTopic{Name: r.topic, Tags: changedTags}))
+	added := messages(first+half, now-day, 0)
+	r.newer, r.began = file("newer", half, changed, added), r.world.Now()
+	restarted := messages(first, now-wire.Time(dedup.Milliseconds()), now-30*day)
+	r.content, _ = readBackup(file("result", 2*half, changed, restarted, added)) // the imports read the same kinds of lines
+}
+
+// restartedMessage gives a message the start of its retention that the import has chosen. checkMessages requires that it survives. The
+// specification compares pointers, so a forwarded transfer must yield the same one.
+func (i *importJob) restartedMessage(m model.BackupMessage, t *queue.Transfer) *model.BackupMessage {
+	key := fmt.Sprint(m.ID, t.Sent())
+	if m.Sent = t.Sent(); i.restarted[key] == nil {
+		i.restarted[key] = &m
+	}
+	return i.restarted[key]
+}
+
+// runSteps runs each step until it succeeds, at changing nodes.
+func (r *repeatedImport) runSteps(at *process, steps ...adminCommand) {
+	w := r.world
+	r.running = true
+	w.operator.runAt(at, "import", time.Minute, steps[0], func(err error) {
+		pause := importRetryPause
+		if r.running, r.submitted = false, w.Now(); err == nil {
+			steps, pause = steps[1:], r.step.Duration
+		}
+		if len(steps) == 0 {
+			w.probe(probeRepeatedImport)
+			r.successes = 1 // the first import
+			r.succeed()
+		} else if !w.faults.hasLostMajority() {
+			w.After(pause, func() { r.runSteps(oneOf(w.operator.random, w.cluster()...), steps...) })
+		}
+	})
+}
+
+func (r *repeatedImport) restore(ctx context.Context, at *process, file []byte, s backup.Selection) (backup.Restored, error) {
+	since := r.world.Now()
+	got, err := at.daemon.Restore(ctx, bytes.NewReader(file), s, nil)
+	r.checkFailure(at, since, err)
+	return got, err
+}
+
+// interrupt cancels an import once it has created the topic, which then usually lacks its subscription.
+func (r *repeatedImport) interrupt(ctx context.Context, at *process) error {
+	ctx, cancel := at.tasks.WithCancel(ctx)
+	defer cancel(nil)
+	r.world.on.Committed.Subscribe(func(e event.Command) {
+		if create, ok := e.Request.(*wire.CreateTopicRequest); ok && create.Name == r.topic {
+			r.world.After(0, func() { cancel(nil) })
+		}
+	})
+	_, _ = at.daemon.Restore(ctx, bytes.NewReader(r.file), backup.Selection{RestartRetention: true}, nil) // it is meant to fail
+	return nil
+}
+
+func (r *repeatedImport) complete(ctx context.Context, at *process) error {
+	got, err := r.restore(ctx, at, r.file, backup.Selection{RestartRetention: true})
+	switch {
+	case err != nil:
+	case !slices.ContainsFunc(r.world.imports.restores.subscribed, func(s subscribedQueue) bool { return s.id == r.subscription }):
+		engine.Violate(model.FanOut, "", "the retry of an interrupted import left topic %s without its subscription", r.topic)
+	case wire.IsFIFO(r.queue) && got.Messages > 0 && !strings.Contains(fmt.Sprint(got.Warnings), "overtake"):
+		engine.Violate(model.Durable, r.queue, "an import into a FIFO queue that serves does not warn that sends can overtake it")
+	}
+	return err
+}
+
+func (r *repeatedImport) changeSettings(ctx context.Context, at *process) error {
+	topic := topicRef(r.topic)
+	for _, req := range []wire.Request{
+		&wire.SetQueueAttributesRequest{QueueRef: refTo(r.queue), Attributes: changedAttributes},
+		&wire.TagQueueRequest{QueueRef: refTo(r.queue), Tags: changedTags},
+		&wire.SetTopicAttributesRequest{TopicRef: topic, Attribute: wire.Pair{Name: wire.AttrPolicy}},
+		&wire.TagTopicRequest{TopicRef: topic, Tags: changedTags},
+		&wire.UnsubscribeRequest{SubscriptionRef: wire.SubscriptionRef{TopicRef: topic, ID: r.subscription}},
+	} {
+		*req.By() = queue.Importer // the operator has no access key
+		if res := at.daemon.Host.Execute(ctx, req); res.Err != nil {
+			return res.Err
+		}
+	}
+	return nil
+}
+
+func (r *repeatedImport) addMessages(ctx context.Context, at *process) error {
+	_, err := r.restore(ctx, at, r.newer, backup.Selection{})
+	return err
+}
+
+func (r *repeatedImport) repeat(ctx context.Context, at *process) error {
+	want := []string{wire.AttrMessageRetentionPeriod, wire.AttrPolicy, wire.AttrPolicy, "subscription " + r.queue, "tag team", "tag team"}
+	for _, s := range []backup.Selection{{DryRun: true}, {DryRun: true, OverwriteSettings: true}, {}} {
+		got, err := r.restore(ctx, at, r.file, s)
+		if err != nil {
+			return err
+		}
+		var listed []string
+		for _, d := range got.Differences {
+			listed = append(listed, d.Setting)
+		}
+		if slices.Sort(listed); !slices.Equal(listed, want) {
+			engine.Violate(model.Durable, r.queue, "an import with %s lists the settings %q, want %q", inspect.JSON(s), listed, want)
+		}
+	}
+	return nil
+}
