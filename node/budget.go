@@ -10,7 +10,7 @@ type Budget struct {
 	// CheckpointBytes and KeepBytes are divided evenly among the replicas, and lower the limits of the same names in Config.
 	CheckpointBytes, KeepBytes int
 
-	pending, replicas, retained, snapshots, receivers atomic.Int64
+	pending, replicas, retained, snapshots, receivers, reserved atomic.Int64
 }
 
 // minLogShare keeps a node with many shards and a small disk from checkpointing constantly.
@@ -70,6 +70,20 @@ func (b *Budget) setReceiving(counted *bool, receiving bool) {
 		b.receivers.Add(-1)
 	}
 	*counted = receiving
+}
+
+func (b *Budget) addReservedDisk(bytes int64) {
+	if b != nil {
+		b.reserved.Add(bytes)
+	}
+}
+
+// reservedDisk returns the disk space that the node's incoming snapshots have yet to take.
+func (b *Budget) reservedDisk() uint64 {
+	if b == nil {
+		return 0
+	}
+	return uint64(b.reserved.Load())
 }
 
 // snapshotFlushBytes returns how much of an incoming snapshot is written between two flushes. All snapshots share the store's memory.

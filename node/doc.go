@@ -142,6 +142,7 @@
 //	raft_frame.go     the encoding of raft messages
 //	snapshot_send.go  sending snapshots
 //	snapshot.go       receiving snapshots
+//	snapshot_space.go whether a snapshot fits on the disk
 //	catch_up.go       the progress of members that are far behind
 //	member_change.go  adding, promoting and removing members
 //	rejoin.go         rejoining a shard after removal

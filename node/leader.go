@@ -28,7 +28,7 @@ type leadership struct {
 	superseded   bool          // a new term has directly ended that of a known leader; see awaitsSuccessor
 	needed       bool          // follower only: the last heartbeat reported that no quorum has disk space
 	heard        time.Duration // follower only: when the leader's last message arrived
-	offer        snapshotOffer // follower only: from the last heartbeat
+	offer        snapshotOffer // follower only: from the last heartbeat that had one
 	first        uint64        // leader only: index of the term's first entry
 	stall        catchup.Stall // leader only
 	transfers    int           // leader only: number of attempts by transferToPreferred

@@ -130,7 +130,9 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	}
 	if m.GetType() == raftpb.MsgHeartbeat {
 		r.lead.needed = varintField(m, neededField) != 0
-		r.lead.offer = snapshotOffer{varintField(m, snapshotIndexField), varintField(m, snapshotBytesField)}
+		if index := varintField(m, snapshotIndexField); index > 0 { // an offer also covers the pause between two attempts
+			r.lead.offer = snapshotOffer{index, varintField(m, snapshotBytesField)}
+		}
 		r.notePositions(m)
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp {

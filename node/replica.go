@@ -70,6 +70,7 @@ type Replica struct {
 	catchUps     map[NodeID]*catchUp // only on the leader
 	retained     int                 // the log entries that are charged to Config.Budget
 	receiving    bool                // Config.Budget counts an incoming snapshot
+	reservedDisk uint64              // see reserveSnapshotSpace
 	checksums    checksumTable
 	changes      changeTable
 	unsynced     logWrites

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -24,12 +23,9 @@ type snapshotTable struct {
 	outgoing       []*outgoingSnapshot // at most one per node
 	incoming       *incomingSnapshot
 	lastGeneration uint64 // the latest generation that a snapshot was written into
-	// rejectUntil is when snapshots are accepted again after one did not fit on the disk.
-	rejectUntil time.Duration
+	dropped        droppedSnapshot
+	waitLogged     bool // a wait for disk space was logged since the last snapshot was installed
 }
-
-// snapshotBackoff is how long a node rejects snapshots after one did not fit on the disk beside its current state.
-const snapshotBackoff = 10 * time.Minute
 
 // incomingSnapshot is a snapshot being received.
 type incomingSnapshot struct {
@@ -47,7 +43,7 @@ type incomingSnapshot struct {
 // receiveChunk passes a chunk to the snapshot that it belongs to, which it may begin.
 func (r *Replica) receiveChunk(from NodeID, c snapshot.Chunk) error {
 	switch in := r.snapshots.incoming; {
-	case r.space == SpaceFull, r.elapsed() < r.snapshots.rejectUntil:
+	case r.space == SpaceFull, !c.Last && r.lacksSnapshotSpace(): // one chunk fits into the reserve
 		r.probe(ProbeSnapshotRejectedDiskFull)
 		return nil
 	case r.checksums.forked:
@@ -58,6 +54,9 @@ func (r *Replica) receiveChunk(from NodeID, c snapshot.Chunk) error {
 		// An earlier acknowledgement may have been lost, so the sender does not know that this replica has the snapshot.
 		r.probe(ProbeSnapshotRedundant)
 		r.send(from, newFrame(frameChunkAck, &c.Head))
+		return nil
+	case in == nil && c.Number > 0:
+		r.send(from, newFrame(frameChunkAck, &snapshot.Head{ID: c.ID, Number: snapshot.StartOver}))
 		return nil
 	case in == nil || in.from != from || in.ID != c.ID:
 		if c.Number != 0 || in != nil && !r.replaces(from, c.ID, in) || !r.beginIncoming(from, c) {
@@ -114,31 +113,6 @@ func (r *Replica) acknowledgeStored(in *incomingSnapshot) {
 	r.send(in.from, newFrame(frameChunkAck, &in.stored))
 }
 
-// diskBytes estimates the disk space of a key range in the state store. It is 0 if that is unknown.
-func (r *Replica) diskBytes(lo, hi []byte) uint64 {
-	if r.cfg.StateSize == nil {
-		return 0
-	}
-	return r.cfg.StateSize(lo, hi)
-}
-
-// snapshotOffer is what a heartbeat says about the snapshot that the leader is sending to its receiver.
-type snapshotOffer struct{ index, diskBytes uint64 }
-
-// blocksSnapshot reports whether the snapshot that the leader is sending fits on the disk only in place of the current state.
-func (r *Replica) blocksSnapshot() bool {
-	offer, in := r.lead.offer, r.snapshots.incoming
-	if offer.index <= r.applied.Index || r.isOutside() || in != nil && in.syncing {
-		return false
-	}
-	_, free := r.freeBytes()
-	if free == 0 || offer.diskBytes <= free {
-		return false
-	}
-	room := free + r.diskBytes(store.StateRange(r.cfg.Shard)) // other generations are part of this snapshot, or about to be reclaimed
-	return offer.diskBytes <= room && offer.diskBytes+r.diskBytes(r.state.Bounds()) > room
-}
-
 // replaces reports whether a new snapshot supersedes a partially received one. A snapshot from the current leader supersedes any other
 // sender's, even a newer one, which may never complete. Otherwise the newer snapshot wins.
 func (r *Replica) replaces(from NodeID, id snapshot.ID, in *incomingSnapshot) bool {
@@ -149,7 +123,8 @@ func (r *Replica) replaces(from NodeID, id snapshot.ID, in *incomingSnapshot) bo
 }
 
 // dropObsoleteSnapshot deletes an incoming snapshot that will never be installed: raft rejected it because its sender's term is over, the
-// log has overtaken it, or the disk is full. This also allows the next leader to send the same snapshot again.
+// log has overtaken it, the disk is full, or its successor waits for space. This also allows the next leader to send the same snapshot
+// again.
 func (r *Replica) dropObsoleteSnapshot() {
 	in := r.snapshots.incoming
 	if in == nil || r.log.Restarting() || in.syncing && !in.durable {
@@ -160,7 +135,8 @@ func (r *Replica) dropObsoleteSnapshot() {
 		r.probe(ProbeSnapshotStaleTerm)
 	case in.Index <= r.applied.Index:
 	case r.space == SpaceFull && !in.syncing:
-		r.snapshots.rejectUntil = r.elapsed() + snapshotBackoff
+		r.snapshots.dropped = droppedSnapshot{index: in.Index, offered: r.lead.offer.diskBytes, stored: r.incomingBytes()}
+	case r.lead.offer.index > in.Index && r.lacksSnapshotSpace():
 	default:
 		return
 	}
@@ -220,7 +196,7 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 	if in := r.snapshots.incoming; in != nil && in.Has(1) {
 		r.env.Host.Logf(r.cfg.Shard, "installed the snapshot from node %d", in.from)
 	}
-	r.snapshots.incoming = nil
+	r.snapshots.incoming, r.snapshots.waitLogged = nil, false
 	r.state = store.NewState(r.env.Disk.State, r.cfg.Shard, generation)
 	got, err := r.state.LoadApplied(r.cfg.Format)
 	if err == nil && (got.Index != meta.GetIndex() || got.Term != meta.GetTerm()) {

@@ -103,9 +103,13 @@ func (r *Replica) continueSnapshots() {
 	}
 }
 
-// receiveChunkAck completes a snapshot once its last chunk is acknowledged.
+// receiveChunkAck completes a snapshot once its last chunk is acknowledged, or aborts one that its receiver has deleted.
 func (r *Replica) receiveChunkAck(from NodeID, head snapshot.Head) {
-	if o := r.outgoingTo(from); o != nil && o.Ack(head, r.elapsed()) {
+	switch o := r.outgoingTo(from); {
+	case o == nil || o.id != head.ID:
+	case head.Number == snapshot.StartOver && o.Acked() > 0:
+		r.restartSnapshot(from)
+	case o.Ack(head, r.elapsed()):
 		r.endOutgoing(o, raft.SnapshotFinish)
 	}
 }
@@ -134,7 +138,7 @@ func (r *Replica) tickSnapshots() {
 	}
 }
 
-// restartSnapshot aborts a snapshot whose receiver has restarted and so lost its chunks. Raft starts another if it is still needed.
+// restartSnapshot aborts a snapshot whose receiver has lost its chunks. Raft starts another if it is still needed.
 func (r *Replica) restartSnapshot(to NodeID) {
 	if o := r.outgoingTo(to); o != nil {
 		r.probe(ProbeSnapshotForgotten)

@@ -224,23 +224,3 @@ func TestSnapshotDroppedWhenLogOvertakes(t *testing.T) {
 		t.Errorf("%d keys of the partial snapshot remain, want 0", n)
 	}
 }
-
-func TestSnapshotThatFillsTheDiskIsNotRetriedAtOnce(t *testing.T) {
-	w := newWorld(t, 3)
-	r := w.replicas[2]
-	accepts := func() bool {
-		pairs := codec.AppendBytes(codec.AppendBytes(nil, []byte("key")), []byte("value"))
-		r.process(newFrameWith(frameChunk, &snapshot.Chunk{Head: chunkHead(r.applied.Index+100, 2, 0)}, pairs))
-		return r.snapshots.incoming != nil
-	}
-	accepts()
-	r.SetSpace(SpaceFull)
-	w.run(2 * r.cfg.Tick)
-	r.SetSpace(SpaceOK) // the partial snapshot was deleted
-	if !r.Status().Crowded || accepts() {
-		t.Fatal("the replica has forgotten that the snapshot did not fit")
-	}
-	if w.run(snapshotBackoff); r.Status().Crowded || !accepts() {
-		t.Error("the replica still rejects snapshots after the backoff")
-	}
-}

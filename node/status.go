@@ -40,8 +40,9 @@ type Status struct {
 	ClockDispute, TimeAhead time.Duration
 	Drained                 bool // see Replica.Drain
 	Asleep                  bool // the shard is quiesced: it is idle, and its leader sends no heartbeats
-	// Crowded is set while the replica rejects snapshots, because one did not fit on the disk beside the current state.
-	Crowded bool
+	// Crowded is set while the replica's snapshot waits for disk space, and MissingSpace is how many more bytes it needs.
+	Crowded      bool
+	MissingSpace uint64
 	// BlocksSnapshot means that the replica needs a snapshot, which fits on the disk only in place of its current state.
 	BlocksSnapshot bool
 	Copying        bool // a split is copying one of the queues
@@ -112,6 +113,7 @@ func (r *Replica) BasicStatus() Status {
 		pending += b.Next - b.First
 	}
 	fanOut, topics := r.machine.FanOut()
+	_, missing := r.snapshotSpace()
 	return Status{
 		Topics: topics, FanOut: fanOut, PendingDeliveries: pending, DroppedAt: r.machine.DroppedAt(),
 		DeliveryStall: r.service.deliveryStall(), StalledBy: r.service.stalledTargets(),
@@ -120,7 +122,7 @@ func (r *Replica) BasicStatus() Status {
 		Time: r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
 		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
 		Asleep: r.lead.quiesced, Copying: r.machine.Copying() != "", Diverged: r.checksums.diverged, Failed: r.failed,
-		Crowded: r.elapsed() < r.snapshots.rejectUntil, AwaitsImport: r.machine.AwaitsImport(), Epoch: r.machine.Epoch(),
+		Crowded: missing > 0, MissingSpace: missing, AwaitsImport: r.machine.AwaitsImport(), Epoch: r.machine.Epoch(),
 		Members: r.members, Removed: r.changes.toldRemoved, Forked: r.checksums.forked, BlocksSnapshot: r.blocksSnapshot(),
 	}
 }

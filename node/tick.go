@@ -87,6 +87,7 @@ func (r *Replica) onTick() {
 	r.releaseLog()
 	r.dropObsoleteSnapshot()
 	r.cfg.Budget.setReceiving(&r.receiving, r.snapshots.incoming != nil)
+	r.reserveSnapshotSpace()
 	if r.cfg.OnBlocksSnapshot != nil && r.blocksSnapshot() {
 		r.cfg.OnBlocksSnapshot()
 	}

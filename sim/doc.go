@@ -101,5 +101,6 @@
 //	availability_*.go  the fault record, the table of excuses and the oracle
 //	check_*.go         other checks that read machines or clients
 //	coverage_*.go      probes, their rarity, and pairs of activities and features
+//	ordinary_*.go      events of a normal day, which excuse no failure beyond a failover
 //	phase_*.go         the phases and trials after the chaos, which wait for the cluster to reach a state
 package sim

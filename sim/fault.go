@@ -299,10 +299,6 @@ func (f *faults) healNode(p *process, skew time.Duration) {
 	if p.disk.Failing != nil && p.alive {
 		p.crash("failed disk replaced")
 	}
-	crowded := func(m *member) bool { return m.replica.Status().Crowded }
-	if p.alive && slices.ContainsFunc(p.members, crowded) {
-		p.crash("disk space freed") // else it takes no snapshot for minutes
-	}
 	if p.stopping && !f.world.plan.faultFree {
 		p.crash("stopped")
 	}

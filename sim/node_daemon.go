@@ -258,6 +258,9 @@ func (d directory) Kept(withLatest bool) (names []string) {
 }
 
 func (d directory) DropQuarantine() error {
+	if err := d.world.deletion.attempt(d.process); err != nil {
+		return err
+	}
 	d.quarantined = false
 	d.world.on.QuarantineDeleted.Publish(d.id)
 	return nil

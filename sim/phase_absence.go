@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +18,7 @@ import (
 // happens meanwhile. The chaos phase cannot check this, because a replica that has been partitioned may not know what its peers need.
 //
 // Blind spots: only unit tests check the throttle of a replay, that stalled writes lift a throttle, and the pacing of a snapshot by the
-// disk. A node rarely rejoins because a snapshot does not fit, and few seeds hide the outcome of a proposal in a snapshot.
+// disk. No two snapshots compete for one disk, and few seeds hide the outcome of a proposal in a snapshot.
 
 var absenceWorkload = workload{
 	stream: "retention", draw: (*Plan).drawRetention,
@@ -42,9 +41,11 @@ type absenceTrial struct {
 	*failoverTrial
 	shard          int
 	leader, absent *process
-	snapshots      int  // snapshots that were started for the follower since it left
-	throttled      bool // snapshots take slowCopy
-	halfFull       bool // the follower has no space for a second copy
+	snapshots      int           // snapshots that were started for the follower since it left
+	throttled      bool          // snapshots take slowCopy
+	longestPause   time.Duration // between two throttled chunks
+	capacity       uint64        // the size of the follower's disk; 0 if it is unlimited
+	chunks, fills  int           // see watchDisk
 }
 
 // drawRetention gives half of the runs a low limit, which makes snapshots common. Some others truncate their logs early, for this trial.
@@ -66,7 +67,7 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 		return false
 	}
 	followers := slices.DeleteFunc(w.having(shard), func(p *process) bool { return p == leader })
-	a := &absenceTrial{failoverTrial: t, shard: shard, leader: leader, absent: oneOf(r, followers...)}
+	a := &absenceTrial{failoverTrial: t, shard: shard, leader: leader, absent: oneOf(r, followers...), longestPause: slowCopy / 4}
 	w.absence = a
 	ref := wire.QueueRef{QueueURL: t.queue, Name: t.queue}
 	send := &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: strings.Repeat("b", backlogBody)}}
@@ -85,10 +86,15 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 			a.long(r)
 		}
 	}
-	for deadline := w.Now() + recoveryTime; w.Now() < deadline && !a.call(&wire.DeleteQueueRequest{QueueRef: ref}).isCommitted(); {
-		w.Until(w.Now()+c.tick, nil)
-	}
+	a.deleteQueue()
 	return true
+}
+
+func (a *absenceTrial) deleteQueue() {
+	w, ref := a.world, wire.QueueRef{QueueURL: a.queue, Name: a.queue}
+	for deadline := w.Now() + recoveryTime; w.Now() < deadline && !a.call(&wire.DeleteQueueRequest{QueueRef: ref}).isCommitted(); {
+		w.Until(w.Now()+w.plan.cluster.tick, nil)
+	}
 }
 
 func (a *absenceTrial) call(req wire.Request) *operation {
@@ -140,14 +146,18 @@ func (a *absenceTrial) short(r engine.Random) {
 	w.probe(probeShortAbsence)
 }
 
-func (a *absenceTrial) long(r engine.Random) {
+func (a *absenceTrial) others() []*process {
+	return slices.DeleteFunc(a.world.having(a.shard), func(p *process) bool { return p == a.absent })
+}
+
+// returnForSnapshot starts the follower after many writes, and reports whether it needs a snapshot, which is then throttled.
+func (a *absenceTrial) returnForSnapshot() bool {
 	w, left := a.world, uint64(len(a.world.seen.Log.Terms[a.shard]))
 	if total, _ := a.leader.member(a.shard).replica.Total(); !a.miss(3*backlogMessages) || total.Bytes > 3*backlogMessages*backlogBody/2 {
 		a.absent.start()
-		return
+		return false
 	}
-	others := slices.DeleteFunc(w.having(a.shard), func(p *process) bool { return p == a.absent })
-	for _, p := range others {
+	for _, p := range a.others() {
 		if !w.Until(w.Now()+recoveryTime, func() bool { return p.logStart(a.shard) > left }) {
 			engine.Violate(model.Live, "", "node %d retains a log of %v that is much larger than its state", p.id, model.Shard(a.shard))
 		}
@@ -156,11 +166,25 @@ func (a *absenceTrial) long(r engine.Random) {
 	a.absent.checkNextReady()
 	a.absent.start()
 	w.Until(w.Now()+recoveryTime, func() bool { return a.snapshots > 0 })
+	return true
+}
+
+func (a *absenceTrial) long(r engine.Random) {
+	w := a.world
+	if a.watchDisk(); !a.returnForSnapshot() {
+		return
+	}
 	term := a.leader.status(a.shard).Term
-	if a.disturb(r, others); a.snapshots > 1 && a.leader.status(a.shard).Term == term {
+	if a.disturb(r, a.others()); a.snapshots > 1 && a.leader.status(a.shard).Term == term {
 		engine.Violate(model.Live, "", "the snapshot of %v for node %d was started %d times", model.Shard(a.shard), a.absent.id, a.snapshots)
 	}
 	w.probe(probeLongAbsence)
+	if a.canLimitDisk() && a.leaveAgain() {
+		a.fillDiskDuringSnapshot()
+		if len(a.others()) == 2 && a.leaveAgain() {
+			a.overflowDisk()
+		}
+	}
 }
 
 // disturb causes one disturbance during the throttled snapshot, and waits for the snapshot to end.
@@ -195,39 +219,14 @@ func (a *absenceTrial) disturb(r engine.Random, others []*process) {
 	a.awaitCaughtUp(when, catchingUp)
 }
 
-// outgrowDisk leaves the follower too little space for a second copy of the backlog, so that it must replace its replica.
-func (a *absenceTrial) outgrowDisk() {
-	w, p := a.world, a.absent
-	if w.plan.cluster.chunk > 2*backlogBody || w.plan.cluster.placement.replicas > 0 {
-		return
-	}
-	old := w.seen.Members.Of[a.shard].ID(p.marker.Node)
-	a.halfFull = true
-	if !w.Until(w.Now()+slowCopy/2, func() bool { return !w.seen.Members.Of[a.shard].Has(old) }) {
-		engine.Violate(model.Live, "", "node %d keeps its replica of %v, beside which the snapshot does not fit", p.id, model.Shard(a.shard))
-	}
-	a.snapshots = 0
-}
-
 // throttle wraps a replica's node.Config.Throttle.
 func (w *World) throttle(shard int, usual func(int) time.Duration) func(int) time.Duration {
 	return func(bytes int) time.Duration {
 		if a := w.absence; a != nil && a.throttled && a.shard == shard {
-			return min(slowCopy*time.Duration(bytes)/(backlogMessages*backlogBody), slowCopy/4)
+			return min(slowCopy*time.Duration(bytes)/(backlogMessages*backlogBody), a.longestPause)
 		}
 		return usual(bytes)
 	}
-}
-
-// diskSpace implements daemon.Config.DiskSpace.
-func (p *process) diskSpace() (free, reserve uint64) {
-	switch a := p.world.absence; {
-	case p.disk.Space() != node.SpaceOK:
-		return 0, 0
-	case a != nil && a.halfFull && p == a.absent:
-		return backlogMessages * backlogBody / 3, 0
-	}
-	return math.MaxInt64, 0
 }
 
 // logStart returns the last entry that a machine has truncated on its disk.

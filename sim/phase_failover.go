@@ -67,7 +67,7 @@ func failoverPhase(w *World) {
 	if t.forkLog(leader, shard) || t.rollOut(shard) || t.skewAllClocks(leader) {
 		return
 	}
-	if t.degrade(leader, shard) || cutOneLink(w, voters) {
+	if t.degrade(leader, shard) || cutOneLink(w, voters) || t.fillDisksInTurn(leader, shard) {
 		if w.plan.trials { // no other defect can make the verdict negative now
 			w.verdicts.awaitSurvey()
 		}

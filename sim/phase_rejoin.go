@@ -23,7 +23,7 @@ func forceRejoin(w *World) (await func()) {
 	switch p := oneOf(r, w.cluster()...); {
 	case !w.plan.trials || !r.Chance(25) || w.plan.cluster.moving > 0 || !w.operator.isRedundant() || p.quarantined:
 	case r.Chance(60) && p.messages() > 0:
-		w.outgrown = p
+		w.outgrown, w.deletion.of = p, p
 		w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: true, Duration: longest})
 		return func() { awaitSpace(w, p) }
 	case p.loss == nil && w.disaster.strikes == 0 && p.corruptState():
@@ -48,9 +48,8 @@ func awaitSpace(w *World, p *process) {
 		case w.outgrown == nil:
 			w.probe(probeRejoinedForSpace)
 		case p.open && !p.marker.Leaving && (p.messages() == 0 || slices.ContainsFunc(w.cluster(), holdsMessages)):
-			w.outgrown, p.disk.LowUntil = nil, w.Now()
-			p.crash("disk space freed") // it may be about to leave, or take no snapshot for minutes
-			p.start()
+			w.outgrown, w.deletion.of, p.disk.LowUntil = nil, nil, w.Now()
+			p.reportSpace()
 		default:
 			return fmt.Sprintf("node %d has a full disk and has not rejoined, although the cluster holds no messages", p.id)
 		}

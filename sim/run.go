@@ -107,7 +107,8 @@ type World struct {
 	activities *activities
 	bootstraps *bootstraps
 	settings   settingsFaults
-	outgrown   *process      // its own data fills its disk, until it rejoins: see forceRejoin
+	outgrown   *process // its own data fills its disk, until it rejoins: see forceRejoin
+	deletion   failedDeletion
 	absence    *absenceTrial // nil unless that trial has begun
 
 	// The observed state of the cluster.

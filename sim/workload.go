@@ -29,7 +29,7 @@ type stage func(*World)
 // workloads is the order within each stage, and therefore that of subscribers and of simultaneous events. Reordering it changes the runs.
 var workloads = []workload{
 	loadWorkload, topicWorkload, limitWorkload, clientWorkload, backoffWorkload,
-	faultWorkload, {start: startInspections}, readingWorkload, slowNodeWorkload, dataLossWorkload, absenceWorkload,
+	faultWorkload, {start: startInspections}, readingWorkload, slowNodeWorkload, dataLossWorkload, absenceWorkload, fullDiskWorkload,
 	{stream: "uptimes", draw: func(p *Plan, r engine.Random) { p.clock.uptimes = r.Chance(70) }},
 	{stream: "fault schedule", draw: (*Plan).drawSchedule},
 	repairWorkload, splitWorkload, bootstrapWorkload, keyWorkload, operatorWorkload, backupWorkload, importWorkload, disasterWorkload,

@@ -36,7 +36,7 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 				d.cfg.Logger.Error("cannot save the diverged replica", "shard", s.Shard, "reason", err)
 				if s.Forked {
 					d.diverged.Notify()
-					task.Pause(ctx, d.rt, time.Minute)
+					d.awaitNextExport(ctx, s.Shard)
 					continue
 				}
 			}
@@ -52,6 +52,22 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 	}
 }
 
+// awaitNextExport waits after a failed export, until the space that it lacked is free. Only another attempt, which is expensive, can show
+// that any other cause has ended.
+func (d *Daemon) awaitNextExport(ctx context.Context, shard node.ShardID) {
+	lackedSpace := !d.exportFits(shard)
+	for end := d.rt.Elapsed() + time.Minute; d.rt.Elapsed() < end && task.Pause(ctx, d.rt, time.Second); {
+		if lackedSpace && d.exportFits(shard) {
+			return
+		}
+	}
+}
+
+func (d *Daemon) exportFits(shard node.ShardID) bool {
+	u := d.disk.Usage()
+	return u.Space == node.SpaceOK && u.Free >= u.Reserve+2*d.disk.StateSizeOf(store.StateRange(shard))
+}
+
 // export writes a local replica as a backup. It leaves out the messages if they might not fit on the disk, unless they may be
 // the last copy.
 func (d *Daemon) export(ctx context.Context, s node.Status, out io.Writer) error {
@@ -61,8 +77,7 @@ func (d *Daemon) export(ctx context.Context, s node.Status, out io.Writer) error
 	if err != nil {
 		return err
 	}
-	u := d.disk.Usage()
-	fits := u.Space == node.SpaceOK && u.Free >= u.Reserve+2*d.disk.StateSizeOf(store.StateRange(s.Shard))
+	fits := d.exportFits(s.Shard)
 	if !fits && s.Forked {
 		return errors.New("it has messages that the other replicas lack, and they might not fit on the disk: free some space")
 	}

@@ -52,21 +52,24 @@ func (d *Daemon) rejoinIfDiskFull(ctx context.Context) {
 
 // awaitFullDisk waits until only a rejoin can make room for a snapshot. It returns false if ctx ends first.
 func (d *Daemon) awaitFullDisk(ctx context.Context) bool {
-	for crowded := d.lacksSnapshotSpace(); task.Pause(ctx, d.rt, fullDiskInterval); {
-		was := crowded
-		if crowded = d.lacksSnapshotSpace(); was && crowded && d.disk.Usage().fitsOnlyInPlace(d.Report(), d.peerReports(ctx)) {
+	for full := d.mayRejoinForSpace(); task.Pause(ctx, d.rt, fullDiskInterval); {
+		was := full
+		if full = d.mayRejoinForSpace(); !was || !full {
+			continue
+		}
+		own, others := d.Report(), d.peerReports(ctx) // space may be freed meanwhile
+		if d.disk.Usage().fitsOnlyInPlace(own, others) {
 			return true
 		}
 	}
 	return false
 }
 
-// lacksSnapshotSpace reports whether this node cannot catch up because its disk is full or has no space for a snapshot. A forked
+// mayRejoinForSpace reports whether the disk is full. With more space than that, makeRoomForSnapshots replaces single replicas. A forked
 // replica rules out the rejoin, because the peers lack some of its messages.
-func (d *Daemon) lacksSnapshotSpace() bool {
+func (d *Daemon) mayRejoinForSpace() bool {
 	all, err := d.Host.Status()
-	return err == nil && !slices.ContainsFunc(all, func(s node.Status) bool { return s.Forked }) &&
-		(d.disk.Usage().Space == node.SpaceFull || slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }))
+	return err == nil && !slices.ContainsFunc(all, func(s node.Status) bool { return s.Forked }) && d.disk.Usage().Space == node.SpaceFull
 }
 
 func (d *Daemon) isLowOnDisk() bool { return d.disk.Usage().Space != node.SpaceOK }

@@ -66,7 +66,7 @@ func (f *quarantineFacts) isRedundant() bool {
 // earlier if the node needs the space.
 func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
 	d.cfg.Logger.Info("the old data is quarantined in set-aside until every shard has a quorum without it")
-	for task.Pause(ctx, d.rt, quarantineInterval) {
+	for warned := false; task.Pause(ctx, d.rt, quarantineInterval); {
 		f := quarantineFacts{self: d.Marker.Node, owner: d.Marker.QuarantineOf, handedOver: d.Marker.HandedOver, registry: d.Members.Registry()}
 		if !f.handedOver && (joined.Load() || d.disk.Usage().Space != node.SpaceOK) {
 			f.shards = d.confirmShards(ctx)
@@ -81,9 +81,9 @@ func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
 		case f.isRedundant():
 			err = d.dir.DropQuarantine()
 		}
-		if err != nil {
-			d.cfg.Logger.Warn("cannot update the quarantined data; retrying in a minute", "reason", err)
-			task.Pause(ctx, d.rt, time.Minute)
+		if err != nil && !warned {
+			warned = true
+			d.cfg.Logger.Warn("cannot update the quarantined data; will retry", "reason", err)
 		}
 	}
 }

@@ -2,7 +2,9 @@ package daemon
 
 import (
 	"context"
+	"slices"
 
+	"sqsd/node"
 	"sqsd/node/task"
 )
 
@@ -10,9 +12,12 @@ import (
 // other voters are an up-to-date quorum. The replica is then deleted, and the controller adds an empty one.
 func (d *Daemon) makeRoomForSnapshots(ctx context.Context) {
 	for d.blocked.Wait(ctx, d.running) {
-		all, _ := d.Host.Status() // the replica signals again
-		for _, s := range all {
-			if !s.BlocksSnapshot || s.Diverged {
+		before := d.blockingReplicas()
+		if !task.Pause(ctx, d.rt, fullDiskInterval) { // a removal cannot be undone, and another program may need the space only briefly
+			return
+		}
+		for _, s := range d.blockingReplicas() {
+			if !slices.ContainsFunc(before, func(b node.Status) bool { return b.Shard == s.Shard }) {
 				continue
 			}
 			d.cfg.Logger.Warn("a snapshot does not fit on the disk beside the outdated replica; replacing the replica", "shard", s.Shard)
@@ -22,6 +27,10 @@ func (d *Daemon) makeRoomForSnapshots(ctx context.Context) {
 			}
 			cancel()
 		}
-		task.Pause(ctx, d.rt, fullDiskInterval)
 	}
+}
+
+func (d *Daemon) blockingReplicas() []node.Status {
+	all, _ := d.Host.Status() // the replica signals again
+	return slices.DeleteFunc(all, func(s node.Status) bool { return !s.BlocksSnapshot || s.Diverged })
 }

@@ -71,9 +71,10 @@ func (d *Daemon) healthReport() health.Report {
 	r := health.Report{
 		Dropped: d.dropped, Stopping: d.health.stopping.Load(), Rejoining: d.hasPendingQuarantine() || d.stored.get().Leaving,
 		Starting: d.checkCaughtUp() != nil, Incomplete: statusErr != nil || registryErr != nil,
-		Drained: slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),
-		Crowded: slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }),
-		Kept:    d.Kept(), Fenced: d.Peers.Lost(),
+		Drained:      slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),
+		Crowded:      slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }),
+		MissingSpace: missingSpace(all),
+		Kept:         d.Kept(), Fenced: d.Peers.Lost(),
 		ReplaceAfter: d.Settings.View().ReplaceAfter.Seconds(), Downtimes: map[node.NodeID]float64{},
 	}
 	for _, s := range all {
@@ -91,4 +92,14 @@ func (d *Daemon) healthReport() health.Report {
 		}
 	}
 	return r
+}
+
+func missingSpace(groups []node.Status) map[node.ShardID]uint64 {
+	missing := map[node.ShardID]uint64{}
+	for _, s := range groups {
+		if s.Crowded {
+			missing[s.Shard] = s.MissingSpace
+		}
+	}
+	return missing
 }

@@ -12,10 +12,15 @@ type CatchUp struct {
 	Shard        node.ShardID `json:"shard"`
 	Node         node.NodeID  `json:"node"`
 	node.CatchUp `json:",inline"`
+	// MissingSpace is how many more bytes of free disk space the node needs before its snapshot continues.
+	MissingSpace uint64 `json:"diskBytesMissing,omitzero"`
 }
 
 // Progress describes the bytes, rate and remaining time.
 func (c CatchUp) Progress() string {
+	if c.MissingSpace > 0 {
+		return fmt.Sprintf("snapshot, waiting for %d MiB more free disk space", (c.MissingSpace-1)>>20+1)
+	}
 	source, left := "log", "not gaining on the leader"
 	if c.Snapshot {
 		source = "snapshot"
@@ -37,7 +42,7 @@ func (s *Survey) CatchUps() (all []CatchUp) {
 func (g *group) catchUps() (all []CatchUp) {
 	for _, lag := range g.lags {
 		if lag.CatchUp != nil {
-			all = append(all, CatchUp{g.Shard, lag.Node, *lag.CatchUp})
+			all = append(all, CatchUp{g.Shard, lag.Node, *lag.CatchUp, g.missingSpace[lag.Node]})
 		}
 	}
 	return all

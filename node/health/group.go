@@ -17,6 +17,7 @@ type group struct {
 	target               uint64 // the index that it had applied when the survey first found its leader
 	awaitsImport         bool
 	lags                 []node.Lag
+	missingSpace         map[node.NodeID]uint64 // see Report
 	droppedAt            wire.Time
 }
 
@@ -34,6 +35,10 @@ func (s *Survey) findGroups(targets map[node.ShardID]uint64) {
 	byID := map[node.ShardID]*group{}
 	add := func(id node.ShardID, voters int) {
 		g := &group{replicas: map[node.NodeID]controller.ShardView{}, wanted: min(voters, s.registry.ActiveNodes())}
+		g.missingSpace = map[node.NodeID]uint64{}
+		for _, n := range s.responders() {
+			g.missingSpace[n] = s.nodes[n].MissingSpace[id]
+		}
 		g.Shard, byID[id], s.groups = id, g, append(s.groups, g)
 	}
 	for id := range s.view.Shards {

@@ -259,6 +259,16 @@ func TestSafeToStopShowsTheProgressOfALearner(t *testing.T) {
 	}
 }
 
+func TestCatchUpShowsTheDiskSpaceThatItWaitsFor(t *testing.T) {
+	c := newCluster()
+	c.place(ids{1, 2}, 3)
+	c.replica(1).Lags = []node.Lag{{Node: 3, CatchUp: &node.CatchUp{Snapshot: true}}}
+	c.nodes[3].MissingSpace = map[node.ShardID]uint64{0: 2<<20 + 1}
+	if got := c.survey().CatchUps()[0].Progress(); got != "snapshot, waiting for 3 MiB more free disk space" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestColdStartDoesNotWaitForeverForAnUnresponsiveLeader(t *testing.T) {
 	for starting, ends := range map[int]bool{2: false, 3: true} { // of four nodes
 		c := newCluster()

@@ -25,6 +25,8 @@ type Report struct {
 	Crowded   bool          `json:"noSpaceForSnapshot,omitzero"` // see node.Status
 	Rejoining bool          `json:"rejoining,omitzero"`          // it is about to give up its data, or has yet to delete or keep it
 	Fenced    []node.NodeID `json:"fenced,omitempty"`            // the nodes that it knows to be declared lost
+	// MissingSpace has the groups that make it Crowded, each with the bytes of free disk space that its snapshot waits for.
+	MissingSpace map[node.ShardID]uint64 `json:"diskBytesMissing,omitempty"`
 	// Leaderless lists the groups of which it has a log, but follows no leader. Node.Shards omits a replica that is still replaying the
 	// entry that made it a member.
 	Leaderless []node.ShardID `json:"leaderless,omitempty"`

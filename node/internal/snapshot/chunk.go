@@ -8,6 +8,7 @@
 package snapshot
 
 import (
+	"math"
 	"slices"
 
 	"sqsd/node/codec"
@@ -16,6 +17,10 @@ import (
 
 // maxWindow is the largest number of unacknowledged chunks.
 const maxWindow = 16
+
+// StartOver is the number in an acknowledgement which says that the receiver has deleted the chunks that it had stored. Releases up to
+// 0.5.0 ignore it, and start over once the snapshot has stalled.
+const StartOver = math.MaxUint64
 
 // ID identifies a snapshot by the last log entry that it includes.
 type ID struct{ Index, Term uint64 }
