@@ -48,6 +48,7 @@ type Plan struct {
 	hooks     []enabledHook
 
 	trials        bool // see "Trials" in docs/internals/simulated-runs.md
+	editsProfiles bool // see ordinary_credentials.go
 	importWindow  int  // the smallest daemon.Config.ImportWindow
 	timesFailover bool // the run ends with the failover phase
 

@@ -23,11 +23,11 @@ import (
 // The fault needs a correctly configured peer: the settings of a cluster's only node are the cluster's.
 //
 // Blind spots: the node keeps its zone and --shards, and no run changes a setting on all nodes. No new cluster is tied only on settings
-// that do not affect safety. Keys and credentials are only names: process tests cover their use.
+// that do not affect safety. Keys and profiles are only names, except in ordinary_credentials.go.
 
 var settingsWorkload = workload{
 	end:    staleFilesPhase,
-	probes: rarities{probeStaleFiles: {Default: 60}},
+	probes: rarities{probeStaleFiles: {Default: 60}, probeStaleMinority: {Default: 300, Placement: 60}},
 }
 
 const (
@@ -39,6 +39,7 @@ const (
 type settingsFaults struct {
 	misconfigured *process // the one node that may run with other settings; nil until it first does
 	firstVote     firstVote
+	edit          credentialsEdit
 }
 
 // mistakes is a set of wrong settings.
@@ -219,10 +220,18 @@ func (p *process) ownReplicas() int {
 	return c.placement.replicas
 }
 
+// loadSettings reads a node's flags and files.
+func (p *process) loadSettings(own *nodesettings.Local) {
+	s := p.ownSettings()
+	own.SetProfiles(p.world.settings.edit.fileOf(p))
+	s.Profiles = slices.Sorted(slices.Values(slices.Concat(s.Profiles, own.Profiles)))
+	own.Settings = s
+}
+
 // configure passes a node's settings to its daemon and replicas.
 func (p *process) configure(d *daemon.Daemon, replica *node.Config) {
 	s := p.ownSettings()
-	d.Settings.Configure(func(own *nodesettings.Local) { own.Settings = s })
+	d.Settings.Configure(p.loadSettings)
 	replica.MaxQueueBytes, replica.AuthorizeDelivery = s.MaxQueueBytes, d.Settings.AllowsDelivery
 	replica.Limits.DeletedQueueWindow, replica.Limits.PurgeWindow = s.DeletedQueueWindow.Milliseconds(), s.PurgeWindow.Milliseconds()
 }
@@ -233,6 +242,9 @@ func (p *process) admit(ctx context.Context, req wire.Request) *wire.Error {
 		return err
 	}
 	p.checkAccessTime()
+	if err := p.world.settings.edit.authorize(ctx, p); err != nil {
+		return err
+	}
 	if err := p.daemon.Settings.Admit(ctx, req); err != nil || p.world.settings.misconfigured == nil {
 		return err
 	}
@@ -240,7 +252,7 @@ func (p *process) admit(ctx context.Context, req wire.Request) *wire.Error {
 	registry := p.daemon.Members.Registry()
 	_, receives := req.(*wire.ReceiveMessageRequest)
 	switch {
-	case !reflect.DeepEqual(got.Settings, want):
+	case !reflect.DeepEqual(withoutEditedProfiles(got.Settings), want):
 		engine.Violate(model.OneBadNode, name, "node %d serves with the settings %s, want %s", p.id, fmt.Sprint(got.Settings), fmt.Sprint(want))
 	case got.Policies.ARN(wire.Queue("q")) != arnOf("q"):
 		engine.Violate(model.OneBadNode, name, "node %d evaluates policies for ARNs such as %s", p.id, got.Policies.ARN(wire.Queue("q")))
@@ -289,10 +301,13 @@ func (v *firstVote) mayBeTied(w *World) bool {
 	return !v.isOver && wrong != nil && wrong.hasMistake(unsafeMistakes)
 }
 
-// Some runs end with an edit of the credentials file and the queue file that one node misses, because it is down. It returns with stale
-// files and a stale record of the cluster's settings, and must never act on either.
+// Some runs end with an edit of the credentials file and the queue file that a minority misses, because it is down. It returns with stale
+// files and a stale record of the cluster's settings, and must never act on either. Several such nodes first reach only each other.
 
-const probeStaleFiles node.Probe = "trial: node returns with stale files"
+const (
+	probeStaleFiles    node.Probe = "trial: node returns with stale files"
+	probeStaleMinority node.Probe = "trial: stale nodes reach only each other"
+)
 
 // editedFiles is what an operator has added to a node's files.
 type editedFiles struct {
@@ -314,18 +329,25 @@ func staleFilesPhase(w *World) {
 	if !w.plan.trials || w.plan.hasFailoverPhase() || len(nodes) < 3 {
 		return
 	}
-	stale := oneOf(engine.NewRandom(w.plan.environment(), "stale files"), nodes...)
+	engine.NewRandom(w.plan.environment(), "stale files").Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	stale, minority := nodes[0], nodes[:(len(nodes)-1)/2]
 	stale.editFiles(oldFiles)
 	if w.Until(w.Now()+time.Second, func() bool { return stale.daemon.Settings.View().IsQueueFileAgreed() }) {
 		engine.Violate(model.OneBadNode, "", "node %d may change existing queues by a queue file that no other node has", stale.id)
 	}
 	editAllFiles(w, nodes, oldFiles)
 
-	stale.stop(func() {})
-	w.Until(w.Now()+recoveryTime, func() bool { return !stale.alive })
-	editAllFiles(w, slices.DeleteFunc(nodes, func(p *process) bool { return p == stale }), newFiles)
-	stale.start()
-	if !w.Until(w.Now()+recoveryTime, func() bool { return stale.open && stale.daemon.Settings.View().Confirmed }) {
+	for _, p := range minority {
+		p.stop(func() {})
+		w.Until(w.Now()+recoveryTime, func() bool { return !p.alive })
+	}
+	editAllFiles(w, nodes[len(minority):], newFiles)
+	if len(minority) > 1 {
+		startPartitioned(w, minority)
+	} else {
+		stale.start()
+	}
+	if !w.Until(w.Now()+recoveryTime, stale.trustsItsProfiles) {
 		engine.Violate(model.Live, "", "node %d does not serve %v after its start with stale files", stale.id, recoveryTime)
 	}
 	stale.checkIgnores(oldFiles)
@@ -334,9 +356,26 @@ func staleFilesPhase(w *World) {
 	w.probe(probeStaleFiles)
 }
 
+// startPartitioned starts nodes with stale files, and lets them reach only each other for a while.
+func startPartitioned(w *World, stale []*process) {
+	e := FaultEvent{Kind: faultPartition, Node: stale[0].id, Duration: 2 * voteTime}
+	for _, p := range stale[1:] {
+		e.Side = append(e.Side, p.id)
+	}
+	w.injectTrial(e)
+	for _, p := range stale {
+		p.start()
+	}
+	w.probe(probeStaleMinority)
+}
+
+func (p *process) trustsItsProfiles() bool {
+	return p.open && p.daemon.Settings.View().Confirmed && p.daemon.Settings.View().CheckCurrent("contractor") == nil
+}
+
 func (p *process) editFiles(f editedFiles) {
 	p.settings.files = f
-	p.daemon.Settings.Configure(func(own *nodesettings.Local) { own.Settings = p.ownSettings() })
+	p.daemon.Settings.Configure(p.loadSettings)
 }
 
 // editAllFiles edits the files of a majority, and waits until the edit has taken effect on those nodes.

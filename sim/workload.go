@@ -36,6 +36,8 @@ var workloads = []workload{
 	repeatedImportWorkload,
 	activityWorkload, healthWorkload, hookWorkload,
 
+	credentialsWorkload,
+
 	// These only observe.
 	{setUp: countProbes}, {setUp: checkReleases}, {setUp: checkAvailability}, {setUp: checkEffectTimes},
 	retryWorkload, readinessWorkload, promiseWorkload,

@@ -34,6 +34,7 @@ type User struct {
 	Admin    bool
 	Warning  error // that of the first of its policies that has one
 	policies []*Policy
+	limits   []User // see Intersect
 }
 
 // Name returns the user name.
@@ -115,7 +116,23 @@ func (u *User) Evaluate(c *Request) (found Finding) {
 			found = f
 		}
 	}
+	for i := range u.limits {
+		if f := u.limits[i].Evaluate(c); found.Effect != Deny && f.Effect != Allow {
+			found = f
+		}
+	}
 	return found
+}
+
+// Intersect returns a user who may do only what two versions of the same user both may, whatever the resource's policy.
+func (u User) Intersect(other User) User {
+	if u.Admin {
+		return other
+	}
+	if !other.Admin {
+		u.limits = append(slices.Clip(u.limits), other)
+	}
+	return u
 }
 
 // AccessDenied returns the AccessDenied error for a decision, in the wording of AWS ("Troubleshooting access denied error messages").

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -24,7 +25,10 @@ var ErrUnconfirmed = errors.New("this node has not confirmed the cluster's setti
 // Message is a request for a vote, or the response. Nodes of different versions exchange it as JSON, so keys may be added but not changed.
 type Message struct {
 	Record Record `json:"record"`
-	Vote   Values `json:"vote,omitempty"` // only in a response
+	// The other fields are set only in a response. Release 0.5.0 has only Vote.
+	Vote    Values            `json:"vote,omitempty"`
+	Rights  map[string]string `json:"rights,omitempty"` // the encoded [Rights] of the vote's profiles, by fingerprint
+	Current bool              `json:"current,omitzero"` // the sender's record is current
 }
 
 // Config connects an [Agreement] to its cluster. Its functions must neither block nor call the Agreement.
@@ -61,6 +65,7 @@ type Agreement struct {
 	own       Local
 	record    Record
 	heard     bool // a peer has responded since this node started, or none has to
+	isCurrent bool // the record has every change that a majority made while this node was down
 	round     round
 	pollAt    time.Duration
 	warned    string
@@ -73,6 +78,8 @@ type round struct {
 	began          time.Duration
 	nodes, reached []topology.NodeID
 	votes          map[topology.NodeID]Values
+	rights         map[string]string // those of all votes
+	metCurrent     bool              // some voter's record was current
 }
 
 // New returns an agreement that knows only the node's own settings.
@@ -107,7 +114,7 @@ func (a *Agreement) Open(cfg Config) (err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.cfg = cfg; cfg.Log == nil {
-		a.record, a.heard = Record{Version: 1}, true
+		a.record, a.heard, a.isCurrent = Record{Version: 1}, true, true
 	} else if a.record, err = load(cfg.Log); err != nil {
 		return err
 	}
@@ -132,12 +139,14 @@ func (a *Agreement) poll() {
 	r, now := &a.round, a.rt.Elapsed()
 	nodes, reached := a.cfg.Nodes()
 	isSilent := func(id topology.NodeID) bool { return r.votes[id] == nil }
-	mayBeStale := func(id topology.NodeID) bool { return !r.votes[id].isComplete() } // an earlier release announces no change
-	if r.id == 0 || !slices.Equal(nodes, r.nodes) || !slices.Equal(reached, r.reached) ||
-		now-r.began > voteLifetime && slices.ContainsFunc(reached, mayBeStale) {
+	if r.id == 0 || !slices.Equal(nodes, r.nodes) || !slices.Equal(reached, r.reached) || now-r.began > voteLifetime && a.mayMissChange() {
 		var nonce [8]byte
 		_, _ = a.rt.Read(nonce[:]) // cannot fail
-		*r = round{binary.LittleEndian.Uint64(nonce[:]) | 1, now, nodes, reached, map[topology.NodeID]Values{a.cfg.Self: a.own.values()}}
+		*r = round{
+			id: binary.LittleEndian.Uint64(nonce[:]) | 1, began: now, nodes: nodes, reached: reached,
+			votes: map[topology.NodeID]Values{a.cfg.Self: a.own.values()}, rights: map[string]string{},
+		}
+		maps.Copy(r.rights, a.own.rights)
 		if slices.Equal(nodes, []topology.NodeID{a.cfg.Self}) {
 			a.conclude(a.tally())
 			return
@@ -148,11 +157,18 @@ func (a *Agreement) poll() {
 			a.cfg.Ask(id, r.id, Message{Record: a.record})
 		}
 	}
-	if a.View().Confirmed {
+	if a.View().Confirmed && a.isCurrent {
 		a.pollAt = now + checkEvery
-	} else if len(reached) > 0 {
+	} else if len(reached) > 0 || a.View().Confirmed {
 		a.pollAt = now + retryEvery
 	}
+}
+
+// mayMissChange reports whether the node depends on a change that no peer would announce: a peer's record becomes current, release 0.5.0
+// drops a disputed profile, or an earlier release changes anything.
+func (a *Agreement) mayMissChange() bool {
+	isIncomplete := func(id topology.NodeID) bool { return !a.round.votes[id].isComplete() }
+	return !a.isCurrent || len(a.View().disputed) > 0 || slices.ContainsFunc(a.round.reached, isIncomplete)
 }
 
 // Respond handles a peer's request.
@@ -164,7 +180,7 @@ func (a *Agreement) Respond(m Message) Message {
 		a.cfg.Wake()
 		a.poll()
 	}
-	return Message{a.record, a.own.values()}
+	return Message{Record: a.record, Vote: a.own.values(), Rights: a.own.rights, Current: a.isCurrent}
 }
 
 // Awaits reports whether a response would count.
@@ -185,6 +201,8 @@ func (a *Agreement) Receive(from topology.NodeID, round uint64, m Message) {
 	if !a.awaits(from, round) {
 		return
 	}
+	maps.Copy(a.round.rights, m.Rights)
+	a.round.metCurrent = a.round.metCurrent || m.Current
 	if a.round.votes[from] = m.Vote; m.Record.supersedes(a.record) { // the earlier votes may predate it
 		a.conclude(m.Record)
 	} else {
@@ -206,14 +224,15 @@ func (a *Agreement) tally() Record {
 	if len(votes) == 0 {
 		return a.record
 	}
-	return a.record.tally(votes, len(a.round.nodes))
+	return a.record.tally(votes, len(a.round.nodes), a.round.rights)
 }
 
 // conclude confirms the record, after replacing it if next is newer. A new round then passes it on.
 func (a *Agreement) conclude(next Record) {
 	changed := a.adopt(next)
-	if changed || !a.heard || a.record.Version == 0 { // without a record, each vote may change the ties
-		a.heard = true
+	isCurrent := a.isCurrent || a.round.metCurrent || a.round.hasMetEveryMajority()
+	if changed || !a.heard || isCurrent != a.isCurrent || a.record.Version == 0 { // without a record, each vote may change the ties
+		a.heard, a.isCurrent = true, isCurrent
 		a.publish()
 		a.cfg.Wake()
 	}
@@ -248,6 +267,7 @@ func (a *Agreement) publish() {
 	v := &View{Settings: a.own.with(a.record.Values), Own: a.own, Known: a.record.Version > 0, agreed: a.record.Values}
 	v.isSingleNode = v.Known && a.cfg.Log == nil
 	v.Confirmed, v.missingKey = v.Known && a.heard, v.findMissingKey()
+	v.isCurrent, v.disputed = a.isCurrent, v.findDisputed()
 	if !v.Known {
 		v.tied = ties(a.votes(), len(a.round.nodes))
 	}

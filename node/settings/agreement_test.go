@@ -29,7 +29,7 @@ var (
 	}
 )
 
-// testCluster is three nodes on a manual clock.
+// testCluster is at least three nodes on a manual clock.
 type testCluster struct {
 	goroutine.Runtime
 	t        *testing.T
@@ -38,12 +38,17 @@ type testCluster struct {
 	disks    map[topology.NodeID]disk.Store
 	inFlight []func()
 	asks     int
+	nodes    []topology.NodeID
+	files    map[topology.NodeID][]Profile // they replace the profiles of a node's settings
 }
 
 func (c *testCluster) Elapsed() time.Duration { return c.now }
 
 func startCluster(t *testing.T, own ...Settings) *testCluster {
 	c := &testCluster{t: t, up: map[topology.NodeID]*Agreement{}, disks: map[topology.NodeID]disk.Store{}}
+	for i := range max(3, len(own)) {
+		c.nodes = append(c.nodes, topology.NodeID(i+1))
+	}
 	for i, s := range own {
 		c.restart(topology.NodeID(i+1), s)
 	}
@@ -55,10 +60,13 @@ func (c *testCluster) restart(id topology.NodeID, own Settings) {
 		c.disks[id] = memdisk.Open(func(func()) {}).Log
 	}
 	a := New(own, c, slog.New(slog.DiscardHandler))
+	if file, ok := c.files[id]; ok {
+		a.Configure(func(own *Local) { own.SetProfiles(file) })
+	}
 	err := a.Open(Config{
 		Self: id, Log: c.disks[id], Wake: func() {},
 		Nodes: func() (all, reached []topology.NodeID) {
-			return []topology.NodeID{1, 2, 3}, slices.DeleteFunc(slices.Sorted(maps.Keys(c.up)), func(p topology.NodeID) bool { return p == id })
+			return c.nodes, slices.DeleteFunc(slices.Sorted(maps.Keys(c.up)), func(p topology.NodeID) bool { return p == id })
 		},
 		Ask: func(to topology.NodeID, round uint64, m Message) {
 			c.asks, c.inFlight = c.asks+1, append(c.inFlight, func() { a.Receive(to, round, c.up[to].Respond(m)) })
@@ -230,7 +238,7 @@ func TestEarlierReleasesOutvoteNodeOnReportedSettings(t *testing.T) {
 	want := wrong
 	want.Account, want.Region, want.Access = right.Account, right.Region, right.Access
 	want.Keys, want.ActiveKey, want.DedupKey = right.Keys, right.ActiveKey, right.DedupKey
-	if got := wrong.with(Record{}.tally([]Values{wrong.values(), old, old}, 3).Values); !reflect.DeepEqual(got, want) {
+	if got := wrong.with(Record{}.tally([]Values{wrong.values(), old, old}, 3, nil).Values); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

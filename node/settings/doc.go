@@ -6,6 +6,9 @@
 // versioned record, which every node stores and passes on. A node runs with the record's values, and serves nothing after a start until a
 // peer has confirmed or replaced its record.
 //
+// The record also has the rights of the cluster's profiles, so a node whose credentials file has another version of one serves it like its
+// peers ([View.Grants]). It does so only once it cannot have missed a revocation while it was down ([View.CheckCurrent]).
+//
 // The record is not in a raft log, because a node needs it to authenticate a request for any shard, and must not depend on another shard's
 // quorum for that. It needs no format upgrade either. Applying an entry never reads it: leaders stamp what they decide into their entries.
 package settings

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json"
+
+	"sqsd/node/topology"
 )
 
 // LegacyVote derives the vote of a release up to 0.4.0 from its report, so that the first node of a rolling upgrade is outvoted too. Such a
@@ -28,8 +30,22 @@ func LegacyVote(report []byte) Values {
 		s.ActiveKey, s.DedupKey = active, s.Keys[0]
 	}
 	vote := s.values()
-	maps.DeleteFunc(vote, func(name, _ string) bool {
-		return name != "account" && name != "region" && name != "access" && !strings.HasPrefix(name, "encryption-keys:")
-	})
+	maps.DeleteFunc(vote, func(name, _ string) bool { return !isLegacyName(name) })
 	return vote
+}
+
+// isLegacyName reports whether a release up to 0.4.0 votes on a name.
+func isLegacyName(name string) bool {
+	return name == "account" || name == "region" || name == "access" || strings.HasPrefix(name, "encryption-keys:")
+}
+
+// lacksModernMajority reports whether so many nodes run such a release that the others are no majority.
+func lacksModernMajority(votes []Values, nodes int) bool {
+	modern := nodes
+	for _, v := range votes {
+		if len(v) > 0 && !v.isComplete() {
+			modern--
+		}
+	}
+	return modern < topology.Quorum(nodes)
 }

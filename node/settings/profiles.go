@@ -1,10 +1,13 @@
 package settings
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
+
+	"sqsd/node/topology"
 )
 
 // A profile's fingerprint is its access key, a colon and a hash. Once a majority has had a profile, the cluster decides what its access key
@@ -12,12 +15,30 @@ import (
 
 const (
 	profilesName = "credentials:profiles"
-	// revokedName lists the digests of the access keys that the cluster has removed, oldest first. Only records have it, not votes.
+	// revokedName lists the digests of the access keys that the cluster has removed, oldest first.
 	revokedName = "credentials:revoked"
 	maxRevoked  = 1000
+	// disputedName is the set of the versions of each profile that a majority has, but not in one version, as when two edits overlap.
+	disputedName = "credentials:disputed"
+	// rightsName is the set of the agreed and disputed profiles whose rights are known. The value of an element is its encoded Rights.
+	rightsName = "credentials:rights"
 	// unshared is the value of a profile that the only node of a cluster has added. Nodes that join without it do not revoke it.
 	unshared = "1"
 )
+
+// isDerived reports whether only records have a name, and not votes. Release 0.5.0 preserves the two sets, because no vote reports them.
+func isDerived(name string) bool {
+	set, _, _ := strings.Cut(name, "/")
+	return set == revokedName || set == disputedName || set == rightsName
+}
+
+func byAccessKey(profiles []string) map[string][]string {
+	all := map[string][]string{}
+	for _, p := range profiles {
+		all[accessKey(p)] = append(all[accessKey(p)], p)
+	}
+	return all
+}
 
 func accessKey(profile string) string {
 	if i := strings.LastIndexByte(profile, ':'); i >= 0 {
@@ -58,6 +79,49 @@ func (r Record) trackProfiles(next Values, nodes int) {
 	}
 }
 
+// trackDisputes adds the disputed versions of the access keys that have lost their agreed one. Like any value, they stay until a majority
+// has none of them. They are the versions of a majority, so whatever all of them allow, no majority has withdrawn.
+func (r Record) trackDisputes(next Values, votes []Values, nodes int) {
+	var voted []string
+	votes = slices.DeleteFunc(slices.Clone(votes), func(v Values) bool { return !v.isComplete() })
+	for _, v := range votes {
+		voted = append(voted, v.elements(profilesName)...)
+	}
+	held, disputed := byAccessKey(voted), byAccessKey(r.Values.elements(disputedName))
+	for key, versions := range disputed { // order: the result is a map
+		isOther := func(p string) bool { return !slices.Contains(versions, p) }
+		if inFavor := slices.DeleteFunc(slices.Clone(held[key]), isOther); len(votes)-len(inFavor) >= topology.Quorum(nodes) {
+			delete(disputed, key)
+		}
+	}
+	for key, versions := range held { // order: the result is a map
+		if disputed[key] == nil && len(versions) >= topology.Quorum(nodes) {
+			disputed[key] = versions
+		}
+	}
+	for _, versions := range disputed { // order: the result is a map
+		if strings.Contains(next[revokedName], keyDigest(versions[0])) {
+			for _, p := range versions {
+				next[disputedName], next[disputedName+"/"+p] = present, present
+			}
+		}
+	}
+}
+
+// trackRights adds the rights of the profiles in next. It prefers those that r has, because equal rights can have different texts.
+func (r Record) trackRights(next Values, voted map[string]string) {
+	for _, p := range slices.Concat(next.elements(profilesName), next.elements(disputedName)) {
+		if text := cmp.Or(r.Values[rightsName+"/"+p], voted[p]); text != "" {
+			next[rightsName], next[rightsName+"/"+p] = present, text
+		}
+	}
+}
+
+// findDisputed leaves out the disputes that a node of release 0.5.0 has decided without deleting them.
+func (v *View) findDisputed() []string {
+	return slices.DeleteFunc(v.agreed.elements(disputedName), func(p string) bool { return hasAccessKey(v.Profiles, accessKey(p)) })
+}
+
 // splitOwnProfiles separates the node's profiles by whether the cluster has, or has had, their access key.
 func (v *View) splitOwnProfiles() (shared, local []string) {
 	taken := keyDigests(v.Profiles)
@@ -74,10 +138,10 @@ func (v *View) splitOwnProfiles() (shared, local []string) {
 	return shared, local
 }
 
-// ValidProfiles returns the profiles that this node may accept: the cluster's, and its local ones.
+// ValidProfiles returns the profiles that this node may accept: the cluster's, and its local ones. A disputed access key has several.
 func (v *View) ValidProfiles() []string {
 	_, local := v.splitOwnProfiles()
-	return slices.Concat(v.Profiles, local)
+	return slices.Concat(v.Profiles, v.disputed, local)
 }
 
 // DescribeProfile names a profile in reports, which need no credentials to read. It omits most of the access key, and the hash, whose
@@ -95,7 +159,7 @@ func (l Local) DescribeProfile(profile string) string {
 func (v *View) profileMismatches() string {
 	var all []string
 	shared, _ := v.splitOwnProfiles()
-	own, inUse := keyDigests(shared), keyDigests(v.Profiles)
+	own, inUse := keyDigests(shared), keyDigests(slices.Concat(v.Profiles, v.disputed))
 	for _, p := range shared {
 		if !inUse[keyDigest(p)] {
 			all = append(all, "has "+v.Own.DescribeProfile(p)+", which the cluster has removed")

@@ -63,7 +63,7 @@ func TestMajorityCanRestoreARevokedProfile(t *testing.T) {
 
 func TestSingleNodeProfilesStayValidLocallyAfterOthersJoin(t *testing.T) {
 	first, joined := right.values(), withProfiles().values()
-	wantValid(t, viewOf(right, Record{}.tally([]Values{first}, 1).tally([]Values{first, joined, joined}, 3)), "shop:1")
+	wantValid(t, viewOf(right, Record{}.tally([]Values{first}, 1, nil).tally([]Values{first, joined, joined}, 3, nil)), "shop:1")
 }
 
 func TestRecordForgetsTheOldestRevokedKey(t *testing.T) {
@@ -73,7 +73,7 @@ func TestRecordForgetsTheOldestRevokedKey(t *testing.T) {
 	}
 	var r Record
 	for _, own := range []Settings{right, withProfiles(many...), withProfiles()} {
-		r = r.tally([]Values{own.values(), own.values()}, 3)
+		r = r.tally([]Values{own.values(), own.values()}, 3, nil)
 	}
 	if got := strings.Fields(r.Values[revokedName]); len(got) != maxRevoked || slices.Contains(got, keyDigest("shop:1")) {
 		t.Errorf("the record has %d revoked keys, want the latest %d", len(got), maxRevoked)
@@ -83,9 +83,9 @@ func TestRecordForgetsTheOldestRevokedKey(t *testing.T) {
 func TestEmptyVoteDoesNotRemoveProfilesOrKeys(t *testing.T) {
 	lacking := withProfiles()
 	lacking.Keys = []string{"a"}
-	r := Record{}.tally([]Values{right.values(), right.values()}, 3)
+	r := Record{}.tally([]Values{right.values(), right.values()}, 3, nil)
 	for _, second := range []Values{lacking.values(), {}} {
-		got := wrong.with(r.tally([]Values{right.values(), second, {}}, 3).Values)
+		got := wrong.with(r.tally([]Values{right.values(), second, {}}, 3, nil).Values)
 		if !slices.Equal(got.Profiles, right.Profiles) || !slices.Equal(got.Keys, right.Keys) {
 			t.Errorf("the cluster has the profiles %q and the keys %q", got.Profiles, got.Keys)
 		}
@@ -95,7 +95,7 @@ func TestEmptyVoteDoesNotRemoveProfilesOrKeys(t *testing.T) {
 func TestUndecidedProfileWorksDuringAnUpgrade(t *testing.T) {
 	old := LegacyVote([]byte(`{"namespace":{"account":"000000000000","region":"us-east-1"},"access":"enforce","sealKeys":"a of [a b]"}`))
 	for _, votes := range [][]Values{{right.values(), old}, {right.values(), withProfiles().values(), old}} {
-		v := viewOf(right, Record{}.tally(votes, 3))
+		v := viewOf(right, Record{}.tally(votes, 3, nil))
 		if wantValid(t, v, "shop:1"); !v.Known {
 			t.Errorf("%d votes yield no record", len(votes))
 		}

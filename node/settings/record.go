@@ -82,7 +82,7 @@ func ties(votes []Values, nodes int) (flags []string) {
 // tally returns the record that follows from the votes of some of a cluster's nodes.
 //
 // The first record waits for the votes of a majority, and for ties to be broken. A setting without a majority stays local until it has one.
-func (r Record) tally(votes []Values, nodes int) Record {
+func (r Record) tally(votes []Values, nodes int, rights map[string]string) Record {
 	if r.Version == 0 && (len(votes) <= nodes/2 || len(ties(votes, nodes)) > 0) {
 		return r
 	}
@@ -90,7 +90,7 @@ func (r Record) tally(votes []Values, nodes int) Record {
 	for _, v := range append(slices.Clip(votes), r.Values) {
 		maps.Copy(names, v)
 	}
-	delete(names, revokedName)
+	maps.DeleteFunc(names, func(name, _ string) bool { return isDerived(name) })
 	for name := range names { // order: the result is a map
 		value, needed := r.Values[name], topology.Quorum(nodes)
 		if value != "" && needsAllVotes(name) {
@@ -111,6 +111,11 @@ func (r Record) tally(votes []Values, nodes int) Record {
 		}
 	}
 	r.trackProfiles(next, nodes)
+	r.trackDisputes(next, votes, nodes)
+	r.trackRights(next, rights)
+	if lacksModernMajority(votes, nodes) { // no vote could correct what the record has from before a rollback
+		maps.DeleteFunc(next, func(name, _ string) bool { return !isLegacyName(name) && name != revokedName })
+	}
 	if r.Version > 0 && maps.Equal(next, r.Values) {
 		return r
 	}

@@ -22,6 +22,9 @@ type Local struct {
 	NeededKey string
 	// ProfileNames has the name of each profile, by fingerprint.
 	ProfileNames map[string]string
+
+	file   []Profile
+	rights map[string]string // see Message.Rights
 }
 
 // View is an immutable snapshot of the settings in effect on a node.
@@ -36,6 +39,8 @@ type View struct {
 
 	agreed       Values
 	isSingleNode bool
+	isCurrent    bool
+	disputed     []string // see disputedName
 	missingKey   error
 	tied         []string // the flags that prevent the first record
 }

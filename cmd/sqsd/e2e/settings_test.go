@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -80,7 +81,8 @@ func TestCredentialsFileOnOneNodeAddsOnlyLocalUsers(t *testing.T) {
 		"[local]\naws_access_key_id = local\naws_secret_access_key = local\n"))
 
 	send(t, odd.member("producer"), queue, "a")
-	odd.callAs(t, "readonly", "Query", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.ServiceUnavailable)
+	odd.callAs(t, "readonly", "Query", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.AccessDenied)
+	wantQueues(t, odd.member("readonly"), "q")
 	send(t, odd.member("local"), queue, "b")
 	c.nodes[0].callAs(t, "local", "JSON", "PurgeQueue", wiretest.Calls["PurgeQueue"]).wantError(t, wire.UnrecognizedClient)
 	odd.waitReady(t)
@@ -100,6 +102,31 @@ func TestConsoleShowsOnlyStatusBeforeTheSettingsAreConfirmed(t *testing.T) {
 	for _, page := range []string{"users", "topics", "subscription"} {
 		g.sees(page, nil, http.StatusServiceUnavailable, "has not confirmed")
 	}
+}
+
+func TestTwoRestartedNodesOfFiveRejectFileKeysUntilAThirdReturns(t *testing.T) {
+	skipIfShort(t)
+	m, file := newMembership(t, 5), teamFile(t)
+	boot := func(id int) *process {
+		return start(t, m.BootstrapArgs(id, 5, "--credentials", file, "--admin-listen", "127.0.0.1:0")...)
+	}
+	nodes := []*process{boot(1), boot(2), boot(3), boot(4), boot(5)}
+	queue := createQueue(t, nodes[0].member("admin"), "q")
+	for _, p := range nodes {
+		p.waitReady(t)
+	}
+	for _, p := range nodes {
+		p.stop(t)
+	}
+	first, _ := boot(1), boot(2)
+	const why = "cannot tell whether the access key is still valid"
+	_, err := first.as("admin", "admin", "", oneAttempt).ListQueues(t.Context(), &sqs.ListQueuesInput{})
+	wantParts(t, fmt.Sprint(err), why)
+	g := first.consoleClient(t)
+	g.sees("login", formOf(t, "key=admin&secret=admin"), http.StatusOK, "quorum")
+	g.sees("users", nil, http.StatusServiceUnavailable, why)
+	boot(3)
+	send(t, first.member("admin"), queue, "a")
 }
 
 func TestTrustForwardedOnOneNodeCannotBypassSourceIPPolicy(t *testing.T) {

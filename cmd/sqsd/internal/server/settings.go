@@ -64,7 +64,7 @@ func (v *Server) configureEndpoint(s *settings.View) {
 	sqs, access := v.cfg.SQS, s.EntryAccess()
 	sqs.Account, sqs.Region, sqs.AutoCreateQueues, sqs.Policies = s.Account, s.Region, s.AutoCreateQueues, access >= settings.Audited
 	if access >= settings.Signed {
-		verifier, err := sigv4.NewVerifier(sigv4.Config{Lookup: v.users.Lookup, Now: v.users.Now, Region: sqs.Region})
+		verifier, err := sigv4.NewVerifier(sigv4.Config{Lookup: v.lookUpKey, Now: v.users.Now, Region: sqs.Region})
 		if err != nil {
 			v.fail(err)
 			return
@@ -80,6 +80,13 @@ func (v *Server) configureEndpoint(s *settings.View) {
 		forwarded = api.TrustForwarded
 	}
 	v.endpoint.Reconfigure(sqs, forwarded)
+}
+
+func (v *Server) lookUpKey(ctx context.Context, accessKey string) (sigv4.Credential, *wire.Error) {
+	if err := v.daemon.Settings.AwaitCurrent(ctx, accessKey); err != nil {
+		return sigv4.Credential{}, err
+	}
+	return v.users.Lookup(ctx, accessKey)
 }
 
 func (v *Server) policies() *iam.Cache { return v.daemon.Settings.View().Policies }

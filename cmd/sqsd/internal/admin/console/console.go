@@ -122,7 +122,7 @@ var statusPages = map[string]bool{"/console/": true, "/console/cluster": true, "
 // serve returns a handler that renders a page if the caller has the needed rights.
 func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		unconfirmed := c.checkConfirmed(r.Context())
+		unconfirmed := c.checkConfirmed(r)
 		v := &visit{Request: r, Console: c, caller: c.caller(r), unconfirmed: unconfirmed}
 		if unconfirmed != nil && (r.Method == http.MethodPost || !statusPages[r.URL.Path]) {
 			c.write(w, v, failed(unconfirmed.Code.Status(), unconfirmed.Text))
@@ -173,16 +173,19 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 }
 
 // checkConfirmed returns an error while the node cannot tell valid keys from revoked and expired ones.
-func (c *Console) checkConfirmed(ctx context.Context) *wire.Error {
+func (c *Console) checkConfirmed(r *http.Request) *wire.Error {
 	switch {
 	case c.cfg.Test != nil:
 		return nil
 	case c.cfg.Unsigned() && !c.cfg.Settings.View().Confirmed:
 		return nodesettings.Unavailable(nodesettings.ErrUnconfirmed)
 	}
-	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), leaderTimeout)
 	defer cancel()
-	return c.cfg.AwaitConfirmed(ctx)
+	if err := c.cfg.AwaitConfirmed(ctx); err != nil {
+		return err
+	}
+	return c.cfg.Settings.AwaitCurrent(ctx, c.caller(r).Identity)
 }
 
 // redirect redirects to another page of the console. Unlike http.Redirect, it keeps the URL relative.

@@ -30,9 +30,8 @@ type Registry struct {
 	logger    *slog.Logger
 	db        *userdb.Database
 
-	// mu serializes the indexing of these sources, which is repeated when the account changes.
+	// mu serializes the indexing of latest, which is repeated when the account changes.
 	mu     sync.Mutex
-	loaded credentialsFile
 	latest queue.Users
 
 	// The holders of the usable access keys, by key: from the credentials file, and from the latest version of db.
@@ -152,8 +151,8 @@ func (r *Registry) Lookup(ctx context.Context, accessKey string) (sigv4.Credenti
 			return sigv4.Credential{}, err
 		}
 		h, _ = r.holder(accessKey)
-	} else if !known {
-		return sigv4.Credential{}, r.checkNotElsewhere(accessKey)
+	} else if !known && r.agreement != nil {
+		return sigv4.Credential{}, r.agreement.View().CheckNotElsewhere(accessKey)
 	}
 	return h.Credential, nil
 }
