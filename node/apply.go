@@ -138,7 +138,9 @@ func (r *Replica) applyEntry(e *raftpb.Entry) error {
 	if err != nil {
 		return err
 	}
-	r.countExpired(header.Boot == r.boot)
+	if r.countExpired(header.Boot == r.boot); header.Boot == r.boot {
+		r.clock.stampedTerm = e.GetTerm()
+	}
 	if r.env.Observer != nil && (!ran || header.Count == 0) { // the entry only fired timers, so report it as a tick
 		at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Time: r.machine.Now()}
 		r.env.Observer.Applied(at, header.Format, &queue.TickCommand{}, queue.Result{Response: wire.Empty{}})

@@ -12,10 +12,11 @@ import (
 // A leader's time is cluster time (cluster_time.go), except that it never goes back. It does not depend on
 // the local wall clock being right, so a node with a wrong one may lead.
 type replicaClock struct {
-	ticks    uint64
-	nextTick time.Duration
-	opened   time.Duration // when the replica was opened
-	ledSince time.Duration // when it last became leader
+	ticks       uint64
+	nextTick    time.Duration
+	opened      time.Duration // when the replica was opened
+	ledSince    time.Duration // when it last became leader
+	stampedTerm uint64        // the term of its latest own entry that is applied
 
 	// base and at anchor the leader's time, which is base + (elapsed - at).
 	base wire.Time

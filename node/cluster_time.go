@@ -92,7 +92,7 @@ func (r *Replica) decideTime() clocks.Time {
 	readings := clocks.Readings{
 		At: now, Own: durationOf(wall) - now, Nodes: len(others) + 1, Precision: r.cfg.MaxSkew,
 		SoleVoter:   r.members.IsOnly(r.cfg.Node) && (len(others) == 0 || now-r.time.soleSince >= r.electionTimeout()),
-		CanPostpone: r.cfg.Format >= codec.FormatReprieve,
+		CanPostpone: r.applied.Format >= codec.FormatReprieve, Policy: r.cfg.expiryPolicy(),
 	}
 	for _, id := range others {
 		if r.knowsClockOf(id) {

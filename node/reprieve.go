@@ -14,7 +14,10 @@ import (
 // nextReprieve returns the reprieve that an entry with the given time must set, or nil if the shard's is up to date.
 func (r *Replica) nextReprieve(format Format, now wire.Time) *queue.Reprieve {
 	t := r.time.get()
-	s := clocks.Shard{Reprieve: r.machine.Reprieve(), Previous: r.machine.Now(), Next: now, LedSince: r.clock.ledSince, At: r.elapsed()}
+	s := clocks.Shard{
+		Reprieve: r.machine.Reprieve(), Previous: r.machine.Now(), Next: now, LedSince: r.clock.ledSince, At: r.elapsed(),
+		Stamped: r.clock.stampedTerm == r.lead.term,
+	}
 	if format < codec.FormatReprieve || s.Previous == 0 || t.Source == clocks.Unknown {
 		return nil
 	}

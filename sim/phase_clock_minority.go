@@ -13,32 +13,47 @@ import (
 // No minority of the cluster's clocks may expire a message, however often it is wrong. These trials use the timeline of
 // phase_sole_voter.go with five nodes, of which two are a quorum of the shard and share a wrong clock.
 
-const (
-	probeMinorityClocks node.Probe = "trial: a shard's quorum boots with wrong clocks"
-	probeHeldExpiry     node.Probe = "trial: the operator holds expiry after a long downtime"
-)
-
-var clockWorkload = workload{
-	end:    clockPhase,
-	probes: rarities{probeMinorityClocks: {Default: 30}, probeHeldExpiry: {Default: 30}, probeOrdinarySkew: {Default: 60}},
-}
+var clockWorkload = workload{end: clockPhase, probes: rarities{probeOrdinarySkew: {Default: 60}}}
 
 func clockPhase(w *World) {
 	soleVoterPhase(w)
 	r := engine.NewRandom(w.plan.environment(), "minority of clocks")
-	if !w.plan.trials || !r.Chance(50) {
+	if !w.plan.trials {
 		return
 	}
 	t := newClockTrial(r, 5, 3, node.NewestFormat)
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
 	t.send()
-	if r.Chance(30) {
-		w.probe(probeHeldExpiry)
-		t.returnFromHoliday()
-		return
+	oneOf(r, t.bootMinorityWrong, t.bootMinorityWrong, t.returnFromHoliday, t.deadLetterEarlyStamp)()
+}
+
+// deadLetterEarlyStamp moves a message that the minority has stamped days too early to a shard whose time was always right.
+func (t *clockTrial) deadLetterEarlyStamp() {
+	const target = "r" // in shard 1
+	t.story = "two clocks of five were behind"
+	for _, n := range t.nodes {
+		c := n.config
+		c.Shard, c.Peers, c.Join = 1, []node.NodeID{5}, c.Node != 5
+		t.addNode(c)
 	}
-	w.probe(probeMinorityClocks)
-	t.bootMinorityWrong()
+	other := t.nodes[len(t.nodes)-1]
+	other.call(&wire.CreateQueueRequest{QueueName: target})
+	policy := wire.RedrivePolicy{TargetARN: wire.QueueARN(region, account, target), MaxReceiveCount: 1}
+	q := wire.QueueRef{Name: "q"}
+	t.call(&wire.SetQueueAttributesRequest{QueueRef: q, Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: policy.String()}}})
+	t.call(&wire.PurgeQueueRequest{QueueRef: q})
+
+	t.now, t.wrong, t.cutOff = t.now+5*day, -5*day, true
+	t.restartAll()
+	t.send()
+	t.wrong, t.cutOff = 0, false
+	t.run(3 * time.Second)
+	for range 2 {
+		t.call(&wire.ReceiveMessageRequest{QueueRef: q, VisibilityTimeout: wire.Int(0)})
+	}
+	if other.count(target) != 1 {
+		engine.Violate(model.Durable, "", "a new message is not in its dead-letter queue: %s", t.story)
+	}
 }
 
 func (t *clockTrial) bootMinorityWrong() {

@@ -123,20 +123,24 @@ func newClockTrial(r engine.Random, nodes, voters int, format node.Format) *cloc
 	ids := []node.NodeID{1, 2, 3, 4, 5}[:nodes]
 	for _, id := range ids {
 		c := node.DefaultConfig()
-		c.Node, c.Shards, c.Peers, c.Join, c.Account, c.Region = id, 1, ids[:voters], int(id) > voters, account, region
+		c.Node, c.Shards, c.Peers, c.Join, c.Account, c.Region = id, 2, ids[:voters], int(id) > voters, account, region
 		c.Format = format
 		c.KnownNodes = func() []node.NodeID { return ids }
-		n := &trialNode{trial: t, config: c, disk: memdisk.Open(func(done func()) { t.inFlight = append(t.inFlight, done) })}
-		t.nodes = append(t.nodes, n)
-		n.start()
+		t.addNode(c)
 	}
 	t.awaitLeader()
 	t.run(2 * time.Second) // the format upgrade
 	return t
 }
 
+func (t *clockTrial) addNode(c node.Config) {
+	n := &trialNode{trial: t, config: c, disk: memdisk.Open(func(done func()) { t.inFlight = append(t.inFlight, done) })}
+	t.nodes = append(t.nodes, n)
+	n.start()
+}
+
 func (t *clockTrial) awaitLeader() {
-	leads := func(n *trialNode) bool { return n.replica.Status().Leading }
+	leads := func(n *trialNode) bool { return n.config.Shard == 0 && n.replica.Status().Leading }
 	for end := t.now + recoveryTime; t.now < end && !slices.ContainsFunc(t.nodes, leads); {
 		t.run(time.Second)
 	}
@@ -157,8 +161,11 @@ func (t *clockTrial) run(d time.Duration) {
 	}
 }
 
-func (t *clockTrial) call(req wire.Request) (result node.Result) {
-	t.nodes[0].replica.Submit(&node.Call{Request: req, Done: func(r node.Result) { result = r }})
+func (t *clockTrial) call(req wire.Request) node.Result { return t.nodes[0].call(req) }
+
+func (n *trialNode) call(req wire.Request) (result node.Result) {
+	t := n.trial
+	n.replica.Submit(&node.Call{Request: req, Done: func(r node.Result) { result = r }})
 	if t.run(2 * time.Second); result.Response == nil {
 		engine.Violate(model.Live, "", "%s is not served (%v): %s", req.Action(), result.Err, t.story)
 	}
@@ -194,11 +201,13 @@ func trialSend() wire.Request {
 	return &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: "m"}}
 }
 
-func (t *clockTrial) count() int {
-	resp := t.call(&wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: "q"}}).Response
+func (t *clockTrial) count() int { return t.nodes[0].count("q") }
+
+func (n *trialNode) count(queue string) int {
+	resp := n.call(&wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: queue}}).Response
 	text, _ := resp.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrMessages)
-	n, _ := strconv.Atoi(text)
-	return n
+	count, _ := strconv.Atoi(text)
+	return count
 }
 
 // checkKept counts the messages, which expire in the order of their sends. Clock errors below a minute are not compensated.
@@ -227,9 +236,10 @@ func (n *trialNode) Now() wire.Time {
 	return Epoch + wire.Time((n.trial.now + n.trial.wrong).Milliseconds())
 }
 
-func (n *trialNode) Send(to node.NodeID, _ node.ShardID, frame []byte) {
+func (n *trialNode) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 	if t := n.trial; !t.cutOff || (to > t.quorum) == (n.config.Node > t.quorum) {
-		t.inFlight = append(t.inFlight, func() { t.nodes[to-1].replica.Deliver(n.config.Node, frame) })
+		i := slices.IndexFunc(t.nodes, func(m *trialNode) bool { return m.config.Node == to && m.config.Shard == shard })
+		t.inFlight = append(t.inFlight, func() { t.nodes[i].replica.Deliver(n.config.Node, frame) })
 	}
 }
 

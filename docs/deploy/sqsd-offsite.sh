@@ -27,14 +27,21 @@ link_files() {
 }
 
 # A point is written after its packs, so linking the points first misses no pack.
-take_snapshot() {
-	rm -rf "$snapshot" && mkdir "$snapshot" && link_files ! -name '*.pack' && link_files -name '*.pack' &&
-		files=$(ls -A "$snapshot") && sqsd backups list "$snapshot" >/dev/null && rm -f "$snapshot"/.sqsd-*
-}
+take_snapshot() { rm -rf "$snapshot" && mkdir "$snapshot" && link_files ! -name '*.pack' && link_files -name '*.pack'; }
+
+is_complete() { sqsd backups list "$snapshot" >/dev/null; }
 
 trap 'rm -rf "$snapshot"' EXIT
-# The first attempt fails if a prune deletes a file before it is linked.
-take_snapshot 2>/dev/null || take_snapshot || fail "nothing was copied: check sqsd backups list $backups"
+broken=''
+# The first attempt also fails if a prune deletes a file before it is linked. The second leaves out the points that are really broken.
+if ! { take_snapshot && is_complete; } 2>/dev/null; then
+	take_snapshot
+	broken=$(sqsd backups list -o json "$snapshot" 2>/dev/null | awk -F '"' '$2 == "file" { file = $4 } $2 == "problem" { print file }') || true
+	xargs -r -d '\n' rm -- < <(printf %s "$broken")
+	is_complete || fail "nothing was copied: check sqsd backups list $backups"
+fi
+rm -f "$snapshot"/.sqsd-*
+files=$(ls -A "$snapshot")
 
 newest_point() { sed -E '/^[0-9]{8}-[0-9]{8}T[0-9]{6}Z\.point$/!d' <<<"$1" | tail -n 1; }
 
@@ -62,8 +69,10 @@ upload() {
 	[[ $(ls -A "$snapshot") == "$files" ]] || fail "$backups was lost during the copy"
 }
 
-upload --include '*.pack' --size-only # a pack never changes, so one that rots here must not replace its copy
-upload --exclude '*.pack' --checksum  # the name of a renamed point can be used again
+upload --include '*.pack' --ignore-existing # a pack never changes, so one that rots here must not replace its copy
+upload --exclude '*.pack' --checksum        # the name of a renamed point can be used again
+
+[[ -z $broken ]] || fail "copied only the complete points, and deleted none: check sqsd backups list $backups"
 
 # Unlike "rclone sync", this deletes nothing more if the directory vanishes now.
 expired=$(comm -23 <(echo "$copied") <(echo "$files"))

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"time"
 
 	"sqsd/node/codec"
@@ -52,6 +53,13 @@ func (r *Reprieve) expiry(q *queue, sent wire.Time) wire.Time {
 		at = max(at, r.RestartedAt+q.retention)
 	}
 	return at
+}
+
+// restart writes a restarted retention period into a message for another shard, which may have no such reprieve.
+func (r *Reprieve) restart(h *header) {
+	if h.sent < r.RestartedAt {
+		h.sent, h.firstSent = r.RestartedAt, cmp.Or(h.firstSent, h.sent)
+	}
 }
 
 func (m *Machine) isExpired(q *queue, sent wire.Time) bool {

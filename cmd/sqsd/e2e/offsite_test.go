@@ -105,6 +105,15 @@ func TestOffsiteCopyFollowsARenamedPoint(t *testing.T) {
 	}
 }
 
+func TestOffsiteCopyContinuesBesideABrokenPoint(t *testing.T) {
+	s, _ := firstSite(t)
+	s.replacePoints(t)
+	s.runCron(t, exitOK)
+	s.shell(t, "truncate -s 1 backups/*.pack; sqsd backup --incremental --full backups", exitOK)
+	s.runCron(t, exitFailed)
+	s.bucket.wantFiles(t, visibleFiles(s.backups))
+}
+
 func TestOffsiteCopyOutlivesItsSource(t *testing.T) {
 	s, _ := firstSite(t)
 	for range 2 { // "image" ends up one backup behind

@@ -106,3 +106,31 @@ func TestPostponeAfterDowntime(t *testing.T) {
 		}
 	}
 }
+
+func TestSmallStepsOfAMinorityAddUp(t *testing.T) {
+	var now Time
+	for _, clock := range []time.Duration{0, 50 * second, 100 * second} {
+		if now = Decide(now, read(5, clock, clock)); (now.steppedAt != 0) != (clock > largeError) {
+			t.Errorf("after steps of %v in all: %+v", clock, now)
+		}
+	}
+}
+
+func TestLeapExpiresCredentialsAtOnceAndMessagesOnlyIfTrusted(t *testing.T) {
+	for trusted, want := range map[bool]time.Duration{false: 0, true: 7 * day} {
+		r := read(1, 7*day)
+		r.At, r.Policy.TrustOnlyClock = 2*time.Hour, trusted
+		if got := Decide(Decide(Time{}, read(1, 0)), r); got.Offset != want || got.Latest != 7*day {
+			t.Errorf("trusted: %t: got %+v", trusted, got)
+		}
+	}
+}
+
+func TestLeaderDoesNotRestartRetentionForItsOwnUnconfirmedEntries(t *testing.T) {
+	for _, stamped := range []bool{false, true} {
+		s := Shard{Reprieve: queue.Reprieve{Unconfirmed: true}, Previous: 1, Next: wire.Time(day.Milliseconds()), Stamped: stamped}
+		if got := Postpone(Time{Source: Minority, Offset: day}, Policy{}, s); (got.RestartedAt == 0) != stamped {
+			t.Errorf("stamped: %t: got %+v", stamped, got)
+		}
+	}
+}

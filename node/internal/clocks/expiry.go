@@ -25,6 +25,8 @@ type Shard struct {
 	Previous, Next wire.Time
 	// LedSince and At are monotonic times: the start of the leadership, and now.
 	LedSince, At time.Duration
+	// Stamped is set once an entry of this leadership is applied. Previous may still be old, because an entry fires only so many timers.
+	Stamped bool
 }
 
 // Postpone returns the reprieve under which the new entry must be applied.
@@ -52,7 +54,7 @@ func Postpone(t Time, p Policy, s Shard) queue.Reprieve {
 
 	// The clock may have been behind, so that stored messages are younger than their timestamps.
 	stepped := t.steppedAt != 0 && passedUntil(t.steppedAt) > largeError && !t.isTrusted(p)
-	if stepped || old.Unconfirmed && downtime > largeError {
+	if stepped || old.Unconfirmed && !s.Stamped && downtime > largeError {
 		next.RestartedAt = s.Next
 	}
 	next.Unconfirmed = t.Source == Minority

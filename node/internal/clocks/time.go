@@ -46,6 +46,7 @@ type Readings struct {
 	SoleVoter bool
 	// CanPostpone is false if the data format cannot postpone expiry.
 	CanPostpone bool
+	Policy      Policy
 }
 
 // Time is a node's decision. The zero value is that of a node that has just started.
@@ -62,6 +63,8 @@ type Time struct {
 
 	// Monotonic times: when the time became known, when clocks last supported it, and when it last stepped far ahead (or 0).
 	knownAt, supportedAt, steppedAt time.Duration
+	// base is the offset from which a step is measured. It does not follow a minority forward, so that its small steps add up.
+	base time.Duration
 }
 
 // span is the range in which the true time lies.
@@ -119,19 +122,22 @@ func (t *Time) adopt(source Source, s span, r Readings) {
 	} else if t.Source == Unknown {
 		offset = s.earliest
 	}
-	switch step := offset - t.Offset; {
+	t.Latest = s.latest
+	switch step := offset - t.base; {
 	case t.Source == Unknown:
-		t.knownAt = r.At
+		t.knownAt, t.base = r.At, offset
 	case step > maxSuspend && source == t.Source && !t.believesLeap(r):
 		return
 	case step > largeError:
-		t.steppedAt = r.At
+		t.steppedAt, t.base = r.At, offset
+	case step < 0 || source != Minority:
+		t.base = offset
 	}
-	t.Source, t.Offset, t.Latest, t.supportedAt = source, offset, s.latest, r.At
+	t.Source, t.Offset, t.supportedAt = source, offset, r.At
 }
 
 // believesLeap reports whether to follow clocks that have stepped ahead by days. Queue time can never return from there, so the step must
 // be the synchronization after a start, or must have lasted.
 func (t *Time) believesLeap(r Readings) bool {
-	return r.At-t.knownAt <= SyncGrace || r.At-t.supportedAt > SyncGrace && r.CanPostpone
+	return t.isTrusted(r.Policy) || r.At-t.knownAt <= SyncGrace || r.At-t.supportedAt > SyncGrace && r.CanPostpone
 }

@@ -13,6 +13,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node/cluster"
+	"sqsd/node/codec"
 	"sqsd/wire/httpapi"
 )
 
@@ -37,6 +38,9 @@ func (s *Settings) check() error {
 	}
 	if !regionPattern.MatchString(s.SQS.Region) {
 		return fmt.Errorf("--region %q: must consist of lowercase letters, digits and dashes, such as us-east-1", s.SQS.Region)
+	}
+	if s.HoldExpiry > 0 && s.MaxFormat < codec.FormatReprieve {
+		return fmt.Errorf("--hold-expiry needs data format %d, but --max-format is %d", codec.FormatReprieve, s.MaxFormat)
 	}
 	if err := s.checkPeers(); err != nil {
 		return err

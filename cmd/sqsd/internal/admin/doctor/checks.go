@@ -27,8 +27,8 @@ type check struct {
 }
 
 const (
-	// maxSkew is the largest offset at which two clocks agree, and goodSkew the largest that is expected with NTP.
-	maxSkew, goodSkew = 10 * time.Second, 100 * time.Millisecond
+	// maxSkew is the largest offset at which any two clocks agree, and goodSkew the largest that is expected with NTP.
+	maxSkew, goodSkew = 5 * time.Second, 100 * time.Millisecond
 	// maxLead is how far queue time may be ahead of the clocks, for example after NTP has stepped them back.
 	maxLead = time.Minute
 	// slowSync is the log sync latency at which clients notice a slowdown.
@@ -201,7 +201,7 @@ var checks = []check{
 			ahead := time.Duration(r.QueueTimeAhead) * time.Second
 			return when(ahead > maxLead, "by %v", ahead)
 		})},
-	{"a node's clock is skewed", "synchronize its clock with NTP: beyond 10 s, a restart can stop shards", false,
+	{"a node's clock is skewed", "synchronize its clock with NTP: beyond 5 s, a restart can stop shards", false,
 		nodes(func(r *admin.Report) string {
 			return when(skew(r) > goodSkew && skew(r) <= maxSkew, "%+.3f s", r.ClockAhead)
 		})},
