@@ -84,6 +84,8 @@ func (s *service) route(c *Call) {
 		s.park(c)
 	case s.isTooNew(c):
 		c.respond(s, Result{Err: wire.ReasonNeedsUpgrade.Err()})
+	case isFormatCheck(c.Request):
+		c.respond(s, Result{Response: wire.Empty{}})
 	case s.hasMoved(c.Request):
 		c.respond(s, Result{Response: s.machine.Redirect(), At: s.position()})
 	case s.env.Hooks != nil && namesOtherQueues(c.Request) && s.env.Hooks.Fires(hook.ParkChecked):

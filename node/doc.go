@@ -116,6 +116,7 @@
 //
 //	sharding.go       which shard holds a queue (linear hashing)
 //	split.go          moving queues to a new shard
+//	split_format.go   waiting for the new shard's format upgrade
 //	split_throttle.go slowing sends that would outpace a queue's copy
 //	transfer.go       moving messages to another shard
 //	view.go           the state at a backup barrier

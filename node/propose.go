@@ -129,6 +129,7 @@ func (s *service) takeWaiting() (all []operation) {
 func (s *service) propose() bool {
 	p := &s.proposer
 	s.dropWaiting(func(c pending) bool { return c.q.base().canceled }, s.decline) // not proposed yet, so safe to drop
+	s.dropEarlyFreeze()
 	s.recheckWaitLists()
 	if len(p.waiting) == 0 && len(p.inFlight) == 0 && p.bytes != 0 {
 		s.fail(fmt.Errorf("broken invariant: %d bytes of commands are pending, but there are no commands", p.bytes))

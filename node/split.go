@@ -23,6 +23,8 @@ type splitTable struct {
 	progress  copyProgress
 	rerouting bool        // a RerouteCommand is in progress
 	waiting   []operation // operations waiting for the cutover, or throttled during the copy
+
+	targetFormat Format // a format that the moving queue's new shard is known to have
 }
 
 // IsRedirect reports whether a request had no effect because a shard split has moved its queue. The call can be submitted unchanged to the
@@ -141,6 +143,7 @@ func (s *service) continueSplit() {
 	t.next = s.elapsed() + s.cfg.Tick
 	switch part, to := s.nextChunk(); {
 	case part == nil:
+		t.targetFormat = 0
 		n, name := s.machine.PendingMigrations()
 		if name != "" {
 			t.after, t.progress = "", copyProgress{}
@@ -149,6 +152,8 @@ func (s *service) continueSplit() {
 			t.next, t.progress = 0, copyProgress{}
 		}
 	case part.IsPrecopy() && s.nodeWithoutSpace() != 0: // the disks would have to hold both copies
+	case part.IsPrecopy() && s.targetMayBeOlder():
+		s.checkTargetFormat(ShardID(to))
 	case part.IsPrecopy() && (part.Last || s.copyStalled()) && s.machine.CanFreeze():
 		s.submitSplitStep(&queue.FreezeCommand{})
 	case !part.IsPrecopy() || !part.Last:

@@ -76,6 +76,7 @@ func TestQueueCopyKeepsUpWhileCutoverWaitsForTransfers(t *testing.T) {
 
 	// The world's only shard also ingests the chunks. Transfers are lost, so the dead letter stays in the outbox.
 	w.lose = func(p packet) bool { return isCrossShard(p) && bytes.Contains(p.frame, []byte(dead)) }
+	r.service.splits.targetFormat = NewestFormat
 	for _, req := range []wire.Request{
 		&queue.SplitCommand{Shards: 2, Migrate: true}, &queue.CopyCommand{QueueName: dead}, &queue.FreezeCommand{},
 		&queue.CutoverCommand{Number: 1}, &queue.CopyCommand{QueueName: name}, receive,

@@ -69,7 +69,7 @@ func (s *Spec) addMoved(q *queueState, from *message) {
 		receives: from.receives,
 		firstAt:  from.firstAt, fate: stored, moved: true, source: s.arn(from.queue.name)}
 	if q.fifo != nil {
-		m.firstSent = from.firstSent                                                    // may reach an older shard from an upgraded one
+		m.firstSent = from.firstSent                                                    // releases up to 0.5.0 let it reach an older shard
 		if s.format >= formatOriginalSentTime && m.firstSent == 0 && m.sentAt < s.now { // the message may have arrived in this same millisecond
 			m.firstSent = m.sentAt
 		}

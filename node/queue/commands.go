@@ -97,6 +97,7 @@ var commands = [...]command{
 	onTopic(61, layoutPublish, (*Machine).publish, wire.NoSuchTopic).growing().pipelined(),
 	onShard(62, codec.FormatImportReset, func(*codec.Coder, *ResetImportCommand) {}, (*Machine).resetImport),
 	onShard(63, codec.FormatDirectTransfers, func(c *codec.Coder, r *RerouteCommand) { c.Uint32(&r.Settled) }, (*Machine).reroute),
+	onShard(64, codec.FormatSplits, func(c *codec.Coder, r *RequireFormatCommand) { r.Format.Code(c) }, (*Machine).requireFormat).reading(),
 }
 
 var (
@@ -198,13 +199,16 @@ func Pipelines(req wire.Request) bool {
 	return c != nil && c.pipelines
 }
 
-// MinFormat returns the data format that introduced a request. Until a shard is upgraded to that format, some of its replicas may be unable
-// to apply the request.
+// MinFormat returns the data format that introduced a request, or the newest of the records that it carries from another shard. Until a
+// shard is upgraded to that format, some of its replicas may be unable to apply the request.
 func MinFormat(req wire.Request) byte {
-	if accept, ok := req.(*AcceptCommand); ok && len(accept.Transfers) > maxTransfers {
-		return byte(codec.FormatLargeImports)
-	} else if ok && accept.HasDeliveries() {
-		return byte(codec.FormatTopics)
+	switch req := req.(type) {
+	case *AcceptCommand:
+		return byte(req.minFormat())
+	case *IngestCommand:
+		return byte(req.minFormat())
+	case *RequireFormatCommand:
+		return byte(req.Format)
 	}
 	if _, ok := req.(*RememberCommand); ok && req.Resource().Kind == wire.TopicKind {
 		return byte(codec.FormatExtendedBackups)
@@ -224,6 +228,12 @@ func MinFormat(req wire.Request) byte {
 // OlderMisapplies reports whether a release from before a request's [MinFormat] would accept it, but with a different effect. A node must
 // know the shard's format before it forwards such a request.
 func OlderMisapplies(req wire.Request) bool {
+	switch req := req.(type) {
+	case *RequireFormatCommand:
+		return true
+	case *AcceptCommand: // releases up to 0.5.0 do not check the records
+		return req.recordFormat() > codec.OldestFormat
+	}
 	_, setsBackoff := wire.BackoffTagIn(req)
 	return setsBackoff || wire.SetsExtension(req)
 }

@@ -278,6 +278,7 @@ func goldenCommands() []wire.Request {
 		&ResumeCommand{},
 		&ResetImportCommand{},
 		&RerouteCommand{Settled: 300},
+		&RequireFormatCommand{Format: 6},
 		&wire.DiscardRequest{QueueRef: ref, Messages: []wire.MessageRef{{Position: 300, ID: messageID{1}.String()}}},
 	}, goldenTopicCommands()...)
 }

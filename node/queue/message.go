@@ -38,8 +38,16 @@ type header struct {
 // maxHeader is the maximum encoded size of a header.
 const maxHeader = 1 + 4*binary.MaxVarintLen64 + 2 + wire.MaxGroupIDLength
 
+// format returns the format that introduced the record's layout. A transfer waits until its target shard has that format.
+func (h *header) format() codec.Format {
+	if h.firstSent != 0 {
+		return codec.FormatOriginalSentTime
+	}
+	return codec.OldestFormat
+}
+
 func (h *header) fields(c *codec.Coder) {
-	hasFirstSent := c.Extension(codec.FormatOriginalSentTime, h.firstSent != 0)
+	hasFirstSent := c.Extension(codec.FormatOriginalSentTime, h.format() >= codec.FormatOriginalSentTime)
 	c.Time(&h.enqueued)
 	timeNear(c, h.enqueued, &h.sent)
 	timeNear(c, h.enqueued, &h.due)

@@ -49,6 +49,50 @@ func (c *IngestCommand) QueueName() string {
 	return q.name
 }
 
+// minFormat returns the newest format among the chunk's records.
+func (c *IngestCommand) minFormat() codec.Format {
+	format := max(codec.FormatSplits, formatOf(c.Catalog), formatOf(c.Counts))
+	for _, k := range c.Keys {
+		record := k.Value
+		if k.Key != "" && (k.Key[0] == classInFlight || k.Key[0] == classDelayed) {
+			record = skipGroup(record)
+		}
+		format = max(format, formatOf(record))
+	}
+	for _, t := range c.Tasks {
+		format = max(format, formatOf(t.Task), formatOf(t.Progress))
+	}
+	return format
+}
+
+func formatOf(record string) codec.Format {
+	if record == "" {
+		return 0
+	}
+	return codec.Format(record[0])
+}
+
+// skipGroup returns the state in a record of withGroup, the only one that does not start with its format.
+func skipGroup(record string) string {
+	length, n := binary.Uvarint([]byte(record[:min(len(record), binary.MaxVarintLen16)]))
+	return record[min(len(record), n+int(length)):]
+}
+
+// RequireFormatCommand succeeds if the shard has at least the given format; see [MinFormat]. It passes only between the replicas of one
+// node, and is never logged.
+type RequireFormatCommand struct {
+	wire.Caller
+	Format codec.Format
+}
+
+// Action names the command in traces.
+func (*RequireFormatCommand) Action() string { return "RequireFormat" }
+
+// Resource implements wire.Request.
+func (*RequireFormatCommand) Resource() wire.Resource { return wire.Resource{} }
+
+func (*Machine) requireFormat(*RequireFormatCommand) Result { return done() }
+
 // IngestResponse reports how much a shard has received from its parent.
 type IngestResponse struct {
 	Barrier  uint64 // latest barrier that the shard has passed
@@ -154,7 +198,7 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 	if m.loadFrozen(q, cmd.Since, m.loadIngested); m.err != nil {
 		return
 	}
-	if m.format < codec.FormatLargestMessage { // the parent may have upgraded first; q.sorted stays, because expiry depends on it
+	if m.format < codec.FormatLargestMessage { // releases up to 0.5.0 logged the records of a parent that had upgraded first
 		q.sizes.dropBounds()
 		q.catchUp = catchUp{}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -104,6 +105,9 @@ func (p *splitPair) migrateStep(t *rapid.T, i, maxBytes int, mayFreeze bool) (do
 	case has.Ingested == chunk.Number:
 		p.applyEntry(t, parent, parent.Now(), &CutoverCommand{Number: chunk.Number})
 	case !chunk.IsPrecopy() || !chunk.Last:
+		if need := chunk.minFormat(); need > max(parent.format, codec.FormatSplits) {
+			t.Fatalf("a chunk from format %d needs format %d", parent.format, need)
+		}
 		p.applyEntry(t, next, now, chunk)
 	case mayFreeze:
 		if res := p.applyEntry(t, parent, parent.Now(), &FreezeCommand{}); res.Err != nil {
@@ -252,4 +256,16 @@ func (w *twoShards) migrate(t *rapid.T) bool {
 	w.steps = append(w.steps, step)
 	w.apply(t, step.shard, step.cmd)
 	return true
+}
+
+func TestChunkFormatIgnoresGroupIDs(t *testing.T) {
+	for _, class := range []rune{classInFlight, classDelayed} {
+		for length := range wire.MaxGroupIDLength + 1 {
+			record := codec.Append(nil, withGroup{&state{group: strings.Repeat("g", length)}})
+			chunk := IngestCommand{Keys: []StoredKey{{string(class), string(record)}}}
+			if got := chunk.minFormat(); got != codec.FormatSplits {
+				t.Fatalf("class %c with a group ID of %d bytes needs format %d", class, length, got)
+			}
+		}
+	}
 }

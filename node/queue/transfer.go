@@ -54,6 +54,9 @@ func (m *Transfer) Body() string { return m.record.body }
 // Sent returns the time from which the message's retention period runs.
 func (m *Transfer) Sent() wire.Time { return m.record.sent }
 
+// Format returns the format of the message's record.
+func (m *Transfer) Format() codec.Format { return m.record.format() }
+
 // MessageID returns the ID that the message had in its source queue.
 func (m *Transfer) MessageID() string { return m.record.id.String() }
 
@@ -120,6 +123,26 @@ func (*AcceptCommand) Action() string { return "Accept" }
 
 // Resource implements wire.Request.
 func (*AcceptCommand) Resource() wire.Resource { return wire.Resource{} }
+
+func (c *AcceptCommand) minFormat() codec.Format {
+	switch records := c.recordFormat(); {
+	case len(c.Transfers) > maxTransfers:
+		return max(records, codec.FormatLargeImports)
+	case c.HasDeliveries():
+		return max(records, codec.FormatTopics)
+	default:
+		return records
+	}
+}
+
+// recordFormat returns the newest format among the messages.
+func (c *AcceptCommand) recordFormat() codec.Format {
+	format := codec.OldestFormat
+	for i := range c.Transfers {
+		format = max(format, c.Transfers[i].Format())
+	}
+	return format
+}
 
 // AcceptResponse has the outcomes of all unsettled transfers, including those of the command.
 type AcceptResponse struct {

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"sqsd/model"
@@ -15,12 +16,60 @@ import (
 // old binary of the simulator is the current code, which would not notice. The formats are literals, so that a wrong gate is a violation.
 func checkGates(env *env) {
 	env.on.Committed.Subscribe(func(e event.Command) {
-		if need := leastFormat(e); e.Commit.Format < need {
+		if need := max(leastFormat(e), newestRecord(e.Request)); e.Commit.Format < need {
 			engine.Violate(model.NoSilentCorruption, e.Request.Resource().Key(), "the %s at %v needs format %d, but its entry has format %d",
 				e.Request.Action(), e.Commit.At.Location(), int(need), int(e.Commit.Format))
 		}
 	})
 	checkOptionalParts(env)
+	checkMovedFormats(env)
+}
+
+// newestRecord returns the newest format among the records that a command brings from another shard.
+func newestRecord(req wire.Request) (format byte) {
+	switch r := req.(type) {
+	case *queue.AcceptCommand:
+		for i := range r.Transfers {
+			format = max(format, byte(r.Transfers[i].Format()))
+		}
+	case *queue.IngestCommand:
+		records := []string{r.Catalog, r.Counts}
+		for _, k := range r.Keys {
+			if k.Key[0] == 'r' || k.Key[0] == 'w' { // the group of an in-flight or delayed message precedes the format
+				length, n := binary.Uvarint([]byte(k.Value))
+				k.Value = k.Value[n+int(length):]
+			}
+			records = append(records, k.Value)
+		}
+		for _, t := range r.Tasks {
+			records = append(records, t.Task, t.Progress)
+		}
+		if newest := slices.Max(records); newest != "" {
+			format = newest[0]
+		}
+	}
+	return format
+}
+
+// checkMovedFormats checks that a split moves no queue to an older format. A record in an old layout can hold a new feature, such as a
+// queue attribute.
+func checkMovedFormats(env *env) {
+	frozenIn := map[wire.Time]byte{} // by the time of the freeze; the oldest format, if several shards share that time
+
+	env.on.RolledBack.Subscribe(func(event.Rollback) { clear(frozenIn) }) // a recovery may undo an upgrade
+	env.on.Committed.Subscribe(func(e event.Command) {
+		switch r := e.Request.(type) {
+		case *queue.FreezeCommand:
+			if other, found := frozenIn[e.At.Time]; !found || e.Commit.Format < other {
+				frozenIn[e.At.Time] = e.Commit.Format
+			}
+		case *queue.IngestCommand:
+			if r.IsFinal() && e.Commit.Format < frozenIn[r.Since] {
+				engine.Violate(model.NoSilentCorruption, r.QueueName(), "the queue moves from a shard in format %d to one in format %d at %v",
+					int(frozenIn[r.Since]), int(e.Commit.Format), e.Commit.At.Location())
+			}
+		}
+	})
 }
 
 // leastFormat returns the format of the first release that can decode a command.
