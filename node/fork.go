@@ -34,7 +34,7 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 // rejectsForkedSnapshot reports whether a received snapshot must not be installed, because it lacks this replica's last applied entry.
 func (r *Replica) rejectsForkedSnapshot(in *incomingSnapshot, m *raftpb.Message) bool {
 	snapshot := store.NewState(r.env.Disk.State, r.cfg.Shard, in.generation)
-	if history := r.historyOf(snapshot); r.contradicts(&history, LogEnd{in.Term, in.Index}) {
+	if r.contradicts(&store.Lineage{Term: in.Term, Index: in.Index, History: r.historyOf(snapshot)}) {
 		r.markForked(m)
 	}
 	return r.failed != nil || r.checksums.forked
@@ -47,13 +47,13 @@ func (r *Replica) rejectsForkedDeletion(m *raftpb.Message) bool {
 		return r.checksums.forked && !r.checksums.saved
 	}
 	r.noteRemoved()
-	var leader leaderHistory
+	var leader store.Lineage
 	if encoded, _ := protowire.ConsumeBytes(rawField(m, historyField, protowire.BytesType)); codec.Read(encoded, &leader) != nil {
 		return true
 	}
 	// A recovery gives up entries on purpose. The message's term may be lower than this replica's: even a deposed leader's history is
 	// committed, and a removed member cannot force an election.
-	if leader.epoch == r.machine.Epoch() && r.contradicts(&leader.terms, leader.applied) {
+	if leader.Epoch == r.machine.Epoch() && r.contradicts(&leader) {
 		r.markForked(&raftpb.Message{From: m.From, To: new(uint64(r.member)), Term: new(max(m.GetTerm(), r.raft.BasicStatus().GetTerm()))})
 	}
 	return r.failed != nil || r.checksums.forked
@@ -62,34 +62,25 @@ func (r *Replica) rejectsForkedDeletion(m *raftpb.Message) bool {
 // MarkSaved allows the deletion of a forked replica, once it has been saved.
 func (r *Replica) MarkSaved() { r.checksums.saved = r.checksums.forked }
 
-// leaderHistory is the value of historyField.
-type leaderHistory struct {
-	epoch   uint32
-	applied LogEnd
-	terms   store.History
-}
-
-// Code implements codec.Record.
-func (h *leaderHistory) Code(c *codec.Coder) {
-	c.Format(byte(codec.FormatTermHistory))
-	c.Uint32(&h.epoch)
-	c.Uints(&h.applied.Term, &h.applied.Index)
-	h.terms.Code(c)
+// Lineage identifies the entries that this replica has applied. It is zero if the replica has failed.
+func (r *Replica) Lineage() *store.Lineage {
+	if r.Save(); r.failed == nil {
+		if history := r.historyOf(r.state); r.failed == nil {
+			return &store.Lineage{Epoch: r.machine.Epoch(), Term: r.applied.Term, Index: r.applied.Index, History: history}
+		}
+	}
+	return &store.Lineage{}
 }
 
 // attachHistory adds historyField to a message.
 func (r *Replica) attachHistory(m *raftpb.Message) {
-	r.Save()
-	encoded := codec.Append(nil, &leaderHistory{r.machine.Epoch(), LogEnd{r.applied.Term, r.applied.Index}, r.historyOf(r.state)})
+	encoded := codec.Append(nil, r.Lineage())
 	m.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, historyField, protowire.BytesType), encoded))
 }
 
-// contradicts reports whether this replica's state and another one, which ends at the given entry, cannot be from the same log.
-func (r *Replica) contradicts(other *store.History, end LogEnd) bool {
-	r.Save()
-	own := r.historyOf(r.state)
-	return r.failed == nil &&
-		(other.Excludes(r.applied.Term, r.applied.Index) || own.Excludes(end.Term, end.Index) || other.HasOtherLeader(&own))
+// contradicts reports whether this replica's state and another one cannot be from the same log.
+func (r *Replica) contradicts(other *store.Lineage) bool {
+	return r.Lineage().Contradicts(other) && r.failed == nil
 }
 
 // historyOf reads a state's history. An error stops the replica.

@@ -1,12 +1,14 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
 
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/store"
 	"sqsd/wire"
 )
 
@@ -127,12 +129,20 @@ func TestRemovedForkedReplicaIsDeletedOnlyOnceSaved(t *testing.T) {
 
 // The others repeat node 1's terms, because node 2 has an older disk, and propose no command in them.
 func TestRemovedReplicaNoticesForkWithoutCommands(t *testing.T) {
+	w := forgottenTermsWorld(t, 2)
+	w.changeMembers(RemoveMember, 1)
+	w.reconnect()
+	wantForgottenSends(t, w.replicas[0])
+}
+
+// forgottenTermsWorld is like forkedWorld, but node 2 has also forgotten some elections of node 1.
+func forgottenTermsWorld(t *testing.T, elections int) *world {
 	w := newWorld(t, 3)
 	w.run(2 * time.Second) // for the format upgrade
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	older := copyDisk(t, w.replicas[1])
 	w.isolate(3)
-	for range 2 {
+	for range elections {
 		w.elect(w.restartOn(1, w.replicas[0].env.Disk))
 	}
 	for range forgottenSends {
@@ -141,7 +151,75 @@ func TestRemovedReplicaNoticesForkWithoutCommands(t *testing.T) {
 	w.isolate(1)
 	w.restartOn(1, copyDisk(t, w.replicas[0]))
 	w.run(3 * w.restartOn(2, older).electionTimeout())
+	return w
+}
+
+func TestRemovedReplicaNoticesForkOfLeaderInEarlierTerm(t *testing.T) {
+	w := forgottenTermsWorld(t, 6)
 	w.changeMembers(RemoveMember, 1)
-	w.reconnect()
-	wantForgottenSends(t, w.replicas[0])
+	w.lose = func(p packet) bool { return p.from == 1 } // its term would depose the leader
+	leader, r := w.leader(), w.replicas[0]
+	if leader.applied.Term >= r.applied.Term {
+		t.Fatalf("the leader has reached term %d", leader.applied.Term)
+	}
+	leader.service.announceLeader(1)
+	w.run(2 * r.cfg.Tick)
+	wantForgottenSends(t, r)
+}
+
+// unscannable is a store whose scans fail.
+type unscannable struct{ disk.Store }
+
+func (unscannable) Scan(_, _ []byte, _ func(key, value []byte) bool) error { return disk.ErrIO }
+
+// mayFailHost is the host of a replica that is expected to fail.
+type mayFailHost struct{ stubEnv }
+
+func (mayFailHost) Fail(ShardID, error) {}
+
+func TestUnreadableHistoryDeletesNoReplica(t *testing.T) {
+	for _, id := range []NodeID{1, 2} { // the removed replica, or its leader
+		w := forkedWorld(t, 0, false, false)
+		w.changeMembers(RemoveMember, 1)
+		broken, r := w.replicas[id-1], w.replicas[0]
+		broken.Save()
+		*broken.state = *store.NewState(unscannable{broken.env.Disk.State}, 0, broken.state.Generation())
+		broken.env.Host, w.lose = mayFailHost{}, func(packet) bool { return false }
+		w.leader().service.announceLeader(1)
+		if id == 2 && len(w.inFlight) > 0 {
+			t.Error("the leader has sent an incomplete history")
+		}
+		if w.settle(); !errors.Is(broken.failed, disk.ErrIO) || !r.log.Meta().Member.IsFirst() {
+			t.Errorf("node %d failed with %v, and the removed replica's log is %+v", id, broken.failed, r.log.Meta())
+		}
+	}
+}
+
+// wantStoppedForked compares node 1's stores with the leader: both, and each as if the other were lost.
+func wantStoppedForked(t *testing.T, w *world, want bool) {
+	t.Helper()
+	w.replicas[0].Save()
+	d, lost := w.replicas[0].env.Disk, openTestStore(t, pebbledisk.State)
+	for name, d := range map[string]disk.Disk{"both": d, "log": {Log: d.Log, State: lost}, "state": {Log: lost, State: d.State}} {
+		own, err := store.ReadLineage(d.Log, d.State, 0, NewestFormat)
+		if got := own.Contradicts(w.leader().Lineage()); err != nil || got != want || own.Index <= 1 {
+			t.Errorf("%s: forked at entry %d: %t, error %v", name, own.Index, got, err)
+		}
+	}
+}
+
+func TestStoppedReplicaShowsForkInEitherStore(t *testing.T) {
+	eachFork(t, func(t *testing.T, w *world) { wantStoppedForked(t, w, true) })
+}
+
+func TestOverwrittenProposalIsNoFork(t *testing.T) {
+	w := newWorld(t, 3)
+	w.run(2 * time.Second) // for the format upgrade
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
+	w.isolate(1)
+	submit(w.leader(), sendTo("q", "never acknowledged"))
+	w.settle()
+	w.restartOn(1, w.replicas[0].env.Disk)
+	w.elect(w.replicas[1])
+	wantStoppedForked(t, w, false)
 }

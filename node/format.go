@@ -64,7 +64,7 @@ const (
 	// snapshotIndexField and snapshotBytesField are in heartbeats to a member that is being sent a snapshot; see snapshotOffer.
 	snapshotIndexField protowire.Number = 1007
 	snapshotBytesField protowire.Number = 1008
-	// historyField is in the heartbeats that tell a removed member to delete its replica, from format 6 on; see leaderHistory.
+	// historyField is in the heartbeats that tell a removed member to delete its replica, from format 6 on; see store.Lineage.
 	historyField protowire.Number = 1009
 )
 

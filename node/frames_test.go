@@ -7,6 +7,7 @@ import (
 	"sqsd/node/codec/codectest"
 	"sqsd/node/fitness"
 	"sqsd/node/internal/snapshot"
+	"sqsd/node/store"
 	"sqsd/wire"
 )
 
@@ -35,7 +36,7 @@ func examples() []codectest.Example {
 		example("ping", ping(3), decodeFrame[clockFrame]),
 		example("ping-returned", ping(rejoinedID(3)), decodeFrame[clockFrame]),
 		{Name: "stopping-pong", Data: newFrame(frameStoppingPong, &clockFrame{pong: true, sent: 5, wall: 9, drained: true, incarnation: 4})},
-		codectest.Record("leader-history", &leaderHistory{epoch: 2, applied: LogEnd{7, 41}}, func() codec.Record { return &leaderHistory{} }),
+		codectest.Record("leader-history", &store.Lineage{Epoch: 2, Term: 7, Index: 41}, func() codec.Record { return &store.Lineage{} }),
 		{Name: "announcement", Data: announcementFields()},
 		example("chunk-ack", newFrame(frameChunkAck, new(chunkHead(41, 7, 3))), decodeFrame[snapshot.Head]),
 	}

@@ -114,7 +114,7 @@ func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 		f.restart(p, r.Spread(time.Second))
 	}
 	w.operator.awaitEnd(func() string {
-		if i := slices.IndexFunc(members, func(p *process) bool { return !p.loss.rejoined || !p.open || p.quarantined }); i >= 0 {
+		if i := slices.IndexFunc(members, func(p *process) bool { return !p.loss.rejoined || !p.open || p.quarantine != nil }); i >= 0 {
 			return fmt.Sprintf("node %d has not rejoined with a clean directory since it was rebuilt", members[i].id)
 		}
 		return ""

@@ -115,7 +115,7 @@ func emptyDisk() *diskCopy { return &diskCopy{log: memdisk.New(), state: memdisk
 
 // restore replaces the contents of a stopped node's stores.
 func (p *process) restore(c *diskCopy) {
-	p.marker, p.staged, p.quarantined = c.marker, nil, false
+	p.marker, p.staged, p.quarantine = c.marker, nil, nil
 	p.files = directoryFaults{}
 	p.disk.Log.Restore(c.log)
 	p.disk.State.Restore(c.state)

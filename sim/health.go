@@ -337,8 +337,8 @@ func (f *healthFacts) defects() (all []defect) {
 		}
 		if see(!w.isCurrent(n.ID), health.Unreachable, "node %d is gone but not removed", n.ID); w.isCurrent(n.ID) {
 			p := w.byNode(n.ID)
-			see(p.quarantined && p.marker.KeepQuarantine, health.KeepsData, "node %d keeps quarantined data", n.ID)
-			see(p.quarantined && !p.marker.KeepQuarantine, health.Rejoining, "node %d has quarantined data", n.ID)
+			see(p.quarantine != nil && p.marker.KeepQuarantine, health.KeepsData, "node %d keeps quarantined data", n.ID)
+			see(p.quarantine != nil && !p.marker.KeepQuarantine, health.Rejoining, "node %d has quarantined data", n.ID)
 			see(n.State == controller.Active && !n.Replicated, health.Joining, "node %d waits for its replicas", n.ID)
 			see(p.status(0).Drained, health.Drained, "node %d is drained", n.ID)
 		}

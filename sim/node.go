@@ -28,17 +28,17 @@ import (
 type process struct {
 	world *World
 	// id numbers the machine in plans and traces. It is also the ID of a bootstrap member; any other node's ID is in its marker.
-	id          node.NodeID
-	hardware    hardwareClock
-	settings    nodeSettings
-	disk        *simdisk.Disk
-	marker      daemon.Marker  // the marker of its data directory; zero if the directory is empty
-	staged      *daemon.Marker // takes effect at the next start
-	quarantined bool           // the data directory has the data from before a rejoin
-	ids         []node.NodeID  // every node ID that it has had
-	files       directoryFaults
-	tasks       taskRuntime
-	control     controlFaults
+	id         node.NodeID
+	hardware   hardwareClock
+	settings   nodeSettings
+	disk       *simdisk.Disk
+	marker     daemon.Marker  // the marker of its data directory; zero if the directory is empty
+	staged     *daemon.Marker // takes effect at the next start
+	quarantine *quarantine    // the data from before a rejoin, if the data directory has it
+	ids        []node.NodeID  // every node ID that it has had
+	files      directoryFaults
+	tasks      taskRuntime
+	control    controlFaults
 
 	moves         int      // the number of address changes
 	toldAddresses []string // by machine: its address when this node was new; empty if unknown

@@ -227,10 +227,10 @@ func (d directory) CommitMarker() error {
 	}
 	if d.marker.Node != 0 {
 		d.world.probe(probeRejoined)
-		history := d.files.history
+		history, old := d.files.history, d.readableData()
 		d.restore(emptyDisk())
 		d.files.history = history
-		if d.quarantined, d.disk.LowUntil = true, 0; d.world.outgrown == d.process {
+		if d.quarantine, d.disk.LowUntil = old, 0; d.world.outgrown == d.process {
 			d.world.outgrown = nil
 		}
 		d.world.on.Quarantined.Publish(d.id)
@@ -243,10 +243,32 @@ func (d directory) CommitMarker() error {
 
 // Quarantines implements daemon.QuarantineLister.
 func (d directory) Quarantines() (latest string, all []string) {
-	if !d.quarantined {
+	if d.quarantine == nil {
 		return "", nil
 	}
 	return "set-aside", []string{"set-aside"}
+}
+
+// quarantine is what remains readable of a machine's stores after a rejoin.
+type quarantine struct {
+	log, state disk.Reader
+	lostCommit bool // a log has entries, but not the record that tells which are committed
+}
+
+func (p *process) readableData() *quarantine {
+	log := p.disk.Log.Salvage()
+	q := &quarantine{log: log, state: p.disk.State.Salvage()}
+	const kindAt = 5 // see the key layout in package store
+	_ = log.Scan([]byte("l"), []byte("m"), func(key, _ []byte) bool {
+		q.lostCommit = key[kindAt] == 'e' && p.disk.Log.Corruption.Contains(append(key[:kindAt:kindAt], 'h'))
+		return !q.lostCommit
+	})
+	return q
+}
+
+// ReadQuarantine implements daemon.QuarantineReader.
+func (d directory) ReadQuarantine(visit func(log, state disk.Reader) error) error {
+	return visit(d.quarantine.log, d.quarantine.state)
 }
 
 // Kept implements daemon.KeptLister.
@@ -261,7 +283,7 @@ func (d directory) DropQuarantine() error {
 	if err := d.world.deletion.attempt(d.process); err != nil {
 		return err
 	}
-	d.quarantined = false
+	d.quarantine = nil
 	d.world.on.QuarantineDeleted.Publish(d.id)
 	return nil
 }

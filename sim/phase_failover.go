@@ -19,8 +19,10 @@ import (
 // campaign.
 
 var failoverWorkload = workload{
-	end:    failoverPhase,
-	probes: rarities{probeRollout: {Default: 60}, probeForkSaved: {Default: 60}, probeOneLinkCut: {Default: 60}},
+	end: failoverPhase,
+	probes: rarities{
+		probeRollout: {Default: 60}, probeForkSaved: {Default: 60}, probeForkKept: {Default: 120}, probeOneLinkCut: {Default: 60},
+	},
 }
 
 // Failover is the time from a leader's fault until the last of the other nodes first served a write, and the limit for that time.

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"fmt"
+
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/model"
@@ -9,20 +11,26 @@ import (
 	nodestore "sqsd/node/store"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/simdisk"
 )
 
 // If a quorum forgets committed entries, no guarantee holds for them, but the replica that still has them must not acknowledge the new
-// leader's entries in their place, and must be saved before it is rebuilt. Some runs end with such a replica. The forgotten entries are
-// empty, so the checks of the history still apply.
+// leader's entries in their place, and must be saved before it is rebuilt. If its node rejoins first, it must stay in quarantine. Some runs
+// end with such a replica. The forgotten entries are empty, so the checks of the history still apply.
 
-const probeForkSaved node.Probe = "trial: replica with forgotten entries saved"
+const (
+	probeForkSaved node.Probe = "trial: replica with forgotten entries saved"
+	probeForkKept  node.Probe = "trial: node with forgotten entries rejoined"
+)
 
 // forkLog runs that trial on the leader of a shard in some runs, and reports whether it has.
 func (t *failoverTrial) forkLog(p *process, shard int) bool {
 	w, id := p.world, node.ShardID(shard)
 	r := engine.NewRandom(w.plan.environment(), "fork")
 	truncates := w.plan.cluster.checkpoint <= 1000 && w.plan.cluster.keep <= 3 && r.Chance(40)
-	if !w.plan.trials || !truncates && !r.Chance(10) || w.faults.divergence != nil || !w.operator.isRedundant() {
+	returns := truncates || r.Chance(10)
+	rejoins := !returns && r.Chance(12) && w.plan.cluster.moving == 0 && p.loss == nil && w.disaster.strikes == 0
+	if !w.plan.trials || !returns && !rejoins || w.faults.divergence != nil || !w.operator.isRedundant() {
 		return false
 	}
 	common := p.status(shard)
@@ -43,6 +51,9 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 		}
 	}
 	p.commitEmptyEntries(id, common, end)
+	if rejoins && p.rejoinForked(shard) {
+		return true
+	}
 	d := &divergence{at: p, shard: id, generation: p.generation(id), forked: true}
 	w.faults.divergence = d
 	w.on.RaftSent.Subscribe(func(m event.RaftMessage) {
@@ -57,6 +68,30 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 			p.id, model.Shard(shard))
 	}
 	w.probe(probeForkSaved)
+	return true
+}
+
+// rejoinForked starts a machine with a corrupt state, so that it rejoins before any leader can reveal the fork. It returns false if there
+// is no state to corrupt.
+func (p *process) rejoinForked(shard int) bool {
+	w, corruption := p.world, simdisk.NewCorruption(p.disk.State.Visible, 0, 1000)
+	if corruption == nil {
+		return false
+	}
+	corruption.Lasting, p.disk.State.Corruption, p.loss = true, corruption, &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
+	p.start()
+	w.operator.awaitEnd(func() string {
+		if p.loss.rejoined && p.quarantine == nil {
+			engine.Violate(model.OneBadNode, "", "node %d has deleted its quarantined replica of %v, whose committed entries the leader lacks",
+				p.id, model.Shard(shard))
+		}
+		if !p.loss.rejoined || !p.marker.KeepQuarantine {
+			return fmt.Sprintf("node %d has not rejoined and marked its forked data as kept", p.id)
+		}
+		return ""
+	})
+	awaitRejoined(w)
+	w.probe(probeForkKept)
 	return true
 }
 

@@ -21,7 +21,7 @@ const (
 func forceRejoin(w *World) (await func()) {
 	r := engine.NewRandom(w.plan.environment(), "full disk")
 	switch p := oneOf(r, w.cluster()...); {
-	case !w.plan.trials || !r.Chance(25) || w.plan.cluster.moving > 0 || !w.operator.isRedundant() || p.quarantined:
+	case !w.plan.trials || !r.Chance(25) || w.plan.cluster.moving > 0 || !w.operator.isRedundant() || p.quarantine != nil:
 	case r.Chance(60) && p.messages() > 0:
 		w.outgrown, w.deletion.of = p, p
 		w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: true, Duration: longest})
@@ -69,13 +69,13 @@ func (p *process) messages() (n int) {
 	return n
 }
 
-// awaitQuarantinesReviewed waits until each node has deleted its quarantined data, or has decided to keep it. Only a recovery or a lost
-// disk is a reason to keep it.
+// awaitQuarantinesReviewed waits until each node has deleted its quarantined data, or has decided to keep it. Only a recovery, a lost
+// disk or a lost commit index is a reason to keep it.
 func awaitQuarantinesReviewed(w *World) {
 	w.operator.awaitEnd(func() string {
 		for _, p := range w.cluster() {
 			mayKeep := w.disaster.strikes > 0 || w.bootstraps.rebuilt[p] || p.loss != nil && p.loss.expected == identity.ErrDataLost
-			if p.quarantined && !(p.marker.KeepQuarantine && mayKeep) {
+			if p.quarantine != nil && !(p.marker.KeepQuarantine && (mayKeep || p.quarantine.lostCommit)) {
 				return fmt.Sprintf("node %d has not deleted its quarantined data", p.id)
 			}
 		}

@@ -193,7 +193,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	users.Open(d.running, userShards{d.Host, d.Members})
 	d.Recovery = recovery.New(recovery.Config{
 		Self: m.Node, Cluster: m.Cluster, Format: replica.Format, Runtime: d.rt, Host: d.Host, Members: d.Members, Peers: d.Peers, Users: users,
-		Network: network, Quarantines: d.quarantines, KeepQuarantine: d.keepQuarantine,
+		Network: network, Quarantines: d.quarantines, KeepQuarantine: func() error { return d.keepQuarantine(keptForRecovery) },
 	})
 	d.openedAt.Store(new(d.rt.Elapsed()))
 	d.health.open.Store(true)

@@ -18,7 +18,7 @@ import (
 
 // A node with a full disk stops appending to its log, so it does not even learn that its messages were deleted. By the time its peers hold
 // much less data, they have truncated the log entries that it needs, and a snapshot needs free space next to the old state. If there is
-// none, the node rejoins as if its data were corrupt: it leaves all shards, which proves that the peers have all its data, and then joins
+// none, the node rejoins as if its data were corrupt: it leaves all shards, which proves that each has a quorum without it, and then joins
 // with an empty data directory.
 
 // ErrNoSpaceForSnapshot is the reason for such a rejoin.
@@ -65,11 +65,15 @@ func (d *Daemon) awaitFullDisk(ctx context.Context) bool {
 	return false
 }
 
-// mayRejoinForSpace reports whether the disk is full. With more space than that, makeRoomForSnapshots replaces single replicas. A forked
-// replica rules out the rejoin, because the peers lack some of its messages.
 func (d *Daemon) mayRejoinForSpace() bool {
 	all, err := d.Host.Status()
-	return err == nil && !slices.ContainsFunc(all, func(s node.Status) bool { return s.Forked }) && d.disk.Usage().Space == node.SpaceFull
+	return err == nil && rejoinMayHelp(d.disk.Usage().Space, all)
+}
+
+// rejoinMayHelp reports whether the disk is full. With more space than that, makeRoomForSnapshots replaces single replicas. A forked
+// replica rules out the rejoin, which would free nothing: the peers lack some of its messages.
+func rejoinMayHelp(space node.Space, replicas []node.Status) bool {
+	return space == node.SpaceFull && !slices.ContainsFunc(replicas, func(s node.Status) bool { return s.Forked })
 }
 
 func (d *Daemon) isLowOnDisk() bool { return d.disk.Usage().Space != node.SpaceOK }

@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"testing"
+
+	"sqsd/node"
 )
 
 func TestFullNodeRejoinsOnlyIfDroppingLocalStateFreesEnoughSpace(t *testing.T) {
@@ -30,6 +32,14 @@ func TestFullNodeRejoinsOnlyIfDroppingLocalStateFreesEnoughSpace(t *testing.T) {
 		}
 		if got := c.room.fitsOnlyInPlace(reports[0], reports[1:]); got != c.want {
 			t.Errorf("%s: fits: %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
+func TestForkedReplicaPreventsRejoinForSpace(t *testing.T) {
+	for _, forked := range []bool{false, true} {
+		if got := rejoinMayHelp(node.SpaceFull, []node.Status{{}, {Forked: forked}}); got == forked {
+			t.Errorf("forked %t: may rejoin: %t", forked, got)
 		}
 	}
 }

@@ -30,9 +30,9 @@ import (
 // A rejoin quarantines the old data. The first row that applies says when that is deleted:
 //
 //	EmptyQuarantine  at the next start
-//	KeepQuarantine   only by an operator; a recovery can set this later
-//	HandedOver       at the first review, unless a recovery has bypassed it
-//	none of them     once every shard has had a quorum without it; see quarantine.go
+//	KeepQuarantine   only by an operator; a recovery or a fork can set this later
+//	HandedOver       once running replicas have its committed entries
+//	none of them     once every shard has also had a quorum without it; see quarantine.go
 type Marker struct {
 	Format int         `json:"format"`
 	Node   node.NodeID `json:"node"`
@@ -158,4 +158,10 @@ type QuarantineLister interface {
 	// Quarantines returns the path of the data that the latest rejoin has quarantined, or "" if there is none, and the paths of all
 	// quarantined data, including that of earlier rejoins.
 	Quarantines() (latest string, all []string)
+}
+
+// QuarantineReader is a [Directory] that can read its quarantined data, which a node does before it deletes that data.
+type QuarantineReader interface {
+	// ReadQuarantine calls visit with the stores that the latest rejoin has quarantined. Corrupt records are absent from them.
+	ReadQuarantine(visit func(log, state disk.Reader) error) error
 }

@@ -2,12 +2,14 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"sqsd/node"
 	"sqsd/node/controller"
+	"sqsd/node/disk"
 	"sqsd/node/host"
 	"sqsd/node/recovery"
 	"sqsd/node/task"
@@ -15,9 +17,9 @@ import (
 
 // Quarantined data may be the last copy of a shard: a new node ID proves only that the registry's home has a quorum.
 //
-// Invariant: a node deletes its quarantined data only if every shard has had a quorum since the quarantine, and no recovery has bypassed
-// that data. Raft then guarantees that the shards have every committed entry in it. Lack of disk space is no exception, but a node
-// that left its shards to free space has had that confirmation already, and does not wait for shards that it never held.
+// Invariant: a node deletes its quarantined data only if every shard has had a quorum since the quarantine, no recovery has bypassed that
+// data, and running replicas have its committed entries (quarantine_fork.go). Lack of disk space is no exception, but a node that left
+// its shards to free space has seen their quorums already, and does not wait for shards that it never held.
 //
 // A recovery that runs while the node is up marks the data as kept before it changes any shard. Any other recovery has declared the node
 // lost, under its old ID or its new one, unless the cluster had already removed it. Only an operator deletes kept data.
@@ -29,6 +31,8 @@ const quarantineInterval = time.Second
 const (
 	keptForRecovery  = "it may hold messages that a recovery has lost"
 	keptForBootstrap = "it may hold messages that this node accepted before it met its cluster"
+	keptForFork      = "it has committed entries that the cluster lacks, as after a node has run on an older copy of its data"
+	keptForDamage    = "it is too damaged to compare with the cluster's data"
 	keptForOrigin    = "it may belong to another cluster"
 )
 
@@ -47,7 +51,7 @@ func (f *quarantineFacts) isBypassed() bool {
 		slices.ContainsFunc(f.shards, func(s host.Total) bool { return s.AwaitsImport })
 }
 
-// isRedundant reports whether the cluster is known to have everything that the quarantined data holds.
+// isRedundant reports whether the cluster has everything that the quarantined data holds, unless a log has forked.
 func (f *quarantineFacts) isRedundant() bool {
 	if f.isBypassed() {
 		return false
@@ -66,19 +70,31 @@ func (f *quarantineFacts) isRedundant() bool {
 // earlier if the node needs the space.
 func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
 	d.cfg.Logger.Info("the old data is quarantined in set-aside until every shard has a quorum without it")
+	var old lineages
 	for warned := false; task.Pause(ctx, d.rt, quarantineInterval); {
 		f := quarantineFacts{self: d.Marker.Node, owner: d.Marker.QuarantineOf, handedOver: d.Marker.HandedOver, registry: d.Members.Registry()}
 		if !f.handedOver && (joined.Load() || d.disk.Usage().Space != node.SpaceOK) {
 			f.shards = d.confirmShards(ctx)
 		}
-		f.lost = d.Peers.Lost()
 		var err error
+		var contained, forked bool
+		if old == nil {
+			old, err = d.readQuarantine()
+		}
+		if err == nil && (f.handedOver || f.shards != nil) {
+			contained, forked = old.compare(d.Gather.Lineages(ctx))
+		}
+		f.lost = d.Peers.Lost()
 		switch {
 		case !d.hasPendingQuarantine(): // checked last, because a recovery may have restored the quorums that were just confirmed
 			return
 		case f.isBypassed():
-			err = d.keepQuarantine()
-		case f.isRedundant():
+			err = d.keepQuarantine(keptForRecovery)
+		case errors.Is(err, disk.ErrCorrupt):
+			err = d.keepQuarantine(keptForDamage)
+		case forked:
+			err = d.keepQuarantine(keptForFork)
+		case contained && f.isRedundant():
 			err = d.dir.DropQuarantine()
 		}
 		if err != nil && !warned {
@@ -121,12 +137,12 @@ func (d *Daemon) quarantines() (latest string, all []string) {
 // KeepsQuarantine reports whether the quarantined data, if there is any, stays until an operator deletes it.
 func (d *Daemon) KeepsQuarantine() bool { return d.stored.get().KeepQuarantine }
 
-// keepQuarantine durably marks the quarantined data, if there is any, as kept because of a recovery.
-func (d *Daemon) keepQuarantine() error {
+// keepQuarantine durably marks the quarantined data, if there is any, as kept.
+func (d *Daemon) keepQuarantine(why string) error {
 	if !d.hasPendingQuarantine() {
 		return nil
 	}
-	d.logKept(keptForRecovery)
+	d.logKept(why)
 	return d.updateMarker(func(m *Marker) { m.KeepQuarantine = true })
 }
 

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/controller"
 	"sqsd/node/disk"
 	"sqsd/node/host"
 	"sqsd/node/identity"
+	"sqsd/node/store"
 )
 
 func TestQuarantineDecision(t *testing.T) {
@@ -36,6 +38,30 @@ func TestQuarantineDecision(t *testing.T) {
 		c.change(&f)
 		if keep, drop := f.isBypassed(), f.isRedundant(); keep != c.keep || drop != c.drop {
 			t.Errorf("%s: keep %v, drop %v, want %v and %v", name, keep, drop, c.keep, c.drop)
+		}
+	}
+}
+
+func TestQuarantineWaitsForReplicaWithItsEntries(t *testing.T) {
+	at := func(shard node.ShardID, term, index uint64) host.Total {
+		lineage := codec.Append(nil, &store.Lineage{Term: term, Index: index})
+		return host.Total{Status: node.Status{Shard: shard, Applied: index}, Lineage: lineage}
+	}
+	for name, c := range map[string]struct {
+		running host.Total
+		want    bool
+	}{
+		"equal":                  {at(1, 5, 100), true},
+		"ahead":                  {at(1, 6, 200), true},
+		"lagging":                {at(1, 5, 99), false},
+		"earlier term":           {at(1, 4, 200), false},
+		"empty or failed":        {at(1, 0, 0), false},
+		"another shard":          {at(0, 5, 100), false},
+		"older release":          {host.Total{Status: node.Status{Shard: 1, Applied: 100}}, true},
+		"older release, lagging": {host.Total{Status: node.Status{Shard: 1, Applied: 99}}, false},
+	} {
+		if contained, forked := (lineages{1: {Term: 5, Index: 100}}).compare([]host.Total{c.running}); contained != c.want || forked {
+			t.Errorf("%s: contained %t, forked %t", name, contained, forked)
 		}
 	}
 }

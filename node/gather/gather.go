@@ -115,6 +115,7 @@ type query[T any] struct {
 type arguments struct {
 	Shards  []node.ShardID
 	Leading bool // respond only for shards that the node leads
+	Lineage bool // add the lineage to totals; releases up to 0.5.0 ignore it
 	// The remaining fields apply to queries about queues: a limit, a filter by name, and whether to find the oldest messages.
 	Most  int
 	Names []string

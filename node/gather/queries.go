@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/controller"
 	"sqsd/node/host"
 	"sqsd/node/queue"
@@ -24,9 +25,7 @@ type (
 )
 
 var (
-	totals = query[host.Total]{"/totals", func(h *host.Host, shards []node.ShardID, _ *arguments) ([]host.Total, error) {
-		return h.Totals(shards)
-	}}
+	totals = query[host.Total]{"/totals", totalsOf}
 	queues = query[[]node.QueueStatus]{"/queues", func(h *host.Host, shards []node.ShardID, a *arguments) ([][]node.QueueStatus, error) {
 		return h.Queues(shards, a.Most, a.Aged)
 	}}
@@ -42,6 +41,21 @@ var (
 	}}
 )
 
+func totalsOf(h *host.Host, shards []node.ShardID, a *arguments) ([]host.Total, error) {
+	all, err := h.Totals(shards)
+	if err != nil || !a.Lineage {
+		return all, err
+	}
+	lineages, err := host.Inspect(h, shards, (*node.Replica).Lineage)
+	if err != nil {
+		return nil, err
+	}
+	for i, l := range lineages {
+		all[i].Lineage = codec.Append(nil, l)
+	}
+	return all, nil
+}
+
 // leadersOfMoves prefers the leader of a shard that has learners, copies a queue or delivers from topics, because only the leader knows the
 // progress.
 var leadersOfMoves = source{
@@ -53,6 +67,12 @@ var leadersOfMoves = source{
 // Totals returns the totals of all shards, in shard order.
 func (s *Gatherer) Totals(ctx context.Context) (all []host.Total, err error) {
 	return withoutSources(totals.ask(ctx, s, arguments{}, leadersOfMoves))
+}
+
+// Lineages is like Totals, but adds the lineages. It omits the shards that do not respond.
+func (s *Gatherer) Lineages(ctx context.Context) []host.Total {
+	all, _ := withoutSources(totals.ask(ctx, s, arguments{Lineage: true}, leaders))
+	return all
 }
 
 // LeaderTotals is like Totals, but linearizable: the totals reflect every command that completed before the call.

@@ -92,6 +92,7 @@ type Total struct {
 	Split                    int    // see node.Replica.SplitDone
 	Bytes                    uint64 // recent size on the reporting node's disk
 	Sum                      node.QueueStatus
+	Lineage                  []byte `json:"-"` // an encoded store.Lineage; set only by gather.Gatherer.Lineages
 }
 
 // Messages returns the number of messages in all states.

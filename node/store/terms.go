@@ -81,6 +81,12 @@ func (h *History) Excludes(term, index uint64) bool {
 	return slices.ContainsFunc(h.starts[:], func(start termFact) bool { return (start.term > term) != (start.value > index) })
 }
 
+// skips reports whether the records begin before a term and have no entry of it.
+func (h *History) skips(term uint64) bool {
+	isEarlier := func(start termFact) bool { return 0 < start.term && start.term < term }
+	return h.starts[term%rememberedTerms].term < term && slices.ContainsFunc(h.starts[:], isEarlier)
+}
+
 // HasOtherLeader reports whether two histories have the entries of different leaders in one term, which a forgotten vote allows. A
 // leader without commands shows only in where its term starts.
 func (h *History) HasOtherLeader(other *History) (differs bool) {

@@ -55,6 +55,19 @@ func (v *Volume) Restore(c *memdisk.Content) {
 	}
 }
 
+// Salvage returns a copy of the durable data without what is corrupt. Nothing is left of a log that does not open.
+func (v *Volume) Salvage() *memdisk.Content {
+	var lost disk.Batch
+	if v.openErr != nil {
+		return memdisk.New()
+	} else if c := v.Corruption; c != nil {
+		lost.DeleteRange(c.lo, c.hi)
+	}
+	rest := v.Durable().Clone()
+	_ = rest.Write(&lost) // only a single delete can fail
+	return rest
+}
+
 // Flush makes all writes durable, as closing the store does.
 func (v *Volume) Flush() { v.makeDurable(v.lastWrite) }
 

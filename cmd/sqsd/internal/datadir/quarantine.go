@@ -12,7 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsd/node/daemon"
+	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/salvage"
 )
 
 const (
@@ -130,6 +132,26 @@ func (d *Dir) Quarantines() (latest string, all []string) {
 		}
 	}
 	return latest, all
+}
+
+// ReadQuarantine implements daemon.QuarantineReader.
+func (d *Dir) ReadQuarantine(visit func(log, state disk.Reader) error) error {
+	return d.readQuarantined(logDir, pebbledisk.Log, func(log disk.Reader) error {
+		return d.readQuarantined(stateDir, pebbledisk.State, func(state disk.Reader) error { return visit(log, state) })
+	})
+}
+
+// readQuarantined calls visit with what an export could read of a quarantined store. It fails if a later attempt may read more.
+func (d *Dir) readQuarantined(name string, role pebbledisk.Role, visit func(disk.Reader) error) error {
+	rest, err := pebbledisk.Salvage(vfs.Default, filepath.Join(d.quarantineDir(), name), role)
+	if errors.Is(err, disk.ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
+		return visit(salvage.Unreadable{})
+	}
+	if err != nil {
+		return err
+	}
+	defer rest.Close() // nothing was written
+	return visit(rest)
 }
 
 // DropQuarantine deletes the data that the latest rejoin has quarantined. Package daemon decides when that is safe.

@@ -15,6 +15,7 @@ type directory struct {
 
 var (
 	_ daemon.QuarantineLister = directory{}
+	_ daemon.QuarantineReader = directory{}
 	_ daemon.Inspector        = directory{}
 )
 

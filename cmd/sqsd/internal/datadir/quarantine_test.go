@@ -1,0 +1,62 @@
+package datadir
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/store"
+)
+
+// writeStores writes a log and a state store that both end at entry 1.
+func writeStores(t *testing.T, dir string, segments bool) {
+	log, err := pebbledisk.OpenLog(pebbledisk.Options{Dir: filepath.Join(dir, logDir), MemTableBytes: 1 << 20})
+	must(t, err)
+	if segments {
+		must(t, log.Migrate())
+	}
+	l, _, err := store.OpenLog(0, log, 0, node.NewestFormat)
+	must(t, err)
+	var b disk.Batch
+	l.Create(&b, []uint64{1})
+	must(t, log.Apply(&b))
+	must(t, log.Close())
+
+	state, err := pebbledisk.Open(pebbledisk.Options{Dir: filepath.Join(dir, stateDir)}, pebbledisk.State)
+	must(t, err)
+	must(t, store.NewState(state, 0, 1).Commit(l.Meta().FirstApplied()))
+	must(t, state.Commit(&disk.Batch{}))
+	must(t, state.Close())
+}
+
+// An error would keep the quarantined data forever.
+func TestQuarantineIsReadableWithAnyFileDamaged(t *testing.T) {
+	for _, segments := range []bool{false, true} {
+		intact, d := t.TempDir(), openDir(t)
+		writeStores(t, intact, segments)
+		files, _ := filepath.Glob(filepath.Join(intact, "*", "*"))
+		for _, file := range append(files, filepath.Join(intact, logDir), filepath.Join(intact, stateDir)) {
+			data, _ := os.ReadFile(file)
+			name, _ := filepath.Rel(intact, file)
+			for how, content := range map[string][]byte{"deleted": nil, "truncated": data[:len(data)/2], "zeroed": make([]byte, len(data))} {
+				must(t, os.CopyFS(d.quarantineDir(), os.DirFS(intact)))
+				path := filepath.Join(d.quarantineDir(), name)
+				if must(t, os.RemoveAll(path)); len(content) > 0 {
+					must(t, os.WriteFile(path, content, 0o600))
+				}
+				var l store.Lineage
+				err := d.ReadQuarantine(func(log, state disk.Reader) (err error) {
+					l, err = store.ReadLineage(log, state, 0, node.NewestFormat)
+					return err
+				})
+				if err != nil || l.Index != 1 {
+					t.Errorf("%s %s: read up to entry %d, error %v", name, how, l.Index, err)
+				}
+				must(t, d.DropQuarantine())
+			}
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package daemon
+
+import (
+	"errors"
+
+	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/disk"
+	"sqsd/node/host"
+	"sqsd/node/store"
+	"sqsd/node/topology"
+)
+
+// A quorum does not prove that a shard has its committed entries if a node has voted on an older copy of its disk (see node/fork.go). A
+// quarantined replica gets no appends that would reveal this, so the node compares it with a running one.
+
+// lineages has the lineage of each quarantined replica that holds entries.
+type lineages map[node.ShardID]*store.Lineage
+
+// readQuarantine reads the lineages of the quarantined data. It returns nil only with an error.
+func (d *Daemon) readQuarantine() (lineages, error) {
+	dir, ok := d.dir.(QuarantineReader)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	all := lineages{}
+	err := dir.ReadQuarantine(func(log, state disk.Reader) error {
+		for shard := range node.ShardID(topology.MaxShards) {
+			l, err := store.ReadLineage(log, state, shard, node.NewestFormat)
+			if err != nil {
+				return err
+			}
+			if l.Index > 1 { // a new log starts after index 1
+				all[shard] = &l
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return all, nil
+}
+
+// compare reports whether the running replicas have all quarantined entries, or whether one of them never will. Neither holds while a
+// shard is missing or lags. Any replica's word counts, because it has applied only committed entries.
+func (old lineages) compare(running []host.Total) (contained, forked bool) {
+	found := 0
+	for _, t := range running {
+		var current store.Lineage
+		switch own := old[t.Shard]; {
+		case own == nil:
+		case t.Lineage == nil: // release 0.5.0 reports only its position
+			if t.Applied >= own.Index {
+				found++
+			}
+		case codec.Read(t.Lineage, &current) != nil || current.Index == 0:
+		case own.Contradicts(&current):
+			return false, true
+		case current.Index >= own.Index && current.Term >= own.Term:
+			found++
+		}
+	}
+	return found == len(old), false
+}
