@@ -66,6 +66,8 @@ const (
 	snapshotBytesField protowire.Number = 1008
 	// historyField is in the heartbeats that tell a removed member to delete its replica, from format 6 on; see store.Lineage.
 	historyField protowire.Number = 1009
+	// snapshotCanWaitField is 1 beside snapshotIndexField if the shard has a quorum without that member.
+	snapshotCanWaitField protowire.Number = 1010
 )
 
 // appendFields appends the additional fields of a message. Every message that reveals the leader carries the shard's format, because the
@@ -95,6 +97,9 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 		}
 		if o := r.outgoingTo(to); o != nil {
 			frame = appendVarintField(appendVarintField(frame, snapshotIndexField, o.id.Index), snapshotBytesField, o.diskBytes)
+			if !r.quorumAwaits(to) {
+				frame = appendVarintField(frame, snapshotCanWaitField, 1)
+			}
 		}
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp && r.space == SpaceFull {

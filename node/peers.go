@@ -131,7 +131,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	if m.GetType() == raftpb.MsgHeartbeat {
 		r.lead.needed = varintField(m, neededField) != 0
 		if index := varintField(m, snapshotIndexField); index > 0 { // an offer also covers the pause between two attempts
-			r.lead.offer = snapshotOffer{index, varintField(m, snapshotBytesField)}
+			r.lead.offer = snapshotOffer{index, varintField(m, snapshotBytesField), varintField(m, snapshotCanWaitField) != 0}
 		}
 		r.notePositions(m)
 	}

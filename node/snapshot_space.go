@@ -1,9 +1,6 @@
 package node
 
-import (
-	"sqsd/node/store"
-	"sqsd/node/topology"
-)
+import "sqsd/node/store"
 
 // A replica stores a snapshot's chunks only while the rest of the snapshot fits on the disk. It compares sizes whenever it is asked, so a
 // wait ends as soon as space is freed or the snapshot shrinks. The size of a snapshot is the larger of:
@@ -13,7 +10,10 @@ import (
 //     than it had, whereas one that another program has interrupted starts again.
 
 // snapshotOffer is what a heartbeat says about the snapshot that the leader is sending. Releases up to 0.4.0 say nothing.
-type snapshotOffer struct{ index, diskBytes uint64 }
+type snapshotOffer struct {
+	index, diskBytes uint64
+	canWait          bool // the shard has a quorum without the receiver; release 0.5.0 never says so
+}
 
 // droppedSnapshot is a snapshot that was deleted because the disk became full.
 type droppedSnapshot struct {
@@ -64,22 +64,19 @@ func (r *Replica) snapshotSpace() (needed, missing uint64) {
 	}
 	stored := r.incomingBytes()
 	_, free := r.freeBytes()
-	if r.isNeededForQuorum() {
+	if r.lead.offer.canWait {
+		reservedByOthers := excess(r.cfg.Budget.reservedDisk(), r.reservedDisk)
+		free = excess(free, reservedByOthers)
+	} else {
 		estimated = min(estimated, stored+free)
 	}
 	needed = excess(max(estimated, proven), stored)
-	reservedByOthers := excess(r.cfg.Budget.reservedDisk(), r.reservedDisk)
-	return needed, excess(needed, excess(free, reservedByOthers))
+	return needed, excess(needed, free)
 }
 
 func (r *Replica) lacksSnapshotSpace() bool {
 	_, missing := r.snapshotSpace()
 	return missing > 0
-}
-
-func (r *Replica) isNeededForQuorum() bool {
-	return r.members.IsVoter(r.cfg.Node) &&
-		!topology.HasQuorum(r.members.Voters, func(p NodeID) bool { return p != r.cfg.Node && r.respondsToPings(p) })
 }
 
 // reserveSnapshotSpace keeps the node's other replicas from counting on the space that the incoming snapshot needs. A snapshot that waits

@@ -43,10 +43,7 @@ func TestSnapshotWaitsForTheSpaceThatItLacks(t *testing.T) {
 		"needed and tried":               {offered: 130, dropped: droppedSnapshot{99, 130, 110}, needed: true, want: 10},
 	} {
 		r := receiverWithSpace(newWorld(t, 3))
-		if c.needed {
-			r.noteExited(2)
-		}
-		r.lead.offer, r.snapshots.dropped = snapshotOffer{99, c.offered}, c.dropped
+		r.lead.offer, r.snapshots.dropped = snapshotOffer{99, c.offered, !c.needed}, c.dropped
 		if s := r.Status(); s.MissingSpace != c.want || s.Crowded != (c.want > 0) {
 			t.Errorf("%s: %d bytes are missing (crowded: %t), want %d", name, s.MissingSpace, s.Crowded, c.want)
 		}
@@ -56,13 +53,16 @@ func TestSnapshotWaitsForTheSpaceThatItLacks(t *testing.T) {
 func TestSnapshotsThatDoNotFitTogetherTakeTurns(t *testing.T) {
 	first, second, budget := receiverWithSpace(newWorld(t, 3)), receiverWithSpace(newWorld(t, 3)), &Budget{}
 	for _, r := range []*Replica{first, second} {
-		r.cfg.Budget, r.lead.offer, r.snapshots.incoming = budget, snapshotOffer{99, 70}, &incomingSnapshot{}
+		r.cfg.Budget, r.lead.offer, r.snapshots.incoming = budget, snapshotOffer{99, 70, true}, &incomingSnapshot{}
 		r.reserveSnapshotSpace()
 	}
 	if first.lacksSnapshotSpace() || !second.lacksSnapshotSpace() {
 		t.Fatal("only the second snapshot should wait")
 	}
-	first.snapshots.incoming = nil
+	if second.lead.offer.canWait = false; second.lacksSnapshotSpace() {
+		t.Error("the second snapshot waits although its quorum needs it")
+	}
+	first.snapshots.incoming, second.lead.offer.canWait = nil, true
 	if first.reserveSnapshotSpace(); second.lacksSnapshotSpace() {
 		t.Error("the second snapshot still waits after the first has ended")
 	}
