@@ -3,6 +3,8 @@ package admin
 import (
 	"cmp"
 	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
 	"net"
 	"net/http"
 
@@ -18,7 +20,8 @@ type Health interface {
 	Ready(from string) error
 }
 
-// ClusterHeader has the cluster ID in the response to /health/live. It tells a client whether two addresses belong to one server.
+// ClusterHeader tells a client of /health/live whether two addresses belong to one server. It is a hash of the cluster ID, because the
+// route is public and peers accept each other by that ID.
 const ClusterHeader = "Sqsd-Cluster-Id"
 
 // StandaloneID returns a new ID for a server that has no cluster. It is not stored, so a copy of the data directory is another server.
@@ -53,9 +56,9 @@ func healthHandler(word string, check func(from string) error) http.HandlerFunc 
 func (o *Server) registerHealth(h Health) {
 	live, standalone := healthHandler("live", func(string) error { return h.Live() }), StandaloneID()
 	o.shared.HandleFunc("GET /health/live", func(w http.ResponseWriter, r *http.Request) {
-		if o.gate.IsOpen() {
+		if o.gate.IsOpen() && o.node.Daemon != nil {
 			if id := cmp.Or(o.node.Peers.Cluster(), standalone); !id.IsProvisional() {
-				w.Header().Set(ClusterHeader, id.String())
+				w.Header().Set(ClusterHeader, fmt.Sprintf("%.16x", sha256.Sum256(id[:])))
 			}
 		}
 		live(w, r)
