@@ -25,6 +25,11 @@ func (r *round) hasMetEveryMajority() bool {
 	return len(r.nodes) > 0 && silent < topology.Quorum(len(r.nodes))
 }
 
+// AwaitsRevocations reports whether [View.CheckCurrent] rejects any key of a node that could otherwise serve.
+func (v *View) AwaitsRevocations() bool {
+	return v.Confirmed && !v.isCurrent && len(v.Own.Profiles) > 0
+}
+
 // CheckCurrent returns an error if an access key is from the node's credentials file, and may have been revoked while the node was down.
 func (v *View) CheckCurrent(accessKey string) error {
 	if v.isCurrent || !hasAccessKey(v.Own.Profiles, accessKey) {

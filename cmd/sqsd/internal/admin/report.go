@@ -53,6 +53,8 @@ type Report struct {
 	Profiles []string `json:"profiles,omitzero"`
 	// AwaitsTime is set while the node rejects clients because it has not confirmed the time.
 	AwaitsTime bool `json:"awaitsTime,omitzero"`
+	// AwaitsRevocations is set while the node rejects the keys of its credentials file, because it may have missed their removal.
+	AwaitsRevocations bool `json:"awaitsRevocations,omitzero"`
 	// Replicas is the node's --replicas, or "all". Release 0.4.0 omits it.
 	Replicas string `json:"replicasSetting,omitempty"`
 	// Machine is the node's --machine. It is empty on loopback addresses, and in release 0.4.0.
@@ -127,6 +129,7 @@ func (o *Server) report(all []node.Status) Report {
 		Signed:             own.Access >= settings.Signed,
 		Mismatches:         o.node.Settings.View().Mismatches(),
 		Profiles:           profiles,
+		AwaitsRevocations:  o.node.Settings.View().AwaitsRevocations(),
 		AwaitsTime:         o.node.AwaitsTime(),
 		Replicas:           replicas,
 		Machine:            o.node.Machine,
