@@ -64,12 +64,13 @@ func (r *Replica) updateReprieve() {
 	}
 }
 
-// remainingHold returns how much longer this node holds the shard's expiry.
-func (r *Replica) remainingHold() time.Duration {
-	if r.machine.Reprieve().HeldAt == 0 {
+// remainingHold returns how much longer a reprieve holds expiry, as far as this node knows.
+func (r *Replica) remainingHold(held queue.Reprieve) time.Duration {
+	t, now := r.time.get(), r.elapsed()
+	if held.HeldAt == 0 || t.Source == clocks.Unknown {
 		return 0
 	}
-	return r.time.get().RemainingHold(r.cfg.expiryPolicy(), r.elapsed())
+	return max(t.RemainingHold(r.cfg.expiryPolicy(), now), durationOf(held.HeldAt-held.Lead)-t.Offset-now)
 }
 
 // logReprieve explains a reprieve that this leader has proposed, if it affects any message.
@@ -89,8 +90,8 @@ func (r *Replica) logReprieve(next *queue.Reprieve) {
 	case r.time.get().Source == clocks.Minority:
 		r.env.Host.Warnf(r.cfg.Shard, "messages are past their retention period, and are kept until a majority of the nodes confirms the time")
 	default:
-		r.env.Host.Warnf(r.cfg.Shard, "messages are past their retention period, and are kept for up to %v: "+
-			"correct the clock if it is wrong, or raise MessageRetentionPeriod to keep them",
-			r.time.get().RemainingHold(r.cfg.expiryPolicy(), r.elapsed()).Round(time.Second))
+		r.env.Host.Warnf(r.cfg.Shard, "overdue messages are kept for up to %v: "+
+			"check the clock; --hold-expiry gives more time to consume them, back them up or raise their retention",
+			r.remainingHold(*next).Round(time.Second))
 	}
 }

@@ -95,7 +95,7 @@ func (r *Replica) Status() Status {
 	s := r.BasicStatus()
 	t := r.time.get()
 	s.MinorityTime = t.Source == clocks.Minority
-	s.Skew, s.ClockDispute, s.ExpiryHold = t.Skew, r.clockDispute(), r.remainingHold()
+	s.Skew, s.ClockDispute, s.ExpiryHold = t.Skew, r.clockDispute(), r.remainingHold(r.machine.Reprieve())
 	if t.Source != clocks.Unknown {
 		s.TimeAhead = max(0, durationOf(s.Time)-t.Offset-r.elapsed())
 		if r.lead.leading { // an idle shard's time is that of its next entry

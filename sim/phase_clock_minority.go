@@ -87,6 +87,11 @@ func (t *clockTrial) returnFromHoliday() {
 	}
 	t.now += 7 * day
 	t.restartAll()
+	for _, n := range t.nodes {
+		n.config.HoldExpiry = 0 // the shard remembers the hold
+	}
+	t.run(time.Second)
+	t.restartAll()
 	if t.now += hold - time.Minute; t.count() == 0 {
 		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
 	}

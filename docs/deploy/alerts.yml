@@ -85,7 +85,7 @@ groups:
         for: 15s
         labels: {severity: warning}
         annotations:
-          summary: "Clock skew on {{ $labels.instance }} is {{ $value }} s; beyond 5 s a restart can stop shards"
+          summary: "Clock skew on {{ $labels.instance }} is {{ $value }} s; check NTP on all nodes"
           runbook: docs/operations.md#alerts
 
       - alert: SqsdSlowNode

@@ -10,7 +10,7 @@ fail() {
 	exit 1
 }
 
-[[ $# == 2 ]] || fail "usage: sqsd-offsite DIR REMOTE:PATH"
+[[ $# == 2 && $2 == *:* ]] || fail "usage: sqsd-offsite DIR REMOTE:PATH"
 [[ -d $1 && -O $1 ]] || fail "$1 is not a directory that this user owns"
 backups=$1 remote=${2%/} state=$1/.offsite snapshot=$1/.offsite/snapshot
 
@@ -57,6 +57,7 @@ here=$(newest_point "$files") there=$(newest_point "$copied")
 if [[ -n $there && ! ${here%%-*} > ${there%%-*} ]]; then
 	checksum=$(rclone cat "$remote/$folder/$there" | tail -n 1)
 	grep -rqxF --exclude '*.pack' -e "$checksum" "$snapshot" || folder=''
+	[[ -n $folder || -z $broken ]] || fail "no complete point is newer than the copy: check sqsd backups list $backups"
 fi
 if [[ -z $folder ]]; then
 	folder=$(date -u +%Y%m%dT%H%M%SZ)-$$ copied=''

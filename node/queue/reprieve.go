@@ -11,8 +11,8 @@ import (
 // Reprieve postpones the expiry of a shard's messages while its time is in doubt. It is set by [Stamp.Reprieve], and the zero value
 // postpones nothing.
 type Reprieve struct {
-	// HeldAt is when the leader last doubted the time, which may be ahead; 0 once the doubt has ended. Nothing expires for [ExpiryHold] from
-	// then, or for the retention period if that is shorter.
+	// HeldAt is when the leader last doubted the time, or the end of an operator's hold; 0 if there is no hold. Nothing expires until
+	// [ExpiryHold] after it, or the retention period if that is shorter.
 	HeldAt wire.Time
 	// RestartedAt is when the clock stepped forward. The age of earlier messages is unknown, so they count as sent then.
 	RestartedAt wire.Time

@@ -36,11 +36,16 @@ func Postpone(t Time, p Policy, s Shard) queue.Reprieve {
 	passedUntil := func(at time.Duration) time.Duration { return t.Offset + at - duration(s.Previous-old.Lead) }
 	downtime := passedUntil(s.LedSince)
 
-	// The clock may be ahead. A hold is a lease, which the leader renews until the doubt ends.
+	// The clock may be ahead. A hold is a lease, which the leader renews until the doubt ends. That of an operator is dated at its end, so
+	// that it also binds later leaders.
+	requested := s.Next + wire.Time((t.knownAt + p.Hold - s.At).Milliseconds())
 	switch lasts, tolerated := t.doubt(p, s.At); {
+	case requested > s.Next && duration(requested-old.HeldAt) > largeError:
+		next.HeldAt = requested
+	case old.HeldAt > s.Next:
 	case lasts <= 0:
 		next.HeldAt = 0
-	case downtime > tolerated, (old.HeldAt != 0 || t.heldByOperator(p, s.At)) && duration(s.Next-old.HeldAt) >= queue.ExpiryHold:
+	case downtime > tolerated, old.HeldAt != 0 && duration(s.Next-old.HeldAt) >= queue.ExpiryHold:
 		next.HeldAt = s.Next
 	}
 
@@ -78,8 +83,6 @@ func (t Time) RemainingHold(p Policy, at time.Duration) time.Duration {
 	lasts, _ := t.doubt(p, at)
 	return max(0, lasts)
 }
-
-func (t Time) heldByOperator(p Policy, at time.Duration) bool { return at-t.knownAt < p.Hold }
 
 func (t Time) isTrusted(p Policy) bool { return t.Source == OnlyClock && p.TrustOnlyClock }
 

@@ -94,8 +94,8 @@ var checks = []check{
 		nodes(func(r *admin.Report) string { return when(r.AwaitsRevocations, "it may have missed a revocation") })},
 	{"no majority of the clocks has confirmed a node's time", "start the nodes that are down, and correct the wrong clocks", false,
 		nodes(func(r *admin.Report) string { return when(r.MinorityTime, "messages can expire late") })},
-	{"expiry is on hold because a node was down for long, or its clock is ahead",
-		"correct its clock if it is wrong, or raise MessageRetentionPeriod: overdue messages are deleted when the hold ends", false, heldExpiry},
+	{"expiry is on hold, and overdue messages are deleted when the hold ends",
+		"check the clock; then consume them, back them up or raise their retention: --hold-expiry gives more time", false, heldExpiry},
 	{"nodes cannot reach each other", "check the network and the firewalls between them", false, problems(health.Disconnected)},
 	{"a recovery is not complete", "if sqsd recover is no longer running, run it again", true, problems(health.Recovering)},
 	{ShardsUnreachable, quorumAdvice, true, shardsWith(health.NoReplica)},
@@ -124,7 +124,7 @@ var checks = []check{
 		}
 		return lowDisk(f)
 	}},
-	{"a node's clock is wrong", "synchronize it with NTP: otherwise shards can stop if nodes restart while another is down", true,
+	{"a node's clock is far from the others", "check NTP on all nodes: a restart can stop shards if two clocks are over 10 s apart", true,
 		nodes(func(r *admin.Report) string { return when(skew(r) > maxSkew, "%+.3f s", r.ClockAhead) })},
 	{"a node stalls or is much slower than its peers, so it avoids leadership",
 		"repair or replace it, and send clients to other nodes: see \"Slow nodes\" in docs/monitoring.md", true, slowNodes},
@@ -203,7 +203,7 @@ var checks = []check{
 			ahead := time.Duration(r.QueueTimeAhead) * time.Second
 			return when(ahead > maxLead, "by %v", ahead)
 		})},
-	{"a node's clock is skewed", "synchronize its clock with NTP: beyond 5 s, a restart can stop shards", false,
+	{"a node's clock is skewed", "check NTP on all nodes", false,
 		nodes(func(r *admin.Report) string {
 			return when(skew(r) > goodSkew && skew(r) <= maxSkew, "%+.3f s", r.ClockAhead)
 		})},

@@ -103,10 +103,10 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		) {
 			r.QueueTimeAhead = 3600
 		},
-		"expiry is on hold because a node was down for long, or its clock is ahead": func(_ *Facts, r *admin.Report, q *admin.Queue) {
+		"expiry is on hold, and overdue messages are deleted when the hold ends": func(_ *Facts, r *admin.Report, q *admin.Queue) {
 			r.ExpiryHold, q.Age = 590, 2*q.Retention
 		},
-		"a node's clock is wrong":                               func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -11 },
+		"a node's clock is far from the others":                 func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -11 },
 		"a node rejects the keys of its credentials file":       func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.AwaitsRevocations = true },
 		"no majority of the clocks has confirmed a node's time": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.MinorityTime = true },
 		"a node stalls or is much slower than its peers, so it avoids leadership": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
@@ -240,7 +240,7 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		"queues are unavailable because their shard has no leader": "shards have no leader",
 		"topics are unavailable because their shard has no leader": "shards have no leader",
 	}
-	causes["expiry is on hold because a node was down for long, or its clock is ahead"] =
+	causes["expiry is on hold, and overdue messages are deleted when the hold ends"] =
 		"messages are past half their retention period and may expire"
 	for _, c := range checks {
 		f := well()
