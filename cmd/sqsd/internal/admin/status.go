@@ -249,7 +249,7 @@ func (n *Node) Now() time.Time {
 	if n.Test != nil {
 		return time.UnixMilli(int64(n.Test.Now()))
 	}
-	return time.Now()
+	return n.Daemon.Now()
 }
 
 func (n *Node) describe(q *node.QueueStatus, now time.Time) Queue {
