@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -10,6 +12,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/backup"
+	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
@@ -132,4 +135,25 @@ func TestRepeatedImportKeepsChangedSettingsAndLiveMessages(t *testing.T) {
 	s.Until(s.Now()+settling, nil)
 	s.faults.inject(FaultEvent{Kind: faultImport, Node: 2, Count: 6, State: true})
 	s.finishImport(t, s.imports.jobs[0], probeRepeatedImport)
+}
+
+func TestImportJudgesAgesByClusterTime(t *testing.T) {
+	s := playScenario(t, scenarioPlan(3, 1, 1<<20, 4096, "q0"))
+	s.Until(s.Now()+settling, nil)
+	wrong := s.machine(2)
+	file := sealBackup(slices.Concat(
+		backupLine("archive", backup.Header{Format: 2, ID: "recent", Account: account, Region: region}),
+		backupLine("queue", queue.BackupQueue{Name: "q0", Attributes: wire.Pairs{}.With(wire.AttrMessageRetentionPeriod, "600")}),
+		backupLine("message", queue.BackupMessage{Queue: "q0", ID: importedID(0), Sent: wrong.hardware.wall(), Body: "m-0-1"}),
+	), backup.Summary{Queues: 1, Messages: 1})
+	s.faults.inject(FaultEvent{Kind: faultBadClock, Node: wrong.id, Skew: time.Hour, Duration: time.Hour})
+	s.Until(s.Now()+settling, nil)
+	var got backup.Restored
+	mustSucceed(wrong, "import", func(ctx context.Context, at *process) (err error) {
+		got, err = at.daemon.Restore(ctx, bytes.NewReader(file), backup.Selection{DryRun: true}, nil)
+		return err
+	})
+	if got.Messages != 1 {
+		t.Errorf("got %+v, want one new message", got.Counts)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"sqsd/model"
@@ -38,6 +39,10 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 		}
 	}
 	plan, err := r.run(ctx, at, d.backup, backup.Selection{Shards: d.importing, DryRun: true})
+	if slices.ContainsFunc(d.importing, func(shard node.ShardID) bool { return r.waits[shard] == nil }) {
+		// A client may have deleted a subscribed queue since its shard resumed. The operator accepts that the queue returns.
+		plan.Problems = slices.DeleteFunc(plan.Problems, func(p string) bool { return strings.Contains(p, "but a subscription of topic") })
+	}
 	switch {
 	case err != nil:
 		return err

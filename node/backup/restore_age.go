@@ -21,6 +21,14 @@ func (q *target) retention() time.Duration {
 	return time.Duration(cmp.Or(seconds, defaultRetention)) * time.Second
 }
 
+// savedRetention returns the queue's retention period in the backup, or 0 if the backup does not define the queue.
+func (q *target) savedRetention() time.Duration {
+	if !q.listed {
+		return 0
+	}
+	return time.Duration(cmp.Or(number(q.Attributes, wire.AttrMessageRetentionPeriod), defaultRetention)) * time.Second
+}
+
 const dedupInterval = 5 * time.Minute
 
 // restartRetention makes a message's retention period begin again. Its SentTimestamp stays, as in a FIFO dead-letter queue.

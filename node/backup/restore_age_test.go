@@ -70,3 +70,20 @@ func TestImportWarnsOfFIFOOrderUnlessTheQueueWaits(t *testing.T) {
 		}
 	}
 }
+
+func TestShorterRetentionOfExistingQueueIsAProblemIfItDropsMessages(t *testing.T) {
+	for age, isProblem := range map[time.Duration]bool{3 * day: false, 5 * day: true, 15 * day: false} {
+		file, _ := agedBackup(t, age, "1209600")
+		c := newTestCluster(t, 2)
+		c.fill(jobs, 0)
+		got := c.restore(file, Selection{DryRun: true}).Problems
+		if strings.Contains(fmt.Sprint(got), "--restart-retention or --overwrite-settings") != isProblem {
+			t.Errorf("age %v: got %q", age, got)
+		}
+		for _, s := range []Selection{{DryRun: true, OverwriteSettings: true}, {RestartRetention: true}} {
+			if got := c.restore(file, s); got.Problems != nil || isProblem && got.Messages != 2 {
+				t.Errorf("age %v, %+v: got %+v", age, s, got)
+			}
+		}
+	}
+}

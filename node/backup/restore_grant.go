@@ -8,7 +8,7 @@ import (
 )
 
 // The CLI and the console revoke a queue's grant when they delete a topic or a subscription. An operator names a topic to undo that, so
-// each subscription that returns gets its grant back. Nothing else in the policy changes. Other imports only warn of a missing grant.
+// each of its subscriptions gets its grant back. Nothing else in the policy changes. Other imports only warn of a missing grant.
 
 // grantee is a queue that does not get the backup's policy, with the restored topics that deliver to it.
 type grantee struct {
@@ -16,13 +16,13 @@ type grantee struct {
 	granted, denied []string // topics
 }
 
-// restoreGrants prepares the queues of the subscriptions that are about to be restored.
+// restoreGrants prepares the queues of the subscriptions that are about to be restored, and of all those of a named topic.
 func (r *restorer) restoreGrants() error {
 	var topics []queue.TopicStatus
 	for _, t := range r.topics {
 		status := queue.TopicStatus{Name: t.Name}
 		subscriptions := t.pending
-		if r.selection.OverwriteSettings {
+		if r.selection.OverwriteSettings || slices.Contains(r.selection.Topics, t.Name) {
 			subscriptions = t.Subscriptions
 		}
 		for _, s := range subscriptions {

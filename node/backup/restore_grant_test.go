@@ -132,14 +132,14 @@ func TestWholeImportWarnsOfRevokedGrantOfDeletedTopic(t *testing.T) {
 	}
 }
 
-func TestGrantOfExistingSubscriptionReturnsOnlyWithOverwrite(t *testing.T) {
+func TestNamedTopicRestoresGrantAfterWholeImport(t *testing.T) {
 	c := linkedShards(t)
 	c.grant(failed, news)
-	file := c.backup(whole, 0, 1)
+	file, want := c.backup(whole, 0, 1), c.policy(failed)
+	c.deleteNews()
 	c.grant(failed)
-	for _, overwrite := range []bool{false, true} {
-		if c.restore(file, Selection{Topics: []string{news}, OverwriteSettings: overwrite}); (c.policy(failed) != "") != overwrite {
-			t.Errorf("overwrite %t: the policy is %q", overwrite, c.policy(failed))
-		}
+	c.restore(file, Selection{})
+	if got := c.restore(file, onlyNews); len(got.Granted) != 1 || c.policy(failed) != want {
+		t.Errorf("got %+v and the policy %q", got, c.policy(failed))
 	}
 }

@@ -149,7 +149,8 @@ func (r *restorer) send(q *target, b *batch) error {
 	if err != nil {
 		return err
 	}
-	expired := wire.Time(r.Runtime.Now().Add(-q.retention()).UnixMilli())
+	now := r.Runtime.Now()
+	expired, expiredInBackup := wire.Time(now.Add(-q.retention()).UnixMilli()), wire.Time(now.Add(-q.savedRetention()).UnixMilli())
 	for i := range b.transfers {
 		switch t, at := &b.transfers[i], b.first+uint64(i); {
 		case t.Target == "" || at < max(s.next, got.First):
@@ -158,6 +159,9 @@ func (r *restorer) send(q *target, b *batch) error {
 			q.counts.Orphaned++
 		case t.Sent() <= expired:
 			q.counts.Expired++
+			if q.isRestored() && t.Sent() > expiredInBackup {
+				q.cutShort++
+			}
 		default:
 			q.counts.Messages++
 			q.bytes += uint64(len(t.Body()))

@@ -30,6 +30,7 @@ type target struct {
 	counts     Counts
 	bytes      uint64 // of the new messages
 	deferred   int    // messages from a selected shard that are left for the import of its own
+	cutShort   int    // expired messages that the backup's retention period would keep
 	unreadable error  // why a message cannot be decrypted
 	unlinked   error  // why the redrive policy is omitted
 	comparison
@@ -135,6 +136,9 @@ func (r *restorer) defineQueues(all []*target) error {
 		return err
 	}
 	if err := forEach(r.Runtime, all, r.checkRedrive); err != nil {
+		return err
+	}
+	if err := r.checkDeletedSubscribers(all); err != nil {
 		return err
 	}
 	r.protectSubscriptions(all)

@@ -45,7 +45,7 @@ type Restored struct {
 type Counts struct {
 	Messages int `json:"messages"`          // newly imported
 	Skipped  int `json:"skipped,omitzero"`  // handled by an earlier import of the backup
-	Expired  int `json:"expired,omitzero"`  // older than their queue's retention period, by the importing node's clock
+	Expired  int `json:"expired,omitzero"`  // older than their queue's retention period, by cluster time
 	Orphaned int `json:"homeless,omitzero"` // their queue was deleted during the restore
 	// Stored is the number of messages in the queues afterwards, from any source.
 	Stored int `json:"stored"`
@@ -165,6 +165,11 @@ func (r *restorer) reviewQueue(q *target) {
 	r.reportComparison(wire.Queue(q.Name), &q.comparison)
 	if q.unreadable != nil {
 		r.problem("queue %s: a message cannot be decrypted: %v", q.Name, q.unreadable)
+	}
+	if q.cutShort > 0 {
+		r.problem("queue %s loses %s of the backup, because its retention period is %d s and the backup's is %d s: "+
+			"raise its MessageRetentionPeriod, or add --restart-retention or --overwrite-settings",
+			q.Name, plural.Count(q.cutShort, "message"), q.retention()/time.Second, q.savedRetention()/time.Second)
 	}
 	switch held := q.current.messages(); {
 	case q.survived:

@@ -139,8 +139,8 @@ func TestInterruptedImportEndsWithCompleteSettings(t *testing.T) {
 			c.calls, c.fails = 0, func(call int) bool { return call == failing }
 			_, err = c.tryRestore(file, Selection{})
 			c.fails = nil
-			if c.restore(file, Selection{Again: "x"}); c.content(0, 1) != source.content(0, 1) {
-				t.Fatalf("failing at call %d left %s", failing, c.content(0, 1))
+			if got := c.restore(file, Selection{Again: "x"}); got.Problems != nil || c.content(0, 1) != source.content(0, 1) {
+				t.Fatalf("failing at call %d left the problems %q and %s", failing, got.Problems, c.content(0, 1))
 			}
 			c.do(&wire.UnsubscribeRequest{SubscriptionRef: subscriptionRef})
 			wantDifference(t, c.restore(file, Selection{}), "subscription "+failed, false)
@@ -184,4 +184,37 @@ func TestRestoredRedrivePolicyRespectsExistingDeadLetterQueue(t *testing.T) {
 	c := newTestCluster(t, 2)
 	c.fill(failed, 0, pairs(wire.AttrRedriveAllowPolicy, `{"redrivePermission":"denyAll"}`)...)
 	wantNote(t, c.restore(configured(t).backup(whole, 0, 1), Selection{}).Unlinked, jobs)
+}
+
+func TestDeletedSubscriberIsAProblemUnlessRequestedOrLost(t *testing.T) {
+	file, c := configured(t).backup(whole, 0, 1), newTestCluster(t, 2)
+	c.now = c.now.Add(-time.Hour)
+	c.restore(file, Selection{})
+	c.do(&wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: failed}})
+	c.now = c.now.Add(time.Hour)
+	wantNote(t, c.restore(file, Selection{DryRun: true}).Problems, "--queue "+failed)
+	for _, s := range []Selection{{DryRun: true, OverwriteSettings: true}, {Queues: []string{failed}}, {}} {
+		if got := c.restore(file, s); got.Problems != nil {
+			t.Errorf("%+v: got %q", s, got.Problems)
+		}
+	}
+	c.lose(node.ShardOf(failed, initialShards))
+	if got := c.restore(file, Selection{}); got.Problems != nil || got.Waiting != nil {
+		t.Errorf("in a waiting shard: got %+v", got)
+	}
+}
+
+func TestImportWarnsOfChangedFilterWhileTheSubscriptionHasIt(t *testing.T) {
+	c := configured(t)
+	setFilter := func(policy string) {
+		change := wire.SubscriptionChange{Attributes: pairs(wire.AttrFilterPolicy, policy)}
+		c.do(&wire.SetSubscriptionAttributesRequest{SubscriptionRef: subscriptionRef, SubscriptionChange: change})
+	}
+	setFilter(`{"ip":["::1"]}`)
+	file := c.backup(Options{}, 0, 1)
+	wantNote(t, c.restore(file, Selection{}).Warnings, "matches other messages")
+	setFilter(`{"a":["b"]}`)
+	if got := c.restore(file, Selection{}).Warnings; strings.Contains(fmt.Sprint(got), "matches other messages") {
+		t.Errorf("with another filter: got %q", got)
+	}
 }

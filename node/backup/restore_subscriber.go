@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -33,6 +34,41 @@ func Subscribers(topics []queue.TopicStatus) (all []Subscriber) {
 		all = append(all, Subscriber{name, slices.Compact(byQueue[name])})
 	}
 	return all
+}
+
+// servingTopics returns the cluster's topics, except those that wait for an import: they hold no copies, and have a backup's settings.
+func (r *restorer) servingTopics() (topics []queue.TopicStatus, err error) {
+	err = r.retry(func() (err error) {
+		if topics, err = r.Topics(r.ctx); err != nil {
+			return wire.ReasonUnknownSubscribers.Err(err)
+		}
+		return nil
+	})
+	return slices.DeleteFunc(topics, func(t queue.TopicStatus) bool { return r.mayWait(wire.Topic(t.Name).Key()) }), err
+}
+
+// checkDeletedSubscribers reports the missing queues to which an existing topic would deliver again. A subscription outlives its queue, so
+// deleting the queue may be how access was withdrawn. An import creates queues before topics, so its retry finds no such queue.
+func (r *restorer) checkDeletedSubscribers(all []*target) error {
+	returns := func(q *target) bool { return q != nil && q.listed && q.isRestored() && !q.current.exists() && !q.waits }
+	hasTopics := slices.ContainsFunc(r.shards, func(s node.Status) bool { return s.Format >= codec.FormatTopics })
+	if !hasTopics || r.selection.isByName() || r.selection.OverwriteSettings || !slices.ContainsFunc(all, returns) {
+		return nil
+	}
+	topics, err := r.servingTopics()
+	if err != nil {
+		return err
+	}
+	for _, s := range Subscribers(topics) {
+		if !returns(r.byName[s.Queue]) {
+			continue
+		}
+		for _, topic := range s.Topics {
+			r.problem("queue %s does not exist, but a subscription of topic %s names it, so restoring it gives its consumers the topic's "+
+				"new messages: remove the subscription, or first restore the queue with --queue %[1]s", s.Queue, topic)
+		}
+	}
+	return nil
 }
 
 // protectSubscriptions handles the existing queues whose settings the backup replaces, since their subscriptions may be newer. It keeps
@@ -104,23 +140,17 @@ func (r *restorer) defineSubscribers(resuming []node.ShardID) error {
 	if len(resuming) == 0 {
 		return nil
 	}
-	var topics []queue.TopicStatus
-	if err := r.retry(func() (err error) {
-		if topics, err = r.Topics(r.ctx); err != nil {
-			return wire.ReasonUnknownSubscribers.Err(err)
-		}
-		return nil
-	}); err != nil {
+	topics, err := r.servingTopics()
+	if err != nil {
 		return err
 	}
-	topics = slices.DeleteFunc(topics, func(t queue.TopicStatus) bool { return r.mayWait(wire.Topic(t.Name).Key()) }) // they hold no copies
 	var all []*subscriber
 	for _, s := range Subscribers(topics) {
 		if slices.ContainsFunc(r.route(s.Queue), func(shard node.ShardID) bool { return slices.Contains(resuming, shard) }) {
 			all = append(all, &subscriber{Subscriber: s})
 		}
 	}
-	err := forEach(r.Runtime, all, r.defineSubscriber)
+	err = forEach(r.Runtime, all, r.defineSubscriber)
 	for _, s := range all {
 		if s.created {
 			r.report.Subscribers = append(r.report.Subscribers, s.Subscriber)

@@ -31,6 +31,8 @@ func (r *restorer) compareSubscriptions(t *restoredTopic, keep bool) error {
 		after := current
 		if !slices.Equal(current, saved) && (!keep || current == nil && addsMissing) {
 			after, t.pending = saved, append(t.pending, s)
+		} else if current != nil && agree(current, saved, " "+wire.AttrFilterPolicy) {
+			t.matching = append(t.matching, s)
 		}
 		t.compare(of, "subscription "+name, current, saved, after)
 		delete(existing, name)
@@ -98,7 +100,7 @@ func (r *restorer) subscribe(s *subscription) error {
 }
 
 // warnOfChangedFilter names a filter policy that had another meaning when the backup was made.
-func (r *restorer) warnOfChangedFilter(s *subscription) {
+func (r *restorer) warnOfChangedFilter(s queue.BackupSubscription) {
 	if r.header.Format >= extendedFormat {
 		return
 	}

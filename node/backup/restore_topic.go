@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"slices"
 
 	"sqsd/node"
 	"sqsd/node/queue"
@@ -37,6 +38,7 @@ type restoredTopic struct {
 	index    uint32                     // among the topics of the backup, from 1
 	progress uint64                     // of its session; 0 if that was not read
 	pending  []queue.BackupSubscription // the subscriptions to create or replace
+	matching []queue.BackupSubscription // the others that exist with the backup's filter policy
 	comparison
 }
 
@@ -79,6 +81,9 @@ func (r *restorer) defineTopics() error {
 		for _, s := range t.pending {
 			all = append(all, &subscription{BackupSubscription: s})
 		}
+		for _, s := range slices.Concat(t.pending, t.matching) {
+			r.warnOfChangedFilter(s)
+		}
 		if cmd := t.Sequence(); cmd != nil && !r.supports(cmd) {
 			r.warn("topic %s restarts its sequence numbers: keeping them needs format 5", t.Name)
 		}
@@ -87,7 +92,6 @@ func (r *restorer) defineTopics() error {
 		return err
 	}
 	for _, s := range all {
-		r.warnOfChangedFilter(s)
 		r.warnOfAbsentQueues(s)
 	}
 	return forEach(r.Runtime, r.topics, func(t *restoredTopic) error { return r.setUnfinished(t, false) })

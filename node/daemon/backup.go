@@ -83,7 +83,8 @@ func (d *Daemon) Restore(ctx context.Context, in io.Reader, s backup.Selection, 
 	}
 	agreed := d.Settings.View()
 	return backup.Restore(ctx, backup.Cluster{
-		Runtime: d.rt, ID: d.origin().Cluster, Shards: d.Host.InitialShards(), Settled: d.Host.Settled(), Account: agreed.Account,
+		Runtime: confirmedRuntime{d.rt, &d.time}, // the shards expire messages by cluster time
+		ID:      d.origin().Cluster, Shards: d.Host.InitialShards(), Settled: d.Host.Settled(), Account: agreed.Account,
 		Region: agreed.Region, MaxQueueBytes: d.Host.MaxQueueBytes(), Keys: keys, Survey: d.surveyShards, Execute: d.Host.Execute,
 		DoIn: d.Host.DoIn, Topics: d.Gather.LeaderTopics, BlockedNames: d.Gather.BlockedNames, AuthorizeDelivery: d.Host.AuthorizeDelivery,
 		WindowBytes: d.cfg.ImportWindow,
