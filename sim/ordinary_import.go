@@ -63,7 +63,7 @@ func repeatImport(i *importJob, at *process) {
 	r := &repeatedImport{importJob: i, queue: i.rename(name), topic: i.prefix + "news.fifo"}
 	r.restarted = restorable{}
 	r.writeFiles(at.hardware.wall())
-	r.runSteps(at, r.interrupt, r.complete, r.changeSettings, r.addMessages, r.repeat)
+	r.runSteps(at, r.interrupt, r.complete, r.planTooEarly, r.changeSettings, r.addMessages, r.repeat)
 }
 
 func (r *repeatedImport) writeFiles(now wire.Time) {
@@ -157,6 +157,15 @@ func (r *repeatedImport) complete(ctx context.Context, at *process) error {
 		engine.Violate(model.FanOut, "", "the retry of an interrupted import left topic %s without its subscription", r.topic)
 	case wire.IsFIFO(r.queue) && got.Messages > 0 && !strings.Contains(fmt.Sprint(got.Warnings), "overtake"):
 		engine.Violate(model.Durable, r.queue, "an import into a FIFO queue that serves does not warn that sends can overtake it")
+	}
+	return err
+}
+
+// planTooEarly tries the newer backup while the queue's retention period is still too short for its messages.
+func (r *repeatedImport) planTooEarly(ctx context.Context, at *process) error {
+	got, err := r.restore(ctx, at, r.newer, backup.Selection{DryRun: true})
+	if err == nil && len(got.Problems) == 0 {
+		engine.Violate(model.Durable, r.queue, "an import would drop messages that the backup's retention period keeps")
 	}
 	return err
 }

@@ -24,7 +24,7 @@ func clockPhase(w *World) {
 	t := newClockTrial(r, 5, 3, node.NewestFormat)
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
 	t.send()
-	oneOf(r, t.bootMinorityWrong, t.bootMinorityWrong, t.returnFromHoliday, t.deadLetterEarlyStamp)()
+	oneOf(r, t.bootMinorityWrong, t.bootMinorityWrong, t.returnFromHoliday, t.deadLetterEarlyStamp, t.creepAhead)()
 }
 
 // deadLetterEarlyStamp moves a message that the minority has stamped days too early to a shard whose time was always right.
@@ -76,6 +76,20 @@ func (t *clockTrial) bootMinorityWrong() {
 		t.checkKept()
 	}
 	t.checkRetention(maxWrongClock)
+}
+
+// creepAhead moves the minority's clocks past the end of the retention period, in steps that are each too small to matter.
+func (t *clockTrial) creepAhead() {
+	t.story = "two clocks of five stepped ahead again and again"
+	t.now += defaultRetention - 5*time.Minute
+	t.send()
+	t.cutOff = true
+	t.restartAll()
+	for range 8 {
+		t.wrong += 50 * time.Second
+		t.send()
+	}
+	t.checkKept()
 }
 
 // returnFromHoliday starts the cluster after all its messages have become overdue.

@@ -131,6 +131,7 @@ func (c shardCollector) Collect(out chan<- prometheus.Metric) {
 type queueCollector struct {
 	host *host.Host
 	most int
+	now  func() time.Time
 }
 
 // Describe sends nothing, which makes this an unchecked collector: the set of queues changes.
@@ -156,7 +157,7 @@ func (c queueCollector) Collect(out chan<- prometheus.Metric) {
 		left += t.Queues
 	}
 	out <- prometheus.MustNewConstMetric(queuesLeftOut, prometheus.GaugeValue, float64(max(0, left)))
-	now := time.Now()
+	now := c.now()
 	for _, s := range queues {
 		ofQueue.report(out, s.Name, &s)
 		out <- prometheus.MustNewConstMetric(queueAge, prometheus.GaugeValue, ageOf(&s, now).Seconds(), s.Name)

@@ -186,7 +186,7 @@ func (o *Server) Open(n Node) {
 	o.registry.MustRegister(&nodeCollector{n}, shardCollector{n.Host}, flowCollector{n.Flow})
 	o.shared.Handle("GET /metrics", promhttp.HandlerFor(o.registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
 	queues := prometheus.NewRegistry()
-	queues.MustRegister(queueCollector{n.Host, n.MaxQueues}, topicCollector{n.Host, n.MaxQueues})
+	queues.MustRegister(queueCollector{n.Host, n.MaxQueues, n.Now}, topicCollector{n.Host, n.MaxQueues})
 	o.scrape.Handle("GET /metrics", limitListing(promhttp.HandlerFor(prometheus.Gatherers{o.registry, queues}, promhttp.HandlerOpts{})))
 	all := o.all
 	n.HandleMessages(all)
