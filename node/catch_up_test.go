@@ -164,7 +164,9 @@ func TestSnapshotIsReportedBlockedOnlyIfDroppingStateWouldMakeItFit(t *testing.T
 	r := newWorld(t, 3).replicas[2]
 	r.cfg.StateSize = func(_, _ []byte) uint64 { return 900 }
 	r.cfg.DiskSpace = func() (free, reserve uint64) { return 70, 80 }
-	for offer, want := range map[snapshotOffer]bool{{99, 20}: false, {99, 910}: true, {99, 930}: false, {r.applied.Index, 910}: false} {
+	for offer, want := range map[snapshotOffer]bool{
+		{99, 20, true}: false, {99, 910, true}: true, {99, 930, true}: false, {r.applied.Index, 910, true}: false,
+	} {
 		if r.lead.offer = offer; r.Status().BlocksSnapshot != want {
 			t.Errorf("%+v: blocked %t, want %t", offer, !want, want)
 		}

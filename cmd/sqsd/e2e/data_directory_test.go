@@ -84,6 +84,10 @@ func TestUpgradeRejectsMarkerWithTooManyShards(t *testing.T) {
 		change(t, filepath.Join(old.dir, markerName), func(data []byte) []byte {
 			return bytes.Replace(data, []byte(`"shards": 2`), []byte(`"shards": 3`), 1)
 		})
+		if r.Format >= 6 { // the marker has a checksum and a copy
+			startChild(t, "--data-dir", old.dir).waitLog(t, "restoring sqsd.json from its copy")
+			return
+		}
 		_, said := try(t, onAnyPort([]string{"--data-dir", old.dir})...)
 		wantParts(t, said, "it has 3 shards, but the data was created with 2", "recreate it as")
 	})
