@@ -109,7 +109,9 @@ func (t *clockTrial) returnFromHoliday() {
 	if t.now += hold - time.Minute; t.count() == 0 {
 		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
 	}
-	if t.now += time.Minute; t.count() > 0 && t.count() > 0 { // the first read may precede the entry that ends the hold
+	t.now += time.Minute
+	t.count() // this read may precede the entry that ends the hold
+	if t.count() > 0 {
 		engine.Violate(model.MonotonicTime, "", "a message outlasts the hold: %s", t.story)
 	}
 	if !t.loggedExpiry {
