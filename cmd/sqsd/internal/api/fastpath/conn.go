@@ -109,7 +109,7 @@ func (c *conn) handshake() bool {
 }
 
 // linger delays the close after a response to an incompletely read request. Closing a socket with unread input sends a TCP reset, which
-// can discard the response before the client reads it. A listener of package limit goes on to drain that input, except in a shutdown.
+// can discard the response before the client reads it. A listener of package limit then drains that input, except in a shutdown.
 const linger = 500 * time.Millisecond
 
 // skipEmptyLines skips up to two empty lines after a body, which some old clients send.
