@@ -25,11 +25,13 @@ Commands:
   shrink    minimize the plan of a failing run
   explain   shrink a failing run and write its failure page
   plan      print the requests and faults of a run as an editable plan
+  findings  list the open failures of nightly sweeps, or add those of a sweep
   mutants   check that the simulator catches deliberate bugs
   cover     check the statement coverage in a Go coverage profile
 
 Examples:
   sqssim sweep --count 1000 --profiles default,moves,corruption --require-probes
+  sqssim sweep --count 500 --base origin/main --tolerate 2
   sqssim replay --seed 7 --profile moves
   sqssim replay --seed 7 --follow 12 --frames
   sqssim replay --seed 7 --calls checkReady --node 2 --to 3s
@@ -60,6 +62,8 @@ func main() {
 	switch command {
 	case "sweep":
 		ok, err = sweep.Run(args)
+	case "findings":
+		ok, err = true, sweep.Findings(args)
 	case "replay":
 		ok, err = replay(args)
 	case "plan":

@@ -54,7 +54,7 @@ else
 fi
 
 if find shellcheck shellcheck; then
-	check "shell scripts" "$program" -x -P SCRIPTDIR ./*.sh ../../jepsen/lab/lab ../../jepsen/lab/*.sh ../../jepsen/lab/*/*.sh
+	check "shell scripts" "$program" -x -P SCRIPTDIR ./*.sh ../../.github/*.sh ../../jepsen/lab/lab ../../jepsen/lab/*.sh ../../jepsen/lab/*/*.sh
 else
 	skip "shell scripts" "shellcheck cannot be installed"
 fi
@@ -66,9 +66,9 @@ else
 fi
 
 if find actionlint actionlint; then
-	check sweep.yml "$program" sweep.yml
+	check workflows "$program" ../../.github/workflows/*.yml
 else
-	skip sweep.yml "actionlint cannot be installed"
+	skip workflows "actionlint cannot be installed"
 fi
 
 if command -v haproxy >/dev/null; then

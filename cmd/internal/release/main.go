@@ -4,6 +4,7 @@
 //	go run ./cmd/internal/release NEXT-VERSION  # records the release, and opens the next version and data format
 //
 // The release is tested and built between the steps. Its commit identifies it, because a clone or mirror may lack tags.
+// The first step fails while an open finding of the simulator blocks a release.
 package main
 
 import (
@@ -17,6 +18,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"sqsd/cmd/internal/findings"
 )
 
 const (
@@ -80,8 +83,18 @@ func parseVersion(text string) []int {
 	return []int{major, minor, patch}
 }
 
+func checkFindings() error {
+	list, err := findings.Read(findings.File)
+	if blocking := list.Blocking(); len(blocking) > 0 {
+		return fmt.Errorf("these findings in %s block a release:\n%vfix or triage them: see \"Open findings\" in docs/ci.md",
+			findings.File, blocking)
+	}
+	return err
+}
+
 // finish makes the release commit.
 func (t *tree) finish(version string, format int, now time.Time) {
+	t.err = cmp.Or(t.err, checkFindings())
 	t.setVersion(version+"-dev", version)
 	t.replace(formatFile, `// unreleased`, "// release "+version)
 	t.replace(changelog, `## Unreleased\n\nBuilds .*`,

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/cmd/internal/findings"
 	"sqsd/cmd/internal/version"
 	"sqsd/node/codec"
 )
@@ -37,6 +38,8 @@ func enterCopy(t *testing.T) (git func(...string) string) {
 		must(t, os.WriteFile(filepath.Join(dir, name), content, 0o644))
 	}
 	t.Chdir(dir)
+	must(t, os.MkdirAll(filepath.Dir(findings.File), 0o755))
+	must(t, findings.List{}.Write(findings.File))
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	t.Setenv("GIT_DIR", filepath.Join(dir, ".git"))
 	git = func(args ...string) string {
@@ -79,6 +82,22 @@ func TestReleaseIsRecordedAndRepeatable(t *testing.T) {
 			t.Errorf("%s lacks %q", file, want)
 		}
 	}
+}
+
+func TestReleaseWaitsForBlockingFindings(t *testing.T) {
+	git := enterCopy(t)
+	releaseWith := func(state, next string) error {
+		must(t, findings.List{{State: state, Note: "Brief.", Cause: "hung", Seed: 7}}.Write(findings.File))
+		git("commit", "--all", "--message", "Triage a finding")
+		return release(next, time.Now())
+	}
+	for _, state := range []string{"untriaged", "data", "access", "outage", "misspelled"} {
+		if err := releaseWith(state, ""); err == nil || !strings.Contains(err.Error(), "seed 7") || git("diff") != "" {
+			t.Fatalf("%s: got %v, want an error that names the seed, and no change", state, err)
+		}
+	}
+	must(t, releaseWith("minor", ""))
+	must(t, releaseWith("data", "99.0.0")) // the fix needs the next version
 }
 
 func TestFailedReleaseChangesNothing(t *testing.T) {

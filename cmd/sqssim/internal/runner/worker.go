@@ -14,7 +14,8 @@ import (
 	"sqsd/sim/mutants/auto/toggle"
 )
 
-// WorkerCommand starts a worker, which reads jobs as JSON lines and writes their results.
+// WorkerCommand starts a worker, which reads jobs as JSON lines and writes their results. "sweep --base" uses the workers of other
+// commits, so the fields of Job and Result keep their names and types.
 const WorkerCommand = "worker"
 
 // Job is one run.
@@ -57,6 +58,8 @@ type Result struct {
 	Commands     int
 	// Hits counts, by mutant, the executions of the code that it changes.
 	Hits map[string]int
+	// Also has the violations after the headline. It is nil only if the worker is too old to report them.
+	Also []*model.Violation
 }
 
 // Work runs jobs until the end of its input.
@@ -90,7 +93,7 @@ func Work(in io.Reader, out io.Writer) error {
 			Violation: report.Violation, Events: report.Events, Operations: report.Operations, Commands: report.Commands,
 			Excuses: report.Excuses, Failover: report.Failover, FailedAt: report.FailedAt,
 			Searches: report.Searches, Inconclusive: report.Inconclusive, Judged: report.Judged, Excused: report.Excused,
-			Hits: addCatalogHits(hits()),
+			Hits: addCatalogHits(hits()), Also: append([]*model.Violation{}, report.Also...),
 		}
 		if report.Violation != nil && j.WantPlan {
 			r.Plan = report.Plan.ShortText(Comment(report))

@@ -29,23 +29,28 @@ type summaryFailure struct {
 }
 
 type summaryRun struct {
-	Seed    uint64      `json:"seed"`
-	Profile sim.Profile `json:"profile"`
-	Events  int         `json:"events"` // 0 if the run did not finish
+	Seed     uint64      `json:"seed"`
+	Profile  sim.Profile `json:"profile"`
+	Events   int         `json:"events"` // 0 if the run did not finish
+	Text     string      `json:"text"`
+	Commands []string    `json:"commands"`
+	// StrictCause is set if a gate never tolerates the failure.
+	StrictCause string     `json:"strictCause,omitempty"`
+	Base        comparison `json:"base,omitzero"`
 }
 
 // groups returns the failures by cause, the most frequent first.
 func (t *tally) groups() (groups []summaryFailure) {
-	bySeed := func(a, b failure) int { return cmp.Compare(a.job.Seed, b.job.Seed) }
+	bySeed := func(a, b *failure) int { return cmp.Compare(a.job.Seed, b.job.Seed) }
 	for cause, failures := range t.byCause { // order: sorted below
-		slices.SortFunc(failures, func(a, b failure) int { return cmp.Or(a.events-b.events, bySeed(a, b)) })
+		slices.SortFunc(failures, func(a, b *failure) int { return cmp.Or(a.events-b.events, bySeed(a, b)) })
 		f := slices.MinFunc(failures, bySeed)
 		if f.broken != nil {
 			cause = string(f.broken.Guarantee) + " " + cause
 		}
-		g := summaryFailure{cause, len(failures), f.job.Seed, f.text, f.broken, f.commands, nil, failures[0]}
+		g := summaryFailure{cause, len(failures), f.job.Seed, f.text, f.broken, f.commands, nil, *failures[0]}
 		for _, f := range failures {
-			g.Runs = append(g.Runs, summaryRun{f.job.Seed, f.job.Profile, f.events})
+			g.Runs = append(g.Runs, summaryRun{f.job.Seed, f.job.Profile, f.events, f.text, f.commands, f.strictCause(), f.onBase})
 		}
 		groups = append(groups, g)
 	}
@@ -58,6 +63,9 @@ func (s *summary) printGroups(out io.Writer) {
 		fmt.Fprintf(out, "cause %d of %d: %s\n  seeds (%d), shortest run first:", i+1, len(s.Failures), g.Kind, g.Seeds)
 		for _, r := range g.Runs[:min(g.Seeds, listedSeeds)] {
 			fmt.Fprintf(out, " %d", r.Seed)
+			if r.Base.Inherited {
+				fmt.Fprint(out, " (inherited)")
+			}
 		}
 		if g.Seeds > listedSeeds {
 			fmt.Fprint(out, " …")

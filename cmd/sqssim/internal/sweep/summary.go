@@ -60,6 +60,9 @@ type summary struct {
 	NotReached []string         `json:"notReached"` // expected probes, including those of overlaps
 
 	Overlaps []summaryOverlap `json:"overlaps"`
+
+	Mutant string `json:"mutant,omitempty"`
+	Gate   *gate  `json:"gate,omitempty"`
 }
 
 // summaryProbe counts the runs that reached a probe, and its hits.
@@ -79,7 +82,7 @@ func (s *sweeping) summary() *summary {
 		Virtual: t.virtual.Round(time.Second).String(), Took: took.Round(time.Second).String(),
 		SeedsPerMinute: float64(t.seeds) / max(took.Minutes(), 1.0/60),
 		Unknown:        t.unknown, NotReached: t.missing(), Overlaps: t.overlaps(),
-		Judged: t.judged, Excused: t.excused, Failures: t.groups(),
+		Judged: t.judged, Excused: t.excused, Failures: t.groups(), Mutant: s.mutant, Gate: s.gate,
 		Searches: t.searches, Inconclusive: t.inconclusive, MaxInconclusiveSeeds: int(math.Ceil(float64(t.seeds) * s.maxInconclusive / 100)),
 	}
 	sum.addAvailability(t.availability)
@@ -98,9 +101,11 @@ func (s *sweeping) summary() *summary {
 
 func (s *summary) tooManyInconclusive() bool { return len(s.Unknown) > s.MaxInconclusiveSeeds }
 
+const unknownCommit = "unknown"
+
 // commit returns the VCS revision of the binary, if the build recorded it.
 func commit() string {
-	name := "unknown"
+	name := unknownCommit
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			switch {
@@ -146,6 +151,10 @@ func (s *summary) print(out io.Writer) {
 		fmt.Fprintf(out, "%d seeds had inconclusive searches:\n  %s\n", len(s.Unknown), strings.Join(s.Unknown, "\n  "))
 	}
 	s.printGroups(out)
+	s.printTotals(out)
+}
+
+func (s *summary) printTotals(out io.Writer) {
 	reached, faults := 0, 0
 	for _, p := range s.Probes {
 		reached += min(p.Runs, 1)
@@ -175,6 +184,9 @@ func (s *summary) print(out io.Writer) {
 		for _, name := range s.NotReached {
 			fmt.Fprintf(out, "  %s\n", name)
 		}
+	}
+	if s.Gate != nil {
+		s.Gate.print(out)
 	}
 }
 

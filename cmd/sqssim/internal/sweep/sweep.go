@@ -1,20 +1,18 @@
-// Package sweep implements "sqssim sweep": it runs many seeds, and sums up their failures, coverage and availability.
+// Package sweep implements "sqssim sweep": it runs many seeds, and sums up their failures, coverage and availability. With --base it
+// is a merge gate. "sqssim findings" records the failures in its summary.
 package sweep
 
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/signal"
-	"runtime"
-	"strconv"
+	"path/filepath"
 	"syscall"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
+	"sqsd/cmd/sqssim/internal/mutate"
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/sim"
 )
@@ -33,6 +31,11 @@ type sweeping struct {
 	workers         int
 	program         string // the worker binary
 	now             func() time.Time
+	mutant          string
+	gate            *gate // nil without --base
+
+	requireProbes, showProbes          bool
+	summaryFile, hashesFile, reportDir string
 
 	began    time.Time
 	over     context.Context // ends the sweep early
@@ -44,108 +47,85 @@ type sweeping struct {
 }
 
 // Run runs many seeds, and reruns a sample of them.
-func Run(args []string) (bool, error) {
-	flags := flag.NewFlagSet("sweep", flag.ExitOnError)
-	s, finish := sweepFlags(flags)
-	requireProbes := flags.Bool("require-probes", false,
-		"fail if a sweep of this size misses a coverage probe or a pair of activities or features, or if a rate of excuses leaves its band")
-	flags.BoolVar(requireProbes, "require-marks", false, "")
-	showProbes := flags.Bool("show-probes", false, "print the hit count of every coverage probe, and the matrices of activities and features")
-	file := flags.String("summary", "", "write a JSON summary to this `file`, after each new cause of failure and at the end")
-	hashes := flags.String("hashes", "", "write the trace hash of every seed to this `file`")
-	if err := runner.ParseFlags(flags, args); err != nil {
+func Run(args []string) (ok bool, err error) {
+	s, err := parse(args)
+	if err != nil {
 		return false, err
 	}
-	if err := finish(); err != nil {
-		return false, err
-	}
-	for _, output := range [][2]string{{"--summary", *file}, {"--hashes", *hashes}} {
-		if output[1] == "" {
-			continue
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if s.gate != nil {
+		b, err := openBase(s.gate.Base, s.workers)
+		if err != nil {
+			return false, err
 		}
-		if err := runner.CheckWritable(output[1]); err != nil {
-			return false, fmt.Errorf("%s needs a writable file: %w", output[0], err)
-		}
+		defer b.close()
+		s.gate.Base = b.commit
+		s.gate.runOnBase = func(jobs []runner.Job) ([]runner.Outcome, error) { return b.run(ctx, jobs) }
 	}
-	var err error
+	if s.mutant != "" && s.mutant != filepath.Base(os.Args[0]) {
+		return false, mutate.Delegate(s.mutant, append([]string{"sweep"}, args...))
+	}
 	if s.program, err = os.Executable(); err != nil {
 		return false, err
 	}
-	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
 	s.progress = runner.NewProgress(os.Stderr)
 	var writing error
-	s.run(interrupted, func() {
-		if *file != "" {
-			writing = errors.Join(writing, s.summary().write(*file))
+	s.run(ctx, func() {
+		if s.summaryFile != "" {
+			writing = errors.Join(writing, s.summary().write(s.summaryFile))
 		}
 	})
 	s.progress.End()
+	ok, err = s.conclude(ctx)
+	return ok, errors.Join(writing, err)
+}
+
+// passes is the verdict of the sweep.
+func (s *sweeping) passes(sum *summary) bool {
+	switch {
+	case sum.tooManyInconclusive(), s.requireProbes && len(sum.NotReached)+len(sum.OutOfBand) > 0:
+		return false
+	case s.gate != nil:
+		return !s.gate.rejects() && !s.interrupted
+	}
+	return sum.Failed == 0
+}
+
+// conclude prints and writes the results.
+func (s *sweeping) conclude(ctx context.Context) (ok bool, err error) {
+	sum, verdict := s.summary(), "failed"
+	if ok = s.passes(sum); ok {
+		verdict = "passed"
+	}
 	if s.interrupted {
+		verdict = "interrupted"
 		fmt.Println("interrupted: the results cover only the seeds that finished")
 	}
-	if *hashes != "" {
-		writing = errors.Join(writing, s.total.writeHashes(*hashes))
+	if s.hashesFile != "" {
+		err = s.total.writeHashes(s.hashesFile)
 	}
-	sum := s.summary()
-	if *showProbes {
+	if s.showProbes {
 		sum.printProbes(os.Stdout)
 	}
 	sum.print(os.Stdout)
-	return len(s.total.failed) == 0 && !sum.tooManyInconclusive() && !(*requireProbes && len(sum.NotReached)+len(sum.OutOfBand) > 0), writing
-}
-
-// sweepFlags defines the flags of a sweep. Call finish after parsing to apply them.
-func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
-	s = &sweeping{now: time.Now}
-	start := flags.String("start", "1", "first `seed`; any other text, such as a commit or a date, is hashed to a seed")
-	profiles := flags.String("profiles", "default", "comma-separated `list` of profiles; seed N uses entry N modulo the length of the list")
-	store := flags.String("store", "mem", "storage `engine` of the simulated nodes: mem or pebble")
-	flags.Uint64Var(&s.count, "count", 0, "number of seeds (default 1000 unless --for is set)")
-	flags.DurationVar(&s.lasts, "for", 0, "start no new runs after this long")
-	flags.IntVar(&s.workers, "workers", runtime.NumCPU(), "number of parallel runs")
-	flags.Uint64Var(&s.rerunEvery, "rerun-every", 20,
-		"check determinism: rerun one in `K` seeds in another process, and one in K on the other store; 0 disables")
-	flags.DurationVar(&s.limit, "run-limit", runner.RunLimit, "report a run as hung after this long")
-	flags.IntVar(&s.maxKinds, "max-kinds", 0, "stop after this many distinct causes of failure; 0 means no limit")
-	flags.Float64Var(&s.maxInconclusive, "max-inconclusive", 0.5,
-		"fail if more than this `percentage` of the seeds, rounded up, has a linearizability search without a verdict")
-	return s, func() (err error) {
-		s.start = firstSeed(*start)
-		if s.profiles, err = runner.ParseProfiles(*profiles); err != nil {
-			return err
-		}
-		if s.count == 0 && s.lasts == 0 {
-			if runner.IsSet(flags, "count") {
-				return errors.New("--count must be at least 1, unless --for ends the sweep")
-			}
-			s.count = 1000
-		}
-		if s.pebble, err = runner.ParseStore(*store); err != nil {
-			return err
-		}
-		if !(s.maxInconclusive >= 0 && s.maxInconclusive <= 100) {
-			return fmt.Errorf("--max-inconclusive is %v; it must be a percentage from 0 to 100", s.maxInconclusive)
-		}
-		if s.workers < 1 {
-			return errors.New("--workers must be at least 1")
-		}
-		return nil
+	if s.gate != nil {
+		fmt.Println("gate:     ", verdict)
 	}
-}
-
-// firstSeed parses text as a seed. Any text that is not a number is hashed to 40 bits.
-func firstSeed(text string) uint64 {
-	if n, err := strconv.ParseUint(text, 10, 64); err == nil {
-		return n
+	if s.reportDir != "" {
+		err = errors.Join(err, runner.WriteFile(filepath.Join(s.reportDir, reportFile), sum.markdown(verdict, s.total.ranked())))
+		if !ok {
+			s.explain(ctx)
+		}
 	}
-	return xxhash.Sum64String(text) >> 24
+	return ok, err
 }
 
-// run executes the jobs until none remain, the time limit or maxKinds is reached, or ctx ends. It calls newKind after the first failure of
-// each kind, and at the end.
+// run executes the jobs until none remain, the time limit or maxKinds is reached, the gate rejects the change, or ctx ends. It calls
+// newKind after the first failure of each kind, and at the end.
 func (s *sweeping) run(ctx context.Context, newKind func()) {
 	s.began, s.total = s.now(), newTally()
+	s.total.mutant = s.mutant
 	s.over, s.end = context.WithCancel(ctx)
 	defer s.end()
 	jobs := make(chan runner.Job)
@@ -159,11 +139,15 @@ func (s *sweeping) run(ctx context.Context, newKind func()) {
 		if len(s.total.byCause) > kinds {
 			newKind()
 		}
-		if s.lasts > 0 && s.now().Sub(s.began) >= s.lasts || s.maxKinds > 0 && len(s.total.byCause) >= s.maxKinds {
+		if s.lasts > 0 && s.now().Sub(s.began) >= s.lasts || s.maxKinds > 0 && len(s.total.byCause) >= s.maxKinds ||
+			s.gate != nil && s.gate.rejects() {
 			s.end()
 		}
 	}
 	s.interrupted = ctx.Err() != nil
+	if s.gate != nil {
+		s.gate.sampleTraces(&s.total)
+	}
 	newKind()
 }
 
@@ -203,6 +187,10 @@ func (s *sweeping) addOutcome(o runner.Outcome) {
 	for _, f := range t.add(o, o.Job.Pebble == s.pebble) {
 		s.progress.End()
 		fmt.Print(f)
+		if s.gate != nil {
+			s.gate.judge(f)
+			fmt.Print(runner.Indented([]string{f.onBase.Text}))
+		}
 	}
 	of := "seeds"
 	if s.count > 0 {

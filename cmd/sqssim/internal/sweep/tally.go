@@ -14,11 +14,13 @@ import (
 
 // tally aggregates the outcomes of a sweep.
 type tally struct {
+	mutant                   string // the mutant that runs, if any
 	seeds, again, otherStore int
 	runs                     map[sim.Profile]int // counts only each seed's first run
 	latest                   map[uint64]traced   // by seed
 	failed                   map[uint64]bool
-	byCause                  map[string][]failure
+	failures                 []*failure // in the order of their discovery
+	byCause                  map[string][]*failure
 	searches, inconclusive   int
 	judged, excused          int
 	availability             availabilityTally
@@ -41,10 +43,20 @@ type traced struct {
 // failure describes why a seed failed.
 type failure struct {
 	job      runner.Job
+	jobs     []runner.Job // the runs that show it: job, and another if they differ
+	hash     uint64
 	events   int
+	cause    string
 	text     string
-	broken   *model.Violation // nil if the run did not finish or was not deterministic
-	commands []string         // the commands that investigate it
+	broken   *model.Violation   // nil if the run did not finish or was not deterministic
+	also     []*model.Violation // see [runner.Result]
+	commands []string           // the commands that investigate it
+	onBase   comparison         // zero without --base
+}
+
+// violations returns the headline and the further violations of a run that has some.
+func (f *failure) violations() []*model.Violation {
+	return append([]*model.Violation{f.broken}, f.also...)
 }
 
 // notDeterministic is the kind of failure of a seed whose runs differ.
@@ -53,37 +65,38 @@ const notDeterministic = "not deterministic"
 func newTally() tally {
 	return tally{
 		runs: map[sim.Profile]int{}, latest: map[uint64]traced{}, failed: map[uint64]bool{}, probes: map[string]probeCount{},
-		availability: newAvailabilityTally(), byCause: map[string][]failure{},
+		availability: newAvailabilityTally(), byCause: map[string][]*failure{},
 	}
 }
 
 // add records an outcome and returns the resulting failures. usual is set if the run used the sweep's own store.
-func (t *tally) add(o runner.Outcome, usual bool) (failures []failure) {
+func (t *tally) add(o runner.Outcome, usual bool) (failures []*failure) {
 	first := !o.Job.Other && usual
 	if first {
 		t.seeds++
 		t.runs[o.Job.Profile]++
 	}
-	fail := func(cause, text string, broken *model.Violation, commands ...string) {
-		if t.failed[o.Job.Seed] {
+	r := o.Result
+	fail := func(f *failure) {
+		// A rerun usually repeats its seed's failure. Any other cause counts, or a tolerated failure could hide nondeterminism.
+		if t.failed[o.Job.Seed] && slices.ContainsFunc(t.byCause[f.cause], func(old *failure) bool { return old.job.Seed == o.Job.Seed }) {
 			return
 		}
-		f := failure{o.Job, o.Result.Events, text, broken, commands}
+		f.job, f.jobs, f.hash, f.events, f.also = o.Job, append(f.jobs, o.Job), r.Hash, r.Events, r.Also
 		t.failed[o.Job.Seed] = true
-		t.byCause[cause] = append(t.byCause[cause], f)
-		failures = append(failures, f)
+		t.byCause[f.cause] = append(t.byCause[f.cause], f)
+		t.failures, failures = append(t.failures, f), append(failures, f)
 	}
-	r := o.Result
-	switch {
+	switch v := r.Violation; {
 	case o.Err != nil:
-		fail(errorKind(o.Err), o.Err.Error(), nil, runner.CommandLine("replay", o.Job))
+		fail(&failure{cause: errorKind(o.Err), text: o.Err.Error(), commands: []string{t.command("replay", o.Job)}})
 		return failures
-	case r.Violation != nil:
-		fail(causeOf(r.Violation), r.Violation.Error(), r.Violation, runner.CommandLine("replay", o.Job), runner.CommandLine("shrink", o.Job))
+	case v != nil:
+		fail(&failure{cause: causeOf(v), text: v.Error(), broken: v, commands: []string{t.command("replay", o.Job), t.command("shrink", o.Job)}})
 	}
 	if before, known := t.latest[r.Seed]; known && before.hash != r.Hash {
-		fail(notDeterministic, fmt.Sprintf("not deterministic: trace %016x in one run and %016x in another", r.Hash, before.hash), nil,
-			compare(before.job, o.Job)...)
+		text := fmt.Sprintf("not deterministic: trace %016x in one run and %016x in another", r.Hash, before.hash)
+		fail(&failure{cause: notDeterministic, text: text, jobs: []runner.Job{before.job}, commands: t.compare(before.job, o.Job)})
 	}
 	t.latest[r.Seed] = traced{o.Job, r.Hash}
 	switch {
@@ -123,14 +136,19 @@ func errorKind(err error) string {
 }
 
 // String formats the failure and the commands that investigate it.
-func (f failure) String() string {
+func (f *failure) String() string {
 	return fmt.Sprintf("FAIL seed %d: %s\n%s", f.job.Seed, f.text, runner.Indented(f.commands))
 }
 
+// command returns the command that replays or shrinks a run.
+func (t *tally) command(what string, j runner.Job) string {
+	return runner.WithMutant(runner.CommandLine(what, j), t.mutant)
+}
+
 // compare returns the commands that show where two runs of a seed differ.
-func compare(a, b runner.Job) []string {
+func (t *tally) compare(a, b runner.Job) []string {
 	traced := func(j runner.Job, dir string) string {
-		return strings.Join(runner.RuntimeSettings(j.Other), " ") + " " + runner.CommandLine("replay", j) + " --trace --out " + dir
+		return strings.Join(runner.RuntimeSettings(j.Other), " ") + " " + t.command("replay", j) + " --trace --out " + dir
 	}
 	return []string{
 		traced(a, "out/a"), traced(b, "out/b"), fmt.Sprintf("diff out/a/seed-%d.trace out/b/seed-%d.trace", a.Seed, b.Seed),

@@ -42,7 +42,7 @@ func TestFailureCommandsAreRunnable(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			all := newTally()
-			var failures []failure
+			var failures []*failure
 			for _, o := range c.outcomes {
 				failures = append(failures, all.add(o, !o.Job.Pebble)...)
 			}

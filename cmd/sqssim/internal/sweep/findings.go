@@ -1,0 +1,74 @@
+package sweep
+
+import (
+	"cmp"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"sqsd/cmd/internal/findings"
+	"sqsd/cmd/sqssim/internal/runner"
+	"sqsd/sim/mutants"
+)
+
+// Findings records the failures of a sweep, if one is given, and lists the open findings.
+func Findings(args []string) error {
+	flags := flag.NewFlagSet("findings", flag.ExitOnError)
+	from := flags.String("add", "", "add the new causes of failure in this `file`, from sweep --summary, to "+findings.File)
+	if err := runner.ParseFlags(flags, args); err != nil {
+		return err
+	}
+	root, err := mutants.SourceRoot()
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(root, findings.File)
+	list, err := findings.Read(file)
+	if err != nil {
+		return err
+	}
+	known := len(list)
+	if runner.IsSet(flags, "add") {
+		if err := addFindings(&list, *from); err != nil {
+			return err
+		}
+	}
+	if len(list) > known {
+		if err := list.Write(file); err != nil {
+			return err
+		}
+	}
+	fmt.Printf("%vfindings: %d open, %d added, %d blocking a release\n", list, len(list), len(list)-known, len(list.Blocking()))
+	return nil
+}
+
+// addFindings adds the shortest run of each cause in a summary.
+func addFindings(list *findings.List, file string) error {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	var sum summary
+	if err := json.Unmarshal(content, &sum); err != nil || sum.Commit == "" || len(sum.Profiles) == 0 {
+		return fmt.Errorf("%s is not the summary of a sweep: write one with sqssim sweep --summary", file)
+	}
+	if sum.Mutant != "" {
+		return fmt.Errorf("%s has the failures of mutant %q, which are deliberate: add a sweep without --mutant", file, sum.Mutant)
+	}
+	for _, g := range sum.Failures {
+		for _, r := range g.Runs {
+			cause := g.Kind
+			if g.Violation != nil {
+				cause = causeOf(g.Violation) // Kind also has a guarantee, which can vary between the seeds
+			}
+			if r.Commands == nil { // a summary of 0.5.0
+				r.Commands = []string{runner.CommandLine("replay", runner.Job{Seed: r.Seed, Profile: r.Profile})}
+			}
+			// A known minor headline must not hide a strict violation behind it.
+			list.Add(findings.Finding{Cause: cmp.Or(r.StrictCause, cause), Commit: sum.Commit, Seed: r.Seed, Commands: r.Commands})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,45 @@
+package sweep
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sqsd/cmd/internal/findings"
+	"sqsd/cmd/sqssim/internal/runner"
+	"sqsd/sim"
+)
+
+func TestFindingsGainEachNewCauseOnce(t *testing.T) {
+	t.Chdir(t.TempDir())
+	must(t, os.WriteFile("go.mod", nil, 0o644))
+	must(t, os.Mkdir("sim", 0o755))
+	must(t, findings.List{{State: "minor", Note: "Brief.", Cause: "node … is late", Commit: "old", Seed: 9}}.Write(findings.File))
+	outcomes := []runner.Outcome{finished(1, 1, late), finished(2, 1, late, lost), finished(3, 1, lost), {Err: runner.ErrHung}}
+	sum := judged(t, outcomes, nil).summary()
+	sum.Commit, sum.Profiles = "new", []sim.Profile{sim.Lite}
+	must(t, sum.write("summary.json"))
+	for range 2 {
+		must(t, Findings([]string{"--add", "summary.json"}))
+	}
+	const want = `minor      seed 9, commit old: node … is late
+untriaged  seed 2, commit new: lost
+untriaged  seed 0, commit new: hung
+`
+	if list, err := findings.Read(findings.File); list.String() != want || !strings.HasSuffix(list[1].Commands[0], "2 --profile lite") {
+		t.Errorf("got %#v, %v", list, err)
+	}
+}
+
+func TestFindingsComeOnlyFromSweepsOfTheProduct(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "summary.json")
+	for content, want := range map[string]string{
+		"## Sweep": "not the summary", "{}": "not the summary", `{"commit": "a", "profiles": ["lite"], "mutant": "a-bug"}`: "deliberate",
+	} {
+		must(t, os.WriteFile(file, []byte(content), 0o644))
+		if err := addFindings(new(findings.List), file); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", content, err, want)
+		}
+	}
+}

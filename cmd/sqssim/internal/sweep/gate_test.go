@@ -1,0 +1,147 @@
+package sweep
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"sqsd/cmd/sqssim/internal/runner"
+	"sqsd/model"
+	"sqsd/sim"
+)
+
+var (
+	late = violation(model.Live, "node %d is late", 1)
+	lost = model.NewViolation(model.ByInvariants, model.Durable, "", "", "lost")
+)
+
+// finished returns the outcome of a run with a trace hash and some violations, the headline first.
+func finished(seed, hash uint64, violations ...*model.Violation) runner.Outcome {
+	o := runner.Outcome{Job: runner.Job{Seed: seed, Profile: sim.Lite}, Result: runner.Result{Seed: seed, Hash: hash}}
+	if len(violations) > 0 {
+		o.Result.Violation, o.Result.Also = violations[0], violations[1:]
+	}
+	return o
+}
+
+// judged returns a sweep with some outcomes, whose base has others.
+func judged(t *testing.T, change, base []runner.Outcome) *sweeping {
+	s := newSweep(t, 0)
+	s.total = newTally()
+	s.gate = &gate{runOnBase: func(jobs []runner.Job) (outcomes []runner.Outcome, _ error) {
+		for _, j := range jobs {
+			for _, o := range base {
+				if o.Job == j {
+					outcomes = append(outcomes, o)
+				}
+			}
+		}
+		return outcomes, nil
+	}}
+	for _, o := range change {
+		for _, f := range s.total.add(o, true) {
+			s.gate.judge(f)
+		}
+	}
+	return s
+}
+
+func TestGateClassifiesFailures(t *testing.T) {
+	type runs = []runner.Outcome
+	once := func(hash uint64, v ...*model.Violation) runs { return runs{finished(1, hash, v...)} }
+	twice := func(a, b uint64, v ...*model.Violation) runs {
+		both := append(once(a, v...), once(b, v...)...)
+		both[1].Job.Other = true
+		return both
+	}
+	ended := func(err error) runs { return runs{{Job: finished(1, 0).Job, Err: err}} }
+	by := func(c model.Checker) runs { return once(1, model.NewViolation(c, model.Live, "", "", "wrong")) }
+	panicked := func(line, why string) *model.Violation {
+		v := violation(model.NoSilentCorruption, "panic: %s\n%s", why, line)
+		v.Panic = line
+		return v
+	}
+	headlineOnly := once(1, late)
+	headlineOnly[0].Result.Also = nil
+	const inherited, other, strict = "inherited: ", "new: ", "new, strict: "
+	for name, c := range map[string]struct {
+		change, base runs
+		want         string
+	}{
+		"same run":                {once(1, lost), once(1, lost), inherited + "the base fails in the same way, with the same trace"},
+		"same cause":              {once(1, late), once(2, violation(model.Live, "node %d is late", 2)), inherited},
+		"reworded check":          {once(1, late), once(1, violation(model.Live, "slow")), inherited},
+		"other cause":             {once(1, late), once(2, violation(model.Live, "slow")), other + "the base fails in another way (slow)"},
+		"other check, same trace": {once(1, lost), once(1, late), strict},
+		"monitor":                 {by(model.ByMonitor), once(2), other + "the base passes, with another trace"},
+		"final check":             {by(model.ByFinalCheck), once(1), other},
+		"invariants":              {by(model.ByInvariants), once(2), strict},
+		"porcupine":               {by(model.BySearch), once(2), strict},
+		"specification":           {by(model.ByReplay), once(2), strict},
+		"checker without a tier":  {by("future"), once(2), strict},
+		"loss behind new outage":  {once(1, late, lost), once(2), strict},
+		"loss behind old outage":  {once(1, late, lost), once(1, late), strict},
+		"old loss behind outage":  {once(1, late, lost), once(2, late, lost), inherited},
+		"old worker, same trace":  {once(1, late, lost), headlineOnly, inherited},
+		"old worker, other trace": {once(2, late, lost), headlineOnly, strict},
+		"moved panic":             {once(1, panicked("a.go:1", "index 3")), once(2, panicked("a.go:9", "index 4")), inherited},
+		"other panic":             {once(1, panicked("a.go:1", "index 3")), once(1, panicked("a.go:1", "nil map")), strict},
+		"new hang":                {ended(runner.ErrHung), once(1, late), strict},
+		"old hang":                {ended(runner.ErrHung), ended(runner.ErrHung), inherited},
+		"crash instead of hang":   {ended(runner.ErrDied), ended(runner.ErrHung), strict},
+		"new nondeterminism":      {twice(1, 2), twice(1, 1), strict},
+		"old nondeterminism":      {twice(1, 2), twice(3, 4), inherited},
+		"hidden nondeterminism":   {twice(1, 2, late), twice(1, 1, late), strict},
+		"new profile":             {once(1, late), nil, other + "the base has no profile lite"},
+	} {
+		all := judged(t, c.change, c.base).total.failures
+		if got := all[len(all)-1].onBase.Text; !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestFailureIsNewIfBaseCannotRun(t *testing.T) {
+	g := gate{runOnBase: func([]runner.Job) ([]runner.Outcome, error) { return nil, errors.New("syntax error") }}
+	f := &failure{broken: late}
+	if g.judge(f); !g.rejects() || !strings.Contains(f.onBase.Text, "syntax error") {
+		t.Errorf("got %+v", f.onBase)
+	}
+}
+
+func TestGateToleratesOnlyTheStatedFailures(t *testing.T) {
+	three := []runner.Outcome{finished(1, 1, late), finished(2, 1, late), finished(3, 1, late)}
+	for name, c := range map[string]struct {
+		change, base []runner.Outcome
+		passes       bool
+	}{
+		"three new":            {three, nil, false},
+		"one inherited":        {three, three[:1], true},
+		"two new, one rerun":   {[]runner.Outcome{three[0], three[1], three[1]}, nil, true},
+		"one new, but strict ": {[]runner.Outcome{finished(1, 1, lost)}, nil, false},
+	} {
+		s := judged(t, c.change, c.base)
+		if s.gate.Tolerate = 2; s.passes(s.summary()) != c.passes {
+			t.Errorf("%s: got %+v, want passes = %t", name, s.gate, c.passes)
+		}
+	}
+}
+
+func TestInterruptedGateDoesNotPass(t *testing.T) {
+	s := judged(t, nil, nil)
+	if s.interrupted = true; s.passes(s.summary()) {
+		t.Error("the gate passed")
+	}
+}
+
+func TestGateWarnsIfMostTracesShift(t *testing.T) {
+	for hash, warns := range map[uint64]bool{1: false, 2: true} {
+		s := judged(t, []runner.Outcome{finished(1, 1, late), finished(2, 1), finished(3, 1)},
+			[]runner.Outcome{finished(1, 2), finished(2, 2), finished(3, hash)})
+		s.gate.sampleTraces(&s.total)
+		var out strings.Builder
+		if s.gate.print(&out); s.gate.Compared != 2 || strings.Contains(out.String(), "means little") != warns {
+			t.Errorf("want warning = %t in\n%s", warns, &out)
+		}
+	}
+}

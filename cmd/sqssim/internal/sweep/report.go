@@ -1,0 +1,82 @@
+package sweep
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"sqsd/cmd/internal/text"
+)
+
+const (
+	reportFile = "summary.md"
+	// These limits keep a report below 1 MiB, the limit of a job summary in GitHub Actions.
+	reportedFailures, reportedText = 30, 2000
+	// explainedCauses limits the time for shrinking, which takes up to a minute per cause.
+	explainedCauses = 6
+)
+
+// ranked returns the failures that matter most first: new before inherited, strict before others, and then the shortest runs.
+func (t *tally) ranked() []*failure {
+	rank := func(f *failure) []int {
+		switch {
+		case f.onBase.Inherited:
+			return []int{2, f.events}
+		case f.strictCause() == "":
+			return []int{1, f.events}
+		}
+		return []int{0, f.events}
+	}
+	return slices.SortedStableFunc(slices.Values(t.failures), func(a, b *failure) int { return slices.Compare(rank(a), rank(b)) })
+}
+
+// markdown returns the verdict, the failures and the totals. Every variable text is in a code block.
+func (s *summary) markdown(verdict string, failures []*failure) []byte {
+	var page, totals strings.Builder
+	section := func(heading, content string) {
+		fmt.Fprintf(&page, "%s\n\n", heading)
+		for line := range strings.Lines(content) {
+			fmt.Fprintf(&page, "    %s\n", text.Escape(strings.ReplaceAll(strings.TrimSuffix(line, "\n"), "\t", "  "))) // no text can end this block
+		}
+		page.WriteByte('\n')
+	}
+	s.printTotals(&totals)
+	section("## Sweep "+verdict, totals.String())
+	if len(failures) > 0 && s.Commit != unknownCommit {
+		section("Run the commands below at this commit:", s.Commit)
+	}
+	for _, f := range failures[:min(len(failures), reportedFailures)] {
+		section(fmt.Sprintf("### Seed %d", f.job.Seed),
+			fmt.Sprintf("%.*s\n%.*s\n%s", reportedText, f.text, reportedText, f.onBase.Text, strings.Join(f.commands, "\n")))
+	}
+	if more := len(failures) - reportedFailures; more > 0 {
+		fmt.Fprintf(&page, "The log has %d more failures.\n", more)
+	}
+	return []byte(page.String())
+}
+
+// explain writes a shrunk plan and a failure page for each cause that is not inherited. An error does not change the sweep's verdict.
+func (s *sweeping) explain(ctx context.Context) {
+	done := map[string]bool{}
+	for _, f := range s.total.ranked() {
+		if f.broken == nil || f.onBase.Inherited || done[f.cause] || len(done) == explainedCauses || ctx.Err() != nil {
+			continue
+		}
+		done[f.cause] = true
+		seed := fmt.Sprint(f.job.Seed)
+		page := filepath.Join(s.reportDir, "seed-"+seed+".html")
+		fmt.Printf("shrinking seed %s, and writing %s\n", seed, page)
+		command := exec.CommandContext(ctx, s.program, "explain", "--seed", seed, "--profile", string(f.job.Profile), "--out", page,
+			"--workers", fmt.Sprint(s.workers), "--mutant="+s.mutant)
+		if f.job.Pebble {
+			command.Args = append(command.Args, "--store", "pebble")
+		}
+		if out, err := command.CombinedOutput(); command.ProcessState.ExitCode() != 1 { // the status of a failing run
+			fmt.Fprintf(os.Stderr, "cannot explain seed %s: %v\n%s", seed, err, out)
+		}
+	}
+}
