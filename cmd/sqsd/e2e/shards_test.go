@@ -16,6 +16,9 @@ func TestSingleNodeServerSplitsShards(t *testing.T) {
 	if code, said := runShards(t, p.dir, "2"); code != exitOK || !strings.HasSuffix("\n"+said, "\n2 shards\n") {
 		t.Errorf("sqsd shards 2 exits with %d and says\n%s", code, said)
 	}
+	if said, _ := runCLI(t, "doctor", "--data-dir", p.dir); strings.Contains(said, "split is in progress") {
+		t.Errorf("after the split, sqsd doctor says\n%s", said)
+	}
 }
 
 func TestShardSplitWithoutQuorumReportsAnUnknownOutcome(t *testing.T) {

@@ -129,15 +129,9 @@ func (s *Status) ShardOf(queue string) ShardStatus {
 	return s.ShardList[node.OwnerOf(queue, s.InitialShards, s.Shards)]
 }
 
-// isSplitting reports whether the parent of an added shard has not completed its split. Before format 4 it may run on a release that does
-// not say so.
-func isSplitting(totals []host.Total, initial, shards int) bool {
-	for added := initial; added < shards; added++ {
-		if slices.ContainsFunc(totals, func(t host.Total) bool {
-			return t.Shard == node.ParentOf(node.ShardID(added), initial) && t.Format >= codec.FormatSplitProgress && t.Split <= added
-		}) {
-			return true
-		}
-	}
-	return false
+// isSplitting follows the verdict, because moved queues depend on their old shards until the registry records the split. Before format 4
+// the nodes may run a release that never does.
+func isSplitting(verdict *health.Verdict, totals []host.Total) bool {
+	return len(verdict.Of(health.Splitting)) > 0 &&
+		slices.ContainsFunc(totals, func(t host.Total) bool { return t.Format >= codec.FormatSplitProgress })
 }

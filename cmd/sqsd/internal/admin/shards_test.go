@@ -6,8 +6,28 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/health"
+	"sqsd/node/host"
 )
+
+func TestSplitLastsUntilTheVerdictEndsIt(t *testing.T) {
+	pending := &health.Verdict{Problems: []health.Problem{{Kind: health.Splitting}}}
+	for name, c := range map[string]struct {
+		verdict *health.Verdict
+		shard   node.Status
+		want    bool
+	}{
+		"only the queues have moved":   {pending, node.Status{Format: node.NewestFormat}, true},
+		"the parent does not respond":  {pending, node.Status{Shard: 1, Format: node.NewestFormat}, true},
+		"the registry has recorded it": {&health.Verdict{}, node.Status{Format: node.NewestFormat}, false},
+		"no node may ever record it":   {pending, node.Status{Format: codec.FormatSplits}, false},
+	} {
+		if got := isSplitting(c.verdict, []host.Total{{Status: c.shard, Split: 2}}); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
 
 func TestWithoutQuorumUsesHealthVerdict(t *testing.T) {
 	s := Status{Health: &health.Verdict{Problems: []health.Problem{

@@ -37,7 +37,7 @@ type Status struct {
 	Removed int            `json:"removed,omitzero"` // equal to Shards if the node was removed from the cluster
 	Queues  int            `json:"queues"`
 	ToMove  int            `json:"queuesToMove,omitzero"` // queues left to move in a shard split
-	// Splitting is true until every added shard has received all its queues. They are counted only once their old shard knows of it.
+	// Splitting is true until the node registry records that every added shard has all its queues. ToMove can be 0 meanwhile.
 	Splitting bool `json:"splitting,omitzero"`
 	// BytesToMove estimates their size, and BytesCopied is how much has been copied of those that are moving now.
 	BytesToMove uint64 `json:"bytesToMove,omitzero"`
@@ -181,7 +181,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 		}
 	}
 	now.markSlowNodes()
-	now.Splitting = isSplitting(totals, o.node.Host.InitialShards(), now.Shards)
+	now.Splitting = isSplitting(now.Health, totals)
 	now.addGroups(survey, totals)
 	return now, nil
 }

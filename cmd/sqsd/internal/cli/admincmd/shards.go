@@ -105,7 +105,7 @@ func (s *session) shardsNow(cmd *cobra.Command) (shardsNow, error) {
 	return shardsNow{now.Shards, now.ToMove, now.TargetShards, now.SplitWaitsFor(), now.BytesToMove, now.BytesCopied, now.Splitting}, err
 }
 
-// awaitShards shows the progress of adding shards, until all queues have migrated.
+// awaitShards shows the progress of adding shards, until the split is complete.
 func (s *session) awaitShards(cmd *cobra.Command, wanted int) error {
 	for said, saidAt := "", time.Now(); ; {
 		now, err := s.shardsNow(cmd)
