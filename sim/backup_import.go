@@ -28,8 +28,8 @@ import (
 // runs the command again at another node. After a success it runs it once more, and then makes a backup: see backup_import_check.go.
 //
 // Blind spots: no queue is deleted during its import, no file in an old format resumes a shard, and the wrong files that a waiting shard is
-// offered have no messages. Encrypted messages and lines over 64 KiB meet no faults. Warnings about subscriptions and waiting shards are
-// not checked. Few files end with deduplication IDs, and a queue rarely survives in the other shard of a split.
+// offered have no messages. Encrypted messages and lines over 64 KiB meet no faults. Few warnings about subscriptions and waiting shards
+// are checked. Few files end with deduplication IDs, and a queue rarely survives in the other shard of a split.
 
 var importWorkload = workload{
 	stream: "import windows", draw: func(p *Plan, r engine.Random) { p.importWindow = oneOf(r, 400, 400, 1500, 1500, 1<<20) },

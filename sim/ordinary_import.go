@@ -41,6 +41,7 @@ type repeatedImport struct {
 	queue, topic string
 	subscription string
 	newer        []byte // a backup with the changed settings and the added messages
+	subscribers  []byte // a backup in which the queue has a grant for the topic, and the topic's deleted subscriber exists
 }
 
 const importedPolicy = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*"}]}`
@@ -63,7 +64,7 @@ func repeatImport(i *importJob, at *process) {
 	r := &repeatedImport{importJob: i, queue: i.rename(name), topic: i.prefix + "news.fifo"}
 	r.restarted = restorable{}
 	r.writeFiles(at.hardware.wall())
-	r.runSteps(at, r.interrupt, r.complete, r.planTooEarly, r.changeSettings, r.addMessages, r.repeat)
+	r.runSteps(at, r.interrupt, r.complete, r.planTooEarly, r.planSubscribers, r.changeSettings, r.addMessages, r.repeat)
 }
 
 func (r *repeatedImport) writeFiles(now wire.Time) {
@@ -80,24 +81,32 @@ func (r *repeatedImport) writeFiles(now wire.Time) {
 		}
 		return lines
 	}
-	file := func(id string, messages int, lines ...[]byte) []byte {
+	file := func(id string, queues, messages int, lines ...[]byte) []byte {
 		header := backupLine("archive", backup.Header{Format: 2, ID: r.prefix + id, Account: account, Region: region})
-		return sealBackup(append(header, slices.Concat(lines...)...), backup.Summary{Queues: 1, Messages: messages})
+		return sealBackup(append(header, slices.Concat(lines...)...), backup.Summary{Queues: queues, Messages: messages})
 	}
 	attributes := wire.DefaultAttributes(wire.IsFIFO(r.queue)).With(wire.AttrMessageRetentionPeriod, "3600")
 	tags := wire.Pairs{{Name: "team", Value: "old"}}
-	r.file = file("old", half,
-		backupLine("queue", queue.BackupQueue{Name: r.queue, Attributes: attributes.With(wire.AttrPolicy, importedPolicy), Tags: tags}),
+	deleted, filter := r.prefix+"deleted", wire.Pairs{}.With(wire.AttrFilterPolicy, `{"ip":["::1"]}`) // format 5 has changed its meaning
+	orphan := backupLine("subscription",
+		queue.BackupSubscription{Topic: r.topic, ID: importedID(first + 1), Endpoint: arnOf(deleted), Attributes: filter})
+	topic := slices.Concat(
 		backupLine("topic", queue.BackupTopic{Name: r.topic, Attributes: wire.Pairs{}.With(wire.AttrPolicy, importedPolicy), Tags: tags}),
-		backupLine("subscription", queue.BackupSubscription{Topic: r.topic, ID: r.subscription, Endpoint: arnOf(r.queue)}),
-		messages(first, now-30*day, 0))
+		backupLine("subscription", queue.BackupSubscription{Topic: r.topic, ID: r.subscription, Endpoint: arnOf(r.queue)}), orphan)
+	grant, _ := wire.GrantTopics("", arnOf(r.queue), []string{wire.TopicARN(region, account, r.topic)}) // the empty policy is valid
+	r.subscribers = file("subscribers", 2, 0,
+		backupLine("queue", queue.BackupQueue{Name: r.queue, Attributes: attributes.With(wire.AttrPolicy, grant)}),
+		backupLine("queue", queue.BackupQueue{Name: deleted}), topic)
+	r.file = file("old", 1, half,
+		backupLine("queue", queue.BackupQueue{Name: r.queue, Attributes: attributes.With(wire.AttrPolicy, importedPolicy), Tags: tags}),
+		topic, messages(first, now-30*day, 0))
 	changed := slices.Concat(
 		backupLine("queue", queue.BackupQueue{Name: r.queue, Attributes: wire.MergeAttributes(attributes, changedAttributes), Tags: changedTags}),
-		backupLine("topic", queue.BackupTopic{Name: r.topic, Tags: changedTags}))
+		backupLine("topic", queue.BackupTopic{Name: r.topic, Tags: changedTags}), orphan)
 	added := messages(first+half, now-day, 0)
-	r.newer, r.began = file("newer", half, changed, added), r.world.Now()
+	r.newer, r.began = file("newer", 1, half, changed, added), r.world.Now()
 	restarted := messages(first, now-wire.Time(dedup.Milliseconds()), now-30*day)
-	r.content, _ = readBackup(file("result", 2*half, changed, restarted, added)) // the imports read the same kinds of lines
+	r.content, _ = readBackup(file("result", 1, 2*half, changed, restarted, added)) // the imports read the same kinds of lines
 }
 
 // restartedMessage gives a message the start of its retention that the import has chosen. checkMessages requires that it survives. The
@@ -168,6 +177,26 @@ func (r *repeatedImport) planTooEarly(ctx context.Context, at *process) error {
 		engine.Violate(model.Durable, r.queue, "an import would drop messages that the backup's retention period keeps")
 	}
 	return err
+}
+
+// planSubscribers tries a backup whose subscriptions all exist, as a whole and with the topic's name.
+func (r *repeatedImport) planSubscribers(ctx context.Context, at *process) error {
+	whole, err := r.restore(ctx, at, r.subscribers, backup.Selection{DryRun: true})
+	if err != nil {
+		return err
+	}
+	switch named, err := r.restore(ctx, at, r.subscribers, backup.Selection{DryRun: true, Topics: []string{r.topic}}); {
+	case err != nil:
+		return err
+	case len(whole.Problems) == 0:
+		engine.Violate(model.FanOut, "", "an import would let topic %s deliver to a deleted queue again", r.topic)
+	case len(whole.Granted) != 0 || len(named.Granted) != 1:
+		engine.Violate(model.FanOut, "", "an import would restore %d grants, and %d with --topic, want 0 and 1",
+			len(whole.Granted), len(named.Granted))
+	case !strings.Contains(fmt.Sprint(whole.Warnings), "matches other messages"):
+		engine.Violate(model.FanOut, "", "an import does not warn that a filter policy of topic %s has changed its meaning", r.topic)
+	}
+	return nil
 }
 
 func (r *repeatedImport) changeSettings(ctx context.Context, at *process) error {
