@@ -205,6 +205,7 @@ func (q *command) serve(s *service) {
 		return
 	}
 	s.barrier = max(s.barrier, queue.BarrierOf(q.req))
+	s.adoptLead(q.req)
 	if !s.mayEnqueue(&q.request, q.raw) {
 		return
 	}

@@ -3,6 +3,9 @@ package node
 import (
 	"time"
 
+	"sqsd/node/codec"
+	"sqsd/node/internal/clocks"
+	"sqsd/node/queue"
 	"sqsd/node/topology"
 	"sqsd/wire"
 )
@@ -57,6 +60,15 @@ func (r *Replica) now() wire.Time {
 		c.base, c.at = latest, elapsed
 	}
 	return max(t, latest)
+}
+
+// adoptLead moves the leader's time to that of a queue which arrives from a shard whose time is far ahead. The queue would otherwise stay
+// frozen until this shard reaches that time. The next entry's reprieve records the lead, so no message expires early.
+func (r *Replica) adoptLead(req wire.Request) {
+	chunk, ok := req.(*queue.IngestCommand)
+	if ok && !chunk.IsPrecopy() && r.applied.Format >= codec.FormatReprieve && chunk.Since-r.now() > timeOf(clocks.Agreement) {
+		r.clock.base, r.clock.at = chunk.Since, r.elapsed()
+	}
 }
 
 // checkWallClock detects a jump of this node's wall clock. Peer offsets are relative to the monotonic clock, so they remain valid.

@@ -7,6 +7,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/internal/clocks"
+	"sqsd/node/queue"
 	"sqsd/node/task"
 	"sqsd/wire"
 )
@@ -259,6 +260,20 @@ func TestPersistentClockJumpIsAdoptedWithoutExpiringMessages(t *testing.T) {
 	w.run(time.Second)
 	w.now += clocks.SyncGrace
 	w.checkServesRightTime()
+}
+
+func TestAddedShardInheritsAFutureHoldOnlyFromAnOperator(t *testing.T) {
+	for name, c := range map[string]struct{ parentTime, ownTime, want wire.Time }{
+		"a doubt":               {100, 100, 100},
+		"a clock that is ahead": {100, 50, 0},
+		"an operator":           {50, 50, 100},
+	} {
+		var shared SharedTime
+		shared.record(queue.Reprieve{HeldAt: 100}, c.parentTime)
+		if got := shared.inherit(queue.Reprieve{}, c.ownTime).HeldAt; got != c.want {
+			t.Errorf("%s: held at %d, want %d", name, got, c.want)
+		}
+	}
 }
 
 func TestAddedShardInheritsExpiryPostponement(t *testing.T) {

@@ -17,9 +17,11 @@ import (
 // use.
 type SharedTime struct {
 	decided atomic.Pointer[clocks.Time]
+	// canPostpone is set once any replica has a format with reprieves. The replica that decides may be outside its shard, and have none.
+	canPostpone atomic.Bool
 
-	mu                  sync.Mutex // serializes decisions, and guards the following fields
-	heldAt, restartedAt wire.Time  // see inherit
+	mu                             sync.Mutex // serializes decisions, and guards the following fields
+	heldAt, heldUntil, restartedAt wire.Time  // see record
 }
 
 func (s *SharedTime) get() clocks.Time {
@@ -76,10 +78,13 @@ func (r *Replica) tickClusterTime() {
 	if r.clock.ticks == 0 || !r.members.IsOnly(r.cfg.Node) {
 		r.time.soleSince = r.elapsed()
 	}
+	if r.applied.Format >= codec.FormatReprieve {
+		r.time.canPostpone.Store(true)
+	}
 	if t := r.time.get(); t.Source == clocks.Unknown || t.At/r.cfg.Tick != r.elapsed()/r.cfg.Tick {
 		r.decideTime()
 	}
-	r.time.inherit(r.machine.Reprieve())
+	r.time.record(r.machine.Reprieve(), max(r.machine.Now(), timeOf(r.time.get().Offset+r.elapsed())))
 	r.warnOfDispute()
 }
 
@@ -92,7 +97,7 @@ func (r *Replica) decideTime() clocks.Time {
 	readings := clocks.Readings{
 		At: now, Own: durationOf(wall) - now, Nodes: len(others) + 1, Precision: r.cfg.MaxSkew,
 		SoleVoter:   r.members.IsOnly(r.cfg.Node) && (len(others) == 0 || now-r.time.soleSince >= r.electionTimeout()),
-		CanPostpone: r.applied.Format >= codec.FormatReprieve, Policy: r.cfg.expiryPolicy(),
+		CanPostpone: r.time.canPostpone.Load(), Policy: r.cfg.expiryPolicy(),
 	}
 	for _, id := range others {
 		if r.knowsClockOf(id) {

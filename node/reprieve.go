@@ -22,7 +22,7 @@ func (r *Replica) nextReprieve(format Format, now wire.Time) *queue.Reprieve {
 		return nil
 	}
 	if int(r.cfg.Shard) >= r.cfg.Shards { // a split brings messages from before this shard existed
-		s.Reprieve = r.time.inherit(s.Reprieve)
+		s.Reprieve = r.time.inherit(s.Reprieve, now)
 	}
 	next := clocks.Postpone(t, r.cfg.expiryPolicy(), s)
 	next.Unconfirmed = next.Unconfirmed && format >= codec.FormatUnconfirmedTime
@@ -36,12 +36,27 @@ func (c *Config) expiryPolicy() clocks.Policy {
 	return clocks.Policy{Hold: c.HoldExpiry, TrustOnlyClock: c.TrustClock}
 }
 
-// inherit records the times of a replica's reprieve, and returns it with the latest times of any replica on this node.
-func (s *SharedTime) inherit(own queue.Reprieve) queue.Reprieve {
+// record notes a replica's reprieve for the shards that splits add. A hold that is dated after the replica's time is an operator's.
+func (s *SharedTime) record(own queue.Reprieve, now wire.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.heldAt, s.restartedAt = max(s.heldAt, own.HeldAt), max(s.restartedAt, own.RestartedAt)
-	own.HeldAt, own.RestartedAt = s.heldAt, s.restartedAt
+	s.restartedAt = max(s.restartedAt, own.RestartedAt)
+	if own.HeldAt > now {
+		s.heldUntil = max(s.heldUntil, own.HeldAt)
+	} else {
+		s.heldAt = max(s.heldAt, own.HeldAt)
+	}
+}
+
+// inherit returns a reprieve with the latest times of any replica on this node. It omits a hold by a clock that was ahead, which would look
+// like an operator's and last for as long as that clock's error.
+func (s *SharedTime) inherit(own queue.Reprieve, now wire.Time) queue.Reprieve {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	own.HeldAt, own.RestartedAt = max(own.HeldAt, s.heldUntil), max(own.RestartedAt, s.restartedAt)
+	if s.heldAt <= now {
+		own.HeldAt = max(own.HeldAt, s.heldAt)
+	}
 	return own
 }
 

@@ -18,7 +18,7 @@ import (
 // happens meanwhile. The chaos phase cannot check this, because a replica that has been partitioned may not know what its peers need.
 //
 // Blind spots: only unit tests check the throttle of a replay, that stalled writes lift a throttle, and the pacing of a snapshot by the
-// disk. No two snapshots compete for one disk, and few seeds hide the outcome of a proposal in a snapshot.
+// disk. Few seeds hide the outcome of a proposal in a snapshot.
 
 var absenceWorkload = workload{
 	stream: "retention", draw: (*Plan).drawRetention,

@@ -21,22 +21,26 @@ func clockPhase(w *World) {
 	if !w.plan.trials {
 		return
 	}
+	t := newFiveNodeTrial(r)
+	oneOf(r, t.bootMinorityWrong, t.bootMinorityWrong, t.returnFromHoliday, t.deadLetterEarlyStamp, t.creepAhead)()
+	if r := w.stream("ends of clock guards"); r.Chance(30) {
+		t := newFiveNodeTrial(r)
+		oneOf(r, t.bootWithDueTimers, t.leapAhead, t.splitAfterWrongBoot)()
+	}
+}
+
+func newFiveNodeTrial(r engine.Random) *clockTrial {
 	t := newClockTrial(r, 5, 3, node.NewestFormat)
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
 	t.send()
-	oneOf(r, t.bootMinorityWrong, t.bootMinorityWrong, t.returnFromHoliday, t.deadLetterEarlyStamp, t.creepAhead)()
+	return t
 }
 
 // deadLetterEarlyStamp moves a message that the minority has stamped days too early to a shard whose time was always right.
 func (t *clockTrial) deadLetterEarlyStamp() {
 	const target = "r" // in shard 1
 	t.story = "two clocks of five were behind"
-	for _, n := range t.nodes {
-		c := n.config
-		c.Shard, c.Peers, c.Join = 1, []node.NodeID{5}, c.Node != 5
-		t.addNode(c)
-	}
-	other := t.nodes[len(t.nodes)-1]
+	other := t.addShard(1, 5)[4]
 	other.call(&wire.CreateQueueRequest{QueueName: target})
 	policy := wire.RedrivePolicy{TargetARN: wire.QueueARN(region, account, target), MaxReceiveCount: 1}
 	q := wire.QueueRef{Name: "q"}
@@ -87,6 +91,7 @@ func (t *clockTrial) creepAhead() {
 	t.restartAll()
 	for range 8 {
 		t.wrong += 50 * time.Second
+		t.run(2 * time.Second) // two steps between entries would look like a downtime, which starts a hold
 		t.send()
 	}
 	t.checkKept()

@@ -51,6 +51,7 @@ type trialNode struct {
 	config  node.Config
 	disk    disk.Disk
 	replica *node.Replica
+	muted   bool // its frames are lost
 }
 
 func soleVoterPhase(w *World) {
@@ -137,6 +138,16 @@ func (t *clockTrial) addNode(c node.Config) {
 	n := &trialNode{trial: t, config: c, disk: memdisk.Open(func(done func()) { t.inFlight = append(t.inFlight, done) })}
 	t.nodes = append(t.nodes, n)
 	n.start()
+}
+
+// addShard opens a second shard on every node, and returns its replicas.
+func (t *clockTrial) addShard(shard node.ShardID, voters ...node.NodeID) []*trialNode {
+	for _, n := range t.nodes {
+		c := n.config
+		c.Shard, c.Peers, c.Join = shard, voters, !slices.Contains(voters, c.Node)
+		t.addNode(c)
+	}
+	return t.nodes[len(t.nodes)/2:]
 }
 
 func (t *clockTrial) awaitLeader() {
@@ -237,7 +248,7 @@ func (n *trialNode) Now() wire.Time {
 }
 
 func (n *trialNode) Send(to node.NodeID, shard node.ShardID, frame []byte) {
-	if t := n.trial; !t.cutOff || (to > t.quorum) == (n.config.Node > t.quorum) {
+	if t := n.trial; !n.muted && (!t.cutOff || (to > t.quorum) == (n.config.Node > t.quorum)) {
 		i := slices.IndexFunc(t.nodes, func(m *trialNode) bool { return m.config.Node == to && m.config.Shard == shard })
 		t.inFlight = append(t.inFlight, func() { t.nodes[i].replica.Deliver(n.config.Node, frame) })
 	}

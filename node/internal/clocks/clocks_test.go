@@ -107,11 +107,21 @@ func TestPostponeAfterDowntime(t *testing.T) {
 	}
 }
 
-func TestSmallStepsOfAMinorityAddUp(t *testing.T) {
-	var now Time
-	for _, clock := range []time.Duration{0, 50 * second, 100 * second} {
-		if now = Decide(now, read(5, clock, clock)); (now.steppedAt != 0) != (clock > largeError) {
-			t.Errorf("after steps of %v in all: %+v", clock, now)
+func TestSmallStepsOfAMinorityAddUpInABusyShard(t *testing.T) {
+	for _, step := range []time.Duration{second, 7 * second, 50 * second} {
+		var now Time
+		s := Shard{At: time.Hour, Next: wire.Time(time.Hour.Milliseconds()), Stamped: true}
+		for clock := time.Duration(0); clock <= largeError+step; clock += step {
+			r := read(5, clock, clock)
+			s.At += second
+			r.At, s.Previous, s.Next = s.At, s.Next, wire.Time((s.At + clock).Milliseconds())
+			now = Decide(now, r)
+			if s.Reprieve = Postpone(now, Policy{}, s); (s.Reprieve.RestartedAt != 0) != (clock > largeError) {
+				t.Errorf("after %v in steps of %v: %+v", clock, step, s.Reprieve)
+			}
+		}
+		if s.Previous, s.Next = s.Next, s.Next+1; Postpone(now, Policy{}, s) != s.Reprieve {
+			t.Errorf("steps of %v restart the retention twice", step)
 		}
 	}
 }

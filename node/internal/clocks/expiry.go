@@ -58,7 +58,11 @@ func Postpone(t Time, p Policy, s Shard) queue.Reprieve {
 	}
 
 	// The clock may have been behind, so that stored messages are younger than their timestamps.
-	stepped := t.steppedAt != 0 && passedUntil(t.steppedAt) > largeError && !t.isTrusted(p)
+	unseen := largeError
+	if t.Source == Minority || old.Unconfirmed { // small steps add up, and a busy shard has followed all but the last
+		unseen = 0
+	}
+	stepped := t.steppedAt != 0 && passedUntil(t.steppedAt) > unseen && !t.isTrusted(p)
 	if stepped || old.Unconfirmed && !s.Stamped && downtime > largeError {
 		next.RestartedAt = s.Next
 	}
