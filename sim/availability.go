@@ -276,7 +276,8 @@ func (a *availability) isDisturbed() func(o *model.Operation, from, to int64) bo
 			return true
 		}
 		q := op.inquiry(time.Duration(from), time.Duration(to))
-		return a.countDelay(op, excuseFor[pollDelay](a, op, q)) || a.countDelay(op, excuseFor[faultDelay](a, op, q))
+		return a.countDelay(op, excuseFor[pollDelay](a, op, q)) || a.countDelay(op, excuseFor[faultDelay](a, op, q)) ||
+			!w.plan.hasRealisticLimits()
 	}
 }
 
@@ -287,22 +288,6 @@ func (a *availability) isUntimed(op *operation, q inquiry) bool {
 
 func (a *availability) meetsLoad(op *operation, q inquiry) bool {
 	return a.competesWithLoad(op, q.from, q.to)
-}
-
-// meetsTimerBacklog reports whether a long poll was prompt, apart from a round of replication for each entry that only fired timers. Some
-// plans allow so few timers per entry that ordinary traffic needs several; production allows thousands.
-func (a *availability) meetsTimerBacklog(op *operation, q inquiry) bool {
-	const fewTimers, roundsPerPromptRequest = 20, 4
-	plan, rounds := &a.world.plan, time.Duration(0)
-	for _, shard := range a.shardsOf(op, q) {
-		for _, at := range a.world.causes.shards[shard].skips {
-			if q.from <= at && at <= q.to {
-				rounds++
-			}
-		}
-	}
-	late := q.to - q.from - plan.promptness()
-	return plan.cluster.limits.DueBatch <= fewTimers && late > 0 && late <= rounds*plan.promptness()/roundsPerPromptRequest
 }
 
 // mayBeDelayed reports whether a fault, a change of leader or a cutover may have delayed an operation.

@@ -122,7 +122,6 @@ type shardRecord struct {
 	committed  uint64      // the last entry that was committed at the previous sample
 	lastNoise  time.Duration
 	offers     []offer
-	skips      []time.Duration // when its leaders skipped an entry because too many timers were due
 }
 
 // causes is the fault record.
@@ -155,11 +154,6 @@ func newCauses(w *World) *causes {
 		}
 	})
 	w.on.LeaderChanged.Subscribe(func(e event.Progress) { c.noteLeader(w.machine(e.Machine), int(e.Shard), e.Status.Leading) })
-	w.on.Probed.Subscribe(func(e event.Probe) {
-		if e.Name == node.ProbeEntrySkipped && e.Machine == w.seen.Leaders.Latest[e.Shard] {
-			c.shards[e.Shard].skips = append(c.shards[e.Shard].skips, w.Now())
-		}
-	})
 	w.on.Balancing.Subscribe(func(e event.Transfer) { // writes wait from here on, although a lagging follower gets no MsgTimeoutNow
 		c.shards[e.Shard].offers = append(c.shards[e.Shard].offers, offer{w.byNode(e.To), w.Now()})
 	})

@@ -29,6 +29,7 @@ const (
 	ExcuseRemovedNode  Excuse = "removed entry node"
 	ExcuseSlowStart    Excuse = "slow start"
 	ExcuseShortLog     Excuse = "short log"
+	excuseTinyLimits   Excuse = "tiny limits"
 
 	// These cover only a brief delay, so their requests count as judged.
 	ExcuseBriefDelay   Excuse = "other brief delay"
@@ -36,7 +37,6 @@ const (
 	// These exempt a request only from the checks of prompt delivery, and are counted only if such a check asks.
 	ExcuseUntimed    Excuse = "held or slow response"
 	ExcuseLoadDelay  Excuse = "delay by load"
-	ExcuseTimerDelay Excuse = "delay by timers"
 	ExcuseFaultDelay Excuse = "delay by a fault"
 	// ExcuseEarlyLoad exempts a request only from the checks of memory and of the light queue.
 	ExcuseEarlyLoad Excuse = "load before an upgrade"
@@ -61,6 +61,11 @@ const (
 	ExcuseRepairLoss     Excuse = "loss in a repair"
 	ExcuseDivergence     Excuse = "inherited divergence"
 )
+
+// ExcuseTimerDelay is never counted.
+//
+// Deprecated: runs with few timers per entry are not timed.
+const ExcuseTimerDelay Excuse = "delay by timers"
 
 // ExcuseRule defines an excuse.
 type ExcuseRule struct {
@@ -120,11 +125,11 @@ func init() {
 		{ExcuseSizeLimit, reachedLimit((*availability).isAtLimit), Band{0.1, 6}, Band{0, 6}, "while the queue is full"},
 		{ExcuseTopicLimit, reachedLimit((*availability).isTopicLimit), Band{0, 1}, Band{0, 1},
 			"four filter changes, or the deadline of the pending copies"},
+		{excuseTinyLimits, reachedLimit((*availability).isSlowedByLimits), rare, rare, "the client's timeout, and never an unknown outcome"},
 		{ExcuseLeaderChange, briefDelay((*availability).meetsLeaderChange), Band{2, 11}, Band{0, 0.6}, "a leadership transfer"},
 		{ExcuseBriefDelay, briefDelay((*availability).isBrieflyLate), Band{0.05, 1.2}, Band{0, 1.2}, "the failover time"},
 		{ExcuseUntimed, pollDelay((*availability).isUntimed), Band{0, 0.5}, Band{0, 0.3}, "one response"},
 		{ExcuseLoadDelay, pollDelay((*availability).meetsLoad), Band{0.2, 5}, Band{0, 3}, "the offered load and a call timeout"},
-		{ExcuseTimerDelay, pollDelay((*availability).meetsTimerBacklog), rare, rare, "a round of replication for each entry of timers"},
 		{ExcuseFaultDelay, faultDelay((*availability).mayBeDelayed), Band{7, 26}, Band{0, 1.5}, "that of the fault, cutover or leader change"},
 		{ExcuseEarlyLoad, earlyRequest((*availability).precedesUpgrade), Band{0, 0.6}, Band{0, 0.6}, "15 s after a fault"},
 		{ExcuseCommand, commandFault((*availability).commandMayFail), Band{0.05, 1.5}, Band{0, 1.5},

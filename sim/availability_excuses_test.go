@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -60,18 +59,35 @@ func TestSnapshotExcusesAnUnknownOutcomeOnlyWithAShortLog(t *testing.T) {
 	}
 }
 
-func TestSkippedEntriesExcuseOnlyAProportionalDelay(t *testing.T) {
+func TestTinyLimitsExcuseDelaysButNoUnknownOutcome(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
-	op := s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
-	q := inquiry{from: s.Now(), to: s.Now() + 2*s.plan.promptness()}
+	late := s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
+	lost := *late
+	lost.Unknown = true
+	s.Until(s.Now()+recoveryTime, nil)
 	for _, c := range []struct {
-		dueBatch, skips int
-		want            bool
-	}{{4, 4, true}, {4, 3, false}, {4096, 4, false}} {
-		s.plan.cluster.limits.DueBatch, s.causes.shards[0].skips = c.dueBatch, slices.Repeat([]time.Duration{q.from}, c.skips)
-		if got := s.oracle.meetsTimerBacklog(op, q); got != c.want {
-			t.Errorf("%+v: excused: %t", c, got)
+		entry, chunk, timers int
+		isTiny               bool
+	}{{1 << 14, 2000, 100, false}, {2000, 2000, 100, true}, {1 << 14, 500, 100, true}, {1 << 14, 2000, 20, true}} {
+		s.plan.cluster.maxEntry, s.plan.cluster.chunk, s.plan.cluster.limits.DueBatch = c.entry, c.chunk, c.timers
+		poll := s.oracle.isDisturbed()(&late.Operation, int64(s.Now()), int64(s.Now()))
+		delay, failure := s.oracle.isSlowedByLimits(late), s.oracle.isSlowedByLimits(&lost)
+		if poll != c.isTiny || delay != c.isTiny || failure {
+			t.Errorf("%+v excuses a late delivery: %t, a late response: %t, an unknown outcome: %t", c, poll, delay, failure)
 		}
+	}
+}
+
+func TestManyRunsAreTimed(t *testing.T) {
+	const seeds = 300
+	timed := 0
+	for seed := range uint64(seeds) {
+		if plan := NewPlan(seed, Default); plan.hasRealisticLimits() {
+			timed++
+		}
+	}
+	if timed < seeds/3 {
+		t.Errorf("%d of %d runs have realistic limits, want at least a third", timed, seeds)
 	}
 }
 

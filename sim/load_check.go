@@ -349,14 +349,18 @@ func (a *availability) isExplainedByLoad(op *operation) bool {
 		return !op.Unknown && (a.competesWithLoad(op, since, now) || op.outrunsDelivery())
 	case saysLogBacklog.matches(op.unavailable) && a.offeredCommandBytes(op)+w.plan.transferBytes() > w.plan.pendingLimit():
 		return true
-	case now-since < w.plan.cluster.callTimeout*2/5:
+	case !op.hasWaitedForRoom():
 		return false
-	case saysLogBacklog.matches(op.unavailable) && w.plan.commitTime(a.offeredCommandBytes(op)) > w.plan.cluster.callTimeout/2:
-		return true
 	case publishes: // the delivery window is the only pool that the clients of different nodes share
 		return a.competesWithLoad(op, now, now) || op.outrunsDelivery()
 	}
 	return w.clients.underPressure(op.node, now, now)
+}
+
+// hasWaitedForRoom reports whether an operation that has just ended took as long as a node must wait before it sheds load.
+func (op *operation) hasWaitedForRoom() bool {
+	w := op.client.world
+	return w.Now()-time.Duration(op.Call) >= w.plan.cluster.callTimeout*2/5
 }
 
 // pendingLimit returns how many bytes of commands a leader must accept.
@@ -373,12 +377,6 @@ func (p *Plan) transferBytes() int {
 		return max(c.maxEntry, c.chunk)
 	}
 	return 0
-}
-
-// commitTime is how long commands may take without pipelining, at a round trip and a sync for each entry. With tiny entries and a slow
-// network, ordinary clients can overload a shard.
-func (p *Plan) commitTime(bytes int) time.Duration {
-	return time.Duration(bytes/p.cluster.maxEntry) * p.promptness() / 5
 }
 
 // offeredCommandBytes bounds the size of the requests that were pending at the leader that has rejected an operation.

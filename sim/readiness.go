@@ -11,7 +11,6 @@ import (
 	"sqsd/node"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
-	"sqsd/sim/internal/event"
 )
 
 // The load balancer follows /health/ready as docs/deploy/haproxy.cfg does. It reaches every machine, whatever the partitions between them.
@@ -37,8 +36,7 @@ const (
 // balancer is the load balancer.
 type balancer struct {
 	world   *World
-	servers []server      // by machine
-	chunkAt time.Duration // when a replica last stored a part of a snapshot
+	servers []server // by machine
 }
 
 // server is the load balancer's state for a node.
@@ -48,9 +46,7 @@ type server struct {
 }
 
 func newBalancer(w *World) *balancer {
-	b := &balancer{world: w, servers: make([]server, w.plan.cluster.nodes+w.plan.cluster.spares)}
-	w.on.SnapshotChunk.Subscribe(func(event.Replica) { b.chunkAt = w.Now() })
-	return b
+	return &balancer{world: w, servers: make([]server, w.plan.cluster.nodes+w.plan.cluster.spares)}
 }
 
 func (b *balancer) start() {
@@ -160,12 +156,11 @@ func (b *balancer) note(p *process, err error) time.Duration {
 	return checkEvery
 }
 
-// awaitReady waits until all nodes are ready. A snapshot in tiny chunks may postpone that, up to the limit of any catch-up. Any replica's
-// counts: a node also waits for a peer's copy if it is new, or if its shard has no voter to spare.
+// awaitReady waits until all nodes are ready.
 func (b *balancer) awaitReady() {
 	w := b.world
 	for start := w.Now(); !b.allReady(); w.Until(w.Now()+100*time.Millisecond, nil) {
-		if w.Now() > min(max(start+recoveryTime, b.chunkAt+settling), start+catchingUp) {
+		if w.Now() > start+w.plan.readinessLimit() {
 			p := w.cluster()[slices.IndexFunc(w.cluster(), func(p *process) bool { return !p.wasReady || !b.isUp(p) })]
 			engine.Violate(model.Live, "", "node %d is not ready %v after all faults ended", p.id, (w.Now() - start).Round(time.Second))
 		}

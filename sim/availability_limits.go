@@ -1,0 +1,33 @@
+package sim
+
+import (
+	"time"
+
+	"sqsd/node"
+)
+
+// Many plans have tiny limits, so that small runs reach the code that handles a full entry, chunk or batch of timers. Ordinary traffic then
+// takes many round trips where production needs one, and its duration says nothing about the product. Such a run is not timed. It must
+// still be safe, its failed requests still need a cause, and all its work must end.
+
+// hasRealisticLimits reports whether the run is timed: each limit on the work of one round trip is at least that of production, at the
+// scale of a run. A run's stores are smaller still, and so may its chunks be.
+func (p *Plan) hasRealisticLimits() bool {
+	const smallestChunk = 2000
+	c, production := &p.cluster, node.DefaultConfig()
+	return c.maxEntry >= production.MaxEntryBytes/loadScale && c.limits.DueBatch >= production.Limits.DueBatch/loadScale &&
+		c.chunk >= smallestChunk
+}
+
+// readinessLimit is how long nodes may take to become ready after all faults, for which they may need a snapshot.
+func (p *Plan) readinessLimit() time.Duration {
+	if p.hasRealisticLimits() {
+		return recoveryTime
+	}
+	return catchingUp
+}
+
+// isSlowedByLimits reports whether a request of a run that is not timed was only late, or was shed after its wait for the log.
+func (a *availability) isSlowedByLimits(op *operation) bool {
+	return !a.world.plan.hasRealisticLimits() && (!op.Unknown || saysLogBacklog.matches(op.unavailable) && op.hasWaitedForRoom())
+}
