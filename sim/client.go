@@ -17,8 +17,8 @@ import (
 // has no effect, but the client cannot always tell. A lost response, a node crash or a client timeout leaves the outcome unknown. A
 // client may abandon a request at any time, and the node finds out late or never.
 //
-// Blind spots: no delay or timeout outlasts a run, and a send that reuses an invocation ID is not retried. Few queues reach the 2,000
-// messages that one step of a move task may scan.
+// Blind spots: only package timed has long delays and timeouts, and a send that reuses an invocation ID is not retried. Few queues reach
+// the 2,000 messages that one step of a move task may scan.
 
 var clientWorkload = workload{
 	stream: "unusual", draw: (*Plan).drawUnusual,

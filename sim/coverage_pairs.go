@@ -9,6 +9,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -44,9 +45,12 @@ var impossiblePairs = map[Pair]string{
 	{purging, sleep}:       "replicating the purge wakes the shard",
 	{formatUpgrade, sleep}: "a shard stays awake until it has the format of its leader",
 
-	{withFIFO, withFairness}:      "a fair queue is a standard queue",
-	{withOldFormat, withRecovery}: "the simulator has no disasters with old binaries",
-	{withLoad, withRecovery}:      "the simulator has no disasters with bursts",
+	{withFIFO, withFairness}:           "a fair queue is a standard queue",
+	{withFairness, withReceiveRetries}: "only a FIFO queue has receive attempts",
+	{withOldFormat, withRecovery}:      "the simulator has no disasters with old binaries",
+	{withBackoff, withLoad}:            "the simulator has no backoff with bursts",
+	{withPauses, withLoad}:             "the simulator has no pauses with bursts",
+	{withLoad, withRecovery}:           "the simulator has no disasters with bursts",
 }
 
 // pairMembers describes the activities and features. At least one run in the product of two members' odds has their overlap.
@@ -64,6 +68,7 @@ var pairMembers = [featuresEnd]struct {
 	withSizeLimit: {"size limits", 7}, withTopics: {"topics", 5}, withFilters: {"filters", 7}, withPolicies: {"policies", 6},
 	withKeys: {"keys", 4}, withRetries: {"retries", 4}, withSplits: {"splits", 6}, withBackups: {"backups", 4}, withImports: {"imports", 9},
 	withOldFormat: {"old formats", 8}, withLoad: {"load", 9}, withRecovery: {"recovery", 2},
+	withReceiveRetries: {"receive retries", 9}, withBackoff: {"backoff", 8}, withPauses: {"pauses", 7},
 }
 
 func (a Activity) String() string { return pairMembers[a].name }
@@ -128,26 +133,29 @@ func overlaps(probes map[string]int) []Pair {
 // A feature is an optional part of the product. It counts once it has had an effect on a queue, and two features meet if both have had one
 // on the same queue. Features are numbered after the activities, with which they share [Pair]. See plan_dense.go for how runs combine them.
 const (
-	withFIFO        = Activities + iota // a FIFO queue has delivered a message
-	withFairness                        // a standard queue has stored a message with a group
-	withDelays                          // the queue had delayed messages
-	withDeadLetters                     // its redrive policy has moved a message
-	withMoveTasks                       // a task has moved one of its messages
-	withExpiry                          // a message has expired
-	withPurges                          // it was purged
-	withDiscards                        // an operator has deleted a message
-	withSizeLimit                       // it has reached its limit
-	withTopics                          // it was offered a topic's copy
-	withFilters                         // a filter has withheld a copy
-	withPolicies                        // its policy has decided on a copy
-	withKeys                            // a request was signed with a rotating key
-	withRetries                         // a retried send has succeeded
-	withSplits                          // it has migrated
-	withBackups                         // a backup has one of its messages
-	withImports                         // an import has restored one, perhaps under another name
-	withOldFormat                       // it has executed a command in an older format
-	withLoad                            // it has shared the nodes with a burst
-	withRecovery                        // its shard was recovered
+	withFIFO           = Activities + iota // a FIFO queue has delivered a message
+	withFairness                           // a standard queue has stored a message with a group
+	withDelays                             // the queue had delayed messages
+	withDeadLetters                        // its redrive policy has moved a message
+	withMoveTasks                          // a task has moved one of its messages
+	withExpiry                             // a message has expired
+	withPurges                             // it was purged
+	withDiscards                           // an operator has deleted a message
+	withSizeLimit                          // it has reached its limit
+	withTopics                             // it was offered a topic's copy
+	withFilters                            // a filter has withheld a copy
+	withPolicies                           // its policy has decided on a copy
+	withKeys                               // a request was signed with a rotating key
+	withRetries                            // a retried send has succeeded
+	withReceiveRetries                     // a FIFO receive has repeated an earlier one
+	withBackoff                            // it had messages in flight under a retry backoff
+	withPauses                             // it was paused
+	withSplits                             // it has migrated
+	withBackups                            // a backup has one of its messages
+	withImports                            // an import has restored one, perhaps under another name
+	withOldFormat                          // it has executed a command in an older format
+	withLoad                               // it has shared the nodes with a burst
+	withRecovery                           // its shard was recovered
 
 	featuresEnd
 )
@@ -156,13 +164,14 @@ const (
 type features struct {
 	world     *World
 	byQueue   map[string]activitySet
+	handles   map[string]bool // the first receipt handle of each receive
 	recovered [groupIDs]bool
 	hasLoad   bool
 	sampledAt [groupIDs]time.Duration
 }
 
 func countFeatures(w *World) {
-	f := &features{world: w, byQueue: map[string]activitySet{}}
+	f := &features{world: w, byQueue: map[string]activitySet{}, handles: map[string]bool{}}
 	w.on.Committed.Subscribe(f.noteCommand)
 	w.on.GroupAdvanced.Subscribe(f.sample)
 	w.on.ended.Subscribe(func(op *operation) {
@@ -201,6 +210,11 @@ func (f *features) noteCommand(e event.Command) {
 		} else if send, ok := r.(*wire.SendMessageRequest); ok {
 			f.note(name, withFairness, send.MessageGroupID != "" && !wire.IsFIFO(name))
 		}
+	case *wire.ReceiveMessageRequest:
+		if got := inspect.Received(c.Response); len(got) > 0 {
+			f.note(name, withReceiveRetries, f.handles[got[0].ReceiptHandle])
+			f.handles[got[0].ReceiptHandle] = true
+		}
 	case *wire.PurgeQueueRequest:
 		f.note(name, withPurges, true)
 	case *wire.DiscardRequest:
@@ -233,6 +247,8 @@ func (f *features) sample(e event.Progress) {
 		f.note(q.Name, withLoad, f.hasLoad)
 		f.note(q.Name, withRecovery, f.recovered[e.Shard])
 		f.note(q.Name, withFIFO, q.Received > 0 && wire.IsFIFO(q.Name))
+		f.note(q.Name, withBackoff, q.Backoff.Initial > 0 && q.InFlight > 0)
+		f.note(q.Name, withPauses, q.PauseEnd != 0)
 		f.note(q.Name, withDelays, q.Delayed > 0)
 		f.note(q.Name, withDeadLetters, q.DeadLettered > 0)
 		f.note(q.Name, withMoveTasks, q.Moved > 0)

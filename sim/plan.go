@@ -50,6 +50,7 @@ type Plan struct {
 	trials        bool // see "Trials" in docs/internals/simulated-runs.md
 	editsProfiles bool // see ordinary_credentials.go
 	importWindow  int  // the smallest daemon.Config.ImportWindow
+	timedEnds     int  // the length of the trial of timed states; 0 for none
 	timesFailover bool // the run ends with the failover phase
 
 	coinciding activitySet  // activities that start one another, if the script is drawn

@@ -45,7 +45,7 @@ var workloads = []workload{
 	{setUp: checkRestarts}, {setUp: checkFallbacks}, {setUp: checkCreditTaken},
 
 	// These need a cluster that the others have finished with.
-	outageWorkload, {end: importTrialPhase}, failoverWorkload, settingsWorkload, clockWorkload,
+	outageWorkload, {end: importTrialPhase}, failoverWorkload, settingsWorkload, clockWorkload, timedWorkload,
 	{end: competingSnapshotsPhase},
 }
 

@@ -1,0 +1,191 @@
+package timed
+
+import (
+	"fmt"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
+)
+
+// client sends the trial's requests one at a time, but does not wait for long polls. It also decides when time passes.
+type client struct {
+	*cluster
+	random engine.Random
+	isFIFO bool
+	// queue is the subject of the next requests. other takes its dead letters, and sometimes they change places.
+	queue, other string
+	weights      []int // by feature
+	aimed        []int // by state: how often the client has aimed at it
+
+	calls      []*call // by ID
+	open       []*call
+	deliveries []delivery
+	crashedAt  wire.Time
+	serial     int // makes bodies and IDs unique
+}
+
+// call is a request and its result.
+type call struct {
+	model.Operation
+	sentAt  wire.Time
+	feature string // the feature that it uses, if any
+	first   *call  // the attempt that took effect, if this call retries one
+	retries int
+}
+
+type delivery struct {
+	handle string
+	by     *call
+}
+
+func newClient(t Trial) *client {
+	r := engine.NewRandom(t.Seed, "timed states")
+	c := &client{cluster: newCluster(t, r), random: r, isFIFO: r.Chance(55), aimed: make([]int, len(states))}
+	c.queue, c.other = c.name(fmt.Sprint("timed-", r.IntN(10))), c.name("timed-other")
+	for _, f := range features {
+		c.weights = append(c.weights, f.weight*engine.OneOf(r, 1, 2, 6))
+	}
+	return c
+}
+
+// wait returns how long a request may wait for messages.
+func (o *call) wait() wire.Time {
+	if r, ok := o.Request.(*wire.ReceiveMessageRequest); ok {
+		return wire.Time(r.WaitTimeSeconds.Or(0)) * second
+	}
+	return 0
+}
+
+// isStored reports whether the call has succeeded through a command in the log.
+func (o *call) isStored() bool { return o.Succeeded() && o.At != nil && !o.At.Read }
+
+// do sends a new request.
+func (c *client) do(req wire.Request) *call {
+	if err := wire.Validate(req); err != nil {
+		panic(fmt.Sprintf("invalid request %s: %v", inspect.Request(req), err))
+	}
+	if wire.IsSend(req) { // with number 2, the first attempt was lost on its way
+		id := len(c.calls) + 1
+		req.By().Attempt = wire.Attempt{Call: uint64(id), Number: engine.OneOf[uint8](c.random, 1, 1, 2), Via: uint32(id)}
+	}
+	return c.submit(req, nil)
+}
+
+// submit hands a request to any node, and waits for the response unless it is a long poll.
+func (c *client) submit(req wire.Request, first *call) *call {
+	o := &call{sentAt: c.now, first: first}
+	o.Operation = model.Operation{ID: len(c.calls), Call: int64(elapsed(c.now)), Return: model.Never, Request: req, Unknown: true}
+	c.calls, c.open = append(c.calls, o), append(c.open, o)
+	n := c.replica(engine.OneOf(c.random, c.nodes...), c.shardOf(req))
+	if c.Trace.Writing() {
+		c.printf("request %d to node %d: %s", o.ID, n.config.Node, inspect.Request(req))
+	}
+	n.post(func() { n.Submit(&node.Call{Request: req, Done: func(r node.Result) { c.finish(o, r) }}) })
+	c.await("a request has no response", func() bool { return o.wait() > 0 || !o.Unknown })
+	return o
+}
+
+func (c *client) finish(o *call, r node.Result) {
+	if c.Trace.Writing() {
+		c.printf("response %d: %s", o.ID, inspect.Result(r.Response, r.Err))
+	}
+	isRejected := r.Err != nil && r.Err.Code == wire.ServiceUnavailable
+	if isRejected && r.Err.Reason() != wire.ReasonQueueSizeLimit {
+		o.violate(model.Live, "%s failed with %q", o.Request.Action(), r.Err.Text)
+	}
+	c.open = slices.DeleteFunc(c.open, func(other *call) bool { return other == o })
+	o.Unknown, o.Return, o.Response, o.Err = false, int64(elapsed(c.now)), r.Response, r.Err
+	if r.At != (node.Position{}) {
+		o.At = new(inspect.ModelPosition(r.At))
+	}
+	if !isRejected && !o.isRecognized() {
+		c.history.Operations = append(c.history.Operations, o.Operation)
+	}
+	received := inspect.Received(r.Response)
+	for i := range received {
+		c.deliveries = append(c.deliveries, delivery{received[i].ReceiptHandle, o})
+	}
+	switch {
+	case o.isStored() && (o.At.Time < o.sentAt || o.At.Time > c.now):
+		o.violate(model.MonotonicTime, "a request from %d to %d took effect at queue time %d", o.sentAt, c.now, o.At.Time)
+	case o.Err == nil && len(received) == 0 && c.now < o.sentAt+o.wait():
+		o.violate(model.PromptDelivery, "a long poll returned empty after %d of %d ms", c.now-o.sentAt, o.wait())
+	}
+}
+
+func (o *call) violate(g model.Guarantee, format string, args ...any) {
+	panic(engine.Stop{Violation: model.NewViolation(model.ByMonitor, g, o.Request.Resource().Key(), "", format, args...).By(o.ID)})
+}
+
+// await lets time pass until a condition holds.
+func (c *client) await(symptom string, done func() bool) {
+	const limit = 30 * second
+	start := c.now
+	for c.settle(); !done(); c.settle() {
+		if c.now > start+limit {
+			engine.Violate(model.Live, "", symptom+" after %d ms", limit)
+		}
+		c.setTime(c.nextWake())
+	}
+}
+
+func (c *client) awaitPolls() {
+	c.await("a long poll has no response", func() bool { return len(c.open) == 0 })
+}
+
+// sleepUntil leaves the work of that instant undone, so that the next request may meet it. While no request is open the replicas sleep too,
+// like a suspended machine, and then find all their timers overdue.
+func (c *client) sleepUntil(at wire.Time) {
+	for c.now < at {
+		if c.settle(); len(c.open) > 0 {
+			c.setTime(min(at, c.nextWake()))
+		} else {
+			c.setTime(at)
+		}
+	}
+}
+
+// setTime advances the time of a settled cluster. A long poll that keeps waiting claims that its queue has nothing to receive until then,
+// so the specification checks it as an empty receive in the preceding millisecond.
+func (c *client) setTime(at wire.Time) {
+	for _, o := range c.open {
+		if o.wait() == 0 {
+			continue
+		}
+		if at > o.sentAt+o.wait() {
+			o.violate(model.PromptDelivery, "a long poll outlasts its wait time of %d ms", o.wait())
+		}
+		req, latest, until := *o.Request.(*wire.ReceiveMessageRequest), c.latest[c.shardOf(o.Request)], int64(elapsed(at-1))
+		req.ReceiveRequestAttemptID = ""
+		c.history.Operations = append(c.history.Operations, model.Operation{
+			ID: o.ID, Call: until, Return: until, Request: &req, Response: &wire.ReceiveMessageResponse{},
+			At: &model.Position{Shard: latest.Shard, Index: latest.Index, Time: latest.Time, Read: true},
+		})
+	}
+	c.now = at
+}
+
+// restart restarts one node or all of them, gracefully or not, so that timed states are read from the stores or pass to another leader.
+func (c *client) restart() {
+	c.awaitPolls()
+	nodes, isGraceful := engine.OneOf(c.random, c.nodes, []node.NodeID{engine.OneOf(c.random, c.nodes...)}), c.random.Chance(60)
+	if c.printf("nodes %v restart, gracefully: %t", nodes, isGraceful); !isGraceful {
+		c.crashedAt = c.now
+	}
+	for _, n := range c.replicas {
+		if !slices.Contains(nodes, n.config.Node) {
+			continue
+		}
+		if isGraceful {
+			n.Close()
+		}
+		n.open()
+	}
+	c.awaitLeaders()
+}
+
+func (c *client) awaitLeaders() { c.await("a shard has no leader", c.isServing) }

@@ -1,0 +1,196 @@
+package timed
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
+)
+
+// cluster is a set of replicas whose work, frames and writes take no time.
+type cluster struct {
+	Trial
+	now      wire.Time
+	nodes    []node.NodeID
+	replicas []*replica // by shard, then node
+	events   []func()
+
+	history model.History
+	commits map[model.Location]int // indexes of history.Commits
+	latest  []model.Position       // by shard
+}
+
+// replica is a replica and its environment.
+type replica struct {
+	*node.Replica
+	cluster   *cluster
+	config    node.Config
+	disk      disk.Disk
+	wakeAt    wire.Time
+	hasEvents bool
+}
+
+func newCluster(t Trial, r engine.Random) *cluster {
+	config := node.DefaultConfig()
+	config.Peers, config.Shards = []node.NodeID{1, 2, 3}[:engine.OneOf(r, 1, 1, 3)], r.Between(1, 2)
+	config.Account, config.Region = wire.DefaultAccount, region
+	config.TrustClock = true // the specification has no holds of expiry
+	l := &config.Limits
+	l.MaxInFlight, l.DueBatch = engine.OneOf(r, 3, l.MaxInFlight, l.MaxInFlight), engine.OneOf(r, 4, l.DueBatch, l.DueBatch)
+	l.PurgeWindow, l.DeletedQueueWindow = engine.OneOf(r, 500, l.PurgeWindow), engine.OneOf(r, 700, l.DeletedQueueWindow)
+	c := &cluster{
+		Trial: t, now: engine.Epoch + second, nodes: config.Peers,
+		commits: map[model.Location]int{}, latest: make([]model.Position, config.Shards),
+	}
+	c.history.Config = model.Config{
+		Account: config.Account, Region: region, Sharding: model.Sharding{Initial: config.Shards},
+		MaxInFlight: l.MaxInFlight, DueBatch: l.DueBatch, PurgeWindow: l.PurgeWindow, DeletedQueueWindow: l.DeletedQueueWindow,
+	}
+	c.history.LeaderTime = func(at int64) (earliest, latest wire.Time) {
+		exact := engine.Epoch + wire.Time(time.Duration(at).Milliseconds())
+		return exact, exact
+	}
+	for config.Shard = range node.ShardID(config.Shards) {
+		for _, config.Node = range c.nodes {
+			n := &replica{cluster: c, config: config}
+			n.disk = memdisk.Open(n.post)
+			c.replicas = append(c.replicas, n)
+		}
+	}
+	c.printf("%d nodes, %d shards, limits %+v", len(c.nodes), config.Shards, *l)
+	return c
+}
+
+func (c *cluster) printf(format string, args ...any) {
+	if c.Trace.Writing() {
+		c.Trace.Printf(0, "timed states, at %d: %s", c.now, fmt.Sprintf(format, args...))
+	}
+}
+
+func (c *cluster) replica(id node.NodeID, shard node.ShardID) *replica {
+	return c.replicas[int(shard)*len(c.nodes)+int(id)-1]
+}
+
+func (c *cluster) shardOf(req wire.Request) node.ShardID {
+	return node.ShardID(c.history.Config.Sharding.First(req.Resource().Key()))
+}
+
+// settle does all work that is due now.
+func (c *cluster) settle() {
+	const mostRounds = 10_000
+	for rounds := 0; len(c.events) > 0 || c.nextWake() <= c.now; rounds++ {
+		if rounds == mostRounds {
+			engine.Violate(model.Live, "", "the replicas keep working at %d, although no time passes", c.now)
+		}
+		events := c.events
+		c.events = nil
+		for _, run := range events {
+			run()
+		}
+		for _, n := range c.replicas {
+			if n.hasEvents || n.wakeAt <= c.now {
+				n.hasEvents = false
+				n.Advance()
+			}
+		}
+	}
+}
+
+func (c *cluster) nextWake() wire.Time {
+	next := wire.Forever
+	for _, n := range c.replicas {
+		next = min(next, n.wakeAt)
+	}
+	return next
+}
+
+// isServing reports whether every replica knows its leader and has the newest format.
+func (c *cluster) isServing() bool {
+	return !slices.ContainsFunc(c.replicas, func(n *replica) bool {
+		s := n.BasicStatus()
+		return s.Leader == 0 || s.Format < node.NewestFormat || !c.replica(s.Leader, n.config.Shard).BasicStatus().Leading
+	})
+}
+
+func (n *replica) open() {
+	n.config.Incarnation++
+	random := engine.NewByteStream(n.cluster.Seed, fmt.Sprint("timed", n.config.Node, n.config.Shard, n.config.Incarnation))
+	var err error
+	if n.Replica, err = node.Open(n.config, node.Env{Clock: n, Network: n, Host: n, Observer: n, Disk: n.disk, Random: random}); err != nil {
+		n.Fail(0, err)
+	}
+}
+
+func (n *replica) post(run func()) {
+	n.cluster.events = append(n.cluster.events, func() {
+		n.hasEvents = true
+		run()
+	})
+}
+
+func (n *replica) Now() wire.Time         { return n.cluster.now }
+func (n *replica) Elapsed() time.Duration { return elapsed(n.cluster.now) }
+
+func (n *replica) WakeAt(t time.Duration) {
+	n.wakeAt = engine.Epoch + wire.Time((t + time.Millisecond - 1).Milliseconds())
+}
+
+func (n *replica) Send(to node.NodeID, shard node.ShardID, frame []byte) {
+	peer := n.cluster.replica(to, shard)
+	peer.post(func() { peer.Deliver(n.config.Node, frame) })
+}
+
+func (n *replica) Fail(_ node.ShardID, err error) {
+	engine.Violate(model.NoSilentCorruption, "", "node %d stopped although its disk had not failed: %v", n.config.Node, err)
+}
+
+func (n *replica) Committed(shard node.ShardID, index, _ uint64) {
+	latest := &n.cluster.latest[shard]
+	latest.Index = max(latest.Index, index)
+}
+
+// Applied adds a command to the history, or compares it with that of the first replica.
+func (n *replica) Applied(at node.Position, format node.Format, cmd wire.Request, result queue.Result) {
+	c := n.cluster
+	got := model.Commit{
+		At: inspect.ModelPosition(at), Format: byte(format), Response: inspect.ModelResponse(result.Response), Err: result.Err,
+		Request: inspect.ModelCommand(cmd, func(*queue.Transfer) *model.BackupMessage { return nil }),
+	}
+	i, isKnown := c.commits[got.At.Location()]
+	if !isKnown {
+		c.commits[got.At.Location()], c.latest[at.Shard] = len(c.history.Commits), got.At
+		c.history.Commits = append(c.history.Commits, got)
+	} else if want := &c.history.Commits[i]; !reflect.DeepEqual(&got, want) {
+		engine.Violate(model.Linearizable, cmd.Resource().Key(), "replicas diverged: node %d applied %s at %d, want %s at %d", n.config.Node,
+			inspect.Command(cmd, &got), at.Time, inspect.Command(cmd, want), want.At.Time)
+	}
+}
+
+func (n *replica) Logf(shard node.ShardID, format string, args ...any) {
+	n.cluster.printf("node %d, shard %d: %s", n.config.Node, shard, fmt.Sprintf(format, args...))
+}
+
+func (n *replica) Warnf(shard node.ShardID, format string, args ...any) {
+	n.Logf(shard, format, args...)
+}
+
+// Probe counts nothing, or the trial would hide that the run's own workload has become too weak.
+func (*replica) Probe(string) {}
+
+func (*replica) Debugf(node.ShardID, string, ...any) {}
+func (*replica) Restored(node.ShardID, uint64)       {}
+func (*replica) Viewed(node.Position, uint64)        {}
+func (*replica) Recovering(node.ShardID)             {}
+
+func (*replica) Requested(_ node.ShardID, _ node.MemberChange, done func(error)) func(error) {
+	return done
+}

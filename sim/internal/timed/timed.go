@@ -1,0 +1,84 @@
+// Package timed is the trial of timed states, such as a delay or a visibility timeout. Its client sends requests that are stamped one
+// millisecond before the end of a state, exactly at it, and one millisecond after it. The client also retries its requests after other
+// features have acted on their queue.
+//
+// The cluster of a run cannot do that: its latencies and clocks blur every instant, and five idle minutes cost as much as a whole run. The
+// trial therefore has its own replicas, with exact clocks and no latency, and skips idle time. The specification checks their history
+// without any tolerance.
+//
+// To add a timed state, add a row to the table in states.go. To add a feature, add a row to that in requests.go.
+//
+// Blind spots: the trial has no splits, snapshots, backups, filters, old formats or holds of expiry, and its only faults are restarts.
+package timed
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/node"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// Trial describes one trial. A longer trial begins like a shorter one with the same seed.
+type Trial struct {
+	Seed uint64
+	// Ends is the number of ends at which the client aims.
+	Ends int
+	// Trace receives text only. Its hash does not change.
+	Trace *engine.Trace
+	Probe func(node.Probe)
+}
+
+// Run executes the trial and returns its first violation, or nil. It requires [engine.SeedRaft].
+func (t Trial) Run() *model.Violation {
+	engine.SwitchRaft(engine.NewByteStream(t.Seed, "timed elections"))
+	c := newClient(t)
+	stopped := engine.Catch(func() {
+		c.setUp()
+		for range t.Ends {
+			c.wander()
+			c.aim()
+		}
+		c.awaitPolls()
+	})
+	for _, open := range c.open {
+		c.history.Operations = append(c.history.Operations, open.Operation)
+	}
+	v := cmp.Or(append(spec.Replay(&c.history), stopped)...)
+	if v == nil {
+		return nil
+	}
+	// Operations and locations would be taken for those of the run.
+	place := "the trial of timed states"
+	if len(v.Operations) > 0 {
+		place = fmt.Sprintf("request %d of %s", slices.Max(v.Operations), place)
+	}
+	found := model.NewViolation(v.Check, v.Guarantee, v.Queue, v.Message, "%v (in %s)", v.Text, place)
+	found.Mismatch = v.Mismatch
+	return found
+}
+
+// Probes lists the coverage probes: each instant around the end of each state, and each kind of retry after each feature.
+func Probes() (all []node.Probe) {
+	for _, s := range states {
+		for _, i := range instants {
+			all = append(all, s.probe(i))
+		}
+	}
+	for _, kind := range retryKinds {
+		for _, f := range features {
+			all = append(all, kind.probe(f.name))
+		}
+	}
+	return all
+}
+
+const second wire.Time = 1000
+
+// elapsed returns the time since the start of the trial.
+func elapsed(t wire.Time) time.Duration { return time.Duration(t-engine.Epoch) * time.Millisecond }

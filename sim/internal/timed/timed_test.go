@@ -1,0 +1,39 @@
+package timed
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsd/node"
+	"sqsd/sim/internal/engine"
+)
+
+func TestTrialsPassAndReachEveryProbe(t *testing.T) {
+	defer engine.SeedRaft(0)()
+	missing := Probes()
+	reach := func(p node.Probe) { missing = slices.DeleteFunc(missing, func(q node.Probe) bool { return q == p }) }
+	for seed := uint64(1); seed <= 100 && len(missing) > 0; seed++ {
+		if v := (Trial{Seed: seed, Ends: 25, Trace: engine.New(nil).Trace, Probe: reach}).Run(); v != nil {
+			t.Fatalf("seed %d: %v", seed, v)
+		}
+	}
+	if len(missing) > 0 {
+		t.Errorf("not reached: %q", missing)
+	}
+}
+
+// The trace hash does not cover the trial, so no sweep checks this.
+func TestTrialDependsOnlyOnItsSeed(t *testing.T) {
+	text := func(seed, raftSeed uint64) string {
+		defer engine.SeedRaft(raftSeed)()
+		var b strings.Builder
+		Trial{Seed: seed, Ends: 10, Trace: engine.New(&b).Trace, Probe: func(node.Probe) {}}.Run()
+		return b.String()
+	}
+	for seed := range uint64(6) {
+		if text(seed, 1) != text(seed, 2) {
+			t.Errorf("seed %d has two different traces", seed)
+		}
+	}
+}
