@@ -73,6 +73,9 @@ func (c *client) afterCall(op *operation) {
 		c.sendAgain(next)
 		return
 	}
+	if c.retryReceive(op) {
+		return
+	}
 	if then := c.followUp(op); then != nil && !c.world.disturbsSolo(then) {
 		c.call(then, c.pause)
 		return

@@ -68,7 +68,7 @@ var pairMembers = [featuresEnd]struct {
 	withSizeLimit: {"size limits", 7}, withTopics: {"topics", 5}, withFilters: {"filters", 7}, withPolicies: {"policies", 6},
 	withKeys: {"keys", 4}, withRetries: {"retries", 4}, withSplits: {"splits", 6}, withBackups: {"backups", 4}, withImports: {"imports", 9},
 	withOldFormat: {"old formats", 8}, withLoad: {"load", 9}, withRecovery: {"recovery", 2},
-	withReceiveRetries: {"receive retries", 9}, withBackoff: {"backoff", 8}, withPauses: {"pauses", 7},
+	withReceiveRetries: {"receive retries", 20}, withBackoff: {"backoff", 12}, withPauses: {"pauses", 12},
 }
 
 func (a Activity) String() string { return pairMembers[a].name }

@@ -135,6 +135,8 @@ type workPlan struct {
 	sameSize  bool // all messages have uniformSize, which makes the sizes of queues exact
 	weights   []int
 	topics    topicPlan
+
+	retriesReceives bool // see drawReceiveRetries
 }
 
 // idlePlan is a pause of all clients in the middle of the chaos phase, long enough for messages to expire or for deduplication IDs to

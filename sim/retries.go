@@ -20,6 +20,7 @@ import (
 // retry and return the original response, within the limits that docs/retries.md states under "Retried sends".
 
 var retryWorkload = workload{
+	stream: "receive retries", draw: (*Plan).drawReceiveRetries,
 	setUp:  checkRetries,
 	probes: rarities{probeServerRetry: common},
 }
@@ -84,6 +85,20 @@ func (c *client) sendAgain(next Step) {
 		var op *operation
 		op = c.begin(next, func() { c.afterCall(op) })
 	})
+}
+
+// drawReceiveRetries makes the consumers of some dense runs retry often. Otherwise a retried receive seldom meets a split or a dead letter.
+func (p *Plan) drawReceiveRetries(r engine.Random) { p.work.retriesReceives = p.dense && r.Chance(33) }
+
+// retryReceive may repeat a FIFO receive after a backoff, as if its messages had not arrived. It reports whether it will.
+func (c *client) retryReceive(op *operation) bool {
+	r, ok := op.Request.(*wire.ReceiveMessageRequest)
+	if !ok || !c.world.plan.work.retriesReceives || !wire.IsFIFO(r.Name) || r.ReceiveRequestAttemptID == "" || !op.hasMessages() ||
+		c.random.Chance(40) {
+		return false
+	}
+	c.sendAgain(Step{Request: new(*r)})
+	return true
 }
 
 // findFirst locates the command at which a recognized send took effect: the one with the same call and the same response. The call began
