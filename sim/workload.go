@@ -45,8 +45,8 @@ var workloads = []workload{
 	{setUp: checkRestarts}, {setUp: checkFallbacks}, {setUp: checkCreditTaken},
 
 	// These need a cluster that the others have finished with.
-	outageWorkload, {end: importTrialPhase}, failoverWorkload, settingsWorkload, clockWorkload, timedWorkload,
-	{end: competingSnapshotsPhase},
+	outageWorkload, {end: importTrialPhase}, failoverWorkload, settingsWorkload, clockWorkload,
+	{end: competingSnapshotsPhase}, timedWorkload,
 }
 
 // runStage runs one stage of all workloads.
