@@ -114,6 +114,13 @@ func (r *Replica) receiveChunkAck(from NodeID, head snapshot.Head) {
 	}
 }
 
+// predatesSnapshot reports whether a message acknowledges truncated entries, and arrives after its sender has received a whole snapshot.
+// Raft would continue from those entries, and so send another snapshot.
+func (r *Replica) predatesSnapshot(from NodeID, m *raftpb.Message) bool {
+	return m.GetType() == raftpb.MsgAppResp && !m.GetReject() && m.GetTerm() == r.lead.term && m.GetIndex() < r.log.Meta().Index &&
+		r.wasSentSnapshot(from) && r.outgoingTo(from) == nil
+}
+
 // tickSnapshots retransmits overdue chunks, and abandons the snapshots that are stuck or have become useless.
 func (r *Replica) tickSnapshots() {
 	for _, o := range slices.Clone(r.snapshots.outgoing) {

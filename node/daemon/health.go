@@ -190,7 +190,7 @@ func (f *readyFacts) verdict(tracer node.Tracer) (err error) {
 		return errJustStarted
 	case f.partitioned:
 		return errPartitioned
-	case !f.informed, members == 0 && !f.reachesMajority:
+	case !f.informed && !f.started, members == 0 && !f.reachesMajority: // a node that has served alone stays ready when another joins
 		return errUnreachable
 	}
 	return cmp.Or(f.settingsErr, f.timeErr)

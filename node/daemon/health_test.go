@@ -68,7 +68,8 @@ func TestReadinessVerdict(t *testing.T) {
 		"leaders only elsewhere":   {func(f *readyFacts) { noLeaders(f); f.reachesMajority = false }, errForwardsOnly},
 		"last resort":              {func(f *readyFacts) { noLeaders(f); f.reachesMajority, f.lastResort = false, true }, nil},
 		"partitioned":              {func(f *readyFacts) { f.partitioned = true }, errPartitioned},
-		"waiting for the registry": {func(f *readyFacts) { f.informed = false }, errUnreachable},
+		"waiting for the registry": {func(f *readyFacts) { f.informed, f.started = false, false }, errUnreachable},
+		"first peer has joined":    {func(f *readyFacts) { f.informed = false }, nil},
 		"waiting for the time":     {func(f *readyFacts) { f.timeErr = errTimeUnconfirmed }, errTimeUnconfirmed},
 	} {
 		f := readyFacts{groups: make([]node.Status, 2), started: true, informed: true, reachesMajority: true, reachesLeader: true}
