@@ -127,6 +127,8 @@ func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 	if shard != membership.FrameShard && !p.hasForked(shard) {
 		if m, ok := event.ReadRaftMessage(p.replica(int(shard)), frame); ok {
 			w.on.RaftSent.Publish(m)
+		} else if c, ok := event.ReadChunk(p.replica(int(shard)), to, frame); ok {
+			w.on.ChunkSent.Publish(c)
 		}
 	}
 	if c := t.to(to); c != nil && t.table.Admitted() {

@@ -184,6 +184,7 @@ func (d directory) Claim() (daemon.Marker, error) {
 func (d directory) UpdateMarker(m daemon.Marker) error {
 	d.checkEncoding(m)
 	d.checkMarkerKept(m)
+	d.checkLeaving(m)
 	d.world.leavers.noteMarker(d.process, m)
 	if d.marker.Provisional && !m.Provisional {
 		d.world.bootstraps.noteID(d.process, m.Cluster)

@@ -15,7 +15,7 @@ import (
 
 // Some runs end with a follower that misses writes to a shard with a backlog. If it has missed much less than the backlog, it must catch up
 // from the log of any other replica. If it has missed much more, no replica may keep that log, and one snapshot must suffice whatever
-// happens meanwhile. The chaos phase cannot check this, because a replica that has been partitioned may not know what its peers need.
+// happens meanwhile. Random faults rarely meet so large a backlog or so slow a snapshot.
 //
 // Blind spots: only unit tests check the throttle of a replay, that stalled writes lift a throttle, and the pacing of a snapshot by the
 // disk. Few seeds hide the outcome of a proposal in a snapshot.
@@ -44,6 +44,8 @@ type absenceTrial struct {
 	snapshots      int           // snapshots that were started for the follower since it left
 	throttled      bool          // snapshots take slowCopy
 	longestPause   time.Duration // between two throttled chunks
+	pausedUntil    time.Duration // the end of the latest such pause
+	limited        bool          // the follower has had a capacity
 	capacity       uint64        // the size of the follower's disk; 0 if it is unlimited
 	chunks, fills  int           // see watchDisk
 }
@@ -223,10 +225,17 @@ func (a *absenceTrial) disturb(r engine.Random, others []*process) {
 func (w *World) throttle(shard int, usual func(int) time.Duration) func(int) time.Duration {
 	return func(bytes int) time.Duration {
 		if a := w.absence; a != nil && a.throttled && a.shard == shard {
-			return min(slowCopy*time.Duration(bytes)/(backlogMessages*backlogBody), a.longestPause)
+			pause := min(slowCopy*time.Duration(bytes)/(backlogMessages*backlogBody), a.longestPause)
+			a.pausedUntil = max(a.pausedUntil, w.Now()+pause)
+			return pause
 		}
 		return usual(bytes)
 	}
+}
+
+// isThrottled reports whether the trial has slowed a shard's catch-ups since an instant. a may be nil.
+func (a *absenceTrial) isThrottled(shard int, since time.Duration) bool {
+	return a != nil && a.shard == shard && a.pausedUntil > since
 }
 
 // logStart returns the last entry that a machine has truncated on its disk.

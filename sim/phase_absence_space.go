@@ -34,7 +34,10 @@ func (a *absenceTrial) usedBytes() uint64 {
 }
 
 // limitDisk leaves the follower too little space for a second copy of the backlog.
-func (a *absenceTrial) limitDisk() { a.capacity = a.usedBytes() + smallReserve }
+func (a *absenceTrial) limitDisk() { a.capacity, a.limited = a.usedBytes()+smallReserve, true }
+
+// hasLimited reports whether the trial has ever limited a machine's disk. a may be nil.
+func (a *absenceTrial) hasLimited(p *process) bool { return a != nil && a.limited && a.absent == p }
 
 // canLimitDisk reports whether a snapshot has many chunks, and the replica has nowhere else to go.
 func (a *absenceTrial) canLimitDisk() bool {

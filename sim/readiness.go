@@ -183,6 +183,7 @@ func checkReadiness(w *World) {
 		ready.begin(w.machine(machine))
 	})
 	enforce(ready, &w.on.readiness, unlessReady)
+	checkReasons(w)
 	w.on.readiness.Subscribe(checkKeepsConnections)
 	w.on.readiness.Subscribe(checkOutvotedIsReady)
 	w.on.readiness.Subscribe(func(e readiness) {

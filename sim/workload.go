@@ -42,7 +42,7 @@ var workloads = []workload{
 	{setUp: countProbes}, {setUp: checkReleases}, {setUp: checkAvailability}, {setUp: checkEffectTimes},
 	retryWorkload, readinessWorkload, promiseWorkload,
 	{setUp: checkSoleVoters}, {setUp: checkQuiescence}, {setUp: checkVoters}, {setUp: checkRemovals}, {setUp: checkRecoveries},
-	{setUp: checkRestarts}, {setUp: checkFallbacks}, {setUp: checkCreditTaken},
+	{setUp: checkRestarts}, {setUp: checkFallbacks}, {setUp: checkCreditTaken}, catchUpWorkload,
 
 	// These need a cluster that the others have finished with.
 	outageWorkload, {end: importTrialPhase}, failoverWorkload, settingsWorkload, clockWorkload,

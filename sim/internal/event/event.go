@@ -36,6 +36,7 @@ type Bus struct {
 	CallbacksRan      Feed[Callbacks]
 	StateSaved        Feed[StateWrite]
 	SnapshotStarted   Feed[SnapshotStart]
+	ChunkSent         Feed[Chunk]
 	SnapshotChunk     Feed[Replica] // a replica stores a chunk of an incoming snapshot
 	SnapshotWriting   Feed[Replica] // a replica syncs a part of an incoming snapshot
 	SnapshotInstalled Feed[Snapshot]
