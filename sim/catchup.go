@@ -225,7 +225,11 @@ func (w *World) wasSteady(p, q *process, since time.Duration) bool {
 	}
 	isOne := func(m *process) bool { return m == p || m == q }
 	return !slices.ContainsFunc(w.causes.all, func(c *cause) bool {
-		return c.to > since && c.kind() != lagging && c.kind() != lowSpace && isOne(c.at) && (c.peer == nil || isOne(c.peer))
+		if c.to <= since || c.kind() == lagging || c.kind() == lowSpace || !isOne(c.at) || c.peer != nil && !isOne(c.peer) {
+			return false
+		}
+		// The record ends a downtime only at a sample after the node's admission.
+		return c.what != downtime || since < c.at.openedAt || min(c.to, w.Now()) > c.at.openedAt+time.Second
 	})
 }
 
