@@ -265,7 +265,7 @@ func TestPersistentClockJumpIsAdoptedWithoutExpiringMessages(t *testing.T) {
 func TestAddedShardInheritsAFutureHoldOnlyFromAnOperator(t *testing.T) {
 	for name, c := range map[string]struct{ parentTime, ownTime, want wire.Time }{
 		"a doubt":               {100, 100, 100},
-		"a clock that is ahead": {100, 50, 0},
+		"a clock that is ahead": {100, 50, 50},
 		"an operator":           {50, 50, 100},
 	} {
 		var shared SharedTime

@@ -48,14 +48,16 @@ func (s *SharedTime) record(own queue.Reprieve, now wire.Time) {
 	}
 }
 
-// inherit returns a reprieve with the latest times of any replica on this node. It omits a hold by a clock that was ahead, which would look
-// like an operator's and last for as long as that clock's error.
+// inherit returns a reprieve with the latest times of any replica on this node. A hold by a clock that was ahead starts now, or it
+// would look like an operator's and last for as long as that clock's error.
 func (s *SharedTime) inherit(own queue.Reprieve, now wire.Time) queue.Reprieve {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	own.HeldAt, own.RestartedAt = max(own.HeldAt, s.heldUntil), max(own.RestartedAt, s.restartedAt)
 	if s.heldAt <= now {
 		own.HeldAt = max(own.HeldAt, s.heldAt)
+	} else if own.HeldAt == 0 {
+		own.HeldAt = now
 	}
 	return own
 }

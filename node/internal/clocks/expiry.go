@@ -29,6 +29,9 @@ type Shard struct {
 	Stamped bool
 }
 
+// RecordedLead is the jump of queue time above which Postpone always records a new lead. The recorded one may be largeError too high.
+const RecordedLead = 2 * largeError
+
 // Postpone returns the reprieve under which the new entry must be applied.
 func Postpone(t Time, p Policy, s Shard) queue.Reprieve {
 	old, next := s.Reprieve, s.Reprieve
