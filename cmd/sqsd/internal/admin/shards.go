@@ -132,6 +132,6 @@ func (s *Status) ShardOf(queue string) ShardStatus {
 // isSplitting follows the verdict, because moved queues depend on their old shards until the registry records the split. Before format 4
 // the nodes may run a release that never does.
 func isSplitting(verdict *health.Verdict, totals []host.Total) bool {
-	return len(verdict.Of(health.Splitting)) > 0 &&
-		slices.ContainsFunc(totals, func(t host.Total) bool { return t.Format >= codec.FormatSplitProgress })
+	isOld := len(totals) > 0 && !slices.ContainsFunc(totals, func(t host.Total) bool { return t.Format >= codec.FormatSplitProgress })
+	return len(verdict.Of(health.Splitting)) > 0 && !isOld
 }

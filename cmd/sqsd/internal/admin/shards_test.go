@@ -27,6 +27,9 @@ func TestSplitLastsUntilTheVerdictEndsIt(t *testing.T) {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}
+	if !isSplitting(pending, nil) {
+		t.Error("the split ends when no shard responds")
+	}
 }
 
 func TestWithoutQuorumUsesHealthVerdict(t *testing.T) {
