@@ -14,7 +14,9 @@ func (r *Report) check(w *World) {
 	if r.Violation != nil {
 		defer func() { // the bug that stopped the run may have left a history that the checkers cannot read
 			if why := recover(); why != nil {
-				r.Also = append(r.Also, model.NewViolation(model.ByFinalCheck, r.Violation.Guarantee, "", "", "cannot check the history: %v", why))
+				v := model.NewViolation(model.ByFinalCheck, r.Violation.Guarantee, "", "", "cannot check the history: %v", why)
+				v.Panic = "a check of the history"
+				r.Also = append(r.Also, v)
 			}
 		}()
 	}

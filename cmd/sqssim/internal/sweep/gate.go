@@ -21,7 +21,10 @@ var tolerable = map[model.Checker]bool{
 	model.ByFinalCheck: true,
 }
 
-func isStrict(v *model.Violation) bool { return v.Panic != "" || !tolerable[v.Check] }
+// isStrict also holds for a panic or a loss of data, whichever checker reports it.
+func isStrict(v *model.Violation) bool {
+	return v.Panic != "" || v.Guarantee == model.Durable || !tolerable[v.Check]
+}
 
 // strictCause returns the cause for which a failure is never tolerated, or "". It need not be the headline: an outage can precede the loss
 // of a message. A run that hangs, crashes or is not deterministic is strict, because nothing has checked it reliably.

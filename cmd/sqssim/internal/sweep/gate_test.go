@@ -74,6 +74,7 @@ func TestGateClassifiesFailures(t *testing.T) {
 		"other cause":             {once(1, late), once(2, violation(model.Live, "slow")), other + "the base fails in another way (slow)"},
 		"other check, same trace": {once(1, lost), once(1, late), strict},
 		"monitor":                 {by(model.ByMonitor), once(2), other + "the base passes, with another trace"},
+		"loss seen by a monitor":  {once(1, late, violation(model.Durable, "gone")), once(2, late), strict},
 		"final check":             {by(model.ByFinalCheck), once(1), other},
 		"invariants":              {by(model.ByInvariants), once(2), strict},
 		"porcupine":               {by(model.BySearch), once(2), strict},
