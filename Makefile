@@ -27,6 +27,13 @@ JEPSEN_BUG    ?=
 EMULATOR         = github.com/aws/aws-lambda-runtime-interface-emulator
 EMULATOR_VERSION = v0.0.0-20261030222936-bef5c4ba774d
 
+# Every package is in one of three groups. Compiling and linking dominate the fast suite, so it omits the tools' test binaries.
+PROCESS_PACKAGES = sqsd/cmd/sqsd/e2e sqsd/jepsen
+TOOLS            = jepsen/ cmd/internal/licenses cmd/internal/lint cmd/internal/longtests cmd/internal/release cmd/internal/sidebyside \
+	cmd/sqsbench cmd/sqssim cmd/sqsd/compatibility sim/calls sim/explain sim/mutants sim/shrink
+TOOL_PACKAGES    = $(filter $(TOOLS:%=sqsd/%%),$(shell go list -e ./...))
+FAST_PACKAGES    = $(filter-out $(TOOLS:%=sqsd/%%) $(PROCESS_PACKAGES),$(shell go list -e ./...))
+
 # The packages with wall-clock limits, which only "make outage" enforces.
 TIMED_PACKAGES = $(shell grep -rlF --include='*_test.go' harness.TooSlow . | sed -E 's,/(testdata/.*|[^/]*)$$,,' | sort -u)
 
@@ -39,42 +46,54 @@ export RAPID_SEED ?= 1
 
 .PHONY: run help test test-long test-all test-helm race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
 .PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker worker-outage file-matrix backlog soak test-systemd
+.PHONY: gate test-processes release-check lint-windows
 
 run: ## start a single-node server
 	go run ./cmd/sqsd
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-12s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
 
 # It sets no build flags, so that it reuses what "go run ./cmd/sqsd" has compiled. "make lint" runs vet.
-test: ## the fast suite
-	go test -short -vet=off $(TEST_FLAGS) ./...
+test: ## the fast suite: the server, the model and the simulator, with -short
+	@go test -short -vet=off $(TEST_FLAGS) $(FAST_PACKAGES)
 
-test-long: ## the tests that the fast suite skips or reduces; both together equal test-all
-	long=$$(go run ./cmd/internal/longtests) && go test -vet=off -timeout 45m $(TEST_FLAGS) $$long
+test-long: ## the tests that the fast suite skips or reduces, and those of the tools; needs git
+	@long=$$(go run ./cmd/internal/longtests $(FAST_PACKAGES)) && go test -vet=off -timeout 45m $(TEST_FLAGS) $$long
+	@go test -vet=off -timeout 45m $(TEST_FLAGS) $(TOOL_PACKAGES)
+
+test-processes: ## real servers and clusters, side by side, with upgrades from the latest release; needs git
+	for package in $(PROCESS_PACKAGES); do \
+		go test -vet=off -timeout 45m -exec 'go run sqsd/cmd/internal/sidebyside' $(TEST_FLAGS) $$package || exit 1; \
+	done
+
+test-all: export TEST_ALL_RELEASES = 1
+test-all: test test-long test-processes ## the three suites above, with upgrades from every release, and the other Go modules
 	go test -C cmd/sqsbench/natsload -vet=off .
 
-test-all: ## all tests: also upgrades from every release, other Go modules and long process tests; needs git
-	go test -vet=off -timeout 30m ./...
-	go test -C cmd/sqsbench/natsload -vet=off .
+release-check: ## everything that a release must pass: .ci/run, and the checks that rarely change their verdict
+	.ci/run --release
 
+# Two packages skip some of their most concurrent tests under -short, so they also run in full.
 race: ## the race detector on concurrent packages, and on a cluster under load; needs a C compiler
 	CGO_ENABLED=1 go test -race -count=1 -vet=off -timeout 20m -short $(CONCURRENT_PACKAGES)
+	CGO_ENABLED=1 go test -race -count=1 -vet=off -timeout 40m ./node/disk/pebbledisk ./cmd/sqsd/internal/worker
 	CGO_ENABLED=1 go test -race -count=1 -vet=off -timeout 20m -run DataRace ./cmd/sqsd/e2e
 
 vulncheck: ## known vulnerabilities in Go and the dependencies; needs access to the Go vulnerability database
 	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
-lint: ## gofmt, vet and staticcheck; vet also for Windows
+lint: ## gofmt, vet and staticcheck
 	@out=$$(gofmt -l .); if [ -n "$$out" ]; then echo "gofmt would change:"; echo "$$out"; exit 1; fi
-	go vet ./...
+	go vet -tags interop ./...
 	go vet -C cmd/sqsbench/natsload .
 	go tool staticcheck ./...
+
+lint-windows: ## build and vet for Windows
 	GOOS=windows go build -o /dev/null ./cmd/sqsd
 	GOOS=windows go vet ./...
 
 interop: ## AWS SDKs, the AWS CLI and libraries against a real server; installs packages for the languages that it finds
-	go vet -tags interop ./cmd/sqsd/e2e ./cmd/sqsd/interop/...
 	go test -tags interop -count=1 -v -parallel 3 -timeout 15m ./cmd/sqsd/interop/...
 
 watermill: ## Watermill's Pub/Sub test suite on topics
@@ -138,7 +157,6 @@ sim: ## sweep SIM_SEEDS seeds, rerun a sample in another process and on Pebble, 
 	go run ./cmd/sqssim sweep --count $(SIM_SEEDS) --profiles default,default,default,moves,corruption,placement,recovery --require-probes $(SIM_FLAGS)
 
 # The gate requires no probes or bands: on new seeds they can fail by chance, and no rerun on the base can tell whose fault that is.
-.PHONY: gate
 gate: ## does this tree fail seeds that GATE_BASE passes? 500 seeds, derived from GATE_START; writes out/gate
 	go build -o bin/sqssim ./cmd/sqssim
 	./bin/sqssim sweep --base '$(GATE_BASE)' --start '$(GATE_START)' --count 500 --tolerate 2 \

@@ -25,6 +25,7 @@ require (
 	github.com/peterbourgon/ff/v3 v3.4.0 // sqsbench: flags from environment variables
 	github.com/prometheus/client_golang v1.25.0 // Prometheus metrics
 	github.com/prometheus/client_model v0.6.3 // "sqsd doctor" reads a Prometheus histogram
+	github.com/rogpeppe/go-internal v1.14.1 // tests: a portable file lock; Pebble already depends on it
 	github.com/spf13/cobra v1.10.2 // subcommands, help and shell completion
 	github.com/spf13/pflag v1.0.9 // cobra's flags
 	github.com/tidwall/btree v1.8.2 // ordered maps, which the standard library lacks
@@ -71,7 +72,6 @@ require (
 	github.com/pmezard/go-difflib v1.0.0 // indirect
 	github.com/prometheus/common v0.72.0 // indirect
 	github.com/prometheus/procfs v0.22.0 // indirect
-	github.com/rogpeppe/go-internal v1.14.1 // indirect
 	golang.org/x/exp v0.0.0-20231110203233-9a3e6036ecaa // indirect
 	golang.org/x/exp/typeparams v0.0.0-20231108232855-2478ac86f678 // indirect
 	golang.org/x/mod v0.42.0 // indirect

@@ -102,6 +102,9 @@ func newThrottledReplay(t *testing.T) *world {
 }
 
 func TestCatchUpIsThrottledUntilTheQuorumNeedsIt(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for source, begin := range map[string]func(*testing.T) *world{
 		"log":      newThrottledReplay,
 		"snapshot": func(t *testing.T) *world { a := newAbsence(t); a.endWithSnapshot(); return a.world },

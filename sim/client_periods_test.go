@@ -10,6 +10,7 @@ import (
 )
 
 func TestSoloPeriodHasOneClient(t *testing.T) {
+	skipIfShort(t)
 	plan := quietPlan(1, 3)
 	plan.work.queues, plan.work.weights = []string{"q0"}, drawWeights(engine.NewRandom(1, "test"))
 	plan.Chaos, plan.quiet, plan.idle, plan.recreate = 14*time.Second, 0, idlePlan{}, recreatePlan{}
@@ -37,6 +38,7 @@ func TestSoloPeriodHasOneClient(t *testing.T) {
 }
 
 func TestRecreatePeriodReplacesQueueUnderPendingReceives(t *testing.T) {
+	skipIfShort(t)
 	plan := quietPlan(1, 3)
 	plan.work.queues, plan.cluster.limits.DeletedQueueWindow = []string{"q0"}, 0
 	plan.Chaos, plan.quiet, plan.idle, plan.solo = 4*time.Second, 0, idlePlan{}, soloPlan{}

@@ -9,6 +9,7 @@ import (
 
 // ParsePlan validates requests as the front end does, so this also shows that a real client could send them.
 func TestUnusualRequestsReplayFromText(t *testing.T) {
+	skipIfShort(t)
 	plan := NewPlan(1, Default)
 	for !plan.dense || !plan.work.unusual || !plan.work.topics.refuses || !plan.faultFree || plan.hasLoad() || plan.cluster.nodes > 1 {
 		plan = NewPlan(plan.Seed+1, Default)

@@ -42,6 +42,7 @@ func TestActivityOutsideGroupTriggersNothing(t *testing.T) {
 }
 
 func TestSavedCoincidencePlanHasSameTrace(t *testing.T) {
+	skipIfShort(t)
 	first := Run(coincidingPlan(backingUp, purging, bulkExpiry, leaderTransfer), Options{})
 	saved, err := ParsePlan(first.Plan.Text(""))
 	if err != nil {

@@ -21,6 +21,7 @@ func (s *scenario) told() *[]string {
 }
 
 func TestFaultsAreRecordedOnlyIfTheyTakeEffect(t *testing.T) {
+	skipIfShort(t)
 	const hour = time.Hour
 	down := func(s *scenario) { s.processes[0].crash("test") }
 	wrong := func(s *scenario) {

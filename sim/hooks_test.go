@@ -10,6 +10,7 @@ import (
 )
 
 func TestHooksCombineAndReplay(t *testing.T) {
+	skipIfShort(t)
 	plan := NewPlan(1, Lite)
 	plan.Chaos, plan.keys, plan.work.together, plan.faults.weights = 4*time.Second, 100*time.Millisecond, 70, nil
 	plan.faultFree = false // such runs hold no tasks

@@ -12,7 +12,7 @@ import (
 
 // replayed returns drawn plans of every profile, and the first ones with each feature that has steps or phases of its own.
 func replayed() (plans []Plan) {
-	for profile, seeds := range scaled(map[Profile]uint64{Lite: 10, Default: 8, Moves: 4, Corruption: 3, Deep: 1, Placement: 3}, nil) {
+	for profile, seeds := range map[Profile]uint64{Lite: 10, Default: 8, Moves: 4, Corruption: 3, Deep: 1, Placement: 3} {
 		for seed := range seeds {
 			plans = append(plans, NewPlan(seed, profile))
 		}
@@ -20,7 +20,6 @@ func replayed() (plans []Plan) {
 	first := func(profile Profile, fits func(p *Plan) bool) Plan {
 		for seed := uint64(0); ; seed++ {
 			if p := NewPlan(seed, profile); fits(&p) && p.idle.until == 0 && p.quiet == 0 {
-				p.Chaos = scaled(p.Chaos, 5*time.Second)
 				return p
 			}
 		}
@@ -32,6 +31,7 @@ func replayed() (plans []Plan) {
 }
 
 func TestScriptReplayIsIdentical(t *testing.T) {
+	skipIfShort(t)
 	for _, drawn := range replayed() {
 		recorded := Run(drawn, Options{})
 		text := recorded.Plan.Text("")

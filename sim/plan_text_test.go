@@ -101,6 +101,7 @@ func TestVersion1SettingsBecomeAdminSteps(t *testing.T) {
 }
 
 func TestGoldenPlansPass(t *testing.T) {
+	skipIfShort(t)
 	for _, file := range golden {
 		plan, err := ParsePlan(readGolden(t, file))
 		if err != nil {

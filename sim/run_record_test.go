@@ -11,6 +11,7 @@ import (
 )
 
 func TestWatchingDoesNotChangeTrace(t *testing.T) {
+	skipIfShort(t)
 	for seed := range scaled[uint64](4, 1) {
 		plan := NewPlan(seed, Lite)
 		events := 0
@@ -25,6 +26,7 @@ func TestWatchingDoesNotChangeTrace(t *testing.T) {
 }
 
 func TestEventsFollowNodeAndCallLifecycles(t *testing.T) {
+	skipIfShort(t)
 	seen := map[EventKind]int{}
 	for seed := range scaled[uint64](6, 3) {
 		l := &lives{t: t, seen: seen, up: map[node.NodeID]bool{}, leads: map[replicaName]bool{}, open: map[int]bool{}}

@@ -45,6 +45,7 @@ func TestRunIsDeterministic(t *testing.T) {
 }
 
 func TestNoCoroutineOutlivesARun(t *testing.T) {
+	skipIfShort(t)
 	for _, stopsEarly := range []bool{false, true} {
 		plan, before := NewPlan(1, Lite), coroutines()
 		plan.Chaos = time.Second

@@ -41,6 +41,7 @@ import (
 //
 // A rejected call prints its error code; a call without a response prints "unknown".
 func TestScenarios(t *testing.T) {
+	skipIfShort(t)
 	datadriven.Walk(t, "testdata/scenario", func(t *testing.T, path string) {
 		var s *play
 		checked := false

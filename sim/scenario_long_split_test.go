@@ -9,6 +9,7 @@ import (
 )
 
 func TestSplitMayExceedTimeLimitWhileCopying(t *testing.T) {
+	skipIfShort(t)
 	plan := scenarioPlan(3, 2, 1<<20, 4096)
 	plan.cluster.later, plan.cluster.spares, plan.cluster.chunk = 1, 0, 200
 	plan.Chaos, plan.link.Latency = 0, 40*time.Millisecond

@@ -12,6 +12,7 @@ import (
 // TestMembershipChangeSurvivesCrash repeats membership changes with a crash at many different events, from the request to the response for
 // the last shard. The change must eventually complete on all nodes, without data loss.
 func TestMembershipChangeSurvivesCrash(t *testing.T) {
+	skipIfShort(t)
 	leader := func(s *scenario) []*process { return []*process{s.processes[s.seen.Leaders.Latest[0]-1]} }
 	all := func(s *scenario) []*process { return s.cluster() }
 	for _, c := range []struct {

@@ -12,6 +12,7 @@ import (
 
 // A task moves one FIFO group from shard 0 to a queue that a split takes from shard 1 to shard 3. A backup meets the held messages.
 func TestMoveTaskKeepsItsOrderWhenItsRouteChanges(t *testing.T) {
+	skipIfShort(t)
 	names := inShards(4, ".fifo")
 	dead, target := names[0], names[3]
 	plan := scenarioPlan(3, 4, 1<<20, 4096, dead, target)

@@ -48,6 +48,7 @@ func slowLinks(by time.Duration) slowness {
 }
 
 func TestSlowNodesYieldLeadershipUntilRecovered(t *testing.T) {
+	skipIfShort(t)
 	for _, c := range []struct {
 		name, cause string
 		slow        slowness

@@ -13,6 +13,7 @@ import (
 // A message moves from a queue in shard 0 to its dead-letter queue in shard 1. The test repeats that with a crash at each event, from the
 // receive that moves the message to the end of the transfer.
 func TestMoveSurvivesCrashAtEveryStep(t *testing.T) {
+	skipIfShort(t)
 	for _, suffix := range []string{"", ".fifo"} {
 		for name, victims := range map[string]func(*scenario) []*process{
 			"leader of the source": func(s *scenario) []*process { return []*process{s.processes[s.seen.Leaders.Latest[0]-1]} },

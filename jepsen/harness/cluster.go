@@ -66,15 +66,19 @@ func (c *Cluster) JoinArgs(n, via int, more ...string) []string {
 // These ports are below the ephemeral range, so an outgoing connection cannot take the port of a node that is down.
 const firstPort, lastPort = 10_000, 32_000
 
-var usedAddresses sync.Map
+// reservations keeps the sockets of FreeAddresses from the garbage collector, which would close them.
+var reservations sync.Map
 
-// FreeAddresses returns loopback addresses without a listener. It never returns one twice, because its first user may not be listening yet.
+// FreeAddresses returns loopback addresses without a listener. An address stays reserved until this process exits, because its node may
+// not be listening yet, or may restart. The reservation is the UDP port of the same number, so it also holds against other test processes.
 func FreeAddresses(n int) (found []string, err error) {
 	for range 100 * n {
 		address := fmt.Sprint("127.0.0.1:", firstPort+rand.IntN(lastPort-firstPort))
-		if _, used := usedAddresses.LoadOrStore(address, true); used {
+		var reservation net.PacketConn
+		if reservation, err = net.ListenPacket("udp", address); err != nil {
 			continue
 		}
+		reservations.Store(address, reservation)
 		var listener net.Listener
 		if listener, err = net.Listen("tcp", address); err != nil {
 			continue

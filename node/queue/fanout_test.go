@@ -168,6 +168,7 @@ func (c *fanOutCluster) checkBackup() {
 }
 
 func TestFanOutExactlyOnceInOrder(t *testing.T) {
+	skipIfShort(t)
 	rapid.Check(t, func(t *rapid.T) {
 		c, ids, published := newFanOutCluster(t), map[string]string{}, 0
 		redrive := wire.Pair{Name: wire.AttrRedrivePolicy, Value: `{"deadLetterTargetArn":"arn:aws:sqs:r:000000000000:dead"}`}

@@ -78,6 +78,7 @@ func (q *groupedQueue) wantFewReads(work func()) {
 }
 
 func TestSendsToNewGroupsRarelyReadTheStore(t *testing.T) {
+	skipIfShort(t)
 	withManyGroups(t, func(q *groupedQueue) {
 		q.restart()
 		q.wantFewReads(func() { q.grow(manyGroupsBacklog) })
@@ -85,6 +86,7 @@ func TestSendsToNewGroupsRarelyReadTheStore(t *testing.T) {
 }
 
 func TestReceivesFromSingleMessageGroupsRarelyReadTheStore(t *testing.T) {
+	skipIfShort(t)
 	withManyGroups(t, func(q *groupedQueue) {
 		q.wantFewReads(func() {
 			for i, message := range q.drain() {
@@ -97,6 +99,7 @@ func TestReceivesFromSingleMessageGroupsRarelyReadTheStore(t *testing.T) {
 }
 
 func TestSecondSendToSingleMessageGroupIsNotLost(t *testing.T) {
+	skipIfShort(t)
 	withManyGroups(t, func(q *groupedQueue) {
 		q.send(7, "second")
 		q.grow(2 * idlePages * defaultPageKeys)
@@ -122,6 +125,7 @@ func TestEvictedGroupKeepsItsReceiveCount(t *testing.T) {
 
 // Check reads every group and deduplication record through the filters.
 func TestKeyFiltersHaveNoFalseNegativesWhileBeingBuilt(t *testing.T) {
+	skipIfShort(t)
 	withManyGroups(t, func(q *groupedQueue) {
 		q.receive(60)
 		q.restart()
@@ -136,6 +140,7 @@ func TestKeyFiltersHaveNoFalseNegativesWhileBeingBuilt(t *testing.T) {
 }
 
 func TestGroupSummariesAreFreedWithTheirMessages(t *testing.T) {
+	skipIfShort(t)
 	for _, empty := range []func(*groupedQueue){
 		func(q *groupedQueue) { q.drain() },
 		func(q *groupedQueue) { round(q.m, 1000, &wire.PurgeQueueRequest{QueueRef: q.ref}) },

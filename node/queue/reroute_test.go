@@ -69,6 +69,7 @@ func (c *chainCluster) loseOutboxes() {
 var chainSources = map[string]func(*chainCluster){"copies": (*chainCluster).publish, "dead letters": (*chainCluster).deadLetter}
 
 func TestRerouteKeepsTransfersExactlyOnceInOrder(t *testing.T) {
+	skipIfShort(t)
 	for name, send := range chainSources {
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
 			c := newChainCluster(t)

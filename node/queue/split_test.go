@@ -17,6 +17,7 @@ import (
 // TestSplitPreservesQueueState runs random commands and occasionally migrates all queues to the next shard, copying the first queue between
 // commands. The specification is not told of the splits, so they must be unobservable.
 func TestSplitPreservesQueueState(t *testing.T) {
+	skipIfShort(t)
 	for _, queues := range [][]string{{"a", "b", "ab"}, {"a.fifo", "b.fifo"}} {
 		t.Run(queues[0], rapid.MakeCheck(func(t *rapid.T) {
 			p := &splitPair{pair: newPair(t, queues...)}
@@ -179,6 +180,7 @@ func inOrderOfCreation(m *Machine) (names []string) {
 // TestTransferFollowsMigratedQueue is [TestTransferExactlyOnce] during a split. One queue migrates up front, because transfers occur only
 // once both shards have queues.
 func TestTransferFollowsMigratedQueue(t *testing.T) {
+	skipIfShort(t)
 	rapid.Check(t, func(t *rapid.T) {
 		w := &twoShards{clock: 1000, places: map[string]int{}, names: []string{"a", "far-a", "far-b", "far-c"}, splits: true}
 		if rapid.Bool().Draw(t, "FIFO") {

@@ -1,5 +1,5 @@
-// Command longtests prints the arguments with which "go test" runs the tests that -short may skip or reduce. A run with -short and a run
-// with these arguments together cover every test in full.
+// Command longtests prints the arguments with which "go test" runs the tests that -short may skip or reduce in the named packages. A run
+// with -short and a run with these arguments together cover every test in full.
 //
 // No list needs maintenance: a test is long if it refers, through any chain of declarations, to testing.Short or to a package that calls
 // it, such as rapid. The analysis matches names without types, so it errs towards running a test again.
@@ -31,16 +31,16 @@ type goPackage struct {
 }
 
 func main() {
-	packages, tests, err := find(".")
+	packages, tests, err := find(".", os.Args[1:]...)
 	if err != nil {
 		log.Fatal(err)
 	}
 	fmt.Printf("-run ^(%s)$ %s\n", strings.Join(tests, "|"), strings.Join(packages, " "))
 }
 
-// find returns the long tests of the module in dir, and their packages.
-func find(dir string) (packages, tests []string, err error) {
-	all, err := list(dir)
+// find returns the long tests among some packages of the module in dir, and the packages that have them.
+func find(dir string, patterns ...string) (packages, tests []string, err error) {
+	all, err := list(dir, patterns)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -78,10 +78,10 @@ func find(dir string) (packages, tests []string, err error) {
 
 var testName = regexp.MustCompile(`^(Test|Fuzz|Example)`)
 
-// list returns the module's packages and what their tests import, dependencies first, without the standard library.
-func list(dir string) (all []goPackage, err error) {
+// list returns the packages and what their tests import, dependencies first, without the standard library.
+func list(dir string, patterns []string) (all []goPackage, err error) {
 	const fields = "ImportPath,Name,Dir,ForTest,Standard,DepOnly,GoFiles,TestGoFiles,XTestGoFiles,Imports"
-	cmd := exec.Command("go", "list", "-C", dir, "-deps", "-test", "-json="+fields, "./...")
+	cmd := exec.Command("go", append([]string{"list", "-C", dir, "-deps", "-test", "-json=" + fields}, patterns...)...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	for d := json.NewDecoder(bytes.NewReader(out)); err == nil && d.More(); {

@@ -31,7 +31,7 @@ func TestFindSelectsTestsThatDependOnShort(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = "[m/a m/b] [FuzzLibrary TestDirect TestIndirect TestAny TestMain] <nil>"
-	if got := fmt.Sprint(find(dir)); got != want {
+	if got := fmt.Sprint(find(dir, "./...")); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

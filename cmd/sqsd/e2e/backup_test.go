@@ -41,7 +41,7 @@ func (l *ledger) note(list map[string]time.Time, body string) {
 // and moved to a dead-letter queue in another shard. It imports the backup twice into a single-node server, and into seven nodes.
 func TestBackupUnderLoadHasEachMessageOnce(t *testing.T) {
 	skipIfShort(t)
-	_, nodes := startPlaced(t, 9, 9, "--admin-listen", "127.0.0.1:0")
+	_, nodes := startPlaced(t, 9, 9)
 	c := nodes[0].client()
 	createQueue(t, c, "failed")
 	_, err := c.CreateQueue(t.Context(),
@@ -81,7 +81,7 @@ func TestBackupUnderLoadHasEachMessageOnce(t *testing.T) {
 	}
 	l.check(t, file, begun, ended)
 
-	other := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "3")
+	other := start(t, "--data-dir", t.TempDir(), "--shards", "3")
 	again := filepath.Join(t.TempDir(), "again.jsonl")
 	for _, p := range []*process{newMembership(t, 7).startInProcess(t)[4], other} {
 		for range 2 {
@@ -188,7 +188,7 @@ func TestSurvivorsDataSeedsANewCluster(t *testing.T) {
 		!strings.Contains(out.String(), "20 queues and 20 messages") {
 		t.Fatal(code, out.String())
 	}
-	other := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
+	other := start(t, "--data-dir", t.TempDir(), "--shards", "2")
 	if said, code := other.archiveCommand(t, "import", file); code != exitOK {
 		t.Fatal(said)
 	}
@@ -202,7 +202,7 @@ func TestSurvivorsDataSeedsANewCluster(t *testing.T) {
 // savedQueues returns a backup of the queue "jobs" with 20 messages, and of the queue "other" with one.
 func savedQueues(t *testing.T) (file string) {
 	t.Helper()
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	jobs, other := createQueue(t, p.client(), "jobs"), createQueue(t, p.client(), "other")
 	for i := range 20 {
 		send(t, p.client(), jobs, fmt.Sprint("job ", i))
@@ -217,7 +217,7 @@ func savedQueues(t *testing.T) (file string) {
 
 func TestImportCountsNewMessagesAndIsIdempotent(t *testing.T) {
 	file := savedQueues(t)
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "2")
 	p.wantImport(t, file, 2, 21, 0)
 	p.wantImport(t, file, 2, 0, 21)
 	p.wantImport(t, file, 2, 21, 0, "--again")
@@ -228,7 +228,7 @@ func TestImportCountsNewMessagesAndIsIdempotent(t *testing.T) {
 
 func TestImportCanSelectQueues(t *testing.T) {
 	file := savedQueues(t)
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "2")
 	p.wantImport(t, file, 1, 20, 0, "--queue", "jobs")
 	p.wantImport(t, file, 1, 0, 20, "--queue", "jobs", "--queue", "jobs")
 	p.wantQueueOutput(t, []string{"jobs"}, "list")
@@ -242,7 +242,7 @@ func TestImportCanSelectQueues(t *testing.T) {
 }
 
 func TestQueueIsRestoredWithoutItsDeadLetterQueue(t *testing.T) {
-	old := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
+	old := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	old.wantQueueOutput(t, nil, "create", "jobs", "--dead-letters", "failed")
 	old.wantQueueOutput(t, nil, "send", "jobs", "x")
 	old.wantQueueOutput(t, nil, "delete", "failed", "--yes")
@@ -250,7 +250,7 @@ func TestQueueIsRestoredWithoutItsDeadLetterQueue(t *testing.T) {
 	if said, code := old.archiveCommand(t, "backup", file); code != exitOK {
 		t.Fatal(said)
 	}
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	said, code := p.archiveCommand(t, "import", file)
 	if code != exitOK || !strings.Contains(said, "1 new message ") || !strings.Contains(said, "not restored: queue jobs: ") {
 		t.Errorf("exit code %d: %s", code, said)
@@ -259,7 +259,7 @@ func TestQueueIsRestoredWithoutItsDeadLetterQueue(t *testing.T) {
 
 func TestInterruptedImportResumes(t *testing.T) {
 	file := savedQueues(t)
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "2")
 	data, err := os.ReadFile(file)
 	must(t, err)
 	begin := data[:bytes.Index(data, []byte(`"job 15"`))]

@@ -42,7 +42,7 @@ func TestAPIErrorNamesTheFlag(t *testing.T) {
 }
 
 func TestSwappedPortsAreExplained(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	run := p.terminal(t, "any")
 	for _, command := range []string{"queue list", "topic list"} {
 		run(command+" --endpoint "+p.admin(t).endpoint, 1, "This is the admin endpoint", "--listen")

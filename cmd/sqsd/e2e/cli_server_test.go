@@ -9,7 +9,7 @@ import (
 )
 
 func TestServerFlagOverridesTheEnvironment(t *testing.T) {
-	a := start(t, "--data-dir", shortDir(t), "--shards", "1", "--admin-listen", "127.0.0.1:0")
+	a := start(t, "--data-dir", shortDir(t), "--shards", "1")
 	b := startChild(t, "--data-dir", shortDir(t), "--shards", "1")
 	send(t, a.client(), createQueue(t, a.client(), "q"), "order-a")
 	send(t, b.client(), createQueue(t, b.client(), "q"), "order-b")
@@ -38,7 +38,7 @@ func TestServerFlagOverridesTheEnvironment(t *testing.T) {
 
 func TestCommandsDoNotMixAClusterWithAnotherServer(t *testing.T) {
 	nodes := newMembership(t, 2).startInProcess(t)
-	locked := start(t, "--data-dir", shortDir(t), "--shards", "1", "--admin-listen", "127.0.0.1:0", "--access", "enforce")
+	locked := start(t, "--data-dir", shortDir(t), "--shards", "1", "--access", "enforce")
 	locked.waitReady(t)
 	foreign := httptest.NewServer(http.NotFoundHandler())
 	defer foreign.Close()

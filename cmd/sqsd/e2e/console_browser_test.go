@@ -74,7 +74,7 @@ func becomes(condition string) string {
 
 // A page tracks the queue's state without disturbing the user's interaction.
 func TestConsolePageRefreshesInABrowser(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	populate(t, p)
 	b := openTab(t)
 	b.open(t, p.admin(t).endpoint+"/console/queue?name=jobs")
@@ -100,7 +100,7 @@ func TestConsolePageRefreshesInABrowser(t *testing.T) {
 
 func TestLongQueueListRendersQuicklyInABrowser(t *testing.T) {
 	const queues, workers = 10_000, 16
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	c := p.client()
 	var making sync.WaitGroup
 	for worker := range workers {
@@ -133,7 +133,7 @@ func TestLongQueueListRendersQuicklyInABrowser(t *testing.T) {
 // The tour visits the console of one cluster node. During its middle third another node is down, and clients are active.
 func TestConsolePagesAreReadableInEveryBrowserDuringANodeOutage(t *testing.T) {
 	m := newMembership(t, 3)
-	nodes := m.start(t, 8, "--admin-listen", "127.0.0.1:0")
+	nodes := m.start(t, 8)
 	p := &nodes[0].process
 	populate(t, p)
 	must(t, os.MkdirAll(pictures, 0o755))
@@ -158,12 +158,12 @@ func TestConsolePagesAreReadableInEveryBrowserDuringANodeOutage(t *testing.T) {
 		g.visits(s)
 		b.inspect(t, console, s.path, script)
 	}
-	signed, _ := startSigned(t, "--admin-listen", "127.0.0.1:0")
+	signed, _ := startSigned(t)
 	b.inspect(t, signed.admin(t).endpoint, "login", script)
 }
 
 func TestQuorumLossIsReadableInEveryBrowser(t *testing.T) {
-	nodes := newMembership(t, 3).start(t, 2, "--admin-listen", "127.0.0.1:0")
+	nodes := newMembership(t, 3).start(t, 2)
 	populate(t, &nodes[0].process)
 	nodes[1].end(t, os.Kill)
 	nodes[2].end(t, os.Kill)

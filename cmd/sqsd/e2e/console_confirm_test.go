@@ -24,7 +24,7 @@ func (g *consoleClient) confirms(page, typed string, status int, shows string) {
 }
 
 func TestDestructiveConsoleActionsNeedConfirmation(t *testing.T) {
-	p := start(t, "--data-dir", shortDir(t), "--shards", "1", "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", shortDir(t), "--shards", "1")
 	queue, g := createQueue(t, p.client(), "jobs"), p.consoleClient(t)
 	send(t, p.client(), queue, "held")
 	handle := url.QueryEscape(*receive(t, p.client(), queue, 1)[0].ReceiptHandle)

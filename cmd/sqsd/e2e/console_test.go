@@ -127,7 +127,7 @@ func (g *consoleClient) visits(s tourPage) {
 // node registry is written automatically, a second after startup.
 func TestConsoleViewsChangeNothing(t *testing.T) {
 	skipIfShort(t)
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	populate(t, p)
 	waitRegistry(t, p.dir)
 	p.waitReady(t) // the registry is then complete
@@ -154,7 +154,7 @@ func formOf(t *testing.T, text string) url.Values {
 }
 
 func TestConsoleFormsTakeEffect(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	g := p.consoleClient(t)
 	for _, c := range []struct{ path, form, shows string }{
 		{"create", "name=failed", "The queue was created."},
@@ -171,7 +171,7 @@ func TestConsoleFormsTakeEffect(t *testing.T) {
 }
 
 func TestConsoleRedrivesDeadLettersThatMatchAText(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	c, g := p.client(), p.consoleClient(t)
 	g.sees("create", formOf(t, "name=failed"), http.StatusOK, "The queue was created.")
 	g.sees("create", formOf(t, "name=jobs&dead-letters=failed&receives=1"), http.StatusOK, "The queue was created.")
@@ -188,7 +188,7 @@ func TestConsoleRedrivesDeadLettersThatMatchAText(t *testing.T) {
 }
 
 func TestConsoleReleasesAndDeletesAReceivedMessage(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	c, g := p.client(), p.consoleClient(t)
 	queue := createQueue(t, c, "jobs")
 	send(t, c, queue, "work")
@@ -232,7 +232,7 @@ func TestConsoleOverviewShowsWarnings(t *testing.T) {
 	certs, err := certs.NewNode(authority, []string{"old"}, time.Now().AddDate(-2, 0, 7)) // expires in a week
 	must(t, err)
 	m := newMembership(t, 1)
-	p := start(t, m.BootstrapArgs(1, 1, "--peer-certs", certs, "--admin-listen", "127.0.0.1:0")...)
+	p := start(t, m.BootstrapArgs(1, 1, "--peer-certs", certs)...)
 	p.waitReady(t)
 	g := p.consoleClient(t)
 	g.sees("", nil, http.StatusOK, "<b>A certificate expires within 30 days</b>: node 1: ")
@@ -241,7 +241,7 @@ func TestConsoleOverviewShowsWarnings(t *testing.T) {
 }
 
 func TestConsoleExplainsARejectionAndKeepsTheInput(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	g := p.consoleClient(t)
 	g.sees("create", formOf(t, "name=q"), http.StatusOK, "The queue was created.")
 	for _, c := range []struct{ path, form, why, kept string }{
@@ -262,7 +262,7 @@ func TestConsoleExplainsARejectionAndKeepsTheInput(t *testing.T) {
 }
 
 func TestConsoleShowsNothingToUnauthenticatedClients(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	g := p.consoleClient(t)
 	g.sees("create", formOf(t, "name=secret-plans"), http.StatusOK, "secret-plans")
 	for name, foreign := range map[string]func(*http.Request){
@@ -287,7 +287,7 @@ func TestConsoleShowsNothingToUnauthenticatedClients(t *testing.T) {
 }
 
 func TestConsoleLoginWorksBehindAProxy(t *testing.T) {
-	p, _ := startSigned(t, "--admin-listen", "127.0.0.1:0", "--console", "read-only")
+	p, _ := startSigned(t, "--console", "read-only")
 	node, err := url.Parse(p.admin(t).endpoint)
 	must(t, err)
 	proxy := httptest.NewServer(http.StripPrefix("/ops", httputil.NewSingleHostReverseProxy(node)))

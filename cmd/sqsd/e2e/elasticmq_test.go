@@ -59,7 +59,7 @@ func TestQueueIsCreatedOnFirstUse(t *testing.T) {
 }
 
 func TestDeletesInvalidRequestsAndInspectionCreateNoQueue(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0", "--auto-create-queues")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--auto-create-queues")
 	p.waitReady(t)
 	c := p.client()
 	_, err := c.DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: new("deleted")})

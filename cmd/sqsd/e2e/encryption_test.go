@@ -120,7 +120,7 @@ func TestEncryptionLeavesNoPlaintextOnDiskOrInLogs(t *testing.T) {
 			t.Errorf("found %q", found)
 		}
 	}
-	other := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--seal-keys", file) // the older name
+	other := start(t, "--data-dir", t.TempDir(), "--seal-keys", file) // the older name
 	if said, code := other.archiveCommand(t, "import", backup); code != exitOK {
 		t.Fatal(said)
 	}
@@ -232,7 +232,7 @@ func TestEncryptionKeysRotateWithoutARestart(t *testing.T) {
 	}
 	p.stop(t)
 
-	without := start(t, "--data-dir", dir, "--admin-listen", "127.0.0.1:0")
+	without := start(t, "--data-dir", dir)
 	without.wantQueueOutput(t, []string{"never-sealed", "is encrypted with key"}, "peek", "jobs")
 	without.consoleClient(t).sees("send?name=jobs&place=2", nil, http.StatusServiceUnavailable, "is encrypted with key")
 }

@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"testing"
+
+	"github.com/rogpeppe/go-internal/lockedfile"
 
 	"sqsd/jepsen/harness"
 )
@@ -15,7 +18,7 @@ import (
 type release struct {
 	harness.Release
 	source string // a directory with its source tree
-	dir    string // a directory with its binaries
+	dir    string // a directory with its binaries, which later runs reuse
 }
 
 // eachRelease runs a test against each release. The first test that needs a release builds it.
@@ -32,18 +35,52 @@ func eachReleaseSince(t *testing.T, format int, test func(t *testing.T, r *relea
 			continue
 		}
 		t.Run(released.Version, func(t *testing.T) {
+			if released != harness.Releases[len(harness.Releases)-1] {
+				skipUnlessAllReleases(t)
+			}
+			unlock := lockBuild(t, "source") // a shallow clone allows one fetch at a time
 			source, err := released.Source()
+			unlock()
 			if errors.Is(err, harness.ErrNoHistory) && os.Getenv("CI") != "true" {
 				t.Skip(err)
 			}
 			must(t, err)
-			r := &release{released, source, filepath.Join(buildDir, released.Version)}
-			if _, err := os.Stat(r.program()); err != nil {
-				must(t, r.Build(r.dir, "sqsd"))
-			}
+			r := &release{released, source, source + "-" + runtime.GOOS + "-" + runtime.GOARCH}
+			r.provide(t, "sqsd")
 			test(t, r)
 		})
 	}
+}
+
+// skipUnlessAllReleases leaves a test to "make test-all", because it builds a version other than this one and the latest release.
+func skipUnlessAllReleases(t *testing.T) {
+	t.Helper()
+	if os.Getenv("TEST_ALL_RELEASES") == "" {
+		t.Skip("needs TEST_ALL_RELEASES=1")
+	}
+}
+
+// provide builds one of the release's commands, unless it is cached.
+func (r *release) provide(t *testing.T, command string) {
+	t.Helper()
+	defer lockBuild(t, r.Commit+"-"+command)()
+	cached, partial := filepath.Join(r.dir, command), filepath.Join(r.dir, "partial")
+	if _, err := os.Stat(cached); err != nil {
+		must(t, r.Build(partial, command))
+		must(t, os.Rename(filepath.Join(partial, command), cached))
+	}
+}
+
+// lockBuild keeps test processes that run side by side from compiling the same binary at once.
+func lockBuild(t *testing.T, name string) (unlock func()) {
+	t.Helper()
+	cache, err := os.UserCacheDir()
+	must(t, err)
+	locks := filepath.Join(cache, "sqsd-releases", "locks")
+	must(t, os.MkdirAll(locks, 0o777))
+	unlock, err = lockedfile.MutexAt(filepath.Join(locks, name)).Lock()
+	must(t, err)
+	return unlock
 }
 
 func (r *release) program() string { return filepath.Join(r.dir, "sqsd") }

@@ -77,8 +77,10 @@ func start(t *testing.T, args ...string) *process {
 	return p
 }
 
-// onAnyPort prepends a default for --listen.
-func onAnyPort(args []string) []string { return append([]string{"--listen", "127.0.0.1:0"}, args...) }
+// onAnyPort prepends defaults for both endpoints, because tests that run side by side would compete for the usual ports.
+func onAnyPort(args []string) []string {
+	return append([]string{"--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, args...)
+}
 
 // readEndpoint sets the endpoint from the server's banner, and reports whether that has been printed.
 func (p *process) readEndpoint() bool {

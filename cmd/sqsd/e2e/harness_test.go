@@ -52,11 +52,11 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// skipIfShort keeps a test out of "make test" because it builds a binary or takes more than two seconds. "make test-all" runs it.
+// skipIfShort marks a test that builds a binary or takes more than two seconds.
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("not in the fast suite")
+		t.Skip("slow")
 	}
 }
 

@@ -200,7 +200,7 @@ func TestClientIsServedUnderAttack(t *testing.T) {
 }
 
 func TestLongPollsOfOneClientDoNotStarveOtherClients(t *testing.T) {
-	p, _ := startSigned(t, "--max-connections", strconv.Itoa(connectionLimit()), "--admin-listen", "127.0.0.1:0")
+	p, _ := startSigned(t, "--max-connections", strconv.Itoa(connectionLimit()))
 	worker := p.as("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", "")
 	queue := createQueue(t, worker, "q")
 	ctx, cancel := context.WithCancel(t.Context())

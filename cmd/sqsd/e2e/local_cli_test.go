@@ -25,7 +25,7 @@ func withoutAWSSettings(t *testing.T) {
 func startLockedDown(t *testing.T) *process {
 	authority := newCA(t)
 	node := filepath.Join(authority, "node")
-	p := start(t, "--data-dir", shortDir(t), "--shards", "1", "--admin-listen", "127.0.0.1:0", "--access", "enforce", "--region", "eu-west-1",
+	p := start(t, "--data-dir", shortDir(t), "--shards", "1", "--access", "enforce", "--region", "eu-west-1",
 		"--tls-cert", filepath.Join(node, "tls.crt"), "--tls-key", filepath.Join(node, "tls.key"), "--log-level", "debug")
 	p.trust(t, authority)
 	p.waitLog(t, `msg="format upgraded"`)

@@ -22,7 +22,7 @@ func TestClusterAddsAndRemovesANodeUnderLoad(t *testing.T) {
 	m.waitMembers(t, 4, 2, 1, 2, 3, 4)
 	m.want(t, 4, "drain 2", `node 2 is drained\n$`)
 	m.waitNodes(t, 1, `\n2 .+ 0 +-\n`)
-	m.want(t, 1, "undrain 2", `^node 2 can lead shards again\n$`)
+	m.want(t, 1, "undrain 2", `node 2 can lead shards again\n$`)
 	nodes[2].end(t, os.Kill)
 	l.wantProgress(t)
 	for range 2 { // the command is idempotent

@@ -46,7 +46,7 @@ func TestMetricsCountRequestsByActionAndCode(t *testing.T) {
 }
 
 func TestAdminEndpointRespondsWhenClientsExhaustConnections(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--max-connections", "1")
+	p := start(t, "--data-dir", t.TempDir(), "--max-connections", "1")
 	for range 2 {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(p.endpoint, "http://"))
 		must(t, err)
@@ -58,7 +58,7 @@ func TestAdminEndpointRespondsWhenClientsExhaustConnections(t *testing.T) {
 }
 
 func TestMetricsReportPerQueueMessageCounts(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--metrics-queues", "2")
+	p := start(t, "--data-dir", t.TempDir(), "--metrics-queues", "2")
 	c := p.client()
 	url := createQueue(t, c, "a")
 	createQueue(t, c, "b")
@@ -92,7 +92,7 @@ func TestMetricsReportPerQueueMessageCounts(t *testing.T) {
 
 func TestMetricsEndpointServesAllMetricsAndNothingElse(t *testing.T) {
 	address := freeAddresses(t, 1)[0]
-	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0", "--metrics-listen", address)
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--metrics-listen", address)
 	createQueue(t, p.client(), "jobs")
 	scraped := &process{endpoint: "http://" + address}
 	_, metrics := scraped.get(t, "/metrics")
@@ -105,7 +105,7 @@ func TestMetricsEndpointServesAllMetricsAndNothingElse(t *testing.T) {
 }
 
 func TestErrorCountersUsedByAlertsStartAtZero(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	_, metrics := p.get(t, "/metrics")
 	selectors := regexp.MustCompile(`code=~"([^"]+)"`).FindAllStringSubmatch(readDoc(t, "deploy/alerts.yml"), -1)
 	if len(selectors) == 0 {
@@ -146,7 +146,7 @@ func TestKEDAFindsTheLengthOfAQueue(t *testing.T) {
 }
 
 func TestMetricsShowTheConfiguredMemoryBudget(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0", "--memory-budget", "50000000")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--memory-budget", "50000000")
 	_, metrics := p.admin(t).get(t, "/metrics")
 	wantParts(t, metrics, "sqsd_flow_budget_bytes 5e+07")
 }

@@ -20,6 +20,8 @@ import (
 func nextVersion(t *testing.T) string {
 	t.Helper()
 	skipIfShort(t)
+	skipUnlessAllReleases(t)
+	defer lockBuild(t, "next")()
 	program, err := buildNextVersion()
 	must(t, err)
 	return program

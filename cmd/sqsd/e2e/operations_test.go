@@ -43,7 +43,7 @@ func TestReferenceListsEveryFlagWithItsDefault(t *testing.T) {
 }
 
 func TestReferenceListsEveryMetric(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	createQueue(t, p.client(), "q") // per-action metrics appear after the first request
 	createTopic(t, p.topics("any"), "t")
 	_, queues := p.admin(t).get(t, "/metrics/queues")
@@ -77,7 +77,7 @@ func (p *process) metrics(t *testing.T) (names []string) {
 }
 
 func TestDashboardAndAlertsReferenceExistingMetricsAndDocs(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	createQueue(t, p.client(), "q")
 	createTopic(t, p.topics("any"), "news")
 	shown := p.metrics(t)

@@ -36,7 +36,7 @@ func backoffFile(t *testing.T) string {
 
 // startPaused starts a server whose queue "jobs" is paused and has a retry backoff.
 func startPaused(t *testing.T) *process {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--queues", backoffFile(t))
+	p := start(t, "--data-dir", t.TempDir(), "--queues", backoffFile(t))
 	eventually(t, func() bool { return attributesOf(t, p.client(), "jobs", backoffTag)[backoffTag] != "" })
 	p.wantQueueOutput(t, []string{"jobs is paused"}, "pause", "jobs")
 	return p
@@ -130,7 +130,7 @@ func TestUpgradeLeavesABackoffTagInactiveUntilItIsSetAgain(t *testing.T) {
 		for i := range nodes {
 			wantNoPause(t, m, nodes, i)
 			nodes[i].wantStop(t)
-			nodes[i] = startChild(t, m.BootstrapArgs(i+1, 3, "--admin-listen", "127.0.0.1:0")...)
+			nodes[i] = startChild(t, m.BootstrapArgs(i+1, 3)...)
 			nodes[i].waitReady(t)
 		}
 		p, dir := &nodes[0].process, m.Dirs[0]

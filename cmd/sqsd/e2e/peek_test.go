@@ -55,7 +55,7 @@ func TestPeekIsCompatibleWithLocalStack(t *testing.T) {
 }
 
 func TestAttributesCountTowardsTheSizeOfAPeekedPage(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	createQueue(t, p.client(), "q")
 	attributes := `{"a":{"DataType":"String","StringValue":"` + strings.Repeat("a", 600_000) + `"}}`
 	for range 3 {

@@ -20,7 +20,7 @@ import (
 // startDeadLetters starts a server with the queue "jobs" and its dead-letter queue "failed", which holds the given messages.
 func startDeadLetters(t *testing.T, bodies ...string) *process {
 	t.Helper()
-	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	p.wantQueueOutput(t, nil, "create", "jobs", "--dead-letter-queue", "failed")
 	eventually(t, func() bool { // a new shard upgrades its format at its first tick, and has a namespace from then on
 		_, status := p.admin(t).get(t, "/status")

@@ -11,7 +11,7 @@ import (
 )
 
 func TestQueueCommandsWorkEndToEnd(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	p.wantQueueOutput(t, []string{"created dead-letter queue failed", "/jobs"},
 		"create", "jobs", "--dead-letter-queue", "failed", "--max-receives", "1", "--tag", "team=a")
 	p.wantQueueOutput(t, nil, "send", "jobs", `{"id": 7}`, "--attribute", "kind=x")
@@ -43,7 +43,7 @@ func TestQueueCommandsWorkEndToEnd(t *testing.T) {
 }
 
 func TestLegacyFlagAndRouteAliasesStillWork(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	queue := createQueue(t, p.client(), "q")
 	for range 3 {
 		send(t, p.client(), queue, "m")
@@ -69,7 +69,7 @@ func TestLegacyFlagAndRouteAliasesStillWork(t *testing.T) {
 }
 
 func TestCLIMistakesAreExplained(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	createQueue(t, p.client(), "q")
 	for _, c := range []struct{ words, says string }{
 		{"show none", "the queue does not exist; run sqsd queue list"},
@@ -91,7 +91,7 @@ func TestCLIMistakesAreExplained(t *testing.T) {
 }
 
 func TestCommandDoesNotUseAnotherServersAdminEndpoint(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	createQueue(t, p.client(), "q")
 	t.Setenv("AWS_ENDPOINT_URL_SQS", p.endpoint)
 	for _, command := range []string{"user list", "backup file"} {
@@ -120,7 +120,7 @@ func TestMissingCredentialsErrorExplainsHowToSetThem(t *testing.T) {
 
 func TestCLIEscapesControlCharactersInUserData(t *testing.T) {
 	const forged = "a\r\nforged\tb\u009b2J\u202e"
-	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	p.wantQueueOutput(t, nil, "create", "q", "--set", "KmsMasterKeyId="+forged)
 	p.wantQueueOutput(t, nil, "send", "q", forged, "--attribute", "kind="+forged)
 	for _, command := range []string{"peek q", "show q", "peek q -o json", "show q -o json"} {

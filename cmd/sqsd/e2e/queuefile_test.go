@@ -29,10 +29,10 @@ func TestNodesStartedTogetherApplyTheQueueFile(t *testing.T) {
 
 func TestExistingQueueChangesOnlyOnExplicitApply(t *testing.T) {
 	dir, file := t.TempDir(), writeQueues(t, "- {name: jobs, attributes: {VisibilityTimeout: 60}, tags: {team: shop}}\n")
-	p := start(t, "--data-dir", dir, "--admin-listen", "127.0.0.1:0", "--queues", file)
+	p := start(t, "--data-dir", dir, "--queues", file)
 	p.wantQueueOutput(t, nil, "set", "jobs", "VisibilityTimeout=7", "DelaySeconds=3")
 	p.stop(t)
-	p = start(t, "--data-dir", dir, "--admin-listen", "127.0.0.1:0", "--queues", file)
+	p = start(t, "--data-dir", dir, "--queues", file)
 	p.wantQueueOutput(t, []string{"VisibilityTimeout                      7"}, "show", "jobs")
 	p.waitLog(t, "queue=jobs setting=VisibilityTimeout actual=7 wanted=60")
 	if p.hasLogged("setting=DelaySeconds") {
@@ -48,7 +48,7 @@ func TestExistingQueueChangesOnlyOnExplicitApply(t *testing.T) {
 }
 
 func TestFileIsAppliedToAnEmptyServerOfAnotherAccount(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--region", "eu-west-1", "--account", "123456789012")
+	p := start(t, "--data-dir", t.TempDir(), "--region", "eu-west-1", "--account", "123456789012")
 	p.wantQueueOutput(t, []string{"failed: new\njobs: new\n"}, "apply", writeQueues(t, "- {name: jobs, deadLetters: failed}\n"))
 	p.wantQueueOutput(t, []string{":123456789012:failed"}, "show", "jobs")
 }
@@ -67,7 +67,7 @@ func TestInvalidQueueFilePreventsStartup(t *testing.T) {
 }
 
 func TestApplyLearnsTheAccountOfAnEmptyServerWithoutCreatingAQueue(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--account", "123456789012")
+	p := start(t, "--data-dir", t.TempDir(), "--account", "123456789012")
 	file := writeQueues(t, "Resources: {Q: {Type: AWS::SQS::Queue, Properties: {QueueName: !Sub 'jobs-${AWS::AccountId}'}}}\n")
 	for _, args := range [][]string{{"apply", file, "--dry-run"}, {"apply", file}} {
 		if said, code := p.queueCommand(t, args...); !strings.HasPrefix(said, "jobs-123456789012: new\n") || code != exitOK {
@@ -80,7 +80,7 @@ func TestServerAndApplyTakeParametersStackNameAndStage(t *testing.T) {
 	file := writeQueues(t, `service: shop
 resources: {Resources: {Q: {Type: AWS::SQS::Queue, Properties: {QueueName: !Sub "${AWS::StackName}-${sls:stage}-${param:a}${param:b}"}}}}
 `)
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0",
+	p := start(t, "--data-dir", t.TempDir(),
 		"--queues", file, "--queues-stack-name", "one", "--queues-stage", "ci", "--queues-param", "a=1,b=2")
 	p.wantQueueOutput(t, nil, "apply", file, "--stack-name", "two", "--stage", "qa", "--param", "a=3", "--param", "b=4")
 	p.wantQueueOutput(t, []string{"one-ci-12 ", "two-qa-34 "}, "list")

@@ -62,7 +62,7 @@ func TestAdminRoutesHaveTheDocumentedAccessLevel(t *testing.T) {
 		"off":     {"public": true, "local": true, "socket": false},
 		"enforce": {"public": true, "local": false, "socket": false},
 	} {
-		p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0", "--access", mode)
+		p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--access", mode)
 		p.waitReady(t)
 		for route, level := range adminRoutes(t) {
 			method, path, _ := strings.Cut(strings.NewReplacer("{name}", "q", "{change}", "undrain", "{node}", "1").Replace(route), " ")

@@ -96,7 +96,7 @@ func TestConsoleShowsOnlyStatusBeforeTheSettingsAreConfirmed(t *testing.T) {
 	for _, p := range c.nodes {
 		p.stop(t)
 	}
-	g := start(t, c.BootstrapArgs(3, 3, "--credentials", teamFile(t), "--admin-listen", "127.0.0.1:0")...).consoleClient(t)
+	g := start(t, c.BootstrapArgs(3, 3, "--credentials", teamFile(t))...).consoleClient(t)
 	g.sees("login", formOf(t, "key=admin&secret=admin"), http.StatusOK, "quorum")
 	g.sees("create", formOf(t, "name=new"), http.StatusServiceUnavailable, "has not confirmed")
 	for _, page := range []string{"users", "topics", "subscription"} {
@@ -108,7 +108,7 @@ func TestTwoRestartedNodesOfFiveRejectFileKeysUntilAThirdReturns(t *testing.T) {
 	skipIfShort(t)
 	m, file := newMembership(t, 5), teamFile(t)
 	boot := func(id int) *process {
-		return start(t, m.BootstrapArgs(id, 5, "--credentials", file, "--admin-listen", "127.0.0.1:0")...)
+		return start(t, m.BootstrapArgs(id, 5, "--credentials", file)...)
 	}
 	nodes := []*process{boot(1), boot(2), boot(3), boot(4), boot(5)}
 	queue := createQueue(t, nodes[0].member("admin"), "q")
@@ -150,7 +150,7 @@ func TestQueueFileNeedsMajorityToSubscribeExistingResources(t *testing.T) {
 	c := startOneWrong(t)
 	restart := func(id int, file string) *process {
 		c.nodes[id-1].stop(t)
-		c.nodes[id-1] = start(t, c.BootstrapArgs(id, 3, "--queues", privateFile(t, file), "--admin-listen", "127.0.0.1:0")...)
+		c.nodes[id-1] = start(t, c.BootstrapArgs(id, 3, "--queues", privateFile(t, file))...)
 		c.nodes[id-1].waitReady(t)
 		return c.nodes[id-1]
 	}

@@ -43,7 +43,7 @@ func TestShutdownEndsLongPollsWithEmptyResponse(t *testing.T) {
 
 func TestShutdownDuringBackupsIsClean(t *testing.T) {
 	skipIfShort(t)
-	p := start(t, "--data-dir", shortDir(t), "--shards", "1", "--log-level", "warn", "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", shortDir(t), "--shards", "1", "--log-level", "warn")
 	c := p.client()
 	for i := range 300 { // an aborted backup still visits the remaining queues
 		send(t, c, createQueue(t, c, "q"+strconv.Itoa(i)), strings.Repeat("x", 8000))

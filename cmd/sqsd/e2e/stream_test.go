@@ -49,8 +49,8 @@ func runScripts(t *testing.T, scripts map[string]string, env ...string) {
 func TestCommandsWriteToStreamsAndThroughSymlinks(t *testing.T) {
 	skipIfShort(t)
 	file := savedQueues(t)
-	running := start(t, "--data-dir", shortDir(t), "--admin-listen", "127.0.0.1:0", "--shards", "1")
-	stopped := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
+	running := start(t, "--data-dir", shortDir(t), "--shards", "1")
+	stopped := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	for _, p := range []*process{running, stopped} {
 		p.wantImport(t, file, 2, 21, 0)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func TestTraceReportsRequestLatencyByStage(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", t.TempDir())
 	url := createQueue(t, p.client(), "jobs")
 	traced := make(chan string)
 	go func() {

@@ -14,7 +14,7 @@ import (
 
 func TestLossOfTwoNodesStopsOnlyTheShardsThatTheyShare(t *testing.T) {
 	skipIfShort(t)
-	m, nodes := startPlaced(t, 5, 5, "--admin-listen", "127.0.0.1:0", "--replace-after", "2s")
+	m, nodes := startPlaced(t, 5, 5, "--replace-after", "2s")
 	const queues = 20
 	for i := range queues {
 		send(t, nodes[0].client(), createQueue(t, nodes[0].client(), fmt.Sprint("q", i)), "x")
@@ -56,7 +56,7 @@ func TestLossOfTwoNodesStopsOnlyTheShardsThatTheyShare(t *testing.T) {
 				t.Errorf("exit code %d and %q, want %q", code, said, want)
 			}
 		}
-		said, code = start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0").archiveCommand(t, "import", file)
+		said, code = start(t, "--data-dir", t.TempDir()).archiveCommand(t, "import", file)
 		if code != exitOK || !strings.Contains(said, "the backup is partial") || !strings.Contains(said, fmt.Sprintf("%d new messages", saved)) {
 			t.Errorf("import: exit code %d and %q", code, said)
 		}

@@ -61,7 +61,7 @@ func takeOver(t *testing.T, e *fixture) {
 func TestUpgradeKeepsOldBackupsImportable(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		e := leaveFixture(t, r, syscall.SIGTERM)
-		p := start(t, "--data-dir", shortDir(t), "--admin-listen", "127.0.0.1:0", "--shards", "3")
+		p := start(t, "--data-dir", shortDir(t), "--shards", "3")
 		p.importWhole(t, e.backup)
 		again := filepath.Join(t.TempDir(), "again.jsonl")
 		if said, code := p.archiveCommand(t, "backup", again); code != exitOK {

@@ -25,8 +25,8 @@ func TestUpgradeKeepsToolInterfaces(t *testing.T) {
 	now := t.TempDir()
 	must(t, harness.Build(now, "sqssim", "sqsbench"))
 	eachRelease(t, func(t *testing.T, r *release) {
-		must(t, r.Build(r.dir, "sqssim", "sqsbench"))
 		for _, name := range []string{"sqssim", "sqsbench"} {
+			r.provide(t, name)
 			t.Run("commands and flags of "+name, func(t *testing.T) {
 				wantToolFlags(t, r, toolCommands(t, r, name), filepath.Join(r.dir, name), filepath.Join(now, name))
 			})

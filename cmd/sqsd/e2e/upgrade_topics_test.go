@@ -114,7 +114,7 @@ func TestUpgradeKeepsTopics(t *testing.T) {
 		}
 		t.Run("in a data directory", func(t *testing.T) { check(t, start(t, "--data-dir", old.dir)) })
 		t.Run("in a backup", func(t *testing.T) {
-			p := start(t, "--data-dir", shortDir(t), "--admin-listen", "127.0.0.1:0", "--shards", "3")
+			p := start(t, "--data-dir", shortDir(t), "--shards", "3")
 			p.importWhole(t, backup)
 			check(t, p)
 		})

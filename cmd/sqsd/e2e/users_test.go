@@ -37,7 +37,7 @@ func TestKeyLastUseIsTrackedAcrossNodes(t *testing.T) {
 	m := newMembership(t, 3)
 	var nodes []*process
 	begin := func(id int) *process {
-		return start(t, m.BootstrapArgs(id, 3, "--shards", "1", "--access", "enforce", "--admin-listen", "127.0.0.1:0")...)
+		return start(t, m.BootstrapArgs(id, 3, "--shards", "1", "--access", "enforce")...)
 	}
 	for id := range 3 {
 		nodes = append(nodes, begin(id+1))
@@ -199,7 +199,7 @@ func TestFileUsersAndClusterUsersCoexist(t *testing.T) {
 }
 
 func TestServerWithoutUsersExplainsHowToCreateTheFirstKey(t *testing.T) {
-	p := start(t, "--data-dir", shortDir(t), "--shards", "2", "--access", "enforce", "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", shortDir(t), "--shards", "2", "--access", "enforce")
 	p.waitReady(t)
 	g := p.consoleClient(t)
 	g.sees("login", nil, http.StatusOK, "sqsd key create root")
@@ -242,7 +242,7 @@ func TestUsersKeepTheirKeysWhenImportedIntoANewCluster(t *testing.T) {
 }
 
 func TestAdminsChangeUsersInTheConsole(t *testing.T) {
-	p := start(t, "--data-dir", shortDir(t), "--shards", "2", "--access", "enforce", "--admin-listen", "127.0.0.1:0")
+	p := start(t, "--data-dir", shortDir(t), "--shards", "2", "--access", "enforce")
 	p.waitReady(t)
 	p.users(t, "user add root")
 	p.users(t, "user policy root admin")

@@ -18,7 +18,7 @@ import (
 func TestEveryNodeReportsRemoteShards(t *testing.T) {
 	skipIfShort(t)
 	const queues = 20
-	m, nodes := startPlaced(t, 5, 5, "--admin-listen", "127.0.0.1:0")
+	m, nodes := startPlaced(t, 5, 5)
 	for i := range queues {
 		send(t, nodes[i%5].client(), createQueue(t, nodes[i%5].client(), fmt.Sprint("q", i)), fmt.Sprint("m", i))
 	}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Lints and type-checks the Python and npm packages, builds them with the release script, and tests them as a user would: installed outside
-# the checkout, without Go on the PATH. The installation from a Git URL uses the last commit.
+# the checkout, without Go on the PATH. The installation from a Git URL uses the last commit. --lint only lints and type-checks.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../../.." && pwd)
@@ -191,6 +191,10 @@ released_npm() ( # version, packages directory
 step "lint and build"
 lint_npm &
 lint_python
+if [ "${1:-}" = --lint ]; then
+	wait $!
+	exit
+fi
 "$root/docs/deploy/package.sh" --only wheel,npm --out release "$(go env GOHOSTOS)/$(go env GOHOSTARCH)"
 wait $!
 step "install and test"

@@ -25,10 +25,8 @@ var (
 // system operations (see crashimage_test.go). After each one it flips a bit in a copy of the disk, which must be either detected or
 // harmless. A seed is not fully reproducible, because Pebble runs background goroutines.
 func TestCrashKeepsSyncedPrefix(t *testing.T) {
+	skipIfShort(t)
 	seeds := *crashSeeds
-	if testing.Short() {
-		seeds /= 10
-	}
 	var found atomic.Int64
 	t.Run("histories", func(t *testing.T) {
 		for seed := *crashFrom; seed < *crashFrom+seeds; seed++ {

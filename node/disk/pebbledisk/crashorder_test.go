@@ -13,6 +13,7 @@ import (
 // A store must not depend on the order in which directory operations persist. The test simulates a power loss before every operation of a
 // few short runs, with every subset of the unsynced directory operations.
 func TestDirectoryReordering(t *testing.T) {
+	skipIfShort(t)
 	for _, role := range []Role{Log, State} {
 		fs := newCrashFS(0)
 		var committed atomic.Int64

@@ -61,6 +61,7 @@ func countKeys(t *testing.T, fs vfs.FS, role Role) (n int, err error) {
 }
 
 func TestWALCorruptionDetected(t *testing.T) {
+	skipIfShort(t)
 	const commits = 60
 	for _, valueBytes := range []int{10, 1000, 9000, 70_000} {
 		t.Run(fmt.Sprintf("values=%d", valueBytes), func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 )
 
 func TestManifestSurvivesOneBadCopy(t *testing.T) {
+	skipIfShort(t)
 	crashed := writeCommits(t, State, 12, 100)
 	manifest := filesIn(t, crashed, "db", "MANIFEST-")[0]
 	data, err := readFileOf(crashed, manifest)

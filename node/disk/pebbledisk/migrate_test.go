@@ -63,6 +63,7 @@ func countSteps(r disk.Reader) (steps int, err error) {
 
 // The run covers the migration, rotations, relocations and reused files.
 func TestLogSurvivesCrashAtEveryOperation(t *testing.T) {
+	skipIfShort(t)
 	type crashPoint struct {
 		name         string
 		image        *crashFS

@@ -74,6 +74,7 @@ func (s *backlogs) compacted() uint64 {
 }
 
 func TestDeletedBacklogFreesItsSpaceWithinAMinute(t *testing.T) {
+	skipIfShort(t)
 	duringSnapshot := func(remove func(*backlogs)) func(*backlogs) {
 		return func(s *backlogs) {
 			defer s.state.Snapshot().Close()

@@ -12,6 +12,7 @@ import (
 
 // A compaction normally consolidates the blob files that its input references. On a disk that is over half full, the output would not fit.
 func TestCompactionSkipsValuesOnLowDisk(t *testing.T) {
+	skipIfShort(t)
 	const size, messages, freeBytes = 10_000, 4000, 64 << 20
 	fs := &smallFS{MemFS: vfs.NewMem()}
 	fs.free.Store(freeBytes)
@@ -31,6 +32,7 @@ func TestCompactionSkipsValuesOnLowDisk(t *testing.T) {
 }
 
 func TestCompactionDoesNotRewriteABacklog(t *testing.T) {
+	skipIfShort(t)
 	const size, messages = 10_000, 6000
 	db, err := Open(Options{Dir: "state", FS: vfs.NewMem(), MemTableBytes: 1 << 20}, State)
 	ok(t, err)

@@ -96,6 +96,7 @@ func TestWrongTargetDoesNotDeadLetterBacklog(t *testing.T) {
 }
 
 func TestRestartDuringOutageDoesNotDeadLetterMessages(t *testing.T) {
+	skipIfShort(t)
 	withQueue(t, "q", func(f *fixture) {
 		f.fill(30, "m")
 		f.start(respond(401, ""))

@@ -52,6 +52,7 @@ func (w *world) wantResumed() {
 }
 
 func TestOutageDeadLettersNothingAndEndsWithinTenSeconds(t *testing.T) {
+	skipIfShort(t)
 	rapid.Check(t, func(t *rapid.T) {
 		w, from := drawWorld(t), time.Duration(rapid.IntRange(0, 3).Draw(t, "start"))*time.Millisecond
 		length := rapid.SampledFrom([]time.Duration{time.Second, time.Minute, 10 * time.Minute, time.Hour}).Draw(t, "length")
@@ -104,6 +105,7 @@ func TestMaxHoldDoesNotWaitForProbes(t *testing.T) {
 }
 
 func TestNightLongOutageDeadLettersNothing(t *testing.T) {
+	skipIfShort(t)
 	for _, outage := range []fault{status503, refused, status500} {
 		w := &world{settings: settings{batchSize: 1, maxReceives: 3}, concurrency: 2, latency: time.Millisecond}
 		w.target = during(0, 10*time.Hour, outage)
@@ -112,9 +114,6 @@ func TestNightLongOutageDeadLettersNothing(t *testing.T) {
 		w.wantResumed()
 		if !w.run(3*time.Minute, w.isDrained) || w.count(isDead) > 0 {
 			t.Errorf("%s: %v", outage.name, w)
-		}
-		if testing.Short() {
-			break
 		}
 	}
 }
@@ -153,6 +152,7 @@ func TestRepeatedOutagesDeadLetterFewMessages(t *testing.T) {
 
 // The target admits calls at a fixed rate, and rejects the others.
 func TestOverloadedTargetStaysBusyAndLosesNothing(t *testing.T) {
+	skipIfShort(t)
 	rapid.Check(t, func(t *rapid.T) {
 		w, interval := drawWorld(t), time.Duration(rapid.SampledFrom([]int{40, 200, 2000}).Draw(t, "interval"))*time.Millisecond
 		var free time.Duration
@@ -225,6 +225,7 @@ func TestHealthyMessageIsProcessedDespitePoisonBacklog(t *testing.T) {
 }
 
 func TestQueueWithOnlyBadMessagesDrains(t *testing.T) {
+	skipIfShort(t)
 	for _, poison := range []fault{status503, status500, status422} {
 		for n, limit := range map[int]time.Duration{maxStreak: 4 * shortHold, 30: 2*MaxTimeout + time.Hour} {
 			w := &world{settings: settings{batchSize: 10, maxReceives: 3}, concurrency: 1, latency: time.Millisecond}

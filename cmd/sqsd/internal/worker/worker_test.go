@@ -88,6 +88,7 @@ func TestPartialFailureExtendsToRestOfFIFOGroup(t *testing.T) {
 }
 
 func TestLargeBatchIsSplitAndSkipsFailedGroups(t *testing.T) {
+	skipIfShort(t)
 	withQueue(t, "q.fifo", func(f *fixture) {
 		for _, name := range []string{"a1", "a2", "a3", "b1"} {
 			f.send(name + strings.Repeat(`"`, 1<<20-2))
@@ -195,6 +196,7 @@ func TestServerErrorsAreRetried(t *testing.T) {
 }
 
 func TestFIFOOrderUnderChaos(t *testing.T) {
+	skipIfShort(t)
 	for seed := range uint64(10) {
 		withQueue(t, "q.fifo", func(f *fixture) {
 			var mu sync.Mutex
