@@ -3,6 +3,7 @@ package sim
 import (
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,22 +54,25 @@ func TestScriptReplayIsIdentical(t *testing.T) {
 	}
 }
 
-// Each plan once violated a guarantee, or does so with a mutant; its comment describes the situation.
+// Each plan must also fail with the mutant of the same name, which "sqssim mutants" checks.
 func TestRegressionPlansPass(t *testing.T) {
-	files, err := filepath.Glob("testdata/fixed/*.plan")
+	if testing.Short() {
+		t.Skip("runs a simulation for each plan")
+	}
+	files, err := filepath.Glob("mutants/plans/*.plan")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no plans: %v", err)
 	}
-	ofMutants, _ := filepath.Glob("mutants/plans/*.plan") // the pattern is valid
-	for _, file := range append(files, ofMutants...) {
-		plan, err := ParsePlan(readGolden(t, file))
-		if err != nil {
-			t.Errorf("%s: %v", file, err)
-			continue
-		}
-		if report := Run(plan, Options{}); report.Violation != nil {
-			t.Errorf("%s: %v", file, report.Violation)
-		}
+	for _, file := range files {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".plan"), func(t *testing.T) {
+			plan, err := ParsePlan(readGolden(t, file))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if report := Run(plan, Options{}); report.Violation != nil {
+				t.Error(report.Violation)
+			}
+		})
 	}
 }
 

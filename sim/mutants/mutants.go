@@ -1,7 +1,7 @@
 // Package mutants is the simulator's mutation test: a catalog of realistic bugs in node/... that the simulator must catch. No
 // mutant is ever part of a released binary. "sqssim mutants" builds one binary that contains them all, runs it under the name of
 // each mutant, and tries seeds until one fails: first the one in [SeedsFile], then those that reach its code (see [Counter]).
-// If the mutant has a [PlanFile], that runs before any seed.
+// A mutant with a [PlanFile] must be caught by that plan instead. The mutants of the class "oracle" restore a false alarm in sim or model.
 //
 // Mutants are defined in the text files of this directory, one file per feature, separated by empty lines:
 //

@@ -11,7 +11,7 @@ import (
 // SeedsFile is the path of the recorded [Seeds], relative to the module root. "sqssim mutants --record" rewrites it.
 const SeedsFile = "sim/mutants/seeds.json"
 
-// PlanFile is the path of a mutant's optional plan, relative to the module root.
+// PlanFile is the path of a mutant's optional regression plan, relative to the module root.
 func PlanFile(mutant string) string { return "sim/mutants/plans/" + mutant + ".plan" }
 
 // Seeds maps a mutant's name to a seed that caught it when it was last recorded. These are hints: a change to the product or

@@ -69,8 +69,9 @@ func (c *campaign) printRow(s *search) {
 	for _, f := range s.Unexpected {
 		c.printf("    unexpected headline at seed %v, want %s: %s\n", f.source(), strings.Join(s.headlines, " or "), details(f))
 	}
-	if s.plan != "" && (s.Catch == nil || s.Catch.Seed != 0) {
-		c.printf("    %s no longer catches it\n", mutants.PlanFile(s.ID))
+	if s.plan != "" && s.Catch == nil {
+		c.printf("    FAIL %s no longer catches it: try another variation, or search for a new plan with\n"+
+			"    go run ./cmd/sqssim mutants --only %s --profiles %s --shrink --out out\n", mutants.PlanFile(s.ID), s.ID, s.profile)
 	}
 }
 

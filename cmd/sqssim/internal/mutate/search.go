@@ -99,6 +99,9 @@ func (c *campaign) newSearch(m mutant) *search {
 	} else {
 		s.plan = "" // --profiles asks what the seeds catch
 	}
+	if s.plan != "" { // A catch by a seed would hide that the plan has gone stale.
+		s.maxRuns = 1
+	}
 	return s
 }
 
