@@ -24,6 +24,8 @@ type replicaClock struct {
 	// base and at anchor the leader's time, which is base + (elapsed - at).
 	base wire.Time
 	at   time.Duration
+	// adopted is the latest time that the leader has taken from another shard; see adoptLead.
+	adopted wire.Time
 
 	// own is ownOffset at the last tick. If that has changed since, the wall clock has jumped.
 	own time.Duration
@@ -66,8 +68,8 @@ func (r *Replica) now() wire.Time {
 // frozen until this shard reaches that time. The next entry's reprieve records the lead, so no message expires early.
 func (r *Replica) adoptLead(req wire.Request) {
 	chunk, ok := req.(*queue.IngestCommand)
-	if ok && !chunk.IsPrecopy() && r.applied.Format >= codec.FormatReprieve && chunk.Since-r.now() > timeOf(clocks.RecordedLead) {
-		r.clock.base, r.clock.at = chunk.Since, r.elapsed()
+	if ok && !chunk.IsPrecopy() && r.applied.Format >= codec.FormatReprieve && chunk.Since-r.now() > timeOf(clocks.Agreement) {
+		r.clock.base, r.clock.at, r.clock.adopted = chunk.Since, r.elapsed(), chunk.Since
 	}
 }
 

@@ -16,7 +16,7 @@ func (r *Replica) nextReprieve(format Format, now wire.Time) *queue.Reprieve {
 	t := r.time.get()
 	s := clocks.Shard{
 		Reprieve: r.machine.Reprieve(), Previous: r.machine.Now(), Next: now, LedSince: r.clock.ledSince, At: r.elapsed(),
-		Stamped: r.clock.stampedTerm == r.lead.term,
+		Stamped: r.clock.stampedTerm == r.lead.term, Adopted: r.clock.adopted,
 	}
 	if format < codec.FormatReprieve || s.Previous == 0 || t.Source == clocks.Unknown {
 		return nil

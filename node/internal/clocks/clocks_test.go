@@ -126,6 +126,17 @@ func TestSmallStepsOfAMinorityAddUpInABusyShard(t *testing.T) {
 	}
 }
 
+func TestAdoptedLeadAgesNoMessage(t *testing.T) {
+	now := Decide(Time{}, read(3, 0, 0, 0))
+	for _, lead := range []wire.Time{11_000, 50_000, 90_000} {
+		s := Shard{At: time.Hour, Previous: wire.Time(time.Hour.Milliseconds()), Stamped: true}
+		s.Next, s.Adopted = s.Previous+lead, s.Previous+lead
+		if got := Postpone(now, Policy{}, s).Lead; got != lead {
+			t.Errorf("a jump of %d ms is recorded as a lead of %d", lead, got)
+		}
+	}
+}
+
 func TestLeapExpiresCredentialsAtOnceAndMessagesOnlyIfTrusted(t *testing.T) {
 	for trusted, want := range map[bool]time.Duration{false: 0, true: 7 * day} {
 		r := read(1, 7*day)

@@ -27,10 +27,9 @@ type Shard struct {
 	LedSince, At time.Duration
 	// Stamped is set once an entry of this leadership is applied. Previous may still be old, because an entry fires only so many timers.
 	Stamped bool
+	// Adopted is a time to which the leader has jumped because another shard is ahead. No message ages by that jump, however small.
+	Adopted wire.Time
 }
-
-// RecordedLead is the jump of queue time above which Postpone always records a new lead. The recorded one may be largeError too high.
-const RecordedLead = 2 * largeError
 
 // Postpone returns the reprieve under which the new entry must be applied.
 func Postpone(t Time, p Policy, s Shard) queue.Reprieve {
@@ -53,7 +52,8 @@ func Postpone(t Time, p Policy, s Shard) queue.Reprieve {
 	}
 
 	// The clock was ahead, or is behind.
-	if lead := max(0, duration(s.Next)-t.Offset-s.At); (lead - duration(old.Lead)).Abs() > largeError {
+	lead := max(0, duration(s.Next)-t.Offset-s.At)
+	if growth := lead - duration(old.Lead); growth.Abs() > largeError || growth > 0 && s.Previous < s.Adopted {
 		next.Lead = wire.Time(lead.Milliseconds())
 	}
 	if old.RestartedAt != 0 && next.Lead > old.Lead { // the state machine adds the lead only to send times
