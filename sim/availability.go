@@ -29,7 +29,7 @@ func checkAvailability(w *World) {
 	w.on.commandEnded.Subscribe(a.checkCommand)
 	w.on.finished.Subscribe(func(report func(*model.Violation)) { report(a.checkElections()) })
 	w.on.reporting.Subscribe(func(r *Report) {
-		r.History.Disturbed, r.History.MaxPollLatency = a.isDisturbed(), int64(w.plan.promptness())
+		r.History.Disturbed, r.History.MaxPollLatency = a.isDisturbed(), int64(w.plan.pollLimit())
 		if !w.plan.faultFree {
 			r.Judged, r.Excused = a.judged, a.excused
 		}
@@ -276,8 +276,7 @@ func (a *availability) isDisturbed() func(o *model.Operation, from, to int64) bo
 			return true
 		}
 		q := op.inquiry(time.Duration(from), time.Duration(to))
-		return a.countDelay(op, excuseFor[pollDelay](a, op, q)) || a.countDelay(op, excuseFor[faultDelay](a, op, q)) ||
-			!w.plan.hasRealisticLimits()
+		return a.countDelay(op, excuseFor[pollDelay](a, op, q)) || a.countDelay(op, excuseFor[faultDelay](a, op, q))
 	}
 }
 

@@ -70,7 +70,7 @@ func TestTinyLimitsExcuseDelaysButNoUnknownOutcome(t *testing.T) {
 		isTiny               bool
 	}{{1 << 14, 2000, 100, false}, {2000, 2000, 100, true}, {1 << 14, 500, 100, true}, {1 << 14, 2000, 20, true}} {
 		s.plan.cluster.maxEntry, s.plan.cluster.chunk, s.plan.cluster.limits.DueBatch = c.entry, c.chunk, c.timers
-		poll := s.oracle.isDisturbed()(&late.Operation, int64(s.Now()), int64(s.Now()))
+		poll := s.plan.pollLimit() > s.plan.promptness()
 		delay, failure := s.oracle.isSlowedByLimits(late), s.oracle.isSlowedByLimits(&lost)
 		if poll != c.isTiny || delay != c.isTiny || failure {
 			t.Errorf("%+v excuses a late delivery: %t, a late response: %t, an unknown outcome: %t", c, poll, delay, failure)

@@ -14,9 +14,12 @@ import (
 // scale of a run. A run's stores are smaller still, and so may its chunks be.
 func (p *Plan) hasRealisticLimits() bool {
 	const smallestChunk = 2000
+	return p.hasRealisticEntries() && p.cluster.chunk >= smallestChunk
+}
+
+func (p *Plan) hasRealisticEntries() bool {
 	c, production := &p.cluster, node.DefaultConfig()
-	return c.maxEntry >= production.MaxEntryBytes/loadScale && c.limits.DueBatch >= production.Limits.DueBatch/loadScale &&
-		c.chunk >= smallestChunk
+	return c.maxEntry >= production.MaxEntryBytes/loadScale && c.limits.DueBatch >= production.Limits.DueBatch/loadScale
 }
 
 // readinessLimit is how long nodes may take to become ready after all faults, for which they may need a snapshot.
@@ -27,7 +30,18 @@ func (p *Plan) readinessLimit() time.Duration {
 	return catchingUp
 }
 
-// isSlowedByLimits reports whether a request of a run that is not timed was only late, or was shed after its wait for the log.
+// pollLimit is how long a long poll may take once a message is available. A run that is not timed still detects a lost wake-up.
+func (p *Plan) pollLimit() time.Duration {
+	if p.hasRealisticLimits() {
+		return p.promptness()
+	}
+	return 5 * p.promptness()
+}
+
+// isSlowedByLimits reports whether a request of a run that is not timed was only late, or was shed after waiting for tiny entries.
 func (a *availability) isSlowedByLimits(op *operation) bool {
-	return !a.world.plan.hasRealisticLimits() && (!op.Unknown || saysLogBacklog.matches(op.unavailable) && op.hasWaitedForRoom())
+	if !op.Unknown {
+		return !a.world.plan.hasRealisticLimits()
+	}
+	return !a.world.plan.hasRealisticEntries() && saysLogBacklog.matches(op.unavailable) && op.hasWaitedForRoom()
 }

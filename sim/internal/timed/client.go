@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cespare/xxhash/v2"
+
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
@@ -90,9 +92,9 @@ func (c *client) submit(req wire.Request, first *call) *call {
 }
 
 func (c *client) finish(o *call, r node.Result) {
-	if c.Trace.Writing() {
-		c.printf("response %d: %s", o.ID, inspect.Result(r.Response, r.Err))
-	}
+	text := inspect.Result(r.Response, r.Err)
+	c.printf("response %d: %s", o.ID, text)
+	c.Trace.Hash(engine.KindResponse, uint64(c.now), xxhash.Sum64String(text))
 	isRejected := r.Err != nil && r.Err.Code == wire.ServiceUnavailable
 	if isRejected && r.Err.Reason() != wire.ReasonQueueSizeLimit {
 		o.violate(model.Live, "%s failed with %q", o.Request.Action(), r.Err.Text)

@@ -28,8 +28,7 @@ import (
 type Trial struct {
 	Seed uint64
 	// Ends is the number of ends at which the client aims.
-	Ends int
-	// Trace receives text only. Its hash does not change.
+	Ends  int
 	Trace *engine.Trace
 	Probe func(node.Probe)
 }
