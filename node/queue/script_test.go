@@ -87,6 +87,8 @@ type script struct {
 	entry   uint64
 	handles map[string]string // receipt handles, keyed by QUEUE:BODY#N
 	probes  map[string]bool   // the probes reached so far
+
+	skipsChecks bool
 }
 
 func newScript(t *testing.T, probes map[string]bool) *script {
@@ -104,6 +106,11 @@ func newScript(t *testing.T, probes map[string]bool) *script {
 // "groups NAME N" sends N messages to N groups in one entry.
 func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 	s.t = t
+	// Checking after every entry of a bulk directive takes quadratic time, so only the long test of the newest format does.
+	if !strings.HasPrefix(d.Cmd, "do") && (testing.Short() || s.format < byte(codec.NextFormat-1)) {
+		s.skipsChecks = true
+		defer func() { s.skipsChecks = false; s.check() }()
+	}
 	switch d.Cmd {
 	case "backlog":
 		return s.backlog(d)
@@ -233,6 +240,9 @@ func (s *script) line(words []string) string {
 }
 
 func (s *script) check() {
+	if s.skipsChecks {
+		return
+	}
 	gets, scans := s.store.gets, s.store.scans
 	if err := s.machine.Check(); err != nil {
 		s.t.Fatal(err)

@@ -52,7 +52,7 @@ func eachReleaseSince(t *testing.T, format int, test func(t *testing.T, r *relea
 	}
 }
 
-// skipUnlessAllReleases leaves a test to "make test-all", because it builds a version other than this one and the latest release.
+// skipUnlessAllReleases leaves a compatibility test that computes for minutes to "make test-all" and "make release-check".
 func skipUnlessAllReleases(t *testing.T) {
 	t.Helper()
 	if os.Getenv("TEST_ALL_RELEASES") == "" {

@@ -31,7 +31,10 @@ func TestUpgradeKeepsToolInterfaces(t *testing.T) {
 				wantToolFlags(t, r, toolCommands(t, r, name), filepath.Join(r.dir, name), filepath.Join(now, name))
 			})
 		}
-		t.Run("saved plans", func(t *testing.T) { wantPlansReplay(t, r, now) })
+		t.Run("saved plans", func(t *testing.T) {
+			skipUnlessAllReleases(t)
+			wantPlansReplay(t, r, now)
+		})
 		t.Run("sweep summary", func(t *testing.T) { r.wantKept(t, summaryKeys(t, r.dir), summaryKeys(t, now)) })
 		t.Run("load report", func(t *testing.T) { r.wantKept(t, reportKeys(t, r.dir), reportKeys(t, now)) })
 	})
@@ -94,7 +97,7 @@ func wantPlansReplay(t *testing.T, r *release, now string) {
 		_, err = harness.Output(now, "plan", "--seed", "7", "--profile", profile)
 		must(t, err)
 	}
-	must(t, filepath.WalkDir(filepath.Join(r.source, "sim/testdata"), func(path string, _ fs.DirEntry, err error) error {
+	must(t, filepath.WalkDir(filepath.Join(r.source, "sim"), func(path string, _ fs.DirEntry, err error) error {
 		if err == nil && filepath.Ext(path) == ".plan" {
 			_, err = harness.Output(now, "plan", "--plan", path)
 		}

@@ -28,7 +28,7 @@ var (
 	proseWords = strings.Fields(`already and as at before binary can cannot cluster commands creates delivers does for from generated has
 		if ignores in is lacks lists never node on or peer rejects runs serves shows supports that to uses will with would`)
 	// otherFlags belong to sqssim, sqsbench, package.sh and the AWS CLI, or are placeholders.
-	otherFlags = strings.Fields(`break calls follow frames node suspects
+	otherFlags = strings.Fields(`break calls follow frames node suspects base report tolerate
 		against also-against budget dir endpoint-url equivalent-after max-inconclusive mutant name no-sign-request
 		list package runs sample sample-seed seeds since unit-tests explain max-kinds shrink workers
 		only out profile profiles queue-name record require-marks require-probes show-probes start summary`)
