@@ -154,7 +154,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		r.receiveTimeoutNow(m)
 	case m.GetType() == raftpb.MsgHeartbeatResp && m.GetReject():
 		r.receiveDecline(m)
-	case r.predatesSnapshot(from, m):
+	case r.isStaleAck(from, m):
 	case r.holdsAck(from, m):
 	default:
 		r.step(m)

@@ -114,11 +114,12 @@ func (r *Replica) receiveChunkAck(from NodeID, head snapshot.Head) {
 	}
 }
 
-// predatesSnapshot reports whether a message acknowledges truncated entries, and arrives after its sender has received a whole snapshot.
-// Raft would continue from those entries, and so send another snapshot.
-func (r *Replica) predatesSnapshot(from NodeID, m *raftpb.Message) bool {
+// isStaleAck reports whether a message acknowledges truncated entries, but does not tell its sender's position. Raft would
+// continue from those entries, and so send a needless snapshot. Either the sender has since received a whole snapshot, or the message has
+// no index: that is raft's response to a message of an earlier term, which a re-elected leader receives in its new term.
+func (r *Replica) isStaleAck(from NodeID, m *raftpb.Message) bool {
 	return m.GetType() == raftpb.MsgAppResp && !m.GetReject() && m.GetTerm() == r.lead.term && m.GetIndex() < r.log.Meta().Index &&
-		r.wasSentSnapshot(from) && r.outgoingTo(from) == nil
+		(m.GetIndex() == 0 || r.wasSentSnapshot(from) && r.outgoingTo(from) == nil)
 }
 
 // tickSnapshots retransmits overdue chunks, and abandons the snapshots that are stuck or have become useless.

@@ -17,12 +17,14 @@ func (d *Daemon) makeRoomForSnapshots(ctx context.Context) {
 			return
 		}
 		for _, s := range d.blockingReplicas() {
-			if !slices.ContainsFunc(before, func(b node.Status) bool { return b.Shard == s.Shard }) {
+			isSame := func(b node.Status) bool { return b.Shard == s.Shard }
+			if !slices.ContainsFunc(before, isSame) {
 				continue
 			}
 			d.cfg.Logger.Warn("a snapshot does not fit on the disk beside the outdated replica; replacing the replica", "shard", s.Shard)
-			attempt, cancel := d.rt.WithTimeout(ctx, fullDiskInterval, nil) // space may be freed meanwhile
-			if err := d.Members.DropReplica(attempt, s.Shard, s.Member); err != nil && ctx.Err() == nil {
+			stillBlocks := func() bool { return slices.ContainsFunc(d.blockingReplicas(), isSame) }
+			attempt, cancel := d.rt.WithTimeout(ctx, fullDiskInterval, nil) // other shards may be waiting
+			if err := d.Members.DropReplicaIf(attempt, s.Shard, s.Member, stillBlocks); err != nil && ctx.Err() == nil {
 				d.cfg.Logger.Warn("cannot remove the outdated replica yet", "shard", s.Shard, "reason", err)
 			}
 			cancel()

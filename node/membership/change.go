@@ -61,12 +61,18 @@ func (r *Reconciler) Leave(ctx context.Context) error {
 
 // DropReplica removes one of this node's replicas from its shard. The controller then adds a new one, here or on another node.
 func (r *Reconciler) DropReplica(ctx context.Context, shard node.ShardID, member node.MemberID) error {
+	return r.DropReplicaIf(ctx, shard, member, always)
+}
+
+// DropReplicaIf is like DropReplica, for a cause that may end while the removal waits. Once isNeeded is false, it stops asking the leader
+// and returns nil.
+func (r *Reconciler) DropReplicaIf(ctx context.Context, shard node.ShardID, member node.MemberID, isNeeded func() bool) error {
 	for r.known().Node(r.cfg.Self) == nil { // a new registry takes a node that no shard has for removed
 		if err := task.Sleep(ctx, r.rt, maxPause); err != nil {
 			return err
 		}
 	}
-	_, err := r.retry(ctx, request{Shard: shard, Desired: drop, Node: r.cfg.Self, Member: member}, r.debug)
+	_, err := r.retryWhile(ctx, request{Shard: shard, Desired: drop, Node: r.cfg.Self, Member: member}, isNeeded, r.debug)
 	return err
 }
 

@@ -36,11 +36,18 @@ func (r *Reconciler) isRetiredBesideLostShard(ctx context.Context, id node.NodeI
 }
 
 // retry sends a request to the shard's leader, with backoff, until the leader completes or rejects it. It returns the last response.
-func (r *Reconciler) retry(ctx context.Context, q request, report func(node.ShardID, string)) (a response, err error) {
+func (r *Reconciler) retry(ctx context.Context, q request, report func(node.ShardID, string)) (response, error) {
+	return r.retryWhile(ctx, q, always, report)
+}
+
+func always() bool { return true }
+
+// retryWhile is like retry, but asks isNeeded before each attempt, and ends without an error once that is false.
+func (r *Reconciler) retryWhile(ctx context.Context, q request, isNeeded func() bool, report func(node.ShardID, string)) (response, error) {
 	to, shard, reported := r.cfg.Self, q.Shard, ""
-	for pause := minPause; ; pause = min(pause*5/4, maxPause) {
+	for pause := minPause; isNeeded(); pause = min(pause*5/4, maxPause) {
 		q.Shard = r.resolve(shard)
-		a = r.ask(ctx, to, q)
+		a := r.ask(ctx, to, q)
 		switch {
 		case a.State == rejected:
 			return a, errors.New(a.Text)
@@ -58,6 +65,7 @@ func (r *Reconciler) retry(ctx context.Context, q request, report func(node.Shar
 		}
 		to = r.next(to, a)
 	}
+	return response{}, nil
 }
 
 // reconcileHere executes a request if this node leads the shard.
