@@ -47,6 +47,7 @@ type absenceTrial struct {
 	pausedUntil    time.Duration // the end of the latest such pause
 	limited        bool          // the follower has had a capacity
 	capacity       uint64        // the size of the follower's disk; 0 if it is unlimited
+	lowAtStart     time.Duration // how long the follower's disk is low when it returns
 	chunks, fills  int           // see watchDisk
 }
 
@@ -165,6 +166,9 @@ func (a *absenceTrial) returnForSnapshot() bool {
 		}
 	}
 	a.throttled = true
+	if a.lowAtStart > 0 {
+		w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: a.absent.id, Duration: a.lowAtStart})
+	}
 	a.absent.checkNextReady()
 	a.absent.start()
 	w.Until(w.Now()+recoveryTime, func() bool { return a.snapshots > 0 })
@@ -186,6 +190,7 @@ func (a *absenceTrial) long(r engine.Random) {
 		if len(a.others()) == 2 && a.leaveAgain() {
 			a.overflowDisk()
 		}
+		a.returnWithLowDisk()
 	}
 }
 

@@ -84,7 +84,7 @@ func (a *absenceTrial) outgrowDisk() {
 // overflowDisk makes the quorum wait for a snapshot that does not fit. The follower must try it once, and again when its disk has grown.
 func (a *absenceTrial) overflowDisk() {
 	w, others := a.world, a.others()
-	p := others[0]
+	p, member := others[0], w.seen.Members.Of[a.shard].ID(a.absent.marker.Node)
 	if p.leads(a.shard) {
 		p = others[1]
 	}
@@ -97,6 +97,19 @@ func (a *absenceTrial) overflowDisk() {
 	a.capacity, a.throttled = 0, false
 	a.awaitSnapshotResumed("the growth of its disk")
 	p.start()
+	if w.Until(w.Now()+settling, func() bool { return !w.seen.Members.Of[a.shard].Has(member) }) {
+		engine.Violate(model.Live, "", "node %d gave up its replica of %v after it had caught up", a.absent.id, model.Shard(a.shard))
+	}
+}
+
+// returnWithLowDisk checks that a disk which is low, but not full, does not let a rollout continue during a catch-up.
+func (a *absenceTrial) returnWithLowDisk() {
+	w := a.world
+	a.lowAtStart = slowSnapshots
+	a.leaveAgain()
+	w.Until(max(w.Now(), a.absent.disk.LowUntil), nil)
+	a.throttled = false
+	a.awaitCaughtUp("of its return with a low disk", catchingUp)
 }
 
 // awaitSnapshotResumed allows the follower the longest retransmission timeout and a failover to store chunks again.

@@ -12,24 +12,60 @@ import (
 	"sqsd/wire"
 )
 
-// Two nodes of five return, and need snapshots of two shards. Their disks have space for one at a time. The snapshots must take turns, and
-// one that a quorum needs must go first. The trial uses the timeline of phase_sole_voter.go, because few runs have such a cluster.
+// These trials of slow snapshots use the timeline of phase_sole_voter.go, because few runs have such a cluster or last so long.
 
-func competingSnapshotsPhase(w *World) {
+// longestPartition is the five minutes after which a snapshot must still resume, less the time to notice the partition's end.
+const longestPartition = 5*time.Minute - 5*time.Second
+
+func slowSnapshotsPhase(w *World) {
 	if r := w.stream("competing snapshots"); w.plan.trials && r.Chance(10) {
 		competeForDisk(r, r.Chance(50))
 	}
+	if r := w.stream("interrupted snapshot"); w.plan.trials && r.Chance(10) {
+		interruptSnapshot(r)
+	}
 }
 
-func competeForDisk(r engine.Random, quorumWaits bool) {
-	t := newClockTrial(r, 5, 5, node.NewestFormat)
-	t.story = "two snapshots competed for one disk"
+// newSnapshotTrial returns a cluster that, from its next start, retains no log and sends one message of a snapshot per second.
+func newSnapshotTrial(r engine.Random, nodes int, story string) *clockTrial {
+	t := newClockTrial(r, nodes, nodes, node.NewestFormat)
+	t.story = story
 	for _, n := range t.nodes {
 		c := &n.config
 		c.CheckpointBytes, c.KeepEntries, c.RetainEntries, c.SnapshotChunkBytes = 1, 0, 0, backlogBody
 		c.Budget = &node.Budget{PendingBytes: c.MaxPendingBytes}
 		c.Throttle = func(int) time.Duration { return time.Second }
 	}
+	return t
+}
+
+// interruptSnapshot partitions the receiver of a snapshot repeatedly, in one direction or both. The snapshot must resume each time.
+func interruptSnapshot(r engine.Random) {
+	t := newSnapshotTrial(r, 3, "partitions interrupted a snapshot")
+	t.nodes[0].storeBacklog("q")
+	t.cutOff = true
+	t.restartAll()
+	t.run(3 * time.Second)
+	t.call(&wire.CreateQueueRequest{QueueName: "q"}) // this grows the log
+	t.cutOff = false
+	receiver, term := t.nodes[2], t.nodes[0].replica.Status().Term
+	for range 2 {
+		t.run(r.Duration(2*time.Second, backlogMessages/3*time.Second))
+		lasts := oneOf(r, r.Duration(0, 30*time.Second), r.Duration(0, longestPartition), longestPartition)
+		t.story += ", for " + lasts.Round(time.Second).String()
+		t.cutOff, receiver.muted = r.Chance(50), true
+		t.run(lasts)
+		t.cutOff, receiver.muted = false, false
+	}
+	if t.awaitSnapshots(t.nodes, 2*backlogMessages*time.Second); t.snapshots != 1 && receiver.replica.Status().Term == term {
+		engine.Violate(model.Live, "", "a leader began %d snapshots, want one: %s", t.snapshots, t.story)
+	}
+}
+
+// competeForDisk lets two nodes of five return, and need snapshots of two shards. Their disks have space for one at a time. The snapshots
+// must take turns, and one that a quorum needs must go first.
+func competeForDisk(r engine.Random, quorumWaits bool) {
+	t := newSnapshotTrial(r, 5, "two snapshots competed for one disk")
 	first := t.nodes
 	second := t.addShard(1, 1, 2, 3, 4, 5)
 	t.run(3 * time.Second)
@@ -92,7 +128,7 @@ func (n *trialNode) stateSize(lo, hi []byte) (size uint64) {
 	return size
 }
 
-// awaitSnapshots waits until one of a shard's two returning replicas has caught up.
+// awaitSnapshots waits until one of a shard's returning replicas has caught up.
 func (t *clockTrial) awaitSnapshots(shard []*trialNode, limit time.Duration) {
 	want := shard[0].replica.Status().Applied
 	hasCaughtUp := func(n *trialNode) bool { return n.replica.Status().Applied >= want }

@@ -43,6 +43,7 @@ type clockTrial struct {
 
 	servedAlone  bool // the quorum has served by its own clocks, so queue time may stay wrong
 	loggedExpiry bool
+	snapshots    int // how many were begun
 }
 
 // trialNode is the environment of a replica.
@@ -262,8 +263,13 @@ func (n *trialNode) Logf(_ node.ShardID, format string, _ ...any) {
 	n.trial.loggedExpiry = n.trial.loggedExpiry || strings.HasPrefix(format, "deleted messages at the end of their retention period")
 }
 
+func (n *trialNode) Probe(name string) {
+	if node.Probe(name) == node.ProbeSnapshotSent {
+		n.trial.snapshots++
+	}
+}
+
 func (n *trialNode) Elapsed() time.Duration            { return n.trial.now }
 func (*trialNode) WakeAt(time.Duration)                {}
 func (*trialNode) Warnf(node.ShardID, string, ...any)  {}
 func (*trialNode) Debugf(node.ShardID, string, ...any) {}
-func (*trialNode) Probe(string)                        {}

@@ -44,6 +44,7 @@ func (t Trial) Run() *model.Violation {
 			c.aim()
 		}
 		c.awaitPolls()
+		c.reuseKeys()
 	})
 	for _, open := range c.open {
 		c.history.Operations = append(c.history.Operations, open.Operation)
