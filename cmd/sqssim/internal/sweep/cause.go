@@ -36,6 +36,9 @@ func causeOf(v *model.Violation) string {
 	cause := phrase.Show(func(value any) (string, bool) {
 		return cmp.Or(generalize(serverError.FindString(fmt.Sprint(value))), "…"), true
 	})
+	if cause == "…" { // The check has formatted its own text. Unrelated checks must not share a cause.
+		cause = generalize(fmt.Sprint(phrase.Values...))
+	}
 	return valueList.ReplaceAllString(cause, "…")
 }
 

@@ -146,3 +146,10 @@ func TestGateWarnsIfMostTracesShift(t *testing.T) {
 		}
 	}
 }
+
+func TestPreformattedTextsHaveCausesOfTheirOwn(t *testing.T) {
+	cause := func(text string) string { return causeOf(violation(model.Live, "%s", text)) }
+	if a, b, c := cause("node 1 campaigns"), cause("node 2 campaigns"), cause("node 1 lends credit"); a != b || a == c {
+		t.Errorf("got the causes %q, %q and %q, want only the first two equal", a, b, c)
+	}
+}
