@@ -157,8 +157,8 @@ func unthrottledSnapshot(w *World, e event.Snapshot) string {
 		return ""
 	}
 	isDown := func(p *process) bool { return !p.open }
-	if took := w.Now() - a.absent.startedAt; took < slowCopy/4 && !slices.ContainsFunc(w.having(a.shard), isDown) {
-		return fmt.Sprintf("node %d received %v in %v, but --move-rate allows that only in %v", e.Machine, model.Shard(e.Shard), took, slowCopy)
+	if took := w.Now() - a.absent.startedAt; took < a.longestPause && !slices.ContainsFunc(w.having(a.shard), isDown) {
+		return fmt.Sprintf("node %d received %v in %v, but --move-rate requires over %v", e.Machine, model.Shard(e.Shard), took, a.longestPause)
 	}
 	return ""
 }
