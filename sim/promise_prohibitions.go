@@ -158,7 +158,7 @@ func unthrottledSnapshot(w *World, e event.Snapshot) string {
 	}
 	isDown := func(p *process) bool { return !p.open }
 	if took := w.Now() - a.absent.startedAt; took < a.longestPause && !slices.ContainsFunc(w.having(a.shard), isDown) {
-		return fmt.Sprintf("node %d received %v in %v, but --move-rate requires over %v", e.Machine, model.Shard(e.Shard), took, a.longestPause)
+		return fmt.Sprintf("node %d received %v in %v, but --move-rate needs %v", e.Machine, model.Shard(e.Shard), took, a.longestPause)
 	}
 	return ""
 }
