@@ -24,7 +24,7 @@ type Backend struct {
 	// of a Publish do not count towards its deadline.
 	Elapsed func() time.Duration
 
-	cache cache
+	cache filterCache
 }
 
 // filterSet is a parsed [wire.FiltersResponse]. It is immutable.

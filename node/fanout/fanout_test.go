@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsd/wire"
+	"sqsd/wire/cache"
 )
 
 const arnPrefix, simplePolicy = "arn:aws:sqs:us-east-1:000000000000:", `{"k":["a"]}`
@@ -133,29 +134,29 @@ func TestPublishWaitTimeAccumulatesAcrossRoundTrips(t *testing.T) {
 }
 
 func TestCacheEvictsFiltersAndGrants(t *testing.T) {
-	var c cache
-	req, filters := newPublish(), &filterSet{bytes: maxCachedBytes - 10*entryBytes}
-	for i := range 100 {
-		req.Name, req.Identity = fmt.Sprint(i/50), fmt.Sprint(i)
-		if c.grant(req, filters, 0); len(c.topics) > 1 || len(c.grants) > 10 || c.granted(req) == nil {
-			t.Fatalf("after grant %d, the cache has %d topics and %d grants", i, len(c.topics), len(c.grants))
+	var c filterCache
+	req, filters := newPublish(), &filterSet{bytes: maxFilterBytes/10 - entryBytes}
+	for i := range maxGrantBytes / entryBytes * 3 / 2 {
+		req.Name = fmt.Sprint(i)
+		if c.grant(req, filters, 0); c.topics.Len() != min(i+1, 10) || c.grants.Size() > maxGrantBytes || c.granted(req) == nil {
+			t.Fatalf("after grant %d, the cache has %d topics and %d grants", i, c.topics.Len(), c.grants.Len())
 		}
 	}
 }
 
 func TestCacheForgetsShortLivedTopics(t *testing.T) {
-	const perMaxAge = 10
+	const perSweep = 10
 	var now time.Duration
 	b := &Backend{Next: &leader{policy: simplePolicy}, Elapsed: func() time.Duration { return now }}
 	most := 0
-	for i := range 10 * perMaxAge {
+	for i := range 10 * perSweep {
 		req := newPublish()
-		req.Name, now = fmt.Sprint(i), now+maxCacheAge/perMaxAge
+		req.Name, now = fmt.Sprint(i), now+cache.SweepInterval/perSweep
 		b.Do(t.Context(), req)
-		most = max(most, len(b.cache.topics), len(b.cache.grants))
+		most = max(most, b.cache.topics.Len(), b.cache.grants.Len())
 	}
-	if most != perMaxAge+1 {
-		t.Errorf("the cache had up to %d topics, want %d", most, perMaxAge+1)
+	if most != 2*perSweep {
+		t.Errorf("the cache had up to %d topics, want %d", most, 2*perSweep)
 	}
 }
 

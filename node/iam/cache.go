@@ -2,41 +2,64 @@ package iam
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
 	"sqsd/wire"
+	"sqsd/wire/cache"
 )
 
-// maxPolicies is the size at which a cache is cleared.
-const maxPolicies = 1000
+// maxCachedBytes limits the memory of a cache. It holds about 20,000 policies of one statement.
+const maxCachedBytes = 32 << 20
 
 // Cache holds parsed queue policies. It is safe for concurrent use.
 type Cache struct {
 	Account
-	mu       sync.RWMutex
-	policies map[string]*Policy // by text
+	mu       sync.Mutex
+	policies cache.Map[string, *Policy] // by text
 }
 
 // NewCache returns an empty cache.
-func NewCache(a Account) *Cache { return &Cache{Account: a, policies: map[string]*Policy{"": {}}} }
+func NewCache(a Account) *Cache { return &Cache{Account: a} }
+
+var emptyPolicy Policy
 
 // Policy returns the result of [Account.StoredPolicy]. The empty text is a policy without statements.
-func (c *Cache) Policy(text string) *Policy {
-	c.mu.RLock()
-	p, known := c.policies[text]
-	c.mu.RUnlock()
+func (c *Cache) Policy(text string) *Policy { return c.policyAt(text, time.Time{}) }
+
+// Evaluate evaluates a policy for a request. The request's time lets the cache drop the policies that are no longer used.
+func (c *Cache) Evaluate(text string, r *Request) Finding {
+	return c.policyAt(text, r.Time).Evaluate(r)
+}
+
+func (c *Cache) policyAt(text string, now time.Time) *Policy {
+	if text == "" {
+		return &emptyPolicy
+	}
+	c.mu.Lock()
+	c.policies.Sweep(now)
+	p, known := c.policies.Get(text)
+	c.mu.Unlock()
 	if known {
 		return p
 	}
+	text = strings.Clone(text) // a substring would retain the whole request or record
 	p = c.StoredPolicy(text)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.policies) > maxPolicies {
-		c.policies = map[string]*Policy{"": {}}
-	}
-	c.policies[text] = p
+	c.policies.Put(text, p, cachedBytes(text, p))
+	c.policies.Trim(maxCachedBytes, nil)
 	return p
+}
+
+// cachedBytes estimates the memory of a cache entry. Each comma stands for an element of a list, and a wildcard can stand for many actions.
+func cachedBytes(text string, p *Policy) int {
+	bytes := 256 + 2*len(text) + 64*strings.Count(text, ",")
+	for i := range p.statements {
+		bytes += 384 + 16*cap(p.statements[i].actions)
+	}
+	return bytes
 }
 
 // Warning explains why the policy of a queue or topic does not have its apparent effect, or returns nil.
@@ -60,7 +83,7 @@ func (c *Cache) AllowsDelivery(topic, queue, policy string, now time.Time) bool 
 // DecideDelivery evaluates a queue's policy for a delivery from a topic.
 func (c *Cache) DecideDelivery(topic, queue, policy string, now time.Time) Finding {
 	by := &wire.Access{Secure: true, SourceARN: wire.TopicARN(c.Region, c.ID, topic)}
-	return c.Policy(policy).Evaluate(&Request{Permission{Action: "SendMessage", Name: queue}, by, now})
+	return c.Evaluate(policy, &Request{Permission{Action: "SendMessage", Name: queue}, by, now})
 }
 
 // DeliveryAuthorizer binds AllowsDelivery to a clock, for node.Config.AuthorizeDelivery.

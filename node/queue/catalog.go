@@ -1,8 +1,6 @@
 package queue
 
 import (
-	"maps"
-
 	"sqsd/node/codec"
 	"sqsd/wire"
 )
@@ -110,7 +108,7 @@ func (m *Machine) removeQueue(q *queue) {
 func (m *Machine) removeMessages(q *queue) {
 	m.filters.dropKeyspace(q.keyspace)
 	m.singletons.dropKeyspace(q.keyspace)
-	maps.DeleteFunc(m.groups, func(key groupKey, _ *group) bool { return key.keyspace == q.keyspace }) // they would pin a deleted queue
+	m.groups.DeleteFunc(func(key groupKey) bool { return key.keyspace == q.keyspace }) // they would pin a deleted queue
 	m.emit(q, 0, Event{Kind: Cleared})
 	m.store.DeleteRange(classKey(nil, q.keyspace, 0), classKey(nil, q.keyspace+1, 0))
 }

@@ -80,10 +80,7 @@ func (m *Machine) save() {
 		m.saveGroup(g)
 		c.groups[i] = nil
 	}
-	if len(m.groups) > idlePages*m.config.PageKeys {
-		m.probe(ProbeGroupCacheCleared)
-		m.evictGroups()
-	}
+	m.evictGroups()
 	for i, q := range c.queues {
 		if q.changed = false; !q.deleted {
 			m.put(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), countsRecord{q})

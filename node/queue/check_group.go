@@ -3,6 +3,7 @@ package queue
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -59,7 +60,7 @@ func (c *queueCheck) checkGroups() (err error) {
 		return true, errors.Join(bad, g.add(&s))
 	})
 	err = errors.Join(err, c.endGroup(g))
-	for name := range c.waits { // order: each group is checked independently
+	for _, name := range slices.Sorted(maps.Keys(c.waits)) { // the order affects the group cache
 		err = errors.Join(err, c.endGroup(c.beginGroup(name)))
 	}
 	if is := (groupSums{c.visible, c.ready, c.turns.count}); err == nil && is != c.sums {
@@ -70,10 +71,8 @@ func (c *queueCheck) checkGroups() (err error) {
 
 func (c *queueCheck) beginGroup(name string) *groupCheck {
 	want := c.waiting(name)
-	g := &groupCheck{
-		group:  group{id: name, blockers: want.blockers, inTransfer: want.inTransfer},
-		cached: c.Machine.groups[groupKey{c.keyspace, name}],
-	}
+	g := &groupCheck{group: group{id: name, blockers: want.blockers, inTransfer: want.inTransfer}}
+	g.cached, _ = c.Machine.groups.Peek(groupKey{c.keyspace, name})
 	if name == "" {
 		g.cached = &c.ungrouped
 	}
@@ -122,8 +121,8 @@ func (c *queueCheck) endGroup(g *groupCheck) error {
 	if g.receivable() > 0 {
 		c.sums.turns++
 	}
-	if c.rebuilt != c.Machine && len(c.rebuilt.groups) > idlePages*c.config.PageKeys {
-		clear(c.rebuilt.groups)
+	if c.rebuilt != c.Machine {
+		c.rebuilt.groups.Trim(idlePages*c.config.PageKeys, nil)
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ type groupKey struct {
 const (
 	// groupPage is how many messages of a group are read at once.
 	groupPage = 16
-	// idlePages bounds the group cache: Flush clears it if it exceeds idlePages * Config.PageKeys groups.
+	// idlePages bounds the group cache: Flush trims it to idlePages * Config.PageKeys groups.
 	idlePages = 8
 	// maxBlockers is the most messages that a single receive can return or dead-letter.
 	maxBlockers = wire.MaxReceiveMessages + maxMovesPerReceive
@@ -71,7 +71,7 @@ func (m *Machine) group(q *queue, name string) *group {
 	if name == "" {
 		return &q.ungrouped
 	}
-	g := m.groups[groupKey{q.keyspace, name}]
+	g, _ := m.groups.Get(groupKey{q.keyspace, name})
 	if g == nil {
 		g = m.newGroup(q, name)
 		g.saved = m.get(g.key(m.key[:0]), g)
@@ -96,7 +96,7 @@ func (m *Machine) cacheGroup(g *group) {
 		g.turn = turn{}
 	}
 	g.placed = g.turn
-	m.groups[groupKey{g.keyspace, g.id}] = g
+	m.groups.Put(groupKey{g.keyspace, g.id}, g, 1)
 }
 
 // isStale reports whether the group's queue has been purged or deleted since the group was loaded.

@@ -63,9 +63,9 @@ func TestPurgeAndDeleteQueueEvictCachedGroups(t *testing.T) {
 		other := sendToGroup("other", "1")
 		other.QueueRef, other.MessageDeduplicationID = wire.QueueRef{Name: "a"}, ""
 		round(m, 1000, &wire.CreateQueueRequest{QueueName: "a"}, createFIFO(), other, sendToGroup("g", "1"))
-		before := len(m.groups)
-		if round(m, 1000, remove); before != 2 || len(m.groups) != 1 {
-			t.Errorf("%s: the cache had %d groups and has %d, want 2 and 1", remove.Action(), before, len(m.groups))
+		before := m.groups.Len()
+		if round(m, 1000, remove); before != 2 || m.groups.Len() != 1 {
+			t.Errorf("%s: the cache had %d groups and has %d, want 2 and 1", remove.Action(), before, m.groups.Len())
 		}
 	}
 }
@@ -90,8 +90,8 @@ func TestGroupMemoryIsBounded(t *testing.T) {
 		}
 		round(m, 1000, &wire.ReceiveMessageRequest{QueueRef: ref, MaxNumberOfMessages: wire.Int(inFlight)})
 		q, _ := m.names.Get(ref.Name)
-		if len(m.groups) > idlePages*defaultPageKeys || q.inFlight.len() != inFlight || q.turns.cached() > defaultPageKeys {
-			t.Errorf("%s: %d groups are in memory, %d messages in flight, %d turns", ref.Name, len(m.groups), q.inFlight.len(), q.turns.cached())
+		if m.groups.Len() > idlePages*defaultPageKeys || q.inFlight.len() != inFlight || q.turns.cached() > defaultPageKeys {
+			t.Errorf("%s: %d groups are in memory, %d messages in flight, %d turns", ref.Name, m.groups.Len(), q.inFlight.len(), q.turns.cached())
 		}
 		if q.visible != groups-inFlight || q.ready != groups-inFlight || q.turns.count != groups-inFlight {
 			t.Errorf("%s: %+v, %d turns", ref.Name, q.counts, q.turns.count)

@@ -11,6 +11,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/wire"
+	"sqsd/wire/cache"
 )
 
 // Config configures a machine. All replicas of a shard must use the same values, except where a field says otherwise.
@@ -81,7 +82,7 @@ type Machine struct {
 	bound        copyBound
 	drainedBelow uint32 // split.migrateBelow when the shard last held no queue or name of a later shard
 
-	groups     map[groupKey]*group // cache of message groups
+	groups     cache.Map[groupKey, *group]
 	changes    changes
 	flushing   bool
 	readAhead  readAhead
@@ -149,7 +150,6 @@ func newMachine(store Store, config Config) *Machine {
 		queues:       map[ID]*queue{},
 		deletedNames: map[string]tombstone{},
 		timers:       heap[*queue]{less: dueBefore, slot: func(q *queue) *int { return &q.timer }},
-		groups:       map[groupKey]*group{},
 		filters:      keyFilters{byClass: map[filterID]*keyFilter{}},
 		singletons:   singletons{bitmaps: map[uint64]map[uint64]uint64{}},
 		key:          make([]byte, 0, 64),

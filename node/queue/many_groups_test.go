@@ -102,11 +102,24 @@ func TestSecondSendToSingleMessageGroupIsNotLost(t *testing.T) {
 	skipIfShort(t)
 	withManyGroups(t, func(q *groupedQueue) {
 		q.send(7, "second")
-		q.grow(2 * idlePages * defaultPageKeys)
+		q.grow(4 * idlePages * defaultPageKeys)
 		if got := len(q.drain()); got != q.sent+1 {
 			q.Errorf("received %d of %d messages", got, q.sent+1)
 		}
 	})
+}
+
+func TestBusyGroupStaysCachedAmongManyOthers(t *testing.T) {
+	m, _ := withQueues(t, 0, Config{})
+	round(m, 1000, createFIFO())
+	q, _ := m.names.Get(fifoRef.Name)
+	busy := m.group(q, "busy")
+	for i := range 2 * idlePages * defaultPageKeys {
+		round(m, 1000, sendToGroup(fmt.Sprint(i), fmt.Sprint(i)), sendToGroup("busy", fmt.Sprint("busy-", i)))
+	}
+	if m.group(q, "busy") != busy {
+		t.Error("the group was evicted")
+	}
 }
 
 func TestEvictedGroupKeepsItsReceiveCount(t *testing.T) {

@@ -51,16 +51,14 @@ func (g *group) isSingleton(first *state) bool {
 	return g.visible.count == 1 && len(g.blockers) == 0 && g.inTransfer == 0 && *first == state{ordinal: first.ordinal, group: g.id}
 }
 
-// evictGroups clears the group cache. All groups must have been saved.
+// evictGroups trims the group cache. All groups must have been saved.
 func (m *Machine) evictGroups() {
-	if m.singletons.words < maxSingletonWords {
-		for _, g := range m.groups { // order: each group sets its own bit
-			if !g.isStale() && g.visible.cached() > 0 && g.isSingleton(g.visible.at(0)) {
-				m.singletons.add(g.keyspace, g.visible.at(0).ordinal)
-			}
+	m.groups.Trim(idlePages*m.config.PageKeys, func(g *group) {
+		m.probe(ProbeGroupCacheCleared)
+		if m.singletons.words < maxSingletonWords && !g.isStale() && g.visible.cached() > 0 && g.isSingleton(g.visible.at(0)) {
+			m.singletons.add(g.keyspace, g.visible.at(0).ordinal)
 		}
-	}
-	clear(m.groups)
+	})
 }
 
 // groupAt returns the group that has a turn.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"unicode"
+
+	"sqsd/wire/cache"
 )
 
 // index holds the distinct values of a field, so that a matcher need not scan its leaves. The values have consecutive IDs: first the texts,
@@ -21,9 +23,8 @@ type index struct {
 	folded     func() map[string][]int
 	substrings func() *substrings
 
-	results     map[patternKey]bitset // because subscriptions often share patterns
-	resultWords int
-	scratch     bitmap
+	results cache.Map[patternKey, bitset] // because subscriptions often share patterns
+	scratch bitmap
 }
 
 // maxResultWords limits the cached results to this many words per text.
@@ -43,7 +44,7 @@ func setKey(leaf any) any {
 }
 
 func newIndex(leaves []any) *index {
-	x := &index{ids: map[any]int{}, results: map[patternKey]bitset{}}
+	x := &index{ids: map[any]int{}}
 	var rest []any
 	for _, leaf := range leaves {
 		key := setKey(leaf)
@@ -101,7 +102,7 @@ func fold(text string) string {
 
 // matching returns the texts that a pattern accepts.
 func (x *index) matching(p *pattern) bitset {
-	set, cached := x.results[p.patternKey]
+	set, cached := x.results.Get(p.patternKey)
 	if cached {
 		return set
 	}
@@ -119,11 +120,9 @@ func (x *index) matching(p *pattern) bitset {
 			set[len(set)-1].bits |= 1 << (id % 64)
 		}
 	}
-	if x.resultWords > maxResultWords*len(x.texts) {
-		x.results, x.resultWords = map[patternKey]bitset{}, 0
-	}
 	if len(candidates) > 0 {
-		x.results[p.patternKey], x.resultWords = set, x.resultWords+len(set)
+		x.results.Put(p.patternKey, set, len(set))
+		x.results.Trim(maxResultWords*len(x.texts), nil)
 	}
 	return set
 }

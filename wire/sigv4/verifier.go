@@ -10,11 +10,13 @@ import (
 	"errors"
 	"hash"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"sqsd/wire"
+	"sqsd/wire/cache"
 )
 
 // Credential is the server-side record of an access key.
@@ -60,8 +62,8 @@ type Verifier struct {
 	config Config
 
 	mu sync.Mutex
-	// keys caches the signing keys of verified requests. Invariant: len(keys) <= maxSigningKeys.
-	keys map[signingScope]*signingKey
+	// keys caches the signing keys of verified requests.
+	keys cache.Map[signingScope, *signingKey]
 }
 
 // signingScope holds the inputs, other than the secret, that identify a signing key.
@@ -75,8 +77,9 @@ type signingKey struct {
 
 const (
 	// MaxClockSkew is the largest accepted difference between a signature's timestamp and the server's clock.
-	MaxClockSkew   = 15 * time.Minute
-	maxSigningKeys = 1024
+	MaxClockSkew = 15 * time.Minute
+	// maxCachedBytes limits the memory of the signing keys. Each takes about signingKeyBytes, and its scope, which the client chooses.
+	maxCachedBytes, signingKeyBytes = 16 << 20, 1 << 10
 
 	snsService      = "sns"
 	stsService      = "sts"
@@ -91,7 +94,7 @@ func NewVerifier(config Config) (*Verifier, error) {
 	if config.service == "" {
 		config.service = "sqs"
 	}
-	return &Verifier{config: config, keys: make(map[signingScope]*signingKey)}, nil
+	return &Verifier{config: config}, nil
 }
 
 // Claim is the identity that a request asserts. It must not be trusted until [Verifier.Verify] has checked the signature, which also
@@ -199,7 +202,7 @@ func (v *Verifier) wrongService() *wire.Error {
 // signingKey returns the key for a signature's scope, and reports whether it came from the cache.
 func (v *Verifier) signingKey(s *signature, secret string) (k *signingKey, hit bool) {
 	v.mu.Lock()
-	cached := v.keys[s.scope]
+	cached, _ := v.keys.Get(s.scope)
 	v.mu.Unlock()
 	if cached != nil && cached.secret == secret {
 		return cached, true
@@ -214,12 +217,16 @@ func (v *Verifier) signingKey(s *signature, secret string) (k *signingKey, hit b
 // cacheKey adds a signing key to the cache. The signature must have been verified; otherwise unauthenticated clients could fill the cache
 // with scopes of their choice.
 func (v *Verifier) cacheKey(s *signature, key *signingKey) {
+	scope, bytes := s.scope, signingKeyBytes
+	for _, part := range [...]*string{&scope.accessKey, &scope.date, &scope.region, &scope.service} {
+		*part = strings.Clone(*part) // a substring would retain the whole header
+		bytes += len(*part)
+	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if len(v.keys) >= maxSigningKeys {
-		clear(v.keys)
-	}
-	v.keys[s.scope] = key
+	v.keys.Sweep(v.config.Now())
+	v.keys.Put(scope, key, bytes)
+	v.keys.Trim(maxCachedBytes, nil)
 }
 
 // sign returns the HMAC-SHA256 of text.

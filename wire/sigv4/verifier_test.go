@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -202,23 +203,52 @@ func BenchmarkVerify(b *testing.B) {
 	}
 }
 
+// Each user has a signing key. So does each region of one user, which is simpler to set up.
+func TestWorkIsBounded(t *testing.T) {
+	allocations := func(keys int) float64 {
+		v, requests := newTestVerifier(t, "", exampleTime), make([]*http.Request, keys)
+		for i := range requests {
+			requests[i] = signedForRegion(t, "r"+strconv.Itoa(i))
+		}
+		return testing.AllocsPerRun(1, func() {
+			for _, r := range requests {
+				if _, err := v.authenticate(r, nil); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}) / float64(keys)
+	}
+	const newHash = 10 // a collection may empty a key's pool
+	if few, many := allocations(20), allocations(2000); many > few+newHash {
+		t.Errorf("a request makes %v allocations among 20 signing keys, but %v among 2,000", few, many)
+	}
+}
+
+func signedForRegion(t *testing.T, region string) *http.Request {
+	r := httptest.NewRequest("GET", "http://sqs.test/", nil)
+	err := v4.NewSigner().SignHTTP(t.Context(), example, r, hex.EncodeToString(sha256.New().Sum(nil)), "sqs", region, exampleTime)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
 func TestSigningKeyCacheIsBounded(t *testing.T) {
 	v := newTestVerifier(t, "", exampleTime)
-	for i := range maxSigningKeys + 10 {
-		r := httptest.NewRequest("GET", "http://sqs.test/", nil)
-		region := "r" + strings.Repeat("x", i%64) + string(rune('a'+i/64))
-		err := v4.NewSigner().SignHTTP(t.Context(), example, r, hex.EncodeToString(sha256.New().Sum(nil)), "sqs", region, exampleTime)
-		if err != nil {
-			t.Fatal(err)
-		}
+	const fitting = 10
+	for i := range fitting { // signing that much would be slow
+		v.cacheKey(&signature{scope: signingScope{region: strings.Repeat("x", maxCachedBytes/fitting-signingKeyBytes-i)}}, &signingKey{})
+	}
+	for i := range 10 {
+		r := signedForRegion(t, "r"+strconv.Itoa(i))
 		tampered := r.Clone(t.Context())
 		tampered.Header.Set("Authorization", r.Header.Get("Authorization")+"0")
-		before := len(v.keys)
-		if _, err := v.authenticate(tampered, nil); err == nil || len(v.keys) != before {
-			t.Fatalf("invalid signature: got %v and %d cached keys, want an error and no new key", err, len(v.keys))
+		before := v.keys.Len()
+		if _, err := v.authenticate(tampered, nil); err == nil || v.keys.Len() != before {
+			t.Fatalf("invalid signature: got %v and %d cached keys, want an error and no new key", err, v.keys.Len())
 		}
-		if _, err := v.authenticate(r, nil); err != nil || len(v.keys) > maxSigningKeys {
-			t.Fatalf("%v, %d keys", err, len(v.keys))
+		if _, err := v.authenticate(r, nil); err != nil || v.keys.Len() != fitting+i {
+			t.Fatalf("%v, %d keys", err, v.keys.Len())
 		}
 	}
 }

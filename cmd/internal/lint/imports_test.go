@@ -9,7 +9,8 @@ import (
 // mayImport lists the directories that a package may import. The longest prefix of the package's path selects the entry.
 var mayImport = map[string][]string{
 	"wire":                 {"wire/filter"},
-	"wire/filter":          {},
+	"wire/cache":           {},
+	"wire/filter":          {"wire/cache"},
 	"wire/httpapi":         {"wire"},
 	"wire/sigv4":           {"wire"},
 	"node/iam":             {"wire"},

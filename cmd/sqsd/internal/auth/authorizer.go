@@ -228,7 +228,7 @@ func (a *Authorizer) decide(user *iam.User, by *wire.Caller, need iam.Permission
 	caller := *by.Access
 	caller.Principal = user.ARN
 	call := iam.Request{Permission: need, By: &caller, Time: a.cfg().Users.Now()}
-	return iam.Decide(user.Evaluate(&call), a.cfg().Policies.Policy(policy).Evaluate(&call))
+	return iam.Decide(user.Evaluate(&call), a.cfg().Policies.Evaluate(policy, &call))
 }
 
 // LeaderCheck is the authorization hook that a shard's leader runs (see node.Config). It evaluates the queue policy and the identity
@@ -251,7 +251,7 @@ func LeaderCheck(policies *iam.Cache, known *users.Registry, req wire.Request, p
 	if by.Access.Allowed {
 		own.Effect = iam.Allow
 	}
-	if d := iam.Decide(own, policies.Policy(policy).Evaluate(&call)); !d.Allowed() {
+	if d := iam.Decide(own, policies.Evaluate(policy, &call)); !d.Allowed() {
 		return policies.AccessDenied(caller.Principal, call.Permission, d)
 	}
 	return nil
