@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqssim/internal/runner"
 )
 
 const (
@@ -20,7 +21,8 @@ const (
 	explainedCauses = 6
 )
 
-// ranked returns the failures that matter most first: new before inherited, strict before others, and then the shortest runs.
+// ranked returns the failures that matter most first: new before inherited, strict before others, and then the shortest runs. Repetitions
+// of a cause come last, so that a frequent one cannot push a rare one out of the report.
 func (t *tally) ranked() []*failure {
 	rank := func(f *failure) []int {
 		switch {
@@ -31,7 +33,17 @@ func (t *tally) ranked() []*failure {
 		}
 		return []int{0, f.events}
 	}
-	return slices.SortedStableFunc(slices.Values(t.failures), func(a, b *failure) int { return slices.Compare(rank(a), rank(b)) })
+	byRank := func(a, b *failure) int { return slices.Compare(rank(a), rank(b)) }
+	var first, repeated []*failure
+	seen := map[[2]string]bool{}
+	for _, f := range slices.SortedStableFunc(slices.Values(t.failures), byRank) {
+		if causes := [2]string{f.cause, f.strictCause()}; seen[causes] {
+			repeated = append(repeated, f)
+		} else {
+			first, seen[causes] = append(first, f), true
+		}
+	}
+	return append(first, repeated...)
 }
 
 // markdown returns the verdict, the failures and the totals. Every variable text is in a code block.
@@ -50,13 +62,26 @@ func (s *summary) markdown(verdict string, failures []*failure) []byte {
 		section("Run the commands below at this commit:", s.Commit)
 	}
 	for _, f := range failures[:min(len(failures), reportedFailures)] {
+		commands := strings.Join(slices.Concat(f.commands, f.shrunk), "\n")
 		section(fmt.Sprintf("### Seed %d", f.job.Seed),
-			fmt.Sprintf("%.*s\n%.*s\n%s", reportedText, f.text, reportedText, f.onBase.Text, strings.Join(f.commands, "\n")))
+			fmt.Sprintf("%.*s\n%.*s\n%s", reportedText, f.text, reportedText, f.onBase.Text, commands))
 	}
 	if more := len(failures) - reportedFailures; more > 0 {
 		fmt.Fprintf(&page, "The log has %d more failures.\n", more)
 	}
 	return []byte(page.String())
+}
+
+// report writes the files of --report. The verdict is saved before shrinking too, because a CI job can time out meanwhile.
+func (s *sweeping) report(ctx context.Context, sum *summary, verdict string) error {
+	write := func() error {
+		return runner.WriteFile(filepath.Join(s.reportDir, reportFile), sum.markdown(verdict, s.total.ranked()))
+	}
+	if err := write(); err != nil || s.passes(sum) {
+		return err
+	}
+	s.explain(ctx)
+	return write()
 }
 
 // explain writes a shrunk plan and a failure page for each cause that is not inherited. An error does not change the sweep's verdict.
@@ -68,7 +93,8 @@ func (s *sweeping) explain(ctx context.Context) {
 		}
 		done[f.cause] = true
 		seed := fmt.Sprint(f.job.Seed)
-		page := filepath.Join(s.reportDir, "seed-"+seed+".html")
+		stem := filepath.Join(s.reportDir, "seed-"+seed)
+		page := stem + ".html"
 		fmt.Printf("shrinking seed %s, and writing %s\n", seed, page)
 		command := exec.CommandContext(ctx, s.program, "explain", "--seed", seed, "--profile", string(f.job.Profile), "--out", page,
 			"--workers", fmt.Sprint(s.workers), "--mutant="+s.mutant)
@@ -77,6 +103,8 @@ func (s *sweeping) explain(ctx context.Context) {
 		}
 		if out, err := command.CombinedOutput(); command.ProcessState.ExitCode() != 1 { // the status of a failing run
 			fmt.Fprintf(os.Stderr, "cannot explain seed %s: %v\n%s", seed, err, out)
+			continue
 		}
+		f.shrunk = []string{runner.WithMutant(runner.PlanCommand(stem+".min.plan", f.job.Pebble), s.mutant), "failure page: " + page}
 	}
 }

@@ -42,3 +42,26 @@ func TestReportExplainsEachNewCauseOnce(t *testing.T) {
 		t.Errorf("got %v and\n%s", err, got)
 	}
 }
+
+func TestReportNamesOnlyThePagesThatItWrote(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := judged(t, []runner.Outcome{finished(1, 1, lost), finished(2, 1, late)}, nil)
+	s.program, s.reportDir, s.mutant = "sh", "out", "a-bug"
+	must(t, os.WriteFile("explain", []byte(`test -s out/summary.md && exit "$2"; exit 2`), 0o644)) // only seed 1 gets a page
+	must(t, s.report(t.Context(), s.summary(), "failed"))
+	const want = "replay --plan out/seed-1.min.plan --mutant a-bug\n    failure page: out/seed-1.html\n"
+	if got, err := os.ReadFile("out/summary.md"); !strings.Contains(string(got), want) || strings.Contains(string(got), "seed-2.") {
+		t.Errorf("got %v and\n%s", err, got)
+	}
+}
+
+func TestReportShowsRareCauseBehindFrequentOne(t *testing.T) {
+	var outcomes []runner.Outcome
+	for seed := range uint64(reportedFailures) {
+		outcomes = append(outcomes, finished(seed, 1, lost))
+	}
+	s := judged(t, append(outcomes, finished(500, 1, late)), nil)
+	if page := string(s.summary().markdown("failed", s.total.ranked())); !strings.Contains(page, "replay --seed 500 ") {
+		t.Errorf("got\n%s", page)
+	}
+}

@@ -113,10 +113,7 @@ func (s *sweeping) conclude(ctx context.Context) (ok bool, err error) {
 		fmt.Println("gate:     ", verdict)
 	}
 	if s.reportDir != "" {
-		err = errors.Join(err, runner.WriteFile(filepath.Join(s.reportDir, reportFile), sum.markdown(verdict, s.total.ranked())))
-		if !ok {
-			s.explain(ctx)
-		}
+		err = errors.Join(err, s.report(ctx, sum, verdict))
 	}
 	return ok, err
 }

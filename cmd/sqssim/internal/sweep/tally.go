@@ -52,6 +52,7 @@ type failure struct {
 	also     []*model.Violation // see [runner.Result]
 	commands []string           // the commands that investigate it
 	onBase   comparison         // zero without --base
+	shrunk   []string           // the lines of the report that name its shrunk plan and its page, once they exist
 }
 
 // violations returns the headline and the further violations of a run that has some.
