@@ -8,6 +8,7 @@ COVER_LEAST   ?= 80
 NIGHTLY_TIME  ?= 8h
 NIGHTLY_START ?= $(shell git rev-parse HEAD)-$(shell date -u +%F)
 NIGHTLY_KINDS ?= 6
+NIGHTLY_FLAGS ?=
 GATE_BASE     ?= $(shell git merge-base HEAD origin/main || echo origin/main)
 GATE_START    ?= $(shell git rev-parse HEAD)
 GATE_FLAGS    ?=
@@ -161,18 +162,19 @@ sim: ## sweep SIM_SEEDS seeds, rerun a sample in another process and on Pebble, 
 
 # The gate requires no probes or bands: on new seeds they can fail by chance, and no rerun on the base can tell whose fault that is.
 gate: ## does this tree fail seeds that GATE_BASE passes? 500 seeds, derived from GATE_START; writes out/gate
+	rm -f out/gate/summary.json out/gate/summary.md
 	go build -o bin/sqssim ./cmd/sqssim
 	./bin/sqssim sweep --base '$(GATE_BASE)' --start '$(GATE_START)' --count 500 --tolerate 2 \
 		--profiles default,default,default,moves,corruption,placement,recovery \
 		--summary out/gate/summary.json --report out/gate $(GATE_FLAGS)
 
 sim-nightly: ## sweep all profiles for NIGHTLY_TIME from a seed derived from NIGHTLY_START; writes out/nightly.json and records findings
-	rm -f out/nightly.json
+	rm -f out/nightly.json out/nightly/summary.md
 	go build -o bin/sqssim ./cmd/sqssim
 	./bin/sqssim sweep --start $(NIGHTLY_START) --for $(NIGHTLY_TIME) \
 		--profiles default,default,default,moves,moves,corruption,placement,placement,recovery,deep,lite \
-		--require-probes --max-kinds $(NIGHTLY_KINDS) --run-limit 10m --summary out/nightly.json --report out/nightly || \
-		{ ./bin/sqssim findings --add out/nightly.json; exit 1; }
+		--require-probes --max-kinds $(NIGHTLY_KINDS) --run-limit 10m --summary out/nightly.json --report out/nightly $(NIGHTLY_FLAGS) || \
+		{ [ ! -f out/nightly.json ] || ./bin/sqssim findings --add out/nightly.json; exit 1; }
 
 sim-cover: ## statement coverage by a sweep of each package of node that the simulator links; fails if the total is below COVER_LEAST percent
 	@dir=$$(mktemp -d) && trap "rm -rf $$dir" EXIT && mkdir $$dir/data && \

@@ -55,7 +55,7 @@ jobs:
           path: out
       - name: Commit the new findings
         run: |
-          go run ./cmd/sqssim findings --add out/nightly.json | tail -n 1
+          go run ./cmd/sqssim findings --add out/nightly.json | sed 's/^/    /' >>"$GITHUB_STEP_SUMMARY"
           if git diff --quiet; then exit; fi
           git config user.name 'github-actions[bot]'
           git config user.email '41898282+github-actions[bot]@users.noreply.github.com'

@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"sqsd/cmd/internal/findings"
+	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/sim/mutants"
 )
@@ -40,8 +43,22 @@ func Findings(args []string) error {
 			return err
 		}
 	}
-	fmt.Printf("%vfindings: %d open, %d added, %d blocking a release\n", list, len(list), len(list)-known, len(list.Blocking()))
+	printFindings(os.Stdout, list, len(list)-known)
 	return nil
+}
+
+// printFindings includes the commands, because a seed is another run without its profile.
+func printFindings(out io.Writer, list findings.List, added int) {
+	for _, f := range list {
+		fmt.Fprint(out, findings.List{f})
+		for _, command := range f.Commands {
+			fmt.Fprint(out, runner.Indented([]string{text.Escape(command)}))
+		}
+		if f.Commit == unknownCommit || strings.HasSuffix(f.Commit, withChanges) {
+			fmt.Fprintln(out, `     warning: the tree was unknown or had uncommitted changes: set "commit" to one that fails`)
+		}
+	}
+	fmt.Fprintf(out, "findings: %d open, %d added, %d blocking a release\n", len(list), added, len(list.Blocking()))
 }
 
 // addFindings adds the shortest run of each cause in a summary.

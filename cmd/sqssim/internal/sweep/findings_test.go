@@ -43,3 +43,13 @@ func TestFindingsComeOnlyFromSweepsOfTheProduct(t *testing.T) {
 		}
 	}
 }
+
+func TestListedFindingSaysHowToReproduceIt(t *testing.T) {
+	for commit, warns := range map[string]bool{"0123456789": false, "0123456789" + withChanges: true, unknownCommit: true} {
+		var out strings.Builder
+		printFindings(&out, findings.List{{Commit: commit, Commands: []string{"replay --profile moves"}}}, 0)
+		if got := out.String(); !strings.Contains(got, " replay --profile moves\n") || strings.Contains(got, "warning:") != warns {
+			t.Errorf("commit %s: got %s", commit, got)
+		}
+	}
+}

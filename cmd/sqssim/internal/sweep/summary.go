@@ -101,7 +101,7 @@ func (s *sweeping) summary() *summary {
 
 func (s *summary) tooManyInconclusive() bool { return len(s.Unknown) > s.MaxInconclusiveSeeds }
 
-const unknownCommit = "unknown"
+const unknownCommit, withChanges = "unknown", " with changes"
 
 // commit returns the VCS revision of the binary, if the build recorded it.
 func commit() string {
@@ -112,7 +112,7 @@ func commit() string {
 			case s.Key == "vcs.revision":
 				name = s.Value
 			case s.Key == "vcs.modified" && s.Value == "true":
-				name += " with changes"
+				name += withChanges
 			}
 		}
 	}
