@@ -47,7 +47,7 @@ export RAPID_SEED ?= 1
 
 .PHONY: run help test test-long test-all test-helm race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
 .PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker worker-outage file-matrix backlog soak test-systemd
-.PHONY: gate test-processes release-check lint-windows
+.PHONY: due gate test-processes release-check lint-windows
 
 run: ## start a single-node server
 	go run ./cmd/sqsd
@@ -124,6 +124,9 @@ outage: ## SDKs with default settings while nodes join, leave, hang and crash, a
 
 overload: ## three nodes under 100 times the clients that saturate them; OVERLOAD=-h lists the options; needs an idle Linux machine
 	go run ./jepsen/overload $(OVERLOAD)
+
+due: ## a neighbor's latency while 1,000,000 delays or 500,000 visibility timeouts end at once; needs an idle machine
+	go test -run '^$$' -bench DueAtOnce -benchtime 1x ./cmd/sqsd/e2e
 
 backlog: ## maintenance behind 1 GB and 10 GB of messages; BACKLOG=-h lists the options; needs an idle Linux machine with 40 GB of free disk
 	go run ./jepsen/backlog $(BACKLOG)

@@ -126,4 +126,7 @@ type History struct {
 	// RecoveredAt is the true time of the latest rollback whose discarded commands are omitted from the history. An earlier request may have
 	// been validated against their effects. Package check sets it.
 	RecoveredAt int64
+	// Postponed has the IDs of the messages whose delay, visibility timeout or retention period the specification ends late, because too many
+	// were due at once. The replay of the log finds them.
+	Postponed map[string]bool `json:"-"`
 }

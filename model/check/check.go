@@ -22,6 +22,8 @@ type Report struct {
 func Run(h *model.History) *Report {
 	r := &Report{}
 	if len(h.Commits) > 0 {
+		replayed := *h
+		h, replayed.Postponed = &replayed, map[string]bool{}
 		r.Violations = spec.Replay(h)
 	}
 	for _, e := range eras(h) {

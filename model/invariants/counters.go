@@ -48,7 +48,7 @@ func (c *counterBounds) add(s *index, m *seenMessage) {
 	c.sent = append(c.sent, m.send.Call)
 	by := s.removedBy(m)
 	c.removed = append(c.removed, by)
-	if by == s.expiredBy(m) {
+	if by == s.endedBy(m, s.expiredBy(m)) {
 		c.expired = append(c.expired, by)
 	}
 	if !m.acked {
@@ -85,7 +85,7 @@ func (c *counterBounds) addPossible(s *index, m *seenMessage) {
 	from, until := int64(model.Never), int64(0)
 	for _, r := range m.receipts {
 		from = min(from, r.op.Call)
-		if end := r.heldAtMost(); end < 0 {
+		if end := s.endedBy(m, r.heldAtMost()); end < 0 {
 			until = model.Never
 		} else {
 			until = max(until, end)

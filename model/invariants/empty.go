@@ -188,7 +188,7 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 		if i+1 < len(m.receipts) && !r.before(m.receipts[i+1]) {
 			break // the order of the two receipts is unknown
 		}
-		p := &visiblePeriod{from: r.heldAtMost() + s.h.Tolerance, until: gone, message: m}
+		p := &visiblePeriod{from: s.endedBy(m, r.heldAtMost()+s.h.Tolerance), until: gone, message: m}
 		p.endAt(m.receipts[i+1:])
 		all = append(all, p)
 	}

@@ -86,7 +86,7 @@ func (s *index) removedBy(m *seenMessage) int64 {
 	if !m.acked || s.mayReturn(m) {
 		return by
 	}
-	by = min(by, s.expiredBy(m))
+	by = min(by, s.endedBy(m, s.expiredBy(m)))
 	for _, o := range s.discardsOf(m) {
 		by = min(by, o.End())
 	}

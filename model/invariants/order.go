@@ -11,7 +11,7 @@ import (
 )
 
 // checkOrder checks that no message of a standard queue is received while an earlier one of the same message group is certainly visible
-// (fair queues). Messages without a group form one group, but only for their first delivery: afterwards each is scheduled separately.
+// (fair queues). Messages without a group form one group. Redeliveries wait in another line, which only the specification checks.
 func checkOrder(s *index) (vs []*model.Violation) {
 	for _, q := range s.queues {
 		if wire.IsFIFO(q.name) {
@@ -19,7 +19,7 @@ func checkOrder(s *index) (vs []*model.Violation) {
 		}
 		periods := map[string][]*visiblePeriod{}
 		for _, p := range s.visible[q.name] {
-			if p.message.content != nil && (p.first || p.message.group() != "") {
+			if p.message.content != nil && p.first {
 				periods[p.message.group()] = append(periods[p.message.group()], p)
 			}
 		}
@@ -58,15 +58,12 @@ func checkTenant(periods []*visiblePeriod, receipts []*receipt) (vs []*model.Vio
 	return vs
 }
 
-// ownReceipts returns the receipts of a queue's messages by message group. For a message without a group it returns only the first.
+// ownReceipts returns the first receipts of a queue's messages, by message group.
 func (s *index) ownReceipts(queue string) map[string][]*receipt {
 	all := map[string][]*receipt{}
 	for _, m := range s.messages {
 		if m.queue == queue && m.send != nil && m.content != nil {
-			receipts := m.receipts
-			if m.group() == "" {
-				receipts = slices.DeleteFunc(slices.Clone(receipts[:min(1, len(receipts))]), s.mayFollowRejectedMove)
-			}
+			receipts := slices.DeleteFunc(slices.Clone(m.receipts[:min(1, len(m.receipts))]), s.mayFollowRejectedMove)
 			all[m.group()] = append(all[m.group()], receipts...)
 		}
 	}

@@ -8,8 +8,21 @@ import (
 	"sqsd/wire"
 )
 
-// A queue expires messages, and a FIFO queue ends their delays, in bounded steps. If more work is due than fits in one step, the rest is
-// late. This file bounds the lag, as described under "Tolerances" in docs/internals/checks.md.
+// A shard handles due messages in bounded steps, so some can be late. This file bounds the lag, as described under "Tolerances" in
+// docs/internals/checks.md. Visibility timeouts and the delays of standard queues may be late only where the specification postpones them.
+
+// isPostponed reports whether a message may have waited for a step.
+func (s *index) isPostponed(m *seenMessage) bool {
+	return s.h.Postponed[m.id] || m.id == "" && len(s.h.Postponed) > 0
+}
+
+// endedBy returns a time by which a message's timer, which is due at the given time, has certainly fired.
+func (s *index) endedBy(m *seenMessage, due int64) int64 {
+	if due < 0 || !s.isPostponed(m) {
+		return due
+	}
+	return s.doneBy(m, due)
+}
 
 // mayFallBehind reports whether a queue may have held more messages than it handles in one step.
 func (s *index) mayFallBehind(q *queueIndex) bool {
@@ -23,10 +36,10 @@ func (s *index) catchUpTime() int64 {
 
 // doneBy returns a time by which a message's queue has certainly completed the work due at the given time, or Never if there is none.
 func (s *index) doneBy(m *seenMessage, due int64) int64 {
-	if !s.mayFallBehind(s.byQueue[m.queue]) {
+	if !s.mayFallBehind(s.byQueue[m.queue]) && !s.isPostponed(m) {
 		return due
 	}
-	for catchUp := s.catchUpTime(); s.h.MaxPollLatency > 0 && due <= s.lastCall; due += catchUp {
+	for catchUp := s.catchUpTime(); m.send != nil && s.h.MaxPollLatency > 0 && due <= s.lastCall; due += catchUp {
 		if !s.disturbed(m.send, due, due+catchUp) {
 			return due + catchUp
 		}
@@ -44,7 +57,7 @@ func (s *index) delayOverBy(m *seenMessage) int64 {
 	if wire.IsFIFO(m.queue) {
 		return s.doneBy(m, due)
 	}
-	return due
+	return s.endedBy(m, due)
 }
 
 // lateExpiries returns how many expired messages a read may still count. Expiry is immediate unless more messages expire at once than fit

@@ -58,14 +58,14 @@ func (d *delivery) wasChanged() bool {
 // intact reports whether the delivery still hides its message and never had its visibility changed.
 func (d *delivery) intact(now wire.Time) bool {
 	m := d.message
-	return m.fate == stored && m.current == d && d.changed == 0 && now < m.visibleAt
+	return m.fate == stored && m.current == d && d.changed == 0 && now < m.hiddenUntil()
 }
 
 // receiveAgain checks a retried receive, which returns the same deliveries and restarts their visibility timeouts.
 func (s *Spec) receiveAgain(before *attempt, timeout wire.Time, a reply) *model.Violation {
 	q := before.deliveries[0].message.queue
 	for _, d := range before.deliveries {
-		d.message.visibleAt = s.now + timeout + d.message.backoff()
+		s.hide(d.message, s.now+timeout+d.message.backoff())
 	}
 	result, v := accepted[*wire.ReceiveMessageResponse](a, model.Live, q.name, "ReceiveMessage")
 	if v != nil {

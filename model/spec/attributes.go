@@ -40,11 +40,10 @@ func (s *Spec) setAttributes(q *queueState, req *wire.SetQueueAttributesRequest,
 
 // applyAttributes applies a new retention period, and in a FIFO queue a new delay, to the stored messages.
 func (s *Spec) applyAttributes(q *queueState) {
-	q.behind = false
 	if q.fifo != nil {
 		q.delayTo = q.positions + 1
 	}
-	s.makeStep(q)
+	s.makeStep(q, s.stepSize())
 }
 
 // getAttributes compares a queue's whole attribute set, exact counters included.
@@ -63,7 +62,7 @@ func (s *Spec) getAttributes(q *queueState, a reply) *model.Violation {
 	for _, pair := range want {
 		if got, ok := result.Attributes.Get(pair.Name); !ok || got != pair.Value {
 			if q.behind && strings.HasPrefix(pair.Name, "ApproximateNumberOfMessages") {
-				return violated(model.Live, q.name, "", "attribute %s is %q, want %q while the queue applies expiry and delays in bounded steps",
+				return violated(model.Live, q.name, "", "attribute %s is %q, want %q while the queue handles due messages in bounded steps",
 					pair.Name, got, pair.Value).Of(pair.Name)
 			}
 			return violated(model.Linearizable, q.name, "", "attribute %s is %q, want %q", pair.Name, got, pair.Value).Of(pair.Name)

@@ -16,7 +16,7 @@
 //	state.go       queues, messages and deliveries
 //	format.go      the behaviors that depend on the data format
 //	time.go        advancing replicated time
-//	step.go        retention and FIFO delays, applied in bounded steps
+//	step.go        due messages, handled in bounded steps
 //	catalog.go     creating, listing, purging and deleting queues
 //	attributes.go  queue attributes and message counters
 //	tags.go        tags and permissions

@@ -29,4 +29,7 @@ const (
 	formatRetryBackoff        = 6 // a tag sets a queue's retry backoff
 	formatVisibilityModes     = 6 // a batch of visibility changes has a mode
 	formatEntryShards         = 6 // a move starts at its target's entry shard, even from a later shard that the name has since left
+
+	formatDueSteps  = 7 // all due work has a budget, and what exceeds it is late
+	formatRetryLine = 7 // redeliveries alternate with new messages
 )

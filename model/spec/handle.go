@@ -53,7 +53,7 @@ func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery
 	case d.message.current != d && q.fifo == nil:
 		d.message.oldHandleUse, d.message.disputed = staleDelete, true
 		return d, 0, model.StaleHandles
-	case d.message.current != d, q.fifo != nil && s.now >= d.message.visibleAt:
+	case d.message.current != d, q.fifo != nil && s.now >= d.message.hiddenUntil():
 		d.message.oldHandleUse, d.message.disputed = staleDelete, true
 		return d, lapsed, model.StaleHandles
 	}
@@ -103,7 +103,7 @@ func (s *Spec) change(
 		return d, lapsed, model.AtomicPurge
 	case d.message.fate != stored:
 		return d, lapsed, model.Linearizable
-	case d.message.current != d, q.fifo != nil && s.now >= d.message.visibleAt:
+	case d.message.current != d, q.fifo != nil && s.now >= d.message.hiddenUntil():
 		d.message.oldHandleUse = staleChange
 		return d, lapsed, model.StaleHandles
 	case mode == wire.VisibilityRelease:
@@ -118,7 +118,9 @@ func (s *Spec) change(
 	if mode == wire.VisibilityExtend {
 		hidden = max(hidden, d.message.visibleAt-s.now)
 	}
-	d.message.visibleAt, d.changed = s.now+hidden, cmp.Or(d.changed, s.format, 1)
+	if d.changed = cmp.Or(d.changed, s.format, 1); hidden > 0 || d.message.hidden { // otherwise it keeps its place
+		s.hide(d.message, s.now+hidden)
+	}
 	s.noteWaiting(q)
 	return d, 0, model.Linearizable
 }
@@ -141,10 +143,13 @@ func (s *Spec) release(req *model.Release) {
 				m.firstAt = 0
 			}
 		}
-		if s.now < m.visibleAt {
-			m.visibleAt, d.changed = s.now, 0 // no client got this delivery, so none has changed it
-			s.noteWaiting(q)
+		if m.hidden {
+			d.changed = 0 // no client got this delivery, so none has changed it
+			s.hide(m, s.now)
+		} else if m.content.MessageGroupID != "" { // it joins its group's redeliveries, if it became visible before there were any
+			s.reveal(m)
 		}
+		s.noteWaiting(q)
 	}
 }
 
@@ -179,7 +184,7 @@ func (s *Spec) describeHandle(q *queueState, handle string) model.Phrase {
 		return model.NewPhrase("message %s is %s", d.message.id, d.message.fate)
 	case d.message.current != d:
 		return model.NewPhrase("message %s has been released or delivered again", d.message.id)
-	case q.fifo != nil && s.now >= d.message.visibleAt:
+	case q.fifo != nil && s.now >= d.message.hiddenUntil():
 		return model.NewPhrase("the visibility timeout of message %s has expired", d.message.id)
 	}
 	return model.NewPhrase("message %s would be in flight for more than 12 hours", d.message.id)

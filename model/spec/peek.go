@@ -42,7 +42,7 @@ func (s *Spec) checkPeeked(m *message, got *wire.PeekedMessage) *model.Violation
 	}
 	state, until := wire.Visible, wire.Time(0)
 	if s.now < m.hiddenUntil() {
-		state, until = wire.Delayed, m.hiddenUntil()
+		state, until = wire.Delayed, m.visibleAt
 		if m.current != nil {
 			state = wire.InFlight
 		} else if m.delayed {

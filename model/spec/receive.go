@@ -13,6 +13,7 @@ import (
 
 func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) *model.Violation {
 	timeout := wire.Time(req.VisibilityTimeout.Or(int32(q.number(wire.AttrVisibilityTimeout)))) * 1000
+	s.stepForReceive(q)
 	if before, isRejected := s.attempted(q, req); isRejected {
 		return a.wantError(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(),
 			"a message of the first attempt was deleted or had its visibility changed")
@@ -90,7 +91,7 @@ func (q *queueState) available(now wire.Time) []*message {
 // hiddenUntil returns when a message becomes visible. In a FIFO queue, a change of the delay also affects messages not yet received there.
 func (m *message) hiddenUntil() wire.Time {
 	switch {
-	case m.delayed && m.queue.behind:
+	case (m.delayed || m.hidden) && m.queue.behind:
 		return never // until the queue's next step
 	case m.delayed:
 		return m.delayEnds()
@@ -120,8 +121,8 @@ func (s *Spec) deliver(m *message, timeout wire.Time) {
 	if m.receives == 1 {
 		m.firstAt = s.now
 	}
-	m.visibleAt = s.now + timeout + m.backoff()
 	m.current = &delivery{message: m, at: s.now}
+	s.hide(m, s.now+timeout+m.backoff())
 	m.oldHandleUse, m.moveDenied = "", false
 }
 
@@ -155,6 +156,9 @@ func (s *Spec) learnID(m *message, id string) {
 	isTwin := known != nil && len(s.shards.discarded) > 0 && known.content == m.content && known.source != "" // a dead letter has returned
 	if !strings.HasPrefix(m.id, unseenPrefix) || known != nil && !isTwin {
 		return
+	}
+	if s.shards.postponed[m.id] {
+		s.shards.postponed[id] = true
 	}
 	delete(s.ids, m.id)
 	m.id = id
@@ -206,7 +210,7 @@ func explainMissing(m *message, p model.Guarantee, how string) *model.Violation 
 		return violated(model.AtomicMoves, q.name, m.id, "not delivered, although a move task had no permission to move it away: %s", how)
 	case q.behind:
 		return violated(model.Live, q.name, m.id,
-			"not delivered, although the queue applies expiry and delays in bounded steps, and none has reached it yet: %s", how)
+			"not delivered, although the queue handles due messages in bounded steps, and none has reached it yet: %s", how)
 	case q.purged && m.current == nil && m.sentAt == q.purgedAt:
 		return violated(model.AtomicPurge, q.name, m.id,
 			"not delivered, although visible since %d: it was sent after a purge, in the same millisecond", m.hiddenUntil())

@@ -20,7 +20,7 @@ import (
 //   - operations that do not overlap in real time are in the same order in the log.
 //
 // A shard pauses at a command that depends on a transfer which another shard has not reached yet. It stops at its first violation, unless
-// that is the response to a read-only request. Replay takes O(n log n) time.
+// that is the response to a read-only request. Replay takes O(n log n) time. It adds to h.Postponed, unless that is nil.
 func Replay(h *model.History) []*model.Violation { return replay(h, match(h), nil) }
 
 // replay is Replay with an optional story builder, which observes every step.
@@ -28,6 +28,9 @@ func replay(h *model.History, m *matching, builder *storyBuilder) []*model.Viola
 	vs := m.violations
 	vs = append(vs, realTimeOrder(h.Operations)...)
 	specs, admitted := newCluster(h.Config), newAdmission(h, m)
+	if h.Postponed != nil {
+		specs.postponed = h.Postponed
+	}
 	var all []*shardReplay
 	for _, shard := range m.shards {
 		all = append(all, &shardReplay{h: h, m: m, story: builder, admission: admitted, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})

@@ -215,9 +215,9 @@ func (s *server) receive(q *queueState, r *wire.ReceiveMessageRequest) (wire.Res
 	if free <= 0 && q.fifo == nil && r.WaitTimeSeconds.Or(0) == 0 {
 		return nil, wire.Errorf(wire.OverLimit, "too many")
 	}
-	stamps, takings := maps.Clone(q.lastTurn), q.turns
+	stamps, takings, newIsNext := maps.Clone(q.lastTurn), q.turns, q.newIsNext
 	want, _ := s.spec.choose(q, max(0, min(free, int(r.MaxNumberOfMessages.Or(1)))))
-	q.lastTurn, q.turns = stamps, takings // undo the turns, because the specification calls choose again
+	q.lastTurn, q.turns, q.newIsNext = stamps, takings, newIsNext // undo the turns, because the specification calls choose again
 	if f := s.first; f != nil && f.queue == q && f.fate == stored && f.hiddenUntil() <= s.spec.now {
 		want = []*message{f}
 	}

@@ -88,6 +88,7 @@ func (s *Spec) step(at wire.Time, req wire.Request, a reply) *model.Violation {
 	for _, q := range s.queues {
 		s.resumeTask(q)
 		q.catchUp(s.now)
+		s.notePostponed(q)
 	}
 	return v
 }
@@ -233,6 +234,7 @@ func (s *Spec) append(m *message) {
 	m.position = m.queue.positions
 	m.queue.messages = append(m.queue.messages, m)
 	m.queue.oldest = min(m.queue.oldest, m.sentAt)
+	s.hide(m, m.visibleAt)
 	mustQueue := m.queue.behind && slices.ContainsFunc(m.queue.messages, func(o *message) bool { return o.delayed })
 	if m.queue.fifo != nil && (s.now < m.delayEnds() || mustQueue) {
 		m.delayed, m.queue.delayed = true, min(m.queue.delayed, m.cameAt)

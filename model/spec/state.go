@@ -30,6 +30,7 @@ type queueState struct {
 	takesTurns bool
 	lastTurn   map[turnGroup]int
 	turns      int
+	newIsNext  bool // a redelivery took the latest turn while a new message was waiting
 }
 
 // fate records whether a message is stored, or how it was removed.
@@ -63,6 +64,8 @@ type message struct {
 	// dedupID and sequence are empty in standard queues, except after a redrive from a FIFO queue before formatCopyRedrive.
 	dedupID, sequence string
 	delayed           bool   // its delay in a FIFO queue has not ended
+	hidden            bool   // its visibility timeout, or its delay in a standard queue, has not ended
+	isRetry           bool   // it waits in the line of redeliveries whenever it is visible
 	moved             bool   // it came from another queue
 	returned          bool   // another shard rejected it, or a release undid its delivery
 	source            string // ARN of the source queue, if it is a dead letter

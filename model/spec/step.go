@@ -9,12 +9,15 @@ import (
 	"sqsd/wire"
 )
 
-// A change of the retention period, or of a FIFO queue's delay, can affect every message at once. From format 2 on, a queue processes at
-// most maxStep messages per step. If more are due, the queue is behind and waits: each time replicated time reaches a new multiple of
-// stepInterval, the queue that is furthest behind runs one step.
+// An entry handles Config.DueBatch due messages on time. A queue that has more is behind: each time replicated time reaches a new multiple
+// of stepInterval, such queues share a step of maxStep messages. A change of attributes gives its queue a step, and a receive ends enough
+// timeouts and delays for itself.
+//
+// In formats 2 to 6, only expiry and the delays of FIFO queues can be late, whenever a queue has more than a step of them at one instant.
 const (
-	stepInterval wire.Time = 10
-	maxStep      int       = 256
+	stepInterval    wire.Time = 10
+	maxStep         int       = 256
+	defaultDueBatch int       = 4096
 )
 
 // maxStepGrouped limits the messages with a message group that expire in one step, from format 3 on.
@@ -25,6 +28,7 @@ type stepping struct {
 	behind  bool
 	oldest  wire.Time // lower bound on the send times of all messages
 	delayed wire.Time // lower bound on the arrival times of delayed messages
+	hidden  wire.Time // lower bound on the times at which hidden messages become visible
 	delayTo uint64    // a longer delay may still hide the messages before this position; 0 if there are none
 }
 
@@ -54,41 +58,94 @@ func CatchUpTime(c *model.Config, messages int, commit int64) int64 {
 	return int64(messages/min(maxStepOf(c), maxStepGrouped)+1) * (int64(stepInterval)*1e6 + commit)
 }
 
-// makeStep applies one step of a queue's due delays and expiries, oldest first.
-func (s *Spec) makeStep(q *queueState) {
-	if q.behind {
-		return
+// makeStep handles up to limit due messages of each kind, oldest first, and returns their number.
+func (s *Spec) makeStep(q *queueState, limit int) (cost int) {
+	q.behind = true // until its turn in this step, a due message stays hidden
+	if s.format < formatDueSteps {
+		s.endHiding(q, math.MaxInt)
+		limit = s.stepSize()
 	}
-	s.endDelays(q)
-	s.delayAgain(q)
-	s.expire(q)
-	q.oldest, q.delayed = never, never
+	cost = s.endHiding(q, limit) + s.endDelays(q, limit)
+	if q.delayTo != 0 {
+		s.delayAgain(q)
+		cost += maxStepOf(&s.config)
+	}
+	cost += s.expire(q, min(limit, s.stepSize()))
+	q.setTimers()
+	q.catchUp(s.now)
+	return cost
+}
+
+// setTimers makes the lower bounds of stepping exact.
+func (q *queueState) setTimers() {
+	q.oldest, q.delayed, q.hidden = never, never, never
 	for _, m := range q.messages {
 		q.oldest = min(q.oldest, m.sentAt)
 		if m.delayed {
 			q.delayed = min(q.delayed, m.cameAt)
 		}
-	}
-	q.behind = q.overdue() <= s.now
-	s.noteWaiting(q) // during the step, delays deferred to the next step appeared to have ended
-}
-
-// stepBehind runs one step of the queue that is furthest behind, if time has reached a new multiple of stepInterval.
-func (s *Spec) stepBehind(before wire.Time) {
-	if s.now/stepInterval == before/stepInterval {
-		return
-	}
-	var furthest *queueState
-	for _, q := range s.queues {
-		if q.behind && (furthest == nil ||
-			cmp.Or(cmp.Compare(q.overdue(), furthest.overdue()), q.serial-furthest.serial) < 0) {
-			furthest = q
+		if m.hidden {
+			q.hidden = min(q.hidden, m.visibleAt)
 		}
 	}
-	if furthest != nil {
-		furthest.behind = false
-		s.makeStep(furthest)
+}
+
+// stepBehind runs the step of the queues that are behind. The time selects one of them, and then others while the step has room.
+func (s *Spec) stepBehind() {
+	var behind []*queueState
+	for _, q := range s.queues {
+		if q.behind {
+			behind = append(behind, q)
+			s.notePostponed(q)
+		}
 	}
+	slices.SortFunc(behind, func(a, b *queueState) int { return a.serial - b.serial })
+	if s.format < formatDueSteps && len(behind) > 0 { // only the queue that is furthest behind
+		behind = []*queueState{slices.MinFunc(behind, func(a, b *queueState) int { return cmp.Compare(a.overdue(), b.overdue()) })}
+	}
+	for left := s.stepSize(); left > 0 && len(behind) > 0; {
+		i := int(s.now / stepInterval % wire.Time(len(behind)))
+		left -= s.makeStep(behind[i], left)
+		s.resumeTask(behind[i])
+		behind = slices.Delete(behind, i, i+1)
+	}
+}
+
+// stepForReceive ends the timeouts and delays of as many messages as a receive can return.
+func (s *Spec) stepForReceive(q *queueState) {
+	if q.behind && s.format >= formatDueSteps && q.pauseEnd() <= s.now {
+		s.endHiding(q, wire.MaxReceiveMessages)
+		s.endDelays(q, wire.MaxReceiveMessages)
+	}
+}
+
+// notePostponed records the messages that are waiting for a step.
+func (s *Spec) notePostponed(q *queueState) {
+	if !q.behind || s.format < formatDueSteps {
+		return
+	}
+	retention := q.seconds(wire.AttrMessageRetentionPeriod)
+	for _, m := range q.messages {
+		if m.due(retention) <= s.now {
+			s.shards.postponed[m.id] = true
+		}
+	}
+}
+
+// due returns when a message next expires or becomes visible.
+func (m *message) due(retention wire.Time) wire.Time {
+	switch {
+	case m.delayed:
+		return min(m.sentAt+retention, m.delayEnds())
+	case m.hidden:
+		return min(m.sentAt+retention, m.visibleAt)
+	}
+	return m.sentAt + retention
+}
+
+// hasLateMessage reports whether a timeout or a delay should have ended by now, but has not.
+func (q *queueState) hasLateMessage(now wire.Time) bool {
+	return slices.ContainsFunc(q.messages, func(m *message) bool { return m.due(never) <= now })
 }
 
 // overdue returns the due time of the queue's earliest pending work.
@@ -96,12 +153,9 @@ func (q *queueState) overdue() wire.Time {
 	if q.delayTo != 0 {
 		return 0
 	}
-	since := never
+	since, retention := never, q.seconds(wire.AttrMessageRetentionPeriod)
 	for _, m := range q.messages {
-		since = min(since, m.sentAt+q.seconds(wire.AttrMessageRetentionPeriod))
-		if m.delayed {
-			since = min(since, m.delayEnds())
-		}
+		since = min(since, m.due(retention))
 	}
 	return since
 }
@@ -112,22 +166,45 @@ func (q *queueState) catchUp(now wire.Time) { q.behind = q.behind && q.overdue()
 // delayEnds returns the end of a message's delay in a FIFO queue. The delay of a restored message restarts.
 func (m *message) delayEnds() wire.Time { return m.cameAt + m.queue.seconds(wire.AttrDelaySeconds) }
 
-func (s *Spec) endDelays(q *queueState) {
-	left := s.stepSize()
+// endHiding ends up to limit visibility timeouts and as many delays of a standard queue, earliest first, and returns their number.
+func (s *Spec) endHiding(q *queueState, limit int) (n int) {
+	var timeouts, delays []*message
 	for _, m := range q.messages {
-		if m.delayed && m.delayEnds() <= s.now && left > 0 {
+		switch {
+		case !m.hidden || m.visibleAt > s.now:
+		case m.current != nil:
+			timeouts = append(timeouts, m)
+		default:
+			delays = append(delays, m)
+		}
+	}
+	for _, due := range [][]*message{timeouts, delays} {
+		slices.SortStableFunc(due, func(a, b *message) int { return cmp.Compare(a.visibleAt, b.visibleAt) })
+		for _, m := range due[:min(len(due), max(0, limit))] {
+			s.reveal(m)
+			n++
+		}
+	}
+	if n > 0 {
+		s.noteWaiting(q)
+	}
+	return n
+}
+
+// endDelays ends up to limit delays of a FIFO queue, and returns their number.
+func (s *Spec) endDelays(q *queueState, limit int) (n int) {
+	for _, m := range q.messages {
+		if m.delayed && n < limit && m.delayEnds() <= s.now {
 			m.delayed, m.visibleAt = false, m.delayEnds()
-			left--
+			n++
 		}
 	}
 	s.noteWaiting(q)
+	return n
 }
 
 // delayAgain applies a longer delay to the messages of a FIFO queue that have not been received there, newest first.
 func (s *Spec) delayAgain(q *queueState) {
-	if q.delayTo == 0 {
-		return
-	}
 	from := q.delayTo - min(q.delayTo, uint64(s.stepSize()))
 	isDone := true
 	for _, m := range q.messages {
@@ -146,11 +223,12 @@ func (s *Spec) delayAgain(q *queueState) {
 }
 
 // expire removes messages whose retention period has ended. In a standard queue, messages moved from other queues expire first, oldest
-// first. A step removes up to maxStepBytes of bodies; its last message may exceed the limit.
-func (s *Spec) expire(q *queueState) {
+// first. A step removes up to maxStepBytes of bodies; its last message may exceed that. The cost is maxStep if it reaches either cap.
+func (s *Spec) expire(q *queueState, limit int) (cost int) {
 	var over []*message
+	retention := q.seconds(wire.AttrMessageRetentionPeriod)
 	for _, m := range q.messages {
-		if s.now >= m.sentAt+q.seconds(wire.AttrMessageRetentionPeriod) {
+		if s.now >= m.sentAt+retention {
 			over = append(over, m)
 		}
 	}
@@ -166,14 +244,17 @@ func (s *Spec) expire(q *queueState) {
 		return 0
 	})
 	size, grouped := 0, 0
-	for _, m := range over[:min(len(over), s.stepSize())] {
-		if size >= maxStepBytes && s.format >= formatBoundedSteps || grouped == maxStepGrouped && s.format >= formatGroupedExpiryLimit {
-			return
+	for _, m := range over {
+		isFull := size >= maxStepBytes && s.format >= formatBoundedSteps || grouped == maxStepGrouped && s.format >= formatGroupedExpiryLimit
+		if cost >= limit || isFull {
+			break
 		}
 		if m.content.MessageGroupID != "" {
 			grouped++
 		}
+		cost++
 		size += len(m.content.MessageBody)
 		s.remove(m, expired)
 	}
+	return max(cost, grouped*maxStep/maxStepGrouped, size/(maxStepBytes/maxStep))
 }

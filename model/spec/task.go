@@ -78,13 +78,13 @@ func (t *moveTask) due() wire.Time {
 
 // stepTask runs one step of a task, which moves the oldest messages up to the rate limit. The server also ends a step after skipping 2,000
 // messages, but no simulated queue is that long.
-func (s *Spec) stepTask(q *queueState, t *moveTask) {
+func (s *Spec) stepTask(q *queueState, t *moveTask) (attempts int) {
 	count, _ := t.rateLimit()
 	t.later(s.now)
-	for size := 0; ; count-- {
+	for size := 0; ; attempts++ {
 		m := s.taskNext(q, t)
-		if m == nil || count == 0 || size >= maxStepBytes {
-			return
+		if m == nil || attempts == count || size >= maxStepBytes {
+			return attempts
 		}
 		size += len(m.content.MessageBody)
 		s.redrive(m, t)

@@ -11,60 +11,76 @@ import (
 // never is later than any real time.
 const never wire.Time = math.MaxInt64 / 2
 
-// advance moves the shard's time forward, and applies each queue's due work at its due time.
+// advance moves the shard's time forward, and applies each queue's due work at its due time, as far as the entry's budget allows.
 func (s *Spec) advance(until wire.Time) {
-	defer s.stepBehind(s.now)
-	for {
-		next := s.nextDue(until)
-		if next == nil {
-			break
-		}
-		s.now = max(s.now, next.due(s.now))
-		next.settlePause(s.now)
-		s.makeStep(next)
-		if t := next.active(); t != nil && t.due() <= s.now {
-			s.stepTask(next, t)
-			next.catchUp(s.now)
-		}
-		for _, q := range s.queues { // a message of another queue may become visible at the same time
-			s.resumeTask(q)
-		}
+	before, left := s.now, math.MaxInt
+	hasBudget := s.format >= formatDueSteps
+	if hasBudget {
+		left = cmp.Or(s.config.DueBatch, defaultDueBatch)
 	}
-	s.now = until
+	for q := s.nextDue(until); q != nil; q = s.nextDue(until) {
+		s.now = max(s.now, s.due(q))
+		q.settlePause(s.now)
+		if !q.behind {
+			left -= s.makeStep(q, left)
+		} else if !hasBudget {
+			s.endHiding(q, left)
+			q.setTimers()
+		}
+		switch t := q.active(); {
+		case t == nil || t.due() > s.now:
+		case hasBudget && (left <= 0 || q.hasLateMessage(s.now)):
+			t.step = until + stepInterval
+		default:
+			left -= s.stepTask(q, t)
+		}
+		q.catchUp(s.now)
+		s.resumeTask(q)
+	}
+	if s.now = until; until/stepInterval > before/stepInterval {
+		s.stepBehind()
+	}
 }
 
 // nextDue returns the queue with the earliest work due by until, or nil. Ties go to the oldest queue.
 func (s *Spec) nextDue(until wire.Time) (next *queueState) {
 	for _, q := range s.queues {
-		if q.due(s.now) <= until && (next == nil || cmp.Or(cmp.Compare(q.due(s.now), next.due(s.now)), q.serial-next.serial) < 0) {
+		if s.due(q) <= until && (next == nil || cmp.Or(cmp.Compare(s.due(q), s.due(next)), q.serial-next.serial) < 0) {
 			next = q
 		}
 	}
 	return next
 }
 
-// due returns when a message may next expire, a delay in a FIFO queue or a pause may end, a move task continues, or a message that the
-// task waits for becomes visible.
-func (q *queueState) due(now wire.Time) wire.Time {
+// due returns when a message may next expire or become visible, a pause ends, or a move task continues.
+func (s *Spec) due(q *queueState) wire.Time {
 	due := never
 	if !q.behind {
-		due = min(q.oldest+q.seconds(wire.AttrMessageRetentionPeriod), q.delayed+q.seconds(wire.AttrDelaySeconds))
+		due = min(q.hidden, q.oldest+q.seconds(wire.AttrMessageRetentionPeriod), q.delayed+q.seconds(wire.AttrDelaySeconds))
+	} else if s.format < formatDueSteps {
+		due = q.hidden
 	}
 	if end := q.pauseEnd(); end != 0 {
 		due = min(due, end)
 	}
-	t := q.active()
-	if t == nil {
-		return due
+	if t := q.active(); t != nil {
+		due = min(due, t.due())
 	}
-	if t.held > 0 {
-		for _, m := range q.messages {
-			if m.isInFlight(now) {
-				due = min(due, m.visibleAt)
-			}
-		}
+	return due
+}
+
+// hide starts a visibility timeout, or a delay in a standard queue. One that is already over leaves the message visible.
+func (s *Spec) hide(m *message, until wire.Time) {
+	if m.visibleAt = until; until <= s.now {
+		s.reveal(m)
+		return
 	}
-	return min(due, t.due())
+	m.hidden, m.queue.hidden = true, min(m.queue.hidden, until)
+}
+
+// reveal ends what hide has started.
+func (s *Spec) reveal(m *message) {
+	m.hidden, m.isRetry = false, s.format >= formatRetryLine && m.queue.fifo == nil && m.isRedelivery()
 }
 
 // explainLimit returns a violation if a receive returned too few messages because expired messages still counted as in flight,

@@ -17,13 +17,14 @@ type cluster struct {
 	// discarded has the last state of each epoch that a rollback has ended, and ingested the migrations that their target has acknowledged.
 	discarded map[epochOf]*Spec
 	ingested  map[migration]bool
+	postponed map[string]bool // see model.History.Postponed
 }
 
 // newCluster returns the specification of shards without queues.
 func newCluster(config model.Config) *cluster {
 	return &cluster{
 		config: config, specs: map[uint32]*Spec{}, handles: map[string]*delivery{}, discarded: map[epochOf]*Spec{},
-		ingested: map[migration]bool{},
+		ingested: map[migration]bool{}, postponed: map[string]bool{},
 	}
 }
 
@@ -234,7 +235,8 @@ func (s *Spec) returnMessage(p *outboxEntry) {
 		m.queue.happened.Expired++
 		return
 	}
-	m.fate, m.current, m.visibleAt, m.returned, m.deliverFirst = stored, nil, s.now, true, p.deliverFirst
+	m.fate, m.current, m.returned, m.deliverFirst = stored, nil, true, p.deliverFirst
+	s.hide(m, s.now)
 	i, _ := slices.BinarySearchFunc(m.queue.messages, m, func(a, b *message) int { return cmp.Compare(a.position, b.position) })
 	s.grow(m)
 	m.queue.messages = slices.Insert(m.queue.messages, i, m)

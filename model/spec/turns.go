@@ -1,21 +1,22 @@
 package spec
 
-import (
-	"maps"
-	"slices"
-)
+import "slices"
 
 // Message groups are served round-robin, and all messages without a group form one more group. The least recently served group is next. A
 // group that becomes available queues behind those that are already waiting. A turn is one message in a standard queue (fair queues), and
 // all of the group's receivable messages in a FIFO queue.
+//
+// From format 7, the redeliveries of a standard queue wait in a second line with the same rules. The two lines alternate.
+
+func (m *message) isRedelivery() bool { return m.current != nil || m.returned }
 
 // turnGroup returns the group in which a message is scheduled. A redelivered message without a group forms its own, so that a message that
 // fails repeatedly does not starve the others.
 func (m *message) turnGroup() turnGroup {
-	if m.content.MessageGroupID == "" && (m.current != nil || m.returned) {
-		return turnGroup{returned: true, position: m.position}
+	if m.content.MessageGroupID == "" && m.isRedelivery() {
+		return turnGroup{returned: true, position: m.position, isRetry: m.isRetry}
 	}
-	return turnGroup{name: m.content.MessageGroupID}
+	return turnGroup{name: m.content.MessageGroupID, isRetry: m.isRetry}
 }
 
 // turnGroup is a message group, or the returned message at a position.
@@ -23,6 +24,7 @@ type turnGroup struct {
 	name     string
 	returned bool
 	position uint64
+	isRetry  bool
 }
 
 func (m *message) hasTurnGroup() bool { return m.turnGroup() != turnGroup{} }
@@ -50,11 +52,21 @@ func (q *queueState) takeTurn(open []*message) int {
 		return 0
 	}
 	q.noteWaiting(open)
-	longest := slices.Min(slices.Collect(maps.Values(q.lastTurn))) // order: a minimum
-	i := slices.IndexFunc(open, func(m *message) bool { return q.lastTurn[m.turnGroup()] == longest })
+	hasNew := slices.ContainsFunc(open, func(m *message) bool { return !m.isRetry })
+	isRetry := !hasNew || !q.newIsNext && slices.ContainsFunc(open, func(m *message) bool { return m.isRetry })
+	q.newIsNext = isRetry && hasNew
+	next, longest := 0, q.turns+1
+	for i, m := range open {
+		if m.isRetry != isRetry || i > 0 && m.turnGroup() == open[i-1].turnGroup() {
+			continue
+		}
+		if last := q.lastTurn[m.turnGroup()]; last < longest {
+			next, longest = i, last
+		}
+	}
 	q.turns++
-	q.lastTurn[open[i].turnGroup()] = q.turns
-	return i
+	q.lastTurn[open[next].turnGroup()] = q.turns
+	return next
 }
 
 // noteWaiting must be called whenever the set of receivable messages changes.

@@ -161,6 +161,10 @@ const (
 
 	// FormatUnconfirmedTime records in a shard's reprieve that a minority of the clocks stamps its entries.
 	FormatUnconfirmedTime = Format7
+	// FormatDueSteps lets a queue with many due messages fall behind, instead of stopping the clock of its shard.
+	FormatDueSteps = Format7
+	// FormatRetryLine makes the redeliveries of a standard queue alternate with its new messages.
+	FormatRetryLine = Format7
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -67,8 +67,11 @@ func (m *Machine) setQueueAttributes(q *queue, req *wire.SetQueueAttributesReque
 	if err := m.changeAttributes(q, req); err != nil {
 		return rejected(err)
 	}
-	m.setBehind(q, false)
-	m.step(q)
+	if m.setBehind(q, false); m.stopsClock {
+		m.stepLegacy(q)
+	} else {
+		m.step(q, m.stepSize())
+	}
 	return done()
 }
 

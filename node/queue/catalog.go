@@ -63,6 +63,7 @@ func (m *Machine) register(q *queue) {
 	m.queues[q.id] = q
 	m.directory(q.resource().Kind).Set(q.resource().Name, q)
 	m.timers.push(q)
+	m.sweeps.push(q)
 	m.index(q)
 }
 
@@ -135,7 +136,7 @@ func (m *Machine) newKeyspace(q *queue) {
 	m.saveCatalog(q)
 	q.counts = counts{next: q.next, turnCount: q.turnCount, Statistics: q.Statistics}
 	q.fresh, q.turns, q.delayed = set[run, *run]{}, set[turn, *turn]{}, set[delayed, *delayed]{}
-	q.ages, q.dedupRecords = set[age, *age]{}, set[dedupRecord, *dedupRecord]{}
+	q.retries, q.ages, q.dedupRecords = set[turn, *turn]{}, set[age, *age]{}, set[dedupRecord, *dedupRecord]{}
 	q.ungrouped, q.inFlight, q.sizes = group{}, newInFlightSet(), nil
 }
 

@@ -25,15 +25,12 @@ func (m *Machine) markChanged(q *queue) {
 		q.changed = true
 		m.changes.queues = append(m.changes.queues, q)
 	}
-	if q.behind && m.overdue(q) > m.now {
+	if q.behind && !m.isOverdue(q) {
 		m.setBehind(q, false)
 	}
 	m.resumeTask(q)
 	m.mixCounters(q)
-	if due := q.nextDue(&m.reprieve); due != q.due {
-		q.due = due
-		m.timers.fix(q)
-	}
+	m.schedule(q)
 	m.reportIfReceivable(q)
 }
 

@@ -20,6 +20,7 @@ func (m *Machine) Check() error {
 	if err != nil {
 		return err
 	}
+	rebuilt.setStopsClock(m.stopsClock)
 	if m.shard != rebuilt.shard || !slices.Equal(m.tombstones, rebuilt.tombstones) || len(m.queues) != len(rebuilt.queues) ||
 		!reflect.DeepEqual(m.outboxes, rebuilt.outboxes) || !reflect.DeepEqual(m.inboxes, rebuilt.inboxes) {
 		return fmt.Errorf("shard state differs: memory has %+v %+v %+v and %d queues, the store has %+v %+v %+v and %d", m.shard, m.outboxes,
@@ -153,7 +154,7 @@ func (c *queueCheck) checkInFlight() error {
 		if o := c.other.inFlight.find(s.ordinal); o != nil {
 			want = *o
 		}
-		if got.slot, want.slot = 0, 0; got != want || s.until <= c.now || c.inFlight.find(s.ordinal) != s {
+		if got.slot, want.slot = 0, 0; got != want || s.until <= c.now && !c.queue.behind || c.inFlight.find(s.ordinal) != s {
 			return fmt.Errorf("in-flight message differs: memory has %+v, the store has %+v", got, want)
 		}
 		if c.isFIFO {
@@ -175,6 +176,7 @@ func (c *queueCheck) checkSets() error {
 			return nil
 		}),
 		checkSet(c, &c.turns, func(*turn) error { return nil }), // checkGroups compares them
+		checkSet(c, &c.retries, func(*turn) error { return nil }),
 		checkSet(c, &c.delayed, func(w *delayed) error {
 			if c.endOfDelay(w) <= c.now && !c.queue.behind {
 				return fmt.Errorf("message %+v is still delayed at %d, after its delay ended", w, c.now)
@@ -201,8 +203,11 @@ func (c *queueCheck) checkSets() error {
 
 // checkSet reads a set from the store and compares its first elements with those in memory.
 func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check func(*E) error) error {
+	if s.count == 0 && s.cached() == 0 {
+		return nil // checkMessages finds stray keys
+	}
 	n := 0
-	lo, hi := P(new(E)).prefix(nil, c.keyspace), maxPosition.append(P(new(E)).prefix(nil, c.keyspace))
+	lo, hi := s.prefix(c.keyspace), maxPosition.append(s.prefix(c.keyspace))
 	c.each(lo, hi, func(key, value []byte) (bool, error) {
 		var e E
 		P(&e).parseKey(key)

@@ -63,7 +63,7 @@ func (c *queueCheck) checkGroups() (err error) {
 	for _, name := range slices.Sorted(maps.Keys(c.waits)) { // the order affects the group cache
 		err = errors.Join(err, c.endGroup(c.beginGroup(name)))
 	}
-	if is := (groupSums{c.visible, c.ready, c.turns.count}); err == nil && is != c.sums {
+	if is := (groupSums{c.visible, c.ready, c.readyGroups()}); err == nil && is != c.sums {
 		return fmt.Errorf("group totals are %+v, want %+v", is, c.sums)
 	}
 	return err

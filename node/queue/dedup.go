@@ -21,7 +21,7 @@ type dedupRecord struct {
 type dedupCounts struct {
 	recorded     uint64    // number of the latest dedupRecord
 	sendsByScope [2]uint64 // number of stored acceptedSend records, indexed by scopeOf
-	swept        wire.Time // no sweep runs until after this time
+	swept        wire.Time // no sweep runs until after this time; only sweepLegacy sets it
 }
 
 const (
@@ -29,8 +29,6 @@ const (
 	dedupInterval = 300 * second
 	// sweepEvery is the interval between sweeps of expired records.
 	sweepEvery = second
-	// maxSwept is the maximum number of records that one sweep deletes. Limits.DueBatch can lower it.
-	maxSwept = 256
 )
 
 func (e *dedupRecord) position() position { return position{uint64(e.at), e.number} }
@@ -91,8 +89,7 @@ func (m *Machine) hasOldDedupRecord(q *queue) bool {
 	return q.dedupRecords.count > 0 && q.dedupRecords.at(0).at+dedupInterval <= m.now && m.err == nil
 }
 
-// nextSweep returns the time of the next sweep: the first whole second at which a record has expired, or shortly after
-// a sweep that hit its limit.
+// nextSweep returns the first whole second at which a record has expired.
 func (q *queue) nextSweep() wire.Time {
 	if q.dedupRecords.count == 0 {
 		return never
@@ -101,22 +98,28 @@ func (q *queue) nextSweep() wire.Time {
 	return max((over+sweepEvery-1)/sweepEvery*sweepEvery, q.swept+1)
 }
 
-// sweepDedupRecords deletes a batch of expired records and returns their number. It defers the rest until after target, the time of the
-// current entry. Before codec.FormatIncrementalDedupSweep, a sweep runs every millisecond until no expired record remains.
-func (m *Machine) sweepDedupRecords(q *queue, target wire.Time) (n int) {
-	if q.nextSweep() > m.now {
-		return 0
+func sweptBefore(a, b *queue) bool {
+	return a.sweepDue < b.sweepDue || a.sweepDue == b.sweepDue && a.id < b.id
+}
+
+func (m *Machine) isSweepDue() bool { return m.sweeps.len() > 0 && m.sweeps.min().sweepDue <= m.now }
+
+// sweep spends one step on the shard's expired records. No client can observe them, so they do not put their queue behind.
+func (m *Machine) sweep() {
+	for left := m.stepSize(); left > 0 && m.isSweepDue() && m.err == nil; {
+		q := m.sweeps.min()
+		left -= m.sweepDedupRecords(q, left)
+		m.touch(q)
 	}
-	q.swept = m.now
-	limit := min(maxSwept, max(1, m.limits.DueBatch))
+}
+
+// sweepDedupRecords deletes up to limit expired records and returns their number.
+func (m *Machine) sweepDedupRecords(q *queue, limit int) (n int) {
 	for ; n < limit && m.hasOldDedupRecord(q); n++ {
 		m.removeDedupRecord(q, *q.dedupRecords.at(0))
 	}
 	if n == limit {
 		m.probe(ProbeSweepEnded)
-		if m.format >= codec.FormatIncrementalDedupSweep {
-			q.swept = max(m.now, target) + stepInterval
-		}
 	}
 	return n
 }

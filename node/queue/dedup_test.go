@@ -30,7 +30,7 @@ func afterBurst(t *testing.T, format byte) (*Machine, *queue, wire.Time) {
 
 func TestDedupSweepDoesNotStallClock(t *testing.T) {
 	m, q, at := afterBurst(t, byte(codec.FormatIncrementalDedupSweep))
-	if deleted := burst - int(q.dedupRecords.count); m.Now() != at || deleted != maxSwept {
+	if deleted := burst - int(q.dedupRecords.count); m.Now() != at || deleted != maxStep {
 		t.Errorf("the entry at %d advanced the clock to %d and deleted %d IDs", at, m.Now(), deleted)
 	}
 }
@@ -45,7 +45,7 @@ func TestDedupSweepStallsClockInFormat2(t *testing.T) {
 func TestDedupCleanupKeepsUpWithSends(t *testing.T) {
 	m, q, _ := afterBurst(t, byte(codec.FormatIncrementalDedupSweep))
 	before := q.dedupRecords.count
-	for i := range 4 * maxSwept {
+	for i := range 4 * maxStep {
 		m.Apply(sendToGroup("a", fmt.Sprint(burst+i)), false)
 	}
 	if q.dedupRecords.count != before {
@@ -54,12 +54,14 @@ func TestDedupCleanupKeepsUpWithSends(t *testing.T) {
 }
 
 func TestDedupSweepDrainsIdleQueue(t *testing.T) {
-	m, q, _ := afterBurst(t, byte(codec.FormatIncrementalDedupSweep))
-	for range burst/maxSwept - 1 {
-		due, _ := m.NextDue()
-		m.Begin(Stamp{Time: due, Limits: DefaultLimits(), Format: byte(codec.FormatIncrementalDedupSweep)})
-	}
-	if q.dedupRecords.count != 0 {
-		t.Errorf("%d records remain, want 0", q.dedupRecords.count)
+	for _, format := range []codec.Format{codec.FormatIncrementalDedupSweep, codec.FormatDueSteps} {
+		m, q, _ := afterBurst(t, byte(format))
+		for range burst/maxStep - 1 {
+			due, _ := m.NextDue()
+			m.Begin(Stamp{Time: due, Limits: DefaultLimits(), Format: byte(format)})
+		}
+		if q.dedupRecords.count != 0 {
+			t.Errorf("%d records remain in format %d, want 0", q.dedupRecords.count, format)
+		}
 	}
 }

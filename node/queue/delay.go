@@ -1,8 +1,6 @@
 package queue
 
 import (
-	"math"
-
 	"sqsd/node/codec"
 	"sqsd/wire"
 )
@@ -50,15 +48,23 @@ func (q *queue) endOfDelay(w *delayed) wire.Time {
 	return w.from
 }
 
-// endDelays makes the messages whose delay has elapsed visible, and returns their number.
-func (m *Machine) endDelays(q *queue) (n int) {
-	limit := math.MaxInt
-	if q.isFIFO {
-		if limit = m.stepSize(); q.behind {
-			return 0
-		}
+// nextEndOfDelay returns the earliest end of a delay, or never.
+func (q *queue) nextEndOfDelay() wire.Time {
+	if q.delayed.count == 0 {
+		return never
 	}
-	for ; q.delayed.count > 0 && q.endOfDelay(q.delayed.at(0)) <= m.now && n < limit && m.err == nil; n++ {
+	return q.endOfDelay(q.delayed.at(0))
+}
+
+// isDelayed reports whether a message is in q.delayed. The time cannot tell, because the queue may be behind.
+func (m *Machine) isDelayed(q *queue, at *stored) bool {
+	w := q.asDelayed(&at.header, &state{ordinal: at.ordinal})
+	return !w.position().before(q.delayed.first()) && m.has(elementKey(m.key[:0], q.keyspace, w))
+}
+
+// endDelays makes up to limit messages whose delay has elapsed visible, and returns their number.
+func (m *Machine) endDelays(q *queue, limit int) (n int) {
+	for ; n < limit && q.nextEndOfDelay() <= m.now && m.err == nil; n++ {
 		w := *q.delayed.at(0)
 		q.delayed.remove(m, q.keyspace, &w)
 		m.makeVisible(q, &w.state)

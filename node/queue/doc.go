@@ -52,8 +52,7 @@
 //	FIFO      all the group's messages that are ready    blocks the messages behind it in its group
 //
 // In a standard queue this keeps one group's backlog from delaying the others (fair queues, sqs-semantics 4.9). Messages without a group
-// ID share one extra group. If such a message becomes visible again after a receive, it gets a group of its own, so a poison message
-// cannot block the others.
+// ID share one extra group. Redeliveries wait in a second line, which alternates with the first (turn.go).
 //
 // A FIFO group has no lock that could leak or be released early. It is blocked exactly as long as one of its messages is in flight or in
 // transfer to another shard (sqs-semantics 4.4). A FIFO queue also stores deduplication IDs and receive attempt IDs for five minutes.
@@ -63,14 +62,9 @@
 //
 // The machine's clock is the highest timestamp of any entry applied so far, so it never goes backwards. [Machine.Begin] advances the
 // clock and fires due timers in time order: visibility timeouts and delays end, messages expire, and move tasks take their next step.
-// Counters are therefore exact whenever a command runs.
 //
-// To bound the work of one entry, the clock stops early after [Limits.DueBatch] transitions, and later entries continue from there.
-// Timers that are due in the same millisecond always fire together. If the clock stops short of the entry's timestamp, the caller skips
-// the entry's commands and proposes them again: a visibility timeout that started at a lagging time would end too early.
-//
-// Shortening the retention period, or changing the delay of a FIFO queue, can affect every message at once. The machine applies such a
-// change in bounded steps, oldest message first (step.go).
+// An entry has a budget for that work. A queue with more due messages falls behind, and catches up in steps between the commands of all
+// queues (step.go). A message keeps its state until a step reaches it, so its index decides whether it is hidden, and not its deadline.
 //
 // # Moves and transfers
 //
@@ -99,18 +93,18 @@
 // store (set.go). Because the head of every set is known, a command never scans the backlog or the tombstones of deleted keys. Only two
 // costs grow with the data:
 //
-//   - firing timers, with the number that are due in the same millisecond;
+//   - firing timers, with the number of queues that become due in one entry;
 //   - [Open], with the number of queues and of messages in flight.
 //
 // Totals, listings and splits use in-memory indexes (indexes.go), so their cost does not grow with the queues that they do not return.
 //
 // # Files
 //
-// Start with queue.go and keys.go. Then read machine.go, which applies the log; time.go and step.go, which fire timers; and changes.go,
+// Start with queue.go and keys.go. Then read machine.go, which applies the log; step.go, which fires timers; and changes.go,
 // which saves and reports changes.
 //
-//	core            queue.go, keys.go, machine.go, time.go, step.go, changes.go
-//	message state   message.go, state.go, fresh.go, group.go, in_flight.go, delay.go, expiry.go, reprieve.go, size.go, catch_up.go
+//	core            queue.go, keys.go, machine.go, time.go, step.go, step_legacy.go, changes.go
+//	message state   message.go, state.go, fresh.go, group.go, turn.go, in_flight.go, delay.go, expiry.go, reprieve.go, size.go, catch_up.go
 //	requests        catalog.go, attributes.go, send.go, receive.go, visibility.go, handle.go, read.go, backoff.go, pause.go
 //	retries         attempt.go, attempt_saved.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
 //	moves           deadletter.go, task.go, task_step.go, transfer.go, route.go, reroute.go, outbox.go, inbox.go

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"math"
 	"strings"
 
 	"sqsd/node/codec"
@@ -79,10 +80,45 @@ func (q *queue) firstExpiry(r *Reprieve) wire.Time {
 	return at
 }
 
-// expire deletes expired messages within one step's budget, starting with those in queue.ages. It returns the number of transitions; a run
-// of fresh messages counts as one.
-func (m *Machine) expire(q *queue) (n int) {
-	limit, left := m.now-q.retention-m.reprieve.Lead, m.stepBudget()
+// expiryWork measures expiry, which reads whole records, so body sizes count.
+type expiryWork struct{ messages, grouped, bytes int }
+
+// expiryBudget limits the expiry of one step. The last message may exceed the byte limit.
+type expiryBudget struct{ spent, limit expiryWork }
+
+func (m *Machine) expiryBudget(messages int) expiryBudget {
+	limit := expiryWork{min(messages, m.stepSize()), math.MaxInt, math.MaxInt}
+	if m.format >= codec.FormatBoundedSteps {
+		limit.bytes = maxStepBytes
+	}
+	if m.format >= codec.FormatGroupedExpiryLimit {
+		limit.grouped = maxStepGrouped
+	}
+	return expiryBudget{limit: limit}
+}
+
+func (b *expiryBudget) isSpent() bool {
+	return b.spent.messages >= b.limit.messages || b.spent.grouped >= b.limit.grouped || b.spent.bytes >= b.limit.bytes
+}
+
+// spend charges for one message with the given group ID, which may be empty, and body size.
+func (b *expiryBudget) spend(group string, size int) {
+	b.spent.messages++
+	b.spent.bytes += size
+	if group != "" {
+		b.spent.grouped++
+	}
+}
+
+// cost converts the work to messages, so that reaching any limit uses up a step.
+func (b *expiryBudget) cost() int {
+	return max(b.spent.messages, b.spent.grouped*maxStep/maxStepGrouped, b.spent.bytes/(maxStepBytes/maxStep))
+}
+
+// expire deletes expired messages within a budget, starting with those in queue.ages. It returns the number of transitions; a run of fresh
+// messages counts as one.
+func (m *Machine) expire(q *queue, left *expiryBudget) (n int) {
+	limit := m.now - q.retention - m.reprieve.Lead
 	if !m.isExpired(q, limit) {
 		return 0
 	}
@@ -99,11 +135,11 @@ func (m *Machine) expire(q *queue) (n int) {
 		q.sizes.remove(first.ordinal)
 		m.store.Delete(numberKey(m.key[:0], q.keyspace, classMessage, first.ordinal))
 	}
-	return n + m.expireOldest(q, limit, &left)
+	return n + m.expireOldest(q, limit, left)
 }
 
 // expireOldest deletes the messages whose orderTime is at or before limit, in ordinal order, and returns the number of transitions.
-func (m *Machine) expireOldest(q *queue, limit wire.Time, left *budget) (n int) {
+func (m *Machine) expireOldest(q *queue, limit wire.Time, left *expiryBudget) (n int) {
 	old := expiryScan{Machine: m, queue: q}
 	var fresh run // the current run, which counts as one transition
 	for q.stored() > 0 && wire.Time(q.oldest.second) <= limit && !left.isSpent() {
@@ -247,12 +283,12 @@ func (m *Machine) removeExpired(q *queue, at *stored, isDeadLetter bool) *group 
 		return g
 	}
 	s := &state{ordinal: at.ordinal, group: at.group}
-	if w := q.asDelayed(&at.header, s); !w.position().before(q.delayed.first()) && m.has(elementKey(m.key[:0], q.keyspace, w)) {
+	if m.isDelayed(q, at) {
 		m.probe(ProbeExpiredDelayed)
-		q.delayed.remove(m, q.keyspace, w)
+		q.delayed.remove(m, q.keyspace, q.asDelayed(&at.header, s))
 		return m.group(q, at.group)
 	}
-	if at.group == "" { // a previously received message is in its ownGroup
+	if at.group == "" || q.retries.count > 0 { // a redelivery is in another group
 		if s = m.visibleState(q, at); s == nil {
 			m.failInvariant("message %d of queue %s has expired, but is in no index", at.ordinal, q.name)
 			return &q.ungrouped

@@ -121,6 +121,9 @@ func goldenRecords() []codec.Record {
 	bounded.catchUp = catchUp{until: goldenSent, bytes: 300}
 	imported := newQueue(1, catalog{}, settings{})
 	imported.sorted = sortedImport{300, goldenSent}
+	retrying := newQueue(1, catalog{}, settings{})
+	retrying.newIsNext = true
+	retrying.retries.load(2, turn{number: retryLine + 3, ordinal: 4})
 	return slices.Concat([]codec.Record{
 		&shard{now: goldenSent, limits: goldenLimits, numbers: 5, deletions: 2, barrier: 3, past: Statistics{Sent: 300, Moved: 1}},
 		&catalog{
@@ -147,7 +150,8 @@ func goldenRecords() []codec.Record {
 		&Namespace{"123456789012", "eu-west-1"},
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
 	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}, &outboxes{fanOut: FanOut{Dropped: 1}, droppedAt: goldenSent}},
-		goldenRefusalRecords(), []codec.Record{&Reprieve{goldenSent, goldenSent + 1, 300, false}, goldenSavedSends(), countsRecord{imported}})
+		goldenRefusalRecords(), []codec.Record{&Reprieve{goldenSent, goldenSent + 1, 300, false}, goldenSavedSends(), countsRecord{imported}},
+		[]codec.Record{countsRecord{retrying}})
 }
 
 func goldenSavedSends() *SavedSends {

@@ -7,10 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-// group is a message group. A group is ready while it has a receivable message, and ready groups take turns.
-//
-// In a standard queue, messages without a message group ID share queue.ungrouped. Such a message moves to a group of its own when it
-// becomes visible again after a receive; see ownGroup.
+// group is a message group. A group is ready while it has a receivable message, and ready groups take turns (turn.go).
 type group struct {
 	id      string             // message group ID; empty for queue.ungrouped
 	visible set[state, *state] // the visible messages, excluding fresh ones
@@ -21,7 +18,7 @@ type group struct {
 	// of the group, but receives get none.
 	inTransfer uint64
 	turn       turn // zero if the group is not ready
-	placed     turn // the turn as stored in queue.turns; zero for queue.ungrouped
+	placed     turn // the turn as stored in its line; zero for queue.ungrouped
 
 	// counted and ready are the group's contributions to queue.visible and queue.ready.
 	counted, ready uint64
@@ -135,9 +132,7 @@ func (g *group) unblock(ordinal uint64) (found bool) {
 
 // makeVisible adds a message to its group's visible set and removes it from the blockers.
 func (m *Machine) makeVisible(q *queue, s *state) {
-	if !q.isFIFO && s.group == "" && s.token != 0 {
-		s.group = ownGroup(s.ordinal)
-	}
+	s.group = m.waitingGroup(q, s)
 	g := m.group(q, s.group)
 	g.unblock(s.ordinal)
 	g.visible.add(m, q.keyspace, s)
@@ -165,7 +160,7 @@ func (m *Machine) countGroup(q *queue, g *group) {
 	case open == 0:
 		g.turn = turn{}
 	case g.turn == turn{}:
-		g.turn = turn{q.turnCount, first, g.id}
+		g.turn = turn{m.endOfLine(q, g), first, g.id}
 	default:
 		g.turn.ordinal = first
 	}
@@ -191,10 +186,10 @@ func (m *Machine) placeGroup(q *queue, g *group) {
 	}
 	if g.turn != g.placed {
 		if g.placed != (turn{}) {
-			q.turns.remove(m, q.keyspace, &g.placed)
+			q.lineOf(&g.placed).remove(m, q.keyspace, &g.placed)
 		}
 		if g.turn != (turn{}) {
-			q.turns.add(m, q.keyspace, &g.turn)
+			q.lineOf(&g.turn).add(m, q.keyspace, &g.turn)
 		}
 		g.placed = g.turn
 	}
@@ -224,38 +219,4 @@ func (m *Machine) saveGroup(g *group) {
 		m.store.Delete(key)
 		g.saved = false
 	}
-}
-
-// turn is the position of a ready group in the turn order. The least recently served group goes first, and the oldest message breaks ties.
-type turn struct {
-	number  uint64 // queue.turnCount when the group was last served or became ready
-	ordinal uint64 // the group's first receivable message
-	group   string
-}
-
-func (t *turn) position() position { return position{t.number, t.ordinal} }
-
-func (t *turn) prefix(dst []byte, keyspace uint64) []byte { return classKey(dst, keyspace, classTurn) }
-
-func (t *turn) parseKey(key []byte) { p := lastPosition(key); t.number, t.ordinal = p.first, p.second }
-
-// Code implements codec.Record.
-func (t *turn) Code(c *codec.Coder) {
-	c.Format(1)
-	c.Rest(&t.group)
-}
-
-// nextGroup returns the group whose turn it is. The caller must call updateGroup, which gives the group its next turn.
-func (m *Machine) nextGroup(q *queue) *group {
-	g := &q.ungrouped
-	if q.turns.count > 0 {
-		q.turnCount++
-		if first := *q.turns.at(0); g.ready == 0 || first.position().before(g.turn.position()) {
-			g = m.groupAt(q, first)
-			q.turns.remove(m, q.keyspace, &first)
-			g.placed = turn{}
-		}
-	}
-	g.turn = turn{}
-	return g
 }

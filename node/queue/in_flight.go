@@ -1,6 +1,11 @@
 package queue
 
-import "sqsd/node/codec"
+import (
+	"strings"
+
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
 
 // inFlightSet holds the state, but not the body, of every in-flight message of a queue. Receives stop adding to it at Limits.MaxInFlight.
 // Invariant: byOrdinal and byEnd contain the same messages.
@@ -23,6 +28,14 @@ func (f *inFlightSet) len() int { return f.byEnd.len() }
 
 // first returns the message with the earliest deadline. The set must not be empty.
 func (f *inFlightSet) first() *state { return f.byEnd.min() }
+
+// nextEnd returns the earliest deadline, or never.
+func (f *inFlightSet) nextEnd() wire.Time {
+	if f.len() == 0 {
+		return never
+	}
+	return f.first().until
+}
 
 // find returns a message in flight, or nil.
 func (f *inFlightSet) find(ordinal uint64) *state { return f.byOrdinal[ordinal] }
@@ -49,6 +62,7 @@ func (m *Machine) hide(q *queue, s *state) {
 		m.makeVisible(q, s)
 		return
 	}
+	s.group = strings.TrimPrefix(s.group, retryPrefix) // the record stays valid in every format
 	q.inFlight.add(s)
 	m.put(numberKey(m.key[:0], q.keyspace, classInFlight, s.ordinal), withGroup{s})
 }
@@ -61,9 +75,9 @@ func (m *Machine) unhide(q *queue, s *state) {
 	m.store.Delete(numberKey(m.key[:0], q.keyspace, classInFlight, s.ordinal))
 }
 
-// endTimeouts makes the messages whose visibility timeout has expired visible, and returns their number.
-func (m *Machine) endTimeouts(q *queue) (n int) {
-	for ; q.inFlight.len() > 0 && q.inFlight.first().until <= m.now && m.err == nil; n++ {
+// endTimeouts makes up to limit messages whose visibility timeout has expired visible, and returns their number.
+func (m *Machine) endTimeouts(q *queue, limit int) (n int) {
+	for ; n < limit && q.inFlight.nextEnd() <= m.now && m.err == nil; n++ {
 		s := q.inFlight.first()
 		m.emit(q, s.ordinal, Event{Kind: VisibilityExpired, At: s.until})
 		m.unhide(q, s)

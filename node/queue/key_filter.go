@@ -99,20 +99,20 @@ func (m *Machine) maintainFilters(q *queue) {
 	if q.isFIFO {
 		blockers = q.inFlight.byEnd.items
 	}
-	id, keys := filterID{q.keyspace, classGroup}, int(q.turns.count)+len(blockers)
+	id, keys := filterID{q.keyspace, classGroup}, int(q.readyGroups())+len(blockers)
 	if m.needsFilter(id, keys) && (!q.isFIFO || !m.outboxes.hasMoves()) {
 		f := m.newFilter(id, keys)
 		for _, s := range blockers {
 			f.add(groupRecordKey(m.key[:0], q.keyspace, s.group))
 		}
 	}
-	buildFilter(m, id, &q.turns, func(t *turn) []byte { return groupRecordKey(m.key[:0], q.keyspace, t.group) })
+	buildFilter(m, id, func(t *turn) []byte { return groupRecordKey(m.key[:0], q.keyspace, t.group) }, &q.turns, &q.retries)
 
 	id, keys = filterID{q.keyspace, classSend}, int(q.dedupRecords.count)
 	if m.needsFilter(id, keys) {
 		m.newFilter(id, keys)
 	}
-	buildFilter(m, id, &q.dedupRecords, func(e *dedupRecord) []byte { return e.valueKey(m.key[:0], q.keyspace) })
+	buildFilter(m, id, func(e *dedupRecord) []byte { return e.valueKey(m.key[:0], q.keyspace) }, &q.dedupRecords)
 }
 
 // needsFilter drops a filter that is full or far too large for the given number of keys, and reports whether to create one.
@@ -132,27 +132,31 @@ func (m *Machine) newFilter(id filterID, keys int) *keyFilter {
 	return f
 }
 
-// buildFilter adds the keys that the next elements of s refer to. It scans a set rather than the keys themselves, because those may lie
-// among any number of tombstones.
-func buildFilter[E any, P element[E]](m *Machine, id filterID, s *set[E, P], keyOf func(*E) []byte) {
+// buildFilter adds the keys that the next elements of some sets refer to. Each set's positions must precede those of the next. It scans
+// sets rather than the keys themselves, because those may lie among any number of tombstones.
+func buildFilter[E any, P element[E]](m *Machine, id filterID, keyOf func(*E) []byte, sets ...*set[E, P]) {
 	f := m.filters.byClass[id]
 	if f == nil || f.next == maxPosition || f.misses < missesPerPage {
 		return
 	}
 	var e E
-	from, left := s.first(), min(f.misses/missesPerPage, maxFilterPages)*m.config.PageKeys
-	if from.before(f.next) {
-		from = f.next
-	}
+	from, left := f.next, min(f.misses/missesPerPage, maxFilterPages)*m.config.PageKeys
 	f.next, f.misses = maxPosition, 0
-	lo, hi := from.append(P(&e).prefix(nil, id.keyspace)), maxPosition.append(P(&e).prefix(nil, id.keyspace))
-	m.each(lo, hi, func(key, value []byte) (bool, error) {
-		if left--; left < 0 {
-			f.next = lastPosition(key)
-			return false, nil
+	for _, s := range sets {
+		if s.count == 0 || left < 0 {
+			continue
 		}
-		err := m.coder.Borrow(value, P(&e)) // e is used only during this call
-		f.add(keyOf(&e))
-		return true, err
-	})
+		if from.before(s.first()) {
+			from = s.first()
+		}
+		m.each(from.append(s.prefix(id.keyspace)), maxPosition.append(s.prefix(id.keyspace)), func(key, value []byte) (bool, error) {
+			if left--; left < 0 {
+				f.next = lastPosition(key)
+				return false, nil
+			}
+			err := m.coder.Borrow(value, P(&e)) // e is used only during this call
+			f.add(keyOf(&e))
+			return true, err
+		})
+	}
 }

@@ -36,6 +36,7 @@ import (
 //	'w' position            delayed message
 //	'a' position            message from another queue, by age
 //	't' position            group in the order of turns
+//	'T' position            the same for redeliveries
 //	'l' group               message group
 //	'd' length(1) group id  accepted send, by deduplication ID
 //	'e' id                  retryable receive, by attempt ID
@@ -68,6 +69,7 @@ const (
 	classDelayed     = 'w'
 	classAge         = 'a'
 	classTurn        = 't'
+	classRetryTurn   = 'T'
 	classGroup       = 'l'
 	classSend        = 'd'
 	classAttempt     = 'e'

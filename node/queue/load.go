@@ -119,9 +119,8 @@ func (m *Machine) loadQueue(q *queue) {
 		m.markBusy(q)
 	}
 	q.seen = q.receivable(m.limits.MaxInFlight)
-	m.setBehind(q, m.overdue(q) <= m.now)
-	q.due = q.nextDue(&m.reprieve)
-	m.timers.fix(q)
+	m.setBehind(q, m.isOverdue(q))
+	m.schedule(q)
 	m.retally(q)
 }
 
@@ -129,6 +128,7 @@ func (m *Machine) loadQueue(q *queue) {
 func (m *Machine) loadMessages(q *queue) {
 	q.fresh.fill(m, q.keyspace, 1)
 	q.turns.fill(m, q.keyspace, 1)
+	q.retries.fill(m, q.keyspace, 1)
 	q.delayed.fill(m, q.keyspace, 1)
 	q.ages.fill(m, q.keyspace, 1)
 	q.dedupRecords.fill(m, q.keyspace, 1)

@@ -61,6 +61,7 @@ type Machine struct {
 	names  btree.Map[string, *queue]
 	topics btree.Map[string, *queue] // see topic.go
 	timers heap[*queue]              // all queues and topics that are not frozen, ordered by queue.due
+	sweeps heap[*queue]              // the same, ordered by queue.sweepDue
 
 	indexes  indexes
 	onDemand *onDemand            // nil unless the machine was opened for a backup
@@ -75,7 +76,8 @@ type Machine struct {
 	outboxes     outboxes
 	inboxes      []inbox  // sorted by source
 	busy         []*queue // queues with an active move task, by ID
-	behind       []*queue // queues that wait for a step, see step.go
+	behind       []*queue // queues that wait for a step, by ID; see step.go
+	stopsClock   bool     // see step_legacy.go
 	users        uint64   // version of the user database
 	split        split    // see split.go
 	recovery     recovery
@@ -150,6 +152,7 @@ func newMachine(store Store, config Config) *Machine {
 		queues:       map[ID]*queue{},
 		deletedNames: map[string]tombstone{},
 		timers:       heap[*queue]{less: dueBefore, slot: func(q *queue) *int { return &q.timer }},
+		sweeps:       heap[*queue]{less: sweptBefore, slot: func(q *queue) *int { return &q.sweepSlot }},
 		filters:      keyFilters{byClass: map[filterID]*keyFilter{}},
 		singletons:   singletons{bitmaps: map[uint64]map[uint64]uint64{}},
 		key:          make([]byte, 0, 64),
@@ -165,6 +168,7 @@ func (m *Machine) Begin(s Stamp) {
 	}
 	m.seed, m.command, m.format = s.key(), 0, codec.Format(s.Format)
 	m.random.Seed(m.seed)
+	m.setStopsClock(m.format < codec.FormatDueSteps)
 	m.changes.shard = true
 	m.barrier = max(m.barrier, s.Barrier)
 	if !s.Namespace.IsZero() {

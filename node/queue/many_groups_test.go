@@ -161,7 +161,7 @@ func TestGroupSummariesAreFreedWithTheirMessages(t *testing.T) {
 	} {
 		withManyGroups(t, func(q *groupedQueue) {
 			empty(q)
-			for range manyGroupsBacklog / maxSwept * 2 {
+			for range manyGroupsBacklog / maxStep * 2 {
 				round(q.m, q.m.now+dedupInterval)
 			}
 			if q.m.filters.bytes != 0 || q.m.singletons.words != 0 {

@@ -99,7 +99,7 @@ func newPair(t *rapid.T, queues ...string) *pair {
 		MaxInFlight:        rapid.SampledFrom([]int{1, 2, 3, 5, 8, 1000}).Draw(t, "in flight"),
 		DueBatch:           rapid.SampledFrom([]int{1, 3, 1000}).Draw(t, "due"),
 	}
-	p.format = rapid.ByteRange(1, byte(codec.NextFormat-1)).Draw(t, "format")
+	p.format = rapid.OneOf(rapid.Just(newestFormat), rapid.ByteRange(1, newestFormat)).Draw(t, "format")
 	p.resetSpec()
 	for i := range p.both {
 		p.stores[i] = newMemoryStore()
@@ -146,6 +146,11 @@ func (p *pair) round(t *rapid.T) {
 		t.Fatal("the stores differ")
 	}
 	p.begun = false
+	if p.format == newestFormat-1 && rapid.IntRange(0, 2).Draw(t, "upgrade") == 0 {
+		p.format++
+		p.spec.SetFormat(p.format)
+		p.begin(t)
+	}
 }
 
 // begin starts a new entry at random, and always at the start of a round.

@@ -43,7 +43,7 @@ func (m *Machine) locate(q *queue, at *stored) (*state, wire.MessageState) {
 	if s := m.visibleState(q, at); s != nil {
 		return s, wire.Visible
 	}
-	if !q.isFIFO && at.due <= m.now {
+	if !q.isFIFO && at.due <= m.now && !m.isDelayed(q, at) {
 		return &state{ordinal: at.ordinal}, wire.Visible // a fresh message has no stored state
 	}
 	w := m.delayedState(q, at)

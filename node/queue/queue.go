@@ -22,6 +22,7 @@ type queue struct {
 	fresh        set[run, *run] // the runs between firstRun and lastRun
 	ungrouped    group          // messages without a message group ID; unused in a FIFO queue
 	turns        set[turn, *turn]
+	retries      set[turn, *turn]
 	delayed      set[delayed, *delayed]
 	ages         set[age, *age]
 	dedupRecords set[dedupRecord, *dedupRecord]
@@ -42,11 +43,13 @@ type queue struct {
 	emptyReceives uint64 // empty receives served by this replica; not replicated
 	tallied       tally  // the queue's contribution to indexes.sum
 
-	due     wire.Time // when the next timer fires, or never
-	timer   int       // the queue's index in Machine.timers
-	seen    int       // the receivable count at the last reportIfReceivable
-	deleted bool
-	behind  bool // whether the queue is in Machine.behind
+	due       wire.Time // when the next timer fires, or never
+	timer     int       // the queue's index in Machine.timers
+	sweepDue  wire.Time // when its next deduplication record is swept, or never
+	sweepSlot int       // its index in Machine.sweeps
+	seen      int       // the receivable count at the last reportIfReceivable
+	deleted   bool
+	behind    bool // whether the queue is in Machine.behind
 
 	changed  bool // whether the queue is in changes.queues
 	reported bool // whether the queue is in changes.reports
@@ -60,7 +63,8 @@ func newQueue(id ID, c catalog, s settings) *queue {
 
 // reset makes q an empty queue.
 func (q *queue) reset(id ID, c catalog, s settings) {
-	*q = queue{id: id, catalog: c, settings: s, isFIFO: wire.IsFIFO(c.name), counts: counts{next: 1}, inFlight: newInFlightSet(), due: never}
+	*q = queue{id: id, catalog: c, settings: s, isFIFO: wire.IsFIFO(c.name), counts: counts{next: 1}, inFlight: newInFlightSet()}
+	q.due, q.sweepDue = never, never
 }
 
 // catalog is the stored metadata of a queue or topic.
@@ -104,7 +108,10 @@ func (q *queue) capacity(maxInFlight int) int {
 
 // nextDue returns when the queue's next timer fires, or never.
 func (q *queue) nextDue(r *Reprieve) wire.Time {
-	due := min(q.nextTimeout(), q.nextExpiry(r), q.nextSweep(), q.nextResume())
+	due := min(q.nextExpiry(r), q.nextResume())
+	if !q.behind {
+		due = min(due, q.nextTimeout())
+	}
 	if t := q.activeTask(); t != nil {
 		due = min(due, t.due())
 	}
@@ -112,16 +119,7 @@ func (q *queue) nextDue(r *Reprieve) wire.Time {
 }
 
 // nextTimeout returns the earliest end of a visibility timeout or delay, or never.
-func (q *queue) nextTimeout() wire.Time {
-	at := never
-	if q.inFlight.len() > 0 {
-		at = q.inFlight.first().until
-	}
-	if q.delayed.count > 0 && !(q.behind && q.isFIFO) {
-		at = min(at, q.endOfDelay(q.delayed.at(0)))
-	}
-	return at
-}
+func (q *queue) nextTimeout() wire.Time { return min(q.inFlight.nextEnd(), q.nextEndOfDelay()) }
 
 // nextVisible returns the earliest time at which another message may become receivable. That includes the expiry of an in-flight message,
 // which may be blocking its FIFO group or, at the in-flight limit, the whole queue.
@@ -143,6 +141,7 @@ type counts struct {
 	visible   uint64 // messages that are neither in flight nor delayed
 	ready     uint64 // visible messages that are receivable; ready <= visible
 	turnCount uint64 // turns taken, excluding those in which only queue.ungrouped was ready
+	newIsNext bool   // a redelivery took the latest turn while a new message was waiting
 	// purgedTransfers is outboxes.transfers at the last purge. A transfer with a lower serial number predates the purge
 	// and must not return to the queue.
 	purgedTransfers uint64
@@ -162,24 +161,30 @@ type countsRecord struct{ *queue }
 // countsLayouts are the formats that introduced a layout of countsRecord.
 var countsLayouts = []codec.Format{
 	codec.Format1, codec.FormatBoundedSteps, codec.FormatQueueSizes, codec.FormatLargestMessage, codec.FormatSortedImports,
+	codec.FormatRetryLine,
+}
+
+// layout returns the oldest layout that can hold the record.
+func (q countsRecord) layout() codec.Format {
+	switch {
+	case q.retries.count > 0 || q.newIsNext:
+		return codec.FormatRetryLine
+	case q.sorted.end != 0:
+		return codec.FormatSortedImports
+	case q.hasFormat5Fields():
+		return codec.FormatLargestMessage
+	case len(q.sizes) > 0:
+		return codec.FormatQueueSizes
+	case q.delayTo != 0:
+		return codec.FormatBoundedSteps
+	}
+	return codec.Format1
 }
 
 // Code implements codec.Record.
 func (q countsRecord) Code(c *codec.Coder) {
-	format := codec.Format1
-	if q.delayTo != 0 {
-		format = codec.FormatBoundedSteps
-	}
-	if len(q.sizes) > 0 {
-		format = codec.FormatQueueSizes
-	}
-	if q.hasFormat5Fields() {
-		format = codec.FormatLargestMessage
-	}
-	if q.sorted.end != 0 {
-		format = codec.FormatSortedImports
-	}
-	if c.FormatUpTo((*byte)(&format), byte(codec.FormatSortedImports)); !slices.Contains(countsLayouts, format) {
+	format := q.layout()
+	if c.FormatUpTo((*byte)(&format), byte(codec.FormatRetryLine)); !slices.Contains(countsLayouts, format) {
 		c.Fail(codec.ErrNumber)
 	}
 	for _, n := range [...]*uint64{
@@ -207,24 +212,27 @@ func (q countsRecord) Code(c *codec.Coder) {
 		c.Uint(&q.delayTo)
 	}
 	if format >= codec.FormatQueueSizes {
-		if q.sizes.code(c); len(q.sizes) == 0 && format < codec.FormatCatchUp {
-			c.Fail(codec.ErrNumber)
-		}
+		q.sizes.code(c)
 	}
 	if format >= codec.FormatLargestMessage {
 		q.sizes.codeBounds(c)
 		if q.catchUp.code(c); q.isTopic() {
 			codec.List(c, &q.copies, minCopiesBytes, wire.MaxSubscriptions, layoutCopies)
 		}
-		if !q.hasFormat5Fields() && format < codec.FormatSortedImports || uint64(len(q.copies)) != q.subscribed {
+		if uint64(len(q.copies)) != q.subscribed {
 			c.Fail(codec.ErrNumber)
 		}
 	}
 	if format >= codec.FormatSortedImports {
 		c.Uint(&q.sorted.end)
-		if c.Time(&q.sorted.lastSent); q.sorted.end == 0 {
-			c.Fail(codec.ErrNumber)
-		}
+		c.Time(&q.sorted.lastSent)
+	}
+	if format >= codec.FormatRetryLine {
+		codeSet(c, &q.retries)
+		c.Bool(&q.newIsNext)
+	}
+	if format > max(q.layout(), codec.FormatBoundedSteps) { // no release writes a newer layout than it needs
+		c.Fail(codec.ErrNumber)
 	}
 }
 

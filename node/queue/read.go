@@ -136,8 +136,6 @@ func (m *Machine) NextVisible(id ID) (wire.Time, bool) {
 		at := q.nextVisible(&m.reprieve)
 		if q.isPaused() && q.stored() > 0 {
 			at = q.pauseEnd
-		} else if q.behind && q.isFIFO && q.delayed.count > 0 { // the next step ends delays
-			at = min(at, q.endOfDelay(q.delayed.at(0)))
 		}
 		return at, at != never
 	}

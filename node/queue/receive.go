@@ -10,6 +10,7 @@ import (
 
 func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Result {
 	until := m.now + wire.Time(req.VisibilityTimeout.Or(q.visibility))*second
+	m.stepForReceive(q)
 	var before *attempt
 	if q.isFIFO {
 		before = m.priorAttempt(q, req.ReceiveRequestAttemptID)

@@ -86,7 +86,7 @@ func (r *repair) findStates(old *queue) func(at *stored) *state {
 		if s := old.inFlight.find(at.ordinal); s != nil {
 			return s
 		}
-		for _, group := range []string{at.group, ownGroup(at.ordinal)} {
+		for _, group := range []string{at.group, ownGroup(at.ordinal), retryGroup(at.group)} {
 			s := &state{ordinal: at.ordinal, group: group}
 			if visible && r.get(elementKey(nil, old.keyspace, s), s) {
 				return s

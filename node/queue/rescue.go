@@ -188,7 +188,7 @@ func (r *Rescue) redefine(m *Machine, cmd wire.Request, isNewer bool) {
 				c.Attributes = c.Attributes.Without(wire.AttrMessageRetentionPeriod)
 			}
 			if m.changeAttributes(q, c) == nil { // the command would also run a step, which may expire messages
-				m.setBehind(q, m.overdue(q) <= m.now)
+				m.setBehind(q, m.isOverdue(q))
 				m.markChanged(q)
 			}
 		}

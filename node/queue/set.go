@@ -49,6 +49,14 @@ func (s *set[E, P]) first() position {
 	return maxPosition
 }
 
+// prefix returns the common prefix of the keys of a set that is not empty.
+func (s *set[E, P]) prefix(keyspace uint64) []byte {
+	if s.cached() > 0 {
+		return P(s.at(0)).prefix(nil, keyspace)
+	}
+	return P(&s.bound).prefix(nil, keyspace)
+}
+
 func (s *set[E, P]) add(m *Machine, keyspace uint64, e *E) {
 	m.put(elementKey(m.key[:0], keyspace, P(e)), P(e))
 	s.count++

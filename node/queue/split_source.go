@@ -146,9 +146,10 @@ func (m *Machine) freezeMigrating(*FreezeCommand) Result {
 // freeze stops the timers, the move task and the steps of a queue.
 func (m *Machine) freeze(q *queue) {
 	m.timers.remove(q)
+	m.sweeps.remove(q)
 	m.markIdle(q)
 	m.setBehind(q, false)
-	q.due = never
+	q.due, q.sweepDue = never, never
 }
 
 // CopyLag estimates how many changes remain to be copied once the new shard has all keys up to after. It returns math.MaxUint64 if the

@@ -1,8 +1,6 @@
 package queue
 
 import (
-	"encoding/binary"
-
 	"sqsd/node/codec"
 	"sqsd/wire"
 )
@@ -74,30 +72,23 @@ func (s withGroup) Code(c *codec.Coder) {
 	s.state.Code(c)
 }
 
-// ownGroup returns the ID of the singleton group that an ungrouped message joins when it becomes visible again. The message then takes
-// turns with the others, so a poison message cannot starve them. The leading byte is invalid in a client's group ID.
-func ownGroup(ordinal uint64) string {
-	return string(binary.BigEndian.AppendUint64([]byte{1}, ordinal))
-}
-
 // visibleState returns the state of a visible message, or nil if the message is fresh or not visible.
 func (m *Machine) visibleState(q *queue, at *stored) *state {
 	if q.visible == q.freshCount {
 		return nil
 	}
-	s := &state{ordinal: at.ordinal, group: at.group}
-	if m.get(elementKey(m.key[:0], q.keyspace, s), s) {
+	switch s := m.stateIn(q, at.group, at.ordinal); {
+	case s != nil || q.isFIFO:
 		return s
+	case at.group == "":
+		return m.stateIn(q, ownGroup(at.ordinal), at.ordinal)
 	}
-	if q.isFIFO || at.group != "" {
-		return nil
-	}
-	return m.returnedState(q, at.ordinal)
+	return m.stateIn(q, retryGroup(at.group), at.ordinal)
 }
 
-// returnedState returns the state of a message that is visible in its ownGroup, or nil.
-func (m *Machine) returnedState(q *queue, ordinal uint64) *state {
-	s := &state{ordinal: ordinal, group: ownGroup(ordinal)}
+// stateIn returns the state of a message that is visible in the given group, or nil.
+func (m *Machine) stateIn(q *queue, group string, ordinal uint64) *state {
+	s := &state{ordinal: ordinal, group: group}
 	if !m.get(elementKey(m.key[:0], q.keyspace, s), s) {
 		return nil
 	}
@@ -108,10 +99,10 @@ func (m *Machine) returnedState(q *queue, ordinal uint64) *state {
 // only in-flight messages.
 func (m *Machine) receivedState(q *queue, ordinal uint64) *state {
 	s := q.inFlight.find(ordinal)
-	if s != nil || q.isFIFO || q.turns.count == 0 {
+	if s != nil || q.isFIFO || q.readyGroups() == 0 {
 		return s
 	}
-	if s = m.returnedState(q, ordinal); s != nil {
+	if s = m.stateIn(q, ownGroup(ordinal), ordinal); s != nil {
 		return s
 	}
 	if at, ok := m.storedFrom(q, ordinal); ok && at.ordinal == ordinal && at.group != "" {

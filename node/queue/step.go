@@ -9,46 +9,26 @@ import (
 	"sqsd/wire"
 )
 
-// A shorter retention period or a new FIFO delay can affect every message of a queue at once. To keep the shard's other queues responsive,
-// the machine does this work in bounded steps. A queue with work left after a step is "behind": its expiry and FIFO delay timers are off
-// until its next step. Whenever the clock crosses a multiple of stepInterval, the queue that is furthest behind runs one step.
+// Any number of messages can be due at once, and all queues of a shard wait while an entry handles them. Due work therefore has a budget:
+//
+//	when                   for                                   budget
+//	an entry begins        the timers, in time order             Limits.DueBatch
+//	every stepInterval     the queues that are behind, in turn   maxStep
+//	every stepInterval     expired deduplication records         maxStep
+//	attributes change      their queue                           maxStep
+//	a receive              its queue's timeouts and delays       one batch
+//
+// A queue is "behind" while it has due messages that no budget has covered. Its timers are then off, so it uses none of the budget that
+// keeps the other queues on time. step_legacy.go has the rules of the formats before codec.FormatDueSteps.
 const (
 	stepInterval wire.Time = 10 // ms
-	// maxStep limits the messages that one step expires, makes visible or delays again, each counted separately. Limits.DueBatch can lower it.
-	// Expiry is also limited by maxStepBytes.
+	// maxStep is a number of messages. Limits.DueBatch can lower it.
 	maxStep = 256
 	// maxStepGrouped limits the grouped messages that one step expires, since each may cost a read and a write of another group.
 	maxStepGrouped = 96
 )
 
-// budget is the work that a step has left.
-type budget struct{ messages, grouped, bytes int }
-
-func (b *budget) isSpent() bool { return b.messages <= 0 || b.grouped <= 0 || b.bytes <= 0 }
-
-// spend charges for one message with the given group ID, which may be empty, and body size.
-func (b *budget) spend(group string, size int) {
-	b.messages--
-	b.bytes -= size
-	if group != "" {
-		b.grouped--
-	}
-}
-
-// stepBudget returns the expiry budget of one step. Expiry reads whole records, so body sizes count. The last message
-// may exceed the byte limit.
-func (m *Machine) stepBudget() budget {
-	b := budget{m.stepSize(), math.MaxInt, math.MaxInt}
-	if m.format >= codec.FormatBoundedSteps {
-		b.bytes = maxStepBytes
-	}
-	if m.format >= codec.FormatGroupedExpiryLimit {
-		b.grouped = maxStepGrouped
-	}
-	return b
-}
-
-// stepSize returns the maximum number of messages that one step processes.
+// stepSize returns the budget of one step.
 func (m *Machine) stepSize() int {
 	if m.format < codec.FormatBoundedSteps {
 		return math.MaxInt
@@ -56,45 +36,84 @@ func (m *Machine) stepSize() int {
 	return min(maxStep, max(1, m.limits.DueBatch))
 }
 
-// step runs one bounded step of delay changes and expiry, and returns the number of transitions.
-func (m *Machine) step(q *queue) (n int) {
-	if n = m.endDelays(q); q.behind {
-		return n
-	}
-	if q.delayTo != 0 {
-		m.reapplyDelay(q)
-	}
-	n += m.expire(q)
-	if m.overdue(q) <= m.now {
-		m.probe(ProbeStepEnded)
-		m.setBehind(q, true)
-	}
-	return n
-}
-
-// stepBehind runs a step for the queue that is furthest behind, if the clock has crossed a multiple of stepInterval since before.
-func (m *Machine) stepBehind(before wire.Time) {
-	if len(m.behind) == 0 || m.now/stepInterval == before/stepInterval {
+// advance moves the clock to target, and does as much due work as the budgets allow.
+func (m *Machine) advance(target wire.Time) {
+	if m.stopsClock {
+		m.advanceLegacy(target)
 		return
 	}
-	q := slices.MinFunc(m.behind, func(a, b *queue) int {
-		return cmp.Or(cmp.Compare(m.overdue(a), m.overdue(b)), cmp.Compare(a.id, b.id))
-	})
-	m.setBehind(q, false)
-	if m.step(q); q.behind {
-		m.probe(ProbeManySteps)
+	target = max(m.now, target)
+	isStepDue, left := m.nextStep() <= target, max(1, m.limits.DueBatch)
+	for m.err == nil && m.timers.len() > 0 && m.timers.min().due <= target {
+		q := m.timers.min()
+		m.now = max(m.now, q.due)
+		m.endPause(q)
+		if !q.behind {
+			left -= m.step(q, left)
+		}
+		if left > 0 && q.nextTimeout() > m.now {
+			left -= m.runTask(q)
+		} else {
+			m.postponeTask(q, target+stepInterval)
+		}
+		m.touch(q)
 	}
-	m.touch(q)
+	if m.now = target; isStepDue {
+		m.stepBehind()
+		m.sweep()
+	}
 }
 
-// overdue returns the due time of the queue's oldest step work. A result after m.now means that the queue has caught up.
-func (m *Machine) overdue(q *queue) wire.Time {
+// nextStep returns when the queues that are behind get their next step.
+func (m *Machine) nextStep() wire.Time { return (m.now/stepInterval + 1) * stepInterval }
+
+// step handles a queue's due messages, oldest first, and returns the cost. The limit applies to each kind of work, so none starves another.
+func (m *Machine) step(q *queue, limit int) (cost int) {
+	cost = m.endTimeouts(q, limit) + m.endDelays(q, limit)
+	if q.delayTo != 0 {
+		m.reapplyDelay(q)
+		cost += m.stepSize()
+	}
+	budget := m.expiryBudget(limit)
+	m.expire(q, &budget)
+	if m.setBehind(q, m.isOverdue(q)); q.behind {
+		m.probe(ProbeStepEnded)
+	}
+	return cost + budget.cost()
+}
+
+// stepBehind spends one step on the queues that are behind. The time selects the first, so they take turns without a stored cursor.
+func (m *Machine) stepBehind() {
+	for left := m.stepSize(); left > 0 && len(m.behind) > 0 && m.err == nil; {
+		q := m.behind[m.now/stepInterval%wire.Time(len(m.behind))]
+		if left -= max(1, m.step(q, left)); q.behind {
+			m.probe(ProbeManySteps)
+		}
+		m.touch(q)
+	}
+}
+
+// stepForReceive makes enough due messages visible for one receive, so that steps limit neither a consumer's latency nor its throughput.
+func (m *Machine) stepForReceive(q *queue) {
+	if q.behind && !m.stopsClock && !q.isPaused() {
+		m.endTimeouts(q, wire.MaxReceiveMessages)
+		m.endDelays(q, wire.MaxReceiveMessages)
+	}
+}
+
+// isOverdue reports whether a queue has due messages.
+func (m *Machine) isOverdue(q *queue) bool {
+	return !m.stopsClock && q.nextTimeout() <= m.now || m.attributesDue(q) <= m.now
+}
+
+// attributesDue returns when the retention period or the FIFO delay first affects a message. A time up to m.now is exact.
+func (m *Machine) attributesDue(q *queue) wire.Time {
 	if q.delayTo != 0 {
 		return 0
 	}
 	since := never
-	if q.isFIFO && q.delayed.count > 0 {
-		since = q.endOfDelay(q.delayed.at(0))
+	if q.isFIFO {
+		since = q.nextEndOfDelay()
 	}
 	if at := q.firstExpiry(&m.reprieve); at <= m.now && at == m.reprieve.expiry(q, wire.Time(q.oldest.second)) && m.err == nil {
 		s := m.mustBeStored(q, q.oldest.first) // q.oldest is only a lower bound, so tighten it
@@ -105,10 +124,29 @@ func (m *Machine) overdue(q *queue) wire.Time {
 
 // setBehind adds a queue to m.behind or removes it.
 func (m *Machine) setBehind(q *queue, behind bool) {
-	if behind && !q.behind {
-		m.behind = append(m.behind, q)
-	} else if q.behind && !behind {
-		m.behind = slices.DeleteFunc(m.behind, func(other *queue) bool { return other == q })
+	if behind == q.behind {
+		return
 	}
-	q.behind = behind
+	i, _ := slices.BinarySearchFunc(m.behind, q, func(a, b *queue) int { return cmp.Compare(a.id, b.id) })
+	if q.behind = behind; behind {
+		m.behind = slices.Insert(m.behind, i, q)
+	} else {
+		m.behind = slices.Delete(m.behind, i, i+1)
+	}
+}
+
+// schedule sets the timers of a queue.
+func (m *Machine) schedule(q *queue) {
+	due := q.nextDue(&m.reprieve)
+	if m.stopsClock {
+		due = min(due, q.nextLegacyTimer())
+	}
+	if due != q.due {
+		q.due = due
+		m.timers.fix(q)
+	}
+	if due = q.nextSweep(); due != q.sweepDue {
+		q.sweepDue = due
+		m.sweeps.fix(q)
+	}
 }

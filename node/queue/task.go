@@ -209,12 +209,12 @@ func (m *Machine) removeTask(q *queue, t *task) {
 // wait until their queue is used.
 func (m *Machine) NextUrgent() (wire.Time, bool) {
 	at := m.namesHeldUntil()
-	if len(m.behind) > 0 {
-		at = min(at, (m.now/stepInterval+1)*stepInterval)
+	if len(m.behind) > 0 || m.isSweepDue() {
+		at = min(at, m.nextStep())
 	}
 	for _, q := range m.busy {
 		if t := q.activeTask(); t != nil {
-			if at = min(at, t.due()); t.inFlight != 0 {
+			if at = min(at, t.due()); t.inFlight != 0 && !q.behind {
 				at = min(at, q.nextVisible(&m.reprieve))
 			}
 		}

@@ -60,6 +60,13 @@ func (m *Machine) runTask(q *queue) (n int) {
 	return n
 }
 
+// postponeTask delays a step that is due. It must not run before overdue timeouts and delays have ended, or it would skip their messages.
+func (m *Machine) postponeTask(q *queue, until wire.Time) {
+	if t := q.activeTask(); t != nil && t.due() <= m.now {
+		t.step, t.changed = until, true
+	}
+}
+
 // hasInFlight reports whether any message that t must move is in flight.
 func (q *queue) hasInFlight(t *task) bool {
 	for ordinal := range q.inFlight.byOrdinal { // order: the result is the same for any match

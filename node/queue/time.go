@@ -43,8 +43,7 @@ type Limits struct {
 	PurgeWindow int64
 	// MaxInFlight is how many messages of a queue may be in flight. AWS: about 120,000.
 	MaxInFlight int
-	// DueBatch is the number of timer-driven transitions after which an entry stops advancing the clock. Timers that are due in the same
-	// millisecond still fire.
+	// DueBatch is how many due messages an entry handles on time. The rest follow in steps; see step.go.
 	DueBatch int
 }
 
@@ -83,33 +82,15 @@ func (l *Limits) code(c *codec.Coder) {
 	}
 }
 
-// advance moves the clock towards target and fires due timers in time order. After Limits.DueBatch transitions, the clock stops at the time
-// of the last timer fired.
-func (m *Machine) advance(target wire.Time) {
-	defer m.stepBehind(m.now)
-	transitions := 0
-	for m.err == nil {
-		if m.timers.len() == 0 || m.timers.min().due > target {
-			m.now = max(m.now, target)
-			return
-		}
-		q := m.timers.min()
-		if q.due > m.now && transitions >= max(1, m.limits.DueBatch) {
-			m.probe(ProbeTimeStopped)
-			return
-		}
-		m.now = max(m.now, q.due)
-		transitions += m.endPause(q) + m.endTimeouts(q) + m.step(q) + m.runTask(q) + m.sweepDedupRecords(q, target)
-		m.touch(q)
-	}
-}
-
 // NextDue returns when the next timer fires, if any is set.
 func (m *Machine) NextDue() (wire.Time, bool) {
-	if m.timers.len() == 0 || m.timers.min().due == never {
+	if m.timers.len() == 0 {
 		return 0, false
 	}
-	return m.timers.min().due, true
+	if due := min(m.timers.min().due, max(m.sweeps.min().sweepDue, m.nextStep())); due != never {
+		return due, true
+	}
+	return 0, false
 }
 
 // TickCommand only advances time. The leader proposes it when something is due and there is no other command.

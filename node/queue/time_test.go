@@ -9,9 +9,9 @@ import (
 
 func TestExpiryLimitPerLogEntryIsSharedAcrossQueues(t *testing.T) {
 	const queues, batch = 10, 3
-	for _, group := range []string{"", "g"} {
+	for group, cost := range map[string]int{"": 1, "g": maxStep / maxStepGrouped} {
 		m, limits := newMachine(newMemoryStore(), Config{}), DefaultLimits()
-		limits.DueBatch = batch
+		limits.DueBatch = batch * cost
 		for i := range wire.Time(queues) {
 			q := wire.QueueRef{Name: fmt.Sprint("q", i)}
 			m.Begin(Stamp{Time: 1000 + i, Limits: limits, Format: newestFormat})
@@ -20,8 +20,8 @@ func TestExpiryLimitPerLogEntryIsSharedAcrossQueues(t *testing.T) {
 		}
 		m.Begin(Stamp{Time: wire.MaxRetentionSeconds * second, Limits: limits, Format: newestFormat})
 		m.Flush()
-		if sum, _ := m.Total(); sum.Visible != queues-batch {
-			t.Errorf("group %q: %d messages remain, want %d", group, sum.Visible, queues-batch)
+		if sum, _ := m.Total(); sum.Visible != queues-2*batch { // the timers and one step
+			t.Errorf("group %q: %d messages remain, want %d", group, sum.Visible, queues-2*batch)
 		}
 	}
 }

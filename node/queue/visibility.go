@@ -116,7 +116,7 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, mode wire.
 
 // setDeadline changes the visibility deadline of a message. A message that is and remains visible keeps its position.
 func (m *Machine) setDeadline(q *queue, s *state, until wire.Time) {
-	if s.until <= m.now {
+	if q.inFlight.find(s.ordinal) == nil {
 		if until <= m.now {
 			return
 		}

@@ -40,11 +40,11 @@ type workerBench struct {
 	process
 }
 
-func newWorkerBench(b *testing.B) *workerBench {
+func newWorkerBench(b *testing.B, flags ...string) *workerBench {
 	w := &workerBench{B: b}
 	addresses, err := harness.FreeAddresses(1)
 	w.check(nil, err)
-	w.spawn("--listen", addresses[0], "--admin-listen", "127.0.0.1:0", "--data-dir", b.TempDir())
+	w.spawn(append(flags, "--listen", addresses[0], "--admin-listen", "127.0.0.1:0", "--data-dir", b.TempDir())...)
 	w.endpoint = "http://" + addresses[0]
 	w.check(nil, harness.WaitReady(b.Context(), http.DefaultClient, w.endpoint))
 	return w

@@ -25,10 +25,11 @@ type entryWork struct {
 	rounds  byReplica[round]
 	hasTask [Groups]bool // a move task was started
 
-	// Timers that start at one queue time fire together, in the same shard or in the one that their queue moves to. Queue time may stay
+	// Before format 7, timers that start at one queue time fire together, also in the shard that their queue moves to. Queue time may stay
 	// constant for many entries after a leader whose clock was ahead.
 	simultaneous    [Groups]int // the messages that may have changed at the latest queue time
 	maxSimultaneous int
+	maxTaskStep     int // the most messages that a step of a move task moves
 }
 
 const (
@@ -42,6 +43,7 @@ type round struct {
 	last       uint64 // the index of the latest entry
 	entries    int
 	exempt     bool // an entry has the oldest format
+	exact      bool // an entry has a format in which simultaneous timers fire together
 	messages   int  // the messages that the commands may change
 	changes    int  // the changes of queue attributes
 	startsTask bool
@@ -69,6 +71,7 @@ func checkEntryWork(env *env, log *Log) {
 func (w *entryWork) addCommand(e event.Command) {
 	r := w.rounds.of(e.Replica)
 	r.exempt = r.exempt || node.Format(e.Commit.Format) < codec.FormatBoundedSteps
+	r.exact = r.exact || node.Format(e.Commit.Format) < codec.FormatDueSteps
 	r.messages += w.changed(e.Request, e.Result)
 	switch c := e.Request.(type) {
 	case *queue.RememberCommand: // it names deduplication IDs, which never expire together as messages do
@@ -76,7 +79,7 @@ func (w *entryWork) addCommand(e event.Command) {
 	case *wire.SetQueueAttributesRequest:
 		r.changes++
 	case *wire.StartMessageMoveTaskRequest:
-		r.startsTask = true
+		r.startsTask, w.maxTaskStep = true, max(w.maxTaskStep, w.changed(c, e.Result))
 	case *queue.IngestCommand:
 		r.ingests = true
 	}
@@ -136,8 +139,11 @@ func (w *entryWork) checkRound(e event.StateWrite) {
 	if w.hasTask[e.Shard] = w.hasTask[e.Shard] || r.startsTask || inherits; w.hasTask[e.Shard] {
 		scanned = r.entries * taskScan
 	}
-	// Simultaneous timers fire together, even if they exceed DueBatch. In addition, a queue with unfinished work takes a step before the
-	// commands, and one whose attributes change takes a step at once.
+	excess := w.maxTaskStep // by which an entry's last timer may exceed DueBatch
+	if r.exact {
+		excess = w.maxSimultaneous
+	}
+	// In addition to the timers, the queues that are behind take a step before the commands, and one whose attributes change does so at once.
 	commands, batches := r.messages+r.entries, (2*r.entries+r.changes)*w.env.DueBatch
 	check := func(what string, n, limit int) {
 		if n > limit {
@@ -145,6 +151,6 @@ func (w *entryWork) checkRound(e event.StateWrite) {
 				model.Shard(e.Shard), n, what, r.entries, model.Location{Shard: uint32(e.Shard), Index: r.last}, limit)
 		}
 	}
-	check("writes", e.Writes, perMessage*(commands+batches+r.entries*w.maxSimultaneous))
+	check("writes", e.Writes, perMessage*(commands+batches+r.entries*excess))
 	check("reads", r.reads, perMessage*commands+readsPerWrite*(batches+e.Writes)+scanned)
 }

@@ -42,6 +42,7 @@ func startEngine(account, region string, onEvent func(queue.Event), logger *slog
 	c.Account, c.Region = account, region
 	c.Tick, c.OnEvent = tick, onEvent
 	c.Limits.DeletedQueueWindow, c.Limits.PurgeWindow = 0, 0
+	c.Limits.DueBatch = math.MaxInt32                           // a test that has advanced the clock expects exact counters at once
 	c.CheckpointBytes, c.KeepEntries, c.KeepBytes = 1<<20, 0, 0 // no follower needs the log
 	var err error
 	e.replica, err = node.Open(c, node.Env{Clock: e, Network: e, Host: e, Random: rand.Reader, Disk: memdisk.Open(e.post)})

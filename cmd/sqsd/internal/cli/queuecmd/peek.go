@@ -164,7 +164,7 @@ func (s *session) printMessages(w io.Writer, messages []triage.Message) {
 func (s *session) printMessage(w io.Writer, m *triage.Message, now time.Time) {
 	state := m.State.String()
 	if m.State != wire.Visible {
-		state += " for " + time.UnixMilli(int64(m.Until)).Sub(now).Round(time.Second).String()
+		state += " for " + max(0, time.UnixMilli(int64(m.Until)).Sub(now)).Round(time.Second).String()
 	}
 	sent, _ := m.Message.Attributes.Get("SentTimestamp")
 	at, _ := strconv.ParseInt(sent, 10, 64)

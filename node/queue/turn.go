@@ -1,0 +1,124 @@
+package queue
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"sqsd/node/codec"
+)
+
+// Ready groups wait for their turns in two lines, which alternate: one for new messages, and one for the redeliveries of a standard queue.
+// However many messages keep failing, they take at most half of the deliveries from new ones, and the reverse.
+//
+//	message                       group             line
+//	new, without a group ID       queue.ungrouped   queue.turns
+//	new, with a group ID; FIFO    that ID           queue.turns
+//	redelivery, without an ID     ownGroup          queue.retries
+//	redelivery, with an ID        retryGroup        queue.retries
+//
+// Before codec.FormatRetryLine there is no retryGroup, and every group waits in queue.turns.
+
+// The prefixes of internal group IDs, which are invalid in a client's.
+const (
+	ownPrefix   = "\x01"
+	retryPrefix = "\x02"
+)
+
+// ownGroup returns the ID of the group in which an ungrouped message waits alone, so that it cannot block other redeliveries.
+func ownGroup(ordinal uint64) string {
+	return string(binary.BigEndian.AppendUint64([]byte(ownPrefix), ordinal))
+}
+
+// retryGroup returns the ID of the group that has the redeliveries of a client's group.
+func retryGroup(id string) string { return retryPrefix + id }
+
+func isInternalGroup(id string) bool {
+	return strings.HasPrefix(id, ownPrefix) || strings.HasPrefix(id, retryPrefix)
+}
+
+// waitingGroup returns the ID of the group that a message joins when it becomes visible.
+func (m *Machine) waitingGroup(q *queue, s *state) string {
+	switch {
+	case q.isFIFO || s.token == 0 || isInternalGroup(s.group):
+	case s.group == "":
+		return ownGroup(s.ordinal)
+	case m.format >= codec.FormatRetryLine:
+		return retryGroup(s.group)
+	}
+	return s.group
+}
+
+// turn is the position of a ready group in its line. The least recently served group goes first, and the oldest message breaks ties.
+type turn struct {
+	number  uint64 // queue.turnCount when the group was last served or became ready, plus retryLine in queue.retries
+	ordinal uint64 // the group's first receivable message
+	group   string
+}
+
+// retryLine is the lowest number in queue.retries.
+const retryLine = 1 << 62
+
+func (t *turn) isRetry() bool { return t.number >= retryLine }
+
+func (t *turn) position() position { return position{t.number, t.ordinal} }
+
+func (t *turn) prefix(dst []byte, keyspace uint64) []byte {
+	if t.isRetry() {
+		return classKey(dst, keyspace, classRetryTurn)
+	}
+	return classKey(dst, keyspace, classTurn)
+}
+
+func (t *turn) parseKey(key []byte) { p := lastPosition(key); t.number, t.ordinal = p.first, p.second }
+
+// Code implements codec.Record.
+func (t *turn) Code(c *codec.Coder) {
+	c.Format(1)
+	c.Rest(&t.group)
+}
+
+// endOfLine returns the turn number of a group that becomes ready now.
+func (m *Machine) endOfLine(q *queue, g *group) uint64 {
+	if m.format >= codec.FormatRetryLine && isInternalGroup(g.id) {
+		return retryLine + q.turnCount
+	}
+	return q.turnCount
+}
+
+// lineOf returns the line that a turn belongs to.
+func (q *queue) lineOf(t *turn) *set[turn, *turn] {
+	if t.isRetry() {
+		return &q.retries
+	}
+	return &q.turns
+}
+
+// readyGroups returns the number of ready groups, excluding queue.ungrouped.
+func (q *queue) readyGroups() uint64 { return q.turns.count + q.retries.count }
+
+// nextGroup returns the group whose turn it is. The caller must call updateGroup, which gives the group its next turn.
+func (m *Machine) nextGroup(q *queue) *group {
+	g := &q.ungrouped
+	hasNew := g.ready > 0 || q.turns.count > 0
+	isRetry := q.retries.count > 0 && !(q.newIsNext && hasNew)
+	q.newIsNext = isRetry && hasNew
+	if q.readyGroups() > 0 {
+		q.turnCount++
+	}
+	if isRetry {
+		g = m.leaveLine(q, &q.retries)
+	} else if q.turns.count > 0 && (g.ready == 0 || q.turns.first().before(g.turn.position())) {
+		g = m.leaveLine(q, &q.turns)
+	}
+	g.turn = turn{}
+	return g
+}
+
+// leaveLine removes and returns the first group of a line.
+func (m *Machine) leaveLine(q *queue, line *set[turn, *turn]) *group {
+	first := *line.at(0)
+	g := m.groupAt(q, first)
+	line.remove(m, q.keyspace, &first)
+	g.placed = turn{}
+	return g
+}
