@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"sort"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -43,7 +44,7 @@ func (r *Replica) checkpoint() {
 	if c.running || !c.due && c.logBytes < checkpointBytes || !r.saveState() {
 		return
 	}
-	keep := min(r.cfg.KeepEntries, uint64(keepBytes/(c.logBytes/c.entries)))
+	keep := r.entriesToKeep(uint64(keepBytes))
 	// A single-node server repairs its state from the log, so an early checkpoint leaves the log whole.
 	trims := c.logBytes >= checkpointBytes || !r.members.IsOnly(r.cfg.Node)
 	c.running, c.due, c.logBytes, c.entries = true, false, 0, 0
@@ -54,6 +55,13 @@ func (r *Replica) checkpoint() {
 			r.trim(covered, keep)
 		}
 	})
+}
+
+// entriesToKeep returns how many of the latest applied entries fit into both Config.KeepEntries and the given size.
+func (r *Replica) entriesToKeep(bytes uint64) uint64 {
+	last := r.applied.Index
+	exceeds := func(n int) bool { return r.log.Bytes(last-uint64(n)-1, last) > bytes }
+	return uint64(sort.Search(int(min(r.cfg.KeepEntries, last)), exceeds))
 }
 
 // syncState writes and syncs a batch to the state store. The callback runs in an Advance, once the batch is durable.
