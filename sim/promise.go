@@ -89,7 +89,7 @@ func enforce[S comparable, E any](pr *promise[S], feed *event.Feed[E], broken fu
 	feed.Subscribe(func(e E) {
 		for _, h := range pr.held {
 			if how := broken(h.subject, h.since, e); how != "" {
-				engine.Violate(pr.guarantee, "", "%s, although %s at %v", how, pr.origin, model.TrueTime(h.since))
+				engine.Violate(pr.guarantee, "", "%s, although %s at %v", phraseOf(how), phraseOf(pr.origin), model.TrueTime(h.since))
 			}
 		}
 	})

@@ -46,7 +46,7 @@ func checkProhibitions(w *World) {
 func forbid[E any](w *World, feed *event.Feed[E], g model.Guarantee, broken func(*World, E) string) {
 	feed.Subscribe(func(e E) {
 		if how := broken(w, e); how != "" {
-			engine.Violate(g, "", "%s", how)
+			engine.Violate(g, "", "%s", phraseOf(how))
 		}
 	})
 }
@@ -157,8 +157,9 @@ func unthrottledSnapshot(w *World, e event.Snapshot) string {
 		return ""
 	}
 	isDown := func(p *process) bool { return !p.open }
-	if took := w.Now() - a.absent.startedAt; took < a.longestPause && !slices.ContainsFunc(w.having(a.shard), isDown) {
-		return fmt.Sprintf("node %d received %v in %v, but --move-rate needs %v", e.Machine, model.Shard(e.Shard), took, a.longestPause)
+	least := min(slowCopy/4, 4*a.longestPause) // the backlog has eight chunks
+	if took := w.Now() - a.absent.startedAt; took < least && !slices.ContainsFunc(w.having(a.shard), isDown) {
+		return fmt.Sprintf("node %d received %v in %v, but --move-rate needs at least %v", e.Machine, model.Shard(e.Shard), took, least)
 	}
 	return ""
 }

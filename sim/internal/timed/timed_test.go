@@ -23,7 +23,6 @@ func TestTrialsPassAndReachEveryProbe(t *testing.T) {
 	}
 }
 
-// The trace hash does not cover the trial, so no sweep checks this.
 func TestTrialDependsOnlyOnItsSeed(t *testing.T) {
 	text := func(seed, raftSeed uint64) string {
 		defer engine.SeedRaft(raftSeed)()
