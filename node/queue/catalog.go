@@ -137,7 +137,7 @@ func (m *Machine) newKeyspace(q *queue) {
 	q.counts = counts{next: q.next, turnCount: q.turnCount, Statistics: q.Statistics}
 	q.fresh, q.turns, q.delayed = set[run, *run]{}, set[turn, *turn]{}, set[delayed, *delayed]{}
 	q.retries, q.ages, q.dedupRecords = set[turn, *turn]{}, set[age, *age]{}, set[dedupRecord, *dedupRecord]{}
-	q.ungrouped, q.inFlight, q.sizes = group{}, newInFlightSet(), nil
+	q.ungrouped, q.inFlight, q.sizes, q.gaps = group{}, newInFlightSet(), nil, nil
 }
 
 // AllowName lifts the waiting period after the deletion of a queue, so that its name can be used again at once.

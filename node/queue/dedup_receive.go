@@ -63,8 +63,8 @@ func (m *Machine) classifyRetry(q *queue, a *attempt, mayReject bool) retryKind 
 func (m *Machine) wasChanged(q *queue, a *attempt, ordinal uint64) bool {
 	s := q.inFlight.find(ordinal)
 	if s == nil {
-		at, ok := m.storedFrom(q, ordinal)
-		if !ok || at.ordinal != ordinal {
+		at, ok := m.storedAt(q, ordinal)
+		if !ok {
 			return true
 		}
 		s = m.visibleState(q, &at)

@@ -90,11 +90,13 @@
 //
 // The machine keeps in memory the attributes and counters of each queue, the state (not the body) of each message in flight, a bounded
 // cache of groups, bounded summaries of the other groups (key_filter.go, singletons.go), and the first page of each ordered set in the
-// store (set.go). Because the head of every set is known, a command never scans the backlog or the tombstones of deleted keys. Only two
-// costs grow with the data:
+// store (set.go). Because it knows the head of every set and the gaps between messages (gaps.go), a command scans neither the backlog
+// nor the tombstones of deleted keys. work_test.go enforces that. These costs do grow with the data:
 //
 //   - firing timers, with the number of queues that become due in one entry;
-//   - [Open], with the number of queues and of messages in flight.
+//   - [Open], with the number of queues and of messages in flight;
+//   - the first scan across a gap after Open, a scan across the removed middle of a set, and a split's copy, with the tombstones that
+//     the store has not compacted yet.
 //
 // Totals, listings and splits use in-memory indexes (indexes.go), so their cost does not grow with the queues that they do not return.
 //
@@ -114,7 +116,7 @@
 //	administration  statistics.go, peek.go, discard.go, backup.go, backup_load.go, barrier.go, users.go, nodes.go, namespace.go
 //	increments      backup_inventory.go
 //	encryption      key_scan.go
-//	storage         store.go, set.go, heap.go, read_ahead.go, key_filter.go, singletons.go, load.go, indexes.go
+//	storage         store.go, set.go, gaps.go, heap.go, read_ahead.go, key_filter.go, singletons.go, load.go, indexes.go
 //	corruption      checksum.go, check.go, check_group.go, repair.go, repair_queue.go, repair_replay.go, repair_transfers.go
 //	salvage         stray.go, repair_aside.go, repair_outbox.go, repair_split.go, rescue.go
 //	lost quorum     recovery.go

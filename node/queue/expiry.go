@@ -132,8 +132,7 @@ func (m *Machine) expire(q *queue, left *expiryBudget) (n int) {
 		left.spend(r.group, len(r.body))
 		m.updateGroup(q, m.removeExpired(q, &stored{first.ordinal, r.header}, r.source != ""))
 		q.ages.remove(m, q.keyspace, &first)
-		q.sizes.remove(first.ordinal)
-		m.store.Delete(numberKey(m.key[:0], q.keyspace, classMessage, first.ordinal))
+		m.deleteRecord(q, first.ordinal)
 	}
 	return n + m.expireOldest(q, limit, left)
 }

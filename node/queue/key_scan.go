@@ -33,7 +33,7 @@ func (m *Machine) ScanKeys(s *KeyScan) {
 			s.queue, s.from = name, 0
 		}
 		budget -= keyScanMinBytes
-		first := max(q.oldest.first, q.oldestFrom)
+		first := q.oldest.first
 		if s.from = max(s.from, first); q.stored() > 0 {
 			stride := uint64(1)
 			if s.Sample {

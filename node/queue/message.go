@@ -100,9 +100,18 @@ type stored struct {
 	header
 }
 
+// storedAt reads the header of a message, if it exists.
+func (m *Machine) storedAt(q *queue, ordinal uint64) (s stored, ok bool) {
+	return m.firstStored(q, ordinal, ordinal+1)
+}
+
 // storedFrom reads the header of the first message at or after ordinal.
 func (m *Machine) storedFrom(q *queue, ordinal uint64) (s stored, ok bool) {
-	if headers := m.readStored(q, ordinal, q.next, 1); len(headers) > 0 {
+	return m.firstStored(q, ordinal, q.next)
+}
+
+func (m *Machine) firstStored(q *queue, from, to uint64) (s stored, ok bool) {
+	if headers := m.readStored(q, from, to, 1); len(headers) > 0 {
 		return headers[0], true
 	}
 	return s, false
@@ -127,11 +136,10 @@ func (m *Machine) eachStored(q *queue, from, to uint64, f func(stored) (more boo
 
 // readStored reads the headers of at most limit messages in [from, to).
 func (m *Machine) readStored(q *queue, from, to uint64, limit int) (headers []stored) {
-	lo, hi := numberKey(nil, q.keyspace, classMessage, from), numberKey(nil, q.keyspace, classMessage, to)
-	m.each(lo, hi, func(key, value []byte) (bool, error) {
+	m.eachRecord(q, from, to, func(ordinal uint64, value []byte) (bool, error) {
 		var h headerOnly
 		err := m.coder.Read(string(value[:min(len(value), maxHeader)]), &h)
-		headers = append(headers, stored{lastNumber(key), h.header})
+		headers = append(headers, stored{ordinal, h.header})
 		return len(headers) < limit, err
 	})
 	return headers
@@ -139,13 +147,12 @@ func (m *Machine) readStored(q *queue, from, to uint64, limit int) (headers []st
 
 // eachMessage calls f with each full message at or after ordinal from, until f returns false. f must not modify the queue.
 func (m *Machine) eachMessage(q *queue, from uint64, f func(*stored, *message) (more bool)) {
-	lo, hi := numberKey(nil, q.keyspace, classMessage, from), numberKey(nil, q.keyspace, classMessage, q.next)
-	m.each(lo, hi, func(key, value []byte) (bool, error) {
+	m.eachRecord(q, from, q.next, func(ordinal uint64, value []byte) (bool, error) {
 		var r message
 		if err := m.coder.Read(string(value), &r); err != nil {
 			return false, err
 		}
-		return f(&stored{lastNumber(key), r.header}, &r) && m.err == nil, nil
+		return f(&stored{ordinal, r.header}, &r) && m.err == nil, nil
 	})
 }
 
@@ -160,7 +167,14 @@ func (m *Machine) readMessage(q *queue, ordinal uint64) (r message) {
 
 func (m *Machine) writeMessage(q *queue, ordinal uint64, r *message) {
 	m.countBytes(q, ordinal, r)
+	q.gaps.remove(ordinal)
 	m.put(numberKey(m.key[:0], q.keyspace, classMessage, ordinal), r)
+}
+
+func (m *Machine) deleteRecord(q *queue, ordinal uint64) {
+	q.sizes.remove(ordinal)
+	q.gaps.add(ordinal, q.oldest.first)
+	m.store.Delete(numberKey(m.key[:0], q.keyspace, classMessage, ordinal))
 }
 
 // messageID is a random UUID (version 4).

@@ -319,7 +319,6 @@ func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 	if q.stored() == 0 || o.ordinal < q.oldest.first {
 		q.setOldest(o.ordinal, &r.header)
 	}
-	q.oldestFrom = min(q.oldestFrom, o.ordinal)
 	s := &state{ordinal: o.ordinal, group: r.group, first: o.first, receives: o.receives, bounced: o.bounced}
 	if m.format < codec.FormatDerivedIDs {
 		s.token = m.random.Uint64()

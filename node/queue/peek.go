@@ -22,7 +22,7 @@ func (m *Machine) peek(q *queue, req *wire.PeekRequest) Result {
 // visit calls f with each message at or after ordinal from, until f returns false. It is read-only. A message includes its receipt handle
 // only if the handle is usable: the message is in flight, or was received from a standard queue.
 func (m *Machine) visit(q *queue, from uint64, f func(wire.PeekedMessage) (more bool)) {
-	m.eachMessage(q, max(from, q.oldest.first, q.oldestFrom), func(at *stored, r *message) bool {
+	m.eachMessage(q, max(from, q.oldest.first), func(at *stored, r *message) bool {
 		s, now := m.locate(q, at)
 		seen := wire.PeekedMessage{Position: at.ordinal, State: now, Message: m.describe(q, r, s)}
 		if now != wire.InFlight && (q.isFIFO || s.receives == 0 && s.token == 0) {

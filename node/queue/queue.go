@@ -35,8 +35,7 @@ type queue struct {
 	subscribers   map[string]string // their IDs, by queue
 	// copies has the counts of each subscription, in the same order. It is empty until the first copy is counted.
 	copies []Copies
-	// oldestFrom is a lower bound on the ordinals of all messages. It speeds up reads and is not replicated.
-	oldestFrom uint64
+	gaps   gaps
 	// lastRead is the latest range of consecutive messages that this replica has read; see readAhead.
 	lastRead run
 

@@ -38,6 +38,8 @@ func elementKey[E any, P element[E]](dst []byte, keyspace uint64, e P) []byte {
 func (s *set[E, P]) cached() int { return len(s.head) - s.start }
 func (s *set[E, P]) at(i int) *E { return &s.head[s.start+i] }
 
+func (s *set[E, P]) isAllCached() bool { return uint64(s.cached()) == s.count }
+
 // first returns the position of the first element, or maxPosition if the set is empty.
 func (s *set[E, P]) first() position {
 	switch {
@@ -90,7 +92,12 @@ func (s *set[E, P]) remove(m *Machine, keyspace uint64, e *E) {
 	} else if i := s.search(at); i < len(s.head) && P(&s.head[i]).position() == at {
 		s.head = slices.Delete(s.head, i, i+1)
 	}
-	s.fill(m, keyspace, 1)
+	switch {
+	case s.isAllCached():
+		s.more = false
+	case s.more && (s.cached() == 0 || at == P(&s.bound).position()): // or tombstones would pile up behind a stuck first element
+		s.readPage(m, keyspace)
+	}
 }
 
 // search returns the index in head at which a position is, or would be.
@@ -110,7 +117,14 @@ func (s *set[E, P]) pageSize(m *Machine) int { return cmp.Or(s.page, m.config.Pa
 
 // fill reads the next page from the store if fewer elements than wanted are in memory.
 func (s *set[E, P]) fill(m *Machine, keyspace uint64, wanted int) {
-	if !s.more || s.cached() >= wanted || m.err != nil {
+	if s.more && s.cached() < wanted {
+		s.readPage(m, keyspace)
+	}
+}
+
+// readPage extends the cached prefix to a page. It stops at the last element, which any number of tombstones may follow.
+func (s *set[E, P]) readPage(m *Machine, keyspace uint64) {
+	if m.err != nil {
 		return
 	}
 	s.more = false
@@ -118,18 +132,17 @@ func (s *set[E, P]) fill(m *Machine, keyspace uint64, wanted int) {
 		s.head = append(s.head, only)
 		return
 	}
-	limit := max(wanted, s.pageSize(m))
 	lo, hi := elementKey(nil, keyspace, P(&s.bound)), maxPosition.append(P(&s.bound).prefix(nil, keyspace))
 	m.each(lo, hi, func(key, value []byte) (bool, error) {
 		var e E
 		P(&e).parseKey(key)
-		if s.cached() == limit {
+		if s.cached() == s.pageSize(m) {
 			s.bound, s.more = e, true
 			return false, nil
 		}
 		err := m.coder.Read(string(value), P(&e))
 		s.head = append(s.head, e)
-		return true, err
+		return !s.isAllCached(), err
 	})
 	if s.cached() == 0 {
 		m.failInvariant("a set counts %d elements, but has none from position %v", s.count, P(&s.bound).position())

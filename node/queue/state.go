@@ -105,7 +105,7 @@ func (m *Machine) receivedState(q *queue, ordinal uint64) *state {
 	if s = m.stateIn(q, ownGroup(ordinal), ordinal); s != nil {
 		return s
 	}
-	if at, ok := m.storedFrom(q, ordinal); ok && at.ordinal == ordinal && at.group != "" {
+	if at, ok := m.storedAt(q, ordinal); ok && at.group != "" {
 		return m.visibleState(q, &at)
 	}
 	return nil
@@ -132,6 +132,5 @@ func (m *Machine) erase(q *queue, s *state) {
 	if s.sent != 0 {
 		q.ages.remove(m, q.keyspace, &age{s.sent, s.ordinal})
 	}
-	q.sizes.remove(s.ordinal)
-	m.store.Delete(numberKey(m.key[:0], q.keyspace, classMessage, s.ordinal))
+	m.deleteRecord(q, s.ordinal)
 }

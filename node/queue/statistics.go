@@ -121,11 +121,10 @@ func (m *Machine) Oldest(queueName string) wire.Time {
 	if !ok || q.stored() == 0 {
 		return 0
 	}
-	first, ok := m.storedFrom(q, max(q.oldest.first, q.oldestFrom))
+	first, ok := m.storedFrom(q, q.oldest.first)
 	if !ok {
 		return 0
 	}
-	q.oldestFrom = first.ordinal
 	if q.ages.count > 0 {
 		return min(first.sent, q.ages.at(0).sent)
 	}

@@ -53,9 +53,9 @@ func (m *Machine) putUsers(c *PutUsersCommand) Result {
 }
 
 func (m *Machine) getUsers(c *GetUsersCommand) Result {
-	u := &Users{}
-	if m.get(classKey(m.key[:0], shardKeyspace, classUsers), u); u.Version <= c.After {
-		u.Document = ""
+	u := &Users{Version: m.users}
+	if u.Version > c.After {
+		m.get(classKey(m.key[:0], shardKeyspace, classUsers), u)
 	}
 	return Result{Response: u}
 }

@@ -1,0 +1,64 @@
+package queue
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+func TestScansAroundGapsFindExactlyTheStoredMessages(t *testing.T) {
+	const ordinals = 12 * gapBlock
+	m, _ := withQueues(t, 0, Config{})
+	q, random := newQueue(1, catalog{keyspace: 1}, settings{}), rand.New(rand.NewPCG(1, 2))
+	var isStored [ordinals]bool
+	for step := range 5000 {
+		from := random.Uint64N(ordinals)
+		to := min(ordinals, from+1+random.Uint64N(1<<random.IntN(11)))
+		action := random.IntN(20)
+		var got, want []uint64
+		for ordinal := from; ordinal < to; ordinal++ {
+			switch {
+			case action < 4 && !isStored[ordinal]:
+				m.writeMessage(q, ordinal, &message{})
+				isStored[ordinal] = true
+			case action >= 10 && isStored[ordinal]:
+				m.deleteRecord(q, ordinal)
+				isStored[ordinal] = false
+			}
+			if isStored[ordinal] {
+				want = append(want, ordinal)
+			}
+		}
+		if step%100 == 0 {
+			q.gaps = nil // as after a restart
+		}
+		for _, at := range m.readStored(q, from, to, ordinals) {
+			got = append(got, at.ordinal)
+		}
+		if !slices.Equal(got, want) {
+			t.Fatalf("step %d: [%d, %d) has %v, want %v; the gaps are %v", step, from, to, got, want, q.gaps)
+		}
+	}
+}
+
+func TestDeletionsInAnyOrderMergeIntoOneGap(t *testing.T) {
+	var all gaps
+	for _, ordinal := range rand.New(rand.NewPCG(1, 2)).Perm(100 * gapBlock) {
+		all.add(uint64(ordinal), 0)
+	}
+	if want := (gaps{{run{0, 100 * gapBlock}, allAbsent}}); !slices.Equal(all, want) {
+		t.Errorf("the gaps are %v, want %v", all, want)
+	}
+}
+
+func TestFullGapsMakeRoomWhenTheOldestMessageAdvances(t *testing.T) {
+	const end = 2 * maxGaps * gapBlock
+	var all gaps
+	for ordinal := uint64(0); ordinal < end; ordinal += gapBlock {
+		all.add(ordinal, 0)
+	}
+	before := len(all)
+	if all.add(end, end); before != maxGaps || len(all) != 1 {
+		t.Errorf("%d and then %d gaps, want %d and 1", before, len(all), maxGaps)
+	}
+}
