@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"log"
 	"os"
 	"strings"
@@ -34,16 +35,31 @@ var (
 	duration = flag.Duration("duration", 10*time.Second, "length of the measurement")
 	count    = flag.Int64("count", 0, "send this many messages and exit, instead of measuring a workload")
 	create   = flag.Bool("create", true, "create the stream, which needs all its servers")
+	batch    = flag.Int("batch", 1, "messages per step in loop mode")
+	ca       = flag.String("ca", "", "use TLS, and trust the CA in this `file`")
+	stdin    = flag.Bool("stdin", false, "cut the bodies from standard input instead of random text")
+	header   = nats.Header{}
 )
 
 func main() {
+	flag.Func("header", "add the header `name=value` to every message; repeatable", func(field string) error {
+		name, value, _ := strings.Cut(field, "=")
+		header.Add(name, value)
+		return nil
+	})
 	flag.Parse()
+	if *stdin {
+		var err error
+		if text, err = io.ReadAll(os.Stdin); err != nil {
+			log.Fatal(err)
+		}
+	}
 	load := map[string]func(nats.JetStreamContext, *atomic.Int64) error{"send": send, "window": sendWindow, "loop": loop}[*mode]
 	if load == nil {
 		log.Fatalf("unknown mode %q, want send, window or loop", *mode)
 	}
-	if *window < 1 {
-		log.Fatalf("-window is %d, want at least 1", *window)
+	if *window < 1 || *batch < 1 {
+		log.Fatalf("-window is %d and -batch is %d, want at least 1 of each", *window, *batch)
 	}
 	if *body < 1 || *body > len(text) {
 		log.Fatalf("-body is %d, want 1 to %d", *body, len(text))
@@ -79,12 +95,19 @@ func main() {
 	}
 }
 
+func dial(url string) (*nats.Conn, error) {
+	if *ca != "" {
+		return nats.Connect(url, nats.RootCAs(*ca))
+	}
+	return nats.Connect(url)
+}
+
 func connect(url string) (nats.JetStreamContext, error) {
-	conn, err := nats.Connect(url)
+	conn, err := dial(url)
 	if err != nil {
 		return nil, err
 	}
-	return conn.JetStream(nats.MaxWait(timeout), nats.PublishAsyncMaxPending(*window+1))
+	return conn.JetStream(nats.MaxWait(timeout), nats.PublishAsyncMaxPending(max(*window, *batch)+1))
 }
 
 // createQueue waits for the servers and creates a work-queue stream with one consumer for all clients.
@@ -99,13 +122,13 @@ func createQueue(urls []string) error {
 
 func tryCreateQueue(urls []string) error {
 	for _, url := range urls {
-		conn, err := nats.Connect(url)
+		conn, err := dial(url)
 		if err != nil {
 			return err
 		}
 		conn.Close()
 	}
-	conn, err := nats.Connect(urls[0])
+	conn, err := dial(urls[0])
 	if err != nil {
 		return err
 	}
@@ -135,15 +158,15 @@ func randomText() []byte {
 	return base64.StdEncoding.AppendEncode(nil, random)
 }
 
-func nextMessage() []byte {
+func nextMessage() *nats.Msg {
 	size := *body
 	n := int(taken.Add(1) % int64(len(text)/size))
-	return text[n*size:][:size]
+	return &nats.Msg{Subject: subject, Header: header, Data: text[n*size:][:size]}
 }
 
 func send(js nats.JetStreamContext, done *atomic.Int64) error {
 	for {
-		if _, err := js.Publish(subject, nextMessage()); err != nil {
+		if _, err := js.PublishMsg(nextMessage()); err != nil {
 			return err
 		}
 		done.Add(1)
@@ -157,7 +180,7 @@ func fill(connections []nats.JetStreamContext) {
 	for _, js := range connections {
 		all.Go(func() {
 			for claimed.Add(1) <= *count {
-				if _, err := js.Publish(subject, nextMessage(), nats.RetryAttempts(int(timeout/nats.DefaultPubRetryWait))); err != nil {
+				if _, err := js.PublishMsg(nextMessage(), nats.RetryAttempts(int(timeout/nats.DefaultPubRetryWait))); err != nil {
 					log.Fatal(err)
 				}
 			}
@@ -170,37 +193,66 @@ func fill(connections []nats.JetStreamContext) {
 func sendWindow(js nats.JetStreamContext, done *atomic.Int64) error {
 	for pending := make(chan nats.PubAckFuture, *window); ; done.Add(1) {
 		for len(pending) < *window {
-			future, err := js.PublishAsync(subject, nextMessage())
+			future, err := js.PublishMsgAsync(nextMessage())
 			if err != nil {
 				return err
 			}
 			pending <- future
 		}
-		oldest := <-pending
-		select {
-		case <-oldest.Ok():
-		case err := <-oldest.Err():
+		if err := await(<-pending); err != nil {
 			return err
 		}
 	}
 }
 
+func await(future nats.PubAckFuture) error {
+	select {
+	case <-future.Ok():
+		return nil
+	case err := <-future.Err():
+		return err
+	}
+}
+
+// sendBatch sends -batch messages at once, and waits until all are stored.
+func sendBatch(js nats.JetStreamContext) error {
+	var pending []nats.PubAckFuture
+	for range *batch - 1 {
+		future, err := js.PublishMsgAsync(nextMessage())
+		if err != nil {
+			return err
+		}
+		pending = append(pending, future)
+	}
+	_, err := js.PublishMsg(nextMessage())
+	for i := 0; err == nil && i < len(pending); i++ {
+		err = await(pending[i])
+	}
+	return err
+}
+
+// loop waits only for the confirmation of a batch's last acknowledgement, so that each step takes one round trip, as in SQS.
 func loop(js nats.JetStreamContext, done *atomic.Int64) error {
 	queue, err := js.PullSubscribe(subject, consumer, nats.Bind(subject, consumer))
 	if err != nil {
 		return err
 	}
 	for {
-		if _, err := js.Publish(subject, nextMessage()); err != nil {
+		if err := sendBatch(js); err != nil {
 			return err
 		}
-		got, err := queue.Fetch(1, nats.MaxWait(timeout))
+		got, err := queue.Fetch(*batch, nats.MaxWait(timeout))
 		if err != nil {
 			return err
 		}
-		if err := got[0].AckSync(); err != nil {
+		for _, m := range got[:len(got)-1] {
+			if err := m.Ack(); err != nil {
+				return err
+			}
+		}
+		if err := got[len(got)-1].AckSync(); err != nil {
 			return err
 		}
-		done.Add(1)
+		done.Add(int64(len(got)))
 	}
 }

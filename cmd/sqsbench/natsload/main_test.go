@@ -22,13 +22,13 @@ type meter struct {
 
 var errEnough = errors.New("enough")
 
-func (m *meter) PublishAsync(subject string, data []byte, options ...nats.PubOpt) (nats.PubAckFuture, error) {
+func (m *meter) PublishMsgAsync(message *nats.Msg, options ...nats.PubOpt) (nats.PubAckFuture, error) {
 	if m.acknowledged.Load() == 200 {
 		return nil, errEnough
 	}
 	m.sent++
 	m.most = max(m.most, m.sent-m.acknowledged.Load())
-	return m.JetStreamContext.PublishAsync(subject, data, options...)
+	return m.JetStreamContext.PublishMsgAsync(message, options...)
 }
 
 func TestWindowIsTheNumberOfMessagesInFlight(t *testing.T) {
@@ -57,7 +57,7 @@ func TestWindowIsTheNumberOfMessagesInFlight(t *testing.T) {
 	}
 }
 
-// Each of the three modes runs against real nats-server processes, one of them against a cluster behind the relay.
+// Each of the three modes runs against real nats-server processes, including a secured cluster and one behind the relay.
 func TestSuiteComparesSqsdWithNATS(t *testing.T) {
 	dir := t.TempDir()
 	run := func(in string, words ...string) {
@@ -71,7 +71,7 @@ func TestSuiteComparesSqsdWithNATS(t *testing.T) {
 	bin := filepath.Join(dir, "bin") + string(filepath.Separator)
 	run(".", "go", "build", "-o", bin, ".", "github.com/nats-io/nats-server/v2")
 	run("../../..", "go", "build", "-o", bin, "./cmd/sqsd", "./cmd/sqsbench")
-	rows := []string{"1: SendMessage, 1 client", "1: loop, 64 clients", "3: zones, SendMessageBatch"}
+	rows := []string{"1: SendMessage, 1 client", "3: production, Query, loop of", "3: zones, SendMessageBatch"}
 	for _, only := range rows {
 		run(dir, bin+"sqsbench", "suite", "--rounds", "1", "--warmup", "100ms", "--duration", "2s", "--only", only)
 	}

@@ -29,7 +29,8 @@ type Client struct {
 	// Timeout bounds each call beyond the time that the call itself asks to wait.
 	Timeout time.Duration
 	// TLS configures connections to an https endpoint; nil trusts the system's CAs.
-	TLS *tls.Config
+	TLS   *tls.Config
+	Style Style
 
 	endpoint *url.URL
 	signer   *Signer // nil: requests are not signed
@@ -73,10 +74,10 @@ func (c *Client) Close() {
 // protocol is how a request is labeled and signed.
 type protocol struct {
 	service, contentType string
-	target               string // the SQS operation; SNS has it in the body
+	target               string // the SQS operation; the Query protocol has it in the body
 }
 
-var snsProtocol = protocol{service: "sns", contentType: "application/x-www-form-urlencoded"}
+var snsProtocol = protocol{service: "sns", contentType: formContentType}
 
 func sqsProtocol(operation string) protocol {
 	return protocol{"sqs", "application/x-amz-json-1.0", operation}
@@ -136,6 +137,8 @@ func (c *Client) exchange(p protocol, timeout time.Duration) (*http.Response, er
 	return answer, errors.Join(err, answer.Body.Close())
 }
 
+const firstAttempt = "attempt=1; max=3"
+
 func (c *Client) appendHead(b []byte, p protocol) []byte {
 	b = append(b, "POST / HTTP/1.1\r\nHost: "...)
 	b = append(b, c.endpoint.Host...)
@@ -145,10 +148,18 @@ func (c *Client) appendHead(b []byte, p protocol) []byte {
 	}
 	b = append(b, "\r\nContent-Length: "...)
 	b = strconv.AppendInt(b, int64(c.payload.Len()), 10)
-	b = append(b, "\r\nAmz-Sdk-Request: attempt=1; max=3\r\nAmz-Sdk-Invocation-Id: "...) // as an SDK does
-	b = strconv.AppendUint(b, rand.Uint64(), 16)
+	b = append(b, "\r\nAmz-Sdk-Request: "+firstAttempt+"\r\nAmz-Sdk-Invocation-Id: "...) // as an SDK does
+	var signedID string
+	if c.Style.SDKHeaders {
+		signedID = fmt.Sprintf("%08x-0000-4000-8000-%012x", rand.Uint32(), rand.Uint64()>>16)
+		if b = append(append(b, signedID...), unsignedSDKHeaders...); p.target != "" {
+			b = append(b, "\r\nX-Amzn-Query-Mode: true"...)
+		}
+	} else {
+		b = strconv.AppendUint(b, rand.Uint64(), 16)
+	}
 	if c.signer != nil {
-		b = c.signer.appendHeaders(b, c.endpoint.Host, p, c.payload.Bytes())
+		b = c.signer.appendHeaders(b, c.endpoint.Host, p, signedID, c.payload.Bytes())
 	}
 	return append(b, "\r\n\r\n"...)
 }

@@ -49,8 +49,9 @@ func NewSigner(credentials aws.Credentials, region string) *Signer {
 	return &Signer{credentials: credentials, region: region, now: time.Now}
 }
 
-// appendHeaders appends the headers that signing adds to the head of a request, each preceded by a line break.
-func (s *Signer) appendHeaders(b []byte, host string, p protocol, payload []byte) []byte {
+// appendHeaders appends the headers that signing adds to the head of a request, each preceded by a line break. With an invocation ID, the
+// signature also covers an SDK's headers.
+func (s *Signer) appendHeaders(b []byte, host string, p protocol, invocation string, payload []byte) []byte {
 	now := s.second(p.service)
 	names, more := "content-length;content-type;host;x-amz-date", ""
 	if t := s.credentials.SessionToken; t != "" {
@@ -60,9 +61,17 @@ func (s *Signer) appendHeaders(b []byte, host string, p protocol, payload []byte
 	if p.target != "" {
 		names, more = names+";x-amz-target", more+"x-amz-target:AmazonSQS."+p.target+"\n"
 	}
+	var first string
+	if invocation != "" {
+		names = "amz-sdk-invocation-id;amz-sdk-request;" + names
+		first = "amz-sdk-invocation-id:" + invocation + "\namz-sdk-request:" + firstAttempt + "\n"
+		if p.target != "" {
+			names, more = names+";x-amzn-query-mode", more+"x-amzn-query-mode:true\n"
+		}
+	}
 	var room [512]byte
-	const canonical = "POST\n/\n\ncontent-length:%d\ncontent-type:%s\nhost:%s\nx-amz-date:%s\n%s\n%s\n%x"
-	request := sha256.Sum256(fmt.Appendf(room[:0], canonical, len(payload), p.contentType, host, now.date, more, names,
+	const canonical = "POST\n/\n\n%scontent-length:%d\ncontent-type:%s\nhost:%s\nx-amz-date:%s\n%s\n%s\n%x"
+	request := sha256.Sum256(fmt.Appendf(room[:0], canonical, first, len(payload), p.contentType, host, now.date, more, names,
 		sha256.Sum256(payload)))
 	signature := mac(now.key, fmt.Appendf(room[:0], "AWS4-HMAC-SHA256\n%s\n%s\n%x", now.date, now.scope, request))
 	return fmt.Appendf(b, "\r\nX-Amz-Date: %s\r\nAuthorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x",

@@ -14,22 +14,25 @@ import (
 
 // request has the members of all requests, and entry those that batch entries share.
 type request struct {
-	QueueName           string            `json:",omitzero"`
-	Attributes          map[string]string `json:",omitzero"`
-	QueueURL            string            `json:"QueueUrl,omitzero"`
-	MaxNumberOfMessages int               `json:",omitzero"`
-	WaitTimeSeconds     int               `json:",omitzero"`
-	VisibilityTimeout   int               `json:",omitzero"`
-	Entries             []entry           `json:",omitzero"`
+	QueueName             string            `json:",omitzero"`
+	Attributes            map[string]string `json:",omitempty"`
+	QueueURL              string            `json:"QueueUrl,omitzero"`
+	MaxNumberOfMessages   int               `json:",omitzero"`
+	WaitTimeSeconds       int               `json:",omitzero"`
+	VisibilityTimeout     int               `json:",omitzero"`
+	AttributeNames        []string          `json:",omitzero"`
+	MessageAttributeNames []string          `json:",omitzero"`
+	Entries               []entry           `json:",omitzero"`
 	entry
 }
 
 type entry struct {
-	ID                     string `json:"Id,omitzero"`
-	MessageBody            string `json:",omitzero"`
-	MessageGroupID         string `json:"MessageGroupId,omitzero"`
-	MessageDeduplicationID string `json:"MessageDeduplicationId,omitzero"`
-	ReceiptHandle          string `json:",omitzero"`
+	ID                     string     `json:"Id,omitzero"`
+	MessageBody            string     `json:",omitzero"`
+	MessageAttributes      Attributes `json:",omitzero"`
+	MessageGroupID         string     `json:"MessageGroupId,omitzero"`
+	MessageDeduplicationID string     `json:"MessageDeduplicationId,omitzero"`
+	ReceiptHandle          string     `json:",omitzero"`
 }
 
 // response has the members that the client reads from responses.
@@ -37,10 +40,8 @@ type response struct {
 	QueueURL   string `json:"QueueUrl"`
 	MessageID  string `json:"MessageId"`
 	Messages   []Delivery
-	Successful []struct {
-		MessageID string `json:"MessageId"`
-	}
-	Failed []struct{ Code string }
+	Successful []Delivery // without receipt handles
+	Failed     []struct{ Code string }
 }
 
 // Delivery is a received message.
@@ -51,11 +52,15 @@ type Delivery struct {
 
 // CreateQueue creates the queue if it is missing, a FIFO queue if its name says so, and returns its URL.
 func (c *Client) CreateQueue(name string) (string, error) {
-	r := request{QueueName: name}
+	r := request{QueueName: name, Attributes: map[string]string{}}
 	if strings.HasSuffix(name, ".fifo") {
-		r.Attributes = map[string]string{"FifoQueue": "true"}
+		r.Attributes["FifoQueue"] = "true"
 	}
-	out, err := c.call("CreateQueue", &r)
+	if c.Style.QueuePolicy != "" {
+		r.Attributes["Policy"] = c.Style.QueuePolicy
+	}
+	var out response
+	err := c.ask("CreateQueue", &r, &out, 0)
 	return out.QueueURL, err
 }
 
@@ -70,7 +75,7 @@ func (c *Client) DeleteQueue(queue string) error {
 func (c *Client) Send(queue, group string, bodies []string) (ids []string, err error) {
 	entries := make([]entry, len(bodies))
 	for i, body := range bodies {
-		entries[i] = entry{MessageBody: body, MessageGroupID: group}
+		entries[i] = entry{MessageBody: body, MessageAttributes: c.Style.Attributes, MessageGroupID: group}
 		if strings.HasSuffix(queue, ".fifo") {
 			entries[i].MessageDeduplicationID = strconv.FormatUint(rand.Uint64(), 36)
 		}
@@ -87,8 +92,12 @@ func (c *Client) Send(queue, group string, bodies []string) (ids []string, err e
 
 // Receive takes up to limit messages, waiting up to wait for the first, and hides them for visibility; both are whole seconds.
 func (c *Client) Receive(queue string, limit int, wait, visibility time.Duration) ([]Delivery, error) {
-	out, err := c.call("ReceiveMessage", &request{QueueURL: queue, MaxNumberOfMessages: limit, WaitTimeSeconds: int(wait / time.Second),
-		VisibilityTimeout: int(visibility / time.Second)})
+	r := request{QueueURL: queue, MaxNumberOfMessages: limit, WaitTimeSeconds: int(wait / time.Second),
+		VisibilityTimeout: int(visibility / time.Second)}
+	if len(c.Style.Attributes) > 0 {
+		r.AttributeNames, r.MessageAttributeNames = []string{"All"}, []string{"All"}
+	}
+	out, err := c.call("ReceiveMessage", &r)
 	return out.Messages, err
 }
 
@@ -122,7 +131,11 @@ func (c *Client) each(operation, queue string, entries []entry) (response, error
 }
 
 func (c *Client) call(operation string, r *request) (out response, err error) {
-	err = c.ask(operation, r, &out, time.Duration(r.WaitTimeSeconds)*time.Second)
+	wait := time.Duration(r.WaitTimeSeconds) * time.Second
+	if c.Style.Query {
+		return c.callQuery(operation, r, wait)
+	}
+	err = c.ask(operation, r, &out, wait)
 	return out, err
 }
 
@@ -133,7 +146,7 @@ func (c *Client) Do(operation string, request map[string]any, answer any) error 
 
 func (c *Client) ask(operation string, request, out any, wait time.Duration) error {
 	c.payload.Reset()
-	if err := json.MarshalWrite(&c.payload, request); err != nil {
+	if err := json.MarshalWrite(&c.payload, request, lenient); err != nil {
 		return err
 	}
 	answer, err := c.post(sqsProtocol(operation), c.Timeout+wait)
@@ -146,7 +159,7 @@ func (c *Client) ask(operation string, request, out any, wait time.Duration) err
 	if c.in.Len() == 0 || out == nil { // the response has no members
 		return nil
 	}
-	if err := json.Unmarshal(c.in.Bytes(), out); err != nil {
+	if err := json.Unmarshal(c.in.Bytes(), out, lenient); err != nil {
 		return fmt.Errorf("%w: %s: %.100q: %v", errMalformed, operation, c.in.Bytes(), err)
 	}
 	return nil

@@ -3,6 +3,7 @@ package load
 import (
 	"crypto/rand"
 	"encoding/base64"
+	"strconv"
 	"sync"
 	"sync/atomic"
 )
@@ -14,6 +15,30 @@ var randomText = sync.OnceValue(func() string {
 	return base64.StdEncoding.EncodeToString(random)
 })
 
+// Bodies returns the workload's bodies, one after another.
+func (c *Config) Bodies() string {
+	if !c.Documents {
+		return randomText()
+	}
+	text := []byte(randomText())
+	for rest := text; len(rest) >= c.Body; rest = rest[c.Body:] {
+		makeDocument(rest[:c.Body])
+	}
+	return string(text)
+}
+
+// makeDocument turns random text into a JSON object with short strings, unless it is too short for that. Their lengths vary, because a
+// regular pattern would flatter the server's branch prediction.
+func makeDocument(text []byte) {
+	const longestMember = 40
+	at := copy(text, `{"id":"`)
+	for n := int64(0); at+longestMember < len(text); n++ {
+		at += 1 + int(text[at]%16)
+		at = len(append(strconv.AppendInt(append(text[:at], `","field`...), n, 10), `":"`...))
+	}
+	copy(text[max(0, len(text)-2):], `"}`)
+}
+
 // bodies hands out message bodies. It is safe for concurrent use.
 type bodies struct {
 	text  string
@@ -21,7 +46,7 @@ type bodies struct {
 	taken atomic.Int64
 }
 
-func newBodies(size int) *bodies { return &bodies{text: randomText(), size: size} }
+func newBodies(c *Config) *bodies { return &bodies{text: c.Bodies(), size: c.Body} }
 
 func (b *bodies) next() string {
 	n := int(b.taken.Add(1) % int64(len(b.text)/b.size))

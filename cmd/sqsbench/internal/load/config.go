@@ -33,6 +33,10 @@ type Config struct {
 	Rate float64
 	// Body is the size of message bodies, in bytes.
 	Body int
+	// Documents makes the bodies JSON documents instead of random text.
+	Documents bool
+	// Style is the style of all connections.
+	Style client.Style
 	// Batch is the number of messages per call, 1 to 10.
 	Batch int
 	// Duration bounds the measured part; 0 means no limit. Warmup precedes it without a pause and is not measured.

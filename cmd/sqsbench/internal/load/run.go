@@ -42,7 +42,7 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 	if err := cfg.check(); err != nil {
 		return Report{}, err
 	}
-	r := &run{cfg: cfg, mode: modes[cfg.Mode], start: time.Now(), bodies: newBodies(cfg.Body)}
+	r := &run{cfg: cfg, mode: modes[cfg.Mode], start: time.Now(), bodies: newBodies(&cfg)}
 	if cfg.Track && r.mode.measures == opDelete && cfg.Queues == 1 {
 		r.tracker = newTracker(cfg.Visibility)
 	}
@@ -158,7 +158,7 @@ func (r *run) client(i int) *client.Client {
 	for n := len(r.clients); n <= i; n++ {
 		endpoint := r.cfg.Endpoints[n%len(r.cfg.Endpoints)]
 		c := client.New(endpoint, r.cfg.Signer, r.cfg.Timeout)
-		c.TLS = r.cfg.TLS
+		c.TLS, c.Style = r.cfg.TLS, r.cfg.Style
 		r.clients = append(r.clients, c)
 	}
 	return r.clients[i]

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 
 	"sqsd/cmd/sqsbench/internal/load"
@@ -19,10 +20,19 @@ func (p *Programs) hasNATS() bool {
 	return noServer == nil && noLoad == nil
 }
 
+const natsUser = "bench"
+
 // startNATS starts JetStream servers that sync every write.
-func (s *servers) startNATS(program string, n *harness.Cluster) error {
+func (s *servers) startNATS(program string, n *harness.Cluster, which side) error {
+	security := harness.NATSSecurity{Certs: s.certs}
+	if which.policy != "" {
+		security.User = natsUser
+	}
+	if which.encrypted {
+		security.EncryptionKey = newEncryptionKey()
+	}
 	for i, address := range n.Clients {
-		args, err := n.ConfigureNATS(i + 1)
+		args, err := n.ConfigureSecureNATS(i+1, security)
 		if err != nil {
 			return err
 		}
@@ -34,18 +44,30 @@ func (s *servers) startNATS(program string, n *harness.Cluster) error {
 }
 
 // loadNATS runs natsload with the equivalent of an SQS workload. A window of the batch size keeps as many messages in flight as a batch.
-func (p *Programs) loadNATS(ctx context.Context, running *servers, cfg load.Config) (report load.Report, err error) {
+func (p *Programs) loadNATS(ctx context.Context, running *servers, s side) (report load.Report, err error) {
+	cfg, prefix := s.load, "nats://"
+	if s.policy != "" {
+		prefix += natsUser + ":" + natsUser + "@"
+	}
 	var urls []string
 	for _, endpoint := range running.endpoints {
-		urls = append(urls, "nats://"+endpoint.Host)
+		urls = append(urls, prefix+endpoint.Host)
 	}
 	args := []string{"--servers", strings.Join(urls, ","), "--mode", cfg.Mode, "--clients", fmt.Sprint(cfg.Clients),
-		"--body", fmt.Sprint(cfg.Body), "--warmup", cfg.Warmup.String(), "--duration", cfg.Duration.String()}
-	if cfg.Batch > 1 {
+		"--stdin", "--body", fmt.Sprint(cfg.Body), "--warmup", cfg.Warmup.String(), "--duration", cfg.Duration.String()}
+	if s.tls {
+		args = append(args, "--ca", filepath.Join(running.certs, "ca.crt"))
+	}
+	for _, a := range cfg.Style.Attributes {
+		args = append(args, "--header", a.Name+"="+a.Value)
+	}
+	if cfg.Mode == "loop" {
+		args = append(args, "--batch", fmt.Sprint(cfg.Batch))
+	} else if cfg.Batch > 1 {
 		args = append(args, "--mode", "window", "--window", fmt.Sprint(cfg.Batch))
 	}
 	command := exec.CommandContext(ctx, p.NATSLoad, args...)
-	command.Stderr = os.Stderr
+	command.Stdin, command.Stderr = strings.NewReader(cfg.Bodies()), os.Stderr
 	out, err := command.Output()
 	if err != nil {
 		return report, fmt.Errorf("natsload: %w", err)

@@ -36,14 +36,15 @@ func (r row) String() string { return fmt.Sprintf("%d: %s", r.nodes, r.label) }
 
 // side is a deployment and its workload.
 type side struct {
-	name     string // empty for the sqsd under test; nullServer and natsServer select those servers
-	program  string // another build of sqsd, or empty
-	load     load.Config
-	filled   int    // messages in the queue before each measurement
-	policy   string // of the user that signs all requests; empty for unsigned requests
-	zones    bool   // the nodes reach each other through a relay
-	tls      bool   // clients use HTTPS, and nodes mutual TLS
-	atLeader bool   // all clients connect to the leader of the queue's shard
+	name      string // empty for the sqsd under test; nullServer and natsServer select those servers
+	program   string // another build of sqsd, or empty
+	load      load.Config
+	filled    int    // messages in the queue before each measurement
+	policy    string // of the user that signs all requests; empty for unsigned requests
+	zones     bool   // the nodes reach each other through a relay
+	tls       bool   // clients use HTTPS, and nodes mutual TLS
+	encrypted bool   // messages are encrypted at rest
+	atLeader  bool   // all clients connect to the leader of the queue's shard
 }
 
 const nullServer, natsServer, oneClient = "null server", "NATS JetStream", "1 client"
@@ -57,7 +58,9 @@ func compare(nodes int, label string, this, baseline side) row {
 func versus(nodes int, label string, this side, servers ...string) row {
 	r := row{nodes: nodes, label: label, this: this}
 	for _, name := range servers {
-		r.baselines = append(r.baselines, side{name: name, load: this.load, zones: this.zones})
+		other := this
+		other.name, other.atLeader = name, false
+		r.baselines = append(r.baselines, other)
 	}
 	return r
 }
@@ -79,9 +82,9 @@ func allRows(base load.Config, smaller int) []row {
 	paced := with(base, func(c *load.Config) { c.Mode, c.Rate = "cycle", 10 }) // so low that receivers wait
 	return slices.Concat(
 		loopbackRows(1, base, paced), overheadRows(workload(base, "send", 64, 1)), scaleRows(workload(base, "loop", 64, 1), paced, smaller),
-		topicRows(1, base, smaller), loopbackRows(3, base, paced), topicRows(3, base, smaller)[:1],
+		topicRows(1, base, smaller), productionRows(1, base), loopbackRows(3, base, paced), topicRows(3, base, smaller)[:1],
 		[]row{versus(3, "SendMessageBatch of ten, 200 clients", side{load: workload(base, "send", 200, 10)}, natsServer)},
-		largeRows(base), []row{sustainedRow(base, smaller)}, zoneRows(base))
+		largeRows(base), []row{sustainedRow(base, smaller)}, zoneRows(base), productionRows(3, base))
 }
 
 // largeRows measure the cost of moving bytes rather than of handling requests.

@@ -25,6 +25,7 @@ type servers struct {
 	endpoints []*url.URL         // one for each node
 	processes []*harness.Process // one for each node
 	relay     *harness.Process   // nil unless the nodes are in zones
+	certs     string             // directory with ca.crt, tls.crt and tls.key; empty without TLS
 	tls       *tls.Config        // of clients; nil for plain HTTP
 	signer    *client.Signer     // nil if authentication is off
 }
@@ -41,13 +42,18 @@ func (p *Programs) start(s side, dir string, nodes int) (*servers, error) {
 			return running, err
 		}
 	}
+	if s.tls {
+		if err := running.createCertificates(p.Sqsd); err != nil {
+			return running, err
+		}
+	}
 	switch s.name {
 	case nullServer:
 		// The null server's log has as many copies as there are nodes.
 		err = running.add(n.Clients[0], p.Sqsbench, "null", "--listen", n.Clients[0], "--wal", filepath.Join(dir, "wal"),
 			"--replicas", fmt.Sprint(nodes-1))
 	case natsServer:
-		err = running.startNATS(p.NATSServer, n)
+		err = running.startNATS(p.NATSServer, n, s)
 	default:
 		err = running.startSqsd(cmp.Or(s.program, p.Sqsd), n, s)
 	}

@@ -2,8 +2,10 @@ package suite
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -29,16 +31,19 @@ func (s *servers) startSqsd(program string, n *harness.Cluster, which side) erro
 		if err != nil {
 			return err
 		}
-		settings = append(settings, "--credentials", keys)
+		settings = append(settings, "--credentials", keys) // implies --access enforce
 	}
-	if which.tls {
-		dir, err := s.createCertificates(program)
-		if err != nil {
+	if which.encrypted {
+		keys := filepath.Join(s.dir, "encryption.keys")
+		if err := os.WriteFile(keys, []byte(newEncryptionKey()), 0o600); err != nil {
 			return err
 		}
-		settings = append(settings, "--tls-cert", filepath.Join(dir, "tls.crt"), "--tls-key", filepath.Join(dir, "tls.key"))
+		settings = append(settings, "--encryption-keys", keys)
+	}
+	if which.tls {
+		settings = append(settings, "--tls-cert", filepath.Join(s.certs, "tls.crt"), "--tls-key", filepath.Join(s.certs, "tls.key"))
 		if isCluster {
-			settings = append(settings, "--peer-certs", dir)
+			settings = append(settings, "--peer-certs", s.certs)
 		}
 	}
 	for i, address := range n.Clients {
@@ -53,6 +58,12 @@ func (s *servers) startSqsd(program string, n *harness.Cluster, which side) erro
 	return nil
 }
 
+func newEncryptionKey() string {
+	var key [32]byte
+	rand.Read(key[:])
+	return base64.StdEncoding.EncodeToString(key[:])
+}
+
 // createUser writes a credentials file with one user, who signs all requests.
 func (s *servers) createUser(policy string) (file string, err error) {
 	s.signer = client.NewSigner(aws.Credentials{AccessKeyID: "BENCH", SecretAccessKey: "bench"}, "us-east-1")
@@ -60,20 +71,20 @@ func (s *servers) createUser(policy string) (file string, err error) {
 	return file, os.WriteFile(file, []byte("[bench]\naws_access_key_id = BENCH\naws_secret_access_key = bench\npolicy = "+policy+"\n"), 0o600)
 }
 
-// createCertificates creates a CA, which the clients trust, and one certificate for all nodes. It returns the certificate's directory.
-func (s *servers) createCertificates(program string) (dir string, err error) {
+// createCertificates creates a CA, which the clients trust, and one certificate for all nodes.
+func (s *servers) createCertificates(program string) error {
 	const host = "127.0.0.1"
 	root := filepath.Join(s.dir, "certs")
 	for _, args := range [][]string{{"cert", "ca", root}, {"cert", "node", root, "--host", host}} {
 		if _, err := harness.Output(program, args...); err != nil {
-			return "", err
+			return err
 		}
 	}
-	dir = filepath.Join(root, host)
-	ca, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
+	s.certs = filepath.Join(root, host)
+	ca, err := os.ReadFile(filepath.Join(s.certs, "ca.crt"))
 	s.tls = &tls.Config{RootCAs: x509.NewCertPool()}
 	s.tls.RootCAs.AppendCertsFromPEM(ca)
-	return dir, err
+	return err
 }
 
 // balanceTime is how long a new cluster takes to elect its leaders and then move them to their preferred nodes.

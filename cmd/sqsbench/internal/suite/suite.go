@@ -117,7 +117,7 @@ func (p *Plan) compare(ctx context.Context, r row) (compared []load.Comparison, 
 		sides = append(sides, load.Side{Name: cmp.Or(s.name, "sqsd"), Measure: func(ctx context.Context, _ int) (load.Report, error) {
 			defer running.rest(ctx)
 			if s.name == natsServer {
-				return p.loadNATS(ctx, running, s.load)
+				return p.loadNATS(ctx, running, s)
 			}
 			return measure(ctx, running, s)
 		}})
