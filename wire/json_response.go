@@ -2,10 +2,10 @@ package wire
 
 import (
 	"encoding/base64"
-	"strings"
 
 	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+
+	"sqsd/wire/internal/escape"
 )
 
 // AppendJSON appends the JSON body of a successful response. Responses on the hot path have hand-written encoders, which are five times
@@ -145,14 +145,4 @@ func appendJSONString(b []byte, s string) []byte {
 }
 
 // AppendJSONText appends the content of a JSON string, without the quotes. Invalid UTF-8 becomes U+FFFD.
-func AppendJSONText(b []byte, s string) []byte {
-	plain := s[:plainEnd(s)] // jsontext tests one byte at a time
-	for _, special := range [...]byte{'"', '\\'} {
-		if i := strings.IndexByte(plain, special); i >= 0 {
-			plain = plain[:i]
-		}
-	}
-	b = append(b, plain...)
-	quoted, _ := jsontext.AppendQuote(b, s[len(plain):])
-	return append(quoted[:len(b)], quoted[len(b)+1:len(quoted)-1]...)
-}
+func AppendJSONText(b []byte, s string) []byte { return escape.JSON.Append(b, s) }

@@ -1,13 +1,14 @@
 package wire
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"sqsd/wire/internal/escape"
 )
 
 // This file validates individual messages (sqs-semantics 3.1, 3.3, 3.4 and 4.1).
@@ -131,7 +132,7 @@ func isText(s string) bool { return textEnd(s) == len(s) }
 
 // textEnd returns the byte offset of the first character that SQS forbids in bodies and string values, or len(s) if there is none.
 func textEnd(s string) int {
-	for i := plainEnd(s); i < len(s); {
+	for i := escape.PlainEnd(s); i < len(s); {
 		c := s[i]
 		if c-' ' < utf8.RuneSelf-' ' { // tests ' ' <= c < 0x80 with one unsigned comparison
 			i++
@@ -141,7 +142,7 @@ func textEnd(s string) int {
 			if c != '\t' && c != '\n' && c != '\r' {
 				return i
 			}
-			i += 1 + plainEnd(s[i+1:])
+			i += 1 + escape.PlainEnd(s[i+1:])
 			continue
 		}
 		r, size := utf8.DecodeRuneInString(s[i:])
@@ -151,18 +152,6 @@ func textEnd(s string) int {
 		i += size
 	}
 	return len(s)
-}
-
-// plainEnd returns the length of the longest prefix of s whose bytes are all in [0x20, 0x7F], rounded down to a multiple of 8. It tests
-// one word at a time.
-func plainEnd(s string) (i int) {
-	const ones = 0x0101010101010101
-	for ; i+8 <= len(s); i += 8 {
-		if w := binary.LittleEndian.Uint64([]byte(s[i : i+8])); (w|(w-' '*ones))&(utf8.RuneSelf*ones) != 0 {
-			break
-		}
-	}
-	return i
 }
 
 // characterAt formats the character at a byte offset in XML notation, such as #x1F. For invalid UTF-8, including encoded surrogates, it

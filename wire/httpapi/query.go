@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sqsd/wire"
+	"sqsd/wire/internal/escape"
 )
 
 // queryCodec implements the AWS Query protocol (sqs-semantics 1.4 to 1.6). Parameters arrive in the URL or a form body, the request path
@@ -113,7 +114,7 @@ func (c *queryCodec) appendResponse(b []byte, name string, resp wire.Response, r
 	return x.text, nil
 }
 
-func (*queryCodec) appendText(b []byte, text string) []byte { return appendXMLText(b, text) }
+func (*queryCodec) appendText(b []byte, text string) []byte { return escape.XML.Append(b, text) }
 
 func (c *queryCodec) appendError(b []byte, e *wire.Error, requestID string, _ http.Header) (body []byte, status int) {
 	if c.noAction {

@@ -3,9 +3,9 @@ package httpapi
 import (
 	"encoding/base64"
 	"strconv"
-	"unicode/utf8"
 
 	"sqsd/wire"
+	"sqsd/wire/internal/escape"
 )
 
 // xmlWriter encodes Query protocol results (sqs-semantics 1.5). It uses no XML attributes, and flattens lists into repeated elements.
@@ -163,7 +163,7 @@ func (x *xmlWriter) end(name string) {
 
 func (x *xmlWriter) element(name, value string) {
 	x.begin(name)
-	x.text = appendXMLText(x.text, value)
+	x.text = escape.XML.Append(x.text, value)
 	x.end(name)
 }
 
@@ -174,39 +174,3 @@ func (x *xmlWriter) optional(name, value string) {
 }
 
 func (x *xmlWriter) number(name string, value int64) { x.element(name, strconv.FormatInt(value, 10)) }
-
-// appendXMLText appends s as escaped character data. A carriage return must be escaped, or parsers normalize it to a line feed and the
-// body digest no longer matches. Characters that XML forbids become U+FFFD; they occur only in errors that echo an invalid request.
-func appendXMLText(b []byte, s string) []byte {
-	done := 0
-	for i := 0; i < len(s); {
-		r, size := utf8.DecodeRuneInString(s[i:])
-		if escape := xmlEscape(r, size); escape != "" {
-			b = append(append(b, s[done:i]...), escape...)
-			done = i + size
-		}
-		i += size
-	}
-	return append(b, s[done:]...)
-}
-
-// xmlEscape returns the replacement for r in XML text, or "" if r needs none.
-func xmlEscape(r rune, size int) string {
-	switch {
-	case r == '&':
-		return "&amp;"
-	case r == '<':
-		return "&lt;"
-	case r == '>':
-		return "&gt;"
-	case r == '"':
-		return "&quot;"
-	case r == '\r':
-		return "&#xD;"
-	case r == '\n' || r == '\t':
-		return ""
-	case r < ' ' || r == 0xFFFE || r == 0xFFFF || r == utf8.RuneError && size == 1:
-		return "\uFFFD"
-	}
-	return ""
-}

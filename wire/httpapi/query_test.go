@@ -63,7 +63,7 @@ func TestXMLTextRoundTrip(t *testing.T) {
 			t.Errorf("%q became %q, %v: %s", text, back.Body, err, x.text)
 		}
 	}
-	if got := string(appendXMLText(nil, "a\x00\ufffe\xff\"\r")); got != "a\ufffd\ufffd\ufffd&quot;&#xD;" {
+	if got := string(new(queryCodec).appendText(nil, "a\x00\ufffe\xff\"\r")); got != "a\ufffd\ufffd\ufffd&quot;&#xD;" {
 		t.Errorf("got %q", got)
 	}
 }

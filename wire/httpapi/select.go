@@ -34,6 +34,9 @@ func selectQueueAttributes(all wire.Pairs, names wire.Names) wire.Pairs {
 
 // selectAttributes returns the message attributes that match any of the given names or patterns.
 func selectAttributes(all wire.MessageAttributes, names wire.Names) wire.MessageAttributes {
+	if slices.Contains(names, wire.AllNames) {
+		return all
+	}
 	var kept wire.MessageAttributes
 	for i := range all {
 		if slices.ContainsFunc(names, func(name string) bool { return matchesAttribute(all[i].Name, name) }) {

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"sqsd/wire"
+	"sqsd/wire/internal/escape"
 )
 
 // A response with large messages is never encoded as a whole. The protocol's encoder gets a copy in which placeholders replace the long
@@ -27,14 +28,12 @@ const (
 	pieceBytes = 64 << 10
 	// stepBytes is how much of a value is encoded at once. It is a multiple of 3, so that base64 pads only the last step.
 	stepBytes = 3 << 10
-	// maxEscape is the length of the longest escape of one byte.
-	maxEscape = len("&quot;")
 
 	// A placeholder is a random marker, which no message can contain, and an index. It needs no escaping and is valid base64.
 	markerLength, indexLength = 24, 8
 )
 
-type pieceBuffer [pieceBytes + maxEscape*stepBytes + len(`""`)]byte
+type pieceBuffer [pieceBytes + escape.Longest*stepBytes + escape.Slack]byte
 
 var pieceBuffers = sync.Pool{New: func() any { return new(pieceBuffer) }}
 

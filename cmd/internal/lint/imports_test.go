@@ -8,7 +8,7 @@ import (
 
 // mayImport lists the directories that a package may import. The longest prefix of the package's path selects the entry.
 var mayImport = map[string][]string{
-	"wire":                 {"wire/filter"},
+	"wire":                 {"wire/filter", "wire/internal"},
 	"wire/cache":           {},
 	"wire/filter":          {"wire/cache"},
 	"wire/httpapi":         {"wire"},
