@@ -3,30 +3,39 @@ package wire
 import (
 	"cmp"
 	"encoding/base64"
-	"net/url"
 	"slices"
 	"strings"
 	"unicode/utf8"
+	"unsafe"
 )
 
 // Form is a node in the parameter tree of a Query request (sqs-semantics 1.4). A dotted name is a path from the root, so a.1.b=v stores v
 // three levels down.
 type Form struct {
-	text     string
-	given    bool
-	children map[string]*Form
-	state    *formState
+	name, text string
+	given      bool
+	children   int32
+	// The children form a list from the newest to the oldest, which is much cheaper to build than a map.
+	newest, older *Form
+	index         map[string]*Form // nil up to maxListed children, so that a search takes constant time
+	state         *formState
 }
+
+// maxListed covers the members of any request, and the entries of a batch.
+const maxListed = 16
 
 // formState is shared by all nodes of a Form.
 type formState struct {
 	parameters int
 	err        *Error // first decoding error, returned by Decode
+	absent     Form   // stands for every missing node
+	spare      []Form // allocated nodes that are not used yet
 }
 
 // ParseForm parses URL-encoded parameters. If a parameter occurs more than once, the first value wins.
 func ParseForm(texts ...string) (*Form, *Error) {
 	f := &Form{state: new(formState)}
+	f.state.absent.state = f.state
 	for _, text := range texts {
 		for text != "" {
 			var parameter string
@@ -49,25 +58,18 @@ func ParseForm(texts ...string) (*Form, *Error) {
 // maxFormDepth.
 func (f *Form) add(parameter string) bool {
 	name, text, _ := strings.Cut(parameter, "=")
-	name, err := url.QueryUnescape(name)
-	if err != nil || !utf8.ValidString(name) {
-		return false
-	}
-	text, err = url.QueryUnescape(text)
-	if err != nil || !utf8.ValidString(text) {
+	name, nameOK := unescapeForm(name)
+	text, textOK := unescapeForm(text)
+	if !nameOK || !textOK {
 		return false
 	}
 	if strings.Count(name, ".") >= maxFormDepth {
 		return true
 	}
 	for part := range strings.SplitSeq(name, ".") {
-		next := f.children[part]
+		next := f.child(part)
 		if next == nil {
-			next = &Form{state: f.state}
-			if f.children == nil {
-				f.children = make(map[string]*Form)
-			}
-			f.children[part] = next
+			next = f.addChild(part)
 		}
 		f = next
 	}
@@ -77,15 +79,72 @@ func (f *Form) add(parameter string) bool {
 	return true
 }
 
+// unescapeForm is url.QueryUnescape in a single pass. It also requires the result to be UTF-8.
+func unescapeForm(s string) (text string, ok bool) {
+	if strings.IndexByte(s, '%') < 0 && strings.IndexByte(s, '+') < 0 {
+		return s, utf8.ValidString(s)
+	}
+	out, n := make([]byte, len(s)), 0
+	for i := 0; i < len(s); i, n = i+1, n+1 {
+		c := s[i]
+		if c == '%' {
+			if i += 2; i >= len(s) || hexValues[s[i-1]]|hexValues[s[i]] > 15 {
+				return "", false
+			}
+			c = hexValues[s[i-1]]<<4 | hexValues[s[i]]
+		} else if c == '+' {
+			c = ' '
+		}
+		out[n] = c
+	}
+	return unsafe.String(&out[0], n), utf8.Valid(out[:n])
+}
+
+// hexValues has the value of each hexadecimal digit, and 255 for other bytes.
+var hexValues = func() (values [256]byte) {
+	for c := range values {
+		values[c] = byte(max(strings.IndexByte("0123456789abcdef", byte(c)), strings.IndexByte("0123456789ABCDEF", byte(c))))
+	}
+	return values
+}()
+
+// child returns the named child, or nil.
+func (f *Form) child(name string) *Form {
+	if f.index != nil {
+		return f.index[name]
+	}
+	part := f.newest
+	for part != nil && part.name != name {
+		part = part.older
+	}
+	return part
+}
+
+func (f *Form) addChild(name string) *Form {
+	s := f.state
+	if len(s.spare) == 0 {
+		s.spare = make([]Form, min(8+s.parameters, 64))
+	}
+	s.spare[0] = Form{name: name, older: f.newest, state: s}
+	f.newest, s.spare = &s.spare[0], s.spare[1:]
+	if f.children++; f.children == maxListed+1 {
+		f.index = map[string]*Form{}
+	}
+	for part := f.newest; f.index != nil && len(f.index) < int(f.children); part = part.older {
+		f.index[part.name] = part
+	}
+	return f.newest
+}
+
 // maxFormDepth limits the components of a parameter name. The deepest name in the API, in PublishBatch, has 8.
 const maxFormDepth = 8
 
 // at returns the named child, or an empty node if there is none. It never returns nil.
 func (f *Form) at(name string) *Form {
-	if part := f.children[name]; part != nil {
+	if part := f.child(name); part != nil {
 		return part
 	}
-	return &Form{state: f.state}
+	return &f.state.absent
 }
 
 // Get returns the value of a parameter, or "" if it is absent.
@@ -129,23 +188,23 @@ func (f *Form) bytes(name string) []byte {
 func (f *Form) list(name string, limit int) []*Form {
 	type element struct {
 		index int32
-		key   string
 		part  *Form
 	}
 	list := f.at(name)
-	var elements []element
-	for key, part := range list.children {
-		if index, ok := parseInt(key); ok && index >= 0 {
-			elements = append(elements, element{index, key, part})
+	elements := make([]element, 0, maxListed)
+	for part := list.newest; part != nil; part = part.older {
+		if index, ok := parseInt(part.name); ok && index >= 0 {
+			elements = append(elements, element{index, part})
 		}
 	}
-	if len(elements) == 0 && (list.given || len(list.children) > 0) {
+	if len(elements) == 0 && (list.given || list.children > 0) {
 		return []*Form{list}
 	}
+	slices.Reverse(elements) // most are sorted then
 	slices.SortFunc(elements, func(a, b element) int {
-		return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.key, b.key))
+		return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.part.name, b.part.name))
 	})
-	var parts []*Form
+	parts := make([]*Form, 0, min(len(elements), limit))
 	for _, e := range elements[:min(len(elements), limit)] {
 		parts = append(parts, e.part)
 	}
@@ -182,13 +241,14 @@ func (f *Form) attributes(list string) MessageAttributes {
 }
 
 func (f *Form) attributesUpTo(list string, limit int) MessageAttributes {
-	var attributes MessageAttributes
-	for _, part := range f.list(list, limit) {
+	parts := f.list(list, limit)
+	attributes := slices.Grow(MessageAttributes(nil), len(parts))
+	for _, part := range parts {
 		value := part.at("Value")
 		attributes = append(attributes, MessageAttribute{
 			Name: part.Get("Name"), DataType: value.Get("DataType"), StringValue: value.Get("StringValue"),
 			BinaryValue: value.bytes("BinaryValue"),
-			lists:       value.children["StringListValue"] != nil || value.children["BinaryListValue"] != nil,
+			lists:       value.child("StringListValue") != nil || value.child("BinaryListValue") != nil,
 		})
 	}
 	slices.SortFunc(attributes, compareAttributes)

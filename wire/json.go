@@ -15,6 +15,9 @@ import (
 // DecodeJSON decodes a request body into req. Member names are case sensitive, unknown members are ignored, and null counts as absent. It
 // may modify body. Errors have the code [Serialization].
 func DecodeJSON(body []byte, req Request) *Error {
+	if decodeFast(body, req) {
+		return nil
+	}
 	err := unmarshalObject(body, req)
 	if err != nil && utf8.Valid(body) && replaceLoneSurrogates(body) {
 		err = unmarshalObject(body, req)
@@ -80,15 +83,10 @@ func escapedUnit(text []byte) int {
 	}
 	unit := 0
 	for _, c := range text[2:6] {
-		switch {
-		case c >= '0' && c <= '9':
-			c -= '0'
-		case c|0x20 >= 'a' && c|0x20 <= 'f':
-			c = c | 0x20 - 'a' + 10
-		default:
+		if hexValues[c] > 15 {
 			return -1
 		}
-		unit = unit<<4 | int(c)
+		unit = unit<<4 | int(hexValues[c])
 	}
 	return unit
 }
