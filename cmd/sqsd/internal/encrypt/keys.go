@@ -9,10 +9,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
+	"hash"
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"sqsd/cmd/internal/text"
@@ -121,13 +122,22 @@ func (r *ring) activeKey() *key {
 type key struct {
 	id     string // identifies the key in messages
 	secret []byte
+	macs   sync.Pool // of *mac
+}
+
+// mac is an HMAC that has already hashed its key, which halves the cost of a derivation.
+type mac struct {
+	hash.Hash
+	buf []byte
 }
 
 const idLength = wire.KeyIDLength
 
 func newKey(secret []byte) *key {
 	k := &key{secret: secret}
-	k.id = string(k.derive("id", "")[:idLength])
+	k.macs.New = func() any { return &mac{Hash: hmac.New(sha256.New, secret)} }
+	id := k.derive("id", "")
+	k.id = string(id[:idLength])
 	return k
 }
 
@@ -140,8 +150,12 @@ func (k *key) String() string {
 }
 
 // derive derives a 32-byte subkey for a purpose. It reveals neither the key nor other subkeys.
-func (k *key) derive(purpose, of string) []byte {
-	h := hmac.New(sha256.New, k.secret)
-	io.WriteString(h, purpose+":"+of)
-	return h.Sum(nil)
+func (k *key) derive(purpose, of string) [sha256.Size]byte {
+	m := k.macs.Get().(*mac)
+	defer k.macs.Put(m)
+	m.Reset()
+	m.buf = append(append(append(m.buf[:0], purpose...), ':'), of...)
+	m.Write(m.buf)
+	m.buf = m.Sum(m.buf[:0])
+	return [sha256.Size]byte(m.buf)
 }

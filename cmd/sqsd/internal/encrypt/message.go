@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"unsafe"
 
 	"sqsd/node/codec"
 	"sqsd/wire"
@@ -25,14 +26,19 @@ func (m *content) Code(c *codec.Coder) {
 	c.Rest(&m.body)
 }
 
-const saltLength = 16
+const (
+	saltLength = 16
+	// overhead covers the fixed parts of an encrypted body.
+	overhead = 48
+)
 
 // nonce may be the same for all messages, because no two have the same key.
 var nonce [12]byte
 
 // cipher returns the cipher for the message with the given salt.
 func (k *key) cipher(salt string) cipher.AEAD {
-	block, _ := aes.NewCipher(k.derive("message", salt)) // the length is right
+	subkey := k.derive("message", salt)
+	block, _ := aes.NewCipher(subkey[:]) // the length is right
 	aead, _ := cipher.NewGCM(block)
 	return aead
 }
@@ -48,10 +54,12 @@ func (c choice) encrypt(o *wire.NewMessage, fifo bool) {
 	}
 	var salt [saltLength]byte
 	rand.Read(salt[:])
-	plain := codec.Append(make([]byte, 0, head.Size+64), &content{o.MessageAttributes, o.MessageBody})
-	ahead := append(head.Append(make([]byte, 0, len(plain)+96)), k.id...)
-	ahead = append(ahead, salt[:]...)
-	o.MessageBody, o.MessageAttributes = string(k.cipher(string(salt[:])).Seal(ahead, nonce[:], plain, ahead)), nil
+	b := make([]byte, 0, head.Size+len(head.ContentID)+overhead+8*len(o.MessageAttributes))
+	b = append(append(head.Append(b), k.id...), salt[:]...)
+	ahead := len(b)
+	b = codec.Append(b, &content{o.MessageAttributes, o.MessageBody})
+	b = k.cipher(string(salt[:])).Seal(b[:ahead], nonce[:], b[ahead:], b[:ahead])
+	o.MessageBody, o.MessageAttributes = unsafe.String(&b[0], len(b)), nil // nothing else refers to b
 }
 
 // decrypt decrypts a message in place. It leaves an unencrypted message unchanged.
@@ -80,16 +88,17 @@ func (r *ring) content(body, rest string) (c content, err error) {
 	if len(rest) < idLength+saltLength {
 		return c, errCorrupt
 	}
-	id, salt, secret := rest[:idLength], rest[idLength:idLength+saltLength], []byte(rest[idLength+saltLength:])
+	id, salt := rest[:idLength], rest[idLength:idLength+saltLength]
 	k := r.find(id)
 	if k == nil {
 		return c, fmt.Errorf("it is encrypted with key %x, which is not in this node's --encryption-keys file", id)
 	}
-	plain, err := k.cipher(salt).Open(secret[:0], nonce[:], secret, []byte(body[:len(body)-len(secret)]))
+	b, ahead := []byte(body), len(body)-len(rest)+idLength+saltLength
+	plain, err := k.cipher(salt).Open(b[ahead:ahead], nonce[:], b[ahead:], b[:ahead])
 	if err != nil {
 		return c, errCorrupt
 	}
-	return c, codec.Read(plain, &c)
+	return c, codec.Borrow(plain, &c)
 }
 
 // find returns a key that is in the file, or that was there and is still the cluster's. It returns nil if there is none.
@@ -121,5 +130,6 @@ func contentID(body string) string {
 }
 
 func (k *key) contentID(body string) string {
-	return base64.RawURLEncoding.EncodeToString(k.derive("content", contentID(body))[:16])
+	id := k.derive("content", contentID(body))
+	return base64.RawURLEncoding.EncodeToString(id[:16])
 }
