@@ -123,7 +123,7 @@ func (p *Pair) Client(conn net.Conn) net.Conn {
 	if p == nil {
 		return conn
 	}
-	return tls.Client(conn, p.config)
+	return newGatheringClient(conn, p.config)
 }
 
 // Expires returns the earliest expiry time of the certificates, or zero if there are none.
