@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
-	"net/http"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -38,7 +37,7 @@ func TestStalledClientHitsHeaderReadOrIdleTimeout(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server, l, start := httpServer(echo, idle), make(pipeListener), time.Now()
 				server.ReadHeaderTimeout, server.ReadTimeout = header, read
-				go server.Serve(Listen(l, server, func(*http.Request) bool { return false }))
+				go server.Serve(Listen(l, server))
 				defer server.Close()
 				accepted, client := net.Pipe()
 				if secure {

@@ -11,7 +11,6 @@ import (
 type Listener struct {
 	net.Listener
 	server     *http.Server
-	mayBlock   func(*http.Request) bool
 	fallbacks  chan net.Conn
 	acceptErrs chan error
 	closed     chan struct{}
@@ -26,10 +25,10 @@ type Listener struct {
 // server.Serve.
 //
 // The server needs a Handler, which must log its own panics, ConnContext, all four timeouts, and ConnState, which the fast path calls only
-// with StateIdle. mayBlock reports whether a request may block for long: its context is canceled when the client disconnects.
-func Listen(l net.Listener, server *http.Server, mayBlock func(*http.Request) bool) *Listener {
+// with StateIdle. A handler that may block for long must use its [Watcher].
+func Listen(l net.Listener, server *http.Server) *Listener {
 	fast := &Listener{
-		Listener: l, server: server, mayBlock: mayBlock,
+		Listener: l, server: server,
 		fallbacks: make(chan net.Conn), acceptErrs: make(chan error), closed: make(chan struct{}), conns: map[*conn]struct{}{},
 	}
 	go fast.acceptLoop()
