@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bytes"
 	"time"
 
 	"sqsd/node/codec"
@@ -91,7 +90,7 @@ func (s *service) route(c *Call) {
 	case s.env.Hooks != nil && namesOtherQueues(c.Request) && s.env.Hooks.Fires(hook.ParkChecked):
 		s.park(c)
 	case s.lead.leading:
-		q := newOperation(request{req: c.Request, raw: bytes.Clone(s.encode(c.Request)), from: c, arrived: c.arrived})
+		q := newOperation(request{req: c.Request, raw: s.encode(c), from: c, arrived: c.arrived})
 		c.holder = q
 		s.accept(q)
 	case s.lead.leader != 0 && !s.awaitsFormat(c):
@@ -133,10 +132,10 @@ func (s *service) forward(c *Call) {
 	traceLink(s.Replica, c, forwardKey{s.boot, t.id})
 	t.order = append(t.order, t.id)
 	t.forget(s.elapsed())
-	s.send(f.to, newFrameWith(frameForward, &forwardFrame{
+	s.sendParts(f.to, newFrame(frameForward, &forwardFrame{
 		term: f.term, boot: s.boot, id: t.id, low: t.order[0],
 		age: uint64((s.elapsed() - c.arrived) / time.Millisecond), by: c.Request.By().Access,
-	}, s.encode(c.Request)))
+	}), s.encode(c))
 }
 
 // receiveForward handles a forwarded call. It executes the call only if this replica leads the term that the frame names.

@@ -1,7 +1,10 @@
 package node
 
 import (
+	"bytes"
+
 	"sqsd/node/codec"
+	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -29,13 +32,40 @@ func (s *service) awaitsFormat(c *Call) bool {
 	return ok && change.Mode != "" && s.shardFormat() < codec.FormatVisibilityModes && s.isOutside() && s.formatHeard <= c.arrived
 }
 
+// prepared is the encoding of a send. The attempt is its only part that a shard's format may remove.
+type prepared struct {
+	raw     []byte
+	attempt wire.Attempt
+}
+
+// Prepare encodes a send on the caller's thread, because the replica's thread limits a queue's throughput. It is optional, and must
+// directly precede Submit.
+func (c *Call) Prepare() {
+	const perMessage = 160 // usually enough for its IDs and lengths
+	messages := 1
+	switch req := c.Request.(type) {
+	case *wire.SendMessageRequest:
+	case *wire.SendMessageBatchRequest:
+		messages = len(req.Entries)
+	default:
+		return
+	}
+	raw := make([]byte, 0, flow.SendBytes(c.Request)+messages*perMessage)
+	c.prepared = prepared{queue.AppendCommand(raw, c.Request), c.Request.By().Attempt}
+}
+
 // encode encodes a request for the shard's leader. Older formats cannot carry every field, so the caller must know the leader, and with it
-// the shard's format. The result is scratch space, which the caller must copy.
-func (s *service) encode(req wire.Request) []byte {
+// the shard's format.
+func (s *service) encode(c *Call) []byte {
+	req, early := c.Request, c.prepared
+	c.prepared = prepared{} // a forwarded call must not hold its messages twice while it waits
 	if s.shardFormat() < codec.FormatSendAttempts && s.upgradeTerm != s.lead.term {
 		req.By().Attempt = wire.Attempt{}
 	}
+	if early.raw != nil && early.attempt == req.By().Attempt {
+		return early.raw
+	}
 	queue.Downgrade(req, s.shardFormat())
 	s.encodeBuf = queue.AppendCommand(s.encodeBuf[:0], req)
-	return s.encodeBuf
+	return bytes.Clone(s.encodeBuf)
 }

@@ -87,7 +87,7 @@
 //	call.go           the stages of a call, from arrival to response
 //	deadline.go       how long a call may wait
 //	call_table.go     the open calls
-//	call_format.go    requests that the shard's format limits
+//	call_format.go    the encoding of requests, which the shard's format limits
 //	forward.go        finding the leader; calls that were forwarded to it
 //	release.go        releasing messages that no client has received
 //	credit.go         flow control of responses, from the leader to the client

@@ -52,7 +52,7 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 
 // sendParts sends head followed by tail as one frame. tail is not modified, and must never change.
 func (r *Replica) sendParts(to NodeID, head, tail []byte) {
-	if network, ok := r.env.Network.(GatheringNetwork); ok && len(tail) > 0 {
+	if network, ok := r.env.Network.(GatheringNetwork); ok && len(tail) > 0 && to != r.cfg.Node {
 		r.noteTraffic(to, len(head)+len(tail))
 		network.SendParts(to, r.cfg.Shard, head, tail)
 	} else {

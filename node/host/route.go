@@ -170,6 +170,7 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 			trace = h.startTrace(&c.Call)
 		}
 		c.ended.Store(false)
+		c.Prepare()
 		h.cfg.Loops.Submit(c.shard, &c.Call)
 		if !c.responded.Wait(attempt, until) {
 			return h.cancel(attempt, c)
