@@ -29,7 +29,7 @@ func (r responder) writeResult(name string, resp wire.Response) error {
 		r.writeHeader(http.StatusOK, s.length, s.memory)
 		return s.writeTo(r.w, r.flow)
 	}
-	buf := getBuffer(0)
+	buf := getBuffer(3 * held) // with markup and escapes; a buffer that outgrew its pool would not be reused for the next response
 	body, err := r.protocol.appendResponse(buf.AvailableBuffer(), name, resp, r.requestID)
 	if err != nil {
 		return r.failEncoding(err)
