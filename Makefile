@@ -199,7 +199,7 @@ jepsen-long: ## faults on seven real nodes for JEPSEN_TIME, optionally with JEPS
 	@mkdir -p out
 	go test -count=1 -v -run 'TestLong$$' -timeout 0 -artifacts -outputdir $(CURDIR)/out ./jepsen -long $(JEPSEN_TIME) -seed $(JEPSEN_SEED) -bug '$(JEPSEN_BUG)'
 
-bench: ## benchmark against the null server and NATS, in 40 minutes; BENCH=--quick is a trial, BENCH='--out docs' updates docs/performance.md
+bench: ## benchmark against the null server and NATS, in 45 minutes; BENCH=--quick is a trial, BENCH='--out docs' updates docs/performance.md
 	go build -o bin/ ./cmd/sqsd ./cmd/sqsbench
 	go build -C cmd/sqsbench/natsload -o $(CURDIR)/bin/ . github.com/nats-io/nats-server/v2
 	./bin/sqsbench suite --rounds 7 --duration 2s --warmup 500ms $(BENCH)
