@@ -16,7 +16,12 @@ func TestWorkIsBounded(t *testing.T) {
 		{"send to another queue", func(w *world, r *Replica) { w.do(r, sendTo("busy", "m")) }},
 		{"receive from another queue", func(w *world, r *Replica) { w.do(r, longPoll("busy")) }},
 		{"wake a poll", func(w *world, r *Replica) { w.do(r, sendTo("idle-0", "m")); submit(r, longPoll("idle-0")); w.settle() }},
-		{"cancel a poll", func(w *world, r *Replica) { c := submit(r, longPoll("idle-0")); w.settle(); r.Cancel(&c.Call); w.settle() }},
+		{"cancel a poll", func(w *world, r *Replica) {
+			c := submit(r, longPoll("idle-0"))
+			w.settle()
+			r.Cancel(&c.Call)
+			w.settle()
+		}},
 		{"receive nothing", func(w *world, r *Replica) { w.do(r, &wire.ReceiveMessageRequest{QueueRef: refTo("idle-0")}) }},
 		{"tick", func(w *world, r *Replica) { w.run(r.cfg.Tick) }},
 		{"status", func(_ *world, r *Replica) { r.Status() }},
