@@ -24,6 +24,7 @@ const (
 type catchUp struct {
 	began, reported time.Duration // reported is 0 before the first log line
 	snapshot        bool          // the member was sent a snapshot
+	incarnation     uint64        // the member's, when the snapshot began
 	done            uint64        // bytes received, apart from those of a snapshot in progress
 	stalled         int           // ticks without progress
 	meter           catchup.Meter

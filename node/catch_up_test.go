@@ -141,6 +141,40 @@ func TestStatusReportsTheProgressOfASnapshot(t *testing.T) {
 	}
 }
 
+// newUninstalledSnapshot returns a cluster in which node 3 has acknowledged a whole snapshot, but its stalled log has yet to record that.
+func newUninstalledSnapshot(t *testing.T) *absence {
+	a := newAbsence(t)
+	a.endWithSnapshot()
+	a.replicas[2].stallDisk()
+	for a.leader().outgoingTo(3) != nil {
+		if a.run(time.Second); a.now > time.Hour {
+			t.Fatal("the snapshot does not end")
+		}
+	}
+	return a
+}
+
+func TestLateRejectionDoesNotRepeatASnapshot(t *testing.T) {
+	a := newUninstalledSnapshot(t)
+	leader := a.leader()
+	leader.Deliver(3, raftFrame(t, &raftpb.Message{
+		Type: raftpb.MsgAppResp.Enum(), From: new(uint64(3)), To: new(uint64(1)), Term: new(leader.lead.term),
+		Index: new(leader.peer(3).has), Reject: new(true), RejectHint: &a.left,
+	}))
+	if leader.Advance(); leader.outgoingTo(3) != nil {
+		t.Error("the leader sends another snapshot")
+	}
+}
+
+func TestSnapshotIsRepeatedIfARestartPreventsItsInstallation(t *testing.T) {
+	a := newUninstalledSnapshot(t)
+	a.replicas[2].env.Disk.Log = a.replicas[2].env.Disk.Log.(stalledStore).Store
+	a.reconfigure(3, func(*Config) {})
+	if a.run(time.Second); a.leader().outgoingTo(3) == nil {
+		t.Error("the leader does not send another snapshot")
+	}
+}
+
 func TestLeaderBalancingWaitsForASnapshot(t *testing.T) {
 	a := newAbsence(t)
 	a.replicas[0].Drain(true)

@@ -89,7 +89,8 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 	}, r.elapsed())
 	r.cfg.Budget.addSnapshots(1)
 	s.prepared, s.outgoing = nil, append(s.outgoing, o)
-	r.peer(to.Node()).has, r.catchUps[to.Node()] = o.id.Index, &catchUp{began: r.elapsed(), snapshot: true}
+	p := r.peer(to.Node())
+	p.has, r.catchUps[to.Node()] = o.id.Index, &catchUp{began: r.elapsed(), snapshot: true, incarnation: p.incarnation}
 	r.measureCatchUp(to.Node())
 	r.continueSnapshots()
 }
@@ -114,12 +115,19 @@ func (r *Replica) receiveChunkAck(from NodeID, head snapshot.Head) {
 	}
 }
 
-// isStaleAck reports whether a message acknowledges truncated entries, but does not tell its sender's position. Raft would
-// continue from those entries, and so send a needless snapshot. Either the sender has since received a whole snapshot, or the message has
-// no index: that is raft's response to a message of an earlier term, which a re-elected leader receives in its new term.
+// isStaleAck reports whether a response to an append understates its sender's position, so that raft would send a needless snapshot.
+// Either the sender has since received a whole snapshot, or the message has no index: that is raft's response to a message of an earlier
+// term, which a re-elected leader receives in its new term.
 func (r *Replica) isStaleAck(from NodeID, m *raftpb.Message) bool {
-	return m.GetType() == raftpb.MsgAppResp && !m.GetReject() && m.GetTerm() == r.lead.term && m.GetIndex() < r.log.Meta().Index &&
-		(m.GetIndex() == 0 || r.wasSentSnapshot(from) && r.outgoingTo(from) == nil)
+	if m.GetType() != raftpb.MsgAppResp || m.GetTerm() != r.lead.term {
+		return false
+	}
+	hasSnapshot := r.wasSentSnapshot(from) && r.outgoingTo(from) == nil
+	if m.GetReject() { // a member that restarts before it has installed the snapshot does need another
+		p := r.peer(from)
+		return hasSnapshot && m.GetIndex() <= p.has && p.incarnation == r.catchUps[from].incarnation
+	}
+	return m.GetIndex() < r.log.Meta().Index && (m.GetIndex() == 0 || hasSnapshot)
 }
 
 // tickSnapshots retransmits overdue chunks, and abandons the snapshots that are stuck or have become useless.
