@@ -66,8 +66,8 @@ func (l lostZone) hasCause() bool {
 
 func (l lostVoter) hasCause() bool {
 	p, w := l.dropped, l.dropped.world
-	return w.causes.hadNoSpace(p) && w.leavers.mayLeave(p.marker.Node) || w.operator.keepsTooFew() ||
-		w.disaster.isDeclared(p.marker.Node) || w.faults.divergence.explains(lostZone(l))
+	return (w.causes.hadNoSpace(p) || w.Now() < w.leavers.irreplaceableUntil) && w.leavers.mayLeave(p.marker.Node) ||
+		w.operator.keepsTooFew() || w.disaster.isDeclared(p.marker.Node) || w.faults.divergence.explains(lostZone(l))
 }
 
 // staleDecision is how long after its reason has ended a decision of the controller may take effect.
@@ -80,11 +80,18 @@ type leavers struct {
 	until map[node.NodeID]time.Duration // when the node became active again, or engine.Forever
 
 	outgrown []node.NodeID // see noteMarker
+	// A removal that was requested while too few nodes stayed can take effect until irreplaceableUntil, although one has rejoined.
+	irreplaceableUntil time.Duration
 }
 
 func newLeavers(w *World) *leavers {
 	l := &leavers{world: w, asked: map[node.NodeID]bool{}, until: map[node.NodeID]time.Duration{}}
 	w.on.memberCommand.Subscribe(func(c memberCommand) { l.asked[c.id] = l.asked[c.id] || c.name == "remove" || c.name == "empty" })
+	w.on.Quarantined.Subscribe(func(node.NodeID) {
+		if w.operator.keepsTooFew() {
+			l.irreplaceableUntil = w.Now() + lateRequest
+		}
+	})
 	w.on.RegistryChanged.Subscribe(func(r *controller.Registry) {
 		for _, n := range r.Nodes {
 			switch p := w.byNode(n.ID); {
