@@ -2,6 +2,7 @@ package spec
 
 import (
 	"slices"
+	"strings"
 
 	"sqsd/model"
 	"sqsd/wire"
@@ -31,9 +32,23 @@ func (s *Spec) rollBack(req *model.Rollback, kept *Spec) {
 		g.discarded[key] = &lost
 	}
 	if *s = *kept; s.split.leaving != nil {
-		s.split.leaving = clone(s.split.frozen) // the new shard may have changed the original
+		s.refreeze()
 	}
 	s.learnOutcomes() // the survivor's log may end with a Settle that only the recovery commits
+}
+
+// refreeze restores the frozen queue, which the new shard may have changed. It keeps the IDs that backups have revealed since the freeze.
+func (s *Spec) refreeze() {
+	old, q := s.split.leaving, clone(s.split.frozen)
+	for id, known := range s.ids { // order: entries are independent
+		if known.queue != old || strings.HasPrefix(id, unseenPrefix) {
+			continue
+		}
+		if i := slices.IndexFunc(q.messages, func(m *message) bool { return m.position == known.position }); i >= 0 {
+			q.messages[i].id, s.ids[id] = id, q.messages[i]
+		}
+	}
+	s.split.leaving = q
 }
 
 // learnOutcomes updates a shard between its rollback and its next epoch, while targets report outcomes to its discarded state.
