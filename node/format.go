@@ -229,7 +229,12 @@ func (r *Replica) proposeUpgrade() {
 }
 
 // shardFormat returns the format that the shard writes, as far as this node knows.
-func (r *Replica) shardFormat() Format { return max(r.applied.Format, r.leaderFormat) }
+func (r *Replica) shardFormat() Format {
+	if r.lead.ready { // a recovery may have undone an upgrade that an earlier leader announced
+		return r.applied.Format
+	}
+	return max(r.applied.Format, r.leaderFormat)
+}
 
 // KnownFormat returns the shard's format according to its leaders. Unlike the status, it is valid on a node without a replica.
 func (r *Replica) KnownFormat() Format { return r.shardFormat() }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -66,7 +67,7 @@ func TestPipelineDeduplicatesRetry(t *testing.T) {
 }
 
 func TestPipelineKeepsOrderAfterSkippedEntry(t *testing.T) {
-	w, r := newQueueWorld(t, func(c *Config) { c.Limits.DueBatch = 1 })
+	w, r := newQueueWorld(t, func(c *Config) { c.Limits.DueBatch, c.Format = 1, codec.FormatDueSteps-1 })
 	w.do(r, &wire.CreateQueueRequest{QueueName: "timers", Attributes: wire.Pairs{{Name: wire.AttrDelaySeconds, Value: "1"}}})
 	for range 2 {
 		w.do(r, sendTo("timers", "m"))
@@ -83,6 +84,16 @@ func TestPipelineKeepsOrderAfterSkippedEntry(t *testing.T) {
 	w.settle()
 	if bodies := got.bodies(t); !slices.Equal(bodies, []string{"1", "2", "3", "4"}) {
 		t.Errorf("the queue holds %v, want [1 2 3 4]", bodies)
+	}
+}
+
+func TestLeaderIgnoresUpgradeThatARecoveryHasUndone(t *testing.T) {
+	w, r := newQueueWorld(t, func(c *Config) { c.Format = codec.FormatRecovery })
+	r.leaderFormat = NewestFormat
+	before := r.log.Last()
+	submit(r, &wire.TagQueueRequest{QueueRef: wire.QueueRef{Name: "q"}, Tags: wire.Pairs{{Name: wire.RetryBackoffTag, Value: "1s"}}})
+	if w.settle(); r.log.Last() != before {
+		t.Errorf("an entry in format %d has a command of a newer format", r.applied.Format)
 	}
 }
 
