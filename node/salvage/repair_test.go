@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -228,7 +229,7 @@ func (w *workload) checkRemaining(lost map[string]bool, logIsComplete, ambiguous
 // tuning changes the configuration of the server.
 type tuning func(*node.Config)
 
-func oneDuePerEntry(c *node.Config) { c.Limits.DueBatch = 1 }
+func oneDuePerEntry(c *node.Config) { c.Limits.DueBatch, c.Format = 1, codec.FormatDueSteps-1 }
 
 // repairAfter runs corruptAfter, repairs the state and reopens the server on it.
 func repairAfter(t *testing.T, before func(*workload), lose func(key, value string) bool, after func(*workload), tune ...tuning) *workload {

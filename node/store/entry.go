@@ -99,7 +99,7 @@ func EntryFormat(e *raftpb.Entry) codec.Format {
 
 // Run advances a machine to the entry's time, then decodes each command and passes it to apply.
 //
-// If more work was due than one entry may do, the machine's clock stops short of the entry's time. Commands must not run earlier than their
+// Before format 7, the machine's clock stops short of the entry's time if too much work is due. Commands must not run earlier than their
 // stamp, or a timeout that starts now would end too soon. In that case all commands are skipped and ran is false. The entries that were
 // pipelined behind a skipped entry are skipped too, so that their commands do not overtake it.
 func (h *EntryHeader) Run(m *queue.Machine, commands [][]byte, apply func(i int, cmd wire.Request)) (ran bool, err error) {
