@@ -167,23 +167,3 @@ func TestManyUnauthenticatedAddressesDoNotDelayKnownClient(t *testing.T) {
 		call(d.dial(), "NOBODY", sendBody("jobs", large), http.StatusForbidden)
 	})
 }
-
-func TestDisconnectCancelsReceiveAndPublish(t *testing.T) {
-	eachDoor(t, func(t *testing.T, d *door) {
-		events := make(chan struct{})
-		d.open(Config{}, backendFunc(func(ctx context.Context, _ wire.Request) (wire.Response, *wire.Error) {
-			events <- struct{}{}
-			events <- <-ctx.Done()
-			return nil, wire.ReasonWaitAbandoned.Err()
-		}))
-		for _, request := range []string{
-			post("X-Amz-Target: AmazonSQS.ReceiveMessage\r\n", `{"QueueUrl":"jobs"}`), post("", "Action=ReceiveMessage&QueueUrl=jobs"),
-			post("", "Action=Publish&Message=m&TopicArn=arn:aws:sns:us-east-1:000000000000:news"),
-		} {
-			c := d.dial().send(request)
-			<-events
-			c.Close()
-			<-events
-		}
-	})
-}

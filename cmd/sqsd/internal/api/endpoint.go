@@ -116,9 +116,15 @@ func (e *Endpoint) Serve(l net.Listener, backend wire.Backend, operations http.H
 		connectionOf(r.Context()).begin(r)
 		routes.ServeHTTP(w, r)
 	})
-	fast := fastpath.Listen(e.cfg.Certificate.Listen(listener{limited, e}), &e.http)
+	fast := fastpath.Listen(e.cfg.Certificate.Listen(listener{limited, e}), &e.http, mayWait)
 	e.fastPath.Store(fast)
 	return e.http.Serve(fast)
+}
+
+// mayWait reports whether a request may be a long poll. In the Query protocol only the body says so.
+func mayWait(r *http.Request) bool {
+	target := httpapi.Field(r.Header, "X-Amz-Target")
+	return target == "" || strings.HasSuffix(target, ".ReceiveMessage")
 }
 
 // Shutdown drains connections, stops accepting requests, and waits for those in progress up to a timeout. While it drains, every response

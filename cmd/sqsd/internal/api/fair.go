@@ -25,10 +25,6 @@ func (f fair) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Er
 	if !c.isTrusted(c.identity) {
 		defer c.release() // before the response, which the client may never read
 	}
-	// Watching takes a goroutine, so it is for requests that may wait for long at their leader. Flow control watches those that wait here.
-	if _, receives := req.(*wire.ReceiveMessageRequest); receives || req.Resource().Kind == wire.TopicKind {
-		c.Watch()
-	}
 	return f.backend.Do(ctx, req)
 }
 

@@ -154,7 +154,7 @@ func (c *conn) respond() (keepAlive bool) {
 	defer func() { _ = recover() }() // the handler logs its own panics; the connection closes
 	r := c.req
 	r.URL.Path, r.RequestURI, r.Host, r.ContentLength = c.head.path, c.head.path, c.head.host, c.head.length
-	c.body.remaining, c.body.failed = c.head.length, false
+	c.body.remaining, c.body.failed, c.body.mayBlock = c.head.length, false, c.l.mayBlock(r)
 	if int64(c.in.Buffered()) < r.ContentLength {
 		c.SetReadDeadline(time.Now().Add(c.l.server.ReadTimeout))
 	}
@@ -174,6 +174,7 @@ type body struct {
 	conn      *conn
 	remaining int64         // unread bytes
 	failed    bool          // a read failed, so the next request cannot be found
+	mayBlock  bool          // the request is watched once it has been read
 	watchDone chan struct{} // closed when the watcher exits; nil if none was started
 }
 
@@ -189,6 +190,9 @@ func (b *body) Read(p []byte) (n int, err error) {
 		}
 		b.failed = err != nil
 		return n, err
+	}
+	if b.mayBlock {
+		b.Watch()
 	}
 	return 0, io.EOF
 }

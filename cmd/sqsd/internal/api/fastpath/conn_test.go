@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -37,7 +38,7 @@ func TestStalledClientHitsHeaderReadOrIdleTimeout(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server, l, start := httpServer(echo, idle), make(pipeListener), time.Now()
 				server.ReadHeaderTimeout, server.ReadTimeout = header, read
-				go server.Serve(Listen(l, server))
+				go server.Serve(Listen(l, server, func(*http.Request) bool { return false }))
 				defer server.Close()
 				accepted, client := net.Pipe()
 				if secure {

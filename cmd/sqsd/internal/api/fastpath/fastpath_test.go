@@ -59,7 +59,7 @@ func serve(t testing.TB, fast, secure bool, handler http.HandlerFunc) *server {
 		l = tls.NewListener(l, config)
 	}
 	if fast {
-		s.fast = Listen(l, h)
+		s.fast = Listen(l, h, func(r *http.Request) bool { return r.URL.Path == "/wait" })
 		l = s.fast
 	}
 	go h.Serve(l)
@@ -198,7 +198,7 @@ func TestTLSPortRejectsPlainHTTP(t *testing.T) {
 // overPipe serves one connection in memory, with TLS unless config is nil. It returns the client's end, and a channel that receives the
 // server's end if it is passed to net/http.
 func overPipe(server *http.Server, config *tls.Config) (client net.Conn, fallbacks <-chan net.Conn) {
-	l := &Listener{server: server, fallbacks: make(chan net.Conn, 1)}
+	l := &Listener{server: server, mayBlock: func(*http.Request) bool { return false }, fallbacks: make(chan net.Conn, 1)}
 	accepted, client := net.Pipe()
 	if config != nil {
 		accepted = tls.Server(accepted, config)
@@ -301,7 +301,6 @@ func TestDisconnectCancelsBlockedRequest(t *testing.T) {
 		started, canceled := make(chan struct{}), make(chan struct{})
 		s := serve(t, true, secure, func(_ http.ResponseWriter, r *http.Request) {
 			io.Copy(io.Discard, r.Body)
-			r.Body.(Watcher).Watch()
 			close(started)
 			<-r.Context().Done()
 			close(canceled)
@@ -320,10 +319,7 @@ func TestDisconnectCancelsBlockedRequest(t *testing.T) {
 
 func TestDisconnectWatcherPreservesPipelinedRequests(t *testing.T) {
 	eachTransport(t, func(t *testing.T, secure bool) {
-		s := serve(t, true, secure, func(w http.ResponseWriter, r *http.Request) {
-			echo(w, r)
-			r.Body.(Watcher).Watch()
-		})
+		s := serve(t, true, secure, echo)
 		text := bytes.Repeat([]byte(post("/wait", "", "a")), 50)
 		if n := strings.Count(s.exchange(t, text), "200 false"); n != 50 {
 			t.Errorf("%d responses, want 50", n)

@@ -11,6 +11,7 @@ import (
 type Listener struct {
 	net.Listener
 	server     *http.Server
+	mayBlock   func(*http.Request) bool
 	fallbacks  chan net.Conn
 	acceptErrs chan error
 	closed     chan struct{}
@@ -25,10 +26,10 @@ type Listener struct {
 // server.Serve.
 //
 // The server needs a Handler, which must log its own panics, ConnContext, all four timeouts, and ConnState, which the fast path calls only
-// with StateIdle. A handler that may block for long must use its [Watcher].
-func Listen(l net.Listener, server *http.Server) *Listener {
+// with StateIdle. mayBlock reports whether a request may block for long: its context is canceled when the client disconnects.
+func Listen(l net.Listener, server *http.Server, mayBlock func(*http.Request) bool) *Listener {
 	fast := &Listener{
-		Listener: l, server: server,
+		Listener: l, server: server, mayBlock: mayBlock,
 		fallbacks: make(chan net.Conn), acceptErrs: make(chan error), closed: make(chan struct{}), conns: map[*conn]struct{}{},
 	}
 	go fast.acceptLoop()
