@@ -55,7 +55,10 @@ func (all *gaps) add(ordinal, oldest uint64) {
 
 // addRun records the whole blocks of a run without messages, and merges them with their neighbors.
 func (all *gaps) addRun(r run) {
-	if r = (run{blockOf(r.first + gapBlock - 1).first, blockOf(r.end).first}); r.first >= r.end {
+	if r.end = blockOf(r.end).first; r.first >= r.end { // clients choose ordinals, which could overflow below
+		return
+	}
+	if r.first = blockOf(r.first + gapBlock - 1).first; r.first == r.end {
 		return
 	}
 	s := *all

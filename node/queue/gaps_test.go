@@ -62,3 +62,12 @@ func TestFullGapsMakeRoomWhenTheOldestMessageAdvances(t *testing.T) {
 		t.Errorf("%d and then %d gaps, want %d and 1", before, len(all), maxGaps)
 	}
 }
+
+func TestGapAtTheLargestOrdinalsHidesNoMessage(t *testing.T) {
+	s := newBusyShard(t)
+	q := s.delay("q", 1, 0)
+	s.storedAt(q, 1<<64-2) // as for a forged receipt handle
+	if _, found := s.storedFrom(q, 0); !found {
+		t.Errorf("the gaps %v hide the queue's message", q.gaps)
+	}
+}

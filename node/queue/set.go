@@ -127,7 +127,7 @@ func (s *set[E, P]) readPage(m *Machine, keyspace uint64) {
 	if m.err != nil {
 		return
 	}
-	s.more = false
+	s.head, s.start, s.more = slices.Delete(s.head, 0, s.start), 0, false
 	if only := s.bound; s.count == 1 && m.get(elementKey(m.key[:0], keyspace, P(&only)), P(&only)) {
 		s.head = append(s.head, only)
 		return
