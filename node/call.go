@@ -102,7 +102,7 @@ func (s *service) route(c *Call) {
 }
 
 func (s *service) park(c *Call) {
-	c.holder = nil
+	c.holder, c.prepared = nil, prepared{} // a waiting send holds its messages only once
 	c.reached(s, stageParked)
 	s.calls.parked = append(s.calls.parked, c)
 	if len(s.calls.parked) == 1 && s.isOutside() && s.elapsed()-c.arrived-c.Waited < s.cfg.Tick/2 { // a new call need not wait for a tick
