@@ -149,7 +149,7 @@ func (p *pair) round(t *rapid.T) {
 	if p.format == newestFormat-1 && rapid.IntRange(0, 2).Draw(t, "upgrade") == 0 {
 		p.format++
 		p.spec.SetFormat(p.format)
-		p.begin(t)
+		p.round(t)
 	}
 }
 
