@@ -3,6 +3,7 @@ package salvage
 import (
 	"math"
 	"slices"
+	"strconv"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -47,7 +48,7 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	case *wire.SetQueueAttributesRequest:
 		if isRecreated { // the change may originally have been rejected, so ignore settings that could lose messages
 			set := *c
-			set.Attributes = permissive(c.Resource().Name, c.Attributes).Without(wire.AttrMessageRetentionPeriod)
+			set.Attributes = permissive(c.Resource().Name, c.Attributes)
 			cmd = &set
 		}
 	}
@@ -146,9 +147,9 @@ func (r *redo) recreate(machine *queue.Machine, name string, cmd wire.Request) {
 	}
 }
 
-// permissive replaces the given attributes with ones under which a queue accepts every message.
+// permissive replaces the given attributes with ones under which a queue accepts and retains every message.
 func permissive(queue string, given wire.Pairs) wire.Pairs {
-	given = given.Without(wire.AttrMaximumMessageSize)
+	given = given.Without(wire.AttrMaximumMessageSize).With(wire.AttrMessageRetentionPeriod, strconv.Itoa(wire.MaxRetentionSeconds))
 	if wire.IsFIFO(queue) {
 		given = given.With(wire.AttrContentBasedDedup, "true").With(wire.AttrDedupScope, "messageGroup")
 	}

@@ -546,6 +546,23 @@ func TestRepairAppliesReproposalOnce(t *testing.T) {
 	}
 }
 
+func TestRepairKeepsMessagesAfterRetentionWasRaised(t *testing.T) {
+	const lost, name = "was-empty", "later"
+	retention := func(seconds string) wire.Pairs { return wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: seconds}} }
+	w := repairAfter(t, func(w *workload) {
+		w.create(lost)
+	}, func(_, value string) bool { return strings.Contains(value, lost) }, func(w *workload) {
+		do(t, w.r, &wire.CreateQueueRequest{QueueName: name, Attributes: retention("60")})
+		do(t, w.r, &wire.SetQueueAttributesRequest{QueueRef: refTo(name), Attributes: retention("86400")})
+		w.sendAll(name, "m")
+		w.now += 100_000
+		w.sendAll(name, "n")
+	})
+	if got := w.receive(name, true); !slices.Equal(got, []string{"m", "n"}) {
+		t.Errorf("received %q, want both messages", got)
+	}
+}
+
 func TestRepairKeepsImportIntoLostQueue(t *testing.T) {
 	const name = "was-empty"
 	imported, err := (&queue.BackupMessage{Queue: name, ID: "00000000-0000-4000-8000-000000000001", Sent: 1_000_000, Body: "m"}).Transfer()
