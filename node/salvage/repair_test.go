@@ -548,7 +548,9 @@ func TestRepairAppliesReproposalOnce(t *testing.T) {
 
 func TestRepairKeepsMessagesAfterRetentionWasRaised(t *testing.T) {
 	const lost, name = "was-empty", "later"
-	retention := func(seconds string) wire.Pairs { return wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: seconds}} }
+	retention := func(seconds string) wire.Pairs {
+		return wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: seconds}}
+	}
 	w := repairAfter(t, func(w *workload) {
 		w.create(lost)
 	}, func(_, value string) bool { return strings.Contains(value, lost) }, func(w *workload) {
