@@ -14,7 +14,7 @@ import (
 // A guard against a wrong clock must postpone only what is in doubt, and must end. These trials use the five nodes of
 // phase_clock_minority.go.
 
-// bootWithDueTimers starts a minority with the right time. Its leader needs several entries to pass the downtime.
+// bootWithDueTimers starts a minority with the right time. Its queue needs several steps to catch up.
 func (t *clockTrial) bootWithDueTimers() {
 	t.story = "two nodes of five started first, with many due timers"
 	for _, n := range t.nodes {

@@ -25,7 +25,7 @@ type Shard struct {
 	Previous, Next wire.Time
 	// LedSince and At are monotonic times: the start of the leadership, and now.
 	LedSince, At time.Duration
-	// Stamped is set once an entry of this leadership is applied. Previous may still be old, because an entry fires only so many timers.
+	// Stamped is set once an entry of this leadership is applied. Previous may still be old, if that entry was skipped.
 	Stamped bool
 	// Adopted is a time to which the leader has jumped because another shard is ahead. No message ages by that jump, however small.
 	Adopted wire.Time
