@@ -67,7 +67,11 @@ var queueAttributes = map[string]queueAttribute{
 	AttrLastModifiedTimestamp:  {},
 	AttrQueueARN:               {},
 	AttrPaused:                 {canonical: validPause},
+	AttrRetryNow:               {absent: "true", canonical: onlyTrue},
+	AttrMessagesInBackoff:      {},
 	AttrRetryBackoff:           {},
+	AttrDeliveryRate:           {},
+	AttrMaxInFlight:            {},
 }
 
 // DefaultAttributes returns the settable attributes of a queue created without any.
@@ -152,7 +156,7 @@ func canonicalAttributes(attributes Pairs, fifo bool) *Error {
 		p := &attributes[i]
 		a := queueAttributes[p.Name]
 		switch {
-		case p.Name == AttrRetryBackoff:
+		case IsSettingTag(p.Name):
 			return Errorf(InvalidAttributeName, "The attribute %s is read-only. Set the queue's tag of that name.", p.Name)
 		case a.canonical == nil:
 			return UnknownAttribute(p.Name)
@@ -189,7 +193,7 @@ func boolean(name, value string) (string, *Error) {
 	return oneOf("true", "false")(name, strings.ToLower(value))
 }
 
-// onlyTrue validates a flag that is set at creation and can never be turned off.
+// onlyTrue validates a flag that cannot be turned off.
 func onlyTrue(name, value string) (string, *Error) {
 	return oneOf("true")(name, strings.ToLower(value))
 }

@@ -11,8 +11,7 @@ import (
 	"time"
 )
 
-// RetryBackoffTag is the queue tag that sets a [Backoff]. It is a tag so that provisioning tools can set it, and so that their files still
-// deploy to AWS. Setting it copies its value to [AttrRetryBackoff], which is what takes effect.
+// RetryBackoffTag is the one of the [SettingTags] that sets a [Backoff].
 const RetryBackoffTag = "sqsd:retry-backoff"
 
 // MaxBackoff is the longest delay of a [Backoff].
@@ -119,15 +118,6 @@ func (b Backoff) String() string {
 	}
 	return fmt.Sprintf("initial=%s factor=%v max=%s jitter=%v",
 		formatDuration(b.Initial), float64(b.Factor)/100, formatDuration(b.Max), float64(b.Jitter)/100)
-}
-
-// checkBackoffTag rejects an invalid [RetryBackoffTag] among a queue's new tags.
-func checkBackoffTag(tags Pairs) *Error {
-	text, _ := tags.Get(RetryBackoffTag)
-	if _, err := ParseBackoff(text); err != nil {
-		return BadValue(RetryBackoffTag, text, err.Error()+`. A valid value is "initial=10s factor=2 max=15m".`)
-	}
-	return nil
 }
 
 var leadingDays = regexp.MustCompile(`^([0-9]{1,4})d(.*)$`)

@@ -8,19 +8,28 @@ const (
 	// AttrPaused makes receives return nothing. SetQueueAttributes takes the values of [PauseEnd], and a queue has those of [FormatPause].
 	// A queue has the attribute only while it is paused.
 	AttrPaused = "sqsd:paused"
-	// AttrRetryBackoff is the read-only [Backoff] in effect. A [RetryBackoffTag] that an earlier release stored has not set it.
+	// AttrRetryNow, set to "true", ends the wait of the messages that are in backoff. It is never stored.
+	AttrRetryNow = "sqsd:retry-now"
+	// AttrMessagesInBackoff is the part of [AttrMessagesNotVisible] that waits for a retry. It is absent instead of 0.
+	AttrMessagesInBackoff = "sqsd:messages-in-backoff"
+
+	// These read-only attributes are the values in effect of the [SettingTags].
 	AttrRetryBackoff = "sqsd:retry-backoff"
+	AttrDeliveryRate = DeliveryRateTag
+	AttrMaxInFlight  = MaxInFlightTag
 )
 
 // IsExtension reports whether a queue attribute is one that SQS does not have.
-func IsExtension(name string) bool { return name == AttrPaused || name == AttrRetryBackoff }
+func IsExtension(name string) bool {
+	return name == AttrPaused || name == AttrRetryNow || name == AttrMessagesInBackoff || IsSettingTag(name)
+}
 
 // WithoutExtensions returns the attributes that SQS has too. It does not modify its argument.
 func WithoutExtensions(attributes Pairs) Pairs {
 	if !hasExtensions(attributes) {
 		return attributes
 	}
-	return attributes.Without(AttrPaused).Without(AttrRetryBackoff)
+	return slices.DeleteFunc(slices.Clone(attributes), func(p Pair) bool { return IsExtension(p.Name) })
 }
 
 func hasExtensions(attributes Pairs) bool {
@@ -31,14 +40,6 @@ func hasExtensions(attributes Pairs) bool {
 func SetsExtension(req Request) bool {
 	attributes, _ := queueDefinition(req)
 	return attributes != nil && hasExtensions(*attributes)
-}
-
-// BackoffTagIn returns the value that a request gives to a queue's [RetryBackoffTag], if it sets that tag.
-func BackoffTagIn(req Request) (text string, found bool) {
-	if _, tags := queueDefinition(req); tags != nil {
-		return tags.Get(RetryBackoffTag)
-	}
-	return "", false
 }
 
 // queueDefinition returns the queue attributes and queue tags that a request sets. Each is nil if the action has none.
@@ -56,9 +57,11 @@ func queueDefinition(req Request) (attributes, tags *Pairs) {
 
 // checkExtensions validates the extensions among the attributes of a backup.
 func checkExtensions(attributes Pairs) *Error {
-	backoff, _ := attributes.Get(AttrRetryBackoff)
-	if _, err := ParseBackoff(backoff); err != nil {
-		return BadAttribute(AttrRetryBackoff)
+	for _, name := range SettingTags() {
+		text, _ := attributes.Get(name)
+		if _, err := CanonicalSetting(name, text); err != nil {
+			return BadAttribute(name)
+		}
 	}
 	pause, _ := attributes.Get(AttrPaused)
 	_, err := validPause(AttrPaused, pause)

@@ -32,6 +32,8 @@ type PeekedMessage struct {
 	Message Message
 	// Undecryptable is set if this node cannot decrypt the message. The body then holds the reason.
 	Undecryptable bool `json:"Sealed,omitzero"`
+	// InBackoff is set for an InFlight message whose delivery has ended, and which waits for its retry.
+	InBackoff bool `json:",omitzero"`
 }
 
 // MessageState is the visibility state of a message. The numeric values are part of the data format and must not change.

@@ -51,6 +51,9 @@ func (r *CreateQueueRequest) content() *Error {
 	if _, found := r.Attributes.Get(AttrPaused); found {
 		return Errorf(InvalidAttributeName, "Unknown Attribute %s. Only SetQueueAttributes can pause a queue.", AttrPaused)
 	}
+	if _, found := r.Attributes.Get(AttrRetryNow); found {
+		return UnknownAttribute(AttrRetryNow)
+	}
 	if err := canonicalAttributes(r.Attributes, IsFIFO(r.QueueName)); err != nil {
 		if err.Code == OverLimit { // the API model does not list OverLimit for CreateQueue
 			err.Code = InvalidParameterValue
@@ -60,7 +63,7 @@ func (r *CreateQueueRequest) content() *Error {
 	if err := CheckAttributes(MergeAttributes(DefaultAttributes(IsFIFO(r.QueueName)), r.Attributes)); err != nil {
 		return err
 	}
-	return cmp.Or(checkBackoffTag(r.Tags), checkTags("tags", r.Tags))
+	return cmp.Or(checkSettingTags(r.Tags), checkTags("tags", r.Tags))
 }
 
 // Difference describes the first mismatch between the request and an existing queue, such as "attribute DelaySeconds", or returns "" if

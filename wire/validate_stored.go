@@ -3,7 +3,7 @@ package wire
 import "cmp"
 
 // ValidateStored is [Validate] for the content of a backup. It accepts a message from a topic, a policy that version 0.1.0 accepted, the
-// attributes that only the server sets, and a [RetryBackoffTag] from before that had a meaning.
+// attributes that only the server sets, and [SettingTags] from before those had a meaning.
 func ValidateStored(req Request) *Error {
 	if req, ok := req.(*SendMessageRequest); ok {
 		send := *req
@@ -18,10 +18,14 @@ func ValidateStored(req Request) *Error {
 			defer exempt(attributes, AttrPolicy)()
 		}
 		defer setAside(attributes, AttrPaused)()
-		defer setAside(attributes, AttrRetryBackoff)()
 	}
-	if text, found := BackoffTagIn(req); found && isTagValue(text) {
-		defer exempt(tags, RetryBackoffTag)()
+	for _, name := range SettingTags() {
+		if attributes != nil {
+			defer setAside(attributes, name)()
+		}
+		if text, found := TagIn(req, name); found && isTagValue(text) {
+			defer exempt(tags, name)()
+		}
 	}
 	return Validate(req)
 }

@@ -16,7 +16,14 @@ const (
 	VisibilityRelease VisibilityMode = "release"
 	// VisibilityExact skips the queue's retry backoff.
 	VisibilityExact VisibilityMode = "exact"
+	// VisibilityRetry ends the delivery, and puts the message into backoff for the timeout plus the queue's retry backoff.
+	VisibilityRetry VisibilityMode = "retry"
+	// VisibilityDefer is like VisibilityRetry, but also undoes the receive, like VisibilityRelease.
+	VisibilityDefer VisibilityMode = "defer"
 )
+
+// StartsBackoff reports whether the mode is [VisibilityRetry] or [VisibilityDefer]. A cluster below format 7 rejects those.
+func (m VisibilityMode) StartsBackoff() bool { return m == VisibilityRetry || m == VisibilityDefer }
 
 // String returns the value of the [VisibilityModeHeader].
 func (m VisibilityMode) String() string { return string(m) }
@@ -24,10 +31,10 @@ func (m VisibilityMode) String() string { return string(m) }
 // Check returns an error if the mode is unknown.
 func (m VisibilityMode) Check() *Error {
 	switch m {
-	case "", VisibilityExtend, VisibilityRelease, VisibilityExact:
+	case "", VisibilityExtend, VisibilityRelease, VisibilityExact, VisibilityRetry, VisibilityDefer:
 		return nil
 	}
-	return BadValue(VisibilityModeHeader, string(m), "Must be extend, release or exact.")
+	return BadValue(VisibilityModeHeader, string(m), "Must be extend, release, exact, retry or defer.")
 }
 
 // Request returns a batch that changes the visibility of one message in this mode.

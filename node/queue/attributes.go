@@ -18,8 +18,7 @@ type settings struct {
 	redrive                 redrive
 	// contentBased and perGroup are a FIFO queue's ContentBasedDeduplication and DeduplicationScope.
 	contentBased, perGroup bool
-	backoff                wire.Backoff
-	pauseEnd               wire.Time // 0 unless the queue is paused
+	extensions
 }
 
 func parseSettings(attributes wire.Pairs) (s settings, err *wire.Error) {
@@ -49,23 +48,13 @@ func parseSettings(attributes wire.Pairs) (s settings, err *wire.Error) {
 	return s, cmp.Or(err, s.parseExtensions(attributes))
 }
 
-func (s *settings) parseExtensions(attributes wire.Pairs) *wire.Error {
-	var err error
-	backoff, _ := attributes.Get(wire.AttrRetryBackoff)
-	if s.backoff, err = wire.ParseBackoff(backoff); err != nil {
-		return wire.BadAttribute(wire.AttrRetryBackoff)
-	}
-	pause, _ := attributes.Get(wire.AttrPaused)
-	if s.pauseEnd, err = wire.PauseEnd(pause, 0); err != nil {
-		return wire.BadAttribute(wire.AttrPaused)
-	}
-	return nil
-}
-
 // setQueueAttributes changes attributes atomically. A new retention period or FIFO delay also applies to existing messages.
 func (m *Machine) setQueueAttributes(q *queue, req *wire.SetQueueAttributesRequest) Result {
 	if err := m.changeAttributes(q, req); err != nil {
 		return rejected(err)
+	}
+	if _, found := req.Attributes.Get(wire.AttrRetryNow); found {
+		m.retryNow(q)
 	}
 	if m.setBehind(q, false); m.stopsClock {
 		m.stepLegacy(q)
@@ -88,6 +77,7 @@ func (m *Machine) changeAttributes(q *queue, req *wire.SetQueueAttributesRequest
 	}
 	q.attributes = attributes
 	m.changeSettings(q, settings)
+	q.bucket.refill(q.rate, m.now) // a paused queue has no timer for it
 	q.modified = m.now
 	m.saveCatalog(q)
 	if q.isFIFO {
@@ -106,6 +96,9 @@ func (m *Machine) queueAttributes(q *queue) wire.Pairs {
 		{Name: wire.AttrLastModifiedTimestamp, Value: strconv.FormatInt(int64(q.modified/second), 10)},
 		{Name: wire.AttrQueueARN, Value: m.arn(q.name)},
 	})
+	if n := q.inFlight.inBackoff.len(); n > 0 {
+		all = append(all, wire.Pair{Name: wire.AttrMessagesInBackoff, Value: strconv.Itoa(n)})
+	}
 	slices.SortFunc(all, func(a, b wire.Pair) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
@@ -116,22 +109,26 @@ func (m *Machine) tagQueue(q *queue, req *wire.TagQueueRequest) Result {
 	if err != nil {
 		return rejected(err)
 	}
-	return m.setTags(q, tags, m.withBackoffOf(req, q.attributes))
+	return m.setTags(q, tags, m.withSettingsOf(req, q.attributes))
 }
 
 func (m *Machine) untagQueue(q *queue, req *wire.UntagQueueRequest) Result {
 	attributes := q.attributes
-	if slices.Contains(req.TagKeys, wire.RetryBackoffTag) {
-		attributes = attributes.Without(wire.AttrRetryBackoff)
+	for _, name := range req.TagKeys {
+		if wire.IsSettingTag(name) {
+			attributes = attributes.Without(name)
+		}
 	}
 	return m.setTags(q, wire.RemoveTags(q.tags, req.TagKeys), attributes)
 }
 
 // setTags stores the tags of a queue or topic, together with the attributes that result from them.
 func (m *Machine) setTags(q *queue, tags, attributes wire.Pairs) Result {
-	if err := q.parseExtensions(attributes); err != nil {
+	var e extensions
+	if err := e.parseExtensions(attributes); err != nil {
 		return rejected(err)
 	}
+	q.setExtensions(e)
 	q.tags, q.attributes = tags, attributes
 	m.saveCatalog(q)
 	return done()

@@ -134,6 +134,7 @@ type queueCheck struct {
 
 func (c *queueCheck) checkCounts() error {
 	if o := c.other; o == nil || !reflect.DeepEqual(c.catalog, o.catalog) || c.settings != o.settings || c.counts != o.counts ||
+		c.inFlight.endedRounds != o.inFlight.endedRounds ||
 		!slices.Equal(c.sizes, o.sizes) || c.queue.due != o.due || c.seen != o.seen || !reflect.DeepEqual(c.tasks, o.tasks) {
 		return fmt.Errorf("counters differ: memory has %+v %+v, due at %d, the store has %+v", c.catalog, c.counts, c.queue.due, o)
 	}
@@ -149,7 +150,7 @@ func (c *queueCheck) checkInFlight() error {
 	if c.inFlight.len() != c.other.inFlight.len() || len(c.inFlight.byOrdinal) != c.inFlight.len() {
 		return fmt.Errorf("in-flight count differs: memory has %d, the store has %d", c.inFlight.len(), c.other.inFlight.len())
 	}
-	for _, s := range c.inFlight.byEnd.items {
+	for _, s := range c.inFlight.all() {
 		got, want := *s, state{}
 		if o := c.other.inFlight.find(s.ordinal); o != nil {
 			want = *o

@@ -213,11 +213,8 @@ func MinFormat(req wire.Request) byte {
 	if _, ok := req.(*RememberCommand); ok && req.Resource().Kind == wire.TopicKind {
 		return byte(codec.FormatExtendedBackups)
 	}
-	if wire.SetsExtension(req) {
-		return byte(codec.FormatExtensionAttributes)
-	}
-	if _, found := wire.BackoffTagIn(req); found && !IsImport(req) { // an older format would store the tag without effect
-		return byte(codec.FormatRetryBackoff)
+	if f := extensionFormat(req); f != 0 {
+		return byte(f)
 	}
 	if c := commandOf(req); c != nil {
 		return byte(c.since)
@@ -234,8 +231,7 @@ func OlderMisapplies(req wire.Request) bool {
 	case *AcceptCommand: // releases up to 0.5.0 do not check the records
 		return req.recordFormat() > codec.OldestFormat
 	}
-	_, setsBackoff := wire.BackoffTagIn(req)
-	return setsBackoff || wire.SetsExtension(req)
+	return extensionFormat(req) != 0
 }
 
 // Downgrade removes the optional parts of a request that a shard in the given format cannot log.
@@ -259,7 +255,7 @@ func Downgrade(req wire.Request, format codec.Format) {
 			req.Permitted = nil
 		}
 	case *wire.ChangeMessageVisibilityBatchRequest:
-		if format < codec.FormatVisibilityModes {
+		if format < codec.FormatVisibilityModes && !req.Mode.StartsBackoff() {
 			req.Mode = ""
 		}
 	}

@@ -49,7 +49,7 @@ func (m *Machine) classifyRetry(q *queue, a *attempt, mayReject bool) retryKind 
 	for _, o := range a.ordinals {
 		s := q.inFlight.find(o)
 		switch {
-		case s != nil && s.attempt == a.number && !s.changed:
+		case s != nil && s.attempt == a.number && !s.changed && !s.isInBackoff():
 		case mayReject && m.wasChanged(q, a, o):
 			return notRetryable
 		default:
@@ -78,7 +78,7 @@ func (m *Machine) retryReceive(q *queue, a *attempt, until wire.Time) (taken []*
 	for _, o := range a.ordinals {
 		s := q.inFlight.find(o)
 		m.unhide(q, s)
-		s.until = until + m.backoffAfter(q, s)
+		m.setTimeout(s, until, m.backoffAfter(q, s))
 		m.hide(q, s)
 		taken = append(taken, s)
 	}

@@ -107,7 +107,8 @@
 //
 //	core            queue.go, keys.go, machine.go, time.go, step.go, step_legacy.go, changes.go
 //	message state   message.go, state.go, fresh.go, group.go, turn.go, in_flight.go, delay.go, expiry.go, reprieve.go, size.go, catch_up.go
-//	requests        catalog.go, attributes.go, send.go, receive.go, visibility.go, handle.go, read.go, backoff.go, pause.go
+//	requests        catalog.go, attributes.go, send.go, receive.go, visibility.go, handle.go, read.go
+//	extensions      extensions.go, backoff.go, pause.go, rate.go
 //	retries         attempt.go, attempt_saved.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
 //	moves           deadletter.go, task.go, task_step.go, transfer.go, route.go, reroute.go, outbox.go, inbox.go
 //	topics          topic.go, subscription.go, publish.go, topic_status.go, topic_layouts.go, backup_topic.go

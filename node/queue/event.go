@@ -12,7 +12,7 @@ type Event struct {
 	ID, Body string    // Body is for Stored and Acknowledged; in an event with a Topic, ID is the one that Publish returned
 	Handle   string    // for Received
 	Until    wire.Time // for Received and VisibilityChanged: the end of the visibility timeout and any retry backoff
-	Backoff  wire.Time // for VisibilityChanged: the part of the time until then that is retry backoff
+	Backoff  wire.Time // for VisibilityChanged: the part of the time until then that is retry backoff; for Released: the wait
 	Topic    string    // for Acknowledged, Published and Undelivered
 	// Target is, for DeadLettered and Redriven, the queue in which the message is stored next. For Published and Undelivered in a
 	// subscription's dead-letter queue, it is the subscribed queue.
@@ -90,7 +90,7 @@ func (m *Machine) emitUndelivered(v *Transfer, why Cause, filter wire.Filter) {
 func (m *Machine) emitReceived(q *queue, taken []*state) {
 	if m.config.OnEvent != nil {
 		for _, s := range taken {
-			m.emit(q, s.ordinal, Event{Kind: Received, Handle: handle{q.nonce, s.ordinal, s.token}.String(), Until: s.until})
+			m.emit(q, s.ordinal, Event{Kind: Received, Handle: handle{q.nonce, s.ordinal, s.token}.String(), Until: s.visibleAt()})
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"slices"
 	"strings"
 
 	"sqsd/node/codec"
@@ -8,33 +9,63 @@ import (
 )
 
 // inFlightSet holds the state, but not the body, of every in-flight message of a queue. Receives stop adding to it at Limits.MaxInFlight.
-// Invariant: byOrdinal and byEnd contain the same messages.
+// Invariant: each message of byOrdinal is in exactly one of the heaps.
 type inFlightSet struct {
 	byOrdinal map[uint64]*state // nil until the first receive
-	byEnd     heap[*state]      // ordered by visibility deadline
-	expected  uint64            // the count from the counters record, which loading verifies
+	held      heap[*state]      // the messages whose visibility timeout runs
+	inBackoff heap[*state]
+	// endedRounds counts the requests to retry now. A message that enters backoff joins the next round, and is due at once when that ends.
+	endedRounds uint64
+	expected    uint64 // the count from the counters record, which loading verifies
 }
 
 func newInFlightSet() inFlightSet {
-	return inFlightSet{
-		byEnd: heap[*state]{
-			less: func(a, b *state) bool { return a.until < b.until || a.until == b.until && a.ordinal < b.ordinal },
-			slot: func(s *state) *int { return &s.slot },
-		},
+	byEnd := heap[*state]{
+		less: func(a, b *state) bool { return a.round < b.round || a.round == b.round && endsBefore(a, b) },
+		slot: func(s *state) *int { return &s.slot },
+	}
+	return inFlightSet{held: byEnd, inBackoff: byEnd}
+}
+
+func endsBefore(a, b *state) bool {
+	return a.until < b.until || a.until == b.until && a.ordinal < b.ordinal
+}
+
+func (f *inFlightSet) len() int { return f.held.len() + f.inBackoff.len() }
+
+// all returns the messages in no particular order.
+func (f *inFlightSet) all() []*state { return slices.Concat(f.held.items, f.inBackoff.items) }
+
+// first returns the message whose timeout or backoff ends first, or nil.
+func (f *inFlightSet) first() (s *state) {
+	if f.inBackoff.len() > 0 {
+		s = f.inBackoff.min()
+	}
+	if f.held.len() > 0 && (s == nil || !f.isRetriedNow(s) && endsBefore(f.held.min(), s)) {
+		s = f.held.min()
+	}
+	return s
+}
+
+func (f *inFlightSet) isRetriedNow(s *state) bool { return s.isInBackoff() && s.round <= f.endedRounds }
+
+// nextEnd returns when the first message is due, or never.
+func (f *inFlightSet) nextEnd() wire.Time {
+	switch s := f.first(); {
+	case s == nil:
+		return never
+	case f.isRetriedNow(s):
+		return 0
+	default:
+		return s.until
 	}
 }
 
-func (f *inFlightSet) len() int { return f.byEnd.len() }
-
-// first returns the message with the earliest deadline. The set must not be empty.
-func (f *inFlightSet) first() *state { return f.byEnd.min() }
-
-// nextEnd returns the earliest deadline, or never.
-func (f *inFlightSet) nextEnd() wire.Time {
-	if f.len() == 0 {
-		return never
+func (f *inFlightSet) heapOf(s *state) *heap[*state] {
+	if s.isInBackoff() {
+		return &f.inBackoff
 	}
-	return f.first().until
+	return &f.held
 }
 
 // find returns a message in flight, or nil.
@@ -53,12 +84,16 @@ func (f *inFlightSet) add(s *state) {
 		f.byOrdinal = map[uint64]*state{}
 	}
 	f.byOrdinal[s.ordinal] = s
-	f.byEnd.push(s)
+	f.heapOf(s).push(s)
 }
 
-// hide puts a message in flight until s.until. If that deadline has passed, the message becomes visible immediately.
+// hide indexes a detached message according to its deadlines: as held, as in backoff, or as visible if both have passed.
 func (m *Machine) hide(q *queue, s *state) {
+	if s.until <= m.now || s.isInBackoff() { // the latter in a repair, which starts the rounds again
+		s.until, s.backoff, s.round = s.visibleAt(), 0, q.inFlight.endedRounds+1
+	}
 	if s.until <= m.now {
+		s.round = 0
 		m.makeVisible(q, s)
 		return
 	}
@@ -70,18 +105,20 @@ func (m *Machine) hide(q *queue, s *state) {
 // unhide removes a message from the in-flight set without making it visible.
 func (m *Machine) unhide(q *queue, s *state) {
 	delete(q.inFlight.byOrdinal, s.ordinal)
-	q.inFlight.byEnd.remove(s)
+	q.inFlight.heapOf(s).remove(s)
 	s.slot = 0
 	m.store.Delete(numberKey(m.key[:0], q.keyspace, classInFlight, s.ordinal))
 }
 
-// endTimeouts makes up to limit messages whose visibility timeout has expired visible, and returns their number.
+// endTimeouts ends up to limit visibility timeouts and backoffs that are due, and returns their number.
 func (m *Machine) endTimeouts(q *queue, limit int) (n int) {
 	for ; n < limit && q.inFlight.nextEnd() <= m.now && m.err == nil; n++ {
 		s := q.inFlight.first()
-		m.emit(q, s.ordinal, Event{Kind: VisibilityExpired, At: s.until})
 		m.unhide(q, s)
-		m.makeVisible(q, s)
+		if s.until = min(s.until, m.now); s.visibleAt() <= m.now {
+			m.emit(q, s.ordinal, Event{Kind: VisibilityExpired, At: s.visibleAt()})
+		}
+		m.hide(q, s)
 	}
 	return n
 }

@@ -34,6 +34,7 @@ func (m *Machine) index(q *queue) {
 // changeSettings replaces the settings of an indexed queue.
 func (m *Machine) changeSettings(q *queue, s settings) {
 	m.indexes.sources.Delete(sourceKey(q.redrive.target, q.name))
+	q.setExtensions(s.extensions)
 	q.settings = s
 	m.index(q)
 }
@@ -79,17 +80,19 @@ func (x *indexes) countSubscriber(s *subscription, change int) {
 
 // tally is the part of a queue's [Status] that adds up over a shard.
 type tally struct {
-	visible, inFlight, delayed, bytes uint64
+	visible, inFlight, inBackoff, delayed, bytes uint64
 	Statistics
 }
 
 func (t *tally) add(o *tally) {
 	t.visible, t.inFlight, t.delayed, t.bytes = t.visible+o.visible, t.inFlight+o.inFlight, t.delayed+o.delayed, t.bytes+o.bytes
+	t.inBackoff += o.inBackoff
 	t.Statistics.add(&o.Statistics)
 }
 
 func (t *tally) subtract(o *tally) {
 	t.visible, t.inFlight, t.delayed, t.bytes = t.visible-o.visible, t.inFlight-o.inFlight, t.delayed-o.delayed, t.bytes-o.bytes
+	t.inBackoff -= o.inBackoff
 	t.Statistics.subtract(&o.Statistics)
 }
 
@@ -99,7 +102,7 @@ func (m *Machine) retally(q *queue) {
 		return
 	}
 	m.indexes.sum.subtract(&q.tallied)
-	q.tallied = tally{q.visible, uint64(q.inFlight.len()), q.delayed.count, q.bytes(), q.Statistics}
+	q.tallied = tally{q.visible, uint64(q.inFlight.len()), uint64(q.inFlight.inBackoff.len()), q.delayed.count, q.bytes(), q.Statistics}
 	m.indexes.sum.add(&q.tallied)
 }
 

@@ -95,15 +95,15 @@ func (m *Machine) maintainFilters(q *queue) {
 		return // the sets may not list all keys
 	}
 	// A stored group has a turn, unless it is a FIFO group with a message in flight or in transfer.
-	var blockers []*state
+	id, keys := filterID{q.keyspace, classGroup}, int(q.readyGroups())
 	if q.isFIFO {
-		blockers = q.inFlight.byEnd.items
+		keys += q.inFlight.len()
 	}
-	id, keys := filterID{q.keyspace, classGroup}, int(q.readyGroups())+len(blockers)
 	if m.needsFilter(id, keys) && (!q.isFIFO || !m.outboxes.hasMoves()) {
-		f := m.newFilter(id, keys)
-		for _, s := range blockers {
-			f.add(groupRecordKey(m.key[:0], q.keyspace, s.group))
+		if f := m.newFilter(id, keys); q.isFIFO {
+			for _, s := range q.inFlight.all() {
+				f.add(groupRecordKey(m.key[:0], q.keyspace, s.group))
+			}
 		}
 	}
 	buildFilter(m, id, func(t *turn) []byte { return groupRecordKey(m.key[:0], q.keyspace, t.group) }, &q.turns, &q.retries)

@@ -2,15 +2,33 @@ package queue
 
 import "sqsd/wire"
 
-// A queue is paused while it has wire.AttrPaused. A pause only stops receives from taking messages: sends, deletes, timers and move tasks
-// continue. A timer removes the attribute of a timed pause, which wakes long polls like any other event that makes messages receivable.
+// Three settings stop receives from taking messages. Sends, deletes, timers and move tasks continue.
+//
+//	setting                stops receives                     until
+//	wire.AttrPaused        while the queue has it             a request or a timer removes it
+//	wire.AttrDeliveryRate  while the bucket is empty          a timer refills it (rate.go)
+//	wire.AttrMaxInFlight   while consumers hold that many     a delivery ends
+//
+// Each of those ends wakes long polls, like any other event that makes messages receivable.
 
 func (q *queue) isPaused() bool { return q.pauseEnd != 0 }
 
-// nextResume returns when the queue's pause ends, or never.
+// allowance returns how many messages the settings let receives take.
+func (q *queue) allowance() int {
+	if q.isPaused() {
+		return 0
+	}
+	n := q.bucket.tokens(q.rate)
+	if q.maxHeld > 0 {
+		n = min(n, q.maxHeld-q.inFlight.held.len())
+	}
+	return max(0, n)
+}
+
+// nextResume returns when the queue's pause ends, or else when its empty bucket has a token, or never.
 func (q *queue) nextResume() wire.Time {
 	if !q.isPaused() {
-		return never
+		return q.bucket.nextToken(q.rate)
 	}
 	return q.pauseEnd
 }
@@ -27,7 +45,7 @@ func (m *Machine) withPauseEnd(attributes wire.Pairs) wire.Pairs {
 
 // endPause resumes a queue whose pause has ended, and returns the number of transitions.
 func (m *Machine) endPause(q *queue) int {
-	if q.nextResume() > m.now {
+	if !q.isPaused() || q.pauseEnd > m.now {
 		return 0
 	}
 	m.probe(ProbePauseEnded)

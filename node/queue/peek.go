@@ -29,7 +29,7 @@ func (m *Machine) visit(q *queue, from uint64, f func(wire.PeekedMessage) (more 
 			seen.Message.ReceiptHandle = ""
 		}
 		if now != wire.Visible {
-			seen.Until = s.until
+			seen.Until, seen.InBackoff = s.visibleAt(), s.isInBackoff()
 		}
 		return f(seen)
 	})

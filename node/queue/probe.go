@@ -14,7 +14,7 @@ var Probes = [...]string{
 	ProbeCancelling,
 	ProbeFreshPicked, ProbeWithdrawn, ProbeMigrated, ProbeMigrationAbandoned, ProbeArrived, ProbeForwarded,
 	ProbeDuplicatePublish, ProbeDeliveryForwarded, ProbeDeliveryDeadLettered, ProbeTransferHeld,
-	ProbeBackoff, ProbePausedReceive, ProbePauseEnded,
+	ProbeBackoff, ProbePausedReceive, ProbePauseEnded, ProbeLimitedReceive, ProbeRetriedNow,
 }
 
 // The probes of the state machine.
@@ -33,6 +33,8 @@ const (
 	ProbeBackoff           = "queue: retry backoff added to a visibility timeout"
 	ProbePausedReceive     = "queue: receive from a paused queue"
 	ProbePauseEnded        = "queue: timed pause ended"
+	ProbeLimitedReceive    = "queue: receive at a delivery limit"
+	ProbeRetriedNow        = "queue: messages in backoff retried on request"
 
 	ProbeStaleHandle          = "queue: handle of an earlier delivery"
 	ProbeGoneHandle           = "queue: handle of a removed message"

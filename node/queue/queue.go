@@ -80,7 +80,7 @@ type catalog struct {
 
 // Code implements codec.Record.
 func (r *catalog) Code(c *codec.Coder) {
-	c.Format(1)
+	hasLimits := c.Extension(codec.FormatDeliveryLimits, r.hasLimits()) // a split must not move them into an older format
 	c.String(&r.name)
 	c.Word(&r.nonce)
 	c.Uint(&r.keyspace)
@@ -88,7 +88,13 @@ func (r *catalog) Code(c *codec.Coder) {
 	c.Pairs(&r.tags)
 	c.Time(&r.created)
 	c.Time(&r.modified)
-	c.Time(&r.purged)
+	if c.Time(&r.purged); hasLimits != r.hasLimits() {
+		c.Fail(codec.ErrNumber)
+	}
+}
+
+func (r *catalog) hasLimits() bool {
+	return attributesFormat(r.attributes) >= codec.FormatDeliveryLimits
 }
 
 // stored returns the number of messages in the queue, excluding those in transfer to other shards.
@@ -97,12 +103,9 @@ func (q *queue) stored() int { return int(q.visible+q.delayed.count) + q.inFligh
 // receivable returns the number of ready messages that receives may take now.
 func (q *queue) receivable(maxInFlight int) int { return min(int(q.ready), q.capacity(maxInFlight)) }
 
-// capacity returns how many more messages may go in flight: none while the queue is paused or at the in-flight limit.
+// capacity returns how many more messages may go in flight, by the queue's settings and the quota.
 func (q *queue) capacity(maxInFlight int) int {
-	if q.isPaused() {
-		return 0
-	}
-	return max(0, maxInFlight-q.inFlight.len())
+	return min(q.allowance(), max(0, maxInFlight-q.inFlight.len()))
 }
 
 // nextDue returns when the queue's next timer fires, or never.
@@ -150,6 +153,7 @@ type counts struct {
 	// subscribed counts a topic's subscriptions, so that a lost one is detected.
 	subscribed uint64
 	fanOut     FanOut // used only by topics
+	bucket     bucket
 	dedupCounts
 	Statistics
 }
@@ -168,6 +172,8 @@ func (q countsRecord) layout() codec.Format {
 	switch {
 	case q.retries.count > 0 || q.newIsNext:
 		return codec.FormatRetryLine
+	case q.bucket != bucket{} || q.inFlight.endedRounds != 0:
+		return codec.FormatDeliveryLimits
 	case q.sorted.end != 0:
 		return codec.FormatSortedImports
 	case q.hasFormat5Fields():
@@ -229,6 +235,10 @@ func (q countsRecord) Code(c *codec.Coder) {
 	if format >= codec.FormatRetryLine {
 		codeSet(c, &q.retries)
 		c.Bool(&q.newIsNext)
+	}
+	if format >= codec.FormatDeliveryLimits {
+		q.bucket.code(c)
+		c.Uint(&q.inFlight.endedRounds)
 	}
 	if format > max(q.layout(), codec.FormatBoundedSteps) { // no release writes a newer layout than it needs
 		c.Fail(codec.ErrNumber)

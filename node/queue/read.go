@@ -104,8 +104,8 @@ func (m *Machine) Policy(r wire.Resource) string {
 	return ""
 }
 
-// Visible returns the number of receivable messages. It is 0 at the in-flight limit, and for a paused or nonexistent queue. For a FIFO
-// queue it is a lower bound; see group.receivable.
+// Visible returns the number of receivable messages. It is 0 at a limit, and for a paused or nonexistent queue. For a FIFO queue and
+// under a delivery rate it is a lower bound; see group.receivable and bucket.
 func (m *Machine) Visible(id ID) int {
 	if q := m.queues[id]; q != nil {
 		return q.receivable(m.limits.MaxInFlight)
@@ -134,8 +134,8 @@ func (m *Machine) VisibilitySeconds(id ID) int32 {
 func (m *Machine) NextVisible(id ID) (wire.Time, bool) {
 	if q := m.queues[id]; q != nil {
 		at := q.nextVisible(&m.reprieve)
-		if q.isPaused() && q.stored() > 0 {
-			at = q.pauseEnd
+		if resume := q.nextResume(); (q.isPaused() || resume != never) && q.stored() > 0 {
+			at = resume
 		}
 		return at, at != never
 	}

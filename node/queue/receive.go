@@ -23,6 +23,7 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 				"The receiveRequestAttemptId is not valid anymore since the receive call is not retryable."))
 		}
 	}
+	q.bucket.refill(q.rate, m.now)
 	limit := min(int(req.MaxNumberOfMessages.Or(1)), q.capacity(m.limits.MaxInFlight))
 	if limit <= 0 || q.ready == 0 {
 		return m.receiveNothing(q, req)
@@ -34,6 +35,7 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 	for _, s := range taken {
 		m.hide(q, s)
 	}
+	q.bucket.spend(q.rate, len(taken))
 	q.Received += uint64(len(taken))
 	return m.receiveResult(q, taken)
 }
@@ -59,8 +61,8 @@ func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 			}
 			token := m.newToken(s.ordinal)
 			m.replay.noteReceive(m, s, token)
-			s.recordReceive(m.now, until, token)
-			s.until += m.backoffAfter(q, s)
+			s.recordReceive(m.now, token)
+			m.setTimeout(s, until, m.backoffAfter(q, s))
 			taken = append(taken, s)
 		}
 		if q.isFIFO {
@@ -97,20 +99,22 @@ func (m *Machine) takeFirst(q *queue, g *group) *state {
 }
 
 // recordReceive updates the state for a new receive. The new token invalidates all earlier receipt handles.
-func (s *state) recordReceive(now, until wire.Time, token uint64) {
+func (s *state) recordReceive(now wire.Time, token uint64) {
 	if s.receives == 0 {
 		s.first = now
 	}
 	s.receives++
-	s.last, s.until, s.token = now, until, token
+	s.last, s.token = now, token
 	s.attempt, s.changed, s.bounced = 0, false, false
 }
 
 // receiveNothing returns the result of a receive that finds no message: an empty response, or OverLimit for a short poll of a standard
-// queue that is at the in-flight limit and not paused.
+// queue that only the quota of in-flight messages stops.
 func (m *Machine) receiveNothing(q *queue, req *wire.ReceiveMessageRequest) Result {
 	if q.isPaused() {
 		m.probe(ProbePausedReceive)
+	} else if q.allowance() == 0 {
+		m.probe(ProbeLimitedReceive)
 	} else if q.inFlight.len() >= m.limits.MaxInFlight {
 		m.probe(ProbeInFlightLimit)
 		if !q.isFIFO && req.WaitTimeSeconds.Or(q.wait) == 0 {

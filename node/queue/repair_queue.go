@@ -14,7 +14,7 @@ func (r *repair) rebuild(q *queue) {
 	if expected == Unknown {
 		old.purgedTransfers = r.transfersBefore(q)
 	}
-	q.counts = counts{next: old.next, turnCount: old.turnCount, fanOut: old.fanOut, Statistics: old.Statistics}
+	q.counts = counts{next: old.next, turnCount: old.turnCount, fanOut: old.fanOut, bucket: old.bucket, Statistics: old.Statistics}
 	r.newKeyspace(q)
 	q.purgedTransfers, q.copies = old.purgedTransfers, nil
 	r.restoreDedupRecords(old, q)

@@ -176,7 +176,11 @@ func layoutMessage(c *codec.Coder, v *wire.Message) {
 }
 
 func layoutPeeked(c *codec.Coder, v *wire.PeekedMessage) {
+	const inBackoff = 0x7f // no state has this value
 	c.Uint(&v.Position)
+	if marked := c.Marker(inBackoff, v.InBackoff); c.Reading() { // from codec.FormatDeliveryLimits
+		v.InBackoff = marked
+	}
 	if c.Byte((*byte)(&v.State)); c.Reading() && (v.State < wire.Visible || v.State > wire.Delayed) {
 		c.Fail(codec.ErrNumber)
 		v.State = wire.Visible

@@ -13,7 +13,9 @@ type state struct {
 	sent     wire.Time // the send time if the message is in queue.ages, and otherwise 0
 	first    wire.Time // time of the first receive, possibly from another queue
 	last     wire.Time // time of the latest receive from this queue
-	until    wire.Time // the visibility deadline
+	until    wire.Time // the end of the visibility timeout, or of the backoff once that has begun
+	backoff  wire.Time // the length of a backoff that has not begun yet
+	round    uint64    // nonzero while the message is in backoff; see inFlightSet.endedRounds
 	receives uint32
 	// token identifies the latest receive. It is 0 if the message was never received from this queue. A release replaces it.
 	token uint64
@@ -24,16 +26,40 @@ type state struct {
 	// bounced is true if the dead-letter queue rejected the message. It is received once more before the move is retried.
 	bounced bool
 
-	slot int // the message's index in inFlightSet.byEnd
+	slot int // the message's index in its heap of inFlightSet
 }
+
+func (s *state) isInBackoff() bool { return s.round != 0 }
+
+// visibleAt returns when a hidden message becomes visible.
+func (s *state) visibleAt() wire.Time { return s.until + s.backoff }
 
 // hasHistory reports whether the state differs from that of a newly sent message.
 func (s *state) hasHistory() bool { return s.receives > 0 || s.token != 0 || s.sent != 0 || s.bounced }
 
+// layout returns the oldest layout that can hold the state.
+func (s *state) layout() codec.Format {
+	switch {
+	case s.backoff != 0 || s.round != 0:
+		return codec.FormatDeliveryLimits
+	case s.changed:
+		return codec.FormatStrictReceiveRetries
+	}
+	return codec.Format1
+}
+
 // Code implements codec.Record.
 func (s *state) Code(c *codec.Coder) {
-	if changed := c.Extension(codec.FormatStrictReceiveRetries, s.changed); c.Reading() {
-		s.changed = changed
+	format := s.layout()
+	if c.FormatUpTo((*byte)(&format), byte(codec.FormatDeliveryLimits)); format == codec.FormatDeliveryLimits {
+		c.Bool(&s.changed)
+		c.Time(&s.backoff)
+		c.Uint(&s.round)
+	} else if c.Reading() {
+		s.changed, s.backoff, s.round = format == codec.FormatStrictReceiveRetries, 0, 0
+	}
+	if format != s.layout() {
+		c.Fail(codec.ErrNumber)
 	}
 	known := s.hasHistory()
 	if c.Bool(&known); !known {

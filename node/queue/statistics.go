@@ -1,6 +1,8 @@
 package queue
 
 import (
+	"slices"
+
 	"sqsd/node/codec"
 	"sqsd/wire"
 )
@@ -66,6 +68,18 @@ type Status struct {
 	Backoff    wire.Backoff
 	BackoffTag string
 	Statistics
+	// InBackoff is the part of InFlight that waits for a retry.
+	InBackoff int `json:",omitzero"`
+	// Rate and MaxInFlight are the delivery limits in effect, or zero. Their tags have no effect if an earlier release stored them.
+	Rate                    wire.Rate `json:",omitzero"`
+	MaxInFlight             int       `json:",omitzero"`
+	RateTag, MaxInFlightTag string    `json:",omitzero"`
+	// Throttled is set while the rate allows no delivery.
+	Throttled bool `json:",omitzero"`
+	// MaxReceives is the maxReceiveCount of the redrive policy, or 0.
+	MaxReceives int `json:",omitzero"`
+	// UnknownTag is the first tag for which [wire.IsUnknownTag] holds.
+	UnknownTag string `json:",omitzero"`
 }
 
 // CountEmptyReceive counts a receive that returned no message.
@@ -96,7 +110,7 @@ func (m *Machine) Total() (sum Status, queues int) {
 	}
 	t := &m.indexes.sum
 	sum = Status{
-		Visible: int(t.visible), InFlight: int(t.inFlight), Delayed: int(t.delayed), Bytes: t.bytes,
+		Visible: int(t.visible), InFlight: int(t.inFlight), InBackoff: int(t.inBackoff), Delayed: int(t.delayed), Bytes: t.bytes,
 		EmptyReceives: m.emptyReceives, Statistics: m.past,
 	}
 	sum.add(&t.Statistics)
@@ -105,14 +119,20 @@ func (m *Machine) Total() (sum Status, queues int) {
 
 func (q *queue) status() Status {
 	policy, _ := q.attributes.Get(wire.AttrPolicy)
-	limit, _ := q.tags.Get(wire.SizeLimitTag)
-	backoffTag, _ := q.tags.Get(wire.RetryBackoffTag)
-	return Status{
-		Bytes: q.bytes(), SizeLimit: limit, PauseEnd: q.pauseEnd, Backoff: q.backoff, BackoffTag: backoffTag,
-		Name: q.name, Visible: int(q.visible), InFlight: q.inFlight.len(), Delayed: int(q.delayed.count),
-		Retention: q.retention, DeadLetterQueue: q.redrive.target, Policy: policy,
+	s := Status{
+		Name: q.name, Visible: int(q.visible), InFlight: q.inFlight.len(), InBackoff: q.inFlight.inBackoff.len(), Delayed: int(q.delayed.count),
+		Bytes: q.bytes(), Retention: q.retention, DeadLetterQueue: q.redrive.target, MaxReceives: int(q.redrive.maxReceives), Policy: policy,
+		PauseEnd: q.pauseEnd, Backoff: q.backoff, Rate: q.rate, MaxInFlight: q.maxHeld, Throttled: !q.isPaused() && q.nextResume() != never,
 		EmptyReceives: q.emptyReceives, Statistics: q.Statistics,
 	}
+	s.SizeLimit, _ = q.tags.Get(wire.SizeLimitTag)
+	s.BackoffTag, _ = q.tags.Get(wire.RetryBackoffTag)
+	s.RateTag, _ = q.tags.Get(wire.DeliveryRateTag)
+	s.MaxInFlightTag, _ = q.tags.Get(wire.MaxInFlightTag)
+	if i := slices.IndexFunc(q.tags, func(tag wire.Pair) bool { return wire.IsUnknownTag(tag.Name) }); i >= 0 {
+		s.UnknownTag = q.tags[i].Name
+	}
+	return s
 }
 
 // Oldest returns the send time of a queue's oldest message, or 0 if the queue is empty. Unlike [Machine.Statuses], it reads the store.

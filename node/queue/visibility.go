@@ -90,7 +90,7 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, mode wire.
 	case w != current: // the message was removed or received again
 		return reject(text, isNotAvailable)
 	case mode == wire.VisibilityRelease:
-		m.undoReceive(q, s, true)
+		m.undoReceive(q, s, 0, true)
 		return nil
 	}
 	until := m.now + wire.Time(seconds)*second
@@ -98,16 +98,27 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, mode wire.
 		return wire.BadValue("VisibilityTimeout", strconv.Itoa(int(seconds)),
 			"Total VisibilityTimeout for the message is beyond the limit of 43200 seconds.")
 	}
+	if mode == wire.VisibilityDefer {
+		m.undoReceive(q, s, until-m.now+m.scheduledBackoff(q, s), true)
+		return nil
+	}
 	var backoff wire.Time
 	if mode != wire.VisibilityExact {
 		backoff = m.backoffAfter(q, s)
 	}
-	if until += backoff; mode == wire.VisibilityExtend && until < s.until {
-		until = s.until
-	} else {
-		m.emit(q, s.ordinal, Event{Kind: VisibilityChanged, Until: until, Backoff: backoff})
+	visibleAt := until + backoff
+	if mode == wire.VisibilityRetry {
+		until = m.now
 	}
-	m.setDeadline(q, s, until)
+	if mode == wire.VisibilityExtend && visibleAt < s.visibleAt() {
+		visibleAt = s.visibleAt()
+	} else {
+		m.emit(q, s.ordinal, Event{Kind: VisibilityChanged, Until: visibleAt, Backoff: visibleAt - until})
+	}
+	if mode == wire.VisibilityExtend && !s.isInBackoff() {
+		until = max(until, s.until)
+	}
+	m.setDeadline(q, s, until, visibleAt-until)
 	if q.inFlight.len() > m.limits.MaxInFlight {
 		m.probe(ProbeInFlightExceeded)
 	}
@@ -115,15 +126,15 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, mode wire.
 }
 
 // setDeadline changes the visibility deadline of a message. A message that is and remains visible keeps its position.
-func (m *Machine) setDeadline(q *queue, s *state, until wire.Time) {
+func (m *Machine) setDeadline(q *queue, s *state, until, backoff wire.Time) {
 	if q.inFlight.find(s.ordinal) == nil {
-		if until <= m.now {
+		if until+backoff <= m.now {
 			return
 		}
 		m.probe(ProbeHiddenAgain)
 	}
 	g := m.detach(q, s)
-	s.until = until
+	m.setTimeout(s, until, backoff)
 	if s.changed = s.attempt != 0 && m.format >= codec.FormatStrictReceiveRetries; !s.changed {
 		s.attempt = 0
 	}
@@ -148,32 +159,37 @@ func (c *ReleaseCommand) Resource() wire.Resource { return wire.Queue(c.QueueNam
 func (m *Machine) release(q *queue, cmd *ReleaseCommand) Result {
 	for _, text := range cmd.Handles {
 		if m.format >= codec.FormatUncountedRelease {
-			m.undoReceive(q, m.latestReceive(q, text), false)
+			m.undoReceive(q, m.latestReceive(q, text), 0, false)
 		} else if s, w, _ := m.resolve(q, text); w == current && s.until > m.now {
 			m.probe(ProbeReleased)
 			s.attempt = 0 // a release is not a client's change, so a retry counts as a new receive
 			m.emit(q, s.ordinal, Event{Kind: VisibilityChanged, Until: m.now})
-			m.setDeadline(q, s, m.now)
+			m.setDeadline(q, s, m.now, 0)
 		}
 	}
 	return done()
 }
 
-// undoReceive makes a message visible and takes back its latest receive. A message that is already visible keeps its position. The handles
-// of earlier receives stay stale.
-func (m *Machine) undoReceive(q *queue, s *state, byConsumer bool) {
+// undoReceive takes back a message's latest receive, and makes it visible after a backoff, which may be 0. A message that is and remains
+// visible keeps its position. The handles of earlier receives stay stale.
+func (m *Machine) undoReceive(q *queue, s *state, backoff wire.Time, byConsumer bool) {
 	if s == nil || s.receives == 0 {
 		return
 	}
 	m.probe(ProbeReleased)
-	m.emit(q, s.ordinal, Event{Kind: Released, ByConsumer: byConsumer})
+	m.emit(q, s.ordinal, Event{Kind: Released, Backoff: backoff, ByConsumer: byConsumer})
 	g := m.detach(q, s)
 	if s.receives--; s.receives == 0 {
 		s.first = 0
 	}
 	s.token = m.newToken(s.ordinal) // makes a duplicate of the release stale
-	s.until, s.attempt, s.changed = min(s.until, m.now), 0, false
-	m.makeVisible(q, s)
+	s.attempt, s.changed = 0, false
+	if backoff > 0 {
+		m.setTimeout(s, m.now, backoff)
+	} else {
+		m.setTimeout(s, min(s.until, m.now), 0)
+	}
+	m.hide(q, s)
 	m.updateGroup(q, g)
 }
 

@@ -1,0 +1,53 @@
+package queue
+
+import (
+	"math"
+
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
+
+// bucket is the token bucket of a queue's delivery rate. The zero value is full.
+//
+// Receives and timers refill it. In between, its tokens are a lower bound. An empty bucket has a timer, so a bound of 0 is exact.
+type bucket struct {
+	// debt is what the bucket lacks. A message adds the rate's period in milliseconds, and a millisecond repays the rate's count, so no
+	// rate is rounded.
+	debt int64
+	at   wire.Time // the latest refill
+}
+
+func (b *bucket) code(c *codec.Coder) {
+	c.Int(&b.debt)
+	c.Time(&b.at)
+}
+
+// tokens returns how many messages the rate allows.
+func (b *bucket) tokens(r wire.Rate) int {
+	if r.Count == 0 {
+		return math.MaxInt
+	}
+	return r.Burst - int(divideUp(b.debt, r.Period.Milliseconds()))
+}
+
+// nextToken returns when an empty bucket has a token again, or never if it is not empty.
+func (b *bucket) nextToken(r wire.Rate) wire.Time {
+	if b.tokens(r) > 0 {
+		return never
+	}
+	return b.at + wire.Time(divideUp(b.debt-int64(r.Burst-1)*r.Period.Milliseconds(), int64(r.Count)))
+}
+
+func (b *bucket) refill(r wire.Rate, now wire.Time) {
+	if r.Count == 0 || now <= b.at { // a split can move the queue to a shard whose time is earlier
+		return
+	}
+	elapsed := min(int64(now-b.at), divideUp(b.debt, int64(r.Count)))
+	b.debt, b.at = max(0, b.debt-elapsed*int64(r.Count)), now
+}
+
+func (b *bucket) spend(r wire.Rate, messages int) {
+	b.debt += int64(messages) * r.Period.Milliseconds()
+}
+
+func divideUp(a, b int64) int64 { return (a + b - 1) / b }
