@@ -85,30 +85,36 @@ func bodyTooLong(limit int64) *wire.Error {
 	return wire.Errorf(wire.InvalidParameterValue, "The request body must not exceed %d bytes.", limit)
 }
 
-// bufferStep is the difference between the capacities of successive pools. It bounds how far a buffer exceeds the memory that its request
-// has reserved.
+// bufferStep bounds how far a buffer exceeds the memory that its request has reserved.
 const bufferStep = 32 << 10
 
-// buffers[i] holds buffers with a capacity of at least i steps, up to that for the largest message.
-var buffers [1<<20/bufferStep + 2]sync.Pool
+// bufferSizes are the capacities of pooled buffers, up to that for the largest message. The first leaves room for a message within
+// smallBody, so that most responses need no flow control.
+var bufferSizes = func() []int {
+	sizes := []int{smallBody * 3 / 4, bufferStep / 2}
+	for size := bufferStep; size <= 1<<20+bufferStep; size += bufferStep {
+		sizes = append(sizes, size)
+	}
+	return sizes
+}()
+
+var buffers = make([]sync.Pool, len(bufferSizes))
 
 // getBuffer returns an empty buffer with at least the given capacity.
 func getBuffer(size int) *bytes.Buffer {
-	if size > bufferStep/2 { // well below a step, or the allocator's rounding would move the buffer to the next pool
-		size = (size + bufferStep - 1) / bufferStep * bufferStep
-	}
-	if class := size / bufferStep; class < len(buffers) {
-		if b, ok := buffers[class].Get().(*bytes.Buffer); ok && b.Cap() >= size {
+	if class, _ := slices.BinarySearch(bufferSizes, size); class < len(buffers) {
+		if b, ok := buffers[class].Get().(*bytes.Buffer); ok {
 			return b
 		}
+		size = bufferSizes[class]
 	}
-	return bytes.NewBuffer(slices.Grow([]byte(nil), size))
+	return bytes.NewBuffer(make([]byte, 0, size))
 }
 
-// putBuffer returns b to its pool. b adopts content's backing array, which appends may have reallocated, and to which nothing may refer.
-func putBuffer(b *bytes.Buffer, content []byte) {
-	if class := cap(content) / bufferStep; class < len(buffers) {
-		*b = *bytes.NewBuffer(content[:0])
+// putBuffer returns b to the pool for its capacity, if there is one. Nothing may refer to its content.
+func putBuffer(b *bytes.Buffer) {
+	if class, ok := slices.BinarySearch(bufferSizes, b.Cap()); ok {
+		b.Reset()
 		buffers[class].Put(b)
 	}
 }

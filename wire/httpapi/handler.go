@@ -208,7 +208,7 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protoc
 		protocol.guessService(r, body.Bytes())
 		return call{}, err
 	}
-	defer func() { putBuffer(body, body.Bytes()) }()
+	defer putBuffer(body)
 	var payload [sha256.Size]byte
 	if claim != nil || firstHeader(r.Header, invocationIDHeaders) != "" { // nothing else uses the hash
 		payload = sha256.Sum256(body.Bytes())

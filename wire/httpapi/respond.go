@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"net/http"
 	"strconv"
 
@@ -29,14 +30,22 @@ func (r responder) writeResult(name string, resp wire.Response) error {
 		r.writeHeader(http.StatusOK, s.length, s.memory)
 		return s.writeTo(r.w, r.flow)
 	}
-	buf := getBuffer(3 * held) // with markup and escapes; a buffer that outgrew its pool would not be reused for the next response
+	buf := getBuffer(expectedBytes(resp, held))
 	body, err := r.protocol.appendResponse(buf.AvailableBuffer(), name, resp, r.requestID)
 	if err != nil {
 		return r.failEncoding(err)
 	}
-	defer putBuffer(buf, body)
-	r.writeHeader(http.StatusOK, len(body), len(body)+held)
-	return r.writeBody(body)
+	return r.write(http.StatusOK, buf, body, held)
+}
+
+// expectedBytes estimates the size of a response's messages with markup and escapes. It is generous, because a buffer that has to grow is
+// not reused.
+func expectedBytes(resp wire.Response, held int) int {
+	const smallMessage = 1536 // with its IDs and system attributes, in XML
+	if received, ok := resp.(*wire.ReceiveMessageResponse); ok {
+		return max(3*held, held+smallMessage*len(received.Messages))
+	}
+	return 0
 }
 
 func (r responder) failEncoding(err error) error {
@@ -47,12 +56,10 @@ func (r responder) failEncoding(err error) error {
 func (r responder) writeError(e *wire.Error) error {
 	buf := getBuffer(0)
 	body, status := r.protocol.appendError(buf.AvailableBuffer(), e, r.requestID, r.w.Header())
-	defer putBuffer(buf, body)
 	if e.Code == wire.ServiceUnavailable && !e.RetryImmediately {
 		r.w.Header()["X-Amz-Retry-After"] = retryAfter
 	}
-	r.writeHeader(status, len(body), len(body))
-	return r.writeBody(body)
+	return r.write(status, buf, body, 0)
 }
 
 func (r responder) writeHeader(status, length, memory int) {
@@ -61,12 +68,18 @@ func (r responder) writeHeader(status, length, memory int) {
 	r.w.WriteHeader(status)
 }
 
-func (r responder) writeBody(body []byte) error {
+// write writes a body that was appended to buf, and releases buf. held is the size of the response's messages. Progress is in proportion to
+// the memory, the size that flow control knows.
+func (r responder) write(status int, buf *bytes.Buffer, body []byte, held int) error {
+	*buf = *bytes.NewBuffer(body) // frees the original array if the body has outgrown it
+	defer putBuffer(buf)
+	length, memory := len(body), cap(body)+held
+	r.writeHeader(status, length, memory)
 	for ; len(body) > pieceBytes; body = body[pieceBytes:] {
 		if _, err := r.w.Write(body[:pieceBytes]); err != nil {
 			return err
 		}
-		r.flow.Progress(pieceBytes)
+		r.flow.Progress(int(pieceBytes * int64(memory) / int64(length)))
 	}
 	_, err := r.w.Write(body)
 	return err
