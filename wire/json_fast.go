@@ -47,21 +47,33 @@ func decodeFast(body []byte, req Request) bool {
 	return false
 }
 
+// maxSpare is the unused memory that the strings of any request may keep alive.
+const maxSpare = 8 << 10
+
 // decodeMembers calls member for all members but QueueUrl, and restores req if the reader declines.
+//
+// Escapes can make a body six times as large as its strings. A request may outlive the reservation for its body, and then counts only by
+// its decoded size, so one that leaves most of its memory unused is decoded again.
 func decodeMembers[R any](body []byte, req *R, member func(r *jsonReader, name string)) bool {
 	before, r := *req, &jsonReader{in: body, free: make([]byte, len(body))}
-	r.require(utf8.Valid(body))
-	r.object(func(name string) {
+	read := func(name string) {
 		if name == "QueueUrl" {
 			any(req).(QueueRequest).Ref().QueueURL = strings.Clone(r.text()) // the name may outlive the messages
 		} else {
 			member(r, name)
 		}
-	})
+	}
+	r.require(utf8.Valid(body))
+	r.object(read)
 	if r.require(len(r.in) == 0); r.declined {
 		*req = before
+		return false
 	}
-	return !r.declined
+	if used := len(body) - len(r.free); len(r.free) > max(used, maxSpare) {
+		r.in, r.free = body, make([]byte, used+8) // text writes whole words
+		r.object(read)
+	}
+	return true
 }
 
 func entriesMember[E any](r *jsonReader, name string, member func(e *E, name string)) (entries []E) {
@@ -153,7 +165,7 @@ func (r *jsonReader) names() (names Names) {
 // jsonReader reads a subset of JSON. Once it has declined, it has no more input, and its results mean nothing.
 type jsonReader struct {
 	in []byte
-	// free is the rest of the memory that all decoded strings share. It is never shorter than in.
+	// free is the rest of the memory that all decoded strings share. It has room for those that remain in the input.
 	free     []byte
 	declined bool
 }

@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -62,6 +63,33 @@ func TestFastDecoderMatchesLibraryAtTheLimits(t *testing.T) {
 		compareDecoders(t, "SendMessage", `{"MessageAttributes":{`+attributes+`}}`)
 		compareDecoders(t, "ReceiveMessage", `{"AttributeNames":[""`+strings.Repeat(`,""`, MaxNames-2+i)+`]}`)
 	}
+}
+
+func TestFastDecoderMatchesLibraryOnMostlyEscapedText(t *testing.T) {
+	for action, text := range sdkRequests {
+		for i := range len(text) {
+			if text[i] == '"' {
+				compareDecoders(t, action, text[:i]+strings.Repeat(`\u0041`, maxSpare/4)+text[i:])
+			}
+		}
+	}
+}
+
+func TestDecodedRequestDoesNotRetainItsEscapedSize(t *testing.T) {
+	const size = 1 << 20
+	liveBytes := func() int {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.GC() // empties the pools
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc)
+	}
+	req, before := new(SendMessageRequest), liveBytes()
+	err := DecodeJSON([]byte(`{"MessageGroupId":"g","MessageBody":"`+strings.Repeat(`\u003c`, size)+`"}`), req)
+	if retained := liveBytes() - before; err != nil || len(req.MessageBody) != size || retained > 2*size {
+		t.Errorf("a message of %d bytes retains %d: %v", len(req.MessageBody), retained, err)
+	}
+	runtime.KeepAlive(req)
 }
 
 func FuzzFastDecoderMatchesLibrary(f *testing.F) {
