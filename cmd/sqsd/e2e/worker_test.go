@@ -26,7 +26,7 @@ func (p *process) startWorker(t *testing.T, args ...string) *child {
 }
 
 func TestWorkerManual(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/worker.md")
+	page, err := os.ReadFile("../../../docs/handlers.md")
 	must(t, err)
 	p, calls := start(t, "--test"), make(chan string, 1)
 	target := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -71,6 +71,8 @@ func TestWorkerRejectsInvalidArguments(t *testing.T) {
 		"--lambda URL --success-status 204":      "requires --url",
 		"--url URL --success-status 200-599":     "from 200 to 499",
 		"--url URL --header A:1 --header Bearer": `--header number 2 must have the form "Name: value"`,
+		"--url URL --reject-status 200":          "from 300 to 599",
+		"--lambda URL --allow-task-paths":        "requires --url",
 		"--url URL --header @headers":            "use --header-file",
 		"--url URL --header-file absent":         "--header-file: ",
 		"--url URL --log-format xml":             "must be text or json",

@@ -95,7 +95,7 @@ test_wheel() (
 	mkdir py py-manual
 	cp -r "$here"/python/{pyproject.toml,tests} py
 	example pytest python >py-manual/test_manual.py
-	example "Testing a handler" python worker >py-manual/test_handler.py
+	example "Testing a handler" python handlers >py-manual/test_handler.py
 	cd py
 	serve ../venv/bin/sqsd
 	without_go ../venv/bin/pytest -q
@@ -130,7 +130,7 @@ test_npm() (
 	expect_licenses node_modules/sqsd/bin/sqsd node_modules/sqsd
 	cp -r "$here/npm/test" .
 	example "Vitest, Jest and node:test" js >manual.test.mjs
-	example "Testing a handler" js worker >handler.test.mjs
+	example "Testing a handler" js handlers >handler.test.mjs
 	serve node_modules/.bin/sqsd
 	without_go ../node_modules/.bin/vitest run --testTimeout=120000 --hookTimeout=120000 manual.test.mjs handler.test.mjs
 	without_go node --test --test-reporter=spec test/*.test.mjs

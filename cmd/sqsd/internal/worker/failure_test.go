@@ -24,10 +24,14 @@ func (f *fixture) set(name, value string) {
 	f.must(f.SQS.SetQueueAttributes(f.Context(), &sqs.SetQueueAttributesInput{QueueUrl: &f.QueueURL, Attributes: attributes}))
 }
 
-// deadLetterAfter gives the queue the dead-letter queue "dead".
+func (f *fixture) setBackoff(schedule string) {
+	f.must(f.SQS.TagQueue(f.Context(), &sqs.TagQueueInput{QueueUrl: &f.QueueURL, Tags: map[string]string{wire.RetryBackoffTag: schedule}}))
+}
+
 func (f *fixture) deadLetterAfter(receives int) {
-	f.must(f.SQS.CreateQueue(f.Context(), &sqs.CreateQueueInput{QueueName: new("dead")}))
-	f.set("RedrivePolicy", fmt.Sprintf(`{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead","maxReceiveCount":%d}`, receives))
+	f.create(f.deadLetterQueue())
+	arn := "arn:aws:sqs:us-east-1:000000000000:" + f.deadLetterQueue()
+	f.set("RedrivePolicy", fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":%d}`, arn, receives))
 }
 
 func (f *fixture) fill(n int, body string) {
@@ -46,6 +50,8 @@ func (f *fixture) useURL() {
 
 func reset(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 
+func hang(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+
 // poisoned passes the requests that contain "bad!" to a handler, and accepts the others.
 func poisoned(fail http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -55,17 +61,16 @@ func poisoned(fail http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// The outage outlasts three deliveries. The properties of the policy and "make worker-outage" have longer ones.
+// The outage outlasts three deliveries. "make worker-outage" has a longer one.
 func TestWrongTargetDoesNotDeadLetterBacklog(t *testing.T) {
-	const backlog = 2 * maxHeldMessages
+	const backlog = 500
 	for name, wrong := range map[string]http.HandlerFunc{
 		"refused": reset, "404": respond(404, ""), "401": respond(401, ""), "502": respond(502, ""), "500": respond(500, ""), "reset": reset,
-		"400":       respond(400, ""),
 		"exception": respond(200, `{"errorType":"Runtime.ImportModuleError"}`),
 	} {
 		t.Run(name, func(t *testing.T) {
-			if testing.Short() && name != "404" {
-				t.Skip("the properties of the policy cover it")
+			if name != "404" {
+				skipIfShort(t)
 			}
 			withQueue(t, "q", func(f *fixture) {
 				var isBack atomic.Bool
@@ -87,27 +92,10 @@ func TestWrongTargetDoesNotDeadLetterBacklog(t *testing.T) {
 					f.Errorf("work has not resumed: %v", f.Metrics.Ready())
 				}
 				f.advance(time.Minute)
-				if f.wantStored(""); len(f.server.Messages("dead")) > 0 {
-					f.Errorf("%d messages were dead-lettered", len(f.server.Messages("dead")))
-				}
+				f.wantDrained(0)
 			})
 		})
 	}
-}
-
-func TestRestartDuringOutageDoesNotDeadLetterMessages(t *testing.T) {
-	skipIfShort(t)
-	withQueue(t, "q", func(f *fixture) {
-		f.fill(30, "m")
-		f.start(respond(401, ""))
-		f.deadLetterAfter(3) // the worker must notice it
-		f.advance(30 * time.Minute)
-		f.stop()
-		f.start(respond(200, ""))
-		if f.wantStored(""); len(f.server.Messages("dead")) > 0 {
-			f.Errorf("%d messages were dead-lettered", len(f.server.Messages("dead")))
-		}
-	})
 }
 
 func TestRestartsDuringOutageDoNotIncreaseReceiveCounts(t *testing.T) {
@@ -115,50 +103,22 @@ func TestRestartsDuringOutageDoNotIncreaseReceiveCounts(t *testing.T) {
 		f.deadLetterAfter(1)
 		f.send("a1", "b1")
 		for range 3 {
-			f.start(respond(404, ""))
+			f.start(respond(401, ""))
 			f.stop()
+			f.advance(deferDelay)
 		}
 		f.wantStored("a1:0 b1:0")
 	})
 }
 
-func TestTargetThatStaysDownDoesNotStrandHeldMessages(t *testing.T) {
-	for maxReceives, wait := range map[int]time.Duration{2: shortHold, 1: 2 * shortHold} {
-		withQueue(t, "q", func(f *fixture) {
-			f.MaxHold = 2 * shortHold
-			f.deadLetterAfter(maxReceives)
-			f.send("a1")
-			f.start(respond(503, "", "Connection", "close"))
-			f.refuses.Store(true)
-			f.advance(wait - 10*time.Second)
-			f.wantStored("a1:1")
-			f.advance(20 * time.Second)
-			f.wantStored("a1:0")
-		})
-	}
-}
-
-func TestPauseReturnsHeldMessages(t *testing.T) {
-	withQueue(t, "q", func(f *fixture) {
-		f.send("a1")
-		f.start(respond(503, ""))
-		f.set(wire.AttrPaused, "true")
-		f.advance(2 * time.Second)
-		calls := f.calls.Load()
-		f.advance(time.Minute)
-		f.wantCalls(calls)
-		f.wantStored("a1:0")
-	})
-}
-
 func TestPoisonMessageDoesNotIncreaseReceiveCountsInItsGroup(t *testing.T) {
-	for status, wait := range map[int]time.Duration{500: 40 * time.Second, 503: 11 * time.Minute} {
+	for status, want := range map[int]string{500: "ba:2 b2:0", 503: "ba:0 b2:0"} {
 		withQueue(t, "q.fifo", func(f *fixture) {
 			f.send("bad!", "b2")
 			f.start(poisoned(respond(status, "")))
-			f.advance(wait)
+			f.advance(41 * time.Second)
 			f.stop()
-			f.wantStored("ba:2 b2:0")
+			f.wantStored(want)
 		})
 	}
 }
@@ -167,15 +127,17 @@ func TestBadMessageDoesNotDelayItsBatch(t *testing.T) {
 	for _, fail := range []http.HandlerFunc{respond(500, ""), respond(503, ""), respond(404, ""), respond(413, ""), reset} {
 		withQueue(t, "q", func(f *fixture) {
 			f.send("a1", "bad!", "c1")
-			f.start(poisoned(fail))
-			f.wantStored("ba:1")
+			if f.start(poisoned(fail)); len(f.server.Messages("q")) != 1 {
+				f.Errorf("%d messages are left", len(f.server.Messages("q")))
+			}
 		})
 	}
 }
 
 func TestFailedBatchIsRetriedOneMessageAtATime(t *testing.T) {
-	for _, fail := range []http.HandlerFunc{respond(200, `{"errorType":"KeyError"}`), respond(504, "")} {
+	for _, fail := range []http.HandlerFunc{respond(200, `{"errorType":"KeyError"}`), hang} {
 		withQueue(t, "q", func(f *fixture) {
+			f.Timeout = 100 * time.Millisecond
 			f.send("a1", "bad!", "c1")
 			f.start(poisoned(fail))
 			f.wantStored("a1:1 ba:1 c1:1")
@@ -186,7 +148,7 @@ func TestFailedBatchIsRetriedOneMessageAtATime(t *testing.T) {
 }
 
 func TestBadMessagesInQuietQueueDoNotPauseWorker(t *testing.T) {
-	for _, fail := range []http.HandlerFunc{reset, respond(503, ""), func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }} {
+	for _, fail := range []http.HandlerFunc{reset, respond(503, ""), hang} {
 		withQueue(t, "q", func(f *fixture) {
 			f.useURL()
 			f.Concurrency, f.Timeout = 8, time.Second
@@ -195,7 +157,7 @@ func TestBadMessagesInQuietQueueDoNotPauseWorker(t *testing.T) {
 			f.start(poisoned(fail))
 			f.advance(2 * time.Minute)
 			f.fill(20, "good")
-			if f.advance(time.Second); len(f.server.Messages("q")) != 3 {
+			if f.advance(2 * maxPause); len(f.server.Messages("q")) != 3 {
 				f.Errorf("%d messages are left", len(f.server.Messages("q")))
 			}
 		})
@@ -214,9 +176,10 @@ func TestRejectedMessagesDoNotDelayHealthyMessage(t *testing.T) {
 	})
 }
 
-func TestRetryAfterDelaysOnlyItsMessage(t *testing.T) {
+func TestRetryAfterOfRejectionDelaysOnlyItsMessage(t *testing.T) {
 	withQueue(t, "q", func(f *fixture) {
 		f.useURL()
+		f.Rejections, _ = ParseRejections("503")
 		f.send("bad!", "a1")
 		f.start(poisoned(respond(503, "", "Retry-After", "50")))
 		f.advance(48 * time.Second)
@@ -227,13 +190,13 @@ func TestRetryAfterDelaysOnlyItsMessage(t *testing.T) {
 	})
 }
 
-func TestRetryAfterForEveryMessagePausesWorker(t *testing.T) {
+func TestRetryAfterPausesWorker(t *testing.T) {
 	withQueue(t, "q", func(f *fixture) {
 		f.useURL()
 		f.fill(50, "m")
 		f.start(respond(429, "", "Retry-After", "50"))
 		f.advance(48 * time.Second)
-		f.wantCalls(maxStreak + 1)
+		f.wantCalls(1)
 	})
 }
 
@@ -260,31 +223,6 @@ func TestVisibilityTimeoutSetByFunctionIsPreserved(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestHeldMessageReleasedByFunctionIsNotRetried(t *testing.T) {
-	withQueue(t, "q.fifo", func(f *fixture) {
-		f.BatchSize, f.RetryAfter = 1, new(3*time.Second)
-		for i := range maxStreak + 1 {
-			f.send(fmt.Sprintf("%c1", 'a'+i))
-		}
-		var isOvertaken atomic.Bool
-		f.start(func(w http.ResponseWriter, r *http.Request) {
-			var event events.SQSEvent
-			json.NewDecoder(r.Body).Decode(&event)
-			io.WriteString(w, `{"errorType":"Later"}`)
-			switch m := event.Records[0]; {
-			case m.Body[0] != 'a'+maxStreak: // only the last one is held
-			case isOvertaken.Swap(true):
-				f.Error("the function got a message that another consumer has")
-			default:
-				f.SQS.ChangeMessageVisibility(r.Context(), &sqs.ChangeMessageVisibilityInput{QueueUrl: &f.QueueURL, ReceiptHandle: &m.ReceiptHandle})
-				f.SQS.ReceiveMessage(r.Context(), &sqs.ReceiveMessageInput{QueueUrl: &f.QueueURL})
-			}
-		})
-		f.advance(5 * time.Second)
-		f.wantLogged("cannot extend", 1)
-	})
 }
 
 // startOneByOne redelivers a batch, so that its messages get one slow call each.
@@ -326,11 +264,11 @@ func TestMessageDeletedByFunctionDoesNotFailTheRestOfItsBatch(t *testing.T) {
 	})
 }
 
-func TestWorkerIsReadyOnceItsHeldMessagesAreGone(t *testing.T) {
+func TestWorkerIsReadyOnceItsQueueIsEmpty(t *testing.T) {
 	withQueue(t, "q", func(f *fixture) {
 		f.send("a1")
 		f.start(respond(503, ""))
-		if f.advance(10 * time.Second); f.Metrics.Ready() == nil {
+		if f.advance(50 * time.Second); f.Metrics.Ready() == nil {
 			f.Fatal("the worker is ready during the outage")
 		}
 		f.must(f.SQS.PurgeQueue(f.Context(), &sqs.PurgeQueueInput{QueueUrl: &f.QueueURL}))
@@ -373,9 +311,7 @@ func TestFailedMessageFollowsRetryBackoffOfQueue(t *testing.T) {
 	} {
 		withQueue(t, "q", func(f *fixture) {
 			f.RetryAfter = test.retryAfter
-			f.must(f.SQS.TagQueue(f.Context(), &sqs.TagQueueInput{
-				QueueUrl: &f.QueueURL, Tags: map[string]string{wire.RetryBackoffTag: "4s jitter=0"},
-			}))
+			f.setBackoff("4s jitter=0")
 			f.send("a1")
 			var gaps []time.Duration
 			last := time.Now()
@@ -389,21 +325,6 @@ func TestFailedMessageFollowsRetryBackoffOfQueue(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestServerWithoutRetryBackoffIsAccepted(t *testing.T) {
-	withQueue(t, "q", func(f *fixture) {
-		f.send("a1")
-		f.SQS = sqs.NewFromConfig(f.server.Config(), func(o *sqs.Options) {
-			o.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
-				body, _ := io.ReadAll(r.Body)
-				r.Body = io.NopCloser(strings.NewReader(strings.Replace(string(body), "sqsd:", "what:", 1)))
-				return f.server.HTTPClient().Do(r)
-			})
-		})
-		f.start(respond(200, ""))
-		f.wantStored("")
-	})
 }
 
 func TestDeleteReloadsCredentialsRevokedDuringCall(t *testing.T) {

@@ -44,14 +44,19 @@ func withQueue(t *testing.T, name string, test func(f *fixture)) {
 			Protocol: Lambda{ReportBatchItemFailures: true, AllowEmptyResponse: true}, BatchSize: 10, Concurrency: 1, Timeout: DefaultTimeout,
 			Headers: func() Headers { return Headers{} }, Metrics: NewMetrics(1), MaxHold: MaxTimeout,
 		}
+		f.Rejections, _ = ParseRejections(DefaultRejections)
 		f.Reconnect = func(context.Context) (*sqs.Client, error) { return f.SQS, nil }
-		create := &sqs.CreateQueueInput{QueueName: &name}
-		if wire.IsFIFO(name) {
-			create.Attributes = map[string]string{"FifoQueue": "true", "ContentBasedDeduplication": "true"}
-		}
-		f.must(f.SQS.CreateQueue(t.Context(), create))
+		f.create(name)
 		test(f)
 	})
+}
+
+func (f *fixture) create(queue string) {
+	create := &sqs.CreateQueueInput{QueueName: &queue}
+	if wire.IsFIFO(queue) {
+		create.Attributes = map[string]string{"FifoQueue": "true", "ContentBasedDeduplication": "true"}
+	}
+	f.must(f.SQS.CreateQueue(f.Context(), create))
 }
 
 func (f *fixture) must(_ any, err error) {
@@ -101,12 +106,13 @@ func (f *fixture) start(handle http.HandlerFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error)
 	go func() { ended <- Run(ctx, f.Config) }()
-	f.stop = sync.OnceFunc(func() {
+	stop := sync.OnceFunc(func() {
 		cancel()
 		f.must(nil, <-ended)
 	})
+	f.stop = stop
 	f.Cleanup(func() {
-		f.stop()
+		stop()
 		f.advance(time.Second) // for a last probe
 		web.Close()
 	})
@@ -143,6 +149,17 @@ func (f *fixture) wantStored(want string) {
 	}
 	if strings.Join(got, " ") != want {
 		f.Errorf("the queue has %q, want %q", got, want)
+	}
+}
+
+// deadLetterQueue is the name that deadLetterAfter uses.
+func (f *fixture) deadLetterQueue() string { return "dead-" + f.QueueURL }
+
+func (f *fixture) wantDrained(deadLetters int) {
+	f.Helper()
+	f.wantStored("")
+	if got := len(f.server.Messages(f.deadLetterQueue())); got != deadLetters {
+		f.Errorf("%d messages were dead-lettered, want %d", got, deadLetters)
 	}
 }
 

@@ -2,7 +2,11 @@ package worker
 
 import (
 	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"io"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -10,6 +14,8 @@ import (
 	"github.com/aws/aws-lambda-go/events"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"sqsd/wire"
 )
 
 func forbidden(code string) smithyhttp.ClientDoFunc {
@@ -45,12 +51,13 @@ func TestHeldMessageSurvivesLateCredentialOrCARotation(t *testing.T) {
 				f.deadLetterAfter(1)
 				f.send("a1")
 				isOutdated := f.intercept(reject)
+				f.useServer(asAWS)
 				f.start(respond(503, ""))
-				f.advance(12 * time.Second)
+				f.advance(10 * time.Second)
 				isOutdated.Store(true)
 				f.advance(20 * time.Second)
 				isOutdated.Store(false)
-				f.advance(2 * time.Minute)
+				f.advance(time.Minute)
 				f.wantStored("a1:1")
 			})
 		})
@@ -79,21 +86,138 @@ func TestLostMessageDoesNotDeadLetterTheRestOfItsBatch(t *testing.T) {
 		}, "a1", "b1", "c1")
 		f.advance(time.Minute)
 		f.wantCalls(3)
-		if f.wantStored(""); len(f.server.Messages("dead")) != 1 {
-			f.Errorf("%d messages were dead-lettered, want 1", len(f.server.Messages("dead")))
-		}
+		f.wantDrained(1)
 	})
 }
 
-func TestShortMaxHoldKeepsRetryDelay(t *testing.T) {
-	withQueue(t, "q", func(f *fixture) {
-		f.MaxHold = 8 * time.Second // between two retries
-		f.deadLetterAfter(3)
+// oldServer changes a request, or responds to it, so that the server seems to lack format 7.
+type oldServer func(*http.Request) *http.Response
+
+func asAWS(r *http.Request) *http.Response {
+	body, _ := io.ReadAll(r.Body)
+	r.Body = io.NopCloser(strings.NewReader(strings.Replace(string(body), "sqsd:", "what:", 1)))
+	r.Header.Del(wire.VisibilityModeHeader)
+	return nil
+}
+
+func rejectingModes(status int, text string) oldServer {
+	return func(r *http.Request) *http.Response {
+		if mode := wire.VisibilityMode(r.Header.Get(wire.VisibilityModeHeader)); mode != wire.VisibilityDefer && mode != wire.VisibilityRetry {
+			return nil
+		}
+		return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(fmt.Sprintf(`{"message":%q}`, text)))}
+	}
+}
+
+var (
+	asFormat6  = rejectingModes(http.StatusServiceUnavailable, wire.ReasonNeedsUpgrade.Err().Text)
+	oldServers = map[string]oldServer{"AWS": asAWS, "0.5.0": rejectingModes(http.StatusBadRequest, "unknown mode"), "format 6": asFormat6}
+)
+
+func (f *fixture) useServer(old oldServer) (isUpgraded *atomic.Bool) {
+	isUpgraded, next := new(atomic.Bool), f.SQS.Options().HTTPClient
+	f.SQS = sqs.NewFromConfig(f.server.Config(), func(o *sqs.Options) {
+		o.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
+			if resp := old(r); resp != nil && !isUpgraded.Load() {
+				return resp, nil
+			}
+			return next.Do(r)
+		})
+	})
+	return isUpgraded
+}
+
+func TestOutageOnOldServerDeadLettersAtMostOneBatch(t *testing.T) {
+	skipIfShort(t)
+	for name, old := range oldServers {
+		withQueue(t, "q", func(f *fixture) {
+			f.Concurrency = 8
+			f.useServer(old)
+			f.deadLetterAfter(3)
+			f.fill(200, "good")
+			f.start(until(10*time.Minute, respond(404, "")))
+			f.advance(11 * time.Minute)
+			dead := len(f.server.Messages(f.deadLetterQueue()))
+			if f.wantStored(""); dead > f.BatchSize || name != "AWS" && dead > 0 {
+				f.Errorf("%s: %d dead letters", name, dead)
+			}
+		})
+	}
+}
+
+func TestOldServerGetsRetryDelay(t *testing.T) {
+	for _, old := range oldServers {
+		withQueue(t, "q", func(f *fixture) {
+			f.RetryAfter = new(3 * time.Second)
+			f.useServer(old)
+			f.send("a1")
+			f.start(respond(500, ""))
+			f.advance(6 * time.Second)
+			f.wantCalls(3)
+		})
+	}
+}
+
+func TestHoldEnds(t *testing.T) {
+	for name, end := range map[string]func(f *fixture, isUpgraded *atomic.Bool){
+		"stop":    func(f *fixture, _ *atomic.Bool) { f.stop() },
+		"pause":   func(f *fixture, _ *atomic.Bool) { f.set(wire.AttrPaused, "true") },
+		"upgrade": func(_ *fixture, isUpgraded *atomic.Bool) { isUpgraded.Store(true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withQueue(t, "q", func(f *fixture) {
+				isUpgraded := f.useServer(asFormat6)
+				f.deadLetterAfter(1)
+				f.send("a1")
+				f.start(respond(429, ""))
+				f.wantStored("a1:1")
+				end(f, isUpgraded)
+				f.advance(refreshInterval + 7*time.Second)
+				f.wantStored("a1:0")
+			})
+		})
+	}
+}
+
+func TestBadMessageIsNotHeldForEver(t *testing.T) {
+	withQueue(t, "q.fifo", func(f *fixture) {
+		f.useURL()
+		f.useServer(asAWS)
+		f.deadLetterAfter(1)
+		f.send("bad!", "b2")
+		f.start(poisoned(respond(503, "")))
+		f.advance(maxProbeHold + 2*deferDelay)
+		f.wantDrained(1)
+	})
+}
+
+func TestNoCallStartsAfterLeaseIsLost(t *testing.T) {
+	withQueue(t, "q.fifo", func(f *fixture) {
+		f.useServer(asAWS)
+		f.deadLetterAfter(1)
 		f.send("a1")
-		f.start(respond(503, ""))
-		f.advance(35 * time.Second)
-		f.wantStored("a1:1")
+		f.start(respond(503, "", "Retry-After", "50"))
+		f.server.Purge()
+		f.advance(time.Minute)
+		f.wantCalls(1)
+	})
+}
+
+func TestHeldMessageReleasedByFunctionIsNotRetried(t *testing.T) {
+	withQueue(t, "q.fifo", func(f *fixture) {
+		f.BatchSize, f.RetryAfter = 1, new(time.Second)
+		f.useServer(asAWS)
+		f.deadLetterAfter(1)
+		f.send("a1", "b1", "c1", "d1", "e1")
+		f.start(func(w http.ResponseWriter, r *http.Request) {
+			var event events.SQSEvent
+			json.NewDecoder(r.Body).Decode(&event)
+			io.WriteString(w, `{"errorType":"Later"}`)
+			handle := &event.Records[0].ReceiptHandle
+			f.SQS.ChangeMessageVisibility(r.Context(), &sqs.ChangeMessageVisibilityInput{QueueUrl: &f.QueueURL, ReceiptHandle: handle})
+		})
 		f.advance(5 * time.Second)
-		f.wantStored("a1:2")
+		f.wantCalls(maxStrikes)
+		f.wantLogged("cannot extend", 1)
 	})
 }

@@ -7,8 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
-
 	"sqsd/wire"
 )
 
@@ -19,9 +17,6 @@ const minLease, maxLease = 10 * time.Second, time.Hour
 // minFunctionLease is the only bound until the first extension if the worker leaves a function's failures alone. They return when their
 // lease expires, which must be close to the queue's visibility timeout.
 const minFunctionLease = 2 * time.Second
-
-// minHeldLease is the lower bound for held messages, which may be many.
-const minHeldLease = time.Minute
 
 // maxDelivery is how long SQS lets a message stay hidden after its receive, less a margin.
 const maxDelivery = 12*time.Hour - 2*settleTimeout
@@ -75,7 +70,7 @@ func (l *lease) keep(ctx context.Context) {
 		l.mu.Lock()
 		if pause = time.Until(l.set.Add(l.length / 3)); pause <= 0 {
 			pause = max(l.length, minLease) / 5
-			// Failures show in the lease's age. The next extension tries new keys, so that many held leases do not flood the server.
+			// Failures show in the lease's age. The next extension tries new keys, so that many leases do not flood the server.
 			go l.extend(requestTimeout, isPermanent)
 		}
 		l.mu.Unlock()
@@ -107,15 +102,8 @@ func (l *lease) extend(timeout time.Duration, givesUp func(error) bool) error {
 	return nil
 }
 
-// park makes extensions rarer.
-func (l *lease) park() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.extension = max(l.extension, minHeldLease)
-}
-
 // markHandled makes the extensions of messages optional, because a function may have deleted them itself.
-func (l *lease) markHandled(messages []wire.Message) {
+func (l *lease) markHandled(messages ...wire.Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.handled = append(l.handled, messages...)
@@ -126,23 +114,26 @@ func (l *lease) drop(messages ...wire.Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.messages = slices.DeleteFunc(l.messages, func(m wire.Message) bool { return hasHandle(messages, m) })
-	if len(l.messages) == 0 && l.stop != nil {
+}
+
+// end stops the extensions. The result waits for those in progress.
+func (l *lease) end() (wait func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.messages = nil; l.stop != nil {
 		l.stop()
+	}
+	extending := slices.Clone(l.extending)
+	return func() {
+		for _, done := range extending {
+			<-done
+		}
 	}
 }
 
-// release makes dropped messages visible after a delay. If that fails, they become visible when the lease expires.
-func (l *lease) release(ctx context.Context, messages []wire.Message, delay time.Duration, options ...func(*sqs.Options)) {
-	if len(messages) == 0 {
-		return
-	}
-	l.mu.Lock()
-	extending := slices.Clone(l.extending)
-	l.mu.Unlock()
-	for _, done := range extending { // a late extension would replace the delay
-		<-done
-	}
-	l.queue.hide(ctx, messages, min(delay, maxDelivery-time.Since(l.received)), isFinal, options...)
+// limit shortens a delay to what SQS accepts.
+func (l *lease) limit(delay time.Duration) time.Duration {
+	return min(delay, maxDelivery-time.Since(l.received))
 }
 
 func hasHandle(messages []wire.Message, m wire.Message) bool {

@@ -11,7 +11,7 @@ import (
 // Metrics is what a worker reports about itself. It is a [prometheus.Collector], and decides the readiness check.
 type Metrics struct {
 	queueUp  atomic.Bool // the last request to the queue succeeded
-	targetUp atomic.Bool // false while the worker holds back because it blames the target
+	targetUp atomic.Bool // false while the target accepts no connections, or keeps failing its probes
 
 	messages *prometheus.CounterVec
 	running  prometheus.Gauge
@@ -37,7 +37,7 @@ func NewMetrics(concurrency int) *Metrics {
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "sqsd_worker_concurrency", Help: "Limit of the calls in progress."},
 			func() float64 { return float64(concurrency) }),
 		flagGauge("sqsd_worker_queue_up", "1 if the worker's last request to its queue succeeded, otherwise 0.", &m.queueUp),
-		flagGauge("sqsd_worker_target_up", "0 while the worker holds back messages because its target fails, otherwise 1.", &m.targetUp),
+		flagGauge("sqsd_worker_target_up", "0 while the target accepts no connections or keeps failing its probes, otherwise 1.", &m.targetUp),
 	}
 	m.targetUp.Store(true)
 	m.settled(0, 0, 0) // increase() misses the first event of a series that does not start at 0

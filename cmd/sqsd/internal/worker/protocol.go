@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
+	"io"
 	"net/http"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"golang.org/x/net/http/httpguts"
 
 	"sqsd/cmd/sqsd/internal/lambda"
 	"sqsd/wire"
@@ -22,6 +22,7 @@ import (
 type Protocol interface {
 	// request encodes the first message, and as many further ones as fit.
 	request(queueARN string, messages []wire.Message) *request
+	read(body io.Reader) ([]byte, error)
 	result([]wire.Message, *response) result
 }
 
@@ -29,6 +30,7 @@ type request struct {
 	messages []wire.Message
 	header   http.Header
 	body     []byte
+	path     string // replaces that of the target, unless it is empty
 }
 
 type response struct {
@@ -36,32 +38,50 @@ type response struct {
 	header http.Header
 	body   []byte
 	sent   Headers // of the request
+	config *Config
 }
 
 func (r *response) asError() error {
 	status := fmt.Sprintf("HTTP status %d", r.status)
 	if r.status < http.StatusMultipleChoices { // a redirect, as to a login page, has not handled the message
 		status += " (with --url, --success-status can accept it)"
+	} else if to, err := url.Parse(r.sent.redact(r.header.Get("Location"))); err == nil && to.Host+to.Path != "" {
+		to.User, to.RawQuery, to.Fragment = nil, "", "" // these and the target's own path may be secrets
+		if own := strings.TrimRight(r.config.Target.Path, "/"); own != "" {
+			to.Path = strings.ReplaceAll(to.Path, own, "/...")
+		}
+		status += " (redirect to " + r.sent.quote(to.String()) + ")"
 	}
 	return errors.New(strings.TrimSuffix(status+": "+r.sent.quote(string(r.body)), ": "))
 }
 
 // failAll returns the result of a status that is not a success.
 func (r *response) failAll(batch []wire.Message) result {
-	failed := result{outcome: crashed, errs: lambda.FailAll(batch, r.asError())}
-	switch r.status {
-	// 400 is not among these: servers also respond with it to a wrong scheme or Host header, whatever the message.
-	case http.StatusConflict, http.StatusPreconditionFailed, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity,
-		http.StatusRequestHeaderFieldsTooLarge:
-		failed.outcome = judged
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusTooManyRequests,
-		http.StatusBadGateway, http.StatusServiceUnavailable:
-		seconds, _ := strconv.ParseUint(r.header.Get("Retry-After"), 10, 16)
-		failed.outcome, failed.retryAfter = unavailable, time.Duration(seconds)*time.Second
-	case http.StatusGatewayTimeout:
-		failed.outcome = abandoned
+	failed := result{outcome: faulted, errs: lambda.FailAll(batch, r.asError()), retryAfter: retryAfter(r.header, time.Now())}
+	switch s := r.status; {
+	case r.config.Rejections.Has(s):
+		failed.outcome = rejected
+	case s == http.StatusTooManyRequests, s == http.StatusServiceUnavailable && failed.retryAfter > 0:
+		failed.outcome = throttled
+	case s == http.StatusUnauthorized, s == http.StatusBadGateway, s == http.StatusServiceUnavailable, s == http.StatusGatewayTimeout:
+		failed.outcome = unavailable
 	}
 	return failed
+}
+
+const maxRetryAfter = time.Hour
+
+// retryAfter reads a number of seconds or a date (RFC 9110, 10.2.3). A date is relative to the target's clock, if the response shows it.
+func retryAfter(header http.Header, now time.Time) time.Duration {
+	seconds, _ := strconv.ParseUint(header.Get("Retry-After"), 10, 32) // the largest value after an overflow
+	delay := time.Duration(seconds) * time.Second
+	if at, err := http.ParseTime(header.Get("Retry-After")); err == nil {
+		if sent, err := http.ParseTime(header.Get("Date")); err == nil {
+			now = sent
+		}
+		delay = at.Sub(now)
+	}
+	return min(max(delay, 0), maxRetryAfter)
 }
 
 // Lambda is the Invoke API of AWS Lambda, as an SQS trigger calls it.
@@ -69,8 +89,11 @@ type Lambda struct{ ReportBatchItemFailures, AllowEmptyResponse bool }
 
 func (Lambda) request(queueARN string, messages []wire.Message) *request {
 	event, n := lambda.Event(queueARN, messages)
-	return &request{messages[:n], http.Header{"Content-Type": {"application/json"}, "X-Amz-Invocation-Type": {"RequestResponse"}}, event}
+	header := http.Header{"Content-Type": {"application/json"}, "X-Amz-Invocation-Type": {"RequestResponse"}}
+	return &request{messages: messages[:n], header: header, body: event}
 }
+
+func (Lambda) read(body io.Reader) ([]byte, error) { return lambda.ReadResponse(body) }
 
 var errEmptyResponse = errors.New("the response is empty, so the function may not have finished: if this target reports success that " +
 	"way, pass --allow-empty-response")
@@ -97,9 +120,12 @@ func (l Lambda) result(batch []wire.Message, r *response) result {
 		err = errUnexpectedFailures
 	}
 	if err != nil {
-		return result{outcome: raised, errs: lambda.FailAll(batch, err), functionRan: true}
+		return result{outcome: faulted, errs: lambda.FailAll(batch, err), functionRan: true}
 	}
-	return result{outcome: judged, errs: errs, functionRan: true}
+	if !slices.Contains(errs, nil) {
+		return result{outcome: rejected, errs: errs, functionRan: true}
+	}
+	return result{outcome: succeeded, errs: errs, functionRan: true}
 }
 
 // functionError returns the function's exception, if any. It reads the body too, because emulators omit the header.
@@ -116,41 +142,4 @@ func functionError(r *response) error {
 		return nil
 	}
 	return fmt.Errorf("function error: %s", r.sent.quote(cmp.Or(strings.Join(parts, ": "), string(r.body))))
-}
-
-// Beanstalk posts one message at a time, as the daemon of an Elastic Beanstalk worker environment does.
-type Beanstalk struct {
-	ContentType string
-	Success     Statuses
-	Logger      *slog.Logger
-}
-
-func (b Beanstalk) request(queueARN string, messages []wire.Message) *request {
-	m := &messages[0]
-	firstReceived, _ := strconv.ParseInt(attribute(m, "ApproximateFirstReceiveTimestamp"), 10, 64)
-	header := http.Header{
-		"User-Agent":                   {"aws-sqsd/1.1"},
-		"Content-Type":                 {b.ContentType},
-		"X-Aws-Sqsd-Msgid":             {m.MessageID},
-		"X-Aws-Sqsd-Queue":             {queueARN[strings.LastIndexByte(queueARN, ':')+1:]},
-		"X-Aws-Sqsd-First-Received-At": {time.UnixMilli(firstReceived).UTC().Format(time.RFC3339)},
-		"X-Aws-Sqsd-Receive-Count":     {attribute(m, "ApproximateReceiveCount")},
-	}
-	for _, a := range m.MessageAttributes {
-		switch name := "X-Aws-Sqsd-Attr-" + a.Name; {
-		case a.IsBinary():
-		case httpguts.ValidHeaderFieldName(name) && httpguts.ValidHeaderFieldValue(a.StringValue):
-			header[name] = []string{a.StringValue} // Set would change the case of the name
-		default:
-			b.Logger.Warn("omitting an attribute that is not a valid HTTP header", "id", m.MessageID, "attribute", a.Name)
-		}
-	}
-	return &request{messages[:1], header, []byte(m.Body)}
-}
-
-func (b Beanstalk) result(batch []wire.Message, r *response) result {
-	if !b.Success.Has(r.status) {
-		return r.failAll(batch)
-	}
-	return result{outcome: judged, errs: lambda.Results{nil}}
 }

@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	minPoll, longPoll = time.Second, 20 * time.Second
+	longPoll = 20 * time.Second
 	// requestTimeout ends a request to a node that hangs. An overloaded node responds within 15 seconds.
 	requestTimeout = 20 * time.Second
 	// settleTimeout limits the retries of a delete, and with them a shutdown while the server is down.
@@ -38,8 +38,9 @@ const reconnectInterval = 2 * time.Second
 // queue is the worker's client of one queue.
 type queue struct {
 	*Config
-	outage     outage
-	attributes atomic.Pointer[queueAttributes] // set by open
+	outage      outage
+	attributes  atomic.Pointer[queueAttributes] // set by open
+	isOldFormat atomic.Bool                     // the server has rejected a mode of format 7 since the last refresh
 
 	client      atomic.Pointer[sqs.Client]
 	reconnects  singleflight.Group
@@ -51,8 +52,9 @@ type queueAttributes struct {
 	visibility  time.Duration
 	maxReceives int
 	hasBackoff  bool
+	readsModes  bool // the server does not ignore the header of withMode
 
-	canPause, isPaused bool
+	isPaused, isEmpty bool
 }
 
 func newQueue(c *Config) *queue {
@@ -87,8 +89,14 @@ func isPermanent(err error) bool {
 // the worker's files.
 func isFinal(err error) bool {
 	keyCodes := []string{wire.UnrecognizedClient.Query(), wire.InvalidSignature.Query(), wire.ExpiredToken.Query()}
-	rejected, ok := errors.AsType[smithy.APIError](err)
-	return isPermanent(err) && !isUntrusted(err) && !(ok && slices.Contains(keyCodes, rejected.ErrorCode()))
+	apiErr, ok := errors.AsType[smithy.APIError](err)
+	return isPermanent(err) && !isUntrusted(err) && !(ok && slices.Contains(keyCodes, apiErr.ErrorCode()))
+}
+
+// needsUpgrade reports whether the server has rejected a request because of its data format.
+func needsUpgrade(err error) bool {
+	apiErr, ok := errors.AsType[smithy.APIError](err)
+	return ok && (&wire.Error{Code: wire.ServiceUnavailable, Text: apiErr.ErrorMessage()}).Reason() == wire.ReasonNeedsUpgrade
 }
 
 // withCurrentKeys makes a request. If it is rejected, a key or a CA may have been rotated, so it is repeated once with a new client.
@@ -135,12 +143,12 @@ func (q *queue) readAttributes(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	get := func(names ...types.QueueAttributeName) (*sqs.GetQueueAttributesOutput, error) {
-		return q.client.Load().GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
-			QueueUrl: &q.QueueURL, AttributeNames: append(names, wire.AttrQueueARN, wire.AttrVisibilityTimeout, wire.AttrRedrivePolicy),
-		})
+		names = append(names, wire.AttrQueueARN, wire.AttrVisibilityTimeout, wire.AttrRedrivePolicy)
+		names = append(names, wire.AttrMessages, wire.AttrMessagesNotVisible)
+		return q.client.Load().GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: &q.QueueURL, AttributeNames: names})
 	}
 	out, err := get(wire.AttrRetryBackoff, wire.AttrPaused)
-	canPause := err == nil
+	readsModes := err == nil
 	if isPermanent(err) { // AWS and older releases reject these names
 		out, err = get()
 	}
@@ -149,7 +157,8 @@ func (q *queue) readAttributes(ctx context.Context) error {
 	}
 	a := &queueAttributes{
 		arn: out.Attributes[wire.AttrQueueARN], hasBackoff: out.Attributes[wire.AttrRetryBackoff] != "",
-		canPause: canPause, isPaused: out.Attributes[wire.AttrPaused] != "",
+		readsModes: readsModes, isPaused: out.Attributes[wire.AttrPaused] != "",
+		isEmpty: out.Attributes[wire.AttrMessages] == "0" && out.Attributes[wire.AttrMessagesNotVisible] == "0",
 	}
 	if a.arn == "" {
 		return errNoARN
@@ -166,14 +175,14 @@ func (q *queue) readAttributes(ctx context.Context) error {
 func seconds(d time.Duration) int32 { return int32(math.Ceil(d.Seconds())) }
 
 // receive makes one long poll. After an error, the lease is empty.
-func (q *queue) receive(ctx context.Context, batchSize int, wait, length time.Duration) (*lease, error) {
+func (q *queue) receive(ctx context.Context, batchSize int, length time.Duration) (*lease, error) {
 	now := time.Now()
 	l := &lease{queue: q, received: now, set: now, length: length, extension: min(length, maxLease)}
-	attempt, cancel := context.WithTimeout(ctx, wait+requestTimeout)
+	attempt, cancel := context.WithTimeout(ctx, longPoll+requestTimeout)
 	defer cancel()
 	err := q.withCurrentKeys(attempt, func(client *sqs.Client) error {
 		out, err := client.ReceiveMessage(attempt, &sqs.ReceiveMessageInput{
-			QueueUrl: &q.QueueURL, MaxNumberOfMessages: int32(batchSize), WaitTimeSeconds: seconds(wait), VisibilityTimeout: seconds(length),
+			QueueUrl: &q.QueueURL, MaxNumberOfMessages: int32(batchSize), WaitTimeSeconds: seconds(longPoll), VisibilityTimeout: seconds(length),
 			MessageSystemAttributeNames: []types.MessageSystemAttributeName{"All"}, MessageAttributeNames: []string{"All"},
 		})
 		if err == nil {
@@ -229,6 +238,23 @@ func (q *queue) delete(ctx context.Context, messages []wire.Message) []error {
 // withMode selects a variant of a visibility change. AWS and older releases ignore the header, and make an ordinary change.
 func withMode(mode wire.VisibilityMode) func(*sqs.Options) {
 	return sqs.WithAPIOptions(smithyhttp.SetHeaderValue(wire.VisibilityModeHeader, mode.String()))
+}
+
+func (q *queue) canBackOff() bool { return q.attributes.Load().readsModes && !q.isOldFormat.Load() }
+
+// backOff ends deliveries in a mode of format 7. It reports false, and has had no effect, if the server lacks that format.
+func (q *queue) backOff(ctx context.Context, messages []wire.Message, delay time.Duration, mode wire.VisibilityMode) (ok bool) {
+	if ok = q.canBackOff(); !ok {
+		return false
+	}
+	q.hide(ctx, messages, delay, func(err error) bool {
+		ok = !isFinal(err) && !needsUpgrade(err)
+		return !ok
+	}, withMode(mode), func(o *sqs.Options) { o.Retryer = aws.NopRetryer{} }) // the server waits for an upgrade in each attempt
+	if !ok {
+		q.isOldFormat.Store(true)
+	}
+	return ok
 }
 
 func (q *queue) hide(

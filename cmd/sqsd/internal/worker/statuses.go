@@ -1,7 +1,7 @@
 package worker
 
 import (
-	"errors"
+	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
@@ -17,11 +17,22 @@ func (s Statuses) Has(status int) bool {
 	return len(s) == 0 && status == http.StatusOK || slices.ContainsFunc(s, func(r [2]int) bool { return r[0] <= status && status <= r[1] })
 }
 
-// statusRange excludes 5xx: proxies send those for a target that is down, so its outage would delete the backlog.
-var statusRange = regexp.MustCompile(`^\s*(?:([2-4]\d\d)(?:\s*-\s*([2-4]\d\d))?|([2-4])(?:xx|XX))\s*$`)
+var statusRange = regexp.MustCompile(`^\s*(?:(\d\d\d)(?:\s*-\s*(\d\d\d))?|(\d)(?:xx|XX))\s*$`)
 
-// Set adds a list such as "200-299,404" or "2xx". It is part of [pflag.Value], as are String and Type.
-func (s *Statuses) Set(list string) error {
+// DefaultRejections lists the statuses that blame the message.
+const DefaultRejections = "400,409,412,413,415,422,431"
+
+// ParseRejections parses a list of statuses that blame the message.
+func ParseRejections(list string) (s Statuses, err error) {
+	err = s.add(list, 300, 599, "400-404,500")
+	return s, err
+}
+
+// Set adds a list of statuses that mean success, such as "200-299,404" or "2xx". It is part of [pflag.Value], as are String and Type.
+// It excludes 5xx: proxies send those for a target that is down, so its outage would delete the backlog.
+func (s *Statuses) Set(list string) error { return s.add(list, 200, 499, "200-299,404") }
+
+func (s *Statuses) add(list string, lowest, highest int, example string) error {
 	for item := range strings.SplitSeq(list, ",") {
 		var low, high int
 		switch m := statusRange.FindStringSubmatch(item); {
@@ -35,8 +46,8 @@ func (s *Statuses) Set(list string) error {
 				high, _ = strconv.Atoi(m[2])
 			}
 		}
-		if low == 0 || high < low {
-			return errors.New("must list statuses and ascending ranges from 200 to 499, such as 200-299,404")
+		if low < lowest || high < low || high > highest {
+			return fmt.Errorf("must list statuses and ascending ranges from %d to %d, such as %s", lowest, highest, example)
 		}
 		*s = append(*s, [2]int{low, high})
 	}

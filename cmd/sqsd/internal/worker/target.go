@@ -143,17 +143,17 @@ func (t *target) post(req *request) result {
 		t.seen.Store(nil)
 		return result{outcome: unsent, errs: lambda.FailAll(req.messages, err)}
 	case ctx.Err() != nil:
-		return result{outcome: abandoned, errs: lambda.FailAll(req.messages, context.Cause(ctx))}
+		return result{outcome: faulted, timedOut: true, errs: lambda.FailAll(req.messages, context.Cause(ctx))}
 	}
 	// A probe takes probeLinger, which is too long to follow each bad message. Only a second failure without a response prompts one.
 	if t.isSilent.Swap(true) {
 		t.seen.Store(nil)
 	}
-	return result{outcome: crashed, errs: lambda.FailAll(req.messages, fmt.Errorf("no valid response: %w", err))}
+	return result{outcome: faulted, errs: lambda.FailAll(req.messages, fmt.Errorf("no valid response: %w", err))}
 }
 
 func (t *target) exchange(ctx context.Context, req *request) (*response, error) {
-	post, err := http.NewRequestWithContext(ctx, http.MethodPost, t.Target.String(), bytes.NewReader(req.body))
+	post, err := http.NewRequestWithContext(ctx, http.MethodPost, withPath(*t.Target, req.path), bytes.NewReader(req.body))
 	if err != nil {
 		return nil, err
 	}
@@ -166,6 +166,6 @@ func (t *target) exchange(ctx context.Context, req *request) (*response, error) 
 		return nil, errors.Unwrap(err) // without the URL, which may contain a secret
 	}
 	defer resp.Body.Close()
-	body, err := lambda.ReadResponse(resp.Body)
-	return &response{resp.StatusCode, resp.Header, body, headers}, err
+	body, err := t.Protocol.read(resp.Body)
+	return &response{resp.StatusCode, resp.Header, body, headers, t.Config}, err
 }

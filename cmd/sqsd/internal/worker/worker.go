@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/url"
@@ -26,6 +27,8 @@ type Config struct {
 	Target   *url.URL
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
 	Protocol Protocol
+	// Rejections are the statuses that blame the message.
+	Rejections Statuses
 	// Headers returns the user's headers for the next call.
 	Headers func() Headers
 	Metrics *Metrics
@@ -35,7 +38,7 @@ type Config struct {
 	Timeout time.Duration
 	// RetryAfter is how long a failed message stays hidden. If it is nil, the queue's retry backoff or visibility timeout applies.
 	RetryAfter *time.Duration
-	// MaxHold is how long a message that keeps failing is held while no other message succeeds.
+	// MaxHold is how long calls may fail without a success before their receives count again.
 	MaxHold time.Duration
 }
 
@@ -46,77 +49,63 @@ const (
 	MaxConcurrency = 1000
 )
 
-const (
-	// refreshInterval is how often the queue's attributes are read.
-	refreshInterval = time.Minute
-	// minRedeliveryDelay keeps a message that always fails from occupying the worker if the retry delay is 0.
-	minRedeliveryDelay = time.Second
-)
+// refreshInterval is how often the queue's attributes are read.
+const refreshInterval = time.Minute
 
 type worker struct {
 	Config
 	queue  *queue
 	target *target
-	lastUp time.Time // when reviewHeld last found the target up
 
-	mu      sync.Mutex
-	policy  *policy
-	changed chan struct{} // closed when the policy's state changes; nil if no slot waits
-	failing outage
+	mu        sync.Mutex
+	breaker   *breaker
+	isProbing bool          // a slot is receiving or calling for the open breaker
+	changed   chan struct{} // closed when these change; nil if no slot waits
+	failing   outage
 }
 
 // Run works until ctx ends, and then finishes the calls in progress. It fails only if the server rejects its first request.
 func Run(ctx context.Context, c Config) error {
 	w := &worker{
-		Config: c, queue: newQueue(&c), lastUp: time.Now(),
-		failing: outage{logger: c.Logger, start: "the target fails every call; holding messages", end: "no longer holding messages back"},
+		Config: c, queue: newQueue(&c), breaker: newBreaker(c.MaxHold),
+		failing: outage{logger: c.Logger, start: "the target fails every call; probing it", end: "no message waits for a failing target"},
 	}
-	w.target = newTarget(&c, func() { w.update(func(time.Time) {}) })
+	w.target = newTarget(&c, func() { w.update(func() {}) })
 	defer w.target.client.CloseIdleConnections()
 	if err := w.queue.open(ctx); ctx.Err() != nil {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	w.policy = newPolicy(w.settings())
 	c.Logger.Info("worker started", "queue", w.queue.attributes.Load().arn, "target", c.Target.Host) // the rest of the URL may be a secret
 	var running sync.WaitGroup
 	for range c.Concurrency {
 		running.Go(func() { w.runSlot(ctx) })
 	}
 	running.Go(func() { repeat(ctx, refreshInterval, func() { w.refresh(ctx) }) })
-	running.Go(func() { repeat(ctx, time.Second, func() { w.reviewHeld(ctx) }) })
 	<-ctx.Done()
 	c.Logger.Info("stopping after the calls in progress")
 	running.Wait()
-	w.returnHeld(w.policy.takeAll, "the worker is stopping")
 	return nil
-}
-
-func (w *worker) settings() settings {
-	a := w.queue.attributes.Load()
-	s := settings{fifo: wire.IsFIFO(a.arn), batchSize: w.BatchSize, maxReceives: a.maxReceives, retryDelay: a.visibility, maxHold: w.MaxHold}
-	if w.RetryAfter != nil {
-		s.retryDelay = *w.RetryAfter
-	}
-	return s
 }
 
 func (w *worker) refresh(ctx context.Context) {
 	if w.queue.readAttributes(ctx) != nil {
 		return
 	}
-	w.update(func(time.Time) { w.policy.settings = w.settings() })
-	if w.queue.attributes.Load().isPaused {
-		w.returnHeld(w.policy.takeAll, "the queue is paused")
+	w.queue.isOldFormat.Store(false) // it may have been raised
+	if a := w.queue.attributes.Load(); a.isEmpty || a.isPaused {
+		w.update(w.breaker.idle)
 	}
 }
 
-// update changes the policy's state, and wakes the slots that wait.
-func (w *worker) update(change func(now time.Time)) {
+// update changes the breaker's state, and wakes the slots that wait.
+func (w *worker) update(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	change(time.Now())
+	if change(); !w.breaker.isDown() {
+		w.failing.observe(nil)
+	}
 	if w.changed != nil {
 		close(w.changed)
 		w.changed = nil
@@ -124,40 +113,55 @@ func (w *worker) update(change func(now time.Time)) {
 	w.Metrics.targetUp.Store(!w.target.down.isOngoing() && !w.failing.isOngoing())
 }
 
-func (w *worker) next() (step, <-chan struct{}) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	s := w.policy.next(time.Now())
-	if s.call == nil && s.receive == 0 && w.changed == nil {
-		w.changed = make(chan struct{})
-	}
-	return s, w.changed
-}
-
 func (w *worker) runSlot(ctx context.Context) {
 	var failures backoff
 	for w.target.waitUntilUp(ctx) {
-		switch s, changed := w.next(); {
-		case s.call != nil:
-			w.process(ctx, s.call)
-		case s.receive == 0:
-			select {
-			case <-changed:
-			case <-time.After(max(time.Until(s.until), time.Millisecond)):
-			case <-ctx.Done():
-			}
-		default:
-			if j, err := w.receive(ctx, s); err != nil {
-				failures.wait(ctx)
-			} else if failures = (backoff{}); j != nil {
-				w.process(ctx, j)
-			}
+		isProbe, ok := w.admit(ctx)
+		if !ok {
+			continue
+		}
+		if l, err := w.receive(ctx, isProbe); err != nil {
+			failures.wait(ctx)
+		} else if failures = (backoff{}); len(l.messages) > 0 {
+			j := newJob(l, wire.IsFIFO(w.queue.attributes.Load().arn))
+			w.settle(j, w.process(ctx, j)) // last, so that a split batch needs only one delete
+		}
+		if isProbe {
+			w.update(func() { w.isProbing = false })
 		}
 	}
 }
 
+// admit reports whether the breaker lets a slot receive. If not, it first waits until that may have changed.
+func (w *worker) admit(ctx context.Context) (isProbe, ok bool) {
+	w.mu.Lock()
+	pause, isOpen := time.Until(w.breaker.notBefore), w.breaker.isOpen()
+	if ok = pause <= 0 && !(isOpen && w.isProbing); ok {
+		w.isProbing = w.isProbing || isOpen
+	} else if w.changed == nil {
+		w.changed = make(chan struct{})
+	}
+	changed := w.changed
+	w.mu.Unlock()
+	if pause > 0 {
+		sleep(ctx, pause)
+	} else if !ok {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	return isOpen, ok
+}
+
+func (w *worker) mayCall() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return !time.Now().Before(w.breaker.notBefore)
+}
+
 // receive abandons its long poll if the target goes down.
-func (w *worker) receive(ctx context.Context, s step) (j *job, err error) {
+func (w *worker) receive(ctx context.Context, isProbe bool) (*lease, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go repeat(ctx, probeInterval, func() {
@@ -165,9 +169,10 @@ func (w *worker) receive(ctx context.Context, s step) (j *job, err error) {
 			cancel()
 		}
 	})
-	l, err := w.queue.receive(ctx, s.receive, max(time.Until(s.until), minPoll), w.firstLease())
-	w.update(func(now time.Time) { j = w.policy.admit(now, l.messages, l) })
-	return j, err
+	if isProbe {
+		return w.queue.receive(ctx, 1, w.firstLease())
+	}
+	return w.queue.receive(ctx, w.BatchSize, w.firstLease())
 }
 
 // firstLease returns the visibility timeout of a receive.
@@ -179,60 +184,61 @@ func (w *worker) firstLease() time.Duration {
 	return min(max(visibility, minLease), maxLease)
 }
 
-// leavesAlone reports whether a failed message keeps its visibility timeout. No request shows whether the function has set it.
-func (w *worker) leavesAlone(f failure) bool { return f.functionRan && w.RetryAfter == nil }
+var breakerIsOpen = result{outcome: unsent, errs: []error{errors.New("the breaker is open")}}
 
-// process calls the target until each message of a job is settled or held. It deletes last, so that a split batch needs only one request.
-func (w *worker) process(ctx context.Context, j *job) {
-	var handled, returned []wire.Message
-	var failed []failure
-	l := j.lease
-	for j != nil {
-		if err := l.confirm(j.last.functionRan); err != nil {
+// process calls the target until no message of a job is pending, or the rest must go back to the queue. It returns their delay for settle.
+func (w *worker) process(ctx context.Context, j *job) (pendingDelay time.Duration) {
+	for isFirst, functionRan := true, false; len(j.pending) > 0 && (isFirst || ctx.Err() == nil); isFirst = false {
+		if err := j.lease.confirm(functionRan); err != nil {
 			// The cause may be another message of the batch, so it is no evidence against these.
-			w.Logger.Warn("returning messages without a call", "id", j.id(), "messages", len(j.messages), "reason", err)
-			returned = append(returned, j.messages...)
-			w.update(func(time.Time) { w.reviewOutage() })
-			break
+			w.Logger.Warn("returning messages without a call", "id", j.pending[0].MessageID, "messages", len(j.pending), "reason", err)
+			return 0
 		}
-		s := w.call(j)
-		handled, failed, returned, j = append(handled, s.handled...), append(failed, s.failed...), append(returned, s.untried...), s.next
-		l.markHandled(s.handled)
-		for _, f := range s.failed {
-			if w.leavesAlone(f) { // also by the extensions for the rest of the batch
-				l.drop(f.Message)
+		if !w.mayCall() {
+			if w.mustHold(j) && w.hold(ctx, j, breakerIsOpen) {
+				continue
+			}
+			return w.retryDelay(j.pending[0], breakerIsOpen, true) // or the polls of other slots would use up their receives
+		}
+		r, counts := w.call(j)
+		switch functionRan = false; {
+		case r.splitsBatch():
+			j.alone = true
+		case !counts && w.deferCall(j, r):
+		case !counts && w.mustHold(j):
+			if functionRan = r.functionRan; !w.hold(ctx, j, r) {
+				return 0
+			}
+		default:
+			for _, f := range j.advance(r) {
+				if j.failed = append(j.failed, f); w.leavesAlone(f) { // also by the extensions for the rest of the batch
+					j.lease.drop(f.Message)
+				}
 			}
 		}
-		if s.held {
-			l.park()
-		}
-		if j != nil && ctx.Err() != nil {
-			returned, j = append(returned, j.messages...), nil
-		}
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
-	defer cancel()
-	w.settle(ctx, l, handled, failed, returned)
+	return 0
 }
 
-func (w *worker) call(j *job) (s settlement) {
-	r := w.target.post(w.Protocol.request(w.queue.attributes.Load().arn, j.front()))
-	if j.lease.used(1) {
-		w.Logger.Warn("the visibility timeout of a batch expired during its call, so it may be handled twice", "id", j.id())
+// call passes the front of a job to the target, and reports whether the receives of its failed messages count.
+func (w *worker) call(j *job) (r result, counts bool) {
+	req := w.Protocol.request(w.queue.attributes.Load().arn, j.front())
+	ids := make([]string, len(req.messages))
+	for i, m := range req.messages {
+		ids[i] = m.MessageID
 	}
-	w.update(func(now time.Time) {
-		if s = w.policy.finish(now, j, r); !w.policy.isDown() {
-			w.failing.observe(nil)
-		} else if s.held {
-			w.failing.observe(r.err())
-		}
-	})
-	return s
-}
-
-// reviewOutage follows a job that leaves without a call. Nothing else would end the outage if that job was the last. It needs w.mu.
-func (w *worker) reviewOutage() {
-	if !w.policy.isDown() {
-		w.failing.observe(nil)
+	w.mu.Lock()
+	started := w.breaker.failures
+	w.mu.Unlock()
+	if r = w.target.post(req); j.lease.used(1) {
+		w.Logger.Warn("the visibility timeout of a batch expired during its call, so it may be handled twice", "id", ids[0])
 	}
+	if !r.splitsBatch() {
+		w.update(func() {
+			if counts = w.breaker.record(time.Now(), started, ids, r); w.breaker.isDown() {
+				w.failing.observe(r.err())
+			}
+		})
+	}
+	return r, counts
 }

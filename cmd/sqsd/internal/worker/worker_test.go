@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-lambda-go/events"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
@@ -34,20 +35,20 @@ func TestSuccessfulCallDeletesMessages(t *testing.T) {
 
 func TestFailureKeepsMessageAndLogsOneLine(t *testing.T) {
 	for reason, target := range map[string]http.HandlerFunc{
-		"function error: {}":           respond(200, `{}`, "X-Amz-Function-Error", "Unhandled"),
-		"KeyError":                     respond(200, `{"errorType":"KeyError","errorMessage":"","requestId":"1"}`),
-		`a\nb\x1b`:                     respond(200, `{"errorMessage":"a\nb\u001b"}`),
-		"Task timed out":               respond(200, `Task timed out after 3.00 seconds`),
-		"Runtime.ExitError":            respond(502, `{"errorType":"Runtime.ExitError"}`),
-		"--allow-empty-response":       respond(200, ``),
-		"status 202":                   respond(202, ``),
-		"status 307":                   respond(307, ``, "Location", "/other"),
-		"status 500":                   respond(500, ``),
-		"exceeds 6 MiB":                respond(200, strings.Repeat(" ", lambda.MaxPayloadBytes+1)),
-		"unexpected EOF":               respond(200, `{}`, "Content-Length", "9"),
-		"--report-batch-item-failures": function(func(string) bool { return false }),
-		"no valid response":            func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
-		"no response within 500ms":     func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) },
+		"function error: {}":              respond(200, `{}`, "X-Amz-Function-Error", "Unhandled"),
+		"KeyError":                        respond(200, `{"errorType":"KeyError","errorMessage":"","requestId":"1"}`),
+		`a\nb\x1b`:                        respond(200, `{"errorMessage":"a\nb\u001b"}`),
+		"Task timed out":                  respond(200, `Task timed out after 3.00 seconds`),
+		"Runtime.ExitError":               respond(502, `{"errorType":"Runtime.ExitError"}`),
+		"--allow-empty-response":          respond(200, ``),
+		"status 202":                      respond(202, ``),
+		"to https://target.invalid/.../)": respond(307, ``, "Location", "https://target.invalid/secret/?secret"),
+		"status 500":                      respond(500, ``),
+		"exceeds 6 MiB":                   respond(200, strings.Repeat(" ", lambda.MaxPayloadBytes+1)),
+		"unexpected EOF":                  respond(200, `{}`, "Content-Length", "9"),
+		"--report-batch-item-failures":    function(func(string) bool { return false }),
+		"no valid response":               func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"no response within 500ms":        func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) },
 	} {
 		withQueue(t, "q", func(f *fixture) {
 			f.Protocol, f.Timeout = Lambda{}, 500*time.Millisecond
@@ -135,30 +136,20 @@ func TestNothingIsReceivedBeforeTargetIsUp(t *testing.T) {
 }
 
 func TestOutageDuringLongPollCostsNoExtraReceive(t *testing.T) {
-	for sendAfter, want := range map[time.Duration]string{0: "a1:1", 3 * time.Second: "a1:0"} {
+	for _, sendAfter := range []time.Duration{0, 3 * time.Second} {
 		withQueue(t, "q", func(f *fixture) {
 			f.start(respond(200, ""))
 			f.refuses.Store(true)
 			f.advance(sendAfter)
 			f.send("a1")
 			f.advance(time.Minute)
-			f.wantStored(want)
+			f.wantStored("a1:0")
 			f.refuses.Store(false)
 			f.advance(2 * time.Second)
 			f.wantStored("")
 			f.wantLogged("message failed", 0)
 		})
 	}
-}
-
-func TestNoCallStartsAfterLeaseIsLost(t *testing.T) {
-	withQueue(t, "q.fifo", func(f *fixture) {
-		f.send("a1")
-		f.start(respond(503, "", "Retry-After", "50"))
-		f.server.Purge()
-		f.advance(time.Minute)
-		f.wantCalls(1)
-	})
 }
 
 func TestShutdownFinishesCallInProgress(t *testing.T) {
@@ -173,9 +164,9 @@ func TestShutdownFinishesCallInProgress(t *testing.T) {
 
 func TestShutdownReleasesUnsentBatch(t *testing.T) {
 	withQueue(t, "q", func(f *fixture) {
-		f.send("a1")
-		f.start(respond(429, ""))
+		f.startOneByOne(func(events.SQSMessage) bool { return true }, "a1", "a2")
 		f.stop()
+		f.wantStored("a2:1")
 		if state := f.server.Messages("q")[0].State; state != sqsdtest.Visible {
 			f.Errorf("the message is %s", state)
 		}
@@ -234,7 +225,8 @@ func TestBeanstalkRequest(t *testing.T) {
 		want := http.Header{
 			"User-Agent": {"aws-sqsd/1.1"}, "Content-Type": {"text/plain"}, "Content-Length": {"2"}, "X-Aws-Sqsd-Queue": {"q"},
 			"X-Aws-Sqsd-Msgid": {f.server.Messages("q")[0].ID}, "X-Aws-Sqsd-First-Received-At": {"2000-01-01T00:00:00Z"},
-			"X-Aws-Sqsd-Receive-Count": {"1"}, "X-Aws-Sqsd-Attr-City": {"Zürich"},
+			"X-Aws-Sqsd-Receive-Count": {"1"}, "X-Aws-Sqsd-Attr-City": {"Zürich"}, "X-Aws-Sqsd-Sent-At": {"2000-01-01T00:00:00Z"},
+			"X-Aws-Sqsd-Sender-Id": {f.server.Messages("q")[0].Attributes["SenderId"]},
 		}
 		f.start(func(_ http.ResponseWriter, r *http.Request) {
 			if body, _ := io.ReadAll(r.Body); string(body) != "a1" || !maps.EqualFunc(r.Header, want, slices.Equal) {

@@ -33,6 +33,8 @@ type workerFlags struct {
 	lambdaURL, url string
 	contentType    string
 	success        worker.Statuses
+	rejections     []string
+	allowTaskPaths bool
 	retryAfter     time.Duration
 }
 
@@ -42,8 +44,8 @@ func (s *session) worker() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "worker QUEUE", Short: "Pass a queue's messages to a Lambda function or an HTTP endpoint",
 		Long: `Receives messages, passes them to a target, and deletes those that it has handled. --lambda sends batches as
-Lambda's SQS trigger does, and --url posts each message as Elastic Beanstalk's daemon does. The worker receives
-nothing while the target is down, and finishes its calls on SIGTERM or Ctrl+C.
+Lambda's SQS trigger does, and --url posts each message as Elastic Beanstalk's daemon does. A circuit breaker
+keeps messages in the queue while the target fails. The worker finishes its calls on SIGTERM or Ctrl+C.
 
 The server and the credentials are chosen as for sqsd queue, but the worker never uses the admin socket. The consumer
 policy is sufficient.`,
@@ -72,12 +74,16 @@ policy is sufficient.`,
 	flags.StringVar(&f.url, "url", "", "`URL` to post each message to")
 	flags.StringVar(&f.contentType, "content-type", "application/json", "with --url: media `type` of the bodies")
 	flags.Var(&f.success, "success-status", "with --url: HTTP `statuses` that delete a message, such as 200-299,404")
+	flags.BoolVar(&f.allowTaskPaths, "allow-task-paths", false,
+		"with --url: post a Beanstalk task to the path that it names (default: only if the URL has no path)")
+	flags.StringSliceVar(&f.rejections, "reject-status", strings.Split(worker.DefaultRejections, ","),
+		"HTTP `statuses` that blame the message: they always count as a receive, and never open the circuit breaker")
 	flags.IntVar(&f.Concurrency, "concurrency", 1, "`number` of concurrent calls")
 	cmdkit.DurationVar(flags, &f.Timeout, "timeout", worker.DefaultTimeout, "time limit of a call")
 	cmdkit.DurationVar(flags, &f.retryAfter, "retry-after", 0,
 		"delay before a failed message is retried (default: the queue's backoff or visibility timeout)")
 	cmdkit.DurationVar(flags, &f.MaxHold, "max-hold", worker.MaxTimeout,
-		"how long a failing message is held on each of its last two receives while no other message succeeds")
+		"how long failing messages are kept from the dead-letter queue while no call succeeds")
 	f.service.add(flags)
 	s.AddEndpointFlag(flags)
 	s.AddCAFlag(flags)
@@ -134,6 +140,9 @@ func (f *workerFlags) checkLimits() error {
 }
 
 func (f *workerFlags) chooseTarget(flags *pflag.FlagSet) (err error) {
+	if f.Rejections, err = worker.ParseRejections(strings.Join(f.rejections, ",")); err != nil {
+		return fmt.Errorf("--reject-status %w", err)
+	}
 	switch {
 	case (f.lambdaURL == "") == (f.url == ""):
 		return errors.New("pass either --lambda URL or --url URL")
@@ -141,6 +150,8 @@ func (f *workerFlags) chooseTarget(flags *pflag.FlagSet) (err error) {
 		return errors.New("--content-type requires --url: an event is always JSON")
 	case f.url == "" && flags.Changed("success-status"):
 		return errors.New("--success-status requires --url: the Invoke API reports success only with 200")
+	case f.url == "" && f.allowTaskPaths:
+		return errors.New("--allow-task-paths requires --url")
 	case f.url == "":
 		f.Protocol = f.lambda
 		if f.Target, err = parseTarget("--lambda", f.lambdaURL); err == nil && strings.Trim(f.Target.Path, "/") == "" {
@@ -152,9 +163,15 @@ func (f *workerFlags) chooseTarget(flags *pflag.FlagSet) (err error) {
 	case strings.Contains(f.url, "/2015-03-31/functions/"):
 		return errors.New("--url is Lambda's Invoke API, which responds with 200 even if the function fails: use --lambda")
 	}
-	f.Protocol, f.BatchSize = worker.Beanstalk{ContentType: f.contentType, Success: f.success, Logger: f.Logger}, 1
-	f.Target, err = parseTarget("--url", f.url)
-	return err
+	if f.Target, err = parseTarget("--url", f.url); err != nil {
+		return err
+	}
+	if !flags.Changed("allow-task-paths") {
+		f.allowTaskPaths = strings.Trim(f.Target.Path, "/") == ""
+	}
+	f.Protocol = worker.Beanstalk{ContentType: f.contentType, Success: f.success, AllowTaskPaths: f.allowTaskPaths, Logger: f.Logger}
+	f.BatchSize = 1
+	return nil
 }
 
 // parseTarget does not quote an invalid URL, which may contain a secret.
