@@ -75,7 +75,8 @@ func TestTaskChoosesItsPathOnlyIfAllowed(t *testing.T) {
 		r := requestWith(Beanstalk{AllowTaskPaths: allowed}, map[string]string{
 			"beanstalk.sqsd.path": "/reports", "beanstalk.sqsd.task_name": "weekly", "beanstalk.sqsd.scheduled_time": "2027-01-01 06:00:00 UTC",
 		})
-		if r.path != want || r.header.Get("X-Aws-Sqsd-Taskname") != "weekly" || r.header.Get("X-Aws-Sqsd-Scheduled-At") != "2027-01-01T06:00:00Z" {
+		if r.path != want || r.header.Get("X-Aws-Sqsd-Taskname") != "weekly" ||
+			r.header.Get("X-Aws-Sqsd-Scheduled-At") != "2027-01-01T06:00:00Z" {
 			t.Errorf("got %q with %v", r.path, r.header)
 		}
 	}
