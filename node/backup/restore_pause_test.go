@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,11 +10,15 @@ import (
 	"sqsd/wire"
 )
 
-// pausedBackup has a paused queue "q" with a retry backoff and a message.
+func allSettings() wire.Pairs {
+	return pairs(wire.DeliveryRateTag, "14/s", wire.MaxInFlightTag, "20", wire.RetryBackoffTag, "10m")
+}
+
+// pausedBackup has a paused queue "q" with a retry backoff, both delivery limits and a message.
 func pausedBackup(t *testing.T) (file []byte, content string) {
 	source, ref := newTestCluster(t, 2), wire.QueueRef{Name: "q"}
 	source.fill("q", 1)
-	source.do(&wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{{Name: wire.RetryBackoffTag, Value: "10s"}}})
+	source.do(&wire.TagQueueRequest{QueueRef: ref, Tags: allSettings()})
 	source.do(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrPaused, Value: "true"}}})
 	return source.backup(whole, 0, 1), source.content(0, 1)
 }
@@ -33,7 +38,35 @@ func TestOlderFormatImportsAQueueWithoutItsPauseAndBackoff(t *testing.T) {
 	c.format = codec.Format5
 	got := c.restore(file, Selection{})
 	if got.Messages != 1 || !strings.Contains(fmt.Sprint(got.Problems), "a pause needs format 6") ||
-		!strings.Contains(fmt.Sprint(got.Warnings), "gets no retry backoff") {
+		!strings.Contains(fmt.Sprint(got.Warnings), "loses its setting sqsd:retry-backoff, which needs format 6") {
 		t.Errorf("reported %+v", got)
+	}
+}
+
+func TestImportLosesOnlyTheSettingsThatTheFormatLacks(t *testing.T) {
+	file, _ := pausedBackup(t)
+	for format, lost := range map[codec.Format][]string{codec.Format6: {wire.AttrDeliveryRate, wire.AttrMaxInFlight}, codec.Format7: nil} {
+		c := newTestCluster(t, 2)
+		c.format = format
+		got := c.restore(file, Selection{})
+		attributes := c.do(&wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: "q"}}).(*wire.GetQueueAttributesResponse).Attributes
+		for _, name := range append(wire.SettingTags(), wire.AttrPaused) {
+			_, isSet := attributes.Get(name)
+			isReported := strings.Contains(fmt.Sprint(got.Warnings), name+", which needs format 7")
+			if isLost := slices.Contains(lost, name); isSet == isLost || isReported != isLost || len(got.Problems) > 0 {
+				t.Errorf("format %d, %s: restored %v, and reported %+v", format, name, attributes, got)
+			}
+		}
+	}
+}
+
+func TestMessagesInBackoffAreNotASetting(t *testing.T) {
+	c, ref := newTestCluster(t, 2), wire.QueueRef{Name: "q"}
+	c.fill("q", 1)
+	c.do(&wire.TagQueueRequest{QueueRef: ref, Tags: allSettings()})
+	c.do(&wire.ReceiveMessageRequest{QueueRef: ref, VisibilityTimeout: wire.Int(0)})
+	file := c.backup(whole, 0, 1)
+	if got := c.restore(file, Selection{}); len(got.Differences) > 0 || strings.Contains(string(file), wire.AttrMessagesInBackoff) {
+		t.Errorf("reported %+v for the backup %s", got, file)
 	}
 }

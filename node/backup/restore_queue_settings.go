@@ -50,10 +50,7 @@ func (r *restorer) restorableAttributes(q *target) wire.Pairs {
 	if !q.listed {
 		return impliedAttributes(q.Name)
 	}
-	attributes := slices.Clone(q.Attributes)
-	if r.lacksExtensions(q) {
-		attributes = wire.WithoutExtensions(attributes)
-	}
+	attributes := slices.DeleteFunc(slices.Clone(q.Attributes), func(a wire.Pair) bool { return r.lackingFormat(q, a.Name) != 0 })
 	if q.unlinked != nil {
 		attributes = attributes.Without(wire.AttrRedrivePolicy)
 	}
@@ -80,7 +77,7 @@ func (r *restorer) setUnvalidated(q *target, attributes wire.Pairs) (err error) 
 // computedAttributes are returned by GetQueueAttributes, but are not settings.
 var computedAttributes = []string{
 	wire.AttrMessages, wire.AttrMessagesDelayed, wire.AttrMessagesNotVisible, wire.AttrCreatedTimestamp, wire.AttrLastModifiedTimestamp,
-	wire.AttrQueueARN,
+	wire.AttrQueueARN, wire.AttrMessagesInBackoff,
 }
 
 // settingsOf omits computed attributes, and a pause that has ended.
@@ -128,10 +125,13 @@ func (r *restorer) reconcileTags(q *target) error {
 	return r.change(&wire.TagQueueRequest{QueueRef: q.ref(), Tags: set})
 }
 
-// lacksExtensions reports whether a queue has a pause or a retry backoff that the cluster's format cannot restore.
-func (r *restorer) lacksExtensions(q *target) bool {
-	req := &wire.CreateQueueRequest{QueueName: q.Name, Attributes: q.Attributes}
-	return wire.SetsExtension(req) && !r.supports(req)
+// lackingFormat returns the format that an attribute needs if the queue's shard is below it, and otherwise 0.
+func (r *restorer) lackingFormat(q *target, attribute string) byte {
+	req := &wire.CreateQueueRequest{QueueName: q.Name, Attributes: wire.Pairs{{Name: attribute}}}
+	if !wire.SetsExtension(req) || r.supports(req) {
+		return 0
+	}
+	return queue.MinFormat(req)
 }
 
 // checkRedrive validates a queue's redrive policy. The shards cannot, because the dead-letter queue may be restored later.

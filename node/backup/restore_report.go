@@ -140,20 +140,22 @@ func (r *restorer) reviewRetention(q *target) {
 	}
 }
 
-// reviewExtensions reports a pause that a restored queue gets or loses, and a retry backoff that it loses.
+// reviewExtensions reports a pause that a restored queue gets or loses, and the other settings that it loses.
 func (r *restorer) reviewExtensions(q *target) {
 	text, _ := q.Attributes.Get(wire.AttrPaused)
 	switch end, _ := wire.PauseEnd(text, wire.Time(r.Runtime.Now().UnixMilli())); {
 	case end == 0:
-	case r.lacksExtensions(q):
+	case r.lackingFormat(q, wire.AttrPaused) != 0:
 		r.problem("queue %s is paused in the backup, but consumers would receive from it: a pause needs format 6", q.Name)
 	case end == wire.Forever:
 		r.warn("queue %s is paused, as in the backup: run sqsd queue resume %[1]s", q.Name)
 	default:
 		r.warn("queue %s is paused until %s, as in the backup: to end that early, run sqsd queue resume %[1]s", q.Name, text)
 	}
-	if _, found := q.Attributes.Get(wire.AttrRetryBackoff); found && r.lacksExtensions(q) {
-		r.warn("queue %s gets no retry backoff, which needs format 6: after the upgrade, set its tag %s again", q.Name, wire.RetryBackoffTag)
+	for _, a := range q.Attributes {
+		if format := r.lackingFormat(q, a.Name); format != 0 && wire.IsSettingTag(a.Name) {
+			r.warn("queue %s loses its setting %s, which needs format %d: after the upgrade, set that tag again", q.Name, a.Name, format)
+		}
 	}
 }
 
