@@ -20,6 +20,8 @@ type Message struct {
 	MessageAttributes map[string]string
 	// Notification is the content of Body if that is an SNS envelope, and otherwise nil.
 	Notification *Notification
+	// InBackoff is set for an [InFlight] message whose delivery has ended, and which waits for its retry.
+	InBackoff bool
 }
 
 // Notification is a message as it was published to a topic.
@@ -43,7 +45,7 @@ const (
 
 func message(seen *wire.PeekedMessage) Message {
 	m := Message{
-		ID: seen.Message.MessageID, Body: seen.Message.Body, State: State(seen.State.String()),
+		ID: seen.Message.MessageID, Body: seen.Message.Body, State: State(seen.State.String()), InBackoff: seen.InBackoff,
 		Attributes: map[string]string{}, MessageAttributes: attributeValues(seen.Message.MessageAttributes),
 	}
 	if seen.State != wire.Visible {

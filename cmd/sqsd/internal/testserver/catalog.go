@@ -36,7 +36,7 @@ func (in *instance) catalog() (c *catalog, err error) {
 func (c *catalog) createIn(ctx context.Context, to *instance) error {
 	var creations, policies []wire.Request
 	for _, q := range c.queues {
-		// A pause ends with its test, and the tag sets the retry backoff again. The dead-letter queue may not exist yet.
+		// A pause ends with its test, and the tags restore the other extensions. The dead-letter queue may not exist yet.
 		attributes := wire.WithoutExtensions(slices.Clone(q.Attributes)).Without(wire.AttrRedrivePolicy)
 		creations = append(creations, &wire.CreateQueueRequest{QueueName: q.Name, Attributes: attributes, Tags: slices.Clone(q.Tags)})
 		if policy, found := q.Attributes.Get(wire.AttrRedrivePolicy); found {

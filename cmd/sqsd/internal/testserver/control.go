@@ -142,6 +142,7 @@ type shownMessage struct {
 	MessageID         string `json:"MessageId"`
 	Body              string
 	State             wire.MessageState
+	InBackoff         bool      `json:",omitzero"`
 	Until             wire.Time `json:",omitzero"` // when it can be received again
 	Attributes        wire.Pairs
 	MessageAttributes wire.MessageAttributes
@@ -154,7 +155,7 @@ func messages(s *Server, r *http.Request) (any, error) {
 	for i := range seen {
 		m := &seen[i]
 		all[i] = shownMessage{
-			m.Message.MessageID, m.Message.Body, m.State, m.Until, m.Message.Attributes, m.Message.MessageAttributes,
+			m.Message.MessageID, m.Message.Body, m.State, m.InBackoff, m.Until, m.Message.Attributes, m.Message.MessageAttributes,
 			triage.ParseNotification(m.Message.Body),
 		}
 	}

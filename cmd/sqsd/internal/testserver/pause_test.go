@@ -86,3 +86,36 @@ func TestTimelineShowsAReleaseButNoIneffectiveExtension(t *testing.T) {
 	}
 	w.want(w.receives("q", 0), "a")
 }
+
+func TestTimelineAndMessagesShowTheBackoffOfAReturnedMessage(t *testing.T) {
+	for mode, want := range map[wire.VisibilityMode]string{wire.VisibilityRetry: "to 0s", wire.VisibilityDefer: "by its consumer"} {
+		w := withBackoff(t)
+		w.send("q", wire.NewMessage{MessageBody: "a"})
+		m := (<-w.receives("q", 0)).Response.(*wire.ReceiveMessageResponse).Messages[0]
+		w.call(mode.Request(wire.QueueRef{Name: "q"}, m.ReceiptHandle, 30))
+		if body := w.mustControl("GET timelines?message=" + m.MessageID); !strings.Contains(body, want+", then a retry backoff of 1m30s") {
+			t.Errorf("%s: the timeline is %s", mode, body)
+		}
+		if body := w.mustControl("GET messages?queue=q"); !strings.Contains(body, `"State":"in flight","InBackoff":true`) {
+			t.Errorf("%s: the messages are %s", mode, body)
+		}
+		w.wantBackoff()
+	}
+}
+
+func TestResetKeepsTheRateAndRefillsItsBucket(t *testing.T) {
+	w := start(t)
+	w.call(&wire.CreateQueueRequest{QueueName: "q", Tags: wire.Pairs{{Name: wire.DeliveryRateTag, Value: "1/10s"}}})
+	for range 2 {
+		w.send("q", wire.NewMessage{MessageBody: "a"})
+		w.send("q", wire.NewMessage{MessageBody: "b"})
+		w.want(w.receives("q", 0), "a")
+		w.want(w.receives("q", 0), "")
+		poll := w.receives("q", 20)
+		w.forward(10 * time.Second)
+		w.want(poll, "b")
+		if err := w.Reset(t.Context(), true); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -43,3 +43,12 @@ func TestPausedQueueDoesNotDeliverReorderedMessage(t *testing.T) {
 	}
 	w.want(w.receive(1), "a")
 }
+
+func TestReorderingRespectsTheDeliveryLimits(t *testing.T) {
+	for _, limit := range []wire.Pair{{Name: wire.MaxInFlightTag, Value: "1"}, {Name: wire.DeliveryRateTag, Value: "1/h"}} {
+		w := start(t, "q", "1,reordered=1")
+		w.do(&wire.TagQueueRequest{QueueRef: w.ref(), Tags: wire.Pairs{limit}})
+		w.want(w.receive(1), "a")
+		w.want(w.receive(1), "")
+	}
+}

@@ -140,7 +140,7 @@ func (c call) do(ctx context.Context, req wire.Request) (wire.Response, *wire.Er
 }
 
 // counters are the attributes that lag.
-var counters = []string{wire.AttrMessages, wire.AttrMessagesNotVisible, wire.AttrMessagesDelayed}
+var counters = []string{wire.AttrMessages, wire.AttrMessagesNotVisible, wire.AttrMessagesDelayed, wire.AttrMessagesInBackoff}
 
 func (c call) count(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	if err := c.rejection(wholeCall); err != nil {
@@ -159,11 +159,14 @@ func (c call) count(ctx context.Context, req wire.Request) (wire.Response, *wire
 		return resp, nil
 	}
 	for _, name := range counters {
-		was, known := before.Get(name)
-		if !known {
-			was = "0"
+		switch was, known := before.Get(name); {
+		case known:
+			now = now.With(name, was)
+		case wire.IsExtension(name): // absent instead of 0
+			now = now.Without(name)
+		default:
+			now = now.With(name, "0")
 		}
-		now = now.With(name, was)
 	}
 	return &wire.GetQueueAttributesResponse{Attributes: now}, nil
 }

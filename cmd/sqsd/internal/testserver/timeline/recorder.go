@@ -173,7 +173,7 @@ func (r *Recorder) change(q *resourceLog, m *Message, e *queue.Event) {
 		if e.ByConsumer {
 			detail = "by its consumer"
 		}
-		m.add(Event{Time: e.At, Kind: Released, Detail: detail})
+		m.add(Event{Time: e.At, Kind: Released, Detail: detail + backoffAfter(e)})
 	case queue.VisibilityChanged:
 		if m.state.InFlight = e.Until > e.At; !m.muted {
 			m.add(Event{Time: e.At, Kind: VisibilityChanged, Detail: newTimeout(e)})
@@ -195,11 +195,14 @@ func (r *Recorder) change(q *resourceLog, m *Message, e *queue.Event) {
 }
 
 func newTimeout(e *queue.Event) string {
-	text := "to " + between(e.At, e.Until-e.Backoff).String()
-	if e.Backoff > 0 {
-		text += ", then a retry backoff of " + between(e.Until-e.Backoff, e.Until).String()
+	return "to " + between(e.At, e.Until-e.Backoff).String() + backoffAfter(e)
+}
+
+func backoffAfter(e *queue.Event) string {
+	if e.Backoff == 0 {
+		return ""
 	}
-	return text
+	return ", then a retry backoff of " + between(0, e.Backoff).String()
 }
 
 func (r *Recorder) clear(q *resourceLog, e *queue.Event) {

@@ -7,6 +7,8 @@ export interface Message {
   MessageId: string;
   Body: string;
   State: "visible" | "in flight" | "delayed";
+  /** Set for a message in flight whose delivery has ended, and which waits for its retry. */
+  InBackoff?: true;
   /** When the message becomes visible, in Unix milliseconds on the server's clock. Absent if it is visible. */
   Until?: number;
   /** System attributes, such as ApproximateReceiveCount. */

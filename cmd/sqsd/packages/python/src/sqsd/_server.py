@@ -48,6 +48,8 @@ class Message:
     """The sender's attributes, as in the SQS API. Binary values are in base64."""
     notification: Notification | None = None
     """The content of the body, if that is an SNS envelope."""
+    in_backoff: bool = False
+    """Whether a message in flight waits for its retry, after its delivery has ended."""
 
 
 @dataclass(frozen=True)
@@ -255,7 +257,8 @@ def _time(milliseconds: int) -> datetime:
 def _message(found: Any) -> Message:
     until = _time(found["Until"]) if "Until" in found else None
     notification = _notification(found["Notification"]) if "Notification" in found else None
-    return Message(found["MessageId"], found["Body"], found["State"], until, found["Attributes"], found["MessageAttributes"], notification)
+    system, given, in_backoff = found["Attributes"], found["MessageAttributes"], found.get("InBackoff", False)
+    return Message(found["MessageId"], found["Body"], found["State"], until, system, given, notification, in_backoff)
 
 
 def _notification(found: Any) -> Notification:
