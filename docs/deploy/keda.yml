@@ -1,5 +1,5 @@
-# Scales workers by queue length: one worker per five visible or in-flight messages, using KEDA's standard SQS scaler.
-# KEDA requires an access key. If sqsd runs with authentication off, any value works.
+# Scales workers by the messages that they hold or could receive. Messages that a pause, a backoff or a delivery limit holds back add no
+# workers. Prometheus must scrape the per-queue metrics; without it, use keda-sqs.yml.
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:
@@ -9,21 +9,10 @@ spec:
     name: worker # a Deployment
   maxReplicaCount: 20
   triggers:
-    - type: aws-sqs-queue
+    - type: prometheus
       metadata:
-        # KEDA calls from its own namespace, so replace "default" with that of sqsd. With tlsSecret, use https, and let KEDA trust the CA.
-        awsEndpoint: http://sqsd.default.svc:9324
-        awsRegion: us-east-1
-        queueURL: http://sqsd.default.svc:9324/000000000000/jobs
-        queueLength: "5"
-      authenticationRef:
-        name: sqsd
----
-apiVersion: keda.sh/v1alpha1
-kind: TriggerAuthentication
-metadata:
-  name: sqsd
-spec:
-  secretTargetRef:
-    - { parameter: awsAccessKeyID, name: sqsd, key: access-key-id }
-    - { parameter: awsSecretAccessKey, name: sqsd, key: secret-access-key }
+        serverAddress: http://prometheus.monitoring.svc:9090
+        # Only the shard's leader reports a queue; the range bridges a failover. With several clusters, select the namespace too.
+        query: max(avg_over_time(sqsd_queue_demand{queue="jobs"}[1m]))
+        threshold: "5" # at most the number of messages that one worker processes at once
+        ignoreNullValues: "false" # a missing metric is an error, not an empty queue

@@ -128,12 +128,12 @@ func TestMetricsShowWhichPeerIsUnreachable(t *testing.T) {
 	})
 }
 
-// KEDA's scaler asks for these attributes of the queue URL in docs/deploy/keda.yml, at another address than the URL names.
+// KEDA's scaler asks for these attributes of the queue URL in docs/deploy/keda-sqs.yml, at another address than the URL names.
 func TestKEDAFindsTheLengthOfAQueue(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir())
 	c := p.client()
 	send(t, c, createQueue(t, c, "jobs"), "one")
-	text, err := os.ReadFile("../../../docs/deploy/keda.yml")
+	text, err := os.ReadFile("../../../docs/deploy/keda-sqs.yml")
 	must(t, err)
 	url := regexp.MustCompile(`queueURL: (\S+)`).FindStringSubmatch(string(text))[1]
 	names := []types.QueueAttributeName{types.QueueAttributeNameApproximateNumberOfMessages,

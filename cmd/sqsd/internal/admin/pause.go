@@ -49,34 +49,43 @@ func (p Pause) RisksExpiry(age, retention time.Duration) bool {
 // QueueSummary is the body of /queues/summary.
 type QueueSummary struct {
 	Paused      []Queue `json:"pausedQueues,omitempty"`
+	Blocked     []Queue `json:"blockedQueues,omitempty"` // by anything but a pause
+	WithLimits  int     `json:"queuesWithDeliveryLimits,omitzero"`
 	WithBackoff int     `json:"queuesWithRetryBackoff,omitzero"`
 }
 
-// summarize covers the reachable shards. It is cheaper than a listing, because it looks for the oldest message only in paused queues.
+// summarize covers the reachable shards. It is cheaper than a listing, because it looks for the oldest message only in blocked queues.
 func (n *Node) summarize(r *http.Request, catalog Catalog) (s QueueSummary, _ error) {
 	all, err := catalog.Queues(r.Context(), math.MaxInt32, false)
 	if _, some := errors.AsType[*gather.PartialError](err); err != nil && !some {
 		return s, err
 	}
 	now := n.Now()
-	var paused []*node.QueueStatus
+	var blocked []*node.QueueStatus
 	var names []string
 	for i := range all {
 		q := &all[i]
 		if q.Backoff != (wire.Backoff{}) {
 			s.WithBackoff++
 		}
-		if PauseOf(q, now).Paused {
-			paused, names = append(paused, q), append(names, q.Name)
+		if q.Rate.Count > 0 || q.MaxInFlight > 0 {
+			s.WithLimits++
+		}
+		if DeliveryOf(q, PauseOf(q, now).Paused).BlockedBy != "" {
+			blocked, names = append(blocked, q), append(names, q.Name)
 		}
 	}
-	if len(paused) == 0 {
+	if len(blocked) == 0 {
 		return s, nil
 	}
 	oldest, _ := catalog.Oldest(r.Context(), names) // 0 for the queues of a shard that does not respond
-	for i, q := range paused {
+	for i, q := range blocked {
 		q.Oldest = oldest[i]
-		s.Paused = append(s.Paused, n.describe(q, now))
+		if d := n.describe(q, now); d.Paused {
+			s.Paused = append(s.Paused, d)
+		} else {
+			s.Blocked = append(s.Blocked, d)
+		}
 	}
 	return s, nil
 }

@@ -18,6 +18,8 @@ type measure struct {
 }
 
 var measures = []measure{
+	{"messages_in_backoff", "In-flight messages that wait for a retry.", prometheus.GaugeValue,
+		func(s *node.QueueStatus) uint64 { return uint64(s.InBackoff) }},
 	{"receives_waiting", "Long polls waiting for messages.", prometheus.GaugeValue,
 		func(s *node.QueueStatus) uint64 { return uint64(s.Polls) }},
 	{"bytes", "Estimated size of the stored messages, including attributes.", prometheus.GaugeValue,
@@ -90,7 +92,10 @@ var (
 		[]string{"queue"}, nil)
 	queueRetention = prometheus.NewDesc("sqsd_queue_retention_seconds", "Age at which messages expire.", []string{"queue"}, nil)
 	queuePaused    = prometheus.NewDesc("sqsd_queue_paused", "1 if the queue is paused, otherwise 0.", []string{"queue"}, nil)
-	queuesLeftOut  = newDesc("sqsd_queues_left_out", "Queues in shards that this node leads whose metrics are omitted; see --metrics-queues.")
+	queueBlocked   = prometheus.NewDesc("sqsd_queue_blocked", "1 with the reason if the queue does not deliver, otherwise 0.",
+		[]string{"queue", "reason"}, nil)
+	queueDemand   = prometheus.NewDesc("sqsd_queue_demand", "Messages that consumers hold or could receive.", []string{"queue"}, nil)
+	queuesLeftOut = newDesc("sqsd_queues_left_out", "Queues in shards that this node leads whose metrics are omitted; see --metrics-queues.")
 )
 
 // shardCollector reports the sums over the queues of each shard that this node leads. Only leaders report, so sums over the
@@ -114,11 +119,7 @@ func (c shardCollector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(shardFormat, prometheus.GaugeValue, float64(t.Format), shard)
 		left := t.BytesToMove - min(t.BytesToMove, t.BytesCopied)
 		out <- prometheus.MustNewConstMetric(shardBytesToMove, prometheus.GaugeValue, float64(left), shard)
-		awaits := 0.0
-		if t.AwaitsImport {
-			awaits = 1
-		}
-		out <- prometheus.MustNewConstMetric(shardAwaits, prometheus.GaugeValue, awaits, shard)
+		out <- prometheus.MustNewConstMetric(shardAwaits, prometheus.GaugeValue, oneIf(t.AwaitsImport), shard)
 		for _, m := range t.Moves() {
 			out <- prometheus.MustNewConstMetric(shardCopied, prometheus.GaugeValue, m.Copied, shard, strconv.Itoa(int(m.To)))
 		}
@@ -162,12 +163,19 @@ func (c queueCollector) Collect(out chan<- prometheus.Metric) {
 		ofQueue.report(out, s.Name, &s)
 		out <- prometheus.MustNewConstMetric(queueAge, prometheus.GaugeValue, ageOf(&s, now).Seconds(), s.Name)
 		out <- prometheus.MustNewConstMetric(queueRetention, prometheus.GaugeValue, retentionOf(&s).Seconds(), s.Name)
-		paused := 0.0
-		if PauseOf(&s, now).Paused {
-			paused = 1
-		}
-		out <- prometheus.MustNewConstMetric(queuePaused, prometheus.GaugeValue, paused, s.Name)
+		isPaused := PauseOf(&s, now).Paused
+		reason := DeliveryOf(&s, isPaused).BlockedBy
+		out <- prometheus.MustNewConstMetric(queuePaused, prometheus.GaugeValue, oneIf(isPaused), s.Name)
+		out <- prometheus.MustNewConstMetric(queueBlocked, prometheus.GaugeValue, oneIf(reason != ""), s.Name, string(reason))
+		out <- prometheus.MustNewConstMetric(queueDemand, prometheus.GaugeValue, float64(demand(&s, isPaused)), s.Name)
 	}
+}
+
+func oneIf(condition bool) float64 {
+	if condition {
+		return 1
+	}
+	return 0
 }
 
 func retentionOf(s *node.QueueStatus) time.Duration {

@@ -13,7 +13,6 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/cmd/sqsd/internal/certs"
-	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node"
 	"sqsd/node/gather"
 	"sqsd/node/health"
@@ -44,6 +43,7 @@ type Status struct {
 	BytesCopied uint64 `json:"bytesCopied,omitzero"`
 	Visible     int    `json:"visible"` // messages, here and below
 	InFlight    int    `json:"inFlight"`
+	InBackoff   int    `json:"inBackoff,omitzero"` // a part of InFlight
 	Delayed     int    `json:"delayed"`
 	Topics      int    `json:"topics,omitzero"`
 	// Backlogs lists the shards whose topics have messages that have not reached their queues yet.
@@ -103,6 +103,7 @@ type Queue struct {
 	Age             float64 `json:"oldestMessageAgeSeconds"`
 	Retention       float64 `json:"retentionSeconds"`
 	DeadLetterQueue string  `json:"deadLetterQueue,omitempty"`
+	MaxReceives     int     `json:"maxReceives,omitzero"`
 	// PolicyFault explains why the queue's access policy does not work as written.
 	PolicyFault string `json:"policyFault,omitempty"`
 	// Bytes estimates the size of the messages. MaxBytes is their limit, or 0; LimitFault explains why the queue's own limit is ignored.
@@ -110,9 +111,12 @@ type Queue struct {
 	MaxBytes   uint64 `json:"maxBytes,omitzero"`
 	LimitFault string `json:"limitFault,omitempty"`
 	Pause      `json:",inline"`
-	// RetryBackoff is the schedule in effect, and BackoffFault explains why the queue's tag is not.
-	RetryBackoff string `json:"retryBackoff,omitempty"`
-	BackoffFault string `json:"retryBackoffFault,omitempty"`
+	Delivery   `json:",inline"`
+	// TagFaults is the result of [TagFaults]. BackoffFault repeats one entry, under its name of release 0.5.0.
+	TagFaults    map[string]string `json:"tagFaults,omitempty"`
+	BackoffFault string            `json:"retryBackoffFault,omitempty"`
+	// UnknownTag is the first tag that looks like a setting, but is not.
+	UnknownTag string `json:"unknownTag,omitempty"`
 }
 
 // MaxQueues is the default limit on the queues in the body of /queues.
@@ -150,6 +154,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 		now.Queues, now.ToMove = now.Queues+t.Queues, now.ToMove+t.ToMove
 		now.BytesToMove, now.BytesCopied = now.BytesToMove+t.BytesToMove, now.BytesCopied+t.BytesCopied
 		now.Visible, now.InFlight, now.Delayed = now.Visible+t.Sum.Visible, now.InFlight+t.Sum.InFlight, now.Delayed+t.Sum.Delayed
+		now.InBackoff += t.Sum.InBackoff
 		now.addTopics(&t.Status)
 		leads[t.Leader]++
 		for _, id := range t.Members.Voters {
@@ -254,12 +259,14 @@ func (n *Node) Now() time.Time {
 
 func (n *Node) describe(q *node.QueueStatus, now time.Time) Queue {
 	limit, fault := wire.SizeLimit(q.SizeLimit, n.MaxQueueBytes())
+	pause, tagFaults := PauseOf(q, now), TagFaults(q)
 	return Queue{
 		Bytes: q.Bytes, MaxBytes: limit, LimitFault: fault,
 		Name: q.Name, Shard: q.Shard, Visible: q.Visible, InFlight: q.InFlight, Delayed: q.Delayed, Received: q.Received,
 		Age: ageOf(q, now).Seconds(), Retention: retentionOf(q).Seconds(),
 		DeadLetterQueue: q.DeadLetterQueue, PolicyFault: n.Authorizer.PolicyWarning(wire.Queue(q.Name), q.Policy),
-		Pause: PauseOf(q, now), RetryBackoff: q.Backoff.String(), BackoffFault: value.BackoffFault(q.Name, q.BackoffTag, q.Backoff.String()),
+		Pause: pause, Delivery: DeliveryOf(q, pause.Paused), MaxReceives: q.MaxReceives,
+		TagFaults: tagFaults, BackoffFault: tagFaults[wire.RetryBackoffTag], UnknownTag: q.UnknownTag,
 	}
 }
 

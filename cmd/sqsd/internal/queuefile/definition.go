@@ -67,14 +67,17 @@ type Definition struct {
 	Attributes, Tags wire.Pairs
 	// External is set for a queue or topic of another stack, which a template only refers to.
 	External bool
-	// InactiveBackoff is set for a queue on a server whose [wire.RetryBackoffTag] is not in effect until it is set again.
-	InactiveBackoff bool
+	// InactiveTags lists the [wire.SettingTags] of a queue on a server that are not in effect until they are set again.
+	InactiveTags []string
 }
 
-// ResolveExtensions removes from a server's queue the attributes that a file cannot set, and notes whether its backoff tag is in effect.
+// ResolveExtensions removes from a server's queue the attributes that a file cannot set, and notes its inactive tags.
 func (d *Definition) ResolveExtensions() {
-	tag, found := d.Tags.Get(wire.RetryBackoffTag)
-	d.InactiveBackoff = found && value.BackoffFault(d.Queue, tag, d.Get(wire.AttrRetryBackoff)) != ""
+	for _, tag := range d.Tags {
+		if wire.IsSettingTag(tag.Name) && value.TagFault(d.Queue, tag.Name, tag.Value, d.Get(tag.Name)) != "" {
+			d.InactiveTags = append(d.InactiveTags, tag.Name)
+		}
+	}
 	d.Attributes = wire.WithoutExtensions(d.Attributes)
 }
 

@@ -1,12 +1,15 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -105,31 +108,38 @@ func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) e
 	return nil
 }
 
-// creation returns the request that creates a queue. A retry backoff that the cluster's format lacks is left for setPostponedTags, so that
+// creation returns the request that creates a queue. The settings that the cluster's format lacks are left for setPostponedTags, so that
 // the queue and those after it in the file do not wait for the upgrade.
 func (f *queueFileLoader) creation(ctx context.Context, d *queuefile.Definition) *wire.CreateQueueRequest {
 	req := &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags}
-	backoff, found := d.Tags.Get(wire.RetryBackoffTag)
-	if !found {
-		return req
+	for slices.ContainsFunc(req.Tags, func(tag wire.Pair) bool { return wire.IsSettingTag(tag.Name) }) {
+		if _, err := f.backend.Do(ctx, req); err.Reason() != wire.ReasonNeedsUpgrade {
+			break
+		}
+		tags, lacking := req.Tags, queue.MinFormat(&wire.TagQueueRequest{Tags: req.Tags})
+		req = &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes}
+		for _, tag := range tags {
+			set := &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: d.Queue, Name: d.Queue}, Tags: wire.Pairs{tag}}
+			if queue.MinFormat(set) < lacking {
+				req.Tags = append(req.Tags, tag)
+				continue
+			}
+			f.about(d.ID).Warn("a setting in the queue file has no effect until the data format is upgraded; "+
+				"if this node restarts before that, set it with sqsd queue apply", "tag", tag.Name, "format", lacking)
+			f.postponed = append(f.postponed, set)
+		}
 	}
-	if _, err := f.backend.Do(ctx, req); err.Reason() != wire.ReasonNeedsUpgrade {
-		return req
-	}
-	f.about(d.ID).Warn("the retry backoff in the queue file waits for the upgrade to data format 6; " +
-		"if this node restarts before that, set it with sqsd queue apply")
-	f.postponed = append(f.postponed, &wire.TagQueueRequest{
-		QueueRef: wire.QueueRef{QueueURL: d.Queue, Name: d.Queue}, Tags: wire.Pairs{{Name: wire.RetryBackoffTag, Value: backoff}},
-	})
-	return &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags.Without(wire.RetryBackoffTag)}
+	return req
 }
 
 // setPostponedTags returns when the format has been upgraded and the tags are set, or ctx has ended.
 func (f *queueFileLoader) setPostponedTags(ctx context.Context) {
 	f.waiting = true // creation has logged the wait
+	// --max-format may allow only the older settings.
+	slices.SortStableFunc(f.postponed, func(a, b *wire.TagQueueRequest) int { return cmp.Compare(queue.MinFormat(a), queue.MinFormat(b)) })
 	for _, req := range f.postponed {
 		if _, err := f.do(ctx, req); err != nil && ctx.Err() == nil {
-			f.logger.Warn("cannot set the retry backoff from the queue file", "queue", req.Name, "error", err)
+			f.logger.Warn("cannot set a tag from the queue file", "queue", req.Name, "tag", req.Tags[0].Name, "error", err)
 		}
 	}
 }

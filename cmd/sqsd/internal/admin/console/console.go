@@ -73,7 +73,7 @@ func New(cfg Config) *Console {
 		mux.Handle("/console/"+path, c.serve(ReadOnly, render))
 	}
 	for path, render := range map[string]func(*visit) page{
-		"create": create, "send": send, "remove": remove, "discard": discard, "pause": pauseQueue,
+		"create": create, "send": send, "remove": remove, "discard": discard, "pause": pauseQueue, "retry": retryNow,
 		"create-topic": createTopic, "delete-topic": onTopic("delete", deleteTopic), "subscribe": onTopic("subscribe", subscribe),
 	} {
 		mux.Handle("/console/"+path, c.serve(ReadWrite, render))

@@ -65,6 +65,9 @@ type row struct {
 	TopicSources  int  // subscriptions that use it as their dead-letter queue
 }
 
+// Delivery returns the queue's delivery settings, and why it does not deliver.
+func (r row) Delivery() admin.Delivery { return admin.DeliveryOf(r.QueueStatus, r.Pause.Paused) }
+
 // queueList is the page of all queues.
 type queueList struct {
 	pager

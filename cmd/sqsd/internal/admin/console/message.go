@@ -48,8 +48,8 @@ var systemAttributeLabels = []struct{ attribute, name string }{
 func (c *Console) newMessage(m *triage.Message) message {
 	get := func(name string) string { value, _ := m.Message.Attributes.Get(name); return value }
 	shown := message{
-		Place: m.Position, State: m.State.String(), ID: m.Message.MessageID, Size: len(m.Payload()), Handle: m.Message.ReceiptHandle,
-		Body: m.Body.Indented(), IsJSON: m.Body.IsJSON, Excerpt: m.Excerpt, Group: get("MessageGroupId"),
+		Place: m.Position, State: triage.StateOf(&m.PeekedMessage), ID: m.Message.MessageID, Size: len(m.Payload()),
+		Handle: m.Message.ReceiptHandle, Body: m.Body.Indented(), IsJSON: m.Body.IsJSON, Excerpt: m.Excerpt, Group: get("MessageGroupId"),
 	}
 	if m.Body.Decoded {
 		shown.Encoded = m.Payload()
@@ -165,7 +165,7 @@ type messageActions struct {
 // Acts returns the permitted operations for one of the queue's messages.
 func (h *queueHead) Acts(m message) messageActions {
 	to := cmp.Or(m.From, h.Name)
-	return messageActions{to, h.Name, m.Place, m.ID, m.Handle, m.State == wire.InFlight.String(),
+	return messageActions{to, h.Name, m.Place, m.ID, m.Handle, m.State == wire.InFlight.String() || m.State == triage.InBackoff,
 		h.rights("SendMessage", to), h.May("ChangeMessageVisibility"), h.May("DeleteMessage"),
 		h.IsDeadLetterQueue && h.May("StartMessageMoveTask")}
 }

@@ -55,8 +55,8 @@ func (v *visit) messages(h *queueHead) *messageList {
 }
 
 // States returns the states that a search can filter by.
-func (l *messageList) States() []wire.MessageState {
-	return []wire.MessageState{wire.Visible, wire.InFlight, wire.Delayed}
+func (l *messageList) States() []string {
+	return []string{wire.Visible.String(), wire.InFlight.String(), triage.InBackoff, wire.Delayed.String()}
 }
 
 // From returns the URL of the list that starts after a position.

@@ -80,6 +80,7 @@ var notices = map[string]string{
 	"released":         "The message is visible again.",
 	"paused":           "The queue was paused.",
 	"resumed":          "The queue was resumed.",
+	"retried":          "The backoff of the waiting messages was ended.",
 	"dropped":          "The message was deleted.",
 	"discarded":        "The selected messages were deleted.",
 	"partly-discarded": "The selected messages were deleted, except for some that had already left the queue.",

@@ -29,13 +29,16 @@ func (h *queueHead) May(action string) bool { return h.rights(action, h.Name) }
 // Messages returns the number of messages in all states.
 func (h *queueHead) Messages() int { return h.Visible + h.InFlight + h.Delayed }
 
-// HasBackoff reports whether a retry backoff is in effect.
-func (h *queueHead) HasBackoff() bool { return h.Backoff != wire.Backoff{} }
-
-// BackoffFault explains why the queue's backoff tag is not in effect.
-func (h *queueHead) BackoffFault() string {
-	return value.BackoffFault(h.Name, h.BackoffTag, h.Backoff.String())
+// Delivery returns the queue's delivery settings, and why it does not deliver.
+func (h *queueHead) Delivery() admin.Delivery {
+	return admin.DeliveryOf(&h.QueueStatus, h.Pause.Paused)
 }
+
+// TagFaults explains the settings that are not in effect, by tag.
+func (h *queueHead) TagFaults() map[string]string { return admin.TagFaults(&h.QueueStatus) }
+
+// UnknownTagText describes the queue's UnknownTag.
+func (h *queueHead) UnknownTagText() string { return value.UnknownTag(h.UnknownTag) }
 
 // head finds the queue that a request names. If the cached listing lacks the queue, it checks with GetQueueUrl.
 func (v *visit) head(tab string) (*queueHead, *wire.Error) {
@@ -94,6 +97,20 @@ func showQueue(v *visit) page {
 	}
 	q := &queuePage{queueHead: *h, Charts: queueCharts(v.watch.trend(wire.Queue(h.Name)), &h.QueueStatus), Messages: v.messages(h)}
 	return page{template: "queue", title: h.Name, data: q}
+}
+
+// retryNow ends the wait of a queue's messages in backoff.
+func retryNow(v *visit) page {
+	if v.Method != http.MethodPost {
+		return showQueue(v)
+	}
+	h, err := v.head("queue")
+	if err != nil {
+		return queueErrorPage(err)
+	}
+	_, err = v.do(&wire.SetQueueAttributesRequest{QueueRef: ref(h.Name), Attributes: wire.Pairs{{Name: wire.AttrRetryNow, Value: "true"}}})
+	p := page{template: "problem", title: h.Name, next: "queue?done=retried&name=" + h.Name}
+	return p.withError(err)
 }
 
 // queueCharts returns the charts of a queue's backlog and rates. The current backlog replaces the latest sample, which may be seconds old.

@@ -177,8 +177,8 @@ func (v *visit) saveTags(s *settingsPage) *wire.Error {
 	s.Tags, s.TagsBefore = rowsOf(v.Request, "tag"), v.PostForm["had-tag"]
 	set := &wire.TagQueueRequest{QueueRef: ref(s.Name)}
 	for _, tag := range s.Tags {
-		// Setting an inactive backoff tag again would activate it, which editing another tag must not do.
-		if tag.Name != wire.RetryBackoffTag || !slices.Contains(current, namedValue{Name: tag.Name, Value: tag.Value}) {
+		// Setting an inactive tag again would activate it, which editing another tag must not do.
+		if !wire.IsSettingTag(tag.Name) || !slices.Contains(current, namedValue{Name: tag.Name, Value: tag.Value}) {
 			set.Tags = set.Tags.With(tag.Name, tag.Value)
 		}
 	}

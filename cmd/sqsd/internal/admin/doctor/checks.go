@@ -262,7 +262,7 @@ var checks = []check{
 		"add consumers, or raise the limit with sqsd queue set QUEUE --tag " + wire.SizeLimitTag + "=SIZE", true,
 		queues(func(_ *Facts, q *admin.Queue) string {
 			resume := when(q.Paused, ", and paused: run sqsd queue resume %s", q.Name)
-			return when(q.MaxBytes > 0 && q.Bytes >= q.MaxBytes, "%s%s", Size(q.Bytes), resume)
+			return when(q.MaxBytes > 0 && q.Bytes >= q.MaxBytes, "%s%s", Size(q.Bytes), cmp.Or(resume, blocker(q)))
 		})},
 	{"messages from topics are not reaching their queues",
 		"restore the shards that are unavailable or low on disk space: the messages then arrive", true, stalledDeliveries},
@@ -274,9 +274,14 @@ var checks = []check{
 		queues(func(_ *Facts, q *admin.Queue) string { return q.LimitFault })},
 	{"messages in a paused queue will expire during the pause, or soon", "run sqsd queue resume, or raise MessageRetentionPeriod", false,
 		pausedQueues(true)},
-	{"a queue's tag " + wire.RetryBackoffTag + " is not in effect",
-		"a tag that an earlier release stored takes effect only when it is set again, after the upgrade to format 6", false,
-		queues(func(_ *Facts, q *admin.Queue) string { return q.BackoffFault })},
+	inactiveTag(wire.RetryBackoffTag), inactiveTag(wire.DeliveryRateTag), inactiveTag(wire.MaxInFlightTag),
+	{"a queue has a tag that looks like a setting, but is not",
+		"rename or remove it where it was set: in your provisioning tool, in the console, or with aws sqs untag-queue", false,
+		queues(unknownTag)},
+	{"failing messages can expire during their retry backoff",
+		"shorten the backoff, lower maxReceiveCount, or raise MessageRetentionPeriod", false, queues(longBackoff)},
+	{"messages will expire before the delivery rate lets them out",
+		"raise the rate with sqsd queue set QUEUE --delivery-rate RATE, or raise MessageRetentionPeriod", false, queues(slowRate)},
 	{"a dead-letter queue does not exist",
 		"create it, or change the redrive policy: until then, messages are redelivered without limit", false,
 		queues(func(f *Facts, q *admin.Queue) string {
@@ -287,7 +292,7 @@ var checks = []check{
 		"inspect them with sqsd queue peek, then run sqsd queue redrive or sqsd queue purge", false, deadLetters},
 	{"a queue has a backlog and no active consumers", "start consumers", false,
 		queues(func(f *Facts, q *admin.Queue) string {
-			isIdle := f.Idle[q.Name] && !f.targets[q.Name] && !q.Paused
+			isIdle := f.Idle[q.Name] && !f.targets[q.Name] && !q.Paused && q.BlockedBy == ""
 			return when(isIdle, "%s, the oldest is %v old", plural.Count(q.Visible, "message"), age(q))
 		})},
 	{"messages are past half their retention period and may expire", "start more consumers, or raise MessageRetentionPeriod", false,
@@ -374,7 +379,7 @@ func heldExpiry(f *Facts) []string {
 }
 
 var oldMessages = queues(func(_ *Facts, q *admin.Queue) string {
-	return when(q.Age > q.Retention/2 && !q.Paused, "the oldest is %v old, retention is %v", age(q), seconds(q.Retention))
+	return when(q.Age > q.Retention/2 && !q.Paused, "the oldest is %v old, retention is %v%s", age(q), seconds(q.Retention), blocker(q))
 })
 
 // nodes returns a check that applies a function to each node's report.

@@ -225,7 +225,7 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 	spoil["messages in a paused queue will expire during the pause, or soon"] = func(_ *Facts, _ *admin.Report, q *admin.Queue) {
 		q.Paused, q.Age = true, 2000
 	}
-	spoil["a queue's tag sqsd:retry-backoff is not in effect"] = func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.BackoffFault = "x" }
+	addDeliveryCases(spoil)
 	for problem, condition := range map[string]delivery.When{
 		"a queue will refuse every message of a topic once policies are enforced": delivery.IfEnforced,
 		"a queue refuses the largest messages of a topic":                         delivery.IfLarge,

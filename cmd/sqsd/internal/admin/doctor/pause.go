@@ -1,15 +1,16 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node/plural"
 )
 
-// DescribePause describes a paused queue, with the time that its oldest message has left.
-func DescribePause(q *admin.Queue) string {
-	text := fmt.Sprintf("%v, %s", q.Pause, plural.Count(q.Visible+q.InFlight+q.Delayed, "message"))
+// DescribeBlocked describes a queue that does not deliver, with the time that its oldest message has left.
+func DescribeBlocked(q *admin.Queue) string {
+	text := fmt.Sprintf("%s, %s", cmp.Or(q.Pause.String(), q.BlockedBy.Text()), plural.Count(q.Visible+q.InFlight+q.Delayed, "message"))
 	return text + when(q.Age > 0, ", the oldest expires in %v", max(0, seconds(q.Retention)-age(q)))
 }
 
@@ -19,6 +20,6 @@ func pausedQueues(expiring bool) func(*Facts) []string {
 		if !q.Paused || q.RisksExpiry(seconds(q.Age), seconds(q.Retention)) != expiring {
 			return ""
 		}
-		return DescribePause(q)
+		return DescribeBlocked(q)
 	})
 }

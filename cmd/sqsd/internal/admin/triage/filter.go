@@ -9,10 +9,22 @@ import (
 
 // Filter selects messages. The zero value selects all.
 type Filter struct {
-	text    string
-	needles []string // the normalized text, as typed and with its escapes resolved
-	ids     map[string]bool
-	state   wire.MessageState // 0 for any
+	text        string
+	needles     []string // the normalized text, as typed and with its escapes resolved
+	ids         map[string]bool
+	state       wire.MessageState // 0 for any
+	onlyBackoff bool
+}
+
+// InBackoff names the state of an in-flight message that waits for its retry.
+const InBackoff = "in backoff"
+
+// StateOf names a message's state for people.
+func StateOf(m *wire.PeekedMessage) string {
+	if m.InBackoff {
+		return InBackoff
+	}
+	return m.State.String()
 }
 
 // maxFilterBytes limits the text of a filter.
@@ -38,8 +50,10 @@ func NewFilter(text string, ids []string, state string) (Filter, *wire.Error) {
 		f.ids[id] = true
 	}
 	word := strings.NewReplacer("-", " ", "_", " ").Replace(strings.ToLower(strings.TrimSpace(state)))
-	if word != "" && f.state.UnmarshalText([]byte(word)) != nil {
-		return f, invalid("%q is not a message state: use visible, in-flight or delayed.", state)
+	if word == InBackoff || word == "backoff" {
+		f.state, f.onlyBackoff = wire.InFlight, true
+	} else if word != "" && f.state.UnmarshalText([]byte(word)) != nil {
+		return f, invalid("%q is not a message state: use visible, in-flight, in-backoff or delayed.", state)
 	}
 	return f, nil
 }
@@ -92,7 +106,8 @@ func publishedIDOf(peeked *wire.PeekedMessage) string {
 
 // Match applies the filter to a message.
 func (f Filter) Match(peeked *wire.PeekedMessage) (m Message, ok bool) {
-	if f.state != 0 && peeked.State != f.state || len(f.ids) > 0 && !f.ids[peeked.Message.MessageID] && !f.ids[publishedIDOf(peeked)] {
+	if f.state != 0 && peeked.State != f.state || f.onlyBackoff && !peeked.InBackoff ||
+		len(f.ids) > 0 && !f.ids[peeked.Message.MessageID] && !f.ids[publishedIDOf(peeked)] {
 		return m, false
 	}
 	m = Message{PeekedMessage: *peeked, Notification: ParseNotification(peeked.Message.Body)}

@@ -62,6 +62,7 @@ func (s *session) testServerFacts(ctx context.Context) (*doctor.Facts, error) {
 	f.Queues, f.Topics = len(f.QueueList), len(f.TopicList)
 	for _, q := range f.QueueList {
 		f.Visible, f.InFlight, f.Delayed = f.Visible+q.Visible, f.InFlight+q.InFlight, f.Delayed+q.Delayed
+		f.InBackoff += q.InBackoff
 	}
 	return f, err
 }

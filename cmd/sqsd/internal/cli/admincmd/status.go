@@ -86,14 +86,16 @@ func (s *session) queueSummary(ctx context.Context, f *doctor.Facts) (summary ad
 const maxRows = 8
 
 func printQueueSummary(w io.Writer, s *admin.QueueSummary) {
-	if len(s.Paused) > 0 || s.WithBackoff > 0 {
-		fmt.Fprintf(w, "\n%s paused, %d with retry backoff\n", plural.Count(len(s.Paused), "queue"), s.WithBackoff)
+	blocked := slices.Concat(s.Paused, s.Blocked)
+	if len(blocked) > 0 || s.WithBackoff > 0 || s.WithLimits > 0 {
+		fmt.Fprintf(w, "\n%s paused, %d with retry backoff, %d with delivery limits\n",
+			plural.Count(len(s.Paused), "queue"), s.WithBackoff, s.WithLimits)
 	}
-	for i := range s.Paused[:min(len(s.Paused), maxRows)] {
-		fmt.Fprintf(w, "%s: %s\n", s.Paused[i].Name, doctor.DescribePause(&s.Paused[i]))
+	for _, q := range blocked[:min(len(blocked), maxRows)] {
+		fmt.Fprintf(w, "%s: %s\n", q.Name, doctor.DescribeBlocked(&q))
 	}
-	if len(s.Paused) > maxRows {
-		fmt.Fprintf(w, "and %d more\n", len(s.Paused)-maxRows)
+	if len(blocked) > maxRows {
+		fmt.Fprintf(w, "and %d more\n", len(blocked)-maxRows)
 	}
 }
 
@@ -102,7 +104,11 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 	if len(now.Nodes) == 0 && now.Health == nil {
 		return
 	}
-	fmt.Fprintf(w, "queues %d, messages: %d visible, %d in flight, %d delayed\n", now.Queues, now.Visible, now.InFlight, now.Delayed)
+	fmt.Fprintf(w, "queues %d, messages: %d visible, %d in flight", now.Queues, now.Visible, now.InFlight)
+	if now.InBackoff > 0 {
+		fmt.Fprintf(w, " (%d of them in backoff)", now.InBackoff)
+	}
+	fmt.Fprintf(w, ", %d delayed\n", now.Delayed)
 	if len(now.Nodes) == 0 {
 		fmt.Fprintln(w, testModeNote)
 		return

@@ -6,40 +6,72 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
+	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/aws/smithy-go"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
-// extendedAttributes returns a queue's attributes, including the pause and the retry backoff if the server has them.
+// extension is a set of queue attributes that one release added to those of SQS.
+type extension struct {
+	features    string
+	attributes  []types.QueueAttributeName
+	format      codec.Format
+	lastWithout string // a release
+}
+
+// extensions is ordered newest first.
+var extensions = []extension{
+	{"delivery limits and sqsd queue retry",
+		[]types.QueueAttributeName{wire.AttrDeliveryRate, wire.AttrMaxInFlight, wire.AttrMessagesInBackoff, wire.AttrRetryNow},
+		codec.FormatDeliveryLimits, "0.5.0"},
+	{"pauses and retry backoff", []types.QueueAttributeName{wire.AttrPaused, wire.AttrRetryBackoff}, codec.FormatRetryBackoff, "0.4.0"},
+}
+
+func (e extension) has(attribute string) bool {
+	return slices.Contains(e.attributes, types.QueueAttributeName(attribute))
+}
+
+func extensionIndex(attribute string) int {
+	return slices.IndexFunc(extensions, func(e extension) bool { return e.has(attribute) })
+}
+
+// lacks reports whether extendedAttributes has found that the server does not have an attribute of the extensions.
+func (s *session) lacks(attribute string) bool {
+	return extensionIndex(attribute) < int(s.lackedExtensions.Load())
+}
+
+// extendedAttributes returns a queue's attributes, including those of the extensions that the server has.
 func (s *session) extendedAttributes(ctx context.Context, name string) (map[string]string, error) {
-	if !s.lacksExtensions.Load() {
-		attributes, err := s.attributes(ctx, name, wire.AttrPaused, wire.AttrRetryBackoff)
-		if !isClientFault(err) || isMissing(err) || hasCode(err, wire.AccessDenied.Query(), wire.RequestThrottled.Query()) {
+	for lacked := s.lackedExtensions.Load(); ; lacked++ {
+		var names []types.QueueAttributeName
+		for _, e := range extensions[lacked:] {
+			names = append(names, e.attributes...)
+		}
+		attributes, err := s.attributes(ctx, name, names...)
+		if err == nil {
+			s.lackedExtensions.Store(lacked)
+		}
+		// Servers differ in the code with which they reject an unknown name.
+		if names == nil || !isClientFault(err) || isMissing(err) || hasCode(err, wire.AccessDenied.Query(), wire.RequestThrottled.Query()) {
 			return attributes, err
 		}
 	}
-	attributes, err := s.attributes(ctx, name) // servers differ in the code with which they reject an unknown name
-	if err == nil {
-		s.lacksExtensions.Store(true)
-	}
-	return attributes, err
 }
 
-func (s *session) errUnsupported(what string) error {
-	return fmt.Errorf("%s cannot %s: it is not sqsd, or runs release 0.4.0 or earlier", s.serverName(s.Endpoint), what)
+func (s *session) errUnsupported(what, attribute string) error {
+	return fmt.Errorf("%s cannot %s: it is not sqsd, or runs release %s or earlier", s.serverName(s.Endpoint), what,
+		extensions[extensionIndex(attribute)].lastWithout)
 }
-
-var errNeedsFormat = errors.New("pauses and retry backoff need data format 6: upgrade all nodes and remove any --max-format; " +
-	"sqsd doctor shows what the upgrade waits for")
 
 // needsUpgrade reports whether the server has rejected a request because of its data format.
 func needsUpgrade(err error) bool {
@@ -57,58 +89,60 @@ func (r upgradeRetryer) IsErrorRetryable(err error) bool {
 }
 
 // formatError explains the error of a request that sets a queue's attributes or tags, of which only the extensions need a format.
-func formatError(err error) error {
-	if needsUpgrade(err) {
-		return errNeedsFormat
+func formatError(err error, attributes, tags map[string]string) error {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(attributes)), maps.Keys(tags))
+	for _, e := range extensions {
+		if needsUpgrade(err) && slices.ContainsFunc(names, e.has) {
+			return fmt.Errorf("%s need data format %d: upgrade all nodes and remove any --max-format; "+
+				"sqsd doctor shows what the upgrade waits for", e.features, e.format)
+		}
 	}
 	return err
 }
 
-const backoffFlag = "retry-backoff"
-
-// addBackoffFlag adds the flag that sets [wire.RetryBackoffTag] in tags.
-func addBackoffFlag(flags *pflag.FlagSet, tags pairs) {
-	const usage = "`schedule` of the waits before retries, such as 10s or 'initial=10s factor=2 max=15m jitter=0.2'; or off"
-	flags.Func(backoffFlag, usage, func(text string) error {
-		_, err := wire.ParseBackoff(text)
-		tags[wire.RetryBackoffTag] = text
-		return err
-	})
+var settingUsages = map[string]string{
+	wire.DeliveryRateTag: "highest `rate` of deliveries to all consumers, such as 14/s, '600 per minute' or '100/10s burst=5'; or off",
+	wire.MaxInFlightTag:  "highest `number` of messages that all consumers hold at once; or off",
+	wire.RetryBackoffTag: "`schedule` of the waits before retries, such as 10s or 'initial=10s factor=2 max=15m jitter=0.2'; or off",
 }
 
-// warnOfUnknownTags warns of tags that look like settings of sqsd, but are not.
-func warnOfUnknownTags(cmd *cobra.Command, tags map[string]string) {
-	for _, key := range slices.Sorted(maps.Keys(tags)) {
-		switch {
-		case key == wire.AttrPaused:
-			cmdkit.Warn(cmd, "the tag "+key+" has no effect: use sqsd queue pause")
-		case strings.HasPrefix(strings.ToLower(key), "sqsd:") && key != wire.RetryBackoffTag && key != wire.SizeLimitTag:
-			cmdkit.Warn(cmd, fmt.Sprintf("the tag %q has no effect: the known ones are %s and %s", key, wire.RetryBackoffTag, wire.SizeLimitTag))
+// addSettingFlags adds the flags that set the [wire.SettingTags] in tags.
+func addSettingFlags(flags *pflag.FlagSet, tags pairs) {
+	for _, tag := range wire.SettingTags() {
+		flags.Func(value.TagFlag(tag), settingUsages[tag], func(text string) error {
+			_, err := wire.CanonicalSetting(tag, text)
+			tags[tag] = text
+			return err
+		})
+	}
+}
+
+// checkTags reports those of a queue's new tags that look like settings, but have no effect. Other servers store them like any tag, which
+// is an error only for a setting's own flag.
+func (s *session) checkTags(cmd *cobra.Command, queue string, tags map[string]string) (failed error) {
+	read := sync.OnceValues(func() (map[string]string, error) { return s.extendedAttributes(cmd.Context(), queue) })
+	for _, tag := range slices.Sorted(maps.Keys(tags)) {
+		if wire.IsUnknownTag(tag) {
+			cmdkit.Warn(cmd, "queue "+queue+": "+value.UnknownTag(tag))
+		}
+		if !wire.IsSettingTag(tag) {
+			continue
+		}
+		attributes, err := read()
+		switch fault := value.TagFault(queue, tag, tags[tag], attributes[tag]); {
+		case err != nil || fault == "": // the caller may not be allowed to read the attributes
+			continue
+		case s.lacks(tag):
+			err = s.errUnsupported("apply it", tag)
+		default:
+			err = errors.New(fault)
+		}
+		err = fmt.Errorf("queue %s has the tag %s, but it has no effect: %w", queue, tag, err)
+		if failed == nil && cmd.Flags().Changed(value.TagFlag(tag)) {
+			failed = err
+		} else {
+			cmdkit.Warn(cmd, err.Error())
 		}
 	}
-}
-
-// checkBackoff reports a backoff tag among a queue's new tags that has no effect. Other servers store it like any tag, which is an error
-// only for --retry-backoff.
-func (s *session) checkBackoff(cmd *cobra.Command, queue string, tags map[string]string) error {
-	warnOfUnknownTags(cmd, tags)
-	tag, isSet := tags[wire.RetryBackoffTag]
-	if !isSet {
-		return nil
-	}
-	attributes, err := s.extendedAttributes(cmd.Context(), queue)
-	switch fault := value.BackoffFault(queue, tag, attributes[wire.AttrRetryBackoff]); {
-	case err != nil || fault == "": // the caller may not be allowed to read the attributes
-		return nil
-	case s.lacksExtensions.Load():
-		err = s.errUnsupported("apply retry backoff")
-	default:
-		err = errors.New(fault)
-	}
-	err = fmt.Errorf("queue %s has the tag %s, but it has no effect: %w", queue, wire.RetryBackoffTag, err)
-	if cmd.Flags().Changed(backoffFlag) {
-		return err
-	}
-	cmdkit.Warn(cmd, err.Error())
-	return nil
+	return failed
 }

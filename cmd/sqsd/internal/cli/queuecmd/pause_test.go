@@ -36,7 +36,7 @@ func TestMisspelledTagsAreReported(t *testing.T) {
 	s := startFileServer(t)
 	s.wantSaid(t, true, "queue create jobs --tag team=a --tag sqsd:max-bytes=1GiB", "!no effect")
 	s.wantSaid(t, true, "queue set jobs --tag sqsd:paused=true", "use sqsd queue pause")
-	s.wantSaid(t, true, "queue set jobs --tag SQSD:Retry-Backoff=10s", "known ones are sqsd:retry-backoff")
+	s.wantSaid(t, true, "queue set jobs --tag SQSD:Retry-Backoff=10s", "did you mean sqsd:retry-backoff")
 }
 
 func TestCommandsShowAPauseUntilItIsResumed(t *testing.T) {
@@ -113,12 +113,12 @@ func TestExportOmitsPauseAndApplyPreservesIt(t *testing.T) {
 	s.wantSaid(t, true, "queue list", "paused until resumed")
 }
 
-// behaveLikeSQS puts a proxy before the server that rejects the attributes that SQS does not have.
-func (s *fileServer) behaveLikeSQS(t *testing.T) {
+// rejectAttribute puts a proxy before the server, which then does not know an attribute.
+func (s *fileServer) rejectAttribute(t *testing.T, name string) {
 	proxy := httputil.NewSingleHostReverseProxy(succeeded(url.Parse(s.Endpoint)))
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body := succeeded(io.ReadAll(r.Body))
-		r.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte(wire.AttrPaused), []byte("sqsd:absent"))))
+		r.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte(name), bytes.Repeat([]byte("x"), len(name)))))
 		proxy.ServeHTTP(w, r)
 	}))
 	t.Cleanup(front.Close)
@@ -130,12 +130,12 @@ func (s *fileServer) behaveLikeSQS(t *testing.T) {
 
 func TestCommandsWorkWithAServerThatLacksTheExtensions(t *testing.T) {
 	s := startFileServer(t)
-	s.behaveLikeSQS(t)
+	s.rejectAttribute(t, wire.AttrPaused)
 	succeeded(0, os.WriteFile(s.file, []byte("- {name: jobs, tags: {'sqsd:retry-backoff': 10s}}"), 0o600))
 	s.wantSaid(t, true, "queue apply "+s.file, "it has no effect")
 	s.wantSaid(t, true, "queue apply "+s.file, "!the file specifies")
 	s.wantSaid(t, true, "queue list", "jobs 0 0 0")
 	s.wantSaid(t, true, "queue show jobs", "VisibilityTimeout 30")
 	s.wantSaid(t, false, "queue pause jobs", "cannot pause queues: it is not sqsd, or runs release 0.4.0")
-	s.wantSaid(t, false, "queue set jobs --retry-backoff 5s", "cannot apply retry backoff")
+	s.wantSaid(t, false, "queue set jobs --retry-backoff 5s", "cannot apply it: it is not sqsd, or runs release 0.4.0")
 }

@@ -162,7 +162,7 @@ func (s *session) printMessages(w io.Writer, messages []triage.Message) {
 }
 
 func (s *session) printMessage(w io.Writer, m *triage.Message, now time.Time) {
-	state := m.State.String()
+	state := triage.StateOf(&m.PeekedMessage)
 	if m.State != wire.Visible {
 		state += " for " + max(0, time.UnixMilli(int64(m.Until)).Sub(now)).Round(time.Second).String()
 	}

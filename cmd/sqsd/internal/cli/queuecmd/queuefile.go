@@ -70,7 +70,7 @@ file, or an ElasticMQ configuration.`,
 				report.warnOfSizeLimits(file)
 			}
 			if !dryRun {
-				s.warnOfIgnoredBackoff(cmd, file)
+				s.warnOfIgnoredTags(cmd, file)
 			}
 			for _, t := range file.Triggers { // not on standard output, which is empty if nothing has changed
 				fmt.Fprintf(cmd.ErrOrStderr(), "To trigger function %s, run:\n  %s\n", text.Escape(t.Function), t.Command(s.Endpoint))
@@ -89,13 +89,17 @@ file, or an ElasticMQ configuration.`,
 	return cmd
 }
 
-// warnOfIgnoredBackoff checks the first queue with a retry backoff, which stands for the others.
-func (s *session) warnOfIgnoredBackoff(cmd *cobra.Command, file *queuefile.File) {
+// warnOfIgnoredTags checks each tag in the first queue that has it, which stands for the others.
+func (s *session) warnOfIgnoredTags(cmd *cobra.Command, file *queuefile.File) {
+	checked := map[string]bool{}
 	for _, q := range file.Queues {
-		if _, found := q.Tags.Get(wire.RetryBackoffTag); found {
-			_ = s.checkBackoff(cmd, q.Queue, mapOf(q.Tags)) // it only warns
-			return
+		tags := map[string]string{}
+		for _, tag := range q.Tags {
+			if !checked[tag.Name] {
+				checked[tag.Name], tags[tag.Name] = true, tag.Value
+			}
 		}
+		_ = s.checkTags(cmd, q.Queue, tags) // it only warns
 	}
 }
 

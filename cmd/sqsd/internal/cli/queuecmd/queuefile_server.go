@@ -3,6 +3,7 @@ package queuecmd
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
@@ -65,9 +66,8 @@ func (a *apiServer) getQueue(ctx context.Context, d *queuefile.Definition) (err 
 		}
 	}
 	d.Attributes, d.Tags, err = a.settings(ctx, a.handles[d.ID])
-	if !a.lacksExtensions.Load() { // otherwise the backoff tag is like any other, and setting it again changes nothing
-		d.ResolveExtensions()
-	}
+	d.ResolveExtensions()
+	d.InactiveTags = slices.DeleteFunc(d.InactiveTags, a.lacks) // setting those again would change nothing
 	return err
 }
 

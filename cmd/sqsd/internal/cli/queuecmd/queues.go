@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -14,22 +13,10 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
-	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/wire"
 )
-
-// messageCounts is one row of "sqsd queue list".
-type messageCounts struct {
-	Name         string `json:"name"`
-	Visible      int    `json:"visible"`
-	InFlight     int    `json:"inFlight"`
-	Delayed      int    `json:"delayed"`
-	pauseState   `json:",inline"`
-	RetryBackoff string `json:"retryBackoff,omitempty"`
-}
-
-func (c messageCounts) total() int { return c.Visible + c.InFlight + c.Delayed }
 
 const (
 	perPage = 100 // queues per page
@@ -43,7 +30,7 @@ func (s *session) list() *cobra.Command {
 		Example: "  sqsd queue list --watch\n  sqsd queue list jobs- --output json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			prefix := strings.Join(args, "")
+			prefix, checkRate := strings.Join(args, ""), s.rateChecker(cmd.Context())
 			// Each page is printed at once, so that the first queues show soon.
 			pages := sqs.NewListQueuesPaginator(s.sqs, &sqs.ListQueuesInput{QueueNamePrefix: &prefix, MaxResults: aws.Int32(perPage)})
 			for first := true; pages.HasMorePages(); first = false {
@@ -54,6 +41,9 @@ func (s *session) list() *cobra.Command {
 				queues, err := s.count(cmd.Context(), namesOf(page.QueueUrls))
 				if err != nil {
 					return err
+				}
+				for i := range queues {
+					checkRate(&queues[i])
 				}
 				if err := s.output.Print(cmd, queues, func(w io.Writer) { printCounts(w, queues, first) }); err != nil {
 					return err
@@ -88,14 +78,6 @@ func (s *session) queueCounts(ctx context.Context, name string) (messageCounts, 
 	return countsIn(name, attributes), nil
 }
 
-func countsIn(name string, attributes map[string]string) messageCounts {
-	number := func(counter string) int {
-		n, _ := strconv.Atoi(attributes["ApproximateNumberOfMessages"+counter])
-		return n
-	}
-	return messageCounts{name, number(""), number("NotVisible"), number("Delayed"), pauseIn(attributes), attributes[wire.AttrRetryBackoff]}
-}
-
 func printCounts(w io.Writer, queues []messageCounts, heading bool) {
 	if heading {
 		fmt.Fprintf(w, "%-40s\tVISIBLE\tIN FLIGHT\tDELAYED\n", "QUEUE")
@@ -104,13 +86,7 @@ func printCounts(w io.Writer, queues []messageCounts, heading bool) {
 		if q.Name == "" {
 			continue
 		}
-		last := fmt.Sprintf("%-7d", q.Delayed)
-		if q.Paused {
-			last += "  " + q.describe()
-		}
-		if q.RetryBackoff != "" {
-			last += "  retry backoff " + text.Escape(q.RetryBackoff)
-		}
+		last := fmt.Sprintf("%-7d  %s", q.Delayed, strings.Join(q.notes(), "; "))
 		fmt.Fprintf(w, "%-40s\t%-7d\t%-9d\t%s\n", q.Name, q.Visible, q.InFlight, strings.TrimSpace(last))
 	}
 }
@@ -133,21 +109,27 @@ func (s *session) show() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_ = s.checkBackoff(cmd, name, tags.Tags) // it only warns
+			_ = s.checkTags(cmd, name, tags.Tags) // it only warns
 			links, _ := s.linksTo(cmd.Context(), name)
+			counts := countsIn(name, attributes)
+			s.rateChecker(cmd.Context())(&counts)
 			queue := struct {
 				Name       string            `json:"name"`
 				Attributes map[string]string `json:"attributes"`
 				Tags       map[string]string `json:"tags"`
 				// Sources are the queues that use this one as their dead-letter queue.
-				Sources       []string    `json:"deadLetterSources"`
-				Subscriptions []topicLink `json:"subscriptions"`
-			}{name, attributes, tags.Tags, namesOf(sources.QueueUrls), links}
+				Sources       []string      `json:"deadLetterSources"`
+				Subscriptions []topicLink   `json:"subscriptions"`
+				BlockedBy     admin.Blocker `json:"blockedBy,omitempty"`
+			}{name, attributes, tags.Tags, namesOf(sources.QueueUrls), links, counts.BlockedBy}
 			return s.output.Print(cmd, queue, func(w io.Writer) {
 				printSorted(w, "", queue.Attributes)
 				printSorted(w, "tag ", queue.Tags)
 				for _, source := range queue.Sources {
 					fmt.Fprintf(w, "dead-letter queue for\t%s\n", source)
+				}
+				if counts.BlockedBy != "" {
+					fmt.Fprintf(w, "not delivering\t%s\n", counts.blocker())
 				}
 				printLinks(w, name, links)
 			})
@@ -170,7 +152,7 @@ func (s *session) create() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := s.checkBackoff(cmd, args[0], tags); err != nil {
+			if err := s.checkTags(cmd, args[0], tags); err != nil {
 				return err
 			}
 			links, _ := s.reportedLinks(cmd.Context(), args[0]) // subscriptions outlive their queue, but its policy does not
@@ -182,7 +164,7 @@ func (s *session) create() *cobra.Command {
 	flags.Var(resourceAttributes{attributes}, "set", "queue attributes, such as DelaySeconds=5 or MessageRetentionPeriod=7d")
 	flags.Var(tags, "tag", "queue tags, such as team=billing")
 	dead.addFlags(s, flags)
-	addBackoffFlag(flags, tags)
+	addSettingFlags(flags, tags)
 	return cmd
 }
 
@@ -191,8 +173,9 @@ func (s *session) set() *cobra.Command {
 	var dead deadLetters
 	cmd := &cobra.Command{
 		Use: "set QUEUE [ATTRIBUTE=VALUE]...", Short: "Set attributes and tags of a queue, leaving the others unchanged",
-		Example: "  sqsd queue set jobs VisibilityTimeout=60 DelaySeconds=5\n  sqsd queue set jobs --dead-letter-queue jobs-failed",
-		Args:    cobra.MinimumNArgs(1),
+		Example: "  sqsd queue set jobs VisibilityTimeout=60 DelaySeconds=5\n  sqsd queue set jobs --dead-letter-queue jobs-failed\n" +
+			"  sqsd queue set mail --delivery-rate 14/s --max-in-flight 20",
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			attributes, err := parseAssignments(args[1:], "VisibilityTimeout=60")
 			if err != nil {
@@ -202,7 +185,7 @@ func (s *session) set() *cobra.Command {
 				return err
 			}
 			if len(attributes)+len(tags) == 0 {
-				return errors.New("nothing to set: give ATTRIBUTE=VALUE, --tag, --retry-backoff or --dead-letter-queue")
+				return errors.New("nothing to set: give ATTRIBUTE=VALUE, or a flag such as --tag, --delivery-rate or --dead-letter-queue")
 			}
 			err = s.setQueue(cmd.Context(), s.queueURL(args[0]), attributes, tags)
 			_, setsPolicy := attributes[wire.AttrPolicy]
@@ -213,12 +196,12 @@ func (s *session) set() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.checkBackoff(cmd, args[0], tags)
+			return s.checkTags(cmd, args[0], tags)
 		},
 	}
 	cmd.Flags().Var(tags, "tag", "queue tags, such as team=billing or "+wire.SizeLimitTag+"=1GiB")
 	dead.addFlags(s, cmd.Flags())
-	addBackoffFlag(cmd.Flags(), tags)
+	addSettingFlags(cmd.Flags(), tags)
 	return cmd
 }
 
@@ -229,7 +212,7 @@ func (s *session) setQueue(ctx context.Context, url *string, attributes, tags ma
 	if len(tags) > 0 && err == nil {
 		_, err = s.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: url, Tags: tags}, noWaitForUpgrade)
 	}
-	return formatError(err)
+	return formatError(err, attributes, tags)
 }
 
 func (s *session) createQueue(ctx context.Context, name string, attributes, tags map[string]string) (url string, err error) {
@@ -238,7 +221,7 @@ func (s *session) createQueue(ctx context.Context, name string, attributes, tags
 	}
 	made, err := s.sqs.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: tags}, noWaitForUpgrade)
 	if err != nil {
-		return "", formatError(err)
+		return "", formatError(err, attributes, tags)
 	}
 	return *made.QueueUrl, nil
 }

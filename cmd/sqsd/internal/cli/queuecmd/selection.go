@@ -28,7 +28,7 @@ func (f *filterFlags) add(flags *pflag.FlagSet) {
 }
 
 func (f *filterFlags) addState(flags *pflag.FlagSet) {
-	flags.Var(singleValue{&f.state}, "state", "select messages in this `state`: visible, in-flight or delayed")
+	flags.Var(singleValue{&f.state}, "state", "select messages in this `state`: visible, in-flight, in-backoff or delayed")
 }
 
 // parse returns the filter. An empty value is an error, because an unset shell variable must not select all messages.

@@ -23,8 +23,8 @@ type session struct {
 	sqs        *sqs.Client
 	keyless    bool // no credentials were found
 	viaSocket  bool // SQS and SNS requests use the admin socket
-	// lacksExtensions is set once the server has rejected the names of the attributes that SQS does not have.
-	lacksExtensions atomic.Bool
+	// lackedExtensions counts the newest extensions whose attributes the server has rejected.
+	lackedExtensions atomic.Int32
 
 	references cmdkit.References
 	forTopics  bool   // the command belongs to "sqsd topic"

@@ -59,7 +59,7 @@ func Compare(current, wanted *queuefile.Definition) (all []Difference, change *q
 	orderFilter(current, wanted, change)
 	for _, p := range wanted.Tags {
 		is, found := current.Tags.Get(p.Name)
-		if p.Name == wire.RetryBackoffTag && current.InactiveBackoff {
+		if slices.Contains(current.InactiveTags, p.Name) {
 			is += " (not in effect)"
 		}
 		if !found || is != p.Value {

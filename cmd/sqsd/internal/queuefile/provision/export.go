@@ -115,8 +115,8 @@ func (e *exporter) addQueue(q *queuefile.Definition) {
 	if q.Get(wire.AttrFIFOQueue) == "true" && !wire.IsFIFO(q.Queue) {
 		e.warn(fmt.Sprintf("omitting FifoQueue of %s: the name of a FIFO queue must end in .fifo", q.ID))
 	}
-	if q.InactiveBackoff {
-		e.warn(fmt.Sprintf("the tag %s of %s is not in effect, but applying the list activates it if it is valid", wire.RetryBackoffTag, q.ID))
+	for _, tag := range q.InactiveTags {
+		e.warn(fmt.Sprintf("the tag %s of %s is not in effect, but applying the list activates it if it is valid", tag, q.ID))
 	}
 	e.policies[q.Queue] = q.Get(wire.AttrPolicy)
 	hasBothKeys := q.Get(wire.AttrKMSMasterKeyID) != "" && q.Get(wire.AttrManagedSSE) == "true"

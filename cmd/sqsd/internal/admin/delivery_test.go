@@ -1,0 +1,41 @@
+package admin
+
+import (
+	"testing"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+func TestBlockerAndDemandFollowFromTheStatus(t *testing.T) {
+	rate, _ := wire.ParseRate("10/s")
+	for name, c := range map[string]struct {
+		status  queue.Status
+		blocker Blocker
+		demand  int
+	}{
+		"empty":                 {queue.Status{Delayed: 5}, "", 0},
+		"unlimited":             {queue.Status{Visible: 100, InFlight: 7, InBackoff: 4}, "", 103},
+		"paused":                {queue.Status{Visible: 100, InFlight: 2, MaxInFlight: 2, PauseEnd: wire.Forever}, ByPause, 2},
+		"all in backoff":        {queue.Status{InFlight: 7, InBackoff: 7}, ByBackoff, 0},
+		"some in backoff":       {queue.Status{InFlight: 7, InBackoff: 6}, "", 1},
+		"below the limit":       {queue.Status{Visible: 100, InFlight: 7, InBackoff: 4, MaxInFlight: 5}, "", 5},
+		"above the limit":       {queue.Status{Visible: 100, InFlight: 7, MaxInFlight: 5}, ByInFlightLimit, 7},
+		"nothing waits":         {queue.Status{InFlight: 5, MaxInFlight: 5, Rate: rate, Throttled: true}, "", 5},
+		"at the rate":           {queue.Status{Visible: 100, Rate: rate, Throttled: true}, ByRate, 1},
+		"a rate, no consumer":   {queue.Status{Visible: 100, Rate: rate}, "", 10},
+		"a rate, slow consumer": {queue.Status{Visible: 100, InFlight: 30, Rate: rate}, "", 60},
+	} {
+		q, isPaused := &node.QueueStatus{Status: c.status}, c.status.PauseEnd != 0
+		if blocker, n := DeliveryOf(q, isPaused).BlockedBy, demand(q, isPaused); blocker != c.blocker || n != c.demand {
+			t.Errorf("%s: got %q and %d, want %q and %d", name, blocker, n, c.blocker, c.demand)
+		}
+	}
+}
+
+func TestBlockedFIFOGroupDemandsOneConsumer(t *testing.T) {
+	if n := demand(&node.QueueStatus{Status: queue.Status{Visible: 100, InFlight: 1, InBackoff: 1}, Polls: 1}, false); n != 1 {
+		t.Errorf("the demand is %d", n)
+	}
+}

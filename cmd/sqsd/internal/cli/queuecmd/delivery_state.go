@@ -1,0 +1,120 @@
+package queuecmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/node"
+	"sqsd/wire"
+)
+
+// messageCounts is one row of "sqsd queue list".
+type messageCounts struct {
+	Name           string `json:"name"`
+	Visible        int    `json:"visible"`
+	InFlight       int    `json:"inFlight"`
+	Delayed        int    `json:"delayed"`
+	pauseState     `json:",inline"`
+	admin.Delivery `json:",inline"`
+}
+
+func (c messageCounts) total() int { return c.Visible + c.InFlight + c.Delayed }
+
+func countsIn(name string, attributes map[string]string) messageCounts {
+	number := func(attribute string) int {
+		n, _ := strconv.Atoi(attributes[attribute])
+		return n
+	}
+	q, pause := &node.QueueStatus{}, pauseIn(attributes)
+	q.Visible, q.InFlight = number(wire.AttrMessages), number(wire.AttrMessagesNotVisible)
+	q.InBackoff, q.MaxInFlight = number(wire.AttrMessagesInBackoff), number(wire.AttrMaxInFlight)
+	q.Backoff, _ = wire.ParseBackoff(attributes[wire.AttrRetryBackoff])
+	q.Rate, _ = wire.ParseRate(attributes[wire.AttrDeliveryRate])
+	return messageCounts{name, q.Visible, q.InFlight, number(wire.AttrMessagesDelayed), pause, admin.DeliveryOf(q, pause.Paused)}
+}
+
+// rateChecker returns a function that marks a queue that is at its delivery rate. Only the admin API knows that; it is asked at most once.
+func (s *session) rateChecker(ctx context.Context) func(*messageCounts) {
+	blocked := sync.OnceValue(func() []admin.Queue {
+		ctx, cancel := context.WithTimeout(ctx, cmdkit.AdviceTimeout)
+		defer cancel()
+		var summary admin.QueueSummary
+		_ = s.admin.GetJSON(ctx, "/queues/summary", &summary) // the output still names the rate
+		return summary.Blocked
+	})
+	return func(c *messageCounts) {
+		isAtRate := func(q admin.Queue) bool { return q.Name == c.Name && q.BlockedBy == admin.ByRate }
+		if c.Rate != "" && c.Visible > 0 && c.BlockedBy == "" && slices.ContainsFunc(blocked(), isAtRate) {
+			c.BlockedBy = admin.ByRate
+		}
+	}
+}
+
+// blocker says why the queue does not deliver, or is empty.
+func (c messageCounts) blocker() string {
+	if c.Paused {
+		return c.describe()
+	}
+	return c.BlockedBy.Text()
+}
+
+// notes returns what follows the counts in a list.
+func (c messageCounts) notes() (all []string) {
+	add := func(applies bool, format string, value any) {
+		if applies {
+			all = append(all, fmt.Sprintf(format, value))
+		}
+	}
+	add(c.BlockedBy != "", "%s", c.blocker())
+	add(c.InBackoff > 0, "%d in backoff", c.InBackoff)
+	add(c.Rate != "", "delivery rate %s", c.Rate)
+	add(c.MaxInFlight > 0, "in-flight limit %d", c.MaxInFlight)
+	add(c.RetryBackoff != "", "retry backoff %s", c.RetryBackoff)
+	return all
+}
+
+func (s *session) retryQueue() *cobra.Command {
+	return &cobra.Command{
+		Use: "retry QUEUE", Short: "Retry the messages that are in backoff now",
+		Long: `Makes the messages that wait for a retry visible now, and prints how many there were just before. They keep their
+receive counts. Messages that consumers hold are unaffected, and a pause and the delivery limits still apply.
+To retry dead letters, use sqsd queue redrive.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error { return s.retryNow(cmd, args[0]) },
+	}
+}
+
+func (s *session) retryNow(cmd *cobra.Command, queue string) error {
+	before, unreadable := s.queueCounts(cmd.Context(), queue)
+	if unreadable != nil && !hasCode(unreadable, wire.AccessDenied.Query()) {
+		return unreadable
+	}
+	unsupported := s.errUnsupported("retry messages in backoff", wire.AttrRetryNow)
+	if s.lacks(wire.AttrRetryNow) { // some emulators accept any attribute
+		return unsupported
+	}
+	err := s.setQueue(cmd.Context(), s.queueURL(queue), map[string]string{wire.AttrRetryNow: "true"}, nil)
+	if hasCode(err, wire.InvalidAttributeName.Query()) {
+		return unsupported
+	} else if err != nil {
+		return err
+	}
+	if before.Paused {
+		cmdkit.Warn(cmd, fmt.Sprintf("%s is %s: run sqsd queue resume %[1]s", queue, before.describe()))
+	}
+	result, said := map[string]int{"retried": before.InBackoff}, fmt.Sprintf("ended the backoff of %s", messageCount(before.InBackoff))
+	if unreadable != nil {
+		result, said = map[string]int{}, "ended the backoff of all waiting messages"
+	} else if before.InBackoff == 0 {
+		said = "no messages are in backoff; to retry dead letters, use sqsd queue redrive"
+	}
+	return s.output.Print(cmd, result, func(w io.Writer) { fmt.Fprintf(w, "%s: %s\n", queue, said) })
+}
