@@ -120,6 +120,7 @@ chaos: ## correct workers must survive fault injection with CHAOS_SEEDS seeds
 outage: ## SDKs with default settings while nodes join, leave, hang and crash, and the tests' time limits; needs an idle machine
 	TEST_TIME_LIMITS=1 go test -p 1 -count=1 -timeout 30m -skip Upgrade $(TIMED_PACKAGES)
 	go test -tags interop -count=1 -v -run 'TestSDKs|StallingNode' -timeout 10m ./cmd/sqsd/e2e
+	TEST_TIME_LIMITS=1 go test -tags interop -count=1 -v -run TestDeliveryLimits ./cmd/sqsd/interop
 	go test -count=1 -v -run 'TestLeaderKill|TestFIFO' ./jepsen -max-outage 3s
 
 overload: ## three nodes under 100 times the clients that saturate them; OVERLOAD=-h lists the options; needs an idle Linux machine
