@@ -96,7 +96,11 @@ func withPath(target url.URL, path string) string {
 		task = &url.URL{Path: path}
 	}
 	target.Path, target.RawPath = task.Path, task.RawPath
-	target.RawQuery = strings.Trim(target.RawQuery+"&"+task.Query().Encode(), "&")
+	added := task.Query()
+	for key := range target.Query() {
+		added.Del(key)
+	}
+	target.RawQuery = strings.Trim(target.RawQuery+"&"+added.Encode(), "&")
 	return target.String()
 }
 

@@ -31,38 +31,48 @@ const (
 type breaker struct {
 	maxHold time.Duration
 
-	strikes      []string      // the messages of failed calls since the last success
-	pause        time.Duration // between probes; 0 while the breaker is closed
-	notBefore    time.Time     // of the next call
-	failingSince time.Time     // zero after a success, or if no message waits
+	strikes   []string      // the messages of failed calls since the last success
+	pause     time.Duration // between probes; 0 while the breaker is closed
+	notBefore time.Time     // of the next call
+	isFailing bool          // false after a success, or if no message waits
 
-	// A message is a suspect if a call that started after its first failure has succeeded. Bad messages outlast the good ones of a backlog,
-	// and would otherwise open the breaker and stay in the queue. Failures are numbered, because times can be equal.
-	failures     uint64
-	firstFailure map[string]uint64
-	lastSuspect  uint64
+	// A message is a suspect if it failed while the breaker was closed, and a call that started later has succeeded. Bad messages outlast the
+	// good ones of a backlog, and would otherwise open the breaker and stay in the queue. Failures are numbered, because times can be equal:
+	// the suspects are those in (forgiven, lastSuspect].
+	failures, forgiven, lastSuspect uint64
+	failed                          map[string]history
+}
+
+// history is what a breaker knows of a failed message.
+type history struct {
+	since  time.Time
+	number uint64 // of its first unforgiven failure while the breaker was closed
 }
 
 func newBreaker(maxHold time.Duration) *breaker {
-	return &breaker{maxHold: maxHold, firstFailure: map[string]uint64{}}
+	return &breaker{maxHold: maxHold, failed: map[string]history{}}
 }
 
 func (b *breaker) isOpen() bool { return b.pause > 0 }
 
 // isDown is for the log and the metrics. It ignores the brief openings that a rate limit causes.
-func (b *breaker) isDown() bool { return b.pause == maxPause && !b.failingSince.IsZero() }
+func (b *breaker) isDown() bool { return b.pause == maxPause && b.isFailing }
 
 // idle records that no message waits for the target. That proves nothing about the target, so an open breaker stays open.
-func (b *breaker) idle() { b.failingSince = time.Time{} }
+func (b *breaker) idle() {
+	b.isFailing = false
+	clear(b.failed)
+}
 
 // record takes the result of a call, and reports whether the receives of its failed messages count. started is b.failures at its start.
 func (b *breaker) record(now time.Time, started uint64, ids []string, r result) (counts bool) {
 	switch r.outcome {
 	case succeeded:
-		b.strikes, b.pause, b.failingSince, b.lastSuspect = nil, 0, time.Time{}, max(b.lastSuspect, started)
+		b.strikes, b.pause, b.isFailing, b.lastSuspect = nil, 0, false, max(b.lastSuspect, started)
 		for i, id := range ids {
-			if r.errs[i] == nil && b.firstFailure[id] > 0 { // the target fails good messages, as under overload
-				clear(b.firstFailure)
+			if _, hasFailed := b.failed[id]; hasFailed && r.errs[i] == nil { // the target fails good messages, as under overload
+				b.forgiven = b.failures
+				delete(b.failed, id)
 			}
 		}
 		return true
@@ -71,22 +81,21 @@ func (b *breaker) record(now time.Time, started uint64, ids []string, r result) 
 	case unsent: // the slots wait for a connection, which needs no message as a probe
 		return false
 	}
-	if b.failingSince.IsZero() {
-		b.failingSince = now
-	}
+	b.isFailing = true
 	if r.outcome == throttled {
 		b.open(now, r.retryAfter)
 		return false
 	}
 	id := strings.Join(ids, " ") // a failed batch makes none of its messages a suspect
-	isSuspect := b.remember(id) <= b.lastSuspect
+	h := b.remember(now, id)
+	isSuspect := b.forgiven < h.number && h.number <= b.lastSuspect
 	if !b.isOpen() && !isSuspect && (r.outcome == unavailable || !slices.Contains(b.strikes, id)) {
 		b.strikes = append(b.strikes, id)
 	}
 	if b.isOpen() || len(b.strikes) == maxStrikes {
 		b.open(now, 0)
 	}
-	return !b.isOpen() && (isSuspect || r.outcome == faulted) || now.Sub(b.failingSince) >= b.maxHold
+	return !b.isOpen() && (isSuspect || r.outcome == faulted) || now.Sub(h.since) >= b.maxHold
 }
 
 func (b *breaker) open(now time.Time, retryAfter time.Duration) {
@@ -96,13 +105,16 @@ func (b *breaker) open(now time.Time, retryAfter time.Duration) {
 	b.notBefore = now.Add(max(b.pause, retryAfter, b.notBefore.Sub(now)))
 }
 
-// remember returns the number of a message's first failure.
-func (b *breaker) remember(id string) uint64 {
-	if b.failures++; b.firstFailure[id] == 0 {
-		if len(b.firstFailure) == maxRemembered {
-			clear(b.firstFailure)
+func (b *breaker) remember(now time.Time, id string) history {
+	h, found := b.failed[id]
+	if !found {
+		if h.since = now; len(b.failed) == maxRemembered {
+			clear(b.failed)
 		}
-		b.firstFailure[id] = b.failures
 	}
-	return b.firstFailure[id]
+	if b.failures++; h.number <= b.forgiven && !b.isOpen() {
+		h.number = b.failures
+	}
+	b.failed[id] = h
+	return h
 }

@@ -62,11 +62,13 @@ func TestBreakerRules(t *testing.T) {
 		{"one failing message does not open it", "500:aaaaaaa", "CCCCCCC", closed},
 		{"five failing messages open it", "500:abcdaefa", "CCCCC---", open},
 		{"a success resets the strikes", "500:abcd 200:x 500:efgh", "CCCC . CCCC", closed},
-		{"suspects do not open it", "500:abcdefg 200:x 500:abcdefgabc", "CCCC--- . CCCCCCCCCC", closed},
+		{"suspects do not open it", "500:abcde 200:x 500:abcdeabc", "CCCC- . CCCCCCCC", closed},
+		{"a failed probe makes no suspect", "429:x 503:abcdef 200:y 503:abcdef", "- ------ . ------", open},
+		{"successes do not restart maxHold", "503:ab 200:bxxxxxxx 503:a", "-- ........ C", closed},
 		{"an open breaker protects suspects", "500:a 200:x 503:bcdef 500:a", "C . ----- -", open},
 		{"a successful retry clears the suspects", "503:ab 200:xa 503:b", "-- .. -", closed},
 		{"failures count after maxHold", "503:aaaaaaaaaaaa", "----------CC", open},
-		{"an empty queue restarts maxHold", "503:aaaaaaaaaa idle 500:bb", "---------- --", open},
+		{"an empty queue restarts maxHold", "503:aaaaaaaaaa idle 500:aa", "---------- --", open},
 	} {
 		b := newBreaker(10 * time.Second)
 		if got := play(b, test.script); got != test.want || b.isOpen() != test.isOpen {
@@ -111,7 +113,7 @@ func TestMemoryOfFailuresIsBounded(t *testing.T) {
 	for i := range maxRemembered + 1 {
 		b.record(epoch, 0, []string{fmt.Sprint(i)}, resultOf(faulted))
 	}
-	if len(b.firstFailure) > maxRemembered || len(b.strikes) > maxStrikes {
-		t.Errorf("%d failures and %d strikes", len(b.firstFailure), len(b.strikes))
+	if len(b.failed) > maxRemembered || len(b.strikes) > maxStrikes {
+		t.Errorf("%d failures and %d strikes", len(b.failed), len(b.strikes))
 	}
 }

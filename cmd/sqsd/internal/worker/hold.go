@@ -8,26 +8,44 @@ import (
 	"sqsd/wire"
 )
 
-// maxProbeHold limits the retries of a held message. It may be a bad one, which must not remain the only probe.
+// This file protects the last receive of a message on a server that cannot defer it: AWS, and formats before 7.
+
+// maxProbeHold is how often a worker gives up a held message. It may be a bad one, which must not remain the only probe.
 const maxProbeHold = 2 * time.Minute
 
-// mustHold reports whether returning a job would dead-letter a message. AWS and formats before 7 count every receive that a delay follows.
-func (w *worker) mustHold(j *job) bool {
+// risksDeadLetter reports whether returning a job with a delay would dead-letter a message.
+func (w *worker) risksDeadLetter(j *job) bool {
 	limit := w.queue.attributes.Load().maxReceives
 	return !w.queue.canBackOff() && limit > 0 && slices.ContainsFunc(j.pending, func(m wire.Message) bool { return receiveCount(m) >= limit })
 }
 
-// hold keeps a job in its slot until its next call is due. It reports false if the job must go back to the queue.
-func (w *worker) hold(ctx context.Context, j *job, r result) bool {
-	if (r.outcome == unavailable || r.outcome == faulted) && time.Since(j.lease.received) >= maxProbeHold {
+// givesUp reports whether a held message's failure counts after all.
+func (w *worker) givesUp(j *job, r result) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	mayBeBad := j.isHeld && (r.outcome == unavailable || r.outcome == faulted)
+	if !mayBeBad || min(time.Since(j.lease.received), time.Since(w.gaveUp)) < maxProbeHold {
 		return false
 	}
+	w.gaveUp = time.Now()
+	return true
+}
+
+// hold keeps a job in its slot until its next call is due. It reports false if the job must go back to the queue.
+func (w *worker) hold(ctx context.Context, j *job, r result) bool {
+	if w.queue.attributes.Load().readsModes {
+		return false // a release takes the receive back, and the breaker paces the retries
+	}
 	w.Logger.Info("holding a message on its last receive", "id", j.pending[0].MessageID, "reason", r.err())
-	due := time.Now().Add(w.retryDelay(j.pending[0], r, false))
+	j.lease.drop(j.handled...)
+	deleting, cancel := context.WithTimeout(context.Background(), settleTimeout)
+	w.deleteHandled(deleting, j)
+	cancel()
+	j.alone, j.isHeld = true, true
+	due := time.Now().Add(min(w.retryDelay(j.pending[0], r, false), deferDelay))
 	for time.Since(j.lease.received) < w.MaxHold && sleep(ctx, probeInterval) {
 		if !time.Now().Before(due) && w.mayCall() && w.target.isUp() {
-			_ = w.queue.readAttributes(ctx) // a pause by itself stops only receives
-			return !w.queue.attributes.Load().isPaused
+			return true
 		}
 	}
 	return false

@@ -158,25 +158,38 @@ func TestOldServerGetsRetryDelay(t *testing.T) {
 	}
 }
 
-func TestHoldEnds(t *testing.T) {
-	for name, end := range map[string]func(f *fixture, isUpgraded *atomic.Bool){
-		"stop":    func(f *fixture, _ *atomic.Bool) { f.stop() },
-		"pause":   func(f *fixture, _ *atomic.Bool) { f.set(wire.AttrPaused, "true") },
-		"upgrade": func(_ *fixture, isUpgraded *atomic.Bool) { isUpgraded.Store(true) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			withQueue(t, "q", func(f *fixture) {
-				isUpgraded := f.useServer(asFormat6)
-				f.deadLetterAfter(1)
-				f.send("a1")
-				f.start(respond(429, ""))
-				f.wantStored("a1:1")
-				end(f, isUpgraded)
-				f.advance(refreshInterval + 7*time.Second)
-				f.wantStored("a1:0")
-			})
-		})
-	}
+func TestFormat6ReleasesLastReceive(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.useServer(asFormat6)
+		f.deadLetterAfter(1)
+		f.send("a1")
+		f.start(respond(429, "", "Retry-After", "50"))
+		f.wantStored("a1:0")
+	})
+}
+
+func TestWorkerNoticesUpgrade(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		isUpgraded := f.useServer(asFormat6)
+		f.send("a1")
+		f.start(respond(429, "", "Retry-After", "100"))
+		isUpgraded.Store(true)
+		f.advance(150 * time.Second)
+		f.wantCalls(2)
+		f.wantStored("a1:1")
+	})
+}
+
+func TestSlotsShareTheDeadLettersOfAnOutageOnAWS(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.Concurrency, f.RetryAfter = 4, new(time.Minute)
+		f.useServer(asAWS)
+		f.deadLetterAfter(1)
+		f.fill(40, "good")
+		f.start(until(3*time.Minute, respond(503, "")))
+		f.advance(5 * time.Minute)
+		f.wantDrained(1)
+	})
 }
 
 func TestBadMessageIsNotHeldForEver(t *testing.T) {
@@ -186,7 +199,7 @@ func TestBadMessageIsNotHeldForEver(t *testing.T) {
 		f.deadLetterAfter(1)
 		f.send("bad!", "b2")
 		f.start(poisoned(respond(503, "")))
-		f.advance(maxProbeHold + 2*deferDelay)
+		f.advance(maxProbeHold + time.Minute) // and its visibility timeout
 		f.wantDrained(1)
 	})
 }

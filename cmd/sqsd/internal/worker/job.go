@@ -33,9 +33,10 @@ func (r result) splitsBatch() bool {
 
 // job is the batch that a slot has received.
 type job struct {
-	lease *lease
-	fifo  bool
-	alone bool // each message gets its own call
+	lease  *lease
+	fifo   bool
+	alone  bool // each message gets its own call
+	isHeld bool // see hold.go
 
 	pending []wire.Message
 	handled []wire.Message

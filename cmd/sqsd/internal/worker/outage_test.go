@@ -180,3 +180,19 @@ func TestRetryAfterStopsSlotsThatArePolling(t *testing.T) {
 		f.wantDrained(0)
 	})
 }
+
+func TestMessageThatCrashesFunctionIsIsolated(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.deadLetterAfter(2)
+		f.send("a1", "bad!", "c1")
+		f.start(poisoned(func(w http.ResponseWriter, r *http.Request) {
+			f.refuses.Store(true)
+			reset(w, r)
+		}))
+		for range 8 {
+			f.advance(20 * time.Second)
+			f.refuses.Store(false)
+		}
+		f.wantDrained(1)
+	})
+}

@@ -85,7 +85,7 @@ func TestTaskChoosesItsPathOnlyIfAllowed(t *testing.T) {
 func TestTaskPathKeepsHostAndQuery(t *testing.T) {
 	target := url.URL{Scheme: "http", Host: "target.invalid", Path: "/jobs", RawQuery: "k=1"}
 	for path, want := range map[string]string{
-		"": "/jobs?k=1", "a/b": "/a/b?k=1", "/a?b=c d": "/a?k=1&b=c+d", "//other.invalid/a": "/other.invalid/a?k=1", "/5%": "/5%25?k=1",
+		"": "/jobs?k=1", "a/b": "/a/b?k=1", "/a?k=2&b=c d": "/a?k=1&b=c+d", "//other.invalid/a": "/other.invalid/a?k=1", "/5%": "/5%25?k=1",
 	} {
 		if got := withPath(target, path); got != "http://target.invalid"+want {
 			t.Errorf("%q: got %s", path, got)

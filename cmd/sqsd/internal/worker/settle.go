@@ -70,12 +70,8 @@ func (w *worker) settle(j *job, pendingDelay time.Duration) {
 		}
 	}
 	awaitExtensions := j.lease.end()
-	w.Metrics.settled(len(j.handled), len(j.failed), len(j.untried)+len(j.pending))
-	for i, err := range w.queue.delete(ctx, j.handled) {
-		if err != nil {
-			w.Logger.Warn("cannot delete a handled message, so it may be delivered again", "id", j.handled[i].MessageID, "reason", err)
-		}
-	}
+	w.Metrics.settled(0, len(j.failed), len(j.untried)+len(j.pending))
+	w.deleteHandled(ctx, j)
 	if len(delayed)+len(j.untried)+len(j.pending) == 0 {
 		return
 	}
@@ -88,4 +84,14 @@ func (w *worker) settle(j *job, pendingDelay time.Duration) {
 	}
 	w.queue.hide(ctx, j.untried, 0, isFinal, withMode(wire.VisibilityRelease))
 	w.queue.hide(ctx, j.pending, j.lease.limit(pendingDelay), isFinal, withMode(wire.VisibilityRelease))
+}
+
+func (w *worker) deleteHandled(ctx context.Context, j *job) {
+	w.Metrics.settled(len(j.handled), 0, 0)
+	for i, err := range w.queue.delete(ctx, j.handled) {
+		if err != nil {
+			w.Logger.Warn("cannot delete a handled message, so it may be delivered again", "id", j.handled[i].MessageID, "reason", err)
+		}
+	}
+	j.handled = nil
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,7 +39,7 @@ type Config struct {
 	Timeout time.Duration
 	// RetryAfter is how long a failed message stays hidden. If it is nil, the queue's retry backoff or visibility timeout applies.
 	RetryAfter *time.Duration
-	// MaxHold is how long calls may fail without a success before their receives count again.
+	// MaxHold is how long a message may fail before all its receives count.
 	MaxHold time.Duration
 }
 
@@ -62,12 +63,15 @@ type worker struct {
 	isProbing bool          // a slot is receiving or calling for the open breaker
 	changed   chan struct{} // closed when these change; nil if no slot waits
 	failing   outage
+	gaveUp    time.Time // see givesUp
+	// unisolated has the messages of failed batches that have had no call of their own yet. One of them may have crashed the target.
+	unisolated map[string]bool
 }
 
 // Run works until ctx ends, and then finishes the calls in progress. It fails only if the server rejects its first request.
 func Run(ctx context.Context, c Config) error {
 	w := &worker{
-		Config: c, queue: newQueue(&c), breaker: newBreaker(c.MaxHold),
+		Config: c, queue: newQueue(&c), breaker: newBreaker(c.MaxHold), unisolated: map[string]bool{},
 		failing: outage{logger: c.Logger, start: "the target fails every call; probing it", end: "no message waits for a failing target"},
 	}
 	w.target = newTarget(&c, func() { w.update(func() {}) })
@@ -195,7 +199,7 @@ func (w *worker) process(ctx context.Context, j *job) (pendingDelay time.Duratio
 			return 0
 		}
 		if !w.mayCall() {
-			if w.mustHold(j) && w.hold(ctx, j, breakerIsOpen) {
+			if w.risksDeadLetter(j) && w.hold(ctx, j, breakerIsOpen) {
 				continue
 			}
 			return w.retryDelay(j.pending[0], breakerIsOpen, true) // or the polls of other slots would use up their receives
@@ -205,7 +209,7 @@ func (w *worker) process(ctx context.Context, j *job) (pendingDelay time.Duratio
 		case r.splitsBatch():
 			j.alone = true
 		case !counts && w.deferCall(j, r):
-		case !counts && w.mustHold(j):
+		case !counts && w.risksDeadLetter(j) && !w.givesUp(j, r):
 			if functionRan = r.functionRan; !w.hold(ctx, j, r) {
 				return 0
 			}
@@ -222,23 +226,38 @@ func (w *worker) process(ctx context.Context, j *job) (pendingDelay time.Duratio
 
 // call passes the front of a job to the target, and reports whether the receives of its failed messages count.
 func (w *worker) call(j *job) (r result, counts bool) {
+	w.mu.Lock()
+	started := w.breaker.failures
+	j.alone = j.alone || slices.ContainsFunc(j.pending, func(m wire.Message) bool { return w.unisolated[m.MessageID] })
+	w.mu.Unlock()
 	req := w.Protocol.request(w.queue.attributes.Load().arn, j.front())
 	ids := make([]string, len(req.messages))
 	for i, m := range req.messages {
 		ids[i] = m.MessageID
 	}
-	w.mu.Lock()
-	started := w.breaker.failures
-	w.mu.Unlock()
 	if r = w.target.post(req); j.lease.used(1) {
 		w.Logger.Warn("the visibility timeout of a batch expired during its call, so it may be handled twice", "id", ids[0])
 	}
-	if !r.splitsBatch() {
-		w.update(func() {
-			if counts = w.breaker.record(time.Now(), started, ids, r); w.breaker.isDown() {
-				w.failing.observe(r.err())
-			}
-		})
-	}
+	w.update(func() {
+		if r.splitsBatch() {
+			w.isolate(ids)
+			return
+		}
+		if r.outcome != unsent {
+			delete(w.unisolated, ids[0])
+		}
+		if counts = w.breaker.record(time.Now(), started, ids, r); w.breaker.isDown() {
+			w.failing.observe(r.err())
+		}
+	})
 	return r, counts
+}
+
+func (w *worker) isolate(ids []string) {
+	if len(w.unisolated) >= maxRemembered { // other workers have taken these
+		clear(w.unisolated)
+	}
+	for _, id := range ids {
+		w.unisolated[id] = true
+	}
 }

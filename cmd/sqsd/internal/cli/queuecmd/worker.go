@@ -75,7 +75,7 @@ policy is sufficient.`,
 	flags.StringVar(&f.contentType, "content-type", "application/json", "with --url: media `type` of the bodies")
 	flags.Var(&f.success, "success-status", "with --url: HTTP `statuses` that delete a message, such as 200-299,404")
 	flags.BoolVar(&f.allowTaskPaths, "allow-task-paths", false,
-		"with --url: post a Beanstalk task to the path that it names (default: only if the URL has no path)")
+		"with --url: post a Beanstalk task to the path that it names (default: only for a bare host, without added headers)")
 	flags.StringSliceVar(&f.rejections, "reject-status", strings.Split(worker.DefaultRejections, ","),
 		"HTTP `statuses` that blame the message: they always count as a receive, and never open the circuit breaker")
 	flags.IntVar(&f.Concurrency, "concurrency", 1, "`number` of concurrent calls")
@@ -83,7 +83,7 @@ policy is sufficient.`,
 	cmdkit.DurationVar(flags, &f.retryAfter, "retry-after", 0,
 		"delay before a failed message is retried (default: the queue's backoff or visibility timeout)")
 	cmdkit.DurationVar(flags, &f.MaxHold, "max-hold", worker.MaxTimeout,
-		"how long failing messages are kept from the dead-letter queue while no call succeeds")
+		"how long a failing message is kept from the dead-letter queue while the target may be at fault")
 	f.service.add(flags)
 	s.AddEndpointFlag(flags)
 	s.AddCAFlag(flags)
@@ -167,7 +167,8 @@ func (f *workerFlags) chooseTarget(flags *pflag.FlagSet) (err error) {
 		return err
 	}
 	if !flags.Changed("allow-task-paths") {
-		f.allowTaskPaths = strings.Trim(f.Target.Path, "/") == ""
+		mayHaveSecret := f.Target.User != nil || f.Target.RawQuery != "" || len(f.service.headers) > 0 || f.service.headerFile != ""
+		f.allowTaskPaths = strings.Trim(f.Target.Path, "/") == "" && !mayHaveSecret
 	}
 	f.Protocol = worker.Beanstalk{ContentType: f.contentType, Success: f.success, AllowTaskPaths: f.allowTaskPaths, Logger: f.Logger}
 	f.BatchSize = 1
