@@ -97,7 +97,11 @@ func TestUpgradeLeavesLimitsInactiveUntilTheyAreSetAgain(t *testing.T) {
 		queue := func(code int, args ...string) string {
 			return nodes[0].runClient(t, code, append([]string{"queue", "--data-dir", m.Dirs[0]}, args...)...)
 		}
-		nodes[0].waitLog(t, fmt.Sprintf("to %d; older binaries", r.Format))
+		eventually(t, func() bool { // a new cluster takes a moment to reach its release's format
+			probe := &sqs.CreateQueueInput{QueueName: new("probe"), Tags: map[string]string{backoffTag: "1s"}}
+			_, err := nodes[0].client().CreateQueue(t.Context(), probe)
+			return err == nil
+		})
 		wantParts(t, queue(exitOK, "apply", file), rateTag+", but it has no effect")
 		wantParts(t, queue(exitFailed, "retry", "jobs"), "runs release 0.5.0 or earlier")
 		for i := range nodes {

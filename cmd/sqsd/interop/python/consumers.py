@@ -32,8 +32,8 @@ def consume(sqs, batch):
     while True:
         try:
             process(sqs, url, batch)
-        except (botocore.exceptions.BotoCoreError, botocore.exceptions.ClientError) as error:
-            print(error, file=sys.stderr)
+        except (botocore.exceptions.BotoCoreError, botocore.exceptions.ClientError):
+            time.sleep(0.1)  # its node is down
 
 
 clients = [boto3.client("sqs", endpoint_url=endpoints[i % len(endpoints)]) for i in range(count)]
