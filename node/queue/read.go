@@ -134,8 +134,8 @@ func (m *Machine) VisibilitySeconds(id ID) int32 {
 func (m *Machine) NextVisible(id ID) (wire.Time, bool) {
 	if q := m.queues[id]; q != nil {
 		at := q.nextVisible(&m.reprieve)
-		if resume := q.nextResume(); (q.isPaused() || resume != never) && q.stored() > 0 {
-			at = resume
+		if q.isSuspended() && q.stored() > 0 {
+			at = q.nextResume()
 		}
 		return at, at != never
 	}

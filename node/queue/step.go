@@ -96,7 +96,7 @@ func (m *Machine) stepBehind() {
 
 // stepForReceive makes enough due messages visible for one receive, so that steps limit neither a consumer's latency nor its throughput.
 func (m *Machine) stepForReceive(q *queue) {
-	if q.behind && !m.stopsClock && !q.isPaused() {
+	if q.behind && !m.stopsClock && !q.isSuspended() {
 		m.endTimeouts(q, wire.MaxReceiveMessages)
 		m.endDelays(q, wire.MaxReceiveMessages)
 	}
