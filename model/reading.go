@@ -44,13 +44,18 @@ type QueueReading struct {
 	Oldest          wire.Time // when the oldest message was sent; 0 if there is none
 	Retention       wire.Time
 	DeadLetterQueue string
-	Bytes           uint64 // an estimate
+	Bytes           uint64    // an estimate
+	MaxReceives     int       `json:",omitzero"`
+	Rate            wire.Rate `json:",omitzero"`
+	MaxInFlight     int       `json:",omitzero"`
+	Throttled       bool      `json:",omitzero"` // the queue is not paused, but its rate allows no delivery
 }
 
 // Status is the current size and the cumulative counters of a queue.
 type Status struct {
 	Visible, InFlight, Delayed int
 	Statistics
+	InBackoff int `json:",omitzero"` // a part of InFlight
 }
 
 // Statistics holds cumulative message counters. Sent includes duplicates, and Received includes redeliveries.

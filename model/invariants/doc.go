@@ -24,7 +24,8 @@
 //	fanout.go          every subscribed queue gets a published message once, in order
 //	lost.go            no acknowledged message is lost
 //	empty.go           no receive misses a visible message, and long polls return promptly
-//	pause.go           how long a queue may be paused, or a message may wait for a retry
+//	pause.go           how long a queue may be paused or limited, or a message may wait for a retry
+//	delivery_limits.go the delivery rate and the in-flight limit
 //	order.go           delivery order in standard queues
 //	groups.go          delivery order and sequence numbers in FIFO queues
 //	dedup.go           FIFO deduplication and retried receives

@@ -219,7 +219,7 @@ func (r *receipt) heldAtMost() int64 {
 			return -model.Never
 		}
 		s := setting{u.op, u.most, u.mode == wire.VisibilityExtend}
-		if u.mode == "" || s.extends {
+		if u.mode != wire.VisibilityExact && u.mode != wire.VisibilityRelease {
 			s.timeout += r.backoff
 		}
 		settings = append(settings, s)

@@ -1,8 +1,6 @@
 package invariants
 
 import (
-	"slices"
-
 	"sqsd/model"
 	"sqsd/model/spec"
 	"sqsd/wire"
@@ -79,7 +77,7 @@ func Messages(h *model.History) (all []Message) {
 		add(m.send, sent)
 		for _, r := range m.receipts {
 			receipt := Event{Kind: Receive, Handle: r.message.ReceiptHandle, Count: r.count, Timeout: r.least}
-			receipt.IsRetry = slices.ContainsFunc(r.uses, func(u *handleUse) bool { return u.isRetry })
+			receipt.IsRetry = r.mayBeRetried()
 			add(r.op, receipt)
 			for _, u := range r.uses {
 				switch {
@@ -89,7 +87,7 @@ func Messages(h *model.History) (all []Message) {
 				case u.code != wire.QueueDoesNotExist.Query():
 					in := u.event()
 					held := u.op.End() - r.op.Call + s.h.Tolerance
-					in.MayBeLate = wire.IsFIFO(m.queue) || held+u.timeout > spec.MaxHeld*1e6
+					in.MayBeLate = wire.IsFIFO(m.queue) || held+u.most > spec.MaxHeld*1e6
 					in.MayBeStale = u.result == Succeeded && s.mayBeReplacedUnseen(r, u)
 					add(u.op, in)
 				}

@@ -183,7 +183,9 @@ func (s *index) addUses(o *model.Operation) {
 			if r.Mode != wire.VisibilityRelease {
 				u.timeout = int64(r.Entries[i].VisibilityTimeout.Value) * second
 			}
-			u.most = u.timeout
+			if u.most = u.timeout; r.Mode.StartsBackoff() && s.mayBeRetriedNow(u) {
+				u.timeout = 0
+			}
 			u.result, u.code = entryOutcome(o, r.Entries[i].ID)
 			s.addUse(r.Entries[i].ReceiptHandle, u)
 		}

@@ -16,6 +16,7 @@ type queueIndex struct {
 	creates         []*model.Operation
 	removals        []*model.Operation // DeleteQueue operations
 	changes         []*model.Operation // operations that may change attributes
+	tagChanges      []*model.Operation
 	clears          []*model.Operation // removals and purges, sorted by call time
 	discards        []*model.Operation
 	peeked          map[string]string  // bodies, by message ID
@@ -28,7 +29,7 @@ type queueIndex struct {
 	scopes                             scopes
 	policies                           []string // "" means no policy
 	longestBackoff                     int64
-	pauses                             []model.Span // when the queue may have been paused
+	pauses                             []model.Span // when the queue may have been paused or limited
 
 	allows map[[2]string]bool // by policy and topic
 }
@@ -92,6 +93,8 @@ func (s *index) addToQueue(o *model.Operation) {
 	case *wire.DeleteQueueRequest:
 		q.removals = append(q.removals, o)
 		q.clears = append(q.clears, o)
+	case *wire.TagQueueRequest, *wire.UntagQueueRequest:
+		q.tagChanges = append(q.tagChanges, o)
 	case *wire.PeekRequest:
 		q.addPeek(o)
 	case *wire.DiscardRequest:

@@ -15,28 +15,29 @@ func Check(h *model.History) []*model.Violation {
 	}
 	s := newIndex(spec.Resolve(h))
 	for _, check := range []func(*index) []*model.Violation{
-		checkOrigin,      // every delivered message was sent
-		checkOneEffect,   // a send stores one message
-		checkReceipts,    // receive counts are consistent
-		checkHolders,     // a message in flight is not delivered again
-		checkDeletes,     // no delivery after a delete
-		checkStale,       // stale handles have no effect
-		checkTimes,       // delays and retention
-		checkClears,      // purges and deleted queues
-		checkMoves,       // dead-letter moves and tasks
-		checkFanOut,      // one copy for each subscription, in order
-		checkLost,        // no acknowledged send is lost
-		checkEmpty,       // no receive is falsely empty, long polls are prompt
-		checkOrder,       // visible messages are delivered in send order
-		checkGroups,      // order within a message group
-		checkSequence,    // sequence numbers increase
-		checkDedup,       // one message per deduplication ID and window
-		checkAttempts,    // a retried receive returns the same response
-		checkCounters,    // counters are within bounds
-		checkDeletedName, // requests to a deleted queue fail
-		checkListings,    // listings are complete
-		checkPolicies,    // dead-letter queues allow their sources
-		checkTaskSources, // move tasks start from dead-letter queues
+		checkOrigin,         // every delivered message was sent
+		checkOneEffect,      // a send stores one message
+		checkReceipts,       // receive counts are consistent
+		checkHolders,        // a message in flight is not delivered again
+		checkDeletes,        // no delivery after a delete
+		checkStale,          // stale handles have no effect
+		checkTimes,          // delays and retention
+		checkClears,         // purges and deleted queues
+		checkMoves,          // dead-letter moves and tasks
+		checkFanOut,         // one copy for each subscription, in order
+		checkLost,           // no acknowledged send is lost
+		checkEmpty,          // no receive is falsely empty, long polls are prompt
+		checkDeliveryLimits, // the delivery rate and the in-flight limit
+		checkOrder,          // visible messages are delivered in send order
+		checkGroups,         // order within a message group
+		checkSequence,       // sequence numbers increase
+		checkDedup,          // one message per deduplication ID and window
+		checkAttempts,       // a retried receive returns the same response
+		checkCounters,       // counters are within bounds
+		checkDeletedName,    // requests to a deleted queue fail
+		checkListings,       // listings are complete
+		checkPolicies,       // dead-letter queues allow their sources
+		checkTaskSources,    // move tasks start from dead-letter queues
 	} {
 		vs = append(vs, check(s)...)
 	}

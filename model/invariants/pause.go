@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"slices"
 	"time"
 
 	"sqsd/model"
@@ -17,28 +18,52 @@ func (q *queueIndex) addBackoff(o *model.Operation) {
 	}
 }
 
-// findPauses finds the periods in which a queue may have been paused. A pause has certainly ended after its duration, or once a later
-// operation has replaced it.
+// mayBeRetriedNow reports whether a request to retry now may have ended the backoff that a visibility change has started.
+func (s *index) mayBeRetriedNow(u *handleUse) bool {
+	return slices.ContainsFunc(s.queue(u.op.Request.Resource().Key()).changes, func(o *model.Operation) bool {
+		_, retries := attributeIn(o.Request, wire.AttrRetryNow)
+		return retries && o.End() >= u.op.Call && o.Call <= later(u.op.End(), u.most+s.h.Tolerance)
+	})
+}
+
+// settingIn returns the value that a request gives to an attribute, directly or through the tag of the same name.
+func settingIn(req wire.Request, name string) (text string, sets bool) {
+	if text, sets = attributeIn(req, name); sets || !wire.IsSettingTag(name) {
+		return text, sets
+	}
+	if r, ok := req.(*wire.UntagQueueRequest); ok {
+		return "", slices.Contains(r.TagKeys, name)
+	}
+	text, sets = wire.TagIn(req, name)
+	text, _ = wire.CanonicalSetting(name, text)
+	return text, sets
+}
+
+// findPauses finds the periods in which a setting may have stopped a queue's deliveries. It has certainly ended once a later operation has
+// replaced it, and a pause also after its duration. Only the specification knows whether a queue with a limit has reached it.
 func (s *index) findPauses(q *queueIndex) {
-	for _, o := range q.changes {
-		text, _ := attributeIn(o.Request, wire.AttrPaused)
-		if end, _ := wire.PauseEnd(text, 0); end == 0 {
-			continue
-		}
-		pause := model.Span{From: o.Call, To: model.Never}
-		if d, err := time.ParseDuration(text); err == nil {
-			pause.To = later(o.End(), int64(d)+s.h.Tolerance)
-		}
-		for _, next := range q.changes {
-			if _, sets := attributeIn(next.Request, wire.AttrPaused); sets && next.Succeeded() && next.Call > o.End() {
-				pause.To = min(pause.To, next.Return)
+	changes := slices.Concat(q.changes, q.tagChanges)
+	for _, name := range []string{wire.AttrPaused, wire.AttrDeliveryRate, wire.AttrMaxInFlight} {
+		for _, o := range changes {
+			text, _ := settingIn(o.Request, name)
+			if end, _ := wire.PauseEnd(text, 0); text == "" || name == wire.AttrPaused && end == 0 {
+				continue
 			}
+			pause := model.Span{From: o.Call, To: model.Never}
+			if d, err := time.ParseDuration(text); err == nil {
+				pause.To = later(o.End(), int64(d)+s.h.Tolerance)
+			}
+			for _, next := range changes {
+				if _, sets := settingIn(next.Request, name); sets && next.Succeeded() && next.Call > o.End() {
+					pause.To = min(pause.To, next.Return)
+				}
+			}
+			q.pauses = append(q.pauses, pause)
 		}
-		q.pauses = append(q.pauses, pause)
 	}
 }
 
-// resumedBy returns the time from which a queue was certainly not paused until the end of an operation.
+// resumedBy returns the time from which a queue was certainly neither paused nor limited until the end of an operation.
 func (q *queueIndex) resumedBy(o *model.Operation) (at int64) {
 	for _, pause := range q.pauses {
 		if pause.From <= o.Return {

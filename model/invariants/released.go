@@ -5,25 +5,26 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
 // A server may release a receive whose response reached no client. The receive then does not count, so the next one has the same receive
-// count, but it has still made the earlier receipt handles stale. A consumer's release has the same effects.
+// count, but it has still made the earlier receipt handles stale. A consumer's release or deferral has the same effects.
 
 func (r *receipt) isReleased() bool { return r.op.Released.Has(r.message.ReceiptHandle) }
 
 // mayBeReleasedBy reports whether a consumer may have released the delivery by the given time.
 func (r *receipt) mayBeReleasedBy(at int64) bool {
 	return slices.ContainsFunc(r.uses, func(u *handleUse) bool {
-		return u.mode == wire.VisibilityRelease && u.result != Rejected && u.op.Call <= at
+		return spec.UndoesReceive(u.mode) && u.result != Rejected && u.op.Call <= at
 	})
 }
 
 // wasReleasedBefore reports whether a consumer had certainly released the delivery before the given time.
 func (r *receipt) wasReleasedBefore(at int64) bool {
 	return slices.ContainsFunc(r.uses, func(u *handleUse) bool {
-		return u.mode == wire.VisibilityRelease && u.result == Succeeded && u.op.Return < at
+		return spec.UndoesReceive(u.mode) && u.result == Succeeded && u.op.Return < at
 	})
 }
 

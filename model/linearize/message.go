@@ -8,6 +8,7 @@ import (
 	"sqsd/model"
 	"sqsd/model/internal/describe"
 	"sqsd/model/invariants"
+	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
@@ -107,8 +108,8 @@ func (s *messageState) change(in *invariants.Event) bool {
 	effective := current && s.sent && !s.gone && !s.deleted
 	switch {
 	case !effective:
-	case in.Mode == wire.VisibilityRelease:
-		s.handle, s.count, s.released, s.visibleFrom = "", s.count-1, false, s.earliest
+	case spec.UndoesReceive(in.Mode):
+		s.handle, s.count, s.released, s.visibleFrom = "", s.count-1, false, s.earliest+in.Timeout
 	case in.Mode == wire.VisibilityExtend:
 		s.visibleFrom = max(s.visibleFrom, s.earliest+in.Timeout)
 	default:

@@ -141,8 +141,10 @@ func (s *nameState) rejects(in *nameInput) bool {
 func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
 	attributes, tags, plain := splitPairs(s.attributes), splitPairs(s.tags), *r
 	plain.Attributes = wire.WithoutExtensions(r.Attributes)
-	if _, found := wire.BackoffTagIn(r); !found {
-		tags = tags.Without(wire.RetryBackoffTag)
+	for _, name := range wire.SettingTags() {
+		if _, found := r.Tags.Get(name); !found {
+			tags = tags.Without(name)
+		}
 	}
 	return []string{plain.Difference(attributes, tags, true), plain.Difference(attributes, tags, false),
 		r.Difference(attributes, splitPairs(s.tags), false)}

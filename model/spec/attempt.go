@@ -29,7 +29,7 @@ func (q *queueState) attempt(req *wire.ReceiveMessageRequest, taken []*message, 
 	q.fifo.attempts[req.ReceiveRequestAttemptID] = a
 }
 
-// attempted returns the receive that a request retries. It returns nil if one of its messages has become visible or was received again,
+// attempted returns the receive that a request retries. It returns nil if one of its messages has timed out or was received again,
 // which makes the request a new receive. If one was removed or had its visibility changed, the request is rejected; in format 1 it is a
 // new receive.
 func (s *Spec) attempted(q *queueState, req *wire.ReceiveMessageRequest) (a *attempt, isRejected bool) {
@@ -55,17 +55,17 @@ func (d *delivery) wasChanged() bool {
 	return d.message.fate != stored || d.message.current == d && d.changed >= formatStrictReceiveRetries
 }
 
-// intact reports whether the delivery still hides its message and never had its visibility changed.
+// intact reports whether the delivery still holds its message and never had its visibility changed.
 func (d *delivery) intact(now wire.Time) bool {
 	m := d.message
-	return m.fate == stored && m.current == d && d.changed == 0 && now < m.hiddenUntil()
+	return m.fate == stored && m.current == d && d.changed == 0 && now < m.hiddenUntil() && !m.inBackoff
 }
 
 // receiveAgain checks a retried receive, which returns the same deliveries and restarts their visibility timeouts.
 func (s *Spec) receiveAgain(before *attempt, timeout wire.Time, a reply) *model.Violation {
 	q := before.deliveries[0].message.queue
 	for _, d := range before.deliveries {
-		s.hide(d.message, s.now+timeout+d.message.backoff())
+		s.hold(d.message, s.now+timeout, d.message.backoff())
 	}
 	result, v := accepted[*wire.ReceiveMessageResponse](a, model.Live, q.name, "ReceiveMessage")
 	if v != nil {

@@ -31,7 +31,10 @@ func (s *Spec) setAttributes(q *queueState, req *wire.SetQueueAttributesRequest,
 	if err := wire.CheckAttributes(merged); err != nil {
 		return a.wantError(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
 	}
-	q.attributes = merged
+	q.replaceAttributes(merged.Without(wire.AttrRetryNow))
+	if _, found := req.Attributes.Get(wire.AttrRetryNow); found {
+		q.retryNow()
+	}
 	q.settlePause(s.now)
 	q.modifiedAt = s.now
 	s.applyAttributes(q)
@@ -91,8 +94,11 @@ func (q *queueState) hasMovedMessages() bool {
 }
 
 func (s *Spec) allAttributes(q *queueState) wire.Pairs {
-	c := s.count(q)
-	return q.attributes.
+	c, all := s.count(q), q.attributes
+	if n := s.inBackoff(q, s.now); n > 0 {
+		all = all.With(wire.AttrMessagesInBackoff, strconv.Itoa(n))
+	}
+	return all.
 		With(wire.AttrMessages, strconv.Itoa(c.Visible)).
 		With(wire.AttrMessagesNotVisible, strconv.Itoa(c.InFlight)).
 		With(wire.AttrMessagesDelayed, strconv.Itoa(c.Delayed)).
@@ -132,7 +138,7 @@ func (q *queueState) count(at wire.Time, isFuture bool) (c Counts) {
 		case isFuture && at >= m.sentAt+period:
 		case at >= m.hiddenUntil():
 			c.Visible++
-		case m.current != nil:
+		case m.wasTaken():
 			c.InFlight++
 		default:
 			c.Delayed++

@@ -3,19 +3,73 @@ package spec
 import (
 	"time"
 
-	"sqsd/model"
 	"sqsd/wire"
 )
 
-// backoff returns how long a message stays in flight after the visibility timeout of its latest delivery.
+// backoffState divides the time for which a message is hidden: a consumer holds it until heldUntil, and the rest is its backoff.
+type backoffState struct {
+	heldUntil wire.Time
+	inBackoff bool // set when a step finds that heldUntil has passed
+	retriedBy int  // the number of the request to retry now that has made its backoff due, or 0
+}
+
+// hold starts a visibility timeout that ends at until, followed by a backoff. In older formats, that is a part of the timeout.
+func (s *Spec) hold(m *message, until, backoff wire.Time) {
+	if s.hide(m, until+backoff); backoff > 0 && s.format >= formatDeliveryLimits {
+		m.heldUntil, m.inBackoff = until, until <= s.now
+		m.queue.hidden = min(m.queue.hidden, m.timer())
+	}
+}
+
+// timer returns when a hidden message is next due.
+func (m *message) timer() wire.Time {
+	switch {
+	case m.retriedBy != 0:
+		return 0
+	case m.inBackoff:
+		return m.visibleAt
+	}
+	return m.heldUntil
+}
+
+// wasTaken tells whether a message that is not visible is in flight, rather than delayed. A deferred message has no current delivery.
+func (m *message) wasTaken() bool { return m.current != nil || m.inBackoff }
+
+// inBackoff counts the messages in flight that no consumer holds at an instant, which may be in the future.
+func (s *Spec) inBackoff(q *queueState, at wire.Time) (n int) {
+	period := q.seconds(wire.AttrMessageRetentionPeriod)
+	for _, m := range q.messages {
+		if at == s.now && m.inBackoff || at > s.now && m.isInFlight(at) && m.heldUntil <= at && at < m.sentAt+period {
+			n++
+		}
+	}
+	return n
+}
+
+// retryNow makes the messages that are in backoff due.
+func (q *queueState) retryNow() {
+	q.retriesNow++
+	for _, m := range q.messages {
+		if m.inBackoff && m.retriedBy == 0 {
+			m.retriedBy = q.retriesNow
+		}
+	}
+}
+
+// backoff returns how long a message waits after the visibility timeout of its latest delivery.
 func (m *message) backoff() wire.Time {
 	q := m.queue
-	b, _ := wire.ParseBackoff(q.attribute(wire.AttrRetryBackoff))
 	policy, redrives := q.redrivePolicy()
 	_, _, target, _ := wire.ParseARN(policy.TargetARN)
 	if redrives && target != q.name && m.receives == policy.MaxReceiveCount {
 		return 0
 	}
+	return m.scheduledBackoff()
+}
+
+// scheduledBackoff returns the wait for a message's receive count, even if that is the maximum.
+func (m *message) scheduledBackoff() wire.Time {
+	b, _ := wire.ParseBackoff(m.queue.attribute(wire.AttrRetryBackoff))
 	delay := b.Initial
 	for range m.receives - 1 {
 		delay = min(b.Max, delay*time.Duration(b.Factor)/100)
@@ -23,16 +77,4 @@ func (m *message) backoff() wire.Time {
 	share := (m.position + uint64(m.receives)) * 0x9e3779b9 % (1 << 32) / (1 << 22) // in 1024ths
 	ms := delay.Milliseconds()
 	return wire.Time(ms - ms*int64(b.Jitter)*int64(share)/102400)
-}
-
-// applyBackoffTag applies the retry backoff in a request's tags. It skips imports, which restore tags and attributes unchanged.
-func (s *Spec) applyBackoffTag(q *queueState, req wire.Request, tags wire.Pairs) {
-	text, found := tags.Get(wire.RetryBackoffTag)
-	if !found || s.format < formatRetryBackoff || model.IsImport(req) {
-		return
-	}
-	q.attributes = q.attributes.Without(wire.AttrRetryBackoff)
-	if b, _ := wire.ParseBackoff(text); b.Initial > 0 {
-		q.attributes = q.attributes.With(wire.AttrRetryBackoff, b.String())
-	}
 }

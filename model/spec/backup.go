@@ -100,7 +100,7 @@ func (s *Spec) inBackup(m *message, queue string) model.BackupMessage {
 		DeduplicationID: m.dedupID, Sender: m.sender, Body: m.content.MessageBody,
 	}, Attributes: m.content.MessageAttributes, System: m.content.MessageSystemAttributes}
 	_, _, a.DeadLetterOf, _ = wire.ParseARN(m.source)
-	if m.queue.fifo == nil && m.receives == 0 && s.now < m.visibleAt {
+	if m.queue.fifo == nil && m.receives == 0 && !m.inBackoff && s.now < m.visibleAt {
 		a.Due = m.visibleAt
 	}
 	return a

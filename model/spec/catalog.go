@@ -14,10 +14,10 @@ const MaxListed = 1000
 func (s *Spec) createQueue(req *wire.CreateQueueRequest, a reply) *model.Violation {
 	name := req.QueueName
 	if q := s.queue(name); q != nil {
-		tags := q.tags
-		if _, found := req.Tags.Get(wire.RetryBackoffTag); !found && s.format >= formatRetryBackoff {
-			tags = tags.Without(wire.RetryBackoffTag)
-		}
+		tags := slices.DeleteFunc(slices.Clone(q.tags), func(tag wire.Pair) bool {
+			_, isNamed := req.Tags.Get(tag.Name)
+			return s.isSetting(tag.Name) && !isNamed
+		})
 		if difference := req.Difference(q.attributes, tags, s.format < formatCreateQueueComparison); difference != "" {
 			return a.wantError(wire.QueueNameExists, model.Linearizable, name, req.Action(), "the existing queue has a different value for %s",
 				difference)
@@ -33,7 +33,7 @@ func (s *Spec) createQueue(req *wire.CreateQueueRequest, a reply) *model.Violati
 	s.shards.created++
 	q := &queueState{name: name, serial: s.numbered, attributes: attributes, tags: tags, createdAt: s.now, modifiedAt: s.now,
 		origin: s.shards.created, fifo: newFIFO(name), lastTurn: map[turnGroup]int{}, handlesName: s.format >= formatNamedHandles}
-	s.applyBackoffTag(q, req, req.Tags)
+	s.applySettings(q, req, req.Tags)
 	q.settlePause(s.now)
 	i, _ := s.index(name)
 	s.queues = slices.Insert(s.queues, i, q)

@@ -30,6 +30,7 @@
 //	handle.go      deletes and visibility changes
 //	backoff.go     retry backoff
 //	pause.go       paused queues
+//	delivery_limits.go  the delivery rate and the in-flight limit
 //	peek.go        listing messages without receiving them
 //	discard.go     deleting listed messages by position
 //	redrive.go     redrive policies and dead-letter queues

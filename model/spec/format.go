@@ -30,6 +30,7 @@ const (
 	formatVisibilityModes     = 6 // a batch of visibility changes has a mode
 	formatEntryShards         = 6 // a move starts at its target's entry shard, even from a later shard that the name has since left
 
-	formatDueSteps  = 7 // all due work has a budget, and what exceeds it is late
-	formatRetryLine = 7 // redeliveries alternate with new messages
+	formatDueSteps       = 7 // all due work has a budget, and what exceeds it is late
+	formatRetryLine      = 7 // redeliveries alternate with new messages
+	formatDeliveryLimits = 7 // tags set a delivery rate and an in-flight limit, and the backoff is a state of its own
 )

@@ -107,50 +107,66 @@ func (s *Spec) change(
 		d.message.oldHandleUse = staleChange
 		return d, lapsed, model.StaleHandles
 	case mode == wire.VisibilityRelease:
-		s.release(&model.Release{QueueName: q.name, Handles: []string{handle}})
+		s.undo(d, 0)
 		return d, 0, model.Linearizable
 	case s.now-d.at+hidden > MaxHeld:
 		return d, wire.InvalidParameterValue, model.Linearizable
 	}
-	if mode != wire.VisibilityExact {
-		hidden += d.message.backoff()
+	m := d.message
+	until, visibleAt := s.now+hidden, s.now+hidden+m.backoff()
+	switch mode {
+	case wire.VisibilityDefer:
+		s.undo(d, hidden+m.scheduledBackoff())
+		return d, 0, model.Linearizable
+	case wire.VisibilityRetry:
+		until = s.now
+	case wire.VisibilityExact:
+		visibleAt = until
+	case wire.VisibilityExtend:
+		until, visibleAt = max(until, m.heldUntil), max(visibleAt, m.visibleAt)
 	}
-	if mode == wire.VisibilityExtend {
-		hidden = max(hidden, d.message.visibleAt-s.now)
-	}
-	if d.changed = cmp.Or(d.changed, s.format, 1); hidden > 0 || d.message.hidden { // otherwise it keeps its place
-		s.hide(d.message, s.now+hidden)
+	if d.changed = cmp.Or(d.changed, s.format, 1); visibleAt > s.now || m.hidden { // otherwise it keeps its place
+		s.hold(m, until, visibleAt-until)
 	}
 	s.noteWaiting(q)
 	return d, 0, model.Linearizable
 }
 
-// release makes current deliveries visible at once. From format 5 they no longer count as receives, and their handles become stale.
+// UndoesReceive reports whether a visibility change in the given mode takes back its receive.
+func UndoesReceive(mode wire.VisibilityMode) bool {
+	return mode == wire.VisibilityRelease || mode == wire.VisibilityDefer
+}
+
+// release makes current deliveries visible at once.
 func (s *Spec) release(req *model.Release) {
 	q := s.queue(req.QueueName)
 	if q == nil {
 		return
 	}
 	for _, handle := range req.Handles {
-		d, code, _ := s.delivery(q, handle)
-		if code != 0 || d.message.fate != stored || d.message.current != d {
-			continue
+		if d, code, _ := s.delivery(q, handle); code == 0 && d.message.fate == stored && d.message.current == d {
+			s.undo(d, 0)
 		}
-		m := d.message
-		if s.format >= formatUncountedRelease {
-			m.current, m.returned = nil, true
-			if m.receives--; m.receives == 0 {
-				m.firstAt = 0
-			}
-		}
-		if m.hidden {
-			d.changed = 0 // no client got this delivery, so none has changed it
-			s.hide(m, s.now)
-		} else if m.content.MessageGroupID != "" { // it joins its group's redeliveries, if it became visible before there were any
-			s.reveal(m)
-		}
-		s.noteWaiting(q)
 	}
+}
+
+// undo ends a current delivery, and makes its message visible after a backoff. From format 5 it no longer counts as a receive, and its
+// handle becomes stale.
+func (s *Spec) undo(d *delivery, backoff wire.Time) {
+	m := d.message
+	if s.format >= formatUncountedRelease {
+		m.current, m.returned = nil, true
+		if m.receives--; m.receives == 0 {
+			m.firstAt = 0
+		}
+	}
+	if m.hidden || backoff > 0 {
+		d.changed = 0 // no client got this delivery, so none has changed it
+		s.hold(m, s.now, backoff)
+	} else if m.content.MessageGroupID != "" { // it joins its group's redeliveries, if it became visible before there were any
+		s.reveal(m)
+	}
+	s.noteWaiting(m.queue)
 }
 
 // delivery looks up the delivery of a receipt handle. A handle from another queue is invalid. A handle from an earlier queue of the same

@@ -1,9 +1,6 @@
 package spec
 
-import (
-	"sqsd/model"
-	"sqsd/wire"
-)
+import "sqsd/wire"
 
 // pauseEnd returns when the queue's pause ends, or 0 if it is not paused.
 func (q *queueState) pauseEnd() wire.Time {
@@ -21,13 +18,4 @@ func (q *queueState) settlePause(now wire.Time) {
 	if end, _ := wire.PauseEnd(text, now); end > now {
 		q.attributes = q.attributes.With(wire.AttrPaused, wire.FormatPause(end))
 	}
-}
-
-// receiveWhilePaused checks that a receive from a paused queue succeeds without messages.
-func receiveWhilePaused(q *queueState, a reply) *model.Violation {
-	result, v := accepted[*wire.ReceiveMessageResponse](a, model.Linearizable, q.name, "ReceiveMessage")
-	if v == nil && len(result.Messages) > 0 {
-		return violated(model.Linearizable, q.name, result.Messages[0].MessageID, "delivered, but the queue is paused")
-	}
-	return v
 }

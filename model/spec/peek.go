@@ -43,19 +43,22 @@ func (s *Spec) checkPeeked(m *message, got *wire.PeekedMessage) *model.Violation
 	state, until := wire.Visible, wire.Time(0)
 	if s.now < m.hiddenUntil() {
 		state, until = wire.Delayed, m.visibleAt
-		if m.current != nil {
+		if m.wasTaken() {
 			state = wire.InFlight
 		} else if m.delayed {
 			until = m.delayEnds()
 		}
 	}
-	if d := m.current; state == wire.InFlight && d.handle != "" && d.handle != got.Message.ReceiptHandle {
+	if d := m.current; state == wire.InFlight && d != nil && d.handle != "" && d.handle != got.Message.ReceiptHandle {
 		return violated(model.StaleHandles, m.queue.name, m.id, "peeked with receipt handle %s, want %s from its latest delivery",
 			describe.Handle(got.Message.ReceiptHandle), describe.Handle(d.handle))
 	}
 	if got.State != state || got.Until != until {
 		return violated(model.Linearizable, m.queue.name, m.id, "peeked at %d as %v until %d, want %v until %d", s.now, got.State, got.Until,
 			state, until)
+	}
+	if got.InBackoff != m.inBackoff {
+		return violated(model.Linearizable, m.queue.name, m.id, "peeked at %d with InBackoff set to %t", s.now, got.InBackoff)
 	}
 	return s.checkContent(m, &got.Message)
 }

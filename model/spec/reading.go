@@ -47,6 +47,7 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	for i, q := range s.queues {
 		want := s.reading(q)
 		sum.Visible, sum.InFlight, sum.Delayed = sum.Visible+want.Visible, sum.InFlight+want.InFlight, sum.Delayed+want.Delayed
+		sum.InBackoff += want.InBackoff
 		sum.Add(&want.Statistics)
 		for _, t := range q.tasks {
 			tasks = append(tasks, t.result())
@@ -89,12 +90,15 @@ func (s *Spec) reading(q *queueState) model.QueueReading {
 	r := model.QueueReading{
 		Name: q.name, Next: q.positions + 1, Retention: q.seconds(wire.AttrMessageRetentionPeriod),
 		Status: model.Status{Visible: c.Visible, InFlight: c.InFlight, Delayed: c.Delayed, Statistics: q.happened},
+		Rate:   q.rate(), MaxInFlight: q.maxInFlight(), Throttled: q.pauseEnd() == 0 && q.rateAllows(s.now) == 0,
 	}
+	r.InBackoff = s.inBackoff(q, s.now)
 	for _, m := range q.messages {
 		r.Oldest = min(cmp.Or(r.Oldest, m.sentAt), m.sentAt)
 	}
 	if policy, ok := q.redrivePolicy(); ok {
 		_, _, r.DeadLetterQueue, _ = wire.ParseARN(policy.TargetARN)
+		r.MaxReceives = policy.MaxReceiveCount
 	}
 	return r
 }

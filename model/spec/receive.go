@@ -20,10 +20,11 @@ func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) 
 	} else if before != nil {
 		return s.receiveAgain(before, timeout, a)
 	}
-	if q.pauseEnd() > s.now {
-		return receiveWhilePaused(q, a)
+	allowed, v := s.checkAllowance(q, a)
+	if v != nil || allowed == 0 {
+		return v
 	}
-	limit := int(req.MaxNumberOfMessages.Or(1))
+	limit := min(allowed, int(req.MaxNumberOfMessages.Or(1)))
 	if s.config.MaxInFlight > 0 {
 		limit = max(0, min(limit, s.config.MaxInFlight-s.count(q).InFlight))
 	}
@@ -122,7 +123,8 @@ func (s *Spec) deliver(m *message, timeout wire.Time) {
 		m.firstAt = s.now
 	}
 	m.current = &delivery{message: m, at: s.now}
-	s.hide(m, s.now+timeout+m.backoff())
+	m.queue.metered = append(m.queue.metered, s.now)
+	s.hold(m, s.now+timeout, m.backoff())
 	m.oldHandleUse, m.moveDenied = "", false
 }
 
@@ -190,6 +192,8 @@ func (s *Spec) explainDelivery(q *queueState, id string, before []wire.Message) 
 		return violated(model.ExclusiveDelivery, q.name, id, "delivered twice by one receive")
 	case s.now >= m.hiddenUntil():
 		return nil
+	case m.current == nil && m.inBackoff:
+		return violated(model.ExclusiveDelivery, q.name, id, "delivered at %d, but it is deferred until %d", s.now, m.visibleAt)
 	case m.current == nil:
 		return violated(model.MonotonicTime, q.name, id, "delivered at %d, but it is delayed until %d", s.now, m.hiddenUntil())
 	case m.oldHandleUse == staleChange: // a delete cannot explain an early delivery

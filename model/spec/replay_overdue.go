@@ -54,6 +54,7 @@ func (s *Spec) overdueCounters(q *queueState, o *model.Operation, called wire.Ti
 		want int
 	}{
 		{wire.AttrMessages, want.Visible}, {wire.AttrMessagesNotVisible, want.InFlight}, {wire.AttrMessagesDelayed, want.Delayed},
+		{wire.AttrMessagesInBackoff, s.inBackoff(q, called)},
 	} {
 		if got, ok := Counter(resp.Attributes, c.name); ok && got != c.want {
 			return violated(model.MonotonicTime, q.name, "",
@@ -67,7 +68,8 @@ func (s *Spec) overdueCounters(q *queueState, o *model.Operation, called wire.Ti
 // overdueMessage checks an empty receive that is not in the log.
 func (s *Spec) overdueMessage(q *queueState, o *model.Operation, called, responded wire.Time) *model.Violation {
 	inFlight := q.count(called, true).InFlight
-	if limit := s.config.MaxInFlight; limit > 0 && inFlight >= limit || q.pauseEnd() > called {
+	allowed, _ := s.allowance(q, called)
+	if limit := s.config.MaxInFlight; limit > 0 && inFlight >= limit || allowed == 0 {
 		return nil
 	}
 	if o.Err != nil && o.Err.Code == wire.OverLimit {

@@ -52,7 +52,7 @@ func consumerReleases(log []model.Commit) map[string]bool {
 	for i := range log {
 		req, isChange := log[i].Request.(*wire.ChangeMessageVisibilityBatchRequest)
 		resp, ok := log[i].Response.(*wire.BatchResponse)
-		if !isChange || !ok || req.Mode != wire.VisibilityRelease {
+		if !isChange || !ok || !UndoesReceive(req.Mode) {
 			continue
 		}
 		for _, e := range req.Entries {

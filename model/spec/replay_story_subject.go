@@ -94,7 +94,7 @@ func (s *subject) state(spec *Spec, at wire.Time) State {
 		st.Fate, st.Since = string(expired), ends
 	case at >= hidden:
 		st.Fate = Visible
-	case m.current != nil:
+	case m.wasTaken():
 		st.Fate, st.Until = InFlight, hidden
 	default:
 		st.Fate, st.Until = Delayed, hidden

@@ -21,6 +21,8 @@ type queueState struct {
 	fifo       *fifoState  // nil for standard queues
 	tasks      []*moveTask // the latest move tasks from this queue, oldest first
 	happened   model.Statistics
+	metered    []wire.Time // the time of each delivery under the current rate
+	retriesNow int         // number of requests to retry now
 	stepping
 	sizing
 	handlesName bool // its receipt handles identify the queue name, because it was created in format 2 or later
@@ -61,10 +63,11 @@ type message struct {
 	current   *delivery // the latest delivery
 	fate      fate
 	fateAt    wire.Time
+	backoffState
 	// dedupID and sequence are empty in standard queues, except after a redrive from a FIFO queue before formatCopyRedrive.
 	dedupID, sequence string
 	delayed           bool   // its delay in a FIFO queue has not ended
-	hidden            bool   // its visibility timeout, or its delay in a standard queue, has not ended
+	hidden            bool   // its visibility timeout and backoff, or its delay in a standard queue, has not ended
 	isRetry           bool   // it waits in the line of redeliveries whenever it is visible
 	moved             bool   // it came from another queue
 	returned          bool   // another shard rejected it, or a release undid its delivery

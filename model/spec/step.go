@@ -28,7 +28,7 @@ type stepping struct {
 	behind  bool
 	oldest  wire.Time // lower bound on the send times of all messages
 	delayed wire.Time // lower bound on the arrival times of delayed messages
-	hidden  wire.Time // lower bound on the times at which hidden messages become visible
+	hidden  wire.Time // lower bound on the timers of hidden messages
 	delayTo uint64    // a longer delay may still hide the messages before this position; 0 if there are none
 }
 
@@ -85,7 +85,7 @@ func (q *queueState) setTimers() {
 			q.delayed = min(q.delayed, m.cameAt)
 		}
 		if m.hidden {
-			q.hidden = min(q.hidden, m.visibleAt)
+			q.hidden = min(q.hidden, m.timer())
 		}
 	}
 }
@@ -113,7 +113,7 @@ func (s *Spec) stepBehind() {
 
 // stepForReceive ends the timeouts and delays of as many messages as a receive can return.
 func (s *Spec) stepForReceive(q *queueState) {
-	if q.behind && s.format >= formatDueSteps && q.pauseEnd() <= s.now {
+	if q.behind && s.format >= formatDueSteps && q.pauseEnd() <= s.now && q.rateAllows(s.now) > 0 {
 		s.endHiding(q, wire.MaxReceiveMessages)
 		s.endDelays(q, wire.MaxReceiveMessages)
 	}
@@ -132,13 +132,13 @@ func (s *Spec) notePostponed(q *queueState) {
 	}
 }
 
-// due returns when a message next expires or becomes visible.
+// due returns when a message next expires, enters backoff or becomes visible.
 func (m *message) due(retention wire.Time) wire.Time {
 	switch {
 	case m.delayed:
 		return min(m.sentAt+retention, m.delayEnds())
 	case m.hidden:
-		return min(m.sentAt+retention, m.visibleAt)
+		return min(m.sentAt+retention, m.timer())
 	}
 	return m.sentAt + retention
 }
@@ -166,22 +166,26 @@ func (q *queueState) catchUp(now wire.Time) { q.behind = q.behind && q.overdue()
 // delayEnds returns the end of a message's delay in a FIFO queue. The delay of a restored message restarts.
 func (m *message) delayEnds() wire.Time { return m.cameAt + m.queue.seconds(wire.AttrDelaySeconds) }
 
-// endHiding ends up to limit visibility timeouts and as many delays of a standard queue, earliest first, and returns their number.
+// endHiding ends up to limit visibility timeouts or backoffs, and as many delays of a standard queue, and returns their number.
 func (s *Spec) endHiding(q *queueState, limit int) (n int) {
 	var timeouts, delays []*message
 	for _, m := range q.messages {
 		switch {
-		case !m.hidden || m.visibleAt > s.now:
-		case m.current != nil:
+		case !m.hidden || m.timer() > s.now:
+		case m.wasTaken():
 			timeouts = append(timeouts, m)
 		default:
 			delays = append(delays, m)
 		}
 	}
 	for _, due := range [][]*message{timeouts, delays} {
-		slices.SortStableFunc(due, func(a, b *message) int { return cmp.Compare(a.visibleAt, b.visibleAt) })
+		slices.SortStableFunc(due, byTimer)
 		for _, m := range due[:min(len(due), max(0, limit))] {
-			s.reveal(m)
+			if m.inBackoff || m.visibleAt <= s.now {
+				s.reveal(m)
+			} else {
+				m.inBackoff = true
+			}
 			n++
 		}
 	}
@@ -189,6 +193,14 @@ func (s *Spec) endHiding(q *queueState, limit int) (n int) {
 		s.noteWaiting(q)
 	}
 	return n
+}
+
+// byTimer orders due messages. Those that are retried now come first, in the order of the requests and then of their regular ends.
+func byTimer(a, b *message) int {
+	if a.retriedBy != 0 && b.retriedBy != 0 {
+		return cmp.Or(a.retriedBy-b.retriedBy, cmp.Compare(a.visibleAt, b.visibleAt))
+	}
+	return cmp.Compare(a.timer(), b.timer())
 }
 
 // endDelays ends up to limit delays of a FIFO queue, and returns their number.

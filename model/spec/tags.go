@@ -16,16 +16,43 @@ func (s *Spec) tagQueue(q *queueState, req *wire.TagQueueRequest, a reply) *mode
 		return a.wantError(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
 	}
 	q.tags = tags
-	s.applyBackoffTag(q, req, req.Tags)
+	s.applySettings(q, req, req.Tags)
 	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
 }
 
 func (s *Spec) untagQueue(q *queueState, req *wire.UntagQueueRequest, a reply) *model.Violation {
 	q.tags = wire.RemoveTags(q.tags, req.TagKeys)
-	if slices.Contains(req.TagKeys, wire.RetryBackoffTag) {
-		q.attributes = q.attributes.Without(wire.AttrRetryBackoff)
+	for _, name := range req.TagKeys {
+		if s.isSetting(name) {
+			q.replaceAttributes(q.attributes.Without(name))
+		}
 	}
 	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
+}
+
+// isSetting reports whether a tag sets the attribute of the same name.
+func (s *Spec) isSetting(tag string) bool {
+	switch tag {
+	case wire.RetryBackoffTag:
+		return s.format >= formatRetryBackoff
+	case wire.DeliveryRateTag, wire.MaxInFlightTag:
+		return s.format >= formatDeliveryLimits
+	}
+	return false
+}
+
+// applySettings applies the settings in a request's tags. It skips imports, which restore tags and attributes unchanged.
+func (s *Spec) applySettings(q *queueState, req wire.Request, tags wire.Pairs) {
+	for _, tag := range tags {
+		if !s.isSetting(tag.Name) || model.IsImport(req) {
+			continue
+		}
+		attributes := q.attributes.Without(tag.Name)
+		if value, _ := wire.CanonicalSetting(tag.Name, tag.Value); value != "" {
+			attributes = attributes.With(tag.Name, value)
+		}
+		q.replaceAttributes(attributes)
+	}
 }
 
 func (s *Spec) listTags(q *queueState, a reply) *model.Violation {

@@ -117,7 +117,7 @@ func (s *Spec) taskNext(q *queueState, t *moveTask) *message {
 	return nil
 }
 
-func (m *message) isInFlight(now wire.Time) bool { return m.current != nil && now < m.hiddenUntil() }
+func (m *message) isInFlight(now wire.Time) bool { return m.wasTaken() && now < m.hiddenUntil() }
 
 // resumeTask resumes a task that waits for in-flight messages, if their number has changed.
 func (s *Spec) resumeTask(q *queueState) {

@@ -71,7 +71,7 @@ func (s *Spec) due(q *queueState) wire.Time {
 
 // hide starts a visibility timeout, or a delay in a standard queue. One that is already over leaves the message visible.
 func (s *Spec) hide(m *message, until wire.Time) {
-	if m.visibleAt = until; until <= s.now {
+	if m.visibleAt, m.backoffState = until, (backoffState{heldUntil: until}); until <= s.now {
 		s.reveal(m)
 		return
 	}
@@ -80,6 +80,7 @@ func (s *Spec) hide(m *message, until wire.Time) {
 
 // reveal ends what hide has started.
 func (s *Spec) reveal(m *message) {
+	m.visibleAt, m.backoffState = min(m.visibleAt, s.now), backoffState{}
 	m.hidden, m.isRetry = false, s.format >= formatRetryLine && m.queue.fifo == nil && m.isRedelivery()
 }
 
@@ -89,7 +90,7 @@ func (s *Spec) explainLimit(q *queueState, got int) *model.Violation {
 	var first *message
 	gone := 0
 	for _, m := range s.ids { // order: selects the lowest position
-		if m.queue == q && m.fate == expired && m.current != nil && s.now < m.visibleAt {
+		if m.queue == q && m.fate == expired && m.wasTaken() && s.now < m.visibleAt {
 			gone++
 			if first == nil || m.position < first.position {
 				first = m

@@ -24,6 +24,8 @@ func TestSpecFairQueues(t *testing.T) {
 			"round":             p.round,
 			"advance":           p.advance,
 			"set":               p.set,
+			"tag":               p.tag,
+			"intervene":         p.intervene,
 			"purge":             p.purge,
 			"send backlog":      p.sendBacklog,
 			"send many tenants": p.sendManyTenants,

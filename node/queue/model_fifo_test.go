@@ -66,6 +66,9 @@ func (p *pair) receiveBounds(req *wire.ReceiveMessageRequest) (least, most int) 
 	if q := m.queues[id]; least > 0 && q.isFIFO && q.inFlight.len() > 0 {
 		return least, asked // Visible counts all messages ahead of an in-flight one as one
 	}
+	if least > 0 && m.queues[id].rate.Count > 0 {
+		return least, asked // the receive refills the bucket
+	}
 	if due, ok := m.NextVisible(id); ok && due <= m.now {
 		return least, asked // the receive ends overdue timeouts and delays
 	}

@@ -55,6 +55,8 @@ func (p *pair) actions() map[string]func(*rapid.T) {
 		"upgrade":      p.upgrade,
 		"create":       p.create,
 		"set":          p.set,
+		"tag":          p.tag,
+		"intervene":    p.intervene,
 		"delete queue": p.deleteQueue,
 		"purge":        p.purge,
 		"send":         p.send,
@@ -219,9 +221,15 @@ func (p *pair) checkCounters(t *rapid.T) {
 		if found != exists {
 			t.Fatalf("Lookup(%s) = %t", name, found)
 		}
-		most := max(0, min(counts.Visible, p.limits.MaxInFlight-counts.InFlight))
-		if m.Visible(id) > most || m.Visible(id) < most && !wire.IsFIFO(name) {
-			t.Fatalf("Visible(%s) = %d, want %d", name, m.Visible(id), most)
+		most := max(0, min(counts.Visible, p.limits.MaxInFlight-counts.InFlight, p.spec.Allowance(name)))
+		least := most
+		if wire.IsFIFO(name) {
+			least = 0
+		} else if found && m.queues[id].rate.Count > 0 {
+			least = min(1, most)
+		}
+		if n := m.Visible(id); n < least || n > most {
+			t.Fatalf("Visible(%s) = %d, want %d to %d", name, n, least, most)
 		}
 	}
 }
@@ -441,6 +449,9 @@ func (p *pair) change(t *rapid.T) {
 func (p *pair) changeBatch(t *rapid.T) {
 	req := &wire.ChangeMessageVisibilityBatchRequest{QueueRef: p.queueRef(t)}
 	modes := []wire.VisibilityMode{"", wire.VisibilityExtend, wire.VisibilityRelease, wire.VisibilityExact}
+	if p.format >= byte(codec.FormatDeliveryLimits) {
+		modes = append(modes, wire.VisibilityRetry, wire.VisibilityDefer)
+	}
 	req.Mode = rapid.SampledFrom(modes).Draw(t, "mode")
 	Downgrade(req, codec.Format(p.format))
 	for i := range rapid.IntRange(1, 10).Draw(t, "entries") {

@@ -106,8 +106,8 @@ func (p *splitPair) migrateStep(t *rapid.T, i, maxBytes int, mayFreeze bool) (do
 	case has.Ingested == chunk.Number:
 		p.applyEntry(t, parent, parent.Now(), &CutoverCommand{Number: chunk.Number})
 	case !chunk.IsPrecopy() || !chunk.Last:
-		if need := chunk.minFormat(); need > max(parent.format, codec.FormatSplits) {
-			t.Fatalf("a chunk from format %d needs format %d", parent.format, need)
+		if need := chunk.minFormat(); need > max(codec.Format(p.format), codec.FormatSplits) {
+			t.Fatalf("a chunk from format %d needs format %d", p.format, need)
 		}
 		p.applyEntry(t, next, now, chunk)
 	case mayFreeze:

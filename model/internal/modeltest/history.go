@@ -67,6 +67,13 @@ func Changes(handle string, timeouts ...int32) Exchange {
 	return Exchange{Req: req}.Result(resp)
 }
 
+// ChangedInMode is a successful visibility change in queue q.
+func ChangedInMode(mode wire.VisibilityMode, handle string, timeout int32) Exchange {
+	e := Changes(handle, timeout)
+	e.Req.(*wire.ChangeMessageVisibilityBatchRequest).Mode = mode
+	return e
+}
+
 // WantViolation fails the test unless one of the violations is of the wanted guarantee. If want is empty, there must be no violation.
 func WantViolation(t *testing.T, vs []*model.Violation, want model.Guarantee) {
 	t.Helper()

@@ -1,0 +1,40 @@
+package invariants_test
+
+import (
+	"testing"
+
+	"sqsd/model"
+	. "sqsd/model/internal/modeltest"
+	"sqsd/wire"
+)
+
+func briefly(at float64, e Exchange) Timed { return Completed(at, at+0.1, e) }
+
+func TestDeliveryLimits(t *testing.T) {
+	limited := func(tag, value string, more ...Timed) []Timed {
+		return append(Received(briefly(0.5, Tagged(tag, value).OK()), briefly(1.5, Send("q", "b").Sent("m2"))), more...)
+	}
+	const rate, inFlight = wire.DeliveryRateTag, wire.MaxInFlightTag
+	second, empty := Receive("q").Got("m2#1"), Receive("q").Got()
+	runCases(t, []Case{
+		{Name: "at the rate", Calls: limited(rate, "1/5s", briefly(3, empty), briefly(7, second))},
+		{Name: "within the burst", Calls: limited(rate, "1/5s burst=2", briefly(3, second))},
+		{Name: "rate may have changed", Calls: limited(rate, "1/5s", Lost(3, Tagged(rate, "off")), briefly(4, second))},
+		{Name: "delete makes room", Calls: limited(inFlight, "1", briefly(3, DeleteMessage("q", "m1#1").OK()), briefly(4, second))},
+
+		{Name: "above the rate", Calls: limited(rate, "1/5s", briefly(6, second)), Violates: model.Linearizable},
+		{Name: "above the in-flight limit", Calls: limited(inFlight, "1", briefly(6, second)), Violates: model.Linearizable},
+		{Name: "empty after the limit was removed", Violates: model.PromptDelivery,
+			Calls: limited(inFlight, "1", briefly(3, Tagged(inFlight, "off").OK()), briefly(4, empty))},
+	})
+}
+
+func TestRetryNowShortensOnlyEarlierBackoffs(t *testing.T) {
+	retry, again := briefly(4, ChangedInMode(wire.VisibilityRetry, "m1#1", 20)), briefly(6, Receive("q").Got("m1#2"))
+	now := SetAttributes("q", wire.AttrRetryNow, "true").OK()
+	runCases(t, []Case{
+		{Name: "earlier backoff", Calls: Received(retry, briefly(5, now), again)},
+		{Name: "later backoff", Calls: Received(briefly(3, now), retry, again), Violates: model.ExclusiveDelivery},
+		{Name: "visibility timeout", Calls: Received(briefly(5, now), again), Violates: model.ExclusiveDelivery},
+	})
+}
