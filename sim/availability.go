@@ -7,6 +7,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/hook"
+	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -124,11 +125,11 @@ func (a *availability) meetsRemovedNode(_ *operation, q inquiry) bool {
 	return q.entry != nil && a.world.causes.awaitsShutdown(q.entry)
 }
 
-// lacksFormat reports whether a request for a topic, a retry backoff or a pause met a shard that had a reason not to support it yet.
+// lacksFormat reports whether a request for a topic or an extension of SQS met a shard that had a reason not to support it yet.
 func (a *availability) lacksFormat(op *operation, q inquiry) bool {
 	w := a.world
 	supported := &w.seen.Formats.Format4At
-	if needsBackoffFormat(op.Request) {
+	if check.ExtensionFormat(op.Request) != 0 {
 		supported = &w.seen.Formats.UpgradedAt
 	} else if op.Request.Resource().Kind != wire.TopicKind {
 		return false

@@ -8,22 +8,31 @@ import (
 	"sqsd/wire"
 )
 
-// Clients set and remove retry backoffs, pause and resume queues, and use visibility modes. The specification checks the effects.
+// Clients set and remove retry backoffs, pause and resume queues, and use visibility modes. In half of those runs they also limit
+// deliveries, and start and end backoffs themselves. The specification checks the effects.
 //
-// Blind spot: a simulated old binary rejects a backoff tag, whereas a release stores it without effect. The scripts of package queue and
+// Blind spot: a simulated old binary rejects a setting's tag, whereas a release stores it without effect. The tests of package queue and
 // the upgrade tests cover such tags.
 
 var backoffWorkload = workload{stream: "backoff", draw: func(p *Plan, r engine.Random) {
 	p.work.backoff = p.Profile != Lite && p.solo.until == 0 && !p.hasLoad() && r.Chance(p.byDensity(30, 60))
+	p.work.limited = p.work.backoff && r.Chance(50)
 }}
 
-// backoffs have delays that elapse within a run.
-var backoffs = []string{"300ms max=3s", "1 factor=1.5 max=4 jitter=0", "100ms factor=3 max=2s jitter=1", "2s factor=1 max=2s", "off"}
+// settingValues has the values of each tag. Their delays elapse within a run, and a few clients reach their limits.
+var settingValues = map[string][]string{
+	wire.RetryBackoffTag: {"300ms max=3s", "1 factor=1.5 max=4 jitter=0", "100ms factor=3 max=2s jitter=1", "2s factor=1 max=2s", "off"},
+	wire.DeliveryRateTag: {"1/s", "3/s", "7/s burst=1", "20 per minute burst=4", "14/s", "off"},
+	wire.MaxInFlightTag:  {"1", "2", "5", "12", "off"},
+}
 
-// backoffRequest sometimes draws a change of a queue's backoff or pause, and otherwise returns nil.
+// backoffRequest sometimes draws a change of a queue's backoff, limits or pause, and otherwise returns nil.
 func (c *client) backoffRequest() wire.Request {
-	w := c.world
-	if !w.plan.work.backoff || c.readsCounters || !c.random.Chance(6) {
+	w, percent := c.world, 6
+	if w.plan.work.limited {
+		percent = 12
+	}
+	if !w.plan.work.backoff || c.readsCounters || !c.random.Chance(percent) {
 		return nil
 	}
 	if slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()]) > w.Now() && c.random.Chance(80) { // it would be rejected
@@ -31,14 +40,20 @@ func (c *client) backoffRequest() wire.Request {
 	}
 	name := c.queueName()
 	ref := wire.QueueRef{QueueURL: name, Name: name}
-	tags := wire.Pairs{{Name: wire.RetryBackoffTag, Value: oneOf(c.random, backoffs...)}}
+	tag := wire.RetryBackoffTag
+	if w.plan.work.limited {
+		tag = oneOf(c.random, wire.SettingTags()...)
+	}
+	tags := wire.Pairs{{Name: tag, Value: oneOf(c.random, settingValues[tag]...)}}
 	switch n := c.random.IntN(100); {
 	case n < 35:
 		return &wire.TagQueueRequest{QueueRef: ref, Tags: tags}
 	case n < 42:
 		return &wire.CreateQueueRequest{QueueName: name, Attributes: c.firstSettings(name), Tags: tags}
 	case n < 48:
-		return &wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{wire.RetryBackoffTag}}
+		return &wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{tag}}
+	case w.plan.work.limited && c.random.Chance(60):
+		return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrRetryNow, Value: "true"}}}
 	case n < 56:
 		return pauseRequest(ref, "true")
 	case n < 76:
@@ -51,6 +66,9 @@ func (c *client) backoffRequest() wire.Request {
 func (c *client) drawVisibilityMode(req wire.Request) {
 	if r, ok := req.(*wire.ChangeMessageVisibilityBatchRequest); ok && c.world.plan.work.backoff {
 		r.Mode = oneOf(c.random, "", wire.VisibilityExtend, wire.VisibilityRelease, wire.VisibilityExact)
+		if c.world.plan.work.limited && c.random.Chance(50) {
+			r.Mode = oneOf(c.random, wire.VisibilityRetry, wire.VisibilityDefer)
+		}
 	}
 }
 
@@ -58,8 +76,15 @@ func pauseRequest(ref wire.QueueRef, value string) wire.Request {
 	return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrPaused, Value: value}}}
 }
 
-// needsBackoffFormat reports whether a request needs the format that introduced retry backoff and pauses.
-func needsBackoffFormat(req wire.Request) bool {
-	_, tags := wire.BackoffTagIn(req)
-	return tags || wire.SetsExtension(req)
+// unblockRequest returns a request that removes a pause or a delivery limit among a queue's attributes, or nil if there is none.
+func unblockRequest(ref wire.QueueRef, attributes wire.Pairs) wire.Request {
+	for _, a := range attributes {
+		switch a.Name {
+		case wire.AttrPaused:
+			return pauseRequest(ref, "false")
+		case wire.AttrDeliveryRate, wire.AttrMaxInFlight:
+			return &wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{a.Name}}
+		}
+	}
+	return nil
 }

@@ -50,6 +50,7 @@ var impossiblePairs = map[Pair]string{
 	{withOldFormat, withRecovery}:      "the simulator has no disasters with old binaries",
 	{withBackoff, withLoad}:            "the simulator has no backoff with bursts",
 	{withPauses, withLoad}:             "the simulator has no pauses with bursts",
+	{withDeliveryLimits, withLoad}:     "the simulator has no delivery limits with bursts",
 	{withLoad, withRecovery}:           "the simulator has no disasters with bursts",
 }
 
@@ -69,6 +70,7 @@ var pairMembers = [featuresEnd]struct {
 	withKeys: {"keys", 4}, withRetries: {"retries", 4}, withSplits: {"splits", 6}, withBackups: {"backups", 4}, withImports: {"imports", 9},
 	withOldFormat: {"old formats", 8}, withLoad: {"load", 9}, withRecovery: {"recovery", 2},
 	withReceiveRetries: {"receive retries", 20}, withBackoff: {"backoff", 12}, withPauses: {"pauses", 12},
+	withDeliveryLimits: {"delivery limits", 30},
 }
 
 func (a Activity) String() string { return pairMembers[a].name }
@@ -150,6 +152,7 @@ const (
 	withReceiveRetries                     // a FIFO receive has repeated an earlier one
 	withBackoff                            // it had messages in flight under a retry backoff
 	withPauses                             // it was paused
+	withDeliveryLimits                     // it has reached its delivery rate or its in-flight limit
 	withSplits                             // it has migrated
 	withBackups                            // a backup has one of its messages
 	withImports                            // an import has restored one, perhaps under another name
@@ -249,6 +252,7 @@ func (f *features) sample(e event.Progress) {
 		f.note(q.Name, withFIFO, q.Received > 0 && wire.IsFIFO(q.Name))
 		f.note(q.Name, withBackoff, q.Backoff.Initial > 0 && q.InFlight > 0)
 		f.note(q.Name, withPauses, q.PauseEnd != 0)
+		f.note(q.Name, withDeliveryLimits, q.Throttled || q.MaxInFlight > 0 && q.InFlight-q.InBackoff >= q.MaxInFlight)
 		f.note(q.Name, withDelays, q.Delayed > 0)
 		f.note(q.Name, withDeadLetters, q.DeadLettered > 0)
 		f.note(q.Name, withMoveTasks, q.Moved > 0)

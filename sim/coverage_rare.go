@@ -40,6 +40,7 @@ var rareProbes = rarities{
 	node.ProbeOutcomeInSnapshot:          {Default: 150, Moves: 150},
 	node.ProbeOrphanedPollEnded:          {Default: 200, Moves: 200},
 	queue.ProbeManySteps:                 {Default: 60, Moves: 60},
+	queue.ProbeRetriedNow:                {Default: 60, Moves: 60},
 	queue.ProbeDedupReused:               {Default: 1000, Moves: 1000},
 	queue.ProbeExpiredBulk:               {Default: 300, Moves: 150},
 	queue.ProbeNoDeadLetterQueue:         {Default: 200, Moves: 80},

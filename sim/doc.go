@@ -87,7 +87,7 @@
 //	health.go, readiness_*.go, readings.go  verdicts, the load balancer and shutdowns, statistics
 //	load_*.go, limits.go, slow.go           bursts, size limits, stalling nodes
 //	topics_*.go, retries.go, hooks_*.go     topics and policies, SDK retries, forced branches
-//	backoff.go                              retry backoff and pauses
+//	backoff.go                              retry backoff, pauses and delivery limits
 //
 // All features share these:
 //

@@ -144,9 +144,9 @@ func (d *drainer) readCounters() {
 				d.empty = d.empty && p.Value == "0"
 			}
 		}
-		if _, paused := op.Response.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrPaused); paused {
+		if req := unblockRequest(d.ref(), op.Response.(*wire.GetQueueAttributesResponse).Attributes); req != nil {
 			d.empty = false
-			d.mustCall(pauseRequest(d.ref(), "false"), func(*operation) { d.readCounters() })
+			d.mustCall(req, func(*operation) { d.readCounters() })
 		} else if !d.empty {
 			d.receive()
 		}

@@ -132,6 +132,7 @@ type workPlan struct {
 	targeted  bool // see client_targeted.go
 	unusual   bool // see client_unusual.go
 	backoff   bool // see backoff.go
+	limited   bool // clients also use the delivery limits of backoff.go
 	sameSize  bool // all messages have uniformSize, which makes the sizes of queues exact
 	weights   []int
 	topics    topicPlan

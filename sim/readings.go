@@ -69,7 +69,8 @@ func (s *readings) read(p *process, shard int) {
 	for _, q := range replica.Queues("", math.MaxInt) {
 		r.Queues = append(r.Queues, model.QueueReading{
 			Name: q.Name, Status: figures(&q.Status), Next: q.Next, Oldest: replica.Oldest(q.Name), Retention: q.Retention,
-			DeadLetterQueue: q.DeadLetterQueue, Bytes: q.Bytes,
+			DeadLetterQueue: q.DeadLetterQueue, Bytes: q.Bytes, MaxReceives: q.MaxReceives,
+			Rate: q.Rate, MaxInFlight: q.MaxInFlight, Throttled: q.Throttled,
 		})
 	}
 	if len(r.Queues) != queues {
@@ -80,7 +81,7 @@ func (s *readings) read(p *process, shard int) {
 
 func figures(s *queue.Status) model.Status {
 	return model.Status{
-		Visible: s.Visible, InFlight: s.InFlight, Delayed: s.Delayed,
+		Visible: s.Visible, InFlight: s.InFlight, Delayed: s.Delayed, InBackoff: s.InBackoff,
 		Statistics: model.Statistics{
 			Sent: s.Sent, SentBytes: s.SentBytes, Duplicates: s.Duplicates, Received: s.Received, Deleted: s.Deleted, Expired: s.Expired,
 			DeadLettered: s.DeadLettered, Moved: s.Moved,

@@ -16,7 +16,7 @@ import (
 // old binary of the simulator is the current code, which would not notice. The formats are literals, so that a wrong gate is a violation.
 func checkGates(env *env) {
 	env.on.Committed.Subscribe(func(e event.Command) {
-		if need := max(leastFormat(e), newestRecord(e.Request)); e.Commit.Format < need {
+		if need := max(leastFormat(e), ExtensionFormat(e.Request), newestRecord(e.Request)); e.Commit.Format < need {
 			engine.Violate(model.NoSilentCorruption, e.Request.Resource().Key(), "the %s at %v needs format %d, but its entry has format %d",
 				e.Request.Action(), e.Commit.At.Location(), int(need), int(e.Commit.Format))
 		}
@@ -119,6 +119,35 @@ func leastFormat(e event.Command) byte {
 		return 2
 	}
 	return 1
+}
+
+// ExtensionFormat returns the format below which a request is rejected for its attributes, tags or visibility mode, or 0.
+func ExtensionFormat(req wire.Request) (format byte) {
+	var attributes, tags wire.Pairs
+	switch r := req.(type) {
+	case *wire.CreateQueueRequest:
+		attributes, tags = r.Attributes, r.Tags
+	case *wire.SetQueueAttributesRequest:
+		attributes = r.Attributes
+	case *wire.TagQueueRequest:
+		tags = r.Tags
+	case *wire.ChangeMessageVisibilityBatchRequest:
+		if r.Mode == wire.VisibilityRetry || r.Mode == wire.VisibilityDefer {
+			return 7
+		}
+	}
+	if model.IsImport(req) { // its tags have no effect
+		tags = nil
+	}
+	for _, p := range slices.Concat(attributes, tags) {
+		switch p.Name {
+		case wire.AttrPaused, wire.AttrRetryBackoff:
+			format = 6
+		case wire.AttrDeliveryRate, wire.AttrMaxInFlight, wire.AttrRetryNow:
+			return 7
+		}
+	}
+	return format
 }
 
 // optionalPart returns what a node drops from a request below a format, and the guarantee that depends on it.

@@ -16,8 +16,9 @@ import (
 // client sends the trial's requests one at a time, but does not wait for long polls. It also decides when time passes.
 type client struct {
 	*cluster
-	random engine.Random
-	isFIFO bool
+	random    engine.Random
+	isFIFO    bool
+	hasLimits bool // it uses limitFeatures
 	// queue is the subject of the next requests. other takes its dead letters, and sometimes they change places.
 	queue, other string
 	weights      []int // by feature
@@ -48,8 +49,13 @@ func newClient(t Trial) *client {
 	r := engine.NewRandom(t.Seed, "timed states")
 	c := &client{cluster: newCluster(t, r), random: r, isFIFO: r.Chance(55), aimed: make([]int, len(states))}
 	c.queue, c.other = c.name(fmt.Sprint("timed-", r.IntN(10))), c.name("timed-other")
-	for _, f := range features {
+	for _, f := range commonFeatures {
 		c.weights = append(c.weights, f.weight*engine.OneOf(r, 1, 2, 6))
+	}
+	if c.hasLimits = engine.NewRandom(t.Seed, "timed limits").Chance(40); c.hasLimits {
+		for _, f := range limitFeatures {
+			c.weights = append(c.weights, f.weight)
+		}
 	}
 	return c
 }

@@ -2,6 +2,7 @@ package timed
 
 import (
 	"fmt"
+	"slices"
 
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
@@ -9,12 +10,16 @@ import (
 
 const region = "us-east-1"
 
-// features are the requests that begin and disturb timed states. A function returns nil if the client lacks a message for its request.
-var features = []struct {
+// feature is a request that begins or disturbs timed states. Its function returns nil if the client lacks a message for the request.
+type feature struct {
 	name   string
 	weight int
 	use    func(*client) *call
-}{
+}
+
+var features = slices.Concat(commonFeatures, limitFeatures)
+
+var commonFeatures = []feature{
 	{"a send", 16, (*client).send},
 	{"a publish", 4, (*client).publish},
 	{"a receive", 16, (*client).receive},
@@ -35,9 +40,19 @@ var features = []struct {
 	{"another setting", 2, (*client).setOther},
 }
 
+// Only some trials have limitFeatures, because limits leave the other features fewer deliveries.
+var limitFeatures = []feature{
+	{"a new delivery rate", 10, func(c *client) *call { return c.tag(wire.DeliveryRateTag, rates...) }},
+	{"a new in-flight limit", 8, func(c *client) *call { return c.tag(wire.MaxInFlightTag, "1", "2", "5", "off") }},
+	{"a change in mode retry", 10, func(c *client) *call { return c.changeInMode(c.handle(), c.timeout(), wire.VisibilityRetry) }},
+	{"a change in mode defer", 10, func(c *client) *call { return c.changeInMode(c.handle(), c.timeout(), wire.VisibilityDefer) }},
+	{"a request to retry now", 10, func(c *client) *call { return c.set(wire.AttrRetryNow, "true") }},
+}
+
 // Different states have equal durations, so that their ends coincide.
 var (
 	retentions = []string{"60", "61", "300", "900", "345600", "1209600"}
+	rates      = []string{"1/s", "3/s burst=1", "3/7s burst=2", "1/min", "off"}
 	backoffs   = []string{"300ms max=3s", "1 factor=1.5 max=4 jitter=0", "60s factor=3 jitter=1", "5h max=12h jitter=0", "off"}
 )
 

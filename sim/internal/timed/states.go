@@ -37,6 +37,8 @@ var states = []state{
 	{"retry window", func(v view) []end { return v.records(byInvocationID, retryWindow) }},
 	{"purge window", func(v view) []end { return v.windows("PurgeQueue", v.history.Config.PurgeWindow, v.purge) }},
 	{"deleted-queue window", func(v view) []end { return v.windows("DeleteQueue", v.history.Config.DeletedQueueWindow, v.create) }},
+	{"timeout before a backoff", view.backoffStarts},
+	{"delivery rate's interval", view.rateIntervals},
 }
 
 type instant struct {
@@ -126,6 +128,27 @@ func (v view) hidden(as wire.MessageState, applies bool) (all []end) {
 		if applies && m.State == as {
 			all = append(all, end{m.Until, func() *call { return v.touch(m.Message.ReceiptHandle) }})
 		}
+	}
+	return all
+}
+
+// backoffStarts returns the ends of the timeouts that receives have set, which make room under an in-flight limit. A peek omits them.
+func (v view) backoffStarts() (all []end) {
+	for _, m := range v.messages {
+		if receive := v.issuer(m.Message.ReceiptHandle); receive != nil && v.hasLimits && v.hasBackoff() && !m.InBackoff {
+			timeout := wire.Time(receive.Request.(*wire.ReceiveMessageRequest).VisibilityTimeout.Value) * second
+			all = append(all, end{receive.At.Time + timeout, func() *call { return v.touch(m.Message.ReceiptHandle) }})
+		}
+	}
+	return all
+}
+
+// rateIntervals returns when the rate has made up for each of the latest deliveries.
+func (v view) rateIntervals() (all []end) {
+	rate, _ := wire.ParseRate(inspect.Attribute(v.attributes, wire.AttrDeliveryRate))
+	for _, d := range last(v.deliveries, rate.Burst) {
+		interval := wire.Time(rate.Period.Milliseconds()-1)/wire.Time(rate.Count) + 1
+		all = append(all, end{d.by.At.Time + interval, v.receive})
 	}
 	return all
 }
