@@ -26,7 +26,7 @@ type catalogName struct{ name string }
 // Code implements codec.Record.
 func (r *catalogName) Code(c *codec.Coder) {
 	var rest string
-	c.Format(1)
+	c.Extension(codec.FormatDeliveryLimits, false)
 	c.String(&r.name)
 	c.Rest(&rest)
 }
