@@ -22,17 +22,14 @@ var backoffWorkload = workload{stream: "backoff", draw: func(p *Plan, r engine.R
 // settingValues has the values of each tag. Their delays elapse within a run, and a few clients reach their limits.
 var settingValues = map[string][]string{
 	wire.RetryBackoffTag: {"300ms max=3s", "1 factor=1.5 max=4 jitter=0", "100ms factor=3 max=2s jitter=1", "2s factor=1 max=2s", "off"},
-	wire.DeliveryRateTag: {"1/s", "3/s", "7/s burst=1", "20 per minute burst=4", "14/s", "off"},
-	wire.MaxInFlightTag:  {"1", "2", "5", "12", "off"},
+	wire.DeliveryRateTag: {"1/s", "3/s", "3/2s burst=1", "20 per minute burst=4", "7/s", "off"},
+	wire.MaxInFlightTag:  {"1", "2", "3", "8", "off"},
 }
 
 // backoffRequest sometimes draws a change of a queue's backoff, limits or pause, and otherwise returns nil.
 func (c *client) backoffRequest() wire.Request {
-	w, percent := c.world, 6
-	if w.plan.work.limited {
-		percent = 12
-	}
-	if !w.plan.work.backoff || c.readsCounters || !c.random.Chance(percent) {
+	w := c.world
+	if !w.plan.work.backoff || c.readsCounters || !c.random.Chance(6) {
 		return nil
 	}
 	if slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()]) > w.Now() && c.random.Chance(80) { // it would be rejected
@@ -52,14 +49,31 @@ func (c *client) backoffRequest() wire.Request {
 		return &wire.CreateQueueRequest{QueueName: name, Attributes: c.firstSettings(name), Tags: tags}
 	case n < 48:
 		return &wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{tag}}
-	case w.plan.work.limited && c.random.Chance(60):
-		return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrRetryNow, Value: "true"}}}
 	case n < 56:
 		return pauseRequest(ref, "true")
 	case n < 76:
 		return pauseRequest(ref, c.random.Duration(time.Millisecond, 3*time.Second).Round(time.Millisecond).String())
 	}
 	return pauseRequest(ref, oneOf(c.random, "", "false"))
+}
+
+// limitsFollowUp aims at the queues that deliver: it sometimes limits one, or starts or ends a backoff there. Otherwise it returns nil.
+func (c *client) limitsFollowUp(op *operation) wire.Request {
+	if !c.world.plan.work.limited || !op.Succeeded() || !c.random.Chance(40) {
+		return nil
+	}
+	name := op.Request.Resource().Name
+	ref := wire.QueueRef{QueueURL: name, Name: name}
+	switch _, isChange := op.Request.(*wire.ChangeMessageVisibilityBatchRequest); {
+	case isChange:
+		return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrRetryNow, Value: "true"}}}
+	case !op.hasMessages():
+		return nil
+	case c.random.Chance(50):
+		return c.withHandles(actChangeBatch)
+	}
+	tag := oneOf(c.random, wire.SettingTags()...)
+	return &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{{Name: tag, Value: oneOf(c.random, settingValues[tag]...)}}}
 }
 
 // drawVisibilityMode gives most batches of visibility changes a mode.

@@ -110,6 +110,9 @@ func (c *client) followUp(op *operation) wire.Request {
 	if seen, ok := op.Response.(*wire.PeekResponse); ok && len(seen.Messages) > 0 && c.unusually(40) {
 		return c.discard(op)
 	}
+	if next := c.limitsFollowUp(op); next != nil {
+		return next
+	}
 	if next := nextPage(op); next != nil && c.unusually(60) {
 		return next
 	}
