@@ -50,7 +50,10 @@ func (l lostRecords) has(classes string, inKey, inValue []byte) bool {
 func (l lostRecords) hasAny(classes string) bool { return l.has(classes, nil, nil) }
 
 func (l lostRecords) hasName(name string) bool {
-	return l.has(catalogKeys, nil, append([]byte{1, byte(len(name))}, name...)) // the record's format, and a string
+	inLayout := func(format byte) bool {
+		return l.has(catalogKeys, nil, append([]byte{format, byte(len(name))}, name...))
+	}
+	return inLayout(1) || inLayout(7) // the latter has delivery limits
 }
 
 func rawID(id string) []byte {
