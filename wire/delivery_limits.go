@@ -33,7 +33,7 @@ type Rate struct {
 
 var (
 	rateSyntax = regexp.MustCompile(`^([0-9]*)(?:\.([0-9]{1,3}))?(?: ?(?:messages?|msgs?|requests?|reqs?))?` +
-		`(?: ?/ ?| (?:per|every|an?) )([0-9]{0,9}) ?([a-z]+)(?: burst ?[= ] ?([0-9]+))?$`)
+		`(?: ?/ ?| (?:per|every|an?) )([0-9]{0,10}) ?([a-z]+)(?: burst ?[= ] ?([0-9]+))?$`)
 	rateUnits = map[string]time.Duration{
 		"ms": time.Millisecond, "millisecond": time.Millisecond,
 		"s": time.Second, "sec": time.Second, "second": time.Second,

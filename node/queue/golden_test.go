@@ -151,7 +151,15 @@ func goldenRecords() []codec.Record {
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
 	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}, &outboxes{fanOut: FanOut{Dropped: 1}, droppedAt: goldenSent}},
 		goldenRefusalRecords(), []codec.Record{&Reprieve{goldenSent, goldenSent + 1, 300, false}, goldenSavedSends(), countsRecord{imported}},
-		[]codec.Record{countsRecord{retrying}})
+		[]codec.Record{countsRecord{retrying}}, goldenLimitRecords())
+}
+
+func goldenLimitRecords() []codec.Record {
+	q := newQueue(1, catalog{attributes: wire.Pairs{{Name: wire.AttrDeliveryRate, Value: "14/s burst=14"}}}, settings{})
+	q.bucket, q.inFlight.endedRounds = bucket{300, goldenSent}, 2
+	return []codec.Record{
+		&q.catalog, countsRecord{q}, &state{until: goldenSent, backoff: 300, token: 1}, &state{until: goldenSent, round: 3, token: 1},
+	}
 }
 
 func goldenSavedSends() *SavedSends {
@@ -243,6 +251,8 @@ func goldenCommands() []wire.Request {
 		&wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref, Mode: wire.VisibilityExtend},
 		&wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref, Mode: wire.VisibilityRelease},
 		&wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref, Mode: wire.VisibilityExact},
+		&wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref, Mode: wire.VisibilityRetry},
+		&wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref, Mode: wire.VisibilityDefer},
 		&TickCommand{},
 		&BarrierCommand{Number: 300},
 		&PutUsersCommand{Users: Users{Version: 300, Document: "who"}},
@@ -339,6 +349,7 @@ func goldenResults() []Result {
 		{Response: &wire.PeekResponse{More: true, Messages: []wire.PeekedMessage{{
 			Position: 300, State: wire.InFlight, Until: goldenSent, Message: wire.Message{MessageID: "id", Body: "hello"},
 		}}}},
+		{Response: &wire.PeekResponse{Messages: []wire.PeekedMessage{{State: wire.InFlight, InBackoff: true}}}},
 		{Response: &Users{Version: 300, Document: "who"}},
 		{Response: &Nodes{Version: 300, Document: "where"}},
 		{Response: &Redirect{Barrier: 5}},

@@ -55,7 +55,7 @@ func (f *inFlightSet) nextEnd() wire.Time {
 	case s == nil:
 		return never
 	case f.isRetriedNow(s):
-		return 0
+		return 1 // not 0, the time of a recovery's entries, in which no timer may fire
 	default:
 		return s.until
 	}

@@ -25,7 +25,7 @@ import (
 //	send NAME body=TEXT [delay=S] [times=N] [size=N]        send-batch NAME TEXT|!ERROR...
 //	receive NAME [max=N] [timeout=S] [wait=S] [quiet]       poll NAME [wait=S] (a read)
 //	delete NAME HANDLE...   change NAME HANDLE... timeout=S   release NAME HANDLE...   and delete-batch, change-batch [mode=M]
-//	(dlq=NAME:N is short for a RedrivePolicy, and a comma stands for a space in a retry backoff)
+//	(dlq=NAME:N is short for a RedrivePolicy, and a comma stands for a space in a retry backoff or rate)
 //	tag NAME K=V...   untag NAME K...   tags NAME   permit NAME LABEL ACTION... account=ID   revoke NAME LABEL
 //	sources NAME [max=N] [after=NAME]   the queues that have NAME as their dead-letter queue
 //	In a FIFO queue a message's group is the first letter of its body, and its deduplication ID is the body; a send may have
@@ -33,6 +33,7 @@ import (
 //	standard queue group=G is the tenant; group=each gives every message its own tenant.
 //	receive has [attempt=ID]; words of a send-batch may be BODY:DEDUP.
 //	counts NAME                 counters, and the next timers
+//	peek NAME                   the state of the first messages
 //	repeat VERB NAME times=N    run a command without options N times and print the last output
 //	changed                     the queues whose long polls would be woken
 //	reopen                      restart from the store
@@ -221,6 +222,8 @@ func (s *script) line(words []string) string {
 		return fmt.Sprintf("%d gets, %d scans\n", gets, scans)
 	case "keys":
 		return fmt.Sprintf("%d\n", s.keys())
+	case "peek":
+		return s.peek(args.name(0))
 	case "counts":
 		return s.counts(args.name(0))
 	case "send":
@@ -443,6 +446,16 @@ func (s *script) counts(name string) string {
 	return out + "\n"
 }
 
+func (s *script) peek(name string) (out string) {
+	for _, m := range s.machine.Read(&wire.PeekRequest{QueueRef: wire.QueueRef{Name: name}}).Response.(*wire.PeekResponse).Messages {
+		if out += m.Message.Body + " is " + m.State.String(); m.Until != 0 {
+			out += fmt.Sprintf(" for %d", m.Until-s.machine.Now())
+		}
+		out += "\n"
+	}
+	return out
+}
+
 func describeError(err *wire.Error) string { return err.Code.Query() + "\n" }
 
 func (s *script) describe(args scriptArgs, r Result) string {
@@ -563,7 +576,7 @@ func (a scriptArgs) pairs() wire.Pairs {
 			policy := wire.RedrivePolicy{TargetARN: wire.QueueARN("local", wire.DefaultAccount, target)}
 			policy.MaxReceiveCount, _ = strconv.Atoi(count)
 			pairs[i] = wire.Pair{Name: wire.AttrRedrivePolicy, Value: policy.String()}
-		} else if strings.HasSuffix(pairs[i].Name, wire.RetryBackoffTag) {
+		} else if wire.IsSettingTag(strings.TrimPrefix(pairs[i].Name, "tag:")) {
 			pairs[i].Value = strings.ReplaceAll(pairs[i].Value, ",", " ")
 		}
 	}

@@ -166,7 +166,7 @@ var scenarios = []struct {
 	{"requests", inTurn(peekRows, queryRows, turnRows, messageRows, queueRows, topicRows, clusterRows, drainRows)},
 	{"outage", inTurn(restartRows, outageRows, removalRows)},
 	{"timers", timerRows},
-	{"moves", moveRows},
+	{"moves", inTurn(limitRows, moveRows)},
 	{"split", inTurn(deadLetterRows, splitRows)},
 }
 
@@ -198,6 +198,9 @@ func messageRows(s *workShard) {
 	s.row("extend a timeout", succeeds, s.extending(one(), 60))
 	s.row("extend a timeout too far", fails, s.extending(one(), wire.MaxVisibilityTimeout+1))
 	s.row("return a batch", succeeds, s.returning(s.receive(10, 30)...))
+	for _, mode := range []wire.VisibilityMode{wire.VisibilityRetry, wire.VisibilityDefer} {
+		s.row("start a backoff in mode "+mode.String(), succeeds, mode.Request(s.q, one(), 60))
+	}
 	s.row("release", succeeds, &ReleaseCommand{QueueName: s.q.Name, Handles: s.receive(10, 30)})
 	s.row("delete", succeeds, &wire.DeleteMessageRequest{QueueRef: s.q, ReceiptHandle: one()})
 	s.row("delete with an invalid handle", fails, &wire.DeleteMessageRequest{QueueRef: s.q, ReceiptHandle: "invalid"})
@@ -256,6 +259,13 @@ func turnRows(s *workShard) {
 		s.count("receive five new messages", func() { s.receiveUntil(5, func(receives int) bool { return receives == 1 }) })
 		s.count("receive five redeliveries", func() { s.receiveUntil(5, func(receives int) bool { return receives > 1 }) })
 	}
+}
+
+func limitRows(s *workShard) {
+	limits := wire.Pairs{{Name: wire.DeliveryRateTag, Value: "5/h burst=5"}, {Name: wire.MaxInFlightTag, Value: "100000"}}
+	s.row("set delivery limits", succeeds, &wire.TagQueueRequest{QueueRef: s.q, Tags: limits})
+	s.row("receive up to the rate", succeeds, s.receiving(10, 30))
+	s.row("retry now", succeeds, s.setting(wire.AttrRetryNow, true))
 }
 
 func moveRows(s *workShard) {
