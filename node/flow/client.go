@@ -92,13 +92,15 @@ func (c *Client) Waited() time.Duration {
 	return c.waited
 }
 
+// acquire waits for request memory, but leaves a part of the request's [Patience] for the later pools. Under overload the head of a line
+// has waited as long as it may, so its body would otherwise be read and decoded only to be rejected.
 func (c *Client) acquire(ctx context.Context, p *Pool, key string, bytes int) (*Ticket, *wire.Error) {
 	if t := p.Try(key, requestCopies*bytes); t != nil {
 		return t, nil
 	}
 	c.conn.Watch()
-	since := c.c.rt.Elapsed()
-	t, err := c.c.await(ctx, p, key, requestCopies*bytes, c.waited, wire.ReasonRequestMemory.Err())
+	since, reserve := c.c.rt.Elapsed(), Patience(c.c.cfg.CallTimeout)/5
+	t, err := c.c.await(ctx, p, key, requestCopies*bytes, c.waited+reserve, wire.ReasonRequestMemory.Err())
 	c.waited += c.c.rt.Elapsed() - since
 	return t, err
 }

@@ -50,6 +50,17 @@ func TestAdmissionWaitsShareOneTimeout(t *testing.T) {
 	}
 }
 
+func TestWaitForRequestMemoryLeavesTimeForTheSendWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newController()
+		fill(c.requests, "q")
+		client := c.NewClient(&abortRecorder{})
+		if err := client.Admit(t.Context(), "q", 1<<20); err.Reason() != wire.ReasonRequestMemory || client.Waited() != 8*time.Second {
+			t.Errorf("got %v after %v", err, client.Waited())
+		}
+	})
+}
+
 func TestSendIsRejectedAfterTimeoutDespiteCapacity(t *testing.T) {
 	send := *smallSend
 	send.Waited = Patience(callTimeout) + 1
