@@ -46,6 +46,7 @@ func (c *connection) Admit(r *http.Request, u httpapi.Upload) *wire.Error {
 	ctx, trusted := r.Context(), c.isTrusted(u.AccessKey)
 	if trusted {
 		if err := c.hold(ctx); err != nil {
+			c.discarding.Store(true)
 			return err
 		}
 	}
@@ -57,6 +58,7 @@ func (c *connection) Admit(r *http.Request, u httpapi.Upload) *wire.Error {
 		return c.body.AdmitUnauthenticated(ctx, c.address(ctx)+" "+u.AccessKey, u.Bytes)
 	})
 	if err != nil {
+		c.discarding.Store(true)
 		c.countShed(ctx)
 	} else if r.ContentLength < 0 {
 		c.body.SizeIsLimit()

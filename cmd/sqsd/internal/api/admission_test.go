@@ -68,6 +68,18 @@ func TestRejectionReachesClientAndKeepsConnection(t *testing.T) {
 	})
 }
 
+func TestRejectedBodyIsPaced(t *testing.T) {
+	const size, largestRead = 1 << 20, 64 << 10
+	eachDoor(t, func(t *testing.T, d *door) {
+		d.open(Config{Flow: newFlow(0, time.Millisecond)}, stored{})
+		d.congest("jobs")
+		d.dial().send(post(sendTarget, sendBody("jobs", size))).want(http.StatusServiceUnavailable)
+		if got := d.pacedReads.Load(); got < size/largestRead {
+			t.Errorf("%d reads were paced, want at least %d", got, size/largestRead)
+		}
+	})
+}
+
 func TestChunkedBodyReservesMemoryByActualSize(t *testing.T) {
 	d := &door{t: t}
 	d.open(Config{}, backendFunc(func(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {

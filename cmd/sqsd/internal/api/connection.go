@@ -29,6 +29,7 @@ type connection struct {
 
 	// The current request.
 	headerRead  atomic.Bool // net/http's background read also loads it
+	discarding  atomic.Bool // its body was rejected; loaded like headerRead
 	headerBytes int
 	watcher     fastpath.Watcher // nil under net/http, which watches every request that it has read
 	holder      string           // the client whose share the request uses, if any
@@ -89,11 +90,12 @@ func connState(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// Read paces the start of each request, and the TLS handshake.
+// Read paces the start of each request, and the TLS handshake. It also paces rejected bodies, which no pool limits: uploads that began to
+// wait together are rejected together.
 func (c *connection) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if _, isPolled := c.tcp().(*net.TCPConn); isPolled && n > 0 && !c.headerRead.Load() {
-		c.e.pacer.Wait(c.previous)
+	if _, isPolled := c.tcp().(*net.TCPConn); isPolled && n > 0 && (!c.headerRead.Load() || c.discarding.Load()) {
+		c.e.pace(c.previous)
 	}
 	return n, err
 }
@@ -101,6 +103,7 @@ func (c *connection) Read(b []byte) (int, error) {
 // begin reports that a request's header has been read.
 func (c *connection) begin(r *http.Request) {
 	c.headerRead.Store(true)
+	c.discarding.Store(false)
 	c.header.Received()
 	c.watcher, _ = r.Body.(fastpath.Watcher)
 }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +28,7 @@ type door struct {
 	secure, netHTTP bool
 	address         string
 	client          *tls.Config
+	pacedReads      atomic.Int64
 }
 
 func eachDoor(t *testing.T, test func(*testing.T, *door)) {
@@ -61,6 +63,11 @@ func (d *door) open(cfg Config, backend wire.Backend) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(d.t, err)
 	d.Endpoint, d.address = New(cfg), l.Addr().String()
+	pace := d.pace
+	d.pace = func(r wire.Resource) {
+		d.pacedReads.Add(1)
+		pace(r)
+	}
 	go d.Serve(l, backend, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	d.t.Cleanup(func() { d.http.Close() })
 }

@@ -62,7 +62,7 @@ type Endpoint struct {
 	backend  wire.Backend // set by Serve
 	front    atomic.Pointer[front]
 	metrics  *metrics
-	pacer    *pace.Pacer
+	pace     func(wire.Resource)
 	http     http.Server
 	fastPath atomic.Pointer[fastpath.Listener] // nil before Serve
 	leaving  atomic.Bool                       // responses close their connections
@@ -76,7 +76,7 @@ type Endpoint struct {
 // New registers the metrics and returns an endpoint that is not serving yet.
 func New(cfg Config) *Endpoint {
 	e := &Endpoint{
-		cfg: cfg, metrics: newMetrics(cfg.Metrics), requests: limit.NewShares(cfg.MaxConnections), pacer: pace.New(),
+		cfg: cfg, metrics: newMetrics(cfg.Metrics), requests: limit.NewShares(cfg.MaxConnections), pace: pace.New().Wait,
 		overShare:   limit.NewLoggedCounter(cfg.Logger, "rejected a request: the client exceeds its share of concurrent requests"),
 		outOfMemory: limit.NewLoggedCounter(cfg.Logger, "rejected a request: too many large requests in progress"),
 	}
