@@ -70,3 +70,16 @@ func TestMessagesInBackoffAreNotASetting(t *testing.T) {
 		t.Errorf("reported %+v for the backup %s", got, file)
 	}
 }
+
+func TestOverwriteTurnsOffASetting(t *testing.T) {
+	c, ref := newTestCluster(t, 2), wire.QueueRef{Name: "q"}
+	c.fill("q", 0)
+	c.do(&wire.TagQueueRequest{QueueRef: ref, Tags: pairs(wire.DeliveryRateTag, "off")})
+	file := c.backup(whole, 0, 1)
+	c.do(&wire.TagQueueRequest{QueueRef: ref, Tags: pairs(wire.DeliveryRateTag, "1/h")})
+	c.restore(file, Selection{OverwriteSettings: true})
+	attributes := c.do(&wire.GetQueueAttributesRequest{QueueRef: ref}).(*wire.GetQueueAttributesResponse).Attributes
+	if rate, isSet := attributes.Get(wire.AttrDeliveryRate); isSet {
+		t.Errorf("the rate is still %q", rate)
+	}
+}

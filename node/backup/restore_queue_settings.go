@@ -94,6 +94,13 @@ func (r *restorer) settingsOf(attributes wire.Pairs) wire.Pairs {
 // reconcileAttributes compares the attributes of an existing queue with the backup's, and overwrites them unless the queue keeps them.
 func (r *restorer) reconcileAttributes(q *target) error {
 	after, wanted := q.current.attributes, r.restorableAttributes(q)
+	for _, name := range wire.SettingTags() {
+		_, isTagged := q.Tags.Get(name)
+		_, isSaved := wanted.Get(name)
+		if _, isLive := after.Get(name); isTagged && !isSaved && isLive { // the backup's tag is off or inactive
+			wanted = wanted.With(name, "")
+		}
+	}
 	if !q.keeps && wire.DifferingAttribute(after, wanted) != "" {
 		first, second := splitEncryption(wanted.Without(wire.AttrFIFOQueue))
 		req := &wire.SetQueueAttributesRequest{QueueRef: q.ref(), Attributes: first}

@@ -150,7 +150,7 @@ func (c *queueCheck) checkInFlight() error {
 	if c.inFlight.len() != c.other.inFlight.len() || len(c.inFlight.byOrdinal) != c.inFlight.len() {
 		return fmt.Errorf("in-flight count differs: memory has %d, the store has %d", c.inFlight.len(), c.other.inFlight.len())
 	}
-	for _, s := range c.inFlight.all() {
+	for s := range c.inFlight.all {
 		got, want := *s, state{}
 		if o := c.other.inFlight.find(s.ordinal); o != nil {
 			want = *o

@@ -1,7 +1,6 @@
 package queue
 
 import (
-	"slices"
 	"strings"
 
 	"sqsd/node/codec"
@@ -33,8 +32,16 @@ func endsBefore(a, b *state) bool {
 
 func (f *inFlightSet) len() int { return f.held.len() + f.inBackoff.len() }
 
-// all returns the messages in no particular order.
-func (f *inFlightSet) all() []*state { return slices.Concat(f.held.items, f.inBackoff.items) }
+// all yields the messages in no particular order.
+func (f *inFlightSet) all(yield func(*state) bool) {
+	for _, items := range [...][]*state{f.held.items, f.inBackoff.items} {
+		for _, s := range items {
+			if !yield(s) {
+				return
+			}
+		}
+	}
+}
 
 // first returns the message whose timeout or backoff ends first, or nil.
 func (f *inFlightSet) first() (s *state) {

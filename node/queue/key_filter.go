@@ -101,7 +101,7 @@ func (m *Machine) maintainFilters(q *queue) {
 	}
 	if m.needsFilter(id, keys) && (!q.isFIFO || !m.outboxes.hasMoves()) {
 		if f := m.newFilter(id, keys); q.isFIFO {
-			for _, s := range q.inFlight.all() {
+			for s := range q.inFlight.all {
 				f.add(groupRecordKey(m.key[:0], q.keyspace, s.group))
 			}
 		}

@@ -51,12 +51,12 @@ func (s *state) layout() codec.Format {
 // Code implements codec.Record.
 func (s *state) Code(c *codec.Coder) {
 	format := s.layout()
-	if c.FormatUpTo((*byte)(&format), byte(codec.FormatDeliveryLimits)); format == codec.FormatDeliveryLimits {
+	if c.FormatUpTo((*byte)(&format), byte(codec.FormatDeliveryLimits)); format >= codec.FormatDeliveryLimits {
 		c.Bool(&s.changed)
 		c.Time(&s.backoff)
 		c.Uint(&s.round)
 	} else if c.Reading() {
-		s.changed, s.backoff, s.round = format == codec.FormatStrictReceiveRetries, 0, 0
+		s.changed, s.backoff, s.round = format >= codec.FormatStrictReceiveRetries, 0, 0
 	}
 	if format != s.layout() {
 		c.Fail(codec.ErrNumber)

@@ -76,6 +76,8 @@ type Status struct {
 	RateTag, MaxInFlightTag string    `json:",omitzero"`
 	// Throttled is set while the rate allows no delivery.
 	Throttled bool `json:",omitzero"`
+	// GroupsBlocked is set if a FIFO queue has visible messages, but each waits for an earlier one of its group.
+	GroupsBlocked bool `json:",omitzero"`
 	// MaxReceives is the maxReceiveCount of the redrive policy, or 0.
 	MaxReceives int `json:",omitzero"`
 	// UnknownTag is the first tag for which [wire.IsUnknownTag] holds.
@@ -123,7 +125,7 @@ func (q *queue) status() Status {
 		Name: q.name, Visible: int(q.visible), InFlight: q.inFlight.len(), InBackoff: q.inFlight.inBackoff.len(), Delayed: int(q.delayed.count),
 		Bytes: q.bytes(), Retention: q.retention, DeadLetterQueue: q.redrive.target, MaxReceives: int(q.redrive.maxReceives), Policy: policy,
 		PauseEnd: q.pauseEnd, Backoff: q.backoff, Rate: q.rate, MaxInFlight: q.maxHeld, Throttled: !q.isPaused() && q.nextResume() != never,
-		EmptyReceives: q.emptyReceives, Statistics: q.Statistics,
+		GroupsBlocked: q.visible > 0 && q.ready == 0, EmptyReceives: q.emptyReceives, Statistics: q.Statistics,
 	}
 	s.SizeLimit, _ = q.tags.Get(wire.SizeLimitTag)
 	s.BackoffTag, _ = q.tags.Get(wire.RetryBackoffTag)

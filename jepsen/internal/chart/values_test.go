@@ -219,7 +219,8 @@ func TestEveryValueInTheSchemaHasADefault(t *testing.T) {
 }
 
 func TestKEDAUsesAnAddressThatResolvesInOtherNamespaces(t *testing.T) {
-	if got := at(parse(t, read(t, deploy+"keda.yml")), "spec triggers 0 metadata awsEndpoint"); got != "http://sqsd.default.svc:9324" {
+	keda := parse(t, read(t, deploy+"keda-sqs.yml"))
+	if got := at(keda, "spec triggers 0 metadata awsEndpoint"); got != "http://sqsd.default.svc:9324" {
 		t.Errorf("got %v", got)
 	}
 }

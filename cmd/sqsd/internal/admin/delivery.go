@@ -46,7 +46,7 @@ func DeliveryOf(q *node.QueueStatus, isPaused bool) Delivery {
 		d.BlockedBy = ByInFlightLimit
 	case q.Visible > 0 && q.Throttled:
 		d.BlockedBy = ByRate
-	case q.Visible == 0 && q.InBackoff > 0 && held(q) == 0:
+	case (q.Visible == 0 || q.GroupsBlocked) && q.InBackoff > 0 && held(q) == 0:
 		d.BlockedBy = ByBackoff
 	}
 	return d
@@ -59,9 +59,9 @@ func held(q *node.QueueStatus) int { return q.InFlight - q.InBackoff }
 func demand(q *node.QueueStatus, isPaused bool) int {
 	more := q.Visible
 	switch {
-	case isPaused:
+	case isPaused || q.GroupsBlocked:
 		more = 0
-	case q.Throttled || q.Polls > 0: // idle consumers also reveal blocked FIFO groups
+	case q.Throttled || q.Polls > 0:
 		more = min(more, 1) // not 0, which would stop the last consumer
 	case q.Rate.Count > 0: // the consumers are slower than the rate, by an unknown factor, so let them double
 		more = min(more, max(q.Rate.Burst, held(q)))

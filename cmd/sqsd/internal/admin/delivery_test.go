@@ -19,6 +19,7 @@ func TestBlockerAndDemandFollowFromTheStatus(t *testing.T) {
 		"unlimited":             {queue.Status{Visible: 100, InFlight: 7, InBackoff: 4}, "", 103},
 		"paused":                {queue.Status{Visible: 100, InFlight: 2, MaxInFlight: 2, PauseEnd: wire.Forever}, ByPause, 2},
 		"all in backoff":        {queue.Status{InFlight: 7, InBackoff: 7}, ByBackoff, 0},
+		"FIFO behind backoff":   {queue.Status{Visible: 100, InFlight: 1, InBackoff: 1, GroupsBlocked: true}, ByBackoff, 0},
 		"some in backoff":       {queue.Status{InFlight: 7, InBackoff: 6}, "", 1},
 		"below the limit":       {queue.Status{Visible: 100, InFlight: 7, InBackoff: 4, MaxInFlight: 5}, "", 5},
 		"above the limit":       {queue.Status{Visible: 100, InFlight: 7, MaxInFlight: 5}, ByInFlightLimit, 7},
@@ -34,7 +35,7 @@ func TestBlockerAndDemandFollowFromTheStatus(t *testing.T) {
 	}
 }
 
-func TestBlockedFIFOGroupDemandsOneConsumer(t *testing.T) {
+func TestIdleConsumersDemandOnlyOne(t *testing.T) {
 	if n := demand(&node.QueueStatus{Status: queue.Status{Visible: 100, InFlight: 1, InBackoff: 1}, Polls: 1}, false); n != 1 {
 		t.Errorf("the demand is %d", n)
 	}

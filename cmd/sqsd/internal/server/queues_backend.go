@@ -16,13 +16,14 @@ import (
 // This file implements provision.Server on the node's backend, as far as startup needs it.
 
 // do retries a request until it succeeds, fails permanently or ctx ends. Every request here is idempotent.
-func (f *queueFileLoader) do(ctx context.Context, req wire.Request) (wire.Response, error) {
+func (f *queueFileLoader) do(ctx context.Context, req wire.Request, final ...wire.Reason) (wire.Response, error) {
 	for {
 		resp, err := f.backend.Do(ctx, req)
 		switch {
 		case err == nil:
 			return resp, nil
-		case err.Code.SenderFault() && err.Code != wire.QueueDeletedRecently && err.Code != wire.RequestThrottled:
+		case err.Code.SenderFault() && err.Code != wire.QueueDeletedRecently && err.Code != wire.RequestThrottled,
+			slices.Contains(final, err.Reason()):
 			return nil, err
 		case !f.waiting:
 			f.waiting = true
@@ -113,7 +114,7 @@ func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) e
 func (f *queueFileLoader) creation(ctx context.Context, d *queuefile.Definition) *wire.CreateQueueRequest {
 	req := &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags}
 	for slices.ContainsFunc(req.Tags, func(tag wire.Pair) bool { return wire.IsSettingTag(tag.Name) }) {
-		if _, err := f.backend.Do(ctx, req); err.Reason() != wire.ReasonNeedsUpgrade {
+		if _, err := f.do(ctx, req, wire.ReasonNeedsUpgrade); !hasCode(err, wire.ServiceUnavailable) {
 			break
 		}
 		tags, lacking := req.Tags, queue.MinFormat(&wire.TagQueueRequest{Tags: req.Tags})

@@ -27,6 +27,12 @@ type Entry struct {
 	Excerpt     Excerpt           `json:"excerpt"`
 	Destination string            `json:"destination,omitempty"` // of a redrive
 	Reason      string            `json:"reason,omitempty"`      // why the message is skipped
+	InBackoff   bool              `json:"inBackoff,omitzero"`
+}
+
+// StateName is [StateOf] for the entry's message.
+func (e Entry) StateName() string {
+	return StateOf(&wire.PeekedMessage{State: e.State, InBackoff: e.InBackoff})
 }
 
 // Selection returns what to pass to [Redrive] or [Delete] once the user has confirmed the plan.
@@ -60,7 +66,7 @@ func (peek Peek) PlanRedrive(f Filter, fifo bool, destination string, isMissing 
 			}
 			switch {
 			case e.State != wire.Visible:
-				e.Reason = "it is " + e.State.String()
+				e.Reason = "it is " + e.StateName()
 			case e.Destination == "":
 				e.Reason = "it has no source queue, so it needs a destination"
 			case missing[e.Destination]:
@@ -86,7 +92,7 @@ func (peek Peek) plan(f Filter, review func(*wire.Message, *Entry)) (*Plan, erro
 		var e *Entry
 		if m, ok := f.Match(peeked); ok {
 			ref := wire.MessageRef{Position: m.Position, ID: strings.Clone(m.Message.MessageID)}
-			e = &Entry{MessageRef: ref, State: m.State, Excerpt: m.Excerpt}
+			e = &Entry{MessageRef: ref, State: m.State, InBackoff: m.InBackoff, Excerpt: m.Excerpt}
 		}
 		switch review(&peeked.Message, e); {
 		case e == nil:

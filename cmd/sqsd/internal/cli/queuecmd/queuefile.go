@@ -89,14 +89,15 @@ file, or an ElasticMQ configuration.`,
 	return cmd
 }
 
-// warnOfIgnoredTags checks each tag in the first queue that has it, which stands for the others.
+// warnOfIgnoredTags checks each setting in the first queue that turns it on, which stands for the others.
 func (s *session) warnOfIgnoredTags(cmd *cobra.Command, file *queuefile.File) {
 	checked := map[string]bool{}
 	for _, q := range file.Queues {
 		tags := map[string]string{}
 		for _, tag := range q.Tags {
 			if !checked[tag.Name] {
-				checked[tag.Name], tags[tag.Name] = true, tag.Value
+				setting, _ := wire.CanonicalSetting(tag.Name, tag.Value)
+				checked[tag.Name], tags[tag.Name] = wire.IsSettingTag(tag.Name) && setting != "", tag.Value
 			}
 		}
 		_ = s.checkTags(cmd, q.Queue, tags) // it only warns

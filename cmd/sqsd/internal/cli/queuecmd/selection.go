@@ -110,7 +110,7 @@ func printSelection(w io.Writer, plan *triage.Plan) {
 		if i == 0 {
 			fmt.Fprintln(w, "POSITION\tID\tACTION\tCONTENT")
 		}
-		action, content := "delete ("+e.State.String()+")", highlight(e.Excerpt)
+		action, content := "delete ("+e.StateName()+")", highlight(e.Excerpt)
 		if e.Reason != "" {
 			action = "stays: " + e.Reason
 		} else if e.Destination != "" {
