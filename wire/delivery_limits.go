@@ -56,7 +56,8 @@ func ParseRate(text string) (r Rate, err error) {
 	case text == "0":
 		return Rate{}, errZeroLimit
 	case m == nil:
-		return Rate{}, errors.New("a rate needs a number without separators, and a unit of time")
+		return Rate{}, errors.New(`a rate is a number without separators and with at most three decimals, and one unit of time, ` +
+			`as in "100/10s burst=2"`)
 	case len(m[2]) == 3 && strings.Trim(m[1], "0") != "":
 		return Rate{}, fmt.Errorf("%s.%s is ambiguous: omit the thousands separator, or give at most two decimals", m[1], m[2])
 	}

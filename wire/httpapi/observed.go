@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"slices"
 	"time"
 
 	"sqsd/wire"
@@ -83,11 +84,22 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 	case *wire.SetSubscriptionAttributesRequest:
 		set = req.Attributes
 	}
-	for _, p := range set {
-		if p.Name == wire.AttrPaused {
+	for _, p := range slices.Concat(set, changedSettings(c.req)) {
+		if p.Name == wire.AttrPaused || wire.IsSettingTag(p.Name) {
 			p.Name += "=" + p.Value
 		}
 		o.Changes = append(o.Changes, wire.Truncate(p.Name, maxObserved))
 	}
 	return o
+}
+
+// changedSettings returns the [wire.SettingTags] that a request sets or removes.
+func changedSettings(req wire.Request) (set wire.Pairs) {
+	untag, _ := req.(*wire.UntagQueueRequest)
+	for _, name := range wire.SettingTags() {
+		if text, found := wire.TagIn(req, name); found || untag != nil && slices.Contains(untag.TagKeys, name) {
+			set = append(set, wire.Pair{Name: name, Value: text})
+		}
+	}
+	return set
 }

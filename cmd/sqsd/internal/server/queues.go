@@ -33,6 +33,7 @@ type queueFileLoader struct {
 	newQueues       map[string]bool
 	subscriptionIDs map[string]map[string]string // by topic and queue
 	postponed       []*wire.TagQueueRequest      // see creation
+	lacking         byte                         // the lowest format that the cluster has rejected, or 0
 }
 
 const (

@@ -15,7 +15,7 @@ import (
 
 // This file implements provision.Server on the node's backend, as far as startup needs it.
 
-// do retries a request until it succeeds, fails permanently or ctx ends. Every request here is idempotent.
+// do retries a request until it succeeds, fails permanently or for a final reason, or ctx ends. Every request here is idempotent.
 func (f *queueFileLoader) do(ctx context.Context, req wire.Request, final ...wire.Reason) (wire.Response, error) {
 	for {
 		resp, err := f.backend.Do(ctx, req)
@@ -114,10 +114,13 @@ func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) e
 func (f *queueFileLoader) creation(ctx context.Context, d *queuefile.Definition) *wire.CreateQueueRequest {
 	req := &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags}
 	for slices.ContainsFunc(req.Tags, func(tag wire.Pair) bool { return wire.IsSettingTag(tag.Name) }) {
-		if _, err := f.do(ctx, req, wire.ReasonNeedsUpgrade); !hasCode(err, wire.ServiceUnavailable) {
-			break
-		}
 		tags, lacking := req.Tags, queue.MinFormat(&wire.TagQueueRequest{Tags: req.Tags})
+		if f.lacking == 0 || lacking < f.lacking { // each rejection takes a second
+			if _, err := f.do(ctx, req, wire.ReasonNeedsUpgrade); !hasCode(err, wire.ServiceUnavailable) {
+				break
+			}
+			f.lacking = lacking
+		}
 		req = &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes}
 		for _, tag := range tags {
 			set := &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: d.Queue, Name: d.Queue}, Tags: wire.Pairs{tag}}

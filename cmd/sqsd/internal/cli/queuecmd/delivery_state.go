@@ -41,8 +41,8 @@ func countsIn(name string, attributes map[string]string) messageCounts {
 	return messageCounts{name, q.Visible, q.InFlight, number(wire.AttrMessagesDelayed), pause, admin.DeliveryOf(q, pause.Paused)}
 }
 
-// rateChecker returns a function that marks a queue that is at its delivery rate. Only the admin API knows that; it is asked at most once.
-func (s *session) rateChecker(ctx context.Context) func(*messageCounts) {
+// blockerChecker returns a function that adds the blockers that no attribute reveals. It asks the admin API at most once.
+func (s *session) blockerChecker(ctx context.Context) func(*messageCounts) {
 	blocked := sync.OnceValue(func() []admin.Queue {
 		ctx, cancel := context.WithTimeout(ctx, cmdkit.AdviceTimeout)
 		defer cancel()
@@ -51,9 +51,11 @@ func (s *session) rateChecker(ctx context.Context) func(*messageCounts) {
 		return summary.Blocked
 	})
 	return func(c *messageCounts) {
-		isAtRate := func(q admin.Queue) bool { return q.Name == c.Name && q.BlockedBy == admin.ByRate }
-		if c.Rate != "" && c.Visible > 0 && c.BlockedBy == "" && slices.ContainsFunc(blocked(), isAtRate) {
-			c.BlockedBy = admin.ByRate
+		if c.Visible == 0 || c.BlockedBy != "" || c.Rate == "" && c.InBackoff == 0 {
+			return
+		}
+		if i := slices.IndexFunc(blocked(), func(q admin.Queue) bool { return q.Name == c.Name }); i >= 0 {
+			c.BlockedBy = blocked()[i].BlockedBy
 		}
 	}
 }

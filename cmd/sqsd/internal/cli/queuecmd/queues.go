@@ -30,7 +30,7 @@ func (s *session) list() *cobra.Command {
 		Example: "  sqsd queue list --watch\n  sqsd queue list jobs- --output json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			prefix, checkRate := strings.Join(args, ""), s.rateChecker(cmd.Context())
+			prefix, checkRate := strings.Join(args, ""), s.blockerChecker(cmd.Context())
 			// Each page is printed at once, so that the first queues show soon.
 			pages := sqs.NewListQueuesPaginator(s.sqs, &sqs.ListQueuesInput{QueueNamePrefix: &prefix, MaxResults: aws.Int32(perPage)})
 			for first := true; pages.HasMorePages(); first = false {
@@ -112,7 +112,7 @@ func (s *session) show() *cobra.Command {
 			_ = s.checkTags(cmd, name, tags.Tags) // it only warns
 			links, _ := s.linksTo(cmd.Context(), name)
 			counts := countsIn(name, attributes)
-			s.rateChecker(cmd.Context())(&counts)
+			s.blockerChecker(cmd.Context())(&counts)
 			queue := struct {
 				Name       string            `json:"name"`
 				Attributes map[string]string `json:"attributes"`

@@ -40,6 +40,7 @@ func TestTasksChooseTheirPathOnlyOnABareHost(t *testing.T) {
 		{url: "http://app/"}, {url: "http://app/jobs"}, {url: "http://user:secret@app"}, {url: "http://app?token=1"},
 		{url: "http://app", service: serviceFlags{headerFile: "secrets"}}, {url: "http://app", service: serviceFlags{headers: []string{"A: b"}}},
 	} {
+		f.rejections = []string{"400"}
 		if err := f.chooseTarget(new(pflag.FlagSet)); err != nil || f.allowTaskPaths != (i == 0) {
 			t.Errorf("%s with %+v: allowed is %t, %v", f.url, f.service, f.allowTaskPaths, err)
 		}
