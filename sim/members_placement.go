@@ -81,6 +81,7 @@ type leavers struct {
 
 	outgrown []node.NodeID // see noteMarker
 	// A removal that was requested while too few nodes stayed can take effect until irreplaceableUntil, although one has rejoined.
+	// The mutant place-removed-before-the-next-votes still fails the check.
 	irreplaceableUntil time.Duration
 }
 
