@@ -13,7 +13,9 @@ import (
 
 func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) *model.Violation {
 	timeout := wire.Time(req.VisibilityTimeout.Or(int32(q.number(wire.AttrVisibilityTimeout)))) * 1000
-	s.stepForReceive(q)
+	if isWaiting := a.isRead && req.WaitTimeSeconds.Or(0) > 0; !isWaiting { // a waiting long poll is woken by the queue's next step
+		s.stepForReceive(q)
+	}
 	if before, isRejected := s.attempted(q, req); isRejected {
 		return a.wantError(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(),
 			"a message of the first attempt was deleted or had its visibility changed")

@@ -292,7 +292,7 @@ func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 			o.Request.Action()).At(o.At).By(o.ID)
 	}
 	moves := s.moves
-	v := s.step(o.At.Time, o.Request, reply{response: o.Response, err: o.Err})
+	v := s.step(o.At.Time, o.Request, reply{response: o.Response, err: o.Err, isRead: true})
 	if v == nil && s.moves > moves {
 		v = violated(model.Linearizable, o.Request.Resource().Key(), "",
 			"a message had reached its maximum receive count, but was not moved to the dead-letter queue")

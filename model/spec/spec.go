@@ -13,6 +13,7 @@ import (
 type reply struct {
 	response wire.Response
 	err      *wire.Error
+	isRead   bool // the request is not in the log
 }
 
 // Spec is the state that a shard must have after the commands applied so far. The server chooses message IDs, receipt handles and
