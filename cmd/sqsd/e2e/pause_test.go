@@ -53,6 +53,13 @@ func TestGetQueueAttributesAllOmitsPauseAndBackoff(t *testing.T) {
 	}
 }
 
+func TestAuditLineNamesARemovedSetting(t *testing.T) {
+	p := startPaused(t)
+	_, err := p.client().UntagQueue(t.Context(), &sqs.UntagQueueInput{QueueUrl: new("jobs"), TagKeys: []string{backoffTag}})
+	must(t, err)
+	p.waitLogs(t, "["+backoffTag+"=]", 1)
+}
+
 func TestAdminAPIAndMetricsShowAPause(t *testing.T) {
 	p := startPaused(t).admin(t)
 	for path, parts := range map[string][]string{
@@ -79,7 +86,6 @@ func TestQueueIsPausedAndResumedInTheConsole(t *testing.T) {
 	g.sees("pause?name=jobs", formOf(t, "what=resume"), http.StatusOK, "The queue was resumed.")
 	p.waitLogs(t, "sqsd:paused=true]", 2) // startPaused and one form
 	p.waitLogs(t, "sqsd:paused=false]", 1)
-	p.waitLogs(t, "sqsd:retry-backoff=", 1)
 	handle := *receive(t, p.client(), url, 1)[0].ReceiptHandle
 	g.sees("message?name=jobs&place=1", map[string][]string{"what": {"release"}, "handle": {handle}}, http.StatusOK, "is visible again")
 }
