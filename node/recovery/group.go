@@ -8,7 +8,7 @@ import (
 	"sqsd/node/topology"
 )
 
-// group is the survivors' replicas of one shard or of the control group, in order of their nodes. It is never empty.
+// group is the survivors' replicas of one shard or of the control group, in order of preference. It is never empty.
 type group []replica
 
 func (g group) id() node.ShardID { return g[0].Shard }

@@ -23,3 +23,11 @@ func TestRolledBackShard0NamesTheControlGroup(t *testing.T) {
 		t.Errorf("shard 0 stores %+v as version %d, %v; want a newer record that names the control group", got, record.Version, err)
 	}
 }
+
+func TestEmptyShardDoesNotRestartOnARemovedNode(t *testing.T) {
+	nodes := []controller.Node{{ID: 1, State: controller.Removed}, {ID: 2, State: controller.Leaving}, {ID: 3, State: controller.Active}}
+	s := survey{registry: &controller.Registry{Nodes: nodes}, groups: []group{{outside(1), outside(2), outside(3)}}}
+	if s.preferActiveNodes(); s.groups[0].best().node() != 3 {
+		t.Errorf("the shard restarts on node %d", s.groups[0].best().node())
+	}
+}

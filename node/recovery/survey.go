@@ -120,6 +120,7 @@ func (c *Coordinator) combine(registry *controller.Registry, ids []node.NodeID, 
 	if !slices.Contains(s.survivors, c.cfg.Self) {
 		return nil, fmt.Errorf("node %d was declared lost: run the command at another node", c.cfg.Self)
 	}
+	s.preferActiveNodes()
 	s.absent = without(s.nodes(), union(s.survivors, s.fenced))
 	for _, id := range s.absent {
 		if down := c.cfg.Network.Downtime(id); slices.Contains(s.reached, id) || down > 0 && down < downFor {
@@ -145,6 +146,20 @@ func (s *survey) add(id node.NodeID, r *report) {
 			s.groups = slices.Insert(s.groups, i, nil)
 		}
 		s.groups[i] = append(s.groups[i], has)
+	}
+}
+
+// preferActiveNodes keeps a group without data from restarting on a node that is leaving or removed. Its operator may stop that node at
+// any time, and a later survey would not miss it.
+func (s *survey) preferActiveNodes() {
+	isActive := func(r replica) bool {
+		n := s.registry.Node(r.node())
+		return n == nil || n.State == controller.Active
+	}
+	for _, g := range s.groups {
+		if i := slices.IndexFunc(g, isActive); i > 0 && g.isEmpty() {
+			g[0], g[i] = g[i], g[0]
+		}
 	}
 }
 
