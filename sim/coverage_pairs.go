@@ -70,7 +70,7 @@ var pairMembers = [featuresEnd]struct {
 	withKeys: {"keys", 4}, withRetries: {"retries", 4}, withSplits: {"splits", 6}, withBackups: {"backups", 4}, withImports: {"imports", 9},
 	withOldFormat: {"old formats", 8}, withLoad: {"load", 9}, withRecovery: {"recovery", 2},
 	withReceiveRetries: {"receive retries", 20}, withBackoff: {"backoff", 12}, withPauses: {"pauses", 12},
-	withDeliveryLimits: {"delivery limits", 40},
+	withDeliveryLimits: {"delivery limits", 20},
 }
 
 func (a Activity) String() string { return pairMembers[a].name }

@@ -13,7 +13,7 @@ import (
 
 func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) *model.Violation {
 	timeout := wire.Time(req.VisibilityTimeout.Or(int32(q.number(wire.AttrVisibilityTimeout)))) * 1000
-	if isWaiting := a.isRead && req.WaitTimeSeconds.Or(0) > 0; !isWaiting { // a waiting long poll is woken by the queue's next step
+	if !a.isRead || !q.isLongPoll(req) { // a waiting long poll is woken by the queue's next step
 		s.stepForReceive(q)
 	}
 	if before, isRejected := s.attempted(q, req); isRejected {
@@ -105,7 +105,7 @@ func (m *message) hiddenUntil() wire.Time {
 // receiveNothing checks a receive at the in-flight limit: a short poll fails with OverLimit, and a long poll returns empty. If no message
 // is visible, a short poll may do either.
 func (s *Spec) receiveNothing(q *queueState, req *wire.ReceiveMessageRequest, a reply, visible int) *model.Violation {
-	long := int(req.WaitTimeSeconds.Or(int32(q.number(wire.AttrReceiveMessageWaitTime)))) > 0
+	long := q.isLongPoll(req)
 	result, ok := a.response.(*wire.ReceiveMessageResponse)
 	if (long || visible == 0) && a.err == nil && ok && len(result.Messages) == 0 {
 		return nil
@@ -293,4 +293,8 @@ func checkSystemAttributes(m *message, got wire.Pairs) *model.Violation {
 		}
 	}
 	return nil
+}
+
+func (q *queueState) isLongPoll(req *wire.ReceiveMessageRequest) bool {
+	return req.WaitTimeSeconds.Or(int32(q.number(wire.AttrReceiveMessageWaitTime))) > 0
 }

@@ -56,7 +56,7 @@ func (s *Spec) overdueCounters(q *queueState, o *model.Operation, called wire.Ti
 		{wire.AttrMessages, want.Visible}, {wire.AttrMessagesNotVisible, want.InFlight}, {wire.AttrMessagesDelayed, want.Delayed},
 		{wire.AttrMessagesInBackoff, s.inBackoff(q, called)},
 	} {
-		if got, ok := Counter(resp.Attributes, c.name); ok && got != c.want {
+		if got, ok := Counter(resp.Attributes, c.name); (ok || c.name == wire.AttrMessagesInBackoff) && got != c.want { // absent is 0
 			return violated(model.MonotonicTime, q.name, "",
 				"stale read: %s is %d as of %d, but the request started at %d or later, when it was %d",
 				c.name, got, s.now, called, c.want)

@@ -19,7 +19,7 @@ type Observed struct {
 	Queue, Topic string
 	// Subscriber is the queue of the subscription that the request is about, if it is known.
 	Subscriber string
-	// Changes lists the names of the attributes that the request sets. That of a pause has its value, which tells it from a resume.
+	// Changes lists the names of the attributes that the request sets. A pause and the [wire.SettingTags] also have their values.
 	Changes []string
 	// Messages is the number of messages that a Discard names.
 	Messages int

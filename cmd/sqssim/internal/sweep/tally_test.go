@@ -72,7 +72,7 @@ func TestSweepReportsPairCoverageAndRequiresFeasiblePairs(t *testing.T) {
 	sum.printProbes(&out)
 	sum.print(&out)
 	for _, want := range []string{
-		"overlaps:  1 of 73 possible pairs of activities, 0 of 247 possible pairs of features", "\n 2 fair queues           -\n",
+		"overlaps:  1 of 73 possible pairs of activities, 0 of 269 possible pairs of features", "\n 2 fair queues           -\n",
 		"\n 2 rebalance             1\n", "- purge + sleep is impossible: ",
 	} {
 		if !strings.Contains(out.String(), want) {
