@@ -93,8 +93,8 @@ func isFinal(err error) bool {
 	return isPermanent(err) && !isUntrusted(err) && !(ok && slices.Contains(keyCodes, apiErr.ErrorCode()))
 }
 
-// needsUpgrade reports whether the server has rejected a request because of its data format.
-func needsUpgrade(err error) bool {
+// NeedsUpgrade reports whether an error of the SDK says that the cluster's data format lacks a feature.
+func NeedsUpgrade(err error) bool {
 	apiErr, ok := errors.AsType[smithy.APIError](err)
 	return ok && (&wire.Error{Code: wire.ServiceUnavailable, Text: apiErr.ErrorMessage()}).Reason() == wire.ReasonNeedsUpgrade
 }
@@ -248,7 +248,7 @@ func (q *queue) backOff(ctx context.Context, messages []wire.Message, delay time
 		return false
 	}
 	q.hide(ctx, messages, delay, func(err error) bool {
-		ok = !isFinal(err) && !needsUpgrade(err)
+		ok = !isFinal(err) && !NeedsUpgrade(err)
 		return !ok
 	}, withMode(mode), func(o *sqs.Options) { o.Retryer = aws.NopRetryer{} }) // the server waits for an upgrade in each attempt
 	if !ok {

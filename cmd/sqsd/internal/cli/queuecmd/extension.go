@@ -11,12 +11,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
-	"github.com/aws/smithy-go"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/cmd/sqsd/internal/worker"
 	"sqsd/node/codec"
 	"sqsd/wire"
 )
@@ -73,26 +73,20 @@ func (s *session) errUnsupported(what, attribute string) error {
 		extensions[extensionIndex(attribute)].lastWithout)
 }
 
-// needsUpgrade reports whether the server has rejected a request because of its data format.
-func needsUpgrade(err error) bool {
-	rejected, ok := errors.AsType[smithy.APIError](err)
-	return ok && (&wire.Error{Code: wire.ServiceUnavailable, Text: rejected.ErrorMessage()}).Reason() == wire.ReasonNeedsUpgrade
-}
-
 // noWaitForUpgrade is an SDK option. The server has already waited for a format upgrade, so retries would only delay the error.
 func noWaitForUpgrade(o *sqs.Options) { o.Retryer = upgradeRetryer{o.Retryer} }
 
 type upgradeRetryer struct{ aws.Retryer }
 
 func (r upgradeRetryer) IsErrorRetryable(err error) bool {
-	return !needsUpgrade(err) && r.Retryer.IsErrorRetryable(err)
+	return !worker.NeedsUpgrade(err) && r.Retryer.IsErrorRetryable(err)
 }
 
 // formatError explains the error of a request that sets a queue's attributes or tags, of which only the extensions need a format.
 func formatError(err error, attributes, tags map[string]string) error {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(attributes)), maps.Keys(tags))
 	for _, e := range extensions {
-		if needsUpgrade(err) && slices.ContainsFunc(names, e.has) {
+		if worker.NeedsUpgrade(err) && slices.ContainsFunc(names, e.has) {
 			return fmt.Errorf("%s need data format %d: upgrade all nodes and remove any --max-format; "+
 				"sqsd doctor shows what the upgrade waits for", e.features, e.format)
 		}
