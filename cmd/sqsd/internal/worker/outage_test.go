@@ -62,16 +62,15 @@ func TestLoneBadMessageUnblocksItsFIFOGroup(t *testing.T) {
 	})
 }
 
-func TestRunOfBadMessagesIsDeadLetteredAfterASuccess(t *testing.T) {
+func TestRunOfBadMessagesIsDeadLetteredWhileOthersSucceed(t *testing.T) {
 	for _, status := range []int{400, 500, 503} {
 		withWorkers(t, "q", func(f *fixture, start func(http.HandlerFunc)) {
 			f.fill(20, "bad!")
 			start(poisoned(respond(status, "")))
-			for range 20 {
+			for range 75 {
 				f.fill(1, "good")
 				f.advance(4 * time.Second)
 			}
-			f.advance(3 * time.Minute)
 			f.wantDrained(20)
 		})
 	}
