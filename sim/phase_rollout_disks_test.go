@@ -37,6 +37,31 @@ func TestRollingReplacementOfEveryDiskLosesNothing(t *testing.T) {
 	}
 }
 
+func TestNewDiskThatFailsAtItsPromotionCostsNoQuorum(t *testing.T) {
+	skipIfShort(t)
+	for _, replicas := range []int{0, 3} {
+		t.Run(fmt.Sprint("replicas=", replicas), func(t *testing.T) {
+			s := newGrownScenario(t, 1, 2, replicas)
+			p := s.cluster()[2]
+			r := s.report(s.guard(func() {
+				for range 3 {
+					former := p.marker.Node
+					p.rebuild()
+					p.learnAddresses()
+					p.start()
+					if !s.Until(s.Now()+replaceTime, func() bool { return p.marker.Node > former && s.seen.Members.Of[0].IsVoter(p.marker.Node) }) {
+						t.Errorf("the successor of node %d does not vote; shard 0 has %v", former, s.seen.Members.Of[0])
+						return
+					}
+				}
+			}))
+			if r.Violation != nil {
+				t.Fatal(r.Violation)
+			}
+		})
+	}
+}
+
 // newGrownScenario returns a settled cluster of two shards. If it is to have no bootstrap member, its only one has been removed.
 func newGrownScenario(t *testing.T, bootstrapped, joined, replicas int) *scenario {
 	t.Helper()

@@ -26,10 +26,12 @@ type Change struct {
 
 // Promotions returns the learners that should become voters. The registry must have been read after the view was gathered. Then a node that
 // starts to leave is either not promoted, or is seen in its shard by the controller that would retire it.
+//
+// A node with a new disk waits for the removal of its former ID. If both voted, a second failure of that one machine would cost the quorum.
 func Promotions(r *Registry, now *ClusterView) (all []Change) {
 	for _, v := range now.Groups() {
 		for _, id := range v.Learners {
-			if v.byLeader() && r.Is(id, Active) {
+			if v.byLeader() && r.Is(id, Active) && r.predecessor(id, v, now) == 0 {
 				all = append(all, Change{v.Shard, v.Reporter, node.MemberChange{Kind: node.PromoteMember, Member: v.Members().ID(id)}})
 			}
 		}

@@ -91,17 +91,29 @@ func (r *Registry) hasSuccessor(n Node) bool {
 	})
 }
 
-// replacedVoter returns an absent voter of a group whose place a new node at its address has taken, or 0. It only enlarges the quorum. An
-// older node that has merely moved to that address replaces nobody.
-func (r *Registry) replacedVoter(v ShardView, now *ClusterView) node.NodeID {
-	for _, later := range r.Nodes {
-		if later.Replicated || now.Nodes[later.ID] == nil || !v.Members().IsVoter(later.ID) || len(v.Voters) <= faultTolerantNodes {
-			continue
+// predecessor returns the absent voter of a group whose place a new node at its address is to take, or 0. An older node that has merely
+// moved to that address replaces nobody.
+func (r *Registry) predecessor(id node.NodeID, v ShardView, now *ClusterView) node.NodeID {
+	later, others := r.Node(id), len(v.Voters)
+	if v.Members().IsVoter(id) {
+		others--
+	}
+	if later == nil || later.Replicated || others < faultTolerantNodes {
+		return 0
+	}
+	for _, n := range r.Nodes {
+		if n.ID < id && n.Address == later.Address && now.Nodes[n.ID] == nil && v.Members().IsVoter(n.ID) {
+			return n.ID
 		}
-		for _, n := range r.Nodes {
-			if n.ID < later.ID && n.Address == later.Address && now.Nodes[n.ID] == nil && v.Members().IsVoter(n.ID) {
-				return n.ID
-			}
+	}
+	return 0
+}
+
+// replacedVoter returns a voter of a group whose successor is up and has a copy of the data, or 0. It only enlarges the quorum.
+func (r *Registry) replacedVoter(v ShardView, now *ClusterView) node.NodeID {
+	for _, id := range slices.Concat(v.Voters, v.Learners) {
+		if former := r.predecessor(id, v, now); former != 0 && now.Nodes[id] != nil && (v.Members().IsVoter(id) || !v.isCopyingTo(id)) {
+			return former
 		}
 	}
 	return 0

@@ -8,6 +8,12 @@ import (
 )
 
 func TestNewNodeTakesTheVoteOfItsPredecessor(t *testing.T) {
+	learner := func(copied float64) func(*Registry, *ClusterView) {
+		return func(_ *Registry, now *ClusterView) {
+			v := &now.Shards[0]
+			v.Voters, v.Learners, v.Moves = v.Voters[:3], v.Voters[3:], []node.ReplicaMove{{From: 1, To: 4, Copied: copied}}
+		}
+	}
 	for name, c := range map[string]struct {
 		change   func(*Registry, *ClusterView)
 		replaces bool
@@ -16,7 +22,9 @@ func TestNewNodeTakesTheVoteOfItsPredecessor(t *testing.T) {
 		"an older node has moved":  {func(r *Registry, _ *ClusterView) { r.Node(4).Replicated = true }, false},
 		"the predecessor responds": {func(_ *Registry, now *ClusterView) { now.Nodes[3] = &Self{Address: "d"} }, false},
 		"the successor is down":    {func(_ *Registry, now *ClusterView) { delete(now.Nodes, 4) }, false},
-		"it does not vote yet":     {func(_ *Registry, now *ClusterView) { now.Shards[0].Voters = []node.NodeID{1, 2, 3} }, false},
+		"it is no member yet":      {func(_ *Registry, now *ClusterView) { now.Shards[0].Voters = []node.NodeID{1, 2, 3} }, false},
+		"it awaits its snapshot":   {learner(0.5), false},
+		"it has its snapshot":      {learner(1), true},
 	} {
 		r, now := &Registry{Version: 1}, NewClusterView(1)
 		for i, address := range []string{"a", "b", "c", "c"} {

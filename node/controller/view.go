@@ -47,6 +47,11 @@ func (v ShardView) Members() node.Members {
 // byLeader says that it is that of the shard's leader.
 func (v ShardView) byLeader() bool { return v.Reporter != 0 && v.Reporter == v.Leader }
 
+// isCopyingTo reports whether a member still awaits its snapshot.
+func (v ShardView) isCopyingTo(id node.NodeID) bool {
+	return slices.ContainsFunc(v.Moves, func(m node.ReplicaMove) bool { return m.To == id && m.Copied < 1 })
+}
+
 // isBetter says that it is to be believed rather than another one.
 func (v ShardView) isBetter(o ShardView) bool {
 	return v.byLeader() && !o.byLeader() || v.byLeader() == o.byLeader() && v.Applied > o.Applied
