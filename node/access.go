@@ -2,8 +2,10 @@ package node
 
 import (
 	"net/netip"
+	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -36,6 +38,18 @@ func (s *service) authorizeDelivery(topic, queueName string) bool {
 		s.cfg.OnDeniedDelivery(topic, queueName, policy)
 	}
 	return s.cfg.AcceptDenied
+}
+
+// doubtsDeliveries reports whether the fate of a topic's copy depends on an access mode that may be outdated. Delivering it and dropping it
+// are both irreversible, so it must wait in its outbox.
+func (s *service) doubtsDeliveries(c *queue.AcceptCommand) bool {
+	if s.settings == nil || !s.settings.MayMissEnforcement() {
+		return false
+	}
+	return slices.ContainsFunc(c.Transfers, func(t queue.Transfer) bool {
+		_, exists := s.machine.Lookup(t.Target)
+		return exists && t.Reason == queue.Delivery && !s.cfg.Settings.AllowsDelivery(t.Source, t.Target, s.machine.Policy(wire.Queue(t.Target)))
+	})
 }
 
 // codeAccess encodes or decodes the caller of a forwarded call. The log omits the caller, because a command is authorized before it is

@@ -3,6 +3,7 @@ package node
 import (
 	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/settings"
 	"sqsd/wire"
 )
 
@@ -22,6 +23,9 @@ func (s *service) admit(req wire.Request) *wire.Error {
 		}
 		if id := s.nodeWithoutSpace(); id != 0 && req.HasDeliveries() { // rejected deliveries stay in their outbox
 			return wire.ReasonLowDiskSpace.Err(id)
+		}
+		if s.doubtsDeliveries(req) {
+			return settings.Unavailable(settings.ErrModeInDoubt)
 		}
 	}
 	return nil

@@ -15,6 +15,10 @@ import (
 var errNotCurrent = errors.New("this node cannot tell whether the access key is still valid: " +
 	"it has reached fewer than half of the nodes since it started; run sqsd doctor")
 
+// ErrModeInDoubt is the reason for postponing a request or a topic's delivery that only a lenient --access allows.
+var ErrModeInDoubt = errors.New("this node cannot tell whether the cluster enforces policies, on which the request depends: " +
+	"it has reached fewer than half of the nodes since it started; run sqsd doctor")
+
 // hasMetEveryMajority reports whether the nodes that have not voted in this round are too few to have changed the record.
 func (r *round) hasMetEveryMajority() bool {
 	silent := 0
@@ -26,16 +30,18 @@ func (r *round) hasMetEveryMajority() bool {
 	return len(r.nodes) > 0 && silent < topology.Quorum(len(r.nodes))
 }
 
-// DoubtsAccess reports whether the node enforces policies only because the cluster may have begun to while it was down. A node without
-// authentication does not: its clients have no keys, so the survivors of an outage would serve none of them (G10).
-func (v *View) DoubtsAccess() bool {
-	access := max(v.Access, v.Own.Access)
-	return v.Confirmed && !v.isCurrent && (access == Signed || access == Audited)
+// MayMissEnforcement reports whether the cluster may have begun to enforce policies while this node was down. A node without
+// authentication assumes not: its clients have no keys, so the survivors of an outage would serve none of them (G10).
+func (v *View) MayMissEnforcement() bool {
+	return v.Confirmed && !v.isCurrent && v.Access < Enforced && max(v.Access, v.Own.Access) > Unsigned
 }
+
+// DoubtsAccess reports whether the node enforces policies on its clients only because of [View.MayMissEnforcement].
+func (v *View) DoubtsAccess() bool { return v.MayMissEnforcement() && v.Own.Access < Enforced }
 
 // AwaitsRevocations reports whether a node that could otherwise serve rejects some requests until its record is current.
 func (v *View) AwaitsRevocations() bool {
-	return v.Confirmed && !v.isCurrent && len(v.Own.Profiles) > 0 || v.DoubtsAccess()
+	return v.Confirmed && !v.isCurrent && len(v.Own.Profiles) > 0 || v.MayMissEnforcement()
 }
 
 // CheckCurrent returns an error if an access key is from the node's credentials file, and may have been revoked while the node was down.

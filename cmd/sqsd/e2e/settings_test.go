@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
@@ -143,15 +144,7 @@ func TestTwoRestartedNodesOfFiveServeOnlyWhatPoliciesAllow(t *testing.T) {
 	nodes[0].users(t, "user policy shop producer")
 	key := nodes[0].makeKey(t, "key create shop")
 	queue := createQueue(t, nodes[0].by(key), "q")
-	var holders [2]int
-	eventually(t, func() bool {
-		s := nodes[0].shardList(t, "--list")
-		if len(s) != 1 || len(s[0].Voters) != 3 {
-			return false
-		}
-		holders = [2]int{int(s[0].Voters[0]), int(s[0].Voters[1])}
-		return true
-	})
+	holders := nodes[0].threeVoters(t)
 	send(t, nodes[0].by(key), queue, "follows the membership changes")
 	for _, p := range nodes {
 		p.stop(t)
@@ -161,6 +154,50 @@ func TestTwoRestartedNodesOfFiveServeOnlyWhatPoliciesAllow(t *testing.T) {
 	purge := &sqs.PurgeQueueInput{QueueUrl: queue}
 	_, err := first.as(key.AccessKeyId, key.SecretAccessKey, "", oneAttempt).PurgeQueue(t.Context(), purge)
 	wantParts(t, fmt.Sprint(err), "503", "cannot tell whether the cluster enforces policies")
+}
+
+// threeVoters waits until the only shard has three voters, and returns them.
+func (p *process) threeVoters(t *testing.T) (ids [3]int) {
+	t.Helper()
+	eventually(t, func() bool {
+		s := p.shardList(t, "--list")
+		if len(s) != 1 || len(s[0].Voters) != len(ids) {
+			return false
+		}
+		for i, id := range s[0].Voters {
+			ids[i] = int(id)
+		}
+		return true
+	})
+	return ids
+}
+
+func TestTwoRestartedNodesOfFivePostponeCopiesThatPoliciesDeny(t *testing.T) {
+	skipIfShort(t)
+	m := newMembership(t, 5)
+	boot := func(id int) *process {
+		return start(t, m.BootstrapArgs(id, 5, "--access", "log", "--shards", "1", "--replicas", "3", "--admin-listen", "127.0.0.1:0")...)
+	}
+	nodes := []*process{boot(1), boot(2), boot(3), boot(4), boot(5)}
+	for _, p := range nodes {
+		p.waitReady(t)
+	}
+	nodes[0].users(t, "user add owner")
+	nodes[0].users(t, "user policy owner admin")
+	key, holders := nodes[0].makeKey(t, "key create owner"), nodes[0].threeVoters(t)
+	topics := func(p *process) *sns.Client {
+		return sns.New(p.topics("").Options(), func(o *sns.Options) { o.Credentials = staticKey(key.AccessKeyId, key.SecretAccessKey, "") })
+	}
+	queue, topic := createQueue(t, nodes[0].by(key), "q"), createTopic(t, topics(nodes[0]), "news")
+	subscribe(t, topics(nodes[0]), topic, "q", rawDelivery)
+	for _, p := range nodes {
+		p.stop(t)
+	}
+	first, _ := boot(holders[0]), boot(holders[1])
+	publish(t, topics(first), topic, "a")
+	wantCounters(t, first.by(key), queue, 0, 0)
+	boot(holders[2])
+	eventually(t, func() bool { return visible(t, first.by(key), *queue) == "1" })
 }
 
 func TestTrustForwardedOnOneNodeCannotBypassSourceIPPolicy(t *testing.T) {

@@ -3,7 +3,6 @@ package auth
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync/atomic"
 
 	"sqsd/cmd/sqsd/internal/auth/audit"
@@ -90,15 +89,12 @@ func (a *Authorizer) lookup(accessKey string) (iam.User, *wire.Error) {
 	return a.cfg().Users.Resolve(accessKey)
 }
 
-var errModeInDoubt = errors.New("this node cannot tell whether the cluster enforces policies, on which the request depends: " +
-	"it has reached fewer than half of the nodes since it started; run sqsd doctor")
-
 // Do implements wire.Backend.
 func (a *Authorizer) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	inDoubt := a.cfg().inDoubt
 	resp, err := a.do(ctx, req)
 	if inDoubt && err != nil && err.Code == wire.AccessDenied { // a retry may succeed
-		return nil, settings.Unavailable(errModeInDoubt)
+		return nil, settings.Unavailable(settings.ErrModeInDoubt)
 	}
 	return resp, err
 }
@@ -114,7 +110,7 @@ func (a *Authorizer) do(ctx context.Context, req wire.Request) (wire.Response, *
 		return a.cfg().Backend.Do(ctx, req)
 	}
 	if err := a.checkPolicy(ctx, req); err != nil && a.cfg().inDoubt { // mode Off accepts any policy
-		return nil, settings.Unavailable(errModeInDoubt)
+		return nil, settings.Unavailable(settings.ErrModeInDoubt)
 	} else if err != nil {
 		return nil, err
 	}
@@ -122,7 +118,7 @@ func (a *Authorizer) do(ctx context.Context, req wire.Request) (wire.Response, *
 	case invalid != nil: // the key was removed or has expired since the signature check
 		return nil, invalid
 	case a.cfg().inDoubt && by.Identity == "": // the mode may still be a lenient one, in which no policy admits an unsigned request
-		return nil, settings.Unavailable(errModeInDoubt)
+		return nil, settings.Unavailable(settings.ErrModeInDoubt)
 	case a.cfg().Mode == Enforce && (!user.Admin || users.IsReplicatedKey(by.Identity)):
 		if err := a.authorize(ctx, req, &user); err != nil {
 			return nil, err
