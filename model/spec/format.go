@@ -32,5 +32,6 @@ const (
 
 	formatDueSteps       = 7 // all due work has a budget, and what exceeds it is late
 	formatRetryLine      = 7 // redeliveries alternate with new messages
+	formatReturnAsNew    = 7 // a rejected transfer does not turn a new message of a standard queue into a redelivery
 	formatDeliveryLimits = 7 // tags set a delivery rate and an in-flight limit, and the backoff is a state of its own
 )

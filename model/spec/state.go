@@ -70,7 +70,7 @@ type message struct {
 	hidden            bool   // its visibility timeout and backoff, or its delay in a standard queue, has not ended
 	isRetry           bool   // it waits in the line of redeliveries whenever it is visible
 	moved             bool   // it came from another queue
-	returned          bool   // another shard rejected it, or a release undid its delivery
+	returned          bool   // a release undid its delivery, or another shard rejected it; but see outboxEntry.staysNew
 	source            string // ARN of the source queue, if it is a dead letter
 	deliverFirst      bool   // its dead-letter queue rejected it, so it is delivered once more
 	sequenceFloor     string // the greatest sequence number when it was sent

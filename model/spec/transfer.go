@@ -50,6 +50,7 @@ type outboxEntry struct {
 	target       string
 	serial       int       // in start order
 	deliverFirst bool      // if the message returns, it is delivered once before it moves again
+	staysNew     bool      // if the message returns, it is not a redelivery
 	task         *moveTask // nil if a redrive policy moves it
 	purged       bool      // the source queue was purged during the transfer
 	first        int       // first number of the Accept that carried it; earlier transfers were settled by then
@@ -66,6 +67,7 @@ func (s *Spec) outbox(to uint32) *outbox {
 }
 
 func (s *Spec) startTransfer(p *outboxEntry) {
+	p.staysNew = s.format >= formatReturnAsNew && p.message.queue.fifo == nil && !p.message.isRedelivery()
 	s.remove(p.message, redriven)
 	h := s.outbox(s.shardFor(p.target))
 	p.serial, h.entries = s.serials, append(h.entries, p)
@@ -235,7 +237,7 @@ func (s *Spec) returnMessage(p *outboxEntry) {
 		m.queue.happened.Expired++
 		return
 	}
-	m.fate, m.current, m.returned, m.deliverFirst = stored, nil, true, p.deliverFirst
+	m.fate, m.current, m.returned, m.deliverFirst = stored, nil, !p.staysNew, p.deliverFirst
 	s.hide(m, s.now)
 	i, _ := slices.BinarySearchFunc(m.queue.messages, m, func(a, b *message) int { return cmp.Compare(a.position, b.position) })
 	s.grow(m)

@@ -165,6 +165,8 @@ const (
 	FormatDueSteps = Format7
 	// FormatRetryLine makes the redeliveries of a standard queue alternate with its new messages.
 	FormatRetryLine = Format7
+	// FormatReturnAsNew keeps a new message of a standard queue among the new ones when another shard rejects its transfer.
+	FormatReturnAsNew = Format7
 	// FormatDeliveryLimits adds a queue's delivery rate and in-flight limit, and makes the retry backoff a state of its own.
 	FormatDeliveryLimits = Format7
 )

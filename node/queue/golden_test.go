@@ -151,7 +151,7 @@ func goldenRecords() []codec.Record {
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
 	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}, &outboxes{fanOut: FanOut{Dropped: 1}, droppedAt: goldenSent}},
 		goldenRefusalRecords(), []codec.Record{&Reprieve{goldenSent, goldenSent + 1, 300, false}, goldenSavedSends(), countsRecord{imported}},
-		[]codec.Record{countsRecord{retrying}}, goldenLimitRecords())
+		[]codec.Record{countsRecord{retrying}}, goldenLimitRecords(), []codec.Record{&outboxEntry{isNew: true, Transfer: goldenMove()}})
 }
 
 func goldenLimitRecords() []codec.Record {

@@ -82,13 +82,16 @@ type outboxEntry struct {
 	origin  ID     // the source queue
 	ordinal uint64
 	bounced bool   // see state.stays
+	isNew   bool   // its standard queue has never delivered it; false before codec.FormatReturnAsNew
 	task    uint64 // number of the move task; 0 if there is none
 	Transfer
 }
 
 // Code implements codec.Record.
 func (o *outboxEntry) Code(c *codec.Coder) {
-	c.Format(1)
+	if isNew := c.Extension(codec.FormatReturnAsNew, o.isNew); c.Reading() {
+		o.isNew = isNew
+	}
 	c.Uint(&o.serial)
 	c.Uint((*uint64)(&o.origin))
 	c.Uint(&o.ordinal)
@@ -103,6 +106,7 @@ func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 	m.probe(ProbeTransferStarted)
 	o.serial, o.origin, o.ordinal = m.outboxes.transfers, q.id, s.ordinal
 	o.Source, o.first, o.receives = q.name, s.first, s.receives
+	o.isNew = s.token == 0 && !q.isFIFO && m.format >= codec.FormatReturnAsNew
 	m.erase(q, s)
 	switch {
 	case !q.isFIFO:
@@ -320,9 +324,11 @@ func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 		q.setOldest(o.ordinal, &r.header)
 	}
 	s := &state{ordinal: o.ordinal, group: r.group, first: o.first, receives: o.receives, bounced: o.bounced}
-	if m.format < codec.FormatDerivedIDs {
+	switch {
+	case o.isNew: // a token would make it a redelivery, which later messages can overtake
+	case m.format < codec.FormatDerivedIDs:
 		s.token = m.random.Uint64()
-	} else {
+	default:
 		s.token = m.newToken(o.ordinal)
 	}
 	m.writeMessage(q, o.ordinal, r)
