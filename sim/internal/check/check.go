@@ -90,7 +90,7 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	checkRefusals(env, r.Sizes, r.FanOut)
 	checkCommitIndex(env, r.Log, r.Members)
 	checkGates(env)
-	checkTiming(env)
+	checkTiming(env, r.Log)
 	checkHardState(env)
 	checkEntryWork(env, r.Log)
 	checkRollbacks(env)

@@ -14,11 +14,11 @@ import (
 // after it was sent and before it is settled, so the two logs bound the offset between their times.
 type timing struct {
 	accepted map[route]*model.Commit // the first Accept of the batch that is not settled yet
-	trips    map[route][]roundTrip   // the latest ones of the source's current leader
+	trips    map[route][]roundTrip   // the latest ones of the source's current term
 }
 
 type roundTrip struct {
-	settled     model.Position
+	term        uint64    // of the settlement
 	least, most wire.Time // bounds on the offset
 }
 
@@ -29,7 +29,7 @@ const (
 	offsetTolerance = wire.Time(10)
 )
 
-func checkTiming(env *env) {
+func checkTiming(env *env, log *Log) {
 	t := &timing{map[route]*model.Commit{}, map[route][]roundTrip{}}
 	env.on.RolledBack.Subscribe(func(event.Rollback) { clear(t.accepted) })
 	env.on.Committed.Subscribe(func(e event.Command) {
@@ -45,21 +45,24 @@ func checkTiming(env *env) {
 			}
 		case *model.Settle:
 			if r := (route{uint32(e.Shard), req.To}); req.Deliveries && t.accepted[r] != nil {
-				t.check(r, t.accepted[r], req, e.Commit.At)
+				if terms := log.Terms[e.Shard]; e.At.Index < uint64(len(terms)) { // a forked replica reports no terms
+					t.check(r, t.accepted[r], req, e.Commit.At, terms[e.At.Index])
+				}
 				delete(t.accepted, r)
 			}
 		}
 	})
 }
 
-func (t *timing) check(r route, c *model.Commit, settle *model.Settle, at model.Position) {
+func (t *timing) check(r route, c *model.Commit, settle *model.Settle, at model.Position, term uint64) {
 	accept, trips := c.Request.(*model.Accept), t.trips[r]
-	isOtherLeader := func(p roundTrip) bool { return p.settled.Proposer != at.Proposer || p.settled.Boot != at.Boot }
-	if accept.First != settle.First || slices.ContainsFunc(trips, isOtherLeader) {
+	// A node that leads again may settle a batch that the leader in between has sent.
+	isOtherTerm := func(p roundTrip) bool { return p.term != term }
+	if accept.First != settle.First || slices.ContainsFunc(trips, isOtherTerm) {
 		delete(t.trips, r)
 		return
 	}
-	trips = append(trips[max(0, len(trips)+1-tripsToLearn):], roundTrip{at, c.At.Time - at.Time, c.At.Time - accept.Sent})
+	trips = append(trips[max(0, len(trips)+1-tripsToLearn):], roundTrip{term, c.At.Time - at.Time, c.At.Time - accept.Sent})
 	least, most := trips[0].least, trips[0].most
 	for _, p := range trips {
 		least, most = min(least, p.least), max(most, p.most)
