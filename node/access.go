@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/settings"
 	"sqsd/wire"
 )
 
@@ -40,13 +41,20 @@ func (s *service) authorizeDelivery(topic, queueName string) bool {
 	return s.cfg.AcceptDenied
 }
 
-// doubtsDeliveries reports whether the fate of a topic's copy depends on an access mode that may be outdated. Delivering it and dropping it
-// are both irreversible, so it must wait in its outbox.
-func (s *service) doubtsDeliveries(c *queue.AcceptCommand) bool {
+// postponeDoubtfulDeliveries rejects the waiting commands with a copy whose fate depends on an access mode that may be outdated, and
+// reports whether there were any. Delivering the copy and dropping it are both irreversible, so it stays in its outbox.
+func (s *service) postponeDoubtfulDeliveries() bool {
 	if s.settings == nil || !s.settings.MayMissEnforcement() {
 		return false
 	}
-	return slices.ContainsFunc(c.Transfers, func(t queue.Transfer) bool {
+	reject := func(q operation) { s.finish(q.base(), Result{Err: settings.Unavailable(settings.ErrModeInDoubt)}) }
+	return s.dropWaiting(s.hasDeniedDelivery, reject)
+}
+
+// hasDeniedDelivery reports whether a command has a copy that its queue's policy denies, whatever the access mode.
+func (s *service) hasDeniedDelivery(c pending) bool {
+	accept := c.deliveries()
+	return accept != nil && slices.ContainsFunc(accept.Transfers, func(t queue.Transfer) bool {
 		_, exists := s.machine.Lookup(t.Target)
 		return exists && t.Reason == queue.Delivery && !s.cfg.Settings.AllowsDelivery(t.Source, t.Target, s.machine.Policy(wire.Queue(t.Target)))
 	})

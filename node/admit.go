@@ -3,7 +3,6 @@ package node
 import (
 	"sqsd/node/codec"
 	"sqsd/node/queue"
-	"sqsd/node/settings"
 	"sqsd/wire"
 )
 
@@ -23,9 +22,6 @@ func (s *service) admit(req wire.Request) *wire.Error {
 		}
 		if id := s.nodeWithoutSpace(); id != 0 && req.HasDeliveries() { // rejected deliveries stay in their outbox
 			return wire.ReasonLowDiskSpace.Err(id)
-		}
-		if s.doubtsDeliveries(req) {
-			return settings.Unavailable(settings.ErrModeInDoubt)
 		}
 	}
 	return nil

@@ -93,7 +93,7 @@ func (s *service) announceLeader(to MemberID) {
 	}
 }
 
-// drop implements holder.
+// drop asks the leader to cancel the call. Its response may already be on its way, so the call is remembered for one more timeout.
 func (f *sentCall) drop(s *service) {
 	f.until = s.elapsed() + s.cfg.CallTimeout
 	s.send(f.to, newFrame(frameCancel, &cancelFrame{s.boot, f.id}))

@@ -151,6 +151,9 @@ func (s *service) propose() bool {
 	if s.dropWaiting(func(c pending) bool { return s.retryResponse(c.q.base()) != nil }, s.finishRetry) {
 		return true
 	}
+	if s.postponeDoubtfulDeliveries() {
+		return true
+	}
 	s.anticipate()
 	n, size := 0, 0
 	for n < len(p.waiting) && (n == 0 || size+s.weight(&p.waiting[n]) <= s.cfg.MaxEntryBytes) {

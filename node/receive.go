@@ -80,7 +80,7 @@ func (s *service) mayWait(q *receive) bool {
 	return ok && s.elapsed() < q.end
 }
 
-// drop implements holder.
+// drop ends a long poll at once, so that it takes no message for a client that has gone.
 func (q *receive) drop(s *service) {
 	q.canceled = true
 	if q.heapIndex >= 0 {

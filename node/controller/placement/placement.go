@@ -2,7 +2,7 @@
 // single change; the caller makes that change, observes the cluster and asks again. No plan is stored, so an interrupted or concurrent
 // rebalance does no harm.
 //
-// A new replica is always added and promoted before the one that it replaces is removed.
+// It removes a replica only after its replacement has been promoted. The controller removes a rebuilt node's former ID earlier.
 package placement
 
 import (
