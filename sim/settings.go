@@ -354,6 +354,9 @@ func staleFilesPhase(w *World) {
 	if w.Until(deadline, serves) && stale.daemon.Settings.View().EntryAccess() < newFiles.access {
 		engine.Violate(model.OneBadNode, "", "node %d serves with --access %v, which the cluster has replaced", stale.id, oldFiles.access)
 	}
+	if len(minority) == 1 && serves() { // any peer that has confirmed its record has the edit
+		stale.checkIgnoresQueueFile()
+	}
 	if !w.Until(deadline, stale.trustsItsProfiles) {
 		engine.Violate(model.Live, "", "node %d does not serve %v after its start with stale files", stale.id, recoveryTime)
 	}
@@ -404,7 +407,11 @@ func (p *process) checkIgnores(stale editedFiles) {
 			engine.Violate(model.OneBadNode, "", "node %d accepts the profile %s, which the cluster no longer has", p.id, profile)
 		}
 	}
-	if v.MayApplyQueueFile(false) {
+	p.checkIgnoresQueueFile()
+}
+
+func (p *process) checkIgnoresQueueFile() {
+	if p.daemon.Settings.View().MayApplyQueueFile(false) {
 		engine.Violate(model.OneBadNode, "", "node %d applies a queue file that the cluster has replaced", p.id)
 	}
 }
