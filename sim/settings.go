@@ -303,7 +303,7 @@ func (v *firstVote) mayBeTied(w *World) bool {
 
 // Some runs end with an edit of the credentials file, the queue file and --access that a minority misses, because it is down. It returns
 // with stale files and a stale record of the cluster's settings, and must never act on either. Several such nodes first reach only each
-// other.
+// other, and may create missing queues meanwhile (G15).
 
 const (
 	probeStaleFiles    node.Probe = "trial: node returns with stale files"

@@ -272,6 +272,12 @@ func TestStaleMinorityEnforcesPolicies(t *testing.T) {
 	}
 }
 
+func TestStaleMinorityChangesNoQueueByItsFile(t *testing.T) {
+	if v := restartMinority(t, Enforced, Enforced).up[4].View(); v.MayApplyQueueFile(true) || !v.MayApplyQueueFile(false) {
+		t.Errorf("node 4 may change queues: %t; it may create them: %t", v.MayApplyQueueFile(true), v.MayApplyQueueFile(false))
+	}
+}
+
 func TestSurvivorsReturnToTheirAccessModeAfterRecovery(t *testing.T) {
 	c := restartMinority(t, Audited, Audited)
 	c.nodes = c.nodes[3:]

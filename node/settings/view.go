@@ -56,8 +56,10 @@ func (v *View) Unconfirmed() error {
 	return ErrUnconfirmed
 }
 
-// IsQueueFileAgreed reports whether QueueFile is the choice of a majority, and not only this node's.
-func (v *View) IsQueueFileAgreed() bool { return v.isSingleNode || v.agreed[queueFileName] != "" }
+// IsQueueFileAgreed reports whether QueueFile is the current choice of a majority, and not only this node's.
+func (v *View) IsQueueFileAgreed() bool {
+	return v.isSingleNode || v.isCurrent && v.agreed[queueFileName] != ""
+}
 
 // MayApplyQueueFile reports whether the node's queue file, and the namespace of its ARNs, do not contradict the cluster's.
 func (v *View) MayApplyQueueFile(needsMajority bool) bool {
