@@ -7,7 +7,7 @@ func (a *Authorizer) DeliveryRules(maxQueueBytes uint64) delivery.Rules {
 	rules := delivery.Rules{Policies: a.cfg().Policies, MaxQueueBytes: maxQueueBytes}
 	switch {
 	case a.cfg().Unsigned || a.cfg().Mode == Off:
-	case a.cfg().Mode == Enforce:
+	case a.cfg().Mode == Enforce && !a.cfg().inDoubt: // in doubt, a denied copy waits and is not refused
 		rules.Enforcement = delivery.Enforced
 	default:
 		rules.Enforcement = delivery.Possible

@@ -83,14 +83,16 @@ var checks = []check{
 		return found
 	}},
 	{InMinority, "run sqsd status on the other machines before you change anything", true, problems(health.Minority)},
-	{NodesUnreachable, "restart them, or replace lost nodes once the shards have a quorum: see sqsd members", true, unreachable},
+	{NodesUnreachable, "restart them, or replace lost nodes once the shards have a quorum; " +
+		"sqsd members remove drops a node that is already replaced", true, unreachable},
 	{"shards wait because the clocks of the reachable nodes disagree", "correct the wrong clock, or start a node that is down", true,
 		nodes(func(r *admin.Report) string {
 			return when(r.ClockDispute > 0, "by %v", time.Duration(r.ClockDispute)*time.Second)
 		})},
 	{"a node cannot confirm the time", "correct the wrong clock, or start a node that is down", true,
 		nodes(func(r *admin.Report) string { return when(r.AwaitsTime && r.ClockDispute == 0, "it rejects requests") })},
-	{"a node withholds access that may be revoked", "start or reconnect nodes until it reaches half of them", true,
+	{"a node withholds access that may be revoked",
+		"start or reconnect nodes until it reaches half of them; until then, messages from topics can wait too", true,
 		nodes(func(r *admin.Report) string {
 			return when(r.AwaitsRevocations, "it may have missed a change of --credentials or --access")
 		})},
@@ -267,7 +269,7 @@ var checks = []check{
 			return when(q.MaxBytes > 0 && q.Bytes >= q.MaxBytes, "%s%s", Size(q.Bytes), cmp.Or(resume, blocker(q)))
 		})},
 	{"messages from topics are not reaching their queues",
-		"restore the shards that are unavailable or low on disk space: the messages then arrive", true, stalledDeliveries},
+		"start the nodes that are down, and free disk space where it is low: the messages then arrive", true, stalledDeliveries},
 	{"a queue refuses every message of a topic", refusalAdvice, false, refusals(delivery.Always)},
 	{"a queue will refuse every message of a topic once policies are enforced", refusalAdvice, false, refusals(delivery.IfEnforced)},
 	{"a queue refuses the largest messages of a topic", refusalAdvice, false, refusals(delivery.IfLarge)},
