@@ -132,14 +132,7 @@ func TestTwoRestartedNodesOfFiveRejectFileKeysUntilAThirdReturns(t *testing.T) {
 
 func TestTwoRestartedNodesOfFiveServeOnlyWhatPoliciesAllow(t *testing.T) {
 	skipIfShort(t)
-	m := newMembership(t, 5)
-	boot := func(id int) *process {
-		return start(t, m.BootstrapArgs(id, 5, "--access", "log", "--shards", "1", "--replicas", "3", "--admin-listen", "127.0.0.1:0")...)
-	}
-	nodes := []*process{boot(1), boot(2), boot(3), boot(4), boot(5)}
-	for _, p := range nodes {
-		p.waitReady(t)
-	}
+	nodes, boot := startFiveInLogMode(t)
 	nodes[0].users(t, "user add shop")
 	nodes[0].users(t, "user policy shop producer")
 	key := nodes[0].makeKey(t, "key create shop")
@@ -154,6 +147,20 @@ func TestTwoRestartedNodesOfFiveServeOnlyWhatPoliciesAllow(t *testing.T) {
 	purge := &sqs.PurgeQueueInput{QueueUrl: queue}
 	_, err := first.as(key.AccessKeyId, key.SecretAccessKey, "", oneAttempt).PurgeQueue(t.Context(), purge)
 	wantParts(t, fmt.Sprint(err), "503", "cannot tell whether the cluster enforces policies")
+}
+
+// startFiveInLogMode starts five nodes with --access log and one shard of three replicas. boot starts one of them again.
+func startFiveInLogMode(t *testing.T) (nodes []*process, boot func(id int) *process) {
+	t.Helper()
+	m := newMembership(t, 5)
+	boot = func(id int) *process {
+		return start(t, m.BootstrapArgs(id, 5, "--access", "log", "--shards", "1", "--replicas", "3", "--admin-listen", "127.0.0.1:0")...)
+	}
+	nodes = []*process{boot(1), boot(2), boot(3), boot(4), boot(5)}
+	for _, p := range nodes {
+		p.waitReady(t)
+	}
+	return nodes, boot
 }
 
 // threeVoters waits until the only shard has three voters, and returns them.
@@ -174,14 +181,7 @@ func (p *process) threeVoters(t *testing.T) (ids [3]int) {
 
 func TestTwoRestartedNodesOfFivePostponeCopiesThatPoliciesDeny(t *testing.T) {
 	skipIfShort(t)
-	m := newMembership(t, 5)
-	boot := func(id int) *process {
-		return start(t, m.BootstrapArgs(id, 5, "--access", "log", "--shards", "1", "--replicas", "3", "--admin-listen", "127.0.0.1:0")...)
-	}
-	nodes := []*process{boot(1), boot(2), boot(3), boot(4), boot(5)}
-	for _, p := range nodes {
-		p.waitReady(t)
-	}
+	nodes, boot := startFiveInLogMode(t)
 	nodes[0].users(t, "user add owner")
 	nodes[0].users(t, "user policy owner admin")
 	key, holders := nodes[0].makeKey(t, "key create owner"), nodes[0].threeVoters(t)
