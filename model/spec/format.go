@@ -12,6 +12,7 @@ const (
 	formatRedriveAllowCheck     = 2 // the RedriveAllowPolicy is checked for every dead letter
 	formatOriginalSentTime      = 2 // a FIFO dead letter keeps its SentTimestamp
 	formatExpiredDeadLetters    = 2 // a dead letter that arrives past its retention period counts as expired
+	formatTaskCursor            = 2 // a step of a move task examines a bounded number of messages
 	formatTaskAwaitsInFlight    = 2 // a move task counts in-flight messages and waits for them
 	formatTaskGroupTransfers    = 2 // a move task may have several messages of one FIFO group in transfer
 

@@ -208,6 +208,7 @@ func (s *Spec) endDelays(q *queueState, limit int) (n int) {
 	for _, m := range q.messages {
 		if m.delayed && n < limit && m.delayEnds() <= s.now {
 			m.delayed, m.visibleAt = false, m.delayEnds()
+			m.rescan()
 			n++
 		}
 	}

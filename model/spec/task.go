@@ -14,6 +14,8 @@ const (
 	maxPending = 1000
 	// maxStepBytes limits the total body size that a task moves in one step. The last message may exceed it.
 	maxStepBytes = 4 << 20
+	// maxStepScan is the number of examined messages after which a step ends at the first one that it cannot move.
+	maxStepScan = 2000
 	// maxTasks is how many tasks a queue remembers.
 	maxTasks = wire.MaxMoveTaskResults
 )
@@ -31,6 +33,7 @@ type moveTask struct {
 	handle  string // empty until observed
 	started wire.Time
 	last    uint64 // position of the last message that the task may move
+	cursor  uint64 // position at which the next step starts
 	toMove  int    // number of messages to move
 	status  string
 	failure string    // failure reason; an active task fails once its transfers are settled
@@ -76,35 +79,79 @@ func (t *moveTask) due() wire.Time {
 	return t.step
 }
 
-// stepTask runs one step of a task, which moves the oldest messages up to the rate limit. The server also ends a step after skipping 2,000
-// messages, but no simulated queue is that long.
+// stepTask runs one step of a task, which moves the oldest messages up to the rate limit.
 func (s *Spec) stepTask(q *queueState, t *moveTask) (attempts int) {
 	count, _ := t.rateLimit()
 	t.later(s.now)
-	for size := 0; ; attempts++ {
+	far := s.beyondScan(q, t)
+	for size := 0; t.canStep(); attempts++ {
 		m := s.taskNext(q, t)
-		if m == nil || attempts == count || size >= maxStepBytes {
-			return attempts
+		if len(far) > 0 && m == far[0] {
+			far = far[1:]
+		} else if len(far) > 0 && (m == nil || m.position > far[0].position) {
+			t.cursor = far[0].position
+			break
+		}
+		if m == nil {
+			s.endScan(q, t)
+			break
+		}
+		if t.cursor = m.position; attempts == count || size >= maxStepBytes {
+			break
 		}
 		size += len(m.content.MessageBody)
 		s.redrive(m, t)
 	}
+	return attempts
 }
 
-// taskNext returns the next message to move. If there is none, it returns nil, and the task either completes or waits for transfers or
-// in-flight messages. In format 1, a task does not wait for in-flight messages.
-func (s *Spec) taskNext(q *queueState, t *moveTask) *message {
-	if !t.canStep() {
+// beyondScan returns the messages that the next step cannot skip. A step examines none if nothing is receivable or in transfer.
+func (s *Spec) beyondScan(q *queueState, t *moveTask) []*message {
+	if s.format < formatTaskCursor || len(q.messages) <= maxStepScan || t.pending == 0 && len(q.movable(s.now)) == 0 {
 		return nil
 	}
-	available := q.available(s.now)
-	if q.fifo != nil {
-		available = firstOf(q.open(s.now))
-		slices.SortFunc(available, func(a, b *message) int { return cmp.Compare(a.position, b.position) })
+	ahead := slices.DeleteFunc(slices.Clone(q.messages), func(m *message) bool { return m.position < t.cursor || !t.mayMove(m) })
+	return ahead[min(len(ahead), maxStepScan):]
+}
+
+// rewindTask moves the active task's cursor back to a skipped message that has become movable.
+func (s *Spec) rewindTask(q *queueState) {
+	if t := q.active(); t != nil && len(q.messages) > 0 && q.messages[0].position < t.cursor {
+		if movable := q.movable(s.now); len(movable) > 0 {
+			movable[0].rescan()
+		}
 	}
-	if i := slices.IndexFunc(available, t.mayMove); i >= 0 {
-		return available[i]
+}
+
+// rescan makes the active task examine a message again. It does so for any that becomes visible, even in a blocked group.
+func (m *message) rescan() {
+	if t := m.queue.active(); t != nil {
+		t.cursor = min(t.cursor, m.position)
 	}
+}
+
+// movable returns the messages that a task could take now, in send order.
+func (q *queueState) movable(now wire.Time) []*message {
+	if q.fifo == nil {
+		return q.available(now)
+	}
+	heads := firstOf(q.open(now))
+	slices.SortFunc(heads, func(a, b *message) int { return cmp.Compare(a.position, b.position) })
+	return heads
+}
+
+// taskNext returns the next message to move, or nil.
+func (s *Spec) taskNext(q *queueState, t *moveTask) *message {
+	movable := q.movable(s.now)
+	if i := slices.IndexFunc(movable, t.mayMove); i >= 0 {
+		return movable[i]
+	}
+	return nil
+}
+
+// endScan completes a task that has nothing to move, unless it must wait for transfers or, from format 2, for in-flight messages.
+func (s *Spec) endScan(q *queueState, t *moveTask) {
+	t.cursor = t.last + 1
 	switch {
 	case t.pending > 0:
 		t.waits = true
@@ -114,7 +161,6 @@ func (s *Spec) taskNext(q *queueState, t *moveTask) *message {
 	default:
 		t.status = wire.MoveTaskCompleted
 	}
-	return nil
 }
 
 func (m *message) isInFlight(now wire.Time) bool { return m.wasTaken() && now < m.hiddenUntil() }

@@ -184,3 +184,19 @@ func TestMoveTaskTransfersFIFOGroup(t *testing.T) {
 		t.Errorf("a read should have found %s, although others of its group are on their way", m.id)
 	}
 }
+
+func TestTaskStepSkipsBoundedNumberOfMessages(t *testing.T) {
+	for _, c := range []struct{ hidden, steps int }{{maxStepScan, 1}, {maxStepScan + 1, 2}, {2*maxStepScan + 1, 3}} {
+		s, q := &Spec{format: formatTaskCursor}, &queueState{}
+		for i := range c.hidden + 1 {
+			q.messages = append(q.messages, &message{queue: q, position: uint64(i), visibleAt: never, content: &wire.NewMessage{}})
+		}
+		q.messages[c.hidden].visibleAt = 0 // it has no source, so the task fails on reaching it
+		task := &moveTask{request: &wire.StartMessageMoveTaskRequest{}, last: uint64(c.hidden), status: wire.MoveTaskRunning}
+		for step := 1; step <= c.steps; step++ {
+			if s.stepTask(q, task); (task.failure == noSource) != (step == c.steps) {
+				t.Errorf("behind %d hidden messages, the task is %s after step %d", c.hidden, task.status, step)
+			}
+		}
+	}
+}

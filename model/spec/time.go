@@ -82,6 +82,7 @@ func (s *Spec) hide(m *message, until wire.Time) {
 func (s *Spec) reveal(m *message) {
 	m.visibleAt, m.backoffState = min(m.visibleAt, s.now), backoffState{}
 	m.hidden, m.isRetry = false, s.format >= formatRetryLine && m.queue.fifo == nil && m.isRedelivery()
+	m.rescan()
 }
 
 // explainLimit returns a violation if a receive returned too few messages because expired messages still counted as in flight,

@@ -71,6 +71,7 @@ func (q *queueState) takeTurn(open []*message) int {
 
 // noteWaiting must be called whenever the set of receivable messages changes.
 func (s *Spec) noteWaiting(q *queueState) {
+	s.rewindTask(q)
 	switch {
 	case !q.takesTurns:
 	case q.fifo != nil:
