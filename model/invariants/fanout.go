@@ -187,12 +187,28 @@ func (s *index) copiesOutOfOrder(b *subscriber) *model.Violation {
 				if wire.IsFIFO(q.name) {
 					return v // a message in flight blocks its group
 				}
+				if s.mayBeInRejectedMove(earlier, later.receipts[0].op) {
+					continue
+				}
 				overtaken = append(overtaken, anomaly{model.Span{From: earlier.send.Call, To: later.receipts[0].op.Return}, v})
 				break
 			}
 		}
 	}
 	return q.unexplained(overtaken)
+}
+
+// mayBeInRejectedMove reports whether a move task may have had a copy in transfer during a receive, to a missing queue that returned it.
+// A task moves only messages that precede its start, and needs a destination for those that are not dead letters.
+func (s *index) mayBeInRejectedMove(m *seenMessage, receive *model.Operation) bool {
+	return slices.ContainsFunc(s.h.Operations, func(o model.Operation) bool {
+		task, ok := o.Request.(*wire.StartMessageMoveTaskRequest)
+		if !ok || task.Source != m.queue || task.Destination == "" || outcomeOf(&o) == Rejected {
+			return false
+		}
+		to, untilReturned := s.byQueue[task.Destination], &model.Operation{Call: o.Call, Return: m.receipts[0].op.Return}
+		return m.send.Call <= o.End() && o.Call <= receive.Return && (to == nil || !to.existsFor(untilReturned))
+	})
 }
 
 // isDirect reports whether a queue's copy of a message cannot be a dead letter of any subscription.

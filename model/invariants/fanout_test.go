@@ -72,6 +72,25 @@ func TestReorderedCopiesRequireLostReceive(t *testing.T) {
 	})
 }
 
+func TestCopyIsOvertakenDuringRejectedMove(t *testing.T) {
+	// "a" is published at second 2, and "b" overtakes it at second 10. A subscription to another topic makes q a dead-letter queue.
+	moved := func(name string, violates model.Guarantee, started, deleted float64) Case {
+		c := fanOutCase(name, "", violates, "b", "a")
+		subscribe := &wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: "u"}, Endpoint: ARN("p")}
+		subscribe.Attributes = Pairs(wire.AttrRedrivePolicy, `{"deadLetterTargetArn":"`+ARN("q")+`"}`)
+		c.Calls = append(c.Calls, Completed(0, 0.1, Created("p")), Completed(0, 0.1, Exchange{Req: &wire.CreateTopicRequest{Name: "u"}}.OK()),
+			Completed(1, 1.1, Exchange{Req: subscribe}.Result(&wire.SubscribeResponse{ID: "other"})),
+			Completed(started, started+0.1, task("q", "p").Task("1")), Completed(deleted, deleted+0.1, DeleteQueue("p").OK()))
+		return c
+	}
+	runCases(t, []Case{
+		moved("destination deleted", "", 9, 9.5),
+		moved("destination deleted too late", model.FanOut, 9, 12),
+		moved("task started before the Publish", model.FanOut, 1.5, 9.5),
+		moved("task started after the receive", model.FanOut, 10.5, 10.7),
+	})
+}
+
 func TestRejectedCopyIsDeadLetteredAndRedriven(t *testing.T) {
 	const allow = `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage"}]}`
 	redrive := Completed(5, 5.1, Exchange{Req: &wire.StartMessageMoveTaskRequest{Source: "dead"}}.Task("1"))
