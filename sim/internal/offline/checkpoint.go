@@ -89,10 +89,11 @@ type shardContent struct {
 	messages map[string][]wire.PeekedMessage // by queue
 	sends    []queue.BackupSend
 	tasks    []wire.MoveTaskResult
+	now      wire.Time
 }
 
 func contentOf(m *queue.Machine) shardContent {
-	c := shardContent{messages: map[string][]wire.PeekedMessage{}, tasks: m.MoveTasks()}
+	c := shardContent{messages: map[string][]wire.PeekedMessage{}, tasks: m.MoveTasks(), now: m.Now()}
 	m.BackupQueues(func(q queue.BackupQueue) { c.queues = append(c.queues, q) })
 	m.BackupTopics(func(t *queue.BackupTopic) { c.topics = append(c.topics, *t) })
 	addSend := func(s *queue.BackupSend) bool { c.sends = append(c.sends, *s); return true }
@@ -268,11 +269,26 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 		if want[i].State == wire.Visible && c.hasCurrentDelay(q, got) {
 			got.State, got.Until = wire.Visible, 0
 		}
+		if got.State == wire.Visible {
+			want[i] = endOverdueTimeout(q.Name, want[i], c.want.now)
+		}
 		if !c.lost.hasAny(timeKeys+namespaceKeys) && !c.lost.has(messageStateKeys, position(got), nil) && !reflect.DeepEqual(got, want[i]) {
 			return fmt.Errorf("has the message %.20q, whose %w", got.Message.Body, model.Compare("", got, want[i]))
 		}
 	}
 	return nil
+}
+
+// endOverdueTimeout returns a message as it is once its queue has caught up ("Many messages due at once" in docs/clocks.md). A repair that
+// rebuilds the queue does not wait for that step.
+func endOverdueTimeout(queue string, m wire.PeekedMessage, now wire.Time) wire.PeekedMessage {
+	if m.State == wire.InFlight && m.Until <= now {
+		m.State, m.Until, m.InBackoff = wire.Visible, 0, false
+		if wire.IsFIFO(queue) {
+			m.Message.ReceiptHandle = ""
+		}
+	}
+	return m
 }
 
 // hasCurrentDelay reports whether a FIFO queue's DelaySeconds hides a message, as it may after a repair (docs/corruption.md). The delay
