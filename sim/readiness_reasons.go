@@ -43,6 +43,8 @@ type readyRecord struct {
 	groups [groupIDs]struct {
 		led   bool          // the replica is a member and knows a leader
 		since time.Duration // when that last changed
+
+		isMember bool // unlike member.status, it is set before the replica first advances
 	}
 	startRecord
 
@@ -57,6 +59,9 @@ func checkReasons(w *World) {
 	w.on.Started.Subscribe(func(e event.Start) {
 		all[e.Machine-1] = &readyRecord{process: w.machine(e.Machine), all: all, startRecord: newStartRecord(w), unreadyAt: w.Now()}
 	})
+	noteMember := func(e event.Progress) { all[e.Machine-1].groups[e.Shard].isMember = isMember(e.Status) }
+	w.on.ReplicaOpened.Subscribe(noteMember)
+	w.on.Advanced.Subscribe(noteMember)
 	w.on.Advanced.Subscribe(func(e event.Progress) {
 		r, s := all[e.Machine-1], e.Status
 		if g, led := &r.groups[e.Shard], s.Leader != 0 && isMember(s); led != g.led {
@@ -175,8 +180,8 @@ func (r *readyRecord) mayBeStarting() bool {
 }
 
 func (r *readyRecord) maySeekLeader() bool {
-	for group, m := range r.replicas {
-		if g := r.groups[group]; g.since >= r.began || !g.led && (isMember(&m.status) || !r.hasRunSince(r.began-checkEvery)) {
+	for group := range r.replicas {
+		if g := r.groups[group]; g.since >= r.began || !g.led && (g.isMember || !r.hasRunSince(r.began-checkEvery)) {
 			return r.mayBeStarting()
 		}
 	}
