@@ -111,6 +111,7 @@ type failedDeletion struct {
 func (f *failedDeletion) attempt(p *process) error {
 	switch now := p.world.Now(); {
 	case f.of != p:
+	case p.marker.EmptyQuarantine: // the disk was replaced, and this is the data of an abandoned bootstrap
 	case f.at == 0:
 		f.at = now
 		return disk.ErrNoSpace
