@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node/iam"
 	"sqsd/wire"
 )
@@ -68,5 +69,12 @@ func TestDenialIsRetryableWhileTheModeIsInDoubt(t *testing.T) {
 		if _, err := g.Do(t.Context(), req); err == nil || err.Reason() != wire.ReasonNodeSettings {
 			t.Errorf("%s: got %v", req.Action(), err)
 		}
+	}
+}
+
+// The copy waits, so a report that it was dropped would invite a duplicate.
+func TestDeniedCopyIsNotReportedAsDroppedWhileTheModeIsInDoubt(t *testing.T) {
+	if got := New(Config{Mode: Enforce, inDoubt: true}).DeliveryRules(0).Enforcement; got != delivery.Possible {
+		t.Errorf("enforcement is %v, want %v", got, delivery.Possible)
 	}
 }
