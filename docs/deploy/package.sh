@@ -62,7 +62,7 @@ build() { # directory
 package_archive() {
 	step "packaging the archive"
 	local dir=${binary%/*}
-	cp LICENSE README.md CHANGELOG.md "$dir"
+	cp -RL LICENSE README.md CHANGELOG.md docs "$dir"
 	[ "$os" = windows ] || cp docs/deploy/sqsd*.{service,timer} docs/deploy/sqsd.conf "$dir"
 	tar -C "$work" --owner=0 --group=0 -czf "$out/${dir##*/}.tar.gz" "${dir##*/}"
 	if [ "$os" = windows ]; then (cd "$work" && zip -qrX "$out/${dir##*/}.zip" "${dir##*/}"); fi
