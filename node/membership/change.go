@@ -40,8 +40,9 @@ func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID,
 		return r.removeKnown(ctx, id, report)
 	}
 	progress := func(_ node.ShardID, text string) { report(text) }
-	// Only the registry's home knows whether the node is leaving. Without a registry it rejects the request.
-	if change == undrain && r.cfg.Format >= codec.FormatRegistry {
+	// Only the registry's home knows whether the node is leaving. Without a registry it rejects the request. An old format
+	// rules out a registry only if this node has a replica: an emptied node can start with any format.
+	if change == undrain && (r.cfg.Format >= codec.FormatRegistry || r.mayHaveRegistry()) {
 		a, err := r.retry(ctx, request{Shard: home, Desired: stay, Node: id}, progress)
 		if err != nil && (a.State != rejected || r.mayHaveRegistry()) {
 			return err

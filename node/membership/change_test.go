@@ -1,12 +1,15 @@
 package membership
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/controller"
 )
 
@@ -58,6 +61,27 @@ func TestRemovalIsRecordedInConcurrentlyCreatedRegistry(t *testing.T) {
 		})
 		if got := r.Registry(); err != nil || !got.Is(3, controller.Removed) {
 			t.Errorf("error %v, and the registry is %+v", err, got)
+		}
+	})
+}
+
+func TestUndrainThroughEmptiedNodeWithOldFormatReachesRegistry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 3, 1)
+		time.Sleep(time.Minute)
+		if err := w.reconcilers[1].change(ctx, empty, 4, func(string) {}); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		emptied := w.reconcilers[4]
+		emptied.cfg.Format = codec.FormatRegistry - 1
+		if err := emptied.change(ctx, undrain, 4, func(string) {}); err != nil {
+			t.Fatal(err)
+		}
+		if rec := w.reconcilers[1].known(); !rec.Is(4, controller.Active) {
+			t.Errorf("the registry has %+v, want an active node", rec.Node(4))
 		}
 	})
 }
