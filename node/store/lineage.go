@@ -47,7 +47,11 @@ func ReadLineage(log, state disk.Reader, shard topology.ShardID, newest codec.Fo
 		err = l.readState(NewReadOnlyState(state, shard, meta.Generation), newest)
 	}
 	if isLost(err) {
-		if meta.Generation, err = OldestGeneration(shard, state); err == nil {
+		var first uint64
+		if hasMeta && meta.Index == 0 { // Log.Reset has discarded the earlier generations, but a crash can undo their deletion
+			first = meta.Generation
+		}
+		if meta.Generation, err = oldestGenerationFrom(shard, state, first); err == nil {
 			err = l.readState(NewReadOnlyState(state, shard, meta.Generation), newest)
 		}
 	}

@@ -52,3 +52,32 @@ func TestStateWithoutPositionHasNoLineage(t *testing.T) {
 		t.Errorf("got error %v", err)
 	}
 }
+
+func TestLineageOmitsOnlyStateThatAResetHasDiscarded(t *testing.T) {
+	for name, c := range map[string]struct {
+		meta        *LogMeta
+		generations []uint64 // generation g has applied entry 10*g
+		want        uint64
+	}{
+		"reset":                          {&LogMeta{Generation: 2}, []uint64{1}, 0},
+		"log has lost a later snapshot":  {&LogMeta{Generation: 2}, []uint64{3}, 30},
+		"state before and after a reset": {&LogMeta{Generation: 2}, []uint64{1, 3}, 30},
+		"new generation is lost":         {&LogMeta{Generation: 2, Index: 1, Term: 1}, []uint64{1}, 10},
+		"log is lost":                    {nil, []uint64{1}, 10},
+	} {
+		var logged, saved disk.Batch
+		if c.meta != nil {
+			logged.Set(metaKey(0), codec.Append(nil, c.meta))
+		}
+		for _, g := range c.generations {
+			saved.Set(appliedKey(0, g), codec.Append(nil, &Applied{Index: 10 * g, Term: 2, Format: codec.FormatTermHistory}))
+		}
+		log, state := memdisk.New(), memdisk.New()
+		if err := errors.Join(log.Write(&logged), state.Write(&saved)); err != nil {
+			t.Fatal(err)
+		}
+		if l, err := ReadLineage(log, state, 0, codec.NextFormat, true); err != nil || l.Index != c.want {
+			t.Errorf("%s: got entry %d and error %v, want entry %d", name, l.Index, err, c.want)
+		}
+	}
+}

@@ -269,7 +269,12 @@ func (s *State) ScanAll(visit func(key, value []byte) bool) error {
 // OldestGeneration returns the oldest generation of a shard's state, for when the log cannot name the current one. A newer generation may
 // be an incomplete snapshot.
 func OldestGeneration(shard topology.ShardID, state disk.Reader) (generation uint64, err error) {
-	lo := GenerationPrefix(shard, 0)
+	return oldestGenerationFrom(shard, state, 0)
+}
+
+// oldestGenerationFrom is like OldestGeneration, but skips the generations before first.
+func oldestGenerationFrom(shard topology.ShardID, state disk.Reader, first uint64) (generation uint64, err error) {
+	lo := GenerationPrefix(shard, first)
 	err = state.Scan(lo, GenerationPrefix(shard, ^uint64(0)), func(key, _ []byte) bool {
 		generation = binary.BigEndian.Uint64(key[len(lo)-8:])
 		return false
