@@ -85,3 +85,13 @@ func TestUndrainThroughEmptiedNodeWithOldFormatReachesRegistry(t *testing.T) {
 		}
 	})
 }
+
+func TestUndrainThroughNonMemberWorksBeforeTheRegistryFormat(t *testing.T) {
+	w := newWorld(t, 1)
+	w.shards[0].Voters = []node.NodeID{1, 2}
+	removed := w.reconcilers[3]
+	removed.cfg.Format = codec.FormatRegistry - 1
+	if err := removed.change(t.Context(), undrain, 2, func(string) {}); err != nil {
+		t.Error(err)
+	}
+}
