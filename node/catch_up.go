@@ -88,7 +88,9 @@ func (r *Replica) continueReplays() {
 	for _, id := range slices.Sorted(maps.Keys(r.catchUps)) {
 		t := &r.catchUps[id].throttle
 		if ack, _ := t.Held(); ack != nil && t.Release(r.elapsed(), r.appliedAfter(ack.GetIndex()).Bytes, r.quorumAwaits(id), r.cfg.Throttle) {
-			r.step(ack)
+			if !r.isStaleAck(id, ack) { // a snapshot may have ended while it was held
+				r.step(ack)
+			}
 		}
 	}
 }

@@ -166,6 +166,17 @@ func TestLateRejectionDoesNotRepeatASnapshot(t *testing.T) {
 	}
 }
 
+func TestHeldAcknowledgementDoesNotRepeatASnapshot(t *testing.T) {
+	a := newUninstalledSnapshot(t)
+	leader := a.leader()
+	leader.catchUps[3].throttle.Hold(&raftpb.Message{
+		Type: raftpb.MsgAppResp.Enum(), From: new(uint64(3)), To: new(uint64(1)), Term: new(leader.lead.term), Index: new(a.left + 1),
+	})
+	if leader.Advance(); leader.outgoingTo(3) != nil {
+		t.Error("the leader sends another snapshot")
+	}
+}
+
 func TestSnapshotIsRepeatedIfARestartPreventsItsInstallation(t *testing.T) {
 	a := newUninstalledSnapshot(t)
 	a.replicas[2].env.Disk.Log = a.replicas[2].env.Disk.Log.(stalledStore).Store
