@@ -16,7 +16,7 @@ const (
 	Format4 Format = 4 // release 0.3.0
 	Format5 Format = 5 // release 0.4.0
 	Format6 Format = 6 // release 0.5.0
-	Format7 Format = 7 // unreleased
+	Format7 Format = 7 // release 0.6.0
 
 	// OldestFormat is the oldest format that this binary reads.
 	OldestFormat = Format1
