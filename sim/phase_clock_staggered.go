@@ -23,20 +23,24 @@ func holdOlderData(r engine.Random) {
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
 	t.send()
 
+	newRegion := oneOf(r, region, "eu-north-1") // a change takes a log entry
 	for _, n := range t.nodes {
-		n.config.Format, n.config.HoldExpiry = node.NewestFormat, hold
+		n.config.Format, n.config.HoldExpiry, n.config.Region = node.NewestFormat, hold, newRegion
 		n.config.ClusterFormat = func() node.Format { return format } // this shard stores the node registry
 	}
 	late := t.nodes[2]
 	late.muted, late.config.Format = true, codec.FormatReprieve-1
+	if format < codec.FormatNamespace && r.Chance(50) { // its settings hold back the upgrade, instead of its release
+		late.config.Format, late.config.Region = node.NewestFormat, "eu-south-1"
+	}
 	t.now += oneOf(r, defaultRetention-hold/2, 7*day)
 	t.restartAll()
-	late.muted = r.Chance(50) // else it runs an older release, which may allow an upgrade that is still too old
+	late.muted = r.Chance(50) // else it may allow an upgrade that is still too old
 	t.run(3 * time.Second)
 	t.now += oneOf(r, 0, 2*hold)
 	t.run(time.Second)
 
-	late.muted, late.config.Format = false, node.NewestFormat
+	late.muted, late.config.Format, late.config.Region = false, node.NewestFormat, newRegion
 	late.start()
 	t.awaitLeader()
 	t.now += hold - 2*time.Minute
