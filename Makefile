@@ -15,6 +15,7 @@ GATE_FLAGS    ?=
 CHAOS_SEEDS   ?= 1000
 FUZZ_TIME     ?= 10s
 BENCH         ?=
+VOLUMES       ?=
 OVERLOAD      ?=
 BACKLOG       ?=
 SOAK          ?=
@@ -49,7 +50,7 @@ export RAPID_SEED ?= 1
 
 .PHONY: run help test test-long test-all test-helm race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
 .PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker worker-outage file-matrix backlog soak test-systemd
-.PHONY: test-platforms due gate test-processes release-check lint-windows release test-release
+.PHONY: test-platforms due gate test-processes release-check lint-windows release test-release bench-programs bench-volumes
 
 run: ## start a single-node server
 	go run ./cmd/sqsd
@@ -211,10 +212,20 @@ jepsen-long: ## faults on seven real nodes for JEPSEN_TIME, optionally with JEPS
 	@mkdir -p out
 	go test -count=1 -v -run 'TestLong$$' -timeout 0 -artifacts -outputdir "$(CURDIR)/out" ./jepsen -long $(JEPSEN_TIME) -seed $(JEPSEN_SEED) -bug '$(JEPSEN_BUG)'
 
-bench: ## benchmark against the null server and NATS, in 45 minutes; BENCH=--quick is a trial, BENCH='--out docs' updates docs/performance.md
+bench-programs:
 	go build -o bin/ ./cmd/sqsd ./cmd/sqsbench
 	go build -C cmd/sqsbench/natsload -o "$(CURDIR)/bin/" . github.com/nats-io/nats-server/v2
+
+bench: bench-programs ## benchmark against the null server and NATS, in 45 minutes; BENCH=--quick is a trial, BENCH='--out docs' updates docs/performance.md
 	./bin/sqsbench suite --rounds 7 --duration 2s --warmup 500ms $(BENCH)
+
+# With cgroup v2, the benchmark must be the only process in its cgroup.
+AS_ROOT    ?= $(if $(filter 0,$(shell id -u)),,sudo)
+OWN_CGROUP ?= $(if $(wildcard /sys/fs/cgroup/cgroup.controllers),systemd-run --quiet --scope -p Delegate=yes)
+
+bench-volumes: bench-programs ## three nodes and NATS on emulated cloud volumes; VOLUMES=-h lists the options; needs Linux and root
+	@mkdir -p out/volumes
+	$(AS_ROOT) $(OWN_CGROUP) ./bin/sqsbench volumes $(VOLUMES)
 
 fuzz: ## run every fuzz target for FUZZ_TIME
 	@for pkg in $$(go list ./...); do \

@@ -74,9 +74,14 @@ func (c *Client) DeleteQueue(queue string) error {
 // Send sends up to ten messages in one call and returns the ids of those that were accepted. An empty group is left out. The error is a
 // [*BatchFailure] if some were rejected.
 func (c *Client) Send(queue, group string, bodies []string) (ids []string, err error) {
+	return c.SendInGroups(queue, func() string { return group }, bodies)
+}
+
+// SendInGroups is like Send, but calls group for each message.
+func (c *Client) SendInGroups(queue string, group func() string, bodies []string) (ids []string, err error) {
 	entries := make([]entry, len(bodies))
 	for i, body := range bodies {
-		entries[i] = entry{MessageBody: body, MessageAttributes: c.Style.Attributes, MessageGroupID: group}
+		entries[i] = entry{MessageBody: body, MessageAttributes: c.Style.Attributes, MessageGroupID: group()}
 		if strings.HasSuffix(queue, ".fifo") {
 			entries[i].MessageDeduplicationID = strconv.FormatUint(rand.Uint64(), 36)
 		}

@@ -99,6 +99,8 @@ func (r *Report) speed(by Metric) float64 {
 func (r *Report) main() Latency {
 	op := opSend
 	switch {
+	case r.Mode == "drain":
+		op = opReceive
 	case r.Rate > 0 && r.Mode != "publish":
 		op = opDwell
 	case r.Mode == "loop":

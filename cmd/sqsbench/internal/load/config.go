@@ -25,6 +25,8 @@ type Config struct {
 	// MessageGroups is the number of message groups, used round-robin; 0 sends messages without one. If it equals Clients, each
 	// client has its own group.
 	MessageGroups int
+	// RandomGroups draws one of these groups for each message, instead of using one for a whole batch.
+	RandomGroups bool
 	// Mode is one of [Modes].
 	Mode string
 	// Clients is the number of connections. In cycle mode it counts the senders, and Consumers the receivers.
@@ -56,6 +58,8 @@ type Config struct {
 	Fresh bool
 	// ServerUsage, if not nil, returns the resources that the servers have used.
 	ServerUsage func() Usage
+	// OnError, if not nil, is called concurrently for every failed call, even one that ends after the deadline.
+	OnError func(error)
 	// Progress, if not nil, is called about every second with a status line.
 	Progress func(line string)
 }
@@ -69,6 +73,8 @@ func Default() Config {
 
 // check validates the configuration. Its errors name the flags of sqsbench.
 func (c *Config) check() error {
+	needsGroups := strings.HasSuffix(c.Queue, ".fifo") && c.Mode != "drain"
+	lacksGroups := needsGroups && c.MessageGroups == 0
 	switch {
 	case modes[c.Mode].workers == nil:
 		return fmt.Errorf("unknown mode %q; the modes are:\n%s", c.Mode, Modes())
@@ -78,7 +84,7 @@ func (c *Config) check() error {
 		return fmt.Errorf("-queue is empty")
 	case c.Queues < 1 || c.Queues > 1 && c.Mode == "cycle":
 		return fmt.Errorf("-queues is %d, want at least 1, and exactly 1 in cycle mode", c.Queues)
-	case c.MessageGroups < 0 || c.MessageGroups == 0 && strings.HasSuffix(c.Queue, ".fifo"):
+	case c.MessageGroups < 0 || lacksGroups:
 		return fmt.Errorf("-message-groups is %d, want 0 or more, and at least 1 for a FIFO queue", c.MessageGroups)
 	case c.Batch < 1 || c.Batch > 10:
 		return fmt.Errorf("-batch is %d, want 1 to 10", c.Batch)

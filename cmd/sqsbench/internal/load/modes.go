@@ -19,6 +19,7 @@ var modes = map[string]mode{
 	"send":    {"each connection sends", opSend, (*run).senders},
 	"loop":    {"each connection sends, receives and deletes in sequence", opDelete, (*run).loopers},
 	"cycle":   {"producers send while consumers receive and delete", opDelete, (*run).cyclers},
+	"drain":   {"each connection receives and deletes what the queue already holds", opDelete, (*run).drainers},
 	"publish": {"each connection publishes to a topic that all queues subscribe to; counts the copies", opPublish, (*run).publishers},
 }
 
@@ -49,6 +50,19 @@ func (r *run) senders() []func() {
 		}
 	})
 }
+
+// drainers receive and delete until the run is over.
+func (r *run) drainers() []func() {
+	return r.each(0, r.cfg.Clients, func(w *worker) {
+		for n := w.next(); n > 0; n = w.next() {
+			w.consume(n, r.cfg.Wait)
+		}
+	})
+}
+
+// countsLateCalls reports whether the calls in progress at the deadline extend the run. The deletes of a slow drain wait for seconds behind
+// the other connections' receives, so omitting them would understate its rate.
+func (c *Config) countsLateCalls() bool { return c.Mode == "drain" }
 
 // loopers send messages, receive the same number and delete them. A receive may return what another connection sent.
 func (r *run) loopers() []func() {

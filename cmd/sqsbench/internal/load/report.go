@@ -83,7 +83,7 @@ func (r *run) report() Report {
 	if out.Messages > 0 {
 		out.Seconds = last.Sub(r.begin).Seconds()
 		if r.ctx.Err() != nil { // the deadline
-			out.Seconds = r.cfg.Duration.Seconds()
+			out.Seconds = max(out.Seconds, r.cfg.Duration.Seconds())
 		}
 		out.MessagesPerSecond = float64(out.Messages) / out.Seconds
 		out.SlowestRate = sum.of(r.mode.measures).slowestRate(int(out.Seconds))

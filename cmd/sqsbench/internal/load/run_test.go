@@ -88,6 +88,16 @@ func TestModesProcessRequestedMessageCount(t *testing.T) {
 	}
 }
 
+func TestDrainDeletesEarlierMessages(t *testing.T) {
+	endpoints := serve(t, nil)
+	mustRun(t, config(endpoints, "send"))
+	for _, want := range []int64{400, 0} {
+		if got := mustRun(t, config(endpoints, "drain")).Messages; got != want {
+			t.Errorf("drained %d messages, want %d", got, want)
+		}
+	}
+}
+
 func TestClientsCycleThroughQueuesAndGroups(t *testing.T) {
 	sends := map[string]int{} // by queue and group
 	cfg := config(serve(t, func(_ http.ResponseWriter, r *http.Request) bool {

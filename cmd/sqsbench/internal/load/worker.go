@@ -81,7 +81,10 @@ func (w *worker) sleep(d time.Duration) {
 // the call as a whole succeeded.
 func (w *worker) end(op operation, start time.Time, n int, err error) (now time.Time, ok bool) {
 	now = time.Now()
-	late := !w.run.deadline.IsZero() && now.After(w.run.deadline)
+	late := !w.run.deadline.IsZero() && now.After(w.run.deadline) && !w.run.cfg.countsLateCalls()
+	if err != nil && w.run.cfg.OnError != nil {
+		w.run.cfg.OnError(err)
+	}
 	batch, partial := errors.AsType[*client.BatchFailure](err)
 	if err == nil || partial {
 		w.failures = 0
@@ -127,10 +130,18 @@ func (w *worker) takeBodies(n int) []string {
 	return w.bodies
 }
 
+// nextGroup returns the group of the next message.
+func (w *worker) nextGroup() string {
+	if w.run.cfg.RandomGroups {
+		return strconv.Itoa(rand.N(w.run.cfg.MessageGroups))
+	}
+	return w.group
+}
+
 // send sends n messages in one call and returns how many were acknowledged.
 func (w *worker) send(n int) int {
 	bodies, start := w.takeBodies(n), time.Now()
-	ids, err := w.client.Send(w.queue, w.group, bodies)
+	ids, err := w.client.SendInGroups(w.queue, w.nextGroup, bodies)
 	w.end(opSend, start, len(ids), err)
 	if w.run.tracker != nil {
 		for _, id := range ids {

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net/url"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -28,6 +29,9 @@ type servers struct {
 	certs     string             // directory with ca.crt, tls.crt and tls.key; empty without TLS
 	tls       *tls.Config        // of clients; nil for plain HTTP
 	signer    *client.Signer     // nil if authentication is off
+
+	output    string                        // if not empty, the path prefix of logs and profiles, which then outlive dir
+	configure func(node int, cmd *exec.Cmd) // if not nil, adjusts the command of each node
 }
 
 // start starts a side's servers. The caller must kill them, also after an error.
@@ -37,27 +41,32 @@ func (p *Programs) start(s side, dir string, nodes int) (*servers, error) {
 	if err != nil {
 		return running, err
 	}
+	return running, p.launch(running, s, n)
+}
+
+// launch starts a side's processes with the given addresses and directories.
+func (p *Programs) launch(running *servers, s side, n *harness.Cluster) (err error) {
 	if s.zones {
-		if running.relay, err = p.startRelay(dir, n); err != nil {
-			return running, err
+		if running.relay, err = p.startRelay(running.dir, n); err != nil {
+			return err
 		}
 	}
 	if s.tls {
 		if err := running.createCertificates(p.Sqsd); err != nil {
-			return running, err
+			return err
 		}
 	}
 	switch s.name {
 	case nullServer:
 		// The null server's log has as many copies as there are nodes.
-		err = running.add(n.Clients[0], p.Sqsbench, "null", "--listen", n.Clients[0], "--wal", filepath.Join(dir, "wal"),
-			"--replicas", fmt.Sprint(nodes-1))
+		err = running.add(n.Clients[0], p.Sqsbench, "null", "--listen", n.Clients[0], "--wal", filepath.Join(running.dir, "wal"),
+			"--replicas", fmt.Sprint(len(n.Clients)-1))
 	case natsServer:
 		err = running.startNATS(p.NATSServer, n, s)
 	default:
 		err = running.startSqsd(cmp.Or(s.program, p.Sqsd), n, s)
 	}
-	return running, err
+	return err
 }
 
 // zoneDelay is the one-way delay between zones.
@@ -79,7 +88,10 @@ func (p *Programs) startRelay(dir string, n *harness.Cluster) (relay *harness.Pr
 
 // add starts a process that serves clients at an address.
 func (s *servers) add(address, program string, args ...string) error {
-	p := harness.NewProcess(program, args, filepath.Join(s.dir, fmt.Sprintf("%d.log", len(s.processes))))
+	p := harness.NewProcess(program, args, s.logPath(len(s.processes)))
+	if node := len(s.processes); s.configure != nil {
+		p.Configure = func(cmd *exec.Cmd) { s.configure(node, cmd) }
+	}
 	if err := p.Start(); err != nil {
 		return err
 	}
@@ -90,6 +102,10 @@ func (s *servers) add(address, program string, args ...string) error {
 	}
 	s.endpoints = append(s.endpoints, endpoint)
 	return nil
+}
+
+func (s *servers) logPath(node int) string {
+	return fmt.Sprintf("%s-%d.log", cmp.Or(s.output, filepath.Join(s.dir, "node")), node+1)
 }
 
 // connect returns a client of node i.
