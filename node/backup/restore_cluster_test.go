@@ -23,6 +23,7 @@ type testCluster struct {
 	mu        sync.Mutex
 	machines  []*queue.Machine
 	now       time.Time
+	lead      time.Duration // of queue time over now
 	format    node.Format
 	keys      Keys
 	authorize func(topic, queue, policy string) bool
@@ -62,12 +63,15 @@ func (c *testCluster) lose(shard node.ShardID) {
 }
 
 func (c *testCluster) apply(shard node.ShardID, req wire.Request) queue.Result {
-	m, stamp := c.machines[shard], queue.Stamp{Time: wire.Time(c.now.UnixMilli()), Limits: queue.DefaultLimits()}
+	m, stamp := c.machines[shard], queue.Stamp{Time: wire.Time(c.now.Add(c.lead).UnixMilli()), Limits: queue.DefaultLimits()}
 	if accept, ok := req.(*queue.AcceptCommand); m.NeedsImport(req) || ok && m.SkipsImported(accept) ||
 		queue.MinFormat(req) > byte(c.format) {
 		return queue.Result{Err: wire.Errorf(wire.InternalFailure, "The leader rejects the request.")}
 	}
 	stamp.Format = byte(c.format)
+	if c.lead > 0 {
+		stamp.Reprieve = &queue.Reprieve{Lead: wire.Time(c.lead.Milliseconds())}
+	}
 	copy(stamp.Seed[:], fmt.Sprint(c.calls))
 	m.Begin(stamp)
 	defer m.Flush()
@@ -99,7 +103,9 @@ func (c *testCluster) execute(ctx context.Context, req wire.Request) (res node.R
 
 func (c *testCluster) survey(context.Context) (all []node.Status, _ error) {
 	for i, m := range c.machines {
-		all = append(all, node.Status{Shard: node.ShardID(i), Format: c.format, AwaitsImport: m.AwaitsImport(), Epoch: m.Epoch()})
+		all = append(all, node.Status{
+			Shard: node.ShardID(i), Format: c.format, AwaitsImport: m.AwaitsImport(), Epoch: m.Epoch(), TimeAhead: c.lead,
+		})
 	}
 	return all, nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"sqsd/node/codec"
 	"sqsd/wire"
@@ -29,6 +30,23 @@ func TestImportReportsTheQueuesThatItPauses(t *testing.T) {
 	got := c.restore(file, Selection{})
 	if !strings.Contains(fmt.Sprint(got.Warnings), "run sqsd queue resume q") || c.content(0, 1) != content {
 		t.Errorf("reported %+v, and restored %s", got, c.content(0, 1))
+	}
+}
+
+func TestImportedPauseEndsOnTimeIfQueueTimeIsAhead(t *testing.T) {
+	for _, lead := range []struct{ source, target time.Duration }{{5 * day, 0}, {0, 5 * day}, {5 * day, 5 * day}} {
+		source, target, ref := newTestCluster(t, 2), newTestCluster(t, 2), wire.QueueRef{Name: "q"}
+		source.lead, target.lead = lead.source, lead.target
+		source.fill("q", 0)
+		source.do(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: pairs(wire.AttrPaused, "1h")})
+		target.restore(source.backup(whole, 0, 1), Selection{})
+		for _, after := range []time.Duration{59 * time.Minute, time.Hour} {
+			target.now = source.now.Add(after)
+			attributes := target.do(&wire.GetQueueAttributesRequest{QueueRef: ref}).(*wire.GetQueueAttributesResponse).Attributes
+			if until, isPaused := attributes.Get(wire.AttrPaused); isPaused != (after < time.Hour) {
+				t.Errorf("leads of %v and %v: after %v, the pause is %q", lead.source, lead.target, after, until)
+			}
+		}
 	}
 }
 

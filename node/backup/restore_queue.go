@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/internal/clocks"
 	"sqsd/node/queue"
 	"sqsd/node/task"
 	"sqsd/wire"
@@ -75,6 +76,9 @@ func (r *restorer) target(name string) *target {
 func (r *restorer) collectQueue(b *queue.BackupQueue) error {
 	q := r.target(b.Name)
 	q.listed, q.Attributes, q.Tags = true, r.withClusterARNs(b.Attributes), b.Tags
+	if lead := r.shards[r.route(b.Name)[0]].TimeAhead; lead > clocks.Agreement { // or a timed pause would end that much earlier
+		q.Attributes = queue.ShiftPause(q.Attributes, wire.Time(lead.Milliseconds()))
+	}
 	return nil
 }
 

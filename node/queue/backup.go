@@ -44,8 +44,12 @@ func (m *Machine) BackupQueues(f func(BackupQueue)) {
 	queues, _ := m.storedCatalog()
 	for _, s := range queues {
 		m.check(m.coder.Read(s.catalog, &c))
-		f(BackupQueue{c.name, c.attributes, c.tags})
+		f(m.backupQueue(&c))
 	}
+}
+
+func (m *Machine) backupQueue(c *catalog) BackupQueue {
+	return BackupQueue{c.name, ShiftPause(c.attributes, -m.reprieve.Lead), c.tags}
 }
 
 func (r *message) toBackup(queueName string, first wire.Time, receives uint32, now wire.Time) *BackupMessage {

@@ -56,3 +56,18 @@ func (m *Machine) endPause(q *queue) int {
 	m.saveCatalog(q)
 	return 1
 }
+
+// ShiftPause returns attributes in which a timed pause ends that much later. A queue stores the end in queue time, which can be days ahead
+// of the clock, whereas a backup has it by the clock.
+func ShiftPause(attributes wire.Pairs, by wire.Time) wire.Pairs {
+	text, _ := attributes.Get(wire.AttrPaused)
+	end, _ := wire.PauseEnd(text, 0)
+	if by == 0 || end == 0 || end == wire.Forever {
+		return attributes
+	}
+	shifted := wire.FormatPause(end + by)
+	if _, err := wire.PauseEnd(shifted, 0); err != nil { // beyond the year 9999
+		return attributes
+	}
+	return attributes.With(wire.AttrPaused, shifted)
+}

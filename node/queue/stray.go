@@ -61,8 +61,8 @@ func arrivalName(shard uint32, migration uint64, isFIFO bool) string {
 
 // Definition returns a queue's attributes and tags. If no shard has the queue, the attributes keep messages for as long as possible.
 func Definition(shards []*Machine, name string) BackupQueue {
-	if _, q := holder(shards, name); q != nil {
-		return BackupQueue{name, q.attributes, q.tags}
+	if m, q := holder(shards, name); q != nil {
+		return m.backupQueue(&q.catalog)
 	}
 	attributes := defaultAttributes[wire.IsFIFO(name)]
 	changes := wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: fmt.Sprint(wire.MaxRetentionSeconds)}}
