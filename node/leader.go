@@ -113,7 +113,7 @@ func (r *Replica) conditions() leadership.Conditions {
 	return leadership.Diverged.If(r.checksums.diverged) | leadership.Outside.If(r.isOutside() || r.ignoresLeader()) |
 		leadership.NoTime.If(!r.time.IsConfirmed()) | leadership.StaleClocks.If(!topology.HasQuorum(r.members.Voters, r.knowsClockOf)) |
 		leadership.DiskStalled.If(r.diskStalled()) | leadership.LowDisk.If(r.space != SpaceOK) |
-		leadership.Stopping.If(r.shutdown.requested) | leadership.Drained.If(r.drained) |
+		leadership.Stopping.If(r.shutdown.requested) | leadership.Drained.If(r.drained || r.cannotRecordHold()) |
 		leadership.Slow.If(r.cfg.Fitness.IsSlow(r.cfg.Node)) | leadership.Unmet.If(!topology.HasQuorum(r.members.Voters, r.hasMet))
 }
 

@@ -80,6 +80,12 @@ func (r *Replica) upgradeForReprieve() bool {
 	return r.lead.awaitsHold || r.formats.proposed > r.applied.Format
 }
 
+// cannotRecordHold reports whether this replica might have to wait as a leader. It then avoids leadership, so that a node of an older
+// release keeps serving during a rolling upgrade. A leader that already waits does not yield, because that node would expire the messages.
+func (r *Replica) cannotRecordHold() bool {
+	return r.cfg.HoldExpiry > 0 && !r.isOutside() && r.shardFormat() < codec.FormatReprieve
+}
+
 // wouldBreakHold reports whether a stored message would expire during the operator's hold, unless the shard records that.
 func (r *Replica) wouldBreakHold() bool {
 	if r.cfg.HoldExpiry == 0 {
@@ -107,7 +113,8 @@ func (r *Replica) warnOfBlockedHold() {
 	}
 	r.formats.warned = true
 	r.env.Host.Warnf(r.cfg.Shard, "not serving, because --hold-expiry needs data format %d and this shard has format %d: "+
-		"start all of the nodes %v with this version and the same settings", codec.FormatReprieve, r.applied.Format, r.allMembers())
+		"start all of the nodes %v with this version and the same settings, or restart without the flag and let messages expire",
+		codec.FormatReprieve, r.applied.Format, r.allMembers())
 }
 
 // remainingHold returns how much longer a reprieve holds expiry, as far as this node knows.
