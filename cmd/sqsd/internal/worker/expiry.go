@@ -1,9 +1,15 @@
 package worker
 
 import (
+	"context"
+	"errors"
 	"math"
 	"strconv"
+	"strings"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"sqsd/wire"
 )
@@ -11,10 +17,43 @@ import (
 // An expired message is lost, but a dead letter can be redriven. The worker therefore protects a message from the dead-letter queue only
 // for the first half of its retention period, which leaves the second half for using up its receives.
 
-// slack returns the time until the first of some messages expires soon. Without a dead-letter queue, it is unlimited.
+type deadLetterQueue struct {
+	arn       string
+	retention time.Duration // 0 if unknown
+	isDenied  bool          // the worker does not ask again, because repeated denials raise an alert
+}
+
+// readDeadLetterQueue keeps the last known retention period after an error, because the worker needs no access to that queue.
+func (q *queue) readDeadLetterQueue(ctx context.Context, arn string) deadLetterQueue {
+	d := deadLetterQueue{arn: arn}
+	if a := q.attributes.Load(); a != nil && a.deadLetters.arn == arn {
+		d = a.deadLetters
+	}
+	if arn == "" || d.isDenied || wire.IsFIFO(arn) { // in a FIFO queue, the move restarts the retention period
+		return d
+	}
+	url := q.QueueURL[:strings.LastIndexAny(strings.TrimRight(q.QueueURL, "/"), "/:")+1] + arn[strings.LastIndex(arn, ":")+1:]
+	out, err := (*q.client.Load()).GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
+		QueueUrl: &url, AttributeNames: []types.QueueAttributeName{wire.AttrMessageRetentionPeriod},
+	})
+	if err != nil {
+		_, isMissing := errors.AsType[*types.QueueDoesNotExist](err)
+		d.isDenied = isFinal(err) && !isMissing
+		return d
+	}
+	d.retention, _ = time.ParseDuration(out.Attributes[wire.AttrMessageRetentionPeriod] + "s")
+	return d
+}
+
+// deadLettersExpireSooner reports whether a message is safer in its queue, because a dead letter keeps its age.
+func (a *queueAttributes) deadLettersExpireSooner() bool {
+	return a.deadLetters.retention > 0 && a.deadLetters.retention < a.retention
+}
+
+// slack returns the time until the first of some messages expires soon. Without a dead-letter queue that would keep them, it is unlimited.
 func (q *queue) slack(messages ...wire.Message) time.Duration {
 	a, slack := q.attributes.Load(), time.Duration(math.MaxInt64)
-	if a.maxReceives == 0 || a.retention == 0 {
+	if a.maxReceives == 0 || a.retention == 0 || a.deadLettersExpireSooner() {
 		return slack
 	}
 	for _, m := range messages {

@@ -3,6 +3,8 @@ package worker
 import (
 	"testing"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
 func TestOutageBeyondRetentionDeadLettersBacklog(t *testing.T) {
@@ -54,6 +56,21 @@ func TestOldMessageKeepsItsDelayWithoutDeadLetterQueue(t *testing.T) {
 		f.start(respond(429, "", "Retry-After", "40"))
 		f.advance(55 * time.Second)
 		f.wantCalls(2)
+	})
+}
+
+func TestOldBacklogStaysIfDeadLetterQueueWouldDeleteIt(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.deadLetterAfter(3)
+		short := map[string]string{"MessageRetentionPeriod": "60"}
+		f.must(f.SQS.SetQueueAttributes(f.Context(), &sqs.SetQueueAttributesInput{QueueUrl: new(f.deadLetterQueue()), Attributes: short}))
+		f.set("MessageRetentionPeriod", "600")
+		f.send("a1")
+		f.advance(6 * time.Minute)
+		f.start(respond(429, "", "Retry-After", "100"))
+		f.advance(150 * time.Second)
+		f.wantCalls(2)
+		f.wantLogged("can delete messages on arrival", 1)
 	})
 }
 

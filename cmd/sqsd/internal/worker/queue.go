@@ -64,6 +64,7 @@ type queueAttributes struct {
 	visibility  time.Duration
 	retention   time.Duration
 	maxReceives int
+	deadLetters deadLetterQueue
 	hasBackoff  bool
 	readsModes  bool // the server does not ignore the header of withMode
 
@@ -176,12 +177,21 @@ func (q *queue) readAttributes(ctx context.Context) error {
 	if a.arn == "" {
 		return errNoARN
 	}
-	var redrive struct{ MaxReceiveCount json.Number } // a number or a string
+	var redrive struct {
+		DeadLetterTargetARN string
+		MaxReceiveCount     json.Number // a number or a string
+	}
 	_ = json.Unmarshal([]byte(out.Attributes[wire.AttrRedrivePolicy]), &redrive)
 	a.maxReceives, _ = strconv.Atoi(redrive.MaxReceiveCount.String())
 	a.visibility, _ = time.ParseDuration(out.Attributes[wire.AttrVisibilityTimeout] + "s")
 	a.retention, _ = time.ParseDuration(out.Attributes[wire.AttrMessageRetentionPeriod] + "s")
-	q.attributes.Store(a)
+	a.deadLetters = q.readDeadLetterQueue(ctx, redrive.DeadLetterTargetARN)
+	previous := q.attributes.Swap(a)
+	hasWarned := previous != nil && previous.deadLettersExpireSooner()
+	if a.deadLettersExpireSooner() && !hasWarned {
+		q.Logger.Warn("the dead-letter queue can delete messages on arrival: raise its MessageRetentionPeriod",
+			"queue", a.deadLetters.arn, "minimum", seconds(a.retention))
+	}
 	return nil
 }
 

@@ -102,8 +102,12 @@ func (b *bareServer) isEmpty() bool {
 func (b *bareServer) GetQueueAttributes(
 	_ context.Context, in *sqs.GetQueueAttributesInput, _ ...sqsOption,
 ) (*sqs.GetQueueAttributesOutput, error) {
-	time.Sleep(b.jitter.vary(ofReads, b.latency))
 	req, out := &wire.GetQueueAttributesRequest{QueueRef: b.ref}, &sqs.GetQueueAttributesOutput{}
+	if *in.QueueUrl == "" { // the worker's own queue
+		time.Sleep(b.jitter.vary(ofReads, b.latency))
+	} else {
+		req.QueueRef = wire.QueueRef{Name: *in.QueueUrl}
+	}
 	for _, name := range in.AttributeNames {
 		req.AttributeNames = append(req.AttributeNames, string(name))
 	}
