@@ -94,6 +94,12 @@ func TestMigrationRunbook(t *testing.T) {
 		m.from.runClient(t, exitOK, "queue", "send", "jobs-failed", "delayed", "--delay", "900")
 		m.want(t, m.move, exitFailed, "messages remain in failed.fifo (1), jobs-failed (2)")
 	})
+	t.Run("a deleted dead-letter queue does not fail the script", func(t *testing.T) {
+		m := startMigration(t, python)
+		m.from.runClient(t, exitOK, "queue", "delete", "failed.fifo", "--yes")
+		m.want(t, "python move.py orders.fifo", exitOK)
+	})
+	t.Run("the script needs a queue", func(t *testing.T) { startMigration(t, python).want(t, "python move.py", exitFailed, "usage") })
 	t.Run("a shorter retention period stops the script", func(t *testing.T) {
 		m := startMigration(t, python)
 		m.sendOrder(t, "kept")
