@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 )
 
 func TestImportOverwritesSettingsOnlyWithFlag(t *testing.T) {
@@ -42,10 +43,15 @@ func TestImportIntoOldReleaseNeedsFlagToOverwriteSettings(t *testing.T) {
 
 // ancientBackup returns a file with the queue "jobs", which has a retention of ten minutes and a message from 2020.
 func ancientBackup(t *testing.T) string {
-	lines := []byte(`{"archive":{"format":1,"id":"a","made":"2020-09-14T00:00:00Z","account":"000000000000","region":"us-east-1"}}
-{"queue":{"name":"jobs","attributes":{"MessageRetentionPeriod":"600"}}}
-{"message":{"queue":"jobs","id":"00000000-0000-4000-8000-000000000001","sent":1600000000000,"body":"old"}}
-`)
+	return backupOfOneMessage(t, time.Unix(1600000000, 0), 10*time.Minute)
+}
+
+// backupOfOneMessage returns a file with the queue "jobs".
+func backupOfOneMessage(t *testing.T, sent time.Time, retention time.Duration) string {
+	lines := fmt.Appendf(nil, `{"archive":{"format":1,"id":"a","made":%q,"account":"000000000000","region":"us-east-1"}}
+{"queue":{"name":"jobs","attributes":{"MessageRetentionPeriod":"%.0f"}}}
+{"message":{"queue":"jobs","id":"00000000-0000-4000-8000-000000000001","sent":%d,"body":"old"}}
+`, sent.UTC().Format(time.RFC3339), retention.Seconds(), sent.UnixMilli())
 	file := filepath.Join(t.TempDir(), "backup.jsonl")
 	must(t, os.WriteFile(file, fmt.Appendf(lines, `{"end":{"queues":1,"messages":1,"sha256":"%x"}}`+"\n", sha256.Sum256(lines)), 0o600))
 	return file
