@@ -55,6 +55,7 @@ func (r *Replica) Advance() {
 		worked := r.service.propose()
 		worked = r.service.startConfirmation() || worked
 		worked = r.handleReady() || worked
+		worked = r.applyCommitted() || worked
 		if r.yieldIfBehind(before) {
 			break
 		}
@@ -115,7 +116,7 @@ func (r *Replica) takeEvents() {
 }
 
 func (r *Replica) takeCompletions() bool {
-	if len(r.completions) == 0 {
+	if len(r.completions) == 0 || r.lagsBehindDisk() {
 		return false
 	}
 	done := r.completions
@@ -150,8 +151,7 @@ func (r *Replica) handleReady() bool {
 		case raft.LocalAppendThread:
 			r.persist(m)
 		case raft.LocalApplyThread:
-			r.apply(m.Entries)
-			r.stepAll(m.Responses)
+			r.committed.batches = append(r.committed.batches, committedBatch{m.Entries, m.Responses})
 		default:
 			r.sendRaft(m)
 		}
@@ -239,10 +239,11 @@ type logWrites struct {
 	since  time.Duration // when the oldest write was issued or its predecessor completed, whichever is later
 }
 
-// diskStalled reports whether a log write has been pending for so long that another node should lead. Heartbeats do not touch the disk, so
+// diskStalled reports whether the disk has not responded for so long that another node should lead. Heartbeats do not touch the disk, so
 // followers would otherwise keep a leader that cannot complete any call.
 func (r *Replica) diskStalled() bool {
-	return len(r.unsynced.writes) > 0 && r.elapsed()-r.unsynced.since > 2*r.electionTimeout()
+	writeStalled := len(r.unsynced.writes) > 0 && r.elapsed()-r.unsynced.since > 2*r.electionTimeout() && !r.lagsBehindDisk()
+	return writeStalled || r.readsAwaitedFor() > r.cfg.CallTimeout
 }
 
 // reportDiskStall shares a disk stall with the node's other replicas, through the node's own entry in Clocks. The replica that responds to

@@ -86,6 +86,12 @@ type ResponseObserver interface {
 	Responded(shard ShardID)
 }
 
+// ReadObserver is an optional extension of [Observer].
+type ReadObserver interface {
+	// Observing must call read, in which the replica reads messages only for the observer. The simulator charges no device time for that.
+	Observing(read func())
+}
+
 // LeaderObserver is an optional extension of [Observer].
 type LeaderObserver interface {
 	// Balancing is called when a leader starts to transfer leadership to a better node, which may first have to catch up.

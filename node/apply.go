@@ -14,20 +14,33 @@ import (
 	"sqsd/wire"
 )
 
-// apply applies committed entries, responds to their calls, and resumes the work that was waiting for them.
-func (r *Replica) apply(entries []*raftpb.Entry) {
-	for _, e := range entries {
-		if !r.saveIfFull() || !r.takeViews(e) {
-			return
+// apply applies the first committed entries and responds to their calls. It returns their number.
+func (r *Replica) apply(entries []*raftpb.Entry) (n int) {
+	for ; n < len(entries); n++ {
+		e := r.prepare(entries[n])
+		if e == nil {
+			break
+		}
+		if !r.saveIfFull() || !r.takeViews(e.Entry) {
+			return n
 		}
 		if err := r.applyEntry(e); err != nil {
 			r.fail(fmt.Errorf("apply %s: %w", r.Applying(), err))
-			return
+			return n
 		}
 		r.applying = applying{}
-		r.checkpoints.count(e)
+		r.service.readUnread()
+		r.checkpoints.count(e.Entry)
 		r.recordChecksum()
 	}
+	if n > 0 {
+		r.afterApply()
+	}
+	return n
+}
+
+// afterApply resumes the work that was waiting for applied entries.
+func (r *Replica) afterApply() {
 	if r.machine.Flush(); !r.machineOK() {
 		return
 	}
@@ -96,7 +109,7 @@ func (r *Replica) machineOK() bool {
 }
 
 // applyEntry applies one entry's commands in order.
-func (r *Replica) applyEntry(e *raftpb.Entry) error {
+func (r *Replica) applyEntry(e *decodedEntry) error {
 	if e.GetIndex() != r.applied.Index+1 {
 		panic(fmt.Sprintf("cannot apply entry %d after entry %d", e.GetIndex(), r.applied.Index))
 	}
@@ -111,26 +124,25 @@ func (r *Replica) applyEntry(e *raftpb.Entry) error {
 	switch {
 	case e.GetType() == raftpb.EntryConfChangeV2:
 		r.service.resolveEntry(e.GetTerm(), nil)
-		return r.applyChange(e)
+		return r.applyChange(e.Entry)
 	case e.GetType() != raftpb.EntryNormal:
 		return fmt.Errorf("%w: entry of type %v", disk.ErrCorrupt, e.GetType())
 	case len(e.GetData()) == 0:
 		r.service.resolveEntry(e.GetTerm(), nil)
 		return nil
+	case e.err != nil:
+		return e.err
 	}
-	header, commands, err := store.ReadEntry(e.GetData(), r.cfg.Format)
-	if err == nil {
-		err = r.applyFormat(&header)
-	}
-	if err != nil {
+	header := &e.header
+	if err := r.applyFormat(header); err != nil {
 		return store.Corrupt(err)
 	}
 	if header.Format >= codec.FormatTermHistory {
 		r.state.NoteLeader(e.GetTerm(), header.Boot)
 	}
-	own := r.service.resolveEntry(e.GetTerm(), &header)
+	own := r.service.resolveEntry(e.GetTerm(), header)
 	at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Proposer: header.Proposer, Boot: header.Boot}
-	ran, err := header.Run(r.machine, commands, func(i int, cmd wire.Request) {
+	ran, err := header.RunDecoded(r.machine, e.commands, func(i int, cmd wire.Request) {
 		r.applying.command = cmd
 		at.Sub, at.Seq, at.Time = uint32(i), header.Seq+uint64(i), r.machine.Now()
 		r.traceApply(commandKey{header.Stamp.Seed, i}, &at)
@@ -163,21 +175,30 @@ func (r *Replica) applyCommand(cmd wire.Request, own []pending, at Position, for
 	if r.machine.Err() != nil {
 		return
 	}
-	if r.env.Observer != nil {
-		r.env.Observer.Applied(at, format, cmd, res)
+	if r.env.Observer != nil && !r.observe(at, format, cmd, res) {
+		return
 	}
 	if own != nil {
-		c := own[at.Sub]
-		ticket := c.ticket // others get it only after the result has been charged in its place
-		c.ticket = nil
-		r.service.retire(c)
-		c.q.applied(&r.service, res, at)
-		ticket.Replicated()
-		ticket.Release()
+		r.service.complete(own[at.Sub], res, at)
 		if o, ok := r.env.Observer.(ResponseObserver); ok {
 			o.Responded(r.cfg.Shard)
 		}
 	}
+}
+
+// observe reports a command to the observer, with all messages of its result. It returns false if those cannot be read.
+func (r *Replica) observe(at Position, format Format, cmd wire.Request, res queue.Result) bool {
+	complete := func() { res = r.machine.Complete(res) }
+	if o, ok := r.env.Observer.(ReadObserver); ok {
+		o.Observing(complete)
+	} else {
+		complete()
+	}
+	if r.machine.Err() != nil {
+		return false
+	}
+	r.env.Observer.Applied(at, format, cmd, res)
+	return true
 }
 
 // applying identifies the entry and command being applied, for error reports.

@@ -30,6 +30,7 @@ const (
 	stageRoom        stage = "waits for room in a window"              // room.go
 	stageEnqueued    stage = "waits for its log entry"                 // propose.go
 	stageInLog       stage = "is in the log"                           // propose.go, apply.go
+	stageReading     stage = "waits for messages from the disk"        // unread.go, read.go
 	stageDeliveries  stage = "waits for its deliveries"                // publish.go
 	stageDeadLetters stage = "waits for dead letters to arrive"        // receive.go
 
@@ -210,7 +211,9 @@ func (q *command) serve(s *service) {
 	}
 	if window, _, bytes := s.deliveryRoom(q); window != nil {
 		since := s.clock.ticks
-		s.withRoom(window, q, bytes, nil, func(ticket *flow.Ticket) { s.enqueue(pending{q: q, raw: q.raw, ticket: ticket, since: since}) })
+		s.withRoom(window, q, bytes, nil, func(ticket *flow.Ticket) {
+			s.enqueue(pending{q: q, raw: q.raw, tickets: ticketPair{room: ticket}, since: since})
+		})
 		return
 	}
 	s.enqueue(pending{q: q, raw: q.raw})

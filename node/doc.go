@@ -74,7 +74,9 @@
 //	budget.go         limits that the replicas of a node share
 //	replica.go        Replica and Open
 //	advance.go        events, Advance, raft's Ready, log writes
+//	committed.go      committed entries that wait for a prefetch
 //	apply.go          applying committed entries
+//	background.go     reads that run off the event loop
 //	tick.go           periodic work and timers
 //	checkpoint.go     syncing the state and truncating the log
 //	retention.go      retaining the log for members that lag
@@ -109,6 +111,7 @@
 //	dedup.go          deduplication of sends that an SDK retries
 //	receive.go        ReceiveMessage
 //	room.go           reserving room for a response before messages are taken
+//	unread.go         reading cold messages after their receive is applied
 //	publish.go        publishing to topics: admission, and waiting for deliveries
 //	polls.go          long polls
 //

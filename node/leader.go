@@ -269,6 +269,7 @@ func (r *Replica) continueShutdown() {
 	case r.lead.leading:
 		d.ledTerm = r.lead.term
 		r.probe(ProbeLeadershipBeforeShutdown)
+	case d.ledTerm != 0 && r.service.owesResponses():
 	case d.ledTerm == 0, d.ledTerm == r.lead.term, r.lead.leader != 0: // never led, stepped down, or has a successor
 		for _, done := range d.done {
 			done()

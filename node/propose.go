@@ -32,10 +32,21 @@ type proposer struct {
 type pending struct {
 	q           operation
 	raw         []byte
-	reserved    reservation  // zero unless the command is a receive
-	ticket      *flow.Ticket // for a receive's response or a Publish's copies; may be nil
-	since       uint64       // the tick at which it began to wait
-	anticipated bool         // waiting receives have been proposed for its messages
+	reserved    reservation // zero unless the command is a receive
+	tickets     ticketPair
+	since       uint64 // the tick at which it began to wait
+	anticipated bool   // waiting receives have been proposed for its messages
+}
+
+// ticketPair is a command's share of the windows. Either ticket may be nil.
+type ticketPair struct {
+	room  *flow.Ticket // for a receive's response or a Publish's copies
+	reads *flow.Ticket // for a receive's disk reads
+}
+
+func (t ticketPair) release() {
+	t.room.Release()
+	t.reads.Release()
 }
 
 func (c pending) isTick() bool {
@@ -112,7 +123,7 @@ func (s *service) retire(c pending) {
 		s.proposer.ticking = false
 	}
 	s.polls.unreserve(c.reserved)
-	c.ticket.Release()
+	c.tickets.release()
 }
 
 // takeWaiting removes and returns the operations that have not been proposed.

@@ -13,7 +13,7 @@ type read struct {
 	asOf wire.Time // the queue time that the state must reach before the read executes
 }
 
-// respond executes the read. A peek returns messages, so it first waits for room.
+// respond executes the read. A peek returns messages, so it first waits for room and for the disk.
 func (q *read) respond(s *service) {
 	peek, ok := q.req.(*wire.PeekRequest)
 	if !ok {
@@ -23,10 +23,15 @@ func (q *read) respond(s *service) {
 	id, _ := s.machine.Lookup(peek.Name)
 	bytes := min(s.expectedBytes(id, int(peek.MaxResults.Or(10))), 2*wire.MaxMessageBytes)
 	s.withRoom(s.responseWindow(&q.request), q, bytes, nil, func(ticket *flow.Ticket) {
-		if !s.divert(q) {
-			s.respondFromState(&q.request)
-		}
-		ticket.Release()
+		q.from.reached(s, stageReading)
+		s.afterPrefetch(s.machine.PrefetchPeek(peek, s.now()), func() {
+			if !s.lead.ready {
+				s.decline(q)
+			} else if !s.divert(q) {
+				s.respondFromState(&q.request)
+			}
+			ticket.Release()
+		})
 	})
 }
 

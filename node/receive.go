@@ -57,7 +57,10 @@ func (s *service) visibleByNow(id queue.ID) bool {
 // incoming is the size of each message that is anticipated, or 0.
 func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 	window := s.responseWindow(&q.request)
-	n = s.portion(window, q, n)
+	readWindow, readCost := s.readWindow(q.queueID)
+	stored, mean, _ := s.machine.MessageSizes(q.queueID)
+	n = s.portion(window, q, n, mean)
+	n = s.portion(readWindow, q, n, readCost)
 	raw := q.raw
 	if int32(n) != q.message().MaxNumberOfMessages.Or(1) {
 		limited := *q.message()
@@ -68,8 +71,14 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 		return 0
 	}
 	before, reserve := s.polls.reservedOf(q.queueID), func() reservation { return s.polls.reserve(q.queueID, n) }
-	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(ticket *flow.Ticket) {
-		s.enqueue(pending{q: q, raw: raw, reserved: reserve(), ticket: ticket})
+	since := s.elapsed()
+	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(room *flow.Ticket) {
+		w := s.withRoom(readWindow, q, min(n, stored)*readCost, reserve, func(reads *flow.Ticket) {
+			s.enqueue(pending{q: q, raw: raw, reserved: reserve(), tickets: ticketPair{room, reads}})
+		})
+		if w != nil {
+			w.held, w.since = room, since // both waits share one time limit
+		}
 	})
 	return s.polls.reservedOf(q.queueID) - before
 }

@@ -62,7 +62,7 @@ func (r *Replica) unusedGeneration() uint64 {
 func (r *Replica) reopen() {
 	r.rejoining = false
 	r.unsaved, r.checkpoints, r.snapshots = nil, checkpointer{}, snapshotTable{}
-	r.checksums = checksumTable{}
+	r.checksums, r.committed = checksumTable{}, committedQueue{}
 	r.changes.toldRemoved = false
 	r.lead.leader = 0 // the new raft node starts without a leader, so it reports no change
 

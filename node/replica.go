@@ -42,6 +42,8 @@ type Replica struct {
 	machine    *queue.Machine
 	applied    store.Applied
 	applying   applying
+	committed  committedQueue
+	background backgroundReads
 	members    Members           // the membership as of the applied index
 	lastAtOpen uint64            // the log's last index when it was opened
 	unsaved    *raftpb.HardState // a hard state that has not been written yet; nil if there is none
@@ -99,6 +101,7 @@ func Open(cfg Config, env Env) (*Replica, error) {
 		return nil, err
 	}
 	r := &Replica{cfg: cfg, env: env}
+	r.background.disk, _ = env.Disk.State.(disk.Background)
 	if env.Clocks == nil {
 		r.env.Clocks = ClockTable{}
 	}
@@ -215,7 +218,7 @@ func (r *Replica) openStores() error {
 	if err := r.state.DropOthers(); err != nil {
 		return err
 	}
-	r.machine, err = queue.Open(r.state, r.cfg.Machine(r.env.Host.Probe))
+	err = r.openMachine()
 	if sends != nil {
 		r.machine.RestoreSends(sends)
 	}

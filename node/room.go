@@ -13,12 +13,13 @@ import (
 // A leader takes or reads messages only after it has reserved room for them in the response window of the node that will respond. Once the
 // response exists, its actual size replaces the reservation (credit.go).
 
-// roomWait is an operation that waits for room in a response or delivery window.
+// roomWait is an operation that waits for room in a window.
 type roomWait struct {
 	q        operation // nil once the wait has ended
 	line     line
 	ticket   *flow.Ticket
-	reserved reservation // zero once the line has stalled
+	held     *flow.Ticket // its room in an earlier window; may be nil
+	reserved reservation  // zero once the line has stalled
 	since    time.Duration
 }
 
@@ -48,13 +49,12 @@ func (s *service) responseWindow(q *request) *flow.Pool {
 	return nil
 }
 
-// portion returns how many of n messages a receive may take.
-func (s *service) portion(window *flow.Pool, q *receive, n int) int {
+// portion returns how many of n messages a receive may take, if each needs size bytes of a window.
+func (s *service) portion(window *flow.Pool, q *receive, n, size int) int {
 	if window == nil || n == 1 {
 		return n
 	}
-	_, mean, _ := s.machine.MessageSizes(q.queueID)
-	portion := window.Portion(n, mean)
+	portion := window.Portion(n, size)
 	if portion == n || s.machine.IsRetry(q.message()) { // a retry returns all its messages again
 		return n
 	}
@@ -71,15 +71,16 @@ func (s *service) expectedBytes(id queue.ID, n int) int {
 
 // withRoom calls then, at once or later, with a ticket that it must release. Until then the operation keeps its reservation, so that a
 // short wait wakes no other long poll. In a line that has stalled for a tick it does not, which leaves the messages to other nodes.
-func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve func() reservation, then func(*flow.Ticket)) {
+// The result is nil if the operation does not wait.
+func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve func() reservation, then func(*flow.Ticket)) *roomWait {
 	if window == nil {
 		then(nil)
-		return
+		return nil
 	}
 	name := q.base().req.Resource().Key()
 	if ticket := s.tryPool(hook.FullWindow, window, name, bytes); ticket != nil {
 		then(ticket)
-		return
+		return nil
 	}
 	s.probe(ProbeRoomAwaited)
 	q.base().from.reached(s, stageRoom)
@@ -95,6 +96,7 @@ func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve fu
 			s.polls.unreserve(w.reserved)
 		}
 	}))
+	return w
 }
 
 // tryPool is [flow.Pool.Try] with a hook.
@@ -137,6 +139,7 @@ func (s *service) endRoomWaits() {
 func (s *service) endRoomWait(w *roomWait) (q operation) {
 	q, w.q = w.q, nil
 	w.ticket.Release()
+	w.held.Release()
 	s.polls.unreserve(w.reserved)
 	return q
 }

@@ -28,6 +28,7 @@ type service struct {
 	polls         pollTable
 	roomWaits     []*roomWait   // in order of arrival
 	stalledLines  map[line]bool // as of the latest tick
+	unread        unreadBatch
 	held          []heldResponse
 	publishes     publishTable
 	transfers     transferTable

@@ -39,7 +39,7 @@ func (r *Replica) followSettings() {
 		r.settings, r.cfg = v, r.configured.Effective()
 		r.machine.SetDefaultNamespace(r.cfg.namespace())
 		if r.lead.leading && !r.lead.ready {
-			r.apply(nil) // it may have waited only for the settings
+			r.afterApply() // it may have waited only for the settings
 		}
 	}
 }

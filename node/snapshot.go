@@ -8,7 +8,6 @@ import (
 
 	"sqsd/node/disk"
 	"sqsd/node/internal/snapshot"
-	"sqsd/node/queue"
 	"sqsd/node/store"
 )
 
@@ -173,6 +172,7 @@ func (r *Replica) persistSnapshot(b *disk.Batch, m *raftpb.Message) {
 	if in == nil || !in.durable || in.Index != meta.GetIndex() || in.Term != meta.GetTerm() {
 		panic(fmt.Sprintf("raft wants snapshot %d, which is not on the disk", meta.GetIndex()))
 	}
+	r.dropCommitted()
 	r.log.Restart(b, in.generation, meta)
 	if len(m.Entries) > 0 {
 		r.log.Append(b, m.Entries)
@@ -221,7 +221,7 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 		r.fail(fmt.Errorf("install a snapshot: %w", err))
 		return
 	}
-	if r.machine, err = queue.Open(r.state, r.cfg.Machine(r.env.Host.Probe)); err != nil {
+	if err := r.openMachine(); err != nil {
 		r.fail(fmt.Errorf("install a snapshot: %w", err))
 		return
 	}

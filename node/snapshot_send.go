@@ -84,7 +84,7 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 	o.to, o.Sender = to, snapshot.NewSender(snapshot.Config{
 		ID: o.id, Source: o.view, Prefix: prefix, End: end, Trailer: message,
 		ChunkBytes: r.cfg.SnapshotChunkBytes, Tick: r.cfg.Tick, Throttle: r.cfg.Throttle, MaxWindow: r.cfg.Budget.snapshotWindow,
-		Send: func(c snapshot.Chunk) { r.sendChunk(o, c) },
+		Send: func(c snapshot.Chunk) { r.sendChunk(o, c) }, Background: r.chunkReader(o),
 	}, r.elapsed())
 	r.cfg.Budget.addSnapshots(1)
 	s.prepared, s.outgoing = nil, append(s.outgoing, o)
@@ -92,6 +92,28 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 	p.has, r.catchUps[to.Node()] = o.id.Index, &catchUp{began: r.elapsed(), snapshot: true, incarnation: p.incarnation}
 	r.measureCatchUp(to.Node())
 	r.continueSnapshots()
+}
+
+// chunkReader returns the snapshot.Config.Background of a snapshot.
+func (r *Replica) chunkReader(o *outgoingSnapshot) func(read func() error, done func(error)) {
+	if r.background.disk == nil {
+		return nil
+	}
+	return func(read func() error, done func(error)) {
+		r.background.disk.Go(disk.Ordinary, []func() error{read}, func(_ bool, err error) {
+			done(err)
+			r.checkChunkRead(err)
+			if !slices.Contains(r.snapshots.outgoing, o) {
+				_ = o.view.Close()
+			}
+		})
+	}
+}
+
+func (r *Replica) checkChunkRead(err error) {
+	if err != nil {
+		r.fail(fmt.Errorf("read the state for a snapshot: %w", err))
+	}
 }
 
 func (r *Replica) sendChunk(o *outgoingSnapshot, c snapshot.Chunk) {
@@ -104,9 +126,7 @@ func (r *Replica) sendChunk(o *outgoingSnapshot, c snapshot.Chunk) {
 // continueSnapshots sends the chunks that are due.
 func (r *Replica) continueSnapshots() {
 	for _, o := range r.snapshots.outgoing {
-		if err := o.Fill(r.elapsed(), o.urgent); err != nil {
-			r.fail(fmt.Errorf("read the state for a snapshot: %w", err))
-		}
+		r.checkChunkRead(o.Fill(r.elapsed(), o.urgent))
 	}
 }
 
@@ -191,5 +211,7 @@ func (r *Replica) endOutgoing(o *outgoingSnapshot, status raft.SnapshotStatus) {
 func (r *Replica) releaseOutgoing(o *outgoingSnapshot) {
 	r.cfg.Budget.addSnapshots(-1)
 	r.snapshots.outgoing = slices.DeleteFunc(r.snapshots.outgoing, func(other *outgoingSnapshot) bool { return other == o })
-	_ = o.view.Close()
+	if !o.IsReading() { // otherwise chunkReader closes it
+		_ = o.view.Close()
+	}
 }

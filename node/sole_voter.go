@@ -9,6 +9,6 @@ func (r *Replica) mayLeadAbandonedCopy() bool {
 // resumeSoleVoter lets a leader serve once that doubt has ended, which no log entry announces. It is called at every tick.
 func (r *Replica) resumeSoleVoter() {
 	if r.lead.leading && !r.lead.ready && r.members.IsOnly(r.cfg.Node) && r.applied.Index == r.log.Last() && len(r.unsynced.writes) == 0 {
-		r.apply(nil)
+		r.afterApply()
 	}
 }

@@ -21,6 +21,7 @@ type splitTable struct {
 	minLag    uint64        // the lowest number of uncopied changes seen so far
 	minLagAt  time.Duration // when minLag was reached
 	progress  copyProgress
+	reading   bool        // the next step waits for the prefetch of its chunk
 	rerouting bool        // a RerouteCommand is in progress
 	waiting   []operation // operations waiting for the cutover, or throttled during the copy
 
@@ -136,9 +137,28 @@ func (s *service) reroute() {
 // continueSplit takes the next step if it is due. A queue stays available while most of it is copied, and is frozen for the cutover.
 func (s *service) continueSplit() {
 	t := &s.splits
-	if !s.lead.ready || s.elapsed() < t.next && !s.env.Hooks.Fires(hook.RestartSplitStep) {
+	if !s.lead.ready || t.reading {
 		return
 	}
+	if s.elapsed() < t.next && !s.env.Hooks.Fires(hook.RestartSplitStep) {
+		return
+	}
+	reads := s.machine.PrefetchChunk(t.after, s.cfg.SnapshotChunkBytes)
+	if !s.needsPrefetch(reads) {
+		s.takeSplitStep()
+		return
+	}
+	t.reading = true
+	s.afterPrefetch(reads, func() {
+		if t.reading { // otherwise the leadership has ended
+			t.reading = false
+			s.takeSplitStep()
+		}
+	})
+}
+
+func (s *service) takeSplitStep() {
+	t := &s.splits
 	t.calls.drop(s)
 	t.next = s.elapsed() + s.cfg.Tick
 	switch part, to := s.nextChunk(); {

@@ -52,6 +52,7 @@ func (r *Replica) onTick() {
 	r.pingOtherNodes()
 	r.updateReprieve()
 	r.logExpired(false)
+	r.probeSlowDisk()
 	r.reportDiskStall()
 	r.tickFollower()
 	if r.lead.leading {

@@ -48,8 +48,10 @@ func (s *service) startTransfers() {
 			continue
 		}
 		s.endTransfer(to, h)
-		s.transfers[to] = &transfer{since: s.elapsed()}
-		s.startTransfer(to, s.transfers[to], s.env.Hooks.Limit(hook.ShortTransfer, s.cfg.MaxEntryBytes))
+		h = &transfer{since: s.elapsed()}
+		s.transfers[to] = h
+		maxBytes := s.env.Hooks.Limit(hook.ShortTransfer, s.cfg.MaxEntryBytes)
+		s.afterPrefetch(s.machine.PrefetchTransfers(to, maxBytes, s.now()), func() { s.startTransfer(to, h, maxBytes) })
 	}
 }
 
@@ -73,11 +75,8 @@ func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
 	}
 	h.awaits = window
 	h.ticket = window.Wait(key, bytes, s.later(func() {
-		if h.awaits = nil; s.transfers[to] == h && slices.Contains(s.machine.TransferTargets(), to) {
-			s.startTransfer(to, h, min(bytes, s.cfg.MaxEntryBytes))
-		} else {
-			s.endTransfer(to, h)
-		}
+		h.awaits = nil
+		s.startTransfer(to, h, min(bytes, s.cfg.MaxEntryBytes))
 	}))
 	return false
 }
@@ -108,7 +107,8 @@ func (s *service) saveOutbox(to uint32) bool {
 }
 
 func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
-	if !s.saveOutbox(to) {
+	isWanted := s.transfers[to] == h && slices.Contains(s.machine.TransferTargets(), to) // it may have waited for the disk or for room
+	if !isWanted || !s.saveOutbox(to) {
 		s.endTransfer(to, h)
 		return
 	}

@@ -10,7 +10,7 @@ const (
 	ReasonSendWindow     // Sends through this node outpace the shard's leader, or there is none.
 	ReasonPublishWindow  // Publishes through this node outpace the shard's leader, or there is none.
 	ReasonDeliveryWindow // Publishes outpace the subscribers' shards.
-	ReasonResponseWindow // Consumers read slowly, or the link from the leader is saturated.
+	ReasonResponseWindow // Consumers read slowly, or the leader's link or disk is saturated.
 	ReasonRequestMemory  // Large requests have used up their part of the node's memory budget.
 	ReasonFilterMemory   // The node's CPU cannot keep up with filtering large messages.
 	ReasonSearchLimit    // Too many operators' searches or listings run at once.

@@ -48,6 +48,7 @@ type Controller struct {
 	sendWindows     map[route]*Pool
 	responseWindows map[topology.NodeID]*Pool
 	deliveryWindows map[topology.ShardID]*Pool
+	readWindows     map[topology.ShardID]*Pool // they stand for no memory, and so are not in pools
 	leaders         map[topology.ShardID]topology.NodeID
 	bodies          bodyList
 	stats           Stats
@@ -77,7 +78,7 @@ const (
 func New(cfg Config) *Controller {
 	cfg.Budget = cmp.Or(cfg.Budget, DefaultBudget)
 	c := &Controller{
-		cfg: cfg, rt: cfg.Runtime, deliveryWindows: map[topology.ShardID]*Pool{},
+		cfg: cfg, rt: cfg.Runtime, deliveryWindows: map[topology.ShardID]*Pool{}, readWindows: map[topology.ShardID]*Pool{},
 		sendWindows: map[route]*Pool{}, responseWindows: map[topology.NodeID]*Pool{}, leaders: map[topology.ShardID]topology.NodeID{},
 	}
 	c.patient, c.endWaits = c.rt.WithCancel(context.Background())
@@ -139,6 +140,18 @@ func (c *Controller) DeliveryWindow(shard topology.ShardID) *Pool {
 	c.mu.Lock()
 	defer c.unlock()
 	return window(c, c.deliveryWindows, shard, 2*minWindow) // a copy takes three log entries, not one
+}
+
+// ReadWindow returns the pool for the disk reads of a shard's receives, in the unit of queue.Machine.ReadCost. It admits between 32 and 512
+// scattered reads, whatever the budget.
+func (c *Controller) ReadWindow(shard topology.ShardID) *Pool {
+	c.mu.Lock()
+	defer c.unlock()
+	if c.readWindows[shard] == nil {
+		// Small portions cost more reads per message, so they begin only when the line would take about a second.
+		c.readWindows[shard] = &Pool{c: c, limit: limit{floor: minWindow, ceiling: 16 * minWindow}, slack: 15, shares: map[string]*share{}}
+	}
+	return c.readWindows[shard]
 }
 
 // SetLeader records a shard's leader, or 0 if it has none.

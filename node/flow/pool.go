@@ -17,6 +17,7 @@ type Pool struct {
 	c     *Controller // its lock guards the pool
 	limit limit
 	quiet bool // its waits are no sign of overload: they come from an outage, or delay no client
+	slack int  // how many further times its limit may wait before it counts as congested
 
 	bulk, express int // bytes of granted tickets
 	waiting       int // bytes of waiting tickets
@@ -99,7 +100,7 @@ func (p *Pool) Portion(n, size int) int {
 	}
 	p.c.mu.Lock()
 	defer p.c.unlock()
-	if p.waiting < p.limit.bytes() {
+	if p.waiting < (1+p.slack)*p.limit.bytes() {
 		return n
 	}
 	return portion

@@ -9,7 +9,7 @@ import (
 	"sqsd/node/task"
 )
 
-// keyScanPause leaves the event loops to clients between two steps of a search.
+// keyScanPause leaves the disk to clients between two steps of a search.
 const keyScanPause = 5 * time.Millisecond
 
 // KeysInUse returns the encryption keys that the messages in this node's replicas need; see [queue.KeyScan].
@@ -20,16 +20,12 @@ func (h *Host) KeysInUse(ctx context.Context, sample bool) (all []queue.KeyUse, 
 	}
 	for _, shard := range shards {
 		scan := &queue.KeyScan{Sample: sample}
-		step := func(r *node.Replica) (done bool) {
-			r.ScanKeys(scan)
-			return scan.Done
-		}
+		step := func(r *node.Replica, done func(error)) { r.StartKeyScan(scan, func() { done(nil) }) }
 		for {
-			done, err := Inspect(h, []node.ShardID{shard}, step)
-			if err != nil {
+			if err := h.await(ctx, shard, step); err != nil {
 				return nil, err
 			}
-			if done[0] {
+			if scan.Done {
 				break
 			}
 			if err := task.Sleep(ctx, h.rt, keyScanPause); err != nil {

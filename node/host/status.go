@@ -3,12 +3,14 @@ package host
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
 
 	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/task"
 	"sqsd/wire"
 )
 
@@ -129,7 +131,18 @@ const pageSize = 100
 func (h *Host) Queues(shards []node.ShardID, limit int, withOldest bool) ([][]node.QueueStatus, error) {
 	collected := make([][][]node.QueueStatus, len(shards)) // pages by shard
 	reported := map[node.ShardID]string{}                  // the last name on each shard's previous page
+	namesOnPage := func(r *node.Replica) (names []string) {
+		for _, q := range r.Queues(reported[r.BasicStatus().Shard], pageSize) {
+			names = append(names, q.Name)
+		}
+		return names
+	}
 	for more, found := true, 0; more && found < limit; {
+		if withOldest {
+			if err := h.prefetchOldest(shards, namesOnPage); err != nil {
+				return nil, err
+			}
+		}
 		pages, err := Inspect(h, shards, func(r *node.Replica) []node.QueueStatus {
 			page := r.Queues(reported[r.BasicStatus().Shard], pageSize)
 			for i := range page {
@@ -212,6 +225,9 @@ func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.
 	}
 	for ; len(names) > 0; names = names[min(len(names), pageSize):] {
 		chunk := names[:min(len(names), pageSize)]
+		if err := h.prefetchOldest(shards, func(*node.Replica) []string { return chunk }); err != nil {
+			return nil, err
+		}
 		pages, err := Inspect(h, shards, func(r *node.Replica) map[string]wire.Time {
 			found := map[string]wire.Time{}
 			for _, name := range chunk {
@@ -244,4 +260,22 @@ func Namespaces(totals []Total) (all []queue.Namespace) {
 		}
 	}
 	return all
+}
+
+// prefetchTimeout allows for a page of cold queues in each of several shards, on a slow disk.
+const prefetchTimeout = 30 * time.Second
+
+// prefetchOldest caches the oldest messages of some queues, so that no event loop waits for them.
+func (h *Host) prefetchOldest(shards []node.ShardID, names func(*node.Replica) []string) error {
+	cached, err := Inspect(h, shards, func(r *node.Replica) task.Signal {
+		done := h.rt.NewSignal()
+		r.PrefetchOldest(names(r), done.Notify)
+		return done
+	})
+	ctx, cancel := h.rt.WithTimeout(context.Background(), prefetchTimeout, errors.New("the disk does not respond"))
+	defer cancel()
+	for i := 0; i < len(cached) && err == nil; i++ {
+		err = h.wait(ctx, cached[i])
+	}
+	return err
 }

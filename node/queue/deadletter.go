@@ -59,14 +59,20 @@ func CheckRedriveTarget(policy wire.RedrivePolicy, sourceARN string, target wire
 // maxMovesPerReceive bounds the work of a receive. After dead-lettering this many messages, it returns the messages collected so far.
 const maxMovesPerReceive = wire.MaxReceiveMessages
 
+// isExhausted reports whether the redrive policy claims a message at its next receive.
+func (q *queue) isExhausted(s *state) bool {
+	to := q.redrive
+	return to.target != "" && to.target != q.name && s.receives >= to.maxReceives && !s.deliverFirst
+}
+
 // moveToDeadLetters moves a detached message to the dead-letter queue if it has reached the maximum receive count, and reports whether it
 // did. If the dead-letter queue is missing, denies the source or is the source itself, the message goes to the consumer; it is never
 // dropped. A dead-letter queue on another shard may reject the transfer later, which returns the message to q.
 func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
-	to := q.redrive
-	if to.target == "" || to.target == q.name || s.receives < to.maxReceives || s.deliverFirst {
+	if !q.isExhausted(s) {
 		return false
 	}
+	to := q.redrive
 	target, _ := m.names.Get(to.target)
 	local := m.isLocal(to.target)
 	switch {

@@ -100,6 +100,12 @@
 //
 // Totals, listings and splits use in-memory indexes (indexes.go), so their cost does not grow with the queues that they do not return.
 //
+// # Cold records
+//
+// A backlog can exceed memory, so any record that is not recent (recency.go) may have to come from a slow device. The machine describes
+// such reads to its host, which runs them concurrently and off the event loop. A receive leaves its messages [Unread], because the state
+// does not depend on them. Records on which it does depend are cached first, by a [Prefetch].
+//
 // # Files
 //
 // Start with queue.go and keys.go. Then read machine.go, which applies the log; step.go, which fires timers; and changes.go,
@@ -118,6 +124,7 @@
 //	increments      backup_inventory.go
 //	encryption      key_scan.go
 //	storage         store.go, set.go, gaps.go, heap.go, read_ahead.go, key_filter.go, singletons.go, load.go, indexes.go
+//	cold records    recency.go, background.go, unread.go, prefetch.go, prefetch_receive.go, prefetch_timers.go, prefetch_queries.go
 //	corruption      checksum.go, check.go, check_compare.go, check_group.go
 //	repairs         repair.go, repair_queue.go, repair_replay.go, repair_transfers.go
 //	salvage         stray.go, repair_aside.go, repair_outbox.go, repair_split.go, rescue.go

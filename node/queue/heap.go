@@ -12,6 +12,22 @@ func (h *heap[E]) len() int { return len(h.items) }
 // min returns the smallest element. The heap must not be empty.
 func (h *heap[E]) min() E { return h.items[0] }
 
+// prefix returns up to limit elements that satisfy a condition, in no particular order. The condition must hold for a prefix of the order.
+func (h *heap[E]) prefix(limit int, holds func(E) bool) (found []E) {
+	visit := func(i int) {
+		if i < len(h.items) && len(found) < limit && holds(h.items[i]) {
+			found = append(found, h.items[i])
+		}
+	}
+	visit(0)
+	for n := 0; n < len(found); n++ {
+		parent := *h.slot(found[n])
+		visit(2*parent + 1)
+		visit(2*parent + 2)
+	}
+	return found
+}
+
 func (h *heap[E]) push(e E) {
 	*h.slot(e) = len(h.items)
 	h.items = append(h.items, e)

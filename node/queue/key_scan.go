@@ -1,8 +1,12 @@
 package queue
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
+	"sqsd/node/codec"
+	"sqsd/node/disk"
 	"sqsd/wire"
 )
 
@@ -25,25 +29,49 @@ type KeyScan struct {
 // A step reads about one such portion, and so does a sample, apart from the ends of the queues. Small messages count as keyScanMinBytes.
 const keyScanBytes, keyScanMinBytes = 1 << 20, 2 << 10
 
-// ScanKeys continues a search by one step of bounded cost. It is read-only.
+// A step of a sample makes about keyScanSeeks scattered reads. Any step visits at most as many queues.
+const keyScanSeeks = 64
+
+// ScanKeys runs a [Machine.KeyScanStep] on the machine's own store.
 func (m *Machine) ScanKeys(s *KeyScan) {
-	budget := keyScanBytes
+	m.check(m.KeyScanStep(s)(m.store.Store))
+	s.Done = s.Done || m.err != nil
+}
+
+// scannedQueue is a queue in one step of a search.
+type scannedQueue struct {
+	name          string
+	first, stride uint64
+	messages      messageRange
+}
+
+// KeyScanStep returns a read of bounded cost that continues a search. Its snapshot must have all of the machine's writes.
+func (m *Machine) KeyScanStep(s *KeyScan) Read {
+	var queues []scannedQueue
 	m.names.Ascend(s.queue, func(name string, q *queue) bool {
-		if name != s.queue {
-			s.queue, s.from = name, 0
+		next := scannedQueue{name: name, first: q.oldest.first, stride: 1}
+		if name == s.queue {
+			next.first = max(next.first, s.from)
 		}
-		budget -= keyScanMinBytes
-		first := q.oldest.first
-		if s.from = max(s.from, first); q.stored() > 0 {
-			stride := uint64(1)
-			if s.Sample {
-				stride = m.sampleStride(q, first)
-			}
-			budget = m.scanQueueKeys(s, q, stride, budget)
+		if q.stored() > 0 {
+			next.messages = q.messagesFrom(next.first)
 		}
-		return budget > 0
+		if s.Sample {
+			next.stride = m.sampleStride(q, q.oldest.first)
+		}
+		queues = append(queues, next)
+		return len(queues) < keyScanSeeks
 	})
-	s.Done = budget > 0 || m.err != nil
+	return func(r disk.Reader) (err error) {
+		budget := keyScanBytes
+		for i := 0; i < len(queues) && budget > 0; i++ {
+			if budget, err = s.scanQueue(r, &queues[i], budget); err != nil {
+				return fmt.Errorf("queue %s: %w", s.queue, err)
+			}
+		}
+		s.Done = budget > 0 && len(queues) < keyScanSeeks
+		return nil
+	}
 }
 
 // sampleStride returns the distance between the ordinals of a sample. Each queue gets its share of the shard's.
@@ -56,19 +84,25 @@ func (m *Machine) sampleStride(q *queue, first uint64) uint64 {
 	return max(1, (q.next-first)/max(1, uint64(q.stored())*keyScanBytes/cost))
 }
 
-// scanQueueKeys reads messages until the queue or the budget ends, and returns the rest of the budget.
-func (m *Machine) scanQueueKeys(s *KeyScan, q *queue, stride uint64, budget int) int {
-	for s.from < q.next && budget > 0 {
+// scanQueue reads messages until the queue or the budget ends, and returns the rest of the budget.
+func (s *KeyScan) scanQueue(r disk.Reader, q *scannedQueue, budget int) (left int, err error) {
+	end := q.messages.end
+	for s.queue, s.from = q.name, q.first; s.from < end && budget > 0 && err == nil; {
 		from := s.from
-		s.from = q.next // unless there is another message
-		m.eachMessage(q, from, func(at *stored, r *message) bool {
-			s.note(KeyUse{wire.EncryptionKeyID(r.body), q.name})
-			budget -= max(keyScanMinBytes, wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes}))
-			s.from = max(at.ordinal+1, min(at.ordinal+stride, q.next-1))
-			return stride == 1 && budget > 0
+		s.from = end // unless there is another message
+		budget -= keyScanBytes / keyScanSeeks
+		var invalid error
+		err = q.messages.scan(r, from, func(ordinal uint64, record []byte) bool {
+			var found message
+			invalid = codec.Read(record, &found)
+			s.note(KeyUse{wire.EncryptionKeyID(found.body), q.name})
+			budget -= max(keyScanMinBytes, int(found.size()))
+			s.from = max(ordinal+1, min(ordinal+q.stride, end-1))
+			return q.stride == 1 && budget > 0 && invalid == nil
 		})
+		err = cmp.Or(err, invalid)
 	}
-	return budget
+	return budget, err
 }
 
 func (s *KeyScan) note(use KeyUse) {

@@ -27,6 +27,9 @@ type Config struct {
 	// PageKeys is how many elements of an ordered set are read and cached at a time: at least 2, or 0 for the default of 128. It affects
 	// neither the state nor any response.
 	PageKeys int
+	// IsBuffered reports whether a key's latest write is missing from snapshots of the store. If it is set, receives leave the messages that
+	// may be cold to the host, in Result.Unread. It may differ between replicas.
+	IsBuffered func(key []byte) bool
 	// Users, if set, receives the user database when the machine is opened and whenever the database changes.
 	Users func(Users)
 	// OnEvent, if set, receives every change to a message. Test mode builds its timelines from them.
@@ -84,12 +87,13 @@ type Machine struct {
 	bound        copyBound
 	drainedBelow uint32 // split.migrateBelow when the shard last held no queue or name of a later shard
 
-	groups     cache.Map[groupKey, *group]
-	changes    changes
-	flushing   bool
-	readAhead  readAhead
-	filters    keyFilters
-	singletons singletons
+	groups        cache.Map[groupKey, *group]
+	changes       changes
+	flushing      bool
+	readAhead     readAhead
+	filters       keyFilters
+	singletons    singletons
+	outboxRecency map[uint32]recency
 
 	emptyReceives uint64 // empty receives served by this replica; not replicated
 	expired       uint64 // see TakeExpired; not replicated
@@ -146,16 +150,17 @@ func Open(store Store, config Config) (*Machine, error) {
 func newMachine(store Store, config Config) *Machine {
 	config.PageKeys = cmp.Or(config.PageKeys, defaultPageKeys)
 	m := &Machine{
-		config:       config,
-		random:       rand.NewChaCha8([32]byte{}),
-		shard:        shard{limits: DefaultLimits()},
-		queues:       map[ID]*queue{},
-		deletedNames: map[string]tombstone{},
-		timers:       heap[*queue]{less: dueBefore, slot: func(q *queue) *int { return &q.timer }},
-		sweeps:       heap[*queue]{less: sweptBefore, slot: func(q *queue) *int { return &q.sweepSlot }},
-		filters:      keyFilters{byClass: map[filterID]*keyFilter{}},
-		singletons:   singletons{bitmaps: map[uint64]map[uint64]uint64{}},
-		key:          make([]byte, 0, 64),
+		config:        config,
+		random:        rand.NewChaCha8([32]byte{}),
+		shard:         shard{limits: DefaultLimits()},
+		queues:        map[ID]*queue{},
+		deletedNames:  map[string]tombstone{},
+		timers:        heap[*queue]{less: dueBefore, slot: func(q *queue) *int { return &q.timer }},
+		sweeps:        heap[*queue]{less: sweptBefore, slot: func(q *queue) *int { return &q.sweepSlot }},
+		filters:       keyFilters{byClass: map[filterID]*keyFilter{}},
+		singletons:    singletons{bitmaps: map[uint64]map[uint64]uint64{}},
+		outboxRecency: map[uint32]recency{},
+		key:           make([]byte, 0, 64),
 	}
 	m.store = keyStore{store, m}
 	return m

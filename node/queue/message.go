@@ -156,8 +156,12 @@ func (m *Machine) eachMessage(q *queue, from uint64, f func(*stored, *message) (
 	})
 }
 
-func (m *Machine) readMessage(q *queue, ordinal uint64) (r message) {
-	value, err := m.readAhead.read(m, q, ordinal)
+func (m *Machine) readMessage(q *queue, ordinal uint64) message {
+	return m.decodeMessage(m.store.Get(numberKey(nil, q.keyspace, classMessage, ordinal)))
+}
+
+// decodeMessage takes over the result of a read. An error stops the machine.
+func (m *Machine) decodeMessage(value []byte, err error) (r message) {
 	if err == nil {
 		err = m.coder.Borrow(value, &r)
 	}

@@ -38,6 +38,9 @@ type queue struct {
 	gaps   gaps
 	// lastRead is the latest range of consecutive messages that this replica has read; see readAhead.
 	lastRead run
+	recency  recency
+	// indexCachedUntil ends the time for which this replica assumes that the groups are cached; see Prefetch.
+	indexCachedUntil wire.Time
 
 	emptyReceives uint64 // empty receives served by this replica; not replicated
 	tallied       tally  // the queue's contribution to indexes.sum

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 
 	"sqsd/node/codec"
@@ -130,29 +131,36 @@ func (m *Machine) receiveNothing(q *queue, req *wire.ReceiveMessageRequest) Resu
 func (m *Machine) receiveResult(q *queue, taken []*state) Result {
 	m.emitReceived(q, taken)
 	resp := &wire.ReceiveMessageResponse{}
-	if m.want && len(taken) > 0 {
-		resp.Messages = make([]wire.Message, len(taken))
-		for i, s := range taken {
-			r := m.readMessage(q, s.ordinal)
-			resp.Messages[i] = m.describe(q, &r, s)
-		}
+	result := Result{Response: resp}
+	if !m.want || len(taken) == 0 {
+		return result
 	}
-	return Result{Response: resp}
+	resp.Messages = make([]wire.Message, len(taken))
+	namespace := m.currentNamespace()
+	for i, s := range taken {
+		if m.leavesUnread(q, s.ordinal) {
+			result.Unread = append(slices.Grow(result.Unread, len(taken)-i), Unread{q.name, q.keyspace, q.nonce, namespace, *s, resp, i})
+			continue
+		}
+		r := m.decodeMessage(m.readAhead.read(m, q, s.ordinal))
+		resp.Messages[i] = r.describe(namespace, q.nonce, s)
+	}
+	return result
 }
 
-// describe builds the client's view of a message.
-func (m *Machine) describe(q *queue, r *message, s *state) wire.Message {
+// describe builds the client's view of a message, given the nonce of its queue.
+func (r *message) describe(namespace Namespace, nonce uint64, s *state) wire.Message {
 	return wire.Message{
 		MessageID:         r.id.String(),
-		ReceiptHandle:     handle{q.nonce, s.ordinal, s.token}.String(),
+		ReceiptHandle:     handle{nonce, s.ordinal, s.token}.String(),
 		Body:              r.body,
 		MessageAttributes: r.attributes,
-		Attributes:        m.systemAttributes(r, s),
+		Attributes:        r.systemAttributes(namespace, s),
 	}
 }
 
 // systemAttributes returns a message's system attributes, sorted by name.
-func (m *Machine) systemAttributes(r *message, s *state) wire.Pairs {
+func (r *message) systemAttributes(namespace Namespace, s *state) wire.Pairs {
 	pairs := make(wire.Pairs, 0, 9)
 	add := func(name, value string) {
 		if value != "" {
@@ -165,11 +173,11 @@ func (m *Machine) systemAttributes(r *message, s *state) wire.Pairs {
 	add("ApproximateFirstReceiveTimestamp", strconv.FormatInt(int64(s.first), 10))
 	add("ApproximateReceiveCount", strconv.FormatUint(uint64(s.receives), 10))
 	if r.source != "" {
-		add("DeadLetterQueueSourceArn", m.arn(r.source))
+		add("DeadLetterQueueSourceArn", namespace.ARN(r.source))
 	}
 	add("MessageDeduplicationId", r.dedup)
 	add("MessageGroupId", r.group)
-	add("SenderId", cmp.Or(r.sender, m.currentNamespace().Account))
+	add("SenderId", cmp.Or(r.sender, namespace.Account))
 	add("SentTimestamp", strconv.FormatInt(int64(cmp.Or(r.firstSent, r.sent)), 10))
 	if r.dedup != "" {
 		add("SequenceNumber", sequenceNumber(s.ordinal))

@@ -16,6 +16,8 @@ type Result struct {
 	Transferred OutboxPosition
 	// Deliveries covers the copies that a Publish has made. It is not encoded either.
 	Deliveries []OutboxPosition
+	// Unread lists the messages that are still blank in the response to a receive; see [ReadMessages].
+	Unread []Unread
 }
 
 // responseType pairs a type of response with its encoding in frames. A code never changes its meaning.

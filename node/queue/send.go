@@ -142,6 +142,7 @@ func (m *Machine) insert(q *queue, r *message, s *state) (ordinal uint64) {
 // according to r and s.
 func (m *Machine) storeMessage(q *queue, ordinal uint64, r *message, s *state) {
 	m.writeMessage(q, ordinal, r)
+	q.recency.add(ordinal, len(m.value), m.now)
 	if s == nil && !q.isFIFO && r.group == "" && r.due <= m.now && !q.isOutOfOrder(ordinal, &r.header) {
 		m.addFresh(q, ordinal)
 		return

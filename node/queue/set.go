@@ -115,6 +115,26 @@ func (s *set[E, P]) load(count uint64, e E) {
 
 func (s *set[E, P]) pageSize(m *Machine) int { return cmp.Or(s.page, m.config.PageKeys) }
 
+// ascend calls f with the elements in order until it returns false. It does not change what is cached, and f must not change the set.
+func (s *set[E, P]) ascend(m *Machine, keyspace uint64, f func(*E) (more bool)) {
+	for i := range s.cached() {
+		if !f(s.at(i)) {
+			return
+		}
+	}
+	if !s.more {
+		return
+	}
+	left := s.count - uint64(s.cached())
+	m.each(elementKey(nil, keyspace, P(&s.bound)), maxPosition.append(s.prefix(keyspace)), func(key, value []byte) (bool, error) {
+		var e E
+		P(&e).parseKey(key)
+		err := m.coder.Read(string(value), P(&e))
+		left--
+		return err == nil && f(&e) && left > 0, err
+	})
+}
+
 // fill reads the next page from the store if fewer elements than wanted are in memory.
 func (s *set[E, P]) fill(m *Machine, keyspace uint64, wanted int) {
 	if s.more && s.cached() < wanted {

@@ -321,6 +321,9 @@ func (m *Machine) forward(o *outboxEntry, from uint32, key idKey) Outcome {
 func (m *Machine) appendToOutbox(o *outboxEntry, to uint32) {
 	box := m.outbox(to)
 	m.put(outboxEntryKey(m.key[:0], box.to, box.next), o)
+	recent := m.outboxRecency[to]
+	recent.add(box.next, len(m.value), m.now)
+	m.outboxRecency[to] = recent
 	box.next++
 	m.changes.outboxes = true
 }

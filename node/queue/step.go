@@ -83,10 +83,15 @@ func (m *Machine) step(q *queue, limit int) (cost int) {
 	return cost + budget.cost()
 }
 
-// stepBehind spends one step on the queues that are behind. The time selects the first, so they take turns without a stored cursor.
+// nextBehind selects one of the queues that are behind by the time, so that they take turns without a stored cursor.
+func (m *Machine) nextBehind(now wire.Time) *queue {
+	return m.behind[now/stepInterval%wire.Time(len(m.behind))]
+}
+
+// stepBehind spends one step on the queues that are behind.
 func (m *Machine) stepBehind() {
 	for left := m.stepSize(); left > 0 && len(m.behind) > 0 && m.err == nil; {
-		q := m.behind[m.now/stepInterval%wire.Time(len(m.behind))]
+		q := m.nextBehind(m.now)
 		if left -= max(1, m.step(q, left)); q.behind {
 			m.probe(ProbeManySteps)
 		}

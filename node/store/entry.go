@@ -97,12 +97,32 @@ func EntryFormat(e *raftpb.Entry) codec.Format {
 	return codec.Format(e.GetData()[0])
 }
 
-// Run advances a machine to the entry's time, then decodes each command and passes it to apply.
+// DecodeCommands decodes the commands that ReadEntry has returned.
+func DecodeCommands(raw [][]byte) (commands []wire.Request, err error) {
+	commands = make([]wire.Request, len(raw))
+	for i, data := range raw {
+		if commands[i], err = queue.DecodeCommand(data); err != nil {
+			return nil, fmt.Errorf("%w: command %d: %w", disk.ErrCorrupt, i, err)
+		}
+	}
+	return commands, nil
+}
+
+// Run is [DecodeCommands] followed by [EntryHeader.RunDecoded].
+func (h *EntryHeader) Run(m *queue.Machine, commands [][]byte, apply func(i int, cmd wire.Request)) (ran bool, err error) {
+	decoded, err := DecodeCommands(commands)
+	if err != nil {
+		return false, err
+	}
+	return h.RunDecoded(m, decoded, apply)
+}
+
+// RunDecoded advances a machine to the entry's time, then passes each command to apply.
 //
 // Before format 7, the machine's clock stops short of the entry's time if too much work is due. Commands must not run earlier than their
 // stamp, or a timeout that starts now would end too soon. In that case all commands are skipped and ran is false. The entries that were
 // pipelined behind a skipped entry are skipped too, so that their commands do not overtake it.
-func (h *EntryHeader) Run(m *queue.Machine, commands [][]byte, apply func(i int, cmd wire.Request)) (ran bool, err error) {
+func (h *EntryHeader) RunDecoded(m *queue.Machine, commands []wire.Request, apply func(i int, cmd wire.Request)) (ran bool, err error) {
 	stamp := h.Stamp
 	stamp.Format = byte(h.Format)
 	if m.Now() < h.After {
@@ -111,11 +131,7 @@ func (h *EntryHeader) Run(m *queue.Machine, commands [][]byte, apply func(i int,
 	if m.Begin(stamp); m.Err() != nil || m.Now() < h.Stamp.Time {
 		return false, m.Err()
 	}
-	for i, data := range commands {
-		cmd, err := queue.DecodeCommand(data)
-		if err != nil {
-			return false, fmt.Errorf("%w: command %d: %w", disk.ErrCorrupt, i, err)
-		}
+	for i, cmd := range commands {
 		if apply(i, cmd); m.Err() != nil {
 			return false, m.Err()
 		}

@@ -148,6 +148,12 @@ func (s *State) Get(key []byte) ([]byte, error) {
 	return s.disk.Get(k)
 }
 
+// IsBuffered reports whether a key was written since the last Commit, so that a snapshot of the disk lacks its value.
+func (s *State) IsBuffered(key []byte) bool {
+	_, ok := s.written.Get(string(s.full(key)))
+	return ok
+}
+
 // Scan implements queue.Store. It overlays the uncommitted batch on the stored keys.
 func (s *State) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	from, to := slices.Clone(s.full(lo)), slices.Clone(s.full(hi))

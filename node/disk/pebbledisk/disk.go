@@ -48,6 +48,7 @@ type Disk struct {
 	state        *DB
 	checkpointer *checkpointer
 	reclaimer    *reclaimer
+	readers      *readers
 	upgradeOnce  sync.Once
 	upgrading    sync.WaitGroup
 }
@@ -76,7 +77,7 @@ func OpenDisk(s Settings) (*Disk, error) {
 		return nil, errors.Join(err, log.Close())
 	}
 	reclaimer := startReclaimer(state, cmp.Or(s.StateMemTableBytes, defaultMemTableBytes))
-	return &Disk{settings: s, log: log, state: state, checkpointer: newCheckpointer(state), reclaimer: reclaimer}, nil
+	return &Disk{settings: s, log: log, state: state, checkpointer: newCheckpointer(state), reclaimer: reclaimer, readers: startReaders()}, nil
 }
 
 // Shard returns a shard's handle on the disk. post schedules a function on the shard's event loop. It must be safe for concurrent use,
@@ -84,7 +85,7 @@ func OpenDisk(s Settings) (*Disk, error) {
 func (d *Disk) Shard(post func(func())) disk.Disk {
 	return disk.Disk{
 		Log:   &logStore{LogDB: d.log, disk: d, post: post},
-		State: &stateStore{DB: d.state, checkpointer: d.checkpointer, post: post},
+		State: &stateStore{DB: d.state, checkpointer: d.checkpointer, readers: d.readers, post: post},
 	}
 }
 
@@ -152,6 +153,7 @@ func (d *Disk) upgrade() {
 func (d *Disk) Close() error {
 	d.log.closing.Store(true)
 	d.upgrading.Wait()
+	d.readers.close()
 	d.reclaimer.close()
 	d.checkpointer.close()
 	return errors.Join(d.log.Close(), d.state.Close())
@@ -182,8 +184,14 @@ func (s *logStore) Upgrade() { s.disk.upgradeOnce.Do(func() { s.disk.upgrading.G
 type stateStore struct {
 	*DB
 	checkpointer *checkpointer
+	readers      *readers
 	post         func(func())
 }
 
 // Sync implements disk.Store with a memtable flush.
 func (s *stateStore) Sync(b *disk.Batch, done func(error)) { s.checkpointer.sync(b, s.post, done) }
+
+// Go implements disk.Background.
+func (s *stateStore) Go(priority disk.Priority, reads []func() error, done func(waited bool, err error)) {
+	s.readers.add(priority, reads, func(waited bool, err error) { s.post(func() { done(waited, err) }) })
+}

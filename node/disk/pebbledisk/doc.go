@@ -7,7 +7,8 @@
 //	        log (WAL). In both layouts Sync queues the batch without waiting, and one fdatasync covers the pending
 //	        batches of all shards. migrate.go converts a store while it is in use.
 //	state   Pebble without a WAL. Apply inserts into the memtable. Sync flushes the memtable to an sstable; one goroutine
-//	        (checkpointer) serves all waiting requests with a single flush.
+//	        (checkpointer) serves all waiting requests with a single flush. A few more (readers) run the reads that
+//	        must not block an event loop.
 //
 // # Crash recovery
 //

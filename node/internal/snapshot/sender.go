@@ -36,13 +36,16 @@ type Config struct {
 	// Throttle returns the delay that must follow a chunk of some size. It may be nil.
 	Throttle func(bytes int) time.Duration
 	Send     func(Chunk)
+	// Background runs a read of Source on another thread, and then calls done and [Sender.Fill] on the sender's. If it is nil, Fill reads.
+	Background func(read func() error, done func(error))
 }
 
 // Sender sends one snapshot. Its times are monotonic.
 type Sender struct {
 	cfg     Config
-	next    []byte // the first key of the next chunk; nil after the last chunk
-	chunks  uint64 // how many have been read
+	next    []byte     // the first key of the next chunk; nil after the last chunk
+	chunks  uint64     // how many have been sent
+	ahead   *chunkRead // the next chunk, once its read has started
 	unacked []flight
 	acked   uint64 // bytes
 
@@ -54,6 +57,14 @@ type Sender struct {
 
 	progressAt  time.Duration // since when a reachable receiver has owed an acknowledgement
 	reachableAt time.Duration
+}
+
+// chunkRead is the read of a chunk. Its results are valid once done is set.
+type chunkRead struct {
+	chunk Chunk
+	next  []byte
+	err   error
+	done  bool
 }
 
 // flight is an unacknowledged chunk.
@@ -71,18 +82,27 @@ func NewSender(cfg Config, now time.Duration) *Sender {
 // Acked returns the number of bytes that the receiver has stored.
 func (s *Sender) Acked() uint64 { return s.acked }
 
-// Due returns when the throttle allows another chunk. ok is false while the sender waits for an acknowledgement instead.
+// Due returns when the throttle allows another chunk. ok is false while the sender waits for an acknowledgement or a read.
 func (s *Sender) Due() (at time.Duration, ok bool) {
-	return s.due, s.next != nil && len(s.unacked) < s.window
+	return s.due, s.next != nil && len(s.unacked) < s.window && !s.IsReading()
 }
+
+// IsReading reports whether another thread is using the source.
+func (s *Sender) IsReading() bool { return s.ahead != nil && !s.ahead.done }
 
 // Fill sends as many new chunks as the window and the throttle allow. An urgent snapshot bypasses the throttle.
 func (s *Sender) Fill(now time.Duration, urgent bool) error {
 	for due, ok := s.Due(); ok && (urgent || now >= due); due, ok = s.Due() {
-		c, err := s.read()
-		if err != nil {
-			return err
+		if s.ahead == nil {
+			s.startRead()
+			continue
 		}
+		if s.ahead.err != nil {
+			return s.ahead.err
+		}
+		c := s.ahead.chunk
+		s.next, s.ahead = s.ahead.next, nil
+		s.chunks++
 		if len(s.unacked) == 0 {
 			s.restartTimers(now)
 		}
@@ -97,8 +117,24 @@ func (s *Sender) Fill(now time.Duration, urgent bool) error {
 
 func (s *Sender) restartTimers(now time.Duration) { s.progressAt, s.resendAt = now, now+s.timeout }
 
-func (s *Sender) read() (Chunk, error) {
-	var pairs, next []byte
+func (s *Sender) startRead() {
+	a := &chunkRead{}
+	s.ahead = a
+	read := func() (err error) {
+		a.chunk, a.next, err = s.read()
+		return err
+	}
+	done := func(err error) { a.err, a.done = err, true }
+	if s.cfg.Background == nil {
+		done(read())
+	} else {
+		s.cfg.Background(read, done)
+	}
+}
+
+// read returns the next chunk, and the first key after it. It uses only fields that do not change while the sender is reading.
+func (s *Sender) read() (_ Chunk, next []byte, _ error) {
+	var pairs []byte
 	if s.chunks > 0 { // many snapshots are much smaller than a chunk
 		pairs = make([]byte, 0, s.cfg.ChunkBytes*5/4)
 	}
@@ -114,9 +150,7 @@ func (s *Sender) read() (Chunk, error) {
 	if c.Last {
 		c.Data = append(codec.AppendBytes(nil, s.cfg.Trailer), pairs...)
 	}
-	s.next = next
-	s.chunks++
-	return c, err
+	return c, next, err
 }
 
 // Ack handles an acknowledgement, and reports whether it completes the snapshot.

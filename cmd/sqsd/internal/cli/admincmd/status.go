@@ -219,6 +219,7 @@ var stageLabels = map[string]string{
 	"is in the log":                           "commit and apply",
 	"waits until reads are safe":              "read confirmation",
 	"waits for messages":                      "long poll",
+	"waits for messages from the disk":        "disk read",
 	"waits for dead letters to arrive":        "dead-letter transfer",
 	"waits for other shards":                  "cross-shard request",
 	"waits while its queue changes its shard": "shard split cutover",

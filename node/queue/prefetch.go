@@ -1,0 +1,136 @@
+package queue
+
+import (
+	"math"
+
+	"sqsd/wire"
+)
+
+// Prefetch predicts the cold reads of a log entry, so that the host can bring them into the store's caches before it applies the entry.
+// A prediction affects no result: whatever it misses, the entry reads by itself.
+//
+//	the entry                    first round                     second round
+//	receives                     the next groups                 their messages that will become dead letters
+//	expiry, a move task's step   the oldest messages             their groups
+//	outdated handles, discards   their messages
+//	settled transfers            the outbox's entries
+type Prefetch struct {
+	m       *Machine
+	now     wire.Time // the entry's time
+	reads   []Read    // of the next round
+	then    []func()  // they plan the round after that
+	indexed []*queue  // the queues whose groups the current round reads
+}
+
+// Prefetch returns the plan for an entry, and its first round. The machine must apply nothing else while the plan is in use.
+func (m *Machine) Prefetch(now wire.Time, commands []wire.Request) (*Prefetch, []Read) {
+	p := &Prefetch{m: m, now: max(now, m.now)}
+	p.timers()
+	p.receives(commands)
+	for _, cmd := range commands {
+		p.command(cmd)
+	}
+	return p, p.takeRound()
+}
+
+// assumeCachedFor spaces the prefetches of groups that turn out to be cached, because they double the cost of reading them.
+const assumeCachedFor = second / 20
+
+// Next returns the round after one that has completed, or nil if the entry is ready. waited says whether that round met a cold record.
+func (p *Prefetch) Next(waited bool) []Read {
+	if !waited {
+		for _, q := range p.indexed {
+			q.indexCachedUntil = p.now + assumeCachedFor
+		}
+	}
+	p.indexed = nil
+	return p.takeRound()
+}
+
+func (p *Prefetch) takeRound() (reads []Read) {
+	if len(p.reads) == 0 {
+		for _, plan := range p.then {
+			plan()
+		}
+		p.then = nil
+	}
+	reads, p.reads = p.reads, nil
+	return reads
+}
+
+// command adds the records that a command names.
+func (p *Prefetch) command(cmd wire.Request) {
+	if settle, ok := cmd.(*SettleCommand); ok {
+		p.reads = append(p.reads, p.m.prefetchOutbox(settle.To, readLimit{len(settle.Outcomes), maxStepBytes}, p.now)...)
+		return
+	}
+	if wire.IsSend(cmd) {
+		return
+	}
+	q, ok := p.m.names.Get(cmd.Resource().Key())
+	if !ok {
+		return
+	}
+	switch c := cmd.(type) {
+	case *wire.DeleteMessageRequest:
+		p.handle(q, c.ReceiptHandle, false)
+	case *wire.DeleteMessageBatchRequest:
+		for i := range c.Entries {
+			p.handle(q, c.Entries[i].ReceiptHandle, false)
+		}
+	case *wire.ChangeMessageVisibilityRequest:
+		p.handle(q, c.ReceiptHandle, c.VisibilityTimeout.Value == 0)
+	case *wire.ChangeMessageVisibilityBatchRequest:
+		for i := range c.Entries {
+			p.handle(q, c.Entries[i].ReceiptHandle, c.Entries[i].VisibilityTimeout.Value == 0)
+		}
+	case *wire.DiscardRequest:
+		for _, ref := range c.Messages {
+			p.message(q, ref.Position)
+		}
+	case *wire.SetQueueAttributesRequest:
+		if _, ok := c.Attributes.Get(wire.AttrMessageRetentionPeriod); ok {
+			p.expiry(q, p.now, maxStep)
+		}
+	}
+}
+
+// handle adds the message of a receipt handle if its timeout has ended, so that only its record tells its state. It also adds one that a
+// consumer returns for the last time, which a receive of the same entry may move.
+func (p *Prefetch) handle(q *queue, text string, returns bool) {
+	mayHaveEnded := q.readyGroups() > 0 || q.inFlight.nextEnd() <= p.now
+	if !mayHaveEnded && !returns {
+		return
+	}
+	h, ok := parseHandle(text)
+	if !ok {
+		return
+	}
+	switch s := q.inFlight.find(h.ordinal); {
+	case s == nil, s.visibleAt() <= p.now, returns && q.isExhausted(s):
+		p.message(q, h.ordinal)
+	}
+}
+
+// message adds the record of a message, unless it is recent.
+func (p *Prefetch) message(q *queue, ordinal uint64) {
+	if !q.recency.has(ordinal, p.now) {
+		p.reads = append(p.reads, q.attributed(cacheKey(numberKey(nil, q.keyspace, classMessage, ordinal))))
+	}
+}
+
+// group adds what it takes to remove n visible messages from a group, starting at an ordinal.
+func (p *Prefetch) group(q *queue, id string, ordinal uint64, n int) {
+	first := state{ordinal: ordinal, group: id}
+	switch g, _ := p.m.groups.Get(groupKey{q.keyspace, id}); {
+	case g == nil:
+		p.reads = append(p.reads, q.attributed(cacheKey(groupRecordKey(nil, q.keyspace, id))))
+	case g.visible.isAllCached() || g.visible.cached() > n:
+		return
+	default:
+		first = g.visible.bound
+	}
+	lo, hi := elementKey(nil, q.keyspace, &first), maxPosition.append(first.prefix(nil, q.keyspace))
+	p.reads = append(p.reads, q.attributed(cacheRange(lo, hi, readLimit{n + groupPage + 1, math.MaxInt})))
+	p.indexed = append(p.indexed, q)
+}

@@ -1,0 +1,68 @@
+package queue
+
+import (
+	"cmp"
+	"slices"
+
+	"sqsd/node/disk"
+	"sqsd/wire"
+)
+
+// Each method in this file returns the reads that bring the records of a query into the store's caches, or nil if those are recent.
+
+// PrefetchPeek precedes the [Machine.Read] of a peek.
+func (m *Machine) PrefetchPeek(req *wire.PeekRequest, now wire.Time) []Read {
+	return m.prefetchMessages(req.Name, req.After+1, readLimit{int(req.MaxResults.Or(10)) + 1, 2 * maxPeekBytes}, now)
+}
+
+// PrefetchOldest precedes [Machine.Oldest].
+func (m *Machine) PrefetchOldest(queueName string, now wire.Time) []Read {
+	return m.prefetchMessages(queueName, 0, readLimit{records: 1}, now)
+}
+
+func (m *Machine) prefetchMessages(queueName string, from uint64, limit readLimit, now wire.Time) []Read {
+	q, ok := m.names.Get(queueName)
+	if !ok || q.stored() == 0 {
+		return nil
+	}
+	from = max(from, q.oldest.first)
+	if q.recency.has(from, now) {
+		return nil
+	}
+	messages := q.messagesFrom(from)
+	return []Read{q.attributed(func(r disk.Reader) error {
+		return messages.scan(r, from, func(_ uint64, record []byte) bool { return limit.spend(record) })
+	})}
+}
+
+// PrefetchTransfers precedes [Machine.NextTransfers].
+func (m *Machine) PrefetchTransfers(to uint32, maxBytes int, now wire.Time) []Read {
+	return m.prefetchOutbox(to, readLimit{maxTransfers + 1, 2 * maxBytes}, now)
+}
+
+func (m *Machine) prefetchOutbox(to uint32, limit readLimit, now wire.Time) []Read {
+	box := m.outboxTo(to)
+	if box.len() == 0 || m.outboxRecency[to].has(box.first, now) {
+		return nil
+	}
+	return []Read{cacheRange(outboxEntryKey(nil, to, box.first), outboxEntryKey(nil, to, box.next), limit)}
+}
+
+// PrefetchChunk precedes [Machine.NextChunk].
+func (m *Machine) PrefetchChunk(after string, maxBytes int) []Read {
+	q := m.migrating()
+	if q == nil {
+		return nil
+	}
+	prefix, end := classKey(nil, q.keyspace, 0)[:8], classKey(nil, q.keyspace+1, 0)
+	return []Read{q.attributed(func(r disk.Reader) (changeErr error) {
+		limit := readLimit{maxChunkKeys + 1, maxBytes}
+		err := r.Scan(slices.Concat(prefix, []byte(after), []byte{0}), end, func(key, value []byte) bool {
+			if key[prefixLen-1] == classChange {
+				value, changeErr = getIfExists(r, slices.Concat(prefix, value))
+			}
+			return changeErr == nil && limit.spend(value)
+		})
+		return cmp.Or(err, changeErr)
+	})}
+}

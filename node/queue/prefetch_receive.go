@@ -1,0 +1,110 @@
+package queue
+
+import "sqsd/wire"
+
+// demand sums the receives of one queue in an entry.
+type demand struct{ receives, messages int }
+
+// receives adds what the receives among some commands need to change the state. That excludes the messages which they return.
+func (p *Prefetch) receives(commands []wire.Request) {
+	var queues []*queue
+	demands := map[*queue]demand{}
+	for _, cmd := range commands {
+		req, ok := cmd.(*wire.ReceiveMessageRequest)
+		if !ok {
+			continue
+		}
+		if q, ok := p.m.names.Get(req.Name); ok {
+			d, known := demands[q]
+			if !known {
+				queues = append(queues, q)
+			}
+			demands[q] = demand{d.receives + 1, d.messages + int(req.MaxNumberOfMessages.Or(1))}
+		}
+	}
+	for _, q := range queues {
+		p.receive(q, demands[q])
+	}
+}
+
+func (p *Prefetch) receive(q *queue, d demand) {
+	hasBacklog := q.readyGroups() > 0 && !q.isCurrent(p.now)
+	if hasBacklog && p.now >= q.indexCachedUntil {
+		p.nextGroups(q, &q.turns, d)
+		p.nextGroups(q, &q.retries, d)
+	}
+	if q.redrive.target == "" {
+		return
+	}
+	p.dueDeadLetters(q, d)
+	if hasBacklog {
+		p.then = append(p.then, func() { p.waitingDeadLetters(q, d) })
+	}
+}
+
+// perGroup estimates how many messages the receives take from each group that they reach in a line.
+func (d demand) perGroup(q *queue, line *set[turn, *turn]) int {
+	groups := max(1, int(line.count))
+	if q.isFIFO {
+		return max(1, min(d.messages/d.receives, int(q.ready)/groups))
+	}
+	return (d.messages + groups - 1) / groups
+}
+
+func (p *Prefetch) nextGroups(q *queue, line *set[turn, *turn], d demand) {
+	left, each := d.messages, d.perGroup(q, line)
+	line.ascend(p.m, q.keyspace, func(t *turn) bool {
+		if !p.m.singletons.has(q.keyspace, t.ordinal) {
+			p.group(q, t.group, t.ordinal, each)
+		}
+		left -= each
+		return left > 0
+	})
+}
+
+// dueDeadLetters adds the messages whose last visibility timeout or backoff ends in the entry.
+func (p *Prefetch) dueDeadLetters(q *queue, d demand) {
+	isDue := func(s *state) bool { return s.until <= p.now || q.inFlight.isRetriedNow(s) }
+	for _, hidden := range [...]*heap[*state]{&q.inFlight.held, &q.inFlight.inBackoff} {
+		for _, s := range hidden.prefix(d.receives*maxMovesPerReceive, isDue) {
+			if q.isExhausted(s) {
+				p.message(q, s.ordinal)
+			}
+		}
+	}
+}
+
+// waitingDeadLetters adds the visible messages that the receives will move before they have found enough others.
+func (p *Prefetch) waitingDeadLetters(q *queue, d demand) {
+	line, moves := &q.retries, demand{d.receives, d.receives * maxMovesPerReceive}
+	if q.isFIFO {
+		line = &q.turns
+	}
+	takesEach, movesEach := d.perGroup(q, line), moves.perGroup(q, line)
+	line.ascend(p.m, q.keyspace, func(t *turn) bool {
+		moved := p.exhaustedPrefix(q, t, movesEach)
+		moves.messages -= moved
+		if moved < movesEach {
+			d.messages -= takesEach
+		}
+		return d.messages > 0 && moves.messages > 0
+	})
+}
+
+// exhaustedPrefix adds up to limit of a group's first messages, as long as they are exhausted, and returns their number.
+func (p *Prefetch) exhaustedPrefix(q *queue, t *turn, limit int) (n int) {
+	if p.m.singletons.has(q.keyspace, t.ordinal) {
+		return 0
+	}
+	g := p.m.group(q, t.group)
+	g.visible.fill(p.m, q.keyspace, 1)
+	g.visible.ascend(p.m, q.keyspace, func(s *state) bool {
+		if !q.isExhausted(s) {
+			return false
+		}
+		p.message(q, s.ordinal)
+		n++
+		return n < limit
+	})
+	return n
+}

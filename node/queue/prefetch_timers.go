@@ -1,0 +1,98 @@
+package queue
+
+import (
+	"slices"
+
+	"sqsd/node/codec"
+	"sqsd/node/disk"
+	"sqsd/wire"
+)
+
+// timers adds the messages that expiry and move tasks will read when the entry begins.
+func (p *Prefetch) timers() {
+	m := p.m
+	due := m.timers.prefix(m.timers.len(), func(q *queue) bool { return q.due <= p.now })
+	left := max(1, m.limits.DueBatch)
+	for _, q := range due {
+		p.taskStep(q)
+		if !q.behind {
+			left -= p.dueExpiry(q, min(left, maxStep))
+		}
+	}
+	if len(m.behind) > 0 && m.nextStep() <= p.now {
+		p.dueExpiry(m.nextBehind(p.now), min(m.stepSize(), maxStep))
+	}
+}
+
+// dueExpiry adds a step of expiry if one may be due, and returns how many messages it may remove.
+func (p *Prefetch) dueExpiry(q *queue, limit int) int {
+	if q.firstExpiry(&p.m.reprieve) > p.now {
+		return 0
+	}
+	p.expiry(q, p.now-q.retention, limit)
+	return min(limit, q.stored())
+}
+
+// expiry adds up to limit messages that were sent by some time.
+func (p *Prefetch) expiry(q *queue, sentBy wire.Time, limit int) {
+	_, mean, _ := p.m.MessageSizes(q.id)
+	left := min(limit, maxStepBytes/max(1, mean)+1)
+	q.ages.ascend(p.m, q.keyspace, func(a *age) bool {
+		if left == 0 || a.sent > sentBy {
+			return false
+		}
+		p.message(q, a.ordinal)
+		left--
+		return true
+	})
+	p.oldest(q, q.oldest.first, sentBy, limit)
+}
+
+func (p *Prefetch) taskStep(q *queue) {
+	t := q.activeTask()
+	if t == nil || t.due() > p.now {
+		return
+	}
+	count, _ := t.rateLimit()
+	from := max(t.from, q.oldest.first)
+	if len(t.positions) == 0 {
+		p.oldest(q, from, never, count)
+		return
+	}
+	i, _ := slices.BinarySearch(t.positions, from)
+	for _, ordinal := range t.positions[i:min(len(t.positions), i+count+1)] {
+		p.message(q, ordinal)
+	}
+}
+
+// oldest adds the records and then the groups for a step that removes messages in send order: at most limit, which were sent by some time.
+func (p *Prefetch) oldest(q *queue, from uint64, sentBy wire.Time, limit int) {
+	if q.stored() == 0 || q.recency.has(from, p.now) {
+		return
+	}
+	var grouped []stored
+	messages, page := q.messagesFrom(from), p.m.config.PageKeys
+	p.reads = append(p.reads, q.attributed(func(r disk.Reader) error {
+		read, removed, bytes := 0, 0, 0
+		return messages.scan(r, from, func(ordinal uint64, record []byte) bool {
+			var h headerOnly
+			_ = codec.Read(record[:min(len(record), maxHeader)], &h) // the step reports an invalid record
+			if removed < limit && h.sent <= sentBy && len(grouped) < maxStepGrouped {
+				removed++
+				if h.group != "" {
+					grouped = append(grouped, stored{ordinal, h.header})
+				}
+			}
+			read, bytes = read+1, bytes+len(record)
+			excess := min(3*removed+2, page) // the step reads pages that grow fourfold
+			return read < removed+excess && bytes < 2*maxStepBytes
+		})
+	}))
+	p.then = append(p.then, func() {
+		if p.now >= q.indexCachedUntil {
+			for _, s := range grouped {
+				p.group(q, s.group, s.ordinal, 1)
+			}
+		}
+	})
+}

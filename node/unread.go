@@ -1,0 +1,71 @@
+package node
+
+import (
+	"sqsd/node/disk"
+	"sqsd/node/flow"
+	"sqsd/node/queue"
+)
+
+// A leader applies a receive without the bodies of old messages, and reads them in the background before it responds. Their visibility
+// timeouts run meanwhile, so the read window admits only as many receives as the disk can complete promptly. It thereby also bounds the
+// reads of one entry.
+
+// unreadBatch collects the incomplete responses of the entry that is being applied. They share their reads.
+type unreadBatch struct {
+	snapshot disk.Snapshot
+	messages []queue.Unread
+	respond  []func()
+}
+
+// readWindow returns the window for a receive from a queue, and the cost of each message. The window is nil if no message is cold.
+func (s *service) readWindow(id queue.ID) (window *flow.Pool, cost int) {
+	if s.cfg.Flow == nil || s.background.disk == nil {
+		return nil, 0
+	}
+	if cost = s.machine.ReadCost(id, s.now()); cost == 0 {
+		return nil, 0
+	}
+	return s.cfg.Flow.ReadWindow(s.cfg.Shard), cost
+}
+
+// complete passes the result of a command to its operation, as soon as it has all its messages.
+func (s *service) complete(c pending, res queue.Result, at Position) {
+	tickets := c.tickets // others get the room only after the result has been charged in its place
+	c.tickets = ticketPair{}
+	s.retire(c)
+	tickets.room.Replicated()
+	tickets.reads.Replicated()
+	if len(res.Unread) == 0 {
+		c.q.applied(s, res, at)
+		tickets.release()
+		return
+	}
+	b, q := &s.unread, c.q
+	if b.snapshot == nil {
+		b.snapshot = s.env.Disk.State.Snapshot()
+	}
+	q.base().from.reached(s, stageReading)
+	b.messages = append(b.messages, res.Unread...)
+	b.respond = append(b.respond, func() {
+		q.applied(s, res, at)
+		tickets.release()
+	})
+}
+
+// readUnread starts the reads of the entry that has just been applied.
+func (s *service) readUnread() {
+	b := s.unread
+	if b.snapshot == nil {
+		return
+	}
+	s.unread = unreadBatch{}
+	s.awaitReads(b.snapshot, disk.Ordinary, queue.ReadMessages(b.messages), func(bool) { s.completions = append(s.completions, b.respond...) })
+}
+
+// owesResponses reports whether committed commands of this replica still wait for its disk.
+func (s *service) owesResponses() bool {
+	if s.committed.next == nil || !s.committed.next.reading {
+		return len(s.background.awaited) > 0
+	}
+	return len(s.background.awaited) > 1 || len(s.proposer.inFlight) > 0
+}
