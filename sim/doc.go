@@ -111,7 +111,7 @@
 // A trial sets up a situation that random faults rarely reach, and checks its outcome. The phases and trials by concern:
 //
 //	end of a run  phase_drain.go, phase_converge.go, phase_rest_*.go; lost messages, equal replicas and leaks
-//	availability  phase_liveness.go, phase_failover.go, phase_links.go, phase_degraded.go
+//	availability  phase_liveness.go, phase_failover.go, phase_links.go, phase_degraded.go, phase_cold.go
 //	catching up   phase_absence_*.go, phase_snapshots.go, phase_rejoin.go, phase_fork.go
 //	time          phase_clock_*.go, phase_sole_voter.go, phase_timed.go
 //	upgrades      phase_rollout_*.go, phase_second_upgrade.go

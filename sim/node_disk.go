@@ -10,6 +10,7 @@ import (
 	"sqsd/node/disk"
 	shardstore "sqsd/node/store"
 	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/simdisk"
 )
 
 // Blind spots: the log's writer and reclaimer take turns. Only the trial at rest writes during a relocation, and it has no crashes.
@@ -53,7 +54,7 @@ func (o *storeOwner) Complete(done func(error), err error) {
 
 // stateStore is a replica's state store. It publishes the writes that save the state or a snapshot.
 type stateStore struct {
-	disk.Store
+	*simdisk.Store
 	process *process
 	shard   int
 	// generation is the key prefix of the state that the replica reads. An incoming snapshot is written under another prefix.

@@ -212,16 +212,14 @@ func (p *process) advance(shard int, m *member) {
 
 // work runs do for a replica, and keeps the replica busy for the simulated duration of that work.
 func (p *process) work(m *member, do func()) {
-	before := p.world.disks.Work
 	engine.SwitchRaft(m.elections)
-	do()
-	work := p.world.disks.Work.Since(before)
+	work, wait := p.disk.Meter(do)
 	takes := work.Cost() * time.Duration(1+p.world.plan.disk.busy)
-	if takes > 5*time.Millisecond {
-		p.printf("is busy for %v: %+v", takes, work)
+	if takes+wait > 5*time.Millisecond {
+		p.printf("is busy for %v: %+v", takes+wait, work)
 	}
 	p.cpuTime += takes
-	m.busyUntil = p.world.Now() + takes
+	m.busyUntil = p.world.Now() + takes + wait
 }
 
 func (p *process) isRunning() bool { return p.alive && !p.paused }

@@ -52,6 +52,10 @@ func (o replicaObserver) Responded(shard node.ShardID) {
 	}
 }
 
+var _ node.ReadObserver = replicaObserver{}
+
+func (o replicaObserver) Observing(read func()) { o.disk.Observe(read) }
+
 var _ node.LeaderObserver = replicaObserver{}
 
 func (o replicaObserver) Balancing(shard node.ShardID, to node.NodeID) {

@@ -9,6 +9,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simdisk"
 	"sqsd/sim/internal/simnet"
 )
 
@@ -102,6 +103,7 @@ type diskPlan struct {
 	latency time.Duration
 	late    bool // see simdisk.Env.Late
 	busy    int  // the number of competing users; reads and writes slow down in proportion
+	device  simdisk.Device
 }
 
 // clockPlan bounds the nodes' clocks.

@@ -117,6 +117,8 @@ func (p *Plan) environmentSettings() []setting {
 		omitEmpty(number("import-window", &p.importWindow, 0, 1<<20)),
 		omitEmpty(boolean("drills", &p.drills)),
 		omitEmpty(number("disk-busy", &p.disk.busy, 0, 1000)),
+		omitEmpty(duration("cold-latency", &p.disk.device.Latency, 0, time.Second)),
+		omitEmpty(number("cold-iops", &p.disk.device.IOPS, 0, 1_000_000)),
 		omitEmpty(number("moving", &c.moving, 0, 100)),
 		omitEmpty(number("page", &c.page, 2, math.MaxInt32)),
 		omitEmpty(number("link-far", &p.link.Far, 0, 100)),

@@ -177,7 +177,7 @@ func newWorld(plan Plan, options Options) *World {
 	}
 	w.JitterSeed, w.screen = plan.environment()^engine.Vary(0, plan.Timing<<16), options.Screen
 	w.disks = &simdisk.Env{
-		Engine: w.Engine, Late: plan.disk.late, Pebble: options.Pebble, Seed: plan.environment(),
+		Engine: w.Engine, Late: plan.disk.late, Device: plan.disk.device, Pebble: options.Pebble, Seed: plan.environment(),
 		Misused: func(err error) { w.findings.Differ(model.NoSilentCorruption, "", "%v", err) },
 	}
 	nodes := plan.cluster.nodes + plan.cluster.spares

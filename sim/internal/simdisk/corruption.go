@@ -36,13 +36,13 @@ func (c *Corruption) Contains(key []byte) bool {
 type corruptReader struct {
 	disk.Reader
 	corruption *Corruption
-	owner      Owner
+	store      *Store
 }
 
 // Get implements disk.Reader.
 func (r corruptReader) Get(key []byte) ([]byte, error) {
 	if r.corruption.Contains(key) {
-		r.owner.CallFailed(errCorrupt)
+		r.store.readFailed(errCorrupt)
 		return nil, errCorrupt
 	}
 	return r.Reader.Get(key)
@@ -63,7 +63,7 @@ func (r corruptReader) Scan(lo, hi []byte, f func(key, value []byte) bool) error
 			return err
 		}
 	}
-	r.owner.CallFailed(errCorrupt)
+	r.store.readFailed(errCorrupt)
 	return errCorrupt
 }
 
@@ -83,9 +83,15 @@ func (s corruptSnapshot) Scan(lo, hi []byte, f func(key, value []byte) bool) err
 
 // withCorruption returns a reader that counts its work, and fails on the keys that are corrupt now.
 func (s *Store) withCorruption(r disk.Reader) disk.Reader {
-	r = countedReader{r, &s.volume.disk.env.Work}
+	d := s.volume.disk
+	if d.observing {
+		return r
+	}
+	if r = (countedReader{r, &d.env.Work}); d.cache.metering && s.volume.mayBeCold() {
+		r = coldReader{r, d}
+	}
 	if c := s.volume.Corruption; c != nil {
-		return corruptReader{r, c, s.owner}
+		return corruptReader{r, c, s}
 	}
 	return r
 }

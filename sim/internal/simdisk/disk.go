@@ -6,12 +6,14 @@
 // A sync takes the disk's latency, or up to a hundred times as long during a stall. A crash keeps all batches up to the last completed
 // sync, and any prefix of the later ones. Once a disk fails, every write and sync returns an error until the node restarts. A full disk
 // may stay full across restarts. A key range may become unreadable, but a read never returns wrong bytes: the tests of
-// node/disk/pebbledisk show that Pebble detects those. Reads and writes take time: see [Work].
+// node/disk/pebbledisk show that Pebble detects those. Reads and writes take time: see [Work] and [Device]. Background reads run
+// after their call, and complete in any order.
 //
 // The log is stored by the production segment log, on simulated files. A crash interrupts it at any file operation, and a power cut tears
 // its unsynced writes. At each crash a copy of the files also suffers some [Damage], which recovery must report unless nothing is lost.
 //
-// The stores also detect misuse: a SingleDelete of a key that was set twice (see memdisk.Content), and use after a crash.
+// The stores also detect misuse: a SingleDelete of a key that was set twice (see memdisk.Content), use after a crash, and reads of
+// a closed snapshot.
 package simdisk
 
 import (
@@ -32,6 +34,8 @@ type Env struct {
 	Late bool
 	// Pebble serves all reads from real Pebble on an in-memory file system.
 	Pebble bool
+	// Device is the same for all disks.
+	Device Device
 	// Misused is called for a write that breaks the contract of disk.Store. The run continues.
 	Misused func(error)
 	// Work counts the reads and writes of all disks so far.
@@ -42,10 +46,11 @@ type Env struct {
 type Disk struct {
 	Log, State *Volume
 
-	StalledUntil time.Duration // syncs are slow until then
-	Failing      error         // writes and syncs return it, unless it is nil
-	FullUntil    time.Duration // a restart before then does not clear Failing
-	RepairTime   time.Duration // the downtime of a node that stops because of Failing
+	StalledUntil   time.Duration // syncs and cold reads are slow until then
+	ReadsHangUntil time.Duration // no cold read starts before then
+	Failing        error         // writes and syncs return it, unless it is nil
+	FullUntil      time.Duration // a restart before then does not clear Failing
+	RepairTime     time.Duration // the downtime of a node that stops because of Failing
 
 	// From LowSince to LowUntil the disk reports Low as its free space. That alone fails no write.
 	Low                node.Space
@@ -56,6 +61,9 @@ type Disk struct {
 	latency time.Duration
 
 	snapshots map[*countedSnapshot]bool // the open ones
+	cache     cache
+	readers   readers
+	observing bool // see Observe
 }
 
 // New returns an empty disk whose syncs take latency on average.
@@ -76,7 +84,7 @@ func (d *Disk) Space() node.Space {
 	return d.Low
 }
 
-// IsSlow reports whether the disk is stalled, or a sync that began during a stall is still pending.
+// IsSlow reports whether the disk is stalled, or an operation that began during a stall is still pending.
 func (d *Disk) IsSlow() bool {
 	return max(d.StalledUntil, d.Log.slowUntil, d.State.slowUntil) > d.env.Now()
 }
@@ -95,6 +103,7 @@ func (d *Disk) Fail(err error, repair time.Duration) {
 // Crash discards a random suffix of the unsynced writes of each volume.
 func (d *Disk) Crash() {
 	clear(d.snapshots)
+	d.cache, d.readers = cache{}, readers{}
 	for _, v := range d.volumes() {
 		v.crash()
 	}

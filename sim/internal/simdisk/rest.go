@@ -22,6 +22,19 @@ func (s *Store) count(snapshot disk.Snapshot) disk.Snapshot {
 	return c
 }
 
+func (c *countedSnapshot) Get(key []byte) ([]byte, error) { return c.open().Get(key) }
+
+func (c *countedSnapshot) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
+	return c.open().Scan(lo, hi, f)
+}
+
+func (c *countedSnapshot) open() disk.Reader {
+	if v := c.store.volume; !v.disk.snapshots[c] && !c.store.owner.Crashed() {
+		engine.Violate(model.NoSilentCorruption, "", "a snapshot of the %s was read after it was closed", v.name)
+	}
+	return c.Snapshot
+}
+
 func (c *countedSnapshot) Close() error {
 	delete(c.store.volume.disk.snapshots, c)
 	return c.Snapshot.Close()

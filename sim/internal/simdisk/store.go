@@ -19,7 +19,7 @@ type Owner interface {
 	DiskFailed()
 	// CallFailed is called before a read or an Apply returns an error.
 	CallFailed(error)
-	// Complete calls done on the owner's thread, with the result of a sync.
+	// Complete calls done on the owner's thread, with the result of a sync or of background reads.
 	Complete(done func(error), err error)
 }
 
@@ -98,6 +98,9 @@ func (s *Store) usedAfterCrash() {
 }
 
 func (s *Store) reader() disk.Reader {
+	if s.volume.disk.readers.current != nil {
+		engine.Violate(model.NoSilentCorruption, "", "a background read used the live %s, want a snapshot", s.volume.name)
+	}
 	if s.owner.Restarted() {
 		s.usedAfterCrash()
 	}

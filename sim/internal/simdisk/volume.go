@@ -25,7 +25,7 @@ type Volume struct {
 	lastWrite   uint64           // the number of the latest write
 	lastVisible uint64           // the number of the latest write in Visible
 	syncedAt    time.Duration    // when the latest sync completes
-	slowUntil   time.Duration    // when the last sync of a stall completes
+	slowUntil   time.Duration    // when the last operation of a stall completes
 	mirror      *pebbleMirror    // nil unless Env.Pebble is set
 	segments    *segments        // nil for the state
 	openErr     error            // see Disk.LogError
@@ -78,6 +78,9 @@ func (v *Volume) add(b *disk.Batch) (number uint64) {
 	copied := new(disk.Batch)
 	copied.Append(b)
 	v.disk.env.Work.Writes += b.Len()
+	if v.mayBeCold() {
+		v.disk.cacheWrites(b)
+	}
 	v.lastWrite++
 	v.pending = append(v.pending, write{number: v.lastWrite, batch: copied})
 	return v.lastWrite
@@ -101,12 +104,17 @@ func (v *Volume) makeVisible(number uint64) {
 func (v *Volume) delay() time.Duration {
 	env := v.disk.env
 	took := v.disk.latency/4 + env.Jitter(v.name).Spread(v.disk.latency)
-	if v.disk.StalledUntil > env.Now() {
-		took = min(100*took, v.disk.StalledUntil-env.Now()+took)
-		v.slowUntil = max(v.syncedAt, env.Now()+took)
-	}
-	v.syncedAt = max(v.syncedAt, env.Now()+took)
+	v.syncedAt = max(v.syncedAt, env.Now()+v.stalled(took))
 	return v.syncedAt - env.Now()
+}
+
+// stalled prolongs an operation that begins during a stall.
+func (v *Volume) stalled(took time.Duration) time.Duration {
+	if now := v.disk.env.Now(); v.disk.StalledUntil > now {
+		took = min(100*took, v.disk.StalledUntil-now+took)
+		v.slowUntil = max(v.slowUntil, v.syncedAt, now+took)
+	}
+	return took
 }
 
 // makeDurable makes the writes up to number durable.

@@ -8,9 +8,10 @@ import (
 
 // Work counts the operations of stores.
 type Work struct {
-	Reads   int // gets and scans
-	Records int // records that scans have read
-	Writes  int
+	Reads       int // gets and scans
+	Records     int // records that scans have read
+	Writes      int
+	DeviceReads int // see Device
 }
 
 // The costs are those of real Pebble, measured by BenchmarkOperation in node/disk/pebbledisk, for records of 200 bytes in its cache.
@@ -22,10 +23,10 @@ const (
 
 // Since returns the work that was done after an earlier count.
 func (w Work) Since(before Work) Work {
-	return Work{w.Reads - before.Reads, w.Records - before.Records, w.Writes - before.Writes}
+	return Work{w.Reads - before.Reads, w.Records - before.Records, w.Writes - before.Writes, w.DeviceReads - before.DeviceReads}
 }
 
-// Cost returns the time that the work takes.
+// Cost returns the processor time that the work takes.
 func (w Work) Cost() time.Duration {
 	return time.Duration(w.Reads)*readCost + time.Duration(w.Records)*recordCost + time.Duration(w.Writes)*writeCost
 }

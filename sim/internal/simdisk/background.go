@@ -1,0 +1,86 @@
+package simdisk
+
+import (
+	"cmp"
+	"time"
+
+	"sqsd/node/disk"
+	"sqsd/sim/internal/engine"
+)
+
+const (
+	// readerCount is that of node/disk/pebbledisk.
+	readerCount = 8
+	// readerDelay is the mean time until the operating system runs a reader.
+	readerDelay = 200 * time.Microsecond
+)
+
+// readers runs the background reads of one boot.
+type readers struct {
+	waiting [disk.Ordinary + 1][]*readBatch // by priority
+	busy    int
+	current *readBatch // the batch whose read is executing, if any
+}
+
+// readBatch is one call of Store.Go.
+type readBatch struct {
+	store      *Store
+	unstarted  []func() error
+	unfinished int
+	waited     bool
+	err        error // the first that a read has returned
+	injected   error // one that a read has met, whether or not it returned it
+	done       func(waited bool, err error)
+}
+
+// Go implements disk.Background.
+func (s *Store) Go(priority disk.Priority, reads []func() error, done func(waited bool, err error)) {
+	d, b := s.volume.disk, &readBatch{store: s, unstarted: reads, unfinished: len(reads), done: done}
+	if len(reads) == 0 {
+		s.after(0, b.complete)
+		return
+	}
+	d.readers.waiting[priority] = append(d.readers.waiting[priority], b)
+	d.startReads()
+}
+
+func (d *Disk) startReads() {
+	r := &d.readers
+	for priority := range r.waiting {
+		for line := &r.waiting[priority]; len(*line) > 0 && r.busy < readerCount; r.busy++ {
+			b := (*line)[0]
+			read := b.unstarted[0]
+			if b.unstarted = b.unstarted[1:]; len(b.unstarted) == 0 {
+				*line = (*line)[1:]
+			}
+			b.store.after(d.env.Jitter("readers", int(d.machine)).Spread(readerDelay), func() { d.runRead(b, read) })
+		}
+	}
+}
+
+func (d *Disk) runRead(b *readBatch, read func() error) {
+	d.readers.current = b
+	work, wait := d.Meter(func() { b.err = cmp.Or(b.err, read()) })
+	d.readers.current, b.waited = nil, b.waited || wait > 0
+	b.store.after(work.Cost()+wait, func() {
+		d.readers.busy--
+		d.startReads()
+		if b.unfinished--; b.unfinished == 0 {
+			b.complete()
+		}
+	})
+}
+
+func (b *readBatch) complete() {
+	b.store.volume.disk.trace(engine.KindWake, 0)
+	b.store.owner.Complete(func(error) { b.done(b.waited, b.err) }, b.injected)
+}
+
+// readFailed reports an injected error. The owner learns that of a background read when its batch completes.
+func (s *Store) readFailed(err error) {
+	if b := s.volume.disk.readers.current; b != nil {
+		b.injected = err
+	} else {
+		s.owner.CallFailed(err)
+	}
+}
