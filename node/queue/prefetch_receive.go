@@ -51,13 +51,21 @@ func (d demand) perGroup(q *queue, line *set[turn, *turn]) int {
 	return (d.messages + groups - 1) / groups
 }
 
+// inFirstTurn returns how many of a group's n messages precede those of the next group.
+func (q *queue) inFirstTurn(n int) int {
+	if q.isFIFO {
+		return n
+	}
+	return min(n, 1)
+}
+
 func (p *Prefetch) nextGroups(q *queue, line *set[turn, *turn], d demand) {
 	left, each := d.messages, d.perGroup(q, line)
 	line.ascend(p.m, q.keyspace, func(t *turn) bool {
 		if !p.m.singletons.has(q.keyspace, t.ordinal) {
 			p.group(q, t.group, t.ordinal, each)
 		}
-		left -= each
+		left -= q.inFirstTurn(each)
 		return left > 0
 	})
 }
@@ -83,9 +91,9 @@ func (p *Prefetch) waitingDeadLetters(q *queue, d demand) {
 	takesEach, movesEach := d.perGroup(q, line), moves.perGroup(q, line)
 	line.ascend(p.m, q.keyspace, func(t *turn) bool {
 		moved := p.exhaustedPrefix(q, t, movesEach)
-		moves.messages -= moved
-		if moved < movesEach {
-			d.messages -= takesEach
+		moves.messages -= q.inFirstTurn(moved)
+		if moved == 0 { // a group with dead letters may have nothing else
+			d.messages -= q.inFirstTurn(takesEach)
 		}
 		return d.messages > 0 && moves.messages > 0
 	})
