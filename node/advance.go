@@ -151,7 +151,7 @@ func (r *Replica) handleReady() bool {
 		case raft.LocalAppendThread:
 			r.persist(m)
 		case raft.LocalApplyThread:
-			r.committed.batches = append(r.committed.batches, committedBatch{m.Entries, m.Responses})
+			r.committed.entries = append(r.committed.entries, m.Entries...)
 		default:
 			r.sendRaft(m)
 		}
@@ -260,7 +260,7 @@ func (r *Replica) nodeStalled() bool {
 	return own.drained && r.elapsed()-own.at <= 2*r.cfg.Tick
 }
 
-// stepAll dispatches the responses that raft attached to an append or apply message, each to the local raft node or to a peer.
+// stepAll dispatches the responses that raft attached to an append message, each to the local raft node or to a peer.
 func (r *Replica) stepAll(messages []*raftpb.Message) {
 	for _, m := range messages {
 		if m.GetTo() == uint64(r.member) {

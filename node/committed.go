@@ -3,6 +3,7 @@ package node
 import (
 	"slices"
 
+	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/disk"
@@ -13,14 +14,8 @@ import (
 
 // committedQueue holds the entries that raft has handed over to be applied. It is empty unless the first one waits for a prefetch.
 type committedQueue struct {
-	batches []committedBatch
+	entries []*raftpb.Entry
 	next    *decodedEntry // the first entry, once it has been examined
-}
-
-// committedBatch is the rest of a MsgStorageApply.
-type committedBatch struct {
-	entries   []*raftpb.Entry
-	responses []*raftpb.Message
 }
 
 // decodedEntry is an entry with its content, which is empty for raft's own entries.
@@ -36,27 +31,34 @@ type decodedEntry struct {
 }
 
 // applyCommitted applies entries until one has to wait for the disk, and reports whether it applied any.
-func (r *Replica) applyCommitted() (worked bool) {
-	c := &r.committed
-	for len(c.batches) > 0 && r.failed == nil && !r.rejoining {
-		b := &c.batches[0]
-		n := r.apply(b.entries)
-		b.entries, worked = b.entries[n:], worked || n > 0
-		if len(b.entries) > 0 {
-			break
-		}
-		r.stepAll(b.responses)
-		c.batches = slices.Delete(c.batches, 0, 1)
+func (r *Replica) applyCommitted() bool {
+	if r.failed != nil || r.rejoining {
+		return false
 	}
-	return worked
+	n := r.apply(r.committed.entries)
+	if n > 0 {
+		r.acknowledgeApplied(n)
+	}
+	return n > 0
+}
+
+// acknowledgeApplied removes the first n entries. Raft's own response covers a whole batch, and would come too late for a part of one: a
+// checkpoint may truncate applied entries, which raft reads before a campaign unless it knows that they are applied.
+func (r *Replica) acknowledgeApplied(n int) {
+	c := &r.committed
+	r.step(&raftpb.Message{
+		Type: raftpb.MsgStorageApplyResp.Enum(), From: new(raft.LocalApplyThread), To: new(uint64(r.member)), Entries: c.entries[:n],
+	})
+	c.entries = slices.Delete(c.entries, 0, n)
 }
 
 // dropCommitted skips the waiting entries, because a snapshot replaces them. Raft already has its membership, which they must not change.
 func (r *Replica) dropCommitted() {
-	for _, b := range r.committed.batches {
-		r.stepAll(b.responses)
+	if n := len(r.committed.entries); n > 0 {
+		r.probe(ProbeSnapshotEndsPrefetch)
+		r.acknowledgeApplied(n)
+		r.committed.next = nil
 	}
-	r.committed = committedQueue{}
 }
 
 // prepare returns the first entry if it is ready to be applied. Otherwise it continues the entry's prefetch, and returns nil.

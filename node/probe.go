@@ -81,6 +81,7 @@ const (
 	ProbeSnapshotAbandoned        Probe = "snapshot abandoned"
 	ProbeSnapshotRejectedDiskFull Probe = "snapshot rejected because the disk is full"
 	ProbeSnapshotRedundant        Probe = "snapshot sent to a node that has it"
+	ProbeSnapshotEndsPrefetch     Probe = "snapshot replaces entries that wait for a prefetch"
 	ProbeSnapshotStaleTerm        Probe = "snapshot of an earlier leader rejected"
 	ProbeSnapshotInstalled        Probe = "snapshot installed"
 	ProbeSnapshotInstalledOnJoin  Probe = "snapshot installed by a node that joins"
@@ -115,7 +116,7 @@ var Probes = [...]Probe{
 	ProbeRemovedMemberMessage, ProbeEarlierMemberMessage, ProbeStaleIncarnationMessage, ProbePeerRolledBack, ProbeReplicaDiverged,
 	ProbeFormatUpgradeBlocked, ProbeFormatUpgraded,
 	ProbeSnapshotSent, ProbeSnapshotForgotten, ProbeSnapshotAbandoned, ProbeSnapshotRejectedDiskFull, ProbeSnapshotRedundant,
-	ProbeSnapshotStaleTerm, ProbeSnapshotInstalled, ProbeSnapshotInstalledOnJoin,
+	ProbeSnapshotStaleTerm, ProbeSnapshotInstalled, ProbeSnapshotInstalledOnJoin, ProbeSnapshotEndsPrefetch,
 	ProbeLeaderSelfRemoval, ProbeRemovalTooFewVoters, ProbeRemovalLosesQuorum, ProbeLearnerPromoted, ProbeMemberChangeReapplied,
 	ProbeMemberChangeUndecided, ProbeRemovalNoticeReceived, ProbeCommitSentByRemoved, ProbeCommitLearnedFromVote, ProbeRejoined,
 	ProbeShardRecovered,
