@@ -75,6 +75,7 @@
 //   - check: the invariants that need only events, and the facts that they derive, such as the canonical log.
 //   - offline: repairs and exports of damaged copies of a replica's stores.
 //   - timed: requests at the instants at which timed states end, and retries, on replicas with exact clocks.
+//   - cold: backlogs that have left the cache of a slow volume.
 //   - follow: the steps of each operation and all frames, for replays.
 //   - inspect: requests and responses as text, and in the terms of package model.
 //

@@ -1,17 +1,43 @@
 package sim
 
 import (
-	"time"
-
+	"sqsd/node"
+	"sqsd/sim/internal/cold"
 	"sqsd/sim/internal/engine"
-	"sqsd/sim/internal/simdisk"
 )
 
-var coldWorkload = workload{stream: "cold reads", draw: (*Plan).drawColdReads}
+// Some runs have cold reads throughout, which excuse no delay. Their queues are short, so some also end with the trial of package cold.
 
-// drawColdReads gives some runs an ordinary cloud volume. It excuses no delay.
+var coldWorkload = workload{
+	stream: "cold reads", draw: (*Plan).drawColdReads, end: coldBacklogPhase,
+	setUp:  func(w *World) { w.disks.ReadDeleted = func() { w.probe(probeDeletedWhileUnread) } },
+	probes: rarities{probeColdBacklog: common, probeReadsHang: {Default: 60, Moves: 60}, probeDeletedWhileUnread: {Default: 200, Moves: 200}},
+}
+
+const (
+	probeColdBacklog        node.Probe = "trial: a cold backlog drains"
+	probeReadsHang          node.Probe = "trial: a leader's reads hang"
+	probeDeletedWhileUnread node.Probe = "disk: a message is deleted before its background read"
+)
+
 func (p *Plan) drawColdReads(r engine.Random) {
 	if r.Chance(40) {
-		p.disk.device = simdisk.Device{Latency: time.Millisecond, IOPS: 3000}
+		p.disk.device = cold.FastVolume
+	}
+}
+
+func coldBacklogPhase(w *World) {
+	r := w.stream("cold backlog")
+	if !w.plan.trials || w.plan.disk.device.Latency == 0 || !r.Chance(40) {
+		return
+	}
+	trial := cold.Plan{
+		Seed: w.plan.environment(), Backlog: oneOf(r, cold.Backlogs...), Device: oneOf(r, cold.FastVolume, cold.SlowVolume, cold.SlowVolume),
+		Hangs: r.Chance(25),
+	}
+	if trial.Run(w.Trace); trial.Hangs {
+		w.probe(probeReadsHang)
+	} else {
+		w.probe(probeColdBacklog)
 	}
 }

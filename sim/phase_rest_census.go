@@ -21,6 +21,7 @@ import (
 
 var emptyAtRest = []string{
 	"node.Replica.service", "node.Replica.catchUps", "node.Replica.unsynced", "node.snapshotTable.outgoing",
+	"node.Replica.committed", "node.Replica.background",
 	"flow.Pool.shares", "flow.Pool.large", "flow.Pool.blocked", "link.Outbox.lanes", "membership.Reconciler.asks",
 }
 
@@ -28,6 +29,7 @@ var emptyAtRest = []string{
 var keptAtRest = []string{
 	// Sizes and settings.
 	"flow.Controller.minTicket", "flow.Pool.limit", "link.Outbox.limits", "host.rateLimiter.rate", "fitness.probation.tolerated",
+	"flow.Pool.slack",
 	// Numbers of shards.
 	"host.Host.shards", "membership.Reconciler.opened", "membership.openProgress.shards",
 	// Buffers.

@@ -45,6 +45,7 @@ var Simplifications = slices.Concat(OptionalFeatures, hookSimplifications(), []f
 	func(p *Plan) { p.link.Latency = time.Millisecond },
 	func(p *Plan) { p.link.Jitter = 100 * time.Microsecond },
 	func(p *Plan) { p.disk.late = false },
+	func(p *Plan) { p.disk.device.Latency, p.disk.device.IOPS = 0, 0 },
 	func(p *Plan) { p.disk.latency = time.Millisecond },
 	func(p *Plan) { p.steadyClocks() },
 	func(p *Plan) { p.rightClocks() },

@@ -32,8 +32,8 @@ type cache struct {
 	metering bool                     // see Disk.Meter
 }
 
-// classOffset is the position of the class in a key of the state store: see keys.go in package queue.
-var classOffset = len(store.GenerationPrefix(0, 0)) + 8
+// classOffset is the position of the class in a key of the state store, after its kind and keyspace: see keys.go in package queue.
+var classOffset = len(store.GenerationPrefix(0, 0)) + 1 + 8
 
 func holdsBody(key []byte) bool {
 	return len(key) > classOffset && (key[classOffset] == 'm' || key[classOffset] == 'o')

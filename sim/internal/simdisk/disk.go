@@ -38,6 +38,8 @@ type Env struct {
 	Device Device
 	// Misused is called for a write that breaks the contract of disk.Store. The run continues.
 	Misused func(error)
+	// ReadDeleted, if set, is called when a background read gets a message that the live store has deleted.
+	ReadDeleted func()
 	// Work counts the reads and writes of all disks so far.
 	Work Work
 }

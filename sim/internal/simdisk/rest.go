@@ -22,7 +22,15 @@ func (s *Store) count(snapshot disk.Snapshot) disk.Snapshot {
 	return c
 }
 
-func (c *countedSnapshot) Get(key []byte) ([]byte, error) { return c.open().Get(key) }
+func (c *countedSnapshot) Get(key []byte) ([]byte, error) {
+	value, err := c.open().Get(key)
+	if v := c.store.volume; err == nil && v.disk.readers.current != nil && holdsBody(key) && v.disk.env.ReadDeleted != nil {
+		if _, missing := v.Visible.Get(key); missing != nil {
+			v.disk.env.ReadDeleted()
+		}
+	}
+	return value, err
+}
 
 func (c *countedSnapshot) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	return c.open().Scan(lo, hi, f)

@@ -1,0 +1,180 @@
+package cold
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simdisk"
+	"sqsd/wire"
+)
+
+// Backlog is a kind of backlog, along with the way in which it drains.
+type Backlog string
+
+const (
+	standard    Backlog = "standard"
+	fifo        Backlog = "FIFO"
+	fair        Backlog = "fair"
+	redelivered Backlog = "redelivered"
+	deadLetters Backlog = "dead letters"
+	redrive     Backlog = "redrive"
+	expiry      Backlog = "expiry"
+)
+
+// Backlogs lists all kinds.
+var Backlogs = []Backlog{standard, fifo, fair, redelivered, deadLetters, redrive, expiry}
+
+const (
+	messages, manyGroups = 3000, 300
+	// hiddenSeconds outlasts the receives that prepare a backlog.
+	hiddenSeconds = 5
+	minRetention  = 60 // seconds
+)
+
+var namespace = queue.Namespace{Account: "000000000000", Region: "us-east-1"}
+
+func shardOf(name string) int { return int(model.Sharding{Initial: shards}.First(name)) }
+
+// prepareBacklog stores the backlog in shard 0, and lets it leave the cache. The result starts to drain it.
+func (t *trial) prepareBacklog() (resume func()) {
+	target := t.createQueue(t.random.IntN(shards), "target", nil)
+	groups, idle := engine.OneOf(t.random, 0, manyGroups), simdisk.CacheTime+hiddenSeconds*time.Second
+	var attributes wire.Pairs
+	switch t.Backlog {
+	case standard:
+		groups = 0
+	case fifo:
+		groups, attributes = manyGroups, attributes.With(wire.AttrFIFOQueue, "true").With(wire.AttrContentBasedDedup, "true")
+	case fair:
+		groups = manyGroups
+	case deadLetters:
+		attributes = redrivePolicy(target)
+	case expiry:
+		attributes, idle = attributes.With(wire.AttrMessageRetentionPeriod, strconv.Itoa(minRetention)), (minRetention-1)*time.Second
+	}
+	source := t.createQueue(0, "backlog", attributes)
+	t.fill(source, messages, groups)
+	resume = func() { t.startConsumers(source, consumers) }
+	switch t.Backlog {
+	case redelivered:
+		t.failHalf(source)
+	case deadLetters:
+		t.failHalf(source)
+		resume = func() {
+			t.startConsumers(source, consumers)
+			t.startConsumers(target, consumers/10)
+		}
+	case redrive:
+		t.createQueue(0, "origin", redrivePolicy(source)) // only a dead-letter queue can have a move task
+		move := &wire.StartMessageMoveTaskRequest{
+			SourceARN: namespace.ARN(source.Name), Source: source.Name, DestinationARN: namespace.ARN(target.Name), Destination: target.Name,
+		}
+		resume = func() { t.call(move, func(wire.Response) { t.startConsumers(target, consumers/10) }) }
+	case expiry:
+		resume = func() { t.watchExpiry(source) }
+	}
+	t.sleep(idle)
+	return resume
+}
+
+func redrivePolicy(to wire.QueueRef) wire.Pairs {
+	policy := wire.RedrivePolicy{TargetARN: namespace.ARN(to.Name), MaxReceiveCount: 1}
+	return wire.Pairs{}.With(wire.AttrRedrivePolicy, policy.String())
+}
+
+func (t *trial) createQueue(shard int, prefix string, attributes wire.Pairs) wire.QueueRef {
+	suffix := ""
+	if _, isFIFO := attributes.Get(wire.AttrFIFOQueue); isFIFO {
+		suffix = ".fifo"
+	}
+	for i := 0; ; i++ {
+		if name := fmt.Sprint(prefix, i, suffix); shardOf(name) == shard {
+			t.do(&wire.CreateQueueRequest{QueueName: name, Attributes: attributes})
+			return wire.QueueRef{Name: name}
+		}
+	}
+}
+
+// fill sends n messages. Random groups scatter the messages of each receive.
+func (t *trial) fill(ref wire.QueueRef, n, groups int) {
+	var sends []wire.Request
+	for batch := range n / wire.MaxBatchEntries {
+		send := &wire.SendMessageBatchRequest{QueueRef: ref}
+		for i := range wire.MaxBatchEntries {
+			m := wire.NewMessage{MessageBody: fmt.Sprint(batch, "-", i)}
+			if groups > 0 {
+				m.MessageGroupID = strconv.Itoa(t.random.IntN(groups))
+			}
+			send.Entries = append(send.Entries, wire.SendMessageBatchEntry{ID: m.MessageBody, NewMessage: m})
+			t.stored[m.MessageBody] = true
+		}
+		sends = append(sends, send)
+	}
+	t.do(sends...)
+}
+
+// failHalf receives all messages and deletes about half, which scatters the rest.
+func (t *trial) failHalf(ref wire.QueueRef) {
+	var receives, deletes []wire.Request
+	for range messages / wire.MaxReceiveMessages {
+		receives = append(receives, receive(ref, hiddenSeconds, 0))
+	}
+	for _, r := range t.do(receives...) {
+		got := r.(*wire.ReceiveMessageResponse).Messages
+		t.random.Shuffle(len(got), func(i, j int) { got[i], got[j] = got[j], got[i] })
+		if len(got) > 1 {
+			deletes = append(deletes, t.process(ref, got[:len(got)/2]))
+		}
+	}
+	t.do(deletes...)
+}
+
+func receive(ref wire.QueueRef, visibility, wait int32) wire.Request {
+	return &wire.ReceiveMessageRequest{
+		QueueRef: ref, MaxNumberOfMessages: wire.Int(wire.MaxReceiveMessages), VisibilityTimeout: wire.Int(visibility),
+		WaitTimeSeconds: wire.Int(wait),
+	}
+}
+
+// process checks received messages, and returns the request that deletes them.
+func (t *trial) process(ref wire.QueueRef, got []wire.Message) wire.Request {
+	req := &wire.DeleteMessageBatchRequest{QueueRef: ref}
+	for _, m := range got {
+		if !t.stored[m.Body] {
+			t.violate(model.NoSilentCorruption, "a consumer received the body %q, which was deleted or never sent", m.Body)
+		}
+		delete(t.stored, m.Body)
+		req.Entries = append(req.Entries, wire.DeleteMessageBatchEntry{ID: m.Body, ReceiptHandle: m.ReceiptHandle})
+	}
+	return req
+}
+
+func (t *trial) startConsumers(ref wire.QueueRef, n int) {
+	for range n {
+		t.consume(ref)
+	}
+}
+
+// consume hides messages for longer than the trial lasts, so that the backlog does not drain if a response is lost.
+func (t *trial) consume(ref wire.QueueRef) {
+	t.call(receive(ref, 3600, 20), func(r wire.Response) {
+		if got := r.(*wire.ReceiveMessageResponse).Messages; len(got) > 0 {
+			t.call(t.process(ref, got), func(wire.Response) { t.consume(ref) })
+		} else {
+			t.consume(ref)
+		}
+	})
+}
+
+func (t *trial) watchExpiry(ref wire.QueueRef) {
+	t.call(&wire.GetQueueAttributesRequest{QueueRef: ref}, func(r wire.Response) {
+		if count, _ := r.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrMessages); count == "0" {
+			clear(t.stored)
+		}
+		t.After(time.Second, func() { t.watchExpiry(ref) })
+	})
+}

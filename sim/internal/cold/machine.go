@@ -1,0 +1,129 @@
+package cold
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/flow"
+	"sqsd/node/task"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simdisk"
+	"sqsd/wire"
+)
+
+const (
+	shards                = 2
+	linkLatency           = 500 * time.Microsecond
+	epoch       wire.Time = 1_700_000_000_000
+	// maxLoopReads is how many device reads one round of an event loop may wait for: those of one receive that no prefetch has foreseen.
+	maxLoopReads = wire.MaxReceiveMessages
+)
+
+// machine is a node with production settings, whose replicas share one event loop.
+type machine struct {
+	trial     *trial
+	id        node.NodeID
+	disk      *simdisk.Disk
+	replicas  [shards]*node.Replica
+	scheduled bool
+	busyUntil time.Duration
+	timers    map[time.Duration]bool
+}
+
+func (t *trial) newMachine(disks *simdisk.Env, id node.NodeID, peers []node.NodeID) *machine {
+	m := &machine{trial: t, id: id, disk: simdisk.New(disks, id, disks.Device.Latency), timers: map[time.Duration]bool{}}
+	c, clocks := t.config, node.ClockTable{}
+	c.Node, c.Shards, c.Peers, c.Incarnation, c.Account, c.Region = id, shards, peers, 1, namespace.Account, namespace.Region
+	c.Flow = flow.New(flow.Config{CallTimeout: c.CallTimeout, Runtime: poolClock{engine: t.Engine}, Logger: slog.New(slog.DiscardHandler)})
+	c.Post = func(shard node.ShardID, f func(*node.Replica)) { m.post(0, func() { f(m.replicas[shard]) }) }
+	for c.Shard = range node.ShardID(shards) {
+		env := node.Env{
+			Clock: m, Network: m, Host: m, Clocks: clocks, Random: engine.NewByteStream(t.random.Uint64(), "replica"),
+			Disk: disk.Disk{Log: m.disk.Log.Open(m), State: m.disk.State.Open(m)},
+		}
+		var err error
+		if m.replicas[c.Shard], err = node.Open(c, env); err != nil {
+			m.Fail(c.Shard, err)
+		}
+	}
+	m.WakeAt(0)
+	return m
+}
+
+// post runs an event after a delay, and then a round of the loop.
+func (m *machine) post(delay time.Duration, event func()) {
+	m.trial.After(delay, func() {
+		if event(); !m.scheduled {
+			m.scheduled = true
+			m.trial.At(max(m.trial.Now(), m.busyUntil), m.advance)
+		}
+	})
+}
+
+func (m *machine) advance() {
+	work, wait := m.disk.Meter(func() {
+		for _, r := range m.replicas {
+			r.Advance()
+		}
+	})
+	m.scheduled, m.busyUntil = false, m.trial.Now()+work.Cost()+wait
+	if work.DeviceReads > maxLoopReads {
+		m.trial.violate(model.GracefulOverload, "the event loop of node %d waited for %d cold reads", m.id, work.DeviceReads)
+	}
+}
+
+func (m *machine) leads() bool { return m.replicas[0].BasicStatus().Leading }
+
+// The methods below implement node.Clock, node.Network, node.Host and simdisk.Owner.
+
+func (m *machine) Now() wire.Time         { return epoch + wire.Time(m.trial.Now().Milliseconds()) }
+func (m *machine) Elapsed() time.Duration { return m.trial.Now() }
+
+func (m *machine) WakeAt(at time.Duration) {
+	if !m.timers[at] {
+		m.timers[at] = true
+		m.post(max(at-m.trial.Now(), time.Microsecond), func() { delete(m.timers, at) })
+	}
+}
+
+func (m *machine) Send(to node.NodeID, shard node.ShardID, frame []byte) {
+	peer := m.trial.machines[to-1]
+	peer.post(linkLatency, func() { peer.replicas[shard].Deliver(m.id, frame) })
+}
+
+func (m *machine) Fail(_ node.ShardID, err error) {
+	m.trial.violate(model.NoSilentCorruption, "a replica failed with %q", err)
+}
+
+func (m *machine) Logf(shard node.ShardID, format string, args ...any) {
+	m.trial.runTrace.Printf(0, "cold backlog at %v: node %d, %v: %s", m.trial.Now(), m.id, model.Shard(shard), fmt.Sprintf(format, args...))
+}
+
+func (m *machine) Warnf(shard node.ShardID, format string, args ...any) {
+	m.Logf(shard, format, args...)
+}
+func (*machine) Debugf(node.ShardID, string, ...any) {}
+func (*machine) Probe(string)                        {}
+
+func (*machine) Crashed() bool                          { return false }
+func (*machine) Restarted() bool                        { return false }
+func (*machine) DiskFailed()                            {}
+func (*machine) CallFailed(error)                       {}
+func (m *machine) Complete(done func(error), err error) { m.post(0, func() { done(err) }) }
+
+// poolClock is the part of a runtime that the pools of flow control use. The trial has no tasks.
+type poolClock struct {
+	task.Runtime
+	engine *engine.Engine
+}
+
+func (c poolClock) Elapsed() time.Duration { return c.engine.Now() }
+
+func (poolClock) WithCancel(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	return ctx, func(error) {} // only a shutdown would cancel it
+}

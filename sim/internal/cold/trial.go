@@ -1,0 +1,163 @@
+// Package cold is the trial in which many consumers return to a backlog that has left the cache of a slow volume. It checks G14: no event
+// loop waits for the device, no leader changes, no outcome is unknown, a neighbour in the same shard is served, and the backlog drains.
+// Alternatively the leader's reads hang, and another node must take over.
+//
+// The backlog is too large for the checkers of a run, so the trial has its own replicas and timeline. They have no observer, and therefore
+// read only what they do in production.
+//
+// Blind spots: the trial has no topics, splits, snapshots or large messages.
+package cold
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simdisk"
+	"sqsd/wire"
+)
+
+const (
+	consumers = 150
+	// neighbourLimit bounds a request for the neighbour. On the slower volume, that is the time of 250 reads.
+	neighbourLimit = 500 * time.Millisecond
+	// stepLimit bounds each stage. The slower volume can read the backlog five times meanwhile.
+	stepLimit = 30 * time.Second
+	// electionTime allows for a few split votes.
+	electionTime = 6 * time.Second
+)
+
+// The volumes of docs/sizing.md.
+var (
+	FastVolume = simdisk.Device{Latency: time.Millisecond, IOPS: 3000}
+	SlowVolume = simdisk.Device{Latency: 5 * time.Millisecond, IOPS: 500}
+)
+
+// Plan describes a trial.
+type Plan struct {
+	Seed    uint64
+	Backlog Backlog
+	Device  simdisk.Device
+	Hangs   bool // the leader's reads never complete
+}
+
+type trial struct {
+	Plan
+	*engine.Engine
+	runTrace *engine.Trace
+	random   engine.Random
+	config   node.Config
+	machines []*machine
+	stored   map[string]bool // the bodies of the backlog that are not deleted yet
+}
+
+// Run executes the trial, and adds it to a run's trace. It reports a violation with [engine.Violate].
+func (p Plan) Run(trace *engine.Trace) {
+	t := &trial{
+		Plan: p, Engine: engine.New(nil), runTrace: trace, random: engine.NewRandom(p.Seed, "cold backlog"), config: node.DefaultConfig(),
+		stored: map[string]bool{},
+	}
+	t.start()
+	neighbour := t.createQueue(0, "neighbour", nil)
+	t.fill(neighbour, 200, 0)
+	clear(t.stored)
+	resume := t.prepareBacklog()
+	if terms := t.terms(); p.Hangs {
+		t.hangLeader(resume)
+	} else {
+		t.useNeighbour(neighbour)
+		resume()
+		t.await("the backlog does not drain", func() bool { return len(t.stored) == 0 })
+		if !slices.Equal(terms, t.terms()) {
+			t.violate(model.GracefulOverload, "load alone caused an election")
+		}
+	}
+	trace.Hash(engine.KindPhase, 0, t.Trace.Sum())
+}
+
+func (t *trial) start() {
+	t.JitterSeed = t.Seed
+	engine.SwitchRaft(engine.NewByteStream(t.Seed, "cold elections"))
+	disks := &simdisk.Env{
+		Engine: t.Engine, Seed: t.Seed, Device: t.Device, Misused: func(err error) { t.violate(model.NoSilentCorruption, "%v", err) },
+	}
+	peers := []node.NodeID{1, 2, 3}
+	for _, id := range peers {
+		t.machines = append(t.machines, t.newMachine(disks, id, peers))
+	}
+	t.sleep(2 * electionTime) // the preferred leaders take over, and upgrade the format
+}
+
+func (t *trial) terms() (all []uint64) {
+	for _, m := range t.machines {
+		for _, r := range m.replicas {
+			all = append(all, r.BasicStatus().Term)
+		}
+	}
+	return all
+}
+
+func (t *trial) hangLeader(resume func()) {
+	leader := t.machines[slices.IndexFunc(t.machines, (*machine).leads)]
+	leader.disk.ReadsHangUntil = t.Now() + time.Hour
+	resume()
+	isReplaced := func() bool { return !leader.leads() && slices.ContainsFunc(t.machines, (*machine).leads) }
+	if limit := t.config.CallTimeout + electionTime; !t.Until(t.Now()+limit, isReplaced) {
+		t.violate(model.Live, "no other node leads %v after the leader's reads began to hang", limit)
+	}
+}
+
+// useNeighbour keeps sending and receiving single messages. Those that it receives are cold too.
+func (t *trial) useNeighbour(ref wire.QueueRef) {
+	req := engine.OneOf[wire.Request](t.random,
+		&wire.ReceiveMessageRequest{QueueRef: ref}, &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: "m"}})
+	served := false
+	t.call(req, func(wire.Response) { served = true })
+	t.After(neighbourLimit, func() {
+		if !served {
+			t.violate(model.GracefulOverload, "a light queue was starved: %s took over %v", req.Action(), neighbourLimit)
+		}
+	})
+	t.After(neighbourLimit/5, func() { t.useNeighbour(ref) })
+}
+
+// call sends a request to any node, and retries it while it is rejected for overload.
+func (t *trial) call(req wire.Request, then func(wire.Response)) {
+	m, c := engine.OneOf(t.random, t.machines...), &node.Call{Request: req}
+	c.Done = func(r node.Result) {
+		c.Memory.Release()
+		switch {
+		case r.Err == nil:
+			then(r.Response)
+		case r.Err.Reason().IsOverload():
+			t.call(req, then)
+		case !t.Hangs:
+			t.violate(model.GracefulOverload, "%s failed with %q", req.Action(), r.Err.Text)
+		}
+	}
+	m.post(linkLatency, func() { m.replicas[shardOf(req.Resource().Key())].Submit(c) })
+}
+
+// do sends requests concurrently, and waits for their responses.
+func (t *trial) do(requests ...wire.Request) []wire.Response {
+	responses, left := make([]wire.Response, len(requests)), len(requests)
+	for i, req := range requests {
+		t.call(req, func(r wire.Response) { responses[i], left = r, left-1 })
+	}
+	t.await("a request is not served", func() bool { return left == 0 })
+	return responses
+}
+
+func (t *trial) await(otherwise string, done func() bool) {
+	if !t.Until(t.Now()+stepLimit, done) {
+		t.violate(model.GracefulOverload, "%s within %v", otherwise, stepLimit)
+	}
+}
+
+func (t *trial) sleep(d time.Duration) { t.Until(t.Now()+d, nil) }
+
+func (t *trial) violate(g model.Guarantee, format string, args ...any) {
+	engine.Violate(g, "", format+", with a cold backlog (%s) at %d IOPS", append(args, t.Backlog, t.Device.IOPS)...)
+}
