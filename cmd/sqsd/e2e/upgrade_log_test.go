@@ -101,3 +101,20 @@ func killDuringMigration(t *testing.T, original string) (dir string) {
 	})
 	return dir
 }
+
+func TestUpgradeRollbackOpensPaddedSegments(t *testing.T) {
+	eachReleaseSince(t, int(codec.FormatSegmentLog), func(t *testing.T, r *release) {
+		dir, sent := t.TempDir(), 0
+		c := startChild(t, "--data-dir", dir, "--max-format", fmt.Sprint(r.Format))
+		url := createQueue(t, c.client(), "q")
+		waitSegments(t, dir)
+		for size := 100; size < 250_000; size *= 2 {
+			send(t, c.client(), url, strings.Repeat("x", size))
+			sent++
+		}
+		c.end(t, os.Kill) // before a checkpoint, so that only the log has the messages
+		if got := drainAll(t, startProgram(t, r.program(), "--data-dir", dir), "q"); got != sent {
+			t.Errorf("received %d of %d messages", got, sent)
+		}
+	})
+}

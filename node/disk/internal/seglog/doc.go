@@ -7,6 +7,8 @@
 // segment seals it. Each segment starts with a manifest, which lists the earlier segments and says which of their values were live at that
 // point. Deletions therefore matter only within the head, and segments can be retired in any order.
 //
+// Zeros may follow a frame, so that a sync is usually one device write (see paddedEnd). A write never includes bytes of an earlier frame.
+//
 // A segment without live values is left out of the next manifest, and its file is reused once that manifest is durable: syncing an
 // overwrite is cheaper than syncing a file that grows. If a few long-lived values pin many segments, they are copied to the head.
 //

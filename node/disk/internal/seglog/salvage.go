@@ -52,7 +52,6 @@ func (l *Log) newestManifest() (uint64, manifest) {
 
 // readRest reads a segment's file block by block, so that a bad sector does not hide the rest.
 func (l *Log) readRest(s *segment) []byte {
-	const blockBytes = 4096
 	if s.file == nil && l.openFile(s, false) != nil {
 		return nil
 	}

@@ -101,21 +101,41 @@ func (l *Log) flush(c *commit, err error) {
 	c.release()
 }
 
-// Syncing a file that has grown also writes its size, which accounts for a third of a single client's latency. A small frame therefore
-// extends the file with zeros for the next ones. For larger frames, writing the range twice would cost more.
+// Syncing a file that has grown also commits the file system's journal, which takes two more device writes in sequence. So does the first
+// write to space from fallocate. A frame that grows its file therefore adds zeros for the next frames of its size to overwrite.
 const (
-	maxPaddedFrame = 4 << 10
-	paddingBytes   = 64 << 10
+	framesAhead = 32
+	minGrowth   = 64 << 10
+	maxGrowth   = 1 << 20
+	// maxGrowingFrame is the size above which writing a range twice costs more than the commit.
+	maxGrowingFrame = 128 << 10
 )
+
+// blockBytes is the usual block size of file systems.
+const blockBytes = 4 << 10
+
+func roundUpToBlock(offset int) int { return (offset + blockBytes - 1) / blockBytes * blockBytes }
+
+// paddedEnd returns the offset up to which zeros follow a frame. They are not part of the format: the next frame overwrites them.
+func (l *Log) paddedEnd(c *commit) int {
+	s, end := c.segment, c.end()
+	switch {
+	case end > s.fileSize && len(c.data) <= maxGrowingFrame:
+		growth := min(max(framesAhead*len(c.data), minGrowth), maxGrowth)
+		return max(end, min(roundUpToBlock(end+growth), s.manifestEnd+l.opts.SegmentBytes))
+	case end < s.fileSize && end > roundUpToBlock(c.offset):
+		// The frame enters a block that may not be cached, and the kernel would read it before a partial write.
+		return min(roundUpToBlock(end), s.fileSize)
+	}
+	return end
+}
 
 // write writes and syncs a frame.
 func (l *Log) write(c *commit) error {
 	s := c.segment
 	c.putHeader(s.salt)
-	data := c.data
-	if c.end() > s.fileSize && len(data) <= maxPaddedFrame {
-		data = append(data, make([]byte, min(paddingBytes, max(l.opts.SegmentBytes-c.end(), 0)))...)
-	}
+	data := append(c.data, make([]byte, l.paddedEnd(c)-c.end())...)
+	c.data = data[:len(c.data)] // the pool keeps the larger buffer
 	if _, err := s.file.WriteAt(data, int64(c.offset)); err != nil {
 		return err
 	}
