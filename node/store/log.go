@@ -51,7 +51,7 @@ var (
 	errTerm   = errors.New("the term decreases")
 )
 
-// OpenLog reads and validates a shard's log. found is false if the shard was never created on this disk. Up to cacheBytes of the newest
+// OpenLog reads and validates a shard's log. found is false if the shard was never created on this disk. Up to cacheBytes of appended
 // entries stay in memory. A record in a newer format than newest is an error.
 //
 // If an entry is corrupt, OpenLog returns the error together with the log up to that entry.
@@ -128,14 +128,15 @@ func (l *Log) SetHardState(b *disk.Batch, h *raftpb.HardState) {
 	l.hard = h
 }
 
-// load finds the end of the log and fills the cache. It checks that the log has no gap, that terms do not decrease, and that
-// the node knows the format of every entry.
+// load finds the end of the log. It checks that the log has no gap, that terms do not decrease, and that the node knows the format of every
+// entry. Previews suffice for that, so a log that exceeds the page cache is not read again after the store has verified it.
 func (l *Log) load() error {
 	l.last = l.meta.Index
 	term := l.meta.Term
 	var bad error
-	err := l.disk.Scan(entryKey(l.shard, l.meta.Index+1), entryKey(l.shard, ^uint64(0)), func(key, value []byte) bool {
-		e, err := decodeLogEntry(l.last+1, value, l.newest)
+	lo, hi := entryKey(l.shard, l.meta.Index+1), entryKey(l.shard, ^uint64(0))
+	err := disk.ScanPreviews(l.disk, lo, hi, func(key, preview []byte, size int) bool {
+		e, err := decodeLogEntry(l.last+1, preview, l.newest)
 		if err == nil && string(key) != string(entryKey(l.shard, l.last+1)) {
 			err = errLogGap
 		}
@@ -150,13 +151,24 @@ func (l *Log) load() error {
 			return false
 		}
 		l.last++
-		l.loadedBytes += EntrySize(e)
+		l.loadedBytes += EntrySize(e) + size - len(preview)
+		l.offsets = append(l.offsets, uint64(l.loadedBytes))
 		term = e.GetTerm()
-		l.push(e)
 		return true
 	})
 	l.written = l.last
+	if err == nil && l.last > l.meta.Index {
+		err = l.cacheLast()
+	}
 	return errors.Join(err, bad)
+}
+
+// cacheLast starts the cache with the last entry, whose term raft needs often.
+func (l *Log) cacheLast() (err error) {
+	if l.cache, err = l.Read(l.last, l.last+1, 0); err == nil {
+		l.bytes = len(l.cache[0].GetData())
+	}
+	return err
 }
 
 // Create adds a new shard's first records to b. All initial voters start alike: entry 1 counts as committed, and the log begins after it. A

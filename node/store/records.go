@@ -117,7 +117,8 @@ func decodeHardState(b []byte, newest codec.Format) (*raftpb.HardState, error) {
 	return &raftpb.HardState{Term: &h.term, Vote: &h.vote, Commit: &h.commit}, err
 }
 
-// logEntry is the header of a stored raft entry. The entry's data follows it, and the index is part of the key.
+// logEntry is the header of a stored raft entry. The entry's data follows it, and the index is part of the key. The header and the
+// first byte of the data must fit in disk.PreviewBytes.
 type logEntry struct {
 	kind byte // a raftpb.EntryType
 	term uint64

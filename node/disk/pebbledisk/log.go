@@ -114,6 +114,17 @@ func (l *LogDB) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	return e.Scan(lo, hi, f)
 }
 
+// ScanPreviews implements disk.Previewer. Before the migration, it reads the whole values.
+func (l *LogDB) ScanPreviews(lo, hi []byte, f func(key, preview []byte, size int) bool) error {
+	if !l.callers.enter() {
+		return errClosed
+	}
+	defer l.callers.leave()
+	e, release := l.acquire()
+	defer release()
+	return disk.ScanPreviews(e, lo, hi, f)
+}
+
 // Snapshot returns a point-in-time view of the store.
 func (l *LogDB) Snapshot() disk.Snapshot {
 	e, release := l.acquire()

@@ -79,9 +79,10 @@ type segment struct {
 	file     vfs.File     // nil until the writer gets to a new segment, and after closeIfOld
 	reading  sync.RWMutex // keeps closeIfOld from closing the file during a read
 	fileSize int
+	previews previews // constant after recovery
 
 	end, durable int    // the offsets up to which frames are queued, and synced
-	manifestEnd  int    // 0 in a recovered segment
+	manifestEnd  int    // 0 in a recovered segment; constant once the writer gets to the segment
 	values       uint32 // the number of the head's next value
 	live         bitmap
 	liveBytes    int

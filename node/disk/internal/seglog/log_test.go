@@ -87,6 +87,19 @@ func TestLogMatchesMap(t *testing.T) {
 				l = must(Open(o))
 				view, viewed = l.Snapshot(), maps.Clone(want)
 			},
+			"scan previews": func(t *rapid.T) {
+				rest := maps.Clone(want)
+				check(l.ScanPreviews(nil, []byte{0xff}, func(key, preview []byte, size int) bool {
+					if value, ok := rest[string(key)]; !ok || size != len(value) || string(preview) != value[:min(size, disk.PreviewBytes)] {
+						t.Fatalf("%s has the preview %q and size %d, but the value %q", key, preview, size, value)
+					}
+					delete(rest, string(key))
+					return true
+				}))
+				if len(rest) > 0 {
+					t.Fatalf("%d values have no preview", len(rest))
+				}
+			},
 			"": func(t *rapid.T) {
 				if !maps.Equal(contentOf(l), want) || !maps.Equal(contentOf(view), viewed) {
 					t.Fatal("the log or its snapshot differs from the model")

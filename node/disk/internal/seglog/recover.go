@@ -179,6 +179,7 @@ func (l *Log) indexLive(s *segment, listed manifestEntry, content []byte) error 
 			}
 			if live.has(number) {
 				l.index.set(s, number, op)
+				s.previews.set(number, op.value)
 			}
 			number++
 		})
@@ -204,6 +205,9 @@ func (l *Log) replay(head *segment, content []byte) (sealed bool, err error) {
 		}
 		sealed, head.end, head.durable = f.sealed, f.end(), f.end()
 		err = f.each(func(op operation) {
+			if op.kind == disk.OpSet {
+				head.previews.set(head.values, op.value)
+			}
 			l.index.apply(head, op)
 			head.hasWatermark = head.hasWatermark || op.requiresWatermark()
 		})
