@@ -107,6 +107,7 @@ const (
 	framesAhead = 32
 	minGrowth   = 64 << 10
 	maxGrowth   = 1 << 20
+	zeroPiece   = 32 << 10
 	// maxGrowingFrame is the size above which writing a range twice costs more than the commit.
 	maxGrowingFrame = 128 << 10
 )
@@ -136,8 +137,12 @@ func (l *Log) write(c *commit) error {
 	c.putHeader(s.salt)
 	data := append(c.data, make([]byte, l.paddedEnd(c)-c.end())...)
 	c.data = data[:len(c.data)] // the pool keeps the larger buffer
-	if _, err := s.file.WriteAt(data, int64(c.offset)); err != nil {
-		return err
+	// Linux sizes the page cache's folios by the write that creates them, and a later frame dirties a whole folio. Most zeros are therefore
+	// written in pieces, which the sync merges.
+	for from, to := 0, roundUpToBlock(c.end()+minGrowth)-c.offset; from < len(data); from, to = to, to+zeroPiece {
+		if _, err := s.file.WriteAt(data[from:min(to, len(data))], int64(c.offset+from)); err != nil {
+			return err
+		}
 	}
 	if grown := c.offset + len(data) - s.fileSize; grown > 0 {
 		s.fileSize += grown

@@ -12,7 +12,7 @@ import (
 )
 
 // costs counts what the writes to segments would cost on a file system that caches only the blocks written through an open file.
-type costs struct{ writes, bytes, growths, blockReads int }
+type costs struct{ syncs, bytes, longestWrite, growths, blockReads int }
 
 type costFS struct {
 	vfs.FS
@@ -23,6 +23,7 @@ type costFile struct {
 	vfs.File
 	*costs
 	cached map[int]bool
+	grown  bool // since the last sync
 }
 
 func (fs costFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, options ...vfs.OpenOption) (vfs.File, error) {
@@ -30,16 +31,20 @@ func (fs costFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, options ...
 	if err != nil || !IsSegment(fs.PathBase(name)) {
 		return f, err
 	}
-	return costFile{f, fs.costs, map[int]bool{}}, nil
+	return &costFile{File: f, costs: fs.costs, cached: map[int]bool{}}, nil
 }
 
-func (f costFile) WriteAt(p []byte, at int64) (int, error) {
+func (f *costFile) SyncData() error {
+	if f.syncs++; f.grown {
+		f.growths, f.grown = f.growths+1, false
+	}
+	return f.File.SyncData()
+}
+
+func (f *costFile) WriteAt(p []byte, at int64) (int, error) {
 	const block = 4096
 	from, to, size := int(at), int(at)+len(p), int(must(f.Stat()).Size())
-	f.writes++
-	if f.bytes += len(p); to > size {
-		f.growths++
-	}
+	f.bytes, f.longestWrite, f.grown = f.bytes+len(p), max(f.longestWrite, len(p)), f.grown || to > size
 	for start := from - from%block; start < to; start += block {
 		if isPartial := start < from || start+block > to; isPartial && start < size && !f.cached[start] {
 			f.blockReads++
@@ -73,10 +78,10 @@ func TestSyncIsUsuallyOneDeviceWrite(t *testing.T) {
 			const rotation = 3 // the seal and two manifests
 			frames := costSegment/size + rotation
 			fresh, reused := segmentCosts(size)
-			if fresh.writes > frames || fresh.growths > growthsPerSegment+rotation || fresh.blockReads > 0 {
+			if fresh.syncs > frames || fresh.growths > growthsPerSegment+rotation || fresh.blockReads > 0 {
 				t.Errorf("%d frames in a new segment cost %+v", frames, fresh)
 			}
-			if reused.writes > frames || reused.growths > 1 || reused.blockReads > 1 { // the seal may reach the end of the file
+			if reused.syncs > frames || reused.growths > 1 || reused.blockReads > 1 { // the seal may reach the end of the file
 				t.Errorf("%d frames in a reused segment cost %+v", frames, reused)
 			}
 		})
@@ -87,5 +92,11 @@ func TestLargeFramesAreWrittenOnce(t *testing.T) {
 	fresh, reused := segmentCosts(costSegment / 8)
 	if max(fresh.bytes, reused.bytes) > costSegment*11/10 {
 		t.Errorf("%d bytes cost %+v in a new segment, and %+v in a reused one", costSegment, fresh, reused)
+	}
+}
+
+func TestZerosCreateNoLargeFolios(t *testing.T) {
+	if fresh, _ := segmentCosts(30_000); fresh.longestWrite >= 128<<10 {
+		t.Errorf("a write has %d bytes", fresh.longestWrite)
 	}
 }
