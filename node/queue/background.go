@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 )
 
@@ -83,4 +84,11 @@ func (s messageRange) scan(r disk.Reader, from uint64, f func(ordinal uint64, re
 		}
 	}
 	return nil
+}
+
+// peekHeader decodes the header of a message for a prefetch. It leaves errors to the read that follows.
+func peekHeader(record []byte) header {
+	var h headerOnly
+	_ = codec.Read(record[:min(len(record), maxHeader)], &h)
+	return h.header
 }

@@ -12,27 +12,42 @@ import (
 
 // PrefetchPeek precedes the [Machine.Read] of a peek.
 func (m *Machine) PrefetchPeek(req *wire.PeekRequest, now wire.Time) []Read {
-	return m.prefetchMessages(req.Name, req.After+1, readLimit{int(req.MaxResults.Or(10)) + 1, 2 * maxPeekBytes}, now)
+	q, from := m.coldFrom(req.Name, req.After+1, now)
+	if q == nil {
+		return nil
+	}
+	messages, limit := q.messagesFrom(from), readLimit{int(req.MaxResults.Or(10)) + 1, 2 * maxPeekBytes}
+	return []Read{q.attributed(func(r disk.Reader) (stateErr error) {
+		err := messages.scan(r, from, func(ordinal uint64, record []byte) bool {
+			if group := peekHeader(record).group; group != "" {
+				_, stateErr = getIfExists(r, elementKey(nil, messages.keyspace, &state{ordinal: ordinal, group: group}))
+			}
+			return stateErr == nil && limit.spend(record)
+		})
+		return cmp.Or(err, stateErr)
+	})}
 }
 
 // PrefetchOldest precedes [Machine.Oldest].
 func (m *Machine) PrefetchOldest(queueName string, now wire.Time) []Read {
-	return m.prefetchMessages(queueName, 0, readLimit{records: 1}, now)
-}
-
-func (m *Machine) prefetchMessages(queueName string, from uint64, limit readLimit, now wire.Time) []Read {
-	q, ok := m.names.Get(queueName)
-	if !ok || q.stored() == 0 {
-		return nil
-	}
-	from = max(from, q.oldest.first)
-	if q.recency.has(from, now) {
+	q, from := m.coldFrom(queueName, 0, now)
+	if q == nil {
 		return nil
 	}
 	messages := q.messagesFrom(from)
-	return []Read{q.attributed(func(r disk.Reader) error {
-		return messages.scan(r, from, func(_ uint64, record []byte) bool { return limit.spend(record) })
-	})}
+	return []Read{q.attributed(func(r disk.Reader) error { return messages.scan(r, from, func(uint64, []byte) bool { return false }) })}
+}
+
+// coldFrom returns a queue and where a scan from an ordinal begins in it, or nil if the scan finds no cold message.
+func (m *Machine) coldFrom(queueName string, ordinal uint64, now wire.Time) (_ *queue, from uint64) {
+	q, ok := m.names.Get(queueName)
+	if !ok || q.stored() == 0 {
+		return nil, 0
+	}
+	if from = max(ordinal, q.oldest.first); q.recency.has(from, now) {
+		return nil, 0
+	}
+	return q, from
 }
 
 // PrefetchTransfers precedes [Machine.NextTransfers].

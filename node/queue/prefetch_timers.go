@@ -3,7 +3,6 @@ package queue
 import (
 	"slices"
 
-	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/wire"
 )
@@ -75,12 +74,11 @@ func (p *Prefetch) oldest(q *queue, from uint64, sentBy wire.Time, limit int) {
 	p.reads = append(p.reads, q.attributed(func(r disk.Reader) error {
 		read, removed, bytes := 0, 0, 0
 		return messages.scan(r, from, func(ordinal uint64, record []byte) bool {
-			var h headerOnly
-			_ = codec.Read(record[:min(len(record), maxHeader)], &h) // the step reports an invalid record
+			h := peekHeader(record)
 			if removed < limit && h.sent <= sentBy && len(grouped) < maxStepGrouped {
 				removed++
 				if h.group != "" {
-					grouped = append(grouped, stored{ordinal, h.header})
+					grouped = append(grouped, stored{ordinal, h})
 				}
 			}
 			read, bytes = read+1, bytes+len(record)

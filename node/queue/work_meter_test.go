@@ -87,6 +87,7 @@ type meter struct {
 	disk    uncompactedStore
 	clock   wire.Time
 	rows    map[string]work
+	cache   *cacheModel     // nil unless the test counts cold reads
 	covered map[string]bool // the request types and the methods that have a row
 }
 
@@ -97,7 +98,11 @@ const meteredPageKeys, meteredDueBatch = 8, 16
 func (m *meter) restart() {
 	var err error
 	config := Config{PageKeys: meteredPageKeys, ShardOf: elsewhere, NextShard: func(_ string, shard uint32) uint32 { return shard + 2 }}
-	if m.Machine, err = Open(&m.disk, config); err != nil {
+	var store Store = &m.disk
+	if m.cache != nil {
+		store, config.PageKeys, config.IsBuffered = m.cache, 0, func([]byte) bool { return false }
+	}
+	if m.Machine, err = Open(store, config); err != nil {
 		m.t.Fatal(err)
 	}
 }

@@ -389,7 +389,14 @@ func queryRows(s *workShard) {
 		{"Settled", []any{OutboxPosition{}}},
 		{"SkipsImported", []any{s.arriving(10)}},
 		{"RefuseExcess", []any{s.arriving(10), 1, s.clock}},
-		{"ScanKeys", []any{&KeyScan{}}},
+		{"ScanKeys KeyScanStep", []any{&KeyScan{}}},
+		{"ReadCost", []any{id, s.clock}},
+		{"Complete", []any{Result{}}},
+		{"Prefetch", []any{s.clock + 10*second, []wire.Request{s.receiving(10, 30), s.deleting(s.deleted)}}},
+		{"PrefetchOldest", []any{s.q.Name, never}},
+		{"PrefetchPeek", []any{&wire.PeekRequest{QueueRef: s.q}, never}},
+		{"PrefetchTransfers", []any{deliveryLane, 1000, never}},
+		{"PrefetchChunk", []any{"", 1000}},
 	} {
 		for method := range strings.FieldsSeq(table.methods) {
 			s.query(method, table.arguments...)
