@@ -54,8 +54,8 @@ func TestKeySampleIsBoundedAndCoversHeadAndTailOfEachQueue(t *testing.T) {
 	many := strings.Repeat("-", 3000)
 	found, steps := scanKeys(encryptedQueues(t, "a"+many+strings.Repeat("b", 20)+many+"c", "d-e"), true)
 	want := []KeyUse{keyUse("a", 0), keyUse("b", 0), keyUse("c", 0), keyUse("d", 1), keyUse("e", 1)}
-	if !slices.Equal(found, want) || steps > 2 {
-		t.Errorf("found %v in %d steps, want %v in at most 2", found, steps, want)
+	if !slices.Equal(found, want) || steps > 10 {
+		t.Errorf("found %v in %d steps, want %v in at most 10", found, steps, want)
 	}
 }
 

@@ -70,12 +70,12 @@ func (p *Prefetch) oldest(q *queue, from uint64, sentBy wire.Time, limit int) {
 		return
 	}
 	var grouped []stored
-	messages, page := q.messagesFrom(from), p.m.config.PageKeys
+	messages, page, steps := q.messagesFrom(from), p.m.config.PageKeys, max(1, limit/maxStep)
 	p.reads = append(p.reads, q.attributed(func(r disk.Reader) error {
 		read, removed, bytes := 0, 0, 0
 		return messages.scan(r, from, func(ordinal uint64, record []byte) bool {
 			h := peekHeader(record)
-			if removed < limit && h.sent <= sentBy && len(grouped) < maxStepGrouped {
+			if removed < limit && h.sent <= sentBy && len(grouped) < steps*maxStepGrouped {
 				removed++
 				if h.group != "" {
 					grouped = append(grouped, stored{ordinal, h})
@@ -83,7 +83,7 @@ func (p *Prefetch) oldest(q *queue, from uint64, sentBy wire.Time, limit int) {
 			}
 			read, bytes = read+1, bytes+len(record)
 			excess := min(3*removed+2, page) // the step reads pages that grow fourfold
-			return read < removed+excess && bytes < 2*maxStepBytes
+			return read < removed+excess && bytes < (steps+1)*maxStepBytes
 		})
 	}))
 	p.then = append(p.then, func() {

@@ -63,6 +63,8 @@ const coldBacklog, coldGroups = 2000, 80
 const maxIndexMisses = 8
 
 func (s *coldShard) evict() {
+	s.Begin(Stamp{Time: s.Now(), Limits: DefaultLimits(), Format: newestFormat})
+	s.Flush()
 	s.cache = &cacheModel{Store: &s.disk, cached: map[string]bool{}}
 	s.restart()
 	s.cache.misses = misses{}
