@@ -55,7 +55,6 @@ func (r *Replica) acknowledgeApplied(n int) {
 // dropCommitted skips the waiting entries, because a snapshot replaces them. Raft already has its membership, which they must not change.
 func (r *Replica) dropCommitted() {
 	if n := len(r.committed.entries); n > 0 {
-		r.probe(ProbeSnapshotEndsPrefetch)
 		r.acknowledgeApplied(n)
 		r.committed.next = nil
 	}

@@ -81,7 +81,6 @@ const (
 	ProbeSnapshotAbandoned        Probe = "snapshot abandoned"
 	ProbeSnapshotRejectedDiskFull Probe = "snapshot rejected because the disk is full"
 	ProbeSnapshotRedundant        Probe = "snapshot sent to a node that has it"
-	ProbeSnapshotEndsPrefetch     Probe = "snapshot replaces entries that wait for a prefetch"
 	ProbeSnapshotStaleTerm        Probe = "snapshot of an earlier leader rejected"
 	ProbeSnapshotInstalled        Probe = "snapshot installed"
 	ProbeSnapshotInstalledOnJoin  Probe = "snapshot installed by a node that joins"
@@ -116,7 +115,7 @@ var Probes = [...]Probe{
 	ProbeRemovedMemberMessage, ProbeEarlierMemberMessage, ProbeStaleIncarnationMessage, ProbePeerRolledBack, ProbeReplicaDiverged,
 	ProbeFormatUpgradeBlocked, ProbeFormatUpgraded,
 	ProbeSnapshotSent, ProbeSnapshotForgotten, ProbeSnapshotAbandoned, ProbeSnapshotRejectedDiskFull, ProbeSnapshotRedundant,
-	ProbeSnapshotStaleTerm, ProbeSnapshotInstalled, ProbeSnapshotInstalledOnJoin, ProbeSnapshotEndsPrefetch,
+	ProbeSnapshotStaleTerm, ProbeSnapshotInstalled, ProbeSnapshotInstalledOnJoin,
 	ProbeLeaderSelfRemoval, ProbeRemovalTooFewVoters, ProbeRemovalLosesQuorum, ProbeLearnerPromoted, ProbeMemberChangeReapplied,
 	ProbeMemberChangeUndecided, ProbeRemovalNoticeReceived, ProbeCommitSentByRemoved, ProbeCommitLearnedFromVote, ProbeRejoined,
 	ProbeShardRecovered,

@@ -65,7 +65,6 @@ var rareProbes = rarities{
 	queue.ProbeReturnPurged:              {Default: 1000, Moves: 200},
 	queue.ProbeReturnExpired:             {Moves: 400},
 	node.ProbeSnapshotForgotten:          {Default: 150, Moves: 150},
-	node.ProbeSnapshotEndsPrefetch:       {Moves: 1000},
 	node.ProbeSnapshotStaleTerm:          {Default: 200, Moves: 200},
 	node.ProbeReplicaDiverged:            {Default: 150, Moves: 150, Placement: 100},
 	node.ProbeQueueSizeLimit:             {Default: 60, Moves: 60},

@@ -11,7 +11,7 @@ import (
 var coldWorkload = workload{
 	stream: "cold reads", draw: (*Plan).drawColdReads, end: coldBacklogPhase,
 	setUp:  func(w *World) { w.disks.ReadDeleted = func() { w.probe(probeDeletedWhileUnread) } },
-	probes: rarities{probeColdBacklog: common, probeReadsHang: {Default: 60, Moves: 60}, probeDeletedWhileUnread: {Default: 200, Moves: 200}},
+	probes: rarities{probeColdBacklog: common, probeReadsHang: {Default: 60, Moves: 60}, probeDeletedWhileUnread: common},
 }
 
 const (
