@@ -32,7 +32,8 @@ func stallInPrefetch(t *testing.T) (*world, *Replica, *heldReads) {
 	t.Cleanup(reads.release)
 	deliver := w.hold(func(p packet) bool { return p.to == follower.cfg.Node })
 	w.do(leader, sendTo("q", "new"))
-	w.do(leader, &wire.SetQueueAttributesRequest{QueueRef: refTo("q"), Attributes: wire.Pairs{}.With(wire.AttrMessageRetentionPeriod, "600")})
+	retention := wire.Pairs{}.With(wire.AttrMessageRetentionPeriod, "600")
+	w.do(leader, &wire.SetQueueAttributesRequest{QueueRef: refTo("q"), Attributes: retention})
 	deliver()
 	w.settle()
 	if got, want := follower.applied.Index, leader.applied.Index-1; got != want {
