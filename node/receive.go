@@ -60,7 +60,7 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 	readWindow, readCost := s.readWindow(q.queueID)
 	stored, mean, _ := s.machine.MessageSizes(q.queueID)
 	n = s.portion(window, q, n, mean)
-	n = s.portion(readWindow, q, n, readCost)
+	n = s.portion(readWindow, q, n, 2*readCost) // a small portion also pays for the index of its groups
 	raw := q.raw
 	if int32(n) != q.message().MaxNumberOfMessages.Or(1) {
 		limited := *q.message()

@@ -148,8 +148,10 @@ func (c *Controller) ReadWindow(shard topology.ShardID) *Pool {
 	c.mu.Lock()
 	defer c.unlock()
 	if c.readWindows[shard] == nil {
-		// Small portions cost more reads per message, so they begin only when the line would take about a second.
-		c.readWindows[shard] = &Pool{c: c, limit: limit{floor: minWindow, ceiling: 16 * minWindow}, slack: 15, shares: map[string]*share{}}
+		// A receive is replicated and prefetched before its messages are read, so a shorter horizon leaves the disk idle in between.
+		size := limit{floor: minWindow, ceiling: 16 * minWindow, leastHorizon: 2 * minHorizon}
+		// Small portions cost more reads per message, so they begin only when the line would take most of a second.
+		c.readWindows[shard] = &Pool{c: c, limit: size, slack: 7, shares: map[string]*share{}}
 	}
 	return c.readWindows[shard]
 }

@@ -12,7 +12,8 @@ const (
 // limit is the size of a pool: the bytes completed within the horizon, between two bounds.
 type limit struct {
 	floor, ceiling int
-	completed      int // decays over the horizon
+	leastHorizon   time.Duration // raises minHorizon
+	completed      int           // decays over the horizon
 	decayedAt      time.Duration
 	latency        time.Duration // the recent minimum; 0 before the first sample
 	sampledAt      time.Duration
@@ -21,7 +22,7 @@ type limit struct {
 func (l *limit) bytes() int { return min(max(l.completed, l.floor), l.ceiling) }
 
 func (l *limit) decay(now time.Duration) {
-	horizon := min(max(2*l.latency, minHorizon), maxHorizon)
+	horizon := min(max(2*l.latency, minHorizon, l.leastHorizon), maxHorizon)
 	if passed := now - l.decayedAt; passed >= horizon/16 {
 		l.completed -= int(int64(l.completed) * int64(min(passed, horizon)) / int64(horizon))
 		l.decayedAt = now
