@@ -16,8 +16,8 @@ func (h *heldReads) Go(_ disk.Priority, _ []func() error, done func(bool, error)
 }
 
 func (h *heldReads) release() {
-	for _, done := range *h {
-		done(true, nil)
+	for i := 0; i < len(*h); i++ { // a completion may start more reads
+		(*h)[i](true, nil)
 	}
 	*h = nil
 }

@@ -16,9 +16,17 @@ import (
 // the returning peer holds the only copy of the forgotten entries. It must not count toward the leader's quorums, and must not be
 // overwritten or deleted before package daemon has saved it.
 
-// rejectsFork reports whether a message must be dropped because the logs of its sender and this replica have forked.
+// isReplaying reports whether committed entries from before the start wait for the disk. The checks below cover only applied entries, so
+// they cannot rule out a fork yet.
+func (r *Replica) isReplaying() bool {
+	return r.committed.next != nil && r.applied.Index < r.lastAtOpen
+}
+
+// rejectsFork reports whether a message must be dropped because the logs of its sender and this replica have forked, or may have.
 func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 	switch {
+	case m.GetType() == raftpb.MsgApp && r.isReplaying() && m.GetIndex() < r.raft.BasicStatus().GetCommit():
+		return true
 	case m.GetType() == raftpb.MsgApp:
 		if r.contradictsApplied(m) {
 			r.markForked(m)
@@ -45,6 +53,9 @@ func (r *Replica) rejectsForkedSnapshot(in *incomingSnapshot, m *raftpb.Message)
 func (r *Replica) rejectsForkedDeletion(m *raftpb.Message) bool {
 	if r.applied.Index == 0 || r.checksums.saved || announcedFormat(m) < codec.FormatTermHistory {
 		return r.checksums.forked && !r.checksums.saved
+	}
+	if r.isReplaying() {
+		return true
 	}
 	r.noteRemoved()
 	var leader store.Lineage

@@ -45,6 +45,7 @@ func forkedWorld(t *testing.T, otherSends int, truncated, sameTerm bool) *world 
 	w := newWorld(t, 3)
 	w.run(2 * time.Second) // for the format upgrade
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
+	w.do(w.leader(), &wire.DiscardRequest{QueueRef: refTo("q"), Messages: []wire.MessageRef{{Position: 1}}}) // it needs a prefetch
 	older := copyDisk(t, w.replicas[1])
 	if w.isolate(3); sameTerm { // node 2 will forget this vote
 		r := w.reconfigure(1, func(*Config) {})
@@ -101,6 +102,28 @@ func TestForkedFollowerKeepsEveryAcknowledgedSend(t *testing.T) {
 		w.reconnect()
 		wantForgottenSends(t, w.replicas[0])
 	})
+}
+
+func TestForkIsNoticedAfterASlowReplay(t *testing.T) {
+	for _, removed := range []bool{false, true} {
+		eachFork(t, func(t *testing.T, w *world) {
+			if removed {
+				w.changeMembers(RemoveMember, 1)
+			}
+			w.replicas[0].env.Disk.State = openTestStore(t, pebbledisk.State) // it crashed before its first checkpoint
+			r, reads := w.reconfigure(1, func(*Config) {}), &heldReads{}
+			r.background.disk = reads
+			if w.reconnect(); len(*reads) == 0 {
+				t.Fatal("the replay does not wait")
+			}
+			if match := w.leader().progressOf(r.member).Match; match > r.applied.Index {
+				t.Errorf("the leader counts the forked log up to entry %d", match)
+			}
+			reads.release()
+			w.run(3 * time.Second)
+			wantForgottenSends(t, r)
+		})
+	}
 }
 
 func wantForgottenSends(t *testing.T, r *Replica) {

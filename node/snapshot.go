@@ -48,7 +48,7 @@ func (r *Replica) receiveChunk(from NodeID, c snapshot.Chunk) error {
 	case r.space == SpaceFull, !c.Last && r.lacksSnapshotSpace(): // one chunk fits into the reserve
 		r.probe(ProbeSnapshotRejectedDiskFull)
 		return nil
-	case r.checksums.forked:
+	case r.checksums.forked, r.isReplaying():
 		return nil
 	case r.log.Restarting(), in != nil && in.syncing && in.Index > r.applied.Index:
 		return nil // a snapshot is about to be installed; the sender will retransmit this chunk
