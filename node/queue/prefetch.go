@@ -2,6 +2,7 @@ package queue
 
 import (
 	"math"
+	"strconv"
 
 	"sqsd/wire"
 )
@@ -47,6 +48,9 @@ func (p *Prefetch) Next(waited bool) []Read {
 	return p.takeRound()
 }
 
+// maxRound takes a slow volume about a second. Any number of queues can be due, and a host treats a very long round as a stalled disk.
+const maxRound = 512
+
 func (p *Prefetch) takeRound() (reads []Read) {
 	if len(p.reads) == 0 {
 		for _, plan := range p.then {
@@ -54,7 +58,9 @@ func (p *Prefetch) takeRound() (reads []Read) {
 		}
 		p.then = nil
 	}
-	reads, p.reads = p.reads, nil
+	if reads, p.reads = p.reads, nil; len(reads) > maxRound {
+		reads, p.reads = reads[:maxRound], reads[maxRound:]
+	}
 	return reads
 }
 
@@ -89,8 +95,9 @@ func (p *Prefetch) command(cmd wire.Request) {
 			p.message(q, ref.Position)
 		}
 	case *wire.SetQueueAttributesRequest:
-		if _, ok := c.Attributes.Get(wire.AttrMessageRetentionPeriod); ok {
-			p.expiry(q, p.now, maxStep)
+		retention, _ := c.Attributes.Get(wire.AttrMessageRetentionPeriod)
+		if seconds, err := strconv.Atoi(retention); err == nil {
+			p.expiry(q, p.now-wire.Time(seconds)*second, maxStep)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func (p *Prefetch) timers() {
 	for _, q := range due {
 		p.taskStep(q)
 		if !q.behind {
-			left -= p.dueExpiry(q, 2*min(left, maxStep)) // a queue that falls behind takes its second step at once
+			left = max(0, left-p.dueExpiry(q, 2*min(left, maxStep))) // a queue that falls behind takes its second step at once
 		}
 	}
 	if len(m.behind) > 0 && m.nextStep() <= p.now {

@@ -251,3 +251,47 @@ func TestRecentMessagesNeedNoBackgroundRead(t *testing.T) {
 		t.Error("the receive reads in the background")
 	}
 }
+
+// prefetchRounds runs the prefetch of an entry, and returns the number of reads in its largest round.
+func (s *coldShard) prefetchRounds(commands ...wire.Request) (largest int) {
+	for p, reads := s.Prefetch(s.clock, commands); reads != nil; reads = p.Next(true) {
+		s.offLoop(reads...)
+		largest = max(largest, len(reads))
+	}
+	return largest
+}
+
+func TestPrefetchOfExpiryEndsWithTheBudget(t *testing.T) {
+	s := &coldShard{workShard: newWorkShard(t, standardQueue, map[string]bool{}, func(*workShard) {})}
+	s.must(s.setting(wire.AttrMessageRetentionPeriod, 60)) // this queue is due first, and uses up the budget
+	s.q = s.dead
+	s.arrive(coldBacklog)
+	s.evict()
+	s.must(&TickCommand{}) // sets meteredDueBatch
+	s.clock += wire.MaxRetentionSeconds * second
+	if s.prefetchRounds(); s.background > maxStep {
+		t.Errorf("the prefetch read %d messages for a budget of %d", s.background, meteredDueBatch)
+	}
+}
+
+func TestPrefetchOfManyQueuesHasBoundedRounds(t *testing.T) {
+	const queues = 1200
+	s := &coldShard{workShard: newWorkShard(t, standardQueue, map[string]bool{}, func(*workShard) {})}
+	for range queues {
+		s.q = s.create(s.unique())
+		s.send(1, s.plain)
+	}
+	s.evict()
+	s.clock += wire.MaxRetentionSeconds * second
+	if largest := s.prefetchRounds(); largest > queues/2 || s.background < queues {
+		t.Errorf("the prefetch read %d messages of %d queues, in rounds of up to %d reads", s.background, queues, largest)
+	}
+}
+
+func TestRetentionThatExpiresNothingPrefetchesNoBacklog(t *testing.T) {
+	s := &coldShard{workShard: newWorkShard(t, standardQueue, map[string]bool{}, func(*workShard) {})}
+	s.evict()
+	if s.entry(s.setting(wire.AttrMessageRetentionPeriod, 600)); s.background > 2 {
+		t.Errorf("the prefetch read %d messages", s.background)
+	}
+}
