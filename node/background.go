@@ -76,10 +76,15 @@ func (r *Replica) probeSlowDisk() {
 	}
 }
 
+// maxQueryReads limits the reads that one query has in the disk's line. A scrape of many cold queues would otherwise delay the receives of
+// all shards, for so long that the disk would count as stalled.
+const maxQueryReads = 16
+
 // prefetch runs reads that warm the caches for a query, and then calls done: at once if there is nothing to read, or else between Advances.
 func (r *Replica) prefetch(reads []queue.Read, done func()) {
 	if r.needsPrefetch(reads) {
-		r.readSnapshot(r.env.Disk.State.Snapshot(), disk.Ordinary, reads, func(bool) { done() })
+		n := min(len(reads), maxQueryReads)
+		r.readSnapshot(r.env.Disk.State.Snapshot(), disk.Ordinary, reads[:n], func(bool) { r.prefetch(reads[n:], done) })
 	} else {
 		done()
 	}
