@@ -15,7 +15,9 @@ func (p *Prefetch) timers() {
 	for _, q := range due {
 		p.taskStep(q)
 		if !q.behind {
-			left = max(0, left-p.dueExpiry(q, 2*min(left, maxStep))) // a queue that falls behind takes its second step at once
+			// A queue that falls behind takes its second step at once. One that keeps up takes a step for each instant, until the budget ends.
+			limit := max(2*min(left, maxStep), m.limits.DueBatch/len(due))
+			left = max(0, left-p.dueExpiry(q, limit))
 		}
 	}
 	if len(m.behind) > 0 && m.nextStep() <= p.now {

@@ -165,6 +165,17 @@ var coldReaders = map[string]func(*coldShard){
 		s.clock += wire.MaxRetentionSeconds * second
 		s.tick()
 	},
+	"expiry of messages that were sent over time": func(s *coldShard) {
+		s.must(&wire.PurgeQueueRequest{QueueRef: s.q})
+		for range 30 {
+			s.clock++
+			s.send(40, s.inGroup("one"))
+		}
+		s.wait("", dueSeconds)
+		s.evict()
+		s.clock += wire.MaxRetentionSeconds * second
+		s.tick()
+	},
 	"shorter retention": func(s *coldShard) {
 		s.evict()
 		s.clock += 61 * second
