@@ -1,10 +1,12 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/wire"
 )
 
 // notices are the checks for conditions that the operator may have chosen. They do not affect the exit code.
@@ -15,6 +17,8 @@ var notices = []check{
 	{"a queue is paused, so receives return nothing", "run sqsd queue resume when its consumers should continue", false, pausedQueues(false)},
 	{"dead-letter queues form a cycle, so a failing message keeps returning", "remove the redrive policy of one of these queues", false,
 		redriveCycles},
+	{"a dead-letter queue has a shorter retention period than its source, so dead letters can expire on arrival",
+		"raise its MessageRetentionPeriod above the source's with sqsd queue set", false, shortDeadLetterRetention},
 	{delivery.ChangedFilter, delivery.ChangedFilterAdvice, false, changedFilters},
 	{"some access keys work only on some nodes",
 		"unless they are meant to be node-local, add them to all --credentials files or remove them from all", false, partialProfiles},
@@ -43,6 +47,20 @@ func redriveCycles(f *Facts) (found []string) {
 		}
 		if start := slices.Index(path, name); start >= 0 {
 			found = append(found, strings.Join(append(path[start:], name), " -> "))
+		}
+	}
+	return found
+}
+
+// shortDeadLetterRetention skips FIFO queues, where the move restarts the retention period.
+func shortDeadLetterRetention(f *Facts) (found []string) {
+	retention := map[string]float64{}
+	for _, q := range f.QueueList {
+		retention[q.Name] = q.Retention
+	}
+	for _, q := range f.QueueList {
+		if kept := retention[q.DeadLetterQueue]; kept > 0 && kept < q.Retention && !wire.IsFIFO(q.Name) {
+			found = append(found, fmt.Sprintf("queue %s: %v, but %s has %v", q.DeadLetterQueue, seconds(kept), q.Name, seconds(q.Retention)))
 		}
 	}
 	return found

@@ -18,3 +18,18 @@ func TestEachRedriveCycleIsNamedOnce(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestShortRetentionOfAStandardDeadLetterQueueIsANotice(t *testing.T) {
+	found := Examine(&Facts{QueueList: []admin.Queue{
+		{Name: "dead", Retention: 60},
+		{Name: "dead.fifo", Retention: 60},
+		{Name: "equal", Retention: 60, DeadLetterQueue: "dead"},
+		{Name: "longer", Retention: 120, DeadLetterQueue: "dead"},
+		{Name: "longer.fifo", Retention: 120, DeadLetterQueue: "dead.fifo"},
+		{Name: "orphan", Retention: 120, DeadLetterQueue: "unlisted"},
+	}})
+	want := []string{"queue dead: 1m0s, but longer has 2m0s"}
+	if !slices.ContainsFunc(found, func(f Finding) bool { return f.Notice && slices.Equal(f.Where, want) }) {
+		t.Errorf("got %+v, want a notice of %q", found, want)
+	}
+}

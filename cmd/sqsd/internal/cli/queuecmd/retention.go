@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"strconv"
 
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
@@ -40,25 +42,49 @@ func (s *session) warnOfRetention(cmd *cobra.Command, queue string, changed map[
 	if setsRetention && loss != "" {
 		cmdkit.Warn(cmd, fmt.Sprintf("queue %s: this retention period deletes %s", queue, loss))
 	}
-	policy := cmp.Or(changed[wire.AttrRedrivePolicy], current[wire.AttrRedrivePolicy])
-	if risk := s.deadLetterExpiry(ctx, queue, policy, cmp.Or(retentionIn(changed), retentionIn(current))); risk != "" {
-		cmdkit.Warn(cmd, risk)
+	if wire.IsFIFO(queue) { // the move to a FIFO dead-letter queue restarts the retention period
+		return
+	}
+	own := retention{queue, cmp.Or(retentionIn(changed), retentionIn(current))}
+	policy, invalid := wire.ParseRedrivePolicy(cmp.Or(changed[wire.AttrRedrivePolicy], current[wire.AttrRedrivePolicy]))
+	if invalid == nil && policy.TargetARN != "" {
+		warnOfDeadLetterExpiry(cmd, own, s.retentionOf(ctx, lastPart(policy.TargetARN)))
+	}
+	if setsRetention {
+		warnOfDeadLetterExpiry(cmd, s.longestSource(ctx, queue), own)
 	}
 }
 
-// deadLetterExpiry describes a dead-letter queue that can delete a message on arrival, or returns "". Only in a FIFO queue does the move
-// restart the retention period.
-func (s *session) deadLetterExpiry(ctx context.Context, queue, redrivePolicy string, retention int) string {
-	policy, invalid := wire.ParseRedrivePolicy(redrivePolicy)
-	if invalid != nil || policy.TargetARN == "" || wire.IsFIFO(queue) {
-		return ""
+// retention is a queue's retention period.
+type retention struct {
+	queue   string
+	seconds int // 0 if unknown
+}
+
+func (s *session) retentionOf(ctx context.Context, queue string) retention {
+	attributes, _ := s.attributes(ctx, queue)
+	return retention{queue, retentionIn(attributes)}
+}
+
+// longestSource returns the longest retention period among the sources of a dead-letter queue, as far as the user may read them.
+func (s *session) longestSource(ctx context.Context, queue string) (longest retention) {
+	sources, err := s.sqs.ListDeadLetterSourceQueues(ctx, &sqs.ListDeadLetterSourceQueuesInput{QueueUrl: s.queueURL(queue)})
+	if err != nil {
+		return longest
 	}
-	target := lastPart(policy.TargetARN)
-	attributes, _ := s.attributes(ctx, target)
-	kept := retentionIn(attributes)
-	if kept == 0 || kept >= retention {
-		return ""
+	for _, url := range sources.QueueUrls {
+		if source := s.retentionOf(ctx, path.Base(url)); source.queue != queue && source.seconds > longest.seconds {
+			longest = source
+		}
 	}
-	return fmt.Sprintf("queue %s deletes dead letters of %s on arrival if they are older than %d seconds: run sqsd queue set %[1]s %[4]s=%d",
-		target, queue, kept, wire.AttrMessageRetentionPeriod, retention)
+	return longest
+}
+
+// warnOfDeadLetterExpiry warns if a standard dead-letter queue can delete a message on arrival.
+func warnOfDeadLetterExpiry(cmd *cobra.Command, source, target retention) {
+	if target.queue != source.queue && target.seconds > 0 && target.seconds < source.seconds {
+		cmdkit.Warn(cmd, fmt.Sprintf(
+			"queue %s deletes dead letters of %s on arrival if they are older than %d seconds: run sqsd queue set %[1]s %[4]s=%d",
+			target.queue, source.queue, target.seconds, wire.AttrMessageRetentionPeriod, source.seconds))
+	}
 }

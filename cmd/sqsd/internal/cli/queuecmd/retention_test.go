@@ -28,3 +28,13 @@ func TestDeadLetterQueueWithAShorterRetentionPeriodWarns(t *testing.T) {
 	s.wantSaid(t, true, remedy, "!Warning")
 	s.wantSaid(t, true, "queue set jobs --dead-letter-queue failed", "!Warning")
 }
+
+func TestShorteningADeadLetterQueueNamesItsLongestSource(t *testing.T) {
+	s := startFileServer(t)
+	s.wantSaid(t, true, "queue create jobs --dead-letter-queue failed --set MessageRetentionPeriod=2h", "!Warning")
+	s.wantSaid(t, true, "queue create mail --dead-letter-queue failed --set MessageRetentionPeriod=3h", "!Warning")
+	s.wantSaid(t, true, "queue set failed MessageRetentionPeriod=3h", "!on arrival")
+	s.wantSaid(t, true, "queue set failed MessageRetentionPeriod=1h", "dead letters of mail on arrival if they are older than 3600 seconds")
+	s.wantSaid(t, true, "queue create jobs.fifo --dead-letter-queue failed.fifo", "!Warning")
+	s.wantSaid(t, true, "queue set failed.fifo MessageRetentionPeriod=1h", "!on arrival")
+}
