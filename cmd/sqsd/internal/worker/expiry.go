@@ -50,6 +50,29 @@ func (a *queueAttributes) deadLettersExpireSooner() bool {
 	return a.deadLetters.retention > 0 && a.deadLetters.retention < a.retention
 }
 
+func sentAt(m *wire.Message) (_ time.Time, isKnown bool) {
+	sent, err := strconv.ParseInt(attribute(m, "SentTimestamp"), 10, 64)
+	return time.UnixMilli(sent), err == nil
+}
+
+// overdueMargin covers clock skew, and a server that expires messages a little late.
+const overdueMargin = 10 * time.Second
+
+func (a *queueAttributes) isOverdue(m *wire.Message, now time.Time) bool {
+	sent, isKnown := sentAt(m)
+	return isKnown && now.Sub(sent) > a.retention+overdueMargin
+}
+
+// noteRestart records the first receive of a message that is older than the whole retention period. An import or a FIFO move has evidently
+// restarted its period, which no attribute shows. Counting from that receive still ends the protection in a long outage.
+func (q *queue) noteRestart(l *lease) {
+	for i := range l.messages {
+		if q.attributes.Load().isOverdue(&l.messages[i], l.received) {
+			q.restartSeen.CompareAndSwap(nil, new(l.received))
+		}
+	}
+}
+
 // slack returns the time until the first of some messages expires soon. Without a dead-letter queue that would keep them, it is unlimited.
 func (q *queue) slack(messages ...wire.Message) time.Duration {
 	a, slack := q.attributes.Load(), time.Duration(math.MaxInt64)
@@ -57,8 +80,12 @@ func (q *queue) slack(messages ...wire.Message) time.Duration {
 		return slack
 	}
 	for _, m := range messages {
-		if sent, err := strconv.ParseInt(attribute(&m, "SentTimestamp"), 10, 64); err == nil {
-			slack = min(slack, time.Until(time.UnixMilli(sent).Add(a.retention/2)))
+		start, isKnown := sentAt(&m)
+		if restart := q.restartSeen.Load(); restart != nil && a.isOverdue(&m, time.Now()) {
+			start = *restart
+		}
+		if isKnown {
+			slack = min(slack, time.Until(start.Add(a.retention/2)))
 		}
 	}
 	return max(slack, 0)

@@ -74,6 +74,28 @@ func TestOldBacklogStaysIfDeadLetterQueueWouldDeleteIt(t *testing.T) {
 	})
 }
 
+func TestRestartedRetentionProtectsMessageForHalfItsNewPeriod(t *testing.T) {
+	const source = "q.fifo"
+	withQueue(t, source, func(f *fixture) {
+		f.deadLetterAfter(1)
+		f.QueueURL = f.deadLetterQueue()
+		f.deadLetterAfter(2)
+		f.set("MessageRetentionPeriod", "100")
+		f.start(respond(429, ""))
+		for i, body := range []string{"a1", "a2"} { // the queue is empty in between
+			f.must(f.SQS.SendMessage(f.Context(), &sqs.SendMessageInput{QueueUrl: new(source), MessageBody: &body, MessageGroupId: &body}))
+			for range 2 { // the second receive moves it to the worker's queue
+				f.advance(90 * time.Second)
+				f.must(f.SQS.ReceiveMessage(f.Context(), &sqs.ReceiveMessageInput{QueueUrl: new(source)}))
+			}
+			f.advance(25 * time.Second)
+			f.wantStored(body + ":1")
+			f.advance(time.Minute)
+			f.wantDrained(i + 1)
+		}
+	})
+}
+
 func TestBypassIsReportedUntilAMinuteAfterASuccess(t *testing.T) {
 	withQueue(t, "q", func(f *fixture) {
 		f.deadLetterAfter(3)

@@ -53,6 +53,8 @@ type queue struct {
 	outage      outage
 	attributes  atomic.Pointer[queueAttributes] // set by open
 	isOldFormat atomic.Bool                     // the server has rejected a mode of format 7 since the last refresh
+	// restartSeen is set by noteRestart, until the queue is empty.
+	restartSeen atomic.Pointer[time.Time]
 
 	client      atomic.Pointer[sqsClient]
 	reconnects  singleflight.Group
@@ -186,6 +188,9 @@ func (q *queue) readAttributes(ctx context.Context) error {
 	a.visibility, _ = time.ParseDuration(out.Attributes[wire.AttrVisibilityTimeout] + "s")
 	a.retention, _ = time.ParseDuration(out.Attributes[wire.AttrMessageRetentionPeriod] + "s")
 	a.deadLetters = q.readDeadLetterQueue(ctx, redrive.DeadLetterTargetARN)
+	if a.isEmpty {
+		q.restartSeen.Store(nil)
+	}
 	previous := q.attributes.Swap(a)
 	hasWarned := previous != nil && previous.deadLettersExpireSooner()
 	if a.deadLettersExpireSooner() && !hasWarned {
@@ -218,6 +223,7 @@ func (q *queue) receive(ctx context.Context, batchSize int, length time.Duration
 	if ctx.Err() == nil {
 		q.observe(err)
 	}
+	q.noteRestart(l)
 	return l, err
 }
 
