@@ -39,6 +39,7 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 	}
 	if b.DeadLetterOf != "" {
 		m.source = s.arn(b.DeadLetterOf)
+		m.deliverFirst = b.Receives > 0 && s.format >= formatDeliveredDeadLetters
 	}
 	switch {
 	case s.isRedirected(b.Queue):

@@ -95,7 +95,9 @@ func (m *Machine) restore(q *queue, move *Transfer) {
 	}
 	var history *state // a message without one can be fresh
 	if isSorted := m.extendSorted(q, r.sent); !isSorted || move.receives > 0 {
-		history = &state{first: move.first, receives: move.receives}
+		// A backup does not say whether this queue has delivered a dead letter, and an extra delivery is better than none.
+		isDeadLetter := r.source != "" && move.receives > 0
+		history = &state{first: move.first, receives: move.receives, deliverFirst: isDeadLetter && m.format >= codec.FormatDeliveredDeadLetters}
 	}
 	ordinal := m.insert(q, &r, history)
 	if q.isFIFO && r.sent > m.now-dedupInterval {
