@@ -30,6 +30,12 @@ func clockPhase(w *World) {
 	if r := w.stream("staggered starts"); r.Chance(30) {
 		oneOf(r, holdOlderData, bootSecondsOff)(r)
 	}
+	if r := w.stream("rolling holds"); r.Chance(10) {
+		upgradeWithHold(r, oneOf(r, upgradeOrders...))
+	}
+	if r := w.stream("imports between servers"); r.Chance(10) {
+		importPausedDeadLetter(r, oneOf(r, 0, day), oneOf(r, 0, day))
+	}
 }
 
 func newFiveNodeTrial(r engine.Random) *clockTrial {

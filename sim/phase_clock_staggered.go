@@ -11,7 +11,7 @@ import (
 	"sqsd/wire"
 )
 
-// In these trials, two voters of three run while the third is still down. They use the timeline of phase_sole_voter.go.
+// In these trials, three voters start at different times. They use the timeline of phase_sole_voter.go.
 
 // holdOlderData starts a cluster with --hold-expiry on overdue messages, in a format that cannot record the hold. The shard may wait for
 // the late node, but must then serve the messages for the whole hold.
@@ -45,6 +45,30 @@ func holdOlderData(r engine.Random) {
 	t.awaitLeader()
 	t.now += hold - 2*time.Minute
 	if t.count() == 0 {
+		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
+	}
+}
+
+var upgradeOrders = [][]int{{0, 1, 2}, {2, 1, 0}, {1, 0, 2}}
+
+// upgradeWithHold adds --hold-expiry in a rolling upgrade from a format that cannot record the hold. The shard must serve throughout.
+func upgradeWithHold(r engine.Random, order []int) {
+	const hold = time.Hour
+	t := newClockTrial(r, 3, 3, codec.FormatReprieve-1)
+	t.call(&wire.CreateQueueRequest{QueueName: "q"})
+	t.send()
+	t.now += defaultRetention - hold/2
+	for _, i := range order {
+		n := t.nodes[i]
+		t.story = fmt.Sprintf("a rolling upgrade with --hold-expiry has reached node %d", n.config.Node)
+		n.replica.PrepareStop(func() {})
+		t.run(2 * time.Second)
+		n.config.Format, n.config.HoldExpiry = node.NewestFormat, hold
+		n.start()
+		t.run(10 * time.Second)
+		t.checkKept()
+	}
+	if t.now += hold - 5*time.Minute; t.count() == 0 {
 		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
 	}
 }
