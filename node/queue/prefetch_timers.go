@@ -37,7 +37,7 @@ func (p *Prefetch) dueExpiry(q *queue, limit int) int {
 // expiry adds up to limit messages that were sent by some time.
 func (p *Prefetch) expiry(q *queue, sentBy wire.Time, limit int) {
 	_, mean, _ := p.m.MessageSizes(q.id)
-	left := min(limit, maxStepBytes/max(1, mean)+1)
+	left := min(limit, 2*maxStep, maxStepBytes/max(1, mean)+1)
 	q.ages.ascend(p.m, q.keyspace, func(a *age) bool {
 		if left == 0 || a.sent > sentBy {
 			return false
@@ -75,9 +75,11 @@ func (p *Prefetch) oldest(q *queue, from uint64, sentBy wire.Time, limit int) {
 	messages, page, steps := q.messagesFrom(from), p.m.config.PageKeys, max(1, limit/maxStep)
 	p.reads = append(p.reads, q.attributed(func(r disk.Reader) error {
 		read, removed, bytes := 0, 0, 0
+		var latest instant
 		return messages.scan(r, from, func(ordinal uint64, record []byte) bool {
 			h := peekHeader(record)
-			if removed < limit && h.sent <= sentBy && len(grouped) < steps*maxStepGrouped {
+			hasBudget := removed < limit && len(grouped) < steps*maxStepGrouped
+			if hasBudget && h.sent <= sentBy && latest.add(&h, len(record)) {
 				removed++
 				if h.group != "" {
 					grouped = append(grouped, stored{ordinal, h})
@@ -95,4 +97,20 @@ func (p *Prefetch) oldest(q *queue, from uint64, sentBy wire.Time, limit int) {
 			}
 		}
 	})
+}
+
+// instant counts the messages that were sent at one time. More than a step of them put their queue behind, after which the entry gives it
+// only one more step.
+type instant struct {
+	sent wire.Time
+	work expiryBudget
+}
+
+// add counts the next message, and reports whether the entry reaches it.
+func (b *instant) add(h *header, size int) bool {
+	if h.sent != b.sent && b.work.cost() <= maxStep {
+		*b = instant{sent: h.sent}
+	}
+	b.work.spend(h.group, size)
+	return b.work.cost() <= 2*maxStep
 }

@@ -223,7 +223,7 @@ var checks = []check{
 			return when(r.SyncP99 >= slowSync.Seconds(), "p99 log sync latency is at least %.1f s", r.SyncP99)
 		})},
 	{"a node was recently overloaded, so requests waited or were rejected",
-		"reduce the concurrency or message size of the heaviest clients, or add capacity: see docs/overload.md",
+		"reduce the concurrency or message size of the heaviest clients, or add CPU, bandwidth or IOPS: see docs/overload.md",
 		false, overloaded},
 	{"the open file limit is too low for --max-connections", "raise the limit (LimitNOFILE), or lower --max-connections",
 		false, nodes(func(r *admin.Report) string {
