@@ -1,6 +1,10 @@
 package queue
 
-import "sqsd/wire"
+import (
+	"slices"
+
+	"sqsd/wire"
+)
 
 // demand sums the receives of one queue in an entry.
 type demand struct{ receives, messages int }
@@ -89,29 +93,55 @@ func (p *Prefetch) waitingDeadLetters(q *queue, d demand) {
 		line = &q.turns
 	}
 	takesEach, movesEach := d.perGroup(q, line), moves.perGroup(q, line)
+	left := moves.messages
+	var longer []turn // the groups that may have more
 	line.ascend(p.m, q.keyspace, func(t *turn) bool {
-		moved := p.exhaustedPrefix(q, t, movesEach)
+		moved := p.exhausted(q, t, 0, movesEach)
+		left -= moved
 		moves.messages -= q.inFirstTurn(moved)
-		if moved == 0 { // a group with dead letters may have nothing else
+		switch moved {
+		case 0: // a group with dead letters may have nothing else
 			d.messages -= q.inFirstTurn(takesEach)
+		case movesEach:
+			longer = append(longer, *t)
 		}
 		return d.messages > 0 && moves.messages > 0
 	})
+	if d.messages > 0 {
+		p.laterTurns(q, longer, movesEach, left)
+	}
 }
 
-// exhaustedPrefix adds up to limit of a group's first messages, as long as they are exhausted, and returns their number.
-func (p *Prefetch) exhaustedPrefix(q *queue, t *turn, limit int) (n int) {
+// laterTurns divides the moves that short groups leave among the others, of which some messages were already added.
+func (p *Prefetch) laterTurns(q *queue, groups []turn, added, left int) {
+	for left > 0 && len(groups) > 0 {
+		each := (left + len(groups) - 1) / len(groups)
+		groups = slices.DeleteFunc(groups, func(t turn) bool {
+			moved := p.exhausted(q, &t, added, each)
+			left -= moved
+			return moved < each
+		})
+		added += each
+	}
+}
+
+// exhausted skips some of a group's first messages, and adds up to limit more, as long as they are exhausted. It returns their number.
+func (p *Prefetch) exhausted(q *queue, t *turn, skip, limit int) (n int) {
 	if p.m.singletons.has(q.keyspace, t.ordinal) {
 		return 0
 	}
 	g := p.m.group(q, t.group)
 	g.visible.fill(p.m, q.keyspace, 1)
 	g.visible.ascend(p.m, q.keyspace, func(s *state) bool {
-		if !q.isExhausted(s) {
+		switch {
+		case !q.isExhausted(s):
 			return false
+		case skip > 0:
+			skip--
+		default:
+			p.message(q, s.ordinal)
+			n++
 		}
-		p.message(q, s.ordinal)
-		n++
 		return n < limit
 	})
 	return n

@@ -149,6 +149,14 @@ var coldReaders = map[string]func(*coldShard){
 		s.clock += second
 		s.consume()
 	},
+	"dead letters in groups of unequal size": func(s *coldShard) {
+		s.must(&wire.PurgeQueueRequest{QueueRef: s.q})
+		s.send(5, s.inOwnGroup)
+		s.send(45, s.inGroup("large"))
+		s.failOnce()
+		s.deadLetterAfterOneReceive()
+		s.consume()
+	},
 	"outdated handles": func(s *coldShard) {
 		handles := s.failOnce()
 		s.evict()

@@ -40,7 +40,7 @@ type transferRequest struct {
 }
 
 type fallocateRequest struct {
-	requestHeader
+	_               requestHeader
 	_, offset, size int64
 }
 
