@@ -9,8 +9,9 @@ import (
 	"sqsd/wire"
 )
 
-// ExtensionPrefix starts the X-Amz-Target of the operations that SQS lacks: Peek, Discard, and a StartMessageMoveTask with Positions. With
-// them an operator inspects a queue from another machine. They use the JSON protocol, and are signed and authorized like any request.
+// ExtensionPrefix starts the X-Amz-Target of the operations that SQS lacks: Peek, Discard, Clients, and a StartMessageMoveTask with
+// Positions. With them an operator inspects a queue from another machine. They use the JSON protocol, and are signed and authorized like
+// any request.
 const ExtensionPrefix = "Sqsd."
 
 // SelectedMove is the body of the extended StartMessageMoveTask.
@@ -29,6 +30,10 @@ func decodeExtension(target string, body []byte) (c call, known bool, err *wire.
 	name, ok := strings.CutPrefix(target, ExtensionPrefix)
 	if !ok {
 		return c, false, nil
+	}
+	if name == ClientsAction {
+		c, err = decodeClients(body)
+		return c, true, err
 	}
 	if row, found := wire.LookUpExtension(name); found {
 		req := row.NewRequest()

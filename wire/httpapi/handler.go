@@ -40,6 +40,8 @@ type Config struct {
 	requestID func() string
 	// Observe, if not nil, is called for each request before the response is written. It must be safe for concurrent use.
 	Observe func(*http.Request, *Observed)
+	// Clients, if not nil, authorizes and serves the extension [ClientsAction].
+	Clients func(context.Context, *ClientsRequest) (wire.Response, *wire.Error)
 	// Flow, if not nil, returns the flow control of a request.
 	Flow func(*http.Request) Flow
 }
@@ -172,6 +174,10 @@ func (h *Handler) do(
 	c.began = time.Now()
 	if c.name == wire.GetCallerIdentity {
 		resp, err = h.identify(r.Context(), c.req.By())
+		return c, resp, err
+	}
+	if req, ok := c.req.(*ClientsRequest); ok {
+		resp, err = h.listClients(r.Context(), req)
 		return c, resp, err
 	}
 	if err = h.admit(r, c.req); err != nil {

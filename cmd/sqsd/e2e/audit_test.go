@@ -31,9 +31,9 @@ func TestAuditLogRecordsCallerAndChangeWithoutValues(t *testing.T) {
 		}
 	}
 	if want := []string{
-		"outcome=OK caller=AKIAWORKER action=CreateQueue queue=q changes=[]",
-		`outcome=OK caller=AKIAWORKER action=SetQueueAttributes queue=q changes="[DelaySeconds Policy]"`,
-		"outcome=AWS.SimpleQueueService.NonExistentQueue caller=AKIAWORKER action=DeleteQueue queue=none changes=[]",
+		"outcome=OK caller=AKIAWORKER action=CreateQueue queue=q changes=[] user=worker",
+		`outcome=OK caller=AKIAWORKER action=SetQueueAttributes queue=q changes="[DelaySeconds Policy]" user=worker`,
+		"outcome=AWS.SimpleQueueService.NonExistentQueue caller=AKIAWORKER action=DeleteQueue queue=none changes=[] user=worker",
 		"outcome=SignatureDoesNotMatch caller=AKIAWORKER callers=1",
 	}; !slices.Equal(lines, want) {
 		t.Errorf("the audit log has\n%s\nwant\n%s", strings.Join(lines, "\n"), strings.Join(want, "\n"))

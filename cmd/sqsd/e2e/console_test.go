@@ -43,6 +43,7 @@ var tour = []tourPage{
 	{"remove?name=jobs", "<b>3 messages</b> will be deleted permanently"},
 	{"redrive?name=" + longName, "no move tasks yet"},
 	{"discard?name=jobs&find=bold", "Delete 1 message permanently"},
+	{"clients?prefix=jo", "aws-sdk-go-v2"},
 	{"moves", "1 of 1"},
 	{"cluster", "Nodes, as seen by node 1"},
 	{"leave?node=3", "Remove node 3"},

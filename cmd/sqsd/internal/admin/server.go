@@ -21,6 +21,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/audit"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/cmd/sqsd/internal/clients"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/cmd/sqsd/internal/config/reload"
 	"sqsd/cmd/sqsd/internal/datadir"
@@ -69,6 +70,7 @@ type Node struct {
 	Space          *datadir.Space
 	DataSize       func() uint64 // bytes that the state store and the log use on disk
 	Audit          *audit.Log
+	Clients        *clients.Lister
 	Logs           *logbuffer.Buffer
 	EncryptionKeys *encrypt.Keys
 	Watched        *reload.Group // the reloadable files
@@ -187,6 +189,7 @@ func (o *Server) Open(n Node) {
 	o.shared.Handle("GET /metrics", promhttp.HandlerFor(o.registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
 	queues := prometheus.NewRegistry()
 	queues.MustRegister(queueCollector{n.Host, n.MaxQueues, n.Now}, topicCollector{n.Host, n.MaxQueues})
+	queues.MustRegister(n.Clients.Table) // like queue names, user names stay off the SQS endpoint
 	o.scrape.Handle("GET /metrics", limitListing(promhttp.HandlerFor(prometheus.Gatherers{o.registry, queues}, promhttp.HandlerOpts{})))
 	all := o.all
 	n.HandleMessages(all)

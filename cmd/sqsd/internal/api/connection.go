@@ -28,8 +28,9 @@ type connection struct {
 	unsentLimited bool
 
 	// The current request.
-	headerRead  atomic.Bool // net/http's background read also loads it
-	discarding  atomic.Bool // its body was rejected; loaded like headerRead
+	request     *http.Request // as the SQS handler sees it, with the address of a proxy's client
+	headerRead  atomic.Bool   // net/http's background read also loads it
+	discarding  atomic.Bool   // its body was rejected; loaded like headerRead
 	headerBytes int
 	watcher     fastpath.Watcher // nil under net/http, which watches every request that it has read
 	holder      string           // the client whose share the request uses, if any

@@ -19,6 +19,7 @@ import (
 	"sqsd/cmd/sqsd/internal/api/socket"
 	"sqsd/cmd/sqsd/internal/api/startup"
 	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/cmd/sqsd/internal/clients"
 	"sqsd/node/flow"
 	"sqsd/node/retry"
 	"sqsd/wire"
@@ -49,6 +50,8 @@ type Config struct {
 	Certificate    *certs.Pair                       // nil for plain HTTP
 	Gate           *startup.Gate                     // holds SQS requests and peeks until the backend is open; may be nil
 	Await          func(context.Context) *wire.Error // then holds them until Reconfigure has had the current settings; may be nil
+	Clients        *clients.Table                    // records requests; nil for a table that nothing reads
+	CallerName     func(accessKey string) string     // names the holder of a key; may be nil without authentication
 	Metrics        prometheus.Registerer
 	Logger         *slog.Logger
 	// In test mode, Console serves the paths below ControlPath+"console/", and Control the others below ControlPath. Otherwise all are unset.
@@ -75,6 +78,9 @@ type Endpoint struct {
 
 // New registers the metrics and returns an endpoint that is not serving yet.
 func New(cfg Config) *Endpoint {
+	if cfg.Clients == nil {
+		cfg.Clients = clients.NewTable()
+	}
 	e := &Endpoint{
 		cfg: cfg, metrics: newMetrics(cfg.Metrics), requests: limit.NewShares(cfg.MaxConnections), pace: pace.New().Wait,
 		overShare:   limit.NewLoggedCounter(cfg.Logger, "rejected a request: the client exceeds its share of concurrent requests"),

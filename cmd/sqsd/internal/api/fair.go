@@ -5,10 +5,12 @@ import (
 	"context"
 	"strings"
 
+	"sqsd/cmd/sqsd/internal/clients"
 	"sqsd/wire"
 )
 
-// fair is a backend that protects the connections of decoded requests from eviction, and limits each client to a share of them.
+// fair is a backend that protects the connections of decoded requests from eviction, and limits each client to a share of them. It also
+// counts waiting polls.
 type fair struct{ backend wire.Backend }
 
 // Do implements wire.Backend.
@@ -24,6 +26,11 @@ func (f fair) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Er
 	}
 	if !c.isTrusted(c.identity) {
 		defer c.release() // before the response, which the client may never read
+	}
+	if _, polls := req.(*wire.ReceiveMessageRequest); polls && c.request != nil {
+		if user := c.e.userOf(c.identity); user != "" {
+			defer c.e.cfg.Clients.BeginPoll(clients.NewCall(c.request, user, req.Resource())).End()
+		}
 	}
 	return f.backend.Do(ctx, req)
 }

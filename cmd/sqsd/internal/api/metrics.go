@@ -76,8 +76,13 @@ func (m *metrics) startAtZero() {
 	m.seconds.WithLabelValues("Publish")
 }
 
-// observe counts and times a call, and writes it to the applicable logs.
 func (e *Endpoint) observe(r *http.Request, c *httpapi.Observed) {
+	e.observeAs(r, c, e.userOf(c.Caller))
+}
+
+// observeAs counts and times a user's call, and writes it to the applicable logs.
+func (e *Endpoint) observeAs(r *http.Request, c *httpapi.Observed, user string) {
+	e.recordClient(r, c, user)
 	action, outcome := cmp.Or(c.Action, unknownAction), c.Outcome()
 	s := e.metrics.seriesOf(action, c)
 	s.requests.Inc()

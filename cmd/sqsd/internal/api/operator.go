@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"sqsd/cmd/sqsd/internal/auth/audit"
+	"sqsd/cmd/sqsd/internal/clients"
 	"sqsd/node/retry"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
@@ -20,10 +21,10 @@ func (e *Endpoint) ForOperators(backend wire.Backend, publicURL string) http.Han
 		}
 		agreed := e.front.Load().sqs
 		sqs, err := httpapi.NewHandler(backend, httpapi.Config{
-			Account: agreed.Account, Region: agreed.Region, PublicURL: publicURL,
+			Account: agreed.Account, Region: agreed.Region, PublicURL: publicURL, Clients: agreed.Clients,
 			Observe: func(r *http.Request, c *httpapi.Observed) {
 				c.Caller = audit.Operator
-				e.observe(r, c)
+				e.observeAs(r, c, clients.Operator)
 			},
 		})
 		if err != nil {

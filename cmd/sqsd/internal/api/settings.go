@@ -32,7 +32,10 @@ func (e *Endpoint) serveSQS(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
+	c := connectionOf(r.Context())
+	c.request = r
 	h.ServeHTTP(w, r)
+	c.request = nil
 }
 
 // awaitSettings reports whether a request may proceed, and otherwise rejects it.

@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/cmd/sqsd/internal/clients"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/node"
 	"sqsd/node/gather"
@@ -90,8 +91,12 @@ func (v *Server) newTransport() *transport.Transport {
 	})
 }
 
-// servePeer passes a peer's HTTP request to the daemon.
+// servePeer passes a peer's HTTP request to the client table or the daemon.
 func (v *Server) servePeer(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == clients.PeerPath {
+		v.clients.ServeHTTP(w, r)
+		return
+	}
 	out := &peerResponse{w: w, conn: http.NewResponseController(w)}
 	out.conn.EnableFullDuplex() // which HTTP/1 supports
 	switch err := v.daemon.Serve(r.Context(), r.URL.RequestURI(), r.Body, out); {

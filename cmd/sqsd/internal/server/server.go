@@ -23,6 +23,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/audit"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/cmd/sqsd/internal/clients"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/cmd/sqsd/internal/config/reload"
 	"sqsd/cmd/sqsd/internal/datadir"
@@ -107,6 +108,8 @@ type Server struct {
 	adminGate  *startup.Gate
 	served     chan error // why a listener has stopped serving
 	audit      *audit.Log
+	clients    *clients.Table
+	lister     *clients.Lister
 	console    *console.Console // nil if there is none
 	dir        *datadir.Dir
 	space      *datadir.Space
@@ -130,7 +133,7 @@ func Start(ctx context.Context, cfg Config, logs *logbuffer.Buffer) (*Server, er
 	logger := logs.Logger
 	v := &Server{
 		cfg: cfg, logger: logger, logs: logs, audit: audit.New(logs.Audit), started: time.Now(), dialer: transport.NewDialer(),
-		failed:  make(chan error, 1),
+		failed: make(chan error, 1), clients: clients.NewTable(),
 		sqsGate: startup.NewGate(), adminGate: startup.NewGate(), served: make(chan error, 4),
 	}
 	ctx, v.watched = reload.WithGroup(ctx)
@@ -149,7 +152,7 @@ func Start(ctx context.Context, cfg Config, logs *logbuffer.Buffer) (*Server, er
 		return nil, err
 	}
 	v.users = users.New(v.policies().Account, logger)
-	v.users.Now = v.daemon.Now
+	v.users.Now, v.audit.CallerName = v.daemon.Now, v.callerName
 	logger.Info(accessText[cfg.Access], "access", cfg.Access)
 	if err := v.openEndpoint(ctx); err != nil {
 		return nil, errors.Join(err, v.closePorts())
@@ -233,12 +236,13 @@ func (v *Server) openReplicas(ctx context.Context) error {
 		},
 	})
 	d.Settings.Observe(v.authorizer.Reconfigure)
+	v.lister = clients.NewLister(v.clients, v.authorizer, v.peers, v.otherNodes)
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
 		OpenAccess: v.cfg.OpenAccess, Replicas: v.cfg.Replicas, Daemon: d, Loops: loops, Authorizer: v.authorizer,
 		Users: v.users, Transport: v.peers, Dir: v.dir, Space: v.space, DataSize: v.disk.Size,
 		Audit: v.audit, Logs: v.logs, EncryptionKeys: v.keys, Watched: v.watched, Flow: v.flow,
-		Certificates: []*certs.Pair{v.tls, v.peerTLS}, Machine: v.cfg.Machine,
+		Certificates: []*certs.Pair{v.tls, v.peerTLS}, Machine: v.cfg.Machine, Clients: v.lister,
 		API:      v.endpoint.ForOperators(auth.Operator{Authorizer: v.authorizer}, v.publicURL()),
 		Endpoint: admin.Endpoint{URL: v.publicURL(), Address: localAddress(v.listener)},
 	}

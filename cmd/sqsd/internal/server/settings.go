@@ -63,6 +63,7 @@ func (v *Server) awaitQueueFile(ctx context.Context, needsMajority bool, outvote
 func (v *Server) configureEndpoint(s *settings.View) {
 	sqs, access := v.cfg.SQS, s.EntryAccess()
 	sqs.Account, sqs.Region, sqs.AutoCreateQueues, sqs.Policies = s.Account, s.Region, s.AutoCreateQueues, access >= settings.Audited
+	sqs.Clients = v.listClients
 	if access >= settings.Signed {
 		verifier, err := sigv4.NewVerifier(sigv4.Config{Lookup: v.lookUpKey, Now: v.users.Now, Region: sqs.Region})
 		if err != nil {

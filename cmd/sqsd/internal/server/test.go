@@ -22,8 +22,10 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/audit"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/cmd/sqsd/internal/clients"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/testserver"
+	"sqsd/node"
 	"sqsd/node/iam"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
@@ -62,14 +64,15 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	if err != nil {
 		return nil, err
 	}
+	table := clients.NewTable()
 	v.queues, err = testserver.Start(testserver.Config{
-		Account: cfg.SQS.Account, Region: cfg.SQS.Region, Logger: logger, Chaos: cfg.Chaos,
+		Account: cfg.SQS.Account, Region: cfg.SQS.Region, Logger: logger, Chaos: cfg.Chaos, OnReset: table.Reset,
 		CreateQueues: func(b wire.Backend) { (&queueFileLoader{file: file, backend: b, logger: logger}).makeAll(ctx) },
 	})
 	if err != nil {
 		return nil, err
 	}
-	v.openAdmin()
+	cfg.SQS.Clients = v.openAdmin(table).Respond
 	control, mounted := v.queues.Control(), http.StripPrefix(strings.TrimSuffix(testserver.ControlPath, "/"), v.admin)
 	control.Handle(testserver.ControlPath+"queues", mounted)
 	control.Handle(testserver.ControlPath+"queues/", mounted)
@@ -82,7 +85,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 		Trusts: (&admin.Node{OpenAccess: cfg.OpenAccess}).Trusts, Metrics: prometheus.NewRegistry(), Logger: logger,
 		Audit:       func(*http.Request, *httpapi.Observed) {}, // test mode has no audit log
 		ControlPath: testserver.ControlPath, Control: control, Console: mounted,
-		Flow: cfg.newFlow(logger),
+		Flow: cfg.newFlow(logger), Clients: table,
 	})
 	if v.listener, err = Listen("--listen", cfg.Listen); err != nil {
 		return nil, err
@@ -109,7 +112,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 }
 
 // openAdmin creates the part of the admin API that applies to a test server: health checks, messages and the console.
-func (v *TestServer) openAdmin() {
+func (v *TestServer) openAdmin(table *clients.Table) *clients.Lister {
 	policies := iam.NewCache(iam.Account{ID: v.cfg.SQS.Account, Region: v.cfg.SQS.Region})
 	n := admin.Node{
 		OpenAccess: v.cfg.OpenAccess, Users: users.New(policies.Account, v.logger),
@@ -118,6 +121,7 @@ func (v *TestServer) openAdmin() {
 	n.Authorizer = auth.New(auth.Config{
 		Mode: auth.Off, Policies: policies, Users: n.Users, Unsigned: true, Backend: v.queues.WithoutFaults(), Audit: n.Audit,
 	})
+	n.Clients = clients.NewLister(table, n.Authorizer, nil, func() []node.NodeID { return nil })
 	mux, id := http.NewServeMux(), admin.StandaloneID()
 	mux.HandleFunc("GET /health/", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(admin.ClusterHeader, id.String())
@@ -134,6 +138,7 @@ func (v *TestServer) openAdmin() {
 		admin.MountConsole(mux, v.console)
 	}
 	v.admin = http.NewCrossOriginProtection().Handler(admin.RejectAPIRequests(mux))
+	return n.Clients
 }
 
 // Announce prints the server's endpoint and how to advance its clock.

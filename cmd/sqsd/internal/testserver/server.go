@@ -21,6 +21,8 @@ type Config struct {
 	// These apply at the start and after every reset.
 	CreateQueues func(wire.Backend)
 	Chaos        *chaos.Plan
+	// OnReset, if not nil, is called after each reset.
+	OnReset func()
 }
 
 // Server holds the queues of a test. It is a wire.Backend.
@@ -84,6 +86,9 @@ func (s *Server) replace(ctx context.Context, kept *catalog) error {
 	}
 	if old := s.current.Swap(fresh); old != nil {
 		old.stop()
+	}
+	if s.cfg.OnReset != nil {
+		s.cfg.OnReset()
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func New(cfg Config) *Console {
 		"{$}": queues, "queue": onQueue("queue", showQueue), "message": onQueue("queue", showMessage),
 		"settings": onQueue("settings", settings), "redrive": onQueue("redrive", redrive), "moves": moves,
 		"topics": showTopics, "topic": onTopic("topic", showTopic), "subscription": onTopic("topic", showSubscription),
-		"publish": onTopic("publish", publish),
+		"publish": onTopic("publish", publish), "clients": showClients,
 	} {
 		mux.Handle("/console/"+path, c.serve(ReadOnly, render))
 	}

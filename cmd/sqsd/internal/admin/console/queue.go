@@ -7,6 +7,7 @@ import (
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // queueHead is the header that all pages of a queue share.
@@ -98,11 +99,13 @@ func queueErrorPage(err *wire.Error) page {
 type queuePage struct {
 	queueHead
 	Charts   []chart
+	Clients  *clientList
 	Messages *messageList
 }
 
 func showQueue(v *visit, h *queueHead) page {
 	q := &queuePage{queueHead: *h, Charts: queueCharts(v.watch.trend(wire.Queue(h.Name)), &h.QueueStatus), Messages: v.messages(h)}
+	q.Clients = v.clientsOf(&httpapi.ClientsRequest{Queue: h.Name})
 	return page{template: "queue", title: h.Name, data: q}
 }
 

@@ -9,6 +9,7 @@ import (
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node/queue"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // topicHead is the header that all pages of a topic share.
@@ -51,8 +52,9 @@ func onTopic(tab string, render func(*visit, *topicHead) page) func(*visit) page
 type topicPage struct {
 	*topicHead
 	pager
-	Charts []chart
-	Rows   []*delivery.Subscription
+	Charts  []chart
+	Rows    []*delivery.Subscription
+	Clients *clientList
 }
 
 func showTopic(v *visit, h *topicHead) page {
@@ -64,7 +66,8 @@ func showTopic(v *visit, h *topicHead) page {
 			topicPublished.rates("published", all), topicDelivered.rates("delivered", all), topicFiltered.rates("filtered", all)),
 		newChart("Refused copies per second", rateText, topicDeadLettered.rates("dead-lettered", all), topicDropped.rates("dropped", all)),
 	}
-	return page{template: "topic", title: h.Name, data: &topicPage{h, pages, charts, matches[pages.First:pages.Last]}}
+	clients := v.clientsOf(&httpapi.ClientsRequest{Topic: h.Name})
+	return page{template: "topic", title: h.Name, data: &topicPage{h, pages, charts, matches[pages.First:pages.Last], clients}}
 }
 
 // urgency ranks subscriptions, so that those in trouble are on the first page.

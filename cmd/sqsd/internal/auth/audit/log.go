@@ -19,6 +19,9 @@ type Log struct {
 	// UnenforcedRequests and UnenforcedDeliveries count the denials that had no effect because policies are not enforced.
 	UnenforcedRequests, UnenforcedDeliveries atomic.Uint64
 
+	// CallerName names the holder of an access key, or returns "". It may be nil, and must be set before the first request.
+	CallerName func(accessKey string) string
+
 	logger   *slog.Logger
 	mu       sync.Mutex        // never held while logging, because event loops take it
 	denied   map[route]*int    // denied deliveries since the route's last line
@@ -49,12 +52,23 @@ func (l *Log) Request(r *http.Request, a *httpapi.Observed) {
 		line = append(line, "messages", a.Messages)
 	}
 	if a.Err != nil && a.Err.Code == wire.AccessDenied {
-		l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, append(line, "reason", a.Err.Text))
+		l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, l.withUser(a, append(line, "reason", a.Err.Text)))
 		return
 	}
 	if a.Action != "Peek" || a.Err != nil || l.beginsPeeking(r, a) {
-		l.logger.Info("audit", line...)
+		l.logger.Info("audit", l.withUser(a, line)...)
 	}
+}
+
+// withUser adds the user to the line of an authenticated request. It follows the older fields, which scripts may match as a sequence.
+func (l *Log) withUser(a *httpapi.Observed, line []any) []any {
+	if l.CallerName == nil || a.Caller == Operator {
+		return line
+	}
+	if name := l.CallerName(a.Caller); name != "" {
+		return append(line, "user", name)
+	}
+	return line
 }
 
 // peek groups the requests of a search, of a command that follows a queue, or of a console page that refreshes itself.
@@ -98,8 +112,8 @@ const wouldBeDenied = "WouldBeDenied"
 // Unenforced records a request that policies deny but that was executed because they are not enforced.
 func (l *Log) Unenforced(remote netip.Addr, a *httpapi.Observed) {
 	l.UnenforcedRequests.Add(1)
-	l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, []any{"outcome", wouldBeDenied, "caller", a.Caller, "remote", remote,
-		"action", a.Action, resource(a), "reason", a.Err.Text})
+	l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, l.withUser(a, []any{"outcome", wouldBeDenied, "caller", a.Caller,
+		"remote", remote, "action", a.Action, resource(a), "reason", a.Err.Text}))
 }
 
 // Operator is the caller of requests that need no credentials because of where they come from, such as the admin socket.

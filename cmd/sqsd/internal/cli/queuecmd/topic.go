@@ -22,7 +22,8 @@ func (s *session) topic() *cobra.Command {
 		Use:   "topic",
 		Short: "Manage topics and subscriptions, and publish messages",
 		Long:  "Manages topics and their subscriptions, and publishes messages.",
-	}, s.listTopics(), s.showTopic(), s.createTopic(), s.setTopic(), s.deleteTopic(), s.subscribe(), s.unsubscribe(), s.publish())
+	}, s.listTopics(), s.showTopic(), s.createTopic(), s.setTopic(), s.deleteTopic(), s.subscribe(), s.unsubscribe(), s.publish(),
+		s.topicClients())
 }
 
 // topicARNs lists the topics whose names have a prefix.

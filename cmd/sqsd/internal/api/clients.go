@@ -1,0 +1,29 @@
+package api
+
+import (
+	"net/http"
+
+	"sqsd/cmd/sqsd/internal/clients"
+	"sqsd/wire"
+	"sqsd/wire/httpapi"
+)
+
+// userOf returns the name of a verified access key's holder. It is empty if the key was revoked during the request.
+func (e *Endpoint) userOf(accessKey string) string {
+	if accessKey == "" || e.cfg.CallerName == nil {
+		return clients.Anonymous
+	}
+	return e.cfg.CallerName(accessKey)
+}
+
+// recordClient adds a request to the client table. A request that failed authentication has no action, and its access key proves nothing.
+func (e *Endpoint) recordClient(r *http.Request, c *httpapi.Observed, user string) {
+	if user == "" || c.Action == "" || c.Action == httpapi.ClientsAction {
+		return
+	}
+	resource := wire.Queue(c.Queue)
+	if c.Topic != "" {
+		resource = wire.Topic(c.Topic)
+	}
+	e.cfg.Clients.Record(clients.NewCall(r, user, resource), c.Action, c.Err)
+}
