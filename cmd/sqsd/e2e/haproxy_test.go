@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -196,8 +197,47 @@ func (h *haproxy) acknowledges(r *http.Request) bool {
 	return resp.StatusCode == http.StatusOK
 }
 
-func TestHAProxyRetriesA503UnlessItIsAnOverloadRejection(t *testing.T) {
-	for text, want := range map[string]int32{wire.ReasonLogBacklog.Err().Text: 1, "timed out waiting for the leader": 2} {
+// A check that needs a handshake would wait behind those of a burst of clients, and time out.
+func TestHAProxyChecksHealthWithoutNewConnections(t *testing.T) {
+	skipIfShort(t)
+	var checks, connections atomic.Int32
+	var endpoints []string
+	for range 3 {
+		node := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Host == "localhost" { // not the test's own requests
+				checks.Add(1)
+				if r.Context().Value(isKnown{}).(*atomic.Bool).CompareAndSwap(false, true) {
+					connections.Add(1)
+				}
+			}
+			fmt.Fprintln(w, "ready")
+		}))
+		node.Config.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
+			return context.WithValue(ctx, isKnown{}, new(atomic.Bool))
+		}
+		node.Start()
+		t.Cleanup(node.Close)
+		endpoints = append(endpoints, node.URL)
+	}
+	startHAProxy(t, endpoints)
+	eventually(t, func() bool { return checks.Load() >= 9 })
+	if got := connections.Load(); got != 3 {
+		t.Errorf("the checks of three nodes used %d connections", got)
+	}
+}
+
+// isKnown is the context key of a flag that says whether a connection has been counted.
+type isKnown struct{}
+
+func TestHAProxyRetriesA503UnlessEveryNodeWouldRejectIt(t *testing.T) {
+	for text, want := range map[string]int32{
+		"timed out waiting for the leader":               2,
+		wire.ReasonLogBacklog.Err().Text:                 1,
+		wire.ReasonQueueSizeLimit.Err("q", 2, 1).Text:    1,
+		wire.ReasonLowDiskSpace.Err(1).Text:              1,
+		wire.ReasonPendingDeliveries.Err(9, 1, "t").Text: 1,
+		wire.ReasonSplitThrottle.Err().Text:              1,
+	} {
 		var attempts atomic.Int32
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPost {
