@@ -6,15 +6,18 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/plural"
@@ -44,7 +47,7 @@ the file. --overwrite-settings applies them, which can expire messages and bring
 Messages older than their queue's retention period are left out. --restart-retention restores them too.
 
 It first checks the file against the cluster, and imports nothing if it finds a problem, such as a missing encryption
-key. --dry-run prints that plan.
+key. --dry-run prints that plan. If a queue has just been deleted, it waits until the name is available again.
 
 The command is idempotent, so it is safe to retry after any failure, also with other flags: it skips messages restored
 by an earlier import of the same file. It does not detect messages that reached the cluster in another way: if the
@@ -191,7 +194,7 @@ func (i *importCommand) run(file rereadable) (err error) {
 	}
 	var plan backup.Restored
 	if i.planned = !i.legacy || i.hasRoute("/archive/plan"); i.planned {
-		err = file(func(in io.Reader) error { return i.plan(in, &plan) })
+		err = i.planWhenPossible(file, &plan)
 	}
 	if !plan.Complete && i.cmd.Context().Err() == nil {
 		if err := file(i.verify); err != nil {
@@ -219,6 +222,26 @@ func (i *importCommand) hasRoute(route string) bool {
 	}
 	r, ok := errors.AsType[adminclient.Rejection](err)
 	return !ok || r.Status != http.StatusNotFound
+}
+
+// blockedName matches the error of a plan for a queue within its --deleted-queue-window. Released servers have the same text.
+var blockedName = regexp.MustCompile(`queue (\S+) was deleted recently, and cannot be created yet: retry in (\d+) s`)
+
+// planWhenPossible waits until the names of recently deleted queues are available. Topics drop the copies for a missing queue, so it
+// should return as early as it can.
+func (i *importCommand) planWhenPossible(file rereadable, plan *backup.Restored) error {
+	for {
+		err := file(func(in io.Reader) error { return i.plan(in, plan) })
+		blocked := blockedName.FindStringSubmatch(fmt.Sprint(err))
+		if blocked == nil || i.choice.DryRun {
+			return err
+		}
+		wait, _ := time.ParseDuration(blocked[2] + "s")
+		fmt.Fprintf(i.cmd.ErrOrStderr(), "queue %s was deleted recently: waiting %v until it can be created again\n", blocked[1], wait)
+		if !cmdkit.Sleep(i.cmd.Context(), wait) {
+			return err
+		}
+	}
 }
 
 // plan has the node check the backup against the cluster.
