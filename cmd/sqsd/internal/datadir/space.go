@@ -73,6 +73,10 @@ func OpenSpace(dir string, logger *slog.Logger) (*Space, error) {
 
 func reserveOf(total uint64) uint64 { return min(max(total/reservePart, minReserve), maxReserve) }
 
+// RequiredToResume returns the free space that a disk needs once it has fallen below a threshold, such as the reserve. The margin keeps
+// the level from flapping.
+func RequiredToResume(threshold uint64) uint64 { return threshold + threshold/4 }
+
 func (s *Space) look() error {
 	usage, err := vfs.Default.GetDiskUsage(s.dir)
 	if err != nil {
@@ -132,7 +136,7 @@ func (s *Space) updateLevel() (changed bool) {
 		free  uint64
 	}{{node.SpaceLow, s.reserve}, {node.SpaceFull, s.reserve / 2}} {
 		if was >= at.space {
-			at.free += at.free / 4 // hysteresis
+			at.free = RequiredToResume(at.free)
 		}
 		if s.Free() < at.free {
 			left = at.space
@@ -146,7 +150,11 @@ func (s *Space) updateLevel() (changed bool) {
 	if left > was {
 		level = slog.LevelWarn
 	}
-	s.logger.Log(context.Background(), level, spaceText[left], "free", s.Free(), "reserve", s.reserve, "dir", s.dir)
+	fields := []any{"free", s.Free(), "reserve", s.reserve, "dir", s.dir}
+	if left != node.SpaceOK {
+		fields = append(fields, "required", RequiredToResume(s.reserve))
+	}
+	s.logger.Log(context.Background(), level, spaceText[left], fields...)
 	return true
 }
 

@@ -82,7 +82,7 @@ func (v *Server) Serve(ctx context.Context) error {
 	var watched, making sync.WaitGroup
 	defer watched.Wait()
 	defer stop()
-	watched.Go(func() { v.space.Watch(watching, v.disk.Size, v.daemon.Host.SetSpace) })
+	watched.Go(func() { v.space.Watch(watching, v.disk.Size, v.reportSpace) })
 	making.Go(func() { v.reclaimSpace(watching) }) // which may hang when the store has failed
 	watched.Go(func() { v.users.TrackUsage(watching) })
 	if v.console != nil {

@@ -1,0 +1,51 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"sqsd/node"
+	"sqsd/wire"
+)
+
+// nearLimit is the part of its size limit from which a queue is reported. The alert SqsdQueueNearSizeLimit uses the same value.
+const nearLimit = 0.8
+
+// maxLargest is the number of queues that a report of low disk space names.
+const maxLargest = 3
+
+// SizeOf returns a description of a queue that has only what concerns its size, and is therefore cheap to build for every queue.
+func SizeOf(q *node.QueueStatus, defaultLimit uint64) Queue {
+	limit, _ := wire.SizeLimit(q.SizeLimit, defaultLimit)
+	return Queue{Name: q.Name, Shard: q.Shard, Bytes: q.Bytes, MaxBytes: limit, DeadLetterQueue: q.DeadLetterQueue}
+}
+
+// IsFull reports whether the queue has reached its size limit.
+func (q *Queue) IsFull() bool { return q.MaxBytes > 0 && q.Bytes >= q.MaxBytes }
+
+// IsNearlyFull reports whether the queue is close to its size limit, but has not reached it.
+func (q *Queue) IsNearlyFull() bool {
+	return q.Bytes < q.MaxBytes && float64(q.Bytes) >= nearLimit*float64(q.MaxBytes)
+}
+
+// NameLargest lists the largest of some queues with their sizes. The result is empty if all of them are.
+func NameLargest(queues []Queue) string {
+	queues = slices.DeleteFunc(slices.Clone(queues), func(q Queue) bool { return q.Bytes == 0 })
+	slices.SortStableFunc(queues, func(a, b Queue) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	var names []string
+	for _, q := range queues[:min(len(queues), maxLargest)] {
+		names = append(names, fmt.Sprintf("%s (%s)", q.Name, FormatBytes(q.Bytes)))
+	}
+	return strings.Join(names, ", ")
+}
+
+// FormatBytes formats the size of a queue with at most one decimal, such as "19.1 MiB".
+func FormatBytes(n uint64) string {
+	value, units := float64(n), []string{"B", "KiB", "MiB", "GiB", "TiB"}
+	for value >= 1024 && len(units) > 1 {
+		value, units = value/1024, units[1:]
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", value), ".0") + " " + units[0]
+}
