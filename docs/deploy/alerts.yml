@@ -109,6 +109,10 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is low on disk space; sends are rejected unless a quorum has space"
+          description: &largest >-
+            The largest queues:
+            {{- range printf "sort_desc(topk(3, max by (queue) (sqsd_queue_bytes{namespace='%s', job=~'%s(-queues)?'}) > 0))"
+              $labels.namespace $labels.job | query }} {{ .Labels.queue }} ({{ .Value | humanize1024 }}B){{ end }}
           runbook: docs/operations.md#alerts
 
       - alert: SqsdDiskSoonFull
@@ -117,6 +121,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} will be low on disk space within four hours"
+          description: *largest
           runbook: docs/operations.md#alerts
 
       - alert: SqsdConnectionsFull
@@ -214,6 +219,13 @@ groups:
           summary: "Queue {{ $labels.queue }} is paused, and its oldest message expires in {{ $value | humanizeDuration }}"
           runbook: docs/operations.md#alerts
 
+      - alert: SqsdQueueNearSizeLimit
+        expr: max by (namespace, job, queue) (sqsd_queue_bytes / (sqsd_queue_max_bytes > 0)) >= 0.8
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} is at {{ $value | humanizePercentage }} of the size limit at which it rejects sends"
+          runbook: docs/operations.md#alerts
+
       # increase() would miss dead letters during a leader change, and a new queue's first ones. The last clause waits until the job has
       # been scraped for five minutes.
       - alert: SqsdDeadLetters
@@ -225,6 +237,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} moved messages to its dead-letter queue"
+          runbook: docs/operations.md#alerts
+
+      - alert: SqsdMessagesExpired
+        expr: |
+          max by (namespace, job, queue) (sqsd_queue_expired_total) > (
+            max by (namespace, job, queue) (max_over_time(sqsd_queue_expired_total[1m] offset 5m))
+            or 0 * max by (namespace, job, queue) (sqsd_queue_expired_total)
+          ) and on (namespace, job) sqsd_queues_left_out offset 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} deleted unprocessed messages at the end of their retention period"
           runbook: docs/operations.md#alerts
 
       - alert: SqsdDeliveriesDeadLettered

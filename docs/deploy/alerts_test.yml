@@ -153,6 +153,41 @@ tests:
       - expr: count by (topic) (ALERTS{alertstate="firing", alertname="SqsdDeliveriesDeadLettered"})
         eval_time: 11m
         exp_samples: [{labels: '{topic="news"}', value: 1}, {labels: '{topic="new"}', value: 1}]
+  # Only "near" approaches a limit, and only "lossy" has further expired messages.
+  - interval: 1m
+    input_series:
+      - {series: 'sqsd_queues_left_out', values: 0x12}
+      - {series: 'sqsd_queue_bytes{queue="near"}', values: 80x12}
+      - {series: 'sqsd_queue_max_bytes{queue="near"}', values: 100x12}
+      - {series: 'sqsd_queue_bytes{queue="far"}', values: 79x12}
+      - {series: 'sqsd_queue_max_bytes{queue="far"}', values: 100x12}
+      - {series: 'sqsd_queue_bytes{queue="unlimited"}', values: 1e9x12}
+      - {series: 'sqsd_queue_max_bytes{queue="unlimited"}', values: 0x12}
+      - {series: 'sqsd_queue_expired_total{queue="lossy"}', values: 5x9 6x2}
+      - {series: 'sqsd_queue_expired_total{queue="far"}', values: 5x12}
+    promql_expr_test:
+      - expr: count by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="SqsdQueueNearSizeLimit", queue="near"}', value: 1}
+          - {labels: '{alertname="SqsdMessagesExpired", queue="lossy"}', value: 1}
+  # A low disk names the largest queues of its own cluster.
+  - interval: 1m
+    input_series:
+      - {series: 'sqsd_disk_short{job="sqsd", instance="a"}', values: 1x2}
+      - {series: 'sqsd_queue_bytes{job="sqsd-queues", queue="mail"}', values: 2048x2}
+      - {series: 'sqsd_queue_bytes{job="sqsd-queues", queue="scans"}', values: 3145728x2}
+      - {series: 'sqsd_queue_bytes{job="sqsd-queues", queue="empty"}', values: 0x2}
+      - {series: 'sqsd_queue_bytes{job="other", queue="foreign"}', values: 1e9x2}
+    alert_rule_test:
+      - alertname: SqsdDiskShort
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: sqsd, instance: a}
+            exp_annotations:
+              summary: a is low on disk space; sends are rejected unless a quorum has space
+              description: "The largest queues: scans (3MiB) mail (2kiB)"
+              runbook: docs/operations.md#alerts
   # Two Helm releases have the same name and queues. Only one is in trouble, and the other neither hides nor shares its alerts.
   - interval: 30s
     input_series:

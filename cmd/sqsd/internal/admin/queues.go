@@ -91,6 +91,7 @@ var (
 	queueAge = prometheus.NewDesc("sqsd_queue_oldest_message_age_seconds", "Age of the oldest message; 0 if the queue is empty.",
 		[]string{"queue"}, nil)
 	queueRetention = prometheus.NewDesc("sqsd_queue_retention_seconds", "Age at which messages expire.", []string{"queue"}, nil)
+	queueMaxBytes  = prometheus.NewDesc("sqsd_queue_max_bytes", "Size limit of the queue; 0 if it has none.", []string{"queue"}, nil)
 	queuePaused    = prometheus.NewDesc("sqsd_queue_paused", "1 if the queue is paused, otherwise 0.", []string{"queue"}, nil)
 	queueBlocked   = prometheus.NewDesc("sqsd_queue_blocked", "1 with the reason if deliveries are held back, otherwise 0.",
 		[]string{"queue", "reason"}, nil)
@@ -158,11 +159,12 @@ func (c queueCollector) Collect(out chan<- prometheus.Metric) {
 		left += t.Queues
 	}
 	out <- prometheus.MustNewConstMetric(queuesLeftOut, prometheus.GaugeValue, float64(max(0, left)))
-	now := c.now()
+	now, defaultLimit := c.now(), c.host.MaxQueueBytes()
 	for _, s := range queues {
 		ofQueue.report(out, s.Name, &s)
 		out <- prometheus.MustNewConstMetric(queueAge, prometheus.GaugeValue, ageOf(&s, now).Seconds(), s.Name)
 		out <- prometheus.MustNewConstMetric(queueRetention, prometheus.GaugeValue, retentionOf(&s).Seconds(), s.Name)
+		out <- prometheus.MustNewConstMetric(queueMaxBytes, prometheus.GaugeValue, float64(SizeOf(&s, defaultLimit).MaxBytes), s.Name)
 		isPaused := PauseOf(&s, now).Paused
 		reason := DeliveryOf(&s, isPaused).BlockedBy
 		out <- prometheus.MustNewConstMetric(queuePaused, prometheus.GaugeValue, oneIf(isPaused), s.Name)
