@@ -124,6 +124,22 @@ func (u *User) Evaluate(c *Request) (found Finding) {
 	return found
 }
 
+// ExampleNames returns one name for each pattern with which the user's policies allow something on queues or topics.
+func (u *User) ExampleNames(kind wire.Kind) (names []string) {
+	wildcards := strings.NewReplacer("*", "x", "?", "x")
+	for _, p := range u.policies {
+		for _, s := range p.statements {
+			if s.effect != Allow {
+				continue
+			}
+			for _, pattern := range s.resources.names[kind] {
+				names = append(names, wildcards.Replace(pattern))
+			}
+		}
+	}
+	return names
+}
+
 // Intersect returns a user who may do only what two versions of the same user both may, whatever the resource's policy.
 func (u User) Intersect(other User) User {
 	if u.Admin {

@@ -228,12 +228,13 @@ func (n *Node) HandleQueues(mux *http.ServeMux, catalog Catalog) {
 }
 
 // queues lists the queues with their message counts. It fails if a shard has no reachable replica, unless the request has partial=true.
+// With ages=false it does not look for the oldest messages, which can take disk reads.
 func (n *Node) queues(r *http.Request, catalog Catalog) ([]Queue, error) {
 	limit, err := strconv.Atoi(cmp.Or(r.FormValue("limit"), strconv.Itoa(MaxQueues)))
 	if err != nil || limit < 1 {
 		return nil, wire.Errorf(wire.InvalidParameterValue, "limit is %q, but must be a positive integer", r.FormValue("limit"))
 	}
-	all, err := catalog.Queues(r.Context(), limit, true)
+	all, err := catalog.Queues(r.Context(), limit, r.FormValue("ages") != "false")
 	if _, some := errors.AsType[*gather.PartialError](err); some && r.FormValue("partial") == "true" {
 		err = nil
 	}

@@ -22,6 +22,7 @@ var columns = []column{
 	{"visible", "Visible", "", each(func(_ *watch, q *node.QueueStatus) float64 { return float64(q.Visible) })},
 	{"flight", "In flight", "", each(func(_ *watch, q *node.QueueStatus) float64 { return float64(q.InFlight) })},
 	{"delayed", "Delayed", "wide", each(func(_ *watch, q *node.QueueStatus) float64 { return float64(q.Delayed) })},
+	{"size", "Size", "", each(func(_ *watch, q *node.QueueStatus) float64 { return float64(q.Bytes) })},
 	{"age", "Oldest", "", ages},
 	{"sent", "Sent/s", "wide", latestRates(queueSent)},
 	{"deleted", "Deleted/s", "wide", latestRates(queueDeleted)},
@@ -59,10 +60,11 @@ type row struct {
 	Sent, Deleted float64   // per second
 	Trend         string
 	Pause         pauseView
-	DeadLetters   int  // messages in its dead-letter queue
-	Unavailable   bool // its shard has no leader
-	Sources       int  // queues that use it as their dead-letter queue
-	TopicSources  int  // subscriptions that use it as their dead-letter queue
+	Size          *admin.Queue // see [admin.SizeOf]
+	DeadLetters   int          // messages in its dead-letter queue
+	Unavailable   bool         // its shard has no leader
+	Sources       int          // queues that use it as their dead-letter queue
+	TopicSources  int          // subscriptions that use it as their dead-letter queue
 }
 
 // Delivery returns the queue's delivery settings, and why it does not deliver.
@@ -75,6 +77,7 @@ type queueList struct {
 	Columns                    []column
 	Rows                       []row
 	Visible, InFlight, Delayed int // totals over the matching queues
+	Bytes                      uint64
 	ToMove                     int // queues that have yet to move to new shards
 	BytesToMove, BytesCopied   uint64
 	MayCreate                  bool
@@ -88,14 +91,11 @@ type queueList struct {
 func queues(v *visit) page {
 	l := &queueList{Sort: v.FormValue("sort"), Columns: columns}
 	p := page{template: "queues", title: "Queues", data: l}
-	all, err := v.watch.queues.get(v.Context())
-	p.problem = incomplete(err)
+	all, err := v.visibleQueues()
+	p.problem, p.queues = incomplete(err), all
 	now, _ := v.statusCache.get(v.Context())
 	l.ToMove, l.BytesToMove, l.BytesCopied = now.ToMove, now.BytesToMove, now.BytesCopied
-	l.MayCreate = v.rightsFor(wire.Queue(""), "")("CreateQueue", "")
-	if v.caller.Rights < Admin {
-		all = slices.DeleteFunc(slices.Clone(all), func(q node.QueueStatus) bool { return !v.maySee(&q) })
-	}
+	l.MayCreate = v.mayCreate(wire.QueueKind, "CreateQueue")
 	if l.Outage = v.outage(&now, all); l.Outage != nil {
 		if p.covers = outageProblems; isPartial(err) {
 			p.problem = ""
@@ -114,6 +114,7 @@ func queues(v *visit) page {
 	matching, l.pager = search(v, all, func(q *node.QueueStatus) string { return q.Name })
 	for _, q := range matching {
 		l.Visible, l.InFlight, l.Delayed = l.Visible+q.Visible, l.InFlight+q.InFlight, l.Delayed+q.Delayed
+		l.Bytes += q.Bytes
 	}
 	l.sort(v.watch, matching)
 	sources := map[string]int{}
@@ -134,7 +135,7 @@ func queues(v *visit) page {
 		l.Rows = append(l.Rows, row{
 			QueueStatus: q, Oldest: oldest[i], Sent: sent, Deleted: deleted, Trend: backlogPath(trend), TopicSources: topicSources[q.Name],
 			DeadLetters: messagesIn(all, q.DeadLetterQueue), Sources: sources[q.Name], Unavailable: slices.Contains(now.Leaderless, q.Shard),
-			Pause: v.pauseOf(q, oldest[i]),
+			Pause: v.pauseOf(q, oldest[i]), Size: new(admin.SizeOf(q, v.cfg.MaxQueueBytes())),
 		})
 	}
 	return p
@@ -146,6 +147,21 @@ func incomplete(err error) string {
 		return ""
 	}
 	return "This list may be incomplete or stale: " + err.Error() + "."
+}
+
+// visibleQueues lists the queues that the caller may see. With an error the list is incomplete or stale.
+func (v *visit) visibleQueues() ([]node.QueueStatus, error) {
+	all, err := v.watch.queues.get(v.Context())
+	if v.caller.Rights < Admin {
+		all = slices.DeleteFunc(slices.Clone(all), func(q node.QueueStatus) bool { return !v.maySee(&q) })
+	}
+	return all, err
+}
+
+// mayCreate reports whether the caller may create a queue or topic with any name, for example one with the prefix of a team.
+func (v *visit) mayCreate(kind wire.Kind, action string) bool {
+	may, user := v.rightsFor(wire.Resource{Kind: kind}, ""), v.cfg.Users.User(v.caller.Identity)
+	return slices.ContainsFunc(append(user.ExampleNames(kind), ""), func(name string) bool { return may(action, name) })
 }
 
 // maySee reports whether the caller may see a queue in a list.

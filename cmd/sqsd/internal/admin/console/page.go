@@ -36,9 +36,10 @@ type page struct {
 	status          int    // 200 if 0
 	problem         string // the error message for the user
 	data            any
-	next            string   // the relative URL of a redirect
-	covers          []string // problems that the page presents itself, in place of the doctor's findings
-	warns           bool     // the page also shows the findings that are not urgent
+	next            string             // the relative URL of a redirect
+	covers          []string           // problems that the page presents itself, in place of the doctor's findings
+	warns           bool               // the page also shows the findings that are not urgent
+	queues          []node.QueueStatus // the queues whose sizes the findings cover
 }
 
 // failed returns a page that shows only an error.
@@ -112,7 +113,7 @@ func (c *Console) write(w http.ResponseWriter, v *visit, p page) {
 		}
 	}
 	if v.caller.Rights >= ReadOnly && c.cfg.Test == nil {
-		found := slices.DeleteFunc(v.findings(), func(f doctor.Finding) bool { return slices.Contains(p.covers, f.Problem) })
+		found := slices.DeleteFunc(v.findings(p.queues), func(f doctor.Finding) bool { return slices.Contains(p.covers, f.Problem) })
 		if shown.Trouble = doctor.Urgent(found); p.warns {
 			shown.Later = slices.DeleteFunc(slices.Clone(found), func(f doctor.Finding) bool { return f.Urgent })
 		}

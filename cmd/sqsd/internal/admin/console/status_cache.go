@@ -7,6 +7,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/node"
 )
 
 // statusCache caches the cluster's status for a second, so that many open pages query the other nodes no more often than one.
@@ -33,9 +34,19 @@ func (c *statusCache) get(ctx context.Context) (admin.Status, error) {
 	return c.now, c.err
 }
 
-// findings returns the problems of nodes and shards. Those of queues are in the queue list, which shows only what the caller may see.
-func (v *visit) findings() []doctor.Finding {
+// findings returns the problems of nodes and shards, and those of the sizes of some queues, which the caller must be allowed to see. Other
+// problems of queues are in the queue list.
+func (v *visit) findings(queues []node.QueueStatus) []doctor.Finding {
 	f := &doctor.Facts{HideNames: v.cfg.Authorizer.Restricts(&v.caller.Caller)}
 	f.Status, f.Err = v.statusCache.get(v.Context())
+	if queues == nil && f.IsShortOfSpace() {
+		queues, _ = v.visibleQueues()
+	}
+	defaultLimit := v.cfg.MaxQueueBytes()
+	for i := range queues {
+		if q := &queues[i]; q.Bytes > 0 || q.DeadLetterQueue != "" {
+			f.Sizes = append(f.Sizes, admin.SizeOf(q, defaultLimit))
+		}
+	}
 	return doctor.Examine(f)
 }

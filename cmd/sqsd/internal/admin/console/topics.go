@@ -67,7 +67,7 @@ type topicRow struct {
 func showTopics(v *visit) page {
 	all, err := v.topics()
 	matches, pages := search(v, all, func(t *queue.TopicStatus) string { return t.Name })
-	l, in := &topicList{pager: pages, MayCreate: v.rightsFor(wire.Topic(""), "")("CreateTopic", "")}, v.inspector()
+	l, in := &topicList{pager: pages, MayCreate: v.mayCreate(wire.TopicKind, "CreateTopic")}, v.inspector()
 	for _, t := range matches[l.First:l.Last] {
 		l.Rows = append(l.Rows, topicRow{in.describe(*t), topicPublished.latestRate(v.watch.trend(wire.Topic(t.Name)))})
 	}

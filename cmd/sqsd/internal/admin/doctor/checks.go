@@ -213,9 +213,9 @@ var checks = slices.Concat([]check{
 		nodes(func(r *admin.Report) string {
 			return when(skew(r) > goodSkew && skew(r) <= maxSkew, "%+.3f s", r.ClockAhead)
 		})},
-	{"a node will soon be low on disk space", "let consumers catch up, or enlarge the disk", false,
+	{"a node will soon be low on disk space", freeSpaceAdvice, false,
 		nodes(func(r *admin.Report) string {
-			return when(!r.LowDisk && r.DiskFree < 2*r.DiskReserve, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
+			return when(isSoonLow(r), "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
 		})},
 	{"a slow disk is delaying sends", "put --data-dir on a dedicated disk, preferably an SSD; a saturated CPU also delays syncs", false,
 		nodes(func(r *admin.Report) string {
@@ -264,12 +264,10 @@ var checks = slices.Concat([]check{
 		queues(func(_ *Facts, q *admin.Queue) string { return q.PolicyFault })},
 	{"a topic's access policy does not work as written", policyAdvice, false,
 		topics(func(t *delivery.Topic) string { return t.PolicyFault })},
-	{"a queue rejects sends because it has reached its size limit",
-		"add consumers, or raise the limit with sqsd queue set QUEUE --max-bytes SIZE", true,
-		queues(func(_ *Facts, q *admin.Queue) string {
-			resume := when(q.Paused, ", and paused: run sqsd queue resume %s", q.Name)
-			return when(q.MaxBytes > 0 && q.Bytes >= q.MaxBytes, "%s%s", Size(q.Bytes), cmp.Or(resume, blocker(q)))
-		})},
+	{"a queue rejects sends because it has reached its size limit", sizeLimitAdvice, true,
+		limitedQueues((*admin.Queue).IsFull, "so the queues whose dead letters it takes reject sends too")},
+	{"a queue is near its size limit, at which it will reject sends", sizeLimitAdvice, false,
+		limitedQueues((*admin.Queue).IsNearlyFull, "and the limit will also stop the queues whose dead letters it takes")},
 	{"messages from topics are not reaching their queues",
 		"start the nodes that are down, and free disk space where it is low: the messages then arrive", true, stalledDeliveries},
 	{"a queue refuses every message of a topic", refusalAdvice, false, refusals(delivery.Always)},
@@ -315,9 +313,6 @@ const refusalAdvice = "correct each subscription: publishers get no error, and a
 
 // returnAdvice is the advice for the queues and topics of shards without a leader.
 const returnAdvice = "they return with their shards; sqsd shards --list shows the nodes of each"
-
-// freeSpaceAdvice is the advice for all findings about low disk space.
-const freeSpaceAdvice = "delete other files from the disk, enlarge the disk, or let consumers catch up"
 
 func slowNodes(f *Facts) (found []string) {
 	for _, n := range f.Nodes {

@@ -186,6 +186,9 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		"a node has recently dropped log lines": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.DroppedLogs = &admin.DroppedLogs{Lines: 1}
 		},
+		"a queue is near its size limit, at which it will reject sends": func(_ *Facts, _ *admin.Report, q *admin.Queue) {
+			q.Bytes, q.MaxBytes = 80, 100
+		},
 		"a dead-letter queue has messages": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.QueueList[1].Visible = 1
 		},

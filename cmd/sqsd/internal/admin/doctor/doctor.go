@@ -13,6 +13,7 @@ type Facts struct {
 	Err error // why the status is unavailable
 	admin.Status
 	QueueList []admin.Queue // if empty, only nodes and shards are checked
+	Sizes     []admin.Queue // results of [admin.SizeOf], for the checks of sizes if QueueList is empty
 	TopicList []delivery.Topic
 	Idle      map[string]bool // queues with a backlog and no receives while they were observed
 	HideNames bool            // the reader may not see the queues and topics that the nodes' reports name
@@ -68,6 +69,9 @@ func (f *Facts) run(all []check, areNotices bool) []Finding {
 	found := []Finding{}
 	for _, c := range all {
 		if where := c.find(f); len(where) > 0 {
+			if c.advice == freeSpaceAdvice {
+				c.advice += f.largestQueues()
+			}
 			found = append(found, Finding{c.problem, where, c.advice, c.now, areNotices})
 		}
 	}

@@ -95,13 +95,6 @@ var unreachable = present(health.Unreachable, func(f *Facts, p health.Problem) s
 	}
 })
 
-var lowDisk = present(health.LowDisk, func(f *Facts, p health.Problem) string {
-	if r := f.node(p.Nodes[0]).Report; r != nil {
-		p.Detail = fmt.Sprintf("%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
-	}
-	return describe(f, p)
-})
-
 // catchingUp lists the lagging voters whose leaders report their progress.
 func catchingUp(f *Facts) (found []string) {
 	for _, p := range f.verdict.Of(health.Lagging) {

@@ -26,6 +26,7 @@ const exitFindings cmdkit.ExitStatus = 1
 
 // doctor is the command "sqsd doctor".
 func (s *session) doctor() *cobra.Command {
+	var clusterOnly bool
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Diagnose current and upcoming problems; exit code 1 if any are found",
 		Args: cobra.NoArgs,
@@ -33,6 +34,9 @@ func (s *session) doctor() *cobra.Command {
 			f := s.clusterFacts(cmd)
 			if errors.Is(f.Err, adminclient.ErrTestMode) {
 				return s.examineTestServer(cmd)
+			}
+			if clusterOnly {
+				return s.examineCluster(cmd, f)
 			}
 			if f.Err == nil {
 				// Release 0.2.0 lists no queues while shards are unreachable, which is a finding of its own.
@@ -49,7 +53,21 @@ func (s *session) doctor() *cobra.Command {
 		},
 	}
 	s.addFlags(cmd.Flags())
+	cmd.Flags().BoolVar(&clusterOnly, "cluster-only", false, "ignore the problems of queues and topics, as before a rolling restart")
 	return cmd
+}
+
+// examineCluster reports only what the operator of the nodes is responsible for, so that no application's backlog can block maintenance.
+func (s *session) examineCluster(cmd *cobra.Command, f *doctor.Facts) error {
+	if f.IsShortOfSpace() && s.listAllQueues(cmd, f) == nil { // to name the largest
+		f.Sizes, f.QueueList = f.QueueList, nil
+	}
+	found := slices.DeleteFunc(doctor.Examine(f), func(found doctor.Finding) bool { return found.Problem == doctor.DroppedCopies })
+	return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
+		if !hasProblems(found) {
+			fmt.Fprintf(w, "no problems found in %s\n", plural.Count(f.NodeCount(), "node"))
+		}
+	})
 }
 
 // testServerFacts returns what a server in test mode has: queues and topics, but no nodes or shards.

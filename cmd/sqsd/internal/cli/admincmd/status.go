@@ -44,7 +44,9 @@ func (s *session) status() *cobra.Command {
 				}
 				found = nil
 			}
-			if len(f.Leaderless) > 0 && s.listAllQueues(cmd, f) == nil { // to name the unavailable queues and topics
+			namesLargest := len(found) > 0 && f.IsShortOfSpace()
+			namesUnavailable := len(f.Leaderless) > 0
+			if (namesLargest || namesUnavailable) && s.listAllQueues(cmd, f) == nil {
 				_ = s.listAllTopics(cmd, f) // their shards are reported in any case
 				found = doctor.Urgent(doctor.Examine(f))
 			}

@@ -17,7 +17,7 @@ import (
 	"sqsd/wire"
 )
 
-// messageCounts is one row of "sqsd queue list".
+// messageCounts is what the attributes of a queue say about its messages.
 type messageCounts struct {
 	Name           string `json:"name"`
 	Visible        int    `json:"visible"`

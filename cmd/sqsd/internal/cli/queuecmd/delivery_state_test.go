@@ -84,7 +84,7 @@ func TestCommandsTellBackoffFromInFlight(t *testing.T) {
 	s := startBusy(t, failAtOnce)
 	s.wantSaid(t, true, "queue send jobs held", "-")
 	succeeded(s.sqs.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: s.queueURL("jobs"), VisibilityTimeout: 600}))
-	s.wantSaid(t, true, "queue list", "jobs 0 4 0 3 in backoff")
+	s.wantSaid(t, true, "queue list", "B - 3 in backoff")
 	s.wantSaid(t, true, "status", "4 in flight (3 of them in backoff)")
 	s.wantSaid(t, true, "queue peek jobs", "4 in flight for")
 	s.wantSaid(t, true, "queue peek jobs --state in-flight", "3 in backoff for")

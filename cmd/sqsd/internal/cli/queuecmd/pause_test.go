@@ -56,7 +56,7 @@ func TestCommandsShowAPauseUntilItIsResumed(t *testing.T) {
 	s.wantSaid(t, true, "queue create jobs", "jobs")
 	s.wantSaid(t, true, "queue pause jobs", "jobs is paused until resumed")
 	views := map[string]string{
-		"queue list": "0 paused until resumed", "queue list -o json": `"paused": true`, "queue show jobs": "sqsd:paused true",
+		"queue list": "- paused until resumed", "queue list -o json": `"paused": true`, "queue show jobs": "sqsd:paused true",
 		"status": "jobs: paused until resumed", "status -o json": `"pausedQueues"`, "doctor": "notice: a queue is paused",
 	}
 	for command, part := range views {

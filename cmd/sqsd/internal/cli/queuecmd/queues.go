@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -23,37 +21,6 @@ const (
 	perPage = 100 // queues per page
 	atOnce  = 16  // concurrent requests for their counters
 )
-
-func (s *session) list() *cobra.Command {
-	return cmdkit.Watched(&cobra.Command{
-		Use:     "list [PREFIX]",
-		Short:   "List queues and their message counts",
-		Example: "  sqsd queue list --watch\n  sqsd queue list jobs- --output json",
-		Args:    cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			prefix, checkRate := strings.Join(args, ""), s.blockerChecker(cmd.Context())
-			// Each page is printed at once, so that the first queues show soon.
-			pages := sqs.NewListQueuesPaginator(s.sqs, &sqs.ListQueuesInput{QueueNamePrefix: &prefix, MaxResults: aws.Int32(perPage)})
-			for first := true; pages.HasMorePages(); first = false {
-				page, err := pages.NextPage(cmd.Context())
-				if err != nil {
-					return err
-				}
-				queues, err := s.count(cmd.Context(), namesOf(page.QueueUrls))
-				if err != nil {
-					return err
-				}
-				for i := range queues {
-					checkRate(&queues[i])
-				}
-				if err := s.output.Print(cmd, queues, func(w io.Writer) { printCounts(w, queues, first) }); err != nil {
-					return err
-				}
-			}
-			return nil
-		},
-	})
-}
 
 // count fetches the message counts of queues. A queue that is deleted meanwhile appears empty.
 func (s *session) count(ctx context.Context, names []string) ([]messageCounts, error) {
@@ -77,19 +44,6 @@ func (s *session) queueCounts(ctx context.Context, name string) (messageCounts, 
 		return messageCounts{}, err
 	}
 	return countsIn(name, attributes), nil
-}
-
-func printCounts(w io.Writer, queues []messageCounts, heading bool) {
-	if heading {
-		fmt.Fprintf(w, "%-40s\tVISIBLE\tIN FLIGHT\tDELAYED\n", "QUEUE")
-	}
-	for _, q := range queues {
-		if q.Name == "" {
-			continue
-		}
-		last := fmt.Sprintf("%-7d  %s", q.Delayed, strings.Join(q.notes(), "; "))
-		fmt.Fprintf(w, "%-40s\t%-7d\t%-9d\t%s\n", q.Name, q.Visible, q.InFlight, strings.TrimSpace(last))
-	}
 }
 
 func (s *session) show() *cobra.Command {
