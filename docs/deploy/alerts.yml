@@ -112,7 +112,7 @@ groups:
           description: &largest >-
             The largest queues:
             {{- range printf "sort_desc(topk(3, max by (queue) (sqsd_queue_bytes{namespace='%s', job=~'%s(-queues)?'}) > 0))"
-              $labels.namespace $labels.job | query }} {{ .Labels.queue }} ({{ .Value | humanize1024 }}B){{ end }}
+              $labels.namespace $labels.job | query }} {{ .Labels.queue }} ({{ .Value | humanize }}B){{ end }}
           runbook: docs/operations.md#alerts
 
       - alert: SqsdDiskSoonFull

@@ -175,8 +175,8 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'sqsd_disk_short{job="sqsd", instance="a"}', values: 1x2}
-      - {series: 'sqsd_queue_bytes{job="sqsd-queues", queue="mail"}', values: 2048x2}
-      - {series: 'sqsd_queue_bytes{job="sqsd-queues", queue="scans"}', values: 3145728x2}
+      - {series: 'sqsd_queue_bytes{job="sqsd-queues", queue="mail"}', values: 2000x2}
+      - {series: 'sqsd_queue_bytes{job="sqsd-queues", queue="scans"}', values: 3e6x2}
       - {series: 'sqsd_queue_bytes{job="sqsd-queues", queue="empty"}', values: 0x2}
       - {series: 'sqsd_queue_bytes{job="other", queue="foreign"}', values: 1e9x2}
     alert_rule_test:
@@ -186,7 +186,7 @@ tests:
           - exp_labels: {severity: critical, job: sqsd, instance: a}
             exp_annotations:
               summary: a is low on disk space; sends are rejected unless a quorum has space
-              description: "The largest queues: scans (3MiB) mail (2kiB)"
+              description: "The largest queues: scans (3MB) mail (2kB)"
               runbook: docs/operations.md#alerts
   # Two Helm releases have the same name and queues. Only one is in trouble, and the other neither hides nor shares its alerts.
   - interval: 30s

@@ -17,10 +17,10 @@ import (
 // addSizedQueues creates the queue "full", which is at its size limit, "near", which is close to it, and the larger "unlimited".
 func addSizedQueues(t *testing.T, p *process) {
 	t.Helper()
-	for name, bytes := range map[string]int{"full": 10240, "near": 9216, "unlimited": 51200} {
+	for name, bytes := range map[string]int{"full": 10000, "near": 9000, "unlimited": 50000} {
 		send(t, p.client(), createQueue(t, p.client(), name), strings.Repeat("x", bytes))
 		if name != "unlimited" {
-			p.wantQueueOutput(t, nil, "set", name, "--max-bytes", "10KiB")
+			p.wantQueueOutput(t, nil, "set", name, "--max-bytes", "10KB")
 		}
 	}
 }
@@ -29,14 +29,14 @@ func TestQueueListShowsSizesAndLimits(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	addSizedQueues(t, p)
 	printed, _ := p.queueCommand(t, "list")
-	wantParts(t, printed, "DELAYED SIZE LIMIT", "full 1 0 0 10KiB 10KiB at its size limit near 1 0 0 9KiB 10KiB unlimited 1 0 0 50KiB -")
-	p.wantQueueOutput(t, []string{`"bytes": 9216`, `"maxBytes": 10240`}, "list", "near", "-o", "json")
+	wantParts(t, printed, "DELAYED SIZE LIMIT", "full 1 0 0 10.0KB 10.0KB at its size limit near 1 0 0 9.0KB 10.0KB unlimited 1 0 0 50.0KB -")
+	p.wantQueueOutput(t, []string{`"bytes": 9000`, `"maxBytes": 10000`}, "list", "near", "-o", "json")
 }
 
 func TestConsoleSortsQueuesBySize(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	addSizedQueues(t, p)
-	page := p.consoleClient(t).sees("?sort=size", nil, http.StatusOK, "51.2 KB")
+	page := p.consoleClient(t).sees("?sort=size", nil, http.StatusOK, "50.0 KB")
 	if strings.Index(page, `id="q-unlimited"`) > strings.Index(page, `id="q-full"`) {
 		t.Errorf("the largest queue is not the first:\n%s", page)
 	}
@@ -47,7 +47,7 @@ func TestDoctorAndConsoleNameQueuesAtTheirSizeLimit(t *testing.T) {
 	addSizedQueues(t, p)
 	printed, _ := runCLI(t, "doctor", "--admin", p.admin(t).endpoint)
 	for _, text := range []string{printed, p.consoleClient(t).sees("", nil, http.StatusOK, "Queues")} {
-		wantParts(t, text, "full: 10 KiB of 10 KiB", "near: 9 KiB of 10 KiB", "sqsd queue clients")
+		wantParts(t, text, "full: 10.0 KB of 10.0 KB", "near: 9.0 KB of 10.0 KB", "sqsd queue clients")
 	}
 }
 
@@ -91,7 +91,7 @@ func TestLowDiskReportsNameTheLargestQueues(t *testing.T) {
 	team := logInWithPrefix(t, p)
 	leaveFree(t, disk, 28<<20)
 
-	const largest = "scans (293 KiB), shop-mail (5 B)"
+	const largest = "scans (300 KB), shop-mail (5 bytes)"
 	p.waitLog(t, largest)
 	for _, command := range []string{"status", "doctor", "doctor --cluster-only"} {
 		printed, _ := runCLI(t, append(strings.Fields(command), "--admin", p.admin(t).endpoint)...)
@@ -99,7 +99,7 @@ func TestLowDiskReportsNameTheLargestQueues(t *testing.T) {
 	}
 	for _, page := range []string{"", "cluster"} {
 		eventually(t, func() bool { // the console caches the status
-			return strings.Contains(team.sees(page, nil, http.StatusOK, "Log out"), "that you may see: shop-mail (5 B)")
+			return strings.Contains(team.sees(page, nil, http.StatusOK, "Log out"), "that you may see: shop-mail (5 bytes)")
 		})
 		team.misses(page, "scans")
 	}

@@ -41,11 +41,14 @@ func NameLargest(queues []Queue) string {
 	return strings.Join(names, ", ")
 }
 
-// FormatBytes formats the size of a queue with at most one decimal, such as "19.1 MiB".
-func FormatBytes(n uint64) string {
-	value, units := float64(n), []string{"B", "KiB", "MiB", "GiB", "TiB"}
-	for value >= 1024 && len(units) > 1 {
-		value, units = value/1024, units[1:]
+// FormatBytes formats the size of messages in decimal units, such as "19.1 MB".
+func FormatBytes(bytes uint64) string {
+	value, units := float64(bytes), []string{"bytes", "KB", "MB", "GB", "TB"}
+	for value >= 1000 && len(units) > 1 {
+		value, units = value/1000, units[1:]
 	}
-	return strings.TrimSuffix(fmt.Sprintf("%.1f", value), ".0") + " " + units[0]
+	if units[0] == "bytes" || value >= 100 {
+		return fmt.Sprintf("%.0f %s", value, units[0])
+	}
+	return fmt.Sprintf("%.1f %s", value, units[0])
 }

@@ -11,6 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/node"
 	"sqsd/wire"
@@ -20,7 +21,7 @@ import (
 var formatFuncs = template.FuncMap{
 	"count": count[int], "places": count[uint64], "total": count[uint64], "moved": count[int64], "plural": plural, "rate": rateText,
 	"span": span, "since": since, "until": until, "works": isKeyValid, "rows": textRows, "commands": markCommands,
-	"sentence": capitalize, "size": size[int], "space": size[uint64], "moment": timestamp, "clock": clock, "percent": percent,
+	"sentence": capitalize, "size": size, "space": admin.FormatBytes, "moment": timestamp, "clock": clock, "percent": percent,
 	"shards": func(ids []node.ShardID) string { return doctor.Named("shard", ids) }, "importCommand": doctor.ImportCommand,
 }
 
@@ -127,16 +128,7 @@ func twoUnits(large int64, unit string, small int64, smaller string) string {
 }
 
 // size formats a number of bytes.
-func size[N int | uint64](bytes N) string {
-	value, units := float64(bytes), []string{"bytes", "KB", "MB", "GB", "TB"}
-	for value >= 1000 && len(units) > 1 {
-		value, units = value/1000, units[1:]
-	}
-	if units[0] == "bytes" || value >= 100 {
-		return fmt.Sprintf("%.0f %s", value, units[0])
-	}
-	return fmt.Sprintf("%.1f %s", value, units[0])
-}
+func size(bytes int) string { return admin.FormatBytes(uint64(bytes)) }
 
 // timestamp formats a date and time in UTC.
 func timestamp(t wire.Time) string {

@@ -110,4 +110,6 @@ func printQueues(w io.Writer, queues []listedQueue, withHeading, withSizes bool)
 }
 
 // sizeCell has no space, so that scripts can split a row into fields.
-func sizeCell(bytes uint64) string { return strings.ReplaceAll(admin.FormatBytes(bytes), " ", "") }
+func sizeCell(bytes uint64) string {
+	return strings.NewReplacer(" bytes", "B", " ", "").Replace(admin.FormatBytes(bytes))
+}
