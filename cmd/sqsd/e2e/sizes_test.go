@@ -42,6 +42,13 @@ func TestConsoleSortsQueuesBySize(t *testing.T) {
 	}
 }
 
+func TestQueuePageShowsURLAndSize(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
+	addSizedQueues(t, p)
+	page := p.consoleClient(t).sees("queue?name=near", nil, http.StatusOK, "9.0 KB <small>of 10.0 KB")
+	wantParts(t, page, "<code>"+p.endpoint+"/000000000000/near</code>")
+}
+
 func TestDoctorAndConsoleNameQueuesAtTheirSizeLimit(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	addSizedQueues(t, p)

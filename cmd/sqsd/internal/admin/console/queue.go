@@ -1,11 +1,15 @@
 package console
 
 import (
+	"net"
 	"net/http"
+	"net/url"
+	"strings"
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -98,6 +102,8 @@ func queueErrorPage(err *wire.Error) page {
 // queuePage shows a queue's messages and activity.
 type queuePage struct {
 	queueHead
+	URL      string
+	Size     admin.Queue // see [admin.SizeOf]
 	Charts   []chart
 	Clients  *clientList
 	Messages *messageList
@@ -106,7 +112,22 @@ type queuePage struct {
 func showQueue(v *visit, h *queueHead) page {
 	q := &queuePage{queueHead: *h, Charts: queueCharts(v.watch.trend(wire.Queue(h.Name)), &h.QueueStatus), Messages: v.messages(h)}
 	q.Clients = v.clientsOf(&httpapi.ClientsRequest{Queue: h.Name})
+	q.URL, q.Size = v.queueURL(h.Name), admin.SizeOf(&h.QueueStatus, v.cfg.MaxQueueBytes())
 	return page{template: "queue", title: h.Name, data: q}
+}
+
+// queueURL returns the URL that clients use for a queue, or "" in test mode. Without --public-url, a node that listens on all interfaces
+// knows only its loopback address, so the host name by which the caller reached the console replaces it.
+func (v *visit) queueURL(name string) string {
+	base, err := url.Parse(v.cfg.Endpoint.URL)
+	if err != nil || base.Host == "" {
+		return ""
+	}
+	isOwnLoopback := base.Host == v.cfg.Endpoint.Address && cluster.IsLoopback(base.Hostname())
+	if reached := (&url.URL{Host: v.Host}).Hostname(); isOwnLoopback && !cluster.IsLoopback(reached) {
+		base.Host = net.JoinHostPort(reached, base.Port())
+	}
+	return wire.QueueURL(strings.TrimSuffix(base.String(), "/"), v.cfg.Authorizer.Account().ID, name)
 }
 
 // retryNow ends the wait of a queue's messages in backoff.
