@@ -9,6 +9,7 @@ import (
 	"sqsd/node/flow"
 	"sqsd/node/hook"
 	"sqsd/node/queue"
+	"sqsd/node/quota"
 	"sqsd/node/settings"
 	"sqsd/node/topology"
 	"sqsd/wire"
@@ -186,6 +187,8 @@ type Config struct {
 	MaxPendingDeliveries uint64
 	// SmallQueueBytes is the size below which a queue accepts sends while disks are low on space, but not full.
 	SmallQueueBytes uint64
+	// Meter has the quotas and the sizes of other shards' queues. It is shared by all replicas of the node, and may be nil.
+	Meter *quota.Meter
 	// Time is shared by all replicas of the node. It may be nil.
 	Time *SharedTime
 	// Budget is shared by all replicas of the node. It may be nil.

@@ -58,6 +58,7 @@
 //	node/fitness     detection of slow and unstable nodes
 //	node/fanout      filter policies and envelopes of topics
 //	node/iam         access policies
+//	node/quota       quotas, and the sizes of other shards' queues
 //	node/store       the raft log, the state, and their records on disk
 //	node/disk        the key-value store interface, with Pebble and in-memory implementations
 //	node/identity    detection of lost and rolled-back disks
@@ -105,14 +106,14 @@
 //	read.go           linearizable reads
 //	confirm.go        ReadIndex confirmations
 //	command.go        writes
-//	admit.go          rejecting sends for a queue's size or for lack of disk space
+//	admit.go          rejecting sends for size limits, quotas and lack of disk space
 //	propose.go        batching commands into log entries
 //	pipeline.go       when an entry may follow those in flight
 //	dedup.go          deduplication of sends that an SDK retries
 //	receive.go        ReceiveMessage
 //	room.go           reserving room for a response before messages are taken
 //	unread.go         reading cold messages after their receive is applied
-//	publish.go        publishing to topics: admission, and waiting for deliveries
+//	publish.go        publishing to topics: waiting for deliveries
 //	polls.go          long polls
 //
 // Work across shards:

@@ -42,17 +42,6 @@ type outboxProgress struct {
 	owed   uint64        // the latest result of owe
 }
 
-// admitPublish returns the error that rejects a Publish, or nil.
-func (s *service) admitPublish(topic string) *wire.Error {
-	if shard, full := s.machine.FullOutbox(topic, s.cfg.MaxPendingDeliveries); full {
-		return wire.ReasonPendingDeliveries.Err(s.cfg.MaxPendingDeliveries, shard, topic)
-	}
-	if id := s.nodeWithoutSpace(); id != 0 {
-		return wire.ReasonLowDiskSpace.Err(id)
-	}
-	return nil
-}
-
 // deliveryRoom returns the window in which a command needs room for its copies. The window is nil unless the command is a Publish.
 func (s *service) deliveryRoom(q *command) (window *flow.Pool, copies, bytes int) {
 	publish, ok := q.req.(*wire.PublishRequest)

@@ -46,6 +46,11 @@ func (r *Replica) nodeWithoutSpace() NodeID {
 	if r.space == SpaceFull {
 		return r.cfg.Node
 	}
+	return r.lowVoter()
+}
+
+// lowVoter returns a voter that is low on disk space if no quorum has space, and otherwise 0.
+func (r *Replica) lowVoter() NodeID {
 	if i := slices.IndexFunc(r.members.Voters, r.isLowOnDisk); i >= 0 && !r.quorumHasSpace() {
 		return r.members.Voters[i]
 	}

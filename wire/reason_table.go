@@ -18,6 +18,9 @@ const (
 	ReasonOtherOverload  // Any other overload, such as one that a newer node reports.
 
 	ReasonQueueSizeLimit    // The queue has reached its size limit.
+	ReasonDeadLetterLimit   // The queue's dead-letter queue has reached its size limit.
+	ReasonByteQuota         // The queues with the name's prefix hold as many bytes as their quota allows.
+	ReasonQueueQuota        // The name's prefix has as many queues and topics as its quota allows.
 	ReasonLowDiskSpace      // Too few of the shard's nodes have free disk space.
 	ReasonPendingDeliveries // A subscriber's shard is down, low on disk space or far behind.
 	ReasonSplitThrottle     // A split throttles the queue so that its copy can finish.
@@ -83,6 +86,15 @@ var reasons = [...]reasonInfo{
 	ReasonQueueSizeLimit: describe(rejected,
 		notAvailable("queue %s holds about %d bytes and has reached its limit of %d, so sends are rejected until messages are deleted; "+
 			"the tag "+SizeLimitTag+" changes the limit")),
+	ReasonDeadLetterLimit: describe(rejected,
+		notAvailable("dead-letter queue %s holds about %d bytes and its limit is %d, so sends to queue %s are rejected until dead letters "+
+			"are redriven or deleted")),
+	ReasonByteQuota: describe(rejected,
+		notAvailable("the quota for %s allows %d bytes and its queues hold about %d, so sends are rejected until messages are deleted; "+
+			"an administrator can raise it with sqsd quota set")),
+	ReasonQueueQuota: describe(rejected,
+		notAvailable("the quota for %s allows %d queues and topics, so none can be created until some are deleted; "+
+			"an administrator can raise it with sqsd quota set")),
 	ReasonLowDiskSpace: describe(rejected,
 		notAvailable("node %d is low on disk space, so sends are rejected until messages are deleted; receives and deletes still work"),
 		notAvailable("the disk of node %d is nearly full, so no messages are taken until some are deleted; receiving and deleting work")),

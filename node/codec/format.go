@@ -191,6 +191,8 @@ const (
 	FormatSpentTokens = Format8
 	// FormatTaskScanCost counts the long scans of a move task towards an entry's budget.
 	FormatTaskScanCost = Format8
+	// FormatQuotas adds quotas to the user database, and lets a leader admit sends by the sizes of other shards' queues.
+	FormatQuotas = Format8
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

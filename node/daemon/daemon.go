@@ -18,6 +18,8 @@ import (
 	"sqsd/node/internal/survey"
 	"sqsd/node/membership"
 	"sqsd/node/peers"
+	"sqsd/node/queue"
+	"sqsd/node/quota"
 	"sqsd/node/recovery"
 	"sqsd/node/settings"
 	"sqsd/node/task"
@@ -87,6 +89,7 @@ type Daemon struct {
 	Host     *host.Host
 	Fitness  *fitness.Monitor
 	Gather   *gather.Gatherer
+	Meter    *quota.Meter
 	Members  *membership.Reconciler
 	Recovery *recovery.Coordinator
 
@@ -161,7 +164,8 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	if replica.Join {
 		replica.Peers = m.Peers.IDs()
 	}
-	replica.OnUsers, replica.OnDiverged, replica.OnBlocksSnapshot = users.Update, d.diverged.Notify, d.blocked.Notify
+	replica.OnDiverged, replica.OnBlocksSnapshot = d.diverged.Notify, d.blocked.Notify
+	d.openMeter(&replica)
 	replica.KnownNodes, replica.ExpectedNodes = func() []node.NodeID { return d.Peers.Known().IDs() }, d.expectedNodes
 	if err := d.openSettings(&replica); err != nil {
 		return err
@@ -202,6 +206,19 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	return nil
 }
 
+// openMeter connects the meter to the replicas, and them to the user database, which has the quotas.
+func (d *Daemon) openMeter(replica *node.Config) {
+	d.Meter = quota.NewMeter(d.rt, quota.Source{
+		Users:   d.users.Latest,
+		Reports: func(ctx context.Context, known []uint64) []quota.Report { return d.Gather.Sizes(ctx, known) },
+	})
+	replica.Meter = d.Meter
+	replica.OnUsers = func(u queue.Users) {
+		d.users.Update(u)
+		d.Meter.UsersChanged()
+	}
+}
+
 // uptime returns the time since Open succeeded, or 0. Before that the node has had no contact with its peers.
 func (d *Daemon) uptime() time.Duration {
 	if opened := d.openedAt.Load(); opened != nil {
@@ -218,7 +235,7 @@ type userShards struct {
 
 // Run starts the background tasks, which end with ctx. The event loops must be running.
 func (d *Daemon) Run(ctx context.Context) {
-	tasks := []func(context.Context){d.Members.RunController, d.users.Repair, d.watchFiles}
+	tasks := []func(context.Context){d.Members.RunController, d.users.Repair, d.watchFiles, d.Meter.Run}
 	if d.cfg.Address != "" {
 		tasks = append(tasks, d.Members.Watch, d.Members.Gossip, d.rejoinIfDiskFull, d.rebuildDiverged, d.discover)
 		tasks = append(tasks, d.awaitCatchUp, d.makeRoomForSnapshots, func(ctx context.Context) { d.Fitness.Run(ctx, d.rt) })

@@ -73,6 +73,8 @@ func (s *Gatherer) Serve(ctx context.Context, target string, body io.Reader, w R
 		return blockedNames.serve(s, body, w)
 	case topics.path:
 		return topics.serve(s, body, w)
+	case sizes.path:
+		return sizes.serve(s, body, w)
 	case barrierPath:
 		return s.serveBarrier(ctx, query, body, w)
 	}
@@ -116,6 +118,8 @@ type arguments struct {
 	Shards  []node.ShardID
 	Leading bool // respond only for shards that the node leads
 	Lineage bool // add the lineage to totals; releases up to 0.5.0 ignore it
+	// Known has the digests of the catalogs that a query about sizes may omit.
+	Known []uint64
 	// The remaining fields apply to queries about queues: a limit, a filter by name, and whether to find the oldest messages.
 	Most  int
 	Names []string

@@ -14,6 +14,7 @@ import (
 	"sqsd/node/controller"
 	"sqsd/node/host"
 	"sqsd/node/queue"
+	"sqsd/node/quota"
 	"sqsd/node/task"
 	"sqsd/node/topology"
 	"sqsd/wire"
@@ -35,6 +36,13 @@ var (
 	moveTasks = query[tasks]{"/tasks", func(h *host.Host, shards []node.ShardID, _ *arguments) ([]tasks, error) { return h.MoveTasks(shards) }}
 	topics    = query[[]queue.TopicStatus]{"/topics", func(h *host.Host, shards []node.ShardID, _ *arguments) ([][]queue.TopicStatus, error) {
 		return h.Topics(shards)
+	}}
+	sizes = query[quota.Report]{"/sizes", func(h *host.Host, shards []node.ShardID, a *arguments) ([]quota.Report, error) {
+		all, err := host.Inspect(h, shards, (*node.Replica).Sizes)
+		for i := range all {
+			all[i].OmitKnown(a.Known)
+		}
+		return all, err
 	}}
 	blockedNames = query[nameTimes]{"/blocked", func(h *host.Host, shards []node.ShardID, _ *arguments) ([]nameTimes, error) {
 		return host.Inspect(h, shards, (*node.Replica).BlockedNames)
@@ -173,6 +181,15 @@ func (s *Gatherer) QueueNames(ctx context.Context) map[node.ShardID][]string {
 		}
 	}
 	return names
+}
+
+// Sizes implements quota.Source.
+func (s *Gatherer) Sizes(ctx context.Context, known []uint64) (all []quota.Report) {
+	results, _ := sizes.ask(ctx, s, arguments{Known: known}, anyMember)
+	for _, a := range results {
+		all = append(all, a.Is)
+	}
+	return all
 }
 
 // Oldest returns the send time of the oldest message in each named queue, or 0 for an empty queue.

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"iter"
 	"cmp"
 	"slices"
 	"strings"
@@ -183,6 +184,24 @@ func (m *Machine) Copies(publish *wire.PublishRequest, size int) (copies, bytes 
 		}
 	}
 	return copies, bytes
+}
+
+// Targets returns the queues that may store a topic's copies: those of its subscriptions, and their dead-letter queues.
+func (m *Machine) Targets(topic string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		t, ok := m.topics.Get(topic)
+		if !ok {
+			return
+		}
+		for _, s := range t.subscriptions {
+			if !yield(s.queue) {
+				return
+			}
+			if s.deadLetterQueue != "" && !yield(s.deadLetterQueue) {
+				return
+			}
+		}
+	}
 }
 
 // FullOutbox reports whether a topic delivers through an outbox that holds at least limit deliveries, and returns that outbox's shard.

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"iter"
 	"slices"
 	"sort"
 
@@ -199,13 +200,36 @@ func (q *queue) enteredBytes() uint64 {
 	return bytes + (stored-counted)*(q.SentBytes/max(q.Sent, 1))
 }
 
-// Size returns the bytes of a queue's messages and its [wire.SizeLimitOf]. Both are zero if there is no such queue.
-func (m *Machine) Size(queueName string) (bytes uint64, limit string) {
-	q, ok := m.names.Get(queueName)
-	if !ok {
-		return 0, ""
+// Size is what a leader needs to know about a queue or topic to admit new messages.
+type Size struct {
+	Key             string // see wire.Resource.Key
+	Bytes           uint64
+	Limit           string // see wire.SizeLimitOf
+	DeadLetterQueue string
+}
+
+func (q *queue) size() Size { return Size{q.name, q.bytes(), q.sizeLimit(), q.redrive.target} }
+
+// SizeOf returns the size of a queue or topic.
+func (m *Machine) SizeOf(r wire.Resource) (_ Size, exists bool) {
+	q, exists := m.find(r)
+	if !exists {
+		return Size{}, false
 	}
-	return q.bytes(), q.sizeLimit()
+	return q.size(), true
+}
+
+// Sizes returns the sizes of all queues and topics. It does not read the store.
+func (m *Machine) Sizes() iter.Seq[Size] {
+	return func(yield func(Size) bool) { m.scanAll(func(q *queue) bool { return yield(q.size()) }) }
+}
+
+// Size returns the bytes of a queue's messages and its [wire.SizeLimitOf]. Both are zero if there is no such queue.
+//
+// Deprecated: Use [Machine.SizeOf].
+func (m *Machine) Size(queueName string) (bytes uint64, limit string) {
+	size, _ := m.SizeOf(wire.Queue(queueName))
+	return size.Bytes, size.Limit
 }
 
 func (q *queue) sizeLimit() string { return wire.SizeLimitOf(q.attributes, q.tags) }

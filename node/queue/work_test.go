@@ -378,14 +378,15 @@ func queryRows(s *workShard) {
 		arguments []any
 	}{
 		{"Err Format Now Checksum Barrier Namespace Epoch AwaitsImport Reprieve NextDue NextUrgent FirstExpiry TakeExpired", nil},
-		{"Total MoveTasks BlockedNames FanOut DroppedAt Backlogs Transfers TransferTargets", nil},
+		{"Total MoveTasks BlockedNames FanOut DroppedAt Backlogs Transfers TransferTargets Sizes", nil},
 		{"Redirect SettledShards QueuesToMigrate SplitDone BytesToMigrate Copying CanFreeze", nil},
 		{"Lookup Size Oldest CountEmptyReceive AllowName CopyLag", []any{s.q.Name}},
 		{"Visible NextVisible WaitSeconds VisibilitySeconds MessageSizes", []any{id}},
 		{"Place Deliverable NeedsImport OriginalResponse", []any{s.sending(10, s.plain)}},
 		{"AcknowledgeRetry", []any{wire.Attempt{Number: 2}}},
 		{"IsRetry", []any{s.attempt("deleted")}},
-		{"Policy", []any{s.q.Resource()}},
+		{"Policy SizeOf", []any{s.q.Resource()}},
+		{"Targets", []any{s.topic.Name}},
 		{"Statuses", []any{"", func(Status) bool { return false }}},
 		{"TopicStatuses", []any{"", 10}},
 		{"Copies FanOutBytes", []any{s.publishing(), 100}},
