@@ -355,12 +355,6 @@ func (a *availability) checkElections() {
 	}
 }
 
-// isAtLimit reports whether a send was rejected for a size limit that its queue had reached.
-func (a *availability) isAtLimit(op *operation) bool {
-	return saysSizeLimit.matches(op.unavailable) &&
-		a.world.seen.Sizes.WasAtLimit(op.Request.Resource().Key(), time.Duration(op.Call))
-}
-
 // isTopicLimit reports whether a request for a topic failed for a reason that the manual gives, and that applied.
 func (a *availability) isTopicLimit(op *operation) bool {
 	w := a.world

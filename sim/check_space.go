@@ -82,12 +82,18 @@ func checkSends(w *World) {
 		}
 		resource := e.Op.Request.Resource()
 		least, most := w.seen.Sizes.Range(resource.Key(), e.Since())
-		isSmall := func(bytes int) bool { return resource.Kind == wire.QueueKind && bytes < w.plan.cluster.smallQueue }
+		for _, name := range w.seen.Sizes.DeadLetterQueues(resource.Key(), e.Since()) {
+			_, deadLetters := w.seen.Sizes.Range(name, w.measuredSince(e.Since()))
+			most += deadLetters
+		}
+		// A topic is small if its subscribers are, which only the trial of teams checks.
+		isTopic, small := resource.Kind == wire.TopicKind, w.plan.cluster.smallQueue
 		switch err := e.Result.Err; {
 		case e.Result.At.Proposer != 0 && (err == nil || err.Code == wire.QueueDoesNotExist && !e.Result.At.Read): // either fills the log
-			checkAcceptedSend(w, e.Op, e.Result, isSmall(least))
+			isUpgraded := w.seen.Formats.UpgradedAt[e.Result.At.Shard] <= w.Now()
+			checkAcceptedSend(w, e.Op, e.Result, least < small && (!isTopic || isUpgraded))
 		case saysLowSpace.matches(err):
-			checkRejectedSend(w, e.Op, most, isSmall(most))
+			checkRejectedSend(w, e.Op, most, most < small && !isTopic)
 		}
 	})
 }
@@ -96,8 +102,12 @@ func checkSends(w *World) {
 // an older format.
 func checkRejectedSend(w *World, op *model.Operation, bytes int, isSmall bool) {
 	since := time.Duration(op.Call) - w.plan.failover() - w.noticeTime()
+	lowSince := since
+	if w.dependsOnOtherQueues(op.Request, since) {
+		lowSince -= measurementLag
+	}
 	wasFull := func(f *cause) bool { return f.what == fullDiskCause && f.overlaps(since, w.Now()) }
-	if !slices.ContainsFunc(w.processes, func(p *process) bool { return p.disk.LowUntil > max(since, 0) || !p.hadSpace(since) }) &&
+	if !slices.ContainsFunc(w.processes, func(p *process) bool { return p.disk.LowUntil > max(lowSince, 0) || !p.hadSpace(lowSince) }) &&
 		w.faults.longestFreeze == 0 {
 		w.findings.Tolerable(model.Live, op.Request.Resource().Key(),
 			"operation %d was rejected for lack of space, although all disks had space",

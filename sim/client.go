@@ -63,6 +63,7 @@ type client struct {
 	attempts      map[string]string
 	lastPeek      *operation // a recent peek that returned messages
 	readsCounters bool       // the client only reads counters
+	judgesLimits  bool       // its trial decides which of its requests a limit must reject
 	latest        *operation // the latest completed operation, or nil
 	otherForms    int        // percent of single-message requests converted by otherForm
 }

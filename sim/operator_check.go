@@ -11,9 +11,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/controller"
 	"sqsd/node/membership"
-	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
-	"sqsd/wire"
 )
 
 // The postconditions of the commands that change nodes, as docs/cluster.md states them. The other commands have theirs in their own
@@ -182,19 +180,7 @@ func mustSucceed(at *process, name string, run adminCommand) {
 	}
 }
 
-// rewriteUsers stores the next version of the user database.
-func rewriteUsers(ctx context.Context, at *process) error {
-	behind, err := at.users.Change(ctx, func(now queue.Users) (queue.Users, *wire.Error) {
-		return queue.Users{Version: now.Version + 1, Document: "the last key"}, nil
-	})
-	switch {
-	case err != nil:
-		return err
-	case len(behind) > 0:
-		return fmt.Errorf("shards %v are behind", behind)
-	}
-	return nil
-}
+func rewriteUsers(ctx context.Context, at *process) error { return storeUsers(ctx, at, "the last key") }
 
 // listMembers fails unless a node describes each member as the simulator knows it.
 func listMembers(_ context.Context, at *process) error {

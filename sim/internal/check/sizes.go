@@ -25,6 +25,8 @@ type sizeAt struct {
 	bytes int
 	full  bool // it is at its limit
 	shard int  // the shard that reported it
+
+	deadLetterQueue string
 }
 
 func checkSizes(env *env) *Sizes {
@@ -66,8 +68,9 @@ func (s *Sizes) follow(e event.Progress) {
 		if i >= 0 {
 			limit, _ := wire.SizeLimit(queues[i].SizeLimit, uint64(s.env.MaxQueueBytes))
 			now.bytes, now.full = int(queues[i].Bytes), limit > 0 && queues[i].Bytes >= limit
+			now.deadLetterQueue = queues[i].DeadLetterQueue
 		}
-		if (i >= 0 || last.shard == shard) && (now.bytes != last.bytes || now.full != last.full || shard != last.shard) {
+		if last.from = now.from; (i >= 0 || last.shard == shard) && now != last {
 			s.history[name] = append(s.history[name], now)
 		}
 	}
@@ -96,4 +99,14 @@ func (s *Sizes) Range(queue string, since time.Duration) (least, most int) {
 // WasAtLimit reports whether a leader may have seen a queue at its size limit since an instant.
 func (s *Sizes) WasAtLimit(queue string, since time.Duration) bool {
 	return slices.ContainsFunc(s.since(queue, since), func(size sizeAt) bool { return size.full })
+}
+
+// DeadLetterQueues returns the dead-letter queues that a leader may have seen a queue use since an instant.
+func (s *Sizes) DeadLetterQueues(queue string, since time.Duration) (names []string) {
+	for _, size := range s.since(queue, since) {
+		if size.deadLetterQueue != "" && !slices.Contains(names, size.deadLetterQueue) {
+			names = append(names, size.deadLetterQueue)
+		}
+	}
+	return names
 }

@@ -103,7 +103,8 @@ func (c *client) finish(o *call, r node.Result) {
 	c.printf("response %d: %s", o.ID, text)
 	c.Trace.Hash(engine.KindResponse, uint64(c.now), xxhash.Sum64String(text))
 	isRejected := r.Err != nil && r.Err.Code == wire.ServiceUnavailable
-	if isRejected && r.Err.Reason() != wire.ReasonQueueSizeLimit {
+	isAtLimit := r.Err.Reason() == wire.ReasonQueueSizeLimit || r.Err.Reason() == wire.ReasonDeadLetterLimit
+	if isRejected && !isAtLimit {
 		o.violate(model.Live, "%s failed with %q", o.Request.Action(), r.Err.Text)
 	}
 	c.open = slices.DeleteFunc(c.open, func(other *call) bool { return other == o })

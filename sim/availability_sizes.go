@@ -1,0 +1,51 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/wire"
+)
+
+// A send depends on the size of its queue and of that queue's dead-letter queue, and a Publish on those of its subscribers. A leader knows
+// the queues of other shards from a measurement, which lags.
+
+// isAtLimit reports whether a request was rejected for a size that was reached.
+func (a *availability) isAtLimit(op *operation) bool {
+	w, key, call := a.world, op.Request.Resource().Key(), time.Duration(op.Call)
+	switch err := op.unavailable; {
+	case op.client.judgesLimits:
+		return namesSharedLimit(err)
+	case saysSizeLimit.matches(err):
+		return w.seen.Sizes.WasAtLimit(key, call)
+	case saysDeadLetterLimit.matches(err):
+		wasFull := func(name string) bool { return w.seen.Sizes.WasAtLimit(name, w.measuredSince(call)) }
+		return slices.ContainsFunc(w.seen.Sizes.DeadLetterQueues(key, call), wasFull)
+	case saysLowSpace.matches(err):
+		wasLow := func(f *cause) bool {
+			return f.kind() == lowSpace && f.overlaps(w.measuredSince(call)-w.noticeTime(), w.Now())
+		}
+		return w.dependsOnOtherQueues(op.Request, call) && slices.ContainsFunc(w.causes.all, wasLow)
+	}
+	return false
+}
+
+// namesSharedLimit reports whether an error names a limit that several queues reach together.
+func namesSharedLimit(err *wire.Error) bool {
+	return saysQuota.matches(err) || saysDeadLetterLimit.matches(err) || saysLowSpace.matches(err)
+}
+
+func (w *World) dependsOnOtherQueues(req wire.Request, since time.Duration) bool {
+	_, publishes := req.(*wire.PublishRequest)
+	return publishes || len(w.seen.Sizes.DeadLetterQueues(req.Resource().Key(), since)) > 0
+}
+
+// measuredSince returns the earliest instant whose sizes may decide a request. A node measures its own replicas, and after a fault those
+// may lag for as long as they take to catch up.
+func (w *World) measuredSince(call time.Duration) time.Duration {
+	since := call - measurementLag
+	if slices.ContainsFunc(w.causes.all, func(f *cause) bool { return f.overlaps(since-time.Minute, w.Now()) }) {
+		return 0
+	}
+	return since
+}
