@@ -1,6 +1,8 @@
 package suite
 
 import (
+	"strings"
+
 	"sqsd/cmd/sqsbench/internal/client"
 	"sqsd/cmd/sqsbench/internal/load"
 )
@@ -33,6 +35,11 @@ func productionRows(nodes int, base load.Config) (rows []row) {
 	add("Query, loop, 63 clients", workload(query, "loop", 63, 1))
 	add("Query, loop of batches of ten, 15 clients", workload(query, "loop", 15, 10))
 	if nodes > 1 {
+		for _, r := range rows[:2] {
+			shared, alone := r.this, r.this
+			shared.teams, alone.name = true, "one team"
+			rows = append(rows, unpublished(compare(nodes, strings.Replace(r.label, "production", "among 100 teams", 1), shared, alone)))
+		}
 		base.Body = 250_000
 		add("250 KB, SendMessage, 15 clients", workload(base, "send", 15, 1))
 	}

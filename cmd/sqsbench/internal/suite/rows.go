@@ -44,6 +44,7 @@ type side struct {
 	zones     bool   // the nodes reach each other through a relay
 	tls       bool   // clients use HTTPS, and nodes mutual TLS
 	encrypted bool   // messages are encrypted at rest
+	teams     bool   // the cluster also has the quotas, users and queues of [servers.addTeams]
 	atLeader  bool   // all clients connect to the leader of the queue's shard
 }
 

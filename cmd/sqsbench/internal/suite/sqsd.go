@@ -55,7 +55,13 @@ func (s *servers) startSqsd(program string, n *harness.Cluster, which side) erro
 			return err
 		}
 	}
-	return nil
+	if !which.teams {
+		return nil
+	}
+	if err := s.await(context.Background()); err != nil {
+		return err
+	}
+	return s.addTeams(program, n.Dirs[0])
 }
 
 func newEncryptionKey() string {

@@ -64,7 +64,7 @@ func (p *Plan) baselines(r row) (sides []side) {
 	}
 	if p.Against != "" {
 		other := r.this
-		other.name, other.program = p.Against, p.Against
+		other.name, other.program, other.teams = p.Against, p.Against, false // older builds have no quotas
 		sides = append(sides, other)
 	}
 	return sides
