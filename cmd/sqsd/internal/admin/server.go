@@ -188,6 +188,7 @@ func (o *Server) Open(n Node) {
 	o.registry.MustRegister(&nodeCollector{n}, shardCollector{n.Host}, flowCollector{n.Flow})
 	o.shared.Handle("GET /metrics", promhttp.HandlerFor(o.registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
 	queues := prometheus.NewRegistry()
+	queues.MustRegister(quotaCollector{n.Meter})
 	queues.MustRegister(queueCollector{n.Host, n.MaxQueues, n.Now}, topicCollector{n.Host, n.MaxQueues})
 	queues.MustRegister(n.Clients.Table) // like queue names, user names stay off the SQS endpoint
 	o.scrape.Handle("GET /metrics", limitListing(promhttp.HandlerFor(prometheus.Gatherers{o.registry, queues}, promhttp.HandlerOpts{})))
@@ -202,6 +203,7 @@ func (o *Server) Open(n Node) {
 	all.Handle("GET /access", n.trusted(jsonHandler(n.explain)))
 	all.Handle("GET /debug/pprof/", n.trusted(profiles()))
 	all.Handle("GET /trace", n.trusted(http.HandlerFunc(o.trace)))
+	all.Handle("GET /quotas", limitListing(jsonHandler(n.listQuotas)))
 	all.Handle("GET /users", n.trusted(jsonHandler(n.listUsers)))
 	all.Handle("POST /users", n.trusted(jsonHandler(n.changeUsers)))
 	all.Handle("GET /users/secrets", ownerOnly(jsonHandler(n.exportUsers)))

@@ -47,6 +47,7 @@ type Status struct {
 	InBackoff   int    `json:"inBackoff,omitzero"` // a part of InFlight
 	Delayed     int    `json:"delayed"`
 	Topics      int    `json:"topics,omitzero"`
+	Quotas      int    `json:"quotas,omitzero"`
 	// Backlogs lists the shards whose topics have messages that have not reached their queues yet.
 	Backlogs []Backlog `json:"deliveryBacklogs,omitempty"`
 	// Namespaces lists the accounts and regions that shards in format 4 use. There are several only during a change.
@@ -143,6 +144,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	}
 	now = Status{Node: o.node.ID, Shards: len(own), Health: survey.Verdict(), Namespaces: host.Namespaces(totals), All: totals}
 	now.InitialShards, now.TargetShards = o.node.Host.InitialShards(), standing.TargetShards
+	now.Quotas = len(o.node.Meter.Totals())
 	if standing.Removed == len(own) {
 		now.Removed = standing.Removed
 	}

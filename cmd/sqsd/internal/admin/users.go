@@ -9,12 +9,14 @@ import (
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/node"
+	"sqsd/node/quota"
 	"sqsd/wire"
 )
 
 // Users is the response body of the /users routes.
 type Users struct {
 	All    []*users.User `json:"users,omitempty"`
+	Quotas []quota.Quota `json:"quotas,omitempty"`
 	NewKey *users.Key    `json:"made,omitempty"` // a key that was just created; no other response has its secret
 	User   string        `json:"user,omitempty"` // the owner of NewKey
 	// StaleShards lists unreachable shards, which may still have the previous users. Open is true if authentication is off on this node.
@@ -28,7 +30,7 @@ func (n *Node) listUsers(r *http.Request) (Users, error) {
 	if err != nil {
 		return Users{}, wire.Errorf(wire.InternalFailure, "%v", err)
 	}
-	return Users{All: all.Users, StaleShards: behind, Open: n.Unsigned()}, nil
+	return Users{All: all.Users, Quotas: all.Quotas, StaleShards: behind, Open: n.Unsigned()}, nil
 }
 
 // exportUsers lists the users that this node knows, including their secret keys.
@@ -38,7 +40,7 @@ func (n *Node) exportUsers(r *http.Request) (Users, error) {
 	if err != nil {
 		return Users{}, wire.Errorf(wire.InternalFailure, "%v", err)
 	}
-	return Users{All: all.Users, StaleShards: behind, Open: n.Unsigned()}, nil
+	return Users{All: all.Users, Quotas: all.Quotas, StaleShards: behind, Open: n.Unsigned()}, nil
 }
 
 // maxChangeBytes limits the body of POST /users, which may import all users at once.

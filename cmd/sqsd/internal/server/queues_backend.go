@@ -103,10 +103,11 @@ func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) e
 	default:
 		req, _ = d.SubscribeRequest(f.file.Account) // the file is validated
 	}
-	if _, err := f.do(ctx, req); !hasCode(err, wire.QueueNameExists) { // otherwise another node has created it, and added its grants
-		return err
+	_, err := f.do(ctx, req, wire.ReasonQueueQuota) // the rest of the file must not wait for one prefix
+	if hasCode(err, wire.QueueNameExists) {         // another node has created it, and added its grants
+		return nil
 	}
-	return nil
+	return err
 }
 
 // creation returns the request that creates a queue. The settings that the cluster's format lacks are left for setPostponedTags, so that
@@ -116,7 +117,8 @@ func (f *queueFileLoader) creation(ctx context.Context, d *queuefile.Definition)
 	for queue.OlderMisapplies(&wire.TagQueueRequest{Tags: req.Tags}) {
 		tags, lacking := req.Tags, queue.MinFormat(&wire.TagQueueRequest{Tags: req.Tags})
 		if f.lacking == 0 || lacking < f.lacking { // each rejection takes a second
-			if _, err := f.do(ctx, req, wire.ReasonNeedsUpgrade); !hasCode(err, wire.ServiceUnavailable) {
+			_, err := f.do(ctx, req, wire.ReasonNeedsUpgrade, wire.ReasonQueueQuota)
+			if rejected, _ := errors.AsType[*wire.Error](err); rejected.Reason() != wire.ReasonNeedsUpgrade {
 				break
 			}
 			f.lacking = lacking

@@ -82,10 +82,10 @@ func New(cfg Config) *Console {
 		mux.Handle("/console/timelines", c.serve(ReadOnly, showTimelines))
 		return c
 	}
-	for path, render := range map[string]func(*visit) page{"cluster": showCluster, "recovery": showRecovery} {
+	for path, render := range map[string]func(*visit) page{"cluster": showCluster, "recovery": showRecovery, "quotas": showQuotas} {
 		mux.Handle("/console/"+path, c.serve(ReadOnly, render))
 	}
-	for path, render := range map[string]func(*visit) page{"leave": leave, "drain": drain, "users": showUsers} {
+	for path, render := range map[string]func(*visit) page{"leave": leave, "drain": drain, "users": showUsers, "quota": changeQuota} {
 		mux.Handle("/console/"+path, c.serve(Admin, render))
 	}
 	return c

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/node"
 	"sqsd/wire"
@@ -99,6 +100,7 @@ type view struct {
 	Caller         caller
 	Trouble        []doctor.Finding // urgent findings
 	Later          []doctor.Finding // other findings, which the overview shows
+	Quotas         []admin.Quota    // those of the findings
 	Data           any
 }
 
@@ -113,7 +115,9 @@ func (c *Console) write(w http.ResponseWriter, v *visit, p page) {
 		}
 	}
 	if v.caller.Rights >= ReadOnly && c.cfg.Test == nil {
-		found := slices.DeleteFunc(v.findings(p.queues), func(f doctor.Finding) bool { return slices.Contains(p.covers, f.Problem) })
+		quotas := v.tightQuotas()
+		shown.Quotas = quotas[:min(len(quotas), maxQuotaLinks)]
+		found := slices.DeleteFunc(v.findings(p.queues, quotas), func(f doctor.Finding) bool { return slices.Contains(p.covers, f.Problem) })
 		if shown.Trouble = doctor.Urgent(found); p.warns {
 			shown.Later = slices.DeleteFunc(slices.Clone(found), func(f doctor.Finding) bool { return f.Urgent })
 		}

@@ -264,6 +264,8 @@ var checks = slices.Concat([]check{
 		queues(func(_ *Facts, q *admin.Queue) string { return q.PolicyFault })},
 	{"a topic's access policy does not work as written", policyAdvice, false,
 		topics(func(t *delivery.Topic) string { return t.PolicyFault })},
+	{"a quota is reached, so its prefix rejects sends or new queues", quotaAdvice, true, quotas((*admin.Quota).IsReached)},
+	{"a quota is nearly reached", quotaAdvice, false, quotas((*admin.Quota).IsNear)},
 	{"a queue rejects sends because it has reached its size limit", sizeLimitAdvice, true,
 		limitedQueues((*admin.Queue).IsFull, "so the queues whose dead letters it takes reject sends too")},
 	{"a queue is near its size limit, at which it will reject sends", sizeLimitAdvice, false,

@@ -16,6 +16,7 @@ import (
 	"sqsd/node/health"
 	"sqsd/node/peers"
 	"sqsd/node/queue"
+	"sqsd/node/quota"
 )
 
 var (
@@ -163,6 +164,12 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 			r.PolicyFaults = "shop: policy x"
 		},
 		"a queue's access policy does not work as written": func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.PolicyFault = "x" },
+		"a quota is reached, so its prefix rejects sends or new queues": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.QuotaList = []admin.Quota{{Quota: quota.Quota{Prefix: "jo", MaxBytes: 100, MaxQueues: 1}, Queues: 1}}
+		},
+		"a quota is nearly reached": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.QuotaList = []admin.Quota{{Quota: quota.Quota{Prefix: "jo", MaxBytes: 100}, Bytes: 80}}
+		},
 		"a queue rejects sends because it has reached its size limit": func(_ *Facts, _ *admin.Report, q *admin.Queue) {
 			q.Bytes, q.MaxBytes = 2, 2
 		},

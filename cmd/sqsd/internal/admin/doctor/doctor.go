@@ -15,6 +15,7 @@ type Facts struct {
 	QueueList []admin.Queue // if empty, only nodes and shards are checked
 	Sizes     []admin.Queue // results of [admin.SizeOf], for the checks of sizes if QueueList is empty
 	TopicList []delivery.Topic
+	QuotaList []admin.Quota
 	Idle      map[string]bool // queues with a backlog and no receives while they were observed
 	HideNames bool            // the reader may not see the queues and topics that the nodes' reports name
 

@@ -14,6 +14,7 @@ import (
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node/iam"
 	"sqsd/node/queue"
+	"sqsd/node/quota"
 )
 
 // Change is an operation on the user database.
@@ -25,13 +26,24 @@ type Change struct {
 	Users    []*User  `json:"users,omitempty"` // with their keys, from another cluster
 	// For is the lifetime of a new key, such as 1h; empty means no expiry. For a rotation it is how long the old key stays valid.
 	For string `json:"for,omitempty"`
+	// Prefix selects a quota. Its limits are as an administrator types them, such as 10GB or off; empty means unchanged.
+	Prefix    string        `json:"prefix,omitempty"`
+	MaxBytes  string        `json:"maxBytes,omitempty"`
+	MaxQueues string        `json:"maxQueues,omitempty"`
+	Quotas    []quota.Quota `json:"quotas,omitempty"` // from another cluster
 
 	made *Key // the key that the change adds
 }
 
 // String is for the audit log.
 func (c *Change) String() string {
-	words := []string{c.Do, c.User, c.Key}
+	words := []string{c.Do, c.User, c.Key, c.Prefix}
+	if c.MaxBytes != "" {
+		words = append(words, "max-bytes="+c.MaxBytes)
+	}
+	if c.MaxQueues != "" {
+		words = append(words, "max-queues="+c.MaxQueues)
+	}
 	if c.made != nil {
 		words = append(words, c.made.ID)
 	}
@@ -54,6 +66,10 @@ var changes = map[string]func(*draft, *Change) error{
 	"CreateKey":   (*draft).createKey,
 	"RotateKey":   (*draft).rotateKey,
 	"RevokeKey":   (*draft).revokeKey,
+
+	"SetQuota":     (*draft).setQuota,
+	"RemoveQuota":  (*draft).removeQuota,
+	"ImportQuotas": (*draft).importQuotas,
 }
 
 // maxDocument limits the size of the user database, because every shard stores it.

@@ -27,7 +27,7 @@ func (r *Registry) Change(ctx context.Context, accessKey string, c *Change) (mad
 	behind, rejected = r.db.Change(ctx, func(before queue.Users) (queue.Users, *wire.Error) {
 		// The holders are at least as new as before. If they are newer, the compare-and-swap fails.
 		if IsReplicatedKey(accessKey) && !(*r.replicated.Load())[accessKey].Admin {
-			return before, wire.Errorf(wire.AccessDenied, "Only admins can change users.")
+			return before, wire.Errorf(wire.AccessDenied, "Only admins can change users and quotas.")
 		}
 		next, err := c.next(before, r.Now())
 		if err != nil {

@@ -10,11 +10,13 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/node/iam"
+	"sqsd/node/quota"
 )
 
 // Document is the user database, sorted by name.
 type Document struct {
-	Users []*User `json:"users"`
+	Users          []*User `json:"users"`
+	quota.Document `json:",inline"`
 }
 
 // User is a replicated user.
@@ -72,7 +74,7 @@ func parse(text string) (d Document, err error) {
 
 // public returns the document without its secrets.
 func (d *Document) public() *Document {
-	all := &Document{Users: []*User{}}
+	all := &Document{Users: []*User{}, Document: d.Document}
 	for _, u := range d.Users {
 		shown := *u
 		shown.Keys = nil

@@ -16,17 +16,21 @@ const formatWait = 3 * time.Second
 
 // CheckSupported rejects a new policy that some node may be unable to parse. That node would deny every request and drop every delivery.
 func (r *Registry) CheckSupported(ctx context.Context, p *iam.Policy) error {
-	if p.Extension() == "" || r.ClusterFormat == nil {
+	if p.Extension() == "" {
 		return nil
 	}
+	return r.awaitFormat(ctx, codec.FormatPolicyExtensions, "the condition "+p.Extension())
+}
+
+// awaitFormat returns an error unless all nodes support the format that a feature needs.
+func (r *Registry) awaitFormat(ctx context.Context, format codec.Format, feature string) error {
 	ctx, cancel := context.WithTimeout(ctx, formatWait)
 	defer cancel()
-	for r.ClusterFormat() < codec.FormatPolicyExtensions {
+	for r.ClusterFormat != nil && r.ClusterFormat() < format {
 		select {
 		case <-time.After(formatWait / 100):
 		case <-ctx.Done():
-			return fmt.Errorf("the condition %s needs data format %d: upgrade all nodes, and remove any --max-format",
-				p.Extension(), codec.FormatPolicyExtensions)
+			return fmt.Errorf("%s needs data format %d: upgrade all nodes, and remove any --max-format", feature, format)
 		}
 	}
 	return nil
@@ -46,6 +50,9 @@ func (c *Change) addBuiltInTexts() {
 }
 
 func (r *Registry) checkChangeSupported(ctx context.Context, c *Change) error {
+	if c.addsQuotas() { // an older node would not enforce them, and would drop them with its next change
+		return r.awaitFormat(ctx, codec.FormatQuotas, "a quota")
+	}
 	all := slices.Clone(c.Policies)
 	for _, u := range c.Users {
 		all = append(all, u.Policies...)

@@ -40,7 +40,7 @@ func (s *session) doctor() *cobra.Command {
 			}
 			if f.Err == nil {
 				// Release 0.2.0 lists no queues while shards are unreachable, which is a finding of its own.
-				if err := errors.Join(s.lookIntoQueues(cmd, f), s.listAllTopics(cmd, f)); len(f.Unknown) == 0 {
+				if err := errors.Join(s.lookIntoQueues(cmd, f), s.listAllTopics(cmd, f), s.listAllQuotas(cmd, f)); len(f.Unknown) == 0 {
 					f.Err = err
 				}
 			}
@@ -143,6 +143,16 @@ func (s *session) listAllTopics(cmd *cobra.Command, f *doctor.Facts) error {
 		return nil
 	}
 	return s.admin.GetJSON(cmd.Context(), "/topics?partial=true", &f.TopicList)
+}
+
+func (s *session) listAllQuotas(cmd *cobra.Command, f *doctor.Facts) error {
+	if f.Quotas == 0 {
+		return nil
+	}
+	var now admin.Quotas
+	err := s.admin.GetJSON(cmd.Context(), "/quotas", &now)
+	f.QuotaList = now.All
+	return err
 }
 
 // report prints what a command has checked, and then its findings, which determine the exit code.

@@ -153,9 +153,9 @@ const (
 
 func (s *session) exportUsers() *cobra.Command {
 	return interruptible(&cobra.Command{
-		Use: "export FILE", Short: "Export all users and their access keys, which backups do not include", Args: cobra.ExactArgs(1),
-		Long: `Writes all users with their policies and access keys to a file for sqsd user import. The file contains secret keys:
-anyone who can read it can act as these users. The command also works on a node whose cluster has lost quorum.
+		Use: "export FILE", Short: "Export the users, their access keys and the quotas, which backups do not include", Args: cobra.ExactArgs(1),
+		Long: `Writes all users with their policies and access keys, and the quotas, to a file for sqsd user import. The file contains
+secret keys: anyone who can read it can act as these users. The command also works on a node whose cluster has lost quorum.
 
 ` + outputHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -166,7 +166,7 @@ anyone who can read it can act as these users. The command also works on a node 
 					return err
 				}
 				saved := userFile{Warning: "this file contains secret keys: anyone who can read it can act as these users"}
-				saved.All = now.All
+				saved.All, saved.Quotas = now.All, now.Quotas
 				return json.MarshalWrite(w, saved, jsontext.Multiline(true))
 			})
 			if err != nil {

@@ -1,6 +1,7 @@
 package admincmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -20,7 +21,8 @@ func (s *session) importUsers() *cobra.Command {
 	var dryRun bool
 	cmd := interruptible(&cobra.Command{
 		Use: "import FILE", Short: "Import users and their access keys from a file written by sqsd user export", Args: cobra.ExactArgs(1),
-		Long: "Adds the users in a file written by sqsd user export. Existing users are not changed, and nothing is deleted.\n\n" + inputHelp,
+		Long: "Adds the users and quotas in a file written by sqsd user export. Existing ones are not changed, and nothing is deleted.\n\n" +
+			inputHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var saved userFile
 			name := inputName(args[0])
@@ -30,7 +32,7 @@ func (s *session) importUsers() *cobra.Command {
 			for _, field := range saved.ignored {
 				cmdkit.Warn(cmd, fmt.Sprintf("%s: ignoring the unknown field %q", name, field))
 			}
-			if err := users.CheckImport(saved.All); err != nil {
+			if err := cmp.Or(users.CheckImport(saved.All), users.CheckQuotas(saved.Quotas)); err != nil {
 				return err
 			}
 			var now admin.Users
@@ -38,12 +40,17 @@ func (s *session) importUsers() *cobra.Command {
 				return err
 			}
 			if dryRun {
+				printQuotaPlan(cmd.OutOrStdout(), saved.Quotas, now.Quotas)
 				printUserPlan(cmd.OutOrStdout(), saved.All, now.All)
 				fmt.Fprintln(cmd.ErrOrStderr(), "Dry run: nothing was changed.")
 				return nil
 			}
-			printUserPlan(cmd.ErrOrStderr(), saved.All, now.All) // scripts may parse standard output
+			printQuotaPlan(cmd.ErrOrStderr(), saved.Quotas, now.Quotas) // scripts may parse standard output
+			printUserPlan(cmd.ErrOrStderr(), saved.All, now.All)
 			if err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All}); err != nil {
+				return err
+			}
+			if err := s.importQuotas(cmd, saved.Quotas); err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "the cluster now has the %s from %s\n", plural.Count(len(saved.All), "user"), name)

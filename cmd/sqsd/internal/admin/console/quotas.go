@@ -1,0 +1,78 @@
+package console
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/node"
+	"sqsd/wire"
+	"sqsd/wire/httpapi"
+)
+
+// quotasPage lists the quotas, and lets an administrator change them.
+type quotasPage struct {
+	Quotas []admin.Quota
+	Form   users.Change // a change that was rejected
+}
+
+func showQuotas(v *visit) page {
+	all := v.visibleQuotas(admin.QuotasOf(v.cfg.Meter.Measure(v.Context())))
+	return page{template: "quotas", title: "Quotas", data: &quotasPage{Quotas: all}}
+}
+
+// changeQuota applies the change that a form requests.
+func changeQuota(v *visit) page {
+	if v.Method != http.MethodPost {
+		return page{next: "quotas"}
+	}
+	c := users.Change{
+		Do: "SetQuota", Prefix: v.PostFormValue("prefix"), MaxBytes: v.PostFormValue("max-bytes"), MaxQueues: v.PostFormValue("max-queues"),
+	}
+	if v.PostFormValue("do") == "remove" {
+		c.Do = "RemoveQuota"
+	}
+	_, behind, err := v.cfg.Users.Change(v.Context(), v.caller.Identity, &c)
+	v.cfg.Audit.Request(v.Request, &httpapi.Observed{Caller: v.caller.Identity, Action: c.String(), Err: err})
+	if err == nil && len(behind) == 0 {
+		return page{next: "quotas?done=saved"}
+	}
+	p := showQuotas(v)
+	if err == nil {
+		p.problem = "Warning: " + users.DescribeStale(behind) + "."
+		return p
+	}
+	p.data.(*quotasPage).Form = c
+	return p.withError(err)
+}
+
+// maxQuotaLinks limits the links to the clients of quotas above a page.
+const maxQuotaLinks = 20
+
+// tightQuotas returns the caller's quotas that are reached or nearly so, as last measured.
+func (v *visit) tightQuotas() []admin.Quota {
+	hasRoom := func(q admin.Quota) bool { return !q.IsNear() && !q.IsReached() }
+	return v.visibleQuotas(slices.DeleteFunc(admin.QuotasOf(v.cfg.Meter.Totals()), hasRoom))
+}
+
+// visibleQuotas returns the quotas that apply to the caller's queues. It hides a largest queue that the caller may not see.
+func (v *visit) visibleQuotas(all []admin.Quota) (visible []admin.Quota) {
+	if len(all) == 0 || !v.cfg.Authorizer.Restricts(&v.caller.Caller) {
+		return all
+	}
+	queues, _ := v.visibleQueues()
+	may := v.rightsFor(wire.Queue(""), "")
+	for _, q := range all {
+		isCovered := func(s node.QueueStatus) bool { return strings.HasPrefix(s.Name, q.Prefix) }
+		if !may("CreateQueue", q.Prefix+"a") && !slices.ContainsFunc(queues, isCovered) {
+			continue
+		}
+		if !slices.ContainsFunc(queues, func(s node.QueueStatus) bool { return s.Name == q.Largest }) {
+			q.Largest, q.LargestBytes = "", 0
+		}
+		visible = append(visible, q)
+	}
+	return visible
+}
