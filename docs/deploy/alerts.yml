@@ -226,6 +226,16 @@ groups:
           summary: "Queue {{ $labels.queue }} is at {{ $value | humanizePercentage }} of the size limit at which it rejects sends"
           runbook: docs/operations.md#alerts
 
+      # Every node reports the quotas. A limit that is not set has no series.
+      - alert: SqsdQuotaNearlyUsed
+        expr: |
+          label_replace(max by (namespace, job, prefix) (sqsd_quota_bytes / sqsd_quota_max_bytes), "resource", "bytes", "", "") >= 0.8
+          or label_replace(max by (namespace, job, prefix) (sqsd_quota_queues / sqsd_quota_max_queues), "resource", "queues", "", "") >= 0.8
+        labels: {severity: warning}
+        annotations:
+          summary: "Prefix {{ $labels.prefix }} uses {{ $value | humanizePercentage }} of its quota of {{ $labels.resource }}"
+          runbook: docs/operations.md#alerts
+
       # increase() would miss dead letters during a leader change, and a new queue's first ones. The last clause waits until the job has
       # been scraped for five minutes.
       - alert: SqsdDeadLetters

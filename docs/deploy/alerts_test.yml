@@ -171,6 +171,23 @@ tests:
         exp_samples:
           - {labels: '{alertname="SqsdQueueNearSizeLimit", queue="near"}', value: 1}
           - {labels: '{alertname="SqsdMessagesExpired", queue="lossy"}', value: 1}
+  # "shop-" nears its quota of bytes, as two nodes report, and "ci-" its quota of queues. Neither has the other limit.
+  - interval: 1m
+    input_series:
+      - {series: 'sqsd_quota_bytes{instance="a", prefix="shop-"}', values: 79 80}
+      - {series: 'sqsd_quota_max_bytes{instance="a", prefix="shop-"}', values: 100 100}
+      - {series: 'sqsd_quota_bytes{instance="b", prefix="shop-"}', values: 79 85}
+      - {series: 'sqsd_quota_max_bytes{instance="b", prefix="shop-"}', values: 100 100}
+      - {series: 'sqsd_quota_queues{instance="a", prefix="shop-"}', values: 500 500}
+      - {series: 'sqsd_quota_bytes{instance="a", prefix="ci-"}', values: 1e9 1e9}
+      - {series: 'sqsd_quota_queues{instance="a", prefix="ci-"}', values: 7 8}
+      - {series: 'sqsd_quota_max_queues{instance="a", prefix="ci-"}', values: 10 10}
+    promql_expr_test:
+      - expr: count(ALERTS)
+        eval_time: 30s
+      - expr: count by (prefix, resource) (ALERTS{alertstate="firing", alertname="SqsdQuotaNearlyUsed"})
+        eval_time: 1m
+        exp_samples: [{labels: '{prefix="shop-", resource="bytes"}', value: 1}, {labels: '{prefix="ci-", resource="queues"}', value: 1}]
   # A low disk names the largest queues of its own cluster.
   - interval: 1m
     input_series:
