@@ -193,6 +193,8 @@ const (
 	FormatTaskScanCost = Format8
 	// FormatQuotas adds quotas to the user database, and lets a leader admit sends by the sizes of other shards' queues.
 	FormatQuotas = Format8
+	// FormatMixedPolicies lets an identity policy have redundant batch actions, and any condition or variable that concerns other services.
+	FormatMixedPolicies = Format8
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.
