@@ -4,6 +4,10 @@
 // "sqsd -h" lists all subcommands and settings.
 package main
 
-import "sqsd/cmd/sqsd/internal/cli"
+import (
+	_ "golang.org/x/crypto/x509roots/fallback" // used only where the system has no root certificates, as in the image
+
+	"sqsd/cmd/sqsd/internal/cli"
+)
 
 func main() { cli.Main() }
