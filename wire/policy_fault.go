@@ -54,8 +54,11 @@ func (s *PolicyStatement) Lint() error {
 	if err := s.checkPrincipals(isPossiblePrincipal); err != nil {
 		return err
 	}
-	for _, action := range slices.Concat(s.Action, s.NotAction) {
-		if err := lintAction(string(action)); err != nil {
+	actions := slices.Concat(s.Action, s.NotAction)
+	publishes := slices.Contains(lower(actions), "sns:publish")
+	for _, action := range actions {
+		isRedundant := publishes && strings.EqualFold(string(action), "sns:PublishBatch")
+		if err := lintAction(string(action)); err != nil && !isRedundant {
 			return err
 		}
 	}

@@ -70,10 +70,7 @@ var keys = map[string]key{
 	"aws:sourceowner":     {text, sourceAccount},
 	"aws:sourcearn":       {text, func(c Request) (value, bool) { return value{text: c.By.SourceARN}, c.By.SourceARN != "" }},
 	"aws:sourceip":        {address, func(c Request) (value, bool) { return value{address: c.By.Address}, c.By.Address.IsValid() }},
-	"aws:username": {text, caller(func(arn string) string {
-		_, name, _ := strings.Cut(arn, "/")
-		return name
-	})},
+	"aws:username":        {text, userName},
 	"sns:endpoint": {text, func(c Request) (value, bool) {
 		return value{text: c.Endpoint, unknown: c.Endpoint == AnyEndpoint}, c.Endpoint != ""
 	}},
@@ -86,6 +83,12 @@ func sourceAccount(c Request) (value, bool) {
 		return value{}, false
 	}
 	return value{text: strings.Split(c.By.SourceARN, ":")[4]}, true
+}
+
+// userName is absent for a role, as on AWS.
+func userName(c Request) (value, bool) {
+	_, name, isUser := strings.Cut(c.By.Principal, ":user/")
+	return value{text: name}, isUser
 }
 
 // caller is something of the ARN of the caller. One who has not signed has none.
@@ -102,7 +105,7 @@ func caller(part func(arn string) string) func(Request) (value, bool) {
 func newCondition(operatorName, keyName string, wants []string) (k condition, err error) {
 	key, known := keys[strings.ToLower(keyName)]
 	if !known {
-		return k, fmt.Errorf("the condition key %s is not supported", keyName)
+		return k, fmt.Errorf("the condition key %s is not supported: %s", keyName, keyAdvice(keyName))
 	}
 	if operatorName == "Null" { // no value can be right, so only the key's presence counts
 		present := slices.Equal(wants, []string{"false"})
@@ -117,7 +120,8 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 	o, known := operators[name]
 	switch {
 	case !known || forAll && forAny:
-		return k, fmt.Errorf("the condition operator %s is not supported", operatorName)
+		return k, fmt.Errorf("the condition operator %s is not supported: use a String, Arn, Date, IpAddress, Bool or Null operator",
+			operatorName)
 	case o.kind != key.kind:
 		return k, fmt.Errorf("%s compares %s, but %s is %s", operatorName, o.kind, keyName, key.kind)
 	case len(wants) == 0:
@@ -133,6 +137,25 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 		k.tests = append(k.tests, t)
 	}
 	return k, nil
+}
+
+// keyAdvice says what can replace an unsupported condition key.
+func keyAdvice(keyName string) string {
+	key := strings.ToLower(keyName)
+	startsWith := func(prefixes ...string) bool {
+		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+	}
+	switch {
+	case startsWith("aws:sourcevpc", "aws:vpc"):
+		return "name the network with aws:SourceIp"
+	case startsWith("aws:principal", "aws:userid"):
+		return "name the callers with aws:PrincipalArn or aws:PrincipalAccount"
+	case startsWith("aws:resource", "aws:request", "aws:tagkeys"):
+		return "name the queues or topics by their ARNs in Resource"
+	case !startsWith("aws:", "sqs:", sns) && strings.Contains(key, ":"):
+		return "move it, with the actions of its service, to a statement of their own"
+	}
+	return "remove the statement, or rewrite it with the keys in docs/policies.md"
 }
 
 // isExtension reports whether a condition needs codec.FormatPolicyExtensions.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -68,14 +69,15 @@ func (p *Policy) Misses(r wire.Resource) bool {
 	return len(p.statements) > 0 && !slices.ContainsFunc(p.statements, func(s statement) bool { return s.resources.cover(r) })
 }
 
-// Extension names a condition that nodes without codec.FormatPolicyExtensions cannot parse, or returns "".
-func (p *Policy) Extension() string {
+// Extension returns the format that a node needs to parse the policy, and the element that needs it. The element is "" if every release
+// can parse the policy.
+func (p *Policy) Extension() (format codec.Format, element string) {
 	for i := range p.statements {
-		if name := p.statements[i].extension; name != "" {
-			return name
+		if needs := p.statements[i].needs; needs.format > format {
+			format, element = needs.format, needs.element
 		}
 	}
-	return ""
+	return format, element
 }
 
 // Evaluate returns the strongest effect among the statements that apply to a request.
@@ -96,7 +98,19 @@ type statement struct {
 	actions    []string
 	resources  resources
 	conditions []condition
-	extension  string // see Policy.Extension
+	needs      requirement
+}
+
+// requirement is the newest element of a statement; see [Policy.Extension].
+type requirement struct {
+	format  codec.Format
+	element string
+}
+
+func (s *statement) require(format codec.Format, element string) {
+	if format > s.needs.format {
+		s.needs = requirement{format, element}
+	}
 }
 
 func (s *statement) appliesTo(c *Request) bool {

@@ -51,7 +51,7 @@ func texts(same func(want, text string) bool) func(string) (test, error) {
 // checkVariables refuses policy variables ("IAM policy elements: Variables"), which would otherwise be taken for text.
 func checkVariables(want string) error {
 	if strings.Contains(want, "${") {
-		return fmt.Errorf("%s: policy variables are not supported", want)
+		return fmt.Errorf("%s: policy variables are not supported: write the value itself", want)
 	}
 	return nil
 }

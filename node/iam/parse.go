@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -60,6 +61,7 @@ func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 		s.name = name
 		p.statements = append(p.statements, s)
 	}
+	p.Warning = cmp.Or(p.Warning, a.findForeign(d, p, ofQueue))
 	return p, nil
 }
 
@@ -68,14 +70,11 @@ func (a Account) statement(c *wire.PolicyStatement, ofQueue bool) (s statement, 
 	if s.effect == ImplicitDeny {
 		return s, errors.New("Effect must be Allow or Deny")
 	}
-	if s.actions, err = actions(c); err != nil {
+	if err = s.setActions(c, ofQueue); err != nil {
 		return s, err
 	}
 	if ofQueue {
 		c.LocalizeGrant(a.Region)
-	}
-	if s.resources, err = a.resources(c, ofQueue); err != nil {
-		return s, err
 	}
 	switch one := (c.Principal == nil) != (c.NotPrincipal == nil); {
 	case ofQueue && !one:
@@ -87,19 +86,52 @@ func (a Account) statement(c *wire.PolicyStatement, ofQueue bool) (s statement, 
 			return s, err
 		}
 	}
+	err = a.setScope(&s, c, ofQueue)
+	// Only identity policies get this tolerance. A stored queue policy that earlier releases could not parse must not start to allow more.
+	if err != nil && !ofQueue && s.isForOtherServices(c) {
+		return statement{effect: s.effect, needs: requirement{codec.FormatMixedPolicies, "a statement about another service"}}, nil
+	}
+	return s, err
+}
+
+// isForOtherServices reports whether a statement can apply to no queue or topic, whatever its conditions are.
+func (s *statement) isForOtherServices(c *wire.PolicyStatement) bool {
+	patterns, not, err := either("Resource", c.Resource, c.NotResource)
+	if err != nil {
+		return false
+	}
+	hasOnlyOtherResources := !not && len(slices.DeleteFunc(patterns, isOfOtherService)) == 0
+	return len(s.actions) == 0 || hasOnlyOtherResources
+}
+
+// isOfOtherService reports whether a resource pattern is the ARN of a service other than SQS and SNS.
+func isOfOtherService(pattern string) bool {
+	part := strings.SplitN(pattern, ":", 4)
+	if len(part) < 4 || part[0] != "arn" || strings.ContainsAny(part[1]+part[2], "$*?") {
+		return false
+	}
+	service := strings.ToLower(strings.TrimSpace(part[2]))
+	return service != "sqs" && service != "sns"
+}
+
+// setScope parses the resources and conditions of a statement.
+func (a Account) setScope(s *statement, c *wire.PolicyStatement, ofQueue bool) error {
+	if err := a.setResources(s, c, ofQueue); err != nil {
+		return err
+	}
 	for _, operator := range slices.Sorted(maps.Keys(c.Condition)) {
 		for _, key := range slices.Sorted(maps.Keys(c.Condition[operator])) {
 			k, err := newCondition(operator, key, plain(c.Condition[operator][key]))
 			if err != nil {
-				return s, err
+				return err
 			}
 			s.conditions = append(s.conditions, k)
 			if isExtension(operator, key) {
-				s.extension = operator + " of " + key
+				s.require(codec.FormatPolicyExtensions, "the condition "+operator+" of "+key)
 			}
 		}
 	}
-	return s, nil
+	return nil
 }
 
 // plain are the words as texts.
@@ -118,40 +150,63 @@ func either(name string, listed, left []wire.PolicyWord) (words []string, not bo
 	return plain(append(listed, left...)), len(left) > 0, nil
 }
 
-// actions are the permissions that a statement is about. Those of other services are none here. One that sqs does not have is
-// refused: it is a mistake.
-func actions(c *wire.PolicyStatement) (all []string, err error) {
+// setActions parses the permissions that a statement is about. It ignores the actions of other services, and rejects one that SQS lacks.
+func (s *statement) setActions(c *wire.PolicyStatement, ofQueue bool) error {
 	patterns, not, err := either("Action", c.Action, c.NotAction)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var covered []string
+	var covered, unmatched []string
 	for _, p := range patterns {
-		service, action, found := strings.Cut(strings.ToLower(p), ":")
-		switch {
-		case p == "*":
-			action = "*"
-		case !found || strings.ContainsAny(service, "*?"):
-			return nil, fmt.Errorf("the action %s must have the form sqs:SendMessage", p)
-		case service != "sqs":
-			continue
+		service, _, found := strings.Cut(strings.ToLower(p), ":")
+		if p != "*" && (!found || strings.ContainsAny(service, "*?")) {
+			return fmt.Errorf("the action %s must have the form sqs:SendMessage", p)
 		}
-		found = false
-		for _, name := range permissions {
-			if like(action, strings.ToLower(name)) {
-				covered, found = append(covered, name), true
-			}
+		names := matchActions(p, permissions)
+		if covered = append(covered, names...); service == "sqs" && len(names) == 0 {
+			unmatched = append(unmatched, p)
 		}
-		if !found {
-			return nil, fmt.Errorf("the action %s matches no SQS permission; a batch action is covered by its single action", p)
+	}
+	for _, p := range unmatched {
+		if err := checkRedundant(p, covered, ofQueue); err != nil {
+			return err
 		}
+		s.require(codec.FormatMixedPolicies, "the action "+p)
 	}
 	for _, name := range permissions {
 		if slices.Contains(covered, name) != not {
-			all = append(all, name)
+			s.actions = append(s.actions, name)
 		}
 	}
-	return append(all, topicActions(patterns, not, c.Effect == "Deny")...), nil
+	s.actions = append(s.actions, topicActions(patterns, not, c.Effect == "Deny")...)
+	return nil
+}
+
+// matchActions returns the SQS actions among names that a pattern matches.
+func matchActions(pattern string, names []string) (matched []string) {
+	pattern = strings.ToLower(pattern)
+	for _, name := range names {
+		if like(pattern, "sqs:"+strings.ToLower(name)) {
+			matched = append(matched, name)
+		}
+	}
+	return matched
+}
+
+// checkRedundant accepts a pattern that matches no permission if it names batch actions whose single actions are in the same list. Any
+// other batch action would not do what its author intends: ignoring it would disable a Deny, and widening it would grant too much.
+func checkRedundant(pattern string, covered []string, ofQueue bool) error {
+	batches := matchActions(pattern, wire.Actions())
+	if len(batches) == 0 {
+		return fmt.Errorf("the action %s matches no SQS permission: correct its spelling, or remove it", pattern)
+	}
+	for _, batch := range batches {
+		if single := strings.TrimSuffix(batch, "Batch"); ofQueue || !slices.Contains(covered, single) {
+			return fmt.Errorf("the action %s matches no SQS permission; a batch action is covered by its single action: write sqs:%s, or remove it",
+				pattern, single)
+		}
+	}
+	return nil
 }
 
 // topicActions are the permissions on topics that a statement is about. Only an action of the form sns:… allows one, so that a policy with
@@ -168,23 +223,29 @@ func topicActions(patterns []string, not, denies bool) (all []string) {
 	return all
 }
 
-// resources are the queues and topics that a statement is about.
-func (a Account) resources(c *wire.PolicyStatement, ofQueue bool) (q resources, err error) {
+// setResources parses the queues and topics that a statement is about.
+func (a Account) setResources(s *statement, c *wire.PolicyStatement, ofQueue bool) error {
+	q := &s.resources
 	if ofQueue && len(c.Resource)+len(c.NotResource) == 0 {
-		return resources{not: true}, nil
+		q.not = true
+		return nil
 	}
 	patterns, not, err := either("Resource", c.Resource, c.NotResource)
 	q.not = not
 	for _, p := range patterns {
 		if err := checkVariables(p); err != nil {
-			return q, err
+			if ofQueue || !isOfOtherService(p) {
+				return err
+			}
+			s.require(codec.FormatMixedPolicies, "the resource "+p)
+			continue
 		}
 		if p != "*" && !strings.HasPrefix(p, "arn:") {
-			return q, fmt.Errorf("the resource %s must be * or an ARN", p)
+			return fmt.Errorf("the resource %s must be * or an ARN", p)
 		}
 		if missing := 5 - strings.Count(p, ":"); missing > 0 && !strings.HasSuffix(p, "*") {
 			if ofQueue {
-				return q, fmt.Errorf("the resource %s must have all six parts of an ARN", p)
+				return fmt.Errorf("the resource %s must have all six parts of an ARN", p)
 			}
 			p += strings.Repeat(":*", missing) // "IAM identifiers": in identity-based policies all that is missing is *
 		}
@@ -194,7 +255,7 @@ func (a Account) resources(c *wire.PolicyStatement, ofQueue bool) (q resources, 
 			}
 		}
 	}
-	return q, err
+	return err
 }
 
 // principals are those that a statement is about. Roles, other accounts and services other than SNS are nobody here.

@@ -14,7 +14,7 @@ var mayImport = map[string][]string{
 	"wire/filter":          {"wire/cache"},
 	"wire/httpapi":         {"wire"},
 	"wire/sigv4":           {"wire"},
-	"node/iam":             {"wire"},
+	"node/iam":             {"wire", "node/codec"},
 	"model":                {"wire", "model"},
 	"node":                 {"wire", "node"},
 	"node/codec":           {"wire", "node/codec"},

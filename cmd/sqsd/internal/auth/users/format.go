@@ -16,10 +16,11 @@ const formatWait = 3 * time.Second
 
 // CheckSupported rejects a new policy that some node may be unable to parse. That node would deny every request and drop every delivery.
 func (r *Registry) CheckSupported(ctx context.Context, p *iam.Policy) error {
-	if p.Extension() == "" {
+	format, element := p.Extension()
+	if element == "" {
 		return nil
 	}
-	return r.awaitFormat(ctx, codec.FormatPolicyExtensions, "the condition "+p.Extension())
+	return r.awaitFormat(ctx, format, element)
 }
 
 // awaitFormat returns an error unless all nodes support the format that a feature needs.

@@ -12,16 +12,21 @@ import (
 func TestPolicyIsRejectedWhileSomeNodeCannotParseIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := New(iam.Account{}, slog.New(slog.DiscardHandler))
-		for condition, needs := range map[string]codec.Format{
-			`"StringEquals":{"aws:username":"a"}`:             codec.OldestFormat,
-			`"StringEquals":{"SNS:Protocol":"sqs"}`:           codec.FormatPolicyExtensions,
-			`"ForAnyValue:StringEquals":{"aws:username":"a"}`: codec.FormatPolicyExtensions,
+		const anyIf, kmsIf = `"Action":"*","Resource":"*","Condition":`, `"Action":"kms:*","Resource":"*","Condition":`
+		for elements, needs := range map[string]codec.Format{
+			anyIf + `{"StringEquals":{"aws:username":"a"}}`:                      codec.OldestFormat,
+			anyIf + `{"StringEquals":{"SNS:Protocol":"sqs"}}`:                    codec.FormatPolicyExtensions,
+			anyIf + `{"ForAnyValue:StringEquals":{"aws:username":"a"}}`:          codec.FormatPolicyExtensions,
+			kmsIf + `{"StringEquals":{"aws:username":"a"}}`:                      codec.OldestFormat,
+			kmsIf + `{"StringEquals":{"kms:ViaService":"a"}}`:                    codec.FormatMixedPolicies,
+			`"Action":["sqs:SendMessage","sqs:SendMessageBatch"],"Resource":"*"`: codec.FormatMixedPolicies,
+			`"Action":"*","Resource":["*","arn:aws:s3:::${aws:username}"]`:       codec.FormatMixedPolicies,
 		} {
-			text := `{"Statement":{"Effect":"Deny","Action":"*","Resource":"*","Condition":{` + condition + `}}}`
+			text := `{"Statement":{"Effect":"Deny",` + elements + `}}`
 			for format := codec.OldestFormat; format < codec.NextFormat; format++ {
 				r.ClusterFormat = func() codec.Format { return format }
 				if err := r.checkChangeSupported(t.Context(), &Change{Policies: []Policy{{Text: text}}}); (err == nil) != (format >= needs) {
-					t.Errorf("%s in format %d: %v", condition, format, err)
+					t.Errorf("%s in format %d: %v", elements, format, err)
 				}
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -66,6 +67,7 @@ file, or an ElasticMQ configuration.`,
 			if err != nil {
 				return err
 			}
+			report.warnOfPolicies(file)
 			if !dryRun && len(file.Subscriptions) > 0 {
 				report.warnOfSizeLimits(file)
 			}
@@ -177,6 +179,23 @@ func (r *applyReport) Warn(text string) {
 	if !r.warned[text] {
 		r.warned[text] = true
 		cmdkit.Warn(r.cmd, text)
+	}
+}
+
+// warnOfPolicies reports the declared policies that do not work as written, such as those with the ARNs of another account.
+func (r *applyReport) warnOfPolicies(file *queuefile.File) {
+	policies := iam.NewCache(file.Account)
+	for _, d := range slices.Concat(file.Queues, file.Topics) {
+		policy, resource := d.Get(wire.AttrPolicy), wire.Queue(d.Queue)
+		if d.IsTopic() {
+			resource = wire.Topic(d.Topic)
+		}
+		if _, err := policies.QueuePolicy(policy); err != nil {
+			continue // a server that has accepted the policy is AWS, or does not evaluate policies
+		}
+		if warning := policies.Warning(resource, policy); warning != nil {
+			r.Warn(fmt.Sprintf("the Policy of %s does not work as written: %v", d.ID, warning))
+		}
 	}
 }
 

@@ -97,6 +97,15 @@ func TestGrantWarnsOfSubscribedTopicsMissingFromPolicy(t *testing.T) {
 	}
 }
 
+func TestApplyWarnsOfADenyOnAnotherAccountsARN(t *testing.T) {
+	const deny = `{Effect: Deny, Principal: "*", Action: "sqs:PurgeQueue", Resource: "arn:aws:sqs:eu-west-1:123456789012:mail"}`
+	const list = "[{name: mail, attributes: {Policy: {Statement: [" + deny + "]}}}, {topic: a, subscriptions: [mail]}]"
+	_, warnings := startFileServer(t).apply(t, list)
+	if !strings.Contains(warnings, "never matches: write "+localQueue+"mail") {
+		t.Errorf("apply printed %q", warnings)
+	}
+}
+
 func TestSizeLimitWarningSuggestsCommand(t *testing.T) {
 	s := startFileServer(t)
 	s.apply(t, "- {topic: news, subscriptions: [mail]}")

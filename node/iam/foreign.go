@@ -1,0 +1,83 @@
+package iam
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"sqsd/wire"
+)
+
+// findForeign reports an ARN or ID of another account or region, as a migrated policy has them, if it disables a restriction or a whole
+// identity policy. A foreign ARN that only fails to grant something is harmless: the application may still use that queue on AWS.
+func (a Account) findForeign(d *wire.Policy, p *Policy, ofQueue bool) error {
+	isIdle := !ofQueue && !slices.ContainsFunc(p.statements, func(s statement) bool { return s.coversAnything() })
+	for i, s := range p.statements {
+		if len(s.actions) == 0 {
+			continue
+		}
+		lists := restrictions(&d.Statement[i])
+		if isIdle {
+			lists = append(lists, d.Statement[i].Resource)
+		}
+		for _, list := range lists {
+			for _, word := range list {
+				local := a.localize(string(word))
+				if !slices.ContainsFunc(list, func(w wire.PolicyWord) bool { return a.namesLocally(string(w), local) }) {
+					return fmt.Errorf("statement %s: %s belongs to another account or region, so it never matches: write %s",
+						s.name, wire.Clip(string(word)), wire.Clip(local))
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (s *statement) coversAnything() bool {
+	q := &s.resources
+	return len(s.actions) > 0 && (q.not || len(q.names[wire.QueueKind])+len(q.names[wire.TopicKind]) > 0)
+}
+
+// restrictions returns the lists of a statement in which a value that never matches allows more than its author intended.
+func restrictions(c *wire.PolicyStatement) [][]wire.PolicyWord {
+	denies := c.Effect == "Deny"
+	lists, principals := [][]wire.PolicyWord{c.NotResource}, c.NotPrincipal
+	if denies {
+		lists[0], principals = c.Resource, c.Principal
+	}
+	if principals != nil {
+		lists = append(lists, (*principals)["AWS"])
+	}
+	for _, operator := range slices.Sorted(maps.Keys(c.Condition)) {
+		if isNegated := strings.Contains(operator, "Not"); isNegated != denies {
+			for _, key := range slices.Sorted(maps.Keys(c.Condition[operator])) {
+				lists = append(lists, c.Condition[operator][key])
+			}
+		}
+	}
+	return lists
+}
+
+// namesLocally reports whether a pattern includes the local counterpart of some value.
+func (a Account) namesLocally(pattern, local string) bool {
+	return like(wire.RootARN(pattern), wire.RootARN(local)) && a.localize(pattern) == pattern
+}
+
+// localize moves an account ID, or the ARN of a queue, topic or principal, to this account. It returns any other text unchanged.
+func (a Account) localize(word string) string {
+	if wire.IsAccount(word) {
+		return cmp.Or(a.ID, word)
+	}
+	part := strings.SplitN(word, ":", 6)
+	if len(part) < 6 || part[0] != "arn" || !slices.Contains([]string{"sqs", "sns", "iam"}, part[2]) {
+		return word
+	}
+	for i, own := range [...]string{1: "aws", 3: a.Region, 4: a.ID} {
+		if own != "" && part[i] != "" && !like(part[i], own) {
+			part[i] = own
+		}
+	}
+	return strings.Join(part, ":")
+}
