@@ -21,7 +21,11 @@ import (
 	"path"
 )
 
-const mediaPrefix = "application/vnd.oci.image."
+// The image has Docker's media types, because Podman ignores the health check in an OCI configuration.
+const mediaPrefix = "application/vnd.docker."
+
+// repository is the name under which a container engine loads the archive.
+const repository = "sqsd"
 
 type object = map[string]any
 
@@ -49,16 +53,24 @@ func build(w io.Writer, dockerfile, tag string, files fs.FS) error {
 		return err
 	}
 	a := &archive{out: tar.NewWriter(w)}
-	var images []object
-	for _, arch := range architectures {
+	var images, classic []object
+	for i, arch := range architectures {
 		layer, err := s.layer(files, arch.Name())
 		if err != nil {
 			return err
 		}
-		images = append(images, a.addImage(arch.Name(), s.config, layer))
+		name := repository + ":" + tag
+		if i > 0 { // in Docker's classic image store, a name has only one architecture
+			name += "-" + arch.Name()
+		}
+		image, entry := a.addImage(name, arch.Name(), s.config, layer)
+		images, classic = append(images, image), append(classic, entry)
 	}
-	index := a.addManifest("index.v1+json", object{"manifests": images})
-	index["annotations"] = object{"org.opencontainers.image.ref.name": tag}
+	index := a.addManifest("distribution.manifest.list.v2+json", object{"manifests": images})
+	index["annotations"] = object{
+		"org.opencontainers.image.ref.name": tag, "io.containerd.image.name": "docker.io/library/" + repository + ":" + tag,
+	}
+	a.addFile("manifest.json", a.encode(classic))
 	a.addFile("index.json", a.encode(object{"schemaVersion": 2, "manifests": []object{index}}))
 	a.addFile("oci-layout", a.encode(object{"imageLayoutVersion": "1.0.0"}))
 	return a.close()
@@ -96,18 +108,20 @@ type archive struct {
 	err error
 }
 
-func (a *archive) addImage(arch string, c config, layer []byte) object {
+// addImage also returns the image's entry in manifest.json, which Docker's classic image store reads instead of the index.
+func (a *archive) addImage(name, arch string, c config, layer []byte) (image, entry object) {
 	var compressed bytes.Buffer
 	z := gzip.NewWriter(&compressed)
 	_, err := z.Write(layer)
 	a.err = errors.Join(a.err, err, z.Close())
 	rootfs := object{"type": "layers", "diff_ids": []string{digest(layer)}}
-	image := a.addManifest("manifest.v1+json", object{
-		"config": a.addBlob("config.v1+json", a.encode(object{"os": "linux", "architecture": arch, "config": c, "rootfs": rootfs})),
-		"layers": []object{a.addBlob("layer.v1.tar+gzip", compressed.Bytes())},
+	settings := a.encode(object{"os": "linux", "architecture": arch, "config": c, "rootfs": rootfs})
+	image = a.addManifest("distribution.manifest.v2+json", object{
+		"config": a.addBlob("container.image.v1+json", settings),
+		"layers": []object{a.addBlob("image.rootfs.diff.tar.gzip", compressed.Bytes())},
 	})
 	image["platform"] = object{"os": "linux", "architecture": arch}
-	return image
+	return image, object{"RepoTags": []string{name}, "Config": blobPath(settings), "Layers": []string{blobPath(compressed.Bytes())}}
 }
 
 func (a *archive) addManifest(mediaType string, manifest object) object {
@@ -116,9 +130,8 @@ func (a *archive) addManifest(mediaType string, manifest object) object {
 }
 
 func (a *archive) addBlob(mediaType string, content []byte) object {
-	sum := digest(content)
-	a.addFile("blobs/sha256/"+sum[len("sha256:"):], content)
-	return object{"mediaType": mediaPrefix + mediaType, "digest": sum, "size": len(content)}
+	a.addFile(blobPath(content), content)
+	return object{"mediaType": mediaPrefix + mediaType, "digest": digest(content), "size": len(content)}
 }
 
 func (a *archive) addFile(name string, content []byte) {
@@ -135,7 +148,7 @@ func (a *archive) add(header tar.Header, content []byte) {
 	}
 }
 
-func (a *archive) encode(value object) []byte {
+func (a *archive) encode(value any) []byte {
 	text, err := json.Marshal(value)
 	a.err = errors.Join(a.err, err)
 	return text
@@ -144,3 +157,5 @@ func (a *archive) encode(value object) []byte {
 func (a *archive) close() error { return errors.Join(a.err, a.out.Close()) }
 
 func digest(content []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(content)) }
+
+func blobPath(content []byte) string { return fmt.Sprintf("blobs/sha256/%x", sha256.Sum256(content)) }
