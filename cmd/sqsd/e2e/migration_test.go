@@ -27,26 +27,39 @@ func pythonWithBoto3(t *testing.T) string {
 	return filepath.Join(dir, "bin/python")
 }
 
+// openCutover returns a terminal with the profiles and scripts of cutover.md. The server from stands in for AWS.
+func openCutover(t *testing.T, python string, from, to *process, fromKey, toKey pair) runbook {
+	r := openRunbook(t, "cutover.md").replacing(t,
+		"https://sqs.eu-west-1.amazonaws.com", from.endpoint, "https://sqsd.example.org:9324", to.endpoint, "eu-west-1", "us-east-1",
+		"SQSD_KEY", toKey.AccessKeyId, "SQSD_SECRET", toKey.SecretAccessKey)
+	r.link(t, "python", python)
+	must(t, os.Mkdir(filepath.Join(r.home, ".aws"), 0o700))
+	for name, text := range map[string]string{
+		".aws/config": r.block(t, "Prepare", 1), "drained.py": r.block(t, "drained.py", 1), "move.py": r.block(t, "move.py", 1),
+		".aws/credentials": "[aws]\naws_access_key_id = " + fromKey.AccessKeyId + "\naws_secret_access_key = " + fromKey.SecretAccessKey,
+	} {
+		must(t, os.WriteFile(filepath.Join(r.home, name), []byte(text), 0o600))
+	}
+	return r
+}
+
 // migration is a server that stands in for AWS, and a new one to which the manual's commands have copied its queues.
 type migration struct {
 	runbook
 	from, to *process
-	move     string // the command that moves the messages
 }
+
+const moveAll = "python move.py aws sqsd orders.fifo jobs-failed"
 
 func startMigration(t *testing.T, python string) migration {
 	t.Parallel()
 	from, to := start(t, "--test"), start(t, "--data-dir", shortDir(t), "--shards", "1")
-	r := openRunbook(t, "migration.md").
-		replacing(t, "https://sqs.eu-west-1.amazonaws.com", from.endpoint, "http://127.0.0.1:9324", to.endpoint).
-		with("AWS_ENDPOINT_URL="+from.endpoint, "AWS_ACCESS_KEY_ID=x", "AWS_SECRET_ACCESS_KEY=x", "AWS_DEFAULT_REGION=us-east-1")
-	r.link(t, "python", python)
+	key := pair{AccessKeyId: "x", SecretAccessKey: "x"}
+	r := openCutover(t, python, from, to, key, key)
 	from.runClient(t, exitOK, "queue", "create", "orders.fifo", "--dead-letter-queue", "failed.fifo", "--max-receives", "1")
 	createQueue(t, from.client(), "jobs-failed")
-	r.follow(t, "Migrate queues", 1)
-	r.want(t, r.block(t, "Migration", 1)+"sqsd queue list", exitOK, "orders.fifo")
-	must(t, os.WriteFile(filepath.Join(r.home, "move.py"), []byte(r.block(t, "Migrate messages", 1)), 0o600))
-	return migration{r, from, to, r.block(t, "Migrate messages", 2)}
+	r.follow(t, "Prepare", 2)
+	return migration{r, from, to}
 }
 
 func (m migration) sendOrder(t *testing.T, body string) {
@@ -77,7 +90,7 @@ func TestMigrationRunbook(t *testing.T) {
 			},
 		})
 		must(t, err)
-		m.want(t, m.move, exitOK)
+		m.want(t, moveAll, exitOK)
 		if got := bodies(receive(t, m.to.client(), new("orders.fifo"), 10)); got != "a b c" {
 			t.Errorf("received %q", got)
 		}
@@ -92,19 +105,53 @@ func TestMigrationRunbook(t *testing.T) {
 		send(t, m.from.client(), new("jobs-failed"), "in flight")
 		receive(t, m.from.client(), new("jobs-failed"), 1)
 		m.from.runClient(t, exitOK, "queue", "send", "jobs-failed", "delayed", "--delay", "900")
-		m.want(t, m.move, exitFailed, "messages remain in failed.fifo (1), jobs-failed (2)")
+		m.want(t, moveAll, exitFailed, "messages remain in failed.fifo (1), jobs-failed (2)")
 	})
 	t.Run("a deleted dead-letter queue does not fail the script", func(t *testing.T) {
 		m := startMigration(t, python)
 		m.from.runClient(t, exitOK, "queue", "delete", "failed.fifo", "--yes")
-		m.want(t, "python move.py orders.fifo", exitOK)
+		m.want(t, "python move.py aws sqsd orders.fifo", exitOK)
+	})
+	t.Run("the environment selects the server", func(t *testing.T) {
+		m := startMigration(t, python)
+		r := m.turnTo(t, "migration.md").replacing(t, "http://127.0.0.1:9324", m.to.endpoint)
+		r.want(t, r.block(t, "Migration", 1)+"sqsd queue list", exitOK, "orders.fifo")
 	})
 	t.Run("the script needs a queue", func(t *testing.T) { startMigration(t, python).want(t, "python move.py", exitFailed, "usage") })
 	t.Run("a shorter retention period stops the script", func(t *testing.T) {
 		m := startMigration(t, python)
 		m.sendOrder(t, "kept")
 		m.to.runClient(t, exitOK, "queue", "set", "orders.fifo", "MessageRetentionPeriod=60")
-		m.want(t, m.move, exitFailed, "raise the new queue's MessageRetentionPeriod to 345600")
+		m.want(t, moveAll, exitFailed, "raise the new queue's MessageRetentionPeriod to 345600")
 		wantCounters(t, m.from.client(), new("orders.fifo"), 1, 0)
+	})
+}
+
+func TestRedriveAcrossServers(t *testing.T) {
+	skipIfShort(t)
+	python := pythonWithBoto3(t)
+	t.Run("a redrive keeps a message without a source", func(t *testing.T) {
+		m := startMigration(t, python)
+		send(t, m.from.client(), new("jobs-failed"), "sent directly")
+		m.want(t, m.block(t, "Move the dead letters", 3), exitFailed, "names no source queue")
+		wantCounters(t, m.from.client(), new("jobs-failed"), 0, 1)
+	})
+	t.Run("a redrive returns shared dead letters to their own queues", func(t *testing.T) {
+		m, sources := startMigration(t, python), []string{"jobs", "mail"}
+		for _, name := range sources {
+			m.from.runClient(t, exitOK, "queue", "create", name, "--dead-letter-queue", "jobs-failed", "--max-receives", "1")
+			createQueue(t, m.to.client(), name)
+			send(t, m.from.client(), &name, name)
+			receive(t, m.from.client(), &name, 1)
+			m.passAnHour(t)
+			_, err := m.from.client().ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &name}) // dead-letters the message
+			must(t, err)
+		}
+		m.follow(t, "Move the dead letters", 3)
+		for _, name := range sources {
+			if got := bodies(receive(t, m.to.client(), &name, 10)); got != name {
+				t.Errorf("%s has %q", name, got)
+			}
+		}
 	})
 }

@@ -70,9 +70,11 @@ lint_python() (
 	"$work/tools/bin/ruff" check --no-cache --quiet
 	"$work/tools/bin/ruff" format --no-cache --quiet --diff
 	"$work/tools/bin/mypy" --cache-dir "$work/mypy"
-	example "Migrate messages" python migration >"$work/move.py"
-	"$work/tools/bin/ruff" check --no-cache --quiet --config pyproject.toml "$work/move.py"
-	"$work/tools/bin/mypy" --cache-dir "$work/mypy" --ignore-missing-imports "$work/move.py"
+	for script in drained.py move.py; do
+		example "$script" python cutover >"$work/$script"
+		"$work/tools/bin/ruff" check --no-cache --quiet --config pyproject.toml "$work/$script"
+		"$work/tools/bin/mypy" --cache-dir "$work/mypy" --ignore-missing-imports "$work/$script"
+	done
 )
 
 # lint_npm also installs the test runners and the SDK, in a parent directory of the project that test_npm creates.
