@@ -21,9 +21,7 @@ func (s *service) admit(req wire.Request) *wire.Error {
 	case wire.SendRequest:
 		return s.admitSend(req.Resource().Name)
 	case *wire.CreateQueueRequest, *wire.CreateTopicRequest:
-		if _, exists := s.machine.SizeOf(req.Resource()); !exists {
-			return s.cfg.Meter.AdmitCreation(req.Resource())
-		}
+		return s.admitCreation(req)
 	case *queue.AcceptCommand:
 		if s.machine.SkipsImported(req) {
 			return wire.ReasonImportGap.Err()
@@ -36,29 +34,41 @@ func (s *service) admit(req wire.Request) *wire.Error {
 	return nil
 }
 
+func (s *service) admitCreation(req wire.Request) *wire.Error {
+	if _, exists := s.machine.SizeOf(req.Resource()); exists || queue.IsImport(req) {
+		return nil
+	}
+	if s.authorize(&request{req: req}) != nil { // it will be denied, and must not use up another team's quota
+		return nil
+	}
+	return s.cfg.Meter.AdmitCreation(req.Resource())
+}
+
 func (s *service) admitSend(queueName string) *wire.Error {
 	own, exists := s.localSize(queueName)
 	if own.IsFull() {
 		s.probe(ProbeQueueSizeLimit)
 		return wire.ReasonQueueSizeLimit.Err(queueName, own.Bytes, own.Limit)
 	}
-	deadLetters := s.sizeOf(own.DeadLetterQueue)
-	if deadLetters.IsFull() {
+	if deadLetters := s.sizeOf(own.DeadLetterQueue); deadLetters.IsFull() {
 		return wire.ReasonDeadLetterLimit.Err(deadLetters.Key, deadLetters.Bytes, deadLetters.Limit, queueName)
 	}
 	if err := s.cfg.Meter.AdmitSend(wire.Queue(queueName), own.Bytes); err != nil && exists {
 		return err
 	}
-	id := s.nodeWithoutSpace()
-	switch {
-	case id == 0 && (deadLetters.LowNode == 0 || s.isSmall(own)):
-		return nil
-	case id != 0 && s.isSmall(own) && s.mayUseReserve():
-		s.probe(ProbeSmallQueueAdmitted)
-		return nil
+	low := s.nodeWithoutSpace()
+	cause := s.lowNodeFilledBy(own, low)
+	if low != 0 && !s.mayUseReserve() {
+		cause = low
 	}
-	s.probe(ProbeSendRejectedLowDisk)
-	return wire.ReasonLowDiskSpace.Err(cmp.Or(id, deadLetters.LowNode))
+	if cause != 0 {
+		s.probe(ProbeSendRejectedLowDisk)
+		return wire.ReasonLowDiskSpace.Err(cause)
+	}
+	if low != 0 {
+		s.probe(ProbeSmallQueueAdmitted)
+	}
+	return nil
 }
 
 func (s *service) admitPublish(topic string) *wire.Error {
@@ -69,26 +79,34 @@ func (s *service) admitPublish(topic string) *wire.Error {
 	if err := s.cfg.Meter.AdmitSend(wire.Topic(topic), 0); err != nil && exists {
 		return err
 	}
-	id := s.nodeWithoutSpace()
-	hasStalledOutbox := id != 0 && len(s.stalledTargets()) > 0 // it would grow, however small its queues are
-	if id != 0 && (hasStalledOutbox || !s.topicsMayUseReserve()) {
-		return wire.ReasonLowDiskSpace.Err(id)
-	}
-	if id == 0 && !(s.applied.Format >= codec.FormatQuotas && s.cfg.Meter.HasLowShard()) {
+	low := s.nodeWithoutSpace()
+	switch {
+	case low == 0 && !(s.measuresSubscribers() && s.cfg.Meter.HasLowShard()):
 		return nil
+	case low != 0 && !s.topicsMayUseReserve():
+		return wire.ReasonLowDiskSpace.Err(low)
+	case low != 0 && len(s.stalledTargets()) > 0: // the outbox would grow, however small the queues are
+		return wire.ReasonLowDiskSpace.Err(low)
 	}
 	for name := range s.machine.Targets(topic) {
-		target := s.sizeOf(name)
-		if low := cmp.Or(id, target.LowNode, s.sizeOf(target.DeadLetterQueue).LowNode); low != 0 && !s.isSmall(target) {
-			return wire.ReasonLowDiskSpace.Err(low)
+		if id := s.lowNodeFilledBy(s.sizeOf(name), low); id != 0 {
+			return wire.ReasonLowDiskSpace.Err(id)
 		}
 	}
 	return nil
 }
 
-// isSmall reports whether a queue and its dead letters are too small to have filled the disks.
-func (s *service) isSmall(q quota.Size) bool {
-	return q.Bytes+s.sizeOf(q.DeadLetterQueue).Bytes < s.cfg.SmallQueueBytes
+// lowNodeFilledBy returns a node that is low on disk space, and that a queue or its dead letters are large enough to have filled, or 0.
+// low is the result of nodeWithoutSpace.
+func (s *service) lowNodeFilledBy(q quota.Size, low NodeID) NodeID {
+	deadLetters, small := s.sizeOf(q.DeadLetterQueue), s.cfg.SmallQueueBytes
+	if id := cmp.Or(low, q.LowNode); id != 0 && q.Bytes+deadLetters.Bytes >= small {
+		return id
+	}
+	if small > 0 && deadLetters.Bytes >= small {
+		return deadLetters.LowNode
+	}
+	return 0
 }
 
 // mayUseReserve reports whether small queues accept messages although the disks are low on space.
@@ -96,9 +114,11 @@ func (s *service) mayUseReserve() bool {
 	return s.applied.Format >= codec.FormatFullDiskReports && !s.anyVoterIsFull()
 }
 
-func (s *service) topicsMayUseReserve() bool {
-	return s.cfg.SmallQueueBytes > 0 && s.applied.Format >= codec.FormatQuotas && s.mayUseReserve()
+func (s *service) measuresSubscribers() bool {
+	return s.cfg.SmallQueueBytes > 0 && s.applied.Format >= codec.FormatQuotas
 }
+
+func (s *service) topicsMayUseReserve() bool { return s.measuresSubscribers() && s.mayUseReserve() }
 
 // sizeOf returns the current size of a queue in this shard, and the measured size of any other.
 func (s *service) sizeOf(queueName string) quota.Size {
@@ -128,7 +148,9 @@ func (r *Replica) entryOf(size queue.Size) quota.Entry {
 func (r *Replica) Sizes() quota.Report {
 	_, queues := r.machine.Total()
 	_, topics := r.machine.FanOut()
-	report := quota.Report{LowNode: r.lowVoter(), Catalog: make([]quota.Entry, 0, queues+topics), Bytes: make([]uint64, 0, queues+topics)}
+	report := quota.Report{
+		Shard: r.cfg.Shard, LowNode: r.lowVoter(), Catalog: make([]quota.Entry, 0, queues+topics), Bytes: make([]uint64, 0, queues+topics),
+	}
 	for size := range r.machine.Sizes() {
 		report.Catalog, report.Bytes = append(report.Catalog, r.entryOf(size)), append(report.Bytes, size.Bytes)
 	}

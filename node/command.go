@@ -8,13 +8,14 @@ import (
 // command is an operation that modifies the state through a log entry.
 type command struct{ request }
 
-// reject responds to a command that was not admitted. A recognized retry stores nothing, so no limit applies to it.
+// reject responds to a command that was not admitted. A caller without access must not learn of limits, and a recognized retry stores
+// nothing, so no limit applies to it.
 func (q *command) reject(s *service, err *wire.Error) {
 	switch {
-	case s.retryResponse(&q.request) == nil:
-		s.finish(&q.request, Result{Err: err})
 	case s.authorize(&q.request) != nil:
 		s.confirm(q)
+	case s.retryResponse(&q.request) == nil:
+		s.finish(&q.request, Result{Err: err})
 	default:
 		s.finishRetry(q)
 	}

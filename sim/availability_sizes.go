@@ -40,12 +40,14 @@ func (w *World) dependsOnOtherQueues(req wire.Request, since time.Duration) bool
 	return publishes || len(w.seen.Sizes.DeadLetterQueues(req.Resource().Key(), since)) > 0
 }
 
-// measuredSince returns the earliest instant whose sizes may decide a request. A node measures its own replicas, and after a fault those
-// may lag for as long as they take to catch up.
+// measuredSince returns the earliest instant whose sizes may decide a request. A node measures its own replicas, which may have been
+// behind since the start of a fault, and need time to catch up after it.
 func (w *World) measuredSince(call time.Duration) time.Duration {
-	since := call - measurementLag
-	if slices.ContainsFunc(w.causes.all, func(f *cause) bool { return f.overlaps(since-time.Minute, w.Now()) }) {
-		return 0
+	since := call
+	for _, f := range w.causes.all {
+		if f.overlaps(call-measurementLag-catchingUp, w.Now()) {
+			since = min(since, f.from)
+		}
 	}
-	return since
+	return since - measurementLag
 }

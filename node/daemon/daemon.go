@@ -210,7 +210,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 func (d *Daemon) openMeter(replica *node.Config) {
 	d.Meter = quota.NewMeter(d.rt, quota.Source{
 		Users:   d.users.Latest,
-		Reports: func(ctx context.Context, known []uint64) []quota.Report { return d.Gather.Sizes(ctx, known) },
+		Reports: func(ctx context.Context, known []uint64) ([]quota.Report, error) { return d.Gather.Sizes(ctx, known) },
 	})
 	replica.Meter = d.Meter
 	replica.OnUsers = func(u queue.Users) {

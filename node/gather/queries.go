@@ -184,12 +184,12 @@ func (s *Gatherer) QueueNames(ctx context.Context) map[node.ShardID][]string {
 }
 
 // Sizes implements quota.Source.
-func (s *Gatherer) Sizes(ctx context.Context, known []uint64) (all []quota.Report) {
-	results, _ := sizes.ask(ctx, s, arguments{Known: known}, anyMember)
+func (s *Gatherer) Sizes(ctx context.Context, known []uint64) (all []quota.Report, err error) {
+	results, err := sizes.ask(ctx, s, arguments{Known: known}, anyMember)
 	for _, a := range results {
 		all = append(all, a.Is)
 	}
-	return all
+	return all, err
 }
 
 // Oldest returns the send time of the oldest message in each named queue, or 0 for an empty queue.

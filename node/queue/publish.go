@@ -1,8 +1,8 @@
 package queue
 
 import (
-	"iter"
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 

@@ -2,6 +2,7 @@ package quota
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,14 +17,17 @@ const (
 	minPause, pausePerQueue = 250 * time.Millisecond, 100 * time.Microsecond
 	// idlePause is added while no leader consults it.
 	idlePause = time.Second
+	// linger is how long it continues after that, because the effects of a request reach other shards and replicas later.
+	linger = 10 * time.Second
 )
 
 // Source is the cluster that a [Meter] measures.
 type Source struct {
 	// Users returns the latest user database.
 	Users func() queue.Users
-	// Reports returns a report for each shard that responds, without the catalogs whose digests are known.
-	Reports func(ctx context.Context, known []uint64) []Report
+	// Reports returns a report for each shard that responds, without the catalogs whose digests are known. Its error names
+	// the other shards.
+	Reports func(ctx context.Context, known []uint64) ([]Report, error)
 }
 
 // Meter keeps a node's [Usage] current. It measures only while leaders consult it or its result may reject requests, so an idle cluster
@@ -35,14 +39,15 @@ type Meter struct {
 	wanted atomic.Bool // a leader has consulted the meter since the last measurement began
 	latest atomic.Pointer[Usage]
 
-	mu      sync.Mutex
-	created map[string]map[string]bool // by prefix: the keys whose creation this node has admitted since latest
+	mu sync.Mutex
+	// created has, by prefix, the keys that latest lacks although this node has admitted their creation, and when it did.
+	created map[string]map[string]time.Duration
 }
 
 // NewMeter returns a meter that knows nothing until it runs.
 func NewMeter(rt task.Runtime, source Source) *Meter {
-	m := &Meter{rt: rt, source: source, wake: rt.NewSignal()}
-	m.install(&Usage{})
+	m := &Meter{rt: rt, source: source, wake: rt.NewSignal(), created: map[string]map[string]time.Duration{}}
+	m.latest.Store(&Usage{})
 	return m
 }
 
@@ -53,46 +58,55 @@ func (m *Meter) UsersChanged() { m.wake.Notify() }
 func (m *Meter) Run(ctx context.Context) {
 	var version uint64
 	var quotas []Quota
-	var known catalogs
+	var reports history
+	var wantedUntil time.Duration
 	for ctx.Err() == nil {
 		if users := m.source.Users(); users.Version != version {
 			version, quotas = users.Version, read(users.Document)
 		}
-		if isNeeded := m.wanted.Swap(false) || len(quotas) > 0 || m.latest.Load().mayReject(); !isNeeded {
+		if m.wanted.Swap(false) {
+			wantedUntil = m.rt.Elapsed() + linger
+		}
+		if isNeeded := m.rt.Elapsed() < wantedUntil || len(quotas) > 0 || m.latest.Load().mayReject(); !isNeeded {
 			// The measurement would go stale, and must not reject the request that ends the idle period.
-			known = catalogs{}
-			m.install(&Usage{})
+			reports = nil
+			m.install(&Usage{}, m.rt.Elapsed())
 			m.wake.Wait(ctx, ctx)
 			continue
 		}
-		var reports []Report
-		reports, known = known.restore(m.source.Reports(ctx, known.digests))
+		began := m.rt.Elapsed()
+		fresh, _ := m.source.Reports(ctx, reports.digests())
+		reports = reports.with(fresh, began)
 		usage := newUsage(quotas, reports)
-		m.install(usage)
+		m.install(usage, began)
 		if task.Sleep(ctx, m.rt, max(minPause, time.Duration(len(usage.sizes))*pausePerQueue)) == nil {
 			task.PauseUnless(ctx, m.rt, idlePause, m.wake)
 		}
 	}
 }
 
-func (m *Meter) install(u *Usage) {
+// install publishes a measurement. It may have missed the creations that were admitted after it began.
+func (m *Meter) install(u *Usage, began time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.latest.Store(u)
-	m.created = map[string]map[string]bool{}
+	maps.DeleteFunc(m.created, func(_ string, keys map[string]time.Duration) bool {
+		maps.DeleteFunc(keys, func(key string, at time.Duration) bool { return at < began || u.has(key) })
+		return len(keys) == 0
+	})
 }
 
 // Totals returns the quotas with their use as last measured. The caller must not modify them.
 func (m *Meter) Totals() []Total { return m.latest.Load().totals }
 
-// Measure is like Totals, but measures now.
-func (m *Meter) Measure(ctx context.Context) []Total {
+// Measure is like Totals, but measures now. With an error, the totals omit some shards.
+func (m *Meter) Measure(ctx context.Context) ([]Total, error) {
 	quotas := read(m.source.Users().Document)
 	if len(quotas) == 0 {
-		return nil
+		return nil, nil
 	}
-	reports, _ := catalogs{}.restore(m.source.Reports(ctx, nil))
-	return newUsage(quotas, reports).totals
+	reports, err := m.source.Reports(ctx, nil)
+	return newUsage(quotas, history{}.with(reports, 0)).totals, err
 }
 
 // want asks for another measurement.
@@ -153,21 +167,22 @@ func (m *Meter) AdmitCreation(r wire.Resource) *wire.Error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	u := m.latest.Load()
-	if _, isCounted := u.sizes[r.Key()]; isCounted { // it has been deleted since
+	if u.has(r.Key()) { // it has been deleted since
 		return nil
 	}
 	for t := range u.covering(r.Name) {
 		m.want()
 		created := m.created[t.Prefix]
-		if isReached := t.MaxQueues > 0 && t.Queues+len(created) >= t.MaxQueues; isReached && !created[r.Key()] {
+		_, isCounted := created[r.Key()]
+		if !isCounted && t.MaxQueues > 0 && t.Queues+len(created) >= t.MaxQueues {
 			return wire.ReasonQueueQuota.Err(t.Pattern(), t.MaxQueues)
 		}
 	}
 	for t := range u.covering(r.Name) {
 		if m.created[t.Prefix] == nil {
-			m.created[t.Prefix] = map[string]bool{}
+			m.created[t.Prefix] = map[string]time.Duration{}
 		}
-		m.created[t.Prefix][r.Key()] = true
+		m.created[t.Prefix][r.Key()] = m.rt.Elapsed()
 	}
 	return nil
 }

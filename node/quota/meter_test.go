@@ -22,6 +22,7 @@ type cluster struct {
 	mu                     sync.Mutex
 	users                  queue.Users
 	report                 Report
+	isDown                 bool
 	measurements, catalogs int
 }
 
@@ -36,15 +37,18 @@ func (c *cluster) set(name, deadLetterQueue string, bytes, limit uint64) {
 	r.Catalog[i], r.Bytes[i] = Entry{name, deadLetterQueue, limit}, bytes
 }
 
-func (c *cluster) reports(_ context.Context, known []uint64) []Report {
+func (c *cluster) reports(_ context.Context, known []uint64) ([]Report, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.isDown {
+		return nil, context.DeadlineExceeded
+	}
 	r := Report{Catalog: slices.Clone(c.report.Catalog), Bytes: slices.Clone(c.report.Bytes)}
 	if r.OmitKnown(known); r.Catalog != nil {
 		c.catalogs++
 	}
 	c.measurements++
-	return []Report{r}
+	return []Report{r}, nil
 }
 
 func (c *cluster) counts() (measurements, catalogs int) {
@@ -70,7 +74,7 @@ func TestIdleMeterWithoutQuotasMeasuresNothing(t *testing.T) {
 	withMeter(t, nil, func(t *testing.T, c *cluster, m *Meter) {
 		c.set("failed", "", 5, 0)
 		m.SizeOf("failed")
-		time.Sleep(lag)
+		time.Sleep(linger + lag)
 		before, _ := c.counts()
 		time.Sleep(time.Hour)
 		if after, _ := c.counts(); before == 0 || after != before || m.SizeOf("failed").Bytes != 0 {
@@ -120,13 +124,29 @@ func TestCreationsBetweenMeasurementsCount(t *testing.T) {
 	})
 }
 
+func TestSilentShardCountsForAMinute(t *testing.T) {
+	withMeter(t, []Quota{{Prefix: "a", MaxBytes: 5}}, func(t *testing.T, c *cluster, m *Meter) {
+		c.set("a1", "", 5, 0)
+		time.Sleep(lag)
+		c.mu.Lock()
+		c.isDown = true
+		c.mu.Unlock()
+		time.Sleep(keepFor - lag)
+		early := m.AdmitSend(wire.Queue("a2"), 0)
+		time.Sleep(2 * lag)
+		if late := m.AdmitSend(wire.Queue("a2"), 0); early == nil || late != nil {
+			t.Errorf("a send got %v, and later %v", early, late)
+		}
+	})
+}
+
 func TestTotals(t *testing.T) {
 	parent := Report{
 		Catalog: []Entry{{"a-1", "dead", 0}, {"a-2", "dead", 0}, {Key: "~a-topic"}, {"b", "a-2", 0}},
 		Bytes:   []uint64{1, 10, 0, 1000},
 	}
 	child := Report{Catalog: []Entry{{Key: "a-2", DeadLetterQueue: "dead"}, {Key: "dead"}}, Bytes: []uint64{4, 100}} // it is copying a-2
-	got := newUsage([]Quota{{Prefix: ""}, {Prefix: "a-"}, {Prefix: "a-1"}, {Prefix: "c"}}, []Report{parent, child}).totals
+	got := newUsage([]Quota{{Prefix: ""}, {Prefix: "a-"}, {Prefix: "a-1"}, {Prefix: "c"}}, history{{Report: parent}, {Report: child}}).totals
 	want := []Total{
 		{Quota{Prefix: ""}, 1111, 5, "b", 1000}, {Quota{Prefix: "a-"}, 111, 3, "dead", 100}, {Quota{Prefix: "a-1"}, 101, 1, "dead", 100},
 		{Quota: Quota{Prefix: "c"}},
@@ -160,7 +180,7 @@ func TestStoredDocumentIsStable(t *testing.T) {
 func FuzzDocument(f *testing.F) {
 	f.Add(storedDocument, "shop-jobs")
 	f.Fuzz(func(t *testing.T, document, name string) {
-		u := newUsage(read(document), []Report{{Catalog: []Entry{{Key: name}}, Bytes: []uint64{1}}})
+		u := newUsage(read(document), history{{Report: Report{Catalog: []Entry{{Key: name}}, Bytes: []uint64{1}}}})
 		for _, total := range u.totals {
 			if total.Queues > 1 || total.Bytes > 1 {
 				t.Errorf("one queue of one byte adds up to %+v", total)
@@ -180,6 +200,6 @@ func BenchmarkMeasure10000Queues(b *testing.B) {
 	}
 	for b.Loop() {
 		r.OmitKnown(nil)
-		newUsage(quotas, []Report{r})
+		newUsage(quotas, history{{Report: r}})
 	}
 }

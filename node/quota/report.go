@@ -1,8 +1,10 @@
 package quota
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -11,6 +13,7 @@ import (
 
 // Report has the sizes of a shard's queues. Nodes exchange it as gob, so its field names and those of [Entry] must not change.
 type Report struct {
+	Shard topology.ShardID
 	// Catalog lists the queues and topics. It is large and rarely changes, so [Report.OmitKnown] replaces it by its Digest.
 	Catalog []Entry
 	Digest  uint64
@@ -41,22 +44,42 @@ func (r *Report) OmitKnown(known []uint64) {
 	}
 }
 
-// catalogs has the catalogs of earlier reports.
-type catalogs struct {
-	digests []uint64
-	entries [][]Entry
+// keepFor is how long a shard that does not respond counts with its previous sizes. Overload, when quotas matter most, can delay a
+// response. After a long partition, however, the sizes would reject requests for messages that are gone.
+const keepFor = time.Minute
+
+// history has the latest report of each shard, in shard order.
+type history []received
+
+type received struct {
+	Report
+	at time.Duration
 }
 
-// restore undoes OmitKnown, and returns the catalogs of the reports. It drops a report whose sizes do not match its catalog.
-func (c catalogs) restore(reports []Report) (complete []Report, now catalogs) {
+func (h history) digests() (all []uint64) {
+	for _, r := range h {
+		all = append(all, r.Digest)
+	}
+	return all
+}
+
+// with returns the history after some more reports, whose omitted catalogs it restores.
+func (h history) with(reports []Report, now time.Duration) (next history) {
 	for _, r := range reports {
-		if i := slices.Index(c.digests, r.Digest); i >= 0 {
-			r.Catalog = c.entries[i]
+		if i := slices.IndexFunc(h, func(known received) bool { return known.Digest == r.Digest }); i >= 0 {
+			r.Catalog = h[i].Catalog
 		}
 		if len(r.Catalog) == len(r.Bytes) {
-			complete = append(complete, r)
-			now.digests, now.entries = append(now.digests, r.Digest), append(now.entries, r.Catalog)
+			next = append(next, received{r, now})
 		}
 	}
-	return complete, now
+	for _, old := range h {
+		isReplaced := slices.ContainsFunc(next, func(r received) bool { return r.Shard == old.Shard })
+		if !isReplaced && now-old.at < keepFor {
+			old.LowNode = 0 // copies for a shard that is down wait in their outboxes
+			next = append(next, old)
+		}
+	}
+	slices.SortFunc(next, func(a, b received) int { return cmp.Compare(a.Shard, b.Shard) })
+	return next
 }

@@ -50,7 +50,7 @@ type Usage struct {
 	hasLowShard, hasFullDeadLetterQueue bool
 }
 
-func newUsage(quotas []Quota, reports []Report) *Usage {
+func newUsage(quotas []Quota, reports history) *Usage {
 	u := &Usage{totals: make([]Total, len(quotas)), byPrefix: map[string]*Total{}}
 	for i, q := range quotas {
 		u.totals[i].Quota = q
@@ -63,7 +63,7 @@ func newUsage(quotas []Quota, reports []Report) *Usage {
 	return u
 }
 
-func (u *Usage) indexSizes(reports []Report) {
+func (u *Usage) indexSizes(reports history) {
 	entries := 0
 	for _, r := range reports {
 		entries += len(r.Catalog)
@@ -95,6 +95,8 @@ func (u *Usage) sum() {
 		}
 	}
 }
+
+func (u *Usage) has(key string) bool { return u.sizes[key].Key != "" }
 
 // covering returns the totals of all quotas that apply to a name.
 func (u *Usage) covering(name string) iter.Seq[*Total] {

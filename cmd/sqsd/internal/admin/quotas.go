@@ -16,6 +16,8 @@ type Quota quota.Total
 // Quotas is the response body of GET /quotas.
 type Quotas struct {
 	All []Quota `json:"quotas"`
+	// Incomplete names the shards whose queues the totals omit.
+	Incomplete string `json:"incomplete,omitempty"`
 }
 
 // QuotasOf converts a meter's totals.
@@ -28,7 +30,12 @@ func QuotasOf(totals []quota.Total) []Quota {
 }
 
 func (n *Node) listQuotas(r *http.Request) (Quotas, error) {
-	return Quotas{QuotasOf(n.Meter.Measure(r.Context()))}, nil
+	totals, err := n.Meter.Measure(r.Context())
+	now := Quotas{All: QuotasOf(totals)}
+	if err != nil {
+		now.Incomplete = err.Error()
+	}
+	return now, nil
 }
 
 // IsReached reports whether the quota rejects sends or new queues.

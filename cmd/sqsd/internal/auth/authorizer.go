@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 
 	"sqsd/cmd/sqsd/internal/auth/audit"
@@ -127,7 +128,7 @@ func (a *Authorizer) do(ctx context.Context, req wire.Request) (wire.Response, *
 	case user.ARN == "": // only an enforced policy can allow an unsigned request
 		return nil, a.cfg().Policies.AccessDenied("", iam.PermissionOf(req), iam.Decision{})
 	default:
-		needs := append(iam.PrecheckedPermissions(req), iam.PermissionOf(req))
+		needs := append(slices.Concat(iam.PrecheckedPermissions(req), a.deadLetterPermissions(req)), iam.PermissionOf(req))
 		if err := a.checkPermissions(ctx, req, needs); err != nil && err.Code == wire.AccessDenied {
 			a.cfg().Audit.Unenforced(by.Access.Address, httpapi.ObserveRequest(req, err))
 		}
@@ -154,6 +155,7 @@ func (o Operator) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 func (a *Authorizer) authorize(ctx context.Context, req wire.Request, user *iam.User) *wire.Error {
 	by, need, needs := req.By(), iam.PermissionOf(req), iam.PrecheckedPermissions(req)
 	by.Access.Principal = user.ARN
+	needs = append(needs, a.deadLetterPermissions(req)...)
 	if users.IsReplicatedKey(by.Identity) && need.Name == "" {
 		needs = append(needs, need)
 	}

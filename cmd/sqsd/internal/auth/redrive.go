@@ -55,3 +55,25 @@ func (a *Authorizer) sourcesOf(ctx context.Context, deadLetterQueue string, subs
 		}
 	}
 }
+
+// deadLetterPermissions returns the permission for a redrive policy that crosses the boundary of a quota. SQS requires none, but a team
+// could then escape its own quota and fill that of another.
+func (a *Authorizer) deadLetterPermissions(req wire.Request) []iam.Permission {
+	var attributes wire.Pairs
+	switch req := req.(type) {
+	case *wire.CreateQueueRequest:
+		attributes = req.Attributes
+	case *wire.SetQueueAttributesRequest:
+		attributes = req.Attributes
+	}
+	text, _ := attributes.Get(wire.AttrRedrivePolicy)
+	if text == "" {
+		return nil
+	}
+	policy, _ := wire.ParseRedrivePolicy(text) // the request is validated
+	_, _, target, _ := wire.ParseARN(policy.TargetARN)
+	if !a.cfg().Users.CrossesQuota(req.Resource().Name, target) {
+		return nil
+	}
+	return []iam.Permission{{Action: "SendMessage", Name: target}}
+}

@@ -19,8 +19,12 @@ type quotasPage struct {
 }
 
 func showQuotas(v *visit) page {
-	all := v.visibleQuotas(admin.QuotasOf(v.cfg.Meter.Measure(v.Context())))
-	return page{template: "quotas", title: "Quotas", data: &quotasPage{Quotas: all}}
+	totals, err := v.cfg.Meter.Totals(), error(nil)
+	if v.caller.Rights >= Admin { // they must see a change at once
+		totals, err = v.cfg.Meter.Measure(v.Context())
+	}
+	all := v.visibleQuotas(admin.QuotasOf(totals))
+	return page{template: "quotas", title: "Quotas", problem: incomplete(err), data: &quotasPage{Quotas: all}}
 }
 
 // changeQuota applies the change that a form requests.

@@ -16,6 +16,13 @@ import (
 
 func (c *Change) addsQuotas() bool { return c.Do == "SetQuota" || c.Do == "ImportQuotas" }
 
+// CrossesQuota reports whether a quota covers only one of two queues.
+func (r *Registry) CrossesQuota(a, b string) bool {
+	return slices.ContainsFunc(*r.quotas.Load(), func(q quota.Quota) bool {
+		return strings.HasPrefix(a, q.Prefix) != strings.HasPrefix(b, q.Prefix)
+	})
+}
+
 // findQuota returns the index of a prefix's quota, or where it belongs.
 func (d *draft) findQuota(prefix string) (at int, found bool) {
 	return slices.BinarySearchFunc(d.Quotas, prefix, func(q quota.Quota, prefix string) int { return strings.Compare(q.Prefix, prefix) })

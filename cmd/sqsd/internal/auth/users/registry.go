@@ -11,6 +11,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/iam"
 	"sqsd/node/queue"
+	"sqsd/node/quota"
 	"sqsd/node/settings"
 	"sqsd/node/task/goroutine"
 	userdb "sqsd/node/users"
@@ -37,6 +38,7 @@ type Registry struct {
 	// The holders of the usable access keys, by key: from the credentials file, and from the latest version of db.
 	file, replicated atomic.Pointer[map[string]holder]
 	uses             uses
+	quotas           atomic.Pointer[[]quota.Quota] // those of the latest version
 }
 
 // holder is an access key with its user.
@@ -51,6 +53,7 @@ func New(account iam.Account, logger *slog.Logger) *Registry {
 	r.account.Store(&account)
 	r.Now = time.Now
 	r.db = userdb.New(goroutine.Runtime{}, r.install)
+	r.quotas.Store(new([]quota.Quota))
 	r.file.Store(&map[string]holder{})
 	r.replicated.Store(&map[string]holder{})
 	return r
@@ -79,6 +82,7 @@ func (r *Registry) read(u queue.Users, before map[string]holder) map[string]hold
 		r.logger.Error("cannot parse the user database; all its users are denied", "version", u.Version)
 		return holders
 	}
+	r.quotas.Store(&d.Quotas)
 	for _, u := range d.Users {
 		user, err := rights(*r.account.Load(), u.Name, u.Policies)
 		if err != nil {
