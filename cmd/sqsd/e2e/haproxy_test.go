@@ -237,6 +237,10 @@ func TestHAProxyRetriesA503UnlessEveryNodeWouldRejectIt(t *testing.T) {
 		wire.ReasonLowDiskSpace.Err(1).Text:              1,
 		wire.ReasonPendingDeliveries.Err(9, 1, "t").Text: 1,
 		wire.ReasonSplitThrottle.Err().Text:              1,
+
+		wire.ReasonDeadLetterLimit.Err("d", 2, 1, "q").Text: 1,
+		wire.ReasonByteQuota.Err("q*", 1, 2).Text:           1,
+		wire.ReasonQueueQuota.Err("q*", 1).Text:             1,
 	} {
 		var attempts atomic.Int32
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -46,6 +46,7 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	createQueue(t, p.client(), "q") // per-action metrics appear after the first request
 	createTopic(t, p.topics("any"), "t")
+	p.addQuota(t)
 	_, queues := p.admin(t).get(t, "/metrics/queues")
 	var shown, listed []string
 	for _, m := range p.metrics(t) {
@@ -65,6 +66,12 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 	}
 }
 
+// addQuota waits until the node has the metrics of a quota.
+func (p *process) addQuota(t *testing.T) {
+	p.users(t, "quota set q --max-bytes 1GB --max-queues 100")
+	eventually(t, func() bool { return slices.Contains(p.metrics(t), "sqsd_quota_bytes") })
+}
+
 // metrics returns the names of a node's sqsd metrics.
 func (p *process) metrics(t *testing.T) (names []string) {
 	t.Helper()
@@ -80,6 +87,7 @@ func TestDashboardAndAlertsReferenceExistingMetricsAndDocs(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	createQueue(t, p.client(), "q")
 	createTopic(t, p.topics("any"), "news")
+	p.addQuota(t)
 	shown := p.metrics(t)
 	_, ofWorker := monitorOf(t, p.startWorker(t, "q", "--url", startTarget(t, nil), "--metrics-listen", "127.0.0.1:0")).get(t, "/metrics")
 	shown = append(shown, regexp.MustCompile(`(?m)^sqsd_worker_\w+`).FindAllString(ofWorker, -1)...)

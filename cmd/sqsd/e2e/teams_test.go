@@ -216,6 +216,46 @@ func TestOneTeamCannotStopTheOthers(t *testing.T) {
 	}
 }
 
+func TestTeamCannotUseTheQuotaOfAnother(t *testing.T) {
+	skipIfShort(t)
+	p := startChild(t, "--data-dir", shortDir(t), "--access", "enforce")
+	p.waitReady(t)
+	page := openRunbook(t, "shared-clusters.md").on(p.dir)
+	shop, mail := addTeam(t, page, "shop", p), addTeam(t, page, "mail", p)
+	p.users(t, "quota set mail- --max-bytes 1 --max-queues 4")
+	must(t, mail.produce(t.Context(), false, 1))
+	eventually(t, func() bool { return mail.produce(t.Context(), false, 1) != nil })
+
+	_, sending := shop.queues.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: new("mail-jobs"), MessageBody: new("m")})
+	_, redriving := shop.queues.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{
+		QueueUrl:   new("shop-jobs"),
+		Attributes: map[string]string{"RedrivePolicy": `{"maxReceiveCount": 1, "deadLetterTargetArn": "` + queueARN("mail-failed") + `"}`},
+	})
+	_, creating := shop.queues.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: new("mail-of-shop")})
+	for _, err := range []error{sending, redriving, creating} {
+		wantParts(t, fmt.Sprint(err), "is not authorized")
+	}
+	createQueue(t, p.as(mail.key.AccessKeyId, mail.key.SecretAccessKey, "", withoutRetries), "mail-last")
+
+	useKey(t, shop.key)
+	wantParts(t, p.runClient(t, exitOK, "queue", "list"), "shop-jobs", "omits 3 queues")
+	wantParts(t, p.runClient(t, exitOK, "topic", "list", "*"), "shop-events", "omits 1 topic")
+}
+
+func TestImportExceedsAQuota(t *testing.T) {
+	first, second, file := startAtNewestFormat(t, 1), startAtNewestFormat(t, 1), filepath.Join(t.TempDir(), "backup")
+	for _, name := range []string{"shop-a", "shop-b"} {
+		send(t, first.client(), createQueue(t, first.client(), name), "message")
+	}
+	first.users(t, "backup "+file)
+	second.users(t, "quota set shop- --max-bytes 1 --max-queues 1")
+	eventually(t, func() bool {
+		_, metrics := second.admin(t).get(t, "/metrics/queues")
+		return strings.Contains(metrics, `prefix="shop-*"`)
+	})
+	second.wantOutput(t, "import "+file, exitOK, "2 queues and 2 new messages")
+}
+
 func TestQuotasMoveWithTheUsers(t *testing.T) {
 	first, second, file := startAtNewestFormat(t, 1), startAtNewestFormat(t, 1), filepath.Join(t.TempDir(), "users.json")
 	first.users(t, "quota set shop-* --max-bytes 1GB")

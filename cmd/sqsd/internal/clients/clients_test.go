@@ -25,6 +25,8 @@ import (
 type allowAll struct{}
 
 func (allowAll) PermitClients(context.Context, *wire.Caller, wire.Resource) *wire.Error { return nil }
+func (allowAll) Restricts(*wire.Caller) bool { return false }
+
 func (allowAll) FilterClients(context.Context, *wire.Caller, map[wire.Resource]bool) *wire.Error {
 	return nil
 }

@@ -14,6 +14,8 @@ import (
 
 // Authorizer decides whose clients a caller may see.
 type Authorizer interface {
+	// Restricts reports whether a policy can deny the caller anything.
+	Restricts(*wire.Caller) bool
 	// PermitClients returns an error unless the caller may see the clients of a resource.
 	PermitClients(context.Context, *wire.Caller, wire.Resource) *wire.Error
 	// FilterClients deletes the resources whose clients the caller may not see.
@@ -27,12 +29,13 @@ type Lister struct {
 	network    Network
 	others     func() []node.NodeID
 	// These limit concurrent listings, each of which scans every node's table. That of a prefix may also hold copies of them.
-	nameSlots, prefixSlots chan struct{}
+	// A team's listing of a prefix also reads policies, and must not delay the operator's.
+	nameSlots, prefixSlots, operatorSlots chan struct{}
 }
 
 // NewLister returns a lister for the node that has the table. others returns the cluster's other nodes.
 func NewLister(table *Table, authorizer Authorizer, network Network, others func() []node.NodeID) *Lister {
-	return &Lister{table, authorizer, network, others, make(chan struct{}, 8), make(chan struct{}, 2)}
+	return &Lister{table, authorizer, network, others, make(chan struct{}, 8), make(chan struct{}, 2), make(chan struct{}, 1)}
 }
 
 // listTimeout bounds a listing, including its wait for others and for the policies of a prefix.
@@ -47,6 +50,9 @@ func (l *Lister) List(ctx context.Context, req *httpapi.ClientsRequest) (*Report
 	defer cancel()
 	resource, exact := selected(req)
 	slots := l.prefixSlots
+	if !l.authorizer.Restricts(req.By()) {
+		slots = l.operatorSlots
+	}
 	if exact {
 		if err := l.authorizer.PermitClients(ctx, req.By(), resource); err != nil {
 			return nil, err

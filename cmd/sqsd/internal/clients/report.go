@@ -155,6 +155,13 @@ func (r *Report) Limit(n int) {
 
 // Summary says when a queue was last polled, or else what period the report covers. span formats a duration.
 func (r *Report) Summary(span func(time.Duration) string) string {
+	if r.Polls != nil && r.Omitted == 0 && !slices.ContainsFunc(r.Clients, func(c Client) bool { return c.Producer }) {
+		return r.coverage(span) + " No client sends to it: for a topic's copies or dead letters, list the clients of their source."
+	}
+	return r.coverage(span)
+}
+
+func (r *Report) coverage(span func(time.Duration) string) string {
 	p, where := r.Polls, ""
 	if len(r.Missing) > 0 {
 		where = " at the nodes that responded"

@@ -6,8 +6,8 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 )
 
-const quotaAdvice = "find the clients with sqsd queue clients 'PREFIX*'; add consumers, redrive or purge dead letters, delete queues, " +
-	"or have an administrator raise the quota with sqsd quota set"
+const quotaAdvice = "find the clients with sqsd queue clients and that prefix; consume or purge messages to reduce the size, delete " +
+	"queues to reduce their number, or have an administrator raise the quota with sqsd quota set"
 
 // quotas returns a check that lists the matching quotas with their use.
 func quotas(matches func(*admin.Quota) bool) func(*Facts) []string {

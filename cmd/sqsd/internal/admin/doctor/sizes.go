@@ -66,7 +66,8 @@ func (f *Facts) largestQueues() string {
 		elsewhere[s.ID] = len(short) > 0 && !slices.ContainsFunc(slices.Concat(s.Voters, s.Learners), isShort)
 	}
 	names := admin.NameLargest(slices.DeleteFunc(slices.Clone(f.sizes()), func(q admin.Queue) bool { return elsewhere[q.Shard] }))
-	return when(names != "", "; the largest queues%s: %s", when(f.HideNames, " that you may see"), names)
+	return when(names != "", "; find the clients of the largest queues%s with sqsd queue clients: %s",
+		when(f.HideNames, " that you may see"), names)
 }
 
 // limitedQueues returns a check that lists the matching queues with their sizes and limits. forSources describes the effect on the

@@ -33,7 +33,7 @@ func TestShortageNamesTheLargestQueuesOfItsNode(t *testing.T) {
 			{Name: "a", Bytes: 1}, {Name: "b", Bytes: 1536}, {Name: "c", Bytes: 5 << 30}, {Name: "d", Bytes: 2},
 			{Name: "elsewhere", Bytes: 9 << 30, Shard: 7},
 		}
-		wantFinding(t, f, "the largest queues: c (5.4 GB), b (1.5 KB), d (2 bytes) ")
+		wantFinding(t, f, "the largest queues with sqsd queue clients: c (5.4 GB), b (1.5 KB), d (2 bytes) ")
 	}
 }
 

@@ -2,14 +2,17 @@ package admincmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/node/quota"
 )
@@ -31,6 +34,11 @@ or new queues are rejected, and nothing is deleted. A limit that the command doe
 		Example: "  sqsd quota set 'shop-*' --max-bytes 10GB --max-queues 100",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c.Prefix = args[0]
+			for _, flag := range []string{"max-bytes", "max-queues"} {
+				if text, _ := cmd.Flags().GetString(flag); text == "" && cmd.Flags().Changed(flag) {
+					return fmt.Errorf("--%s is empty: give a limit, or off", flag)
+				}
+			}
 			if err := s.changeUsers(cmd, c); err != nil {
 				return err
 			}
@@ -65,7 +73,13 @@ func (s *session) listQuotas() *cobra.Command {
 func (s *session) showQuotas(cmd *cobra.Command, isShown func(*admin.Quota) bool) error {
 	var now admin.Quotas
 	if err := s.admin.GetJSON(cmd.Context(), "/quotas", &now); err != nil {
+		if rejection, ok := errors.AsType[adminclient.Rejection](err); ok && rejection.Status == http.StatusNotFound {
+			return errors.New("the node runs a release without quotas: upgrade it")
+		}
 		return err
+	}
+	if now.Incomplete != "" {
+		cmdkit.Warn(cmd, "the totals are incomplete: "+now.Incomplete)
 	}
 	now.All = slices.DeleteFunc(now.All, func(q admin.Quota) bool { return !isShown(&q) })
 	return s.output.Print(cmd, now, func(w io.Writer) {

@@ -13,6 +13,8 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/node/plural"
+	"sqsd/wire"
 )
 
 // listedQueue is one row of "sqsd queue list".
@@ -30,8 +32,18 @@ func (s *session) list() *cobra.Command {
 which the SQS API does not report.`,
 		Example: "  sqsd queue list --watch\n  sqsd queue list jobs- --output json",
 		Args:    cobra.MaximumNArgs(1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return s.listQueues(cmd, strings.Join(args, "")) },
+		RunE:    func(cmd *cobra.Command, args []string) error { return s.listQueues(cmd, listPrefix(args)) },
 	})
+}
+
+// listPrefix accepts a prefix as policies and quotas spell it.
+func listPrefix(args []string) string { return strings.TrimSuffix(first(args), "*") }
+
+// warnOfDenied reports the rows that a list omits, such as those of other teams.
+func warnOfDenied(cmd *cobra.Command, denied int, kind wire.Kind) {
+	if denied > 0 {
+		cmdkit.Warn(cmd, fmt.Sprintf("the list omits %s that you may not read", plural.Count(denied, kind.String())))
+	}
 }
 
 // listQueues prints each page at once, so that the first queues show soon.
@@ -44,10 +56,11 @@ func (s *session) listQueues(cmd *cobra.Command, prefix string) error {
 		if err != nil {
 			return err
 		}
-		counts, err := s.count(cmd.Context(), namesOf(page.QueueUrls))
+		counts, denied, err := s.count(cmd.Context(), namesOf(page.QueueUrls))
 		if err != nil {
 			return err
 		}
+		warnOfDenied(cmd, denied, wire.QueueKind)
 		if first && len(counts) > 0 {
 			sizes = s.queueSizes(cmd.Context())
 		}

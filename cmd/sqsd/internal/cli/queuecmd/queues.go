@@ -23,19 +23,27 @@ const (
 )
 
 // count fetches the message counts of queues. A queue that is deleted meanwhile appears empty.
-func (s *session) count(ctx context.Context, names []string) ([]messageCounts, error) {
-	queues := make([]messageCounts, len(names))
+func (s *session) count(ctx context.Context, names []string) (queues []messageCounts, denied int, err error) {
+	queues, isDenied := make([]messageCounts, len(names)), make([]bool, len(names))
 	calls, ctx := errgroup.WithContext(ctx)
 	calls.SetLimit(atOnce)
 	for i, name := range names {
 		calls.Go(func() (err error) {
-			if queues[i], err = s.queueCounts(ctx, name); isMissing(err) {
+			queues[i], err = s.queueCounts(ctx, name)
+			if isDenied[i] = hasCode(err, wire.AccessDenied.Query()); isDenied[i] || isMissing(err) {
 				return nil
 			}
 			return err
 		})
 	}
-	return queues, calls.Wait()
+	err = calls.Wait()
+	var readable []messageCounts
+	for i := range queues {
+		if !isDenied[i] {
+			readable = append(readable, queues[i])
+		}
+	}
+	return readable, len(queues) - len(readable), err
 }
 
 func (s *session) queueCounts(ctx context.Context, name string) (messageCounts, error) {

@@ -69,19 +69,24 @@ func (s *session) listTopics() *cobra.Command {
 	return &cobra.Command{
 		Use: "list [PREFIX]", Short: "List topics and their subscribed queues", Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			arns, err := s.topicARNs(cmd.Context(), first(args))
+			arns, err := s.topicARNs(cmd.Context(), listPrefix(args))
 			if err != nil {
 				return err
 			}
 			var rows []row
+			denied := 0
 			for _, arn := range arns {
 				queues, err := subscriptionARNs(cmd.Context(), s.sns, &arn)
-				if err == nil {
+				switch {
+				case err == nil:
 					rows = append(rows, row{lastPart(arn), arn, slices.Sorted(maps.Keys(queues))})
-				} else if !hasCode(err, wire.NotFound.Query()) { // otherwise it was deleted meanwhile
+				case hasCode(err, "AuthorizationError"):
+					denied++
+				case !hasCode(err, wire.NotFound.Query()): // otherwise it was deleted meanwhile
 					return err
 				}
 			}
+			warnOfDenied(cmd, denied, wire.TopicKind)
 			return s.output.Print(cmd, rows, func(w io.Writer) {
 				const shownQueues = 5
 				fmt.Fprintln(w, "TOPIC\tSUBSCRIPTIONS\tQUEUES")
