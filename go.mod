@@ -19,6 +19,7 @@ require (
 	github.com/cespare/xxhash/v2 v2.3.0 // simulator: portable trace hashes
 	github.com/cockroachdb/datadriven v1.0.3 // tests: script files with regenerable output
 	github.com/cockroachdb/pebble/v2 v2.1.7 // the storage engine: snapshots and range deletes, in pure Go unlike RocksDB
+	github.com/go-jose/go-jose/v4 v4.1.9 // verifies the tokens of OpenID Connect issuers
 	github.com/go-json-experiment/json v1.27.2 // strict JSON as SQS parses it: case-sensitive, no duplicate names, valid UTF-8
 	github.com/hanwen/go-fuse/v2 v2.12.1 // tests: slow and full disks that lose unsynced writes
 	github.com/klauspost/compress v1.21.0 // zstd and faster gzip for backups; Pebble already depends on it

@@ -44,17 +44,23 @@ const (
 	InvalidSecurity
 	EmptyValue // used only for batch entries
 
-	// The remaining codes are specific to SNS.
+	// These are specific to SNS.
 	NotFound
 	ValidationError
 	TagLimitExceeded
 	SubscriptionLimitExceeded
 	FilterPolicyLimitExceeded
+
+	// These are specific to STS, and never pass between nodes.
+	InvalidIdentityToken
+	ExpiredIdentityToken
+	IDPCommunicationError
 )
 
 const (
 	modelled    = "com.amazonaws.sqs#"
 	snsModelled = "com.amazonaws.sns#"
+	stsModelled = "com.amazonaws.sts#"
 	framework   = "com.amazon.coral.service#"
 	legacy      = "AWS.SimpleQueueService."
 )
@@ -105,6 +111,10 @@ var codes = [...]codeInfo{
 	TagLimitExceeded:          {snsModelled + "TagLimitExceeded", "TagLimitExceeded", 400},
 	SubscriptionLimitExceeded: {snsModelled + "SubscriptionLimitExceeded", "SubscriptionLimitExceeded", 403},
 	FilterPolicyLimitExceeded: {snsModelled + "FilterPolicyLimitExceeded", "FilterPolicyLimitExceeded", 403},
+
+	InvalidIdentityToken:  {stsModelled + "InvalidIdentityTokenException", "InvalidIdentityToken", 400},
+	ExpiredIdentityToken:  {stsModelled + "ExpiredTokenException", "ExpiredTokenException", 400},
+	IDPCommunicationError: {stsModelled + "IDPCommunicationErrorException", "IDPCommunicationError", 400},
 }
 
 // Shape returns the value of __type in the JSON protocol.

@@ -1,6 +1,8 @@
 package wire
 
-// GetCallerIdentityRequest is the only request of AWS STS that sqsd implements. It never reaches a backend.
+import "time"
+
+// GetCallerIdentityRequest is a request of AWS STS. It never reaches a backend.
 type GetCallerIdentityRequest struct{ Caller }
 
 func (*GetCallerIdentityRequest) Action() string { return GetCallerIdentity }
@@ -16,5 +18,16 @@ func (*GetCallerIdentityRequest) content() *Error { return nil }
 // GetCallerIdentity is the action of a [GetCallerIdentityRequest].
 const GetCallerIdentity = "GetCallerIdentity"
 
+// AssumeRoleWithWebIdentity is the other action of AWS STS that sqsd implements.
+const AssumeRoleWithWebIdentity = "AssumeRoleWithWebIdentity"
+
+// Session describes the temporary credentials of a role.
+type Session struct {
+	Name    string // chosen by the client
+	Subject string // of the token that was exchanged
+	Ends    time.Time
+}
+
 // ImplementedServices is appended to the errors for requests meant for other AWS services.
-const ImplementedServices = "This server implements only Amazon SQS, Amazon SNS and the STS action " + GetCallerIdentity + "."
+const ImplementedServices = "This server implements only Amazon SQS, Amazon SNS and the STS actions " + GetCallerIdentity + " and " +
+	AssumeRoleWithWebIdentity + "."

@@ -195,6 +195,8 @@ const (
 	FormatQuotas = Format8
 	// FormatMixedPolicies lets an identity policy have redundant batch actions, and any condition or variable that concerns other services.
 	FormatMixedPolicies = Format8
+	// FormatRoles adds roles and their issuers to the user database.
+	FormatRoles = Format8
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -37,10 +37,9 @@ type User struct {
 	limits   []User // see Intersect
 }
 
-// Name returns the user name.
+// Name returns the name of a user, or that of a role with [RolePrefix].
 func (u User) Name() string {
-	_, name, _ := strings.Cut(u.ARN, ":user/")
-	return name
+	return strings.TrimPrefix(u.ARN[strings.LastIndexByte(u.ARN, ':')+1:], "user/")
 }
 
 // BuiltInNames returns the names of the built-in policies.

@@ -4,5 +4,5 @@
 // resolves its queue URL or topic ARN to a name, validates it and passes it to a [wire.Backend]. It then converts names to URLs and ARNs,
 // selects the requested attributes, and encodes the response in the caller's protocol. SNS has only the Query protocol (sns.go).
 //
-// The handler itself responds to the STS action GetCallerIdentity, and creates missing queues if [Config.AutoCreateQueues] is set.
+// The handler itself responds to the two STS actions, and creates missing queues if [Config.AutoCreateQueues] is set.
 package httpapi

@@ -42,6 +42,8 @@ type Config struct {
 	Observe func(*http.Request, *Observed)
 	// Clients, if not nil, authorizes and serves the extension [ClientsAction].
 	Clients func(context.Context, *ClientsRequest) (wire.Response, *wire.Error)
+	// Exchange, if not nil, serves [ExchangeRequest].
+	Exchange func(context.Context, *ExchangeRequest) (*Exchanged, *wire.Error)
 	// Flow, if not nil, returns the flow control of a request.
 	Flow func(*http.Request) Flow
 }
@@ -102,6 +104,8 @@ type call struct {
 	action wire.Action
 	req    wire.Request
 	caller wire.Caller
+	// session is that of a verified signature, or the one that an exchange has started.
+	session *wire.Session
 	// authFailed is true if the request was rejected during authentication.
 	authFailed bool
 	began      time.Time // time at which decoding finished; zero if it failed
@@ -172,11 +176,14 @@ func (h *Handler) do(
 		return c, nil, err
 	}
 	c.began = time.Now()
-	if c.name == wire.GetCallerIdentity {
-		resp, err = h.identify(r.Context(), c.req.By())
+	switch req := c.req.(type) {
+	case *wire.GetCallerIdentityRequest:
+		resp, err = h.identify(r.Context(), req.By(), c.session)
 		return c, resp, err
-	}
-	if req, ok := c.req.(*ClientsRequest); ok {
+	case *ExchangeRequest:
+		resp, err = h.exchange(r.Context(), &c, req)
+		return c, resp, err
+	case *ClientsRequest:
 		resp, err = h.listClients(r.Context(), req)
 		return c, resp, err
 	}
@@ -197,10 +204,14 @@ func (h *Handler) do(
 func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protocol codec) (c call, err *wire.Error) {
 	verifier := h.config.Verifier
 	var claim *sigv4.Claim
+	var unlessExchange *wire.Error // rejects an unsigned request that no policy can allow
 	if verifier != nil {
 		claim, c.caller.Identity, err = verifier.ReadClaim(r)
-		// AccessDenied means unsigned, which a policy may allow for the operations of SQS and SNS.
-		if err != nil && !(h.config.Policies && err.Code == wire.AccessDenied && !IsExtension(r)) {
+		switch isUnsigned := err != nil && err.Code == wire.AccessDenied; {
+		case isUnsigned && h.config.Policies && !IsExtension(r):
+		case isUnsigned && h.mayBeExchange(r):
+			unlessExchange = err
+		case err != nil:
 			protocol.guessService(r, nil)
 			c.authFailed = true
 			return c, err
@@ -212,6 +223,10 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protoc
 		return call{}, err
 	}
 	defer putBuffer(body)
+	if unlessExchange != nil && !namesExchange(body.Bytes()) {
+		protocol.guessService(r, body.Bytes())
+		return call{authFailed: true}, unlessExchange
+	}
 	var payload [sha256.Size]byte
 	if claim != nil || firstHeader(r.Header, invocationIDHeaders) != "" { // nothing else uses the hash
 		payload = sha256.Sum256(body.Bytes())
@@ -232,7 +247,11 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protoc
 	caller := c.caller
 	c, err = protocol.decode(r, body.Bytes())
 	c.caller = caller
+	if unlessExchange != nil && c.name != wire.AssumeRoleWithWebIdentity {
+		return call{authFailed: true}, unlessExchange
+	}
 	if err == nil && claim != nil {
+		c.session = claim.Session
 		if err := verifier.CheckService(claim, c.req); err != nil {
 			return call{caller: caller, authFailed: true}, err
 		}

@@ -13,6 +13,8 @@ type Observed struct {
 	// Caller is the access key that the request names. It may be forged if the request was rejected, and is empty when authentication is
 	// off.
 	Caller string
+	// Role is the role that an exchange names. Subject is that of the session which the request has started, or is signed with.
+	Role, Subject string
 	// Action is the action name. It is empty if the request names none or failed authentication.
 	Action string
 	// At most one of Queue and Topic is set.
@@ -55,6 +57,9 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 	if !c.began.IsZero() {
 		o.Duration = time.Since(c.began)
 	}
+	if c.session != nil {
+		o.Subject = c.session.Subject
+	}
 	if c.req == nil {
 		return o
 	}
@@ -68,6 +73,8 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 	}
 	var set wire.Pairs
 	switch req := c.req.(type) {
+	case *ExchangeRequest:
+		o.Role, o.Audited = req.Role, true
 	case *wire.DiscardRequest:
 		o.Messages = len(req.Messages)
 	case *wire.CreateQueueRequest:

@@ -44,6 +44,9 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 	if c.sns = isSNS(name, f.Get("Version")); c.sns {
 		return decodeSNS(r, name, f)
 	}
+	if name == wire.AssumeRoleWithWebIdentity {
+		return decodeExchange(f)
+	}
 	row, known := wire.LookUpAction(wire.QueueKind, name)
 	var req wire.Request
 	if known {
@@ -98,7 +101,7 @@ func (c *queryCodec) namespace() string {
 func (c *queryCodec) appendResponse(b []byte, name string, resp wire.Response, requestID string) ([]byte, error) {
 	x := xmlWriter{append(b, xmlHeader...)}
 	root := `Response xmlns="` + c.namespace() + `">`
-	if name == wire.GetCallerIdentity {
+	if name == wire.GetCallerIdentity || name == wire.AssumeRoleWithWebIdentity {
 		root = `Response xmlns="` + stsNamespace + `">`
 	}
 	x.text = append(append(append(x.text, '<'), name...), root...)

@@ -62,6 +62,8 @@ func (x *xmlWriter) result(operation string, resp wire.Response) {
 		x.element("Arn", resp.ARN)
 		x.element("UserId", resp.UserID)
 		x.element("Account", resp.Account)
+	case *exchangeResponse:
+		x.exchanged(resp)
 	case *wire.StartMessageMoveTaskResponse:
 		x.element("TaskHandle", resp.TaskHandle)
 	case *wire.CancelMessageMoveTaskResponse:

@@ -7,8 +7,8 @@ import (
 	"sqsd/wire"
 )
 
-// The handler implements one action of AWS STS, because Terraform and several frameworks call it to learn the account ID
-// (sqs-semantics 1.10). The action never reaches the backend.
+// Terraform and several frameworks call GetCallerIdentity of AWS STS to learn the account ID (sqs-semantics 1.10). The action never
+// reaches the backend.
 
 const stsNamespace = "https://sts.amazonaws.com/doc/2011-06-15/"
 
@@ -19,7 +19,7 @@ type callerIdentityResponse struct {
 }
 
 // identify responds to GetCallerIdentity. As on AWS, the action needs no permission.
-func (h *Handler) identify(ctx context.Context, by *wire.Caller) (wire.Response, *wire.Error) {
+func (h *Handler) identify(ctx context.Context, by *wire.Caller, session *wire.Session) (wire.Response, *wire.Error) {
 	account := h.config.Account
 	switch {
 	case h.config.Verifier != nil && by.Identity == "":
@@ -30,6 +30,10 @@ func (h *Handler) identify(ctx context.Context, by *wire.Caller) (wire.Response,
 	arn, err := h.config.Principal(ctx, by.Identity)
 	if err != nil {
 		return nil, err
+	}
+	if _, role, isRole := strings.Cut(arn, ":role/"); isRole && session != nil {
+		arn, id := h.assumedRole(role, by.Identity, session)
+		return &callerIdentityResponse{ARN: arn, UserID: id, Account: account}, nil
 	}
 	_, user, _ := strings.Cut(arn, ":user/")
 	return &callerIdentityResponse{ARN: arn, UserID: user, Account: account}, nil

@@ -30,6 +30,9 @@ type Credential struct {
 	Expires time.Time
 	// Used, if not nil, is set once a client has authenticated with the secret.
 	Used *atomic.Bool
+	// Identity and Session are set for the temporary credentials of a role. Identity then replaces the access key in the request.
+	Identity string
+	Session  *wire.Session
 }
 
 // MarkUsed sets Used. It skips the write if Used is already set, to avoid cache line contention.
@@ -49,6 +52,9 @@ type Config struct {
 	// Lookup returns the credential for an access key, or the zero Credential if the key is unknown. An error means that the lookup itself
 	// failed. Lookup is called for every request and must be safe for concurrent use.
 	Lookup func(ctx context.Context, accessKey string) (Credential, *wire.Error)
+	// Resume, if not nil, precedes Lookup for a request with a session token. It returns the credential that it derives from the two, or
+	// the zero Credential if the access key is not that of a role's session.
+	Resume func(ctx context.Context, accessKey, token string) (Credential, *wire.Error)
 	// Now is the server's clock.
 	Now func() time.Time
 	// Region is the region that requests must be signed for. If it is empty, any region is accepted.
@@ -115,7 +121,7 @@ func (v *Verifier) ReadClaim(r *http.Request) (c *Claim, accessKey string, rejec
 	if err != nil {
 		return nil, "", err
 	}
-	credential, err := v.config.Lookup(r.Context(), s.accessKey)
+	credential, err := v.credentialOf(r.Context(), s)
 	if err != nil {
 		return nil, s.accessKey, err
 	}
@@ -135,7 +141,16 @@ func (v *Verifier) ReadClaim(r *http.Request) (c *Claim, accessKey string, rejec
 	if err := s.checkHeaders(r.Header); err != nil {
 		return nil, s.accessKey, err
 	}
-	return &Claim{s, query, credential}, s.accessKey, nil
+	return &Claim{s, query, credential}, cmp.Or(credential.Identity, s.accessKey), nil
+}
+
+func (v *Verifier) credentialOf(ctx context.Context, s *signature) (Credential, *wire.Error) {
+	if s.token != "" && v.config.Resume != nil {
+		if c, err := v.config.Resume(ctx, s.accessKey, s.token); err != nil || c.Secret != "" {
+			return c, err
+		}
+	}
+	return v.config.Lookup(ctx, s.accessKey)
 }
 
 // Verify checks the signature of a request. payload is the hash of its whole body.
@@ -187,7 +202,8 @@ func (v *Verifier) CheckService(c *Claim, req wire.Request) *wire.Error {
 	if req.Resource().Kind == wire.TopicKind {
 		want = snsService
 	}
-	if c.scope.service != want && req.Action() != wire.GetCallerIdentity {
+	isSTS := req.Action() == wire.GetCallerIdentity || req.Action() == wire.AssumeRoleWithWebIdentity
+	if c.scope.service != want && !isSTS {
 		return v.wrongService()
 	}
 	return nil

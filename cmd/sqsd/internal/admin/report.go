@@ -61,6 +61,8 @@ type Report struct {
 	Machine string `json:"machine,omitempty"`
 	// PolicyFaults lists the elements of user policies that can never match.
 	PolicyFaults string `json:"policyFaults,omitempty"`
+	// IssuerFailures lists the issuers whose keys the node cannot fetch.
+	IssuerFailures string `json:"issuerFailures,omitempty"`
 	// CertificateExpires is the earliest expiry of the node's certificates, or zero if it has none.
 	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
 	// Overload is nil if the node has not been overloaded since it started, or does not report it.
@@ -140,6 +142,7 @@ func (o *Server) report(all []node.Status) Report {
 		FailedReloads:      o.node.Watched.Failed(),
 		Files:              system.MaxFiles(),
 		PolicyFaults:       strings.Join(o.node.Users.PolicyWarnings(), "; "),
+		IssuerFailures:     strings.Join(o.node.Users.Issuers().Failures(), "; "),
 	}
 }
 

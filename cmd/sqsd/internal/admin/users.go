@@ -7,6 +7,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/auth/oidc"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/node"
 	"sqsd/node/quota"
@@ -15,13 +16,27 @@ import (
 
 // Users is the response body of the /users routes.
 type Users struct {
-	All    []*users.User `json:"users,omitempty"`
-	Quotas []quota.Quota `json:"quotas,omitempty"`
-	NewKey *users.Key    `json:"made,omitempty"` // a key that was just created; no other response has its secret
-	User   string        `json:"user,omitempty"` // the owner of NewKey
+	All     []*users.User `json:"users,omitempty"`
+	Quotas  []quota.Quota `json:"quotas,omitempty"`
+	Issuers []oidc.Issuer `json:"issuers,omitempty"`
+	Roles   []*users.Role `json:"roles,omitempty"`
+	// RoleARNPrefix and a role's name are its ARN.
+	RoleARNPrefix string `json:"roleArnPrefix,omitempty"`
+	// Warnings are the side effects of a change.
+	Warnings []string   `json:"warnings,omitempty"`
+	NewKey   *users.Key `json:"made,omitempty"` // a key that was just created; no other response has its secret
+	User     string     `json:"user,omitempty"` // the owner of NewKey
 	// StaleShards lists unreachable shards, which may still have the previous users. Open is true if authentication is off on this node.
 	StaleShards []node.ShardID `json:"behind,omitempty"`
 	Open        bool           `json:"open,omitzero"`
+}
+
+func (n *Node) usersOf(d *users.Document, behind []node.ShardID) Users {
+	u := Users{All: d.Users, Quotas: d.Quotas, Issuers: d.Issuers, Roles: d.Roles, StaleShards: behind, Open: n.Unsigned()}
+	if len(d.Roles) > 0 {
+		u.RoleARNPrefix = n.Authorizer.Account().RoleARN("")
+	}
+	return u
 }
 
 // listUsers lists the cluster's users, without secrets.
@@ -30,7 +45,7 @@ func (n *Node) listUsers(r *http.Request) (Users, error) {
 	if err != nil {
 		return Users{}, wire.Errorf(wire.InternalFailure, "%v", err)
 	}
-	return Users{All: all.Users, Quotas: all.Quotas, StaleShards: behind, Open: n.Unsigned()}, nil
+	return n.usersOf(all, behind), nil
 }
 
 // exportUsers lists the users that this node knows, including their secret keys.
@@ -40,7 +55,7 @@ func (n *Node) exportUsers(r *http.Request) (Users, error) {
 	if err != nil {
 		return Users{}, wire.Errorf(wire.InternalFailure, "%v", err)
 	}
-	return Users{All: all.Users, Quotas: all.Quotas, StaleShards: behind, Open: n.Unsigned()}, nil
+	return n.usersOf(&all, behind), nil
 }
 
 // maxChangeBytes limits the body of POST /users, which may import all users at once.
@@ -52,13 +67,23 @@ func (n *Node) changeUsers(r *http.Request) (Users, error) {
 	if err := json.UnmarshalRead(http.MaxBytesReader(nil, r.Body, maxChangeBytes), &c); err != nil {
 		return Users{}, wire.Errorf(wire.InvalidParameterValue, "the body must be a user change in JSON, up to %d bytes", maxChangeBytes)
 	}
+	var warnings []string
+	if c.CreatesRoles() {
+		var rejected *wire.Error
+		if warnings, rejected = n.announceRoles(r.Context(), &c); rejected != nil {
+			return Users{}, rejected
+		}
+	}
 	made, behind, rejected := n.Users.Change(r.Context(), "", &c)
 	if rejected != nil {
 		n.Audit.Operator(r, c.String(), rejected)
 		return Users{}, rejected
 	}
 	n.Audit.Operator(r, c.String(), nil)
-	return Users{NewKey: made, User: c.User, StaleShards: behind, Open: n.Unsigned()}, nil
+	if c.EndsSessions() {
+		warnings = append(warnings, "sessions have ended: restart the Go and Java clients that are still trusted, or they fail until they renew")
+	}
+	return Users{Warnings: warnings, NewKey: made, User: c.User, StaleShards: behind, Open: n.Unsigned()}, nil
 }
 
 // explain evaluates whether an access key may perform an action on a queue or topic, and why.

@@ -17,8 +17,13 @@ type Explanation struct {
 }
 
 // Explain decides an action, which may have its service's prefix, on a queue or a topic. With both, Subscribe is about subscribing that
-// queue, and SendMessage about the topic's deliveries to it.
+// queue, and SendMessage about the topic's deliveries to it. The caller may be a role, as role/NAME.
 func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action, queue, topic string) (Explanation, *wire.Error) {
+	if role, isRole := strings.CutPrefix(by.Identity, iam.RolePrefix); isRole {
+		if by.Identity = a.cfg().Users.RoleKey(role); by.Identity == "" {
+			return Explanation{}, wire.Errorf(wire.InvalidParameterValue, "role %q does not exist", role)
+		}
+	}
 	action = strings.TrimPrefix(strings.TrimPrefix(action, "sqs:"), "sns:")
 	_, ofQueue := wire.NewRequest(action)
 	_, ofTopic := wire.LookUpAction(wire.TopicKind, action)

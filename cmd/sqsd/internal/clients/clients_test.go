@@ -25,7 +25,7 @@ import (
 type allowAll struct{}
 
 func (allowAll) PermitClients(context.Context, *wire.Caller, wire.Resource) *wire.Error { return nil }
-func (allowAll) Restricts(*wire.Caller) bool { return false }
+func (allowAll) Restricts(*wire.Caller) bool                                            { return false }
 
 func (allowAll) FilterClients(context.Context, *wire.Caller, map[wire.Resource]bool) *wire.Error {
 	return nil

@@ -85,6 +85,7 @@ func (v *Server) Serve(ctx context.Context) error {
 	watched.Go(func() { v.space.Watch(watching, v.disk.Size, v.reportSpace) })
 	making.Go(func() { v.reclaimSpace(watching) }) // which may hang when the store has failed
 	watched.Go(func() { v.users.TrackUsage(watching) })
+	watched.Go(func() { v.users.Issuers().Run(watching) })
 	if v.console != nil {
 		watched.Go(func() { v.console.Watch(watching) })
 	}

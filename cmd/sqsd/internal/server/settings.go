@@ -63,9 +63,9 @@ func (v *Server) awaitQueueFile(ctx context.Context, needsMajority bool, outvote
 func (v *Server) configureEndpoint(s *settings.View) {
 	sqs, access := v.cfg.SQS, s.EntryAccess()
 	sqs.Account, sqs.Region, sqs.AutoCreateQueues, sqs.Policies = s.Account, s.Region, s.AutoCreateQueues, access >= settings.Audited
-	sqs.Clients = v.listClients
+	sqs.Clients, sqs.Exchange = v.listClients, v.users.Exchange
 	if access >= settings.Signed {
-		verifier, err := sigv4.NewVerifier(sigv4.Config{Lookup: v.lookUpKey, Now: v.users.Now, Region: sqs.Region})
+		verifier, err := sigv4.NewVerifier(sigv4.Config{Lookup: v.lookUpKey, Resume: v.resumeSession, Now: v.users.Now, Region: sqs.Region})
 		if err != nil {
 			v.fail(err)
 			return
@@ -88,6 +88,13 @@ func (v *Server) lookUpKey(ctx context.Context, accessKey string) (sigv4.Credent
 		return sigv4.Credential{}, err
 	}
 	return v.users.Lookup(ctx, accessKey)
+}
+
+func (v *Server) resumeSession(ctx context.Context, accessKey, token string) (sigv4.Credential, *wire.Error) {
+	if err := v.daemon.Settings.AwaitCurrent(ctx, accessKey); err != nil {
+		return sigv4.Credential{}, err
+	}
+	return v.users.Resume(ctx, accessKey, token)
 }
 
 func (v *Server) policies() *iam.Cache { return v.daemon.Settings.View().Policies }

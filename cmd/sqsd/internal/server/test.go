@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -27,6 +28,7 @@ import (
 	"sqsd/cmd/sqsd/internal/testserver"
 	"sqsd/node"
 	"sqsd/node/iam"
+	"sqsd/node/roles"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -72,7 +74,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	if err != nil {
 		return nil, err
 	}
-	cfg.SQS.Clients = v.openAdmin(table).Respond
+	cfg.SQS.Clients, cfg.SQS.Exchange = v.openAdmin(table).Respond, exchangeAnyToken
 	control, mounted := v.queues.Control(), http.StripPrefix(strings.TrimSuffix(testserver.ControlPath, "/"), v.admin)
 	control.Handle(testserver.ControlPath+"queues", mounted)
 	control.Handle(testserver.ControlPath+"queues/", mounted)
@@ -179,4 +181,12 @@ func (v *TestServer) Serve(ctx context.Context) error {
 	v.endpoint.Shutdown(0)
 	v.queues.Stop()
 	return nil
+}
+
+// exchangeAnyToken lets an application keep the configuration of its role in tests, where no signature is checked.
+func exchangeAnyToken(_ context.Context, req *httpapi.ExchangeRequest) (*httpapi.Exchanged, *wire.Error) {
+	return &httpapi.Exchanged{
+		Session: wire.Session{Name: req.SessionName, Subject: "test", Ends: time.Now().Add(roles.DefaultSession)},
+		RoleID:  "test", AccessKey: "test-mode-access-key", Secret: "test", SessionToken: "test", Issuer: "test", Audience: "test",
+	}, nil
 }

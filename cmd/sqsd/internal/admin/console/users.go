@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/auth/oidc"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/node"
 	"sqsd/node/iam"
@@ -18,6 +19,8 @@ import (
 // usersPage shows the cluster's users and their permissions, and explains access decisions.
 type usersPage struct {
 	Users    []userRow
+	Roles    []*users.Role
+	Issuers  []oidc.Issuer
 	Behind   []node.ShardID // unreachable shards
 	Unsigned bool           // authentication is off
 
@@ -59,7 +62,7 @@ func showUsers(v *visit) page {
 	if err != nil {
 		return failed(http.StatusInternalServerError, err.Error())
 	}
-	u.Behind = behind
+	u.Behind, u.Roles, u.Issuers = behind, all.Roles, all.Issuers
 	for _, user := range all.Users {
 		u.Users = append(u.Users, userRow{user, policiesOf(user)})
 	}
@@ -77,6 +80,9 @@ func showUsers(v *visit) page {
 // changeUsers applies the change that a form requests.
 func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 	c := &users.Change{Do: v.PostFormValue("do"), User: v.PostFormValue("user"), Key: v.PostFormValue("key"), For: v.PostFormValue("for")}
+	if c.Role = v.PostFormValue("role"); c.CreatesRoles() {
+		return wire.Errorf(wire.InvalidParameterValue, "Create roles with sqsd role set.")
+	}
 	var current []users.Policy
 	if c.Do == "SetPolicies" {
 		all, _, bad := v.cfg.Users.List(v.Context())
@@ -115,6 +121,12 @@ func (v *visit) confirmChange(c *users.Change, current []users.Policy) *wire.Err
 		return ofUser("Disable user", "will be denied all requests, and the console, until an admin enables it again.")
 	case len(removed) > 0:
 		return ofUser("Save policies", "will lose "+strings.Join(removed, ", ")+". The console cannot add a policy file again.")
+	case c.Do == "RevokeRole":
+		loss := "All sessions of role " + c.Role + " will end. Its Go and Java clients fail until they renew or restart."
+		return v.confirm(confirmation{Action: "End sessions", Loss: loss, What: "role name", Name: c.Role})
+	case c.Do == "RemoveRole":
+		loss := "Role " + c.Role + " will be deleted permanently, and its sessions will end."
+		return v.confirm(confirmation{Action: "Remove role", Loss: loss, What: "role name", Name: c.Role})
 	case c.Do == "RevokeKey", c.Do == "RotateKey":
 		loss := "Access key " + c.Key + " will stop working permanently."
 		return v.confirm(confirmation{Action: "Revoke access key", Loss: loss, What: "access key ID", Name: c.Key})

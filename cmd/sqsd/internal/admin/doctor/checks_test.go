@@ -167,6 +167,11 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		"a quota is reached, so its prefix rejects sends or new queues": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.QuotaList = []admin.Quota{{Quota: quota.Quota{Prefix: "jo", MaxBytes: 100, MaxQueues: 1}, Queues: 1}}
 		},
+		"a node cannot fetch the keys of an issuer, so tokens will fail after its next key rotation": func(
+			_ *Facts, r *admin.Report, _ *admin.Queue,
+		) {
+			r.IssuerFailures = "cluster: connection refused"
+		},
 		"a quota is nearly reached": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.QuotaList = []admin.Quota{{Quota: quota.Quota{Prefix: "jo", MaxBytes: 100}, Bytes: 80}}
 		},

@@ -47,6 +47,10 @@ func (l *Log) Request(r *http.Request, a *httpapi.Observed) {
 		l.reject(rejection{why: a.Err.Code}, line)
 		return
 	}
+	if a.Action == wire.AssumeRoleWithWebIdentity {
+		l.exchange(a, append(line, "action", a.Action, "role", a.Role))
+		return
+	}
 	line = append(line, "action", a.Action, resource(a), "changes", a.Changes)
 	if a.Messages > 0 {
 		line = append(line, "messages", a.Messages)
@@ -60,13 +64,25 @@ func (l *Log) Request(r *http.Request, a *httpapi.Observed) {
 	}
 }
 
+// exchange records an attempt to assume a role. Anybody can make one, so rejections are grouped only by their code.
+func (l *Log) exchange(a *httpapi.Observed, line []any) {
+	if a.Err != nil {
+		l.reject(rejection{why: a.Err.Code, action: a.Action}, append(line, "reason", a.Err.Text))
+		return
+	}
+	l.logger.Info("audit", append(line, "subject", a.Subject)...)
+}
+
 // withUser adds the user to the line of an authenticated request. It follows the older fields, which scripts may match as a sequence.
 func (l *Log) withUser(a *httpapi.Observed, line []any) []any {
 	if l.CallerName == nil || a.Caller == Operator {
 		return line
 	}
 	if name := l.CallerName(a.Caller); name != "" {
-		return append(line, "user", name)
+		line = append(line, "user", name)
+	}
+	if a.Subject != "" {
+		line = append(line, "subject", a.Subject)
 	}
 	return line
 }

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/go-json-experiment/json"
-
+	"sqsd/cmd/sqsd/internal/auth/oidc"
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node/iam"
 	"sqsd/node/queue"
 	"sqsd/node/quota"
+	"sqsd/node/roles"
 )
 
 // Change is an operation on the user database.
@@ -24,20 +24,31 @@ type Change struct {
 	Key      string   `json:"key,omitempty"` // the key's ID, or the name of a user with only one valid key
 	Policies []Policy `json:"policies,omitempty"`
 	Users    []*User  `json:"users,omitempty"` // with their keys, from another cluster
-	// For is the lifetime of a new key, such as 1h; empty means no expiry. For a rotation it is how long the old key stays valid.
+	// For is the lifetime of a new key, such as 1h; empty means no expiry. For a rotation it is how long the old key stays valid, and
+	// for a role the length of its sessions.
 	For string `json:"for,omitempty"`
 	// Prefix selects a quota. Its limits are as an administrator types them, such as 10GB or off; empty means unchanged.
 	Prefix    string        `json:"prefix,omitempty"`
 	MaxBytes  string        `json:"maxBytes,omitempty"`
 	MaxQueues string        `json:"maxQueues,omitempty"`
 	Quotas    []quota.Quota `json:"quotas,omitempty"` // from another cluster
+	// Role selects a role. The empty fields of Trust stay unchanged, and so do its policies without SetsPolicies.
+	Role            string        `json:"role,omitempty"`
+	Trust           roles.Trust   `json:"trust,omitzero"`
+	SetsPolicies    bool          `json:"setsPolicies,omitzero"`
+	AcceptsPolicies bool          `json:"acceptsPolicies,omitzero"` // of queues and topics that name a new role
+	Issuer          oidc.Issuer   `json:"issuer,omitzero"`
+	Roles           []*Role       `json:"roles,omitempty"` // with Issuers, from another cluster
+	Issuers         []oidc.Issuer `json:"issuers,omitempty"`
 
-	made *Key // the key that the change adds
+	made         *Key // the key that the change adds
+	roleKeys     map[string]roles.Key
+	endsSessions bool
 }
 
 // String is for the audit log.
 func (c *Change) String() string {
-	words := []string{c.Do, c.User, c.Key, c.Prefix}
+	words := []string{c.Do, c.User, c.Key, c.Prefix, c.Role, c.Issuer.Name}
 	if c.MaxBytes != "" {
 		words = append(words, "max-bytes="+c.MaxBytes)
 	}
@@ -70,6 +81,13 @@ var changes = map[string]func(*draft, *Change) error{
 	"SetQuota":     (*draft).setQuota,
 	"RemoveQuota":  (*draft).removeQuota,
 	"ImportQuotas": (*draft).importQuotas,
+
+	"SetRole":      (*draft).setRole,
+	"RevokeRole":   (*draft).revokeRole,
+	"RemoveRole":   (*draft).revokeRole,
+	"SetIssuer":    (*draft).setIssuer,
+	"RemoveIssuer": (*draft).removeIssuer,
+	"ImportRoles":  (*draft).importRoles,
 }
 
 // maxDocument limits the size of the user database, because every shard stores it.
@@ -83,7 +101,7 @@ func CheckImport(all []*User) error {
 	lacks := func(k *Key) bool { return k.Secret == "" && !k.Ended(time.Now()) }
 	for i, u := range all {
 		if u == nil || !userPattern.MatchString(u.Name) ||
-			slices.ContainsFunc(u.Keys, func(k *Key) bool { return k == nil || !IsReplicatedKey(k.ID) }) {
+			slices.ContainsFunc(u.Keys, func(k *Key) bool { return k == nil || !isUserKey(k.ID) }) {
 			return errors.New("invalid user list: each user needs a name, and only access keys that sqsd generated can be imported")
 		}
 		if slices.ContainsFunc(all[:i], func(o *User) bool { return o.Name == u.Name && !reflect.DeepEqual(o, u) }) {
@@ -102,8 +120,16 @@ func (c *Change) check(account iam.Account) error {
 		return err
 	}
 	for _, u := range c.Users {
-		if _, err := rights(account, u.Name, u.Policies); err != nil {
+		if _, err := rights(account, "", u.Policies); err != nil {
 			return fmt.Errorf("user %s: %w", u.Name, err)
+		}
+	}
+	for _, r := range c.Roles {
+		if r == nil {
+			return errors.New("invalid role list: each role needs a name")
+		}
+		if _, err := rights(account, "", r.Policies); err != nil {
+			return fmt.Errorf("role %s: %w", r.Name, err)
 		}
 	}
 	_, err := rights(account, "", c.Policies)
@@ -128,11 +154,7 @@ func (c *Change) next(before queue.Users, now time.Time) (after queue.Users, err
 	for _, u := range d.Users {
 		u.Keys = slices.DeleteFunc(u.Keys, func(k *Key) bool { return k.Ended(d.now.Add(-forgotten)) })
 	}
-	text, err := json.Marshal(d.Document)
-	if err == nil && len(text) > maxDocument {
-		err = errors.New("the user database would exceed 1 MiB: remove unused users, access keys or policies")
-	}
-	return queue.Users{Version: before.Version + 1, Document: string(text)}, err
+	return d.encode(before)
 }
 
 func (d *draft) user(name string) (*User, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/queue"
 	userdb "sqsd/node/users"
 	"sqsd/wire"
@@ -20,6 +21,14 @@ func (r *Registry) Change(ctx context.Context, accessKey string, c *Change) (mad
 	if err == nil {
 		c.addBuiltInTexts()
 		err = r.checkChangeSupported(ctx, c)
+	}
+	if err == nil && c.addsRoles() { // an older node would drop them with its next change
+		err = r.awaitFormat(ctx, codec.FormatRoles, "a role or issuer")
+	}
+	if err == nil && c.Do == "SetIssuer" {
+		if err = checkIssuerName(c.Issuer.Name); err == nil {
+			err = c.Issuer.Complete(ctx)
+		}
 	}
 	if err != nil {
 		return nil, nil, wire.Errorf(wire.InvalidParameterValue, "%v", err)

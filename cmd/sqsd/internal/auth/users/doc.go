@@ -1,4 +1,4 @@
-// Package users manages users, their access keys and their policies, and the quotas that are stored with them.
+// Package users manages users, their access keys and their policies, and the roles and quotas that are stored with them.
 //
 // The user database is one small versioned document ([Document]) that package sqsd/node/users replicates to every shard. A [Registry]
 // parses the newest version that its node knows. A request needs nothing else:

@@ -2,6 +2,7 @@ package users
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,13 +10,18 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"sqsd/cmd/sqsd/internal/auth/oidc"
 	"sqsd/node/iam"
+	"sqsd/node/queue"
 	"sqsd/node/quota"
+	"sqsd/node/roles"
 )
 
 // Document is the user database, sorted by name.
 type Document struct {
-	Users          []*User `json:"users"`
+	Users          []*User       `json:"users"`
+	Issuers        []oidc.Issuer `json:"issuers,omitempty"`
+	Roles          []*Role       `json:"roles,omitempty"`
 	quota.Document `json:",inline"`
 }
 
@@ -52,6 +58,10 @@ const prefix = "SQSD"
 // IsReplicatedKey reports whether an access key has the prefix of replicated users. It does not check that the key exists.
 func IsReplicatedKey(accessKey string) bool { return strings.HasPrefix(accessKey, prefix) }
 
+func isUserKey(accessKey string) bool {
+	return IsReplicatedKey(accessKey) && !roles.IsKeyID(accessKey) && !roles.IsSessionKey(accessKey)
+}
+
 // newKey generates credentials of the same length as AWS's, which some clients check. A temporary key also gets a session token.
 func newKey(now time.Time, life time.Duration) *Key {
 	k := &Key{ID: prefix + rand.Text()[:16], Secret: (rand.Text() + rand.Text())[:40], Created: now}
@@ -72,9 +82,23 @@ func parse(text string) (d Document, err error) {
 	return d, err
 }
 
+// encode returns the document as the successor of a version.
+func (d *Document) encode(before queue.Users) (queue.Users, error) {
+	text, err := json.Marshal(d)
+	if err == nil && len(text) > maxDocument {
+		err = errors.New("the user database would exceed 1 MiB: remove unused users, access keys, roles or policies")
+	}
+	return queue.Users{Version: before.Version + 1, Document: string(text)}, err
+}
+
 // public returns the document without its secrets.
 func (d *Document) public() *Document {
-	all := &Document{Users: []*User{}, Document: d.Document}
+	all := &Document{Users: []*User{}, Issuers: d.Issuers, Document: d.Document}
+	for _, r := range d.Roles {
+		shown := *r
+		shown.Key.Secret = ""
+		all.Roles = append(all.Roles, &shown)
+	}
 	for _, u := range d.Users {
 		shown := *u
 		shown.Keys = nil
@@ -86,9 +110,9 @@ func (d *Document) public() *Document {
 	return all
 }
 
-// rights compiles a user's policies.
-func rights(account iam.Account, name string, policies []Policy) (iam.User, error) {
-	user := iam.User{ARN: account.UserARN(name)}
+// rights compiles the policies of the user or role with an ARN.
+func rights(account iam.Account, arn string, policies []Policy) (iam.User, error) {
+	user := iam.User{ARN: arn}
 	for _, p := range policies {
 		if p.Text == "" && !slices.Contains(iam.BuiltInNames(), p.Name) {
 			return iam.User{}, fmt.Errorf("policy %s is not built in and has no text", p.Name)

@@ -1,6 +1,7 @@
 package users
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -8,10 +9,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsd/cmd/sqsd/internal/auth/oidc"
 	"sqsd/node/codec"
 	"sqsd/node/iam"
 	"sqsd/node/queue"
 	"sqsd/node/quota"
+	"sqsd/node/roles"
 	"sqsd/node/settings"
 	"sqsd/node/task/goroutine"
 	userdb "sqsd/node/users"
@@ -38,6 +41,8 @@ type Registry struct {
 	// The holders of the usable access keys, by key: from the credentials file, and from the latest version of db.
 	file, replicated atomic.Pointer[map[string]holder]
 	uses             uses
+	roles            atomic.Pointer[roleIndex]
+	issuers          *oidc.Keyring
 	quotas           atomic.Pointer[[]quota.Quota] // those of the latest version
 }
 
@@ -54,6 +59,8 @@ func New(account iam.Account, logger *slog.Logger) *Registry {
 	r.Now = time.Now
 	r.db = userdb.New(goroutine.Runtime{}, r.install)
 	r.quotas.Store(new([]quota.Quota))
+	r.roles.Store(&roleIndex{})
+	r.issuers = oidc.NewKeyring(r.storeIssuerKeys)
 	r.file.Store(&map[string]holder{})
 	r.replicated.Store(&map[string]holder{})
 	return r
@@ -68,38 +75,55 @@ func (r *Registry) install(u queue.Users) {
 }
 
 func (r *Registry) indexReplicated() {
-	before := *r.replicated.Load()
-	holders := r.read(r.latest, before)
+	d, err := parse(r.latest.Document)
+	if err != nil {
+		r.logger.Error("cannot parse the user database; all its users are denied", "version", r.latest.Version)
+		d = Document{}
+	}
+	before, index := *r.replicated.Load(), &roleIndex{roles.Index{}, map[string]*roles.Role{}}
+	for _, role := range d.Roles {
+		index.byKey.Add(&role.Role)
+		index.byName[role.Name] = &role.Role
+	}
+	holders := r.holdersOf(&d, before)
+	r.issuers.Update(d.Issuers)
 	r.replicated.Store(&holders)
+	r.roles.Store(index)
+	r.quotas.Store(&d.Quotas)
 	r.noteUses(before)
 }
 
-// read indexes the usable access keys. A user with a policy that cannot be parsed is denied everything.
-func (r *Registry) read(u queue.Users, before map[string]holder) map[string]holder {
-	holders := map[string]holder{}
-	d, err := parse(u.Document)
-	if err != nil {
-		r.logger.Error("cannot parse the user database; all its users are denied", "version", u.Version)
-		return holders
+// holdersOf indexes the usable access keys. The key of a role has no secret here, so it signs nothing.
+func (r *Registry) holdersOf(d *Document, before map[string]holder) map[string]holder {
+	holders, account := map[string]holder{}, *r.account.Load()
+	add := func(id string, c sigv4.Credential, user iam.User) {
+		c.Used = cmp.Or(before[id].Used, new(atomic.Bool))
+		holders[id] = holder{c, user}
 	}
-	r.quotas.Store(&d.Quotas)
 	for _, u := range d.Users {
-		user, err := rights(*r.account.Load(), u.Name, u.Policies)
-		if err != nil {
-			r.logger.Error("cannot parse a user's policy; the user is denied", "user", u.Name, "error", err)
-			user = r.account.Load().DeniedUser(u.Name, err)
-		}
+		user := r.compile(account.UserARN(u.Name), u.Policies)
 		for _, k := range u.Keys {
 			if k.Secret != "" && !u.Disabled {
-				used := before[k.ID].Used
-				if used == nil {
-					used = new(atomic.Bool)
-				}
-				holders[k.ID] = holder{sigv4.Credential{Secret: k.Secret, SessionToken: k.Token, Expires: k.Ends, Used: used}, user}
+				add(k.ID, sigv4.Credential{Secret: k.Secret, SessionToken: k.Token, Expires: k.Ends}, user)
 			}
 		}
 	}
+	for _, role := range d.Roles {
+		add(role.Key.ID, sigv4.Credential{}, r.compile(account.RoleARN(role.Name), role.Policies))
+	}
 	return holders
+}
+
+// compile returns a user or role. One with a policy that cannot be parsed is denied everything.
+func (r *Registry) compile(arn string, policies []Policy) iam.User {
+	account := r.account.Load()
+	user, err := rights(*account, arn, policies)
+	if err != nil {
+		user = account.DeniedUser("", err)
+		user.ARN = arn
+		r.logger.Error("cannot parse a user's policy; the user is denied", "user", user.Name(), "error", err)
+	}
+	return user
 }
 
 // PolicyWarnings lists, sorted by user, the policy elements that can never match.
@@ -136,6 +160,11 @@ func (r *Registry) User(accessKey string) iam.User {
 
 // Resolve returns the holder of an access key as known to this node, or an error if the key is unknown or expired.
 func (r *Registry) Resolve(accessKey string) (iam.User, *wire.Error) {
+	if roles.IsKeyID(accessKey) {
+		if _, err := r.roles.Load().byKey.Resolve(accessKey); err != nil {
+			return iam.User{}, err
+		}
+	}
 	switch h, known := r.holder(accessKey); {
 	case !known:
 		return iam.User{}, wire.InvalidToken()

@@ -188,7 +188,7 @@ func (r *Registry) saveUses() {
 		u.mu.Unlock()
 		return
 	}
-	if d, err := parse(r.db.Latest().Document); err == nil && len(d.Users) > 0 {
+	if d, err := parse(r.db.Latest().Document); err == nil && len(d.Users)+len(d.Roles) > 0 {
 		maps.DeleteFunc(u.known.Days, func(key, _ string) bool { return !d.has(key) })
 	}
 	text, err := json.Marshal(usesFile{usesFormat, u.known, u.known.checksum()}, json.Deterministic(true))
@@ -204,7 +204,8 @@ func (r *Registry) saveUses() {
 
 // has reports whether a key exists.
 func (d *Document) has(accessKey string) bool {
-	return slices.ContainsFunc(d.Users, func(u *User) bool {
+	isOfRole := slices.ContainsFunc(d.Roles, func(r *Role) bool { return r.Key.ID == accessKey })
+	return isOfRole || slices.ContainsFunc(d.Users, func(u *User) bool {
 		return slices.ContainsFunc(u.Keys, func(k *Key) bool { return k.ID == accessKey })
 	})
 }
@@ -213,6 +214,9 @@ func (d *Document) has(accessKey string) bool {
 func (u *uses) tell(all *Document) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	for _, r := range all.Roles {
+		r.LastUsed = u.known.Days[r.Key.ID]
+	}
 	for _, user := range all.Users {
 		for _, k := range user.Keys {
 			if k.LastUsed = u.known.Days[k.ID]; k.LastUsed == "" && u.known.Since <= today() {

@@ -20,7 +20,7 @@ func Commands(defaultAdmin string) []*cobra.Command {
 	s := &session{admin: adminclient.New(&adminclient.Target{}, defaultAdmin), references: cmdkit.References{}}
 	backups := s.backups()
 	return []*cobra.Command{
-		s.user(), s.key(), s.access(), s.quota(), s.members(), s.shards(),
+		s.user(), s.key(), s.role(), s.issuer(), s.access(), s.quota(), s.members(), s.shards(),
 		s.health(), s.status(), s.doctor(), s.safeToStop(), s.trace(),
 		s.backup(backups), backups, s.importFile(), s.recoverShards(), export(), s.check(), cert(),
 	}

@@ -52,27 +52,43 @@ func (s *session) setPolicies() *cobra.Command {
 ` + strings.Join(iam.BuiltInNames(), ", ") + ". Without POLICY, the user loses all its policies.",
 		Example: "  sqsd user policy shop producer reports.json", Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c := users.Change{Do: "SetPolicies", User: args[0]}
-			for _, name := range args[1:] {
-				p := users.Policy{Name: filepath.Base(name)}
-				if _, ready := iam.BuiltIn(name); !ready {
-					var err error
-					if p.Text, err = text.ReadFile(name, maxPolicy); err != nil {
-						return fmt.Errorf("%s is neither a built-in policy nor a readable file: %w; the built-in policies are %s", name, err,
-							strings.Join(iam.BuiltInNames(), ", "))
-					}
-					if p.Text == "" { // the server would take it for a built-in policy with the file's name
-						return fmt.Errorf("policy file %s is empty", name)
-					}
-					if written, err := wire.ReadPolicy(p.Text); err == nil && written.Lint() != nil {
-						cmdkit.Warn(cmd, fmt.Sprintf("policy %s does not work as written: %v", name, written.Lint()))
-					}
-				}
-				c.Policies = append(c.Policies, p)
+			policies, err := readPolicies(cmd, args[1:])
+			if err != nil {
+				return err
 			}
-			return s.changeUsers(cmd, c)
+			return s.changeUsers(cmd, users.Change{Do: "SetPolicies", User: args[0], Policies: policies})
 		},
 	}
+}
+
+// readPolicies resolves the names of built-in policies and of policy files.
+func readPolicies(cmd *cobra.Command, names []string) (all []users.Policy, _ error) {
+	for _, name := range names {
+		p := users.Policy{Name: filepath.Base(name)}
+		if _, ready := iam.BuiltIn(name); !ready {
+			var err error
+			if p.Text, err = text.ReadFile(name, maxPolicy); err != nil {
+				return nil, fmt.Errorf("%s is neither a built-in policy nor a readable file: %w; the built-in policies are %s", name, err,
+					strings.Join(iam.BuiltInNames(), ", "))
+			}
+			if p.Text == "" { // the server would take it for a built-in policy with the file's name
+				return nil, fmt.Errorf("policy file %s is empty", name)
+			}
+			if written, err := wire.ReadPolicy(p.Text); err == nil && written.Lint() != nil {
+				cmdkit.Warn(cmd, fmt.Sprintf("policy %s does not work as written: %v", name, written.Lint()))
+			}
+		}
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+func policyNames(all []users.Policy) string {
+	var names []string
+	for _, p := range all {
+		names = append(names, text.Escape(p.Name))
+	}
+	return strings.Join(names, ", ")
 }
 
 // changeUsers sends a change to a node, and prints the new key, if any. It fails unless the change is in effect on all shards.
@@ -85,6 +101,9 @@ func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 	resp, err := s.admin.Change(cmd.Context(), "/users", bytes.NewReader(body), "check with sqsd user list and sqsd key list")
 	if err := adminclient.ReadJSON(resp, err, &now); err != nil {
 		return err
+	}
+	for _, warning := range now.Warnings {
+		cmdkit.Warn(cmd, warning)
 	}
 	if now.NewKey != nil {
 		if err := s.printKey(cmd, now.User, now.NewKey); err != nil {
@@ -112,14 +131,11 @@ func (s *session) listUsers() *cobra.Command {
 			return s.showUsers(cmd, func(w io.Writer, all []*users.User) {
 				fmt.Fprintln(w, "USER\tSTATE\tPOLICIES")
 				for _, u := range all {
-					state, policies := "enabled", []string{}
+					state := "enabled"
 					if u.Disabled {
 						state = "disabled"
 					}
-					for _, p := range u.Policies {
-						policies = append(policies, text.Escape(p.Name))
-					}
-					fmt.Fprintf(w, "%s\t%s\t%s\n", u.Name, state, strings.Join(policies, ", "))
+					fmt.Fprintf(w, "%s\t%s\t%s\n", u.Name, state, policyNames(u.Policies))
 				}
 			})
 		},
@@ -153,9 +169,10 @@ const (
 
 func (s *session) exportUsers() *cobra.Command {
 	return interruptible(&cobra.Command{
-		Use: "export FILE", Short: "Export the users, their access keys and the quotas, which backups do not include", Args: cobra.ExactArgs(1),
-		Long: `Writes all users with their policies and access keys, and the quotas, to a file for sqsd user import. The file contains
-secret keys: anyone who can read it can act as these users. The command also works on a node whose cluster has lost quorum.
+		Use: "export FILE", Short: "Export the users, their access keys, the roles and the quotas, which backups do not include", Args: cobra.ExactArgs(1),
+		Long: `Writes all users with their policies and access keys, the roles, their issuers and the quotas to a file for sqsd user import.
+The file contains secret keys: anyone who can read it can act as these users and roles. The command also works on a node whose
+cluster has lost quorum.
 
 ` + outputHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -166,7 +183,7 @@ secret keys: anyone who can read it can act as these users. The command also wor
 					return err
 				}
 				saved := userFile{Warning: "this file contains secret keys: anyone who can read it can act as these users"}
-				saved.All, saved.Quotas = now.All, now.Quotas
+				saved.All, saved.Quotas, saved.Issuers, saved.Roles = now.All, now.Quotas, now.Issuers, now.Roles
 				return json.MarshalWrite(w, saved, jsontext.Multiline(true))
 			})
 			if err != nil {
@@ -189,16 +206,19 @@ func (s *session) access() *cobra.Command {
 }
 
 func (s *session) testAccess() *cobra.Command {
-	var key, action, queue, topic, from string
+	var key, role, action, queue, topic, from string
 	var tls bool
 	cmd := &cobra.Command{
-		Use:   "test --action ACTION [--queue NAME] [--topic NAME] [--key KEY]",
+		Use:   "test --action ACTION [--queue NAME] [--topic NAME] [--key KEY | --role NAME]",
 		Short: "Show which policy statement allows or denies an action",
 		Long: `Evaluates the user's policies and the queue's or topic's access policy for a request, without executing it.
-Without --key, the request is treated as unsigned. With both --topic and --queue, the action Subscribe tests
+Without --key or --role, the request is treated as unsigned. With both --topic and --queue, the action Subscribe tests
 subscribing that queue, and SendMessage tests the topic's deliveries to it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if role != "" {
+				key = iam.RolePrefix + role
+			}
 			query := url.Values{
 				"key": {key}, "action": {action}, "queue": {queue}, "topic": {topic}, "from": {from}, "tls": {strconv.FormatBool(tls)},
 			}
@@ -220,6 +240,8 @@ subscribing that queue, and SendMessage tests the topic's deliveries to it.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&key, "key", "", "access key `ID` of the caller")
+	flags.StringVar(&role, "role", "", "`name` of the caller's role")
+	cmd.MarkFlagsMutuallyExclusive("key", "role")
 	flags.StringVar(&action, "action", "", "`name` of the API action, such as SendMessage")
 	s.references.NameVar(flags, wire.QueueKind, &queue, "queue", "`name`, URL or ARN of the queue")
 	s.references.NameVar(flags, wire.TopicKind, &topic, "topic", "`name` or ARN of the topic")

@@ -2,6 +2,7 @@ package admincmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -21,8 +22,8 @@ func (s *session) importUsers() *cobra.Command {
 	var dryRun bool
 	cmd := interruptible(&cobra.Command{
 		Use: "import FILE", Short: "Import users and their access keys from a file written by sqsd user export", Args: cobra.ExactArgs(1),
-		Long: "Adds the users and quotas in a file written by sqsd user export. Existing ones are not changed, and nothing is deleted.\n\n" +
-			inputHelp,
+		Long: "Adds the users, roles and quotas in a file written by sqsd user export. Existing ones are not changed, and nothing is " +
+			"deleted.\n\n" + inputHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var saved userFile
 			name := inputName(args[0])
@@ -40,17 +41,15 @@ func (s *session) importUsers() *cobra.Command {
 				return err
 			}
 			if dryRun {
-				printQuotaPlan(cmd.OutOrStdout(), saved.Quotas, now.Quotas)
-				printUserPlan(cmd.OutOrStdout(), saved.All, now.All)
+				printImportPlan(cmd.OutOrStdout(), &saved.Users, &now)
 				fmt.Fprintln(cmd.ErrOrStderr(), "Dry run: nothing was changed.")
 				return nil
 			}
-			printQuotaPlan(cmd.ErrOrStderr(), saved.Quotas, now.Quotas) // scripts may parse standard output
-			printUserPlan(cmd.ErrOrStderr(), saved.All, now.All)
+			printImportPlan(cmd.ErrOrStderr(), &saved.Users, &now) // scripts may parse standard output
 			if err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All}); err != nil {
 				return err
 			}
-			if err := s.importQuotas(cmd, saved.Quotas); err != nil {
+			if err := errors.Join(s.importQuotas(cmd, saved.Quotas), s.importRoles(cmd, &saved.Users)); err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "the cluster now has the %s from %s\n", plural.Count(len(saved.All), "user"), name)
@@ -69,10 +68,19 @@ func (f *userFile) read(name string, in io.Reader) error {
 	if f.ignored, err = text.DecodeJSON(name, content, f); err != nil {
 		return fmt.Errorf("not a file written by sqsd user export: %w", err)
 	}
+	if slices.Contains(f.Roles, nil) {
+		return fmt.Errorf("%s has an empty role: not a file written by sqsd user export", name)
+	}
 	if f.All == nil && f.Warning == "" {
 		return fmt.Errorf("%s has no users: not a file written by sqsd user export", name)
 	}
 	return nil
+}
+
+func printImportPlan(w io.Writer, saved, current *admin.Users) {
+	printRolePlan(w, saved, current)
+	printQuotaPlan(w, saved.Quotas, current.Quotas)
+	printUserPlan(w, saved.All, current.All)
 }
 
 // printUserPlan says what an import does with each user of a file.

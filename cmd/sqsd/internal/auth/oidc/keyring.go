@@ -1,0 +1,150 @@
+package oidc
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+)
+
+const (
+	// minFetchInterval bounds the requests to an issuer that tokens with unknown keys can cause.
+	minFetchInterval = 10 * time.Second
+	// refreshInterval bounds how long a key that the issuer has withdrawn stays valid. After a failure, retryInterval applies.
+	refreshInterval, retryInterval = 5 * time.Minute, 30 * time.Second
+)
+
+// Keyring has the keys of a node's issuers. It is safe for concurrent use.
+type Keyring struct {
+	// store replaces an issuer's keys in the user database, unless the issuer has changed. The keyring does not wait for it.
+	store func(issuer Issuer, keys string)
+	// verifying limits unauthenticated clients to one core.
+	verifying sync.Mutex
+
+	mu      sync.Mutex
+	issuers map[string]*entry
+}
+
+// entry is an issuer. Keyring.mu guards its fields.
+type entry struct {
+	stored  Issuer
+	keys    []jose.JSONWebKey // those of stored, or of a later fetch
+	next    *fetch            // has not started yet
+	started time.Time         // of the latest fetch
+	err     error             // its result
+}
+
+// fetch is one request for an issuer's keys. Callers share it only until it starts, so it sees every key that preceded their tokens.
+type fetch struct {
+	done chan struct{}
+	err  error
+}
+
+// NewKeyring returns a keyring without issuers.
+func NewKeyring(store func(issuer Issuer, keys string)) *Keyring { return &Keyring{store: store} }
+
+// Update installs the issuers of a new version of the user database. It does not block.
+func (k *Keyring) Update(all []Issuer) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	issuers := map[string]*entry{}
+	for _, i := range all {
+		e := k.issuers[i.Name]
+		if e == nil || !e.stored.hasSourceOf(i) {
+			e = &entry{}
+		}
+		if e.stored != i {
+			e.stored = i
+			e.keys, _ = parseKeys([]byte(i.Keys)) // checked when it was stored
+		}
+		issuers[i.Name] = e
+	}
+	k.issuers = issuers
+}
+
+func (i Issuer) hasSourceOf(other Issuer) bool {
+	i.Keys = other.Keys
+	return i == other
+}
+
+// get returns an issuer and its keys. The entry is nil if there is no such issuer.
+func (k *Keyring) get(name string) (*entry, Issuer, []jose.JSONWebKey) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	e := k.issuers[name]
+	if e == nil {
+		return nil, Issuer{}, nil
+	}
+	return e, e.stored, e.keys
+}
+
+// refresh returns the next fetch of an issuer's keys.
+func (k *Keyring) refresh(e *entry) *fetch {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if e.next == nil {
+		e.next = &fetch{done: make(chan struct{})}
+		time.AfterFunc(minFetchInterval-time.Since(e.started), func() { k.run(e) })
+	}
+	return e.next
+}
+
+func (k *Keyring) run(e *entry) {
+	k.mu.Lock()
+	f, issuer := e.next, e.stored
+	e.next, e.started = nil, time.Now()
+	k.mu.Unlock()
+
+	text, err := issuer.fetchKeys(context.Background())
+	k.mu.Lock()
+	if e.err = err; err == nil && e.stored == issuer { // otherwise another node may have stored newer keys
+		e.keys, _ = parseKeys([]byte(text))
+	}
+	k.mu.Unlock()
+	f.err = err
+	close(f.done)
+	if err == nil && text != issuer.Keys {
+		k.store(issuer, text)
+	}
+}
+
+// Run refreshes the keys until ctx ends.
+func (k *Keyring) Run(ctx context.Context) {
+	for tick := time.Tick(retryInterval); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		}
+		for _, e := range k.due() {
+			k.refresh(e)
+		}
+	}
+}
+
+func (k *Keyring) due() (all []*entry) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, e := range k.issuers {
+		isStale := e.err != nil || time.Since(e.started) >= refreshInterval
+		if isStale && e.stored.Source != File {
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// Failures lists the issuers whose latest fetch has failed, by name, each with the error.
+func (k *Keyring) Failures() (all []string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(k.issuers)) {
+		if err := k.issuers[name].err; err != nil {
+			all = append(all, name+": "+err.Error())
+		}
+	}
+	return all
+}

@@ -1,0 +1,186 @@
+package users
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/auth/oidc"
+	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/node/roles"
+)
+
+// Role is a role with its policies.
+type Role struct {
+	roles.Role `json:",inline"`
+	Policies   []Policy `json:"policies,omitempty"`
+	// LastUsed is the day of the last request of a session. Only listings have it.
+	LastUsed string `json:"lastUsed,omitempty"`
+}
+
+// DefaultAudience differs from that of AWS, so that neither accepts the other's tokens.
+const DefaultAudience = "sqsd"
+
+// maxSession is the limit of AWS.
+const maxSession = 12 * time.Hour
+
+// CreatesRoles reports whether the change may add roles.
+func (c *Change) CreatesRoles() bool { return c.Do == "SetRole" || c.Do == "ImportRoles" }
+
+func (c *Change) addsRoles() bool { return c.CreatesRoles() || c.Do == "SetIssuer" }
+
+// freshKey returns the key with which a change ends a role's sessions. A retry of the change uses the same key.
+func (c *Change) freshKey(role string) roles.Key {
+	if _, exists := c.roleKeys[role]; !exists {
+		if c.roleKeys == nil {
+			c.roleKeys = map[string]roles.Key{}
+		}
+		c.roleKeys[role] = roles.NewKey(rand.Reader)
+	}
+	return c.roleKeys[role]
+}
+
+// EndsSessions reports whether the applied change has ended the sessions of a role.
+func (c *Change) EndsSessions() bool { return c.endsSessions }
+
+func (d *Document) findRole(name string) (at int, found bool) {
+	return slices.BinarySearchFunc(d.Roles, name, func(r *Role, name string) int { return strings.Compare(r.Name, name) })
+}
+
+func (d *Document) findIssuer(name string) (at int, found bool) {
+	return slices.BinarySearchFunc(d.Issuers, name, func(i oidc.Issuer, name string) int { return strings.Compare(i.Name, name) })
+}
+
+// setRole creates a role, or changes what the change names.
+func (d *draft) setRole(c *Change) error {
+	at, found := d.findRole(c.Role)
+	if !found {
+		d.Roles = slices.Insert(d.Roles, at, &Role{Role: roles.Role{Name: c.Role}})
+	}
+	r, trust := d.Roles[at], c.Trust
+	trust.Issuer, trust.Audience = cmp.Or(trust.Issuer, r.Issuer), cmp.Or(trust.Audience, r.Audience, DefaultAudience)
+	if len(trust.Subjects) == 0 {
+		trust.Subjects = r.Subjects
+	}
+	before := r.Key
+	r.SetTrust(trust, c.freshKey(r.Name))
+	c.endsSessions = c.endsSessions || (found && r.Key != before)
+	if c.SetsPolicies {
+		r.Policies = c.Policies
+	}
+	if c.For != "" {
+		session, err := value.Duration(c.For)
+		if err != nil || session < time.Second || session > maxSession {
+			return fmt.Errorf("the length of a session is %q, but must be a duration of up to 12h", c.For)
+		}
+		r.SessionSeconds = int(session.Seconds())
+	}
+	return d.checkRole(r)
+}
+
+func (d *Document) checkRole(r *Role) error {
+	matchesAll := func(pattern string) bool { return strings.Trim(pattern, "*? ") == "" }
+	_, hasIssuer := d.findIssuer(r.Issuer)
+	switch {
+	case !userPattern.MatchString(r.Name):
+		return errors.New("a role name must be 1 to 64 letters, digits and _+=,.@-")
+	case r.Issuer == "" || len(r.Subjects) == 0 || r.Audience == "":
+		return fmt.Errorf("role %s needs an issuer, an audience and a subject", r.Name)
+	case !hasIssuer:
+		return fmt.Errorf("issuer %q does not exist: add it with sqsd issuer set", r.Issuer)
+	case slices.ContainsFunc(r.Subjects, matchesAll):
+		return errors.New("a subject must not consist of wildcards, because a public issuer signs tokens for anybody")
+	case r.SessionSeconds < 0 || r.Session() > maxSession:
+		return fmt.Errorf("the sessions of role %s must last up to 12h", r.Name)
+	case !roles.IsKeyID(r.Key.ID) || len(r.Key.Secret) < len(r.Key.ID):
+		return fmt.Errorf("role %s has no key: import the output of sqsd user export, not of sqsd role list", r.Name)
+	}
+	return nil
+}
+
+func (d *draft) revokeRole(c *Change) error {
+	at, found := d.findRole(c.Role)
+	if !found {
+		return fmt.Errorf("role %q does not exist", c.Role)
+	}
+	if c.Do == "RemoveRole" {
+		d.Roles = slices.Delete(d.Roles, at, at+1)
+	} else {
+		d.Roles[at].Key, c.endsSessions = c.freshKey(c.Role), true
+	}
+	return nil
+}
+
+// setIssuer stores a complete issuer. With another URL or source it may be another party, whose roles must not keep their sessions.
+func (d *draft) setIssuer(c *Change) error {
+	at, found := d.findIssuer(c.Issuer.Name)
+	if !found {
+		d.Issuers = slices.Insert(d.Issuers, at, c.Issuer)
+	}
+	isAnother := d.Issuers[at].URL != c.Issuer.URL || d.Issuers[at].Source != c.Issuer.Source
+	for _, r := range d.Roles {
+		if isAnother && r.Issuer == c.Issuer.Name {
+			r.Key, c.endsSessions = c.freshKey(r.Name), true
+		}
+	}
+	d.Issuers[at] = c.Issuer
+	return nil
+}
+
+func checkIssuerName(name string) error {
+	if !userPattern.MatchString(name) {
+		return errors.New("an issuer name must be 1 to 64 letters, digits and _+=,.@-")
+	}
+	return nil
+}
+
+func (d *draft) removeIssuer(c *Change) error {
+	at, found := d.findIssuer(c.Issuer.Name)
+	if !found {
+		return fmt.Errorf("issuer %q does not exist", c.Issuer.Name)
+	}
+	if i := slices.IndexFunc(d.Roles, func(r *Role) bool { return r.Issuer == c.Issuer.Name }); i >= 0 {
+		return fmt.Errorf("role %s trusts issuer %s: remove the role first", d.Roles[i].Name, c.Issuer.Name)
+	}
+	d.Issuers = slices.Delete(d.Issuers, at, at+1)
+	return nil
+}
+
+// importRoles adds the issuers and roles whose names are free. A role keeps its key, so that sessions survive a move to a second site.
+func (d *draft) importRoles(c *Change) error {
+	for _, i := range c.Issuers {
+		if err := cmp.Or(checkIssuerName(i.Name), i.Check()); err != nil {
+			return fmt.Errorf("issuer %q: %w", i.Name, err)
+		}
+		if at, found := d.findIssuer(i.Name); !found {
+			d.Issuers = slices.Insert(d.Issuers, at, i)
+		}
+	}
+	for _, r := range c.Roles {
+		if at, found := d.findRole(r.Name); !found {
+			if err := d.checkImportedRole(r, c.Issuers); err != nil {
+				return err
+			}
+			d.Roles = slices.Insert(d.Roles, at, r)
+		}
+	}
+	return nil
+}
+
+func (d *draft) checkImportedRole(r *Role, issuers []oidc.Issuer) error {
+	if err := d.checkRole(r); err != nil {
+		return err
+	}
+	at, _ := d.findIssuer(r.Issuer)
+	if slices.ContainsFunc(issuers, func(i oidc.Issuer) bool { return i.Name == r.Issuer && i.URL != d.Issuers[at].URL }) {
+		return fmt.Errorf("role %s would trust another issuer: here, %s has the URL %s", r.Name, r.Issuer, d.Issuers[at].URL)
+	}
+	if slices.ContainsFunc(d.Roles, func(other *Role) bool { return other.Key.ID == r.Key.ID }) {
+		return fmt.Errorf("role %s has the key of another role", r.Name)
+	}
+	return nil
+}

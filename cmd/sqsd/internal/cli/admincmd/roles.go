@@ -1,0 +1,206 @@
+package admincmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/auth/oidc"
+	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+)
+
+// role is the command "sqsd role".
+func (s *session) role() *cobra.Command {
+	root := cmdkit.Group(&cobra.Command{Use: "role", Short: "Manage the roles that workloads assume with a token instead of a stored key"},
+		s.listRoles(), s.setRole(),
+		s.changeRole("revoke", "RevokeRole", "End all sessions of a role; trusted subjects can start new ones"),
+		s.changeRole("remove", "RemoveRole", "Remove a role, and end its sessions"))
+	s.addFlags(root.PersistentFlags())
+	return root
+}
+
+func (s *session) changeRole(use, do, short string) *cobra.Command {
+	return &cobra.Command{
+		Use: use + " NAME", Short: short, Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return s.changeUsers(cmd, users.Change{Do: do, Role: args[0]})
+		},
+	}
+}
+
+func (s *session) setRole() *cobra.Command {
+	c := users.Change{Do: "SetRole"}
+	var accounts, policies []string
+	cmd := &cobra.Command{
+		Use: "set NAME", Short: "Create or change a role", Args: cobra.ExactArgs(1),
+		Long: `Creates a role, or changes what the flags name. A new role needs an issuer, and a subject or a service account. The subjects
+and the policies that the command gives replace all earlier ones.
+
+New policies apply at once. Another issuer or audience, or a removed subject, ends all sessions of the role.`,
+		Example: "  sqsd role set shop --issuer cluster --service-account shop/checkout --policy producer --policy reports.json",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			for _, account := range accounts {
+				namespace, name, found := strings.Cut(account, "/")
+				if !found || namespace == "" || name == "" {
+					return fmt.Errorf("--service-account %q must have the form NAMESPACE/NAME", account)
+				}
+				c.Trust.Subjects = append(c.Trust.Subjects, "system:serviceaccount:"+namespace+":"+name)
+			}
+			c.Role, c.SetsPolicies = args[0], len(policies) > 0
+			if c.Policies, err = readPolicies(cmd, slices.DeleteFunc(policies, func(p string) bool { return p == "" })); err != nil {
+				return err
+			}
+			if err := s.changeUsers(cmd, c); err != nil {
+				return err
+			}
+			return s.showRoles(cmd, func(r *users.Role) bool { return r.Name == c.Role })
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&c.Trust.Issuer, "issuer", "", "`name` of the issuer whose tokens the role accepts; see sqsd issuer")
+	flags.StringVar(&c.Trust.Audience, "audience", "", "`text` that the claim aud must contain (default "+users.DefaultAudience+")")
+	flags.StringArrayVar(&c.Trust.Subjects, "subject", nil, "`pattern` for the claim sub, with * and ?; may be repeated")
+	flags.StringArrayVar(&accounts, "service-account", nil, "the subject of a Kubernetes service account, as `NAMESPACE/NAME`; may be repeated")
+	flags.StringArrayVar(&policies, "policy", nil, "built-in `policy` or policy file; may be repeated, and '' removes all")
+	flags.StringVar(&c.For, "session", "", "`duration` of a session, up to 12h (default 1h)")
+	flags.BoolVar(&c.AcceptsPolicies, "accept-policies", false, "create the role although stored queue or topic policies already name it")
+	return cmd
+}
+
+func (s *session) listRoles() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List the roles", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return s.showRoles(cmd, func(*users.Role) bool { return true })
+		},
+	}
+}
+
+func (s *session) showRoles(cmd *cobra.Command, isShown func(*users.Role) bool) error {
+	var now admin.Users
+	if err := s.admin.GetJSON(cmd.Context(), "/users", &now); err != nil {
+		return err
+	}
+	shown := struct {
+		Roles     []*users.Role `json:"roles"`
+		ARNPrefix string        `json:"arnPrefix"`
+	}{slices.DeleteFunc(now.Roles, func(r *users.Role) bool { return !isShown(r) }), now.RoleARNPrefix}
+	return s.output.Print(cmd, shown, func(w io.Writer) {
+		fmt.Fprintln(w, "ROLE\tISSUER\tAUDIENCE\tSUBJECTS\tPOLICIES\tSESSION\tLAST USED")
+		for _, r := range shown.Roles {
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%v\t%s\n", shown.ARNPrefix+r.Name, r.Issuer, text.Escape(r.Audience),
+				text.Escape(strings.Join(r.Subjects, ", ")), cmp.Or(policyNames(r.Policies), "-"), r.Session(), cmp.Or(r.LastUsed, "-"))
+		}
+	})
+}
+
+// issuer is the command "sqsd issuer".
+func (s *session) issuer() *cobra.Command {
+	root := cmdkit.Group(&cobra.Command{Use: "issuer", Short: "Manage the issuers whose tokens roles accept"},
+		s.listIssuers(), s.setIssuer(), &cobra.Command{
+			Use: "remove NAME", Short: "Remove an issuer that no role trusts", Args: cobra.ExactArgs(1),
+			RunE: func(cmd *cobra.Command, args []string) error {
+				return s.changeUsers(cmd, users.Change{Do: "RemoveIssuer", Issuer: oidc.Issuer{Name: args[0]}})
+			},
+		})
+	s.addFlags(root.PersistentFlags())
+	return root
+}
+
+// maxIssuerFile limits a file of keys or certificates.
+const maxIssuerFile = 256 << 10
+
+func (s *session) setIssuer() *cobra.Command {
+	var isKubernetes bool
+	var url, caFile, keysFile string
+	cmd := &cobra.Command{
+		Use: "set NAME (--kubernetes | --url URL)", Short: "Add or replace an issuer", Args: cobra.ExactArgs(1),
+		Long: `Adds or replaces an issuer of OpenID Connect tokens. The node fetches its public keys now, and all nodes keep them current.
+Another URL ends the sessions of its roles.`,
+		Example: "  sqsd issuer set cluster --kubernetes\n  sqsd issuer set github --url https://token.actions.githubusercontent.com",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			i := oidc.Issuer{Name: args[0], URL: strings.TrimSpace(url), Source: oidc.Discovery}
+			switch {
+			case isKubernetes:
+				i.Source = oidc.Kubernetes
+			case keysFile != "":
+				i.Source = oidc.File
+				i.Keys, err = text.ReadFile(keysFile, maxIssuerFile)
+			case caFile != "":
+				i.CA, err = text.ReadFile(caFile, maxIssuerFile)
+			}
+			if err != nil {
+				return err
+			}
+			if err := s.changeUsers(cmd, users.Change{Do: "SetIssuer", Issuer: i}); err != nil {
+				return err
+			}
+			return s.showIssuers(cmd, func(other oidc.Issuer) bool { return other.Name == i.Name })
+		},
+	}
+	flags := cmd.Flags()
+	flags.BoolVar(&isKubernetes, "kubernetes", false, "trust the service accounts of the Kubernetes cluster in which the nodes run")
+	flags.StringVar(&url, "url", "", "the issuer's `URL`, exactly as in the claim iss")
+	flags.StringVar(&caFile, "issuer-ca", "", "`file` with the CA certificates of that URL, if the system lacks them")
+	flags.StringVar(&keysFile, "keys", "", "`file` with the issuer's JSON Web Key Set; the nodes then never contact the issuer")
+	cmd.MarkFlagsOneRequired("kubernetes", "url")
+	cmd.MarkFlagsMutuallyExclusive("kubernetes", "url")
+	cmd.MarkFlagsMutuallyExclusive("kubernetes", "keys", "issuer-ca")
+	return cmd
+}
+
+func (s *session) listIssuers() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List the issuers", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return s.showIssuers(cmd, func(oidc.Issuer) bool { return true })
+		},
+	}
+}
+
+func (s *session) showIssuers(cmd *cobra.Command, isShown func(oidc.Issuer) bool) error {
+	var now admin.Users
+	if err := s.admin.GetJSON(cmd.Context(), "/users", &now); err != nil {
+		return err
+	}
+	shown := struct {
+		Issuers []oidc.Issuer `json:"issuers"`
+	}{slices.DeleteFunc(now.Issuers, func(i oidc.Issuer) bool { return !isShown(i) })}
+	return s.output.Print(cmd, shown, func(w io.Writer) {
+		fmt.Fprintln(w, "ISSUER\tURL\tSOURCE\tKEYS")
+		for _, i := range shown.Issuers {
+			fmt.Fprintf(w, "%s\t%s\t%s\t%d\n", i.Name, text.Escape(i.URL), i.Source, i.KeyCount())
+		}
+	})
+}
+
+// importRoles adds the issuers and roles of a user export whose names are free.
+func (s *session) importRoles(cmd *cobra.Command, saved *admin.Users) error {
+	if len(saved.Issuers)+len(saved.Roles) == 0 {
+		return nil
+	}
+	if err := s.changeUsers(cmd, users.Change{Do: "ImportRoles", Issuers: saved.Issuers, Roles: saved.Roles}); err != nil {
+		return fmt.Errorf("the users are imported, but the roles may not be: %w", err)
+	}
+	return nil
+}
+
+// printRolePlan says what an import does with each issuer and role of a file.
+func printRolePlan(w io.Writer, saved, current *admin.Users) {
+	outcome := map[bool]string{false: "new", true: "exists and is left unchanged"}
+	for _, i := range saved.Issuers {
+		exists := slices.ContainsFunc(current.Issuers, func(other oidc.Issuer) bool { return other.Name == i.Name })
+		fmt.Fprintf(w, "issuer %s: %s\n", text.Escape(i.Name), outcome[exists])
+	}
+	for _, r := range saved.Roles {
+		exists := slices.ContainsFunc(current.Roles, func(other *users.Role) bool { return other.Name == r.Name })
+		fmt.Fprintf(w, "role %s: %s\n", text.Escape(r.Name), outcome[exists])
+	}
+}
