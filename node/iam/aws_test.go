@@ -108,7 +108,8 @@ func TestIdentityPolicyForAnotherAccountIsReported(t *testing.T) {
 func TestRoleHasNoUserName(t *testing.T) {
 	p := policy(t, `{"Effect":"Allow","Action":"*","Resource":"*","Condition":{"Null":{"aws:username":"true"}}}`, home.UserPolicy)
 	for principal, want := range map[string]Effect{home.UserARN("web"): ImplicitDeny, "arn:aws:iam::111122223333:role/web": Allow} {
-		if got := p.Evaluate(&Request{Permission: Permission{Action: "SendMessage"}, By: &wire.Access{Principal: principal}}); got.Effect != want {
+		c := &Request{Permission: Permission{Action: "SendMessage"}, By: &wire.Access{Principal: principal}}
+		if got := p.Evaluate(c); got.Effect != want {
 			t.Errorf("%s: got %+v", principal, got)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 // AWS CLI 1 ignores the endpoint variables for SQS, so an example that relies on them calls AWS.
 func TestAWSCLIExamplesPassAnEndpoint(t *testing.T) {
-	command, found := regexp.MustCompile(`\baws (sqs|sns|sts|--).*`), 0
+	command, found := regexp.MustCompile(`\baws ((sqs|sns|sts)\b|--).*`), 0
 	for _, page := range append(manual(t), root+"/README.md") {
 		for _, example := range command.FindAllString(read(t, page), -1) {
 			if found++; !strings.Contains(example, "--endpoint-url") {

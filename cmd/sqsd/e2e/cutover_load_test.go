@@ -162,6 +162,9 @@ func (a *shop) switchProducers(from, to *side) {
 		goal := s.rounds.Load() + 20
 		eventually(a.t, func() bool { return s.rounds.Load() >= goal || a.t.Failed() })
 	}
+	if a.t.Failed() { // the consumers have stopped, so the old side would never drain
+		a.t.FailNow()
+	}
 }
 
 // waitUntilHandled waits for the messages that have been sent so far.
