@@ -45,6 +45,7 @@ type shop struct {
 	pending map[string]bool   // sent, but not handled
 	handled map[string]int    // by kind
 	last    map[string]string // the latest body of each kind
+	late    []string          // overtaken within their FIFO group
 }
 
 func startShop(t *testing.T, on *side) *shop {
@@ -144,7 +145,7 @@ func (a *shop) handle(s *side, queue *string, m types.Message) {
 	}
 	a.mu.Lock()
 	if isFIFO && *m.Body < a.last[kind] {
-		a.t.Errorf("%s was handled after %s", *m.Body, a.last[kind])
+		a.late = append(a.late, *m.Body)
 	}
 	a.last[kind] = *m.Body
 	a.handled[kind]++
@@ -161,9 +162,6 @@ func (a *shop) switchProducers(from, to *side) {
 		a.producers.Store(s)
 		goal := s.rounds.Load() + 20
 		eventually(a.t, func() bool { return s.rounds.Load() >= goal || a.t.Failed() })
-	}
-	if a.t.Failed() { // the consumers have stopped, so the old side would never drain
-		a.t.FailNow()
 	}
 }
 
@@ -190,5 +188,8 @@ func (a *shop) finish() {
 	a.waitUntilHandled()
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if len(a.late) > 0 {
+		a.t.Errorf("handled out of order: %q", a.late)
+	}
 	a.t.Logf("handled %v", a.handled)
 }
