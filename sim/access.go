@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"net/netip"
 	"strings"
 
@@ -52,7 +53,7 @@ func (p *process) authorize(req wire.Request, _ string) *wire.Error {
 	if req.Resource().Name != "" && !listsSources { // the front end authorizes listings
 		p.checkCaller(req)
 	}
-	return p.checkKey(req)
+	return cmp.Or(p.checkKey(req), p.checkRole(req))
 }
 
 func (p *process) checkCaller(req wire.Request) {

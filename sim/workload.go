@@ -47,7 +47,7 @@ var workloads = []workload{
 
 	// These need a cluster that the others have finished with.
 	outageWorkload, {end: importTrialPhase}, failoverWorkload, settingsWorkload, clockWorkload,
-	{end: slowSnapshotsPhase}, targetsWorkload, timedWorkload, coldWorkload, accessWorkload, tenantWorkload, teamsWorkload,
+	{end: slowSnapshotsPhase}, targetsWorkload, timedWorkload, coldWorkload, accessWorkload, tenantWorkload, teamsWorkload, roleWorkload,
 }
 
 // runStage runs one stage of all workloads.
