@@ -39,13 +39,14 @@ type side struct {
 	name      string // empty for the sqsd under test; nullServer and natsServer select those servers
 	program   string // another build of sqsd, or empty
 	load      load.Config
-	filled    int    // messages in the queue before each measurement
-	policy    string // of the user that signs all requests; empty for unsigned requests
-	zones     bool   // the nodes reach each other through a relay
-	tls       bool   // clients use HTTPS, and nodes mutual TLS
-	encrypted bool   // messages are encrypted at rest
-	teams     bool   // the cluster also has the quotas, users and queues of [servers.addTeams]
-	atLeader  bool   // all clients connect to the leader of the queue's shard
+	filled    int      // messages in the queue before each measurement
+	policy    string   // of the user that signs all requests; empty for unsigned requests
+	signsAs   identity // with that policy
+	zones     bool     // the nodes reach each other through a relay
+	tls       bool     // clients use HTTPS, and nodes mutual TLS
+	encrypted bool     // messages are encrypted at rest
+	teams     bool     // the cluster also has the quotas, users and queues of [servers.addTeams]
+	atLeader  bool     // all clients connect to the leader of the queue's shard
 }
 
 const nullServer, natsServer, oneClient = "null server", "NATS JetStream", "1 client"
@@ -179,6 +180,8 @@ func overheadRows(send load.Config) []row {
 		compare(1, "SendMessage, 64 clients, signed", side{load: send, policy: "admin"}, side{name: "not signed", load: send}),
 		unpublished(compare(1, "SendMessage, 64 clients, allowed by a policy", side{load: send, policy: "operator"},
 			side{name: "signed as admin", load: send, policy: "admin"})),
+		unpublished(compare(1, "SendMessage, 64 clients, with a role", side{load: send, policy: "operator", signsAs: withRole},
+			side{name: "stored key", load: send, policy: "operator", signsAs: withStoredKey})),
 		unpublished(compare(1, "SendMessage, 256 clients", side{load: workload(send, "send", 256, 1)}, side{name: "64 clients", load: send})),
 	}
 }

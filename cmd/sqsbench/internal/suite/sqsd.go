@@ -55,13 +55,16 @@ func (s *servers) startSqsd(program string, n *harness.Cluster, which side) erro
 			return err
 		}
 	}
-	if !which.teams {
+	if !which.teams && which.signsAs == 0 {
 		return nil
 	}
 	if err := s.await(context.Background()); err != nil {
 		return err
 	}
-	return s.addTeams(program, n.Dirs[0])
+	if which.teams {
+		return s.addTeams(program, n.Dirs[0])
+	}
+	return s.signAs(which.signsAs, which.policy, program, n.Dirs[0])
 }
 
 func newEncryptionKey() string {

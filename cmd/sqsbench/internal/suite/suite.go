@@ -64,7 +64,8 @@ func (p *Plan) baselines(r row) (sides []side) {
 	}
 	if p.Against != "" {
 		other := r.this
-		other.name, other.program, other.teams = p.Against, p.Against, false // older builds have no quotas
+		other.name, other.program = p.Against, p.Against
+		other.teams, other.signsAs = false, min(other.signsAs, withStoredKey) // older builds have neither quotas nor roles
 		sides = append(sides, other)
 	}
 	return sides
