@@ -1,9 +1,9 @@
 package iam
 
 import (
-	"regexp"
-	"slices"
 	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // RolePrefix starts the name of a role where users and roles appear together. No user name has a slash.
@@ -15,12 +15,17 @@ func (a Account) RoleARN(name string) string { return userARN + a.ID + ":" + Rol
 // Like reports whether a text matches a pattern, in which * stands for any characters and ? for any one.
 func Like(pattern, text string) bool { return like(pattern, text) }
 
-var roleReference = regexp.MustCompile(`"([^"]*:role[^"]*)"`)
-
-// NamesRole reports whether a policy refers to a role, as a principal or in a condition. It reads the text, so that it also covers a
-// policy that is only partly valid.
-func NamesRole(policy, roleARN string) bool {
-	return slices.ContainsFunc(roleReference.FindAllStringSubmatch(strings.ReplaceAll(policy, `\/`, "/"), -1), func(m []string) bool {
-		return like(strings.ToLower(m[1]), strings.ToLower(roleARN))
-	})
+// NamesRole reports whether a policy refers to a role, as a principal or in a condition, other than by a pattern that covers all users too.
+// It reads every string of the text, so that it also covers a policy that is only partly valid.
+func (a Account) NamesRole(policy, role string) bool {
+	roleARN, anyUser := strings.ToLower(a.RoleARN(role)), a.UserARN("\x00")
+	for dec := jsontext.NewDecoder(strings.NewReader(policy), jsontext.AllowDuplicateNames(true)); ; {
+		token, err := dec.ReadToken()
+		if err != nil {
+			return false
+		}
+		if pattern := strings.ToLower(token.String()); like(pattern, roleARN) && !like(pattern, anyUser) {
+			return true
+		}
+	}
 }

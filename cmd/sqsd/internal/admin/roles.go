@@ -22,7 +22,9 @@ const maxNamed = 20
 func (n *Node) announceRoles(ctx context.Context, c *users.Change) (warnings []string, _ *wire.Error) {
 	names := []string{c.Role}
 	for _, r := range c.Roles {
-		names = append(names, r.Name)
+		if r != nil { // the change is validated later
+			names = append(names, r.Name)
+		}
 	}
 	var policies []storedPolicy
 	for _, name := range names {
@@ -35,7 +37,7 @@ func (n *Node) announceRoles(ctx context.Context, c *users.Change) (warnings []s
 				warnings = append(warnings, fmt.Sprintf("some policies may name a new role, but cannot be read: %v", err))
 			}
 		}
-		if named := naming(policies, n.Authorizer.Account().RoleARN(name)); named != "" {
+		if named := naming(policies, n.Authorizer.Account(), name); named != "" {
 			warnings = append(warnings, fmt.Sprintf("role %s is named by the policies of %s", name, named))
 		}
 	}
@@ -56,7 +58,7 @@ func (n *Node) storedPolicies(ctx context.Context) ([]storedPolicy, error) {
 	all := []storedPolicy{}
 	queues, queuesErr := n.Gather.Queues(ctx, math.MaxInt, false)
 	for i := range queues {
-		if q := &queues[i]; strings.Contains(q.Policy, ":role") {
+		if q := &queues[i]; q.Policy != "" {
 			all = append(all, storedPolicy{wire.Queue(q.Name), q.Policy})
 		}
 	}
@@ -67,10 +69,10 @@ func (n *Node) storedPolicies(ctx context.Context) ([]storedPolicy, error) {
 	return all, errors.Join(queuesErr, topicsErr)
 }
 
-func naming(policies []storedPolicy, roleARN string) string {
+func naming(policies []storedPolicy, account iam.Account, role string) string {
 	var all []string
 	for _, p := range policies {
-		if iam.NamesRole(p.text, roleARN) {
+		if account.NamesRole(p.text, role) {
 			all = append(all, p.of.String())
 		}
 	}

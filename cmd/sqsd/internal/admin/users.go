@@ -80,9 +80,7 @@ func (n *Node) changeUsers(r *http.Request) (Users, error) {
 		return Users{}, rejected
 	}
 	n.Audit.Operator(r, c.String(), nil)
-	if c.EndsSessions() {
-		warnings = append(warnings, "sessions have ended: restart the Go and Java clients that are still trusted, or they fail until they renew")
-	}
+	warnings = append(warnings, c.Warnings()...)
 	return Users{Warnings: warnings, NewKey: made, User: c.User, StaleShards: behind, Open: n.Unsigned()}, nil
 }
 

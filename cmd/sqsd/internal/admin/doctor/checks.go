@@ -261,7 +261,7 @@ var checks = slices.Concat([]check{
 	{"a user policy does not work as written", "correct the reported element with sqsd user policy, or in the policy file", false,
 		nodes(func(r *admin.Report) string { return r.PolicyFaults })},
 	{"a node cannot fetch the keys of an issuer, so tokens will fail after its next key rotation",
-		"make the issuer reachable; after a change of its address or CA, run sqsd issuer set", false,
+		"the node's log has the error: make the issuer reachable; after a change of its address or CA, run sqsd issuer set", false,
 		nodes(func(r *admin.Report) string { return r.IssuerFailures })},
 	{"a queue's access policy does not work as written", policyAdvice, false,
 		queues(func(_ *Facts, q *admin.Queue) string { return q.PolicyFault })},

@@ -170,7 +170,7 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		"a node cannot fetch the keys of an issuer, so tokens will fail after its next key rotation": func(
 			_ *Facts, r *admin.Report, _ *admin.Queue,
 		) {
-			r.IssuerFailures = "cluster: connection refused"
+			r.IssuerFailures = "cluster"
 		},
 		"a quota is nearly reached": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.QuotaList = []admin.Quota{{Quota: quota.Quota{Prefix: "jo", MaxBytes: 100}, Bytes: 80}}

@@ -90,6 +90,11 @@ func (i *Issuer) Check() error {
 	return err
 }
 
+// IsSameParty reports whether the same party certainly signs for two issuers. Fetched keys may differ, because they follow its rotations.
+func (i Issuer) IsSameParty(other Issuer) bool {
+	return i.URL == other.URL && i.Source == other.Source && i.CA == other.CA && (i.Source != File || i.Keys == other.Keys)
+}
+
 // configuration is the part of OpenID Connect Discovery's document that leads to the keys.
 type configuration struct {
 	Issuer  string `json:"issuer"`

@@ -2,9 +2,11 @@ package oidc
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
@@ -20,7 +22,8 @@ const (
 // Keyring has the keys of a node's issuers. It is safe for concurrent use.
 type Keyring struct {
 	// store replaces an issuer's keys in the user database, unless the issuer has changed. The keyring does not wait for it.
-	store func(issuer Issuer, keys string)
+	store  func(issuer Issuer, keys string)
+	logger *slog.Logger
 	// verifying limits unauthenticated clients to one core.
 	verifying sync.Mutex
 
@@ -39,12 +42,15 @@ type entry struct {
 
 // fetch is one request for an issuer's keys. Callers share it only until it starts, so it sees every key that preceded their tokens.
 type fetch struct {
-	done chan struct{}
-	err  error
+	done    chan struct{}
+	err     error
+	waiters atomic.Int32
 }
 
 // NewKeyring returns a keyring without issuers.
-func NewKeyring(store func(issuer Issuer, keys string)) *Keyring { return &Keyring{store: store} }
+func NewKeyring(store func(issuer Issuer, keys string), logger *slog.Logger) *Keyring {
+	return &Keyring{store: store, logger: logger}
+}
 
 // Update installs the issuers of a new version of the user database. It does not block.
 func (k *Keyring) Update(all []Issuer) {
@@ -53,7 +59,7 @@ func (k *Keyring) Update(all []Issuer) {
 	issuers := map[string]*entry{}
 	for _, i := range all {
 		e := k.issuers[i.Name]
-		if e == nil || !e.stored.hasSourceOf(i) {
+		if e == nil || !e.stored.IsSameParty(i) {
 			e = &entry{}
 		}
 		if e.stored != i {
@@ -63,11 +69,6 @@ func (k *Keyring) Update(all []Issuer) {
 		issuers[i.Name] = e
 	}
 	k.issuers = issuers
-}
-
-func (i Issuer) hasSourceOf(other Issuer) bool {
-	i.Keys = other.Keys
-	return i == other
 }
 
 // get returns an issuer and its keys. The entry is nil if there is no such issuer.
@@ -100,7 +101,11 @@ func (k *Keyring) run(e *entry) {
 
 	text, err := issuer.fetchKeys(context.Background())
 	k.mu.Lock()
-	if e.err = err; err == nil && e.stored == issuer { // otherwise another node may have stored newer keys
+	if err != nil && e.err == nil {
+		k.logger.Warn("cannot fetch the keys of an issuer; its stored keys stay valid", "issuer", issuer.Name, "error", err)
+	}
+	e.err = err
+	if err == nil && e.stored == issuer { // otherwise another node may have stored newer keys
 		e.keys, _ = parseKeys([]byte(text))
 	}
 	k.mu.Unlock()
@@ -137,13 +142,13 @@ func (k *Keyring) due() (all []*entry) {
 	return all
 }
 
-// Failures lists the issuers whose latest fetch has failed, by name, each with the error.
+// Failures lists the issuers whose latest fetch has failed, by name. The errors are in the log, because they have addresses.
 func (k *Keyring) Failures() (all []string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(k.issuers)) {
-		if err := k.issuers[name].err; err != nil {
-			all = append(all, name+": "+err.Error())
+		if k.issuers[name].err != nil {
+			all = append(all, name)
 		}
 	}
 	return all

@@ -12,7 +12,7 @@ import (
 )
 
 // An issuer's keys are stored in every shard, and a token without a key ID is tried with each of them.
-const maxKeys, minRSABits, maxRSABits = 100, 2048, 8192
+const maxKeys, maxKeySetBytes, minRSABits, maxRSABits = 100, 64 << 10, 2048, 8192
 
 // parseKeys returns the public signing keys of a JSON Web Key Set. As RFC 7517 requires, it skips those that it cannot use.
 func parseKeys(text []byte) (keys []jose.JSONWebKey, err error) {
@@ -60,7 +60,11 @@ func canonicalKeys(text []byte) (string, error) {
 		all = append(all, string(encoded))
 	}
 	slices.Sort(all)
-	return `{"keys":[` + strings.Join(slices.Compact(all), ",") + `]}`, nil
+	set := `{"keys":[` + strings.Join(slices.Compact(all), ",") + `]}`
+	if len(set) > maxKeySetBytes {
+		return "", errors.New("the key set is larger than 64 KiB, even without its certificates")
+	}
+	return set, nil
 }
 
 // KeyCount returns the number of the issuer's stored keys.

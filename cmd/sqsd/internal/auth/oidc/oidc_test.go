@@ -2,6 +2,7 @@ package oidc
 
 import (
 	"encoding/pem"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -71,7 +72,7 @@ func discovered(t *testing.T) (*Keyring, *oidctest.Issuer, <-chan string) {
 	if err := i.Complete(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	k := NewKeyring(func(_ Issuer, keys string) { stored <- keys })
+	k := NewKeyring(func(_ Issuer, keys string) { stored <- keys }, slog.New(slog.DiscardHandler))
 	k.Update([]Issuer{i})
 	return k, server, stored
 }

@@ -23,6 +23,8 @@ const (
 	maxSubject = 1024
 	// maxClaimEcho limits an unverified claim in an error.
 	maxClaimEcho = 256
+	// maxWaiters bounds the memory of unauthenticated requests that wait for one fetch. SDKs retry the others.
+	maxWaiters = 256
 )
 
 // Claims are the verified claims of a token.
@@ -31,7 +33,7 @@ type Claims struct{ Issuer, Subject string }
 // Verify checks that an issuer has signed a token for an audience, and that it is valid now. Errors name the claim at fault, and never
 // contain the token.
 func (k *Keyring) Verify(ctx context.Context, issuerName, audience, text string, now func() time.Time) (Claims, *wire.Error) {
-	token, claims, err := parseToken(text)
+	token, claims, err := k.parseToken(text)
 	if err != nil {
 		return Claims{}, err
 	}
@@ -58,7 +60,9 @@ func (k *Keyring) Verify(ctx context.Context, issuerName, audience, text string,
 }
 
 // parseToken returns a token and its unverified claims.
-func parseToken(text string) (*jwt.JSONWebToken, *jwt.Claims, *wire.Error) {
+func (k *Keyring) parseToken(text string) (*jwt.JSONWebToken, *jwt.Claims, *wire.Error) {
+	k.verifying.Lock()
+	defer k.verifying.Unlock()
 	token, err := jwt.ParseSigned(text, algorithms)
 	if other, ok := errors.AsType[*jose.ErrUnexpectedSignatureAlgorithm](err); ok {
 		return nil, nil, invalid("The header alg is %q, but must be one of %v.", wire.Truncate(string(other.Got), maxClaimEcho), algorithms)
@@ -92,12 +96,14 @@ func (k *Keyring) checkSignature(token *jwt.JSONWebToken, keys []jose.JSONWebKey
 // awaitKeys waits for the next fetch, so that a token is never rejected for a key that the issuer had already published.
 func (k *Keyring) awaitKeys(ctx context.Context, e *entry, issuerName string) *wire.Error {
 	f := k.refresh(e)
-	select {
-	case <-f.done:
-		if f.err == nil {
-			return nil
+	if f.waiters.Add(1) <= maxWaiters {
+		select {
+		case <-f.done:
+			if f.err == nil {
+				return nil
+			}
+		case <-ctx.Done():
 		}
-	case <-ctx.Done():
 	}
 	return wire.Errorf(wire.IDPCommunicationError,
 		"The token's kid is unknown, and the keys of the issuer %s cannot be fetched. Run sqsd doctor.", issuerName)

@@ -41,19 +41,23 @@ type Change struct {
 	Roles           []*Role       `json:"roles,omitempty"` // with Issuers, from another cluster
 	Issuers         []oidc.Issuer `json:"issuers,omitempty"`
 
-	made         *Key // the key that the change adds
-	roleKeys     map[string]roles.Key
-	endsSessions bool
+	made     *Key // the key that the change adds
+	warnings []string
 }
 
 // String is for the audit log.
 func (c *Change) String() string {
 	words := []string{c.Do, c.User, c.Key, c.Prefix, c.Role, c.Issuer.Name}
-	if c.MaxBytes != "" {
-		words = append(words, "max-bytes="+c.MaxBytes)
+	for _, detail := range [][2]string{
+		{"max-bytes", c.MaxBytes}, {"max-queues", c.MaxQueues}, {"url", c.Issuer.URL}, {"issuer", c.Trust.Issuer},
+		{"audience", c.Trust.Audience}, {"subjects", strings.Join(c.Trust.Subjects, ",")},
+	} {
+		if detail[1] != "" {
+			words = append(words, detail[0]+"="+detail[1])
+		}
 	}
-	if c.MaxQueues != "" {
-		words = append(words, "max-queues="+c.MaxQueues)
+	if c.AcceptsPolicies {
+		words = append(words, "accept-policies")
 	}
 	if c.made != nil {
 		words = append(words, c.made.ID)

@@ -60,7 +60,7 @@ func New(account iam.Account, logger *slog.Logger) *Registry {
 	r.db = userdb.New(goroutine.Runtime{}, r.install)
 	r.quotas.Store(new([]quota.Quota))
 	r.roles.Store(&roleIndex{})
-	r.issuers = oidc.NewKeyring(r.storeIssuerKeys)
+	r.issuers = oidc.NewKeyring(r.storeIssuerKeys, logger)
 	r.file.Store(&map[string]holder{})
 	r.replicated.Store(&map[string]holder{})
 	return r

@@ -33,19 +33,25 @@ func (c *Change) CreatesRoles() bool { return c.Do == "SetRole" || c.Do == "Impo
 
 func (c *Change) addsRoles() bool { return c.CreatesRoles() || c.Do == "SetIssuer" }
 
-// freshKey returns the key with which a change ends a role's sessions. A retry of the change uses the same key.
-func (c *Change) freshKey(role string) roles.Key {
-	if _, exists := c.roleKeys[role]; !exists {
-		if c.roleKeys == nil {
-			c.roleKeys = map[string]roles.Key{}
-		}
-		c.roleKeys[role] = roles.NewKey(rand.Reader)
+// Warnings returns the side effects of the applied change.
+func (c *Change) Warnings() []string { return c.warnings }
+
+// warn adds a warning once, although the change may be applied several times.
+func (c *Change) warn(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(c.warnings, text) {
+		c.warnings = append(c.warnings, text)
 	}
-	return c.roleKeys[role]
 }
 
-// EndsSessions reports whether the applied change has ended the sessions of a role.
-func (c *Change) EndsSessions() bool { return c.endsSessions }
+func (c *Change) warnOfEndedSessions(role string) {
+	c.warn("the sessions of role %s have ended: restart its trusted Go and Java clients, or they fail until they renew", role)
+}
+
+// endSessions draws a key each time. If a retry used its first key again, it could undo a revocation that came in between.
+func (c *Change) endSessions(r *Role) {
+	r.Key = roles.NewKey(rand.Reader)
+	c.warnOfEndedSessions(r.Name)
+}
 
 func (d *Document) findRole(name string) (at int, found bool) {
 	return slices.BinarySearchFunc(d.Roles, name, func(r *Role, name string) int { return strings.Compare(r.Name, name) })
@@ -67,8 +73,10 @@ func (d *draft) setRole(c *Change) error {
 		trust.Subjects = r.Subjects
 	}
 	before := r.Key
-	r.SetTrust(trust, c.freshKey(r.Name))
-	c.endsSessions = c.endsSessions || (found && r.Key != before)
+	r.SetTrust(trust, roles.NewKey(rand.Reader))
+	if found && r.Key != before {
+		c.warnOfEndedSessions(r.Name)
+	}
 	if c.SetsPolicies {
 		r.Policies = c.Policies
 	}
@@ -110,7 +118,7 @@ func (d *draft) revokeRole(c *Change) error {
 	if c.Do == "RemoveRole" {
 		d.Roles = slices.Delete(d.Roles, at, at+1)
 	} else {
-		d.Roles[at].Key, c.endsSessions = c.freshKey(c.Role), true
+		c.endSessions(d.Roles[at])
 	}
 	return nil
 }
@@ -121,10 +129,14 @@ func (d *draft) setIssuer(c *Change) error {
 	if !found {
 		d.Issuers = slices.Insert(d.Issuers, at, c.Issuer)
 	}
-	isAnother := d.Issuers[at].URL != c.Issuer.URL || d.Issuers[at].Source != c.Issuer.Source
+	before := d.Issuers[at]
+	isAnother := before.URL != c.Issuer.URL || before.Source != c.Issuer.Source
+	if !isAnother && !before.IsSameParty(c.Issuer) { // a routine rotation must not end sessions
+		c.warn("the sessions from issuer %s's previous keys continue: if those were leaked, run sqsd role revoke", before.Name)
+	}
 	for _, r := range d.Roles {
 		if isAnother && r.Issuer == c.Issuer.Name {
-			r.Key, c.endsSessions = c.freshKey(r.Name), true
+			c.endSessions(r)
 		}
 	}
 	d.Issuers[at] = c.Issuer
@@ -161,26 +173,29 @@ func (d *draft) importRoles(c *Change) error {
 		}
 	}
 	for _, r := range c.Roles {
-		if at, found := d.findRole(r.Name); !found {
-			if err := d.checkImportedRole(r, c.Issuers); err != nil {
-				return err
-			}
-			d.Roles = slices.Insert(d.Roles, at, r)
+		if err := d.importRole(c, r); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func (d *draft) checkImportedRole(r *Role, issuers []oidc.Issuer) error {
+func (d *draft) importRole(c *Change, r *Role) error {
+	at, exists := d.findRole(r.Name)
+	if exists {
+		return nil
+	}
 	if err := d.checkRole(r); err != nil {
 		return err
-	}
-	at, _ := d.findIssuer(r.Issuer)
-	if slices.ContainsFunc(issuers, func(i oidc.Issuer) bool { return i.Name == r.Issuer && i.URL != d.Issuers[at].URL }) {
-		return fmt.Errorf("role %s would trust another issuer: here, %s has the URL %s", r.Name, r.Issuer, d.Issuers[at].URL)
 	}
 	if slices.ContainsFunc(d.Roles, func(other *Role) bool { return other.Key.ID == r.Key.ID }) {
 		return fmt.Errorf("role %s has the key of another role", r.Name)
 	}
+	issuer, _ := d.findIssuer(r.Issuer)
+	if slices.ContainsFunc(c.Issuers, func(i oidc.Issuer) bool { return i.Name == r.Issuer && !i.IsSameParty(d.Issuers[issuer]) }) {
+		c.warn("role %s is not imported, because issuer %s is another one here: to trust it, run sqsd role set", r.Name, r.Issuer)
+		return nil
+	}
+	d.Roles = slices.Insert(d.Roles, at, r)
 	return nil
 }

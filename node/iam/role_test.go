@@ -1,0 +1,17 @@
+package iam
+
+import "testing"
+
+func TestNamesRole(t *testing.T) {
+	account := Account{ID: "000000000000"}
+	for value, want := range map[string]bool{
+		`arn:aws:iam::000000000000:role/shop`: true, `arn:aws:iam::000000000000:role\/shop`: true, `arn:aws:iam::*:role/*`: true,
+		`*role/sh*`: true, `arn:aws:iam::000000000000:*/shop`: true,
+		`*`: false, `arn:aws:iam::000000000000:*`: false, `arn:aws:iam::000000000000:role/shop2`: false,
+		`arn:aws:iam::111111111111:role/shop`: false,
+	} {
+		if got := account.NamesRole(`{"Statement": [{"Principal": {"AWS": ["`+value+`"]}}]}`, "shop"); got != want {
+			t.Errorf("%s: got %t", value, got)
+		}
+	}
+}
