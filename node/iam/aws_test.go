@@ -86,6 +86,9 @@ func TestForeignNameInARestrictionIsReported(t *testing.T) {
 		deny + `"Resource":[` + oldQueue + `,` + ownQueue + `]`:                "<nil>",
 		deny + `"Resource":"arn:aws:sqs:us-*:*:other"`:                         "<nil>",
 		allow + `"Resource":` + oldQueue:                                       "<nil>",
+
+		`"Effect":"Deny","Principal":{"AWS":"arn:aws:iam::111122223333:role/apps/shop"}`:        "write arn:aws:iam::111122223333:role/shop",
+		`"Effect":"Deny","Principal":{"AWS":"arn:aws:sts::111122223333:assumed-role/shop/pod"}`: "write arn:aws:iam::111122223333:role/shop",
 	} {
 		text := policyOf(allowSend, `{"Action":"sqs:*",`+elements+`}`)
 		if got := NewCache(home).Warning(wire.Queue("jobs"), text); !strings.HasSuffix(fmt.Sprint(got), want) {

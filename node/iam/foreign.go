@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,10 +26,14 @@ func (a Account) findForeign(d *wire.Policy, p *Policy, ofQueue bool) error {
 		for _, list := range lists {
 			for _, word := range list {
 				local := a.localize(string(word))
-				if !slices.ContainsFunc(list, func(w wire.PolicyWord) bool { return a.namesLocally(string(w), local) }) {
-					return fmt.Errorf("statement %s: %s belongs to another account or region, so it never matches: write %s",
-						s.name, wire.Clip(string(word)), wire.Clip(local))
+				if slices.ContainsFunc(list, func(w wire.PolicyWord) bool { return a.namesLocally(string(w), local) }) {
+					continue
 				}
+				why := "belongs to another account or region"
+				if plainRole(string(word)) != string(word) {
+					why = "names a role's path or session"
+				}
+				return fmt.Errorf("statement %s: %s %s, so it never matches: write %s", s.name, wire.Clip(string(word)), why, wire.Clip(local))
 			}
 		}
 	}
@@ -70,7 +75,7 @@ func (a Account) localize(word string) string {
 	if wire.IsAccount(word) {
 		return cmp.Or(a.ID, word)
 	}
-	part := strings.SplitN(word, ":", 6)
+	part := strings.SplitN(plainRole(word), ":", 6)
 	if len(part) < 6 || part[0] != "arn" || !slices.Contains([]string{"sqs", "sns", "iam"}, part[2]) {
 		return word
 	}
@@ -80,4 +85,14 @@ func (a Account) localize(word string) string {
 		}
 	}
 	return strings.Join(part, ":")
+}
+
+var (
+	roleWithPath = regexp.MustCompile(`^(arn:[^:]*:iam::[^:]*:role/).+/([^/]+)$`)
+	roleSession  = regexp.MustCompile(`^(arn:[^:]*):sts(::[^:]*):assumed-role/([^/]+)/.+$`)
+)
+
+// plainRole replaces the ARN of a role with a path, or of a session, by the only form that sqsd has. It returns other texts unchanged.
+func plainRole(word string) string {
+	return roleWithPath.ReplaceAllString(roleSession.ReplaceAllString(word, "$1:iam$2:role/$3"), "$1$2")
 }

@@ -258,7 +258,7 @@ func (a Account) setResources(s *statement, c *wire.PolicyStatement, ofQueue boo
 	return err
 }
 
-// principals are those that a statement is about. Roles, other accounts and services other than SNS are nobody here.
+// principals are those that a statement is about. Other accounts, sessions and services other than SNS are nobody here.
 func (a Account) principals(c *wire.PolicyStatement) (*principals, error) {
 	p, listed := &principals{not: c.NotPrincipal != nil}, c.Principal
 	if p.not {
