@@ -3,10 +3,9 @@ package quota
 import (
 	"cmp"
 	"encoding/binary"
+	"hash/fnv"
 	"slices"
 	"time"
-
-	"github.com/cespare/xxhash/v2"
 
 	"sqsd/node/topology"
 )
@@ -32,7 +31,7 @@ type Entry struct {
 
 // OmitKnown sets the digest, and removes the catalog if the recipient has one with that digest.
 func (r *Report) OmitKnown(known []uint64) {
-	hash, line := xxhash.New(), []byte(nil)
+	hash, line := fnv.New64a(), []byte(nil)
 	for _, e := range r.Catalog {
 		line = append(append(line[:0], e.Key...), 0)
 		line = append(append(line, e.DeadLetterQueue...), 0)

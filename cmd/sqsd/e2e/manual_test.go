@@ -24,7 +24,9 @@ func manualCommands(t *testing.T, source string) (all [][]string) {
 		pages = slices.Concat(pages[:i], pages[i+1:], pages[i:i+1])
 	}
 	// These pages need more than one server's CLI. cmd/internal/lint/testdata/runbooks.txt names their tests.
-	ownTest := []string{"tutorial.md", "handlers.md", "worker.md", "systemd.md", "kubernetes.md", "offsite-backups.md"}
+	ownTest := []string{
+		"tutorial.md", "handlers.md", "worker.md", "systemd.md", "kubernetes.md", "offsite-backups.md", "shared-clusters.md", "roles.md",
+	}
 	pages = slices.DeleteFunc(pages, func(page string) bool { return slices.Contains(ownTest, filepath.Base(page)) })
 	program := regexp.MustCompile(`^(\$ )?(sqsd|bin/sqsd|go run \./cmd/sqsd)( |$)`)
 	word := regexp.MustCompile(`'[^']*'|\S+`)

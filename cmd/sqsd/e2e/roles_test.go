@@ -235,7 +235,8 @@ func TestExchangesAddNoReplicatedState(t *testing.T) {
 		return table
 	}
 	before, form := shards(), url.Values{
-		"Action": {"AssumeRoleWithWebIdentity"}, "RoleArn": {shopRole}, "RoleSessionName": {"pod"}, "WebIdentityToken": {issuer.Token(shopSubject)},
+		"Action": {"AssumeRoleWithWebIdentity"}, "RoleArn": {shopRole}, "RoleSessionName": {"pod"},
+		"WebIdentityToken": {issuer.Token(shopSubject)},
 	}
 	const clients = 64
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clients}}

@@ -58,7 +58,8 @@ func (m *team) produce(ctx context.Context, viaTopic bool, padding int) (err err
 	m.mu.Unlock()
 	body := id + " " + strings.Repeat("x", padding)
 	if viaTopic {
-		_, err = m.topics.Publish(ctx, &sns.PublishInput{TopicArn: new("arn:aws:sns:us-east-1:000000000000:" + m.name + "-events"), Message: &body})
+		topic := "arn:aws:sns:us-east-1:000000000000:" + m.name + "-events"
+		_, err = m.topics.Publish(ctx, &sns.PublishInput{TopicArn: &topic, Message: &body})
 	} else {
 		_, err = m.queues.SendMessage(ctx, &sqs.SendMessageInput{QueueUrl: new(m.name + "-jobs"), MessageBody: &body})
 	}

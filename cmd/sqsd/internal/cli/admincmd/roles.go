@@ -67,7 +67,7 @@ New policies apply at once. Another issuer or audience, or a removed subject, en
 	flags.StringVar(&c.Trust.Issuer, "issuer", "", "`name` of the issuer whose tokens the role accepts; see sqsd issuer")
 	flags.StringVar(&c.Trust.Audience, "audience", "", "`text` that the claim aud must contain (default "+users.DefaultAudience+")")
 	flags.StringArrayVar(&c.Trust.Subjects, "subject", nil, "`pattern` for the claim sub, with * and ?; may be repeated")
-	flags.StringArrayVar(&accounts, "service-account", nil, "the subject of a Kubernetes service account, as `NAMESPACE/NAME`; may be repeated")
+	flags.StringArrayVar(&accounts, "service-account", nil, "a Kubernetes service account, as `NAMESPACE/NAME`; may be repeated")
 	flags.StringArrayVar(&policies, "policy", nil, "built-in `policy` or policy file; may be repeated, and '' removes all")
 	flags.StringVar(&c.For, "session", "", "`duration` of a session, up to 12h (default 1h)")
 	flags.BoolVar(&c.AcceptsPolicies, "accept-policies", false, "create the role although stored queue or topic policies already name it")

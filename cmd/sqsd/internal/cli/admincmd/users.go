@@ -169,7 +169,7 @@ const (
 
 func (s *session) exportUsers() *cobra.Command {
 	return interruptible(&cobra.Command{
-		Use: "export FILE", Short: "Export the users, their access keys, the roles and the quotas, which backups do not include", Args: cobra.ExactArgs(1),
+		Use: "export FILE", Short: "Export the users, access keys, roles and quotas, which backups do not include", Args: cobra.ExactArgs(1),
 		Long: `Writes all users with their policies and access keys, the roles, their issuers and the quotas to a file for sqsd user import.
 The file contains secret keys: anyone who can read it can act as these users and roles. The command also works on a node whose
 cluster has lost quorum.
