@@ -19,7 +19,7 @@ import (
 // role is the command "sqsd role".
 func (s *session) role() *cobra.Command {
 	root := cmdkit.Group(&cobra.Command{Use: "role", Short: "Manage the roles that workloads assume with a token instead of a stored key"},
-		s.listRoles(), s.setRole(),
+		s.listRoles(), s.setRole(), s.applyRoles(),
 		s.changeRole("revoke", "RevokeRole", "End all sessions of a role; trusted subjects can start new ones"),
 		s.changeRole("remove", "RemoveRole", "Remove a role, and end its sessions"))
 	s.addFlags(root.PersistentFlags())
@@ -46,13 +46,11 @@ and the policies that the command gives replace all earlier ones.
 New policies apply at once. Another issuer or audience, or a removed subject, ends all sessions of the role.`,
 		Example: "  sqsd role set shop --issuer cluster --service-account shop/checkout --policy producer --policy reports.json",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			for _, account := range accounts {
-				namespace, name, found := strings.Cut(account, "/")
-				if !found || namespace == "" || name == "" {
-					return fmt.Errorf("--service-account %q must have the form NAMESPACE/NAME", account)
-				}
-				c.Trust.Subjects = append(c.Trust.Subjects, "system:serviceaccount:"+namespace+":"+name)
+			subjects, err := subjectsOf(accounts)
+			if err != nil {
+				return err
 			}
+			c.Trust.Subjects = append(c.Trust.Subjects, subjects...)
 			c.Role, c.SetsPolicies = args[0], len(policies) > 0
 			if c.Policies, err = readPolicies(cmd, slices.DeleteFunc(policies, func(p string) bool { return p == "" })); err != nil {
 				return err
