@@ -50,7 +50,7 @@ export RAPID_SEED ?= 1
 
 .PHONY: run help test test-long test-all test-helm race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
 .PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker worker-outage file-matrix backlog soak test-systemd
-.PHONY: test-platforms due gate test-processes release-check lint-windows release test-release bench-programs bench-volumes
+.PHONY: test-platforms due gate test-processes release-check lint-windows release test-release bench-programs bench-volumes test-kube-token
 
 run: ## start a single-node server
 	go run ./cmd/sqsd
@@ -177,6 +177,9 @@ tour: ## a new user's first steps: a server, a message in each language, and a t
 
 test-helm: ## docs/kubernetes.md under load on real Kubernetes, from the latest release to this tree; needs root (see jepsen/lab/README.md)
 	jepsen/lab/test-helm.sh
+
+test-kube-token: ## docs/roles.md with the tokens of a real Kubernetes API server; needs Linux and micromamba
+	jepsen/lab/test-kube-token.sh
 
 sim: ## sweep SIM_SEEDS seeds, rerun a sample in another process and on Pebble, and require the coverage probes
 	go run ./cmd/sqssim sweep --count $(SIM_SEEDS) --profiles default,default,default,moves,corruption,placement,recovery --require-probes $(SIM_FLAGS)

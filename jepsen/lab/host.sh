@@ -24,7 +24,7 @@ eventually() { # command…
 	"$@" || fail "still failing after two minutes: $*"
 }
 
-# preflight lists everything that this machine lacks. If nothing is missing, it creates the test's work directory, $LAB.
+# preflight lists everything that this machine lacks. If nothing is missing, it creates the test's work directory.
 preflight() { # additional program…
 	local program lacks=()
 	[ "$(uname -s)" = Linux ] || lacks+=("Linux: this is $(uname -s)")
@@ -46,6 +46,12 @@ preflight() { # additional program…
 		printf '  - %s\n' "${lacks[@]}" >&2
 		exit 2
 	fi
+	create_work_directory
+}
+
+# create_work_directory sets $LAB to a directory that is removed when the test ends.
+create_work_directory() {
+	mkdir -p "$cache"
 	LAB=$(mktemp -d "$cache/run.XXXXXX")
 	export LAB
 	trap leave_lab EXIT
@@ -92,6 +98,10 @@ prepare_tools() { # name, package…
 	shift
 	cached "$directory" micromamba create --quiet --yes --channel conda-forge "$@" --prefix
 	ln -s "$(realpath "$directory")" "$LAB/tools"
+}
+
+prepare_kubernetes() {
+	prepare_tools kubernetes-1.34 kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm etcd coredns prometheus jq
 }
 
 # build puts artifacts of the latest release into $LAB/share/old, and those of the working tree into $LAB/share/new.

@@ -30,7 +30,7 @@ write_sqsd_image() { # name:tag, program, Dockerfile
 		{User: line("USER"), Env: line("ENV") | split(" "), Entrypoint: line("ENTRYPOINT") | fromjson}' "$3")"
 }
 
-start_control_plane() {
+start_api_server() {
 	local token
 	token=$(openssl rand -hex 16)
 	openssl genrsa -out "$LAB/accounts.key" 2048 2>/dev/null
@@ -44,9 +44,13 @@ start_control_plane() {
 	start etcd --data-dir /run/etcd --unsafe-no-fsync
 	start kube-apiserver --etcd-servers http://127.0.0.1:2379 --cert-dir apiserver --advertise-address 10.77.0.1 \
 		--service-cluster-ip-range 10.79.0.0/24 --token-auth-file tokens.csv --authorization-mode RBAC \
-		--kubelet-preferred-address-types InternalIP --service-account-issuer lab --service-account-key-file accounts.key \
-		--service-account-signing-key-file accounts.key
+		--kubelet-preferred-address-types InternalIP --service-account-issuer https://kubernetes.default.svc.cluster.local \
+		--service-account-key-file accounts.key --service-account-signing-key-file accounts.key
 	eventually kubectl get --raw /readyz
+}
+
+start_control_plane() {
+	start_api_server
 	start kube-controller-manager --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0 --root-ca-file apiserver/apiserver.crt \
 		--flex-volume-plugin-dir /run/flex
 	start kube-scheduler --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0
