@@ -6,7 +6,7 @@
 # shellcheck disable=SC2329 # the steps are called by name
 . "$(dirname "$0")/host.sh"
 
-all_steps=(upgrade cli monitor rollout drain scale replace resize restore)
+all_steps=(upgrade cli roles monitor rollout drain scale replace resize restore)
 read -ra steps <<<"${STEPS:-${all_steps[*]}}"
 backlog=${BACKLOG_MB:-20}
 
@@ -16,7 +16,7 @@ if [ -z "${IN_LAB:-}" ]; then
 	done
 	preflight micromamba openssl curl
 	prepare_root kube iptables containerd runc containernetworking-plugins
-	prepare_tools kubernetes-1.34 kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm etcd coredns prometheus jq
+	prepare_kubernetes
 	build binary chart
 	go build -o "$LAB/bin/" ./jepsen/lab/promcheck
 	run_in_lab 85m docs/kubernetes.md STEPS="${STEPS:-}" BACKLOG_MB="$backlog"
@@ -24,10 +24,13 @@ fi
 
 # shellcheck source=kube/cluster.sh
 . jepsen/lab/kube/cluster.sh
+# shellcheck source=kube/roles.sh
+. jepsen/lab/kube/roles.sh
 repository=$PWD
 export RUNBOOK_NAMESPACE=queues
 host=sqsd.$RUNBOOK_NAMESPACE.svc
-client=(load -endpoint "https://$host:9324" -ca certs/ca.crt)
+endpoint=https://$host:9324
+client=(load -endpoint "$endpoint" -ca certs/ca.crt)
 exceeded=()
 
 sqsd_in_pod() { kubectl exec sqsd-1 -- /sqsd "$@"; }
@@ -93,6 +96,41 @@ step_upgrade() {
 step_cli() {
 	runbook "Use the CLI" | tee cli.txt
 	grep -q hello cli.txt || fail "the CLI did not show the message"
+}
+
+change_values() { helm upgrade sqsd "$RUNBOOK_CHART" --reset-then-reuse-values --wait --wait-for-jobs "$@" >/dev/null; }
+is_empty() { ! sqsd_in_pod queue peek "$1" | grep hello; }
+
+step_roles() {
+	local session
+	local -x CURL_CA_BUNDLE=certs/ca.crt
+	kubectl create namespace shop
+	kubectl create serviceaccount checkout --namespace shop
+	sqsd_in_pod queue create orders
+	loaded runbook -block 1 Roles
+	session=$(exchange shop "$(token_of shop/checkout)")
+	want_match MessageId send "$session" orders
+	want_match hello sqsd_in_pod queue peek orders
+
+	step "a worker gets a role, and the other role keeps its sessions"
+	# The health check of kube-proxy is a target that accepts every message.
+	change_values --set-json 'roles.orders={"policies": ["consumer"]}' \
+		--set-json 'workers.orders={"role": "orders", "url": "http://10.77.0.2:10256/healthz", "caSecret": "sqsd-certs"}'
+	want_match MessageId send "$session" orders
+	eventually is_empty orders
+
+	step "an upgrade does not undo a revocation"
+	sqsd_in_pod role revoke shop
+	change_values --set workers.orders=null,roles.orders=null
+	want_match ExpiredToken send "$session" orders
+
+	step "a role ends with its values"
+	session=$(exchange shop "$(token_of shop/checkout)")
+	! change_values --set roles=null 2>helm.txt || fail "an upgrade has abandoned the roles"
+	want_match "would keep their access" cat helm.txt
+	runbook -block 2 Roles
+	want_match ExpiredToken send "$session" orders
+	want "roles" 0 jq '.roles | length' <(sqsd_in_pod role list -o json)
 }
 
 prometheus_finds() { curl -sf 127.0.0.1:9090/api/v1/query --data-urlencode "query=$1" | jq -e '.data.result != []'; }

@@ -20,6 +20,15 @@ shards: 8
 credentialsSecret: ""
 openAccess: false
 
+# Roles for service accounts, by name: see "Roles" in docs/kubernetes.md. A role that you remove here loses its access. Even an empty
+# map mounts the nodes' service account token, so there is no default.
+# roles:
+#   shop:
+#     serviceAccounts: [shop/checkout] # NAMESPACE/NAME, with * and ?
+#     policies: [producer] # names of built-in policies, and policy documents
+#     session: 1h
+#     acceptPolicies: false # create the role although queue or topic policies already name it
+
 # Peer authentication. Choose one:
 # - peerCertsSecret: a Secret with `ca.crt`, `tls.crt` and `tls.key` for mutual TLS, from `sqsd cert node` or cert-manager.
 # - insecurePeers: no TLS. Safe only if nothing but the nodes can reach port 7001; see networkPolicy.
@@ -52,8 +61,8 @@ backup:
     schedule: "* * * * *"
     keep: 60 # the number of the newest points
     keepHourly: 48 # the number of hours whose last point stays
-  pod: 1 # the number of the pod that reads the cluster
-  resources: # also for the restore pod
+  pod: 1 # the number of the pod that reads the cluster, and through which roles are applied
+  resources: # also for the pods that restore and that apply roles
     requests: {cpu: 100m, memory: 64Mi}
 
 restore:
@@ -86,6 +95,7 @@ workerDefaults:
   headers: {} # that are no secrets, as in {X-Tenant: shop}
   headersSecret: "" # a Secret whose key `headers` is the file for --header-file
   credentialsSecret: "" # a Secret whose key `credentials` is the output of `sqsd key create`
+  role: "" # instead of credentialsSecret: one of `roles`, which then trusts a service account that only this worker has
   caSecret: "" # a Secret whose key `ca.crt` verifies the certificate in tlsSecret; its other keys are not mounted
   endpoint: "" # empty selects the release's Service; with tlsSecret, the certificate must be valid for this host
   resources: # a worker's own value replaces this one
@@ -137,7 +147,8 @@ extraVolumes: []
 extraVolumeMounts: []
 initContainers: []
 
-# The account of all pods. sqsd does not call the Kubernetes API, so no token is mounted.
+# The account of all pods, except workers with a role. It needs no permissions. Its token is mounted only in the nodes and only with `roles`,
+# to fetch the cluster's public keys.
 serviceAccount:
   create: false
   name: "" # empty selects the release's name with `create`, and otherwise the namespace's default account

@@ -35,7 +35,7 @@ func withDefaultsOf(t *testing.T, installed string) string {
 func TestReusedValuesRenderLikeANewInstall(t *testing.T) {
 	const values = `{backup: {claim: a, incremental: {enabled: true}}, podSecurityContext: {runAsUser: 1000}, dashboard: {enabled: true},
 		serviceMonitor: {enabled: true}, prometheusRule: {enabled: true}, networkPolicy: {enabled: true},
-		workers: {jobs: {url: "http://shop"}}, workerDefaults: {timeout: 1m}}`
+		workers: {jobs: {url: "http://shop"}}, workerDefaults: {timeout: 1m}, roles: {shop: {serviceAccounts: [a/b]}}}`
 	want := render(t, current, minimal, values)
 	forEachRelease(t, func(t *testing.T, installed string) {
 		got := render(t, withDefaultsOf(t, installed), minimal, values)

@@ -188,6 +188,12 @@ func TestErrorsNameTheWrongValue(t *testing.T) {
 		"workers: {jobs: {url: a, settings: {concurency: 2}}}":     "concurency",
 		"{settings: {access: enforce}, workers: {jobs: {url: a}}}": "workers.jobs needs an access key",
 
+		"roles: {shop: {policies: [producer]}}":                    "roles.shop needs serviceAccounts",
+		"roles: {shop: {serviceAccounts: [checkout]}}":             "serviceAccounts",
+		"roles: {shop: {serviceAccounts: [a/b], policy: [c]}}":     "policy",
+		"workers: {jobs: {url: a, role: shop}}":                    "which the value roles lacks",
+		"workers: {jobs: {url: a, role: b, credentialsSecret: c}}": "both a role and a credentialsSecret",
+
 		"{serviceMonitor: {enabled: true}, prometheusRule: {enabled: true, disabled: [SqsdOld]}}": "has SqsdOld",
 	} {
 		t.Run(want, func(t *testing.T) {
@@ -206,8 +212,8 @@ func TestEveryValueInTheSchemaHasADefault(t *testing.T) {
 	compare = func(path string, schema, defaults any) {
 		properties, _ := at(schema, "properties").(map[string]any)
 		for name, property := range properties {
-			if at(defaults, name) == nil && !slices.Contains([]string{"global", "enabled", "affinity.nodeAffinity", "affinity.podAffinity",
-				"affinity.podAntiAffinity"}, path+name) {
+			if at(defaults, name) == nil && !slices.Contains([]string{"global", "enabled", "roles", "affinity.nodeAffinity",
+				"affinity.podAffinity", "affinity.podAntiAffinity"}, path+name) {
 				t.Errorf("values.yaml lacks %s", path+name)
 			}
 			if name != "settings" { // sqsd has their defaults

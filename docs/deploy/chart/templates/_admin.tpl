@@ -1,10 +1,10 @@
 {{/*
-The template of a pod that runs an admin command, with backups in /backups. With authentication on, only the admin socket in a data
-directory serves backups and imports. The pod therefore runs on a node's machine and mounts its volume.
+The template of a pod that runs an admin command. With authentication on, only the admin socket in a data directory serves backups,
+imports and roles. The pod therefore runs on a node's machine and mounts its volume.
 
-The argument is a map of root (the context), name, claim, args and restartPolicy.
+The argument is a map of root (the context), name, args, restartPolicy and a further volume, which is mounted at /ITS-NAME.
 */}}
-{{- define "sqsd.backupPod" -}}
+{{- define "sqsd.adminPod" -}}
 {{- $values := .root.Values }}
 {{- $number := int $values.backup.pod }}
 {{- $pods := add $values.nodes $values.more }}
@@ -18,7 +18,7 @@ metadata:
   labels: {{- include "sqsd.strings" (merge $own $values.podLabels $values.commonLabels) | nindent 4 }}
 spec:
   restartPolicy: {{ .restartPolicy }}
-  {{- include "sqsd.pod" .root | nindent 2 }}
+  {{- include "sqsd.pod" (list .root) | nindent 2 }}
   affinity:
     podAffinity:
       requiredDuringSchedulingIgnoredDuringExecution:
@@ -32,10 +32,9 @@ spec:
       resources: {{- toYaml $values.backup.resources | nindent 8 }}
       volumeMounts:
         - {name: data, mountPath: /data, readOnly: true}
-        - {name: backups, mountPath: /backups}
+        - {name: {{ .volume.name }}, mountPath: /{{ .volume.name }}}
   volumes:
     - name: data
       persistentVolumeClaim: {claimName: data-{{ $pod }}}
-    - name: backups
-      persistentVolumeClaim: {claimName: {{ include "sqsd.text" .claim | quote }}}
+    - {{ toYaml .volume | nindent 6 | trim }}
 {{- end }}

@@ -20,13 +20,18 @@ labels: {{- include "sqsd.labels" . | nindent 2 }}
 {{ .Values.serviceAccount.name | default (ternary .Release.Name "" .Values.serviceAccount.create) }}
 {{- end }}
 
-{{/* The fields that all pods share. They run as the same user, who owns the admin socket. */}}
+{{/*
+The fields that all pods share. They run as the same user, who owns the admin socket. The argument is a list of the root context and,
+optionally, a map with the pod's own account or mountsToken.
+*/}}
 {{- define "sqsd.pod" -}}
+{{- $own := first (rest .) | default dict }}
+{{- with first . }}
 {{- $security := .Values.podSecurityContext }}
 {{- if .Values.platformAssignsUser }}{{ $security = omit $security "runAsUser" "fsGroup" }}{{ end -}}
 securityContext: {{- toYaml $security | nindent 2 }}
-automountServiceAccountToken: false
-{{- with include "sqsd.serviceAccountName" . }}
+automountServiceAccountToken: {{ $own.mountsToken | default false }}
+{{- with $own.account | default (include "sqsd.serviceAccountName" .) }}
 serviceAccountName: {{ quote . }}
 {{- end }}
 {{- with .Values.imagePullSecrets }}
@@ -37,6 +42,7 @@ priorityClassName: {{ quote . }}
 {{- end }}
 {{- with .Values.tolerations }}
 tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
 {{- end }}
 {{- end }}
 

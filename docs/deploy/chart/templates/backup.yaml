@@ -6,7 +6,8 @@
 {{- if .incremental.enabled }}
 {{- $args = concat $args (list "--incremental" (print "--keep-hourly=" (int $plan.keepHourly))) }}
 {{- end }}
-{{- $pod := dict "root" $ "name" "backup" "claim" .claim "args" (append $args "/backups") "restartPolicy" "Never" }}
+{{- $volume := dict "name" "backups" "persistentVolumeClaim" (dict "claimName" (include "sqsd.text" .claim)) }}
+{{- $pod := dict "root" $ "name" "backup" "volume" $volume "args" (append $args "/backups") "restartPolicy" "Never" }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -25,6 +26,6 @@ spec:
       backoffLimit: 2
       ttlSecondsAfterFinished: 600 # a finished pod blocks the deletion of the node's volume
       activeDeadlineSeconds: 21600 # no other backup starts while one hangs
-      template: {{- include "sqsd.backupPod" $pod | nindent 8 }}
+      template: {{- include "sqsd.adminPod" $pod | nindent 8 }}
 {{- end }}
 {{- end }}

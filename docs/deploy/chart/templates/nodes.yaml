@@ -35,7 +35,7 @@ spec:
       annotations: {{- include "sqsd.strings" .Values.podAnnotations | nindent 8 }}
     spec:
       terminationGracePeriodSeconds: 30
-      {{- include "sqsd.pod" . | nindent 6 }}
+      {{- include "sqsd.pod" (list . (dict "mountsToken" (kindIs "map" .Values.roles))) | nindent 6 }}
       affinity: {{- include "sqsd.affinity" . | nindent 8 }}
       {{- with .Values.topologySpreadConstraints }}
       topologySpreadConstraints:

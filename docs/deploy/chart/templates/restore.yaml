@@ -2,6 +2,7 @@
 {{- with .Values.restore.claim }}
 {{- /* The image has no shell, so a status display keeps the pod running for `kubectl exec`. */}}
 {{- $args := list "status" "--data-dir=/data" "--watch" "--every=8760h" }}
+{{- $volume := dict "name" "backups" "persistentVolumeClaim" (dict "claimName" (include "sqsd.text" .)) }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -12,5 +13,5 @@ spec:
   minReadySeconds: 3 # the command exits at once if the node is down
   selector:
     matchLabels: {app.kubernetes.io/name: sqsd-restore, app.kubernetes.io/instance: {{ $.Release.Name }}-restore}
-  template: {{- include "sqsd.backupPod" (dict "root" $ "name" "restore" "claim" . "args" $args "restartPolicy" "Always") | nindent 4 }}
+  template: {{- include "sqsd.adminPod" (dict "root" $ "name" "restore" "volume" $volume "args" $args "restartPolicy" "Always") | nindent 4 }}
 {{- end }}

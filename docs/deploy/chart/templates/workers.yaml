@@ -3,8 +3,24 @@
 {{- range $name, $worker := $workers }}
 {{- $selector := set (include "sqsd.workerSelector" $ | fromYaml) "app.kubernetes.io/component" $name }}
 {{- $isSigned := or $.Values.credentialsSecret (eq (toString $.Values.settings.access) "enforce") }}
-{{- if and $isSigned (not (or $worker.credentialsSecret $worker.extraEnv $worker.endpoint)) }}
-{{- fail (printf "workers.%s needs an access key, because the nodes authenticate their clients: set its credentialsSecret." $name) }}
+{{- if and $isSigned (not (or $worker.role $worker.credentialsSecret $worker.extraEnv $worker.endpoint)) }}
+{{- fail (printf "workers.%s needs an access key or a role, because the nodes authenticate: set its credentialsSecret or role." $name) }}
+{{- end }}
+{{- $account := "" }}
+{{- if $worker.role }}
+{{- if $worker.credentialsSecret }}
+{{- fail (printf "workers.%s has both a role and a credentialsSecret: remove one." $name) }}
+{{- else if not (kindIs "map" (get ($.Values.roles | default dict) $worker.role)) }}
+{{- fail (printf "workers.%s has the role %s, which the value roles lacks." $name $worker.role) }}
+{{- end }}
+{{- $account = printf "%s-worker-%s" $.Release.Name $name }}
+---
+# With a shared account, other pods could assume the worker's role.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $account }}
+  {{- include "sqsd.metadata" (list $) | nindent 2 }}
 {{- end }}
 {{- /* Each volume has one key, so that caSecret can name a Secret that also holds a private key. */}}
 {{- $secrets := list }}
@@ -31,7 +47,7 @@ spec:
       annotations: {{- include "sqsd.strings" $worker.podAnnotations | nindent 8 }}
     spec:
       terminationGracePeriodSeconds: {{ include "sqsd.workerGracePeriod" $worker.timeout }}
-      {{- include "sqsd.pod" $ | nindent 6 }}
+      {{- include "sqsd.pod" (list $ (dict "account" $account)) | nindent 6 }}
       {{- with $worker.nodeSelector }}
       nodeSelector: {{- include "sqsd.strings" . | nindent 8 }}
       {{- end }}
@@ -46,6 +62,10 @@ spec:
             {{- if $worker.credentialsSecret }}
             - {name: AWS_SHARED_CREDENTIALS_FILE, value: /etc/sqsd/credentials/credentials}
             - {name: AWS_PROFILE, value: {{ include "sqsd.text" $worker.profile | quote }}}
+            {{- end }}
+            {{- with $worker.role }}
+            - {name: AWS_ROLE_ARN, value: {{ include "sqsd.roleARN" (list $ .) | quote }}}
+            - {name: AWS_WEB_IDENTITY_TOKEN_FILE, value: /var/run/secrets/sqsd/token}
             {{- end }}
             {{- with $worker.extraEnv }}
             {{- toYaml . | nindent 12 }}
@@ -68,6 +88,9 @@ spec:
             {{- range $secrets }}
             - {name: {{ .volume }}, mountPath: /etc/sqsd/{{ .volume }}, readOnly: true}
             {{- end }}
+            {{- if $worker.role }}
+            - {name: sqsd-token, mountPath: /var/run/secrets/sqsd, readOnly: true}
+            {{- end }}
             {{- with $worker.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -75,6 +98,10 @@ spec:
         {{- range $secrets }}
         - name: {{ .volume }}
           secret: {secretName: {{ quote .name }}, defaultMode: 0440, items: [{key: {{ .key }}, path: {{ .key }}}]}
+        {{- end }}
+        {{- if $worker.role }}
+        - name: sqsd-token
+          projected: {sources: [{serviceAccountToken: {audience: sqsd, path: token}}]}
         {{- end }}
         {{- with $worker.extraVolumes }}
         {{- toYaml . | nindent 8 }}

@@ -52,6 +52,8 @@ networkPolicy:
 serviceMonitor: {enabled: true, labels: {release: prometheus}, interval: 15s}
 prometheusRule: {enabled: true, labels: {release: prometheus}, disabled: [SqsdOldMessages]}
 dashboard: {enabled: true, annotations: {grafana_folder: Queues}}
+roles:
+  shop: {serviceAccounts: [shop/checkout], policies: [producer], session: 2h, acceptPolicies: true}
 workerDefaults: {caSecret: web, settings: {log-format: json}}
 workers:
   jobs:
@@ -71,4 +73,5 @@ workers:
     extraEnv: [{name: SSL_CERT_FILE, value: /trust/ca.crt}]
     extraVolumes: [{name: trust, configMap: {name: trust}}]
     extraVolumeMounts: [{name: trust, mountPath: /trust}]
+  reports: {url: "http://shop:8000/reports", role: shop}
   mail: {lambda: "http://mail:8080", credentialsSecret: mail-key, endpoint: "https://sqs.example.org", settings: {log-format: text}}
