@@ -10,6 +10,8 @@
 // Libraries also publish to topics and consume from the subscribed queues, and the test suites of Go Cloud and Watermill run from their
 // modules. Only "make watermill" runs Watermill's, to keep CI short.
 //
+// Four SDKs assume a role, configured as docs/roles.md says, in a network namespace that has only loopback.
+//
 // Clients find the server only through the standard SDK environment variables, and the server verifies their signatures. A client whose
 // language or packages are unavailable is skipped with the reason, and a final summary lists what ran.
 package interop
