@@ -14,7 +14,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/feature/ec2/imds v1.20.13 // disables the credential lookup at the metadata service
 	github.com/aws/aws-sdk-go-v2/service/sns v1.49.1 // "sqsd queue apply" creates topics
 	github.com/aws/aws-sdk-go-v2/service/sqs v1.52.11 // the SQS client
-	github.com/aws/aws-sdk-go-v2/service/sts v1.56.1 // the tests of GetCallerIdentity
+	github.com/aws/aws-sdk-go-v2/service/sts v1.56.1 // the CLI and the worker assume roles
 	github.com/aws/smithy-go v1.29.0 // error types of the SQS client
 	github.com/cespare/xxhash/v2 v2.3.0 // simulator: portable trace hashes
 	github.com/cockroachdb/datadriven v1.0.3 // tests: script files with regenerable output

@@ -17,6 +17,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+	ststypes "github.com/aws/aws-sdk-go-v2/service/sts/types"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"golang.org/x/sync/singleflight"
@@ -96,8 +98,16 @@ func isUntrusted(err error) bool {
 // isPermanent reports whether a retry would fail in the same way.
 func isPermanent(err error) bool {
 	resp, ok := errors.AsType[*smithyhttp.ResponseError](err)
-	return isUntrusted(err) ||
-		ok && resp.HTTPStatusCode()/100 == 4 && !retry.IsErrorThrottles(retry.DefaultThrottles).IsErrorThrottle(err).Bool()
+	isRejected := ok && resp.HTTPStatusCode()/100 == 4
+	isThrottled := retry.IsErrorThrottles(retry.DefaultThrottles).IsErrorThrottle(err).Bool()
+	_, isIssuerDown := errors.AsType[*ststypes.IDPCommunicationErrorException](err)
+	return isUntrusted(err) || (isRejected && !isThrottled && !isIssuerDown)
+}
+
+// isFailedExchange reports whether a request was not sent because STS has issued no credentials for it.
+func isFailedExchange(err error) bool {
+	call, ok := errors.AsType[*smithy.OperationError](err)
+	return ok && (call.Service() == sts.ServiceID || isFailedExchange(call.Err))
 }
 
 // isFinal reports whether a retry would fail in the same way even with other keys and CAs. A rotation may reach the server before
@@ -105,7 +115,8 @@ func isPermanent(err error) bool {
 func isFinal(err error) bool {
 	keyCodes := []string{wire.UnrecognizedClient.Query(), wire.InvalidSignature.Query(), wire.ExpiredToken.Query()}
 	apiErr, ok := errors.AsType[smithy.APIError](err)
-	return isPermanent(err) && !isUntrusted(err) && !(ok && slices.Contains(keyCodes, apiErr.ErrorCode()))
+	isKeyRejected := ok && slices.Contains(keyCodes, apiErr.ErrorCode())
+	return isPermanent(err) && !isUntrusted(err) && !isKeyRejected && !isFailedExchange(err)
 }
 
 // NeedsUpgrade reports whether an error of the SDK says that the cluster's data format lacks a feature.
@@ -114,7 +125,8 @@ func NeedsUpgrade(err error) bool {
 	return ok && (&wire.Error{Code: wire.ServiceUnavailable, Text: apiErr.ErrorMessage()}).Reason() == wire.ReasonNeedsUpgrade
 }
 
-// withCurrentKeys makes a request. If it is rejected, a key or a CA may have been rotated, so it is repeated once with a new client.
+// withCurrentKeys makes a request. If it is rejected, a key or a CA may have been rotated, or a role's session revoked, so it is
+// repeated once with a new client.
 func (q *queue) withCurrentKeys(ctx context.Context, request func(sqsClient) error) error {
 	client := q.client.Load()
 	err := request(*client)

@@ -45,11 +45,12 @@ func (s *session) openFor(cmd *cobra.Command, args []string) error {
 func (s *session) open(ctx context.Context) error {
 	// Otherwise the SDK queries the instance metadata service for credentials, which takes seconds outside a cloud.
 	settings, err := config.LoadDefaultConfig(ctx, config.WithRegion(s.region), config.WithDefaultRegion(cmdkit.DefaultRegion),
-		config.WithEC2IMDSClientEnableState(imds.ClientDisabled))
+		config.WithEC2IMDSClientEnableState(imds.ClientDisabled), config.WithWebIdentityRoleCredentialOptions(s.role.attach))
 	if err != nil {
 		return err
 	}
 	settings.APIOptions = append(settings.APIOptions, sdkfix.KeepResponses)
+	s.role.inspect(settings)
 	configured := aws.ToString(sqs.NewFromConfig(settings).Options().BaseEndpoint)
 	forSNS := aws.ToString(sns.NewFromConfig(settings).Options().BaseEndpoint)
 	if s.forTopics {
@@ -59,7 +60,7 @@ func (s *session) open(ctx context.Context) error {
 		s.admin.Route = chooseRoute(choices{
 			endpointFlag: s.Endpoint != "", dataDirFlag: s.admin.DataDir != "", adminFlag: s.admin.URLFromFlag,
 			endpointVariable: configured != "", adminVariable: s.admin.URL != "", nodeVariable: s.admin.NamesNode(),
-			clientSettings: hasCredentials(settings) || s.CA != "" || forSNS != "",
+			clientSettings: s.hasCredentials(settings) || s.CA != "" || forSNS != "",
 		})
 	}
 	if s.admin.Route.Socket {
@@ -67,7 +68,10 @@ func (s *session) open(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.openEndpoints(ctx, settings)
+	if err := s.openEndpoints(ctx, settings); err != nil {
+		return err
+	}
+	return s.openSTS(ctx, settings)
 }
 
 // openEndpoints makes clients that call the SQS and SNS endpoints.
@@ -91,8 +95,8 @@ func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err e
 		if s.CA != "" {
 			o.HTTPClient, err = s.Reach(&s.Endpoint)
 		}
-		if _, err := settings.Credentials.Retrieve(ctx); err != nil {
-			s.keyless, o.Credentials = true, placeholderKey
+		if s.keyless = s.lacksCredentials(ctx, settings); s.keyless {
+			o.Credentials = placeholderKey
 		}
 	})
 	if err != nil {
@@ -108,11 +112,21 @@ func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err e
 	return err
 }
 
-// hasCredentials reports whether the user has chosen an identity. Credentials that are set but unusable count: the command must fail
-// instead of acting as an administrator.
-func hasCredentials(settings aws.Config) bool {
+// lacksCredentials reports whether there is no identity for the SQS endpoint.
+func (s *session) lacksCredentials(ctx context.Context, settings aws.Config) bool {
+	if s.role.isSet() {
+		return s.role.isOnlyForAWS() && !isAWSService(s.Endpoint)
+	}
+	_, err := settings.Credentials.Retrieve(ctx)
+	return err != nil
+}
+
+// hasCredentials reports whether the user has chosen an identity for sqsd. Credentials that are set but unusable count: the command must
+// fail instead of acting as an administrator.
+func (s *session) hasCredentials(settings aws.Config) bool {
 	isLastResort := aws.IsCredentialsProvider(settings.Credentials, (*ec2rolecreds.Provider)(nil))
-	return !isLastResort || cmp.Or(os.Getenv("AWS_PROFILE"), os.Getenv("AWS_ACCESS_KEY_ID")) != ""
+	isFound := !isLastResort && !s.role.isOnlyForAWS()
+	return isFound || cmp.Or(os.Getenv("AWS_PROFILE"), os.Getenv("AWS_ACCESS_KEY_ID")) != ""
 }
 
 // openLocal makes clients that call the local node through its admin socket, and reports whether it has. It has not if the node's own SQS
@@ -124,7 +138,7 @@ func (s *session) openLocal(ctx context.Context, settings aws.Config, configured
 	}
 	at := adminclient.ServerAt(adminclient.WithScheme(cmp.Or(configured, adminclient.DefaultEndpoint)))
 	isOwn := at == adminclient.ServerAt(endpoint.URL) && configured != "" || strings.HasSuffix(at, "://"+endpoint.Address)
-	if isOwn && hasCredentials(settings) {
+	if isOwn && s.hasCredentials(settings) {
 		s.Endpoint = cmp.Or(configured, adminclient.DefaultEndpoint)
 		return false, nil
 	}

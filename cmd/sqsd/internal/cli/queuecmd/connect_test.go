@@ -53,6 +53,20 @@ func foundIn(dir, address string) func(*session) {
 	return func(s *session) { s.admin.Usual = adminclient.Places{DataDirs: []string{dir}, Address: address} }
 }
 
+// setOnly replaces the variables of AWS and sqsd with those in env, which has one per line.
+func setOnly(t *testing.T, env string) {
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") || strings.HasPrefix(name, "SQSD_") {
+			t.Setenv(name, "")
+			os.Unsetenv(name)
+		}
+	}
+	for entry := range strings.Lines("AWS_CONFIG_FILE=absent\nAWS_SHARED_CREDENTIALS_FILE=absent\n" + env) {
+		name, value, _ := strings.Cut(strings.TrimSpace(entry), "=")
+		t.Setenv(name, value)
+	}
+}
+
 func TestAdminSocketSelection(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -89,21 +103,14 @@ func TestAdminSocketSelection(t *testing.T) {
 		"an SQS endpoint":          {named + "AWS_ENDPOINT_URL_SQS=http://" + busy, nil, false},
 		"an SNS endpoint":          {named + "AWS_ENDPOINT_URL_SNS=http://" + busy, nil, false},
 		"a key":                    {named + "AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b", nil, false},
+		"a role":                   {named + roleVariables(t, "sqsd") + "AWS_ENDPOINT_URL_STS=" + fakeSTS(t), nil, false},
+		"a role for AWS":           {named + roleVariables(t, awsAudience), nil, true},
 		"a key without its secret": {named + "AWS_ACCESS_KEY_ID=a", nil, false},
 		"a default profile":        {named + "AWS_SHARED_CREDENTIALS_FILE=" + keys, nil, false},
 		"a profile without a key":  {named + "AWS_PROFILE=p\nAWS_CONFIG_FILE=" + fileWith(t, "[profile p]\nregion = a\n"), nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, entry := range os.Environ() {
-				if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") || strings.HasPrefix(name, "SQSD_") {
-					t.Setenv(name, "")
-					os.Unsetenv(name)
-				}
-			}
-			for entry := range strings.Lines("AWS_CONFIG_FILE=absent\nAWS_SHARED_CREDENTIALS_FILE=absent\n" + c.env) {
-				name, value, _ := strings.Cut(strings.TrimSpace(entry), "=")
-				t.Setenv(name, value)
-			}
+			setOnly(t, c.env)
 			s := &session{}
 			if s.admin.Target = &s.Target; c.set != nil {
 				c.set(s)

@@ -37,6 +37,9 @@ func (s *session) explain(err error) error {
 	if other, ok := errors.AsType[adminclient.OtherServer](err); ok {
 		return other
 	}
+	if failed, ok := errors.AsType[*exchangeError](err); ok {
+		return failed
+	}
 	endpoint := s.Endpoint
 	if call.Service() == sns.ServiceID {
 		endpoint = s.snsEndpoint
@@ -53,7 +56,7 @@ func (s *session) explain(err error) error {
 		return errNoTopic
 	case s.keyless && hasCode(err, wire.UnrecognizedClient.Query()):
 		return errors.New("the server requires signed requests, but no credentials were found: set AWS_PROFILE, or " +
-			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" + s.socketAdvice())
+			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" + s.role.advice() + s.socketAdvice())
 	case isRejected && rejected.ErrorCode() != "UnknownError": // the SDK's code for a response without one
 		return fmt.Errorf("%s: %s%s", rejected.ErrorCode(), text.Escape(rejected.ErrorMessage()), suggestAttribute(rejected))
 	case adminclient.IsUnknownCA(err):

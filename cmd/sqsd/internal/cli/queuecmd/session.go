@@ -23,6 +23,7 @@ type session struct {
 	sqs        *sqs.Client
 	keyless    bool // no credentials were found
 	viaSocket  bool // SQS and SNS requests use the admin socket
+	role       webIdentity
 	// lackedExtensions counts the newest extensions whose attributes the server has rejected.
 	lackedExtensions atomic.Int32
 

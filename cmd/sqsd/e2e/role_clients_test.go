@@ -1,0 +1,119 @@
+package e2e
+
+import (
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/go-jose/go-jose/v4/jwt"
+
+	"sqsd/cmd/sqsd/internal/auth/oidc/oidctest"
+)
+
+// tokenFile is the token of a pod with the role shop.
+type tokenFile string
+
+func newTokenFile(t *testing.T, token string) tokenFile {
+	f := tokenFile(filepath.Join(t.TempDir(), "token"))
+	f.replace(t, token)
+	return f
+}
+
+func (f tokenFile) replace(t *testing.T, token string) {
+	must(t, os.WriteFile(string(f)+".new", []byte(token), 0o600))
+	must(t, os.Rename(string(f)+".new", string(f)))
+}
+
+// spawn runs a command with the role and no STS endpoint. Its proxy is a closed port, which receives all but requests to loopback.
+func (f tokenFile) spawn(t *testing.T, args ...string) *child {
+	proxy := "http://" + freeAddresses(t, 1)[0]
+	return spawn(t, os.Args[0], args, nil, "AWS_ROLE_ARN="+shopRole, "AWS_WEB_IDENTITY_TOKEN_FILE="+string(f), "AWS_ACCESS_KEY_ID=",
+		"AWS_SECRET_ACCESS_KEY=", "AWS_ENDPOINT_URL_STS=", "AWS_EC2_METADATA_DISABLED=true", "HTTPS_PROXY="+proxy, "NO_PROXY=", "no_proxy=")
+}
+
+// run returns the output of a command.
+func (f tokenFile) run(t *testing.T, args ...string) string {
+	c := f.spawn(t, args...)
+	c.end(t)
+	return c.stdout.String() + c.stderr.String()
+}
+
+func (p *process) reverseProxy(t *testing.T) http.Handler {
+	backend, err := url.Parse(p.endpoint)
+	must(t, err)
+	return httputil.NewSingleHostReverseProxy(backend)
+}
+
+func TestCommandsAssumeARoleAtTheirServerWithTheirCA(t *testing.T) {
+	p, issuer := startWithRole(t)
+	p.users(t, "role set shop --policy admin")
+	secure, ca, _ := rotatingServer(t, p.reverseProxy(t))
+	token, server := newTokenFile(t, issuer.Token(shopSubject)), []string{"--endpoint", secure, "--ca", ca}
+	wantParts(t, token.run(t, slices.Concat([]string{"queue", "list"}, server)...), "jobs")
+	token.run(t, slices.Concat([]string{"topic", "create", "events"}, server)...)
+	p.wantOutput(t, "topic list", exitOK, "events")
+}
+
+func TestCommandsSayWhyTheyHaveNoRole(t *testing.T) {
+	p, issuer := startWithRole(t)
+	forAWS := issuer.Claims(shopSubject)
+	forAWS.Audience = jwt.Audience{"sts.amazonaws.com"}
+	for want, token := range map[string]tokenFile{
+		"cannot assume the role " + shopRole + " at " + p.endpoint + ": AccessDenied": newTokenFile(t, issuer.Token("stranger")),
+		"is meant for AWS":    newTokenFile(t, oidctest.Sign(issuer.Key(), forAWS)),
+		"unable to read file": tokenFile(filepath.Join(t.TempDir(), "absent")),
+	} {
+		wantParts(t, token.run(t, "queue", "list", "--endpoint", p.endpoint), want)
+	}
+}
+
+func TestWorkerWaitsForItsFirstSession(t *testing.T) {
+	p, issuer := startWithRole(t)
+	p.users(t, "role set shop --policy consumer")
+	var isUp atomic.Bool
+	node := p.reverseProxy(t)
+	endpoint := startTarget(t, func(w http.ResponseWriter, r *http.Request) {
+		if isUp.Load() {
+			node.ServeHTTP(w, r)
+			return
+		}
+		http.Error(w, "<ErrorResponse><Error><Code>IDPCommunicationError</Code></Error></ErrorResponse>", http.StatusBadRequest)
+	})
+	worker := newTokenFile(t, issuer.Token(shopSubject)).spawn(t, "worker", "jobs", "--endpoint", endpoint, "--url", startTarget(t, nil))
+	worker.waitLog(t, "IDPCommunicationError")
+	isUp.Store(true)
+	worker.waitLog(t, "worker started")
+}
+
+func TestWorkerDeletesAHandledMessageOnceItHasANewSession(t *testing.T) {
+	p, issuer := startWithRole(t)
+	p.users(t, "role set shop --policy consumer")
+	admin, token := p.by(p.addUser(t, "root", "admin")), newTokenFile(t, issuer.Token(shopSubject))
+	var calls atomic.Int32
+	revoked := make(chan struct{})
+	target := startTarget(t, func(http.ResponseWriter, *http.Request) {
+		calls.Add(1)
+		select {
+		case <-revoked:
+		case <-t.Context().Done():
+		}
+	})
+	token.spawn(t, "worker", "jobs", "--endpoint", p.endpoint, "--url", target)
+	send(t, admin, new("jobs"), "a")
+	eventually(t, func() bool { return calls.Load() > 0 })
+
+	token.replace(t, issuer.Token("stranger"))
+	p.users(t, "role revoke shop")
+	close(revoked)
+	p.waitLog(t, "claim sub")
+	token.replace(t, issuer.Token(shopSubject))
+	eventually(t, func() bool { return isDrained(t, admin, "jobs") })
+	if n := calls.Load(); n != 1 {
+		t.Errorf("the message was handled %d times", n)
+	}
+}
