@@ -20,7 +20,10 @@ import (
 //
 // Blind spots: tokens and signatures are not simulated, so the trial starts where the front end has verified them.
 
-var roleWorkload = workload{probes: rarities{probeRoleRevoked: {Default: 60}, probeStaleRole: {Default: 80}}}
+var roleWorkload = workload{
+	end:    func(w *World) { w.runTrial(rolePhase) },
+	probes: rarities{probeRoleRevoked: {Default: 40}, probeStaleRole: {Default: 60}},
+}
 
 const (
 	probeRoleRevoked node.Probe = "trial: role revoked beside a bad node"
@@ -61,18 +64,25 @@ type roleTrial struct {
 	role   roles.Role
 }
 
-// revokeRole runs that trial in some runs, and reports whether it has.
-func (t *failoverTrial) revokeRole(leader *process, shard int) bool {
-	w, r := t.world, t.world.stream("roles")
-	if !w.plan.trials || !r.Chance(40) || !w.operator.isRedundant() {
-		return false
+func rolePhase(w *World) {
+	r := w.stream("roles")
+	if !w.plan.trials || !w.plan.hasFailoverPhase() || !r.Chance(15) || !w.operator.isRedundant() {
+		return
 	}
+	shard := r.IntN(w.shards())
+	voters := w.having(shard)
+	at := slices.IndexFunc(voters, func(p *process) bool { return p.leads(shard) })
+	if len(voters) < 3 || at < 0 {
+		return
+	}
+	w.phase("roles")
+	leader := voters[at]
 	s := &roleTrial{world: w, random: r, shard: shard, role: roles.Role{Name: "shop"}}
 	s.trust(leader, keptSubject, droppedSubject)
 	session, _ := s.exchange(leader, droppedSubject)
 	s.wantServed(session)
 
-	bad := oneOf(r, leader, oneOf(r, w.having(shard)...))
+	bad := oneOf(r, leader, oneOf(r, voters...))
 	healthy := slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == bad })
 	healsAt := w.Now() + 3*w.plan.failover() + 5*time.Second
 	w.injectTrial(FaultEvent{Kind: oneOf(r, faultIsolate, faultDeaf, faultPause, faultCrash), Node: bad.id, Duration: healsAt - w.Now()})
@@ -84,7 +94,7 @@ func (t *failoverTrial) revokeRole(leader *process, shard int) bool {
 	session, _ = s.exchange(oneOf(r, healthy...), keptSubject)
 	s.wantServed(session)
 	w.probe(probeRoleRevoked)
-	return true
+	w.Until(w.Now()+recoveryTime, nil) // the next trial needs balanced leaders
 }
 
 // trust changes the role's subjects through a node.

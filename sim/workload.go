@@ -46,8 +46,8 @@ var workloads = []workload{
 	{setUp: checkRestarts}, {setUp: checkFallbacks}, {setUp: checkCreditTaken}, catchUpWorkload,
 
 	// These need a cluster that the others have finished with.
-	outageWorkload, {end: importTrialPhase}, failoverWorkload, settingsWorkload, clockWorkload,
-	{end: slowSnapshotsPhase}, targetsWorkload, timedWorkload, coldWorkload, accessWorkload, tenantWorkload, teamsWorkload, roleWorkload,
+	outageWorkload, {end: importTrialPhase}, roleWorkload, failoverWorkload, settingsWorkload, clockWorkload,
+	{end: slowSnapshotsPhase}, targetsWorkload, timedWorkload, coldWorkload, accessWorkload, tenantWorkload, teamsWorkload,
 }
 
 // runStage runs one stage of all workloads.
