@@ -99,7 +99,7 @@ step_cli() {
 }
 
 change_values() { helm upgrade sqsd "$RUNBOOK_CHART" --reset-then-reuse-values --wait --wait-for-jobs "$@" >/dev/null; }
-is_empty() { ! sqsd_in_pod queue peek "$1" | grep hello; }
+is_empty() { sqsd_in_pod queue peek "$1" >peek.txt && ! grep hello peek.txt; }
 
 step_roles() {
 	local session
@@ -131,6 +131,11 @@ step_roles() {
 	runbook -block 2 Roles
 	want_match ExpiredToken send "$session" orders
 	want "roles" 0 jq '.roles | length' <(sqsd_in_pod role list -o json)
+
+	step "a rollback restores the role, but not its sessions"
+	helm rollback sqsd --wait --wait-for-jobs
+	want_match ExpiredToken send "$session" orders
+	want_match MessageId send "$(exchange shop "$(token_of shop/checkout)")" orders
 }
 
 prometheus_finds() { curl -sf 127.0.0.1:9090/api/v1/query --data-urlencode "query=$1" | jq -e '.data.result != []'; }
