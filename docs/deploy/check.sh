@@ -35,7 +35,7 @@ unpack() { # program, package
 }
 
 if find shellcheck shellcheck; then
-	check "shell scripts" "$program" -x -P SCRIPTDIR ./*.sh ../../.ci/run ../../.github/*.sh \
+	check "shell scripts" "$program" -x -P SCRIPTDIR ./*.sh ../example/run.sh ../../.ci/run ../../.github/*.sh \
 		../../jepsen/lab/lab ../../jepsen/lab/*.sh ../../jepsen/lab/*/*.sh
 else
 	skip "shell scripts" "shellcheck cannot be installed"

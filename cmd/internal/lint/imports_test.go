@@ -32,6 +32,7 @@ var mayImport = map[string][]string{
 	"sim":                  {"wire", "model", "node", "sim"},
 	"jepsen":               {"wire", "model", "node", "sim/mutants", "jepsen"},
 	"jepsen/harness":       {"jepsen/harness"},
+	"docs/example":         {},
 	"cmd/internal":         {"cmd/internal"},
 	"cmd/sqsd":             {"wire", "node", "cmd/sqsd", "cmd/internal"},
 	"cmd/sqssim":           {"wire", "model", "node", "sim", "cmd/sqssim", "cmd/internal"},
