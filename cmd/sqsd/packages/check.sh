@@ -75,6 +75,14 @@ lint_python() (
 		"$work/tools/bin/ruff" check --no-cache --quiet --config pyproject.toml "$work/$script"
 		"$work/tools/bin/mypy" --cache-dir "$work/mypy" --ignore-missing-imports "$work/$script"
 	done
+	mkdir "$work/manual"
+	cp "$root"/docs/site/*.py "$work/manual"
+	"$work/tools/bin/ruff" format --no-cache --quiet --diff --config pyproject.toml "$work/manual"
+	# Each Python block of the guide and the recipes is a program.
+	awk -v dir="$work/manual" '/^```/ { file = $0 == "```python" ? dir "/block" ++n ".py" : ""; next } file { print >file }' \
+		"$root"/docs/queues.md "$root"/docs/recipes/*.md
+	"$work/tools/bin/ruff" check --no-cache --quiet --config pyproject.toml "$work/manual"
+	"$work/tools/bin/mypy" --cache-dir "$work/mypy" --ignore-missing-imports "$work/manual"
 )
 
 # lint_npm also installs the test runners and the SDK, in a parent directory of the project that test_npm creates.
