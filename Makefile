@@ -172,6 +172,20 @@ worker: ## sqsd worker against AWS's Lambda emulator, with 20,000 messages under
 worker-outage: ## sqsd worker with 10,000 messages and a target that is wrong for ten minutes, in four ways at once
 	go test -count=1 -v -timeout 20m -parallel 4 -run TestWorkerOutlastsOutage ./cmd/sqsd/e2e -worker-outage 10m
 
+# The repository's own checks skip hidden directories.
+SITE_PYTHON = out/.site/bin/python
+
+.PHONY: site test-site
+site: ## build the manual's site in out/site; needs git, Python and npm
+	go build -o bin/ ./cmd/sqsd
+	python3 -m venv out/.site
+	$(SITE_PYTHON) -m pip install --quiet --no-deps -r docs/site/requirements.txt
+	$(SITE_PYTHON) docs/site/build.py bin/sqsd
+
+test-site: site ## the site's diagrams and searches in Chromium, which must be installed
+	$(SITE_PYTHON) -m pip install --quiet --no-deps -r docs/site/requirements-check.txt
+	$(SITE_PYTHON) docs/site/check.py
+
 tour: ## a new user's first steps: a server, a message in each language, and a three-node failover
 	docs/tour.sh
 
