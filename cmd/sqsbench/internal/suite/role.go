@@ -58,7 +58,8 @@ func (s *servers) assumeRole(admin adminCommand, policy string) (key aws.Credent
 	public, private, _ := ed25519.GenerateKey(nil)                                         // cannot fail
 	keys, _ := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: public}}})    // likewise
 	signer, _ := jose.NewSigner(jose.SigningKey{Algorithm: jose.EdDSA, Key: private}, nil) // likewise
-	claims := jwt.Claims{Issuer: issuer, Subject: subject, Audience: jwt.Audience{"sqsd"}, Expiry: jwt.NewNumericDate(time.Now().Add(time.Hour))}
+	expiry := jwt.NewNumericDate(time.Now().Add(time.Hour))
+	claims := jwt.Claims{Issuer: issuer, Subject: subject, Audience: jwt.Audience{"sqsd"}, Expiry: expiry}
 	token, _ := jwt.Signed(signer).Claims(claims).Serialize() // likewise
 	file := filepath.Join(s.dir, "issuer.json")
 	if err := os.WriteFile(file, keys, 0o600); err != nil {

@@ -27,11 +27,11 @@ var (
 	// proseWords follow "sqsd" or a command group in a sentence, where they do not name a subcommand.
 	proseWords = strings.Fields(`already and as at before binary can cannot cluster commands creates delivers does for from generated has
 		if ignores in is lacks lists never node on or peer rejects runs serves shows supports that to uses will with would`)
-	// otherFlags belong to sqssim, sqsbench, package.sh and the AWS CLI, or are placeholders.
+	// otherFlags belong to sqssim, sqsbench, package.sh, move.py and the AWS CLI, or are placeholders.
 	otherFlags = strings.Fields(`break calls follow frames node suspects base report tolerate
 		against also-against budget dir endpoint-url equivalent-after max-inconclusive mutant name no-sign-request
 		list package runs sample sample-seed seeds since unit-tests explain max-kinds shrink workers
-		only out profile profiles queue-name record require-marks require-probes show-probes start summary`)
+		only out profile profiles queue-name record redrive require-marks require-probes show-probes start summary`)
 )
 
 func commandHasFlag(c *cobra.Command, name string) bool {
@@ -85,8 +85,8 @@ func unknownMentions(root *cobra.Command, name, text string) (problems []string)
 	case ".go":
 		text = stringLiterals(text)
 	case ".md":
-		// Here "sqsd" is the name of a container, a release, a user or a service.
-		otherPrograms := regexp.MustCompile(`(?m)(^|` + "`" + `|sudo )(docker (run|build)|helm|useradd|import|from) .*`)
+		// Here "sqsd" is the name of a container, a release, a profile, a user or a service.
+		otherPrograms := regexp.MustCompile(`(?m)(^ *|` + "`" + `|sudo )(docker (run|build)|helm|python|useradd|import|from) .*`)
 		for _, code := range markdownCode.FindAllString(text, -1) {
 			if !strings.HasPrefix(code, "```") {
 				code = strings.Join(strings.Fields(code), " ")
