@@ -17,8 +17,9 @@ import (
 // authorize returns an error if the applied state denies the request to its caller.
 func (s *service) authorize(q *request) *wire.Error {
 	by := q.req.By()
+	isInternal := by.Identity == "" && by.Access == nil
 	switch {
-	case s.cfg.Authorize == nil || by.Identity == "" && by.Access == nil:
+	case s.cfg.Authorize == nil || isInternal:
 		return nil
 	case by.Access == nil:
 		return s.cfg.Authorize(q.req, "")
@@ -64,7 +65,8 @@ func (s *service) hasDeniedDelivery(c pending) bool {
 // proposed.
 func codeAccess(c *codec.Coder, by **wire.Access) {
 	known := *by != nil
-	if c.Bool(&known); !known {
+	c.Bool(&known)
+	if !known {
 		return
 	}
 	if c.Reading() {

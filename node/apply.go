@@ -41,7 +41,8 @@ func (r *Replica) apply(entries []*raftpb.Entry) (n int) {
 
 // afterApply resumes the work that was waiting for applied entries.
 func (r *Replica) afterApply() {
-	if r.machine.Flush(); !r.machineOK() {
+	r.machine.Flush()
+	if !r.machineOK() {
 		return
 	}
 	// A single-node server that was restarted with another namespace adopts it before it serves any request.
@@ -65,7 +66,10 @@ func (r *Replica) afterApply() {
 
 // saveIfFull calls saveState if the write buffer is full. It returns false if the replica has failed as a result.
 func (r *Replica) saveIfFull() bool {
-	full := r.state.IsFull(r.cfg.StateBatchKeys) || r.state.Dirty() && r.env.Hooks.Fires(hook.EarlySave)
+	full := r.state.IsFull(r.cfg.StateBatchKeys)
+	if !full && r.state.Dirty() {
+		full = r.env.Hooks.Fires(hook.EarlySave)
+	}
 	return !full || r.saveState()
 }
 
@@ -151,7 +155,8 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 	if err != nil {
 		return err
 	}
-	if r.countExpired(header.Boot == r.boot); header.Boot == r.boot {
+	r.countExpired(header.Boot == r.boot)
+	if header.Boot == r.boot {
 		r.clock.stampedTerm = e.GetTerm()
 	}
 	if r.env.Observer != nil && (!ran || header.Count == 0) { // the entry only fired timers, so report it as a tick

@@ -170,7 +170,9 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 	seen.calls[f.id] = q
 	traceLink(s.Replica, forwardKey{f.boot, f.id}, q.base().from)
 	seen.forget(f.low, s.env.Hooks)
-	if !s.lead.leading || f.term != s.lead.term || longestWait(req) == 0 && s.env.Hooks.Fires(hook.RejectForward) {
+	leadsTerm := s.lead.leading && f.term == s.lead.term
+	isRejectedByHook := leadsTerm && longestWait(req) == 0 && s.env.Hooks.Fires(hook.RejectForward)
+	if !leadsTerm || isRejectedByHook {
 		s.probe(ProbeForwardToNonLeader)
 		s.decline(q)
 		return nil

@@ -53,14 +53,16 @@ func (r *Replica) trackMembers() {
 			r.measureCatchUp(id)
 		case c == nil:
 		case replays && missed <= farBehind/4 && p.has >= r.checkpoints.truncatable:
-			if delete(r.catchUps, id); c.reported > 0 {
+			delete(r.catchUps, id)
+			if c.reported > 0 {
 				r.env.Host.Logf(r.cfg.Shard, "node %d has caught up in %v", id, (r.elapsed() - c.began).Round(time.Second))
 			}
 		case r.outgoingTo(id) == nil && (c.stalled > stalledTicks || p.has < r.log.Meta().Index):
 			delete(r.catchUps, id)
 		default:
 			held, _ := c.throttle.Held()
-			if c.stalled++; p.has > had || held != nil || r.outgoingTo(id) != nil {
+			c.stalled++
+			if p.has > had || held != nil || r.outgoingTo(id) != nil {
 				c.stalled = 0
 			}
 			c.done += r.log.Bytes(had, p.has)
@@ -111,7 +113,8 @@ func (r *Replica) measureCatchUp(id NodeID) {
 		s.Done, s.Remaining, source = s.Done+o.Acked(), s.Remaining+o.remaining(), "a snapshot"
 	}
 	c.meter.Add(s)
-	if s.Done == 0 || now-c.began < firstReport || c.reported > 0 && now-c.reported < reportInterval {
+	reportedRecently := c.reported > 0 && now-c.reported < reportInterval
+	if s.Done == 0 || now-c.began < firstReport || reportedRecently {
 		return
 	}
 	c.reported = now

@@ -41,7 +41,8 @@ func (r *Replica) checkpoint() {
 	if !c.running && c.entries > 0 && r.env.Hooks.Fires(hook.EarlyCheckpoint) {
 		checkpointBytes = 0
 	}
-	if c.running || !c.due && c.logBytes < checkpointBytes || !r.saveState() {
+	isDue := c.due || c.logBytes >= checkpointBytes
+	if c.running || !isDue || !r.saveState() {
 		return
 	}
 	keep := r.entriesToKeep(uint64(keepBytes))
@@ -79,7 +80,9 @@ func (r *Replica) syncState(b *disk.Batch, then func()) {
 // earlier ones for as long as members need them.
 func (r *Replica) trim(covered, keep uint64) {
 	limits := r.retentionLimits()
-	if r.members.IsOnly(r.cfg.Node) && len(r.members.Learners) == 0 || keep > 0 && r.env.Hooks.Fires(hook.TruncateLog) {
+	isAlone := r.members.IsOnly(r.cfg.Node) && len(r.members.Learners) == 0
+	isForcedByHook := !isAlone && keep > 0 && r.env.Hooks.Fires(hook.TruncateLog)
+	if isAlone || isForcedByHook {
 		keep, limits.Worthwhile.Entries = 0, 0
 	}
 	r.checkpoints.truncatable = max(r.checkpoints.truncatable, covered-min(covered, keep))

@@ -71,7 +71,8 @@ func (r *Replica) compareChecksum() {
 	index := max(t.settled, r.applied.Index-min(r.applied.Index, checksumHistory/2))
 	t.settled = r.applied.Index
 	own, ok := r.checksumAt(index)
-	if !ok || t.diverged || r.isOutside() || r.clock.ticks < t.dueAt || own == t.sent && t.rounds >= checksumRounds && len(t.others) == 0 {
+	isCompared := own == t.sent && t.rounds >= checksumRounds && len(t.others) == 0
+	if !ok || t.diverged || r.isOutside() || r.clock.ticks < t.dueAt || isCompared {
 		return
 	}
 	if own != t.sent {

@@ -128,8 +128,11 @@ func (r *Replica) otherNodes() []NodeID {
 
 // knowsClockOf reports whether a node's clock was read recently.
 func (r *Replica) knowsClockOf(id NodeID) bool {
+	if id == r.cfg.Node {
+		return true
+	}
 	at := r.env.Clocks.Clock(id).at
-	return id == r.cfg.Node || at != 0 && r.elapsed()-at <= freshTicks*r.cfg.Tick
+	return at != 0 && r.elapsed()-at <= freshTicks*r.cfg.Tick
 }
 
 // pingOtherNodes reads the clocks that no shard's own pings cover. Shard 0 does that, because it is open on every node. A voter of any
@@ -159,7 +162,7 @@ func (r *Replica) warnOfDispute() {
 
 // clockDispute returns the disagreement between clocks that keeps this voter from serving a shard without another leader, or 0.
 func (r *Replica) clockDispute() time.Duration {
-	if !r.members.IsVoter(r.cfg.Node) || r.lead.leader != 0 && !r.lead.leading {
+	if hasOtherLeader := r.lead.leader != 0 && !r.lead.leading; hasOtherLeader || !r.members.IsVoter(r.cfg.Node) {
 		return 0
 	}
 	return r.time.get().Dispute

@@ -26,7 +26,7 @@ func (r *Replica) countExpired(isOwn bool) {
 // logExpired logs the messages that have expired since the previous line. It is called at every tick, and when the replica closes.
 func (r *Replica) logExpired(closing bool) {
 	e, log := r.expired, r.env.Host.Logf
-	if e.messages == 0 || r.elapsed() < e.next && !closing {
+	if isDue := closing || r.elapsed() >= e.next; e.messages == 0 || !isDue {
 		return
 	}
 	if e.messages >= massExpiry {

@@ -75,7 +75,8 @@ func (r *Replica) MarkSaved() { r.checksums.saved = r.checksums.forked }
 
 // Lineage identifies the entries that this replica has applied. It is zero if the replica has failed.
 func (r *Replica) Lineage() *store.Lineage {
-	if r.Save(); r.failed == nil {
+	r.Save()
+	if r.failed == nil {
 		if history := r.historyOf(r.state); r.failed == nil {
 			return &store.Lineage{Epoch: r.machine.Epoch(), Term: r.applied.Term, Index: r.applied.Index, History: history}
 		}

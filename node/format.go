@@ -250,7 +250,9 @@ func (s *service) refreshFormat(req wire.Request) {
 		return
 	}
 	_, isPublish := req.(*wire.PublishRequest)
-	if isPublish && s.shardFormat() < codec.FormatRulerFilters || queue.OlderMisapplies(req) && !s.supports(req) {
+	usesOldFilters := isPublish && s.shardFormat() < codec.FormatRulerFilters
+	cannotForward := queue.OlderMisapplies(req) && !s.supports(req)
+	if usesOldFilters || cannotForward {
 		s.ping(s.lead.leader)
 	}
 }

@@ -82,7 +82,8 @@ func (s *service) announceLeader(to MemberID) {
 			Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(s.member)), To: new(uint64(to)), Term: &s.lead.term, Commit: new(uint64(0)),
 		}
 		if next := s.members.ID(to.Node()); to < next && s.applied.Format >= codec.FormatReplicaCleanup && !s.changeInProgress() {
-			if m.To = new(uint64(next)); s.applied.Format >= codec.FormatTermHistory {
+			m.To = new(uint64(next))
+			if s.applied.Format >= codec.FormatTermHistory {
 				s.attachHistory(m)
 			}
 		}

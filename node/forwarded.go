@@ -67,7 +67,10 @@ func (c *seenCalls) has(id uint64) bool {
 
 // forget drops the calls with ids below low. To amortize the scan, it waits until the mark has advanced far enough.
 func (c *seenCalls) forget(low uint64, hooks hook.Func) {
-	if low <= c.low || low <= c.low+256 && !hooks.Fires(hook.ForgetCalls) {
+	if low <= c.low {
+		return
+	}
+	if low <= c.low+256 && !hooks.Fires(hook.ForgetCalls) {
 		return
 	}
 	for id := range c.calls { // order: deletions commute

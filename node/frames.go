@@ -123,7 +123,8 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 // they are lost. The simulator's fault record uses it.
 func IsRequestFrame(frame []byte) bool {
 	head, _, err := openFrame(frame, NextFormat)
-	return err == nil && (head.kind >= frameForward && head.kind <= frameCancel || head.kind == frameCreditedReply || head.kind == frameCredit)
+	isCall := head.kind >= frameForward && head.kind <= frameCancel
+	return err == nil && (isCall || head.kind == frameCreditedReply || head.kind == frameCredit)
 }
 
 // forwardFrame is the body of frameForward. The request follows the other fields.
@@ -154,7 +155,8 @@ func (f *replyFrame) Code(c *codec.Coder) {
 	c.Uints(&f.boot, &f.id)
 	f.result.At.code(c)
 	result := queue.Result{Response: f.result.Response, Err: f.result.Err}
-	if result.Code(c); c.Reading() {
+	result.Code(c)
+	if c.Reading() {
 		f.result.Response, f.result.Err = result.Response, result.Err
 	}
 }

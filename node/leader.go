@@ -218,7 +218,8 @@ func (r *Replica) receiveDecline(m *raftpb.Message) {
 // yieldToCandidate lets a leader that steps down vote for the sender of m. Without raft ticks, its own lease would never expire, and no
 // heartbeat would make it resend the entries that the candidate needs for its vote. A stalled disk cannot store a vote.
 func (r *Replica) yieldToCandidate(m *raftpb.Message) {
-	if m.GetType() != raftpb.MsgPreVote && m.GetType() != raftpb.MsgVote || !r.lead.leading || !r.mustNotLead() || r.diskStalled() {
+	asksForVote := m.GetType() == raftpb.MsgPreVote || m.GetType() == raftpb.MsgVote
+	if !asksForVote || !r.lead.leading || !r.mustNotLead() || r.diskStalled() {
 		return
 	}
 	m.Context = []byte("CampaignTransfer") // raft exempts the target of a leadership transfer from the lease

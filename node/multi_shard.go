@@ -122,14 +122,16 @@ func mergePages(responses []wire.Response, maxResults wire.OptInt) (names []stri
 	horizon := "" // the smallest name at which a shard truncated its page; "" if none did
 	for _, r := range responses {
 		some, last := pageOf(r)
-		if names = append(names, some...); last != "" && (horizon == "" || last < horizon) {
+		names = append(names, some...)
+		if last != "" && (horizon == "" || last < horizon) {
 			horizon = last
 		}
 	}
 	slices.Sort(names)
 	names = slices.Compact(names) // a queue that moves during the listing may appear in two shards
 	limit := int(pageLimit(maxResults))
-	complete = horizon == "" || len(names) >= limit && names[limit-1] <= horizon
+	endsBeforeHorizon := len(names) >= limit && names[limit-1] <= horizon
+	complete = horizon == "" || endsBeforeHorizon
 	more := horizon != "" || len(names) > limit
 	if names = names[:min(len(names), limit)]; more && maxResults.Set && len(names) > 0 {
 		next = names[len(names)-1]

@@ -312,7 +312,7 @@ func (r *Replica) noteAck(sender MemberID, m *raftpb.Message) {
 	vote, entries := m.GetType() == raftpb.MsgVoteResp, m.GetType() == raftpb.MsgAppResp
 	p := r.peer(sender.Node())
 	p.setMember(sender)
-	if !vote && !entries || m.GetTerm() < p.acked.term {
+	if isAck := vote || entries; !isAck || m.GetTerm() < p.acked.term {
 		return
 	}
 	if m.GetTerm() > p.acked.term {

@@ -70,7 +70,8 @@ func (r *Replica) keepClocksFresh() {
 	tick := uint64(r.elapsed() / r.cfg.Tick)
 	r.pingVoters(func(p NodeID) bool {
 		responsive := r.peer(p).responded && r.elapsed()-r.env.Clocks.Clock(p).at <= 2*pingTicks*r.cfg.Tick
-		return r.env.Clocks.Ask(p, tick) || !responsive && r.clock.ticks%pingTicks == 1 || r.clock.ticks%ownPingTicks == 1
+		isRetryDue := !responsive && r.clock.ticks%pingTicks == 1
+		return r.env.Clocks.Ask(p, tick) || isRetryDue || r.clock.ticks%ownPingTicks == 1
 	})
 	if r.lead.leading && slices.ContainsFunc(r.members.Voters, r.isLowOnDisk) {
 		r.pingOverdue()
@@ -136,7 +137,8 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 		return
 	}
 	p := r.peer(from)
-	if p.responded, p.runningAt = true, r.elapsed(); f.stopping {
+	p.responded, p.runningAt = true, r.elapsed()
+	if f.stopping {
 		p.runningAt = 0
 	}
 	trip := r.elapsed() - f.sent
@@ -177,8 +179,11 @@ func (r *Replica) heard(p NodeID) time.Duration {
 
 // isActive reports whether a node was heard from within two election timeouts. The local node is always active.
 func (r *Replica) isActive(id NodeID) bool {
+	if id == r.cfg.Node {
+		return true
+	}
 	heard := r.heard(id)
-	return id == r.cfg.Node || heard != 0 && r.elapsed()-heard < 2*r.electionTimeout()
+	return heard != 0 && r.elapsed()-heard < 2*r.electionTimeout()
 }
 
 // ownOffset returns the local equivalent of PeerClock.offset. Subtracting it from a peer's offset gives how far the peer is ahead now,

@@ -275,7 +275,8 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 		data = codec.AppendBytes(data, c.raw)
 	}
 	s.encodeBuf = data // raft copies a proposal; see TestRaftCopiesProposals
-	if len(p.inFlight) > 0 && s.env.Hooks.Fires(hook.DropProposal) || s.raft.Propose(data) != nil {
+	isDroppedByHook := len(p.inFlight) > 0 && s.env.Hooks.Fires(hook.DropProposal)
+	if isDroppedByHook || s.raft.Propose(data) != nil {
 		// Raft drops proposals during a leadership transfer, or when too much of the log is uncommitted. Nothing was appended, so the commands
 		// keep waiting.
 		s.probe(ProbeProposalDropped)

@@ -117,7 +117,8 @@ func (s *service) releasePublishes() {
 func (s *service) trackOutboxes() {
 	t := &s.publishes
 	known := t.progress
-	if t.progress = nil; !s.lead.ready {
+	t.progress = nil
+	if !s.lead.ready {
 		return
 	}
 	for b := range s.machine.Backlogs() {
@@ -225,7 +226,8 @@ func (s *service) admitDeliveries(c *pending, now wire.Time) {
 // warnOfDrops logs a delivery that is about to be dropped, at most once a minute.
 func (s *service) warnOfDrops(cmd *queue.AcceptCommand, resp *queue.AcceptResponse) {
 	t := &s.publishes
-	if resp.First != cmd.First || t.warnedAt != 0 && s.elapsed() < t.warnedAt+time.Minute {
+	warnedRecently := t.warnedAt != 0 && s.elapsed() < t.warnedAt+time.Minute
+	if resp.First != cmd.First || warnedRecently {
 		return
 	}
 	for i, outcome := range resp.Outcomes[:min(len(resp.Outcomes), len(cmd.Transfers))] {

@@ -48,7 +48,8 @@ func (r *Replica) canQuiesce() bool {
 		return false
 	}
 	return r.applied.Index == r.log.Last() && !slices.ContainsFunc(r.members.Voters, func(p NodeID) bool {
-		return p != r.cfg.Node && !r.isHealthy(p) || r.progressOf(r.members.ID(p)).Match != r.log.Last()
+		isUnhealthyPeer := p != r.cfg.Node && !r.isHealthy(p)
+		return isUnhealthyPeer || r.progressOf(r.members.ID(p)).Match != r.log.Last()
 	})
 }
 

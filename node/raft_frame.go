@@ -57,7 +57,8 @@ func encodeRaft(dst []byte, m *raftpb.Message) (head, tail []byte, err error) {
 	}
 	m.Entries = entries[:last]
 	head, err = appendProto(dst, m)
-	if m.Entries = entries; err != nil {
+	m.Entries = entries
+	if err != nil {
 		return nil, nil, err
 	}
 	e := entries[last]

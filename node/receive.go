@@ -33,12 +33,13 @@ func (s *service) tryReceive(q *receive) bool {
 	q.queueID = id
 	q.end = q.arrived + time.Duration(req.WaitTimeSeconds.Or(s.machine.WaitSeconds(id)))*time.Second
 	visible := s.machine.Visible(id)
+	allReserved := visible > 0 && visible <= s.polls.reservedOf(id)
 	switch {
 	case s.machine.IsRetry(req):
 		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)), 0)
 	case visible == 0 && !s.visibleByNow(id):
 		return false
-	case (visible > 0 && visible <= s.polls.reservedOf(id) || s.polls.hasEarlier(q)) && s.elapsed() < q.end:
+	case (allReserved || s.polls.hasEarlier(q)) && s.elapsed() < q.end:
 		q.emptyAt = Position{}
 		s.startWaiting(q)
 	default:

@@ -86,7 +86,8 @@ func (r *Replica) writeRecovery(rec *Recovery, members Members, then func()) err
 	if err != nil {
 		return err
 	}
-	if r.Save(); r.failed != nil { // reopen reads the state from its store
+	r.Save()
+	if r.failed != nil { // reopen reads the state from its store
 		return r.failed
 	}
 	r.probe(ProbeShardRecovered)

@@ -50,7 +50,8 @@ func (r *Replica) rejoin(id MemberID, m *raftpb.Message) {
 // isWriting reports whether a log write or a snapshot is in progress, so that the replica cannot be reopened yet.
 func (r *Replica) isWriting() bool {
 	s := &r.snapshots
-	return len(r.unsynced.writes) > 0 || len(r.completions) > 0 || len(s.outgoing) > 0 || s.incoming != nil && s.incoming.syncing
+	syncsSnapshot := s.incoming != nil && s.incoming.syncing
+	return len(r.unsynced.writes) > 0 || len(r.completions) > 0 || len(s.outgoing) > 0 || syncsSnapshot
 }
 
 // unusedGeneration returns a generation that no incarnation of the node has used, because a crash may resurrect deleted keys.

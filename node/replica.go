@@ -105,7 +105,8 @@ func Open(cfg Config, env Env) (*Replica, error) {
 	if env.Clocks == nil {
 		r.env.Clocks = ClockTable{}
 	}
-	if r.time.SharedTime = cfg.Time; cfg.Time == nil {
+	r.time.SharedTime = cfg.Time
+	if cfg.Time == nil {
 		r.time.SharedTime = &SharedTime{}
 	}
 	if cfg.Fitness == nil {
@@ -155,8 +156,9 @@ func (r *Replica) openMember() error {
 }
 
 func (c Config) validate() error {
+	isUnlisted := !c.Join && !slices.Contains(c.Peers, c.Node)
 	switch {
-	case c.Node == 0 || !c.Join && !slices.Contains(c.Peers, c.Node):
+	case c.Node == 0 || isUnlisted:
 		return fmt.Errorf("node %d is not in the peer list %v", c.Node, c.Peers)
 	case c.Incarnation == 0:
 		return errors.New("Config.Incarnation must not be 0")

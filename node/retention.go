@@ -102,7 +102,8 @@ func (r *Replica) notePositions(m *raftpb.Message) {
 		if length <= 0 {
 			return
 		}
-		if rest = rest[idLength+length:]; r.members.IsMember(NodeID(id)) {
+		rest = rest[idLength+length:]
+		if r.members.IsMember(NodeID(id)) {
 			p := r.peer(NodeID(id))
 			p.has = max(p.has, has)
 		}

@@ -61,7 +61,8 @@ func (r *Replica) receiveChunk(from NodeID, c snapshot.Chunk) error {
 		r.send(from, newFrame(frameChunkAck, &snapshot.Head{ID: c.ID, Number: snapshot.StartOver}))
 		return nil
 	case in == nil || in.from != from || in.ID != c.ID:
-		if c.Number != 0 || in != nil && !r.replaces(from, c.ID, in) || !r.beginIncoming(from, c) {
+		mayBegin := c.Number == 0 && (in == nil || r.replaces(from, c.ID, in))
+		if !mayBegin || !r.beginIncoming(from, c) {
 			return nil
 		}
 	case in.Has(c.Number):
@@ -107,7 +108,8 @@ func (r *Replica) acknowledgeStored(in *incomingSnapshot) {
 		}
 		in.flushing, in.unflushed = true, 0
 		r.syncState(&disk.Batch{}, func() {
-			if in.flushing = false; in == r.snapshots.incoming {
+			in.flushing = false
+			if in == r.snapshots.incoming {
 				r.acknowledgeStored(in)
 			}
 		})
@@ -121,7 +123,10 @@ func (r *Replica) replaces(from NodeID, id snapshot.ID, in *incomingSnapshot) bo
 	if leader := r.lead.leader; (from == leader) != (in.from == leader) {
 		return from == leader
 	}
-	return id.Term > in.Term || id.Term == in.Term && id.Index >= in.Index
+	if id.Term != in.Term {
+		return id.Term > in.Term
+	}
+	return id.Index >= in.Index
 }
 
 // dropObsoleteSnapshot deletes an incoming snapshot that will never be installed: raft rejected it because its sender's term is over, the
@@ -129,7 +134,8 @@ func (r *Replica) replaces(from NodeID, id snapshot.ID, in *incomingSnapshot) bo
 // again.
 func (r *Replica) dropObsoleteSnapshot() {
 	in := r.snapshots.incoming
-	if in == nil || r.log.Restarting() || in.syncing && !in.durable {
+	isBeingSynced := in != nil && in.syncing && !in.durable
+	if in == nil || r.log.Restarting() || isBeingSynced {
 		return
 	}
 	switch rejected := in.durable && r.raft.BasicStatus().GetCommit() < in.Index; {

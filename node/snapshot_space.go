@@ -43,7 +43,8 @@ func (r *Replica) incomingBytes() uint64 {
 
 // snapshotSize returns both sizes of the snapshot that this replica still has to receive. They are 0 if there is none.
 func (r *Replica) snapshotSize() (estimated, proven uint64) {
-	if in := r.snapshots.incoming; r.changes.toldRemoved || in != nil && in.syncing {
+	isReceived := r.snapshots.incoming != nil && r.snapshots.incoming.syncing
+	if r.changes.toldRemoved || isReceived {
 		return 0, 0
 	}
 	if r.lead.offer.index > r.applied.Index {

@@ -65,7 +65,8 @@ func (r *Replica) awaitsSpaceReport(learner NodeID) bool {
 
 // mayBeLowOnDisk is like isLowOnDisk, but includes an active voter that has not reported its space, such as one that was just promoted.
 func (r *Replica) mayBeLowOnDisk(p NodeID) bool {
-	return r.isLowOnDisk(p) || p != r.cfg.Node && r.isActive(p) && !r.respondsToPings(p)
+	hasNotReported := p != r.cfg.Node && r.isActive(p) && !r.respondsToPings(p)
+	return r.isLowOnDisk(p) || hasNotReported
 }
 
 // anyVoterIsFull reports whether this node or a reachable voter has a full disk. Only the leader knows.

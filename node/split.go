@@ -202,7 +202,8 @@ func (s *service) copyStalled() bool {
 func (s *service) submitSplitStep(cmd wire.Request) {
 	s.splits.next = s.elapsed() + s.cfg.CallTimeout
 	s.start(&Call{Request: cmd, Done: func(res Result) {
-		if s.splits.next = 0; res.Err != nil {
+		s.splits.next = 0
+		if res.Err != nil {
 			s.splits.next = s.elapsed() + s.cfg.Tick
 		}
 	}})

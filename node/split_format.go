@@ -17,7 +17,8 @@ func (s *service) checkTargetFormat(to ShardID) {
 	t, format := &s.splits, s.applied.Format
 	t.next = s.elapsed() + s.cfg.CallTimeout
 	s.callShard(&t.calls, to, &queue.RequireFormatCommand{Format: format}, func(res Result) {
-		if t.next = s.elapsed() + s.cfg.Tick; res.Err == nil {
+		t.next = s.elapsed() + s.cfg.Tick
+		if res.Err == nil {
 			t.targetFormat, t.minLagAt, t.next = format, s.elapsed(), 0
 			s.continueSplit()
 		}

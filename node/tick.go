@@ -41,7 +41,8 @@ func (r *Replica) tickAt() time.Duration {
 }
 
 func (r *Replica) onTick() {
-	if r.Save(); r.failed != nil {
+	r.Save()
+	if r.failed != nil {
 		return
 	}
 	if r.canSkipTicks() { // an idle replica frees its write buffers

@@ -91,7 +91,8 @@ func (r *Replica) view() *View {
 
 // View returns the current state. It may be called between Advances.
 func (r *Replica) View() (*View, error) {
-	if r.Save(); r.failed != nil {
+	r.Save()
+	if r.failed != nil {
 		return nil, r.failed
 	}
 	return r.view(), nil

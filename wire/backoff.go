@@ -35,7 +35,8 @@ var spacedEquals = regexp.MustCompile(`\s*=\s*`)
 // commas or percent signs. "", "0" and "off" mean no backoff.
 func ParseBackoff(text string) (Backoff, error) {
 	words := strings.Fields(spacedEquals.ReplaceAllString(strings.ToLower(text), "="))
-	if len(words) == 0 || len(words) == 1 && (words[0] == "off" || words[0] == "0" || words[0] == "0s") {
+	isOff := len(words) == 1 && (words[0] == "off" || words[0] == "0" || words[0] == "0s")
+	if len(words) == 0 || isOff {
 		return Backoff{}, nil
 	}
 	if strings.Contains(text, ",") {

@@ -27,7 +27,8 @@ func (r *SendMessageBatchRequest) content() *Error {
 	}
 	for i := range r.Entries {
 		e := &r.Entries[i]
-		if e.Err = e.check(fifo); e.MessageBody == "" {
+		e.Err = e.check(fifo)
+		if e.MessageBody == "" {
 			e.Err = Errorf(EmptyValue, "No Value Found for SendMessageBatchRequestEntry.%d.MessageBody.", i+1)
 		}
 		if fifo && e.Err != nil {

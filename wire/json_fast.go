@@ -65,7 +65,8 @@ func decodeMembers[R any](body []byte, req *R, member func(r *jsonReader, name s
 	}
 	r.require(utf8.Valid(body))
 	r.object(read)
-	if r.require(len(r.in) == 0); r.declined {
+	r.require(len(r.in) == 0)
+	if r.declined {
 		*req = before
 		return false
 	}
@@ -198,7 +199,8 @@ func (r *jsonReader) sequence(begin, end byte, limit int, read func(i int)) {
 		if i > 0 {
 			r.separator(',')
 		}
-		if r.require(i < limit); r.declined {
+		r.require(i < limit)
+		if r.declined {
 			return
 		}
 		read(i)
@@ -263,7 +265,8 @@ func (r *jsonReader) text() string {
 			i, n = i+1, n+1
 		default:
 			char, size := escapedRune(in[i:])
-			if r.require(size > 0); r.declined {
+			r.require(size > 0)
+			if r.declined {
 				return ""
 			}
 			i, n = i+size, n+utf8.EncodeRune(out[n:], char)

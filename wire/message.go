@@ -101,7 +101,7 @@ func (m *NewMessage) dropBadTrace() {
 func (m *NewMessage) checkIDs(fifo bool) *Error {
 	emptyGroup, emptyDedup := m.emptyGroupID, fifo && m.emptyDedupID
 	m.emptyGroupID, m.emptyDedupID = false, false
-	if emptyGroup || m.MessageGroupID != "" && !isGroupID(m.MessageGroupID) {
+	if isMalformed := m.MessageGroupID != "" && !isGroupID(m.MessageGroupID); emptyGroup || isMalformed {
 		return BadValue("MessageGroupId", m.MessageGroupID, groupIDRule)
 	}
 	switch {
@@ -148,7 +148,7 @@ func textEnd(s string) int {
 			continue
 		}
 		r, size := utf8.DecodeRuneInString(s[i:])
-		if r == utf8.RuneError && size == 1 || r == 0xFFFE || r == 0xFFFF {
+		if isInvalidUTF8 := r == utf8.RuneError && size == 1; isInvalidUTF8 || r == 0xFFFE || r == 0xFFFF {
 			return i
 		}
 		i += size
@@ -189,7 +189,8 @@ func (a *MessageAttribute) check() *Error {
 			"are not supported.", Clip(a.Name))
 	}
 	base, label, labelled := strings.Cut(a.DataType, ".")
-	if labelled && label == "" || utf8.RuneCountInString(a.DataType) > MaxAttributeNameLength || !isText(label) {
+	hasEmptyLabel := labelled && label == ""
+	if hasEmptyLabel || utf8.RuneCountInString(a.DataType) > MaxAttributeNameLength || !isText(label) {
 		return badAttribute(a.Name, "The data type can have a label after a dot and at most 256 characters in total.")
 	}
 	switch base {
@@ -293,8 +294,8 @@ func isNumber(text string) bool {
 	}
 	leading := exponent + len(whole) - 1 - (len(digits) - len(significant)) // power of ten of the first significant digit
 	significant = strings.TrimRight(significant, "0")
-	return len(significant) <= MaxNumberDigits && leading >= MinNumberExponent &&
-		(leading < MaxNumberExponent || leading == MaxNumberExponent && significant == "1")
+	isLargest := leading == MaxNumberExponent && significant == "1"
+	return len(significant) <= MaxNumberDigits && leading >= MinNumberExponent && (leading < MaxNumberExponent || isLargest)
 }
 
 // plainNumber converts a number to plain notation, preserving trailing zeros. text must satisfy isNumber and have an exponent.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/go-json-experiment/json"
+	"strings"
 )
 
 // TaskHandle is the client-visible identifier of a message move task.
@@ -39,9 +40,11 @@ func ParseTaskHandle(text string) (h TaskHandle, ok bool) {
 // isUUID reports whether s is a lower-case UUID.
 func isUUID(s string) bool {
 	for i := range len(s) {
-		c := s[i]
-		dash := i == 8 || i == 13 || i == 18 || i == 23
-		if dash != (c == '-') || !dash && (c < '0' || c > '9') && (c < 'a' || c > 'f') {
+		allowed := "0123456789abcdef"
+		if i == 8 || i == 13 || i == 18 || i == 23 {
+			allowed = "-"
+		}
+		if strings.IndexByte(allowed, s[i]) < 0 {
 			return false
 		}
 	}

@@ -28,7 +28,10 @@ func IsWord(s string) bool {
 }
 
 func isLetterOrDigit(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
+	isLower := c >= 'a' && c <= 'z'
+	isUpper := c >= 'A' && c <= 'Z'
+	isDigit := c >= '0' && c <= '9'
+	return isLower || isUpper || isDigit
 }
 
 // IsDigits reports whether s is one or more ASCII digits.

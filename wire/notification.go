@@ -118,7 +118,8 @@ func (n *Notification) envelope(subject, body string, attributes MessageAttribut
 func (m *NewMessage) checkDelivered() *Error {
 	attributes, subject := m.MessageAttributes.cut(subjectAttribute)
 	system, notification := m.MessageSystemAttributes.cut(notificationAttribute)
-	if m.MessageAttributes, m.MessageSystemAttributes = attributes, system; !isSubject(subject) {
+	m.MessageAttributes, m.MessageSystemAttributes = attributes, system
+	if !isSubject(subject) {
 		return badAttribute(subjectAttribute, "It is not a subject.")
 	}
 	if notification == "" {

@@ -146,10 +146,12 @@ func policy(name, value string) (string, *Error) {
 			conditions += len(keys)
 		}
 		principals := s.principals()
+		hasEmptyPrincipal := s.Principal != nil && len(*s.Principal) == 0
+		hasEmptyNotPrincipal := s.NotPrincipal != nil && len(*s.NotPrincipal) == 0
 		switch {
 		case s.Effect != "Allow" && s.Effect != "Deny":
 			return bad("%s: its Effect must be Allow or Deny, not %q", where, Clip(s.Effect))
-		case s.Principal != nil && len(*s.Principal) == 0 || s.NotPrincipal != nil && len(*s.NotPrincipal) == 0:
+		case hasEmptyPrincipal || hasEmptyNotPrincipal:
 			return bad("%s names no principal", where)
 		case len(principals) > MaxPolicyPrincipals:
 			return bad("%s has %d principals, and can have at most %d", where, len(principals), MaxPolicyPrincipals)
@@ -205,7 +207,8 @@ func (s *PolicyStatement) checkActions(where string) *Error {
 	}
 	for _, action := range all {
 		name, ok := strings.CutPrefix(strings.ToLower(string(action)), "sqs:")
-		if !ok || name != "*" && !slices.ContainsFunc(PermissionNames(), func(known string) bool { return strings.EqualFold(known, name) }) {
+		isKnown := name == "*" || slices.ContainsFunc(PermissionNames(), func(known string) bool { return strings.EqualFold(known, name) })
+		if !ok || !isKnown {
 			return BadValue("ActionName", string(action), "An action in a queue policy must be sqs:* or an SQS action, such as sqs:SendMessage. "+
 				"A batch action is covered by its single action.")
 		}

@@ -147,7 +147,8 @@ func isPrincipalName(text string) bool {
 	}
 	kind, name, _ := strings.Cut(part[5], "/")
 	if part[2] == "iam" {
-		return part[5] == "root" || (kind == "user" || kind == "role") && name != ""
+		isUserOrRole := (kind == "user" || kind == "role") && name != ""
+		return part[5] == "root" || isUserOrRole
 	}
 	return (kind == "assumed-role" || kind == "federated-user") && name != ""
 }
@@ -168,7 +169,9 @@ func isResource(text string) bool {
 	if part[0] != "arn" || hasSpaceAround(text) {
 		return false
 	}
-	isOurs := len(part) > 2 && (part[2] == "sqs" || part[2] == "sns" && !mobileResource.MatchString(text))
+	isQueue := len(part) > 2 && part[2] == "sqs"
+	isTopic := len(part) > 2 && part[2] == "sns" && !mobileResource.MatchString(text)
+	isOurs := isQueue || isTopic
 	for i, p := range part[1:min(len(part), 5)] {
 		if (i < 2 || isOurs) && !arnParts[i].MatchString(p) {
 			return false

@@ -37,7 +37,8 @@ func IsStoredPolicy(value string) bool {
 		for _, keys := range s.Condition {
 			conditions += len(keys)
 		}
-		if s.Effect != "Allow" && s.Effect != "Deny" || count(s.Action)+count(s.NotAction) > MaxStatementActions ||
+		hasEffect := s.Effect == "Allow" || s.Effect == "Deny"
+		if !hasEffect || count(s.Action)+count(s.NotAction) > MaxStatementActions ||
 			!isPrincipal(s.Principal) || !isPrincipal(s.NotPrincipal) {
 			return false
 		}
@@ -68,7 +69,7 @@ func isPrincipal(part any) bool {
 		}
 		for _, name := range list {
 			text, ok := name.(string)
-			if !ok || kind == "AWS" && !isAWSPrincipal(text) {
+			if isMalformed := kind == "AWS" && !isAWSPrincipal(text); !ok || isMalformed {
 				return false
 			}
 		}
@@ -78,8 +79,11 @@ func isPrincipal(part any) bool {
 
 // isAWSPrincipal reports whether text is "*", an account ID, or an IAM or STS ARN. It does not check that the principal exists.
 func isAWSPrincipal(text string) bool {
+	if text == "*" || IsAccount(text) {
+		return true
+	}
 	part := strings.SplitN(text, ":", 6)
-	return text == "*" || IsAccount(text) || len(part) == 6 && part[0] == "arn" && IsWord(part[1]) &&
+	return len(part) == 6 && part[0] == "arn" && IsWord(part[1]) &&
 		(part[2] == "iam" || part[2] == "sts") && part[3] == "" && IsAccount(part[4]) && part[5] != ""
 }
 

@@ -68,7 +68,8 @@ func (r *PublishRequest) Action() string {
 
 func (r *PublishRequest) readForm(f *Form) {
 	parts := []*Form{f}
-	if r.TopicARN = f.Get("TopicArn"); r.Batch {
+	r.TopicARN = f.Get("TopicArn")
+	if r.Batch {
 		parts = f.at("PublishBatchRequestEntries").list("member", MaxBatchEntries+1)
 	} else if target := f.Get("TargetArn"); r.TopicARN == "" {
 		r.TopicARN = target
@@ -150,7 +151,8 @@ func (e *PublishEntry) check(fifo bool) *Error {
 	if err := checkPublishedAttributes(e.MessageAttributes); err != nil {
 		return err
 	}
-	if e.EnvelopeOnly = len(e.MessageAttributes) > MaxMessageAttributes; e.subject != "" {
+	e.EnvelopeOnly = len(e.MessageAttributes) > MaxMessageAttributes
+	if e.subject != "" {
 		e.MessageAttributes = e.MessageAttributes.with(subjectAttribute, e.subject)
 	}
 	e.subject, e.structure = "", ""
@@ -235,7 +237,8 @@ func (e *PublishEntry) filterInput(onBody bool, decodeBody, decodeArray func(str
 // and null. An object, or text that is not JSON, counts as one string.
 func decodeStringArray(text string) any {
 	value := filter.Decode(text)
-	if _, isObject := value.(map[string]any); value != nil && !isObject || strings.TrimSpace(text) == "null" {
+	_, isObject := value.(map[string]any)
+	if isJSON := value != nil || strings.TrimSpace(text) == "null"; isJSON && !isObject {
 		return value
 	}
 	return text

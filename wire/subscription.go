@@ -204,7 +204,8 @@ func (c *SubscriptionChange) checkFilter(a *Pair) *Error {
 	if err != nil {
 		return Invalid("Attributes", "%s: %v.", a.Name, err)
 	}
-	if c.NestedFilter = p.IsNested(); p.IsEmpty() {
+	c.NestedFilter = p.IsNested()
+	if p.IsEmpty() {
 		a.Value = ""
 	}
 	return nil

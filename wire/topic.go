@@ -202,7 +202,9 @@ func (r *CreateTopicRequest) content() *Error {
 			MaxTopicNameLength)
 	}
 	flag, given := r.Attributes.Get(AttrFIFOTopic)
-	if fifo := strings.EqualFold(flag, "true"); fifo != IsFIFO(r.Name) || given && !fifo && !strings.EqualFold(flag, "false") {
+	fifo := strings.EqualFold(flag, "true")
+	isMalformed := given && !fifo && !strings.EqualFold(flag, "false")
+	if fifo != IsFIFO(r.Name) || isMalformed {
 		return Invalid("Topic Name", "Fifo Topic names must end with .fifo, and FifoTopic must be true exactly for those.")
 	}
 	r.Attributes = r.Attributes.Without(AttrFIFOTopic) // not stored: the name determines the type

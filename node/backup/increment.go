@@ -79,7 +79,8 @@ func (w *writer) list(v *queue.Inventory) delta.Set {
 		histories = histories[:0]
 	}
 	v.List(live.Add, func(ordinal uint64, first wire.Time, receives uint32) {
-		if live.Add(ordinal, ordinal+1); first == 0 && receives == 0 {
+		live.Add(ordinal, ordinal+1)
+		if first == 0 && receives == 0 {
 			return
 		}
 		histories = append(histories, delta.History{Ordinal: ordinal, First: first, Count: receives})

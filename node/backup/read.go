@@ -180,11 +180,13 @@ func (v *Visitor) visit(l *line, counted *Summary) error {
 		}
 		return v.Send(l.Send)
 	case l.Missing != nil:
-		if counted.Missing++; v.Missing != nil {
+		counted.Missing++
+		if v.Missing != nil {
 			v.Missing(*l.Missing)
 		}
 	case l.Lost != nil:
-		if counted.Lost += l.Lost.Messages; v.Lost != nil {
+		counted.Lost += l.Lost.Messages
+		if v.Lost != nil {
 			v.Lost(*l.Lost)
 		}
 	}
@@ -230,7 +232,8 @@ func (s Summary) checkSum(sum hash.Hash) error {
 
 // check compares the counts.
 func (s Summary) check(counted Summary) error {
-	if counted.SHA256 = s.SHA256; s != counted {
+	counted.SHA256 = s.SHA256
+	if s != counted {
 		return fmt.Errorf("the backup is corrupt: its last line declares %s, but it contains %s", s.counts(), counted.counts())
 	}
 	return nil

@@ -45,7 +45,8 @@ func (w *window) add(q *target, s *stream, t queue.Transfer, maxTransfers, maxBy
 	}
 	if n := len(all) - 1; n < 0 || all[n].stream != s || len(all[n].transfers) == maxTransfers || all[n].bytes+t.Size() > maxBytes {
 		all = append(all, &batch{stream: s, first: s.length})
-		if w.batches[q] = all; n >= 0 { // it will probably be as long as the previous one
+		w.batches[q] = all
+		if n >= 0 { // it will probably be as long as the previous one
 			all[n+1].transfers = make([]queue.Transfer, 0, len(all[n].transfers))
 		}
 	}
@@ -74,7 +75,9 @@ func (r *restorer) add(a *queue.BackupMessage) error {
 			return err
 		}
 	}
-	if q.survived && (a.From == "" || !r.wasRecovered(a.From)) || !q.selected && !q.current.exists() {
+	survived := q.survived && (a.From == "" || !r.wasRecovered(a.From))
+	hasNoTarget := !q.selected && !q.current.exists()
+	if survived || hasNoTarget {
 		s.length++
 		return nil
 	}
@@ -86,7 +89,8 @@ func (r *restorer) add(a *queue.BackupMessage) error {
 		route := r.route(q.Name)
 		r.touched[route[slices.IndexFunc(route, r.waits)]] = true
 	}
-	if r.window.add(q, s, t, r.maxTransfers(), batchBytes(r.WindowBytes)); r.window.bytes >= r.WindowBytes {
+	r.window.add(q, s, t, r.maxTransfers(), batchBytes(r.WindowBytes))
+	if r.window.bytes >= r.WindowBytes {
 		r.flush()
 	}
 	return context.Cause(r.ctx)
@@ -95,7 +99,8 @@ func (r *restorer) add(a *queue.BackupMessage) error {
 // transfer returns the transfer that restores a message, or a filler if an earlier release has restored it.
 func (r *restorer) transfer(q *target, a *queue.BackupMessage) (queue.Transfer, error) {
 	if imported := &r.legacy[node.ShardOf(q.Name, r.Shards)]; *imported > 0 {
-		if *imported--; !q.waits {
+		*imported--
+		if !q.waits {
 			return filler, nil
 		}
 	}
@@ -124,12 +129,13 @@ func (r *restorer) flush() {
 		stored[q] = q.streams[0] // the reader goes on appending to q.streams
 	}
 	r.window = window{}
-	if r.sending.Wait(); r.ctx.Err() != nil {
+	r.sending.Wait()
+	if r.ctx.Err() != nil {
 		return
 	}
 	r.sending.Go(func() {
 		if err := forEach(r.Runtime, w.queues, func(q *target) (err error) {
-			if q.waits && !q.survived || q.isRestored() {
+			if wasLost := q.waits && !q.survived; wasLost || q.isRestored() {
 				err = r.open(q, stored[q]) // even if it is empty: it tells a later import whose messages the queue holds
 				q.entry = stored[q].shard
 			}

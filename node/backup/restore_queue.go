@@ -169,7 +169,8 @@ const forwardPause = 250 * time.Millisecond
 // finishQueue completes a queue's streams, and counts the messages that the queue holds.
 func (r *restorer) finishQueue(q *target) error {
 	expected := q.current.messages() + q.counts.Messages
-	if q.counts.Stored = expected; !q.located || r.selection.DryRun {
+	q.counts.Stored = expected
+	if !q.located || r.selection.DryRun {
 		return nil
 	}
 	if err := r.markRestored(q); err != nil {
@@ -191,7 +192,8 @@ func (r *restorer) remember(s *queue.BackupSend) error {
 	if err := r.define(); err != nil {
 		return err
 	}
-	if q := r.byName[s.Queue]; !r.selects(s.Queue) || q != nil && q.survived {
+	q := r.byName[s.Queue]
+	if survived := q != nil && q.survived; survived || !r.selects(s.Queue) {
 		return nil
 	}
 	if r.sends == nil || r.sends.QueueName != s.Queue || r.sends.Len() == queue.MaxRemembered {
@@ -205,7 +207,8 @@ func (r *restorer) remember(s *queue.BackupSend) error {
 
 func (r *restorer) flushSends() error {
 	cmd := r.sends
-	switch r.sends = nil; {
+	r.sends = nil
+	switch {
 	case cmd == nil:
 	case !r.supports(cmd):
 		r.report.Forgotten += cmd.Len()

@@ -83,10 +83,12 @@ func (r *restorer) tally() {
 		if q.located && q.isRestored() {
 			report.Queues++
 		}
-		if report.Add(q.counts); q.counts != (Counts{Stored: q.counts.Stored}) {
+		report.Add(q.counts)
+		if q.counts != (Counts{Stored: q.counts.Stored}) {
 			report.ByQueue = append(report.ByQueue, QueueCounts{q.Name, q.counts})
 		}
-		if r.reviewQueue(q); q.located && q.takesSettings() {
+		r.reviewQueue(q)
+		if q.located && q.takesSettings() {
 			r.reviewExtensions(q)
 			r.reviewRetention(q)
 		}

@@ -28,7 +28,8 @@ type Difference struct {
 // overwrites reports whether the existing queues and topics of a shard get the backup's settings. The new shard of an unfinished split may
 // hold surviving queues although it waits.
 func (r *restorer) overwrites(shard node.ShardID) bool {
-	return r.selection.OverwriteSettings || int(shard) < r.Settled && r.waits(shard)
+	isEmptied := int(shard) < r.Settled && r.waits(shard)
+	return r.selection.OverwriteSettings || isEmptied
 }
 
 // comparison is how one queue or topic differs from the backup.
@@ -55,7 +56,13 @@ func (c *comparison) compare(of wire.Resource, prefix string, current, saved, af
 func agree(a, b wire.Pairs, name string) bool {
 	x, inA := a.Get(name)
 	y, inB := b.Get(name)
-	return inA == inB && (x == y || name == wire.AttrPolicy && wire.SamePolicyText(x, y))
+	if inA != inB {
+		return false
+	}
+	if x == y {
+		return true
+	}
+	return name == wire.AttrPolicy && wire.SamePolicyText(x, y)
 }
 
 func lookUp(settings wire.Pairs, name string) *string {

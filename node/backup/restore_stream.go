@@ -58,7 +58,8 @@ func (r *restorer) open(q *target, s *stream) (err error) {
 	if s.session != 0 {
 		return nil
 	}
-	if s.session, s.shard = r.session(s, r.selection.Again), q.current.shard; q.waits {
+	s.session, s.shard = r.session(s, r.selection.Again), q.current.shard
+	if q.waits {
 		s.session = r.session(s, "")
 	} else if q.isRestored() {
 		s.shard = max(q.entry, node.ShardOf(q.Name, r.Shards)) // on another route it could overtake the queue's first stream
@@ -153,8 +154,9 @@ func (r *restorer) isMarkedAsSurvivor(q *target) (bool, error) {
 
 // markRestored completes the sessions that the same command would use once no shard waits, so that repeating it then changes nothing.
 func (r *restorer) markRestored(q *target) (err error) {
+	changesSession := q.waits && r.selection.Again != ""
 	for _, s := range q.streams {
-		if s.length > begun && (q.survived || q.waits && r.selection.Again != "") {
+		if s.length > begun && (q.survived || changesSession) {
 			if _, err := r.fill(r.session(s, r.selection.Again), node.ShardOf(q.Name, r.Shards), s.length); err != nil {
 				return err
 			}
@@ -169,7 +171,8 @@ func (r *restorer) markRestored(q *target) (err error) {
 // readLegacyProgress reads how many of the selected messages release 0.3.0 or an earlier one has imported, by initial shard. Those releases
 // used one session for each selection.
 func (r *restorer) readLegacyProgress() error {
-	if r.legacy = make([]uint64, r.Shards); r.header.Format >= extendedFormat {
+	r.legacy = make([]uint64, r.Shards)
+	if r.header.Format >= extendedFormat {
 		return nil
 	}
 	id := fnv.New32a()

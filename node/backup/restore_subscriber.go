@@ -79,7 +79,8 @@ func (r *restorer) protectSubscriptions(all []*target) {
 		if !q.takesSettings() || !q.current.exists() {
 			continue
 		}
-		if r.keepGrants(q); q.changes(wire.AttrPolicy) || q.changes(wire.AttrMaximumMessageSize) {
+		r.keepGrants(q)
+		if q.changes(wire.AttrPolicy) || q.changes(wire.AttrMaximumMessageSize) {
 			changed[q.Name] = q
 		}
 	}
@@ -180,7 +181,8 @@ func (r *restorer) defineSubscriber(s *subscriber) error {
 	}
 	attributes := impliedAttributes(s.Queue).With(wire.AttrPolicy, r.deliveryPolicy(s.Queue, s.Topics))
 	err = r.change(&wire.CreateQueueRequest{QueueName: s.Queue, Attributes: attributes})
-	if s.created = err == nil; hasCode(err, wire.QueueDeletedRecently) { // a client has deleted it in the surviving shard of a split
+	s.created = err == nil
+	if hasCode(err, wire.QueueDeletedRecently) { // a client has deleted it in the surviving shard of a split
 		return nil
 	}
 	return err

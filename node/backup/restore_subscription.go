@@ -29,7 +29,8 @@ func (r *restorer) compareSubscriptions(t *restoredTopic, keep bool) error {
 		name := queueOf(s.Endpoint)
 		current, saved := existing[name], subscriptionSettings(s.ID, r.withClusterARNs(s.Attributes))
 		after := current
-		if !slices.Equal(current, saved) && (!keep || current == nil && addsMissing) {
+		isAdded := current == nil && addsMissing
+		if !slices.Equal(current, saved) && (!keep || isAdded) {
 			after, t.pending = saved, append(t.pending, s)
 		} else if current != nil && agree(current, saved, " "+wire.AttrFilterPolicy) {
 			t.matching = append(t.matching, s)
@@ -76,7 +77,8 @@ func (r *restorer) readSubscriptions(ref wire.TopicRef) (map[string]wire.Pairs, 
 			}
 			all[queueOf(endpoint)] = subscriptionSettings(id, got.Response.(*wire.PairsResponse).Pairs.Without(wire.AttrEndpoint))
 		}
-		if next.After = page.Next; page.Next == "" {
+		next.After = page.Next
+		if page.Next == "" {
 			return all, nil
 		}
 	}

@@ -10,7 +10,8 @@ import (
 // compareTags returns the tags to set on an existing queue or topic, and all that it has then. It omits those that exceed the limit:
 // removing existing tags could not be undone, and failing would withhold the messages.
 func (c *comparison) compareTags(of wire.Resource, current, saved wire.Pairs, keep bool) (set, after wire.Pairs) {
-	if after = current; !keep {
+	after = current
+	if !keep {
 		c.excessTags = excessTags(current, saved)
 		for _, tag := range wire.RemoveTags(saved, c.excessTags) {
 			if !slices.Contains(current, tag) {

@@ -129,7 +129,8 @@ func (r *restorer) createTopic(t *restoredTopic) error {
 		return err
 	}
 	var err error
-	if t.comparison = (comparison{}); !r.selection.DryRun {
+	t.comparison = (comparison{})
+	if !r.selection.DryRun {
 		_, err = r.call(req)
 	}
 	if !hasCode(err, wire.InvalidParameterValue) {

@@ -32,7 +32,8 @@ func (s *Spool) AddMessage(m *queue.BackupMessage) {
 	if m.IsScheduled() {
 		s.longDelays[m.Queue] = true
 	}
-	if s.count++; s.err == nil {
+	s.count++
+	if s.err == nil {
 		s.err = json.MarshalEncode(s.out, m)
 	}
 }

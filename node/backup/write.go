@@ -83,7 +83,8 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 		w.inTransfer(parts, sources) // they must follow the stored messages of their target queues
 	}
 	for _, m := range o.Missing {
-		if w.end.Missing++; !w.extended {
+		w.end.Missing++
+		if !w.extended {
 			m.Topics = nil
 		}
 		w.line(line{Missing: &m})
@@ -134,7 +135,8 @@ func (w *writer) line(l line) {
 }
 
 func (w *writer) message(a *queue.BackupMessage) (more bool) {
-	if w.end.Messages++; !w.extended {
+	w.end.Messages++
+	if !w.extended {
 		a.From = ""
 	}
 	w.line(line{Message: a})

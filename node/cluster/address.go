@@ -46,8 +46,10 @@ func CheckAddress(address string) error {
 // IsLoopback reports whether host always refers to the local machine.
 func IsLoopback(host string) bool {
 	host = strings.ToLower(host)
-	ip, err := netip.ParseAddr(strings.Trim(host, "[]"))
-	return err == nil && ip.Unmap().IsLoopback() || host == "localhost" || strings.HasSuffix(host, ".localhost")
+	if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil && ip.Unmap().IsLoopback() {
+		return true
+	}
+	return host == "localhost" || strings.HasSuffix(host, ".localhost")
 }
 
 // ParseAddresses parses a list of the form "host:port,host:port".

@@ -88,7 +88,8 @@ func (c *Coder) Format(f byte) {
 
 // FormatUpTo is like Format for a record with several layouts. *f selects the layout and must be in [1, newest].
 func (c *Coder) FormatUpTo(f *byte, newest byte) {
-	if c.Byte(f); (*f == 0 || *f > newest) && c.err == nil {
+	c.Byte(f)
+	if (*f == 0 || *f > newest) && c.err == nil {
 		c.Fail(fmt.Errorf("unknown format version %d", *f))
 	}
 }
@@ -121,7 +122,8 @@ func (c *Coder) Bool(v *bool) {
 	if *v {
 		b = 1
 	}
-	if c.Byte(&b); b > 1 {
+	c.Byte(&b)
+	if b > 1 {
 		c.Fail(ErrNumber)
 	}
 	if c.reading {
@@ -164,7 +166,9 @@ func (c *Coder) uvarint() uint64 {
 		b := c.in[i]
 		v |= uint64(b&0x7f) << (7 * i)
 		if b < 0x80 {
-			if i > 0 && b == 0 || i == binary.MaxVarintLen64-1 && b > 1 {
+			isPadded := i > 0 && b == 0
+			overflows := i == binary.MaxVarintLen64-1 && b > 1
+			if isPadded || overflows {
 				break
 			}
 			c.in = c.in[i+1:]
@@ -178,7 +182,8 @@ func (c *Coder) uvarint() uint64 {
 // Uint32 is like Uint, but decoding rejects values that overflow 32 bits.
 func (c *Coder) Uint32(v *uint32) {
 	n := uint64(*v)
-	if c.Uint(&n); n > math.MaxUint32 {
+	c.Uint(&n)
+	if n > math.MaxUint32 {
 		c.Fail(ErrNumber)
 		n = 0
 	}
@@ -190,7 +195,8 @@ func (c *Coder) Uint32(v *uint32) {
 // Int codes a signed integer as a zigzag varint.
 func (c *Coder) Int(v *int64) {
 	n := uint64(*v)<<1 ^ uint64(*v>>63)
-	if c.Uint(&n); c.reading {
+	c.Uint(&n)
+	if c.reading {
 		*v = int64(n>>1) ^ -int64(n&1)
 	}
 }
@@ -266,7 +272,8 @@ func (c *Coder) Uints(numbers ...*uint64) {
 // ID codes an identifier like [Coder.Uint].
 func ID[T ~uint64](c *Coder, id *T) {
 	raw := uint64(*id)
-	if c.Uint(&raw); c.reading {
+	c.Uint(&raw)
+	if c.reading {
 		*id = T(raw)
 	}
 }

@@ -212,7 +212,8 @@ func (f Format) Check(newest Format) error {
 
 // Code implements [Record], for records whose layout is the same in every known format.
 func (f *Format) Code(c *Coder) {
-	if c.Byte((*byte)(f)); *f < OldestFormat || *f > NextFormat {
+	c.Byte((*byte)(f))
+	if *f < OldestFormat || *f > NextFormat {
 		c.Fail(fmt.Errorf("unknown format version %d", *f))
 	}
 }
@@ -224,7 +225,8 @@ func (c *Coder) Extension(f Format, present bool) bool {
 	if present {
 		layout = f
 	}
-	if c.FormatUpTo((*byte)(&layout), byte(f)); layout != OldestFormat && layout != f {
+	c.FormatUpTo((*byte)(&layout), byte(f))
+	if layout != OldestFormat && layout != f {
 		c.Fail(ErrNumber)
 	}
 	return layout == f

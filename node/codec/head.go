@@ -12,7 +12,8 @@ const maxHead = 256
 func ReadHead(data []byte, r Record) (rest []byte, err error) {
 	head := data[:min(len(data), maxHead)]
 	c := Coder{in: string(head), reading: true}
-	if r.Code(&c); c.err != nil {
+	r.Code(&c)
+	if c.err != nil {
 		return nil, c.err
 	}
 	return data[len(head)-len(c.in):], nil
@@ -21,7 +22,7 @@ func ReadHead(data []byte, r Record) (rest []byte, err error) {
 // CutUint decodes a varint written by [Coder.Uint] from the start of data, and returns the remainder.
 func CutUint(data []byte) (v uint64, rest []byte, err error) {
 	v, size := binary.Uvarint(data)
-	if size <= 0 || size > 1 && data[size-1] == 0 {
+	if isPadded := size > 1 && data[size-1] == 0; size <= 0 || isPadded {
 		return 0, nil, ErrNumber
 	}
 	return v, data[size:], nil

@@ -14,7 +14,8 @@ func (c *Coder) OptInt(o *wire.OptInt) {
 	if o.Set {
 		v = uint64(uint32(o.Value)<<1^uint32(o.Value>>31)) + 1
 	}
-	if c.Uint(&v); !c.reading {
+	c.Uint(&v)
+	if !c.reading {
 		return
 	}
 	switch {
@@ -51,7 +52,8 @@ func (c *Coder) Attributes(attributes *wire.MessageAttributes) {
 		c.String(&a.DataType)
 		c.String(&a.StringValue)
 		binary := string(a.BinaryValue)
-		if c.String(&binary); c.reading && binary != "" {
+		c.String(&binary)
+		if c.reading && binary != "" {
 			a.BinaryValue = []byte(binary)
 		}
 	})

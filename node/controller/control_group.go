@@ -54,7 +54,8 @@ func forControlGroup(c placement.Cluster, voters []node.NodeID) placement.Cluste
 	shrinks := slices.ContainsFunc(c.Nodes, func(n placement.Node) bool { return n.Leaving && slices.Contains(voters, n.ID) })
 	available := 0
 	for _, n := range c.Nodes {
-		if !n.Leaving && !n.Removed && (n.Unreachable == 0 || n.Unreachable < c.ReplaceAfter && !shrinks) {
+		isAwaited := n.Unreachable < c.ReplaceAfter && !shrinks
+		if !n.Leaving && !n.Removed && (n.Unreachable == 0 || isAwaited) {
 			available++
 		}
 	}

@@ -42,7 +42,8 @@ func (s Settlement) isRecent(now time.Time) bool {
 // Settle records that the splits up to a shard count are complete, and reports whether that is new. first is the initial count.
 func (r *Registry) Settle(shards, first int, now time.Time) bool {
 	before := max(r.Settled, first)
-	if r.Settled = max(before, shards); shards <= before {
+	r.Settled = max(before, shards)
+	if shards <= before {
 		return false
 	}
 	recent := slices.DeleteFunc(slices.Clone(r.Settlements), func(s Settlement) bool { return !s.isRecent(now) })

@@ -54,7 +54,10 @@ func (v ShardView) isCopyingTo(id node.NodeID) bool {
 
 // isBetter says that it is to be believed rather than another one.
 func (v ShardView) isBetter(o ShardView) bool {
-	return v.byLeader() && !o.byLeader() || v.byLeader() == o.byLeader() && v.Applied > o.Applied
+	if v.byLeader() != o.byLeader() {
+		return v.byLeader()
+	}
+	return v.Applied > o.Applied
 }
 
 // ClusterView combines the knowledge of all reachable nodes.

@@ -96,7 +96,8 @@ func (b *balancers) await(ctx context.Context) bool {
 		}
 		overdue, cancel := b.rt.WithTimeout(ctx, left, nil)
 		b.failed.Wait(overdue, ctx)
-		if cancel(); ctx.Err() != nil {
+		cancel()
+		if ctx.Err() != nil {
 			return true
 		}
 	}

@@ -29,7 +29,8 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 			task.Pause(ctx, d.rt, ReportTimeout)
 		}
 		for _, s := range all {
-			if !s.Diverged || !s.Forked && !host.IsMember(s) || dropped[s.Shard] == (divergence{s.Member, s.Forked}) {
+			isRemoved := !s.Forked && !host.IsMember(s)
+			if !s.Diverged || isRemoved || dropped[s.Shard] == (divergence{s.Member, s.Forked}) {
 				continue
 			}
 			if err := d.dir.KeepDiverged(s.Shard, s.Applied, func(out io.Writer) error { return d.export(ctx, s, out) }); err != nil {

@@ -90,7 +90,10 @@ func (d *Daemon) serve(groups []node.Status) (isLastResort bool, reason error) {
 func (d *Daemon) isInformed(all []node.Status, control *node.Status) bool {
 	home := cmp.Or(control, &all[0])
 	leadsAlone := func(s node.Status) bool { return s.Leading && s.Members.IsOnly(d.Marker.Node) }
-	return d.Members.IsInformed() || leadsAlone(*home) || d.uptime() > informTimeout && slices.ContainsFunc(all, leadsAlone)
+	if d.Members.IsInformed() || leadsAlone(*home) {
+		return true
+	}
+	return d.uptime() > informTimeout && slices.ContainsFunc(all, leadsAlone)
 }
 
 const (

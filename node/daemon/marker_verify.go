@@ -130,7 +130,10 @@ func (m Marker) hasFinalCluster() bool { return m.Cluster != cluster.ID{} && !m.
 
 // isForeign reports whether file can be neither an earlier nor a later marker of this directory.
 func (m Marker) isForeign(file Marker) bool {
-	return !m.hasBeen(file.Node) || file.Node == m.Node && m.hasFinalCluster() && file.hasFinalCluster() && file.Cluster != m.Cluster
+	if !m.hasBeen(file.Node) {
+		return true
+	}
+	return file.Node == m.Node && m.hasFinalCluster() && file.hasFinalCluster() && file.Cluster != m.Cluster
 }
 
 // withProgressOf adds the changes that only the file has, as after a rollback to a release that does not update the copy. Every change of

@@ -47,7 +47,8 @@ type quarantineFacts struct {
 
 // isBypassed reports whether a recovery has, or may have, continued a shard without the quarantined data.
 func (f *quarantineFacts) isBypassed() bool {
-	return slices.Contains(f.lost, f.owner) || f.owner == 0 && len(f.lost) > 0 ||
+	mayBeLost := f.owner == 0 && len(f.lost) > 0
+	return slices.Contains(f.lost, f.owner) || mayBeLost ||
 		slices.ContainsFunc(f.shards, func(s host.Total) bool { return s.AwaitsImport })
 }
 

@@ -71,8 +71,12 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 // grant in the cache is therefore submitted as if the topic had no filters, and costs no evaluation if the leader rejects it.
 func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (resp wire.Response, err *wire.Error) {
 	defer func() {
+		if err == nil {
+			return
+		}
+		isRejected := err.Code.SenderFault() && err.Code != wire.RequestThrottled
 		// A client that always disconnects before its denial arrives must lose its grant too.
-		if err != nil && (err.Code.SenderFault() && err.Code != wire.RequestThrottled || ctx.Err() != nil) {
+		if isRejected || ctx.Err() != nil {
 			b.cache.revoke(req)
 		}
 	}()

@@ -35,7 +35,8 @@ func (b *Backend) checkNewFilter(ctx context.Context, req wire.Request) *wire.Er
 		return nil
 	}
 	stored, err := b.storedFilter(ctx, wire.TopicRef{Name: req.Resource().Name}, id, endpoint)
-	if err != nil && err.Code != wire.NotFound || filter.Equal(stored, text) || filter.Equal(filter.WithLegacyMember(stored), text) {
+	failed := err != nil && err.Code != wire.NotFound
+	if failed || filter.Equal(stored, text) || filter.Equal(filter.WithLegacyMember(stored), text) {
 		return err
 	}
 	rejection := wire.Invalid("Attributes", "%s: %v.", wire.AttrFilterPolicy, invalid)
@@ -60,7 +61,8 @@ func (b *Backend) storedFilter(ctx context.Context, topic wire.TopicRef, id, end
 				id = listed
 			}
 		}
-		if next.After = page.Next; id == "" && page.Next == "" {
+		next.After = page.Next
+		if id == "" && page.Next == "" {
 			return "", nil
 		}
 	}

@@ -154,7 +154,8 @@ func (m *Monitor) slowResource(own *readings, since time.Duration) (Resource, bo
 			if p.reported < since || p.report.worst[r].delay == 0 {
 				continue
 			}
-			if compared++; own.lagsBehind(&p.report.worst, r) {
+			compared++
+			if own.lagsBehind(&p.report.worst, r) {
 				faster++
 			}
 		}
@@ -220,7 +221,8 @@ func (m *Monitor) NoteFailover(id topology.NodeID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p, now := m.peer(id), m.cfg.Elapsed()
-	if p.failed == 0 || p.responded > p.failed && now-p.failed > outageTicks*m.cfg.Tick {
+	hasRecovered := p.responded > p.failed && now-p.failed > outageTicks*m.cfg.Tick
+	if p.failed == 0 || hasRecovered {
 		p.failed = now
 		p.probation.impose(now)
 	}
@@ -238,7 +240,10 @@ func (m *Monitor) IsUnstable(id topology.NodeID) bool {
 func (m *Monitor) IsSlow(id topology.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return id == m.cfg.Self && m.isSlow() || m.reportsSlow(m.peers[id])
+	if id == m.cfg.Self && m.isSlow() {
+		return true
+	}
+	return m.reportsSlow(m.peers[id])
 }
 
 // reportsSlow lets a report outlast the peer's stalls, but not its removal.

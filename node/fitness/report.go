@@ -62,7 +62,8 @@ type Report struct {
 // Code implements codec.Record.
 func (r *Report) Code(c *codec.Coder) {
 	c.Bool(&r.Slow)
-	if c.Byte((*byte)(&r.Cause)); r.Cause >= resources {
+	c.Byte((*byte)(&r.Cause))
+	if r.Cause >= resources {
 		c.Fail(codec.ErrNumber)
 	}
 	for i := range r.worst {

@@ -108,7 +108,9 @@ func (c *Controller) abortSlowBodies() (remaining bool) {
 	for e := c.bodies.Front(); e != nil; {
 		b := e.Value.(*largeBody)
 		e = e.Next()
-		if c.isContended(b) && now-b.onPaceAt > c.grace() || now-b.progressAt > c.bodyTime() {
+		delaysOthers := c.isContended(b) && now-b.onPaceAt > c.grace()
+		isStalled := now-b.progressAt > c.bodyTime()
+		if delaysOthers || isStalled {
 			c.abort(b)
 		} else if c.cfg.Tracer != nil && now-b.onPaceAt > c.grace() {
 			c.traceBody(b, "stays connected")

@@ -264,7 +264,8 @@ func (c *Controller) await(
 func (c *Controller) reject(p *Pool, overload *wire.Error) *wire.Error {
 	c.mu.Lock()
 	defer c.unlock()
-	if c.stats.Rejections++; !p.quiet {
+	c.stats.Rejections++
+	if !p.quiet {
 		c.noteOverload()
 	}
 	return overload

@@ -165,7 +165,9 @@ func (p *Pool) fits(t *Ticket) bool {
 // isExpress reports whether a ticket fits in the express allowance. Three quarters of that are also open to any queue's only ticket.
 func (p *Pool) isExpress(t *Ticket) bool {
 	held, express, limit := t.share.held, p.express+t.bytes, p.limit.bytes()
-	return held+t.bytes <= limit/32 && express <= limit/4 || held == 0 && express <= limit*3/16
+	fitsAsSmall := held+t.bytes <= limit/32 && express <= limit/4
+	fitsAsOnly := held == 0 && express <= limit*3/16
+	return fitsAsSmall || fitsAsOnly
 }
 
 func (p *Pool) grant(t *Ticket) {

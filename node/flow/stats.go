@@ -96,7 +96,8 @@ func (c *Controller) noteOverload() {
 	if o.heaviest != nil && now-o.at < sampleInterval {
 		return
 	}
-	if o.heaviest, o.at = c.heaviest(), now; now < o.quietUntil {
+	o.heaviest, o.at = c.heaviest(), now
+	if now < o.quietUntil {
 		return
 	}
 	o.quietUntil = now + warnInterval

@@ -62,10 +62,12 @@ func (s *Gatherer) supportedScope(scope Scope, all []shardResult[host.Total]) (_
 		// A shard reaches a format only once all nodes support it.
 		extended = extended || a.Is.Format >= codec.FormatExtendedBackups
 		// The namespace comes with codec.FormatDedupImport. A shard that a split has just added lacks it, but upgrades before it accepts queues.
-		older = older || a.Is.Namespace.IsZero() && int(a.Shard) < s.host.InitialShards()
+		lacksNamespace := a.Is.Namespace.IsZero() && int(a.Shard) < s.host.InitialShards()
+		older = older || lacksNamespace
 	}
 	scope.Extended = scope.Extended && extended
-	scope.Sends = scope.Extended || scope.Sends && !ns.IsZero() && !older
+	hasSends := scope.Sends && !ns.IsZero() && !older
+	scope.Sends = scope.Extended || hasSends
 	return scope, ns
 }
 
@@ -79,7 +81,8 @@ func (s *Gatherer) AtBarrier(ctx context.Context, scope Scope, f func(Snapshot) 
 			return f(at)
 		})
 		// A shard may lose its leader during an attempt, which then takes all the time. A partial backup leaves it out in the next one.
-		if err == nil || called || s.rt.Elapsed() > until && (!scope.Partial || attempt > 1) || task.Sleep(ctx, s.rt, barrierRetryPause) != nil {
+		isLastAttempt := s.rt.Elapsed() > until && (!scope.Partial || attempt > 1)
+		if err == nil || called || isLastAttempt || task.Sleep(ctx, s.rt, barrierRetryPause) != nil {
 			return err
 		}
 	}
@@ -238,7 +241,8 @@ func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Re
 	var shards []node.ShardID
 	for _, text := range query["shard"] {
 		shard, bad := strconv.ParseUint(text, 10, 32)
-		if shards = append(shards, node.ShardID(shard)); bad != nil || !slices.Contains(held, node.ShardID(shard)) {
+		shards = append(shards, node.ShardID(shard))
+		if bad != nil || !slices.Contains(held, node.ShardID(shard)) {
 			err = errors.Join(err, fmt.Errorf("no replica of shard %s", text))
 		}
 	}

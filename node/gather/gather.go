@@ -180,7 +180,8 @@ func (q query[T]) askCurrent(ctx context.Context, s *Gatherer, a arguments, from
 			leaderWait, late = context.Background(), true // every query ends with ctx at the latest
 			continue
 		}
-		if waiting--; r.err != nil {
+		waiting--
+		if r.err != nil {
 			missing.Why[r.from] = r.err
 		}
 		for _, a := range r.results {

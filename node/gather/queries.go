@@ -68,7 +68,10 @@ func totalsOf(h *host.Host, shards []node.ShardID, a *arguments) ([]host.Total, 
 // progress.
 var leadersOfMoves = source{
 	func(s node.Status) bool {
-		return host.IsLeader(s) || host.IsActiveVoter(s) && len(s.Members.Learners) == 0 && !s.Copying && s.PendingDeliveries == 0
+		if len(s.Members.Learners) > 0 || s.Copying || s.PendingDeliveries != 0 {
+			return host.IsLeader(s)
+		}
+		return host.IsLeader(s) || host.IsActiveVoter(s)
 	}, anyMember.leaderWait,
 }
 

@@ -183,7 +183,10 @@ func (h *Host) Groups() []node.ShardID {
 }
 
 func (h *Host) isOpen(shard node.ShardID) bool {
-	return int(shard) < h.Shards() || shard == node.ControlShard && h.control.Load()
+	if shard == node.ControlShard {
+		return h.control.Load()
+	}
+	return int(shard) < h.Shards()
 }
 
 // each posts a function to all replicas.

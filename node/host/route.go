@@ -83,7 +83,8 @@ func (h *Host) route(req wire.Request) (first node.ShardID) {
 		defer h.traceRoute(req, settled, &first)
 	}
 	by := req.By()
-	if by.Attempt.Number > 1 || by.Attempt.Number == 1 && (by.Proxied || by.Resubmitted) && !wire.IsFIFO(req.Resource().Name) {
+	mayBeReplay := by.Attempt.Number == 1 && (by.Proxied || by.Resubmitted) && !wire.IsFIFO(req.Resource().Name)
+	if by.Attempt.Number > 1 || mayBeReplay {
 		return node.Route(req, h.InitialShards(), h.forRetries(settled))
 	}
 	return node.Route(req, h.InitialShards(), settled.shards)

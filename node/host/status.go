@@ -202,7 +202,8 @@ func (h *Host) Topics(shards []node.ShardID) ([][]queue.TopicStatus, error) {
 			if err != nil {
 				return nil, err
 			}
-			if all[i] = append(all[i], pages[0]...); len(pages[0]) < pageSize {
+			all[i] = append(all[i], pages[0]...)
+			if len(pages[0]) < pageSize {
 				break
 			}
 		}

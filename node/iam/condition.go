@@ -118,8 +118,9 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 	name, forAll := strings.CutPrefix(name, "ForAllValues:")
 	name, forAny := strings.CutPrefix(name, "ForAnyValue:")
 	o, known := operators[name]
+	hasBothPrefixes := forAll && forAny
 	switch {
-	case !known || forAll && forAny:
+	case !known || hasBothPrefixes:
 		return k, fmt.Errorf("the condition operator %s is not supported: use a String, Arn, Date, IpAddress, Bool or Null operator",
 			operatorName)
 	case o.kind != key.kind:
@@ -128,7 +129,8 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 		return k, fmt.Errorf("the condition %s has no value for %s", operatorName, keyName)
 	}
 	// Every key has at most one value, so a set operator decides only the result for an absent key.
-	k = condition{key: key.of, not: o.not, ifAbsent: ifExists || forAll || o.not && !forAny}
+	isPlainNegation := o.not && !forAny
+	k = condition{key: key.of, not: o.not, ifAbsent: ifExists || forAll || isPlainNegation}
 	for _, want := range wants {
 		t, err := o.test(want)
 		if err != nil {

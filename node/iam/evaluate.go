@@ -153,6 +153,7 @@ func (p *principals) cover(c *Request, effect Effect) bool {
 		return false
 	}
 	takesAway := (effect == Deny) != p.not
-	listed := p.everyone || p.account && takesAway && caller != "" || slices.Contains(p.users, caller)
+	byAccount := p.account && takesAway && caller != ""
+	listed := p.everyone || byAccount || slices.Contains(p.users, caller)
 	return listed != p.not
 }

@@ -47,7 +47,8 @@ func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 	if !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, d.Version) {
 		return nil, fmt.Errorf("the Version must be 2012-10-17, not %s", d.Version)
 	}
-	if d.Statement == nil || len(d.Statement) == 0 && !ofQueue { // RemovePermission can leave a topic with an empty list
+	isEmptyList := len(d.Statement) == 0 && !ofQueue // RemovePermission can leave a topic with an empty list
+	if d.Statement == nil || isEmptyList {
 		return nil, errors.New("the policy has no statement")
 	}
 	p := &Policy{Warning: d.Lint()}
@@ -163,7 +164,8 @@ func (s *statement) setActions(c *wire.PolicyStatement, ofQueue bool) error {
 			return fmt.Errorf("the action %s must have the form sqs:SendMessage", p)
 		}
 		names := matchActions(p, permissions)
-		if covered = append(covered, names...); service == "sqs" && len(names) == 0 {
+		covered = append(covered, names...)
+		if service == "sqs" && len(names) == 0 {
 			unmatched = append(unmatched, p)
 		}
 	}

@@ -77,7 +77,9 @@ func mayDeny(value jsontext.Value) bool {
 		word := strings.ToLower(strings.TrimSpace(token.String()))
 		parent, tokens := dec.StackIndex(dec.StackDepth())
 		isName := parent == '{' && tokens%2 == 1
-		if isEffect && word != "allow" || isName && word == "deny" {
+		isOtherEffect := isEffect && word != "allow"
+		isDenyMember := isName && word == "deny"
+		if isOtherEffect || isDenyMember {
 			return true
 		}
 		isEffect = isName && word == "effect"

@@ -50,7 +50,8 @@ func (b AddressBook) without(id topology.NodeID) AddressBook {
 func (b *AddressBook) Code(c *codec.Coder) {
 	codec.List(c, b, 3, maxAddresses, func(c *codec.Coder, p *NodeAddress) {
 		codec.ID(c, &p.Node)
-		if c.String(&p.Address); len(p.Address) > MaxAddress {
+		c.String(&p.Address)
+		if len(p.Address) > MaxAddress {
 			c.Fail(codec.ErrNumber)
 		}
 		c.Uint(&p.Incarnation)

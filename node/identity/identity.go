@@ -128,7 +128,9 @@ func Open(cfg Config, ready func()) (*Identity, error) {
 	i.self.Number++
 	i.self.Boot = binary.BigEndian.Uint64(nonce[:])
 	i.remember()
-	i.admitted = i.admitted || !cfg.Held && len(i.Missing()) == 0
+	if !cfg.Held && len(i.Missing()) == 0 {
+		i.admitted = true
+	}
 	i.save(func(err error) {
 		if err == nil {
 			i.durable = true
@@ -172,7 +174,8 @@ func (i *Identity) remember() {
 		}
 	}
 	i.incarnations = slices.DeleteFunc(i.incarnations, func(l Incarnation) bool {
-		return l.Number < needed && last-l.Number >= recentIncarnations || last-l.Number >= maxIncarnations
+		isObsolete := l.Number < needed && last-l.Number >= recentIncarnations
+		return isObsolete || last-l.Number >= maxIncarnations
 	})
 }
 

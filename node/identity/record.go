@@ -30,7 +30,8 @@ func (r record) Code(c *codec.Coder) {
 	})
 	r.codePeers(c)
 	i.addresses.Code(c)
-	if r.codeFence(c); errors.Is(i.fenced, ErrDeclaredLost) != declaredLost {
+	r.codeFence(c)
+	if errors.Is(i.fenced, ErrDeclaredLost) != declaredLost {
 		c.Fail(codec.ErrNumber)
 	}
 }
@@ -73,7 +74,8 @@ func (r record) codeFence(c *codec.Coder) {
 	case int(kind) >= len(kinds):
 		c.Fail(codec.ErrNumber)
 	case kind > 0:
-		if c.String(&text); c.Reading() {
+		c.String(&text)
+		if c.Reading() {
 			r.fenced = fenceError{kinds[kind], text}
 		}
 	}

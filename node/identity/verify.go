@@ -60,10 +60,11 @@ var (
 
 // follows returns nil if an incarnation can be the latest known one or a later one, else the reason why not.
 func (l Incarnation) follows(known Incarnation) error {
+	isOtherBoot := l.Number == known.Number && l.Boot != known.Boot
 	switch {
 	case l.Data != known.Data:
 		return errOtherData
-	case l.Number < known.Number || l.Number == known.Number && l.Boot != known.Boot:
+	case l.Number < known.Number || isOtherBoot:
 		return errOlderCopy
 	}
 	return nil

@@ -143,7 +143,8 @@ func (o *Outbox) pop(lane Lane, now time.Duration) entry {
 	e := o.lanes[lane].pop()
 	if lane == Log {
 		use := o.inLog[e.Shard]
-		if use.frames--; o.isLarge(e) {
+		use.frames--
+		if o.isLarge(e) {
 			use.until = now + logLinger
 		}
 	}

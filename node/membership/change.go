@@ -44,7 +44,10 @@ func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID,
 	// rules out a registry only if this node has a replica: an emptied node can start with any format.
 	if change == undrain && (r.cfg.Format >= codec.FormatRegistry || r.mayHaveRegistry()) {
 		a, err := r.retry(ctx, request{Shard: home, Desired: stay, Node: id}, progress)
-		if err != nil && (a.State != rejected || r.cfg.Format >= codec.FormatRegistry && r.mayHaveRegistry()) {
+		if err != nil && a.State != rejected {
+			return err
+		}
+		if err != nil && r.cfg.Format >= codec.FormatRegistry && r.mayHaveRegistry() {
 			return err
 		}
 	}

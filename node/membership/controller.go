@@ -74,7 +74,8 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 	if err != nil {
 		return controllerInterval, err
 	}
-	if r.hear(rec); rec.Home() != led.Shard && now.Control == nil {
+	r.hear(rec)
+	if rec.Home() != led.Shard && now.Control == nil {
 		r.cfg.Logger.Info("moving the node registry from shard 0 to a new control group", "voters", rec.Control)
 		return minPause, nil
 	}

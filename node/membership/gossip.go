@@ -36,7 +36,8 @@ func (r *Reconciler) Gossip(ctx context.Context) {
 	for period := learnPause; task.Pause(ctx, r.rt, period); {
 		reached := r.reached().IDs()
 		isComplete := len(reached) == len(r.cfg.Network.Known())
-		if period = learnPause; isComplete {
+		period = learnPause
+		if isComplete {
 			r.gossip.worse.Store(0)
 		}
 		switch {

@@ -97,7 +97,8 @@ func (r *Reconciler) reconcileAsLeader(ctx context.Context, q request, s node.St
 		}
 	}
 	// An added shard starts in an old format, but only a cluster with a registry has one. A joining node must not bypass the controller.
-	if q.Shard == node.ControlShard || controller.HasRegistry(s) || q.Desired == vote && int(q.Shard) >= r.cfg.Shards {
+	joinsAddedShard := q.Desired == vote && int(q.Shard) >= r.cfg.Shards
+	if q.Shard == node.ControlShard || controller.HasRegistry(s) || joinsAddedShard {
 		if a, handled := r.reconcileInRegistry(ctx, q, s.Members); handled {
 			return a
 		}

@@ -99,7 +99,8 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 		return &now.Nodes[i]
 	}
 	for _, id := range addresses.IDs() {
-		left := rec.Is(id, controller.Removed) || !recorded && hasLeft(id, all)
+		leftUnrecorded := !recorded && hasLeft(id, all)
+		left := rec.Is(id, controller.Removed) || leftUnrecorded
 		if left && id != r.cfg.Self && !r.cfg.Network.Reaches(id) {
 			now.gone = append(now.gone, id)
 			continue

@@ -80,7 +80,8 @@ func (r *Reconciler) query(ctx context.Context, id node.NodeID, depth survey.Dep
 	a := r.ask(looking, id, q)
 	r.hear(a.Record)
 	if a.Shards == nil && id != r.cfg.Self && (!a.timedOut || depth == survey.Detailed) {
-		if r.cfg.Parts.Complete(ctx, id, depth, &a.Report); a.Self != nil && a.Details != nil {
+		r.cfg.Parts.Complete(ctx, id, depth, &a.Report)
+		if a.Self != nil && a.Details != nil {
 			r.hear(r.ask(ctx, id, q).Record) // it has only now read the registry from its replicas
 		}
 	}

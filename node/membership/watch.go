@@ -27,7 +27,8 @@ func (r *Reconciler) Watch(ctx context.Context) {
 					"and have no lower --max-format", "replicas", r.cfg.ReplicationFactor, "format", all[0].Format)
 			}
 			now := r.LocalStatus(all)
-			now.joins = now.Waiting > 0 || before.joins && r.IsJoining(all)
+			stillJoins := before.joins && r.IsJoining(all)
+			now.joins = now.Waiting > 0 || stillJoins
 			r.logChanges(before, now)
 			r.forget(now.gone)
 			before = now

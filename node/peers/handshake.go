@@ -34,7 +34,8 @@ func (t *Table) Hello(to node.NodeID) Hello {
 func (t *Table) CheckHello(h Hello) (respond bool, err error) {
 	t.mu.Lock()
 	defer t.unlock()
-	if t.observe(h, false); t.existing != nil {
+	t.observe(h, false)
+	if t.existing != nil {
 		return false, ErrClusterExists
 	}
 	fenced, err := t.checkIDs(h)
@@ -48,7 +49,8 @@ func (t *Table) CheckHello(h Hello) (respond bool, err error) {
 func (t *Table) CheckReply(to node.NodeID, h Hello) error {
 	t.mu.Lock()
 	defer t.unlock()
-	switch t.observe(h, true); {
+	t.observe(h, true)
+	switch {
 	case t.existing != nil:
 		return ErrClusterExists
 	case h.From == 0:

@@ -134,7 +134,8 @@ func (m *Machine) OriginalResponse(req wire.Request) (resp wire.Response, until 
 		if !ok {
 			continue
 		}
-		if sent.isReplayedBy(a) || !shared && !sent.shared && a.Follows(sent.latest.attempt(a.Call)) {
+		isRetry := !shared && !sent.shared && a.Follows(sent.latest.attempt(a.Call))
+		if sent.isReplayedBy(a) || isRetry {
 			return sent.response(req, g.ids[sent.first:]), g.expiry()
 		}
 		for _, sent := range g.displaced[a.Call] {

@@ -76,7 +76,7 @@ func (g *sendGeneration) code(c *codec.Coder, layout codec.Format) {
 func (g *sendGeneration) index(all []savedSend) bool {
 	g.calls, g.displaced = make(map[uint64]recentSend, len(all)), map[uint64][]recentSend{}
 	for i, s := range all {
-		if int(s.first) > len(g.ids) || i > 0 && s.call < all[i-1].call {
+		if isOutOfOrder := i > 0 && s.call < all[i-1].call; isOutOfOrder || int(s.first) > len(g.ids) {
 			return false
 		}
 		if previous, ok := g.calls[s.call]; ok {

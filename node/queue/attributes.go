@@ -56,7 +56,8 @@ func (m *Machine) setQueueAttributes(q *queue, req *wire.SetQueueAttributesReque
 	if _, found := req.Attributes.Get(wire.AttrRetryNow); found {
 		m.retryNow(q)
 	}
-	if m.setBehind(q, false); m.stopsClock {
+	m.setBehind(q, false)
+	if m.stopsClock {
 		m.stepLegacy(q)
 	} else {
 		m.step(q, m.stepSize())

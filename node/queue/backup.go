@@ -201,7 +201,10 @@ func (a *Backup) hasMigrated(m *Machine, q *queue) bool {
 			return false
 		}
 		_, has := slices.BinarySearch(o.Queues, q.name)
-		return has && !o.AwaitsImport || m.isFrozen(q) && o.Shard == m.config.next(q.name) && o.Ingested >= m.split.migration
+		if has && !o.AwaitsImport {
+			return true
+		}
+		return m.isFrozen(q) && o.Shard == m.config.next(q.name) && o.Ingested >= m.split.migration
 	})
 }
 
@@ -260,14 +263,17 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 // target shard has already accepted.
 func (a *Backup) addTransfers(m *Machine, other *ShardSummary, lane uint32) error {
 	b, in := m.outboxTo(other.Shard|lane), other.inboxFrom(m.config.Shard|lane)
-	if base := m.recovery.base(); in.first < base || other.Recovered && in.next() < base+b.first {
+	base := m.recovery.base()
+	lostByTarget := other.Recovered && in.next() < base+b.first
+	if in.first < base || lostByTarget {
 		in = inbox{first: b.first} // no transfer has arrived since either shard was recovered
 	} else {
 		in.first -= base
 	}
 	failing := map[uint64]bool{} // move tasks with a rejected transfer, whose later transfers will be withdrawn
 	a.addEntries(m, b, in, failing)
-	if a.addEntries(m, m.outboxTo(b.to|holdingFlag), inbox{}, failing); m.err != nil {
+	a.addEntries(m, m.outboxTo(b.to|holdingFlag), inbox{}, failing)
+	if m.err != nil {
 		return m.err
 	}
 	if in.next() < b.first || in.next() > b.next {
@@ -316,7 +322,8 @@ func (m *Machine) outboxEntry(to uint32, number uint64) (o outboxEntry, ok bool)
 // Queue calls f with every message of a queue, in send order, until f returns false.
 func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more bool)) {
 	q, rescued := m.queueToBackUp(name), rescuedMessages{name, m.rescued[name]}
-	if q == nil || q.stored() == 0 && len(a.returning[q]) == 0 || a.hasMigrated(m, q) {
+	hasMessages := q != nil && (q.stored() != 0 || len(a.returning[q]) > 0)
+	if !hasMessages || a.hasMigrated(m, q) {
 		rescued.emitBefore(maxPosition, f)
 		return
 	}
@@ -337,7 +344,8 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 		more = f(r.toBackup(name, s.first, s.receives, m.now))
 		return more
 	})
-	if emitReturning(q.next); more {
+	emitReturning(q.next)
+	if more {
 		rescued.emitBefore(maxPosition, f)
 	}
 }

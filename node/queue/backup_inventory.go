@@ -20,7 +20,8 @@ type Inventory struct {
 // Inventory returns the inventory of a queue without its scheduled messages, or nil if the backup has no others of it on this shard.
 func (a *Backup) Inventory(m *Machine, name string) *Inventory {
 	q := m.queueToBackUp(name)
-	if q == nil || q.entered() == 0 && len(a.returning[q]) == 0 || a.hasMigrated(m, q) {
+	hasMessages := q != nil && (q.entered() != 0 || len(a.returning[q]) > 0)
+	if !hasMessages || a.hasMigrated(m, q) {
 		return nil
 	}
 	return &Inventory{m: m, q: q, returning: a.returning[q]}

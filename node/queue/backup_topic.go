@@ -70,7 +70,10 @@ func (a *Backup) addDelivery(key transferKey, o *outboxEntry, outcome Outcome) {
 // mayExist reports whether a queue is in the backup, or may be in a shard that the backup lacks.
 func (a *Backup) mayExist(m *Machine, queueName string) bool {
 	mayHold := func(shard uint32) bool { return m.config.mayHold(shard, queueName) }
-	return a.has(queueName) || queueName != "" && slices.ContainsFunc(a.missing, mayHold)
+	if a.has(queueName) {
+		return true
+	}
+	return queueName != "" && slices.ContainsFunc(a.missing, mayHold)
 }
 
 // pendingDeliveries calls f with the deliveries in publishing order. It must sort them, because a forwarded delivery is in a different

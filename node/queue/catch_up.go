@@ -19,7 +19,8 @@ type Timing struct {
 
 func (t *Timing) code(c *codec.Coder) {
 	c.Time(&t.Sent)
-	if c.Time(&t.Offset); *t == (Timing{}) {
+	c.Time(&t.Offset)
+	if *t == (Timing{}) {
 		c.Fail(codec.ErrNumber)
 	}
 }
@@ -64,7 +65,8 @@ func (m *Machine) countLate(q *queue, published wire.Time, size uint64) {
 	if m.format < codec.FormatCatchUp || !q.catchUp.isLate(published, m.now) {
 		return
 	}
-	if q.catchUp.bytes += size; isOverdue(published, m.now) {
+	q.catchUp.bytes += size
+	if isOverdue(published, m.now) {
 		q.catchUp.until = m.now
 	}
 }

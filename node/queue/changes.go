@@ -79,7 +79,8 @@ func (m *Machine) save() {
 	}
 	m.evictGroups()
 	for i, q := range c.queues {
-		if q.changed = false; !q.deleted {
+		q.changed = false
+		if !q.deleted {
 			m.put(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), countsRecord{q})
 			m.saveTasks(q)
 			m.retally(q)

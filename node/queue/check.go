@@ -204,8 +204,9 @@ func (c *queueCheck) checkSets() error {
 			c.keys++ // the acceptedSend or the attempt
 			var send acceptedSend
 			var receive attempt
-			if e.class == classSend && c.get(e.valueKey(nil, c.keyspace), &send) && send.number == e.number ||
-				e.class == classAttempt && c.get(e.valueKey(nil, c.keyspace), &receive) && receive.number == e.number {
+			hasSend := e.class == classSend && c.get(e.valueKey(nil, c.keyspace), &send) && send.number == e.number
+			hasAttempt := e.class == classAttempt && c.get(e.valueKey(nil, c.keyspace), &receive) && receive.number == e.number
+			if hasSend || hasAttempt {
 				return nil
 			}
 			return fmt.Errorf("deduplication record %d matches neither its send (number %d) nor its receive attempt (number %d)",
@@ -233,7 +234,9 @@ func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check fun
 		return true, err
 	})
 	c.keys += n
-	if n != int(s.count) || s.cached() > n || s.cached() < n && !s.more || n > 0 && s.cached() == 0 {
+	hidesElements := s.cached() < n && !s.more
+	lacksFirst := n > 0 && s.cached() == 0
+	if n != int(s.count) || s.cached() > n || hidesElements || lacksFirst {
 		return fmt.Errorf("the counter is %d for the %T set, but %d elements are cached and %d are stored", s.count, *new(E), s.cached(), n)
 	}
 	return nil
@@ -283,7 +286,7 @@ func (c *queueCheck) find(at *stored) bool {
 	for len(c.runs) > 0 && c.runs[0].end <= at.ordinal {
 		c.runs = c.runs[1:]
 	}
-	if len(c.runs) > 0 && c.runs[0].has(at.ordinal) || c.lastRun.has(at.ordinal) {
+	if inNextRun := len(c.runs) > 0 && c.runs[0].has(at.ordinal); inNextRun || c.lastRun.has(at.ordinal) {
 		return true
 	}
 	if c.inFlight.find(at.ordinal) != nil {

@@ -124,7 +124,8 @@ func (c *queueCheck) endGroup(g *groupCheck) error {
 	}
 	c.keys++ // the group's record
 	t := stored.turn
-	if !stored.saved || g.receivable() > 0 && (!c.get(elementKey(nil, c.keyspace, &t), &t) || t.group != g.id) {
+	lacksTurn := stored.saved && g.receivable() > 0 && (!c.get(elementKey(nil, c.keyspace, &t), &t) || t.group != g.id)
+	if !stored.saved || lacksTurn {
 		return fmt.Errorf("group %q has no record or no turn", g.id)
 	}
 	if g.receivable() > 0 {

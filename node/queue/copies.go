@@ -77,7 +77,8 @@ func (m *Machine) countCopyAt(t *queue, i int, v *Transfer, why Cause) {
 	if len(t.copies) == 0 {
 		t.copies = make([]Copies, len(t.subscriptions))
 	}
-	if t.copies[i].add(v, why, m.now); why != NoCause {
+	t.copies[i].add(v, why, m.now)
+	if why != NoCause {
 		m.emitUndelivered(v, why, t.subscriptions[i].filter)
 	}
 }

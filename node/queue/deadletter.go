@@ -75,8 +75,9 @@ func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 	to := q.redrive
 	target, _ := m.names.Get(to.target)
 	local := m.isLocal(to.target)
+	isMissing := local && target == nil
 	switch {
-	case local && target == nil || wire.IsFIFO(to.target) != q.isFIFO:
+	case isMissing || wire.IsFIFO(to.target) != q.isFIFO:
 		m.probe(ProbeNoDeadLetterQueue)
 		return false
 	case local && !m.allows(target, q.name):

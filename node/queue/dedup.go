@@ -99,7 +99,10 @@ func (q *queue) nextSweep() wire.Time {
 }
 
 func sweptBefore(a, b *queue) bool {
-	return a.sweepDue < b.sweepDue || a.sweepDue == b.sweepDue && a.id < b.id
+	if a.sweepDue != b.sweepDue {
+		return a.sweepDue < b.sweepDue
+	}
+	return a.id < b.id
 }
 
 func (m *Machine) isSweepDue() bool { return m.sweeps.len() > 0 && m.sweeps.min().sweepDue <= m.now }

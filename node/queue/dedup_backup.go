@@ -96,7 +96,8 @@ func (m *Machine) eachSendBlock(q *queue, f func(*SendBlock) (more bool)) {
 		b.records = append(b.records, e)
 		b.sum.Write(key[prefixLen:])
 		b.sum.Write(value)
-		return e.number%sendsPerBlock != 0 && len(b.records) < 4*sendsPerBlock || flush(), nil
+		endsBlock := e.number%sendsPerBlock == 0 || len(b.records) >= 4*sendsPerBlock
+		return !endsBlock || flush(), nil
 	})
 	flush()
 }
@@ -152,7 +153,8 @@ func layoutRemember(c *codec.Coder, r *RememberCommand) {
 		c.String(&s.dedup)
 		c.Time(&s.at)
 		c.Uint(&s.ordinal)
-		if c.Fixed(s.id[:]); len(s.group) > wire.MaxGroupIDLength {
+		c.Fixed(s.id[:])
+		if len(s.group) > wire.MaxGroupIDLength {
 			c.Fail(codec.ErrNumber)
 		}
 	})

@@ -86,7 +86,8 @@ func (m *Machine) endSomeDelays(q *queue, limit, budget int) (cost int) {
 // within the new delay. Steps proceed from newest to oldest, so that a visible message never follows a delayed one in its group.
 func (m *Machine) reapplyDelay(q *queue) {
 	to := q.delayTo
-	if q.delayTo = 0; q.delay == 0 || q.oldest.first >= to {
+	q.delayTo = 0
+	if q.delay == 0 || q.oldest.first >= to {
 		return
 	}
 	from, within := to-min(to, uint64(m.stepSize())), m.enqueuedAfter(q, q.oldest.first, to, m.now-wire.Time(q.delay)*second)

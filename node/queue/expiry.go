@@ -22,7 +22,8 @@ type sortedImport struct {
 // transfer counts, because it may return.
 func (m *Machine) extendSorted(q *queue, sent wire.Time) (ok bool) {
 	follows := q.sorted.end == q.next && q.sorted.lastSent <= sent
-	isEmpty := q.next == 1 || q.entered() == 0 && !m.outboxes.hasMoves()
+	isDrained := q.entered() == 0 && !m.outboxes.hasMoves()
+	isEmpty := q.next == 1 || isDrained
 	if ok = m.format >= codec.FormatSortedImports && (follows || isEmpty); ok {
 		q.sorted = sortedImport{q.next + 1, sent}
 	}

@@ -88,7 +88,8 @@ func (m *Machine) loadRecord(o *outboxEntry, to uint32, number uint64) bool {
 func (m *Machine) addDeliveries(cmd *AcceptCommand, box outbox, maxBytes int) {
 	for n, size := box.first, 0; n < box.next && len(cmd.Transfers) < maxTransfers; n++ {
 		o, ok := m.outboxEntry(box.to, n)
-		if size += o.Size(); !ok || n > box.first && size > maxBytes {
+		size += o.Size()
+		if isFull := n > box.first && size > maxBytes; !ok || isFull {
 			return
 		}
 		cmd.Transfers = append(cmd.Transfers, o.Transfer)
@@ -108,7 +109,8 @@ func (c *AcceptCommand) Bytes() (bytes int) {
 func (c *AcceptCommand) Judge(allows func(topic, queue string) bool) {
 	for i := range c.Transfers {
 		if t := &c.Transfers[i]; t.Reason == Delivery {
-			if t.refusal = NoCause; !allows(t.Source, t.Target) {
+			t.refusal = NoCause
+			if !allows(t.Source, t.Target) {
 				t.refusal = Denied
 			}
 		}

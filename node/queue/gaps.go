@@ -69,7 +69,11 @@ func (all *gaps) addRun(r run) {
 		i--
 	}
 	j := i
-	for ; j < len(s) && (s[j].first < r.end || s[j].first == r.end && s[j].absent == allAbsent); j++ {
+	for ; j < len(s); j++ {
+		adjoins := s[j].first == r.end && s[j].absent == allAbsent
+		if s[j].first >= r.end && !adjoins {
+			break
+		}
 		r = run{min(r.first, s[j].first), max(r.end, s[j].end)}
 	}
 	if j > i || len(s) < maxGaps {

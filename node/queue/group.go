@@ -48,13 +48,15 @@ const (
 func (g *group) Code(c *codec.Coder) {
 	count, first := g.visible.count, g.visible.first().first
 	hasTransfers := c.Extension(codec.FormatTaskGroupTransfers, g.inTransfer > 0)
-	if c.Uint(&count); count > 0 {
+	c.Uint(&count)
+	if count > 0 {
 		c.Uint(&first)
 		c.Uint(&g.turn.number)
 	}
 	codec.List(c, &g.blockers, 1, maxBlockers, (*codec.Coder).Uint)
 	if hasTransfers {
-		if c.Uint(&g.inTransfer); g.inTransfer == 0 {
+		c.Uint(&g.inTransfer)
+		if g.inTransfer == 0 {
 			c.Fail(codec.ErrNumber)
 		}
 	}

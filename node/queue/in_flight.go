@@ -21,14 +21,22 @@ type inFlightSet struct {
 
 func newInFlightSet() inFlightSet {
 	byEnd := heap[*state]{
-		less: func(a, b *state) bool { return a.round < b.round || a.round == b.round && endsBefore(a, b) },
+		less: func(a, b *state) bool {
+			if a.round != b.round {
+				return a.round < b.round
+			}
+			return endsBefore(a, b)
+		},
 		slot: func(s *state) *int { return &s.slot },
 	}
 	return inFlightSet{held: byEnd, inBackoff: byEnd}
 }
 
 func endsBefore(a, b *state) bool {
-	return a.until < b.until || a.until == b.until && a.ordinal < b.ordinal
+	if a.until != b.until {
+		return a.until < b.until
+	}
+	return a.ordinal < b.ordinal
 }
 
 func (f *inFlightSet) len() int { return f.held.len() + f.inBackoff.len() }
@@ -49,7 +57,11 @@ func (f *inFlightSet) first() (s *state) {
 	if f.inBackoff.len() > 0 {
 		s = f.inBackoff.min()
 	}
-	if f.held.len() > 0 && (s == nil || !f.isRetriedNow(s) && endsBefore(f.held.min(), s)) {
+	if f.held.len() == 0 {
+		return s
+	}
+	isBackoffFirst := s != nil && (f.isRetriedNow(s) || !endsBefore(f.held.min(), s))
+	if !isBackoffFirst {
 		s = f.held.min()
 	}
 	return s
@@ -82,7 +94,8 @@ func (f *inFlightSet) find(ordinal uint64) *state { return f.byOrdinal[ordinal] 
 // codeCount codes the size of the set as part of the queue's counters record.
 func (f *inFlightSet) codeCount(c *codec.Coder) {
 	n := uint64(f.len())
-	if c.Uint(&n); c.Reading() {
+	c.Uint(&n)
+	if c.Reading() {
 		f.expected = n
 	}
 }
@@ -129,7 +142,8 @@ func (m *Machine) endTimeouts(q *queue, limit int) (n int) {
 	for ; n < limit && q.inFlight.nextEnd() <= m.now && m.err == nil; n++ {
 		s := q.inFlight.first()
 		m.unhide(q, s)
-		if s.until = min(s.until, m.now); s.visibleAt() <= m.now {
+		s.until = min(s.until, m.now)
+		if s.visibleAt() <= m.now {
 			m.emit(q, s.ordinal, Event{Kind: VisibilityExpired, At: s.visibleAt()})
 		}
 		m.hide(q, s)

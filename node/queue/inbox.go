@@ -94,7 +94,10 @@ func (m *Machine) inbox(from uint32) *inbox {
 // targetQueue returns the target of a transfer, or nil if that queue does not exist or denies dead letters from the source.
 func (m *Machine) targetQueue(move *Transfer) *queue {
 	q, ok := m.names.Get(move.Target)
-	if !ok || move.Reason == DeadLetter && !m.allows(q, move.Source) {
+	if !ok {
+		return nil
+	}
+	if move.Reason == DeadLetter && !m.allows(q, move.Source) {
 		return nil
 	}
 	return q

@@ -150,7 +150,10 @@ const positionLen = 16
 var maxPosition = position{math.MaxUint64, math.MaxUint64}
 
 func (p position) before(o position) bool {
-	return p.first < o.first || p.first == o.first && p.second < o.second
+	if p.first != o.first {
+		return p.first < o.first
+	}
+	return p.second < o.second
 }
 
 func (p position) append(dst []byte) []byte {

@@ -49,7 +49,8 @@ func layoutOutgoing(c *codec.Coder, o *wire.NewMessage) {
 func layoutEntry(c *codec.Coder, id *string, err **wire.Error, content func()) {
 	invalid := *err != nil
 	c.String(id)
-	if c.Bool(&invalid); invalid {
+	c.Bool(&invalid)
+	if invalid {
 		c.Error(err)
 	} else {
 		content()
@@ -104,7 +105,8 @@ func layoutChangeBatch(c *codec.Coder, r *wire.ChangeMessageVisibilityBatchReque
 	const modeFollows = 0x7f // no batch has this many entries
 	c.String(&r.Name)
 	if c.Marker(modeFollows, r.Mode != "") { // from codec.FormatVisibilityModes
-		if c.String((*string)(&r.Mode)); r.Mode == "" || r.Mode.Check() != nil {
+		c.String((*string)(&r.Mode))
+		if r.Mode == "" || r.Mode.Check() != nil {
 			c.Fail(codec.ErrNumber)
 		}
 	}
@@ -162,7 +164,8 @@ func layoutListSources(c *codec.Coder, r *wire.ListDeadLetterSourceQueuesRequest
 	if r.Subscribers {
 		key = wire.Topic(r.Name).Key()
 	}
-	if c.String(&key); c.Reading() {
+	c.String(&key)
+	if c.Reading() {
 		resource := wire.ResourceOf(key)
 		r.Name, r.Subscribers = resource.Name, resource.Kind == wire.TopicKind
 	}
@@ -178,7 +181,8 @@ func layoutAccept(c *codec.Coder, r *AcceptCommand) {
 	if r.Timing != (Timing{}) {
 		to |= timingFollows
 	}
-	if c.Uint32(&to); c.Reading() {
+	c.Uint32(&to)
+	if c.Reading() {
 		r.To = to &^ timingFollows
 	}
 	if to&timingFollows != 0 {
@@ -211,7 +215,8 @@ func layoutIngest(c *codec.Coder, r *IngestCommand) {
 	c.String(&r.Until)
 	codec.Strings(c, &r.Changed, math.MaxInt)
 	codec.List(c, &r.Keys, 2, math.MaxInt, func(c *codec.Coder, k *StoredKey) { pair(c, &k.Key, &k.Value) })
-	if c.Bool(&r.Last); r.Last {
+	c.Bool(&r.Last)
+	if r.Last {
 		pair(c, &r.Catalog, &r.Counts)
 		codec.List(c, &r.Tasks, 2, maxTasks, func(c *codec.Coder, t *StoredTask) { pair(c, &t.Task, &t.Progress) })
 	}
@@ -233,7 +238,8 @@ func layoutStartTask(c *codec.Coder, r *wire.StartMessageMoveTaskRequest) {
 	if len(r.Permitted) > 0 {
 		destination = listFollows
 	}
-	if c.String(&destination); destination == listFollows {
+	c.String(&destination)
+	if destination == listFollows {
 		layoutPermitted(c, &r.Permitted)
 	} else if c.Reading() {
 		r.Destination = destination

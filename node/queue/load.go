@@ -16,7 +16,10 @@ func (m *Machine) loadQueues() {
 	m.scanAll(func(q *queue) bool {
 		if !m.isFrozen(q) {
 			m.loadQueue(q)
-		} else if m.loadFrozen(q, m.split.since, m.loadQueue); m.err == nil {
+			return m.err == nil
+		}
+		m.loadFrozen(q, m.split.since, m.loadQueue)
+		if m.err == nil {
 			m.freeze(q)
 		}
 		return m.err == nil
@@ -112,7 +115,8 @@ func (m *Machine) loadQueue(q *queue) {
 	if q.isTopic() {
 		m.loadSubscriptions(q)
 	}
-	if m.loadMessages(q); m.err != nil {
+	m.loadMessages(q)
+	if m.err != nil {
 		return
 	}
 	if q.activeTask() != nil {

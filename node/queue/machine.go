@@ -133,7 +133,8 @@ func (s *shard) Code(c *codec.Coder) {
 	c.Uint(&s.barrier)
 	s.past.code(c)
 	if hasChecksum {
-		if c.Word(&s.checksum); s.checksum == 0 {
+		c.Word(&s.checksum)
+		if s.checksum == 0 {
 			c.Fail(codec.ErrNumber)
 		}
 	}

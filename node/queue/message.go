@@ -53,7 +53,8 @@ func (h *header) fields(c *codec.Coder) {
 	timeNear(c, h.enqueued, &h.due)
 	c.String(&h.group)
 	if hasFirstSent {
-		if c.Time(&h.firstSent); h.firstSent == 0 {
+		c.Time(&h.firstSent)
+		if h.firstSent == 0 {
 			c.Fail(codec.ErrNumber)
 		}
 	}
@@ -62,7 +63,8 @@ func (h *header) fields(c *codec.Coder) {
 // timeNear codes t as a delta from other, which takes one byte in the common case that they are equal.
 func timeNear(c *codec.Coder, other wire.Time, t *wire.Time) {
 	d := *t - other
-	if c.Time(&d); c.Reading() {
+	c.Time(&d)
+	if c.Reading() {
 		*t = other + d
 	}
 }

@@ -29,7 +29,8 @@ func (b outbox) len() uint64 { return b.next - b.first }
 // Code implements codec.Record.
 func (p *outboxes) Code(c *codec.Coder) {
 	layout := p.layout()
-	if c.FormatUpTo((*byte)(&layout), byte(codec.FormatDirectTransfers)); layout >= codec.FormatTopics {
+	c.FormatUpTo((*byte)(&layout), byte(codec.FormatDirectTransfers))
+	if layout >= codec.FormatTopics {
 		p.fanOut.code(c)
 	}
 	if layout >= codec.FormatDropTime {
@@ -45,7 +46,8 @@ func (p *outboxes) Code(c *codec.Coder) {
 	codec.List(c, &p.boxes, 3, math.MaxInt, func(c *codec.Coder, b *outbox) {
 		c.Uint32(&b.to)
 		c.Uint(&b.first)
-		if c.Uint(&b.next); layout >= codec.FormatDirectTransfers {
+		c.Uint(&b.next)
+		if layout >= codec.FormatDirectTransfers {
 			b.detour.code(c)
 		}
 	})
@@ -190,7 +192,7 @@ func (m *Machine) addMoves(cmd *AcceptCommand, box outbox, maxBytes int) {
 	size := 0
 	m.each(outboxEntryKey(nil, box.to, box.first), outboxEntryKey(nil, box.to, box.next), func(_, value []byte) (bool, error) {
 		size += len(value)
-		if len(cmd.Transfers) > 0 && size > maxBytes || len(cmd.Transfers) == maxTransfers {
+		if isFull := len(cmd.Transfers) > 0 && size > maxBytes; isFull || len(cmd.Transfers) == maxTransfers {
 			return false, nil
 		}
 		var o outboxEntry
@@ -247,7 +249,8 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 		}
 		if outcome == Forwarded {
 			outcome = m.forward(&o, cmd.To, keyOfTransfer(i))
-			if box = m.outbox(cmd.To); outcome == Forwarded { // forward may have reallocated the outboxes
+			box = m.outbox(cmd.To)
+			if outcome == Forwarded { // forward may have reallocated the outboxes
 				continue
 			}
 		}

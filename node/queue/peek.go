@@ -30,7 +30,8 @@ func (m *Machine) visit(q *queue, from uint64, f func(wire.PeekedMessage) (more 
 	m.eachMessage(q, max(from, q.oldest.first), func(at *stored, r *message) bool {
 		s, now := m.locate(q, at)
 		seen := wire.PeekedMessage{Position: at.ordinal, State: now, Message: r.describe(origin, s)}
-		if now != wire.InFlight && (q.isFIFO || s.receives == 0 && s.token == 0) {
+		neverReceived := s.receives == 0 && s.token == 0
+		if now != wire.InFlight && (q.isFIFO || neverReceived) {
 			seen.Message.ReceiptHandle = ""
 		}
 		if now != wire.Visible {

@@ -22,7 +22,8 @@ func (p *Prefetch) taskSteps(q *queue) {
 		return
 	}
 	for i, _ := slices.BinarySearch(t.positions, from); i < len(t.positions) && moves > 0; i++ {
-		if p.message(q, t.positions[i]); q.inFlight.find(t.positions[i]) == nil {
+		p.message(q, t.positions[i])
+		if q.inFlight.find(t.positions[i]) == nil {
 			moves--
 		}
 	}

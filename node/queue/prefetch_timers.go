@@ -108,7 +108,8 @@ func (p *Prefetch) expiry(q *queue, sentBy wire.Time, limit int) {
 		if !hasBudget || s.sent > sentBy || !latest.add(&s.header, size) {
 			return false
 		}
-		if removed++; s.group != "" {
+		removed++
+		if s.group != "" {
 			grouped++
 		}
 		return true

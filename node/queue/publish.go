@@ -38,7 +38,8 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 			m.rememberID(req.Attempt, r.id)
 		}
 		m.emitAcknowledged(t, &r)
-		if n.MessageID = r.id.String(); isNew {
+		n.MessageID = r.id.String()
+		if isNew {
 			shards = m.fanOut(t, m.recipients(t, e, r.id), &r, n, shards)
 		}
 		resp.Messages = append(resp.Messages, wire.SendMessageResponse{MessageID: n.MessageID, SequenceNumber: n.SequenceNumber})
@@ -150,7 +151,8 @@ func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wir
 		if i == last {
 			o.record = *r
 		}
-		if n.SubscriptionID = s.id; !s.raw {
+		n.SubscriptionID = s.id
+		if !s.raw {
 			o.notification = n.Encode()
 		}
 		m.outboxes.transfers++

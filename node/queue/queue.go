@@ -149,7 +149,12 @@ func (q *queue) nextVisible(r *Reprieve) wire.Time {
 	return q.nextTimeout()
 }
 
-func dueBefore(a, b *queue) bool { return a.due < b.due || a.due == b.due && a.id < b.id }
+func dueBefore(a, b *queue) bool {
+	if a.due != b.due {
+		return a.due < b.due
+	}
+	return a.id < b.id
+}
 
 // counts are the counters of a queue. They are saved at the end of each round that has changed the queue.
 type counts struct {
@@ -209,7 +214,8 @@ func (q countsRecord) layout() codec.Format {
 // Code implements codec.Record.
 func (q countsRecord) Code(c *codec.Coder) {
 	format := q.layout()
-	if c.FormatUpTo((*byte)(&format), byte(codec.FormatLongDelays)); !slices.Contains(countsLayouts, format) {
+	c.FormatUpTo((*byte)(&format), byte(codec.FormatLongDelays))
+	if !slices.Contains(countsLayouts, format) {
 		c.Fail(codec.ErrNumber)
 	}
 	for _, n := range [...]*uint64{
@@ -241,7 +247,8 @@ func (q countsRecord) Code(c *codec.Coder) {
 	}
 	if format >= codec.FormatLargestMessage {
 		q.sizes.codeBounds(c)
-		if q.catchUp.code(c); q.isTopic() {
+		q.catchUp.code(c)
+		if q.isTopic() {
 			codec.List(c, &q.copies, minCopiesBytes, wire.MaxSubscriptions, layoutCopies)
 		}
 		if uint64(len(q.copies)) != q.subscribed {
@@ -275,7 +282,8 @@ func (q countsRecord) hasFormat5Fields() bool {
 // codeSet codes the size of a set and the position of its first element.
 func codeSet[E any, P element[E]](c *codec.Coder, s *set[E, P]) {
 	count, first := s.count, s.first()
-	if c.Uint(&count); count > 0 {
+	c.Uint(&count)
+	if count > 0 {
 		c.Uint(&first.first)
 		c.Uint(&first.second)
 	}
@@ -284,7 +292,8 @@ func codeSet[E any, P element[E]](c *codec.Coder, s *set[E, P]) {
 		s.load(0, *new(E))
 	case c.Reading():
 		var e E
-		if P(&e).parseKey(first.append(nil)); P(&e).position() != first {
+		P(&e).parseKey(first.append(nil))
+		if P(&e).position() != first {
 			c.Fail(codec.ErrNumber)
 		}
 		s.load(count, e)

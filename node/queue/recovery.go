@@ -122,7 +122,8 @@ func (m *Machine) resetImport(*ResetImportCommand) Result {
 		restored = append(restored, q)
 		return len(restored) < maxReset
 	}
-	if m.names.Ascend("", collect); len(restored) < maxReset {
+	m.names.Ascend("", collect)
+	if len(restored) < maxReset {
 		m.topics.Ascend("", collect)
 	}
 	deleted := &wire.Page{}
@@ -172,5 +173,8 @@ func (m *Machine) SkipsImported(cmd *AcceptCommand) bool {
 	}
 	box := m.inboxFrom(cmd.From)
 	lacksQueue := func(t Transfer) bool { return t.Target != "" && m.place(t.Target) == Here && m.targetQueue(&t) == nil }
-	return cmd.First > box.next() || m.recovery.awaitsImport && slices.ContainsFunc(cmd.Transfers, lacksQueue)
+	if cmd.First > box.next() {
+		return true
+	}
+	return m.recovery.awaitsImport && slices.ContainsFunc(cmd.Transfers, lacksQueue)
 }

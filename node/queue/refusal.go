@@ -51,7 +51,8 @@ func (c Cause) String() string {
 }
 
 func (c *Cause) code(coder *codec.Coder, highest Cause) {
-	if coder.Byte((*byte)(c)); *c > highest {
+	coder.Byte((*byte)(c))
+	if *c > highest {
 		coder.Fail(codec.ErrNumber)
 	}
 }

@@ -35,7 +35,8 @@ func (d Corruption) IsAmbiguous() bool { return d.Lost == Unknown || d.shifted >
 
 // MayHaveLostName reports whether the corruption may have destroyed the name of a queue.
 func (d Corruption) MayHaveLostName() bool {
-	return d.Found || d.Lost == Unknown && (d.Queue == "" || strings.HasPrefix(d.Queue, "#"))
+	mayBeName := d.Lost == Unknown && (d.Queue == "" || strings.HasPrefix(d.Queue, "#"))
+	return d.Found || mayBeName
 }
 
 // Unknown is the value of Corruption.Lost when the number of lost messages cannot be determined.
@@ -205,7 +206,8 @@ func (r *repair) dropStale() {
 			if isComplete && r.has(numberKey(nil, shardKeyspace, classQueue, id)) {
 				return nil
 			}
-			if stale = append(stale, bytes.Clone(key)); class == classCounts {
+			stale = append(stale, bytes.Clone(key))
+			if class == classCounts {
 				r.losses = append(r.losses, Corruption{Queue: fmt.Sprintf("#%d", id), Lost: Unknown})
 			}
 			return nil

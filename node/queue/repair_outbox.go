@@ -178,7 +178,8 @@ func (r *Replay) EachUnproven(m *Machine, shards []*Machine, f func(Stray)) {
 			o, _ := m.outboxEntry(b.to, n)
 			if base+n >= in.first {
 				outcome := in.outcomes[base+n-in.first]
-				if outcome == Forwarded || outcome.IsRejected() && o.Reason != Delivery && m.returnsTo(&o) != nil {
+				returns := outcome.IsRejected() && o.Reason != Delivery && m.returnsTo(&o) != nil
+				if outcome == Forwarded || returns {
 					continue // the backup has it
 				}
 			}
@@ -199,7 +200,8 @@ func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 	unread, previous := first, fillerTransfer()
 	for n := first; n < end; n++ {
 		original, isKnown := originals[m.recovery.base()+n]
-		fits := func(o *outboxEntry) bool { return original.matches(&o.Transfer) || !isKnown && !r.numbering.isLost }
+		takesOldest := !isKnown && !r.numbering.isLost
+		fits := func(o *outboxEntry) bool { return original.matches(&o.Transfer) || takesOldest }
 		i := slices.IndexFunc(surplus, fits)
 		for ; i < 0 && (unread < m.outboxTo(to).next || m.releaseUpTo(to, fits)); unread++ {
 			entry, _ := m.outboxEntry(to, unread)
@@ -209,7 +211,8 @@ func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 			}
 			previous = o
 			m.unwatched().Delete(outboxEntryKey(nil, to, unread)) // SingleDelete requires that a key is set only once
-			if surplus = append(surplus, o); fits(o) {
+			surplus = append(surplus, o)
+			if fits(o) {
 				i = len(surplus) - 1
 			}
 		}

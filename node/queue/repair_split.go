@@ -88,7 +88,8 @@ func ReconcileSplits(shards []*Machine, replays []*Replay, parentOf func(shard u
 		}
 	}
 	for _, m := range shards {
-		if m.Flush(); m.err != nil {
+		m.Flush()
+		if m.err != nil {
 			return m.err
 		}
 	}

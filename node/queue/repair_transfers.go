@@ -24,7 +24,10 @@ func (m *Machine) AlignTransfers(cmd wire.Request) {
 		out, end := m.outbox(cmd.To), first+uint64(len(cmd.Outcomes))
 		if m.replay != nil {
 			m.replay.alignOutbox(m, cmd.To, first, end)
-		} else if m.renumber(out, first); end > out.next {
+			return
+		}
+		m.renumber(out, first)
+		if end > out.next {
 			m.skipTo(out, end)
 		}
 	}
@@ -60,7 +63,8 @@ func (m *Machine) renumber(b *outbox, first uint64) {
 func ReconcileTransfers(shards []Store) error {
 	for _, store := range shards {
 		m := newMachine(store, Config{})
-		if m.get(classKey(nil, shardKeyspace, classSplit), &m.split); m.split.arriving.number != 0 {
+		m.get(classKey(nil, shardKeyspace, classSplit), &m.split)
+		if m.split.arriving.number != 0 {
 			m.dropArrival()
 			m.saveSplit()
 		}

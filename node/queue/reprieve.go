@@ -32,7 +32,8 @@ func (r *Reprieve) Code(c *codec.Coder) {
 	if r.Unconfirmed {
 		layout = codec.FormatUnconfirmedTime
 	}
-	if c.FormatUpTo((*byte)(&layout), byte(codec.FormatUnconfirmedTime)); layout < codec.FormatReprieve {
+	c.FormatUpTo((*byte)(&layout), byte(codec.FormatUnconfirmedTime))
+	if layout < codec.FormatReprieve {
 		c.Fail(codec.ErrNumber)
 	}
 	if c.Reading() {

@@ -97,7 +97,8 @@ func (m *Machine) findDetour(queueName string, to uint32) (shard uint32, found b
 // restored messages itself, so they are never on a detour.
 func (m *Machine) addTransfer(o *outboxEntry, to uint32) {
 	if m.outboxes.settled > 0 {
-		if _, isBehind := m.findDetour(o.Target, to); isBehind && o.Reason != Restored || m.held(to) > 0 {
+		_, isBehind := m.findDetour(o.Target, to)
+		if mayOvertake := isBehind && o.Reason != Restored; mayOvertake || m.held(to) > 0 {
 			m.probe(ProbeTransferHeld)
 			m.outbox(to) // listings of the outboxes find a holding outbox through this one
 			to |= holdingFlag
@@ -108,7 +109,8 @@ func (m *Machine) addTransfer(o *outboxEntry, to uint32) {
 
 // passOn appends a forwarded or released transfer to an outbox, which is a detour if its queue has migrated further.
 func (m *Machine) passOn(o *outboxEntry, to uint32) {
-	if m.appendToOutbox(o, to); o.Reason != Restored && m.entryShard(o.Target) > TargetShard(to) && m.outboxes.settled > 0 {
+	m.appendToOutbox(o, to)
+	if o.Reason != Restored && m.entryShard(o.Target) > TargetShard(to) && m.outboxes.settled > 0 {
 		m.outbox(to).extendDetour(m.config.NextShard(o.Target, TargetShard(to)))
 	}
 }

@@ -183,7 +183,8 @@ func layoutPeeked(c *codec.Coder, v *wire.PeekedMessage) {
 	if marked := c.Marker(inBackoff, v.InBackoff); c.Reading() { // from codec.FormatDeliveryLimits
 		v.InBackoff = marked
 	}
-	if c.Byte((*byte)(&v.State)); c.Reading() && (v.State < wire.Visible || v.State > wire.Delayed) {
+	c.Byte((*byte)(&v.State))
+	if c.Reading() && (v.State < wire.Visible || v.State > wire.Delayed) {
 		c.Fail(codec.ErrNumber)
 		v.State = wire.Visible
 	}

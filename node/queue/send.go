@@ -48,8 +48,12 @@ func failed(id string, err *wire.Error) wire.BatchResultError {
 func (m *Machine) validateBatch(q *queue, entries []wire.SendMessageBatchEntry) *wire.Error {
 	for i := range entries {
 		e := &entries[i]
-		if err := q.validateEntry(e); err != nil && q.isFIFO &&
-			(m.format >= codec.FormatAtomicFIFOBatches || e.Err == nil && q.checkDedupID(&e.NewMessage) != nil) {
+		err := q.validateEntry(e)
+		if err == nil || !q.isFIFO {
+			continue
+		}
+		lacksDedupID := e.Err == nil && q.checkDedupID(&e.NewMessage) != nil
+		if m.format >= codec.FormatAtomicFIFOBatches || lacksDedupID {
 			return err
 		}
 	}
@@ -146,7 +150,8 @@ func sequenceNumber(ordinal uint64) string { return strconv.FormatUint(sequenceB
 func (m *Machine) insert(q *queue, r *message, s *state) (ordinal uint64) {
 	r.enqueued = m.now
 	ordinal = q.next
-	if q.next++; q.entered() == 0 {
+	q.next++
+	if q.entered() == 0 {
 		q.setOldest(ordinal, &r.header)
 	}
 	m.emitStored(q, ordinal, r)
@@ -188,7 +193,7 @@ func (m *Machine) indexAge(q *queue, r *message, s *state) {
 // in doubt: a message in flight may block a FIFO group.
 func (m *Machine) Deliverable(req wire.Request) (id ID, n int) {
 	q, ok := m.find(req.Resource())
-	if !ok || q.isFIFO && q.inFlight.len() > 0 {
+	if mayBeBlocked := ok && q.isFIFO && q.inFlight.len() > 0; !ok || mayBeBlocked {
 		return 0, 0
 	}
 	count := func(o *wire.NewMessage) {

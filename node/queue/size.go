@@ -29,7 +29,8 @@ type segments []segment
 
 func (all *segments) code(c *codec.Coder) {
 	codec.List(c, (*[]segment)(all), 4, maxSegments, func(c *codec.Coder, s *segment) {
-		if c.Uints(&s.first, &s.end, &s.messages, &s.bytes); s.messages == 0 {
+		c.Uints(&s.first, &s.end, &s.messages, &s.bytes)
+		if s.messages == 0 {
 			c.Fail(codec.ErrNumber)
 		}
 	})

@@ -121,7 +121,8 @@ func (m *Machine) Place(req wire.Request) Place {
 		return Here
 	}
 	c := commandOf(req)
-	if _, creates := req.(*wire.CreateQueueRequest); c == nil || c.queue == nil && !creates {
+	_, creates := req.(*wire.CreateQueueRequest)
+	if needsQueue := c != nil && (c.queue != nil || creates); !needsQueue {
 		return Here
 	}
 	return m.place(req.Resource().Key())

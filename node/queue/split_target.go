@@ -195,7 +195,8 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 		m.put(taskKey(m.key[:0], classTask, q.id, t.number), t)
 		m.appendTask(q, t)
 	}
-	if m.loadFrozen(q, cmd.Since, m.loadIngested); m.err != nil {
+	m.loadFrozen(q, cmd.Since, m.loadIngested)
+	if m.err != nil {
 		return
 	}
 	if m.format < codec.FormatLargestMessage { // releases up to 0.5.0 logged the records of a parent that had upgraded first

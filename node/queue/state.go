@@ -53,7 +53,8 @@ func (s *state) layout() codec.Format {
 // Code implements codec.Record.
 func (s *state) Code(c *codec.Coder) {
 	format := s.layout()
-	if c.FormatUpTo((*byte)(&format), byte(codec.FormatDeliveryLimits)); format >= codec.FormatDeliveryLimits {
+	c.FormatUpTo((*byte)(&format), byte(codec.FormatDeliveryLimits))
+	if format >= codec.FormatDeliveryLimits {
 		c.Bool(&s.changed)
 		c.Time(&s.backoff)
 		c.Uint(&s.round)
@@ -64,7 +65,8 @@ func (s *state) Code(c *codec.Coder) {
 		c.Fail(codec.ErrNumber)
 	}
 	known := s.hasHistory()
-	if c.Bool(&known); !known {
+	c.Bool(&known)
+	if !known {
 		return
 	}
 	c.Time(&s.sent)

@@ -59,7 +59,8 @@ func (m *Machine) advance(target wire.Time) {
 		}
 		m.touch(q)
 	}
-	if m.now = target; isStepDue {
+	m.now = target
+	if isStepDue {
 		m.stepBehind()
 		m.sweep()
 	}
@@ -77,7 +78,8 @@ func (m *Machine) step(q *queue, limit int) (cost int) {
 	}
 	budget := m.expiryBudget(limit)
 	m.expire(q, &budget)
-	if m.setBehind(q, m.isOverdue(q)); q.behind {
+	m.setBehind(q, m.isOverdue(q))
+	if q.behind {
 		m.probe(ProbeStepEnded)
 	}
 	return cost + budget.cost()
@@ -92,7 +94,8 @@ func (m *Machine) nextBehind(now wire.Time) *queue {
 func (m *Machine) stepBehind() {
 	for left := m.stepSize(); left > 0 && len(m.behind) > 0 && m.err == nil; {
 		q := m.nextBehind(m.now)
-		if left -= max(1, m.step(q, left)); q.behind {
+		left -= max(1, m.step(q, left))
+		if q.behind {
 			m.probe(ProbeManySteps)
 		}
 		m.touch(q)
@@ -118,7 +121,8 @@ func (q *queue) delaysFor(req *wire.ReceiveMessageRequest) int {
 
 // isOverdue reports whether a queue has due messages.
 func (m *Machine) isOverdue(q *queue) bool {
-	return !m.stopsClock && q.nextTimeout() <= m.now || m.attributesDue(q) <= m.now
+	hasTimedOut := !m.stopsClock && q.nextTimeout() <= m.now
+	return hasTimedOut || m.attributesDue(q) <= m.now
 }
 
 // attributesDue returns when the retention period or the FIFO delay first affects a message. A time up to m.now is exact.
@@ -143,7 +147,8 @@ func (m *Machine) setBehind(q *queue, behind bool) {
 		return
 	}
 	i, _ := slices.BinarySearchFunc(m.behind, q, func(a, b *queue) int { return cmp.Compare(a.id, b.id) })
-	if q.behind = behind; behind {
+	q.behind = behind
+	if behind {
 		m.behind = slices.Insert(m.behind, i, q)
 	} else {
 		m.behind = slices.Delete(m.behind, i, i+1)

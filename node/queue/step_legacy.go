@@ -60,7 +60,8 @@ func (m *Machine) stepLegacy(q *queue) (n int) {
 	if q.behind {
 		return n
 	}
-	if n += m.endDelays(q, m.stepSize()); q.delayTo != 0 {
+	n += m.endDelays(q, m.stepSize())
+	if q.delayTo != 0 {
 		m.reapplyDelay(q)
 	}
 	budget := m.expiryBudget(math.MaxInt)

@@ -174,7 +174,8 @@ func (x *extractor) newMessage(o *wire.NewMessage, isFIFO bool, key idKey) *mess
 
 func (x *extractor) send(m *Machine, name string, by *wire.Caller, o *wire.NewMessage, key idKey) {
 	r := x.newMessage(o, wire.IsFIFO(name), key)
-	if r.sender = by.Identity; wire.IsFIFO(name) {
+	r.sender = by.Identity
+	if wire.IsFIFO(name) {
 		x.add(newStray(name, noOrdinal, r), r.group, r.dedup)
 		return
 	}
@@ -204,7 +205,8 @@ func (x *extractor) publish(m *Machine, req *wire.PublishRequest, e *wire.Publis
 			}
 		}
 		v := Transfer{Source: req.Name, record: *r}
-		if n.SubscriptionID = s.id; !s.raw {
+		n.SubscriptionID = s.id
+		if !s.raw {
 			v.notification = n.Encode()
 		}
 		if !s.raw || !e.EnvelopeOnly {
@@ -221,13 +223,15 @@ func (x *extractor) accept(v *Transfer, number uint64, key idKey) {
 	if v.isScheduled() && r.due <= x.now {
 		r.endLongDelay(r.due)
 	}
-	switch r.enqueued = x.now; v.Reason {
+	r.enqueued = x.now
+	switch v.Reason {
 	case Delivery:
 		r.id, r.sent, retryKey = x.newID(key), x.now, retryKey[:1] // the same key as in publish
 	case Redrive:
 		r.id, r.sent, r.firstSent, r.source = x.newID(key), x.now, 0, ""
 	case DeadLetter:
-		if r.source = v.Source; wire.IsFIFO(v.Target) {
+		r.source = v.Source
+		if wire.IsFIFO(v.Target) {
 			r.sent, r.firstSent = x.now, cmp.Or(r.firstSent, r.sent)
 		}
 	}

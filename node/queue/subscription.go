@@ -37,7 +37,8 @@ func (s *subscription) Code(c *codec.Coder) {
 	if s.filterIsRecent {
 		version = withRecentFilter
 	}
-	if c.Byte(&version); version != plain && version != withRecentFilter {
+	c.Byte(&version)
+	if version != plain && version != withRecentFilter {
 		c.Fail(fmt.Errorf("unknown format version %d", version))
 	}
 	if c.Reading() {
@@ -60,11 +61,13 @@ func (m *Machine) derive(s *subscription) {
 	_, s.raw = s.Attributes.Get(wire.AttrRawDelivery)
 	policy, _ := s.Attributes.Get(wire.AttrFilterPolicy)
 	scope, onBody := s.Attributes.Get(wire.AttrFilterPolicyScope)
-	if s.filter, s.filterDigest = (wire.Filter{Policy: policy, OnBody: onBody}), 0; policy != "" {
+	s.filter, s.filterDigest = (wire.Filter{Policy: policy, OnBody: onBody}), 0
+	if policy != "" {
 		sum := sha256.Sum256([]byte(s.id + scope + policy))
 		s.filterDigest = binary.BigEndian.Uint64(sum[:])
 	}
-	if s.filterChange = ""; policy != "" && !s.filterIsRecent {
+	s.filterChange = ""
+	if policy != "" && !s.filterIsRecent {
 		s.filterChange = filter.Change(policy, onBody)
 	}
 }
@@ -108,7 +111,8 @@ func subscriptionLimit(fifo bool, s *settings) int {
 
 func (m *Machine) subscribe(t *queue, req *wire.SubscribeRequest) Result {
 	s := &subscription{id: req.ID, endpoint: req.Endpoint, SubscriptionChange: req.SubscriptionChange}
-	if s.Attributes = wire.SetAttributes(nil, req.Attributes...); s.id == "" {
+	s.Attributes = wire.SetAttributes(nil, req.Attributes...)
+	if s.id == "" {
 		s.id = m.newSubscriptionID()
 		s.filterIsRecent = m.format >= codec.FormatSelectedFilterRules
 	}

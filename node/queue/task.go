@@ -114,7 +114,8 @@ func (t *task) Code(c *codec.Coder) {
 }
 
 func layoutPermitted(c *codec.Coder, queues *[]string) {
-	if codec.Strings(c, queues, math.MaxInt); len(*queues) == 0 {
+	codec.Strings(c, queues, math.MaxInt)
+	if len(*queues) == 0 {
 		c.Fail(codec.ErrNumber)
 	}
 }
@@ -134,7 +135,8 @@ func (p *taskProgress) Code(c *codec.Coder) {
 	c.Uint(&p.moved)
 	c.Uint(&p.pending)
 	if hasCursor {
-		if c.Uint(&p.from); p.from == 0 {
+		c.Uint(&p.from)
+		if p.from == 0 {
 			c.Fail(codec.ErrNumber)
 		}
 		c.Uint(&p.inFlight)
@@ -214,7 +216,8 @@ func (m *Machine) NextUrgent() (wire.Time, bool) {
 	}
 	for _, q := range m.busy {
 		if t := q.activeTask(); t != nil {
-			if at = min(at, t.due()); t.inFlight != 0 && !q.behind {
+			at = min(at, t.due())
+			if t.inFlight != 0 && !q.behind {
 				at = min(at, q.nextVisible(&m.reprieve))
 			}
 		}

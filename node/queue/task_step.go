@@ -29,7 +29,8 @@ func (m *Machine) runTask(q *queue) (n int) {
 	from, scanned, size, more, isCut := t.end, 0, 0, false, false
 	visit := func(s stored) bool {
 		canBeMoved := m.canBeMoved(q, &s)
-		if scanned++; canBeMoved && n < count && size < maxStepBytes {
+		scanned++
+		if canBeMoved && n < count && size < maxStepBytes {
 			size += m.moveForTask(q, t, &s)
 			n++
 			more = t.due() == never // the task is failing or waiting, so the message has not moved
@@ -219,10 +220,11 @@ func (m *Machine) settleTask(q *queue, o *outboxEntry, outcome Outcome) {
 		if t.status == taskCancelling && outcome != Accepted {
 			m.probe(ProbeRejectedCancelled)
 		}
+		failsWhileCancelling := t.status == taskCancelling && m.format >= codec.FormatTaskGroupTransfers
 		switch {
 		case outcome == Accepted:
 			t.moved++
-		case t.status == taskRunning || t.status == taskCancelling && m.format >= codec.FormatTaskGroupTransfers:
+		case t.status == taskRunning || failsWhileCancelling:
 			t.failure = failedNoDestination
 		}
 		m.endSettled(q, t)

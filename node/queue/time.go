@@ -60,13 +60,15 @@ func (s *Stamp) Code(c *codec.Coder) {
 	c.Fixed(s.Seed[:])
 	c.Uint(&s.Barrier)
 	implicit := s.Limits == implicitLimits
-	if c.Bool(&implicit); implicit {
+	c.Bool(&implicit)
+	if implicit {
 		if c.Reading() {
 			s.Limits = implicitLimits
 		}
 		return
 	}
-	if s.Limits.code(c); s.Limits == implicitLimits {
+	s.Limits.code(c)
+	if s.Limits == implicitLimits {
 		c.Fail(codec.ErrNumber)
 	}
 }
@@ -76,7 +78,8 @@ func (l *Limits) code(c *codec.Coder) {
 	c.Int(&l.PurgeWindow)
 	for _, n := range [...]*int{&l.MaxInFlight, &l.DueBatch} {
 		v := int64(*n)
-		if c.Int(&v); c.Reading() {
+		c.Int(&v)
+		if c.Reading() {
 			*n = int(v)
 		}
 	}

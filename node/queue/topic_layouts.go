@@ -124,7 +124,8 @@ func codeFilterFlags(c *codec.Coder, onBody, selectRules *bool) {
 	if *selectRules {
 		flags |= rulesBit
 	}
-	if c.Byte(&flags); flags > bodyBit|rulesBit {
+	c.Byte(&flags)
+	if flags > bodyBit|rulesBit {
 		c.Fail(codec.ErrNumber)
 	}
 	if c.Reading() {

@@ -34,7 +34,8 @@ func (m *Machine) countFanOut(t *queue, n FanOut) {
 	if n.Dropped > 0 && m.format >= codec.FormatDropTime {
 		m.outboxes.droppedAt = m.Now()
 	}
-	if m.changes.outboxes = true; t != nil {
+	m.changes.outboxes = true
+	if t != nil {
 		t.fanOut.add(n)
 		m.touch(t)
 	}

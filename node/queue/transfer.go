@@ -106,7 +106,8 @@ const (
 
 func codeOutcomes(c *codec.Coder, outcomes *[]Outcome) {
 	codec.List(c, outcomes, 1, maxImported, func(c *codec.Coder, o *Outcome) {
-		if c.Byte((*byte)(o)); *o < Accepted || *o > lastOutcome {
+		c.Byte((*byte)(o))
+		if *o < Accepted || *o > lastOutcome {
 			c.Fail(codec.ErrNumber)
 		}
 	})

@@ -62,7 +62,8 @@ func (m *Machine) getUsers(c *GetUsersCommand) Result {
 
 // setUsers records the version of the user database and passes the database to Config.Users.
 func (m *Machine) setUsers(u Users) {
-	if m.users = u.Version; m.config.Users != nil {
+	m.users = u.Version
+	if m.config.Users != nil {
 		m.config.Users(u)
 	}
 }

@@ -190,7 +190,8 @@ func (s *inventory) epoch() uint32 {
 // write there unless it learns that the registry has moved.
 func (s *inventory) registryFor(g group) queue.Nodes {
 	hasMoved := s.registry.Home() != 0
-	if g.id() != 0 || s.registry.Version > 0 && !g.isEmpty() && !hasMoved {
+	keepsRegistry := s.registry.Version > 0 && !g.isEmpty() && !hasMoved
+	if g.id() != 0 || keepsRegistry {
 		return queue.Nodes{}
 	}
 	document, _ := json.Marshal(s.latestRegistry()) // cannot fail
@@ -217,7 +218,8 @@ func (s *inventory) latestRegistry() *controller.Registry {
 // create a second one.
 func (c *Coordinator) moveRegistry(ctx context.Context, s *inventory, control group) error {
 	r := s.latestRegistry()
-	if r.Control = control.best().Members.Voters; control.isLost() {
+	r.Control = control.best().Members.Voters
+	if control.isLost() {
 		r.Control = []node.NodeID{control.best().node()}
 	}
 	c.cfg.Members.Adopt(r)

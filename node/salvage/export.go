@@ -26,7 +26,10 @@ type Copy struct {
 
 // hasData does not trust a corrupt log that says that the shard's first snapshot is incomplete.
 func (c Copy) hasData(cfg node.Config) bool {
-	return HasData(cfg, c.Log, c.State) || c.LogErr != nil && HasData(cfg, Unreadable{}, c.State)
+	if HasData(cfg, c.Log, c.State) {
+		return true
+	}
+	return c.LogErr != nil && HasData(cfg, Unreadable{}, c.State)
 }
 
 // Exported is the result of [Export]. A backup of its machines has all rescued messages.
@@ -132,7 +135,8 @@ func (v *view) isStale() bool { return HasLeft(v.replica.cfg, v.replica.Log, v.r
 func compareViews(a, b *view) int {
 	flaws := func(v *view) (n int) {
 		for _, has := range []bool{v.isLossy(), v.err != nil, v.isStale()} {
-			if n *= 2; has {
+			n *= 2
+			if has {
 				n++
 			}
 		}

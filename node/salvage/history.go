@@ -159,7 +159,9 @@ func (r *replica) extend(h history, all []*replica) history {
 	for isOwn := true; ; isOwn = false {
 		next, ok := r.successor(h.last(), isOwn)
 		for _, other := range all {
-			if e, follows := other.successor(h.last(), false); follows && (!ok || next.log != r && e.term > next.term) {
+			e, follows := other.successor(h.last(), false)
+			supersedes := next.log != r && e.term > next.term
+			if follows && (!ok || supersedes) {
 				next, ok = e, true
 			}
 		}

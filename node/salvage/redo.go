@@ -101,7 +101,10 @@ func (r *redo) losses(m *queue.Machine) func(key string) bool {
 	}
 	return func(key string) bool {
 		isLost, isKnown := lost[key]
-		return isLost || !isKnown && mayLackNames
+		if !isKnown {
+			return mayLackNames
+		}
+		return isLost
 	}
 }
 
@@ -110,7 +113,9 @@ func neededQueues(cmd wire.Request) (names []string) {
 	_, isCreate := cmd.(*wire.CreateQueueRequest)
 	if accept, ok := cmd.(*queue.AcceptCommand); ok {
 		for i := range accept.Transfers {
-			if t := &accept.Transfers[i]; t.Target != "" && (t.Reason == queue.Restored || t.Reason == queue.Delivery && !t.IsRefused()) {
+			t := &accept.Transfers[i]
+			isDelivered := t.Reason == queue.Delivery && !t.IsRefused()
+			if t.Target != "" && (t.Reason == queue.Restored || isDelivered) {
 				names = append(names, t.Target)
 			}
 		}

@@ -220,7 +220,8 @@ func (m *repairer) copy(to store.Backend) error {
 	var failed error
 	lo, hi := m.state.Bounds()
 	err = m.from.Scan(lo, hi, func(key, value []byte) bool {
-		if b.Set(key, value); b.Size() >= copyBytes {
+		b.Set(key, value)
+		if b.Size() >= copyBytes {
 			failed = to.Apply(&b)
 			b.Reset()
 		}
@@ -242,7 +243,8 @@ func (m *repairer) commit() { m.failed = errors.Join(m.failed, m.state.Commit(m.
 // catchUp opens the machine, calls prepare, and applies the rest of the log.
 func (m *repairer) catchUp(prepare func() error) error {
 	machine, err := queue.Open(m.state, m.cfg.Machine(nil))
-	if m.machine = machine; err == nil {
+	m.machine = machine
+	if err == nil {
 		m.Begin(machine)
 		err = prepare()
 	}
@@ -258,7 +260,8 @@ func (m *repairer) catchUp(prepare func() error) error {
 				err = m.replay(machine, e, m.cfg.Format)
 			}
 		}
-		if machine.Flush(); err == nil {
+		machine.Flush()
+		if err == nil {
 			m.commit()
 		}
 	}

@@ -47,7 +47,7 @@ func (r *replica) views(all []*replica) ([]*view, error) {
 		r.err = cmp.Or(r.err, err)
 		saved, err = r.load(r.State, generation, h.before(applied.Index+1), applied.Index)
 	}
-	if isFatal(err) || err == nil && !saved.isLossy() {
+	if isIntact := err == nil && !saved.isLossy(); isIntact || isFatal(err) {
 		return []*view{saved}, err
 	}
 	whole := r.extend(history{origin}, all)

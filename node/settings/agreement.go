@@ -113,7 +113,8 @@ func (a *Agreement) Configure(change func(*Local)) {
 func (a *Agreement) Open(cfg Config) (err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.cfg = cfg; cfg.Log == nil {
+	a.cfg = cfg
+	if cfg.Log == nil {
 		a.record, a.heard, a.isCurrent = Record{Version: 1}, true, true
 	} else if a.record, err = load(cfg.Log); err != nil {
 		return err
@@ -139,7 +140,8 @@ func (a *Agreement) poll() {
 	r, now := &a.round, a.rt.Elapsed()
 	nodes, reached := a.cfg.Nodes()
 	isSilent := func(id topology.NodeID) bool { return r.votes[id] == nil }
-	if r.id == 0 || !slices.Equal(nodes, r.nodes) || !slices.Equal(reached, r.reached) || now-r.began > voteLifetime && a.mayMissChange() {
+	isStale := now-r.began > voteLifetime && a.mayMissChange()
+	if r.id == 0 || !slices.Equal(nodes, r.nodes) || !slices.Equal(reached, r.reached) || isStale {
 		var nonce [8]byte
 		_, _ = a.rt.Read(nonce[:]) // cannot fail
 		*r = round{
@@ -203,7 +205,8 @@ func (a *Agreement) Receive(from topology.NodeID, round uint64, m Message) {
 	}
 	maps.Copy(a.round.rights, m.Rights)
 	a.round.metCurrent = a.round.metCurrent || m.Current
-	if a.round.votes[from] = m.Vote; m.Record.supersedes(a.record) { // the earlier votes may predate it
+	a.round.votes[from] = m.Vote
+	if m.Record.supersedes(a.record) { // the earlier votes may predate it
 		a.conclude(m.Record)
 	} else {
 		a.conclude(a.tally())

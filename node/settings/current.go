@@ -41,7 +41,8 @@ func (v *View) DoubtsAccess() bool { return v.MayMissEnforcement() && v.Own.Acce
 
 // AwaitsRevocations reports whether a node that could otherwise serve rejects some requests until its record is current.
 func (v *View) AwaitsRevocations() bool {
-	return v.Confirmed && !v.isCurrent && len(v.Own.Profiles) > 0 || v.MayMissEnforcement()
+	mayMissRevocation := v.Confirmed && !v.isCurrent && len(v.Own.Profiles) > 0
+	return mayMissRevocation || v.MayMissEnforcement()
 }
 
 // CheckCurrent returns an error if an access key is from the node's credentials file, and may have been revoked while the node was down.

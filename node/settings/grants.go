@@ -44,7 +44,8 @@ const maxRightsBytes = 1 << 20
 func (p Profile) fingerprint() string {
 	policies := make([]string, len(p.Policies))
 	for i, policy := range p.Policies {
-		if policies[i] = policy.Name; policy.Text != "" {
+		policies[i] = policy.Name
+		if policy.Text != "" {
 			document := jsontext.Value(policy.Text)
 			_ = document.Compact() // on an error it stays as it is
 			policies[i] = string(document)
@@ -110,7 +111,8 @@ func (v *View) grant(own Profile, versions []string) (g Grant, ok bool) {
 		default:
 			g.User = g.User.Intersect(user)
 		}
-		if g.Expires.IsZero() || !rights.Expires.IsZero() && rights.Expires.Before(g.Expires) {
+		expiresEarlier := !rights.Expires.IsZero() && rights.Expires.Before(g.Expires)
+		if g.Expires.IsZero() || expiresEarlier {
 			g.Expires = rights.Expires
 		}
 	}

@@ -34,7 +34,8 @@ func (r *Record) Code(c *codec.Coder) {
 	codec.List(c, &names, 2, codec.Unbounded, func(c *codec.Coder, name *string) {
 		c.String(name)
 		value := r.Values[*name]
-		if c.String(&value); c.Reading() {
+		c.String(&value)
+		if c.Reading() {
 			r.Values[*name] = value
 		}
 	})

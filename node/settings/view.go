@@ -58,7 +58,10 @@ func (v *View) Unconfirmed() error {
 
 // IsQueueFileAgreed reports whether QueueFile is the current choice of a majority, and not only this node's.
 func (v *View) IsQueueFileAgreed() bool {
-	return v.isSingleNode || v.isCurrent && v.agreed[queueFileName] != ""
+	if v.isSingleNode {
+		return true
+	}
+	return v.isCurrent && v.agreed[queueFileName] != ""
 }
 
 // MayApplyQueueFile reports whether the node's queue file, and the namespace of its ARNs, do not contradict the cluster's.

@@ -37,21 +37,25 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 	if !c.Reading() {
 		stamp = string(codec.Append(nil, &h.Stamp))
 	}
-	if c.String(&stamp); c.Reading() {
+	c.String(&stamp)
+	if c.Reading() {
 		if err := new(codec.Coder).Read(stamp, &h.Stamp); err != nil {
 			c.Fail(err)
 		}
 	}
 	count := uint32(h.Count)
-	if c.Uint32(&count); c.Reading() {
+	c.Uint32(&count)
+	if c.Reading() {
 		h.Count = int(count)
 	}
 	if h.Format < codec.FormatNamespace {
 		return
 	}
 	setsNamespace := !h.Stamp.Namespace.IsZero()
-	if c.Bool(&setsNamespace); setsNamespace {
-		if h.Stamp.Namespace.Code(c); h.Stamp.Namespace.IsZero() {
+	c.Bool(&setsNamespace)
+	if setsNamespace {
+		h.Stamp.Namespace.Code(c)
+		if h.Stamp.Namespace.IsZero() {
 			c.Fail(errors.New("the entry sets an empty namespace"))
 		}
 	}
@@ -60,7 +64,8 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 		return
 	}
 	setsReprieve := h.Stamp.Reprieve != nil
-	if c.Bool(&setsReprieve); setsReprieve {
+	c.Bool(&setsReprieve)
+	if setsReprieve {
 		if c.Reading() {
 			h.Stamp.Reprieve = &queue.Reprieve{}
 		}
@@ -128,11 +133,13 @@ func (h *EntryHeader) RunDecoded(m *queue.Machine, commands []wire.Request, appl
 	if m.Now() < h.After {
 		stamp.Time = m.Now() // hold the clock back, so that the next pipelined entry is skipped too
 	}
-	if m.Begin(stamp); m.Err() != nil || m.Now() < h.Stamp.Time {
+	m.Begin(stamp)
+	if m.Err() != nil || m.Now() < h.Stamp.Time {
 		return false, m.Err()
 	}
 	for i, cmd := range commands {
-		if apply(i, cmd); m.Err() != nil {
+		apply(i, cmd)
+		if m.Err() != nil {
 			return false, m.Err()
 		}
 	}

@@ -29,8 +29,9 @@ func (l *Lineage) Code(c *codec.Coder) {
 
 // Contradicts reports whether two copies cannot be from the same log. The history of l may have gaps, but that of intact must not.
 func (l *Lineage) Contradicts(intact *Lineage) bool {
+	endsInSkippedTerm := l.Term < intact.Term && intact.History.skips(l.Term)
 	return intact.History.Excludes(l.Term, l.Index) || l.History.Excludes(intact.Term, intact.Index) ||
-		intact.History.HasOtherLeader(&l.History) || l.Term < intact.Term && intact.History.skips(l.Term)
+		intact.History.HasOtherLeader(&l.History) || endsInSkippedTerm
 }
 
 // Remembers reports whether the history still has every term from the given one on. Otherwise Contradicts can miss a fork in that term.

@@ -93,7 +93,8 @@ func (d *Database) Change(
 			return nil, err
 		}
 		stored := *resp.(*queue.Users)
-		if d.Update(stored); stored == proposed {
+		d.Update(stored)
+		if stored == proposed {
 			return d.Replicate(ctx), nil // a shard that is added from now on starts with this version
 		}
 	}

@@ -28,7 +28,8 @@ func (d *Database) Replicate(ctx context.Context) (behind []node.ShardID) {
 	}
 	finding, cancel := d.rt.WithTimeout(ctx, Timeout/2, nil)
 	defer cancel()
-	if finder.FindShards(finding); finding.Err() != nil {
+	finder.FindShards(finding)
+	if finding.Err() != nil {
 		return append(d.replicateToKnown(ctx), node.ControlShard)
 	}
 	return d.replicateToKnown(ctx)

@@ -127,7 +127,8 @@ func (in *Input) elementsAgree(ctx context.Context, p *Policy) bool {
 				owners[t] = newBitmap(len(in.nodes))
 				in.field(t.condition).markOwners(ctx, t, owners[t])
 			}
-			if marks[key] = owners[t]; t.byAbsence {
+			marks[key] = owners[t]
+			if t.byAbsence {
 				absent |= 1 << key
 			} else if slices.Max(marks[key]) == 0 {
 				return false
@@ -150,7 +151,8 @@ func (in *Input) join(marks []bitmap, absent keySet) bool {
 			bit := bits.Len64(pending[w]) - 1
 			n := &in.nodes[w*64+bit]
 			own, alike := keysAt(marks, w, bit)
-			if pending[w] &^= 1 << bit; n.satisfiable == onlyEmptySet && n.present == 0 {
+			pending[w] &^= 1 << bit
+			if n.satisfiable == onlyEmptySet && n.present == 0 {
 				pending[w] &^= alike & (^uint64(0) << max(0, int(n.runStart)-w*64)) // these siblings would contribute the same
 			}
 			satisfiable, present := n.finish(own, absent)
@@ -179,7 +181,8 @@ func keysAt(marks []bitmap, w, bit int) (keys keySet, alike uint64) {
 
 // addChild adds a child's result. An array can use only one of its objects, whereas an object can use all of its arrays.
 func (n *node) addChild(satisfiable keySets, present keySet) {
-	if n.present |= present; n.isArray {
+	n.present |= present
+	if n.isArray {
 		n.satisfiable |= satisfiable
 	} else {
 		n.satisfiable = n.satisfiable.unions(satisfiable)

@@ -61,7 +61,8 @@ func (r Rules) Parse(text string) (*Policy, error) {
 		return nil, errors.New("failed to parse JSON: a filter policy cannot have a lone surrogate, a number beyond 1e308, " +
 			"a repeated key with another type, or more than 10,000 levels")
 	}
-	p := &Policy{combinations: 1, legacy: cutLegacyMember(object) && r == SelectedRules || r == LegacyRules}
+	selectsLegacy := cutLegacyMember(object) && r == SelectedRules
+	p := &Policy{combinations: 1, legacy: selectsLegacy || r == LegacyRules}
 	if p.legacy {
 		new(translator).policy(object)
 	}

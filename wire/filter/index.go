@@ -129,7 +129,8 @@ func (x *index) matching(p *pattern) bitset {
 
 // blank returns an empty set of IDs, which is valid until the next call.
 func (x *index) blank() bitmap {
-	if clear(x.scratch); x.scratch == nil {
+	clear(x.scratch)
+	if x.scratch == nil {
 		x.scratch = newBitmap(len(x.ids))
 	}
 	return x.scratch

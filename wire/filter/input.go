@@ -136,7 +136,8 @@ func (in *Input) satisfies(ctx context.Context, c *condition) bool {
 		return false
 	}
 	if f := in.field(c); f != nil {
-		return c.absent && f.isBelowArray() || f.matchesAny(ctx, c.matches)
+		mayBeAbsent := c.absent && f.isBelowArray()
+		return mayBeAbsent || f.matchesAny(ctx, c.matches)
 	}
 	return c.absent
 }

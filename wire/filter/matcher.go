@@ -65,7 +65,10 @@ func (p *pattern) accepts(leaf any) bool {
 func (p *pattern) acceptsText(text string) bool {
 	last := len(p.parts) - 1
 	if last == 0 {
-		return text == p.parts[0] || p.operator == ignoreCase && strings.EqualFold(text, p.operand)
+		if text == p.parts[0] {
+			return true
+		}
+		return p.operator == ignoreCase && strings.EqualFold(text, p.operand)
 	}
 	rest, ok := strings.CutPrefix(text, p.parts[0])
 	if ok {

@@ -160,12 +160,13 @@ func parseNumeric(list []any) (matcher, error) {
 		accepts, isKnown := numericOperators[operator]
 		operand, isNumber := asNumber(list[i+1])
 		isEmpty := i == 2 && operand.nearest <= all[0].operand.nearest // as float64, so that nodes of release 0.3.0 accept the same ranges
+		isMisplaced := len(list) == 4 && !strings.HasPrefix(operator, "><"[i/2:i/2+1])
 		switch {
 		case !isNumber:
 			return nil, errors.New("each operator of numeric must be followed by a number")
 		case isEmpty && operand.compare(all[0].operand.decimal) > 0:
 			return nil, errors.New("the bounds of a numeric range must differ within their first 15 digits")
-		case isEmpty || len(list) == 4 && !strings.HasPrefix(operator, "><"[i/2:i/2+1]):
+		case isEmpty || isMisplaced:
 			return nil, errors.New("a numeric range must have its lower bound first, and that must be less than the upper bound")
 		case !isKnown:
 			return nil, fmt.Errorf("unrecognized numeric operator %.100q", fmt.Sprint(list[i]))

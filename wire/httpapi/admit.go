@@ -82,7 +82,8 @@ func (h *Handler) noQueueURL(r *http.Request, url string) *wire.Error {
 func (h *Handler) admitARNs(req wire.ARNRequest) *wire.Error {
 	for _, arn := range req.ARNs() {
 		region, account, _, _ := wire.ParseARN(arn)
-		if account != h.config.Account || h.config.Region != "" && region != h.config.Region {
+		isOtherRegion := h.config.Region != "" && region != h.config.Region
+		if account != h.config.Account || isOtherRegion {
 			return wire.Errorf(wire.ResourceNotFound, "The queue %s does not exist.", wire.Clip(arn))
 		}
 	}

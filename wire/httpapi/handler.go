@@ -65,8 +65,8 @@ func NewHandler(backend wire.Backend, config Config) (*Handler, error) {
 	}
 	if config.PublicURL != "" {
 		public, err := url.Parse(config.PublicURL)
-		if err != nil || public.Scheme != "http" && public.Scheme != "https" || public.Host == "" ||
-			public.RawQuery != "" || public.Fragment != "" || public.User != nil {
+		isHTTP := err == nil && (public.Scheme == "http" || public.Scheme == "https")
+		if !isHTTP || public.Host == "" || public.RawQuery != "" || public.Fragment != "" || public.User != nil {
 			return nil, fmt.Errorf("public URL %q: must have the form http://host:port", config.PublicURL)
 		}
 		config.PublicURL = strings.TrimRight(config.PublicURL, "/")
@@ -157,8 +157,8 @@ func Reject(w http.ResponseWriter, r *http.Request, e *wire.Error) {
 func (h *Handler) codecOf(r *http.Request) codec {
 	contentType, _, _ := strings.Cut(Field(r.Header, "Content-Type"), ";")
 	contentType, target := strings.TrimSpace(contentType), Field(r.Header, jsonTargetHeader)
-	if strings.HasPrefix(target, jsonTargetPrefix) || strings.EqualFold(contentType, jsonContentType) ||
-		target != "" && !strings.EqualFold(contentType, formContentType) {
+	hasOtherTarget := target != "" && !strings.EqualFold(contentType, formContentType)
+	if strings.HasPrefix(target, jsonTargetPrefix) || strings.EqualFold(contentType, jsonContentType) || hasOtherTarget {
 		return jsonCodec{}
 	}
 	query := &queryCodec{handler: h}

@@ -50,9 +50,10 @@ func ObserveRequest(req wire.Request, apiErr *wire.Error) *Observed {
 const maxObserved = 128
 
 func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
+	isDenied := apiErr != nil && apiErr.Code == wire.AccessDenied
 	o := &Observed{
 		RequestID: requestID, Caller: wire.Truncate(c.caller.Identity, maxObserved), Action: c.name, Err: apiErr,
-		Audited: c.action.Audited || c.authFailed || apiErr != nil && apiErr.Code == wire.AccessDenied,
+		Audited: c.action.Audited || c.authFailed || isDenied,
 	}
 	if !c.began.IsZero() {
 		o.Duration = time.Since(c.began)
@@ -104,7 +105,8 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 func changedSettings(req wire.Request) (set wire.Pairs) {
 	untag, _ := req.(*wire.UntagQueueRequest)
 	for _, name := range wire.SettingTags() {
-		if text, found := wire.TagIn(req, name); found || untag != nil && slices.Contains(untag.TagKeys, name) {
+		isRemoved := untag != nil && slices.Contains(untag.TagKeys, name)
+		if text, found := wire.TagIn(req, name); found || isRemoved {
 			set = append(set, wire.Pair{Name: name, Value: text})
 		}
 	}

@@ -60,7 +60,9 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 		}
 	}
 	address, addressed := queueAddress(r.URL.Path)
-	if !known || r.Method != http.MethodPost && r.Method != http.MethodGet || addressed && (name == "CreateQueue" || name == "ListQueues") {
+	isOtherMethod := r.Method != http.MethodPost && r.Method != http.MethodGet
+	isMisaddressed := addressed && (name == "CreateQueue" || name == "ListQueues")
+	if !known || isOtherMethod || isMisaddressed {
 		return call{}, wire.Errorf(wire.UnknownOperation, "The action %s is not valid for the method %s and the address %s.",
 			wire.Clip(name), wire.Clip(r.Method), wire.Clip(r.URL.Path))
 	}

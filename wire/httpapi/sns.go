@@ -17,9 +17,12 @@ const (
 
 // isSNS reports whether a Query request is for SNS. Without a version, an action that exists in both services goes to SQS.
 func isSNS(name, version string) bool {
+	if version != "" {
+		return version == snsVersion
+	}
 	_, inSNS := wire.LookUpAction(wire.TopicKind, name)
 	_, inSQS := wire.LookUpAction(wire.QueueKind, name)
-	return version == snsVersion || version == "" && inSNS && !inSQS
+	return inSNS && !inSQS
 }
 
 func (jsonCodec) guessService(*http.Request, []byte) {}
@@ -106,7 +109,8 @@ func (h *Handler) resolveTopic(r *http.Request, ref *wire.TopicRef) *wire.Error 
 // checkTarget rejects a queue ARN of another account or region. Without authentication, every region has the same queues.
 func (h *Handler) checkTarget(arn string) *wire.Error {
 	region, account, name, ok := wire.ParseARN(arn)
-	if ok && (account != h.config.Account || h.config.Verifier != nil && h.config.Region != "" && region != h.config.Region) {
+	isOtherRegion := h.config.Verifier != nil && h.config.Region != "" && region != h.config.Region
+	if ok && (account != h.config.Account || isOtherRegion) {
 		return wire.Invalid("SQS endpoint ARN", "sqsd delivers only to its own queues, such as %s.",
 			wire.QueueARN(h.config.Region, h.config.Account, name))
 	}

@@ -68,7 +68,8 @@ func (x *xmlWriter) members(list string, page *wire.Page, member func(key string
 		member(key)
 		x.end("member")
 	}
-	if x.end(list); page.Next != "" {
+	x.end(list)
+	if page.Next != "" {
 		x.element("NextToken", wire.PageToken(page.Next))
 	}
 }

@@ -79,7 +79,8 @@ func newStream(protocol codec, name string, messages []wire.Message, requestID s
 	s := &stream{protocol: protocol, memory: len(scratch)}
 	for {
 		before, after, found := bytes.Cut(outline, []byte(marker))
-		if s.add(segment{text: string(before), verbatim: true}, nil); !found {
+		s.add(segment{text: string(before), verbatim: true}, nil)
+		if !found {
 			return s, nil
 		}
 		index, _ := strconv.Atoi(string(after[:indexLength])) // cannot fail

@@ -133,7 +133,11 @@ func headerValues(header http.Header, name string) []string {
 	}
 	for i := range len(name) {
 		c := name[i]
-		if first := i == 0 || name[i-1] == '-'; first && 'a' <= c && c <= 'z' || !first && 'A' <= c && c <= 'Z' {
+		hasWrongCase := 'A' <= c && c <= 'Z'
+		if startsWord := i == 0 || name[i-1] == '-'; startsWord {
+			hasWrongCase = 'a' <= c && c <= 'z'
+		}
+		if hasWrongCase {
 			c ^= 'a' ^ 'A'
 		}
 		canonical[i] = c

@@ -73,7 +73,7 @@ func readAuthorization(r *http.Request, authorization string) (*signature, *wire
 	for part := range strings.SplitSeq(rest, ",") {
 		name, value, found := strings.Cut(strings.TrimSpace(part), "=")
 		i := slices.Index(names[:], name)
-		if !found || i >= 0 && values[i] != "" {
+		if isDuplicate := i >= 0 && values[i] != ""; !found || isDuplicate {
 			return nil, incomplete("The part %s of the Authorization header is not a key=value pair, or is duplicated.", wire.Clip(part))
 		}
 		if i >= 0 {

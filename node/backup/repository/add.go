@@ -109,7 +109,8 @@ func (w *writer) next() error {
 	w.sum.Write(w.line)
 	for w.line = w.line[:0]; w.err == nil; {
 		part, err := w.in.ReadSlice('\n')
-		if w.line = append(w.line, part...); err == nil {
+		w.line = append(w.line, part...)
+		if err == nil {
 			break
 		} else if !errors.Is(err, bufio.ErrBufferFull) || len(w.line) > maxChunk/2 {
 			return fmt.Errorf("the backup is incomplete: %w", err)

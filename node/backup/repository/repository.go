@@ -111,7 +111,9 @@ func List(s Storage) (*Listing, error) {
 			l.Pinned = append(l.Pinned, name)
 		case !packName.MatchString(name) && sizes[name] >= int64(len(Magic)):
 			// An unreadable file may be a point too. Full backups often share the directory, and must not stop pruning.
-			if is, err := IsPoint(s, name); is || err != nil && hasPacks && !fullBackupName.MatchString(name) {
+			isPoint, err := IsPoint(s, name)
+			mayBePoint := err != nil && hasPacks && !fullBackupName.MatchString(name)
+			if isPoint || mayBePoint {
 				l.Pinned = append(l.Pinned, name)
 			}
 		}

@@ -234,7 +234,10 @@ func (v *view) canSpare(voters []*member, m *member) bool {
 	if m.Leaving {
 		least = min(least, v.stay+v.Starting)
 	}
-	return m.Removed || len(left) >= least && (!m.live() || count(left, (*member).live) >= least)
+	if m.Removed {
+		return true
+	}
+	return len(left) >= least && (!m.live() || count(left, (*member).live) >= least)
 }
 
 // restartTime is how long a node may be unreachable merely because it restarts.
@@ -315,7 +318,8 @@ func (v *view) move() (best Change, found bool) {
 			balance := v.load(from, s) - v.load(to, s)
 			*to = had
 			spread := neighbours(with, from) - neighbours(voters, to)
-			if from == to || to.LowDisk || from.moving || to.moving || spread < 0 || spread == 0 && balance < 1 {
+			gainsNothing := spread == 0 && balance < 1
+			if from == to || to.LowDisk || from.moving || to.moving || spread < 0 || gainsNothing {
 				continue
 			}
 			leads := v.leader(i, voters).leads - v.leader(i, without(with, from)).leads

@@ -46,7 +46,8 @@ func scan(t *testing.T, r disk.Reader, lo, hi string) string {
 	var all []string
 	last := []byte(nil)
 	err := r.Scan([]byte(lo), []byte(hi), func(key, value []byte) bool {
-		if last != nil && bytes.Compare(last, key) >= 0 || string(key) < lo || string(key) >= hi {
+		isOutOfOrder := last != nil && bytes.Compare(last, key) >= 0
+		if isOutOfOrder || string(key) < lo || string(key) >= hi {
 			t.Errorf("Scan(%q, %q) went from %q to %q", lo, hi, last, key)
 		}
 		last = bytes.Clone(key)

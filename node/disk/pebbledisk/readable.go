@@ -115,7 +115,9 @@ func (db *DB) resume(lo, hi []byte) ([]byte, error) {
 		middle.Rsh(middle, 1)
 		if _, err := db.firstKey(toKey(middle, width), hi); err == nil {
 			good = middle
-		} else if bad = middle; !isUnreadable(err) {
+		} else if isUnreadable(err) {
+			bad = middle
+		} else {
 			return nil, err
 		}
 	}

@@ -109,7 +109,7 @@ func (r *reclaimer) round(ctx context.Context) (found bool, err error) {
 	for level := 0; level < bottomLevel && pause(ctx, statsPause); level++ {
 		snapshots := db.db.Metrics().Snapshots
 		tables, garbage, err := db.findGarbage()
-		if err != nil || !found && garbage < r.minBytes {
+		if isWorthwhile := found || garbage >= r.minBytes; err != nil || !isWorthwhile {
 			return found || snapshots.Count > 0, err
 		}
 		found = true

@@ -17,7 +17,9 @@ import (
 func (db *DB) findMismatched() (paths []string) {
 	check := func(name string, size uint64) {
 		path := db.fs.PathJoin(db.dir, name)
-		if info, err := db.fs.Stat(path); errors.Is(err, os.ErrNotExist) || err == nil && uint64(info.Size()) != size {
+		info, err := db.fs.Stat(path)
+		hasOtherSize := err == nil && uint64(info.Size()) != size
+		if hasOtherSize || errors.Is(err, os.ErrNotExist) {
 			paths = append(paths, path)
 		}
 	}

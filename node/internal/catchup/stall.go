@@ -8,7 +8,8 @@ type Stall struct {
 
 // Tick records the leader's commit index and last index.
 func (s *Stall) Tick(commit, last uint64) {
-	if s.ticks++; commit > s.commit || commit >= last {
+	s.ticks++
+	if commit > s.commit || commit >= last {
 		*s = Stall{commit: commit}
 	}
 }

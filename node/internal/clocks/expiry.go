@@ -55,7 +55,9 @@ func Postpone(t Time, p Policy, s Shard) queue.Reprieve {
 
 	// The clock was ahead, or is behind.
 	lead := max(0, duration(s.Next)-t.Offset-s.At)
-	if growth := lead - duration(old.Lead); growth.Abs() > largeError || growth > 0 && s.Previous < s.Adopted {
+	growth := lead - duration(old.Lead)
+	grewByAdoption := growth > 0 && s.Previous < s.Adopted
+	if growth.Abs() > largeError || grewByAdoption {
 		next.Lead = wire.Time(lead.Milliseconds())
 	}
 	if old.RestartedAt != 0 && next.Lead > old.Lead { // the state machine adds the lead only to send times
@@ -68,7 +70,8 @@ func Postpone(t Time, p Policy, s Shard) queue.Reprieve {
 		unseen = 0
 	}
 	stepped := t.steppedAt != 0 && passedUntil(t.steppedAt) > unseen && !t.isTrusted(p)
-	if stepped || old.Unconfirmed && !s.Stamped && downtime > largeError {
+	isDowntimeInDoubt := old.Unconfirmed && !s.Stamped && downtime > largeError
+	if stepped || isDowntimeInDoubt {
 		next.RestartedAt = s.Next
 	}
 	next.Unconfirmed = t.Source == Minority

@@ -104,7 +104,9 @@ func Decide(t Time, r Readings) Time {
 		t.Dispute = reachable.latest - reachable.earliest
 	}
 	t.Skew = r.Own - t.Offset
-	if own := reachable.errorOf(r.Own); t.Source == Unknown || t.Skew == 0 && own.Abs() <= r.Precision {
+	own := reachable.errorOf(r.Own)
+	followsOwnClock := t.Skew == 0 && own.Abs() <= r.Precision
+	if t.Source == Unknown || followsOwnClock {
 		t.Skew = own
 	}
 	return t
@@ -158,5 +160,7 @@ func (r Readings) catchUp(offset time.Duration, s span) time.Duration {
 // believesLeap reports whether to follow clocks that have stepped ahead by days. Queue time can never return from there, so the step must
 // be the synchronization after a start, or must have lasted.
 func (t *Time) believesLeap(r Readings) bool {
-	return t.isTrusted(r.Policy) || r.At-t.knownAt <= SyncGrace || r.At-t.supportedAt > SyncGrace && r.CanPostpone
+	followsStart := r.At-t.knownAt <= SyncGrace
+	hasLasted := r.At-t.supportedAt > SyncGrace && r.CanPostpone
+	return t.isTrusted(r.Policy) || followsStart || hasLasted
 }

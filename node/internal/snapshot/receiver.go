@@ -40,7 +40,8 @@ func (r *Receiver) Add(c Chunk, store func(Part) error) error {
 		if err != nil {
 			return err
 		}
-		if r.next++; c.Last {
+		r.next++
+		if c.Last {
 			break
 		}
 	}

@@ -188,7 +188,8 @@ func (s *Sender) Tick(now time.Duration, reachable bool) bool {
 		s.progressAt, s.resendAt, s.timeout = now, now, retransmitTicks*s.cfg.Tick
 		return now-s.reachableAt < absenceTicks*s.cfg.Tick
 	}
-	if s.reachableAt = now; len(s.unacked) == 0 {
+	s.reachableAt = now
+	if len(s.unacked) == 0 {
 		return true
 	}
 	if now >= s.resendAt {

@@ -9,7 +9,8 @@ import (
 
 // CatchUp returns the progress of a member, and the disk space for which its snapshot waits. found is false if the leader reports none.
 func (g *Group) CatchUp(id node.NodeID) (c node.CatchUp, missingSpace uint64, found bool) {
-	if c, found = g.Replicas[g.Reporter].CatchUps[id]; g.view.Responds(id) {
+	c, found = g.Replicas[g.Reporter].CatchUps[id]
+	if g.view.Responds(id) {
 		missingSpace = g.view.Reports[id].MissingSpace[g.Shard]
 	}
 	return c, missingSpace, found

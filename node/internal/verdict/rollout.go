@@ -43,7 +43,8 @@ func Rollout(v *survey.View, s Start) Hold {
 	}
 	h := holdForReplicas(v, s.Space)
 	if s.Space == node.SpaceFull { // it stores no entries, and the rollout may be what brings larger disks
-		if h.Limit = spaceLimit; !s.HadSpace {
+		h.Limit = spaceLimit
+		if !s.HadSpace {
 			h = Hold{}
 		}
 	}
@@ -102,7 +103,9 @@ func holdForPeer(v *survey.View) (h Hold) {
 			}
 			h = Hold{fmt.Sprintf("%s waits for the copy to node %d%s", g.Shard.Name(), id, g.Progress(id)), true, 0}
 			// A starting peer limits its own wait for disk space.
-			if r := v.Reports[id]; g.IsLed() && (r.Starting || g.Members().IsLearner(id) && !r.LowDisk && !r.Crowded) {
+			r := v.Reports[id]
+			isCopying := g.Members().IsLearner(id) && !r.LowDisk && !r.Crowded
+			if g.IsLed() && (r.Starting || isCopying) {
 				return h
 			}
 			h.Limit = spaceLimit
@@ -131,7 +134,8 @@ func awaiting(v *survey.View, id node.NodeID) []*survey.Group {
 func awaits(v *survey.View, g *survey.Group, id node.NodeID) bool {
 	switch leader := g.Replicas[id].Leader; {
 	case !g.Members().IsVoter(id):
-		return isReplacing(v, g, id) || !g.IsLed() && hasSilentPeer(v)
+		mayBeVoter := !g.IsLed() && hasSilentPeer(v)
+		return mayBeVoter || isReplacing(v, g, id)
 	case g.IsLed():
 		return !g.IsCaughtUp(id)
 	case leader == 0:
@@ -157,7 +161,8 @@ func IsOutage(v *survey.View) bool {
 // its replica to make space for a snapshot.
 func isReplacing(v *survey.View, g *survey.Group, id node.NodeID) bool {
 	// A copy that lacks a quorum must not keep the node from serving other shards. In an outage there are none.
-	if !v.Registry.Is(id, controller.Active) || (!g.IsAvailable() || !v.Home().IsAvailable()) && !IsOutage(v) {
+	lacksQuorum := (!g.IsAvailable() || !v.Home().IsAvailable()) && !IsOutage(v)
+	if !v.Registry.Is(id, controller.Active) || lacksQuorum {
 		return false
 	}
 	if g.Members().IsLearner(id) {

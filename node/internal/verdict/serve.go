@@ -68,7 +68,9 @@ func Serve(v *survey.View, n Node) (isLastResort bool, reason error) {
 	case !n.Informed && !n.WasReady, members == 0 && !majority: // a node that has served alone stays ready when another joins
 		reason = errUnreachable
 	}
-	forwardsOnly := !led && (majority && members > 0 && members < len(shards) || !majority && ReachesLeader(v, shards))
+	hasRemoteShards := majority && members > 0 && members < len(shards)
+	reachesRemoteLeader := !majority && ReachesLeader(v, shards)
+	forwardsOnly := !led && (hasRemoteShards || reachesRemoteLeader)
 	switch {
 	case forwardsOnly && reason == nil && NeedsLastResort(v):
 		return true, nil

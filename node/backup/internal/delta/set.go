@@ -37,7 +37,8 @@ func (s Set) Split(other Set, limit uint64) (shared, rest Set) {
 		for at < end {
 			has, until := c.Seek(at)
 			to := &out
-			if until = min(until, end); has && at < limit {
+			until = min(until, end)
+			if has && at < limit {
 				to, until = &in, min(until, limit)
 			}
 			to.Add(at, until)

@@ -122,7 +122,8 @@ func Create(o Options) (*Log, error) {
 // start writes a frame, which holds the manifest of a new head or proves that the recovered frames were synced, and starts the goroutines.
 func (l *Log) start() (*Log, error) {
 	l.requireWatermark()
-	if l.flush(l.dequeue()); l.err == nil {
+	l.flush(l.dequeue())
+	if l.err == nil {
 		l.fail(l.removeAbandoned())
 	}
 	if l.err != nil {
@@ -180,7 +181,8 @@ func (l *Log) append(b *disk.Batch, done func(error)) {
 	}
 	c.data = slices.Grow(c.data, b.Size())
 	b.Each(func(kind disk.OpKind, key, value []byte) {
-		if l.index.apply(head, c.add(kind, key, value)); kind != disk.OpSet {
+		l.index.apply(head, c.add(kind, key, value))
+		if kind != disk.OpSet {
 			l.wakeReclaimer()
 		}
 	})
@@ -240,7 +242,8 @@ func (l *Log) fail(err error) {
 	if err == nil || l.err != nil {
 		return
 	}
-	if l.err = fsutil.Classify(err); l.opts.OnFail != nil {
+	l.err = fsutil.Classify(err)
+	if l.opts.OnFail != nil {
 		l.opts.OnFail(l.err)
 	}
 }

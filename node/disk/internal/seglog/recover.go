@@ -222,7 +222,8 @@ func (l *Log) readFile(s *segment, mayBeHead bool, buf *[]byte) error {
 		return fsutil.Classify(err)
 	}
 	n, err := s.file.ReadAt((*buf)[:s.fileSize], 0)
-	if *buf = (*buf)[:n]; errors.Is(err, io.EOF) {
+	*buf = (*buf)[:n]
+	if errors.Is(err, io.EOF) {
 		return nil
 	}
 	return fsutil.Classify(err)

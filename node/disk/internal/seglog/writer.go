@@ -85,7 +85,8 @@ func (l *Log) flush(c *commit, err error) {
 		err = l.watermark.Advance(c.segment.position(c.end()))
 	}
 	l.mu.Lock()
-	if l.fail(err); l.err == nil {
+	l.fail(err)
+	if l.err == nil {
 		c.segment.durable = c.end()
 	}
 	l.spares, err = append(l.spares, c.retired...), l.err // a failed log only closes its spares

@@ -79,7 +79,8 @@ func readManifest(fs vfs.FS, name string) (records []byte, err error) {
 	var denied error
 	for i, name := range []string{name, name + copySuffix} {
 		data, err := readFileOf(fs, name)
-		if length[i] = len(data); err != nil {
+		length[i] = len(data)
+		if err != nil {
 			length[i] = math.MaxInt
 		}
 		if fsutil.IsDenied(err) {
@@ -116,7 +117,8 @@ func recordEnds(data []byte) (ends []int) {
 		if size == 0 {
 			return ends
 		}
-		if at += size; position == fullChunk || position == lastChunk {
+		at += size
+		if position == fullChunk || position == lastChunk {
 			ends = append(ends, at)
 		}
 	}

@@ -61,7 +61,8 @@ func (fs *versionFS) List(dir string) ([]string, error) {
 	names, err := fs.FS.List(dir)
 	isLater := isLogAfter(fs.log.number)
 	return slices.DeleteFunc(names, func(name string) bool {
-		return isLater(name) || isMarker(name) || manifestOf(name) != "" && manifestOf(name) != fs.manifest
+		isOtherManifest := manifestOf(name) != "" && manifestOf(name) != fs.manifest
+		return isLater(name) || isMarker(name) || isOtherManifest
 	}), err
 }
 
