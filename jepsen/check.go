@@ -67,7 +67,7 @@ func wrongStatuses(attempts []*Attempt) []error {
 		if len(failed) > 0 && outlivedHandles(a, failed, attempts) {
 			continue
 		}
-		if a.Outcome == Rejected && !mayBeStale(a) || a.Outcome == Malformed || len(failed) > 0 {
+		if (a.Outcome == Rejected && !mayBeStale(a)) || a.Outcome == Malformed || len(failed) > 0 {
 			wrong = append(wrong, fmt.Errorf("client %d, node %d, operation %d: %s %s: status %d, %v %v %v",
 				a.Client, a.Node, a.ID, a.Request.Action(), a.Outcome, a.Status, a.Err, a.Problem, failed))
 		}
@@ -76,7 +76,7 @@ func wrongStatuses(attempts []*Attempt) []error {
 }
 
 func mayBeStale(a *Attempt) bool {
-	if a.Err == nil || a.Err.Code != wire.InvalidParameterValue && a.Err.Code != wire.ReceiptHandleIsInvalid {
+	if a.Err == nil || (a.Err.Code != wire.InvalidParameterValue && a.Err.Code != wire.ReceiptHandleIsInvalid) {
 		return false
 	}
 	switch r := a.Request.(type) {

@@ -106,7 +106,7 @@ func TestCheckTimesLongPolls(t *testing.T) {
 			history.Add(&Attempt{Outcome: Succeeded, Operation: o})
 		}
 		got := Check(history, c.disturbed, 0).Violations
-		if late := len(got) == 1 && got[0].Guarantee == model.PromptDelivery; late != c.late || !late && len(got) > 0 {
+		if late := len(got) == 1 && got[0].Guarantee == model.PromptDelivery; late != c.late || (!late && len(got) > 0) {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

@@ -63,7 +63,7 @@ func TestAttemptClassifiesResponses(t *testing.T) {
 			if got.Outcome != test.outcome || got.Unknown != test.unknown {
 				t.Errorf("got %v, unknown %v: %v", got.Outcome, got.Unknown, got.Problem)
 			}
-			if (got.Err == nil) != (test.code == 0) || got.Err != nil && got.Err.Code != test.code {
+			if (got.Err == nil) != (test.code == 0) || (got.Err != nil && got.Err.Code != test.code) {
 				t.Errorf("error %v", got.Err)
 			}
 			ops := history.Operations()

@@ -28,7 +28,7 @@ func TestEachSplitMovesQueuesOnlyFromTheParentToTheNewShard(t *testing.T) {
 				if s.Next(name, at) == added {
 					want = added
 				}
-				if got := s.Owner(name, int(added)+1); got != want || want == added && s.Parent(added) != at {
+				if got := s.Owner(name, int(added)+1); got != want || (want == added && s.Parent(added) != at) {
 					t.Fatalf("%+v: adding shard %d with parent %d moves %s from %d to %d, want %d", s, added, s.Parent(added), name, at, got, want)
 				}
 				at = want

@@ -143,7 +143,7 @@ func (v *Violation) Show(as func(value any) (text string, ok bool)) string {
 	if v.Location != nil && !strings.Contains(text, v.Location.String()) {
 		fmt.Fprintf(&b, " (%v)", v.Location)
 	}
-	if n := len(v.Operations); n > 1 || n == 1 && !strings.Contains(text, fmt.Sprintf("operation %d", v.Operations[0])) {
+	if n := len(v.Operations); n > 1 || (n == 1 && !strings.Contains(text, fmt.Sprintf("operation %d", v.Operations[0]))) {
 		fmt.Fprintf(&b, " (operations %v)", v.Operations)
 	}
 	return b.String()

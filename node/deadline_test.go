@@ -117,7 +117,7 @@ func TestSendRejectedLateByFormerLeaderHasKnownOutcome(t *testing.T) {
 			w.run(transit)
 			release()
 			w.settle()
-			if !c.ended || isPatient && c.res.Err != nil || !isPatient && c.res.Err.Reason() != wire.ReasonSendWindow {
+			if !c.ended || (isPatient && c.res.Err != nil) || (!isPatient && c.res.Err.Reason() != wire.ReasonSendWindow) {
 				t.Errorf("ended %t with %v", c.ended, c.res.Err)
 			}
 		})

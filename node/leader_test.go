@@ -148,7 +148,7 @@ func TestVoterDeclinesLeadershipTransferUntilItReachesOtherPeers(t *testing.T) {
 	clocks := w.replicas[1].env.Clocks
 	leader, target := w.leader(), w.reconfigure(2, func(*Config) {})
 	target.env.Clocks = clocks // the node's other replicas have measured them
-	w.lose = func(p packet) bool { return p.from == 2 && p.to != 1 || p.to == 2 && p.from != 1 }
+	w.lose = func(p packet) bool { return (p.from == 2 && p.to != 1) || (p.to == 2 && p.from != 1) }
 	w.run(3 * leader.cfg.Tick)
 	w.lose = func(packet) bool { return false }
 	for _, want := range []*Replica{leader, target} {

@@ -20,7 +20,7 @@ func FuzzDecodeRaftAgreesWithProtobuf(f *testing.F) {
 		want := &raftpb.Message{}
 		wantErr := proto.Unmarshal(encoded, want)
 		_, got, err := decodeRaft(append([]byte{1, 1}, encoded...))
-		if (err == nil) != (wantErr == nil) || err == nil && !proto.Equal(got, want) {
+		if (err == nil) != (wantErr == nil) || (err == nil && !proto.Equal(got, want)) {
 			t.Errorf("got %v, %v; want %v, %v", got, err, want, wantErr)
 		}
 	})

@@ -91,8 +91,8 @@ func (a *availability) mayAwaitTransfer(op *operation, q inquiry) bool {
 
 // isClientsFault reports whether the client chose a node that is down, did not wait, or has a bad or slow connection.
 func (*availability) isClientsFault(op *operation, _ inquiry) bool {
-	isRejected := op.unavailable != nil || op.neverArrived && op.node == nil
-	return !isRejected && (op.neverArrived || op.step.Timeout != 0 && op.Unknown || op.lost || op.interrupted)
+	isRejected := op.unavailable != nil || (op.neverArrived && op.node == nil)
+	return !isRejected && (op.neverArrived || (op.step.Timeout != 0 && op.Unknown) || op.lost || op.interrupted)
 }
 
 // meetsSlowStart reports whether slow or held tasks have delayed the entry node's startup until the load balancer disconnected it.
@@ -283,7 +283,7 @@ func (a *availability) isDisturbed() func(o *model.Operation, from, to int64) bo
 
 // isUntimed reports whether dead letters, a shutdown or a slow client decided when a response arrived.
 func (a *availability) isUntimed(op *operation, q inquiry) bool {
-	return a.world.seen.Moves.Held(&op.Operation) && int64(q.to) >= op.Return || op.endedByShutdown && op.ended || op.step.Slow > 0
+	return (a.world.seen.Moves.Held(&op.Operation) && int64(q.to) >= op.Return) || (op.endedByShutdown && op.ended) || op.step.Slow > 0
 }
 
 func (a *availability) meetsLoad(op *operation, q inquiry) bool {
@@ -329,7 +329,7 @@ func (a *availability) checkCommand(c commandOutcome) {
 
 func (a *availability) commandMayFail(c commandOutcome) bool {
 	w := a.world
-	if c.since < c.at.startedAt+settling || c.since < c.possible+settling && w.causes.mayHaveOldFormat() {
+	if c.since < c.at.startedAt+settling || (c.since < c.possible+settling && w.causes.mayHaveOldFormat()) {
 		return true
 	}
 	// An import waits for a frozen queue like any request, and its own messages may have outpaced the copy.

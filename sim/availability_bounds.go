@@ -57,7 +57,7 @@ func (c *causes) mayTakeOver(p *process, shard int) bool {
 	w, before := c.world, c.shards[shard].leaders
 	return len(before) == 0 || c.follows(settling) || w.plan.hasUnevenLinks() || len(c.shards[shard].voters) == 0 ||
 		w.Now() <= c.votersSince(node.ShardID(shard))+settling ||
-		before[len(before)-1].at.stopping || before[len(before)-1].at != p && p == preferredLeader(w, shard)
+		before[len(before)-1].at.stopping || (before[len(before)-1].at != p && p == preferredLeader(w, shard))
 }
 
 // mayHaveOldFormat reports whether an old binary or a fault can have kept the shards from upgrading their format.

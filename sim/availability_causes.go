@@ -88,7 +88,7 @@ func (c *cause) involves(p *process) bool { return p != nil && (c.at == p || c.p
 
 // changedIn reports whether a fault that began before the end of an interval began or ended within it.
 func (c *cause) changedIn(from, to time.Duration) bool {
-	return from <= c.from || from <= c.to && c.to <= to
+	return from <= c.from || (from <= c.to && c.to <= to)
 }
 
 // lostFrame is a frame that a link without a fault has lost or delayed.
@@ -298,7 +298,7 @@ func (c *causes) noteFrame(from, to node.NodeID, shard node.ShardID, frame []byt
 	c.disturbedAt = max(c.disturbedAt, until)
 	lost := lostFrame{from, to, c.world.Now(), until, shard != membership.FrameShard && node.IsRequestFrame(frame)}
 	// One replica measures a peer's clock for all, so the loss of a ping concerns them all. So does that of the node registry.
-	concernsAll := shard == membership.FrameShard || !lost.request && node.RaftPayload(frame) == nil
+	concernsAll := shard == membership.FrameShard || (!lost.request && node.RaftPayload(frame) == nil)
 	for _, i := range c.world.plan.groups() {
 		if s := &c.shards[i]; i == int(shard) || concernsAll {
 			s.lost, s.lastNoise = append(s.lost, lost), until

@@ -111,8 +111,8 @@ func (s *search) relevant(all []*cause) (faults []*cause) {
 		if f.from > s.to {
 			break
 		}
-		if f.overlaps(s.horizon, s.to) && (concerns(f.at) && concerns(f.peer) || s.disputesTime(f)) &&
-			f.kind() != controlPlane && (f.kind() != lagging && f.kind() != ofShard || f.shard == s.shard) {
+		if f.overlaps(s.horizon, s.to) && ((concerns(f.at) && concerns(f.peer)) || s.disputesTime(f)) &&
+			f.kind() != controlPlane && ((f.kind() != lagging && f.kind() != ofShard) || f.shard == s.shard) {
 			faults = append(faults, f)
 		}
 	}
@@ -148,7 +148,7 @@ func (s *search) isSteady() bool { return s.resumes && s.entry != nil && s.keptL
 // hasOnlyShutdown reports whether nothing has happened but the graceful shutdown of one node, which may cost a quorum but no failover.
 func (s *search) hasOnlyShutdown() bool {
 	isOther := func(f *cause) bool {
-		return f.at != s.faults[0].at || f.what != shutdownCause && (!f.graceful || f.at == s.entry)
+		return f.at != s.faults[0].at || (f.what != shutdownCause && (!f.graceful || f.at == s.entry))
 	}
 	return len(s.faults) > 0 && s.resumes && s.entry != nil && !slices.ContainsFunc(s.faults, isOther) && len(s.lostFrames()) == 0
 }
@@ -158,7 +158,7 @@ func (s *search) hasOnlyShutdown() bool {
 func (s *search) isLatent(f *cause) bool {
 	switch f.what {
 	case lowDiskCause, fullDiskCause:
-		return !s.isSteady() || s.send || f.what == fullDiskCause && f.to >= s.since
+		return !s.isSteady() || s.send || (f.what == fullDiskCause && f.to >= s.since)
 	case skewCause:
 		return !s.isSteady() || f.to >= s.since
 	}
@@ -199,9 +199,9 @@ func (s *search) startsFailover(f *cause) bool {
 // isRecent reports whether a fault began or ended within the failover time, as prolonged by split votes. In a fault-free run only the
 // cluster's start counts: nodes that join, leave or restart there do so gracefully.
 func (s *search) isRecent(f *cause) bool {
-	isGraceful := s.graceful || s.world.plan.faultFree && f.what == downtime && f.from > 0 && (f.at != s.entry || s.balanced)
+	isGraceful := s.graceful || (s.world.plan.faultFree && f.what == downtime && f.from > 0 && (f.at != s.entry || s.balanced))
 	return f.kind() != lagging && !isGraceful && !s.isBypassed(f) && !s.isBystander(f) &&
-		(f.changedIn(s.since, s.to) || s.isLatent(f) && f.changedIn(s.horizon, s.to))
+		(f.changedIn(s.since, s.to) || (s.isLatent(f) && f.changedIn(s.horizon, s.to)))
 }
 
 func (s *search) slowsLeader(f *cause) bool {
@@ -269,7 +269,7 @@ func (s *search) isAvoidable(f *cause) bool {
 	}
 	cutOff := func(p *process) bool {
 		return slices.ContainsFunc(w.causes.all, func(c *cause) bool {
-			return c.kind() == absent && c.overlaps(f.from, s.to) && (c.at == p || c.peer == p) && (c.peer == nil || c.at.open && c.peer.open)
+			return c.kind() == absent && c.overlaps(f.from, s.to) && (c.at == p || c.peer == p) && (c.peer == nil || (c.at.open && c.peer.open))
 		})
 	}
 	return slices.ContainsFunc(w.cluster(), func(p *process) bool { return !cutOff(p) })
@@ -302,7 +302,7 @@ func (s *search) hasClique(machines []*process, n int) bool {
 
 // isImpaired reports whether a machine has a fault, or its link to q if that is not nil.
 func (s *search) isImpaired(p, q *process) bool {
-	return slices.ContainsFunc(s.active, func(f *cause) bool { return f.at == p && f.peer == q || f.at == q && f.peer == p })
+	return slices.ContainsFunc(s.active, func(f *cause) bool { return (f.at == p && f.peer == q) || (f.at == q && f.peer == p) })
 }
 
 // lostFrames returns the losses on links without a fault. A brief delay, as behind the nodes' own traffic, fails nothing.
@@ -329,7 +329,7 @@ func (s *search) hasLostFrames() bool {
 			during++
 		}
 		own := s.entry != nil && (f.from == s.entry.id || f.to == s.entry.id)
-		return during >= manyFrames || f.until >= s.from && f.request && own || s.delay && f.until >= s.from-3*s.world.plan.cluster.tick
+		return during >= manyFrames || (f.until >= s.from && f.request && own) || (s.delay && f.until >= s.from-3*s.world.plan.cluster.tick)
 	})
 }
 

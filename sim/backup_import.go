@@ -83,7 +83,7 @@ func (p *process) importWindow() int {
 // importSteps draws an import for some of the runs that have backups.
 func (p *Plan) importSteps() []FaultEvent {
 	r := engine.NewRandom(p.environment(), "imports")
-	if p.backups == 0 || !r.Chance(p.byDensity(5, 50)) && (p.cluster.later == 0 || !r.Chance(12)) {
+	if p.backups == 0 || (!r.Chance(p.byDensity(5, 50)) && (p.cluster.later == 0 || !r.Chance(12))) {
 		return nil
 	}
 	e := drawImport(r, oneOf(r, p.nodes()...))
@@ -158,7 +158,7 @@ func (i *importJob) run(p *process) {
 		i.running, i.submitted = false, w.Now()
 		if i.checkCounts(got, err); err == nil {
 			wasOld := slices.Max(w.seen.Formats.Format5At[:w.plan.cluster.first()]) > since-w.plan.failover()
-			i.forgot = i.forgot || got.Forgotten > 0 && wasOld
+			i.forgot = i.forgot || (got.Forgotten > 0 && wasOld)
 			i.succeed()
 		}
 		if !i.isDone() && !w.faults.hasLostMajority() {

@@ -144,7 +144,7 @@ func (all *imports) checkBatch(e event.Command) {
 // pendingBytes is how much imports may have had pending at a shard since an instant. A batch can exceed the small limits of some plans.
 func (all *imports) pendingBytes(since time.Duration) (bytes int) {
 	for _, i := range all.jobs {
-		if i.running || i.file != nil && since < i.submitted+all.world.plan.cluster.callTimeout {
+		if i.running || (i.file != nil && since < i.submitted+all.world.plan.cluster.callTimeout) {
 			bytes += len(i.file)
 		}
 	}
@@ -172,7 +172,7 @@ func (i *importJob) checkCounts(got backup.Restored, err error) {
 	switch {
 	case got.Orphaned > 0:
 		wrong = "no queue was deleted"
-	case i.reported > messages || i.successes > 0 && got.Messages > 0:
+	case i.reported > messages || (i.successes > 0 && got.Messages > 0):
 		wrong = "earlier attempts had restored some of the new messages"
 	case i.reported > messages-i.expired:
 		wrong = "some of the new messages had expired"

@@ -131,7 +131,7 @@ func (r *restores) tryWrongFiles(ctx context.Context, at *process, right []byte)
 			return err
 		}
 		isRight := len(got.Problems) > 0 && slices.Contains(got.Waiting, shard) && slices.Equal(got.Replaced, s.Shards) == s.Replace
-		if len(got.Resumed) > 0 || r.waits[shard] != nil && !isRight {
+		if len(got.Resumed) > 0 || (r.waits[shard] != nil && !isRight) {
 			engine.Violate(model.Durable, "", "an import into the waiting %v reported %s for a file that %s", model.Shard(shard),
 				inspect.JSON(got), wrong.reason)
 		}
@@ -146,8 +146,8 @@ func (r *restores) checkPartialBackup(ctx context.Context, at *process, shard no
 	var file bytes.Buffer
 	_, err := at.daemon.Backup(ctx, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: true}})
 	content, _ := readBackup(file.Bytes())
-	isWrong := err == nil && !slices.Contains(content.Missing, uint32(shard)) ||
-		err != nil && strings.Contains(err.Error(), "empty and waits for an import")
+	isWrong := (err == nil && !slices.Contains(content.Missing, uint32(shard))) ||
+		(err != nil && strings.Contains(err.Error(), "empty and waits for an import"))
 	if isWrong && r.waits[shard] != nil && int(shard) < r.world.plan.cluster.first() {
 		engine.Violate(model.Durable, "", "a partial backup does not list the waiting %v as missing (error: %v)", model.Shard(shard), err)
 	}

@@ -41,7 +41,7 @@ const briefOutage, longSilence = 2 * time.Second, 25 * time.Second
 // machineSteps draws the faults that rebuild or move all machines.
 func (p *Plan) machineSteps() (steps []FaultEvent) {
 	r := engine.NewRandom(p.environment(), "machines")
-	if p.cluster.moving > 0 && p.cluster.spares > 0 && r.Chance(60) || p.Profile == Recovery && r.Chance(25) {
+	if (p.cluster.moving > 0 && p.cluster.spares > 0 && r.Chance(60)) || (p.Profile == Recovery && r.Chance(25)) {
 		steps = append(steps, FaultEvent{At: p.drawActiveTime(r), Kind: faultMoveAll})
 	}
 	if !p.faultFree && p.cluster.spares >= max(1, p.cluster.placement.replicas) && r.Chance(30) {
@@ -193,7 +193,7 @@ func (b *bootstraps) noteID(p *process, id cluster.ID) {
 	isLast := !slices.ContainsFunc(w.processes[:w.plan.cluster.nodes], func(q *process) bool { return q != p && q.marker.Cluster != id })
 	isKnown := func(q *process) bool {
 		isInJoin := int(q.id) > w.plan.cluster.nodes && p.toldAddresses[q.id-1] == q.address() // not a member that has just rejoined
-		canFind := isInJoin || isLast && w.network.connects(p, q)
+		canFind := isInJoin || (isLast && w.network.connects(p, q))
 		return q.marker.Cluster == b.first && !q.hasLostData() && canFind
 	}
 	switch {

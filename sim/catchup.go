@@ -225,7 +225,7 @@ func (w *World) wasSteady(p, q *process, since time.Duration) bool {
 	}
 	isOne := func(m *process) bool { return m == p || m == q }
 	return !slices.ContainsFunc(w.causes.all, func(c *cause) bool {
-		if c.to <= since || c.kind() == lagging || c.kind() == lowSpace || !isOne(c.at) || c.peer != nil && !isOne(c.peer) {
+		if c.to <= since || c.kind() == lagging || c.kind() == lowSpace || !isOne(c.at) || (c.peer != nil && !isOne(c.peer)) {
 			return false
 		}
 		// The record ends a downtime only at a sample after the node's admission.
@@ -236,7 +236,7 @@ func (w *World) wasSteady(p, q *process, since time.Duration) bool {
 // lostBetween reports whether two machines have lost or delayed a frame of a group since an instant.
 func (c *causes) lostBetween(p, q *process, group int, since time.Duration) bool {
 	for _, f := range slices.Backward(c.shards[group].lost) {
-		if f.until >= since && (f.from == p.id && f.to == q.id || f.from == q.id && f.to == p.id) {
+		if f.until >= since && ((f.from == p.id && f.to == q.id) || (f.from == q.id && f.to == p.id)) {
 			return true
 		}
 	}

@@ -59,7 +59,7 @@ func (p *process) checkLeaving(next daemon.Marker) {
 		return c.at == p && c.what == fullDiskCause && c.overlaps(p.startedAt, w.Now()-brieflyFull)
 	}
 	since := w.Now() - time.Second
-	if !slices.ContainsFunc(w.causes.all, wasFull) || p.hadSpace(since) && w.wasSteady(p, p, since) {
+	if !slices.ContainsFunc(w.causes.all, wasFull) || (p.hadSpace(since) && w.wasSteady(p, p, since)) {
 		w.findings.Unavailable("", "node %d gives up its data for lack of space, although its disk has not stayed full", p.id)
 	}
 }

@@ -113,8 +113,8 @@ func (r *replicaCopy) mayRepeat(t *sentSnapshot, to *replicaCopy) bool {
 	if t.receiver != to || to.status.Term > r.term || !to.hadRoom(t.began) {
 		return true
 	}
-	return w.Now() > t.began+stallTicks*w.plan.cluster.tick && r.wasDisturbed(to, t.began) ||
-		t.isRetry && r.wasDisturbed(to, t.began-settling)
+	return (w.Now() > t.began+stallTicks*w.plan.cluster.tick && r.wasDisturbed(to, t.began)) ||
+		(t.isRetry && r.wasDisturbed(to, t.began-settling))
 }
 
 func (r *replicaCopy) wasDisturbed(to *replicaCopy, since time.Duration) bool {

@@ -115,7 +115,7 @@ func (c *outboxCheck) checkPace(o *outbox) {
 			limit += time.Duration(moved) * w.plan.handover()
 		}
 		took := w.Now() - since
-		if took <= limit || took <= limit+4*w.plan.cluster.callTimeout && w.clients.underPressure(nil, since, w.Now()) {
+		if took <= limit || (took <= limit+4*w.plan.cluster.callTimeout && w.clients.underPressure(nil, since, w.Now())) {
 			return
 		}
 		if !isExcused(w, lateTransfers{c, o, since}) {
@@ -161,5 +161,5 @@ func (l lateTransfers) wereHindered() bool {
 	return w.causes.find(int(o.from), q) != "" || w.causes.find(int(target), q) != "" || l.routes.mayAwaitOldShard(o.from, target, q) ||
 		hasNewLeader(int(o.from)) || hasNewLeader(int(target)) || w.disaster.running ||
 		w.splits.cutovers.wasFrozen("", inquiry{from: recently, to: q.to, delay: true}) ||
-		areCopies && w.seen.Formats.Format4At[target] > l.since && w.causes.mayHaveOldFormat()
+		(areCopies && w.seen.Formats.Format4At[target] > l.since && w.causes.mayHaveOldFormat())
 }

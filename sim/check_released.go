@@ -45,8 +45,8 @@ func (m missingRelease) wasPrevented() bool {
 	exited := func(f *cause) bool {
 		return f.what == downtime && (f.at == leader || f.at == op.node) && q.from <= f.from && f.from <= q.to
 	}
-	return q.to > w.Now() || slices.ContainsFunc(w.causes.all, exited) || !w.plan.faultFree && w.oracle.causeOf(op, q) != "" ||
-		w.oracle.meetsLeaderChange(op, q) && leader.restored[at.Shard] >= taken
+	return q.to > w.Now() || slices.ContainsFunc(w.causes.all, exited) || (!w.plan.faultFree && w.oracle.causeOf(op, q) != "") ||
+		(w.oracle.meetsLeaderChange(op, q) && leader.restored[at.Shard] >= taken)
 }
 
 // isStranded reports whether a message that a command took for an abandoned receive has stayed hidden without an excuse.

@@ -50,7 +50,7 @@ func unlessSparedReplica(p *process, since time.Duration, e event.Members) strin
 func unlessRefused(p *process, since time.Duration, e event.Command) string {
 	w := p.world
 	copies, isTransfer := e.Request.(*queue.AcceptCommand)
-	if e.At.Proposer != p.marker.Node || !wire.IsSend(e.Request) && !(isTransfer && copies.HasDeliveries()) {
+	if e.At.Proposer != p.marker.Node || (!wire.IsSend(e.Request) && !(isTransfer && copies.HasDeliveries())) {
 		return ""
 	}
 	if from := w.Now() - w.plan.failover() - w.noticeTime(); from > since && w.wasConnected(e.Shard, from) {
@@ -89,7 +89,7 @@ func checkSends(w *World) {
 		// A topic is small if its subscribers are, which only the trial of teams checks.
 		isTopic, small := resource.Kind == wire.TopicKind, w.plan.cluster.smallQueue
 		switch err := e.Result.Err; {
-		case e.Result.At.Proposer != 0 && (err == nil || err.Code == wire.QueueDoesNotExist && !e.Result.At.Read): // either fills the log
+		case e.Result.At.Proposer != 0 && (err == nil || (err.Code == wire.QueueDoesNotExist && !e.Result.At.Read)): // either fills the log
 			isUpgraded := w.seen.Formats.UpgradedAt[e.Result.At.Shard] <= w.Now()
 			checkAcceptedSend(w, e.Op, e.Result, least < small && (!isTopic || isUpgraded))
 		case saysLowSpace.matches(err):
@@ -130,7 +130,7 @@ func checkAcceptedSend(w *World, op *model.Operation, result node.Result, wasSma
 	}
 	hadSpace := func(id node.NodeID) bool {
 		d := w.machineOf(id).disk
-		return d.Space() == node.SpaceOK || wasSmall && d.Space() == node.SpaceLow || d.LowSince > time.Duration(op.Call)-w.noticeTime()
+		return d.Space() == node.SpaceOK || (wasSmall && d.Space() == node.SpaceLow) || d.LowSince > time.Duration(op.Call)-w.noticeTime()
 	}
 	voters := w.seen.Members.Of[result.At.Shard].Voters
 	withSpace := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return !hadSpace(id) })

@@ -36,7 +36,7 @@ func TestEffectTimeMustBeWithinClockSkewOfCall(t *testing.T) {
 			op.At = &model.Position{Time: Epoch + c.at, Read: c.read}
 			w.clients.history = append(w.clients.history, op)
 			v := wrongEffectTime(w)
-			if v == nil && c.want != "" || v != nil && v.Guarantee != c.want {
+			if (v == nil && c.want != "") || (v != nil && v.Guarantee != c.want) {
 				t.Errorf("got %v, want promise %q broken", v, c.want)
 			}
 		})

@@ -225,7 +225,7 @@ func (c *client) begin(s Step, then func()) *operation {
 	s.Number, s.Client = w.clients.numbers, c.id
 	if s.Node != 0 && slices.Contains(w.cluster(), w.machine(s.Node)) {
 		p = w.machine(s.Node)
-	} else if s.Node = p.id; s.Replay || c.random.Chance(w.plan.work.balanced) && w.Now() > balancerStarts {
+	} else if s.Node = p.id; s.Replay || (c.random.Chance(w.plan.work.balanced) && w.Now() > balancerStarts) {
 		s.Node = 0
 	}
 	w.clients.numbers++

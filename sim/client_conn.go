@@ -76,7 +76,7 @@ func (op *operation) connect() (c *clientConn) {
 // isChunked reports whether a request has no Content-Length. The node then reserves the limit, and closes the connection afterwards.
 // Clients that stream a body slowly are the most likely not to know its size.
 func (op *operation) isChunked() bool {
-	return op.step.Size > socketBuffer && (op.ID%5 == 4 || op.step.Slow > 0 && !op.stalls() && op.ID%2 == 1)
+	return op.step.Size > socketBuffer && (op.ID%5 == 4 || (op.step.Slow > 0 && !op.stalls() && op.ID%2 == 1))
 }
 
 // announcedBytes returns the size that a node must assume for a body until it has read it.
@@ -90,7 +90,7 @@ func (op *operation) announcedBytes() int {
 // serve is the task of a request at its node.
 func (op *operation) serve(ctx context.Context) {
 	w, conn := op.client.world, op.connect()
-	w.task.op, op.http.trusted = op, conn.reused || w.plan.keys == 0 && op.Client%3 != 1
+	w.task.op, op.http.trusted = op, conn.reused || (w.plan.keys == 0 && op.Client%3 != 1)
 	delivered := op.execute(flow.WithClient(ctx, conn.account), conn.account) && op.write(ctx, conn.account)
 	if conn.account.End(delivered); ctx.Err() == nil && !op.isChunked() {
 		op.node.idleConns = append(op.node.idleConns, conn)
@@ -143,7 +143,7 @@ func (op *operation) read(ctx context.Context, account *flow.Client) bool {
 		op.node.printf("reads the chunked body of operation %d", op.ID)
 		account.SizeIsLimit()
 	}
-	if !op.transfer(ctx, account, bytes, bytes) || op.isChunked() && op.http.moved > 0 && ctx.Err() != nil { // its last part may abort it
+	if !op.transfer(ctx, account, bytes, bytes) || (op.isChunked() && op.http.moved > 0 && ctx.Err() != nil) { // its last part may abort it
 		return false
 	}
 	account.Received()

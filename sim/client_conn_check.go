@@ -42,7 +42,7 @@ func (op *operation) metFault() bool {
 // checkAborted checks that a node disconnects only a client that stalls, or one that is too slow while others wait.
 func (op *operation) checkAborted() {
 	switch {
-	case op.settled || op.http.phase != uploading && op.http.phase != responding:
+	case op.settled || (op.http.phase != uploading && op.http.phase != responding):
 		op.overloaded("the connection was closed although no body was in transit")
 	case op.stalls() || op.metFault():
 	case op.step.Slow < 4*op.client.world.plan.cluster.callTimeout:

@@ -63,7 +63,7 @@ func (op *operation) loses(way Loss) bool {
 		healed = op.node.healed
 	}
 	loses := !healed && op.step.Loses&way != 0
-	op.lost = op.lost || loses && way != LoseHangUp
+	op.lost = op.lost || (loses && way != LoseHangUp)
 	return loses
 }
 

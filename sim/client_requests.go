@@ -284,7 +284,7 @@ func (c *client) newMessage(queue string) wire.NewMessage {
 // fifoMessage draws a message for a FIFO queue. It may duplicate an earlier message or reuse its deduplication ID.
 func (c *client) fifoMessage() wire.NewMessage {
 	earlier := c.world.clients.fifoSends
-	again := len(earlier) > 0 && (c.random.Chance(c.world.plan.work.repeated) || c.world.isAfterIdle() && c.random.Chance(60))
+	again := len(earlier) > 0 && (c.random.Chance(c.world.plan.work.repeated) || (c.world.isAfterIdle() && c.random.Chance(60)))
 	var before wire.NewMessage
 	if again {
 		before = earlier[c.random.IntN(len(earlier))]

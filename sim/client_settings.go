@@ -28,7 +28,7 @@ func (c *client) attributes(queue string, some bool) wire.Pairs {
 		if s.name == wire.AttrMessageRetentionPeriod && c.world.isPiling() {
 			continue
 		}
-		if c.random.Chance(30) || some && i == len(settings)-1 && len(pairs) == 0 {
+		if c.random.Chance(30) || (some && i == len(settings)-1 && len(pairs) == 0) {
 			pairs = pairs.With(s.name, strconv.Itoa(s.values[c.random.IntN(len(s.values))]))
 		}
 	}

@@ -252,7 +252,7 @@ func (f *features) sample(e event.Progress) {
 		f.note(q.Name, withFIFO, q.Received > 0 && wire.IsFIFO(q.Name))
 		f.note(q.Name, withBackoff, q.Backoff.Initial > 0 && q.InFlight > 0)
 		f.note(q.Name, withPauses, q.PauseEnd != 0)
-		f.note(q.Name, withDeliveryLimits, q.Throttled || q.MaxInFlight > 0 && q.InFlight-q.InBackoff >= q.MaxInFlight)
+		f.note(q.Name, withDeliveryLimits, q.Throttled || (q.MaxInFlight > 0 && q.InFlight-q.InBackoff >= q.MaxInFlight))
 		f.note(q.Name, withDelays, q.Delayed > 0)
 		f.note(q.Name, withDeadLetters, q.DeadLettered > 0)
 		f.note(q.Name, withMoveTasks, q.Moved > 0)

@@ -205,7 +205,7 @@ func (r fencedResponse) isFromSoleVoter() bool {
 	confirms := func(v voters) bool { return len(v.ids) <= 2 && slices.Contains(v.ids, id) }
 	hasTold := func(q *process) bool {
 		hinders := func(f *cause) bool {
-			return f.to > w.Now()-recoveryTime && (f.involves(q) || f.involves(p) && f.what != lostDataCause)
+			return f.to > w.Now()-recoveryTime && (f.involves(q) || (f.involves(p) && f.what != lostDataCause))
 		}
 		c := p.transport.to(q.marker.Node)
 		return c != nil && slices.Contains(c.addresses, q.address()) && !w.disaster.running && !slices.ContainsFunc(w.causes.all, hinders)
@@ -242,7 +242,8 @@ func (d *disaster) finish() {
 		}
 	}
 	o.awaitEnd(func() string {
-		if i := slices.IndexFunc(w.cluster(), func(p *process) bool { return p.hasLostData() || !p.open && slices.Contains(d.lost, p) }); i >= 0 {
+		isMissing := func(p *process) bool { return p.hasLostData() || (!p.open && slices.Contains(d.lost, p)) }
+		if i := slices.IndexFunc(w.cluster(), isMissing); i >= 0 {
 			return fmt.Sprintf("node %d has not rejoined since it was declared lost", w.cluster()[i].id)
 		}
 		return ""
@@ -286,7 +287,7 @@ func (f *faults) drawAftermath() {
 			if e.Side = nil; kind == faultAddShards {
 				e.Count = w.plan.cluster.shards
 			}
-			if e.Node != 0 && (kind == faultAddShards && e.Count > w.splits.wanted || kind != faultAddShards && r.Chance(50)) {
+			if e.Node != 0 && ((kind == faultAddShards && e.Count > w.splits.wanted) || (kind != faultAddShards && r.Chance(50))) {
 				f.injectAfter(0, e)
 			}
 		})

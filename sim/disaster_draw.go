@@ -84,7 +84,7 @@ func (f *faults) aimDisaster(shard int, lags bool) {
 		f.injectAfter(0, FaultEvent{Kind: faultIsolate, Node: voters[victims], Duration: lag + time.Millisecond})
 	}
 	e := FaultEvent{Kind: faultDisaster, Node: voters[0], Side: voters[1:victims], Persistent: r.Chance(25)}
-	if e.State = r.Chance(10) || victims == len(voters) && r.Chance(50); !e.State && r.Chance(25) {
+	if e.State = r.Chance(10) || (victims == len(voters) && r.Chance(50)); !e.State && r.Chance(25) {
 		e.Duration = r.Duration(4*time.Second, 8*time.Second)
 	}
 	f.injectAfter(lag, e)

@@ -232,7 +232,7 @@ func checkSoleVoters(w *World) {
 				continue
 			}
 			isEarly := w.Now() < p.openedAt+peerWait*3/4 // its clock may run fast
-			if isEarly || p.isFenced() && w.causes.couldMeet(p, q) {
+			if isEarly || (p.isFenced() && w.causes.couldMeet(p, q)) {
 				engine.Violate(model.Durable, "", "node %d serves %v alone, before node %d could tell it whether it was declared lost", p.id,
 					model.Shard(e.Shard), q.id)
 			}
@@ -243,7 +243,7 @@ func checkSoleVoters(w *World) {
 // couldMeet reports whether nothing has hindered a handshake between two machines since the first one opened.
 func (c *causes) couldMeet(p, q *process) bool {
 	return !slices.ContainsFunc(c.all, func(f *cause) bool {
-		return f.to > p.openedAt && (f.at == q || f.peer == q || f.at == p && f.what != lostDataCause)
+		return f.to > p.openedAt && (f.at == q || f.peer == q || (f.at == p && f.what != lostDataCause))
 	})
 }
 

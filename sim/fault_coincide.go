@@ -30,7 +30,7 @@ func (p *Plan) drawCoincidence(r engine.Random) {
 			p.coinciding.set(a, true)
 		}
 	}
-	if p.solo.until != 0 || !r.Chance(8) && (p.cluster.later == 0 || !r.Chance(12)) {
+	if p.solo.until != 0 || (!r.Chance(8) && (p.cluster.later == 0 || !r.Chance(12))) {
 		return
 	}
 	for _, a := range []Activity{splitCopy, rebalance, moveTask, formatUpgrade} {

@@ -135,7 +135,8 @@ func (d *divergence) hasSpread(shard int) bool { return d != nil && int(d.shard)
 
 // explains reports whether a node has removed its replica because that had diverged.
 func (d *divergence) explains(l lostZone) bool {
-	return d != nil && d.shard == l.Shard && slices.Contains(d.outvoted, l.Before.ID(l.dropped.marker.Node)) || d.isAt(l.dropped, int(l.Shard))
+	isOutvoted := d != nil && d.shard == l.Shard && slices.Contains(d.outvoted, l.Before.ID(l.dropped.marker.Node))
+	return isOutvoted || d.isAt(l.dropped, int(l.Shard))
 }
 
 // noteState notes the state with which a replica starts, or continues after a snapshot.

@@ -29,7 +29,7 @@ func drawFaults(r engine.Random, profile Profile, nodes int) faultPlan {
 			continue
 		}
 		f.weights[i] = oneOf(r, 0, 0, 1, 1, 5)
-		if nodes == 1 && k.betweenNodes || profile == Lite && !k.lite || k.rare && profile != Corruption && !r.Chance(25) {
+		if (nodes == 1 && k.betweenNodes) || (profile == Lite && !k.lite) || (k.rare && profile != Corruption && !r.Chance(25)) {
 			f.weights[i] = 0
 		}
 		if k.rare && profile == Corruption && nodes > 1 {
@@ -107,7 +107,7 @@ const sparsest = 6 * time.Second
 
 // drawSparse gives some runs few, long faults on a reliable network.
 func (p *Plan) drawSparse(r engine.Random) {
-	if p.Profile == Lite || !r.Chance(20) && (p.Profile != Placement || r.Chance(75)) {
+	if p.Profile == Lite || (!r.Chance(20) && (p.Profile != Placement || r.Chance(75))) {
 		return
 	}
 	p.faults.every, p.faults.lasts = sparsest, oneOf(r, time.Second, 10*time.Second)

@@ -87,7 +87,7 @@ var faultFlap = &faultKind{
 	inject: func(f *faults, e FaultEvent) {
 		off, victim := f.side(e), int(e.Node)-1
 		off[victim] = false
-		lost := func(from, to int) bool { return from == victim && off[to] || to == victim && off[from] }
+		lost := func(from, to int) bool { return (from == victim && off[to]) || (to == victim && off[from]) }
 		if f.separates(lost) {
 			f.happens(e)
 		}

@@ -52,7 +52,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	w, p := f.world, f.victim(e)
 	e.Duration = min(e.Duration, time.Second)
 	lasts := e.Duration
-	if f.rolledBack != nil || !f.othersKnowBetter(p, c) || c.boot == p.boot && !w.network.SuspendFaults(lasts+rollbackNotice) ||
+	if f.rolledBack != nil || !f.othersKnowBetter(p, c) || (c.boot == p.boot && !w.network.SuspendFaults(lasts+rollbackNotice)) ||
 		!f.lose(p, identity.ErrRolledBack) {
 		if tries > 1 {
 			f.at(w.Now()+100*time.Millisecond, func() { f.rollBack(e, c, tries-1) })
@@ -103,7 +103,7 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 	}
 	for _, q := range w.cluster() {
 		switch {
-		case q == p || q.isRejoining() && !sameLife:
+		case q == p || (q.isRejoining() && !sameLife):
 			continue
 		case !q.isHealthy() || q.disk.IsCorrupt() || q.transport.accepted[bootOf{p.id, p.boot}] == 0:
 			return false

@@ -81,7 +81,7 @@ func (f *faults) injectOrDefer(e FaultEvent) {
 			f.hadExclusive, f.exclusiveUntil = true, f.world.Now()+readTimeout
 		}
 	default:
-		f.waiting[onMemberChange] = f.waiting[onMemberChange] || slices.Contains(memberFaults, e.Kind) && !f.world.plan.faultFree
+		f.waiting[onMemberChange] = f.waiting[onMemberChange] || (slices.Contains(memberFaults, e.Kind) && !f.world.plan.faultFree)
 		before := f.wrongClock
 		f.inject(e)
 		if f.wrongClock != before {

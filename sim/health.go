@@ -147,7 +147,7 @@ func (v *verdicts) checkHealth(at *process, verdict *health.Verdict, unfounded *
 	w, calm := v.world, facts.isCalm()
 	for _, d := range facts.lasting {
 		w.probe(probeUnhealthy)
-		if verdict.Healthy || calm && len(verdict.Of(d.kind)) == 0 {
+		if verdict.Healthy || (calm && len(verdict.Of(d.kind)) == 0) {
 			engine.Violate(model.Live, "", "sqsd doctor at node %d does not report that %s", at.id, d.text)
 		}
 	}
@@ -415,7 +415,7 @@ func (f *healthFacts) afterRemoval(voters []node.NodeID) []node.NodeID {
 // isStopping reports whether a machine has had the time to act on the signal to shut down.
 func (f *healthFacts) isStopping(p *process) bool {
 	w, since := f.world, f.signalledAt[p]
-	return p.closed || p.stopping && w.Now() > since+w.plan.cluster.tick && w.wasFaultless([]*process{p}, since)
+	return p.closed || (p.stopping && w.Now() > since+w.plan.cluster.tick && w.wasFaultless([]*process{p}, since))
 }
 
 func (f *healthFacts) cannotVote(id node.NodeID, group int) bool {

@@ -164,7 +164,7 @@ func (h *hooks) beforeSubmit(p *process, shard node.ShardID) {
 	}
 	name := op.Request.Resource().Key()
 	isMoving := name != "" && slices.Contains(w.splits.cutovers.copying, name) // too brief a window for the hook's rate
-	if isMoving && !w.faults.stopped && s.random.Chance(50) || h.fires(s, p.replica(int(shard))) {
+	if (isMoving && !w.faults.stopped && s.random.Chance(50)) || h.fires(s, p.replica(int(shard))) {
 		h.heldOps[op] = true
 		h.hold(p, s, fmt.Sprintf("operation %d", op.ID), op.Request.Resource().Name, 2*w.plan.cluster.tick)
 	}

@@ -65,7 +65,7 @@ func (p *process) checkKey(req wire.Request) *wire.Error {
 }
 
 func (l *keyRotation) checkDocument(p *process, u queue.Users) {
-	if p.isFenced() || p.world.disaster.running && p.world.advancing == p.replica(0) { // a recovery commits a rival before it replaces it
+	if p.isFenced() || (p.world.disaster.running && p.world.advancing == p.replica(0)) { // a recovery commits a rival before it replaces it
 		return
 	}
 	if want, known := l.documents[u.Version]; known && u.Document != want { // the first replica gets it before the observer

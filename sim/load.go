@@ -109,7 +109,7 @@ func (p *Plan) nameLoad(r engine.Random) {
 			l.light = []string{name}
 		}
 	}
-	if len(c.old) == 0 && (r.Chance(30) || p.faultFree && r.Chance(40)) { // only fault-free runs bound the pending copies
+	if len(c.old) == 0 && (r.Chance(30) || (p.faultFree && r.Chance(40))) { // only fault-free runs bound the pending copies
 		l.topic, l.subscribers = "t-heavy"+kind, oneOf(r, 3, 5, 0)
 	}
 	if l.subscribers > 0 { // the publish window of a single node would bound the copies by itself

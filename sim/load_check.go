@@ -215,12 +215,12 @@ func (a *availability) checkPortions() {
 // that a fault has lost delays it until the lease ends.
 func (a *availability) checkLightQueue(op *operation) {
 	w, since := a.world, time.Duration(op.Call)
-	if !op.isLight() || op.Unknown && !isRejection(op.unavailable) {
+	if !op.isLight() || (op.Unknown && !isRejection(op.unavailable)) {
 		return
 	}
 	limit, took := w.plan.promptness()+w.plan.transmission(largestResponse), w.Now()-since
 	q := op.inquiry(since-w.plan.cluster.callTimeout, w.Now())
-	if !op.Unknown && took <= limit || a.isEarly(op) || a.countDelay(op, excuseFor[faultDelay](a, op, q)) {
+	if (!op.Unknown && took <= limit) || a.isEarly(op) || a.countDelay(op, excuseFor[faultDelay](a, op, q)) {
 		return
 	}
 	outcome := "completed"
@@ -281,7 +281,7 @@ func (op *operation) largestStored() int {
 func (c *clients) underPressure(at *process, from, to time.Duration) bool {
 	plan, bytes := &c.world.plan.cluster, 0
 	for _, op := range c.heavy {
-		if at != nil && op.node != at || !op.wasPending(from-plan.callTimeout, to) {
+		if (at != nil && op.node != at) || !op.wasPending(from-plan.callTimeout, to) {
 			continue
 		}
 		if bytes += op.demand(); bytes > plan.budget/256 {
@@ -310,7 +310,7 @@ func (a *availability) meetsLoadedShard(op *operation, from, to time.Duration) b
 	return slices.ContainsFunc(a.shardsOf(op, q), func(shard int) bool {
 		s := w.causes.newSearch(shard, q)
 		return slices.Contains(loaded, shard) || slices.ContainsFunc(s.leaders, leadsLoad) ||
-			w.plan.link.Narrow > 0 && (leadsLoad(op.node) || slices.ContainsFunc(s.members, leadsLoad))
+			(w.plan.link.Narrow > 0 && (leadsLoad(op.node) || slices.ContainsFunc(s.members, leadsLoad)))
 	})
 }
 
@@ -391,7 +391,7 @@ func (a *availability) offeredCommandBytes(rejected *operation) int {
 		if sent < since-time.Minute {
 			break
 		}
-		if (isLoaded || op.demand() == 0) && (op.wasPending(since, w.Now()) || op.Unknown && sent > since-c.callTimeout) {
+		if (isLoaded || op.demand() == 0) && (op.wasPending(since, w.Now()) || (op.Unknown && sent > since-c.callTimeout)) {
 			bytes += len(inspect.JSON(op.Request)) + 100
 		}
 	}

@@ -35,7 +35,7 @@ func TestCapacityCheckNamesTheLeakingPool(t *testing.T) {
 			p := s.processes[0]
 			c.leak(p.flow)
 			v := s.guard(func() { p.tasks.begin(func() { checkCapacity(p) }) })
-			if (v == nil) != (c.pool == "") || v != nil && !strings.Contains(v.Text.String(), c.pool) {
+			if (v == nil) != (c.pool == "") || (v != nil && !strings.Contains(v.Text.String(), c.pool)) {
 				t.Errorf("the violation is %v, but the leaking pool is %q", v, c.pool)
 			}
 		})

@@ -148,7 +148,7 @@ func (p *Plan) drawPlacement(r engine.Random) {
 
 // drawMaintenance lets an operator change and restart the nodes of most fault-free runs.
 func (p *Plan) drawMaintenance(r engine.Random) {
-	if !p.faultFree || p.solo.until > 0 || p.cluster.nodes < 3 || p.Profile != Placement && r.Chance(40) {
+	if !p.faultFree || p.solo.until > 0 || p.cluster.nodes < 3 || (p.Profile != Placement && r.Chance(40)) {
 		return
 	}
 	if p.Profile != Placement {

@@ -66,7 +66,7 @@ func (l lostZone) hasCause() bool {
 
 func (l lostVoter) hasCause() bool {
 	p, w := l.dropped, l.dropped.world
-	return (w.causes.hadNoSpace(p) || w.Now() < w.leavers.irreplaceableUntil) && w.leavers.mayLeave(p.marker.Node) ||
+	return ((w.causes.hadNoSpace(p) || w.Now() < w.leavers.irreplaceableUntil) && w.leavers.mayLeave(p.marker.Node)) ||
 		w.operator.keepsTooFew() || w.disaster.isDeclared(p.marker.Node) || w.faults.divergence.explains(lostZone(l))
 }
 
@@ -134,8 +134,8 @@ func mayHaveFailed(p *process) bool {
 	w := p.world
 	grace := min(restartTime, p.daemonConfig().ReplaceAfter) - 2*beatEvery // downtime counts from the last heartbeat to the next handshake
 	return p.moves > 0 || slices.ContainsFunc(w.causes.all, func(c *cause) bool {
-		isRestart := c.what == downtime && c.from > w.Now()-grace || c.what == shutdownCause || c.kind() == lagging
-		return c.to >= w.Now()-staleDecision && (c.what == pauseCause || (c.at == p || c.peer == p) && !isRestart)
+		isRestart := (c.what == downtime && c.from > w.Now()-grace) || c.what == shutdownCause || c.kind() == lagging
+		return c.to >= w.Now()-staleDecision && (c.what == pauseCause || ((c.at == p || c.peer == p) && !isRestart))
 	})
 }
 
@@ -144,7 +144,7 @@ func checkVoterChange(w *World, e event.Members) {
 		p := w.byNode(id)
 		switch {
 		case e.Before.IsEmpty() || e.Before.IsVoter(id):
-		case p == nil || p.marker.Node == id && p.restored[e.Shard] == 0:
+		case p == nil || (p.marker.Node == id && p.restored[e.Shard] == 0):
 			engine.Violate(model.Live, "", "node %d is a voter of %v but has not received the shard's state", id, model.Shard(e.Shard))
 		case slices.Contains(w.seen.Members.Removed, id):
 			engine.Violate(model.Live, "", "node %d became a voter of %v after the operator was told that it is removed", id, model.Shard(e.Shard))

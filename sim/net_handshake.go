@@ -265,7 +265,7 @@ func (p *process) isStill(h peers.Hello) bool {
 // checkRejection checks that a node has a good reason to reject a hello.
 func (p *process) checkRejection(peer *process, h peers.Hello, err error) {
 	isEarly := h.Cluster.IsProvisional() || errors.Is(err, peers.ErrBootstrapping)
-	if err == nil || isEarly || errors.Is(err, peers.ErrOtherNode) && h.To != p.marker.Node {
+	if err == nil || isEarly || (errors.Is(err, peers.ErrOtherNode) && h.To != p.marker.Node) {
 		return
 	}
 	p.printf("rejects node %d: %v", peer.id, err)
@@ -291,7 +291,7 @@ func (p *process) accepts(from node.NodeID, boot uint64) node.NodeID {
 // deliver handles a frame from a boot of a machine.
 func (p *process) deliver(machine node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
 	from := p.accepts(machine, boot)
-	if from == 0 || shard != membership.FrameShard && p.member(int(shard)) == nil {
+	if from == 0 || (shard != membership.FrameShard && p.member(int(shard)) == nil) {
 		p.world.Trace.Hash(engine.KindDrop, uint64(p.id), 2)
 		return
 	}

@@ -138,7 +138,7 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 	w, peer := p.world, p.world.byAddress(address)
 	failure, fails := w.hooks.failureOfCall(p)
 	defer failure.end(ctx)
-	if peer == nil || fails && !failure.executes {
+	if peer == nil || (fails && !failure.executes) {
 		return nil, nil, errRefused
 	}
 	ctx, cancel := p.tasks.WithCancel(ctx)
@@ -234,7 +234,7 @@ func (p *process) sendProbe(ctx context.Context, address string, h peers.Hello) 
 		}
 		return err
 	}
-	if err := travel(func() bool { return peer.paused || peer.opening && peer.answerProbe == nil }); err != nil {
+	if err := travel(func() bool { return peer.paused || (peer.opening && peer.answerProbe == nil) }); err != nil {
 		return peers.Hello{}, err
 	}
 	var reply peers.Hello

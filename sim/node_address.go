@@ -81,14 +81,14 @@ func (p *process) hasLostTrackOf(q *process) bool {
 
 // knows reports whether a node has the address of another. A node that joins keeps only the addresses that it has used.
 func (p *process) knows(q *process) bool {
-	return p.metAddresses[q.id-1] == q.address() || !p.world.plan.joins(p.id) && p.toldAddresses[q.id-1] == q.address()
+	return p.metAddresses[q.id-1] == q.address() || (!p.world.plan.joins(p.id) && p.toldAddresses[q.id-1] == q.address())
 }
 
 // hasAnnouncedAddress reports whether any controller must know a node's address: it is registered, or all peers have met the node there.
 func (p *process) hasAnnouncedAddress() bool {
 	n := p.world.seen.Registry.Latest.Node(p.marker.Node)
 	hasNotMet := func(q *process) bool { return q != p && q.metAddresses[p.id-1] != p.address() }
-	return p.moves == 0 || n != nil && n.Address == p.address() || !slices.ContainsFunc(p.world.cluster(), hasNotMet)
+	return p.moves == 0 || (n != nil && n.Address == p.address()) || !slices.ContainsFunc(p.world.cluster(), hasNotMet)
 }
 
 // learnAddresses gives a new node the addresses that it is started with: those of the bootstrap members, or of all current nodes.
@@ -134,7 +134,7 @@ func (w *World) moveAll() {
 	}
 	for _, p := range all {
 		for _, q := range all {
-			if p.toldAddresses[q.id-1] != "" || p != q && w.plan.joins(p.id) {
+			if p.toldAddresses[q.id-1] != "" || (p != q && w.plan.joins(p.id)) {
 				p.toldAddresses[q.id-1] = q.address()
 			}
 		}

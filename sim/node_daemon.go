@@ -140,7 +140,7 @@ func (p *process) rejoin(reason error) {
 	// The node may be killed first, and must then notice again after its next start. It has recorded every reason but corruption.
 	rereads := w.plan.trials && !errors.Is(reason, disk.ErrCorrupt) && !errors.Is(reason, errStart) &&
 		engine.NewNumberedRandom(w.plan.environment(), "rejoins", int(p.boot)).Chance(40)
-	if p.jitter("failures").Chance(20) && !w.faults.stopped || rereads {
+	if (p.jitter("failures").Chance(20) && !w.faults.stopped) || rereads {
 		w.faults.restart(p, 10*time.Millisecond)
 		return
 	}

@@ -76,7 +76,7 @@ func (s *stateStore) Apply(b *disk.Batch) error {
 	saves, sets := false, false
 	b.Each(func(kind disk.OpKind, key, _ []byte) {
 		sets = sets || kind == disk.OpSet
-		saves = saves || kind == disk.OpSet && bytes.HasPrefix(key, s.generation)
+		saves = saves || (kind == disk.OpSet && bytes.HasPrefix(key, s.generation))
 	})
 	if p := s.process; saves {
 		p.world.on.StateSaved.Publish(event.StateWrite{Replica: p.replica(s.shard), Writes: b.Len()})

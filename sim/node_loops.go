@@ -20,7 +20,7 @@ type loops struct {
 
 func (l *loops) Open(cfg node.Config) (err error) {
 	p, w, shard := l.process, l.world, int(cfg.Shard)
-	hasControlGroup := w.seen.Registry.HasControlGroup() || w.seen.Registry.Moved && p.isFenced() // its disk predates the recovery
+	hasControlGroup := w.seen.Registry.HasControlGroup() || (w.seen.Registry.Moved && p.isFenced()) // its disk predates the recovery
 	if shard >= w.plan.cluster.shards && (shard != controlGroup || !hasControlGroup) {
 		engine.Violate(model.NoSilentCorruption, "", "node %d opened %v, which nobody asked for", p.id, model.Shard(shard))
 	}

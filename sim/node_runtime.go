@@ -195,7 +195,7 @@ func (s *signal) wait(ctx, other context.Context) bool {
 		s.waiting = nil
 	}
 	// If both have happened, Go's select takes either.
-	if !s.notified || c.isOver() && rt.process.jitter("signals").Chance(50) {
+	if !s.notified || (c.isOver() && rt.process.jitter("signals").Chance(50)) {
 		c.op.follow(node.StepFailure, "its task's wait times out or is canceled")
 		return false
 	}

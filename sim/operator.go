@@ -137,7 +137,7 @@ func (o *operator) isPossible(t memberTask) bool {
 	case t.lost != 0 && !o.isRedundant(), t.returns && !w.seen.Registry.HasStarted(w.machine(t.lost).marker.Node):
 		return false
 	default:
-		return len(t.removed()) == 0 || left >= fewest && w.allCanFind(staying)
+		return len(t.removed()) == 0 || (left >= fewest && w.allCanFind(staying))
 	}
 }
 
@@ -342,7 +342,7 @@ func (o *operator) restart(p *process) {
 			p.settings.format = node.NewestFormat
 			w.faults.restart(p, o.random.Duration(0, time.Second))
 		})
-		o.await(func() bool { return p.retired || p.boot > boot && p.wasReady }, done)
+		o.await(func() bool { return p.retired || (p.boot > boot && p.wasReady) }, done)
 	})
 }
 

@@ -32,7 +32,7 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 	truncates := w.plan.cluster.checkpoint <= 1000 && w.plan.cluster.keep <= 3 && r.Chance(40)
 	returns := truncates || r.Chance(10)
 	rejoins := !returns && r.Chance(12) && w.plan.cluster.moving == 0 && p.loss == nil && w.disaster.strikes == 0
-	if !w.plan.trials || !returns && !rejoins || w.faults.divergence != nil || !w.operator.isRedundant() {
+	if !w.plan.trials || (!returns && !rejoins) || w.faults.divergence != nil || !w.operator.isRedundant() {
 		return false
 	}
 	common := p.status(shard)

@@ -86,7 +86,7 @@ func hideRegistry(w *World) {
 	p := w.cluster()[slices.IndexFunc(w.cluster(), func(p *process) bool { return !p.leads(int(node.ControlShard)) })]
 	deliver := w.network.deliver
 	w.network.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
-		if to != p.id || shard != node.ControlShard && shard != membership.FrameShard {
+		if to != p.id || (shard != node.ControlShard && shard != membership.FrameShard) {
 			deliver(to, from, boot, shard, frame)
 		} else {
 			w.causes.noteFrame(from, to, shard, frame, w.Now())

@@ -110,8 +110,8 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 			continue
 		}
 		for j := range w.processes {
-			deaf[i] = deaf[i] || inCore(j) && w.network.Links[j][i].Blocked
-			mute[i] = mute[i] || inCore(j) && w.network.Links[i][j].Blocked
+			deaf[i] = deaf[i] || (inCore(j) && w.network.Links[j][i].Blocked)
+			mute[i] = mute[i] || (inCore(j) && w.network.Links[i][j].Blocked)
 		}
 		if !p.alive || p.paused || deaf[i] || mute[i] {
 			continue
@@ -131,7 +131,7 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 		}
 	}
 	w.network.partition(func(from, to int) bool {
-		return w.network.Links[from][to].Blocked || inCore(from) && deaf[to] || mute[from] && inCore(to)
+		return w.network.Links[from][to].Blocked || (inCore(from) && deaf[to]) || (mute[from] && inCore(to))
 	})
 }
 
@@ -190,7 +190,7 @@ func outagePhase(w *World) {
 	w.Until(end, nil)
 	w.Until(end+recoveryTime, func() bool { return w.clients.open == 0 })
 	if p := w.plan.cluster.placement; p.replicas > 0 && p.replaceAfter < recoveryTime &&
-		(len(nodes) >= 5 && len(failing) <= 2 || registryHasQuorum(w, nodes[len(failing):])) {
+		((len(nodes) >= 5 && len(failing) <= 2) || registryHasQuorum(w, nodes[len(failing):])) {
 		checkControlPlane(w, r, nodes[len(failing):])
 	}
 	w.phase("heal")

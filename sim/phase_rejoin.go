@@ -74,7 +74,7 @@ func (p *process) messages() (n int) {
 func awaitQuarantinesReviewed(w *World) {
 	w.operator.awaitEnd(func() string {
 		for _, p := range w.cluster() {
-			mayKeep := w.disaster.strikes > 0 || w.bootstraps.rebuilt[p] || p.loss != nil && p.loss.expected == identity.ErrDataLost
+			mayKeep := w.disaster.strikes > 0 || w.bootstraps.rebuilt[p] || (p.loss != nil && p.loss.expected == identity.ErrDataLost)
 			if p.quarantine != nil && !(p.marker.KeepQuarantine && (mayKeep || p.quarantine.lostCommit || p.quarantinesLostCommand())) {
 				return fmt.Sprintf("node %d has not deleted its quarantined data", p.id)
 			}

@@ -71,7 +71,7 @@ func checkPreferredLeaders(w *World) {
 	for _, g := range w.groups() {
 		settled := func() bool {
 			p := preferredLeader(w, g)
-			return p.leads(g) || hasWrongClock(w, p, g) || isRemote(w, p) && p.daemon.Fitness.IsSlow(p.marker.Node)
+			return p.leads(g) || hasWrongClock(w, p, g) || (isRemote(w, p) && p.daemon.Fitness.IsSlow(p.marker.Node))
 		}
 		if !w.Until(w.Now()+timeout, settled) {
 			engine.Violate(model.Live, "", "%v is not led by its preferred node %d, %v after all faults ended",

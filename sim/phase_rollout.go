@@ -31,7 +31,7 @@ type rolloutTrial struct {
 func (t *failoverTrial) rollOut(shard int) bool {
 	w, placement := t.world, t.world.plan.cluster.placement
 	r := engine.NewRandom(w.plan.environment(), "rollout")
-	if !w.plan.trials || !r.Chance(20) || placement.replicas > 0 && placement.replaceAfter < slowCopy || !w.operator.isRedundant() {
+	if !w.plan.trials || !r.Chance(20) || (placement.replicas > 0 && placement.replaceAfter < slowCopy) || !w.operator.isRedundant() {
 		return false
 	}
 	o := t.newRollout(shard, r.Chance(50))
@@ -129,7 +129,7 @@ func (o *rolloutTrial) coldStart() {
 }
 
 func (o *rolloutTrial) signals(p *process) bool {
-	return p.open && (p.wasReady || o.systemd && p.daemon.Starting() == nil)
+	return p.open && (p.wasReady || (o.systemd && p.daemon.Starting() == nil))
 }
 
 func (o *rolloutTrial) awaitSignal(p *process, limit time.Duration, after string) {
@@ -152,7 +152,7 @@ func (p *process) firstBehind(indexes map[int]uint64) int {
 	w := p.world
 	for _, g := range w.groups() {
 		m := w.seen.Members.Of[g]
-		if votes := m.IsVoter(p.marker.Node); votes && p.status(g).Applied < indexes[g] || !votes && len(m.Voters) == 2 {
+		if votes := m.IsVoter(p.marker.Node); (votes && p.status(g).Applied < indexes[g]) || (!votes && len(m.Voters) == 2) {
 			return g
 		}
 	}

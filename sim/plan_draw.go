@@ -51,7 +51,7 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	if r.Chance(p.byDensity(15, 60)) {
 		p.quiet = retention + 2*time.Second
 	}
-	if r.Chance(15) || profile == Moves && r.Chance(15) {
+	if r.Chance(15) || (profile == Moves && r.Chance(15)) {
 		p.idle.from = r.Duration(p.Chaos/3, p.Chaos*2/3)
 		p.idle.until = p.idle.from + p.drawIdleTime(r)
 		p.drawExpiry(seed)
@@ -118,8 +118,8 @@ func (p *Plan) drawChanges(seed uint64) {
 
 // drawSplits adds shards during some runs, and during all runs of the Placement profile.
 func (p *Plan) drawSplits(r engine.Random) {
-	if p.Profile == Corruption || p.solo.until != 0 || !r.Chance(p.byDensity(25, 55)) &&
-		p.Profile != Placement && (p.Profile != Recovery || r.Chance(40)) {
+	if p.Profile == Corruption || p.solo.until != 0 || (!r.Chance(p.byDensity(25, 55)) &&
+		p.Profile != Placement && (p.Profile != Recovery || r.Chance(40))) {
 		return
 	}
 	p.cluster.later = r.Between(1, 3)
@@ -302,7 +302,7 @@ func drawWork(r engine.Random, profile Profile) workPlan {
 	w.setThinkTime()
 	w.beat, w.together = oneOf(r, 100*time.Millisecond, 500*time.Millisecond), oneOf(r, 0, 20, 70)
 	w.weights = drawWeights(r)
-	if profile == Moves || profile == Recovery && r.Chance(70) {
+	if profile == Moves || (profile == Recovery && r.Chance(70)) {
 		// Messages are received until they are dead-lettered, and dead-letter queues are deleted and recreated.
 		w.weights[actDelete], w.weights[actDeleteBatch] = oneOf(r, 0, 5, 25), 0
 		w.weights[actDeleteQueue], w.weights[actCreate] = oneOf(r, 0, 1, 4), 12
@@ -371,7 +371,7 @@ func (p *Plan) drawSizes(r engine.Random) {
 	if p.faultFree || p.solo.until != 0 {
 		return
 	}
-	if r.Chance(8) || len(p.work.topics.names) > 0 && r.Chance(20) {
+	if r.Chance(8) || (len(p.work.topics.names) > 0 && r.Chance(20)) {
 		p.cluster.maxQueue = oneOf(r, 300, 3000)
 	}
 	if p.faults.has(func(k *faultKind) bool { return k == faultLowSpace || k == faultAllLow }) {

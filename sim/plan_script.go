@@ -110,7 +110,7 @@ func parseReference(text string) (step int, ok bool) {
 		return 0, false
 	}
 	step, err := strconv.Atoi(number)
-	if _, bad := strconv.Atoi(what); err != nil || bad != nil && what != "task" && what != "subscription" {
+	if _, bad := strconv.Atoi(what); err != nil || (bad != nil && what != "task" && what != "subscription") {
 		return 0, false
 	}
 	return step, true

@@ -112,7 +112,7 @@ func TestReferencesResolveToResponseHandles(t *testing.T) {
 		{name: "the task of a receive", asks: &wire.CancelMessageMoveTaskRequest{TaskHandle: taskReference(3)}},
 	} {
 		step, got, ok := known.resolve(Step{Request: c.asks})
-		if ok != (c.wants != nil) || ok && !reflect.DeepEqual(got, c.wants) {
+		if ok != (c.wants != nil) || (ok && !reflect.DeepEqual(got, c.wants)) {
 			t.Errorf("%s: %s becomes %s, want %s", c.name, inspect.JSON(c.asks), inspect.JSON(got), inspect.JSON(c.wants))
 		}
 		if c.known == nil {

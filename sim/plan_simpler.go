@@ -175,7 +175,7 @@ func (e *FaultEvent) onlyNodes(number func(node.NodeID) node.NodeID, stay []node
 		e.Node = max(1, number(e.Node))
 		return true
 	}
-	if e.Node = number(e.Node); e.Node == 0 || e.Kind.betweenNodes && len(stay) < 3 {
+	if e.Node = number(e.Node); e.Node == 0 || (e.Kind.betweenNodes && len(stay) < 3) {
 		return false
 	}
 	if e.Peer != 0 {

@@ -160,7 +160,7 @@ func planHead(header, comment string) string {
 func (p *Plan) settingsText(defaults map[string]string) string {
 	var b strings.Builder
 	for _, s := range p.settings() {
-		if text, ok := defaults[s.name]; s.isLeftOut() || ok && text == s.text() {
+		if text, ok := defaults[s.name]; s.isLeftOut() || (ok && text == s.text()) {
 			continue
 		}
 		fmt.Fprintf(&b, "%s %s\n", s.name, s.text())

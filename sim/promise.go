@@ -124,7 +124,7 @@ const lateRequest = 5 * time.Second
 // because they have promises of their own.
 func (w *World) wasFaultless(machines []*process, since time.Duration) bool {
 	return !slices.ContainsFunc(w.causes.all, func(c *cause) bool {
-		if c.to < since || c.kind() == lowSpace || c.what == shutdownCause || c.kind() == lagging && c.at.disk.Space() == node.SpaceFull {
+		if c.to < since || c.kind() == lowSpace || c.what == shutdownCause || (c.kind() == lagging && c.at.disk.Space() == node.SpaceFull) {
 			return false
 		}
 		return slices.Contains(machines, c.at) || slices.Contains(machines, c.peer)
@@ -188,7 +188,7 @@ func checkMemberPromises(w *World) {
 		enforce(pr, &w.on.RegistryChanged, func(id node.NodeID, _ time.Duration, _ *controller.Registry) string { return w.unlessRemoved(id) })
 		enforce(pr, &w.on.MembersChanged, func(id node.NodeID, since time.Duration, e event.Members) string {
 			// A delayed request may still add a learner, which the controller removes again.
-			if e.After.IsVoter(id) || w.plan.faultFree && e.After.IsLearner(id) && !e.Before.IsLearner(id) && w.Now() > since+w.plan.failover() {
+			if e.After.IsVoter(id) || (w.plan.faultFree && e.After.IsLearner(id) && !e.Before.IsLearner(id) && w.Now() > since+w.plan.failover()) {
 				return fmt.Sprintf("node %d has a replica of %v", id, model.Shard(e.Shard))
 			}
 			return ""

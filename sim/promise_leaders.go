@@ -56,7 +56,7 @@ func checkLeaderPromises(w *World, lowOnSpace, stopping *promise[*process]) {
 		return ""
 	})
 	enforce(stopping, &w.on.RaftSent, func(p *process, since time.Duration, m event.RaftMessage) string {
-		campaigns := m.Kind == raftpb.MsgPreVote || m.Kind == raftpb.MsgVote && m.Transfer
+		campaigns := m.Kind == raftpb.MsgPreVote || (m.Kind == raftpb.MsgVote && m.Transfer)
 		if campaigns && m.Machine == p.id && w.Now() > since+w.plan.cluster.tick && w.wasFaultless([]*process{p}, since) {
 			return fmt.Sprintf("node %d campaigns in %v", p.id, model.Shard(m.Shard))
 		}
@@ -72,7 +72,7 @@ func (l *leaderPromises) followCommands() {
 	w := l.world
 	promises := map[bool]*promise[*process]{true: l.drained, false: l.undrained}
 	begin := func(p *process, drain bool, since time.Duration) {
-		if opposite := l.requests[drainRequest{p, !drain}]; opposite == nil || opposite.running == 0 && opposite.endedAt < since {
+		if opposite := l.requests[drainRequest{p, !drain}]; opposite == nil || (opposite.running == 0 && opposite.endedAt < since) {
 			promises[drain].begin(p)
 		}
 	}

@@ -60,7 +60,7 @@ func (withoutEntries) Scan(_, _ []byte, _ func(key, value []byte) bool) error { 
 // replaced or damaged.
 func (w *World) syncedLog(shard node.ShardID, id node.MemberID) *store.Log {
 	p := w.byNode(id.Node())
-	if p == nil || p.marker.Node != id.Node() || p.loss != nil && !p.loss.rejoined {
+	if p == nil || p.marker.Node != id.Node() || (p.loss != nil && !p.loss.rejoined) {
 		return nil
 	}
 	l, found, err := store.OpenLog(shard, withoutEntries{p.disk.Log.Durable()}, 0, node.NextFormat)
@@ -86,7 +86,7 @@ func (w *World) lacksEntry(shard node.ShardID, id node.MemberID, index uint64) (
 // already have replaced them. Reading the disk is slow, so only some of the entries are checked.
 func unsyncedResponse(w *World, m event.RaftMessage) string {
 	isVote := m.Kind == raftpb.MsgVoteResp
-	if m.Reject || !isVote && (m.Kind != raftpb.MsgAppResp || m.Index%8 != 0) {
+	if m.Reject || (!isVote && (m.Kind != raftpb.MsgAppResp || m.Index%8 != 0)) {
 		return ""
 	}
 	var what string
@@ -173,7 +173,7 @@ func removalBeforeCatchUp(w *World, e event.Change) string {
 		return ""
 	}
 	current := slices.DeleteFunc(slices.Clone(s.Members.Voters), func(id node.NodeID) bool {
-		return id == e.Member.Node() || w.lacksEntry(e.Shard, s.Members.ID(id), s.Applied-farBehind) && !w.causes.hadNoSpace(w.byNode(id))
+		return id == e.Member.Node() || (w.lacksEntry(e.Shard, s.Members.ID(id), s.Applied-farBehind) && !w.causes.hadNoSpace(w.byNode(id)))
 	})
 	if len(current) >= check.Quorum(len(s.Members.Voters)-1) {
 		return ""

@@ -222,7 +222,7 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 // isJoiningOrLeaving includes a node that became ready before a new or recovered registry listed it as joining.
 func (e readiness) isJoiningOrLeaving() bool {
 	w, id := e.machine.world, e.machine.marker.Node
-	return w.leavers.mayLeave(id) || !w.seen.Registry.Latest.Node(id).Replicated && w.plan.joins(id) && w.causes.follows(catchingUp)
+	return w.leavers.mayLeave(id) || (!w.seen.Registry.Latest.Node(id).Replicated && w.plan.joins(id) && w.causes.follows(catchingUp))
 }
 
 // checkKeepsConnections checks the reason of an unready node that can still forward requests to shards in which it has no replica. Unless

@@ -81,7 +81,7 @@ func (r *readyRecord) judge(e readiness) {
 	if r.noteConnections(); e.err != nil {
 		r.unreadyAt = w.Now()
 		i := slices.IndexFunc(unreadyReasons, func(u unreadyReason) bool { return strings.HasPrefix(e.err.Error(), u.prefix) })
-		if i >= 0 && !unreadyReasons[i].may(r) || i < 0 && w.wasSteady(r.process, r.process, e.began) && !r.hasFailedReplica() {
+		if (i >= 0 && !unreadyReasons[i].may(r)) || (i < 0 && w.wasSteady(r.process, r.process, e.began) && !r.hasFailedReplica()) {
 			w.findings.Tolerable(model.Live, "", "node %d is not ready, for a reason that does not hold: %v", r.id, e.err)
 		}
 		return
@@ -182,7 +182,7 @@ func (r *readyRecord) mayBeStarting() bool {
 
 func (r *readyRecord) maySeekLeader() bool {
 	for group := range r.replicas {
-		if g := r.groups[group]; g.since >= r.began || !g.led && (g.isMember || !r.hasRunSince(r.began-checkEvery)) {
+		if g := r.groups[group]; g.since >= r.began || (!g.led && (g.isMember || !r.hasRunSince(r.began-checkEvery))) {
 			return r.mayBeStarting()
 		}
 	}
@@ -198,7 +198,7 @@ func (r *readyRecord) knowsNoLeader() bool {
 	w, since := r.world, r.began-r.world.plan.failover()
 	hadLeader := false
 	for shard, m := range r.members {
-		if g := r.groups[shard]; g.led || g.since > since || m.status.AwaitsSuccessor && r.termAt > since {
+		if g := r.groups[shard]; g.led || g.since > since || (m.status.AwaitsSuccessor && r.termAt > since) {
 			return false
 		}
 		hadLeader = hadLeader || slices.ContainsFunc(w.causes.shards[shard].leaders, func(l leadership) bool { return l.to >= since })
@@ -206,7 +206,7 @@ func (r *readyRecord) knowsNoLeader() bool {
 	isBetter := func(q *readyRecord) bool {
 		return q.hasServedSince(since) && r.reaches(q.process, since) && q.isWhole(since)
 	}
-	return r.hasReplica() && r.hasRunSince(since) && (!hadLeader && len(r.members) == w.shards() || slices.ContainsFunc(r.all, isBetter))
+	return r.hasReplica() && r.hasRunSince(since) && ((!hadLeader && len(r.members) == w.shards()) || slices.ContainsFunc(r.all, isBetter))
 }
 
 // isWhole reports whether the node has had no fault and no faulty link since an instant, in an unchanged cluster.
@@ -240,7 +240,7 @@ func (r *readyRecord) isPartitioned() bool {
 
 func (r *readyRecord) mayReachTooFew() bool {
 	since := r.began - deferralNoticed
-	return r.aloneAt > since && r.firstReady == 0 || !r.hasRunSince(since) || r.minorityAt > since && !r.hasKnownLeader(r.began)
+	return (r.aloneAt > since && r.firstReady == 0) || !r.hasRunSince(since) || (r.minorityAt > since && !r.hasKnownLeader(r.began))
 }
 
 // reachesNoPeer covers a node without replicas, for which isCutOff does not hold.

@@ -54,7 +54,7 @@ func (r *readyRecord) checkSignal(since time.Duration) {
 		return c.at == r.process && c.what == fullDiskCause && c.overlaps(r.startedAt, r.openedAt+checkEvery)
 	}
 	if w.plan.cluster.moving > 0 || w.disaster.strikes > 0 || slices.ContainsFunc(w.causes.all, wasFull) ||
-		w.Now() > r.startedAt+spaceTime/2 && !r.hadSpace(r.startedAt) {
+		(w.Now() > r.startedAt+spaceTime/2 && !r.hadSpace(r.startedAt)) {
 		return
 	}
 	for _, g := range w.groups() {
@@ -100,7 +100,7 @@ func (r *readyRecord) hasNothingToAwait() bool {
 		case isShort, len(m.Learners) > 0:
 			return false
 		case r.steadyLeader(g, since) != nil:
-			serves = serves || g != controlGroup && (m.IsVoter(id) || !r.hasReplica() && r.minorityAt < since)
+			serves = serves || (g != controlGroup && (m.IsVoter(id) || (!r.hasReplica() && r.minorityAt < since)))
 		case !r.hasSeenQuorumDown(g, since-stallTime):
 			return false
 		}

@@ -277,7 +277,7 @@ func checkBusyRepairs(w *World) {
 	w.on.Advanced.Subscribe(func(e event.Progress) {
 		p := w.machine(e.Machine)
 		if saved && left > 0 && e.Status.Failed == nil && e.Shard != node.ControlShard &&
-			(e.State.Transfers() > 1 && r.Chance(10) || w.Now() > next && next < w.plan.Chaos) && slices.Contains(w.sound(), p) {
+			((e.State.Transfers() > 1 && r.Chance(10)) || (w.Now() > next && next < w.plan.Chaos)) && slices.Contains(w.sound(), p) {
 			left, next = left-1, w.Now()+r.Duration(0, w.plan.Chaos)
 			config := p.repairConfig()
 			config.Shard = e.Shard
@@ -358,7 +358,7 @@ func checkExport(w *World, r engine.Random) {
 	for shard := range w.shards() {
 		voters := slices.DeleteFunc(w.sound(), func(p *process) bool {
 			s := p.status(shard)
-			if s.Applied == 0 || s.Applied == 1 && !store.HasShard(p.disk.Log.Visible, node.ShardID(shard)) { // a new shard has yet to write
+			if s.Applied == 0 || (s.Applied == 1 && !store.HasShard(p.disk.Log.Visible, node.ShardID(shard))) { // a new shard has yet to write
 				return true
 			}
 			return s.Applied+1 < uint64(len(w.seen.Log.Terms[shard])) || !slices.Contains(s.Members.Voters, p.marker.Node) ||

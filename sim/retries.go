@@ -59,7 +59,7 @@ func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 		return next, false
 	case op.step.Attempt == 1 && !op.step.Replay:
 		return next, c.unusually(50)
-	case op.Unknown && op.step.Attempt == 0 && op.step.Node == 0 && (c.unusually(50) || c.isTargeting() && c.random.Chance(50)):
+	case op.Unknown && op.step.Attempt == 0 && op.step.Node == 0 && (c.unusually(50) || (c.isTargeting() && c.random.Chance(50))):
 		next.Replay = true
 		return next, true
 	case op.Unknown:
@@ -129,7 +129,7 @@ func (op *operation) call() int {
 // mayBeRetry reports whether a node must allow for an earlier attempt of the operation.
 func (op *operation) mayBeRetry() bool {
 	mayBeReplay := (op.step.Node == 0 || op.submits > 1) && wire.IsSend(op.Request) && op.client.labelsSends()
-	return op.step.Attempt > 1 || mayBeReplay && !wire.IsFIFO(op.Request.Resource().Name)
+	return op.step.Attempt > 1 || (mayBeReplay && !wire.IsFIFO(op.Request.Resource().Name))
 }
 
 // senderOf returns the latest operation that has sent what a command sends, if there is exactly one call that did.
@@ -249,7 +249,7 @@ func (m missedRetry) followsCrash() bool {
 	hasOldBinaries := len(m.world.plan.cluster.old) > 0 // old binaries do not persist sends
 	return slices.ContainsFunc(m.deciders, func(p *process) bool {
 		restarted := p.startedAt > m.first.since || !p.open
-		return p.joined && (p.crashedAt >= m.first.since || restarted && (p.closedAt == nil || hasOldBinaries))
+		return p.joined && (p.crashedAt >= m.first.since || (restarted && (p.closedAt == nil || hasOldBinaries)))
 	})
 }
 
@@ -317,7 +317,7 @@ func storesAny(resp wire.Response) bool {
 	batch, ok := resp.(*wire.SendMessageBatchResponse)
 	_, single := resp.(*wire.SendMessageResponse)
 	_, published := resp.(*wire.PublishResponse)
-	return single || published || ok && len(batch.Successful) > 0
+	return single || published || (ok && len(batch.Successful) > 0)
 }
 
 // checkNodeRetry checks that a node retries only for an SDK that has attempts left, and that a long poll does not start its wait again.

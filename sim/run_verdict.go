@@ -59,7 +59,7 @@ func shownAt(v *model.Violation, h *model.History, appliedAt []time.Duration) (a
 	}
 	for i := range h.Commits {
 		c, l := h.Commits[i].At.Location(), v.Location
-		if l != nil && (c == *l || l.Read && len(v.Operations) == 0 && c.Shard == l.Shard && c.Index <= l.Index) {
+		if l != nil && (c == *l || (l.Read && len(v.Operations) == 0 && c.Shard == l.Shard && c.Index <= l.Index)) {
 			at = appliedAt[i]
 		}
 	}
@@ -83,7 +83,7 @@ func shownAt(v *model.Violation, h *model.History, appliedAt []time.Duration) (a
 func orderViolations(all []*model.Violation, times map[*model.Violation]time.Duration) {
 	rank := func(v *model.Violation) int {
 		switch {
-		case v.Check != model.ByReplay || len(v.Operations) > 0 || v.Location != nil && !v.Location.Read:
+		case v.Check != model.ByReplay || len(v.Operations) > 0 || (v.Location != nil && !v.Location.Read):
 			return 0
 		case v.Message != "":
 			return 1

@@ -143,8 +143,8 @@ func (f *faults) correctSettings(p *process) {
 
 // isRejectedJoin reports whether the cluster has rejected a join, and named a setting that is indeed wrong.
 func (p *process) isRejectedJoin(err error) bool {
-	return p.hasMistake(wrongRegion) && strings.Contains(err.Error(), "the cluster has --region "+region) ||
-		p.hasMistake(wrongAccount) && strings.Contains(err.Error(), "the cluster has --account "+account)
+	return (p.hasMistake(wrongRegion) && strings.Contains(err.Error(), "the cluster has --region "+region)) ||
+		(p.hasMistake(wrongAccount) && strings.Contains(err.Error(), "the cluster has --account "+account))
 }
 
 func (p *process) hasMistake(m mistakes) bool { return p.settings.mistakes&m != 0 }

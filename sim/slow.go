@@ -49,7 +49,7 @@ type stallRecord struct {
 func newStallRecord(w *World) *stallRecord {
 	s := &stallRecord{latest: make([]stutter, w.plan.cluster.nodes+w.plan.cluster.spares)}
 	w.on.injected.Subscribe(func(e FaultEvent) {
-		s.otherFaults = s.otherFaults || e.Kind != faultStutter && e.Kind != faultBackup && e.Kind != faultImport
+		s.otherFaults = s.otherFaults || (e.Kind != faultStutter && e.Kind != faultBackup && e.Kind != faultImport)
 	})
 	return s
 }
@@ -175,7 +175,7 @@ func (c *causes) mustHaveYielded(p *process, from, to time.Duration) bool {
 
 // isStall reports whether a fault belongs to its machine's repeated stalls.
 func (c *cause) isStall() bool {
-	return c.what == stutterCause || c.what == pauseCause && stutterOf(c.at).from <= c.from && c.from < stutterOf(c.at).to
+	return c.what == stutterCause || (c.what == pauseCause && stutterOf(c.at).from <= c.from && c.from < stutterOf(c.at).to)
 }
 
 // mayBeSlow reports whether anything has made a machine slower than others since it started. Load does not count, and neither do stalls
@@ -183,7 +183,7 @@ func (c *cause) isStall() bool {
 func (c *causes) mayBeSlow(p *process) bool {
 	uniform := !slices.ContainsFunc(c.world.processes, func(q *process) bool { return q.joined && *stutterOf(q) != *stutterOf(p) })
 	return c.world.plan.hasUnevenLinks() || slices.ContainsFunc(c.all, func(f *cause) bool {
-		harmless := f.what == downtime || f.kind() == lagging || f.kind() == lowSpace || uniform && f.isStall()
+		harmless := f.what == downtime || f.kind() == lagging || f.kind() == lowSpace || (uniform && f.isStall())
 		return (f.at == p || f.peer == p) && f.to > p.startedAt && !harmless
 	})
 }

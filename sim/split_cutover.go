@@ -55,7 +55,7 @@ func (c *cutovers) newCutover(shard node.ShardID, index uint64) cutover {
 // isDisturbed reports whether load or a fault can have made a leader retry a step of a split, or start it again.
 func (c *cutovers) isDisturbed() bool {
 	w := c.world
-	return w.plan.hasLoad() || w.disaster.strikes > 0 || !w.plan.faultFree && w.causes.follows(2*w.plan.cluster.callTimeout)
+	return w.plan.hasLoad() || w.disaster.strikes > 0 || (!w.plan.faultFree && w.causes.follows(2*w.plan.cluster.callTimeout))
 }
 
 // notePart counts a part and one retry of it, so that a copy which repeats itself does not prolong its excuse.
@@ -163,7 +163,7 @@ func (a *availability) meetsCutover(op *operation, q inquiry) bool {
 	if move, ok := op.Request.(*wire.StartMessageMoveTaskRequest); ok {
 		other = move.Destination
 	}
-	return c.wasFrozen(op.Request.Resource().Key(), q) || other != "" && c.wasFrozen(other, q)
+	return c.wasFrozen(op.Request.Resource().Key(), q) || (other != "" && c.wasFrozen(other, q))
 }
 
 // meetsLongCopy reports whether a split may have throttled a send. That excuses a timeout too: the throttle may use half of the call

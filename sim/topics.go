@@ -62,7 +62,7 @@ func (p *Plan) drawTopics(r engine.Random) {
 	hasFIFO := slices.ContainsFunc(p.work.queues, wire.IsFIFO)
 	for i := range r.Between(1, 3) {
 		name := fmt.Sprintf("t%d", i)
-		if r.Chance(20) || hasFIFO && r.Chance(70) {
+		if r.Chance(20) || (hasFIFO && r.Chance(70)) {
 			name += ".fifo"
 		}
 		t.names = append(t.names, name)
@@ -277,7 +277,7 @@ const oftenRestricts = 80
 
 func (p *Plan) drawRefusals(r engine.Random) {
 	t, c := &p.work.topics, &p.cluster
-	if len(t.names) == 0 || c.maxQueue == 0 && r.Chance(p.byDensity(20, 0)) {
+	if len(t.names) == 0 || (c.maxQueue == 0 && r.Chance(p.byDensity(20, 0))) {
 		return
 	}
 	t.refuses, c.enforces = true, r.Chance(p.byDensity(60, 75))
@@ -305,7 +305,7 @@ func (c *client) restrict() wire.Request {
 	name, cluster := c.queueName(), &c.world.plan.cluster
 	ref := refTo(name)
 	c.flapPolicy(ref)
-	if cluster.maxQueue > 0 && c.random.Chance(30) || cluster.maxQueue == onlyTagLimits && c.random.Chance(50) {
+	if (cluster.maxQueue > 0 && c.random.Chance(30)) || (cluster.maxQueue == onlyTagLimits && c.random.Chance(50)) {
 		limit := wire.Pair{Name: wire.SizeLimitTag, Value: oneOf(c.random, "0", "400", "2kB", "4KiB", "invalid")}
 		tag := &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{limit}}
 		return oneOf[wire.Request](c.random, tag, tag, &wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{limit.Name}})

@@ -15,7 +15,7 @@ func TestFIFOAttributePairs(t *testing.T) {
 	} {
 		merged := MergeAttributes(DefaultAttributes(true), Pairs{{AttrDedupScope, c.scope}, {AttrFIFOThroughputLimit, c.limit}})
 		err := CheckAttributes(merged)
-		if c.want && err != nil || !c.want && (err == nil || err.Code != InvalidAttributeValue) {
+		if (c.want && err != nil) || (!c.want && (err == nil || err.Code != InvalidAttributeValue)) {
 			t.Errorf("%s, %s: got %v", c.scope, c.limit, err)
 		}
 	}
@@ -34,7 +34,7 @@ func TestCreateQueueFIFOConstraints(t *testing.T) {
 	} {
 		create := &CreateQueueRequest{QueueName: "q.fifo", Attributes: c.attributes}
 		err := create.content()
-		if c.want == 0 && err != nil || c.want != 0 && (err == nil || err.Code != c.want) {
+		if (c.want == 0 && err != nil) || (c.want != 0 && (err == nil || err.Code != c.want)) {
 			t.Errorf("%v: got %v", c.attributes, err)
 		}
 		if flag, _ := create.Attributes.Get(AttrFIFOQueue); flag != "true" {
@@ -51,7 +51,7 @@ func TestDeduplicationIDs(t *testing.T) {
 		want         string
 	}{{"", true, sum}, {"d", true, "d"}, {"d", false, "d"}, {"", false, ""}} {
 		got, err := DeduplicationID(&NewMessage{MessageBody: "same", MessageDeduplicationID: c.explicit}, c.contentBased)
-		if got != c.want || (err == nil) != (c.want != "") || err != nil && err.Code != InvalidParameterValue {
+		if got != c.want || (err == nil) != (c.want != "") || (err != nil && err.Code != InvalidParameterValue) {
 			t.Errorf("%+v: got %q, %v", c, got, err)
 		}
 	}
@@ -77,7 +77,7 @@ func TestEmptyGroupAndDeduplicationIDsDifferFromAbsent(t *testing.T) {
 		if err := DecodeJSON([]byte(`{`+message+`}`), req); err != nil {
 			t.Fatal(err)
 		}
-		if err := req.content(); c.want == 0 && err != nil || c.want != 0 && (err == nil || err.Code != c.want) {
+		if err := req.content(); (c.want == 0 && err != nil) || (c.want != 0 && (err == nil || err.Code != c.want)) {
 			t.Errorf("%s, %s: got %v", c.queue, c.ids, err)
 		}
 		batch := &SendMessageBatchRequest{QueueRef: QueueRef{Name: c.queue}}
@@ -89,7 +89,7 @@ func TestEmptyGroupAndDeduplicationIDsDifferFromAbsent(t *testing.T) {
 			err = batch.Entries[0].Err
 		}
 		// A missing group ID fails the whole batch, with a different code than for a single send (sqs-semantics 3.9).
-		if c.want == 0 && err != nil || c.want != 0 && (err == nil || err.Code != InvalidParameterValue) {
+		if (c.want == 0 && err != nil) || (c.want != 0 && (err == nil || err.Code != InvalidParameterValue)) {
 			t.Errorf("batch, %s, %s: got %v", c.queue, c.ids, err)
 		}
 	}
@@ -101,7 +101,7 @@ func TestFIFOReceiveAttemptIDs(t *testing.T) {
 	} {
 		req := &ReceiveMessageRequest{QueueRef: QueueRef{Name: "q.fifo"}, ReceiveRequestAttemptID: id}
 		err := req.content()
-		if (err == nil) != want || err != nil && err.Code != InvalidParameterValue || req.ReceiveRequestAttemptID != id {
+		if (err == nil) != want || (err != nil && err.Code != InvalidParameterValue) || req.ReceiveRequestAttemptID != id {
 			t.Errorf("%q: got %v", id, err)
 		}
 	}

@@ -12,7 +12,7 @@ func TestBodyCharacters(t *testing.T) {
 	} {
 		m := NewMessage{MessageBody: body}
 		err := m.check(false)
-		if want && err != nil || !want && (err == nil || err.Code != InvalidMessageContents) {
+		if (want && err != nil) || (!want && (err == nil || err.Code != InvalidMessageContents)) {
 			t.Errorf("%q: got %v", body, err)
 		}
 	}
@@ -95,7 +95,7 @@ func TestMessageAttributeTypesAndValues(t *testing.T) {
 func expectAttribute(t *testing.T, a MessageAttribute, want bool) {
 	t.Helper()
 	err := a.check()
-	if want && err != nil || !want && (err == nil || err.Code != InvalidParameterValue) {
+	if (want && err != nil) || (!want && (err == nil || err.Code != InvalidParameterValue)) {
 		t.Errorf("%+v: got %v", a, err)
 	}
 }
@@ -167,12 +167,12 @@ func TestGroupAndDeduplicationIDs(t *testing.T) {
 	} {
 		for _, fifo := range []bool{false, true} {
 			m := NewMessage{MessageBody: "b", MessageGroupID: id}
-			if err := m.check(fifo); (err == nil) != want || err != nil && err.Code != InvalidParameterValue {
+			if err := m.check(fifo); (err == nil) != want || (err != nil && err.Code != InvalidParameterValue) {
 				t.Errorf("group id %q, FIFO %v: got %v", id, fifo, err)
 			}
 		}
 		m := NewMessage{MessageBody: "b", MessageGroupID: "g", MessageDeduplicationID: id}
-		if err := m.check(true); (err == nil) != want || err != nil && err.Code != InvalidParameterValue {
+		if err := m.check(true); (err == nil) != want || (err != nil && err.Code != InvalidParameterValue) {
 			t.Errorf("deduplication id %q: got %v", id, err)
 		}
 		if err := m.check(false); err == nil || err.Code != InvalidParameterValue {
@@ -195,7 +195,7 @@ func TestFIFORejectsPerMessageDelay(t *testing.T) {
 
 func TestTextEndAtEveryOffset(t *testing.T) {
 	for c := range 256 {
-		allowed := c == '\t' || c == '\n' || c == '\r' || c >= ' ' && c < 0x80
+		allowed := c == '\t' || c == '\n' || c == '\r' || (c >= ' ' && c < 0x80)
 		for at := range 40 {
 			text := []byte("a line of text\nand a second one, longer than it")
 			text[at] = byte(c)

@@ -33,7 +33,7 @@ func TestQueueNameOf(t *testing.T) {
 		{"not a name", ""},
 	} {
 		name, ok := QueueNameOf(c.url, DefaultAccount)
-		if ok != (c.want != "") || ok && name != c.want {
+		if ok != (c.want != "") || (ok && name != c.want) {
 			t.Errorf("QueueNameOf(%q) = %q, %v; want %q", c.url, name, ok, c.want)
 		}
 	}

@@ -94,13 +94,13 @@ func FuzzPolicy(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		_, bad := policy(AttrPolicy, text)
 		added, err := AddStatement(text, queueARN, grant("new", Names{"222222222222"}, Names{"*"}), false)
-		if err != nil || bad != nil && text != "" {
+		if err != nil || (bad != nil && text != "") {
 			return // for an invalid policy, the only requirement is not to panic
 		}
 		if _, err := policy(AttrPolicy, added); err != nil {
 			t.Fatalf("%q became %q: %v", text, added, err)
 		}
-		if removed, err := RemoveStatement(added, "new"); err != nil || text != "" && !sameStatements(removed, text) {
+		if removed, err := RemoveStatement(added, "new"); err != nil || (text != "" && !sameStatements(removed, text)) {
 			t.Fatalf("%q became %q, then %q, %v", text, added, removed, err)
 		}
 	})

@@ -41,7 +41,7 @@ func TestMessageStructureRejectsLoneSurrogateOnlyInSelectedText(t *testing.T) {
 		`{"default":"a","sms":"\ud83d"}`: "a", `{"default":"\ufffd"}`: "\ufffd", `{"default":"a","sqs":"\ud83d"}`: "",
 	} {
 		e := PublishEntry{NewMessage: NewMessage{MessageBody: body}, structure: "json"}
-		if err := e.selectText(); (err != nil) != (want == "") || err == nil && e.MessageBody != want {
+		if err := e.selectText(); (err != nil) != (want == "") || (err == nil && e.MessageBody != want) {
 			t.Errorf("%s: got %q, %v; want %q", body, e.MessageBody, err, want)
 		}
 	}

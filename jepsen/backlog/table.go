@@ -21,7 +21,7 @@ func atMost(limit float64) target  { return target{"≤", limit} }
 func atLeast(limit float64) target { return target{"≥", limit} }
 
 func (t target) met(value float64) bool {
-	return t == noTarget || t == atMost(t.limit) && value <= t.limit || t == atLeast(t.limit) && value >= t.limit
+	return t == noTarget || (t == atMost(t.limit) && value <= t.limit) || (t == atLeast(t.limit) && value >= t.limit)
 }
 
 // table has a row for each figure and a column for each size.

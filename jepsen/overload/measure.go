@@ -90,7 +90,7 @@ type ramp []float64
 // done reports whether the ramp has reached its limit, or its last two steps gained less than a tenth.
 func (r ramp) done() bool {
 	n := len(r) - 2
-	return nodes<<len(r) > maxRampClients || n > 0 && slices.Max(r[n:]) < 1.1*slices.Max(r[:n])
+	return nodes<<len(r) > maxRampClients || (n > 0 && slices.Max(r[n:]) < 1.1*slices.Max(r[:n]))
 }
 
 // clientsFor returns the fewest clients that reached a rate, which must not exceed the ramp's best.

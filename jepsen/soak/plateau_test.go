@@ -46,7 +46,7 @@ func TestLeakCheckDistinguishesLeaksFromPlateaus(t *testing.T) {
 	} {
 		for figure, f := range figures[:shardsLed] {
 			err := hour(steadyNode, figure, func(m float64) float64 { return f.tolerance * test.value(m) }).check()
-			if (err != nil) != test.leaks || err != nil && !strings.Contains(err.Error(), f.name) {
+			if (err != nil) != test.leaks || (err != nil && !strings.Contains(err.Error(), f.name)) {
 				t.Errorf("%s, %s: got %v, want a leak: %v", name, f.name, err, test.leaks)
 			}
 		}

@@ -52,7 +52,7 @@ func newEra(h *model.History, log []model.Commit, end int64) era {
 		if o.Call > end || e.forked[o.Request.Resource().Key()] {
 			continue
 		}
-		if o.Return > end || o.At != nil && undone.discard(o.At) || o.Call <= e.RecoveredAt && readsOtherShards(&o) {
+		if o.Return > end || (o.At != nil && undone.discard(o.At)) || (o.Call <= e.RecoveredAt && readsOtherShards(&o)) {
 			o = model.Operation{Client: o.Client, ID: o.ID, Call: o.Call, Return: model.Never, Request: o.Request, Unknown: true}
 		}
 		e.Operations = append(e.Operations, o)

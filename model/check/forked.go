@@ -23,7 +23,7 @@ func forkedQueues(sharding model.Sharding, log []model.Commit, undone rollbacks)
 				}
 			}
 		case *model.Ingest:
-			if parent := sharding.Parent(shard); isDiscarded || undone.concern(parent) && !done.migrations[migration{parent, r.Number}] {
+			if parent := sharding.Parent(shard); isDiscarded || (undone.concern(parent) && !done.migrations[migration{parent, r.Number}]) {
 				forked[r.Name] = true
 			}
 		case *model.Remember:

@@ -153,7 +153,7 @@ func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, late
 	total := visible + held + delayed
 	least := before(c.sentAcked, o.Call) - before(c.removable, o.Return+1)
 	most := before(c.sent, o.Return+1) - before(c.removed, o.Call)
-	if total < least || total > most+late && !open {
+	if total < least || (total > most+late && !open) {
 		return violated(model.Linearizable, q.name, "",
 			"the counters report %d visible, %d in flight and %d delayed, but the queue holds between %d and %d messages",
 			visible, held, delayed, max(0, least), most+late)

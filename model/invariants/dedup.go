@@ -117,7 +117,7 @@ func (s *index) retryDiffers(queue string, before, o *model.Operation) *model.Vi
 	for i := range first.Messages {
 		handle := first.Messages[i].ReceiptHandle
 		r := s.receipts[handle]
-		if r == nil || r.op != before || len(r.uses) > 0 && !onlyBy(r.uses, o) {
+		if r == nil || r.op != before || (len(r.uses) > 0 && !onlyBy(r.uses, o)) {
 			return nil // the delivery was already retried or changed
 		}
 		if r.heldUntil(before) <= o.Return+s.h.Tolerance || s.removableFrom(r.of) <= o.Return {

@@ -14,7 +14,7 @@ func (s *index) discardsOf(m *seenMessage) (all []*model.Operation) {
 		if got, ok := o.Response.(*wire.BatchResponse); ok {
 			names = slices.Contains(got.Successful, wire.BatchResultEntry{ID: m.id})
 		}
-		if names || m.id == "" && o.End() >= m.send.Call { // only a peek can have revealed its ID
+		if names || (m.id == "" && o.End() >= m.send.Call) { // only a peek can have revealed its ID
 			all = append(all, o)
 		}
 	}

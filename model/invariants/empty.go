@@ -98,7 +98,7 @@ func (s *index) lookedAt(q *queueIndex, o *model.Operation) int64 {
 
 func (s *index) falselyEmpty(q *queueIndex, o *model.Operation, all []*visiblePeriod, longest []int) *model.Violation {
 	since := s.lookedAt(q, o)
-	if q.resumedBy(o) > since || q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) && s.disturbedFrom(o, since) {
+	if q.resumedBy(o) > since || (q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) && s.disturbedFrom(o, since)) {
 		return nil
 	}
 	n, _ := slices.BinarySearchFunc(all, since+1, func(p *visiblePeriod, at int64) int { return cmp.Compare(p.from, at) })
@@ -195,7 +195,7 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 		p.endAt(m.receipts[i+1:])
 		all = append(all, p)
 	}
-	return slices.DeleteFunc(all, func(p *visiblePeriod) bool { return p.from < 0 || p.from >= p.until && p.next == nil })
+	return slices.DeleteFunc(all, func(p *visiblePeriod) bool { return p.from < 0 || (p.from >= p.until && p.next == nil) })
 }
 
 // endAt ends the period at the earliest call that may have received the message.

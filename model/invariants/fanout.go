@@ -218,7 +218,7 @@ func (s *index) isDirect(p *published, b *subscriber) bool {
 
 // precedes reports whether a message was certainly published before another one.
 func (p *published) precedes(other *published) bool {
-	return p.publish.End() < other.publish.Call || p.publish.ID == other.publish.ID && p.order < other.order
+	return p.publish.End() < other.publish.Call || (p.publish.ID == other.publish.ID && p.order < other.order)
 }
 
 // precedes reports whether a receipt certainly preceded a receipt of another message.

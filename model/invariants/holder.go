@@ -78,7 +78,7 @@ func (s setting) replaced(after []setting, at int64) bool {
 
 // precedes reports whether a later setting certainly applied between this one and the given time. The entries of a batch apply atomically.
 func (s setting) precedes(later setting, at int64) bool {
-	return !later.op.Unknown && (s.op == later.op || s.op.End() < later.op.Call && later.op.Return < at)
+	return !later.op.Unknown && (s.op == later.op || (s.op.End() < later.op.Call && later.op.Return < at))
 }
 
 // staleChange returns a visibility change that may have taken effect between receipts a and b with a handle from before a, or nil.

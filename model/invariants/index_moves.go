@@ -43,7 +43,7 @@ func (s *index) mayMove(from, to string, tasks bool) bool {
 	seen := []string{from}
 	for i := 0; i < len(seen); i++ {
 		for _, r := range s.routes {
-			if r.from != seen[i] || r.receives == 0 && !tasks {
+			if r.from != seen[i] || (r.receives == 0 && !tasks) {
 				continue
 			}
 			for _, next := range s.ends(r) {
@@ -62,7 +62,7 @@ func (s *index) mayMove(from, to string, tasks bool) bool {
 // mayChange reports whether messages may have moved from one queue to another through a move task, which changes their IDs.
 func (s *index) mayChange(from, to string) bool {
 	for _, r := range s.routes {
-		if r.receives > 0 || r.from != from && !s.mayMove(from, r.from, true) {
+		if r.receives > 0 || (r.from != from && !s.mayMove(from, r.from, true)) {
 			continue
 		}
 		for _, end := range s.ends(r) {
@@ -101,7 +101,7 @@ func (s *index) isTarget(queue string) bool {
 // mayHaveMoved reports whether a message may have been in another queue before. A copy from a topic may have moved before any
 // client saw it.
 func (s *index) mayHaveMoved(m *seenMessage) bool {
-	return m.movedFrom != nil || m.copyOf != nil && s.isTarget(m.queue)
+	return m.movedFrom != nil || (m.copyOf != nil && s.isTarget(m.queue))
 }
 
 // mayReturn reports whether a cycle of redrive policies may have returned a message to its queue.

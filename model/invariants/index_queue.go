@@ -135,7 +135,7 @@ func (q *queueIndex) addAttributes(attributes wire.Pairs) {
 	}
 	scope, ok := attributes.Get(wire.AttrDedupScope)
 	q.scopes.perGroup = q.scopes.perGroup || scope == "messageGroup"
-	q.scopes.whole = q.scopes.whole || ok && scope != "messageGroup"
+	q.scopes.whole = q.scopes.whole || (ok && scope != "messageGroup")
 }
 
 // finish completes the index of a queue. A queue that predates the history may have had any attributes.
@@ -167,5 +167,5 @@ func (q *queueIndex) delayOf(out *wire.NewMessage) bounds {
 
 // mayWait reports whether a receive may have been a long poll.
 func (q *queueIndex) mayWait(req *wire.ReceiveMessageRequest) bool {
-	return req.WaitTimeSeconds.Or(0) > 0 || !req.WaitTimeSeconds.Set && q.wait.most > 0
+	return req.WaitTimeSeconds.Or(0) > 0 || (!req.WaitTimeSeconds.Set && q.wait.most > 0)
 }

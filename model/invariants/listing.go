@@ -30,7 +30,7 @@ func checkListings(s *index) (vs []*model.Violation) {
 			v = l.check(s, func(q *queueIndex) (is, isNot bool) {
 				policy, known := q.certain(wire.AttrRedrivePolicy, o)
 				isSource := targetOf(policy) == req.Name
-				return known && isSource, known && !isSource || q.removedFor(o) != nil
+				return known && isSource, (known && !isSource) || q.removedFor(o) != nil
 			})
 		}
 		if v != nil {
@@ -53,12 +53,12 @@ type listing struct {
 func (l *listing) check(s *index, belongs func(*queueIndex) (is, isNot bool)) *model.Violation {
 	action := l.o.Request.Action()
 	for i, name := range l.names {
-		if i > 0 && name <= l.names[i-1] || name <= l.after {
+		if (i > 0 && name <= l.names[i-1]) || name <= l.after {
 			return violated(model.Linearizable, name, "", "%s lists the queue out of order: %v after %q", action, l.names, l.after)
 		}
 	}
 	most := int(l.most.Or(wire.MaxListResults))
-	if len(l.names) > most || l.next != "" && (!l.most.Set || len(l.names) == 0) {
+	if len(l.names) > most || (l.next != "" && (!l.most.Set || len(l.names) == 0)) {
 		return violated(model.Linearizable, "", "", "%s returned %d names and the token %q, want at most %d names", action, len(l.names),
 			l.next, most)
 	}
@@ -77,6 +77,6 @@ func (l *listing) check(s *index, belongs func(*queueIndex) (is, isNot bool)) *m
 
 // covers reports whether the page extends far enough to include the name.
 func (l *listing) covers(name string, most int) bool {
-	truncated := l.next != "" || !l.most.Set && len(l.names) == most
+	truncated := l.next != "" || (!l.most.Set && len(l.names) == most)
 	return !truncated || name < l.names[len(l.names)-1]
 }

@@ -36,7 +36,7 @@ func checkLost(s *index) (vs []*model.Violation) {
 func (s *index) mayBeGone(m *seenMessage, at int64) bool {
 	return slices.ContainsFunc(m.bodies(), func(body string) bool {
 		return slices.ContainsFunc(s.sameBody[body], func(each *seenMessage) bool {
-			return s.endableFrom(each) <= at || s.movableFrom(each) <= at && s.mayBeGoneElsewhere(m, each.queue, at)
+			return s.endableFrom(each) <= at || (s.movableFrom(each) <= at && s.mayBeGoneElsewhere(m, each.queue, at))
 		})
 	})
 }

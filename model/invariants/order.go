@@ -75,7 +75,7 @@ func (s *index) ownReceipts(queue string) map[string][]*receipt {
 func (s *index) mayFollowRejectedMove(r *receipt) bool {
 	return slices.ContainsFunc(s.routes, func(out route) bool {
 		isPolicy := out.from == r.of.queue && out.receives > 0 && out.since <= r.op.Return
-		return isPolicy && (r.count > out.receives || r.count == 0 && s.mayHaveMoved(r.of)) &&
+		return isPolicy && (r.count > out.receives || (r.count == 0 && s.mayHaveMoved(r.of))) &&
 			s.mayRejectDeadLetter(out.to, &model.Operation{Call: max(out.since, r.of.send.Call), Return: r.op.Return})
 	})
 }

@@ -31,7 +31,7 @@ func (r *receipt) wasReleasedBefore(at int64) bool {
 // compareCounts orders the receipts of a message by receive count. Among equal counts the released ones come first, in log order.
 func compareCounts(a, b *receipt) int {
 	switch {
-	case a.count != b.count || !a.isReleased() && !b.isReleased():
+	case a.count != b.count || (!a.isReleased() && !b.isReleased()):
 		return cmp.Compare(a.count, b.count)
 	case !a.isReleased():
 		return 1

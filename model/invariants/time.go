@@ -102,7 +102,7 @@ func (q *queueIndex) removedFor(o *model.Operation) *model.Operation {
 		}
 		again := false
 		for _, c := range q.creates {
-			again = again || c.End() >= removal.Call && c.Call <= o.Return
+			again = again || (c.End() >= removal.Call && c.Call <= o.Return)
 		}
 		if !again {
 			return removal

@@ -59,7 +59,7 @@ func (s *messageState) step(in *invariants.Event) bool {
 		return s.change(in)
 	}
 	s.gone = s.gone || s.sent
-	s.queueGone = s.queueGone || s.sent && in.Kind == invariants.DeleteQueue
+	s.queueGone = s.queueGone || (s.sent && in.Kind == invariants.DeleteQueue)
 	return true
 }
 
@@ -72,12 +72,12 @@ func (s *messageState) receive(in *invariants.Event) bool {
 	if s.released && in.Count <= s.count {
 		fresh--
 	}
-	missed := s.mayBeStale || in.Count > fresh || in.Count == 0 && in.Unseen // a receive whose response was lost took the message
-	if in.MayReturn {                                                        // the message may have been in another queue in the meantime
+	missed := s.mayBeStale || in.Count > fresh || (in.Count == 0 && in.Unseen) // a receive whose response was lost took the message
+	if in.MayReturn {                                                          // the message may have been in another queue in the meantime
 		s.gone, s.queueGone = false, false
 	}
 	legal := s.sent && !s.gone && s.visibleFrom <= in.Op.End()+in.Tolerance
-	legal = legal && (!s.deleted || missed || in.MayMove) && (in.Count == 0 || in.Count == fresh || in.Count > fresh && in.Unseen)
+	legal = legal && (!s.deleted || missed || in.MayMove) && (in.Count == 0 || in.Count == fresh || (in.Count > fresh && in.Unseen))
 	s.deleted, s.handle, s.count, s.visibleFrom = false, in.Handle, max(fresh, in.Count), s.earliest+in.Timeout
 	s.mayBeStale, s.released = false, in.Op.Released.Has(in.Handle)
 	return legal
@@ -102,7 +102,7 @@ func (s *messageState) delete(in *invariants.Event) bool {
 func (s *messageState) change(in *invariants.Event) bool {
 	current := in.Handle == s.handle
 	if in.Result == invariants.Rejected {
-		invalid := in.Code == wire.ReceiptHandleIsInvalid.Query() || in.Code == wire.InvalidParameterValue.Query() && !in.MayBeLate
+		invalid := in.Code == wire.ReceiptHandleIsInvalid.Query() || (in.Code == wire.InvalidParameterValue.Query() && !in.MayBeLate)
 		return !invalid || !current || in.Unseen || in.MayExpire || in.MayMove || s.deleted || s.gone
 	}
 	effective := current && s.sent && !s.gone && !s.deleted

@@ -185,7 +185,7 @@ func (s *nameState) shows(in *nameInput) bool {
 			continue
 		}
 		value, ok := have.Get(pair.Name)
-		if ok && value != pair.Value || !ok && slices.Contains(optionalAttributes, pair.Name) {
+		if (ok && value != pair.Value) || (!ok && slices.Contains(optionalAttributes, pair.Name)) {
 			return false
 		}
 	}
@@ -282,10 +282,10 @@ func concernsCatalog(o *model.Operation) bool {
 // listedName reports whether a listing includes a name; ok is false if the name is outside the range of the page.
 func listedName(req *wire.ListQueuesRequest, o *model.Operation, name string) (listed, ok bool) {
 	resp, hasResponse := o.Response.(*wire.ListQueuesResponse)
-	if o.Unknown || !hasResponse || !strings.HasPrefix(name, req.QueueNamePrefix) || name <= req.After && req.After != "" {
+	if o.Unknown || !hasResponse || !strings.HasPrefix(name, req.QueueNamePrefix) || (name <= req.After && req.After != "") {
 		return false, false
 	}
-	if resp.NextToken != "" && name > resp.NextToken || len(resp.QueueURLs) >= spec.MaxListed {
+	if (resp.NextToken != "" && name > resp.NextToken) || len(resp.QueueURLs) >= spec.MaxListed {
 		return false, false
 	}
 	return slices.Contains(resp.QueueURLs, name), true

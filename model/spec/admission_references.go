@@ -96,7 +96,7 @@ func (a *admission) redriveRequirements(source string, attributes wire.Pairs, w 
 	allows := a.definitions[target].holds(w, func(d definition) bool {
 		allow, _ := wire.ParseRedriveAllowPolicy(d.allowPolicy)
 		return policy.TargetARN == wire.QueueARN(config.Region, config.Account, target) &&
-			(target == source || d.exists && allow.Allows(wire.QueueARN(config.Region, config.Account, source)))
+			(target == source || (d.exists && allow.Allows(wire.QueueARN(config.Region, config.Account, source))))
 	})
 	return []requirement{sameType(source, target), {allows, wire.InvalidParameterValue, target, "did not exist or did not allow it"}}
 }
@@ -133,7 +133,7 @@ func (a *admission) rejectsLongDelay(o *model.Operation, w window) bool {
 // checkGathered checks a response that no position in a single log explains. Only the first unmet requirement justifies an error.
 func (a *admission) checkGathered(o *model.Operation) *model.Violation {
 	_, listsSources := o.Request.(*wire.ListDeadLetterSourceQueuesRequest)
-	if o.Unknown || o.At != nil && !listsSources || model.IsImport(o.Request) {
+	if o.Unknown || (o.At != nil && !listsSources) || model.IsImport(o.Request) {
 		return nil
 	}
 	var v *model.Violation

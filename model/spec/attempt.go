@@ -52,7 +52,7 @@ func (s *Spec) attempted(q *queueState, req *wire.ReceiveMessageRequest) (a *att
 // wasChanged reports whether the delivered message was removed, or had its visibility changed and has not been received again. Visibility
 // changes in format 1 do not count.
 func (d *delivery) wasChanged() bool {
-	return d.message.fate != stored || d.message.current == d && d.changed >= formatStrictReceiveRetries
+	return d.message.fate != stored || (d.message.current == d && d.changed >= formatStrictReceiveRetries)
 }
 
 // intact reports whether the delivery still holds its message and never had its visibility changed.

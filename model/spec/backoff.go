@@ -39,7 +39,7 @@ func (m *message) wasTaken() bool { return m.current != nil || m.inBackoff }
 func (s *Spec) inBackoff(q *queueState, at wire.Time) (n int) {
 	period := q.seconds(wire.AttrMessageRetentionPeriod)
 	for _, m := range q.messages {
-		if at == s.now && m.inBackoff || at > s.now && m.isInFlight(at) && m.heldUntil <= at && at < m.sentAt+period {
+		if (at == s.now && m.inBackoff) || (at > s.now && m.isInFlight(at) && m.heldUntil <= at && at < m.sentAt+period) {
 			n++
 		}
 	}

@@ -80,7 +80,7 @@ func checkSends(a *model.Backup, want map[model.BackupSend]*message) *model.Viol
 	for _, got := range a.Sends {
 		id := got.MessageID
 		got.MessageID = ""
-		if m := want[got]; m == nil || m.id != id && !strings.HasPrefix(m.id, unseenPrefix) {
+		if m := want[got]; m == nil || (m.id != id && !strings.HasPrefix(m.id, unseenPrefix)) {
 			return violated(model.AtMostOnce, got.Queue, id, "%s has a wrong or repeated record of deduplication ID %q", a.Name, got.DeduplicationID)
 		}
 		delete(want, got)
@@ -134,7 +134,7 @@ func (h *outbox) arrives(number int, to *Spec, a *model.Backup) bool {
 		!slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == p.target })) {
 		return false
 	}
-	if number < arrived && h.outcomes[number] != forwarded || to.shards.queue(p.target) == nil || p.mustReturn() {
+	if (number < arrived && h.outcomes[number] != forwarded) || to.shards.queue(p.target) == nil || p.mustReturn() {
 		return false
 	}
 	for i := h.settled; i < min(number, arrived); i++ {
@@ -206,7 +206,7 @@ func (c *backupCheck) next(s *Spec, m *message, want model.BackupMessage) {
 	// source of a message that a task moves.
 	i := slices.IndexFunc(c.left, func(got model.BackupMessage) bool {
 		return got.Queue == want.Queue &&
-			(!c.moving || got.DeadLetterOf == want.DeadLetterOf && (got.DeadLetterOf != "" || got.Body == want.Body))
+			(!c.moving || (got.DeadLetterOf == want.DeadLetterOf && (got.DeadLetterOf != "" || got.Body == want.Body)))
 	})
 	if i < 0 {
 		c.violation = violated(model.AtomicMoves, want.Queue, m.id, "missing from %s", c.backup.Name)

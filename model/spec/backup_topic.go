@@ -66,7 +66,7 @@ func (c *backupCheck) nextCopies(s *Spec) {
 				slices.EqualFunc(got.System, content.MessageSystemAttributes, SameAttribute)
 		})
 		before := latest[pending.queue]
-		if i < 0 || i < before.place && before.publication != pending.publication {
+		if i < 0 || (i < before.place && before.publication != pending.publication) {
 			c.violation = cmp.Or(c.violation, violated(model.FanOut, pending.queue, pending.MessageID,
 				"on its way from topic %s, but missing from %s or out of order", pending.topic, c.backup.Name))
 			return

@@ -148,7 +148,7 @@ var corruptions = []struct {
 func (w *world) pick(fits func(*message) bool, harm func(*message)) string {
 	var best *message
 	for _, m := range w.server.spec.ids {
-		if fits(m) && (best == nil || m.sentAt < best.sentAt || m.sentAt == best.sentAt && m.id < best.id) {
+		if fits(m) && (best == nil || m.sentAt < best.sentAt || (m.sentAt == best.sentAt && m.id < best.id)) {
 			best = m
 		}
 	}

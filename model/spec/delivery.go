@@ -186,7 +186,7 @@ func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 	for to, h := range s.deliveries { // order: sorted below
 		for number := h.settled; number < len(h.copies); number++ {
 			c, hasOutcome := *h.copies[number], number < s.shards.Spec(to).arrived(&h.handover) && !slices.Contains(a.Missing, to)
-			if hasOutcome && h.outcomes[number] != forwarded || !has(c.queue) {
+			if (hasOutcome && h.outcomes[number] != forwarded) || !has(c.queue) {
 				c.refusedBy, c.queue = c.queue, c.deadLetterQueue
 			}
 			if has(c.queue) && !(hasOutcome && h.outcomes[number] == taken) {

@@ -25,7 +25,7 @@ func Matches(f wire.Filter, m *wire.NewMessage) bool {
 		panic(fmt.Sprintf("spec: filter policy %s: %v", f.Policy, err))
 	}
 	values := filterInput(f.OnBody, m)
-	return len(policy) == 0 || len(values) > 0 && matchesObject(policy, values)
+	return len(policy) == 0 || (len(values) > 0 && matchesObject(policy, values))
 }
 
 // LegacyFilter returns a filter with the meaning that f had in format 4, provided that backslashes occur only in its wildcards.
@@ -36,7 +36,7 @@ func LegacyFilter(f wire.Filter) wire.Filter {
 
 // matches is [Matches] in the format of the current entry.
 func (s *Spec) matches(f wire.Filter, m *wire.NewMessage) bool {
-	if s.format < formatWildcardEscapes || s.format >= formatSelectedFilterRules && strings.Contains(f.Policy, `"sqsd:legacy-rules"`) {
+	if s.format < formatWildcardEscapes || (s.format >= formatSelectedFilterRules && strings.Contains(f.Policy, `"sqsd:legacy-rules"`)) {
 		f = LegacyFilter(f)
 	}
 	return Matches(f, m)

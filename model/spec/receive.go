@@ -163,7 +163,7 @@ func (s *Spec) checkChoice(q *queueState, want, dead []*message, got []wire.Mess
 func (s *Spec) learnID(m *message, id string) {
 	known := s.ids[id]
 	isTwin := known != nil && len(s.shards.discarded) > 0 && known.content == m.content && known.source != "" // a dead letter has returned
-	if !strings.HasPrefix(m.id, unseenPrefix) || known != nil && !isTwin {
+	if !strings.HasPrefix(m.id, unseenPrefix) || (known != nil && !isTwin) {
 		return
 	}
 	if s.shards.postponed[m.id] {

@@ -22,7 +22,7 @@ func (q *queueState) redrivePolicy() (policy wire.RedrivePolicy, ok bool) {
 func (s *Spec) deadLetters(q *queueState) string {
 	policy, ok := q.redrivePolicy()
 	_, _, name, _ := wire.ParseARN(policy.TargetARN)
-	if !ok || name == q.name || wire.IsFIFO(name) != wire.IsFIFO(q.name) || s.isLocal(name) && s.queue(name) == nil {
+	if !ok || name == q.name || wire.IsFIFO(name) != wire.IsFIFO(q.name) || (s.isLocal(name) && s.queue(name) == nil) {
 		return ""
 	}
 	return name

@@ -25,7 +25,7 @@ func (s *Spec) refusal(req *model.Accept, c *topicCopy, ahead []*topicCopy, lead
 	case s.copySize(c) > q.number(wire.AttrMaximumMessageSize):
 		return model.MessageTooLarge
 	}
-	if may, must := s.isFullFor(req, q, c, ahead); must || may && leaderRefuses {
+	if may, must := s.isFullFor(req, q, c, ahead); must || (may && leaderRefuses) {
 		return model.QueueFull
 	}
 	return ""

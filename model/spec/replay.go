@@ -87,7 +87,7 @@ func replayBarriers(h *model.History, all []*shardReplay) (wrong, blocked []*mod
 	}
 	isLater := func(a, b model.Position) int { return max(0, cmp.Compare(a.Index, b.Index)) }
 	for backups, repairs := h.Backups, h.Repairs; len(backups)+len(repairs) > 0; {
-		if len(repairs) == 0 || len(backups) > 0 && slices.CompareFunc(backups[0].Barrier, repairs[0].Barrier, isLater) == 0 {
+		if len(repairs) == 0 || (len(backups) > 0 && slices.CompareFunc(backups[0].Barrier, repairs[0].Barrier, isLater) == 0) {
 			checkAt(&backups[0], func(g *cluster) *model.Violation { return g.checkBackup(&backups[0]) })
 			backups = backups[1:]
 		} else {
@@ -354,7 +354,7 @@ func sameResponse(o *model.Operation, c *model.Commit) bool {
 	if o.Err != nil || c.Err != nil {
 		return o.Err != nil && c.Err != nil && o.Err.Code == c.Err.Code
 	}
-	if IsEmpty(o.Response) && IsEmpty(c.Response) || reflect.DeepEqual(o.Response, c.Response) {
+	if (IsEmpty(o.Response) && IsEmpty(c.Response)) || reflect.DeepEqual(o.Response, c.Response) {
 		return true
 	}
 	if reflect.TypeOf(o.Response) != reflect.TypeOf(c.Response) || IsEmpty(o.Response) {

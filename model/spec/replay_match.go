@@ -163,7 +163,7 @@ func (m *matching) report(v *model.Violation) { m.violations = append(m.violatio
 func (m *matching) assign(h *model.History) {
 	byCall := make([]int, 0, len(h.Operations))
 	for i := range h.Operations {
-		if o := &h.Operations[i]; o.Unknown || o.At == nil && o.Err == nil {
+		if o := &h.Operations[i]; o.Unknown || (o.At == nil && o.Err == nil) {
 			byCall = append(byCall, i)
 		}
 	}

@@ -69,7 +69,7 @@ func (s *Spec) overdueCounters(q *queueState, o *model.Operation, called wire.Ti
 func (s *Spec) overdueMessage(q *queueState, o *model.Operation, called, responded wire.Time) *model.Violation {
 	inFlight := q.count(called, true).InFlight
 	allowed, _ := s.allowance(q, called)
-	if limit := s.config.MaxInFlight; limit > 0 && inFlight >= limit || allowed == 0 {
+	if limit := s.config.MaxInFlight; (limit > 0 && inFlight >= limit) || allowed == 0 {
 		return nil
 	}
 	if o.Err != nil && o.Err.Code == wire.OverLimit {
@@ -96,7 +96,7 @@ func (q *queueState) receivableThroughout(from, until wire.Time) *message {
 	for _, m := range line {
 		group := m.content.MessageGroupID
 		switch {
-		case m.fate == stored && from >= m.sentAt+period || q.fifo != nil && (blocked[group] || q.isLeaving(group)):
+		case (m.fate == stored && from >= m.sentAt+period) || (q.fifo != nil && (blocked[group] || q.isLeaving(group))):
 		case m.fate != stored || from < m.hiddenUntil():
 			blocked[group] = true
 		case until < m.sentAt+period:

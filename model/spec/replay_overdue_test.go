@@ -55,7 +55,7 @@ func TestReadsReflectTimersDueAtCallTime(t *testing.T) {
 			}
 		}
 		vs := Replay(h)
-		if tc.want == "" && len(vs) > 0 || tc.want != "" && (len(vs) != 1 || vs[0].Guarantee != tc.want) {
+		if (tc.want == "" && len(vs) > 0) || (tc.want != "" && (len(vs) != 1 || vs[0].Guarantee != tc.want)) {
 			t.Errorf("%s: got %v, want guarantee %q violated", tc.name, vs, tc.want)
 		}
 	}

@@ -97,7 +97,7 @@ func (t *storyBuilder) observe(r *shardReplay, commit, operation int, take func(
 		step.After = t.subject.state(r.spec, at)
 	}
 	changed := t.subject.message != "" && step.After.Known && step.Before != step.After
-	if t.isAbout(&step) || changed || migrates || step.Violation != nil && step.Before.Known {
+	if t.isAbout(&step) || changed || migrates || (step.Violation != nil && step.Before.Known) {
 		t.add(step, r.last)
 	}
 	return step.Violation

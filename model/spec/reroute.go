@@ -34,7 +34,7 @@ func (s *Spec) awaitsForwarded(r route) bool {
 
 // holdIfBehind must be called after a new transfer is added to a route.
 func (s *Spec) holdIfBehind(h *handover) {
-	if h.held > 0 || s.split.settled > 0 && s.awaitsForwarded(h.route) {
+	if h.held > 0 || (s.split.settled > 0 && s.awaitsForwarded(h.route)) {
 		h.held++
 	}
 }

@@ -17,7 +17,7 @@ func (s *Spec) acceptImport(req *model.Accept, a reply) *model.Violation {
 	}
 	for _, t := range unseen {
 		// A stream begins with a filler that names its queue as the source. It must not begin in a shard that new transfers skip.
-		if s.isFrozen(t.Target) || t.Source != "" && s.entryShard(t.Source) > s.shard {
+		if s.isFrozen(t.Target) || (t.Source != "" && s.entryShard(t.Source) > s.shard) {
 			break
 		}
 		s.decide(h, outcomeOf(t.Restored != nil && s.restore(t.Restored)))

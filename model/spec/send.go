@@ -24,7 +24,7 @@ func (s *Spec) sendMessage(q *queueState, req *wire.SendMessageRequest, a reply)
 func (s *Spec) sendBatch(q *queueState, req *wire.SendMessageBatchRequest, a reply) *model.Violation {
 	for i := range req.Entries {
 		e := &req.Entries[i]
-		if e.Err == nil && q.lacksDedupID(&e.NewMessage) || s.format >= formatAtomicFIFOBatches && q.fifo != nil && q.rejectsEntry(e) != 0 {
+		if (e.Err == nil && q.lacksDedupID(&e.NewMessage)) || (s.format >= formatAtomicFIFOBatches && q.fifo != nil && q.rejectsEntry(e) != 0) {
 			return a.wantError(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(), "the queue cannot accept entry %s", e.ID)
 		}
 	}

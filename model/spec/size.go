@@ -75,7 +75,7 @@ func (s *Spec) grow(m *message) {
 	now := q.bytes()
 	q.late.bytes = byteRange{min(q.late.bytes.least, now.least), min(q.late.bytes.most, now.most)}
 	q.allowSize(size)
-	q.mayUndercount = q.mayUndercount && len(q.messages) > 0 || s.format < formatAllSizesKnown && q.happened.Sent == 0
+	q.mayUndercount = (q.mayUndercount && len(q.messages) > 0) || (s.format < formatAllSizesKnown && q.happened.Sent == 0)
 	if q.grown, q.grownTo = (byteRange{now.least + size, now.most + size}), 0; s.format >= formatAllSizesKnown {
 		q.grownTo = uint64(len(q.messages)) + 1
 	}
@@ -116,7 +116,7 @@ func (s *Spec) isFullFor(req *model.Accept, q *queueState, c *topicCopy, ahead [
 	must = true
 	for _, v := range q.views {
 		isOnTime := s.now-s.age(req, c) > v.late.until
-		may = may || isOnTime && v.bytes.most >= limit+v.late.bytes.least
+		may = may || (isOnTime && v.bytes.most >= limit+v.late.bytes.least)
 		must = must && isOnTime && v.bytes.least >= limit+v.late.bytes.most
 	}
 	return may, may && must

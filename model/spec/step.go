@@ -278,7 +278,7 @@ func (s *Spec) expire(q *queueState, limit int) (cost int) {
 	})
 	size, grouped := 0, 0
 	for _, m := range over {
-		isFull := size >= maxStepBytes && s.format >= formatBoundedSteps || grouped == maxStepGrouped && s.format >= formatGroupedExpiryLimit
+		isFull := (size >= maxStepBytes && s.format >= formatBoundedSteps) || (grouped == maxStepGrouped && s.format >= formatGroupedExpiryLimit)
 		if cost >= limit || isFull {
 			break
 		}

@@ -110,7 +110,7 @@ func (s *Spec) stepTask(q *queueState, t *moveTask) (attempts int) {
 
 // beyondScan returns the messages that the next step cannot skip. A step examines none if nothing is receivable or in transfer.
 func (s *Spec) beyondScan(q *queueState, t *moveTask) []*message {
-	if s.format < formatTaskCursor || len(q.messages) <= maxStepScan || t.pending == 0 && len(q.movable(s.now)) == 0 {
+	if s.format < formatTaskCursor || len(q.messages) <= maxStepScan || (t.pending == 0 && len(q.movable(s.now)) == 0) {
 		return nil
 	}
 	ahead := slices.DeleteFunc(slices.Clone(q.messages), func(m *message) bool { return m.position < t.cursor || !t.mayMove(m) })
@@ -246,7 +246,7 @@ func (s *Spec) settleTask(p *outboxEntry, accepted bool) {
 	switch {
 	case accepted:
 		t.moved++
-	case t.status == wire.MoveTaskRunning || t.status == wire.MoveTaskCancelling && s.format >= formatTaskGroupTransfers:
+	case t.status == wire.MoveTaskRunning || (t.status == wire.MoveTaskCancelling && s.format >= formatTaskGroupTransfers):
 		s.failTask(t, noDestination)
 	}
 	if t.pending > 0 {

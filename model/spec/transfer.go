@@ -136,7 +136,7 @@ func (s *Spec) acceptTransfer(p *outboxEntry, target string) bool {
 	switch {
 	case p.restored != nil:
 		return s.restore(p.restored)
-	case q == nil || p.task == nil && !s.acceptsDeadLetters(target, p.message.queue):
+	case q == nil || (p.task == nil && !s.acceptsDeadLetters(target, p.message.queue)):
 		return false
 	case p.task != nil:
 		s.addRedriven(q, p.message)
@@ -273,12 +273,12 @@ func (s *Spec) isReady(req wire.Request) bool {
 		if r.Deliveries {
 			started = len(from.deliveriesTo(s.shard).copies)
 		}
-		return r.IsImport() || r.First >= h.base && r.First <= h.base+uint64(h.settled) && first+len(r.Transfers) <= started-h.held
+		return r.IsImport() || (r.First >= h.base && r.First <= h.base+uint64(h.settled) && first+len(r.Transfers) <= started-h.held)
 	case *model.Settle:
 		return r.First < s.base || inEpoch(r.First)+len(r.Accepted) <= len(s.handover(route{s.shard, r.To, r.Deliveries}).outcomes)
 	case *model.Ingest:
 		from := &s.shards.sender(s.parent().shard, r.Number).split
-		return r.Number < from.left || r.Number == from.left && (from.leaving != nil || r.Number <= s.split.lastIngested)
+		return r.Number < from.left || (r.Number == from.left && (from.leaving != nil || r.Number <= s.split.lastIngested))
 	case *model.Cutover:
 		isStale := s.split.leaving == nil || r.Number < s.split.left // a stale cutover has no effect
 		return isStale || s.shards.ingested[migration{s.shard, r.Number}]

@@ -27,7 +27,7 @@ func TestReadRejectsInvalidMessages(t *testing.T) {
 	} {
 		text := fmt.Sprintf("{\"archive\":{\"format\":%d}}\n{\"message\":{\"queue\":\"q\",%s}}\n", firstFormat, content)
 		_, err := Read(strings.NewReader(text), Visitor{})
-		if wantText == "" && err != errIncomplete || !strings.Contains(err.Error(), wantText) {
+		if (wantText == "" && err != errIncomplete) || !strings.Contains(err.Error(), wantText) {
 			t.Errorf("%.60s: %v, want %q", content, err, wantText)
 		}
 	}

@@ -81,7 +81,7 @@ func TestShorterRetentionOfExistingQueueIsAProblemIfItDropsMessages(t *testing.T
 			t.Errorf("age %v: got %q", age, got)
 		}
 		for _, s := range []Selection{{DryRun: true, OverwriteSettings: true}, {RestartRetention: true}} {
-			if got := c.restore(file, s); got.Problems != nil || isProblem && got.Messages != 2 {
+			if got := c.restore(file, s); got.Problems != nil || (isProblem && got.Messages != 2) {
 				t.Errorf("age %v, %+v: got %+v", age, s, got)
 			}
 		}

@@ -64,7 +64,7 @@ func (c *testCluster) lose(shard node.ShardID) {
 
 func (c *testCluster) apply(shard node.ShardID, req wire.Request) queue.Result {
 	m, stamp := c.machines[shard], queue.Stamp{Time: wire.Time(c.now.Add(c.lead).UnixMilli()), Limits: queue.DefaultLimits()}
-	if accept, ok := req.(*queue.AcceptCommand); m.NeedsImport(req) || ok && m.SkipsImported(accept) ||
+	if accept, ok := req.(*queue.AcceptCommand); m.NeedsImport(req) || (ok && m.SkipsImported(accept)) ||
 		queue.MinFormat(req) > byte(c.format) {
 		return queue.Result{Err: wire.Errorf(wire.InternalFailure, "The leader rejects the request.")}
 	}

@@ -136,7 +136,7 @@ func TestImportSkipsTheOldShardOfASettledSplit(t *testing.T) {
 		c.restore(file, s)
 		c.restore(file, s)
 		direct, _ := c.machines[2].Total()
-		if forwarded = c.machines[0].Transfers(); forwarded+int(direct.Visible) != 6 || forwarded > 0 && (failing == 1 || forwarded != 6) {
+		if forwarded = c.machines[0].Transfers(); forwarded+int(direct.Visible) != 6 || (forwarded > 0 && (failing == 1 || forwarded != 6)) {
 			t.Fatalf("failing at call %d: %d of 6 messages pass the old shard, and %d skip it", failing, forwarded, direct.Visible)
 		}
 	}

@@ -53,7 +53,7 @@ func TestShardResumesOnlyWithAllItsData(t *testing.T) {
 			c := newTestCluster(t, 2, allLost...)
 			check := func(mayWait bool) {
 				for _, shard := range allLost {
-					if waits := c.machines[shard].AwaitsImport(); waits && !mayWait || !waits && c.content(shard) != want[shard] {
+					if waits := c.machines[shard].AwaitsImport(); (waits && !mayWait) || (!waits && c.content(shard) != want[shard]) {
 						t.Fatalf("%+v, failing at call %d: shard %d waits: %t, and has %.900s", s, failing, shard, waits, c.content(shard))
 					}
 				}

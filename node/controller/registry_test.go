@@ -118,7 +118,7 @@ func TestNodeIsReplacedImmediatelyWhenItsAddressIsReused(t *testing.T) {
 			r.Nodes = append(r.Nodes, Node{ID: node.NodeID(i + 1), State: Active, Started: true, Self: Self{Address: address, Replicas: 3}})
 		}
 		now.Observe(ShardView{Leader: 1, Voters: []node.NodeID{1, 2, 3}, Reporter: 1})
-		if next, found := NextChange(r, now, unreachable, time.Minute); found != replaced || found && next.Member.Node() != 4 {
+		if next, found := NextChange(r, now, unreachable, time.Minute); found != replaced || (found && next.Member.Node() != 4) {
 			t.Errorf("with a new node at %s the next change is %+v, %t", fourth, next, found)
 		}
 	}

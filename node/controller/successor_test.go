@@ -45,7 +45,7 @@ func TestNewNodeTakesTheVoteOfItsPredecessor(t *testing.T) {
 			return 0
 		}
 		next, found := NextChange(r, now, downtime, time.Hour)
-		if removes := found && next.Kind == node.RemoveMember; removes != c.replaces || removes && (next.Member != 3 || r.Node(4).Replicated) {
+		if removes := found && next.Kind == node.RemoveMember; removes != c.replaces || (removes && (next.Member != 3 || r.Node(4).Replicated)) {
 			t.Errorf("%s: the next change is %+v, and the new node is %+v", name, next, r.Node(4))
 		}
 	}

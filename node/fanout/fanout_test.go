@@ -176,7 +176,7 @@ func TestComplexityLimitAppliesOnlyToNewPolicies(t *testing.T) {
 		&wire.SetSubscriptionAttributesRequest{SubscriptionRef: ref, SubscriptionChange: other}:       false,
 		newPublish(): true,
 	} {
-		if _, err := b.Do(t.Context(), req); (err == nil) != accepted || err != nil && !strings.Contains(err.Text, "121 points") {
+		if _, err := b.Do(t.Context(), req); (err == nil) != accepted || (err != nil && !strings.Contains(err.Text, "121 points")) {
 			t.Errorf("%+v: got %v, want accepted = %t", req, err, accepted)
 		}
 	}

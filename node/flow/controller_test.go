@@ -253,7 +253,7 @@ func TestBodyOfUnknownSizeNeverExceedsMemoryReservation(t *testing.T) {
 				}
 			}
 			client.Progress(1 << 20)
-			if held := c.Stats().RequestBytes; conn.aborted.Load() == relieved || relieved && held < requestCopies<<20 {
+			if held := c.Stats().RequestBytes; conn.aborted.Load() == relieved || (relieved && held < requestCopies<<20) {
 				t.Errorf("with free memory %t: aborted is %t, and %d bytes are held", relieved, conn.aborted.Load(), held)
 			}
 			if client.End(true); relieved && (c.Stats().RequestBytes != 0 || len(c.unauthenticated.shares) > 0) {

@@ -158,7 +158,7 @@ func TestStoppingNeedsAQuorumOfHealthyVoters(t *testing.T) {
 		c := newCluster()
 		tc.change(c)
 		v, err := c.survey().SafeToStop(tc.stop...)
-		if err != nil || v.Safe != (tc.reason == "") || !v.Safe && !strings.Contains(v.Blockers[0].Reason, tc.reason) {
+		if err != nil || v.Safe != (tc.reason == "") || (!v.Safe && !strings.Contains(v.Blockers[0].Reason, tc.reason)) {
 			t.Errorf("case %d: got %+v, %v, want %q", i, v, err, tc.reason)
 		}
 	}

@@ -24,7 +24,7 @@ func TestJoinReportsWhatItWaitsFor(t *testing.T) {
 	} {
 		response, why = step.response, ""
 		got, _ := ask(t.Context(), step.address, nil)
-		if string(got) != response || !strings.HasSuffix(why, step.want) || step.want == "" && why != "" {
+		if string(got) != response || !strings.HasSuffix(why, step.want) || (step.want == "" && why != "") {
 			t.Errorf("%+v: returned %q and reported %q", step, got, why)
 		}
 	}

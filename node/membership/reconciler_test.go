@@ -292,7 +292,7 @@ func TestLeaderResponseDeterminesNextStep(t *testing.T) {
 			w := newWorld(t, 1)
 			w.shards[0].says = []error{c.says}
 			reports, err := w.reconcile(t, time.Minute, c.state, 4)
-			if c.fine && (err != nil || reports[len(reports)-1] != c.want) || !c.fine && (err == nil || !strings.Contains(err.Error(), c.want)) {
+			if (c.fine && (err != nil || reports[len(reports)-1] != c.want)) || (!c.fine && (err == nil || !strings.Contains(err.Error(), c.want))) {
 				t.Errorf("%s: %v; reported %q, want %q", c.name, err, reports, c.want)
 			}
 		})

@@ -60,7 +60,7 @@ func TestNewNodeFindsExistingCluster(t *testing.T) {
 	} {
 		n := newProvisionalNode(t)
 		n.observe(c.hello, c.dialed)
-		if got := n.Existing(); (got != nil) != c.found || c.found && !slices.Equal(got.Addresses, []string{"d:1"}) {
+		if got := n.Existing(); (got != nil) != c.found || (c.found && !slices.Equal(got.Addresses, []string{"d:1"})) {
 			t.Errorf("%s: found %+v", c.name, got)
 		}
 	}

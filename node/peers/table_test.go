@@ -131,7 +131,7 @@ func TestCheckReply(t *testing.T) {
 		{"another running cluster", Hello{cluster.ID{2}, 2, 1, identity.Hello{Self: second}}, ErrClusterExists, ""},
 		{"a node that joined later", Hello{ours, 3, 1, identity.Hello{Self: second}}, identity.ErrDataLost, "node 3 has joined"},
 	} {
-		if err := newNode(t, nil).CheckReply(2, c.reply); !errors.Is(err, c.want) || err != nil && !strings.Contains(err.Error(), c.wantText) {
+		if err := newNode(t, nil).CheckReply(2, c.reply); !errors.Is(err, c.want) || (err != nil && !strings.Contains(err.Error(), c.wantText)) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}

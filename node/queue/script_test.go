@@ -121,7 +121,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 		return s.sendGroups(d)
 	}
 	format := strconv.Itoa(int(s.format))
-	if d.Cmd == "do-in-format" && !d.HasArg(format) || d.Cmd == "do-since-format" && format < d.CmdArgs[0].Key {
+	if (d.Cmd == "do-in-format" && !d.HasArg(format)) || (d.Cmd == "do-since-format" && format < d.CmdArgs[0].Key) {
 		return d.Expected
 	}
 	var out strings.Builder

@@ -21,7 +21,7 @@ func checkSizeBounds(t interface{ Fatalf(string, ...any) }, m *Machine, allBound
 		found := make([]uint64, len(q.sizes))
 		m.eachMessage(q, 0, func(at *stored, r *message) bool {
 			i := q.sizes.find(at.ordinal)
-			if i < 0 || allBounded && r.size() > min(q.sizes[i].largest, uint64(largest)) {
+			if i < 0 || (allBounded && r.size() > min(q.sizes[i].largest, uint64(largest))) {
 				t.Fatalf("queue %s: message %d of %d bytes is not covered by %+v", q.name, at.ordinal, r.size(), q.sizes)
 			}
 			found[i]++
@@ -49,7 +49,7 @@ func TestMessageSizeBoundHoldsAcrossRemovalAndReinsertion(t *testing.T) {
 				all.remove(o)
 			}
 			for o, size := range sizes {
-				if i := all.find(uint64(o)); isStored[o] && (i < 0 || all[i].bound() < size) || len(all) > maxSegments {
+				if i := all.find(uint64(o)); (isStored[o] && (i < 0 || all[i].bound() < size)) || len(all) > maxSegments {
 					t.Fatalf("message %d of %d bytes is tracked as %+v", o, size, all)
 				}
 			}

@@ -392,7 +392,7 @@ func (w *twoShards) orphans() map[string]int {
 			if exists = exists || here; arrived && n >= in.first {
 				outcome = in.outcomes[n-in.first]
 			}
-			if m.queues[o.origin] == nil && (arrived && (outcome == Rejected || outcome == Forwarded && !exists) || !arrived && !exists) {
+			if m.queues[o.origin] == nil && ((arrived && (outcome == Rejected || (outcome == Forwarded && !exists))) || (!arrived && !exists)) {
 				found[o.record.body]++
 			}
 		}

@@ -17,8 +17,8 @@ func TestInitialShardRangeContainsActualCountDuringScaleOut(t *testing.T) {
 				registry := controller.Registry{Shards: target, Settled: settled, AddedShards: make([][]node.NodeID, added)}
 				isLatest := stored == initial+added || stored == initial+added-1
 				got := initialRange(stored, registry, isLatest)
-				wantExact := settled == target || isLatest && (added == 0 || stored == target)
-				if got.Min > initial || got.Max < initial || wantExact && got.Min != got.Max {
+				wantExact := settled == target || (isLatest && (added == 0 || stored == target))
+				if got.Min > initial || got.Max < initial || (wantExact && got.Min != got.Max) {
 					t.Errorf("%d stored, %d added, %d settled: %v initial shards, want %d", stored, added, settled, got, initial)
 				}
 			}

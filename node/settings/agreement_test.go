@@ -213,7 +213,7 @@ func TestTieBlocksOnlyOnSafetyCriticalSettingsAndReportsFlag(t *testing.T) {
 		a := startCluster(t, right, right.with(Values{name: value})).up[1]
 		err, reported := a.Await(t.Context()), strings.Join(a.View().Mismatches(), "; ")
 		if (err == nil) != slices.Contains(harmless, flag) ||
-			err != nil && (!strings.Contains(err.Text, "--"+flag) || !strings.Contains(reported, "--"+flag)) {
+			(err != nil && (!strings.Contains(err.Text, "--"+flag) || !strings.Contains(reported, "--"+flag))) {
 			t.Errorf("%s: got the error %v and the mismatches %q", name, err, reported)
 		}
 	}

@@ -145,7 +145,7 @@ type Frame struct {
 // Enter begins a call. It returns nil if the call is not recorded.
 func Enter(f *Function, receiver any) *Frame {
 	r := active
-	if r == nil || r.Now == nil || r.top != nil && r.top.muted {
+	if r == nil || r.Now == nil || (r.top != nil && r.top.muted) {
 		return nil
 	}
 	at, event, place := r.Now()

@@ -97,12 +97,12 @@ func format(v reflect.Value, depth int) string {
 func formatStruct(v reflect.Value, depth int) string {
 	// The structs of other modules are locks, contexts and the like, and the simulator's stand for the environment.
 	from := v.Type().PkgPath()
-	if depth == 0 || v.NumField() > maxFields || from != "" && !strings.HasPrefix(from, "sqsd/") || strings.HasPrefix(from, "sqsd/sim") {
+	if depth == 0 || v.NumField() > maxFields || (from != "" && !strings.HasPrefix(from, "sqsd/")) || strings.HasPrefix(from, "sqsd/sim") {
 		return opaque
 	}
 	var fields []string
 	for field, value := range v.Fields() {
-		if value.IsZero() || value.Kind() == reflect.Pointer && !field.IsExported() || field.Name == "cfg" {
+		if value.IsZero() || (value.Kind() == reflect.Pointer && !field.IsExported()) || field.Name == "cfg" {
 			continue
 		}
 		if text := format(value, depth-1); text != opaque && text != "{}" {

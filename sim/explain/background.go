@@ -22,7 +22,7 @@ func (f *failure) background() []ClusterEvent {
 	for i := range f.events {
 		e := &f.events[i]
 		started[e.Node] = started[e.Node] || e.Kind == sim.EventStart
-		if e.At < from || e.At > f.brokenAt || e.Kind == sim.EventHealth && !started[e.Node] {
+		if e.At < from || e.At > f.brokenAt || (e.Kind == sim.EventHealth && !started[e.Node]) {
 			continue
 		}
 		what := f.eventText(e)
@@ -62,7 +62,7 @@ func (f *failure) latestHooks() int {
 }
 
 func (f *failure) isHook(e *sim.Event) bool {
-	return e.Kind == sim.EventHold || e.Kind == sim.EventHook && f.concerns(e.Shard)
+	return e.Kind == sim.EventHold || (e.Kind == sim.EventHook && f.concerns(e.Shard))
 }
 
 func hookText(e *sim.Event) string {
@@ -140,7 +140,7 @@ func faultText(e *sim.Event) string {
 // isAvailability reports whether the violation is about how requests were served, and not about their results.
 func (f *failure) isAvailability() bool {
 	v := f.violation
-	return v.Guarantee == model.Live || v.Guarantee == model.GracefulOverload && v.Message == ""
+	return v.Guarantee == model.Live || (v.Guarantee == model.GracefulOverload && v.Message == "")
 }
 
 // isStall reports whether the violation is that something never happened, long after its cause.

@@ -67,10 +67,10 @@ func (f *failure) readiness(r *Recording) (facts []Fact) {
 		isSpare := !slices.ContainsFunc(r.log.Steps, func(s follow.Step) bool { // it has never started
 			return s.Machine == id && s.At <= f.brokenAt && s.Kind == node.StepDecision
 		}) && strings.HasSuffix(step.Text, "connection refused")
-		if isNamed || step.Text != "is ready" && !isSpare {
+		if isNamed || (step.Text != "is ready" && !isSpare) {
 			facts = append(facts, Fact{"Readiness", fmt.Sprintf("n%d at %s %s", id, since(step.At), step.Text)})
 		}
-		if isNamed || step.Text != "is ready" && named == nil {
+		if isNamed || (step.Text != "is ready" && named == nil) {
 			facts = append(facts, r.decisionsOf(id, f.brokenAt, isAboutReadiness)...)
 		}
 	}

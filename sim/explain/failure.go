@@ -247,7 +247,7 @@ func (f *failure) findClients() {
 			add(o.Client)
 		}
 	}
-	if f.isStall() || f.isAvailability() && len(f.clients) > 0 {
+	if f.isStall() || (f.isAvailability() && len(f.clients) > 0) {
 		return // the other clients got responses
 	}
 	last, first := f.lastStep(), 0

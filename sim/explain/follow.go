@@ -108,7 +108,7 @@ func (r *Recording) selected(s Selection) (steps []follow.Step) {
 		ownEvents[step.Event] = true
 	}
 	for _, step := range r.log.Steps {
-		if step.At < s.From || s.To != 0 && step.At > s.To {
+		if step.At < s.From || (s.To != 0 && step.At > s.To) {
 			continue
 		}
 		if step.Frame != nil {
@@ -120,7 +120,7 @@ func (r *Recording) selected(s Selection) (steps []follow.Step) {
 			if step.Operation != s.Operation {
 				continue
 			}
-		case !inShard, !s.Frames && (step.Frame != nil || chatter.MatchString(step.Text) && !ownEvents[step.Event]):
+		case !inShard, !s.Frames && (step.Frame != nil || (chatter.MatchString(step.Text) && !ownEvents[step.Event])):
 			continue
 		}
 		if step.Kind == node.StepWait && step.Operation != NoOperation {

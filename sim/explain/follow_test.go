@@ -68,7 +68,9 @@ func TestFollowListsSteps(t *testing.T) {
 			for _, line := range lines {
 				text += line.Text + "\n"
 			}
-			matches = matches || err == nil && regexp.MustCompile("(?s)"+c.want).MatchString(text) && !regexp.MustCompile(c.never).MatchString(text)
+			if err == nil && regexp.MustCompile("(?s)"+c.want).MatchString(text) && !regexp.MustCompile(c.never).MatchString(text) {
+				matches = true
+			}
 		}
 		if !matches {
 			t.Errorf("%s: want %s and not %s in\n%s", c.name, c.want, c.never, text)

@@ -26,7 +26,7 @@ func (f *failure) pendingLoad() (pending []call, suspect bool) {
 		}
 	}
 	slices.SortFunc(pending, func(a, b call) int { return cmp.Compare(a.operation.Call, b.operation.Call) })
-	return pending, f.violation.Guarantee == model.GracefulOverload || f.isAvailability() && len(pending) >= manyPending
+	return pending, f.violation.Guarantee == model.GracefulOverload || (f.isAvailability() && len(pending) >= manyPending)
 }
 
 // loadFacts lists the most common kinds of pending requests, and what they wait for.

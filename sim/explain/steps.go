@@ -64,7 +64,7 @@ func (f *failure) story() []spec.Step {
 		c := &f.history.Commits[i]
 		_, rollsBack := c.Request.(*model.Rollback)
 		named := v.Location != nil && c.At.Location() == *v.Location
-		if !told[i] && (named || f.topicTexts[i] != "" || rollsBack && shards[c.At.Shard]) {
+		if !told[i] && (named || f.topicTexts[i] != "" || (rollsBack && shards[c.At.Shard])) {
 			story, told[i] = append(story, spec.StepOfCommit(f.history, i)), true
 			story[len(story)-1].Operation = slices.IndexFunc(f.history.Operations, func(o model.Operation) bool {
 				return o.At != nil && *o.At == c.At
@@ -116,7 +116,7 @@ func (f *failure) dropUnrelatedSteps() {
 		return
 	}
 	f.steps = slices.DeleteFunc(f.steps, func(s step) bool {
-		if s.Violation != nil || s.operation != nil && f.isEvidence(s.operation) {
+		if s.Violation != nil || (s.operation != nil && f.isEvidence(s.operation)) {
 			return false
 		}
 		switch s.request().(type) {

@@ -121,7 +121,7 @@ func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 	}
 	bar := Bar{From: seconds(s.at), To: seconds(end), Class: class, Label: label, Title: label, Row: row}
 	until := replicated(s.After.Until)
-	if class != spec.InFlight && class != spec.Delayed || until >= end {
+	if (class != spec.InFlight && class != spec.Delayed) || until >= end {
 		return []Bar{bar}
 	}
 	bar.To = seconds(until)

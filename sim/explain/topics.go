@@ -211,7 +211,7 @@ func (p *publication) receives(resp *wire.ReceiveMessageResponse, own string) st
 			ids = append(ids, short(m.MessageID))
 		}
 	}
-	if len(ids) == 0 || len(ids) == 1 && ids[0] == short(own) {
+	if len(ids) == 0 || (len(ids) == 1 && ids[0] == short(own)) {
 		return ""
 	}
 	return "receives a copy as message " + strings.Join(ids, " and as message ")

@@ -78,7 +78,7 @@ func checkTypes(dir string, changed map[string]string, compiled types.Importer) 
 	positions := token.NewFileSet()
 	var files []*ast.File
 	for _, path := range paths {
-		if builds, err := build.Default.MatchFile(filepath.Split(path)); err == nil && !builds || strings.HasSuffix(path, "_test.go") {
+		if builds, err := build.Default.MatchFile(filepath.Split(path)); (err == nil && !builds) || strings.HasSuffix(path, "_test.go") {
 			continue
 		}
 		var text any // nil reads the file from disk

@@ -93,7 +93,7 @@ func nested() { if a { b() } else if c { switch { case d: e(); f(x) } } }
 	} {
 		changed, err := Apply(root, []Mutant{{Name: "wrong", Edits: c.edits}})
 		text := regexp.MustCompile(` /\*line .*?\*/`).ReplaceAllString(changed[path], "")
-		if err == nil && !strings.Contains(text, c.want) || err != nil && !strings.Contains(err.Error(), c.want) {
+		if (err == nil && !strings.Contains(text, c.want)) || (err != nil && !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: got %q, %v", c.name, changed[path], err)
 		}
 	}

@@ -45,7 +45,7 @@ type shrinker struct {
 // Minimize returns the smallest plan that it finds. The given one must fail.
 func Minimize(failing Failing, attempt Attempt) sim.Plan {
 	s := &shrinker{Failing: failing, attempt: attempt, effort: 1}
-	for s.effort <= maxSmallEffort || !s.isSmall() && s.effort <= maxEffort {
+	for s.effort <= maxSmallEffort || (!s.isSmall() && s.effort <= maxEffort) {
 		before := s.size()
 		if s.round(); s.size()*5 >= before*4 {
 			s.effort *= 2

@@ -92,7 +92,7 @@ func TestActionSuccess(t *testing.T) {
 		backend := new(fakeBackend)
 		for protocol, w := range callBoth(t, newTestHandler(t, backend, Config{}), operation, body) {
 			t.Run(protocol+"/"+operation, func(t *testing.T) {
-				if w.Code != http.StatusOK || operation != "GetQueueUrl" && len(backend.got) != 2 {
+				if w.Code != http.StatusOK || (operation != "GetQueueUrl" && len(backend.got) != 2) {
 					t.Errorf("%d %s, the backend got %v", w.Code, w.Body, backend.got)
 				}
 			})

@@ -32,7 +32,7 @@ func TestOtherServicesGetAnErrorInTheirOwnProtocol(t *testing.T) {
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, signedFor(c.service, c.method, c.contentType, c.body))
 		if got := w.Body.String(); w.Code != http.StatusBadRequest || !strings.HasPrefix(got, c.want) || !strings.Contains(got, c.service) ||
-			!strings.Contains(got, wire.ImplementedServices) || c.want == inJSON && w.Header().Get("X-Amzn-Errortype") != "InvalidAction" {
+			!strings.Contains(got, wire.ImplementedServices) || (c.want == inJSON && w.Header().Get("X-Amzn-Errortype") != "InvalidAction") {
 			t.Errorf("%s: got %d %v %q", c.service, w.Code, w.Header(), got)
 		}
 	}

@@ -298,7 +298,7 @@ func TestElasticMQURLsRequireAuthOff(t *testing.T) {
 		"http://localhost:9324/000000000000/":    "",
 		"http://localhost:9324/000000000000/q/r": "",
 	} {
-		if name, ok := open.queueName(url); ok != (want != "") || ok && name != want {
+		if name, ok := open.queueName(url); ok != (want != "") || (ok && name != want) {
 			t.Errorf("%s names %q (%v), want %q", url, name, ok, want)
 		}
 		if name, ok := authenticated.queueName(url); ok {

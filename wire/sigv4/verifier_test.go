@@ -135,7 +135,7 @@ func TestVerifySDKPresignedURLs(t *testing.T) {
 				continue
 			}
 			accessKey, err := newTestVerifier(t, "eu-west-1", exampleTime.Add(lifetime)).authenticate(r, nil)
-			if (err == nil) != want || want && accessKey != credentials.AccessKeyID {
+			if (err == nil) != want || (want && accessKey != credentials.AccessKeyID) {
 				t.Errorf("%s after %s: got %q, %v", credentials.AccessKeyID, lifetime, accessKey, err)
 			}
 		}

@@ -63,7 +63,7 @@ func TestPackageDocsListEveryFile(t *testing.T) {
 // names reports whether a line refers to a file. name.go belongs to the family name_*.go.
 func names(line, file string) bool {
 	family, isFamily := strings.CutSuffix(line, "_*.go")
-	return line == file || isFamily && (file == family+".go" || strings.HasPrefix(file, family+"_"))
+	return line == file || (isFamily && (file == family+".go" || strings.HasPrefix(file, family+"_")))
 }
 
 // allOf returns the first group of every match, in order.

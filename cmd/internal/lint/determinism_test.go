@@ -70,7 +70,7 @@ func (s *source) nondeterminism() []string {
 		excused := s.excused(file)
 		for _, i := range file.Imports {
 			path := strings.Trim(i.Path.Value, `"`)
-			if slices.Contains(forbiddenImports, path) || path == "crypto/rand" && !strings.HasSuffix(filepath.ToSlash(name), seededReader) {
+			if slices.Contains(forbiddenImports, path) || (path == "crypto/rand" && !strings.HasSuffix(filepath.ToSlash(name), seededReader)) {
 				report(i.Pos(), "import of "+path)
 			}
 		}

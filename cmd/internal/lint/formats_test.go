@@ -78,8 +78,8 @@ func badFormatGates(tree ast.Node) (found []token.Pos) {
 		switch n := n.(type) {
 		case *ast.BinaryExpr:
 			if n.Op.Precedence() == token.EQL.Precedence() { // any comparison
-				bad = matches(numberedFormat, n.X, n.Y) || matches(formatValue, n.X, n.Y) && matches(formatLiteral, n.X, n.Y) ||
-					matches(featureGate, n.X) || matches(featureGate, n.Y) && n.Op != token.GEQ && n.Op != token.LSS
+				bad = matches(numberedFormat, n.X, n.Y) || (matches(formatValue, n.X, n.Y) && matches(formatLiteral, n.X, n.Y)) ||
+					matches(featureGate, n.X) || (matches(featureGate, n.Y) && n.Op != token.GEQ && n.Op != token.LSS)
 			}
 		case *ast.CallExpr:
 			name := types.ExprString(n.Fun)

@@ -79,7 +79,7 @@ func TestSectionsNamedInSourceExist(t *testing.T) {
 			page, err := os.ReadFile(root + "/" + found[2])
 			// A section has a heading, or starts with its name in bold.
 			hasSection := strings.Contains(string(page), "# "+found[1]+"\n") || strings.Contains(string(page), "**"+found[1])
-			if err != nil || found[1] != "" && !hasSection {
+			if err != nil || (found[1] != "" && !hasSection) {
 				t.Errorf("%s refers to %s, which does not exist", path, found[0])
 			}
 		}

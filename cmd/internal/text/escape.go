@@ -51,7 +51,7 @@ func escape(s, keep string) string {
 
 // isControl reports whether a character can move the cursor, start a terminal command or reorder a line.
 func isControl(r rune) bool {
-	return unicode.IsControl(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Zl, unicode.Zp, unicode.Bidi_Control)
+	return unicode.IsControl(r) || (r > unicode.MaxLatin1 && unicode.In(r, unicode.Zl, unicode.Zp, unicode.Bidi_Control))
 }
 
 var plainWord = regexp.MustCompile(`^[\pL\pN_./:@+-]+$`)

@@ -33,7 +33,8 @@ func TestJSONErrorsNameTheirLine(t *testing.T) {
 		if err == nil {
 			_, err = DecodeJSON(name, read, &to)
 		}
-		if says == "" && (err != nil || !to.Users[0].Disabled) || says != "" && (err == nil || !strings.Contains(err.Error(), name+": "+says)) {
+		if (says == "" && (err != nil || !to.Users[0].Disabled)) ||
+			(says != "" && (err == nil || !strings.Contains(err.Error(), name+": "+says))) {
 			t.Errorf("%s: got %v, want %s", content, err, says)
 		}
 	}

@@ -157,7 +157,7 @@ func (l *ledger) check(t *testing.T, file string, begun, ended time.Time) {
 		}
 	}
 	for body, n := range has {
-		if deleted, gone := l.deleted[body]; n != 1 || gone && deleted.Before(begun) {
+		if deleted, gone := l.deleted[body]; n != 1 || (gone && deleted.Before(begun)) {
 			t.Errorf("%s has message %q %d times, deleted: %v", file, body, n, gone)
 		}
 	}

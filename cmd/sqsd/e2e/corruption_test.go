@@ -274,7 +274,7 @@ func startDamaged(t *testing.T, dir string) (outcome string, all bool) {
 	c := launch(t, "--data-dir", dir, "--listen", freeAddresses(t, 1)[0])
 	if !c.waitServing(t) {
 		state := c.end(t)
-		if !c.hasLogged("sqsd export") && !c.hasLogged("recreate it as") || state.ExitCode() != exitUsage {
+		if (!c.hasLogged("sqsd export") && !c.hasLogged("recreate it as")) || state.ExitCode() != exitUsage {
 			t.Errorf("%v without advice: %s", state, c.stderr)
 		}
 		var exported strings.Builder
@@ -291,7 +291,7 @@ func startDamaged(t *testing.T, dir string) (outcome string, all bool) {
 	_, metrics := c.get(t, "/metrics")
 	isTold := strings.Contains(c.stderr.String(), "corruption affected a queue") && !strings.Contains(metrics, "sqsd_messages_set_aside 0\n")
 	const sent = smallMessages + largeMessages
-	if got > sent || got < sent && !isTold {
+	if got > sent || (got < sent && !isTold) {
 		t.Errorf("%d of %d messages were received: %s", got, sent, c.stderr)
 	}
 	c.wantStop(t)
@@ -321,7 +321,7 @@ func drainAll(t *testing.T, c *child, name string) (n int) {
 	client := c.client()
 	for deadline := time.Now().Add(waitLimit); ; {
 		got, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &name, MaxNumberOfMessages: 10})
-		if missing := (*types.QueueDoesNotExist)(nil); errors.As(err, &missing) || err == nil && len(got.Messages) == 0 {
+		if missing := (*types.QueueDoesNotExist)(nil); errors.As(err, &missing) || (err == nil && len(got.Messages) == 0) {
 			return n
 		} else if err != nil {
 			if time.Now().After(deadline) {

@@ -31,7 +31,7 @@ func TestFileMatrix(t *testing.T) {
 		{"single_node", 1, false, (*matrixCell).runSingleNode},
 	} {
 		for _, how := range []string{"deleted", "truncated", "emptied", "flipped", "older"} {
-			if *wholeFileMatrix || column.peerDown && sampledCells[how] != nil {
+			if *wholeFileMatrix || (column.peerDown && sampledCells[how] != nil) {
 				t.Run(column.name+"/"+how, func(t *testing.T) {
 					t.Parallel()
 					newMatrixFixture(t, column.size, column.peerDown).eachCell(t, how, column.run)

@@ -124,7 +124,7 @@ func crashWorker(t *testing.T, protocol, queue string, batchSize int) {
 		n, err := strconv.Atoi(body)
 		must(t, err)
 		// A message follows its predecessor, and is repeated only as part of its group's latest batch.
-		if wire.IsFIFO(queue) && (n >= workerGroups && !seen[n-workerGroups] || seen[n+batchSize*workerGroups]) {
+		if wire.IsFIFO(queue) && ((n >= workerGroups && !seen[n-workerGroups]) || seen[n+batchSize*workerGroups]) {
 			t.Fatalf("message %d was handled out of order", n)
 		}
 		seen[n] = true

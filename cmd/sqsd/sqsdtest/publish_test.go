@@ -102,7 +102,7 @@ func TestTimelinesListPublishedMessagesOnlyForATopic(t *testing.T) {
 		p.publish("b")
 		for of, want := range map[string]int{"": 2, "jobs": 1, queueARN + "jobs": 1, queueARN + "news": 0, topicARN + "jobs": 1, "news": 1} {
 			isTopic := of == "news" || strings.HasPrefix(of, topicARN)
-			if got := p.server.Timelines(of); len(got) != want || want > 0 && (got[0].Topic != "") != isTopic {
+			if got := p.server.Timelines(of); len(got) != want || (want > 0 && (got[0].Topic != "") != isTopic) {
 				p.Errorf("the timelines of %q are %v", of, got)
 			}
 		}

@@ -77,7 +77,7 @@ func ChangedInMode(mode wire.VisibilityMode, handle string, timeout int32) Excha
 // WantViolation fails the test unless one of the violations is of the wanted guarantee. If want is empty, there must be no violation.
 func WantViolation(t *testing.T, vs []*model.Violation, want model.Guarantee) {
 	t.Helper()
-	if want == "" && len(vs) == 0 || slices.ContainsFunc(vs, func(v *model.Violation) bool { return v.Guarantee == want }) {
+	if (want == "" && len(vs) == 0) || slices.ContainsFunc(vs, func(v *model.Violation) bool { return v.Guarantee == want }) {
 		return
 	}
 	t.Errorf("want guarantee %q violated, got %v", want, vs)

@@ -55,7 +55,7 @@ func (fs *crashFS) begin(grows bool, format string, args ...any) error {
 		fs.recent = append(fs.recent[:0], fs.recent[keptOperations:]...)
 	}
 	what := fmt.Sprintf("%d: ", fs.done) + fmt.Sprintf(format, args...)
-	if fs.failure == nil || fs.failure == syscall.ENOSPC && !grows {
+	if fs.failure == nil || (fs.failure == syscall.ENOSPC && !grows) {
 		fs.recent = append(fs.recent, what)
 		return nil
 	}

@@ -132,7 +132,7 @@ func (c *crash) entries(dir *inode) map[string]*inode {
 	f, percent := c.nextMode(), c.rng.IntN(100)
 	prefix := c.rng.IntN(len(dir.changes) + 1)
 	for i, change := range dir.changes {
-		if f == kept || (f == torn || f == flipped) && i < prefix || f == scattered && c.rng.IntN(100) < percent {
+		if f == kept || ((f == torn || f == flipped) && i < prefix) || (f == scattered && c.rng.IntN(100) < percent) {
 			change.apply(entries)
 		}
 	}
@@ -147,7 +147,7 @@ func (c *crash) content(n *inode) []byte {
 		unsynced += len(w.bytes)
 	}
 	f, percent, rest := c.nextMode(), c.rng.IntN(100), unsynced
-	if f == torn || f == flipped && c.rng.IntN(2) == 0 {
+	if f == torn || (f == flipped && c.rng.IntN(2) == 0) {
 		rest = c.rng.IntN(unsynced + 1)
 	}
 	for _, w := range n.writes {
@@ -190,7 +190,7 @@ const smallBlock = 16 << 10
 // corruptible returns the paths of all non-empty files, except sstables and blob files larger than smallBlock.
 func (fs *crashFS) corruptible() (paths []string) {
 	fs.root.each("", func(at string, n *inode) {
-		if n.size > 0 && (n.size <= smallBlock || path.Ext(at) != ".sst" && path.Ext(at) != ".blob") {
+		if n.size > 0 && (n.size <= smallBlock || (path.Ext(at) != ".sst" && path.Ext(at) != ".blob")) {
 			paths = append(paths, at)
 		}
 	})

@@ -108,7 +108,7 @@ func TestWALFalseTrailerDetected(t *testing.T) {
 		writeFile(t, fs, "db/"+older, data)
 		writeFile(t, fs, fmt.Sprintf("db/%06d.log", number+1), nil)
 		n, err := countKeys(t, fs, Log)
-		if found := errors.Is(err, disk.ErrCorrupt); found != corrupted || !corrupted && n != commits {
+		if found := errors.Is(err, disk.ErrCorrupt); found != corrupted || (!corrupted && n != commits) {
 			t.Errorf("corrupted: %v; the store opens with %d of %d keys, %v", corrupted, n, commits, err)
 		}
 	}

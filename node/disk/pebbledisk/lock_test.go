@@ -23,7 +23,7 @@ func TestOpenReturnsErrLockedOnlyIfLockIsHeld(t *testing.T) {
 		&os.PathError{Op: "open", Err: syscall.EACCES}: false, &os.PathError{Op: "open", Err: syscall.EROFS}: false,
 	} {
 		_, err := Open(Options{Dir: "db", FS: unlockableFS{vfs.NewMem(), cause}}, State)
-		if errors.Is(err, ErrLocked) != isHeld || !isHeld && !errors.Is(err, cause) {
+		if errors.Is(err, ErrLocked) != isHeld || (!isHeld && !errors.Is(err, cause)) {
 			t.Errorf("the lock fails with %v: Open returned %v", cause, err)
 		}
 	}

@@ -30,7 +30,7 @@ func TestManifestSurvivesOneBadCopy(t *testing.T) {
 				writeFile(t, fs, name, corrupted)
 			}
 			n, err := countKeys(t, fs, State)
-			if one := len(names) == 1; one && (n != 12 || err != nil) || !one && !errors.Is(err, disk.ErrCorrupt) {
+			if one := len(names) == 1; (one && (n != 12 || err != nil)) || (!one && !errors.Is(err, disk.ErrCorrupt)) {
 				t.Fatalf("%q corrupted at %d of %d: %d of 12 keys, %v", names, at, len(data), n, err)
 			}
 		}

@@ -46,10 +46,10 @@ func TestMakeDirParentSyncError(t *testing.T) {
 		f := &faults{err: c.err, hit: onFile(errorfs.OpOpenDir, "parent")}
 		f.armed.Store(c.err != nil)
 		fs := errorfs.Wrap(mem, f)
-		if err := MakeDir(fs, "parent/existing"); (err == nil) != c.existing || err != nil && !errors.Is(err, c.err) {
+		if err := MakeDir(fs, "parent/existing"); (err == nil) != c.existing || (err != nil && !errors.Is(err, c.err)) {
 			t.Errorf("parent fails with %v: MakeDir of an existing directory returned %v", c.err, err)
 		}
-		if err := MakeDir(fs, "parent/absent"); (err == nil) != c.absent || err != nil && !errors.Is(err, c.err) {
+		if err := MakeDir(fs, "parent/absent"); (err == nil) != c.absent || (err != nil && !errors.Is(err, c.err)) {
 			t.Errorf("parent fails with %v: MakeDir of a new directory returned %v", c.err, err)
 		}
 	}

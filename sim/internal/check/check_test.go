@@ -50,7 +50,7 @@ func expect(t *testing.T, name string, want model.Guarantee, events func(r *test
 	t.Run(name, func(t *testing.T) {
 		r := newTestRun()
 		v := engine.Catch(func() { events(r) })
-		if v = cmp.Or(v, r.findings.Difference); v == nil && want != "" || v != nil && v.Guarantee != want {
+		if v = cmp.Or(v, r.findings.Difference); (v == nil && want != "") || (v != nil && v.Guarantee != want) {
 			t.Errorf("got violation %v, want %q", v, want)
 		}
 	})

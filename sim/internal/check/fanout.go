@@ -84,7 +84,7 @@ func (f *FanOut) noteCommitted(e event.Command) {
 // checkArrival checks a copy that has reached a shard.
 func (f *FanOut) checkArrival(r route, t *queue.Transfer) {
 	p, responded := f.responded[t.MessageID()]
-	if !responded || t.Drops() && f.isDeadLetterTarget(t.Source, t.Target) { // the response does not wait for dead letters
+	if !responded || (t.Drops() && f.isDeadLetterTarget(t.Source, t.Target)) { // the response does not wait for dead letters
 		return
 	}
 	for shard := f.env.Sharding.First(t.Target); shard <= r.to; shard = f.env.Sharding.Next(t.Target, shard) {
@@ -107,7 +107,7 @@ func (f *FanOut) hadStalled(p publish, to uint32) bool {
 	stall, since := onFastClock(f.env.CallTimeout/5), time.Duration(0)
 	leader := event.Replica{Machine: f.env.MachineOf(p.Result.At.Proposer), Shard: p.Result.At.Shard}
 	for _, step := range f.outboxes.of(leader).steps {
-		if step.at >= p.at || step.to != to && step.to != model.NoShard {
+		if step.at >= p.at || (step.to != to && step.to != model.NoShard) {
 			continue
 		}
 		if step.to == to && step.at >= p.Since() && step.at-since >= stall {

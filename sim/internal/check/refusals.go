@@ -63,7 +63,7 @@ func (r *refusals) noteCommitted(e event.Command) {
 
 func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) {
 	wasFull := r.sizes.WasAtLimit(t.Target, time.Duration(at.Time-r.env.Epoch)*time.Millisecond-r.env.ClockError())
-	if !wasFull && (why == queue.Full || t.IsRefused() && !r.env.EnforcesPolicies) {
+	if !wasFull && (why == queue.Full || (t.IsRefused() && !r.env.EnforcesPolicies)) {
 		engine.Violate(model.FanOut, t.Target, "the leader refused a message from topic %s, although the queue was below its size limit",
 			t.Source)
 	}

@@ -14,7 +14,7 @@ type event struct {
 
 // before orders events by time, then by sequence number.
 func (e *event) before(other *event) bool {
-	return e.at < other.at || e.at == other.at && e.seq < other.seq
+	return e.at < other.at || (e.at == other.at && e.seq < other.seq)
 }
 
 // ranks is the number of sequence numbers that are reserved for [Scheduler.First].

@@ -129,7 +129,7 @@ func (t tracer) Step(call any, kind node.StepKind, text string) {
 	if !ok {
 		id = NoOperation
 	}
-	if call != nil && !ok || kind == node.StepWait && t.log.latest[call] == text {
+	if (call != nil && !ok) || (kind == node.StepWait && t.log.latest[call] == text) {
 		return
 	}
 	t.log.latest[call] = text

@@ -329,7 +329,7 @@ func (c *checkpointRepair) checkOtherRecords() error {
 		})
 		isSame := func(got queue.BackupTopic) bool {
 			return got.Name == want.Name && inspect.JSON(got.Subscriptions) == inspect.JSON(kept) &&
-				(c.lost.hasAny(counterKeys) || got.Published == want.Published && c.reportOf(key).Subscriptions == before-len(kept))
+				(c.lost.hasAny(counterKeys) || (got.Published == want.Published && c.reportOf(key).Subscriptions == before-len(kept)))
 		}
 		sharesIDs := slices.ContainsFunc(c.want.topics, func(t queue.BackupTopic) bool { return c.isImported(t.Name) }) // with its imported copy
 		if !c.lost.hasName(key) && !(sharesIDs && len(kept) < before) && !slices.ContainsFunc(c.got.topics, isSame) {

@@ -92,7 +92,7 @@ func (s *segments) crash(writes []write) (kept int) {
 		}
 	}
 	s.files.operationsLeft = -1
-	for want := s.volume.Durable().Clone(); acknowledged && kept < len(writes) || !holds(s.log, want); kept++ {
+	for want := s.volume.Durable().Clone(); (acknowledged && kept < len(writes)) || !holds(s.log, want); kept++ {
 		if kept == len(writes) {
 			engine.Violate(model.Durable, "", "the %s has not recovered its synced writes after a crash", s.volume.name)
 		}

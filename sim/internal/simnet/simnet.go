@@ -102,7 +102,7 @@ func (n *Network) Send(l *Link, r engine.Random, bytes int, take func()) (until 
 	default:
 		n.Arrive(l, now+l.Latency+r.Spread(500*time.Millisecond), take)
 	}
-	return max(at, now), !fits || at-now > l.Latency+5*n.config.Jitter && max(l.CloggedUntil, l.SlowUntil) <= now
+	return max(at, now), !fits || (at-now > l.Latency+5*n.config.Jitter && max(l.CloggedUntil, l.SlowUntil) <= now)
 }
 
 // drawFault draws whether a frame suffers a random fault.

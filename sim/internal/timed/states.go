@@ -83,7 +83,7 @@ func (c *client) aim() {
 		}
 		for range r.Between(1, 2) {
 			// A read or a recognized retry has no stamp of its own.
-			if o := e.request(); o != nil && o.At != nil && (o.At.Time == at || o.At.Read && c.now == at) {
+			if o := e.request(); o != nil && o.At != nil && (o.At.Time == at || (o.At.Read && c.now == at)) {
 				c.Probe(s.probe(i))
 			}
 		}

@@ -19,7 +19,7 @@ var (
 )
 
 func diagnosticFunction(name string, hasResults bool) bool {
-	return skippedFunction.MatchString(name) || !hasResults && skippedProcedure.MatchString(name)
+	return skippedFunction.MatchString(name) || (!hasResults && skippedProcedure.MatchString(name))
 }
 
 // diagnostic reports whether a node consists only of code that is not mutated.
@@ -55,8 +55,8 @@ func (f *finder) simulatorOnly(e ast.Expr) bool {
 	case *ast.CallExpr:
 		return strings.HasPrefix(f.callee(e), "sqsd/node/hook.")
 	case *ast.BinaryExpr:
-		return e.Op == token.LAND && (f.simulatorOnly(e.X) || f.simulatorOnly(e.Y)) ||
-			e.Op == token.NEQ && strings.HasSuffix(types.ExprString(e.X), ".Observer")
+		return (e.Op == token.LAND && (f.simulatorOnly(e.X) || f.simulatorOnly(e.Y))) ||
+			(e.Op == token.NEQ && strings.HasSuffix(types.ExprString(e.X), ".Observer"))
 	}
 	return false
 }
@@ -108,7 +108,7 @@ func (f *finder) pure(root ast.Node) bool {
 func (f *finder) inferable(operands ...ast.Expr) bool {
 	return slices.ContainsFunc(operands, func(e ast.Expr) bool {
 		if b, ok := ast.Unparen(e).(*ast.BinaryExpr); ok {
-			return f.inferable(b.X) || b.Op != token.SHL && b.Op != token.SHR && f.inferable(b.Y)
+			return f.inferable(b.X) || (b.Op != token.SHL && b.Op != token.SHR && f.inferable(b.Y))
 		}
 		return !f.constant(e)
 	})
@@ -137,5 +137,5 @@ func (f *finder) boolean(e ast.Expr) bool {
 
 func (f *finder) unsigned(e ast.Expr) bool {
 	call, ok := e.(*ast.CallExpr)
-	return ok && f.callee(call) == "len" || f.is(e, types.IsUnsigned)
+	return (ok && f.callee(call) == "len") || f.is(e, types.IsUnsigned)
 }

@@ -43,7 +43,7 @@ func (f *finder) declaration(n ast.Node) bool {
 }
 
 func (f *finder) visit(n ast.Node) bool {
-	if e, ok := n.(ast.Expr); ok && f.constant(e) || f.diagnostic(n) {
+	if e, ok := n.(ast.Expr); (ok && f.constant(e)) || f.diagnostic(n) {
 		return false
 	}
 	switch n := n.(type) {

@@ -55,7 +55,7 @@ func ParseEndpoints(text string) (all []*url.URL, err error) {
 			return nil, err
 		}
 		u.Path = strings.TrimSuffix(u.Path, "/")
-		if u.Scheme != "http" && u.Scheme != "https" || *u != (url.URL{Scheme: u.Scheme, Host: u.Host}) || u.Hostname() == "" {
+		if (u.Scheme != "http" && u.Scheme != "https") || *u != (url.URL{Scheme: u.Scheme, Host: u.Host}) || u.Hostname() == "" {
 			return nil, fmt.Errorf("endpoint %q: want http://host:port or https://host:port", part)
 		}
 		all = append(all, u)

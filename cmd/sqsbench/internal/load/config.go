@@ -84,7 +84,7 @@ func (c *Config) check() error {
 		return fmt.Errorf("-endpoint is empty")
 	case c.Queue == "":
 		return fmt.Errorf("-queue is empty")
-	case c.Queues < 1 || c.Queues > 1 && c.Mode == "cycle":
+	case c.Queues < 1 || (c.Queues > 1 && c.Mode == "cycle"):
 		return fmt.Errorf("-queues is %d, want at least 1, and exactly 1 in cycle mode", c.Queues)
 	case c.MessageGroups < 0 || lacksGroups:
 		return fmt.Errorf("-message-groups is %d, want 0 or more, and at least 1 for a FIFO queue", c.MessageGroups)

@@ -81,7 +81,7 @@ func TestModesProcessRequestedMessageCount(t *testing.T) {
 					t.Errorf("%d calls of %s, want %d", got, name, want)
 				}
 			}
-			if (report.Tally == nil) != (test.tally == nil) || report.Tally != nil && *report.Tally != *test.tally {
+			if (report.Tally == nil) != (test.tally == nil) || (report.Tally != nil && *report.Tally != *test.tally) {
 				t.Errorf("tally %+v, want %+v", report.Tally, test.tally)
 			}
 		})

@@ -65,7 +65,7 @@ func (t *tracker) sent(id string, call time.Duration) (dwell time.Duration) {
 // receive's start plus the timeout, or if it started after a delete was acknowledged.
 func (t *tracker) received(id string, start, end time.Duration) (dwell time.Duration) {
 	t.update(id, func(m *fate) {
-		if m.deleted != 0 && start > m.deleted || m.delivered && max(end, m.end) < min(start, m.start)+t.visibility {
+		if (m.deleted != 0 && start > m.deleted) || (m.delivered && max(end, m.end) < min(start, m.start)+t.visibility) {
 			t.sum.Duplicates++
 		}
 		switch {

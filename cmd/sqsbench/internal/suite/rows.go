@@ -27,7 +27,7 @@ func unpublished(r row) row {
 // isPublished reports whether the manual shows a result. It prefers a baseline that users can run to the null server.
 func isPublished(result Result) bool {
 	return !slices.ContainsFunc(allRows(load.Default(), 1), func(r row) bool {
-		return r.nodes == result.Nodes && r.label == result.Load && (r.unpublished || result.Against == nullServer && len(r.baselines) > 1)
+		return r.nodes == result.Nodes && r.label == result.Load && (r.unpublished || (result.Against == nullServer && len(r.baselines) > 1))
 	})
 }
 

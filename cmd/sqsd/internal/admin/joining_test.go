@@ -20,7 +20,7 @@ func TestJoiningNodeReportsWhyItWaitsAndStaysLive(t *testing.T) {
 		o.SetJoinWait(c.why)
 		w := httptest.NewRecorder()
 		o.http.Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, c.path, nil))
-		if got, ok := ParseJoinWait(w.Body.String()); ok != c.rejected || ok == (w.Code == http.StatusOK) || ok && got.Why != c.why {
+		if got, ok := ParseJoinWait(w.Body.String()); ok != c.rejected || ok == (w.Code == http.StatusOK) || (ok && got.Why != c.why) {
 			t.Errorf("%+v: got %d %s", c, w.Code, w.Body)
 		}
 	}

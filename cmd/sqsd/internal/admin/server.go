@@ -166,7 +166,7 @@ func newMetricsServer(logger *slog.Logger, handle http.HandlerFunc) *http.Server
 // RejectAPIRequests tells SQS and SNS clients, in their own protocol, that they use the wrong port.
 func RejectAPIRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		isAPI := r.Method == http.MethodPost && r.URL.Path == "/" || r.Header.Get("X-Amz-Target") != "" || r.URL.Query().Has("Action")
+		isAPI := (r.Method == http.MethodPost && r.URL.Path == "/") || r.Header.Get("X-Amz-Target") != "" || r.URL.Query().Has("Action")
 		if isAPI && (!isAtSocket(r) || r.URL.Path != APIPath) {
 			httpapi.Reject(w, r, wire.Errorf(wire.InvalidAddress,
 				"This is the admin endpoint of sqsd. Send SQS and SNS requests to its --listen address, by default port 9324."))

@@ -68,7 +68,7 @@ func (c *connection) Admit(r *http.Request, u httpapi.Upload) *wire.Error {
 
 // isTrusted reports whether a request counts as authenticated. A proxy's connection may carry unsigned requests after signed ones.
 func (c *connection) isTrusted(accessKey string) bool {
-	return !c.e.isSigned() || c.identity != "" && accessKey != ""
+	return !c.e.isSigned() || (c.identity != "" && accessKey != "")
 }
 
 // lineOf returns the key under which an upload waits. Many SDKs name the queue only after the message. The key is then a guess with

@@ -24,7 +24,7 @@ func (e *Endpoint) cors(next http.Handler) http.Handler {
 			if allowOrigin(w.Header(), r, origin); r.Method == http.MethodOptions {
 				return
 			}
-		case !isSigned && (isFromPage(r) || r.Method == http.MethodGet && !e.cfg.Trusts(r)):
+		case !isSigned && (isFromPage(r) || (r.Method == http.MethodGet && !e.cfg.Trusts(r))):
 			http.Error(w, WebPagesDenied+": "+remedyFor(r), http.StatusForbidden)
 			return
 		}
@@ -66,7 +66,7 @@ func isFromPage(r *http.Request) bool {
 	case "none": // the user typed the address
 		return httpapi.Field(r.Header, "Origin") != ""
 	case "":
-		return httpapi.Field(r.Header, "Origin") != "" || r.Method == http.MethodGet && strings.HasPrefix(r.UserAgent(), "Mozilla/")
+		return httpapi.Field(r.Header, "Origin") != "" || (r.Method == http.MethodGet && strings.HasPrefix(r.UserAgent(), "Mozilla/"))
 	}
 	return true
 }

@@ -43,7 +43,7 @@ func TestCORSDeniesWebPagesWithAuthOff(t *testing.T) {
 			}
 			served, w := false, httptest.NewRecorder()
 			New(cfg).handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served = true }), nil, nil).ServeHTTP(w, r)
-			if served == c.refused || c.refused && w.Code != http.StatusForbidden {
+			if served == c.refused || (c.refused && w.Code != http.StatusForbidden) {
 				t.Errorf("served: %v, with status %d", served, w.Code)
 			}
 		})
@@ -116,7 +116,7 @@ func TestUnsignedExtensionsAreOnlyForTrustedClients(t *testing.T) {
 		r.Header.Set("X-Amz-Target", "Sqsd.Peek")
 		r.Header.Set("Origin", c.origin)
 		New(cfg).handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served = true }), nil, nil).ServeHTTP(w, r)
-		if served != c.served || !served && w.Code != http.StatusForbidden {
+		if served != c.served || (!served && w.Code != http.StatusForbidden) {
 			t.Errorf("%s: served: %t, with status %d", name, served, w.Code)
 		}
 	}

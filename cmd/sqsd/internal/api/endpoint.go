@@ -202,7 +202,7 @@ func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 // seeksConsole reports whether a GET request looks for the console at the wrong port.
 func seeksConsole(r *http.Request) bool {
 	path := strings.TrimSuffix(r.URL.Path, "/")
-	return r.URL.RawQuery == "" && (path == "/console" || path == "" && strings.HasPrefix(r.Header.Get("Accept"), "text/html"))
+	return r.URL.RawQuery == "" && (path == "/console" || (path == "" && strings.HasPrefix(r.Header.Get("Accept"), "text/html")))
 }
 
 func (e *Endpoint) pointToConsole(w http.ResponseWriter) {

@@ -97,7 +97,7 @@ func (o *peekBackend) Do(ctx context.Context, req wire.Request) (wire.Response, 
 
 // show adds a message to a response if its state was requested.
 func (o *peekBackend) show(answer *wire.ReceiveMessageResponse, seen *wire.PeekedMessage) {
-	if seen.State == wire.InFlight && !o.hidden || seen.State == wire.Delayed && !o.delayed {
+	if (seen.State == wire.InFlight && !o.hidden) || (seen.State == wire.Delayed && !o.delayed) {
 		return
 	}
 	m := seen.Message

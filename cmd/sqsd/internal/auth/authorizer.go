@@ -105,7 +105,7 @@ func (a *Authorizer) do(ctx context.Context, req wire.Request) (wire.Response, *
 	}
 	by := req.By()
 	// An anonymous request can have passed the endpoint just before the mode changed to Off.
-	if cfg := a.cfg(); by.Access == nil || cfg.Mode == Off && (cfg.Unsigned || by.Identity != "") {
+	if cfg := a.cfg(); by.Access == nil || (cfg.Mode == Off && (cfg.Unsigned || by.Identity != "")) {
 		by.Access = nil
 		return a.cfg().Backend.Do(ctx, req)
 	}
@@ -163,7 +163,7 @@ func (a *Authorizer) authorize(ctx context.Context, req wire.Request, user *iam.
 		return err
 	}
 	d := a.decide(user, by, need, "")
-	if d.Effect == iam.Deny || d.Effect == iam.ImplicitDeny && need.Name == "" {
+	if d.Effect == iam.Deny || (d.Effect == iam.ImplicitDeny && need.Name == "") {
 		return a.cfg().Policies.AccessDenied(by.Access.Principal, need, d)
 	}
 	by.Access.Allowed = d.Allowed()

@@ -136,7 +136,7 @@ func TestLeaderCheckFailsClosedOnInvalidOrAmbiguousPolicies(t *testing.T) {
 		req := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "jobs"}}
 		*req.By() = wire.Caller{Identity: "SQSDSHOP", Access: &wire.Access{}}
 		err := LeaderCheck(iam.NewCache(testAccount), registry, req, c.queuePolicy)
-		if (err == nil) != c.allowed || err != nil && err.Code != wire.AccessDenied {
+		if (err == nil) != c.allowed || (err != nil && err.Code != wire.AccessDenied) {
 			t.Errorf("%s: got %v, want allowed: %t", name, err, c.allowed)
 		}
 	}

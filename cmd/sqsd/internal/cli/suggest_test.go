@@ -65,7 +65,7 @@ func TestBackupRejectsOnlyTheBareNameOfABackupsCommand(t *testing.T) {
 		root := parseOnly(Root())
 		root.SetArgs(strings.Fields("backup " + typed))
 		err := root.Execute()
-		if (err != nil) != isRejected || isRejected && !strings.Contains(err.Error(), "run sqsd backups list, or write ./list") {
+		if (err != nil) != isRejected || (isRejected && !strings.Contains(err.Error(), "run sqsd backups list, or write ./list")) {
 			t.Errorf("sqsd backup %s: %v", typed, err)
 		}
 	}

@@ -105,7 +105,7 @@ func isDataDir(path string) bool {
 	}
 	log, state := has(logDir, lockName), has(stateDir, lockName)
 	return has(markerName) || has(QuarantineDir, markerName) || has(QuarantineDir, logDir, lockName) ||
-		log && state || (log || state) && has(ballastName) || state && hasShardState(path)
+		(log && state) || ((log || state) && has(ballastName)) || (state && hasShardState(path))
 }
 
 func hasShardState(path string) bool {

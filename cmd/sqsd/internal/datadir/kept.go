@@ -27,7 +27,7 @@ func isKept(name string) bool {
 func (d *Dir) Kept(withLatest bool) (names []string) {
 	entries, _ := os.ReadDir(d.path) // the stores report a directory that cannot be read
 	for _, e := range entries {
-		if isKept(e.Name()) || e.Name() == QuarantineDir && withLatest {
+		if isKept(e.Name()) || (e.Name() == QuarantineDir && withLatest) {
 			names = append(names, e.Name())
 		}
 	}

@@ -115,7 +115,7 @@ func (v *Verdict) offer(to route, e *wire.PublishEntry, read Attributes) (accept
 		}
 	}
 	for _, p := range problems {
-		if p.DeadLetter != to.deadLetter || p.When == IfFull || p.When == IfLarge && size <= p.Limit {
+		if p.DeadLetter != to.deadLetter || p.When == IfFull || (p.When == IfLarge && size <= p.Limit) {
 			continue
 		}
 		if p.When == IfLarge {

@@ -62,7 +62,7 @@ func TestDryRunFetchesSizeLimitsOmittedByOldNodes(t *testing.T) {
 		if err := wire.ValidateContent(req); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := topic.DryRun(t.Context(), req, read); (err != nil) != (c.want == "") || err == nil && got[0].Outcome != c.want {
+		if got, err := topic.DryRun(t.Context(), req, read); (err != nil) != (c.want == "") || (err == nil && got[0].Outcome != c.want) {
 			t.Errorf("%+v: got %+v, %v", c, got, err)
 		}
 	}

@@ -69,13 +69,13 @@ func failedIDs(response []byte) (ids []string, _ error) {
 		return nil, fmt.Errorf("expected a JSON object, got %.100s", response)
 	}
 	for key, list := range members {
-		if !anySpelling.MatchString(key) || key != failuresKey && list.Kind() != '[' {
+		if !anySpelling.MatchString(key) || (key != failuresKey && list.Kind() != '[') {
 			continue
 		}
 		var failures []struct {
 			ID string `json:"itemIdentifier"`
 		}
-		if json.Unmarshal(list, &failures) != nil || key != failuresKey && len(failures) > 0 {
+		if json.Unmarshal(list, &failures) != nil || (key != failuresKey && len(failures) > 0) {
 			return nil, fmt.Errorf(`expected "%s": [{"itemIdentifier": ID}], got %.100q: %.100s`, failuresKey, key, list)
 		}
 		for _, f := range failures {

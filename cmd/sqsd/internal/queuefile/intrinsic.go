@@ -79,7 +79,7 @@ var (
 // integer converts YAML's other notations of an integer to decimal: 0x3C, 1_209_600, and in YAML 1.1 also 074 and 1:00.
 func (t *template) integer(v *tree.Value) *tree.Value {
 	text := v.Text()
-	if !v.IsBare() || !yamlInteger.MatchString(text) || t.service != nil && strings.Contains(text, ":") {
+	if !v.IsBare() || !yamlInteger.MatchString(text) || (t.service != nil && strings.Contains(text, ":")) {
 		return v
 	}
 	digits, _, isFloat := strings.Cut(strings.ReplaceAll(strings.TrimPrefix(text, "+"), "_", ""), ".")
@@ -124,7 +124,7 @@ func function(m *tree.Value) (name string, argument *tree.Value) {
 	for key, argument := range m.Entries() {
 		name, isCall := strings.CutPrefix(key.Name, "Fn::")
 		// A policy statement has a Condition too, but its value is a mapping.
-		if isCall && !strings.HasPrefix(key.Name, forEachPrefix) || name == "Ref" || name == "Condition" && argument.Kind() == tree.Scalar {
+		if (isCall && !strings.HasPrefix(key.Name, forEachPrefix)) || name == "Ref" || (name == "Condition" && argument.Kind() == tree.Scalar) {
 			return name, argument
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // isService reports whether root is a Serverless Framework configuration.
 func isService(root *tree.Value) bool {
 	resources := root.Peek("resources")
-	return root.Peek("service") != nil && root.Peek("provider") != nil || root.Peek("provider").Peek("name") != nil ||
+	return (root.Peek("service") != nil && root.Peek("provider") != nil) || root.Peek("provider").Peek("name") != nil ||
 		root.Peek("service").Kind() == tree.Scalar || cmp.Or(resources.Index(0), resources).Peek("Resources") != nil
 }
 

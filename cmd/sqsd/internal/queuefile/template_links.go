@@ -25,7 +25,7 @@ func (t *template) nameIn(at tree.Pos, kind wire.Kind, v *tree.Value) (string, e
 		return "", at.Errorf("it names no %s; check the spelling and indentation of its properties", kind)
 	case declared && d == nil:
 		return "", at.Errorf("%s is skipped", r.String())
-	case !isARN && !isURL && (!declared || kind == wire.QueueKind && strings.HasPrefix(text, "arn:")):
+	case !isARN && !isURL && (!declared || (kind == wire.QueueKind && strings.HasPrefix(text, "arn:"))):
 		return "", cmp.Or(v.Err(), at.Errorf("%q does not refer to a %s, whose ARN has the form %s", text, kind, example))
 	case isARN && (region != t.account.Region || account != t.account.ID), isURL && !strings.Contains(text, "/"+t.account.ID+"/"):
 		at.Warnf("%s is in another account or region: using this server's %s", text, r)

@@ -153,7 +153,7 @@ func (r *reader) readListSubscription(topic string, item *tree.Value) (s *Defini
 		}
 	}
 	switch _, hasPolicy := attributes[wire.AttrRedrivePolicy]; {
-	case !wire.IsQueueName(queueName) || deadLetters != "" && !wire.IsQueueName(deadLetters):
+	case !wire.IsQueueName(queueName) || (deadLetters != "" && !wire.IsQueueName(deadLetters)):
 		return nil, false, item.Errorf(`a subscription needs valid queue names, as in "queue: jobs"`)
 	case deadLetters != "" && hasPolicy:
 		return nil, false, item.Errorf("deadLetters conflicts with the RedrivePolicy attribute: remove one of them")

@@ -49,7 +49,7 @@ func (v *Server) scheduleRepair(reason error) error {
 // isCorruption reports whether err means that stored data differs from what was written, or cannot be read.
 func isCorruption(err error) bool {
 	failed := (*fs.PathError)(nil)
-	return errors.Is(err, disk.ErrCorrupt) || errors.As(err, &failed) && failed.Op == "read" && errors.Is(err, syscall.EIO)
+	return errors.Is(err, disk.ErrCorrupt) || (errors.As(err, &failed) && failed.Op == "read" && errors.Is(err, syscall.EIO))
 }
 
 // abandon closes the stores, and gives up if a failed store hangs.

@@ -138,7 +138,7 @@ func TestOutageOnOldServerDeadLettersAtMostOneBatch(t *testing.T) {
 			f.start(until(10*time.Minute, respond(404, "")))
 			f.advance(11 * time.Minute)
 			dead := len(f.server.Messages(f.deadLetterQueue()))
-			if f.wantStored(""); dead > f.BatchSize || name != "AWS" && dead > 0 {
+			if f.wantStored(""); dead > f.BatchSize || (name != "AWS" && dead > 0) {
 				f.Errorf("%s: %d dead letters", name, dead)
 			}
 		})

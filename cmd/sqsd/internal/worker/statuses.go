@@ -14,7 +14,7 @@ type Statuses [][2]int
 
 // Has reports whether the set contains a status.
 func (s Statuses) Has(status int) bool {
-	return len(s) == 0 && status == http.StatusOK || slices.ContainsFunc(s, func(r [2]int) bool { return r[0] <= status && status <= r[1] })
+	return (len(s) == 0 && status == http.StatusOK) || slices.ContainsFunc(s, func(r [2]int) bool { return r[0] <= status && status <= r[1] })
 }
 
 var statusRange = regexp.MustCompile(`^\s*(?:(\d\d\d)(?:\s*-\s*(\d\d\d))?|(\d)(?:xx|XX))\s*$`)

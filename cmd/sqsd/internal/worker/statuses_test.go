@@ -14,7 +14,7 @@ func TestStatusListsAreParsed(t *testing.T) {
 		"": "", "200,": "", "299-200": "", "199": "", "200-500": "", "5xx": "", "200 204": "", "2000": "", "200-": "", "ok": "",
 	} {
 		var s Statuses
-		if err := s.Set(list); (err != nil) != (want == "") || err == nil && s.String() != want {
+		if err := s.Set(list); (err != nil) != (want == "") || (err == nil && s.String() != want) {
 			t.Errorf("%q: got %v and %v, want %q", list, s, err, want)
 		}
 	}
@@ -29,7 +29,7 @@ func TestStatusSetMatchesExactlyItsRanges(t *testing.T) {
 			if err := s.Set(fmt.Sprintf("%d-%d", low, high)); err != nil {
 				t.Fatal(err)
 			}
-			want = want || low <= status && status <= high
+			want = want || (low <= status && status <= high)
 		}
 		if s.Has(status) != want {
 			t.Errorf("%v contains %d: got %t", s, status, !want)

@@ -91,7 +91,7 @@ func process(ctx context.Context, client *sqs.Client, queue, dead string) error 
 		if runs[name]++; runs[name] > want[name] || m.Metadata["kind"] != "job" {
 			return fmt.Errorf("job %q with metadata %v, runs: %v", name, m.Metadata, runs)
 		}
-		if name == "0" || name == "1" && runs[name] == 1 {
+		if name == "0" || (name == "1" && runs[name] == 1) {
 			m.Nack()
 		} else {
 			m.Ack()

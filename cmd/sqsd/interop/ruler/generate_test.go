@@ -164,7 +164,7 @@ func (g generator) message(policy value) value {
 	m := object()
 	add := func(members ...value) {
 		for _, member := range members {
-			if g.onBody && g.chance(10) || !slices.ContainsFunc(m.children, func(v value) bool { return v.key == member.key }) {
+			if (g.onBody && g.chance(10)) || !slices.ContainsFunc(m.children, func(v value) bool { return v.key == member.key }) {
 				m.children = append(m.children, member)
 			}
 		}

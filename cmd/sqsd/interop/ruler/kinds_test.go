@@ -140,7 +140,7 @@ func paths(policy value, prefix string) (all []string) {
 func hasDottedKeyBesideArray(v value) bool {
 	return slices.ContainsFunc(v.children, func(a value) bool {
 		extends := func(b value) bool { return strings.HasPrefix(b.key, a.key+".") }
-		return strings.Contains(a.String(), "},{") && slices.ContainsFunc(v.children, extends) || hasDottedKeyBesideArray(a)
+		return (strings.Contains(a.String(), "},{") && slices.ContainsFunc(v.children, extends)) || hasDottedKeyBesideArray(a)
 	})
 }
 
@@ -149,7 +149,7 @@ func repeatsKey(v value) bool {
 	for _, child := range v.children {
 		keys = append(keys, child.key)
 	}
-	return v.text == "{}" && hasDuplicate(keys) || slices.ContainsFunc(v.children, repeatsKey)
+	return (v.text == "{}" && hasDuplicate(keys)) || slices.ContainsFunc(v.children, repeatsKey)
 }
 
 func hasDuplicate(texts []string) bool {

@@ -72,5 +72,5 @@ func selectMutants(all []mutants.Mutant, only string) ([]mutants.Mutant, error) 
 func wanted(only string, m mutants.Mutant) bool {
 	list := strings.Split(only, ",")
 	return only == "" || slices.Contains(list, m.Class) || slices.Contains(list, m.Name) ||
-		!m.Numbered() && slices.Contains(list, "own")
+		(!m.Numbered() && slices.Contains(list, "own"))
 }

@@ -97,7 +97,7 @@ func (o *options) parse(args []string) (err error) {
 	switch {
 	case err != nil:
 		return err
-	case o.seeds < 1 || given["runs"] && o.runs < 1 || o.workers < 1:
+	case o.seeds < 1 || (given["runs"] && o.runs < 1) || o.workers < 1:
 		return errors.New("--seeds, --runs and --workers must be at least 1")
 	case o.record && o.profiles != nil:
 		return errors.New("--record cannot be combined with --profiles: recorded seeds belong to each mutant's own profile")

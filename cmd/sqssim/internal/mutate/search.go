@@ -152,7 +152,7 @@ func (c *campaign) judge(ctx context.Context, t *trial) error {
 			s.ChangedTraces++
 		}
 	}
-	s.done = s.Catch != nil || len(s.Unexpected) == maxUnexpected || s.Runs == s.maxRuns || c.seemsEquivalent(s) && len(s.uncompared) == 0
+	s.done = s.Catch != nil || len(s.Unexpected) == maxUnexpected || s.Runs == s.maxRuns || (c.seemsEquivalent(s) && len(s.uncompared) == 0)
 	return nil
 }
 
@@ -161,7 +161,7 @@ func (s *search) addRun(o runner.Outcome, facts *seedFacts) {
 	s.cpu += o.CPU
 	facts.estimate(o.Result)
 	f := failureOf(o)
-	if facts.broken() || f == nil && o.Result.Hits[s.ID] == 0 {
+	if facts.broken() || (f == nil && o.Result.Hits[s.ID] == 0) {
 		return
 	}
 	if s.reached++; f == nil {

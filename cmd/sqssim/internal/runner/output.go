@@ -85,7 +85,7 @@ func CheckWritable(path string) error {
 	} else if err != nil {
 		return err
 	}
-	if info, err := os.Stat(path); err != nil || !info.IsDir() && !info.Mode().IsRegular() {
+	if info, err := os.Stat(path); err != nil || (!info.IsDir() && !info.Mode().IsRegular()) {
 		return nil // closing a pipe would end its reader's input
 	}
 	file, err := os.OpenFile(path, os.O_WRONLY, 0)

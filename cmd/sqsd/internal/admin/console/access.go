@@ -57,7 +57,7 @@ func (c *Console) caller(r *http.Request) caller {
 
 // may reports whether the caller's access level permits a request. Policies are evaluated when it is executed.
 func (c caller) may(req wire.Request) bool {
-	return c.Rights >= ReadWrite || c.Rights >= ReadOnly && queue.IsRead(req)
+	return c.Rights >= ReadWrite || (c.Rights >= ReadOnly && queue.IsRead(req))
 }
 
 // rights reports whether the caller may perform an action on the queue or topic with a name, so that pages offer only what is allowed.

@@ -11,7 +11,7 @@ func TestOverviewCountsQueuesLeftToMove(t *testing.T) {
 		if err := New(Config{}).templates["queues"].Execute(&b, view{Template: "queues", Data: &queueList{ToMove: toMove}}); err != nil {
 			t.Fatal(err)
 		}
-		if got := b.String(); !strings.Contains(got, want) || want == "" && strings.Contains(got, "left to move") {
+		if got := b.String(); !strings.Contains(got, want) || (want == "" && strings.Contains(got, "left to move")) {
 			t.Errorf("%d queues: want %q in %s", toMove, want, got)
 		}
 	}

@@ -57,7 +57,7 @@ var errSlowDrain = errors.New("the drain is still in progress")
 func drain(v *visit) page {
 	id, err := cluster.ParseNode(v.PostFormValue("node"))
 	change := v.PostFormValue("change")
-	if err != nil || change != "drain" && change != "undrain" {
+	if err != nil || (change != "drain" && change != "undrain") {
 		return failed(http.StatusNotFound, "The node does not exist.")
 	}
 	ctx, cancel := context.WithTimeoutCause(v.Context(), drainTimeout, errSlowDrain)

@@ -96,7 +96,7 @@ func (v *visit) recoveryStep(s recovery.ShardPlan, all []node.QueueStatus) recov
 		step.Topics = s.Topics
 	}
 	for _, name := range s.Queues {
-		if i, found := admin.FindQueue(all, name); v.caller.Owns() || found && v.maySee(&all[i]) {
+		if i, found := admin.FindQueue(all, name); v.caller.Owns() || (found && v.maySee(&all[i])) {
 			step.Queues = append(step.Queues, name)
 		}
 	}

@@ -33,7 +33,7 @@ func FuzzCookie(f *testing.F) {
 		r := httptest.NewRequest(http.MethodGet, "/", nil)
 		r.Header.Set("Cookie", s.cookie+"="+value)
 		sent, err := r.Cookie(s.cookie)
-		if key, ok := s.find(r); ok != (err == nil && sent.Value == good) || ok && key != "AKIA" {
+		if key, ok := s.find(r); ok != (err == nil && sent.Value == good) || (ok && key != "AKIA") {
 			t.Errorf("%q is a login of %q: %v", value, key, ok)
 		}
 	})

@@ -23,7 +23,7 @@ type Body struct {
 // the task's arguments in the member "body" of a JSON envelope, and by default also the envelope. Binary content stays encoded.
 func Decode(body string) Body {
 	b := Body{Text: body}
-	if text, ok := decodeBase64(body); ok && (len(body) >= minEncodedText || isContainer(text) && jsontext.Value(text).IsValid()) {
+	if text, ok := decodeBase64(body); ok && (len(body) >= minEncodedText || (isContainer(text) && jsontext.Value(text).IsValid())) {
 		b.Text, b.Decoded = text, true
 	}
 	if !isContainer(b.Text) {

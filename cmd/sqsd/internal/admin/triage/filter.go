@@ -106,8 +106,8 @@ func publishedIDOf(peeked *wire.PeekedMessage) string {
 
 // Match applies the filter to a message.
 func (f Filter) Match(peeked *wire.PeekedMessage) (m Message, ok bool) {
-	if f.state != 0 && peeked.State != f.state || f.onlyBackoff && !peeked.InBackoff ||
-		len(f.ids) > 0 && !f.ids[peeked.Message.MessageID] && !f.ids[publishedIDOf(peeked)] {
+	if (f.state != 0 && peeked.State != f.state) || (f.onlyBackoff && !peeked.InBackoff) ||
+		(len(f.ids) > 0 && !f.ids[peeked.Message.MessageID] && !f.ids[publishedIDOf(peeked)]) {
 		return m, false
 	}
 	m = Message{PeekedMessage: *peeked, Notification: ParseNotification(peeked.Message.Body)}
@@ -193,7 +193,7 @@ func (f Filter) inGenerated(idField, id string, system wire.Pairs) (Excerpt, boo
 	for _, a := range system {
 		rest, isNamed := strings.CutPrefix(needle, strings.ToLower(a.Name))
 		isNamed = isNamed && len(rest) > 1 && (rest[0] == '=' || rest[0] == ':')
-		if isNamed && rest[1:] == normalize(a.Value) || slices.Contains(identifiers, a.Name) && needle == normalize(a.Value) {
+		if (isNamed && rest[1:] == normalize(a.Value)) || (slices.Contains(identifiers, a.Name) && needle == normalize(a.Value)) {
 			text := a.Name + "=" + a.Value
 			return excerpt("system attribute", text, len(a.Name)+1, len(text)), true
 		}

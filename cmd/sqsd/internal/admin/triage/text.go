@@ -63,7 +63,7 @@ func normalized(text string) iter.Seq2[int, rune] {
 				continue
 			}
 			isPunctuation := r == '{' || r == '}' || r == '[' || r == ']' || r == ':' || r == ','
-			if inSpace && !isPunctuation && !afterPunctuation && !yield(at, ' ') || !yield(at, unicode.ToLower(unicode.ToUpper(r))) {
+			if (inSpace && !isPunctuation && !afterPunctuation && !yield(at, ' ')) || !yield(at, unicode.ToLower(unicode.ToUpper(r))) {
 				return
 			}
 			inSpace, afterPunctuation = false, isPunctuation

@@ -108,7 +108,7 @@ func (f *field) parse(line string) bool {
 	}
 	value := line[f.colon+1:]
 	for i := range len(value) {
-		if value[i] < ' ' && value[i] != '\t' || value[i] > '~' {
+		if (value[i] < ' ' && value[i] != '\t') || value[i] > '~' {
 			return false
 		}
 	}
@@ -127,7 +127,7 @@ func (h *head) applyFields(sameNames bool) bool {
 		f := &h.fields[i]
 		switch value := f.value[0]; f.name {
 		case "Host":
-			if hosts++; hosts > 1 || value != h.host && strings.Trim(value, hostChars) != "" || value == "" {
+			if hosts++; hosts > 1 || (value != h.host && strings.Trim(value, hostChars) != "") || value == "" {
 				return false
 			}
 			h.host = value

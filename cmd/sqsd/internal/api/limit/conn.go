@@ -119,7 +119,7 @@ func (c *Conn) Close() error {
 	lingers, isFirst := c.isHTTP && canHalfClose && !c.gone && !c.listener.isClosed(), !c.lingering
 	c.lingering = lingers
 	c.listener.mu.Unlock()
-	if !lingers || isFirst && half.CloseWrite() != nil {
+	if !lingers || (isFirst && half.CloseWrite() != nil) {
 		return c.CloseNow()
 	}
 	if isFirst {

@@ -9,7 +9,7 @@ func TestDescriptorBudgetsFitOpenFileLimit(t *testing.T) {
 	for _, connections := range []int{1, 100, 10_000, 1_000_000} {
 		for limit := 700; limit < 1<<21; limit += limit / 50 {
 			f := DivideFiles(uint64(limit), connections)
-			if f.Total() > limit || f.SQS < 1 || f.Store < leastFiles.Store || limit >= connections+ReservedFiles && f.SQS != connections {
+			if f.Total() > limit || f.SQS < 1 || f.Store < leastFiles.Store || (limit >= connections+ReservedFiles && f.SQS != connections) {
 				t.Fatalf("%d files for %d connections are divided into %+v", limit, connections, f)
 			}
 		}

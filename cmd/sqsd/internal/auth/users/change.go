@@ -175,7 +175,7 @@ func (d *draft) key(c *Change) (*User, *Key, error) {
 	for _, u := range d.Users {
 		var found []*Key
 		for _, k := range u.Keys {
-			if k.ID == c.Key || u.Name == c.Key && !k.Ended(d.now) {
+			if k.ID == c.Key || (u.Name == c.Key && !k.Ended(d.now)) {
 				found = append(found, k)
 			}
 		}

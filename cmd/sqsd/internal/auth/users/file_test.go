@@ -80,7 +80,7 @@ func TestPolicyFilesLoadFromCredentialsDirectory(t *testing.T) {
 		if err := x.save(step.name, step.text); (err == nil) != step.good {
 			t.Errorf("%s %s: %v", step.name, step.text, err)
 		}
-		if owner := x.User("A").Admin; !owner && !may(step.may) || step.not != "" && (owner || may(step.not)) {
+		if owner := x.User("A").Admin; (!owner && !may(step.may)) || (step.not != "" && (owner || may(step.not))) {
 			t.Errorf("%s %s: want %s, and not %s", step.name, step.text, step.may, step.not)
 		}
 	}

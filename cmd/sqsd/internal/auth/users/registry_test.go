@@ -69,7 +69,7 @@ func TestOnlyAdministratorsMayChangeUsers(t *testing.T) {
 		}{{"operator", wire.AccessDenied}, {"admin", 0}, {"operator", wire.AccessDenied}} {
 			change(t, r, Change{Do: "SetPolicies", User: "root", Policies: []Policy{{Name: step.policy}}})
 			_, _, err := c.node(ctx).Change(ctx, k.ID, &Change{Do: "AddUser", User: "more"})
-			if (err == nil) != (step.code == 0) || err != nil && err.Code != step.code {
+			if (err == nil) != (step.code == 0) || (err != nil && err.Code != step.code) {
 				t.Errorf("with the policy %s: %v", step.policy, err)
 			}
 		}

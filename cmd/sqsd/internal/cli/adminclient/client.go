@@ -69,7 +69,7 @@ func (c *Client) connect(ctx context.Context) (aws.HTTPClient, error) {
 	needsName := elsewhere != nil && c.Route != Route{} // the default admin endpoint is not an option
 	switch {
 	case c.DataDir != "":
-	case c.URL != "" || c.CA != "" && !needsName:
+	case c.URL != "" || (c.CA != "" && !needsName):
 		c.URL = cmp.Or(c.URL, c.defaultURL)
 		return c.Reach(&c.URL)
 	case elsewhere != nil && os.Getenv(dataVariable) == "": // a configuration file does not override an endpoint

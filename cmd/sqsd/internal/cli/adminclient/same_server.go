@@ -145,5 +145,5 @@ func ServerAt(address string) string {
 
 // IsChosen reports whether the client has connected to a node that was named or found, as opposed to guessing the default address.
 func (c *Client) IsChosen() bool {
-	return c.Route.BothNamed || c.foreign == nil && (c.URLFromFlag || c.DataDir != "" || c.URL != c.defaultURL)
+	return c.Route.BothNamed || (c.foreign == nil && (c.URLFromFlag || c.DataDir != "" || c.URL != c.defaultURL))
 }

@@ -263,7 +263,7 @@ func printPlan(w io.Writer, plan *admin.RecoveryPlan) {
 }
 
 func printQuarantined(w io.Writer, plan *recovery.Plan) {
-	if len(plan.Quarantined) == 0 || !plan.IsNeeded() && len(plan.Import) == 0 {
+	if len(plan.Quarantined) == 0 || (!plan.IsNeeded() && len(plan.Import) == 0) {
 		return
 	}
 	fmt.Fprintf(w, "\n%s\n\n", wrap(doctor.QuarantineNote, ""))

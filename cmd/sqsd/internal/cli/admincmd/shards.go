@@ -114,7 +114,7 @@ func (s *session) awaitShards(cmd *cobra.Command, wanted int) error {
 		}
 		step := now
 		step.BytesToMove, step.BytesCopied = 0, 0
-		if step.String() != said || now.BytesToMove > 0 && time.Since(saidAt) >= logInterval {
+		if step.String() != said || (now.BytesToMove > 0 && time.Since(saidAt) >= logInterval) {
 			fmt.Fprintln(cmd.OutOrStdout(), now)
 			said, saidAt = step.String(), time.Now()
 		}

@@ -104,7 +104,7 @@ func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err e
 	}
 	s.admin.SQSClient = s.sqs.Options().HTTPClient
 	// A topic of sqsd delivers only to that server's queues, so an endpoint for SQS also selects the server of topics.
-	err = s.openSNS(settings, hasEndpointFlag || isChosen && !s.forExport && !awsHost.MatchString(s.Endpoint))
+	err = s.openSNS(settings, hasEndpointFlag || (isChosen && !s.forExport && !awsHost.MatchString(s.Endpoint)))
 	if err == nil && s.forTopics && !isChosen && s.snsEndpoint != snsEndpointBeside(s.Endpoint) {
 		s.Endpoint = s.snsEndpoint // a topic's queues are on its own server
 		return s.openEndpoints(ctx, settings)
@@ -137,7 +137,7 @@ func (s *session) openLocal(ctx context.Context, settings aws.Config, configured
 		return false, err
 	}
 	at := adminclient.ServerAt(adminclient.WithScheme(cmp.Or(configured, adminclient.DefaultEndpoint)))
-	isOwn := at == adminclient.ServerAt(endpoint.URL) && configured != "" || strings.HasSuffix(at, "://"+endpoint.Address)
+	isOwn := (at == adminclient.ServerAt(endpoint.URL) && configured != "") || strings.HasSuffix(at, "://"+endpoint.Address)
 	if isOwn && s.hasCredentials(settings) {
 		s.Endpoint = cmp.Or(configured, adminclient.DefaultEndpoint)
 		return false, nil

@@ -46,7 +46,7 @@ func isList(text string, list []string) bool {
 		return false
 	}
 	for i, pair := range list {
-		if n := strings.Count(pair, "="); n == 0 || i == 0 && n > 1 {
+		if n := strings.Count(pair, "="); n == 0 || (i == 0 && n > 1) {
 			return false
 		}
 	}

@@ -94,12 +94,12 @@ func (i *inspection) startAtAdmin(peek func() (*wire.PeekResponse, error)) (*wir
 	rejected, isRejected := errors.AsType[adminclient.Rejection](err)
 	_, isUnavailable := errors.AsType[adminclient.UnknownOutcome](err)
 	isForbidden, isUnreachable := isRejected && rejected.Status == http.StatusForbidden, err != nil && !isRejected && !isUnavailable
-	if i.viaSQS = (isForbidden || isUnreachable && !isNamed) && i.cmd.Context().Err() == nil; !i.viaSQS {
+	if i.viaSQS = (isForbidden || (isUnreachable && !isNamed)) && i.cmd.Context().Err() == nil; !i.viaSQS {
 		return page, err
 	}
 	page, failed := peek()
 	if _, isUnavailable = errors.AsType[adminclient.UnknownOutcome](failed); isUnavailable || errors.Is(failed, errNoExtensions) ||
-		failed != nil && i.keyless && !errors.Is(failed, errNoQueue) {
+		(failed != nil && i.keyless && !errors.Is(failed, errNoQueue)) {
 		failed = fmt.Errorf("%w; at the SQS endpoint: %v", err, failed)
 	}
 	return page, failed

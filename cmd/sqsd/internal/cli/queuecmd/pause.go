@@ -94,7 +94,7 @@ func (s *session) warnOfExpiry(cmd *cobra.Command, queue string, attributes map[
 	switch expiry := sent.Add(retention); {
 	case !sent.IsZero() && (end.IsZero() || !expiry.After(end)):
 		cmdkit.Warn(cmd, fmt.Sprintf("messages expire during a pause, the oldest at %s UTC: %s", expiry.UTC().Format(time.DateTime), advice))
-	case length >= retention || err != nil && countsIn(queue, attributes).total() > 0:
+	case length >= retention || (err != nil && countsIn(queue, attributes).total() > 0):
 		cmdkit.Warn(cmd, fmt.Sprintf("messages expire during a pause, %v after they were sent: %s", retention, advice))
 	}
 }

@@ -225,7 +225,7 @@ func (r *applyReport) Granted(queue string, topics []string) {
 
 // Failed skips topics if the server has none or the caller no permission, so that a template with topics still serves for its queues.
 func (r *applyReport) Failed(d *queuefile.Definition, err error) error {
-	if d.External || !d.IsQueue() && hasCode(err, "InvalidAction", "AuthorizationError", "SignatureDoesNotMatch", "NotFound") {
+	if d.External || (!d.IsQueue() && hasCode(err, "InvalidAction", "AuthorizationError", "SignatureDoesNotMatch", "NotFound")) {
 		r.skipped++
 		fmt.Fprintf(r.cmd.ErrOrStderr(), "skipping %s: %v\n", d.ID, r.explain(err))
 		return nil

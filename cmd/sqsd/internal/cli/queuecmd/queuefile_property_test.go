@@ -182,7 +182,7 @@ func TestApplyConvergesFromAnyStateToAnyFile(t *testing.T) {
 				delete(want, "Policy")
 			}
 			for _, name := range slices.Sorted(maps.Keys(want)) {
-				if got, found := after[key][name]; got != want[name] || !found && strings.HasPrefix(name, "tag ") {
+				if got, found := after[key][name]; got != want[name] || (!found && strings.HasPrefix(name, "tag ")) {
 					t.Fatalf("%s: %s is %q (found: %t), want %q", key, name, got, found, want[name])
 				}
 			}
@@ -226,7 +226,7 @@ func checkGrants(t *rapid.T, queue, base, policy string, topics []string) {
 	}
 	policies := iam.NewCache(iam.Account{ID: wire.DefaultAccount, Region: cmdkit.DefaultRegion})
 	for _, topic := range someTopics {
-		want := strings.Contains(base, `"sns"`) || slices.Contains(topics, topic) && !strings.Contains(base, "Deny")
+		want := strings.Contains(base, `"sns"`) || (slices.Contains(topics, topic) && !strings.Contains(base, "Deny"))
 		if got := policies.AllowsDelivery(topic, queue, policy, time.Now()); got != want {
 			t.Fatalf("queue %s allows topic %s: %t, want %t; its policy is %s", queue, topic, got, want, policy)
 		}

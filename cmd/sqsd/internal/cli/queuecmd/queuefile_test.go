@@ -78,7 +78,7 @@ func TestForeignSubscriptionsAreExplained(t *testing.T) {
 		{"https", "https://user:secret@example.org/token", localTopic + "t:1", "https://example.org has the protocol https"},
 	} {
 		got := whyForeign(localTopic+"t", snstypes.Subscription{Protocol: &c.protocol, Endpoint: &c.endpoint, SubscriptionArn: &c.arn})
-		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

@@ -179,7 +179,7 @@ func parseTarget(flag, text string) (*url.URL, error) {
 		_, err = strconv.ParseUint(u.Port(), 10, 16)
 	}
 	isName := !strings.ContainsAny(text, ":/.") && text != "localhost" // probably a function's
-	if err != nil || isName || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+	if err != nil || isName || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" {
 		return nil, fmt.Errorf("%s must be an HTTP or HTTPS URL, such as http://127.0.0.1:9000", flag)
 	}
 	return u, nil

@@ -38,7 +38,7 @@ func isSilence(err error) bool {
 		return !lookup.IsNotFound
 	}
 	failure, ok := errors.AsType[net.Error](err)
-	return ok && failure.Timeout() || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH) ||
+	return (ok && failure.Timeout()) || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH) ||
 		errors.Is(err, syscall.EHOSTDOWN)
 }
 

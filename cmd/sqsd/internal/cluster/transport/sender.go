@@ -72,7 +72,7 @@ func (s *sender) run(ctx context.Context) {
 			return
 		}
 		s.failure.Store(&err)
-		if has := isExpired(err); !silent || has && !expired {
+		if has := isExpired(err); !silent || (has && !expired) {
 			s.logger.Log(ctx, level(err), "peer is unreachable", "address", address, "error", err)
 			silent, expired = !errors.Is(err, peers.ErrBootstrapping), has
 		}

@@ -101,7 +101,7 @@ func (w *watcher) look() {
 	settled := slices.EqualFunc(now, w.seen, same)
 	w.seen = now
 	w.again = slices.EqualFunc(now, w.read, same)
-	if !settled || w.again && (w.failed.IsZero() || time.Since(w.failed) < retryInterval) {
+	if !settled || (w.again && (w.failed.IsZero() || time.Since(w.failed) < retryInterval)) {
 		return
 	}
 	if err := w.load(); err != nil && !w.again && err.Error() != w.complaint {

@@ -199,7 +199,7 @@ func (p *parser) value(f field) (*tree.Value, error) {
 	var parts []part
 	for closed := false; ; {
 		space := p.spaces()
-		if p.rest == "" || p.atComment() || strings.ContainsAny(p.rest[:1], "\n,}]") || closed && !strings.ContainsAny(p.rest[:1], "{[$") {
+		if p.rest == "" || p.atComment() || strings.ContainsAny(p.rest[:1], "\n,}]") || (closed && !strings.ContainsAny(p.rest[:1], "{[$")) {
 			break
 		}
 		closed = p.peek("{")

@@ -36,7 +36,7 @@ func (s *scanner) advance(n int) (text string) {
 func (s *scanner) atComment() bool { return s.peek("#") || s.peek("//") }
 
 // isSpace matches HOCON's whitespace, except the newline.
-func isSpace(r rune) bool { return r != '\n' && unicode.IsSpace(r) || r == '\ufeff' }
+func isSpace(r rune) bool { return (r != '\n' && unicode.IsSpace(r)) || r == '\ufeff' }
 
 // spaces consumes whitespace within a line.
 func (s *scanner) spaces() string {

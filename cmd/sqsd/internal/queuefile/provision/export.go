@@ -30,7 +30,7 @@ func portable(d *queuefile.Definition, warn func(string)) *queuefile.Definition 
 	}
 	for _, p := range d.Attributes {
 		if p.Value == "" || slices.Contains(defaults, p) || slices.Contains(derivedAttributes, p.Name) ||
-			strings.HasPrefix(p.Name, "Approximate") || p.Name == wire.AttrPolicy && hasDefaultPolicy(d) {
+			strings.HasPrefix(p.Name, "Approximate") || (p.Name == wire.AttrPolicy && hasDefaultPolicy(d)) {
 			continue
 		}
 		if value, err := d.Canonical(p.Name, p.Value); err != nil {

@@ -36,7 +36,7 @@ func (s *Service) expand(scalar *tree.Value) *tree.Value {
 func sourceName(text string) string {
 	text = strings.TrimLeft(text, " ")
 	rest := strings.TrimLeft(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-")
-	isSource := strings.HasPrefix(rest, "(") || strings.HasPrefix(rest, ":") && !strings.HasPrefix(rest, "::")
+	isSource := strings.HasPrefix(rest, "(") || (strings.HasPrefix(rest, ":") && !strings.HasPrefix(rest, "::"))
 	if !isSource || text[0] < 'a' {
 		return ""
 	}

@@ -319,7 +319,7 @@ func Merge(under, over *Value) *Value {
 	if over == nil {
 		return under
 	}
-	if under == nil || !over.IsDeferred() && over.kind != Map {
+	if under == nil || (!over.IsDeferred() && over.kind != Map) {
 		return over
 	}
 	return over.Defer(func() *Value {

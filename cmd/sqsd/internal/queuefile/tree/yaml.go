@@ -53,7 +53,7 @@ func (f *File) chargeYAMLEntries() {
 		case '\n':
 			at.Line++
 		case ':':
-			counts = beforeBlank || i > 0 && strings.IndexByte("\"']} \t\n", text[i-1]) >= 0
+			counts = beforeBlank || (i > 0 && strings.IndexByte("\"']} \t\n", text[i-1]) >= 0)
 			afterKey = afterKey || counts
 		case ',':
 			counts, afterKey = !afterKey, false
@@ -62,7 +62,7 @@ func (f *File) chargeYAMLEntries() {
 		case '{':
 			counts = i == 0 || text[i-1] != '$'
 		case '[', '?', '#', '\xc2', '\xe2': // the last two start the Unicode line breaks, which are blanks too
-			counts = text[i] < 0x80 || i > 0 && (text[i-1] == '-' || text[i-1] == ':')
+			counts = text[i] < 0x80 || (i > 0 && (text[i-1] == '-' || text[i-1] == ':'))
 		}
 		if counts {
 			at.charge(&f.loader.used.yamlEntries, 1, maxYAMLEntries, "YAML entries")

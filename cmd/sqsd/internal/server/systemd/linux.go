@@ -51,7 +51,7 @@ const releasedVariable = "_SQSD_LISTENER_RELEASED"
 func PrepareExec() bool {
 	told.Lock()
 	defer told.Unlock()
-	return !HasFDStore() || !told.ready && removeStored(told.listener) && os.Setenv(releasedVariable, "1") == nil
+	return !HasFDStore() || (!told.ready && removeStored(told.listener) && os.Setenv(releasedVariable, "1") == nil)
 }
 
 func removeStored(name string) bool { return notify("FDSTOREREMOVE=1\nFDNAME="+name, nil) == nil }

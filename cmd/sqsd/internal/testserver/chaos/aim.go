@@ -130,7 +130,7 @@ func (in *Injector) loseIfAimed(req wire.Request, do func() (wire.Response, *wir
 	}
 	in.mu.Unlock()
 	resp, err := do()
-	if got, ok := resp.(*wire.ReceiveMessageResponse); err != nil || ok && len(got.Messages) == 0 || in.takeAim(loseResponse, at) == nil {
+	if got, ok := resp.(*wire.ReceiveMessageResponse); err != nil || (ok && len(got.Messages) == 0) || in.takeAim(loseResponse, at) == nil {
 		return resp, err
 	}
 	for _, id := range idsIn(resp) {

@@ -110,7 +110,7 @@ func TestDeleteBatchResultsKeepRequestOrder(t *testing.T) {
 			batch.Entries = append(batch.Entries, wire.DeleteMessageBatchEntry{ID: fmt.Sprint(i), ReceiptHandle: m.ReceiptHandle})
 		}
 		got := w.do(batch).(*wire.BatchResponse)
-		if n := len(got.Successful); n+len(got.Failed) != 2 || n == 2 && got.Successful[0].ID != "0" {
+		if n := len(got.Successful); n+len(got.Failed) != 2 || (n == 2 && got.Successful[0].ID != "0") {
 			t.Errorf("seed %d: the answer is %+v", seed, got)
 		}
 	}

@@ -30,7 +30,7 @@ func (c call) sendBatch(ctx context.Context, req *wire.SendMessageBatchRequest) 
 	var failed []wire.BatchResultError
 	for i, e := range req.Entries {
 		fails := c.failEntry(&e.Err, c.unsent(e.MessageBody, i))
-		if !wire.IsFIFO(c.queue) || !fails && !failedGroups[e.MessageGroupID] {
+		if !wire.IsFIFO(c.queue) || (!fails && !failedGroups[e.MessageGroupID]) {
 			rest.Entries = append(rest.Entries, e)
 			continue
 		}
@@ -63,7 +63,7 @@ func (c call) publish(ctx context.Context, req *wire.PublishRequest) (wire.Respo
 	var kept []int
 	for i, e := range req.Entries {
 		var err *wire.Error
-		if req.Batch && c.failEntry(&err, c.unsent(e.MessageBody, i)) || wire.IsFIFO(c.queue) && failedGroups[e.MessageGroupID] {
+		if (req.Batch && c.failEntry(&err, c.unsent(e.MessageBody, i))) || (wire.IsFIFO(c.queue) && failedGroups[e.MessageGroupID]) {
 			failedGroups[e.MessageGroupID] = true // as in sendBatch
 			continue
 		}
