@@ -142,7 +142,8 @@ func (s *service) forward(c *Call) {
 	}), s.encode(c))
 }
 
-// receiveForward handles a forwarded call. It executes the call only if this replica leads the term that the frame names.
+// receiveForward handles a forwarded call. It executes the call only if this replica leads the term that the frame names, because it
+// detects duplicates for each term separately.
 func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 	req, err := queue.DecodeCommand(f.raw)
 	if err != nil {
@@ -355,7 +356,7 @@ func (f *forwardedCall) reroute(s *service, emptyAt Position) {
 
 // receiveReply handles the leader's response to a forwarded call. It reports whether the response waits for memory; see holdResponse.
 func (s *service) receiveReply(a replyFrame, then func()) (waits bool) {
-	if a.boot != s.boot {
+	if a.boot != s.boot { // ids restart with the process, so the response would complete an unrelated call
 		return false
 	}
 	f := s.forwards.take(a.id)

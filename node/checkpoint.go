@@ -52,6 +52,7 @@ func (r *Replica) checkpoint() {
 	covered, generation := r.applied.Index, r.state.Generation()
 	r.syncState(&disk.Batch{}, func() {
 		c.running = false
+		// A snapshot that was installed meanwhile has restarted the log, and this sync says nothing about its state.
 		if trims && generation == r.state.Generation() {
 			r.trim(covered, keep)
 		}

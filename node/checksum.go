@@ -68,6 +68,7 @@ func (r *Replica) checksumAt(index uint64) (f checksumFrame, ok bool) {
 // compareChecksum sends a recent checksum to the voters if a comparison is due. It is called at every tick.
 func (r *Replica) compareChecksum() {
 	t := &r.checksums
+	// The peers must have applied the entry and still retain its checksum, or they cannot respond.
 	index := max(t.settled, r.applied.Index-min(r.applied.Index, checksumHistory/2))
 	t.settled = r.applied.Index
 	own, ok := r.checksumAt(index)

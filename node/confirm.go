@@ -46,6 +46,7 @@ func (s *service) startConfirmation() bool {
 		return false
 	}
 	t.count++
+	// The count restarts with the process. Without the boot, a delayed response to an earlier process could confirm this round.
 	t.context = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, s.boot), t.count)
 	t.confirming, t.waiting, t.index = t.waiting, nil, 0
 	s.raft.ReadIndex(t.context)
@@ -77,6 +78,7 @@ func (s *service) runConfirmed() {
 	t.confirming, t.context = nil, nil
 	for _, q := range confirmed {
 		b := q.base()
+		// The state now includes every revocation that was acknowledged before the request arrived, which it may not have done then.
 		denied := s.authorize(b)
 		switch {
 		case b.canceled:

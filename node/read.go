@@ -25,7 +25,7 @@ func (q *read) respond(s *service) {
 	s.withRoom(s.responseWindow(&q.request), q, bytes, nil, func(ticket *flow.Ticket) {
 		q.from.reached(s, stageReading)
 		s.afterPrefetch(s.machine.PrefetchPeek(peek, s.now()), func() {
-			if !s.lead.ready {
+			if !s.lead.ready { // the replica has lost its leadership while it waited
 				s.decline(q)
 			} else if !s.divert(q) {
 				s.respondFromState(&q.request)
