@@ -287,12 +287,19 @@ groups:
           summary: "{{ $value }} queues or topics on {{ $labels.instance }} have no metrics; raise --metrics-queues"
           runbook: docs/operations.md#alerts
 
+      # Every cluster that has run for two hours needs a backup from the last 26 hours. If a node has stored over 20 backups in two days,
+      # the limit is three of their mean intervals plus 15 minutes.
       - alert: SqsdBackupOverdue
-        expr: time() - max by (namespace, job) (max_over_time(sqsd_last_backup_timestamp_seconds[1d])) > 24 * 3600
-        for: 2h
+        expr: |
+          time() - max by (namespace, job) (max_over_time(sqsd_last_backup_timestamp_seconds[26h])) > 26 * 3600
+            and max by (namespace, job) (count_over_time(sqsd_last_backup_timestamp_seconds[1d] offset 2h))
+          or
+          time() - max by (namespace, job) (max_over_time(sqsd_last_backup_timestamp_seconds[26h]))
+            > 15 * 60 + 3 * 48 * 3600 / (max by (namespace, job) (changes(sqsd_last_backup_timestamp_seconds[48h])) > 20)
+        for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "No node has made a complete backup for more than a day"
+          summary: "No node has stored a complete backup for several of the usual intervals, or for more than a day"
           runbook: docs/operations.md#alerts
 
       - alert: SqsdSettingsDiffer

@@ -111,18 +111,6 @@ tests:
           - {labels: '{alertname="SqsdPausedMessagesExpire", queue="late"}', value: 1}
           - {labels: '{alertname="SqsdOldMessages", queue="open"}', value: 1}
           - {labels: '{alertname="SqsdNobodyReceives", queue="open"}', value: 1}
-  # Node a never makes a backup. Node b makes one after an hour, and is lost soon after. Another cluster keeps making them.
-  - interval: 1h
-    input_series:
-      - {series: 'sqsd_last_backup_timestamp_seconds{instance="a"}', values: 0x28}
-      - {series: 'sqsd_last_backup_timestamp_seconds{instance="b"}', values: 0 3600}
-      - {series: 'sqsd_last_backup_timestamp_seconds{instance="c", job="other"}', values: 0+3600x28}
-    promql_expr_test:
-      - expr: count(ALERTS{alertstate="firing", alertname="SqsdBackupOverdue"})
-        eval_time: 26h30m
-      - expr: count(ALERTS{alertstate="firing", alertname="SqsdBackupOverdue"})
-        eval_time: 27h10m
-        exp_samples: [{labels: "{}", value: 1}]
   # Node a differs only during a rolling change, and node b for good.
   - interval: 1m
     input_series:

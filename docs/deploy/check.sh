@@ -83,7 +83,7 @@ fi
 
 if unpack promtool prometheus; then
 	check prometheus.yml "$program" check config prometheus.yml
-	check alerts.yml "$program" test rules alerts_test.yml
+	check alerts.yml "$program" test rules alerts_test.yml alerts_backup_test.yml
 else
 	skip alerts.yml "no promtool"
 fi
