@@ -47,7 +47,8 @@ func ParseForm(texts ...string) (*Form, *Error) {
 				return nil, Errorf(InvalidParameterValue, "A request can have at most %d parameters.", MaxFormParameters)
 			}
 			if !f.add(parameter) {
-				return nil, Errorf(Serialization, "The parameter %s is not URL-encoded UTF-8.", Clip(parameter))
+				name, _, _ := strings.Cut(parameter, "=") // the value may be a secret
+				return nil, Errorf(Serialization, "The parameter %s is not URL-encoded UTF-8.", Clip(name))
 			}
 		}
 	}

@@ -58,9 +58,8 @@ func namesExchange(body []byte) bool {
 }
 
 func decodeExchange(f *wire.Form) (call, *wire.Error) {
-	req := &ExchangeRequest{
-		roleARN: f.Get("RoleArn"), SessionName: f.Get("RoleSessionName"), Token: strings.TrimSpace(f.Get("WebIdentityToken")),
-	}
+	token := strings.Trim(f.Get("WebIdentityToken"), "\ufeff \t\r\n") // SDKs send the file as it is
+	req := &ExchangeRequest{roleARN: f.Get("RoleArn"), SessionName: f.Get("RoleSessionName"), Token: token}
 	c := call{name: req.Action(), req: req}
 	invalid := func(format string, args ...any) (call, *wire.Error) {
 		return c, wire.Errorf(wire.ValidationError, format, args...)

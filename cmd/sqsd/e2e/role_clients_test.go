@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -36,10 +37,12 @@ func (f tokenFile) spawn(t *testing.T, args ...string) *child {
 		"AWS_SECRET_ACCESS_KEY=", "AWS_ENDPOINT_URL_STS=", "AWS_EC2_METADATA_DISABLED=true", "HTTPS_PROXY="+proxy, "NO_PROXY=", "no_proxy=")
 }
 
-// run returns the output of a command.
-func (f tokenFile) run(t *testing.T, args ...string) string {
+// run returns the output of a command, and checks whether it has succeeded.
+func (f tokenFile) run(t *testing.T, succeeds bool, args ...string) string {
 	c := f.spawn(t, args...)
-	c.end(t)
+	if state := c.end(t); state.Success() != succeeds {
+		t.Errorf("%v ended with %v: %s", args, state, c.stderr)
+	}
 	return c.stdout.String() + c.stderr.String()
 }
 
@@ -54,8 +57,8 @@ func TestCommandsAssumeARoleAtTheirServerWithTheirCA(t *testing.T) {
 	p.users(t, "role set shop --policy admin")
 	secure, ca, _ := rotatingServer(t, p.reverseProxy(t))
 	token, server := newTokenFile(t, issuer.Token(shopSubject)), []string{"--endpoint", secure, "--ca", ca}
-	wantParts(t, token.run(t, slices.Concat([]string{"queue", "list"}, server)...), "jobs")
-	token.run(t, slices.Concat([]string{"topic", "create", "events"}, server)...)
+	wantParts(t, token.run(t, true, slices.Concat([]string{"queue", "list"}, server)...), "jobs")
+	token.run(t, true, slices.Concat([]string{"topic", "create", "events"}, server)...)
 	p.wantOutput(t, "topic list", exitOK, "events")
 }
 
@@ -65,10 +68,20 @@ func TestCommandsSayWhyTheyHaveNoRole(t *testing.T) {
 	forAWS.Audience = jwt.Audience{"sts.amazonaws.com"}
 	for want, token := range map[string]tokenFile{
 		"cannot assume the role " + shopRole + " at " + p.endpoint + ": AccessDenied": newTokenFile(t, issuer.Token("stranger")),
-		"is meant for AWS":    newTokenFile(t, oidctest.Sign(issuer.Key(), forAWS)),
-		"unable to read file": tokenFile(filepath.Join(t.TempDir(), "absent")),
+		"lacks the audience sqsd": newTokenFile(t, oidctest.Sign(issuer.Key(), forAWS)),
+		"not the token itself":    tokenFile(issuer.Token(shopSubject)),
+		"cannot read the token":   tokenFile(filepath.Join(t.TempDir(), "absent")),
 	} {
-		wantParts(t, token.run(t, "queue", "list", "--endpoint", p.endpoint), want)
+		wantParts(t, token.run(t, false, "queue", "list", "--endpoint", p.endpoint), want)
+	}
+}
+
+func TestTokenFileMayHaveAByteOrderMark(t *testing.T) {
+	p, issuer := startWithRole(t)
+	p.users(t, "role set shop --policy admin")
+	utf16 := "\xff\xfe" + strings.Join(strings.Split(issuer.Token(shopSubject)+"\r\n", ""), "\x00") + "\x00"
+	for _, content := range []string{"\ufeff" + issuer.Token(shopSubject), utf16} {
+		wantParts(t, newTokenFile(t, content).run(t, true, "queue", "list", "--endpoint", p.endpoint), "jobs")
 	}
 }
 

@@ -115,7 +115,7 @@ func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err e
 // lacksCredentials reports whether there is no identity for the SQS endpoint.
 func (s *session) lacksCredentials(ctx context.Context, settings aws.Config) bool {
 	if s.role.isSet() {
-		return s.role.isOnlyForAWS() && !isAWSService(s.Endpoint)
+		return s.role.isForeign(s.role.audience) && !isAWSService(s.Endpoint)
 	}
 	_, err := settings.Credentials.Retrieve(ctx)
 	return err != nil
@@ -125,7 +125,8 @@ func (s *session) lacksCredentials(ctx context.Context, settings aws.Config) boo
 // fail instead of acting as an administrator.
 func (s *session) hasCredentials(settings aws.Config) bool {
 	isLastResort := aws.IsCredentialsProvider(settings.Credentials, (*ec2rolecreds.Provider)(nil))
-	isFound := !isLastResort && !s.role.isOnlyForAWS()
+	isIgnoredRole := s.role.isForeign(s.role.audience) && s.role.unreadable == nil
+	isFound := !isLastResort && !isIgnoredRole
 	return isFound || cmp.Or(os.Getenv("AWS_PROFILE"), os.Getenv("AWS_ACCESS_KEY_ID")) != ""
 }
 

@@ -104,7 +104,7 @@ func TestAdminSocketSelection(t *testing.T) {
 		"an SNS endpoint":          {named + "AWS_ENDPOINT_URL_SNS=http://" + busy, nil, false},
 		"a key":                    {named + "AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b", nil, false},
 		"a role":                   {named + roleVariables(t, "sqsd") + "AWS_ENDPOINT_URL_STS=" + fakeSTS(t), nil, false},
-		"a role for AWS":           {named + roleVariables(t, awsAudience), nil, true},
+		"a role for AWS":           {named + roleVariables(t, "sts.amazonaws.com"), nil, true},
 		"a key without its secret": {named + "AWS_ACCESS_KEY_ID=a", nil, false},
 		"a default profile":        {named + "AWS_SHARED_CREDENTIALS_FILE=" + keys, nil, false},
 		"a profile without a key":  {named + "AWS_PROFILE=p\nAWS_CONFIG_FILE=" + fileWith(t, "[profile p]\nregion = a\n"), nil, false},

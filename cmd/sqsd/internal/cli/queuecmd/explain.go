@@ -55,8 +55,7 @@ func (s *session) explain(err error) error {
 	case hasCode(err, wire.NotFound.Query()) && rejected.ErrorMessage() == wire.NoSuchTopic().Text:
 		return errNoTopic
 	case s.keyless && hasCode(err, wire.UnrecognizedClient.Query()):
-		return errors.New("the server requires signed requests, but no credentials were found: set AWS_PROFILE, or " +
-			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" + s.role.advice() + s.socketAdvice())
+		return errors.New("the server requires signed requests, but no credentials were found: " + s.role.advice() + s.socketAdvice())
 	case isRejected && rejected.ErrorCode() != "UnknownError": // the SDK's code for a response without one
 		return fmt.Errorf("%s: %s%s", rejected.ErrorCode(), text.Escape(rejected.ErrorMessage()), suggestAttribute(rejected))
 	case adminclient.IsUnknownCA(err):

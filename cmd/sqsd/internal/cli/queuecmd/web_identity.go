@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -19,19 +18,20 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/go-jose/go-jose/v4/jwt"
 
+	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 )
 
-// awsAudience is that of the token which EKS injects into a pod. In China it has a suffix.
-const awsAudience = "sts.amazonaws.com"
+const maxTokenFile = 64 << 10
 
 // webIdentity is the role that the SDK has found in the environment or the profile, if any. It replaces the SDK's STS client, which
 // would send every token to AWS unless an STS endpoint is set.
 type webIdentity struct {
-	arn      string
-	token    stscreds.IdentityTokenRetriever
-	audience jwt.Audience
+	arn        string
+	file       string
+	audience   jwt.Audience
+	unreadable error // why the file could not be read at the start
 	// configured is the endpoint that is set for STS alone. One for all services is the command's server, unless --endpoint overrides it.
 	configured string
 
@@ -41,18 +41,28 @@ type webIdentity struct {
 
 // attach is an option of the SDK's provider. The SDK applies it only if no other credentials take precedence.
 func (w *webIdentity) attach(o *stscreds.WebIdentityRoleOptions) {
-	w.arn, w.token, o.Client = o.RoleARN, o.TokenRetriever, w
+	file, _ := o.TokenRetriever.(stscreds.IdentityTokenFile) // the SDK configures no other kind
+	w.arn, w.file, o.TokenRetriever, o.Client = o.RoleARN, string(file), w, w
 }
 
-func (w *webIdentity) isSet() bool { return w.token != nil }
+func (w *webIdentity) isSet() bool { return w.file != "" }
+
+// GetIdentityToken implements [stscreds.IdentityTokenRetriever].
+func (w *webIdentity) GetIdentityToken() ([]byte, error) {
+	if audienceOf(w.file) != nil { // the error of ReadFile would repeat the token
+		return nil, errors.New("AWS_WEB_IDENTITY_TOKEN_FILE must be the path of a file, not the token itself")
+	}
+	token, err := text.ReadFile(w.file, maxTokenFile)
+	return []byte(token), err
+}
 
 // inspect finds out for whom the token is meant.
 func (w *webIdentity) inspect(settings aws.Config) {
 	if !w.isSet() {
 		return
 	}
-	token, _ := w.token.GetIdentityToken() // the exchange reports the error
-	w.audience = audienceOf(string(token))
+	token, err := w.GetIdentityToken()
+	w.audience, w.unreadable = audienceOf(string(token)), err
 	own := aws.ToString(sts.NewFromConfig(settings).Options().BaseEndpoint)
 	if own != aws.ToString(settings.BaseEndpoint) || os.Getenv("AWS_ENDPOINT_URL_STS") != "" {
 		w.configured = own
@@ -69,20 +79,22 @@ func audienceOf(token string) jwt.Audience {
 	return claims.Aud
 }
 
-// isOnlyForAWS reports whether the role is no identity for sqsd. EKS injects such a role into every container of a pod, and its token
-// would give sqsd access to the AWS account.
-func (w *webIdentity) isOnlyForAWS() bool {
-	namesAWS := slices.ContainsFunc(w.audience, func(a string) bool { return strings.HasPrefix(a, awsAudience) })
-	goesToAWS := w.configured == "" || isAWSService(w.configured)
-	return namesAWS && goesToAWS && !w.audience.Contains(users.DefaultAudience)
+// isForeign reports whether nothing says that the role is an identity for sqsd. EKS injects such a role into every container of a pod,
+// and its token would give sqsd access to the AWS account.
+func (w *webIdentity) isForeign(audience jwt.Audience) bool {
+	return w.isSet() && w.configured == "" && !audience.Contains(users.DefaultAudience)
 }
 
-// advice says why a command has no credentials although a role is set.
+// advice says how to get credentials.
 func (w *webIdentity) advice() string {
-	if !w.isOnlyForAWS() {
-		return ""
+	switch {
+	case !w.isSet():
+		return "set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+	case w.unreadable != nil:
+		return fmt.Sprintf("cannot read the token for %s: %v", w.arn, w.unreadable)
 	}
-	return "; or use a token with the audience " + users.DefaultAudience + ", because that of " + w.arn + " is meant for AWS"
+	return "the token for " + w.arn + " lacks the audience " + users.DefaultAudience +
+		"; set AWS_ENDPOINT_URL_STS to exchange it anyway, or clear AWS_WEB_IDENTITY_TOKEN_FILE to use a profile"
 }
 
 // awsServiceHost matches AWS's own SQS, SNS and STS. Unlike awsHost, it excludes load balancers and instances, where sqsd may run.
@@ -131,6 +143,9 @@ func (w *webIdentity) checkAudience(audience jwt.Audience) error {
 	if audience.Contains(users.DefaultAudience) && isAWSService(w.endpoint) {
 		return fmt.Errorf("the token for %s has the audience %s, so it is not sent to AWS: set AWS_ENDPOINT_URL_STS to sqsd's endpoint, "+
 			"or use other credentials for %s", w.arn, users.DefaultAudience, adminclient.ServerAt(w.endpoint))
+	}
+	if w.isForeign(audience) && !isAWSService(w.endpoint) {
+		return fmt.Errorf("the token for %s no longer has the audience %s", w.arn, users.DefaultAudience)
 	}
 	return nil
 }

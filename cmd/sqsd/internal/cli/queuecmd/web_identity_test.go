@@ -42,7 +42,7 @@ func TestWhereATokenIsExchanged(t *testing.T) {
 		privateSQS     = "https://vpce-1a-2b.sqs.us-east-1.vpce.amazonaws.com/"
 		refused        = "the token for " + testRole + " has the audience sqsd, so it is not sent to AWS"
 	)
-	ours, theirs, custom := roleVariables(t, "sqsd"), roleVariables(t, awsAudience), roleVariables(t, "custom")
+	ours, theirs, custom := roleVariables(t, "sqsd"), roleVariables(t, "sts.amazonaws.com"), roleVariables(t, "custom")
 	profile := fileWith(t, "[default]\nrole_arn = "+testRole+"\nweb_identity_token_file = "+tokenFile(t, "sqsd")+"\n")
 	for name, c := range map[string]struct{ env, endpoint, want string }{
 		"--endpoint":                   {ours, server, server},
@@ -59,7 +59,10 @@ func TestWhereATokenIsExchanged(t *testing.T) {
 		"AWS's token for sqsd":         {theirs, server, "nowhere"},
 		"AWS's token, on request":      {theirs + "AWS_ENDPOINT_URL_STS=" + server, server, server},
 		"another audience for AWS":     {custom, awsSQS, "AWS"},
-		"another audience for sqsd":    {custom, server, server},
+		"another audience for sqsd":    {custom, server, "nowhere"},
+		"another audience, on request": {custom + "AWS_ENDPOINT_URL_STS=" + server, server, server},
+		"AWS behind a proxy":           {theirs + "AWS_ENDPOINT_URL_STS=" + awsSTS, other, awsSTS},
+		"a missing file":               {"AWS_ROLE_ARN=" + testRole + "\nAWS_WEB_IDENTITY_TOKEN_FILE=absent", server, "nowhere"},
 		"a static key beside the role": {ours + "AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b", awsSQS, "nowhere"},
 	} {
 		t.Run(name, func(t *testing.T) {
