@@ -42,6 +42,23 @@ func TestRoleApplyRemovesOnlyTheIssuersOtherRoles(t *testing.T) {
 	p.wantOutput(t, "role list", exitOK, "role/mail")
 }
 
+func TestRoleApplyDoesNotTakeOverAnotherIssuersRole(t *testing.T) {
+	p, issuer := startWithRole(t)
+	p.users(t, "issuer set second --url "+issuer.URL)
+	p.users(t, "role set mail --issuer second --subject kept")
+	printed, code := p.tryUsers(t, applyCommand(t, `{"mail": {"serviceAccounts": ["a/b"]}}`))
+	if code == exitOK || !strings.Contains(printed, "belongs to issuer second") {
+		t.Errorf("exit code %d: %s", code, printed)
+	}
+	p.wantOutput(t, "role list", exitOK, "kept")
+}
+
+func TestRoleIsAuditedWithItsPolicies(t *testing.T) {
+	p, _ := startWithRole(t)
+	p.users(t, "role set "+shopRole+" --policy admin --session 2h")
+	p.waitLog(t, "SetRole shop policies=admin session=2h")
+}
+
 func TestRoleApplyWithdrawsAccessAlthoughAnotherRoleIsRejected(t *testing.T) {
 	p, issuer := startWithRole(t)
 	session := p.assumeRole(t, issuer)
@@ -59,9 +76,10 @@ func TestRoleApplyChangesNothingIfTheFileIsMalformed(t *testing.T) {
 	for content, want := range map[string]string{
 		"":                                    "must be a JSON object",
 		"null":                                "write {}",
-		`{"a": {"serviceAccount": ["a/b"]}}`:  `"serviceAccount"`,
+		`{"a": {"serviceAccount": ["a/b"]}}`:  `"/a/serviceAccount" is unknown`,
 		`{"a": {"policies": ["admin"]}}`:      "serviceAccounts is empty",
 		`{"a": {"serviceAccounts": ["api"]}}`: "NAMESPACE/NAME",
+		`{"a": {"serviceAccounts": ["a/b,a/c"]}}`: "one NAMESPACE/NAME",
 
 		`{"a": {"serviceAccounts": ["a/b"], "policies": ["prducer"]}}`: "prducer is neither",
 	} {

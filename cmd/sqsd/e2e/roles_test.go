@@ -213,7 +213,7 @@ func TestNarrowedTrustEndsSessionsOnAllNodes(t *testing.T) {
 		polled <- err
 	}()
 	eventually(t, func() bool { return strings.Contains(nodes[1].users(t, "queue clients jobs"), "1 waiting poll") })
-	nodes[0].wantOutput(t, "role set shop --service-account mail/api", exitOK, "sessions have ended")
+	nodes[0].wantOutput(t, "role set shop --service-account mail/api", exitOK, "the sessions of role shop have ended")
 	for _, n := range nodes {
 		wantParts(t, n.trySend(t, session), "ExpiredToken")
 	}

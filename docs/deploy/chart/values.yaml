@@ -4,7 +4,7 @@
 image: sqsd
 pullPolicy: IfNotPresent
 # Secrets for a private registry, as in [{name: registry}].
-imagePullSecrets: []
+imagePullSecrets: [] # a worker with a role has its own service account, and so lacks the pull secrets of the shared one
 
 # Number of bootstrap members: 1, 3 or 5. Never change it after the install; use `more`.
 nodes: 3

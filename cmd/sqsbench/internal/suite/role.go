@@ -50,7 +50,8 @@ func (*servers) createKey(admin adminCommand, policy string) (key aws.Credential
 			return key, err
 		}
 	}
-	return key, json.Unmarshal(output, &key)
+	err = json.Unmarshal(output, &key)
+	return key, err
 }
 
 func (s *servers) assumeRole(admin adminCommand, policy string) (key aws.Credentials, err error) {

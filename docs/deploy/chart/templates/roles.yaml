@@ -27,6 +27,6 @@ spec:
   template: {{- $pod | nindent 4 }}
 {{- else if .Release.IsUpgrade }}
 {{- if lookup "v1" "ConfigMap" .Release.Namespace $name | dig "data" "roles.json" "{}" | fromJson }}
-{{- fail "The release has roles, which would keep their access without the value roles. To remove them all, set roles: {}." }}
+{{- fail "The release has roles, which would keep their access without the value roles. Set each role to null, or pass a complete values file with roles: {} and reuse no values." }}
 {{- end }}
 {{- end }}

@@ -258,7 +258,7 @@ var checks = slices.Concat([]check{
 	{"nodes have different authentication settings",
 		"use the same --access or --credentials on all nodes: the majority decides, but releases up to 0.4.0 ignore it", false,
 		unlessOutvoted(differences(ownAccess), "--access")},
-	{"a user policy does not work as written", "correct the reported element with sqsd user policy, or in the policy file", false,
+	{"a user policy does not work as written", "correct the reported element with sqsd user policy or sqsd role set, or in its file", false,
 		nodes(func(r *admin.Report) string { return r.PolicyFaults })},
 	{"a node cannot fetch the keys of an issuer, so tokens will fail after its next key rotation",
 		"the node's log has the error: make the issuer reachable; after a change of its address or CA, run sqsd issuer set", false,

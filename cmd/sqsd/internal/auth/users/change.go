@@ -56,6 +56,16 @@ func (c *Change) String() string {
 			words = append(words, detail[0]+"="+detail[1])
 		}
 	}
+	if c.SetsPolicies {
+		var names []string
+		for _, p := range c.Policies {
+			names = append(names, p.Name)
+		}
+		words = append(words, "policies="+strings.Join(names, ","))
+	}
+	if c.Role != "" && c.For != "" {
+		words = append(words, "session="+c.For)
+	}
 	if c.AcceptsPolicies {
 		words = append(words, "accept-policies")
 	}

@@ -64,6 +64,9 @@ func (d *Document) findIssuer(name string) (at int, found bool) {
 // setRole creates a role, or changes what the change names.
 func (d *draft) setRole(c *Change) error {
 	at, found := d.findRole(c.Role)
+	if !found && c.Trust.Issuer == "" {
+		return fmt.Errorf("role %q does not exist, and a new role needs an issuer and a subject", c.Role)
+	}
 	if !found {
 		d.Roles = slices.Insert(d.Roles, at, &Role{Role: roles.Role{Name: c.Role}})
 	}

@@ -30,9 +30,17 @@ func (s *session) changeRole(use, do, short string) *cobra.Command {
 	return &cobra.Command{
 		Use: use + " NAME", Short: short, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return s.changeUsers(cmd, users.Change{Do: do, Role: args[0]})
+			return s.changeUsers(cmd, users.Change{Do: do, Role: roleName(args[0])})
 		},
 	}
+}
+
+// roleName also accepts the forms in which lists and logs show a role: its ARN, and role/NAME.
+func roleName(argument string) string {
+	if _, name, found := strings.Cut(argument, "role/"); found {
+		return name
+	}
+	return argument
 }
 
 func (s *session) setRole() *cobra.Command {
@@ -51,7 +59,7 @@ New policies apply at once. Another issuer or audience, or a removed subject, en
 				return err
 			}
 			c.Trust.Subjects = append(c.Trust.Subjects, subjects...)
-			c.Role, c.SetsPolicies = args[0], len(policies) > 0
+			c.Role, c.SetsPolicies = roleName(args[0]), len(policies) > 0
 			if c.Policies, err = readPolicies(cmd, slices.DeleteFunc(policies, func(p string) bool { return p == "" })); err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -40,7 +41,7 @@ func (s *session) applyRoles() *cobra.Command {
 
   {"shop": {"serviceAccounts": ["shop/checkout"], "policies": ["producer"], "session": "1h", "acceptPolicies": false}}
 
-The fields are the flags of sqsd role set, but a missing one means its default. A policy may also be a document.`,
+These are all the fields; a missing one means its default. A policy is a built-in name, a file or a document.`,
 		Example: "  sqsd role apply roles.json --issuer cluster",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			changes, err := readRoles(cmd, args[0], issuer)
@@ -72,7 +73,11 @@ func readRoles(cmd *cobra.Command, file, issuer string) (changes []users.Change,
 		return nil, err
 	}
 	var declared map[string]declaredRole
-	if err := json.Unmarshal([]byte(content), &declared, json.RejectUnknownMembers(true)); err != nil {
+	err = json.Unmarshal([]byte(content), &declared, json.RejectUnknownMembers(true))
+	if field, ok := errors.AsType[*json.SemanticError](err); ok {
+		err = fmt.Errorf("%q is unknown or has the wrong type", cmp.Or(field.JSONPointer, "/"))
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s must be a JSON object of roles, as sqsd role apply --help shows: %w", file, err)
 	}
 	if declared == nil {
@@ -103,7 +108,9 @@ func (r declaredRole) change(cmd *cobra.Command, name, issuer string) (c users.C
 	for i, policy := range r.Policies {
 		var policyName string
 		if json.Unmarshal(policy, &policyName) != nil {
-			c.Policies = append(c.Policies, users.Policy{Name: fmt.Sprint("inline-", i+1), Text: string(policy)})
+			inline := users.Policy{Name: fmt.Sprint("inline-", i+1), Text: string(policy)}
+			lintPolicy(cmd, inline.Name+" of role "+name, inline.Text)
+			c.Policies = append(c.Policies, inline)
 			continue
 		}
 		named, err := readPolicies(cmd, []string{policyName})
@@ -115,14 +122,16 @@ func (r declaredRole) change(cmd *cobra.Command, name, issuer string) (c users.C
 	return c, nil
 }
 
+// serviceAccount matches the names that Kubernetes allows, and wildcards. Any other would lock the application out.
+var serviceAccount = regexp.MustCompile(`^[a-z0-9*?-]+/[a-z0-9*?.-]+$`)
+
 // subjectsOf returns the claims sub of Kubernetes service accounts.
 func subjectsOf(accounts []string) (subjects []string, _ error) {
 	for _, account := range accounts {
-		namespace, name, found := strings.Cut(account, "/")
-		if !found || namespace == "" || name == "" {
-			return nil, fmt.Errorf("the service account %q must have the form NAMESPACE/NAME", account)
+		if !serviceAccount.MatchString(account) {
+			return nil, fmt.Errorf("the service account %q must be one NAMESPACE/NAME, in lower case", account)
 		}
-		subjects = append(subjects, "system:serviceaccount:"+namespace+":"+name)
+		subjects = append(subjects, "system:serviceaccount:"+strings.Replace(account, "/", ":", 1))
 	}
 	return subjects, nil
 }
@@ -146,8 +155,11 @@ func (s *session) replaceRoles(cmd *cobra.Command, issuer string, changes []user
 	}
 	var removals []users.Change
 	for _, r := range now.Roles {
-		isDeclared := slices.ContainsFunc(changes, func(c users.Change) bool { return c.Role == r.Name })
-		if r.Issuer == issuer && !isDeclared {
+		switch declared := slices.IndexFunc(changes, func(c users.Change) bool { return c.Role == r.Name }); {
+		case r.Issuer != issuer && declared >= 0:
+			failures = errors.Join(failures, fmt.Errorf("role %s belongs to issuer %s: choose another name, or remove it first", r.Name, r.Issuer))
+			changes = slices.Delete(changes, declared, declared+1)
+		case r.Issuer == issuer && declared < 0:
 			fmt.Fprintf(cmd.ErrOrStderr(), "Removing role %s, which the file does not list.\n", r.Name)
 			removals = append(removals, users.Change{Do: "RemoveRole", Role: r.Name})
 		}

@@ -74,13 +74,17 @@ func readPolicies(cmd *cobra.Command, names []string) (all []users.Policy, _ err
 			if p.Text == "" { // the server would take it for a built-in policy with the file's name
 				return nil, fmt.Errorf("policy file %s is empty", name)
 			}
-			if written, err := wire.ReadPolicy(p.Text); err == nil && written.Lint() != nil {
-				cmdkit.Warn(cmd, fmt.Sprintf("policy %s does not work as written: %v", name, written.Lint()))
-			}
+			lintPolicy(cmd, name, p.Text)
 		}
 		all = append(all, p)
 	}
 	return all, nil
+}
+
+func lintPolicy(cmd *cobra.Command, name, document string) {
+	if written, err := wire.ReadPolicy(document); err == nil && written.Lint() != nil {
+		cmdkit.Warn(cmd, fmt.Sprintf("policy %s does not work as written: %v", name, written.Lint()))
+	}
 }
 
 func policyNames(all []users.Policy) string {
@@ -189,7 +193,11 @@ cluster has lost quorum.
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(out.summary, "wrote %s and their secret keys to %s: store it securely\n", plural.Count(len(now.All), "user"), out)
+			written := plural.Count(len(now.All), "user")
+			if len(now.Roles) > 0 {
+				written += ", " + plural.Count(len(now.Roles), "role")
+			}
+			fmt.Fprintf(out.summary, "wrote %s and their secret keys to %s: store it securely\n", written, out)
 			if len(now.StaleShards) > 0 {
 				fmt.Fprintln(cmd.ErrOrStderr(), "Warning: this node could not reach the other nodes, so recent changes may be missing.")
 			}
@@ -217,7 +225,7 @@ subscribing that queue, and SendMessage tests the topic's deliveries to it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if role != "" {
-				key = iam.RolePrefix + role
+				key = iam.RolePrefix + roleName(role)
 			}
 			query := url.Values{
 				"key": {key}, "action": {action}, "queue": {queue}, "topic": {topic}, "from": {from}, "tls": {strconv.FormatBool(tls)},
