@@ -26,7 +26,7 @@ func (s *servers) addTeams(program, dataDir string) error {
 		}
 		quotas = append(quotas, object{"prefix": prefix, "maxBytes": int64(1) << 40, "maxQueues": 2 * teams * queuesPerTeam})
 		for i := range usersPerTeam {
-			key := object{"id": fmt.Sprintf("SQSD%016d", len(users)), "secret": "bench", "created": time.Now()}
+			key := object{"id": fmt.Sprintf("SQSDB%015d", len(users)), "secret": "bench", "created": time.Now()}
 			users = append(users, object{"name": fmt.Sprint(teamPrefix(team), i), "policies": []object{{"name": "producer"}}, "keys": []object{key}})
 		}
 	}
