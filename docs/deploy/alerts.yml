@@ -184,6 +184,25 @@ groups:
           summary: "{{ $value | humanize }} requests failed with {{ $labels.code }} in five minutes; the audit log names the callers"
           runbook: docs/operations.md#alerts
 
+      # A client without a session can make no other request. AccessDenied counts towards SqsdLockedOut.
+      - alert: SqsdTokensRejected
+        expr: |
+          sum by (namespace, job, code) (increase(sqsd_requests_total{
+            code=~"ExpiredTokenException|IDPCommunicationError|InvalidIdentityToken"}[5m])) > 2
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} attempts to assume a role failed with {{ $labels.code }} in five minutes; the audit log says why"
+          runbook: docs/operations.md#alerts
+
+      # The stored keys keep working, so a short outage of the issuer does no harm.
+      - alert: SqsdIssuerUnreachable
+        expr: sqsd_issuers_unreachable > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot fetch the keys of an issuer of tokens; sqsd doctor names it"
+          runbook: docs/operations.md#alerts
+
   - name: sqsd-queues
     rules:
       - alert: SqsdOldMessages

@@ -111,6 +111,21 @@ tests:
           - {labels: '{alertname="SqsdPausedMessagesExpire", queue="late"}', value: 1}
           - {labels: '{alertname="SqsdOldMessages", queue="open"}', value: 1}
           - {labels: '{alertname="SqsdNobodyReceives", queue="open"}', value: 1}
+  # Node a misses its issuer only for ten minutes, and rejects a single expired token. Node b then loses the issuer for good.
+  - interval: 1m
+    input_series:
+      - {series: 'sqsd_issuers_unreachable{instance="a"}', values: 1x10 0x20}
+      - {series: 'sqsd_issuers_unreachable{instance="b"}', values: 0x10 1x20}
+      - {series: 'sqsd_requests_total{instance="a", action="AssumeRoleWithWebIdentity", code="ExpiredTokenException"}', values: 0x7 1x23}
+      - {series: 'sqsd_requests_total{instance="b", action="AssumeRoleWithWebIdentity", code="IDPCommunicationError"}', values: 0x20 1+1x10}
+    promql_expr_test:
+      - expr: count(max_over_time(ALERTS{alertstate="firing"}[20m]))
+        eval_time: 20m
+      - expr: count by (alertname, instance, code) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="SqsdIssuerUnreachable", instance="b"}', value: 1}
+          - {labels: '{alertname="SqsdTokensRejected", code="IDPCommunicationError"}', value: 1}
   # Node a differs only during a rolling change, and node b for good.
   - interval: 1m
     input_series:

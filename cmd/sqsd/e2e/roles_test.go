@@ -112,6 +112,20 @@ func TestRejectedTokenNamesItsFaultAndIsNotLogged(t *testing.T) {
 	}
 }
 
+func TestMetricsShowAnUnreachableIssuerAndTheExchangesThatItFails(t *testing.T) {
+	p, issuer := startWithRole(t)
+	const failed = `sqsd_requests_total{action="AssumeRoleWithWebIdentity",code="IDPCommunicationError"} `
+	_, before := p.admin(t).get(t, "/metrics")
+	wantParts(t, before, "sqsd_issuers_unreachable 0", failed+"0")
+	issuer.Rotate()
+	issuer.Down.Store(true)
+	_, err := p.exchange(t, issuer.Token(shopSubject))
+	wantParts(t, fmt.Sprint(err), "IDPCommunicationError")
+	p.admin(t).waitHealth(t, "/metrics", func(_ int, metrics string) bool {
+		return strings.Contains(metrics, "sqsd_issuers_unreachable 1") && strings.Contains(metrics, failed+"1")
+	})
+}
+
 func TestAlteredSessionIsRejected(t *testing.T) {
 	p, issuer := startWithRole(t)
 	session, other := p.assumeRole(t, issuer), p.assumeRole(t, issuer)

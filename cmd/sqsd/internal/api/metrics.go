@@ -62,7 +62,7 @@ const unknownAction = "unknown"
 // startAtZero creates the series that the alerts and the dashboard select, because rate() and increase() miss the events with which a
 // series appears. All combinations of actions and codes would be thousands of series.
 func (m *metrics) startAtZero() {
-	for _, action := range slices.Concat(wire.Actions(), wire.TopicActions(), []string{unknownAction}) {
+	for _, action := range slices.Concat(wire.Actions(), wire.TopicActions(), []string{wire.AssumeRoleWithWebIdentity, unknownAction}) {
 		for _, code := range []string{"OK", wire.AccessDenied.Query(), wire.InternalFailure.Query(), wire.ServiceUnavailable.Query()} {
 			m.requests.WithLabelValues(action, code)
 		}
@@ -71,6 +71,9 @@ func (m *metrics) startAtZero() {
 		wire.ExpiredToken, wire.IncompleteSignature, wire.InvalidSecurity, wire.InvalidSignature, wire.UnrecognizedClient,
 	} {
 		m.requests.WithLabelValues(unknownAction, code.Query())
+	}
+	for _, code := range []wire.Code{wire.ExpiredIdentityToken, wire.IDPCommunicationError, wire.InvalidIdentityToken} {
+		m.requests.WithLabelValues(wire.AssumeRoleWithWebIdentity, code.Query())
 	}
 	m.seconds.WithLabelValues("SendMessage")
 	m.seconds.WithLabelValues("Publish")
