@@ -42,7 +42,8 @@ func TestSIGTERMShutsDownGracefully(t *testing.T) {
 	c.wantStop(t)
 }
 
-func TestSecondSignalExitsImmediately(t *testing.T) {
+// A signal that reaches both a wrapper and the server arrives twice, and must count once.
+func TestSecondSignalExitsOnlyAfterHalfASecond(t *testing.T) {
 	c := startChild(t, "--data-dir", t.TempDir())
 	c.waitReady(t)
 	// A request whose body never comes keeps the graceful shutdown waiting for ten seconds.
@@ -54,12 +55,11 @@ func TestSecondSignalExitsImmediately(t *testing.T) {
 	must(t, err)
 	_, err = io.ReadFull(conn, make([]byte, len("HTTP/1.1 100")))
 	must(t, err) // the server reads the body now
-	must(t, c.Signal(syscall.SIGTERM))
-	c.waitLog(t, "shutting down")
 	began := time.Now()
-	state := c.end(t, syscall.SIGTERM)
-	if status := state.Sys().(syscall.WaitStatus); !status.Signaled() || harness.TooSlow(time.Since(began), 5*time.Second) {
-		t.Errorf("after the second signal the process ended with %v in %v", state, time.Since(began))
+	eventually(t, func() bool { return c.Signal(syscall.SIGTERM) != nil })
+	state, took := c.end(t), time.Since(began)
+	if !state.Sys().(syscall.WaitStatus).Signaled() || took < 500*time.Millisecond || harness.TooSlow(took, 5*time.Second) {
+		t.Errorf("under repeated signals the process ended with %v in %v", state, took)
 	}
 }
 

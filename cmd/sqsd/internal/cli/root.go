@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -58,13 +59,17 @@ func restart(stderr io.Writer) int {
 	return exitFailed
 }
 
+// signalEcho is how long further signals count as copies of the first. A signal to a process group, such as Ctrl+C, arrives twice if the
+// parent also forwards it, as npm and the npm package's wrapper do: a parent cannot tell whether its child has received the signal too.
+const signalEcho = 500 * time.Millisecond
+
 // untilSignal returns a context that the first signal cancels, for a graceful shutdown. It then restores the default signal handling, so a
-// second signal kills the process.
+// later signal kills the process.
 func untilSignal() context.Context {
 	signalled, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	ctx, cancel := context.WithCancel(context.Background())
 	context.AfterFunc(signalled, func() {
-		stop()
+		time.AfterFunc(signalEcho, stop)
 		cancel()
 	})
 	return ctx

@@ -3,7 +3,6 @@
 
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
-import { isatty } from "node:tty";
 import { requireBinary } from "./binary.js";
 
 const args = process.argv.slice(2);
@@ -11,9 +10,10 @@ const parent = process.ppid;
 const child = spawn(requireBinary(), args, { stdio: "inherit" });
 child.on("exit", (code, signal) => process.exit(signal ? 128 + constants.signals[signal] : code));
 
+// The binary ignores the copy of a signal that it has also received directly.
 for (const signal of ["SIGTERM", "SIGHUP"] as const) process.on(signal, () => child.kill(signal));
-// A terminal sends Ctrl+C to the child too, and a second signal would cut its shutdown short.
-process.on("SIGINT", () => isatty(0) || child.kill("SIGINT"));
+// On Windows, Ctrl+C always reaches the child too, and kill would end it without a shutdown.
+process.on("SIGINT", () => process.platform === "win32" || child.kill("SIGINT"));
 
 // The binary watches this process, which must therefore watch the real parent.
 if (args.some((arg) => /^--exit-with-parent(=true)?$/.test(arg))) {

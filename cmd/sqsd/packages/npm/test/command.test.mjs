@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { openSync } from "node:fs";
 import { test } from "node:test";
 
 const command = "node_modules/.bin/sqsd";
@@ -19,6 +20,14 @@ for (const signal of ["SIGINT", "SIGTERM"]) {
     assert.deepEqual(await once(server, "close"), [0, null]);
   });
 }
+
+test("SIGINT to the command alone shuts down a server in a terminal", { timeout: 120_000 }, async (t) => {
+  const server = spawn(command, serve, { stdio: [openSync("/dev/ptmx", "r+"), "pipe", "pipe"] });
+  t.after(() => server.kill());
+  await once(server.stdout, "data");
+  server.kill("SIGINT");
+  assert.deepEqual(await once(server, "close"), [0, null]);
+});
 
 test("--exit-with-parent follows the command's parent", { timeout: 120_000 }, async () => {
   const parent = spawn("sh", ["-c", '"$@" & wait', "sh", command, ...serve, "--exit-with-parent"]);
