@@ -17,9 +17,10 @@ import (
 	"sqsd/cmd/sqsd/internal/config/value"
 )
 
-// The environment variables that name the local node, as they do for the server. The container image sets the first.
+// The environment variables that name the local node, as they do for the server. The container image sets the first two.
 const (
 	dataVariable   = "SQSD_DATA_DIR"
+	listenVariable = "SQSD_LISTEN"
 	configVariable = "SQSD_CONFIG"
 )
 
@@ -52,6 +53,18 @@ func (c *Client) dataDirs() (dirs []string, err error) {
 // NamesNode reports whether a flag or the environment names a local node.
 func (c *Client) NamesNode() bool {
 	return cmp.Or(c.DataDir, os.Getenv(dataVariable), os.Getenv(configVariable)) != ""
+}
+
+// LocalAddress returns the address of the SQS endpoint of a server that was started in this environment.
+func (c *Client) LocalAddress() string {
+	host, port, err := net.SplitHostPort(value.Unquote(os.Getenv(listenVariable)))
+	if err != nil {
+		return c.Usual.Address
+	}
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	return net.JoinHostPort(host, port)
 }
 
 // dialNode connects to the first admin socket that this user can open, and returns its directory. The error is that of the last attempt.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -177,7 +178,7 @@ func (s *session) health() *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s.admin.Endpoint = adminclient.DefaultEndpoint // a container asks its own node, whatever server its environment names
-			resp, err := s.admin.Request(cmd.Context(), http.MethodGet, "/health/ready", nil)
+			resp, err := s.askReadiness(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -188,6 +189,20 @@ func (s *session) health() *cobra.Command {
 	}
 	s.admin.AddFlags(cmd.Flags())
 	return cmd
+}
+
+// askReadiness falls back to the local SQS endpoint if no node is named or found. A test server has no admin socket, and its admin
+// endpoint may be on any port.
+func (s *session) askReadiness(ctx context.Context) (*http.Response, error) {
+	isNamed := s.admin.URL != "" || s.admin.DataDir != ""
+	resp, err := s.admin.Request(ctx, http.MethodGet, "/health/ready", nil)
+	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" && !isNamed {
+		local := adminclient.Client{Target: s.admin.Target, URL: s.admin.LocalAddress()}
+		if resp, err := local.Request(ctx, http.MethodGet, "/health/ready", nil); err == nil {
+			return resp, nil
+		}
+	}
+	return resp, err
 }
 
 // trace is the command "sqsd trace".
