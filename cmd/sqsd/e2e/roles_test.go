@@ -182,6 +182,27 @@ func TestNewRoleDoesNotGainStoredGrantsUnannounced(t *testing.T) {
 	p.wantOutput(t, "access test --role mail --action ReceiveMessage --queue jobs", exitOK, "allowed")
 }
 
+func TestDryRunOfAnImportWarnsOfStoredGrants(t *testing.T) {
+	first, _ := startWithRole(t)
+	file := filepath.Join(t.TempDir(), "users.json")
+	first.users(t, "user export "+file)
+	second := startAtNewestFormat(t, 1)
+	grant := `{"Effect": "Allow", "Principal": {"AWS": "` + shopRole + `"}, "Action": "sqs:ReceiveMessage"}`
+	must(t, setPolicy(t, second.client(), createQueue(t, second.client(), "jobs"), grant))
+	for _, command := range []string{"user import --dry-run ", "user import "} {
+		second.wantOutput(t, command+file, exitOK, "role shop: new", "Warning: role shop is named by the policies of queue jobs")
+	}
+}
+
+func TestDryRunOfAnImportNamesTheRolesOfAnotherIssuer(t *testing.T) {
+	first, _ := startWithRole(t)
+	file := filepath.Join(t.TempDir(), "users.json")
+	first.users(t, "user export "+file)
+	second, _ := startWithRole(t)
+	second.users(t, "role remove shop")
+	second.wantOutput(t, "user import --dry-run "+file, exitOK, "role shop: not imported, because issuer idp is another one here")
+}
+
 func TestSessionsAndRolesMoveWithTheUsers(t *testing.T) {
 	first, issuer := startWithRole(t)
 	session, file := first.assumeRole(t, issuer), filepath.Join(t.TempDir(), "users.json")

@@ -26,6 +26,16 @@ func (n *Node) announceRoles(ctx context.Context, c *users.Change) (warnings []s
 			names = append(names, r.Name)
 		}
 	}
+	warnings = n.roleWarnings(ctx, names)
+	if len(warnings) > 0 && c.Do == "SetRole" && !c.AcceptsPolicies {
+		return nil, wire.Errorf(wire.InvalidParameterValue, "%s. Those statements would start to apply: review them, and add --accept-policies",
+			strings.Join(warnings, "; "))
+	}
+	return warnings, nil
+}
+
+// roleWarnings says which stored policies name those of the roles that do not exist yet.
+func (n *Node) roleWarnings(ctx context.Context, names []string) (warnings []string) {
 	var policies []storedPolicy
 	for _, name := range names {
 		if name == "" || n.Users.RoleKey(name) != "" {
@@ -41,11 +51,7 @@ func (n *Node) announceRoles(ctx context.Context, c *users.Change) (warnings []s
 			warnings = append(warnings, fmt.Sprintf("role %s is named by the policies of %s", name, named))
 		}
 	}
-	if len(warnings) > 0 && c.Do == "SetRole" && !c.AcceptsPolicies {
-		return nil, wire.Errorf(wire.InvalidParameterValue, "%s. Those statements would start to apply: review them, and add --accept-policies",
-			strings.Join(warnings, "; "))
-	}
-	return warnings, nil
+	return warnings
 }
 
 type storedPolicy struct {

@@ -39,13 +39,15 @@ func (n *Node) usersOf(d *users.Document, behind []node.ShardID) Users {
 	return u
 }
 
-// listUsers lists the cluster's users, without secrets.
+// listUsers lists the cluster's users, without secrets. It warns as the creation of each role in the parameter new-role would.
 func (n *Node) listUsers(r *http.Request) (Users, error) {
 	all, behind, err := n.Users.List(r.Context())
 	if err != nil {
 		return Users{}, wire.Errorf(wire.InternalFailure, "%v", err)
 	}
-	return n.usersOf(all, behind), nil
+	u := n.usersOf(all, behind)
+	u.Warnings = n.roleWarnings(r.Context(), r.URL.Query()["new-role"])
+	return u, nil
 }
 
 // exportUsers lists the users that this node knows, including their secret keys.

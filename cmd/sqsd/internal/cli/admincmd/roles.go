@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -198,6 +199,25 @@ func (s *session) importRoles(cmd *cobra.Command, saved *admin.Users) error {
 	return nil
 }
 
+// warnOfRoles prints the warnings about stored policies that an import of the roles would print.
+func (s *session) warnOfRoles(cmd *cobra.Command, all []*users.Role) error {
+	const perRequest = 100 // the server limits the length of a URL
+	for some := range slices.Chunk(all, perRequest) {
+		query := url.Values{}
+		for _, r := range some {
+			query.Add("new-role", r.Name)
+		}
+		var now admin.Users
+		if err := s.admin.GetJSON(cmd.Context(), "/users?"+query.Encode(), &now); err != nil {
+			return err
+		}
+		for _, warning := range now.Warnings {
+			cmdkit.Warn(cmd, warning)
+		}
+	}
+	return nil
+}
+
 // printRolePlan says what an import does with each issuer and role of a file.
 func printRolePlan(w io.Writer, saved, current *admin.Users) {
 	outcome := map[bool]string{false: "new", true: "exists and is left unchanged"}
@@ -207,6 +227,17 @@ func printRolePlan(w io.Writer, saved, current *admin.Users) {
 	}
 	for _, r := range saved.Roles {
 		exists := slices.ContainsFunc(current.Roles, func(other *users.Role) bool { return other.Name == r.Name })
-		fmt.Fprintf(w, "role %s: %s\n", text.Escape(r.Name), outcome[exists])
+		result := outcome[exists]
+		if !exists && isOtherIssuer(r.Issuer, saved, current) {
+			result = "not imported, because issuer " + r.Issuer + " is another one here"
+		}
+		fmt.Fprintf(w, "role %s: %s\n", text.Escape(r.Name), text.Escape(result))
 	}
+}
+
+// isOtherIssuer reports whether a file and the cluster have different issuers of one name.
+func isOtherIssuer(name string, saved, current *admin.Users) bool {
+	hasName := func(i oidc.Issuer) bool { return i.Name == name }
+	inFile, here := slices.IndexFunc(saved.Issuers, hasName), slices.IndexFunc(current.Issuers, hasName)
+	return inFile >= 0 && here >= 0 && !saved.Issuers[inFile].IsSameParty(current.Issuers[here])
 }

@@ -42,6 +42,9 @@ func (s *session) importUsers() *cobra.Command {
 			}
 			if dryRun {
 				printImportPlan(cmd.OutOrStdout(), &saved.Users, &now)
+				if err := s.warnOfRoles(cmd, saved.Roles); err != nil {
+					return err
+				}
 				fmt.Fprintln(cmd.ErrOrStderr(), "Dry run: nothing was changed.")
 				return nil
 			}
