@@ -187,6 +187,12 @@ func TestHAProxyRetriesOnlyPublishesWithInvocationID(t *testing.T) {
 	}
 }
 
+func TestHAProxyRetriesTheExchangeOfAToken(t *testing.T) {
+	h := startHAProxy(t, []string{loseFirstResponses(t, start(t, "--test"))})
+	_, err := h.exchange(t, "any")
+	must(t, err)
+}
+
 // acknowledges reports whether a request succeeds. Without a replay, HAProxy responds with 502 or closes the connection.
 func (h *haproxy) acknowledges(r *http.Request) bool {
 	resp, err := h.http.Do(r)
