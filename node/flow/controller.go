@@ -204,7 +204,7 @@ func (c *Controller) AdmitSendAfter(
 	class, why := classOf(req)
 	p, queue, bytes := c.sendWindow(shard, class), req.Resource().Key(), SendBytes(req)
 	if age > Patience(c.cfg.CallTimeout) {
-		return nil, false, c.reject(p, why.Err(shard.Name()))
+		return nil, false, c.reject(p, queue, why.Err(shard.Name()))
 	}
 	if t = p.Try(queue, bytes); t != nil {
 		return t, false, nil
@@ -257,16 +257,16 @@ func (c *Controller) await(
 	if c.patient.Err() != nil { // not an overload, so that a load balancer retries it on another node
 		return nil, wire.ReasonShuttingDown.Err()
 	}
-	return nil, c.reject(p, overload)
+	return nil, c.reject(p, queue, overload)
 }
 
 // reject counts a rejection, and returns its error.
-func (c *Controller) reject(p *Pool, overload *wire.Error) *wire.Error {
+func (c *Controller) reject(p *Pool, queue string, overload *wire.Error) *wire.Error {
 	c.mu.Lock()
 	defer c.unlock()
 	c.stats.Rejections++
 	if !p.quiet {
-		c.noteOverload()
+		c.noteOverload(queue)
 	}
 	return overload
 }

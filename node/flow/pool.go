@@ -232,7 +232,7 @@ func (p *Pool) grantNext(s *share) bool {
 
 func (p *Pool) endWait(t *Ticket) {
 	s, now := t.share, p.c.rt.Elapsed()
-	p.c.noteWait(p, now-t.since)
+	p.c.noteWait(p, s.queue, now-t.since)
 	s.waiting.Remove(t.place)
 	p.waiting -= t.bytes
 	if s.wanted -= t.bytes; s.wanted == 0 {

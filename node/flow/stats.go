@@ -33,13 +33,13 @@ type Demand struct {
 	Bytes int
 }
 
-// describe returns a phrase such as "queue jobs, topic news".
+// describe returns a phrase such as "queue jobs, topic news", or "unknown".
 func describe(demands []Demand) string {
 	var names []string
 	for _, d := range demands {
 		names = append(names, wire.ResourceOf(d.Key).String())
 	}
-	return strings.Join(names, ", ")
+	return cmp.Or(strings.Join(names, ", "), "unknown")
 }
 
 // overload is the latest sample of an overloaded node.
@@ -74,24 +74,31 @@ func (c *Controller) Stats() Stats {
 	return s
 }
 
-// CountRejection records that a request of this node's clients was rejected for overload.
-func (c *Controller) CountRejection() {
+// CountRejection is CountRejectionOf for an unknown queue.
+//
+// Deprecated: Use [Controller.CountRejectionOf].
+func (c *Controller) CountRejection() { c.CountRejectionOf("") }
+
+// CountRejectionOf records that a client's request to a queue or topic was rejected for overload. See [wire.Resource.Key].
+func (c *Controller) CountRejectionOf(key string) {
 	c.mu.Lock()
 	defer c.unlock()
 	c.stats.Rejections++
-	c.noteOverload()
+	c.noteOverload(key)
 }
 
-func (c *Controller) noteWait(p *Pool, took time.Duration) {
+func (c *Controller) noteWait(p *Pool, key string, took time.Duration) {
 	c.stats.Waiting--
 	c.stats.Waits++
 	c.stats.WaitTime += took
 	if took > c.cfg.CallTimeout/5 && !p.quiet {
-		c.noteOverload()
+		c.noteOverload(key)
 	}
 }
 
-func (c *Controller) noteOverload() {
+// noteOverload takes the key of the request that was rejected or has waited. The warning names it apart from the heaviest queues: it may
+// be a mere victim, but is the only lead if the load comes through other nodes, so that no queue holds anything here.
+func (c *Controller) noteOverload(key string) {
 	o, now := &c.overload, c.rt.Elapsed()
 	if o.heaviest != nil && now-o.at < sampleInterval {
 		return
@@ -101,10 +108,13 @@ func (c *Controller) noteOverload() {
 		return
 	}
 	o.quietUntil = now + warnInterval
-	s, heaviest := c.stats, describe(o.heaviest)
+	s, heaviest, affected := c.stats, describe(o.heaviest), "unknown" // a request may not have been read yet
+	if isResource(key) {
+		affected = wire.ResourceOf(key).String()
+	}
 	c.callbacks = append(c.callbacks, func() {
 		c.cfg.Logger.Warn("the node is overloaded, so requests wait or are rejected; run sqsd doctor", "heaviest", heaviest,
-			"waiting", s.Waiting, "rejected", s.Rejections, "slow_clients", s.SlowClients)
+			"affected", affected, "waiting", s.Waiting, "rejected", s.Rejections, "slow_clients", s.SlowClients)
 	})
 }
 

@@ -23,9 +23,19 @@ func TestOverloadWarningNamesOnlyHeavyQueuesAndTopics(t *testing.T) {
 	} {
 		c.requests.Charge(d.Key, d.Bytes)
 	}
-	c.CountRejection()
+	c.CountRejectionOf("light")
 	if want := `heaviest="topic news, queue jobs"`; !strings.Contains(log.String(), want) {
 		t.Errorf("the log lacks %s: %s", want, log)
+	}
+}
+
+func TestOverloadWarningNamesARejectedQueueThatHoldsNothing(t *testing.T) {
+	for key, want := range map[string]string{"jobs": `affected="queue jobs"`, "client 1": "affected=unknown"} {
+		c, log := loggingController()
+		c.CountRejectionOf(key)
+		if !strings.Contains(log.String(), "heaviest=unknown "+want) {
+			t.Errorf("the log lacks %s: %s", want, log)
+		}
 	}
 }
 
@@ -38,7 +48,7 @@ func TestEachWarningIsLoggedOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, log := loggingController()
 		for c.rt.Elapsed() < 150*time.Second {
-			c.CountRejection()
+			c.CountRejectionOf("jobs")
 			conn := make(stalledConn)
 			client := c.NewClient(conn)
 			client.Respond(1 << 20)

@@ -193,7 +193,7 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 	case r.Err == nil && !r.At.Read:
 		c.ticket.Replicated()
 	case control != nil && r.Err.Reason().IsOverload():
-		control.CountRejection()
+		control.CountRejectionOf(req.Resource().Key())
 	}
 	return c.handOver(ctx)
 }
