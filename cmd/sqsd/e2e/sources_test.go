@@ -47,7 +47,7 @@ func TestExitCodesAndOutputStreams(t *testing.T) {
 	}{
 		{"-help", exitOK, "sqsd serves", ""},
 		{"queue", exitOK, "Lists, inspects and manages queues", ""},
-		{"queue list -h", exitOK, "List queues and their message counts", ""},
+		{"queue list -h", exitOK, "Lists queues and their message counts", ""},
 		{"help members drain", exitOK, "Transfer leadership away", ""},
 		{"serve", exitUsage, "", `sqsd: unknown command "serve"`},
 		{"--open-access=maybe", exitUsage, "", `sqsd: invalid argument "maybe"`},
