@@ -152,10 +152,10 @@ func (i *Issuer) get(ctx context.Context, address string) ([]byte, error) {
 		return nil, err
 	}
 	resp, err := client.Do(req)
-if _, isUnknown := errors.AsType[x509.UnknownAuthorityError](err); isUnknown {
-return nil, fmt.Errorf("%w: run sqsd issuer set with --issuer-ca, or again with --kubernetes", err)
-}
-if err != nil {
+	if _, isUnknown := errors.AsType[x509.UnknownAuthorityError](err); isUnknown {
+		return nil, fmt.Errorf("%w: run sqsd issuer set with --issuer-ca, or again with --kubernetes", err)
+	}
+	if err != nil {
 		return nil, err
 	}
 	defer resp.Body.Close()
