@@ -106,7 +106,7 @@ func TestLowDiskReportsNameTheLargestQueues(t *testing.T) {
 	}
 	for _, page := range []string{"", "cluster"} {
 		eventually(t, func() bool { // the console caches the status
-			return strings.Contains(team.sees(page, nil, http.StatusOK, "Log out"), "that you may see: shop-mail (5 bytes)")
+			return strings.Contains(team.sees(page, nil, http.StatusOK, "Log out"), "that you may see with sqsd queue clients: shop-mail (5 bytes)")
 		})
 		team.misses(page, "scans")
 	}
