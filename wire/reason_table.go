@@ -1,7 +1,7 @@
 package wire
 
 // These are the reasons for ServiceUnavailable. Their comments are the causes in docs/errors.md: after a change, run
-// go test ./wire -run Reason -rewrite.
+// go test ./wire -run Reason -rewrite. Their values are released, so a new one goes last.
 const (
 	// UnknownReason stands for any other error. The request may have been executed.
 	UnknownReason Reason = iota
@@ -18,9 +18,6 @@ const (
 	ReasonOtherOverload  // Any other overload, such as one that a newer node reports.
 
 	ReasonQueueSizeLimit    // The queue has reached its size limit.
-	ReasonDeadLetterLimit   // The queue's dead-letter queue has reached its size limit.
-	ReasonByteQuota         // The queues with the name's prefix hold as many bytes as their quota allows.
-	ReasonQueueQuota        // The name's prefix has as many queues and topics as its quota allows.
 	ReasonLowDiskSpace      // Too few of the shard's nodes have free disk space.
 	ReasonPendingDeliveries // A subscriber's shard is down, low on disk space or far behind.
 	ReasonSplitThrottle     // A split throttles the queue so that its copy can finish.
@@ -55,6 +52,10 @@ const (
 	ReasonConsoleTimeout     // Console: the shard did not respond in time.
 	ReasonTestDisconnected   // Test mode: the client closed its connection during the request.
 	ReasonTestServerStopped  // Test mode: the server was stopped or reset during the request.
+
+	ReasonDeadLetterLimit // The queue's dead-letter queue has reached its size limit.
+	ReasonByteQuota       // The queues with the name's prefix hold as many bytes as their quota allows.
+	ReasonQueueQuota      // The name's prefix has as many queues and topics as its quota allows.
 )
 
 // reasons has each reason's outcome and text, followed by other texts that mean the same, mostly from earlier releases. The first match

@@ -69,9 +69,17 @@ func (p *Policy) Misses(r wire.Resource) bool {
 	return len(p.statements) > 0 && !slices.ContainsFunc(p.statements, func(s statement) bool { return s.resources.cover(r) })
 }
 
-// Extension returns the format that a node needs to parse the policy, and the element that needs it. The element is "" if every release
-// can parse the policy.
-func (p *Policy) Extension() (format codec.Format, element string) {
+// Extension returns the element that [Policy.RequiredFormat] names.
+//
+// Deprecated: Use [Policy.RequiredFormat].
+func (p *Policy) Extension() string {
+	_, element := p.RequiredFormat()
+	return element
+}
+
+// RequiredFormat returns the format that a node needs to parse the policy, and the element that needs it. The element is "" if every
+// release can parse the policy.
+func (p *Policy) RequiredFormat() (format codec.Format, element string) {
 	for i := range p.statements {
 		if needs := p.statements[i].needs; needs.format > format {
 			format, element = needs.format, needs.element

@@ -16,7 +16,7 @@ const formatWait = 3 * time.Second
 
 // CheckSupported rejects a new policy that some node may be unable to parse. That node would deny every request and drop every delivery.
 func (r *Registry) CheckSupported(ctx context.Context, p *iam.Policy) error {
-	format, element := p.Extension()
+	format, element := p.RequiredFormat()
 	if element == "" {
 		return nil
 	}
