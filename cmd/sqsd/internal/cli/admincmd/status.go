@@ -19,6 +19,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/testserver"
 	"sqsd/node/health"
 	"sqsd/node/plural"
 )
@@ -191,18 +192,25 @@ func (s *session) health() *cobra.Command {
 	return cmd
 }
 
-// askReadiness falls back to the local SQS endpoint if no node is named or found. A test server has no admin socket, and its admin
-// endpoint may be on any port.
+// askReadiness falls back to the local SQS endpoint if no node is named or found, and that is a test server. A test server has no admin
+// socket, and its admin endpoint may be on any port. Any other response could come from a load balancer, on behalf of another node.
 func (s *session) askReadiness(ctx context.Context) (*http.Response, error) {
 	isNamed := s.admin.URL != "" || s.admin.DataDir != ""
 	resp, err := s.admin.Request(ctx, http.MethodGet, "/health/ready", nil)
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" && !isNamed {
 		local := adminclient.Client{Target: s.admin.Target, URL: s.admin.LocalAddress()}
-		if resp, err := local.Request(ctx, http.MethodGet, "/health/ready", nil); err == nil {
-			return resp, nil
+		if isTestServer(ctx, &local) {
+			return local.Request(ctx, http.MethodGet, "/health/ready", nil)
 		}
 	}
 	return resp, err
+}
+
+func isTestServer(ctx context.Context, server *adminclient.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // systemd keeps the port open while a node is down
+	defer cancel()
+	resp, err := server.Request(ctx, http.MethodGet, testserver.ControlPath+"health/live", nil)
+	return err == nil && resp.Body.Close() == nil
 }
 
 // trace is the command "sqsd trace".

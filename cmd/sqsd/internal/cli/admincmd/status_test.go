@@ -19,6 +19,10 @@ func TestHealthAsksTheSQSEndpointOnlyIfNoNodeIsNamedOrFound(t *testing.T) {
 	}
 	ready, unready, closed := respond(http.StatusOK).Listener, respond(http.StatusServiceUnavailable).Listener, respond(http.StatusOK)
 	closed.Close()
+	balancer := http.NewServeMux()
+	balancer.HandleFunc("/health/ready", func(http.ResponseWriter, *http.Request) {})
+	otherNode := httptest.NewServer(balancer)
+	defer otherNode.Close()
 	absent, onAllAddresses := closed.Listener.Addr().String(), fmt.Sprint("0.0.0.0:", ready.Addr().(*net.TCPAddr).Port)
 	for name, c := range map[string]struct {
 		admin, sqs, listen, flag string
@@ -27,6 +31,7 @@ func TestHealthAsksTheSQSEndpointOnlyIfNoNodeIsNamedOrFound(t *testing.T) {
 		"another admin port":   {admin: absent, sqs: ready.Addr().String(), isReady: true},
 		"another SQS port too": {admin: absent, sqs: absent, listen: onAllAddresses, isReady: true},
 		"no server":            {admin: absent, sqs: absent},
+		"a load balancer":      {admin: absent, sqs: otherNode.Listener.Addr().String()},
 		"an unready node":      {admin: unready.Addr().String(), sqs: ready.Addr().String()},
 		"a named node":         {admin: absent, sqs: ready.Addr().String(), flag: absent},
 	} {
