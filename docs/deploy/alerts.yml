@@ -307,7 +307,7 @@ groups:
           runbook: docs/operations.md#alerts
 
       # Every cluster that has run for two hours needs a backup from the last 26 hours. If a node has stored over 20 backups in two days,
-      # the limit is three of their mean intervals plus 15 minutes.
+      # the limit is three of their mean intervals plus 15 minutes, unless the latest backup was just as old a day ago.
       - alert: SqsdBackupOverdue
         expr: |
           time() - max by (namespace, job) (max_over_time(sqsd_last_backup_timestamp_seconds[26h])) > 26 * 3600
@@ -315,6 +315,8 @@ groups:
           or
           time() - max by (namespace, job) (max_over_time(sqsd_last_backup_timestamp_seconds[26h]))
             > 15 * 60 + 3 * 48 * 3600 / (max by (namespace, job) (changes(sqsd_last_backup_timestamp_seconds[48h])) > 20)
+            unless max by (namespace, job) (max_over_time(sqsd_last_backup_timestamp_seconds[26h]))
+              - max by (namespace, job) (max_over_time(sqsd_last_backup_timestamp_seconds[26h] offset 1d)) > 24 * 3600 - 15 * 60
         for: 5m
         labels: {severity: warning}
         annotations:

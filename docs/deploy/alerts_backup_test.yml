@@ -42,6 +42,14 @@ tests:
       - expr: count by (job) (ALERTS{alertstate="firing", alertname="SqsdBackupOverdue"})
         eval_time: 78h
         exp_samples: [{labels: '{job="hourly"}', value: 1}]
+  # A schedule that pauses every night.
+  - interval: 1h
+    input_series:
+      - series: 'sqsd_last_backup_timestamp_seconds{job="daytime"}'
+        values: 0+3600x11 39600x11 86400+3600x11 126000x11 172800+3600x11 212400x11
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertstate="firing", alertname="SqsdBackupOverdue"})
+        eval_time: 71h
   # A cluster that starts at 27h has two hours for its first backup.
   - interval: 1m
     input_series:
