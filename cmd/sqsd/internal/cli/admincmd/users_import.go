@@ -42,7 +42,8 @@ func (s *session) importUsers() *cobra.Command {
 			}
 			if dryRun {
 				printImportPlan(cmd.OutOrStdout(), &saved.Users, &now)
-				if err := s.warnOfRoles(cmd, saved.Roles); err != nil {
+				isSkipped := func(r *users.Role) bool { return isOtherIssuer(r.Issuer, &saved.Users, &now) }
+				if err := s.warnOfRoles(cmd, slices.DeleteFunc(saved.Roles, isSkipped)); err != nil {
 					return err
 				}
 				fmt.Fprintln(cmd.ErrOrStderr(), "Dry run: nothing was changed.")
