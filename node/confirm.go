@@ -78,7 +78,7 @@ func (s *service) runConfirmed() {
 	t.confirming, t.context = nil, nil
 	for _, q := range confirmed {
 		b := q.base()
-		// The state now includes every revocation that was acknowledged before the request arrived, which it may not have done then.
+		// The state now includes every revocation that this shard had committed when the request arrived. On arrival, it may have lacked some.
 		denied := s.authorize(b)
 		switch {
 		case b.canceled:

@@ -123,8 +123,8 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 // they are lost. The simulator's fault record uses it.
 func IsRequestFrame(frame []byte) bool {
 	head, _, err := openFrame(frame, NextFormat)
-	isCall := head.kind >= frameForward && head.kind <= frameCancel
-	return err == nil && (isCall || head.kind == frameCreditedReply || head.kind == frameCredit)
+	isCallOrOutcome := head.kind >= frameForward && head.kind <= frameCancel
+	return err == nil && (isCallOrOutcome || head.kind == frameCreditedReply || head.kind == frameCredit)
 }
 
 // forwardFrame is the body of frameForward. The request follows the other fields.

@@ -130,7 +130,7 @@ func mergePages(responses []wire.Response, maxResults wire.OptInt) (names []stri
 	slices.Sort(names)
 	names = slices.Compact(names) // a queue that moves during the listing may appear in two shards
 	limit := int(pageLimit(maxResults))
-	endsBeforeHorizon := len(names) >= limit && names[limit-1] <= horizon
+	endsBeforeHorizon := horizon != "" && len(names) >= limit && names[limit-1] <= horizon
 	complete = horizon == "" || endsBeforeHorizon
 	more := horizon != "" || len(names) > limit
 	if names = names[:min(len(names), limit)]; more && maxResults.Set && len(names) > 0 {

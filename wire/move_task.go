@@ -3,9 +3,9 @@ package wire
 import (
 	"encoding/base64"
 	"slices"
+	"strings"
 
 	"github.com/go-json-experiment/json"
-	"strings"
 )
 
 // TaskHandle is the client-visible identifier of a message move task.

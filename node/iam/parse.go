@@ -47,8 +47,8 @@ func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 	if !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, d.Version) {
 		return nil, fmt.Errorf("the Version must be 2012-10-17, not %s", d.Version)
 	}
-	isEmptyList := len(d.Statement) == 0 && !ofQueue // RemovePermission can leave a topic with an empty list
-	if d.Statement == nil || isEmptyList {
+	isForbiddenEmptyList := len(d.Statement) == 0 && !ofQueue // RemovePermission can leave a topic with an empty list
+	if d.Statement == nil || isForbiddenEmptyList {
 		return nil, errors.New("the policy has no statement")
 	}
 	p := &Policy{Warning: d.Lint()}

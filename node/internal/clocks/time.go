@@ -161,6 +161,6 @@ func (r Readings) catchUp(offset time.Duration, s span) time.Duration {
 // be the synchronization after a start, or must have lasted.
 func (t *Time) believesLeap(r Readings) bool {
 	followsStart := r.At-t.knownAt <= SyncGrace
-	hasLasted := r.At-t.supportedAt > SyncGrace && r.CanPostpone
-	return t.isTrusted(r.Policy) || followsStart || hasLasted
+	mayFollowLastingStep := r.At-t.supportedAt > SyncGrace && r.CanPostpone
+	return t.isTrusted(r.Policy) || followsStart || mayFollowLastingStep
 }

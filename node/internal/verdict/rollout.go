@@ -161,8 +161,8 @@ func IsOutage(v *survey.View) bool {
 // its replica to make space for a snapshot.
 func isReplacing(v *survey.View, g *survey.Group, id node.NodeID) bool {
 	// A copy that lacks a quorum must not keep the node from serving other shards. In an outage there are none.
-	lacksQuorum := (!g.IsAvailable() || !v.Home().IsAvailable()) && !IsOutage(v)
-	if !v.Registry.Is(id, controller.Active) || lacksQuorum {
+	lacksQuorumWhileOthersServe := (!g.IsAvailable() || !v.Home().IsAvailable()) && !IsOutage(v)
+	if !v.Registry.Is(id, controller.Active) || lacksQuorumWhileOthersServe {
 		return false
 	}
 	if g.Members().IsLearner(id) {

@@ -68,9 +68,11 @@ func Serve(v *survey.View, n Node) (isLastResort bool, reason error) {
 	case !n.Informed && !n.WasReady, members == 0 && !majority: // a node that has served alone stays ready when another joins
 		reason = errUnreachable
 	}
-	hasRemoteShards := majority && members > 0 && members < len(shards)
-	reachesRemoteLeader := !majority && ReachesLeader(v, shards)
-	forwardsOnly := !led && (hasRemoteShards || reachesRemoteLeader)
+	canForward := members > 0 && members < len(shards)
+	if !majority {
+		canForward = ReachesLeader(v, shards)
+	}
+	forwardsOnly := !led && canForward
 	switch {
 	case forwardsOnly && reason == nil && NeedsLastResort(v):
 		return true, nil
