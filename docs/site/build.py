@@ -25,6 +25,7 @@ SITE = ROOT / "out" / "site"
 # Code comes first, so that text in it that looks like a link matches without a target.
 LINK = re.compile(r"(?s:```.*?```)|`[^`]*`|\]\((?P<target>[^)\s#:]+)(?=[#)])")
 UNSEARCHED = "---\nsearch:\n  exclude: true\n---\n\n"
+WIDE = "---\nhide: [navigation]\n---\n\n"
 
 
 def output(*command: str | Path, cwd: Path = ROOT) -> str:
@@ -62,7 +63,7 @@ def markdown(path: Path, sqsd: str) -> str:
     if path.suffix != ".md":
         return f"# {name}\n\n````{path.suffix[1:] or 'text'}\n{text}````\n"
     if path == DOCS / "commands.md":
-        return text + "".join(command_reference(sqsd))
+        return WIDE + text + "".join(command_reference(sqsd))
     return text
 
 
@@ -126,6 +127,7 @@ def main(sqsd: str) -> None:
         work = Path(directory)
         stage(work / "docs", str(Path(sqsd).resolve()))
         download_mermaid(work, work / "docs")
+        shutil.copy(HERE / "site.css", work / "docs")
         settings = (HERE / "zensical.yml").read_text(encoding="utf-8")
         (work / "mkdocs.yml").write_text(f"{settings}nav: {json.dumps(navigation())}\n", encoding="utf-8")
         if subprocess.run([sys.executable, "-m", "zensical", "build", "--strict"], cwd=work, check=False).returncode != 0:

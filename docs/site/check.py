@@ -17,6 +17,7 @@ FIRST_RESULTS = {
     "priority": "recipes/priority.html",
     "schedule": "recipes/schedule.html",
     "IRSA": "roles.html",
+    "exactly once": "retries.html",
     "rate-limited API": "recipes/rate-limit.html",
     "sqsd queue send": "commands.html",
 }

@@ -1,6 +1,7 @@
 # The site's settings. build.py appends the navigation, which it derives from docs/README.md.
 site_name: sqsd
 use_directory_urls: false # pages keep their relative paths, so the site works below any URL
+extra_css: [site.css]
 validation:
   invalid_links: true
   invalid_link_anchors: true

@@ -40,8 +40,11 @@ func followFirstMessage(t *testing.T, r recipe) {
 func followFIFO(t *testing.T, r recipe) {
 	r.run(t, 1)
 	r.save(t, "orders.py", 2)
-	r.consume(t, 3).wantPrinted(t, r.step(t, 4))
+	c := r.consume(t, 3)
+	c.wantPrinted(t, r.step(t, 4))
+	c.stop()
 	wantParts(t, r.run(t, 5), "alice: bad coupon")
+	r.waitFor(t, "sqsd queue peek orders.fifo | grep 'bad coupon'")
 }
 
 func followRetries(t *testing.T, r recipe) {
@@ -78,6 +81,20 @@ func followFanOut(t *testing.T, r recipe) {
 	r.save(t, "payments.py", 2)
 	r.consume(t, 3).wantPrinted(t, r.step(t, 4))
 	r.consume(t, 5).wantPrinted(t, r.step(t, 6))
+}
+
+func TestRoleRecipeWorks(t *testing.T) {
+	skipIfShort(t)
+	needProgram(t, "openssl")
+	r := recipe{openRunbook(t, "recipes/role.md"), "Try a role without Kubernetes"}
+	r.link(t, "python", pythonWithBoto3(t))
+	server := start(t, append(r.serverArgs(t, r.step(t, 1)), "--data-dir", r.home+"/data")...)
+	server.waitReady(t)
+	r.runbook = r.replacing(t, "http://127.0.0.1:9324", server.endpoint)
+	r.save(t, "issuer.py", 2)
+	r.run(t, 3)
+	r.save(t, "checkout.py", 4)
+	r.want(t, r.step(t, 5)+"\n"+r.quote(t, r.heading, "queue purge"), exitFailed, strings.TrimSpace(r.step(t, 6)), "AccessDenied")
 }
 
 func TestExampleApplicationRuns(t *testing.T) {
