@@ -15,13 +15,14 @@ import (
 
 // admit returns the error that rejects a command, or nil.
 func (s *service) admit(req wire.Request) *wire.Error {
+	if s.usesQueueQuota(req) {
+		return s.cfg.Meter.AdmitCreation(req.Resource())
+	}
 	switch req := req.(type) {
 	case *wire.PublishRequest:
 		return s.admitPublish(req.Name)
 	case wire.SendRequest:
 		return s.admitSend(req.Resource().Name)
-	case *wire.CreateQueueRequest, *wire.CreateTopicRequest:
-		return s.admitCreation(req)
 	case *queue.AcceptCommand:
 		if s.machine.SkipsImported(req) {
 			return wire.ReasonImportGap.Err()
@@ -34,14 +35,14 @@ func (s *service) admit(req wire.Request) *wire.Error {
 	return nil
 }
 
-func (s *service) admitCreation(req wire.Request) *wire.Error {
-	if _, exists := s.machine.SizeOf(req.Resource()); exists || queue.IsImport(req) {
-		return nil
+// usesQueueQuota reports whether a request will add a queue or topic. One that will be denied must not use up another team's quota.
+func (s *service) usesQueueQuota(req wire.Request) bool {
+	switch req.(type) {
+	case *wire.CreateQueueRequest, *wire.CreateTopicRequest:
+		_, exists := s.machine.SizeOf(req.Resource())
+		return !exists && !queue.IsImport(req) && s.authorize(&request{req: req}) == nil
 	}
-	if s.authorize(&request{req: req}) != nil { // it will be denied, and must not use up another team's quota
-		return nil
-	}
-	return s.cfg.Meter.AdmitCreation(req.Resource())
+	return false
 }
 
 func (s *service) admitSend(queueName string) *wire.Error {
@@ -153,6 +154,12 @@ func (r *Replica) Sizes() quota.Report {
 	}
 	for size := range r.machine.Sizes() {
 		report.Catalog, report.Bytes = append(report.Catalog, r.entryOf(size)), append(report.Bytes, size.Bytes)
+	}
+	// The meter forgets the creations that it admitted before this measurement, although they may not be applied yet.
+	for _, req := range r.service.proposer.requests() {
+		if r.service.usesQueueQuota(req) {
+			report.Catalog, report.Bytes = append(report.Catalog, quota.Entry{Key: req.Resource().Key()}), append(report.Bytes, 0)
+		}
 	}
 	return report
 }

@@ -62,6 +62,19 @@ type ownEntry struct {
 	commands []pending
 }
 
+// requests returns those of all commands that are not applied yet.
+func (p *proposer) requests() (all []wire.Request) {
+	for _, e := range p.inFlight {
+		for _, c := range e.commands {
+			all = append(all, c.q.base().req)
+		}
+	}
+	for _, c := range p.waiting {
+		all = append(all, c.q.base().req)
+	}
+	return all
+}
+
 // enqueue adds a command to the next log entry.
 func (s *service) enqueue(c pending) {
 	c.since = cmp.Or(c.since, s.clock.ticks)
