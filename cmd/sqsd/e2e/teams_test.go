@@ -243,6 +243,19 @@ func TestTeamCannotUseTheQuotaOfAnother(t *testing.T) {
 	wantParts(t, p.runClient(t, exitOK, "topic", "list", "*"), "shop-events", "omits 1 topic")
 }
 
+func TestTeamMayDeclareItsExistingDeadLetterQueueAcrossAQuota(t *testing.T) {
+	skipIfShort(t)
+	p := startChild(t, "--data-dir", shortDir(t), "--access", "enforce")
+	p.waitReady(t)
+	shop := addTeam(t, openRunbook(t, "shared-clusters.md").on(p.dir), "shop", p)
+	p.users(t, "queue create shop-old --dead-letter-queue failed --max-receives 1")
+	_, err := shop.queues.CreateQueue(t.Context(), &sqs.CreateQueueInput{
+		QueueName:  new("shop-old"),
+		Attributes: map[string]string{"RedrivePolicy": `{"maxReceiveCount": 1, "deadLetterTargetArn": "` + queueARN("failed") + `"}`},
+	})
+	must(t, err)
+}
+
 func TestImportExceedsAQuota(t *testing.T) {
 	first, second, file := startAtNewestFormat(t, 1), startAtNewestFormat(t, 1), filepath.Join(t.TempDir(), "backup")
 	for _, name := range []string{"shop-a", "shop-b"} {

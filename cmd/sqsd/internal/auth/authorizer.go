@@ -128,7 +128,7 @@ func (a *Authorizer) do(ctx context.Context, req wire.Request) (wire.Response, *
 	case user.ARN == "": // only an enforced policy can allow an unsigned request
 		return nil, a.cfg().Policies.AccessDenied("", iam.PermissionOf(req), iam.Decision{})
 	default:
-		needs := append(slices.Concat(iam.PrecheckedPermissions(req), a.deadLetterPermissions(req)), iam.PermissionOf(req))
+		needs := append(iam.PrecheckedPermissions(req), iam.PermissionOf(req))
 		if err := a.checkPermissions(ctx, req, needs); err != nil && err.Code == wire.AccessDenied {
 			a.cfg().Audit.Unenforced(by.Access.Address, httpapi.ObserveRequest(req, err))
 		}
@@ -155,7 +155,6 @@ func (o Operator) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 func (a *Authorizer) authorize(ctx context.Context, req wire.Request, user *iam.User) *wire.Error {
 	by, need, needs := req.By(), iam.PermissionOf(req), iam.PrecheckedPermissions(req)
 	by.Access.Principal = user.ARN
-	needs = append(needs, a.deadLetterPermissions(req)...)
 	if users.IsReplicatedKey(by.Identity) && need.Name == "" {
 		needs = append(needs, need)
 	}
@@ -172,8 +171,10 @@ func (a *Authorizer) authorize(ctx context.Context, req wire.Request, user *iam.
 
 // checkPermissions checks the permissions that the receiving node is responsible for, and denies the first one that the caller lacks.
 func (a *Authorizer) checkPermissions(ctx context.Context, req wire.Request, needs []iam.Permission) *wire.Error {
-	if len(needs) == 0 {
-		return nil
+	forDeadLetters, err := a.deadLetterPermissions(ctx, req)
+	needs = slices.Concat(needs, forDeadLetters)
+	if err != nil || len(needs) == 0 {
+		return err
 	}
 	by := req.By()
 	if err := a.cfg().Users.Confirm(ctx, by.Identity); err != nil {
@@ -211,6 +212,10 @@ func (a *Authorizer) IsAdmin(by *wire.Caller) bool { return a.user(by.Identity).
 
 // PolicyOf reads the policy of a queue or topic. It is empty if the resource has none or does not exist.
 func (a *Authorizer) PolicyOf(ctx context.Context, r wire.Resource) (string, *wire.Error) {
+	return a.attributeOf(ctx, r, wire.AttrPolicy)
+}
+
+func (a *Authorizer) attributeOf(ctx context.Context, r wire.Resource, name string) (string, *wire.Error) {
 	if r.Name == "" {
 		return "", nil
 	}
@@ -225,9 +230,9 @@ func (a *Authorizer) PolicyOf(ctx context.Context, r wire.Resource) (string, *wi
 	var text string
 	switch got := resp.(type) {
 	case *wire.GetQueueAttributesResponse:
-		text, _ = got.Attributes.Get(wire.AttrPolicy)
+		text, _ = got.Attributes.Get(name)
 	case *wire.PairsResponse:
-		text, _ = got.Pairs.Get(wire.AttrPolicy)
+		text, _ = got.Pairs.Get(name)
 	}
 	return text, nil
 }

@@ -58,7 +58,7 @@ func (a *Authorizer) sourcesOf(ctx context.Context, deadLetterQueue string, subs
 
 // deadLetterPermissions returns the permission for a redrive policy that crosses the boundary of a quota. SQS requires none, but a team
 // could then escape its own quota and fill that of another.
-func (a *Authorizer) deadLetterPermissions(req wire.Request) []iam.Permission {
+func (a *Authorizer) deadLetterPermissions(ctx context.Context, req wire.Request) ([]iam.Permission, *wire.Error) {
 	var attributes wire.Pairs
 	switch req := req.(type) {
 	case *wire.CreateQueueRequest:
@@ -67,13 +67,24 @@ func (a *Authorizer) deadLetterPermissions(req wire.Request) []iam.Permission {
 		attributes = req.Attributes
 	}
 	text, _ := attributes.Get(wire.AttrRedrivePolicy)
-	if text == "" {
-		return nil
+	target := deadLetterTarget(text)
+	if target == "" || !a.cfg().Users.CrossesQuota(req.Resource().Name, target) {
+		return nil, nil
 	}
-	policy, _ := wire.ParseRedrivePolicy(text) // the request is validated
-	_, _, target, _ := wire.ParseARN(policy.TargetARN)
-	if !a.cfg().Users.CrossesQuota(req.Resource().Name, target) {
-		return nil
+	// Applications declare their queues at every start, which a later quota must not break.
+	stored, err := a.attributeOf(ctx, req.Resource(), wire.AttrRedrivePolicy)
+	if err != nil || deadLetterTarget(stored) == target {
+		return nil, err
 	}
-	return []iam.Permission{{Action: "SendMessage", Name: target}}
+	return []iam.Permission{{Action: "SendMessage", Name: target}}, nil
+}
+
+// deadLetterTarget returns the queue of a redrive policy that is valid or empty.
+func deadLetterTarget(redrivePolicy string) string {
+	if redrivePolicy == "" {
+		return ""
+	}
+	policy, _ := wire.ParseRedrivePolicy(redrivePolicy)
+	_, _, name, _ := wire.ParseARN(policy.TargetARN)
+	return name
 }
