@@ -125,7 +125,7 @@ func (s *session) lacksCredentials(ctx context.Context, settings aws.Config) boo
 // fail instead of acting as an administrator.
 func (s *session) hasCredentials(settings aws.Config) bool {
 	isLastResort := aws.IsCredentialsProvider(settings.Credentials, (*ec2rolecreds.Provider)(nil))
-	isIgnoredRole := s.role.isForeign(s.role.audience) && s.role.unreadable == nil
+	isIgnoredRole := s.role.isForeign(s.role.audience) && s.role.audience.Contains(awsAudience)
 	isFound := !isLastResort && !isIgnoredRole
 	return isFound || cmp.Or(os.Getenv("AWS_PROFILE"), os.Getenv("AWS_ACCESS_KEY_ID")) != ""
 }

@@ -25,6 +25,9 @@ import (
 
 const maxTokenFile = 64 << 10
 
+// awsAudience is that of the token which EKS injects.
+const awsAudience = "sts.amazonaws.com"
+
 // webIdentity is the role that the SDK has found in the environment or the profile, if any. It replaces the SDK's STS client, which
 // would send every token to AWS unless an STS endpoint is set.
 type webIdentity struct {

@@ -81,3 +81,16 @@ func TestWhereATokenIsExchanged(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyATokenForAWSLetsACommandActAsTheAdministrator(t *testing.T) {
+	for file, isChosen := range map[string]bool{
+		tokenFile(t, awsAudience): false, tokenFile(t, "sqsd"): true, tokenFile(t, "custom"): true, fileWith(t, ""): true, "absent": true,
+	} {
+		setOnly(t, "")
+		s := &session{role: webIdentity{file: file}}
+		s.role.inspect(aws.Config{})
+		if got := s.hasCredentials(aws.Config{}); got != isChosen {
+			t.Errorf("a token for %q counts as credentials: %t", s.role.audience, got)
+		}
+	}
+}
