@@ -90,6 +90,20 @@ func TestNewKeyIsFetchedOnceAndStored(t *testing.T) {
 	}
 }
 
+func TestNewKeyWithAKnownIDIsFetched(t *testing.T) {
+	k, server, stored := discovered(t)
+	_, issuer, _ := k.get("idp")
+	formerID := server.Key().KeyID
+	server.Rotate()
+	issuer.Keys = strings.ReplaceAll(issuer.Keys, formerID, server.Key().KeyID)
+	k.Update([]Issuer{issuer})
+	_, before := k.Verify(t.Context(), "idp", "sqsd", server.Token("pod"), time.Now)
+	<-stored
+	if _, after := k.Verify(t.Context(), "idp", "sqsd", server.Token("pod"), time.Now); before == nil || after != nil {
+		t.Errorf("got %v, and after the fetch %v", before, after)
+	}
+}
+
 func TestOutageFailsOnlyTheTokensOfANewKey(t *testing.T) {
 	k, server, _ := discovered(t)
 	known := server.Token("pod")

@@ -53,6 +53,9 @@ func (k *Keyring) Verify(ctx context.Context, issuerName, audience, text string,
 	case isSigned:
 		return Claims{claims.Issuer, claims.Subject}, checkClaims(claims, audience, now())
 	case isKeyKnown:
+		if issuer.Source != File { // the issuer may have given a new key the same ID
+			k.refresh(e)
+		}
 		return Claims{}, invalid("The signature does not match the issuer's key with the kid %q, or its alg.", kid)
 	default:
 		return Claims{}, invalid("The issuer has no key with the kid %q that made the signature.", kid)
