@@ -15,3 +15,11 @@ func TestNamesRole(t *testing.T) {
 		}
 	}
 }
+
+func TestUserName(t *testing.T) {
+	for resource, want := range map[string]string{"user/shop": "shop", "user/team:app": "team:app", "role/shop": "role/shop"} {
+		if got := (User{ARN: "arn:aws:iam::000000000000:" + resource}).Name(); got != want {
+			t.Errorf("%s is named %q, want %q", resource, got, want)
+		}
+	}
+}

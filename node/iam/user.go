@@ -39,7 +39,10 @@ type User struct {
 
 // Name returns the name of a user, or that of a role with [RolePrefix].
 func (u User) Name() string {
-	return strings.TrimPrefix(u.ARN[strings.LastIndexByte(u.ARN, ':')+1:], "user/")
+	if _, name, isUser := strings.Cut(u.ARN, ":user/"); isUser { // the name of a profile may contain colons
+		return name
+	}
+	return u.ARN[strings.LastIndexByte(u.ARN, ':')+1:]
 }
 
 // BuiltInNames returns the names of the built-in policies.
