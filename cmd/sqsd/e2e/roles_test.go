@@ -216,6 +216,46 @@ func TestSessionsAndRolesMoveWithTheUsers(t *testing.T) {
 	}
 }
 
+func TestImportNamesTheDifferencesOfAnExistingRole(t *testing.T) {
+	p, _ := startWithRole(t)
+	file := filepath.Join(t.TempDir(), "users.json")
+	p.users(t, "user export "+file)
+	p.wantOutput(t, "user import "+file, exitOK, "role shop: exists and is left unchanged\n")
+	p.users(t, "role set shop --subject other --policy readonly")
+	p.wantOutput(t, "user import "+file, exitOK, "or subjects", "different policies", "different session key")
+}
+
+func TestSessionsAndRolesSurviveARecovery(t *testing.T) {
+	skipIfShort(t)
+	nodes := newMembership(t, 3).start(t, 2, "--shards", "2", "--access", "enforce", "--admin-listen", "127.0.0.1:0")
+	survivor := nodes[0]
+	survivor.users(t, "queue create jobs")
+	issuer := survivor.addRole(t, "producer")
+	session := survivor.assumeRole(t, issuer)
+	nodes[1].end(t, os.Kill)
+	nodes[2].end(t, os.Kill)
+	survivor.recoveryPlan(t)
+	survivor.wantOutput(t, "recover --lost 2,3 --yes", exitOK, "The recovery is complete")
+	for _, k := range []pair{session, survivor.assumeRole(t, issuer)} {
+		wantParts(t, survivor.trySend(t, k), succeeded)
+	}
+}
+
+func TestSubjectOfAnyOwnerGetsAWarning(t *testing.T) {
+	p, _ := startWithRole(t)
+	for _, flag := range []string{"--subject repo:*", "--service-account */api"} {
+		p.wantOutput(t, "role set shop "+flag, exitOK, "names no owner or namespace")
+	}
+}
+
+func TestIssuerNeedsItsFormat(t *testing.T) {
+	skipIfShort(t)
+	p, keys := start(t, "--data-dir", shortDir(t), "--max-format", "7"), filepath.Join(t.TempDir(), "keys.json")
+	p.waitReady(t)
+	must(t, os.WriteFile(keys, oidctest.New().Keys(), 0o600))
+	p.wantOutput(t, "issuer set idp --url https://issuer.example --keys "+keys, exitFailed, "needs data format 8")
+}
+
 func TestRoleWorksWithoutPolicies(t *testing.T) {
 	p := startAtNewestFormat(t, 1, "--credentials", teamFile(t), "--access", "off")
 	p.users(t, "queue create jobs")

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -61,6 +62,9 @@ func (d *Document) findIssuer(name string) (at int, found bool) {
 	return slices.BinarySearchFunc(d.Issuers, name, func(i oidc.Issuer, name string) int { return strings.Compare(i.Name, name) })
 }
 
+// anyOwner matches a subject such as repo:*, whose first name is a wildcard.
+var anyOwner = regexp.MustCompile(`^(system:serviceaccount:|[a-z_]+:)?\*+($|[:/])`)
+
 // setRole creates a role, or changes what the change names.
 func (d *draft) setRole(c *Change) error {
 	at, found := d.findRole(c.Role)
@@ -74,6 +78,9 @@ func (d *draft) setRole(c *Change) error {
 	trust.Issuer, trust.Audience = cmp.Or(trust.Issuer, r.Issuer), cmp.Or(trust.Audience, r.Audience, DefaultAudience)
 	if len(trust.Subjects) == 0 {
 		trust.Subjects = r.Subjects
+	}
+	if i := slices.IndexFunc(trust.Subjects, anyOwner.MatchString); i >= 0 {
+		c.warn("subject %q names no owner or namespace, so anybody who uses the issuer may be able to assume role %s", trust.Subjects[i], r.Name)
 	}
 	before := r.Key
 	r.SetTrust(trust, roles.NewKey(rand.Reader))

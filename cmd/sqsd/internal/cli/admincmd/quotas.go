@@ -108,11 +108,11 @@ func printQuotaPlan(w io.Writer, saved, current []quota.Quota) {
 		existing[q.Prefix] = q
 	}
 	for _, q := range saved {
-		outcome := "exists and is left unchanged"
+		outcome := leftUnchanged()
 		if now, exists := existing[q.Prefix]; !exists {
 			outcome = "new"
 		} else if now != q {
-			outcome += "; not imported: different limits"
+			outcome = leftUnchanged("different limits")
 		}
 		fmt.Fprintf(w, "quota for %s: %s\n", q.Pattern(), outcome)
 	}

@@ -220,19 +220,41 @@ func (s *session) warnOfRoles(cmd *cobra.Command, all []*users.Role) error {
 
 // printRolePlan says what an import does with each issuer and role of a file.
 func printRolePlan(w io.Writer, saved, current *admin.Users) {
-	outcome := map[bool]string{false: "new", true: "exists and is left unchanged"}
 	for _, i := range saved.Issuers {
-		exists := slices.ContainsFunc(current.Issuers, func(other oidc.Issuer) bool { return other.Name == i.Name })
-		fmt.Fprintf(w, "issuer %s: %s\n", text.Escape(i.Name), outcome[exists])
+		outcome := "new"
+		if isOtherIssuer(i.Name, saved, current) {
+			outcome = leftUnchanged("different URL, source, CA or keys")
+		} else if slices.ContainsFunc(current.Issuers, func(other oidc.Issuer) bool { return other.Name == i.Name }) {
+			outcome = leftUnchanged()
+		}
+		fmt.Fprintf(w, "issuer %s: %s\n", text.Escape(i.Name), outcome)
 	}
 	for _, r := range saved.Roles {
-		exists := slices.ContainsFunc(current.Roles, func(other *users.Role) bool { return other.Name == r.Name })
-		result := outcome[exists]
-		if !exists && isOtherIssuer(r.Issuer, saved, current) {
-			result = "not imported, because issuer " + r.Issuer + " is another one here"
+		outcome := "new"
+		if at := slices.IndexFunc(current.Roles, func(other *users.Role) bool { return other.Name == r.Name }); at >= 0 {
+			outcome = leftUnchanged(roleDifferences(r, current.Roles[at])...)
+		} else if isOtherIssuer(r.Issuer, saved, current) {
+			outcome = "not imported, because issuer " + r.Issuer + " is another one here"
 		}
-		fmt.Fprintf(w, "role %s: %s\n", text.Escape(r.Name), text.Escape(result))
+		fmt.Fprintf(w, "role %s: %s\n", text.Escape(r.Name), text.Escape(outcome))
 	}
+}
+
+// roleDifferences lists what a file says about an existing role, and the cluster does not.
+func roleDifferences(saved, current *users.Role) (all []string) {
+	if saved.Issuer != current.Issuer || saved.Audience != current.Audience || !slices.Equal(saved.Subjects, current.Subjects) {
+		all = append(all, "different issuer, audience or subjects")
+	}
+	if !samePolicies(saved.Policies, current.Policies) {
+		all = append(all, "different policies")
+	}
+	if saved.Session() != current.Session() {
+		all = append(all, "different session length")
+	}
+	if saved.Key.ID != current.Key.ID {
+		all = append(all, "different session key, as after a revocation at one site")
+	}
+	return all
 }
 
 // isOtherIssuer reports whether a file and the cluster have different issuers of one name.

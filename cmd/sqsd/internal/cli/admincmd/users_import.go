@@ -94,15 +94,24 @@ func printUserPlan(w io.Writer, saved, current []*users.User) {
 		existing[u.Name] = u
 	}
 	for _, u := range saved {
-		outcome := "exists and is left unchanged"
+		var outcome string
 		if existing[u.Name] == nil {
 			existing[u.Name], outcome = u, "new, with "+plural.Count(len(validKeys(u)), "access key")
-		} else if skipped := notImported(u, existing[u.Name]); len(skipped) > 0 {
-			outcome += "; not imported: " + strings.Join(skipped, ", ")
+		} else {
+			outcome = leftUnchanged(notImported(u, existing[u.Name])...)
 		}
 		fmt.Fprintf(w, "%s: %s\n", u.Name, text.Escape(outcome))
 	}
 	fmt.Fprintln(w, "The import deletes no user, policy or access key.")
+}
+
+// leftUnchanged is the outcome for something that the cluster already has.
+func leftUnchanged(differences ...string) string {
+	outcome := "exists and is left unchanged"
+	if len(differences) > 0 {
+		outcome += "; not imported: " + strings.Join(differences, ", ")
+	}
+	return outcome
 }
 
 // notImported lists what a file says about an existing user, and the cluster does not.
@@ -110,9 +119,7 @@ func notImported(saved, current *users.User) (all []string) {
 	if saved.Disabled != current.Disabled {
 		all = append(all, fmt.Sprint("disabled=", saved.Disabled))
 	}
-	if !slices.EqualFunc(saved.Policies, current.Policies, func(a, b users.Policy) bool {
-		return a.Name == b.Name && (a.Text == b.Text || a.Text == "") // the server may add the text of a built-in policy
-	}) {
+	if !samePolicies(saved.Policies, current.Policies) {
 		all = append(all, "different policies")
 	}
 	kept := validKeys(current)
@@ -122,6 +129,12 @@ func notImported(saved, current *users.User) (all []string) {
 		}
 	}
 	return all
+}
+
+func samePolicies(saved, current []users.Policy) bool {
+	return slices.EqualFunc(saved, current, func(a, b users.Policy) bool {
+		return a.Name == b.Name && (a.Text == b.Text || a.Text == "") // the server may add the text of a built-in policy
+	})
 }
 
 func validKeys(u *users.User) (ids []string) {
