@@ -155,8 +155,10 @@ func (r *Report) Limit(n int) {
 
 // Summary says when a queue was last polled, or else what period the report covers. span formats a duration.
 func (r *Report) Summary(span func(time.Duration) string) string {
-	if r.Polls != nil && r.Omitted == 0 && !slices.ContainsFunc(r.Clients, func(c Client) bool { return c.Producer }) {
-		return r.coverage(span) + " No client sends to it: for a topic's copies or dead letters, list the clients of their source."
+	isComplete := r.Omitted == 0 && len(r.Missing) == 0
+	if r.Polls != nil && isComplete && !slices.ContainsFunc(r.Clients, func(c Client) bool { return c.Producer }) {
+		return r.coverage(span) + " No client sends to it: for a topic's copies or dead letters, list the clients of their source, " +
+			"which sqsd queue show names."
 	}
 	return r.coverage(span)
 }
