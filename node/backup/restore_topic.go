@@ -11,7 +11,8 @@ import (
 
 // collectTopic notes a topic if it is selected.
 func (r *restorer) collectTopic(t *queue.BackupTopic) error {
-	switch r.topicCount++; {
+	r.topicCount++
+	switch {
 	case !r.selects(wire.Topic(t.Name).Key()):
 	case !r.supports(&wire.CreateTopicRequest{Name: t.Name}):
 		return fmt.Errorf("topic %s needs format 4: finish the upgrade of all nodes, or select queues with --queue", t.Name)

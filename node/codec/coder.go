@@ -245,7 +245,8 @@ func List[S ~[]E, E any](c *Coder, list *S, minSize, maxLen int, element func(*C
 	n := uint64(len(*list))
 	c.Uint(&n)
 	if c.reading {
-		switch *list = nil; {
+		*list = nil
+		switch {
 		case n > uint64(len(c.in)/minSize):
 			c.Fail(ErrShort)
 		case n > uint64(maxLen):

@@ -180,7 +180,8 @@ func (p *Pool) grant(t *Ticket) {
 func (p *Pool) hold(t *Ticket, bytes int) {
 	s, half := t.share, p.limit.floor/2
 	wasLarge := s.held > half
-	switch s.held += bytes; {
+	s.held += bytes
+	switch {
 	case s.held > half && !wasLarge:
 		p.large = append(p.large, s)
 	case s.held <= half && wasLarge:

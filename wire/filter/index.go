@@ -51,7 +51,8 @@ func newIndex(leaves []any) *index {
 		if _, known := x.ids[key]; known {
 			continue
 		}
-		switch x.ids[key] = len(x.texts); key := key.(type) { // the ID is final only for a text
+		x.ids[key] = len(x.texts) // final only for a text
+		switch key := key.(type) {
 		case string:
 			x.texts = append(x.texts, key)
 		case decimal:

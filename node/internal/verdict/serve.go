@@ -54,7 +54,8 @@ func Serve(v *survey.View, n Node) (isLastResort bool, reason error) {
 	isElecting := func(s node.Status) bool {
 		return host.IsMember(s) && s.Leader == 0 && !v.IsLost(controller.ShardViewOf(s, 0, v.Self))
 	}
-	switch reason = n.Unconfirmed; {
+	reason = n.Unconfirmed
+	switch {
 	case n.Stopping:
 		return false, ErrStopping
 	case n.Left:
