@@ -16,6 +16,7 @@ FIRST_RESULTS = {
     "high availability": "concepts.html",
     "priority": "recipes/priority.html",
     "schedule": "recipes/schedule.html",
+    "scheduled job": "recipes/schedule.html",
     "IRSA": "roles.html",
     "exactly once": "retries.html",
     "rate-limited API": "recipes/rate-limit.html",
