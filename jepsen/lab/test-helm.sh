@@ -143,6 +143,9 @@ prometheus_finds() { curl -sf 127.0.0.1:9090/api/v1/query --data-urlencode "quer
 step_monitor() {
 	define_operator_kinds
 	runbook Monitor
+	# Only quotas and size limits that exist have series.
+	sqsd_in_pod quota set limited --max-bytes 1GB --max-queues 10
+	sqsd_in_pod queue create limited --max-bytes 1GB
 	start_prometheus sqsd
 	local prometheus=$!
 	eventually prometheus_finds 'sum(up{job="sqsd", instance=~"sqsd-[123]"}) == 3'
@@ -153,6 +156,7 @@ step_monitor() {
 	want "rules that fail" "" jq -r '.data.groups[].rules[] | select(.health == "err") | .name + ": " + .lastError' \
 		<(curl -sf 127.0.0.1:9090/api/v1/rules)
 	kill "$prometheus"
+	sqsd_in_pod queue delete limited --yes
 }
 
 step_rollout() {
