@@ -83,6 +83,9 @@ func (s *service) runConfirmed() {
 		switch {
 		case b.canceled:
 			s.decline(q)
+		case b.redirect == redirectConfirming: // only the shard that has the queue's policy may deny the request
+			b.redirect = redirectConfirmed
+			s.accept(q)
 		case denied != nil:
 			s.finish(b, Result{Err: denied, At: s.position()})
 		default:

@@ -65,9 +65,9 @@ func (r *Replica) QueuesToMove() int { return r.machine.QueuesToMigrate() }
 // SplitDone returns the shard count up to which this shard has moved all its queues to added shards. It is 0 while a split is in progress.
 func (r *Replica) SplitDone() int { return int(r.machine.SplitDone()) }
 
-// hasMoved reports whether a request must be redirected to a later shard. A queue never moves back, so any replica can decide this. The
-// retry of a send that this shard applied is not redirected, because only this shard can deduplicate it. Nor does a shard that waits
-// for an import redirect: it may have lost the queue before it had moved it.
+// hasMoved reports whether a request must be redirected to a later shard. A queue never moves back, so any replica can decide this,
+// unless mayLackArrivals. The retry of a send that this shard applied is not redirected, because only this shard can deduplicate it. Nor
+// does a shard that waits for an import redirect: it may have lost the queue before it had moved it.
 func (s *service) hasMoved(req wire.Request) bool {
 	if s.machine.Place(req) != queue.Migrated || s.machine.NeedsImport(req) {
 		return false
@@ -75,6 +75,21 @@ func (s *service) hasMoved(req wire.Request) bool {
 	response, _ := s.machine.OriginalResponse(req)
 	return response == nil
 }
+
+// mayLackArrivals reports whether queues may have moved to this shard after the applied state. An added shard can split while it still
+// receives queues, and to a stale replica, a queue that has just arrived looks like one that has left. Only a confirmed leader can tell.
+func (s *service) mayLackArrivals() bool {
+	return int(s.cfg.Shard) >= max(s.cfg.Shards, int(s.machine.SettledShards()))
+}
+
+// redirectCheck is the progress of the leadership confirmation that a redirect needs; see mayLackArrivals.
+type redirectCheck byte
+
+const (
+	redirectUnchecked redirectCheck = iota
+	redirectConfirming
+	redirectConfirmed
+)
 
 // divert parks or redirects an operation whose queue is in its cutover, has moved or awaits an import, and reports whether it did.
 func (s *service) divert(q operation) bool {
@@ -88,6 +103,11 @@ func (s *service) divert(q operation) bool {
 		b.from.reached(s, stageSplit)
 		s.splits.waiting = append(s.splits.waiting, q)
 	case s.hasMoved(b.req):
+		if s.mayLackArrivals() && b.redirect != redirectConfirmed {
+			b.redirect = redirectConfirming
+			s.confirm(q)
+			break
+		}
 		s.finish(b, Result{Response: s.machine.Redirect(), At: s.position()})
 	case s.machine.NeedsImport(b.req):
 		s.finish(b, Result{Err: wire.ReasonAwaitsImport.Err(s.cfg.Shard, s.cfg.Shard)})

@@ -95,3 +95,32 @@ func TestQueueCopyKeepsUpWhileCutoverWaitsForTransfers(t *testing.T) {
 		}
 	}
 }
+
+// A follower or a deposed leader of an added shard may have missed the arrival of the queue.
+func TestStaleReplicaOfAddedShardDoesNotRedirect(t *testing.T) {
+	name := "q"
+	for NextShard(name, 1, 0) != 1 || NextShard(name, 1, 1) != 3 {
+		name += "-"
+	}
+	for role, id := range map[string]NodeID{"leader": 1, "follower": 2} {
+		w := newConfiguredWorld(t, 3, func(c *Config) { c.Shard = 1 })
+		w.run(DefaultConfig().CallTimeout) // wait for the format upgrade
+		w.do(w.leader(), &queue.SplitCommand{Shards: 4, Migrate: true})
+		check := func(when string, want bool) {
+			for _, req := range []wire.Request{&wire.CreateQueueRequest{QueueName: name}, receiveAll(name)} {
+				call := submit(w.replicas[id-1], req)
+				if w.settle(); IsRedirect(call.res) != want {
+					t.Errorf("%s, %s: %s returned %+v, want redirect = %v", role, when, req.Action(), call.res, want)
+				}
+			}
+		}
+		check("connected", true)
+		release := w.hold(func(p packet) bool { return p.from == id || p.to == id })
+		check("isolated", false)
+		release()
+		w.do(w.leader(), &queue.RerouteCommand{Settled: 2})
+		w.run(DefaultConfig().Tick)
+		w.isolate(id)
+		check("isolated after the last arrival", true)
+	}
+}
