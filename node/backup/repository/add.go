@@ -135,6 +135,10 @@ func (w *writer) run() error {
 	}
 	// Retention would otherwise replace the backups of a lost cluster with those of its empty successor.
 	if w.owner != (cluster.ID{}) && w.owner != p.Header.Cluster {
+		if p.Header.Cluster == (cluster.ID{}) { // a recovery can return the owner itself to a format whose backups have no ID
+			return fmt.Errorf("this backup has no cluster ID, so it may be from another cluster than the directory's (%v): "+
+				"if it is the same, finish its format upgrade; otherwise give each cluster its own directory", w.owner)
+		}
 		return fmt.Errorf("the directory has the backups of another cluster (%v): give each cluster its own", w.owner)
 	}
 	for {

@@ -338,6 +338,16 @@ func TestClusterIDCheckFallsBackToOlderRestorePoints(t *testing.T) {
 	}
 }
 
+func TestBackupWithoutClusterIDIsRejectedAsUnidentified(t *testing.T) {
+	s := newShard(t, "plain")
+	s.header.Cluster[0] = 1
+	s.add()
+	clear(s.header.Cluster[:])
+	if _, err := Add(s.dir, s.options(), s.fetch); err == nil || !strings.Contains(err.Error(), "no cluster ID") {
+		t.Errorf("got %v", err)
+	}
+}
+
 // failingWrite is a storage in which one write fails, before or after it takes effect.
 type failingWrite struct {
 	Memory
