@@ -69,11 +69,14 @@ type disaster struct {
 	running    bool           // the operator has not finished
 	importing  []node.ShardID // the shards of the import that the operator retries until it succeeds
 	waits      []*cause       // the periods in which shards waited for an import
+
+	chosen map[node.ShardID]node.NodeID // the survivor from which each group was last recovered
 }
 
 func newDisaster(w *World) *disaster {
-	d := &disaster{world: w, restorable: restorable{}}
-	w.on.Recovering.Subscribe(func(event.Replica) {
+	d := &disaster{world: w, restorable: restorable{}, chosen: map[node.ShardID]node.NodeID{}}
+	w.on.Recovering.Subscribe(func(r event.Replica) {
+		d.chosen[r.Shard] = w.machine(r.Machine).marker.Node
 		for _, p := range w.processes {
 			if slices.Contains(d.confirmed, p.marker.Node) {
 				d.condemn(p)
@@ -175,6 +178,13 @@ func (f *faults) recoveryContinues(p *process) {
 
 // isDeclared reports whether survivors may have fenced a node.
 func (d *disaster) isDeclared(id node.NodeID) bool { return slices.Contains(d.declared, id) }
+
+// isRecovery reports whether a change makes the chosen survivor the only voter, under a new member ID. The change has former voters only
+// if the survivor has applied a part of its old log in an earlier step.
+func (d *disaster) isRecovery(e event.Members) bool {
+	id := d.chosen[e.Shard]
+	return e.After.IsOnly(id) && e.After.ID(id) > e.Before.ID(id)
+}
 
 // condemn notes that a declared node must stop and rejoin, if it has not yet.
 func (d *disaster) condemn(p *process) {

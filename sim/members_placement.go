@@ -150,6 +150,9 @@ func checkVoterChange(w *World, e event.Members) {
 			engine.Violate(model.Live, "", "node %d became a voter of %v after the operator was told that it is removed", id, model.Shard(e.Shard))
 		}
 	}
+	if w.disaster.isRecovery(e) { // "A recovered shard has one replica at first" (docs/recovery.md)
+		return
+	}
 	// With a replication factor, the new replica is added first. Only a replica that is already lost may be dropped earlier.
 	replicas := w.replicationFactor()
 	if len(e.After.Voters) < min(replicas, len(e.Before.Voters)) && e.Format >= codec.FormatRegistry {
