@@ -45,6 +45,7 @@ func (r *Reconciler) RunController(ctx context.Context) {
 // stays in charge until the control group has stored a newer registry, because the group's voters may not even know of it yet.
 func (r *Reconciler) runRound(ctx context.Context) (pause time.Duration, err error) {
 	all, err := r.cfg.Replicas.GroupStatus()
+	r.dropAbandonedJoins(ctx, all)
 	for _, s := range slices.Backward(all) { // the control group first: the registry in shard 0 may be outdated
 		if !slices.Contains(homes, s.Shard) || !s.Leading || !controller.HasRegistry(s) {
 			continue

@@ -127,6 +127,8 @@ type Reconciler struct {
 	reports  map[node.NodeID]*survey.Report      // see LatestView
 	opened   int                                 // shards to which queues may go, as enabled by this controller
 	opening  openProgress
+
+	abandonedAt map[node.NodeID]time.Duration // when each join first appeared abandoned; only the controller uses it
 }
 
 // New returns a reconciler.
