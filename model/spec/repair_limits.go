@@ -31,6 +31,9 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 		for _, link := range links { // a message that only the replay moves shifts the target's later messages, whose deletes then miss
 			l.mayRestore[link[1]] = l.mayRestore[link[1]] || diverged[link[0]]
 		}
+		for _, name := range redrivenToLostQueues(r, log, links) {
+			l.mayRestore[name] = true
+		}
 		return l
 	}
 	// A receive in a diverged queue may move different messages than it did originally, and the log identifies moves only by number.
@@ -46,6 +49,28 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 		}
 	}
 	return l
+}
+
+// redrivenToLostQueues returns the sources of the replayed move tasks whose target the repair may have recreated. Such a task can move
+// messages although it originally found no target. Later receives in its source then return other messages, whose deletes miss.
+func redrivenToLostQueues(r *model.Repair, log []model.Commit, links [][2]string) (sources []string) {
+	if !isReported(r, "") { // a repair recreates queues only if it may have lost their names
+		return nil
+	}
+	for _, c := range log {
+		task, isTask := c.Request.(*wire.StartMessageMoveTaskRequest)
+		from, hasCheckpoint := r.Checkpoints[c.At.Shard]
+		if !isTask || !hasCheckpoint || c.At.Index <= from.Index {
+			continue
+		}
+		isTarget := func(q model.AffectedQueue) bool {
+			return q.Ambiguous && slices.Contains(links, [2]string{task.Source, q.Name})
+		}
+		if slices.ContainsFunc(r.Affected, isTarget) {
+			sources = append(sources, task.Source)
+		}
+	}
+	return sources
 }
 
 // isReported reports whether a repair has reported a queue or topic or, for an empty name, a loss that it cannot name.

@@ -77,3 +77,28 @@ func TestRepairMayDuplicateOnlyReplayedPublishes(t *testing.T) {
 		})
 	}
 }
+
+func TestRepairMayRestoreInTheSourceOfARedriveToALostQueue(t *testing.T) {
+	task := &wire.StartMessageMoveTaskRequest{Source: "source", Destination: "target"}
+	log := []model.Commit{{At: model.Position{Index: 2, Proposer: 1}, Request: task}}
+	unnamed, target := model.AffectedQueue{Ambiguous: true}, model.AffectedQueue{Name: "target", Ambiguous: true}
+	for name, c := range map[string]struct {
+		affected   []model.AffectedQueue
+		checkpoint uint64
+		want       bool
+	}{
+		"recreated target":          {[]model.AffectedQueue{unnamed, target}, 1, true},
+		"task is not replayed":      {[]model.AffectedQueue{unnamed, target}, 2, false},
+		"no name is lost":           {[]model.AffectedQueue{target}, 1, false},
+		"intact target":             {[]model.AffectedQueue{unnamed}, 1, false},
+		"target lost only messages": {[]model.AffectedQueue{unnamed, {Name: "target"}}, 1, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := &model.Repair{Affected: c.affected, Checkpoints: map[uint32]model.Checkpoint{0: {Index: c.checkpoint}}}
+			l := newCluster(DefaultConfig).repairLimits(r, log)
+			if l.mayRestore["source"] != c.want || l.maySetAside["source"] {
+				t.Errorf("limits = %+v, want mayRestore %v and no maySetAside for the source", l, c.want)
+			}
+		})
+	}
+}
