@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -71,6 +72,30 @@ func TestListPageFromOneShardIsFull(t *testing.T) {
 	got, _ := call.res.Response.(*wire.ListQueuesResponse)
 	if got == nil || !slices.Equal(got.QueueURLs, names[:100]) || got.NextToken != names[99] {
 		t.Errorf("got %+v, %v; want the first 100 names and a token", got, call.res.Err)
+	}
+}
+
+func TestListingQueriesAShardOnlyAfterItsParent(t *testing.T) {
+	const shards = 8
+	w := newWorld(t, 1) // the one replica responds for all shards
+	w.run(DefaultConfig().CallTimeout)
+	w.do(w.leader(), &queue.SplitCommand{Shards: shards, Migrate: true})
+	var queried, responded ShardID
+	w.lose = func(p packet) bool {
+		switch frameKind(p.frame[1]) {
+		case frameCrossReply:
+			responded++
+		case frameCrossCall:
+			if queried > 0 && ParentOf(queried, 1) >= responded {
+				t.Errorf("shard %d is queried after only %d responses", queried, responded)
+			}
+			queried++
+		}
+		return false
+	}
+	w.do(w.leader(), &wire.ListQueuesRequest{})
+	if queried <= shards/2 {
+		t.Errorf("only %d shards were queried", queried)
 	}
 }
 

@@ -99,7 +99,8 @@ func (s *service) gatherRest(c *Call, req wire.Request, responses []wire.Respons
 				}
 			}
 			if shards > len(responses) {
-				s.gatherRest(c, req, responses, shards, then)
+				// A moving queue is missed unless its old shard responds before the new one is asked. A parent's ID is below half its child's.
+				s.gatherRest(c, req, responses, min(shards, 2*len(responses)), then)
 				return
 			}
 			then(responses)
