@@ -29,6 +29,7 @@ const (
 	formatSelectedFilterRules = 6 // a filter policy can select the rules of format 4
 	formatRetryBackoff        = 6 // a tag sets a queue's retry backoff
 	formatVisibilityModes     = 6 // a batch of visibility changes has a mode
+	formatSortedImports       = 6 // messages that an import restores to an empty queue in send order expire like sent ones
 	formatEntryShards         = 6 // a move starts at its target's entry shard, even from a later shard that the name has since left
 
 	formatDueSteps       = 7 // all due work has a budget, and what exceeds it is late

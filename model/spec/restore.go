@@ -3,6 +3,7 @@ package spec
 import (
 	"cmp"
 	"maps"
+	"slices"
 
 	"sqsd/model"
 	"sqsd/wire"
@@ -59,11 +60,26 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 	case hasLongDelay && b.Due > s.now:
 		s.schedule(m)
 	case s.now < m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod): // an expired message is omitted, and not counted
-		if s.append(m); m.queue.fifo != nil && s.now < m.sentAt+DedupWindow {
+		s.extendSorted(m.queue, m.sentAt)
+		s.append(m)
+		if m.queue.fifo != nil && s.now < m.sentAt+DedupWindow {
 			m.queue.fifo.sends[m.queue.dedupKey(m)] = m
 		}
 	}
 	return true
+}
+
+// extendSorted notes that the queue's next message is in order, if only older imported messages precede it. A message in transfer could
+// return to an earlier position. This decides only which overdue messages a step of expiry takes first.
+func (s *Spec) extendSorted(q *queueState, sent wire.Time) {
+	isEmpty := !slices.ContainsFunc(q.messages, func(m *message) bool { return !m.isScheduled() })
+	for _, h := range s.outboxes { // order: the result is a conjunction
+		isEmpty = isEmpty && h.settled == len(h.entries)
+	}
+	follows := q.sortedTo == q.positions && q.sortedSent <= sent
+	if s.format >= formatSortedImports && (isEmpty || follows) {
+		q.sortedTo, q.sortedSent = q.positions+1, sent
+	}
 }
 
 // resetImport discards the shard's queues and topics, and the progress of its imports. The simulator checks that the shard was waiting.

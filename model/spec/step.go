@@ -30,6 +30,9 @@ type stepping struct {
 	delayed wire.Time // lower bound on the arrival times of delayed messages
 	hidden  wire.Time // lower bound on the timers of hidden messages
 	delayTo uint64    // a longer delay may still hide the messages before this position; 0 if there are none
+
+	sortedTo   uint64    // the position of the last message that an import has restored in send order; see extendSorted
+	sortedSent wire.Time // its send time
 }
 
 func (s *Spec) stepSize() int {
@@ -255,8 +258,11 @@ func (s *Spec) delayAgain(q *queueState) {
 	s.noteWaiting(q)
 }
 
-// expire removes messages whose retention period has ended. In a standard queue, messages moved from other queues expire first, oldest
-// first. A step removes up to maxStepBytes of bodies; its last message may exceed that. The cost is maxStep if it reaches either cap.
+// isOutOfOrder reports whether a moved or imported message may be older than its predecessors.
+func (m *message) isOutOfOrder() bool { return m.sentAt < m.cameAt && m.position > m.queue.sortedTo }
+
+// expire removes messages whose retention period has ended. Those that are out of order expire first, oldest first. A step removes up to
+// maxStepBytes of bodies; its last message may exceed that. The cost is maxStep if it reaches either cap.
 func (s *Spec) expire(q *queueState, limit int) (cost int) {
 	var over []*message
 	retention := q.seconds(wire.AttrMessageRetentionPeriod)
@@ -267,11 +273,11 @@ func (s *Spec) expire(q *queueState, limit int) (cost int) {
 	}
 	slices.SortStableFunc(over, func(a, b *message) int {
 		switch {
-		case a.sentAt < a.cameAt && b.sentAt < b.cameAt:
+		case a.isOutOfOrder() && b.isOutOfOrder():
 			return cmp.Compare(a.sentAt, b.sentAt)
-		case a.sentAt < a.cameAt:
+		case a.isOutOfOrder():
 			return -1
-		case b.sentAt < b.cameAt:
+		case b.isOutOfOrder():
 			return 1
 		}
 		return 0
