@@ -173,5 +173,9 @@ func (t *trial) await(otherwise string, done func() bool) {
 func (t *trial) sleep(d time.Duration) { t.Until(t.Now()+d, nil) }
 
 func (t *trial) violate(g model.Guarantee, format string, args ...any) {
-	engine.Violate(g, "", format+", with a cold backlog (%s) at %d IOPS", append(args, t.Backlog, t.Device.IOPS)...)
+	load := "a cold backlog (" + string(t.Backlog) + ")"
+	if t.Backlog == ManyShards { // a cause of its own, so that a finding about it does not excuse the others
+		load = "cold backlogs in many shards"
+	}
+	engine.Violate(g, "", format+", with %s at %d IOPS", append(args, load, t.Device.IOPS)...)
 }
