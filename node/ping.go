@@ -142,7 +142,11 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 		p.runningAt = 0
 	}
 	trip := r.elapsed() - f.sent
-	r.cfg.Fitness.NotePong(from, trip)
+	if r.members.IsVoter(r.cfg.Node) && r.members.IsVoter(from) {
+		r.cfg.Fitness.NotePong(from, trip)
+	} else { // no commit of this shard waits for that link
+		r.cfg.Fitness.NoteResponse(from)
+	}
 	if trip < 0 || trip > r.cfg.MaxSkew {
 		return // the round trip is too slow to be accurate, or an earlier incarnation sent the ping
 	}

@@ -195,8 +195,8 @@ func (m *Monitor) NoteReport(id topology.NodeID, r Report) {
 	p.report, p.reported = r, m.cfg.Elapsed()
 }
 
-// NotePong records a peer's response to a ping. Downtime does not count toward a probation, so the end of an outage restarts it.
-func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
+// NoteResponse records that a peer is running. Downtime does not count toward a probation, so the end of an outage restarts it.
+func (m *Monitor) NoteResponse(id topology.NodeID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p, now := m.peer(id), m.cfg.Elapsed()
@@ -204,6 +204,13 @@ func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
 		p.probation.restart(now)
 	}
 	p.responded = now
+}
+
+// NotePong is like [Monitor.NoteResponse], for a peer whose round trip can delay this node's commits.
+func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
+	m.NoteResponse(id)
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if trip = max(trip, 1); m.trips[id] == 0 || trip < m.trips[id] {
 		m.trips[id] = trip
 		m.rounds[0][Network].delay = m.quorumTrip()
