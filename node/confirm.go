@@ -80,10 +80,11 @@ func (s *service) runConfirmed() {
 		b := q.base()
 		// The state now includes every revocation that this shard had committed when the request arrived. On arrival, it may have lacked some.
 		denied := s.authorize(b)
+		lacksPolicy := denied != nil && s.hasMoved(b.req)
 		switch {
 		case b.canceled:
 			s.decline(q)
-		case b.redirect == redirectConfirming: // only the shard that has the queue's policy may deny the request
+		case b.redirect == redirectConfirming, lacksPolicy: // only the shard that has the queue's policy may deny the request
 			b.redirect = redirectConfirmed
 			s.accept(q)
 		case denied != nil:

@@ -124,3 +124,27 @@ func TestStaleReplicaOfAddedShardDoesNotRedirect(t *testing.T) {
 		check("isolated after the last arrival", true)
 	}
 }
+
+func TestShardDoesNotDenyACallWhoseQueueMovedDuringItsConfirmation(t *testing.T) {
+	w, name := newWorld(t, 3), nameInShard("q", 1)
+	w.run(DefaultConfig().CallTimeout) // wait for the format upgrade
+	w.setAuthorizer(func(_ wire.Request, policy string) *wire.Error {
+		if policy == "" {
+			return wire.Errorf(wire.AccessDenied, "only the queue's policy allows the guest")
+		}
+		return nil
+	})
+	r := w.leader()
+	w.do(r, &wire.CreateQueueRequest{QueueName: name}, setPolicy(name, "yes"))
+	release := w.hold(func(packet) bool { return true })
+	call := submit(r, asGuest(&wire.GetQueueURLRequest{QueueName: name}))
+	w.settle()
+	w.lose = isCrossShard // only the round that confirms the call is delayed, and no shard receives the queue
+	w.do(r, &queue.SplitCommand{Shards: 2, Migrate: true}, &queue.CopyCommand{QueueName: name})
+	r.service.splits.targetFormat = NewestFormat
+	w.do(r, &queue.FreezeCommand{}, &queue.CutoverCommand{Number: 1})
+	release()
+	if w.settle(); !IsRedirect(call.res) {
+		t.Errorf("got %+v, want a redirect", call.res)
+	}
+}
