@@ -69,6 +69,9 @@ func (t ClockTable) Ask(id NodeID, tick uint64) bool {
 func (r *Replica) keepClocksFresh() {
 	tick := uint64(r.elapsed() / r.cfg.Tick)
 	r.pingVoters(func(p NodeID) bool {
+		if r.members.IsVoter(r.cfg.Node) { // another replica, even a learner, may send the ping that measures this link
+			r.cfg.Fitness.NoteFellowVoter(p)
+		}
 		responsive := r.peer(p).responded && r.elapsed()-r.env.Clocks.Clock(p).at <= 2*pingTicks*r.cfg.Tick
 		isRetryDue := !responsive && r.clock.ticks%pingTicks == 1
 		return r.env.Clocks.Ask(p, tick) || isRetryDue || r.clock.ticks%ownPingTicks == 1
@@ -142,11 +145,7 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 		p.runningAt = 0
 	}
 	trip := r.elapsed() - f.sent
-	if r.members.IsVoter(r.cfg.Node) && r.members.IsVoter(from) {
-		r.cfg.Fitness.NotePong(from, trip)
-	} else { // no commit of this shard waits for that link
-		r.cfg.Fitness.NoteResponse(from)
-	}
+	r.cfg.Fitness.NotePong(from, trip)
 	if trip < 0 || trip > r.cfg.MaxSkew {
 		return // the round trip is too slow to be accurate, or an earlier incarnation sent the ping
 	}

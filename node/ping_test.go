@@ -7,14 +7,15 @@ import (
 	"sqsd/node/fitness"
 )
 
+// Any replica of a node may send the ping that all of them share.
 func TestOnlyRoundTripsToFellowVotersCountTowardSlowness(t *testing.T) {
-	w := newWorld(t, 3)
-	r := w.replicas[0]
+	voter, other := newWorld(t, 3).replicas[0], newWorld(t, 1).replicas[0]
 	for peer, isVoter := range map[NodeID]bool{2: true, 4: false} {
-		r.cfg.Fitness = fitness.New(fitness.Config{Self: r.cfg.Node, Elapsed: r.elapsed})
-		before := *r.cfg.Fitness.ReportFor(3)
-		r.receiveClock(MemberID(peer), clockFrame{pong: true, sent: r.elapsed() - 100*time.Millisecond, wall: r.env.Clock.Now()})
-		if isMeasured := *r.cfg.Fitness.ReportFor(3) != before; isMeasured != isVoter {
+		monitor := fitness.New(fitness.Config{Self: voter.cfg.Node, Tick: voter.cfg.Tick, Elapsed: voter.elapsed})
+		voter.cfg.Fitness, other.cfg.Fitness = monitor, monitor
+		voter.keepClocksFresh()
+		other.receiveClock(MemberID(peer), clockFrame{pong: true, sent: other.elapsed() - 100*time.Millisecond, wall: other.env.Clock.Now()})
+		if isMeasured := *monitor.ReportFor(3) != (fitness.Report{}); isMeasured != isVoter {
 			t.Errorf("the round trip to node %d counts: %v, want %v", peer, isMeasured, isVoter)
 		}
 	}

@@ -78,6 +78,7 @@ func TestNetworkDelayIsTheRoundTripToAQuorum(t *testing.T) {
 	for want, trips := range map[time.Duration][]time.Duration{9: {9}, 1: {90, 1}, 80: {1, 90, 80}, 70: {90, 1, 80, 70}, 2: {90, 1, 80, 2}} {
 		m := New(Config{Self: 9, Tick: time.Second, Elapsed: func() time.Duration { return time.Hour }})
 		for i, trip := range trips {
+			m.NoteFellowVoter(topology.NodeID(i + 1))
 			m.NotePong(topology.NodeID(i+1), trip)
 			m.NotePong(topology.NodeID(i+1), 2*trip)
 		}

@@ -57,6 +57,7 @@ type peer struct {
 	report         Report
 	reported, told time.Duration // when its last report arrived, and when it was last sent one
 	responded      time.Duration // when its last pong arrived
+	votesUntil     time.Duration // until when it counts as a voter in one of this node's shards
 	failed         time.Duration // when it last failed as a leader; 0 if never
 	probation      probation     // for those failures
 }
@@ -195,8 +196,15 @@ func (m *Monitor) NoteReport(id topology.NodeID, r Report) {
 	p.report, p.reported = r, m.cfg.Elapsed()
 }
 
-// NoteResponse records that a peer is running. Downtime does not count toward a probation, so the end of an outage restarts it.
-func (m *Monitor) NoteResponse(id topology.NodeID) {
+// NoteFellowVoter records that this node and a peer vote in the same shard. Each such replica repeats that at every tick.
+func (m *Monitor) NoteFellowVoter(id topology.NodeID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.peer(id).votesUntil = m.cfg.Elapsed() + outageTicks*m.cfg.Tick
+}
+
+// NotePong records a peer's response to a ping. Downtime does not count toward a probation, so the end of an outage restarts it.
+func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p, now := m.peer(id), m.cfg.Elapsed()
@@ -204,13 +212,9 @@ func (m *Monitor) NoteResponse(id topology.NodeID) {
 		p.probation.restart(now)
 	}
 	p.responded = now
-}
-
-// NotePong is like [Monitor.NoteResponse], for a peer whose round trip can delay this node's commits.
-func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
-	m.NoteResponse(id)
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	if now >= p.votesUntil {
+		return // no commit of this node waits for that link
+	}
 	if trip = max(trip, 1); m.trips[id] == 0 || trip < m.trips[id] {
 		m.trips[id] = trip
 		m.rounds[0][Network].delay = m.quorumTrip()
