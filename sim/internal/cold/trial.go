@@ -173,9 +173,10 @@ func (t *trial) await(otherwise string, done func() bool) {
 func (t *trial) sleep(d time.Duration) { t.Until(t.Now()+d, nil) }
 
 func (t *trial) violate(g model.Guarantee, format string, args ...any) {
-	load := "a cold backlog (" + string(t.Backlog) + ")"
-	if t.Backlog == ManyShards { // a cause of its own, so that a finding about it does not excuse the others
-		load = "cold backlogs in many shards"
+	if t.Backlog == ManyShards { // The format is the cause. With its own, a finding about this trial does not excuse the others.
+		format += ", with cold backlogs in many shards"
+	} else {
+		format, args = format+", with a cold backlog (%s)", append(args, t.Backlog)
 	}
-	engine.Violate(g, "", format+", with %s at %d IOPS", append(args, load, t.Device.IOPS)...)
+	engine.Violate(g, "", format+" at %d IOPS", append(args, t.Device.IOPS)...)
 }
