@@ -58,8 +58,8 @@ run: ## start a single-node server
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
 
-# Most of these targets' time goes to the compiler, which is a quarter faster with less garbage collection.
-test test-long: export GOGC ?= 400
+# Most of these targets' time goes to the compiler and the linters, which are a quarter faster with less garbage collection.
+test test-long lint lint-windows: export GOGC ?= 400
 
 # It sets no build flags, so that it reuses what "go run ./cmd/sqsd" has compiled. "make lint" runs vet.
 test: ## the fast suite: the server, the model and the simulator, with -short
