@@ -148,7 +148,11 @@ func untilQuota(t *testing.T, clients int, request func() error) {
 	all.Wait()
 }
 
-func TestOneTeamCannotStopTheOthers(t *testing.T) {
+func TestOneTeamCannotStopTheOthers(t *testing.T) { runIncidents(t, func(string, pair, string) {}) }
+
+// runIncidents lets the team "shop" reach its quota in five ways, beside two teams that work. During each incident it calls inspect with
+// the console's URL, an administrator's key, and the text that names the cause.
+func runIncidents(t *testing.T, inspect func(console string, root pair, cause string)) {
 	skipIfShort(t)
 	cluster, flags := newMembership(t, 3), []string{"--access", "enforce", "--admin-listen", "127.0.0.1:0"}
 	for i := range cluster.Dirs {
@@ -166,10 +170,10 @@ func TestOneTeamCannotStopTheOthers(t *testing.T) {
 	ctx, created := t.Context(), 0
 	send := func() error { return shop.produce(ctx, false, large) }
 	for _, incident := range []struct {
-		name, largest string
-		clients       int
-		request       func() error
-		meanwhile     func()
+		name, cause string
+		clients     int
+		request     func() error
+		meanwhile   func()
 	}{
 		{"dead consumer", "shop-jobs", 1, send, func() {}},
 		{"failing consumer", "shop-failed", 1, func() error {
@@ -205,13 +209,14 @@ func TestOneTeamCannotStopTheOthers(t *testing.T) {
 		incident.meanwhile()
 		eventually(t, func() bool {
 			printed, _ := nodes[0].tryUsers(t, "doctor")
-			return strings.Contains(printed, "a quota is reached") && strings.Contains(printed, incident.largest)
+			return strings.Contains(printed, "a quota is reached") && strings.Contains(printed, incident.cause)
 		})
 		eventually(t, func() bool { return strings.Contains(console.shows("", "Queues"), "A quota is reached") })
 		console.shows("clients?prefix=shop-", "127.0.0.1")
 		printed := page.follow(t, "Find the cause", 1)
 		wantParts(t, printed, "reached", "shop 127.0.0.1")
 		t.Logf("%s:\n%s", incident.name, printed)
+		inspect(console.console, root, incident.cause)
 		shop.drain(t)
 		eventually(t, func() bool { return send() == nil })
 	}
