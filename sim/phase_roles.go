@@ -91,7 +91,9 @@ func rolePhase(w *World) {
 	s.wantDenied(session, max(w.Now(), healsAt)+w.plan.failover())
 
 	w.balancer.awaitReady()
-	session, _ = s.exchange(oneOf(r, healthy...), keptSubject)
+	issuer := oneOf(r, healthy...)
+	mustSucceed(issuer, "exchange", refreshUsers) // as the front end does, since a node without replicas learns of no change
+	session, _ = s.exchange(issuer, keptSubject)
 	s.wantServed(session)
 	w.probe(probeRoleRevoked)
 	w.Until(w.Now()+recoveryTime, nil) // the next trial needs balanced leaders
@@ -102,6 +104,13 @@ func (s *roleTrial) trust(at *process, subjects ...string) {
 	s.role.SetTrust(roles.Trust{Issuer: "cluster", Audience: "sqsd", Subjects: subjects}, roles.NewKey(&at.tasks))
 	document, _ := json.Marshal(roleDocument{[]*roles.Role{&s.role}}) // cannot fail
 	mustSucceed(at, "role set", func(ctx context.Context, at *process) error { return storeUsers(ctx, at, string(document)) })
+}
+
+func refreshUsers(ctx context.Context, at *process) error {
+	if err := at.users.Refresh(ctx); err != nil {
+		return err
+	}
+	return nil
 }
 
 // exchange starts a session at a node, if the role that it knows trusts the subject.
