@@ -57,7 +57,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 	for _, got := range append(survivors, others...) { // the replay may also have moved some for the first time
 		if left := want[got.Body]; len(left) > 0 {
 			want[got.Body] = left[1:]
-		} else if !limits.mayRestore[got.Queue] && !mayKeepDeadLetter(r, &got) && g.haveSeen(&got) && !g.mayBeRepublished(r, log, &got) {
+		} else if !limits.mayRestore[got.Queue] && g.haveSeen(&got) && !g.mayBeLeftOver(r, log, &got) {
 			return violated(model.FinalDelete, got.Queue, got.ID, "the repair duplicated the message or brought it back after its removal")
 		}
 	}

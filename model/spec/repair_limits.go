@@ -78,6 +78,22 @@ func isReported(r *model.Repair, name string) bool {
 	return slices.ContainsFunc(r.Affected, func(q model.AffectedQueue) bool { return q.Name == name })
 }
 
+// mayBeLeftOver reports whether a single message may survive a repair, although its queue permits no restored messages in general.
+func (g *cluster) mayBeLeftOver(r *model.Repair, log []model.Commit, got *model.BackupMessage) bool {
+	return mayKeepDeadLetter(r, got) || g.mayAwaitExpiry(r, got) || g.mayBeRepublished(r, log, got)
+}
+
+// mayAwaitExpiry reports whether got is an expired message of a corrupt queue. Expiry proceeds in steps (docs/clocks.md), and the replay
+// may have spent them on messages whose deletes it applies only at its end.
+func (g *cluster) mayAwaitExpiry(r *model.Repair, got *model.BackupMessage) bool {
+	for _, s := range g.specs { // order: any match gives the same result
+		if m := s.ids[got.ID]; m != nil && m.fate == expired && m.queue.name == got.Queue {
+			return isReported(r, got.Queue)
+		}
+	}
+	return false
+}
+
 // mayKeepDeadLetter reports whether got is a dead letter in a corrupt queue. A subscription's refusals, like a queue's moves, can differ in
 // the replay, so a logged delete may not identify a dead letter by its position.
 func mayKeepDeadLetter(r *model.Repair, got *model.BackupMessage) bool {

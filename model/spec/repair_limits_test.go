@@ -102,3 +102,23 @@ func TestRepairMayRestoreInTheSourceOfARedriveToALostQueue(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAnExpiredMessageOfACorruptQueueMayAwaitExpiry(t *testing.T) {
+	g, q := newCluster(DefaultConfig), &queueState{}
+	q.name = "q"
+	g.Spec(0).ids["expired"], g.Spec(0).ids["deleted"] = &message{queue: q, fate: expired}, &message{queue: q, fate: deleted}
+	for name, c := range map[string]struct {
+		id, queue, affected string
+		want                bool
+	}{
+		"expired":          {"expired", "q", "q", true},
+		"deleted":          {"deleted", "q", "q", false},
+		"intact queue":     {"expired", "q", "other", false},
+		"in another queue": {"expired", "other", "other", false},
+	} {
+		r := &model.Repair{Affected: []model.AffectedQueue{{Name: c.affected}}}
+		if got := g.mayAwaitExpiry(r, &model.BackupMessage{BackupState: model.BackupState{ID: c.id, Queue: c.queue}}); got != c.want {
+			t.Errorf("%s: mayAwaitExpiry = %v, want %v", name, got, c.want)
+		}
+	}
+}
