@@ -269,7 +269,8 @@ func (r *shardReplay) unfinished() *model.Violation {
 
 // commit applies and checks one command.
 func (s *Spec) commit(c *model.Commit) *model.Violation {
-	if s.format = c.Format; c.At.Sub == 0 {
+	s.format, s.upgradedTo = c.Format, max(s.upgradedTo, c.Format)
+	if c.At.Sub == 0 {
 		s.viewSizes()
 	}
 	return s.step(c.At.Time, c.Request, reply{response: c.Response, err: c.Err})

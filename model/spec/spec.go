@@ -29,6 +29,7 @@ type Spec struct {
 	base        uint64 // the first transfer number of the epoch; 0 if the shard was never recovered
 	now         wire.Time
 	format      byte                 // format of the latest log entry
+	upgradedTo  byte                 // the newest format of any entry so far
 	caller      string               // identity of the current request's caller
 	queues      []*queueState        // existing queues, sorted by name
 	deleted     map[string]wire.Time // when a queue of that name was last deleted

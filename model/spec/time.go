@@ -13,6 +13,9 @@ const never wire.Time = math.MaxInt64 / 2
 
 // advance moves the shard's time forward, and applies each queue's due work at its due time, as far as the entry's budget allows.
 func (s *Spec) advance(until wire.Time) {
+	if isRecovery := s.format < s.upgradedTo; isRecovery && until == s.now {
+		return // its entries have a fixed format and carry no time, so a queue that is behind stays behind
+	}
 	before, left := s.now, math.MaxInt
 	hasBudget := s.format >= formatDueSteps
 	if hasBudget {
