@@ -460,9 +460,12 @@ func (o *operator) awaitIdle() {
 }
 
 // awaitEnd waits until wrong returns "", and reports a liveness violation on timeout.
-func (o *operator) awaitEnd(wrong func() string) {
+func (o *operator) awaitEnd(wrong func() string) { o.awaitEndOfWork(0, wrong) }
+
+// awaitEndOfWork is like awaitEnd, for a job that needs some time even in a healthy cluster.
+func (o *operator) awaitEndOfWork(work time.Duration, wrong func() string) {
 	w := o.world
-	within := recoveryTime + time.Duration(w.plan.cluster.shards*len(w.processes))*catchingUp/8
+	within := work + recoveryTime + time.Duration(w.plan.cluster.shards*len(w.processes))*catchingUp/8
 	for end := w.Now() + within; wrong() != ""; w.Until(w.Now()+200*time.Millisecond, nil) {
 		if w.Now() > end {
 			w.faults.divergence.checkNoticed()
