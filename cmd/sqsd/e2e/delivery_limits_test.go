@@ -105,7 +105,7 @@ func TestUpgradeLeavesLimitsInactiveUntilTheyAreSetAgain(t *testing.T) {
 		wantParts(t, queue(exitOK, "apply", file), rateTag+", but it has no effect")
 		wantParts(t, queue(exitFailed, "retry", "jobs"), "runs release 0.5.0 or earlier")
 		for i := range nodes {
-			wantParts(t, queue(exitOK, "list"), "jobs 0 0 0 retry backoff")
+			wantParts(t, queue(exitOK, "list"), "jobs 0 0 0 0B - retry backoff")
 			nodes[i].wantStop(t)
 			nodes[i] = startChild(t, m.BootstrapArgs(i+1, 3)...)
 			nodes[i].waitReady(t)
