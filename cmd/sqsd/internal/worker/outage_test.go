@@ -87,19 +87,20 @@ func TestMaxHoldDeadLettersBadMessagesWithoutASuccess(t *testing.T) {
 	})
 }
 
-func TestOverloadedTargetLosesNothing(t *testing.T) {
-	for _, status := range []int{429, 503} {
+// A 503 without Retry-After may also be the fault of its message, so it can cost dead letters. TestSituations scores that case.
+func TestThrottlingTargetCausesNoDeadLetters(t *testing.T) {
+	for _, throttle := range []http.HandlerFunc{respond(429, ""), respond(503, "", "Retry-After", "1")} {
 		withWorkers(t, "q", func(f *fixture, start func(http.HandlerFunc)) {
 			var mu sync.Mutex
 			var free time.Time
 			f.Concurrency = 4
 			f.fill(50, "good")
-			start(func(w http.ResponseWriter, _ *http.Request) {
+			start(func(w http.ResponseWriter, r *http.Request) {
 				time.Sleep(10 * time.Millisecond)
 				mu.Lock()
 				defer mu.Unlock()
 				if time.Now().Before(free) {
-					w.WriteHeader(status)
+					throttle(w, r)
 				} else {
 					free = time.Now().Add(200 * time.Millisecond)
 				}
