@@ -89,7 +89,7 @@ func (s *service) route(c *Call) {
 		}
 	case isFormatCheck(c.Request):
 		c.respond(s, Result{Response: wire.Empty{}})
-	case s.hasMoved(c.Request) && !s.mayLackArrivals():
+	case s.needsRedirect(c.Request) && !s.mayLackArrivals():
 		c.respond(s, Result{Response: s.machine.Redirect(), At: s.position()})
 	case s.env.Hooks != nil && namesOtherQueues(c.Request) && s.env.Hooks.Fires(hook.ParkChecked):
 		s.park(c)

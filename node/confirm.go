@@ -80,13 +80,14 @@ func (s *service) runConfirmed() {
 		b := q.base()
 		// The state now includes every revocation that this shard had committed when the request arrived. On arrival, it may have lacked some.
 		denied := s.authorize(b)
-		lacksPolicy := denied != nil && s.hasMoved(b.req)
 		switch {
 		case b.canceled:
 			s.decline(q)
-		case b.redirect == redirectConfirming, lacksPolicy: // only the shard that has the queue's policy may deny the request
+		case b.redirect == redirectConfirming:
 			b.redirect = redirectConfirmed
 			s.accept(q)
+		case denied != nil && s.hasMoved(b.req): // only the shard that has the queue's policy may deny a request, even a retry
+			s.finish(b, Result{Response: s.machine.Redirect(), At: s.position()})
 		case denied != nil:
 			s.finish(b, Result{Err: denied, At: s.position()})
 		default:

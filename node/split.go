@@ -65,11 +65,15 @@ func (r *Replica) QueuesToMove() int { return r.machine.QueuesToMigrate() }
 // SplitDone returns the shard count up to which this shard has moved all its queues to added shards. It is 0 while a split is in progress.
 func (r *Replica) SplitDone() int { return int(r.machine.SplitDone()) }
 
-// hasMoved reports whether a request must be redirected to a later shard. A queue never moves back, so any replica can decide this,
-// unless mayLackArrivals. The retry of a send that this shard applied is not redirected, because only this shard can deduplicate it. Nor
-// does a shard that waits for an import redirect: it may have lost the queue before it had moved it.
+// hasMoved reports whether a request's queue is in a later shard. A queue never moves back, so any replica can decide this, unless
+// mayLackArrivals. A shard that waits for an import cannot: it may have lost the queue before it had moved it.
 func (s *service) hasMoved(req wire.Request) bool {
-	if s.machine.Place(req) != queue.Migrated || s.machine.NeedsImport(req) {
+	return s.machine.Place(req) == queue.Migrated && !s.machine.NeedsImport(req)
+}
+
+// needsRedirect exempts the retry of a send that this shard applied, because only this shard can deduplicate it.
+func (s *service) needsRedirect(req wire.Request) bool {
+	if !s.hasMoved(req) {
 		return false
 	}
 	response, _ := s.machine.OriginalResponse(req)
@@ -102,7 +106,7 @@ func (s *service) divert(q operation) bool {
 		s.probe(ProbeCutoverWait)
 		b.from.reached(s, stageSplit)
 		s.splits.waiting = append(s.splits.waiting, q)
-	case s.hasMoved(b.req):
+	case s.needsRedirect(b.req):
 		if s.mayLackArrivals() && b.redirect != redirectConfirmed {
 			b.redirect = redirectConfirming
 			s.confirm(q)

@@ -125,7 +125,8 @@ func TestStaleReplicaOfAddedShardDoesNotRedirect(t *testing.T) {
 	}
 }
 
-func TestShardDoesNotDenyACallWhoseQueueMovedDuringItsConfirmation(t *testing.T) {
+// newGuardedWorld returns a world with a queue that will move to shard 1, and that a guest may use only by its policy.
+func newGuardedWorld(t *testing.T) (_ *world, name string) {
 	w, name := newWorld(t, 3), nameInShard("q", 1)
 	w.run(DefaultConfig().CallTimeout) // wait for the format upgrade
 	w.setAuthorizer(func(_ wire.Request, policy string) *wire.Error {
@@ -134,17 +135,38 @@ func TestShardDoesNotDenyACallWhoseQueueMovedDuringItsConfirmation(t *testing.T)
 		}
 		return nil
 	})
-	r := w.leader()
-	w.do(r, &wire.CreateQueueRequest{QueueName: name}, setPolicy(name, "yes"))
-	release := w.hold(func(packet) bool { return true })
-	call := submit(r, asGuest(&wire.GetQueueURLRequest{QueueName: name}))
-	w.settle()
-	w.lose = isCrossShard // only the round that confirms the call is delayed, and no shard receives the queue
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: name}, setPolicy(name, "yes"))
+	return w, name
+}
+
+// moveAway takes a queue through its cutover, although no shard receives it.
+func (w *world) moveAway(r *Replica, name string) {
+	w.lose = isCrossShard
 	w.do(r, &queue.SplitCommand{Shards: 2, Migrate: true}, &queue.CopyCommand{QueueName: name})
 	r.service.splits.targetFormat = NewestFormat
 	w.do(r, &queue.FreezeCommand{}, &queue.CutoverCommand{Number: 1})
+}
+
+func TestShardDoesNotDenyACallWhoseQueueMovedDuringItsConfirmation(t *testing.T) {
+	w, name := newGuardedWorld(t)
+	r := w.leader()
+	release := w.hold(func(packet) bool { return true })
+	call := submit(r, asGuest(&wire.GetQueueURLRequest{QueueName: name}))
+	w.settle()
+	w.moveAway(r, name) // it replaces the filter, so only the round that confirms the call is delayed
 	release()
 	if w.settle(); !IsRedirect(call.res) {
 		t.Errorf("got %+v, want a redirect", call.res)
+	}
+}
+
+func TestShardDoesNotDenyARetryWhoseQueueHasMoved(t *testing.T) {
+	w, name := newGuardedWorld(t)
+	r := w.leader()
+	w.do(r, asGuest(attempt(1, sendTo(name, "body"))))
+	w.moveAway(r, name)
+	retry := submit(r, asGuest(attempt(2, sendTo(name, "body"))))
+	if w.settle(); !IsRedirect(retry.res) {
+		t.Errorf("got %+v, want a redirect", retry.res)
 	}
 }
