@@ -225,12 +225,15 @@ func lastPosition(log []model.Commit) model.Position {
 
 // finish waits for the imports that have begun.
 func (all *imports) finish() {
+	isRunning := func(i *importJob) bool { return i.file != nil && !i.isDone() }
 	var work time.Duration
 	for _, i := range all.jobs { // a small window may hold only one message, whose batch takes two round trips
-		work += time.Duration(i.step.Count) * all.world.plan.promptness() / 2
+		if isRunning(i) {
+			work += time.Duration(i.step.Count) * all.world.plan.promptness() / 2
+		}
 	}
 	all.world.operator.awaitEndOfWork(work, func() string {
-		if slices.ContainsFunc(all.jobs, func(i *importJob) bool { return i.file != nil && !i.isDone() }) {
+		if slices.ContainsFunc(all.jobs, isRunning) {
 			return "an import has not finished"
 		}
 		return ""

@@ -79,7 +79,7 @@ func rolePhase(w *World) {
 	leader := voters[at]
 	s := &roleTrial{world: w, random: r, shard: shard, role: roles.Role{Name: "shop"}}
 	s.trust(leader, keptSubject, droppedSubject)
-	session, _ := s.exchange(leader, droppedSubject)
+	session := s.mustExchange(leader, droppedSubject)
 	s.wantServed(session)
 
 	bad := oneOf(r, leader, oneOf(r, voters...))
@@ -93,8 +93,7 @@ func rolePhase(w *World) {
 	w.balancer.awaitReady()
 	issuer := oneOf(r, healthy...)
 	mustSucceed(issuer, "exchange", refreshUsers) // as the front end does, since a node without replicas learns of no change
-	session, _ = s.exchange(issuer, keptSubject)
-	s.wantServed(session)
+	s.wantServed(s.mustExchange(issuer, keptSubject))
 	w.probe(probeRoleRevoked)
 	w.Until(w.Now()+recoveryTime, nil) // the next trial needs balanced leaders
 }
@@ -107,7 +106,7 @@ func (s *roleTrial) trust(at *process, subjects ...string) {
 }
 
 func refreshUsers(ctx context.Context, at *process) error {
-	if err := at.users.Refresh(ctx); err != nil {
+	if err := at.users.Refresh(ctx); err != nil { // a nil *wire.Error is not a nil error
 		return err
 	}
 	return nil
@@ -119,6 +118,14 @@ func (s *roleTrial) exchange(p *process, subject string) (_ roles.Credentials, i
 		return known[0].Open(wire.Session{Name: "pod", Subject: subject, Ends: p.daemon.Now().Add(time.Hour)}, &p.tasks), true
 	}
 	return roles.Credentials{}, false
+}
+
+func (s *roleTrial) mustExchange(p *process, subject string) roles.Credentials {
+	session, isTrusted := s.exchange(p, subject)
+	if !isTrusted {
+		s.world.timeOutTrial("node %d does not know that the role trusts %s", p.id, subject)
+	}
+	return session
 }
 
 // call sends a read, or a command that changes nothing, through a node. It reports whether the node has accepted the credentials.

@@ -80,18 +80,29 @@ func isReported(r *model.Repair, name string) bool {
 
 // mayBeLeftOver reports whether a single message may survive a repair, although its queue permits no restored messages in general.
 func (g *cluster) mayBeLeftOver(r *model.Repair, log []model.Commit, got *model.BackupMessage) bool {
-	return mayKeepDeadLetter(r, got) || g.mayAwaitExpiry(r, got) || g.mayBeRepublished(r, log, got)
+	return mayKeepDeadLetter(r, got) || g.mayAwaitExpiry(r, log, got) || g.mayBeRepublished(r, log, got)
 }
 
-// mayAwaitExpiry reports whether got is an expired message of a corrupt queue. Expiry proceeds in steps (docs/clocks.md), and the replay
-// may have spent them on messages whose deletes it applies only at its end.
-func (g *cluster) mayAwaitExpiry(r *model.Repair, got *model.BackupMessage) bool {
+// mayAwaitExpiry reports whether got is a message of a corrupt queue that expired after the checkpoint. Expiry proceeds in steps
+// (docs/clocks.md), and the replay may have spent them on messages whose deletes it applies only at its end.
+func (g *cluster) mayAwaitExpiry(r *model.Repair, log []model.Commit, got *model.BackupMessage) bool {
 	for _, s := range g.specs { // order: any match gives the same result
-		if m := s.ids[got.ID]; m != nil && m.fate == expired && m.queue.name == got.Queue {
+		m := s.ids[got.ID]
+		if m != nil && m.fate == expired && m.queue.name == got.Queue && m.fateAt >= checkpointTime(r, log, s.shard) {
 			return isReported(r, got.Queue)
 		}
 	}
 	return false
+}
+
+// checkpointTime returns the time of a shard's last command that a repair did not replay, or 0 if there is none.
+func checkpointTime(r *model.Repair, log []model.Commit, shard uint32) wire.Time {
+	for _, c := range slices.Backward(log) {
+		if c.At.Shard == shard && c.At.Index <= r.Checkpoints[shard].Index {
+			return c.At.Time
+		}
+	}
+	return 0
 }
 
 // mayKeepDeadLetter reports whether got is a dead letter in a corrupt queue. A subscription's refusals, like a queue's moves, can differ in

@@ -106,18 +106,23 @@ func TestRepairMayRestoreInTheSourceOfARedriveToALostQueue(t *testing.T) {
 func TestOnlyAnExpiredMessageOfACorruptQueueMayAwaitExpiry(t *testing.T) {
 	g, q := newCluster(DefaultConfig), &queueState{}
 	q.name = "q"
-	g.Spec(0).ids["expired"], g.Spec(0).ids["deleted"] = &message{queue: q, fate: expired}, &message{queue: q, fate: deleted}
+	ids := g.Spec(0).ids
+	ids["early"] = &message{queue: q, fate: expired, fateAt: 10}
+	ids["expired"] = &message{queue: q, fate: expired, fateAt: 30}
+	ids["deleted"] = &message{queue: q, fate: deleted, fateAt: 30}
+	log := []model.Commit{{At: model.Position{Index: 2, Time: 20}}, {At: model.Position{Index: 4, Time: 40}}}
 	for name, c := range map[string]struct {
 		id, queue, affected string
 		want                bool
 	}{
 		"expired":          {"expired", "q", "q", true},
 		"deleted":          {"deleted", "q", "q", false},
+		"expired earlier":  {"early", "q", "q", false},
 		"intact queue":     {"expired", "q", "other", false},
 		"in another queue": {"expired", "other", "other", false},
 	} {
-		r := &model.Repair{Affected: []model.AffectedQueue{{Name: c.affected}}}
-		if got := g.mayAwaitExpiry(r, &model.BackupMessage{BackupState: model.BackupState{ID: c.id, Queue: c.queue}}); got != c.want {
+		r := &model.Repair{Affected: []model.AffectedQueue{{Name: c.affected}}, Checkpoints: map[uint32]model.Checkpoint{0: {Index: 2}}}
+		if got := g.mayAwaitExpiry(r, log, &model.BackupMessage{BackupState: model.BackupState{ID: c.id, Queue: c.queue}}); got != c.want {
 			t.Errorf("%s: mayAwaitExpiry = %v, want %v", name, got, c.want)
 		}
 	}
