@@ -65,7 +65,8 @@ func (b *tab) inspectAs(t *testing.T, title, axe string, show func()) {
 
 // becomes returns a script that waits until a condition holds on the page.
 func becomes(condition string) string {
-	return `new Promise(done => {
+	return `new Promise((done, fail) => {
+		setTimeout(() => fail(new Error("the page still shows: " + document.body.innerText)), 120000);
 		const look = () => (` + condition + `) && done();
 		new MutationObserver(look).observe(document.body, { attributes: true, characterData: true, childList: true, subtree: true });
 		look();
