@@ -92,10 +92,13 @@ func (s *Sender) IsReading() bool { return s.ahead != nil && !s.ahead.done }
 
 // Fill sends as many new chunks as the window and the throttle allow. An urgent snapshot bypasses the throttle.
 func (s *Sender) Fill(now time.Duration, urgent bool) error {
-	for due, ok := s.Due(); ok && (urgent || now >= due); due, ok = s.Due() {
+	for due, ok := s.Due(); ok; due, ok = s.Due() {
 		if s.ahead == nil {
-			s.startRead()
+			s.startRead() // before the chunk is due, or the time of each read would add to the throttle's delay
 			continue
+		}
+		if !urgent && now < due {
+			break
 		}
 		if s.ahead.err != nil {
 			return s.ahead.err

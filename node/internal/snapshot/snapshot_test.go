@@ -122,6 +122,25 @@ func TestThrottleDelaysOnlySnapshotsThatAreNotUrgent(t *testing.T) {
 	}
 }
 
+func TestSenderReadsDuringTheDelayOfTheThrottle(t *testing.T) {
+	l := newLink(100)
+	var finishRead func()
+	l.cfg.Throttle = func(int) time.Duration { return 3 * tick }
+	l.cfg.Background = func(read func() error, done func(error)) { finishRead = func() { done(read()) } }
+	var sentAt []int
+	for range 8 { // a read takes one tick
+		if l.IsReading() {
+			finishRead()
+		}
+		if at := int(l.now / tick); l.round(tick, false) > 0 {
+			sentAt = append(sentAt, at)
+		}
+	}
+	if want := []int{1, 4, 7}; !slices.Equal(sentAt, want) {
+		t.Errorf("sent chunks at %v, want %v", sentAt, want)
+	}
+}
+
 func TestSenderBacksOffAndAbandonsAStalledReceiver(t *testing.T) {
 	l := newLink(2)
 	l.Fill(0, false)
