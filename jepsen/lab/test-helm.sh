@@ -221,11 +221,26 @@ step_resize() {
 	want "sizes" "20Gi 20Gi 20Gi 20Gi" kubectl get statefulset,pvc -l app.kubernetes.io/instance=sqsd -o 'jsonpath={..requests.storage}'
 }
 
-# reinstall replaces the release by an empty one that has the exported users.
-reinstall() { # function that installs
+uninstall() {
 	helm uninstall sqsd --cascade foreground --wait
 	kubectl delete pvc -l app.kubernetes.io/instance=sqsd
 	free_volumes
+}
+
+# install_with_roles replaces the release by one whose job of roles starts before the cluster exists.
+install_with_roles() {
+	local -x CURL_CA_BUNDLE=certs/ca.crt
+	helm get values sqsd -o yaml >values.yaml
+	uninstall
+	helm install sqsd "$RUNBOOK_CHART" -f values.yaml -f roles.yaml --wait --wait-for-jobs >/dev/null
+	resolve_service sqsd "$host"
+	sqsd_in_pod queue create orders
+	want_match MessageId send "$(exchange shop "$(token_of shop/checkout)")" orders
+}
+
+# reinstall replaces the release by an empty one that has the exported users.
+reinstall() { # function that installs
+	uninstall
 	"$1"
 	runbook -block 1 Restore
 }
@@ -273,4 +288,8 @@ for name in "${all_steps[@]}"; do
 done
 step "read the backlog"
 "${client[@]}" -drain "$backlog"
+if [[ " ${steps[*]} " == *" roles "* ]]; then
+	step "a first install creates its roles"
+	install_with_roles
+fi
 ((${#exceeded[@]} == 0)) || fail "clients lost messages, saw errors or waited too long during:$(printf '\n  %s' "${exceeded[@]}")"
