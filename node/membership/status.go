@@ -116,7 +116,9 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 		case recorded:
 			continue
 		case status.Removed:
-			now.Removed++
+			if r.IsInformed() { // as in HasLeft
+				now.Removed++
+			}
 			v.Leader = 0
 		case len(v.Voters) == 0:
 			now.Waiting++
@@ -161,7 +163,8 @@ func (r *Reconciler) HasLeft(all []node.Status) bool {
 	if r.hasRegistry(all) {
 		return r.known().Is(r.cfg.Self, controller.Removed)
 	}
-	return !slices.ContainsFunc(all, func(s node.Status) bool { return !s.Removed })
+	// A node that missed the format upgrade learns of the registry only from a peer, and may have lost its replicas to a rebalance.
+	return r.IsInformed() && !slices.ContainsFunc(all, func(s node.Status) bool { return !s.Removed })
 }
 
 // IsJoining reports whether this node is new and some shards still lack replicas. Until they have them, losing another node can stop them.

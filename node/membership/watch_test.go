@@ -56,3 +56,13 @@ func TestRunningNodeForgetsARemovedPeer(t *testing.T) {
 		}
 	})
 }
+
+func TestNodeWithoutReplicasAsksAPeerBeforeItReportsItsRemoval(t *testing.T) {
+	r, all := newWorld(t, 1).reconcilers[3], []node.Status{{Removed: true}}
+	for _, informed := range []bool{false, true} {
+		r.gossip.informed.Store(informed)
+		if left, removed := r.HasLeft(all), r.LocalStatus(all).Removed > 0; left != informed || removed != informed {
+			t.Errorf("informed: %t; HasLeft = %t, and the status reports a removal: %t", informed, left, removed)
+		}
+	}
+}
