@@ -110,11 +110,26 @@ func (op *operation) findFirst(at *model.Position) {
 			continue
 		}
 		*at = c.At
+		adoptRejectedDelays(op.Request, c.Request)
 		first := slices.IndexFunc(w.clients.history, func(o *operation) bool { return o.ID == op.step.Of })
 		if first >= 0 && op.step.Attempt > 0 {
 			op.began = w.clients.history[first].Call
 		}
 		return
+	}
+}
+
+// adoptRejectedDelays marks the entries of a retried batch that a node rejected before it proposed the first attempt, because the shard's
+// format had no long delays yet. A format upgrade between the attempts leaves them unmarked in the retry.
+func adoptRejectedDelays(retry, logged wire.Request) {
+	batch, ok := retry.(*wire.SendMessageBatchRequest)
+	if !ok {
+		return
+	}
+	for i, first := range logged.(*wire.SendMessageBatchRequest).Entries {
+		if e := &batch.Entries[i]; e.HasLongDelay() {
+			e.Err = cmp.Or(e.Err, first.Err)
+		}
 	}
 }
 
