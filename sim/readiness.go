@@ -239,7 +239,8 @@ func checkKeepsConnections(e readiness) {
 		}
 	}
 	hasNoReplica := func(m *member) bool { return m.status.Members.IsEmpty() }
-	if reached >= check.Quorum(len(p.transport.outgoing)+1) && slices.ContainsFunc(p.members, hasNoReplica) &&
+	known := len(p.transport.table.Candidates()) + 1 // the transport dials a new node only once its address is durable
+	if reached >= check.Quorum(known) && slices.ContainsFunc(p.members, hasNoReplica) &&
 		w.verdicts.history.changedAt < e.began-time.Second && p.resumedAt < e.began {
 		w.findings.Tolerable(model.Live, "",
 			"node %d reaches a majority and can forward requests, but tells the load balancer: %v", p.id, e.err)
