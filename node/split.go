@@ -71,7 +71,8 @@ func (s *service) hasMoved(req wire.Request) bool {
 	return s.machine.Place(req) == queue.Migrated && !s.machine.NeedsImport(req)
 }
 
-// needsRedirect exempts the retry of a send that this shard applied, because only this shard can deduplicate it.
+// needsRedirect reports whether a request belongs to another shard now. The retry of a send that this shard applied does not, because only
+// this shard can deduplicate it.
 func (s *service) needsRedirect(req wire.Request) bool {
 	if !s.hasMoved(req) {
 		return false
