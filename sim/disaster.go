@@ -166,6 +166,7 @@ func (p *process) comeBack() {
 	if p.retired && !slices.Contains(p.world.seen.Members.Removed, p.marker.Node) {
 		p.retired = false
 		p.start()
+		p.world.operator.resumeUndrain(p)
 	}
 }
 

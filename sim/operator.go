@@ -36,6 +36,7 @@ type operator struct {
 	deferred    *memberTask   // a wipe that was impossible during other faults and changes; it runs last
 	running     int           // the number of running tasks and other commands
 	leaving     []*process    // the nodes being removed, emptied or restarted
+	leftEmptied []*process    // the machines that were lost before their emptying could be undone
 	tooFewUntil time.Duration // see keepsTooFew
 	retrying    string        // the latest failure of a command that is still being retried
 
@@ -327,10 +328,19 @@ func (p *process) setDrained(drained bool) {
 func (o *operator) undrain(p *process, then func()) {
 	o.insist("undrain", func(ctx context.Context, at *process) error {
 		if p.retired {
+			o.leftEmptied = append(o.leftEmptied, p)
 			return nil
 		}
 		return o.change(ctx, at, "undrain", p.marker.Node)
 	}, then)
+}
+
+// resumeUndrain undoes the emptying of a lost machine that has come back.
+func (o *operator) resumeUndrain(p *process) {
+	if i := slices.Index(o.leftEmptied, p); i >= 0 {
+		o.leftEmptied = slices.Delete(o.leftEmptied, i, i+1)
+		o.undrain(p, o.job(p.id))
+	}
 }
 
 // restart is one step of a rolling upgrade. It begins when all nodes are ready, and ends when the node is ready again.
