@@ -246,14 +246,17 @@ func (i *importJob) checkMessages(want model.BackupQueue, a *model.Backup, now w
 	got := slices.DeleteFunc(slices.Clone(a.Messages), elsewhere)
 	seconds, _ := strconv.Atoi(inspect.Attribute(want.Attributes, wire.AttrMessageRetentionPeriod))
 	for _, m := range i.content.Messages {
-		start := m.Sent
-		if m.Due-m.Sent > wire.MaxDelaySeconds*1000 {
+		start, isScheduled := m.Sent, m.Due-m.Sent > wire.MaxDelaySeconds*1000
+		if isScheduled {
 			start = m.Due
 		}
+		// A scheduled message that was imported before it was due takes its position later, behind messages that follow it in the file.
+		mayHaveWaited := isScheduled && m.Due+wire.Time(w.faults.tolerance().Milliseconds()) > Epoch+wire.Time(i.began.Milliseconds())
+		at := slices.IndexFunc(got, func(other model.BackupMessage) bool { return other.ID == m.ID })
 		switch {
 		case elsewhere(m):
-		case len(got) > 0 && got[0].ID == m.ID:
-			got = got[1:]
+		case at == 0, at > 0 && mayHaveWaited:
+			got = slices.Delete(got, at, at+1)
 		case start+wire.Time(seconds)*1000 > now+wire.Time(w.faults.tolerance().Milliseconds()):
 			engine.Violate(model.Durable, want.Name, "imported message %s is missing from %s, or out of order", m.ID, a.Name)
 		}
