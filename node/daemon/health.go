@@ -75,9 +75,10 @@ func (d *Daemon) readiness(groups []node.Status) error {
 // serve applies [verdict.Serve] to an open node with these groups.
 func (d *Daemon) serve(groups []node.Status) (isLastResort bool, reason error) {
 	all, control := host.SplitControl(groups)
+	informed := d.isInformed(all, control) // read first, so that the other facts include what the node was told
 	v, n := d.Members.LatestView(), verdict.Node{
 		Groups: groups, WasReady: d.health.started.Load(), Stopping: d.health.stopping.Load(), Left: d.Members.HasLeft(all),
-		Joining: d.Members.IsJoining(all), Informed: d.isInformed(all, control), Partitioned: d.Members.IsPartitioned(),
+		Joining: d.Members.IsJoining(all), Informed: informed, Partitioned: d.Members.IsPartitioned(),
 		Unconfirmed: cmp.Or(d.Settings.Ready(), d.checkTime()),
 	}
 	isLastResort, reason = verdict.Serve(v, n)

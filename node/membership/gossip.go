@@ -24,7 +24,7 @@ const (
 
 // gossip is what the latest rounds have shown.
 type gossip struct {
-	informed atomic.Bool  // a peer has responded since this node started
+	informed atomic.Bool  // a peer has been asked since this node started
 	asking   atomic.Bool  // see RefreshRegistry
 	worse    atomic.Int64 // consecutive rounds in which a peer could serve more
 }

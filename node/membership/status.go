@@ -77,6 +77,7 @@ func (r *Reconciler) LocalStatus(all []node.Status) ClusterStatus { return r.bui
 // buildStatus builds the status from the local replicas and from views of all shards, which may be nil.
 func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView) ClusterStatus {
 	now := ClusterStatus{Cluster: r.cfg.CurrentCluster(), Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
+	informed := r.IsInformed() // as in HasLeft
 	l := r.localWith(r.known())
 	addresses, rec, recorded := l.Known, l.Registry, r.hasRegistry(all)
 	now.Replicas, now.MissingNodes = min(rec.ReplicationFactor(), rec.ActiveNodes()), rec.MissingNodes()
@@ -116,7 +117,7 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 		case recorded:
 			continue
 		case status.Removed:
-			if r.IsInformed() { // as in HasLeft
+			if informed {
 				now.Removed++
 			}
 			v.Leader = 0
@@ -160,11 +161,12 @@ func (r *Reconciler) hasRegistry(all []node.Status) bool {
 
 // HasLeft reports whether this node knows that it was removed from the cluster. all are the local replicas.
 func (r *Reconciler) HasLeft(all []node.Status) bool {
+	// A node that missed the format upgrade learns of the registry only from a peer, and may have lost its replicas to a rebalance.
+	informed := r.IsInformed() // read first: the registry arrives before this becomes true
 	if r.hasRegistry(all) {
 		return r.known().Is(r.cfg.Self, controller.Removed)
 	}
-	// A node that missed the format upgrade learns of the registry only from a peer, and may have lost its replicas to a rebalance.
-	return r.IsInformed() && !slices.ContainsFunc(all, func(s node.Status) bool { return !s.Removed })
+	return informed && !slices.ContainsFunc(all, func(s node.Status) bool { return !s.Removed })
 }
 
 // IsJoining reports whether this node is new and some shards still lack replicas. Until they have them, losing another node can stop them.
