@@ -55,12 +55,16 @@ func (c *causes) mayLag(p *process, shard int) bool {
 // mayTakeOver reports whether a machine has a reason to become a shard's leader now. The preferred voter may return at any time.
 func (c *causes) mayTakeOver(p *process, shard int) bool {
 	w, before := c.world, c.shards[shard].leaders
-	if at, wasUndrained := w.operator.undrainedAt[p]; wasUndrained && w.Now() <= at+settling { // the leader may still be drained
-		return true
-	}
 	return len(before) == 0 || c.follows(settling) || w.plan.hasUnevenLinks() || len(c.shards[shard].voters) == 0 ||
 		w.Now() <= c.votersSince(node.ShardID(shard))+settling ||
-		before[len(before)-1].at.stopping || (before[len(before)-1].at != p && p == preferredLeader(w, shard))
+		before[len(before)-1].at.stopping || (before[len(before)-1].at != p && p == preferredLeader(w, shard)) ||
+		relieves(p, before[len(before)-1].at, shard)
+}
+
+// relieves reports whether a machine's drain has just ended, while that of the shard's previous leader continues.
+func relieves(p, previous *process, shard int) bool {
+	at, wasUndrained := p.world.operator.undrainedAt[p]
+	return wasUndrained && p.world.Now() <= at+settling && previous.status(shard).Drained
 }
 
 // mayHaveOldFormat reports whether an old binary or a fault can have kept the shards from upgrading their format.

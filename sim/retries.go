@@ -110,7 +110,9 @@ func (op *operation) findFirst(at *model.Position) {
 			continue
 		}
 		*at = c.At
-		adoptRejectedDelays(op.Request, c.Request)
+		if codec.Format(c.Format) < codec.FormatLongDelays {
+			adoptRejectedDelays(op.Request, c.Request)
+		}
 		first := slices.IndexFunc(w.clients.history, func(o *operation) bool { return o.ID == op.step.Of })
 		if first >= 0 && op.step.Attempt > 0 {
 			op.began = w.clients.history[first].Call
