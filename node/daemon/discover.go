@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsd/node"
 	"sqsd/node/peers"
 	"sqsd/node/task"
 )
@@ -20,9 +21,9 @@ const discoverEvery = 600 * time.Millisecond
 // seed is an address to probe.
 type seed struct {
 	address    string
-	configured bool        // it is in the current settings, and not only in the marker
-	probing    atomic.Bool // a probe is in flight
-	ours       atomic.Bool // the latest probe reached this node's cluster
+	configured bool          // it is in the current settings, and not only in the marker
+	probing    atomic.Bool   // a probe is in flight
+	reached    atomic.Uint64 // the node of this cluster that the latest probe reached, or 0
 }
 
 // discover probes the seeds until ctx ends.
@@ -36,11 +37,12 @@ func (d *Daemon) discover(ctx context.Context) {
 		d.recordContacts()
 		connected, all := d.connectedAddresses()
 		for _, s := range seeds {
-			isAlias := all && s.ours.Load() // for example, a load balancer
+			// For example, a load balancer. Once the node behind an address has left, a rebuilt machine may appear there.
+			isAlias := all && d.isConnected(node.NodeID(s.reached.Load()))
 			if !isAlias && !slices.Contains(connected, s.address) && !s.probing.Swap(true) {
 				d.rt.Go(func() {
 					defer s.probing.Store(false)
-					s.ours.Store(d.probeSeed(ctx, s))
+					s.reached.Store(uint64(d.probeSeed(ctx, s)))
 				})
 			}
 		}
@@ -66,23 +68,30 @@ func (d *Daemon) recordContacts() {
 func (d *Daemon) connectedAddresses() (connected []string, all bool) {
 	known := d.Peers.Known()
 	for _, id := range known.IDs() {
-		if id == d.Marker.Node || d.network.Reaches(id) {
+		if d.isConnected(id) {
 			connected = append(connected, known[id])
 		}
 	}
 	return connected, len(connected) == len(known)
 }
 
-// probeSeed reports whether a node of this cluster is at a seed. An address that the settings no longer name may have passed to an
-// unrelated cluster, which neither side should report.
-func (d *Daemon) probeSeed(ctx context.Context, s *seed) (ours bool) {
+func (d *Daemon) isConnected(id node.NodeID) bool {
+	return id == d.Marker.Node || d.network.Reaches(id)
+}
+
+// probeSeed returns the connected node of this cluster that is at a seed, or 0. An address that the settings no longer name may have
+// passed to an unrelated cluster, which neither side should report.
+func (d *Daemon) probeSeed(ctx context.Context, s *seed) node.NodeID {
 	if !s.configured {
 		if reply, err := d.cfg.Probe(ctx, s.address, peers.Anonymous()); err != nil || !reply.Cluster.SameSettings(d.Peers.Cluster()) {
-			return false
+			return 0
 		}
 	}
 	reply, err := d.probe(ctx, s.address)
-	return err == nil && reply.Cluster == d.Peers.Cluster() && (reply.From == d.Marker.Node || d.network.Reaches(reply.From))
+	if err != nil || reply.Cluster != d.Peers.Cluster() || !d.isConnected(reply.From) {
+		return 0
+	}
+	return reply.From
 }
 
 // probe exchanges hellos with whichever node is at an address.
