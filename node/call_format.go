@@ -46,6 +46,12 @@ func (s *service) awaitsUpgrade(c *Call) bool {
 	return waits && (s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.upgradeWait())
 }
 
+// awaitsTypedValues reports whether a request should wait for a format upgrade, because the shard would store its size limit as a plain
+// tag. The upgrade never activates such a tag.
+func (s *service) awaitsTypedValues(c *Call) bool {
+	return wire.HasUnportableTag(c.Request, byte(s.shardFormat())) && s.elapsed()-c.arrived < s.cfg.upgradeWait()
+}
+
 // awaitsFormat reports whether a call must wait for the leader's next message before it may lose its visibility mode. A node outside the
 // shard hears from the leader only while it has open calls, so it may have missed an upgrade long ago.
 func (s *service) awaitsFormat(c *Call) bool {

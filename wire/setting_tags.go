@@ -152,6 +152,19 @@ func PortableTag(name, text string) string {
 	return text
 }
 
+// HasUnportableTag reports whether a request sets a tag to a value such as 500MB, and the given format does not understand that.
+func HasUnportableTag(req Request, format byte) bool {
+	if format >= typedValuesFormat {
+		return false
+	}
+	for s := range QueueSettings() {
+		if text, found := TagIn(req, s.Name); found && PortableTag(s.Name, text) != text {
+			return true
+		}
+	}
+	return false
+}
+
 // printed adapts a parser whose result prints in canonical form.
 func printed[T fmt.Stringer](parse func(string) (T, error)) func(string) (string, error) {
 	return func(text string) (string, error) {

@@ -39,6 +39,15 @@ func TestTagOverridesTheDefaultSizeLimit(t *testing.T) {
 	}
 }
 
+func TestFirstRequestToANewServerCanSetADecimalSizeLimit(t *testing.T) {
+	c := start(t, "--data-dir", t.TempDir()).client()
+	created, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: new("q"), Tags: map[string]string{"sqsd:max-bytes": "2KB"}})
+	must(t, err)
+	if got := fill(t, c, created.QueueUrl); got != 2 {
+		t.Errorf("%d messages were accepted, want 2", got)
+	}
+}
+
 func TestInvalidTagKeepsTheSizeLimit(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir())
 	p.runQueue(t, exitOK, "create", "q", "--max-bytes", "2KiB")
