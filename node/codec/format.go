@@ -17,7 +17,7 @@ const (
 	Format5 Format = 5 // release 0.4.0
 	Format6 Format = 6 // release 0.5.0
 	Format7 Format = 7 // release 0.6.0
-	Format8 Format = 8 // unreleased
+	Format8 Format = 8 // release 0.7.0
 
 	// OldestFormat is the oldest format that this binary reads.
 	OldestFormat = Format1
