@@ -205,3 +205,16 @@ func expectUnauthenticated(t *testing.T, r *http.Request, want wire.Code) {
 		t.Errorf("got %v, want %s", err, want.Query())
 	}
 }
+
+func TestWrongSignatureShowsTheVerifiedHostAndPath(t *testing.T) {
+	r := signed(t, http.MethodPost, "http://queues.example.org:9324/sqs/1/jobs", "", example, nil)
+	r.Host = "queues.example.org"
+	r.URL.Path = "/1/jobs"
+
+	_, err := newTestVerifier(t, "", exampleTime).authenticate(r, nil)
+	const want = "The request signature we calculated does not match the signature you provided. Check your secret access key and " +
+		`signing method. The server verified the host "queues.example.org" and the path "/1/jobs"`
+	if err == nil || err.Code != wire.InvalidSignature || !strings.HasPrefix(err.Text, want) {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}

@@ -164,14 +164,21 @@ func (v *Verifier) Verify(r *http.Request, c *Claim, payload *[sha256.Size]byte)
 	var want [2 * sha256.Size]byte
 	hex.Encode(want[:], key.sign(all[len(canonical):]))
 	if subtle.ConstantTimeCompare(want[:], []byte(c.value)) != 1 {
-		return wire.Errorf(wire.InvalidSignature, "The request signature we calculated does not match the signature you provided. "+
-			"Check your secret access key and signing method.")
+		return mismatch(r)
 	}
 	if !hit {
 		v.cacheKey(c.signature, key)
 	}
 	c.MarkUsed()
 	return nil
+}
+
+// mismatch describes a wrong signature. The server cannot tell a wrong secret from a request that has changed on its way, so it shows
+// the parts that proxies rewrite. Client libraries match the first sentence.
+func mismatch(r *http.Request) *wire.Error {
+	return wire.Errorf(wire.InvalidSignature, "The request signature we calculated does not match the signature you provided. "+
+		"Check your secret access key and signing method. The server verified the host %.300q and the path %.300q: if the client used "+
+		"others, a proxy has changed them.", r.Host, cmp.Or(r.URL.EscapedPath(), "/"))
 }
 
 // canonicalBuffers pools the buffers that hold a canonical request and its string to sign.
