@@ -12,6 +12,7 @@ import (
 // condition is a key of a Condition element with the values that it is compared with ("IAM JSON policy elements: Condition
 // operators").
 type condition struct {
+	keyName  string
 	key      func(Request) (v value, present bool)
 	tests    []test // by value; one must succeed, or with not none
 	not      bool
@@ -112,7 +113,7 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 		if !present && !slices.Equal(wants, []string{"true"}) {
 			return k, errors.New("the value of Null must be true or false")
 		}
-		return condition{key: key.of, not: present, ifAbsent: !present}, nil
+		return condition{keyName: keyName, key: key.of, not: present, ifAbsent: !present}, nil
 	}
 	name, ifExists := strings.CutSuffix(operatorName, "IfExists")
 	name, forAll := strings.CutPrefix(name, "ForAllValues:")
@@ -130,7 +131,7 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 	}
 	// Every key has at most one value, so a set operator decides only the result for an absent key.
 	isPlainNegation := o.not && !forAny
-	k = condition{key: key.of, not: o.not, ifAbsent: ifExists || forAll || isPlainNegation}
+	k = condition{keyName: keyName, key: key.of, not: o.not, ifAbsent: ifExists || forAll || isPlainNegation}
 	for _, want := range wants {
 		t, err := o.test(want)
 		if err != nil {

@@ -2,6 +2,7 @@ package iam
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"sqsd/node/codec"
@@ -67,6 +68,12 @@ type Policy struct {
 // Misses reports whether the policy has statements, but none that covers the resource.
 func (p *Policy) Misses(r wire.Resource) bool {
 	return len(p.statements) > 0 && !slices.ContainsFunc(p.statements, func(s statement) bool { return s.resources.cover(r) })
+}
+
+// HasCondition reports whether a statement has a condition on a key, such as aws:SourceIp.
+func (p *Policy) HasCondition(keyName string) bool {
+	isOnKey := func(k condition) bool { return strings.EqualFold(k.keyName, keyName) }
+	return slices.ContainsFunc(p.statements, func(s statement) bool { return slices.ContainsFunc(s.conditions, isOnKey) })
 }
 
 // Extension returns the element that [Policy.RequiredFormat] names.

@@ -126,6 +126,12 @@ func (u *User) Evaluate(c *Request) (found Finding) {
 	return found
 }
 
+// HasCondition reports whether one of the user's policies has a condition on a key.
+func (u *User) HasCondition(keyName string) bool {
+	return slices.ContainsFunc(u.policies, func(p *Policy) bool { return p.HasCondition(keyName) }) ||
+		slices.ContainsFunc(u.limits, func(limit User) bool { return limit.HasCondition(keyName) })
+}
+
 // ExampleNames returns one name for each pattern with which the user's policies allow something on queues or topics.
 func (u *User) ExampleNames(kind wire.Kind) (names []string) {
 	wildcards := strings.NewReplacer("*", "x", "?", "x")

@@ -1,7 +1,10 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -55,4 +58,56 @@ func TestQueueURLsUseTheAddressThatTheClientUsed(t *testing.T) {
 			}
 		})
 	}
+}
+
+// createOpenQueue creates a queue to which every client may send under a condition.
+func createOpenQueue(t *testing.T, c *sqs.Client, name, condition string) {
+	t.Helper()
+	policy := `{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage", "Condition": {` + condition + `}}}`
+	_, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: map[string]string{"Policy": policy}})
+	must(t, err)
+}
+
+// sendWithHeaders sends an unsigned message with pairs of header names and values, and returns the status.
+func (p *process) sendWithHeaders(t *testing.T, queue string, headers ...string) int {
+	t.Helper()
+	r := p.request(t, "JSON", "SendMessage", fmt.Sprintf(`{"QueueUrl": %q, "MessageBody": "m"}`, queue))
+	for i := 0; i < len(headers); i += 2 {
+		r.Header.Set(headers[i], headers[i+1])
+	}
+
+	resp, err := p.http.Do(r)
+	must(t, err)
+	must(t, resp.Body.Close())
+	return resp.StatusCode
+}
+
+func TestIgnoredProxyIsReportedIfAPolicyTestsAddresses(t *testing.T) {
+	skipIfShort(t)
+	p := startAtNewestFormat(t, 1, "--access", "enforce")
+	createOpenQueue(t, p.by(p.addUser(t, "shop", "operator")), "internal", `"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}`)
+
+	if status := p.sendWithHeaders(t, "internal", "X-Forwarded-For", "203.0.113.9"); status != http.StatusOK {
+		t.Fatalf("status %d: a header that any client can send must not reject a request", status)
+	}
+	p.waitLog(t, "a policy tests the connection of a proxy")
+	printed, _ := p.tryUsers(t, "doctor")
+	wantParts(t, printed, "requests from 127.0.0.1", "aws:SourceIp", "queue internal", "--trust-forwarded")
+}
+
+func TestIgnoredProxyIsReportedIfAUserPolicyTestsAddresses(t *testing.T) {
+	skipIfShort(t)
+	p := startAtNewestFormat(t, 1, "--access", "enforce")
+	file := filepath.Join(t.TempDir(), "internal.json")
+	must(t, os.WriteFile(file, []byte(`{"Statement": {"Effect": "Allow", "Action": "sqs:*", "Resource": "*",
+		"Condition": {"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}}}}`), 0o600))
+	key := p.addUser(t, "shop", file)
+
+	createQueue(t, p.as(key.AccessKeyId, key.SecretAccessKey, "", func(o *sqs.Options) {
+		o.HTTPClient = roundTrip(func(r *http.Request) (*http.Response, error) {
+			r.Header.Set("X-Forwarded-For", "203.0.113.9")
+			return http.DefaultTransport.RoundTrip(r)
+		})
+	}), "jobs")
+	p.waitLog(t, "user shop")
 }

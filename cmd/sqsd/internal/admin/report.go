@@ -63,6 +63,8 @@ type Report struct {
 	PolicyFaults string `json:"policyFaults,omitempty"`
 	// IssuerFailures lists the issuers whose keys the node cannot fetch.
 	IssuerFailures string `json:"issuerFailures,omitempty"`
+	// IgnoredProxy is nil unless a policy has recently tested the connection of a proxy. Release 0.7.0 omits it.
+	IgnoredProxy *auth.IgnoredProxy `json:"ignoredProxy,omitzero"`
 	// CertificateExpires is the earliest expiry of the node's certificates, or zero if it has none.
 	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
 	// Overload is nil if the node has not been overloaded since it started, or does not report it.
@@ -140,6 +142,7 @@ func (o *Server) report(all []node.Status) Report {
 		MissingKeys:        o.node.EncryptionKeys.Missing(),
 		DroppedLogs:        o.node.droppedLogs(),
 		FailedReloads:      o.node.Watched.Failed(),
+		IgnoredProxy:       o.node.Proxies.Finding(),
 		Files:              system.MaxFiles(),
 		PolicyFaults:       strings.Join(o.node.Users.PolicyWarnings(), "; "),
 		IssuerFailures:     strings.Join(o.node.Users.Issuers().Failures(), "; "),

@@ -64,6 +64,7 @@ type Node struct {
 	Loops          *eventloop.Loops
 	Flow           *flow.Controller
 	Authorizer     *auth.Authorizer
+	Proxies        *auth.ProxyWatch
 	Users          *users.Registry
 	Transport      *transport.Transport
 	Dir            *datadir.Dir

@@ -21,9 +21,12 @@ func (e *Endpoint) recordClient(r *http.Request, c *httpapi.Observed, user strin
 	if user == "" || c.Action == "" || c.Action == httpapi.ClientsAction || c.Action == wire.AssumeRoleWithWebIdentity {
 		return
 	}
-	resource := wire.Queue(c.Queue)
+	e.cfg.Clients.Record(clients.NewCall(r, user, resourceOf(c)), c.Action, c.Err)
+}
+
+func resourceOf(c *httpapi.Observed) wire.Resource {
 	if c.Topic != "" {
-		resource = wire.Topic(c.Topic)
+		return wire.Topic(c.Topic)
 	}
-	e.cfg.Clients.Record(clients.NewCall(r, user, resource), c.Action, c.Err)
+	return wire.Queue(c.Queue)
 }

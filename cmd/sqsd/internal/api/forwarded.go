@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node/settings"
 	"sqsd/wire/httpapi"
 )
@@ -82,4 +83,38 @@ func forwardedFor(list string) (client netip.Addr, ok bool) {
 	}
 	client, err := netip.ParseAddr(last)
 	return client, err == nil
+}
+
+// reportProxied passes a request to Config.OnProxied if policies saw the connection of its proxy in place of the client's. It skips failed
+// requests, so that a client without access cannot raise a warning.
+func (e *Endpoint) reportProxied(r *http.Request, c *httpapi.Observed) {
+	front := e.front.Load()
+	if e.cfg.OnProxied == nil || c.Err != nil || front.forwarded != IgnoreForwarded || !front.sqs.Policies {
+		return
+	}
+
+	proxied := auth.Proxied{HidesAddress: hidesAddress(r), HidesPlainHTTP: r.TLS != nil && r.Header.Get("X-Forwarded-Proto") == "http"}
+	if !proxied.HidesAddress && !proxied.HidesPlainHTTP {
+		return
+	}
+
+	proxied.AccessKey = c.Caller
+	proxied.Resource = resourceOf(c)
+	proxied.Proxy = httpapi.NewAccess(r).Address
+	e.cfg.OnProxied(proxied)
+}
+
+// hidesAddress reports whether a request says that its client has another address than its connection. A sidecar hides nothing, because
+// it shares its client's address.
+func hidesAddress(r *http.Request) bool {
+	lists := r.Header["X-Forwarded-For"]
+	if lists == nil {
+		lists = r.Header["X-Real-Ip"]
+	}
+	if len(lists) == 0 {
+		return r.Header["Forwarded"] != nil
+	}
+
+	client, ok := forwardedFor(lists[len(lists)-1])
+	return ok && !client.IsLoopback() && client.Unmap() != httpapi.NewAccess(r).Address
 }

@@ -5,7 +5,12 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
+	"slices"
 	"testing"
+
+	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 func TestForwardedHeadersSetSchemeAndHost(t *testing.T) {
@@ -85,4 +90,45 @@ func FuzzForwarded(f *testing.F) {
 			}
 		})).ServeHTTP(httptest.NewRecorder(), r)
 	})
+}
+
+func TestOnlyAllowedRequestsThatHideTheirClientAreReportedAsProxied(t *testing.T) {
+	const header, outside = "X-Forwarded-For", "203.0.113.9"
+	for _, c := range []struct {
+		name, header, value string
+		mode                Forwarded
+		err                 *wire.Error
+		noPolicies, want    bool
+	}{
+		{name: "another address", header: header, value: outside, want: true},
+		{name: "nginx's header", header: "X-Real-IP", value: outside, want: true},
+		{name: "the standard header", header: "Forwarded", value: "for=" + outside, want: true},
+		{name: "plain HTTP before the proxy", header: "X-Forwarded-Proto", value: "http", want: true},
+		{name: "TLS before the proxy", header: "X-Forwarded-Proto", value: "https"},
+		{name: "a sidecar", header: header, value: "127.0.0.1"},
+		{name: "the connection's address", header: header, value: outside + ", 192.0.2.1"},
+		{name: "a trusted proxy", header: header, value: outside, mode: TrustForwarded},
+		{name: "a denied client", header: header, value: outside, err: wire.Errorf(wire.AccessDenied, "no")},
+		{name: "policies are off", header: header, value: outside, noPolicies: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			var got, want []auth.Proxied
+			e := &Endpoint{cfg: Config{OnProxied: func(p auth.Proxied) { got = append(got, p) }}}
+			e.Reconfigure(httpapi.Config{Policies: !c.noPolicies}, c.mode)
+			r := httptest.NewRequest(http.MethodPost, "https://inner/", nil)
+			r.Header.Set(c.header, c.value)
+
+			e.reportProxied(r, &httpapi.Observed{Caller: "AKIA", Topic: "events", Err: c.err})
+			if c.want {
+				isScheme := c.header == "X-Forwarded-Proto"
+				want = append(want, auth.Proxied{
+					AccessKey: "AKIA", Resource: wire.Topic("events"), Proxy: netip.MustParseAddr("192.0.2.1"),
+					HidesAddress: !isScheme, HidesPlainHTTP: isScheme,
+				})
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("reported %+v, want %+v", got, want)
+			}
+		})
+	}
 }

@@ -96,6 +96,7 @@ type Server struct {
 	tls        *certs.Pair // for the SQS and admin endpoints; nil for plain HTTP
 	peerTLS    *certs.Pair // for mutual TLS; nil for plain TCP between nodes
 	authorizer *auth.Authorizer
+	proxies    *auth.ProxyWatch
 	listener   net.Listener
 	adminPort  net.Listener // nil if there is none
 	scrapePort net.Listener // of the metrics endpoint; nil if there is none
@@ -236,13 +237,14 @@ func (v *Server) openReplicas(ctx context.Context) error {
 		},
 	})
 	d.Settings.Observe(v.authorizer.Reconfigure)
+	v.proxies = auth.NewProxyWatch(v.authorizer, v.logger, time.Now)
 	v.lister = clients.NewLister(v.clients, v.authorizer, v.peers, v.otherNodes)
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
 		OpenAccess: v.cfg.OpenAccess, Replicas: v.cfg.Replicas, Daemon: d, Loops: loops, Authorizer: v.authorizer,
 		Users: v.users, Transport: v.peers, Dir: v.dir, Space: v.space, DataSize: v.disk.Size,
 		Audit: v.audit, Logs: v.logs, EncryptionKeys: v.keys, Watched: v.watched, Flow: v.flow,
-		Certificates: []*certs.Pair{v.tls, v.peerTLS}, Machine: v.cfg.Machine, Clients: v.lister,
+		Certificates: []*certs.Pair{v.tls, v.peerTLS}, Machine: v.cfg.Machine, Clients: v.lister, Proxies: v.proxies,
 		API:      v.endpoint.ForOperators(auth.Operator{Authorizer: v.authorizer}, v.publicURL()),
 		Endpoint: admin.Endpoint{URL: v.publicURL(), Address: localAddress(v.listener)},
 	}
