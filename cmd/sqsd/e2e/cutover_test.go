@@ -14,6 +14,7 @@ const cutoverQueues = `
 
 func TestCutoverAndBackLosesAndReordersNothing(t *testing.T) {
 	skipIfShort(t)
+	needProgram(t, "jq")
 	aws, sqsd := startSide(t), startSide(t)
 	r := openCutover(t, pythonWithBoto3(t), aws.process, sqsd.process, aws.key, sqsd.key)
 	must(t, os.WriteFile(filepath.Join(r.home, "app.yaml"), []byte(cutoverQueues), 0o600))

@@ -107,6 +107,55 @@ func TestMigrationRunbook(t *testing.T) {
 		m.from.runClient(t, exitOK, "queue", "send", "jobs-failed", "delayed", "--delay", "900")
 		m.want(t, moveAll, exitFailed, "messages remain in failed.fifo (1), jobs-failed (2)")
 	})
+	t.Run("an envelope beyond the limit stays, and the rest moves", func(t *testing.T) {
+		m := startMigration(t, python)
+		for _, p := range []*process{m.from, m.to} {
+			p.runClient(t, exitOK, "queue", "set", "jobs-failed", "MaximumMessageSize=1024")
+		}
+		topic := createTopic(t, m.from.topics("any"), "events")
+		subscribe(t, m.from.topics("any"), topic, "jobs-failed", nil)
+		publish(t, m.from.topics("any"), topic, strings.Repeat("x", 1000))
+		send(t, m.from.client(), new("jobs-failed"), "small")
+
+		const move = "python move.py aws sqsd jobs-failed"
+		m.want(t, move, exitFailed, "jobs-failed: left message", "1024", "messages remain in jobs-failed (1)")
+		wantCounters(t, m.from.client(), new("jobs-failed"), 1, 0)
+		wantCounters(t, m.to.client(), new("jobs-failed"), 1, 0)
+	})
+	t.Run("a rejected message is not overtaken in its group", func(t *testing.T) {
+		m := startMigration(t, python)
+		m.to.runClient(t, exitOK, "queue", "set", "orders.fifo", "MaximumMessageSize=1024")
+		for _, body := range []string{"first", strings.Repeat("x", 2000), "third"} {
+			m.sendOrder(t, body)
+			m.passAnHour(t)
+		}
+		m.from.runClient(t, exitOK, "queue", "send", "orders.fifo", "other", "--group", "h", "--deduplication-id", "other")
+
+		m.want(t, "python move.py aws sqsd orders.fifo", exitFailed, "an earlier message of its group", "messages remain in")
+		if got := bodies(receive(t, m.to.client(), new("orders.fifo"), 10)); got != "first other" {
+			t.Errorf("received %q", got)
+		}
+	})
+	t.Run("the way back keeps the policies on AWS", func(t *testing.T) {
+		const onAWS, onSqsd = `"StringNotEquals":{"aws:sourceVpce":"vpce-1"}`, `"NotIpAddress":{"aws:SourceIp":"10.0.0.0/8"}`
+		needProgram(t, "jq")
+		m := startMigration(t, python)
+		for p, condition := range map[*process]string{m.from: onAWS, m.to: onSqsd} {
+			deny := `{"Statement":[{"Effect":"Deny","Principal":"*","Resource":"*","Condition":{` + condition + `},"Action":`
+			p.runClient(t, exitOK, "queue", "set", "jobs-failed", "Policy="+deny+`"sqs:PurgeQueue"}]}`)
+			p.runClient(t, exitOK, "topic", "create", "events", "--set", "Policy="+deny+`"sns:Publish"}]}`)
+		}
+		createQueue(t, m.to.client(), "mail")
+		for _, queue := range []string{"jobs-failed", "mail"} {
+			m.to.runClient(t, exitOK, "topic", "subscribe", "events", queue)
+		}
+
+		wantParts(t, m.follow(t, "Switch back", 1), "mail: new permission for topic events", "queue jobs-failed denies topic events")
+		exported := m.from.runClient(t, exitOK, "queue", "export")
+		if strings.Count(exported, "vpce-1") < 2 || strings.Contains(exported, "10.0.0.0/8") {
+			t.Errorf("the policies on AWS were replaced:\n%s", exported)
+		}
+	})
 	t.Run("a deleted dead-letter queue does not fail the script", func(t *testing.T) {
 		m := startMigration(t, python)
 		m.from.runClient(t, exitOK, "queue", "delete", "failed.fifo", "--yes")
@@ -134,7 +183,7 @@ func TestRedriveAcrossServers(t *testing.T) {
 		m := startMigration(t, python)
 		send(t, m.from.client(), new("jobs-failed"), "sent directly")
 		m.want(t, m.block(t, "Move the dead letters", 3), exitFailed, "names no source queue")
-		wantCounters(t, m.from.client(), new("jobs-failed"), 0, 1)
+		wantCounters(t, m.from.client(), new("jobs-failed"), 1, 0)
 	})
 	t.Run("a redrive returns shared dead letters to their own queues", func(t *testing.T) {
 		m, sources := startMigration(t, python), []string{"jobs", "mail"}
