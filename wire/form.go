@@ -140,16 +140,25 @@ func (f *Form) addChild(name string) *Form {
 // maxFormDepth limits the components of a parameter name. The deepest name in the API, in PublishBatch, has 8.
 const maxFormDepth = 8
 
-// at returns the named child, or an empty node if there is none. It never returns nil.
+// at returns the node with a name, which may be dotted, or an empty node if there is none. It never returns nil.
 func (f *Form) at(name string) *Form {
 	if part := f.child(name); part != nil {
 		return part
+	}
+	if first, rest, isDotted := strings.Cut(name, "."); isDotted {
+		return f.at(first).at(rest)
 	}
 	return &f.state.absent
 }
 
 // Get returns the value of a parameter, or "" if it is absent.
 func (f *Form) Get(name string) string { return f.at(name).text }
+
+// Has reports whether a parameter has a value, or members in any spelling. SDKs send an empty list as an empty value, which does not count.
+func (f *Form) Has(name string) bool {
+	part := f.at(name)
+	return part.text != "" || part.children > 0
+}
 
 // fail records a decoding error, unless one is already recorded.
 func (f *Form) fail(err *Error) {

@@ -90,3 +90,12 @@ func FuzzFormMatchesURLPackage(f *testing.F) {
 	f.Add("a.1.b=%7B%22x+y%22&a.1=&a.10.b&a.1.b=2&&=%c3%a9&a..b;=1&1.2.3.4.5.6.7.8.9=deep")
 	f.Fuzz(compareWithURLPackage)
 }
+
+func TestFormFindsDottedNames(t *testing.T) {
+	f, _ := ParseForm("a.member.1.b=v")
+	for name, want := range map[string]string{"a.member.1.b": "v", "a.member.1": "", "a.member.2.b": "", "b.": ""} {
+		if got := f.Get(name); got != want {
+			t.Errorf("%s is %q, want %q", name, got, want)
+		}
+	}
+}

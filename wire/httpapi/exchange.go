@@ -78,8 +78,8 @@ func decodeExchange(f *wire.Form) (call, *wire.Error) {
 		return invalid("RoleSessionName must be 2 to 64 letters, digits and _+=,.@-.")
 	case req.Token == "" || len(req.Token) > maxIdentityToken:
 		return invalid("WebIdentityToken must have 1 to %d characters.", maxIdentityToken)
-	case f.Get("Policy") != "" || f.Get("PolicyArns.member.1.arn") != "": // ignoring them would grant too much
-		return invalid("Session policies are not supported: use a role with narrower policies.")
+	case f.Has("Policy") || f.Has("PolicyArns"): // ignoring them would grant too much
+		return invalid("Session policies (Policy and PolicyArns) are not supported: use a role with narrower policies.")
 	}
 	req.Role = roleARNPattern.FindStringSubmatch(req.roleARN)[2]
 	return c, nil
