@@ -23,6 +23,7 @@ type usersPage struct {
 	Issuers  []oidc.Issuer
 	Behind   []node.ShardID // unreachable shards
 	Unsigned bool           // authentication is off
+	Warning  string         // of a change that was saved
 
 	Made *users.Key // a key that was just created; its secret is shown only once
 	For  string     // the owner of Made
@@ -52,7 +53,7 @@ func showUsers(v *visit) page {
 	p := page{template: "users", title: "Users", data: u}
 	if v.Method == http.MethodPost {
 		err := v.changeUsers(u)
-		if err == nil && u.Made == nil && len(u.Behind) == 0 {
+		if err == nil && u.Made == nil && len(u.Behind) == 0 && u.Warning == "" {
 			p.next = "users?done=saved"
 			return p
 		}
@@ -99,6 +100,9 @@ func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 	}
 	u.Made, u.Behind, err = v.cfg.Users.Change(v.Context(), v.caller.Identity, c)
 	u.For = c.User
+	if err == nil {
+		u.Warning = c.FetchWarning()
+	}
 	v.cfg.Audit.Request(v.Request, &httpapi.Observed{Caller: v.caller.Identity, Action: c.String(), Err: err})
 	return err
 }

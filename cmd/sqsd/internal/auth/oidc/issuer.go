@@ -44,38 +44,41 @@ type Issuer struct {
 	// CA has the certificates that verify the source, in PEM. If it is empty, those of the system do. For Kubernetes it pins the cluster,
 	// so that a node in another one cannot replace the keys.
 	CA   string `json:"ca,omitempty"`
-	Keys string `json:"keys"` // a JSON Web Key Set, as canonicalKeys returns it
+	Keys string `json:"keys"` // a JSON Web Key Set, as in KeySet.Text
 }
 
 const (
 	fetchTimeout      = 5 * time.Second
 	maxDocumentBytes  = 1 << 20
+	maxHeaderBytes    = 64 << 10
 	configurationPath = "/.well-known/openid-configuration"
 )
 
 // serviceAccountDir is where Kubernetes mounts a pod's token and its cluster's CA. Tests replace it.
 var serviceAccountDir = "/var/run/secrets/kubernetes.io/serviceaccount"
 
-// Complete fills in what an administrator need not state: the keys and, for Kubernetes, the URL and the CA.
-func (i *Issuer) Complete(ctx context.Context) (err error) {
+// Complete fills in what an administrator need not state: the keys and, for Kubernetes, the URL and the CA. It describes the keys that it
+// has skipped.
+func (i *Issuer) Complete(ctx context.Context) (skipped []string, err error) {
 	if i.Source == Kubernetes {
 		ca, err := os.ReadFile(filepath.Join(serviceAccountDir, "ca.crt"))
 		if err != nil {
-			return fmt.Errorf("this node has no Kubernetes service account: mount its token in the pod, or give the issuer's URL (%w)", err)
+			return nil, fmt.Errorf("this node has no Kubernetes service account: mount its token in the pod, or give the issuer's URL (%w)", err)
 		}
 		i.CA = string(ca)
 		var c configuration
 		if err := i.getJSON(ctx, apiServer()+configurationPath, &c); err != nil {
-			return err
+			return nil, err
 		}
 		i.URL = c.Issuer
 	}
-	if i.Source == File {
-		i.Keys, err = canonicalKeys([]byte(i.Keys))
-	} else {
-		i.Keys, err = i.fetchKeys(ctx)
+
+	set, err := i.CurrentKeys(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return cmp.Or(err, i.Check())
+	i.Keys = set.Text
+	return set.Skipped, i.Check()
 }
 
 // Check rejects an issuer that could verify no token.
@@ -86,7 +89,7 @@ func (i *Issuer) Check() error {
 	case i.URL == "":
 		return errors.New("the URL must be the claim iss of the issuer's tokens")
 	}
-	_, err := parseKeys([]byte(i.Keys))
+	_, _, err := parseKeys([]byte(i.Keys))
 	return err
 }
 
@@ -106,37 +109,54 @@ func apiServer() string {
 	return "https://" + net.JoinHostPort(cmp.Or(host, "kubernetes.default.svc"), cmp.Or(port, "443"))
 }
 
-// fetchKeys returns the issuer's current keys.
-func (i *Issuer) fetchKeys(ctx context.Context) (string, error) {
+// CurrentKeys fetches the issuer's keys, unless an administrator has supplied them.
+func (i *Issuer) CurrentKeys(ctx context.Context) (KeySet, error) {
+	if i.Source == File {
+		return canonicalKeys([]byte(i.Keys))
+	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	address := apiServer() + "/openid/v1/jwks" // not the discovered address, which must not get the node's token
-	if i.Source != Kubernetes {
-		var c configuration
-		if err := i.getJSON(ctx, strings.TrimSuffix(i.URL, "/")+configurationPath, &c); err != nil {
-			return "", err
-		}
-		if c.Issuer != i.URL {
-			return "", fmt.Errorf("the issuer calls itself %q, so that must be its URL instead of %q", wire.Clip(c.Issuer), i.URL)
-		}
-		if isLoopback(c.KeysURL) && !isLoopback(i.URL) {
-			return "", fmt.Errorf("the issuer's jwks_uri %q is a loopback address", wire.Clip(c.KeysURL))
-		}
-		address = c.KeysURL
+
+	address, err := i.keysAddress(ctx)
+	if err != nil {
+		return KeySet{}, err
 	}
 	set, err := i.get(ctx, address)
 	if err != nil {
-		return "", err
+		return KeySet{}, err
 	}
 	return canonicalKeys(set)
 }
 
+func (i *Issuer) keysAddress(ctx context.Context) (string, error) {
+	if i.Source == Kubernetes {
+		return apiServer() + "/openid/v1/jwks", nil // not the discovered address, which must not get the node's token
+	}
+	var c configuration
+	if err := i.getJSON(ctx, strings.TrimSuffix(i.URL, "/")+configurationPath, &c); err != nil {
+		return "", err
+	}
+	if c.Issuer != i.URL {
+		return "", fmt.Errorf("the issuer calls itself %q, so that must be its URL instead of %q", wire.Clip(c.Issuer), i.URL)
+	}
+	if isLoopback(c.KeysURL) && !isLoopback(i.URL) {
+		return "", fmt.Errorf("the issuer's jwks_uri %q is a loopback address", wire.Clip(c.KeysURL))
+	}
+	return c.KeysURL, nil
+}
+
 func (i *Issuer) getJSON(ctx context.Context, address string, into any) error {
 	text, err := i.get(ctx, address)
-	if err == nil && json.Unmarshal(text, into) != nil {
-		err = fmt.Errorf("%s is not an OpenID configuration", address)
+	if err != nil {
+		return err
 	}
-	return err
+	if err := checkShape(text); err != nil {
+		return fmt.Errorf("%s %w", address, err)
+	}
+	if json.Unmarshal(text, into) != nil {
+		return fmt.Errorf("%s is not an OpenID configuration", address)
+	}
+	return nil
 }
 
 func (i *Issuer) get(ctx context.Context, address string) ([]byte, error) {
@@ -172,7 +192,9 @@ func (i *Issuer) get(ctx context.Context, address string) ([]byte, error) {
 // client returns the client for a request, and adds the node's token if it goes to Kubernetes. The client follows no redirect, so it
 // reaches only the addresses that the administrator and the issuer's configuration name.
 func (i *Issuer) client(req *http.Request) (*http.Client, error) {
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: &tls.Config{}}
+	transport := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: maxHeaderBytes, TLSClientConfig: &tls.Config{},
+	}
 	if i.CA != "" || i.Source == Kubernetes {
 		transport.TLSClientConfig.RootCAs = x509.NewCertPool()
 		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(i.CA)) {

@@ -2,7 +2,9 @@ package oidc
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
@@ -25,6 +27,8 @@ const (
 	maxClaimEcho = 256
 	// maxWaiters bounds the memory of unauthenticated requests that wait for one fetch. SDKs retry the others.
 	maxWaiters = 256
+	// maxHeaderValues bounds the work for a header, which go-jose decodes completely, and again for each key. Issuers send up to ten.
+	maxHeaderValues = 128
 )
 
 // Claims are the verified claims of a token.
@@ -33,67 +37,112 @@ type Claims struct{ Issuer, Subject string }
 // Verify checks that an issuer has signed a token for an audience, and that it is valid now. Errors name the claim at fault, and never
 // contain the token.
 func (k *Keyring) Verify(ctx context.Context, issuerName, audience, text string, now func() time.Time) (Claims, *wire.Error) {
-	token, claims, err := k.parseToken(text)
+	e, issuer, keys := k.get(issuerName)
+	s, err := k.checkSignature(text, issuer.URL, keys)
 	if err != nil {
 		return Claims{}, err
 	}
-	e, issuer, keys := k.get(issuerName)
-	if e == nil || claims.Issuer != issuer.URL {
-		return Claims{}, invalid("The claim iss is %q, which is not the role's issuer.", wire.Truncate(claims.Issuer, maxClaimEcho))
+
+	var fetchErr *wire.Error
+	if !s.isKeyKnown && issuer.Source != File {
+		fetchErr = k.awaitKeys(ctx, e, issuerName)
+		e, issuer, keys = k.get(issuerName) // even without the fetch, another node may have stored the key
+		s, err = k.checkSignature(text, issuer.URL, keys)
 	}
-	isSigned, isKeyKnown := k.checkSignature(token, keys)
-	if !isSigned && !isKeyKnown && issuer.Source != File {
-		if err := k.awaitKeys(ctx, e, issuerName); err != nil {
-			return Claims{}, err
-		}
-		_, _, keys = k.get(issuerName)
-		isSigned, isKeyKnown = k.checkSignature(token, keys)
-	}
-	switch kid := wire.Truncate(token.Headers[0].KeyID, maxClaimEcho); {
-	case isSigned:
-		return Claims{claims.Issuer, claims.Subject}, checkClaims(claims, audience, now())
-	case isKeyKnown:
+
+	switch {
+	case err != nil:
+		return Claims{}, err
+	case s.claims != nil:
+		return Claims{s.claims.Issuer, s.claims.Subject}, checkClaims(s.claims, audience, now())
+	case s.isKeyKnown:
 		if issuer.Source != File { // the issuer may have given a new key the same ID
 			k.refresh(e)
 		}
-		return Claims{}, invalid("The signature does not match the issuer's key with the kid %q, or its alg.", kid)
+		return Claims{}, invalid("The signature does not match the issuer's key with the kid %q, or its alg.", s.keyID)
+	case fetchErr != nil:
+		return Claims{}, fetchErr
 	default:
-		return Claims{}, invalid("The issuer has no key with the kid %q that made the signature.", kid)
+		return Claims{}, invalid("The issuer has no key with the kid %q that made the signature.", s.keyID)
 	}
 }
 
-// parseToken returns a token and its unverified claims.
-func (k *Keyring) parseToken(text string) (*jwt.JSONWebToken, *jwt.Claims, *wire.Error) {
+// signature is the result of checking one.
+type signature struct {
+	claims     *jwt.Claims // nil unless a key of the issuer has made it
+	keyID      string      // for errors
+	isKeyKnown bool
+}
+
+// checkSignature tries the keys with the token's key ID, or all keys if either has none. A parsed token can be many times larger than its
+// text, and belongs to no memory budget. So only one exists at a time, and a request that waits keeps only the text.
+func (k *Keyring) checkSignature(text, issuerURL string, keys []jose.JSONWebKey) (signature, *wire.Error) {
 	k.verifying.Lock()
 	defer k.verifying.Unlock()
+	token, claims, err := parseToken(text)
+	if err != nil {
+		return signature{}, err
+	}
+	if issuerURL == "" || claims.Issuer != issuerURL {
+		return signature{}, invalid("The claim iss is %q, which is not the role's issuer.", wire.Truncate(claims.Issuer, maxClaimEcho))
+	}
+
+	header := token.Headers[0]
+	s := signature{keyID: wire.Truncate(header.KeyID, maxClaimEcho)}
+	for _, key := range keys {
+		areNamed := header.KeyID != "" && key.KeyID != ""
+		if areNamed && header.KeyID != key.KeyID {
+			continue
+		}
+		s.isKeyKnown = s.isKeyKnown || areNamed
+		allowsAlgorithm := key.Algorithm == "" || key.Algorithm == header.Algorithm
+		if allowsAlgorithm && token.Claims(key.Key) == nil {
+			return signature{claims: claims, isKeyKnown: true}, nil
+		}
+	}
+	return s, nil
+}
+
+// parseToken returns a token and its unverified claims.
+func parseToken(text string) (*jwt.JSONWebToken, *jwt.Claims, *wire.Error) {
+	if err := checkTokenShape(text); err != nil {
+		return nil, nil, err
+	}
 	token, err := jwt.ParseSigned(text, algorithms)
 	if other, ok := errors.AsType[*jose.ErrUnexpectedSignatureAlgorithm](err); ok {
 		return nil, nil, invalid("The header alg is %q, but must be one of %v.", wire.Truncate(string(other.Got), maxClaimEcho), algorithms)
 	}
 	claims := &jwt.Claims{}
 	if err != nil || token.UnsafeClaimsWithoutVerification(claims) != nil {
-		return nil, nil, invalid("WebIdentityToken is not a signed JSON Web Token with valid claims.")
+		return nil, nil, malformed()
 	}
 	return token, claims, nil
 }
 
-// checkSignature tries the keys with the token's key ID, or all keys if either has none.
-func (k *Keyring) checkSignature(token *jwt.JSONWebToken, keys []jose.JSONWebKey) (isSigned, isKeyKnown bool) {
-	k.verifying.Lock()
-	defer k.verifying.Unlock()
-	header := token.Headers[0]
-	for _, key := range keys {
-		areNamed := header.KeyID != "" && key.KeyID != ""
-		if areNamed && header.KeyID != key.KeyID {
-			continue
-		}
-		isKeyKnown = isKeyKnown || areNamed
-		allowsAlgorithm := key.Algorithm == "" || key.Algorithm == header.Algorithm
-		if allowsAlgorithm && token.Claims(key.Key) == nil {
-			return true, true
-		}
+// checkTokenShape protects the stack of the request's goroutine: go-jose decodes recursively, and the stack lasts as long as the connection.
+func checkTokenShape(text string) *wire.Error {
+	parts := strings.SplitN(text, ".", 3)
+	if len(parts) != 3 {
+		return malformed()
 	}
-	return false, isKeyKnown
+	header, headerErr := base64.RawURLEncoding.DecodeString(parts[0])
+	claims, claimsErr := base64.RawURLEncoding.DecodeString(parts[1])
+	if headerErr != nil || claimsErr != nil {
+		return malformed()
+	}
+
+	headerShape, claimsShape := wire.MeasureJSON(header), wire.MeasureJSON(claims)
+	switch {
+	case max(headerShape.Depth, claimsShape.Depth) > wire.MaxJSONDepth:
+		return invalid("The token's header or claims are nested more than %d levels deep.", wire.MaxJSONDepth)
+	case headerShape.Values > maxHeaderValues:
+		return invalid("The token's header has more than %d values.", maxHeaderValues)
+	}
+	return nil
+}
+
+func malformed() *wire.Error {
+	return invalid("WebIdentityToken is not a signed JSON Web Token with valid claims.")
 }
 
 // awaitKeys waits for the next fetch, so that a token is never rejected for a key that the issuer had already published.

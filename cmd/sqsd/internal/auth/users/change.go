@@ -42,6 +42,7 @@ type Change struct {
 	Issuers         []oidc.Issuer `json:"issuers,omitempty"`
 
 	made     *Key // the key that the change adds
+	fetch    *keyFetch
 	warnings []string
 }
 

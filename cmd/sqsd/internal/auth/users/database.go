@@ -25,10 +25,8 @@ func (r *Registry) Change(ctx context.Context, accessKey string, c *Change) (mad
 	if err == nil && c.addsRoles() { // an older node would drop them with its next change
 		err = r.awaitFormat(ctx, codec.FormatRoles, "a role or issuer")
 	}
-	if err == nil && c.Do == "SetIssuer" {
-		if err = checkIssuerName(c.Issuer.Name); err == nil {
-			err = c.Issuer.Complete(ctx)
-		}
+	if err == nil { // ahead of the commit, whose timeout a slow issuer would use up
+		err = c.fetchKeys(ctx, r.db.Latest())
 	}
 	if err != nil {
 		return nil, nil, wire.Errorf(wire.InvalidParameterValue, "%v", err)
@@ -37,6 +35,9 @@ func (r *Registry) Change(ctx context.Context, accessKey string, c *Change) (mad
 		// The holders are at least as new as before. If they are newer, the compare-and-swap fails.
 		if IsReplicatedKey(accessKey) && !(*r.replicated.Load())[accessKey].Admin {
 			return before, wire.Errorf(wire.AccessDenied, "Only admins can change users and quotas.")
+		}
+		if err := c.fetchKeys(ctx, before); err != nil {
+			return before, wire.Errorf(wire.InvalidParameterValue, "%v", err)
 		}
 		next, err := c.next(before, r.Now())
 		if err != nil {

@@ -86,7 +86,7 @@ func (r *Registry) indexReplicated() {
 		index.byName[role.Name] = &role.Role
 	}
 	holders := r.holdersOf(&d, before)
-	r.issuers.Update(d.Issuers)
+	r.issuers.Update(d.issuerRecords()) // first, or a withdrawn signing key could start a session with a role's new key
 	r.replicated.Store(&holders)
 	r.roles.Store(index)
 	r.quotas.Store(&d.Quotas)

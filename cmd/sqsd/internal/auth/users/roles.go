@@ -127,21 +127,25 @@ func (d *draft) revokeRole(c *Change) error {
 	}
 	if c.Do == "RemoveRole" {
 		d.Roles = slices.Delete(d.Roles, at, at+1)
-	} else {
-		c.endSessions(d.Roles[at])
+		return nil
+	}
+
+	c.endSessions(d.Roles[at])
+	if c.fetch != nil && c.fetch.keys != "" {
+		d.setIssuerKeys(c.fetch.since.Name, c.fetch.keys)
 	}
 	return nil
 }
 
-// setIssuer stores a complete issuer. With another URL or source it may be another party, whose roles must not keep their sessions.
+// setIssuer stores a complete issuer. With another URL it is another party, whose roles must not keep their sessions.
 func (d *draft) setIssuer(c *Change) error {
 	at, found := d.findIssuer(c.Issuer.Name)
 	if !found {
 		d.Issuers = slices.Insert(d.Issuers, at, c.Issuer)
 	}
 	before := d.Issuers[at]
-	isAnother := before.URL != c.Issuer.URL || before.Source != c.Issuer.Source
-	if !isAnother && !before.IsSameParty(c.Issuer) { // a routine rotation must not end sessions
+	isAnother := before.URL != c.Issuer.URL
+	if !isAnother && !before.IsSameParty(c.Issuer) && before.Keys != c.Issuer.Keys { // a routine rotation must not end sessions
 		c.warn("the sessions from issuer %s's previous keys continue: if those were leaked, run sqsd role revoke", before.Name)
 	}
 	for _, r := range d.Roles {

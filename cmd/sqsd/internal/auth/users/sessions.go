@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth/oidc"
-	"sqsd/node/queue"
 	"sqsd/node/roles"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
@@ -76,26 +75,3 @@ func (r *Registry) RoleKey(name string) string {
 
 // Issuers returns the node's keyring.
 func (r *Registry) Issuers() *oidc.Keyring { return r.issuers }
-
-// storeIssuerKeys replicates the keys that this node has fetched. If that fails, its next fetch tries again.
-func (r *Registry) storeIssuerKeys(issuer oidc.Issuer, keys string) {
-	outdated := wire.Errorf(wire.InvalidParameterValue, "the issuer has changed")
-	_, err := r.db.Change(context.Background(), func(before queue.Users) (queue.Users, *wire.Error) {
-		d, err := parse(before.Document)
-		at, found := d.findIssuer(issuer.Name)
-		if err != nil || !found || d.Issuers[at] != issuer {
-			return before, outdated
-		}
-		d.Issuers[at].Keys = keys
-		next, err := d.encode(before)
-		if err != nil {
-			return before, wire.Errorf(wire.InvalidParameterValue, "%v", err)
-		}
-		return next, nil
-	})
-	if err == nil {
-		r.logger.Info("stored the new signing keys of an issuer", "issuer", issuer.Name)
-	} else if err != outdated {
-		r.logger.Warn("cannot store the new signing keys of an issuer", "issuer", issuer.Name, "error", err)
-	}
-}

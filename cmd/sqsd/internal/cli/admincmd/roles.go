@@ -21,7 +21,7 @@ import (
 func (s *session) role() *cobra.Command {
 	root := cmdkit.Group(&cobra.Command{Use: "role", Short: "Manage the roles that workloads assume with a token instead of a stored key"},
 		s.listRoles(), s.setRole(), s.applyRoles(),
-		s.changeRole("revoke", "RevokeRole", "End all sessions of a role; trusted subjects can start new ones"),
+		s.changeRole("revoke", "RevokeRole", "End all sessions of a role, and fetch its issuer's keys; trusted subjects can start new ones"),
 		s.changeRole("remove", "RemoveRole", "Remove a role, and end its sessions"))
 	s.addFlags(root.PersistentFlags())
 	return root

@@ -22,6 +22,8 @@ type Issuer struct {
 	Down    atomic.Bool
 	Fetches atomic.Int32
 
+	duringFetch atomic.Pointer[func()]
+
 	mu   sync.Mutex
 	keys []jose.JSONWebKey // the last one signs
 }
@@ -40,6 +42,16 @@ func (i *Issuer) Rotate() {
 	defer i.mu.Unlock()
 	i.keys = append(i.keys[max(0, len(i.keys)-1):], jose.JSONWebKey{Key: key, KeyID: rand.Text(), Algorithm: string(jose.ES256), Use: "sig"})
 }
+
+// Withdraw stops publishing the key that signs, and signs with the previous one again.
+func (i *Issuer) Withdraw() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.keys = i.keys[:len(i.keys)-1]
+}
+
+// DuringNextFetch calls f once, while a response with the keys from before the call is on its way.
+func (i *Issuer) DuringNextFetch(f func()) { i.duringFetch.Store(&f) }
 
 // Key returns the private key that signs.
 func (i *Issuer) Key() jose.JSONWebKey {
@@ -91,7 +103,11 @@ func (i *Issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(map[string]string{"issuer": i.URL, "jwks_uri": i.URL + keysPath})
 	case r.URL.Path == keysPath:
 		i.Fetches.Add(1)
-		_, _ = w.Write(i.Keys())
+		keys := i.Keys()
+		if f := i.duringFetch.Swap(nil); f != nil {
+			(*f)()
+		}
+		_, _ = w.Write(keys)
 	default:
 		http.NotFound(w, r)
 	}
