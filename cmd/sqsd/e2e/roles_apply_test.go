@@ -23,6 +23,18 @@ func TestRoleApplyKeepsTheSessionsOfAnUnchangedRole(t *testing.T) {
 	wantParts(t, p.trySend(t, session), succeeded)
 }
 
+func TestRoleApplyTellsTheChartsKeyFromARoleOfThatName(t *testing.T) {
+	p, _ := startWithRole(t)
+	const role = `{"serviceAccounts": ["a/b"], "session": 7200}`
+	for content, want := range map[string]string{
+		`{"roles": {"mail": ` + role + `}}`:            "role/mail",
+		`{"roles": ` + role + `}`:                      "role/roles",
+		`{"roles": {"serviceAccounts": ` + role + `}}`: "role/serviceAccounts",
+	} {
+		p.wantOutput(t, applyCommand(t, content), exitOK, want, "2h0m0s")
+	}
+}
+
 func TestRoleApplyReplacesEveryField(t *testing.T) {
 	p, issuer := startWithRole(t)
 	p.users(t, "role set shop --session 2h --audience other")
@@ -75,6 +87,8 @@ func TestRoleApplyChangesNothingIfTheFileIsMalformed(t *testing.T) {
 	session := p.assumeRole(t, issuer)
 	for content, want := range map[string]string{
 		"":                                    "must be a JSON object",
+		`{"roles": null}`:                     "write {}",
+		`{"roles": {}, "workers": {}}`:        "must be the only one",
 		"null":                                "write {}",
 		`{"a": {"serviceAccount": ["a/b"]}}`:  `"/a/serviceAccount" is unknown`,
 		`{"a": {"policies": ["admin"]}}`:      "serviceAccounts is empty",

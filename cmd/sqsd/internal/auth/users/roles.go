@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -62,8 +63,42 @@ func (d *Document) findIssuer(name string) (at int, found bool) {
 	return slices.BinarySearchFunc(d.Issuers, name, func(i oidc.Issuer, name string) int { return strings.Compare(i.Name, name) })
 }
 
-// anyOwner matches a subject such as repo:*, whose first name is a wildcard.
-var anyOwner = regexp.MustCompile(`^(system:serviceaccount:|[a-z_]+:)?\*+($|[:/])`)
+// ownerPrefixes precede the owner or namespace in the subjects of Kubernetes, GitHub, GitLab and SPIFFE.
+var ownerPrefixes = []string{"system:serviceaccount:", "repo:", "project_path:", "spiffe://"}
+
+var (
+	// wildcardOwner matches a subject of any issuer whose first name consists of wildcards, such as org:*.
+	wildcardOwner = regexp.MustCompile(`^([a-z_]+:(//)?)?[*?]+($|[:/])`)
+	// partialOwner matches a subject such as repo:acme*, at a service where anybody can register acme-2.
+	partialOwner = regexp.MustCompile(`^(repo|project_path):[^/@]*[*?]`)
+)
+
+// admitsAnyOwner reports whether a subject's wildcards begin so early that it does not say whose tokens it means.
+func admitsAnyOwner(subject string) bool {
+	wildcard := strings.IndexAny(subject, "*?")
+	endsBeforeOwner := func(prefix string) bool { return wildcard > 0 && strings.HasPrefix(prefix, subject[:wildcard]) }
+	return slices.ContainsFunc(ownerPrefixes, endsBeforeOwner) || wildcardOwner.MatchString(subject) || partialOwner.MatchString(subject)
+}
+
+// minBareSeconds is the shortest session on AWS. A smaller number without a unit may mean minutes or hours.
+const minBareSeconds = 900
+
+// parseSession reads the length of a session: a duration, or seconds as on AWS.
+func parseSession(text string) (time.Duration, error) {
+	withUnit := strings.TrimSpace(text)
+	if seconds, err := strconv.Atoi(withUnit); err == nil && seconds >= minBareSeconds {
+		withUnit += "s"
+	}
+
+	session, err := value.Duration(withUnit)
+	if err != nil {
+		return 0, fmt.Errorf("the length of a session is %q, but must have a unit, as in 15m or 2h, or be at least %d seconds", text, minBareSeconds)
+	}
+	if session < time.Second || session > maxSession {
+		return 0, fmt.Errorf("the length of a session is %q, but must be from 1s up to 12h", text)
+	}
+	return session, nil
+}
 
 // setRole creates a role, or changes what the change names.
 func (d *draft) setRole(c *Change) error {
@@ -79,8 +114,10 @@ func (d *draft) setRole(c *Change) error {
 	if len(trust.Subjects) == 0 {
 		trust.Subjects = r.Subjects
 	}
-	if i := slices.IndexFunc(trust.Subjects, anyOwner.MatchString); i >= 0 {
-		c.warn("subject %q names no owner or namespace, so anybody who uses the issuer may be able to assume role %s", trust.Subjects[i], r.Name)
+	for _, subject := range trust.Subjects {
+		if admitsAnyOwner(subject) {
+			c.warn("subject %q names no owner or namespace in full, so anybody who uses the issuer may be able to assume role %s", subject, r.Name)
+		}
 	}
 	before := r.Key
 	r.SetTrust(trust, roles.NewKey(rand.Reader))
@@ -91,9 +128,9 @@ func (d *draft) setRole(c *Change) error {
 		r.Policies = c.Policies
 	}
 	if c.For != "" {
-		session, err := value.Duration(c.For)
-		if err != nil || session < time.Second || session > maxSession {
-			return fmt.Errorf("the length of a session is %q, but must be a duration of up to 12h", c.For)
+		session, err := parseSession(c.For)
+		if err != nil {
+			return err
 		}
 		r.SessionSeconds = int(session.Seconds())
 	}

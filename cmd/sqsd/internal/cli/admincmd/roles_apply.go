@@ -27,8 +27,20 @@ import (
 type declaredRole struct {
 	ServiceAccounts []string         `json:"serviceAccounts"`
 	Policies        []jsontext.Value `json:"policies"` // names and documents
-	Session         string           `json:"session"`
+	Session         sessionLength    `json:"session"`
 	AcceptPolicies  bool             `json:"acceptPolicies"`
+}
+
+// sessionLength is a duration, or a number of seconds.
+type sessionLength string
+
+// UnmarshalJSON implements [json.Unmarshaler].
+func (l *sessionLength) UnmarshalJSON(text []byte) error {
+	if jsontext.Value(text).Kind() == '0' {
+		*l = sessionLength(text)
+		return nil
+	}
+	return json.Unmarshal(text, (*string)(l))
 }
 
 func (s *session) applyRoles() *cobra.Command {
@@ -41,7 +53,8 @@ func (s *session) applyRoles() *cobra.Command {
 
   {"shop": {"serviceAccounts": ["shop/checkout"], "policies": ["producer"], "session": "1h", "acceptPolicies": false}}
 
-These are all the fields; a missing one means its default. A policy is a built-in name, a file or a document.`,
+These are all the fields; a missing one means its default. A policy is a built-in name, a file or a document. As in the
+chart's values, the roles can also be below a sole key "roles".`,
 		Example: "  sqsd role apply roles.json --issuer cluster",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			changes, err := readRoles(cmd, args[0], issuer)
@@ -72,8 +85,13 @@ func readRoles(cmd *cobra.Command, file, issuer string) (changes []users.Change,
 	if err != nil {
 		return nil, err
 	}
+	list, err := unwrapRoles([]byte(content))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+
 	var declared map[string]declaredRole
-	err = json.Unmarshal([]byte(content), &declared, json.RejectUnknownMembers(true))
+	err = json.Unmarshal(list, &declared, json.RejectUnknownMembers(true))
 	if field, ok := errors.AsType[*json.SemanticError](err); ok {
 		err = fmt.Errorf("%q is unknown or has the wrong type", cmp.Or(field.JSONPointer, "/"))
 	}
@@ -93,11 +111,28 @@ func readRoles(cmd *cobra.Command, file, issuer string) (changes []users.Change,
 	return changes, nil
 }
 
+// unwrapRoles returns what is below the chart's key "roles". It returns any other file as it is, also one with a role of that name.
+func unwrapRoles(file []byte) ([]byte, error) {
+	var top map[string]jsontext.Value
+	if json.Unmarshal(file, &top) != nil || top["roles"] == nil {
+		return file, nil
+	}
+	var members map[string]jsontext.Value
+	if json.Unmarshal(top["roles"], &members) == nil && members["serviceAccounts"].Kind() == '[' {
+		return file, nil
+	}
+
+	if len(top) > 1 { // they may be roles, or workers whose service accounts only the chart adds: ignoring them would end their sessions
+		return nil, errors.New(`the key "roles" must be the only one, unless it is a role with serviceAccounts`)
+	}
+	return top["roles"], nil
+}
+
 // change states every field, because an empty one would keep the role's earlier value.
 func (r declaredRole) change(cmd *cobra.Command, name, issuer string) (c users.Change, err error) {
 	c = users.Change{
 		Do: "SetRole", Role: name, Trust: roles.Trust{Issuer: issuer, Audience: users.DefaultAudience},
-		For: cmp.Or(r.Session, roles.DefaultSession.String()), SetsPolicies: true, AcceptsPolicies: r.AcceptPolicies,
+		For: cmp.Or(string(r.Session), roles.DefaultSession.String()), SetsPolicies: true, AcceptsPolicies: r.AcceptPolicies,
 	}
 	if len(r.ServiceAccounts) == 0 {
 		return c, errors.New("serviceAccounts is empty: name one, or remove the role")

@@ -1,0 +1,37 @@
+package users
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestSubjectsThatAdmitAnyOwner(t *testing.T) {
+	for want, subjects := range map[bool][]string{
+		true: {
+			"repo*", "repo:*", "repo:?*/app:*", "repo:acme*", "repo:*-acme/app:*", "project_path:*", "org:*:main", "*:main",
+			"system:*", "system:serviceaccount*", "system:serviceaccount:*:api", "spiffe*", "spiffe://*", "https://*/app",
+		},
+		false: {
+			"repo", "repo:acme/*", "repo:acme@*/app:*", "project_path:acme/*", "system:serviceaccount:shop:*",
+			"system:serviceaccount:shop-*:api", "spiffe://example.org/*", "*@example.org", "build-*",
+		},
+	} {
+		for _, subject := range subjects {
+			if admitsAnyOwner(subject) != want {
+				t.Errorf("%s: want %v", subject, want)
+			}
+		}
+	}
+}
+
+func TestSessionLengthIsADurationOrSeconds(t *testing.T) {
+	for text, want := range map[string]string{
+		"3600": "1h0m0s", "900": "15m0s", "43200": "12h0m0s", "90s": "1m30s", "2 hours": "2h0m0s",
+		"12": "must have a unit", "soon": "must have a unit", "43201": "up to 12h", "13h": "up to 12h", "-1h": "from 1s",
+	} {
+		if got := fmt.Sprint(parseSession(text)); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
