@@ -32,7 +32,8 @@ func TestRevocationDropsAWithdrawnKeyOnAllNodes(t *testing.T) {
 	}
 
 	issuer.Withdraw()
-	nodes[1].users(t, "role revoke shop")
+	book := openRunbook(t, "roles.md").on(nodes[1].dir)
+	book.want(t, book.quote(t, "After a leak of a signing key", "sqsd role revoke"), exitOK, "have ended")
 	for _, n := range nodes {
 		_, err := n.exchange(t, leaked)
 		wantParts(t, fmt.Sprint(err), "no key with the kid")
@@ -53,7 +54,8 @@ func TestSlowCommandDoesNotRestoreAWithdrawnKey(t *testing.T) {
 		})
 
 		p.users(t, slow)
-		if listed := p.users(t, "issuer list --output json"); strings.Contains(listed, withdrawn) || !strings.Contains(listed, issuer.Key().KeyID) {
+		listed := p.users(t, "issuer list --output json")
+		if strings.Contains(listed, withdrawn) || !strings.Contains(listed, issuer.Key().KeyID) {
 			t.Errorf("after %s, %s is withdrawn from %s", slow, withdrawn, listed)
 		}
 	}

@@ -119,7 +119,7 @@ func parseToken(text string) (*jwt.JSONWebToken, *jwt.Claims, *wire.Error) {
 	return token, claims, nil
 }
 
-// checkTokenShape protects the stack of the request's goroutine: go-jose decodes recursively, and the stack lasts as long as the connection.
+// checkTokenShape protects the request's stack: go-jose decodes recursively, and a stack that has grown lasts as long as the connection.
 func checkTokenShape(text string) *wire.Error {
 	parts := strings.SplitN(text, ".", 3)
 	if len(parts) != 3 {

@@ -95,8 +95,8 @@ func (c *Change) fetchForRevocation(ctx context.Context, current oidc.Record) {
 	set, err := current.CurrentKeys(ctx)
 	c.fetch = &keyFetch{since: current, keys: set.Text}
 	if err != nil {
-		c.fetch.warning = fmt.Sprintf("the keys of issuer %s cannot be fetched (%v), so its stored keys still start sessions: if one has leaked, "+
-			"supply the others with sqsd issuer set --url --keys, and revoke again", current.Name, err)
+		c.fetch.warning = fmt.Sprintf("the keys of issuer %s cannot be fetched (%v), so its stored keys still start sessions: "+
+			"if one has leaked, supply the others with sqsd issuer set --url --keys, and revoke again", current.Name, err)
 		c.warn("%s", c.fetch.warning)
 	}
 }

@@ -92,7 +92,7 @@ func parseSession(text string) (time.Duration, error) {
 
 	session, err := value.Duration(withUnit)
 	if err != nil {
-		return 0, fmt.Errorf("the length of a session is %q, but must have a unit, as in 15m or 2h, or be at least %d seconds", text, minBareSeconds)
+		return 0, fmt.Errorf("the length of a session is %q, but must have a unit, as in 2h, or be at least %d seconds", text, minBareSeconds)
 	}
 	if session < time.Second || session > maxSession {
 		return 0, fmt.Errorf("the length of a session is %q, but must be from 1s up to 12h", text)
