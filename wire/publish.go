@@ -171,22 +171,27 @@ func (e *PublishEntry) selectText() *Error {
 	if !strings.EqualFold(e.structure, "json") {
 		return Invalid("MessageStructure", "It must be json.")
 	}
-	texts, isObject := filter.Decode(e.MessageBody).(map[string]any)
-	text, hasDefault := texts["default"].(string)
+	texts := filter.TopLevelStrings(e.MessageBody, "default", "sqs")
+	text, hasDefault := texts["default"]
 	switch {
-	case !isObject:
+	case texts == nil:
 		return Invalid("Message Structure", "JSON message body failed to parse")
 	case !hasDefault:
 		return Invalid("Message Structure", "No default entry in JSON message body")
 	}
-	if forQueues, _ := texts["sqs"].(string); forQueues != "" {
+	if forQueues := texts["sqs"]; forQueues != "" {
 		text = forQueues
 	}
-	if strings.ContainsRune(text, utf8.RuneError) && !jsontext.Value(e.MessageBody).IsValid(jsontext.AllowDuplicateNames(true)) {
+	if strings.ContainsRune(text, utf8.RuneError) && !isStrictJSON(e.MessageBody) {
 		return Invalid("Message Structure", "JSON message body failed to parse: a queue cannot deliver a lone surrogate")
 	}
 	e.MessageBody = text
 	return nil
+}
+
+// isStrictJSON reports whether a text starts with a JSON value without lone surrogates. Unlike jsontext.Value.IsValid, it does not recurse.
+func isStrictJSON(text string) bool {
+	return jsontext.NewDecoder(strings.NewReader(text), jsontext.AllowDuplicateNames(true)).SkipValue() == nil
 }
 
 func checkPublishedAttributes(attributes MessageAttributes) *Error {

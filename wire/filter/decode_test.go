@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 )
 
@@ -15,6 +16,7 @@ func nest(open, inner, end string, depth int) string {
 var unusualValues = []string{
 	`"cut \ud83d"`, `"\ude00\ud83d"`, `{"\ud83d":1}`, `"\u0000"`, `1e999`, `-1E+999`, `1e-999`, `1e99999999999999999999`,
 	`{"a":1,"a":"x"}`, `{"a":{"b":1},"a":[2],"a":true}`, `{"a":{"b":1},"a":{"c":2}}`, `{"a":[1],"a":[2],"a":null}`,
+	`{"a":1,"a":null,"a":"x"}`, `{"a":true,"a":false}`, `{"a":[{"b":1}],"a":[{"c":2}]}`, `{"a":{"b":1},"a":{"b":[]}}`, `{"a":"1","a":1}`,
 }
 
 func TestUnrelatedFieldDoesNotAffectMatch(t *testing.T) {
@@ -68,7 +70,7 @@ func withFloats(value any) any {
 	return value
 }
 
-// Decode accepts exactly the JSON grammar, and agrees with decodeStrictly, so stored policies keep their meaning.
+// Decode accepts exactly the JSON grammar, and both decoders agree with json.Unmarshal, so stored policies keep their meaning.
 func FuzzDecode(f *testing.F) {
 	for _, value := range unusualValues {
 		f.Add(value)
@@ -79,8 +81,29 @@ func FuzzDecode(f *testing.F) {
 		if valid := jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)); valid != (got != nil) {
 			t.Errorf("Decode(%q) = %v, but valid = %t", text, got, valid)
 		}
-		if want, err := decodeStrictly(text); err == nil && !reflect.DeepEqual(withFloats(got), want) {
+		var want any
+		wantErr := json.Unmarshal([]byte(text), &want, jsontext.AllowDuplicateNames(true))
+		if wantErr == nil && !reflect.DeepEqual(withFloats(got), want) {
 			t.Errorf("Decode(%q) = %v, want %v", text, got, want)
+		}
+		strict, err := decodeStrictly(text)
+		if (err == nil) != (wantErr == nil) || (err == nil && !reflect.DeepEqual(strict, want)) {
+			t.Errorf("decodeStrictly(%q) = %v, %v, want %v, %v", text, strict, err, want, wantErr)
+		}
+	})
+}
+
+func FuzzTopLevelStrings(f *testing.F) {
+	for _, text := range append([]string{`{"a":"x"} 1`, `{"a":"x"`, `{"b":{"a":"x"},"c":["a","x"]}`, `{"a":"x","a":{},"b":"a"}`}, unusualValues...) {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		object, isObject := Decode(text).(map[string]any)
+		want, wantFound := object["a"].(string)
+
+		all := TopLevelStrings(text, "a")
+		if got, found := all["a"]; got != want || found != wantFound || (all != nil) != isObject {
+			t.Errorf("TopLevelStrings(%q) = %v, but Decode returns %v", text, all, object)
 		}
 	})
 }

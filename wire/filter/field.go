@@ -25,7 +25,7 @@ func (f *field) with(value any, owner int32) *field {
 	switch value := value.(type) {
 	case map[string]any:
 	case []any:
-		for _, element := range value {
+		for element := range flattened(value) {
 			f = f.with(element, owner)
 		}
 	default:

@@ -13,9 +13,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"sync"
 )
 
 // The limits of a policy, as on AWS.
@@ -45,6 +43,12 @@ type condition struct {
 	absent  bool // the list has {"exists": false}
 }
 
+// largeParse serializes the parsing of policies above maxSmallBytes. While it is parsed, a policy takes up to 100 times its size, and that
+// happens before its request is authorized.
+var largeParse sync.Mutex
+
+const maxSmallBytes = 8 << 10
+
 // Parse parses a policy with [SelectedRules].
 func Parse(text string) (*Policy, error) { return SelectedRules.Parse(text) }
 
@@ -53,6 +57,11 @@ func (r Rules) Parse(text string) (*Policy, error) {
 	if len(text) > MaxBytes {
 		return nil, fmt.Errorf("the filter policy has %d bytes, and can have at most %d", len(text), MaxBytes)
 	}
+	if len(text) > maxSmallBytes {
+		largeParse.Lock()
+		defer largeParse.Unlock()
+	}
+
 	object, isObject := Decode(text).(map[string]any)
 	if !isObject {
 		return nil, errors.New("failed to parse JSON: a filter policy must be an object")
@@ -67,13 +76,6 @@ func (r Rules) Parse(text string) (*Policy, error) {
 		new(translator).policy(object)
 	}
 	return p, p.addObject(object, "", 1)
-}
-
-// decodeStrictly defines the JSON that a policy may have. Every node parses stored policies, and one of release 0.3.0 fails each Publish to
-// a topic whose policy it cannot decode in this way.
-func decodeStrictly(text string) (value any, err error) {
-	err = json.Unmarshal([]byte(text), &value, jsontext.AllowDuplicateNames(true))
-	return value, err
 }
 
 // IsEmpty reports whether the policy has no conditions.

@@ -34,53 +34,80 @@ func NewInput(paths Paths, value any) *Input {
 	in := &Input{paths: paths.sorted}
 	if object, _ := value.(map[string]any); len(object) > 0 {
 		in.fields = make([]*field, len(in.paths))
-		in.collect(value, 0, in.paths, in.fields, 0)
+		in.collect(object)
 	}
 	return in
 }
 
-// collect fills the fields of the paths below a value, which is in the node owner. The first offset bytes of each path lead to the value.
-// It descends into arrays, and a key may contain dots.
-func (in *Input) collect(value any, owner int32, paths []string, fields []*field, offset int) {
-	switch value := value.(type) {
-	case []any:
-		if objects := appendObjects(make([]map[string]any, 0, 4), value); len(objects) == 1 {
-			in.collect(objects[0], owner, paths, fields, offset)
-		} else if len(objects) > 1 {
-			array := in.addNode(owner, true)
-			for _, object := range objects {
-				in.collect(object, in.addNode(array, false), paths, fields, offset)
-			}
+// subtree is a part of a message that is yet to be searched for the paths from first up to end. Their first offset bytes lead to it.
+type subtree struct {
+	value              any
+	owner              int32 // the node that contains it
+	first, end, offset int32
+	isElement          bool // its owner is an array of several objects, so it becomes a node
+}
+
+// collect fills the fields. It descends into arrays, and a key may contain dots. It keeps its own stack, because a path can be as deep as
+// a message.
+func (in *Input) collect(message map[string]any) {
+	pending := append(make([]subtree, 0, 8), subtree{value: message, end: int32(len(in.paths))})
+	for len(pending) > 0 {
+		s := pending[len(pending)-1]
+		pending = pending[:len(pending)-1]
+		if s.isElement {
+			s.owner = in.addNode(s.owner, false)
 		}
-	case map[string]any:
-		search := func(key string) int {
-			return sort.Search(len(paths), func(i int) bool { return paths[i][offset:] >= key })
-		}
-		for key, child := range value { // order: no result depends on the order of leaves or nodes
-			i := search(key)
-			if i == len(paths) || !strings.HasPrefix(paths[i][offset:], key) {
-				continue
-			}
-			if paths[i][offset:] == key {
-				fields[i] = fields[i].with(child, owner)
-			}
-			if from, to := search(key+"."), search(key+string('.'+1)); from < to {
-				in.collect(child, owner, paths[from:to], fields[from:to], offset+len(key)+1)
-			}
+
+		switch value := s.value.(type) {
+		case []any:
+			pending = in.collectArray(pending, s, value)
+		case map[string]any:
+			pending = in.collectObject(pending, s, value)
 		}
 	}
 }
 
-// appendObjects appends the non-empty objects in an array and in its nested arrays.
-func appendObjects(objects []map[string]any, array []any) []map[string]any {
-	for _, element := range array {
-		if nested, isArray := element.([]any); isArray {
-			objects = appendObjects(objects, nested)
-		} else if object, _ := element.(map[string]any); len(object) > 0 {
-			objects = append(objects, object)
+// collectArray adds the non-empty objects in an array and in its nested arrays to pending.
+func (in *Input) collectArray(pending []subtree, s subtree, array []any) []subtree {
+	before := len(pending)
+	for element := range flattened(array) {
+		if object, _ := element.(map[string]any); len(object) > 0 {
+			s.value = element
+			pending = append(pending, s)
 		}
 	}
-	return objects
+
+	if objects := pending[before:]; len(objects) > 1 {
+		owner := in.addNode(s.owner, true)
+		for i := range objects {
+			objects[i].owner = owner
+			objects[i].isElement = true
+		}
+		slices.Reverse(objects)
+	}
+	return pending
+}
+
+// collectObject adds the members at which a path ends to the fields, and those through which one leads to pending.
+func (in *Input) collectObject(pending []subtree, s subtree, object map[string]any) []subtree {
+	search := func(key string) int32 {
+		paths := in.paths[s.first:s.end]
+		return s.first + int32(sort.Search(len(paths), func(i int) bool { return paths[i][s.offset:] >= key }))
+	}
+
+	for key, child := range object { // order: no result depends on the order of leaves or nodes
+		i := search(key)
+		if i == s.end || !strings.HasPrefix(in.paths[i][s.offset:], key) {
+			continue
+		}
+		if in.paths[i][s.offset:] == key {
+			in.fields[i] = in.fields[i].with(child, s.owner)
+		}
+		if first, end := search(key+"."), search(key+string('.'+1)); first < end {
+			pending = append(pending, subtree{value: child, owner: s.owner, first: first, end: end, offset: s.offset + int32(len(key)) + 1})
+		}
+	}
+	return pending
 }
 
 // Matches is like [Policy.Matches], for a policy whose paths the input has. If ctx is canceled, it returns early with an arbitrary result.
