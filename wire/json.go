@@ -18,6 +18,9 @@ func DecodeJSON(body []byte, req Request) *Error {
 	if decodeFast(body, req) {
 		return nil
 	}
+	if err := CheckJSON(body); err != nil {
+		return Errorf(Serialization, "The request body is not valid. Reason: %v.", err)
+	}
 	err := unmarshalObject(body, req)
 	if err != nil && utf8.Valid(body) && replaceLoneSurrogates(body) {
 		err = unmarshalObject(body, req)

@@ -129,11 +129,11 @@ func TestListAttributesAreUnsupported(t *testing.T) {
 // rest.
 func TestJSONDecoderBoundsLists(t *testing.T) {
 	var batch SendMessageBatchRequest
-	if err := DecodeJSON([]byte(`{"Entries":[`+wiretest.List(`{}`, 100_000)+`]}`), &batch); err != nil || len(batch.Entries) != 11 {
+	if err := DecodeJSON([]byte(`{"Entries":[`+wiretest.List(`{}`, 9000)+`]}`), &batch); err != nil || len(batch.Entries) != 11 {
 		t.Errorf("%d entries, %v", len(batch.Entries), err)
 	}
 	var attributes GetQueueAttributesRequest
-	if err := DecodeJSON([]byte(`{"AttributeNames":[`+wiretest.List(`""`, 100_000)+`]}`), &attributes); err != nil ||
+	if err := DecodeJSON([]byte(`{"AttributeNames":[`+wiretest.List(`""`, 9000)+`]}`), &attributes); err != nil ||
 		len(attributes.AttributeNames) != MaxNames+1 {
 		t.Errorf("%d names, %v", len(attributes.AttributeNames), err)
 	}

@@ -28,8 +28,10 @@ func Validate(req Request) *Error {
 	return ValidateContent(req)
 }
 
-// ValidateRequired is the first half of [Validate], which does not need the queue's name.
-func ValidateRequired(req Request) *Error { return req.(validator).required() }
+// ValidateRequired is the first half of [Validate], which does not need the queue's name. It also bounds what the second half parses.
+func ValidateRequired(req Request) *Error {
+	return cmp.Or(req.(validator).required(), checkDocuments(req))
+}
 
 // ValidateContent is the second half of [Validate].
 func ValidateContent(req Request) *Error { return req.(validator).content() }

@@ -3,7 +3,7 @@ package wire
 import "cmp"
 
 // ValidateStored is [Validate] for the content of a backup. It accepts a message from a topic, a policy that version 0.1.0 accepted, the
-// attributes that only the server sets, and [SettingTags] from before those had a meaning.
+// attributes that only the server sets, JSON of any shape, and [SettingTags] from before those had a meaning.
 func ValidateStored(req Request) *Error {
 	if req, ok := req.(*SendMessageRequest); ok {
 		send := *req
@@ -27,7 +27,10 @@ func ValidateStored(req Request) *Error {
 			defer exempt(tags, name)()
 		}
 	}
-	return Validate(req)
+	if err := req.(validator).required(); err != nil {
+		return err
+	}
+	return ValidateContent(req)
 }
 
 // setAside removes a pair, if it exists, until restore is called.

@@ -28,7 +28,7 @@ func (r *ClientsRequest) Resource() wire.Resource { return wire.Queue(r.Queue) }
 func decodeClients(body []byte) (call, *wire.Error) {
 	req := &ClientsRequest{}
 	c := call{name: ClientsAction, req: req}
-	if json.Unmarshal(body, req) != nil {
+	if wire.CheckJSON(body) != nil || json.Unmarshal(body, req) != nil {
 		return c, wire.Errorf(wire.Serialization, "The request body must be a JSON object with a Queue, a Topic or a Prefix.")
 	}
 	return c, nil

@@ -44,7 +44,7 @@ func decodeExtension(target string, body []byte) (c call, known bool, err *wire.
 		return c, false, nil
 	}
 	move := SelectedMove{StartMessageMoveTaskRequest: req}
-	if json.Unmarshal(body, &move) != nil || !isSelection(move.Positions) {
+	if wire.CheckJSON(body) != nil || json.Unmarshal(body, &move) != nil || !isSelection(move.Positions) {
 		err = wire.Errorf(wire.Serialization, "The request body must be that of StartMessageMoveTask, with ascending Positions.")
 	}
 	req.Positions = move.Positions

@@ -131,7 +131,7 @@ func New(health Health, gate *startup.Gate, logger *slog.Logger) *Server {
 	o.registerHealth(health)
 	o.all.Handle("/", o.shared)
 	all := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { o.route(o.all, w, r) })
-	o.http.Handler = http.NewCrossOriginProtection().Handler(RejectAPIRequests(o.unlessJoining(all))) // prevents cross-site request forgery
+	o.http.Handler = Protect(o.unlessJoining(all))
 	dropped := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsd_messages_set_aside",
 		Help: "Unreadable messages dropped by the repair of a corrupt state store at startup. A queue with an unknown loss counts as 1.",
@@ -164,8 +164,13 @@ func newMetricsServer(logger *slog.Logger, handle http.HandlerFunc) *http.Server
 	return server
 }
 
-// RejectAPIRequests tells SQS and SNS clients, in their own protocol, that they use the wrong port.
-func RejectAPIRequests(next http.Handler) http.Handler {
+// Protect rejects what no route of the admin endpoint may see: cross-site requests, API requests and large multipart forms.
+func Protect(next http.Handler) http.Handler {
+	return http.NewCrossOriginProtection().Handler(rejectAPIRequests(limit.Multipart(next)))
+}
+
+// rejectAPIRequests tells SQS and SNS clients, in their own protocol, that they use the wrong port.
+func rejectAPIRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isAPI := (r.Method == http.MethodPost && r.URL.Path == "/") || r.Header.Get("X-Amz-Target") != "" || r.URL.Query().Has("Action")
 		if isAPI && (!isAtSocket(r) || r.URL.Path != APIPath) {

@@ -160,11 +160,11 @@ func (e *Endpoint) Shutdown(drain time.Duration) {
 // handler routes SQS requests, peeks, health checks and metrics requests.
 func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 	if e.cfg.Control != nil {
-		sqs = byPrefix(e.cfg.ControlPath, e.cfg.Control, sqs)
+		sqs = byPrefix(e.cfg.ControlPath, limit.Multipart(e.cfg.Control), sqs)
 	}
 	sqs = e.cors(sqs)
 	if e.cfg.Console != nil { // it serves browsers, and has its own protection against other sites
-		sqs = byPrefix(e.cfg.ControlPath+"console/", e.cfg.Console, sqs)
+		sqs = byPrefix(e.cfg.ControlPath+"console/", limit.Multipart(e.cfg.Console), sqs)
 	}
 	sqs = e.forwarded(sqs)
 	// SQS requests are not routed by a mux, which would clean their paths.

@@ -139,7 +139,7 @@ func (v *TestServer) openAdmin(table *clients.Table) *clients.Lister {
 		v.console = console.New(console.Config{Node: n, Catalog: v.queues, Rights: v.cfg.Console, Logger: v.logger})
 		admin.MountConsole(mux, v.console)
 	}
-	v.admin = http.NewCrossOriginProtection().Handler(admin.RejectAPIRequests(mux))
+	v.admin = admin.Protect(mux)
 	return n.Clients
 }
 

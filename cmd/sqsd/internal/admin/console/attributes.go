@@ -4,8 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
-
+	"sqsd/cmd/sqsd/internal/admin/triage"
 	"sqsd/wire"
 )
 
@@ -28,9 +27,8 @@ func newAttributeForm(settings []setting, current wire.Pairs) attributeForm {
 	values := map[string]string{}
 	for _, s := range settings {
 		value, found := current.Get(s.Attribute)
-		if text := jsontext.Value(value); s.IsJSON && text.Indent(jsontext.WithIndent("  ")) == nil {
-			value = string(text)
-		} else if !found && s.Choices != nil {
+		value = triage.Body{Text: value, IsJSON: s.IsJSON}.Indented()
+		if !found && s.Choices != nil {
 			value = s.Choices[0]
 		}
 		values[s.Attribute] = value

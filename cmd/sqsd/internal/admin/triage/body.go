@@ -9,6 +9,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"sqsd/wire"
 )
 
 // Body is a message body in the form in which it is displayed and searched.
@@ -84,19 +86,16 @@ func openKombuEnvelope(value jsontext.Value) (jsontext.Value, bool) {
 	return bytes.Replace(value, envelope.Body, inner, 1), true
 }
 
-// maxIndentDepth limits indentation, whose size grows with the square of the depth.
-const maxIndentDepth = 32
+// Indentation grows with the product of the depth and the number of values. These limits keep it within a few MiB.
+const maxIndentDepth, maxIndentSteps = 32, 1 << 20
 
-// Indented returns the text, with JSON spread over several lines unless it is nested too deeply.
+// Indented returns the text, with JSON spread over several lines unless that would make it much larger.
 func (b Body) Indented() string {
 	if !b.IsJSON {
 		return b.Text
 	}
-	tokens := jsontext.NewDecoder(strings.NewReader(b.Text), jsontext.AllowDuplicateNames(true))
-	for _, err := tokens.ReadToken(); err == nil; _, err = tokens.ReadToken() {
-		if tokens.StackDepth() > maxIndentDepth {
-			return b.Text
-		}
+	if shape := wire.MeasureJSON(b.Text); shape.Depth > maxIndentDepth || shape.Depth*shape.Values > maxIndentSteps {
+		return b.Text
 	}
 	value := jsontext.Value(b.Text)
 	if value.Format(jsontext.WithIndent("  "), jsontext.AllowDuplicateNames(true)) != nil {
