@@ -51,6 +51,7 @@ func (c *client) backoffRequest() wire.Request {
 	case n < 35:
 		return &wire.TagQueueRequest{QueueRef: ref, Tags: tags}
 	case n < 42:
+		tags[0].Value, _ = wire.CanonicalSetting(tag, tags[0].Value) // TagQueue stores another spelling
 		return &wire.CreateQueueRequest{QueueName: name, Attributes: c.firstSettings(name), Tags: tags}
 	case n < 48:
 		return &wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{tag}}

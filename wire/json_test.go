@@ -37,7 +37,7 @@ func sampleRequests() []Request {
 		&ChangeMessageVisibilityRequest{ref, "h", Int(5)},
 		&ChangeMessageVisibilityBatchRequest{ref, []ChangeMessageVisibilityBatchEntry{{ID: "1", ReceiptHandle: "h"}}, ""},
 		&ListDeadLetterSourceQueuesRequest{QueueRef: ref, MaxResults: Int(1), NextToken: "t"},
-		&TagQueueRequest{ref, Pairs{{"a", ""}, {"k", "v"}}},
+		&TagQueueRequest{QueueRef: ref, Tags: Pairs{{"a", ""}, {"k", "v"}}},
 		&UntagQueueRequest{ref, Names{"a", "k"}},
 		&ListQueueTagsRequest{ref},
 		&AddPermissionRequest{ref, "l", Names{"111111111111", "222222222222"}, Names{"SendMessage", "*"}},

@@ -81,6 +81,7 @@ type CreateQueueRequest struct {
 	QueueName  string
 	Attributes Pairs `json:",omitempty"`
 	Tags       Pairs `json:"tags,omitempty"`
+	Spelling   Pairs `json:"-"` // see [SpellingHeader]
 }
 
 // DeleteQueueRequest deletes a queue and its messages.
@@ -225,7 +226,8 @@ type ListDeadLetterSourceQueuesRequest struct {
 // TagQueueRequest adds tags to a queue and overwrites those with the same key.
 type TagQueueRequest struct {
 	QueueRef
-	Tags Pairs
+	Tags     Pairs
+	Spelling Pairs `json:"-"` // see [SpellingHeader]
 }
 
 // UntagQueueRequest removes tags by key; keys that the queue does not have are ignored.

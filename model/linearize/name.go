@@ -147,7 +147,20 @@ func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
 		}
 	}
 	return []string{plain.Difference(attributes, tags, true), plain.Difference(attributes, tags, false),
-		r.Difference(attributes, splitPairs(s.tags), false)}
+		plain.Difference(attributes, spelledAs(tags, r.Tags), false), r.Difference(attributes, splitPairs(s.tags), false)}
+}
+
+// spelledAs returns a queue's tags, with the request's spelling of each setting that has the same value.
+func spelledAs(tags, requested wire.Pairs) wire.Pairs {
+	for _, tag := range requested {
+		text, found := tags.Get(tag.Name)
+		own, ownErr := wire.CanonicalSetting(tag.Name, text)
+		wanted, wantedErr := wire.CanonicalSetting(tag.Name, tag.Value)
+		if found && ownErr == nil && wantedErr == nil && own == wanted {
+			tags = tags.With(tag.Name, tag.Value)
+		}
+	}
+	return tags
 }
 
 func (s *nameState) create(r *wire.CreateQueueRequest) {

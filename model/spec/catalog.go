@@ -18,6 +18,11 @@ func (s *Spec) createQueue(req *wire.CreateQueueRequest, a reply) *model.Violati
 			_, isNamed := req.Tags.Get(tag.Name)
 			return s.isSetting(tag.Name) && !isNamed
 		})
+		for _, tag := range req.Tags {
+			if s.format >= formatEqualSettings && s.isSetting(tag.Name) && q.usesValueOf(tag) {
+				tags = tags.With(tag.Name, tag.Value)
+			}
+		}
 		if difference := req.Difference(q.attributes, tags, s.format < formatCreateQueueComparison); difference != "" {
 			return a.wantError(wire.QueueNameExists, model.Linearizable, name, req.Action(), "the existing queue has a different value for %s",
 				difference)

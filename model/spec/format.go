@@ -46,4 +46,6 @@ const (
 	formatImportedDelays       = 8 // an imported message waits no longer than the delay with which it was sent
 	formatDelayedRetries       = 8 // a tag makes visibility changes start a backoff
 	formatSpentTokens          = 8 // a new delivery rate does not refill the bucket
+
+	formatEqualSettings = 9 // CreateQueue accepts another spelling of a setting that is in effect
 )

@@ -81,6 +81,21 @@ func (s *Spec) attributeFor(q *queueState, tag wire.Pair) string {
 	return q.attribute(tag.Name)
 }
 
+// usesValueOf reports whether a setting's tag means the same as the queue's own, and that is in effect.
+func (q *queueState) usesValueOf(tag wire.Pair) bool {
+	inEffect := q.attribute(tag.Name)
+	if tag.Name == wire.SizeLimitTag {
+		inEffect = q.ownSizeLimit()
+	}
+
+	selectsIt := func(text string) bool {
+		value, err := wire.CanonicalSetting(tag.Name, text)
+		return err == nil && value == inEffect
+	}
+	own, found := q.tags.Get(tag.Name)
+	return found && selectsIt(own) && selectsIt(tag.Value)
+}
+
 // ownSizeLimit returns the bytes to which a queue is limited, or "" if the default applies.
 func (q *queueState) ownSizeLimit() string {
 	tag, _ := q.tags.Get(wire.SizeLimitTag)

@@ -198,6 +198,9 @@ const (
 	FormatMixedPolicies = Format8
 	// FormatRoles adds roles and their issuers to the user database.
 	FormatRoles = Format8
+
+	// FormatEqualSettings makes CreateQueue compare the settings of an existing queue by value, so that tools can store any spelling.
+	FormatEqualSettings = Format9
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -101,7 +101,7 @@ func extensionFormat(req wire.Request) codec.Format {
 }
 
 // tagsToCompare returns the tags of an existing queue that a CreateQueue must match. A program that creates its queue with tags at every
-// start keeps working after an operator has added a setting.
+// start keeps working after an operator has added a setting, or has spelled one differently.
 func (m *Machine) tagsToCompare(q *queue, req *wire.CreateQueueRequest) wire.Pairs {
 	tags := q.tags
 	for _, name := range wire.SettingTags() {
@@ -109,7 +109,34 @@ func (m *Machine) tagsToCompare(q *queue, req *wire.CreateQueueRequest) wire.Pai
 			tags = tags.Without(name)
 		}
 	}
+
+	for _, tag := range req.Tags {
+		if m.format >= codec.FormatEqualSettings && q.hasSetting(tag) {
+			tags = tags.With(tag.Name, tag.Value)
+		}
+	}
 	return tags
+}
+
+// hasSetting reports whether a tag is a setting that the queue has in effect, in any spelling.
+func (q *queue) hasSetting(tag wire.Pair) bool {
+	s, isSetting := wire.LookupSetting(tag.Name)
+	text, isTagged := q.tags.Get(tag.Name)
+	if !isSetting || !isTagged {
+		return false
+	}
+
+	wanted, wantedErr := s.Parse(q.name, tag.Value)
+	stored, storedErr := s.Parse(q.name, text)
+	return wantedErr == nil && storedErr == nil && wanted == stored && wanted == settingStatus(s, q.attributes, q.tags).InEffect
+}
+
+// spelledFor returns the tags that a shard in the given format should store; see wire.SpellingHeader.
+func spelledFor(format codec.Format, portable, spelling wire.Pairs) wire.Pairs {
+	if format < codec.FormatEqualSettings {
+		return portable
+	}
+	return wire.WithSpelling(portable, spelling)
 }
 
 // withSettingsOf returns the attributes of a queue after a request has set its tags, given those from before; see wire.QueueSetting. An

@@ -94,7 +94,8 @@ func FuzzDecode(f *testing.F) {
 }
 
 func FuzzTopLevelStrings(f *testing.F) {
-	for _, text := range append([]string{`{"a":"x"} 1`, `{"a":"x"`, `{"b":{"a":"x"},"c":["a","x"]}`, `{"a":"x","a":{},"b":"a"}`}, unusualValues...) {
+	seeds := []string{`{"a":"x"} 1`, `{"a":"x"`, `{"b":{"a":"x"},"c":["a","x"]}`, `{"a":"x","a":{},"b":"a"}`}
+	for _, text := range append(seeds, unusualValues...) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

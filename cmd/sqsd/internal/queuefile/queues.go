@@ -141,11 +141,10 @@ func (r *reader) add(q *queue) error {
 		}
 		return at.Errorf("queue %q: %v", q.name, err.Text)
 	}
-	for i, tag := range request.Tags {
+	for _, tag := range request.Tags {
 		if _, err := wire.CanonicalSetting(tag.Name, tag.Value); err != nil && wire.IsSettingTag(tag.Name) { // the API accepts a lenient one
 			q.Warnf("queue %q: the tag %s has no effect: %q is invalid (%v)", q.name, tag.Name, tag.Value, err)
 		}
-		request.Tags[i].Value = wire.PortableTag(tag.Name, tag.Value) // a new cluster may load the file before it has reached its format
 	}
 	q.attributes, q.tags, q.origins = nil, nil, nil
 	q.definition = &Definition{ID: ID{Queue: q.name}, Attributes: request.Attributes, Tags: request.Tags}

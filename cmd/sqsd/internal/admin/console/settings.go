@@ -227,14 +227,15 @@ func (v *visit) saveExtensions(s *settingsPage) *wire.Error {
 
 // changeTags changes nothing if a setting is invalid, even one that the API would accept.
 func (v *visit) changeTags(set *wire.TagQueueRequest, gone *wire.UntagQueueRequest) (err *wire.Error) {
-	for i, tag := range set.Tags {
+	for _, tag := range set.Tags {
 		if s, found := wire.LookupSetting(tag.Name); found {
 			if _, invalid := s.Parse(set.Name, tag.Value); invalid != nil {
 				return wire.BadValue(s.Label, tag.Value, invalid.Error()+".")
 			}
-			set.Tags[i].Value = wire.PortableTag(tag.Name, tag.Value)
 		}
 	}
+	set.Tags, set.Spelling = wire.PortableTags(set.Tags)
+
 	if len(gone.TagKeys) > 0 {
 		_, err = v.do(gone)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -107,15 +108,26 @@ func formatError(err error, attributes, tags map[string]string) error {
 	return err
 }
 
-// addSettingFlags adds the flags that set the [wire.SettingTags] in tags.
-func addSettingFlags(flags *pflag.FlagSet, tags pairs) {
+// addSettingFlags adds the flags that set the [wire.SettingTags] in tags. They store the portable spelling there, and the user's in
+// typed.
+func addSettingFlags(flags *pflag.FlagSet, tags, typed pairs) {
 	for s := range wire.QueueSettings() {
 		flags.Func(s.Flag(), s.Help, func(text string) error {
 			_, err := wire.CanonicalSetting(s.Name, text)
-			tags[s.Name] = wire.PortableTag(s.Name, text) // an older format would store 500MB, and lift the limit
+			tags[s.Name] = wire.PortableTag(s.Name, text)
+			typed[s.Name] = text
 			return err
 		})
 	}
+}
+
+// withSpelling is an SDK option that sends the user's spelling of a request's tags. AWS and older releases ignore it.
+func withSpelling(typed wire.Pairs) func(*sqs.Options) {
+	_, spelling := wire.PortableTags(typed)
+	if len(spelling) == 0 {
+		return sqs.WithAPIOptions()
+	}
+	return sqs.WithAPIOptions(smithyhttp.SetHeaderValue(wire.SpellingHeader, wire.FormatSpelling(spelling)))
 }
 
 // checkTags reports those of a queue's new tags that look like settings, but have no effect. Other servers store them like any tag, which

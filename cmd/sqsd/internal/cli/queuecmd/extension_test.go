@@ -10,10 +10,27 @@ func TestUntagRemovesOnlyTheNamedTags(t *testing.T) {
 	s.wantSaid(t, true, "queue show jobs", "tag team billing")
 }
 
-func TestSizeFlagStoresWhatEveryFormatUnderstands(t *testing.T) {
+func TestFlagsStoreTheUsersSpelling(t *testing.T) {
 	s := startBusy(t, "--max-bytes 500MB")
 	s.wantSaid(t, false, "queue set jobs --max-bytes none", "use off")
-	s.wantSaid(t, true, "queue show jobs", "tag sqsd:max-bytes 500000000")
+	s.wantSaid(t, true, "queue show jobs", "tag sqsd:max-bytes 500MB")
+	s.wantSaid(t, true, "queue set jobs --retry-backoff 5min", "")
+	s.wantSaid(t, true, "queue show jobs", "tag sqsd:retry-backoff 5min")
+}
+
+func TestQueueFileStoresTheUsersSpelling(t *testing.T) {
+	s := startFileServer(t)
+	for _, size := range []string{"500MB", "1Gi"} { // a creation, and an update
+		s.apply(t, "[{name: a, tags: {'sqsd:max-bytes': "+size+"}}]")
+		s.wantSaid(t, true, "queue show a", "tag sqsd:max-bytes "+size)
+	}
+}
+
+func TestQueueFileLeavesThePortableSpelling(t *testing.T) {
+	s := startFileServer(t)
+	s.apply(t, "[{name: a, tags: {'sqsd:max-bytes': '500000000'}}]")
+	s.apply(t, "[{name: a, tags: {'sqsd:max-bytes': 500MB}}]")
+	s.wantSaid(t, true, "queue show a", "tag sqsd:max-bytes 500000000")
 }
 
 func TestQueueFileWarnsOfAnInvalidSizeLimit(t *testing.T) {

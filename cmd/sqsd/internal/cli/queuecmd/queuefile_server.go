@@ -109,7 +109,8 @@ func (a *apiServer) Create(ctx context.Context, d *queuefile.Definition) (err er
 			return err
 		}
 		var url string
-		if url, err = a.createQueue(ctx, d.Queue, attributes, mapOf(d.Tags)); err == nil {
+		portable, spelling := wire.PortableTags(d.Tags)
+		if url, err = a.createQueue(ctx, d.Queue, attributes, mapOf(portable), spelling...); err == nil {
 			a.handles[d.ID] = &url
 		}
 	case d.IsTopic():
@@ -143,7 +144,7 @@ func (a *apiServer) confirmDeadLetterARN(ctx context.Context, attributes map[str
 
 func (a *apiServer) Update(ctx context.Context, change *queuefile.Definition) (err error) {
 	if change.IsQueue() {
-		return a.explain(a.updateQueue(ctx, a.handles[change.ID], mapOf(change.Attributes), mapOf(change.Tags)))
+		return a.explain(a.updateQueue(ctx, a.handles[change.ID], mapOf(change.Attributes), change.Tags))
 	}
 	topic := a.arnOf(change.Topic)
 	for _, p := range change.Attributes {
@@ -164,11 +165,12 @@ func (a *apiServer) Update(ctx context.Context, change *queuefile.Definition) (e
 	return err
 }
 
-func (a *apiServer) updateQueue(ctx context.Context, url *string, attributes, tags map[string]string) error {
+func (a *apiServer) updateQueue(ctx context.Context, url *string, attributes map[string]string, tags wire.Pairs) error {
 	if err := a.confirmDeadLetterARN(ctx, attributes); err != nil {
 		return err
 	}
-	return a.setQueue(ctx, url, attributes, tags)
+	portable, spelling := wire.PortableTags(tags)
+	return a.setQueue(ctx, url, attributes, mapOf(portable), spelling...)
 }
 
 func (a *apiServer) allSubscriptions(ctx context.Context) (all []queuefile.ID, _ error) {

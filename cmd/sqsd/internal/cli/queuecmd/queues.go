@@ -100,7 +100,7 @@ func (s *session) show() *cobra.Command {
 }
 
 func (s *session) create() *cobra.Command {
-	attributes, tags := pairs{}, pairs{}
+	attributes, tags, typed := pairs{}, pairs{}, pairs{}
 	var dead deadLetters
 	cmd := &cobra.Command{
 		Use: "create QUEUE", Short: "Create a queue; a name that ends in .fifo creates a FIFO queue",
@@ -110,7 +110,7 @@ func (s *session) create() *cobra.Command {
 			if err := s.addRedrivePolicy(cmd, args[0], dead, attributes); err != nil {
 				return err
 			}
-			url, err := s.createQueue(cmd.Context(), args[0], attributes, tags)
+			url, err := s.createQueue(cmd.Context(), args[0], attributes, tags, pairsOf(typed)...)
 			if err != nil {
 				return err
 			}
@@ -127,12 +127,12 @@ func (s *session) create() *cobra.Command {
 	flags.Var(resourceAttributes{attributes}, "set", "queue attributes, such as DelaySeconds=5 or MessageRetentionPeriod=7d")
 	flags.Var(tags, "tag", "queue tags, such as team=billing")
 	dead.addFlags(s, flags)
-	addSettingFlags(flags, tags)
+	addSettingFlags(flags, tags, typed)
 	return cmd
 }
 
 func (s *session) set() *cobra.Command {
-	tags := pairs{}
+	tags, typed := pairs{}, pairs{}
 	var untag []string
 	var dead deadLetters
 	cmd := &cobra.Command{
@@ -157,7 +157,7 @@ func (s *session) set() *cobra.Command {
 				return errors.New("nothing to set: give ATTRIBUTE=VALUE, or a flag such as --tag, --delivery-rate or --dead-letter-queue")
 			}
 			s.warnOfRetention(cmd, args[0], attributes)
-			err = s.setQueue(cmd.Context(), s.queueURL(args[0]), attributes, tags)
+			err = s.setQueue(cmd.Context(), s.queueURL(args[0]), attributes, tags, pairsOf(typed)...)
 			if err == nil && len(untag) > 0 {
 				err = s.untag(cmd, args[0], untag)
 			}
@@ -176,7 +176,7 @@ func (s *session) set() *cobra.Command {
 	cmd.Flags().Var(tags, "tag", "queue tags, such as team=billing")
 	cmd.Flags().StringSliceVar(&untag, "untag", nil, "`keys` of tags to remove, such as team or "+wire.SizeLimitTag)
 	dead.addFlags(s, cmd.Flags())
-	addSettingFlags(cmd.Flags(), tags)
+	addSettingFlags(cmd.Flags(), tags, typed)
 	return cmd
 }
 
@@ -193,21 +193,23 @@ func (s *session) untag(cmd *cobra.Command, name string, keys []string) error {
 	return err
 }
 
-func (s *session) setQueue(ctx context.Context, url *string, attributes, tags map[string]string) (err error) {
+// setQueue sets attributes and tags. typed has the user's spelling of the tags that are portable, here and in createQueue.
+func (s *session) setQueue(ctx context.Context, url *string, attributes, tags map[string]string, typed ...wire.Pair) (err error) {
 	if len(attributes) > 0 {
 		_, err = s.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: url, Attributes: attributes}, noWaitForUpgrade)
 	}
 	if len(tags) > 0 && err == nil {
-		_, err = s.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: url, Tags: tags}, noWaitForUpgrade)
+		_, err = s.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: url, Tags: tags}, noWaitForUpgrade, withSpelling(typed))
 	}
 	return formatError(err, attributes, tags)
 }
 
-func (s *session) createQueue(ctx context.Context, name string, attributes, tags map[string]string) (url string, err error) {
+func (s *session) createQueue(ctx context.Context, name string, attributes, tags map[string]string, typed ...wire.Pair) (string, error) {
 	if wire.IsFIFO(name) {
 		attributes["FifoQueue"] = "true"
 	}
-	made, err := s.sqs.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: tags}, noWaitForUpgrade)
+	input := &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: tags}
+	made, err := s.sqs.CreateQueue(ctx, input, noWaitForUpgrade, withSpelling(typed))
 	if err != nil {
 		return "", formatError(err, attributes, tags)
 	}
