@@ -147,7 +147,8 @@ func (r *reader) add(q *queue) error {
 		}
 	}
 	q.attributes, q.tags, q.origins = nil, nil, nil
-	q.definition = &Definition{ID: ID{Queue: q.name}, Attributes: request.Attributes, Tags: request.Tags}
+	q.definition = &Definition{ID: ID{Queue: q.name}, Attributes: request.Attributes}
+	q.definition.Tags, q.definition.Spelling = wire.PortableTags(request.Tags)
 	r.byName[q.name], r.defined[q.definition.ID] = q, q.definition
 	r.queues = append(r.queues, q)
 	return nil

@@ -113,8 +113,7 @@ func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) e
 // creation returns the request that creates a queue. The settings that the cluster's format lacks are left for setPostponedTags, so that
 // the queue and those after it in the file do not wait for the upgrade.
 func (f *queueFileLoader) creation(ctx context.Context, d *queuefile.Definition) *wire.CreateQueueRequest {
-	portable, spelling := wire.PortableTags(d.Tags)
-	req := &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: portable, Spelling: spelling}
+	req := &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags, Spelling: d.Spelling}
 	for queue.OlderMisapplies(&wire.TagQueueRequest{Tags: req.Tags}) {
 		tags, lacking := req.Tags, queue.MinFormat(&wire.TagQueueRequest{Tags: req.Tags})
 		if f.lacking == 0 || lacking < f.lacking { // each rejection takes a second
@@ -124,9 +123,9 @@ func (f *queueFileLoader) creation(ctx context.Context, d *queuefile.Definition)
 			}
 			f.lacking = lacking
 		}
-		req = &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Spelling: spelling}
+		req = &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Spelling: d.Spelling}
 		for _, tag := range tags {
-			set := &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: d.Queue, Name: d.Queue}, Tags: wire.Pairs{tag}, Spelling: spelling}
+			set := &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: d.Queue, Name: d.Queue}, Tags: wire.Pairs{tag}, Spelling: d.Spelling}
 			if queue.MinFormat(set) < lacking {
 				req.Tags = append(req.Tags, tag)
 				continue

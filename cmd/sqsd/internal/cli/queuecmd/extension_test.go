@@ -30,6 +30,7 @@ func TestQueueFileLeavesThePortableSpelling(t *testing.T) {
 	s := startFileServer(t)
 	s.apply(t, "[{name: a, tags: {'sqsd:max-bytes': '500000000'}}]")
 	s.apply(t, "[{name: a, tags: {'sqsd:max-bytes': 500MB}}]")
+	s.wantSaid(t, true, "queue apply FILE", "!no effect")
 	s.wantSaid(t, true, "queue show a", "tag sqsd:max-bytes 500000000")
 }
 

@@ -109,8 +109,7 @@ func (a *apiServer) Create(ctx context.Context, d *queuefile.Definition) (err er
 			return err
 		}
 		var url string
-		portable, spelling := wire.PortableTags(d.Tags)
-		if url, err = a.createQueue(ctx, d.Queue, attributes, mapOf(portable), spelling...); err == nil {
+		if url, err = a.createQueue(ctx, d.Queue, attributes, mapOf(d.Tags), d.Spelling...); err == nil {
 			a.handles[d.ID] = &url
 		}
 	case d.IsTopic():
@@ -144,7 +143,7 @@ func (a *apiServer) confirmDeadLetterARN(ctx context.Context, attributes map[str
 
 func (a *apiServer) Update(ctx context.Context, change *queuefile.Definition) (err error) {
 	if change.IsQueue() {
-		return a.explain(a.updateQueue(ctx, a.handles[change.ID], mapOf(change.Attributes), change.Tags))
+		return a.explain(a.updateQueue(ctx, change))
 	}
 	topic := a.arnOf(change.Topic)
 	for _, p := range change.Attributes {
@@ -165,12 +164,12 @@ func (a *apiServer) Update(ctx context.Context, change *queuefile.Definition) (e
 	return err
 }
 
-func (a *apiServer) updateQueue(ctx context.Context, url *string, attributes map[string]string, tags wire.Pairs) error {
+func (a *apiServer) updateQueue(ctx context.Context, change *queuefile.Definition) error {
+	attributes := mapOf(change.Attributes)
 	if err := a.confirmDeadLetterARN(ctx, attributes); err != nil {
 		return err
 	}
-	portable, spelling := wire.PortableTags(tags)
-	return a.setQueue(ctx, url, attributes, mapOf(portable), spelling...)
+	return a.setQueue(ctx, a.handles[change.ID], attributes, mapOf(change.Tags), change.Spelling...)
 }
 
 func (a *apiServer) allSubscriptions(ctx context.Context) (all []queuefile.ID, _ error) {
