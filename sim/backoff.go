@@ -26,10 +26,21 @@ var settingValues = map[string][]string{
 	wire.DeliveryRateTag: {"1/s", "3/s", "3/2s burst=1", "20 per minute burst=4", "7/s", "off"},
 	wire.MaxInFlightTag:  {"1", "2", "3", "8", "off"},
 
+	wire.FairShareTag:        {"deliveries", "deliveries", "Deliveries", "consumers"},
 	wire.VisibilityChangeTag: {"retry", "retry", "Retry", "heartbeat"},
 }
 
 var drawnSettings = slices.Sorted(maps.Keys(settingValues))
+
+// drawSetting returns one of the settings that a queue can have.
+func (c *client) drawSetting(queue string) string {
+	for {
+		setting, _ := wire.LookupSetting(oneOf(c.random, drawnSettings...))
+		if setting.AppliesTo(queue) {
+			return setting.Name
+		}
+	}
+}
 
 // backoffRequest sometimes draws a change of a queue's backoff, limits or pause, and otherwise returns nil.
 func (c *client) backoffRequest() wire.Request {
@@ -44,7 +55,7 @@ func (c *client) backoffRequest() wire.Request {
 	ref := refTo(name)
 	tag := wire.RetryBackoffTag
 	if w.plan.work.limited {
-		tag = oneOf(c.random, drawnSettings...)
+		tag = c.drawSetting(name)
 	}
 	tags := wire.Pairs{{Name: tag, Value: oneOf(c.random, settingValues[tag]...)}}
 	switch n := c.random.IntN(100); {
@@ -78,7 +89,7 @@ func (c *client) limitsFollowUp(op *operation) wire.Request {
 	case c.random.Chance(50):
 		return c.withHandles(actChangeBatch)
 	}
-	tag := oneOf(c.random, drawnSettings...)
+	tag := c.drawSetting(name)
 	return &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{{Name: tag, Value: oneOf(c.random, settingValues[tag]...)}}}
 }
 

@@ -9,6 +9,11 @@ var queueSettings = []QueueSetting{
 		Help: "highest `rate` of deliveries to all consumers, such as 14/s, '600 per minute' or '100/10s burst=5'; or off",
 	},
 	{
+		Name: FairShareTag, Since: 9, StandardOnly: true, canonical: canonicalFairShare,
+		Label: "Fair share", Example: "deliveries", Page: "fair-queues.md#choosing-what-tenants-share",
+		Help: "`resource` that tenants share equally: consumers (the default), or deliveries, however many messages a tenant holds",
+	},
+	{
 		Name: SizeLimitTag, Since: 8, Lenient: true, canonical: canonicalSizeLimit, original: originalSizeLimit,
 		Label: "Size limit", Example: "500MB", Page: "overload.md#limiting-the-size-of-queues",
 		Help: "total `size` of the messages at which the queue rejects sends, such as 500MB or 1GiB; off also lifts the server's default",

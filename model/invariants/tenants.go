@@ -39,7 +39,7 @@ func (p *spans) sort() {
 
 func (p *spans) overlapping(from, to int64) int { return before(p.starts, to+1) - before(p.ends, from) }
 
-// checkTenants checks the manual's two guarantees for new messages in fair queues. It skips the queues that may move messages, because a
+// checkTenants checks the manual's guarantees for new messages in fair queues. It skips the queues that may move messages, because a
 // dead letter takes a turn that no client sees.
 func checkTenants(s *index) (vs []*model.Violation) {
 	hasWaits := map[model.Location]bool{} // without a log, the format is unknown
@@ -64,6 +64,7 @@ func checkTenants(s *index) (vs []*model.Violation) {
 func (s *index) checkTurns(q *queueIndex, hasWaits map[model.Location]bool) *model.Violation {
 	tenants, deliveries := s.tenantsOf(q)
 	receipts := s.ownReceipts(q.name)
+	equalTurns := q.periodsWith(wire.FairShareTag)
 	for _, t := range tenants {
 		turns := receipts[t.name]
 		slices.SortStableFunc(turns, func(a, b *receipt) int { return cmp.Compare(a.op.Call, b.op.Call) })
@@ -72,12 +73,18 @@ func (s *index) checkTurns(q *queueIndex, hasWaits map[model.Location]bool) *mod
 			if first.Return >= again.Call {
 				continue
 			}
+			mayBeEqual := slices.ContainsFunc(equalTurns, func(p settingPeriod) bool { return p.mayOverlap(first.Call, again.Return) })
+			isEqual := slices.ContainsFunc(equalTurns, func(p settingPeriod) bool { return p.covers(first.Call, again.Return) })
 			held := heldWithoutWait
-			if first.At != nil && hasWaits[first.At.Location()] { // the 1 is the first delivery itself
+			if first.At != nil && hasWaits[first.At.Location()] && !mayBeEqual { // the 1 is the first delivery itself
 				held = max(held, before(t.certainly.starts, first.Call)+1-before(t.certainly.ends, again.Return+1))
 			}
 			for _, other := range tenants {
-				if p := other.skipped(first, again, held, deliveries); p != nil && other != t {
+				p := other.skipped(first, again, held, deliveries)
+				if isEqual {
+					p = other.unserved(first, again)
+				}
+				if p != nil && other != t {
 					return violated(model.Linearizable, q.name, p.message.id,
 						"skipped: tenant %q was served at %v and again at %v, but it was the turn of tenant %q, which held at most %d messages",
 						t.name, model.TrueTime(first.Call), model.TrueTime(again.Call), other.name, other.mayHold(again)).By(first.ID, again.ID)
@@ -94,10 +101,18 @@ func (t *tenantHistory) skipped(first, again *model.Operation, held int, deliver
 	switch {
 	case deliveries.overlapping(first.Call, again.Return) < fewer*waitPerHeld:
 		return t.waitsThroughout(again.Call, again.Return)
-	case t.mayHold(first) <= held && t.served.overlapping(first.Call, again.Return) == 0:
-		return t.waitsThroughout(first.Call, again.Return)
+	case t.mayHold(first) <= held:
+		return t.unserved(first, again)
 	}
 	return nil
+}
+
+// unserved returns a message that waited throughout two turns of a rival while its tenant had none, or nil.
+func (t *tenantHistory) unserved(first, again *model.Operation) *visiblePeriod {
+	if t.served.overlapping(first.Call, again.Return) > 0 {
+		return nil
+	}
+	return t.waitsThroughout(first.Call, again.Return)
 }
 
 func (t *tenantHistory) mayHold(during *model.Operation) int {

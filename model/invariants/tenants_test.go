@@ -7,11 +7,14 @@ import (
 	"sqsd/model"
 	. "sqsd/model/internal/modeltest"
 	"sqsd/model/invariants"
+	"sqsd/wire"
 )
 
 func TestTenantsShareConsumers(t *testing.T) {
 	one := func(handle string) Exchange { return ReceiveMax("q", 1).Got(handle) }
 	done := func(handle string) Exchange { return DeleteMessage("q", handle).OK() }
+	share := func(value string) Exchange { return Tagged(wire.FairShareTag, value).OK() }
+	equal := share("deliveries")
 	for _, c := range []struct {
 		name     string
 		format   byte
@@ -23,6 +26,10 @@ func TestTenantsShareConsumers(t *testing.T) {
 		{"slow tenant goes first in an older format", 7, []Exchange{one("s4#1")}, ""},
 		{"delete ends the wait", 8, []Exchange{done("s1#1"), one("s4#1")}, ""},
 		{"wait outlasts the delete", 8, []Exchange{done("s1#1"), one("q1#1"), one("q2#1")}, model.Linearizable},
+		{"shared deliveries alternate", 9, []Exchange{equal, one("q1#1"), one("s4#1"), one("q2#1")}, ""},
+		{"shared deliveries excuse a missing wait", 9, []Exchange{equal, one("s4#1")}, ""},
+		{"wait outlasts the setting", 9, []Exchange{equal, one("q1#1"), one("q2#1")}, model.Linearizable},
+		{"consumers are shared again", 9, []Exchange{equal, share("consumers"), one("q1#1"), one("q2#1")}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			all := []Exchange{Created("q")}

@@ -18,7 +18,12 @@ type expense struct {
 // replaceAttributes changes a queue's attributes. A different rate inherits what the old one has not yet earned back, up to its burst.
 func (s *Spec) replaceAttributes(q *queueState, attributes wire.Pairs) {
 	before, owed := q.rate(), q.owed(s.now)
+	held := s.holdings(q)
 	q.attributes = attributes
+	if q.sharesDeliveries() {
+		q.endWaits(held)
+	}
+
 	after := q.rate()
 	if after == before {
 		return

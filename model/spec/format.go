@@ -48,4 +48,5 @@ const (
 	formatSpentTokens          = 8 // a new delivery rate does not refill the bucket
 
 	formatEqualSettings = 9 // CreateQueue accepts another spelling of a setting that is in effect
+	formatFairShare     = 9 // a tag makes the tenants of a fair queue share deliveries instead of consumers
 )

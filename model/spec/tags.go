@@ -39,6 +39,8 @@ func (s *Spec) isSetting(tag string) bool {
 		return s.format >= formatTypedValues
 	case wire.VisibilityChangeTag:
 		return s.format >= formatDelayedRetries
+	case wire.FairShareTag:
+		return s.format >= formatFairShare
 	case wire.MaxDelayTag:
 		return s.format >= formatLongDelays
 	case wire.RetryBackoffTag:

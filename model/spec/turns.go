@@ -1,6 +1,10 @@
 package spec
 
-import "math"
+import (
+	"math"
+
+	"sqsd/wire"
+)
 
 // Message groups are served round-robin, and all messages without a group form one more group. The least recently served group is next. A
 // group that becomes available queues behind those that are already waiting. A turn is one message in a standard queue (fair queues), and
@@ -11,6 +15,8 @@ import "math"
 // From format 8, a tenant of a standard queue waits 100 turns for each message that it holds beyond two: it queues as if it arrived that
 // much later. What remains of a wait never exceeds the wait for what the tenant still holds. The line whose first group has less of a wait
 // left goes first. Redeliveries without a group have no wait, and always alternate with new messages.
+//
+// From format 9, no tenant waits in a queue that shares deliveries. When a queue starts to, the current waits end, and the order remains.
 const (
 	exemptHeld   = 2
 	turnsPerHeld = 100
@@ -20,7 +26,7 @@ const (
 type holdings map[string]int
 
 func (s *Spec) holdings(q *queueState) holdings {
-	if s.format < formatTenantWaits || q.fifo != nil {
+	if s.format < formatTenantWaits || q.fifo != nil || q.sharesDeliveries() {
 		return nil
 	}
 	held := holdings{}
@@ -30,6 +36,17 @@ func (s *Spec) holdings(q *queueState) holdings {
 		}
 	}
 	return held
+}
+
+func (q *queueState) sharesDeliveries() bool { return q.attribute(wire.FairShareTag) == "deliveries" }
+
+// endWaits lets the turns pass for which one tenant would wait if it held all messages.
+func (q *queueState) endWaits(held holdings) {
+	total := 0
+	for _, n := range held { // order: a sum
+		total += n
+	}
+	q.turns += turnsPerHeld * max(0, total-exemptHeld)
 }
 
 func (h holdings) wait(g turnGroup) int {

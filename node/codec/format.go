@@ -201,6 +201,8 @@ const (
 
 	// FormatEqualSettings makes CreateQueue compare the settings of an existing queue by value, so that tools can store any spelling.
 	FormatEqualSettings = Format9
+	// FormatFairShare lets a queue's tag choose whether its tenants share consumers or deliveries.
+	FormatFairShare = Format9
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -129,8 +129,8 @@ func (m *Machine) setTags(q *queue, tags, attributes wire.Pairs) Result {
 	if err := e.parseExtensions(attributes); err != nil {
 		return rejected(err)
 	}
-	m.changeRate(q, e.rate)
-	q.tags, q.attributes, q.extensions = tags, attributes, e
+	m.changeExtensions(q, e)
+	q.tags, q.attributes = tags, attributes
 	m.saveCatalog(q)
 	return done()
 }

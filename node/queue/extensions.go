@@ -15,6 +15,7 @@ type extensions struct {
 	maxHeld  int // limits inFlightSet.held, unless it is 0
 	// changesAreRetries makes wire.VisibilityRetry the mode of the visibility changes that have none.
 	changesAreRetries bool
+	sharesDeliveries  bool // tenants do not wait for the messages that they hold
 }
 
 func (s *extensions) parseExtensions(attributes wire.Pairs) *wire.Error {
@@ -27,6 +28,8 @@ func (s *extensions) parseExtensions(attributes wire.Pairs) *wire.Error {
 			s.backoff, err = wire.ParseBackoff(a.Value)
 		case wire.VisibilityChangeTag:
 			s.changesAreRetries = a.Value == wire.VisibilityRetry.String()
+		case wire.FairShareTag:
+			s.sharesDeliveries = a.Value == wire.ShareDeliveries
 		case wire.MaxDelayTag:
 			s.maxDelay, err = wire.ParseMaxDelay(a.Value)
 		case wire.AttrDeliveryRate:
@@ -39,6 +42,15 @@ func (s *extensions) parseExtensions(attributes wire.Pairs) *wire.Error {
 		}
 	}
 	return nil
+}
+
+// changeExtensions replaces a queue's extensions, and adapts the state that depends on them.
+func (m *Machine) changeExtensions(q *queue, e extensions) {
+	m.changeRate(q, e.rate)
+	if e.sharesDeliveries && !q.sharesDeliveries {
+		m.endWaits(q)
+	}
+	q.extensions = e
 }
 
 // attributeFormat returns the format that introduced an attribute, or 0 if SQS has it.

@@ -32,7 +32,7 @@ func (m *Machine) index(q *queue) {
 // changeSettings replaces the settings of an indexed queue.
 func (m *Machine) changeSettings(q *queue, s settings) {
 	m.indexes.sources.Delete(sourceKey(q.redrive.target, q.name))
-	m.changeRate(q, s.rate)
+	m.changeExtensions(q, s.extensions)
 	q.settings = s
 	m.index(q)
 }

@@ -28,6 +28,7 @@ func TestSpecFairQueues(t *testing.T) {
 			"upgrade":           p.upgrade,
 			"set":               p.set,
 			"tag":               p.tag,
+			"share":             p.share,
 			"intervene":         p.intervene,
 			"purge":             p.purge,
 			"send backlog":      p.sendBacklog,
@@ -45,6 +46,12 @@ func TestSpecFairQueues(t *testing.T) {
 		})
 		p.round(t)
 	})
+}
+
+// share changes what the tenants of a queue share. It does so in any format, as tag does.
+func (p *pair) share(t *rapid.T) {
+	value := rapid.SampledFrom([]string{"consumers", "deliveries"}).Draw(t, "share")
+	p.apply(t, &wire.TagQueueRequest{QueueRef: p.queueRef(t), Tags: wire.Pairs{{Name: wire.FairShareTag, Value: value}}})
 }
 
 func (p *pair) sendFor(t *rapid.T, ref wire.QueueRef, tenant string) {

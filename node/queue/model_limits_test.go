@@ -31,6 +31,7 @@ var settingValues = map[string][]string{
 	wire.DeliveryRateTag: {"1/s", "3/s", "7/3s burst=1", "1/min burst=4", "2500/s burst=2", "off"},
 	wire.MaxInFlightTag:  {"1", "2", "5", "off"},
 
+	wire.FairShareTag:        {"deliveries", "deliveries", "consumers"},
 	wire.VisibilityChangeTag: {"retry", "heartbeat"},
 }
 

@@ -84,6 +84,8 @@ type Status struct {
 	ReadyGroups int `json:",omitzero"`
 	// GroupsBlocked is set if a FIFO queue has visible messages, but each waits for an earlier one of its group.
 	GroupsBlocked bool `json:",omitzero"`
+	// WaitingTenantHolds is set while others keep passing a tenant because of the messages that it holds. It is their number.
+	WaitingTenantHolds int `json:",omitzero"`
 	// MaxReceives is the maxReceiveCount of the redrive policy, or 0.
 	MaxReceives int `json:",omitzero"`
 	// UnknownTag is the first tag for which [wire.IsUnknownTag] holds.
@@ -138,6 +140,7 @@ func (q *queue) status() Status {
 		PauseEnd: q.pauseEnd, Backoff: q.backoff, Rate: q.rate, MaxInFlight: q.maxHeld, Throttled: q.isThrottled(),
 		ThrottledPoll: q.throttledPoll, GroupsBlocked: q.visible > 0 && q.ready == 0, EmptyReceives: q.emptyReceives, Statistics: q.Statistics,
 	}
+	s.WaitingTenantHolds = q.waitingTenantHolds()
 	s.Settings = q.settingStatuses()
 	s.SizeLimit = q.sizeLimit()
 	s.BackoffTag, _ = q.tags.Get(wire.RetryBackoffTag)

@@ -14,6 +14,8 @@ import (
 //	it stops holding a message          move up, so that at most waitFor(held) turns remain
 //
 // A wait only orders the groups: the first in line is served at once, so no consumer idles. tenant_score_test.go scores the constants.
+//
+// No rule can tell a slow job from a message that a consumer has abandoned or keeps for later, so wire.FairShareTag can turn the waits off.
 const (
 	// exemptHeld messages cause no wait, so that an abandoned message does not cost a tenant its share.
 	exemptHeld   = 2
@@ -65,6 +67,9 @@ func (f *inFlightSet) heldBy(tenant string) int {
 
 // heldAgainst returns the number of held messages for which a group waits.
 func (q *queue) heldAgainst(group string) int {
+	if q.sharesDeliveries {
+		return 0
+	}
 	if isOwnGroup(group) { // a tenant has any number of these, so shortenWaits could not move them up
 		return 0
 	}
@@ -88,7 +93,7 @@ func (m *Machine) shortenWaits(q *queue, s *state) {
 	switch tenant := tenantOf(s.group); {
 	case tenant == "":
 		m.moveUp(q, &q.ungrouped)
-	case q.inFlight.heldBy(tenant) >= exemptHeld: // otherwise it had no wait
+	case q.heldAgainst(tenant) >= exemptHeld: // otherwise it had no wait
 		m.moveUp(q, m.group(q, tenant))
 		if q.retries.count > 0 {
 			m.moveUp(q, m.group(q, retryGroup(tenant)))
@@ -101,4 +106,37 @@ func (m *Machine) moveUp(q *queue, g *group) {
 		g.turn.number = end
 		m.placeGroup(q, g)
 	}
+}
+
+// endWaits skips as many turns as the longest possible wait. Every group keeps its place, and precedes all that are served from now on.
+// Moving the groups up instead would cost a write for each.
+func (m *Machine) endWaits(q *queue) {
+	if m.hasTenantWaits(q) {
+		q.turnCount += waitFor(q.inFlight.held.len())
+	}
+}
+
+// noticeableWait is how many deliveries must pass a waiting tenant, beyond one for each group in line, before the status reports it. Busy
+// tenants all have waits, but they keep finishing jobs and being served.
+const noticeableWait = turnsPerHeld / 2
+
+// waitingTenantHolds returns the value of [Status.WaitingTenantHolds]. It examines only the turns that are in memory.
+func (q *queue) waitingTenantHolds() (most int) {
+	if q.inFlight.held.len() <= exemptHeld {
+		return 0
+	}
+
+	examine := func(t *turn) {
+		held, remaining := q.heldAgainst(t.group), q.remainingWait(t.number)
+		if remaining > 0 && waitFor(held) >= remaining+noticeableWait+q.readyGroups() {
+			most = max(most, held)
+		}
+	}
+	examine(&q.ungrouped.turn)
+	for _, line := range [...]*set[turn, *turn]{&q.turns, &q.retries} {
+		for i := range line.cached() {
+			examine(line.at(i))
+		}
+	}
+	return most
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -16,21 +17,29 @@ type tenantDay struct {
 	subject   string
 	rivals    []string
 	consumers int
-	batch     int32 // a consumer works through its batch in order
-	abandoned int32 // messages of the subject that a crashed consumer holds throughout
-	// If isSlow, a rival's job takes 20 to 40 s, and the subject sends five jobs of 100 ms a second for ten minutes. Otherwise the subject has
-	// a backlog too, and all jobs take 100 to 300 ms.
-	isSlow bool
-	fails  bool // the rivals' jobs return to the queue
+	batch     int32 // a consumer works through its batch in order, and then receives the next
+	// If isParallel, a consumer starts all jobs of its batch at once.
+	isParallel bool
+	abandoned  int32 // messages of the subject that a crashed consumer holds throughout
+	// If isSlow, a rival's job takes 20 to 40 s, and the subject sends five jobs of 100 ms a second. Otherwise the subject has a backlog too,
+	// and all jobs take 100 to 300 ms.
+	isSlow  bool
+	minutes int  // for which a slow day lasts; 0 means ten
+	fails   bool // the rivals' jobs return to the queue
 }
 
 // tenantScore has the jobs that were started.
 type tenantScore struct {
 	waits  []wire.Time // of the subject's, sorted
 	rivals int
+	// reported counts the ticks after which the status reported a waiting tenant.
+	reported, ticks int
 }
 
-const scoreTick, quietJobs, fastJobs = second / 10, 3000, 2000
+const scoreTick, fastJobs = second / 10, 2000
+
+// quietJobs returns how many jobs the subject sends on a slow day.
+func (d tenantDay) quietJobs() int { return 5 * 60 * cmp.Or(d.minutes, 10) }
 
 func (s tenantScore) median() wire.Time { return s.waits[len(s.waits)/2] }
 func (s tenantScore) share() float64 {
@@ -46,13 +55,24 @@ type tenantRun struct {
 }
 
 type tenantConsumer struct {
-	jobs      []wire.Message
-	busyUntil wire.Time
+	waiting []wire.Message
+	running []tenantJob
 }
 
-func (d tenantDay) play(t *testing.T, format codec.Format) tenantScore {
+type tenantJob struct {
+	message wire.Message
+	ends    wire.Time
+}
+
+// play returns the score under a value of the wire.FairShareTag.
+func (d tenantDay) play(t *testing.T, share string) tenantScore {
+	return d.playIn(t, codec.FormatFairShare, share)
+}
+
+func (d tenantDay) playIn(t *testing.T, format codec.Format, share string) tenantScore {
 	r := &tenantRun{tenantDay: d, busyShard: busyShard{openMachine(t), t}, random: rand.New(rand.NewPCG(1, 2))}
 	r.passIn(format, second)
+	r.share(share)
 	backlog := d.consumers*int(d.batch) + int(d.abandoned) + 1
 	if !d.isSlow {
 		r.sendJobs(d.subject, backlog)
@@ -72,6 +92,10 @@ func (d tenantDay) play(t *testing.T, format codec.Format) tenantScore {
 		for i := range consumers {
 			r.consume(&consumers[i])
 		}
+		r.score.ticks++
+		if r.waitingTenantHolds() > 0 {
+			r.score.reported++
+		}
 	}
 	slices.Sort(r.score.waits)
 	return r.score
@@ -79,7 +103,7 @@ func (d tenantDay) play(t *testing.T, format codec.Format) tenantScore {
 
 func (r *tenantRun) isOver(tick int) bool {
 	if r.isSlow {
-		return tick == 2*quietJobs
+		return tick == 2*r.quietJobs()
 	}
 	return len(r.score.waits)+r.score.rivals >= fastJobs
 }
@@ -94,21 +118,35 @@ func groupOf(m wire.Message) string {
 }
 
 func (r *tenantRun) consume(c *tenantConsumer) {
-	if c.busyUntil > r.now {
+	c.running = slices.DeleteFunc(c.running, r.attend)
+	if len(c.running) > 0 {
 		return
 	}
-	if len(c.jobs) > 0 {
-		if m := c.jobs[0]; r.fails && groupOf(m) != r.subject {
-			r.changeTo(m, 0)
-		} else {
-			r.finish(m)
-		}
-		c.jobs = c.jobs[1:]
+
+	if len(c.waiting) == 0 {
+		c.waiting = r.receive("a", r.batch, 3600)
 	}
-	if len(c.jobs) == 0 {
-		c.jobs = r.receive("a", r.batch, 3600)
+	n := 1
+	if r.isParallel {
+		n = len(c.waiting)
 	}
-	c.busyUntil = r.now + r.startJob(c.jobs[0])
+	for _, m := range c.waiting[:n] {
+		c.running = append(c.running, tenantJob{m, r.now + r.startJob(m)})
+	}
+	c.waiting = c.waiting[n:]
+}
+
+// attend ends a job that is due, and reports whether it did.
+func (r *tenantRun) attend(j tenantJob) (hasEnded bool) {
+	switch {
+	case j.ends > r.now:
+		return false
+	case r.fails && groupOf(j.message) != r.subject:
+		r.changeTo(j.message, 0)
+	default:
+		r.finish(j.message)
+	}
+	return true
 }
 
 // startJob scores a job, refills its backlog, and returns its duration.
@@ -137,7 +175,8 @@ func rivals(n int) (names []string) {
 	return names
 }
 
-// With -v, this test and the next print the tables of docs/fair-queues.md.
+// With -v, this test and the next print the tables of docs/fair-queues.md: each figure for shared deliveries, and then for shared
+// consumers.
 func TestScoreBesideSlowTenants(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -151,17 +190,22 @@ func TestScoreBesideSlowTenants(t *testing.T) {
 		{"it has no group ID and fails", tenantDay{subject: "q", rivals: []string{""}, consumers: 20, batch: 1, fails: true}, 0, 600},
 		{"the quiet one has no group ID", tenantDay{rivals: rivals(1), consumers: 20, batch: 1, fails: true}, 95, 5},
 		{"batches of ten", tenantDay{subject: "q", rivals: rivals(1), consumers: 20, batch: 10}, 60, 200},
+		{"batches of ten, for an hour", tenantDay{subject: "q", rivals: rivals(1), consumers: 20, batch: 10, minutes: 60}, 95, 15},
+		{"batches of ten, in parallel", tenantDay{subject: "q", rivals: rivals(1), consumers: 20, batch: 10, isParallel: true}, 95, 5},
 		{"four consumers", tenantDay{subject: "q", rivals: rivals(1), consumers: 4, batch: 1}, 95, 10},
 		{"three consumers", tenantDay{subject: "q", rivals: rivals(1), consumers: 3, batch: 1}, 0, 600},
 		{"five slow tenants", tenantDay{subject: "q", rivals: rivals(5), consumers: 20, batch: 1}, 95, 5},
 		{"seven slow tenants", tenantDay{subject: "q", rivals: rivals(7), consumers: 20, batch: 1}, 0, 600},
 		{"forty slow tenants", tenantDay{subject: "q", rivals: rivals(40), consumers: 20, batch: 1}, 0, 600},
 	} {
+		if c.day.minutes > 0 && testing.Short() {
+			continue
+		}
 		c.day.isSlow = true
-		old, got := c.day.play(t, codec.Format7), c.day.play(t, codec.FormatTenantWaits)
-		t.Logf("%-30s started %4d, then %4d; median wait %6d ms, then %6d; slow jobs %d, then %d",
-			c.name, len(old.waits), len(got.waits), old.median(), got.median(), old.rivals, got.rivals)
-		if least := max(quietJobs*c.percent/100, len(old.waits)); len(got.waits) < least || got.median() >= c.seconds*second {
+		turns, got := c.day.play(t, "deliveries"), c.day.play(t, "consumers")
+		t.Logf("%-30s started %4d, then %4d; median wait %6d ms, then %6d; slow jobs %d, then %d; reported %d %%",
+			c.name, len(turns.waits), len(got.waits), turns.median(), got.median(), turns.rivals, got.rivals, 100*got.reported/got.ticks)
+		if least := max(c.day.quietJobs()*c.percent/100, len(turns.waits)); len(got.waits) < least || got.median() >= c.seconds*second {
 			t.Errorf("%s: want %d jobs with a median wait under %d s", c.name, least, c.seconds)
 		}
 	}
@@ -186,6 +230,7 @@ func TestScoreOfOrdinaryDays(t *testing.T) {
 		{"one abandoned, 7 consumers", tenantDay{subject: "q", consumers: 7, batch: 1, abandoned: 1}, 40},
 		{"one abandoned, 20 consumers", tenantDay{subject: "q", consumers: 20, batch: 1, abandoned: 1}, 45},
 		{"one abandoned, 1 of batches", tenantDay{subject: "q", consumers: 1, batch: 10, abandoned: 1}, 40},
+		{"three abandoned, 1 consumer", tenantDay{subject: "q", consumers: 1, batch: 1, abandoned: 3}, 0.4},
 		{"ten abandoned, 1 consumer", tenantDay{subject: "q", consumers: 1, batch: 1, abandoned: 10}, 0.1},
 		{"ten abandoned, 5 consumers", tenantDay{subject: "q", consumers: 5, batch: 1, abandoned: 10}, 0.1},
 		{"ten abandoned, 20 consumers", tenantDay{subject: "q", consumers: 20, batch: 1, abandoned: 10}, 20},
@@ -193,10 +238,24 @@ func TestScoreOfOrdinaryDays(t *testing.T) {
 		{"ten abandoned, 4 of batches", tenantDay{subject: "q", consumers: 4, batch: 10, abandoned: 10}, 20},
 	} {
 		c.day.rivals = rivals(1)
-		old, got := c.day.play(t, codec.Format7), c.day.play(t, codec.FormatTenantWaits)
-		t.Logf("%-30s share %4.1f %%, then %4.1f %%", c.name, old.share(), got.share())
+		turns, got := c.day.play(t, "deliveries"), c.day.play(t, "consumers")
+		t.Logf("%-30s share %4.1f %%, then %4.1f %%; reported %d %%", c.name, turns.share(), got.share(), 100*got.reported/got.ticks)
 		if got.share() < c.percent || got.share() > 52 {
 			t.Errorf("%s: want a share from %v to 52 %%", c.name, c.percent)
 		}
+		if turns.share() < 48 || turns.share() > 52 || turns.reported > 0 {
+			t.Errorf("%s: want equal shares of the deliveries with the setting, and no report", c.name)
+		}
+		if isStarved := got.share() < 1; isStarved != (got.reported > 0) {
+			t.Errorf("%s: the status reported a waiting tenant %d times", c.name, got.reported)
+		}
+	}
+}
+
+func TestSharedDeliveriesScoreLikeTheTurnsOfFormat7(t *testing.T) {
+	day := tenantDay{subject: "q", rivals: []string{"a", ""}, consumers: 20, batch: 3, isSlow: true, minutes: 2, fails: true}
+	got, want := day.play(t, "deliveries"), day.playIn(t, codec.Format7, "consumers")
+	if !slices.Equal(got.waits, want.waits) || got.rivals != want.rivals {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -92,3 +92,80 @@ func TestRepairCountsOnlySurvivingHolds(t *testing.T) {
 	s.wantWait(0) // a repair assigns new turns
 	s.wantWait(300)
 }
+
+func (s busyShard) share(value string) {
+	s.Apply(&wire.CreateQueueRequest{QueueName: testRef.Name}, false)
+	req := &wire.TagQueueRequest{QueueRef: testRef, Tags: wire.Pairs{{Name: wire.FairShareTag, Value: value}}}
+	if result := s.Apply(req, false); result.Err != nil {
+		s.t.Fatal(result.Err)
+	}
+}
+
+func TestTenantsThatShareDeliveriesDoNotWait(t *testing.T) {
+	for _, tenant := range []string{"slow", ""} {
+		s := newBusyShard(t)
+		s.share("deliveries")
+		s.holdFive(tenant)
+		s.wantWait(0)
+		s.wantWait(1)
+	}
+}
+
+func TestSharingDeliveriesEndsTheCurrentWaits(t *testing.T) {
+	for _, tenant := range []string{"slow", ""} {
+		s := newBusyShard(t)
+		s.holdFive(tenant)
+		s.fill("a", 1, wire.NewMessage{MessageBody: "quick", MessageGroupID: "quick"})
+		s.share("deliveries")
+		s.wantWait(1)
+		s.wantWait(1)
+	}
+}
+
+func TestSharingConsumersAgainCountsFromTheNextTurn(t *testing.T) {
+	s := newBusyShard(t)
+	s.share("deliveries")
+	s.holdFive("slow")
+	s.share("consumers")
+	s.wantWait(0)
+	s.wantWait(400)
+}
+
+func TestFairShareTagOfAnOlderFormatStaysInactive(t *testing.T) {
+	s := busyShard{openMachine(t), t}
+	s.passIn(codec.FormatTenantWaits, second)
+	s.share("deliveries")
+	s.passIn(codec.FormatFairShare, second)
+	s.holdFive("slow")
+	s.wantWait(300)
+}
+
+func (s busyShard) waitingTenantHolds() (held int) {
+	s.Statuses("", func(status Status) bool {
+		held = max(held, status.WaitingTenantHolds)
+		return true
+	})
+	return held
+}
+
+func TestStatusReportsATenantThatOthersKeepPassing(t *testing.T) {
+	for _, tenant := range []string{"slow", ""} {
+		s := newBusyShard(t)
+		want := func(held int, when string) {
+			if got := s.waitingTenantHolds(); got != held {
+				t.Errorf("tenant %q, %s: the status reports %d held messages, want %d", tenant, when, got, held)
+			}
+		}
+		s.holdFive(tenant)
+		s.fill("a", 100, wire.NewMessage{MessageBody: "quick", MessageGroupID: "quick"})
+		want(0, "before any delivery has passed it")
+
+		for range 60 {
+			s.finish(s.receive("a", 1, 30)[0])
+		}
+		want(5, "after 60 deliveries")
+
+		s.share("deliveries")
+		want(0, "with the setting")
+	}
+}

@@ -53,6 +53,32 @@ func TestAdminAPIAndMetricsShowWhyAQueueDoesNotDeliver(t *testing.T) {
 	}
 }
 
+func TestStatusNamesTheFairShareWhileATenantWaits(t *testing.T) {
+	dir := shortDir(t)
+	p := start(t, "--data-dir", dir, "--shards", "1")
+	p.runQueue(t, exitOK, "create", "jobs", "--set", "VisibilityTimeout=1h", "--fair-share", "consumers")
+	c, jobs := p.client(), new("jobs")
+	sendFor := func(tenant string) {
+		_, err := c.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: jobs, MessageBody: new("m"), MessageGroupId: &tenant})
+		must(t, err)
+	}
+	for range 6 {
+		sendFor("quiet")
+	}
+	receive(t, c, jobs, 5)
+	for range 60 {
+		sendFor("bulk")
+		_, err := c.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: jobs, ReceiptHandle: receive(t, c, jobs, 1)[0].ReceiptHandle})
+		must(t, err)
+	}
+
+	const cause, remedy = "tenant waits because it holds 5 messages", "sqsd queue set jobs --fair-share deliveries"
+	wantParts(t, runCurrent(t, "status", "--data-dir", dir), cause, remedy)
+	wantParts(t, runCurrent(t, "doctor", "--data-dir", dir), cause, remedy)
+	wantParts(t, p.runQueue(t, exitOK, "show", "jobs"), cause, remedy)
+	p.consoleClient(t).sees("queue?name=jobs", nil, http.StatusOK, "<code>"+remedy+"</code>")
+}
+
 func TestBackoffIsShownAndEndedInTheConsole(t *testing.T) {
 	p := startThrottled(t)
 	g := p.consoleClient(t)

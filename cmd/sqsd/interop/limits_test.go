@@ -76,6 +76,39 @@ func TestDeliveryLimitsWithCelery(t *testing.T) {
 	celery.run(t, startServer(t, signed(t)...))
 }
 
+func TestFairShareWithCelery(t *testing.T) {
+	t.Parallel()
+	began := time.Now()
+	dir := ready(t, install.Python("celery"), "fair")
+	defer func() { ran(t, 0, time.Since(began), "") }()
+	must(t, install.Copy(dir, "celery/fair.py"))
+	text := string(ok(os.ReadFile("../../../docs/fair-queues.md"))(t))
+	documented := strings.TrimSpace(fenced(section(t, text, "Choosing what tenants share"))[0])
+
+	c := startOperated(t, 1)
+	c.queue(1, "create", "jobs", "--set", "VisibilityTimeout=2h")
+	worker := install.Command(t.Context(), dir, []string{"bin/python", "fair.py"})
+	worker.Env, worker.Stderr = environment(dir, c.endpoint(1)), os.Stderr
+	proceed, results := ok(worker.StdinPipe())(t), json.NewDecoder(ok(worker.StdoutPipe())(t))
+	must(t, worker.Start())
+	defer worker.Wait()
+	defer proceed.Close()
+
+	var before, after struct{ Quiet, Bulk int }
+	must(t, results.Decode(&before))
+	if status := string(c.run(1, "status")); before.Quiet > 1 || !strings.Contains(status, documented) {
+		t.Errorf("by default, the tasks %+v ran, and the status is:\n%s", before, status)
+	}
+
+	c.queue(1, strings.Fields(strings.TrimPrefix(documented, "sqsd queue"))...)
+	ok(fmt.Fprintln(proceed))(t)
+	must(t, results.Decode(&after))
+	if after.Quiet != 30 || after.Bulk > 60 {
+		t.Errorf("with the setting, the tasks %+v ran, want 30 of each", after)
+	}
+	t.Logf("by default %+v, then with the setting %+v", before, after)
+}
+
 func TestInFlightLimitWithLaravel(t *testing.T) {
 	t.Parallel()
 	began := time.Now()

@@ -142,6 +142,10 @@ func ExtensionFormat(req wire.Request) (format byte) {
 	if model.IsImport(req) { // its tags have no effect
 		tags = nil
 	}
+	isFairShare := func(p wire.Pair) bool { return p.Name == wire.FairShareTag }
+	if slices.ContainsFunc(slices.Concat(attributes, tags), isFairShare) {
+		return 9
+	}
 	if hasTypedValue(attributes, tags) {
 		return 8
 	}

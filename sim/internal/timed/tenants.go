@@ -14,6 +14,7 @@ import (
 
 // In the trial of tenants, consumers share a fair queue in which one tenant has slow jobs. The clients of a run rarely hold many messages
 // of one tenant while another has a backlog. Requests do not overlap here, so the invariants can check most turns against the manual.
+// In half of the trials, an operator keeps changing what the tenants share.
 
 // ProbeSlowTenant is the coverage probe of the trial of tenants.
 const ProbeSlowTenant node.Probe = "trial: a slow tenant beside quiet ones"
@@ -23,6 +24,8 @@ type tenantTrial struct {
 	tenants []string // the first is the slow one
 	jobs    []job
 	timeout int32
+	// operator decides when the wire.FairShareTag changes.
+	operator engine.Random
 }
 
 // job is a delivery on which a consumer is working.
@@ -38,6 +41,7 @@ func (t Trial) CheckTenants() *model.Violation {
 	c := &tenantTrial{
 		client:  &client{cluster: newCluster(t, "tenants", r, engine.OneOf(r, 1, 3)), random: r, queue: "fair"},
 		tenants: []string{"a", "b", ""}, timeout: engine.OneOf[int32](r, 15, 90),
+		operator: engine.NewRandom(t.Seed, "tenant operator"),
 	}
 	r.Shuffle(len(c.tenants), func(i, j int) { c.tenants[i], c.tenants[j] = c.tenants[j], c.tenants[i] })
 	return c.verdict(engine.Catch(func() {
@@ -75,6 +79,7 @@ func (c *tenantTrial) work() {
 	const seconds, slowBacklog = 90, 20
 	r := c.random
 	consumers, batch := r.Between(6, 14), engine.OneOf(r, 1, 1, 5)
+	changesShare := c.operator.Chance(50)
 	for range slowBacklog {
 		c.sendFor(c.tenants[0])
 	}
@@ -85,12 +90,24 @@ func (c *tenantTrial) work() {
 			}
 			c.sendFor(engine.OneOf(r, c.tenants...))
 		}
+		if changesShare && c.operator.Chance(12) {
+			c.changeShare()
+		}
 		if r.Chance(3) {
 			c.restart()
 		}
 		c.sleepUntil(c.now + second)
 		c.jobs = slices.DeleteFunc(c.jobs, c.attend)
 	}
+}
+
+func (c *tenantTrial) changeShare() {
+	value := engine.OneOf(c.operator, "deliveries", "deliveries", "consumers", "")
+	if value == "" {
+		c.next(&wire.UntagQueueRequest{QueueRef: c.ref(), TagKeys: wire.Names{wire.FairShareTag}})
+		return
+	}
+	c.next(&wire.TagQueueRequest{QueueRef: c.ref(), Tags: wire.Pairs{{Name: wire.FairShareTag, Value: value}}})
 }
 
 func (c *tenantTrial) sendFor(tenant string) {

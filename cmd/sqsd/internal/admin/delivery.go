@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/config/value"
@@ -56,11 +57,23 @@ type Delivery struct {
 	InBackoff    int     `json:"inBackoff,omitzero"` // a part of the messages in flight
 	BlockedBy    Blocker `json:"blockedBy,omitempty"`
 	Remedy       string  `json:"remedy,omitempty"` // how to end BlockedBy
+	// WaitingTenantHolds counts the messages for which a tenant keeps waiting. That is no [Blocker]: a slow tenant is meant to wait.
+	WaitingTenantHolds int `json:"waitingTenantHolds,omitzero"`
+}
+
+// TenantWait says that a tenant of a queue waits, and how to end that. It is empty if none does.
+func (d Delivery) TenantWait(queue string) string {
+	if d.WaitingTenantHolds == 0 {
+		return ""
+	}
+	return fmt.Sprintf("a tenant waits because it holds %d messages; unless its jobs are slow, run sqsd queue set %s --fair-share %s",
+		d.WaitingTenantHolds, queue, wire.ShareDeliveries)
 }
 
 // DeliveryOf describes a queue for the CLI, the admin API, the metrics and the console.
 func DeliveryOf(q *node.QueueStatus, isPaused bool) Delivery {
 	d := Delivery{RetryBackoff: q.Backoff.String(), Rate: q.Rate.String(), MaxInFlight: q.MaxInFlight, InBackoff: q.InBackoff}
+	d.WaitingTenantHolds = q.WaitingTenantHolds
 	d.BlockedBy = blockerOf(q, isPaused)
 	d.Remedy = d.BlockedBy.Remedy(q.Name)
 	if d.BlockedBy == ByInFlightLimit && q.Setting(wire.VisibilityChangeTag).InEffect == "" {

@@ -50,6 +50,7 @@ func (p Pause) RisksExpiry(age, retention time.Duration) bool {
 type QueueSummary struct {
 	Paused      []Queue `json:"pausedQueues,omitempty"`
 	Blocked     []Queue `json:"blockedQueues,omitempty"` // by anything but a pause
+	TenantWaits []Queue `json:"queuesWithWaitingTenant,omitempty"`
 	WithLimits  int     `json:"queuesWithDeliveryLimits,omitzero"`
 	WithBackoff int     `json:"queuesWithRetryBackoff,omitzero"`
 }
@@ -70,6 +71,9 @@ func (n *Node) summarize(r *http.Request, catalog Catalog) (s QueueSummary, _ er
 		}
 		if q.Rate.Count > 0 || q.MaxInFlight > 0 {
 			s.WithLimits++
+		}
+		if q.WaitingTenantHolds > 0 {
+			s.TenantWaits = append(s.TenantWaits, n.describe(q, now))
 		}
 		if DeliveryOf(q, PauseOf(q, now).Paused).BlockedBy != "" {
 			blocked, names = append(blocked, q), append(names, q.Name)

@@ -84,3 +84,5 @@ func heldBack(f *Facts, q *admin.Queue) string {
 	delivers := q.BlockedBy.IsRoutine() && !f.Idle[q.Name]
 	return when(q.BlockedBy != "" && !hasOwnCheck && !delivers, "%s%s", q.BlockedBy.Text(), when(q.Remedy != "", ": %s", q.Remedy))
 }
+
+func tenantWait(_ *Facts, q *admin.Queue) string { return q.TenantWait(q.Name) }

@@ -22,6 +22,7 @@ func addDeliveryCases(spoil map[string]func(*Facts, *admin.Report, *admin.Queue)
 	add("messages will expire before the delivery rate lets them out", func(q *admin.Queue) { q.Rate = "3/h" })
 	add("a queue delivers nothing, because it is at the quota of in-flight messages", func(q *admin.Queue) { q.BlockedBy = admin.ByQuota })
 	add("a queue has messages that it is not delivering", func(q *admin.Queue) { q.BlockedBy = admin.ByShortPolls })
+	add("a tenant of a fair queue waits while others are served", func(q *admin.Queue) { q.WaitingTenantHolds = 25 })
 }
 
 func TestBackoffIsReportedOnlyIfItsWaitsOutlastTheRetention(t *testing.T) {
@@ -51,6 +52,14 @@ func TestLimitGetsANoticeOnlyWhileNothingIsDelivered(t *testing.T) {
 		if found := Examine(f); len(found) != 1 || !found[0].Notice || found[0].Where[0] != "jobs: "+limit.Text()+": do this" {
 			t.Errorf("%s: found %v", limit, found)
 		}
+	}
+}
+
+func TestWaitingTenantIsOnlyANotice(t *testing.T) {
+	f := well()
+	f.QueueList[0].WaitingTenantHolds = 25
+	if found := Examine(f); len(found) != 1 || !found[0].Notice {
+		t.Errorf("found %v", found)
 	}
 }
 

@@ -104,6 +104,19 @@ func printQueueSummary(w io.Writer, s *admin.QueueSummary) {
 	if len(blocked) > maxRows {
 		fmt.Fprintf(w, "and %d more\n", len(blocked)-maxRows)
 	}
+	printTenantWaits(w, s.TenantWaits)
+}
+
+func printTenantWaits(w io.Writer, queues []admin.Queue) {
+	if len(queues) > 0 {
+		fmt.Fprintln(w)
+	}
+	for _, q := range queues[:min(len(queues), maxRows)] {
+		fmt.Fprintf(w, "%s: %s\n", q.Name, q.TenantWait(q.Name))
+	}
+	if len(queues) > maxRows {
+		fmt.Fprintf(w, "and %d more\n", len(queues)-maxRows)
+	}
 }
 
 // printStatus fits on one screen.

@@ -44,23 +44,26 @@ func countsIn(name string, attributes map[string]string) messageCounts {
 	return messageCounts{name, q.Visible, q.InFlight, number(wire.AttrMessagesDelayed), pause, admin.DeliveryOf(q, pause.Paused)}
 }
 
-// blockerChecker returns a function that adds the blockers that no attribute reveals. It asks the admin API at most once.
+// blockerChecker returns a function that adds the waits that no attribute reveals. It asks the admin API at most once.
 func (s *session) blockerChecker(ctx context.Context) func(*messageCounts) {
-	blocked := sync.OnceValue(func() []admin.Queue {
+	waiting := sync.OnceValue(func() []admin.Queue {
 		ctx, cancel := context.WithTimeout(ctx, cmdkit.AdviceTimeout)
 		defer cancel()
 		var summary admin.QueueSummary
 		_ = s.admin.GetJSON(ctx, "/queues/summary", &summary) // the output still names the rate
-		return summary.Blocked
+		return slices.Concat(summary.Blocked, summary.TenantWaits)
 	})
 	return func(c *messageCounts) {
 		mayWaitInGroups := wire.IsFIFO(c.Name) && c.InFlight > 0 && !s.lacks(wire.AttrMessagesInBackoff)
-		mayBeBlocked := c.Rate != "" || mayWaitInGroups
-		if c.Visible == 0 || c.BlockedBy != "" || !mayBeBlocked {
+		tenantMayWait := !wire.IsFIFO(c.Name) && c.InFlight > c.InBackoff && !s.lacks(wire.FairShareTag)
+		mayWait := c.Rate != "" || mayWaitInGroups || tenantMayWait
+		if c.Visible == 0 || c.BlockedBy != "" || !mayWait {
 			return
 		}
-		if i := slices.IndexFunc(blocked(), func(q admin.Queue) bool { return q.Name == c.Name }); i >= 0 {
-			c.BlockedBy, c.Remedy = blocked()[i].BlockedBy, blocked()[i].Remedy
+		if i := slices.IndexFunc(waiting(), func(q admin.Queue) bool { return q.Name == c.Name }); i >= 0 {
+			q := &waiting()[i]
+			c.BlockedBy, c.Remedy = q.BlockedBy, q.Remedy
+			c.WaitingTenantHolds = q.WaitingTenantHolds
 		}
 	}
 }
@@ -84,6 +87,9 @@ func (c messageCounts) printDeliveries(w io.Writer) {
 	if c.Remedy != "" {
 		fmt.Fprintf(w, "to deliver more\t%s\n", c.Remedy)
 	}
+	if wait := c.TenantWait(c.Name); wait != "" {
+		fmt.Fprintf(w, "fair share\t%s\n", wait)
+	}
 }
 
 // notes returns what follows the counts in a list.
@@ -94,6 +100,7 @@ func (c messageCounts) notes() (all []string) {
 		}
 	}
 	add(c.BlockedBy != "", "%s", c.blocker())
+	add(c.WaitingTenantHolds > 0, "a tenant waits because it holds %d messages", c.WaitingTenantHolds)
 	add(c.InBackoff > 0, "%d in backoff", c.InBackoff)
 	add(c.Rate != "", "delivery rate %s", c.Rate)
 	add(c.MaxInFlight > 0, "in-flight limit %d", c.MaxInFlight)

@@ -34,6 +34,7 @@ type extension struct {
 
 // extensions is ordered newest first.
 var extensions = []extension{
+	newExtension(codec.FormatFairShare, "0.7.0", "these settings"),
 	newExtension(codec.Format8, "0.6.0", "these settings"),
 	newExtension(codec.FormatDeliveryLimits, "0.5.0", "delivery limits and sqsd queue retry", wire.AttrMessagesInBackoff, wire.AttrRetryNow),
 	newExtension(codec.FormatRetryBackoff, "0.4.0", "pauses and retry backoff", wire.AttrPaused),

@@ -81,11 +81,12 @@ func (s *session) show() *cobra.Command {
 				Attributes map[string]string `json:"attributes"`
 				Tags       map[string]string `json:"tags"`
 				// Sources are the queues that use this one as their dead-letter queue.
-				Sources       []string      `json:"deadLetterSources"`
-				Subscriptions []topicLink   `json:"subscriptions"`
-				BlockedBy     admin.Blocker `json:"blockedBy,omitempty"`
-				Remedy        string        `json:"remedy,omitempty"`
-			}{name, attributes, tags.Tags, namesOf(sources.QueueUrls), links, counts.BlockedBy, counts.Remedy}
+				Sources            []string      `json:"deadLetterSources"`
+				Subscriptions      []topicLink   `json:"subscriptions"`
+				BlockedBy          admin.Blocker `json:"blockedBy,omitempty"`
+				Remedy             string        `json:"remedy,omitempty"`
+				WaitingTenantHolds int           `json:"waitingTenantHolds,omitzero"`
+			}{name, attributes, tags.Tags, namesOf(sources.QueueUrls), links, counts.BlockedBy, counts.Remedy, counts.WaitingTenantHolds}
 			return s.output.Print(cmd, queue, func(w io.Writer) {
 				printSorted(w, "", queue.Attributes)
 				printSorted(w, "tag ", queue.Tags)
