@@ -57,6 +57,7 @@ func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery
 		d.message.oldHandleUse, d.message.disputed = staleDelete, true
 		return d, lapsed, model.StaleHandles
 	}
+	q.isEstimate = q.isEstimate || d.format < formatExactSizes
 	s.remove(d.message, deleted)
 	return d, 0, model.Linearizable
 }

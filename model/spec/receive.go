@@ -129,7 +129,7 @@ func (s *Spec) deliver(m *message, timeout wire.Time) {
 	if m.receives == 1 {
 		m.firstAt = s.now
 	}
-	m.current = &delivery{message: m, at: s.now}
+	m.current = &delivery{message: m, at: s.now, format: s.format}
 	m.queue.metered = append(m.queue.metered, expense{s.now, m.queue.rate().Period.Milliseconds()})
 	s.hold(m, s.now+timeout, m.backoff())
 	m.oldHandleUse, m.moveDenied = "", false

@@ -7,9 +7,9 @@ import (
 	"sqsd/wire"
 )
 
-// The manual leaves two things open about a size limit. A queue's size is an estimate, in which each message counts as an average of some
-// of the queue's messages. And a leader does not count the entries that are still in flight. The specification therefore computes bounds,
-// which coincide if all messages have the same size and the last few entries have not crossed the limit.
+// The manual leaves two things open about a size limit. Before formatExactSizes a queue's size is an estimate, in which each message counts
+// as an average of some of the queue's messages. And a leader does not count the entries that are still in flight. The specification
+// therefore computes bounds, which coincide if the size is exact and the last few entries have not crossed the limit.
 
 const (
 	lateAfter       = wire.Time(250) // the age at which a copy is overdue
@@ -33,8 +33,10 @@ type sizeView struct {
 
 // sizing is the state that determines whether a queue is at its size limit.
 type sizing struct {
+	total             uint64    // the true size
+	isEstimate        bool      // a message has counted as an average since the queue was last empty
 	smallest, largest uint64    // bounds of the size that one message may count as
-	mayUndercount     bool      // an older format may have counted some messages as empty
+	mayUndercount     bool      // an older format may have counted some messages as empty, or as too small
 	grown             byteRange // the size after the latest addition
 	grownTo           uint64    // the message count after that addition; 0 in an older format
 	late              backlog
@@ -42,6 +44,10 @@ type sizing struct {
 }
 
 func (q *queueState) bytes() byteRange {
+	if !q.isEstimate {
+		return byteRange{q.total, q.total}
+	}
+
 	n := uint64(len(q.messages))
 	b := byteRange{n * q.smallest, n * q.largest}
 	if q.mayUndercount {
@@ -75,9 +81,22 @@ func (s *Spec) grow(m *message) {
 	now := q.bytes()
 	q.late.bytes = byteRange{min(q.late.bytes.least, now.least), min(q.late.bytes.most, now.most)}
 	q.allowSize(size)
+	q.total += size
+	q.isEstimate = (q.isEstimate && len(q.messages) > 0) || s.format < formatAllSizesKnown
 	q.mayUndercount = (q.mayUndercount && len(q.messages) > 0) || (s.format < formatAllSizesKnown && q.happened.Sent == 0)
 	if q.grown, q.grownTo = (byteRange{now.least + size, now.most + size}), 0; s.format >= formatAllSizesKnown {
 		q.grownTo = uint64(len(q.messages)) + 1
+	}
+}
+
+// shrink must be called when a message leaves its queue.
+func (q *queueState) shrink(m *message, format byte) {
+	q.total -= uint64(wire.MessageSize(m.content))
+	switch {
+	case format < formatExactSizes:
+		q.isEstimate = true
+	case q.isEstimate && q.smallest < q.largest: // the message may have counted as less than is now subtracted
+		q.mayUndercount = true
 	}
 }
 

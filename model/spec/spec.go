@@ -211,6 +211,7 @@ func (s *Spec) doQueue(q *queueState, req wire.QueueRequest, a reply) *model.Vio
 func (s *Spec) remove(m *message, f fate) {
 	i := slices.Index(m.queue.messages, m)
 	m.queue.messages = slices.Delete(m.queue.messages, i, i+1)
+	m.queue.shrink(m, s.format)
 	switch m.fate, m.fateAt = f, s.now; f {
 	case deleted:
 		m.queue.happened.Deleted++

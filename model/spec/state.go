@@ -86,5 +86,6 @@ type delivery struct {
 	message *message
 	at      wire.Time
 	handle  string
+	format  byte // format of the entry that received it
 	changed byte // format of the first entry that changed its visibility; 0 if none has
 }

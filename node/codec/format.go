@@ -203,6 +203,8 @@ const (
 	FormatEqualSettings = Format9
 	// FormatFairShare lets a queue's tag choose whether its tenants share consumers or deliveries.
 	FormatFairShare = Format9
+	// FormatExactSizes puts a message's size into its receipt handles, and subtracts each removed message's own size from its queue's.
+	FormatExactSizes = Format9
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -69,6 +69,7 @@ func FuzzRecords(f *testing.F) {
 func FuzzHandle(f *testing.F) {
 	good := handle{nonce: 2, ordinal: 3, token: 4}.String()
 	f.Add(good)
+	f.Add(handle{nonce: 2, ordinal: 3, token: 4, size: 5}.String())
 	f.Add(good[:len(good)-1])
 	f.Add(strings.ToLower(good))
 	f.Fuzz(func(t *testing.T, text string) {

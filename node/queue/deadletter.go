@@ -91,7 +91,7 @@ func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 	}
 	m.emit(q, s.ordinal, Event{Kind: DeadLettered, Target: to.target})
 	q.DeadLettered++
-	m.erase(q, s)
+	m.erase(q, s, r.size())
 	r.source = q.name
 	m.addDeadLetter(target, &r, s.first, s.receives)
 	return true

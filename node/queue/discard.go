@@ -18,7 +18,7 @@ func (m *Machine) discard(q *queue, req *wire.DiscardRequest) Result {
 		if wire.IsScheduled(ref.Position) {
 			m.removeScheduled(q, ref.Position, &r)
 		} else {
-			m.discardMessage(q, &stored{ref.Position, r.header})
+			m.discardMessage(q, &stored{ref.Position, r.header}, r.size())
 		}
 		addResult(resp, ref.ID, nil)
 	}
@@ -26,7 +26,7 @@ func (m *Machine) discard(q *queue, req *wire.DiscardRequest) Result {
 }
 
 // discardMessage deletes a message that has entered its queue, in any state.
-func (m *Machine) discardMessage(q *queue, at *stored) {
+func (m *Machine) discardMessage(q *queue, at *stored, size uint64) {
 	s, status := m.locate(q, at)
 	g := m.group(q, at.group)
 	switch {
@@ -36,7 +36,7 @@ func (m *Machine) discardMessage(q *queue, at *stored) {
 		g = m.detach(q, s)
 		g.unblock(at.ordinal)
 	}
-	m.erase(q, s)
+	m.erase(q, s, size)
 	m.updateGroup(q, g)
 	m.shortenWaits(q, s)
 }

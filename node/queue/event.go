@@ -92,7 +92,8 @@ func (m *Machine) emitUndelivered(v *Transfer, why Cause, filter wire.Filter) {
 func (m *Machine) emitReceived(q *queue, taken []*state) {
 	if m.config.OnEvent != nil {
 		for _, s := range taken {
-			m.emit(q, s.ordinal, Event{Kind: Received, Handle: handle{q.nonce, s.ordinal, s.token}.String(), Until: s.visibleAt()})
+			r := m.readMessage(q, s.ordinal)
+			m.emit(q, s.ordinal, Event{Kind: Received, Handle: handleOf(q.nonce, s, &r).String(), Until: s.visibleAt()})
 		}
 	}
 }

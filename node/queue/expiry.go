@@ -133,7 +133,7 @@ func (m *Machine) expire(q *queue, left *expiryBudget) (n int) {
 		left.spend(r.group, len(r.body))
 		m.updateGroup(q, m.removeExpired(q, &stored{first.ordinal, r.header}, r.source != ""))
 		q.ages.remove(m, q.keyspace, &first)
-		m.deleteRecord(q, first.ordinal)
+		m.deleteRecord(q, first.ordinal, r.size())
 	}
 	return n + m.expireOldest(q, limit, left)
 }
@@ -154,7 +154,7 @@ func (m *Machine) expireOldest(q *queue, limit wire.Time, left *expiryBudget) (n
 		if isLive {
 			break
 		}
-		left.spend(at.group, at.size)
+		left.spend(at.group, at.bodyBytes)
 		switch {
 		case !q.isNextFresh(at.ordinal):
 			n++
@@ -185,7 +185,8 @@ type expiryScan struct {
 
 type oldMessage struct {
 	stored
-	size         int // body size in bytes
+	bodyBytes    int
+	size         uint64 // with its attributes
 	isDeadLetter bool
 }
 
@@ -201,7 +202,7 @@ func (b *expiryScan) first() *oldMessage {
 	b.size = min(max(2, 4*b.size), b.config.PageKeys)
 	b.eachMessageIn(b.queue, run{from, b.queue.next}, func(at *stored, r *message) bool {
 		at.group = strings.Clone(at.group) // a substring would pin the whole record in memory
-		b.page = append(b.page, oldMessage{*at, len(r.body), r.source != ""})
+		b.page = append(b.page, oldMessage{*at, len(r.body), r.size(), r.source != ""})
 		bytes += len(r.body)
 		return len(b.page) < b.size && bytes < maxStepBytes
 	})
@@ -215,7 +216,7 @@ func (b *expiryScan) first() *oldMessage {
 // remove schedules the deletion of the first message, which the caller has detached from g.
 func (b *expiryScan) remove(g *group) {
 	b.removed = append(b.removed, b.page[0].ordinal)
-	b.queue.sizes.remove(b.page[0].ordinal)
+	b.uncountBytes(b.queue, b.page[0].ordinal, b.page[0].size)
 	b.page = b.page[1:]
 	b.countGroup(b.queue, g)
 	if n := len(b.groups); n == 0 || b.groups[n-1] != g {

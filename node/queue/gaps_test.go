@@ -22,7 +22,7 @@ func TestScansAroundGapsFindExactlyTheStoredMessages(t *testing.T) {
 				m.writeMessage(q, ordinal, &message{})
 				isStored[ordinal] = true
 			case action >= 10 && isStored[ordinal]:
-				m.deleteRecord(q, ordinal)
+				m.deleteRecord(q, ordinal, 0)
 				isStored[ordinal] = false
 			}
 			if isStored[ordinal] {

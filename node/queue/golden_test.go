@@ -152,7 +152,7 @@ func goldenRecords() []codec.Record {
 	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}, &outboxes{fanOut: FanOut{Dropped: 1}, droppedAt: goldenSent}},
 		goldenRefusalRecords(), []codec.Record{&Reprieve{goldenSent, goldenSent + 1, 300, false}, goldenSavedSends(0), countsRecord{imported}},
 		[]codec.Record{countsRecord{retrying}}, goldenLimitRecords(), []codec.Record{&outboxEntry{isNew: true, Transfer: goldenMove()}},
-		goldenLongDelayRecords())
+		goldenLongDelayRecords(), []codec.Record{&state{until: goldenSent, token: 1, hasSizedHandle: true}})
 }
 
 func goldenLimitRecords() []codec.Record {
@@ -384,13 +384,16 @@ func responseSamples(t *testing.T) (samples []sample) {
 	return samples
 }
 
-func handleSamples(t *testing.T) []sample {
-	h := handle{nonce: 0xfeed, ordinal: 7, token: 0xabcdef}
-	decoded, ok := parseHandle(h.String())
-	if !ok || decoded != h {
-		t.Errorf("parsed %+v, %t; want %+v", decoded, ok, h)
+func handleSamples(t *testing.T) (samples []sample) {
+	for _, isSized := range []bool{false, true} {
+		h := handleOf(0xfeed, &state{ordinal: 7, token: 0xabcdef, hasSizedHandle: isSized}, &message{body: "hello"})
+		decoded, ok := parseHandle(h.String())
+		if !ok || decoded != h {
+			t.Errorf("parsed %+v, %t; want %+v", decoded, ok, h)
+		}
+		samples = append(samples, sample{h.String(), []byte(h.String())})
 	}
-	return []sample{{h.String(), []byte(h.String())}}
+	return samples
 }
 
 func same(t *testing.T, got, want any, err error) {

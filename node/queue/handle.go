@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
 	"hash/crc32"
@@ -12,16 +13,18 @@ import (
 )
 
 // handle is a decoded receipt handle. It identifies one receive of one message in one incarnation of a queue. The text form is the
-// base64url encoding of version(1) nonce(8) ordinal(8) token(8) checksum(4), with big-endian numbers.
+// base64url encoding of version(1) nonce(8) ordinal(8) token(8) size(4) checksum(4), with big-endian numbers. Version 1 has no size.
 type handle struct {
 	nonce   uint64 // identifies the queue; see newNonce
 	ordinal uint64
-	token   uint64 // identifies the receive; see newToken
+	token   uint64 // identifies the receive: state.token, or its sizeProof if the handle has a size
+	size    uint32 // the message's size, so that no replica reads a message to delete it; 0 before codec.FormatExactSizes
 }
 
+// The versions of a handle, and their lengths before the base64 encoding.
 const (
-	handleVersion = 1
-	handleBytes   = 1 + 3*8 + 4
+	plainHandle, plainHandleBytes = 1, 1 + 3*8 + 4
+	sizedHandle, sizedHandleBytes = 2, plainHandleBytes + 4
 )
 
 var (
@@ -29,11 +32,47 @@ var (
 	handleTable = crc32.MakeTable(crc32.Castagnoli)
 )
 
+// handleOf returns the handle of a message's latest receive.
+func handleOf(nonce uint64, s *state, r *message) handle {
+	h := handle{nonce: nonce, ordinal: s.ordinal, token: s.token}
+	if s.hasSizedHandle {
+		h.size = uint32(max(1, r.size()))
+		h.token = sizeProof(s.token, h.size)
+	}
+	return h
+}
+
+// sizeProof binds a size to a receive. A client that could edit or omit the size in its handles could evade its quota. It never sees the
+// token itself, so it cannot compute the proof for another size.
+func sizeProof(token uint64, size uint32) uint64 {
+	var text [8 + 4]byte
+	binary.BigEndian.PutUint64(text[:], token)
+	binary.BigEndian.PutUint32(text[8:], size)
+	sum := sha256.Sum256(text[:])
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// isCurrentFor reports whether the handle is from a message's latest receive.
+func (h handle) isCurrentFor(s *state) bool {
+	return s.hasSizedHandle == (h.size != 0) && h.hasToken(s.token)
+}
+
+func (h handle) hasToken(token uint64) bool {
+	if h.size != 0 {
+		token = sizeProof(token, h.size)
+	}
+	return h.token == token
+}
+
 func (h handle) String() string {
-	var buf [handleBytes]byte
-	b := append(buf[:0], handleVersion)
+	var buf [sizedHandleBytes]byte
+	b := append(buf[:0], plainHandle)
 	for _, n := range [...]uint64{h.nonce, h.ordinal, h.token} {
 		b = binary.BigEndian.AppendUint64(b, n)
+	}
+	if h.size != 0 {
+		b[0] = sizedHandle
+		b = binary.BigEndian.AppendUint32(b, h.size)
 	}
 	b = binary.BigEndian.AppendUint32(b, crc32.Checksum(b, handleTable))
 	return handleText.EncodeToString(b)
@@ -41,19 +80,31 @@ func (h handle) String() string {
 
 // parseHandle decodes a receipt handle and reports whether it is well-formed.
 func parseHandle(text string) (handle, bool) {
-	if len(text) != handleText.EncodedLen(handleBytes) {
+	version, length := byte(plainHandle), plainHandleBytes
+	if len(text) == handleText.EncodedLen(sizedHandleBytes) {
+		version, length = sizedHandle, sizedHandleBytes
+	}
+	if len(text) != handleText.EncodedLen(length) {
 		return handle{}, false
 	}
-	var b [handleBytes]byte
-	if n, err := handleText.Decode(b[:], []byte(text)); err != nil || n != handleBytes || b[0] != handleVersion {
+
+	var b [sizedHandleBytes]byte
+	n, err := handleText.Decode(b[:], []byte(text))
+	if err != nil || n != length || b[0] != version {
 		return handle{}, false
 	}
-	const sum = handleBytes - 4
+	sum := length - 4
 	if binary.BigEndian.Uint32(b[sum:]) != crc32.Checksum(b[:sum], handleTable) {
 		return handle{}, false
 	}
+
 	number := func(i int) uint64 { return binary.BigEndian.Uint64(b[1+8*i:]) }
-	return handle{nonce: number(0), ordinal: number(1), token: number(2)}, true
+	h := handle{nonce: number(0), ordinal: number(1), token: number(2)}
+	if version == plainHandle {
+		return h, true
+	}
+	h.size = binary.BigEndian.Uint32(b[sum-4:])
+	return h, h.size != 0
 }
 
 // newNonce returns a random nonce for a new queue, so that the handles of other incarnations do not match. From codec.FormatNamedHandles,
@@ -100,7 +151,7 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 	}
 	s := m.receivedState(q, h.ordinal)
 	switch {
-	case s != nil && (s.token == h.token || m.replay.matchesToken(q, s, h.token)):
+	case s != nil && (h.isCurrentFor(s) || m.replay.matchesToken(q, s, h.token)):
 		return s, current, nil
 	case s != nil:
 		m.probe(ProbeStaleHandle)

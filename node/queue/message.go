@@ -187,8 +187,8 @@ func (m *Machine) writeMessage(q *queue, ordinal uint64, r *message) {
 	m.put(numberKey(m.key[:0], q.keyspace, classMessage, ordinal), r)
 }
 
-func (m *Machine) deleteRecord(q *queue, ordinal uint64) {
-	q.sizes.remove(ordinal)
+func (m *Machine) deleteRecord(q *queue, ordinal, size uint64) {
+	m.uncountBytes(q, ordinal, size)
 	q.gaps.add(ordinal, q.oldest.first)
 	m.store.Delete(numberKey(m.key[:0], q.keyspace, classMessage, ordinal))
 }

@@ -109,7 +109,7 @@ func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 	o.serial, o.origin, o.ordinal = m.outboxes.transfers, q.id, s.ordinal
 	o.Source, o.first, o.receives = q.name, s.first, s.receives
 	o.isNew = s.token == 0 && !q.isFIFO && m.format >= codec.FormatReturnAsNew
-	m.erase(q, s)
+	m.erase(q, s, o.record.size())
 	switch {
 	case !q.isFIFO:
 	case o.task != 0 && m.format >= codec.FormatTaskGroupTransfers:

@@ -71,6 +71,7 @@ func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 			token := m.newToken(s.ordinal)
 			m.replay.noteReceive(m, s, token)
 			s.recordReceive(m.now, token)
+			s.hasSizedHandle = m.format >= codec.FormatExactSizes
 			m.setTimeout(s, until, m.backoffAfter(q, s))
 			taken = append(taken, s)
 			if m.holdsAtOnce(q, until) {
@@ -177,7 +178,7 @@ func (m *Machine) originOf(q *queue) origin {
 func (r *message) describe(o origin, s *state) wire.Message {
 	return wire.Message{
 		MessageID:         r.id.String(),
-		ReceiptHandle:     handle{o.nonce, s.ordinal, s.token}.String(),
+		ReceiptHandle:     handleOf(o.nonce, s, r).String(),
 		Body:              r.body,
 		MessageAttributes: r.attributes,
 		Attributes:        r.systemAttributes(o, s),

@@ -77,7 +77,7 @@ func (r *Replay) noteDelete(m *Machine, queueName, text string) {
 	}
 	at, _ := m.storedAt(q, h.ordinal)
 	s, _ := m.locate(q, &at)
-	if _, is, _ := m.resolve(q, text); is != current && s.token != h.token {
+	if _, is, _ := m.resolve(q, text); is != current && !h.isCurrentFor(s) {
 		r.deletes = append(r.deletes, replayedDelete{h, s.token})
 	}
 }
@@ -205,7 +205,11 @@ func (r *Replay) effective() (all []handle) {
 		}
 		for command := 1; e.derives && command <= e.commands; command++ {
 			for _, d := range r.deletes {
-				note(deriveToken(&e.seed, command, d.ordinal))
+				token := deriveToken(&e.seed, command, d.ordinal)
+				note(token)
+				if d.hasToken(token) {
+					note(d.token)
+				}
 			}
 		}
 	}

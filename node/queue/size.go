@@ -9,9 +9,9 @@ import (
 	"sqsd/wire"
 )
 
-// From format 4 a queue tracks the bytes of its messages. An exact count would make every replica read each message that it deletes. The
-// queue instead divides its ordinals into a few segments, and a removed message counts as the average of its segment. The result is exact
-// while the sizes within each segment are equal, and the error of a segment disappears with its last message.
+// From format 4 a queue tracks the bytes of its messages, in a few segments of ordinals. A replica does not read a message to delete it,
+// so the size of a deleted message comes from its receipt handle. Before codec.FormatExactSizes a removed message counts as the average of
+// its segment instead. The resulting error disappears with the segment's last message.
 //
 // From format 5 a segment also tracks its largest message, so that a leader can reserve memory for a receive before it reads the messages.
 
@@ -133,16 +133,35 @@ func (all *segments) mergeIfFull() {
 	*all = slices.Delete(s, at+1, at+2)
 }
 
-func (all *segments) remove(ordinal uint64) {
+// remove subtracts a message. A size of 0 stands for the average of its segment.
+func (all *segments) remove(ordinal, size uint64) {
 	i := all.find(ordinal)
 	if i < 0 {
 		return
 	}
+
 	s := &(*all)[i]
-	s.bytes -= s.bytes / s.messages
-	if s.messages--; s.messages == 0 {
+	left := s.messages - 1
+	if size == 0 {
+		s.bytes -= s.bytes / s.messages
+	} else {
+		// After earlier averages, the difference can be impossible for the remaining messages.
+		difference := s.bytes - min(size, s.bytes)
+		s.bytes = min(max(difference, left), left*s.bound())
+	}
+
+	s.messages = left
+	if left == 0 {
 		*all = slices.Delete(*all, i, i+1)
 	}
+}
+
+// uncountBytes subtracts a message from its queue's size. size is 0 if it is unknown.
+func (m *Machine) uncountBytes(q *queue, ordinal, size uint64) {
+	if m.format < codec.FormatExactSizes {
+		size = 0
+	}
+	q.sizes.remove(ordinal, size)
 }
 
 // countBytes adds a message to its queue's size. The queue's counters must be up to date, and not yet include the message.
@@ -185,7 +204,7 @@ func (q *queue) largest() (size uint64) {
 	return size
 }
 
-// bytes estimates the size of the queue's messages.
+// bytes returns the size of the queue's messages.
 func (q *queue) bytes() uint64 { return q.enteredBytes() + q.scheduled.bytes }
 
 // enteredBytes omits scheduled messages. Uncounted ones, such as those from before format 4, are taken to be of average size.
@@ -207,9 +226,12 @@ type Size struct {
 	Bytes           uint64
 	Limit           string // see wire.SizeLimitOf
 	DeadLetterQueue string
+	HasInFlight     bool
 }
 
-func (q *queue) size() Size { return Size{q.name, q.bytes(), q.sizeLimit(), q.redrive.target} }
+func (q *queue) size() Size {
+	return Size{Key: q.name, Bytes: q.bytes(), Limit: q.sizeLimit(), DeadLetterQueue: q.redrive.target, HasInFlight: q.inFlight.len() > 0}
+}
 
 // SizeOf returns the size of a queue or topic.
 func (m *Machine) SizeOf(r wire.Resource) (_ Size, exists bool) {

@@ -46,7 +46,7 @@ func TestMessageSizeBoundHoldsAcrossRemovalAndReinsertion(t *testing.T) {
 			if isStored[o] = !isStored[o]; isStored[o] {
 				all.add(o, sizes[o], true)
 			} else {
-				all.remove(o)
+				all.remove(o, 0)
 			}
 			for o, size := range sizes {
 				if i := all.find(uint64(o)); (isStored[o] && (i < 0 || all[i].bound() < size)) || len(all) > maxSegments {

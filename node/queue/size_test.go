@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"sqsd/node/codec"
+	"sqsd/wire"
 )
 
 func TestSizeEstimateIsBounded(t *testing.T) {
@@ -17,7 +20,7 @@ func TestSizeEstimateIsBounded(t *testing.T) {
 		for ordinal := range uint64(rapid.IntRange(0, 300).Draw(t, "steps")) {
 			if len(stored) > 0 && rapid.IntRange(0, 2).Draw(t, "removes") == 0 {
 				i := rapid.IntRange(0, len(stored)-1).Draw(t, "which")
-				all.remove(stored[i])
+				all.remove(stored[i], 0)
 				stored = slices.Delete(stored, i, i+1)
 			} else {
 				all.add(ordinal, rapid.Uint64Range(least, most).Draw(t, "size"), ordinal >= upgrade)
@@ -38,9 +41,73 @@ func TestSizeIgnoresDeletedLargeMessages(t *testing.T) {
 	}
 	for ordinal := uint64(backlog); ordinal < 3*backlog; ordinal++ {
 		all.add(ordinal, large, true)
-		all.remove(ordinal)
+		all.remove(ordinal, 0)
 	}
 	if _, bytes := all.total(); bytes > 2*backlog*small {
 		t.Errorf("%d bytes are tracked as %d", backlog*small, bytes)
 	}
+}
+
+func TestSizeIsExactWhicheverMessagesStay(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var all segments
+		sizes := rapid.SliceOfN(rapid.SampledFrom([]uint64{1, 200, 50_000, 1 << 20}), 100, 100).Draw(t, "sizes")
+		isStored := make([]bool, len(sizes))
+		var want uint64
+		for range 300 {
+			o := rapid.Uint64Range(0, uint64(len(sizes)-1)).Draw(t, "ordinal")
+			if isStored[o] {
+				all.remove(o, sizes[o])
+				want -= sizes[o]
+			} else {
+				all.add(o, sizes[o], true)
+				want += sizes[o]
+			}
+			isStored[o] = !isStored[o]
+
+			if _, bytes := all.total(); bytes != want {
+				t.Fatalf("%d bytes are tracked as %+v", want, all)
+			}
+		}
+	})
+}
+
+// receiveHandle returns the handle of the next message of the queue "a".
+func (s testShard) receiveHandle(format codec.Format) handle {
+	got := s.doInFormat(format, &wire.ReceiveMessageRequest{QueueRef: testRef}).Response.(*wire.ReceiveMessageResponse)
+	h, _ := parseHandle(got.Messages[0].ReceiptHandle)
+	return h
+}
+
+func (s testShard) deleteWith(h handle) {
+	s.doInFormat(codec.FormatExactSizes, &wire.DeleteMessageRequest{QueueRef: testRef, ReceiptHandle: h.String()})
+}
+
+func TestHandleWithEditedSizeDeletesNothing(t *testing.T) {
+	s := newTestShard(t, 0, createSource)
+	s.sendSized(codec.FormatExactSizes, 10)
+	issued := s.receiveHandle(codec.FormatExactSizes)
+
+	for _, size := range []uint32{0, 9, 1 << 20} {
+		edited := issued
+		edited.size = size
+		s.deleteWith(edited)
+		s.wantMessages("a", 1)
+	}
+
+	s.deleteWith(issued)
+	s.wantMessages("a", 0)
+}
+
+func TestHandleOfAnOlderFormatKeepsWorking(t *testing.T) {
+	s := newTestShard(t, 0, createSource)
+	s.sendSized(codec.Format8, 10)
+	issued := s.receiveHandle(codec.Format8)
+
+	// Its token is known, so a client could compute the proof. A replica of the older release would not delete the message.
+	s.deleteWith(handle{issued.nonce, issued.ordinal, sizeProof(issued.token, 10), 10})
+	s.wantMessages("a", 1)
+
+	s.deleteWith(issued)
+	s.wantMessages("a", 0)
 }

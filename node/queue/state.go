@@ -19,6 +19,8 @@ type state struct {
 	receives uint32
 	// token identifies the latest receive. It is 0 if the message was never received from this queue. A release replaces it.
 	token uint64
+	// hasSizedHandle is true if the handle of the latest receive has the message's size. That handle keeps its form across an upgrade.
+	hasSizedHandle bool
 	// attempt is the attempt.number of the latest receive, or 0 if that had no attempt ID.
 	attempt uint64
 	// changed is true if the visibility was changed since that attempt. Format 1 clears attempt instead.
@@ -42,6 +44,8 @@ func (s *state) hasHistory() bool {
 // layout returns the oldest layout that can hold the state.
 func (s *state) layout() codec.Format {
 	switch {
+	case s.hasSizedHandle:
+		return codec.FormatExactSizes
 	case s.backoff != 0 || s.round != 0:
 		return codec.FormatDeliveryLimits
 	case s.changed:
@@ -53,7 +57,10 @@ func (s *state) layout() codec.Format {
 // Code implements codec.Record.
 func (s *state) Code(c *codec.Coder) {
 	format := s.layout()
-	c.FormatUpTo((*byte)(&format), byte(codec.FormatDeliveryLimits))
+	c.FormatUpTo((*byte)(&format), byte(codec.FormatExactSizes))
+	if c.Reading() {
+		s.hasSizedHandle = format >= codec.FormatExactSizes
+	}
 	if format >= codec.FormatDeliveryLimits {
 		c.Bool(&s.changed)
 		c.Time(&s.backoff)
@@ -157,10 +164,10 @@ func (m *Machine) detach(q *queue, s *state) *group {
 	return g
 }
 
-// erase deletes the record of a detached message.
-func (m *Machine) erase(q *queue, s *state) {
+// erase deletes the record of a detached message. size is the message's size, or 0 if that is unknown.
+func (m *Machine) erase(q *queue, s *state, size uint64) {
 	if s.sent != 0 {
 		q.ages.remove(m, q.keyspace, &age{s.sent, s.ordinal})
 	}
-	m.deleteRecord(q, s.ordinal)
+	m.deleteRecord(q, s.ordinal, size)
 }

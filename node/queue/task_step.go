@@ -163,7 +163,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 	if local {
 		m.emit(q, s.ordinal, Event{Kind: Redriven, Target: to})
 		q.Moved++
-		m.erase(q, s)
+		m.erase(q, s, r.size())
 		if m.format >= codec.FormatLargestMessage { // the target may be q itself, and countBytes needs its exact count
 			q.countVisible(g)
 		}

@@ -51,7 +51,8 @@ func (m *Machine) delete(q *queue, text string, reject rejecter) *wire.Error {
 		q.Deleted++
 		g := m.detach(q, s)
 		g.unblock(s.ordinal)
-		m.erase(q, s)
+		h, _ := parseHandle(text)
+		m.erase(q, s, uint64(h.size))
 		m.updateGroup(q, g)
 		m.shortenWaits(q, s)
 	case w == stale && q.isFIFO:
@@ -207,7 +208,7 @@ func (m *Machine) latestReceive(q *queue, text string) *state {
 	}
 	h, _ := parseHandle(text)
 	at, _ := m.storedFrom(q, h.ordinal)
-	if s = m.visibleState(q, &at); s == nil || s.token != h.token {
+	if s = m.visibleState(q, &at); s == nil || !h.isCurrentFor(s) {
 		return nil
 	}
 	return s

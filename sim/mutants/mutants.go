@@ -9,7 +9,7 @@
 //	The receipt handle of an earlier delivery also deletes the message.
 //	! G4
 //	@ node/queue Machine.resolve
-//	- s.token == h.token
+//	- h.isCurrentFor(s)
 //	+ true
 //
 // The name up to its first hyphen is the class: a number for a kind of bug that similar systems have really had, or an area of the

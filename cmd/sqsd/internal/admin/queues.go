@@ -22,7 +22,7 @@ var measures = []measure{
 		func(s *node.QueueStatus) uint64 { return uint64(s.InBackoff) }},
 	{"receives_waiting", "Long polls waiting for messages.", prometheus.GaugeValue,
 		func(s *node.QueueStatus) uint64 { return uint64(s.Polls) }},
-	{"bytes", "Estimated size of the stored messages, including attributes.", prometheus.GaugeValue,
+	{"bytes", "Size of the stored messages, including attributes.", prometheus.GaugeValue,
 		func(s *node.QueueStatus) uint64 { return s.Bytes }},
 	{"sent_total", "Messages sent.", prometheus.CounterValue, func(s *node.QueueStatus) uint64 { return s.Sent }},
 	{"sent_bytes_total", "Size of the messages sent, including attributes.", prometheus.CounterValue,

@@ -110,7 +110,7 @@ type Queue struct {
 	MaxReceives     int     `json:"maxReceives,omitzero"`
 	// PolicyFault explains why the queue's access policy does not work as written.
 	PolicyFault string `json:"policyFault,omitempty"`
-	// Bytes estimates the size of the messages. MaxBytes is their limit, or 0; LimitFault explains why the queue's own limit is ignored.
+	// Bytes is the size of the messages. MaxBytes is their limit, or 0; LimitFault explains why the queue's own limit is ignored.
 	Bytes      uint64 `json:"bytes,omitzero"`
 	MaxBytes   uint64 `json:"maxBytes,omitzero"`
 	LimitFault string `json:"limitFault,omitempty"`
