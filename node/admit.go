@@ -51,7 +51,7 @@ func (s *service) admitSend(queueName string) *wire.Error {
 		s.probe(ProbeQueueSizeLimit)
 		return wire.ReasonQueueSizeLimit.Err(queueName, own.Bytes, own.Limit)
 	}
-	if deadLetters := s.sizeOf(own.DeadLetterQueue); deadLetters.IsFull() {
+	if deadLetters := s.sizeOf(own.DeadLetterQueue); deadLetters.IsFull() && !s.cfg.Meter.AdmitsReplay(deadLetters.Key) {
 		return wire.ReasonDeadLetterLimit.Err(deadLetters.Key, deadLetters.Bytes, deadLetters.Limit, queueName)
 	}
 	if err := s.cfg.Meter.AdmitSend(wire.Queue(queueName), own.Bytes); err != nil && exists {
@@ -98,9 +98,17 @@ func (s *service) admitPublish(topic string) *wire.Error {
 }
 
 // lowNodeFilledBy returns a node that is low on disk space, and that a queue or its dead letters are large enough to have filled, or 0.
-// low is the result of nodeWithoutSpace.
+// A queue within its quota has not filled it, so only its further growth counts. low is the result of nodeWithoutSpace.
 func (s *service) lowNodeFilledBy(q quota.Size, low NodeID) NodeID {
 	deadLetters, small := s.sizeOf(q.DeadLetterQueue), s.cfg.SmallQueueBytes
+	if cmp.Or(low, q.LowNode, deadLetters.LowNode) == 0 {
+		return 0
+	}
+	if s.cfg.Meter.IsWithinQuota(q.Key) {
+		q.Bytes = s.cfg.Meter.GrowthOnLowSpace(q)
+		deadLetters.Bytes = s.cfg.Meter.GrowthOnLowSpace(deadLetters)
+	}
+
 	if id := cmp.Or(low, q.LowNode); id != 0 && q.Bytes+deadLetters.Bytes >= small {
 		return id
 	}
@@ -153,7 +161,12 @@ func (r *Replica) Sizes() quota.Report {
 		Shard: r.cfg.Shard, LowNode: r.lowVoter(), Catalog: make([]quota.Entry, 0, queues+topics), Bytes: make([]uint64, 0, queues+topics),
 	}
 	for size := range r.machine.Sizes() {
-		report.Catalog, report.Bytes = append(report.Catalog, r.entryOf(size)), append(report.Bytes, size.Bytes)
+		measured := quota.Size{Entry: r.entryOf(size), Bytes: size.Bytes}
+		report.Catalog = append(report.Catalog, measured.Entry)
+		report.Bytes = append(report.Bytes, measured.Bytes)
+		if size.HasInFlight && measured.IsFull() {
+			report.FullInFlight = append(report.FullInFlight, size.Key)
+		}
 	}
 	// The meter forgets the creations that it admitted before this measurement, although they may not be applied yet.
 	for _, req := range r.service.proposer.requests() {

@@ -91,7 +91,9 @@ func checkSends(w *World) {
 		switch err := e.Result.Err; {
 		case e.Result.At.Proposer != 0 && (err == nil || (err.Code == wire.QueueDoesNotExist && !e.Result.At.Read)): // either fills the log
 			isUpgraded := w.seen.Formats.UpgradedAt[e.Result.At.Shard] <= w.Now()
-			checkAcceptedSend(w, e.Op, e.Result, least < small && (!isTopic || isUpgraded))
+			wasSmall := least < small && (!isTopic || isUpgraded)
+			mayHaveQuota := resource.Key() == backlogQueue // the trial of teams demands the exact responses
+			checkAcceptedSend(w, e.Op, e.Result, wasSmall || mayHaveQuota)
 		case saysLowSpace.matches(err):
 			checkRejectedSend(w, e.Op, most, most < small && !isTopic)
 		}

@@ -24,21 +24,24 @@ import (
 
 var teamsWorkload = workload{probes: rarities{
 	probeQuota: {Default: 60}, probeDeadLetterLimit: {Default: 60}, probeDeadLettersOnLowDisk: {Default: 150},
+	probeReplay: {Default: 60}, probeQuotaOnLowDisk: {Default: 150},
 }}
 
 const (
 	probeQuota                node.Probe = "trial: a quota stops one team"
 	probeDeadLetterLimit      node.Probe = "trial: a full dead-letter queue stops its source"
 	probeDeadLettersOnLowDisk node.Probe = "trial: low disks stop the source of dead letters"
+	probeReplay               node.Probe = "trial: a full dead-letter queue is replayed into its source"
+	probeQuotaOnLowDisk       node.Probe = "trial: a large queue within its quota uses low disks"
 )
 
 // measurementLag is how old the sizes of other shards' queues may be in a healthy cluster.
 const measurementLag = 5 * time.Second
 
 const (
-	// Team A sends to failing, directly and through a topic, and to spare. Team B has a queue and a topic that feeds it.
-	failingQueue, spareQueue, failingTopic = "team-a-jobs", "team-a-spare", "team-a-events"
-	healthyQueue, healthyTopic             = "team-b-jobs", "team-b-events"
+	// Team A sends to failing, directly and through a topic, and to spare. Team B has a queue, a topic that feeds it, and a backlog.
+	failingQueue, spareQueue, failingTopic   = "team-a-jobs", "team-a-spare", "team-a-events"
+	healthyQueue, healthyTopic, backlogQueue = "team-b-jobs", "team-b-events", "team-b-backlog"
 
 	tinyMessage = 8 // bytes
 )
@@ -75,7 +78,7 @@ func (t *failoverTrial) shareCluster() bool {
 	for _, name := range []string{failingTopic, healthyTopic} {
 		s.do(&wire.DeleteTopicRequest{TopicRef: topicRef(name)})
 	}
-	for _, name := range []string{failingQueue, spareQueue, healthyQueue, s.deadLetters} {
+	for _, name := range []string{failingQueue, spareQueue, healthyQueue, backlogQueue, s.deadLetters} {
 		s.do(&wire.DeleteQueueRequest{QueueRef: refTo(name)})
 	}
 	return true
@@ -83,7 +86,7 @@ func (t *failoverTrial) shareCluster() bool {
 
 func (s *teamsTrial) createQueues() {
 	redrive := `{"deadLetterTargetArn":"` + arnOf(s.deadLetters) + `","maxReceiveCount":1}`
-	for _, name := range []string{s.deadLetters, spareQueue, healthyQueue, failingQueue} {
+	for _, name := range []string{s.deadLetters, spareQueue, healthyQueue, backlogQueue, failingQueue} {
 		s.accept(s.creation(name))
 	}
 	s.accept(&wire.SetQueueAttributesRequest{
@@ -163,22 +166,65 @@ func (s *teamsTrial) reachDeadLetterLimit() {
 	s.pause()
 	s.accept(s.send(failingQueue, tinyMessage))
 	s.consume(failingQueue)
-	limitTo(0)
 	s.count(probeDeadLetterLimit)
+
+	limitTo(2 * s.large)
+	s.replayDeadLetter()
+	limitTo(0)
+}
+
+// replayDeadLetter holds a message of the full dead-letter queue. The source may then grow by that queue's limit, and no further.
+func (s *teamsTrial) replayDeadLetter() {
+	op := s.accept(&wire.ReceiveMessageRequest{QueueRef: refTo(s.deadLetters), VisibilityTimeout: wire.Int(60)})
+	s.isInDoubt = s.isInDoubt || len(inspect.Received(op.Response)) == 0
+	s.pause()
+	for range 2 {
+		s.accept(s.send(failingQueue, s.large))
+	}
+
+	s.pause()
+	s.reject(s.send(failingQueue, tinyMessage), saysDeadLetterLimit)
+
+	for range 2 {
+		s.consume(failingQueue)
+	}
+	s.pause()
+	s.accept(s.send(failingQueue, tinyMessage))
+	s.consume(failingQueue)
+	s.count(probeReplay)
 }
 
 func (s *teamsTrial) runLowOnSpace() {
 	w := s.world
+	s.accept(s.send(backlogQueue, s.large))
 	until := w.Now() + 2*time.Minute
 	w.injectTrial(FaultEvent{Kind: faultAllLow, Duration: until - w.Now()})
 	w.Until(w.Now()+w.noticeTime()+w.plan.failover(), nil)
 	s.startMeasuring()
 	s.reject(s.send(failingQueue, tinyMessage), saysLowSpace)
 	s.reject(s.publish(failingTopic), saysLowSpace)
+	s.reject(s.send(backlogQueue, tinyMessage), saysLowSpace)
 	s.useHealthyQueue()
 	s.count(probeDeadLettersOnLowDisk)
+
+	s.sendWithinQuota()
 	w.Until(until+w.noticeTime(), nil)
 	w.balancer.awaitReady()
+}
+
+// sendWithinQuota runs on low disks. The subscriber of failingTopic exceeds its quota, and backlogQueue is large but within its own.
+func (s *teamsTrial) sendWithinQuota() {
+	s.setQuotas(fmt.Sprintf(`[{"prefix":%q,"maxBytes":%d},{"prefix":"team-b-","maxBytes":1000000}]`, failingQueue, s.large))
+	s.reject(s.publish(failingTopic), saysLowSpace)
+
+	s.accept(s.send(backlogQueue, s.large))
+	s.pause()
+	s.reject(s.send(backlogQueue, tinyMessage), saysLowSpace) // it has grown by as much as a small queue may
+	s.consume(backlogQueue)
+	s.accept(s.send(backlogQueue, tinyMessage))
+
+	s.setQuotas("[]")
+	s.count(probeQuotaOnLowDisk)
 }
 
 // startMeasuring ends an idle period, during which nodes without quotas do not measure. The requests may be accepted.

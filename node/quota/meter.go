@@ -78,6 +78,8 @@ func (m *Meter) Run(ctx context.Context) {
 		fresh, _ := m.source.Reports(ctx, reports.digests())
 		reports = reports.with(fresh, began)
 		usage := newUsage(quotas, reports)
+		usage.trackLowSpace(m.latest.Load())
+		usage.trackReplays(m.latest.Load(), reports, began)
 		m.install(usage, began)
 		if task.Sleep(ctx, m.rt, max(minPause, time.Duration(len(usage.sizes))*pausePerQueue)) == nil {
 			task.PauseUnless(ctx, m.rt, idlePause, m.wake)

@@ -43,7 +43,8 @@ func (c *cluster) reports(_ context.Context, known []uint64) ([]Report, error) {
 	if c.isDown {
 		return nil, context.DeadlineExceeded
 	}
-	r := Report{Catalog: slices.Clone(c.report.Catalog), Bytes: slices.Clone(c.report.Bytes)}
+	r := c.report
+	r.Catalog, r.Bytes = slices.Clone(r.Catalog), slices.Clone(r.Bytes)
 	if r.OmitKnown(known); r.Catalog != nil {
 		c.catalogs++
 	}

@@ -20,6 +20,8 @@ type Report struct {
 	Bytes []uint64
 	// LowNode is a node whose lack of disk space leaves the shard without a quorum that has space, or 0.
 	LowNode topology.NodeID
+	// FullInFlight names the queues that are at their size limits and have messages in flight.
+	FullInFlight []string
 }
 
 // Entry describes a queue or topic.

@@ -47,7 +47,10 @@ type Usage struct {
 	byPrefix map[string]*Total
 	lengths  []int
 
-	hasLowShard, hasFullDeadLetterQueue bool
+	hasLowShard bool
+	// Earlier measurements contribute to these; see growth.go.
+	beforeLowSpace  map[string]uint64 // the sizes of queues by name; nil while no shard is low on disk space
+	fullDeadLetters map[string]replay // by dead-letter queue
 }
 
 func newUsage(quotas []Quota, reports history) *Usage {
@@ -83,7 +86,6 @@ func (u *Usage) sum() {
 	charged := map[charge]bool{}
 	for key, s := range u.sizes { // order: sums do not depend on it, and add breaks ties by name
 		deadLetters := u.sizes[s.DeadLetterQueue]
-		u.hasFullDeadLetterQueue = u.hasFullDeadLetterQueue || deadLetters.IsFull()
 		for t := range u.covering(wire.ResourceOf(key).Name) {
 			t.Queues++
 			t.add(s)
@@ -114,5 +116,5 @@ func (u *Usage) covering(name string) iter.Seq[*Total] {
 
 // mayReject reports whether a leader may reject a request because of this measurement or the next.
 func (u *Usage) mayReject() bool {
-	return len(u.totals) > 0 || u.hasLowShard || u.hasFullDeadLetterQueue
+	return len(u.totals) > 0 || u.hasLowShard || len(u.fullDeadLetters) > 0
 }

@@ -150,8 +150,8 @@ func untilQuota(t *testing.T, clients int, request func() error) {
 
 func TestOneTeamCannotStopTheOthers(t *testing.T) { runIncidents(t, func(string, pair, string) {}) }
 
-// runIncidents lets the team "shop" reach its quota in five ways, beside two teams that work. During each incident it calls inspect with
-// the console's URL, an administrator's key, and the text that names the cause.
+// runIncidents lets the team "shop" fill its dead-letter queue and the disks, and reach its quota in five ways, beside two teams that work.
+// At the quota it calls inspect with the console's URL, an administrator's key, and the text that names the cause.
 func runIncidents(t *testing.T, inspect func(console string, root pair, cause string)) {
 	skipIfShort(t)
 	cluster, flags := newMembership(t, 3), []string{"--access", "enforce", "--admin-listen", "127.0.0.1:0"}
@@ -165,6 +165,9 @@ func runIncidents(t *testing.T, inspect func(console string, root pair, cause st
 	console.sees("login", url.Values{"key": {root.AccessKeyId}, "secret": {root.SecretAccessKey}}, http.StatusOK, "Log out")
 	defer mail.work(t)()
 	defer billing.work(t)()
+
+	replayFullDeadLetterQueue(t, shop, nodes[0])
+	fillDisksThroughSubscriber(t, shop, billing, nodes[0], cluster.Dirs[:3])
 
 	const large = 100_000
 	ctx, created := t.Context(), 0

@@ -1,0 +1,114 @@
+package quota
+
+import "time"
+
+// Low disk space and a full dead-letter queue both stop queues that have not reached a limit of their own. A queue whose messages are
+// consumed makes neither condition worse, so it continues as long as it does not grow:
+//
+//	condition                   who continues                                until
+//	low disk space              a queue within its byte quotas               it has grown by the size of a small queue
+//	a full dead-letter queue    its sources, once a client receives from it  it and they have together grown by replayRoom
+//
+// Each node remembers the sizes from which it counts the growth, so a restart grants that room once more.
+
+// trackLowSpace carries over the size that each queue had before the disks ran low, or when it was first measured.
+func (u *Usage) trackLowSpace(previous *Usage) {
+	if !u.hasLowShard {
+		return
+	}
+
+	u.beforeLowSpace = make(map[string]uint64, len(u.sizes))
+	for key, size := range u.sizes { // order: entries are independent
+		u.beforeLowSpace[key] = size.Bytes
+		if previous.has(key) {
+			u.beforeLowSpace[key] = previous.sizeBeforeLowSpace(key)
+		}
+	}
+}
+
+func (u *Usage) sizeBeforeLowSpace(key string) uint64 {
+	if u.hasLowShard {
+		return u.beforeLowSpace[key]
+	}
+	return u.sizes[key].Bytes
+}
+
+// GrowthOnLowSpace returns how much a queue has grown since the disks ran low.
+func (m *Meter) GrowthOnLowSpace(q Size) uint64 {
+	return q.Bytes - min(q.Bytes, m.latest.Load().sizeBeforeLowSpace(q.Key))
+}
+
+// IsWithinQuota reports whether a byte quota applies to a queue, and none that applies is reached.
+func (m *Meter) IsWithinQuota(queueName string) bool {
+	if m == nil {
+		return false
+	}
+	m.want()
+
+	hasQuota := false
+	for t := range m.latest.Load().covering(queueName) {
+		if t.MaxBytes == 0 {
+			continue
+		}
+		if t.Bytes >= t.MaxBytes {
+			return false
+		}
+		hasQuota = true
+	}
+	return hasQuota
+}
+
+// A script that replays dead letters sends each one to its source before it deletes it, so it needs a little room. A leader cannot tell its
+// sends from a producer's, nor its receives from a monitor's. The room is therefore small, and receives renew it only once per period.
+const (
+	replayRoom   = 1 << 20 // or the size limit, if that is lower
+	replayPeriod = time.Minute
+)
+
+// replay is the state of a full dead-letter queue.
+type replay struct {
+	bytes     uint64 // its size together with its sources
+	ceiling   uint64 // the sources accept sends while bytes is lower; 0 until a client receives a dead letter
+	renewedAt time.Duration
+}
+
+// trackReplays measures each full dead-letter queue with its sources, and gives room to those that have messages in flight.
+func (u *Usage) trackReplays(previous *Usage, reports history, now time.Duration) {
+	u.fullDeadLetters = map[string]replay{}
+	for _, source := range u.sizes { // order: sums do not depend on it
+		deadLetters := u.sizes[source.DeadLetterQueue]
+		if !deadLetters.IsFull() {
+			continue
+		}
+		r, isCounted := u.fullDeadLetters[deadLetters.Key]
+		if !isCounted {
+			r = previous.fullDeadLetters[deadLetters.Key]
+			r.bytes = deadLetters.Bytes
+		}
+		r.bytes += source.Bytes
+		u.fullDeadLetters[deadLetters.Key] = r
+	}
+
+	for _, report := range reports {
+		for _, name := range report.FullInFlight {
+			r, hasSources := u.fullDeadLetters[name]
+			isDue := r.ceiling == 0 || now-r.renewedAt >= replayPeriod
+			if hasSources && isDue {
+				r.ceiling = r.bytes + min(replayRoom, u.sizes[name].Limit)
+				r.renewedAt = now
+				u.fullDeadLetters[name] = r
+			}
+		}
+	}
+}
+
+// AdmitsReplay reports whether the sources of a dead-letter queue accept sends although it is full.
+func (m *Meter) AdmitsReplay(deadLetterQueue string) bool {
+	if m == nil {
+		return false
+	}
+	m.want()
+
+	r := m.latest.Load().fullDeadLetters[deadLetterQueue]
+	return r.bytes < r.ceiling
+}
