@@ -81,8 +81,9 @@ func (s *service) needsRedirect(req wire.Request) bool {
 	return response == nil
 }
 
-// mayLackArrivals reports whether queues may have moved to this shard after the applied state. An added shard can split while it still
-// receives queues, and to a stale replica, a queue that has just arrived looks like one that has left. Only a confirmed leader can tell.
+// mayLackArrivals reports whether queues may have moved to this shard after the applied state. The controller of a release up to
+// 0.7.0 splits an added shard while it still receives queues, and that split can outlast an upgrade. To a stale replica, a queue that has
+// just arrived then looks like one that has left. Only a confirmed leader can tell.
 func (s *service) mayLackArrivals() bool {
 	return int(s.cfg.Shard) >= max(s.cfg.Shards, int(s.machine.SettledShards()))
 }

@@ -72,7 +72,10 @@ var hookKinds = slices.Concat(pipelineHooks, []hookKind{
 }, requestHolds, taskHooks)
 
 // taskHooks disturb the tasks that serve no request.
-var taskHooks = slices.Concat(taskHolds, []hookKind{{point: failCall, most: 4, cost: costsTicks}})
+var taskHooks = slices.Concat(taskHolds, []hookKind{
+	{point: failCall, most: 4, cost: costsTicks},
+	{point: hook.EarlySplit, most: 100, rarity: 5000},
+})
 
 func (k *hookKind) probe() node.Probe { return node.Probe("hook: " + k.point) }
 

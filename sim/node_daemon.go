@@ -88,6 +88,7 @@ func (p *process) openDaemon() error {
 		return err
 	}
 	p.open, p.opening = true, false
+	d.Members.Hooks = w.hooks.of(p.replica(0))
 	p.api = retry.New(&fanout.Backend{Next: backend{p}, Format: d.Host.FormatFor, Elapsed: p.tasks.Elapsed, Hooks: w.hooks.of(p.replica(0))})
 	p.openedAt = w.Now()
 	p.noteAdmitted()

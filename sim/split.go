@@ -9,6 +9,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/controller"
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -18,7 +19,7 @@ import (
 // splitting shard sends is slow.
 //
 // Blind spots: no run sends for long enough to outpace a copy forever, and a shard may reject a freeze for any reason. Few seeds lose all
-// replicas of a shard during its split.
+// replicas of a shard during its split, or copy for so long that a later split has to wait.
 
 var splitWorkload = workload{
 	setUp:  func(w *World) { w.splits = newSplits(w) },
@@ -27,10 +28,13 @@ var splitWorkload = workload{
 		w.splits.finish()
 		w.operator.finish() // places the added shards
 	},
-	probes: rarities{probeShardAdded: common, probeStaleCutover: {Default: 300}},
+	probes: rarities{probeShardAdded: common, probeSplitWaits: {Default: 1000}, probeStaleCutover: {Default: 300}},
 }
 
-const probeShardAdded node.Probe = "operator: shard added"
+const (
+	probeShardAdded node.Probe = "operator: shard added"
+	probeSplitWaits node.Probe = "split: a queue is copied while the next shard waits for its parent"
+)
 
 // splits tracks the shards that are added during a run.
 type splits struct {
@@ -76,7 +80,7 @@ func newSplits(w *World) *splits {
 	w.on.Probed.Subscribe(func(e event.Probe) {
 		switch e.Name {
 		case node.ProbeSplitChunkSent:
-			s.slowChunk = !w.faults.stopped
+			s.seeChunk()
 		case node.ProbeCutoverSubmitted:
 			s.seeCutover(e.Machine)
 		case node.ProbeTransfersSent:
@@ -172,6 +176,30 @@ func (p *Plan) splitSteps() (steps []FaultEvent) {
 		return steps[:len(steps)-1] // the last one follows the recovery
 	}
 	return steps
+}
+
+// seeChunk is called when a shard is about to send a chunk of a moving queue.
+func (s *splits) seeChunk() {
+	w := s.world
+	s.slowChunk = !w.faults.stopped
+	if next := w.shards(); next < s.wanted && s.parentIsReceiving(next) {
+		w.probe(probeSplitWaits)
+	}
+}
+
+// parentIsReceiving reports whether the split that adds a shard's parent is incomplete.
+func (s *splits) parentIsReceiving(shard int) bool {
+	return s.settled[s.world.plan.sharding().Parent(uint32(shard))] == engine.Forever
+}
+
+// checkParent is called when a shard is added. Simulated nodes survive an early split, but those of releases up to 0.6.0 do not.
+func (s *splits) checkParent(shard int) {
+	w := s.world
+	actsAsOlderRelease := w.hooks.firedWithin(w.Now(), hook.EarlySplit, 0)
+	if s.parentIsReceiving(shard) && !actsAsOlderRelease {
+		engine.Violate(model.AtomicMoves, "", "%v is added while its parent, %v, may still be receiving queues", model.Shard(shard),
+			model.Shard(w.plan.sharding().Parent(uint32(shard))))
+	}
 }
 
 // seeTransfer is called when a shard is about to send messages to another one.
@@ -274,6 +302,7 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 	for shard := range has {
 		if s.added[shard] == engine.Forever {
 			w.probe(probeShardAdded)
+			s.checkParent(shard)
 			s.added[shard] = w.Now()
 			w.record(Event{Kind: EventSplit, Shard: node.ShardID(shard), Text: "split in progress"})
 		}

@@ -15,6 +15,12 @@ import (
 // MayAddShard reports whether the cluster is below its target shard count. first is the initial count.
 func (r *Registry) MayAddShard(first int) bool { return r.Shards > first+len(r.AddedShards) }
 
+// NextParentIsReceiving reports whether queues may still move to the parent of the next shard. first is the initial count.
+func (r *Registry) NextParentIsReceiving(first int) bool {
+	next := node.ShardID(first + len(r.AddedShards))
+	return int(node.ParentOf(next, first)) >= max(r.Settled, first)
+}
+
 // AddShard registers the next shard on its parent's voters, if all of them are reachable and active. It reports whether it did.
 func (r *Registry) AddShard(now *ClusterView, first int) bool {
 	next := node.ShardID(first + len(r.AddedShards))

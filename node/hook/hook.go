@@ -31,6 +31,7 @@ const (
 	ResendSnapshotChunk Point = "resend-snapshot-chunk" // a chunk of a snapshot is retransmitted before its timeout
 	ShortSplitChunk     Point = "short-split-chunk"     // a chunk of a moving queue has one key
 	RestartSplitStep    Point = "restart-split-step"    // a step of a split is retried while it is in flight
+	EarlySplit          Point = "early-split"           // a shard splits while it still receives queues, as in releases up to 0.7.0
 	ShortTransfer       Point = "short-transfer"        // a transfer to another shard has one message
 	RestartTransfer     Point = "restart-transfer"      // it is retried while it is in flight
 )

@@ -15,6 +15,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/controller"
+	"sqsd/node/hook"
 	"sqsd/node/internal/survey"
 	"sqsd/node/queue"
 	"sqsd/node/settings"
@@ -115,6 +116,8 @@ type Connections interface {
 
 // Reconciler applies desired states to the shards that this node leads, and forwards other requests to their leaders.
 type Reconciler struct {
+	Hooks hook.Func // set only by the simulator
+
 	cfg      Config
 	rt       task.Runtime
 	started  time.Duration

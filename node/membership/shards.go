@@ -11,6 +11,7 @@ import (
 	"sqsd/node/cluster"
 	"sqsd/node/codec"
 	"sqsd/node/controller"
+	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/node/task"
 	"sqsd/wire"
@@ -93,13 +94,19 @@ func (r *Reconciler) addShard(ctx context.Context, rec *controller.Registry, now
 		return false, nil
 	}
 	rec, err = r.updateRegistry(ctx, func(rec *controller.Registry) bool {
-		changed = rec.AddShard(now, r.cfg.Shards)
+		changed = !r.awaitsParent(rec) && rec.AddShard(now, r.cfg.Shards)
 		return changed
 	})
 	if err == nil {
 		r.hear(rec)
 	}
 	return changed && err == nil, err
+}
+
+// awaitsParent reports whether the next split must wait until its parent has received all its queues. Otherwise a lagging replica of a
+// release up to 0.6.0 would redirect requests past a queue that has just arrived, and a CreateQueue would make a second one.
+func (r *Reconciler) awaitsParent(rec *controller.Registry) bool {
+	return rec.NextParentIsReceiving(r.cfg.Shards) && !r.Hooks.Fires(hook.EarlySplit)
 }
 
 // openProgress is where openShards resumes. With many shards or slow links, one timeout is too short for all of them.
