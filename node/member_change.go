@@ -12,6 +12,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/internal/leadership"
+	"sqsd/node/queue"
 	"sqsd/node/topology"
 )
 
@@ -253,7 +254,7 @@ func (r *Replica) applyChange(e *raftpb.Entry) error {
 		return r.failed
 	}
 	if conf := r.raft.ApplyConfChange(change); !members.Matches(conf) {
-		return fmt.Errorf("broken invariant: raft's membership is %v, but the state's is %v", conf, members)
+		return fmt.Errorf("%w: raft's membership is %v, but the state's is %v", queue.ErrInvariant, conf, members)
 	}
 	r.changes.confirmIndex = r.log.Written() + 1
 	r.service.confirmations.restart()

@@ -156,7 +156,7 @@ func (s *service) propose() bool {
 	s.dropEarlyFreeze()
 	s.recheckWaitLists()
 	if len(p.waiting) == 0 && len(p.inFlight) == 0 && p.bytes != 0 {
-		s.fail(fmt.Errorf("broken invariant: %d bytes of commands are pending, but there are no commands", p.bytes))
+		s.fail(fmt.Errorf("%w: %d bytes of commands are pending, but there are no commands", queue.ErrInvariant, p.bytes))
 	}
 	if len(p.waiting) == 0 || !s.mayPropose() {
 		s.traceUnproposed()

@@ -306,9 +306,12 @@ func (m *Machine) check(err error) {
 	}
 }
 
+// ErrInvariant means that a replica has stopped because of a bug: its state or its log violates an invariant.
+var ErrInvariant = errors.New("invariant violated")
+
 // failInvariant stops the machine with an invariant violation.
 func (m *Machine) failInvariant(format string, args ...any) {
-	m.check(fmt.Errorf("invariant violated: "+format, args...))
+	m.check(fmt.Errorf("%w: %s", ErrInvariant, fmt.Sprintf(format, args...)))
 }
 
 func done() Result                    { return Result{Response: wire.Empty{}} }

@@ -22,6 +22,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/host"
+	"sqsd/node/queue"
 	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
@@ -239,7 +240,7 @@ func TestPanicDuringApplyNamesCommandAndQueue(t *testing.T) {
 	}})
 	select {
 	case err := <-n.fails:
-		if said := err.Error(); !errors.Is(err, errInvariant) || !strings.Contains(said, "SendMessage of queue jobs") ||
+		if said := err.Error(); !errors.Is(err, queue.ErrInvariant) || !strings.Contains(said, "SendMessage of queue jobs") ||
 			!strings.Contains(said, "a bug") || strings.Contains(said, "secret") {
 			t.Errorf("OnFail was told %v", err)
 		}
@@ -255,7 +256,7 @@ func TestReplicaPanicStopsAllLoops(t *testing.T) {
 	broken.loop.post(event{member: broken, run: func() { panic("entry 7 behind entry 3") }})
 	select {
 	case err := <-n.fails:
-		if !errors.Is(err, errInvariant) || !strings.Contains(err.Error(), "shard 1") ||
+		if !errors.Is(err, queue.ErrInvariant) || !strings.Contains(err.Error(), "shard 1") ||
 			!strings.Contains(err.Error(), "entry 7 behind entry 3") {
 			t.Errorf("OnFail was told %v", err)
 		}

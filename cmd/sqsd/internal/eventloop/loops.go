@@ -3,7 +3,6 @@ package eventloop
 import (
 	"cmp"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/flow"
+	"sqsd/node/queue"
 )
 
 // Config configures the loops. All fields but Budget are required.
@@ -159,15 +159,12 @@ func (s *Loops) broken(m *member, p any, stack []byte) {
 	applying := m.replica.Applying()
 	s.cfg.Logger.Error("a replica stopped on an invariant violation", groupAttr(m.shard), "panic", p,
 		"applying", applying, "stack", string(stack))
-	err := fmt.Errorf("%w: %v", errInvariant, p)
+	err := fmt.Errorf("%w: %v", queue.ErrInvariant, p)
 	if applying != "" {
 		err = fmt.Errorf("apply %s: %w", applying, err)
 	}
 	reports{s}.Fail(m.shard, err)
 }
-
-// errInvariant means that a replica stopped because its state or log violated an invariant.
-var errInvariant = errors.New("invariant violation")
 
 // Load is how busy the loops are.
 type Load struct {

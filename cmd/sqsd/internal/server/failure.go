@@ -15,6 +15,7 @@ import (
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/identity"
 	"sqsd/node/peers"
+	"sqsd/node/queue"
 )
 
 // fail records the first failure. It never blocks.
@@ -117,7 +118,7 @@ func (v *Server) explainRejection(err error) error {
 	return err
 }
 
-// advise appends recovery instructions to an error that concerns the only copy of the data.
+// advise appends recovery instructions to an error that may concern the only copy of the data.
 func (v *Server) advise(err error) error {
 	switch {
 	case errors.Is(err, datadir.ErrCorrupt):
@@ -126,6 +127,10 @@ func (v *Server) advise(err error) error {
 		return fmt.Errorf("%w\nNo other node has this data. Restore a copy of the whole data directory, or save the readable data with "+
 			"\"sqsd export %s FILE\" and import it into a new server: see \"Data corruption\" in docs/corruption.md", err,
 			text.ShellQuote(v.cfg.DataDir))
+	case errors.Is(err, queue.ErrInvariant):
+		return fmt.Errorf("%w\nThis is a bug in sqsd: please report it, and keep the data directory. If restarts fail too and no other node "+
+			"serves the queues, save the messages with \"sqsd export %s FILE\" and import them into a new server or cluster: "+
+			"see \"Invariant violations\" in docs/corruption.md", err, text.ShellQuote(v.cfg.DataDir))
 	}
 	return err
 }

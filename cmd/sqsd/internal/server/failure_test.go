@@ -2,8 +2,12 @@ package server
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
+
+	"sqsd/node/queue"
 )
 
 func TestStoreFailureAbortsBlockedCall(t *testing.T) {
@@ -32,4 +36,12 @@ func TestStoreFailureStaysPendingIfCallCompletes(t *testing.T) {
 			t.Errorf("got %v and %d pending failures, want no error and one", err, len(v.failed))
 		}
 	})
+}
+
+func TestInvariantViolationNamesTheExport(t *testing.T) {
+	v := &Server{cfg: Config{DataDir: "my data"}}
+	err := v.handleFailure(t.Context(), fmt.Errorf("shard 3: %w", queue.ErrInvariant))
+	if !strings.Contains(err.Error(), "sqsd export 'my data' FILE") {
+		t.Errorf("got %v, want the command that saves the messages", err)
+	}
 }
