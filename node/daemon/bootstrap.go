@@ -86,6 +86,11 @@ func (d *Daemon) bootstrapEarly() error {
 	return nil
 }
 
+// bootstrapsAlone reports whether the settings make this node a sole bootstrap member, and give its search no address to probe.
+func (d *Daemon) bootstrapsAlone() bool {
+	return len(d.cfg.Peers) == 1 && len(d.distinctOthers(slices.Clone(d.cfg.Join))) == 0
+}
+
 // runBootstrap is the task of a bootstrap member that is not admitted yet.
 func (d *Daemon) runBootstrap(ctx context.Context) {
 	if err := d.bootstrap(ctx); err != nil && ctx.Err() == nil {

@@ -29,6 +29,26 @@ func TestSoleBootstrapMemberRemembersExistingClusterAfterRestart(t *testing.T) {
 	}
 }
 
+func TestNodeBootstrapsAloneIfItsSettingsNameNoOtherNode(t *testing.T) {
+	sole := cluster.Peers{1: "a:1"}
+	for name, c := range map[string]struct {
+		peers cluster.Peers
+		join  []string
+		want  bool
+	}{
+		"sole member":             {sole, nil, true},
+		"only itself in --join":   {sole, []string{"a:1"}, true},
+		"another node in --join":  {sole, []string{"a:1", "b:1"}, false},
+		"another node in --peers": {cluster.Peers{1: "a:1", 2: "b:1"}, nil, false},
+		"no --peers":              {nil, nil, false},
+	} {
+		d := New(Config{Address: "a:1", Peers: c.peers, Join: c.join, Runtime: goroutine.Runtime{}})
+		if got := d.bootstrapsAlone(); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
+
 func TestSeedProbeRevealsClusterIDOnlyToRebuiltMembers(t *testing.T) {
 	own := cluster.ID{1, 15: 1}
 	for found, want := range map[cluster.ID]bool{own.Provisional(): true, {2, 15: 2}: false} {

@@ -43,6 +43,8 @@ type Report struct {
 	Messages *int `json:"messages,omitempty"`
 	// OtherClusters are the clusters that the node keeps meeting at the addresses of its own.
 	OtherClusters []peers.OtherCluster `json:"otherClusters,omitempty"`
+	// BootstrapsAlone means that the node's settings name no other node, so that it would form a new cluster on an empty disk.
+	BootstrapsAlone bool `json:"bootstrapsAlone,omitzero"`
 	// SlowNodes has the nodes that this one knows to be slow, itself included, each with its slow resource.
 	SlowNodes map[node.NodeID]string `json:"slowNodes,omitempty"`
 }
@@ -51,6 +53,7 @@ type Report struct {
 func (d *Daemon) Report() Report {
 	r := Report{
 		Report: d.healthReport(), LowDisk: d.isLowOnDisk(), OtherClusters: d.Peers.OtherClusters(), SlowNodes: d.Fitness.SlowNodes(),
+		BootstrapsAlone: d.bootstrapsAlone(),
 	}
 	if totals, err := d.Host.TotalsWhere(host.IsMember); err == nil {
 		r.Messages = new(int)

@@ -16,6 +16,9 @@ var notices = []check{
 	{"the format upgrade is not complete, so newer features are off",
 		"it follows as soon as all nodes are up and run this version; remove any --max-format once you no longer need a rollback", false,
 		upgrading},
+	{"a node's settings name no other member, so on an empty disk it could form a second cluster",
+		"add --join with the other nodes' addresses to its settings, and restart it: see \"Starting small\" in docs/cluster.md", false,
+		soleBootstrapMembers},
 	{"a queue is paused, so receives return nothing", "run sqsd queue resume when its consumers should continue", false, pausedQueues(false)},
 	{"a queue has messages that it is not delivering",
 		"apply its remedy, unless the wait is intended: see \"Why a queue is not delivering\" in docs/monitoring.md", false, queues(heldBack)},
@@ -40,6 +43,12 @@ func ignoredProxies(f *Facts) []string {
 		}
 		return fmt.Sprintf("requests from %s have a proxy's headers, which %s ignores", p.Address, p.Key) +
 			when(!f.HideNames, " in the policy of %s", p.Owner)
+	})(f)
+}
+
+func soleBootstrapMembers(f *Facts) []string {
+	return nodes(func(r *admin.Report) string {
+		return when(r.BootstrapsAlone && f.NodeCount() > 1, "it is the only node in its --peers")
 	})(f)
 }
 

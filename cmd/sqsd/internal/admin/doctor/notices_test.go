@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"sqsd/cmd/sqsd/internal/admin"
@@ -31,5 +32,18 @@ func TestShortRetentionOfADeadLetterQueueIsANotice(t *testing.T) {
 	want := []string{"queue dead: 1m0s, but longer has 2m0s", "queue dead.fifo: 1m0s, but longer.fifo has 2m0s"}
 	if !slices.ContainsFunc(found, func(f Finding) bool { return f.Notice && slices.Equal(f.Where, want) }) {
 		t.Errorf("got %+v, want a notice of %q", found, want)
+	}
+}
+
+func TestSoleBootstrapMemberIsANoticeOnceItHasPeers(t *testing.T) {
+	f := well()
+	f.Nodes[0].Report.BootstrapsAlone = true
+	if found := Examine(f); len(found) != 1 || !found[0].Notice || !strings.Contains(found[0].Advice, "--join") {
+		t.Errorf("with peers: got %+v, want a notice that names --join", found)
+	}
+
+	f.Nodes = f.Nodes[:1]
+	if found := soleBootstrapMembers(f); len(found) > 0 {
+		t.Errorf("without peers: got %q", found)
 	}
 }
