@@ -79,7 +79,7 @@ func (s *service) dispatchCall(c *Call) {
 // route sends a call to the leader, local or remote, or parks it while there is none.
 func (s *service) route(c *Call) {
 	switch {
-	case s.isTooNew(c) && s.awaitsUpgrade(c), s.awaitsTypedValues(c):
+	case s.awaitsUpgrade(c):
 		s.refreshFormat(c.Request)
 		s.park(c)
 	case s.isTooNew(c):

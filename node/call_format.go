@@ -39,17 +39,16 @@ func (s *service) rejectTooNew(c *Call) {
 	c.respond(s, Result{Err: err})
 }
 
-// awaitsUpgrade reports whether a client's request should wait for a format upgrade instead of failing. A new cluster serves clients a few
-// ticks before it is upgraded.
+// awaitsUpgrade reports whether a client's request should wait briefly for a newer format. A new cluster serves clients a few ticks before
+// its last upgrade, and a node outside the shard first has to learn of it.
 func (s *service) awaitsUpgrade(c *Call) bool {
-	waits := c.Request.Resource().Kind == wire.TopicKind || queue.OlderMisapplies(c.Request)
-	return waits && (s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.upgradeWait())
-}
-
-// awaitsTypedValues reports whether a request should wait for a format upgrade, because the shard would store its size limit as a plain
-// tag. The upgrade never activates such a tag.
-func (s *service) awaitsTypedValues(c *Call) bool {
-	return wire.HasUnportableTag(c.Request, byte(s.shardFormat())) && s.elapsed()-c.arrived < s.cfg.upgradeWait()
+	req := c.Request
+	wouldFail := s.isTooNew(c) && (req.Resource().Kind == wire.TopicKind || queue.OlderMisapplies(req))
+	wouldLoseSetting := wire.HasUnportableTag(req, byte(s.shardFormat())) // no upgrade activates a tag that is already stored
+	if !wouldFail && !wouldLoseSetting {
+		return false
+	}
+	return s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.upgradeWait()
 }
 
 // awaitsFormat reports whether a call must wait for the leader's next message before it may lose its visibility mode. A node outside the
