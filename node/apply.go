@@ -47,7 +47,7 @@ func (r *Replica) afterApply() {
 	}
 	// A single-node server that was restarted with another namespace adopts it before it serves any request.
 	if !r.lead.ready && r.lead.leading && r.applied.Term == r.lead.term && !r.mayLeadAbandonedCopy() && !r.awaitsSettings() &&
-		!r.upgradeForReprieve() && !r.changeNamespace() {
+		!r.upgradeBeforeServing() && !r.changeNamespace() {
 		r.lead.ready = true
 		r.service.becomeReady()
 	}

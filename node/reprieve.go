@@ -62,21 +62,16 @@ func (s *SharedTime) inherit(own queue.Reprieve, now wire.Time) queue.Reprieve {
 	return own
 }
 
-// upgradeForReprieve makes the format upgrade a new leader's first entry if the shard needs a reprieve, because any entry in the older
-// format would expire the messages. It reports whether the leader must wait for that entry. For an operator's hold, it also waits until
-// the members support the upgrade.
-func (r *Replica) upgradeForReprieve() bool {
-	if r.applied.Format >= codec.FormatReprieve {
-		r.lead.awaitsHold = false
-		return false
-	}
-	r.lead.awaitsHold = r.lead.awaitsHold || r.wouldBreakHold()
+// upgradeBeforeServing makes a format upgrade a new leader's first entry if all members are known to support it. A single-node server
+// thus serves no request in an older format, where any entry would expire the messages that need a reprieve. The result is whether the
+// leader must wait for that entry. For an operator's hold, it also waits until the members support the upgrade.
+func (r *Replica) upgradeBeforeServing() bool {
+	r.lead.awaitsHold = r.applied.Format < codec.FormatReprieve && (r.lead.awaitsHold || r.wouldBreakHold())
 	if r.lead.awaitsHold {
 		r.clock.holdFrom = r.elapsed()
 	}
-	if r.commonFormat() >= codec.FormatReprieve && r.nextReprieve(codec.FormatReprieve, r.now()) != nil {
-		r.proposeUpgrade()
-	}
+
+	r.proposeUpgrade()
 	return r.lead.awaitsHold || r.formats.proposed > r.applied.Format
 }
 
@@ -99,7 +94,7 @@ func (r *Replica) wouldBreakHold() bool {
 func (r *Replica) updateReprieve() {
 	switch {
 	case r.lead.awaitsHold:
-		r.upgradeForReprieve()
+		r.upgradeBeforeServing()
 		r.warnOfBlockedHold()
 	case r.lead.ready && r.nextReprieve(r.applied.Format, r.now()) != nil:
 		r.service.enqueueTick()

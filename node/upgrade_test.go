@@ -105,6 +105,15 @@ func (u *upgradeHarness) want(format Format, entries ...Format) {
 	}
 }
 
+func TestNewSingleNodeServerUpgradesBeforeItsFirstRequest(t *testing.T) {
+	u := newUpgradeHarness(t)
+	if err := u.open(NewestFormat); err != nil {
+		t.Fatal(err)
+	}
+	u.do(&wire.CreateQueueRequest{QueueName: "q"})
+	u.want(NewestFormat, NewestFormat, NewestFormat)
+}
+
 func TestUpgradeIsPermanent(t *testing.T) {
 	u := newUpgradeHarness(t)
 	must := func(err error) {
@@ -119,14 +128,9 @@ func TestUpgradeIsPermanent(t *testing.T) {
 	u.want(codec.Format1, 1)
 
 	must(u.open(NextFormat))
-	u.send("by a new binary in the old format")
-	u.want(codec.Format1, 1, 1)
-	must(u.open(codec.Format1)) // a downgrade is still possible before the upgrade entry
-	must(u.open(NextFormat))
-	u.tick()
 	u.send("in the new format")
 	u.tick()
-	u.want(NextFormat, 1, 1, NextFormat, NextFormat)
+	u.want(NextFormat, 1, NextFormat, NextFormat)
 
 	before, err := u.replica.StateHash()
 	must(err)
@@ -140,7 +144,7 @@ func TestUpgradeIsPermanent(t *testing.T) {
 	if after, err := u.replica.StateHash(); err != nil || after != before {
 		t.Errorf("state hash = %x, %v; want %x", after, err, before)
 	}
-	u.want(NextFormat, 1, 1, NextFormat, NextFormat)
+	u.want(NextFormat, 1, NextFormat, NextFormat)
 	if *u.world.failed != nil {
 		t.Error(*u.world.failed)
 	}
@@ -207,9 +211,10 @@ func TestNewerEntryStopsReplica(t *testing.T) {
 		{"commands before the upgrade", NextFormat, []wire.Request{&queue.TickCommand{}}, false},
 	} {
 		u := newUpgradeHarness(t)
-		if err := u.open(test.supported); err != nil {
+		if err := u.open(codec.Format1); err != nil {
 			t.Fatal(err)
 		}
+		u.replica.cfg.Format = test.supported // only now, or the leader would have upgraded the shard
 		u.apply(store.EntryHeader{Format: NextFormat}, test.commands...)
 		err := *u.world.failed
 		if err == nil || errors.Is(err, ErrNewerFormat) != test.newer || errors.Is(err, disk.ErrCorrupt) == test.newer {
