@@ -79,6 +79,30 @@ func logInWithPrefix(t *testing.T, p *process) *consoleClient {
 	return g
 }
 
+func TestQueueShowNamesAFullDeadLetterQueue(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
+	addSizedQueues(t, p)
+	p.wantQueueOutput(t, nil, "create", "jobs", "--dead-letter-queue", "full")
+	p.wantQueueOutput(t, []string{"dead-letter queue full is at its size limit", "sqsd queue set full --max-bytes"}, "show", "jobs")
+
+	p.wantQueueOutput(t, nil, "set", "full", "--max-bytes", "11KB")
+	if printed, _ := p.queueCommand(t, "show", "jobs"); strings.Contains(printed, "size limit") {
+		t.Errorf("the remedy has no effect:\n%s", printed)
+	}
+}
+
+func TestQueuePageNamesAFullDeadLetterQueueWithoutItsSize(t *testing.T) {
+	p, deadLetters := startTeam(t, "--max-queue-bytes", "1000")
+	send(t, p.member("admin"), deadLetters, strings.Repeat("x", 7700))
+	redrive := map[string]string{"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:q","maxReceiveCount":1}`}
+	_, err := p.member("admin").CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: new("shop-jobs"), Attributes: redrive})
+	must(t, err)
+
+	team := logInWithPrefix(t, p)
+	team.sees("queue?name=shop-jobs", nil, http.StatusOK, "dead-letter queue q is at its size limit")
+	team.misses("queue?name=shop-jobs", "7.7 KB")
+}
+
 func TestConsoleOffersCreationToATeamWithAPrefix(t *testing.T) {
 	p, _ := startTeam(t)
 	g := logInWithPrefix(t, p)

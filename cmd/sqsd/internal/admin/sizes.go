@@ -30,6 +30,25 @@ func (q *Queue) IsNearlyFull() bool {
 	return q.Bytes < q.MaxBytes && float64(q.Bytes) >= nearLimit*float64(q.MaxBytes)
 }
 
+// LimitedBy returns the other queue whose size limit also stops the sends to this one: its dead-letter queue, or "".
+func (q *Queue) LimitedBy() string {
+	if q.DeadLetterQueue == q.Name {
+		return ""
+	}
+	return q.DeadLetterQueue
+}
+
+// DeadLetterFault explains that the queue's dead-letter queue stops its sends, or is empty. find returns nil for an unknown queue.
+// The text has no sizes, because its reader may not be allowed to see the dead-letter queue.
+func (q *Queue) DeadLetterFault(find func(name string) *Queue) string {
+	deadLetters := find(q.LimitedBy())
+	if deadLetters == nil || !deadLetters.IsFull() {
+		return ""
+	}
+	return fmt.Sprintf("the dead-letter queue %s is at its size limit, so sends are rejected, except during a replay; "+
+		"redrive or purge it, or raise its limit with sqsd queue set %[1]s --max-bytes SIZE", deadLetters.Name)
+}
+
 // NameLargest lists the largest of some queues with their sizes. The result is empty if all of them are.
 func NameLargest(queues []Queue) string {
 	queues = slices.DeleteFunc(slices.Clone(queues), func(q Queue) bool { return q.Bytes == 0 })

@@ -107,13 +107,26 @@ type queuePage struct {
 	Charts   []chart
 	Clients  *clientList
 	Messages *messageList
+
+	DeadLetterFault string
 }
 
 func showQueue(v *visit, h *queueHead) page {
 	q := &queuePage{queueHead: *h, Charts: queueCharts(v.watch.trend(wire.Queue(h.Name)), &h.QueueStatus), Messages: v.messages(h)}
 	q.Clients = v.clientsOf(&httpapi.ClientsRequest{Queue: h.Name})
 	q.URL, q.Size = v.queueURL(h.Name), admin.SizeOf(&h.QueueStatus, v.cfg.MaxQueueBytes())
+	q.DeadLetterFault = q.Size.DeadLetterFault(v.findSize)
 	return page{template: "queue", title: h.Name, data: q}
+}
+
+// findSize returns the size of a queue, even if the caller may not see it, or nil.
+func (v *visit) findSize(name string) *admin.Queue {
+	all, _ := v.watch.queues.get(v.Context())
+	i, found := admin.FindQueue(all, name)
+	if !found {
+		return nil
+	}
+	return new(admin.SizeOf(&all[i], v.cfg.MaxQueueBytes()))
 }
 
 // queueURL returns the URL that clients use for a queue, or "" in test mode. Without --public-url, a node that listens on all interfaces

@@ -76,8 +76,8 @@ func limitedQueues(matches func(*admin.Queue) bool, forSources string) func(*Fac
 	return func(f *Facts) (found []string) {
 		all, sources := f.sizes(), map[string][]string{}
 		for i := range all {
-			if q := &all[i]; q.DeadLetterQueue != "" && q.DeadLetterQueue != q.Name {
-				sources[q.DeadLetterQueue] = append(sources[q.DeadLetterQueue], q.Name)
+			if q := &all[i]; q.LimitedBy() != "" {
+				sources[q.LimitedBy()] = append(sources[q.LimitedBy()], q.Name)
 			}
 		}
 		for i := range all {

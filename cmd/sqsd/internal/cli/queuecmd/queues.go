@@ -86,18 +86,38 @@ func (s *session) show() *cobra.Command {
 				BlockedBy          admin.Blocker `json:"blockedBy,omitempty"`
 				Remedy             string        `json:"remedy,omitempty"`
 				WaitingTenantHolds int           `json:"waitingTenantHolds,omitzero"`
-			}{name, attributes, tags.Tags, namesOf(sources.QueueUrls), links, counts.BlockedBy, counts.Remedy, counts.WaitingTenantHolds}
+				DeadLetterFault    string        `json:"deadLetterFault,omitempty"`
+			}{
+				name, attributes, tags.Tags, namesOf(sources.QueueUrls), links, counts.BlockedBy, counts.Remedy, counts.WaitingTenantHolds,
+				s.deadLetterFault(cmd.Context(), name, attributes),
+			}
 			return s.output.Print(cmd, queue, func(w io.Writer) {
 				printSorted(w, "", queue.Attributes)
 				printSorted(w, "tag ", queue.Tags)
 				for _, source := range queue.Sources {
 					fmt.Fprintf(w, "dead-letter queue for\t%s\n", source)
 				}
+				if queue.DeadLetterFault != "" {
+					fmt.Fprintf(w, "problem\t%s\n", queue.DeadLetterFault)
+				}
 				counts.printDeliveries(w)
 				printLinks(w, name, links)
 			})
 		},
 	}
+}
+
+// deadLetterFault returns [admin.Queue.DeadLetterFault], or "" if the admin API is unreachable.
+func (s *session) deadLetterFault(ctx context.Context, name string, attributes map[string]string) string {
+	if attributes[wire.AttrRedrivePolicy] == "" { // saves listing all queues
+		return ""
+	}
+
+	sizes := s.queueSizes(ctx)
+	if sizes[name] == nil {
+		return ""
+	}
+	return sizes[name].DeadLetterFault(func(other string) *admin.Queue { return sizes[other] })
 }
 
 func (s *session) create() *cobra.Command {
