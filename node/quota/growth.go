@@ -11,7 +11,7 @@ import "time"
 //
 // Each node remembers the sizes from which it counts the growth, so a restart grants that room once more.
 
-// trackLowSpace carries over the size that each queue had before the disks ran low, or when it was first measured.
+// trackLowSpace keeps the size that each queue had when it was first measured on low disks.
 func (u *Usage) trackLowSpace(previous *Usage) {
 	if !u.hasLowShard {
 		return
@@ -19,23 +19,22 @@ func (u *Usage) trackLowSpace(previous *Usage) {
 
 	u.beforeLowSpace = make(map[string]uint64, len(u.sizes))
 	for key, size := range u.sizes { // order: entries are independent
-		u.beforeLowSpace[key] = size.Bytes
-		if previous.has(key) {
-			u.beforeLowSpace[key] = previous.sizeBeforeLowSpace(key)
+		first, isKnown := previous.beforeLowSpace[key]
+		if !isKnown {
+			first = size.Bytes
 		}
+		u.beforeLowSpace[key] = first
 	}
-}
-
-func (u *Usage) sizeBeforeLowSpace(key string) uint64 {
-	if u.hasLowShard {
-		return u.beforeLowSpace[key]
-	}
-	return u.sizes[key].Bytes
 }
 
 // GrowthOnLowSpace returns how much a queue has grown since the disks ran low.
 func (m *Meter) GrowthOnLowSpace(q Size) uint64 {
-	return q.Bytes - min(q.Bytes, m.latest.Load().sizeBeforeLowSpace(q.Key))
+	u := m.latest.Load()
+	before, isKnown := u.beforeLowSpace[q.Key]
+	if !isKnown { // the leader has noticed before the meter
+		before = u.sizes[q.Key].Bytes
+	}
+	return q.Bytes - min(q.Bytes, before)
 }
 
 // IsWithinQuota reports whether a byte quota applies to a queue, and none that applies is reached.
