@@ -321,6 +321,13 @@ func (f *failure) clues(r *Recording, s Selection) (facts []Fact) {
 	return facts
 }
 
+// isWrongResult reports whether the specification disagrees with a response. The request's waits then say nothing about the cause, and
+// would mislead both the reader and the ranking of suspects.
+func (f *failure) isWrongResult() bool {
+	isAboutTime := f.violation.Guarantee == model.Live || f.violation.Guarantee == model.GracefulOverload
+	return f.violation.Check == model.ByReplay && !isAboutTime
+}
+
 // addFollowed adds the steps of the failing operation to a page, or else the latest events of the violation's shards.
 func (f *failure) addFollowed(page *Page, r *Recording) {
 	const window, maxLines = 3 * time.Second, 300
@@ -330,7 +337,11 @@ func (f *failure) addFollowed(page *Page, r *Recording) {
 	s, end := Selection{Operation: f.followed()}, f.brokenAt
 	var stall []Fact
 	if s.Operation != NoOperation {
-		page.Lead, page.FollowFlags = append(r.Waits(s.Operation), f.otherRoutes(r)...), fmt.Sprintf("--follow %d", s.Operation)
+		page.FollowFlags = fmt.Sprintf("--follow %d", s.Operation)
+		if !f.isWrongResult() {
+			page.Lead = r.Waits(s.Operation)
+		}
+		page.Lead = append(page.Lead, f.otherRoutes(r)...)
 	} else {
 		if f.violation.Guarantee == model.Live {
 			end, stall = r.stall(end)

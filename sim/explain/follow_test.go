@@ -97,6 +97,19 @@ func TestPageSummaryShowsLastWait(t *testing.T) {
 	}
 }
 
+func TestPageOfWrongResultOmitsTheWaits(t *testing.T) {
+	r := &Recording{}
+	report := runFollowed(t, r)
+	report.Violation = model.NewViolation(model.ByReplay, model.Linearizable, "empty", "", "operation %d is wrong", model.OperationID(6))
+	page, err := New(report, r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if shown := fmt.Sprint(page.Lead, page.CallQuery.Context); strings.Contains(shown, "startWaiting") {
+		t.Errorf("the page leads with %s", shown)
+	}
+}
+
 func TestBreakpointFiresBeforeEventAndAtEachStep(t *testing.T) {
 	first, second := &Recording{}, &Recording{}
 	runFollowed(t, first)
