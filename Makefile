@@ -206,12 +206,14 @@ gate: ## does this tree fail seeds that GATE_BASE passes? 500 seeds, derived fro
 		--profiles default,default,default,moves,corruption,placement,recovery \
 		--summary out/gate/summary.json --report out/gate $(GATE_FLAGS)
 
+# Reruns are rare, since a long sweep has enough of them. Their interval is prime, so that they meet every profile.
 sim-nightly: ## sweep all profiles for NIGHTLY_TIME from a seed derived from NIGHTLY_START; writes out/nightly.json and records findings
 	rm -f out/nightly.json out/nightly/summary.md
 	go build -o bin/sqssim ./cmd/sqssim
 	./bin/sqssim sweep --start $(NIGHTLY_START) --for $(NIGHTLY_TIME) --findings sim/findings.json \
 		--profiles default,default,default,moves,moves,corruption,placement,placement,recovery,upgrade,deep,lite \
-		--require-probes --max-kinds $(NIGHTLY_KINDS) --run-limit 10m --summary out/nightly.json --report out/nightly $(NIGHTLY_FLAGS) || \
+		--require-probes --rerun-every 101 --max-kinds $(NIGHTLY_KINDS) --run-limit 10m \
+		--summary out/nightly.json --report out/nightly $(NIGHTLY_FLAGS) || \
 		{ [ ! -f out/nightly.json ] || ./bin/sqssim findings --add out/nightly.json; exit 1; }
 
 sim-cover: ## statement coverage by a sweep of each package of node that the simulator links; fails if the total is below COVER_LEAST percent
