@@ -139,7 +139,8 @@ const (
 // resolve finds the message of a receipt handle. It returns an error if the handle is foreign, and a message if it is current.
 func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Error) {
 	h, ok := parseHandle(text)
-	if !ok {
+	isTooNew := h.size != 0 && m.format < codec.FormatExactSizes
+	if !ok || isTooNew {
 		return nil, foreign, wire.InvalidReceiptHandle(text)
 	}
 	if h.nonce != q.nonce {

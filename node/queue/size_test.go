@@ -111,3 +111,15 @@ func TestHandleOfAnOlderFormatKeepsWorking(t *testing.T) {
 	s.deleteWith(issued)
 	s.wantMessages("a", 0)
 }
+
+func TestOlderFormatRejectsAHandleWithASize(t *testing.T) {
+	s := newTestShard(t, 0, createSource)
+	s.sendSized(codec.Format8, 10)
+	sized := s.receiveHandle(codec.Format8)
+	sized.size = 10
+
+	got := s.doInFormat(codec.Format8, &wire.DeleteMessageRequest{QueueRef: testRef, ReceiptHandle: sized.String()})
+	if want := wire.InvalidReceiptHandle(sized.String()); got.Err == nil || got.Err.Text != want.Text {
+		t.Errorf("got %v, but release 0.7.0 returns %v", got.Err, want)
+	}
+}
