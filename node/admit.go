@@ -164,8 +164,8 @@ func (r *Replica) Sizes() quota.Report {
 		measured := quota.Size{Entry: r.entryOf(size), Bytes: size.Bytes}
 		report.Catalog = append(report.Catalog, measured.Entry)
 		report.Bytes = append(report.Bytes, measured.Bytes)
-		if size.HasInFlight && measured.IsFull() {
-			report.FullInFlight = append(report.FullInFlight, size.Key)
+		if measured.IsFull() {
+			report.Full = append(report.Full, quota.FullQueue{Name: size.Key, Received: size.Received, InFlightBytes: size.InFlightBytes})
 		}
 	}
 	// The meter forgets the creations that it admitted before this measurement, although they may not be applied yet.

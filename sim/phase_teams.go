@@ -173,19 +173,19 @@ func (s *teamsTrial) reachDeadLetterLimit() {
 	limitTo(0)
 }
 
-// replayDeadLetter holds a message of the full dead-letter queue. The source may then grow by that queue's limit, and no further.
+// replayDeadLetter holds a message of the full dead-letter queue. The source may then grow by that message and the limit, and no further.
 func (s *teamsTrial) replayDeadLetter() {
 	op := s.accept(&wire.ReceiveMessageRequest{QueueRef: refTo(s.deadLetters), VisibilityTimeout: wire.Int(60)})
 	s.isInDoubt = s.isInDoubt || len(inspect.Received(op.Response)) == 0
 	s.pause()
-	for range 2 {
+	for range 3 {
 		s.accept(s.send(failingQueue, s.large))
 	}
 
 	s.pause()
 	s.reject(s.send(failingQueue, tinyMessage), saysDeadLetterLimit)
 
-	for range 2 {
+	for range 3 {
 		s.consume(failingQueue)
 	}
 	s.pause()

@@ -226,11 +226,16 @@ type Size struct {
 	Bytes           uint64
 	Limit           string // see wire.SizeLimitOf
 	DeadLetterQueue string
-	HasInFlight     bool
+	// Received counts all receives so far. InFlightBytes takes the messages in flight to be of average size.
+	Received, InFlightBytes uint64
 }
 
 func (q *queue) size() Size {
-	return Size{Key: q.name, Bytes: q.bytes(), Limit: q.sizeLimit(), DeadLetterQueue: q.redrive.target, HasInFlight: q.inFlight.len() > 0}
+	size := Size{Key: q.name, Bytes: q.bytes(), Limit: q.sizeLimit(), DeadLetterQueue: q.redrive.target, Received: q.Received}
+	if inFlight := q.inFlight.len(); inFlight > 0 {
+		size.InFlightBytes = size.Bytes / uint64(q.stored()) * uint64(inFlight)
+	}
+	return size
 }
 
 // SizeOf returns the size of a queue or topic.

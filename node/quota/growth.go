@@ -1,13 +1,17 @@
 package quota
 
-import "time"
+import (
+	"time"
+
+	"sqsd/wire"
+)
 
 // Low disk space and a full dead-letter queue both stop queues that have not reached a limit of their own. A queue whose messages are
 // consumed makes neither condition worse, so it continues as long as it does not grow:
 //
 //	condition                   who continues                                until
 //	low disk space              a queue within its byte quotas               it has grown by the size of a small queue
-//	a full dead-letter queue    its sources, once a client receives from it  it and they have together grown by replayRoom
+//	a full dead-letter queue    its sources, once a client receives from it  it and they have together used up a little room
 //
 // Each node remembers the sizes from which it counts the growth, so a restart grants that room once more.
 
@@ -57,21 +61,39 @@ func (m *Meter) IsWithinQuota(queueName string) bool {
 	return hasQuota
 }
 
-// A script that replays dead letters sends each one to its source before it deletes it, so it needs a little room. A leader cannot tell its
-// sends from a producer's, nor its receives from a monitor's. The room is therefore small, and receives renew it only once per period.
+// A script that replays dead letters sends them to their source before it deletes them, so it needs room for those that it holds. A leader
+// cannot tell its sends from a producer's, nor its receives from a monitor's. The room is therefore small, and receives renew it only once
+// per period. It lapses if none has renewed it for a further period.
 const (
 	replayRoom   = 1 << 20 // or the size limit, if that is lower
+	maxHeldBytes = wire.MaxReceiveMessages * wire.MaxMessageBytes
 	replayPeriod = time.Minute
 )
 
 // replay is the state of a full dead-letter queue.
 type replay struct {
 	bytes     uint64 // its size together with its sources
-	ceiling   uint64 // the sources accept sends while bytes is lower; 0 until a client receives a dead letter
+	ceiling   uint64 // the sources accept sends while bytes is lower; 0 if they have no room
 	renewedAt time.Duration
+	received  uint64 // the highest FullQueue.Received so far, since replicas may lag
 }
 
-// trackReplays measures each full dead-letter queue with its sources, and gives room to those that have messages in flight.
+// update renews the room or lets it lapse. The first measurement has no earlier count of receives.
+func (r *replay) update(q FullQueue, limit uint64, isFirst bool, now time.Duration) {
+	isReceivedFrom := q.InFlightBytes > 0 || (!isFirst && q.Received > r.received)
+	r.received = max(r.received, q.Received)
+
+	age := now - r.renewedAt
+	isDue := r.ceiling == 0 || age >= replayPeriod
+	if isReceivedFrom && isDue {
+		r.ceiling = r.bytes + min(replayRoom, limit) + min(q.InFlightBytes, maxHeldBytes)
+		r.renewedAt = now
+	} else if age >= 2*replayPeriod {
+		r.ceiling = 0
+	}
+}
+
+// trackReplays measures each full dead-letter queue with its sources, and gives room to those that clients receive from.
 func (u *Usage) trackReplays(previous *Usage, reports history, now time.Duration) {
 	u.fullDeadLetters = map[string]replay{}
 	for _, source := range u.sizes { // order: sums do not depend on it
@@ -89,13 +111,11 @@ func (u *Usage) trackReplays(previous *Usage, reports history, now time.Duration
 	}
 
 	for _, report := range reports {
-		for _, name := range report.FullInFlight {
-			r, hasSources := u.fullDeadLetters[name]
-			isDue := r.ceiling == 0 || now-r.renewedAt >= replayPeriod
-			if hasSources && isDue {
-				r.ceiling = r.bytes + min(replayRoom, u.sizes[name].Limit)
-				r.renewedAt = now
-				u.fullDeadLetters[name] = r
+		for _, q := range report.Full {
+			if r, hasSources := u.fullDeadLetters[q.Name]; hasSources {
+				_, wasFull := previous.fullDeadLetters[q.Name]
+				r.update(q, u.sizes[q.Name].Limit, !wasFull, now)
+				u.fullDeadLetters[q.Name] = r
 			}
 		}
 	}

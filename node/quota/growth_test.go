@@ -46,7 +46,7 @@ func withReplay(t *testing.T, test func(*testing.T, *cluster, *Meter)) {
 		c.set("jobs", "failed", 50*replayRoom, 0)
 		c.set("failed", "", 90*replayRoom, 10*replayRoom)
 		m.SizeOf("failed")
-		c.change(func(r *Report) { r.FullInFlight = []string{"failed"} })
+		c.change(func(r *Report) { r.Full = []FullQueue{{Name: "failed", InFlightBytes: 1}} })
 		test(t, c, m)
 	})
 }
@@ -71,13 +71,41 @@ func TestMonitorOfDeadLettersRenewsTheRoomOncePerPeriod(t *testing.T) {
 		for range periods * replayPeriod / lag {
 			if m.AdmitsReplay("failed") {
 				sent++
-				c.set("failed", "", (90+sent)*replayRoom, 10*replayRoom)
+				c.set("failed", "", (90+2*sent)*replayRoom, 10*replayRoom)
 			}
 			time.Sleep(lag)
 		}
 
 		if sent < periods || sent > periods+1 {
-			t.Errorf("a producer has sent %d MiB in %d periods", sent, periods)
+			t.Errorf("a producer has sent %d times in %d periods", sent, periods)
+		}
+	})
+}
+
+func TestReplayHasRoomForTheBatchThatItHolds(t *testing.T) {
+	withReplay(t, func(t *testing.T, c *cluster, m *Meter) {
+		c.change(func(r *Report) { r.Full = []FullQueue{{Name: "failed", InFlightBytes: 5 * replayRoom}} })
+		time.Sleep(replayPeriod)
+		c.set("jobs", "failed", 55*replayRoom, 0)
+		time.Sleep(lag)
+
+		if !m.AdmitsReplay("failed") {
+			t.Error("the script cannot send its whole batch")
+		}
+	})
+}
+
+func TestRoomLapsesUntilTheNextReceive(t *testing.T) {
+	withReplay(t, func(t *testing.T, c *cluster, m *Meter) {
+		c.change(func(r *Report) { r.Full = []FullQueue{{Name: "failed", Received: 1}} })
+		time.Sleep(2 * replayPeriod)
+		if m.AdmitsReplay("failed") {
+			t.Error("the source accepts sends long after the last receive")
+		}
+
+		c.change(func(r *Report) { r.Full = []FullQueue{{Name: "failed", Received: 2}} })
+		if !m.AdmitsReplay("failed") {
+			t.Error("a receive without a visibility timeout gives no room")
 		}
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"sqsd/node/topology"
 )
 
-// Report has the sizes of a shard's queues. Nodes exchange it as gob, so its field names and those of [Entry] must not change.
+// Report has the sizes of a shard's queues. Nodes exchange it as gob, so its field names and those of its parts must not change.
 type Report struct {
 	Shard topology.ShardID
 	// Catalog lists the queues and topics. It is large and rarely changes, so [Report.OmitKnown] replaces it by its Digest.
@@ -20,8 +20,14 @@ type Report struct {
 	Bytes []uint64
 	// LowNode is a node whose lack of disk space leaves the shard without a quorum that has space, or 0.
 	LowNode topology.NodeID
-	// FullInFlight names the queues that are at their size limits and have messages in flight.
-	FullInFlight []string
+	// Full has the queues that are at their size limits.
+	Full []FullQueue
+}
+
+// FullQueue shows whether clients receive from a full queue; see queue.Size.
+type FullQueue struct {
+	Name                    string
+	Received, InFlightBytes uint64
 }
 
 // Entry describes a queue or topic.
