@@ -44,7 +44,16 @@ func decodeStrictly(text string) (value any, err error) {
 
 // Equal reports whether two policies are the same JSON value. Unlike canonical JSON, it distinguishes large integers. The state machine
 // calls it, so a change of its results needs a new data format.
-func Equal(a, b string) bool { return a == b || reflect.DeepEqual(Decode(a), Decode(b)) }
+func Equal(a, b string) bool {
+	if a == b {
+		return true
+	}
+	if max(len(a), len(b)) > maxSmallBytes {
+		largeParse.Lock()
+		defer largeParse.Unlock()
+	}
+	return reflect.DeepEqual(Decode(a), Decode(b))
+}
 
 // TopLevelStrings returns the string members with the given names, as [Decode] would, without building the rest of the value. It returns
 // nil if the text is not a JSON object.
