@@ -2,9 +2,11 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
+	"sqsd/node/hook"
 	"sqsd/wire"
 )
 
@@ -12,6 +14,9 @@ func TestQueueArrivingAfterNextSplitMigratesAgain(t *testing.T) {
 	plan := scenarioPlan(3, 4, 1<<20, 4096)
 	plan.cluster.later, plan.cluster.spares, plan.cluster.chunk = 3, 0, 200
 	plan.link.Latency = 20 * time.Millisecond // so that the first copy outlasts the next two splits
+	// Only the controller of an older release splits a shard that still receives queues.
+	early := slices.IndexFunc(hookKinds, func(k hookKind) bool { return k.point == hook.EarlySplit })
+	plan.hooks = []enabledHook{{&hookKinds[early], 100}}
 	name := "q0"
 	for i := 1; plan.sharding().Owner(name, 4) != 3; i++ {
 		name = fmt.Sprintf("q%d", i)
