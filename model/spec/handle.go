@@ -186,6 +186,8 @@ func (s *Spec) delivery(q *queueState, handle string) (*delivery, wire.Code, mod
 	switch {
 	case d == nil:
 		return nil, wire.ReceiptHandleIsInvalid, model.Linearizable
+	case d.format >= formatExactSizes && s.format < formatExactSizes: // after a recovery, or in a shard that has yet to upgrade
+		return nil, wire.ReceiptHandleIsInvalid, model.Linearizable
 	case d.message.queue != q && d.message.queue.origin == q.origin:
 		return q.counterpart(d), 0, ""
 	case d.message.queue.name == q.name && d.message.queue != q && d.message.queue.handlesName:
