@@ -69,6 +69,7 @@ func checkFormats(env *env, registry *Registry) *Formats {
 		}
 		if e.Status.Failed == nil { // a failed one may have stopped within an entry
 			f.checkSwitch(e)
+			f.checkSingleNode(e)
 		}
 		for _, m := range f.milestones {
 			if e.Status.Format >= m.format && m.at[e.Shard] == engine.Forever {
@@ -97,6 +98,15 @@ func (f *Formats) checkSwitch(e event.Progress) {
 	case *from != 0 && s.Applied >= *from:
 		engine.Violate(model.Durable, "", "node %d has %v in format %d at entry %d, but another replica had a newer format at entry %d",
 			e.Machine, model.Shard(e.Shard), s.Format, s.Applied, *from)
+	}
+}
+
+// checkSingleNode checks that a single-node server upgrades before it serves, since it has no peer to wait for.
+func (f *Formats) checkSingleNode(e event.Progress) {
+	isNewSingleNode := f.env.Machines == 1 && !f.isOld[e.Machine]
+	if isNewSingleNode && e.Status.Leading && e.Status.Format < node.NewestFormat {
+		engine.Violate(model.Live, "", "the single node serves %v in format %d, although it supports a newer one", model.Shard(e.Shard),
+			e.Status.Format)
 	}
 }
 
