@@ -7,9 +7,15 @@ import (
 	"sqsd/wire"
 )
 
-// repairLimits names the queues in which a repair may drop live messages or restore removed ones, as "A single-node server" of
-// docs/corruption.md states. A repair replays the end of the log on the remains of a checkpoint, so commands may have different results
-// than they had originally.
+// repairLimits names the queues in which a repair may set live messages aside or restore removed ones. It replays the end of the log on the
+// remains of a checkpoint, so commands may have other results than they had originally. The limits do not predict which. They follow from
+// the repair's report and from how queues are connected, as in "A single-node server" of docs/corruption.md:
+//
+//	a queue that                                            may set aside   may restore
+//	moves can connect to a reported queue or unnamed loss   any message     any message
+//	subscribes to a topic, if any topic is reported         none            any message
+//	is reported as ambiguous                                none            any message
+//	is reported otherwise                                   none            see mayBeLeftOver
 type repairLimits struct {
 	maySetAside, mayRestore map[string]bool
 }
@@ -26,17 +32,9 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 			diverged[q.name], l.mayRestore[q.name] = true, true
 		}
 	}
+
+	// The log identifies moves only by number, so a difference at one end of a link can reach the other.
 	links := moveLinks(log)
-	if !g.haveMoved() && !emptiesTarget(log, links) {
-		for _, link := range links { // a message that only the replay moves shifts the target's later messages, whose deletes then miss
-			l.mayRestore[link[1]] = l.mayRestore[link[1]] || diverged[link[0]]
-		}
-		for _, name := range redrivenToLostQueues(r, log, links) {
-			l.mayRestore[name] = true
-		}
-		return l
-	}
-	// A receive in a diverged queue may move different messages than it did originally, and the log identifies moves only by number.
 	for spreads := true; spreads; {
 		spreads = false
 		for _, link := range links {
@@ -48,29 +46,17 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 			}
 		}
 	}
-	return l
-}
 
-// redrivenToLostQueues returns the sources of the replayed move tasks whose target the repair may have recreated. Such a task can move
-// messages although it originally found no target. Later receives in its source then return other messages, whose deletes miss.
-func redrivenToLostQueues(r *model.Repair, log []model.Commit, links [][2]string) (sources []string) {
-	if !isReported(r, "") { // a repair recreates queues only if it may have lost their names
-		return nil
-	}
-	for _, c := range log {
-		task, isTask := c.Request.(*wire.StartMessageMoveTaskRequest)
-		from, hasCheckpoint := r.Checkpoints[c.At.Shard]
-		if !isTask || !hasCheckpoint || c.At.Index <= from.Index {
-			continue
-		}
-		isTarget := func(q model.AffectedQueue) bool {
-			return q.Ambiguous && slices.Contains(links, [2]string{task.Source, q.Name})
-		}
-		if slices.ContainsFunc(r.Affected, isTarget) {
-			sources = append(sources, task.Source)
+	// Topics share their outboxes, so a surplus copy from one can leave that of another pending.
+	isTopic := func(q model.AffectedQueue) bool { return wire.ResourceOf(q.Name).Kind == wire.TopicKind }
+	if slices.ContainsFunc(r.Affected, isTopic) {
+		for _, c := range log {
+			if req, ok := c.Request.(*wire.SubscribeRequest); ok {
+				l.mayRestore[QueueOf(req.Endpoint)] = true
+			}
 		}
 	}
-	return sources
+	return l
 }
 
 // isReported reports whether a repair has reported a queue or topic or, for an empty name, a loss that it cannot name.
@@ -78,21 +64,20 @@ func isReported(r *model.Repair, name string) bool {
 	return slices.ContainsFunc(r.Affected, func(q model.AffectedQueue) bool { return q.Name == name })
 }
 
-// mayBeLeftOver reports whether a single message may survive a repair, although its queue permits no restored messages in general.
+// mayBeLeftOver reports whether a removed message may survive in a reported queue that is not ambiguous. A dead letter may, because its
+// position can differ in the replay. So may a message that expired after the checkpoint, because the replay can be behind with its expiry.
 func (g *cluster) mayBeLeftOver(r *model.Repair, log []model.Commit, got *model.BackupMessage) bool {
-	return mayKeepDeadLetter(r, got) || g.mayAwaitExpiry(r, log, got) || g.mayBeRepublished(r, log, got)
-}
+	if !isReported(r, got.Queue) {
+		return false
+	}
 
-// mayAwaitExpiry reports whether got is a message of a corrupt queue that expired after the checkpoint. Expiry proceeds in steps
-// (docs/clocks.md), and the replay may have spent them on messages whose deletes it applies only at its end.
-func (g *cluster) mayAwaitExpiry(r *model.Repair, log []model.Commit, got *model.BackupMessage) bool {
 	for _, s := range g.specs { // order: any match gives the same result
 		m := s.ids[got.ID]
 		if m != nil && m.fate == expired && m.queue.name == got.Queue && m.fateAt >= checkpointTime(r, log, s.shard) {
-			return isReported(r, got.Queue)
+			return true
 		}
 	}
-	return false
+	return got.DeadLetterOf != ""
 }
 
 // checkpointTime returns the time of a shard's last command that a repair did not replay, or 0 if there is none.
@@ -105,12 +90,6 @@ func checkpointTime(r *model.Repair, log []model.Commit, shard uint32) wire.Time
 	return 0
 }
 
-// mayKeepDeadLetter reports whether got is a dead letter in a corrupt queue. A subscription's refusals, like a queue's moves, can differ in
-// the replay, so a logged delete may not identify a dead letter by its position.
-func mayKeepDeadLetter(r *model.Repair, got *model.BackupMessage) bool {
-	return got.DeadLetterOf != "" && isReported(r, got.Queue)
-}
-
 // hasLostRecipient reports whether m is a pending copy from a topic whose outbox entry is unreadable. Its body may still be readable,
 // because an outbox stores the body only with a message's last copy.
 func (s *Spec) hasLostRecipient(r *model.Repair, m *message) bool {
@@ -118,33 +97,6 @@ func (s *Spec) hasLostRecipient(r *model.Repair, m *message) bool {
 		c := s.deliveries[e.To].copies[e.Number]
 		return c.MessageID == m.id && (c.queue == m.queue.name || c.deadLetterQueue == m.queue.name)
 	})
-}
-
-// mayBeRepublished reports whether got may be a surplus copy from the replay. A corrupt topic may execute a Publish that it originally
-// deduplicated or rejected for stale filters. The log settles copies by number, so the surplus that remains in the outbox may also stem
-// from a later Publish in the same shard.
-func (g *cluster) mayBeRepublished(r *model.Repair, log []model.Commit, got *model.BackupMessage) bool {
-	for _, s := range g.specs { // order: any match gives the same result
-		if s.ids[got.ID] != nil {
-			return false // a pending copy has a new ID
-		}
-	}
-	subscribed, diverged := map[string]bool{}, map[uint32]bool{} // by topic, and by shard
-	for _, c := range log {
-		switch req := c.Request.(type) {
-		case *wire.SubscribeRequest:
-			subscribed[req.Name] = subscribed[req.Name] || QueueOf(req.Endpoint) == got.Queue
-		case *wire.PublishRequest:
-			if from, ok := r.Checkpoints[c.At.Shard]; ok && c.At.Index > from.Index && isReported(r, req.Resource().Key()) {
-				diverged[c.At.Shard] = true
-			}
-			hasBody := func(e wire.PublishEntry) bool { return e.MessageBody == got.Body }
-			if diverged[c.At.Shard] && subscribed[req.Name] && slices.ContainsFunc(req.Entries, hasBody) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // shardsWithAbandonedEntry returns the shards in which a leader's last entry was skipped because too many timers were due. Only the
@@ -198,34 +150,4 @@ func moveLinks(log []model.Commit) (links [][2]string) {
 		}
 	}
 	return links
-}
-
-// emptiesTarget reports whether the log purges or deletes the target of a link. The replay may have moved a message there for the first
-// time.
-func emptiesTarget(log []model.Commit, links [][2]string) bool {
-	return slices.ContainsFunc(log, func(c model.Commit) bool {
-		switch c.Request.(type) {
-		case *wire.DeleteQueueRequest, *wire.PurgeQueueRequest:
-			return c.Err == nil && slices.ContainsFunc(links, func(link [2]string) bool { return link[1] == c.Request.Resource().Key() })
-		}
-		return false
-	})
-}
-
-// haveMoved reports whether messages have moved between queues, or a queue has left its shard. The replay may move a message into such a
-// queue for the first time, but the queue's new shard has the original copy.
-func (g *cluster) haveMoved() bool {
-	for _, s := range g.specs { // order: any match gives the same result
-		all := s.past
-		for _, q := range s.queues {
-			all.Add(&q.happened)
-		}
-		for _, h := range s.outboxes { // order: a sum
-			all.Moved += uint64(len(h.entries))
-		}
-		if all.DeadLettered+all.Moved > 0 || s.split.left > 0 {
-			return true
-		}
-	}
-	return false
 }

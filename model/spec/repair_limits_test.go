@@ -1,6 +1,8 @@
 package spec
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"sqsd/model"
@@ -39,65 +41,35 @@ func TestRepairMayLoseOnlyUnreadableCopies(t *testing.T) {
 	}
 }
 
-func TestRepairMayDuplicateOnlyReplayedPublishes(t *testing.T) {
+func TestRepairLimitsReachOnlyConnectedQueues(t *testing.T) {
 	var log []model.Commit
-	add := func(req wire.Request) {
-		log = append(log, model.Commit{At: model.Position{Index: uint64(len(log) + 1)}, Request: req})
-	}
-	for _, topic := range []string{"corrupt", "intact"} {
-		add(&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: topic}, Endpoint: ARN("q")})
-	}
-	for _, p := range [][2]string{{"corrupt", "old"}, {"intact", "earlier"}, {"corrupt", "replayed"}, {"intact", "later"}} {
-		entry := wire.PublishEntry{NewMessage: wire.NewMessage{MessageBody: p[1]}}
-		add(&wire.PublishRequest{TopicRef: wire.TopicRef{Name: p[0]}, Entries: []wire.PublishEntry{entry}})
-	}
-	add(Send("q", "sent").Req)
-	r := &model.Repair{
-		Affected: []model.AffectedQueue{{Name: wire.Topic("corrupt").Key()}}, Checkpoints: map[uint32]model.Checkpoint{0: {Index: 3}},
-	}
-	g := newCluster(DefaultConfig)
-	g.Spec(0).ids["arrived"] = &message{}
-	for name, c := range map[string]struct {
-		id, queue, body string
-		want            bool
-	}{
-		"replayed on the corrupt topic": {"new", "q", "replayed", true},
-		"later in the outbox":           {"new", "q", "later", true},
-		"earlier in the outbox":         {"new", "q", "earlier", false},
-		"before the checkpoint":         {"new", "q", "old", false},
-		"sent directly":                 {"new", "q", "sent", false},
-		"not subscribed":                {"new", "other", "replayed", false},
-		"not pending":                   {"arrived", "q", "replayed", false},
+	for _, req := range []wire.Request{
+		&wire.StartMessageMoveTaskRequest{Source: "a", Destination: "b"},
+		&wire.StartMessageMoveTaskRequest{Source: "b", Destination: "c"},
+		&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: "topic"}, Endpoint: ARN("subscriber")},
 	} {
-		t.Run(name, func(t *testing.T) {
-			m := &model.BackupMessage{BackupState: model.BackupState{ID: c.id, Queue: c.queue, Body: c.body}}
-			if got := g.mayBeRepublished(r, log, m); got != c.want {
-				t.Errorf("mayBeRepublished = %v, want %v", got, c.want)
-			}
-		})
+		log = append(log, model.Commit{At: model.Position{Proposer: 1}, Request: req})
 	}
-}
 
-func TestRepairMayRestoreInTheSourceOfARedriveToALostQueue(t *testing.T) {
-	task := &wire.StartMessageMoveTaskRequest{Source: "source", Destination: "target"}
-	log := []model.Commit{{At: model.Position{Index: 2, Proposer: 1}, Request: task}}
-	unnamed, target := model.AffectedQueue{Ambiguous: true}, model.AffectedQueue{Name: "target", Ambiguous: true}
 	for name, c := range map[string]struct {
-		affected   []model.AffectedQueue
-		checkpoint uint64
-		want       bool
+		reported          model.AffectedQueue
+		setAside, restore string
 	}{
-		"recreated target":          {[]model.AffectedQueue{unnamed, target}, 1, true},
-		"task is not replayed":      {[]model.AffectedQueue{unnamed, target}, 2, false},
-		"no name is lost":           {[]model.AffectedQueue{target}, 1, false},
-		"intact target":             {[]model.AffectedQueue{unnamed}, 1, false},
-		"target lost only messages": {[]model.AffectedQueue{unnamed, {Name: "target"}}, 1, false},
+		"unconnected queue": {model.AffectedQueue{Name: "alone"}, "", ""},
+		"ambiguous queue":   {model.AffectedQueue{Name: "alone", Ambiguous: true}, "", "alone"},
+		"source":            {model.AffectedQueue{Name: "a"}, "a b c", "a b c"},
+		"target":            {model.AffectedQueue{Name: "c"}, "a b c", "a b c"},
+		"unnamed loss":      {model.AffectedQueue{}, "a b c", "a b c"},
+		"topic":             {model.AffectedQueue{Name: wire.Topic("other").Key()}, "", "subscriber"},
+		"subscriber":        {model.AffectedQueue{Name: "subscriber"}, "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := &model.Repair{Affected: c.affected, Checkpoints: map[uint32]model.Checkpoint{0: {Index: c.checkpoint}}}
-			l := newCluster(DefaultConfig).repairLimits(r, log)
-			if l.mayRestore["source"] != c.want || l.maySetAside["source"] {
-				t.Errorf("limits = %+v, want mayRestore %v and no maySetAside for the source", l, c.want)
+			l := newCluster(DefaultConfig).repairLimits(&model.Repair{Affected: []model.AffectedQueue{c.reported}}, log)
+			for _, q := range []string{"a", "b", "c", "alone", "subscriber"} {
+				setAside, restore := slices.Contains(strings.Fields(c.setAside), q), slices.Contains(strings.Fields(c.restore), q)
+				if l.maySetAside[q] != setAside || l.mayRestore[q] != restore {
+					t.Errorf("%s may set aside: %t, restore: %t; want %t, %t", q, l.maySetAside[q], l.mayRestore[q], setAside, restore)
+				}
 			}
 		})
 	}
@@ -122,8 +94,8 @@ func TestOnlyAnExpiredMessageOfACorruptQueueMayAwaitExpiry(t *testing.T) {
 		"in another queue": {"expired", "other", "other", false},
 	} {
 		r := &model.Repair{Affected: []model.AffectedQueue{{Name: c.affected}}, Checkpoints: map[uint32]model.Checkpoint{0: {Index: 2}}}
-		if got := g.mayAwaitExpiry(r, log, &model.BackupMessage{BackupState: model.BackupState{ID: c.id, Queue: c.queue}}); got != c.want {
-			t.Errorf("%s: mayAwaitExpiry = %v, want %v", name, got, c.want)
+		if got := g.mayBeLeftOver(r, log, &model.BackupMessage{BackupState: model.BackupState{ID: c.id, Queue: c.queue}}); got != c.want {
+			t.Errorf("%s: mayBeLeftOver = %v, want %v", name, got, c.want)
 		}
 	}
 }
