@@ -86,8 +86,8 @@ func (s *service) runConfirmed() {
 		case b.redirect == redirectConfirming:
 			b.redirect = redirectConfirmed
 			s.accept(q)
-		case denied != nil && s.hasMoved(b.req): // only the shard that has the queue's policy may deny a request, even a retry
-			s.finish(b, Result{Response: s.machine.Redirect(), At: s.position()})
+		case denied != nil && s.hasMoved(b.req): // only the shard that has the queue's policy may deny a request
+			s.finishMoved(q)
 		case denied != nil:
 			s.finish(b, Result{Err: denied, At: s.position()})
 		default:

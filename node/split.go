@@ -81,6 +81,16 @@ func (s *service) needsRedirect(req wire.Request) bool {
 	return response == nil
 }
 
+// finishMoved redirects a confirmed operation that this shard can no longer authorize. The new shard would store a retry again, so that
+// gets its original response instead. This grants nothing: it has no effect, and the same caller's first attempt was authorized.
+func (s *service) finishMoved(q operation) {
+	if s.retryResponse(q.base()) != nil {
+		s.finishRetry(q)
+		return
+	}
+	s.finish(q.base(), Result{Response: s.machine.Redirect(), At: s.position()})
+}
+
 // mayLackArrivals reports whether queues may have moved to this shard after the applied state. The controller of a release up to
 // 0.7.0 splits an added shard while it still receives queues, and that split can outlast an upgrade. To a stale replica, a queue that has
 // just arrived then looks like one that has left. Only a confirmed leader can tell.

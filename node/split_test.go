@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 
 	"sqsd/node/queue"
@@ -160,13 +161,16 @@ func TestShardDoesNotDenyACallWhoseQueueMovedDuringItsConfirmation(t *testing.T)
 	}
 }
 
-func TestShardDoesNotDenyARetryWhoseQueueHasMoved(t *testing.T) {
+func TestShardRecognizesARetryAfterThePolicyHasMovedWithItsQueue(t *testing.T) {
 	w, name := newGuardedWorld(t)
 	r := w.leader()
-	w.do(r, asGuest(attempt(1, sendTo(name, "body"))))
+	first := submit(r, asGuest(attempt(1, sendTo(name, "body"))))
+	w.settle()
 	w.moveAway(r, name)
+
 	retry := submit(r, asGuest(attempt(2, sendTo(name, "body"))))
-	if w.settle(); !IsRedirect(retry.res) {
-		t.Errorf("got %+v, want a redirect", retry.res)
+	w.settle()
+	if retry.res.Response == nil || !reflect.DeepEqual(retry.res.Response, first.res.Response) {
+		t.Errorf("got %+v, want the original response %+v", retry.res, first.res)
 	}
 }
