@@ -8,6 +8,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/wire"
 )
 
 // forwardTable holds the calls that this replica has forwarded to the leader.
@@ -101,15 +102,15 @@ func (f *sentCall) drop(s *service) {
 }
 
 // recheckForwarded handles a leader change; before is the previous term. The old leader may have executed the writes that were forwarded to
-// it, so they are not resent, and instead wait briefly for its response. Reads go to the new leader.
+// it, so they are not resent, and instead wait briefly for its response. Idempotent calls go to the new leader.
 func (s *service) recheckForwarded(before uint64) {
 	if before != s.lead.term {
 		s.recallForwarded(s.electionTimeout()/2, func(f *sentCall) bool { return f.term != s.lead.term })
 	}
 }
 
-// recallForwarded makes the matching forwarded writes time out after the given delay. Matching reads are safe to retry, and are parked for
-// the next leader immediately.
+// recallForwarded makes the matching forwarded writes time out after the given delay. Matching idempotent calls are parked for the next
+// leader immediately.
 func (s *service) recallForwarded(after time.Duration, match func(*sentCall) bool) {
 	if len(s.forwards.sent) == 0 {
 		return
@@ -119,7 +120,7 @@ func (s *service) recallForwarded(after time.Duration, match func(*sentCall) boo
 		f, ok := c.holder.(*sentCall)
 		switch {
 		case !ok || !match(f):
-		case queue.IsRead(c.Request):
+		case isIdempotent(c.Request):
 			s.forwards.take(f.id)
 			s.extend(c, delayRecall)
 			s.park(c)
@@ -128,4 +129,10 @@ func (s *service) recallForwarded(after time.Duration, match func(*sentCall) boo
 			s.tracef(c, StepDecision, "has lost its leader, and gets %v for the response", after)
 		}
 	})
+}
+
+// isIdempotent reports whether two leaders may both execute a request. A transfer blocks its outbox for as long as it waits.
+func isIdempotent(req wire.Request) bool {
+	_, isTransfer := req.(*queue.AcceptCommand)
+	return isTransfer || queue.IsRead(req)
 }
