@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -93,6 +94,15 @@ func (r *Replica) tickFollower() {
 		m.Type, m.From, m.To = raftpb.MsgHeartbeatResp.Enum(), m.To, m.From
 		r.sendRaft(m)
 	}
+}
+
+// silenceLimit is how long a follower that may not campaign waits for a heartbeat. A quiesced leader's pongs stop counting as heartbeats
+// as soon as it avoids leadership, but it sends real ones only from its next idle tick.
+func (r *Replica) silenceLimit() time.Duration {
+	if r.lead.quiesced && r.env.Clocks.Clock(r.lead.leader).at > r.lead.heard {
+		return r.electionTimeout() + idleTickInterval*r.cfg.Tick
+	}
+	return r.electionTimeout()
 }
 
 // noteOutgoing wakes the replica for any outgoing raft message other than a plain heartbeat or its response; a heartbeat with a context

@@ -73,7 +73,7 @@ func (r *Replica) onTick() {
 			r.tracef(nil, StepInfo, "raft aborts the leadership transfer to node %d after an election timeout", to.Node())
 		}
 		r.campaignInTurn()
-	case r.lead.leader != 0 && r.elapsed()-max(r.lead.since, r.lead.heard) > r.electionTimeout():
+	case r.lead.leader != 0 && r.elapsed()-max(r.lead.since, r.lead.heard) > r.silenceLimit():
 		// Without raft ticks the silent leader's lease would never expire, and this follower would never grant a vote.
 		r.probe(ProbeSilentLeaderForgotten)
 		_ = r.raft.ForgetLeader()
