@@ -74,6 +74,22 @@ func TestSlownessCheckIgnoresPeerReportsOlderThanTwoRounds(t *testing.T) {
 	}
 }
 
+func TestStallThatFillsARoundCountsOnlyIfPeersDidNotShareIt(t *testing.T) {
+	const tick, stall = 100 * time.Millisecond, time.Second
+	for peerDelay, want := range map[time.Duration]bool{stall / roundTicks: false, time.Millisecond: true} {
+		m := New(Config{Self: 1, Tick: tick, Elapsed: func() time.Duration { return time.Hour }, Logger: slog.New(slog.DiscardHandler)})
+		m.NoteReport(2, Report{worst: readings{Process: {delay: peerDelay}}})
+		for range badRounds + 1 {
+			m.NoteDelay(Process, stall)
+			m.endRound(stall)
+		}
+
+		if got := m.IsSlow(1); got != want {
+			t.Errorf("beside a peer with a mean delay of %v: slow is %t, want %t", peerDelay, got, want)
+		}
+	}
+}
+
 func TestNetworkDelayIsTheRoundTripToAQuorum(t *testing.T) {
 	for want, trips := range map[time.Duration][]time.Duration{9: {9}, 1: {90, 1}, 80: {1, 90, 80}, 70: {90, 1, 80, 70}, 2: {90, 1, 80, 2}} {
 		m := New(Config{Self: 9, Tick: time.Second, Elapsed: func() time.Duration { return time.Hour }})

@@ -17,6 +17,9 @@ import (
 const (
 	// roundTicks is the least length of a round. A stall extends its round, so it counts once however long it is.
 	roundTicks = 8
+	// leastSamples is the fewest samples over which a node averages the lateness of its own timers. A stall that begins with a round is its
+	// only sample, whereas peers that share the stall may average it with a round of punctual ones.
+	leastSamples = roundTicks / 2
 	// A node is slow after badRounds of its last windowRounds.
 	badRounds, windowRounds = 4, 32
 	// reportedRounds is how many rounds a report covers, the current one included. The rounds of different nodes are not aligned.
@@ -44,7 +47,7 @@ type Monitor struct {
 
 	mu        sync.Mutex
 	rounds    [reportedRounds]readings          // the current one first
-	samples   [resources]int                    // of the current round
+	samples   [2][resources]int                 // of the current round and the previous one
 	trips     map[topology.NodeID]time.Duration // the shortest to each peer in the current round
 	bad       uint32                            // one bit for each of the last windowRounds
 	running   time.Duration                     // the clock of the probation; it advances by rounds, so that a stall is not healthy time
@@ -103,8 +106,8 @@ func (m *Monitor) NoteDelay(r Resource, d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	d, delay := max(d, 1), &m.rounds[0][r].delay
-	m.samples[r]++
-	*delay += (d - *delay) / time.Duration(m.samples[r])
+	m.samples[0][r]++
+	*delay += (d - *delay) / time.Duration(m.samples[0][r])
 }
 
 // endRound starts the next round, and logs a changed verdict. It does not log under the lock, which the event loops need.
@@ -116,7 +119,8 @@ func (m *Monitor) endRound(length time.Duration) {
 	was := m.isSlow()
 	m.evaluate(m.cfg.Elapsed(), length)
 	copy(m.rounds[1:], m.rounds[:])
-	m.rounds[0], m.samples = readings{}, [resources]int{}
+	m.rounds[0] = readings{}
+	m.samples = [2][resources]int{1: m.samples[0]}
 	clear(m.trips)
 	slow, cause, probation := m.isSlow(), m.cause, m.probation.length()
 	m.mu.Unlock()
@@ -135,6 +139,10 @@ func (m *Monitor) evaluate(now, length time.Duration) {
 	for r := range resources {
 		own[r].delay = m.rounds[1][r].delay
 	}
+	if n := m.samples[1][Process]; n < leastSamples {
+		own[Process].delay = own[Process].delay * time.Duration(n) / leastSamples
+	}
+
 	m.running += roundTicks * m.cfg.Tick
 	m.bad <<= 1
 	if cause, found := m.slowResource(&own, now-length-roundTicks*m.cfg.Tick); found {
