@@ -66,7 +66,8 @@ func (l lostZone) hasCause() bool {
 
 func (l lostVoter) hasCause() bool {
 	p, w := l.dropped, l.dropped.world
-	return ((w.causes.hadNoSpace(p) || w.Now() < w.leavers.irreplaceableUntil) && w.leavers.mayLeave(p.marker.Node)) ||
+	cannotWait := w.causes.hadNoSpace(p) || w.Now() < w.leavers.irreplaceableUntil || w.leavers.tooFewAfterReplacement()
+	return (cannotWait && w.leavers.mayLeave(p.marker.Node)) ||
 		w.operator.keepsTooFew() || w.disaster.isDeclared(p.marker.Node) || w.faults.divergence.explains(lostZone(l))
 }
 
@@ -79,6 +80,8 @@ type leavers struct {
 	asked map[node.NodeID]bool          // nodes asked to be emptied or removed
 	until map[node.NodeID]time.Duration // when the node became active again, or engine.Forever
 
+	replacedUntil map[node.NodeID]time.Duration // when a failed node stopped counting as replaced, or engine.Forever
+
 	outgrown []node.NodeID // see noteMarker
 	// A removal that was requested while too few nodes stayed can take effect until irreplaceableUntil, although one has rejoined.
 	// The mutant place-removed-before-the-next-votes still fails the check.
@@ -87,6 +90,8 @@ type leavers struct {
 
 func newLeavers(w *World) *leavers {
 	l := &leavers{world: w, asked: map[node.NodeID]bool{}, until: map[node.NodeID]time.Duration{}}
+	l.replacedUntil = map[node.NodeID]time.Duration{}
+	w.on.RegistryChanged.Subscribe(l.noteReplacements)
 	w.on.memberCommand.Subscribe(func(c memberCommand) { l.asked[c.id] = l.asked[c.id] || c.name == "remove" || c.name == "empty" })
 	w.on.Quarantined.Subscribe(func(node.NodeID) {
 		if w.operator.keepsTooFew() {
@@ -104,6 +109,26 @@ func newLeavers(w *World) *leavers {
 		}
 	})
 	return l
+}
+
+func (l *leavers) noteReplacements(r *controller.Registry) {
+	for _, n := range r.Nodes {
+		switch p := l.world.byNode(n.ID); {
+		case !n.Replaced:
+			l.replacedUntil[n.ID] = min(l.replacedUntil[n.ID], l.world.Now())
+		case p != nil && mayHaveFailed(p):
+			l.replacedUntil[n.ID] = engine.Forever
+		}
+	}
+}
+
+// tooFewAfterReplacement reports whether fewer nodes than the replication factor stay, because a failed one has been replaced. A leaving
+// node does not wait for its return ("Node loss" in docs/scaling.md).
+func (l *leavers) tooFewAfterReplacement() bool {
+	w := l.world
+	isReplaced := func(p *process) bool { return l.replacedUntil[p.marker.Node] > max(0, w.Now()-staleDecision) }
+	staying := slices.DeleteFunc(w.cluster(), func(p *process) bool { return isReplaced(p) || l.mayLeave(p.marker.Node) })
+	return slices.ContainsFunc(w.cluster(), isReplaced) && len(staying) < w.replicationFactor()
 }
 
 // noteMarker records a node's decision to rejoin with an empty disk, if it has just lacked space. That decision is final.
