@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
 
@@ -167,23 +168,38 @@ func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 	return true
 }
 
+// correctClock corrects a wrong clock at an instant, or earlier, before a sole voter can serve by it.
 func (f *faults) correctClock(p *process, at time.Duration, right func()) {
-	w := f.world
-	w.After(min(sampleEvery, at-w.Now()), func() {
+	w, isCorrected := f.world, false
+	correct := func() {
+		if isCorrected || f.wrongClock != p {
+			return
+		}
+		isCorrected = true
 		f.noteBootError(p)
-		switch {
-		case f.wrongClock != p:
-		case w.Now() < at && !w.hasSoleVoter():
-			f.correctClock(p, at, right)
-		default:
-			right()
-			w.After(remeasured*w.plan.cluster.tick+w.plan.clock.maxSkew, func() { // a reading may be in transit for maxSkew
-				if f.wrongClock == p {
-					f.wrongClock = nil
-				}
-			})
+		right()
+		w.After(remeasured*w.plan.cluster.tick+w.plan.clock.maxSkew, func() { // a reading may be in transit for maxSkew
+			if f.wrongClock == p {
+				f.wrongClock = nil
+			}
+		})
+	}
+	w.on.MembersChanged.Subscribe(func(event.Members) {
+		if w.hasSoleVoter() {
+			correct()
 		}
 	})
+
+	var sample func()
+	sample = func() {
+		f.noteBootError(p)
+		if w.Now() >= at {
+			correct()
+		} else if !isCorrected && f.wrongClock == p {
+			w.After(min(sampleEvery, at-w.Now()), sample)
+		}
+	}
+	w.After(min(sampleEvery, at-w.Now()), sample)
 }
 
 // noteBootError records a limit of G11. A node that starts and reads only two clocks, which agree, takes the earlier. Its time is then
