@@ -134,6 +134,8 @@ type causes struct {
 	latest      []time.Duration        // by machine: the end of its latest fault so far
 	served      map[route][]*operation // the writes, in the order of their responses
 	disturbedAt time.Duration          // see follows
+
+	unusedIDUntil time.Duration // see awaitsUnusedID
 }
 
 func newCauses(w *World) *causes {
@@ -162,6 +164,7 @@ func newCauses(w *World) *causes {
 			c.noteVoters(e.Shard, e.After.Voters)
 		}
 	})
+	w.on.MembersChanged.Subscribe(c.noteUnusedID)
 	w.on.RaftSent.Subscribe(c.noteCampaign)
 	w.on.RaftSent.Subscribe(c.noteOffer)
 	return c

@@ -9,6 +9,7 @@ import (
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
+	"sqsd/wire"
 )
 
 // outboxCheck checks that only a fault stalls dead letters and copies in transit to a shard. A leader that rejected them for a limit would
@@ -29,6 +30,7 @@ type outbox struct {
 	to            uint32 // as in queue.OutboxPosition
 	end, settled  uint64
 	source        string        // the queue or topic of the latest message
+	fifoEnd       uint64        // the value of end after the latest message from a FIFO queue
 	since         time.Duration // when it last made progress, or had an excuse
 	busySince     time.Duration // when it was last empty, or had an excuse
 	settledBefore uint64        // the value of settled at busySince
@@ -75,6 +77,9 @@ func (c *outboxCheck) follow(e event.Command) {
 		if end.Next > 0 {
 			o := c.outbox(e.Shard, end.To)
 			o.end, o.source = end.Next%transfersPerEpoch, e.Request.Resource().Key()
+			if wire.IsFIFO(o.source) {
+				o.fifoEnd = o.end
+			}
 			if o.barrier < c.barriers[e.Shard] {
 				o.barrier, o.afterBarrier = c.barriers[e.Shard], end.Next
 			}
@@ -161,5 +166,14 @@ func (l lateTransfers) wereHindered() bool {
 	return w.causes.find(int(o.from), q) != "" || w.causes.find(int(target), q) != "" || l.routes.mayAwaitOldShard(o.from, target, q) ||
 		hasNewLeader(int(o.from)) || hasNewLeader(int(target)) || w.disaster.running ||
 		w.splits.cutovers.wasFrozen("", inquiry{from: recently, to: q.to, delay: true}) ||
-		(areCopies && w.seen.Formats.Format4At[target] > l.since && w.causes.mayHaveOldFormat())
+		(l.needNewerFormat() && w.causes.mayHaveOldFormat())
+}
+
+// needNewerFormat reports whether the target was too old for copies, or for the original send time that a FIFO message may have.
+func (l lateTransfers) needNewerFormat() bool {
+	o, formats, target := l.box, l.world.seen.Formats, queue.TargetShard(l.box.to)
+	if target != o.to {
+		return formats.Format4At[target] > l.since
+	}
+	return o.fifoEnd > o.settledBefore && formats.Format2At[target] > l.since
 }
