@@ -74,8 +74,9 @@ func (r *Replica) isDuplicateAppend(m *raftpb.Message) bool {
 	return again
 }
 
-// largeProbe is the size above which repeating an append at every tick, in every shard, can saturate a link.
-const largeProbe = 64 << 10
+// appendBytes limits the entries in one append. The shards share a link, and one that catches up must not hold it much longer than one
+// that replicates a full entry.
+func (r *Replica) appendBytes() uint64 { return uint64(max(r.cfg.MaxEntryBytes, 16<<10)) }
 
 // repeatsLargeProbe reports whether raft probes a peer with large entries that an earlier tick has sent, and that may still be in transit.
 // An empty append is enough: its acknowledgement ends the probing, and raft then sends what the peer still lacks.
@@ -84,6 +85,7 @@ func (r *Replica) repeatsLargeProbe(m *raftpb.Message) bool {
 		return false
 	}
 	last := r.peer(MemberID(m.GetTo()).Node()).lastAppend
+	largeProbe := int(r.appendBytes() / 16) // at every tick, in every shard, this can saturate a link
 	return last.prev == m.GetIndex() && last.tick <= r.clock.ticks && proto.Size(m) > largeProbe &&
 		r.raft.Status().Progress[m.GetTo()].State == tracker.StateProbe
 }

@@ -143,7 +143,7 @@ func (r *Replica) openMember() error {
 	r.raft, err = raft.NewRawNode(&raft.Config{
 		ID: uint64(r.member), ElectionTick: r.cfg.ElectionTicks, HeartbeatTick: 1,
 		Storage: r.log, Applied: r.applied.Index, AsyncStorageWrites: true,
-		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, MaxInflightBytes: 4 << 20,
+		MaxSizePerMsg: r.appendBytes(), MaxInflightMsgs: 256, MaxInflightBytes: 4 * r.appendBytes(),
 		MaxCommittedSizePerReady: r.applyBatchBytes(), MaxUncommittedEntriesSize: uint64(r.cfg.MaxPendingBytes),
 		CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
 		// The replica validates and serializes membership changes itself (member_change.go). Raft's validation silently replaces a rejected
