@@ -83,10 +83,13 @@ func (r *Replica) applyBatchBytes() uint64 { return uint64(max(r.cfg.MaxEntryByt
 // forwards calls between the batches. Its log writes complete only after the last one, so it accepts no more than it can apply.
 // A forked replica finishes first, because it is about to be saved.
 func (r *Replica) yieldIfBehind(before uint64) bool {
-	r.yielded = !r.lead.leading && r.lead.leader != 0 && r.applied.Index > before && !r.rejoining && r.raft.HasReady() &&
-		!r.checksums.forked && r.applied.Index < min(r.log.Last(), r.raft.BasicStatus().HardState.GetCommit())
+	r.yielded = !r.lead.leading && r.lead.leader != 0 && r.applied.Index > before && !r.rejoining && r.mayGetNextBatch() &&
+		!r.checksums.forked && r.applied.Index < r.raft.BasicStatus().HardState.GetCommit()
 	return r.yielded
 }
+
+// mayGetNextBatch reports whether raft may hand over more entries in this Advance. It withholds those whose log write has yet to complete.
+func (r *Replica) mayGetNextBatch() bool { return len(r.completions) > 0 || r.raft.HasReady() }
 
 func (r *Replica) takeEvents() {
 	if !r.yielded {

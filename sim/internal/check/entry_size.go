@@ -52,8 +52,8 @@ func checkApplyBatches(env *env, findings *Findings) {
 	})
 	env.on.Advanced.Subscribe(func(e event.Progress) {
 		b, follows := batches.of(e.Replica), e.Status.Leader != 0 && e.Status.Leader != e.Status.Member.Node()
-		// A completed log write can add a second batch.
-		if limit := 2 * max(env.MaxEntryBytes/16, 2<<10, b.largest); b.hadLeader && follows && b.bytes > limit {
+		// Raft adds an entry of any size to a batch that waits for the disk and is not full.
+		if limit := max(env.MaxEntryBytes/16, 2<<10) + b.largest; b.hadLeader && follows && b.bytes > limit {
 			findings.Unavailable("", "node %d applied %d bytes of the log of %v while its requests waited, want at most %d", e.Machine,
 				b.bytes, model.Shard(e.Shard), limit)
 		}
