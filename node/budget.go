@@ -2,13 +2,15 @@ package node
 
 import "sync/atomic"
 
-// Budget bounds the memory and log space that the replicas of one node use together, however many shards splits add. The per-shard limits
+// Budget bounds the memory, log space and due work of all replicas of one node, however many shards splits add. The per-shard limits
 // in [Config] apply as well. A nil Budget has no limits. It is safe for concurrent use, and lasts for one incarnation of the node.
 type Budget struct {
 	// PendingBytes bounds the commands that wait to be proposed or applied. A shard may exceed it as it may MaxPendingBytes.
 	PendingBytes int
 	// CheckpointBytes and KeepBytes are divided evenly among the replicas, and lower the limits of the same names in Config.
 	CheckpointBytes, KeepBytes int
+	// DueBatch is divided likewise, and lowers Config.Limits.DueBatch for the entries whose due work reads the disk. 0 means no limit.
+	DueBatch int
 
 	pending, replicas, retained, snapshots, receivers, reserved atomic.Int64
 }
@@ -26,6 +28,14 @@ func (b *Budget) addPending(bytes int) {
 	if b != nil {
 		b.pending.Add(int64(bytes))
 	}
+}
+
+// dueShare returns a replica's share of DueBatch, or 0 if there is no limit.
+func (b *Budget) dueShare() int {
+	if b == nil || b.DueBatch == 0 {
+		return 0
+	}
+	return max(b.DueBatch/int(b.replicas.Load()), 1)
 }
 
 // maxRetainedEntries bounds the log entries that all replicas retain for lagging members, because the log store indexes each in memory.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -16,6 +17,8 @@ import (
 type committedQueue struct {
 	entries []*raftpb.Entry
 	next    *decodedEntry // the first entry, once it has been examined
+	// latestRound is how long the latest round of a prefetch took, which includes its wait behind those of other shards.
+	latestRound time.Duration
 }
 
 // decodedEntry is an entry with its content, which is empty for raft's own entries.
@@ -96,13 +99,17 @@ func (r *Replica) continuePrefetch(e *decodedEntry) bool {
 	switch {
 	case e.reading:
 	case e.prefetch == nil:
-		e.prefetch, reads = r.machine.Prefetch(e.header.Stamp.Time, e.commands)
+		e.prefetch, reads = r.machine.PrefetchEntry(e.header.Stamp, e.commands)
 	default:
 		reads = e.prefetch.Next(e.waited)
 	}
 	if len(reads) > 0 {
 		e.reading = true
-		r.awaitReads(r.env.Disk.State.Snapshot(), disk.Blocking, reads, func(waited bool) { e.reading, e.waited = false, waited })
+		began := r.elapsed()
+		r.awaitReads(r.env.Disk.State.Snapshot(), disk.Blocking, reads, func(waited bool) {
+			e.reading, e.waited = false, waited
+			r.committed.latestRound = r.elapsed() - began
+		})
 	}
 	return e.reading
 }

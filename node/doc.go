@@ -76,6 +76,7 @@
 //	replica.go        Replica and Open
 //	advance.go        events, Advance, raft's Ready, log writes
 //	committed.go      committed entries that wait for a prefetch
+//	due_budget.go     an entry's share of the disk for expiry and move tasks
 //	apply.go          applying committed entries
 //	background.go     reads that run off the event loop
 //	tick.go           periodic work and timers

@@ -25,6 +25,7 @@ type proposer struct {
 	seq      uint64     // sequence number of the last proposed command
 	ticking  bool       // waiting or inFlight contains a tick command
 	yields   bool       // an entry without commands has found the pipeline full, and gets the next turn
+	dueShare int        // of the latest entry with cold due work; see nextLimits
 	latency  commitLatency
 }
 
@@ -264,12 +265,13 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 	}
 	p := &s.proposer
 	header := store.EntryHeader{Format: format, Proposer: s.cfg.Node, Boot: s.boot, Seq: p.seq + 1, Count: len(commands)}
-	header.Stamp = queue.Stamp{Time: s.now(), Limits: s.cfg.Limits, Barrier: max(s.barrier, s.machine.Barrier()), Namespace: namespace}
+	header.Stamp = queue.Stamp{Time: s.now(), Barrier: max(s.barrier, s.machine.Barrier()), Namespace: namespace}
 	if n := len(p.inFlight); n > 0 {
 		s.probe(ProbeEntryPipelined)
 		header.After = p.inFlight[n-1].time
 		header.Stamp.Time = max(header.Stamp.Time, header.After)
 	}
+	header.Stamp.Limits = s.nextLimits(header.Stamp.Time)
 	header.Stamp.Reprieve = s.nextReprieve(format, header.Stamp.Time)
 	if len(commands) > 0 && format >= codec.FormatPipelining && s.env.Hooks.Fires(hook.SkipEntry) {
 		header.After = header.Stamp.Time // as if it followed a skipped entry

@@ -72,9 +72,9 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 		return 0
 	}
 	before, reserve := s.polls.reservedOf(q.queueID), func() reservation { return s.polls.reserve(q.queueID, n) }
-	since := s.elapsed()
+	since, reached := s.elapsed(), min(stored, max(n, s.machine.ExpectedMoves(q.queueID)))
 	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(room *flow.Ticket) {
-		w := s.withRoom(readWindow, q, min(n, stored)*readCost, reserve, func(reads *flow.Ticket) {
+		w := s.withRoom(readWindow, q, reached*readCost, reserve, func(reads *flow.Ticket) {
 			s.enqueue(pending{q: q, raw: raw, reserved: reserve(), tickets: ticketPair{room, reads}})
 		})
 		if w != nil {

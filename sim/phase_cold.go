@@ -36,7 +36,7 @@ func coldBacklogPhase(w *World) {
 		Hangs: r.Chance(25),
 	}
 	if !trial.Hangs && r.Chance(15) { // it takes as long as several runs
-		trial.Backlog, trial.Device = cold.ManyShards, cold.SlowVolume
+		trial.ManyShards, trial.Backlog, trial.Device = true, oneOf(r, cold.HeavyBacklogs...), cold.SlowVolume
 	}
 	if trial.Run(w.Trace); trial.Hangs {
 		w.probe(probeReadsHang)

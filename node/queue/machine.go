@@ -183,8 +183,9 @@ func (m *Machine) Begin(s Stamp) {
 	if s.Reprieve != nil {
 		m.setReprieve(*s.Reprieve)
 	}
-	if s.Limits != m.limits {
-		m.limits = s.Limits
+	changesInFlightLimit := s.Limits.MaxInFlight != m.limits.MaxInFlight
+	m.limits = s.Limits
+	if changesInFlightLimit {
 		m.names.Scan(func(_ string, q *queue) bool {
 			m.reportIfReceivable(q)
 			return true

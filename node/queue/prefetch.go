@@ -22,6 +22,7 @@ import (
 type Prefetch struct {
 	m       *Machine
 	now     wire.Time // the entry's time
+	budget  int       // its Limits.DueBatch
 	reads   []Read    // of the next round
 	then    []func()  // they plan the round after that
 	indexed []*queue  // the queues whose groups the current round reads
@@ -29,9 +30,22 @@ type Prefetch struct {
 	delays map[*queue]int // how many of a queue's first delays the plan covers
 }
 
-// Prefetch returns the plan for an entry, and its first round. The machine must apply nothing else while the plan is in use.
+// Prefetch is [Machine.PrefetchEntry] for an entry with the limits of the previous one.
+//
+// Deprecated: Use [Machine.PrefetchEntry].
 func (m *Machine) Prefetch(now wire.Time, commands []wire.Request) (*Prefetch, []Read) {
-	p := &Prefetch{m: m, now: max(now, m.now)}
+	return m.PrefetchEntry(Stamp{Time: now, Limits: m.limits}, commands)
+}
+
+// HasColdDueWork reports whether an entry with the given time would prefetch anything before its commands.
+func (m *Machine) HasColdDueWork(now wire.Time) bool {
+	_, reads := m.PrefetchEntry(Stamp{Time: now, Limits: Limits{DueBatch: 1}}, nil)
+	return len(reads) > 0
+}
+
+// PrefetchEntry returns the plan for an entry, and its first round. The machine must apply nothing else while the plan is in use.
+func (m *Machine) PrefetchEntry(s Stamp, commands []wire.Request) (*Prefetch, []Read) {
+	p := &Prefetch{m: m, now: max(s.Time, m.now), budget: max(1, s.Limits.DueBatch)}
 	p.timers()
 	p.receives(commands)
 	for _, cmd := range commands {

@@ -12,24 +12,26 @@ import (
 func (p *Prefetch) timers() {
 	m := p.m
 	due := m.timers.prefix(m.timers.len(), func(q *queue) bool { return q.due <= p.now })
-	left := max(1, m.limits.DueBatch)
-	forDelays := left + maxStep // with the step of a queue that falls behind
+	left, step := p.budget, p.stepSize()
+	forDelays := left + step // with the step of a queue that falls behind
 	for _, q := range due {
 		p.taskSteps(q)
 		if !q.behind {
 			// A queue that falls behind takes its second step at once. One that keeps up takes a step for each instant, until the budget ends.
-			limit := max(2*min(left, maxStep), m.limits.DueBatch/len(due))
+			limit := max(2*min(left, maxStep), p.budget/len(due))
 			left = max(0, left-p.dueExpiry(q, limit))
 			forDelays -= p.longDelays(q, forDelays, forDelays)
 		}
 	}
 	if len(m.behind) > 0 && m.nextStep() <= p.now {
 		q := m.nextBehind(p.now)
-		p.dueExpiry(q, min(m.stepSize(), maxStep))
-		p.longDelays(q, maxStep, maxStep)
+		p.dueExpiry(q, step)
+		p.longDelays(q, step, step)
 		p.reappliedDelay(q, q.delayTo, wire.Time(q.delay)*second)
 	}
 }
+
+func (p *Prefetch) stepSize() int { return min(p.budget, maxStep) }
 
 // longDelays adds the scheduled messages that one more call of endSomeDelays reads, and estimates its cost from their mean size. If they
 // turn out to be smaller, a further round adds those that the rest of the budget covers.
@@ -101,7 +103,7 @@ func (p *Prefetch) expiry(q *queue, sentBy wire.Time, limit int) {
 		left--
 		return true
 	})
-	removed, grouped, steps := 0, 0, max(1, limit/maxStep)
+	removed, grouped, steps := 0, 0, max(1, limit/p.stepSize())
 	var latest instant
 	p.walk(q, q.oldest.first, (steps+1)*maxStepBytes, func(s *stored, size int) bool {
 		hasBudget := removed < limit && grouped < steps*maxStepGrouped

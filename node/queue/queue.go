@@ -40,6 +40,8 @@ type queue struct {
 	// lastRead is the latest range of consecutive messages that this replica has read; see readAhead.
 	lastRead run
 	recency  recency
+	// latestMoves is how many dead letters the latest receive has moved; see Machine.ExpectedMoves.
+	latestMoves int
 	// indexCachedUntil ends the time for which this replica assumes that the groups are cached; see Prefetch.
 	indexCachedUntil wire.Time
 

@@ -85,6 +85,7 @@ func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 		}
 		m.updateGroup(q, g)
 	}
+	q.latestMoves = moves
 	if moves == maxMovesPerReceive && q.ready > 0 {
 		m.probe(ProbeMovesEndReceive)
 	}

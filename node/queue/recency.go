@@ -73,3 +73,11 @@ func (m *Machine) ReadCost(id ID, now wire.Time) int {
 	}
 	return max(mean, scatteredReadCost)
 }
+
+// ExpectedMoves estimates how many dead letters a receive from a queue will read, however few messages it asks for.
+func (m *Machine) ExpectedMoves(id ID) int {
+	if q := m.queues[id]; q != nil {
+		return q.latestMoves
+	}
+	return 0
+}

@@ -96,10 +96,11 @@ func (s *coldShard) offLoop(reads ...Read) {
 
 // entry applies commands as a replica does, and checks what that has read on the loop.
 func (s *coldShard) entry(commands ...wire.Request) {
-	for p, reads := s.Prefetch(s.clock, commands); reads != nil; reads = p.Next(true) {
+	stamp := Stamp{Time: s.clock, Limits: DefaultLimits(), Format: newestFormat}
+	for p, reads := s.PrefetchEntry(stamp, commands); reads != nil; reads = p.Next(true) {
 		s.offLoop(reads...)
 	}
-	s.Begin(Stamp{Time: s.clock, Limits: DefaultLimits(), Format: newestFormat})
+	s.Begin(stamp)
 	for _, cmd := range commands {
 		s.offLoop(ReadMessages(s.Apply(cmd, true).Unread)...)
 	}

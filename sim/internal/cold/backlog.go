@@ -25,12 +25,14 @@ const (
 	deadLetters Backlog = "dead letters"
 	redrive     Backlog = "redrive"
 	expiry      Backlog = "expiry"
-	// ManyShards is dead letters in dozens of shards. Every replica reads those, so they load a disk most.
-	ManyShards Backlog = "many shards"
 )
 
-// Backlogs lists the kinds that take one shard.
-var Backlogs = []Backlog{standard, fifo, fair, redelivered, deadLetters, redrive, expiry}
+var (
+	// Backlogs lists all kinds.
+	Backlogs = []Backlog{standard, fifo, fair, redelivered, deadLetters, redrive, expiry}
+	// HeavyBacklogs lists the kinds that every replica reads, and that therefore load a disk most.
+	HeavyBacklogs = []Backlog{deadLetters, redrive, expiry}
+)
 
 const (
 	manyGroups = 300
@@ -72,7 +74,7 @@ func (t *trial) prepareBacklog(shard int) (resume func()) {
 		groups, attributes = manyGroups, attributes.With(wire.AttrFIFOQueue, "true").With(wire.AttrContentBasedDedup, "true")
 	case fair:
 		groups = manyGroups
-	case deadLetters, ManyShards:
+	case deadLetters:
 		attributes = redrivePolicy(target)
 	case expiry:
 		attributes = attributes.With(wire.AttrMessageRetentionPeriod, strconv.Itoa(minRetention))
@@ -83,7 +85,7 @@ func (t *trial) prepareBacklog(shard int) (resume func()) {
 	switch t.Backlog {
 	case redelivered:
 		t.failHalf(source)
-	case deadLetters, ManyShards:
+	case deadLetters:
 		t.failHalf(source)
 		resume = func() {
 			t.startConsumers(source, consumers)

@@ -40,6 +40,9 @@ func (t *trial) newMachine(disks *simdisk.Env, id node.NodeID, peers []node.Node
 	c, clocks := t.config, node.ClockTable{}
 	c.Node, c.Shards, c.Peers, c.Incarnation, c.Account, c.Region = id, t.shards, peers, 1, namespace.Account, namespace.Region
 	c.Flow = flow.New(flow.Config{CallTimeout: c.CallTimeout, Runtime: poolClock{engine: t.Engine}, Logger: slog.New(slog.DiscardHandler)})
+	c.Budget = &node.Budget{
+		PendingBytes: flow.DefaultBudget / 2, CheckpointBytes: 1 << 30, KeepBytes: 1 << 30, DueBatch: node.DefaultDueBudget,
+	}
 	c.Post = func(shard node.ShardID, f func(*node.Replica)) { m.post(0, func() { f(m.replicas[shard]) }) }
 	for c.Shard = range node.ShardID(t.shards) {
 		env := node.Env{

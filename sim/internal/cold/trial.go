@@ -41,16 +41,22 @@ type size struct {
 var (
 	// The neighbour may wait for 250 reads of the slower volume.
 	oneBacklog = size{shards: 2, backlogs: 1, messages: 3000, consumers: 150, neighbourLimit: 500 * time.Millisecond}
-	// The neighbour's shard takes turns with all others, and its request may need several.
-	manyBacklogs = size{shards: 48, backlogs: 48, messages: 200, consumers: 20, neighbourLimit: 3 * time.Second}
+	// The neighbour's shard takes turns with all others, and its request may need several. Each size would occupy the slower volume for
+	// longer than that, if all shards read at once.
+	manyBacklogs = map[Backlog]size{
+		deadLetters: {shards: 48, backlogs: 48, messages: 200, consumers: 20, neighbourLimit: 1500 * time.Millisecond},
+		redrive:     {shards: 48, backlogs: 48, messages: 500, consumers: 100, neighbourLimit: 3 * time.Second},
+		expiry:      {shards: 48, backlogs: 48, messages: 1000, neighbourLimit: 3 * time.Second},
+	}
 )
 
 // Plan describes a trial.
 type Plan struct {
-	Seed    uint64
-	Backlog Backlog
-	Device  simdisk.Device
-	Hangs   bool // the leader's reads never complete
+	Seed       uint64
+	Backlog    Backlog
+	ManyShards bool // dozens of shards have the backlog, which is one of HeavyBacklogs
+	Device     simdisk.Device
+	Hangs      bool // the leader's reads never complete
 }
 
 type trial struct {
@@ -70,8 +76,8 @@ func (p Plan) Run(trace *engine.Trace) {
 		Plan: p, Engine: engine.New(nil), runTrace: trace, random: engine.NewRandom(p.Seed, "cold backlog"), config: node.DefaultConfig(),
 		stored: map[string]bool{}, size: oneBacklog,
 	}
-	if p.Backlog == ManyShards {
-		t.size = manyBacklogs
+	if p.ManyShards {
+		t.size = manyBacklogs[p.Backlog]
 	}
 	t.start()
 	neighbour := t.createQueue(0, "neighbour", nil)
@@ -173,10 +179,10 @@ func (t *trial) await(otherwise string, done func() bool) {
 func (t *trial) sleep(d time.Duration) { t.Until(t.Now()+d, nil) }
 
 func (t *trial) violate(g model.Guarantee, format string, args ...any) {
-	if t.Backlog == ManyShards { // The format is the cause. With its own, a finding about this trial does not excuse the others.
-		format += ", with cold backlogs in many shards"
+	if t.ManyShards { // The format is the cause. With its own, a finding about this trial does not excuse the others.
+		format += ", with cold backlogs in many shards (%s)"
 	} else {
-		format, args = format+", with a cold backlog (%s)", append(args, t.Backlog)
+		format += ", with a cold backlog (%s)"
 	}
-	engine.Violate(g, "", format+" at %d IOPS", append(args, t.Device.IOPS)...)
+	engine.Violate(g, "", format+" at %d IOPS", append(args, t.Backlog, t.Device.IOPS)...)
 }

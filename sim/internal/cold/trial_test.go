@@ -22,8 +22,10 @@ func TestManyShardsShareTheSlowVolume(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	defer engine.SeedRaft(1)()
-	plan := Plan{Seed: 1, Backlog: ManyShards, Device: SlowVolume}
-	if v := engine.Catch(func() { plan.Run(engine.New(nil).Trace) }); v != nil {
-		t.Error(v)
+	for _, backlog := range HeavyBacklogs {
+		plan := Plan{Seed: 1, Backlog: backlog, ManyShards: true, Device: SlowVolume}
+		if v := engine.Catch(func() { plan.Run(engine.New(nil).Trace) }); v != nil {
+			t.Error(v)
+		}
 	}
 }

@@ -284,6 +284,8 @@ func (v *Server) replicaConfig() node.Config {
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()
 	c.HoldExpiry, c.TrustClock = v.cfg.HoldExpiry, v.cfg.TrustClock
 	c.MaxQueueBytes, c.SmallQueueBytes = v.cfg.MaxQueueBytes, v.space.Reserve()/smallQueuesPerReserve
-	c.Budget = &node.Budget{PendingBytes: v.flow.Budget() / 2, CheckpointBytes: v.sizes.checkpoint, KeepBytes: v.sizes.keep}
+	c.Budget = &node.Budget{
+		PendingBytes: v.flow.Budget() / 2, CheckpointBytes: v.sizes.checkpoint, KeepBytes: v.sizes.keep, DueBatch: node.DefaultDueBudget,
+	}
 	return c
 }
