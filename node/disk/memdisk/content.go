@@ -3,6 +3,7 @@ package memdisk
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/tidwall/btree"
 
@@ -67,10 +68,21 @@ func (c *Content) Get(key []byte) ([]byte, error) {
 	return append(make([]byte, 0, len(r.Value)), r.Value...), nil
 }
 
-// Scan implements disk.Reader.
+// Scan implements disk.Reader. It lends f a copy of each record and erases it afterwards. A caller that keeps a slice thus fails at once,
+// and not only when Pebble happens to reuse a block.
 func (c *Content) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
+	var lent []byte
 	c.Tree.Ascend(Record{Key: lo}, func(r Record) bool {
-		return bytes.Compare(r.Key, hi) < 0 && f(r.Key, r.Value)
+		if bytes.Compare(r.Key, hi) >= 0 {
+			return false
+		}
+
+		split, end := len(r.Key), len(r.Key)+len(r.Value)
+		lent = slices.Grow(lent[:0], end)
+		lent = append(append(lent, r.Key...), r.Value...)
+		more := f(lent[:split:split], lent[split:end:end])
+		clear(lent)
+		return more
 	})
 	return nil
 }

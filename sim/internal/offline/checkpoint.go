@@ -65,8 +65,8 @@ func position(m wire.PeekedMessage) []byte { return binary.BigEndian.AppendUint6
 
 func recordsByClass(s *store.State) map[byte][]memdisk.Record {
 	byClass := map[byte][]memdisk.Record{}
-	_ = s.Scan(nil, []byte{0xff}, func(key, value []byte) bool { // memory cannot fail, and does not reuse its slices
-		byClass[key[classOffset]] = append(byClass[key[classOffset]], memdisk.Record{Key: key, Value: value})
+	_ = s.Scan(nil, []byte{0xff}, func(key, value []byte) bool { // memory cannot fail
+		byClass[key[classOffset]] = append(byClass[key[classOffset]], memdisk.Record{Key: slices.Clone(key), Value: slices.Clone(value)})
 		return true
 	})
 	return byClass

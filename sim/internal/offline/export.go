@@ -156,8 +156,8 @@ func entryKey(shard node.ShardID, index uint64) []byte {
 
 func copyRange(from *memdisk.Content, lo, hi []byte) *memdisk.Content {
 	to := memdisk.New()
-	_ = from.Scan(lo, hi, func(key, value []byte) bool { // memory cannot fail, and does not reuse its slices
-		to.Tree.Set(memdisk.Record{Key: key, Value: value})
+	_ = from.Scan(lo, hi, func(key, value []byte) bool { // memory cannot fail
+		to.Tree.Set(memdisk.Record{Key: slices.Clone(key), Value: slices.Clone(value)})
 		return true
 	})
 	return to
