@@ -88,7 +88,16 @@ func newBackups(w *World) *backups {
 // submit passes a backup to the specification.
 func (b *backups) submit(a model.Backup) { b.submitted = append(b.submitted, a) }
 
-func (b *backups) start(p *process) { b.run(p, false) }
+// backupKind is how a backup is written.
+type backupKind int
+
+const (
+	usualBackup   backupKind = iota // incremental, or sometimes plain
+	plainBackup                     // a file, without a repository
+	partialBackup                   // a plain one that may omit shards
+)
+
+func (b *backups) start(p *process) { b.run(p, usualBackup, func(error) {}) }
 
 // repeatUntil makes backups until a condition holds or the run ends.
 func (b *backups) repeatUntil(holds func() bool, then func()) {
@@ -105,15 +114,15 @@ func (b *backups) repeatUntil(holds func() bool, then func()) {
 }
 
 // run makes a backup and checks it. A partial one needs only its node, but may omit only shards that have a cause.
-func (b *backups) run(p *process, partial bool) {
+func (b *backups) run(p *process, kind backupKind, then func(error)) {
 	w := b.world
 	var file bytes.Buffer
 	var barrier uint64
 	since, lost, before := w.Now(), w.faults.nodesWithLoss(), b.committed()
 	b.running++
 	w.operator.runAt(p, "backup", time.Minute, func(ctx context.Context, at *process) (err error) {
-		barrier, err = b.write(ctx, at, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: partial, Sends: true, Extended: true}})
-		if partial {
+		barrier, err = b.write(ctx, at, &file, kind)
+		if kind == partialBackup {
 			b.checkPartialFailure(at, since, err)
 		} else if w.faults.nodesWithLoss() == 0 {
 			w.on.commandEnded.Publish(commandOutcome{name: "sqsd backup", at: at, since: since, err: err})
@@ -124,6 +133,7 @@ func (b *backups) run(p *process, partial bool) {
 		if err == nil && (lost == 0 || !slices.ContainsFunc(w.processes, (*process).hasLostData)) {
 			b.check(p, barrier, file.Bytes(), since, before)
 		}
+		then(err)
 	})
 }
 
@@ -299,11 +309,18 @@ func newRepositories() repositories {
 }
 
 // write makes a full or an incremental backup.
-func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, req daemon.BackupRequest) (barrier uint64, err error) {
+func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, kind backupKind) (barrier uint64, err error) {
+	req := daemon.BackupRequest{Scope: gather.Scope{Partial: kind == partialBackup, Sends: true, Extended: true}}
 	r, id := &b.repositories, at.daemon.Peers.Cluster()
-	if r.turn++; req.Partial || r.locked || r.turn%4 == 0 {
-		return at.daemon.Backup(ctx, file, req)
+	r.turn++
+	if kind != usualBackup || r.locked || r.turn%4 == 0 {
+		barrier, err = at.daemon.Backup(ctx, file, req)
+		if err == nil && bytes.Contains(file.Bytes(), []byte(`,"from":`)) {
+			b.world.probe(probeBackupOfTransfers)
+		}
+		return barrier, err
 	}
+
 	r.locked = true
 	defer func() { r.locked = false }()
 	if r.byCluster[id] == nil {

@@ -55,6 +55,7 @@ func (c *outboxCheck) follow(e event.Command) {
 	for _, o := range c.outboxes {
 		c.checkPace(o)
 	}
+	c.countBusyOutboxes(e)
 	if !w.seen.Log.WasRecovered() { // a recovery may discard barriers
 		c.checkBarrier(e)
 	}

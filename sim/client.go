@@ -160,7 +160,7 @@ func (c *client) nextCall() {
 	case c.world.isRecreating() && !c.readsCounters:
 		c.recreateStep()
 		return
-	case c.shortenDelay():
+	case c.shortenDelay(), c.crossShards():
 		return
 	}
 	req := c.nextRequest()

@@ -75,6 +75,7 @@ var rareProbes = rarities{
 	check.ProbeRecoveredParent:           {Recovery: 100},
 	check.ProbeLostWrites:                {Recovery: 20},
 	check.ProbeLostArrival:               {Recovery: 150},
+	check.ProbeRecoveredTarget:           {Recovery: 100},
 	check.ProbeLostMigration:             {Recovery: 600},
 	check.ProbeRecoveredEmpty:            {Recovery: 150},
 	check.ProbeRecoveredGroup:            {Recovery: 80},

@@ -1,11 +1,14 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/queue"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 )
 
 // twoDisasters is the length of a chaos phase that has a second disaster.
@@ -41,7 +44,7 @@ func (f *faults) awaitDisaster() {
 		at, f.waiting[oneOf(r, onCopy, onCutover)] = 9*time.Second, true
 	}
 	f.at(f.prepareDisaster(at), func() {
-		f.waiting[onCopy], f.waiting[onCutover] = false, false
+		f.waiting[onCopy], f.waiting[onCutover], f.waiting[onTransfer] = false, false, false
 		if w.disaster.strikes == 0 {
 			f.aimDisaster(w.busyShard(r), r.Chance(85))
 		}
@@ -64,8 +67,21 @@ func (f *faults) seeCopy(from node.ShardID, queue string) {
 	}
 }
 
+// seeDeadLetter is called for every command. If it sends a dead letter, the disaster may hit the target shard and spare the source.
+func (f *faults) seeDeadLetter(e event.Command) {
+	if !f.waiting[onTransfer] || e.Result.Transferred.Next == 0 {
+		return
+	}
+	target := int(queue.TargetShard(e.Result.Transferred.To))
+	spared := f.world.having(int(e.Shard))
+	if !slices.Equal(spared, f.world.having(target)) && f.fires(onTransfer) {
+		f.aimDisaster(target, true, spared...)
+	}
+}
+
 // aimDisaster loses a majority of a shard's voters, or all of them. If lags is set, one of the others misses the latest entries before.
-func (f *faults) aimDisaster(shard int, lags bool) {
+// The spared machines are the last to be lost.
+func (f *faults) aimDisaster(shard int, lags bool, spared ...*process) {
 	w, r := f.world, f.triggers.random
 	var voters []node.NodeID
 	for _, p := range w.having(shard) {
@@ -75,6 +91,9 @@ func (f *faults) aimDisaster(shard int, lags bool) {
 		return
 	}
 	r.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
+	slices.SortStableFunc(voters, func(a, b node.NodeID) int {
+		return slices.Index(spared, w.machine(a)) - slices.Index(spared, w.machine(b))
+	})
 	victims, lag := len(voters)-check.Quorum(len(voters))+1, time.Duration(0)
 	switch {
 	case len(voters) == 3 && len(w.cluster()) > 3 && r.Chance(f.totalLossPercent()):
@@ -98,10 +117,13 @@ const (
 	needsImport                 // a shard loses all replicas after a backup
 	atCutover                   // a shard loses its quorum while it and the new shard both have a queue
 	missedCutover               // the survivor of a shard has missed the move of a queue
+	missedArrival               // the survivor of a shard has missed transfers, whose source keeps its quorum
 )
 
 func (p *Plan) disasterFocus() disasterFocus {
 	switch r := engine.NewRandom(p.Seed, "disaster focus"); {
+	case p.work.crossing && p.cluster.placement.replicas > 0 && r.Chance(45):
+		return missedArrival
 	case p.cluster.placement.replicas > 0 && r.Chance(45):
 		return needsImport
 	case p.cluster.later > 0 && r.Chance(40):
@@ -122,6 +144,11 @@ func (f *faults) prepareDisaster(at time.Duration) time.Duration {
 			f.injectAfter(at-before, FaultEvent{Kind: faultBackup, Node: oneOf(f.triggers.random, plan.nodes()...)})
 		}
 		f.waiting[onCopy], f.waiting[onCutover] = false, false
+	case missedArrival:
+		f.waiting[onCopy], f.waiting[onCutover] = false, false
+		f.waiting[onTransfer] = true
+		f.world.on.Committed.Subscribe(f.seeDeadLetter)
+		at = 12 * time.Second
 	case atCutover, missedCutover:
 		f.injectAfter(2*time.Second, FaultEvent{Kind: faultAddShards, Node: 1, Count: plan.cluster.shards})
 		at, f.waiting[onCopy], f.waiting[onCutover] = 12*time.Second, focus == missedCutover, focus == atCutover
@@ -134,5 +161,5 @@ func (f *faults) prepareDisaster(at time.Duration) time.Duration {
 
 // totalLossPercent is how often a disaster takes all replicas of a shard, if it can.
 func (f *faults) totalLossPercent() int {
-	return [...]int{anyDisaster: 55, needsImport: 90, atCutover: 25, missedCutover: 0}[f.world.plan.disasterFocus()]
+	return [...]int{anyDisaster: 55, needsImport: 90, atCutover: 25, missedCutover: 0, missedArrival: 0}[f.world.plan.disasterFocus()]
 }

@@ -83,6 +83,7 @@
 //
 //	backup_*.go, disaster_*.go, repair_*.go  backups and imports, the loss of a quorum, offline repairs
 //	bootstrap.go, members_*.go, split_*.go  rebuilt machines, membership and placement, added shards
+//	crossing.go                             dead letters between shards, during splits and disasters
 //	tenants.go                              a slow tenant in a fair queue
 //	access.go                               clients' principals and addresses
 //	keys.go, settings.go, upgrade.go        access keys, wrong settings, old binaries

@@ -92,7 +92,8 @@ func (f *faults) startActivity(a Activity, shard int) {
 		w.clients.urgent = append(w.clients.urgent, urgentRequest{activity: a, shard: shard})
 	case bulkExpiry:
 		f.begin(FaultEvent{Kind: faultImport, Node: anyNode, Count: 6 * manyExpired, Delay: w.plan.promptness()/2 + lasts/2})
-	case backingUp:
+	case backingUp: // only one of two can lock the repository, so the other writes a plain file
+		f.begin(FaultEvent{Kind: faultBackup, Node: anyNode})
 		f.begin(FaultEvent{Kind: faultBackup, Node: anyNode})
 	case importing:
 		f.begin(drawImport(r, anyNode))

@@ -25,6 +25,7 @@ const (
 	onMemberChange         // the operator begins a membership change
 	onCopy                 // a split begins to copy a queue
 	onCutover              // the new shard holds the whole queue, but its parent has not deleted it yet
+	onTransfer             // a dead letter leaves for a shard that has other voters
 	triggerKinds
 )
 

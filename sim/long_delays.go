@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
@@ -14,7 +15,12 @@ import (
 //
 // Blind spot: no delay that a client has set ends during a fault, unless a clock jumps.
 
-var longDelayWorkload = workload{stream: "long delays", draw: (*Plan).drawLongDelay, check: awaitLongDelays}
+var longDelayWorkload = workload{
+	stream: "long delays", draw: (*Plan).drawLongDelay, check: awaitLongDelays,
+	probes: rarities{probeBackupOfScheduled: {Default: 40, Moves: 40}},
+}
+
+const probeBackupOfScheduled node.Probe = "backup: plain file of a queue that has only scheduled messages"
 
 const awaitedDelay, monthDelay = 901, 30 * 24 * 60 * 60 // seconds
 
@@ -73,15 +79,28 @@ func awaitLongDelays(w *World) {
 	}
 }
 
-// discardScheduled deletes some of the messages for which the run does not wait, and then receives.
+// discardScheduled deletes some of the messages for which the run does not wait, and then receives. They are the queue's only messages,
+// which is unusual, so it makes a backup first.
 func (d *drainer) discardScheduled() {
+	w := d.client.world
 	d.mustCall(&wire.PeekRequest{QueueRef: d.ref(), After: wire.FirstScheduledPosition - 1}, func(op *operation) {
 		got, ok := op.Response.(*wire.PeekResponse)
 		if !ok || len(got.Messages) == 0 {
 			d.receive()
 			return
 		}
-		d.client.world.readings.readAll() // now they may be the queue's only messages
+		if !d.backedUp {
+			d.backedUp = true
+			w.backups.run(oneOf(d.client.random, w.cluster()...), plainBackup, func(err error) {
+				if err == nil {
+					w.probe(probeBackupOfScheduled)
+				}
+				d.discardScheduled()
+			})
+			return
+		}
+
+		w.readings.readAll()
 		discard := &wire.DiscardRequest{QueueRef: d.ref()}
 		for _, m := range got.Messages {
 			discard.Messages = append(discard.Messages, wire.MessageRef{Position: m.Position, ID: m.Message.MessageID})

@@ -102,6 +102,7 @@ type drainer struct {
 	queue    string
 	counters string
 	empty    bool
+	backedUp bool // see discardScheduled
 }
 
 func (d *drainer) ref() wire.QueueRef { return refTo(d.queue) }
@@ -135,16 +136,18 @@ func (d *drainer) readCounters() {
 			engine.Violate(model.Linearizable, d.queue, "GetQueueAttributes failed during the drain: %v", op.Err)
 		}
 		d.empty, d.counters = true, ""
+		onlyDelayed := true
 		for _, p := range op.Response.(*wire.GetQueueAttributesResponse).Attributes {
 			if strings.HasPrefix(p.Name, "ApproximateNumberOf") {
 				d.counters += p.Name + "=" + p.Value + " "
 				d.empty = d.empty && p.Value == "0"
+				onlyDelayed = onlyDelayed && (p.Value == "0" || strings.HasSuffix(p.Name, "Delayed"))
 			}
 		}
 		if req := unblockRequest(d.ref(), op.Response.(*wire.GetQueueAttributesResponse).Attributes); req != nil {
 			d.empty = false
 			d.mustCall(req, func(*operation) { d.readCounters() })
-		} else if !d.empty && d.client.world.plan.longDelay > 0 {
+		} else if !d.empty && onlyDelayed && d.client.world.plan.longDelay > 0 {
 			d.discardScheduled()
 		} else if !d.empty {
 			d.receive()

@@ -184,7 +184,7 @@ func outagePhase(w *World) {
 		w.After(r.Duration(0, outageLasts/2), func() { w.backups.start(nodes[len(nodes)-1]) })
 	}
 	if w.Until(end-time.Second, nil); r.Chance(50) && w.backups.running == 0 {
-		w.backups.run(nodes[len(nodes)-1], true)
+		w.backups.run(nodes[len(nodes)-1], partialBackup, func(error) {})
 		w.Until(end+time.Minute, func() bool { return w.backups.running == 0 }) // once the nodes return, a backup need not skip anything
 	}
 	w.Until(end, nil)

@@ -134,6 +134,7 @@ type workPlan struct {
 	redriven  int  // percent of settings with a redrive policy
 	foreign   int  // percent of deletes and changes that may use another client's delivery
 	targeted  bool // see client_targeted.go
+	crossing  bool // see crossing.go
 	unusual   bool // see client_unusual.go
 	backoff   bool // see backoff.go
 	limited   bool // clients also use the delivery limits of backoff.go

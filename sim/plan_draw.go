@@ -93,6 +93,7 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 // drawChanges draws the changes to the cluster: binaries, shards, members and addresses.
 func (p *Plan) drawChanges(seed uint64) {
 	if p.Profile == Recovery { // drawDisaster has decided the rest
+		p.drawCrossing(engine.NewRandom(seed, "crossing"))
 		p.drawSizes(engine.NewRandom(seed, "sizes"))
 		return
 	}
@@ -101,6 +102,7 @@ func (p *Plan) drawChanges(seed uint64) {
 	}
 	if p.Profile != Lite {
 		p.drawSplits(engine.NewRandom(seed, "splits"))
+		p.drawCrossing(engine.NewRandom(seed, "crossing"))
 		p.drawUpgrade(engine.NewRandom(seed, "upgrade"))
 		p.drawMembers(engine.NewRandom(seed, "members"))
 		if p.cluster.spares > 0 || p.faults.has(func(k *faultKind) bool { return k.rare }) {
@@ -147,9 +149,15 @@ func (p *Plan) drawSplits(r engine.Random) {
 
 // nameToLeave returns a variant of a queue name that a split moves to another shard.
 func (c *clusterPlan) nameToLeave(like string) string {
+	s := model.Sharding{Initial: c.first()}
+	return variantOf(like, func(name string) bool { return s.Owner(name, c.shards) != s.First(name) })
+}
+
+// variantOf returns the first variant of a queue name that fits.
+func variantOf(like string, fits func(name string) bool) string {
 	for i := 0; ; i++ {
 		name := strings.Replace(like, "q", fmt.Sprintf("q%d-", i), 1)
-		if s := (model.Sharding{Initial: c.first()}); s.Owner(name, c.shards) != s.First(name) {
+		if fits(name) {
 			return name
 		}
 	}

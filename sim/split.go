@@ -15,8 +15,8 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// The operator may ask any node for more shards while the cluster serves requests. In some runs the first transfer of messages that a
-// splitting shard sends is slow.
+// The operator may ask any node for more shards while the cluster serves requests. In some runs a splitting shard's transfers of
+// messages are slow, until just after it has begun to copy a queue.
 //
 // Blind spots: no run sends for long enough to outpace a copy forever, and a shard may reject a freeze for any reason. Few seeds lose all
 // replicas of a shard during its split, or copy for so long that a later split has to wait.
@@ -205,12 +205,22 @@ func (s *splits) checkParent(shard int) {
 // seeTransfer is called when a shard is about to send messages to another one.
 func (s *splits) seeTransfer(shard node.ShardID) {
 	w := s.world
-	if s.transferred = true; s.gives[shard] < w.shards() && s.isNext(shard) {
+	s.transferred = true
+	if s.beginsToMove(shard) {
 		s.slow = w.plan.cluster.slowTransfer
 	}
 	if s.emptied > 0 && s.settled[s.emptied-1] > w.Now()-w.plan.cluster.tick && !w.clients.stopped {
 		s.slow = s.slowDetour
 	}
+}
+
+// beginsToMove reports whether a shard is about to move its queues, or has begun to copy one within the last two seconds.
+func (s *splits) beginsToMove(shard node.ShardID) bool {
+	w := s.world
+	isRecent := func(f cutover) bool {
+		return f.shard == shard && f.to == engine.Forever && w.Now() < f.from+2*time.Second
+	}
+	return (s.gives[shard] < w.shards() && s.isNext(shard)) || slices.ContainsFunc(s.cutovers.copies, isRecent)
 }
 
 // isNext reports whether a shard is the parent of the latest one.
@@ -319,7 +329,10 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 
 // awaitUnderTraffic lets the clients of some runs continue until a split is complete. Faults rarely let that happen earlier.
 func (s *splits) awaitUnderTraffic() {
-	const longestWait = 8 * time.Second
+	longestWait := 8 * time.Second
+	if s.world.plan.cluster.slowTransfer > 0 { // the run exists for this moment
+		longestWait *= 2
+	}
 	w, next := s.world, slices.Index(s.settled[:s.wanted], engine.Forever)
 	isComplete := func() bool { return s.settled[next] != engine.Forever }
 	if s.slowDetour > 0 && s.transferred && next >= 0 && w.Until(w.Now()+longestWait, isComplete) {

@@ -37,7 +37,7 @@ var workloads = []workload{
 	repeatedImportWorkload,
 	activityWorkload, healthWorkload, hookWorkload,
 
-	credentialsWorkload, longDelayWorkload,
+	credentialsWorkload, longDelayWorkload, crossingWorkload,
 
 	// These only observe.
 	{setUp: countProbes}, {setUp: checkReleases}, {setUp: checkAvailability}, {setUp: checkEffectTimes},

@@ -3,6 +3,7 @@ package check
 import (
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/queue"
 	"sqsd/node/recovery"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -13,6 +14,7 @@ import (
 const (
 	ProbeLostWrites      node.Probe = "recovery: acknowledged writes discarded"
 	ProbeLostArrival     node.Probe = "recovery: arrival of a transfer discarded"
+	ProbeRecoveredTarget node.Probe = "recovery: a source that was spared continues transfers that their target has lost"
 	ProbeLostMigration   node.Probe = "recovery: migration of a queue discarded"
 	ProbeRecoveredEmpty  node.Probe = "recovery: backup imported into an empty shard"
 	ProbeRecoveredParent node.Probe = "recovery: parent recovered in the middle of a split"
@@ -59,6 +61,28 @@ func checkRollbacks(env *env) {
 	env.on.ShardsImported.Subscribe(func(e event.Import) {
 		if len(e.Backup.Messages) > 0 {
 			env.Probe(ProbeRecoveredEmpty)
+		}
+	})
+	countRecoveredTargets(env)
+}
+
+// countRecoveredTargets counts the transfers that follow a discarded one on its route, from a shard that was never recovered.
+func countRecoveredTargets(env *env) {
+	type route struct {
+		from, to   uint32
+		deliveries bool
+	}
+	lost := map[route]bool{}
+	env.on.Discarded.Subscribe(func(c model.Commit) {
+		if accept, ok := c.Request.(*model.Accept); ok && !accept.IsImport() {
+			lost[route{accept.From, c.At.Shard, accept.Deliveries}] = true
+		}
+	})
+
+	env.on.Committed.Subscribe(func(e event.Command) {
+		accept, ok := e.Request.(*queue.AcceptCommand)
+		if ok && !accept.FollowsRecovery() && lost[route{accept.Source().Shard(), uint32(e.Shard), accept.HasDeliveries()}] {
+			env.Probe(ProbeRecoveredTarget)
 		}
 	})
 }
