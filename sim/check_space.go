@@ -90,8 +90,8 @@ func checkSends(w *World) {
 		isTopic, small := resource.Kind == wire.TopicKind, w.plan.cluster.smallQueue
 		switch err := e.Result.Err; {
 		case e.Result.At.Proposer != 0 && (err == nil || (err.Code == wire.QueueDoesNotExist && !e.Result.At.Read)): // either fills the log
-			isUpgraded := w.seen.Formats.UpgradedAt[e.Result.At.Shard] <= w.Now()
-			wasSmall := least < small && (!isTopic || isUpgraded)
+			measuresSubscribers := w.seen.Formats.Format8At[e.Result.At.Shard] <= w.Now()
+			wasSmall := least < small && (!isTopic || measuresSubscribers)
 			mayHaveQuota := resource.Key() == backlogQueue // the trial of teams demands the exact responses
 			checkAcceptedSend(w, e.Op, e.Result, wasSmall || mayHaveQuota)
 		case saysLowSpace.matches(err):

@@ -19,6 +19,7 @@ type Formats struct {
 	Format4At  [Groups]time.Duration // the same for format 4 or later; from then on an old format excuses no failed request
 	Format2At  [Groups]time.Duration // the same for format 2 or later
 	Format5At  [Groups]time.Duration // the same for format 5 or later
+	Format8At  [Groups]time.Duration // the same for format 8 or later
 
 	env      *env
 	registry *Registry
@@ -41,7 +42,8 @@ func checkFormats(env *env, registry *Registry) *Formats {
 	f := &Formats{env: env, registry: registry, isOld: map[node.NodeID]bool{}, wasNew: map[node.NodeID]bool{}, upgraded: byReplica[bool]{}}
 	f.milestones = []*milestone{
 		{format: codec.FormatTopics, at: &f.Format4At}, {format: codec.FormatResponseCredit, at: &f.Format5At},
-		{format: codec.FormatOriginalSentTime, at: &f.Format2At}, {format: node.NewestFormat, at: &f.UpgradedAt},
+		{format: codec.FormatOriginalSentTime, at: &f.Format2At}, {format: codec.FormatQuotas, at: &f.Format8At},
+		{format: node.NewestFormat, at: &f.UpgradedAt},
 	}
 	for _, m := range f.milestones {
 		for group := range m.at {
