@@ -9,7 +9,7 @@ import (
 
 // level is the state by which a leader admits sends, publishes and receives. It is zero for a missing queue or topic.
 type level struct {
-	mayBeFull, isFull bool // these can differ because a queue's size is an estimate
+	mayBeFull, isFull bool // these can differ because a queue's size may be an estimate
 	isCopied          bool // a split is copying the queue
 	isDormant         bool // the queue has no message, and no move task of its shard can add one
 }

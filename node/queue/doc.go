@@ -38,6 +38,7 @@
 //
 // A receipt handle encodes the queue's nonce, the ordinal and a token. The nonce is drawn at random when the queue is created and the
 // token at every receive, so a handle from an earlier receive, an earlier queue of the same name or another queue never matches.
+// A handle also carries the message's size, and then has a hash of the token and that size in place of the token (handle.go).
 //
 // Each queue keeps its messages in its own key range, called a keyspace (keys.go). A purge assigns a new keyspace and removes the old
 // one with a single range deletion.

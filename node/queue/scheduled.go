@@ -12,7 +12,7 @@ import (
 // on, and in queue.delayed. When its delay ends, it enters the queue as if it were sent then, and keeps only its ID and SentTimestamp.
 //
 // That writes the body twice. In return, nothing that relies on the send order meets a waiting message: not expiry, the oldest age, move
-// tasks, runs of fresh messages or the size estimate.
+// tasks, runs of fresh messages or the segments of the size.
 
 // scheduledCounts describes the scheduled messages of a queue.
 type scheduledCounts struct {
