@@ -33,7 +33,7 @@ func (p *Plan) drawLongDelay(r engine.Random) {
 		return
 	}
 	p.longDelay = monthDelay
-	if r.Chance(12) {
+	if r.Chance(3) {
 		p.longDelay = awaitedDelay
 	}
 }

@@ -46,18 +46,7 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	}
 	p.work.balanced = oneOf(engine.NewRandom(seed, "balanced"), 0, 30, 90)
 	p.batching = oneOf(r, 0, 20*time.Microsecond, 500*time.Microsecond)
-	p.Chaos = r.Duration(12*time.Second, 26*time.Second)
-	p.settle = 2 * time.Second
-	if r.Chance(p.byDensity(15, 60)) {
-		p.quiet = retention + 2*time.Second
-	}
-	if r.Chance(15) || (profile == Moves && r.Chance(15)) {
-		p.idle.from = r.Duration(p.Chaos/3, p.Chaos*2/3)
-		p.idle.until = p.idle.from + p.drawIdleTime(r)
-		p.drawExpiry(seed)
-		p.Chaos += p.idle.until - p.idle.from
-		p.clock.drift = min(p.clock.drift, 100) // healthy clocks must stay within their bound
-	}
+	p.drawLength(r)
 	p.core = drawCore(engine.NewRandom(seed, "core"), p.cluster.nodes)
 	p.faults = drawFaults(r, profile, p.cluster.nodes)
 	p.drawSparse(engine.NewRandom(seed, "sparse"))
@@ -89,6 +78,37 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	p.extraSteps = append(p.extraSteps, p.machineSteps()...)
 	return p
 }
+
+// Most bugs show in a run's first seconds, so many short runs find more of them than fewer long ones.
+const (
+	longRunPercent = 10
+	waitingPercent = 25 // the runs that may wait for messages to expire, which costs as much as the faults
+)
+
+// drawLength draws how long the faults last, and the periods in which the cluster is idle.
+func (p *Plan) drawLength(r engine.Random) {
+	p.Chaos = r.Duration(4*time.Second, 9*time.Second)
+	if r.Chance(longRunPercent) || p.Profile == Deep {
+		p.Chaos = drawLongChaos(r)
+	}
+	p.settle = 2 * time.Second
+	if !r.Chance(waitingPercent) && p.Profile != Deep {
+		return
+	}
+
+	if r.Chance(p.byDensity(15, 60)) {
+		p.quiet = retention + 2*time.Second
+	}
+	if r.Chance(15) || (p.Profile == Moves && r.Chance(15)) {
+		p.idle.from = r.Duration(p.Chaos/3, p.Chaos*2/3)
+		p.idle.until = p.idle.from + p.drawIdleTime(r)
+		p.drawExpiry(p.Seed)
+		p.Chaos += p.idle.until - p.idle.from
+		p.clock.drift = min(p.clock.drift, 100) // healthy clocks must stay within their bound
+	}
+}
+
+func drawLongChaos(r engine.Random) time.Duration { return r.Duration(12*time.Second, 26*time.Second) }
 
 // drawChanges draws the changes to the cluster: binaries, shards, members and addresses.
 func (p *Plan) drawChanges(seed uint64) {
