@@ -54,6 +54,7 @@ func (r *Replica) Advance() {
 	for r.failed == nil {
 		worked := r.service.propose()
 		worked = r.service.startConfirmation() || worked
+		r.service.commitNoticed()
 		worked = r.handleReady() || worked
 		worked = r.applyCommitted() || worked
 		if r.yieldIfBehind(before) {
@@ -197,6 +198,7 @@ func (r *Replica) persist(m *raftpb.Message) {
 			r.log.Appended(entries)
 		}
 		r.stepAll(responses)
+		r.service.announceSynced(entries)
 	})
 }
 

@@ -145,12 +145,13 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 		r.state.NoteLeader(e.GetTerm(), header.Boot)
 	}
 	own := r.service.resolveEntry(e.GetTerm(), header)
+	noticed := r.service.noticedCalls()
 	at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Proposer: header.Proposer, Boot: header.Boot}
 	ran, err := header.RunDecoded(r.machine, e.commands, func(i int, cmd wire.Request) {
 		r.applying.command = cmd
 		at.Sub, at.Seq, at.Time = uint32(i), header.Seq+uint64(i), r.machine.Now()
 		r.traceApply(commandKey{header.Stamp.Seed, i}, &at)
-		r.applyCommand(cmd, own, at, header.Format)
+		r.applyCommand(cmd, own, r.service.awaitingCall(noticed, at), at, header.Format)
 	})
 	if err != nil {
 		return err
@@ -175,13 +176,17 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 }
 
 // applyCommand applies one command of an entry. own holds the entry's pending commands if this replica proposed it, and is nil otherwise.
-func (r *Replica) applyCommand(cmd wire.Request, own []pending, at Position, format Format) {
-	res := r.machine.Apply(cmd, own != nil || r.env.Observer != nil)
+// forwarded is the call that this replica may complete as a follower, or nil.
+func (r *Replica) applyCommand(cmd wire.Request, own []pending, forwarded *sentCall, at Position, format Format) {
+	res := r.machine.Apply(cmd, own != nil || forwarded != nil || r.env.Observer != nil)
 	if r.machine.Err() != nil {
 		return
 	}
 	if r.env.Observer != nil && !r.observe(at, format, cmd, res) {
 		return
+	}
+	if forwarded != nil {
+		r.service.respondAsFollower(forwarded, res, at)
 	}
 	if own != nil {
 		r.service.complete(own[at.Sub], res, at)

@@ -186,6 +186,7 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 
 // accept serves an operation as soon as the leader is ready.
 func (s *service) accept(q operation) {
+	q.base().announced = s.lead.announced
 	switch {
 	case !s.lead.ready:
 		q.base().from.reached(s, stageParked)
@@ -203,7 +204,7 @@ func (s *service) accept(q operation) {
 func (q *read) serve(s *service) { s.confirm(q) }
 
 func (q *command) serve(s *service) {
-	if err := s.admit(q.req); err != nil {
+	if err := s.admit(&q.request); err != nil {
 		q.reject(s, err)
 		return
 	}

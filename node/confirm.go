@@ -16,6 +16,7 @@ type confirmationTable struct {
 	confirming []operation // the operations of the round in flight
 	context    []byte      // identifies the round in flight; nil if there is none
 	index      uint64      // the round's read index; 0 until a quorum has responded
+	announced  uint64      // leaderView.announced when the round began
 	count      uint64      // number of rounds started, which makes contexts unique
 	timed      []*read     // confirmed reads waiting for a tick command to advance queue time
 }
@@ -49,6 +50,7 @@ func (s *service) startConfirmation() bool {
 	// The count restarts with the process. Without the boot, a delayed response to an earlier process could confirm this round.
 	t.context = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, s.boot), t.count)
 	t.confirming, t.waiting, t.index = t.waiting, nil, 0
+	t.announced = s.lead.announced
 	s.raft.ReadIndex(t.context)
 	return true
 }
@@ -63,7 +65,11 @@ func (t *confirmationTable) restart() {
 // readConfirmed records the read index of the round in flight. It ignores the results of abandoned rounds.
 func (s *service) readConfirmed(c raft.ReadState) {
 	if t := &s.confirmations; t.context != nil && bytes.Equal(c.RequestCtx, t.context) {
-		t.index = c.Index
+		// A follower may have acknowledged writes that this leader does not yet know to be committed.
+		t.index = max(c.Index, t.announced)
+		if t.index > c.Index {
+			s.probe(ProbeReadAwaitsAnnounced)
+		}
 		s.runConfirmed()
 	}
 }

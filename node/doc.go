@@ -93,6 +93,7 @@
 //	call_table.go     the open calls
 //	call_format.go    the encoding of requests, which the shard's format limits
 //	forward.go        finding the leader; calls that were forwarded to it
+//	sync_notice.go    responding as a follower, without waiting for the leader's response
 //	release.go        releasing messages that no client has received
 //	credit.go         flow control of responses, from the leader to the client
 //	multi_shard.go    routing; requests that involve several shards

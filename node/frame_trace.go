@@ -17,6 +17,7 @@ var frameNames = map[frameKind]string{
 	frameChunk: "snapshot chunk", frameChunkAck: "chunk acknowledgement", frameRemoved: "removal notice", frameRolledBack: "rollback notice",
 	frameChecksum: "checksum", frameOtherChecksum: "differing checksum", frameCreditedReply: "response", frameCredit: "credit",
 	frameFitness: "fitness report", frameStoppingPong: "pong during a shutdown", frameConfirmedPong: "pong",
+	frameSyncNotice: "sync notice",
 }
 
 // DescribeFrame returns a line of text for a frame, and the [Tracer] keys of the calls that it carries. The text may change.
@@ -43,6 +44,13 @@ func describeBody(kind frameKind, body []byte) (text string, calls []any, err er
 	case frameReply, frameCreditedReply, frameReject, frameCancel:
 		_, err = codec.ReadHead(body, &id)
 		calls = []any{forwardKey(id)}
+	case frameSyncNotice:
+		var n syncNotice
+		err = codec.Read(body, &n)
+		text = fmt.Sprintf(" term=%d index=%d", n.term, n.index)
+		for _, c := range n.calls {
+			calls = append(calls, forwardKey{n.boot, c.id})
+		}
 	case frameCrossReply:
 		_, err = codec.ReadHead(body, &id)
 		calls = []any{crossCallKey(id)}

@@ -55,6 +55,8 @@ const (
 	frameStoppingPong
 	// frameConfirmedPong is the framePong of a node whose time a majority of the clocks has confirmed. It needs format 8.
 	frameConfirmedPong
+	// frameSyncNotice tells a follower that the leader has synced an entry with its calls. It needs format 9.
+	frameSyncNotice
 )
 
 // isClock reports whether frames of this kind carry a clockFrame.
@@ -106,7 +108,7 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 		return h, nil, errors.New("frame is too short or has an unknown format")
 	}
 	h.kind, body = frameKind(b[1]), b[2:]
-	if h.kind < frameRaft || h.kind > frameConfirmedPong {
+	if h.kind < frameRaft || h.kind > frameSyncNotice {
 		return h, nil, fmt.Errorf("frame of unknown kind %d", h.kind)
 	}
 	if Format(b[0]) >= codec.FormatRejoin {
@@ -309,6 +311,11 @@ func (s *service) dispatchRequestFrame(from NodeID, kind frameKind, body []byte)
 		var f creditFrame
 		if err = s.coder.Read(string(body), &f); err == nil {
 			s.receiveCredit(from, f)
+		}
+	case frameSyncNotice:
+		var f syncNotice
+		if err = codec.Borrow(body, &f); err == nil {
+			s.receiveSyncNotice(f)
 		}
 	case frameReject:
 		var f rejectFrame

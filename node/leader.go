@@ -29,6 +29,7 @@ type leaderView struct {
 	heard        time.Duration // follower only: when the leader's last message arrived
 	offer        snapshotOffer // follower only: from the last heartbeat or chunk that had one
 	first        uint64        // leader only: index of the term's first entry
+	announced    uint64        // leader only: the latest entry for which a follower may have responded; see sync_notice.go
 	stall        catchup.Stall // leader only
 	awaitsHold   bool          // leader only: it is not ready, because the shard's format cannot record the operator's hold
 	exited       NodeID        // the previous leader, if it was forgotten because its process exited; otherwise 0

@@ -21,7 +21,7 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 		r.sendSnapshot(m)
 		return
 	}
-	if r.isInterimCommit(m) || r.withholdsTimeoutNow(m) {
+	if isNoticeResponse(m) || r.isInterimCommit(m) || r.withholdsTimeoutNow(m) {
 		return
 	}
 	if r.repeatsLargeProbe(m) {
@@ -193,7 +193,8 @@ func (r *Replica) tellRemoved(id MemberID) {
 //
 // A rollback stays undetected if:
 //   - all replicas that knew of the acknowledgement have restarted since;
-//   - the rolled-back replica was the leader, and lost entries that only it had counted toward a quorum;
+//   - the rolled-back replica lost entries that only it had counted toward a quorum: as the leader, or as a follower that had a sync
+//     notice and whose acknowledgement never reached the leader;
 //   - the replicas that know are slow to respond, and the others elect a leader meanwhile (waiting for all would stop a shard whenever one
 //     node is down);
 //   - only entries of earlier terms are lost, and the log has as many others instead. Terms are compared only once the replica has

@@ -22,6 +22,13 @@ const (
 	ProbeReceiveOvertaken    Probe = "overtaken receive keeps waiting"
 	ProbeResponseHeld        Probe = "response delayed until dead letters have arrived"
 
+	// Responses by followers.
+	ProbeFollowerResponded     Probe = "follower responded by itself"
+	ProbeNoticeIgnoredMemory   Probe = "follower left a response to the leader for lack of memory"
+	ProbeNoticeIgnoredDiverged Probe = "diverged follower left a response to the leader"
+	ProbeReadAwaitsAnnounced   Probe = "read waits for an entry that a follower may have acknowledged"
+	ProbeRejectionPostponed    Probe = "rejection waits for an entry that a follower may have acknowledged"
+
 	// Flow control.
 	ProbeRoomAwaited     Probe = "receive waits for room for its response"
 	ProbeResponseReduced Probe = "receive limited to fewer messages under pressure"
@@ -104,6 +111,7 @@ var Probes = [...]Probe{
 	ProbeKeptForRetry, ProbeMessagesReleased, ProbeSendDeduplicated, ProbeQueueSizeLimit, ProbeSmallQueueAdmitted, ProbeSendRejectedLowDisk,
 	ProbeLeaderAnnounced, ProbeForwardStaleTerm, ProbeForwardDuplicated, ProbeForwardToNonLeader, ProbeOrphanedPollEnded,
 	ProbePolledQueueReplaced, ProbeReceiveOvertaken, ProbeResponseHeld,
+	ProbeFollowerResponded, ProbeNoticeIgnoredMemory, ProbeNoticeIgnoredDiverged, ProbeReadAwaitsAnnounced, ProbeRejectionPostponed,
 	ProbeRoomAwaited, ProbeResponseReduced, ProbeCreditWithheld, ProbeCreditExpired,
 	ProbePendingBytesLimit, ProbeEntryPipelined, ProbeProposalDropped, ProbeProposalLost, ProbeEntrySkipped, ProbePipelinedEntrySkipped,
 	ProbeFullPipelineSkipped, ProbeOutcomeInSnapshot,

@@ -61,6 +61,14 @@ type ownEntry struct {
 	time     wire.Time     // the entry's timestamp
 	proposed time.Duration // time of the proposal, on the monotonic clock
 	commands []pending
+	synced   bool // it is durable on this replica
+}
+
+// markSynced returns the oldest entry in flight that was not yet known to be synced. Raft applies no entry before that.
+func (p *proposer) markSynced() *ownEntry {
+	e := &p.inFlight[slices.IndexFunc(p.inFlight, func(e ownEntry) bool { return !e.synced })]
+	e.synced = true
+	return e
 }
 
 // requests returns those of all commands that are not applied yet.
@@ -176,7 +184,7 @@ func (s *service) propose() bool {
 	if s.dropWaiting(func(c pending) bool { return s.retryResponse(c.q.base()) != nil }, s.finishRetry) {
 		return true
 	}
-	if s.postponeDoubtfulDeliveries() {
+	if s.postponeDoubtfulDeliveries() || s.dropWaiting(s.mayRefuseByStaleSize, s.confirm) {
 		return true
 	}
 	s.anticipate()
@@ -302,7 +310,7 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 		c.q.base().from.reached(s, stageInLog)
 	}
 	s.logReprieve(header.Stamp.Reprieve)
-	p.inFlight = append(p.inFlight, ownEntry{s.lead.term, header.Stamp.Time, s.elapsed(), commands})
+	p.inFlight = append(p.inFlight, ownEntry{term: s.lead.term, time: header.Stamp.Time, proposed: s.elapsed(), commands: commands})
 	p.seq += uint64(len(commands))
 	return true
 }

@@ -77,7 +77,7 @@ func TestReceiveKeepsWaitingForResponseWindowAcrossLeaderChange(t *testing.T) {
 
 func TestLargeResponseMayArriveAfterALeadershipTransfer(t *testing.T) {
 	w, leader, follower := newBacklogWorld(t)
-	w.lose = func(p packet) bool { return frameKind(p.frame[1]) == frameCreditedReply }
+	w.lose = func(p packet) bool { return p.kind() == frameCreditedReply || p.kind() == frameSyncNotice }
 	c := submit(follower, receiveAll("q"))
 	w.settle()
 	leader.Drain(true)

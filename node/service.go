@@ -17,6 +17,7 @@ type service struct {
 	// State used on every replica.
 	calls      callTable
 	forwards   forwardTable
+	notices    []syncNotice // from the leader, for entries that are not applied yet; in order of arrival
 	credits    creditTable
 	shardCalls shardCallTable
 	encodeBuf  []byte // scratch space for a request or an entry

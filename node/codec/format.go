@@ -205,6 +205,8 @@ const (
 	FormatFairShare = Format9
 	// FormatExactSizes puts a message's size into its receipt handles, and subtracts each removed message's own size from its queue's.
 	FormatExactSizes = Format9
+	// FormatSyncNotices lets a leader tell a follower that it has synced an entry, so that the follower can respond to its own calls.
+	FormatSyncNotices = Format9
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.
