@@ -90,10 +90,13 @@ type shardContent struct {
 	sends    []queue.BackupSend
 	tasks    []wire.MoveTaskResult
 	now      wire.Time
+
+	hasUrgentWork bool // such as the steps of a queue that is behind
 }
 
 func contentOf(m *queue.Machine) shardContent {
 	c := shardContent{messages: map[string][]wire.PeekedMessage{}, tasks: m.MoveTasks(), now: m.Now()}
+	_, c.hasUrgentWork = m.NextUrgent()
 	m.BackupQueues(func(q queue.BackupQueue) { c.queues = append(c.queues, q) })
 	m.BackupTopics(func(t *queue.BackupTopic) { c.topics = append(c.topics, *t) })
 	addSend := func(s *queue.BackupSend) bool { c.sends = append(c.sends, *s); return true }
@@ -271,6 +274,10 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 		}
 		if got.State == wire.Visible {
 			want[i] = endOverdueTimeout(q.Name, want[i], c.want.now)
+		}
+		// An overdue timeout may also turn into its backoff. A peek shows only when both have ended, and that time must stay the same.
+		if got.InBackoff && c.want.hasUrgentWork {
+			want[i].InBackoff = true
 		}
 		if c.lost.hasAny(reprieveKeys) {
 			got, want[i] = withoutRetentionStart(got), withoutRetentionStart(want[i])

@@ -33,3 +33,30 @@ func TestRepairMayEndOnlyOverdueTimeouts(t *testing.T) {
 		}
 	}
 }
+
+func TestRepairMayStartBackoffOnlyInQueueThatIsBehind(t *testing.T) {
+	held := wire.PeekedMessage{State: wire.InFlight, Until: 100}
+	inBackoff := func(until wire.Time) wire.PeekedMessage {
+		return wire.PeekedMessage{State: wire.InFlight, Until: until, InBackoff: true}
+	}
+	for _, c := range []struct {
+		name          string
+		isBehind      bool
+		before, after wire.PeekedMessage
+		ok            bool
+	}{
+		{"behind", true, held, inBackoff(100), true},
+		{"on time", false, held, inBackoff(100), false},
+		{"shortened", true, held, inBackoff(99), false},
+		{"held again", true, inBackoff(100), held, false},
+	} {
+		q := queue.BackupQueue{Name: "q"}
+		content := func(m wire.PeekedMessage) shardContent {
+			return shardContent{queues: []queue.BackupQueue{q}, messages: map[string][]wire.PeekedMessage{"q": {m}}, hasUrgentWork: c.isBehind}
+		}
+		repair := checkpointRepair{want: content(c.before), got: content(c.after)}
+		if err := repair.checkQueue(q); (err == nil) != c.ok {
+			t.Errorf("%s: checkQueue = %v", c.name, err)
+		}
+	}
+}
