@@ -69,7 +69,7 @@ const burstSends = 120
 // addLoad draws a budget between the smallest and the default, and links down to the narrowest that G14 allows. Most bursts aim at
 // one bottleneck, which independent draws would rarely saturate.
 func (p *Plan) addLoad(r engine.Random) {
-	p.Chaos = max(p.Chaos, drawLongChaos(r)) // a burst takes time to build up and to drain
+	p.Chaos = max(p.Chaos, shortestLongChaos) // a burst takes time to build up and to drain
 	entry := oneOf(r, p.nodes()...)
 	l := loadPlan{
 		from: r.Duration(balancerStarts, p.Chaos/3), backlog: true, ramp: oneOf(r, 0, 500*time.Millisecond),

@@ -35,7 +35,7 @@ func coldBacklogPhase(w *World) {
 		Seed: w.plan.environment(), Backlog: oneOf(r, cold.Backlogs...), Device: oneOf(r, cold.FastVolume, cold.SlowVolume, cold.SlowVolume),
 		Hangs: r.Chance(25),
 	}
-	if !trial.Hangs && r.Chance(15) { // it takes as long as several runs
+	if !trial.Hangs && r.Chance(5) { // it takes as long as several runs
 		trial.ManyShards, trial.Backlog, trial.Device = true, oneOf(r, cold.HeavyBacklogs...), cold.SlowVolume
 	}
 	if trial.Run(w.Trace); trial.Hangs {

@@ -164,11 +164,11 @@ type Profile string
 
 // The profiles.
 const (
-	// Default usually has three nodes, all fault kinds, and a chaos phase of 12 to 26 simulated seconds.
+	// Default usually has three nodes, all fault kinds, and a chaos phase of 5 to 9 simulated seconds.
 	Default Profile = "default"
 	// Lite is short, three nodes, crashes and partitions only.
 	Lite Profile = "lite"
-	// Deep is Default with three times the time and more clients.
+	// Deep is Default with a chaos phase of 36 to 78 seconds, and more clients.
 	Deep Profile = "deep"
 	// Moves is Default with redrive policies and move tasks on most queues.
 	Moves Profile = "moves"

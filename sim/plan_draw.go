@@ -79,7 +79,8 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	return p
 }
 
-// Most bugs show in a run's first seconds, so many short runs find more of them than fewer long ones.
+// Most bugs show in a run's first seconds, so many short runs find more of them than fewer long ones. A feature that needs
+// more time extends the run when it is drawn.
 const (
 	longRunPercent = 10
 	waitingPercent = 25 // the runs that may wait for messages to expire, which costs as much as the faults
@@ -87,7 +88,7 @@ const (
 
 // drawLength draws how long the faults last, and the periods in which the cluster is idle.
 func (p *Plan) drawLength(r engine.Random) {
-	p.Chaos = r.Duration(4*time.Second, 9*time.Second)
+	p.Chaos = r.Duration(5*time.Second, 9*time.Second)
 	if r.Chance(longRunPercent) || p.Profile == Deep {
 		p.Chaos = drawLongChaos(r)
 	}
@@ -108,7 +109,11 @@ func (p *Plan) drawLength(r engine.Random) {
 	}
 }
 
-func drawLongChaos(r engine.Random) time.Duration { return r.Duration(12*time.Second, 26*time.Second) }
+const shortestLongChaos = 12 * time.Second
+
+func drawLongChaos(r engine.Random) time.Duration {
+	return r.Duration(shortestLongChaos, 26*time.Second)
+}
 
 // drawChanges draws the changes to the cluster: binaries, shards, members and addresses.
 func (p *Plan) drawChanges(seed uint64) {

@@ -102,6 +102,8 @@ func (p *Plan) drawStutter(r engine.Random) {
 	}
 	switch {
 	case p.Profile == Default && p.isSteady() && r.Chance(35):
+		p.Chaos = max(p.Chaos, drawLongChaos(r)) // the node has yieldTicks to give up leadership
+		e.Duration = p.Chaos
 		clear(p.faults.weights)
 		p.link.Loss, p.link.Tail, p.link.Bandwidth, p.link.Far, p.link.FarLatency = 0, 0, 0, 0, 0
 		p.core, p.coinciding, p.extraSteps = nil, 0, []FaultEvent{e}

@@ -40,6 +40,7 @@ func (p *Plan) drawUpgradeLoss(r engine.Random) {
 
 	from := r.Duration(2*time.Second, 5*time.Second)
 	until := from + r.Duration(time.Second, 6*time.Second)
+	p.Chaos = max(p.Chaos, until+time.Second)
 	step := func(kind *faultKind, at time.Duration, id node.NodeID) {
 		e := FaultEvent{At: at, Kind: kind, Node: id, Duration: r.Spread(500 * time.Millisecond)}
 		switch kind {
