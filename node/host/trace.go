@@ -54,6 +54,9 @@ func (h *Host) startTrace(c *node.Call) *Traced {
 		return nil
 	}
 	traced := &Traced{Action: c.Request.Action(), tracer: t}
+	if c.Waited > 0 {
+		traced.Steps = node.Trace{{Stage: "waits for admission", At: t.now() - c.Waited}}
+	}
 	traced.enter("waits for the event loop")
 	c.Trace = &traced.Steps
 	return traced

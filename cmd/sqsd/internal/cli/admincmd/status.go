@@ -253,6 +253,7 @@ The times exclude decoding the request and writing the response.`,
 
 // stageLabels maps the stage names in the JSON of /trace, which are a stable interface, to the labels in the table.
 var stageLabels = map[string]string{
+	"waits for admission":                     "admission wait",
 	"waits for the event loop":                "event loop wait",
 	"waits for a leader":                      "leader election wait",
 	"is at the leader":                        "forwarded to leader",
