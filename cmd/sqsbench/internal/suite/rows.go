@@ -39,14 +39,14 @@ type side struct {
 	name      string // empty for the sqsd under test; nullServer and natsServer select those servers
 	program   string // another build of sqsd, or empty
 	load      load.Config
-	filled    int      // messages in the queue before each measurement
-	policy    string   // of the user that signs all requests; empty for unsigned requests
-	signsAs   identity // with that policy
-	zones     bool     // the nodes reach each other through a relay
-	tls       bool     // clients use HTTPS, and nodes mutual TLS
-	encrypted bool     // messages are encrypted at rest
-	teams     bool     // the cluster also has the quotas, users and queues of [servers.addTeams]
-	atLeader  bool     // all clients connect to the leader of the queue's shard
+	filled    int           // messages in the queue before each measurement
+	policy    string        // of the user that signs all requests; empty for unsigned requests
+	signsAs   identity      // with that policy
+	roundTrip time.Duration // between the nodes, through a relay; 0 for loopback
+	tls       bool          // clients use HTTPS, and nodes mutual TLS
+	encrypted bool          // messages are encrypted at rest
+	teams     bool          // the cluster also has the quotas, users and queues of [servers.addTeams]
+	atLeader  bool          // all clients connect to the leader of the queue's shard
 }
 
 const nullServer, natsServer, oneClient = "null server", "NATS JetStream", "1 client"
@@ -86,7 +86,7 @@ func allRows(base load.Config, smaller int) []row {
 		loopbackRows(1, base, paced), overheadRows(workload(base, "send", 64, 1)), scaleRows(workload(base, "loop", 64, 1), paced, smaller),
 		topicRows(1, base, smaller), productionRows(1, base), loopbackRows(3, base, paced), topicRows(3, base, smaller)[:1],
 		[]row{versus(3, "SendMessageBatch of ten, 200 clients", side{load: workload(base, "send", 200, 10)}, natsServer)},
-		largeRows(base), []row{sustainedRow(base, smaller)}, zoneRows(base), productionRows(3, base))
+		largeRows(base), []row{sustainedRow(base, smaller)}, zoneRows(base), siteRows(base), productionRows(3, base))
 }
 
 // largeRows measure the cost of moving bytes rather than of handling requests.
@@ -153,7 +153,7 @@ func topicRows(nodes int, base load.Config, smaller int) []row {
 // leads.
 func zoneRows(base load.Config) []row {
 	zones := func(mode string, clients, batch int) side {
-		return side{load: workload(base, mode, clients, batch), zones: true}
+		return side{load: workload(base, mode, clients, batch), roundTrip: 2 * time.Millisecond}
 	}
 	one, two := zones("send", 1, 1), zones("send", 2, 1)
 	one.name, one.atLeader, two.atLeader = oneClient, true, true
@@ -170,6 +170,19 @@ func zoneRows(base load.Config) []row {
 		versus(3, "zones, SendMessageBatch of ten, 15 clients", zones("send", 15, 10), natsServer),
 		versus(3, "zones, loop, 15 clients", zones("loop", 15, 1), natsServer),
 		compare(3, "as deployed, SendMessage, 63 clients", deployed, plain),
+	}
+}
+
+// siteRows measure three nodes in distant data centres.
+func siteRows(base load.Config) []row {
+	sites := func(mode string, clients, batch int) side {
+		return side{load: workload(base, mode, clients, batch), roundTrip: 30 * time.Millisecond}
+	}
+	return []row{
+		versus(3, "sites, SendMessage, 3 clients", sites("send", 3, 1), natsServer),
+		versus(3, "sites, SendMessage, 63 clients", sites("send", 63, 1), natsServer),
+		versus(3, "sites, SendMessageBatch of ten, 63 clients", sites("send", 63, 10), natsServer),
+		versus(3, "sites, loop, 63 clients", sites("loop", 63, 1), natsServer),
 	}
 }
 

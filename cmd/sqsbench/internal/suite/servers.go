@@ -25,7 +25,7 @@ type servers struct {
 	started   time.Time
 	endpoints []*url.URL         // one for each node
 	processes []*harness.Process // one for each node
-	relay     *harness.Process   // nil unless the nodes are in zones
+	relay     *harness.Process   // nil on loopback
 	certs     string             // directory with ca.crt, tls.crt and tls.key; empty without TLS
 	tls       *tls.Config        // of clients; nil for plain HTTP
 	signer    *client.Signer     // nil if authentication is off
@@ -46,8 +46,8 @@ func (p *Programs) start(s side, dir string, nodes int) (*servers, error) {
 
 // launch starts a side's processes with the given addresses and directories.
 func (p *Programs) launch(running *servers, s side, n *harness.Cluster) (err error) {
-	if s.zones {
-		if running.relay, err = p.startRelay(running.dir, n); err != nil {
+	if s.roundTrip > 0 {
+		if running.relay, err = p.startRelay(running.dir, n, s.roundTrip/2); err != nil {
 			return err
 		}
 	}
@@ -69,11 +69,8 @@ func (p *Programs) launch(running *servers, s side, n *harness.Cluster) (err err
 	return err
 }
 
-// zoneDelay is the one-way delay between zones.
-const zoneDelay = time.Millisecond
-
 // startRelay starts the relay as a process of its own, so that it does not compete with the goroutines of one side's load generator.
-func (p *Programs) startRelay(dir string, n *harness.Cluster) (relay *harness.Process, err error) {
+func (p *Programs) startRelay(dir string, n *harness.Cluster, oneWay time.Duration) (relay *harness.Process, err error) {
 	if n.Proxies, err = harness.FreeAddresses(len(n.Peers)); err != nil {
 		return nil, err
 	}
@@ -81,7 +78,7 @@ func (p *Programs) startRelay(dir string, n *harness.Cluster) (relay *harness.Pr
 	for i, address := range n.Proxies {
 		routes = append(routes, address+"="+n.Peers[i])
 	}
-	args := []string{"relay", "--routes", strings.Join(routes, ","), "--delay", zoneDelay.String()}
+	args := []string{"relay", "--routes", strings.Join(routes, ","), "--delay", oneWay.String()}
 	relay = harness.NewProcess(p.Sqsbench, args, filepath.Join(dir, "relay.log"))
 	return relay, relay.Start()
 }

@@ -71,14 +71,14 @@ func TestRunMeasuresRowsAndReportsFailures(t *testing.T) {
 }
 
 func TestComparisonBuildReplacesOrExtendsBaselines(t *testing.T) {
-	r := compare(3, "row", side{zones: true, tls: true}, side{name: "plain"})
+	r := compare(3, "row", side{roundTrip: time.Millisecond, tls: true}, side{name: "plain"})
 	for keep, want := range map[bool][]string{false: {"old"}, true: {"plain", "old"}} {
 		sides := (&Plan{Against: "old", KeepBaselines: keep}).baselines(r)
 		var got []string
 		for _, s := range sides {
 			got = append(got, s.name)
 		}
-		if last := sides[len(sides)-1]; !slices.Equal(got, want) || last.program != "old" || !last.zones || !last.tls {
+		if last := sides[len(sides)-1]; !slices.Equal(got, want) || last.program != "old" || last.roundTrip == 0 || !last.tls {
 			t.Errorf("keep %v: baselines %q, want %q; the last is %+v", keep, got, want, last)
 		}
 	}
