@@ -118,5 +118,5 @@ func (r *Replica) continuePrefetch(e *decodedEntry) bool {
 // completion of its log writes, so that it acknowledges no more than it can apply, and could take over promptly.
 func (r *Replica) lagsBehindDisk() bool {
 	isFollower := !r.lead.leading && r.lead.leader != 0 && !r.rejoining
-	return r.committed.next != nil && isFollower && r.raft.BasicStatus().GetCommit() > r.applied.Index+2*maxEntriesInFlight
+	return r.committed.next != nil && isFollower && r.raft.BasicStatus().GetCommit() > r.applied.Index+2*minPipelineDepth
 }

@@ -15,7 +15,26 @@ import (
 // entry costs each replica a write and a round of messages. When the nodes rather than the network are the bottleneck, batching commands
 // into one entry is faster.
 
-const maxEntriesInFlight = 3
+// The pipeline has room for one entry per entrySpacing of the shortest commit, within these bounds. On a long link, a few entries would
+// leave together, and later commands would wait a whole round trip. The entries beyond the minimum are therefore spaced evenly.
+const (
+	minPipelineDepth = 3
+	maxPipelineDepth = 32
+	entrySpacing     = 4 * time.Millisecond
+)
+
+func (p *proposer) depth() int {
+	return min(max(int(p.latency.least/entrySpacing), minPipelineDepth), maxPipelineDepth)
+}
+
+// pacedUntil returns the earliest time for the next entry, or 0 if time does not matter.
+func (p *proposer) pacedUntil() time.Duration {
+	n, depth := len(p.inFlight), p.depth()
+	if n < minPipelineDepth || n >= depth {
+		return 0
+	}
+	return p.inFlight[n-1].proposed + p.latency.least/time.Duration(depth)
+}
 
 // pipelineHasRoom reports whether a new entry may follow those in flight.
 func (s *service) pipelineHasRoom() bool {
@@ -23,7 +42,9 @@ func (s *service) pipelineHasRoom() bool {
 	switch n := len(p.inFlight); {
 	case n == 0:
 		return true
-	case n == maxEntriesInFlight, s.applied.Format < codec.FormatPipelining, !p.inFlight[n-1].mayBeFollowed():
+	case n >= p.depth(), s.elapsed() < p.pacedUntil():
+		return false
+	case s.applied.Format < codec.FormatPipelining, !p.inFlight[n-1].mayBeFollowed():
 		return false
 	case len(s.unsynced.writes) > 0: // the disk would delay the entry just as long, and more commands may arrive (group commit)
 		return s.env.Hooks.Fires(hook.FillPipeline)
@@ -48,9 +69,17 @@ type commitLatency struct {
 	sampledAt   time.Duration
 }
 
+// latencyMemory is the time in which the minimum rises most of the way to slower commits, as when only a distant follower is left.
+const latencyMemory = 4 * time.Second
+
 func (l *commitLatency) sample(took, now time.Duration) {
+	if l.sampledAt == 0 || took < l.least {
+		l.least = took
+	}
+	age := min(now-l.sampledAt, latencyMemory)
+	l.least += time.Duration(float64(took-l.least) * float64(age) / float64(latencyMemory))
+
 	l.mean += (took - l.mean) / 8
-	l.least = min(took, l.least+(now-l.sampledAt)/1000) // the minimum rises by 1 ms per second, to adapt to a slower network
 	l.sampledAt = now
 }
 

@@ -130,7 +130,7 @@ func (s *service) rejectBacklog(q *request) {
 // shedSends rejects the sends that have spent half of their timeout in a backlog. If they were proposed, they might time out with an
 // unknown outcome.
 func (s *service) shedSends() {
-	if s.proposer.bytes <= maxEntriesInFlight*s.cfg.MaxEntryBytes {
+	if s.proposer.bytes <= minPipelineDepth*s.cfg.MaxEntryBytes {
 		return
 	}
 	limit := uint64(s.cfg.backlogWait() / s.cfg.Tick)
@@ -353,7 +353,7 @@ func (s *service) proposeAgain(commands []pending) {
 		return
 	}
 	p := &s.proposer
-	if len(p.inFlight) == maxEntriesInFlight-1 {
+	if len(p.inFlight) >= minPipelineDepth-1 {
 		s.probe(ProbeFullPipelineSkipped)
 	}
 	for i := range p.inFlight {

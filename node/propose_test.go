@@ -35,12 +35,12 @@ func receiveAll(queue string) *wire.ReceiveMessageRequest {
 func TestPipelineBatchesWhenFull(t *testing.T) {
 	w, r := newQueueWorld(t, func(*Config) {})
 	var sends []wire.Request
-	for i := range maxEntriesInFlight + 2 {
+	for i := range minPipelineDepth + 2 {
 		sends = append(sends, sendTo("q", strconv.Itoa(i)))
 	}
 	calls, entries := pipeline(r, sends...)
 	w.settle()
-	if a, b := calls[len(calls)-2].res.At, calls[len(calls)-1].res.At; entries != maxEntriesInFlight || a.Index == 0 || a.Index != b.Index {
+	if a, b := calls[len(calls)-2].res.At, calls[len(calls)-1].res.At; entries != minPipelineDepth || a.Index == 0 || a.Index != b.Index {
 		t.Errorf("%d entries were in flight, and the last two sends are in entries %d and %d", entries, a.Index, b.Index)
 	}
 }
@@ -77,7 +77,7 @@ func TestPipelineKeepsOrderAfterSkippedEntry(t *testing.T) {
 	before := r.log.Last()
 	pipeline(r, sendTo("q", "1"), sendTo("q", "2"), sendTo("q", "3"), sendTo("q", "4"))
 	w.settle()
-	if entries := r.log.Last() - before; entries != maxEntriesInFlight+1 {
+	if entries := r.log.Last() - before; entries != minPipelineDepth+1 {
 		t.Errorf("the sends took %d entries, want a skipped pipeline and one more", entries)
 	}
 	got := submit(r, receiveAll("q"))

@@ -124,7 +124,7 @@ func TestSendsInABacklogAreRejectedBeforeTheyTimeOut(t *testing.T) {
 	w, r := newQueueWorld(t, func(c *Config) { c.MaxEntryBytes = 1 << 10 })
 	w.lose = func(p packet) bool { return len(p.frame) > 1<<10 }
 	var last *clientCall
-	for range maxEntriesInFlight + 1 {
+	for range minPipelineDepth + 1 {
 		last = submit(r, sendTo("q", strings.Repeat("x", 1<<10)))
 	}
 	if w.run(r.cfg.CallTimeout * 3 / 4); !last.res.Err.Reason().IsOverload() {

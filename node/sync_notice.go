@@ -131,7 +131,7 @@ func (s *service) receiveSyncNotice(n syncNotice) {
 	if n.boot != s.boot { // the ids are those of an earlier process
 		return
 	}
-	if len(s.notices) == maxEntriesInFlight {
+	if len(s.notices) == maxPipelineDepth {
 		s.notices = slices.Delete(s.notices, 0, 1)
 	}
 	s.notices = append(s.notices, n)

@@ -172,7 +172,7 @@ func TestNoticeDoesNotCommitAnEarlierLeadersEntries(t *testing.T) {
 	w, old := newQueueWorld(t, func(*Config) {})
 	next := w.replicas[2]
 	w.isolate(old.cfg.Node)
-	for range maxEntriesInFlight {
+	for range minPipelineDepth {
 		submit(old, sendTo("q", "never committed"))
 		w.settle()
 	}

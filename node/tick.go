@@ -145,6 +145,9 @@ func (r *Replica) nextWake() time.Duration {
 			wake = min(wake, due)
 		}
 	}
+	if p := &r.service.proposer; len(p.waiting) > 0 && p.pacedUntil() > r.elapsed() {
+		wake = min(wake, p.pacedUntil())
+	}
 	if next := r.service.splits.next; next > r.elapsed() {
 		wake = min(wake, next)
 	}

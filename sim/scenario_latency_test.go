@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -65,30 +66,77 @@ func TestSecondClientDoesNotWaitForFirstRoundTrip(t *testing.T) {
 func TestRoundTripsOfEachCall(t *testing.T) {
 	const trip = 20 * time.Millisecond
 	s := newZones(t, trip/2, 10*time.Microsecond)
+	s.call(t, &wire.CreateQueueRequest{QueueName: "q.fifo", Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
 	leader, others := s.leaderAndOthers()
-	for forwarded, p := range []*process{leader, others[0]} {
-		expect := func(what string, req wire.Request, meanwhile func()) (got node.Result) {
-			t.Helper()
-			began, ended := s.Now(), false
-			s.submitAt(p, req, func(r node.Result, _ time.Duration) { got, ended = r, true })
-			if meanwhile != nil {
-				s.Until(s.Now()+10*trip, nil)
-				began = s.Now()
-				meanwhile()
+	for _, p := range append(others, leader) {
+		for _, name := range []string{"q", "q.fifo"} {
+			expect := func(what string, trips time.Duration, req wire.Request, meanwhile func()) wire.Response {
+				t.Helper()
+				got, took := s.timeCall(p, req, meanwhile)
+				if took = took.Round(trip / 2); got.Err != nil || took != trips*trip {
+					t.Fatalf("%s of %s at node %d took %v, want %v; error %v", what, name, p.id, took, trips*trip, got.Err)
+				}
+				return got.Response
 			}
-			s.Until(s.Now()+recoveryTime, func() bool { return ended })
-			if took, want := (s.Now() - began).Round(trip/2), time.Duration(1+forwarded)*trip; got.Err != nil || took != want {
-				t.Fatalf("%s at node %d took %v, want %v; error %v", what, p.id, took, want, got.Err)
+			handleOf := func(r wire.Response) string { return r.(*wire.ReceiveMessageResponse).Messages[0].ReceiptHandle }
+			ref := refTo(name)
+			message := func() wire.NewMessage {
+				m := wire.NewMessage{MessageBody: "m"}
+				if wire.IsFIFO(name) {
+					m.MessageGroupID, m.MessageDeduplicationID = "g", strconv.FormatInt(int64(s.Now()), 10)
+				}
+				return m
 			}
-			return got
+			receive := &wire.ReceiveMessageRequest{QueueRef: ref}
+
+			if p == leader {
+				expect("an empty receive", 1, receive, nil)
+			} else {
+				expect("an empty receive", 2, receive, nil)
+			}
+
+			expect("a send", 1, &wire.SendMessageRequest{QueueRef: ref, NewMessage: message()}, nil)
+			handle := handleOf(expect("a receive", 1, receive, nil))
+			expect("a change", 1, &wire.ChangeMessageVisibilityRequest{QueueRef: ref, ReceiptHandle: handle, VisibilityTimeout: wire.Int(9)}, nil)
+			expect("a delete", 1, &wire.DeleteMessageRequest{QueueRef: ref, ReceiptHandle: handle}, nil)
+
+			batch := &wire.SendMessageBatchRequest{QueueRef: ref, Entries: []wire.SendMessageBatchEntry{{ID: "a", NewMessage: message()}}}
+			poll := &wire.ReceiveMessageRequest{QueueRef: ref, WaitTimeSeconds: wire.Int(5)}
+			handle = handleOf(expect("a delivery to a long poll", 1, poll, func() {
+				s.submitAt(p, batch, func(node.Result, time.Duration) {})
+			}))
+			entries := []wire.DeleteMessageBatchEntry{{ID: "a", ReceiptHandle: handle}}
+			expect("a batch", 1, &wire.DeleteMessageBatchRequest{QueueRef: ref, Entries: entries}, nil)
 		}
-		receive := &wire.ReceiveMessageRequest{QueueRef: refTo("q")}
-		expect("an empty receive", receive, nil)
-		expect("a send", sendToQ(), nil)
-		message := expect("a receive", receive, nil).Response.(*wire.ReceiveMessageResponse).Messages[0]
-		expect("a delete", &wire.DeleteMessageRequest{QueueRef: refTo("q"), ReceiptHandle: message.ReceiptHandle}, nil)
-		expect("a delivery to a long poll", &wire.ReceiveMessageRequest{QueueRef: refTo("q"), WaitTimeSeconds: wire.Int(5)}, func() {
-			s.submitAt(p, sendToQ(), func(node.Result, time.Duration) {})
+	}
+}
+
+// timeCall returns the result of a request at a node, and its latency. If meanwhile is not nil, the latency counts from its call, once the
+// request has begun to wait.
+func (s *scenario) timeCall(p *process, req wire.Request, meanwhile func()) (got node.Result, took time.Duration) {
+	began, ended := s.Now(), false
+	s.submitAt(p, req, func(r node.Result, _ time.Duration) { got, ended = r, true })
+	if meanwhile != nil {
+		s.Until(s.Now()+time.Second, nil)
+		began = s.Now()
+		meanwhile()
+	}
+	s.Until(s.Now()+recoveryTime, func() bool { return ended })
+	return got, s.Now() - began
+}
+
+func TestNewLeaderPipelinesOnALongLink(t *testing.T) {
+	const trip = 100 * time.Millisecond
+	s := newZones(t, trip/2, 10*time.Microsecond)
+	var all []time.Duration
+	for i := range 1000 {
+		s.After(time.Duration(i)*time.Millisecond, func() {
+			s.submitAt(s.leader(), sendToQ(), func(_ node.Result, took time.Duration) { all = append(all, took) })
 		})
+	}
+	s.Until(s.Now()+2*time.Second, nil)
+
+	if len(all) != 1000 || slices.Max(all) > trip*11/10 {
+		t.Errorf("%d sends took up to %v, with a round trip of %v", len(all), slices.Max(all), trip)
 	}
 }

@@ -3,10 +3,12 @@ package flow
 import "time"
 
 // A window measures its throughput over a horizon, which is therefore about the time that admitted work takes under overload. The horizon
-// is twice the latency without queueing, so that a long link or a slow disk still reaches its throughput.
+// is a multiple of the latency without queueing, so that a long link or a slow disk still reaches its throughput. Two latencies would not
+// let a window grow: one queue gets three quarters of it, and a commit can take half as long again as the shortest.
 const (
-	minHorizon = 50 * time.Millisecond
-	maxHorizon = 500 * time.Millisecond
+	horizonLatencies = 3
+	minHorizon       = 50 * time.Millisecond
+	maxHorizon       = 750 * time.Millisecond
 )
 
 // limit is the size of a pool: the bytes completed within the horizon, between two bounds.
@@ -22,7 +24,7 @@ type limit struct {
 func (l *limit) bytes() int { return min(max(l.completed, l.floor), l.ceiling) }
 
 func (l *limit) decay(now time.Duration) {
-	horizon := min(max(2*l.latency, minHorizon, l.leastHorizon), maxHorizon)
+	horizon := min(max(horizonLatencies*l.latency, minHorizon, l.leastHorizon), maxHorizon)
 	if passed := now - l.decayedAt; passed >= horizon/16 {
 		l.completed -= int(int64(l.completed) * int64(min(passed, horizon)) / int64(horizon))
 		l.decayedAt = now
