@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// Size limits. Longer code usually has more than one subject.
+// Size limits. Longer code usually has more than one subject. Blank lines do not count, so that nobody saves on them.
 const (
 	maxFileLines     = 500
 	maxFunctionLines = 70
@@ -46,15 +46,27 @@ func checkSize(t *testing.T, path string) {
 		t.Error(err)
 		return
 	}
-	if lines := fset.File(file.Pos()).LineCount(); lines > maxFileLines {
-		t.Errorf("%s has %d lines, at most %d are allowed", path, lines, maxFileLines)
+
+	lines := strings.Split(read(t, path), "\n")
+	if n := countNonBlank(lines); n > maxFileLines {
+		t.Errorf("%s has %d lines, at most %d are allowed", path, n, maxFileLines)
 	}
+
 	for _, d := range file.Decls {
 		if f, ok := d.(*ast.FuncDecl); ok {
 			first, last := fset.Position(f.Pos()).Line, fset.Position(f.End()).Line
-			if last-first+1 > maxFunctionLines {
-				t.Errorf("%s:%d: %s has %d lines, at most %d are allowed", path, first, f.Name.Name, last-first+1, maxFunctionLines)
+			if n := countNonBlank(lines[first-1 : last]); n > maxFunctionLines {
+				t.Errorf("%s:%d: %s has %d lines, at most %d are allowed", path, first, f.Name.Name, n, maxFunctionLines)
 			}
 		}
 	}
+}
+
+func countNonBlank(lines []string) (n int) {
+	for _, line := range lines {
+		if line != "" {
+			n++
+		}
+	}
+	return n
 }
