@@ -13,16 +13,16 @@ import (
 // Dead letters, moved messages and imports are not limited: they have been accepted before, and must not be lost. Dead letters count
 // against the sends that produce them instead.
 
-// admit returns the error that rejects a command, or nil. While mayMissWrites is true, the error is only provisional; see command.reject.
-func (s *service) admit(q *request) *wire.Error {
-	if s.usesQueueQuota(q.req) {
-		return s.cfg.Meter.AdmitCreation(q.req.Resource())
+// admit returns the error that rejects a command, or nil.
+func (s *service) admit(req wire.Request) *wire.Error {
+	if s.usesQueueQuota(req) {
+		return s.cfg.Meter.AdmitCreation(req.Resource())
 	}
-	switch req := q.req.(type) {
+	switch req := req.(type) {
 	case *wire.PublishRequest:
 		return s.admitPublish(req.Name)
 	case wire.SendRequest:
-		return s.admitSend(q)
+		return s.admitSend(req.Resource().Name)
 	case *queue.AcceptCommand:
 		if s.machine.SkipsImported(req) {
 			return wire.ReasonImportGap.Err()
@@ -45,13 +45,8 @@ func (s *service) usesQueueQuota(req wire.Request) bool {
 	return false
 }
 
-func (s *service) admitSend(q *request) *wire.Error {
-	queueName := q.req.Resource().Name
+func (s *service) admitSend(queueName string) *wire.Error {
 	own, exists := s.localSize(queueName)
-	if s.mayMissWrites(q) { // at worst, all pending commands are acknowledged sends to this queue
-		own.Bytes += uint64(s.proposer.bytes)
-	}
-
 	if own.IsFull() {
 		s.probe(ProbeQueueSizeLimit)
 		return wire.ReasonQueueSizeLimit.Err(queueName, own.Bytes, own.Limit)

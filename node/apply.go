@@ -145,7 +145,7 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 		r.state.NoteLeader(e.GetTerm(), header.Boot)
 	}
 	own := r.service.resolveEntry(e.GetTerm(), header)
-	noticed := r.service.noticedCalls()
+	noticed := r.service.noticedCalls(header.Boot)
 	at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Proposer: header.Proposer, Boot: header.Boot}
 	ran, err := header.RunDecoded(r.machine, e.commands, func(i int, cmd wire.Request) {
 		r.applying.command = cmd

@@ -186,7 +186,6 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 
 // accept serves an operation as soon as the leader is ready.
 func (s *service) accept(q operation) {
-	q.base().announced = s.lead.announced
 	switch {
 	case !s.lead.ready:
 		q.base().from.reached(s, stageParked)
@@ -204,7 +203,7 @@ func (s *service) accept(q operation) {
 func (q *read) serve(s *service) { s.confirm(q) }
 
 func (q *command) serve(s *service) {
-	if err := s.admit(&q.request); err != nil {
+	if err := s.admit(q.req); err != nil {
 		q.reject(s, err)
 		return
 	}

@@ -9,13 +9,10 @@ import (
 type command struct{ request }
 
 // reject responds to a command that was not admitted. A caller without access must not learn of limits, and a recognized retry stores
-// nothing, so no limit applies to it. The writes that followers have acknowledged may change the verdict, so the leader applies them first.
+// nothing, so no limit applies to it.
 func (q *command) reject(s *service, err *wire.Error) {
 	switch {
 	case s.authorize(&q.request) != nil:
-		s.confirm(q)
-	case s.mayMissWrites(&q.request):
-		s.probe(ProbeRejectionPostponed)
 		s.confirm(q)
 	case s.retryResponse(&q.request) == nil:
 		s.finish(&q.request, Result{Err: err})
@@ -24,7 +21,7 @@ func (q *command) reject(s *service, err *wire.Error) {
 	}
 }
 
-// confirmed implements operation. The command was about to be rejected, but the state may have changed since.
+// confirmed implements operation. A command gets here only if it was denied, and became authorized while the denial was being confirmed.
 func (q *command) confirmed(s *service) { q.serve(s) }
 
 // tick is a command that only advances queue time.

@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 
@@ -100,4 +101,18 @@ func (s *service) runConfirmed() {
 			q.confirmed(s)
 		}
 	}
+}
+
+// dropCanceledConfirmations declines the abandoned operations. They would pile up while a round waits for an announced entry that cannot
+// commit, as when one follower is down and the other's disk hangs.
+func (s *service) dropCanceledConfirmations() {
+	declineIfCanceled := func(q operation) bool {
+		if q.base().canceled {
+			s.decline(q)
+		}
+		return q.base().canceled
+	}
+	t := &s.confirmations
+	t.confirming = slices.DeleteFunc(t.confirming, declineIfCanceled)
+	t.waiting = slices.DeleteFunc(t.waiting, declineIfCanceled)
 }

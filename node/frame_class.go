@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// FrameClass tells a transport how urgent a frame is, and whether it may be discarded. Senders retransmit all classes but [RequestFrame].
+// FrameClass tells a transport how urgent a frame is, and whether it may be discarded. Only the loss of a [RequestFrame] can fail a call.
 type FrameClass uint8
 
 const (

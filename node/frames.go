@@ -121,8 +121,8 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 	return h, body, nil
 }
 
-// IsRequestFrame reports whether a frame carries a forwarded call or its outcome. Unlike all other frames, these are not sent again if
-// they are lost. The simulator's fault record uses it.
+// IsRequestFrame reports whether a frame carries a forwarded call or its outcome. These are not sent again if they are lost, although
+// a call depends on them. The simulator's fault record uses it.
 func IsRequestFrame(frame []byte) bool {
 	head, _, err := openFrame(frame, NextFormat)
 	isCallOrOutcome := head.kind >= frameForward && head.kind <= frameCancel

@@ -19,6 +19,7 @@ func examples() []codectest.Example {
 		return codectest.Example{Name: "frame-" + name, Data: data, Decode: decode}
 	}
 	raw, unavailable := []byte("raw"), Result{Err: wire.Errorf(wire.ServiceUnavailable, "no"), At: position}
+	notice := &syncNotice{term: 7, index: 41, leaderBoot: 98, boot: 99, calls: []noticedCall{{0, 5}, {3, 300}}}
 	offered := &snapshot.Chunk{Head: chunkHead(41, 7, 3), Offer: snapshot.Offer{DiskBytes: 70_000, CanWait: true}}
 	return []codectest.Example{
 		example("forward", newFrameWith(frameForward, &forwardFrame{term: 7, boot: 99, id: 5, low: 4, age: 30}, raw), decodeFrame[forwardFrame]),
@@ -29,8 +30,7 @@ func examples() []codectest.Example {
 		example("cancel", newFrame(frameCancel, &cancelFrame{boot: 99, id: 5}), decodeFrame[cancelFrame]),
 		example("credited-reply", newFrame(frameCreditedReply, &replyFrame{boot: 99, id: 5, result: unavailable}), decodeFrame[replyFrame]),
 		example("credit", newFrame(frameCredit, &creditFrame{boot: 99, id: 5, renews: true}), decodeFrame[creditFrame]),
-		example("sync-notice", newFrame(frameSyncNotice, &syncNotice{term: 7, index: 41, boot: 99, calls: []noticedCall{{0, 5}, {3, 300}}}),
-			decodeFrame[syncNotice]),
+		example("sync-notice", newFrame(frameSyncNotice, notice), decodeFrame[syncNotice]),
 		example("fitness", newFrame(frameFitness, &fitness.Report{Slow: true, Cause: fitness.Disk}), decodeFrame[fitness.Report]),
 		example("cross-call", newFrameWith(frameCrossCall, &crossCallFrame{boot: 99, id: 5, shard: 3}, raw), decodeFrame[crossCallFrame]),
 		example("rolled-back", newFrame(frameRolledBack, &rolledBackFrame{incarnation: 4, term: 7, last: 41}), decodeFrame[rolledBackFrame]),

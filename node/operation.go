@@ -24,16 +24,15 @@ type operation interface {
 
 // request is the state that all operations share.
 type request struct {
-	req       wire.Request
-	raw       []byte // the encoding of req
-	from      requester
-	arrived   time.Duration // when the request reached its first node, on this replica's monotonic clock
-	canceled  bool          // the requester has stopped waiting
-	delayed   bool          // it has waited for room for more than briefWait; see endDelayedAttempt
-	redirect  redirectCheck // see divert
-	announced uint64        // leaderView.announced when the leader accepted it
-	emptyAt   Position      // where a receive last found its queue empty; zero if it has not
-	ticket    *flow.Ticket  // the response's charge to its window; nil until there is a response with messages
+	req      wire.Request
+	raw      []byte // the encoding of req
+	from     requester
+	arrived  time.Duration // when the request reached its first node, on this replica's monotonic clock
+	canceled bool          // the requester has stopped waiting
+	delayed  bool          // it has waited for room for more than briefWait; see endDelayedAttempt
+	redirect redirectCheck // see divert
+	emptyAt  Position      // where a receive last found its queue empty; zero if it has not
+	ticket   *flow.Ticket  // the response's charge to its window; nil until there is a response with messages
 }
 
 // requester waits for the response to a request: a client's [Call], another replica's [forwardedCall], or [internal].

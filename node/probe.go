@@ -27,7 +27,7 @@ const (
 	ProbeNoticeIgnoredMemory   Probe = "follower left a response to the leader for lack of memory"
 	ProbeNoticeIgnoredDiverged Probe = "diverged follower left a response to the leader"
 	ProbeReadAwaitsAnnounced   Probe = "read waits for an entry that a follower may have acknowledged"
-	ProbeRejectionPostponed    Probe = "rejection waits for an entry that a follower may have acknowledged"
+	ProbeNoticeWithheld        Probe = "leader responds itself because a queue is near a limit"
 
 	// Flow control.
 	ProbeRoomAwaited     Probe = "receive waits for room for its response"
@@ -111,7 +111,7 @@ var Probes = [...]Probe{
 	ProbeKeptForRetry, ProbeMessagesReleased, ProbeSendDeduplicated, ProbeQueueSizeLimit, ProbeSmallQueueAdmitted, ProbeSendRejectedLowDisk,
 	ProbeLeaderAnnounced, ProbeForwardStaleTerm, ProbeForwardDuplicated, ProbeForwardToNonLeader, ProbeOrphanedPollEnded,
 	ProbePolledQueueReplaced, ProbeReceiveOvertaken, ProbeResponseHeld,
-	ProbeFollowerResponded, ProbeNoticeIgnoredMemory, ProbeNoticeIgnoredDiverged, ProbeReadAwaitsAnnounced, ProbeRejectionPostponed,
+	ProbeFollowerResponded, ProbeNoticeIgnoredMemory, ProbeNoticeIgnoredDiverged, ProbeReadAwaitsAnnounced, ProbeNoticeWithheld,
 	ProbeRoomAwaited, ProbeResponseReduced, ProbeCreditWithheld, ProbeCreditExpired,
 	ProbePendingBytesLimit, ProbeEntryPipelined, ProbeProposalDropped, ProbeProposalLost, ProbeEntrySkipped, ProbePipelinedEntrySkipped,
 	ProbeFullPipelineSkipped, ProbeOutcomeInSnapshot,

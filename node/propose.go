@@ -184,7 +184,7 @@ func (s *service) propose() bool {
 	if s.dropWaiting(func(c pending) bool { return s.retryResponse(c.q.base()) != nil }, s.finishRetry) {
 		return true
 	}
-	if s.postponeDoubtfulDeliveries() || s.dropWaiting(s.mayRefuseByStaleSize, s.confirm) {
+	if s.postponeDoubtfulDeliveries() {
 		return true
 	}
 	s.anticipate()

@@ -207,18 +207,6 @@ func admissiblePrefix(commands []pending) int {
 	return len(commands)
 }
 
-// mayRefuseByStaleSize reports whether a command has a copy for a full queue, in which a follower may have acknowledged a delete.
-func (s *service) mayRefuseByStaleSize(c pending) bool {
-	if !s.mayMissWrites(c.q.base()) {
-		return false
-	}
-	accept := c.deliveries()
-	return accept != nil && slices.ContainsFunc(accept.Transfers, func(t queue.Transfer) bool {
-		size, _ := s.localSize(t.Target)
-		return size.IsFull()
-	})
-}
-
 // admitDeliveries marks the deliveries in an AcceptCommand that a queue's policy or size limit rejects, so that all replicas apply the
 // leader's decision.
 func (s *service) admitDeliveries(c *pending, now wire.Time) {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"sqsd/node/flow"
@@ -39,13 +40,26 @@ func (s *service) tryReceive(q *receive) bool {
 		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)), 0)
 	case visible == 0 && !s.visibleByNow(id):
 		return false
-	case (allReserved || s.polls.hasEarlier(q)) && s.elapsed() < q.end:
+	case (allReserved || s.polls.hasEarlier(q)) && s.elapsed() < q.end && !s.repeatsAttemptInFlight(req):
 		q.emptyAt = Position{}
 		s.startWaiting(q)
 	default:
 		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)), 0)
 	}
 	return true
+}
+
+// repeatsAttemptInFlight reports whether a FIFO receive retries one that is not applied yet. It must follow that attempt in the log: in a
+// wait list, nothing would wake it for the messages that the attempt takes.
+func (s *service) repeatsAttemptInFlight(req *wire.ReceiveMessageRequest) bool {
+	if req.ReceiveRequestAttemptID == "" || !wire.IsFIFO(req.Name) {
+		return false
+	}
+	isSameAttempt := func(c pending) bool {
+		other, ok := c.q.base().req.(*wire.ReceiveMessageRequest)
+		return ok && other.Name == req.Name && other.ReceiveRequestAttemptID == req.ReceiveRequestAttemptID
+	}
+	return slices.ContainsFunc(s.proposer.inFlight, func(e ownEntry) bool { return slices.ContainsFunc(e.commands, isSameAttempt) })
 }
 
 // visibleByNow reports whether advancing queue time to the leader's time would make a message in the queue visible.

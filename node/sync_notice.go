@@ -34,6 +34,7 @@ const maxAnnouncingVoters = 3
 // syncNotice is the body of frameSyncNotice: the leader of a term has synced an entry of that term, which has calls of the receiver.
 type syncNotice struct {
 	term, index uint64
+	leaderBoot  uint64        // as in the entry's header; see noticedCalls
 	boot        uint64        // the receiver's boot that has forwarded the calls
 	calls       []noticedCall // in the order of the entry's commands
 }
@@ -45,7 +46,7 @@ type noticedCall struct {
 
 // Code implements codec.Record.
 func (n *syncNotice) Code(c *codec.Coder) {
-	c.Uints(&n.term, &n.index, &n.boot)
+	c.Uints(&n.term, &n.index, &n.leaderBoot, &n.boot)
 	codec.List(c, &n.calls, 2, codec.Unbounded, func(c *codec.Coder, call *noticedCall) {
 		c.Uint32(&call.sub)
 		c.Uint(&call.id)
@@ -75,11 +76,13 @@ func (s *service) mayAnnounce(e *ownEntry, index uint64) bool {
 	switch {
 	case s.applied.Format < codec.FormatSyncNotices:
 		return false
-	case len(s.members.Voters) == 1 || len(s.members.Voters) > maxAnnouncingVoters:
+	case len(s.members.Voters) > maxAnnouncingVoters:
 		return false
 	case s.changeInProgress(): // the voters may be others by the time the notice arrives
 		return false
 	case !e.mayBeFollowed(): // the leader must be the first to see a change of permissions or settings
+		return false
+	case s.nodeWithoutSpace() != 0: // sends are then admitted by the sizes of several queues
 		return false
 	}
 	return index > s.raft.BasicStatus().GetCommit() // otherwise the responses are about to leave anyway
@@ -88,7 +91,7 @@ func (s *service) mayAnnounce(e *ownEntry, index uint64) bool {
 // announce sends one notice to each voter that has calls in an entry.
 func (s *service) announce(e *ownEntry, index uint64) {
 	for _, voter := range s.members.Voters {
-		n := syncNotice{term: e.term, index: index}
+		n := syncNotice{term: e.term, index: index, leaderBoot: s.boot}
 		for sub, c := range e.commands {
 			from, isForwarded := c.q.base().from.(*forwardedCall)
 			if !isForwarded || from.node != voter || !s.followerMayRespond(c.q) {
@@ -100,28 +103,38 @@ func (s *service) announce(e *ownEntry, index uint64) {
 			}
 		}
 
-		if len(n.calls) > 0 {
+		// Reads wait for an announced entry, which a follower that lags could not help to commit.
+		if len(n.calls) > 0 && s.caughtUp(voter) {
 			s.lead.announced = index
 			s.send(voter, s.coder.Append(startFrame(frameSyncNotice, 30+5*len(n.calls)), &n))
 		}
 	}
 }
 
-// followerMayRespond reports whether the result of an operation's command is all that its response needs.
+// followerMayRespond reports whether an operation may end before the leader has applied its command.
 func (s *service) followerMayRespond(q operation) bool {
-	if r, ok := q.(*receive); ok {
-		return s.machine.Settled(r.deadLetters) // an earlier command of a long poll may have moved some
+	if r, ok := q.(*receive); ok && !s.machine.Settled(r.deadLetters) { // an earlier command of a long poll has moved some
+		return false
 	}
-	switch q.base().req.(type) {
-	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest, *wire.DeleteMessageRequest, *wire.DeleteMessageBatchRequest,
-		*wire.ChangeMessageVisibilityRequest, *wire.ChangeMessageVisibilityBatchRequest:
-		return true
+	switch req := q.base().req; req.(type) {
+	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest, *wire.ReceiveMessageRequest, *wire.DeleteMessageRequest,
+		*wire.DeleteMessageBatchRequest, *wire.ChangeMessageVisibilityRequest, *wire.ChangeMessageVisibilityBatchRequest:
+		return !s.isNearLimit(req.Resource().Name)
 	}
 	return false
 }
 
-// mayMissWrites reports whether the applied state may lack a write that a follower acknowledged before the request arrived.
-func (s *service) mayMissWrites(q *request) bool { return s.applied.Index < q.announced }
+// isNearLimit reports whether a queue has reached its size limit or a quota, or could with the pending commands. The leader admits sends
+// and copies by its applied state, which must then include every acknowledged send and delete.
+func (s *service) isNearLimit(queueName string) bool {
+	size, _ := s.localSize(queueName)
+	size.Bytes += uint64(s.proposer.bytes)
+	if !size.IsFull() && s.cfg.Meter.AdmitSend(wire.Queue(queueName), size.Bytes) == nil {
+		return false
+	}
+	s.probe(ProbeNoticeWithheld)
+	return true
+}
 
 // The follower's part.
 
@@ -174,10 +187,11 @@ func (s *service) hasSynced(n syncNotice) bool {
 	return err == nil && term == n.term
 }
 
-// noticedCalls returns the calls that a notice has named in the entry that is being applied.
-func (s *service) noticedCalls() []noticedCall {
+// noticedCalls returns the calls that a notice has named in the entry that is being applied. A rolled-back disk can give a term two
+// leaders (see fork.go), so the proposer's boot must match too. A client could otherwise get the result of another's command.
+func (s *service) noticedCalls(proposerBoot uint64) []noticedCall {
 	for _, n := range s.notices {
-		if n.index == s.applied.Index && n.term == s.applied.Term {
+		if n.index == s.applied.Index && n.term == s.applied.Term && n.leaderBoot == proposerBoot {
 			return n.calls
 		}
 	}
@@ -194,8 +208,6 @@ func (s *service) awaitingCall(noticed []noticedCall, at Position) *sentCall {
 	f := s.forwards.sent[noticed[i].id]
 	switch {
 	case f == nil || !f.call.isOpen():
-		return nil
-	case f.to != at.Proposer: // after a forgotten vote, a term can have two leaders; see fork.go
 		return nil
 	case s.checksums.diverged:
 		s.probe(ProbeNoticeIgnoredDiverged)

@@ -110,33 +110,97 @@ func TestReadSeesWhatAFollowerHasAcknowledged(t *testing.T) {
 	}
 }
 
-func TestSizeLimitCountsADeleteThatAFollowerHasAcknowledged(t *testing.T) {
+func TestLeaderRespondsForAQueueNearItsLimit(t *testing.T) {
 	w, leader := newQueueWorld(t, func(c *Config) { c.MaxQueueBytes = 1000 })
-	w.do(leader, sendTo("q", strings.Repeat("x", 2000)))
-	handle := w.receiveOne(leader, "q")
-	release := w.hold(isAck)
-	w.do(w.replicas[1], &wire.DeleteMessageRequest{QueueRef: refTo("q"), ReceiptHandle: handle})
+	awaitsLeader := func(req wire.Request) {
+		t.Helper()
+		release := w.hold(isAck)
+		c := submit(w.replicas[1], req)
+		w.settle()
+		if c.ended {
+			t.Errorf("the follower has responded to %s", req.Action())
+		}
+		release()
+		w.settle()
+	}
 
-	c := submit(leader, sendTo("q", "a"))
+	awaitsLeader(sendTo("q", strings.Repeat("x", 2000)))
+	awaitsLeader(&wire.DeleteMessageRequest{QueueRef: refTo("q"), ReceiptHandle: w.receiveOne(leader, "q")})
+}
+
+func TestRetriedReceiveFollowsTheAttemptThatAFollowerHasAnswered(t *testing.T) {
+	w, leader := newQueueWorld(t, func(*Config) {})
+	w.do(leader, &wire.CreateQueueRequest{QueueName: "q.fifo", Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
+	send := sendTo("q.fifo", "a")
+	send.MessageGroupID, send.MessageDeduplicationID = "g", "1"
+	w.do(leader, send)
+	poll := func() wire.Request {
+		p := longPoll("q.fifo")
+		p.ReceiveRequestAttemptID = "attempt"
+		return p
+	}
+	release := w.hold(isAck)
+	w.do(w.replicas[1], poll())
+
+	retry := submit(leader, poll())
 	w.settle()
 	release()
 	w.settle()
-	if !c.ended || c.res.Err != nil {
-		t.Errorf("ended %t, with %v", c.ended, c.res.Err)
+	if got := retry.bodies(t); !slices.Equal(got, []string{"a"}) {
+		t.Errorf("received %q", got)
 	}
 }
 
-func TestSizeLimitCountsASendThatAFollowerHasAcknowledged(t *testing.T) {
-	w, leader := newQueueWorld(t, func(c *Config) { c.MaxQueueBytes = 1000 })
-	release := w.hold(isAck)
-	w.do(w.replicas[1], sendTo("q", strings.Repeat("x", 2000)))
+func TestAbandonedReadsDoNotPileUpBehindAnAnnouncedEntry(t *testing.T) {
+	w, leader := newQueueWorld(t, func(*Config) {})
+	w.isolate(3)
+	w.replicas[1].stallDisk()
+	submit(w.replicas[1], sendTo("q", "a"))
+	w.settle()
 
-	c := submit(leader, sendTo("q", "a"))
+	for range 2 {
+		submit(leader, &wire.GetQueueURLRequest{QueueName: "q"})
+		w.settle()
+	}
+	w.run(3 * leader.cfg.CallTimeout)
+	if table := &leader.service.confirmations; !leader.lead.ready || len(table.confirming)+len(table.waiting) > 0 {
+		t.Errorf("leading is %t, with the confirmations %+v", leader.lead.ready, table)
+	}
+}
+
+// Node 1 returns to a copy of its disk from before its latest term, and node 3, which has missed that term, elects it again. Node 2 still
+// has an uncommitted entry from the first time, with the same term, index and proposer as the announced one.
+func TestNoticeDoesNotMatchAnEntryOfAForkedTerm(t *testing.T) {
+	w, leader := newQueueWorld(t, func(*Config) {})
+	follower := w.replicas[1]
+	w.do(leader, sendTo("q", "for another client"))
+	w.isolate(3)
+	leader = w.reconfigure(1, func(*Config) {})
+	w.run(3 * leader.cfg.Tick)
+	older := copyDisk(t, leader)
+	w.elect(leader)
+	w.lose = func(p packet) bool { return isAck(p) || p.from == 3 || p.to == 3 }
+	submit(leader, receiveAll("q"))
 	w.settle()
-	release()
+
+	term := leader.lead.term
+	w.lose = func(p packet) bool {
+		return ((p.to == 2 || p.from == 2) && p.kind() == frameRaft) || (p.from == 3 && p.isRaft(raftpb.MsgPreVote))
+	}
+	leader = w.restartOn(1, older)
+	w.run(2 * leader.cfg.Tick)
+	_ = leader.raft.Campaign()
 	w.settle()
-	if c.res.Err.Reason() != wire.ReasonQueueSizeLimit {
-		t.Errorf("ended %t, with %v", c.ended, c.res.Err)
+	w.reconnect()
+	w.run(leader.cfg.Tick)
+	if leader.lead.term != term || follower.lead.leader != 1 {
+		t.Fatalf("term %d after %d; node 2 follows %d", leader.lead.term, term, follower.lead.leader)
+	}
+
+	c := submit(follower, sendTo("q", "a"))
+	w.settle()
+	if _, ok := c.res.Response.(*wire.SendMessageResponse); !ok {
+		t.Errorf("the send has ended with %+v", c.res)
 	}
 }
 
@@ -179,13 +243,13 @@ func TestNoticeDoesNotCommitAnEarlierLeadersEntries(t *testing.T) {
 	w.elect(next)
 
 	// The former leader follows the new one, but gets none of its entries.
-	w.lose = func(p packet) bool { return p.to == old.cfg.Node && p.isRaft(raftpb.MsgApp) || isAck(p) }
+	w.lose = func(p packet) bool { return (p.to == old.cfg.Node && p.isRaft(raftpb.MsgApp)) || isAck(p) }
 	w.run(2 * old.cfg.Tick)
 	applied := old.applied.Index
-	submit(old, sendTo("q", "a"))
+	old.Deliver(next.cfg.Node, newFrame(frameSyncNotice, &syncNotice{term: next.lead.term, index: old.log.Last(), boot: old.boot}))
 	w.settle()
-	if len(old.service.notices) != 1 || old.service.notices[0].index > old.log.Last() {
-		t.Fatalf("notices %+v do not name an entry of a log that ends at %d", old.service.notices, old.log.Last())
+	if len(old.service.notices) != 1 || old.lead.leader != next.cfg.Node {
+		t.Fatalf("it follows node %d, and has the notices %+v", old.lead.leader, old.service.notices)
 	}
 	if old.applied.Index != applied {
 		t.Errorf("it has applied the entries up to %d, after %d", old.applied.Index, applied)

@@ -88,6 +88,7 @@ func (r *Replica) onTick() {
 	r.service.endRoomWaits()
 	r.service.shedSends()
 	r.service.expireCalls()
+	r.service.dropCanceledConfirmations()
 	r.service.seekLeader()
 	r.service.retryParked()
 	r.tickSnapshots()
