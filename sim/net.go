@@ -32,7 +32,7 @@ type network struct {
 
 func newNetwork(w *World, plan simnet.Config, machines int) *network {
 	latency := func(from, to int) time.Duration {
-		return plan.DrawLatency(w.stream("link %d to %d", from, to))
+		return plan.DrawLatency(w.stream("link %d to %d", from, to), w.plan.Zone(node.NodeID(from+1)), w.plan.Zone(node.NodeID(to+1)))
 	}
 	n := &network{world: w, Network: simnet.New(w.Engine, plan, machines, latency)}
 	n.Overflowed = func() { w.probe(probeLinkOverflow) }

@@ -20,7 +20,7 @@ func degradeLinks(leader *process, shard int) bool {
 	r := engine.NewRandom(w.plan.environment(), "degraded links")
 	followers := slices.DeleteFunc(w.having(shard), func(p *process) bool { return p == leader })
 	switch {
-	case !w.plan.trials || w.plan.link.Far > 0 || w.plan.link.Bandwidth > 0:
+	case !w.plan.trials || w.plan.hasFarLinks() || w.plan.link.Bandwidth > 0:
 		return false
 	case w.seen.Registry.HasControlGroup() && r.Chance(30):
 		hideRegistry(w)

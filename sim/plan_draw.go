@@ -75,6 +75,9 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	p.drawDenseWork(engine.NewRandom(seed, "dense work"))
 	p.drawTopics(engine.NewRandom(seed, "topics"))
 	p.drawChanges(seed)
+	if p.link.FarZones != "" {
+		p.cluster.placement.zones = 3
+	}
 	p.extraSteps = append(p.extraSteps, p.machineSteps()...)
 	return p
 }
@@ -166,7 +169,7 @@ func (p *Plan) drawSplits(r engine.Random) {
 	// Simulated queues are short. Small, slow chunks let requests and faults arrive while one is copied.
 	if r.Chance(60) {
 		p.cluster.slowSplit = r.Duration(20*time.Millisecond, 150*time.Millisecond)
-		if p.link.Far == 0 {
+		if !p.hasFarLinks() {
 			p.cluster.chunk = min(p.cluster.chunk, 500)
 		}
 	}
@@ -246,15 +249,20 @@ func drawLink(r engine.Random) simnet.Config {
 // drawUneven makes some links and frames slower than others.
 func drawUneven(l *simnet.Config, r engine.Random, c *clusterPlan) {
 	l.Far, l.Tail, l.Bandwidth = oneOf(r, 0, 0, 20, 60), oneOf(r, 0, 0, 2, 20), oneOf(r, 0, 0, 0, 200_000, 1_000_000)
-	if l.Far == 0 {
+	far := 20 * l.Latency
+	if l.Far < 60 && r.Chance(25) { // three equal sites, or two near ones and a far one
+		l.Far, l.FarZones = 0, oneOf(r, "abc", "abc", "a", "b")
+		far = r.Duration(10*time.Millisecond, 40*time.Millisecond)
+	} else if l.Far == 0 {
 		return
 	}
+
 	// Each snapshot chunk and each entry takes a round trip, so with tiny ones a snapshot would take a minute.
 	c.chunk, c.maxEntry = max(c.chunk, 2000), 1<<16
 	// A call that first queries another shard takes up to 16 one-way trips.
 	c.callTimeout = 3 * time.Second
 	// Limit a round trip to a fifth of the shortest election timeout. No leader would last on a slower network.
-	l.FarLatency = min(20*l.Latency, time.Duration(c.electionTicks)*c.tick/10)
+	l.FarLatency = min(far, time.Duration(c.electionTicks)*c.tick/10)
 }
 
 // makeFaultFree removes everything that could delay a response.
@@ -269,7 +277,11 @@ func (p *Plan) makeFaultFree(r engine.Random) {
 		p.work.weights[actSend], p.work.weights[actChange] = 10, oneOf(r, 0, 5)
 	}
 	clear(p.faults.weights)
-	p.link = simnet.Config{Latency: p.link.Latency, Jitter: p.link.Jitter, Ordered: p.link.Ordered}
+	healthy := simnet.Config{Latency: p.link.Latency, Jitter: p.link.Jitter, Ordered: p.link.Ordered}
+	if p.link.FarZones != "" { // distance is no fault
+		healthy.FarZones, healthy.FarLatency = p.link.FarZones, p.link.FarLatency
+	}
+	p.link = healthy
 	p.disk.busy = min(p.disk.busy, 10)
 	p.cluster.limits.DueBatch = queue.DefaultLimits().DueBatch
 	p.cluster.maxEntry, p.cluster.maxPending, p.cluster.chunk = 1<<16, 1<<20, max(p.cluster.chunk, 2000)

@@ -123,6 +123,7 @@ func (p *Plan) environmentSettings() []setting {
 		omitEmpty(number("moving", &c.moving, 0, 100)),
 		omitEmpty(number("page", &c.page, 2, math.MaxInt32)),
 		omitEmpty(number("link-far", &p.link.Far, 0, 100)),
+		omitEmpty(value("far-zones", &p.link.FarZones, strings.Clone, func(letters string) (string, error) { return letters, nil })),
 		omitEmpty(duration("link-farther", &p.link.FarLatency, 0, time.Minute)),
 		omitEmpty(number("link-tail", &p.link.Tail, 0, 1000)),
 		omitEmpty(number("link-bandwidth", &p.link.Bandwidth, 0, math.MaxInt32)),

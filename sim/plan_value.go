@@ -90,7 +90,7 @@ func omitEmpty(s setting) setting {
 
 // isLeftOut reports whether a plan file omits the setting.
 func (s setting) isLeftOut() bool {
-	return s.omitEmpty && slices.Contains([]string{"0", "0s", "false", nothing}, s.text())
+	return s.omitEmpty && slices.Contains([]string{"", "0", "0s", "false", nothing}, s.text())
 }
 
 // nothing is the text of an empty list.

@@ -106,6 +106,7 @@ func (p *Plan) drawStutter(r engine.Random) {
 		e.Duration = p.Chaos
 		clear(p.faults.weights)
 		p.link.Loss, p.link.Tail, p.link.Bandwidth, p.link.Far, p.link.FarLatency = 0, 0, 0, 0, 0
+		p.link.FarZones = ""
 		p.core, p.coinciding, p.extraSteps = nil, 0, []FaultEvent{e}
 	case r.Chance(8):
 		e.Duration /= 2
@@ -191,8 +192,10 @@ func (c *causes) mayBeSlow(p *process) bool {
 }
 
 func (p *Plan) hasUnevenLinks() bool {
-	return p.link.Far > 0 || p.link.Tail > 0 || p.link.Bandwidth > 0
+	return p.hasFarLinks() || p.link.Tail > 0 || p.link.Bandwidth > 0
 }
+
+func (p *Plan) hasFarLinks() bool { return p.link.FarLatency > 0 }
 
 // isRemote reports whether a machine is so far from most of its groups' other members that it may count as slow permanently.
 func isRemote(w *World, p *process) bool {
@@ -207,5 +210,5 @@ func isRemote(w *World, p *process) bool {
 			near++
 		}
 	}
-	return w.plan.link.Far > 0 && 2*near < peers
+	return w.plan.hasFarLinks() && 2*near < peers
 }

@@ -12,6 +12,7 @@ package simnet
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"sqsd/sim/internal/engine"
@@ -26,16 +27,19 @@ type Config struct {
 	Tail        int           // per mille of frames that take up to two hundred times as long
 	Ordered     bool          // frames never overtake each other, as on one connection
 	Far         int           // percent of links whose base latency is at least FarLatency
-	FarLatency  time.Duration
-	Bandwidth   int // bytes per second; 0 is unlimited
+	// FarZones names zones by their letters. Each link between one of them and another zone is far too.
+	FarZones   string
+	FarLatency time.Duration
+	Bandwidth  int // bytes per second; 0 is unlimited
 	// Narrow is a bandwidth in bytes per second for which senders wait (see [Network.Transmit]); 0 is unlimited. It overrides Bandwidth.
 	Narrow int
 }
 
-// DrawLatency draws the base latency of a link.
-func (c *Config) DrawLatency(r engine.Random) time.Duration {
+// DrawLatency draws the base latency of a link between two zones.
+func (c *Config) DrawLatency(r engine.Random, from, to string) time.Duration {
 	latency := r.Duration(c.Latency/2, c.Latency*3/2)
-	if c.Far > 0 && r.Chance(c.Far) {
+	joinsSites := from != to && strings.ContainsAny(from+to, c.FarZones)
+	if joinsSites || (c.Far > 0 && r.Chance(c.Far)) {
 		return max(latency, c.FarLatency)
 	}
 	return latency

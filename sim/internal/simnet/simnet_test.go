@@ -24,7 +24,7 @@ type testLink struct {
 
 func newTestLink(c Config) *testLink {
 	e, r := engine.New(nil), engine.NewRandom(3, "network")
-	n := New(e, c, 2, func(int, int) time.Duration { return c.DrawLatency(r) })
+	n := New(e, c, 2, func(int, int) time.Duration { return c.DrawLatency(r, "", "") })
 	return &testLink{Engine: e, network: n, link: &n.Links[0][1]}
 }
 
