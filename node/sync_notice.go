@@ -164,7 +164,11 @@ func (s *service) commitNoticed() {
 	}
 	status := s.raft.BasicStatus()
 	s.notices = slices.DeleteFunc(s.notices, func(n syncNotice) bool { return n.term != status.GetTerm() || n.index <= s.applied.Index })
-	if status.Lead == raft.None || s.rejoining || s.checksums.diverged {
+	if status.Lead == raft.None || s.rejoining {
+		return
+	}
+	if s.checksums.diverged {
+		s.probe(ProbeNoticeIgnoredDiverged)
 		return
 	}
 
@@ -206,11 +210,7 @@ func (s *service) awaitingCall(noticed []noticedCall, at Position) *sentCall {
 		return nil
 	}
 	f := s.forwards.sent[noticed[i].id]
-	switch {
-	case f == nil || !f.call.isOpen():
-		return nil
-	case s.checksums.diverged:
-		s.probe(ProbeNoticeIgnoredDiverged)
+	if f == nil || !f.call.isOpen() || s.checksums.diverged {
 		return nil
 	}
 	return f

@@ -34,10 +34,6 @@ func (v clusterView) IsRecovering() bool                   { return v.world.disa
 func (v clusterView) ClockError() time.Duration            { return v.world.faults.clockError(v.Now()) }
 func (v clusterView) Probe(p node.Probe)                   { v.world.probe(p) }
 
-func (v clusterView) Voters(r event.Replica) []node.NodeID {
-	return v.world.machine(r.Machine).status(int(r.Shard)).Members.Voters
-}
-
 // checkEffectTimes checks that the replicated time of a call is near the true time between request and response: a node with a wrong clock
 // must not lead. A read does not advance the time, so its time may be earlier.
 func checkEffectTimes(w *World) {

@@ -250,7 +250,7 @@ func (c *client) begin(s Step, then func()) *operation {
 const balancerStarts = 3 * time.Second
 
 // chooseNode draws a node to call. If only the core is healthy, it favors the core. It also favors a suspended leader, whose state may be
-// stale.
+// stale, and a replica that has diverged.
 func (c *client) chooseNode() *process {
 	w := c.world
 	if w.faults.onlyCoreHealed && c.random.Chance(80) {
@@ -261,6 +261,9 @@ func (c *client) chooseNode() *process {
 	}
 	if p := w.faults.outdated(); p != nil && c.random.Chance(30) {
 		return p
+	}
+	if d := w.faults.divergence; d != nil && !d.over && d.at.inCluster() && c.random.Chance(30) {
+		return d.at
 	}
 	return oneOf(c.random, w.cluster()...)
 }

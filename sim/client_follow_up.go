@@ -73,7 +73,7 @@ func (c *client) afterCall(op *operation) {
 		c.sendAgain(next)
 		return
 	}
-	if c.retryReceive(op) {
+	if c.retryReceive(op) || c.raceLeader(op) {
 		return
 	}
 	if then := c.followUp(op); then != nil && !c.world.disturbsSolo(then) {

@@ -49,8 +49,10 @@ type knownDelivery struct {
 }
 
 // drawRequest draws a request. It returns nil if the request needs a delivery or a task and the client knows none.
-func (c *client) drawRequest(a action) wire.Request {
-	name := c.queueName()
+func (c *client) drawRequest(a action) wire.Request { return c.requestFor(a, c.queueName()) }
+
+// requestFor is drawRequest for a given queue. A request with receipt handles goes to their queue instead.
+func (c *client) requestFor(a action, name string) wire.Request {
 	ref := refTo(name)
 	switch a {
 	case actCreate:

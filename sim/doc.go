@@ -93,6 +93,7 @@
 //	long_delays.go                          delays of over 15 minutes
 //	load_*.go, limits.go, slow.go           bursts, size limits, stalling nodes
 //	topics_*.go, retries.go, hooks_*.go     topics and policies, SDK retries, forced branches
+//	follower.go                             responses by followers, and the requests that race them
 //	backoff.go                              retry backoff, pauses and delivery limits
 //
 // All features share these:

@@ -69,6 +69,7 @@ var hookKinds = slices.Concat(pipelineHooks, []hookKind{
 	{point: hook.RestartSplitStep, most: 1, cost: costsTicks, rarity: 100},
 	{point: hook.ShortTransfer, most: 1, cost: costsRoundTrip, rarity: 60},
 	{point: hook.RestartTransfer, most: 1, cost: costsRoundTrip, rarity: 60},
+	{point: lateAcks, most: 2, cost: costsTicks},
 }, requestHolds, taskHooks)
 
 // taskHooks disturb the tasks that serve no request.

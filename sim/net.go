@@ -37,6 +37,10 @@ func newNetwork(w *World, plan simnet.Config, machines int) *network {
 	n := &network{world: w, Network: simnet.New(w.Engine, plan, machines, latency)}
 	n.Overflowed = func() { w.probe(probeLinkOverflow) }
 	n.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
+		if delay := w.hooks.ackDelay(shard, frame); delay > 0 {
+			w.After(delay, func() { w.machine(to).deliver(from, boot, shard, frame) })
+			return
+		}
 		w.machine(to).deliver(from, boot, shard, frame)
 	}
 	return n

@@ -129,6 +129,8 @@ func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 			w.on.RaftSent.Publish(m)
 		} else if c, ok := event.ReadChunk(p.replica(int(shard)), to, frame); ok {
 			w.on.ChunkSent.Publish(c)
+		} else if event.IsSyncNotice(frame) {
+			w.on.NoticeSent.Publish(p.replica(int(shard)))
 		}
 	}
 	if c := t.to(to); c != nil && t.table.Admitted() {

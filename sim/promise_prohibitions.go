@@ -70,16 +70,27 @@ func (w *World) syncedLog(shard node.ShardID, id node.MemberID) *store.Log {
 	return l
 }
 
-// lacksEntry reports whether a member's synced log ends before an index.
-func (w *World) lacksEntry(shard node.ShardID, id node.MemberID, index uint64) (lacks bool) {
-	l := w.syncedLog(shard, id)
-	if lacks = l != nil && l.Meta().Index < index; lacks {
-		_ = store.ScanReadable(w.byNode(id.Node()).disk.Log.Durable(), shard, index, index+1, node.NextFormat, func(*raftpb.Entry) bool {
-			lacks = false
+// termAt returns the term of an entry in a log store, or 0 if there is none.
+func termAt(log disk.Reader, shard node.ShardID, index uint64) (term uint64) {
+	_ = store.ScanReadable(log, shard, index, index+1, node.NextFormat, func(e *raftpb.Entry) bool {
+		term = e.GetTerm()
+		return false
+	})
+	return term
+}
+
+// anyTerm makes lacksEntry accept every entry at its index.
+const anyTerm = 0
+
+// lacksEntry reports whether a member's synced log ends before an index, or has an entry of another term there.
+func (w *World) lacksEntry(shard node.ShardID, id node.MemberID, index, term uint64) bool {
+	if p := w.byNode(id.Node()); p != nil {
+		if has := termAt(p.disk.Log.Durable(), shard, index); has != 0 && (term == anyTerm || has == term) {
 			return false
-		})
+		}
 	}
-	return lacks
+	l := w.syncedLog(shard, id)
+	return l != nil && l.Meta().Index < index
 }
 
 // unsyncedResponse: a replica never acknowledges a term, a vote or an entry that is not on stable storage. A write of a later term may
@@ -97,7 +108,7 @@ func unsyncedResponse(w *World, m event.RaftMessage) string {
 		what = "the term"
 	case isVote && l.HardState().GetVote() != uint64(m.To):
 		what = "its vote"
-	case !isVote && w.lacksEntry(m.Shard, m.From, m.Index):
+	case !isVote && w.lacksEntry(m.Shard, m.From, m.Index, anyTerm):
 		what = fmt.Sprint("entry ", m.Index)
 	default:
 		return ""
@@ -111,14 +122,8 @@ func conflictingTail(w *World, m event.RaftMessage) (how string) {
 	if m.Kind != raftpb.MsgAppResp || m.Reject {
 		return ""
 	}
-	termAt := func(index uint64) (term uint64) {
-		_ = store.ScanReadable(w.machine(m.Machine).disk.Log.Visible, m.Shard, index, index+1, node.NextFormat, func(e *raftpb.Entry) bool {
-			term = e.GetTerm()
-			return false
-		})
-		return term
-	}
-	if next := termAt(m.Index + 1); next != 0 && next < m.Term && next < termAt(m.Index) {
+	log := w.machine(m.Machine).disk.Log.Visible
+	if next := termAt(log, m.Shard, m.Index+1); next != 0 && next < m.Term && next < termAt(log, m.Shard, m.Index) {
 		how = fmt.Sprintf("node %d has replaced entry %d of %v, but kept the next from term %d", m.Machine, m.Index, model.Shard(m.Shard), next)
 	}
 	return how
@@ -173,7 +178,8 @@ func removalBeforeCatchUp(w *World, e event.Change) string {
 		return ""
 	}
 	current := slices.DeleteFunc(slices.Clone(s.Members.Voters), func(id node.NodeID) bool {
-		return id == e.Member.Node() || (w.lacksEntry(e.Shard, s.Members.ID(id), s.Applied-farBehind) && !w.causes.hadNoSpace(w.byNode(id)))
+		isBehind := w.lacksEntry(e.Shard, s.Members.ID(id), s.Applied-farBehind, anyTerm)
+		return id == e.Member.Node() || (isBehind && !w.causes.hadNoSpace(w.byNode(id)))
 	})
 	if len(current) >= check.Quorum(len(s.Members.Voters)-1) {
 		return ""

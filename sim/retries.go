@@ -285,7 +285,7 @@ func (r *retryCheck) checkRejectedRetry(e event.Response) {
 	switch first, stored := r.stored[op.call()]; {
 	case !stored, first.since >= e.Since(), !r.isInWindow(op, first):
 	case op.ended, first.attempt.Number == 0, op.step.Attempt <= int(first.attempt.Number): // attempts may be out of order
-	case w.seen.Tenures.LeaderEntry(first.at.Shard, 0, model.Span{From: op.Call, To: int64(w.Now())}) < first.at.Entry():
+	case w.seen.Tenures.LeaderEntry(first.at.Shard, 0, "", model.Span{From: op.Call, To: int64(w.Now())}) < first.at.Entry():
 	case isExcused(w, missedRetry{r, first, op, op.Request.By().Attempt, w.processes}):
 	default:
 		w.findings.Unavailable(op.Request.Resource().Key(), "operation %d retried a send that was stored at %v, and was rejected for %s",

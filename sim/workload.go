@@ -37,10 +37,10 @@ var workloads = []workload{
 	repeatedImportWorkload,
 	activityWorkload, healthWorkload, hookWorkload,
 
-	credentialsWorkload, longDelayWorkload, crossingWorkload,
+	credentialsWorkload, longDelayWorkload, crossingWorkload, followerWorkload,
 
 	// These only observe.
-	{setUp: countProbes}, {setUp: checkReleases}, {setUp: checkAvailability}, {setUp: checkEffectTimes},
+	{setUp: countProbes}, {setUp: checkReleases}, {setUp: checkAvailability}, {setUp: checkEffectTimes}, {setUp: checkQuorums},
 	retryWorkload, readinessWorkload, promiseWorkload,
 	{setUp: checkSoleVoters}, {setUp: checkQuiescence}, {setUp: checkVoters}, {setUp: checkRemovals}, {setUp: checkRecoveries},
 	{setUp: checkRestarts}, {setUp: checkFallbacks}, {setUp: checkCreditTaken}, catchUpWorkload,

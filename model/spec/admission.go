@@ -117,9 +117,10 @@ func (a *admission) windowOf(o *model.Operation) window {
 	return window{a.h.Admission.CommitsBefore(o.Call), a.h.Admission.CommitsBefore(o.Return + 1)}
 }
 
-// seenByLeader extends a window to the oldest state of a shard's leaders, which may lag or be deposed.
-func (a *admission) seenByLeader(w window, shard uint32, node uint64, during model.Span) window {
-	applied := a.h.Admission.LeaderEntry(shard, node, during)
+// seenByLeader extends a window to the oldest state of a shard's leaders, which may lag or be deposed. For the size limit of a queue,
+// they must not lag behind its acknowledged commands.
+func (a *admission) seenByLeader(w window, shard uint32, node uint64, queue string, during model.Span) window {
+	applied := a.h.Admission.LeaderEntry(shard, node, queue, during)
 	for _, log := range a.m.shards {
 		isLater := func(i int) bool { return a.h.Commits[log.commits[i]].At.Entry() > applied }
 		if log.id != shard {

@@ -64,9 +64,13 @@ func (s *Spec) hasFullOutbox(t *topicState) bool {
 func (a *admission) checkLevel(c *model.Commit, w window, during model.Span) *model.Violation {
 	resource := c.Request.Resource()
 	key := resource.Key()
+	sized := ""
+	if wire.IsSend(c.Request) {
+		sized = key
+	}
 	always := func(condition func(level) bool) bool {
 		t := a.levels[c.At.Shard][key]
-		return t.holds(w, condition).always && t.holds(a.seenByLeader(w, c.At.Shard, c.At.Proposer, during), condition).always
+		return t.holds(w, condition).always && t.holds(a.seenByLeader(w, c.At.Shard, c.At.Proposer, sized, during), condition).always
 	}
 	switch r, isReceive := c.Request.(*wire.ReceiveMessageRequest); {
 	case isReceive:
@@ -104,7 +108,10 @@ func (a *admission) checkRejected(r *model.Rejection) *model.Violation {
 
 func (a *admission) mayApply(r *model.Rejection, w window) bool {
 	key, applies := r.Request.Resource().Key(), func(l level) bool { return l.mayBeFull }
+	sized := ""
 	switch r.Limit {
+	case model.SizeLimit:
+		sized = key
 	case model.ChangingFilters:
 		const leastChanges = 4
 		same := func(x, y definition) bool { return slices.Equal(x.filters, y.filters) }
@@ -113,6 +120,6 @@ func (a *admission) mayApply(r *model.Rejection, w window) bool {
 		applies = func(l level) bool { return l.isCopied }
 	}
 	return slices.ContainsFunc(a.m.shards, func(log *shardLog) bool {
-		return a.levels[log.id][key].holds(a.seenByLeader(w, log.id, 0, model.Span{From: r.Call, To: r.Return}), applies).ever
+		return a.levels[log.id][key].holds(a.seenByLeader(w, log.id, 0, sized, model.Span{From: r.Call, To: r.Return}), applies).ever
 	})
 }

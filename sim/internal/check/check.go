@@ -47,8 +47,6 @@ type Cluster interface {
 	Now() time.Duration
 	// MachineOf returns the machine that has or had a node ID.
 	MachineOf(id node.NodeID) node.NodeID
-	// Voters returns the voters that a replica knows of.
-	Voters(event.Replica) []node.NodeID
 	// HasLostData reports whether a fault has made a machine forget synced writes, or a recovery has declared it lost.
 	HasLostData(machine node.NodeID) bool
 	// IsRecovering reports whether the operator is running sqsd recover.
@@ -89,7 +87,6 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	r.Moves = checkMoves(env, r.Leaders)
 	r.FanOut = checkFanOut(env, r.Log, r.Leaders)
 	checkRefusals(env, r.Sizes, r.FanOut)
-	checkCommitIndex(env, r.Log, r.Members)
 	checkGates(env)
 	checkTiming(env, r.Log)
 	checkHardState(env)

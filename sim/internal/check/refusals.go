@@ -8,6 +8,7 @@ import (
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
+	"sqsd/wire"
 )
 
 // These probes count the admission decisions on topics' copies.
@@ -32,6 +33,7 @@ type refusals struct {
 	refused    map[numberedCopy]bool
 	redirected map[string]bool
 	fanOut     *FanOut
+	published  map[string]time.Duration // by message ID: when its Publish was first applied
 }
 
 type numberedCopy struct {
@@ -40,11 +42,17 @@ type numberedCopy struct {
 }
 
 func checkRefusals(env *env, sizes *Sizes, fanOut *FanOut) {
-	r := &refusals{env, sizes, map[numberedCopy]bool{}, map[string]bool{}, fanOut}
+	r := &refusals{env, sizes, map[numberedCopy]bool{}, map[string]bool{}, fanOut, map[string]time.Duration{}}
 	env.on.Committed.Subscribe(r.noteCommitted)
 }
 
 func (r *refusals) noteCommitted(e event.Command) {
+	if published, ok := e.Result.Response.(*wire.PublishResponse); ok {
+		for _, m := range published.Messages {
+			r.published[m.MessageID] = r.env.Now()
+		}
+	}
+
 	accept, _ := e.Request.(*queue.AcceptCommand)
 	got, ok := e.Result.Response.(*queue.AcceptResponse)
 	if !ok || !accept.HasDeliveries() || got.First != accept.First {
@@ -63,6 +71,7 @@ func (r *refusals) noteCommitted(e event.Command) {
 
 func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) {
 	wasFull := r.sizes.WasAtLimit(t.Target, time.Duration(at.Time-r.env.Epoch)*time.Millisecond-r.env.ClockError())
+	wasFull = wasFull && !r.sizes.hasHadRoom(t.Target, r.published[t.MessageID()])
 	if !wasFull && (why == queue.Full || (t.IsRefused() && !r.env.EnforcesPolicies)) {
 		engine.Violate(model.FanOut, t.Target, "the leader refused a message from topic %s, although the queue was below its size limit",
 			t.Source)

@@ -17,6 +17,7 @@ import (
 type Sizes struct {
 	env     *env
 	history map[string][]sizeAt // by queue; empty in runs without size thresholds
+	room    map[string]room     // by queue; valid while it is below its limit
 }
 
 // sizeAt is the size of a queue from an instant on.
@@ -29,11 +30,18 @@ type sizeAt struct {
 	deadLetterQueue string
 }
 
+// room is a period in which a queue is below its size limit.
+type room struct {
+	from         node.Position
+	acknowledged time.Duration // when a client first had the response to a command in it, or engine.Forever
+}
+
 func checkSizes(env *env) *Sizes {
-	s := &Sizes{env, map[string][]sizeAt{}}
+	s := &Sizes{env, map[string][]sizeAt{}, map[string]room{}}
 	if env.MaxQueueBytes > 0 || env.SmallQueueBytes > 0 {
 		env.on.GroupAdvanced.Subscribe(s.follow)
 		env.on.Responded.Subscribe(s.check)
+		env.on.Responded.Subscribe(s.noteRoom)
 	}
 	return s
 }
@@ -72,8 +80,25 @@ func (s *Sizes) follow(e event.Progress) {
 		}
 		if last.from = now.from; (i >= 0 || last.shard == shard) && now != last {
 			s.history[name] = append(s.history[name], now)
+			if now.full || last.full || last.shard != shard {
+				s.room[name] = room{node.Position{Shard: e.Shard, Index: e.Status.Applied}, engine.Forever}
+			}
 		}
 	}
+}
+
+func (s *Sizes) noteRoom(e event.Response) {
+	name, at := e.Op.Request.Resource().Key(), e.Result.At
+	r, found := s.room[name]
+	if found && !at.Read && at.Shard == r.from.Shard && at.Index >= r.from.Index {
+		s.room[name] = room{r.from, min(r.acknowledged, s.env.Now())}
+	}
+}
+
+// hasHadRoom reports whether a queue has been below its limit ever since a response before an instant. No leader may ignore that.
+func (s *Sizes) hasHadRoom(queue string, before time.Duration) bool {
+	all := s.history[queue]
+	return len(all) > 0 && !all[len(all)-1].full && s.room[queue].acknowledged < before
 }
 
 // since returns the sizes that a leader may have seen in a queue since an instant.

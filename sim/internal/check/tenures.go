@@ -20,10 +20,11 @@ type Tenures struct {
 
 // tenure lasts from when a leader applies an entry of its own term until it notices that it no longer leads.
 type tenure struct {
-	machine node.NodeID
-	term    uint64
-	steps   []tenureStep
-	end     time.Duration
+	machine      node.NodeID
+	term         uint64
+	steps        []tenureStep
+	acknowledged map[string][]tenureStep // by queue: the entries whose responses any node has sent
+	end          time.Duration
 }
 
 type tenureStep struct {
@@ -34,6 +35,7 @@ type tenureStep struct {
 func followTenures(env *env, log *Log) *Tenures {
 	t := &Tenures{env: env, log: log}
 	env.on.Advanced.Subscribe(t.follow)
+	env.on.Responded.Subscribe(t.noteResponse)
 	env.on.Crashed.Subscribe(func(machine node.NodeID) {
 		for shard := range t.all {
 			if open := t.open(event.Replica{Machine: machine, Shard: node.ShardID(shard)}); open != nil {
@@ -61,29 +63,55 @@ func (t *Tenures) follow(e event.Progress) {
 	if !s.Leading || s.Applied >= uint64(len(terms)) || terms[s.Applied] != s.Term {
 		return
 	}
-	step := func(index uint64) tenureStep {
-		return tenureStep{t.env.Now(), t.log.Position(node.Position{Shard: e.Shard, Index: index}).Entry()}
-	}
 	if l == nil {
 		first := s.Applied
 		for first > 0 && terms[first-1] == s.Term {
 			first--
 		}
-		l = &tenure{e.Machine, s.Term, []tenureStep{step(first)}, engine.Forever}
+		l = &tenure{e.Machine, s.Term, []tenureStep{t.stepTo(e.Shard, first)}, map[string][]tenureStep{}, engine.Forever}
 		t.all[e.Shard] = append(t.all[e.Shard], l)
 	}
-	if now := step(s.Applied); now.entry != l.steps[len(l.steps)-1].entry {
-		l.steps = append(l.steps, now)
+	l.steps = withStep(l.steps, t.stepTo(e.Shard, s.Applied))
+}
+
+func (t *Tenures) noteResponse(e event.Response) {
+	at := e.Result.At
+	if at.Proposer == 0 || at.Read {
+		return
+	}
+	l, terms := t.open(event.Replica{Machine: t.env.MachineOf(at.Proposer), Shard: at.Shard}), t.log.Terms[at.Shard]
+	if l != nil && at.Index < uint64(len(terms)) && terms[at.Index] == l.term {
+		key := e.Op.Request.Resource().Key()
+		l.acknowledged[key] = withStep(l.acknowledged[key], t.stepTo(at.Shard, at.Index))
 	}
 }
 
+func (t *Tenures) stepTo(shard node.ShardID, index uint64) tenureStep {
+	return tenureStep{t.env.Now(), t.log.Position(node.Position{Shard: shard, Index: index}).Entry()}
+}
+
+func withStep(steps []tenureStep, step tenureStep) []tenureStep {
+	if len(steps) > 0 && step.entry <= steps[len(steps)-1].entry {
+		return steps
+	}
+	return append(steps, step)
+}
+
+// entryBefore returns the entry of the last step before an instant, or 0.
+func entryBefore(steps []tenureStep, at time.Duration) uint64 {
+	later := sort.Search(len(steps), func(i int) bool { return steps[i].at >= at })
+	if later == 0 {
+		return 0
+	}
+	return steps[later-1].entry
+}
+
 // LeaderEntry implements [model.Admission.LeaderEntry].
-func (t *Tenures) LeaderEntry(shard uint32, id uint64, during model.Span) uint64 {
+func (t *Tenures) LeaderEntry(shard uint32, id uint64, queue string, during model.Span) uint64 {
 	least, from := uint64(math.MaxUint64), time.Duration(during.From)
 	for _, l := range t.all[shard] {
 		if l.end >= from && l.steps[0].at <= time.Duration(during.To) && (id == 0 || l.machine == t.env.MachineOf(node.NodeID(id))) {
-			later := sort.Search(len(l.steps), func(i int) bool { return l.steps[i].at >= from })
-			least = min(least, l.steps[max(0, later-1)].entry)
+			least = min(least, max(l.steps[0].entry, entryBefore(l.steps, from), entryBefore(l.acknowledged[queue], from)))
 		}
 	}
 	return least

@@ -31,7 +31,8 @@ type Bus struct {
 	LeaderChanged     Feed[Progress] // it has begun or ceased to lead
 	Probed            Feed[Probe]
 	RaftSent          Feed[RaftMessage]
-	Applying          Feed[Entry] // a replica is about to apply the commands of a committed entry
+	NoticeSent        Feed[Replica] // a leader has told a follower that it has synced an entry
+	Applying          Feed[Entry]   // a replica is about to apply the commands of a committed entry
 	Applied           Feed[Command]
 	CallbacksRan      Feed[Callbacks]
 	StateSaved        Feed[StateWrite]

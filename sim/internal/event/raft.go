@@ -41,3 +41,9 @@ func ReadRaftMessage(sender Replica, frame []byte) (m RaftMessage, ok bool) {
 		Term: fields[4], Index: fields[6], Commit: fields[8], Reject: fields[10] != 0, Transfer: string(context) == "CampaignTransfer",
 	}, ok
 }
+
+// IsSyncNotice reports whether a replica's frame is a sync notice.
+func IsSyncNotice(frame []byte) bool {
+	const noticeKind = 21 // part of the wire format
+	return len(frame) > 1 && frame[1] == noticeKind
+}

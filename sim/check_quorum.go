@@ -1,0 +1,65 @@
+package sim
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/check"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+)
+
+// quorumCheck checks on the simulated disks that a quorum has synced each entry of a group before the first replica applies it.
+type quorumCheck struct {
+	applied uint64       // the latest entry that any replica has applied
+	members node.Members // as of its predecessor
+
+	// A change takes effect when the leader applies it, so the former voters may commit the entries that exist until then.
+	former     node.Members
+	lastFormer uint64 // the last of those entries; 0 until a leader has applied the change
+}
+
+func checkQuorums(w *World) {
+	var groups [groupIDs]quorumCheck
+	w.on.Applying.Subscribe(func(e event.Entry) { groups[e.Shard].check(w, e) })
+	w.on.Advanced.Subscribe(func(e event.Progress) { groups[e.Shard].followLeader(w, e) })
+	w.on.RolledBack.Subscribe(func(e event.Rollback) { groups[e.Shard].applied = min(groups[e.Shard].applied, e.Kept) })
+}
+
+func (c *quorumCheck) check(w *World, e event.Entry) {
+	if e.Index <= c.applied {
+		return
+	}
+	members := w.machine(e.Machine).member(int(e.Shard)).replica.BasicStatus().Members
+	if !slices.Equal(members.Voters, c.members.Voters) {
+		c.former, c.lastFormer = c.members, 0
+	}
+	c.applied, c.members = e.Index, members
+
+	formerMayCommit := c.lastFormer == 0 || e.Index <= c.lastFormer
+	if !w.quorumHasSynced(members, e) && !(formerMayCommit && w.quorumHasSynced(c.former, e)) {
+		engine.Violate(model.Durable, "", "node %d applies entry %d of %v, but no quorum of %v has synced it", e.Machine, e.Index,
+			model.Shard(e.Shard), members.Voters)
+	}
+}
+
+func (c *quorumCheck) followLeader(w *World, e event.Progress) {
+	if c.lastFormer != 0 || !e.Status.Leading || !slices.Equal(e.Status.Members.Voters, c.members.Voters) {
+		return
+	}
+	for _, p := range w.processes {
+		c.lastFormer = max(c.lastFormer, p.status(int(e.Shard)).Last)
+	}
+}
+
+// quorumHasSynced counts a voter whose log has been truncated behind the entry, lost or damaged as if it had the entry.
+func (w *World) quorumHasSynced(members node.Members, e event.Entry) bool {
+	missing := check.Quorum(len(members.Voters))
+	for _, id := range members.Voters {
+		if missing > 0 && !w.lacksEntry(e.Shard, members.ID(id), e.Index, e.Term) {
+			missing--
+		}
+	}
+	return missing == 0
+}

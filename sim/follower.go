@@ -1,0 +1,165 @@
+package sim
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/store"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/wire"
+)
+
+// A follower that has a sync notice responds before its leader knows that the entry is committed. A hook prolongs that moment: after a
+// notice, the shard's acknowledgements of entries arrive up to a tick late. Clients use it for a request to the leader.
+//
+// Blind spots: a follower whose log ends with an earlier leader's entries gets a notice only after a late pre-vote, which no seed aims at.
+
+const (
+	lateAcks = "late-acks"
+
+	probeRacedLeader node.Probe = "client asks the leader before it has applied what a follower acknowledged"
+)
+
+var followerWorkload = workload{
+	stream: "followers", draw: (*Plan).drawLateAcks, setUp: checkFollowers,
+	probes: rarities{
+		probeRacedLeader: common, node.ProbeNoticeWithheld: {Default: 60, Moves: 60}, node.ProbeNoticeIgnoredMemory: {Default: 60, Moves: 60},
+		node.ProbeNoticeIgnoredDiverged: {Default: 400, Moves: 400},
+	},
+}
+
+// drawLateAcks enables the hook in more runs than others, because only some have both three voters and the newest format.
+func (p *Plan) drawLateAcks(r engine.Random) {
+	if p.Profile != Lite && p.solo.until == 0 && !p.hasLoad() && r.Chance(30) {
+		h, _ := parseHook(lateAcks + ":25")
+		p.hooks = append(slices.DeleteFunc(p.hooks, func(e enabledHook) bool { return e.point == lateAcks }), h)
+	}
+}
+
+func checkFollowers(w *World) {
+	forbid(w, &w.on.NoticeSent, model.NoSilentCorruption, noticeInOldFormat)
+	forbid(w, &w.on.NoticeSent, model.Durable, noticeDuringChange)
+	forbid(w, &w.on.Probed, model.NoSilentCorruption, divergedResponse)
+	if w.plan.faultFree {
+		checkOneRoundTrip(w)
+		return
+	}
+	w.on.NoticeSent.Subscribe(func(r event.Replica) {
+		if s := w.hooks.enabled[lateAcks]; s != nil && w.hooks.fires(s, r) {
+			w.hooks.report(r, lateAcks)
+		}
+	})
+}
+
+// ackDelay returns how long the hook holds a frame that has just arrived.
+func (h *hooks) ackDelay(shard node.ShardID, frame []byte) time.Duration {
+	tick := h.world.plan.cluster.tick
+	if !h.firedWithin(tick, lateAcks, shard) {
+		return 0
+	}
+	if m, _ := event.ReadRaftMessage(event.Replica{}, frame); m.Kind != raftpb.MsgAppResp {
+		return 0
+	}
+	return slices.Max(h.enabled[lateAcks].recent[shard]) + tick - h.world.Now()
+}
+
+// raceLeader may follow a response with a request to the leader, if that has yet to apply the command. It reports whether it has.
+func (c *client) raceLeader(op *operation) bool {
+	w := c.world
+	if !op.isCommitted() || !w.isAheadOfLeader(op.result.At) || w.clients.stopped || w.plan.hasLoad() || !c.random.Chance(30) {
+		return false
+	}
+
+	name := op.Request.Resource().Name
+	req := c.requestFor(oneOf(c.random, actAttributes, actAttributes, actReceive, actSend), name)
+	if topics := w.plan.work.topics.names; len(topics) > 0 && c.random.Chance(30) {
+		req = c.publish(topicRef(oneOf(c.random, topics...)), 1)
+	}
+	if w.disturbsSolo(req) {
+		return false
+	}
+	w.probe(probeRacedLeader)
+	c.drawVisibilityMode(req)
+	c.begin(Step{Request: req, Node: w.machineOf(op.result.At.Proposer).id}, c.pause)
+	return true
+}
+
+// isAheadOfLeader reports whether the proposer of a command still leads, and has not applied it.
+func (w *World) isAheadOfLeader(at node.Position) bool {
+	if at.Proposer == 0 {
+		return false
+	}
+	s := w.machineOf(at.Proposer).status(int(at.Shard))
+	return s.Leading && s.Applied < at.Index
+}
+
+// checkOneRoundTrip checks that followers do not wait for their leader's response. Between distant sites with fast disks, they respond to
+// most sends before it has applied them.
+func checkOneRoundTrip(w *World) {
+	const sample = 20
+	if link := w.plan.link; link.FarZones != "abc" || link.FarLatency < 8*w.plan.disk.latency {
+		return
+	}
+	if w.plan.hasLoad() || w.plan.cluster.maxQueue > 0 { // the leader responds for a follower that lags, and for a queue near its limit
+		return
+	}
+
+	late := 0
+	w.on.Responded.Subscribe(func(e event.Response) {
+		at, p := e.Result.At, w.machine(e.Machine)
+		if _, isSend := e.Op.Request.(*wire.SendMessageRequest); !isSend || e.Result.Err != nil || at.Read || at.Proposer == p.marker.Node {
+			return
+		}
+		if s := p.status(int(at.Shard)); s.Format < noticeFormat || len(s.Members.Voters) > 3 || !s.Members.IsVoter(p.marker.Node) {
+			return
+		}
+
+		late++
+		if w.isAheadOfLeader(at) {
+			late = 0
+		}
+		if late == sample {
+			w.findings.Unavailable("", "followers have waited for their leader to apply %d sends in a row, which takes two round trips", sample)
+		}
+	})
+}
+
+// noticeFormat is a literal, so that a wrong gate is a violation.
+const noticeFormat = 9
+
+// noticeInOldFormat: a leader never sends a notice that an old binary may have to decode.
+func noticeInOldFormat(w *World, r event.Replica) string {
+	if format := w.machine(r.Machine).member(int(r.Shard)).replica.BasicStatus().Format; format < noticeFormat {
+		return fmt.Sprintf("node %d sends a sync notice in format %d of %v", r.Machine, format, model.Shard(r.Shard))
+	}
+	return ""
+}
+
+// noticeDuringChange: a leader never sends a notice before it has applied an entry that follows the latest change of members in its log.
+// Raft's own rules would keep that safe, but only because successive quorums overlap.
+func noticeDuringChange(w *World, r event.Replica) (how string) {
+	p := w.machine(r.Machine)
+	applied := p.member(int(r.Shard)).replica.BasicStatus().Applied
+	_ = store.ScanReadable(p.disk.Log.Visible, r.Shard, applied, math.MaxUint64, node.NextFormat, func(e *raftpb.Entry) bool {
+		if e.GetType() != raftpb.EntryNormal {
+			how = fmt.Sprintf("node %d sends a sync notice while entry %d changes the members of %v", p.id, e.GetIndex(), model.Shard(r.Shard))
+		}
+		return true
+	})
+	return how
+}
+
+// divergedResponse: a follower never responds from its own state once it knows that it has diverged.
+func divergedResponse(w *World, e event.Probe) string {
+	if e.Name == node.ProbeFollowerResponded && w.machine(e.Machine).status(int(e.Shard)).Diverged {
+		return fmt.Sprintf("node %d responds from its replica of %v, which has diverged", e.Machine, model.Shard(e.Shard))
+	}
+	return ""
+}
