@@ -38,7 +38,7 @@ var faultRebuild = &faultKind{
 // A bootstrap must wait out a downtime of the existing nodes that is a little shorter than docs/cluster.md states, and any silence.
 const briefOutage, longSilence = 2 * time.Second, 25 * time.Second
 
-// machineSteps draws the faults that rebuild or move all machines.
+// machineSteps draws the faults that rebuild or move machines, or replace a replica.
 func (p *Plan) machineSteps() (steps []FaultEvent) {
 	r := engine.NewRandom(p.environment(), "machines")
 	if (p.cluster.moving > 0 && p.cluster.spares > 0 && r.Chance(60)) || (p.Profile == Recovery && r.Chance(25)) {
@@ -50,6 +50,9 @@ func (p *Plan) machineSteps() (steps []FaultEvent) {
 		spare := node.NodeID(p.cluster.nodes + 1)
 		steps = append(steps, FaultEvent{At: time.Second, Kind: faultJoin, Node: spare},
 			FaultEvent{At: p.Chaos - time.Second, Kind: faultWipe, Node: spare})
+	}
+	if p.faults.weights[faultDiverge.number()] > 0 && r.Chance(30) { // in the first burst, a cluster can rarely spare a replica
+		steps = append(steps, FaultEvent{At: p.Chaos - time.Second, Kind: faultDiverge, Node: oneOf(r, p.nodes()...)})
 	}
 	return steps
 }

@@ -131,11 +131,11 @@ func (p *Plan) drawSchedule(r engine.Random) {
 		return
 	}
 	f.burst = r.Duration(2*time.Second, min(5*time.Second, p.Chaos/2))
+	f.calm = p.failover() + r.Duration(3*time.Second, 5*time.Second)
 	if r.Chance(7) { // some bugs need several faults that outlast every timeout
 		f.burst = r.Duration(8*time.Second, 15*time.Second)
-		p.Chaos = max(p.Chaos, f.burst)
+		p.Chaos = max(p.Chaos, f.burst+f.calm)
 	}
-	f.calm = p.failover() + r.Duration(3*time.Second, 5*time.Second)
 	f.every = max(densest, f.every*(100*f.burst/(f.burst+f.calm))/100)
 }
 
