@@ -10,6 +10,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/queue"
 	"sqsd/node/store"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -47,6 +48,7 @@ func checkFollowers(w *World) {
 	forbid(w, &w.on.NoticeSent, model.NoSilentCorruption, noticeInOldFormat)
 	forbid(w, &w.on.NoticeSent, model.Durable, noticeDuringChange)
 	forbid(w, &w.on.Probed, model.NoSilentCorruption, divergedResponse)
+	forbidOvertakingDeadLetters(w)
 	if w.plan.faultFree {
 		checkOneRoundTrip(w)
 		return
@@ -162,4 +164,20 @@ func divergedResponse(w *World, e event.Probe) string {
 		return fmt.Sprintf("node %d responds from its replica of %v, which has diverged", e.Machine, model.Shard(e.Shard))
 	}
 	return ""
+}
+
+// forbidOvertakingDeadLetters: a receive that sends dead letters to another shard never ends before the leader has begun that transfer.
+func forbidOvertakingDeadLetters(w *World) {
+	transfers := map[node.Position]bool{}
+	w.on.Committed.Subscribe(func(e event.Command) {
+		if _, isReceive := e.Request.(*wire.ReceiveMessageRequest); isReceive && e.Result.Transferred != (queue.OutboxPosition{}) {
+			transfers[e.At] = true
+		}
+	})
+	forbid(w, &w.on.Responded, model.Linearizable, func(_ *World, e event.Response) string {
+		if transfers[e.Result.At] && w.isAheadOfLeader(e.Result.At) {
+			return fmt.Sprintf("node %d responds to operation %d before its dead letters have left", e.Machine, model.OperationID(e.Op.ID))
+		}
+		return ""
+	})
 }
