@@ -91,6 +91,8 @@ var rareProbes = rarities{
 	queue.ProbeTransferHeld:              {Default: 100, Moves: 100},
 	queue.ProbeDeliveryForwarded:         {Default: 60, Moves: 60},
 	node.ProbePendingBytesLimit:          {Default: 100, Moves: 100},
+	node.ProbeNoticeIgnoredMemory:        {Default: 60, Moves: 60},
+	node.ProbeNoticeIgnoredDiverged:      {Default: 1000, Moves: 1000},
 	node.ProbeCreditWithheld:             {Default: 60, Moves: 60},
 }
 

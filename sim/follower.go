@@ -18,7 +18,8 @@ import (
 )
 
 // A follower that has a sync notice responds before its leader knows that the entry is committed. A hook prolongs that moment: after a
-// notice, the shard's acknowledgements of entries arrive up to a tick late. Clients use it for a request to the leader.
+// notice, the shard's acknowledgements of entries arrive up to a tick late. Clients use it for a request to the leader. The hook also
+// prolongs each change of members, so that calls arrive during it.
 //
 // Blind spots: a follower whose log ends with an earlier leader's entries gets a notice only after a late pre-vote, which no seed aims at.
 
@@ -30,10 +31,7 @@ const (
 
 var followerWorkload = workload{
 	stream: "followers", draw: (*Plan).drawLateAcks, setUp: checkFollowers,
-	probes: rarities{
-		probeRacedLeader: common, node.ProbeNoticeWithheld: {Default: 60, Moves: 60}, node.ProbeNoticeIgnoredMemory: {Default: 60, Moves: 60},
-		node.ProbeNoticeIgnoredDiverged: {Default: 400, Moves: 400},
-	},
+	probes: rarities{probeRacedLeader: common},
 }
 
 // drawLateAcks enables the hook in more runs than others, because only some have both three voters and the newest format.
@@ -51,11 +49,25 @@ func checkFollowers(w *World) {
 	forbidOvertakingDeadLetters(w)
 	if w.plan.faultFree {
 		checkOneRoundTrip(w)
+	} else {
+		w.hooks.startLateAcks()
+	}
+}
+
+func (h *hooks) startLateAcks() {
+	w, s := h.world, h.enabled[lateAcks]
+	if s == nil {
 		return
 	}
 	w.on.NoticeSent.Subscribe(func(r event.Replica) {
-		if s := w.hooks.enabled[lateAcks]; s != nil && w.hooks.fires(s, r) {
-			w.hooks.report(r, lateAcks)
+		if h.fires(s, r) {
+			h.report(r, lateAcks)
+		}
+	})
+	w.on.ChangeAccepted.Subscribe(func(e event.Change) { // these are too rare to need a rate limit
+		if !w.faults.stopped {
+			s.recent[e.Shard] = appendBounded(s.recent[e.Shard], w.Now(), s.most)
+			h.report(e.Replica, lateAcks)
 		}
 	})
 }
