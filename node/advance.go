@@ -85,7 +85,7 @@ func (r *Replica) applyBatchBytes() uint64 { return uint64(max(r.cfg.MaxEntryByt
 // A forked replica finishes first, because it is about to be saved.
 func (r *Replica) yieldIfBehind(before uint64) bool {
 	r.yielded = !r.lead.leading && r.lead.leader != 0 && r.applied.Index > before && !r.rejoining && r.mayGetNextBatch() &&
-		!r.checksums.forked && r.applied.Index < r.raft.BasicStatus().HardState.GetCommit()
+		!r.checksums.forked && r.applied.Index < max(r.raft.BasicStatus().HardState.GetCommit(), r.service.lastNoticed())
 	return r.yielded
 }
 

@@ -185,6 +185,14 @@ func (s *service) commitNoticed() {
 	}
 }
 
+// lastNoticed returns the latest entry that this follower will commit as soon as it has synced it, or 0.
+func (s *service) lastNoticed() (index uint64) {
+	for _, n := range s.notices {
+		index = max(index, n.index)
+	}
+	return index
+}
+
 // hasSynced reports whether the durable log has a notice's entry. Its length is no proof: it may end with entries of an earlier leader.
 func (s *service) hasSynced(n syncNotice) bool {
 	term, err := s.log.Term(n.index)
