@@ -130,6 +130,7 @@
 // Leadership and time:
 //
 //	leader.go         leader changes; all leadership transfers, by the rule in internal/leadership
+//	preference.go     the preferred leader, the leader zones and the order of campaigns
 //	failover.go       fast election after the leader's process exits
 //	quiesce.go        quiescing idle shards
 //	clock.go          the leader's time

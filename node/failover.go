@@ -1,8 +1,6 @@
 package node
 
 import (
-	"slices"
-
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -49,13 +47,6 @@ func (r *Replica) campaignInTurn() {
 		r.probe(ProbeFastElection)
 		_ = r.raft.Campaign()
 	}
-}
-
-// electionTurn returns how many voters campaign before a node, not counting the exited one. The preferred leader is first.
-func (r *Replica) electionTurn(of, exited NodeID) int {
-	first := int(r.cfg.Shard) % len(r.members.Voters)
-	order := slices.Concat(r.members.Voters[first:], r.members.Voters[:first])
-	return slices.Index(slices.DeleteFunc(order, func(id NodeID) bool { return id == exited }), of)
 }
 
 // tieTicks is how long after its own pre-vote a replica treats a rival's as simultaneous.

@@ -103,12 +103,6 @@ func (r *Replica) startLeadership() {
 	r.service.startLeadership()
 }
 
-func (r *Replica) preferred() NodeID { return PreferredLeader(r.cfg.Shard, r.members.Voters) }
-
-// PreferredLeader returns the voter that should lead a shard; voters must be sorted. Consecutive shards prefer different voters, which
-// spreads leaders across the nodes.
-func PreferredLeader(shard ShardID, voters []NodeID) NodeID { return voters[int(shard)%len(voters)] }
-
 // conditions returns the reasons against this replica's leadership.
 func (r *Replica) conditions() leadership.Conditions {
 	return leadership.Diverged.If(r.checksums.diverged) | leadership.Outside.If(r.isOutside() || r.ignoresLeader()) |
@@ -135,14 +129,18 @@ func (r *Replica) reviewLeadership(own leadership.Conditions) {
 	if !r.lead.leading {
 		return
 	}
+	inZone := r.votersInZone()
 	peers := make([]leadership.Peer, 0, 8) // stays on the stack
 	for _, p := range r.members.Voters {
 		if p != r.cfg.Node {
-			peers = append(peers, leadership.Peer{ID: p, Conditions: r.peerConditions(p), Heard: r.heard(p)})
+			peers = append(peers, leadership.Peer{
+				ID: p, Conditions: r.peerConditions(p), Heard: r.heard(p), OutOfZone: !slices.Contains(inZone, p),
+			})
 		}
 	}
 	to, reason := leadership.Decide(leadership.Facts{
-		Transfers: r.succession, Own: own, Peers: peers, Preferred: r.preferred(), Now: r.elapsed(), ElectionTimeout: r.electionTimeout(),
+		Transfers: r.succession, Own: own, Peers: peers, Now: r.elapsed(), ElectionTimeout: r.electionTimeout(),
+		Preferred: PreferredLeader(r.cfg.Shard, inZone), OutOfZone: !slices.Contains(inZone, r.cfg.Node),
 		Ready: r.lead.ready, Transferring: r.raft.BasicStatus().LeadTransferee != 0, BlocksSends: r.space == SpaceFull && r.quorumHasSpace(),
 		SendsSnapshot: slices.ContainsFunc(r.members.Voters, r.wasSentSnapshot) || slices.ContainsFunc(r.members.Learners, r.wasSentSnapshot),
 	})

@@ -57,8 +57,15 @@ func (c *causes) mayTakeOver(p *process, shard int) bool {
 	w, before := c.world, c.shards[shard].leaders
 	return len(before) == 0 || c.follows(settling) || w.plan.hasUnevenLinks() || len(c.shards[shard].voters) == 0 ||
 		w.Now() <= c.votersSince(node.ShardID(shard))+settling ||
-		before[len(before)-1].at.stopping || (before[len(before)-1].at != p && p == preferredLeader(w, shard)) ||
+		before[len(before)-1].at.stopping || (before[len(before)-1].at != p && mayBePreferred(p, shard)) ||
 		relieves(p, before[len(before)-1].at, shard)
+}
+
+// mayBePreferred reports whether a fit leader may hand a shard to a machine. Leader zones apply only once the cluster has the format and
+// the node registry, and any voter in them may stand in for the preferred one.
+func mayBePreferred(p *process, shard int) bool {
+	voters := p.world.seen.Members.Of[shard].Voters
+	return p == p.world.byNode(voters[shard%len(voters)]) || slices.Contains(votersInZone(p.world, shard), p.marker.Node)
 }
 
 // relieves reports whether a machine's drain has just ended, while that of the shard's previous leader continues.

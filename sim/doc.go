@@ -90,6 +90,7 @@
 //	upgrade_loss.go                         data loss during an upgrade
 //	catchup_*.go                            log retention, snapshots and rebuilt replicas
 //	health.go, readiness_*.go, readings.go  verdicts, the load balancer and shutdowns, statistics
+//	leader_zones.go                         --leader-zone and its rolling edit
 //	long_delays.go                          delays of over 15 minutes
 //	load_*.go, limits.go, slow.go           bursts, size limits, stalling nodes
 //	topics_*.go, retries.go, hooks_*.go     topics and policies, SDK retries, forced branches

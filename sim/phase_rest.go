@@ -71,13 +71,21 @@ func checkPreferredLeaders(w *World) {
 	for _, g := range w.groups() {
 		settled := func() bool {
 			p := preferredLeader(w, g)
-			return p.leads(g) || hasWrongClock(w, p, g) || (isRemote(w, p) && p.daemon.Fitness.IsSlow(p.marker.Node))
+			if !p.alive && w.settings.zones.flags != nil {
+				return hasStandIn(w, g)
+			}
+			return p.leads(g) || mayNotLead(p, g)
 		}
 		if !w.Until(w.Now()+timeout, settled) {
 			engine.Violate(model.Live, "", "%v is not led by its preferred node %d, %v after all faults ended",
 				model.Shard(g), preferredLeader(w, g).id, timeout)
 		}
 	}
+}
+
+// mayNotLead reports whether a machine has a lasting reason not to lead a shard.
+func mayNotLead(p *process, shard int) bool {
+	return hasWrongClock(p.world, p, shard) || (isRemote(p.world, p) && p.daemon.Fitness.IsSlow(p.marker.Node))
 }
 
 // hasWrongClock reports whether a machine's clock is far from those of most voters of a shard, so that it must not lead. Fault-free runs
@@ -89,7 +97,10 @@ func hasWrongClock(w *World, p *process, shard int) bool {
 }
 
 func preferredLeader(w *World, shard int) *process {
-	voters := w.seen.Members.Of[shard].Voters
+	voters := votersInZone(w, shard)
+	if len(voters) == 0 {
+		voters = w.seen.Members.Of[shard].Voters
+	}
 	return w.byNode(voters[shard%len(voters)])
 }
 

@@ -87,6 +87,7 @@ type clusterPlan struct {
 	logCache             int
 	chunk                int
 	placement            placementPlan
+	leaderZones          []string
 	moving               int // percent of restarts at another address
 	page                 int // keys per page on the first node; 0 for the default on all nodes
 }

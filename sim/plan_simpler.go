@@ -19,6 +19,7 @@ var OptionalFeatures = append(switchesOff(), func(p *Plan) { p.quiet = 0 })
 // modify the plan and its script in place, and yield only settings that a seed could draw.
 var Simplifications = slices.Concat(OptionalFeatures, hookSimplifications(), []func(p *Plan){
 	func(p *Plan) { p.cluster.placement.large = false },
+	func(p *Plan) { p.cluster.leaderZones = nil },
 	func(p *Plan) { p.EndSoon(0) },
 	func(p *Plan) { p.EndSoon(100 * time.Millisecond) },
 	func(p *Plan) { p.EndSoon(time.Second) },

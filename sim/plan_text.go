@@ -53,6 +53,7 @@ func (p *Plan) clusterSettings() []setting {
 		omitEmpty(number("fewest", &c.fewest, 0, 9)),
 		omitEmpty(number("replicas", &c.placement.replicas, 0, 9)),
 		omitEmpty(number("zones", &c.placement.zones, 0, 9)),
+		omitEmpty(list("leader-zones", &c.leaderZones, strings.Clone, func(zone string) (string, error) { return zone, nil })),
 		omitEmpty(duration("replace-after", &c.placement.replaceAfter, 0, longest)),
 		omitEmpty(boolean("large-shards", &c.placement.large)),
 		omitEmpty(nodeList("old", &c.old)),

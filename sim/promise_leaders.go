@@ -122,19 +122,17 @@ func (l *leaderPromises) followGroups() {
 		}
 	})
 	w.on.ChangeRequested.Subscribe(func(e event.Change) { l.groups[e.Shard].changedAt = w.Now() })
-	w.on.Probed.Subscribe(func(e event.Probe) {
-		if e.Name == node.ProbeLeadershipToPreferred {
-			l.groups[e.Shard].transfers++
-			l.checkPreferredRuns(w.machine(e.Machine), e.Shard)
-		}
+	w.on.Balancing.Subscribe(func(e event.Transfer) {
+		l.groups[e.Shard].transfers++
+		l.checkTargetRuns(w.machine(e.Machine), w.byNode(e.To), e.Shard)
 	})
 }
 
-// checkPreferredRuns checks that a fit leader starts no transfer while the preferred voter is silent, because the group would stall. It
+// checkTargetRuns checks that a fit leader starts no transfer to a voter that is silent, because the group would stall. It
 // applies once no frame from the chaos phase can still arrive.
-func (l *leaderPromises) checkPreferredRuns(leader *process, group node.ShardID) {
+func (l *leaderPromises) checkTargetRuns(leader, to *process, group node.ShardID) {
 	w := l.world
-	to, from := preferredLeader(w, int(group)), w.Now()-w.noticeTime()
+	from := w.Now() - w.noticeTime()
 	if !w.faults.stopped || from < w.faults.healedAt+lateRequest || to == nil || to.isRunning() || to.silentSince > from {
 		return
 	}

@@ -148,11 +148,15 @@ func balancingDuringSnapshot(w *World, e event.Probe) string {
 	p := w.machine(e.Machine)
 	s := p.member(int(e.Shard)).replica.Status()
 	i := slices.IndexFunc(s.Lags, func(l node.Lag) bool { return l.CatchUp != nil && l.CatchUp.Snapshot })
-	if i < 0 || s.Drained || s.Diverged || p.disk.Space() != node.SpaceOK || w.causes.hadNoSpace(p) ||
-		p.daemon.Fitness.IsSlow(p.marker.Node) {
+	if i < 0 || p.mayAvoidLeading(e.Shard) {
 		return ""
 	}
 	return fmt.Sprintf("node %d gives up the leadership of %v during its snapshot for node %d", p.id, model.Shard(e.Shard), s.Lags[i].Node)
+}
+
+func (p *process) mayAvoidLeading(shard node.ShardID) bool {
+	s := p.member(int(shard)).replica.Status()
+	return s.Drained || s.Diverged || p.disk.Space() != node.SpaceOK || p.world.causes.hadNoSpace(p) || p.daemon.Fitness.IsSlow(p.marker.Node)
 }
 
 // unthrottledSnapshot: a snapshot never exceeds --move-rate while the other voters are up.

@@ -162,3 +162,27 @@ func TestStallingPeersDoNotMakeANodeSlow(t *testing.T) {
 		}
 	}
 }
+
+func TestDistantZoneDoesNotLeadAfterARestartOrAnOutage(t *testing.T) {
+	for _, kind := range []*faultKind{faultCrash, faultPartition} {
+		plan := scenarioPlan(3, 3, 1<<20, 4096, "q")
+		plan.cluster.tick, plan.cluster.spares, plan.cluster.placement.zones = node.DefaultConfig().Tick, 0, 3
+		s := playScenario(t, plan)
+		far := s.processes[2]
+		for _, q := range s.processes {
+			s.network.link(far.id, q.id).Latency += 200 * time.Millisecond
+		}
+		s.faults.inject(FaultEvent{Kind: faultCrash, Node: far.id, Duration: time.Second}) // it has always been far
+		s.Until(s.Now()+30*time.Second, nil)
+
+		s.faults.inject(FaultEvent{Kind: kind, Node: far.id, Duration: time.Minute})
+		if s.Until(s.Now()+2*time.Minute, func() bool { return slices.ContainsFunc(s.groups(), far.leads) }) {
+			t.Errorf("%s: the distant node leads at %v", kind.name, s.Now())
+		}
+		for _, p := range s.processes {
+			if f := p.daemon.Fitness; len(f.SlowNodes()) > 0 || f.IsDistant() != (p == far) {
+				t.Errorf("%s: node %d reports the slow nodes %v, and distant: %t", kind.name, p.id, f.SlowNodes(), f.IsDistant())
+			}
+		}
+	}
+}

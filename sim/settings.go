@@ -22,7 +22,7 @@ import (
 // throughout a run, and any other fault may coincide. No result may change, and only a node without the encryption key may reject requests.
 // The fault needs a correctly configured peer: the settings of a cluster's only node are the cluster's.
 //
-// Blind spots: the node keeps its zone and --shards, and no run changes a setting on all nodes. No new cluster is tied only on settings
+// Blind spots: the node keeps its zone and --shards, and only --leader-zone changes on all nodes. No new cluster is tied only on settings
 // that do not affect safety. Keys and profiles are only names, except in ordinary_credentials.go.
 
 var settingsWorkload = workload{
@@ -40,6 +40,7 @@ type settingsFaults struct {
 	misconfigured   *process // the one node that may run with other settings; nil until it first does
 	firstVote       firstVote
 	edit            credentialsEdit
+	zones           leaderZones
 	loweredReplicas int // the --replicas of all nodes after a scale-in, or 0
 }
 
@@ -52,7 +53,7 @@ const (
 	wrongAccess
 	wrongWindows
 	wrongSizeLimit
-	wrongReplaceAfter
+	wrongReplaceAfter // and --leader-zone
 	wrongReplicas
 	wrongFrontEnd // the credentials and the endpoint's switches
 	extraKeys     // it would encrypt with a key that no other node has
@@ -182,6 +183,7 @@ func (p *Plan) rightSettings() nodesettings.Settings {
 func (p *process) ownSettings() nodesettings.Settings {
 	s := p.world.plan.rightSettings()
 	p.settings.files.addTo(&s)
+	s.LeaderZones = p.world.settings.zones.flagOf(p)
 	if p.hasMistake(wrongRegion) {
 		s.Region = otherRegion
 	}
@@ -199,6 +201,7 @@ func (p *process) ownSettings() nodesettings.Settings {
 	}
 	if p.hasMistake(wrongReplaceAfter) {
 		s.ReplaceAfter = 0
+		s.LeaderZones = []string{"c"}
 	}
 	if p.hasMistake(wrongFrontEnd) {
 		s.Profiles, s.TrustForwarded, s.AutoCreateQueues = []string{"revoked", "shop"}, true, true
@@ -255,6 +258,7 @@ func (p *process) admit(ctx context.Context, req wire.Request) *wire.Error {
 		return err
 	}
 	got, want, name := p.daemon.Settings.View(), p.world.plan.rightSettings(), req.Resource().Key()
+	want.LeaderZones = p.world.settings.zones.agreed
 	registry := p.daemon.Members.Registry()
 	_, receives := req.(*wire.ReceiveMessageRequest)
 	switch {

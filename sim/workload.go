@@ -28,7 +28,7 @@ type stage func(*World)
 
 // workloads is the order within each stage, and therefore that of subscribers and of simultaneous events. Reordering it changes the runs.
 var workloads = []workload{
-	loadWorkload, topicWorkload, limitWorkload, clientWorkload, backoffWorkload,
+	leaderZoneWorkload, loadWorkload, topicWorkload, limitWorkload, clientWorkload, backoffWorkload,
 	faultWorkload, {start: startInspections}, readingWorkload, slowNodeWorkload, dataLossWorkload, absenceWorkload, fullDiskWorkload,
 	upgradeLossWorkload,
 	{stream: "uptimes", draw: func(p *Plan, r engine.Random) { p.clock.uptimes = r.Chance(70) }},

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/cmd/sqsbench/internal/relay"
+	"sqsd/cmd/internal/relay"
 )
 
 func relayCommand(ctx context.Context, args []string) error {

@@ -207,6 +207,8 @@ const (
 	FormatExactSizes = Format9
 	// FormatSyncNotices lets a leader tell a follower that it has synced an entry, so that the follower can respond to its own calls.
 	FormatSyncNotices = Format9
+	// FormatLeaderZones keeps a shard's leader in the leader zones. An older voter would keep handing leadership back.
+	FormatLeaderZones = Format9
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -81,7 +81,7 @@ func RepairWaits(r *Registry, now *ClusterView, unreachable func(node.NodeID) ti
 
 // cluster returns the nodes and the policy for the placement.
 func (r *Registry) cluster(now *ClusterView, unreachable func(node.NodeID) time.Duration, replaceAfter time.Duration) placement.Cluster {
-	c := placement.Cluster{Replicas: r.ReplicationFactor(), ReplaceAfter: replaceAfter}
+	c := placement.Cluster{Replicas: r.ReplicationFactor(), ReplaceAfter: replaceAfter, LeaderZones: now.LeaderZones}
 	for _, n := range r.Nodes {
 		is := placement.Node{ID: n.ID, Zone: n.Zone, Leaving: n.State == Leaving, Removed: n.State == Removed, Unreachable: unreachable(n.ID)}
 		is.LowDisk = slices.Contains(now.LowDisk, n.ID)

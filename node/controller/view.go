@@ -71,6 +71,8 @@ type ClusterView struct {
 	Fenced  []node.NodeID               // the nodes that a recovery has fenced, which the registry may not list yet
 
 	Addresses map[node.NodeID]string // from the address book, which also covers nodes that did not respond
+	// LeaderZones is the cluster's setting. It only decides between equally useful moves.
+	LeaderZones []string
 }
 
 // NewClusterView returns an empty view of a cluster with the given number of shards.

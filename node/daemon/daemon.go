@@ -39,7 +39,8 @@ type Config struct {
 
 	Account, Region   string
 	Zone              string
-	ReplicationFactor int // 0 for all nodes
+	LeaderZones       []string // sorted
+	ReplicationFactor int      // 0 for all nodes
 	ReplaceAfter      time.Duration
 	MoveRate          int // see host.Config
 	ImportWindow      int // see backup.Cluster.WindowBytes
@@ -127,7 +128,9 @@ func New(cfg Config) *Daemon {
 		cfg.AnswerProbes = func(func(peers.Hello) peers.Hello) func() { return func() {} }
 	}
 	d := &Daemon{cfg: cfg, rt: cfg.Runtime, diverged: cfg.Runtime.NewSignal(), blocked: cfg.Runtime.NewSignal()}
-	own := settings.Settings{Account: cfg.Account, Region: cfg.Region, ReplaceAfter: cfg.ReplaceAfter, ActiveKey: settings.NoKey}
+	own := settings.Settings{
+		Account: cfg.Account, Region: cfg.Region, ReplaceAfter: cfg.ReplaceAfter, LeaderZones: cfg.LeaderZones, ActiveKey: settings.NoKey,
+	}
 	d.Settings = settings.New(own, confirmedRuntime{d.rt, &d.time}, cfg.Logger)
 	d.health.balancers = newBalancers(d.rt)
 	d.running, d.stop = d.rt.WithCancel(context.Background())
@@ -172,7 +175,9 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	}
 	d.Fitness = fitness.New(fitness.Config{
 		Self: m.Node, Tick: replica.Tick, Elapsed: d.rt.Elapsed, CPUTime: d.cfg.CPUTime, Logger: d.cfg.Logger,
+		ZoneOf: d.zoneOf, InLeaderZone: d.inLeaderZone,
 	})
+	replica.InLeaderZone = d.inLeaderZone
 	replica.Fitness, replica.MayBeFenced = d.Fitness, d.mayBeFenced
 	replica.Time, replica.DiskSpace, replica.StateSize = &d.time, d.cfg.DiskSpace, d.disk.StateSizeOf
 	d.Host, err = host.Open(d.running, host.Config{

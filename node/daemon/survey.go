@@ -47,13 +47,15 @@ type Report struct {
 	BootstrapsAlone bool `json:"bootstrapsAlone,omitzero"`
 	// SlowNodes has the nodes that this one knows to be slow, itself included, each with its slow resource.
 	SlowNodes map[node.NodeID]string `json:"slowNodes,omitempty"`
+	// Distant means that the node avoids leadership because its zone is far from the others. Release 0.7.0 reports a slow network instead.
+	Distant bool `json:"distant,omitzero"`
 }
 
 // Report returns this node's report.
 func (d *Daemon) Report() Report {
 	r := Report{
 		Report: d.healthReport(), LowDisk: d.isLowOnDisk(), OtherClusters: d.Peers.OtherClusters(), SlowNodes: d.Fitness.SlowNodes(),
-		BootstrapsAlone: d.bootstrapsAlone(),
+		BootstrapsAlone: d.bootstrapsAlone(), Distant: d.Fitness.IsDistant(),
 	}
 	if totals, err := d.Host.TotalsWhere(host.IsMember); err == nil {
 		r.Messages = new(int)

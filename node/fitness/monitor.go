@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"maps"
-	"math/bits"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -38,6 +37,9 @@ type Config struct {
 	// CPUTime returns the processor time that the process has used. Only Run needs it and Logger.
 	CPUTime func() time.Duration
 	Logger  *slog.Logger
+	// ZoneOf returns a node's zone, or "". InLeaderZone reports whether that is a leader zone. Both must not block, and may be nil.
+	ZoneOf       func(topology.NodeID) string
+	InLeaderZone func(topology.NodeID) bool
 }
 
 // Monitor holds a node's measurements and verdicts, for one incarnation. It is safe for concurrent use.
@@ -45,21 +47,22 @@ type Monitor struct {
 	cfg  Config
 	load [resources]atomic.Uint64 // of the current round
 
-	mu        sync.Mutex
-	rounds    [reportedRounds]readings          // the current one first
-	samples   [2][resources]int                 // of the current round and the previous one
-	trips     map[topology.NodeID]time.Duration // the shortest to each peer in the current round
-	bad       uint32                            // one bit for each of the last windowRounds
-	running   time.Duration                     // the clock of the probation; it advances by rounds, so that a stall is not healthy time
-	cause     Resource
-	probation probation
-	peers     map[topology.NodeID]*peer
+	mu            sync.Mutex
+	rounds        [reportedRounds]readings          // the current one first
+	samples       [2][resources]int                 // of the current round and the previous one
+	trips         map[topology.NodeID]time.Duration // the shortest to each peer in the current round
+	running       time.Duration                     // the clock of the probation; it advances by rounds, so that a stall is not healthy time
+	slow, distant verdict
+	cause         Resource // of the verdict slow
+	peers         map[topology.NodeID]*peer
 }
 
 type peer struct {
 	report         Report
 	reported, told time.Duration // when its last report arrived, and when it was last sent one
 	responded      time.Duration // when its last pong arrived
+	shortestTrip   time.Duration // since this node started; 0 before the first pong
+	networkDoubt   time.Duration // see noteNetworkVerdict
 	votesUntil     time.Duration // until when it counts as a voter in one of this node's shards
 	failed         time.Duration // when it last failed as a leader; 0 if never
 	probation      probation     // for those failures
@@ -67,15 +70,23 @@ type peer struct {
 
 // New returns a monitor that regards all nodes as fit.
 func New(cfg Config) *Monitor {
+	if cfg.ZoneOf == nil {
+		cfg.ZoneOf = func(topology.NodeID) string { return "" }
+	}
+	if cfg.InLeaderZone == nil {
+		cfg.InLeaderZone = func(topology.NodeID) bool { return false }
+	}
+
+	fit := verdict{probation: probation{first: probationTicks * cfg.Tick}}
 	return &Monitor{
-		cfg: cfg, probation: probation{first: probationTicks * cfg.Tick},
+		cfg: cfg, slow: fit, distant: fit,
 		peers: map[topology.NodeID]*peer{}, trips: map[topology.NodeID]time.Duration{},
 	}
 }
 
 func (m *Monitor) peer(id topology.NodeID) *peer {
 	if m.peers[id] == nil {
-		m.peers[id] = &peer{probation: probation{first: m.probation.first, tolerated: 1}}
+		m.peers[id] = &peer{probation: probation{first: m.slow.first, tolerated: 1}}
 	}
 	return m.peers[id]
 }
@@ -116,14 +127,19 @@ func (m *Monitor) endRound(length time.Duration) {
 	for r := range resources {
 		m.rounds[0][r].load = uint64(float64(m.load[r].Swap(0)) / length.Seconds())
 	}
-	was := m.isSlow()
+	was, wasDistant := m.isSlow(), m.isDistant()
 	m.evaluate(m.cfg.Elapsed(), length)
 	copy(m.rounds[1:], m.rounds[:])
 	m.rounds[0] = readings{}
 	m.samples = [2][resources]int{1: m.samples[0]}
 	clear(m.trips)
-	slow, cause, probation := m.isSlow(), m.cause, m.probation.length()
+	slow, cause, probation := m.isSlow(), m.cause, m.slow.length()
+	distant := m.isDistant()
 	m.mu.Unlock()
+
+	if distant && !wasDistant {
+		m.cfg.Logger.Info("this node's zone is far from the others, so it transfers its leadership")
+	}
 	switch {
 	case slow && !was:
 		m.cfg.Logger.Warn("this node is much slower than its peers, so it transfers its leadership; run sqsd doctor",
@@ -144,35 +160,51 @@ func (m *Monitor) evaluate(now, length time.Duration) {
 	}
 
 	m.running += roundTicks * m.cfg.Tick
-	m.bad <<= 1
-	if cause, found := m.slowResource(&own, now-length-roundTicks*m.cfg.Tick); found {
-		if m.bad |= 1; bits.OnesCount32(m.bad) >= badRounds {
-			m.cause = cause
-			m.probation.impose(m.running)
-		}
+	since := now - length - roundTicks*m.cfg.Tick
+	isFar, explained := m.judgeDistance(since)
+	m.distant.noteRound(isFar && explained > 0, m.running)
+
+	cause, found := m.slowResource(&own, explained, since)
+	if !found && isFar && explained == 0 {
+		cause, found = Network, true
+	}
+	if m.slow.noteRound(found, m.running) {
+		m.cause = cause
 	}
 }
 
-func (m *Monitor) isSlow() bool { return m.probation.covers(m.running) }
+func (m *Monitor) isSlow() bool { return m.slow.covers(m.running) }
 
-// slowResource finds a resource that lags behind most of the peers that have reported on it since the given time.
-func (m *Monitor) slowResource(own *readings, since time.Duration) (Resource, bool) {
+// slowResource finds a resource that lags behind most peers. A round trip of the given distance is usual for this node.
+func (m *Monitor) slowResource(own *readings, distance, since time.Duration) (Resource, bool) {
 	for r := range resources {
-		compared, faster := 0, 0
-		for _, p := range m.peers { // order: sums commute
-			if p.reported < since || p.report.worst[r].delay == 0 {
-				continue
-			}
-			compared++
-			if own.lagsBehind(&p.report.worst, r) {
-				faster++
-			}
+		if r == Network && !Network.exceeds(own[r].delay, distance) {
+			continue
 		}
-		if 2*faster > compared {
+		if m.mostPeers(r, since, func(peer *readings) bool { return own.lagsBehind(peer, r) }) {
 			return r, true
 		}
 	}
 	return 0, false
+}
+
+// mostPeers reports whether something holds for most of the peers that have reported on a resource since the given time.
+func (m *Monitor) mostPeers(r Resource, since time.Duration, holds func(*readings) bool) bool {
+	compared, matched := 0, 0
+	for _, p := range m.peers { // order: sums commute
+		if !p.hasReported(r, since) {
+			continue
+		}
+		compared++
+		if holds(&p.report.worst) {
+			matched++
+		}
+	}
+	return 2*matched > compared
+}
+
+func (p *peer) hasReported(r Resource, since time.Duration) bool {
+	return p.reported >= since && p.report.worst[r].delay != 0
 }
 
 func (m *Monitor) worst() (worst readings) {
@@ -193,6 +225,9 @@ func (m *Monitor) ReportFor(id topology.NodeID) *Report {
 		return nil
 	}
 	p.told = now
+	if m.isDistant() && !m.isSlow() {
+		return &Report{Slow: true, Cause: Network, worst: m.worst()}
+	}
 	return &Report{Slow: m.isSlow(), Cause: m.cause, worst: m.worst()}
 }
 
@@ -201,6 +236,7 @@ func (m *Monitor) NoteReport(id topology.NodeID, r Report) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.peer(id)
+	m.noteNetworkVerdict(p, r)
 	p.report, p.reported = r, m.cfg.Elapsed()
 }
 
@@ -220,18 +256,21 @@ func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
 		p.probation.restart(now)
 	}
 	p.responded = now
+	if trip > 0 && (p.shortestTrip == 0 || trip < p.shortestTrip) { // a ping of an earlier incarnation can yield a negative one
+		p.shortestTrip = trip
+	}
 	if now >= p.votesUntil {
 		return // no commit of this node waits for that link
 	}
 	if trip = max(trip, 1); m.trips[id] == 0 || trip < m.trips[id] {
 		m.trips[id] = trip
-		m.rounds[0][Network].delay = m.quorumTrip()
+		m.rounds[0][Network].delay = quorumTrip(slices.Sorted(maps.Values(m.trips)))
 	}
 }
 
 // quorumTrip returns the round trip that a commit would take: to the farthest of the nearest peers that form a majority with this node.
-func (m *Monitor) quorumTrip() time.Duration {
-	trips := slices.Sorted(maps.Values(m.trips))
+// trips must be sorted.
+func quorumTrip(trips []time.Duration) time.Duration {
 	return trips[topology.Quorum(len(trips)+1)-2]
 }
 
@@ -255,22 +294,23 @@ func (m *Monitor) IsUnstable(id topology.NodeID) bool {
 	return p != nil && p.probation.length() > 0 && p.probation.covers(p.responded)
 }
 
-// IsSlow reports whether this node or a peer has declared itself slow.
+// IsSlow reports whether this node or a peer has declared itself slow or distant.
 func (m *Monitor) IsSlow(id topology.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if id == m.cfg.Self && m.isSlow() {
-		return true
+	if id == m.cfg.Self {
+		return m.isSlow() || m.isDistant()
 	}
-	return m.reportsSlow(m.peers[id])
+	p := m.peers[id]
+	return p != nil && (m.reportsSlow(p) || p.networkDoubt > 0)
 }
 
 // reportsSlow lets a report outlast the peer's stalls, but not its removal.
 func (m *Monitor) reportsSlow(p *peer) bool {
-	return p != nil && p.report.Slow && m.cfg.Elapsed()-p.reported < windowRounds*roundTicks*m.cfg.Tick
+	return p.report.Slow && m.cfg.Elapsed()-p.reported < windowRounds*roundTicks*m.cfg.Tick
 }
 
-// SlowNodes returns the nodes for which IsSlow is true, each with the name of its slow [Resource].
+// SlowNodes returns the nodes that are known to have a slow [Resource], each with its name.
 func (m *Monitor) SlowNodes() map[topology.NodeID]string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -279,7 +319,8 @@ func (m *Monitor) SlowNodes() map[topology.NodeID]string {
 		all[m.cfg.Self] = m.cause.String()
 	}
 	for id, p := range m.peers { // order: fills a map
-		if m.reportsSlow(p) {
+		mayBeDistant := p.report.Cause == Network && m.cfg.ZoneOf(id) != "" // only the peer itself can tell
+		if m.reportsSlow(p) && !mayBeDistant {
 			all[id] = p.report.Cause.String()
 		}
 	}

@@ -1,6 +1,9 @@
 package fitness
 
-import "time"
+import (
+	"math/bits"
+	"time"
+)
 
 const (
 	// probationTicks is the length of a first probation.
@@ -36,4 +39,25 @@ func (p *probation) length() time.Duration {
 		return 0
 	}
 	return p.first << (p.incidents - p.tolerated - 1)
+}
+
+// verdict is a probation that a node imposes on itself after several bad rounds.
+type verdict struct {
+	probation
+	bad uint32 // one bit for each of the last windowRounds
+}
+
+// noteRound records a round, and reports whether it has started or restarted the probation.
+func (v *verdict) noteRound(isBad bool, now time.Duration) bool {
+	v.bad <<= 1
+	if !isBad {
+		return false
+	}
+
+	v.bad |= 1
+	if bits.OnesCount32(v.bad) < badRounds {
+		return false
+	}
+	v.impose(now)
+	return true
 }

@@ -33,6 +33,11 @@ var thresholds = [resources]struct {
 // String returns the name that logs, metrics and the status use.
 func (r Resource) String() string { return thresholds[r].name }
 
+// exceeds reports whether a delay is much longer than the usual one.
+func (r Resource) exceeds(delay, usual time.Duration) bool {
+	return delay > slowFactor*usual+thresholds[r].margin
+}
+
 // reading is the state of one resource over a period.
 type reading struct {
 	delay time.Duration // 0 if it was not measured
@@ -42,14 +47,18 @@ type reading struct {
 type readings [resources]reading
 
 // lagsBehind reports whether a resource is much slower than a peer's, and load does not explain that. A busy process delays every
-// measurement, and a peer's stalls delay the round trips to it.
+// measurement.
 func (own *readings) lagsBehind(peer *readings, r Resource) bool {
 	busier := func(r Resource) bool { return own[r].load > max(thresholds[r].light, peer[r].load+peer[r].load/4) }
-	usual := peer[r].delay
+	return r.exceeds(own[r].delay, peer.usual(r)) && !busier(r) && !busier(Process)
+}
+
+// usual returns the delay that other nodes compare theirs with. A node's stalls delay the round trips to it.
+func (own *readings) usual(r Resource) time.Duration {
 	if r == Network {
-		usual = max(usual, peer[Process].delay)
+		return max(own[r].delay, own[Process].delay)
 	}
-	return own[r].delay > slowFactor*usual+thresholds[r].margin && !busier(r) && !busier(Process)
+	return own[r].delay
 }
 
 // Report is what a node tells its peers about itself.

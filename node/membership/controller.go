@@ -97,6 +97,7 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 			begin(c)
 		}
 	}
+	now.LeaderZones = r.settings().LeaderZones
 	for range changesAtOnce {
 		next, found := controller.NextChange(rec, now, r.Downtime, r.settings().ReplaceAfter)
 		if !found {

@@ -104,6 +104,14 @@ func (r *Reconciler) known() *controller.Registry {
 	return r.registry.Load()
 }
 
+// ZoneOf returns a node's zone in the latest known registry, or "". It does not block.
+func (r *Reconciler) ZoneOf(id node.NodeID) string {
+	if n := r.registry.Load().Node(id); n != nil {
+		return n.Zone
+	}
+	return ""
+}
+
 // hear adopts a newer version of the registry, and opens the replicas of new groups. rec must not be modified afterwards.
 func (r *Reconciler) hear(rec *controller.Registry) {
 	r.mu.Lock()

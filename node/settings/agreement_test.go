@@ -25,7 +25,7 @@ var (
 	}
 	wrong = Settings{
 		Account: "111111111111", Region: "eu-west-1", Access: Unsigned, TrustForwarded: true, AutoCreateQueues: true, MaxQueueBytes: 1,
-		QueueFile: "2", Profiles: []string{"old:1", "shop:2"}, Keys: []string{"x"}, ActiveKey: "x", DedupKey: "x",
+		LeaderZones: []string{"far"}, QueueFile: "2", Profiles: []string{"old:1", "shop:2"}, Keys: []string{"x"}, ActiveKey: "x", DedupKey: "x",
 	}
 )
 
@@ -243,7 +243,14 @@ func TestEarlierReleasesOutvoteNodeOnReportedSettings(t *testing.T) {
 	}
 }
 
-var examples = []codectest.Example{codectest.Record("settings", &Record{7, right.values()}, func() codec.Record { return &Record{} })}
+// releasedValues returns the settings that release 0.7.0 knows.
+func releasedValues() Values {
+	v := right.values()
+	delete(v, "leader-zone")
+	return v
+}
+
+var examples = []codectest.Example{codectest.Record("settings", &Record{7, releasedValues()}, func() codec.Record { return &Record{} })}
 
 func TestRecordMatchesItsGoldenFile(t *testing.T) { codectest.Check(t, examples) }
 
@@ -289,5 +296,24 @@ func TestSurvivorsReturnToTheirAccessModeAfterRecovery(t *testing.T) {
 func TestSurvivorsWithoutAuthenticationKeepServing(t *testing.T) {
 	if v := restartMinority(t, Unsigned, Unsigned).up[4].View(); !v.Confirmed || v.EntryAccess() != Unsigned {
 		t.Errorf("node 4 serves with --access %v (confirmed: %t)", v.EntryAccess(), v.Confirmed)
+	}
+}
+
+func TestLeaderZonesAreNeverLocal(t *testing.T) {
+	own := []Settings{right, right, right}
+	for i, zone := range []string{"a", "b", "c"} {
+		own[i].LeaderZones = []string{zone}
+	}
+	startCluster(t, own...).want(right)
+}
+
+func TestEarlierReleasesAbstainOnLeaderZones(t *testing.T) {
+	zoned := right
+	zoned.LeaderZones = []string{"a"}
+	agreed := Record{1, zoned.values()}
+
+	next := agreed.tally([]Values{zoned.values(), releasedValues(), releasedValues()}, 3, nil)
+	if got := next.Values.elements("leader-zone"); !slices.Equal(got, zoned.LeaderZones) {
+		t.Errorf("the leader zones are %q, want %q", got, zoned.LeaderZones)
 	}
 }

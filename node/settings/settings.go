@@ -46,6 +46,7 @@ type Settings struct {
 	DeletedQueueWindow time.Duration
 	PurgeWindow        time.Duration
 	ReplaceAfter       time.Duration
+	LeaderZones        []string // the zones whose nodes should lead, sorted; empty for all
 	QueueFile          string   // a digest of its definitions; empty if there is none
 	Profiles           []string // a fingerprint of each profile in the credentials file, sorted
 	Keys               []string // the IDs of the encryption keys, sorted
@@ -74,6 +75,7 @@ func (s *Settings) fields() []field {
 		{name: "deleted-queue-window", value: &s.DeletedQueueWindow, isHarmless: true},
 		{name: "purge-window", value: &s.PurgeWindow, isHarmless: true},
 		{name: "replace-after", value: &s.ReplaceAfter, isHarmless: true},
+		{name: "leader-zone", value: &s.LeaderZones, isHarmless: true},
 		{name: queueFileName, value: &s.QueueFile, isHarmless: true},
 		{name: profilesName, value: &s.Profiles},
 		{name: "encryption-keys:keys", value: &s.Keys},

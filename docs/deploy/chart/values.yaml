@@ -77,6 +77,7 @@ resources:
 
 # Other settings from `sqsd --help`, without the leading dashes. Quote a value that starts with 0, or YAML reads it as octal.
 # Lists and maps work too, as in `web-origins: [a, b]` and `queues-param: {Env: prod}`.
+# `leader-zone: [eu-west-1a, eu-west-1b]` keeps the leaders in those zones; see "Leader zones" in docs/scaling.md.
 settings: {}
 
 # Deployments of `sqsd worker`, by name; see docs/worker.md. Each has the keys of workerDefaults, and null removes one. They need an image

@@ -22,6 +22,8 @@ type Cluster struct {
 	Replicas int     // the replication factor; with fewer nodes, every node holds every shard
 	// Starting counts the nodes that have joined but not started yet, which Nodes omits. A leaving node waits for them if too few others stay.
 	Starting int
+	// LeaderZones are the zones whose nodes should lead; empty for all.
+	LeaderZones []string
 	// ReplaceAfter is how long a node may be unreachable before its replicas are replaced.
 	ReplaceAfter time.Duration
 }
@@ -173,7 +175,8 @@ func (v *view) leader(shard int, voters []*member) *member {
 		ids = append(ids, m.ID)
 	}
 	slices.Sort(ids)
-	return v.byID[node.PreferredLeader(node.ShardID(shard), ids)]
+	inZone := node.VotersInZone(ids, func(id node.NodeID) bool { return slices.Contains(v.LeaderZones, v.byID[id].Zone) })
+	return v.byID[node.PreferredLeader(node.ShardID(shard), inZone)]
 }
 
 func (m *member) stays() bool { return !m.Leaving && !m.Removed }

@@ -59,8 +59,9 @@ func (c Conditions) rank() Conditions {
 // Peer is another voter, as the leader sees it.
 type Peer struct {
 	Conditions
-	ID    topology.NodeID
-	Heard time.Duration // the time of the last contact
+	ID        topology.NodeID
+	Heard     time.Duration // the time of the last contact
+	OutOfZone bool          // it is outside the leader zones, and another voter is inside
 }
 
 // Transfers is a replica's record of leadership transfers. Only the maps outlast a term.
@@ -82,17 +83,18 @@ type Facts struct {
 	Preferred                          topology.NodeID
 	Now, ElectionTimeout               time.Duration
 	Ready, Transferring, SendsSnapshot bool
+	OutOfZone                          bool // as for a [Peer]
 	BlocksSends                        bool // only the leader's own full disk stops sends
 }
 
 // Decide returns the target of the leadership transfer that should start now, or 0. The reason is the leader's conditions that call for a
-// successor; it is empty if the leader is fit. A leader that may stay yields only to a better rank or a fit preferred voter, so
-// leadership is stable.
+// successor; it is empty if the leader is fit. A leader that may stay yields only to a better rank or to a fit voter that is better
+// placed, so leadership is stable.
 func Decide(f Facts) (to topology.NodeID, reason Conditions) {
 	reason = f.Own & (Leaves | Avoids | Slow | Unstable)
 	var best Peer
 	for _, p := range f.Peers {
-		if !p.Any(noOffer) && (reason != 0 || p.ID == f.Preferred) && (best.ID == 0 || f.prefers(p, best)) {
+		if !p.Any(noOffer) && (reason != 0 || f.isBetterPlaced(p)) && (best.ID == 0 || f.prefers(p, best)) {
 			best = p
 		}
 	}
@@ -109,6 +111,11 @@ func Decide(f Facts) (to topology.NodeID, reason Conditions) {
 	return to, reason
 }
 
+// isBetterPlaced reports whether p is the preferred voter, or would bring leadership into the leader zones.
+func (f *Facts) isBetterPlaced(p Peer) bool {
+	return p.ID == f.Preferred || (f.OutOfZone && !p.OutOfZone)
+}
+
 func (f *Facts) improves(p Peer) bool { return p.rank() == 0 || p.rank() < f.Own.rank() }
 
 // prefers reports whether p is a better successor than q.
@@ -120,6 +127,10 @@ func (f *Facts) prefers(p, q Peer) bool {
 		return i < j
 	case p.rank() != q.rank():
 		return p.rank() < q.rank()
+	case p.OutOfZone != q.OutOfZone:
+		return q.OutOfZone
+	case f.OutOfZone && (p.ID == f.Preferred || q.ID == f.Preferred): // saves a second transfer
+		return p.ID == f.Preferred
 	}
 	return p.Heard > q.Heard // a node that has just failed still appears eligible
 }

@@ -43,6 +43,17 @@ func snapshot(f *Facts)     { f.SendsSnapshot = true }
 func unready(f *Facts)      { f.Ready = false }
 func preferred(f *Facts)    { f.Preferred = 1 }
 
+// outside puts a node outside the leader zones.
+func outside(id topology.NodeID) func(*Facts) {
+	return func(f *Facts) {
+		if id == 1 {
+			f.OutOfZone = true
+		} else {
+			f.Peers[id-2].OutOfZone = true
+		}
+	}
+}
+
 type with []func(*Facts)
 
 // Node 1 leads. Node 2 is preferred, and node 3 was heard from last. A commit in a name has fixed that case.
@@ -77,6 +88,13 @@ var decisions = []struct {
 	{"a full leader does not back off (231a1d58)", LowDisk, 0, 0, with{full, failed(2, 2, 3)}, 2},
 	{"a full leader serves deletes between transfers (29ce243a)", LowDisk, 0, 0, with{full, failed(1, 3)}, 0},
 	{"a full leader does not wait after a decline", LowDisk, 0, Declined, with{full, failed(0, 3), rejected}, 2},
+	{"leadership enters the zones at the preferred voter", 0, 0, 0, with{outside(1)}, 2},
+	{"leadership enters the zones without the preferred voter", 0, Behind, 0, with{outside(1)}, 3},
+	{"leadership does not move outside the zones", 0, Behind, 0, with{outside(1), outside(3)}, 0},
+	{"leadership does not enter the zones at an unfit voter", 0, Unstable, Slow, with{outside(1)}, 0},
+	{"a new leader outside the zones waits too", 0, 0, 0, with{outside(1), failed(2)}, 0},
+	{"a successor in the zones comes first", Stopping, 0, 0, with{outside(3)}, 2},
+	{"a fit successor comes before one in the zones", Drained, Slow, 0, with{outside(3)}, 3},
 	{"a transfer is not interrupted", Diverged, 0, 0, with{failed(2, 3), transferring}, 0},
 	{"a decline ends a transfer (9c23e31e)", Diverged, Drained, Declined, with{failed(0, 3), transferring, rejected}, 2},
 }
@@ -85,7 +103,7 @@ func TestDecide(t *testing.T) {
 	for _, c := range decisions {
 		f := Facts{
 			Own:       c.own | StaleClocks, // never a reason for a transfer
-			Peers:     []Peer{{c.second, 2, time.Second}, {c.third, 3, 2 * time.Second}},
+			Peers:     []Peer{{Conditions: c.second, ID: 2, Heard: time.Second}, {Conditions: c.third, ID: 3, Heard: 2 * time.Second}},
 			Preferred: 2, Now: time.Hour, ElectionTimeout: time.Second, Ready: true,
 		}
 		for _, change := range c.with {

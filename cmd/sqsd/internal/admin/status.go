@@ -62,6 +62,8 @@ type Status struct {
 	CatchUps []health.CatchUp `json:"catchUps,omitempty"`
 	// ControlGroup is absent while shard 0 stores the node registry.
 	ControlGroup *ControlStatus `json:"controlGroup,omitzero"`
+	// LeaderZones is the cluster's --leader-zone.
+	LeaderZones []string `json:"leaderZones,omitempty"`
 	// All has the totals of every reachable shard.
 	All []host.Total `json:"-"`
 }
@@ -144,6 +146,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	}
 	now = Status{Node: o.node.ID, Shards: len(own), Health: survey.Verdict(), Namespaces: host.Namespaces(totals), All: totals}
 	now.InitialShards, now.TargetShards = o.node.Host.InitialShards(), standing.TargetShards
+	now.LeaderZones = o.node.Settings.View().LeaderZones
 	now.Quotas = len(o.node.Meter.Totals())
 	if standing.Removed == len(own) {
 		now.Removed = standing.Removed

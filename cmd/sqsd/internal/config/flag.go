@@ -167,3 +167,30 @@ func label(target *string, maxLength int) func(string) error {
 		return nil
 	}
 }
+
+const maxZoneLength = 64
+
+// zones parses a set of zone names.
+func zones(target *[]string) func(string) error {
+	return func(text string) error {
+		*target = nil
+		if text == "" {
+			return nil
+		}
+
+		var all []string
+		for name := range strings.SplitSeq(text, ",") {
+			var zone string
+			if err := label(&zone, maxZoneLength)(strings.TrimSpace(name)); err != nil {
+				return fmt.Errorf("each zone %w", err)
+			}
+			if zone == "" {
+				return errors.New("must be zone names with commas between them, such as east-1,east-2")
+			}
+			all = append(all, zone)
+		}
+		slices.Sort(all)
+		*target = slices.Compact(all)
+		return nil
+	}
+}

@@ -116,8 +116,10 @@ func (s *Settings) addClusterSettings() {
 			datadir.DefaultShards))
 	s.add("replicas", count(&s.Replicas, cluster.MaxNodes), "",
 		"replication factor: the `number` of nodes that store each shard; must be the same on all nodes (default: all nodes)")
-	s.add("zone", label(&s.Zone, 64), "",
+	s.add("zone", label(&s.Zone, maxZoneLength), "",
 		"`name` of this node's failure domain, such as a rack or data centre; a shard's replicas are spread across zones")
+	s.add("leader-zone", zones(&s.LeaderZones), "",
+		"comma-separated `list` of the zones whose nodes lead the shards while they are fit; must be the same on all nodes (default: all)")
 	s.add("machine", label(&s.Machine, 253), "", // the length of a host name
 		"`name` of the machine that runs this node; sqsd doctor reports replicas that share one (default: the host name, unless "+
 			"--peer-address is a loopback address)")

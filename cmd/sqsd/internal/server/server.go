@@ -69,8 +69,9 @@ type Config struct {
 	MaxConnections int
 	MemoryBudget   int // in bytes; 0 derives it from the container's limit
 	Zone           string
-	Machine        string // empty if unknown
-	Replicas       int    // replication factor; 0 for all nodes
+	LeaderZones    []string // sorted
+	Machine        string   // empty if unknown
+	Replicas       int      // replication factor; 0 for all nodes
 	ReplaceAfter   time.Duration
 	MoveRate       int    // snapshot rate limit, in bytes per second
 	MaxQueueBytes  uint64 // default size limit of queues; 0 for none
@@ -143,7 +144,8 @@ func Start(ctx context.Context, cfg Config, logs *logbuffer.Buffer) (*Server, er
 	v.daemon = daemon.New(daemon.Config{
 		Address: cfg.Address, Node: cfg.Node, Shards: cfg.Shards, Peers: cfg.Peers, Join: cfg.Join, Search: daemon.DefaultSearch(),
 		Account: cfg.SQS.Account, Region: cfg.SQS.Region, Zone: cfg.Zone, ReplicationFactor: cfg.Replicas, ReplaceAfter: cfg.ReplaceAfter,
-		MoveRate: cfg.MoveRate, Runtime: goroutine.Runtime{}, Ask: v.ask, Probe: v.probe, AnswerProbes: v.answerProbes, Logger: logger,
+		LeaderZones: cfg.LeaderZones,
+		MoveRate:    cfg.MoveRate, Runtime: goroutine.Runtime{}, Ask: v.ask, Probe: v.probe, AnswerProbes: v.answerProbes, Logger: logger,
 		DiskSpace:     func() (free, reserve uint64) { return v.space.Free(), v.space.Reserve() },
 		EncodedReport: func() []byte { return v.admin.EncodedReport() },
 		CPUTime:       system.CPUTime, OnJoinWait: v.reportJoinWait, Fail: func(err error) { v.fail(v.explainRejection(err)) },

@@ -180,6 +180,8 @@ var checks = slices.Concat([]check{
 		"move nodes to other machines (in Kubernetes, delete one pod at a time once another machine is schedulable); with more nodes than " +
 			"--replicas, give each machine its own --zone; if only the host names are equal, set --machine", false, machinesWithQuorums},
 	{"losing one zone would stop shards", "spread the nodes over at least three zones with --zone", false, zonesWithQuorums},
+	{"--leader-zone names a zone that no node has", "correct it on all nodes, or give the nodes of that zone their --zone", false,
+		unknownLeaderZones},
 	{"a two-node cluster loses quorum if either node fails", "add a third node with sqsd --join", false, func(f *Facts) (voters []string) {
 		for _, n := range f.Nodes {
 			if n.Votes > 0 {

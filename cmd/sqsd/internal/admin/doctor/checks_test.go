@@ -116,6 +116,9 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		"a node stalls or is much slower than its peers, so it avoids leadership": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[2].Slow = "disk"
 		},
+		"--leader-zone names a zone that no node has": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.LeaderZones = []string{"z0", "z7"}
+		},
 		"a two-node cluster loses quorum if either node fails": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[2].Votes = 0
 		},

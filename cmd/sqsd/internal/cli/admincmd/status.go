@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -148,6 +149,9 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 	}
 	if g := now.ControlGroup; g != nil {
 		fmt.Fprintf(w, "\ncontrol group %s", g.State)
+	}
+	if len(now.LeaderZones) > 0 {
+		fmt.Fprintf(w, "\nleader zones %s", strings.Join(now.LeaderZones, ", "))
 	}
 	fmt.Fprint(w, "\n\n")
 	zone := optionalColumn(slices.ContainsFunc(now.Nodes, func(n admin.NodeStatus) bool { return n.Zone != "" }))

@@ -1,0 +1,63 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"sqsd/node"
+	"sqsd/node/plural"
+)
+
+func unknownLeaderZones(f *Facts) (found []string) {
+	if len(f.Nodes) == 1 { // it leads in any case, and a single-node server has no registry with its zone
+		return nil
+	}
+
+	var known []string
+	for _, n := range f.Nodes {
+		if n.Zone != "" {
+			known = append(known, n.Zone)
+		}
+	}
+	slices.Sort(known)
+	list := cmp.Or(strings.Join(slices.Compact(known), ", "), "none")
+
+	for _, zone := range f.LeaderZones {
+		if !slices.Contains(known, zone) {
+			found = append(found, fmt.Sprintf("zone %s (the nodes have: %s)", zone, list))
+		}
+	}
+	return found
+}
+
+func distantNodes(f *Facts) (found []string) {
+	for _, n := range f.Nodes {
+		if n.Report != nil && n.Report.Distant {
+			found = append(found, fmt.Sprintf("node %d in zone %s", n.ID, n.Zone))
+		}
+	}
+	return found
+}
+
+// shardsOutsideLeaderZones leaves it to unknownLeaderZones if no node at all is in those zones.
+func shardsOutsideLeaderZones(f *Facts) []string {
+	inZone := map[node.NodeID]bool{}
+	for _, n := range f.Nodes {
+		if slices.Contains(f.LeaderZones, n.Zone) {
+			inZone[n.ID] = true
+		}
+	}
+
+	outside := 0
+	for _, s := range f.ShardList {
+		if len(s.Voters) > 0 && !slices.ContainsFunc(s.Voters, func(id node.NodeID) bool { return inZone[id] }) {
+			outside++
+		}
+	}
+	if len(inZone) == 0 || outside == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%d of %s", outside, plural.Count(f.Shards, "shard"))}
+}

@@ -1,0 +1,28 @@
+package daemon
+
+import (
+	"cmp"
+	"slices"
+
+	"sqsd/node"
+)
+
+// zoneOf returns a node's zone, or "" if it has none or that is not known yet. It does not block.
+//
+// The registry decides, so that all nodes agree. But it reaches them seconds apart, and a node that did not know its own zone meanwhile
+// would hand back the leadership that it has just been given.
+func (d *Daemon) zoneOf(id node.NodeID) string {
+	registered := ""
+	if d.openedAt.Load() != nil { // the first replicas open before the reconciler exists
+		registered = d.Members.ZoneOf(id)
+	}
+	if id == d.Marker.Node {
+		return cmp.Or(registered, d.cfg.Zone)
+	}
+	return registered
+}
+
+// inLeaderZone implements node.Config.InLeaderZone.
+func (d *Daemon) inLeaderZone(id node.NodeID) bool {
+	return slices.Contains(d.Settings.View().LeaderZones, d.zoneOf(id))
+}

@@ -1,0 +1,52 @@
+package node
+
+import (
+	"slices"
+
+	"sqsd/node/codec"
+)
+
+// Each shard prefers one voter as its leader. The choice depends only on what all nodes agree on: the shard's voters and format, the node
+// registry and the cluster's settings.
+
+// PreferredLeader returns the voter that should lead a shard; voters must be sorted. Consecutive shards prefer different voters, which
+// spreads leaders across the nodes.
+func PreferredLeader(shard ShardID, voters []NodeID) NodeID { return voters[int(shard)%len(voters)] }
+
+func (r *Replica) preferred() NodeID { return PreferredLeader(r.cfg.Shard, r.votersInZone()) }
+
+// VotersInZone returns the voters that are in a leader zone, or all voters if there is none. The caller must not modify the result.
+func VotersInZone(voters []NodeID, inLeaderZone func(NodeID) bool) []NodeID {
+	var inZone []NodeID
+	for _, id := range voters {
+		if inLeaderZone(id) {
+			inZone = append(inZone, id)
+		}
+	}
+	if len(inZone) == 0 {
+		return voters
+	}
+	return inZone
+}
+
+func (r *Replica) votersInZone() []NodeID {
+	if r.cfg.InLeaderZone == nil || r.applied.Format < codec.FormatLeaderZones {
+		return r.members.Voters
+	}
+	return VotersInZone(r.members.Voters, r.cfg.InLeaderZone)
+}
+
+// electionTurn returns how many voters campaign before a node, not counting the exited one. The preferred leader is first, and the voters
+// outside the leader zones are last.
+func (r *Replica) electionTurn(of, exited NodeID) int {
+	inZone := r.votersInZone()
+	others := slices.DeleteFunc(slices.Clone(r.members.Voters), func(id NodeID) bool { return slices.Contains(inZone, id) })
+	order := slices.Concat(rotated(r.cfg.Shard, inZone), rotated(r.cfg.Shard, others))
+	return slices.Index(slices.DeleteFunc(order, func(id NodeID) bool { return id == exited }), of)
+}
+
+// rotated returns some voters in a shard's order of preference.
+func rotated(shard ShardID, voters []NodeID) []NodeID {
+	first := int(shard) % max(1, len(voters))
+	return slices.Concat(voters[first:], voters[:first])
+}

@@ -1,0 +1,33 @@
+package node
+
+import (
+	"slices"
+	"testing"
+
+	"sqsd/node/codec"
+)
+
+func TestVotersInLeaderZonesCampaignFirst(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		format Format
+		inZone []NodeID
+		want   []NodeID
+	}{
+		{"two voters in the zones", codec.FormatLeaderZones, []NodeID{1, 4}, []NodeID{4, 1, 3, 5, 2}},
+		{"no voter in the zones", codec.FormatLeaderZones, []NodeID{6}, []NodeID{2, 3, 4, 5, 1}},
+		{"a voter may not know the zones", codec.FormatLeaderZones - 1, []NodeID{1, 4}, []NodeID{2, 3, 4, 5, 1}},
+	} {
+		r := &Replica{cfg: Config{Shard: 1, InLeaderZone: func(id NodeID) bool { return slices.Contains(c.inZone, id) }}}
+		r.members.Voters = []NodeID{1, 2, 3, 4, 5}
+		r.applied.Format = c.format
+
+		got := make([]NodeID, len(c.want))
+		for _, id := range r.members.Voters {
+			got[r.electionTurn(id, 0)] = id
+		}
+		if !slices.Equal(got, c.want) || r.preferred() != c.want[0] {
+			t.Errorf("%s: the order is %v and node %d is preferred, want %v", c.name, got, r.preferred(), c.want)
+		}
+	}
+}
