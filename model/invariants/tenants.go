@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// The figures of "Order in standard queues" in docs/guarantees.md, and the format that docs/upgrading.md gives for them.
+// The figures of "The rules of turns" in docs/fair-queues.md, and the format that docs/upgrading.md gives for them.
 const (
 	heldWithoutWait   = 2
 	waitPerHeld       = 100 // deliveries
