@@ -48,15 +48,23 @@ CONCURRENT_PACKAGES = $(shell go list -f '{{.ImportPath}} {{.Imports}} {{.TestIm
 # Property tests repeat exactly. RAPID_SEED=0 draws new cases.
 export RAPID_SEED ?= 1
 
-.PHONY: run help test test-long test-all test-helm race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
+.PHONY: help help-all
+.PHONY: run test test-long test-all test-helm race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
 .PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker worker-outage file-matrix backlog soak test-systemd
 .PHONY: test-platforms due gate test-processes release-check lint-windows release test-release bench-programs bench-volumes test-kube-token
 
 run: ## start a single-node server
 	go run ./cmd/sqsd
 
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
+# describe prints the targets that match a regular expression.
+describe = awk -F ':.*\#\# ' '/^($(1)):.*\#\# / { printf "%-16s %s\n", $$1, $$2 }' Makefile
+
+help: ## list the targets that a first change needs
+	@$(call describe,run|test|lint|gate|help-all)
+	@printf '\nBefore you submit a change, run .ci/run.\n'
+
+help-all: ## list all targets
+	@$(call describe,[a-z-]+)
 
 # Most of these targets' time goes to the compiler and the linters, which are a quarter faster with less garbage collection.
 test test-long lint lint-windows: export GOGC ?= 400

@@ -1,7 +1,7 @@
 package wire
 
 // queueSettings declares every [QueueSetting], sorted by name. The format gates, the catalog record, the CLI's flags, doctor, the console
-// and docs/queue-settings.md follow from it. CONTRIBUTING.md says what else a new row needs.
+// and docs/queue-settings.md follow from it. docs/internals/how-to-add.md says what else a new row needs.
 var queueSettings = []QueueSetting{
 	{
 		Name: DeliveryRateTag, Since: 7, canonical: printed(ParseRate),

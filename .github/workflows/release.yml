@@ -1,4 +1,4 @@
-# Publishes a tagged release commit under the repository that runs this workflow. See "Releasing" in CONTRIBUTING.md.
+# Publishes a tagged release commit under the repository that runs this workflow. See docs/internals/releasing.md.
 name: release
 
 on:

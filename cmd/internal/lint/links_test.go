@@ -22,7 +22,12 @@ var (
 
 func TestLinkTargetsExist(t *testing.T) {
 	checked := 0
-	for _, page := range append(manual(t), root+"/README.md", root+"/CONTRIBUTING.md", root+"/SECURITY.md", root+"/CHANGELOG.md") {
+	pages := manual(t)
+	for _, name := range []string{"README", "CONTRIBUTING", "SECURITY", "CHANGELOG", "node/README", "sim/README", "cmd/README"} {
+		pages = append(pages, root+"/"+name+".md")
+	}
+
+	for _, page := range pages {
 		for _, found := range link.FindAllStringSubmatch(code.ReplaceAllString(prose(t, page), ""), -1) {
 			if strings.Contains(found[1], "://") {
 				continue
