@@ -48,8 +48,8 @@ CONCURRENT_PACKAGES = $(shell go list -f '{{.ImportPath}} {{.Imports}} {{.TestIm
 # Property tests repeat exactly. RAPID_SEED=0 draws new cases.
 export RAPID_SEED ?= 1
 
-.PHONY: help help-all
-.PHONY: run test test-long test-all test-helm race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
+.PHONY: run help help-all
+.PHONY: test test-long test-all test-helm race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
 .PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker worker-outage file-matrix backlog soak test-systemd
 .PHONY: test-platforms due gate test-processes release-check lint-windows release test-release bench-programs bench-volumes test-kube-token
 
@@ -185,10 +185,9 @@ SITE_PYTHON = out/.site/bin/python
 
 .PHONY: site test-site
 site: ## build the manual's site in out/site; needs git, Python and npm
-	go build -o bin/ ./cmd/sqsd
 	python3 -m venv out/.site
 	$(SITE_PYTHON) -m pip install --quiet --no-deps -r docs/site/requirements.txt
-	$(SITE_PYTHON) docs/site/build.py bin/sqsd
+	$(SITE_PYTHON) docs/site/build.py
 
 test-site: site ## the site's diagrams and searches in Chromium, which must be installed
 	$(SITE_PYTHON) -m pip install --quiet --no-deps -r docs/site/requirements-check.txt

@@ -1,4 +1,4 @@
-"""Builds the manual's site in out/site, given the path of sqsd. A broken link or anchor fails the build.
+"""Builds the manual's site in out/site. A broken link or anchor fails the build.
 
 The site is self-contained: a file of the repository that a page links to becomes a page below source/.
 """
@@ -11,7 +11,6 @@ import subprocess
 import sys
 import tarfile
 import tempfile
-from collections.abc import Iterator
 from pathlib import Path
 
 MERMAID = "@mermaid-js/tiny@12.4.0"
@@ -26,6 +25,7 @@ SITE = ROOT / "out" / "site"
 LINK = re.compile(r"(?s:```.*?```)|`[^`]*`|\]\((?P<target>[^)\s#:]+)(?=[#)])")
 UNSEARCHED = "---\nsearch:\n  exclude: true\n---\n\n"
 WIDE = "---\nhide: [navigation]\n---\n\n"
+WIDE_PAGES = (DOCS / "commands.md", DOCS / "performance.md")
 
 
 def output(*command: str | Path, cwd: Path = ROOT) -> str:
@@ -44,17 +44,7 @@ def site_path(path: Path) -> Path:
     return visible if path.suffix in (".md", ".png") else Path(f"{visible}.md")
 
 
-def command_reference(*command: str) -> Iterator[str]:
-    """Yields a section with the help of a command, and one for each command below it."""
-    text = output(*command, "--help")
-    name = " ".join(["sqsd", *command[1:]])
-    yield f"\n{'##' if len(command) <= 2 else '###'} {name}\n\n```text\n{text}```\n"
-    listing = text.partition("\nAvailable Commands:\n")[2].partition("\n\n")[0]
-    for line in listing.splitlines():
-        yield from command_reference(*command, line.split()[0])
-
-
-def markdown(path: Path, sqsd: str) -> str:
+def markdown(path: Path) -> str:
     """Returns the page for a file or directory."""
     name = path.relative_to(ROOT).as_posix()
     if path.is_dir():
@@ -62,8 +52,8 @@ def markdown(path: Path, sqsd: str) -> str:
     text = path.read_text(encoding="utf-8")
     if path.suffix != ".md":
         return f"# {name}\n\n````{path.suffix[1:] or 'text'}\n{text}````\n"
-    if path == DOCS / "commands.md":
-        return WIDE + text + "".join(command_reference(sqsd))
+    if path in WIDE_PAGES:
+        return WIDE + text
     return text
 
 
@@ -82,7 +72,7 @@ def relink(text: str, page: Path, linked: list[Path]) -> str:
     return LINK.sub(replace, text)
 
 
-def stage(sources: Path, sqsd: str) -> None:
+def stage(sources: Path) -> None:
     """Writes the index and everything that it leads to."""
     pending = [INDEX]
     while pending:
@@ -94,7 +84,7 @@ def stage(sources: Path, sqsd: str) -> None:
         if path.suffix == ".png":
             shutil.copy(path, staged)
             continue
-        text = markdown(path, sqsd)
+        text = markdown(path)
         if path.suffix == ".md":
             text = relink(text, path, pending)
         if "```mermaid" in text:  # the theme loads Mermaid from a CDN unless the page already has it
@@ -122,20 +112,30 @@ def download_mermaid(work: Path, sources: Path) -> None:
             (sources / name).write_bytes(content.read())
 
 
-def main(sqsd: str) -> None:
+def demote_internals(index_file: Path) -> None:
+    """Ranks internals/ lower in the search. Zensical has no weights for pages, but prefers titles that match at an earlier word."""
+    index = json.loads(index_file.read_text(encoding="utf-8"))
+    for item in index["items"]:
+        if item["location"].startswith("internals/"):
+            item["title"] = f"Internals: {item['title']}"
+    index_file.write_text(json.dumps(index, separators=(",", ":")), encoding="utf-8")
+
+
+def main() -> None:
     with tempfile.TemporaryDirectory() as directory:
         work = Path(directory)
-        stage(work / "docs", str(Path(sqsd).resolve()))
+        stage(work / "docs")
         download_mermaid(work, work / "docs")
         shutil.copy(HERE / "site.css", work / "docs")
         settings = (HERE / "zensical.yml").read_text(encoding="utf-8")
         (work / "mkdocs.yml").write_text(f"{settings}nav: {json.dumps(navigation())}\n", encoding="utf-8")
         if subprocess.run([sys.executable, "-m", "zensical", "build", "--strict"], cwd=work, check=False).returncode != 0:
             sys.exit(1)
+        demote_internals(work / "site" / "search.json")
         shutil.rmtree(SITE, ignore_errors=True)
         (work / "site" / "404.html").unlink()  # its links are absolute, and the site's URL is unknown
         shutil.copytree(work / "site", SITE)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main()

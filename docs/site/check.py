@@ -20,6 +20,8 @@ FIRST_RESULTS = {
     "IRSA": "roles.html",
     "exactly once": "retries.html",
     "rate-limited API": "recipes/rate-limit.html",
+    "upgrade": "upgrading.html",
+    "S3 events": "recipes/object-events.html",
     "sqsd queue send": "commands.html",
 }
 

@@ -28,6 +28,7 @@ func manualCommands(t *testing.T, source string) (all [][]string) {
 		"tutorial.md", "handlers.md", "worker.md", "systemd.md", "kubernetes.md", "offsite-backups.md", "shared-clusters.md", "roles.md",
 	}
 	pages = slices.DeleteFunc(pages, func(page string) bool { return slices.Contains(ownTest, filepath.Base(page)) })
+	pages = slices.DeleteFunc(pages, func(page string) bool { return filepath.Base(page) == "commands.md" }) // help texts, with placeholders
 	program := regexp.MustCompile(`^(\$ )?(sqsd|bin/sqsd|go run \./cmd/sqsd)( |$)`)
 	word := regexp.MustCompile(`'[^']*'|\S+`)
 	for _, page := range append(pages, filepath.Join(source, "README.md")) {
