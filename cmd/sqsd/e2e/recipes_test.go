@@ -97,6 +97,24 @@ func TestRoleRecipeWorks(t *testing.T) {
 	r.want(t, r.step(t, 5)+"\n"+r.quote(t, r.heading, "queue purge"), exitFailed, strings.TrimSpace(r.step(t, 6)), "AccessDenied")
 }
 
+func TestObjectEventsAreForwarded(t *testing.T) {
+	skipIfShort(t)
+	needProgram(t, "curl")
+	r := openRecipe(t, pythonWithBoto3(t), "recipes/object-events.md", "Start the forwarder")
+	address := freeAddresses(t, 1)[0]
+	host, port, _ := strings.Cut(address, ":")
+	r.runbook = r.replacing(t, `("127.0.0.1", 8080)`, `("`+host+`", `+port+`)`)
+
+	r.save(t, "forwarder.py", 1)
+	r.consume(t, 2)
+
+	const event = `{"Records": [{"eventSource": "minio:s3", "awsRegion": "", "eventName": "s3:ObjectCreated:Put"}]}`
+	r.waitFor(t, "curl --fail --noproxy '*' --data '"+event+"' http://"+address)
+
+	const forwarded = `{"Records": [{"eventSource": "aws:s3", "awsRegion": "us-east-1", "eventName": "ObjectCreated:Put"}]}`
+	r.launch(t, "python consumer.py uploads").wantPrinted(t, "done: "+forwarded+"\n")
+}
+
 func TestExampleApplicationRuns(t *testing.T) {
 	skipIfShort(t)
 	r := openRunbook(t, "example.md")
@@ -123,7 +141,8 @@ func openRecipe(t *testing.T, python, page, heading string) recipe {
 	guide := openRunbook(t, "queues.md")
 	server := start(t, guide.serverArgs(t, guide.block(t, "Set up", 1))...)
 	guide = guide.replacing(t, "http://127.0.0.1:9324", server.endpoint)
-	guide = guide.with(strings.Fields(strings.ReplaceAll(guide.block(t, "Set up", 2), "export ", ""))...)
+	exports := strings.TrimPrefix(guide.block(t, "Set up", 2), ". .venv/bin/activate\n") // the link to python replaces that
+	guide = guide.with(strings.Fields(strings.ReplaceAll(exports, "export ", ""))...)
 	guide.link(t, "python", python)
 	recipe{guide, "Write a consumer"}.save(t, "consumer.py", 1)
 	return recipe{guide.turnTo(t, page), heading}
@@ -139,7 +158,7 @@ func (r recipe) save(t *testing.T, name string, number int) {
 	must(t, os.WriteFile(filepath.Join(r.home, name), []byte(r.step(t, number)), 0o600))
 }
 
-// recipeConsumer is a running consumer.py.
+// recipeConsumer is a running script, such as consumer.py.
 type recipeConsumer struct {
 	printed *output
 	stop    func()
@@ -150,7 +169,13 @@ func (r recipe) consume(t *testing.T, number int) recipeConsumer {
 	commands := strings.Split(strings.TrimSpace(r.step(t, number)), "\n")
 	last := len(commands) - 1
 	r.want(t, strings.Join(commands[:last], "\n"), exitOK)
-	printed, sh := newOutput(), exec.Command("sh", "-c", "exec "+commands[last])
+	return r.launch(t, commands[last])
+}
+
+// launch starts a command, which runs until the test ends.
+func (r recipe) launch(t *testing.T, command string) recipeConsumer {
+	printed := newOutput()
+	sh := exec.Command("sh", "-c", "exec "+command)
 	sh.Dir, sh.Env, sh.Stdout, sh.Stderr = r.home, r.env, printed, printed
 	must(t, sh.Start())
 	stop := func() {
