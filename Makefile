@@ -163,6 +163,10 @@ soak: ## an hour of mixed load with restarts: resource use must reach a plateau;
 spread: ## six nodes rebalance 64 shards while nodes lose their data, fail and are emptied; needs an idle machine
 	go test -tags interop -count=1 -v -run 'TestSixNodes|TestShardMovesCauseNoClientErrors' -timeout 20m ./cmd/sqsd/e2e
 
+.PHONY: sites
+sites: ## two near sites and a far one: each is cut off in turn, an upgrade, and the latency and traffic of each call; needs an idle machine
+	TEST_TIME_LIMITS=1 go test -tags interop -count=1 -v -run 'TestSites|LeaderZones' -timeout 20m ./cmd/sqsd/e2e
+
 disaster: ## six nodes behind HAProxy lose two or three permanently, and the runbook restores the cluster; needs an idle machine
 	go test -tags interop -count=1 -v -run TestDisaster -timeout 20m ./cmd/sqsd/e2e
 

@@ -1,6 +1,7 @@
 package jepsen
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -33,6 +34,7 @@ type Link struct {
 	states     map[int]LinkState // by sending node; absent is Healthy
 	conns      map[net.Conn]int  // sending node; 0 until it is known
 	limits     map[int]duplex    // by sending node; absent is unlimited
+	routes     map[int]string    // by sending node; absent is target
 	down       bool
 	badOpening error // set after an invalid peer handshake
 }
@@ -43,7 +45,8 @@ func NewLink(target string) (*Link, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Link{target: target, listener: listener, states: map[int]LinkState{}, conns: map[net.Conn]int{}, limits: map[int]duplex{}}
+	l := &Link{target: target, listener: listener, states: map[int]LinkState{}, conns: map[net.Conn]int{}, limits: map[int]duplex{},
+		routes: map[int]string{}}
 	l.done.Go(l.accept)
 	return l, nil
 }
@@ -61,6 +64,20 @@ func (l *Link) Set(from int, state LinkState) {
 			c.Close()
 		}
 	}
+}
+
+// Route forwards a node's later connections to another address, such as a relay in front of the target. Node 0 stands for the connections
+// that name no sender.
+func (l *Link) Route(from int, address string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.routes[from] = address
+}
+
+func (l *Link) route(from int) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return cmp.Or(l.routes[from], l.target)
 }
 
 // Err reports an invalid peer handshake, which means that the link cannot identify senders.
@@ -110,7 +127,7 @@ func (l *Link) serve(from net.Conn) {
 		io.Copy(io.Discard, from)
 		return
 	}
-	to, err := net.Dial("tcp", l.target)
+	to, err := net.Dial("tcp", l.route(sender))
 	if err != nil {
 		return
 	}

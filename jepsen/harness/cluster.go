@@ -17,6 +17,7 @@ type Cluster struct {
 	Peers   []string // addresses at which nodes listen for each other
 	// Proxies, if set, are the addresses that bootstrap members advertise. The caller forwards them to Peers.
 	Proxies []string
+	Zones   []string // if set, the zones of bootstrap members
 }
 
 // NewCluster lays out a cluster with its data below dir. It creates and starts nothing.
@@ -54,6 +55,9 @@ func (c *Cluster) BootstrapArgs(n, size int, more ...string) []string {
 	args := c.Args(n, "--id", fmt.Sprint(n), "--peers", strings.Join(peers, ","))
 	if c.Proxies != nil {
 		args = append(args, "--peer-listen", c.Peers[n-1])
+	}
+	if c.Zones != nil {
+		args = append(args, "--zone", c.Zones[n-1])
 	}
 	return append(args, more...)
 }

@@ -15,7 +15,7 @@ const WaitLimit = 2 * time.Minute
 // PollInterval is the pause between two checks of a condition.
 const PollInterval = 20 * time.Millisecond
 
-// TooSlow reports whether took exceeds a limit that holds only on an idle machine. "make outage" enables such limits.
+// TooSlow reports whether took exceeds a limit that holds only on an idle machine. TEST_TIME_LIMITS enables such limits.
 func TooSlow(took, limit time.Duration) bool {
 	return os.Getenv("TEST_TIME_LIMITS") != "" && took > limit
 }

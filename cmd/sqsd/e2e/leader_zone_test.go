@@ -4,26 +4,12 @@ package e2e
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
-
-	"sqsd/cmd/internal/relay"
 )
-
-// moveAway delays what the other nodes send to the last one.
-func (m *membership) moveAway(t *testing.T, delay time.Duration) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	t.Cleanup(func() { l.Close() })
-
-	last := len(m.Peers) - 1
-	m.Proxies = append(m.Peers[:last:last], l.Addr().String())
-	go relay.Serve(l, m.Peers[last], delay)
-}
 
 // waitLeaders waits until each node leads a number of shards.
 func waitLeaders(t *testing.T, nodes []*child, counts ...int) {
@@ -54,11 +40,10 @@ func (p *process) waitDoctor(t *testing.T, problem, notice string) {
 }
 
 func TestLeadersFollowTheLeaderZones(t *testing.T) {
-	m := newMembership(t, 3)
-	m.moveAway(t, 120*time.Millisecond)
+	m := newSites(t, nearTrip, nearTrip, 240*time.Millisecond)
 	nodes := make([]*child, 3)
 	start := func(i int, leaderZones string) {
-		nodes[i] = startChild(t, m.BootstrapArgs(i+1, 3, "--shards", "6", "--zone", "abc"[i:i+1], "--leader-zone", leaderZones)...)
+		nodes[i] = startChild(t, m.BootstrapArgs(i+1, 3, "--shards", "6", "--leader-zone", leaderZones)...)
 	}
 
 	for i := range nodes {
